@@ -288,6 +288,8 @@ uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *g
 
 static bool is_paused(const struct dp_core *core)
 {
+	if (core->clock.agreeing == core->clock.heard)
+		return false;
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		const struct dp_group *group = &core->groups[g];
 

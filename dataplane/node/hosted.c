@@ -59,6 +59,22 @@ struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group)
 	return &core->groups[hosted->places[at].position];
 }
 
+uint32_t dp_hosted_page(const struct dp_core *core, uint32_t first, uint32_t *ret_positions,
+			uint32_t max)
+{
+	const struct dp_hosted *hosted = &core->hosted;
+	uint32_t passed = hosted->closing == 0 ? first : 0;
+	uint32_t count = 0;
+
+	for (uint32_t at = passed; at < hosted->count && count < max; at++) {
+		uint32_t position = hosted->places[at].position;
+
+		if (dp_group_is_here(&core->groups[position]) && passed++ >= first)
+			ret_positions[count++] = position;
+	}
+	return count;
+}
+
 static void remember(struct dp_core *core, qr_group group, uint32_t position)
 {
 	struct dp_hosted *hosted = &core->hosted;

@@ -89,6 +89,9 @@ void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config);
 /** Also one that is closing; NULL: it is not here. */
 struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group);
+/** Positions of the groups that are here, ascending by group, from the `first` of them on. */
+uint32_t dp_hosted_page(const struct dp_core *core, uint32_t first, uint32_t *ret_positions,
+			uint32_t max);
 void dp_hosted_follow(struct dp_core *core);
 /** Whether there is something to follow. */
 static inline bool dp_hosted_is_due(const struct dp_core *core)

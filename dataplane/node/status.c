@@ -139,21 +139,19 @@ static void fill_groups(const struct dp_core *core, uint32_t first, size_t room_
 			struct wire_status_reply *reply)
 {
 	size_t used_bytes = WIRE_STATUS_REPLY_BYTES;
-	bool is_full = false;
+	uint32_t positions[WIRE_STATUS_GROUPS];
+	uint32_t count = dp_hosted_page(core, first, positions, WIRE_STATUS_GROUPS);
 
-	for (uint32_t g = 0; g < core->group_count; g++) {
-		struct wire_status_group *group = &reply->groups[reply->group_count];
+	for (uint32_t i = 0; i < count; i++) {
+		struct wire_status_group *group = &reply->groups[i];
+		enum qr_error error = dp_core_describe_group(core, positions[i], group);
 
-		if (!dp_group_is_here(&core->groups[g]))
-			continue;
-		is_full = is_full || reply->group_count == WIRE_STATUS_GROUPS;
-		if (reply->total++ < first || is_full ||
-		    dp_core_describe_group(core, g, group) != QR_OK)
-			continue;
+		QR_ASSERT(error == QR_OK);
 		used_bytes += WIRE_STATUS_GROUP_BYTES +
 			      (size_t)group->peer_count * WIRE_STATUS_PEER_BYTES;
-		is_full = used_bytes > room_bytes;
-		reply->group_count += !is_full;
+		if (used_bytes > room_bytes)
+			break;
+		reply->group_count++;
 	}
 }
 
@@ -272,7 +270,8 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 {
 	struct wire_health *health = &reply->health;
 	size_t used_bytes = WIRE_HEALTH_REPLY_BYTES;
-	bool is_full = false;
+	uint32_t positions[WIRE_HEALTH_GROUPS];
+	uint32_t count = dp_hosted_page(core, first, positions, WIRE_HEALTH_GROUPS);
 	struct dp_clock_view clock;
 
 	reply->is_health = true;
@@ -283,19 +282,15 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->wall_ns = dp_core_wall_clock(core);
 	health->disk_total_bytes = core->disk_total_bytes;
 	health->disk_free_bytes = core->disk_free_bytes;
-	for (uint32_t g = 0; g < core->group_count; g++) {
-		struct wire_health_group *group = &health->groups[health->group_count];
+	for (uint32_t i = 0; i < count; i++) {
+		struct wire_health_group *group = &health->groups[i];
 
-		if (!dp_group_is_here(&core->groups[g]))
-			continue;
-		is_full = is_full || health->group_count == WIRE_HEALTH_GROUPS;
-		if (reply->total++ < first || is_full)
-			continue;
-		judge_group(core, g, group);
+		judge_group(core, positions[i], group);
 		used_bytes += WIRE_HEALTH_GROUP_BYTES +
 			      (size_t)group->peer_count * WIRE_HEALTH_PEER_BYTES;
-		is_full = used_bytes > room_bytes;
-		health->group_count += !is_full;
+		if (used_bytes > room_bytes)
+			break;
+		health->group_count++;
 	}
 }
 
@@ -325,6 +320,12 @@ static void fill_counters(const struct dp_core *core, struct wire_status_reply *
 	ret_reply->repaired_entries = stats->repaired_entries;
 	ret_reply->scrubbed_bytes = stats->scrubbed_bytes;
 	memcpy(ret_reply->drops, stats->drops, sizeof(ret_reply->drops));
+}
+
+static void fill_stages(const struct dp_core *core, struct wire_status_reply *ret_reply)
+{
+	const struct dp_stats *stats = &core->stats;
+
 	for (uint32_t s = 0; s < WIRE_STAGES; s++) {
 		struct qr_histogram samples;
 
@@ -345,12 +346,16 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 	ret_reply->cores = core->config.cores;
 	ret_reply->direct_io = core->config.direct_io;
 	ret_reply->first = request->first;
+	ret_reply->total = core->hosted.count - core->hosted.closing;
 	if (request->first >= WIRE_HEALTH_FIRST) {
 		fill_health(core, request->first - WIRE_HEALTH_FIRST, room_bytes, ret_reply);
 		return;
 	}
 	fill_counters(core, ret_reply);
 	fill_groups(core, request->first, room_bytes, ret_reply);
+	/* Quantiles cost more than the groups of a page, and there may be hundreds of pages. */
+	if (request->first == 0 || request->first + ret_reply->group_count >= ret_reply->total)
+		fill_stages(core, ret_reply);
 }
 
 void dp_status_describe(struct dp_core *core, const struct wire_describe *request, uint8_t port,

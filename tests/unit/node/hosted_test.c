@@ -1,5 +1,6 @@
 /* Groups that come and go in cores that run: whatever is in flight, and whoever crashes meanwhile.
  */
+#include "dataplane/node/internal.h"
 #include "tests/unit/node/hosted_world.h"
 #include "tests/unit/unit.h"
 
@@ -72,6 +73,28 @@ static void assert_all_rest(struct world *world)
 	}
 }
 
+/* From whichever group on: those that are here, each once, also while others are closing. */
+static void assert_pages(struct dp_core *core)
+{
+	qr_group before = 0;
+	uint32_t here = 0;
+
+	for (uint32_t g = 0; g < core->group_count; g++)
+		here += dp_group_is_here(&core->groups[g]);
+	for (uint32_t first = 0; first <= here; first++) {
+		struct wire_status_reply reply;
+
+		dp_status_fill(core, &(struct wire_status){.first = first}, WORLD_TX_BYTES, &reply);
+		assert_int_equal(reply.total, here);
+		assert_int_equal(reply.group_count, here - first);
+		if (first == here)
+			break;
+		assert_true(reply.groups[0].group > before);
+		before = reply.groups[0].group;
+		assert_non_null(dp_core_find_group(core, before));
+	}
+}
+
 static void logs_come_and_go_under_load_and_crashes(void **state)
 {
 	unsigned made = 0;
@@ -89,6 +112,9 @@ static void logs_come_and_go_under_load_and_crashes(void **state)
 			if (qr_prng_below(&world->prng, 100) == 0)
 				disturb(world);
 			world_step(world);
+			if (world->nodes[0].up &&
+			    (step % 50 == 0 || world->nodes[0].core->hosted.closing != 0))
+				assert_pages(world->nodes[0].core);
 		}
 		world->calm = true;
 		for (uint32_t n = 0; n < WORLD_NODES; n++) {
