@@ -352,7 +352,7 @@ static unsigned poll_group(struct dp_group *group, struct store_op *ops, unsigne
 
 /**
  * Those that nothing has happened to may want to do something in the background, and are asked by
- * turns: each costs several cache lines.
+ * turns: each costs several cache lines. One that rests is asked when it looks after itself.
  */
 static void mark_quiet(struct dp_core *core)
 {
@@ -361,8 +361,12 @@ static void mark_quiet(struct dp_core *core)
 	core->quiet_at_ns = core->now_ns + QUIET_NS;
 	if (core->quiet_first >= core->group_count)
 		core->quiet_first = 0;
-	for (uint32_t n = 0; n < QUIET_ASKED && core->quiet_first < core->group_count; n++)
-		core->marks[core->quiet_first++] |= DP_MARK_DISK;
+	for (uint32_t n = 0; n < QUIET_ASKED && core->quiet_first < core->group_count; n++) {
+		uint8_t *marks = &core->marks[core->quiet_first++];
+
+		if ((*marks & DP_MARK_RESTS) == 0)
+			*marks |= DP_MARK_DISK;
+	}
 }
 
 unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned max)

@@ -89,7 +89,8 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	struct qr_arena *sparse = config->sparse != NULL ? config->sparse : arena;
 	struct dp_core *core = qr_arena_take(arena, sizeof(*core), 64);
 	struct dp_group *groups = qr_arena_take(sparse, config->places * sizeof(*groups), 64);
-	uint8_t *marks = qr_arena_take(sparse, (config->places + 7) & ~(size_t)7, 64);
+	uint8_t *marks =
+		qr_arena_take(sparse, (config->places | (DP_MARKS_LINE - 1)) + 1, DP_MARKS_LINE);
 	qr_ns *deadlines_ns = qr_arena_take(sparse, config->places * sizeof(qr_ns), 64);
 	uint8_t *tables =
 		qr_arena_take(sparse, config->places * tables_bytes(config), QR_BLOCK_BYTES);

@@ -10,24 +10,36 @@
 
 #define DP_MARK_TOUCHED 1u /* something has happened to it, or is left to do */
 #define DP_MARK_DISK 2u	   /* it may want something of the disk, or has something in flight */
+#define DP_MARK_RESTS 4u   /* rest.c */
+#define DP_MARKS_LINE 64u  /* their number is a multiple of it */
 
 static inline void dp_group_touch(struct dp_group *group)
 {
 	*group->marks |= DP_MARK_TOUCHED;
 }
 
+static inline bool dp_has_mark(const uint8_t *marks, uint32_t count, uint8_t mark)
+{
+	uint64_t all = 0;
+
+	for (uint32_t at = 0; at < count; at += sizeof(all)) {
+		uint64_t eight;
+
+		memcpy(&eight, &marks[at], sizeof(eight));
+		all |= eight;
+	}
+	return (all & 0x0101010101010101u * mark) != 0;
+}
+
 /** The first position from `from` on whose group has the mark; group_count: none has. */
 static inline uint32_t dp_next_marked(const struct dp_core *core, uint32_t from, uint8_t mark)
 {
-	const uint64_t marks = 0x0101010101010101u * mark;
-
 	while (from < core->group_count) {
-		uint32_t word = from & ~7u;
-		uint64_t eight;
-
-		memcpy(&eight, &core->marks[word], sizeof(eight));
-		if ((eight & marks) == 0) {
-			from = word + 8;
+		if (from % DP_MARKS_LINE == 0 &&
+		    !dp_has_mark(&core->marks[from], DP_MARKS_LINE, mark)) {
+			from += DP_MARKS_LINE;
+		} else if (!dp_has_mark(&core->marks[from & ~7u], 8, mark)) {
+			from = (from | 7u) + 1;
 		} else if ((core->marks[from] & mark) == 0) {
 			from++;
 		} else {

@@ -47,31 +47,29 @@ static bool follows(const struct dp_group *group, qr_node leader)
 	return group->rests && group->raft.leader == leader && !dp_group_is_leader(group);
 }
 
-/** Of all groups that rest with the peer. */
-static struct wire_watch sum_up(const struct dp_core *core, qr_node peer)
+/** Add a group's share to the sums of the nodes that it rests with, or take it away. */
+static void add_share(struct dp_core *core, const struct dp_rest_share *share, uint64_t number)
 {
-	struct wire_watch sum = {0};
-
-	for (uint32_t g = 0; g < core->group_count; g++) {
-		const struct dp_group *group = &core->groups[g];
-
-		if (group->phase != DP_PHASE_RUNNING)
-			continue;
-		if (qr_nodes_has(group->resting, peer))
-			sum.led += number_of(group);
-		if (follows(group, peer))
-			sum.followed += number_of(group);
-	}
-	return sum;
+	for (qr_nodes led = share->led; led != 0;)
+		core->rest_sums[qr_nodes_take(&led)].led += number;
+	if (share->followed != 0)
+		core->rest_sums[share->followed].followed += number;
 }
 
-static void refresh(struct dp_core *core)
+/** After each change of who rests. */
+static void recount(struct dp_core *core, struct dp_group *group)
 {
-	if (!core->rest_changed)
-		return;
-	core->rest_changed = false;
-	for (uint32_t p = 0; p < core->peer_count; p++)
-		core->peers[p].rest = sum_up(core, core->peers[p].config.node);
+	struct dp_rest_share *share = &group->rest_share;
+
+	add_share(core, share, 0 - share->number);
+	*share = (struct dp_rest_share){
+		.number = number_of(group),
+		.led = group->resting,
+		.followed = follows(group, group->raft.leader) ? group->raft.leader : 0,
+	};
+	add_share(core, share, share->number);
+	*group->marks &= (uint8_t)~DP_MARK_RESTS;
+	*group->marks |= group->rests ? DP_MARK_RESTS : 0;
 }
 
 /* ---- waking ---- */
@@ -117,10 +115,12 @@ static void repeat_replies(struct dp_core *core, struct dp_group *group)
 
 void dp_rest_end(struct dp_core *core, struct dp_group *group)
 {
-	core->rest_changed = core->rest_changed || group->rests || group->resting != 0;
 	group->may_rest = false;
+	if (!group->rests && group->resting == 0)
+		return;
 	group->rests = false;
 	group->resting = 0;
+	recount(core, group);
 }
 
 void dp_rest_wake(struct dp_core *core, struct dp_group *group)
@@ -216,7 +216,7 @@ static void begin(struct dp_core *core, struct dp_group *group)
 {
 	group->rests = true;
 	core->stats.rests++;
-	core->rest_changed = true;
+	recount(core, group);
 	dp_group_touch(group);
 }
 
@@ -270,7 +270,8 @@ void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct raf
 		   message->term == group->raft.state.term) {
 		group->resting =
 			message->rests && group->may_rest ? resting | from : resting & ~from;
-		core->rest_changed = core->rest_changed || group->resting != resting;
+		if (group->resting != resting)
+			recount(core, group);
 	}
 }
 
@@ -286,7 +287,7 @@ static void tell(struct dp_core *core, struct dp_peer *peer)
 	tx = dp_core_tx_begin_to(core, peer, &writer);
 	if (tx == NULL)
 		return;
-	wire_put_watch(&writer, &peer->rest);
+	wire_put_watch(&writer, &core->rest_sums[peer->config.node]);
 	dp_core_tx_finish(core, tx, &writer);
 	peer->told_ns = core->now_ns;
 }
@@ -303,7 +304,6 @@ void dp_rest_turn(struct dp_core *core)
 	if (core->now_ns < core->rest_at_ns)
 		return;
 	core->rest_at_ns = core->now_ns + core->config.heartbeat_interval_ns;
-	refresh(core);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct dp_peer *peer = &core->peers[p];
 		bool was_silent = peer->is_silent;
@@ -329,6 +329,7 @@ void dp_rest_restarted(struct dp_core *core, struct dp_peer *peer)
 
 bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr_reader *messages)
 {
+	const struct wire_watch *own = &core->rest_sums[peer->config.node];
 	struct wire_watch watch;
 	enum qr_error error = wire_get_watch(messages, &watch);
 
@@ -338,9 +339,8 @@ bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
 		return true;
 	}
-	refresh(core);
 	peer->watches = true;
-	peer->differences = watch.led == peer->rest.followed && watch.followed == peer->rest.led
+	peer->differences = watch.led == own->followed && watch.followed == own->led
 				    ? 0
 				    : peer->differences + 1;
 	if (peer->differences > DIFFERENCES_MAX) {

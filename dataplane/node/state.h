@@ -93,6 +93,13 @@ struct dp_claim {
 	qr_ns heard_ns;
 };
 
+/** What a group adds to the sums of those that rest: rest.c. */
+struct dp_rest_share {
+	uint64_t number;
+	qr_nodes led;
+	qr_node followed; /* 0: none */
+};
+
 struct dp_group {
 	struct dp_group_config config;
 	uint32_t inflight; /* disk operations */
@@ -108,6 +115,7 @@ struct dp_group {
 	qr_ns *deadline_ns;	      /* raft's, and the transport's */
 	bool failed_told;	      /* consensus knows that the store is poisoned */
 	bool rests;		      /* nobody ticks it: rest.c */
+	struct dp_rest_share rest_share;
 
 	struct raft_group raft;
 	bool waits_for_repair; /* of another group's entry, before one of its own */
@@ -182,11 +190,10 @@ struct dp_peer {
 	struct dp_replay replay;
 	uint32_t incarnation;
 	qr_ns heard_ns;
-	bool watches;		/* it has sent a WATCH since its start */
-	bool is_silent;		/* for nearly an election timeout */
-	qr_ns told_ns;		/* when it last got a WATCH */
-	struct wire_watch rest; /* of the groups that rest with it */
-	uint32_t differences;	/* in a row, between that and what it says */
+	bool watches;	      /* it has sent a WATCH since its start */
+	bool is_silent;	      /* for nearly an election timeout */
+	qr_ns told_ns;	      /* when it last got a WATCH */
+	uint32_t differences; /* in a row, between its sums and ours */
 	uint32_t mail_count;
 	struct dp_mail *mail; /* mail_max of the core */
 };
@@ -243,8 +250,8 @@ struct dp_core {
 	uint64_t disk_total_bytes; /* 0: not known */
 	uint64_t disk_free_bytes;
 	struct dp_clock clock;
-	qr_ns rest_at_ns; /* the next WATCH */
-	bool rest_changed;
+	qr_ns rest_at_ns;			      /* the next WATCH */
+	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* of the groups that rest with each node */
 	const struct dp_published *published;
 	bool stopping;
 	qr_ns stop_at_ns; /* leadership is kept no longer than this */

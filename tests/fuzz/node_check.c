@@ -310,18 +310,23 @@ static bool check_clock(const struct qr_reader *messages)
 /** As the group's own marks say. @return false: it is another datagram. */
 static bool check_watch(const struct rig *rig, qr_node to, const struct qr_reader *messages)
 {
+	struct wire_watch sums = {0};
 	struct wire_watch watch;
 	enum qr_error error = wire_get_watch(messages, &watch);
 
 	if (error == QR_NOT_FOUND)
 		return false;
 	QR_ASSERT(error == QR_OK);
-	for (uint32_t p = 0; p < rig->core->peer_count; p++) {
-		const struct dp_peer *peer = &rig->core->peers[p];
+	for (uint32_t g = 0; g < rig->core->group_count; g++) {
+		const struct dp_group *group = &rig->core->groups[g];
 
-		QR_ASSERT(peer->config.node != to ||
-			  (watch.led == peer->rest.led && watch.followed == peer->rest.followed));
+		if (qr_nodes_has(group->resting, to))
+			sums.led += group->rest_share.number;
+		if (group->rests && group->raft.leader == to)
+			sums.followed += group->rest_share.number;
 	}
+	QR_ASSERT(sums.led == rig->core->rest_sums[to].led);
+	QR_ASSERT(sums.followed == rig->core->rest_sums[to].followed);
 	return true;
 }
 

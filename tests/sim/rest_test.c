@@ -2,6 +2,7 @@
  * Groups in which nothing happens rest: nobody sends their heartbeats. What a client or an operator
  * sees is the same as without.
  */
+#include "dataplane/node/rest.h"
 #include "tests/sim/story.h"
 
 #define GROUPS 3
@@ -160,10 +161,8 @@ static void who_rests_by_mistake_is_woken(void **state)
 	struct dp_group *group = story_group(story, leader);
 
 	(void)state;
-	group->rests = false;
-	group->resting = 0;
+	dp_rest_end(story->world.nodes[leader].core, group);
 	group->raft.heartbeat_at_ns = UINT64_MAX / 2; /* nor does it send any */
-	story->world.nodes[leader].core->rest_changed = true;
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 2 * STORY_ELECTION_NS,
 		       !story_group(story, story_next(story, leader, 1))->rests);
 	group->raft.heartbeat_at_ns = 0;
