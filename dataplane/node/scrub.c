@@ -20,6 +20,7 @@
 
 #define PIECE_BYTES (256u << 10) /* in one turn, */
 #define PIECES_A_SECOND 16	 /* or less, for a rate that is low */
+#define GROUPS_A_PAUSE 256	 /* however small a log is, it takes a read of the disk */
 #define TRIES 2
 #define UNREADY_NS 10000000000u
 #define UNHEARD_NS 5000000000u
@@ -27,6 +28,12 @@
 static qr_ns patience_ns(const struct dp_core *core)
 {
 	return DP_PATIENCE_TIMES * core->config.retransmit_min_ns;
+}
+
+/** Between two passes. */
+static qr_ns rest_ns(const struct dp_core *core)
+{
+	return core->config.scrub_pause_ns * (1 + core->hosted.count / GROUPS_A_PAUSE);
 }
 
 static bool is_on(const struct dp_core *core)
@@ -68,7 +75,7 @@ static void end_pass(struct dp_core *core)
 	core->scrub.asked_runs = false;
 	core->stats.scrub_passes++;
 	if (core->group_count != 0)
-		begin_background(core, core->config.scrub_pause_ns);
+		begin_background(core, rest_ns(core));
 }
 
 static void begin_pass(struct dp_core *core)
@@ -293,7 +300,7 @@ static void next_group(struct dp_core *core)
 		if (last && core->recovering > 0) { /* and was left out */
 			scrub->at_ns += patience_ns(core);
 		} else if (last) {
-			scrub->at_ns += core->config.scrub_pause_ns;
+			scrub->at_ns += rest_ns(core);
 			core->stats.scrub_passes++;
 		}
 	}
