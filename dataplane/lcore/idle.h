@@ -9,6 +9,9 @@
  *             with nothing to do wakes a thousand times a second, not a million.
  *             Where whatever comes wakes the thread (`is_woken`) it sleeps for as long as it may,
  *             DP_IDLE_WOKEN_MAX_NS at most, since ports have timers of their own.
+ *             It also does so at once after a lone piece of work, such as a sign of life: one that
+ *             ends a sleep of that kind, comes DP_IDLE_LONE_NS after the one before, and leaves
+ *             nothing at the disk.
  *
  * A loop that always has work yields too, every DP_IDLE_BUSY_NS, on a CPU that is not isolated: its
  * own disk writes may be waiting for a kernel worker on the same CPU, which else gets it at the
@@ -22,6 +25,7 @@
 #define DP_IDLE_SPIN_NS 100000u
 #define DP_IDLE_SLEEP_MIN_NS 50000u
 #define DP_IDLE_BUSY_NS 50000u
+#define DP_IDLE_LONE_NS 1000000u
 #define DP_IDLE_SLEEP_MAX_NS 1000000u
 #define DP_IDLE_WOKEN_MAX_NS 10000000u
 
@@ -31,6 +35,7 @@ struct dp_idler {
 	enum dp_idle policy;
 	bool isolated;	    /* the CPU serves nothing but this thread */
 	bool is_woken;	    /* by all that can come */
+	bool is_lone;	    /* the last turn that had work */
 	qr_ns sleep_max_ns; /* lower when something without a deadline is polled */
 	qr_ns busy_at_ns;   /* the last turn that had work */
 	qr_ns yielded_at_ns;
@@ -39,7 +44,7 @@ struct dp_idler {
 void dp_idler_init(struct dp_idler *idler, enum dp_idle policy, bool isolated, qr_ns now_ns);
 
 /** A turn had work. @return whether to yield before the next one. */
-bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns);
+bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns, bool awaits_disk);
 
 /**
  * A turn had none.

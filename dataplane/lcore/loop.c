@@ -204,6 +204,27 @@ static void rest(struct dp_lcore *lcore, qr_ns now_ns)
 	}
 }
 
+static bool awaits_disk(const struct dp_lcore *lcore)
+{
+	for (uint32_t r = 0; r < lcore->runner_count; r++) {
+		if (store_io_inflight(lcore->runners[r]->io) != 0)
+			return true;
+	}
+	return false;
+}
+
+/** After a turn that had work. */
+static void go_on(struct dp_lcore *lcore, qr_ns now_ns)
+{
+	struct dp_idler *idler = &lcore->idler;
+	bool yields = dp_idler_busy(idler, now_ns, idler->is_woken && awaits_disk(lcore));
+
+	if (idler->is_woken)
+		idler->is_woken = await(lcore, false);
+	if (yields)
+		(void)sched_yield();
+}
+
 /* ---- the loop ---- */
 
 /** The clock is read again only after a turn that took time. */
@@ -241,12 +262,10 @@ static void poll_until_stopped(struct dp_lcore *lcore)
 		if (__atomic_load_n(&process->stopping, __ATOMIC_RELAXED) != 0 &&
 		    stop_runners(lcore))
 			return;
-		if (busy && lcore->idler.is_woken)
-			lcore->idler.is_woken = await(lcore, false);
-		if (!busy) {
+		if (busy) {
+			go_on(lcore, now_ns);
+		} else {
 			rest(lcore, now_ns);
-		} else if (dp_idler_busy(&lcore->idler, now_ns)) {
-			(void)sched_yield();
 		}
 	}
 }

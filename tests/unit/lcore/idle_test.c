@@ -102,18 +102,40 @@ static void who_is_woken_sleeps_as_long_as_ports_allow(void **state)
 	assert_int_equal(sleep_ns, 3 * MS);
 }
 
+static void lone_work_is_not_followed_by_spinning(void **state)
+{
+	struct dp_idler idler;
+	qr_ns sleep_ns = 0;
+
+	(void)state;
+	dp_idler_init(&idler, DP_IDLE_ADAPTIVE, false, 0);
+	idler.is_woken = true;
+	(void)dp_idler_busy(&idler, 10 * MS, false);
+	assert_int_equal(dp_idler_next(&idler, 10 * MS + US, NEVER, &sleep_ns), DP_IDLE_SLEEP);
+	/* more of it soon: a client may be at work */
+	(void)dp_idler_busy(&idler, 10 * MS + 50 * US, false);
+	assert_int_equal(dp_idler_next(&idler, 10 * MS + 51 * US, NEVER, &sleep_ns), DP_IDLE_YIELD);
+	/* the disk answers sooner than a thread wakes */
+	(void)dp_idler_busy(&idler, 20 * MS, true);
+	assert_int_equal(dp_idler_next(&idler, 20 * MS + US, NEVER, &sleep_ns), DP_IDLE_YIELD);
+	/* nothing would end the sleep */
+	idler.is_woken = false;
+	(void)dp_idler_busy(&idler, 30 * MS, false);
+	assert_int_equal(dp_idler_next(&idler, 30 * MS + US, NEVER, &sleep_ns), DP_IDLE_YIELD);
+}
+
 static void a_busy_loop_yields_now_and_then_unless_isolated(void **state)
 {
 	struct dp_idler idler;
 
 	(void)state;
 	dp_idler_init(&idler, DP_IDLE_POLL, false, 0);
-	assert_false(dp_idler_busy(&idler, 49 * US));
-	assert_true(dp_idler_busy(&idler, 50 * US));
-	assert_false(dp_idler_busy(&idler, 51 * US));
-	assert_true(dp_idler_busy(&idler, 100 * US));
+	assert_false(dp_idler_busy(&idler, 49 * US, false));
+	assert_true(dp_idler_busy(&idler, 50 * US, false));
+	assert_false(dp_idler_busy(&idler, 51 * US, false));
+	assert_true(dp_idler_busy(&idler, 100 * US, false));
 	dp_idler_init(&idler, DP_IDLE_POLL, true, 0);
-	assert_false(dp_idler_busy(&idler, 1000 * MS));
+	assert_false(dp_idler_busy(&idler, 1000 * MS, false));
 }
 
 int main(void)
@@ -126,6 +148,7 @@ int main(void)
 		cmocka_unit_test(a_deadline_in_the_past_is_now),
 		cmocka_unit_test(a_poller_without_deadlines_bounds_the_sleep),
 		cmocka_unit_test(who_is_woken_sleeps_as_long_as_ports_allow),
+		cmocka_unit_test(lone_work_is_not_followed_by_spinning),
 		cmocka_unit_test(a_busy_loop_yields_now_and_then_unless_isolated),
 	};
 
