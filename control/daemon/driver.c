@@ -157,7 +157,7 @@ static void *run(void *context)
 
 	while (!atomic_load(&driver->stop)) {
 		const struct ctl_picture *picture =
-			driver->idle ? ctl_watch_take(watch) : ctl_watch_next(watch, SECOND);
+			driver->idle ? ctl_watch_peek(watch) : ctl_watch_next(watch, SECOND);
 		qr_ns started = ctl_clock_now();
 		qr_ns pause = SECOND;
 

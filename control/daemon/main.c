@@ -82,7 +82,7 @@ static void print_address(const struct daemon *daemon, const char *what)
 
 static bool is_alive(const struct daemon *daemon)
 {
-	const struct ctl_picture *picture = ctl_watch_take(daemon->service.watch);
+	const struct ctl_picture *picture = ctl_watch_peek(daemon->service.watch);
 	qr_ns age = ctl_clock_now() - picture->taken_ns;
 
 	ctl_watch_release(daemon->service.watch, picture);

@@ -4,7 +4,8 @@
  * and only their count of references changes afterwards, under the lock.
  *
  * A node that is away makes a picture take as long as is waited for it; the interval counts from
- * beginning to beginning. Nothing is on the disk.
+ * beginning to beginning. A picture costs each node some work for each partition, so with many of
+ * them it is taken seldom while nobody looks. Nothing is on the disk.
  */
 #include "control/daemon/watch.h"
 #include "control/base/clock.h"
@@ -20,6 +21,9 @@
 #define INTERVAL (500 * MILLISECOND)
 #define PER_PARTITION (2 * MILLISECOND) /* more: the nodes have to tell of each of them */
 #define INTERVAL_MAX (3000 * MILLISECOND)
+#define ATTENTION (10000 * MILLISECOND) /* somebody has looked within it; else: */
+#define UNATTENDED_PER_PARTITION (6 * MILLISECOND)
+#define UNATTENDED_MAX (25000 * MILLISECOND)
 #define PATIENCE (400 * MILLISECOND) /* for a node that neither answers nor refuses */
 
 struct ctl_watch {
@@ -31,8 +35,10 @@ struct ctl_watch {
 	pthread_mutex_t lock; /* over all that follows */
 	pthread_cond_t changed;
 	struct ctl_picture *newest;
-	uint64_t begun;	 /* number of the picture that was begun last */
-	uint64_t wanted; /* somebody waits for this one */
+	uint64_t begun;	  /* number of the picture that was begun last */
+	uint64_t wanted;  /* somebody waits for this one */
+	uint64_t overdue; /* those before it are too old to be shown */
+	qr_ns attended_until;
 	bool stop;
 };
 
@@ -109,7 +115,7 @@ static const struct ctl_picture *take_newest(struct ctl_watch *watch)
 	return watch->newest;
 }
 
-const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
+const struct ctl_picture *ctl_watch_peek(struct ctl_watch *watch)
 {
 	const struct ctl_picture *picture;
 
@@ -150,6 +156,7 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
 	uint64_t number;
 
 	(void)pthread_mutex_lock(&watch->lock);
+	watch->attended_until = ctl_clock_now() + ATTENTION;
 	number = watch->begun + 1;
 	if (watch->wanted < number)
 		watch->wanted = number;
@@ -159,15 +166,45 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
 	return picture;
 }
 
+/* Under the lock. From the beginning of one look to that of the next, unless somebody asks. */
+static qr_ns interval(const struct ctl_watch *watch, bool attended)
+{
+	qr_ns each = attended ? PER_PARTITION : UNATTENDED_PER_PARTITION;
+	qr_ns max = attended ? INTERVAL_MAX : UNATTENDED_MAX;
+	qr_ns wanted = INTERVAL + watch->newest->cluster->partition_count * each;
+
+	return wanted < max ? wanted : max;
+}
+
+const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
+{
+	const struct ctl_picture *picture;
+	qr_ns now = ctl_clock_now();
+
+	(void)pthread_mutex_lock(&watch->lock);
+	if (watch->attended_until < now) { /* the next picture is due sooner now, or at once */
+		(void)pthread_cond_broadcast(&watch->changed);
+		if (now > watch->newest->taken_ns + interval(watch, true) + PATIENCE)
+			watch->overdue = watch->newest->number + 1;
+	}
+	watch->attended_until = now + ATTENTION;
+	picture = await_picture(watch, watch->overdue, INTERVAL_MAX);
+	if (picture == NULL)
+		picture = take_newest(watch);
+	(void)pthread_mutex_unlock(&watch->lock);
+	return picture;
+}
+
 /* Until it is time for another one, or somebody wants it. False: the watch stops. */
-static bool wait_for_turn(struct ctl_watch *watch, qr_ns until, uint64_t *ret_number,
+static bool wait_for_turn(struct ctl_watch *watch, qr_ns last, uint64_t *ret_number,
 			  bool *ret_wanted)
 {
 	bool stop;
 
 	(void)pthread_mutex_lock(&watch->lock);
 	while (!watch->stop && watch->wanted <= watch->begun &&
-	       ctl_clock_await(&watch->changed, &watch->lock, until))
+	       ctl_clock_await(&watch->changed, &watch->lock,
+			       last + interval(watch, watch->attended_until > last)))
 		;
 	stop = watch->stop;
 	*ret_number = ++watch->begun;
@@ -189,26 +226,17 @@ static void show(struct ctl_watch *watch, struct ctl_picture *picture)
 		destroy_picture(last);
 }
 
-/* From the beginning of one look to that of the next, while nobody asks. Only the thread shows
- * pictures, so it may look at the newest without the lock. */
-static qr_ns interval(const struct ctl_watch *watch)
-{
-	qr_ns wanted = INTERVAL + watch->newest->cluster->partition_count * PER_PARTITION;
-
-	return wanted < INTERVAL_MAX ? wanted : INTERVAL_MAX;
-}
-
 static void *run(void *context)
 {
 	struct ctl_watch *watch = context;
-	qr_ns next = ctl_clock_now() + INTERVAL;
+	qr_ns last = ctl_clock_now();
 	uint64_t number;
 	bool wanted;
 
-	while (wait_for_turn(watch, next, &number, &wanted)) {
+	while (wait_for_turn(watch, last, &number, &wanted)) {
 		struct ctl_picture *picture;
 
-		next = ctl_clock_now() + interval(watch);
+		last = ctl_clock_now();
 		picture = take_picture(watch, number, wanted ? NULL : watch->newest);
 		if (picture != NULL)
 			show(watch, picture);

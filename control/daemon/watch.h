@@ -1,7 +1,7 @@
 /*
- * What the cluster looks like: a thread asks every core of every node, twice a second (every three
- * seconds where there are many partitions), and makes a picture of it that never changes
- * afterwards. Whoever looks takes the newest one and gives it back.
+ * What the cluster looks like: a thread asks every core of every node, and makes a picture of it
+ * that never changes afterwards. It does so twice a second; with thousands of partitions every
+ * three seconds, and every 25 while nobody takes a picture.
  */
 #ifndef CTL_DAEMON_WATCH_H
 #define CTL_DAEMON_WATCH_H
@@ -37,8 +37,13 @@ typedef void (*ctl_watch_more)(void *context, struct ctl_cluster *cluster);
 /** From the next picture on; NULL: none, and none is being called when this returns. Any thread. */
 void ctl_watch_add_logs(struct ctl_watch *watch, ctl_watch_more more, void *context);
 
-/** The newest picture; to ctl_watch_release. Any thread. */
+/**
+ * The newest picture; to ctl_watch_release. After a time in which nobody looked it may wait for a
+ * new one, so not under the ledger's lock. Any thread.
+ */
 const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch);
+/** Likewise, however old it is: for routine looks, which shall not keep the nodes busy. */
+const struct ctl_picture *ctl_watch_peek(struct ctl_watch *watch);
 void ctl_watch_release(struct ctl_watch *watch, const struct ctl_picture *picture);
 /**
  * The first picture that was begun after this call, which does not wait for its turn; NULL after

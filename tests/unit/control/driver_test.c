@@ -32,7 +32,7 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
 	return atomic_load(&stops) ? NULL : stage_picture();
 }
 
-const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
+const struct ctl_picture *ctl_watch_peek(struct ctl_watch *watch)
 {
 	return ctl_watch_next(watch, 0);
 }

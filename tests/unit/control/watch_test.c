@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define PATIENCE 60000000000ull
+#define TOO_OLD 3500000000ull /* to be shown */
 #define LOOKERS 4
 #define LOOKS 20
 
@@ -166,6 +167,40 @@ static void a_picture_is_as_old_as_its_beginning(void **state)
 	assert_true(taken_ns <= begun_ns);
 }
 
+static void add_many(void *context, struct ctl_cluster *cluster)
+{
+	(void)context;
+	for (qr_group group = 100; group < 4000; group++)
+		ctl_cluster_add(cluster, &(struct wire_partition){.group = group, .name = "many"});
+}
+
+static void many_partitions_are_looked_at_when_somebody_asks(void **state)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(watch);
+	uint64_t number;
+	qr_ns asked_ns;
+
+	(void)state;
+	ctl_watch_add_logs(watch, add_many, NULL);
+	while (picture->cluster->partition_count == 2) {
+		ctl_watch_release(watch, picture);
+		(void)poll(NULL, 0, 10);
+		picture = ctl_watch_peek(watch);
+	}
+	number = picture->number;
+	while (ctl_clock_now() < picture->taken_ns + TOO_OLD)
+		(void)poll(NULL, 0, 10);
+	ctl_watch_release(watch, picture);
+	picture = ctl_watch_peek(watch);
+	assert_int_equal(picture->number, number);
+	ctl_watch_release(watch, picture);
+
+	asked_ns = ctl_clock_now();
+	picture = ctl_watch_take(watch);
+	assert_true(picture->taken_ns >= asked_ns);
+	ctl_watch_release(watch, picture);
+}
+
 static void *look(void *context)
 {
 	(void)context;
@@ -218,6 +253,7 @@ int main(void)
 		TEST(nobody_waits_for_longer_than_asked),
 		TEST(logs_made_while_running_are_in_it),
 		TEST(a_picture_is_as_old_as_its_beginning),
+		TEST(many_partitions_are_looked_at_when_somebody_asks),
 		TEST(many_look_at_once),
 		TEST(a_node_that_is_away_is_told),
 	};
