@@ -32,22 +32,37 @@
 
 enum door { DOOR_OPEN, DOOR_SHUT, DOOR_UNKNOWN };
 
-/* What is to be had where the node's daemon listens. */
-static enum door knock(const struct dp_config *config, qr_node number)
+/* Where the node's daemon listens: it may have joined or moved. Port 0: not known. */
+static struct ctl_address door_of(const struct ctl_service *service, qr_node number)
 {
-	const struct dp_node_config *node = dp_config_node(config, number);
+	const struct dp_node_config *section = dp_config_node(service->config, number);
+	const struct ctl_state_node *node =
+		ctl_state_find_node(ctl_ledger_lock(service->ledger), number);
+	struct ctl_address door = {0};
+
+	if (node != NULL) {
+		door = node->control;
+	} else if (section != NULL) {
+		door = (struct ctl_address){section->control_ip, section->control_port};
+	}
+	ctl_ledger_unlock(service->ledger);
+	return door;
+}
+
+/* What is to be had where the node's daemon listens. */
+static enum door knock(const struct ctl_service *service, qr_node number)
+{
+	struct ctl_address door = door_of(service, number);
 	union qr_socket_address address;
 	socklen_t address_bytes;
 	struct pollfd wait = {.events = POLLOUT};
 	socklen_t size = sizeof(int);
 	int error = 0;
 
-	if (node == NULL)
+	if (door.port == 0)
 		return DOOR_UNKNOWN;
-	address_bytes = qr_address_to_socket(node->control_ip, node->control_port,
-					     qr_ip_family(node->control_ip), &address);
-	wait.fd = socket(qr_ip_family(node->control_ip), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
-			 0);
+	address_bytes = qr_address_to_socket(door.ip, door.port, qr_ip_family(door.ip), &address);
+	wait.fd = socket(qr_ip_family(door.ip), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (wait.fd < 0)
 		return DOOR_UNKNOWN; /* our trouble, not its */
 	if (connect(wait.fd, &address.any, address_bytes) != 0)
@@ -64,7 +79,7 @@ static enum door knock(const struct dp_config *config, qr_node number)
 static bool is_gone(const struct ctl_round *round, struct ctl_succession *succession,
 		    qr_node controller)
 {
-	enum door door = knock(round->service->config, controller);
+	enum door door = knock(round->service, controller);
 
 	succession->knocked = round->now;
 	if (door == DOOR_OPEN)
@@ -111,7 +126,7 @@ static qr_node first_with_daemon(const struct ctl_round *round, qr_nodes left, b
 		qr_node node = qr_nodes_take(&left);
 
 		if (node == round->service->node ||
-		    (!silent && knock(round->service->config, node) == DOOR_OPEN))
+		    (!silent && knock(round->service, node) == DOOR_OPEN))
 			return node;
 	}
 	return 0;

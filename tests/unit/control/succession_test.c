@@ -106,6 +106,20 @@ static void a_controller_that_died_is_replaced_within_seconds(void **state)
 	assert_int_equal(control->leader, 2);
 }
 
+static void a_controller_that_has_moved_is_looked_for_where_it_is(void **state)
+{
+	struct dp_node_config *section = &stage.config.nodes[0];
+
+	(void)state;
+	(void)stage_ask("node.move", "'node':1,'host':'127.0.0.1:7100','control':'127.0.0.1:%u'",
+			section->control_port);
+	section->control_port = stage.config.nodes[2].control_port; /* open all the time */
+	look(1, false);
+	shut_door(1);
+	look(3, true);
+	assert_int_equal(control->leader, 2);
+}
+
 static void who_has_no_daemon_is_passed_over(void **state)
 {
 	(void)state;
@@ -210,6 +224,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_controller_that_died_is_replaced_within_seconds),
+		TEST(a_controller_that_has_moved_is_looked_for_where_it_is),
 		TEST(who_has_no_daemon_is_passed_over),
 		TEST(who_is_drained_is_passed_over),
 		TEST(who_is_drained_is_better_than_nobody),
