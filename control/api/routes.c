@@ -49,9 +49,9 @@ const struct ctl_http_route ctl_api_routes[] = {
 	      ANSWERS(FILE(200, "Text format 0.0.4, or OpenMetrics 1.0 where that is accepted", "text/plain"),
 		      FILE(200, NULL, "application/openmetrics-text")))},
 
-	{CTL_HTTP_GET, "/v1/status", ctl_api_get_status, NULL, "fresh?",
+	{CTL_HTTP_GET, "/v1/status", ctl_api_get_status, NULL, "fresh? brief?",
 	 TEXT("getStatus", "cluster", "The whole cluster",
-	      ANSWERS(OBJECT(200, "As seen half a second ago at most", ctl_api_status)))},
+	      ANSWERS(OBJECT(200, "As seen a moment ago", ctl_api_status)))},
 	{CTL_HTTP_GET, "/v1/groups", ctl_api_get_groups, NULL, "fresh?",
 	 TEXT("getGroups", "cluster", "All groups", ANSWERS(OBJECT(200, "Groups", ctl_api_groups)))},
 	{CTL_HTTP_GET, "/v1/groups/{group}", ctl_api_get_group, NULL, "fresh?",

@@ -9,6 +9,8 @@
 #include "control/base/units.h"
 #include "control/cluster/status_json.h"
 
+#include <stdlib.h>
+
 #define DAEMON(X)                                                                                  \
 	X(NODE, node, "", node->node)                                                              \
 	X(TEXT, address, "Of its control daemon, HTTP",                                            \
@@ -18,8 +20,9 @@
 static const struct ctl_resource daemon_resource = CTL_RESOURCE("Daemon", DAEMON);
 
 /* Where the other daemons are, and whether the nodes they stand beside answer. */
-static json_t *daemons_json(const struct dp_config *config, const json_t *nodes)
+static json_t *daemons_json(const struct ctl_http_call *call, const json_t *nodes)
 {
+	struct dp_config *config = ctl_api_config_now(call);
 	json_t *daemons = json_array();
 
 	for (uint32_t i = 0; i < config->node_count; i++) {
@@ -28,6 +31,7 @@ static json_t *daemons_json(const struct dp_config *config, const json_t *nodes)
 
 		ctl_json_append(daemons, CTL_OBJECT(DAEMON));
 	}
+	free(config);
 	return daemons;
 }
 
@@ -40,12 +44,13 @@ static json_t *daemons_json(const struct dp_config *config, const json_t *nodes)
 	X(WHOLE, applied, "Next offset of the control log", health.applied)                        \
 	X(WHOLE, tail_known, "Its end, as last heard", health.end)                                 \
 	X(FLAG, balance, "Leaders are kept balanced", balances)                                    \
-	X(LIST, nodes, "", daemons_json(service->config, nodes), .of = &daemon_resource)
+	X(LIST, nodes, "", daemons_json(call, nodes), .of = &daemon_resource)
 static const struct ctl_resource control_resource = CTL_RESOURCE("Control", CONTROL);
 
-static json_t *control_json(const struct ctl_service *service, const struct ctl_picture *picture,
+static json_t *control_json(const struct ctl_http_call *call, const struct ctl_picture *picture,
 			    const json_t *nodes)
 {
+	const struct ctl_service *service = call->service;
 	const struct ctl_replica *leader = ctl_cluster_leader(picture->cluster, 0);
 	const struct ctl_state *state = ctl_ledger_lock(service->ledger);
 	bool balances = ctl_state_balances(state);
@@ -57,8 +62,7 @@ static json_t *control_json(const struct ctl_service *service, const struct ctl_
 }
 
 #define STATUS(X)                                                                                  \
-	X(OBJECT, control, "",                                                                     \
-	  control_json(call->service, picture, json_object_get(object, "nodes")),                  \
+	X(OBJECT, control, "", control_json(call, picture, json_object_get(object, "nodes")),      \
 	  .of = &control_resource)                                                                 \
 	X(WHOLE, taken_ms, "Since 1970", picture->taken_ms)
 const struct ctl_resource ctl_api_status =
@@ -72,14 +76,16 @@ void ctl_api_get_status(const struct ctl_http_call *call)
 
 	if (picture == NULL)
 		return;
-	object = ctl_status_json(picture->cluster, &picture->problems, &picture->warnings);
+	object = ctl_status_json(picture->cluster, &picture->problems, &picture->warnings,
+				 ctl_http_flag(call->request, "brief"));
 	STATUS(CTL_SET);
 	ctl_watch_release(call->service->watch, picture);
 	call->answer->json = object;
 }
 
 #define GROUPS(X)                                                                                  \
-	X(LIST, groups, "", ctl_status_groups_json(picture->cluster), .of = &ctl_status_group)
+	X(LIST, groups, "", ctl_status_groups_json(picture->cluster, false),                       \
+	  .of = &ctl_status_group)
 const struct ctl_resource ctl_api_groups = CTL_RESOURCE("GroupList", GROUPS);
 
 void ctl_api_get_groups(const struct ctl_http_call *call)
@@ -95,7 +101,6 @@ void ctl_api_get_groups(const struct ctl_http_call *call)
 void ctl_api_get_group(const struct ctl_http_call *call)
 {
 	const struct ctl_picture *picture;
-	json_t *groups;
 	uint64_t number;
 
 	if (!ctl_api_number(call, "group", UINT32_MAX, &number))
@@ -103,10 +108,11 @@ void ctl_api_get_group(const struct ctl_http_call *call)
 	picture = ctl_api_picture(call);
 	if (picture == NULL)
 		return;
-	groups = ctl_status_groups_json(picture->cluster);
+	if (ctl_cluster_partition(picture->cluster, (qr_group)number) != NULL ||
+	    ctl_cluster_next(picture->cluster, (qr_group)number, NULL) != NULL)
+		call->answer->json =
+			ctl_status_group_json(picture->cluster, (qr_group)number, false);
 	ctl_watch_release(call->service->watch, picture);
-	call->answer->json = json_incref(ctl_json_find(groups, "group", number));
-	json_decref(groups);
 	if (call->answer->json == NULL) {
 		ctl_http_problem(call->answer, 404, "no-such-group",
 				 "see which there are: GET /v1/groups", "there is no group %llu",

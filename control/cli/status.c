@@ -34,7 +34,7 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_o
 	ctl_health_warnings(cluster, &warnings);
 	result = problems.count == 0 ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 	if (options->json) {
-		json_t *object = ctl_status_json(cluster, &problems, &warnings);
+		json_t *object = ctl_status_json(cluster, &problems, &warnings, false);
 
 		ctl_rows_print_json(object, options);
 		json_decref(object);

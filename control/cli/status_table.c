@@ -166,23 +166,44 @@ static bool is_first(const struct ctl_cluster *cluster, uint32_t replica)
 	       cluster->replicas[replica - 1].group.group != cluster->replicas[replica].group.group;
 }
 
-/* The rows of a group. @return whether it has a leader, and all its replicas are well. */
-static bool add_group(json_t *rows, const struct ctl_cluster *cluster, qr_group group,
-		      const struct ctl_row_column *columns)
+/* Members that the leader knows of, and that do not answer. */
+static qr_nodes away_of(const struct ctl_cluster *cluster, const struct ctl_replica *leader)
+{
+	qr_nodes away;
+
+	if (leader == NULL)
+		return 0;
+	away = raft_configuration_members(&leader->group.configuration);
+	CTL_FOR_REPLICAS (replica, cluster, leader->group.group)
+		away &= ~qr_nodes_of(replica->node);
+	return away;
+}
+
+/* It has a leader, and all its replicas answer and are sound. */
+static bool is_well(const struct ctl_cluster *cluster, qr_group group)
 {
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
-	bool is_well = leader != NULL;
 
-	for (unsigned node = 1; node <= QR_NODE_MAX; node++) {
-		const struct ctl_replica *replica =
-			ctl_cluster_replica(cluster, group, (qr_node)node);
-
-		if (replica == NULL && (leader == NULL || !is_followed((qr_node)node, leader)))
-			continue;
-		is_well = is_well && replica != NULL && replica->group.condition == QR_OK;
-		add_row(rows, replica_row(cluster, group, (qr_node)node, replica), columns);
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (replica->group.condition != QR_OK)
+			return false;
 	}
-	return is_well;
+	return leader != NULL && away_of(cluster, leader) == 0;
+}
+
+static void add_group(json_t *rows, const struct ctl_cluster *cluster, qr_group group,
+		      const struct ctl_row_column *columns)
+{
+	qr_nodes nodes = away_of(cluster, ctl_cluster_leader(cluster, group));
+
+	CTL_FOR_REPLICAS (replica, cluster, group)
+		nodes |= qr_nodes_of(replica->node);
+	while (nodes != 0) {
+		qr_node node = qr_nodes_take(&nodes);
+		const struct ctl_replica *replica = ctl_cluster_replica(cluster, group, node);
+
+		add_row(rows, replica_row(cluster, group, node, replica), columns);
+	}
 }
 
 /* Of many groups those that need somebody's attention. */
@@ -209,16 +230,15 @@ static void print_groups(const struct ctl_cluster *cluster, FILE *stream, unsign
 	for (uint32_t i = 0; i < cluster->replica_count; i++)
 		count += is_first(cluster, i);
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		json_t *of_group = json_array();
+		qr_group group = cluster->replicas[i].group.group;
 
-		if (is_first(cluster, i) &&
-		    add_group(of_group, cluster, cluster->replicas[i].group.group, columns) &&
-		    count > GROUPS_SHOWN) {
+		if (!is_first(cluster, i))
+			continue;
+		if (count > GROUPS_SHOWN && is_well(cluster, group)) {
 			hidden++;
 		} else {
-			(void)json_array_extend(rows, of_group);
+			add_group(rows, cluster, group, columns);
 		}
-		json_decref(of_group);
 	}
 	(void)print_more(columns, rows, stream, cells);
 	if (hidden != 0) {

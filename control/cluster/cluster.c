@@ -267,11 +267,13 @@ static enum ctl_exit inquire(struct inquiry *inquiry, qr_ns timeout)
 static enum ctl_exit describe_again(struct ctl_cluster *cluster, qr_ns timeout)
 {
 	struct inquiry *inquiry = ctl_heap_take(1, sizeof(*inquiry));
-	qr_nodes nodes = cluster->is_described ? ~(qr_nodes)1 : hosts_of_unknown(cluster);
+	bool replaces = cluster->is_described && !cluster->is_just_described;
+	qr_nodes nodes = replaces ? ~(qr_nodes)1 : hosts_of_unknown(cluster);
 	enum ctl_exit result;
 
 	inquiry->cluster = cluster;
-	inquiry->replaces = cluster->is_described;
+	inquiry->replaces = replaces;
+	cluster->is_just_described = false;
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		if (qr_nodes_has(nodes, cluster->members[i].endpoint.node))
 			add_ask(inquiry, &cluster->members[i].endpoint);
@@ -306,7 +308,7 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	for (uint32_t i = 0; i < target->node_count; i++)
 		add_ask(inquiry, &target->nodes[i]);
 	result = inquire(inquiry, target->discovered ? timeout / 2 : timeout);
-	cluster->is_described = inquiry->is_told;
+	cluster->is_described = cluster->is_just_described = inquiry->is_told;
 	if (result == CTL_EXIT_OK && !inquiry->is_told && !target->discovered) {
 		result = CTL_EXIT_UNHEALTHY;
 		if (!is_complained(inquiry)) {
@@ -320,19 +322,30 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	return result;
 }
 
-/** What the replicas of a picture say of their health, until they are all there. */
+/** What one core is asked: for its replicas, and then for their health. */
 struct asking {
 	struct ctl_cluster *cluster;
-	uint32_t judged_count;
-	struct ctl_replica *judged; /* without `group`, but for its number */
+	uint32_t count;
+	uint32_t *places; /* of those that it has told of, in the cluster's list */
+	uint32_t next;	  /* of these: health comes in the same order, unless logs came or went */
 };
+
+static struct ctl_replica *find_told(struct asking *asking, qr_group group)
+{
+	for (uint32_t tried = 0; tried < asking->count; tried++) {
+		uint32_t place = asking->places[asking->next++ % asking->count];
+
+		if (asking->cluster->replicas[place].group.group == group)
+			return &asking->cluster->replicas[place];
+	}
+	return NULL;
+}
 
 /* A node that does not know the question answers it as a STATUS without groups. */
 static void take_health(struct ctl_ask *ask, struct ctl_member *member,
 			const struct wire_status_reply *status)
 {
 	const struct wire_health *health = &status->health;
-	struct asking *asking = ask->context;
 
 	if (!status->is_health) {
 		ask->done = true;
@@ -340,17 +353,29 @@ static void take_health(struct ctl_ask *ask, struct ctl_member *member,
 	}
 	member->has_health = true;
 	member->health = *health;
-	asking->judged = ctl_heap_resize(asking->judged, asking->judged_count + health->group_count,
-					 sizeof(*asking->judged));
 	for (uint32_t i = 0; i < health->group_count; i++) {
-		asking->judged[asking->judged_count++] = (struct ctl_replica){
-			.node = status->node,
-			.group.group = health->groups[i].group,
-			.health = health->groups[i],
-		};
+		struct ctl_replica *replica = find_told(ask->context, health->groups[i].group);
+
+		if (replica != NULL) {
+			replica->has_health = true;
+			replica->health = health->groups[i];
+		}
 	}
 	ask->first += health->group_count;
 	ask->done = ask->first - WIRE_HEALTH_FIRST >= status->total || health->group_count == 0;
+}
+
+/* Room for all that the partitions let expect, at once: there may be megabytes to move. */
+static uint32_t add_replica(struct ctl_cluster *cluster)
+{
+	if (cluster->replica_count >= cluster->replica_room) {
+		cluster->replica_room = 2 * cluster->replica_count + 1;
+		for (uint32_t i = 0; i < cluster->partition_count; i++)
+			cluster->replica_room += qr_nodes_count(cluster->partitions[i].replicas);
+		cluster->replicas = ctl_heap_resize(cluster->replicas, cluster->replica_room,
+						    sizeof(*cluster->replicas));
+	}
+	return cluster->replica_count++;
 }
 
 static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
@@ -372,14 +397,13 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 	core = &member->cores[ask->port - member->endpoint.port];
 	core->answered = true;
 	core->status = *status;
-	cluster->replicas =
-		ctl_heap_resize(cluster->replicas, cluster->replica_count + status->group_count,
-				sizeof(*cluster->replicas));
+	asking->places = ctl_heap_resize(asking->places, asking->count + status->group_count,
+					 sizeof(*asking->places));
 	for (uint32_t i = 0; i < status->group_count; i++) {
-		cluster->replicas[cluster->replica_count++] = (struct ctl_replica){
-			.node = status->node,
-			.group = status->groups[i],
-		};
+		uint32_t place = asking->places[asking->count++] = add_replica(cluster);
+
+		cluster->replicas[place] =
+			(struct ctl_replica){.node = status->node, .group = status->groups[i]};
 	}
 	ask->first += status->group_count;
 	if (ask->first >= status->total || status->group_count == 0)
@@ -394,29 +418,6 @@ static int by_group_and_node(const void *left, const void *right)
 	if (a->group.group != b->group.group)
 		return a->group.group < b->group.group ? -1 : 1;
 	return (a->node > b->node) - (a->node < b->node);
-}
-
-/** Both in order: each judgement finds its replica, unless the answer with that was lost. */
-static void join_health(struct asking *asking)
-{
-	struct ctl_cluster *cluster = asking->cluster;
-	uint32_t next = 0;
-
-	if (asking->judged_count == 0 || cluster->replica_count == 0)
-		return;
-	qsort(asking->judged, asking->judged_count, sizeof(*asking->judged), by_group_and_node);
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		struct ctl_replica *replica = &cluster->replicas[i];
-
-		while (next < asking->judged_count &&
-		       by_group_and_node(&asking->judged[next], replica) < 0)
-			next++;
-		if (next == asking->judged_count ||
-		    by_group_and_node(&asking->judged[next], replica) != 0)
-			continue;
-		replica->has_health = true;
-		replica->health = asking->judged[next].health;
-	}
 }
 
 static void forget(struct ctl_cluster *cluster)
@@ -436,7 +437,7 @@ static void forget(struct ctl_cluster *cluster)
 enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 {
 	struct ctl_ask asks[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
-	struct asking asking = {.cluster = cluster};
+	struct asking askings[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
 	size_t ask_count = 0;
 	enum qr_error error;
 
@@ -445,13 +446,15 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 		const struct wire_endpoint *endpoint = &cluster->members[i].endpoint;
 
 		for (uint8_t core = 0; core < endpoint->cores; core++) {
-			asks[ask_count++] = (struct ctl_ask){
+			askings[ask_count] = (struct asking){.cluster = cluster};
+			asks[ask_count] = (struct ctl_ask){
 				.ip = endpoint->ip,
 				.port = (uint16_t)(endpoint->port + core),
 				.node = endpoint->node,
 				.type = WIRE_STATUS,
-				.context = &asking,
+				.context = &askings[ask_count],
 			};
+			ask_count++;
 		}
 	}
 	error = ctl_query(cluster->name, asks, ask_count, timeout, take_status);
@@ -461,7 +464,8 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 
 		for (uint8_t core = 0; core < member->endpoint.cores; core++) {
 			member->cores[core].refused = asks[ask_count].refused;
-			member->cores[core].strange = asks[ask_count++].strange;
+			member->cores[core].strange = asks[ask_count].strange;
+			free(askings[ask_count++].places);
 		}
 	}
 	if (cluster->replica_count != 0) {
@@ -469,8 +473,6 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 		      by_group_and_node);
 	}
 	cluster->in_order = true;
-	join_health(&asking);
-	free(asking.judged);
 	if (error != QR_OK)
 		return CTL_EXIT_FAILED;
 	return describe_again(cluster, timeout);
@@ -536,7 +538,7 @@ bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name)
 	return found;
 }
 
-uint32_t ctl_cluster_first(const struct ctl_cluster *cluster, qr_group group)
+static uint32_t first_replica(const struct ctl_cluster *cluster, qr_group group)
 {
 	uint32_t low = 0;
 	uint32_t high = cluster->in_order ? cluster->replica_count : 0;
@@ -554,10 +556,13 @@ uint32_t ctl_cluster_first(const struct ctl_cluster *cluster, qr_group group)
 }
 
 const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr_group group,
-					   uint32_t *at)
+					   const struct ctl_replica *after)
 {
-	while (*at < cluster->replica_count) {
-		const struct ctl_replica *replica = &cluster->replicas[(*at)++];
+	uint32_t at = after != NULL ? (uint32_t)(after - cluster->replicas) + 1
+				    : first_replica(cluster, group);
+
+	while (at < cluster->replica_count) {
+		const struct ctl_replica *replica = &cluster->replicas[at++];
 
 		if (replica->group.group == group)
 			return replica;
@@ -570,11 +575,7 @@ const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr
 const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster, qr_group group,
 					      qr_node node)
 {
-	const struct ctl_replica *replica;
-	uint32_t at;
-
-	at = ctl_cluster_first(cluster, group);
-	while ((replica = ctl_cluster_next(cluster, group, &at)) != NULL) {
+	CTL_FOR_REPLICAS (replica, cluster, group) {
 		if (replica->node == node)
 			return replica;
 	}
@@ -584,20 +585,16 @@ const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster,
 const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, qr_group group)
 {
 	const struct ctl_replica *leader = NULL;
-	const struct ctl_replica *replica;
 	qr_nodes followers = 0;
-	uint32_t at;
 
-	at = ctl_cluster_first(cluster, group);
-	while ((replica = ctl_cluster_next(cluster, group, &at)) != NULL) {
+	CTL_FOR_REPLICAS (replica, cluster, group) {
 		if (replica->group.role == CTL_ROLE_LEADER &&
 		    (leader == NULL || replica->group.term > leader->group.term))
 			leader = replica;
 	}
 	if (leader == NULL)
 		return NULL;
-	at = ctl_cluster_first(cluster, group);
-	while ((replica = ctl_cluster_next(cluster, group, &at)) != NULL) {
+	CTL_FOR_REPLICAS (replica, cluster, group) {
 		if (replica->group.term == leader->group.term &&
 		    replica->group.leader == leader->node)
 			followers |= qr_nodes_of(replica->node);
@@ -622,13 +619,10 @@ const struct raft_configuration *ctl_cluster_members(const struct ctl_cluster *c
 						     qr_group group)
 {
 	const struct ctl_replica *best = ctl_cluster_leader(cluster, group);
-	const struct ctl_replica *replica;
-	uint32_t at;
 
 	if (best != NULL)
 		return &best->group.configuration;
-	at = ctl_cluster_first(cluster, group);
-	while ((replica = ctl_cluster_next(cluster, group, &at)) != NULL) {
+	CTL_FOR_REPLICAS (replica, cluster, group) {
 		if (replica->group.configuration.voters == 0)
 			continue;
 		if (best == NULL || replica->group.term > best->group.term ||

@@ -42,8 +42,10 @@ struct ctl_cluster {
 	struct ctl_member members[CTL_TARGET_NODES_MAX];
 	uint32_t partition_count;
 	struct wire_partition *partitions; /* ascending by group */
-	bool is_described;		   /* by a node: it is asked again at each look */
+	bool is_described;		   /* by a node: it is asked again at each look, */
+	bool is_just_described;		   /* but for the first one */
 	uint32_t replica_count;
+	uint32_t replica_room;
 	struct ctl_replica *replicas; /* by partition, then by node, once asked: */
 	bool in_order;
 };
@@ -77,14 +79,13 @@ const struct wire_partition *ctl_cluster_partition(const struct ctl_cluster *clu
 						   qr_group group);
 /** Whether there is such a log; if not that has been told, with the nearest name. */
 bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name);
-/**
- * From where on the group's replicas are found, for ctl_cluster_next: they lie side by side once
- * the nodes have been asked, and there may be thousands of others.
- */
-uint32_t ctl_cluster_first(const struct ctl_cluster *cluster, qr_group group);
-/** The next replica of the group from `at` on; NULL: none. */
+/** For each replica of the group. They lie side by side, and there may be thousands of others. */
+#define CTL_FOR_REPLICAS(replica, cluster, group)                                                  \
+	for (const struct ctl_replica *replica = ctl_cluster_next((cluster), (group), NULL);       \
+	     (replica) != NULL; (replica) = ctl_cluster_next((cluster), (group), (replica)))
+/** @param after  NULL: the first. @return NULL: there is no more. */
 const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr_group group,
-					   uint32_t *at);
+					   const struct ctl_replica *after);
 /** A group on a node, or NULL. */
 const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster, qr_group group,
 					      qr_node node);
@@ -103,6 +104,7 @@ uint64_t ctl_cluster_lag(const struct ctl_replica *leader, qr_node node);
 /** What a replica is, in a word: its role in consensus, or learner, or on standby. */
 const char *ctl_cluster_role(const struct ctl_cluster *cluster, const struct ctl_replica *replica);
 
+#define CTL_ROLE_FOLLOWER 0
 #define CTL_ROLE_LEADER 3
 
 #endif

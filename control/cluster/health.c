@@ -187,10 +187,8 @@ static qr_nodes awaited_founders(const struct ctl_cluster *cluster, qr_group gro
 {
 	qr_nodes nodes = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
-
-		if (replica->group.group == group && is_founding(replica))
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (is_founding(replica))
 			nodes |= replica->health.waits_for;
 	}
 	return nodes;
@@ -254,10 +252,8 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 
 	if (awaited == 0)
 		return false;
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		if (cluster->replicas[i].group.group == partition->group)
-			awaited &= ~qr_nodes_of(cluster->replicas[i].node);
-	}
+	CTL_FOR_REPLICAS (replica, cluster, partition->group)
+		awaited &= ~qr_nodes_of(replica->node);
 	if (awaited == 0) {
 		find(findings, "%s/%u is new: its nodes are finding each other; ask again",
 		     partition->name, partition->partition);
@@ -275,11 +271,8 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 /* A node cannot open it: find_conditions() says why. */
 static bool is_refused(const struct ctl_cluster *cluster, qr_group group)
 {
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct wire_status_group *replica = &cluster->replicas[i].group;
-
-		if (replica->group == group && replica->condition != QR_OK &&
-		    replica->condition != QR_BUSY)
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (replica->group.condition != QR_OK && replica->group.condition != QR_BUSY)
 			return true;
 	}
 	return false;
@@ -298,16 +291,13 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 		qr_nodes lost = 0;
 		unsigned voters;
 		unsigned able;
-		const struct ctl_replica *replica;
 		bool keeps = false;
-		uint32_t at;
 
 		if (ctl_cluster_leader(cluster, partition->group) != NULL ||
 		    find_lone_founder(cluster, partition, findings) ||
 		    find_founding(cluster, partition, findings))
 			continue;
-		at = ctl_cluster_first(cluster, partition->group);
-		while ((replica = ctl_cluster_next(cluster, partition->group, &at)) != NULL) {
+		CTL_FOR_REPLICAS (replica, cluster, partition->group) {
 			present |= qr_nodes_of(replica->node);
 			if (replica->group.role != WIRE_ROLE_NON_VOTER)
 				continue;

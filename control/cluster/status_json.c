@@ -202,44 +202,84 @@ static json_t *followers_array(const struct ctl_replica *leader)
 	X(NODE, leader, "Null: none", leader != NULL ? leader->node : 0, .none = true)             \
 	X(LIST, replicas, "", replicas, .of = &replica_resource)                                   \
 	X(LIST, followers, "Members as the leader knows them, also those that do not answer",      \
-	  followers_array(leader), .of = &follower_resource)
-#define GROUP(X) NUMBER(X) PARTITION(X) REPLICAS(X)
+	  steady ? json_array() : followers_array(leader), .of = &follower_resource)
+#define STEADY(X)                                                                                  \
+	X(WHOLE, term, "In a brief answer only, in place of replicas and followers",               \
+	  leader->group.term, .optional = true)                                                    \
+	X(WHOLE, end, "Likewise: one past the last committed record", leader->group.end,           \
+	  .optional = true)                                                                        \
+	X(WHOLE, log_bytes, "Likewise", leader->group.log_bytes, .optional = true)
+#define GROUP(X) NUMBER(X) PARTITION(X) REPLICAS(X) STEADY(X)
 const struct ctl_resource ctl_status_group = CTL_RESOURCE(
 	"Group", GROUP, .about = "A consensus group: a partition of a log, or the control log");
 
-static json_t *group_object(const struct ctl_cluster *cluster, qr_group group)
+/* Nothing is to be said of it but who leads. */
+static bool is_plain(const struct ctl_replica *replica, const struct ctl_replica *leader)
+{
+	const struct wire_health_peer *follower = ctl_cluster_follower(leader, replica->node);
+
+	return replica->group.condition == QR_OK && replica->has_health &&
+	       replica->health.stage == WIRE_HEALTH_NORMAL && replica->health.diverged == 0 &&
+	       (replica == leader ||
+		(replica->group.role == CTL_ROLE_FOLLOWER && follower != NULL &&
+		 follower->follows && follower->lag_bytes == 0));
+}
+
+/* Its nodes are its voters, all of them answer, and none lacks anything. */
+static bool is_steady(const struct ctl_cluster *cluster, const struct wire_partition *partition,
+		      const struct ctl_replica *leader)
+{
+	qr_nodes plain = 0;
+
+	if (partition == NULL || leader == NULL)
+		return false;
+	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
+		if (!is_plain(replica, leader))
+			return false;
+		plain |= qr_nodes_of(replica->node);
+	}
+	return plain == partition->replicas &&
+	       raft_configuration_equal(&leader->group.configuration,
+					&(struct raft_configuration){.voters = plain});
+}
+
+json_t *ctl_status_group_json(const struct ctl_cluster *cluster, qr_group group, bool brief)
 {
 	const struct wire_partition *partition = ctl_cluster_partition(cluster, group);
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
+	bool steady = brief && is_steady(cluster, partition, leader);
 	json_t *object = json_object();
 	json_t *replicas = json_array();
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		if (cluster->replicas[i].group.group == group) {
-			ctl_json_append(replicas,
-					ctl_status_replica_json(cluster, &cluster->replicas[i]));
-		}
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (!steady)
+			ctl_json_append(replicas, ctl_status_replica_json(cluster, replica));
 	}
 	NUMBER(CTL_SET);
 	if (partition != NULL) {
 		PARTITION(CTL_SET);
 	}
 	REPLICAS(CTL_SET);
+	if (steady) {
+		STEADY(CTL_SET);
+	}
 	return object;
 }
 
-json_t *ctl_status_groups_json(const struct ctl_cluster *cluster)
+json_t *ctl_status_groups_json(const struct ctl_cluster *cluster, bool brief)
 {
 	json_t *array = json_array();
 
-	for (uint32_t i = 0; i < cluster->partition_count; i++)
-		ctl_json_append(array, group_object(cluster, cluster->partitions[i].group));
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		ctl_json_append(
+			array, ctl_status_group_json(cluster, cluster->partitions[i].group, brief));
+	}
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		qr_group group = cluster->replicas[i].group.group;
 
 		if (ctl_cluster_partition(cluster, group) == NULL &&
 		    (i == 0 || cluster->replicas[i - 1].group.group != group))
-			ctl_json_append(array, group_object(cluster, group));
+			ctl_json_append(array, ctl_status_group_json(cluster, group, brief));
 	}
 	return array;
 }
@@ -268,12 +308,12 @@ static json_t *texts_array(const struct ctl_findings *findings)
 	X(LIST, problems, "Each names the cause and the next step", texts_array(problems))         \
 	X(LIST, warnings, "", texts_array(warnings))                                               \
 	X(LIST, nodes, "", ctl_status_nodes_json(cluster), .of = &ctl_status_node)                 \
-	X(LIST, groups, "", ctl_status_groups_json(cluster), .of = &ctl_status_group)
+	X(LIST, groups, "", ctl_status_groups_json(cluster, brief), .of = &ctl_status_group)
 const struct ctl_resource ctl_status_cluster =
 	CTL_RESOURCE("ClusterStatus", STATUS, .about = "What 'quorate status -o json' prints");
 
 json_t *ctl_status_json(const struct ctl_cluster *cluster, const struct ctl_findings *problems,
-			const struct ctl_findings *warnings)
+			const struct ctl_findings *warnings, bool brief)
 {
 	return CTL_OBJECT(STATUS);
 }

@@ -15,12 +15,16 @@ extern const struct ctl_resource ctl_status_node;
 extern const struct ctl_resource ctl_status_group;
 extern const char *const ctl_status_node_states[];
 
-/** A new reference. */
+/**
+ * A new reference.
+ * @param brief  groups in which all is well come without their replicas.
+ */
 json_t *ctl_status_json(const struct ctl_cluster *cluster, const struct ctl_findings *problems,
-			const struct ctl_findings *warnings);
+			const struct ctl_findings *warnings, bool brief);
 /** Its nodes and its groups, as they are in there. */
 json_t *ctl_status_nodes_json(const struct ctl_cluster *cluster);
-json_t *ctl_status_groups_json(const struct ctl_cluster *cluster);
+json_t *ctl_status_group_json(const struct ctl_cluster *cluster, qr_group group, bool brief);
+json_t *ctl_status_groups_json(const struct ctl_cluster *cluster, bool brief);
 /** A group on a node, likewise. */
 json_t *ctl_status_replica_json(const struct ctl_cluster *cluster,
 				const struct ctl_replica *replica);

@@ -165,10 +165,8 @@ static qr_nodes sound_hosts(const struct ctl_cluster *cluster, qr_group group)
 {
 	qr_nodes sound = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
-
-		if (replica->group.group == group && replica->group.condition == QR_OK)
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (replica->group.condition == QR_OK)
 			sound |= qr_nodes_of(replica->node);
 	}
 	return sound;

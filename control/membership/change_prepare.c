@@ -230,11 +230,10 @@ char *ctl_member_change_ignorance(const struct ctl_member_changes *change,
 	char *who;
 	char *text;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
+	CTL_FOR_REPLICAS (replica, cluster, view->group) {
 		qr_nodes known = qr_nodes_of(replica->node);
 
-		if (replica->group.group != view->group || replica->group.condition != QR_OK ||
+		if (replica->group.condition != QR_OK ||
 		    replica->group.peer_count >= WIRE_STATUS_PEERS ||
 		    !qr_nodes_has(view->members.configuration.voters, replica->node))
 			continue;

@@ -279,11 +279,8 @@ char *ctl_member_report_unknown(const struct ctl_cluster *cluster,
 {
 	qr_nodes standby = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
-
-		if (replica->group.group == view->group &&
-		    strcmp(ctl_cluster_role(cluster, replica), "standby") == 0)
+	CTL_FOR_REPLICAS (replica, cluster, view->group) {
+		if (strcmp(ctl_cluster_role(cluster, replica), "standby") == 0)
 			standby |= qr_nodes_of(replica->node);
 	}
 	if (view->present == 0) {

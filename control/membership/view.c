@@ -64,10 +64,7 @@ static void take_members(struct ctl_ask *ask, const struct ctl_answer *answer)
 
 static void find_leader(const struct ctl_cluster *cluster, struct ctl_member_view *view)
 {
-	uint32_t at = ctl_cluster_first(cluster, view->group);
-	const struct ctl_replica *replica;
-
-	while ((replica = ctl_cluster_next(cluster, view->group, &at)) != NULL) {
+	CTL_FOR_REPLICAS (replica, cluster, view->group) {
 		if (replica->group.role == CTL_ROLE_LEADER &&
 		    (view->leader == NULL || replica->group.term > view->leader->group.term))
 			view->leader = replica;
@@ -99,10 +96,8 @@ static bool is_heard(const struct ctl_member_view *view, const struct ctl_replic
 static void find_up(const struct ctl_cluster *cluster, struct ctl_member_view *view)
 {
 	qr_nodes members = raft_configuration_members(&view->members.configuration);
-	uint32_t at = ctl_cluster_first(cluster, view->group);
-	const struct ctl_replica *replica;
 
-	while ((replica = ctl_cluster_next(cluster, view->group, &at)) != NULL) {
+	CTL_FOR_REPLICAS (replica, cluster, view->group) {
 		view->present |= qr_nodes_of(replica->node);
 		/* One that comes back as a member gets its vote again by being filled. */
 		if (replica->group.condition != QR_OK ||
@@ -183,12 +178,10 @@ static enum ctl_exit ask_members(const struct ctl_cluster *cluster, qr_ns timeou
 
 	for (uint32_t i = 0; i < views->count; i++) {
 		struct ctl_member_view *view = &views->views[i];
-		uint32_t at = ctl_cluster_first(cluster, view->group);
-		const struct ctl_replica *replica;
 
 		if (take_from(views->before, view))
 			continue;
-		while ((replica = ctl_cluster_next(cluster, view->group, &at)) != NULL) {
+		CTL_FOR_REPLICAS (replica, cluster, view->group) {
 			if ((view->leader != NULL && view->leader != replica) ||
 			    !ctl_member_view_address(cluster, view->group, replica->node,
 						     &asks[ask_count]))

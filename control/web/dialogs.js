@@ -58,8 +58,9 @@ const pathOf = name => `/v1/logs/${encodeURIComponent(name)}`;
 function alterForm(log) {
 	return {
 		title: `Settings of ${log.log}`,
-		fields: () => [retentionFields(log), h('button', {type: 'button', class: 'danger', 'data-do': 'delete-log',
-								  'data-log': log.log}, 'Delete this log…')],
+		fields: () => [retentionFields(log),
+			       log.managed && h('button', {type: 'button', class: 'danger', 'data-do': 'delete-log',
+							   'data-log': log.log}, 'Delete this log…')],
 		request: values => ({method: 'PATCH', path: pathOf(log.log), body: retentionOf(values)}),
 		verb: () => 'Save',
 	};

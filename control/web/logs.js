@@ -102,7 +102,7 @@ function foldOf(siblings, view, open) {
 		places: view.status.nodes.map(node => ({node: node.node, ...placesOf(siblings, node)})),
 		rate: count(view.pace.total(siblings)?.records ?? 0),
 		bytes: bytes(siblings.reduce((sum, p) => sum + p.log_bytes, 0)),
-		changes: Boolean(log), managed: log?.managed,
+		changes: Boolean(log),
 	};
 }
 
@@ -121,17 +121,17 @@ function rowOf(partition, view, {siblings, folds}) {
 		quorum: quorumOf(partition), term: whole(partition.term),
 		places: view.status.nodes.map(node => ({node: node.node, ...placeOf(partition, node)})),
 		rate: rate ? count(rate.records) : '–', bytes: bytes(partition.log_bytes),
-		changes: Boolean(log) && first && !own, managed: log?.managed,
+		changes: Boolean(log) && first && !own,
 	};
 }
 
 /* ---- as elements ---- */
 
-function buttons({log, managed}) {
+function buttons({log}) {
 	return [h('button', {type: 'button', 'data-do': 'members', 'data-log': log,
 			     'aria-label': `Change members of ${log}`}, 'Members…'),
-		managed && h('button', {type: 'button', 'data-do': 'alter-log', 'data-log': log,
-					'aria-label': `Settings of ${log}`}, 'Settings…')];
+		h('button', {type: 'button', 'data-do': 'alter-log', 'data-log': log,
+			     'aria-label': `Settings of ${log}`}, 'Settings…')];
 }
 
 function placeCell({node, style, word, remark}) {

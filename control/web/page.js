@@ -52,7 +52,7 @@ async function controlChecks({control, problems}) {
 
 async function ask() {
 	const [status, {logs}, {nodes}, {operations}, own] = await Promise.all([
-		get('/v1/status'), orElse(get('/v1/logs'), view), orElse(get('/v1/nodes'), view),
+		get('/v1/status?brief=1'), orElse(get('/v1/logs'), view), orElse(get('/v1/nodes'), view),
 		orElse(get('/v1/operations'), view),
 		view.status?.control.exists && orElse(get('/v1/logs/_control/members').then(ownLog),
 						      view.logs.find(log => isOwn(log.log)))]);

@@ -12,6 +12,14 @@ export const isOwn = log => log.startsWith('_');
 const counts = replica => replica !== undefined && replica.condition === 'OK' && replica.role !== 'non-voter' &&
 	replica.follows !== false;
 
+/* A brief answer leaves out the replicas of a group in which all is well. */
+function withReplicas(group) {
+	const {nodes, leader, term, end, log_bytes} = group;
+
+	return term === undefined ? group : {...group, replicas: nodes.map(node => ({
+		node, role: node === leader ? 'leader' : 'follower', condition: 'OK', term, end, log_bytes}))};
+}
+
 /** The partitions of a status, with their members from /v1/logs where that knows them; own ones last. */
 export function partitionsOf(status, logs) {
 	const members = new Map();
@@ -20,7 +28,7 @@ export function partitionsOf(status, logs) {
 		for (const partition of log.partitions)
 			members.set(partition.group, partition.members);
 	}
-	return status.groups.map(group => {
+	return status.groups.map(withReplicas).map(group => {
 		const replicas = new Map(group.replicas.map(replica => [replica.node, replica]));
 		const known = members.get(group.group);
 		const voters = known?.voters ??

@@ -116,7 +116,8 @@ static void print(const struct ctl_cluster *cluster, uint8_t cells)
 			fprintf(stream, "%s\n", warnings.texts[i]);
 		ctl_status_table_print(cluster, stream, cells);
 	} else {
-		object = ctl_status_json(cluster, &problems, &warnings);
+		object = ctl_status_json(cluster, &problems, &warnings,
+					 cluster->replica_count % 2 != 0);
 		closed = json_dumpf(object, stream, JSON_COMPACT);
 		QR_ASSERT(closed == 0);
 		json_decref(object);

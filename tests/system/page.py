@@ -481,15 +481,18 @@ def real_logs(on):
     with real_cluster(browser) as nodes:
         browser.click("[data-do=make-log]")
         browser.press(*"orders", "enter")
-        browser.wait("/leads/.test(document.querySelector('[data-do=alter-log]')?.closest('tr').innerText)",
+        browser.wait("/leads/.test(document.querySelector('[data-do=alter-log][data-log=orders]')?.closest('tr').innerText)",
                      "a leader of it")
         browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
         nodes.quorate("append", "orders", input=b"one\ntwo\n")
         equal(nodes.quorate("read", "orders").stdout, b"one\ntwo\n", "what was read")
-        browser.click("[data-do=alter-log]")
+        browser.click("[data-do=alter-log][data-log=orders]")
         browser.click("[data-do=delete-log]")
         browser.press(*"orders", "enter")
-        browser.wait("document.querySelector('[data-do=alter-log]') === null", "the log gone")
+        browser.wait("document.querySelector('[data-do=alter-log][data-log=orders]') === null", "the log gone")
+        browser.click("[data-do=alter-log][data-log=demo]")
+        browser.wait("document.querySelector('#dialog').open", "the settings of a log of the configuration")
+        browser.wait("document.querySelector('[data-do=delete-log]') === null", "no way to delete that one")
 
 
 if __name__ == "__main__":

@@ -493,7 +493,7 @@ static void tables_fit_eighty_columns(void **state)
 static void json_has_what_the_tables_have(void **state)
 {
 	struct ctl_findings none = {0};
-	json_t *object = ctl_status_json(&cluster, &none, &none);
+	json_t *object = ctl_status_json(&cluster, &none, &none, false);
 	json_t *group = json_array_get(json_object_get(object, "groups"), 0);
 	json_t *node = json_array_get(json_object_get(object, "nodes"), 1);
 	double p99 = 0;
@@ -509,10 +509,54 @@ static void json_has_what_the_tables_have(void **state)
 	json_decref(object);
 }
 
+/* Of the only group, in a brief status. */
+static size_t replicas_in_brief(void)
+{
+	json_t *group = ctl_status_group_json(&cluster, 1, true);
+	size_t count = json_array_size(json_object_get(group, "replicas"));
+
+	assert_int_equal(json_integer_value(json_object_get(group, "end")),
+			 count == 0 ? 98765432 : 0);
+	json_decref(group);
+	return count;
+}
+
+static void a_brief_status_leaves_out_only_what_is_well(void **state)
+{
+	struct wire_health_group *leader = &replicas[1].health;
+
+	(void)state;
+	assert_int_equal(replicas_in_brief(), NODES); /* nodes that do not tell their health */
+	for (unsigned i = 0; i < NODES; i++)
+		replicas[i].has_health = true;
+	*leader = (struct wire_health_group){
+		.peer_count = 2,
+		.peers = {{.node = 1, .follows = true}, {.node = 3, .follows = true}}};
+	assert_int_equal(replicas_in_brief(), 0);
+
+	leader->peers[0].lag_bytes = 4096;
+	assert_int_equal(replicas_in_brief(), NODES);
+	leader->peers[0] = (struct wire_health_peer){.node = 1, .follows = false};
+	assert_int_equal(replicas_in_brief(), NODES);
+	leader->peers[0].follows = true;
+	replicas[0].group.condition = QR_NO_SPACE;
+	assert_int_equal(replicas_in_brief(), NODES);
+	replicas[0].group.condition = QR_OK;
+	replicas[2].health.diverged = qr_nodes_of(3);
+	assert_int_equal(replicas_in_brief(), NODES);
+	replicas[2].health.diverged = 0;
+	replicas[1].group.configuration = (struct raft_configuration){.voters = 6, .learners = 8};
+	assert_int_equal(replicas_in_brief(), NODES);
+	replicas[1].group.configuration = (struct raft_configuration){.voters = 0xe};
+	cluster.replica_count = NODES - 1;
+	assert_int_equal(replicas_in_brief(), NODES - 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(a_cluster_with_all_in_place_is_well, set_up),
+		cmocka_unit_test_setup(a_brief_status_leaves_out_only_what_is_well, set_up),
 		cmocka_unit_test_setup(a_node_away_is_named_with_its_address, set_up),
 		cmocka_unit_test_setup(a_node_that_cannot_serve_us_is_told_with_the_cause, set_up),
 		cmocka_unit_test_setup(a_log_of_another_cluster_is_not_said_to_lack_a_leader,
