@@ -78,6 +78,12 @@ const struct dp_node_config *dp_config_node(const struct dp_config *config, qr_n
 	return NULL;
 }
 
+uint64_t dp_config_empty_bytes(const struct dp_config *config)
+{
+	/* The control plane does not link store_log_new_bytes; a test holds the two equal. */
+	return ((uint64_t)qr_blocks_for(config->ready_bytes) + 4) * QR_BLOCK_BYTES;
+}
+
 const char *dp_config_find(void)
 {
 	static const char *const places[] = {"./quorate.ini", "/etc/quorate/quorate.ini"};

@@ -71,6 +71,7 @@ struct dp_config {
 	/* [cluster] */
 	char cluster[WIRE_NAME_MAX + 1];
 	enum dp_profile profile;
+	qr_nodes removed; /* have no section any more; logs that began on them still name them */
 
 	/* [dataplane] */
 	enum dp_idle idle;
@@ -156,7 +157,11 @@ const struct dp_node_config *dp_config_node(const struct dp_config *config, qr_n
  */
 struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, struct qr_ip host_ip,
 				       uint16_t host_port, struct qr_ip link_ip);
+/** A node is removed from now on. */
 void dp_config_drop(struct dp_config *config, qr_node node);
+
+/** What an empty partition takes of the disk of each of its nodes. */
+uint64_t dp_config_empty_bytes(const struct dp_config *config);
 
 /** The nodes that are in the file. */
 qr_nodes dp_config_founders(const struct dp_config *config);

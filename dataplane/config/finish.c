@@ -28,9 +28,10 @@ static const enum dp_link links[] = {[DP_PROFILE_DEV] = DP_LINK_MEMIF,
 				     [DP_PROFILE_LAB] = DP_LINK_AF_PACKET,
 				     [DP_PROFILE_BARE_METAL] = DP_LINK_PCI};
 
+/** Those that a log may name. */
 static qr_nodes all_nodes(const struct dp_config *config)
 {
-	qr_nodes all = 0;
+	qr_nodes all = config->removed;
 
 	for (uint32_t i = 0; i < config->node_count; i++)
 		all |= qr_nodes_of(config->nodes[i].node);
@@ -39,7 +40,7 @@ static qr_nodes all_nodes(const struct dp_config *config)
 
 qr_nodes dp_config_founders(const struct dp_config *config)
 {
-	qr_nodes founders = all_nodes(config);
+	qr_nodes founders = all_nodes(config) & ~config->removed;
 
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		if (config->nodes[i].has_joined)
@@ -314,6 +315,12 @@ static enum qr_error check_nodes(const struct dp_config *config, struct dp_confi
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
 
+		if (qr_nodes_has(config->removed, node->node)) {
+			return dp_config_complain(problem,
+						  "[cluster] removed names node %u, which has a "
+						  "section: delete [node %u]",
+						  node->node, node->node);
+		}
 		if (node->data[0] == '\0') {
 			return dp_config_complain(problem, "[node %u] needs data = DIRECTORY",
 						  node->node);
@@ -382,12 +389,14 @@ enum qr_error dp_config_check_log(const struct dp_config *config, const struct d
 	qr_nodes both = log->replicas & log->standby;
 
 	if (unknown != 0) {
-		return dp_config_complain(problem,
-					  "[log %s] %s names node %u, which has no section: add it "
-					  "or remove the number",
-					  log->name,
-					  (log->replicas & unknown) != 0 ? "replicas" : "standby",
-					  qr_nodes_take(&unknown));
+		qr_node node = qr_nodes_take(&unknown);
+
+		return dp_config_complain(
+			problem,
+			"[log %s] %s names node %u, which has no section: add it "
+			"or remove the number",
+			log->name, qr_nodes_has(log->replicas, node) ? "replicas" : "standby",
+			node);
 	}
 	if (both != 0) {
 		return dp_config_complain(problem,

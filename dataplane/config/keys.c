@@ -48,6 +48,9 @@ static const struct dp_config_key keys[] = {
 	{PROCESS("cluster", "profile", WORD, profile), .words = profile_words, .fallback = "dev",
 	 .help = "dev: no privileges, processes of one machine; lab: a kernel interface; "
 		 "bare-metal: a NIC of its own"},
+	{PROCESS("cluster", "removed", NODES, removed), .computed = "none",
+	 .help = "nodes that 'quorate node remove' has removed: the file may name them without a "
+		 "section"},
 
 	{PROCESS("dataplane", "idle", WORD, idle), .second = FIELD(dp_config, idle_is_set),
 	 .words = idle_words, .computed = "adaptive in dev and lab, poll in bare-metal",

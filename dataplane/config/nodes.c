@@ -38,6 +38,7 @@ void dp_config_drop(struct dp_config *config, qr_node node)
 	const struct dp_node_config *known = find(config, node);
 	size_t at = known != NULL ? (size_t)(known - config->nodes) : 0;
 
+	config->removed |= qr_nodes_of(node);
 	if (known == NULL)
 		return;
 	config->node_count--;

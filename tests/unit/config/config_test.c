@@ -66,6 +66,16 @@ static void the_smallest_file_is_a_cluster_of_three(void **state)
 	assert_int_equal(config.logs[0].first_group, 1);
 }
 
+static void a_removed_node_is_named_without_a_section(void **state)
+{
+	(void)state;
+	assert_int_equal(finish("[cluster]\nremoved = 4\n[control]\nnodes = 2-4\n" WHOLE), QR_OK);
+	assert_int_equal(config.logs[0].replicas, 0x1e); /* as it began */
+	assert_int_equal(dp_config_founders(&config), 0xe);
+	assert_says("[cluster]\nremoved = 3\n" WHOLE, "delete [node 3]");
+	assert_says(WHOLE "replicas = 2-4\n", "replicas names node 4");
+}
+
 static void profiles_decide_what_the_file_leaves_open(void **state)
 {
 	(void)state;
@@ -637,6 +647,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_smallest_file_is_a_cluster_of_three),
+		cmocka_unit_test(a_removed_node_is_named_without_a_section),
 		cmocka_unit_test(profiles_decide_what_the_file_leaves_open),
 		cmocka_unit_test(rings_are_for_a_process_that_hosts_all_nodes),
 		cmocka_unit_test(groups_are_numbered_in_the_order_of_the_file),

@@ -5,6 +5,7 @@
 
 #include "dataplane/lcore/plan.h"
 #include "dataplane/port/vdev.h"
+#include "storage/engine/log.h"
 
 #include <string.h>
 
@@ -177,6 +178,14 @@ static void a_budget_is_printed_with_its_total(void **state)
 	assert_non_null(strstr(text, "total"));
 }
 
+static void the_control_plane_knows_what_an_empty_partition_takes(void **state)
+{
+	(void)state;
+	make(NODES "[log a]\n[storage]\nready = 1M\n", 2);
+	assert_int_equal(dp_config_empty_bytes(&config),
+			 store_log_new_bytes(qr_blocks_for(config.ready_bytes)));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -188,6 +197,7 @@ int main(void)
 		cmocka_unit_test(clients_of_a_node_with_a_card_have_datagrams_that_fit),
 		cmocka_unit_test(the_budget_is_the_sum_of_its_rows_and_grows_with_the_groups),
 		cmocka_unit_test(a_budget_is_printed_with_its_total),
+		cmocka_unit_test(the_control_plane_knows_what_an_empty_partition_takes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
