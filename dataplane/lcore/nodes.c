@@ -51,7 +51,8 @@ enum qr_error dp_host_load_nodes(struct dp_process *process, struct dp_host *hos
 			return dp_refuse(
 				problem, QR_CONFIG,
 				"node %u was removed from the cluster, and its number is not "
-				"used again: to bring this machine back, empty %s and start "
+				"used again: leave it out; to bring this machine back, empty %s "
+				"and start "
 				"it with --join",
 				host->node, host->config->data);
 		}
@@ -125,7 +126,7 @@ enum qr_error dp_process_set_node(struct dp_process *process, qr_node hosted,
 	if (dp_process_host(process, node->node) == NULL) {
 		(void)apply(&process->config, node);
 		dp_plan_endpoints(&process->plan);
-	} else if (node->is_gone) { /* it does not start again */
+	} else if (node->is_gone && node->node == hosted) { /* it does not start again */
 		return dp_refuse(ret_problem, QR_BUSY,
 				 "node %u runs here, and was removed from the cluster: stop it",
 				 node->node);
