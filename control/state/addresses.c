@@ -149,11 +149,10 @@ void ctl_state_node_remove(struct request *request)
 		return;
 	log = log_on(state, node.node);
 	if (log != NULL || !qr_nodes_has(state->draining, node.node)) {
-		(void)ctl_state_refuse(
-			request->outcome, "node-in-use",
-			"node %u %s%s: drain it first, with 'quorate node drain %u'", node.node,
-			log != NULL ? "hosts log " : "is to take part in the cluster",
-			log != NULL ? log->name : "", node.node);
+		(void)ctl_state_refuse(request->outcome, "node-in-use",
+				       "node %u %s%s: drain it first, with 'quorate node drain %u'",
+				       node.node, log != NULL ? "hosts log " : "is not drained",
+				       log != NULL ? log->name : "", node.node);
 		return;
 	}
 	state->draining &= ~qr_nodes_of(node.node);

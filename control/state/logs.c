@@ -458,12 +458,9 @@ void ctl_state_log_delete(struct request *request)
 
 	if (log == NULL)
 		return;
-	if (ctl_state_is_seed(log->partitions[0].group)) {
-		(void)ctl_state_refuse(
-			request->outcome, "log-of-the-file",
-			"log '%s' has a section in the configuration, where its groups "
-			"count: it stays",
-			log->name);
+	if (log->partitions[0].group == 0) {
+		(void)ctl_state_refuse(request->outcome, "log-of-the-file",
+				       "log '%s' is the control log: it stays", log->name);
 		return;
 	}
 	ctl_state_operation_orphan(request, log->name);
@@ -471,8 +468,11 @@ void ctl_state_log_delete(struct request *request)
 	take_out(state->made, &state->log_count, log);
 	state->log_count--;
 	state->group_count -= log->partition_count;
-	ctl_state_note_deleted(state,
-			       (struct deleted){log->partitions[0].group, log->partition_count});
+	/* The configuration gives its numbers to whichever section stands there. */
+	if (!ctl_state_is_seed(log->partitions[0].group)) {
+		ctl_state_note_deleted(
+			state, (struct deleted){log->partitions[0].group, log->partition_count});
+	}
 	free(log);
 }
 

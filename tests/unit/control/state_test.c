@@ -371,13 +371,18 @@ static void a_log_of_the_configuration_is_known_from_when_it_is_changed(void **s
 	assert_true(
 		records_apply(&records, "log.alter", "'name':'file','retention_bytes':9").accepted);
 	assert_true(records_apply(&records, "group.host", "'group':5,'nodes':[2,3,4]").accepted);
-	expect_refused(records_apply(&records, "log.delete", "'name':'file'"), "log-of-the-file",
-		       "it stays");
 	records_restart(&records);
 	log = ctl_state_find_log(records.state, "file");
 	assert_int_equal(log->retention_bytes, 9);
 	assert_true(log->retention_age_ms == CTL_AS_CONFIGURED);
 	assert_int_equal(log->partitions[1].hosts, 0x1c);
+
+	/* Its section was removed: another one may get its numbers. The control log stays. */
+	assert_true(records_apply(&records, "log.delete", "'name':'file'").accepted);
+	assert_true(records_apply(&records, "log.seed", "'name':'next','group':4,'placement':[[1]]")
+			    .accepted);
+	expect_refused(records_apply(&records, "log.delete", "'name':'_control'"),
+		       "log-of-the-file", "it stays");
 }
 
 static qr_node node_of(struct ctl_outcome outcome)
