@@ -1,6 +1,7 @@
 /*
  * quorate-controld: a claim on a node, the threads that watch and govern, the HTTP server, and a
- * main thread that waits for signals and tells the service manager that all is alive.
+ * main thread that announces the node (arrival.h), waits for signals and tells the service manager
+ * that all is alive.
  *
  * It prints one "ready" line when the page is served; whether there is a cluster to show is the
  * page's matter. SIGTERM and SIGINT: requests are answered, a snapshot is written, exit 0. A crash
@@ -10,6 +11,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
+#include "control/daemon/arrival.h"
 #include "control/daemon/claim.h"
 #include "control/daemon/driver.h"
 #include "control/daemon/options.h"
@@ -92,10 +94,12 @@ static bool is_alive(const struct daemon *daemon)
 static void run(const struct daemon *daemon)
 {
 	struct pollfd wait = {.fd = daemon->signals, .events = POLLIN};
+	bool settled = false;
 
 	print_address(daemon, "ready");
 	dp_notify(daemon->notify_socket, "READY=1");
 	while (!was_signalled(daemon)) {
+		settled = settled || ctl_arrival_settle(&daemon->service);
 		(void)poll(&wait, 1, TURN_MS);
 		if (daemon->watchdog && is_alive(daemon))
 			dp_notify(daemon->notify_socket, "WATCHDOG=1");

@@ -1,6 +1,7 @@
 # quorate-controld: the picture of the cluster, the control log, operations. All but its main is an archive.
 
 ctl_daemon_sources = files(
+  'arrival.c',
   'claim.c',
   'drain.c',
   'drain_left.c',

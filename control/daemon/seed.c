@@ -1,12 +1,14 @@
 /*
  * Seeding the state with the logs of the configuration. A record for each; one that another daemon
- * has written meanwhile is refused, and changes nothing. Owns nothing.
+ * has written meanwhile is refused, and changes nothing. And comparing the two later. Owns nothing.
  */
 #include "control/daemon/seed.h"
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+
+#include "dataplane/config/keys.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -93,20 +95,124 @@ void ctl_seed_copy(struct ctl_state *copy, const struct dp_config *config)
 		seed_copy(copy, &config->logs[i]);
 }
 
+static const struct dp_log_config *find_section(const struct dp_config *config, const char *name)
+{
+	for (uint32_t i = 0; i < config->log_count; i++) {
+		if (strcmp(config->logs[i].name, name) == 0)
+			return &config->logs[i];
+	}
+	return NULL;
+}
+
 struct ctl_retention ctl_seed_retention(const struct dp_config *config,
 					const struct ctl_state_log *log)
 {
+	const struct dp_log_config *section = find_section(config, log->name);
 	struct ctl_retention retention = {log->retention_bytes, log->retention_age_ms};
 
-	for (uint32_t i = 0; i < config->log_count; i++) {
-		const struct dp_log_config *section = &config->logs[i];
-
-		if (strcmp(section->name, log->name) != 0)
-			continue;
-		if (retention.bytes == CTL_AS_CONFIGURED)
-			retention.bytes = section->retention_bytes;
-		if (retention.age_ms == CTL_AS_CONFIGURED)
-			retention.age_ms = section->retention_ns / 1000000;
-	}
+	if (section != NULL && retention.bytes == CTL_AS_CONFIGURED)
+		retention.bytes = section->retention_bytes;
+	if (section != NULL && retention.age_ms == CTL_AS_CONFIGURED)
+		retention.age_ms = section->retention_ns / 1000000;
 	return retention;
+}
+
+/* ---- where the file disagrees ---- */
+
+/* As it would stand in the file. */
+static struct ctl_text value_of(const char *key, const struct dp_log_config *log)
+{
+	struct ctl_text value;
+
+	dp_config_value_format(dp_config_key_find("log", key), log, value.text, sizeof(value.text));
+	return value;
+}
+
+static void compare_key(char **lines, const char *key, const char *option,
+			const struct dp_log_config *section, const struct dp_log_config *known)
+{
+	const struct ctl_text ours = value_of(key, section);
+	const struct ctl_text theirs = value_of(key, known);
+
+	if (strcmp(ours.text, theirs.text) == 0)
+		return;
+	ctl_heap_add(lines, "[log %s] has %s = %s, but the cluster goes by %s: ", section->name,
+		     key, ours.text, theirs.text);
+	if (option != NULL) {
+		ctl_heap_add(lines,
+			     "write that into the file, or run 'quorate log alter %s %s %s'\n",
+			     section->name, option, ours.text);
+	} else {
+		ctl_heap_add(lines, "write that into the file, since it cannot change%s\n",
+			     strcmp(key, "replicas") == 0 ? "; 'quorate member' changes members"
+							  : "");
+	}
+}
+
+static void compare_log(char **lines, const struct dp_config *config,
+			const struct ctl_state_log *log)
+{
+	const struct ctl_retention retention = ctl_seed_retention(config, log);
+	const struct dp_log_config known = {.partitions = log->partition_count,
+					    .replicas = log->partitions[0].founders,
+					    .retention_bytes = retention.bytes,
+					    .retention_ns = retention.age_ms * 1000000};
+	const struct dp_log_config *section = find_section(config, log->name);
+
+	if (section == NULL) {
+		ctl_heap_add(lines,
+			     "[log %s] is missing, but the cluster still has the log: put the "
+			     "section back, or remove it on all nodes and run 'quorate log delete "
+			     "%s'\n",
+			     log->name, log->name);
+		return;
+	}
+	compare_key(lines, "partitions", NULL, section, &known);
+	compare_key(lines, "replicas", NULL, section, &known);
+	compare_key(lines, "retention_bytes", "--retention-bytes", section, &known);
+	compare_key(lines, "retention_age", "--retention-age", section, &known);
+}
+
+static void compare_node(char **lines, const struct dp_config *config,
+			 const struct ctl_state_node *known)
+{
+	const struct dp_node_config *section = dp_config_node(config, known->node);
+	struct ctl_address_text host;
+
+	if (section == NULL)
+		return;
+	host = ctl_units_address(section->host_ip, section->host_port);
+	if (known->is_gone) {
+		ctl_heap_add(
+			lines,
+			"node %u was removed from the cluster: delete [node %u], and add %u to "
+			"'removed' in [cluster]\n",
+			known->node, known->node, known->node);
+	} else if (section->host_port != known->host.port ||
+		   !qr_ip_is_same(section->host_ip, known->host.ip)) {
+		ctl_heap_add(lines,
+			     "[node %u] has host = %s, but the cluster goes by %s: write that into "
+			     "the file, or run 'quorate node move %u %s'\n",
+			     known->node, host.text,
+			     ctl_units_address(known->host.ip, known->host.port).text, known->node,
+			     host.text);
+	}
+}
+
+char *ctl_seed_compare(const struct ctl_state *state, const struct dp_config *config, qr_node own)
+{
+	char *lines = NULL;
+
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		if (ctl_state_node(state, i)->node != own)
+			compare_node(&lines, config, ctl_state_node(state, i));
+	}
+	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
+		const struct ctl_state_log *log = ctl_state_log(state, i);
+		qr_group first = log->partitions[0].group;
+
+		if (first != 0 && first < CTL_STATE_GROUP_FIRST)
+			compare_log(&lines, config, log);
+	}
+	return lines;
 }

@@ -26,4 +26,11 @@ struct ctl_retention {
 struct ctl_retention ctl_seed_retention(const struct dp_config *config,
 					const struct ctl_state_log *log);
 
+/**
+ * Where the configuration says something else than the state: a line each, with what ends the
+ * difference. To free(); NULL: nowhere.
+ * @param own  its section is left out.
+ */
+char *ctl_seed_compare(const struct ctl_state *state, const struct dp_config *config, qr_node own);
+
 #endif

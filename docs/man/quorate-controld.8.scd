@@ -26,6 +26,10 @@ the others, is replaced after three minutes in which it has told of no operation
 Each daemon also makes the *quorated* beside it host the logs that were made while running, as long as the node is a member of them. Who
 was removed or replaced gives its replica up.
 
+Once after its start, the daemon compares its configuration with the cluster. If its node answers at a new _host_, and no longer at the one
+that the cluster knows, the daemon writes the new address into the control log. For each other difference it prints a line with the command
+or the edit that ends it.
+
 When its page is served it prints:
 
 	quorate-controld: node 1 ready, page at http://127.0.0.1:7180/

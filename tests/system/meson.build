@@ -43,6 +43,7 @@ cluster_tests = {
   'majority': {'timeout': 240},
   'members': {'timeout': 300},
   'metrics': {'timeout': 240, 'needs': [quorate_controld_exe]},
+  'moving': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'operating': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'page': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'partition': {'timeout': 180},

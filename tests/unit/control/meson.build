@@ -29,6 +29,7 @@ unit_tests += {
   'control/placement': {'deps': [ctl_daemon_dep]},
   'control/report_plan': {'deps': [ctl_membership_dep]},
   'control/gap': {'deps': [ctl_daemon_dep]},
+  'control/seed': {'deps': [ctl_daemon_dep], 'sources': control_records},
   'control/state': {'deps': [ctl_state_dep], 'sources': control_records},
   'control/state_file': {'deps': [ctl_state_dep], 'sources': control_records},
   'control/state_model': {'deps': [ctl_state_dep], 'sources': control_requests, 'timeout': 180},

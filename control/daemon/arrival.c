@@ -1,0 +1,178 @@
+/*
+ * A node that comes up elsewhere. The state knows where a node is only once it has joined or moved;
+ * of any other node the files of its peers say it, so those are asked. No record is written where
+ * nothing has moved: daemons of version 1 would not understand it.
+ *
+ * It is decided once for each start. So a `node move` that an operator gives later stands, and a
+ * copy of a node that has found the real one does not take its place when that one restarts.
+ *
+ * Owns nothing. After a crash the next start decides again.
+ */
+#include "control/daemon/arrival.h"
+
+#include "control/base/heap.h"
+#include "control/cluster/query.h"
+#include "control/daemon/seed.h"
+
+#include "consensus/base/address.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define SECOND 1000000000ull
+#define GLANCE (SECOND / 2)
+#define PATIENCE (2 * SECOND) /* for a record, and for a node that may be at its old address */
+
+/* ---- asking nodes ---- */
+
+static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	ask->done = answer->status.node == ask->node;
+}
+
+/* Errors: QR_NOT_FOUND  the node does not answer there; QR_IO  it cannot be asked. */
+static enum qr_error probe(const struct ctl_service *service, struct ctl_address at, qr_ns timeout)
+{
+	struct ctl_ask ask = {
+		.ip = at.ip, .port = at.port, .node = service->node, .type = WIRE_STATUS};
+	enum qr_error error = ctl_query(service->config->cluster, &ask, 1, timeout, take_status);
+
+	return error == QR_OK && !ask.done ? QR_NOT_FOUND : error;
+}
+
+struct search {
+	const struct dp_node_config *own;
+	bool answered;
+	struct ctl_address elsewhere; /* where the cluster has the node; port 0: where it is */
+};
+
+/* Loopback addresses lead to no other machine: they are no earlier place of a node that has left
+ * them, but the default of a file that does not name its address. */
+static void note(struct search *search, struct qr_ip ip, uint16_t port)
+{
+	const struct dp_node_config *own = search->own;
+
+	search->answered = true;
+	if ((port != own->host_port || !qr_ip_is_same(ip, own->host_ip)) &&
+	    qr_ip_is_loopback(ip) == qr_ip_is_loopback(own->host_ip))
+		search->elsewhere = (struct ctl_address){ip, port};
+}
+
+static void take_description(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	struct search *search = ask->context;
+
+	ask->done = search->answered = true;
+	for (uint32_t i = 0; i < answer->description.node_count; i++) {
+		const struct wire_endpoint *node = &answer->description.nodes[i];
+
+		if (node->node == search->own->node)
+			note(search, node->ip, node->port);
+	}
+}
+
+static void ask_peers(const struct ctl_service *service, struct search *search)
+{
+	const struct ctl_picture *picture = ctl_watch_take(service->watch);
+	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
+	size_t count = 0;
+
+	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
+		const struct wire_endpoint *peer = &picture->cluster->members[i].endpoint;
+
+		if (peer->node == service->node)
+			continue;
+		asks[count++] = (struct ctl_ask){.ip = peer->ip,
+						 .port = peer->port,
+						 .node = peer->node,
+						 .type = WIRE_DESCRIBE,
+						 .context = search};
+	}
+	ctl_watch_release(service->watch, picture);
+	search->answered = count == 0;
+	if (count != 0) /* in vain: nobody has answered */
+		(void)!ctl_query(service->config->cluster, asks, count, GLANCE, take_description);
+}
+
+/* ---- moving ---- */
+
+static bool submit(const struct ctl_service *service, const struct dp_node_config *own)
+{
+	char link[INET6_ADDRSTRLEN];
+	char *by = ctl_heap_print("node %u", own->node);
+	json_t *args = json_pack("{s:i, s:s, s:s, s:s*}", "node", own->node, "host",
+				 ctl_units_address(own->host_ip, own->host_port).text, "control",
+				 ctl_units_address(own->control_ip, own->control_port).text, "link",
+				 qr_ip_is_none(own->ip) ? NULL : qr_ip_print(own->ip, link));
+	const struct ctl_ledger_record record = {.type = "node.move", .by = by, .args = args};
+	struct ctl_ledger_result result;
+	enum qr_error error = ctl_ledger_submit(service->ledger, &record, PATIENCE, &result);
+
+	json_decref(args);
+	free(by);
+	if (error != QR_OK)
+		return false;
+	if (result.accepted) {
+		ctl_complain("node %u has moved to %s, and the control log says so now", own->node,
+			     ctl_units_address(own->host_ip, own->host_port).text);
+	} else {
+		ctl_complain("%s", result.detail);
+	}
+	ctl_ledger_result_fini(&result);
+	return true;
+}
+
+/* Only to where the node answers, and only from where it does not. @return it is decided. */
+static bool move(const struct ctl_service *service, const struct search *search)
+{
+	const struct dp_node_config *own = search->own;
+	const struct ctl_address here = {own->host_ip, own->host_port};
+	enum qr_error error;
+
+	if (probe(service, here, GLANCE) != QR_OK)
+		return false;
+	error = probe(service, search->elsewhere, PATIENCE);
+	if (error != QR_OK)
+		return error == QR_NOT_FOUND && submit(service, own);
+	ctl_complain("node %u still answers at %s, so the cluster does not use the one at %s: stop "
+		     "this copy; or stop the other one, and run 'quorate node move %u %s'",
+		     own->node,
+		     ctl_units_address(search->elsewhere.ip, search->elsewhere.port).text,
+		     ctl_units_address(here.ip, here.port).text, own->node,
+		     ctl_units_address(here.ip, here.port).text);
+	return true;
+}
+
+static bool announce(const struct ctl_service *service)
+{
+	struct search search = {.own = dp_config_node(service->config, service->node)};
+	const struct ctl_state *state = ctl_ledger_lock(service->ledger);
+	const struct ctl_state_node *known = ctl_state_find_node(state, service->node);
+	bool is_out = ctl_state_later(state) != 0 || (known != NULL && known->is_gone);
+
+	if (known != NULL)
+		note(&search, known->host.ip, known->host.port);
+	ctl_ledger_unlock(service->ledger);
+	if (is_out)
+		return true; /* the keeper says so */
+	if (!search.answered)
+		ask_peers(service, &search);
+	return search.answered && (search.elsewhere.port == 0 || move(service, &search));
+}
+
+bool ctl_arrival_settle(const struct ctl_service *service)
+{
+	enum qr_error error = ctl_ledger_catch_up(service->ledger, GLANCE);
+	const char *line;
+	char *lines;
+	char *rest;
+
+	if (error != QR_OK || !announce(service))
+		return error == QR_NOT_FOUND; /* there is no control log */
+	lines = ctl_seed_compare(ctl_ledger_lock(service->ledger), service->config, service->node);
+	ctl_ledger_unlock(service->ledger);
+	for (rest = lines; (line = strsep(&rest, "\n")) != NULL && line[0] != '\0';)
+		ctl_complain("%s: %s", service->config->source, line);
+	free(lines);
+	return true;
+}
