@@ -9,6 +9,7 @@
 #include "control/daemon/placement.h"
 
 #include "control/base/clock.h"
+#include "control/base/heap.h"
 #include "control/base/units.h"
 #include "control/membership/report.h"
 
@@ -261,11 +262,15 @@ static bool is_unknown_there(const struct ctl_http_call *call, const struct ctl_
 }
 
 /* As many as were named, else by those there are: a node that is away today would lack for good. */
-static unsigned default_replicas(const struct dp_config *config, qr_nodes named)
+static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes named)
 {
+	struct dp_config *config = ctl_api_config_now(call);
+	unsigned there = config->node_count;
+
+	free(config);
 	if (named != 0)
 		return qr_nodes_count(named);
-	return config->node_count < REPLICAS ? config->node_count : REPLICAS;
+	return there < REPLICAS ? there : REPLICAS;
 }
 
 /* Lists of nodes, one a partition; NULL: they cannot be placed; in the answer. */
@@ -291,7 +296,7 @@ static json_t *place(const struct ctl_http_call *call, const struct wish *wish, 
 		placement.among = wish->nodes; /* whoever names them knows why */
 	*ret_first = placement.next;
 	if (replicas == 0)
-		replicas = default_replicas(call->service->config, wish->nodes);
+		replicas = default_replicas(call, wish->nodes);
 	for (uint64_t i = 0; i < wish->partitions; i++) {
 		qr_nodes nodes = ctl_placement_next(&placement, replicas);
 
@@ -379,33 +384,60 @@ static void make_room(const struct ctl_http_call *call, uint64_t partitions)
 		(void)!ctl_seed_logs(call->service->ledger, call->service->config);
 }
 
+/* Why a node's disk has no room for so many partitions more; NULL: it has, or does not tell. */
+static char *lacks_disk(const struct dp_config *config, const struct ctl_member *member,
+			unsigned more)
+{
+	uint64_t needed_bytes = more * dp_config_empty_bytes(config);
+
+	if (!member->has_health || member->health.disk_total_bytes == 0 ||
+	    needed_bytes <= member->health.disk_free_bytes)
+		return NULL;
+	return ctl_heap_print("node %u: %u more %s %s of its disk, and %s are free",
+			      member->endpoint.node, more,
+			      more == 1 ? "partition needs" : "partitions need",
+			      ctl_units_bytes((double)needed_bytes).text,
+			      ctl_units_bytes((double)member->health.disk_free_bytes).text);
+}
+
 /*
- * Whether the node of this daemon can bear its part. The others are asked by nobody: they are alike
- * as a rule, and what they refuse is told with the log.
+ * Whether all nodes have the disk for their part, and the node of this daemon the memory. Nodes do
+ * not tell others of their memory: one that lacks it refuses its replicas later, and its daemon
+ * says why.
  */
 static bool is_borne(const struct ctl_http_call *call, const json_t *placement)
 {
 	const struct ctl_service *service = call->service;
-	unsigned more = 0;
+	const struct ctl_picture *picture = ctl_watch_take(service->watch);
+	unsigned more[QR_NODE_MAX + 1] = {0};
 	const json_t *hosts;
+	char *lacks = NULL;
 	size_t position;
-	char *lacks;
 
 	json_array_foreach(placement, position, hosts)
 	{
-		qr_nodes nodes;
+		qr_nodes nodes = 0;
 
-		more += ctl_json_read_nodes(hosts, &nodes) && qr_nodes_has(nodes, service->node);
+		(void)!ctl_json_read_nodes(hosts, &nodes);
+		while (nodes != 0)
+			more[qr_nodes_take(&nodes)]++;
 	}
-	lacks = more != 0 && service->keeper != NULL ? ctl_keeper_lacks_room(service->keeper, more)
-						     : NULL;
-	if (lacks != NULL) {
-		ctl_http_problem(call->answer, 409, "no-room",
-				 "ask for fewer partitions, or delete a log that is not needed",
-				 "%s", lacks);
+	for (uint32_t i = 0; i < picture->cluster->member_count && lacks == NULL; i++) {
+		const struct ctl_member *member = &picture->cluster->members[i];
+
+		lacks = lacks_disk(service->config, member, more[member->endpoint.node]);
 	}
+	ctl_watch_release(service->watch, picture);
+	if (lacks == NULL && more[service->node] != 0 && service->keeper != NULL)
+		lacks = ctl_keeper_lacks_room(service->keeper, more[service->node]);
+	if (lacks == NULL)
+		return true;
+	ctl_http_problem(
+		call->answer, 409, "no-room",
+		"ask for fewer partitions, name other nodes, or delete a log that is not needed",
+		"%s", lacks);
 	free(lacks);
-	return lacks == NULL;
+	return false;
 }
 
 /* The arguments of the record; NULL: it cannot be; in the answer. */
@@ -528,7 +560,8 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 	if (ctl_api_static_log(call->service, name) != NULL) {
 		ctl_http_problem(
 			call->answer, 409, "log-of-the-file",
-			"remove its section there on all nodes, and restart them one by one",
+			"remove its section there on all nodes, restart them and their control "
+			"daemons one by one, and delete it again if it is still listed",
 			"log '%s' is one of the configuration file", name);
 		return;
 	}

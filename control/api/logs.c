@@ -66,12 +66,12 @@ static bool answers(const struct ctl_cluster *cluster, qr_node node)
 	return false;
 }
 
-static void add_cause(char **text, const char *cause, qr_nodes nodes, const char *program)
+static void add_cause(char **text, const char *cause, qr_nodes nodes, const char *next)
 {
 	if (nodes != 0) {
-		ctl_heap_add(text, "; %s %s %s: start %s there", cause,
+		ctl_heap_add(text, "; %s %s %s: %s", cause,
 			     qr_nodes_count(nodes) == 1 ? "node" : "nodes",
-			     ctl_units_nodes(nodes).text, program);
+			     ctl_units_nodes(nodes).text, next);
 	}
 }
 
@@ -89,8 +89,9 @@ static json_t *obstacle_json(const struct ctl_cluster *cluster, const char *log,
 		if (!answers(cluster, node))
 			silent |= qr_nodes_of(node);
 	}
-	add_cause(&text, "no answer from", silent, "quorated");
-	add_cause(&text, "not opened on", missing & ~silent, "quorate-controld");
+	add_cause(&text, "no answer from", silent, "start quorated there");
+	add_cause(&text, "not opened on", missing & ~silent,
+		  "start quorate-controld there, or ask its /readyz why the node refuses");
 	value = json_string(text);
 	free(text);
 	return value;

@@ -68,14 +68,16 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 /* ---- asking ---- */
 
 /*
- * Whether a node can be at an address. Nodes of one machine do not reach others, nor others them; a
- * new one has to have its address for itself, and room.
+ * Whether a node can be at an address. Nodes of one machine do not reach others, nor others them;
+ * each has its address for itself, and a new one needs room.
+ * @param moving  0: it is a new one.
  */
-static bool can_be_at(const struct ctl_http_call *call, const struct ctl_address *host, bool is_new)
+static bool can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
+		      qr_node moving)
 {
 	const struct ctl_address_text text = ctl_units_address(host->ip, host->port);
 	struct dp_config *config = ctl_api_config_now(call);
-	bool fits = !is_new || config->node_count < DP_CONFIG_NODES_MAX;
+	bool fits = moving != 0 || config->node_count < DP_CONFIG_NODES_MAX;
 	const struct dp_node_config *strange = NULL;
 	const struct dp_node_config *same = NULL;
 
@@ -84,10 +86,10 @@ static bool can_be_at(const struct ctl_http_call *call, const struct ctl_address
 
 		if (qr_ip_is_loopback(node->host_ip) != qr_ip_is_loopback(host->ip))
 			strange = node;
-		if (!is_new || node->host_port != host->port ||
+		if (node->node == moving || node->host_port != host->port ||
 		    !qr_ip_is_same(node->host_ip, host->ip))
 			continue;
-		if (node->has_joined) {
+		if (moving == 0 && node->has_joined) {
 			fits = true; /* it asks again */
 		} else {
 			same = node;
@@ -104,9 +106,8 @@ static bool can_be_at(const struct ctl_http_call *call, const struct ctl_address
 			ctl_units_address(strange->host_ip, strange->host_port).text, text.text);
 	} else if (same != NULL) {
 		ctl_http_problem(call->answer, 409, "address-taken",
-				 "give the new node an address of its own",
-				 "node %u is at %s, as the configuration says", same->node,
-				 text.text);
+				 "give each node an address of its own", "node %u is at %s",
+				 same->node, text.text);
 	} else if (!fits) {
 		ctl_http_problem(
 			call->answer, 409, "too-many-nodes",
@@ -118,11 +119,11 @@ static bool can_be_at(const struct ctl_http_call *call, const struct ctl_address
 }
 
 /* What the body says, as arguments of a record; NULL: it is wrong; in the answer. */
-static json_t *read_addresses(const struct ctl_http_call *call, bool is_new)
+static json_t *read_addresses(const struct ctl_http_call *call, qr_node moving)
 {
 	struct ctl_state_node node = {0};
 
-	if (!ctl_api_body(call, &ctl_api_addresses, &node) || !can_be_at(call, &node.host, is_new))
+	if (!ctl_api_body(call, &ctl_api_addresses, &node) || !can_be_at(call, &node.host, moving))
 		return NULL;
 	return json_copy(call->request->body);
 }
@@ -145,7 +146,7 @@ const struct ctl_resource ctl_api_node_number = CTL_RESOURCE("NodeNumber", NUMBE
 void ctl_api_add_node(const struct ctl_http_call *call)
 {
 	struct ctl_ledger_result result;
-	json_t *args = read_addresses(call, true);
+	json_t *args = read_addresses(call, 0);
 	qr_node node;
 
 	if (args == NULL)
@@ -166,7 +167,7 @@ void ctl_api_add_node(const struct ctl_http_call *call)
 void ctl_api_move_node(const struct ctl_http_call *call)
 {
 	qr_node node = ctl_api_path_node(call);
-	json_t *args = node != 0 ? read_addresses(call, false) : NULL;
+	json_t *args = node != 0 ? read_addresses(call, node) : NULL;
 
 	if (args == NULL)
 		return;
@@ -220,6 +221,24 @@ void ctl_api_remove_node(const struct ctl_http_call *call)
 	X(NODE, node, "", node) X(TEXT, config, "The file, without the section of the node", text)
 const struct ctl_resource ctl_api_node_config = CTL_RESOURCE("NodeConfig", CONFIG);
 
+/* What logs of the file keep today: a new file does not begin by disagreeing. */
+static void take_retention(const struct ctl_http_call *call, struct dp_config *config)
+{
+	const struct ctl_state *state = ctl_ledger_lock(call->service->ledger);
+
+	for (uint32_t i = 0; i < config->log_count; i++) {
+		const struct ctl_state_log *log = ctl_state_find_log(state, config->logs[i].name);
+		struct ctl_retention retention;
+
+		if (log == NULL)
+			continue;
+		retention = ctl_seed_retention(config, log);
+		config->logs[i].retention_bytes = retention.bytes;
+		config->logs[i].retention_ns = retention.age_ms * 1000000;
+	}
+	ctl_ledger_unlock(call->service->ledger);
+}
+
 /*
  * The file says the same on all machines, but for how the nodes are linked: what only the processes
  * of one machine share does not reach others, and where the sockets are is for each to say.
@@ -239,6 +258,8 @@ void ctl_api_get_node_config(const struct ctl_http_call *call)
 		config->run_dir[0] = '\0';
 	}
 	dp_config_drop(config, node); /* its own section is the machine's to write */
+	config->removed &= ~qr_nodes_of(node);
+	take_retention(call, config);
 	(void)dp_config_print(config, text, CONFIG_BYTES);
 	call->answer->json = CTL_OBJECT(CONFIG);
 	free(text);

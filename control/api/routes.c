@@ -73,7 +73,7 @@ const struct ctl_http_route ctl_api_routes[] = {
 	 TEXT("moveNode", "nodes", "Say where a node is now",
 	      ANSWERS(OBJECT(200, "It is known to be there", ctl_api_node_number)),
 	      .about = "All nodes send to its new address from then on, and clients are told of it.",
-	      .problems = "no-way node-gone")},
+	      .problems = "no-way address-taken node-gone")},
 	{CTL_HTTP_DELETE, "/v1/nodes/{node}", ctl_api_remove_node, NULL, "dry_run?",
 	 TEXT("removeNode", "nodes", "Retire a drained node for good",
 	      ANSWERS(OBJECT(200, "It is gone, or would be", ctl_api_removed_node)),

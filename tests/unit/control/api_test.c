@@ -515,6 +515,38 @@ static void a_log_needs_nodes_that_have_room(void **state)
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"c\", \"replicas\": 2}"));
 }
 
+static void a_log_needs_room_on_the_disk_of_each_of_its_nodes(void **state)
+{
+	static const char *const lines[] = {"POST /v1/logs", "POST /v1/logs?dry_run=1"};
+
+	(void)state;
+	atomic_store(&fake.watch.cramped, 0x08);
+	for (unsigned i = 0; i < 2; i++) {
+		json_t *problem = ask(409, lines[i], JSON,
+				      "{\"log\": \"a\", \"partitions\": 4, \"nodes\": [2, 3]}");
+
+		assert_string_equal(json_string_value(json_object_get(problem, "detail")),
+				    "node 3: 4 more partitions need 1.06 MiB of its disk, and 1.00 "
+				    "MiB are free");
+		json_decref(problem);
+	}
+	assert_int_equal(json_array_size(fake.ledger.events), 0);
+	/* Node 3 gets three of the four. */
+	json_decref(ask(201, lines[0], JSON, "{\"log\": \"a\", \"partitions\": 4}"));
+}
+
+static void nodes_that_have_joined_count_for_the_replicas_of_a_new_log(void **state)
+{
+	json_t *plan;
+
+	(void)state;
+	fake.config.node_count = 2;
+	json_decref(ask(201, "POST /v1/nodes", JSON, "{\"host\": \"127.0.0.1:7300\"}"));
+	plan = ask(200, "POST /v1/logs?dry_run=1", JSON, "{\"log\": \"a\"}");
+	assert_int_equal(json_array_size(json_array_get(json_object_get(plan, "placement"), 0)), 3);
+	json_decref(plan);
+}
+
 /* 201 means that it takes appends. */
 static void a_log_that_waits_for_nodes_names_them(void **state)
 {
@@ -631,6 +663,7 @@ static void a_node_comes_where_the_others_reach_it_and_nobody_is(void **state)
 	expect_problem("POST /v1/nodes", "{\"host\": \"127.0.0.1:7100\"}", 409, "address-taken");
 	expect_problem("POST /v1/nodes", "{\"host\": \"10.0.0.1:7900\"}", 409, "no-way");
 	expect_problem("PATCH /v1/nodes/2", "{\"host\": \"10.0.0.1:7900\"}", 409, "no-way");
+	expect_problem("PATCH /v1/nodes/2", "{\"host\": \"127.0.0.1:7100\"}", 409, "address-taken");
 	json_decref(ask(200, "PATCH /v1/nodes/2", JSON, "{\"host\": \"127.0.0.1:7201\"}"));
 	for (unsigned node = fake.config.node_count; node < DP_CONFIG_NODES_MAX; node++) {
 		(void)snprintf(body, sizeof(body), "{\"host\": \"127.0.0.1:%u\"}", 8000 + node);
@@ -665,6 +698,8 @@ int main(void)
 		TEST(a_request_that_is_undecided_names_the_key_to_repeat_it_with),
 		TEST(keys_of_the_controller_are_no_clients),
 		TEST(a_log_needs_nodes_that_have_room),
+		TEST(a_log_needs_room_on_the_disk_of_each_of_its_nodes),
+		TEST(nodes_that_have_joined_count_for_the_replicas_of_a_new_log),
 		TEST(a_log_that_waits_for_nodes_names_them),
 		TEST(a_log_gets_a_number_above_all_that_are_seen),
 		TEST(events_are_followed_and_gone_on_with),

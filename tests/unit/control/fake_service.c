@@ -218,6 +218,11 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 			.node = node, .cores = 1, .ip = qr_ip_of_v4(INADDR_LOOPBACK), .port = 7100};
 		member->cores[0].answered = qr_nodes_has(up, node);
 		member->cores[0].status.direct_io = 1;
+		if (qr_nodes_has(atomic_load(&watch->cramped), node)) {
+			member->has_health = true;
+			member->health.disk_total_bytes = (uint64_t)1 << 30;
+			member->health.disk_free_bytes = (uint64_t)1 << 20;
+		}
 	}
 	add_replicas(cluster, 0, &control, up);
 	picture->members.views = ctl_heap_take(count, sizeof(struct ctl_member_view));
@@ -283,6 +288,7 @@ static void configure(struct dp_config *config)
 	memcpy(config->cluster, "demo", 5);
 	config->cores = 1;
 	config->spare = 4;
+	config->ready_bytes = (uint64_t)256 << 10;
 	config->segment_bytes = (uint64_t)64 << 20;
 	config->snapshot_bytes = (uint64_t)128 << 20;
 	config->control_nodes = 0x0e;

@@ -27,6 +27,7 @@ struct ctl_watch {
 	const struct dp_config *config;
 	_Atomic qr_nodes away;
 	_Atomic qr_group stranger; /* hosted as "lost/0", and the state does not know it; 0: none */
+	_Atomic qr_nodes cramped;  /* have 1 MiB of their disks free; the others do not tell */
 	atomic_uint taken;	   /* pictures that were not released */
 };
 
