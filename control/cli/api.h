@@ -38,6 +38,12 @@ enum ctl_exit ctl_api_call(struct ctl_options *options, const struct ctl_api_req
 			   json_t **ret_answer, const char *path, ...)
 	__attribute__((format(printf, 4, 5)));
 
+/**
+ * Why the control daemon of a node is not ready, as it says itself: the first check of its /readyz
+ * that fails. To free; NULL: it is ready, or does not answer, which is not told.
+ */
+char *ctl_api_ask_unready(struct ctl_options *options, qr_node node);
+
 /** Fill the options' target with what the daemons say of their cluster; borrowed from `found`. */
 enum ctl_exit ctl_api_find_nodes(struct ctl_options *options);
 

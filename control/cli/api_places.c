@@ -7,6 +7,7 @@
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/api.h"
+#include "control/cli/curl.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #define PORT_DISTANCE 80 /* from a node's port for clients to that of its daemon, by default */
+#define READY_TIMEOUT 2000000000ull
 
 void ctl_api_places_fini(struct ctl_api_places *places)
 {
@@ -152,6 +154,36 @@ enum ctl_exit ctl_api_places_find(struct ctl_options *options, struct ctl_api_pl
 	}
 	ctl_target_fini(&target);
 	return CTL_EXIT_OK;
+}
+
+char *ctl_api_ask_unready(struct ctl_options *options, qr_node node)
+{
+	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
+	struct ctl_api_places places = {.ca = ctl_options_ca(options)};
+	struct ctl_curl_request request = {
+		.method = "GET", .accept = "text/plain", .ca = places.ca, .timeout = READY_TIMEOUT};
+	struct ctl_curl_answer answer;
+	char *why = NULL;
+	json_t *about;
+	char *url;
+
+	(void)ctl_api_call(options, &quietly, &about, "/v1/nodes/%u", node);
+	if (ctl_json_word(about, "control")[0] != '\0')
+		add_place(&places, ctl_json_word(about, "control"));
+	json_decref(about);
+	if (places.count == 0)
+		return NULL;
+	request.url = url = ctl_heap_print("%s/readyz", places.all[0].url);
+	if (ctl_curl_ask(&request, &answer)) {
+		const char *line = answer.status != 0 ? strstr(answer.text, "[-]") : NULL;
+
+		if (line != NULL)
+			why = ctl_heap_print("%.*s", (int)strcspn(line + 3, "\n"), line + 3);
+		ctl_curl_answer_fini(&answer);
+	}
+	free(url);
+	ctl_api_places_fini(&places);
+	return why;
 }
 
 /* ---- the other way around: whoever names a daemon has named the cluster ---- */

@@ -1,6 +1,5 @@
 /*
- * `quorate log create|alter|delete`: logs that are made while the cluster runs. Those of the
- * configuration file are changed there.
+ * `quorate log create|alter|delete`: changing logs while the cluster runs.
  */
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -129,6 +128,30 @@ static void tell_of_degraded(const json_t *log)
 	free(missing);
 }
 
+/* A node may have refused its replicas, for want of memory: only its own daemon knows. */
+static void tell_of_refusals(const json_t *log, struct ctl_options *options)
+{
+	const json_t *partition;
+	qr_nodes missing = 0;
+	size_t i;
+
+	json_array_foreach(json_object_get(log, "partitions"), i, partition)
+	{
+		qr_nodes nodes;
+
+		if (ctl_json_read_nodes(json_object_get(partition, "missing"), &nodes))
+			missing |= nodes;
+	}
+	while (missing != 0 && !ctl_interrupt_is_wanted()) {
+		qr_node node = qr_nodes_take(&missing);
+		char *why = ctl_api_ask_unready(options, node);
+
+		if (why != NULL)
+			ctl_complain("the control daemon of node %u says: %s", node, why);
+		free(why);
+	}
+}
+
 /* Say what it waits for: at once, when it changes, and now and then. */
 static void tell_of_wait(const struct ctl_arguments *arguments, const char *obstacle, char **told,
 			 qr_ns *told_at)
@@ -209,6 +232,7 @@ static enum ctl_exit create(struct ctl_arguments *arguments)
 		print_partitions(log, arguments->options);
 		tell_of_degraded(log);
 	}
+	tell_of_refusals(log, arguments->options);
 	free(obstacle);
 	json_decref(log);
 	return result;

@@ -26,8 +26,8 @@ static const char add_doc[] =
 	"  quorate node add 10.0.0.4:7100";
 
 static const char move_doc[] =
-	"Tell all nodes that one of them has a new address. Change 'host' in "
-	"its section on its own machine, too."
+	"Tell all nodes that one of them has a new address. A node that starts with a new 'host' "
+	"in its own section does this by itself, through its control daemon."
 	"\v"
 	"Example:\n"
 	"  quorate node move 3 10.0.0.33:7100";
@@ -99,8 +99,10 @@ static enum ctl_exit move(struct ctl_arguments *arguments)
 	enum ctl_exit result = place(arguments, "PATCH", path, NULL);
 
 	free(path);
-	if (result == CTL_EXIT_OK && !arguments->options->json)
-		printf("node %u is at %s\n", arguments->node, arguments->host);
+	if (result == CTL_EXIT_OK && !arguments->options->json) {
+		printf("node %u %s at %s\n", arguments->node,
+		       arguments->dry_run ? "would be" : "is", arguments->host);
+	}
 	return result;
 }
 
@@ -130,7 +132,8 @@ static enum ctl_exit remove_node(struct ctl_arguments *arguments)
 		 !ctl_interrupt_wait_until(ctl_clock_now() + SECOND / 2));
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
 		printf(arguments->dry_run ? "node %u can be removed\n"
-					  : "node %u is gone: its data directory can be deleted\n",
+					  : "node %u is removed: stop it and its control daemon, "
+					    "and delete its data directory\n",
 		       arguments->node);
 	}
 	return result;

@@ -1,7 +1,8 @@
 /*
  * `quorate node join`: a new machine becomes a node of a running cluster. It asks a control daemon
  * for a number and for the configuration, and writes that into its data directory with a section of
- * its own. The same command again finds the file, and asks nobody.
+ * its own. The same command again finds the file, and asks nobody; it writes other addresses into
+ * that section, and the node's control daemon tells the cluster.
  *
  * What a crash leaves: a number without a node, which the same command takes up; or the file,
  * whole.
@@ -13,6 +14,7 @@
 #include "control/cli/command.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/config/keys.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -33,7 +35,8 @@ static const char doc[] =
 	"daemon of any node, and write it to DIRECTORY/quorate.ini."
 	"\v"
 	"The new node hosts nothing at first. New logs are placed on it, and 'quorate member add' "
-	"and 'quorate node drain' move others there.\n"
+	"and 'quorate node drain' move others there. Given again with another --host, the command "
+	"moves the node there.\n"
 	"\n"
 	"Control daemons may accept changes from their own machine only. Then run 'quorate node "
 	"add HOST:PORT' there first, with the address of this machine.\n"
@@ -52,20 +55,22 @@ struct joining {
 
 /* ---- who we are ---- */
 
-/* By the file of an earlier start; 0: there is none. */
-static qr_node read_number(const char *file)
+/* The file of an earlier start, and the number in it; NULL: there is none. To free. */
+static char *read_file(struct joining *joining)
 {
-	FILE *stream = fopen(file, "re");
-	char line[64] = "";
+	FILE *stream = fopen(joining->file, "re");
 	unsigned long node = 0;
+	char *text = NULL;
+	size_t room = 0;
 
 	if (stream == NULL)
-		return 0;
-	if (fgets(line, sizeof(line), stream) != NULL &&
-	    strncmp(line, FIRST_WORDS, strlen(FIRST_WORDS)) == 0)
-		node = strtoul(line + strlen(FIRST_WORDS), NULL, 10);
+		return NULL;
+	if (getdelim(&text, &room, '\0', stream) > 0 &&
+	    strncmp(text, FIRST_WORDS, strlen(FIRST_WORDS)) == 0)
+		node = strtoul(text + strlen(FIRST_WORDS), NULL, 10);
 	(void)fclose(stream);
-	return node <= QR_NODE_MAX ? (qr_node)node : 0;
+	joining->node = node <= QR_NODE_MAX ? (qr_node)node : 0;
+	return text;
 }
 
 /* Our address on the way to the seed. False: there is no way. */
@@ -104,9 +109,7 @@ static bool choose_host(struct joining *joining, const json_t *nodes)
 
 		highest = number > highest ? number : highest;
 	}
-	if (arguments->host != NULL) {
-		joining->host = ctl_heap_print("%s", arguments->host);
-	} else if (ctl_units_parse_address(arguments->name, &seed) && find_own(&seed, &own)) {
+	if (ctl_units_parse_address(arguments->name, &seed) && find_own(&seed, &own)) {
 		uint16_t port = qr_ip_is_loopback(own) ? (uint16_t)(7000 + 100 * (highest + 1))
 						       : PORT_ALONE;
 
@@ -151,7 +154,7 @@ static enum ctl_exit identify(struct joining *joining)
 	const json_t *node;
 	size_t i;
 
-	if (result == CTL_EXIT_OK && !choose_host(joining, nodes))
+	if (result == CTL_EXIT_OK && joining->host == NULL && !choose_host(joining, nodes))
 		result = CTL_EXIT_USAGE;
 	json_array_foreach(nodes, i, node)
 	{
@@ -167,30 +170,72 @@ static enum ctl_exit identify(struct joining *joining)
 
 /* ---- the file ---- */
 
-/* There whole, or not at all. */
-static enum ctl_exit write_file(const struct joining *joining, const char *config)
+/* Whether a line of the file sets a key. */
+static bool sets(const char *line, const char *key)
 {
-	const struct ctl_arguments *arguments = joining->arguments;
-	char *half = ctl_heap_print("%s.tmp", joining->file);
-	FILE *stream = fopen(half, "we");
-	char data[PATH_MAX];
-	bool written = stream != NULL && realpath(arguments->data, data) != NULL;
+	line += strspn(line, " \t");
+	return strncasecmp(line, key, strlen(key)) == 0 &&
+	       line[strlen(key) + strspn(line + strlen(key), " \t")] == '=';
+}
 
-	if (written) {
-		(void)fprintf(stream, FIRST_WORDS "%u.\n%s\n[node %u]\ndata = %s\nhost = %s\n",
-			      joining->node, config, joining->node, data, joining->host);
-		if (arguments->device != NULL)
-			(void)fprintf(stream, "device = %s\n", arguments->device);
-		if (arguments->address != NULL)
-			(void)fprintf(stream, "address = %s\n", arguments->address);
-		written = fflush(stream) == 0 && fsync(fileno(stream)) == 0;
+/* The text, with what the command says in the node's own section. The rest stays. To free. */
+static char *edit(const struct joining *joining, const char *text, const char *data)
+{
+	const char *const pairs[][2] = {{"data", data},
+					{"host", joining->host},
+					{"device", joining->arguments->device},
+					{"address", joining->arguments->address}};
+	char *head = ctl_heap_print("[node %u]", joining->node);
+	char *edited = NULL;
+	bool is_own = false;
+
+	for (size_t length; *text != '\0'; text += length + (text[length] == '\n')) {
+		const char *line = text + strspn(text, " \t");
+		bool is_replaced = false;
+
+		length = strcspn(text, "\n");
+		if (line[0] == '[')
+			is_own = strncasecmp(line, head, strlen(head)) == 0;
+		for (size_t i = 0; is_own && i < sizeof(pairs) / sizeof(pairs[0]); i++)
+			is_replaced |= pairs[i][1] != NULL && sets(line, pairs[i][0]);
+		if (!is_replaced)
+			ctl_heap_add(&edited, "%.*s\n", (int)length, text);
+		for (size_t i = 0; is_own && i < sizeof(pairs) / sizeof(pairs[0]); i++) {
+			if (line[0] == '[' && pairs[i][1] != NULL)
+				ctl_heap_add(&edited, "%s = %s\n", pairs[i][0], pairs[i][1]);
+		}
 	}
+	free(head);
+	return edited;
+}
+
+/* There whole, or not at all. */
+static bool write_file(const char *file, const char *text)
+{
+	char *half = ctl_heap_print("%s.tmp", file);
+	FILE *stream = fopen(half, "we");
+	bool written = stream != NULL && fputs(text, stream) >= 0 && fflush(stream) == 0 &&
+		       fsync(fileno(stream)) == 0;
+
 	if (stream != NULL)
 		written = fclose(stream) == 0 && written;
-	written = written && rename(half, joining->file) == 0;
+	written = written && rename(half, file) == 0;
+	free(half);
+	return written;
+}
+
+/* A start at the same place writes nothing, so it works on a full disk. */
+static enum ctl_exit update_file(const struct joining *joining, const char *text)
+{
+	char data[PATH_MAX];
+	char *edited =
+		realpath(joining->arguments->data, data) != NULL ? edit(joining, text, data) : NULL;
+	bool written =
+		edited != NULL && (strcmp(edited, text) == 0 || write_file(joining->file, edited));
+
 	if (!written)
 		ctl_complain("%s cannot be written: %s", joining->file, strerrordesc_np(errno));
-	free(half);
+	free(edited);
 	return written ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
 
@@ -208,8 +253,13 @@ static enum ctl_exit fetch(struct joining *joining)
 			     joining->arguments->name);
 		result = CTL_EXIT_FAILED;
 	}
-	if (result == CTL_EXIT_OK)
-		result = write_file(joining, ctl_json_word(answer, "config"));
+	if (result == CTL_EXIT_OK) {
+		char *text = ctl_heap_print(FIRST_WORDS "%u.\n%s\n[node %u]\n", joining->node,
+					    ctl_json_word(answer, "config"), joining->node);
+
+		result = update_file(joining, text);
+		free(text);
+	}
 	json_decref(answer);
 	return result;
 }
@@ -232,11 +282,15 @@ static char *daemons_of(const char *seed)
 static enum ctl_exit join(struct joining *joining)
 {
 	const struct ctl_arguments *arguments = joining->arguments;
+	char *text = read_file(joining);
 	enum ctl_exit result = CTL_EXIT_OK;
 
-	joining->node = read_number(joining->file);
-	if (joining->node == 0)
+	if (joining->node == 0) {
 		result = fetch(joining);
+	} else {
+		result = update_file(joining, text);
+	}
+	free(text);
 	if (result != CTL_EXIT_OK)
 		return result;
 	if (arguments->start)
@@ -262,6 +316,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		return CTL_EXIT_FAILED;
 	}
 	arguments->options->api = daemons;
+	if (arguments->host != NULL)
+		joining.host = ctl_heap_print("%s", arguments->host);
 	joining.file = ctl_heap_print("%s/quorate.ini", arguments->data);
 	result = join(&joining);
 	arguments->options->api = NULL;
@@ -271,12 +327,24 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
+/* As the file takes it: that is written before any node has judged it. */
+static void read_host(void *field, char *text, struct argp_state *state)
+{
+	struct dp_config_problem problem = {.text = ""};
+	struct dp_node_config node = {0};
+
+	if (dp_config_value_parse(dp_config_key_find("node", "host"), &node, text, &problem) !=
+	    QR_OK)
+		ctl_usage_refuse(state, "%s", problem.text);
+	*(const char **)field = text;
+}
+
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "HOST:PORT", "which cluster? give the address of one of its nodes", CTL_AT(name),
 	 NULL},
 	{"host", 0, "ADDRESS:PORT",
 	 "where clients and nodes find this one; else the address that leads to the cluster",
-	 CTL_AT(host), NULL},
+	 CTL_AT(host), read_host},
 	{"data", 0, "DIRECTORY", "where it keeps everything (./quorate-data)", CTL_AT(data), NULL},
 	{"device", 0, "NAME", "of the network between the nodes, as their configuration has it",
 	 CTL_AT(device), NULL},

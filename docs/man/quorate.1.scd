@@ -112,12 +112,13 @@ node leads each, and which offsets it holds, from _START_, the first record, to 
 
 ## log create NAME; log alter LOG; log delete LOG
 
-Create, change and delete logs while the cluster runs. Logs that are in the configuration file are changed in that file. These commands,
+Create, change and delete logs while the cluster runs. *log alter* changes logs of the configuration file, too; to delete one, first remove its section on all nodes. These commands,
 *events*, *operation*, and *node* except *node list* need a control daemon, *quorate-controld*(8); any of them will do. If a daemon fails in the
 middle of a change, another one finishes it, and the change happens once.
 
 *log create* waits until the log takes appends, for 60 seconds or the time of *--timeout*, and says what it waits for. If the log takes none by
-then, the command exits with 1. The log stays, and takes appends as soon as it can.
+then, the command exits with 1. The log stays, and takes appends as soon as it can. The daemon refuses a log in advance if a node lacks the
+disk for it, or if its own node lacks the memory. If another node lacks the memory, the command prints what that node's daemon says.
 
 *--partitions*=_N_, *--replicas*=_N_, *--nodes*=_N_,_M_,...
 	How many partitions (1 to 1024, default 1), how many replicas of each (1 to 7, default 3, or all nodes if there are fewer), and which nodes
@@ -151,11 +152,13 @@ the new machine, *quorated --join* on it is enough.
 ## node join HOST:PORT [--host ADDRESS] [--data DIRECTORY] [--device NAME] [--address IP/BITS] [--start]
 
 Makes this machine a node of the cluster that has a node at *HOST:PORT*: writes the cluster's configuration to _DIRECTORY/quorate.ini_, and with *--start*
-runs *quorated* with a control daemon beside it, as *quorated --join* does. Given again, the command starts the same node again.
+runs *quorated* with a control daemon beside it, as *quorated --join* does. Given again, the command starts the same node again; with
+another *--host*, the node moves there.
 
 ## node move NODE HOST:PORT; node remove NODE
 
-*move* tells all nodes that one of them has a new address. *remove* removes a drained node for good; its number is never used again.
+*move* tells all nodes that one of them has a new address; a node that starts with a new _host_ does this by itself, through its control
+daemon. *remove* removes a drained node for good; its number is never used again.
 
 ## node drain NODE [--dry-run] [--yes] [--no-wait]; node resume NODE
 
@@ -252,8 +255,8 @@ Hands leadership to the voter _NODE_, or to the one that is furthest.
 	Do not ask. Otherwise, on a terminal, the command shows the plan and waits for a _y_. Scripts are never asked.
 
 *--no-wait*
-	Return as soon as the leader has accepted the change. A node that joins then stays a learner until you give the same command without this
-	option. In the JSON, _taken_ says that the leader accepted the change, and _changed_ that it is complete.
+	Return as soon as the change is accepted. Control daemons then finish it. Without them, a node that joins stays a learner until you give the
+	same command without this option. In the JSON, _taken_ says that the change was accepted, and _changed_ that it is complete.
 
 The command waits until the change is committed, shows how far a node is filled, and carries on if the leader changes. It exits with 1 when nothing has
 moved for the time of *--timeout*; the change may still happen later, and *member list* shows it. If the command fails or is interrupted, give it

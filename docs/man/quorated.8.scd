@@ -49,6 +49,7 @@ When all logs are recovered it prints a line for each node:
 
 *--host* _ADDRESS:PORT_
 	With *--join*: where clients and the other nodes find this one. Otherwise it is the address that leads to the cluster, and port 7100.
+	A node that has joined keeps its address without this option, and moves with another one.
 
 *--new-cluster*
 	No node of this cluster has ever served. Without it, a node whose data directory is empty waits until all nodes that found its logs have

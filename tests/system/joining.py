@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Nodes that come, move and leave while a client appends, by the commands that operators give."""
 
+import json
 import os
 import re
 import subprocess
@@ -24,12 +25,13 @@ class Newcomer:
         self.number = number
         self.host = f"127.0.0.1:{nodes.ports + 16 * (number - 1)}"
         self.data = nodes.data(number)
-        self.command = [nodes.binary("quorated"), "--join", nodes.host(seed), "--host", self.host, "--data", self.data]
+        self.seed = nodes.host(seed)
         self.process = None
 
     def start(self):
+        command = [self.nodes.binary("quorated"), "--join", self.seed, "--host", self.host, "--data", self.data]
         with open(self.nodes.log_path(self.number), "wb") as out:
-            self.process = subprocess.Popen(cluster.mortal(self.command), stdout=out, stderr=out,
+            self.process = subprocess.Popen(cluster.mortal(command), stdout=out, stderr=out,
                                             stdin=subprocess.DEVNULL, start_new_session=True)
         wait_for(self.is_ready, PATIENCE_S, f"node {self.number} ready")
 
@@ -39,7 +41,7 @@ class Newcomer:
 
     def is_ready(self):
         check(self.process.poll() is None, f"it ended: {self.output()}")
-        return f"node {self.number} ready" in self.output()
+        return f"quorated: node {self.number} ready" in self.output()
 
     def stop(self):
         if self.process is not None and self.process.poll() is None:
@@ -53,6 +55,11 @@ def hosts(nodes, log="demo"):
 
 def listed(nodes):
     return nodes.quorate("node", "list", "-o", "csv").stdout.decode()
+
+
+def knows(nodes, node, other):
+    said = nodes.quorate("--endpoints", nodes.host(node), "status", "-o", "json", check=False).stdout
+    return other in [member["node"] for member in json.loads(said)["nodes"]]
 
 
 def a_machine_joins(nodes, newcomer):
@@ -79,6 +86,37 @@ def it_comes_back(nodes, newcomer):
     nodes.leader()
     wait_for(lambda: hosts(nodes) == [2, 3, 4], PATIENCE_S, "who hosts the log after the restart")
     nodes.quorate("append", "demo", input=b"again\n")
+
+
+def it_comes_up_elsewhere(nodes, newcomer):
+    """With another --host it is found there; a --host that is no address leaves its file as it was"""
+    newcomer.stop()
+    refused = nodes.quorate("node", "join", newcomer.seed, "--host", "nowhere", "--data", newcomer.data, check=False)
+    equal(refused.returncode, 2, f"exit code, with {refused.stderr}")
+    newcomer.host = newcomer.host.replace("127.0.0.1", "127.0.0.4")
+    newcomer.start()
+    wait_for(lambda: f"4,{newcomer.host},up" in listed(nodes), PATIENCE_S, "node 4 listed at its new address")
+    nodes.quorate("append", "demo", input=b"elsewhere\n")
+    nodes.wait_caught_up(4)
+
+
+def another_one_joins(nodes, daemons):
+    """A machine joins at the address of a removed node that logs began on; its file has today's retention"""
+    daemons.stop(1)
+    nodes.quorate("log", "alter", "demo", "--retention-age", "7d")
+    newcomer = Newcomer(nodes, 5, seed=2)
+    newcomer.host = nodes.host(1)
+    try:
+        newcomer.start()
+        wait_for(lambda: all(knows(nodes, node, 5) for node in (2, 3)), PATIENCE_S, "the others know node 5")
+        nodes.quorate("member", "add", "demo", "5", "--kept-up", "0.5", "--no-wait")
+        wait_for(lambda: nodes.replicas().get(5, {}).get("role") == "follower", PATIENCE_S, "node 5 votes")
+        nodes.quorate("member", "add", "demo", "5")  # the same again says that it is done
+        with open(f"{newcomer.data}/quorate.ini", encoding="utf-8") as file:
+            check("retention_age = 7d" in file.read(), "the retention in its file")
+        wait_for(lambda: daemons.api(2).send("get", "/readyz").status == 200, PATIENCE_S, "daemon 2 ready")
+    finally:
+        newcomer.stop()
 
 
 def a_node_leaves(nodes, daemons):
@@ -109,11 +147,29 @@ def run():
         try:
             a_machine_joins(nodes, newcomer)
             it_comes_back(nodes, newcomer)
+            it_comes_up_elsewhere(nodes, newcomer)
             a_node_leaves(nodes, daemons)
+            another_one_joins(nodes, daemons)
         finally:
             newcomer.stop()
 
 
+def in_one_process():
+    """A removed node does not start again, also where one process hosts it with others"""
+    settings = {**SETTINGS, "log demo": {"replicas": "1,2,3"}}
+    with tap.small_cluster(settings, nodes=4, one_process=True) as nodes, Daemons(nodes) as daemons:
+        nodes.start()
+        daemons.start()
+        nodes.leader()
+        nodes.quorate("node", "drain", "4", "--yes")
+        nodes.quorate("node", "remove", "4")
+        wait_for(lambda: any("removed from the cluster" in daemons.output(node) for node in nodes.nodes), PATIENCE_S,
+                 "the process is told")
+        nodes.stop()
+        nodes.start(wait=False)
+        wait_for(lambda: "its number is not used again" in nodes.output(1), PATIENCE_S, "it says why it does not start")
+
+
 if __name__ == "__main__":
     os.environ.pop("QUORATE_API", None)
-    tap.run([run])
+    tap.run([run, in_one_process])

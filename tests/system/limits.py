@@ -73,6 +73,16 @@ def memory_that_is_not_there(world: World) -> None:
     equal(events(world), before, "records of the control log")
 
 
+def another_node_refuses(world: World) -> None:
+    """Where another node has no memory for its replicas, the command says so with that node's numbers"""
+    if os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") > 40 << 30:
+        raise tap.Skip("this machine has memory for it")
+    said = run(world, "--api", world.daemons.address(1), "log", "create", "far", "--nodes", "2", "--partitions", "300",
+               "--timeout", "8", code=1)
+    run(world, "log", "delete", "far", "--yes")
+    check("node 2: " in said and "MiB of memory" in said, said)
+
+
 def a_retention_that_no_node_takes(world: World) -> None:
     """A retention that nodes would refuse is refused before it is written"""
     run(world, "log", "create", "kept", "--retention-bytes", "128M")
@@ -198,7 +208,8 @@ def only_the_named_authority_is_trusted(world: World) -> None:
 
 
 TESTS = [counts_and_names, memory_that_is_not_there, a_partition_has_one_name, only_the_named_authority_is_trusted,
-         made_means_that_it_takes_appends, events_are_whole_after_a_restart, a_retention_that_no_node_takes, who_is_missing_is_named]
+         made_means_that_it_takes_appends, events_are_whole_after_a_restart, a_retention_that_no_node_takes, who_is_missing_is_named,
+         another_node_refuses]
 
 if __name__ == "__main__":
     tap.keep_mounts_private()
