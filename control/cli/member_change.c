@@ -314,21 +314,6 @@ static void print_outcome(struct command *command, const json_t *operation, bool
 	print_result(command);
 }
 
-/* @param operation  given up. */
-static enum ctl_exit follow(struct command *command, json_t *operation)
-{
-	const struct ctl_arguments *arguments = command->arguments;
-	enum ctl_exit result = CTL_EXIT_OK;
-
-	if (!arguments->options->json)
-		return ctl_operation_follow(operation, arguments);
-	if (!arguments->no_wait)
-		result = ctl_operation_wait_for(&operation, arguments->options);
-	print_outcome(command, operation, result == CTL_EXIT_OK);
-	json_decref(operation);
-	return result;
-}
-
 /*
  * Have the control daemons do it, so that the events say who wanted what. False: there is none that
  * answers, so it is done here. Only they can make a node host a log that it does not have yet.
@@ -348,58 +333,15 @@ static bool submit(struct command *command, enum ctl_exit *ret_result)
 	json_decref(body);
 	if (*ret_result != CTL_EXIT_OK)
 		return *ret_result != CTL_EXIT_UNHEALTHY;
-	*ret_result = follow(command, operation);
+	if (arguments->options->json) {
+		if (!arguments->no_wait)
+			*ret_result = ctl_operation_wait_for(&operation, arguments->options);
+		print_outcome(command, operation, *ret_result == CTL_EXIT_OK);
+		json_decref(operation);
+	} else {
+		*ret_result = ctl_operation_follow(operation, arguments);
+	}
 	return true;
-}
-
-static bool asks_the_same(const json_t *operation, const struct ctl_change *change)
-{
-	static const char *const keys[] = {"verb", "nodes", "old", "partition", "learner"};
-	json_t *body = body_of(change);
-	bool same = true;
-
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-		const json_t *theirs = json_object_get(json_object_get(operation, "args"), keys[i]);
-		const json_t *ours = json_object_get(body, keys[i]);
-
-		same &= theirs == ours || json_equal(theirs, ours);
-	}
-	json_decref(body);
-	return same;
-}
-
-/*
- * The log's newest operation, if it has done just this: the command is given again, after --no-wait
- * or an interruption, and that is no mistake. A new reference; NULL: there is none.
- */
-static json_t *find_done(const struct command *command)
-{
-	const struct ctl_api_request request = {.timeout = LOOK_OTHERS_TIMEOUT, .quiet = true};
-	bool reached = command->order.change.verb != CTL_CHANGE_TRANSFER;
-	json_t *found = NULL;
-	json_t *answer;
-	json_t *other;
-	size_t i;
-
-	for (uint32_t w = 0; w < command->change.count; w++) {
-		reached &=
-			ctl_member_change_is_reached(&command->change, &command->change.works[w]);
-	}
-	if (!reached || ctl_cluster_partition(command->cluster, 0) == NULL ||
-	    ctl_api_call(command->arguments->options, &request, &answer, "/v1/operations") !=
-		    CTL_EXIT_OK)
-		return NULL;
-	json_array_foreach(json_object_get(answer, "operations"), i, other)
-	{
-		if (strcmp(ctl_json_word(other, "log"), command->order.log) != 0)
-			continue;
-		if (strcmp(ctl_json_word(other, "state"), "done") == 0 &&
-		    asks_the_same(other, &command->order.change))
-			found = json_incref(other);
-		break;
-	}
-	json_decref(answer);
-	return found;
 }
 
 /* Returns how many groups were left to do. */
@@ -474,25 +416,21 @@ static enum ctl_exit run(struct command *command)
 {
 	const struct ctl_arguments *arguments = command->arguments;
 	enum ctl_exit result;
-	json_t *done;
 
 	if (complain(obstacle_of(command)))
 		return CTL_EXIT_FAILED;
 	if (!arguments->dry_run)
 		wait_for_others(command);
-	if (!wait_for_peace(command))
-		return CTL_EXIT_FAILED;
-	done = arguments->dry_run ? NULL : find_done(command);
-	if (done != NULL)
-		return follow(command, done);
-	if (!ctl_member_change_plan(&command->change))
+	if (!wait_for_peace(command) || !ctl_member_change_plan(&command->change))
 		return CTL_EXIT_FAILED;
 	if (arguments->dry_run)
 		return show(command, stdout) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	if (!is_allowed(command) || (!is_done(&command->change) && !is_agreed(command)))
 		return CTL_EXIT_FAILED;
+	/* With --no-wait a standby node of a log of the configuration stays a learner, as it
+	 * always has; an operation would go on and promote it. */
 	if (!is_done(&command->change) && ctl_cluster_partition(command->cluster, 0) != NULL &&
-	    submit(command, &result))
+	    (is_made(command) || command->order.opens || !arguments->no_wait) && submit(command, &result))
 		return result;
 	return carry_out(command);
 }

@@ -255,8 +255,8 @@ Hands leadership to the voter _NODE_, or to the one that is furthest.
 	Do not ask. Otherwise, on a terminal, the command shows the plan and waits for a _y_. Scripts are never asked.
 
 *--no-wait*
-	Return as soon as the change is accepted. Control daemons then finish it. Without them, a node that joins stays a learner until you give the
-	same command without this option. In the JSON, _taken_ says that the change was accepted, and _changed_ that it is complete.
+	Return as soon as the change is accepted. A node that the log's section in the configuration names stays a learner until you give the
+	same command without this option; control daemons finish any other change. In the JSON, _taken_ says that the change was accepted, and _changed_ that it is complete.
 
 The command waits until the change is committed, shows how far a node is filled, and carries on if the leader changes. It exits with 1 when nothing has
 moved for the time of *--timeout*; the change may still happen later, and *member list* shows it. If the command fails or is interrupted, give it
