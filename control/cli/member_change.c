@@ -430,7 +430,8 @@ static enum ctl_exit run(struct command *command)
 	/* With --no-wait a standby node of a log of the configuration stays a learner, as it
 	 * always has; an operation would go on and promote it. */
 	if (!is_done(&command->change) && ctl_cluster_partition(command->cluster, 0) != NULL &&
-	    (is_made(command) || command->order.opens || !arguments->no_wait) && submit(command, &result))
+	    (is_made(command) || command->order.opens || !arguments->no_wait) &&
+	    submit(command, &result))
 		return result;
 	return carry_out(command);
 }

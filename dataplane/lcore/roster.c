@@ -308,6 +308,8 @@ static enum qr_error load(struct dp_process *process, struct dp_host *host,
 		return dp_refuse(problem, error, "node %u: %s", host->node, store.text);
 	learn(roster);
 	error = dp_roster_check_names(&process->config, host->node, &roster->saved, problem);
+	if (error == QR_OK)
+		error = dp_roster_check_places(roster, host->node, problem);
 	if (error == QR_OK && host->directory.lost_data)
 		error = dp_host_lose_made(host, problem);
 	return error;

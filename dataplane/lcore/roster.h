@@ -59,6 +59,9 @@ const struct store_roster_log *dp_roster_known(const struct dp_host_roster *rost
 /** No log of the configuration has the name of one that was made. Errors: QR_CONFIG. */
 enum qr_error dp_roster_check_names(const struct dp_config *config, qr_node node,
 				    const struct store_roster *saved, struct dp_problem *problem);
+/** No section has a group that the node remembers as another log's. Errors: QR_CONFIG. */
+enum qr_error dp_roster_check_places(const struct dp_host_roster *roster, qr_node node,
+				     struct dp_problem *problem);
 /**
  * Whether there can be such a log. Only who hosts it has to be there: a founder may have left the
  * cluster since. Errors: QR_CONFIG.

@@ -32,6 +32,27 @@ enum qr_error dp_roster_check_names(const struct dp_config *config, qr_node node
 	return QR_OK;
 }
 
+/** A section that has the groups of another log would serve its records, by its settings. */
+enum qr_error dp_roster_check_places(const struct dp_host_roster *roster, qr_node node,
+				     struct dp_problem *problem)
+{
+	for (uint32_t s = 0; s < roster->seed_count; s++) {
+		const struct store_roster_log *seed = &roster->seeds[s];
+		const struct store_roster_log *saved =
+			store_roster_log_of(&roster->saved, seed->group);
+
+		if (saved == NULL ||
+		    (strcmp(saved->name, seed->name) == 0 && saved->partition == seed->partition))
+			continue;
+		return dp_refuse(problem, QR_CONFIG,
+				 "node %u: [log %s] stands where log %s stood, and would get its "
+				 "records: put the sections back as they were, and make new logs "
+				 "with 'quorate log create'",
+				 node, seed->name, saved->name);
+	}
+	return QR_OK;
+}
+
 /** A number, and a name that no log of the configuration has. */
 static enum qr_error check_new(const struct dp_config *config, const struct store_roster_log *log,
 			       struct dp_problem *problem)

@@ -128,6 +128,8 @@ def a_command_stands(world):
 def a_section_goes(world):
     """A log whose section was removed is deleted by the command that the daemons name"""
     nodes, daemons = world
+    nodes.quorate("log", "alter", "last", "--retention-age", "1h")
+    nodes.quorate("log", "create", "after")  # a node that hosts this one has heard of the change
     for node in nodes.nodes:
         restart(world, node, (nodes.host(3), host(nodes, 3, 3)), ("[log last]\nreplicas = 1,2,3\n", ""))
         wait_said(daemons, node, "run 'quorate log delete last'")
@@ -137,7 +139,16 @@ def a_section_goes(world):
     equal(nodes.quorate("status", check=False).returncode, 0, "the exit code of status")
 
 
+def another_section_takes_its_place(world):
+    """A new section does not get the records and settings of the log that had its place"""
+    nodes, _ = world
+    nodes.stop(1)
+    with edited(nodes, ("[log last]", "[log next]")):
+        nodes.start(1, wait=False)
+        wait_for(lambda: "[log next] stands where log last stood" in nodes.output(1), PATIENCE_S, "node 1 refuses")
+
+
 if __name__ == "__main__":
     os.environ.pop("QUORATE_API", None)
     tap.run([nothing_has_moved, the_command_applies_the_file, a_node_comes_up_elsewhere, a_copy_takes_nothing,
-             a_command_stands, a_section_goes], make)
+             a_command_stands, a_section_goes, another_section_takes_its_place], make)
