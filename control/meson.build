@@ -20,7 +20,7 @@ foreach row : [
   ['ctl_state', ctl_state_sources, ['ctl_base']],
   ['ctl_web', ctl_web_sources, []],
   ['ctl_http', ctl_http_sources, ['ctl_base', 'microhttpd', 'threads']],
-  ['ctl_daemon', ctl_daemon_sources, cluster_uses + client_uses + ['ctl_state', 'ctl_http', 'threads']],
+  ['ctl_daemon', ctl_daemon_sources, cluster_uses + client_uses + ['ctl_state', 'ctl_http', 'qr_lines', 'threads']],
   ['ctl_metrics', ctl_metrics_sources, ['ctl_daemon', 'jemalloc']],
   ['ctl_api', ctl_api_sources, ['ctl_daemon', 'ctl_metrics', 'ctl_web']],
   ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['curl']],

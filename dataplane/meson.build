@@ -1,4 +1,5 @@
 subdir('config')
+subdir('lines')
 subdir('transport')
 subdir('node')
 subdir('client')
@@ -13,6 +14,7 @@ node_uses = ['qr_base', 'qr_raft', 'qr_wire', 'qr_store_format', 'qr_store_engin
 # [archive, sources, what it may use]: one row per folder. The child's meson.build lists the sources.
 foreach row : [
   ['qr_config', qr_config_sources, ['qr_base', 'qr_wire', 'inih']],
+  ['qr_lines', qr_lines_sources, ['qr_base', 'qr_config']],
   ['qr_transport', qr_transport_sources, ['qr_base', 'qr_wire']],
   ['qr_node', qr_node_sources, node_uses],
   ['qr_client', qr_client_sources, ['qr_base', 'qr_wire', 'qr_store_format', 'qr_transport']],
@@ -21,7 +23,7 @@ foreach row : [
   ['qr_port', qr_port_sources, ['qr_base', 'qr_wire', 'qr_transport', 'qr_packet', 'dpdk']],
   ['qr_lcore', qr_lcore_sources, node_uses + ['qr_config', 'qr_node', 'qr_port', 'qr_store_io', 'dpdk', 'urcu', 'threads']],
   ['qr_notify', qr_notify_sources, []],
-  ['qr_admin', qr_admin_sources, node_uses + ['qr_notify', 'qr_config', 'qr_node', 'qr_lcore', 'qr_store_io', 'dpdk', 'urcu']],
+  ['qr_admin', qr_admin_sources, node_uses + ['qr_notify', 'qr_config', 'qr_lines', 'qr_node', 'qr_lcore', 'qr_store_io', 'dpdk', 'urcu']],
 ]
   uses = []
   foreach use : row[2]

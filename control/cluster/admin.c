@@ -89,7 +89,7 @@ char *ctl_admin_exchange(const char *socket_path, const char *command, qr_ns tim
 	return answer;
 }
 
-const char *ctl_admin_accepted(char *answer, const char **ret_error)
+char *ctl_admin_accepted(char *answer, const char **ret_error)
 {
 	static const char error[] = "error: ";
 

@@ -21,6 +21,6 @@ void ctl_admin_ask_all(const char *run_dir, bool (*ask)(void *context, const cha
  */
 char *ctl_admin_exchange(const char *socket_path, const char *command, qr_ns timeout);
 /** The text after "ok"; NULL: an error, whose text (one line) is in ret_error, within `answer`. */
-const char *ctl_admin_accepted(char *answer, const char **ret_error);
+char *ctl_admin_accepted(char *answer, const char **ret_error);
 
 #endif

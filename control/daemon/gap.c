@@ -1,395 +1,269 @@
 /*
- * Comparing what a node hosts with what it is to host. A node lists its partitions in the words of
- * the command that opened them, so equal means the same text. Pure.
+ * Comparing what a node hosts with what it is to host; see gap.h.
  *
  * The state can be wrong: a control log that was restored as it was earlier, or begun anew, knows
  * neither who hosts a log by now nor all logs. So nothing goes because the state does not have it.
  * A log is closed if it was deleted, and a replica is given up if the log's leader does not have it
  * as a member. What else there is stays, and is told.
  */
+#include "control/daemon/gap.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
-#include "control/base/units.h"
-#include "control/daemon/keeper.h"
-#include "control/membership/report.h"
-
-#include "consensus/base/address.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define OPEN_AT_A_TIME 64 /* partitions: a node makes their files before it answers */
+#define GROWTH 256	  /* elements that a list grows by */
 
-static void add(struct ctl_gap *gap, char *command)
+_Static_assert(CTL_AS_CONFIGURED == DP_AS_CONFIGURED, "the state and the node mean the same");
+
+/** A list of `count` elements, with room for one more. */
+static void *grown(void *list, uint32_t count, size_t size_bytes)
 {
-	gap->commands = ctl_heap_resize(gap->commands, gap->count + 1, sizeof(*gap->commands));
-	gap->commands[gap->count++] = command;
-	gap->opening = 0;
+	return count % GROWTH == 0 ? ctl_heap_resize(list, count + GROWTH, size_bytes) : list;
 }
 
-/* A command opens many partitions, a line each. Takes over the words. */
-static void add_open(struct ctl_gap *gap, char *words)
-{
-	if (gap->opening % OPEN_AT_A_TIME != 0) {
-		ctl_heap_add(&gap->commands[gap->count - 1], "\n%s", words);
-		gap->opening++;
-	} else {
-		add(gap, ctl_heap_print("log open %s", words));
-		gap->opening = 1;
-	}
-	free(words);
-}
-
-/* As a node says it: "-" is what its configuration says. */
-static struct ctl_text retention_of(uint64_t value)
-{
-	struct ctl_text out = {"-"};
-
-	if (value != CTL_AS_CONFIGURED)
-		(void)snprintf(out.text, sizeof(out.text), "%llu", (unsigned long long)value);
-	return out;
-}
-
-/* "65536 events 0 1,2,3 1,2,3 quorum 0 0" */
-static char *words_of(const struct ctl_state_log *log, uint32_t partition, qr_nodes hosts)
-{
-	const struct ctl_state_group *group = &log->partitions[partition];
-
-	return ctl_heap_print("%u %s %u %s %s %s %s %s", group->group, log->name, partition,
-			      ctl_units_nodes(hosts).text, ctl_units_nodes(group->founders).text,
-			      log->durability == WIRE_DURABLE_MEMORY ? "memory" : "quorum",
-			      retention_of(log->retention_bytes).text,
-			      retention_of(log->retention_age_ms).text);
-}
-
-/* The lines of what a node lists, by group. */
-struct lines {
-	uint32_t count;
-	struct line {
-		unsigned long group;
-		const char *text;
-	} * lines;
-};
+/* ---- the listing ---- */
 
 static int by_group(const void *left, const void *right)
 {
-	const struct line *a = left;
-	const struct line *b = right;
+	const struct dp_log_view *a = left;
+	const struct dp_log_view *b = right;
 
-	return (a->group > b->group) - (a->group < b->group);
+	return (a->log.group > b->log.group) - (a->log.group < b->log.group);
 }
 
-static struct lines split_lines(const char *listed)
+bool ctl_listing_take(struct ctl_listing *listing, char *page, uint64_t *ret_next)
 {
-	struct lines all = {0};
+	static const char next[] = "next ";
+	bool whole = true;
 
-	for (const char *at = listed; at != NULL && *at != '\0'; at = strchr(at, '\n')) {
-		char *end;
-
-		at += *at == '\n';
-		if (all.count % 256 == 0)
-			all.lines = ctl_heap_resize(all.lines, all.count + 256, sizeof(*all.lines));
-		all.lines[all.count] = (struct line){strtoul(at, &end, 10), at};
-		all.count += end != at;
+	*ret_next = 0;
+	for (char *line; whole && (line = dp_lines_line(&page)) != NULL;) {
+		if (line[0] >= '0' && line[0] <= '9') {
+			listing->logs =
+				grown(listing->logs, listing->count, sizeof(*listing->logs));
+			whole = dp_lines_read_view(line, &listing->logs[listing->count]);
+			listing->count += whole;
+		} else if (strncmp(line, next, strlen(next)) == 0) {
+			whole = dp_lines_number(line + strlen(next), UINT32_MAX, ret_next);
+		} else { /* or a line that only a later version knows */
+			(void)!dp_lines_read_spare(line, &listing->spare);
+		}
 	}
-	if (all.count != 0)
-		qsort(all.lines, all.count, sizeof(*all.lines), by_group);
-	return all;
+	if (*ret_next == 0 && listing->count != 0)
+		qsort(listing->logs, listing->count, sizeof(*listing->logs), by_group);
+	return whole;
 }
 
-/* The line of a group; NULL: it has none. */
-static const char *line_of(const struct lines *listed, qr_group group)
+/* NULL: the node does not know it. */
+static const struct dp_log_view *find_listed(const struct ctl_listing *listing, qr_group group)
 {
-	const struct line wanted = {.group = group};
-	const struct line *found = listed->count != 0
-					   ? bsearch(&wanted, listed->lines, listed->count,
-						     sizeof(*listed->lines), by_group)
-					   : NULL;
+	const struct dp_log_view wanted = {.log.group = group};
 
-	return found != NULL ? found->text : NULL;
+	if (listing->count == 0)
+		return NULL;
+	return bsearch(&wanted, listing->logs, listing->count, sizeof(wanted), by_group);
 }
 
-/* ---- who hosts a partition ---- */
+/* ---- partitions that the state has ---- */
 
-/* "1,2,3", and whatever follows. */
-static qr_nodes nodes_of(const char *text)
+static struct store_roster_log record_of(const struct ctl_state_log *log, uint32_t partition)
 {
-	qr_nodes nodes = 0;
+	uint64_t age_ms = log->retention_age_ms < DP_LINES_AGE_MS_MAX ? log->retention_age_ms
+								      : DP_LINES_AGE_MS_MAX;
+	struct store_roster_log record = {
+		.group = log->partitions[partition].group,
+		.partition = partition,
+		.hosts = log->partitions[partition].hosts,
+		.founders = log->partitions[partition].founders,
+		.durability = (uint8_t)log->durability,
+		.left = log->adopted,
+		.retention_bytes = log->retention_bytes,
+		.retention_ns = log->retention_age_ms == CTL_AS_CONFIGURED
+					? DP_AS_CONFIGURED
+					: age_ms * DP_LINES_NS_PER_MS,
+	};
 
-	while (*text >= '0' && *text <= '9') {
-		char *end;
-		unsigned long node = strtoul(text, &end, 10);
-
-		if (node >= 1 && node <= QR_NODE_MAX)
-			nodes |= qr_nodes_of((qr_node)node);
-		text = *end == ',' ? end + 1 : end;
-	}
-	return nodes;
-}
-
-/* The fourth word of a line; none: there is no line. */
-static qr_nodes hosts_listed(const char *line)
-{
-	for (unsigned words = 0; line != NULL && words < 3; words++) {
-		line = strchr(line, ' ');
-		line = line == NULL ? NULL : line + 1;
-	}
-	return line != NULL ? nodes_of(line) : 0;
+	memcpy(record.name, log->name, sizeof(record.name));
+	return record;
 }
 
 /* Who belongs to it, as a leader says whom a quorum follows; without one anybody may. */
 static qr_nodes members_of(const struct ctl_picture *picture, qr_group group)
 {
-	for (uint32_t i = 0; i < picture->members.count; i++) {
-		const struct ctl_member_view *view = &picture->members.views[i];
+	const struct ctl_member_view *view = ctl_member_views_find(&picture->members, group);
 
-		if (view->group == group && ctl_member_view_is_certain(picture->cluster, view))
-			return raft_configuration_members(&view->members.configuration);
-	}
-	return ~(qr_nodes)0;
+	if (view == NULL || !ctl_member_view_is_certain(picture->cluster, view))
+		return ~(qr_nodes)0;
+	return raft_configuration_members(&view->members.configuration);
 }
 
-/* ---- one that is known ---- */
-
-/* That it is open and does not work. */
-static void note_failure(struct ctl_gap *gap, const struct ctl_state_log *log, uint32_t partition,
-			 const char *state)
+static void compare(struct ctl_gap *gap, struct store_roster_log wanted,
+		    const struct ctl_picture *picture, const struct ctl_listing *listing)
 {
-	if (gap->failed++ > 0)
-		return;
-	state += strlen("failed");
-	(void)snprintf(gap->problem, sizeof(gap->problem), "%s/%u does not work here:%.*s",
-		       log->name, partition, (int)strcspn(state, "\n"), state);
-}
+	const struct dp_log_view *listed = find_listed(listing, wanted.group);
+	qr_nodes leave = listed != NULL ? listed->log.hosts & ~wanted.hosts : 0;
 
-static void compare_one(struct ctl_gap *gap, const struct ctl_state_log *log, uint32_t partition,
-			const struct ctl_picture *picture, const struct lines *listed)
-{
-	static const char state[] = " state ";
-	const struct ctl_state_group *group = &log->partitions[partition];
-	const char *line = line_of(listed, group->group);
-	qr_nodes leave = hosts_listed(line) & ~group->hosts;
-	qr_nodes stay = leave != 0 ? leave & members_of(picture, group->group) : 0;
-	char *words;
-	size_t length;
-
-	if (group->group == 0) /* any node may have to take the control log over */
-		stay = leave;
-	words = words_of(log, partition, group->hosts | stay);
-	length = strlen(words);
-	gap->leaving += leave != 0;
-	if (line != NULL && strncmp(line, words, length) == 0 &&
-	    strncmp(line + length, state, strlen(state)) == 0) {
-		line += length + strlen(state);
-		if (strncmp(line, "failed", strlen("failed")) == 0)
-			note_failure(gap, log, partition, line);
-	} else {
-		add_open(gap, ctl_heap_print("%s%s", words, log->adopted ? " old" : ""));
+	if (wanted.group == 0) { /* any node may have to take the control log over */
+		wanted.hosts |= leave;
+	} else if (leave != 0) {
+		wanted.hosts |= leave & members_of(picture, wanted.group);
+		gap->leaving++;
 	}
-	free(words);
+	if (listed == NULL || !dp_lines_is_same_log(&listed->log, &wanted)) {
+		gap->open = grown(gap->open, gap->open_count, sizeof(*gap->open));
+		gap->open[gap->open_count++] = wanted;
+	} else if (listed->state == DP_LOG_FAILED && gap->failed++ == 0) {
+		(void)snprintf(gap->problem, sizeof(gap->problem), "%s/%u does not work here: %s",
+			       wanted.name, wanted.partition, listed->reason);
+	}
 }
 
 /* ---- others ---- */
 
-/* Those that are there and have no log in the state: deleted, or not known. */
-static void look_at_others(struct ctl_gap *gap, const struct ctl_state *state, const char *listed)
+/* It may have no log in the state: deleted, or not known. */
+static void look_at_listed(struct ctl_gap *gap, const struct ctl_state *state,
+			   const struct dp_log_view *listed)
 {
+	qr_group group = listed->log.group;
 	uint32_t partition;
 
-	for (size_t length; *listed != '\0'; listed += length) {
-		unsigned long group = strtoul(listed, NULL, 10);
-
-		length = strcspn(listed, "\n");
-		length += listed[length] == '\n';
-		if (group < CTL_STATE_GROUP_FIRST || group > UINT32_MAX ||
-		    memmem(listed, length, " state closing", 14) != NULL ||
-		    ctl_state_find_group(state, (qr_group)group, &partition) != NULL)
-			continue;
-		if (ctl_state_is_deleted(state, (qr_group)group)) {
-			add(gap, ctl_heap_print("log close %lu", group));
-		} else {
-			char *more =
-				ctl_heap_print("%s%.*s", gap->unknown != NULL ? gap->unknown : "",
-					       (int)length, listed);
-
-			free(gap->unknown);
-			gap->unknown = more;
-		}
-	}
-}
-
-/* ---- taking back ---- */
-
-#define WORDS 8 /* of `log open`, behind those two */
-
-static bool split(char *line, char *words[WORDS])
-{
-	char *rest = NULL;
-
-	for (unsigned i = 0; i < WORDS; i++) {
-		words[i] = strtok_r(i == 0 ? line : NULL, " ", &rest);
-		if (words[i] == NULL)
-			return false;
-	}
-	return true;
-}
-
-/* A line of that log. */
-static void take_line(char *const words[WORDS], struct ctl_state_group *groups, json_t *args)
-{
-	unsigned long partition = strtoul(words[2], NULL, 10);
-
-	if (partition >= CTL_STATE_GROUPS_MAX)
+	if (group < CTL_STATE_GROUP_FIRST || listed->state == DP_LOG_CLOSING ||
+	    ctl_state_find_group(state, group, &partition) != NULL)
 		return;
-	groups[partition] = (struct ctl_state_group){
-		.group = (qr_group)strtoul(words[0], NULL, 10),
-		.hosts = nodes_of(words[3]),
-		.founders = nodes_of(words[4]),
-	};
-	(void)json_object_set_new(args, "durability", json_string(words[5]));
-	(void)json_object_set_new(args, "retention_bytes",
-				  json_integer(strtoll(words[6], NULL, 10)));
-	(void)json_object_set_new(args, "retention_age_ms",
-				  json_integer(strtoll(words[7], NULL, 10)));
+	if (ctl_state_is_deleted(state, group)) {
+		gap->close = grown(gap->close, gap->close_count, sizeof(*gap->close));
+		gap->close[gap->close_count++] = group;
+	} else {
+		gap->unknown = grown(gap->unknown, gap->unknown_count, sizeof(*gap->unknown));
+		gap->unknown[gap->unknown_count++] = listed->log;
+	}
 }
 
-/* Whether all partitions are there, with the numbers that one log gets. */
-static bool add_groups(const struct ctl_state_group *groups, json_t *args)
+static json_int_t bound_of(uint64_t retention, uint64_t unit)
 {
+	if (retention == DP_AS_CONFIGURED)
+		return 0;
+	return retention / unit < INT64_MAX ? (json_int_t)(retention / unit) : INT64_MAX;
+}
+
+json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
+			     const char *name)
+{
+	const struct store_roster_log *first = NULL;
 	json_t *founders = json_array();
 	json_t *hosts = json_array();
-	uint32_t count = 0;
+	json_t *args = NULL;
+	bool whole = true; /* all partitions are there, with the numbers that one log gets */
 
-	for (uint32_t i = 0; i < CTL_STATE_GROUPS_MAX; i++) {
-		if (groups[i].group == 0)
+	for (uint32_t i = 0; i < count; i++) {
+		const struct store_roster_log *log = &unknown[i];
+
+		if (strcmp(log->name, name) != 0)
 			continue;
-		count += groups[i].group == groups[0].group + i && count == i;
-		(void)json_array_append_new(founders, ctl_json_nodes(groups[i].founders));
-		(void)json_array_append_new(hosts, ctl_json_nodes(groups[i].hosts));
+		first = first != NULL ? first : log;
+		whole = whole && log->partition == json_array_size(hosts) &&
+			log->group == first->group + log->partition;
+		(void)json_array_append_new(founders, ctl_json_nodes(log->founders));
+		(void)json_array_append_new(hosts, ctl_json_nodes(log->hosts));
 	}
-	(void)json_object_set_new(args, "group", json_integer(groups[0].group));
-	(void)json_object_set(args, "placement", founders);
-	(void)json_object_set_new(args, "hosts", hosts);
+	if (first != NULL && whole) {
+		args = json_pack("{s:s, s:s, s:I, s:I, s:I, s:O, s:O}", "name", name, "durability",
+				 first->durability == WIRE_DURABLE_MEMORY ? "memory" : "quorum",
+				 "retention_bytes", bound_of(first->retention_bytes, 1),
+				 "retention_age_ms",
+				 bound_of(first->retention_ns, DP_LINES_NS_PER_MS), "group",
+				 (json_int_t)first->group, "placement", founders, "hosts", hosts);
+	}
 	json_decref(founders);
-	return count > 0 && count == json_array_size(founders);
-}
-
-json_t *ctl_gap_find_unknown(const char *unknown, const char *name)
-{
-	struct ctl_state_group *groups = ctl_heap_take(CTL_STATE_GROUPS_MAX, sizeof(*groups));
-	char *copy = ctl_heap_print("%s", unknown != NULL ? unknown : "");
-	json_t *args = json_pack("{s:s}", "name", name);
-	char *words[WORDS];
-	char *rest = NULL;
-
-	for (char *line = strtok_r(copy, "\n", &rest); line != NULL;
-	     line = strtok_r(NULL, "\n", &rest)) {
-		if (split(line, words) && strcmp(words[1], name) == 0)
-			take_line(words, groups, args);
-	}
-	if (!add_groups(groups, args)) {
-		json_decref(args);
-		args = NULL;
-	}
-	free(copy);
-	free(groups);
+	json_decref(hosts);
 	return args;
 }
 
 /* ---- all of it ---- */
 
-/*
- * A node whose data was lost does not know which of the partitions that it is told to open are new:
- * those whose numbers are still to be given out. It is told once; then it names that number. Of a
- * log that was taken back it is told each time: its number may be higher.
- */
-static void end_loss(struct ctl_gap *gap, const struct ctl_state *state, const char *listed)
-{
-	if (strncmp(listed, "spare ", 6) == 0 &&
-	    memmem(listed, strcspn(listed, "\n"), " lost 4294967295", 16) != NULL)
-		add(gap, ctl_heap_print("log lost %u", ctl_state_group_next(state)));
-}
-
 void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *picture,
-		  const char *listed, struct ctl_gap *ret_gap)
+		  const struct ctl_listing *listing, struct ctl_gap *ret_gap)
 {
-	struct lines lines = split_lines(listed);
-
 	*ret_gap = (struct ctl_gap){.next = ctl_state_next(state)};
-	end_loss(ret_gap, state, listed);	/* before anything is opened */
-	look_at_others(ret_gap, state, listed); /* what goes makes room */
+	/*
+	 * A node whose data was lost does not know which partitions are new: those whose numbers
+	 * are still to be given out. It learns that once; then it names that number. A log that
+	 * was taken back may have a higher number, so its record says each time that it is old.
+	 */
+	if (listing->spare.lost_below == UINT32_MAX)
+		ret_gap->lost_below = ctl_state_group_next(state);
+	for (uint32_t i = 0; i < listing->count; i++)
+		look_at_listed(ret_gap, state, &listing->logs[i]);
 	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 
 		for (uint32_t p = 0; p < log->partition_count; p++)
-			compare_one(ret_gap, log, p, picture, &lines);
+			compare(ret_gap, record_of(log, p), picture, listing);
 	}
-	free(lines.lines);
-}
-
-/* ---- nodes ---- */
-
-/* As `node list` has it, without a line's end. */
-static char *node_words(const struct ctl_state_node *node)
-{
-	char host[INET6_ADDRSTRLEN];
-	char link[INET6_ADDRSTRLEN];
-
-	if (node->is_gone)
-		return ctl_heap_print("%u gone", node->node);
-	return ctl_heap_print("%u %s %u %s", node->node, qr_ip_print(node->host.ip, host),
-			      node->host.port,
-			      qr_ip_is_none(node->link) ? "-" : qr_ip_print(node->link, link));
-}
-
-void ctl_gap_add_nodes(const struct ctl_state *state, qr_node own, const char *listed,
-		       struct ctl_gap *gap)
-{
-	struct lines lines = split_lines(listed);
-
-	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
-		const struct ctl_state_node *node = ctl_state_node(state, i);
-		const char *line = line_of(&lines, node->node);
-		char *words = node_words(node);
-		size_t length = strlen(words);
-
-		if ((node->node != own || node->is_gone) &&
-		    (line == NULL || strncmp(line, words, length) != 0 || line[length] != '\n')) {
-			add(gap, node->is_gone ? ctl_heap_print("node gone %u", node->node)
-					       : ctl_heap_print("node set %s", words));
-		}
-		free(words);
-	}
-	free(lines.lines);
 }
 
 void ctl_gap_fini(struct ctl_gap *gap)
 {
-	for (uint32_t i = 0; i < gap->count; i++)
-		free(gap->commands[i]);
-	free(gap->commands);
+	free(gap->close);
+	free(gap->open);
 	free(gap->unknown);
 	*gap = (struct ctl_gap){0};
 }
 
-bool ctl_keeper_is_socket_of(const char *socket_name, qr_node node)
+/* The loss ends before anything is opened, and what goes makes room. */
+char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done)
 {
-	static const char begin[] = "admin-node";
+	uint32_t closes_from = gap->lost_below != 0;
+	uint32_t opens_from = closes_from + gap->close_count;
+	bool closes = *done < opens_from;
+	uint32_t end = closes ? opens_from : ctl_gap_size(gap);
+	uint32_t most = closes ? DP_LINES_AT_A_TIME : OPEN_AT_A_TIME;
+	char *command = NULL;
 
-	if (strncmp(socket_name, begin, strlen(begin)) != 0)
-		return false;
-	socket_name += strlen(begin);
-	for (;;) {
-		char *end;
-		unsigned long number = strtoul(socket_name, &end, 10);
-
-		if (end == socket_name)
-			return false;
-		if (number == node)
-			return true;
-		if (*end != '-')
-			return false;
-		socket_name = end + 1;
+	if (*done < closes_from) {
+		++*done;
+		return ctl_heap_print("log lost %u", gap->lost_below);
 	}
+	for (uint32_t n = 0; n < (many ? most : 1) && *done < end; n++, ++*done) {
+		if (closes) {
+			ctl_heap_add(&command, "%s%u", n == 0 ? "log close " : "\n",
+				     gap->close[*done - closes_from]);
+		} else {
+			ctl_heap_add(&command, "%s%s", n == 0 ? "log open " : "\n",
+				     dp_lines_print_log(&gap->open[*done - opens_from]).text);
+		}
+	}
+	return command;
+}
+
+/* ---- nodes ---- */
+
+uint32_t ctl_gap_find_nodes(const struct ctl_state *state, qr_node own, char *listed,
+			    struct store_node ret_nodes[QR_NODE_MAX])
+{
+	struct store_node known[QR_NODE_MAX + 1] = {{0}}; /* by number */
+	struct store_node record;
+	uint32_t count = 0;
+
+	for (char *line; (line = dp_lines_line(&listed)) != NULL;) {
+		if (dp_lines_read_node(line, &record))
+			known[record.node] = record;
+	}
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		const struct ctl_state_node *node = ctl_state_node(state, i);
+
+		record = (struct store_node){.node = node->node,
+					     .is_gone = node->is_gone,
+					     .host_ip = node->host.ip,
+					     .host_port = node->host.port,
+					     .ip = node->link};
+		if ((node->node != own || node->is_gone) &&
+		    !dp_lines_is_same_node(&known[node->node], &record))
+			ret_nodes[count++] = record;
+	}
+	return count;
 }

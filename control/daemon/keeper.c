@@ -7,6 +7,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/cluster/admin.h"
+#include "control/daemon/gap.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -30,35 +31,67 @@ struct ctl_keeper {
 	const struct dp_config *config;
 	qr_node node;
 	pthread_t thread;
-	pthread_mutex_t lock; /* over what follows */
+	struct ctl_listing listing; /* the thread's own, as is the next */
+	char version[64];	    /* `log version` before that listing; "": the node told none */
+	pthread_mutex_t lock;	    /* over what follows */
 	bool stop;
 	struct ctl_keeper_health health;
-	char *unknown; /* lines of logs that the control log has not; NULL: none */
+	uint32_t unknown_count;
+	struct store_roster_log *unknown; /* of logs that the control log does not have */
 };
 
 /* ---- talking to the local quorated ---- */
 
+bool ctl_keeper_is_socket_of(const char *socket_name, qr_node node)
+{
+	static const char begin[] = "admin-node";
+
+	if (strncmp(socket_name, begin, strlen(begin)) != 0)
+		return false;
+	socket_name += strlen(begin);
+	for (;;) {
+		char *end;
+		unsigned long number = strtoul(socket_name, &end, 10);
+
+		if (end == socket_name)
+			return false;
+		if (number == node)
+			return true;
+		if (*end != '-')
+			return false;
+		socket_name = end + 1;
+	}
+}
+
+struct reply {
+	char *answer;	   /* to free(); NULL: none came */
+	char *text;	   /* behind its "ok"; NULL: there is none, */
+	const char *error; /* and this is why */
+};
+
 /* One of the sockets that have the node; a process that has ended leaves its own. */
-static char *exchange(const struct ctl_keeper *keeper, const char *command)
+static struct reply ask(const struct ctl_keeper *keeper, const char *command)
 {
 	DIR *directory = opendir(keeper->config->run_dir);
+	struct reply reply = {.error = "no answer"};
 	const struct dirent *entry;
-	char *answer = NULL;
 
 	if (directory == NULL)
-		return NULL;
+		return reply;
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this function's own */
-	while (answer == NULL && (entry = readdir(directory)) != NULL) {
+	while (reply.answer == NULL && (entry = readdir(directory)) != NULL) {
 		char *path;
 
 		if (!ctl_keeper_is_socket_of(entry->d_name, keeper->node))
 			continue;
 		path = ctl_heap_print("%s/%s", keeper->config->run_dir, entry->d_name);
-		answer = ctl_admin_exchange(path, command, PATIENCE);
+		reply.answer = ctl_admin_exchange(path, command, PATIENCE);
 		free(path);
 	}
 	(void)closedir(directory);
-	return answer;
+	if (reply.answer != NULL)
+		reply.text = ctl_admin_accepted(reply.answer, &reply.error);
+	return reply;
 }
 
 static void report(struct ctl_keeper *keeper, const struct ctl_keeper_health *health)
@@ -68,48 +101,51 @@ static void report(struct ctl_keeper *keeper, const struct ctl_keeper_health *he
 	(void)pthread_mutex_unlock(&keeper->lock);
 }
 
-/* Where the next page begins; 0: this was the last one. */
-static unsigned long next_page(const char *text)
+/* All pages of `log list`. False: no answer, or none that helps; the reason is in `health`. */
+static bool list_anew(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
 {
-	static const char next[] = "\nnext ";
-	const char *at = strstr(text, next);
+	uint64_t next = 0;
+	bool whole = true;
 
-	return at != NULL ? strtoul(at + strlen(next), NULL, 10) : 0;
-}
+	free(keeper->listing.logs);
+	keeper->listing = (struct ctl_listing){0};
+	for (unsigned page = 0; whole && (page == 0 || next != 0); page++) {
+		char *command = ctl_heap_print("log list %llu", (unsigned long long)next);
+		struct reply reply = ask(keeper, command);
 
-/* All pages of `log list`; NULL: no answer, or none that helps; the reason is in `health`. */
-static char *list_all(const struct ctl_keeper *keeper, struct ctl_keeper_health *health)
-{
-	char *all = ctl_heap_print("%s", "");
-	unsigned long first = 0;
-
-	for (unsigned page = 0; page < PAGES_MAX; page++) {
-		char *command = ctl_heap_print("log list %lu", first);
-		char *answer = exchange(keeper, command);
-		const char *error = "no answer";
-		const char *text = answer != NULL ? ctl_admin_accepted(answer, &error) : NULL;
-		char *more = text != NULL ? ctl_heap_print("%s%s", all, text) : NULL;
-
-		health->reached = answer != NULL;
-		if (answer == NULL) {
-			(void)snprintf(health->problem, sizeof(health->problem),
-				       "node %u does not run here: start its quorated",
-				       keeper->node);
-		} else if (text == NULL) {
+		whole = reply.text != NULL && page < PAGES_MAX &&
+			ctl_listing_take(&keeper->listing, reply.text, &next);
+		if (!whole) {
 			(void)snprintf(
 				health->problem, sizeof(health->problem),
 				"quorated does not tell its logs (%s): is it of this version?",
-				error);
+				reply.text == NULL ? reply.error : "its list makes no sense");
 		}
-		first = text != NULL ? next_page(text) : 0;
 		free(command);
-		free(answer);
-		free(all);
-		all = more;
-		if (all == NULL || first == 0)
-			return all;
+		free(reply.answer);
 	}
-	return all;
+	return whole;
+}
+
+/*
+ * Bring the listing up to date. The version comes first, so a change between two pages shows at the
+ * next look. False: as above.
+ */
+static bool list(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
+{
+	struct reply reply = ask(keeper, "log version");
+	const char *version = reply.text != NULL ? reply.text : "";
+	bool is_same = version[0] != '\0' && strcmp(version, keeper->version) == 0;
+	bool whole = reply.answer != NULL && (is_same || list_anew(keeper, health));
+
+	health->reached = reply.answer != NULL;
+	if (!health->reached) {
+		(void)snprintf(health->problem, sizeof(health->problem),
+			       "node %u does not run here: start its quorated", keeper->node);
+	}
+	(void)snprintf(keeper->version, sizeof(keeper->version), "%s", whole ? version : "");
+	free(reply.answer);
+	return whole;
 }
 
 /* In time or not at all: it may wait for a quorated that is busy, and be wrong by then. */
@@ -118,34 +154,33 @@ static void give(const struct ctl_keeper *keeper, const char *command, qr_ns sin
 {
 	char *timely =
 		ctl_heap_print("before %llu %s", (unsigned long long)(since + 2 * FRESH), command);
-	char *answer = exchange(keeper, timely);
-	const char *error = "no answer";
+	struct reply reply = ask(keeper, timely);
 
-	if (answer == NULL || ctl_admin_accepted(answer, &error) == NULL) {
-		health->kept = false;
+	if (reply.text == NULL) {
 		int length = (int)strcspn(command, "\n");
 
+		health->kept = false;
 		(void)snprintf(health->problem, sizeof(health->problem), "'%.*s': %s", length,
-			       command, error);
+			       command, reply.error);
 		ctl_complain("node %u: '%.*s': %s; it is tried again", keeper->node, length,
-			     command, error);
+			     command, reply.error);
 	}
 	free(timely);
-	free(answer);
+	free(reply.answer);
 }
 
 /* ---- keeping ---- */
 
 /* False: the state is being made anew. */
 static bool compare(const struct ctl_keeper *keeper, const struct ctl_picture *picture,
-		    uint64_t least, const char *listed, struct ctl_gap *gap)
+		    uint64_t least, struct ctl_gap *gap)
 {
 	const struct ctl_state *state = ctl_ledger_lock(keeper->ledger);
 	bool whole = ctl_state_next(state) >= least;
 
 	ctl_gap_fini(gap);
 	if (whole)
-		ctl_gap_find(state, picture, listed, gap);
+		ctl_gap_find(state, picture, &keeper->listing, gap);
 	ctl_ledger_unlock(keeper->ledger);
 	return whole;
 }
@@ -167,15 +202,15 @@ static bool is_fresh(const struct ctl_keeper *keeper, const struct ctl_gap *gap,
  * been removed from a log may be a member in the first, and who has just come back may be none.
  * @param ret_since  what was compared may be wrong since then.
  */
-static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, const char *listed,
-			struct ctl_gap *gap, qr_ns *ret_since)
+static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, struct ctl_gap *gap,
+			qr_ns *ret_since)
 {
 	const struct ctl_picture *picture = ctl_watch_take(keeper->watch);
 	const struct ctl_picture *newer = NULL;
 	bool whole;
 
 	*ret_since = ctl_clock_now();
-	whole = compare(keeper, picture, least, listed, gap);
+	whole = compare(keeper, picture, least, gap);
 	if (whole && gap->leaving > 0) {
 		*ret_since = picture->taken_ns;
 		newer = ctl_watch_next(keeper->watch, NEWER);
@@ -183,7 +218,7 @@ static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, const c
 	ctl_watch_release(keeper->watch, picture);
 	if (newer != NULL) {
 		*ret_since = newer->taken_ns;
-		whole = compare(keeper, newer, least, listed, gap);
+		whole = compare(keeper, newer, least, gap);
 		ctl_watch_release(keeper->watch, newer);
 	}
 	return whole;
@@ -193,26 +228,26 @@ static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, const c
 static void note_unknown(struct ctl_keeper *keeper, struct ctl_gap *gap,
 			 struct ctl_keeper_health *health)
 {
-	char *unknown = gap->unknown;
-	bool news;
+	bool news = gap->unknown_count != 0;
 
-	gap->unknown = NULL;
-	if (unknown != NULL) {
-		const char *name = strchr(unknown, ' ') + 1;
-		int length = (int)strcspn(name, " ");
-
-		(void)snprintf(
-			health->unknown, sizeof(health->unknown),
-			"node %u has log '%.*s', which the control log does not know (was that "
-			"lost, or restored older?): take it back with 'quorate log create %.*s "
+	if (news) {
+		char *text = ctl_heap_print(
+			"node %u has log '%s', which the control log does not know (was that "
+			"lost, or restored older?): take it back with 'quorate log create %s "
 			"--adopt'",
-			keeper->node, length, name, length, name);
+			keeper->node, gap->unknown->name, gap->unknown->name);
+
+		(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text);
+		free(text);
 	}
 	(void)pthread_mutex_lock(&keeper->lock);
-	news = unknown != NULL && strcmp(health->unknown, keeper->health.unknown) != 0;
+	news = news && strcmp(health->unknown, keeper->health.unknown) != 0;
 	free(keeper->unknown);
-	keeper->unknown = unknown;
+	keeper->unknown = gap->unknown;
+	keeper->unknown_count = gap->unknown_count;
 	(void)pthread_mutex_unlock(&keeper->lock);
+	gap->unknown = NULL;
+	gap->unknown_count = 0;
 	if (news)
 		ctl_complain("%s", health->unknown);
 }
@@ -220,14 +255,13 @@ static void note_unknown(struct ctl_keeper *keeper, struct ctl_gap *gap,
 char *ctl_keeper_lacks_room(const struct ctl_keeper *keeper, unsigned more)
 {
 	char *command = ctl_heap_print("log room %u", more);
-	char *answer = exchange(keeper, command);
-	const char *error = "";
-	bool known = answer != NULL && ctl_admin_accepted(answer, &error) == NULL &&
-		     strstr(error, "not a command") == NULL; /* of an older release */
-	char *lacks = known ? ctl_heap_print("%s", error) : NULL;
+	struct reply reply = ask(keeper, command);
+	bool known = reply.answer != NULL && reply.text == NULL &&
+		     strstr(reply.error, "not a command") == NULL; /* of an older release */
+	char *lacks = known ? ctl_heap_print("%s", reply.error) : NULL;
 
 	free(command);
-	free(answer);
+	free(reply.answer);
 	return lacks;
 }
 
@@ -236,7 +270,7 @@ json_t *ctl_keeper_find_unknown(struct ctl_keeper *keeper, const char *name)
 	json_t *args;
 
 	(void)pthread_mutex_lock(&keeper->lock);
-	args = ctl_gap_find_unknown(keeper->unknown, name);
+	args = ctl_gap_find_unknown(keeper->unknown, keeper->unknown_count, name);
 	(void)pthread_mutex_unlock(&keeper->lock);
 	return args;
 }
@@ -244,19 +278,41 @@ json_t *ctl_keeper_find_unknown(struct ctl_keeper *keeper, const char *name)
 /* Have the node know where the others are, before it is told that they host something. */
 static void keep_nodes(const struct ctl_keeper *keeper, struct ctl_keeper_health *health)
 {
-	char *answer = exchange(keeper, "node list");
-	const char *error = "";
-	const char *listed = answer != NULL ? ctl_admin_accepted(answer, &error) : NULL;
-	struct ctl_gap gap = {0};
+	struct store_node nodes[QR_NODE_MAX];
+	struct reply reply = ask(keeper, "node list");
+	uint32_t count = 0;
 
-	if (listed != NULL) {
-		ctl_gap_add_nodes(ctl_ledger_lock(keeper->ledger), keeper->node, listed, &gap);
+	if (reply.text != NULL) {
+		count = ctl_gap_find_nodes(ctl_ledger_lock(keeper->ledger), keeper->node,
+					   reply.text, nodes);
 		ctl_ledger_unlock(keeper->ledger);
 	}
-	for (uint32_t i = 0; i < gap.count; i++)
-		give(keeper, gap.commands[i], ctl_clock_now(), health);
-	ctl_gap_fini(&gap);
-	free(answer);
+	for (uint32_t i = 0; i < count; i++) {
+		char *command = nodes[i].is_gone
+					? ctl_heap_print("node gone %u", nodes[i].node)
+					: ctl_heap_print("node set %s",
+							 dp_lines_print_node(&nodes[i]).text);
+
+		give(keeper, command, ctl_clock_now(), health);
+		free(command);
+	}
+	free(reply.answer);
+}
+
+/* The commands that close a gap, as long as it is fresh. False: some are left. */
+static bool close_gap(const struct ctl_keeper *keeper, const struct ctl_gap *gap, qr_ns since,
+		      struct ctl_keeper_health *health)
+{
+	bool many = keeper->version[0] != '\0';
+	uint32_t done = 0;
+
+	while (done < ctl_gap_size(gap) && (done == 0 || is_fresh(keeper, gap, since))) {
+		char *command = ctl_gap_command(gap, many, &done);
+
+		give(keeper, command, since, health);
+		free(command);
+	}
+	return done == ctl_gap_size(gap);
 }
 
 /*
@@ -268,26 +324,23 @@ static qr_ns keep(struct ctl_keeper *keeper, uint64_t least)
 {
 	struct ctl_keeper_health health = {.kept = true};
 	struct ctl_gap gap = {0};
-	char *listed;
 	qr_ns again = LOOK_AGAIN;
 	qr_ns since = 0;
-	uint32_t given = 0;
+	bool closed;
 
 	keep_nodes(keeper, &health);
-	listed = list_all(keeper, &health);
-	if (listed == NULL) {
+	if (!list(keeper, &health)) {
 		health.kept = false;
-	} else if (!compare_now(keeper, least, listed, &gap, &since)) {
+	} else if (!compare_now(keeper, least, &gap, &since)) {
 		health.kept = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
 			       "the control log is being read from its beginning");
 	}
 	note_unknown(keeper, &gap, &health);
-	while (given < gap.count && (given == 0 || is_fresh(keeper, &gap, since)))
-		give(keeper, gap.commands[given++], since, &health);
+	closed = close_gap(keeper, &gap, since, &health);
 	if (!health.kept) {
 		again = TRY_AGAIN;
-	} else if (given < gap.count) {
+	} else if (!closed) {
 		health.kept = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
 			       "node %u is being told its logs", keeper->node);
@@ -299,7 +352,6 @@ static qr_ns keep(struct ctl_keeper *keeper, uint64_t least)
 		ctl_complain("%s", gap.problem);
 	}
 	ctl_gap_fini(&gap);
-	free(listed);
 	report(keeper, &health);
 	return again;
 }
@@ -403,6 +455,7 @@ void ctl_keeper_stop(struct ctl_keeper *keeper)
 	(void)pthread_mutex_unlock(&keeper->lock);
 	(void)pthread_join(keeper->thread, NULL);
 	(void)pthread_mutex_destroy(&keeper->lock);
+	free(keeper->listing.logs);
 	free(keeper->unknown);
 	free(keeper);
 }

@@ -2,7 +2,7 @@
  * Making the local quorated host what the state says: `log open` for partitions that it does not
  * know so, `log close` for those that were deleted. A thread does it whenever the state has
  * changed, and looks again every few seconds, since quorated may have been started anew with
- * another directory.
+ * another directory. It lists the node's partitions again only when `log version` has changed.
  *
  * It acts by a state that has all that was committed when it looked, and by none that skipped
  * records of a later version. Even so it takes nothing away on the state's word alone: see
@@ -42,41 +42,6 @@ char *ctl_keeper_lacks_room(const struct ctl_keeper *keeper, unsigned more);
  */
 json_t *ctl_keeper_find_unknown(struct ctl_keeper *keeper, const char *name);
 
-/* ---- gap.c: pure ---- */
-
-/**
- * Between what the node hosts and what it is to host: the commands that close it, in order. Begins
- * as zeros; to ctl_gap_fini.
- */
-struct ctl_gap {
-	uint64_t next; /* of the state that was compared */
-	uint32_t count;
-	char **commands;
-	uint32_t opening;  /* partitions that the last command opens */
-	uint32_t failed;   /* partitions that are open and do not work there */
-	char problem[256]; /* of the first of those */
-	uint32_t leaving;  /* partitions that a host may leave: the picture says whether it does */
-	char *unknown;	   /* lines of logs that the state has not; NULL: none */
-};
-
-/**
- * What is missing.
- * @param state    what is to be.
- * @param picture  who belongs to what.
- * @param listed   the lines of `log list`, all pages, without "ok".
- */
-void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *picture,
-		  const char *listed, struct ctl_gap *ret_gap);
-/**
- * Nodes that came, moved or left, and that the node does not know so: to the same commands.
- * @param own     it is where its own configuration says.
- * @param listed  the lines of `node list`, without "ok".
- */
-void ctl_gap_add_nodes(const struct ctl_state *state, qr_node own, const char *listed,
-		       struct ctl_gap *gap);
-void ctl_gap_fini(struct ctl_gap *gap);
-/** ctl_keeper_find_unknown, over the lines of unknown logs. */
-json_t *ctl_gap_find_unknown(const char *unknown, const char *name);
 /** Whether a process whose socket has this name hosts a node: "admin-node1-2.sock" has 1 and 2. */
 bool ctl_keeper_is_socket_of(const char *socket_name, qr_node node);
 

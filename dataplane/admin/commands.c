@@ -17,33 +17,20 @@
 #define SCRUB_LINE_MAX 768 /* of a log, with all that it may have lost */
 #define KNOWN                                                                                      \
 	"links, link down|up NODE PEER, ports, scrub start NODE RATE, scrub status NODE N, "       \
-	"figures NODE N, node set|gone|list, log open|close|list|room|lost"
+	"figures NODE N, node set|gone|list, log open|close|list|version|room|lost"
+#define WORDS_MAX 4
 
-/** Split at blanks. @return false: too many or too long words. */
-static bool split(const char *command, struct dp_words *words)
-{
-	words->count = 0;
-	for (;;) {
-		size_t length;
-
-		command += strspn(command, " \t\r\n");
-		length = strcspn(command, " \t\r\n");
-		if (length == 0)
-			return true;
-		if (words->count == DP_WORDS_MAX || length >= DP_WORD_BYTES)
-			return false;
-		memcpy(words->list[words->count], command, length);
-		words->list[words->count++][length] = '\0';
-		command += length;
-	}
-}
+/** A command, split at blanks. */
+struct words {
+	unsigned count; /* beyond WORDS_MAX: too many */
+	const char *list[WORDS_MAX + 1];
+};
 
 qr_node dp_node_of(const char *word)
 {
-	char *end;
-	unsigned long value = strtoul(word, &end, 10);
+	uint64_t value;
 
-	return end != word && *end == '\0' && value <= QR_NODE_MAX ? (qr_node)value : 0;
+	return dp_lines_number(word, QR_NODE_MAX, &value) ? (qr_node)value : 0;
 }
 
 void dp_say(char *answer, const char *format, ...)
@@ -72,7 +59,7 @@ static void list_links(struct dp_process *process, qr_nodes hosted, char *answer
 	}
 }
 
-static void set_link(struct dp_process *process, qr_nodes hosted, const struct dp_words *words,
+static void set_link(struct dp_process *process, qr_nodes hosted, const struct words *words,
 		     char *answer)
 {
 	bool down = strcmp(words->list[1], "down") == 0;
@@ -81,11 +68,11 @@ static void set_link(struct dp_process *process, qr_nodes hosted, const struct d
 	qr_nodes links;
 
 	if (node == 0 || !qr_nodes_has(hosted, node)) {
-		dp_say(answer, "error: node %s is not hosted here\n", words->list[2]);
+		dp_say(answer, "error: node %.64s is not hosted here\n", words->list[2]);
 		return;
 	}
 	if (peer == 0 || peer == node) {
-		dp_say(answer, "error: %s is not a peer of node %u\n", words->list[3], node);
+		dp_say(answer, "error: %.64s is not a peer of node %u\n", words->list[3], node);
 		return;
 	}
 	links = dp_process_links(process, node);
@@ -116,14 +103,6 @@ static void list_ports(struct dp_process *process, qr_nodes hosted, char *answer
 }
 
 /* ---- the scrub ---- */
-
-bool dp_number_of(const char *word, uint64_t *ret_value)
-{
-	char *end;
-
-	*ret_value = strtoull(word, &end, 10);
-	return end != word && *end == '\0' && word[0] != '-';
-}
 
 static void say_group(char *answer, const struct dp_scrub_view *view)
 {
@@ -173,7 +152,7 @@ static void say_scrub(struct dp_process *process, qr_node node, uint64_t first, 
 	}
 }
 
-static void scrub(struct dp_process *process, qr_nodes hosted, const struct dp_words *words,
+static void scrub(struct dp_process *process, qr_nodes hosted, const struct words *words,
 		  char *answer)
 {
 	qr_node node = dp_node_of(words->list[2]);
@@ -181,9 +160,9 @@ static void scrub(struct dp_process *process, qr_nodes hosted, const struct dp_w
 	bool joined;
 
 	if (node == 0 || !qr_nodes_has(hosted, node)) {
-		dp_say(answer, "error: node %s is not hosted here\n", words->list[2]);
-	} else if (!dp_number_of(words->list[3], &value)) {
-		dp_say(answer, "error: %s is no number\n", words->list[3]);
+		dp_say(answer, "error: node %.64s is not hosted here\n", words->list[2]);
+	} else if (!dp_lines_number(words->list[3], UINT64_MAX, &value)) {
+		dp_say(answer, "error: %.64s is no number\n", words->list[3]);
 	} else if (strcmp(words->list[1], "status") == 0) {
 		say_scrub(process, node, value, answer);
 	} else if (dp_process_scrub(process, node, value, &joined) == QR_OK) {
@@ -195,16 +174,16 @@ static void scrub(struct dp_process *process, qr_nodes hosted, const struct dp_w
 	}
 }
 
-static void figures(struct dp_process *process, qr_nodes hosted, const struct dp_words *words,
+static void figures(struct dp_process *process, qr_nodes hosted, const struct words *words,
 		    char *answer)
 {
 	qr_node node = dp_node_of(words->list[1]);
 	uint64_t first;
 
 	if (node == 0 || !qr_nodes_has(hosted, node)) {
-		dp_say(answer, "error: node %s is not hosted here\n", words->list[1]);
-	} else if (!dp_number_of(words->list[2], &first)) {
-		dp_say(answer, "error: %s is no number\n", words->list[2]);
+		dp_say(answer, "error: node %.64s is not hosted here\n", words->list[1]);
+	} else if (!dp_lines_number(words->list[2], UINT64_MAX, &first)) {
+		dp_say(answer, "error: %.64s is no number\n", words->list[2]);
 	} else {
 		dp_figures_print(process, node, first, answer, DP_COMMAND_ANSWER_MAX);
 	}
@@ -212,7 +191,7 @@ static void figures(struct dp_process *process, qr_nodes hosted, const struct dp
 
 /* ---- all of them ---- */
 
-static bool is_command(const struct dp_words *words, unsigned count, const char *first,
+static bool is_command(const struct words *words, unsigned count, const char *first,
 		       const char *second, const char *or_second)
 {
 	return words->count == count && strcmp(words->list[0], first) == 0 &&
@@ -220,8 +199,7 @@ static bool is_command(const struct dp_words *words, unsigned count, const char 
 		strcmp(words->list[1], or_second) == 0);
 }
 
-/** As the sender reads it; the poll loops' clock is another one, and seconds away in time. */
-static qr_ns now_of_senders(void)
+qr_ns dp_command_now(void)
 {
 	struct timespec now = {0};
 
@@ -243,28 +221,24 @@ static char *check_instant(char *command, char *answer)
 		dp_say(answer, "error: not a command: before INSTANT COMMAND\n");
 		return NULL;
 	}
-	if (now_of_senders() >= instant) {
+	if (dp_command_now() >= instant) {
 		dp_say(answer, "error: too late: quorated was busy, or did not run\n");
 		return NULL;
 	}
 	return end;
 }
 
-void dp_command_run(struct dp_process *process, qr_nodes hosted, char *command, char *answer)
+/** All but `log` and `node`. */
+static void run_short(struct dp_process *process, qr_nodes hosted, const char *first, char *rest,
+		      char *answer)
 {
-	static const char open[] = "log open ";
-	struct dp_words words;
+	struct words words = {.count = 1, .list = {first}};
 
-	answer[0] = '\0';
-	command = check_instant(command, answer);
-	if (command == NULL)
-		return;
-	command += strspn(command, " ");
-	if (strncmp(command, open, strlen(open)) == 0) {
-		dp_command_open_logs(process, hosted, command + strlen(open), answer);
-	} else if (!split(command, &words) || words.count == 0) {
-		dp_say(answer, "error: not a command: " KNOWN "\n");
-	} else if (is_command(&words, 1, "links", "", "")) {
+	for (unsigned i = 1; i <= WORDS_MAX; i++) {
+		words.list[i] = dp_lines_word(&rest);
+		words.count += words.list[i][0] != '\0';
+	}
+	if (is_command(&words, 1, "links", "", "")) {
 		list_links(process, hosted, answer);
 	} else if (is_command(&words, 1, "ports", "", "")) {
 		list_ports(process, hosted, answer);
@@ -274,11 +248,27 @@ void dp_command_run(struct dp_process *process, qr_nodes hosted, char *command, 
 		scrub(process, hosted, &words, answer);
 	} else if (is_command(&words, 3, "figures", words.list[1], "")) {
 		figures(process, hosted, &words, answer);
-	} else if (strcmp(words.list[0], "node") == 0) {
-		dp_command_node(process, hosted, &words, answer);
-	} else if (strcmp(words.list[0], "log") == 0) {
-		dp_command_log(process, hosted, &words, answer);
 	} else {
-		dp_say(answer, "error: unknown command '%s': " KNOWN "\n", words.list[0]);
+		dp_say(answer, "error: unknown command '%.64s': " KNOWN "\n", first);
+	}
+}
+
+void dp_command_run(const struct dp_command_server *server, char *command, char *answer)
+{
+	const char *first;
+
+	answer[0] = '\0';
+	command = check_instant(command, answer);
+	if (command == NULL)
+		return;
+	first = dp_lines_word(&command);
+	if (first[0] == '\0') {
+		dp_say(answer, "error: not a command: " KNOWN "\n");
+	} else if (strcmp(first, "log") == 0) {
+		dp_command_log(server, command, answer);
+	} else if (strcmp(first, "node") == 0) {
+		dp_command_node(server, command, answer);
+	} else {
+		run_short(server->process, server->hosted, first, command, answer);
 	}
 }

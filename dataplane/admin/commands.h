@@ -17,8 +17,10 @@
  *   log open GROUP NAME PARTITION HOSTS FOUNDERS DURABILITY RETENTION_BYTES RETENTION_AGE_MS [old]
  *                          know this partition, and host it if the node is among HOSTS; more of
  *                          them follow in lines of their own, from GROUP on
- *   log close GROUP        it is deleted, with its files; the number is never used again
+ *   log close GROUP...     they are deleted, with their files; a number is never used again
  *   log list [FIRST]       the partitions that the node knows
+ *   log version            a word that changes with that list, and with each start
+ *   log room COUNT         whether the node's memory bears so many partitions more
  *   log lost GROUP         for a node whose data was lost: see below
  *
  *   before INSTANT ...     any of these, unless it is INSTANT by now, in ns of CLOCK_MONOTONIC
@@ -43,10 +45,11 @@
  * changes nothing, other HOSTS and retention take effect (a node that is no host any more removes
  * its replica), anything else is refused. While a replica is being removed it cannot come back:
  * "ask again". Of several partitions each is for itself: the answer names the first that was
- * refused.
+ * refused. `log close` closes all of its groups or none. Both take up to DP_LINES_AT_A_TIME; a node
+ * that does not know `log version` takes one.
  *
  * `log list` answers with a line of the node and one for each partition, in the words of `log
- * open`:
+ * open` (dataplane/lines/lines.h prints and reads them):
  *
  *   spare 7 of 8                                partitions that this node can still host; then
  *                                               " lost GROUP", if its data was lost
@@ -71,22 +74,22 @@
 
 #define DP_COMMAND_MAX (64u << 10)
 #define DP_COMMAND_ANSWER_MAX 8192
-
-/**
- * Carry out one command, which is taken apart.
- * @param answer  DP_COMMAND_ANSWER_MAX bytes. Context: the main thread.
- */
-void dp_command_run(struct dp_process *process, qr_nodes hosted, char *command, char *answer);
-
 #define DP_COMMAND_CLIENTS_MAX 8
 
 struct dp_command_server {
 	struct dp_process *process;
 	qr_nodes hosted;
+	qr_ns opened_ns; /* CLOCK_MONOTONIC: no other process of this node has the same */
 	char path[108];
 	int listener;			     /* -1: closed */
 	int clients[DP_COMMAND_CLIENTS_MAX]; /* -1: free */
 };
+
+/**
+ * Carry out one command, which is taken apart.
+ * @param answer  DP_COMMAND_ANSWER_MAX bytes. Context: the main thread.
+ */
+void dp_command_run(const struct dp_command_server *server, char *command, char *answer);
 
 /** Errors: QR_IO, QR_PORT_TAKEN. */
 QR_MUST_USE enum qr_error dp_command_open(struct dp_command_server *server,

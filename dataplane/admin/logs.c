@@ -1,287 +1,205 @@
 /*
- * The `log` commands of the administration socket; see commands.h. Owns no state: what a node is
- * told it remembers itself, before the answer leaves (dataplane/lcore/roster.c). With several
- * hosted nodes the command goes to each in turn; if one refuses, it can be repeated.
+ * The `log` and `node` commands of the administration socket; see commands.h. Owns no state: a node
+ * remembers a command itself, before the answer leaves (dataplane/lcore/roster.c, nodes.c). With
+ * several hosted nodes the command goes to each in turn; if one refuses, it can be repeated. All of
+ * them know the same, so the first one answers questions.
  */
 #include "dataplane/admin/internal.h"
-
-#include "dataplane/config/keys.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define LINE_MAX_BYTES 512
-#define NS_PER_MS 1000000u
-#define LOG_WORDS 8    /* of a line of `log open`; `old` may follow */
-#define LOGS_MAX 1024u /* of one command */
-
-static const char *const durabilities[] = {
-	[WIRE_DURABLE_QUORUM] = "quorum", [WIRE_DURABLE_MEMORY] = "memory"};
-
-/* ---- words ---- */
-
-/** A list such as 1,2,3. @return none: it is no such list. */
-static qr_nodes nodes_of(const char *word)
-{
-	qr_nodes nodes = 0;
-
-	for (;;) {
-		char number[4];
-		size_t length = strcspn(word, ",");
-		qr_node node;
-
-		if (length == 0 || length >= sizeof(number))
-			return 0;
-		memcpy(number, word, length);
-		number[length] = '\0';
-		node = dp_config_node_number(number);
-		if (node == 0 || qr_nodes_has(nodes, node))
-			return 0;
-		nodes |= qr_nodes_of(node);
-		if (word[length] == '\0')
-			return nodes;
-		word += length + 1;
-	}
-}
-
-static bool group_of(const char *word, qr_group *ret_group)
-{
-	uint64_t value;
-
-	if (!dp_number_of(word, &value) || value > UINT32_MAX)
-		return false;
-	*ret_group = (qr_group)value;
-	return true;
-}
-
-/** Whole units, or "-": as configured. @return false: neither. */
-static bool retention_of(const char *word, uint64_t unit, uint64_t *ret_value)
-{
-	uint64_t value;
-
-	if (strcmp(word, "-") == 0) {
-		*ret_value = DP_AS_CONFIGURED;
-		return true;
-	}
-	if (!dp_number_of(word, &value) || value > (UINT64_MAX - 1) / unit)
-		return false;
-	*ret_value = value * unit;
-	return true;
-}
-
-/** @return NULL, or the word that is wrong. */
-static const char *read_log(char *const words[LOG_WORDS + 1], struct store_roster_log *log)
-{
-	uint64_t partition;
-	size_t length = strlen(words[1]);
-
-	memset(log, 0, sizeof(*log));
-	if (!group_of(words[0], &log->group))
-		return words[0];
-	if (!dp_config_name_is_valid(words[1]) || length >= sizeof(log->name))
-		return words[1];
-	memcpy(log->name, words[1], length);
-	if (!dp_number_of(words[2], &partition) || partition > UINT16_MAX)
-		return words[2];
-	log->partition = (uint32_t)partition;
-	log->hosts = nodes_of(words[3]);
-	log->founders = nodes_of(words[4]);
-	if (log->hosts == 0 || log->founders == 0)
-		return log->hosts == 0 ? words[3] : words[4];
-	if (strcmp(words[5], durabilities[WIRE_DURABLE_MEMORY]) == 0) {
-		log->durability = WIRE_DURABLE_MEMORY;
-	} else if (strcmp(words[5], durabilities[WIRE_DURABLE_QUORUM]) != 0) {
-		return words[5];
-	}
-	if (!retention_of(words[6], 1, &log->retention_bytes))
-		return words[6];
-	if (!retention_of(words[7], NS_PER_MS, &log->retention_ns))
-		return words[7];
-	log->left = words[8] != NULL;
-	return log->left && strcmp(words[8], "old") != 0 ? words[8] : NULL;
-}
-
-/* ---- commands ---- */
-
+#define NEXT_BYTES 32 /* "next N\n" */
 #define OPEN                                                                                       \
 	"log open GROUP NAME PARTITION HOSTS FOUNDERS quorum|memory RETENTION_BYTES "              \
 	"RETENTION_AGE_MS [old]"
+#define LOG_COMMANDS                                                                               \
+	OPEN ", log close GROUP..., log list [FIRST], log version, log room COUNT, log lost GROUP"
 
-/** A line of `log open`. @return whether it is one; else the answer says why not. */
-static bool read_line(char *line, struct store_roster_log *ret_log, char *answer)
+static void say_outcome(char *answer, enum qr_error error, const struct dp_problem *problem)
 {
-	char *words[LOG_WORDS + 2] = {NULL};
-	const char *wrong;
-	char *rest = NULL;
-	unsigned count = 0;
-
-	for (char *word = strtok_r(line, " \t\r", &rest); word != NULL && count < LOG_WORDS + 2;
-	     word = strtok_r(NULL, " \t\r", &rest))
-		words[count++] = word;
-	if (count != LOG_WORDS && count != LOG_WORDS + 1) {
-		dp_say(answer, "error: not a command: " OPEN "\n");
-		return false;
+	if (error == QR_OK) {
+		dp_say(answer, "ok\n");
+	} else {
+		dp_say(answer, "error: %s\n", problem->text);
 	}
-	wrong = read_log(words, ret_log);
-	if (wrong != NULL)
-		dp_say(answer, "error: '%.64s' is not what stands there in: " OPEN "\n", wrong);
-	return wrong == NULL;
 }
 
-static void open_all(struct dp_process *process, qr_nodes hosted,
-		     const struct store_roster_log *logs, uint32_t count, char *answer)
+static bool is_over(const char *rest)
 {
-	struct dp_problem problem = {""};
-
-	while (hosted != 0) {
-		if (dp_process_open_logs(process, qr_nodes_take(&hosted), logs, count, &problem) !=
-		    QR_OK) {
-			dp_say(answer, "error: %s\n", problem.text);
-			return;
-		}
-	}
-	dp_say(answer, "ok\n");
+	return rest[strspn(rest, " \t\r\n")] == '\0';
 }
 
-void dp_command_open_logs(struct dp_process *process, qr_nodes hosted, char *lines, char *answer)
+/* ---- logs ---- */
+
+/** @return how many lines there are; 0: one is wrong, and the answer says why. */
+static uint32_t read_logs(char *rest, struct store_roster_log *logs, char *answer)
 {
-	struct store_roster_log *logs = calloc(LOGS_MAX, sizeof(*logs));
-	char *rest = NULL;
 	uint32_t count = 0;
 
-	if (logs == NULL) {
-		dp_say(answer, "error: out of memory\n");
-		return;
-	}
-	for (char *line = strtok_r(lines, "\n", &rest); line != NULL && answer[0] == '\0';
-	     line = strtok_r(NULL, "\n", &rest)) {
-		if (count == LOGS_MAX) {
-			dp_say(answer, "error: more than %u partitions at a time\n", LOGS_MAX);
-		} else {
-			(void)read_line(line, &logs[count++], answer);
+	for (char *line; (line = dp_lines_line(&rest)) != NULL; count++) {
+		const char *wrong;
+
+		if (count == DP_LINES_AT_A_TIME) {
+			dp_say(answer, "error: more than %u partitions at a time\n", count);
+			return 0;
 		}
+		wrong = dp_lines_read_log(line, &logs[count]);
+		if (wrong == NULL)
+			continue;
+		if (wrong[0] == '\0') {
+			dp_say(answer, "error: not a command: " OPEN "\n");
+		} else {
+			dp_say(answer, "error: '%.64s' is not what stands there in: " OPEN "\n",
+			       wrong);
+		}
+		return 0;
 	}
-	if (answer[0] == '\0')
-		open_all(process, hosted, logs, count, answer);
+	return count;
+}
+
+static void open_logs(struct dp_process *process, qr_nodes hosted, char *rest, char *answer)
+{
+	struct store_roster_log *logs = calloc(DP_LINES_AT_A_TIME, sizeof(*logs));
+	uint32_t count = logs != NULL ? read_logs(rest, logs, answer) : 0;
+	struct dp_problem problem = {""};
+	enum qr_error error = QR_OK;
+
+	if (logs == NULL)
+		dp_say(answer, "error: out of memory\n");
+	while (count != 0 && hosted != 0 && error == QR_OK) {
+		error = dp_process_open_logs(process, qr_nodes_take(&hosted), logs, count,
+					     &problem);
+	}
+	if (count != 0)
+		say_outcome(answer, error, &problem);
 	free(logs);
 }
 
-typedef enum qr_error (*group_command)(struct dp_process *process, qr_node node, qr_group group,
-				       struct dp_problem *problem);
-
-static void with_group(struct dp_process *process, qr_nodes hosted, const char *word,
-		       group_command command, char *answer)
+static void close_logs(struct dp_process *process, qr_nodes hosted, char *rest, char *answer)
 {
+	qr_group groups[DP_LINES_AT_A_TIME];
 	struct dp_problem problem = {""};
-	qr_group group;
+	enum qr_error error = QR_OK;
+	uint32_t count = 0;
 
-	if (!group_of(word, &group)) {
-		dp_say(answer, "error: '%s' is not the number of a group\n", word);
-		return;
-	}
-	while (hosted != 0) {
-		if (command(process, qr_nodes_take(&hosted), group, &problem) != QR_OK) {
-			dp_say(answer, "error: %s\n", problem.text);
+	while (!is_over(rest)) {
+		const char *word = dp_lines_word(&rest);
+		uint64_t group;
+
+		if (count == DP_LINES_AT_A_TIME) {
+			dp_say(answer, "error: more than %u partitions at a time\n", count);
 			return;
 		}
+		if (!dp_lines_number(word, UINT32_MAX, &group)) {
+			dp_say(answer, "error: '%.64s' is not the number of a group\n", word);
+			return;
+		}
+		groups[count++] = (qr_group)group;
 	}
-	dp_say(answer, "ok\n");
-}
-
-static void say_nodes(char *answer, qr_nodes nodes)
-{
-	const char *separator = " ";
-
-	while (nodes != 0) {
-		dp_say(answer, "%s%u", separator, qr_nodes_take(&nodes));
-		separator = ",";
+	while (hosted != 0 && error == QR_OK) {
+		error = dp_process_close_logs(process, qr_nodes_take(&hosted), groups, count,
+					      &problem);
 	}
+	say_outcome(answer, error, &problem);
 }
 
-static void say_retention(char *answer, uint64_t value, uint64_t unit)
+/** A command of one number: `log room`, `log lost`. */
+static void with_number(struct dp_process *process, qr_nodes hosted, uint64_t number,
+			enum qr_error (*command)(struct dp_process *, qr_node, uint32_t,
+						 struct dp_problem *),
+			char *answer)
 {
-	if (value == DP_AS_CONFIGURED) {
-		dp_say(answer, " -");
-	} else {
-		dp_say(answer, " %llu", (unsigned long long)(value / unit));
-	}
+	struct dp_problem problem = {""};
+	enum qr_error error = QR_OK;
+
+	while (hosted != 0 && error == QR_OK)
+		error = command(process, qr_nodes_take(&hosted), (uint32_t)number, &problem);
+	say_outcome(answer, error, &problem);
 }
 
-static void say_log(char *answer, const struct dp_log_view *view)
+static void list_logs(struct dp_process *process, qr_node node, uint32_t first, char *answer)
 {
-	static const char *const states[] = {
-		[DP_LOG_OPEN] = "open",
-		[DP_LOG_CLOSING] = "closing",
-		[DP_LOG_FAILED] = "failed ",
-	};
-	const struct store_roster_log *log = &view->log;
-
-	dp_say(answer, "%u %s %u", log->group, log->name, log->partition);
-	say_nodes(answer, log->hosts);
-	say_nodes(answer, log->founders);
-	dp_say(answer, " %s", durabilities[log->durability]);
-	say_retention(answer, log->retention_bytes, 1);
-	say_retention(answer, log->retention_ns, NS_PER_MS);
-	dp_say(answer, " state %s%s\n", states[view->state], view->reason);
-}
-
-/** Of the first hosted node: all of them are told the same. */
-static void list_logs(struct dp_process *process, qr_nodes hosted, uint64_t first, char *answer)
-{
-	qr_node node = qr_nodes_take(&hosted);
 	struct dp_spare_view spare;
 	struct dp_log_view view;
 
 	dp_process_view_spare(process, node, &spare);
-	dp_say(answer, "ok\nspare %u of %u", spare.free, spare.total);
-	if (spare.lost_below != 0)
-		dp_say(answer, " lost %u", spare.lost_below);
-	dp_say(answer, "\n");
-	for (uint64_t l = first; l <= UINT32_MAX; l++) {
-		if (!dp_process_view_log(process, node, (uint32_t)l, &view))
-			return;
-		if (strlen(answer) + LINE_MAX_BYTES > DP_COMMAND_ANSWER_MAX) {
-			dp_say(answer, "next %llu\n", (unsigned long long)l);
+	dp_say(answer, "ok\n%s\n", dp_lines_print_spare(&spare).text);
+	for (uint32_t l = first; dp_process_view_log(process, node, l, &view); l++) {
+		if (strlen(answer) + sizeof(struct dp_line) + NEXT_BYTES > DP_COMMAND_ANSWER_MAX) {
+			dp_say(answer, "next %u\n", l);
 			return;
 		}
-		say_log(answer, &view);
+		dp_say(answer, "%s\n", dp_lines_print_view(&view).text);
 	}
 }
 
-/** Of each hosted node alone: whether one log goes to several of them is not known here. */
-static void look_for_room(struct dp_process *process, qr_nodes hosted, uint64_t more, char *answer)
+void dp_command_log(const struct dp_command_server *server, char *rest, char *answer)
 {
-	struct dp_problem problem = {""};
-
-	while (hosted != 0) {
-		if (dp_process_has_room(process, qr_nodes_take(&hosted), (uint32_t)more,
-					&problem) != QR_OK) {
-			dp_say(answer, "error: %s\n", problem.text);
-			return;
-		}
-	}
-	dp_say(answer, "ok\n");
-}
-
-void dp_command_log(struct dp_process *process, qr_nodes hosted, const struct dp_words *words,
-		    char *answer)
-{
-	const char *verb = words->count < 2 ? "" : words->list[1];
+	struct dp_process *process = server->process;
+	qr_nodes others = server->hosted;
+	qr_node first = qr_nodes_take(&others);
+	const char *verb = dp_lines_word(&rest);
+	bool is_bare = is_over(rest);
 	uint64_t number = 0;
 
-	if (words->count == 3 && strcmp(verb, "close") == 0) {
-		with_group(process, hosted, words->list[2], dp_process_close_log, answer);
-	} else if (words->count == 3 && strcmp(verb, "lost") == 0) {
-		with_group(process, hosted, words->list[2], dp_process_end_loss, answer);
-	} else if ((words->count == 2 || words->count == 3) && strcmp(verb, "list") == 0 &&
-		   (words->count == 2 || dp_number_of(words->list[2], &number))) {
-		list_logs(process, hosted, number, answer);
-	} else if (words->count == 3 && strcmp(verb, "room") == 0 &&
-		   dp_number_of(words->list[2], &number) && number <= UINT16_MAX) {
-		look_for_room(process, hosted, number, answer);
+	if (strcmp(verb, "open") == 0 && !is_bare) {
+		open_logs(process, server->hosted, rest, answer);
+	} else if (strcmp(verb, "close") == 0 && !is_bare) {
+		close_logs(process, server->hosted, rest, answer);
+	} else if (strcmp(verb, "version") == 0 && is_bare) {
+		dp_say(answer, "ok\n%llx-%llx\n", (unsigned long long)server->opened_ns,
+		       (unsigned long long)dp_process_logs_version(process, first));
 	} else {
-		dp_say(answer,
-		       "error: not a command: " OPEN
-		       ", log close GROUP, log list [FIRST], log room COUNT, log lost GROUP\n");
+		bool is_number =
+			dp_lines_number(dp_lines_word(&rest), UINT32_MAX, &number) && is_over(rest);
+
+		if (strcmp(verb, "list") == 0 && (is_bare || is_number)) {
+			list_logs(process, first, (uint32_t)number, answer);
+		} else if (strcmp(verb, "lost") == 0 && is_number) {
+			with_number(process, server->hosted, number, dp_process_end_loss, answer);
+		} else if (strcmp(verb, "room") == 0 && is_number && number <= UINT16_MAX) {
+			/* Of each node alone: whether a log goes to several is not known here. */
+			with_number(process, server->hosted, number, dp_process_has_room, answer);
+		} else {
+			dp_say(answer, "error: not a command: " LOG_COMMANDS "\n");
+		}
+	}
+}
+
+/* ---- nodes ---- */
+
+/** What `node set` or `node gone` says. */
+static bool read_node(const char *verb, char *rest, struct store_node *node)
+{
+	if (strcmp(verb, "set") == 0)
+		return dp_lines_read_node(rest, node) && !node->is_gone;
+	*node = (struct store_node){.node = dp_node_of(dp_lines_word(&rest)), .is_gone = true};
+	return strcmp(verb, "gone") == 0 && node->node != 0 && is_over(rest);
+}
+
+void dp_command_node(const struct dp_command_server *server, char *rest, char *answer)
+{
+	const char *verb = dp_lines_word(&rest);
+	qr_nodes hosted = server->hosted;
+	struct dp_problem problem = {""};
+	enum qr_error error = QR_OK;
+	struct store_node node;
+
+	if (strcmp(verb, "list") == 0 && is_over(rest)) {
+		qr_node first = qr_nodes_take(&hosted);
+
+		dp_say(answer, "ok\n");
+		for (uint32_t n = 0; dp_process_view_node(server->process, first, n, &node); n++)
+			dp_say(answer, "%s\n", dp_lines_print_node(&node).text);
+	} else if (read_node(verb, rest, &node)) {
+		while (hosted != 0 && error == QR_OK) {
+			error = dp_process_set_node(server->process, qr_nodes_take(&hosted), &node,
+						    &problem);
+		}
+		say_outcome(answer, error, &problem);
+	} else {
+		dp_say(answer, "error: not a command: node set NODE IP PORT LINK_IP|-, node gone "
+			       "NODE, node list\n");
 	}
 }

@@ -7,7 +7,6 @@ qr_admin_sources = files(
   'commands.c',
   'figures.c',
   'logs.c',
-  'nodes.c',
   'socket.c',
   'telemetry.c',
 )

@@ -7,6 +7,7 @@
  */
 #include "dataplane/admin/commands.h"
 
+#include "dataplane/admin/internal.h"
 #include "dataplane/lcore/environment.h"
 #include "dataplane/lcore/observe.h"
 
@@ -55,7 +56,10 @@ enum qr_error dp_command_open(struct dp_command_server *server, struct dp_proces
 {
 	int length;
 
-	*server = (struct dp_command_server){.process = process, .hosted = hosted, .listener = -1};
+	*server = (struct dp_command_server){.process = process,
+					     .hosted = hosted,
+					     .opened_ns = dp_command_now(),
+					     .listener = -1};
 	for (unsigned i = 0; i < DP_COMMAND_CLIENTS_MAX; i++)
 		server->clients[i] = -1;
 	length = snprintf(server->path, sizeof(server->path), "%s/admin-%s.sock", run_dir,
@@ -151,7 +155,7 @@ void dp_command_serve(struct dp_command_server *server, int fd)
 		return;
 	if (received > 0 && !has_hung_up(fd)) {
 		command[received] = '\0';
-		dp_command_run(server->process, server->hosted, command, answer);
+		dp_command_run(server, command, answer);
 		if (send(fd, answer, strlen(answer), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
 			return;
 	}

@@ -13,12 +13,12 @@
 #define DP_LCORE_HOST_H
 
 #include "dataplane/config/config.h"
+#include "dataplane/lines/lines.h"
 #include "dataplane/node/core.h"
 #include "storage/io/nodes.h"
 #include "storage/io/roster.h"
 
-#define DP_MADE_FIRST 65536u	    /* groups of logs that are made while nodes run: from here on */
-#define DP_AS_CONFIGURED UINT64_MAX /* a retention that no command has changed */
+#define DP_MADE_FIRST 65536u /* groups of logs that are made while nodes run: from here on */
 
 struct dp_process; /* the hosting process */
 struct rte_mempool;
@@ -113,9 +113,13 @@ QR_MUST_USE enum qr_error dp_process_has_room(struct dp_process *process, qr_nod
 QR_MUST_USE enum qr_error dp_process_open_logs(struct dp_process *process, qr_node node,
 					       const struct store_roster_log *logs, uint32_t count,
 					       struct dp_problem *ret_problem);
-/** It is deleted, and its number used up. Errors: QR_NOT_FOUND, QR_CONFIG, QR_NO_SPACE, QR_IO. */
-QR_MUST_USE enum qr_error dp_process_close_log(struct dp_process *process, qr_node node,
-					       qr_group group, struct dp_problem *ret_problem);
+/**
+ * They are deleted, and their numbers used up: all of them, or none.
+ * Errors: QR_NOT_FOUND, QR_CONFIG, QR_NO_SPACE, QR_IO.
+ */
+QR_MUST_USE enum qr_error dp_process_close_logs(struct dp_process *process, qr_node node,
+						const qr_group *groups, uint32_t count,
+						struct dp_problem *ret_problem);
 /**
  * The node's data was lost, and no number from `group` on had been given out by then: what is
  * missing of these is new, and the node a founder like any other.
@@ -133,25 +137,13 @@ bool dp_process_tend(struct dp_process *process);
  */
 bool dp_process_watch_founding(struct dp_process *process, struct dp_problem *ret_news);
 
-enum dp_log_state { DP_LOG_OPEN, DP_LOG_CLOSING, DP_LOG_FAILED };
-
-struct dp_log_view {
-	struct store_roster_log log; /* as commands have it: DP_AS_CONFIGURED stays */
-	enum dp_log_state state;
-	char reason[128]; /* FAILED */
-};
-
 /** @return false beyond the last one that the node knows. */
 QR_MUST_USE bool dp_process_view_log(struct dp_process *process, qr_node node, uint32_t position,
 				     struct dp_log_view *ret_view);
-
-struct dp_spare_view {
-	uint32_t free;
-	uint32_t total;
-	qr_group lost_below; /* what is missing of these was lost; 0: nothing was */
-};
 void dp_process_view_spare(struct dp_process *process, qr_node node,
 			   struct dp_spare_view *ret_view);
+/** Differs whenever those two show something else, as long as the process runs. */
+uint64_t dp_process_logs_version(struct dp_process *process, qr_node node);
 
 /** Monotonic ns; the clock of every poll loop. */
 qr_ns dp_clock_now(void);

@@ -9,6 +9,8 @@
 
 #include <stdlib.h>
 
+#define REMOVED_AT_ONCE 64 /* replicas: the main thread answers commands in between */
+
 /** The first one that is not below `group`. */
 static uint32_t place_of(const struct dp_host_roster *roster, qr_group group)
 {
@@ -182,18 +184,29 @@ static bool remove_closed(struct dp_process *process, struct dp_host *host,
 bool dp_replicas_tend(struct dp_process *process, struct dp_host *host)
 {
 	struct dp_host_roster *roster = host->roster;
+	uint32_t removed = 0;
 	bool left = false;
 
 	for (uint32_t r = 0; r < roster->replica_count; r++) {
 		if (!roster->replicas[r]->closing)
 			continue;
-		if (remove_closed(process, host, roster->replicas[r])) {
+		if (removed < REMOVED_AT_ONCE &&
+		    remove_closed(process, host, roster->replicas[r])) {
 			take_out(roster, r--);
+			removed++;
 		} else {
 			left = true;
 		}
 	}
 	return left;
+}
+
+/* A command is saved before it shows. Between two saves replicas only go, once they are closed. */
+uint64_t dp_process_logs_version(struct dp_process *process, qr_node node)
+{
+	const struct dp_host *host = dp_process_host(process, node);
+
+	return host == NULL ? 0 : host->roster->saved.serial << 32 | host->roster->replica_count;
 }
 
 void dp_replicas_fini(struct dp_host_roster *roster)

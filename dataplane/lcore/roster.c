@@ -506,35 +506,48 @@ enum qr_error dp_process_open_logs(struct dp_process *process, qr_node node,
 
 /* ---- closing ---- */
 
-enum qr_error dp_process_close_log(struct dp_process *process, qr_node node, qr_group group,
-				   struct dp_problem *ret_problem)
+/** The node remembers that it is deleted. */
+static void let_go(struct dp_host *host, qr_group group)
 {
-	struct dp_host *host = dp_process_host(process, node);
-	struct dp_replica *replica;
-	enum qr_error error;
+	struct dp_replica *replica = dp_replica_find(host->roster, group);
 
-	if (host == NULL)
-		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
-	if (is_seed(group) || group == UINT32_MAX) {
-		return dp_refuse(ret_problem, QR_CONFIG,
-				 "group %u is not one that was made while a node ran: those of the "
-				 "configuration go with their section, at a start",
-				 group);
-	}
-	if (store_roster_is_closed(&host->roster->saved, group))
-		return QR_OK;
-	store_roster_copy(&host->roster->next, &host->roster->saved);
-	store_roster_close(&host->roster->next, group);
-	error = save(host, ret_problem);
-	if (error != QR_OK)
-		return error;
 	forget_failure(host->roster, group);
-	replica = dp_replica_find(host->roster, group);
 	if (replica == NULL) {
 		store_directory_discard_group(&host->directory, group);
 	} else if (!replica->closing) {
 		dp_replica_close(host, replica);
 	}
+}
+
+enum qr_error dp_process_close_logs(struct dp_process *process, qr_node node,
+				    const qr_group *groups, uint32_t count,
+				    struct dp_problem *ret_problem)
+{
+	struct dp_host *host = dp_process_host(process, node);
+	bool changes = false;
+	enum qr_error error;
+
+	if (host == NULL)
+		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
+	store_roster_copy(&host->roster->next, &host->roster->saved);
+	for (uint32_t g = 0; g < count; g++) {
+		if (is_seed(groups[g]) || groups[g] == UINT32_MAX) {
+			return dp_refuse(
+				ret_problem, QR_CONFIG,
+				"group %u is not one that was made while a node ran: those "
+				"of the configuration go with their section, at a start",
+				groups[g]);
+		}
+		changes = changes || !store_roster_is_closed(&host->roster->saved, groups[g]);
+		store_roster_close(&host->roster->next, groups[g]);
+	}
+	if (!changes)
+		return QR_OK;
+	error = save(host, ret_problem);
+	if (error != QR_OK)
+		return error;
+	for (uint32_t g = 0; g < count; g++)
+		let_go(host, groups[g]);
 	publish(host);
 	return QR_OK;
 }

@@ -102,11 +102,14 @@ the administration socket of every node:
 	any more removes its replica: see first that it is no member any more. *old*: the log is not new, so a node that has nothing of it has lost
 	what it had, and has no vote before the others have filled it.
 
-*log close* _GROUP_
-	Delete it, with its files. The number is used up.
+*log close* _GROUP_...
+	Delete up to 1,024 partitions with their files: all of them, or none. Their numbers are used up.
 
 *log list* [_FIRST_]
 	The partitions that the node was told of, and how many places are free.
+
+*log version*
+	A word that changes with that list and with each start of the node. A control daemon lists the partitions again only when it has changed.
 
 *log room* _COUNT_
 	Whether the node could bear so many partitions more, should all come to need the memory that they may; if not, the answer has the numbers.

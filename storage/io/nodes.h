@@ -9,16 +9,8 @@
 #ifndef QR_STORE_IO_NODES_H
 #define QR_STORE_IO_NODES_H
 
-#include "consensus/base/ip.h"
+#include "storage/format/roster.h"
 #include "storage/io/io.h"
-
-struct store_node {
-	qr_node node;
-	bool is_gone;	      /* for good: its number is used up, and it has no addresses */
-	struct qr_ip host_ip; /* for clients */
-	uint16_t host_port;
-	struct qr_ip ip; /* on the device that links the nodes; none where there is no such */
-};
 
 struct store_nodes {
 	uint64_t serial; /* of the latest store_nodes_save; 0: none yet */

@@ -32,18 +32,27 @@ static const struct io_copies files = {
 
 /* ---- the list ---- */
 
-uint32_t store_roster_find(const struct store_roster *roster, qr_group group)
+/** The log's place in `logs`, or where it would stand. */
+static uint32_t place_of(const struct store_roster *roster, qr_group group)
 {
-	uint32_t at = 0;
+	uint32_t low = 0;
+	uint32_t high = roster->log_count;
 
-	while (at < roster->log_count && roster->logs[at].group < group)
-		at++;
-	return at;
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (roster->logs[middle].group < group) {
+			low = middle + 1;
+		} else {
+			high = middle;
+		}
+	}
+	return low;
 }
 
 struct store_roster_log *store_roster_log_of(const struct store_roster *roster, qr_group group)
 {
-	uint32_t at = store_roster_find(roster, group);
+	uint32_t at = place_of(roster, group);
 
 	return at < roster->log_count && roster->logs[at].group == group ? &roster->logs[at] : NULL;
 }
@@ -59,7 +68,7 @@ bool store_roster_is_closed(const struct store_roster *roster, qr_group group)
 
 void store_roster_add(struct store_roster *roster, const struct store_roster_log *log)
 {
-	uint32_t at = store_roster_find(roster, log->group);
+	uint32_t at = place_of(roster, log->group);
 
 	QR_ASSERT(roster->log_count < STORE_ROSTER_LOGS_MAX);
 	QR_ASSERT(at == roster->log_count || roster->logs[at].group != log->group);

@@ -10,25 +10,11 @@
 #ifndef QR_STORE_IO_ROSTER_H
 #define QR_STORE_IO_ROSTER_H
 
+#include "storage/format/roster.h"
 #include "storage/io/io.h"
 
 #define STORE_ROSTER_LOGS_MAX 4096u
 #define STORE_ROSTER_CLOSED_MAX 8192u
-#define STORE_ROSTER_NAME_MAX 63
-
-/** A partition. */
-struct store_roster_log {
-	qr_group group;
-	uint32_t partition;
-	char name[STORE_ROSTER_NAME_MAX + 1]; /* of the log */
-	qr_nodes hosts;
-	qr_nodes founders; /* members from the beginning */
-	uint8_t durability;
-	bool waits; /* this node has no say in it, founder or not, until a leader tells it */
-	bool left;  /* its replica was removed here, and what that promised is forgotten */
-	uint64_t retention_bytes;
-	qr_ns retention_ns;
-};
 
 /** Numbers that are used up. There is a gap between two ranges: whose they are is not known. */
 struct store_roster_range {
@@ -61,8 +47,7 @@ QR_MUST_USE enum qr_error store_roster_save(struct store_directory *directory,
 					    struct store_roster *roster,
 					    struct store_problem *ret_problem);
 
-/** The log's place in `logs`, or where it would stand. */
-uint32_t store_roster_find(const struct store_roster *roster, qr_group group);
+/** NULL: it does not stand in `logs`. */
 struct store_roster_log *store_roster_log_of(const struct store_roster *roster, qr_group group);
 bool store_roster_is_closed(const struct store_roster *roster, qr_group group);
 /** It stands in `logs` in order. There is room. */

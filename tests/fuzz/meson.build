@@ -26,6 +26,7 @@ fuzz_targets = {
   'http': {'deps': [ctl_api_dep], 'sources': files('../unit/control/fake_service.c'), 'rounds': 10000},
   'history': {'deps': [check_models_dep], 'rounds': 20000},
   'image': {'deps': [qr_node_dep], 'sources': image_sources, 'rounds': 20000},
+  'lines': {'deps': [ctl_daemon_dep]},
   'node': {'deps': [qr_node_dep], 'sources': node_rig + files('image.c'), 'rounds': 20000},
   'raft': {'deps': [qr_raft_dep, qr_wire_dep], 'sources': files('members.c', 'raft_oracle.c'), 'rounds': 50000},
   'reader': {

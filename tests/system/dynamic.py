@@ -277,6 +277,33 @@ def nonsense_is_refused(nodes):
     equal(listed(nodes, 1), before, "what node 1 lists after nonsense")
 
 
+def many_are_closed_at_once(nodes):
+    """One command closes many partitions, all or none; the version changes with the list and with a start"""
+    def version():
+        answer = ask(nodes, 1, "log version")
+        check(answer.startswith("ok\n"), answer)
+        return answer
+
+    groups = [FIRST + 41, FIRST + 42, FIRST + 43]
+    close = "log close " + " ".join(map(str, groups))
+    seen = [version()]
+    for partition, group in enumerate(groups):
+        tell(nodes, opening(group, "many", hosts="1", founders="1", partition=partition), to=(1,))
+        seen.append(version())
+    tell(nodes, opening(groups[0], "many", hosts="1", founders="1"), to=(1,))
+    for refused in (f"{close} 1", f"{close} x", close + f" {groups[0]}" * 1022):
+        check(ask(nodes, 1, refused).startswith("error: "), f"{refused[:40]} was carried out")
+    equal(version(), seen[-1], "the version after commands that change nothing")
+    nodes.stop(1)
+    nodes.start(1)
+    seen.append(version())
+    tell(nodes, close, to=(1,))
+    wait_for(lambda: not set(groups) & set(listed(nodes, 1)[1]), 60, "node 1 to forget them")
+    check(not any(os.path.exists(folder(nodes, 1, group)) for group in groups), "files are left")
+    seen.append(version())
+    equal(len(set(seen)), len(seen), "different versions")
+
+
 def lost_data_is_not_new(nodes):
     """A node whose disk was replaced has no say in a log until the others have filled it"""
     group = FIRST + 50
@@ -400,6 +427,7 @@ if __name__ == "__main__":
              a_node_dies_before_the_log_is_used, a_node_is_away_while_a_log_is_deleted,
              more_come_than_were_expected, a_host_comes_and_goes, the_only_replica_keeps_its_log,
              what_was_refused_is_not_kept, a_section_does_not_hide_it, nonsense_is_refused,
-             an_old_command_is_dropped, lost_data_is_not_new, a_backup_has_it, who_was_removed_has_no_vote,
+             an_old_command_is_dropped, many_are_closed_at_once,
+             lost_data_is_not_new, a_backup_has_it, who_was_removed_has_no_vote,
              a_configured_log_moves,
              more_than_memory_bears, cores_without_a_log_of_their_own], make)

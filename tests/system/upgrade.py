@@ -111,6 +111,27 @@ def operate(nodes, daemons, node):
     nodes.quorate(*apis[other], "log", "delete", log, "--yes")
 
 
+def halves_of_both_builds():
+    """A control daemon governs a node of the other build: it makes and deletes a log of several partitions"""
+    released = released_build()
+    for node_build, daemon_build in ((released, tap.BUILD), (tap.BUILD, released)):
+        with tap.small_cluster({"control": {"nodes": "1", "spare": "4"}}, nodes=1) as nodes, Daemons(nodes) as daemons:
+            nodes.build = node_build
+            nodes.start()
+            nodes.build = daemon_build
+            daemons.start()
+
+            def folders(nodes=nodes):
+                return sum(name.startswith("group-") for name in os.listdir(nodes.data(1)))
+
+            before = folders()
+            nodes.quorate("log", "create", "made", "--partitions", "3")
+            nodes.quorate("append", "made", "-p", "2", input=b"one\n")
+            equal(folders(), before + 3, "folders of groups")
+            nodes.quorate("log", "delete", "made", "--yes")
+            wait_for(lambda before=before: folders() == before, 30, "the files of the log are gone")
+
+
 def rolling_upgrade():
     """Nodes change to this build one by one, one of them back and forth: clients notice nothing, nothing is lost"""
     released = released_build()
@@ -140,4 +161,4 @@ def rolling_upgrade():
 
 
 if __name__ == "__main__":
-    tap.run([rolling_upgrade])
+    tap.run([rolling_upgrade, halves_of_both_builds])

@@ -1,4 +1,6 @@
 /* What a node is told to open and close. */
+#include "control/base/heap.h"
+#include "control/daemon/gap.h"
 #include "control/daemon/keeper.h"
 
 #include "tests/unit/unit.h"
@@ -53,6 +55,9 @@ static void compare(const char *listed)
 	struct ctl_member_view view = {.group = 65536};
 	const struct ctl_picture picture = {.cluster = &cluster,
 					    .members = {.count = 1, .views = &view}};
+	struct ctl_listing listing = {0};
+	char *page = ctl_heap_print("%s", listed);
+	uint64_t next;
 
 	if (members != 0) {
 		view.leader = &replicas[0];
@@ -61,23 +66,40 @@ static void compare(const char *listed)
 		view.members.configuration.voters = members;
 		replicas[0].group.configuration.voters = members;
 	}
+	assert_true(ctl_listing_take(&listing, page, &next));
 	ctl_gap_fini(&gap);
-	ctl_gap_find(state, &picture, listed, &gap);
+	ctl_gap_find(state, &picture, &listing, &gap);
+	free(listing.logs);
+	free(page);
+}
+
+/* All commands that close the gap, with "; " between them. */
+static void assert_commands(bool many, const char *expected)
+{
+	char *all = ctl_heap_print("%s", "");
+
+	for (uint32_t done = 0; done < ctl_gap_size(&gap);) {
+		char *command = ctl_gap_command(&gap, many, &done);
+
+		ctl_heap_add(&all, "%s%s", all[0] != '\0' ? "; " : "", command);
+		free(command);
+	}
+	assert_string_equal(all, expected);
+	free(all);
 }
 
 static void a_new_node_is_told_everything(void **context)
 {
 	(void)context;
 	compare("spare 8 of 8\n");
-	assert_int_equal(gap.count, 1);
-	assert_string_equal(gap.commands[0], "log open " FIRST "\n" SECOND_ONE);
+	assert_commands(true, "log open " FIRST "\n" SECOND_ONE);
 }
 
 static void who_has_it_all_is_told_nothing(void **context)
 {
 	(void)context;
 	compare("spare 6 of 8\n" FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_int_equal(gap.count, 0);
+	assert_commands(true, "");
 	assert_int_equal(gap.failed, 0);
 }
 
@@ -87,8 +109,7 @@ static void other_hosts_are_told(void **context)
 	apply(1, "{\"v\":1,\"type\":\"group.host\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"group\":65536,\"nodes\":[1,2,3,4]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_int_equal(gap.count, 1);
-	assert_string_equal(gap.commands[0], "log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
+	assert_commands(true, "log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
 }
 
 static void what_was_deleted_is_closed_once(void **context)
@@ -97,8 +118,7 @@ static void what_was_deleted_is_closed_once(void **context)
 	apply(1, "{\"v\":1,\"type\":\"log.delete\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"name\":\"events\"}}");
 	compare(FIRST " state open\n" SECOND_ONE " state closing\n");
-	assert_int_equal(gap.count, 1);
-	assert_string_equal(gap.commands[0], "log close 65536");
+	assert_commands(true, "log close 65536");
 }
 
 /*
@@ -112,16 +132,15 @@ static void who_belongs_to_a_partition_hosts_it_whatever_the_state_says(void **c
 
 	(void)context;
 	compare(others); /* nobody leads: nobody knows who can go */
-	assert_int_equal(gap.count, 0);
+	assert_commands(true, "");
 	assert_int_equal(gap.leaving, 1);
 	members = 0x1c;
 	compare(others);
-	assert_int_equal(gap.count, 0);
+	assert_commands(true, "");
 	assert_int_equal(gap.leaving, 1);
 	members = 0x0c;
 	compare(others);
-	assert_int_equal(gap.count, 1);
-	assert_string_equal(gap.commands[0], "log open " FIRST);
+	assert_commands(true, "log open " FIRST);
 	assert_int_equal(gap.leaving, 1); /* the picture said so */
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
 	assert_int_equal(gap.leaving, 0);
@@ -134,14 +153,11 @@ static void hosts_are_added_while_others_stay(void **context)
 	apply(1, "{\"v\":1,\"type\":\"group.host\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"group\":65536,\"nodes\":[2,3,4]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_int_equal(gap.count, 1);
-	assert_string_equal(gap.commands[0], "log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
+	assert_commands(true, "log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
 }
 
 static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 {
-	static const char lost[] = "70001 orders 1 2,3 1,2 quorum 7 8 state open\n"
-				   "70000 orders 0 1,2 1,2 quorum 7 8 state failed no space\n";
 	json_t *args;
 	char *text;
 
@@ -150,9 +166,9 @@ static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 		      "70001 orders 1 2,3 1,2 quorum 7 8 state open\n"
 		      "70000 orders 0 1,2 1,2 quorum 7 8 state failed no space\n"
 		      "70002 gone 0 1 1 quorum 0 0 state closing\n");
-	assert_int_equal(gap.count, 0);
-	assert_string_equal(gap.unknown, lost);
-	args = ctl_gap_find_unknown(lost, "orders");
+	assert_commands(true, "");
+	assert_int_equal(gap.unknown_count, 2);
+	args = ctl_gap_find_unknown(gap.unknown, 2, "orders");
 	text = json_dumps(args, JSON_COMPACT | JSON_SORT_KEYS);
 	assert_string_equal(text,
 			    "{\"durability\":\"quorum\",\"group\":70000,\"hosts\":[[1,2],[2,3]],"
@@ -160,10 +176,10 @@ static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 			    "\"retention_age_ms\":8,\"retention_bytes\":7}");
 	free(text);
 	json_decref(args);
-	assert_null(ctl_gap_find_unknown(lost, "order"));
-	assert_null(ctl_gap_find_unknown(NULL, "orders"));
+	assert_null(ctl_gap_find_unknown(gap.unknown, 2, "order"));
+	assert_null(ctl_gap_find_unknown(NULL, 0, "orders"));
 	/* Half of it would be a log that ends in the middle. */
-	assert_null(ctl_gap_find_unknown("70001 orders 1 1 1 quorum 0 0 state open\n", "orders"));
+	assert_null(ctl_gap_find_unknown(gap.unknown + 1, 1, "orders"));
 }
 
 /* Of a log that was taken back a node may have lost what it promised, whatever its number. */
@@ -173,11 +189,10 @@ static void who_lacks_a_log_that_was_taken_back_is_told_that_it_is_old(void **co
 	apply(1, "{\"v\":1,\"type\":\"log.adopt\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"name\":\"orders\",\"group\":70000,\"placement\":[[1,2]]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_int_equal(gap.count, 1);
-	assert_string_equal(gap.commands[0], "log open 70000 orders 0 1,2 1,2 quorum 0 0 old");
+	assert_commands(true, "log open 70000 orders 0 1,2 1,2 quorum 0 0 old");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n"
 		      "70000 orders 0 1,2 1,2 quorum 0 0 state open\n");
-	assert_int_equal(gap.count, 0);
+	assert_commands(true, "");
 }
 
 /* Only what was given out and deleted goes: a number that is not known here may be newer. */
@@ -186,14 +201,14 @@ static void what_is_not_known_stays(void **context)
 	(void)context;
 	compare(FIRST " state open\n" SECOND_ONE " state open\n"
 		      "65538 later 0 1 1 quorum 0 0 state open\n");
-	assert_int_equal(gap.count, 0);
+	assert_commands(true, "");
 }
 
 static void a_partition_that_failed_is_a_problem(void **context)
 {
 	(void)context;
 	compare(FIRST " state failed no space left\n" SECOND_ONE " state open\n");
-	assert_int_equal(gap.count, 0);
+	assert_commands(true, "");
 	assert_int_equal(gap.failed, 1);
 	assert_string_equal(gap.problem, "events/0 does not work here: no space left");
 }
@@ -203,15 +218,17 @@ static void a_node_that_lost_its_data_is_told_what_is_new(void **context)
 {
 	(void)context;
 	compare("spare 8 of 8 lost 4294967295\n");
-	assert_int_equal(gap.count, 2);
-	assert_string_equal(gap.commands[0], "log lost 65538");
-	ctl_gap_fini(&gap);
+	assert_commands(true, "log lost 65538; log open " FIRST "\n" SECOND_ONE);
 	compare("spare 8 of 8 lost 65538\n");
-	assert_int_equal(gap.count, 1);
+	assert_int_equal(gap.lost_below, 0);
 }
 
 static void a_node_is_told_where_the_others_are(void **context)
 {
+	char at_first[] = "1 10.0.0.1 7100 -\n2 10.0.0.2 7100 -\n";
+	char later[] = "4 10.0.0.4 7100 -\n5 gone\n";
+	struct store_node nodes[QR_NODE_MAX];
+
 	(void)context;
 	apply(1, "{\"v\":2,\"type\":\"node.add\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"host\":\"10.0.0.4:7100\",\"above\":3}}");
@@ -222,16 +239,45 @@ static void a_node_is_told_where_the_others_are(void **context)
 	apply(4, "{\"v\":2,\"type\":\"node.remove\",\"id\":\"e\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"node\":5}}");
 
-	ctl_gap_add_nodes(state, 1, "1 10.0.0.1 7100 -\n2 10.0.0.2 7100 -\n", &gap);
-	assert_int_equal(gap.count, 3);
-	assert_string_equal(gap.commands[0], "node set 2 fd00::2 7100 fd01::2");
-	assert_string_equal(gap.commands[1], "node set 4 10.0.0.4 7100 -");
-	assert_string_equal(gap.commands[2], "node gone 5");
-	ctl_gap_fini(&gap);
+	assert_int_equal(ctl_gap_find_nodes(state, 1, at_first, nodes), 3);
+	assert_string_equal(dp_lines_print_node(&nodes[0]).text, "2 fd00::2 7100 fd01::2");
+	assert_string_equal(dp_lines_print_node(&nodes[1]).text, "4 10.0.0.4 7100 -");
+	assert_string_equal(dp_lines_print_node(&nodes[2]).text, "5 gone");
 
 	/* Node 2 itself is where it says; what is known is not said again. */
-	ctl_gap_add_nodes(state, 2, "4 10.0.0.4 7100 -\n5 gone\n", &gap);
-	assert_int_equal(gap.count, 0);
+	assert_int_equal(ctl_gap_find_nodes(state, 2, later, nodes), 0);
+}
+
+static void a_released_node_gets_one_partition_at_a_time(void **context)
+{
+	(void)context;
+	apply(1, "{\"v\":1,\"type\":\"log.delete\",\"id\":\"b\",\"by\":\"\",\"at_ms\":1,\"args\":"
+		 "{\"name\":\"events\"}}");
+	apply(2, "{\"v\":1,\"type\":\"log.create\",\"id\":\"c\",\"by\":\"\",\"at_ms\":1,\"args\":"
+		 "{\"name\":\"b\",\"partitions\":2,\"placement\":[[1],[2]]}}");
+	compare(FIRST " state open\n" SECOND_ONE " state open\n");
+	assert_commands(true, "log close 65536\n65537; "
+			      "log open 65538 b 0 1 1 quorum 0 0\n65539 b 1 2 2 quorum 0 0");
+	assert_commands(false,
+			"log close 65536; log close 65537; "
+			"log open 65538 b 0 1 1 quorum 0 0; log open 65539 b 1 2 2 quorum 0 0");
+}
+
+/* Were the line passed over, the node would get hosts that nobody has compared with its own. */
+static void a_line_that_makes_no_sense_spoils_the_listing(void **context)
+{
+	char later[] = "spare 7 of 8 or so\nnews\n" FIRST " state resting now\nnext 1\n";
+	char spoiled[] = "65537 events 1 1,2,4 state open\n";
+	struct ctl_listing listing = {0};
+	uint64_t next;
+
+	(void)context;
+	assert_true(ctl_listing_take(&listing, later, &next));
+	assert_int_equal(next, 1);
+	assert_int_equal(listing.spare.free, 7);
+	assert_int_equal(listing.count, 1);
+	assert_false(ctl_listing_take(&listing, spoiled, &next));
+	free(listing.logs);
 }
 
 static void sockets_tell_their_nodes(void **context)
@@ -261,6 +307,8 @@ int main(void)
 		TEST(a_partition_that_failed_is_a_problem),
 		TEST(a_node_that_lost_its_data_is_told_what_is_new),
 		TEST(a_node_is_told_where_the_others_are),
+		TEST(a_released_node_gets_one_partition_at_a_time),
+		TEST(a_line_that_makes_no_sense_spoils_the_listing),
 		TEST(sockets_tell_their_nodes),
 	};
 

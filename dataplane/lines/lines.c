@@ -1,0 +1,313 @@
+/*
+ * Records as lines; see lines.h. The words are released: a daemon and a node of different versions
+ * read each other's lines. Whatever is read is validated.
+ */
+#include "dataplane/lines/lines.h"
+
+#include "consensus/base/address.h"
+#include "consensus/base/assert.h"
+#include "consensus/wire/client.h"
+#include "dataplane/config/keys.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+_Static_assert(STORE_ROSTER_NAME_MAX == WIRE_NAME_MAX, "a valid name fits a record");
+
+static const char *const durabilities[] = {
+	[WIRE_DURABLE_QUORUM] = "quorum", [WIRE_DURABLE_MEMORY] = "memory"};
+static const char *const states[] = {
+	[DP_LOG_OPEN] = "open", [DP_LOG_CLOSING] = "closing", [DP_LOG_FAILED] = "failed"};
+
+/* ---- printing ---- */
+
+static void put(struct dp_line *line, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
+static void put(struct dp_line *line, const char *format, ...)
+{
+	size_t used = strlen(line->text);
+	va_list arguments;
+	int written;
+
+	va_start(arguments, format);
+	written = vsnprintf(line->text + used, sizeof(line->text) - used, format, arguments);
+	va_end(arguments);
+	QR_ASSERT(written >= 0 && (size_t)written < sizeof(line->text) - used);
+}
+
+static void put_nodes(struct dp_line *line, qr_nodes nodes)
+{
+	for (char separator = ' '; nodes != 0; separator = ',')
+		put(line, "%c%u", separator, qr_nodes_take(&nodes));
+}
+
+static void put_retention(struct dp_line *line, uint64_t value, uint64_t unit)
+{
+	if (value == DP_AS_CONFIGURED) {
+		put(line, " -");
+	} else {
+		put(line, " %llu", (unsigned long long)(value / unit));
+	}
+}
+
+static struct dp_line print_partition(const struct store_roster_log *log)
+{
+	struct dp_line line = {""};
+
+	put(&line, "%u %s %u", log->group, log->name, log->partition);
+	put_nodes(&line, log->hosts);
+	put_nodes(&line, log->founders);
+	put(&line, " %s", durabilities[log->durability]);
+	put_retention(&line, log->retention_bytes, 1);
+	put_retention(&line, log->retention_ns, DP_LINES_NS_PER_MS);
+	return line;
+}
+
+struct dp_line dp_lines_print_log(const struct store_roster_log *log)
+{
+	struct dp_line line = print_partition(log);
+
+	if (log->left)
+		put(&line, " old");
+	return line;
+}
+
+struct dp_line dp_lines_print_view(const struct dp_log_view *view)
+{
+	struct dp_line line = print_partition(&view->log);
+
+	put(&line, " state %s", states[view->state]);
+	if (view->state == DP_LOG_FAILED)
+		put(&line, " %.*s", (int)strcspn(view->reason, "\n"), view->reason);
+	return line;
+}
+
+struct dp_line dp_lines_print_spare(const struct dp_spare_view *spare)
+{
+	struct dp_line line = {""};
+
+	put(&line, "spare %u of %u", spare->free, spare->total);
+	if (spare->lost_below != 0)
+		put(&line, " lost %u", spare->lost_below);
+	return line;
+}
+
+struct dp_line dp_lines_print_node(const struct store_node *node)
+{
+	struct dp_line line = {""};
+	char host[INET6_ADDRSTRLEN];
+	char link[INET6_ADDRSTRLEN];
+
+	if (node->is_gone) {
+		put(&line, "%u gone", node->node);
+	} else {
+		put(&line, "%u %s %u %s", node->node, qr_ip_print(node->host_ip, host),
+		    node->host_port, qr_ip_is_none(node->ip) ? "-" : qr_ip_print(node->ip, link));
+	}
+	return line;
+}
+
+/* ---- words ---- */
+
+static char *cut(char **rest, const char *separators)
+{
+	char *piece = *rest + strspn(*rest, separators);
+
+	*rest = piece + strcspn(piece, separators);
+	if (**rest != '\0')
+		*(*rest)++ = '\0';
+	return piece;
+}
+
+char *dp_lines_line(char **rest)
+{
+	char *line = cut(rest, "\n");
+
+	return line[0] != '\0' ? line : NULL;
+}
+
+char *dp_lines_word(char **rest)
+{
+	return cut(rest, " \t\r\n");
+}
+
+bool dp_lines_number(const char *word, uint64_t max, uint64_t *ret_value)
+{
+	uint64_t value = 0;
+
+	do {
+		if (*word < '0' || *word > '9' || __builtin_mul_overflow(value, 10, &value) ||
+		    __builtin_add_overflow(value, *word - '0', &value) || value > max)
+			return false;
+	} while (*++word != '\0');
+	*ret_value = value;
+	return true;
+}
+
+static bool read_u32(const char *word, uint32_t max, uint32_t *ret_value)
+{
+	uint64_t value;
+
+	if (!dp_lines_number(word, max, &value))
+		return false;
+	*ret_value = (uint32_t)value;
+	return true;
+}
+
+/** A list such as 1,2,3. @return none: it is no such list. */
+static qr_nodes nodes_of(const char *word)
+{
+	qr_nodes nodes = 0;
+
+	for (;; word++) {
+		char number[4] = "";
+		size_t length = strcspn(word, ",");
+		qr_node node;
+
+		if (length >= sizeof(number))
+			return 0;
+		memcpy(number, word, length);
+		node = dp_config_node_number(number);
+		if (node == 0 || qr_nodes_has(nodes, node))
+			return 0;
+		nodes |= qr_nodes_of(node);
+		word += length;
+		if (*word == '\0')
+			return nodes;
+	}
+}
+
+static bool read_retention(const char *word, uint64_t unit, uint64_t *ret_value)
+{
+	if (strcmp(word, "-") == 0) {
+		*ret_value = DP_AS_CONFIGURED;
+		return true;
+	}
+	if (!dp_lines_number(word, (DP_AS_CONFIGURED - 1) / unit, ret_value))
+		return false;
+	*ret_value *= unit;
+	return true;
+}
+
+/* ---- reading ---- */
+
+/** The words that a log and a view begin with. @return NULL, or the one that is wrong. */
+static const char *read_partition(char **rest, struct store_roster_log *log)
+{
+	const char *words[8];
+
+	for (unsigned i = 0; i < 8; i++)
+		words[i] = dp_lines_word(rest);
+	if (!read_u32(words[0], UINT32_MAX, &log->group))
+		return words[0];
+	if (!dp_config_name_is_valid(words[1]))
+		return words[1];
+	memcpy(log->name, words[1], strlen(words[1]) + 1);
+	if (!read_u32(words[2], UINT16_MAX, &log->partition))
+		return words[2];
+	log->hosts = nodes_of(words[3]);
+	log->founders = nodes_of(words[4]);
+	if (log->hosts == 0 || log->founders == 0)
+		return log->hosts == 0 ? words[3] : words[4];
+	if (strcmp(words[5], durabilities[WIRE_DURABLE_MEMORY]) == 0)
+		log->durability = WIRE_DURABLE_MEMORY;
+	if (strcmp(words[5], durabilities[log->durability]) != 0)
+		return words[5];
+	if (!read_retention(words[6], 1, &log->retention_bytes))
+		return words[6];
+	return read_retention(words[7], DP_LINES_NS_PER_MS, &log->retention_ns) ? NULL : words[7];
+}
+
+const char *dp_lines_read_log(char *line, struct store_roster_log *ret_log)
+{
+	struct store_roster_log log = {0};
+	const char *wrong = read_partition(&line, &log);
+	const char *more = dp_lines_word(&line);
+
+	if (wrong != NULL)
+		return wrong;
+	log.left = strcmp(more, "old") == 0;
+	if (log.left)
+		more = dp_lines_word(&line);
+	if (more[0] != '\0')
+		return more;
+	*ret_log = log;
+	return NULL;
+}
+
+bool dp_lines_read_view(char *line, struct dp_log_view *ret_view)
+{
+	struct dp_log_view view = {0};
+	const char *state;
+
+	if (read_partition(&line, &view.log) != NULL || strcmp(dp_lines_word(&line), "state") != 0)
+		return false;
+	state = dp_lines_word(&line);
+	if (strcmp(state, states[DP_LOG_CLOSING]) == 0) {
+		view.state = DP_LOG_CLOSING;
+	} else if (strcmp(state, states[DP_LOG_FAILED]) == 0) {
+		view.state = DP_LOG_FAILED;
+		(void)snprintf(view.reason, sizeof(view.reason), "%.*s", (int)strcspn(line, "\n"),
+			       line);
+	}
+	*ret_view = view;
+	return true;
+}
+
+bool dp_lines_read_spare(char *line, struct dp_spare_view *ret_spare)
+{
+	struct dp_spare_view spare = {0};
+
+	if (strcmp(dp_lines_word(&line), "spare") != 0 ||
+	    !read_u32(dp_lines_word(&line), UINT32_MAX, &spare.free) ||
+	    strcmp(dp_lines_word(&line), "of") != 0 ||
+	    !read_u32(dp_lines_word(&line), UINT32_MAX, &spare.total))
+		return false;
+	if (strcmp(dp_lines_word(&line), "lost") == 0 &&
+	    !read_u32(dp_lines_word(&line), UINT32_MAX, &spare.lost_below))
+		return false;
+	*ret_spare = spare;
+	return true;
+}
+
+bool dp_lines_read_node(char *line, struct store_node *ret_node)
+{
+	struct store_node node = {.node = dp_config_node_number(dp_lines_word(&line))};
+	const char *word = dp_lines_word(&line);
+	uint32_t port = 0;
+
+	node.is_gone = strcmp(word, "gone") == 0;
+	if (!node.is_gone) {
+		if (!qr_ip_read(word, &node.host_ip) ||
+		    !read_u32(dp_lines_word(&line), UINT16_MAX, &port) || port == 0)
+			return false;
+		node.host_port = (uint16_t)port;
+		word = dp_lines_word(&line);
+		if (strcmp(word, "-") != 0 && !qr_ip_read(word, &node.ip))
+			return false;
+	}
+	if (node.node == 0 || dp_lines_word(&line)[0] != '\0')
+		return false;
+	*ret_node = node;
+	return true;
+}
+
+/* ---- comparing ---- */
+
+bool dp_lines_is_same_log(const struct store_roster_log *a, const struct store_roster_log *b)
+{
+	return a->group == b->group && a->partition == b->partition && a->hosts == b->hosts &&
+	       a->founders == b->founders && a->durability == b->durability &&
+	       a->retention_bytes == b->retention_bytes && a->retention_ns == b->retention_ns &&
+	       strcmp(a->name, b->name) == 0;
+}
+
+bool dp_lines_is_same_node(const struct store_node *a, const struct store_node *b)
+{
+	if (a->node != b->node || a->is_gone != b->is_gone)
+		return false;
+	return a->is_gone ||
+	       (qr_ip_is_same(a->host_ip, b->host_ip) && a->host_port == b->host_port &&
+		(qr_ip_is_same(a->ip, b->ip) || (qr_ip_is_none(a->ip) && qr_ip_is_none(b->ip))));
+}

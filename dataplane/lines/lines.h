@@ -1,0 +1,72 @@
+/*
+ * A node's records as lines of its administration socket, and back. The node and the control daemon
+ * both use these functions, so neither knows the words. dataplane/admin/commands.h has the
+ * commands.
+ *
+ *   log     65536 events 0 1,2,3 1,2,3 quorum 0 - [old]
+ *   view    65536 events 0 1,2,3 1,2,3 quorum 0 - state open|closing|failed REASON IN WORDS
+ *   spare   spare 7 of 8 [lost 65538]
+ *   node    4 10.0.0.4 7100 fd01::4|-, or: 4 gone
+ *
+ * A printed line has no line end. A reader takes its line apart in place, and writes its record
+ * only if the line is one. No system call, no allocation, no state; any thread.
+ */
+#ifndef DP_LINES_LINES_H
+#define DP_LINES_LINES_H
+
+#include "consensus/base/error.h"
+#include "storage/format/roster.h"
+
+#define DP_AS_CONFIGURED UINT64_MAX /* a retention that no command has changed: "-" */
+#define DP_LINES_NS_PER_MS 1000000u /* a line has ages in ms */
+#define DP_LINES_AGE_MS_MAX ((DP_AS_CONFIGURED - 1) / DP_LINES_NS_PER_MS)
+#define DP_LINES_AT_A_TIME 1024u /* partitions of one command */
+
+enum dp_log_state { DP_LOG_OPEN, DP_LOG_CLOSING, DP_LOG_FAILED };
+
+/** A partition as a node lists it. */
+struct dp_log_view {
+	struct store_roster_log log; /* as commands have it: DP_AS_CONFIGURED stays */
+	enum dp_log_state state;
+	char reason[128]; /* FAILED */
+};
+
+/** What a node says of itself in front of its partitions. */
+struct dp_spare_view {
+	uint32_t free;
+	uint32_t total;
+	qr_group lost_below; /* what is missing of these was lost; 0: nothing was */
+};
+
+/** Holds the longest line. */
+struct dp_line {
+	char text[640];
+};
+
+/** `left` is "old"; `waits` is the node's own, and in no line. */
+struct dp_line dp_lines_print_log(const struct store_roster_log *log);
+/** Without `left` and `waits`. */
+struct dp_line dp_lines_print_view(const struct dp_log_view *view);
+struct dp_line dp_lines_print_spare(const struct dp_spare_view *spare);
+struct dp_line dp_lines_print_node(const struct store_node *node);
+
+/** @return NULL, or the first word that is wrong; "": a word is missing. */
+QR_MUST_USE const char *dp_lines_read_log(char *line, struct store_roster_log *ret_log);
+/** A state that only a later version knows counts as open. */
+QR_MUST_USE bool dp_lines_read_view(char *line, struct dp_log_view *ret_view);
+/** A later version may add words. */
+QR_MUST_USE bool dp_lines_read_spare(char *line, struct dp_spare_view *ret_spare);
+QR_MUST_USE bool dp_lines_read_node(char *line, struct store_node *ret_node);
+
+/** Cut the next line that is not empty off a text. @return NULL at its end. */
+char *dp_lines_line(char **rest);
+/** Cut the next word off a text. @return "" at its end. */
+char *dp_lines_word(char **rest);
+/** A decimal number up to `max`. */
+QR_MUST_USE bool dp_lines_number(const char *word, uint64_t max, uint64_t *ret_value);
+
+/** Whether a node would list both alike. */
+bool dp_lines_is_same_log(const struct store_roster_log *a, const struct store_roster_log *b);
+bool dp_lines_is_same_node(const struct store_node *a, const struct store_node *b);
+
+#endif

@@ -1,0 +1,36 @@
+/*
+ * The records that a node keeps of partitions and of other nodes. Its files hold them
+ * (storage/io/roster.h, nodes.h), and it exchanges them with its control daemon
+ * (dataplane/lines/lines.h).
+ */
+#ifndef QR_STORE_FORMAT_ROSTER_H
+#define QR_STORE_FORMAT_ROSTER_H
+
+#include "consensus/base/ip.h"
+#include "consensus/base/types.h"
+
+#define STORE_ROSTER_NAME_MAX 63
+
+/** A partition. */
+struct store_roster_log {
+	qr_group group;
+	uint32_t partition;
+	char name[STORE_ROSTER_NAME_MAX + 1]; /* of the log */
+	qr_nodes hosts;
+	qr_nodes founders; /* members from the beginning */
+	uint8_t durability;
+	bool waits; /* this node has no say in it, founder or not, until a leader tells it */
+	bool left;  /* its replica was removed here, and what that promised is forgotten */
+	uint64_t retention_bytes;
+	qr_ns retention_ns;
+};
+
+struct store_node {
+	qr_node node;
+	bool is_gone;	      /* for good: its number is used up, and it has no addresses */
+	struct qr_ip host_ip; /* for clients */
+	uint16_t host_port;
+	struct qr_ip ip; /* on the device that links the nodes; none where there is no such */
+};
+
+#endif

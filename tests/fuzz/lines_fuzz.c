@@ -1,0 +1,73 @@
+/*
+ * Any bytes as a line of the administration socket, and as a page of a listing. What a reader
+ * accepts is printed as a line that reads the same.
+ */
+#include "consensus/base/assert.h"
+#include "control/daemon/gap.h"
+#include "tests/fuzz/fuzz.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void as_log(char *text)
+{
+	struct store_roster_log log;
+	struct store_roster_log again;
+	struct dp_line line;
+
+	if (dp_lines_read_log(text, &log) != NULL)
+		return;
+	line = dp_lines_print_log(&log);
+	QR_ASSERT(dp_lines_read_log(line.text, &again) == NULL);
+	QR_ASSERT(dp_lines_is_same_log(&log, &again) && log.left == again.left);
+}
+
+static void as_node(char *text)
+{
+	struct store_node node;
+	struct store_node again;
+	struct dp_line line;
+
+	if (!dp_lines_read_node(text, &node))
+		return;
+	QR_ASSERT(node.node >= 1 && node.node <= QR_NODE_MAX);
+	line = dp_lines_print_node(&node);
+	QR_ASSERT(dp_lines_read_node(line.text, &again) && dp_lines_is_same_node(&node, &again));
+}
+
+static void as_page(char *text)
+{
+	struct ctl_listing listing = {0};
+	uint64_t next;
+	bool is_last = ctl_listing_take(&listing, text, &next) && next == 0;
+	struct dp_line line = dp_lines_print_spare(&listing.spare);
+	struct dp_spare_view spare;
+
+	QR_ASSERT(dp_lines_read_spare(line.text, &spare));
+	QR_ASSERT(memcmp(&spare, &listing.spare, sizeof(spare)) == 0);
+	for (uint32_t i = 0; i < listing.count; i++) {
+		const struct dp_log_view *view = &listing.logs[i];
+		struct dp_log_view again;
+
+		QR_ASSERT(!is_last || i == 0 || listing.logs[i - 1].log.group <= view->log.group);
+		line = dp_lines_print_view(view);
+		QR_ASSERT(dp_lines_read_view(line.text, &again));
+		QR_ASSERT(dp_lines_is_same_log(&view->log, &again.log));
+		QR_ASSERT(view->state == again.state && strcmp(view->reason, again.reason) == 0);
+	}
+	free(listing.logs);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
+{
+	static void (*const readers[])(char *) = {as_log, as_node, as_page};
+
+	for (size_t r = 0; r < sizeof(readers) / sizeof(readers[0]); r++) {
+		char *text = strndup(size_bytes != 0 ? (const char *)data : "", size_bytes);
+
+		QR_ASSERT(text != NULL);
+		readers[r](text);
+		free(text);
+	}
+	return 0;
+}

@@ -1,0 +1,3 @@
+unit_tests += {
+  'lines/lines': {'deps': [qr_lines_dep]},
+}
