@@ -4,6 +4,8 @@
  */
 #include "control/metrics/print.h"
 
+#include "dataplane/node/counters.h"
+
 #include <math.h>
 #include <stddef.h>
 
@@ -13,13 +15,13 @@ struct core_family {
 	struct ctl_family family;
 };
 
-#define COUNTER(figure, name, help)                                                                \
-	{                                                                                          \
-		figure, 1,                                                                         \
-		{                                                                                  \
-			"quorate_" name, CTL_FAMILY_COUNTER, help                                  \
-		}                                                                                  \
-	}
+#define COUNTER(figure, name, scale, help)                                                         \
+	{#figure, scale, {"quorate_" name, CTL_FAMILY_COUNTER, help}},
+#define FITS(figure, ...)                                                                          \
+	_Static_assert(sizeof(#figure) <= CTL_FIGURES_NAME_BYTES,                                  \
+		       "a daemon passes longer names over");
+
+DP_COUNTERS(FITS, FITS, FITS)
 
 static const struct core_family families[] = {
 	{"recovered",
@@ -27,50 +29,10 @@ static const struct core_family families[] = {
 	 {"quorate_core_recovered", CTL_FAMILY_GAUGE,
 	  "Whether all logs of the core have been read after its start, or are known to be "
 	  "damaged."}},
-	{"busy_ns",
-	 1e-9,
-	 {"quorate_core_busy_seconds", CTL_FAMILY_COUNTER,
-	  "Time in turns of the poll loop that had work; its rate is how busy the core is."}},
-	COUNTER("polls", "core_polls", "Turns of the poll loop."),
-	COUNTER("polls_empty", "core_polls_empty", "Turns of the poll loop that found no work."),
-	COUNTER("rx_datagrams", "received_datagrams", "Datagrams that came, of clients and nodes."),
-	COUNTER("rx_bytes", "received_bytes", "Bytes of datagrams that came."),
-	COUNTER("tx_datagrams", "sent_datagrams", "Datagrams that were sent."),
-	COUNTER("tx_bytes", "sent_bytes", "Bytes of datagrams that were sent."),
-	COUNTER("retransmits", "retransmits", "Fragments that were sent again to a follower."),
-	COUNTER("acked_records", "acknowledged_records",
-		"Records that were acknowledged to their producers."),
-	COUNTER("acked_chunks", "acknowledged_chunks",
-		"Batches of records that were acknowledged to their producers."),
-	COUNTER("busy_replies", "busy_replies",
-		"Appends that were refused for the moment, because a window or a queue was full."),
-	COUNTER("entries_closed", "closed_entries",
-		"Entries that were proposed; records per entry show how well batching works."),
-	COUNTER("transfers", "leadership_transfers",
-		"Attempts to hand leadership to a node whose disk has room."),
-	COUNTER("damaged_entries", "damaged_entries",
-		"Entries that the disk had lost or altered, and that were asked of other nodes."),
-	COUNTER("repaired_entries", "repaired_entries",
-		"Damaged entries that came back from another node."),
-	COUNTER("lost_entries", "lost_entries",
-		"Damaged entries that no other node gave when it was asked; they are asked for "
-		"again."),
-	COUNTER("installs", "installed_snapshots",
-		"Snapshots of a leader that took the place of a log."),
-	COUNTER("filled_bytes", "filled_bytes",
-		"Bytes that were read from the disk and sent to followers that lag."),
-	COUNTER("scrubbed_bytes", "scrubbed_bytes", "Bytes of logs that were read to verify them."),
-	COUNTER("scrub_passes", "scrub_passes", "Times that all logs of the core were verified."),
-	COUNTER("dropped_segments", "dropped_segments",
-		"Segment files that retention gave up: removed, or used again."),
-	COUNTER("disk_submitted", "disk_operations", "Operations that were given to the disk."),
-	COUNTER("disk_deferred", "disk_deferrals", "Turns in which the disk's queue was full."),
-	COUNTER("buffers_short", "buffer_shortages", "Turns in which no packet buffer was left."),
-	COUNTER("handed_over", "handed_over_datagrams",
-		"Datagrams that came to another core of the node than their log's."),
-	COUNTER("handover_dropped", "handover_drops",
-		"Datagrams that were dropped on their way to another core of the node."),
-};
+	DP_COUNTERS(COUNTER, COUNTER, COUNTER)};
+
+_Static_assert(sizeof(families) / sizeof(families[0]) <= CTL_FIGURES_VALUES_MAX,
+	       "a daemon reads all of them");
 
 static struct ctl_labels core_labels(const struct ctl_metrics_input *input, unsigned core)
 {

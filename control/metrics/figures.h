@@ -11,9 +11,10 @@
 
 #define CTL_FIGURES_CORES_MAX 16
 #define CTL_FIGURES_VALUES_MAX 48
+#define CTL_FIGURES_NAME_BYTES 24
 
 struct ctl_figure {
-	char name[24];
+	char name[CTL_FIGURES_NAME_BYTES];
 	uint64_t value;
 };
 

@@ -6,7 +6,6 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/histogram.h"
-#include "dataplane/lcore/observe.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,6 +17,11 @@
 _Static_assert(QR_HISTOGRAM_BUCKETS % STEPS_PER_BOUND == 0 &&
 		       (2 * STEPS_PER_BOUND) == 1 << QR_HISTOGRAM_STEP_BITS,
 	       "two bounds for each power of two");
+
+const char *const dp_figures_stages[WIRE_STAGES] = {
+	[WIRE_STAGE_RX] = "rx",		[WIRE_STAGE_BATCH] = "batch", [WIRE_STAGE_DISK] = "disk",
+	[WIRE_STAGE_QUORUM] = "quorum", [WIRE_STAGE_ACK] = "ack",
+};
 
 struct page {
 	char *text;
@@ -45,7 +49,7 @@ static void put(struct page *page, const char *format, ...)
 	page->used_bytes += written > 0 ? (size_t)written : 0;
 }
 
-static void put_value(struct page *page, const char *name, uint64_t value)
+static void put_value(void *page, const char *name, uint64_t value)
 {
 	put(page, " %s %llu", name, (unsigned long long)value);
 }
@@ -74,47 +78,22 @@ static void end(struct page *page)
 
 /* ---- items ---- */
 
+void dp_figures_count(const struct dp_core_view *view,
+		      void (*take)(void *context, const char *name, uint64_t value), void *context)
+{
+#define CORE(name, ...) take(context, #name, load(&view->stats->name));
+#define LOOP(name, ...) take(context, #name, view->counters.name);
+#define VIEW(name, ...) take(context, #name, view->name);
+	DP_COUNTERS(CORE, LOOP, VIEW)
+}
+
 static void put_core(struct page *page, const struct dp_core_view *view)
 {
-	const struct dp_stats *stats = view->stats;
-	const struct {
-		const char *name;
-		uint64_t value;
-	} values[] = {
-		{"recovered", view->recovered},
-		{"rx_datagrams", load(&stats->rx_datagrams)},
-		{"rx_bytes", load(&stats->rx_bytes)},
-		{"tx_datagrams", load(&stats->tx_datagrams)},
-		{"tx_bytes", load(&stats->tx_bytes)},
-		{"acked_records", load(&stats->acked_records)},
-		{"acked_chunks", load(&stats->acked_chunks)},
-		{"busy_replies", load(&stats->busy_replies)},
-		{"entries_closed", load(&stats->entries_closed)},
-		{"retransmits", load(&stats->retransmits)},
-		{"transfers", load(&stats->transfers)},
-		{"damaged_entries", load(&stats->damaged_entries)},
-		{"repaired_entries", load(&stats->repaired_entries)},
-		{"lost_entries", load(&stats->lost_entries)},
-		{"installs", load(&stats->installs)},
-		{"filled_bytes", load(&stats->filled_bytes)},
-		{"scrubbed_bytes", load(&stats->scrubbed_bytes)},
-		{"scrub_passes", load(&stats->scrub_passes)},
-		{"polls", load(&stats->polls)},
-		{"polls_empty", load(&stats->polls_empty)},
-		{"busy_ns", view->counters.busy_ns},
-		{"handed_over", view->counters.handed_over},
-		{"handover_dropped", view->counters.handover_dropped},
-		{"disk_submitted", view->counters.disk_submitted},
-		{"disk_deferred", view->counters.disk_deferred},
-		{"buffers_short", view->counters.buffers_short},
-		{"dropped_segments", view->dropped_segments},
-	};
-
 	if (!begin(page))
 		return;
 	put(page, "core %u", view->core);
-	for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
-		put_value(page, values[i].name, values[i].value);
+	put_value(page, "recovered", view->recovered);
+	dp_figures_count(view, put_value, page);
 	end(page);
 }
 
@@ -166,11 +145,6 @@ static void put_group(struct page *page, struct dp_process *process, unsigned nu
 void dp_figures_print(struct dp_process *process, qr_node node, uint64_t first, char *text,
 		      size_t text_bytes)
 {
-	static const char *const stages[WIRE_STAGES] = {
-		[WIRE_STAGE_RX] = "rx",	    [WIRE_STAGE_BATCH] = "batch",
-		[WIRE_STAGE_DISK] = "disk", [WIRE_STAGE_QUORUM] = "quorum",
-		[WIRE_STAGE_ACK] = "ack",
-	};
 	struct page page = {.text = text, .size_bytes = text_bytes, .first = first};
 	struct dp_core_view view;
 
@@ -182,7 +156,7 @@ void dp_figures_print(struct dp_process *process, qr_node node, uint64_t first, 
 		put_core(&page, &view);
 		put_drops(&page, &view);
 		for (unsigned s = 0; s < WIRE_STAGES; s++)
-			put_times(&page, view.core, stages[s], &view.stats->stages[s]);
+			put_times(&page, view.core, dp_figures_stages[s], &view.stats->stages[s]);
 		put_times(&page, view.core, "device_write", view.device_writes);
 		put_times(&page, view.core, "device_read", view.device_reads);
 		for (uint32_t group = 0; group < view.place_count; group++)

@@ -21,7 +21,14 @@
 #ifndef DP_ADMIN_FIGURES_H
 #define DP_ADMIN_FIGURES_H
 
-#include "dataplane/lcore/host.h"
+#include "dataplane/lcore/observe.h"
+
+/** The stages of an append, as `times` and telemetry name them. */
+extern const char *const dp_figures_stages[WIRE_STAGES];
+
+/** Hand every counter of a core (dataplane/node/counters.h) to `take`. Any thread. */
+void dp_figures_count(const struct dp_core_view *view,
+		      void (*take)(void *context, const char *name, uint64_t value), void *context);
 
 /**
  * @param node  is hosted.

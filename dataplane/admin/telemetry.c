@@ -4,7 +4,7 @@
  */
 #include "dataplane/admin/telemetry.h"
 
-#include "dataplane/lcore/observe.h"
+#include "dataplane/admin/figures.h"
 
 #include <rte_telemetry.h>
 
@@ -17,11 +17,6 @@
 
 /* DPDK's callback has no context: the one global that it forces. Labels T0 and T1 pair up. */
 static struct dp_process *observed;
-
-static const char *const stage_names[WIRE_STAGES] = {
-	[WIRE_STAGE_RX] = "rx",		[WIRE_STAGE_BATCH] = "batch", [WIRE_STAGE_DISK] = "disk",
-	[WIRE_STAGE_QUORUM] = "quorum", [WIRE_STAGE_ACK] = "ack",
-};
 
 static uint64_t load(const uint64_t *counter)
 {
@@ -42,7 +37,7 @@ static struct rte_tel_data *open_dict(struct rte_tel_data *into, const char *nam
 	return NULL;
 }
 
-static void put(struct rte_tel_data *dict, const char *name, uint64_t value)
+static void put(void *dict, const char *name, uint64_t value)
 {
 	/* An answer without the last of its values is better than none. */
 	(void)rte_tel_data_add_dict_u64(dict, name, value);
@@ -50,33 +45,9 @@ static void put(struct rte_tel_data *dict, const char *name, uint64_t value)
 
 static void put_counters(struct rte_tel_data *dict, const struct dp_core_view *view)
 {
-	const struct dp_stats *stats = view->stats;
-
-	put(dict, "rx_datagrams", load(&stats->rx_datagrams));
-	put(dict, "rx_bytes", load(&stats->rx_bytes));
-	put(dict, "tx_datagrams", load(&stats->tx_datagrams));
-	put(dict, "tx_bytes", load(&stats->tx_bytes));
-	put(dict, "acked_records", load(&stats->acked_records));
-	put(dict, "acked_chunks", load(&stats->acked_chunks));
-	put(dict, "busy_replies", load(&stats->busy_replies));
-	put(dict, "entries_closed", load(&stats->entries_closed));
-	put(dict, "retransmits", load(&stats->retransmits));
-	put(dict, "transfers", load(&stats->transfers));
-	put(dict, "damaged_entries", load(&stats->damaged_entries));
-	put(dict, "repaired_entries", load(&stats->repaired_entries));
-	put(dict, "installs", load(&stats->installs));
-	put(dict, "scrubbed_bytes", load(&stats->scrubbed_bytes));
-	put(dict, "scrub_passes", load(&stats->scrub_passes));
-	put(dict, "polls", load(&stats->polls));
-	put(dict, "polls_empty", load(&stats->polls_empty));
-	put(dict, "handed_over", view->counters.handed_over);
-	put(dict, "handover_dropped", view->counters.handover_dropped);
-	put(dict, "disk_submitted", view->counters.disk_submitted);
-	put(dict, "disk_deferred", view->counters.disk_deferred);
-	put(dict, "buffers_short", view->counters.buffers_short);
+	dp_figures_count(view, put, dict);
 	put(dict, "recovered", view->recovered);
 	put(dict, "ready_segments", view->ready_segments);
-	put(dict, "dropped_segments", view->dropped_segments);
 	put(dict, "group_count", view->group_count);
 }
 
@@ -94,7 +65,7 @@ static void put_stages(struct rte_tel_data *core, const struct dp_stats *stats)
 
 	for (unsigned i = 0; stages != NULL && i < WIRE_STAGES; i++) {
 		const struct qr_histogram *histogram = &stats->stages[i];
-		struct rte_tel_data *dict = open_dict(stages, stage_names[i]);
+		struct rte_tel_data *dict = open_dict(stages, dp_figures_stages[i]);
 
 		if (dict == NULL)
 			return;

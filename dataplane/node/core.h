@@ -20,11 +20,11 @@
 
 #include "consensus/base/arena.h"
 #include "consensus/base/codec.h"
-#include "consensus/base/histogram.h"
 #include "consensus/raft/raft.h"
 #include "consensus/wire/client.h"
 #include "dataplane/node/address.h"
 #include "dataplane/node/scrub.h"
+#include "dataplane/node/stats.h"
 #include "storage/engine/log.h"
 
 struct dp_core;
@@ -71,7 +71,6 @@ struct dp_peer_config {
 #define DP_SCRUB_PAUSE_NS ((qr_ns)60 * 1000000000) /* a good value for scrub_pause_ns */
 #define DP_RETENTION_HOLD_NS ((qr_ns)10 * 1000000000) /* a good value for retention_hold_ns */
 #define DP_PEERS_MAX RAFT_MEMBERS_MAX
-#define DP_STAGES WIRE_STAGES
 
 /** The cluster's nodes: how this one reaches the others, and where its clients find all of them. */
 struct dp_nodes {
@@ -124,33 +123,6 @@ struct dp_core_config {
 	/* For what groups need, as they come: memory that costs nothing until it is used. NULL:
 	 * from the same arena as the rest. */
 	struct qr_arena *sparse;
-};
-
-/** Counters and histograms of one core; one writer. */
-struct dp_stats {
-	uint64_t rx_datagrams;
-	uint64_t rx_bytes;
-	uint64_t tx_datagrams;
-	uint64_t tx_bytes;
-	uint64_t acked_records;
-	uint64_t acked_chunks;
-	uint64_t busy_replies;
-	uint64_t entries_closed;
-	uint64_t retransmits;
-	uint64_t transfers;	  /* of leadership to a node with room, that were tried */
-	uint64_t damaged_entries; /* that the disk had lost, and peers were asked for */
-	uint64_t repaired_entries;
-	uint64_t lost_entries; /* damaged ones that no peer gave when it was asked */
-	uint64_t filled_bytes; /* read from the disk for followers that lag */
-	uint64_t installs;     /* snapshots of leaders in the place of a log */
-	uint64_t rests;	       /* groups went to rest, */
-	uint64_t rests_broken; /* and woke because a node had gone, or knew others */
-	uint64_t scrubbed_bytes;
-	uint64_t scrub_passes; /* over all groups */
-	uint64_t polls;	       /* kept by the loop */
-	uint64_t polls_empty;  /* kept by the loop */
-	uint64_t drops[WIRE_DROPS];
-	struct qr_histogram stages[DP_STAGES];
 };
 
 /** A partition of a log, here or elsewhere. */

@@ -1,0 +1,67 @@
+/*
+ * The counters of a replication core. struct dp_stats, `figures`, DPDK's telemetry and /metrics are
+ * made of this table, so a new counter is one CORE row. Released names never change.
+ *
+ * The first word of a row says who keeps the counter:
+ *
+ *   CORE  struct dp_stats
+ *   LOOP  struct dp_runner_counters, of the poll loop around the core
+ *   VIEW  struct dp_core_view: a sum over the core's groups
+ *
+ * Then: its name there, in `figures` and in telemetry; its name in /metrics, between quorate_ and
+ * _total; the factor to that metric's unit; what it means.
+ *
+ * It includes nothing, since the control daemon reads it too.
+ */
+#ifndef DP_NODE_COUNTERS_H
+#define DP_NODE_COUNTERS_H
+
+/* clang-format off */
+#define DP_COUNTERS(CORE, LOOP, VIEW) \
+	LOOP(busy_ns, "core_busy_seconds", 1e-9, \
+	     "Time in turns of the poll loop that had work; its rate is how busy the core is.") \
+	CORE(polls, "core_polls", 1, "Turns of the poll loop.") \
+	CORE(polls_empty, "core_polls_empty", 1, "Turns of the poll loop that found no work.") \
+	CORE(rx_datagrams, "received_datagrams", 1, "Datagrams that came, of clients and nodes.") \
+	CORE(rx_bytes, "received_bytes", 1, "Bytes of datagrams that came.") \
+	CORE(tx_datagrams, "sent_datagrams", 1, "Datagrams that were sent.") \
+	CORE(tx_bytes, "sent_bytes", 1, "Bytes of datagrams that were sent.") \
+	CORE(retransmits, "retransmits", 1, "Fragments that were sent again to a follower.") \
+	CORE(acked_records, "acknowledged_records", 1, \
+	     "Records that were acknowledged to their producers.") \
+	CORE(acked_chunks, "acknowledged_chunks", 1, \
+	     "Batches of records that were acknowledged to their producers.") \
+	CORE(busy_replies, "busy_replies", 1, \
+	     "Appends that were refused for the moment, because a window or a queue was full.") \
+	CORE(entries_closed, "closed_entries", 1, \
+	     "Entries that were proposed; records per entry show how well batching works.") \
+	CORE(transfers, "leadership_transfers", 1, \
+	     "Attempts to hand leadership to a node whose disk has room.") \
+	CORE(damaged_entries, "damaged_entries", 1, \
+	     "Entries that the disk had lost or altered, and that were asked of other nodes.") \
+	CORE(repaired_entries, "repaired_entries", 1, \
+	     "Damaged entries that came back from another node.") \
+	CORE(lost_entries, "lost_entries", 1, \
+	     "Damaged entries that no other node gave when it was asked; they are asked for " \
+	     "again.") \
+	CORE(installs, "installed_snapshots", 1, \
+	     "Snapshots of a leader that took the place of a log.") \
+	CORE(filled_bytes, "filled_bytes", 1, \
+	     "Bytes that were read from the disk and sent to followers that lag.") \
+	CORE(scrubbed_bytes, "scrubbed_bytes", 1, "Bytes of logs that were read to verify them.") \
+	CORE(scrub_passes, "scrub_passes", 1, "Times that all logs of the core were verified.") \
+	CORE(rests, "rests", 1, "Times that an idle group went to rest.") \
+	CORE(rests_broken, "broken_rests", 1, \
+	     "Times that a group woke because a node fell silent, restarted or disagreed.") \
+	VIEW(dropped_segments, "dropped_segments", 1, \
+	     "Segment files that retention gave up: removed, or used again.") \
+	LOOP(disk_submitted, "disk_operations", 1, "Operations that were given to the disk.") \
+	LOOP(disk_deferred, "disk_deferrals", 1, "Turns in which the disk's queue was full.") \
+	LOOP(buffers_short, "buffer_shortages", 1, "Turns in which no packet buffer was left.") \
+	LOOP(handed_over, "handed_over_datagrams", 1, \
+	     "Datagrams that came to another core of the node than their log's.") \
+	LOOP(handover_dropped, "handover_drops", 1, \
+	     "Datagrams that were dropped on their way to another core of the node.")
+/* clang-format on */
+
+#endif
