@@ -4,6 +4,7 @@
  */
 #include "control/metrics/figures.h"
 #include "control/base/heap.h"
+#include "dataplane/lines/lines.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -34,21 +35,10 @@ const char *ctl_times_name(enum ctl_times_kind kind)
 
 /* ---- words of a line ---- */
 
-static char *next_word(char **line)
-{
-	return strtok_r(NULL, " ", line);
-}
-
 /** @return false: the line is over, or goes on with something else. */
 static bool next_number(char **line, uint64_t *ret_value)
 {
-	const char *word = next_word(line);
-	char *end;
-
-	if (word == NULL || word[0] < '0' || word[0] > '9')
-		return false;
-	*ret_value = strtoull(word, &end, 10);
-	return *end == '\0';
+	return dp_lines_number(dp_lines_word(line), UINT64_MAX, ret_value);
 }
 
 static void take_list(struct ctl_figure_list *list, char **line)
@@ -56,7 +46,7 @@ static void take_list(struct ctl_figure_list *list, char **line)
 	const char *name;
 
 	list->count = 0;
-	while (list->count < CTL_FIGURES_VALUES_MAX && (name = next_word(line)) != NULL) {
+	while (list->count < CTL_FIGURES_VALUES_MAX && *(name = dp_lines_word(line)) != '\0') {
 		struct ctl_figure *figure = &list->figures[list->count];
 
 		if (!next_number(line, &figure->value))
@@ -88,7 +78,7 @@ static void take_steps(struct ctl_times *times, char **line)
 	const char *word;
 
 	times->step_count = 0;
-	while (times->step_count < steps_max && (word = next_word(line)) != NULL) {
+	while (times->step_count < steps_max && *(word = dp_lines_word(line)) != '\0') {
 		char *colon;
 		uint64_t bound_ns = strtoull(word, &colon, 10);
 
@@ -102,10 +92,10 @@ static void take_steps(struct ctl_times *times, char **line)
 static void take_times(struct ctl_figures *figures, char **line)
 {
 	struct ctl_core_figures *core = next_core(figures, line);
-	const char *name = next_word(line);
+	const char *name = dp_lines_word(line);
 	uint64_t sum_ns;
 
-	if (core == NULL || name == NULL || !next_number(line, &sum_ns))
+	if (core == NULL || !next_number(line, &sum_ns))
 		return;
 	for (unsigned kind = 0; kind < CTL_TIMES_COUNT; kind++) {
 		if (strcmp(name, ctl_times_name(kind)) != 0)
@@ -140,14 +130,11 @@ static void take_group(struct ctl_figures *figures, char **line)
 	};
 }
 
-static void take_line(struct ctl_figures *figures, char *text, uint64_t *next)
+static void take_line(struct ctl_figures *figures, char *line, uint64_t *next)
 {
-	char *line;
-	const char *kind = strtok_r(text, " ", &line);
+	const char *kind = dp_lines_word(&line);
 	struct ctl_core_figures *core;
 
-	if (kind == NULL)
-		return;
 	if (strcmp(kind, "core") == 0) {
 		core = next_core(figures, &line);
 		if (core != NULL)
@@ -167,13 +154,12 @@ static void take_line(struct ctl_figures *figures, char *text, uint64_t *next)
 
 enum qr_error ctl_figures_take(struct ctl_figures *figures, char *answer, uint64_t *ret_next)
 {
-	char *rest;
-	char *text = strtok_r(answer, "\n", &rest);
+	char *text = dp_lines_line(&answer);
 
 	if (text == NULL || strcmp(text, "ok") != 0)
 		return QR_NOT_FOUND;
 	*ret_next = 0;
-	while ((text = strtok_r(NULL, "\n", &rest)) != NULL)
+	while ((text = dp_lines_line(&answer)) != NULL)
 		take_line(figures, text, ret_next);
 	return QR_OK;
 }

@@ -18,13 +18,7 @@
 #define KNOWN                                                                                      \
 	"links, link down|up NODE PEER, ports, scrub start NODE RATE, scrub status NODE N, "       \
 	"figures NODE N, node set|gone|list, log open|close|list|version|room|lost"
-#define WORDS_MAX 4
-
-/** A command, split at blanks. */
-struct words {
-	unsigned count; /* beyond WORDS_MAX: too many */
-	const char *list[WORDS_MAX + 1];
-};
+#define WORDS_MAX 4 /* of a command that is not `log` or `node` */
 
 qr_node dp_node_of(const char *word)
 {
@@ -59,20 +53,38 @@ static void list_links(struct dp_process *process, qr_nodes hosted, char *answer
 	}
 }
 
-static void set_link(struct dp_process *process, qr_nodes hosted, const struct words *words,
+/** @return 0: the word names no hosted node, and the answer says so. */
+static qr_node hosted_node(qr_nodes hosted, const char *word, char *answer)
+{
+	qr_node node = dp_node_of(word);
+
+	if (node != 0 && qr_nodes_has(hosted, node))
+		return node;
+	dp_say(answer, "error: node %.64s is not hosted here\n", word);
+	return 0;
+}
+
+/** @return false: it is none, and the answer says so. */
+static bool read_number(const char *word, uint64_t *ret_value, char *answer)
+{
+	if (dp_lines_number(word, UINT64_MAX, ret_value))
+		return true;
+	dp_say(answer, "error: %.64s is no number\n", word);
+	return false;
+}
+
+static void set_link(struct dp_process *process, qr_nodes hosted, const char *const *words,
 		     char *answer)
 {
-	bool down = strcmp(words->list[1], "down") == 0;
-	qr_node node = dp_node_of(words->list[2]);
-	qr_node peer = dp_node_of(words->list[3]);
+	bool down = strcmp(words[1], "down") == 0;
+	qr_node node = hosted_node(hosted, words[2], answer);
+	qr_node peer = dp_node_of(words[3]);
 	qr_nodes links;
 
-	if (node == 0 || !qr_nodes_has(hosted, node)) {
-		dp_say(answer, "error: node %.64s is not hosted here\n", words->list[2]);
+	if (node == 0)
 		return;
-	}
 	if (peer == 0 || peer == node) {
-		dp_say(answer, "error: %.64s is not a peer of node %u\n", words->list[3], node);
+		dp_say(answer, "error: %.64s is not a peer of node %u\n", words[3], node);
 		return;
 	}
 	links = dp_process_links(process, node);
@@ -152,18 +164,16 @@ static void say_scrub(struct dp_process *process, qr_node node, uint64_t first, 
 	}
 }
 
-static void scrub(struct dp_process *process, qr_nodes hosted, const struct words *words,
+static void scrub(struct dp_process *process, qr_nodes hosted, const char *const *words,
 		  char *answer)
 {
-	qr_node node = dp_node_of(words->list[2]);
+	qr_node node = hosted_node(hosted, words[2], answer);
 	uint64_t value;
 	bool joined;
 
-	if (node == 0 || !qr_nodes_has(hosted, node)) {
-		dp_say(answer, "error: node %.64s is not hosted here\n", words->list[2]);
-	} else if (!dp_lines_number(words->list[3], UINT64_MAX, &value)) {
-		dp_say(answer, "error: %.64s is no number\n", words->list[3]);
-	} else if (strcmp(words->list[1], "status") == 0) {
+	if (node == 0 || !read_number(words[3], &value, answer))
+		return;
+	if (strcmp(words[1], "status") == 0) {
 		say_scrub(process, node, value, answer);
 	} else if (dp_process_scrub(process, node, value, &joined) == QR_OK) {
 		say_scrub(process, node, UINT64_MAX, answer);
@@ -174,29 +184,11 @@ static void scrub(struct dp_process *process, qr_nodes hosted, const struct word
 	}
 }
 
-static void figures(struct dp_process *process, qr_nodes hosted, const struct words *words,
-		    char *answer)
-{
-	qr_node node = dp_node_of(words->list[1]);
-	uint64_t first;
-
-	if (node == 0 || !qr_nodes_has(hosted, node)) {
-		dp_say(answer, "error: node %.64s is not hosted here\n", words->list[1]);
-	} else if (!dp_lines_number(words->list[2], UINT64_MAX, &first)) {
-		dp_say(answer, "error: %.64s is no number\n", words->list[2]);
-	} else {
-		dp_figures_print(process, node, first, answer, DP_COMMAND_ANSWER_MAX);
-	}
-}
-
 /* ---- all of them ---- */
 
-static bool is_command(const struct words *words, unsigned count, const char *first,
-		       const char *second, const char *or_second)
+static bool is(const char *word, const char *wanted)
 {
-	return words->count == count && strcmp(words->list[0], first) == 0 &&
-	       (count == 1 || strcmp(words->list[1], second) == 0 ||
-		strcmp(words->list[1], or_second) == 0);
+	return strcmp(word, wanted) == 0;
 }
 
 qr_ns dp_command_now(void)
@@ -232,22 +224,29 @@ static char *check_instant(char *command, char *answer)
 static void run_short(struct dp_process *process, qr_nodes hosted, const char *first, char *rest,
 		      char *answer)
 {
-	struct words words = {.count = 1, .list = {first}};
+	const char *words[WORDS_MAX + 1] = {first};
+	unsigned count = 1;
 
 	for (unsigned i = 1; i <= WORDS_MAX; i++) {
-		words.list[i] = dp_lines_word(&rest);
-		words.count += words.list[i][0] != '\0';
+		words[i] = dp_lines_word(&rest);
+		count += words[i][0] != '\0';
 	}
-	if (is_command(&words, 1, "links", "", "")) {
+	if (count == 1 && is(first, "links")) {
 		list_links(process, hosted, answer);
-	} else if (is_command(&words, 1, "ports", "", "")) {
+	} else if (count == 1 && is(first, "ports")) {
 		list_ports(process, hosted, answer);
-	} else if (is_command(&words, 4, "link", "down", "up")) {
-		set_link(process, hosted, &words, answer);
-	} else if (is_command(&words, 4, "scrub", "start", "status")) {
-		scrub(process, hosted, &words, answer);
-	} else if (is_command(&words, 3, "figures", words.list[1], "")) {
-		figures(process, hosted, &words, answer);
+	} else if (count == 4 && is(first, "link") &&
+		   (is(words[1], "down") || is(words[1], "up"))) {
+		set_link(process, hosted, words, answer);
+	} else if (count == 4 && is(first, "scrub") &&
+		   (is(words[1], "start") || is(words[1], "status"))) {
+		scrub(process, hosted, words, answer);
+	} else if (count == 3 && is(first, "figures")) {
+		qr_node node = hosted_node(hosted, words[1], answer);
+		uint64_t from;
+
+		if (node != 0 && read_number(words[2], &from, answer))
+			dp_figures_print(process, node, from, answer, DP_COMMAND_ANSWER_MAX);
 	} else {
 		dp_say(answer, "error: unknown command '%.64s': " KNOWN "\n", first);
 	}
@@ -264,9 +263,9 @@ void dp_command_run(const struct dp_command_server *server, char *command, char 
 	first = dp_lines_word(&command);
 	if (first[0] == '\0') {
 		dp_say(answer, "error: not a command: " KNOWN "\n");
-	} else if (strcmp(first, "log") == 0) {
+	} else if (is(first, "log")) {
 		dp_command_log(server, command, answer);
-	} else if (strcmp(first, "node") == 0) {
+	} else if (is(first, "node")) {
 		dp_command_node(server, command, answer);
 	} else {
 		run_short(server->process, server->hosted, first, command, answer);
