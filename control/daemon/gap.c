@@ -101,14 +101,25 @@ static qr_nodes members_of(const struct ctl_picture *picture, qr_group group)
 	return raft_configuration_members(&view->members.configuration);
 }
 
-static void compare(struct ctl_gap *gap, struct store_roster_log wanted,
+static qr_nodes removed_nodes(const struct ctl_state *state)
+{
+	qr_nodes removed = 0;
+
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		if (ctl_state_node(state, i)->is_gone)
+			removed |= qr_nodes_of(ctl_state_node(state, i)->node);
+	}
+	return removed;
+}
+
+static void compare(struct ctl_gap *gap, struct store_roster_log wanted, qr_nodes removed,
 		    const struct ctl_picture *picture, const struct ctl_listing *listing)
 {
 	const struct dp_log_view *listed = find_listed(listing, wanted.group);
 	qr_nodes leave = listed != NULL ? listed->log.hosts & ~wanted.hosts : 0;
 
 	if (wanted.group == 0) { /* any node may have to take the control log over */
-		wanted.hosts |= leave;
+		wanted.hosts = (wanted.hosts | leave) & ~removed;
 	} else if (leave != 0) {
 		wanted.hosts |= leave & members_of(picture, wanted.group);
 		gap->leaving++;
@@ -188,6 +199,8 @@ json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t co
 void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *picture,
 		  const struct ctl_listing *listing, struct ctl_gap *ret_gap)
 {
+	qr_nodes removed = removed_nodes(state);
+
 	*ret_gap = (struct ctl_gap){.next = ctl_state_next(state)};
 	/*
 	 * A node whose data was lost does not know which partitions are new: those whose numbers
@@ -202,7 +215,7 @@ void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *pictu
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 
 		for (uint32_t p = 0; p < log->partition_count; p++)
-			compare(ret_gap, record_of(log, p), picture, listing);
+			compare(ret_gap, record_of(log, p), removed, picture, listing);
 	}
 }
 

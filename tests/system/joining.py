@@ -100,9 +100,15 @@ def it_comes_up_elsewhere(nodes, newcomer):
     nodes.wait_caught_up(4)
 
 
+def hosts_of_control(nodes, node):
+    said = nodes.quorate("--endpoints", nodes.host(node), "status", "-o", "json", check=False).stdout
+    return next(group["nodes"] for group in json.loads(said)["groups"] if group["group"] == 0)
+
+
 def another_one_joins(nodes, daemons):
     """A machine joins at the address of a removed node that logs began on; its file has today's retention"""
     daemons.stop(1)
+    wait_for(lambda: 1 not in hosts_of_control(nodes, 2), PATIENCE_S, "node 1 is no host of the control log")
     nodes.quorate("log", "alter", "demo", "--retention-age", "7d")
     newcomer = Newcomer(nodes, 5, seed=2)
     newcomer.host = nodes.host(1)
