@@ -22,10 +22,8 @@ static const struct ctl_replica *best_replica(const struct ctl_cluster *cluster,
 {
 	const struct ctl_replica *best = leader;
 
-	for (uint32_t i = 0; leader == NULL && i < cluster->replica_count; i++) {
-		const struct ctl_replica *one = &cluster->replicas[i];
-
-		if (one->group.group == group && (best == NULL || one->group.end > best->group.end))
+	CTL_FOR_REPLICAS (one, cluster, group) {
+		if (leader == NULL && (best == NULL || one->group.end > best->group.end))
 			best = one;
 	}
 	return best;
@@ -46,15 +44,9 @@ static const char *health_of(const struct ctl_member_view *view, const struct ct
 /* Members that do not have the partition, or do not answer. */
 static qr_nodes missing_of(const struct ctl_cluster *cluster, qr_group group, qr_nodes members)
 {
-	qr_nodes missing = members;
-
-	while (members != 0) {
-		qr_node node = qr_nodes_take(&members);
-
-		if (ctl_cluster_replica(cluster, group, node) != NULL)
-			missing &= ~qr_nodes_of(node);
-	}
-	return missing;
+	CTL_FOR_REPLICAS (replica, cluster, group)
+		members &= ~qr_nodes_of(replica->node);
+	return members;
 }
 
 static bool answers(const struct ctl_cluster *cluster, qr_node node)

@@ -116,9 +116,8 @@ static bool find_group(const struct ctl_cluster *cluster, const char *text, qr_g
 		return true;
 	if (found == 0 && ctl_units_parse_u64(text, UINT32_MAX, &number) == QR_OK) {
 		*ret_group = (qr_group)number;
-		for (uint32_t i = 0; i < cluster->replica_count; i++)
-			found |= cluster->replicas[i].group.group == number;
-		if (found != 0 || ctl_cluster_partition(cluster, *ret_group) != NULL)
+		if (ctl_cluster_next(cluster, *ret_group, NULL) != NULL ||
+		    ctl_cluster_partition(cluster, *ret_group) != NULL)
 			return true;
 	}
 	if (found > 1) {
@@ -163,12 +162,8 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 		return CTL_EXIT_FAILED;
 	object = group_row(cluster, group);
 	replicas = json_array();
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		if (cluster->replicas[i].group.group == group) {
-			(void)json_array_append_new(
-				replicas, ctl_status_replica_json(cluster, &cluster->replicas[i]));
-		}
-	}
+	CTL_FOR_REPLICAS (replica, cluster, group)
+		(void)json_array_append_new(replicas, ctl_status_replica_json(cluster, replica));
 	(void)json_object_set_new(object, "replicas", replicas);
 	ctl_rows_print_of(columns, object, "replicas", arguments->options);
 	return CTL_EXIT_OK;

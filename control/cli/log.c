@@ -23,13 +23,9 @@ static const char describe_doc[] =
 /* The replica that knows most of a group: its leader, else the first that answers. */
 static const struct ctl_replica *best_replica(const struct ctl_cluster *cluster, qr_group group)
 {
-	const struct ctl_replica *best = ctl_cluster_leader(cluster, group);
+	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 
-	for (uint32_t i = 0; best == NULL && i < cluster->replica_count; i++) {
-		if (cluster->replicas[i].group.group == group)
-			best = &cluster->replicas[i];
-	}
-	return best;
+	return leader != NULL ? leader : ctl_cluster_next(cluster, group, NULL);
 }
 
 /* Who belongs to it; if nobody who answers knows, all nodes that host it. */

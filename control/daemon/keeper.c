@@ -205,7 +205,7 @@ static bool is_fresh(const struct ctl_keeper *keeper, const struct ctl_gap *gap,
 static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, struct ctl_gap *gap,
 			qr_ns *ret_since)
 {
-	const struct ctl_picture *picture = ctl_watch_take(keeper->watch);
+	const struct ctl_picture *picture = ctl_watch_peek(keeper->watch);
 	const struct ctl_picture *newer = NULL;
 	bool whole;
 

@@ -132,10 +132,8 @@ static unsigned diverged(const struct ctl_cluster *cluster, qr_group group)
 {
 	qr_nodes nodes = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		if (cluster->replicas[i].group.group == group)
-			nodes |= cluster->replicas[i].health.diverged;
-	}
+	CTL_FOR_REPLICAS (replica, cluster, group)
+		nodes |= replica->health.diverged;
 	return qr_nodes_count(nodes);
 }
 

@@ -260,6 +260,11 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
 	return ctl_watch_take(watch);
 }
 
+const struct ctl_picture *ctl_watch_peek(struct ctl_watch *watch)
+{
+	return ctl_watch_take(watch);
+}
+
 void ctl_watch_release(struct ctl_watch *watch, const struct ctl_picture *picture)
 {
 	union {
