@@ -13,6 +13,8 @@ static uint64_t load(const uint64_t *counter)
 	return __atomic_load_n(counter, __ATOMIC_RELAXED);
 }
 
+#define LOAD_COUNTER(name, ...) .name = load(&runner->counters.name),
+
 bool dp_process_view(struct dp_process *process, unsigned number, struct dp_core_view *ret_view)
 {
 	struct dp_runner *runner;
@@ -29,12 +31,7 @@ bool dp_process_view(struct dp_process *process, unsigned number, struct dp_core
 		.ready_segments = __atomic_load_n(&runner->ready_segments, __ATOMIC_RELAXED),
 		.dropped_segments = load(&runner->dropped_segments),
 		.stats = dp_core_stats(runner->core),
-		.counters = {.handed_over = load(&runner->counters.handed_over),
-			     .handover_dropped = load(&runner->counters.handover_dropped),
-			     .disk_submitted = load(&runner->counters.disk_submitted),
-			     .disk_deferred = load(&runner->counters.disk_deferred),
-			     .buffers_short = load(&runner->counters.buffers_short),
-			     .busy_ns = load(&runner->counters.busy_ns)},
+		.counters = {DP_COUNTERS(DP_STATS_NO_FIELD, LOAD_COUNTER, DP_STATS_NO_FIELD)},
 		.device_writes = &runner->device_writes,
 		.device_reads = &runner->device_reads,
 	};

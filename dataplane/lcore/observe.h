@@ -13,12 +13,7 @@
 
 /** Of the loop around a core; the core's own are in dp_core_stats. */
 struct dp_runner_counters {
-	uint64_t handed_over;	   /* datagrams that came to the wrong core */
-	uint64_t handover_dropped; /* its inbox was full */
-	uint64_t disk_submitted;
-	uint64_t disk_deferred; /* turns in which the disk ring was full */
-	uint64_t buffers_short; /* turns in which the pool was empty */
-	uint64_t busy_ns;	/* in turns that had work */
+	DP_COUNTERS(DP_STATS_NO_FIELD, DP_STATS_FIELD, DP_STATS_NO_FIELD)
 };
 
 /** A hosted replication core. */

@@ -1,6 +1,6 @@
 /*
  * The counters of a replication core. struct dp_stats, `figures`, DPDK's telemetry and /metrics are
- * made of this table, so a new counter is one CORE row. Released names never change.
+ * made of this table, so a new counter is one CORE or LOOP row. Released names never change.
  *
  * The first word of a row says who keeps the counter:
  *
