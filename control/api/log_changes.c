@@ -448,12 +448,12 @@ static json_t *make_arguments(const struct ctl_http_call *call, const struct wis
 
 	if (!can_be_kept(call, wish->log, &wish->retention))
 		return NULL;
-	make_room(call, wish->partitions);
 	placement = place(call, wish, &first);
 	if (placement == NULL || !is_borne(call, placement)) {
 		json_decref(placement);
 		return NULL;
 	}
+	make_room(call, wish->partitions);
 	return json_pack("{s:s, s:I, s:I, s:s, s:o, s:I, s:I}", "name", wish->log, "partitions",
 			 (json_int_t)wish->partitions, "group", (json_int_t)first, "durability",
 			 wish->durability, "placement", placement, "retention_bytes",
@@ -517,10 +517,15 @@ void ctl_api_create_log(const struct ctl_http_call *call)
  * NULL: it cannot be; in the answer. */
 static json_t *alter_arguments(const struct ctl_http_call *call, const char *name)
 {
+	const struct dp_log_config *section = ctl_api_static_log(call->service, name);
 	struct ctl_retention retention = {0};
-	bool known = ctl_api_made_log(call, name, &retention);
+	bool known;
 	json_t *args;
 
+	if (section != NULL)
+		retention = (struct ctl_retention){section->retention_bytes,
+						   section->retention_ns / 1000000};
+	known = ctl_api_made_log(call, name, &retention) || section != NULL;
 	/* of one that is not there the state says so */
 	if (!ctl_api_body(call, &ctl_api_retention, &retention) ||
 	    (known && !can_be_kept(call, name, &retention)))
@@ -534,17 +539,17 @@ static json_t *alter_arguments(const struct ctl_http_call *call, const char *nam
 
 void ctl_api_alter_log(const struct ctl_http_call *call)
 {
-	struct ctl_retention unused;
-	json_t *args;
+	const char *name = call->request->parts[0];
+	json_t *args = alter_arguments(call, name);
 
-	if (!ctl_api_body(call, &ctl_api_retention, &unused))
+	if (args == NULL)
 		return;
-	/* in vain: the state says that there is no such log */
-	if (ctl_api_static_log(call->service, call->request->parts[0]) != NULL &&
+	/* Only for a change: older daemons stop at these records. In vain: the state says that
+	 * there is no such log. */
+	if (ctl_api_static_log(call->service, name) != NULL && json_object_size(args) > 1 &&
 	    !ctl_http_flag(call->request, "dry_run"))
 		(void)!ctl_seed_logs(call->service->ledger, call->service->config);
-	args = alter_arguments(call, call->request->parts[0]);
-	if (args != NULL && ctl_api_command(call, "log.alter", args, NULL))
+	if (ctl_api_command(call, "log.alter", args, NULL))
 		ctl_api_get_log(call);
 }
 

@@ -128,15 +128,26 @@ static json_t *read_addresses(const struct ctl_http_call *call, qr_node moving)
 	return json_copy(call->request->body);
 }
 
-/* The highest node of the file: the state does not know it. */
-static json_int_t highest_node(const struct dp_config *config)
+/*
+ * The highest node that the state may not know: one of the file, or one that joined a cluster whose
+ * control log was lost or restored older since, and that other nodes still tell of.
+ */
+static json_int_t highest_node(const struct ctl_service *service)
 {
-	json_int_t highest = 0;
+	const struct ctl_picture *picture = ctl_watch_take(service->watch);
+	qr_nodes known = dp_config_founders(service->config) | service->config->removed;
+	qr_node highest = 0;
 
-	for (uint32_t i = 0; i < config->node_count; i++) {
-		if (config->nodes[i].node > highest)
-			highest = config->nodes[i].node;
+	for (uint32_t i = 0; i < picture->cluster->replica_count; i++) {
+		const struct wire_status_group *group = &picture->cluster->replicas[i].group;
+
+		known |= raft_configuration_members(&group->configuration);
+		for (uint32_t p = 0; p < group->peer_count; p++)
+			known |= qr_nodes_of(group->peers[p].node);
 	}
+	ctl_watch_release(service->watch, picture);
+	while (known != 0)
+		highest = qr_nodes_take(&known);
 	return highest;
 }
 
@@ -151,7 +162,7 @@ void ctl_api_add_node(const struct ctl_http_call *call)
 
 	if (args == NULL)
 		return;
-	(void)json_object_set_new(args, "above", json_integer(highest_node(call->service->config)));
+	(void)json_object_set_new(args, "above", json_integer(highest_node(call->service)));
 	if (!ctl_api_command(call, "node.add", args, &result))
 		return;
 	node = (qr_node)json_integer_value(json_object_get(result.values, "node"));
@@ -205,11 +216,15 @@ void ctl_api_remove_node(const struct ctl_http_call *call)
 {
 	qr_node node = ctl_api_path_node(call);
 	bool dry_run = ctl_http_flag(call->request, "dry_run");
+	qr_nodes draining;
 
 	if (node == 0 || is_member(call, node))
 		return;
+	(void)!ctl_ledger_catch_up(call->service->ledger, CTL_API_SECOND);
+	draining = ctl_state_draining(ctl_ledger_lock(call->service->ledger));
+	ctl_ledger_unlock(call->service->ledger);
 	/* whoever hosts what: in vain, the control log does not answer, which the command tells */
-	if (!dry_run)
+	if (!dry_run && qr_nodes_has(draining, node))
 		(void)!ctl_seed_logs(call->service->ledger, call->service->config);
 	if (ctl_api_command(call, "node.remove", json_pack("{s:i}", "node", node), NULL))
 		call->answer->json = CTL_OBJECT(REMOVED);

@@ -412,6 +412,19 @@ static bool is_done(const struct ctl_member_changes *change)
 	return true;
 }
 
+/*
+ * An operation would promote a node that --no-wait leaves a learner, and has a patience of its own:
+ * for a log of the configuration these options keep their meaning, unless it needs new hosts.
+ */
+static bool is_for_daemons(const struct command *command)
+{
+	const struct ctl_arguments *arguments = command->arguments;
+
+	return !is_done(&command->change) && ctl_cluster_partition(command->cluster, 0) != NULL &&
+	       (is_made(command) || command->order.opens ||
+		(!arguments->no_wait && arguments->options->timeout == 0));
+}
+
 static enum ctl_exit run(struct command *command)
 {
 	const struct ctl_arguments *arguments = command->arguments;
@@ -427,11 +440,7 @@ static enum ctl_exit run(struct command *command)
 		return show(command, stdout) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	if (!is_allowed(command) || (!is_done(&command->change) && !is_agreed(command)))
 		return CTL_EXIT_FAILED;
-	/* With --no-wait a standby node of a log of the configuration stays a learner, as it
-	 * always has; an operation would go on and promote it. */
-	if (!is_done(&command->change) && ctl_cluster_partition(command->cluster, 0) != NULL &&
-	    (is_made(command) || command->order.opens || !arguments->no_wait) &&
-	    submit(command, &result))
+	if (is_for_daemons(command) && submit(command, &result))
 		return result;
 	return carry_out(command);
 }

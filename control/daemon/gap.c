@@ -142,10 +142,14 @@ static void look_at_listed(struct ctl_gap *gap, const struct ctl_state *state,
 	qr_group group = listed->log.group;
 	uint32_t partition;
 
-	if (group < CTL_STATE_GROUP_FIRST || listed->state == DP_LOG_CLOSING ||
+	if (listed->state == DP_LOG_CLOSING ||
 	    ctl_state_find_group(state, group, &partition) != NULL)
 		return;
-	if (ctl_state_is_deleted(state, group)) {
+	if (group < CTL_STATE_GROUP_FIRST) {
+		if (listed->log.retention_bytes != DP_AS_CONFIGURED ||
+		    listed->log.retention_ns != DP_AS_CONFIGURED)
+			memcpy(gap->altered, listed->log.name, sizeof(gap->altered));
+	} else if (ctl_state_is_deleted(state, group)) {
 		gap->close = grown(gap->close, gap->close_count, sizeof(*gap->close));
 		gap->close[gap->close_count++] = group;
 	} else {

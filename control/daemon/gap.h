@@ -36,6 +36,9 @@ struct ctl_gap {
 	struct store_roster_log *unknown; /* of logs that the state does not have; ascending */
 	uint32_t failed;		  /* partitions that are open and do not work there */
 	char problem[256];		  /* of the first of those */
+	/* A log of the configuration whose retention a command has set, and that the state does not
+	 * have; or "". */
+	char altered[WIRE_NAME_MAX + 1];
 	uint32_t leaving; /* partitions that a host may leave: the picture says whether it does */
 };
 

@@ -7,6 +7,9 @@
  * that the state does not name are written down again: a control log that was restored as it was
  * earlier may have those who hosted a partition then (gap.c keeps them meanwhile).
  *
+ * A log of the configuration keeps its nodes on standby, and former members keep their files, as
+ * without the control log: only a node that is being drained gives such a replica up.
+ *
  * A member's replica is never given up. So nothing is done but by the word of a leader whom a
  * quorum follows, with no change under way and no operation that may want other hosts; and all of
  * that at two looks, the second of which was begun after the state had been read for the first. The
@@ -65,6 +68,8 @@ static bool judge(const struct ctl_state *state, const struct ctl_cluster *clust
 		.missing = members & ~hosts,
 		.idle = view->group != 0 ? hosts & ~members : 0, /* anybody may have it */
 	};
+	if (view->group < CTL_STATE_GROUP_FIRST)
+		ret_wrong->idle &= ctl_state_draining(state);
 	return (ret_wrong->missing | ret_wrong->idle) != 0 && !is_wanted(state, log->name, view);
 }
 

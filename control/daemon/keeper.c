@@ -228,20 +228,24 @@ static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, struct 
 static void note_unknown(struct ctl_keeper *keeper, struct ctl_gap *gap,
 			 struct ctl_keeper_health *health)
 {
-	bool news = gap->unknown_count != 0;
+	char *text = NULL;
+	bool news;
 
-	if (news) {
-		char *text = ctl_heap_print(
+	if (gap->unknown_count != 0) {
+		text = ctl_heap_print(
 			"node %u has log '%s', which the control log does not know (was that "
 			"lost, or restored older?): take it back with 'quorate log create %s "
 			"--adopt'",
 			keeper->node, gap->unknown->name, gap->unknown->name);
-
-		(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text);
-		free(text);
+	} else if (gap->altered[0] != '\0') {
+		text = ctl_heap_print("node %u keeps log '%s' by a retention that neither the file "
+				      "nor the control log has: set it with 'quorate log alter %s'",
+				      keeper->node, gap->altered, gap->altered);
 	}
+	(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text != NULL ? text : "");
+	free(text);
 	(void)pthread_mutex_lock(&keeper->lock);
-	news = news && strcmp(health->unknown, keeper->health.unknown) != 0;
+	news = health->unknown[0] != '\0' && strcmp(health->unknown, keeper->health.unknown) != 0;
 	free(keeper->unknown);
 	keeper->unknown = gap->unknown;
 	keeper->unknown_count = gap->unknown_count;

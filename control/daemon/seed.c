@@ -16,7 +16,7 @@
 #define SECOND 1000000000ull
 #define TIMEOUT (2 * SECOND)
 
-static bool is_known(struct ctl_ledger *ledger, const char *name)
+bool ctl_seed_is_known(struct ctl_ledger *ledger, const char *name)
 {
 	bool known = ctl_state_find_log(ctl_ledger_lock(ledger), name) != NULL;
 
@@ -24,14 +24,16 @@ static bool is_known(struct ctl_ledger *ledger, const char *name)
 	return known;
 }
 
-static json_t *arguments_of(const struct dp_log_config *log)
+/* @param gone  do not host it any more. */
+static json_t *arguments_of(const struct dp_log_config *log, qr_nodes gone)
 {
 	json_t *founders = json_array();
 	json_t *hosts = json_array();
 
 	for (uint32_t p = 0; p < log->partitions; p++) {
 		(void)json_array_append_new(founders, ctl_json_nodes(log->replicas));
-		(void)json_array_append_new(hosts, ctl_json_nodes(log->replicas | log->standby));
+		(void)json_array_append_new(hosts,
+					    ctl_json_nodes((log->replicas | log->standby) & ~gone));
 	}
 	return json_pack("{s:s, s:I, s:o, s:o}", "name", log->name, "group",
 			 (json_int_t)log->first_group, "placement", founders, "hosts", hosts);
@@ -49,9 +51,9 @@ static bool seed(struct ctl_ledger *ledger, const struct dp_log_config *log)
 	json_t *args;
 	enum qr_error error;
 
-	if (!can_be(log) || is_known(ledger, log->name))
+	if (!can_be(log) || ctl_seed_is_known(ledger, log->name))
 		return true;
-	args = arguments_of(log);
+	args = arguments_of(log, 0);
 	error = ctl_ledger_submit(ledger,
 				  &(struct ctl_ledger_record){.type = "log.seed",
 							      .by = "the configuration",
@@ -61,7 +63,7 @@ static bool seed(struct ctl_ledger *ledger, const struct dp_log_config *log)
 	if (error != QR_OK)
 		return false;
 	ctl_ledger_result_fini(&result);
-	return is_known(ledger, log->name);
+	return ctl_seed_is_known(ledger, log->name);
 }
 
 bool ctl_seed_logs(struct ctl_ledger *ledger, const struct dp_config *config)
@@ -81,7 +83,7 @@ static void seed_copy(struct ctl_state *copy, const struct dp_log_config *log)
 
 	if (!can_be(log) || ctl_state_find_log(copy, log->name) != NULL)
 		return;
-	args = arguments_of(log);
+	args = arguments_of(log, ctl_state_draining(copy)); /* as they will be: hosts.c */
 	text = ctl_ledger_text(&(struct ctl_ledger_record){.type = "log.seed", .args = args});
 	ctl_state_apply(copy, ctl_state_next(copy), text, strlen(text), &outcome);
 	free(text);

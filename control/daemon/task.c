@@ -99,8 +99,10 @@ static bool add_hosts(const struct ctl_task *task, const struct ctl_round *round
 		memcpy(groups, log->partitions, count * sizeof(*groups));
 	ctl_ledger_unlock(round->service->ledger);
 	if (log == NULL && !are_hosts(task, more)) {
-		(void)!ctl_seed_logs(round->service->ledger, round->service->config);
-		all = false; /* at the next look */
+		/* If the state has it then, at the next look. One that is kept in memory only it
+		 * never has. */
+		all = ctl_seed_logs(round->service->ledger, round->service->config) &&
+		      !ctl_seed_is_known(round->service->ledger, task->log);
 	}
 	for (uint32_t i = 0; i < count && all; i++) {
 		if (is_wanted(task, i) && (more & ~groups[i].hosts) != 0)
@@ -137,8 +139,14 @@ static enum ctl_task_state let_in(struct ctl_task *task, struct ctl_round *round
 
 	if (!ctl_member_plan_takes_in(&task->order.change))
 		return CTL_TASK_DONE;
-	if (!add_hosts(task, round, task->order.change.nodes, &made))
-		return CTL_TASK_RUNS;
+	if (!add_hosts(task, round, task->order.change.nodes, &made)) {
+		if (round->now - task->since < 2 * CTL_ROUND_STILL)
+			return CTL_TASK_RUNS;
+		return fail(task,
+			    ctl_heap_print("the control log does not take the new hosts of %s: "
+					   "see 'quorate events', and ask again",
+					   task->log));
+	}
 	if (!made) {
 		why = ctl_member_change_obstacle(&task->change);
 		return why != NULL ? fail(task, why) : CTL_TASK_DONE;

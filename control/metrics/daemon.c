@@ -81,8 +81,8 @@ static void put_draining(struct ctl_page *page, const struct ctl_metrics_input *
 		"1 if the node is to lead nothing and to host nothing that can be elsewhere."};
 
 	ctl_page_family(page, &family);
-	for (uint32_t i = 0; i < input->config->node_count; i++) {
-		qr_node node = input->config->nodes[i].node;
+	for (uint32_t i = 0; i < input->picture->cluster->member_count; i++) {
+		qr_node node = input->picture->cluster->members[i].endpoint.node;
 		struct ctl_labels labels = ctl_metrics_labels(input, node);
 
 		ctl_page_sample(page, labels.text, qr_nodes_has(draining, node));

@@ -413,12 +413,22 @@ static struct ctl_state_log *named(const struct request *request)
 	return log;
 }
 
+/* Then the request is refused: a new daemon reads that log from its first record. */
+static bool is_control_log(const struct request *request, const struct ctl_state_log *log)
+{
+	if (log->partitions[0].group != 0)
+		return false;
+	(void)ctl_state_refuse(request->outcome, "log-of-the-file",
+			       "log '%s' is the control log: it keeps all its records", log->name);
+	return true;
+}
+
 void ctl_state_log_alter(struct request *request)
 {
 	struct ctl_state_log *log = named(request);
 	struct ctl_state_log tried;
 
-	if (log == NULL)
+	if (log == NULL || is_control_log(request, log))
 		return;
 	if (!ctl_state_has(request, "retention_bytes") &&
 	    !ctl_state_has(request, "retention_age_ms")) {
@@ -456,13 +466,8 @@ void ctl_state_log_delete(struct request *request)
 	struct ctl_state *state = request->state;
 	struct ctl_state_log *log = named(request);
 
-	if (log == NULL)
+	if (log == NULL || is_control_log(request, log))
 		return;
-	if (log->partitions[0].group == 0) {
-		(void)ctl_state_refuse(request->outcome, "log-of-the-file",
-				       "log '%s' is the control log: it stays", log->name);
-		return;
-	}
 	ctl_state_operation_orphan(request, log->name);
 	take_out(state->logs, &state->log_count, log);
 	take_out(state->made, &state->log_count, log);

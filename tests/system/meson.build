@@ -19,6 +19,7 @@ cluster_tests = {
   'cards': {'timeout': 240, 'needs': [quorate_bench_exe]},
   'cli': {'timeout': 120},
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'configured': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'control': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'control_log': {'timeout': 180},
   'cores': {'timeout': 240},

@@ -204,6 +204,15 @@ static void what_is_not_known_stays(void **context)
 	assert_commands(true, "");
 }
 
+static void a_retention_that_only_the_node_has_is_told(void **context)
+{
+	(void)context;
+	compare("spare 8 of 8\n1 demo 0 1,2,3 1,2,3 quorum - - state open\n");
+	assert_string_equal(gap.altered, "");
+	compare("spare 8 of 8\n1 demo 0 1,2,3 1,2,3 quorum - 3600000 state open\n");
+	assert_string_equal(gap.altered, "demo");
+}
+
 static void a_partition_that_failed_is_a_problem(void **context)
 {
 	(void)context;
@@ -304,6 +313,7 @@ int main(void)
 		TEST(hosts_are_added_while_others_stay),
 		TEST(a_log_that_is_not_known_stays_and_can_be_taken_back),
 		TEST(who_lacks_a_log_that_was_taken_back_is_told_that_it_is_old),
+		TEST(a_retention_that_only_the_node_has_is_told),
 		TEST(a_partition_that_failed_is_a_problem),
 		TEST(a_node_that_lost_its_data_is_told_what_is_new),
 		TEST(a_node_is_told_where_the_others_are),
