@@ -31,7 +31,7 @@ static void check_nothing_behind(struct sim_world *world, qr_node node, qr_group
 
 void sim_oracle_ended(struct sim_world *world, qr_node id)
 {
-	for (qr_group number = 1; number <= world->plan->group_count; number++) {
+	for (qr_group number = 0; sim_groups_next(world->nodes[id].keeper.hosts, &number);) {
 		const struct dp_group *group = sim_node_group(&world->nodes[id], number);
 
 		if (group != NULL && !store_wipe_is_active(group->log) &&
@@ -226,8 +226,8 @@ static void audit_entries(struct sim_world *world, qr_node node, qr_group group)
 
 void sim_oracle_rest(struct sim_world *world)
 {
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
-		for (qr_node node = 1; node <= world->plan->node_count; node++) {
+	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
+		for (qr_node node = 1; node <= world->node_count; node++) {
 			audit_rest(world, node, group);
 			audit_index(world, node, group);
 			audit_sessions(world, node, group);
@@ -238,8 +238,8 @@ void sim_oracle_rest(struct sim_world *world)
 /** Every committed entry, on every replica, as it lies there; and every acknowledged record. */
 void sim_oracle_audit(struct sim_world *world)
 {
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
-		for (qr_node node = 1; node <= world->plan->node_count; node++)
+	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
+		for (qr_node node = 1; node <= world->node_count; node++)
 			audit_entries(world, node, group);
 	}
 	for (uint32_t r = 0; r < world->oracle.record_count; r++) {

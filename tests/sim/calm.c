@@ -14,7 +14,7 @@
 
 static bool all_lead(const struct sim_world *world)
 {
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
 		qr_node leader = sim_oracle_leader(world, group);
 		const struct dp_group *leading;
 
@@ -39,8 +39,8 @@ static bool runs(const struct sim_world *world, qr_node node, qr_group group)
 
 static bool all_run(const struct sim_world *world)
 {
-	for (qr_node node = 1; node <= world->plan->node_count; node++) {
-		for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_node node = 1; node <= world->node_count; node++) {
+		for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
 			if (!qr_nodes_has(world->away, node) && !runs(world, node, group))
 				return false;
 		}
@@ -89,14 +89,14 @@ static void live(struct sim_world *world)
 
 static void note_terms(const struct sim_world *world, qr_term terms[SIM_GROUPS_MAX + 1])
 {
-	for (qr_group group = 1; group <= world->plan->group_count; group++)
+	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);)
 		terms[group] = sim_oracle_term(world, group);
 }
 
 static void check_terms(struct sim_world *world, const qr_term terms[SIM_GROUPS_MAX + 1],
 			const char *when)
 {
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
 		if (sim_oracle_term(world, group) != terms[group]) {
 			sim_fail(world, 19, "%s, and the term of group %u grows to %" PRIu64, when,
 				 group, sim_oracle_term(world, group));
@@ -114,7 +114,7 @@ static void hush(struct sim_world *world)
 
 static bool all_whole(const struct sim_world *world)
 {
-	for (qr_node node = 1; node <= world->plan->node_count; node++) {
+	for (qr_node node = 1; node <= world->node_count; node++) {
 		const struct sim_media *media = &world->nodes[node].disk.media;
 
 		for (uint32_t d = 0; d < media->damage.count; d++) {
@@ -134,16 +134,23 @@ static bool all_whole(const struct sim_world *world)
  */
 static bool all_scrubbed(const struct sim_world *world)
 {
-	for (qr_node node = 1; node <= world->plan->node_count; node++) {
+	for (qr_node node = 1; node <= world->node_count; node++) {
 		struct dp_core *core = world->nodes[node].core;
 		struct dp_scrub_group seen;
 
 		if (dp_core_scrub_ended(core) != world->nodes[node].published.scrub.pass)
 			return false;
-		for (uint32_t g = 0; dp_core_scrub_group(core, g, &seen) == QR_OK; g++) {
+		for (uint32_t g = 0; g < dp_core_places_taken(core); g++) {
+			bool came_later;
+
+			if (dp_core_scrub_group(core, g, &seen) != QR_OK)
+				continue;
+			came_later =
+				g >= world->plan->group_count && seen.next == 0 && seen.goal == 0;
 			QR_ASSERT(seen.damaged == seen.repaired + seen.lost);
 			QR_ASSERT(seen.pass == 0 || seen.state != DP_SCRUB_WAITS);
-			QR_ASSERT(seen.state != DP_SCRUB_DONE || seen.next > seen.goal);
+			QR_ASSERT(seen.state != DP_SCRUB_DONE || seen.next > seen.goal ||
+				  came_later);
 			QR_ASSERT(seen.passed_bytes <= seen.total_bytes);
 		}
 	}
@@ -169,7 +176,7 @@ static void deafen(struct sim_world *world)
 {
 	qr_nodes all = sim_all_nodes(world);
 	qr_node leader = sim_oracle_leader(world, 1);
-	qr_node deaf = (qr_node)sim_between(world, 1, world->plan->node_count);
+	qr_node deaf = (qr_node)sim_between(world, 1, world->node_count);
 	qr_term terms[SIM_GROUPS_MAX + 1] = {0};
 
 	/* Another group's leader may be the deaf one, and lose the leader of this one. */
@@ -205,7 +212,7 @@ static void lose_fragments(struct sim_world *world)
 
 static void cut_power_of_all(struct sim_world *world)
 {
-	for (qr_node node = 1; node <= world->plan->node_count; node++) {
+	for (qr_node node = 1; node <= world->node_count; node++) {
 		if (!sim_node_crash(world, node, true, world->now_ns + SECOND / 10))
 			sim_fail(world, 19, "node %u is not whole after the calm", node);
 	}
@@ -215,7 +222,7 @@ static void cut_power_of_all(struct sim_world *world)
 
 static void set_stuck(struct sim_world *world, qr_ns until_ns)
 {
-	for (qr_node node = 1; node <= world->plan->node_count; node++) {
+	for (qr_node node = 1; node <= world->node_count; node++) {
 		if (qr_nodes_has(world->away, node) && world->how_away == SIM_AWAY_STUCK)
 			world->nodes[node].disk.stuck_until_ns = until_ns;
 	}
@@ -223,7 +230,7 @@ static void set_stuck(struct sim_world *world, qr_ns until_ns)
 
 static void set_full(struct sim_world *world, qr_nodes nodes, qr_ns until_ns)
 {
-	for (qr_node node = 1; node <= world->plan->node_count; node++) {
+	for (qr_node node = 1; node <= world->node_count; node++) {
 		if (qr_nodes_has(nodes, node))
 			world->nodes[node].disk.full_until_ns = until_ns;
 	}
@@ -234,8 +241,8 @@ static qr_nodes all_that_count(struct sim_world *world)
 {
 	qr_nodes nodes = sim_all_nodes(world);
 
-	for (qr_node node = 1; node <= world->plan->node_count; node++) {
-		for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_node node = 1; node <= world->node_count; node++) {
+		for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
 			if (sim_has_forgotten(world, node, group))
 				nodes &= ~qr_nodes_of(node);
 		}
@@ -287,7 +294,9 @@ void sim_calm(struct sim_world *world)
 	} else if (world->plan->in_parts) {
 		live_without_some(world);
 	}
-	if (world->plan->restless)
+	wait_for(world, sim_logs_are_settled, QUIET_SECONDS_MAX * SECOND,
+		 "every node hosts the logs that there are, and no others");
+	if (world->plan->restless || world->plan->spare_places != 0)
 		sim_members_restore(world);
 	live(world);
 	sim_world_run_until(world, world->now_ns + 2 * SECOND);

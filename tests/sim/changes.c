@@ -45,7 +45,7 @@ void sim_changes_add(struct sim_world *world, qr_group group, qr_term term,
 	/* It led for more than a turn: it had committed an entry of its term before this one. */
 	QR_ASSERT(term < log->term_room && log->leaders[term] != 0);
 	if (raft_configuration_members(before) == 0)
-		*before = world->plan->configuration;
+		*before = sim_logs_founders(world, group);
 	if (store_configuration_decode(bytes, &next) != QR_OK || !may_follow(before, &next)) {
 		sim_fail(world, 16,
 			 "members of group %u: voters %#" PRIx64 ", outgoing %#" PRIx64

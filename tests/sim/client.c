@@ -20,7 +20,7 @@
 #define MILLION 1000000u
 #define BUFFER_BYTES (1u << 17)
 #define READ_BYTES 16384u
-#define MEMORY_BYTES ((size_t)1 << 21) /* the arena asserts that it is enough */
+#define MEMORY_BYTES ((size_t)1 << 22) /* the arena asserts that it is enough */
 
 /* ---- what the machine tells ---- */
 
@@ -142,7 +142,7 @@ static struct dp_client *build(struct sim_world *world, struct sim_client *clien
 
 		producer->machine = dp_producer_create(arena, machine, &appends);
 	}
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 0; sim_groups_next(client->groups, &group);) {
 		struct sim_consumer *consumer = &client->consumers[group];
 		struct dp_consumer_config follows = consumer_config(world, consumer);
 
@@ -157,16 +157,20 @@ static void begin(struct sim_world *world, struct sim_client *client)
 	struct qr_arena arena;
 
 	client->again = false;
+	client->groups = world->logs.live;
+	client->renews_at_ns = 0;
+	client->producer_count =
+		sim_groups_count(client->groups) * world->plan->producers_per_group;
 	for (uint32_t p = 0; p < client->producer_count; p++) {
 		struct sim_producer *producer = &client->producers[p];
 
 		producer->client = client;
-		producer->group = p % world->plan->group_count + 1;
+		producer->group = sim_groups_pick(client->groups, p);
 		producer->appended = 0;
 		producer->answered = 0;
 		producer->ended = false;
 	}
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 0; sim_groups_next(client->groups, &group);) {
 		client->consumers[group] = (struct sim_consumer){
 			.client = client, .group = group, .since = world->count.events};
 		client->questions[group] = (struct sim_question){.client = client, .group = group};
@@ -180,7 +184,6 @@ void sim_client_init(struct sim_world *world, uint32_t id)
 	struct sim_client *client = &world->clients[id];
 
 	*client = (struct sim_client){.world = world, .id = id};
-	client->producer_count = world->plan->group_count * world->plan->producers_per_group;
 	client->memory = sim_must(aligned_alloc(4096, MEMORY_BYTES));
 	client->owed_at_ns = world->now_ns;
 	client->burst_at_ns = world->now_ns + sim_between(world, 1, 100) * MS;
@@ -194,7 +197,7 @@ void sim_client_fini(struct sim_world *world, uint32_t id)
 {
 	struct sim_client *client = &world->clients[id];
 
-	for (uint32_t p = 0; p < client->producer_count; p++)
+	for (uint32_t p = 0; p < SIM_PRODUCERS_MAX; p++)
 		sim_free(client->producers[p].records);
 	sim_free(client->memory);
 }
@@ -338,7 +341,7 @@ static void ask(struct sim_world *world, struct sim_client *client, qr_group gro
 
 static void ask_anything(struct sim_world *world, struct sim_client *client)
 {
-	qr_group group = (qr_group)sim_between(world, 1, world->plan->group_count);
+	qr_group group = sim_groups_any(world, client->groups);
 	qr_node node = (qr_node)sim_between(world, 1, world->plan->node_count);
 
 	client->question_at_ns = awake_at(world, world->now_ns + sim_between(world, 100, 900) * MS);
@@ -364,7 +367,7 @@ void sim_client_ask(struct sim_world *world, uint32_t id, qr_node node)
 
 	if (world->quiet || client->again)
 		return;
-	for (qr_group group = 1; group <= world->plan->group_count; group++)
+	for (qr_group group = 0; sim_groups_next(client->groups, &group);)
 		ask(world, client, group, node);
 	if (sim_percent(world, 25))
 		misdirect(world, client, node);
@@ -388,7 +391,7 @@ static void look_for_ends(struct sim_world *world, struct sim_client *client)
 			return;
 		}
 	}
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 0; sim_groups_next(client->groups, &group);) {
 		const struct sim_consumer *consumer = &client->consumers[group];
 
 		if (consumer->machine != NULL &&
@@ -398,6 +401,18 @@ static void look_for_ends(struct sim_world *world, struct sim_client *client)
 				 group);
 		}
 	}
+}
+
+/** For a while it goes on with a log that is deleted, and knows nothing of one that was made. */
+static void look_for_logs(struct sim_world *world, struct sim_client *client)
+{
+	if (client->groups == world->logs.live)
+		return;
+	if (client->renews_at_ns == 0)
+		client->renews_at_ns =
+			world->now_ns + sim_between(world, 0, world->plan->election_timeout_ns);
+	if (world->calm || world->now_ns >= client->renews_at_ns)
+		sim_client_end(world, client->id);
 }
 
 /** Every producer says that its session ends; what was unanswered may still be on its way. */
@@ -465,6 +480,7 @@ void sim_client_turn(struct sim_world *world, uint32_t id)
 	if (!world->quiet && world->now_ns >= client->question_at_ns)
 		ask_anything(world, client);
 	send_all(world, client);
+	look_for_logs(world, client);
 	look_for_ends(world, client);
 	if (client->again)
 		return;

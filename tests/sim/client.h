@@ -5,8 +5,8 @@
 #ifndef QR_TEST_SIM_CLIENT_H
 #define QR_TEST_SIM_CLIENT_H
 
+#include "tests/sim/logs.h"
 #include "tests/sim/net.h"
-#include "tests/sim/plan.h"
 
 struct dp_client;
 struct dp_producer;
@@ -49,6 +49,8 @@ struct sim_client {
 	bool again; /* it has ended, and another one begins at the next turn */
 	qr_ns again_at_ns;
 
+	sim_groups groups;  /* that were there when it began */
+	qr_ns renews_at_ns; /* it hears that there are others, and begins anew; 0: there are none */
 	uint32_t producer_count;
 	struct sim_producer producers[SIM_PRODUCERS_MAX];
 	struct sim_consumer consumers[SIM_GROUPS_MAX + 1];

@@ -400,6 +400,7 @@ void sim_oracle_acked(struct sim_world *world, uint32_t number, qr_offset offset
 	if (offset + 1 > log->acked_end)
 		log->acked_end = offset + 1;
 	world->count.acked++;
+	world->count.logs.acked += record->group > world->plan->group_count;
 }
 
 /** Records that somebody says are committed, as they are in a body. */

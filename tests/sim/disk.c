@@ -17,10 +17,10 @@
 /* The media hold it where a sector of a slot cannot be read. */
 static const uint8_t bad_sector[SIM_SECTOR_BYTES] = "this sector cannot be read";
 
-void sim_disk_init(struct sim_disk *disk, uint32_t group_count, uint32_t segment_blocks)
+void sim_disk_init(struct sim_disk *disk, uint32_t segment_blocks)
 {
 	memset(disk, 0, sizeof(*disk));
-	sim_media_init(&disk->media, group_count, segment_blocks);
+	sim_media_init(&disk->media, segment_blocks);
 }
 
 void sim_disk_op_free(struct sim_disk_op *op)
@@ -133,6 +133,8 @@ void sim_disk_start(struct sim_world *world, qr_node node, const struct store_op
 
 	QR_ASSERT(disk->flying_count < SIM_DISK_OPS_MAX);
 	QR_ASSERT(op->offset_bytes % QR_BLOCK_BYTES == 0 && op->size_bytes % QR_BLOCK_BYTES == 0);
+	if (!sim_groups_has(world->nodes[node].keeper.hosts, op->group))
+		sim_fail(world, 23, "node %u uses the disk for deleted group %u", node, op->group);
 	flying->op = *op;
 	if (sim_disk_is_write(op)) {
 		sim_disk_check_write(world, node, op);
@@ -746,7 +748,7 @@ static void flip_bit(struct sim_world *world, struct sim_disk *disk, struct sim_
 bool sim_disk_rot(struct sim_world *world, qr_node node)
 {
 	struct sim_disk *disk = &world->nodes[node].disk;
-	qr_group group = (qr_group)sim_between(world, 1, world->plan->group_count);
+	qr_group group = sim_groups_any(world, world->nodes[node].keeper.hosts);
 	qr_block settled = sim_disk_settled(disk, group);
 	qr_block from = needed_from(world, disk, group);
 	qr_block block;
@@ -796,7 +798,7 @@ static uint32_t count_snapshots(const struct sim_disk *disk, qr_group group)
 bool sim_disk_rot_snapshot(struct sim_world *world, qr_node node)
 {
 	struct sim_disk *disk = &world->nodes[node].disk;
-	qr_group group = (qr_group)sim_between(world, 1, world->plan->group_count);
+	qr_group group = sim_groups_any(world, world->nodes[node].keeper.hosts);
 	uint32_t first = (uint32_t)qr_prng_below(&world->prng, STORE_SNAPSHOTS);
 	uint32_t count = sim_percent(world, 75) ? 1 : STORE_SNAPSHOTS;
 	bool any = false;
@@ -842,7 +844,7 @@ static void spoil_slot(struct sim_world *world, struct sim_disk *disk, struct si
 bool sim_disk_rot_slot(struct sim_world *world, qr_node node)
 {
 	struct sim_disk *disk = &world->nodes[node].disk;
-	qr_group group = (qr_group)sim_between(world, 1, world->plan->group_count);
+	qr_group group = sim_groups_any(world, world->nodes[node].keeper.hosts);
 	struct sim_place place = {group, SIM_SLOTS_SEGMENT,
 				  (uint32_t)qr_prng_below(&world->prng, STORE_SLOTS)};
 	struct sim_place twin = {group, SIM_SLOTS_SEGMENT, 1 - place.block};

@@ -46,7 +46,7 @@ struct sim_disk {
 	bool misdirect_write;
 };
 
-void sim_disk_init(struct sim_disk *disk, uint32_t group_count, uint32_t segment_blocks);
+void sim_disk_init(struct sim_disk *disk, uint32_t segment_blocks);
 void sim_disk_fini(struct sim_disk *disk);
 void sim_disk_start(struct sim_world *world, qr_node node, const struct store_op *op);
 /** An operation's time has come. @return whether it is done, rather than delayed or cancelled. */

@@ -2,7 +2,7 @@
  * What the store may ask of a disk, seen when it asks: a device carries out what is under way in
  * any order, and a crash leaves any part of it.
  */
-#include "dataplane/node/state.h"
+#include "dataplane/node/internal.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/world.h"
@@ -26,7 +26,7 @@ static void check_apart(struct sim_world *world, qr_node node, const struct stor
 /** A write to what the node has durable already: an entry that its disk has lost. */
 static bool is_repair(const struct sim_world *world, qr_node node, const struct store_op *op)
 {
-	const struct dp_group *group = &world->nodes[node].core->groups[op->group - 1];
+	const struct dp_group *group = dp_hosted_find(world->nodes[node].core, op->group);
 	struct sim_place place = sim_disk_place(op, 0);
 
 	if (op->kind != STORE_OP_WRITE)

@@ -7,7 +7,7 @@
  * jumped.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/node/state.h"
+#include "dataplane/node/internal.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/world.h"
@@ -36,7 +36,7 @@ static void question(struct sim_world *world, qr_node leader)
 static void depose(struct sim_world *world, uint32_t number, qr_ns until_ns)
 {
 	const struct sim_fault *fault = &world->plan->faults[number];
-	qr_node leader = sim_oracle_leader(world, fault->amount % world->plan->group_count + 1);
+	qr_node leader = sim_oracle_leader(world, sim_groups_pick(world->logs.live, fault->amount));
 	struct sim_disk *disk = &world->nodes[leader].disk;
 	qr_ns lag_ns = fault->amount / 16 % 4 * world->plan->election_timeout_ns / 8;
 	struct sim_deposed *deposed = &world->deposed[number];
@@ -184,6 +184,10 @@ static bool begin_host(struct sim_world *world, uint32_t number, qr_ns until_ns)
 		return true;
 	case SIM_FAULT_CHANGE:
 		return sim_members_change(world, number);
+	case SIM_FAULT_LOG:
+		return sim_logs_make(world, fault);
+	case SIM_FAULT_LEAVE:
+		return sim_members_drain(world, number);
 	case SIM_FAULT_WALL_JUMP:
 		node->wall_offset_ns = jump_of(fault->amount);
 		return true;
@@ -195,7 +199,7 @@ static bool begin_host(struct sim_world *world, uint32_t number, qr_ns until_ns)
 /** A durable entry rots that no slot speaks of yet, and its node starts again. */
 static bool rot_and_restart(struct sim_world *world, qr_node id, qr_ns until_ns)
 {
-	qr_group group = (qr_group)sim_between(world, 1, world->plan->group_count);
+	qr_group group = sim_groups_any(world, world->nodes[id].keeper.hosts);
 	const struct dp_group *running = sim_node_group(&world->nodes[id], group);
 	qr_block end;
 
@@ -277,7 +281,7 @@ void sim_fault_begin(struct sim_world *world, uint32_t number)
 	} else if (fault->kind < SIM_FAULT_DISK_SLOW || fault->kind >= SIM_FAULT_CLOCK) {
 		done = begin_host(world, number, until_ns);
 	} else {
-		done = begin_disk(world, fault, until_ns);
+		done = fault->a <= world->node_count && begin_disk(world, fault, until_ns);
 	}
 	world->count.faults[fault->kind] += done;
 }
@@ -292,6 +296,8 @@ void sim_fault_end(struct sim_world *world, uint32_t number)
 	sim_trace(world, SIM_TRACE_HEAL, fault->a, number, fault->kind, 0);
 	if (fault->kind == SIM_FAULT_DEPOSE)
 		reinstate(world, number);
+	if (fault->kind == SIM_FAULT_LOG)
+		sim_logs_delete(world, fault);
 	if (fault->kind == SIM_FAULT_CLOCK)
 		sim_node_set_clock(world, fault->a, world->nodes[fault->a].drift_ppm);
 	if (is_of_the_network(fault->kind))
@@ -301,11 +307,11 @@ void sim_fault_end(struct sim_world *world, uint32_t number)
 /** Who has lost its hard state is filled by the others; a damaged log may be the only one. */
 static bool is_in_trouble(const struct sim_world *world, const struct sim_node *node)
 {
-	for (uint32_t g = 0; g < world->plan->group_count; g++) {
-		const struct dp_group *group = &node->core->groups[g];
+	for (qr_group number = 0; sim_groups_next(node->keeper.hosts, &number);) {
+		const struct dp_group *group = dp_hosted_find(node->core, number);
 
 		if (group->phase == DP_PHASE_DAMAGED ||
-		    (group->phase == DP_PHASE_LOST && !sim_may_be_lost(world, node->id, g + 1)) ||
+		    (group->phase == DP_PHASE_LOST && !sim_may_be_lost(world, node->id, number)) ||
 		    (group->phase == DP_PHASE_RUNNING &&
 		     store_log_condition(group->log) == QR_POISONED))
 			return true;
@@ -414,7 +420,7 @@ static void check_clocks(struct sim_world *world, qr_node id)
 			jumped |= qr_nodes_of(node);
 		past.hurried |= world->nodes[node].clock_ppm >= HURRIED_PPM;
 	}
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 0; sim_groups_next(world->nodes[id].keeper.hosts, &group);) {
 		const struct dp_group *running = sim_node_group(&world->nodes[id], group);
 
 		if (running != NULL && sim_is_quorum(&running->raft.configuration, jumped))

@@ -30,15 +30,6 @@ static void restore_slots(struct sim_media *media, qr_group group)
 	}
 }
 
-/** Of the whole group: what it gives up must not be mended behind its back. */
-static void mend(struct sim_media *media, qr_group group)
-{
-	for (uint32_t d = media->damage.count; d > 0; d--) {
-		if (media->damage.images[d - 1].place.group == group)
-			sim_media_mend_at(media, d - 1);
-	}
-}
-
 /** As far as any leader has heard, or the node itself had it, or said so before it ended. */
 static void note_acknowledged(struct sim_world *world, qr_node node, qr_group group)
 {
@@ -64,8 +55,8 @@ void sim_forget(struct sim_world *world, qr_node node, qr_group group)
 	uint8_t noise[STORE_SLOT_BYTES];
 
 	note_acknowledged(world, node, group);
-
-	mend(media, group);
+	/* Of the whole group: what it gives up must not be mended behind its back. */
+	sim_media_mend_group(media, group);
 	for (uint32_t slot = 0; slot < STORE_SLOTS; slot++) {
 		for (size_t i = 0; i < sizeof(noise); i++)
 			noise[i] = (uint8_t)qr_prng_next(&world->prng);
@@ -82,7 +73,7 @@ void sim_forget_snapshots(struct sim_world *world, qr_node node, qr_group group)
 	const uint8_t nothing[QR_BLOCK_BYTES] = {0};
 
 	note_acknowledged(world, node, group);
-	mend(media, group);
+	sim_media_mend_group(media, group);
 	for (uint32_t file = 0; file < STORE_SNAPSHOTS; file++) {
 		struct sim_place place = {group, SIM_SNAPSHOT_SEGMENT + file, 0};
 
@@ -128,7 +119,7 @@ static void empty(struct sim_world *world, qr_node node, qr_group group)
 	const uint8_t nothing[QR_BLOCK_BYTES] = {0};
 
 	note_acknowledged(world, node, group);
-	mend(media, group);
+	sim_media_mend_group(media, group);
 	for (uint32_t slot = 0; slot < STORE_SLOTS; slot++)
 		sim_media_write(media, slot_of(group, slot), nothing, UINT8_MAX, true);
 	for (uint32_t file = 0; file < STORE_SNAPSHOTS; file++) {
@@ -147,8 +138,9 @@ static void empty(struct sim_world *world, qr_node node, qr_group group)
 
 void sim_empty(struct sim_world *world, qr_node node)
 {
-	for (qr_group group = 1; group <= world->plan->group_count; group++)
+	for (qr_group group = 0; sim_groups_next(world->nodes[node].keeper.hosts, &group);)
 		empty(world, node, group);
+	world->nodes[node].keeper.proven = false;
 	world->count.faults[SIM_FAULT_FORGET]++;
 }
 
@@ -209,11 +201,12 @@ static bool may_forget(struct sim_world *world, qr_node id, qr_group group)
 
 void sim_forget_and_restart(struct sim_world *world, qr_node node, qr_ns until_ns)
 {
-	qr_group group = (qr_group)sim_between(world, 1, world->plan->group_count);
+	qr_group group = sim_groups_any(world, world->nodes[node].keeper.hosts);
 	bool empties = sim_percent(world, 50);
 	bool may = may_forget(world, node, group);
 
-	for (qr_group number = 1; number <= world->plan->group_count; number++) {
+	for (qr_group number = 0;
+	     sim_groups_next(world->nodes[node].keeper.hosts | world->logs.live, &number);) {
 		note_acknowledged(world, node, number);
 		may = may && (!empties || may_forget(world, node, number));
 	}
@@ -232,12 +225,12 @@ void sim_forget_before_start(struct sim_world *world, qr_node node)
 {
 	struct sim_media *media = &world->nodes[node].disk.media;
 
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 0; sim_groups_next(world->nodes[node].keeper.hosts, &group);) {
 		if (!is_lost(media, group))
 			continue;
 		if (!may_forget(world, node, group)) {
 			restore_slots(media, group);
-			mend(media, group);
+			sim_media_mend_group(media, group);
 		} else if (is_promised(media, group)) {
 			sim_forget(world, node, group); /* so nothing is promised any more */
 		}

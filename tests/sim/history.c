@@ -91,7 +91,7 @@ void sim_history_check(struct sim_world *world)
 	struct check_log *history = check_log_create(0);
 	uint64_t first_name = world->oracle.record_count;
 
-	for (qr_group group = 1; group <= world->plan->group_count; group++) {
+	for (qr_group group = 1; group <= world->logs.last; group++) {
 		struct check_problem problem = {0};
 		enum check_verdict verdict;
 

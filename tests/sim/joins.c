@@ -3,7 +3,7 @@
  * too: every node is told of them at another time, as control daemons do it. Before that each was
  * there for a moment and went again, as after a mistake of an operator, so that what a node keeps
  * of another one is given up and used anew. The newcomers know who is there. Only a node that all
- * know becomes a member (members.c).
+ * know becomes a member (members.c). That a node has left, the others hear from their keepers.
  */
 #include "tests/sim/world.h"
 
@@ -11,13 +11,15 @@
 
 static qr_nodes newcomers(const struct sim_world *world)
 {
-	return sim_all_nodes(world) & ~raft_configuration_members(&world->plan->configuration);
+	qr_nodes all = ((qr_nodes)2 << world->plan->node_count) - 2;
+
+	return all & ~raft_configuration_members(&world->plan->configuration);
 }
 
 static qr_nodes known_to(const struct sim_world *world, qr_node id)
 {
 	qr_nodes late = newcomers(world);
-	qr_nodes known = sim_all_nodes(world);
+	qr_nodes known = world->nodes[id].keeper.nodes;
 	qr_ns step_ns = world->plan->calm_at_ns / STEPS;
 
 	if (late == 0 || world->now_ns >= sim_joins_end(world))

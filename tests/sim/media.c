@@ -18,10 +18,9 @@ static uint8_t *copy_of(const uint8_t *bytes)
 	return memcpy(sim_must(malloc(QR_BLOCK_BYTES)), bytes, QR_BLOCK_BYTES);
 }
 
-void sim_media_init(struct sim_media *media, uint32_t group_count, uint32_t segment_blocks)
+void sim_media_init(struct sim_media *media, uint32_t segment_blocks)
 {
-	QR_ASSERT(group_count <= SIM_GROUPS_MAX);
-	*media = (struct sim_media){.segment_blocks = segment_blocks, .group_count = group_count};
+	*media = (struct sim_media){.segment_blocks = segment_blocks};
 }
 
 static void forget(struct sim_images *images, uint32_t at)
@@ -101,7 +100,7 @@ struct store_extent sim_media_extent(const struct sim_media *media, qr_group num
 
 void sim_media_fini(struct sim_media *media)
 {
-	for (uint32_t g = 1; g <= media->group_count; g++) {
+	for (uint32_t g = 1; g <= SIM_GROUPS_MAX; g++) {
 		struct sim_media_group *group = &media->groups[g];
 
 		for (uint32_t s = group->segment_first; s < group->segment_count; s++)
@@ -110,7 +109,7 @@ void sim_media_fini(struct sim_media *media)
 		for (uint32_t s = 0; s < STORE_SLOTS; s++)
 			sim_free(group->slots[s]);
 		for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
-			for (uint32_t b = 0; b < SIM_SNAPSHOT_BLOCKS_MAX; b++)
+			for (uint32_t b = 0; b < group->snapshot_blocks[n]; b++)
 				sim_free(group->snapshots[n][b]);
 		}
 	}
@@ -353,6 +352,23 @@ void sim_media_mend(struct sim_media *media)
 {
 	while (media->damage.count > 0)
 		sim_media_mend_at(media, media->damage.count - 1);
+}
+
+void sim_media_mend_group(struct sim_media *media, qr_group number)
+{
+	for (uint32_t d = media->damage.count; d > 0; d--) {
+		if (media->damage.images[d - 1].place.group == number)
+			sim_media_mend_at(media, d - 1);
+	}
+}
+
+void sim_media_retire(struct sim_media *media, qr_group number)
+{
+	for (uint32_t i = media->cached.count; i > 0; i--) {
+		if (media->cached.images[i - 1].place.group == number)
+			forget(&media->cached, i - 1);
+	}
+	sim_media_mend_group(media, number);
 }
 
 const uint8_t *sim_media_promised(const struct sim_media *media, struct sim_place place)

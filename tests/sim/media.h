@@ -13,7 +13,7 @@
 #include "storage/engine/log.h"
 #include "storage/format/snapshot.h"
 
-#define SIM_GROUPS_MAX 4
+#define SIM_GROUPS_MAX 11 /* numbers in one run, deleted logs included */
 #define SIM_SECTOR_BYTES 512
 #define SIM_SLOTS_SEGMENT UINT32_MAX /* the place of a group's slots among its segments */
 /* and of its first snapshot file */
@@ -58,14 +58,13 @@ struct sim_media_group {
 
 struct sim_media {
 	uint32_t segment_blocks;
-	uint32_t group_count;
 	uint32_t life;					   /* counts the node's starts */
 	struct sim_media_group groups[SIM_GROUPS_MAX + 1]; /* by number, from 1 */
 	struct sim_images cached; /* written, not yet synced: `before` may come back */
 	struct sim_images damage;
 };
 
-void sim_media_init(struct sim_media *media, uint32_t group_count, uint32_t segment_blocks);
+void sim_media_init(struct sim_media *media, uint32_t segment_blocks);
 void sim_media_fini(struct sim_media *media);
 
 void sim_media_add_segment(struct sim_media *media, qr_group number, uint64_t segment);
@@ -73,6 +72,8 @@ void sim_media_add_segment(struct sim_media *media, qr_group number, uint64_t se
 void sim_media_drop_segment(struct sim_media *media, qr_group number);
 /** So does the last one. */
 void sim_media_drop_last_segment(struct sim_media *media, qr_group number);
+/** A log is deleted: it stays as the device promised it, whatever happens. */
+void sim_media_retire(struct sim_media *media, qr_group number);
 /** The files, and how far they are written. */
 struct store_extent sim_media_extent(const struct sim_media *media, qr_group number);
 bool sim_media_has_segment(const struct sim_media *media, qr_group group, uint64_t segment);
@@ -116,6 +117,7 @@ void sim_media_lose(struct sim_media *media, struct sim_place place, const uint8
 /** Damage that nobody has overwritten since. */
 uint32_t sim_media_damage_count(const struct sim_media *media);
 void sim_media_mend(struct sim_media *media);
+void sim_media_mend_group(struct sim_media *media, qr_group number);
 /** One piece of damage, by its number. */
 void sim_media_mend_at(struct sim_media *media, uint32_t number);
 /** The block as the device promised it: what damage replaced, if it is damaged. */

@@ -8,7 +8,7 @@
 #include "tests/sim/node.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/node/state.h"
+#include "dataplane/node/internal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 
@@ -53,43 +53,6 @@ static qr_ns global_of(const struct sim_world *world, const struct sim_node *nod
 
 /* ---- building ---- */
 
-/** Who is no member waits for a leader to say that it is one. */
-static struct raft_configuration first_configuration(const struct sim_plan *plan, qr_node node)
-{
-	if (qr_nodes_has(raft_configuration_members(&plan->configuration), node))
-		return plan->configuration;
-	return (struct raft_configuration){.learners = qr_nodes_of(node)};
-}
-
-/** What the node is to host in this life, with what its disk has of it. */
-static void make_roster(struct sim_world *world, struct sim_node *node)
-{
-	const struct sim_plan *plan = world->plan;
-
-	for (uint32_t g = 0; g < plan->group_count; g++) {
-		struct store_extent segments = sim_media_extent(&node->disk.media, g + 1);
-
-		if (node->incarnation % 2 != 0) /* a file system that knows of no holes */
-			segments.from = segments.until = 0;
-		node->partitions[g] = (struct dp_partition){
-			.config = {.group = g + 1,
-				   .name = "log",
-				   .replicas = sim_all_nodes(world),
-				   .configuration = first_configuration(plan, node->id),
-				   .priority =
-					   (uint8_t)(plan->priorities ? 100 - 10 * node->id : 0),
-				   .retention_bytes =
-					   (uint64_t)plan->retention_blocks * QR_BLOCK_BYTES,
-				   .retention_ns = plan->retention_ns},
-			.here = true,
-			.segments = segments,
-			.doubted = segments.count == 0,
-		};
-	}
-	node->roster = (struct dp_roster){
-		.version = 1, .count = plan->group_count, .partitions = node->partitions};
-}
-
 static void configure(struct sim_world *world, struct sim_node *node)
 {
 	const struct sim_plan *plan = world->plan;
@@ -124,7 +87,7 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.fill_bytes_per_second = plan->fill_bytes_per_second,
 		.readers = (uint32_t)plan->node_count + 1,
 		.entrances = {{.datagram_max = plan->datagram_max}},
-		.places = plan->group_count,
+		.places = plan->group_count + plan->spare_places,
 	};
 }
 
@@ -134,7 +97,7 @@ void sim_node_init(struct sim_world *world, qr_node id)
 	struct qr_arena arena;
 
 	node->id = id;
-	sim_disk_init(&node->disk, world->plan->group_count, world->plan->geometry.segment_blocks);
+	sim_disk_init(&node->disk, world->plan->geometry.segment_blocks);
 	configure(world, node);
 	qr_arena_init(&arena, NULL, 0);
 	(void)dp_core_create(&arena, &node->config, 0);
@@ -179,7 +142,8 @@ void sim_node_start(struct sim_world *world, qr_node id)
 	struct qr_arena arena;
 
 	QR_ASSERT(!node->up);
-	sim_forget_before_start(world, id);
+	if (!sim_keeper_start(world, node))
+		return;
 	node->incarnation++;
 	node->disk.media.life = node->incarnation;
 	node->config.incarnation = node->incarnation;
@@ -189,15 +153,14 @@ void sim_node_start(struct sim_world *world, qr_node id)
 	qr_arena_init(&arena, node->memory, node->memory_bytes);
 	node->core = dp_core_create(&arena, &node->config, sim_node_clock(world, node));
 	qr_arena_seal(&arena);
-	for (qr_group group = 1; group <= world->plan->group_count; group++)
-		node->seen[group] = (struct sim_seen){0};
-	make_roster(world, node);
+	memset(node->seen, 0, sizeof(node->seen));
 	memset(&node->counted, 0, sizeof(node->counted));
 	for (qr_node peer = 1; peer <= SIM_NODES_MAX; peer++)
 		sim_heard_forget(&node->heard[peer]);
 	node->up = true;
-	node->published =
-		(struct dp_published){.roster = &node->roster, .nodes = node->published.nodes};
+	node->published = (struct dp_published){.roster = &node->roster,
+						.nodes = node->published.nodes,
+						.proven = node->keeper.proven};
 	if (world->plan->asks_scrub) {
 		node->published.scrub = (struct dp_scrub_request){
 			.pass = node->incarnation,
@@ -245,9 +208,9 @@ bool sim_node_crash(struct sim_world *world, qr_node id, bool power, qr_ns start
 
 struct dp_group *sim_node_group(const struct sim_node *node, qr_group group)
 {
-	if (!node->up || node->core->groups[group - 1].phase != DP_PHASE_RUNNING)
-		return NULL;
-	return &node->core->groups[group - 1];
+	struct dp_group *found = node->up ? dp_hosted_find(node->core, group) : NULL;
+
+	return found != NULL && found->phase == DP_PHASE_RUNNING ? found : NULL;
 }
 
 /* ---- the loop ---- */
@@ -396,7 +359,7 @@ static bool poll_disk(struct sim_world *world, struct sim_node *node, uint32_t *
 /** Stopped by request: it has handed over and its writes are done. */
 static void end_if_stopped(struct sim_world *world, struct sim_node *node)
 {
-	if (node->stopping && dp_core_is_stopped(node->core)) {
+	if (node->up && node->stopping && dp_core_is_stopped(node->core)) {
 		(void)sim_node_crash(world, node->id, false,
 				     world->now_ns + world->plan->election_timeout_ns);
 	}
@@ -422,10 +385,12 @@ void sim_node_turn(struct sim_world *world, qr_node id)
 		clock_ns);
 	take_datagrams(world, node, clock_ns);
 	take_completions(world, node, clock_ns);
+	sim_keeper_look(world, node);
 	if (!poll_datagrams(world, node, &turn, &sent) || !poll_disk(world, node, &started))
 		return;
 	sim_trace(world, SIM_TRACE_TURN, id, sent, started, 0);
 	sim_fault_operator(world, id);
+	sim_keeper_tend(world, node);
 	end_if_stopped(world, node);
 	if (!node->up)
 		return;

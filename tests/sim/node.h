@@ -5,6 +5,7 @@
 #define QR_TEST_SIM_NODE_H
 
 #include "tests/sim/disk.h"
+#include "tests/sim/logs.h"
 #include "tests/sim/net.h"
 
 #define SIM_INBOX_MAX 256
@@ -63,8 +64,9 @@ struct sim_node {
 	qr_nodes known;		       /* that it was told of; 0: of none yet in this life */
 	uint64_t tellings;
 	struct dp_nodes told[2]; /* the newest, and the one before */
+	struct sim_keeper keeper;
 	struct dp_roster roster;
-	struct dp_partition partitions[SIM_GROUPS_MAX];
+	struct dp_partition partitions[SIM_PLACES_MAX];
 	struct sim_seen seen[SIM_GROUPS_MAX + 1];
 	struct { /* of this life, what is counted already */
 		uint64_t installs;

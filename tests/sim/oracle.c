@@ -4,7 +4,7 @@
  */
 #include "tests/sim/oracle.h"
 
-#include "dataplane/node/state.h"
+#include "dataplane/node/internal.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
@@ -219,11 +219,13 @@ static void check_held(struct sim_world *world, qr_node node, qr_group number,
 }
 
 /** Committed logs are the same here: whatever fails, no replica may be said to differ. */
-static void check_digests(struct sim_world *world, qr_node node, qr_group number)
+static void check_digests(struct sim_world *world, qr_node node, qr_group number,
+			  const struct dp_group *group)
 {
+	const struct dp_core *core = world->nodes[node].core;
 	struct dp_divergence divergence;
 
-	if (dp_core_divergence(world->nodes[node].core, number - 1, &divergence) == QR_OK &&
+	if (dp_core_divergence(core, (uint32_t)(group - core->groups), &divergence) == QR_OK &&
 	    divergence.nodes != 0) {
 		sim_fail(world, 3, "node %u says that nodes %#lx differ in entry %lu of group %u",
 			 node, (unsigned long)divergence.nodes, (unsigned long)divergence.index,
@@ -254,7 +256,7 @@ static void look_at_group(struct sim_world *world, qr_node node, qr_group number
 	if (raft->commit != seen->commit)
 		check_commit(world, node, number, group);
 	check_held(world, node, number, group);
-	check_digests(world, node, number);
+	check_digests(world, node, number, group);
 	seen->role = raft->role;
 	seen->term = raft->state.term;
 	seen->vote = raft->state.vote;
@@ -302,9 +304,11 @@ void sim_oracle_turned(struct sim_world *world, qr_node id)
 	node->counted.installs = stats->installs;
 	node->counted.rests = stats->rests;
 	node->counted.rests_broken = stats->rests_broken;
-	for (qr_group number = 1; number <= world->plan->group_count; number++) {
-		const struct dp_group *group = &node->core->groups[number - 1];
+	for (qr_group number = 0; sim_groups_next(node->keeper.hosts, &number);) {
+		const struct dp_group *group = dp_hosted_find(node->core, number);
 
+		if (group == NULL)
+			continue; /* the core has not seen its first roster yet */
 		if (group->phase == DP_PHASE_RUNNING) {
 			look_at_group(world, id, number, group);
 		} else if (group->phase == DP_PHASE_DAMAGED ||
@@ -351,14 +355,14 @@ qr_node sim_oracle_leader(const struct sim_world *world, qr_group number)
 
 bool sim_oracle_is_converged(const struct sim_world *world)
 {
-	for (qr_group number = 1; number <= world->plan->group_count; number++) {
+	for (qr_group number = 0; sim_groups_next(world->logs.live, &number);) {
 		qr_node leader = sim_oracle_leader(world, number);
 		const struct dp_group *leading;
 
 		if (leader == 0)
 			return false;
 		leading = sim_node_group(&world->nodes[leader], number);
-		for (qr_node id = 1; id <= world->plan->node_count; id++) {
+		for (qr_node id = 1; id <= world->node_count; id++) {
 			const struct dp_group *group = sim_node_group(&world->nodes[id], number);
 
 			if (group == NULL || group->raft.last != leading->raft.last ||

@@ -236,7 +236,7 @@ static void choose_faults(struct sim_plan *plan, struct qr_prng *prng)
 		allowed = UINT64_MAX;
 	if (one_in(prng, 20))
 		allowed = 0;
-	for (unsigned kind = 0; kind < SIM_FAULT_KINDS; kind++) {
+	for (unsigned kind = 0; kind <= SIM_FAULT_CHANGE; kind++) {
 		uint64_t most = (uint64_t)rates[kind].per_minute * 2 * seconds / 60 + 1;
 		uint64_t count = between(prng, 0, most);
 
@@ -284,6 +284,45 @@ static void choose_changes(struct sim_plan *plan, struct qr_prng *prng)
 	plan->appends_per_second += 30; /* leaders go more often, and are to find work */
 }
 
+/** In each spare place one log follows the other. Some of the last ones stay. */
+static void choose_logs(struct sim_plan *plan, struct qr_prng *prng)
+{
+	uint32_t each;
+
+	plan->spare_places = (uint32_t)between(prng, 1, SIM_PLACES_MAX - 3);
+	plan->windows += (uint32_t)between(prng, 0, plan->spare_places);
+	each = (SIM_GROUPS_MAX - plan->group_count) / plan->spare_places;
+	for (uint32_t place = 0; place < plan->spare_places; place++) {
+		qr_ns at_ns = between(prng, 3, 6) * plan->election_timeout_ns;
+
+		for (uint32_t n = 0;
+		     n < each && at_ns < plan->calm_at_ns && plan->fault_count < SIM_FAULTS_MAX;
+		     n++) {
+			struct sim_fault *fault = &plan->faults[plan->fault_count++];
+
+			*fault = (struct sim_fault){.kind = SIM_FAULT_LOG, .at_ns = at_ns};
+			fault->until_ns = at_ns + between(prng, 1, 3 * plan->calm_at_ns / each);
+			fault->amount = (uint32_t)qr_prng_next(prng);
+			fault->amount &= (uint32_t)qr_prng_next(prng) | ~(uint32_t)1; /* writes */
+			at_ns = fault->until_ns + spread(prng, 1, 1000) * MS;
+		}
+	}
+}
+
+/** The last node, if the logs can do without its vote. */
+static void choose_leaver(struct sim_plan *plan, struct qr_prng *prng)
+{
+	struct sim_fault *fault = &plan->faults[plan->fault_count];
+
+	if (qr_nodes_has(plan->configuration.voters, plan->node_count) ||
+	    plan->fault_count == SIM_FAULTS_MAX)
+		return;
+	*fault = (struct sim_fault){
+		.kind = SIM_FAULT_LEAVE, .a = plan->node_count, .until_ns = plan->calm_at_ns};
+	fault->at_ns = between(prng, plan->calm_at_ns / 2, plan->calm_at_ns / 8 * 7);
+	plan->fault_count++;
+}
+
 void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds)
 {
 	struct qr_prng prng;
@@ -311,4 +350,8 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds)
 		choose_changes(plan, &prng);
 	if (one_in(&prng, 3))
 		plan->nap_ns = between(&prng, 12, 40) * plan->heartbeat_interval_ns;
+	if (!plan->in_parts && one_in(&prng, 3))
+		choose_logs(plan, &prng);
+	if (plan->restless && !one_in(&prng, 3))
+		choose_leaver(plan, &prng);
 }

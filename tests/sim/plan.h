@@ -14,7 +14,8 @@
 
 #define SIM_NODES_MAX 7
 #define SIM_CLIENTS_MAX 4
-#define SIM_PRODUCERS_MAX (2 * SIM_GROUPS_MAX) /* of a client */
+#define SIM_PLACES_MAX 5		       /* logs at a time */
+#define SIM_PRODUCERS_MAX (2 * SIM_PLACES_MAX) /* of a client */
 #define SIM_FAULTS_MAX 512
 #define SIM_DATAGRAM_MAX 4096
 #define SIM_HEADER_TO 7 /* docs/formats/wire.md: the byte that names the receiver */
@@ -60,7 +61,9 @@
 	X(MISDIRECTED, "misdirected")	/* a write of a went elsewhere in its settled log */       \
 	X(CLOCK, "clock") /* a's monotonic clock runs at a tenth to five times its speed */        \
 	X(WALL_JUMP, "wall-jump") /* a's wall clock is off: an hour, ten days or a year */         \
-	X(CHANGE, "change")	  /* a group gets other members: `a` says which group */
+	X(CHANGE, "change")	  /* a group gets other members: `a` says which group */           \
+	X(LOG, "log")	  /* a log is there; `amount`: the sim_doing at which it goes early */     \
+	X(LEAVE, "leave") /* the last node is taken out of all groups, and leaves for good */
 
 enum sim_fault_kind {
 #define SIM_FAULT_ENUM(name, word) SIM_FAULT_##name,
@@ -86,7 +89,8 @@ struct sim_plan {
 
 	/* the cluster */
 	qr_node node_count;
-	uint32_t group_count;
+	uint32_t group_count;  /* logs that are there from the beginning, and stay */
+	uint32_t spare_places; /* of a node, for logs that are made later */
 	struct raft_configuration configuration; /* of every group, at first */
 	bool restless;				 /* members change */
 	qr_ns change_pause_ns; /* the next change is asked for so soon; 0: by another fault */

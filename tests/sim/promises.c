@@ -147,17 +147,30 @@ static void check_raft(struct sim_world *world, qr_node node, qr_group group,
 		check_log_is_stable(world, node, group, raft->index);
 }
 
+/** A deleted log says nothing, from the turn on in which its node hears of that. */
+static void check_hosted(struct sim_world *world, qr_node node, qr_group group)
+{
+	if (!sim_groups_has(world->nodes[node].keeper.hosts, group))
+		sim_fail(world, 23, "node %u speaks for group %u, which it does not host", node,
+			 group);
+}
+
 void sim_oracle_sent(struct sim_world *world, qr_node node, struct qr_span datagram)
 {
 	struct qr_reader messages = qr_reader_over(datagram.data + WIRE_HEADER_BYTES,
 						   datagram.size_bytes - WIRE_HEADER_BYTES);
 	qr_node to = datagram.data[SIM_HEADER_TO];
 	struct wire_message message;
+	struct wire_digest digest;
+	qr_group group;
 
+	while (wire_next_digest(&messages, &group, &digest) == QR_OK)
+		check_hosted(world, node, group);
 	while (wire_next(&messages, &message) == QR_OK) {
 		struct raft_message raft;
 		struct wire_ack ack;
 
+		check_hosted(world, node, message.group);
 		if (message.type == WIRE_RAFT && wire_get_raft(&message, &raft) == QR_OK) {
 			raft.to = to;
 			check_raft(world, node, message.group, &raft);
@@ -212,6 +225,8 @@ static void check_chunk_reply(struct sim_world *world, qr_node node, qr_group gr
 		sim_fail(world, 14, "node %u says that session %lx of group %u expired", node,
 			 (unsigned long)reply->session, group);
 	}
+	if (reply->answer_count != 0)
+		check_hosted(world, node, group);
 	if (reply->answer_count != 0 && (session == NULL || session->owner != reply->owner)) {
 		sim_fail(world, 14, "node %u answers for session %lx of group %u to another client",
 			 node, (unsigned long)reply->session, group);
@@ -250,6 +265,7 @@ static void check_not_given_up(struct sim_world *world, qr_node node, qr_group g
 {
 	const struct dp_group *serving = sim_node_group(&world->nodes[node], group);
 
+	check_hosted(world, node, group);
 	if (serving != NULL && records->offset < store_log_start(serving->log).offset) {
 		sim_fail(world, 9, "node %u serves record %lu of group %u, and begins at %lu", node,
 			 (unsigned long)records->offset, group,

@@ -1,7 +1,7 @@
 /* Tables of counts. Owns nothing. */
 #include "tests/sim/report.h"
 
-#include "dataplane/node/state.h"
+#include "dataplane/node/internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,7 +26,7 @@ double sim_report_rate(const struct sim_count *count)
 
 static void line(const char *what, uint64_t value)
 {
-	printf("  %-28s %16" PRIu64 "\n", what, value);
+	printf("  %-30s %16" PRIu64 "\n", what, value);
 }
 
 /** Failpoints: which were hit, and how often the rarest. */
@@ -52,7 +52,7 @@ static void print_points(const struct sim_count *count)
 			}
 		}
 	}
-	printf("  %-28s %10" PRIu64 " of %" PRIu64 "\n", "failpoints hit", hit, exist);
+	printf("  %-30s %10" PRIu64 " of %" PRIu64 "\n", "failpoints hit", hit, exist);
 	line("the rarest of them, times", fewest);
 }
 
@@ -81,16 +81,33 @@ static void print_changes(const struct sim_changes *changes)
 	}
 }
 
+static void print_logs(const struct sim_count *count)
+{
+	static const char *const words[] = {
+#define SIM_DOING_WORD(name, word) [SIM_DOING_##name] = "  while it " word,
+		SIM_DOINGS(SIM_DOING_WORD)
+#undef SIM_DOING_WORD
+	};
+
+	line("logs made at run time", count->faults[SIM_FAULT_LOG]);
+	line("  appends acked", count->logs.acked);
+	line("  deleted", count->logs.deleted);
+	line("a node closed a log", count->logs.closed);
+	for (unsigned doing = 0; doing < SIM_DOING_COUNT; doing++)
+		line(words[doing], count->logs.doing[doing]);
+	line("places used again", count->logs.places_reused);
+}
+
 void sim_report_print(const struct sim_count *count, double wall_seconds, double cpu_seconds)
 {
 	double simulated = (double)count->simulated_ns / 1e9;
 
 	line("seeds", count->seeds);
-	printf("  %-28s %16.2f\n", "simulated hours", simulated / 3600);
-	printf("  %-28s %16.1f\n", "wall seconds", wall_seconds);
-	printf("  %-28s %16.0f\n", "simulated s per core-second",
+	printf("  %-30s %16.2f\n", "simulated hours", simulated / 3600);
+	printf("  %-30s %16.1f\n", "wall seconds", wall_seconds);
+	printf("  %-30s %16.0f\n", "simulated s per core-second",
 	       cpu_seconds > 0 ? simulated / cpu_seconds : 0);
-	printf("  %-28s %16.1f\n", "appends acked per sim. second", sim_report_rate(count));
+	printf("  %-30s %16.1f\n", "appends acked per sim. second", sim_report_rate(count));
 	line("appends acked", count->acked);
 	line("chunks committed", count->chunks);
 	line("entries committed", count->entries);
@@ -109,6 +126,8 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("  until a node was missed", count->rests_broken);
 	print_changes(&count->changes);
 	line("nodes came or went", count->joins);
+	line("nodes left for good", count->faults[SIM_FAULT_LEAVE]);
+	print_logs(count);
 	line("histories not judged", count->undecided);
 	line("control commands", count->commands);
 	line("  asked again", count->commands_again);
@@ -149,8 +168,13 @@ void sim_plan_print(const struct sim_plan *plan)
 
 static void print_group(const struct dp_group *group)
 {
-	const struct raft_group *raft = &group->raft;
+	const struct raft_group *raft;
 
+	if (group == NULL) {
+		printf("  not opened\n");
+		return;
+	}
+	raft = &group->raft;
 	if (group->phase != DP_PHASE_RUNNING) {
 		printf("  %s %s\n", group->phase == DP_PHASE_DAMAGED ? "refused" : "recovering",
 		       qr_error_name(group->damage));
@@ -168,10 +192,10 @@ void sim_world_print(const struct sim_world *world)
 	for (qr_node id = 1; id <= world->plan->node_count; id++) {
 		const struct sim_node *node = &world->nodes[id];
 
-		for (qr_group group = 1; group <= world->plan->group_count; group++) {
+		for (qr_group group = 0; sim_groups_next(node->keeper.hosts, &group);) {
 			printf("  node %u group %u:", id, group);
 			if (node->up) {
-				print_group(&node->core->groups[group - 1]);
+				print_group(dp_hosted_find(node->core, group));
 			} else {
 				printf("  down\n");
 			}

@@ -101,6 +101,8 @@ static void plan_faults(struct sim_world *world)
 			      (struct sim_event){.at_ns = world->start_ns + fault->at_ns,
 						 .kind = SIM_EVENT_FAULT,
 						 .stamp = f});
+		if (fault->until_ns > world->plan->calm_at_ns)
+			continue; /* a log that stays */
 		sim_queue_add(&world->queue,
 			      (struct sim_event){.at_ns = world->start_ns + fault->until_ns,
 						 .kind = SIM_EVENT_HEAL,
@@ -113,6 +115,7 @@ void sim_world_init(struct sim_world *world, const struct sim_plan *plan, bool t
 	memset(world, 0, sizeof(*world));
 	world->plan = plan;
 	world->tracing = tracing;
+	world->node_count = plan->node_count;
 	world->now_ns = world->start_ns = SECOND;
 	/* Not the plan's own sequence: a plan with faults left out draws the same here. */
 	qr_prng_init(&world->prng, plan->seed ^ 0x5eed5eed5eed5eedu);
@@ -120,6 +123,7 @@ void sim_world_init(struct sim_world *world, const struct sim_plan *plan, bool t
 	sim_net_init(&world->net);
 	sim_oracle_init(&world->oracle);
 	sim_control_init(world);
+	sim_logs_init(world);
 	plan_faults(world);
 	for (qr_node node = 1; node <= plan->node_count; node++)
 		sim_node_init(world, node);
@@ -149,7 +153,7 @@ void sim_world_fini(struct sim_world *world)
 
 qr_nodes sim_all_nodes(const struct sim_world *world)
 {
-	return ((qr_nodes)1 << (world->plan->node_count + 1)) - 2;
+	return ((qr_nodes)1 << (world->node_count + 1)) - 2;
 }
 
 bool sim_world_had_damage(const struct sim_world *world)
@@ -222,6 +226,10 @@ static void happen(struct sim_world *world, const struct sim_event *event)
 	case SIM_EVENT_ASK:
 		for (uint32_t client = 1; client <= world->plan->client_count; client++)
 			sim_client_ask(world, client, (qr_node)event->host);
+		break;
+	case SIM_EVENT_KEEPER:
+		if (node->up)
+			sim_node_wake(world, node->id);
 		break;
 	case SIM_EVENT_MEND:
 		if (node->up && event->stamp == node->incarnation)

@@ -73,6 +73,15 @@ struct sim_changes {
 	uint64_t leaders_removed; /* by themselves */
 };
 
+/** Logs that were made at run time. Only counts. */
+struct sim_log_count {
+	uint64_t acked; /* records */
+	uint64_t deleted;
+	uint64_t closed;		 /* replicas, on nodes that ran, */
+	uint64_t doing[SIM_DOING_COUNT]; /* and in the middle of what */
+	uint64_t places_reused;
+};
+
 /** What a run has done: added up over seeds in reports. Only counts; summed as an array. */
 struct sim_count {
 	uint64_t seeds;
@@ -95,6 +104,7 @@ struct sim_count {
 	uint64_t no_space;
 	uint64_t trims;
 	struct sim_changes changes;
+	struct sim_log_count logs;
 	uint64_t installs;
 	uint64_t rests; /* groups went to rest on a node, */
 	uint64_t rests_broken;
@@ -111,10 +121,13 @@ struct sim_world {
 	struct qr_prng prng;
 	qr_ns now_ns;
 	qr_ns start_ns;
-	bool calm;	/* faults have ended */
-	bool quiet;	/* clients begin nothing new */
-	qr_ns quiet_ns; /* since then */
-	qr_nodes away;	/* nodes that the calm has not come to */
+	bool calm;	    /* faults have ended */
+	bool quiet;	    /* clients begin nothing new */
+	qr_ns quiet_ns;	    /* since then */
+	qr_node node_count; /* the last node of the plan may have left */
+	qr_nodes leaving;   /* no change makes it a member again */
+	struct sim_logs logs;
+	qr_nodes away; /* nodes that the calm has not come to */
 	enum sim_away how_away;
 	qr_ns mended_ns; /* when damage was last there and went */
 	bool in_force[SIM_FAULTS_MAX];
@@ -142,6 +155,7 @@ void sim_world_fini(struct sim_world *world);
 void sim_world_run(struct sim_world *world);
 void sim_world_run_until(struct sim_world *world, qr_ns until_ns);
 
+/** All that have not left. */
 qr_nodes sim_all_nodes(const struct sim_world *world);
 /** A disk holds planted damage or has lied, or did so not long ago: readers may have met it. */
 bool sim_world_had_damage(const struct sim_world *world);
@@ -184,6 +198,8 @@ void sim_fault_mend(struct sim_world *world, qr_node id);
 
 /** The fault. @return whether a change began. */
 bool sim_members_change(struct sim_world *world, uint32_t number);
+/** The fault, which begins again until it is done. @return whether the node has left. */
+bool sim_members_drain(struct sim_world *world, uint32_t number);
 /** No faults: every node becomes a member of every group. */
 void sim_members_restore(struct sim_world *world);
 

@@ -1,0 +1,359 @@
+/*
+ * Owns the set of logs and the nodes' rosters, as a keeper and dataplane/lcore/roster.c do. A node
+ * hears of a change at a time of its own, and only while it runs; until then it serves a deleted
+ * log, and the oracle judges that log like any other. The place of a deleted log is free when the
+ * core has settled; there are so few that the next log takes it.
+ *
+ * A log is deleted when its fault ends, or earlier, at a moment when some node is doing with it
+ * what the fault waits for. That node hears of it first.
+ *
+ * The media keep a deleted log: what its node acknowledged may still count at a leader that has not
+ * heard of the deletion. No operation may touch it any more (disk.c).
+ */
+#include "tests/sim/logs.h"
+
+#include "consensus/base/assert.h"
+#include "dataplane/node/internal.h"
+#include "tests/sim/world.h"
+
+#define SOON_NS ((qr_ns)20000000)
+
+_Static_assert(SIM_GROUPS_MAX < 8 * sizeof(sim_groups) - 1, "a bit for each group");
+
+qr_group sim_groups_pick(sim_groups groups, uint64_t dice)
+{
+	qr_group group = 0;
+
+	QR_ASSERT(groups != 0);
+	for (uint64_t steps = dice % sim_groups_count(groups) + 1; steps > 0; steps--)
+		(void)sim_groups_next(groups, &group);
+	return group;
+}
+
+qr_group sim_groups_any(struct sim_world *world, sim_groups groups)
+{
+	return sim_groups_pick(groups, sim_between(world, 0, sim_groups_count(groups) - 1));
+}
+
+/* ---- the logs ---- */
+
+void sim_logs_init(struct sim_world *world)
+{
+	world->logs.last = world->plan->group_count;
+	world->logs.live = sim_groups_of(world->logs.last + 1) - 2;
+	for (qr_node id = 1; id <= world->plan->node_count; id++) {
+		world->nodes[id].keeper = (struct sim_keeper){.hosts = world->logs.live,
+							      .nodes = sim_all_nodes(world),
+							      .looks_at_ns = UINT64_MAX};
+	}
+}
+
+struct raft_configuration sim_logs_founders(const struct sim_world *world, qr_group group)
+{
+	if (group <= world->plan->group_count)
+		return world->plan->configuration;
+	return (struct raft_configuration){.voters = world->plan->configuration.voters};
+}
+
+static void look_within(struct sim_world *world, struct sim_node *node, qr_ns within_ns)
+{
+	qr_ns at_ns = world->now_ns + sim_between(world, 0, within_ns);
+
+	if (at_ns >= node->keeper.looks_at_ns)
+		return;
+	node->keeper.looks_at_ns = at_ns;
+	sim_queue_add(
+		&world->queue,
+		(struct sim_event){.at_ns = at_ns, .kind = SIM_EVENT_KEEPER, .host = node->id});
+}
+
+void sim_logs_announce(struct sim_world *world)
+{
+	for (qr_node id = 1; id <= world->plan->node_count; id++) {
+		bool is_late = sim_percent(world, 25);
+
+		look_within(world, &world->nodes[id],
+			    is_late ? 6 * world->plan->election_timeout_ns : SOON_NS);
+	}
+}
+
+/** A disk has served when every log on it has a term. */
+static bool prove(struct sim_world *world, struct sim_node *node)
+{
+	for (qr_group group = 0; sim_groups_next(node->keeper.hosts, &group);) {
+		if (sim_promised_state(world, node->id, group).term == 0)
+			return node->keeper.proven;
+	}
+	node->keeper.proven = node->published.proven = true;
+	return true;
+}
+
+/**
+ * A founder that doubts its disk takes a log that the others have begun for one that it has lost.
+ * That may happen to one at a time, where a quorum is left (forget.c): to one that did lose a disk.
+ */
+static bool can_be_founded(struct sim_world *world)
+{
+	qr_nodes founders = world->plan->configuration.voters;
+	uint32_t doubting = 0;
+
+	while (founders != 0) {
+		struct sim_node *node = &world->nodes[qr_nodes_take(&founders)];
+
+		if (!prove(world, node) && (!node->emptied[1] || ++doubting > 1))
+			return false;
+	}
+	return true;
+}
+
+bool sim_logs_make(struct sim_world *world, const struct sim_fault *fault)
+{
+	struct sim_logs *logs = &world->logs;
+
+	if (!can_be_founded(world))
+		return false;
+	QR_ASSERT(logs->last < SIM_GROUPS_MAX);
+	QR_ASSERT(sim_groups_count(logs->live) <
+		  world->plan->group_count + world->plan->spare_places);
+	logs->faults[++logs->last] = fault;
+	logs->live |= sim_groups_of(logs->last);
+	sim_logs_announce(world);
+	return true;
+}
+
+void sim_logs_delete(struct sim_world *world, const struct sim_fault *fault)
+{
+	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
+		if (world->logs.faults[group] != fault)
+			continue;
+		world->logs.live &= ~sim_groups_of(group);
+		world->count.logs.deleted++;
+		sim_logs_announce(world);
+	}
+}
+
+bool sim_logs_are_settled(const struct sim_world *world)
+{
+	for (qr_node id = 1; id <= world->plan->node_count; id++) {
+		const struct sim_node *node = &world->nodes[id];
+
+		if (id > world->node_count
+			    ? node->up
+			    : node->keeper.looks_at_ns != UINT64_MAX || node->keeper.closing != 0)
+			return false;
+	}
+	return true;
+}
+
+/* ---- rosters ---- */
+
+/** Who is no member waits for a leader to say that it is one. */
+static struct raft_configuration first_configuration(const struct sim_world *world, qr_node node,
+						     qr_group group)
+{
+	struct raft_configuration founders = sim_logs_founders(world, group);
+
+	if (qr_nodes_has(raft_configuration_members(&founders), node))
+		return founders;
+	return (struct raft_configuration){.learners = qr_nodes_of(node)};
+}
+
+/** What the node is to host, with what its disk has of it. */
+static void publish(struct sim_world *world, struct sim_node *node)
+{
+	const struct sim_plan *plan = world->plan;
+	uint32_t count = 0;
+
+	for (qr_group group = 0; sim_groups_next(node->keeper.hosts, &group);) {
+		struct store_extent segments = sim_media_extent(&node->disk.media, group);
+
+		if (node->incarnation % 2 == 0) /* a file system that knows of no holes */
+			segments.from = segments.until = 0;
+		node->partitions[count++] = (struct dp_partition){
+			.config = {.group = group,
+				   .name = "log",
+				   .replicas = node->keeper.nodes,
+				   .configuration = first_configuration(world, node->id, group),
+				   .priority =
+					   (uint8_t)(plan->priorities ? 100 - 10 * node->id : 0),
+				   .retention_bytes =
+					   (uint64_t)plan->retention_blocks * QR_BLOCK_BYTES,
+				   .retention_ns = plan->retention_ns},
+			.here = true,
+			.segments = segments,
+			.doubted = segments.count == 0 && group <= plan->group_count,
+		};
+	}
+	node->roster = (struct dp_roster){.version = node->roster.version + 1,
+					  .count = count,
+					  .partitions = node->partitions};
+}
+
+/** Nothing is wrong with files that are gone. */
+static void remove_files(struct sim_world *world, struct sim_node *node)
+{
+	uint32_t damaged = sim_media_damage_count(&node->disk.media);
+
+	for (qr_group group = 0; sim_groups_next(node->keeper.closing, &group);)
+		sim_media_retire(&node->disk.media, group);
+	if (sim_media_damage_count(&node->disk.media) != damaged)
+		world->mended_ns = world->now_ns;
+	node->keeper.closing = 0;
+}
+
+bool sim_keeper_start(struct sim_world *world, struct sim_node *node)
+{
+	struct sim_keeper *keeper = &node->keeper;
+
+	if (node->id > world->node_count) {
+		keeper->closing |= keeper->hosts;
+		keeper->hosts = 0;
+	}
+	remove_files(world, node);
+	if (keeper->hosts == 0)
+		return false;
+	sim_forget_before_start(world, node->id);
+	node->roster.version = 0;
+	publish(world, node);
+	/* It begins with the logs that it remembers, and hears of the others a moment later. */
+	if (keeper->looks_at_ns <= world->now_ns) {
+		keeper->looks_at_ns = UINT64_MAX;
+		look_within(world, node, 8 * world->plan->disk_max_ns);
+	}
+	return true;
+}
+
+/* ---- deleting at a bad moment ---- */
+
+static bool is_writing(const struct sim_disk *disk, qr_group group, enum store_op_kind kind)
+{
+	for (uint32_t f = 0; f < disk->flying_count; f++) {
+		if (disk->flying[f]->op.group == group && disk->flying[f]->op.kind == kind)
+			return true;
+	}
+	return false;
+}
+
+static bool is_doing(const struct sim_node *node, qr_group number, enum sim_doing doing)
+{
+	const struct dp_core *core = node->core;
+	const struct dp_group *group = dp_hosted_find(core, number);
+	bool found = false;
+
+	if (group == NULL)
+		return false;
+	switch ((unsigned)doing) {
+	case SIM_DOING_WRITE:
+		return is_writing(&node->disk, number, STORE_OP_WRITE);
+	case SIM_DOING_READ:
+		for (uint32_t r = 0; r < DP_READS_MAX; r++)
+			found |= core->reads[r].group == group && core->reads[r].reader != NULL;
+		return found;
+	case SIM_DOING_FILL:
+		for (uint32_t p = 0; p < core->peer_count; p++)
+			found |= group->links[p].reader != NULL;
+		return found;
+	case SIM_DOING_SNAPSHOT:
+		return is_writing(&node->disk, number, STORE_OP_WRITE_SNAPSHOT);
+	case SIM_DOING_START:
+		return group->phase == DP_PHASE_RECOVERING && group->segments.count != 0;
+	case SIM_DOING_INSTALL:
+		return core->install.group == group;
+	case SIM_DOING_REPAIR:
+	default:
+		return core->repair.group == group;
+	}
+}
+
+/** What is rare is taken whenever it happens; the rest in the second half of a log's life. */
+static bool is_bad_moment(const struct sim_world *world, const struct sim_node *node,
+			  qr_group group)
+{
+	const struct sim_fault *fault = world->logs.faults[group];
+	bool is_old = world->now_ns - world->start_ns >= (fault->at_ns + fault->until_ns) / 2;
+
+	for (unsigned doing = 0; doing < SIM_DOING_COUNT; doing++) {
+		if ((fault->amount >> doing & 1) != 0 && (is_old || doing >= SIM_DOING_INSTALL) &&
+		    is_doing(node, group, (enum sim_doing)doing))
+			return true;
+	}
+	return false;
+}
+
+/* ---- the keeper ---- */
+
+static void close_logs(struct sim_world *world, struct sim_node *node, sim_groups groups)
+{
+	sim_oracle_turned(world, node->id); /* the last that it sees of them */
+	for (qr_group group = 0; sim_groups_next(groups, &group);) {
+		world->count.logs.closed++;
+		for (unsigned doing = 0; doing < SIM_DOING_COUNT; doing++)
+			world->count.logs.doing[doing] +=
+				is_doing(node, group, (enum sim_doing)doing);
+	}
+	node->keeper.hosts &= ~groups;
+	node->keeper.closing |= groups;
+}
+
+static void open_logs(struct sim_world *world, struct sim_node *node, sim_groups groups)
+{
+	struct sim_keeper *keeper = &node->keeper;
+
+	for (qr_group group = 0; sim_groups_next(groups, &group);) {
+		uint32_t taken = sim_groups_count(keeper->hosts | keeper->closing);
+
+		if (taken == dp_core_place_count(node->core))
+			return;
+		(void)prove(world, node);
+		world->count.logs.places_reused += taken < dp_core_places_taken(node->core);
+		keeper->hosts |= sim_groups_of(group);
+	}
+}
+
+void sim_keeper_look(struct sim_world *world, struct sim_node *node)
+{
+	struct sim_keeper *keeper = &node->keeper;
+	struct sim_keeper before = *keeper;
+	sim_groups wanted = 0;
+
+	for (qr_group group = world->plan->group_count;
+	     !world->calm && sim_groups_next(keeper->hosts & world->logs.live, &group);) {
+		if (is_bad_moment(world, node, group)) {
+			sim_logs_delete(world, world->logs.faults[group]);
+			keeper->looks_at_ns = world->now_ns;
+		}
+	}
+	if (world->now_ns < keeper->looks_at_ns)
+		return;
+	if (node->id <= world->node_count) {
+		wanted = world->logs.live;
+		keeper->nodes = sim_all_nodes(world);
+	}
+	if ((keeper->hosts & ~wanted) != 0)
+		close_logs(world, node, keeper->hosts & ~wanted);
+	open_logs(world, node, wanted & ~keeper->hosts);
+	if (keeper->hosts != before.hosts || keeper->nodes != before.nodes)
+		publish(world, node);
+	if (keeper->hosts == wanted)
+		keeper->looks_at_ns = UINT64_MAX;
+}
+
+void sim_keeper_tend(struct sim_world *world, struct sim_node *node)
+{
+	if (node->keeper.closing == 0 || dp_core_roster_settled(node->core) != node->roster.version)
+		return;
+	for (uint32_t f = 0; f < node->disk.flying_count; f++) {
+		qr_group group = node->disk.flying[f]->op.group;
+
+		if (sim_groups_has(node->keeper.closing, group)) {
+			sim_fail(world, 23, "node %u lets go of group %u, and its disk has not",
+				 node->id, group);
+		}
+	}
+	remove_files(world, node);
+	if (node->keeper.hosts == 0) {
+		(void)sim_node_crash(world, node->id, false, world->now_ns);
+	} else {
+		sim_node_wake(world, node->id); /* a log may wait for the place */
+	}
+}

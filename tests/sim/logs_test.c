@@ -1,0 +1,178 @@
+/* A log is deleted in the middle of something, and the next one takes its place and its window. */
+#include "tests/sim/story.h"
+
+#define MADE 2 /* the number of the first log that is made */
+
+static struct story *create(uint64_t seed)
+{
+	struct story *story = story_create(seed, 3);
+
+	story->plan.spare_places = 1;
+	story->plan.scrub_bytes_per_second = 1u << 22;
+	return story;
+}
+
+static uint32_t make(struct story *story)
+{
+	uint64_t acked = story->world.count.logs.acked;
+	uint32_t fault =
+		story_fault(story, (struct sim_fault){.kind = SIM_FAULT_LOG}, STORY_FOR_EVER);
+
+	STORY_AWAIT(story, story->world.count.logs.acked >= acked + 500);
+	return fault;
+}
+
+/** The log goes as soon as a node does that; all nodes serve the next one in its place. */
+static void replace_while(struct story *story, uint32_t fault, enum sim_doing doing)
+{
+	const struct sim_log_count *count = &story->world.count.logs;
+
+	story->plan.faults[fault].amount = 1u << doing;
+	story->plan.faults[fault].until_ns = story->plan.faults[fault].at_ns;
+	STORY_AWAIT(story, count->deleted == 1);
+	assert_int_not_equal(count->doing[doing], 0);
+	STORY_AWAIT(story, sim_logs_are_settled(&story->world));
+	(void)make(story);
+	STORY_AWAIT(story, count->places_reused == 3);
+	story_end(story);
+}
+
+static qr_node follower(const struct story *story)
+{
+	return story_next(story, sim_oracle_leader(&story->world, MADE), 1);
+}
+
+/** A follower has missed several windows of the log. */
+static void keep_one_away(struct story *story)
+{
+	struct sim_fault fault = {.kind = SIM_FAULT_ISOLATE, .a = follower(story)};
+	uint32_t cut = story_fault(story, fault, STORY_FOR_EVER);
+
+	story_run_acked(story, 3000);
+	story_heal(story, cut);
+}
+
+static void a_log_goes_while_it_is_written(void **state)
+{
+	struct story *story = create(71);
+
+	(void)state;
+	story->plan.windows = 1;
+	story_begin(story);
+	replace_while(story, make(story), SIM_DOING_WRITE);
+}
+
+static void a_log_goes_while_its_snapshot_is_written(void **state)
+{
+	struct story *story = create(72);
+
+	(void)state;
+	story_begin(story);
+	replace_while(story, make(story), SIM_DOING_SNAPSHOT);
+}
+
+static void a_log_goes_while_a_client_reads_it_from_the_disk(void **state)
+{
+	struct story *story = create(73);
+	uint32_t fault;
+
+	(void)state;
+	story_begin(story);
+	fault = make(story);
+	story_run_acked(story, 3000);
+	sim_client_end(&story->world, 1); /* the next one begins further back */
+	replace_while(story, fault, SIM_DOING_READ);
+}
+
+static void a_log_goes_while_a_follower_is_filled(void **state)
+{
+	struct story *story = create(74);
+	uint32_t fault;
+
+	(void)state;
+	story_begin(story);
+	fault = make(story);
+	keep_one_away(story);
+	replace_while(story, fault, SIM_DOING_FILL);
+}
+
+static void a_log_goes_while_a_follower_fetches_its_snapshot(void **state)
+{
+	struct story *story = create(75);
+	uint32_t fault;
+
+	(void)state;
+	story->plan.retention_blocks = story->plan.geometry.segment_blocks;
+	story->plan.retention_hold_ns = 10 * STORY_MS;
+	story_begin(story);
+	fault = make(story);
+	keep_one_away(story);
+	replace_while(story, fault, SIM_DOING_INSTALL);
+}
+
+static void a_log_goes_while_an_entry_is_repaired(void **state)
+{
+	struct story *story = create(76);
+	const uint8_t noise[QR_BLOCK_BYTES] = {1};
+	struct sim_disk *disk;
+	uint32_t fault;
+
+	(void)state;
+	story_begin(story);
+	fault = make(story);
+	disk = &story->world.nodes[follower(story)].disk;
+	STORY_AWAIT(story, sim_disk_settled(disk, MADE) > story->plan.window_blocks);
+	sim_media_damage(&disk->media, sim_media_place(&disk->media, MADE, 1), noise);
+	replace_while(story, fault, SIM_DOING_REPAIR);
+}
+
+static void a_log_goes_while_it_recovers(void **state)
+{
+	struct story *story = create(77);
+	uint32_t fault;
+
+	(void)state;
+	story_begin(story);
+	fault = make(story);
+	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_POWER_ALL}, 10 * STORY_MS);
+	replace_while(story, fault, SIM_DOING_START);
+}
+
+/* It is the only voter when it is asked to. */
+static void a_node_leaves_for_good(void **state)
+{
+	struct story *story = story_create(78, 4);
+	struct sim_world *world = &story->world;
+
+	(void)state;
+	story->plan.configuration = (struct raft_configuration){.voters = 0xe, .learners = 0x10};
+	story->plan.restless = true;
+	story_begin(story);
+	assert_int_equal(dp_core_change_members(world->nodes[story_leader(story)].core, 1,
+						&(struct dp_change){.voters = 0x10}),
+			 QR_OK);
+	STORY_AWAIT(story, sim_oracle_leader(world, 1) == 4);
+	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_LEAVE, .a = 4},
+			  STORY_FOR_EVER);
+	STORY_AWAIT(story, world->node_count == 3 && sim_logs_are_settled(world));
+	story_run_acked(story, 100);
+	for (qr_node node = 1; node <= 3; node++)
+		assert_int_equal(world->nodes[node].core->config.nodes.peer_count, 2);
+	story_end(story);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_log_goes_while_it_is_written),
+		cmocka_unit_test(a_log_goes_while_its_snapshot_is_written),
+		cmocka_unit_test(a_log_goes_while_a_client_reads_it_from_the_disk),
+		cmocka_unit_test(a_log_goes_while_a_follower_is_filled),
+		cmocka_unit_test(a_log_goes_while_a_follower_fetches_its_snapshot),
+		cmocka_unit_test(a_log_goes_while_an_entry_is_repaired),
+		cmocka_unit_test(a_log_goes_while_it_recovers),
+		cmocka_unit_test(a_node_leaves_for_good),
+	};
+
+	return cmocka_run_group_tests_name("sim/logs", tests, NULL, NULL);
+}
