@@ -22,8 +22,6 @@
 
 static bool is_entry(const struct raft_entry *entry)
 {
-	if (entry->blocks == 0 || entry->blocks > RAFT_ENTRY_BLOCKS_MAX)
-		return false;
 	return entry->kind != RAFT_ENTRY_CONFIGURATION ||
 	       (entry->configuration != NULL && raft_configuration_is_valid(entry->configuration));
 }
@@ -174,7 +172,7 @@ static bool take_entries(struct raft_group *group, const struct raft_message *me
 		if (!make_room(group, index, entry->term, effects))
 			return false;
 		if (index > group->last) {
-			raft_log_append(group, entry->term, entry->blocks, effects);
+			raft_log_append(group, entry->term, effects);
 			if (entry->kind == RAFT_ENTRY_CONFIGURATION)
 				raft_membership_append(group, entry->configuration, effects);
 		}

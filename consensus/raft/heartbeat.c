@@ -5,7 +5,7 @@
  * A heartbeat carries the commit index, never beyond what the receiver has acknowledged, and a
  * round number. The reply repeats the round, which confirms the leadership (ReadIndex, thesis
  * §6.4; CheckQuorum, §6.2), and carries what is matched and durable, which mends a lost
- * acknowledgement: so a window that was closed by one lost reply opens again.
+ * acknowledgement.
  *
  * It also says what the receiver has acknowledged to this leader, and whether it has a vote. A
  * receiver that has less is on an older copy of its disk, or on an empty one.

@@ -32,15 +32,8 @@ void raft_terms_append(struct raft_group *group, qr_index index, qr_term term);
 void raft_terms_truncate(struct raft_group *group, qr_index last);
 qr_index raft_terms_find_at_most(const struct raft_group *group, qr_index index, qr_term term);
 
-/* sizes.c: how many blocks lie between two entries */
-void raft_sizes_init(struct raft_group *group);
-void raft_sizes_append(struct raft_group *group, qr_index index, uint32_t blocks);
-void raft_sizes_truncate(struct raft_group *group, qr_index last);
-uint32_t raft_sizes_between(const struct raft_group *group, qr_index after, qr_index upto);
-
 /* log.c: the own log */
-void raft_log_append(struct raft_group *group, qr_term term, uint32_t blocks,
-		     struct raft_effects *effects);
+void raft_log_append(struct raft_group *group, qr_term term, struct raft_effects *effects);
 QR_MUST_USE bool raft_log_can_truncate(const struct raft_group *group, qr_index to);
 void raft_log_truncate(struct raft_group *group, qr_index to, struct raft_effects *effects);
 void raft_log_durable(struct raft_group *group, const struct raft_position *position,
@@ -113,8 +106,6 @@ QR_MUST_USE bool raft_progress_heard(struct raft_group *group, struct raft_progr
 				     const struct raft_message *reply);
 void raft_progress_forget(struct raft_group *group, struct raft_progress *progress);
 bool raft_progress_quorum_heard(const struct raft_group *group);
-qr_index raft_progress_window_end(const struct raft_group *group,
-				  const struct raft_progress *progress);
 QR_MUST_USE bool raft_progress_matched(struct raft_group *group, struct raft_progress *progress,
 				       qr_index durable, qr_index matched);
 QR_MUST_USE bool raft_progress_refused(const struct raft_group *group,

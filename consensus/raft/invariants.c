@@ -19,7 +19,6 @@ static void check_log(const struct raft_group *group)
 		  raft_term_at(group, group->durable.index) == 0);
 	QR_ASSERT(group->last == 0 || raft_term_at(group, group->last) > 0);
 	QR_ASSERT(raft_term_at(group, group->last) <= group->state.term);
-	QR_ASSERT(group->sizes_base <= group->last);
 	QR_ASSERT(group->write_since_ns <= group->now_ns);
 }
 
@@ -82,8 +81,6 @@ static void check_progress(const struct raft_group *group, const struct raft_pro
 	QR_ASSERT(progress->next <= group->last + 1);
 	QR_ASSERT(progress->round <= group->round);
 	QR_ASSERT(progress->heard_ns <= group->now_ns);
-	if (progress->state == RAFT_REPLICATE)
-		QR_ASSERT(progress->next - 1 - progress->match <= RAFT_WINDOW_ENTRIES_MAX);
 }
 
 static void check_leader(const struct raft_group *group)

@@ -19,8 +19,7 @@
  */
 #include "consensus/raft/internal.h"
 
-void raft_log_append(struct raft_group *group, qr_term term, uint32_t blocks,
-		     struct raft_effects *effects)
+void raft_log_append(struct raft_group *group, qr_term term, struct raft_effects *effects)
 {
 	qr_index index = group->last + 1;
 
@@ -28,7 +27,6 @@ void raft_log_append(struct raft_group *group, qr_term term, uint32_t blocks,
 	QR_ASSERT(term <= group->state.term);
 	if (group->durable.index == group->last)
 		group->write_since_ns = group->now_ns;
-	raft_sizes_append(group, index, blocks);
 	raft_terms_append(group, index, term);
 	group->last = index;
 	if (!effects->appended) {
@@ -51,7 +49,6 @@ void raft_log_truncate(struct raft_group *group, qr_index to, struct raft_effect
 	QR_ASSERT(raft_log_can_truncate(group, to));
 	QR_ASSERT(to >= group->matched);
 	QR_ASSERT(!effects->appended);
-	raft_sizes_truncate(group, to);
 	raft_terms_truncate(group, to);
 	raft_membership_truncate(group, to);
 	group->last = to;

@@ -15,7 +15,6 @@ qr_raft_sources = files(
   'recall.c',
   'replicate.c',
   'role.c',
-  'sizes.c',
   'terms.c',
   'tick.c',
   'transfer.c',

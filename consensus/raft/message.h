@@ -26,7 +26,6 @@ struct raft_entry {
 	qr_index index;
 	qr_term term;
 	enum raft_entry_kind kind;
-	uint32_t blocks; /* its size in the log, for the flow window */
 	const struct raft_configuration *configuration; /* CONFIGURATION: borrowed; else NULL */
 };
 
@@ -134,7 +133,7 @@ struct raft_message {
 enum raft_event_kind {
 	RAFT_EVENT_TICK,    /* time passed: at least every heartbeat interval / 2 */
 	RAFT_EVENT_MESSAGE, /* `message` from a peer; bounds already checked by wire */
-	RAFT_EVENT_PROPOSE, /* leader: the entry at last+1 has been laid out; kind and blocks */
+	RAFT_EVENT_PROPOSE, /* leader: the entry at last+1 has been laid out */
 	/*
 	 * `position`: all entries up to it are on stable media. Counts only if its generation is
 	 * the group's and its term is that of the entry there: after a truncation the caller
@@ -157,7 +156,6 @@ struct raft_event {
 		const struct raft_message *message;
 		struct {
 			enum raft_entry_kind kind;
-			uint32_t blocks;
 			const struct raft_configuration *configuration; /* CONFIGURATION only */
 		} propose;
 		struct raft_position position;

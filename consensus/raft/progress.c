@@ -4,8 +4,7 @@
  *
  * Invariants: match < next <= last + 1, and match only rises while the leader leads, unless its
  * follower loses all that it had (recall.c). `match` counts durable entries only. In REPLICATE the
- * entries between match and next are in flight, and the window bounds them in number and in blocks;
- * one entry larger than the window goes alone, so that nothing is ever too large to be sent.
+ * entries between match and next were handed to the transport, which decides how fast they go.
  */
 #include "consensus/raft/internal.h"
 
@@ -119,34 +118,6 @@ bool raft_progress_quorum_heard(const struct raft_group *group)
 			heard |= qr_nodes_of(progress->node);
 	}
 	return raft_configuration_has_quorum(&group->configuration, heard);
-}
-
-/* The last entry that may be in flight to this follower; below `next` when the window is full. */
-qr_index raft_progress_window_end(const struct raft_group *group,
-				  const struct raft_progress *progress)
-{
-	const struct raft_parameters *parameters = &group->parameters;
-	qr_index low = progress->next - 1; /* fits, or is in flight already */
-	qr_index high = raft_min(group->last, progress->match + parameters->window_entries);
-
-	QR_ASSERT(progress->match < progress->next);
-	if (high <= low)
-		return low;
-	if (raft_sizes_between(group, progress->match, high) <= parameters->window_blocks)
-		return high;
-	while (low + 1 < high) {
-		qr_index middle = low + (high - low) / 2;
-
-		if (raft_sizes_between(group, progress->match, middle) <=
-		    parameters->window_blocks) {
-			low = middle;
-		} else {
-			high = middle;
-		}
-	}
-	if (low == progress->match)
-		return low + 1;
-	return low;
 }
 
 void raft_set_floor(struct raft_group *group, qr_index index, qr_term term)

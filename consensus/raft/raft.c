@@ -2,7 +2,7 @@
  * The group as a whole: its start, the step function, and the rules that hold for every message
  * before its kind is looked at.
  *
- *   role.c         hard state and roles              terms.c, sizes.c   what is known of entries
+ *   role.c         hard state and roles              terms.c            the terms of entries
  *   vote.c         PreVote, elections                log.c              the own log, durability
  *   replicate.c    AppendEntries, the leader         progress.c         its view of a follower
  *   accept.c       AppendEntries, the follower       commit.c           what is decided
@@ -27,9 +27,6 @@ static void check_parameters(const struct raft_parameters *parameters)
 	QR_ASSERT(parameters->heartbeat_interval_ns <= parameters->election_timeout_ns / 3);
 	QR_ASSERT(parameters->election_timeout_ns < (qr_ns)1 << 40);
 	QR_ASSERT(parameters->priority <= 100);
-	QR_ASSERT(parameters->window_entries >= 1);
-	QR_ASSERT(parameters->window_entries <= RAFT_WINDOW_ENTRIES_MAX);
-	QR_ASSERT(parameters->window_blocks >= 1);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): runs and their count are one argument in two */
@@ -58,7 +55,6 @@ void raft_init(struct raft_group *group, const struct raft_parameters *parameter
 	group->commit = recovered->commit;
 	group->matched = recovered->commit;
 	raft_terms_init(group, runs, run_count);
-	raft_sizes_init(group);
 	group->durable.index = group->last;
 	group->durable.term = raft_term_at(group, group->last);
 	group->durable.generation = group->generation;

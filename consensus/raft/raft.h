@@ -21,18 +21,13 @@
 #include "consensus/raft/configuration.h"
 #include "consensus/raft/message.h"
 
-#define RAFT_TERM_RUNS_MAX 1024	     /* elections that left entries and that term_at can answer */
-#define RAFT_WINDOW_ENTRIES_MAX 4096 /* raft_parameters.window_entries can be this at most */
-#define RAFT_ENTRY_BLOCKS_MAX (1u << 18) /* one entry, in blocks */
-#define RAFT_SIZES_MAX 8192		 /* newest entries whose sizes are remembered */
+#define RAFT_TERM_RUNS_MAX 1024 /* elections that left entries and that term_at can answer */
 
 struct raft_parameters {
 	qr_node self;
 	qr_ns election_timeout_ns; /* a follower waits 1..2 times this, and its priority's share */
 	qr_ns heartbeat_interval_ns; /* at most a third of the election timeout */
 	uint8_t priority;	     /* 0..100: lower waits longer, by up to one election timeout */
-	uint32_t window_entries;     /* in flight to one follower, 1..RAFT_WINDOW_ENTRIES_MAX */
-	uint32_t window_blocks;	     /* in flight to one follower; one larger entry may go alone */
 	/* Whom a replica that has nothing asks whether it ever had anything, before it takes part
 	 * (found.c): all others that host the group. None: it is known to be new. */
 	qr_nodes witnesses;
@@ -161,10 +156,6 @@ struct raft_group {
 	uint32_t run_head;
 	uint32_t run_count;
 	struct raft_term_run runs[RAFT_TERM_RUNS_MAX];
-
-	/* Cumulative blocks up to and including an entry, modulo 2^32, for the flow window. */
-	qr_index sizes_base; /* entries up to here count as one block each */
-	uint32_t sizes[RAFT_SIZES_MAX];
 };
 
 /**

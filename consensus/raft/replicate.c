@@ -4,9 +4,10 @@
  * A follower is first probed: empty APPENDs look for the place where the logs meet. Then ranges of
  * entries are named to the transport as soon as they exist, one message each, and `next` moves on
  * at once (pipelining, thesis §10.2.1: the own write and the sends go out together). The transport
- * delivers a range and fills its holes; nothing is sent twice from here. Only a refusal leads back
- * to probing: the follower restarted, or had another leader in between. A pipe that stands still
- * for an election timeout is asked by one empty APPEND whether it still holds what it was sent.
+ * delivers a range, at the pace that the follower allows, and fills its holes; nothing is sent
+ * twice from here. Only a refusal leads back to probing: the follower restarted, or had another
+ * leader in between. A pipe that stands still for an election timeout is asked by one empty APPEND
+ * whether it still holds what it was sent.
  *
  * A follower that lacks what the log does not have any more is probed with SNAPSHOT instead, which
  * says where the log begins (Raft §7). It fetches the state from there by itself, and answers like
@@ -65,17 +66,12 @@ static void probe(const struct raft_group *group, struct raft_progress *progress
 static void send_next(const struct raft_group *group, struct raft_progress *progress,
 		      struct raft_effects *effects)
 {
-	qr_index last;
-
 	if (progress->state == RAFT_PROBE || progress->next > group->last)
-		return;
-	last = raft_progress_window_end(group, progress);
-	if (last < progress->next)
 		return;
 	if (progress->next == progress->match + 1)
 		progress->moved_ns = group->now_ns;
-	send_range(group, progress->node, progress->next - 1, last, effects);
-	progress->next = last + 1;
+	send_range(group, progress->node, progress->next - 1, group->last, effects);
+	progress->next = group->last + 1;
 }
 
 /*
@@ -104,7 +100,7 @@ void raft_replicate_propose(struct raft_group *group, const struct raft_event *e
 	QR_ASSERT(noop || raft_can_propose(group));
 	QR_ASSERT(event->propose.kind != RAFT_ENTRY_CONFIGURATION || raft_can_change(group));
 	QR_ASSERT(noop == (group->last + 1 == group->term_start));
-	raft_log_append(group, group->state.term, event->propose.blocks, effects);
+	raft_log_append(group, group->state.term, effects);
 	group->matched = group->last;
 	if (event->propose.kind == RAFT_ENTRY_CONFIGURATION)
 		raft_membership_append(group, event->propose.configuration, effects);

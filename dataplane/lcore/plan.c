@@ -12,7 +12,6 @@
 
 #include <string.h>
 
-#define INFLIGHT_ENTRIES 256u
 #define INFLIGHT_BYTES (4u << 20)
 #define READERS_FOR_CLIENTS 4u
 #define REMOTE_MTU 1500u /* between clients and nodes: not fragmented on the way */
@@ -309,6 +308,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 {
 	const struct dp_config *from = plan->config;
 	uint32_t expected = dp_plan_expected(plan, node, core);
+	uint32_t two_entries_bytes = 2 * (from->entry_max_bytes + from->record_max_bytes);
 
 	*ret_config = (struct dp_core_config){
 		.cluster = wire_cluster_id(from->cluster),
@@ -335,8 +335,8 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		.scrub_bytes_per_second = from->scrub_bytes,
 		.scrub_pause_ns = DP_SCRUB_PAUSE_NS,
 		.retention_hold_ns = DP_RETENTION_HOLD_NS,
-		.inflight_entries = INFLIGHT_ENTRIES,
-		.inflight_bytes = INFLIGHT_BYTES,
+		.inflight_bytes =
+			two_entries_bytes > INFLIGHT_BYTES ? two_entries_bytes : INFLIGHT_BYTES,
 		.client_ports = 1u << DP_HOST_PORT_NUMBER,
 		.windows = expected < from->windows ? expected : from->windows,
 		.places = expected > DP_PLACES_MAX ? expected : DP_PLACES_MAX,

@@ -134,9 +134,7 @@ static void propose(struct dp_core *core, struct dp_group *group,
 	struct dp_times *times = &group->times[entry.index % DP_TIMES];
 	struct raft_event event = {
 		.kind = RAFT_EVENT_PROPOSE,
-		.propose = {.kind = entry.kind,
-			    .blocks = entry.blocks,
-			    .configuration = configuration},
+		.propose = {.kind = entry.kind, .configuration = configuration},
 	};
 
 	QR_ASSERT(entry.index == group->raft.last + 1);

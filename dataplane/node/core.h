@@ -107,7 +107,8 @@ struct dp_core_config {
 	uint32_t entry_max_bytes; /* an entry closes at this; one record more may go in */
 	uint32_t record_max_bytes;
 	uint32_t sessions_max; /* per group */
-	uint32_t inflight_entries;
+	/* Of log that a leader may have on its way here. An entry that ends further away waits
+	 * for a timeout: best twice the largest one, since as much may be skipped before it. */
 	uint32_t inflight_bytes;
 	uint64_t fill_bytes_per_second;	 /* to followers that lag behind the window; 0: no bound */
 	uint32_t scrub_bytes_per_second; /* of all groups together; 0: nothing is scrubbed */

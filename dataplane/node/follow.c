@@ -151,10 +151,7 @@ static bool take_entry(struct dp_core *core, struct dp_group *group,
 		       const struct wire_fragment *fragment, qr_term prev_term,
 		       const struct store_entry *entry)
 {
-	struct raft_entry light = {.index = entry->index,
-				   .term = entry->term,
-				   .kind = entry->kind,
-				   .blocks = entry->blocks};
+	struct raft_entry light = {.index = entry->index, .term = entry->term, .kind = entry->kind};
 	struct dp_times *times = &group->times[entry->index % DP_TIMES];
 	struct raft_configuration configuration;
 	struct wire_fragment heard = *fragment;
@@ -249,10 +246,8 @@ static bool follow_sender(struct dp_core *core, struct dp_group *group, qr_node 
 static bool has_entry(struct dp_core *core, struct dp_group *group,
 		      const struct wire_fragment *fragment)
 {
-	struct raft_entry known = {.index = fragment->index,
-				   .term = fragment->entry_term,
-				   .kind = RAFT_ENTRY_DATA,
-				   .blocks = qr_blocks_for(fragment->entry_bytes)};
+	struct raft_entry known = {
+		.index = fragment->index, .term = fragment->entry_term, .kind = RAFT_ENTRY_DATA};
 
 	if (fragment->index > group->raft.last)
 		return false;
@@ -334,13 +329,28 @@ void dp_follow_probed(struct dp_group *group, qr_node from)
 	group->ack_now = true;
 }
 
-/** Of what the leader may send by now it knows less than half: it may wait for that. */
-static bool credit_grew(const struct dp_group *group)
+/**
+ * Up to where the leader may send: what the window has room for, and no more at once than rings and
+ * sockets hold. An entry beyond that is let through once the stream's timer has sent a piece of it.
+ */
+static qr_block credit_of(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_block tail = store_log_tail(group->log);
+	qr_block credit = store_log_tail(group->log) + qr_blocks_for(core->config.inflight_bytes);
+	qr_block next_end = dp_assembly_next_end(group->assembly);
 	qr_block limit = store_log_limit(group->log);
 
-	return limit > tail && group->acked_credit < tail + (limit - tail) / 2;
+	if (credit < next_end)
+		credit = next_end;
+	return credit < limit ? credit : limit;
+}
+
+/** Of what the leader may send by now it knows less than half: it may wait for that. */
+static bool credit_grew(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_block tail = store_log_tail(group->log);
+	qr_block credit = credit_of(core, group);
+
+	return credit > tail && group->acked_credit < tail + (credit - tail) / 2;
 }
 
 void dp_follow_ask(struct dp_group *group)
@@ -355,7 +365,7 @@ bool dp_follow_ack_is_due(const struct dp_core *core, const struct dp_group *gro
 	if (group->phase != DP_PHASE_RUNNING || group->raft.role == RAFT_LEADER)
 		return false;
 	if (!group->ack_due)
-		return credit_grew(group);
+		return credit_grew(core, group);
 	return group->ack_now || core->now_ns >= group->ack_at_ns ||
 	       store_log_durable(group->log).index != group->acked_index;
 }
@@ -365,11 +375,10 @@ void dp_follow_put_ack(struct dp_core *core, struct dp_group *group, struct qr_w
 	struct wire_ack ack = {
 		.term = group->raft.state.term,
 		.received = group->raft.matched,
-		.credit = store_log_limit(group->log),
+		.credit = credit_of(core, group),
 		.echo_ns = group->echo_ns,
 	};
 
-	(void)core;
 	/* What the log holds beyond the match may yet turn out to be another leader's. */
 	if (group->stream_term == group->raft.state.term && group->raft.matched == group->raft.last)
 		dp_assembly_report(group->assembly, &ack);

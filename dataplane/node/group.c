@@ -412,8 +412,6 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 		.election_timeout_ns = own->election_timeout_ns,
 		.heartbeat_interval_ns = own->heartbeat_interval_ns,
 		.priority = group->config.priority,
-		.window_entries = own->inflight_entries,
-		.window_blocks = qr_blocks_for(own->inflight_bytes),
 		.witnesses = own->unproven && (core->published == NULL || !core->published->proven)
 				     ? group->config.replicas & ~qr_nodes_of(own->node)
 				     : 0,

@@ -27,10 +27,13 @@
 #include "dataplane/transport/stream.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/transport/assembly.h"
 
 /* An echo older than this is not a round trip but a mistake of the follower. */
 #define RTT_SANE_MAX_NS ((qr_ns)60 * 1000 * 1000 * 1000)
 
+_Static_assert(DP_STREAM_ENTRIES <= DP_ASSEMBLY_ENTRIES,
+	       "a follower keeps all that is behind a hole");
 _Static_assert(DP_STREAM_BACKOFF_MAX < 16, "the backed-off timeout stays far from overflow");
 
 static bool is_before(struct dp_stream_position a, struct dp_stream_position b)
@@ -322,7 +325,9 @@ enum qr_error dp_stream_next(struct dp_stream *stream, qr_ns now_ns,
 		return QR_OK;
 
 	again = is_before(stream->cursor, stream->high);
-	if (stream->cursor.index > stream->end || (again && stream->again_left == 0))
+	if (stream->cursor.index > stream->end ||
+	    stream->cursor.index - stream->received > DP_STREAM_ENTRIES ||
+	    (again && stream->again_left == 0))
 		return QR_AGAIN;
 	*ret_want = (struct dp_stream_want){
 		.index = stream->cursor.index,

@@ -4,8 +4,9 @@
  *
  * Consensus says which entries go (a range that only grows until it is reset); the stream says
  * which bytes go next: first what the follower reported missing, then what timed out, then new
- * bytes, never beyond the follower's credit. It holds no bytes: the node looks them up in the log
- * window or, for a follower that lags, reads them from the segments.
+ * bytes, never beyond the follower's credit and DP_STREAM_ENTRIES. That is all the flow control
+ * there is. It holds no bytes: the node looks them up in the log window or, for a follower that
+ * lags, reads them from the segments.
  *
  * Received is not durable: consensus counts only what the follower's APPEND_REPLY says.
  *
@@ -18,6 +19,7 @@
 #include "consensus/wire/wire.h"
 
 #define DP_STREAM_HOLES_MAX WIRE_MISSING_MAX
+#define DP_STREAM_ENTRIES 256	/* on their way at a time: a ring has as many slots at least */
 #define DP_STREAM_BURST 64	/* fragments sent again before an ACK must show that it helped */
 #define DP_STREAM_BACKOFF_MAX 6 /* the timeout doubles this often at most */
 

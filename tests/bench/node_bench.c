@@ -221,7 +221,6 @@ static void create_node(struct bench *bench, uint32_t number)
 		.entry_max_bytes = 1 << 20,
 		.record_max_bytes = 1 << 20,
 		.sessions_max = 16,
-		.inflight_entries = 256,
 		.inflight_bytes = 4 << 20,
 		.readers = 3,
 		.entrances = {{.datagram_max = bench->datagram_bytes}},

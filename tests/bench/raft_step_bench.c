@@ -58,8 +58,7 @@ static void receive(struct bench *bench, enum raft_message_kind kind, qr_node fr
 
 static void propose(struct bench *bench, enum raft_entry_kind kind)
 {
-	step(bench, (struct raft_event){.kind = RAFT_EVENT_PROPOSE,
-					.propose = {.kind = kind, .blocks = 2}});
+	step(bench, (struct raft_event){.kind = RAFT_EVENT_PROPOSE, .propose = {.kind = kind}});
 }
 
 static void durable_everywhere(struct bench *bench, qr_index index)
@@ -81,8 +80,6 @@ static void lead(struct bench *bench, qr_index length)
 		.election_timeout_ns = 150000000,
 		.heartbeat_interval_ns = 15000000,
 		.priority = 100,
-		.window_entries = 256,
-		.window_blocks = 1024,
 	};
 	const struct raft_recovered recovered = {
 		.membership.configuration.voters = qr_nodes_of(1) | qr_nodes_of(2) | qr_nodes_of(3),

@@ -98,7 +98,6 @@ static struct dp_core_config config_of(struct cluster *cluster, qr_node node)
 		.entry_max_bytes = round->stride_blocks * QR_BLOCK_BYTES / 4,
 		.record_max_bytes = round->stride_blocks * QR_BLOCK_BYTES / 4,
 		.sessions_max = CLUSTER_SESSIONS_MAX,
-		.inflight_entries = 64,
 		.inflight_bytes = 1 << 20,
 		.readers = TAPE_NODES + 2,
 		.entrances = {{.datagram_max = CLUSTER_DATAGRAM_MAX}},

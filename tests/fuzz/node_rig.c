@@ -58,7 +58,6 @@ static void configure(struct rig *rig)
 		.entry_max_bytes = RIG_ENTRY_MAX,
 		.record_max_bytes = RIG_RECORD_MAX,
 		.sessions_max = RIG_SESSIONS,
-		.inflight_entries = 8,
 		.inflight_bytes = 6 * QR_BLOCK_BYTES,
 		.readers = 4,
 		.entrances = {{.datagram_max = RIG_TX_BYTES}},

@@ -92,7 +92,7 @@ static void copy_before(void)
 {
 	const struct raft_group *group = &life.group;
 
-	/* The sizes are not looked at; and of the runs seldom more than a few are in use. */
+	/* Of the runs seldom more than a few are in use. */
 	memcpy(&life.before, group, offsetof(struct raft_group, runs));
 	if (group->run_head == 0) {
 		memcpy(life.before.runs, group->runs, group->run_count * sizeof(group->runs[0]));
@@ -121,9 +121,7 @@ static void propose_configuration(const struct raft_configuration *configuration
 {
 	step_once((struct raft_event){
 		.kind = RAFT_EVENT_PROPOSE,
-		.propose = {.kind = RAFT_ENTRY_CONFIGURATION,
-			    .blocks = 1,
-			    .configuration = configuration},
+		.propose = {.kind = RAFT_ENTRY_CONFIGURATION, .configuration = configuration},
 	});
 }
 
@@ -139,7 +137,7 @@ static void step(struct raft_event event)
 	step_once(event);
 	if (life.effects.wants_noop) {
 		step_once((struct raft_event){.kind = RAFT_EVENT_PROPOSE,
-					      .propose = {.kind = RAFT_ENTRY_NOOP, .blocks = 1}});
+					      .propose = {.kind = RAFT_ENTRY_NOOP}});
 	}
 	if (life.effects.wants_leave && !life.lingers)
 		leave_joint();
@@ -222,9 +220,8 @@ static void step_propose(const uint8_t *bytes)
 	if (!raft_can_propose(&life.group))
 		return;
 	for (unsigned i = bytes[2] % 16 + 1u; i > 0 && oracle_has_room(&life.oracle); i--) {
-		step((struct raft_event){
-			.kind = RAFT_EVENT_PROPOSE,
-			.propose = {.kind = RAFT_ENTRY_DATA, .blocks = 1u + bytes[1]}});
+		step((struct raft_event){.kind = RAFT_EVENT_PROPOSE,
+					 .propose = {.kind = RAFT_ENTRY_DATA}});
 	}
 }
 
@@ -287,7 +284,6 @@ static void fill_entries(struct raft_message *message, const uint8_t *bytes)
 			.index = message->index + 1 + i + (bytes[9] == 255),
 			.term = bytes[9] == 254 && i == 1 ? term - 2 : term,
 			.kind = RAFT_ENTRY_DATA,
-			.blocks = bytes[9] == 253 ? 0 : 1u + bytes[8],
 		};
 	}
 	fill_configurations(count, bytes);
@@ -503,8 +499,6 @@ static void begin(const uint8_t circumstances[CIRCUMSTANCES_BYTES])
 		.election_timeout_ns = 100u << 20,
 		.heartbeat_interval_ns = 10u << 20,
 		.priority = (uint8_t)(circumstances[3] % 101),
-		.window_entries = 1u + circumstances[2] % 16,
-		.window_blocks = 1u + circumstances[2] / 16 * 16,
 	};
 	life.now_ns = 1;
 	life.context = 0;

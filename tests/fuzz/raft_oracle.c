@@ -47,7 +47,6 @@ void oracle_init(struct oracle *oracle, const struct raft_configuration *configu
 void oracle_add(struct oracle *oracle, qr_term term, const struct raft_configuration *configuration)
 {
 	oracle->terms[++oracle->last] = term;
-	oracle->blocks[oracle->last] = 1;
 	oracle->durable = oracle->last;
 	if (configuration != NULL)
 		members_append(&oracle->members, oracle->last, configuration);
@@ -70,8 +69,6 @@ void oracle_crash(struct oracle *oracle, qr_index last, uint64_t generation,
 	/* The store writes no entry before the hard state that it needs. */
 	while (last > oracle->durable && oracle->terms[last] > state->term)
 		last--;
-	for (qr_index index = 1; index <= last; index++)
-		oracle->blocks[index] = 1;
 	members_crash(&oracle->members, last);
 	oracle->last = last;
 	oracle->durable = last;
@@ -281,7 +278,6 @@ static void append_proposal(struct oracle *oracle, const struct raft_event *even
 	qr_index index = ++oracle->last;
 
 	oracle->terms[index] = after->state.term;
-	oracle->blocks[index] = event->propose.blocks;
 	if (event->propose.kind != RAFT_ENTRY_CONFIGURATION)
 		return;
 	QR_ASSERT(force->index <= after->commit);
@@ -306,7 +302,6 @@ static void append(struct oracle *oracle, const struct raft_event *event,
 	QR_ASSERT(index > message->index && index <= message->last);
 	entry = &message->entries[index - message->index - 1];
 	oracle->terms[index] = entry->term;
-	oracle->blocks[index] = entry->blocks;
 	if (entry->kind == RAFT_ENTRY_CONFIGURATION) {
 		QR_ASSERT(entry->configuration != NULL && members_are_valid(entry->configuration));
 		members_append(&oracle->members, index, entry->configuration);
@@ -596,19 +591,6 @@ static void judge_reads(struct oracle *oracle, const struct raft_group *after,
 
 /* ---- messages ---- */
 
-/** What is in flight fits the window; one entry that does not goes alone. */
-static void judge_window(const struct oracle *oracle, const struct raft_group *after,
-			 const struct raft_message *message)
-{
-	qr_index match = oracle->acked[message->to];
-	uint64_t blocks = 0;
-
-	QR_ASSERT(message->last - match <= after->parameters.window_entries);
-	for (qr_index index = match + 1; index <= message->last; index++)
-		blocks += oracle->blocks[index];
-	QR_ASSERT(blocks <= after->parameters.window_blocks || message->last == match + 1);
-}
-
 static void judge_replication(const struct oracle *oracle, const struct raft_group *after,
 			      const struct raft_message *message)
 {
@@ -623,8 +605,7 @@ static void judge_replication(const struct oracle *oracle, const struct raft_gro
 		QR_ASSERT(message->index <= message->last && message->last <= oracle->last);
 		QR_ASSERT(message->log_term == raft_term_at(after, message->index));
 		QR_ASSERT(message->commit <= after->commit);
-		if (message->last != message->index)
-			judge_window(oracle, after, message);
+		QR_ASSERT(message->last == message->index || message->last == oracle->last);
 	} else if (message->kind == RAFT_MESSAGE_HEARTBEAT) {
 		QR_ASSERT(message->commit <= after->commit);
 		QR_ASSERT(message->commit <= oracle->acked[message->to]);

@@ -47,7 +47,6 @@ struct oracle {
 	uint64_t state_durable;
 	struct oracle_state states[ORACLE_STATES_MAX]; /* by generation */
 	qr_term terms[ORACLE_LOG_MAX + 1];	       /* by index */
-	uint32_t blocks[ORACLE_LOG_MAX + 1];	       /* by index; 1 for what a life began with */
 
 	/* over all lives */
 	uint32_t term_count;
@@ -80,7 +79,7 @@ bool oracle_has_room(const struct oracle *oracle);
 
 /**
  * Judge a step that was made.
- * @param before  the group as it was; `sizes` is not read.
+ * @param before  the group as it was.
  */
 void oracle_judge(struct oracle *oracle, const struct raft_group *before,
 		  const struct raft_event *event, const struct raft_group *after,

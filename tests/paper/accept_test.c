@@ -222,7 +222,7 @@ static void f3_a_second_leader_of_a_term_is_ignored_and_counted(void **state)
 
 static void malformed_appends_are_ignored_and_counted(void **state)
 {
-	static struct raft_entry entry = {.index = 3, .term = 4, .blocks = 1};
+	static struct raft_entry entry = {.index = 3, .term = 4};
 	struct raft_message good = {
 		.kind = RAFT_MESSAGE_APPEND,
 		.from = 2,
@@ -247,7 +247,7 @@ static void malformed_appends_are_ignored_and_counted(void **state)
 	bad[2].log_term = 5;
 	entries[3].index = 4;
 	entries[4].term = 5;
-	entries[5].blocks = 0;
+	entries[5].kind = RAFT_ENTRY_CONFIGURATION; /* and has none */
 	bad[6].next_term = 9;
 	for (unsigned i = 0; i < 7; i++) {
 		rig_receive(&rig, bad[i]);

@@ -63,7 +63,7 @@ static void t10_2_1_the_leader_counts_itself_only_when_durable(void **state)
 {
 	(void)state;
 	lead(3);
-	rig_propose(&rig, 1);
+	rig_propose(&rig);
 	rig_acknowledge(&rig, 2, 5);
 	assert_int_equal(rig.group.commit, 0);
 	rig_durable(&rig, 4);
@@ -149,7 +149,7 @@ static void t4_3_a_joint_configuration_commits_on_both_majorities(void **state)
 	}
 	rig_step(&rig, (struct raft_event){
 			       .kind = RAFT_EVENT_PROPOSE,
-			       .propose = {.kind = RAFT_ENTRY_NOOP, .blocks = 1},
+			       .propose = {.kind = RAFT_ENTRY_NOOP},
 		       });
 	rig_durable(&rig, 4);
 	rig_acknowledge(&rig, 2, 4);
@@ -186,8 +186,11 @@ static void replicate_up_to(struct cluster *cluster, qr_node leader, qr_nodes no
 		cluster_tick(cluster, leader);
 		while (cluster->packet_count > 0) {
 			const struct raft_message *message = &cluster->packets[0].message;
+			/* The entry that would arrive first, or the one that a probe asks for. */
+			qr_index first = message->index + (message->last > message->index);
 
-			if (message->last > last || !qr_nodes_has(nodes, message->from) ||
+			if ((message->kind == RAFT_MESSAGE_APPEND && first > last) ||
+			    !qr_nodes_has(nodes, message->from) ||
 			    !qr_nodes_has(nodes, message->to)) {
 				cluster_drop_one(cluster, 0);
 			} else {
@@ -199,7 +202,7 @@ static void replicate_up_to(struct cluster *cluster, qr_node leader, qr_nodes no
 
 /*
  * Figure 8: "a time sequence showing why a leader cannot determine commitment using log entries
- * from older terms". S1 is node 1, S5 is node 5; every leader's no-op stands for its entry. Windows
+ * from older terms". S1 is node 1, S5 is node 5; every leader's no-op stands for its entry. Pieces
  * of one entry let the old entry travel without the no-op behind it.
  */
 static void f8_an_entry_of_an_older_term_on_a_majority_can_still_be_overwritten(void **state)
@@ -209,7 +212,7 @@ static void f8_an_entry_of_an_older_term_on_a_majority_can_still_be_overwritten(
 	struct raft_group *s5 = cluster_group(cluster, 5);
 
 	(void)state;
-	cluster->parameters.window_entries = 1;
+	cluster->piece_entries = 1;
 	cluster_elect(cluster, 1);
 	cluster_live_for(cluster, CLUSTER_ELECTION_NS);
 	assert_int_equal(s1->commit, 1);

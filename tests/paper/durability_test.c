@@ -274,7 +274,7 @@ static void hashicorp_503_a_slow_disk_that_moves_keeps_the_leader(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
 	for (unsigned i = 0; i < 40; i++)
-		rig_propose(&rig, 1);
+		rig_propose(&rig);
 	for (qr_index index = 3; index < 40; index++) {
 		rig_tick_after(&rig, RIG_ELECTION_NS / 2);
 		rig_acknowledge(&rig, 2, 2);

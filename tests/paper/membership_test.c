@@ -12,7 +12,7 @@ static void propose(struct raft_configuration configuration)
 	assert_true(raft_can_change(&rig.group));
 	rig_step(&rig, (struct raft_event){
 			       .kind = RAFT_EVENT_PROPOSE,
-			       .propose = {RAFT_ENTRY_CONFIGURATION, 1, &configuration},
+			       .propose = {RAFT_ENTRY_CONFIGURATION, &configuration},
 		       });
 }
 
@@ -67,7 +67,6 @@ static void append(qr_node from, qr_term term, qr_index prev, qr_term prev_term,
 		.index = prev + 1,
 		.term = term,
 		.kind = RAFT_ENTRY_CONFIGURATION,
-		.blocks = 1,
 		.configuration = configuration,
 	};
 	rig_receive(&rig, (struct raft_message){
@@ -405,7 +404,7 @@ static void t4_2_2_a_leader_that_removes_itself_does_not_count_itself(void **sta
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
 	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 2);
 	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 0);
-	rig_propose(&rig, 1);
+	rig_propose(&rig);
 	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND, 3)->last, 7);
 	rig_acknowledge(&rig, 3, 6);
 	assert_int_equal(rig.group.commit, 6);

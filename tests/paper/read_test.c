@@ -95,7 +95,7 @@ static void t6_4_a_read_is_answered_at_the_index_of_its_arrival(void **state)
 	(void)state;
 	lead(3);
 	ask(7);
-	rig_propose(&rig, 1);
+	rig_propose(&rig);
 	rig_durable(&rig, 5);
 	rig_acknowledge(&rig, 3, 5);
 	assert_int_equal(rig.group.commit, 5);

@@ -138,7 +138,7 @@ static void what_it_helped_to_decide_before_is_waited_for(void **state)
 	cluster_live_for(cluster, CLUSTER_ELECTION_NS / 4);
 	assert_int_equal(leader->commit, decided); /* 1 and 3 have it */
 	lose_disk(cluster, 3);
-	leader->parameters.window_entries = 1;
+	cluster->piece_entries = 1;
 	fill_unasked(cluster, decided - 1);
 	assert_int_equal(cluster_group(cluster, 3)->commit, decided - 1);
 	cluster_drop_all(cluster);
@@ -190,7 +190,7 @@ static void it_waits_until_it_knows_whom_to_ask(void **state)
 	assert_true(cluster_change(cluster, 1, cluster->configuration.voters | qr_nodes_of(4), 0));
 	cluster_live_for(cluster, CLUSTER_ELECTION_NS / 4);
 	lose_disk(cluster, 4);
-	cluster_group(cluster, 1)->parameters.window_entries = 1;
+	cluster->piece_entries = 1;
 	for (unsigned bound = 0; cluster_group(cluster, 4)->last < change; bound++) {
 		assert_true(bound < 10000);
 		assert_false(counts(cluster, 4));
@@ -246,7 +246,7 @@ static void what_it_decided_as_a_later_voter_is_not_undone(void **state)
 	cluster_isolate(cluster, 5);
 	cluster->cut[1][4] = false;
 	cluster->cut[4][1] = false;
-	cluster_group(cluster, 1)->parameters.window_entries = 1;
+	cluster->piece_entries = 1;
 	cluster_tick(cluster, 1);
 	for (unsigned i = 0; i < 1000 && !counts(cluster, 4); i++) {
 		if (cluster->packet_count == 0) {
@@ -295,7 +295,6 @@ static void be_filled_amid_a_change(qr_index last)
 			.index = index,
 			.term = 4,
 			.kind = RAFT_ENTRY_NOOP,
-			.blocks = 1,
 		};
 	}
 	rig.entries[1].kind = RAFT_ENTRY_CONFIGURATION;

@@ -65,7 +65,7 @@ static void s5_3_a_command_is_appended_and_sent(void **state)
 {
 	(void)state;
 	lead_with_a_follower();
-	rig_propose(&rig, 3);
+	rig_propose(&rig);
 	assert_int_equal(rig.effects.write_first, 5);
 	assert_int_equal(append_to(2)->index, 4);
 	assert_int_equal(append_to(2)->log_term, 5);
@@ -81,7 +81,7 @@ static void t10_2_1_sends_do_not_wait_for_the_own_disk_nor_for_answers(void **st
 	(void)state;
 	lead_with_a_follower();
 	for (qr_index index = 5; index < 15; index++) {
-		rig_propose(&rig, 1);
+		rig_propose(&rig);
 		assert_int_equal(append_to(2)->index, index - 1);
 		assert_int_equal(append_to(2)->last, index);
 	}
@@ -217,7 +217,7 @@ static void s5_3_a_lost_probe_is_repeated_but_not_hurried(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "114");
 	rig_lead(&rig);
-	rig_propose(&rig, 1);
+	rig_propose(&rig);
 	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND), 0);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS / 2);
 	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND), 0);
@@ -245,54 +245,24 @@ static void a_probe_need_not_wait_for_the_followers_disk(void **state)
 	assert_int_equal(append_to(2)->last, 4);
 }
 
-static void a_window_bounds_the_entries_in_flight(void **state)
+/* How much of it is on its way at a time is the transport's business. */
+static void entries_are_named_however_many_are_unacknowledged(void **state)
 {
 	(void)state;
 	lead_with_a_follower();
-	for (unsigned i = 0; i < 100; i++)
-		rig_propose(&rig, 1);
-	assert_int_equal(raft_progress_of(&rig.group, 2)->next, 4 + 64 + 1);
-	rig_acknowledge(&rig, 2, 10);
-	assert_int_equal(append_to(2)->index, 68);
-	assert_int_equal(append_to(2)->last, 74);
+	for (qr_index index = 5; index < 5000; index++) {
+		rig_propose(&rig);
+		assert_int_equal(append_to(2)->index, index - 1);
+		assert_int_equal(append_to(2)->last, index);
+	}
 }
 
-static void a_window_bounds_the_blocks_in_flight(void **state)
-{
-	(void)state;
-	lead_with_a_follower();
-	for (unsigned i = 0; i < 10; i++)
-		rig_propose(&rig, 300);
-	assert_int_equal(raft_progress_of(&rig.group, 2)->next, 4 + 3 + 1);
-	rig_acknowledge(&rig, 2, 5);
-	assert_int_equal(append_to(2)->index, 7);
-	assert_int_equal(append_to(2)->last, 8);
-}
-
-static void an_entry_above_the_window_goes_alone(void **state)
-{
-	(void)state;
-	lead_with_a_follower();
-	rig_propose(&rig, 1);
-	rig_propose(&rig, 5000);
-	assert_int_equal(raft_progress_of(&rig.group, 2)->next, 6);
-	rig_acknowledge(&rig, 2, 5);
-	assert_int_equal(append_to(2)->index, 5);
-	assert_int_equal(append_to(2)->last, 6);
-	rig_propose(&rig, 1);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND), 0);
-	rig_acknowledge(&rig, 2, 6);
-	assert_int_equal(append_to(2)->last, 7);
-}
-
-/* A lost acknowledgement must not close the window for ever. */
-static void a_heartbeat_reply_reopens_the_window(void **state)
+static void a_heartbeat_reply_mends_a_lost_acknowledgement(void **state)
 {
 	(void)state;
 	lead_with_a_follower();
 	for (unsigned i = 0; i < 65; i++)
-		rig_propose(&rig, 1);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND), 0);
+		rig_propose(&rig);
 	rig_receive(&rig, (struct raft_message){
 				  .kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
 				  .from = 2,
@@ -300,23 +270,17 @@ static void a_heartbeat_reply_reopens_the_window(void **state)
 				  .index = 68,
 			  });
 	assert_int_equal(raft_progress_of(&rig.group, 2)->match, 68);
-	assert_int_equal(append_to(2)->last, 69);
 }
 
-/* Recovered entries have no known size: a follower far behind is still served. */
 static void a_follower_behind_the_recovered_log_is_served(void **state)
 {
 	(void)state;
 	rig_start(&rig, 3, 4, "11111111114444444444");
-	rig.parameters.window_blocks = 4;
-	rig_restart(&rig, rig.group.state, "11111111114444444444", 0);
 	rig_lead(&rig);
 	refuse(2, 20, 2, 1);
 	rig_acknowledge(&rig, 2, 2);
 	assert_int_equal(append_to(2)->index, 2);
-	assert_int_equal(append_to(2)->last, 6);
-	rig_acknowledge(&rig, 2, 4);
-	assert_int_equal(append_to(2)->last, 8);
+	assert_int_equal(append_to(2)->last, 21);
 }
 
 /* "Upon election: send heartbeat; repeat during idle periods" (figure 2, leaders) */
@@ -377,7 +341,7 @@ static void a_pipe_that_stands_still_is_questioned(void **state)
 {
 	(void)state;
 	lead_with_a_follower();
-	rig_propose(&rig, 1);
+	rig_propose(&rig);
 	for (unsigned i = 0; i < 10; i++) {
 		rig_tick_after(&rig, RIG_HEARTBEAT_NS - 1);
 		assert_false(rig_has_sent(&rig, RAFT_MESSAGE_APPEND, 2));
@@ -420,10 +384,8 @@ int main(void)
 		cmocka_unit_test(f7_a_leader_meets_every_follower_of_figure_7),
 		cmocka_unit_test(s5_3_a_lost_probe_is_repeated_but_not_hurried),
 		cmocka_unit_test(a_probe_need_not_wait_for_the_followers_disk),
-		cmocka_unit_test(a_window_bounds_the_entries_in_flight),
-		cmocka_unit_test(a_window_bounds_the_blocks_in_flight),
-		cmocka_unit_test(an_entry_above_the_window_goes_alone),
-		cmocka_unit_test(a_heartbeat_reply_reopens_the_window),
+		cmocka_unit_test(entries_are_named_however_many_are_unacknowledged),
+		cmocka_unit_test(a_heartbeat_reply_mends_a_lost_acknowledgement),
 		cmocka_unit_test(a_follower_behind_the_recovered_log_is_served),
 		cmocka_unit_test(f2_heartbeats_go_to_everybody_each_interval),
 		cmocka_unit_test(f2_a_heartbeat_never_commits_beyond_what_its_receiver_has),

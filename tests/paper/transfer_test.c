@@ -33,7 +33,7 @@ static void t3_10_a_target_that_is_behind_catches_up_first(void **state)
 {
 	(void)state;
 	lead();
-	rig_propose(&rig, 1);
+	rig_propose(&rig);
 	ask(2);
 	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 0);
 	rig_acknowledge(&rig, 2, 5);

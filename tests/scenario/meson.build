@@ -15,7 +15,6 @@ raft_stories = files(
   'raft/stale-read.txt',
   'raft/term-at-a-time.txt',
   'raft/transfer.txt',
-  'raft/window.txt',
 )
 
 # etcd-replay PATH... replays etcd's own text scenarios; what differs on purpose is in the list.

@@ -149,14 +149,6 @@ static void do_cluster(struct story *story)
 	}
 }
 
-static void do_window(struct story *story)
-{
-	for (qr_node node = 1; node <= story->cluster->node_count; node++) {
-		cluster_group(story->cluster, node)->parameters.window_entries =
-			(uint32_t)number(story, 1, 1);
-	}
-}
-
 static void do_time_out(struct story *story)
 {
 	cluster_time_out(story->cluster, node_at(story, 1));
@@ -328,7 +320,6 @@ static const struct {
 	void (*run)(struct story *story);
 } commands[] = {
 	{"cluster", "VOTERS [LEARNERS]: a new one, everything at rest", do_cluster},
-	{"window", "ENTRIES in flight to each follower", do_window},
 	{"time-out", "NODE: its election timeout passes", do_time_out},
 	{"tick", "NODE", do_tick},
 	{"sleep", "MS pass, and nobody is ticked", do_sleep},

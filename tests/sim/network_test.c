@@ -330,7 +330,6 @@ static void a_crowd_leaves_snapshots_that_fit_the_log(void **state)
 
 	(void)state;
 	story->plan.sessions_max = 2 * DP_SESSIONS_EXPIRING_MAX;
-	story->plan.inflight_entries = 256;
 	story->plan.inflight_bytes = 1u << 20;
 	story->plan.window_blocks = 256;
 	story->plan.segments_ahead = 8;
@@ -403,6 +402,55 @@ static void a_follower_with_room_for_fewer_sessions_says_so(void **state)
 	story_end(story);
 }
 
+/* Its window has room for much more, and the leader has much more for it. */
+static void a_follower_is_sent_no_more_at_once_than_it_allows(void **state)
+{
+	struct story *story = story_create(20, 3);
+	const qr_block allowed = 16;
+	const struct dp_group *leading;
+	const struct dp_group *following;
+	const struct dp_stream *stream;
+	uint32_t cut;
+	qr_node away;
+
+	(void)state;
+	story->plan.inflight_bytes = allowed * QR_BLOCK_BYTES;
+	story->plan.window_blocks = 256;
+	story->plan.segments_ahead = 8;
+	story_begin(story);
+	away = story_next(story, story_leader(story), 1);
+	leading = story_group(story, story_leader(story));
+	following = story_group(story, away);
+	stream = &leading->links[away - 1 - (away > story_leader(story))].stream;
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
+			  STORY_FOR_EVER);
+	STORY_AWAIT(story,
+		    store_log_tail(leading->log) > store_log_tail(following->log) + 8 * allowed);
+	story_heal(story, cut);
+	for (uint32_t steps = 0; following->raft.last < leading->raft.last; steps++) {
+		assert_true(steps < 100000);
+		story_run(story, story->plan.turn_ns);
+		/* An entry takes a block at least. One more may be the timer's. */
+		assert_true(stream->cursor.index - 1 <= following->raft.last + allowed + 1);
+	}
+	story_end(story);
+}
+
+static void entries_above_what_a_follower_allows_arrive(void **state)
+{
+	struct story *story = story_create(21, 3);
+
+	(void)state;
+	story->plan.inflight_bytes = QR_BLOCK_BYTES;
+	story->plan.record_bytes = story->plan.record_max_bytes;
+	story->plan.appends_per_second = 20;
+	story_begin(story);
+	assert_int_equal(story->world.count.elections, 1);
+	/* A piece for each timeout, which doubles, would take much longer. */
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 6 * STORY_SECOND, story->world.count.acked >= 200);
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -419,6 +467,8 @@ int main(void)
 		cmocka_unit_test(an_open_that_is_refused_is_forgotten),
 		cmocka_unit_test(a_crowd_leaves_snapshots_that_fit_the_log),
 		cmocka_unit_test(a_follower_with_room_for_fewer_sessions_says_so),
+		cmocka_unit_test(a_follower_is_sent_no_more_at_once_than_it_allows),
+		cmocka_unit_test(entries_above_what_a_follower_allows_arrive),
 	};
 
 	return cmocka_run_group_tests_name("sim/network", tests, NULL, NULL);

@@ -113,7 +113,6 @@ static void choose_sizes(struct sim_plan *plan, struct qr_prng *prng)
 	plan->snapshot_blocks = one_in(prng, 8) ? 0 : (uint32_t)spread(prng, 4, 256);
 	plan->entry_max_bytes = (uint32_t)spread(prng, 1024, 32768);
 	plan->record_max_bytes = 16384;
-	plan->inflight_entries = (uint32_t)spread(prng, 4, 256);
 	plan->inflight_bytes = (uint32_t)spread(prng, 1u << 16, 1u << 20);
 	if (one_in(prng, 12)) /* less than an entry */
 		plan->inflight_bytes = 4096;

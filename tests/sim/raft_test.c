@@ -78,14 +78,7 @@ static void choose_weather(struct run *run)
 		run->cluster->nodes[node].disk_waits = run->weather.disks_wait;
 		run->cluster->nodes[node].keeps_commit = below(run, 2) == 0;
 	}
-	run->cluster->parameters.window_entries = (uint32_t)(1 + below(run, 40));
-	run->cluster->parameters.window_blocks = (uint32_t)(1 + below(run, 100));
-	for (qr_node node = 1; node <= NODES; node++) {
-		struct raft_parameters *parameters = &cluster_group(run->cluster, node)->parameters;
-
-		parameters->window_entries = run->cluster->parameters.window_entries;
-		parameters->window_blocks = run->cluster->parameters.window_blocks;
-	}
+	run->cluster->piece_entries = (uint32_t)below(run, 40);
 }
 
 static void do_tick(struct run *run)

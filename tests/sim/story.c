@@ -53,7 +53,6 @@ struct story *story_create(uint64_t seed, qr_node nodes)
 		.producers_per_group = 1,
 		.sessions_max = 8,
 		.snapshot_blocks = 16,
-		.inflight_entries = 64,
 		.inflight_bytes = 1u << 18,
 		.datagram_max = 1472,
 		.turn_ns = 50 * US,

@@ -20,8 +20,6 @@ static struct cluster *create(qr_node voter_count, qr_node learner_count, uint64
 		.election_timeout_ns = CLUSTER_ELECTION_NS,
 		.heartbeat_interval_ns = CLUSTER_HEARTBEAT_NS,
 		.priority = 100,
-		.window_entries = 64,
-		.window_blocks = 256,
 	};
 	qr_prng_init(&cluster->prng, seed);
 	for (qr_node node = 1; node <= node_count; node++) {
@@ -82,16 +80,21 @@ struct raft_group *cluster_group(struct cluster *cluster, qr_node node)
 
 /* network */
 
-void cluster_send(struct cluster *cluster, struct cluster_packet packet)
+static void put_packet(struct cluster *cluster, struct cluster_packet packet)
 {
-	cluster_judge_departure(cluster, &packet.message);
-	packet.life = cluster->nodes[packet.message.from].life;
 	if (cluster->cut[packet.message.from][packet.message.to] ||
 	    cluster->packet_count == CLUSTER_PACKETS_MAX) {
 		free(packet.entries);
 		return;
 	}
 	cluster->packets[cluster->packet_count++] = packet;
+}
+
+void cluster_send(struct cluster *cluster, struct cluster_packet packet)
+{
+	cluster_judge_departure(cluster, &packet.message);
+	packet.life = cluster->nodes[packet.message.from].life;
+	put_packet(cluster, packet);
 }
 
 static struct cluster_packet take_packet(struct cluster *cluster, uint32_t position)
@@ -154,21 +157,44 @@ static bool is_admitted(struct cluster *cluster, const struct cluster_packet *pa
 	return true;
 }
 
+/** As under flow control: the rest of a range leaves when its first piece has arrived. */
+static void send_rest(struct cluster *cluster, const struct cluster_packet *piece, qr_index last)
+{
+	size_t count = piece->message.last - piece->message.index;
+	size_t size = (last - piece->message.last) * sizeof(struct cluster_entry);
+	struct cluster_packet rest = *piece;
+
+	rest.message.index = piece->message.last;
+	rest.message.log_term = piece->entries[count - 1].entry.term;
+	rest.message.next_term = piece->entries[count].entry.term;
+	rest.message.last = last;
+	rest.entries = malloc(size);
+	assert_non_null(rest.entries);
+	memcpy(rest.entries, &piece->entries[count], size);
+	put_packet(cluster, rest);
+}
+
 void cluster_deliver_one(struct cluster *cluster, uint32_t position, bool keep, bool split)
 {
 	struct cluster_packet packet;
-	qr_node to;
+	struct raft_message *message = &packet.message;
+	qr_index last;
 
 	assert_true(position < cluster->packet_count);
 	packet = keep ? cluster->packets[position] : take_packet(cluster, position);
-	to = packet.message.to;
+	last = message->last;
+	if (packet.entries != NULL && cluster->piece_entries != 0 &&
+	    last - message->index > cluster->piece_entries)
+		message->last = message->index + cluster->piece_entries;
 	if (is_admitted(cluster, &packet)) {
-		if (split && packet.message.kind == RAFT_MESSAGE_APPEND) {
+		if (split && message->kind == RAFT_MESSAGE_APPEND) {
 			receive_split(cluster, &packet);
 		} else {
-			receive(cluster, &packet.message, packet.entries);
+			receive(cluster, message, packet.entries);
 		}
-		cluster_settle(cluster, to);
+		cluster_settle(cluster, message->to);
+		if (message->last != last && !keep)
+			send_rest(cluster, &packet, last);
 	}
 	if (!keep)
 		free(packet.entries);
@@ -302,8 +328,7 @@ static void step_once(struct cluster *cluster, qr_node node, const struct raft_e
 	struct cluster_node *self = &cluster->nodes[node];
 	struct raft_effects *effects = &cluster->effects;
 
-	/* All but the sizes, which no invariant across a step is about. */
-	memcpy(&cluster->before, &self->raft, offsetof(struct raft_group, sizes));
+	cluster->before = self->raft;
 	raft_step(&self->raft, event, effects);
 	raft_invariants_check(&self->raft);
 	raft_invariants_check_step(&cluster->before, &self->raft);
@@ -332,9 +357,7 @@ static void propose_content(struct cluster *cluster, qr_node node,
 	struct raft_event event = {
 		.kind = RAFT_EVENT_PROPOSE,
 		.now_ns = cluster->now_ns,
-		.propose = {.kind = content->entry.kind,
-			    .blocks = content->entry.blocks,
-			    .configuration = &content->configuration},
+		.propose = {.kind = content->entry.kind, .configuration = &content->configuration},
 	};
 
 	step_once(cluster, node, &event, content);
@@ -344,7 +367,7 @@ static void propose(struct cluster *cluster, qr_node node, enum raft_entry_kind 
 		    uint64_t value)
 {
 	const struct cluster_entry content = {
-		.entry = {.kind = kind, .blocks = 1 + (uint32_t)(value % 7)},
+		.entry = {.kind = kind},
 		.value = value,
 	};
 
@@ -355,7 +378,7 @@ static void propose_value(struct cluster *cluster, qr_node node,
 			  const struct raft_configuration *configuration, uint64_t value)
 {
 	const struct cluster_entry content = {
-		.entry = {.kind = RAFT_ENTRY_CONFIGURATION, .blocks = 1},
+		.entry = {.kind = RAFT_ENTRY_CONFIGURATION},
 		.configuration = *configuration,
 		.value = value,
 	};

@@ -89,6 +89,7 @@ struct cluster {
 	bool asks;				 /* who has nothing asks the others first */
 	bool vouched;				 /* an operator says that the cluster is new */
 	bool lingers; /* a joint configuration is left only by cluster_propose_configuration */
+	uint32_t piece_entries; /* of a range, so many arrive at a time; 0: all */
 	struct raft_parameters parameters;
 	qr_node node_count;
 	qr_ns now_ns;

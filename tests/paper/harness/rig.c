@@ -37,8 +37,6 @@ void rig_start(struct rig *rig, qr_node voters, qr_term term, const char *log)
 		.election_timeout_ns = RIG_ELECTION_NS,
 		.heartbeat_interval_ns = RIG_HEARTBEAT_NS,
 		.priority = 100,
-		.window_entries = 64,
-		.window_blocks = 1024,
 	};
 	for (qr_node node = 1; node <= voters; node++)
 		rig->configuration.voters |= qr_nodes_of(node);
@@ -76,11 +74,11 @@ void rig_run_for(struct rig *rig, qr_ns elapsed_ns)
 	rig_tick_after(rig, elapsed_ns);
 }
 
-void rig_propose(struct rig *rig, uint32_t blocks)
+void rig_propose(struct rig *rig)
 {
 	rig_step(rig, (struct raft_event){
 			      .kind = RAFT_EVENT_PROPOSE,
-			      .propose = {.kind = RAFT_ENTRY_DATA, .blocks = blocks},
+			      .propose = {.kind = RAFT_ENTRY_DATA},
 		      });
 }
 
@@ -112,7 +110,6 @@ void rig_append(struct rig *rig, qr_node from, qr_term term, qr_index prev, qr_t
 			.index = prev + 1 + i,
 			.term = term_of(entries[i]),
 			.kind = RAFT_ENTRY_DATA,
-			.blocks = 1,
 		};
 	}
 	rig_receive(rig, (struct raft_message){
@@ -160,7 +157,7 @@ void rig_lead(struct rig *rig)
 	assert_true(rig->effects.wants_noop || qr_nodes_count(rig->configuration.voters) == 1);
 	rig_step(rig, (struct raft_event){
 			      .kind = RAFT_EVENT_PROPOSE,
-			      .propose = {.kind = RAFT_ENTRY_NOOP, .blocks = 1},
+			      .propose = {.kind = RAFT_ENTRY_NOOP},
 		      });
 }
 

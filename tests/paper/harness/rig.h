@@ -34,7 +34,7 @@ void rig_receive(struct rig *rig, struct raft_message message);
 void rig_tick_after(struct rig *rig, qr_ns elapsed_ns);
 /** Ticks until nothing is left of the time, every half heartbeat. */
 void rig_run_for(struct rig *rig, qr_ns elapsed_ns);
-void rig_propose(struct rig *rig, uint32_t blocks);
+void rig_propose(struct rig *rig);
 /** The store finished everything up to `index`, or the newest state. */
 void rig_durable(struct rig *rig, qr_index index);
 void rig_state_durable(struct rig *rig);

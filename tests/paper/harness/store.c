@@ -302,7 +302,7 @@ void cluster_preload(struct cluster *cluster, qr_node node, qr_index last)
 	assert_int_equal(self->durable, 0);
 	for (qr_index index = 1; index <= last; index++) {
 		struct cluster_entry entry = {
-			.entry = {.index = index, .term = 1, .kind = RAFT_ENTRY_DATA, .blocks = 1},
+			.entry = {.index = index, .term = 1, .kind = RAFT_ENTRY_DATA},
 			.chain = cluster_chain(self->disk[index - 1].chain, 1, 0),
 		};
 

@@ -103,7 +103,7 @@ static bool is_idle_option(const char *key)
 {
 	static const char *const keys[] = {
 		"content",   "max-committed-size-per-ready", "disable-conf-change-validation",
-		"read-only", "step-down-on-removal",
+		"read-only", "step-down-on-removal",	     "inflight",
 	};
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
@@ -132,7 +132,6 @@ static void take_option(struct interaction *self, const struct script_argument *
 {
 	const char *value = argument->value_count > 0 ? argument->values[0] : "";
 	struct raft_configuration *configuration = &beginning->configuration;
-	uint64_t number = 0;
 	bool good = true;
 
 	if (strcmp(argument->key, "voters") == 0) {
@@ -144,9 +143,6 @@ static void take_option(struct interaction *self, const struct script_argument *
 	} else if (strcmp(argument->key, "index") == 0) {
 		good = script_number(value, &beginning->last);
 		beginning->given = true;
-	} else if (strcmp(argument->key, "inflight") == 0) {
-		good = script_number(value, &number) && number <= UINT32_MAX;
-		self->options.inflight = (uint32_t)number;
 	} else if (!take_flag(&self->options, argument->key, value) &&
 		   !is_idle_option(argument->key)) {
 		interaction_complain(self, INTERACTION_UNKNOWN, argument->key);

@@ -63,7 +63,6 @@ struct world *world_create(void)
 	world->cluster = cluster_create(CLUSTER_NODES_MAX, 1);
 	world->cluster->parameters.election_timeout_ns = (qr_ns)TICK_NS * ELECTION_TICKS;
 	world->cluster->parameters.heartbeat_interval_ns = HEARTBEAT_NS;
-	world->cluster->parameters.window_blocks = 1u << 30;
 	for (qr_node node = 1; node <= CLUSTER_NODES_MAX; node++)
 		cluster_crash(world->cluster, node, 0);
 	world->cluster->lingers = true; /* change.c says when */
@@ -103,12 +102,7 @@ bool world_configure(struct world *world, const struct raft_configuration *confi
 
 void world_set_options(struct world *world, const struct world_options *options)
 {
-	uint32_t window = options->inflight;
-
-	if (window == 0 || window > RAFT_WINDOW_ENTRIES_MAX)
-		window = RAFT_WINDOW_ENTRIES_MAX;
 	world->options = *options;
-	world->cluster->parameters.window_entries = window;
 }
 
 qr_node world_node_count(const struct world *world)

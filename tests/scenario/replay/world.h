@@ -18,7 +18,6 @@ struct world_options {
 	bool prevote;
 	bool checkquorum;
 	bool async_storage_writes;
-	uint32_t inflight; /* entries in flight to a follower; 0: no limit */
 };
 
 struct world *world_create(void);

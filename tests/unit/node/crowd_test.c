@@ -47,7 +47,6 @@ static struct dp_core_config config_of(void)
 		.entry_max_bytes = 8192,
 		.record_max_bytes = 4096,
 		.sessions_max = 8,
-		.inflight_entries = 8,
 		.inflight_bytes = 8 * QR_BLOCK_BYTES,
 		.readers = 4,
 		.entrances = {{.datagram_max = TX_BYTES}},

@@ -42,7 +42,6 @@ static struct dp_core_config config_of(const struct world_node *node)
 		.entry_max_bytes = 8192,
 		.record_max_bytes = 4096,
 		.sessions_max = 8,
-		.inflight_entries = 8,
 		.inflight_bytes = 8 * QR_BLOCK_BYTES,
 		.scrub_bytes_per_second = 1 << 20,
 		.scrub_pause_ns = TIMEOUT_NS,

@@ -103,7 +103,6 @@ static void pass(struct raft_message message, const struct rig *from, struct rig
 			.index = index,
 			.term = raft_term_at(&from->group, index),
 			.kind = RAFT_ENTRY_DATA,
-			.blocks = 1,
 		};
 	}
 	message.entries = message.last > message.index ? entries : NULL;
@@ -137,7 +136,7 @@ static void a_leader_does_not_count_other_entries_as_its_own(void **state)
 	rig_lead(&leader);
 	exchange();
 	for (unsigned i = 0; i < 6; i++) {
-		rig_propose(&leader, 1);
+		rig_propose(&leader);
 		exchange();
 		rig_durable(&leader, leader.group.last);
 		rig_tick_after(&leader, RIG_HEARTBEAT_NS);

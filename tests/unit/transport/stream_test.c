@@ -72,6 +72,17 @@ static void new_bytes_go_in_order_up_to_the_end(void **state)
 	assert_want(send_one(&stream, 11), 7, 0, false);
 }
 
+static void only_so_many_entries_are_on_their_way(void **state)
+{
+	struct dp_stream stream = started(4, 5000);
+
+	(void)state;
+	assert_int_equal(send_all(&stream, 10), 3 * DP_STREAM_ENTRIES);
+	hear(&stream, 6, 0, 20);
+	assert_want(send_one(&stream, 20), 5 + DP_STREAM_ENTRIES, 0, false);
+	assert_int_equal(send_all(&stream, 20), 5);
+}
+
 static void after_all_is_received_nothing_is_sent(void **state)
 {
 	struct dp_stream stream = started(0, 2);
@@ -513,6 +524,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(new_bytes_go_in_order_up_to_the_end),
+		cmocka_unit_test(only_so_many_entries_are_on_their_way),
 		cmocka_unit_test(after_all_is_received_nothing_is_sent),
 		cmocka_unit_test(a_stopped_stream_is_silent),
 		cmocka_unit_test(the_loss_of_the_last_fragment_is_repaired_by_the_timeout),
