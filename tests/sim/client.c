@@ -408,9 +408,10 @@ static void look_for_logs(struct sim_world *world, struct sim_client *client)
 {
 	if (client->groups == world->logs.live)
 		return;
-	if (client->renews_at_ns == 0)
+	if (client->renews_at_ns == 0) {
 		client->renews_at_ns =
 			world->now_ns + sim_between(world, 0, world->plan->election_timeout_ns);
+	}
 	if (world->calm || world->now_ns >= client->renews_at_ns)
 		sim_client_end(world, client->id);
 }

@@ -287,9 +287,10 @@ static void close_logs(struct sim_world *world, struct sim_node *node, sim_group
 	sim_oracle_turned(world, node->id); /* the last that it sees of them */
 	for (qr_group group = 0; sim_groups_next(groups, &group);) {
 		world->count.logs.closed++;
-		for (unsigned doing = 0; doing < SIM_DOING_COUNT; doing++)
+		for (unsigned doing = 0; doing < SIM_DOING_COUNT; doing++) {
 			world->count.logs.doing[doing] +=
 				is_doing(node, group, (enum sim_doing)doing);
+		}
 	}
 	node->keeper.hosts &= ~groups;
 	node->keeper.closing |= groups;
@@ -338,6 +339,31 @@ void sim_keeper_look(struct sim_world *world, struct sim_node *node)
 		keeper->looks_at_ns = UINT64_MAX;
 }
 
+static bool is_gone(const struct dp_group *group)
+{
+	return group != NULL && !dp_group_is_here(group);
+}
+
+/** What the groups of a core share is not left to one that is gone, nor to the next one there. */
+static void check_shared(struct sim_world *world, const struct sim_node *node)
+{
+	const struct dp_core *core = node->core;
+	bool is_held = is_gone(core->repair.group) || is_gone(core->install.group) ||
+		       is_gone(core->snapshot_user) || is_gone(core->window_wait.group);
+
+	for (uint32_t w = 0; w < core->window_count; w++)
+		is_held |= is_gone(core->windows[w].group);
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		const struct dp_reader *reader = &core->readers[r];
+
+		is_held |= is_gone(reader->group) || (reader->group == NULL && reader->busy);
+	}
+	for (uint32_t r = 0; r < DP_READS_MAX; r++)
+		is_held |= core->reads[r].used && is_gone(core->reads[r].group);
+	if (is_held)
+		sim_fail(world, 23, "a deleted log holds a part of the core of node %u", node->id);
+}
+
 void sim_keeper_tend(struct sim_world *world, struct sim_node *node)
 {
 	if (node->keeper.closing == 0 || dp_core_roster_settled(node->core) != node->roster.version)
@@ -350,6 +376,7 @@ void sim_keeper_tend(struct sim_world *world, struct sim_node *node)
 				 node->id, group);
 		}
 	}
+	check_shared(world, node);
 	remove_files(world, node);
 	if (node->keeper.hosts == 0) {
 		(void)sim_node_crash(world, node->id, false, world->now_ns);

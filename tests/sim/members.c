@@ -133,9 +133,10 @@ static bool drain(struct sim_world *world, qr_group group)
 	}
 	change = (struct dp_change){.known = raft->configuration_index,
 				    .voters = raft->configuration.voters};
-	if ((change.voters & world->leaving) != 0)
+	if ((change.voters & world->leaving) != 0) {
 		change.voters =
 			(change.voters & ~world->leaving) | world->plan->configuration.voters;
+	}
 	change.learners = raft->configuration.learners & ~(change.voters | world->leaving);
 	(void)ask(world, leader, group, &change);
 	return false;

@@ -150,9 +150,10 @@ static void check_raft(struct sim_world *world, qr_node node, qr_group group,
 /** A deleted log says nothing, from the turn on in which its node hears of that. */
 static void check_hosted(struct sim_world *world, qr_node node, qr_group group)
 {
-	if (!sim_groups_has(world->nodes[node].keeper.hosts, group))
+	if (!sim_groups_has(world->nodes[node].keeper.hosts, group)) {
 		sim_fail(world, 23, "node %u speaks for group %u, which it does not host", node,
 			 group);
+	}
 }
 
 void sim_oracle_sent(struct sim_world *world, qr_node node, struct qr_span datagram)
