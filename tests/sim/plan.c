@@ -5,6 +5,7 @@
 #include "tests/sim/plan.h"
 
 #include "consensus/base/assert.h"
+#include "tests/sim/logs.h"
 
 #include <string.h>
 
@@ -302,7 +303,8 @@ static void choose_logs(struct sim_plan *plan, struct qr_prng *prng)
 			*fault = (struct sim_fault){.kind = SIM_FAULT_LOG, .at_ns = at_ns};
 			fault->until_ns = at_ns + between(prng, 1, 3 * plan->calm_at_ns / each);
 			fault->amount = (uint32_t)qr_prng_next(prng);
-			fault->amount &= (uint32_t)qr_prng_next(prng) | ~(uint32_t)1; /* writes */
+			/* Writes are so common that few logs would live to see anything else. */
+			fault->amount &= (uint32_t)qr_prng_next(prng) | ~(1u << SIM_DOING_WRITE);
 			at_ns = fault->until_ns + spread(prng, 1, 1000) * MS;
 		}
 	}
