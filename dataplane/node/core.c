@@ -220,7 +220,8 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 
 	*group->marks &= (uint8_t)~DP_MARK_TOUCHED;
 	if (dp_replicate_pump(core, group) || group->wants_noop || group->wants_leave ||
-	    group->wants_expiries || store_entry_is_open(group->log))
+	    group->wants_expiries || store_entry_is_open(group->log) ||
+	    (dp_group_is_leader(group) && dp_sessions_has_reply(group->sessions)))
 		dp_group_touch(group);
 	deadline_ns = dp_replicate_deadline(core, group);
 	if (!group->rests && raft_next_deadline(&group->raft) < deadline_ns)

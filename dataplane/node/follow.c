@@ -355,6 +355,10 @@ static bool credit_grew(const struct dp_core *core, const struct dp_group *group
 
 void dp_follow_ask(struct dp_group *group)
 {
+	if (group->phase != DP_PHASE_RUNNING || group->raft.role == RAFT_LEADER ||
+	    group->stream_from == 0)
+		return; /* no ACK would leave, and it would be due for ever */
+	dp_group_touch(group);
 	group->ack_due = true;
 	group->ack_now = true;
 	group->asks = true;

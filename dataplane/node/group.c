@@ -447,6 +447,7 @@ static void refuse(struct dp_core *core, struct dp_group *group, enum qr_error d
 {
 	group->phase = store_log_has_lost_slots(group->log) ? DP_PHASE_LOST : DP_PHASE_DAMAGED;
 	group->damage = damage;
+	store_recover_give_up(group->log);
 	set_mends(core, group, false);
 	dp_snapshot_release(core, group);
 	core->recovering--;

@@ -76,6 +76,12 @@ enum qr_error store_recovery_fail(struct store_log *log, enum qr_error error)
 	return error;
 }
 
+void store_recover_give_up(struct store_log *log)
+{
+	if (log->condition == QR_AGAIN && !store_is_mending(log))
+		(void)!store_recovery_fail(log, QR_CORRUPT);
+}
+
 /**
  * The next entry was durable once and is not there. Readers are given what was verified so far:
  * other replicas may ask for it, and miss something else.

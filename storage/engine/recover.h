@@ -65,6 +65,8 @@ struct store_missing store_recover_missing(const struct store_log *log);
  * @return false: not yet, the disk still owes something.
  */
 bool store_recover_again(struct store_log *log);
+/** The caller cannot use what was found: nothing more is read, and the window becomes idle. */
+void store_recover_give_up(struct store_log *log);
 
 /**
  * The next entry that is committed, as a peer gave it, and it could not be written. If it does not

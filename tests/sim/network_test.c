@@ -451,6 +451,34 @@ static void entries_above_what_a_follower_allows_arrive(void **state)
 	story_end(story);
 }
 
+/* The log that it refuses at its start does not keep the only window from the other one. */
+static void a_refused_log_gives_its_window_back(void **state)
+{
+	struct story *story = story_create(20, 3);
+	struct dp_core *core;
+	qr_node leader;
+	qr_node small;
+
+	(void)state;
+	story->plan.group_count = 2;
+	story->plan.windows = 1;
+	story_begin(story);
+	leader = story_leader(story);
+	small = story_next(story, leader, 1);
+	open_sessions(story, leader, 1, 4);
+	STORY_AWAIT(story, dp_sessions_count(story_group(story, small)->sessions) > 3);
+	story_run_acked(story, 100);
+	story->world.nodes[small].config.sessions_max = 3;
+	STORY_AWAIT(story, sim_node_crash(&story->world, small, false,
+					  story->world.now_ns + 10 * STORY_MS));
+	STORY_AWAIT(story, sim_node_group(&story->world.nodes[small], 2) != NULL);
+	core = story->world.nodes[small].core;
+	STORY_AWAIT(story, dp_core_is_recovered(core));
+	assert_int_equal(condition_of(story, small), QR_CONFIG);
+	restart_with(story, small, 8);
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -466,6 +494,7 @@ int main(void)
 		cmocka_unit_test(a_datagram_of_an_earlier_life_does_not_mute_the_node),
 		cmocka_unit_test(an_open_that_is_refused_is_forgotten),
 		cmocka_unit_test(a_crowd_leaves_snapshots_that_fit_the_log),
+		cmocka_unit_test(a_refused_log_gives_its_window_back),
 		cmocka_unit_test(a_follower_with_room_for_fewer_sessions_says_so),
 		cmocka_unit_test(a_follower_is_sent_no_more_at_once_than_it_allows),
 		cmocka_unit_test(entries_above_what_a_follower_allows_arrive),

@@ -269,6 +269,8 @@ static void look_at_refusal(struct sim_world *world, qr_node id, const struct dp
 {
 	struct sim_node *node = &world->nodes[id];
 
+	if (group->damage == QR_CONFIG && node->config.sessions_max < world->plan->sessions_max)
+		return; /* a story has started it with too little room */
 	if (sim_media_damage_count(&node->disk.media) == 0 && !node->disk.lied) {
 		struct store_damage damage = store_log_damage(group->log);
 

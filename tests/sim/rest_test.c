@@ -22,15 +22,18 @@ static bool all_rest(const struct story *story)
 }
 
 /** Clients are quiet until the caller says otherwise. */
-static struct story *begin_at_rest(uint64_t seed, qr_node nodes)
+static struct story *rest(struct story *story)
 {
-	struct story *story = story_create(seed, nodes);
-
 	story->plan.group_count = GROUPS;
 	story_begin(story);
 	story->world.quiet = true;
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 10 * STORY_SECOND, all_rest(story));
 	return story;
+}
+
+static struct story *begin_at_rest(uint64_t seed, qr_node nodes)
+{
+	return rest(story_create(seed, nodes));
 }
 
 static uint64_t terms(const struct story *story)
@@ -137,20 +140,39 @@ static void a_leader_that_nobody_hears_steps_down_at_rest(void **state)
 }
 
 /* Its process starts so quickly that nobody misses it; it knows nothing of who rested. */
-static void a_follower_that_starts_again_finds_its_leader(void **state)
+static void restart_a_follower(struct story *story)
 {
-	struct story *story = begin_at_rest(51, 3);
 	qr_node leader = story_leader(story);
 	qr_node follower = story_next(story, leader, 1);
-	uint64_t before = terms(story);
 
-	(void)state;
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_KILL, .a = follower},
 			  20 * STORY_MS);
 	STORY_AWAIT(story, story->world.nodes[follower].up && story_all_run(story));
 	STORY_AWAIT(story, all_rest(story));
+}
+
+static void a_follower_that_starts_again_finds_its_leader(void **state)
+{
+	struct story *story = begin_at_rest(51, 3);
+	uint64_t before = terms(story);
+
+	(void)state;
+	restart_a_follower(story);
 	assert_int_equal(terms(story), before);
 	end(story);
+}
+
+/* They wait for a window before anybody has sent them anything: there is nobody to ask for more. */
+static void logs_that_start_with_one_window_come_to_rest(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 53; seed < 57; seed++) {
+		struct story *story = story_create(seed, 3);
+
+		story->plan.windows = 1;
+		restart_a_follower(rest(story));
+		end(story);
+	}
 }
 
 /* It rests, and its leader does not know: the sums differ, and both wake. */
@@ -178,6 +200,7 @@ int main(void)
 		cmocka_unit_test(a_leader_that_dies_at_rest_is_replaced_in_time),
 		cmocka_unit_test(a_leader_that_nobody_hears_steps_down_at_rest),
 		cmocka_unit_test(a_follower_that_starts_again_finds_its_leader),
+		cmocka_unit_test(logs_that_start_with_one_window_come_to_rest),
 		cmocka_unit_test(who_rests_by_mistake_is_woken),
 	};
 
