@@ -8,6 +8,7 @@
 #include "control/cluster/query.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,19 +30,7 @@ void ctl_cluster_destroy(struct ctl_cluster *cluster)
 /** The first partition that is not below `group`. */
 static uint32_t place_of(const struct ctl_cluster *cluster, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = cluster->partition_count;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (cluster->partitions[middle].group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_SEARCH(cluster->partitions, cluster->partition_count, group, group);
 }
 
 const struct wire_partition *ctl_cluster_partition(const struct ctl_cluster *cluster,
@@ -540,19 +529,8 @@ bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name)
 
 static uint32_t first_replica(const struct ctl_cluster *cluster, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = cluster->in_order ? cluster->replica_count : 0;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (cluster->replicas[middle].group.group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_SEARCH(cluster->replicas, cluster->in_order ? cluster->replica_count : 0,
+			 group.group, group);
 }
 
 const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr_group group,

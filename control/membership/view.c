@@ -7,6 +7,7 @@
 #include "control/cluster/query.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -114,19 +115,9 @@ static void find_up(const struct ctl_cluster *cluster, struct ctl_member_view *v
 const struct ctl_member_view *ctl_member_views_find(const struct ctl_member_views *views,
 						    qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = views->count;
+	uint32_t at = QR_SEARCH(views->views, views->count, group, group);
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (views->views[middle].group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low < views->count && views->views[low].group == group ? &views->views[low] : NULL;
+	return at < views->count && views->views[at].group == group ? &views->views[at] : NULL;
 }
 
 static void start_views(const struct ctl_cluster *cluster, const char *log, uint64_t partition,

@@ -20,6 +20,8 @@
  */
 #include "dataplane/lcore/roster.h"
 
+#include "consensus/base/search.h"
+
 #include <stdlib.h>
 
 _Static_assert(STORE_ROSTER_NAME_MAX == WIRE_NAME_MAX, "a name fits wherever it goes");
@@ -126,20 +128,10 @@ bool dp_roster_is_changed(const struct dp_host_roster *roster, qr_group group)
 
 const struct store_roster_log *dp_roster_known(const struct dp_host_roster *roster, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = roster->known_count;
+	uint32_t at = QR_SEARCH(roster->known, roster->known_count, group, group);
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (roster->known[middle].group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low < roster->known_count && roster->known[low].group == group ? &roster->known[low]
-									      : NULL;
+	return at < roster->known_count && roster->known[at].group == group ? &roster->known[at]
+									    : NULL;
 }
 
 /* ---- publishing ---- */

@@ -17,6 +17,8 @@
 #include "dataplane/node/internal.h"
 #include "dataplane/node/reader.h"
 
+#include "consensus/base/search.h"
+
 #include "storage/engine/snapshot.h"
 
 void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
@@ -34,19 +36,7 @@ void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
 /** The first place of a group that is not below `group`. */
 static uint32_t find_place(const struct dp_hosted *hosted, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = hosted->count;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (hosted->places[middle].group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_SEARCH(hosted->places, hosted->count, group, group);
 }
 
 struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group)
@@ -211,21 +201,11 @@ static void vacate(struct dp_core *core, struct dp_group *group)
 
 const struct dp_partition *dp_roster_partition(const struct dp_roster *roster, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = roster->count;
+	uint32_t at = QR_SEARCH(roster->partitions, roster->count, config.group, group);
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (roster->partitions[middle].config.group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	if (low == roster->count || roster->partitions[low].config.group != group)
+	if (at == roster->count || roster->partitions[at].config.group != group)
 		return NULL;
-	return &roster->partitions[low];
+	return &roster->partitions[at];
 }
 
 /** What can change of a group that stays: who may speak for it, and what is kept. */

@@ -10,6 +10,7 @@
 #include "storage/io/roster.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 #include "storage/format/put.h"
 #include "storage/io/copies.h"
 #include "storage/io/internal.h"
@@ -35,19 +36,7 @@ static const struct io_copies files = {
 /** The log's place in `logs`, or where it would stand. */
 static uint32_t place_of(const struct store_roster *roster, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = roster->log_count;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (roster->logs[middle].group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_SEARCH(roster->logs, roster->log_count, group, group);
 }
 
 struct store_roster_log *store_roster_log_of(const struct store_roster *roster, qr_group group)

@@ -7,4 +7,5 @@ unit_tests += {
   'base/histogram': {'deps': [qr_base_dep]},
   'base/ip': {'deps': [qr_base_dep]},
   'base/prng': {'deps': [qr_base_dep]},
+  'base/search': {'deps': [qr_base_dep]},
 }
