@@ -250,6 +250,21 @@ static qr_nodes all_that_count(struct sim_world *world)
 	return nodes;
 }
 
+/** A log in which nobody has a term yet waits for all its founders (consensus/raft/found.c). */
+static bool all_are_founded(struct sim_world *world, qr_nodes nodes)
+{
+	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
+		bool is_founded = false;
+
+		for (qr_nodes left = nodes; left != 0;)
+			is_founded |=
+				sim_promised_state(world, qr_nodes_take(&left), group).term != 0;
+		if (!is_founded)
+			return false;
+	}
+	return true;
+}
+
 /** Some nodes stay away, and the others go on without them. */
 static void live_without_some(struct sim_world *world)
 {
@@ -257,7 +272,8 @@ static void live_without_some(struct sim_world *world)
 
 	world->away = (qr_nodes)qr_prng_next(&world->prng) & all;
 	world->how_away = (enum sim_away)qr_prng_below(&world->prng, SIM_AWAYS);
-	if (sim_is_quorum(&world->plan->configuration, all_that_count(world) & ~world->away)) {
+	if (sim_is_quorum(&world->plan->configuration, all_that_count(world) & ~world->away) &&
+	    all_are_founded(world, all & ~world->away)) {
 		sim_net_rewire(world);
 		set_stuck(world, UINT64_MAX);
 		sim_fault_mend_what_is_lost(world);
