@@ -80,9 +80,11 @@ const struct wire_partition *ctl_cluster_partition(const struct ctl_cluster *clu
 /** Whether there is such a log; if not that has been told, with the nearest name. */
 bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name);
 /** For each replica of the group. They lie side by side, and there may be thousands of others. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `replica` is declared */
 #define CTL_FOR_REPLICAS(replica, cluster, group)                                                  \
 	for (const struct ctl_replica *replica = ctl_cluster_next((cluster), (group), NULL);       \
 	     (replica) != NULL; (replica) = ctl_cluster_next((cluster), (group), (replica)))
+/* NOLINTEND(bugprone-macro-parentheses) */
 /** @param after  NULL: the first. @return NULL: there is no more. */
 const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr_group group,
 					   const struct ctl_replica *after);

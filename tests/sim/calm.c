@@ -256,9 +256,10 @@ static bool all_are_founded(struct sim_world *world, qr_nodes nodes)
 	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
 		bool is_founded = false;
 
-		for (qr_nodes left = nodes; left != 0;)
+		for (qr_nodes left = nodes; left != 0;) {
 			is_founded |=
 				sim_promised_state(world, qr_nodes_take(&left), group).term != 0;
+		}
 		if (!is_founded)
 			return false;
 	}
