@@ -346,7 +346,8 @@ static void count_segments(struct dp_runner *runner, qr_ns now_ns)
 	    runner->segments_after == runner->counters.disk_submitted)
 		return;
 	runner->segments_at_ns = now_ns + SEGMENTS_LOOK_NS;
-	runner->segments_after = runner->counters.disk_submitted;
+	if (store_io_inflight(runner->io) == 0) /* else what is under way changes it again */
+		runner->segments_after = runner->counters.disk_submitted;
 	__atomic_store_n(&runner->ready_segments, dp_core_ready_segments(runner->core),
 			 __ATOMIC_RELAXED);
 	__atomic_store_n(&runner->dropped_segments, dp_core_dropped_segments(runner->core),

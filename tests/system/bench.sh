@@ -16,7 +16,8 @@ report() { # OK|not ok NAME
 expect() { # NAME CONDITION-ON-r OPTION...: the object `r` fulfils a Python expression
 	local name=$1 condition=$2
 	shift 2
-	if "$bench" --embedded --dir "$work" --seconds 0.5 --warmup 0.2 -o json "$@" >"$work/out" 2>"$work/err" &&
+	# A run that misses the last of its segments being made waits a minute, for the next scrub.
+	if timeout 55 "$bench" --embedded --dir "$work" --seconds 0.5 --warmup 0.2 -o json "$@" >"$work/out" 2>"$work/err" &&
 		python3 - "$work/out" "$condition" <<-'PYTHON'; then
 			import json, sys
 			r = json.load(open(sys.argv[1], encoding="utf-8"))
