@@ -129,6 +129,8 @@ void ctl_cluster_configure(struct ctl_cluster *cluster, const struct ctl_target 
 
 /* ---- what nodes say of the cluster ---- */
 
+#define PARTITIONS_OF_ALL 256 /* so many are asked of all nodes at once */
+
 /** What one of them says, page by page. */
 struct account {
 	struct inquiry *inquiry;
@@ -144,6 +146,7 @@ struct inquiry {
 	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
 	struct account accounts[CTL_TARGET_NODES_MAX];
 	bool replaces; /* the first account that is whole takes the place of what was known */
+	bool is_begun; /* a node has given its first page */
 	bool is_told;
 };
 
@@ -211,6 +214,11 @@ static void take_description(struct ctl_ask *ask, const struct ctl_answer *answe
 
 	if (description->first != ask->first)
 		return; /* a repeated page */
+	/* Of many pages one node's are enough: the others go on when they are asked again. */
+	if (ask->first == 0 && ask->tries == 1 && description->total > PARTITIONS_OF_ALL &&
+	    account->inquiry->is_begun)
+		return;
+	account->inquiry->is_begun = true;
 	account->node_count = description->node_count;
 	memcpy(account->nodes, description->nodes, sizeof(account->nodes));
 	account->partitions =

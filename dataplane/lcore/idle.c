@@ -18,8 +18,13 @@ void dp_idler_init(struct dp_idler *idler, enum dp_idle policy, bool isolated, q
 
 bool dp_idler_busy(struct dp_idler *idler, qr_ns now_ns, bool awaits_disk)
 {
-	idler->is_lone =
-		idler->is_woken && !awaits_disk && now_ns - idler->busy_at_ns >= DP_IDLE_LONE_NS;
+	if (idler->is_woken && now_ns - idler->busy_at_ns >= DP_IDLE_LONE_NS) {
+		idler->lone_left = DP_IDLE_LONE_TURNS;
+	} else if (idler->lone_left != 0) {
+		idler->lone_left--;
+	}
+	if (awaits_disk)
+		idler->lone_left = 0;
 	idler->busy_at_ns = now_ns;
 	if (idler->isolated || now_ns - idler->yielded_at_ns < DP_IDLE_BUSY_NS)
 		return false;
@@ -37,7 +42,7 @@ enum dp_idle_action dp_idler_next(struct dp_idler *idler, qr_ns now_ns, qr_ns de
 	idler->yielded_at_ns = now_ns; /* whatever comes out of it, others get the CPU */
 	if (idler->policy == DP_IDLE_POLL)
 		return idler->isolated ? DP_IDLE_SPIN : DP_IDLE_YIELD;
-	if (idle_ns < DP_IDLE_SPIN_NS && !idler->is_lone)
+	if (idle_ns < DP_IDLE_SPIN_NS && idler->lone_left == 0)
 		return DP_IDLE_YIELD;
 	if (sleep_ns < DP_IDLE_SLEEP_MIN_NS)
 		sleep_ns = DP_IDLE_SLEEP_MIN_NS;

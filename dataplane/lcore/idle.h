@@ -9,9 +9,8 @@
  *             with nothing to do wakes a thousand times a second, not a million.
  *             Where whatever comes wakes the thread (`is_woken`) it sleeps for as long as it may,
  *             DP_IDLE_WOKEN_MAX_NS at most, since ports have timers of their own.
- *             It also does so at once after a lone piece of work, such as a sign of life: one that
- *             ends a sleep of that kind, comes DP_IDLE_LONE_NS after the one before, and leaves
- *             nothing at the disk.
+ *             It also does so at once after lone work, such as signs of life: the first few turns
+ *             that end a sleep of that kind after DP_IDLE_LONE_NS, unless they use the disk.
  *
  * A loop that always has work yields too, every DP_IDLE_BUSY_NS, on a CPU that is not isolated: its
  * own disk writes may be waiting for a kernel worker on the same CPU, which else gets it at the
@@ -26,8 +25,9 @@
 #define DP_IDLE_SLEEP_MIN_NS 50000u
 #define DP_IDLE_BUSY_NS 50000u
 #define DP_IDLE_LONE_NS 1000000u
+#define DP_IDLE_LONE_TURNS 4u
 #define DP_IDLE_SLEEP_MAX_NS 1000000u
-#define DP_IDLE_WOKEN_MAX_NS 10000000u
+#define DP_IDLE_WOKEN_MAX_NS 32000000u /* above a heartbeat of the profile dev */
 
 enum dp_idle_action { DP_IDLE_SPIN, DP_IDLE_YIELD, DP_IDLE_SLEEP };
 
@@ -35,7 +35,7 @@ struct dp_idler {
 	enum dp_idle policy;
 	bool isolated;	    /* the CPU serves nothing but this thread */
 	bool is_woken;	    /* by all that can come */
-	bool is_lone;	    /* the last turn that had work */
+	uint32_t lone_left; /* turns with work after which it sleeps at once */
 	qr_ns sleep_max_ns; /* lower when something without a deadline is polled */
 	qr_ns busy_at_ns;   /* the last turn that had work */
 	qr_ns yielded_at_ns;

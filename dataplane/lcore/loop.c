@@ -217,7 +217,8 @@ static bool awaits_disk(const struct dp_lcore *lcore)
 static void go_on(struct dp_lcore *lcore, qr_ns now_ns)
 {
 	struct dp_idler *idler = &lcore->idler;
-	bool yields = dp_idler_busy(idler, now_ns, idler->is_woken && awaits_disk(lcore));
+	bool yields = dp_idler_busy(
+		idler, now_ns, (idler->is_woken || idler->lone_left != 0) && awaits_disk(lcore));
 
 	if (idler->is_woken)
 		idler->is_woken = await(lcore, false);

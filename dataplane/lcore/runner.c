@@ -17,6 +17,7 @@
 
 #define DISK_LOOK_NS 1000000000u
 #define SEGMENTS_LOOK_NS 50000000u
+#define SHOWN_MAX 4u	     /* groups after a sleep */
 #define FILES_OPEN_MAX 1024u /* segments that the ring keeps open, or as many as it must */
 
 _Static_assert(DP_BURST <= UINT16_MAX, "bursts are counted in 16 bits by DPDK");
@@ -295,15 +296,15 @@ static void show_next_group(struct dp_runner *runner)
 }
 
 /**
- * One group a tick, also for ticks that were slept through; and the one that a pass is at; and all
- * of them when it has ended.
+ * One group a tick, also for some ticks that were slept through; and the one that a pass is at;
+ * and all of them when it has ended.
  */
 static void show_groups(struct dp_runner *runner, uint64_t ticks)
 {
 	uint64_t ended = dp_core_scrub_ended(runner->core);
 
 	__atomic_store_n(&runner->view_count, dp_core_places_taken(runner->core), __ATOMIC_RELAXED);
-	for (uint64_t i = 0; i < ticks && i < runner->view_count; i++)
+	for (uint64_t i = 0; i < ticks && i < runner->view_count && i < SHOWN_MAX; i++)
 		show_next_group(runner);
 	if (runner->view_count != 0 && ended == 0)
 		show_group(runner, dp_core_scrub_position(runner->core));

@@ -25,6 +25,7 @@
 #define QUIET_HEARTBEATS 10			 /* nothing has happened for so long */
 #define LOOK_NS ((qr_ns)4 * 1000000000)		 /* one that rests looks after itself as often, */
 #define LOOKS 16				 /* not all at the same time */
+#define GROUPS_A_LOOK 1024			 /* with more, less often */
 #define DIFFERENCES_MAX 3			 /* more are no datagrams under way */
 #define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* to a node that has never sent one */
 
@@ -222,9 +223,10 @@ static void begin(struct dp_core *core, struct dp_group *group)
 
 qr_ns dp_rest_next_look(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_ns shift_ns = group->config.group % LOOKS * (LOOK_NS / LOOKS);
+	qr_ns look_ns = LOOK_NS * (1 + core->hosted.count / GROUPS_A_LOOK);
+	qr_ns shift_ns = group->config.group % LOOKS * (look_ns / LOOKS);
 
-	return (core->now_ns / LOOK_NS + 1) * LOOK_NS + shift_ns;
+	return (core->now_ns / look_ns + 1) * look_ns + shift_ns;
 }
 
 void dp_rest_consider(struct dp_core *core, struct dp_group *group)
@@ -339,6 +341,9 @@ bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
 		return true;
 	}
+	/* Nodes fall into step, so that each wakes once for all of them. */
+	if (core->rest_at_ns < core->now_ns + core->config.heartbeat_interval_ns / 2)
+		core->rest_at_ns = core->now_ns;
 	peer->watches = true;
 	peer->differences = watch.led == own->followed && watch.followed == own->led
 				    ? 0

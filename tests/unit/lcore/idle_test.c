@@ -110,11 +110,14 @@ static void lone_work_is_not_followed_by_spinning(void **state)
 	(void)state;
 	dp_idler_init(&idler, DP_IDLE_ADAPTIVE, false, 0);
 	idler.is_woken = true;
-	(void)dp_idler_busy(&idler, 10 * MS, false);
-	assert_int_equal(dp_idler_next(&idler, 10 * MS + US, NEVER, &sleep_ns), DP_IDLE_SLEEP);
-	/* more of it soon: a client may be at work */
-	(void)dp_idler_busy(&idler, 10 * MS + 50 * US, false);
-	assert_int_equal(dp_idler_next(&idler, 10 * MS + 51 * US, NEVER, &sleep_ns), DP_IDLE_YIELD);
+	for (uint32_t turn = 0; turn <= DP_IDLE_LONE_TURNS; turn++) {
+		qr_ns now_ns = 10 * MS + 50 * US * turn;
+
+		/* with more and more of it, a client may be at work */
+		(void)dp_idler_busy(&idler, now_ns, false);
+		assert_int_equal(dp_idler_next(&idler, now_ns + US, NEVER, &sleep_ns),
+				 turn < DP_IDLE_LONE_TURNS ? DP_IDLE_SLEEP : DP_IDLE_YIELD);
+	}
 	/* the disk answers sooner than a thread wakes */
 	(void)dp_idler_busy(&idler, 20 * MS, true);
 	assert_int_equal(dp_idler_next(&idler, 20 * MS + US, NEVER, &sleep_ns), DP_IDLE_YIELD);
