@@ -22,7 +22,7 @@
 #define PER_PARTITION (2 * MILLISECOND) /* more: the nodes have to tell of each of them */
 #define INTERVAL_MAX (3000 * MILLISECOND)
 #define ATTENTION (10000 * MILLISECOND) /* somebody has looked within it; else: */
-#define UNATTENDED_PER_PARTITION (6 * MILLISECOND)
+#define UNATTENDED_PER_PARTITION (20 * MILLISECOND)
 #define UNATTENDED_MAX (25000 * MILLISECOND)
 #define PATIENCE (400 * MILLISECOND) /* for a node that neither answers nor refuses */
 

@@ -25,7 +25,7 @@
 #define QUIET_HEARTBEATS 10			 /* nothing has happened for so long */
 #define LOOK_NS ((qr_ns)4 * 1000000000)		 /* one that rests looks after itself as often, */
 #define LOOKS 16				 /* not all at the same time */
-#define GROUPS_A_LOOK 1024			 /* with more, less often */
+#define GROUPS_A_LOOK 512			 /* with more, less often */
 #define DIFFERENCES_MAX 3			 /* more are no datagrams under way */
 #define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* to a node that has never sent one */
 
