@@ -522,9 +522,10 @@ static json_t *alter_arguments(const struct ctl_http_call *call, const char *nam
 	bool known;
 	json_t *args;
 
-	if (section != NULL)
+	if (section != NULL) {
 		retention = (struct ctl_retention){section->retention_bytes,
 						   section->retention_ns / 1000000};
+	}
 	known = ctl_api_made_log(call, name, &retention) || section != NULL;
 	/* of one that is not there the state says so */
 	if (!ctl_api_body(call, &ctl_api_retention, &retention) ||

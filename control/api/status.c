@@ -109,9 +109,10 @@ void ctl_api_get_group(const struct ctl_http_call *call)
 	if (picture == NULL)
 		return;
 	if (ctl_cluster_partition(picture->cluster, (qr_group)number) != NULL ||
-	    ctl_cluster_next(picture->cluster, (qr_group)number, NULL) != NULL)
+	    ctl_cluster_next(picture->cluster, (qr_group)number, NULL) != NULL) {
 		call->answer->json =
 			ctl_status_group_json(picture->cluster, (qr_group)number, false);
+	}
 	ctl_watch_release(call->service->watch, picture);
 	if (call->answer->json == NULL) {
 		ctl_http_problem(call->answer, 404, "no-such-group",

@@ -434,7 +434,7 @@ static void forget(struct ctl_cluster *cluster)
 enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 {
 	struct ctl_ask asks[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
-	struct asking askings[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
+	struct asking askings[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX] = {0};
 	size_t ask_count = 0;
 	enum qr_error error;
 
@@ -443,7 +443,7 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 		const struct wire_endpoint *endpoint = &cluster->members[i].endpoint;
 
 		for (uint8_t core = 0; core < endpoint->cores; core++) {
-			askings[ask_count] = (struct asking){.cluster = cluster};
+			askings[ask_count].cluster = cluster;
 			asks[ask_count] = (struct ctl_ask){
 				.ip = endpoint->ip,
 				.port = (uint16_t)(endpoint->port + core),
