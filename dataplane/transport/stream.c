@@ -96,6 +96,11 @@ void dp_stream_init(struct dp_stream *stream, qr_ns timeout_min_ns)
 void dp_stream_start(struct dp_stream *stream, qr_index received, qr_block credit, qr_ns now_ns)
 {
 	QR_ASSERT(stream->timeout_min_ns > 0);
+	/*
+	 * Consensus has lost patience with what was left: that counts as a timeout. After a pause
+	 * the round trip may seem so long that the stream's own timer never runs out first.
+	 */
+	stream->probe = stream->received < stream->end;
 	/* The incarnation stays: a restart that happened meanwhile shows in the next ACK. */
 	stream->active = true;
 	stream->received = received;
@@ -108,7 +113,6 @@ void dp_stream_start(struct dp_stream *stream, qr_index received, qr_block credi
 	stream->holes_sent_ns = 0;
 	stream->progress_ns = now_ns;
 	stream->rewound_ns = 0;
-	stream->probe = false;
 	stream->timeouts = 0;
 	drop_holes(stream);
 }

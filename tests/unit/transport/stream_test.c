@@ -222,6 +222,23 @@ static void a_lost_grant_of_credit_is_asked_for_again(void **state)
 	assert_int_equal(want.from, 0);
 }
 
+static void a_stream_that_starts_again_unfinished_asks_for_credit(void **state)
+{
+	struct dp_stream stream = started(0, 1);
+
+	(void)state;
+	dp_stream_stop(&stream);
+	dp_stream_start(&stream, 0, 0, 1000);
+	dp_stream_extend(&stream, 1);
+	assert_true(send_one(&stream, 1001).probe);
+	assert_false(send_one(&stream, 1002).probe);
+	hear(&stream, 1, 0, 2000);
+	dp_stream_stop(&stream);
+	dp_stream_start(&stream, 1, 0, 3000);
+	dp_stream_extend(&stream, 2);
+	assert_false(send_one(&stream, 3001).probe);
+}
+
 static void credit_only_grows_within_a_life_of_the_follower(void **state)
 {
 	struct dp_stream stream = started(0, 3);
@@ -534,6 +551,7 @@ int main(void)
 		cmocka_unit_test(a_timeout_that_was_right_is_not_taken_back),
 		cmocka_unit_test(silence_before_new_entries_is_no_timeout),
 		cmocka_unit_test(a_lost_grant_of_credit_is_asked_for_again),
+		cmocka_unit_test(a_stream_that_starts_again_unfinished_asks_for_credit),
 		cmocka_unit_test(credit_only_grows_within_a_life_of_the_follower),
 		cmocka_unit_test(holes_go_first_and_once_in_a_round_trip),
 		cmocka_unit_test(a_newer_report_without_holes_calls_the_repair_off),
