@@ -69,7 +69,8 @@ def a_machine_joins(nodes, newcomer):
         wait_for(lambda: re.search(rf"^4,{re.escape(newcomer.host)},up", listed(nodes), re.M), PATIENCE_S,
                  "node 4 listed as up")
         nodes.quorate("member", "replace", "demo", "1", "4", "--kept-up", "0.5")
-        wait_for(lambda: hosts(nodes) == [2, 3, 4], PATIENCE_S, "node 4 has taken over from node 1")
+        wait_for(lambda: nodes.replicas()[1]["role"] == "standby", PATIENCE_S, "node 4 has taken over from node 1")
+        equal(hosts(nodes), [1, 2, 3, 4], "who hosts it: a former member keeps its files")
         nodes.quorate("member", "transfer", "demo", "4")
         nodes.quorate("log", "create", "later", "--nodes", "2,3,4")
         stream.finish()
@@ -84,7 +85,7 @@ def it_comes_back(nodes, newcomer):
     nodes.start()
     newcomer.start()
     nodes.leader()
-    wait_for(lambda: hosts(nodes) == [2, 3, 4], PATIENCE_S, "who hosts the log after the restart")
+    wait_for(lambda: hosts(nodes) == [1, 2, 3, 4], PATIENCE_S, "who hosts the log after the restart")
     nodes.quorate("append", "demo", input=b"again\n")
 
 
@@ -133,6 +134,7 @@ def a_node_leaves(nodes, daemons):
     daemons.stop(1)
     nodes.quorate("node", "remove", "1")
     wait_for(lambda: not re.search("^1,", listed(nodes), re.M), PATIENCE_S, "node 1 listed no more")
+    wait_for(lambda: hosts(nodes) == [2, 3, 4], PATIENCE_S, "node 1 is no host any more")
     nodes.quorate("append", "demo", input=b"without it\n")
     nodes.start(1)
     daemons.start(1)
