@@ -150,22 +150,6 @@ static const struct ctl_picture *await_picture(struct ctl_watch *watch, uint64_t
 	return watch->newest->number >= number ? take_newest(watch) : NULL;
 }
 
-const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
-{
-	const struct ctl_picture *picture;
-	uint64_t number;
-
-	(void)pthread_mutex_lock(&watch->lock);
-	watch->attended_until = ctl_clock_now() + ATTENTION;
-	number = watch->begun + 1;
-	if (watch->wanted < number)
-		watch->wanted = number;
-	(void)pthread_cond_broadcast(&watch->changed);
-	picture = await_picture(watch, number, timeout);
-	(void)pthread_mutex_unlock(&watch->lock);
-	return picture;
-}
-
 /* Under the lock. From the beginning of one look to that of the next, unless somebody asks. */
 static qr_ns interval(const struct ctl_watch *watch, bool attended)
 {
@@ -176,18 +160,41 @@ static qr_ns interval(const struct ctl_watch *watch, bool attended)
 	return wanted < max ? wanted : max;
 }
 
-const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
+/* Under the lock. Somebody looks: after a quiet time the next picture is due sooner, or at once. */
+static void attend(struct ctl_watch *watch)
 {
-	const struct ctl_picture *picture;
 	qr_ns now = ctl_clock_now();
 
-	(void)pthread_mutex_lock(&watch->lock);
-	if (watch->attended_until < now) { /* the next picture is due sooner now, or at once */
+	if (watch->attended_until < now) {
 		(void)pthread_cond_broadcast(&watch->changed);
 		if (now > watch->newest->taken_ns + interval(watch, true) + PATIENCE)
 			watch->overdue = watch->newest->number + 1;
 	}
 	watch->attended_until = now + ATTENTION;
+}
+
+const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
+{
+	const struct ctl_picture *picture;
+	uint64_t number;
+
+	(void)pthread_mutex_lock(&watch->lock);
+	attend(watch);
+	number = watch->begun + 1;
+	if (watch->wanted < number)
+		watch->wanted = number;
+	(void)pthread_cond_broadcast(&watch->changed);
+	picture = await_picture(watch, number, timeout);
+	(void)pthread_mutex_unlock(&watch->lock);
+	return picture;
+}
+
+const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
+{
+	const struct ctl_picture *picture;
+
+	(void)pthread_mutex_lock(&watch->lock);
+	attend(watch);
 	picture = await_picture(watch, watch->overdue, INTERVAL_MAX);
 	if (picture == NULL)
 		picture = take_newest(watch);
