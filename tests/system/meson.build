@@ -42,6 +42,7 @@ cluster_tests = {
   'lost': {'timeout': 240},
   'lost_control': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'majority': {'timeout': 240},
+  'many': {'timeout': 300, 'parallel': false, 'needs': [quorate_controld_exe]},
   'members': {'timeout': 300},
   'metrics': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'moving': {'timeout': 300, 'needs': [quorate_controld_exe]},
