@@ -135,7 +135,7 @@ def a_new_cluster_says_for_whom_it_waits():
     with tap.small_cluster({**tap.PATIENT, "log lone": {"replicas": "1"}}) as nodes:
         nodes.start(1, 2, wait=False)
         for said in ("demo/0 has no leader: it is new where it was started",
-                     "lone/0 is on node 1 alone, whose directory is empty", "start quorated there"):
+                     "lone/0 is on node 1 alone, whose directory is empty", "whether node 3 had it before"):
             wait_for(lambda said=said: said in status(nodes)[2], 30, f"status says '{said}'")
         code, _, problems = status(nodes)
         diag(problems.strip())
