@@ -111,13 +111,15 @@ static json_t *member_schema(struct resources *resources, const struct ctl_field
 
 static json_t *resource_schema(struct resources *resources, const struct ctl_resource *resource)
 {
-	json_t *properties = json_object();
-	json_t *required = json_array();
+	json_t *properties;
+	json_t *required;
 
 	if (resource->list != NULL) {
 		return json_pack("{s:s, s:s*, s:o}", "type", "array", "description",
 				 resource->about, "items", schema_of(resources, resource->list));
 	}
+	properties = json_object();
+	required = json_array();
 	for (const struct ctl_resource *part = resource; part != NULL; part = part->base) {
 		json_t *members = json_object();
 
