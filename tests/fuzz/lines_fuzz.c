@@ -63,9 +63,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	static void (*const readers[])(char *) = {as_log, as_node, as_page};
 
 	for (size_t r = 0; r < sizeof(readers) / sizeof(readers[0]); r++) {
-		char *text = strndup(size_bytes != 0 ? (const char *)data : "", size_bytes);
+		char *text = calloc(size_bytes + 1, 1);
 
 		QR_ASSERT(text != NULL);
+		if (size_bytes != 0)
+			memcpy(text, data, size_bytes);
 		readers[r](text);
 		free(text);
 	}
