@@ -11,7 +11,9 @@
 #   terminal  lists, questions, progress and signals
 #   watch     status, top, groups and events
 
-ctl_cli_sources = files(
+subdir('records')
+
+ctl_cli_sources = ctl_cli_records_sources + files(
   'arguments.c',
   'command.c',
   'command_help.c',
@@ -66,12 +68,6 @@ ctl_cli_sources = files(
   'identity/thing_role.c',
   'identity/thing_user.c',
   'identity/token.c',
-  'records/acks.c',
-  'records/append.c',
-  'records/base64.c',
-  'records/channel.c',
-  'records/lines.c',
-  'records/read.c',
   'services/call.c',
   'services/describe.c',
   'services/figures.c',

@@ -13,7 +13,9 @@ qr_client_sources = files(
   'slice.c',
 )
 
-qr_client_socket_sources = files(
+subdir('records')
+
+qr_client_socket_sources = qr_client_records_sources + files(
   'access.c',
   'access_daemon.c',
   'access_key.c',

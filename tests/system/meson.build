@@ -93,6 +93,12 @@ cluster_tests = {
   'witness': {'timeout': 120},
 }
 
+foreach name : ['bindings', 'embed', 'keyed_cli', 'library_growth', 'package', 'records']
+  if import('fs').exists(name + '.py')
+    cluster_tests += {name: {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]}}
+  endif
+endforeach
+
 system_tests = {
   'bench': {'script': files('bench.sh'), 'needs': [quorate_bench_exe], 'parallel': false, 'timeout': 180},
   'port/veth': {'script': files('port/veth.sh'), 'needs': [port_probe_exe], 'parallel': false, 'timeout': 120},
