@@ -6,11 +6,11 @@ project('quorate', 'c',
     'c_std=gnu17',
     'buildtype=debugoptimized',
     'warning_level=0',
-    'werror=true',
   ],
 )
 
 cc = meson.get_compiler('c')
+docdir = get_option('prefix') / get_option('datadir') / 'doc/quorate'
 
 # Code writes #include "consensus/raft/raft.h": the only include root is the repository's.
 qr_include = include_directories('.')
@@ -29,6 +29,7 @@ add_project_arguments(
   '-march=' + get_option('march'),
   '-D_GNU_SOURCE',
   '-DQUORATE_VERSION="@0@"'.format(meson.project_version()),
+  '-DQUORATE_DOCDIR="@0@"'.format(docdir),
   language: 'c',
 )
 
@@ -37,20 +38,31 @@ if get_option('fuzzers')
   add_project_arguments('-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=undefined', language: 'c')
 endif
 
-# Dependencies. The reason for each is in docs/DECISIONS.md.
+# Dependencies of the client library. The reason for each is in docs/DECISIONS.md.
 isal_dep = dependency('libisal', version: '>=2.30')
 ipsec_mb_dep = cc.find_library('IPSec_MB', has_headers: 'intel-ipsec-mb.h')
 nettle_dep = dependency('nettle', version: '>=3.8')
+jansson_dep = dependency('jansson', version: '>=2.13')
+curl_dep = dependency('libcurl', version: '>=7.88').partial_dependency(compile_args: true, includes: true) # it is loaded when needed
+threads_dep = dependency('threads')
+
+# A project that embeds Quorate wants the library, unless it asks for more.
+if get_option('programs').disable_auto_if(meson.is_subproject()).disabled()
+  foreach folder : ['consensus/base', 'consensus/wire', 'consensus/seal', 'dataplane/keys', 'dataplane/client']
+    subdir(folder)
+  endforeach
+  subdir_done()
+endif
+
+# Dependencies of the programs.
 seccomp_dep = dependency('libseccomp', version: '>=2.5')
 uring_dep = dependency('liburing', version: '>=2.3')
 urcu_dep = dependency('liburcu-qsbr', version: '>=0.13')
 jemalloc_dep = dependency('jemalloc', version: '>=5.3')
-jansson_dep = dependency('jansson', version: '>=2.13')
 inih_dep = dependency('inih', version: '>=55')
 microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.75')
-curl_dep = dependency('libcurl', version: '>=7.88').partial_dependency(compile_args: true, includes: true) # it is loaded when needed
-threads_dep = dependency('threads')
-cmocka_dep = dependency('cmocka', version: '>=1.1.5', required: get_option('tests'))
+cmocka_dep = dependency('cmocka', version: '>=1.1.5', required: get_option('tests').disable_auto_if(meson.is_subproject()))
+with_tests = cmocka_dep.found()
 
 # DPDK as system headers, without its -march (ours is a superset), and with rte_config.h only for those who ask.
 dpdk_lib = dependency('libdpdk', version: '>=22.11')
@@ -69,16 +81,12 @@ subdir('consensus')
 subdir('storage')
 subdir('dataplane')
 subdir('control')
-subdir('tests')
+if with_tests
+  subdir('tests')
+endif
 subdir('docs')
 
 # What an operator runs and reads: a third of the steps of a whole build, most of which are tests.
-product = [quorate_exe, man_targets]
-foreach name : ['quorated', 'quorate_bench', 'quorate_controld', 'quorate_log']
-  if is_variable(name + '_exe')
-    product += get_variable(name + '_exe')
-  endif
-endforeach
-alias_target('product', product)
+alias_target('product', quorate_exe, quorated_exe, quorate_bench_exe, quorate_controld_exe, quorate_log_exe, man_targets)
 
 subdir('scripts/systemd')

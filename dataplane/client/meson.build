@@ -39,39 +39,71 @@ qr_client_socket_sources = qr_client_records_sources + files(
 )
 
 # What is installed stands alone: it is made of the sources, not of the archives.
-libquorate_map = meson.current_source_dir() / 'libquorate.map'
-libquorate = both_libraries('quorate',
+libquorate_parts = static_library('quorate_parts',
   qr_base_sources, qr_wire_sources, qr_seal_sources, qr_keys_sources, files('../transport/replay.c'),
   qr_client_sources, qr_client_socket_sources,
   include_directories: qr_include,
   implicit_include_directories: false,
-  dependencies: [isal_dep, ipsec_mb_dep, nettle_dep, threads_dep],
-  # Their headers alone: as dependencies they would stand in quorate.pc, and every user would link them.
-  c_args: ['-idirafter' + dependency('libcurl').get_variable(pkgconfig: 'includedir'),
-           '-idirafter' + dependency('jansson').get_variable(pkgconfig: 'includedir')],
+  dependencies: [isal_dep, ipsec_mb_dep, nettle_dep, threads_dep, curl_dep, jansson_dep],
+  c_args: '-fno-lto', # objcopy cannot hide a symbol in bytecode
   gnu_symbol_visibility: 'hidden',
+  pic: true,
+)
+
+# One object, in which only the public functions are global: a program that links libquorate.a may use our internal names.
+libquorate_joined = custom_target(
+  input: libquorate_parts,
+  output: 'joined.o',
+  command: cc.cmd_array() + ['-r', '-nostdlib', '-o', '@OUTPUT@', '-Wl,--whole-archive', '@INPUT@'],
+)
+libquorate_object = custom_target(
+  input: libquorate_joined,
+  output: 'libquorate.o',
+  command: [find_program('objcopy'), '--localize-hidden', '@INPUT@', '@OUTPUT@'],
+)
+
+# Libraries by name: a package in quorate.pc would make even those programs need its headers that link dynamically.
+libquorate_needs = [cc.find_library('isal'), ipsec_mb_dep, cc.find_library('nettle'), threads_dep]
+libquorate_map = meson.current_source_dir() / 'libquorate.map'
+libquorate = both_libraries('quorate', libquorate_object,
+  dependencies: libquorate_needs,
   link_args: '-Wl,--version-script=' + libquorate_map,
   link_depends: libquorate_map,
+  link_language: 'c',
   version: meson.project_version(),
   soversion: '0',
   install: true,
 )
 
-install_headers('quorate.h', 'quorate_service.h')
+libquorate_headers = ['quorate.h', 'quorate_service.h']
+if import('fs').exists('quorate_records.h')
+  libquorate_headers += 'quorate_records.h'
+endif
+install_headers(libquorate_headers)
 
 import('pkgconfig').generate(libquorate,
   name: 'quorate',
   description: 'client of the Quorate replicated log',
 )
 
-# The examples are built as a user would build them, against the shared library and the public header.
-append_and_read_exe = executable('append_and_read', 'example/append_and_read.c',
-  include_directories: include_directories('.'),
-  implicit_include_directories: false,
-  link_with: libquorate.get_shared_lib(),
-)
-greeter_exe = executable('greeter', 'example/greeter.c',
-  include_directories: include_directories('.'),
-  implicit_include_directories: false,
-  link_with: libquorate.get_shared_lib(),
-)
+if meson.is_subproject()
+  # Copies, so that the other project sees the public headers and not their neighbours.
+  foreach header : libquorate_headers
+    configure_file(input: header, output: header, copy: true)
+  endforeach
+  quorate_dep = declare_dependency(
+    compile_args: '-I' + meson.current_build_dir(),
+    link_with: get_option('default_library') == 'static' ? libquorate.get_static_lib() : libquorate.get_shared_lib(),
+  )
+  meson.override_dependency('quorate', quorate_dep)
+  subdir_done()
+endif
+
+# The examples are built as a user would build them, against the shared library and the public headers.
+foreach name : ['append_and_read', 'greeter']
+  set_variable(name + '_exe', executable(name, 'example' / name + '.c',
+    include_directories: include_directories('.'),
+    implicit_include_directories: false,
+    link_with: libquorate.get_shared_lib(),
+  ))
+endforeach
