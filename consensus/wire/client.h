@@ -108,7 +108,7 @@ struct wire_session_reply {
 	enum qr_error status;	/* OK, NOT_LEADER, BUSY, DENIED, UNKNOWN_GROUP */
 	qr_node leader;		/* NOT_LEADER: who is; 0 unknown */
 	uint32_t retry_us;	/* BUSY: not before */
-	uint64_t session;	/* OK: the log index of the entry that opened it */
+	uint64_t session;	/* OK: the opening entry's index << 8 | its place in it */
 	uint32_t window_chunks; /* from the oldest unanswered chunk on; <= WIRE_WINDOW_CHUNKS */
 	uint32_t record_max_bytes;
 	uint32_t chunk_max_bytes;
@@ -126,8 +126,9 @@ QR_MUST_USE enum qr_error wire_get_session_reply(const struct wire_message *mess
 /* ---- appending ---- */
 
 enum wire_chunk_kind {
-	WIRE_CHUNK_RECORDS = 0, /* native: each record a u32 length and its bytes */
-	WIRE_CHUNK_OPAQUE = 1,	/* a producer's batch, kept verbatim */
+	WIRE_CHUNK_RECORDS = 0,	   /* native: each record a u32 length and its bytes */
+	WIRE_CHUNK_OPAQUE = 1,	   /* a producer's batch, kept verbatim */
+	WIRE_CHUNK_ATTRIBUTED = 2, /* native: a u32 length, attributes and a value (record.h) */
 };
 
 /*

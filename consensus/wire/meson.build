@@ -8,5 +8,6 @@ qr_wire_sources = files(
   'members.c',
   'peer.c',
   'read.c',
+  'record.c',
   'status.c',
 )

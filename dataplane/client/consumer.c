@@ -15,7 +15,7 @@
  */
 #include "dataplane/client/internal.h"
 
-#define SLOT_BITS 8
+#define SLOT_BITS 13
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
 
 _Static_assert(DP_CLIENT_CONSUMERS_MAX <= 1 << SLOT_BITS, "a slot fits the request's number");

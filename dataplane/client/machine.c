@@ -174,10 +174,10 @@ static enum qr_error receive_records(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	slot = records.request & 0xff;
+	slot = records.request & 0x1fff;
 	consumer = slot < DP_CLIENT_CONSUMERS_MAX ? client->consumers[slot] : NULL;
 	if (consumer == NULL || consumer->config.group != message->group ||
-	    records.request >> 8 < consumer->serial_first || records.request > consumer->request)
+	    records.request >> 13 < consumer->serial_first || records.request > consumer->request)
 		return QR_STALE;
 	dp_consumer_received(consumer, from, &records);
 	return QR_OK;

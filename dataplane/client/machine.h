@@ -28,10 +28,11 @@
 #include "consensus/base/codec.h"
 #include "consensus/base/error.h"
 #include "consensus/wire/client.h"
+#include "consensus/wire/record.h"
 
-#define DP_CLIENT_PRODUCERS_MAX 256
-#define DP_CLIENT_CONSUMERS_MAX 64
-#define DP_CLIENT_REQUESTS_MAX 16 /* DESCRIBE, TAIL and STATUS under way at once */
+#define DP_CLIENT_PRODUCERS_MAX 8192 /* twice the partitions that a cluster can have */
+#define DP_CLIENT_CONSUMERS_MAX 8192
+#define DP_CLIENT_REQUESTS_MAX 128 /* questions under way at once */
 #define DP_CLIENT_SEEDS_MAX 16
 
 struct dp_channels;
@@ -169,6 +170,16 @@ void dp_producer_remove(struct dp_producer *producer);
  */
 QR_MUST_USE enum qr_error dp_producer_append(struct dp_producer *producer, const void *data,
 					     uint32_t size_bytes, uint64_t *ret_sequence);
+/**
+ * The same for a record that may have attributes; both calls can be mixed. record_max_bytes counts
+ * what wire_record_measure does, or the value of a record without attributes.
+ *
+ * While a member of the group runs release 0.1.0, the first record with attributes ends the
+ * producer with QR_UNSUPPORTED. That record and all later ones are not in the log.
+ */
+QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer,
+						    const struct wire_record *record,
+						    uint64_t *ret_sequence);
 /** The session was opened; it is opened again when it has expired during a pause. */
 bool dp_producer_is_open(const struct dp_producer *producer);
 /** QR_OK, or what ended it: TIMED_OUT, NO_QUORUM, EXPIRED, DENIED, ... */
@@ -185,13 +196,16 @@ qr_node dp_producer_leader(const struct dp_producer *producer);
 /**
  * Consecutive committed records, in order, none twice: `count` of them from `offset`. Borrowed
  * until return. Native records are a u32 length and bytes each, checked to fill `body`; an opaque
- * chunk is verbatim.
+ * chunk is verbatim. Only a consumer with `attributes` gets WIRE_CHUNK_ATTRIBUTED, among batches of
+ * the other kinds. Its records have been checked, and wire_record_next decodes both native kinds.
  */
 struct dp_batch {
 	qr_offset offset;
 	uint32_t count;
 	enum wire_chunk_kind kind;
 	struct qr_span body;
+	uint64_t time_ns; /* the append time of all of them, since 1970; 0 without `attributes`, and
+			     from a node of release 0.1.0 */
 };
 
 typedef void (*dp_batch_fn)(void *context, const struct dp_batch *batch);
@@ -203,6 +217,7 @@ struct dp_consumer_config {
 	qr_offset from;
 	qr_offset until;     /* done when reached; UINT64_MAX: when the replica's end is reached */
 	bool follow;	     /* never done by itself */
+	bool attributes;     /* deliver attributes and append times; false: values alone */
 	uint32_t read_bytes; /* asked for at a time */
 	uint32_t wait_ms;    /* how long a replica may hold a request at the end of the log */
 	uint32_t record_max_bytes; /* memory for one record in pieces */
@@ -235,15 +250,23 @@ void dp_consumer_pause(struct dp_consumer *consumer, bool paused);
 
 /* ---- single questions ---- */
 
+/** What dp_client_ask_time found in the log as it was after the call: start <= offset <= end. */
+struct dp_found {
+	qr_offset offset; /* the first record kept that is not older than the time; none: `end` */
+	qr_offset start;
+	qr_offset end;
+};
+
 /** The answer, borrowed until return; the field of its type is set when error is QR_OK. */
 struct dp_answer {
 	enum qr_error error; /* OK, TIMED_OUT, NO_QUORUM, UNKNOWN_GROUP, DENIED */
-	enum wire_type type; /* DESCRIPTION, TAIL_REPLY, STATUS_REPLY */
+	enum wire_type type; /* DESCRIPTION, TAIL_REPLY, STATUS_REPLY; RECORDS: `found` */
 	qr_node from;
 	union {
 		struct wire_description description;
 		struct wire_tail_reply tail;
 		struct wire_status_reply status;
+		struct dp_found found;
 	};
 };
 
@@ -256,6 +279,7 @@ struct dp_question {
 	qr_node node;	   /* STATUS: this node; TAIL: where to begin; DESCRIBE: 0 any */
 	uint8_t core;	   /* STATUS */
 	uint32_t first;	   /* DESCRIBE, STATUS: paging */
+	uint64_t time_ns;  /* dp_client_ask_time: since 1970 */
 	qr_ns timeout_ns;
 	dp_answer_fn on_answer;
 	void *context;
@@ -268,5 +292,12 @@ QR_MUST_USE enum qr_error dp_client_ask_tail(struct dp_client *client,
 					     const struct dp_question *question);
 QR_MUST_USE enum qr_error dp_client_ask_status(struct dp_client *client,
 					       const struct dp_question *question);
+/**
+ * Find the first record whose append time is at or after `time_ns`. Takes the fields of TAIL. The
+ * timeout applies to each of the search's steps, which are at most 1 + log2 of the log's records.
+ * The answer is QR_UNSUPPORTED if the replicas run release 0.1.0.
+ */
+QR_MUST_USE enum qr_error dp_client_ask_time(struct dp_client *client,
+					     const struct dp_question *question);
 
 #endif

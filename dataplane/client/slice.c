@@ -12,7 +12,7 @@ enum verdict { TAKEN, TOO_EARLY, USELESS };
 static void deliver(struct dp_consumer *consumer, qr_offset offset, uint32_t count,
 		    enum wire_chunk_kind kind, struct qr_span body)
 {
-	const struct dp_batch batch = {offset, count, kind, body};
+	const struct dp_batch batch = {offset, count, kind, body, 0};
 
 	/* Before the callback, which may look. */
 	consumer->next = offset + count;

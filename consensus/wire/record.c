@@ -1,0 +1,190 @@
+/*
+ * The codec of records with attributes. Owns no state. The byte table is docs/formats/wire.md.
+ *
+ * A byte of flags says which attributes follow, and the value takes the rest. Lengths are varints
+ * in their shortest form. Decoding takes time in proportion to the number of headers.
+ */
+#include "consensus/wire/record.h"
+
+#include "consensus/base/assert.h"
+#include "consensus/wire/message.h"
+
+#define HAS_KEY 1u
+#define HAS_HEADERS 2u
+#define HAS_TIMESTAMP 4u
+#define FLAGS_MAX (HAS_KEY | HAS_HEADERS | HAS_TIMESTAMP)
+
+#define RECORD_MAX_BYTES (1u << 30)
+#define VARINT_MORE 0x80u
+#define VARINT_BITS 7u
+
+/* ---- encoding ---- */
+
+static uint32_t varint_bytes(uint64_t value)
+{
+	uint32_t bytes = 1;
+
+	for (; value >= VARINT_MORE; value >>= VARINT_BITS)
+		bytes++;
+	return bytes;
+}
+
+static void put_varint(struct qr_writer *writer, uint64_t value)
+{
+	for (; value >= VARINT_MORE; value >>= VARINT_BITS)
+		qr_write_u8(writer, (uint8_t)(value | VARINT_MORE));
+	qr_write_u8(writer, (uint8_t)value);
+}
+
+static void put_span(struct qr_writer *writer, struct qr_span span)
+{
+	put_varint(writer, span.size_bytes);
+	qr_write_bytes(writer, span.data, span.size_bytes);
+}
+
+/** With its length. One over `max_bytes` counts as more than any record, and overflows no sum. */
+static uint64_t span_bytes(struct qr_span span, uint32_t max_bytes)
+{
+	return span.size_bytes > max_bytes ? RECORD_MAX_BYTES
+					   : varint_bytes(span.size_bytes) + span.size_bytes;
+}
+
+enum qr_error wire_record_measure(const struct wire_record *record, uint32_t *ret_size_bytes)
+{
+	uint64_t bytes = sizeof(uint8_t) + record->value.size_bytes;
+
+	if (record->value.size_bytes > RECORD_MAX_BYTES ||
+	    record->header_count > WIRE_RECORD_HEADERS_MAX)
+		return QR_TOO_LARGE;
+	if (record->has_timestamp)
+		bytes += sizeof(uint64_t);
+	if (record->has_key)
+		bytes += span_bytes(record->key, WIRE_RECORD_KEY_MAX);
+	if (record->header_count != 0)
+		bytes += varint_bytes(record->header_count);
+	for (uint32_t h = 0; h < record->header_count; h++) {
+		bytes += span_bytes(record->headers[h].name, WIRE_RECORD_HEADER_NAME_MAX) +
+			 span_bytes(record->headers[h].value, RECORD_MAX_BYTES);
+	}
+	if (bytes > RECORD_MAX_BYTES)
+		return QR_TOO_LARGE;
+	*ret_size_bytes = (uint32_t)bytes;
+	return QR_OK;
+}
+
+void wire_put_record(struct qr_writer *writer, const struct wire_record *record,
+		     uint32_t size_bytes)
+{
+	size_t end = qr_writer_size(writer) + WIRE_RECORD_PREFIX_BYTES + size_bytes;
+
+	qr_write_u32(writer, size_bytes);
+	qr_write_u8(writer, (uint8_t)((record->has_key ? HAS_KEY : 0) |
+				      (record->header_count != 0 ? HAS_HEADERS : 0) |
+				      (record->has_timestamp ? HAS_TIMESTAMP : 0)));
+	if (record->has_timestamp)
+		qr_write_u64(writer, (uint64_t)record->timestamp_ns);
+	if (record->has_key)
+		put_span(writer, record->key);
+	if (record->header_count != 0)
+		put_varint(writer, record->header_count);
+	for (uint32_t h = 0; h < record->header_count; h++) {
+		put_span(writer, record->headers[h].name);
+		put_span(writer, record->headers[h].value);
+	}
+	qr_write_bytes(writer, record->value.data, record->value.size_bytes);
+	QR_ASSERT(writer->failed || qr_writer_size(writer) == end);
+}
+
+/* ---- decoding ---- */
+
+/** Fails the reader unless the varint is in its shortest form and at most `max`. */
+static uint32_t read_varint(struct qr_reader *reader, uint32_t max)
+{
+	uint64_t value = 0;
+
+	for (uint32_t shift = 0; shift < 32; shift += VARINT_BITS) {
+		uint8_t byte = qr_read_u8(reader);
+
+		value |= (uint64_t)(byte & ~VARINT_MORE) << shift;
+		if (byte < VARINT_MORE) {
+			wire_require(reader, value <= max && (byte != 0 || shift == 0));
+			return reader->failed ? 0 : (uint32_t)value;
+		}
+	}
+	reader->failed = true;
+	return 0;
+}
+
+static struct qr_span read_span(struct qr_reader *reader, uint32_t max_bytes)
+{
+	uint32_t size_bytes = read_varint(reader, max_bytes);
+
+	return (struct qr_span){qr_read_bytes(reader, size_bytes), size_bytes};
+}
+
+static struct wire_record_header read_header(struct qr_reader *reader)
+{
+	struct wire_record_header header;
+
+	header.name = read_span(reader, WIRE_RECORD_HEADER_NAME_MAX);
+	header.value = read_span(reader, RECORD_MAX_BYTES);
+	return header;
+}
+
+enum qr_error wire_get_record(struct qr_span bytes, struct wire_record *ret_record)
+{
+	struct qr_reader reader = qr_reader_over(bytes.data, bytes.size_bytes);
+	uint32_t flags = wire_read_at_most(&reader, FLAGS_MAX);
+	struct wire_record record = {
+		.has_key = (flags & HAS_KEY) != 0,
+		.has_timestamp = (flags & HAS_TIMESTAMP) != 0,
+	};
+
+	if (record.has_timestamp)
+		record.timestamp_ns = (int64_t)qr_read_u64(&reader);
+	if (record.has_key)
+		record.key = read_span(&reader, WIRE_RECORD_KEY_MAX);
+	if ((flags & HAS_HEADERS) != 0) {
+		record.header_count = read_varint(&reader, WIRE_RECORD_HEADERS_MAX);
+		wire_require(&reader, record.header_count != 0);
+	}
+	record.header_bytes.data = reader.at;
+	for (uint32_t h = 0; h < record.header_count && !reader.failed; h++)
+		(void)read_header(&reader);
+	if (reader.failed)
+		return QR_MALFORMED;
+	record.header_bytes.size_bytes = (size_t)(reader.at - record.header_bytes.data);
+	record.value = (struct qr_span){reader.at, qr_reader_left(&reader)};
+	*ret_record = record;
+	return QR_OK;
+}
+
+enum qr_error wire_record_next(struct qr_reader *records, bool is_attributed,
+			       struct wire_record *ret_record)
+{
+	struct qr_span bytes;
+
+	if (!records->failed && qr_reader_left(records) == 0)
+		return QR_AGAIN;
+	bytes.size_bytes = qr_read_u32(records);
+	bytes.data = qr_read_bytes(records, bytes.size_bytes);
+	if (records->failed)
+		return QR_MALFORMED;
+	if (is_attributed)
+		return wire_get_record(bytes, ret_record);
+	*ret_record = (struct wire_record){.value = bytes, .header_bytes = {bytes.data, 0}};
+	return QR_OK;
+}
+
+bool wire_record_next_header(struct qr_reader *headers, struct wire_record_header *ret_header)
+{
+	struct wire_record_header header;
+
+	if (qr_reader_left(headers) == 0)
+		return false;
+	header = read_header(headers);
+	if (headers->failed)
+		return false;
+	*ret_header = header;
+	return true;
+}
