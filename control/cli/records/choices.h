@@ -1,0 +1,47 @@
+/*
+ * The options that only `append` and `read` take. All zeros are the defaults.
+ */
+#ifndef CTL_CLI_CHOICES_H
+#define CTL_CLI_CHOICES_H
+
+#include "consensus/base/types.h"
+#include "dataplane/client/quorate_records.h"
+
+#define CTL_CHOICES_HEADERS_MAX 64
+
+/** What `read --show` can print before a value. */
+enum ctl_column {
+	CTL_COLUMN_PARTITION,
+	CTL_COLUMN_OFFSET,
+	CTL_COLUMN_TIME,
+	CTL_COLUMN_TIMESTAMP,
+	CTL_COLUMN_KEY,
+	CTL_COLUMN_HEADERS,
+	CTL_COLUMN_COUNT
+};
+
+struct ctl_separator {
+	uint8_t bytes[16];
+	size_t size_bytes; /* 0: lines have no keys */
+};
+
+/** How `append` makes a record of a line. */
+struct ctl_append_choices {
+	bool is_json;
+	struct ctl_separator separator;
+	const char *key;
+	qr_ns timestamp; /* 0: none */
+	struct quorate_header headers[CTL_CHOICES_HEADERS_MAX];
+	size_t header_count;
+};
+
+struct ctl_read_choices {
+	const char *start_option; /* the one that chose the start, such as "--last"; or NULL */
+	const char *setting;	  /* the consumer's setting for that start; NULL: its default */
+	const char *text;	  /* the value of the setting; NULL: `number` is */
+	uint64_t number;
+	enum ctl_column columns[CTL_COLUMN_COUNT];
+	size_t column_count;
+};
+
+#endif
