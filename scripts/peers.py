@@ -53,7 +53,7 @@ def output(command: list[Any], timeout_s: float = PATIENCE_S, **options: Any) ->
         raise Problem(f"{' '.join(words)}: no end within {timeout_s:g} s") from None
     if done.returncode != 0:
         raise Problem(f"{' '.join(words)}: exit {done.returncode}: {done.stderr or done.stdout}")
-    return done.stdout
+    return str(done.stdout)
 
 
 class Place(contextlib.ExitStack):
@@ -76,7 +76,7 @@ class Place(contextlib.ExitStack):
     def harness(self, name: str) -> str:
         return os.path.join(self.build, "peers", name)
 
-    def serve(self, replica: int, command: list[Any]) -> subprocess.Popen:
+    def serve(self, replica: int, command: list[Any]) -> subprocess.Popen[bytes]:
         with open(f"{self.data(replica)}.out", "wb") as out:
             server = subprocess.Popen(mortal([str(word) for word in command]), stdin=subprocess.DEVNULL,
                                       stdout=out, stderr=out, start_new_session=True)
@@ -216,8 +216,9 @@ class System(NamedTuple):
     version: tuple[str, ...] = ()
 
 
-LIBRAFT = {"against": "embedded", "harness": "libraft", "version": ("pkg-config", "--modversion", "raft"),
-           "needs": {"libraft-dev": "/usr/include/raft.h", "libuv1-dev": "/usr/include/uv.h"}}
+LIBRAFT: dict[str, Any] = {
+    "against": "embedded", "harness": "libraft", "version": ("pkg-config", "--modversion", "raft"),
+    "needs": {"libraft-dev": "/usr/include/raft.h", "libuv1-dev": "/usr/include/uv.h"}}
 SYSTEMS = {
     "embedded": System("Quorate, embedded", quorate_embedded),
     "libraft-packed": System("libraft, an entry per batch", lambda place: libraft(place, True),

@@ -19,7 +19,7 @@ import threading
 
 import lab
 import tap
-from cluster import mortal, wait_for
+from cluster import mortal
 from tap import check, diag, equal
 from traffic import Stream, stop_and_compare, verify
 
