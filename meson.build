@@ -51,6 +51,9 @@ if get_option('programs').disable_auto_if(meson.is_subproject()).disabled()
   foreach folder : ['consensus/base', 'consensus/wire', 'consensus/seal', 'dataplane/keys', 'dataplane/client']
     subdir(folder)
   endforeach
+  if not meson.is_subproject()
+    subdir('docs')
+  endif
   subdir_done()
 endif
 

@@ -29,12 +29,17 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'post.c',
   'quorate.c',
   'quorate_config.c',
+  'quorate_error.c',
+  'quorate_layout.c',
   'quorate_producer.c',
+  'quorate_query.c',
   'quorate_reader.c',
   'quorate_register.c',
   'quorate_service.c',
+  'quorate_wait.c',
   'response.c',
   'service_json.c',
+  'survey.c',
   'udp.c',
 )
 
@@ -75,10 +80,7 @@ libquorate = both_libraries('quorate', libquorate_object,
   install: true,
 )
 
-libquorate_headers = ['quorate.h', 'quorate_service.h']
-if import('fs').exists('quorate_records.h')
-  libquorate_headers += 'quorate_records.h'
-endif
+libquorate_headers = ['quorate.h', 'quorate_records.h', 'quorate_service.h']
 install_headers(libquorate_headers)
 
 import('pkgconfig').generate(libquorate,
