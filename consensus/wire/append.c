@@ -7,6 +7,11 @@
 #include "consensus/wire/message.h"
 
 #define CHUNK_SPARE_BYTES 3 /* room for a codec */
+/*
+ * Added to a chunk's size, this stands for WIRE_CHUNK_ATTRIBUTED. A node of release 0.1.0 refuses
+ * such a size at once, whereas it would drop an unknown kind without an answer.
+ */
+#define ATTRIBUTED_BIT 0x80000000u
 #define RECORD_PREFIX_BYTES 4
 
 _Static_assert(8 + 8 + 4 + 4 + 8 + 4 + 4 + 1 + CHUNK_SPARE_BYTES + 4 == WIRE_CHUNK_BYTES,
@@ -109,15 +114,16 @@ enum qr_error wire_get_session_reply(const struct wire_message *message,
 void wire_put_chunk(struct qr_writer *writer, qr_group group, const struct wire_chunk *chunk)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_CHUNK, group);
+	bool is_attributed = chunk->kind == WIRE_CHUNK_ATTRIBUTED;
 
 	qr_write_u64(writer, chunk->session);
 	qr_write_u64(writer, chunk->sequence);
 	qr_write_u32(writer, chunk->count);
 	qr_write_u32(writer, chunk->crc);
 	qr_write_u64(writer, chunk->time_ns);
-	qr_write_u32(writer, chunk->total_bytes);
+	qr_write_u32(writer, chunk->total_bytes | (is_attributed ? ATTRIBUTED_BIT : 0));
 	qr_write_u32(writer, chunk->offset);
-	qr_write_u8(writer, (uint8_t)chunk->kind);
+	qr_write_u8(writer, (uint8_t)(is_attributed ? WIRE_CHUNK_RECORDS : chunk->kind));
 	qr_write_zeros(writer, CHUNK_SPARE_BYTES);
 	qr_write_u32(writer, chunk->owner);
 	wire_message_end(writer, header, chunk->bulk.size_bytes);
@@ -128,7 +134,7 @@ static bool has_records(const struct wire_chunk *chunk)
 	return chunk->sequence <= UINT64_MAX - chunk->count && chunk->bulk.size_bytes != 0 &&
 	       chunk->offset < chunk->total_bytes &&
 	       chunk->bulk.size_bytes <= chunk->total_bytes - chunk->offset &&
-	       (chunk->kind != WIRE_CHUNK_RECORDS ||
+	       (chunk->kind == WIRE_CHUNK_OPAQUE ||
 		chunk->count <= chunk->total_bytes / RECORD_PREFIX_BYTES);
 }
 
@@ -158,6 +164,10 @@ enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chu
 	wire_read_zeros(&reader, CHUNK_SPARE_BYTES);
 	chunk.owner = qr_read_u32(&reader);
 	chunk.bulk = wire_read_rest(&reader);
+	if (chunk.kind == WIRE_CHUNK_RECORDS && chunk.total_bytes >= ATTRIBUTED_BIT) {
+		chunk.kind = WIRE_CHUNK_ATTRIBUTED;
+		chunk.total_bytes -= ATTRIBUTED_BIT;
+	}
 	wire_require(&reader, chunk.count == 0 ? is_end(&chunk) : has_records(&chunk));
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;

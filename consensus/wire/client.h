@@ -179,7 +179,10 @@ struct wire_answer {
  * CHUNK_REPLY: OK carries answers, to a retry also those of all later chunks that are committed.
  * Any other status speaks of the chunk at `sequence`: NOT_LEADER (leader; also said by a node that
  * has not read its log yet), BUSY (retry_us), GAP (expected: send again from there), EXPIRED,
- * TOO_LARGE, NO_SPACE, CHECKSUM, MALFORMED, UNKNOWN_GROUP.
+ * TOO_LARGE, NO_SPACE, CHECKSUM, MALFORMED, UNKNOWN_GROUP, UNSUPPORTED (attributes).
+ *
+ * TOO_LARGE has the node's largest record in retry_us. A node of release 0.1.0 sends 0 there, and
+ * takes every chunk with attributes for too large.
  *
  * EXPIRED has the time in retry_us for which the leader can tell: what its client sent first within
  * it is not in the log, and can be sent again in another session. 0: nothing is known of it.
@@ -203,12 +206,16 @@ QR_MUST_USE enum qr_error wire_get_chunk_reply(const struct wire_message *messag
 
 /* ---- reading ---- */
 
-/** Committed records from `offset`, from any replica. */
+/**
+ * Committed records from `offset`, from any replica. A READ with `attributes` travels as the same
+ * message twice: a node of release 0.1.0 ignores the repetition, and answers without times.
+ */
 struct wire_read {
 	uint64_t request;
 	qr_offset offset;
 	uint32_t max_bytes; /* of record bodies in the answer; at least one record comes anyway */
 	uint32_t wait_ms;   /* at the end of the log: hold the request this long for new records */
+	bool attributes;    /* and append times; with max_bytes 0, one time and no records */
 };
 
 /*
@@ -229,13 +236,22 @@ struct wire_records {
 	uint32_t piece_offset;
 	qr_offset committed; /* the log's end as this replica knows it */
 	struct qr_span bulk;
+	bool has_time;	  /* it answers a READ with attributes */
+	uint64_t time_ns; /* the append time of the record at `offset`, and of all here */
 };
 
 #define WIRE_RECORDS_BYTES 48
+#define WIRE_RECORDS_TIME_BYTES 8 /* more, with has_time */
 
 void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read);
 QR_MUST_USE enum qr_error wire_get_read(const struct wire_message *message,
 					struct wire_read *ret_read);
+/**
+ * Consume the repetition of a READ, which asks for attributes.
+ * @param rest  what follows `message` in its datagram.
+ * @return whether there was one.
+ */
+bool wire_next_read_repeated(struct qr_reader *rest, const struct wire_message *message);
 /** Everything but the bulk, which the caller appends last. */
 void wire_put_records(struct qr_writer *writer, qr_group group, const struct wire_records *records);
 QR_MUST_USE enum qr_error wire_get_records(const struct wire_message *message,

@@ -5,13 +5,13 @@
 #include "consensus/wire/client.h"
 #include "consensus/wire/message.h"
 
-#define RECORDS_SPARE_BYTES 5
+#define RECORDS_SPARE_BYTES 4
 #define RECORD_PREFIX_BYTES 4
 
-_Static_assert(3 * 8 + 4 * 4 + 1 + 1 + 1 + RECORDS_SPARE_BYTES == WIRE_RECORDS_BYTES,
+_Static_assert(3 * 8 + 4 * 4 + 4 * 1 + RECORDS_SPARE_BYTES == WIRE_RECORDS_BYTES,
 	       "the fixed fields of a slice of records");
 
-void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read)
+static void put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_READ, group);
 
@@ -22,10 +22,30 @@ void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_r
 	wire_message_end(writer, header, 0);
 }
 
+void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read)
+{
+	put_read(writer, group, read);
+	if (read->attributes)
+		put_read(writer, group, read);
+}
+
+bool wire_next_read_repeated(struct qr_reader *rest, const struct wire_message *message)
+{
+	struct qr_reader ahead = *rest;
+	struct wire_message next;
+
+	if (wire_next(&ahead, &next) != QR_OK || next.type != WIRE_READ ||
+	    next.group != message->group || next.body.size_bytes != message->body.size_bytes ||
+	    memcmp(next.body.data, message->body.data, next.body.size_bytes) != 0)
+		return false;
+	*rest = ahead;
+	return true;
+}
+
 enum qr_error wire_get_read(const struct wire_message *message, struct wire_read *ret_read)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct wire_read read;
+	struct wire_read read = {0};
 
 	QR_ASSERT(message->type == WIRE_READ);
 
@@ -54,7 +74,10 @@ void wire_put_records(struct qr_writer *writer, qr_group group, const struct wir
 	qr_write_u8(writer, (uint8_t)records->status);
 	qr_write_u8(writer, (uint8_t)records->kind);
 	qr_write_u8(writer, records->last);
+	qr_write_u8(writer, records->has_time);
 	qr_write_zeros(writer, RECORDS_SPARE_BYTES);
+	if (records->has_time)
+		qr_write_u64(writer, records->time_ns);
 	wire_message_end(writer, header, records->bulk.size_bytes);
 }
 
@@ -62,9 +85,10 @@ void wire_put_records(struct qr_writer *writer, qr_group group, const struct wir
 static bool slice_is_sound(const struct wire_records *records)
 {
 	size_t bulk_bytes = records->bulk.size_bytes;
-	bool native = records->kind == WIRE_CHUNK_RECORDS;
+	bool native = records->kind != WIRE_CHUNK_OPAQUE;
 
-	if (records->offset > UINT64_MAX - records->count)
+	if (records->offset > UINT64_MAX - records->count ||
+	    (records->kind == WIRE_CHUNK_ATTRIBUTED && !records->has_time))
 		return false;
 	if (records->count == 0)
 		return bulk_bytes == 0 && records->piece_total == 0 && records->piece_offset == 0;
@@ -93,9 +117,11 @@ enum qr_error wire_get_records(const struct wire_message *message, struct wire_r
 	records.piece_total = qr_read_u32(&reader);
 	records.piece_offset = qr_read_u32(&reader);
 	records.status = wire_read_status(&reader);
-	records.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_OPAQUE);
+	records.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_ATTRIBUTED);
 	records.last = wire_read_bool(&reader);
+	records.has_time = wire_read_bool(&reader);
 	wire_read_zeros(&reader, RECORDS_SPARE_BYTES);
+	records.time_ns = records.has_time ? qr_read_u64(&reader) : 0;
 	records.bulk = wire_read_rest(&reader);
 	if (!wire_message_is_whole(&reader) || !slice_is_sound(&records))
 		return QR_MALFORMED;

@@ -15,10 +15,7 @@
  */
 #include "dataplane/client/internal.h"
 
-#define SLOT_BITS 13
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
-
-_Static_assert(DP_CLIENT_CONSUMERS_MAX <= 1 << SLOT_BITS, "a slot fits the request's number");
 
 struct dp_consumer_config dp_consumer_config_default(void)
 {
@@ -32,15 +29,6 @@ struct dp_consumer_config dp_consumer_config_default(void)
 	};
 }
 
-static uint32_t free_slot(const struct dp_client *client)
-{
-	uint32_t slot = 0;
-
-	while (slot < DP_CLIENT_CONSUMERS_MAX && client->consumers[slot] != NULL)
-		slot++;
-	return slot;
-}
-
 struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client *client,
 				       const struct dp_consumer_config *config)
 {
@@ -51,30 +39,27 @@ struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client 
 		arena, (size_t)config->reorder_slots * client->config.datagram_max, 64);
 	uint8_t *piece =
 		qr_arena_take(arena, (size_t)config->record_max_bytes + DP_PREFIX_BYTES, 64);
-	uint32_t slot = free_slot(client);
 
 	QR_ASSERT(config->on_batch != NULL && config->read_bytes != 0 && config->timeout_ns != 0);
-	if (consumer == NULL || slot == DP_CLIENT_CONSUMERS_MAX)
+	if (consumer == NULL || !dp_agenda_add_consumer(&client->agenda, consumer))
 		return NULL;
 
 	for (uint32_t i = 0; i < config->reorder_slots; i++)
 		early[i].data = slots + (size_t)i * client->config.datagram_max;
 	consumer->client = client;
 	consumer->config = *config;
-	consumer->slot = slot;
 	consumer->serial_first = client->serial + 1;
 	consumer->next = config->from;
 	consumer->early = early;
 	consumer->piece = piece;
 	consumer->heard_ns = 0;
 	dp_route_init(client, &consumer->route, config->group, config->replicas, config->prefer);
-	client->consumers[slot] = consumer;
 	return consumer;
 }
 
 void dp_consumer_remove(struct dp_consumer *consumer)
 {
-	consumer->client->consumers[consumer->slot] = NULL;
+	dp_agenda_remove_consumer(&consumer->client->agenda, consumer);
 	consumer->done = true;
 }
 
@@ -107,6 +92,7 @@ void dp_consumer_pause(struct dp_consumer *consumer, bool paused)
 {
 	consumer->paused = paused;
 	consumer->heard_ns = 0; /* a pause is not silence */
+	dp_agenda_renew(&consumer->client->agenda, consumer);
 }
 
 void dp_consumer_end(struct dp_consumer *consumer, enum qr_error error)
@@ -116,6 +102,7 @@ void dp_consumer_end(struct dp_consumer *consumer, enum qr_error error)
 		return;
 	consumer->done = true;
 	consumer->error = error;
+	dp_agenda_renew(&consumer->client->agenda, consumer);
 }
 
 /* ---- asking ---- */
@@ -131,10 +118,11 @@ static void ask(struct dp_consumer *consumer, struct dp_client_turn *turn)
 	struct qr_writer writer;
 	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
 	struct wire_read read = {
-		.request = ++client->serial << SLOT_BITS | consumer->slot,
+		.request = ++client->serial << DP_SLOT_BITS | consumer->slot,
 		.offset = consumer->next,
 		.max_bytes = consumer->config.read_bytes,
 		.wait_ms = waits_at_the_end(consumer) ? consumer->config.wait_ms : 0,
+		.attributes = consumer->config.attributes,
 	};
 
 	if (tx == NULL)
@@ -183,6 +171,8 @@ qr_ns dp_consumer_deadline(const struct dp_consumer *consumer)
 
 	if (consumer->done || (consumer->paused && route->timer_at == 0))
 		return DP_NEVER;
+	if (consumer->heard_ns == 0 && !consumer->paused)
+		return 0; /* its time begins with the next turn */
 	return consumer->paused || next < end ? next : end;
 }
 

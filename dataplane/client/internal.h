@@ -10,12 +10,18 @@
 #include "dataplane/client/route.h"
 
 #define DP_NEVER UINT64_MAX
-#define DP_PREFIX_BYTES 4 /* a record's length */
+#define DP_PREFIX_BYTES WIRE_RECORD_PREFIX_BYTES
+#define DP_BUCKETS 1024
+/* The low bits of a request's number: a consumer's slot, or that of a question after all those. */
+#define DP_SLOT_BITS 13
+#define DP_SLOT_MASK ((1u << DP_SLOT_BITS) - 1)
 #define DP_CHUNK_OVERHEAD (WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + WIRE_CHUNK_BYTES)
 #define DP_CHUNK_SLOTS 128 /* a power of two above the largest window and the chunk being filled */
 
 _Static_assert((DP_CHUNK_SLOTS & (DP_CHUNK_SLOTS - 1)) == 0, "slots are found by masking");
 _Static_assert(DP_CHUNK_SLOTS > WIRE_WINDOW_CHUNKS, "a slot for each chunk of the window");
+_Static_assert(DP_CLIENT_CONSUMERS_MAX + DP_CLIENT_REQUESTS_MAX <= 1 << DP_SLOT_BITS,
+	       "a slot fits the request's number");
 
 /** OPENING comes again after a pause, with a session that may have expired since. */
 enum dp_producer_state { DP_PRODUCER_OPENING, DP_PRODUCER_OPEN, DP_PRODUCER_ENDED };
@@ -33,6 +39,8 @@ struct dp_chunk {
 	qr_ns first_ns; /* sent first */
 	qr_ns sent_ns;	/* sent last */
 	uint32_t sends;
+	uint32_t starts; /* sends, and those that stopped after some pieces */
+	enum wire_chunk_kind kind;
 	bool answered;
 	qr_offset offset;
 };
@@ -45,14 +53,18 @@ struct dp_chunk {
  */
 struct dp_producer {
 	/* the fast path: one cache line */
-	uint8_t *open_at; /* where the next record goes */
-	uint32_t open_room;
+	uint8_t *open_at;   /* where the next record goes */
+	uint32_t open_room; /* 0 in a chunk with attributes, which has attributed_room */
 	uint32_t open_count;
 	uint64_t next_sequence;
 	qr_ns open_ns;
 	uint8_t *open_start;
 	struct dp_client *client;
+	enum wire_chunk_kind open_kind;
+	uint32_t attributed_room;
 
+	uint32_t position; /* in the agenda */
+	struct dp_producer *next_in_bucket;
 	enum dp_producer_state state;
 	enum qr_error error;
 	struct dp_producer_config config;
@@ -79,9 +91,13 @@ struct dp_producer {
 	uint64_t bytes_closed;
 	uint32_t window_chunks;
 	uint32_t chunk_max_bytes; /* what the buffer has room for beside a record, and nodes take */
-	uint32_t allowed_bytes;	  /* in flight, adapts */
-	uint32_t piece_at;	  /* of chunk `next`: bytes that have been sent */
-	uint32_t burst_bytes;	  /* of pieces since the last pause */
+	uint32_t node_chunk_bytes; /* the limits that a node named last */
+	uint32_t node_record_bytes;
+	uint64_t unsupported;	/* this chunk ends the producer when it is first; DP_NEVER: none */
+	uint64_t refused;	/* this chunk and all later ones are not in the log; DP_NEVER */
+	uint32_t allowed_bytes; /* in flight, adapts */
+	uint32_t piece_at;	/* of chunk `next`: bytes that have been sent */
+	uint32_t burst_bytes;	/* of pieces since the last pause */
 	qr_ns pace_until;
 	uint64_t expected; /* by the target, the highest that it named */
 	uint64_t mended;   /* the gap in front of which the window was sent again last */
@@ -125,6 +141,15 @@ struct dp_consumer {
 	struct dp_early *early;
 };
 
+/** Where a search for a time stands: search.c. */
+struct dp_search {
+	qr_offset start;
+	qr_offset end;
+	qr_offset low;
+	qr_offset high;
+	uint32_t old_answers; /* to this step, from nodes of release 0.1.0 */
+};
+
 struct dp_pending {
 	bool used;
 	enum wire_type type; /* of the question */
@@ -136,7 +161,20 @@ struct dp_pending {
 	uint32_t seed;	  /* DESCRIBE: who was asked last, */
 	uint64_t counter; /* by this datagram */
 	uint32_t refused; /* seeds, by bit: they are of another version or cluster */
-	bool waiting;
+	bool searches;	  /* for a time: TAIL first, then READ */
+	struct dp_search search;
+};
+
+/** Producers and consumers: agenda.c. */
+struct dp_agenda {
+	uint32_t producer_count;
+	uint32_t busy_count;
+	uint32_t served_first; /* among the busy ones, for fairness */
+	uint32_t consumer_end; /* no slot from here on is taken */
+	struct dp_producer *producers[DP_CLIENT_PRODUCERS_MAX];
+	struct dp_producer *buckets[DP_BUCKETS]; /* by group */
+	struct dp_consumer *consumers[DP_CLIENT_CONSUMERS_MAX];
+	qr_ns consumers_due[DP_CLIENT_CONSUMERS_MAX];
 };
 
 struct dp_client {
@@ -151,10 +189,8 @@ struct dp_client {
 	struct qr_prng prng;
 	struct dp_client_stats stats;
 
-	uint32_t producer_count;
-	uint32_t producer_first; /* who is served first, for fairness */
-	struct dp_producer *producers[DP_CLIENT_PRODUCERS_MAX];
-	struct dp_consumer *consumers[DP_CLIENT_CONSUMERS_MAX];
+	uint32_t pending_end; /* no question from here on is used */
+	struct dp_agenda agenda;
 	struct dp_pending pending[DP_CLIENT_REQUESTS_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
 	bool looks_around; /* dp_client_look_around */
@@ -190,6 +226,29 @@ static inline struct dp_chunk *dp_producer_chunk(struct dp_producer *producer, u
 	return &producer->chunks[number & (DP_CHUNK_SLOTS - 1)];
 }
 
+static inline qr_ns dp_earlier(qr_ns left, qr_ns right)
+{
+	return left < right ? left : right;
+}
+
+/* agenda.c */
+void dp_agenda_add_producer(struct dp_agenda *agenda, struct dp_producer *producer);
+void dp_agenda_remove_producer(struct dp_agenda *agenda, struct dp_producer *producer);
+/** The producer has something to send. */
+void dp_agenda_wake(struct dp_agenda *agenda, struct dp_producer *producer);
+/** @return false: there are too many. */
+bool dp_agenda_add_consumer(struct dp_agenda *agenda, struct dp_consumer *consumer);
+void dp_agenda_remove_consumer(struct dp_agenda *agenda, const struct dp_consumer *consumer);
+/** After every change of the consumer's timers. */
+void dp_agenda_renew(struct dp_agenda *agenda, const struct dp_consumer *consumer);
+void dp_agenda_poll(struct dp_agenda *agenda, struct dp_client_turn *turn);
+qr_ns dp_agenda_deadline(const struct dp_agenda *agenda);
+/* search.c */
+void dp_search_begin(struct dp_client *client, struct dp_pending *pending,
+		     const struct wire_tail_reply *tail);
+void dp_search_put(struct qr_writer *writer, const struct dp_pending *pending);
+void dp_search_received(struct dp_client *client, struct dp_pending *pending, qr_node from,
+			const struct wire_records *records);
 /* producer.c */
 bool dp_producer_close_chunk(struct dp_producer *producer);
 void dp_producer_complete(struct dp_producer *producer);
@@ -214,6 +273,8 @@ void dp_consumer_end(struct dp_consumer *consumer, enum qr_error error);
 uint32_t dp_client_datagram_max(const struct dp_client *client, qr_node node);
 
 /* question.c */
+/** NULL: no such question is under way. */
+struct dp_pending *dp_pending_find(struct dp_client *client, enum wire_type type, uint64_t request);
 void dp_pending_poll(struct dp_pending *pending, struct dp_client_turn *turn);
 void dp_pending_end(struct dp_client *client, struct dp_pending *pending, enum qr_error error);
 qr_ns dp_pending_deadline(const struct dp_pending *pending);

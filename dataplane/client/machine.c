@@ -55,17 +55,19 @@ void dp_client_set_barred(struct dp_client *client, bool is_barred)
 
 void dp_client_deny(struct dp_client *client)
 {
-	for (uint32_t i = 0; i < DP_CLIENT_REQUESTS_MAX; i++) {
+	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used)
 			dp_pending_end(client, &client->pending[i], QR_DENIED);
 	}
-	for (uint32_t i = 0; i < DP_CLIENT_CONSUMERS_MAX; i++) {
-		if (client->consumers[i] != NULL && !client->consumers[i]->done)
-			dp_consumer_end(client->consumers[i], QR_DENIED);
+	for (uint32_t i = 0; i < client->agenda.consumer_end; i++) {
+		if (client->agenda.consumers[i] != NULL)
+			dp_consumer_end(client->agenda.consumers[i], QR_DENIED);
 	}
-	for (uint32_t i = 0; i < client->producer_count; i++) {
-		if (client->producers[i]->state != DP_PRODUCER_ENDED)
-			dp_producer_end(client->producers[i], QR_DENIED);
+	/* By bucket: a completion may append, which reorders the list. */
+	for (uint32_t b = 0; b < DP_BUCKETS; b++) {
+		for (struct dp_producer *producer = client->agenda.buckets[b]; producer != NULL;
+		     producer = producer->next_in_bucket)
+			dp_producer_end(producer, QR_DENIED);
 	}
 }
 
@@ -120,9 +122,8 @@ static enum qr_error receive_session(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	for (uint32_t i = 0; i < client->producer_count; i++) {
-		struct dp_producer *producer = client->producers[i];
-
+	for (struct dp_producer *producer = client->agenda.buckets[message->group % DP_BUCKETS];
+	     producer != NULL; producer = producer->next_in_bucket) {
 		if (producer->config.group == message->group &&
 		    producer->nonce[0] == reply.nonce[0] && producer->nonce[1] == reply.nonce[1]) {
 			dp_producer_opened(producer, from, &reply);
@@ -149,9 +150,8 @@ static enum qr_error receive_chunk_reply(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	for (uint32_t i = 0; i < client->producer_count; i++) {
-		struct dp_producer *producer = client->producers[i];
-
+	for (struct dp_producer *producer = client->agenda.buckets[message->group % DP_BUCKETS];
+	     producer != NULL; producer = producer->next_in_bucket) {
 		if (producer->session == reply->session &&
 		    wire_session_owner(producer->nonce) == reply->owner &&
 		    producer->config.group == message->group &&
@@ -170,16 +170,26 @@ static enum qr_error receive_records(struct dp_client *client, qr_node from,
 	struct wire_records records;
 	enum qr_error error = wire_get_records(message, &records);
 	struct dp_consumer *consumer;
+	struct dp_pending *pending;
 	uint32_t slot;
 
 	if (error != QR_OK)
 		return error;
-	slot = records.request & 0x1fff;
-	consumer = slot < DP_CLIENT_CONSUMERS_MAX ? client->consumers[slot] : NULL;
+	pending = dp_pending_find(client, WIRE_READ, records.request);
+	if (pending != NULL && pending->question.group == message->group) {
+		dp_search_received(client, pending, from, &records);
+		return QR_OK;
+	}
+	slot = records.request & DP_SLOT_MASK;
+	consumer = slot < DP_CLIENT_CONSUMERS_MAX ? client->agenda.consumers[slot] : NULL;
 	if (consumer == NULL || consumer->config.group != message->group ||
-	    records.request >> 13 < consumer->serial_first || records.request > consumer->request)
+	    records.request >> DP_SLOT_BITS < consumer->serial_first ||
+	    records.request > consumer->request)
 		return QR_STALE;
+	if (records.has_time && !consumer->config.attributes)
+		return QR_MALFORMED;
 	dp_consumer_received(consumer, from, &records);
+	dp_agenda_renew(&client->agenda, consumer);
 	return QR_OK;
 }
 
@@ -224,7 +234,7 @@ static void receive_refusal(struct dp_client *client, struct qr_span datagram,
 	struct wire_header answer;
 
 	if (arrival->is_shut && qr_ip_v4(arrival->place.ip) == 0) {
-		for (uint32_t i = 0; i < DP_CLIENT_REQUESTS_MAX; i++) {
+		for (uint32_t i = 0; i < client->pending_end; i++) {
 			if (client->pending[i].used &&
 			    client->pending[i].seed == arrival->place.port)
 				dp_client_refused(client, client->pending[i].counter, why);
@@ -286,16 +296,21 @@ static bool leave(struct dp_client *client, struct dp_route *route, qr_node node
 void dp_client_gone(struct dp_client *client, qr_node node, uint8_t core, qr_ns now_ns)
 {
 	client->now_ns = now_ns;
-	for (uint32_t i = 0; i < DP_CLIENT_REQUESTS_MAX; i++) {
-		if (client->pending[i].used && client->pending[i].type == WIRE_TAIL)
-			(void)leave(client, &client->pending[i].route, node, core);
+	for (uint32_t i = 0; i < client->pending_end; i++) {
+		struct dp_pending *pending = &client->pending[i];
+
+		if (pending->used && (pending->type == WIRE_TAIL || pending->type == WIRE_READ))
+			(void)leave(client, &pending->route, node, core);
 	}
-	for (uint32_t i = 0; i < DP_CLIENT_CONSUMERS_MAX; i++) {
-		if (client->consumers[i] != NULL && !client->consumers[i]->done)
-			(void)leave(client, &client->consumers[i]->route, node, core);
+	for (uint32_t i = 0; i < client->agenda.consumer_end; i++) {
+		struct dp_consumer *consumer = client->agenda.consumers[i];
+
+		if (consumer != NULL && !consumer->done &&
+		    leave(client, &consumer->route, node, core))
+			dp_agenda_renew(&client->agenda, consumer);
 	}
-	for (uint32_t i = 0; i < client->producer_count; i++) {
-		struct dp_producer *producer = client->producers[i];
+	for (uint32_t i = 0; i < client->agenda.busy_count; i++) {
+		struct dp_producer *producer = client->agenda.producers[i];
 
 		if (producer->state != DP_PRODUCER_ENDED &&
 		    leave(client, &producer->route, node, core))
@@ -375,33 +390,20 @@ unsigned dp_client_poll(struct dp_client *client, qr_ns now_ns, struct dp_client
 
 	client->now_ns = now_ns;
 	poll_channels(&turn);
-	for (uint32_t i = 0; i < DP_CLIENT_REQUESTS_MAX; i++) {
+	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used)
 			dp_pending_poll(&client->pending[i], &turn);
 	}
-	for (uint32_t i = 0; i < DP_CLIENT_CONSUMERS_MAX; i++) {
-		if (client->consumers[i] != NULL)
-			dp_consumer_poll(client->consumers[i], &turn);
-	}
-	for (uint32_t i = 0; i < client->producer_count; i++) {
-		dp_producer_poll(
-			client->producers[(client->producer_first + i) % client->producer_count],
-			&turn);
-	}
-	if (client->producer_count != 0)
-		client->producer_first = (client->producer_first + 1) % client->producer_count;
+	dp_agenda_poll(&client->agenda, &turn);
 	/* Who heard of nothing has begun to look around. */
-	for (uint32_t i = 0; i < DP_CLIENT_REQUESTS_MAX; i++) {
+	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used && client->pending[i].deadline_ns == 0)
 			dp_pending_poll(&client->pending[i], &turn);
 	}
+	while (client->pending_end != 0 && !client->pending[client->pending_end - 1].used)
+		client->pending_end--;
 	poll_channels(&turn);
 	return turn.count;
-}
-
-static qr_ns earlier(qr_ns left, qr_ns right)
-{
-	return left < right ? left : right;
 }
 
 qr_ns dp_client_next_deadline(const struct dp_client *client)
@@ -409,15 +411,9 @@ qr_ns dp_client_next_deadline(const struct dp_client *client)
 	qr_ns deadline =
 		client->channels != NULL ? dp_channels_deadline(client->channels) : DP_NEVER;
 
-	for (uint32_t i = 0; i < DP_CLIENT_REQUESTS_MAX; i++) {
+	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used)
-			deadline = earlier(deadline, dp_pending_deadline(&client->pending[i]));
+			deadline = dp_earlier(deadline, dp_pending_deadline(&client->pending[i]));
 	}
-	for (uint32_t i = 0; i < DP_CLIENT_CONSUMERS_MAX; i++) {
-		if (client->consumers[i] != NULL)
-			deadline = earlier(deadline, dp_consumer_deadline(client->consumers[i]));
-	}
-	for (uint32_t i = 0; i < client->producer_count; i++)
-		deadline = earlier(deadline, dp_producer_deadline(client->producers[i]));
-	return deadline;
+	return dp_earlier(dp_agenda_deadline(&client->agenda), deadline);
 }

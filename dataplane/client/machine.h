@@ -30,8 +30,8 @@
 #include "consensus/wire/client.h"
 #include "consensus/wire/record.h"
 
-#define DP_CLIENT_PRODUCERS_MAX 8192 /* twice the partitions that a cluster can have */
-#define DP_CLIENT_CONSUMERS_MAX 8192
+#define DP_CLIENT_PRODUCERS_MAX 4096 /* as many as the partitions that a cluster can have */
+#define DP_CLIENT_CONSUMERS_MAX 4096
 #define DP_CLIENT_REQUESTS_MAX 128 /* questions under way at once */
 #define DP_CLIENT_SEEDS_MAX 16
 
@@ -175,11 +175,23 @@ QR_MUST_USE enum qr_error dp_producer_append(struct dp_producer *producer, const
  * what wire_record_measure does, or the value of a record without attributes.
  *
  * While a member of the group runs release 0.1.0, the first record with attributes ends the
- * producer with QR_UNSUPPORTED. That record and all later ones are not in the log.
+ * producer with QR_UNSUPPORTED, after all earlier records have been completed.
  */
 QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer,
 						    const struct wire_record *record,
 						    uint64_t *ret_sequence);
+/**
+ * Use the caller's memory for unanswered chunks from now on, in the same session. Allowed only
+ * while dp_producer_pending is 0. The sizes obey the rules of dp_producer_config, and lower limits
+ * of the nodes still apply.
+ */
+void dp_producer_set_ring(struct dp_producer *producer, uint8_t *ring, uint32_t ring_bytes,
+			  uint32_t record_max_bytes);
+/**
+ * After an error, and in the completion that reports it: failed records below this sequence may be
+ * in the log. Those from it on are not: they were never sent, or sent once and refused.
+ */
+uint64_t dp_producer_doubt_end(const struct dp_producer *producer);
 /** The session was opened; it is opened again when it has expired during a pause. */
 bool dp_producer_is_open(const struct dp_producer *producer);
 /** QR_OK, or what ended it: TIMED_OUT, NO_QUORUM, EXPIRED, DENIED, ... */
@@ -196,7 +208,7 @@ qr_node dp_producer_leader(const struct dp_producer *producer);
 /**
  * Consecutive committed records, in order, none twice: `count` of them from `offset`. Borrowed
  * until return. Native records are a u32 length and bytes each, checked to fill `body`; an opaque
- * chunk is verbatim. Only a consumer with `attributes` gets WIRE_CHUNK_ATTRIBUTED, among batches of
+ * chunk is verbatim and whole, even if it begins before `from`. Only a consumer with `attributes` gets WIRE_CHUNK_ATTRIBUTED, among batches of
  * the other kinds. Its records have been checked, and wire_record_next decodes both native kinds.
  */
 struct dp_batch {
@@ -299,5 +311,7 @@ QR_MUST_USE enum qr_error dp_client_ask_status(struct dp_client *client,
  */
 QR_MUST_USE enum qr_error dp_client_ask_time(struct dp_client *client,
 					     const struct dp_question *question);
+/** Forget the questions with this context, without an answer. */
+void dp_client_cancel(struct dp_client *client, const void *context);
 
 #endif

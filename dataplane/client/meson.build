@@ -1,6 +1,7 @@
 # libquorate: its state machine is pure (qr_client), its sockets are apart (qr_client_socket).
 
 qr_client_sources = files(
+  'agenda.c',
   'channels.c',
   'channels_open.c',
   'consumer.c',
@@ -9,6 +10,7 @@ qr_client_sources = files(
   'question.c',
   'reply.c',
   'route.c',
+  'search.c',
   'send.c',
   'slice.c',
 )

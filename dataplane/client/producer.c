@@ -46,7 +46,7 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 	uint8_t *ring = qr_arena_take(arena, config->buffer_bytes, 64);
 
 	check_config(config);
-	if (producer == NULL || client->producer_count == DP_CLIENT_PRODUCERS_MAX)
+	if (producer == NULL || client->agenda.producer_count == DP_CLIENT_PRODUCERS_MAX)
 		return NULL;
 
 	producer->client = client;
@@ -54,16 +54,15 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 	if (config->ticket.size_bytes != 0)
 		memcpy(producer->ticket, config->ticket.data, config->ticket.size_bytes);
 	producer->config.ticket.data = producer->ticket;
-	producer->ring = ring;
-	producer->ring_bytes = config->buffer_bytes;
+	producer->node_chunk_bytes = producer->node_record_bytes = UINT32_MAX;
+	producer->unsupported = producer->refused = DP_NEVER;
+	dp_producer_set_ring(producer, ring, config->buffer_bytes, config->record_max_bytes);
 	producer->window_chunks = config->window_chunks;
-	producer->chunk_max_bytes =
-		config->buffer_bytes - config->record_max_bytes - DP_PREFIX_BYTES - 2 * RING_ALIGN;
 	producer->allowed_bytes = config->window_bytes != 0 ? config->window_bytes : UINT32_MAX;
 	producer->nonce[0] = qr_prng_next(&client->prng);
 	producer->nonce[1] = qr_prng_next(&client->prng);
 	dp_route_init(client, &producer->route, config->group, config->replicas, config->leader);
-	client->producers[client->producer_count++] = producer;
+	dp_agenda_add_producer(&client->agenda, producer);
 	return producer;
 }
 
@@ -71,16 +70,29 @@ void dp_producer_remove(struct dp_producer *producer)
 {
 	struct dp_client *client = producer->client;
 
-	for (uint32_t i = 0; i < client->producer_count; i++) {
-		if (client->producers[i] == producer) {
-			client->producers[i] = client->producers[--client->producer_count];
-			break;
-		}
-	}
+	dp_agenda_remove_producer(&client->agenda, producer);
 	producer->state = DP_PRODUCER_ENDED;
 }
 
 /* ---- the ring ---- */
+
+void dp_producer_set_ring(struct dp_producer *producer, uint8_t *ring, uint32_t ring_bytes,
+			  uint32_t record_max_bytes)
+{
+	QR_ASSERT(dp_producer_pending(producer) == 0);
+	producer->config.buffer_bytes = ring_bytes;
+	producer->config.record_max_bytes = record_max_bytes;
+	check_config(&producer->config);
+	producer->ring = ring;
+	producer->ring_bytes = ring_bytes;
+	producer->ring_head = 0;
+	producer->chunk_max_bytes =
+		ring_bytes - record_max_bytes - DP_PREFIX_BYTES - 2 * RING_ALIGN;
+	if (producer->node_chunk_bytes < producer->chunk_max_bytes)
+		producer->chunk_max_bytes = producer->node_chunk_bytes;
+	if (producer->node_record_bytes < record_max_bytes)
+		producer->config.record_max_bytes = producer->node_record_bytes;
+}
 
 /** Room for a contiguous body at ring_head, moved to the start of the ring if need be. */
 static bool reserve(struct dp_producer *producer, uint32_t size_bytes)
@@ -121,6 +133,7 @@ bool dp_producer_close_chunk(struct dp_producer *producer)
 	*chunk = (struct dp_chunk){
 		.sequence = producer->next_sequence - producer->open_count,
 		.count = producer->open_count,
+		.kind = producer->open_kind,
 		.start = producer->ring_head,
 		.body_bytes = body_bytes,
 		.crc = qr_crc32c(0, producer->open_start, body_bytes),
@@ -133,6 +146,7 @@ bool dp_producer_close_chunk(struct dp_producer *producer)
 	producer->closed++;
 	producer->open_at = NULL;
 	producer->open_room = 0;
+	producer->attributed_room = 0;
 	producer->open_count = 0;
 	return true;
 }
@@ -160,6 +174,8 @@ static enum qr_error open_chunk(struct dp_producer *producer, uint32_t need_byte
 	producer->open_start = producer->ring + producer->ring_head;
 	producer->open_at = producer->open_start;
 	producer->open_room = room;
+	producer->open_kind = WIRE_CHUNK_RECORDS;
+	dp_agenda_wake(&producer->client->agenda, producer);
 	producer->open_ns = 0; /* its time begins with the next turn: now_ns may be long past */
 	return QR_OK;
 }
@@ -178,6 +194,40 @@ static enum qr_error make_room(struct dp_producer *producer, uint32_t size_bytes
 	return open_chunk(producer, size_bytes + DP_PREFIX_BYTES);
 }
 
+/** @param size_bytes  from wire_record_measure; it fits the open chunk. */
+static void put_attributed(struct dp_producer *producer, const struct wire_record *record,
+			   uint32_t size_bytes, uint64_t *ret_sequence)
+{
+	struct qr_writer writer = qr_writer_over(producer->open_at, producer->attributed_room);
+
+	wire_put_record(&writer, record, size_bytes);
+	QR_ASSERT(!writer.failed);
+	producer->open_at = writer.at;
+	producer->attributed_room -= size_bytes + DP_PREFIX_BYTES;
+	producer->open_count++;
+	*ret_sequence = producer->next_sequence++;
+}
+
+static bool fits_attributed(const struct dp_producer *producer, uint64_t size_bytes)
+{
+	return size_bytes <= producer->config.record_max_bytes &&
+	       size_bytes + DP_PREFIX_BYTES <= producer->attributed_room;
+}
+
+/**
+ * A plain record joins an open chunk with attributes at the cost of a byte. Otherwise records that
+ * alternate would make a chunk each. @return false: it needs a new chunk.
+ */
+static bool join_attributed(struct dp_producer *producer, struct qr_span value,
+			    uint64_t *ret_sequence)
+{
+	if (!fits_attributed(producer, value.size_bytes + 1))
+		return false;
+	put_attributed(producer, &(struct wire_record){.value = value},
+		       (uint32_t)value.size_bytes + 1, ret_sequence);
+	return true;
+}
+
 enum qr_error dp_producer_append(struct dp_producer *producer, const void *data,
 				 uint32_t size_bytes, uint64_t *ret_sequence)
 {
@@ -185,8 +235,11 @@ enum qr_error dp_producer_append(struct dp_producer *producer, const void *data,
 
 	if (size_bytes > producer->config.record_max_bytes ||
 	    size_bytes + DP_PREFIX_BYTES > producer->open_room) {
-		enum qr_error error = make_room(producer, size_bytes);
+		enum qr_error error;
 
+		if (join_attributed(producer, (struct qr_span){data, size_bytes}, ret_sequence))
+			return QR_OK;
+		error = make_room(producer, size_bytes);
 		if (error != QR_OK)
 			return error;
 	}
@@ -197,6 +250,30 @@ enum qr_error dp_producer_append(struct dp_producer *producer, const void *data,
 	producer->open_room -= size_bytes + DP_PREFIX_BYTES;
 	producer->open_count++;
 	*ret_sequence = producer->next_sequence++;
+	return QR_OK;
+}
+
+enum qr_error dp_producer_append_record(struct dp_producer *producer,
+					const struct wire_record *record, uint64_t *ret_sequence)
+{
+	uint32_t size_bytes;
+	enum qr_error error = wire_record_measure(record, &size_bytes);
+
+	if (error != QR_OK)
+		return producer->state == DP_PRODUCER_ENDED ? producer->error : error;
+	if (!wire_record_has_attributes(record)) {
+		return dp_producer_append(producer, record->value.data,
+					  (uint32_t)record->value.size_bytes, ret_sequence);
+	}
+	if (!fits_attributed(producer, size_bytes)) {
+		error = make_room(producer, size_bytes);
+		if (error != QR_OK)
+			return error;
+		producer->open_kind = WIRE_CHUNK_ATTRIBUTED;
+		producer->attributed_room = producer->open_room;
+		producer->open_room = 0;
+	}
+	put_attributed(producer, record, size_bytes, ret_sequence);
 	return QR_OK;
 }
 
@@ -238,6 +315,7 @@ void dp_producer_end(struct dp_producer *producer, enum qr_error error)
 	producer->state = DP_PRODUCER_ENDED;
 	producer->error = error;
 	producer->open_room = 0;
+	producer->attributed_room = 0;
 	producer->completed_sequence = until;
 	while (from < until) {
 		uint32_t count = until - from < UINT32_MAX ? (uint32_t)(until - from) : UINT32_MAX;
@@ -267,6 +345,17 @@ enum qr_error dp_producer_trouble(const struct dp_producer *producer)
 uint64_t dp_producer_pending(const struct dp_producer *producer)
 {
 	return producer->next_sequence - producer->completed_sequence;
+}
+
+uint64_t dp_producer_doubt_end(const struct dp_producer *producer)
+{
+	for (uint64_t number = producer->first; number < producer->closed; number++) {
+		const struct dp_chunk *chunk = &producer->chunks[number & (DP_CHUNK_SLOTS - 1)];
+
+		if (chunk->sends == 0 || number >= producer->refused)
+			return chunk->sequence;
+	}
+	return producer->next_sequence - producer->open_count;
 }
 
 qr_node dp_producer_leader(const struct dp_producer *producer)

@@ -1,16 +1,14 @@
 /*
  * Single questions: DESCRIBE, TAIL, STATUS. Asked again until answered or out of time; DESCRIBE of
  * anybody (the addresses that the user gave, and the nodes known), TAIL of the leader, STATUS of
- * one core of one node.
+ * one core of one node. A search for a time (search.c) is a question, too.
  */
 #include "dataplane/client/internal.h"
 
-#define SLOT_BITS 8
 #define REFUSED_NS 1000000000u /* when a seed has refused, the others have so long */
 #define LOOK_NS 1000000000u    /* then somebody else is asked */
 
-_Static_assert(DP_CLIENT_REQUESTS_MAX <= 1 << SLOT_BITS, "a slot fits the request's number");
-
+/** @param type  WIRE_READ: a search for a time. */
 static enum qr_error start(struct dp_client *client, enum wire_type type,
 			   const struct dp_question *question)
 {
@@ -25,15 +23,19 @@ static enum qr_error start(struct dp_client *client, enum wire_type type,
 	}
 	if (slot == DP_CLIENT_REQUESTS_MAX)
 		return QR_AGAIN;
+	if (slot >= client->pending_end)
+		client->pending_end = slot + 1;
 	*pending = (struct dp_pending){
 		.used = true,
-		.type = type,
-		.request = ++client->serial << SLOT_BITS | slot,
+		.type = type == WIRE_READ ? WIRE_TAIL : type,
+		.searches = type == WIRE_READ,
+		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_CONSUMERS_MAX + slot),
 		.question = *question,
 	};
 	/* For DESCRIBE and STATUS only the timers of the route are used. */
 	dp_route_init(client, &pending->route, question->group,
-		      type == WIRE_TAIL ? question->replicas : (qr_nodes)2, question->node);
+		      pending->type == WIRE_TAIL ? question->replicas : (qr_nodes)2,
+		      question->node);
 	return QR_OK;
 }
 
@@ -51,6 +53,19 @@ enum qr_error dp_client_ask_status(struct dp_client *client, const struct dp_que
 {
 	QR_ASSERT(question->node != 0 && question->node <= QR_NODE_MAX);
 	return start(client, WIRE_STATUS, question);
+}
+
+enum qr_error dp_client_ask_time(struct dp_client *client, const struct dp_question *question)
+{
+	return start(client, WIRE_READ, question);
+}
+
+void dp_client_cancel(struct dp_client *client, const void *context)
+{
+	for (uint32_t slot = 0; slot < client->pending_end; slot++) {
+		if (client->pending[slot].question.context == context)
+			client->pending[slot].used = false;
+	}
 }
 
 static void looked_around(void *context, const struct dp_answer *answer)
@@ -112,6 +127,8 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 		wire_put_describe(writer, &describe);
 	} else if (pending->type == WIRE_STATUS) {
 		wire_put_status(writer, &status);
+	} else if (pending->type == WIRE_READ) {
+		dp_search_put(writer, pending);
 	} else {
 		wire_put_tail(writer, pending->question.group, &tail);
 	}
@@ -165,7 +182,7 @@ void dp_pending_poll(struct dp_pending *pending, struct dp_client_turn *turn)
 	}
 	if (dp_route_is_late(&pending->route, turn->now_ns)) {
 		dp_route_timeout(turn->client, &pending->route, turn->now_ns);
-		if (pending->type != WIRE_TAIL)
+		if (pending->type != WIRE_TAIL && pending->type != WIRE_READ)
 			pending->route.hold_until = 0; /* the next one is somebody else anyway */
 	}
 	if (pending->route.timer_at == 0 && turn->now_ns >= pending->route.hold_until)
@@ -203,9 +220,9 @@ void dp_client_refused(struct dp_client *client, uint64_t counter, enum qr_error
 	}
 }
 
-static struct dp_pending *find(struct dp_client *client, enum wire_type type, uint64_t request)
+struct dp_pending *dp_pending_find(struct dp_client *client, enum wire_type type, uint64_t request)
 {
-	uint32_t slot = request & ((1u << SLOT_BITS) - 1);
+	uint32_t slot = (uint32_t)(request & DP_SLOT_MASK) - DP_CLIENT_CONSUMERS_MAX;
 	struct dp_pending *pending;
 
 	if (slot >= DP_CLIENT_REQUESTS_MAX)
@@ -234,7 +251,7 @@ enum qr_error dp_client_described(struct dp_client *client, qr_node from,
 		error = QR_MALFORMED;
 	if (error != QR_OK)
 		return error;
-	pending = find(client, WIRE_DESCRIBE, description->request);
+	pending = dp_pending_find(client, WIRE_DESCRIBE, description->request);
 	if (pending == NULL || description->first != pending->question.first)
 		return QR_STALE;
 	learn(client, description);
@@ -251,10 +268,12 @@ static enum qr_error tail_told(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	pending = find(client, WIRE_TAIL, tail->request);
+	pending = dp_pending_find(client, WIRE_TAIL, tail->request);
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
-	if (tail->status == QR_OK || tail->status == QR_DENIED) {
+	if (tail->status == QR_OK && pending->searches) {
+		dp_search_begin(client, pending, tail);
+	} else if (tail->status == QR_OK || tail->status == QR_DENIED) {
 		dp_pending_end(client, pending, tail->status);
 	} else if (from != pending->route.target) {
 		return QR_STALE;
@@ -277,7 +296,7 @@ static enum qr_error status_told(struct dp_client *client, const struct wire_mes
 
 	if (error != QR_OK)
 		return error;
-	pending = find(client, WIRE_STATUS, status->request);
+	pending = dp_pending_find(client, WIRE_STATUS, status->request);
 	if (pending == NULL || pending->question.node != status->node)
 		return QR_STALE;
 	dp_pending_end(client, pending, QR_OK);

@@ -67,6 +67,9 @@ static void opened(struct dp_producer *producer, qr_node from,
 	producer->heard_ns = now_of(producer);
 	if (reply->window_chunks < producer->window_chunks)
 		producer->window_chunks = reply->window_chunks;
+	producer->node_record_bytes = reply->record_max_bytes;
+	if (reply->chunk_max_bytes >= 64)
+		producer->node_chunk_bytes = reply->chunk_max_bytes;
 	if (reply->record_max_bytes < producer->config.record_max_bytes)
 		producer->config.record_max_bytes = reply->record_max_bytes;
 	if (reply->chunk_max_bytes < producer->chunk_max_bytes && reply->chunk_max_bytes >= 64)
@@ -264,14 +267,46 @@ static void open_anew(struct dp_producer *producer)
 	producer->state = DP_PRODUCER_OPENING;
 }
 
+/** A node of release 0.1.0 takes a chunk with attributes for too large, and names no limit. */
+static bool is_unsupported(const struct dp_chunk *chunk, const struct wire_chunk_reply *reply)
+{
+	return chunk->kind == WIRE_CHUNK_ATTRIBUTED &&
+	       (reply->status == QR_UNSUPPORTED ||
+		(reply->status == QR_TOO_LARGE && reply->retry_us == 0));
+}
+
+/**
+ * The group takes no attributes. Send nothing from this chunk on, and wait for the answers to the
+ * earlier ones: they may well be committed.
+ */
+static void stop_before(struct dp_producer *producer, uint64_t number)
+{
+	if (number < producer->unsupported)
+		producer->unsupported = number;
+	if (number < producer->next || (number == producer->next && producer->piece_at != 0))
+		dp_producer_rewind(producer, number, false);
+}
+
+/** A node has refused the only copy of a chunk for good, so no later chunk can follow it. */
+static void note_refusal(struct dp_producer *producer, uint64_t number, enum qr_error status)
+{
+	if (is_final(status) && status != QR_EXPIRED && status != QR_STALE &&
+	    dp_producer_chunk(producer, number)->starts == 1 && number < producer->refused)
+		producer->refused = number;
+}
+
 static void refused(struct dp_producer *producer, qr_node from,
 		    const struct wire_chunk_reply *reply)
 {
 	struct dp_client *client = producer->client;
+	uint64_t number = find(producer, reply->sequence);
 
-	if (find(producer, reply->sequence) >= producer->closed)
+	if (number >= producer->closed)
 		return; /* of a copy that was answered meanwhile */
-	if (reply->status == QR_EXPIRED && is_not_in_log(producer, reply->retry_us)) {
+	note_refusal(producer, number, reply->status);
+	if (is_unsupported(dp_producer_chunk(producer, number), reply)) {
+		stop_before(producer, number);
+	} else if (reply->status == QR_EXPIRED && is_not_in_log(producer, reply->retry_us)) {
 		open_anew(producer);
 	} else if (reply->status == QR_NOT_LEADER) {
 		if (dp_route_not_leader(client, &producer->route, from, reply->leader,
@@ -340,4 +375,8 @@ void dp_producer_replied(struct dp_producer *producer, qr_node from,
 	}
 	if (is_stale)
 		dp_producer_end(producer, QR_STALE);
+	if (producer->first > producer->refused)
+		producer->refused = DP_NEVER; /* the network made a copy, and a leader took it */
+	if (producer->first >= producer->unsupported)
+		dp_producer_end(producer, QR_UNSUPPORTED);
 }

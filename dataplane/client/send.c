@@ -60,7 +60,7 @@ static bool has_next(struct dp_producer *producer, qr_ns now_ns)
 		producer->next++;
 		producer->piece_at = 0; /* the rest of a copy that is not needed any more */
 	}
-	if (producer->next - producer->first >= probes)
+	if (producer->next - producer->first >= probes || producer->next >= producer->unsupported)
 		return false;
 	if (producer->next == producer->closed &&
 	    (producer->open_count == 0 || !dp_producer_close_chunk(producer)))
@@ -106,7 +106,7 @@ static bool send_chunk(struct dp_producer *producer, struct dp_client_turn *turn
 		.time_ns = chunk->time_ns,
 		.total_bytes = chunk->body_bytes,
 		.offset = producer->piece_at,
-		.kind = WIRE_CHUNK_RECORDS,
+		.kind = chunk->kind,
 		.bulk = {producer->ring + chunk->start + producer->piece_at,
 			 left < room ? left : room},
 	};
@@ -119,6 +119,7 @@ static bool send_chunk(struct dp_producer *producer, struct dp_client_turn *turn
 	qr_write_bytes(&writer, message.bulk.data, message.bulk.size_bytes);
 	dp_client_turn_send(turn, tx, &writer, producer->route.target,
 			    dp_route_core(producer->client, &producer->route));
+	chunk->starts += producer->piece_at == 0;
 	if (left <= room) {
 		turn->client->stats.retransmits += chunk->sends != 0;
 		if (chunk->sends == 0)

@@ -10,9 +10,9 @@
 enum verdict { TAKEN, TOO_EARLY, USELESS };
 
 static void deliver(struct dp_consumer *consumer, qr_offset offset, uint32_t count,
-		    enum wire_chunk_kind kind, struct qr_span body)
+		    const struct wire_records *records, struct qr_span body)
 {
-	const struct dp_batch batch = {offset, count, kind, body, 0};
+	const struct dp_batch batch = {offset, count, records->kind, body, records->time_ns};
 
 	/* Before the callback, which may look. */
 	consumer->next = offset + count;
@@ -21,6 +21,18 @@ static void deliver(struct dp_consumer *consumer, qr_offset offset, uint32_t cou
 	if (!consumer->config.follow && consumer->next >= consumer->config.until)
 		consumer->done = true;
 	consumer->config.on_batch(consumer->config.context, &batch);
+}
+
+/** Whether the attributes of all records are well formed, if the kind has any. */
+static bool has_sound_attributes(enum wire_chunk_kind kind, struct qr_span body)
+{
+	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+	struct wire_record record;
+	enum qr_error error = kind == WIRE_CHUNK_ATTRIBUTED ? QR_OK : QR_AGAIN;
+
+	while (error == QR_OK)
+		error = wire_record_next(&reader, true, &record);
+	return error == QR_AGAIN;
 }
 
 /** Whole native records: check them all, pass over those that were delivered, stop at `until`. */
@@ -41,9 +53,10 @@ static enum verdict take_native(struct dp_consumer *consumer, const struct wire_
 			until = reader.at;
 		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
 	}
-	if (reader.failed || reader.at != reader.end || skip >= end)
+	if (reader.failed || reader.at != reader.end || skip >= end ||
+	    !has_sound_attributes(records->kind, records->bulk))
 		return USELESS;
-	deliver(consumer, consumer->next, end - skip, WIRE_CHUNK_RECORDS,
+	deliver(consumer, consumer->next, end - skip, records,
 		(struct qr_span){from, (size_t)(until - from)});
 	return TAKEN;
 }
@@ -53,12 +66,13 @@ static void deliver_pieces(struct dp_consumer *consumer, const struct wire_recor
 	struct qr_span body = {consumer->piece, consumer->piece_total};
 	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
 
-	if (records->kind == WIRE_CHUNK_RECORDS &&
-	    (qr_read_u32(&reader) != qr_reader_left(&reader) || reader.failed)) {
+	if (records->kind != WIRE_CHUNK_OPAQUE &&
+	    (qr_read_u32(&reader) != qr_reader_left(&reader) || reader.failed ||
+	     !has_sound_attributes(records->kind, body))) {
 		dp_consumer_end(consumer, QR_CORRUPT); /* whole, and yet not a record */
 		return;
 	}
-	deliver(consumer, records->offset, records->count, records->kind, body);
+	deliver(consumer, records->offset, records->count, records, body);
 }
 
 static enum verdict take_piece(struct dp_consumer *consumer, const struct wire_records *records)
@@ -92,13 +106,14 @@ static enum verdict take_one(struct dp_consumer *consumer, const struct wire_rec
 		return USELESS;
 	if (records->offset > consumer->next)
 		return TOO_EARLY;
-	if (records->piece_total == 0 && records->kind == WIRE_CHUNK_RECORDS)
+	if (records->piece_total == 0 && records->kind != WIRE_CHUNK_OPAQUE)
 		return take_native(consumer, records);
-	if (records->offset != consumer->next)
-		return USELESS; /* an opaque chunk cannot be cut */
+	/* An opaque chunk cannot be cut: a consumer that begins inside one gets it whole. */
+	if (records->offset != consumer->next && consumer->next != consumer->config.from)
+		return USELESS;
 	if (records->piece_total != 0)
 		return take_piece(consumer, records);
-	deliver(consumer, records->offset, records->count, records->kind, records->bulk);
+	deliver(consumer, records->offset, records->count, records, records->bulk);
 	return TAKEN;
 }
 

@@ -40,8 +40,11 @@ static struct dp_peer *find_sender(struct dp_core *core, const struct wire_heade
 static void hear(struct dp_core *core, struct dp_peer *peer, const struct wire_header *header)
 {
 	(void)dp_replay_check(&peer->replay, header->incarnation, header->counter);
-	if (peer->incarnation != header->incarnation)
+	if (peer->incarnation != header->incarnation) {
 		dp_rest_restarted(core, peer);
+		if (peer->incarnation != 0)
+			dp_attributes_forget(core, peer->config.node);
+	}
 	peer->incarnation = header->incarnation;
 	peer->heard_ns = core->now_ns;
 	peer->is_gone = false;

@@ -18,6 +18,7 @@
 #include "dataplane/node/reader.h"
 
 #include "consensus/base/crc.h"
+#include "consensus/wire/record.h"
 
 #define EXPIRED_AT_ONCE 16 /* sessions whose clients have left, in one entry */
 
@@ -48,9 +49,10 @@ void dp_append_reply(struct dp_core *core, const struct dp_group *group,
 	reply->chunk.leader = status == QR_NOT_LEADER && group->raft.leader != core->config.node
 				      ? group->raft.leader
 				      : 0;
-	reply->chunk.retry_us = status == QR_BUSY      ? DP_BUSY_RETRY_US
-				: status == QR_EXPIRED ? quiet_us(core, group)
-						       : 0;
+	reply->chunk.retry_us = status == QR_BUSY	 ? DP_BUSY_RETRY_US
+				: status == QR_EXPIRED	 ? quiet_us(core, group)
+				: status == QR_TOO_LARGE ? core->config.record_max_bytes
+							 : 0;
 	reply->chunk.expected =
 		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
 	core->stats.busy_replies += status == QR_BUSY;
@@ -500,6 +502,18 @@ static enum qr_error check_records(const struct dp_core *core, const struct wire
 	return qr_reader_left(&reader) == 0 ? QR_OK : QR_MALFORMED;
 }
 
+/** The attributes of records that check_records has accepted. */
+static enum qr_error check_attributes(const struct wire_chunk *chunk, const uint8_t *body)
+{
+	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
+	struct wire_record record;
+	enum qr_error error;
+
+	while ((error = wire_record_next(&reader, true, &record)) == QR_OK)
+		continue;
+	return error == QR_AGAIN ? QR_OK : error;
+}
+
 static enum qr_error check_body(const struct dp_core *core, const struct wire_chunk *chunk,
 				const uint8_t *body)
 {
@@ -549,6 +563,8 @@ static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, c
 	store_chunk_encode(to, &stored);
 	memcpy(to + STORE_CHUNK_HEADER_BYTES, body, chunk->total_bytes);
 	memset(to + used_bytes, 0, whole_bytes - used_bytes);
+	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
+		store_entry_mark_attributed(group->log);
 	belongs = dp_sessions_apply_chunk(group->sessions, open_place(group), &stored, offset);
 	QR_ASSERT(belongs);
 	group->open_records += chunk->count;
@@ -560,6 +576,8 @@ static void append_body(struct dp_core *core, struct dp_group *group,
 {
 	enum qr_error error = check_body(core, chunk, body);
 
+	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
+		error = check_attributes(chunk, body);
 	if (error == QR_OK)
 		error = make_room(core, group, chunk);
 	if (error != QR_OK) {
@@ -651,6 +669,13 @@ void dp_append_chunk(struct dp_core *core, struct dp_group *group, const struct 
 		dp_append_reply(core, group, chunk, error, from);
 		return;
 	}
-	if (is_next(core, group, chunk, from))
+	if (!is_next(core, group, chunk, from))
+		return;
+	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
+		error = dp_attributes_refusal(core, group);
+	if (error == QR_OK) {
 		append_piece(core, group, chunk, from);
+	} else {
+		dp_append_reply(core, group, chunk, error, from);
+	}
 }

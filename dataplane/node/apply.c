@@ -114,4 +114,6 @@ void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index c
 	}
 	store_release(group->log, group->applied);
 	dp_read_tail_applied(core, group);
+	if (group->parked_count != 0)
+		core->parked.look_at_ns = 0;
 }

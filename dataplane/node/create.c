@@ -112,6 +112,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	}
 	dp_guard_create(core, arena, config);
 	dp_mail_create(core, sparse, config);
+	dp_read_create(core, sparse, config);
 	dp_windows_create(core, arena, config);
 	dp_reader_create(core, arena, config);
 	dp_parts_create(core, arena, config);

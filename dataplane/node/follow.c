@@ -57,6 +57,8 @@ static bool apply_chunks(struct dp_group *group, const struct store_entry *entry
 	enum qr_error error;
 
 	while ((error = store_chunk_next(&reader, &chunk, &body)) == QR_OK) {
+		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && !entry->attributed)
+			return false; /* release 0.1.0 would take this entry */
 		if (!dp_sessions_apply_chunk(group->sessions, place_of(entry), &chunk,
 					     entry->first_offset + records))
 			return false;

@@ -292,6 +292,8 @@ void dp_mail_forget(struct dp_core *core, struct dp_group *group);
 
 /* ---- read.c ---- */
 
+void dp_read_create(struct dp_core *core, struct qr_arena *arena,
+		    const struct dp_core_config *config);
 void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
 		     struct dp_address from);
 void dp_read_tail(struct dp_core *core, struct dp_group *group, uint64_t request,

@@ -111,8 +111,9 @@ static void pack(struct dp_core *core, struct dp_peer *peer, uint32_t *next, uin
 		 struct qr_writer *writer)
 {
 	while (*next < peer->mail_count && qr_writer_left(writer) >= RAFT_MESSAGE_ROOM) {
-		const struct dp_mail *mail = &peer->mail[(*next)++];
+		struct dp_mail *mail = &peer->mail[(*next)++];
 
+		dp_attributes_say(core, &mail->message);
 		wire_put_raft(writer, mail->group, &mail->message);
 	}
 	while (*next_group < core->group_count && qr_writer_left(writer) >= ACK_ROOM) {

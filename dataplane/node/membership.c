@@ -135,6 +135,8 @@ enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
 		return QR_BUSY;
 	if (((change->voters | change->learners) & ~group->config.replicas) != 0)
 		return QR_NOT_FOUND;
+	if (dp_attributes_bar(core, group, change->voters & ~group->raft.configuration.voters))
+		return QR_UNSUPPORTED;
 	if (raft_configuration_is_joint(&group->raft.configuration))
 		return QR_BUSY;
 	if (!raft_configuration_towards(&group->raft.configuration, change->voters,

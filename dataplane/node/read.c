@@ -8,12 +8,16 @@
  *
  * A reader that a request gives back keeps its place: the next request of a client that streams
  * usually continues there.
+ *
+ * A client that follows a log holds one request for each partition, often more than there are
+ * places. A held request therefore yields its place to a new one and is parked, where a turn does
+ * not look at it until its group commits or its time is over.
  */
 #include "dataplane/node/internal.h"
 #include "dataplane/node/reader.h"
+#include "dataplane/node/slice.h"
 
-#define SPANS_MAX 16 /* runs of records, of as many chunks, in one slice */
-#define LENGTH_BYTES 4
+#define PARKED_LATE_NS 1000000u /* parked reads end so much later, several at one look */
 
 /* ---- finding the entry ---- */
 
@@ -69,124 +73,29 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
 
 /* ---- a slice ---- */
 
-struct slice {
-	struct wire_records records;
-	uint32_t span_count;
-	struct qr_span spans[SPANS_MAX];
-	uint32_t bytes;
-	uint32_t room;
-	uint32_t limit; /* of bytes, once there is one record */
-	bool full;
-};
-
-static void add_span(struct slice *slice, const uint8_t *data, uint32_t size_bytes)
+/** An empty slice whose bulk lies in the datagram, after the room for its fixed fields. */
+static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_writer *writer,
+				   struct qr_span entry)
 {
-	QR_ASSERT(slice->span_count < SPANS_MAX);
-	slice->spans[slice->span_count++] = (struct qr_span){data, size_bytes};
-	slice->bytes += size_bytes;
+	uint32_t fixed_bytes = WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES +
+			       (read->attributes ? WIRE_RECORDS_TIME_BYTES : 0);
+	uint32_t room = (uint32_t)qr_writer_left(writer) - fixed_bytes;
+
+	return (struct dp_slice){
+		.records = {.offset = read->next,
+			    .has_time = read->attributes,
+			    .time_ns = read->attributes ? store_entry_time(entry.data) : 0},
+		.bulk = writer->at + fixed_bytes,
+		.room = room,
+		.limit = read->left_bytes < room ? read->left_bytes : room,
+	};
 }
 
-/** Part of something that does not fit one datagram: a record with its length, an opaque body. */
-static void add_piece(struct slice *slice, struct dp_read *read, struct qr_span whole)
-{
-	uint32_t total = (uint32_t)whole.size_bytes;
-	uint32_t size_bytes = total - read->piece_offset;
-
-	if (size_bytes > slice->room)
-		size_bytes = slice->room;
-	slice->records.piece_total = total;
-	slice->records.piece_offset = read->piece_offset;
-	add_span(slice, whole.data + read->piece_offset, size_bytes);
-	read->piece_offset += size_bytes;
-	slice->full = true;
-	if (read->piece_offset == total)
-		read->piece_offset = 0;
-}
-
-/** Whole records of a native chunk from record `skip` on, as many as fit. */
-static void add_records(struct slice *slice, struct dp_read *read, struct qr_span body,
-			uint32_t skip)
-{
-	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
-	const uint8_t *from = NULL;
-	uint32_t bytes = 0;
-
-	while (qr_reader_left(&reader) != 0) {
-		const uint8_t *at = reader.at;
-		uint32_t size_bytes = qr_read_u32(&reader);
-
-		if (qr_read_bytes(&reader, size_bytes) == NULL)
-			break; /* checked when it was appended; the checksum held since */
-		if (skip != 0) {
-			skip--;
-			continue;
-		}
-		size_bytes += LENGTH_BYTES;
-		if (slice->records.count == 0 && size_bytes > slice->room) {
-			slice->records.count = 1;
-			add_piece(slice, read, (struct qr_span){at, size_bytes});
-			read->next += read->piece_offset == 0;
-			return;
-		}
-		if (slice->records.count != 0 && slice->bytes + bytes + size_bytes > slice->limit) {
-			slice->full = true;
-			break;
-		}
-		from = from == NULL ? at : from;
-		bytes += size_bytes;
-		slice->records.count++;
-		read->next++;
-	}
-	if (bytes != 0)
-		add_span(slice, from, bytes);
-}
-
-static void add_opaque(struct slice *slice, struct dp_read *read, const struct store_chunk *chunk,
-		       struct qr_span body, qr_offset first)
-{
-	slice->records.kind = WIRE_CHUNK_OPAQUE;
-	slice->records.offset = first;
-	slice->records.count = chunk->count;
-	if (body.size_bytes > slice->room) {
-		add_piece(slice, read, body);
-	} else {
-		add_span(slice, body.data, (uint32_t)body.size_bytes);
-		slice->full = true;
-	}
-	if (read->piece_offset == 0)
-		read->next = first + chunk->count;
-}
-
-/** Fill a slice from an entry, from read->next on. */
-static void fill_slice(struct slice *slice, struct dp_read *read, const struct store_location *at,
-		       struct qr_span bytes)
-{
-	struct qr_reader payload = qr_reader_over(bytes.data + STORE_ENTRY_HEADER_BYTES,
-						  bytes.size_bytes - STORE_ENTRY_HEADER_BYTES);
-	qr_offset first = at->first_offset;
-	struct store_chunk chunk;
-	struct qr_span body;
-
-	slice->records.offset = read->next;
-	while (!slice->full && slice->span_count < SPANS_MAX &&
-	       store_chunk_next(&payload, &chunk, &body) == QR_OK) {
-		qr_offset end = first + chunk.count;
-
-		if (read->next < end && chunk.kind == WIRE_CHUNK_RECORDS) {
-			add_records(slice, read, body, (uint32_t)(read->next - first));
-		} else if (read->next < end && slice->records.count == 0) {
-			add_opaque(slice, read, &chunk, body, first);
-		} else if (read->next < end) {
-			break; /* an opaque chunk goes alone */
-		}
-		first = end;
-	}
-}
-
-static void send_slice(struct dp_core *core, struct dp_read *read, struct slice *slice,
+static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_slice *slice,
 		       struct dp_tx *tx, struct qr_writer *writer)
 {
 	const struct dp_group *group = read->group;
+	const uint8_t *bulk;
 
 	read->left_bytes -= slice->bytes < read->left_bytes ? slice->bytes : read->left_bytes;
 	slice->records.request = read->request;
@@ -196,8 +105,8 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct slice 
 			      (read->left_bytes == 0 || read->next >= group->committed_end);
 	slice->records.bulk.size_bytes = slice->bytes;
 	wire_put_records(writer, group->config.group, &slice->records);
-	for (uint32_t s = 0; s < slice->span_count; s++)
-		qr_write_bytes(writer, slice->spans[s].data, slice->spans[s].size_bytes);
+	bulk = qr_write_room(writer, slice->bytes);
+	QR_ASSERT(bulk == slice->bulk);
 	dp_core_tx_finish(core, tx, writer);
 }
 
@@ -208,15 +117,17 @@ static void finish(struct dp_core *core, struct dp_read *read)
 	core->read_count--;
 }
 
-static void refuse(struct dp_core *core, struct dp_group *group, uint64_t request,
-		   enum qr_error status, struct dp_address to)
+static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_error status)
 {
-	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_RECORDS, group->config.group, to);
+	const struct dp_group *group = read->group;
+	struct dp_reply *reply =
+		dp_reply_post(core, DP_REPLY_RECORDS, group->config.group, read->to);
 
 	if (reply == NULL)
 		return;
 	reply->records = (struct wire_records){
-		.request = request,
+		.request = read->request,
+		.has_time = read->attributes,
 		.status = status,
 		.last = true,
 		.offset = status == QR_OUT_OF_RANGE ? store_log_start(group->log).offset
@@ -264,14 +175,14 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	struct qr_span bytes;
 	struct qr_writer writer;
 	struct dp_tx *tx;
-	struct slice slice = {.records = {.status = QR_OK}};
+	struct dp_slice slice;
 	enum qr_error error;
 
 	if (read->next >= read->group->committed_end) {
 		error = tell_end(core, read);
 		if (error == QR_AGAIN)
 			return QR_AGAIN;
-		refuse(core, read->group, read->request, error, read->to);
+		refuse(core, read, error);
 		return QR_NOT_FOUND;
 	}
 	error = find_entry(core, read, &at, &bytes);
@@ -280,20 +191,18 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	if (read->next < store_log_start(read->group->log).offset)
 		error = QR_OUT_OF_RANGE; /* given up meanwhile */
 	if (error != QR_OK) {
-		refuse(core, read->group, read->request, error == QR_NOT_FOUND ? QR_BUSY : error,
-		       read->to);
+		refuse(core, read, error == QR_NOT_FOUND ? QR_BUSY : error);
 		return QR_NOT_FOUND;
 	}
 	tx = dp_core_tx_begin_for(core, &read->to, &writer);
 	if (tx == NULL)
 		return QR_BUSY;
-	slice.room =
-		(uint32_t)qr_writer_left(&writer) - WIRE_MESSAGE_HEADER_BYTES - WIRE_RECORDS_BYTES;
-	slice.limit = read->left_bytes < slice.room ? read->left_bytes : slice.room;
-	fill_slice(&slice, read, &at, bytes);
-	if (slice.records.count == 0) {
+	slice = begin_slice(read, &writer, bytes);
+	if (!read->time_only)
+		dp_slice_fill(&slice, read, at.first_offset, bytes);
+	if (slice.records.count == 0 && !read->time_only) {
 		/* The leader that took these records did not look at them. */
-		refuse(core, read->group, read->request, QR_CORRUPT, read->to);
+		refuse(core, read, QR_CORRUPT);
 		return QR_NOT_FOUND;
 	}
 	send_slice(core, read, &slice, tx, &writer);
@@ -319,39 +228,16 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 	return core->now_ns;
 }
 
-void dp_read_end(struct dp_core *core, const struct dp_group *group)
+/* ---- places ---- */
+
+void dp_read_create(struct dp_core *core, struct qr_arena *arena,
+		    const struct dp_core_config *config)
 {
-	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
-		struct dp_read *read = &core->reads[r];
+	struct dp_read *reads = qr_arena_take(
+		arena, (size_t)config->places * DP_PARKED_PER_GROUP * sizeof(*reads), 64);
 
-		if (!read->used || read->group != group)
-			continue;
-		refuse(core, read->group, read->request, QR_BUSY, read->to);
-		finish(core, read);
-	}
-}
-
-void dp_read_pump(struct dp_core *core)
-{
-	uint64_t until_bytes = core->stats.tx_bytes + DP_READ_TURN_BYTES;
-	uint32_t first = core->read_cursor++;
-
-	core->read_at_ns = UINT64_MAX;
-	if (core->read_count == 0)
-		return;
-	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
-		uint32_t r = (first + n) % DP_READS_MAX;
-		qr_ns again_ns;
-
-		if (core->stats.tx_bytes >= until_bytes) {
-			core->read_cursor = r; /* the others are first in the next turn */
-			core->read_at_ns = core->now_ns;
-			return;
-		}
-		again_ns = pump_one(core, &core->reads[r], until_bytes);
-		if (again_ns < core->read_at_ns)
-			core->read_at_ns = again_ns;
-	}
+	if (core != NULL)
+		core->parked.reads = reads;
 }
 
 static uint32_t count_reads(const struct dp_core *core, uint64_t subject)
@@ -372,7 +258,7 @@ static struct dp_read *make_room(struct dp_core *core, uint64_t subject)
 		struct dp_read *read = &core->reads[r];
 
 		if (read->subject != subject && count_reads(core, read->subject) > own + 1) {
-			refuse(core, read->group, read->request, QR_BUSY, read->to);
+			refuse(core, read, QR_BUSY);
 			finish(core, read);
 			return read;
 		}
@@ -380,46 +266,167 @@ static struct dp_read *make_room(struct dp_core *core, uint64_t subject)
 	return NULL;
 }
 
-void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
-		     struct dp_address from)
+static bool is_held(const struct dp_core *core, const struct dp_read *read)
 {
-	struct dp_read *free = NULL;
+	return read->next >= read->group->committed_end && core->now_ns < read->until_ns;
+}
 
-	if (dp_group_refusal(group) != QR_OK || request->offset > group->committed_end ||
-	    request->offset < store_log_start(group->log).offset) {
-		enum qr_error error = dp_group_refusal(group);
+/** All places are taken. Park the subject's held read that ends first; NULL: it has none. */
+static struct dp_read *park(struct dp_core *core, uint64_t subject)
+{
+	struct dp_parked *parked = &core->parked;
+	struct dp_read *oldest = NULL;
 
-		refuse(core, group, request->request, error != QR_OK ? error : QR_OUT_OF_RANGE,
-		       from);
-		return;
-	}
+	if (parked->count == core->config.places * DP_PARKED_PER_GROUP)
+		return NULL;
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
 		struct dp_read *read = &core->reads[r];
 
-		if (!read->used) {
-			free = free == NULL ? read : free;
-		} else if (read->request == request->request && read->group == group &&
-			   dp_address_is_same(&read->to, &from)) {
-			read->to = from; /* maybe by another channel */
-			return;		 /* a repeated request: it is being served */
-		}
+		if (read->subject == subject && is_held(core, read) &&
+		    (oldest == NULL || read->until_ns < oldest->until_ns))
+			oldest = read;
 	}
-	if (free == NULL)
-		free = make_room(core, dp_callers_subject(core, &from));
-	if (free == NULL) {
-		refuse(core, group, request->request, QR_BUSY, from);
+	if (oldest == NULL)
+		return NULL;
+	finish(core, oldest);
+	if (parked->count == 0 || oldest->until_ns < parked->look_at_ns)
+		parked->look_at_ns = oldest->until_ns;
+	parked->reads[parked->count++] = *oldest;
+	oldest->group->parked_count++;
+	return oldest;
+}
+
+static struct dp_read unpark(struct dp_core *core, uint32_t position)
+{
+	struct dp_parked *parked = &core->parked;
+	struct dp_read read = parked->reads[position];
+
+	parked->reads[position] = parked->reads[--parked->count];
+	read.group->parked_count--;
+	return read;
+}
+
+/** Give the read a place, or refuse it. */
+static void admit(struct dp_core *core, const struct dp_read *read)
+{
+	struct dp_read *place = NULL;
+
+	for (uint32_t r = 0; r < DP_READS_MAX && place == NULL; r++)
+		place = core->reads[r].used ? NULL : &core->reads[r];
+	if (place == NULL)
+		place = make_room(core, read->subject);
+	if (place == NULL)
+		place = park(core, read->subject);
+	if (place == NULL) {
+		refuse(core, read, QR_BUSY);
 		return;
 	}
-	*free = (struct dp_read){
-		.used = true,
+	*place = *read;
+	place->used = true;
+	core->read_count++;
+}
+
+/** Parked reads that have records or no time left get a place again, half of the places a turn. */
+static void wake_parked(struct dp_core *core)
+{
+	struct dp_parked *parked = &core->parked;
+	uint32_t woken = 0;
+
+	parked->look_at_ns = UINT64_MAX;
+	for (uint32_t p = parked->count; p-- > 0;) {
+		struct dp_read read;
+
+		if (is_held(core, &parked->reads[p])) {
+			if (parked->reads[p].until_ns + PARKED_LATE_NS < parked->look_at_ns)
+				parked->look_at_ns = parked->reads[p].until_ns + PARKED_LATE_NS;
+			continue;
+		}
+		if (woken++ == DP_READS_MAX / 2) {
+			parked->look_at_ns = core->now_ns;
+			return;
+		}
+		read = unpark(core, p);
+		admit(core, &read);
+	}
+}
+
+/* ---- from outside ---- */
+
+void dp_read_end(struct dp_core *core, const struct dp_group *group)
+{
+	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
+		struct dp_read *read = &core->reads[r];
+
+		if (!read->used || read->group != group)
+			continue;
+		refuse(core, read, QR_BUSY);
+		finish(core, read);
+	}
+	for (uint32_t p = core->parked.count; p-- > 0;) {
+		if (core->parked.reads[p].group == group) {
+			struct dp_read read = unpark(core, p);
+
+			refuse(core, &read, QR_BUSY);
+		}
+	}
+}
+
+void dp_read_pump(struct dp_core *core)
+{
+	uint64_t until_bytes = core->stats.tx_bytes + DP_READ_TURN_BYTES;
+	uint32_t first = core->read_cursor++;
+
+	if (core->parked.count != 0 && core->now_ns >= core->parked.look_at_ns)
+		wake_parked(core);
+	core->read_at_ns = core->parked.count != 0 ? core->parked.look_at_ns : UINT64_MAX;
+	if (core->read_count == 0)
+		return;
+	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
+		uint32_t r = (first + n) % DP_READS_MAX;
+		qr_ns again_ns;
+
+		if (core->stats.tx_bytes >= until_bytes) {
+			core->read_cursor = r; /* the others are first in the next turn */
+			core->read_at_ns = core->now_ns;
+			return;
+		}
+		again_ns = pump_one(core, &core->reads[r], until_bytes);
+		if (again_ns < core->read_at_ns)
+			core->read_at_ns = again_ns;
+	}
+}
+
+void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
+		     struct dp_address from)
+{
+	enum qr_error error = dp_group_refusal(group);
+	const struct dp_read wanted = {
 		.group = group,
 		.to = from,
 		.subject = dp_callers_subject(core, &from),
 		.request = request->request,
 		.next = request->offset,
-		.left_bytes = request->max_bytes == 0 ? 1 : request->max_bytes,
+		.left_bytes =
+			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
+		.attributes = request->attributes,
+		.time_only = request->attributes && request->max_bytes == 0,
 		.waits = request->wait_ms != 0,
 		.until_ns = core->now_ns + (qr_ns)request->wait_ms * 1000000u,
 	};
-	core->read_count++;
+
+	if (error != QR_OK || request->offset > group->committed_end ||
+	    request->offset < store_log_start(group->log).offset) {
+		refuse(core, &wanted, error != QR_OK ? error : QR_OUT_OF_RANGE);
+		return;
+	}
+	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
+		struct dp_read *read = &core->reads[r];
+
+		if (read->used && read->request == request->request && read->group == group &&
+		    dp_address_is_same(&read->to, &from)) {
+			read->to = from; /* maybe by another channel */
+			return;		 /* a repeated request: it is being served */
+		}
+	}
+	admit(core, &wanted);
 }

@@ -68,6 +68,7 @@ static enum qr_error receive_raft(struct dp_core *core, struct dp_group *group,
 		return error;
 	raft.from = peer->config.node;
 	raft.to = core->config.node;
+	dp_attributes_hear(core, &raft);
 	if (group->phase == DP_PHASE_LOST) {
 		dp_forget_heard(core, group, &raft);
 		return QR_OK;
@@ -119,7 +120,7 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 }
 
 static enum qr_error receive_group_request(struct dp_core *core, struct dp_group *group,
-					   const struct wire_message *message,
+					   const struct wire_message *message, bool is_repeated,
 					   struct dp_address from)
 {
 	enum qr_error error = QR_MALFORMED;
@@ -142,6 +143,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		struct wire_read read;
 
 		error = wire_get_read(message, &read);
+		read.attributes = is_repeated;
 		if (error == QR_OK)
 			dp_read_request(core, group, &read, from);
 	} else if (message->type == WIRE_TAIL) {
@@ -185,9 +187,11 @@ static enum qr_error receive_node_request(struct dp_core *core, const struct wir
 	return error;
 }
 
+/** @param rest  what follows in the datagram. */
 static void receive_from_client(struct dp_core *core, const struct wire_message *message,
-				struct dp_address from)
+				struct qr_reader *rest, struct dp_address from)
 {
+	bool is_repeated = message->type == WIRE_READ && wire_next_read_repeated(rest, message);
 	bool of_node = message->type == WIRE_DESCRIBE || message->type == WIRE_STATUS;
 	struct dp_group *group = of_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
@@ -201,7 +205,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	} else if (!dp_callers_permit(core, &from, message, group->config.name)) {
 		error = dp_reply_decline(core, message, QR_DENIED, from);
 	} else {
-		error = receive_group_request(core, group, message, from);
+		error = receive_group_request(core, group, message, is_repeated, from);
 	}
 	if (error != QR_OK)
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
@@ -247,7 +251,7 @@ void dp_core_receive(struct dp_core *core, struct qr_span datagram, struct dp_ad
 		} else if (peer != NULL) {
 			receive_from_peer(core, peer, &message);
 		} else {
-			receive_from_client(core, &message, from);
+			receive_from_client(core, &message, &messages, from);
 		}
 	}
 	if (error != QR_AGAIN)

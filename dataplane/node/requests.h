@@ -8,9 +8,10 @@
 
 #include "dataplane/node/core.h"
 
-#define DP_REPLIES_MAX 256 /* small answers that wait for a datagram */
-#define DP_READS_MAX 64	   /* client reads being served or held */
-#define DP_OPENS_MAX 64	   /* session opens that wait for their commit */
+#define DP_REPLIES_MAX 256    /* small answers that wait for a datagram */
+#define DP_READS_MAX 64	      /* client reads being served or held */
+#define DP_PARKED_PER_GROUP 8 /* more that are held, on average */
+#define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
 #define DP_TAILS_MAX RAFT_READS_MAX
 #define DP_PARTS_MAX 8		/* chunks being put together from several datagrams */
 #define DP_ISLANDS_MAX 32	/* pieces of such a chunk that do not touch yet */
@@ -64,9 +65,18 @@ struct dp_read {
 	uint32_t left_bytes;
 	uint32_t slice;
 	uint32_t piece_offset; /* of a record that is larger than a datagram */
+	bool attributes;       /* and append times are wanted, */
+	bool time_only;	       /* or one time and no records */
 	bool waits;	       /* for records that are not there yet, */
 	qr_ns until_ns;	       /* held at the end of the log until then */
 	struct dp_reader *reader;
+};
+
+/** Held reads that have yielded their place to newer ones: read.c. */
+struct dp_parked {
+	struct dp_read *reads; /* DP_PARKED_PER_GROUP for each group that the core has room for */
+	uint32_t count;
+	qr_ns look_at_ns; /* when one of them may be due */
 };
 
 struct dp_open {

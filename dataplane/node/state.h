@@ -6,6 +6,7 @@
 #ifndef DP_NODE_STATE_H
 #define DP_NODE_STATE_H
 
+#include "dataplane/node/attributes.h"
 #include "dataplane/node/clock.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/digest.h"
@@ -147,6 +148,7 @@ struct dp_group {
 	uint64_t applied_time_ns; /* when that entry was closed; 0: not known */
 	qr_offset committed_end;  /* one past the last committed record */
 	qr_ns committed_ns;	  /* when the commit last moved */
+	uint32_t parked_count;	  /* of reads */
 	struct raft_position durable_told;
 	uint64_t state_told;
 
@@ -256,6 +258,7 @@ struct dp_core {
 	uint64_t disk_total_bytes; /* 0: not known */
 	uint64_t disk_free_bytes;
 	struct dp_clock clock;
+	struct dp_attributes attributes;
 	qr_ns rest_at_ns;			      /* the next WATCH */
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* of the groups that rest with each node */
 	const struct dp_published *published;
@@ -320,6 +323,7 @@ struct dp_core {
 	uint32_t read_cursor; /* round robin */
 	qr_ns read_at_ns;     /* when the reads want the next turn; UINT64_MAX: none waits */
 	struct dp_read reads[DP_READS_MAX];
+	struct dp_parked parked;
 	struct dp_open opens[DP_OPENS_MAX];
 	uint64_t tail_context;
 	struct dp_tail tails[DP_TAILS_MAX];

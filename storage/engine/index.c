@@ -118,6 +118,8 @@ void store_index_append(struct store_log *log, const struct store_entry *entry, 
 	if (log->intact > entry->block)
 		log->intact = entry->block;
 	log->last = store_index_prefix_after(entry, digest);
+	if (entry->attributed)
+		store_slots_note_attributed(log);
 }
 
 void store_index_truncate(struct store_log *log, qr_index to)

@@ -118,6 +118,7 @@ struct store_open {
 	qr_term term;
 	qr_block block;
 	uint32_t used_bytes; /* of the payload */
+	bool attributed;
 };
 
 /* ---- write.c ---- */
@@ -246,6 +247,7 @@ struct store_slots {
 
 void store_slots_begin(struct store_log *log);
 void store_slots_touch(struct store_log *log);
+void store_slots_note_attributed(struct store_log *log);
 bool store_slots_is_busy(const struct store_log *log);
 /** Whether the newest (term, vote) that was asked for is on stable media. */
 bool store_slots_is_state_durable(const struct store_log *log);

@@ -111,6 +111,12 @@ uint8_t *store_entry_take(struct store_log *log, uint32_t size_bytes)
 	return store_window_at(log, open->block) + start;
 }
 
+void store_entry_mark_attributed(struct store_log *log)
+{
+	QR_ASSERT(log->open.active && log->open.kind == RAFT_ENTRY_DATA);
+	log->open.attributed = true;
+}
+
 qr_index store_entry_index(const struct store_log *log)
 {
 	return log->last.index + 1;
@@ -144,6 +150,7 @@ struct store_entry store_entry_close(struct store_log *log, uint32_t record_coun
 		.chain = log->last.chain,
 		.commit = commit,
 		.time_ns = time_ns,
+		.attributed = open->attributed,
 	};
 
 	QR_ASSERT(open->active);

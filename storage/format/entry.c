@@ -53,7 +53,8 @@ void store_entry_encode(uint8_t bytes[STORE_ENTRY_HEADER_BYTES], const struct st
 	QR_ASSERT(entry->blocks == qr_blocks_for(store_entry_bytes(entry)));
 
 	store_put_u32(bytes + MAGIC_AT, STORE_ENTRY_MAGIC);
-	store_put_u16(bytes + VERSION_AT, STORE_FORMAT_VERSION);
+	store_put_u16(bytes + VERSION_AT,
+		      entry->attributed ? STORE_FORMAT_ATTRIBUTED : STORE_FORMAT_VERSION);
 	bytes[KIND_AT] = (uint8_t)entry->kind;
 	bytes[FLAGS_AT] = 0;
 	store_put_u32(bytes + HEADER_CRC_AT, 0);
@@ -112,7 +113,8 @@ enum qr_error store_entry_decode(const uint8_t *bytes, struct store_entry *ret_e
 	crc = qr_read_u32(&reader);
 	if (crc != qr_crc32c_around(bytes, STORE_ENTRY_HEADER_BYTES, HEADER_CRC_AT))
 		return QR_CHECKSUM;
-	if (version != STORE_FORMAT_VERSION)
+	entry.attributed = version == STORE_FORMAT_ATTRIBUTED && entry.kind == RAFT_ENTRY_DATA;
+	if (version != STORE_FORMAT_VERSION && !entry.attributed)
 		return QR_VERSION;
 	entry.payload_crc = qr_read_u32(&reader);
 	entry.cluster = qr_read_u64(&reader);

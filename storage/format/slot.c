@@ -57,7 +57,8 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 
 	memset(bytes, 0, STORE_SLOT_BYTES);
 	store_put_u32(bytes + MAGIC_AT, STORE_SLOT_MAGIC);
-	store_put_u16(bytes + VERSION_AT, STORE_FORMAT_VERSION);
+	store_put_u16(bytes + VERSION_AT,
+		      slot->attributed ? STORE_FORMAT_ATTRIBUTED : STORE_FORMAT_VERSION);
 	bytes[NODE_AT] = slot->node;
 	bytes[VOTE_AT] = slot->state.vote;
 	store_put_u32(bytes + GROUP_AT, slot->group);
@@ -175,7 +176,8 @@ enum qr_error store_slot_decode(const uint8_t bytes[STORE_SLOT_BYTES], struct st
 	slot.state.vote = qr_read_u8(&reader);
 	if (qr_read_u32(&reader) != qr_crc32c_around(bytes, STORE_SLOT_BYTES, CRC_AT))
 		return QR_CHECKSUM;
-	if (version != STORE_FORMAT_VERSION)
+	slot.attributed = version == STORE_FORMAT_ATTRIBUTED;
+	if (version != STORE_FORMAT_VERSION && !slot.attributed)
 		return QR_VERSION;
 	sound = read_fields(&reader, &slot, &flags);
 	QR_ASSERT(!reader.failed && reader.at == bytes + SLOT_USED_BYTES);

@@ -23,18 +23,20 @@ static const char *kind_name(enum raft_entry_kind kind)
 
 static void print_entry(const struct store_entry *entry, bool json)
 {
+	const char *attributes = json ? ",\"attributes\":true" : " attributes";
+
 	(void)printf(json ? "{\"index\":%llu,\"term\":%llu,\"kind\":\"%s\",\"block\":%llu,"
 			    "\"blocks\":%u,\"bytes\":%u,\"offset\":%llu,\"records\":%u,"
 			    "\"commit\":%llu,\"time_ns\":%llu,\"crc\":\"%08x\","
-			    "\"chain\":\"%016llx\"}\n"
+			    "\"chain\":\"%016llx\"%s}\n"
 			  : "%llu term=%llu %s block=%llu+%u bytes=%u offset=%llu+%u commit=%llu "
-			    "time=%llu crc=%08x chain=%016llx\n",
+			    "time=%llu crc=%08x chain=%016llx%s\n",
 		     (unsigned long long)entry->index, (unsigned long long)entry->term,
 		     kind_name(entry->kind), (unsigned long long)entry->block, entry->blocks,
 		     entry->payload_bytes, (unsigned long long)entry->first_offset,
 		     entry->record_count, (unsigned long long)entry->commit,
 		     (unsigned long long)entry->time_ns, entry->payload_crc,
-		     (unsigned long long)entry->chain);
+		     (unsigned long long)entry->chain, entry->attributed ? attributes : "");
 }
 
 /** What was asked for has been given up. */
