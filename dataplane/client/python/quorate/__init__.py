@@ -1,0 +1,19 @@
+"""Append to and read from the logs of a Quorate cluster, through libquorate.
+
+  with quorate.Client("10.0.0.1:7400,10.0.0.2:7400", "prod") as client:
+    with client.producer("orders") as producer:
+      producer.send("paid", key="ada")
+    for record in client.consumer("orders", last=10):
+      print(record.key, record.value)
+
+Any thread may call any method. A timeout is in seconds. None waits until the cluster answers or the client's own timeout reports a failure.
+"""
+
+from ._client import Client
+from ._consumer import Consumer, Position, Record
+from ._errors import Code, ConfigError, Denied, Error, LibraryError, NotFound, OutOfRange, Timeout, TooLarge, Unavailable, Unsupported, UsageError
+from ._native import library_version
+from ._producer import Delivery, Producer, Stored
+
+__all__ = ["Client", "Code", "ConfigError", "Consumer", "Delivery", "Denied", "Error", "LibraryError", "NotFound", "OutOfRange", "Position", "Producer",
+           "Record", "Stored", "Timeout", "TooLarge", "Unavailable", "Unsupported", "UsageError", "library_version"]

@@ -1,0 +1,150 @@
+"""Reads records from a whole log, and tracks how far the application has come."""
+
+import collections
+import contextlib
+import struct
+from collections.abc import Mapping
+from ctypes import byref, c_size_t, sizeof, string_at
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+from . import _native
+from ._errors import Timeout
+from ._native import Setting
+from ._pump import Handle, Pump
+
+BATCH_RECORDS = 512
+
+
+class Record(NamedTuple):
+  value: bytes
+  key: bytes | None
+  headers: tuple[tuple[str, bytes], ...]
+  partition: int
+  offset: int
+  timestamp_ns: int  # 0: the producer set none
+  append_time_ns: int  # 0: the node is of release 0.1.0
+  opaque_count: int  # not 0: the value is a producer's verbatim batch, which takes this many offsets
+
+  @property
+  def timestamp(self) -> datetime | None:
+    """The producer's time, in UTC."""
+    return _to_datetime(self.timestamp_ns)
+
+  @property
+  def append_time(self) -> datetime | None:
+    """The cluster's time, in UTC."""
+    return _to_datetime(self.append_time_ns)
+
+
+class Position(NamedTuple):
+  next: int  # the offset of the next record that the application will get: resume here
+  start: int  # the first kept offset
+  end: int  # one past the last committed record
+  skipped: int  # records that retention deleted before the consumer could read them
+
+
+def _to_datetime(ns: int) -> datetime | None:
+  return _native.EPOCH + timedelta(microseconds=ns // 1000) if ns else None
+
+
+def _to_headers(address: int, count: int) -> tuple[tuple[str, bytes], ...]:
+  rows = struct.iter_unpack(_native.HEADER_FORMAT, string_at(address, count * sizeof(_native.Header)))
+  return tuple((string_at(name, name_bytes).decode("utf-8", "surrogateescape"), string_at(value, value_bytes)) for name, name_bytes, value, value_bytes in rows)
+
+
+class Consumer:
+  """Comes from Client.consumer, and is an iterator of records. Threads that share it each get different records."""
+
+  def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
+    self.log = log
+    self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
+    self._handle = Handle(self._library.quorate_consumer_close)
+    self._consumer = self._handle.pointer
+    self._ready: collections.deque[Record] = collections.deque()
+    self._fetched, self._fetched_count = (_native.Record * BATCH_RECORDS)(), c_size_t()
+    self._fetched[0].size = sizeof(_native.Record)
+    self._ended = False
+    try:
+      pump.call(None, lambda: self._library.quorate_consumer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._consumer)))
+      pump.call(self._handle, lambda: self._library.quorate_consumer_ready(self._consumer, 0))
+    except BaseException:
+      self.close()
+      raise
+
+  def __iter__(self) -> "Consumer":
+    return self
+
+  def __next__(self) -> Record:
+    while True:
+      if not self._ready or not self._pump.is_open(self._handle):
+        self._pump.call(self._handle, self._fill)
+      try:
+        return self._ready.popleft()
+      except IndexError:  # the end, or another thread took the last record
+        if self._ended:
+          raise StopIteration from None
+
+  def poll(self, timeout: float | None = None) -> list[Record]:
+    """Wait for records, and return those that have arrived. The list is empty after the timeout, and at the end: see `done`."""
+    records: list[Record] = []
+    with contextlib.suppress(Timeout, IndexError):
+      self._pump.call(self._handle, self._fill, timeout)
+      ready = self._ready
+      while True:
+        records.append(ready.popleft())  # one by one, because other threads may take records too
+    return records
+
+  @property
+  def done(self) -> bool:
+    """The consumer has reported its end. One that follows never does."""
+    return self._ended
+
+  def positions(self) -> dict[int, Position]:
+    """By partition. Pass the result as `offsets` to resume. This works even after an error has ended the consumer."""
+    positions: dict[int, Position] = {}
+
+    def attempt() -> None:
+      self._decode()
+      waiting = {record.partition: record.offset for record in reversed(self._ready.copy())}
+      raw = _native.Position(sizeof(_native.Position))
+      for index in range(self._library.quorate_consumer_partitions(self._consumer)):
+        _native.check(self._library.quorate_consumer_position(self._consumer, index, raw))
+        positions[raw.partition] = Position(waiting.get(raw.partition, raw.next), raw.start, raw.end, raw.skipped)
+
+    self._pump.call(self._handle, attempt)
+    return positions
+
+  def close(self) -> None:
+    """A thread that waits for a record gets a UsageError."""
+    self._pump.release(self._handle)
+
+  def __enter__(self) -> "Consumer":
+    return self
+
+  def __exit__(self, *_: object) -> None:
+    self.close()
+
+  def __del__(self) -> None:
+    self.close()
+
+  # The rest runs under the pump's lock.
+
+  def _fill(self) -> int:
+    if not self._ready and not self._fetched_count.value:
+      code: int = self._library.quorate_consumer_fetch(self._consumer, self._fetched, BATCH_RECORDS, 0, self._fetched_count)
+      if code:
+        return code
+      self._ended = not self._fetched_count.value
+    self._decode()
+    return 0
+
+  def _decode(self) -> None:
+    """Copy the fetched records. If Ctrl-C interrupts this, they stay fetched, and the next call starts again."""
+    if count := self._fetched_count.value:
+      rows = struct.iter_unpack(_native.RECORD_FORMAT, memoryview(self._fetched)[:count])
+      records = collections.deque(
+        Record(string_at(value, value_bytes), string_at(key, key_bytes) if key else None, _to_headers(headers, header_count) if header_count else (),
+               partition, offset, timestamp_ns, append_time_ns, offsets if flags & _native.RECORD_OPAQUE else 0)
+        for _, value, value_bytes, key, key_bytes, headers, header_count, timestamp_ns, flags, partition, offset, append_time_ns, offsets in rows)
+      self._ready, self._fetched_count.value = records, 0

@@ -1,0 +1,67 @@
+"""The library's error numbers, and the exceptions that stand for them."""
+
+import enum
+
+# enum quorate_error, which counts from 0.
+Code = enum.IntEnum("Code", """OK BUSY NOT_LEADER NO_QUORUM TIMED_OUT AGAIN MALFORMED CHECKSUM WRONG_VERSION FOREIGN UNKNOWN_GROUP STALE GAP EXPIRED DENIED
+  TOO_LARGE OUT_OF_RANGE CONFIG LOCKED NOT_FOUND NO_DIRECT_IO PORT_TAKEN UNSUPPORTED NO_SPACE NO_MEMORY IO CORRUPT POISONED INTERRUPTED""", start=0)
+
+
+class Error(Exception):
+  """The base of this package's exceptions. Its text names the cause and the next step."""
+
+  code: int | None = None  # a Code, if the library reported the error
+  in_doubt = False  # from Delivery.result: the record may be in the log
+
+
+class Unavailable(Error):
+  """The cluster did not serve the request within the client's timeout."""
+
+
+class Timeout(Error, TimeoutError):
+  """The timeout of one call is over."""
+
+
+class Denied(Error):
+  """The credentials are missing, invalid or lack the right."""
+
+
+class NotFound(Error, LookupError):
+  """The log or the partition does not exist."""
+
+
+class OutOfRange(Error):
+  """Retention has deleted the offset, or it lies beyond the end."""
+
+
+class TooLarge(Error, ValueError):
+  """The record exceeds a limit."""
+
+
+class ConfigError(Error, ValueError):
+  """A setting or an argument is invalid."""
+
+
+class Unsupported(Error):
+  """The nodes are too old for the request."""
+
+
+class UsageError(Error, RuntimeError):
+  """The object is closed, or belongs to another process."""
+
+
+class LibraryError(Error):
+  """libquorate is missing or too old."""
+
+
+_CLASSES: dict[int, type[Error]] = {
+  Code.BUSY: Unavailable, Code.NO_QUORUM: Unavailable, Code.TIMED_OUT: Unavailable, Code.AGAIN: Timeout, Code.DENIED: Denied, Code.NOT_FOUND: NotFound,
+  Code.UNKNOWN_GROUP: NotFound, Code.OUT_OF_RANGE: OutOfRange, Code.TOO_LARGE: TooLarge, Code.CONFIG: ConfigError, Code.FOREIGN: ConfigError,
+  Code.UNSUPPORTED: Unsupported, Code.WRONG_VERSION: Unsupported}
+
+
+def error_of(code: int, reason: str, in_doubt: bool = False) -> Error:
+  error = _CLASSES.get(code, Error)(reason)
+  error.code = Code(code) if code < len(Code) else code  # a newer library has more numbers
+  error.in_doubt = in_doubt
+  return error

@@ -1,0 +1,139 @@
+"""Loads libquorate, declares what the package uses of its headers, and converts arguments for it."""
+
+import ctypes
+import functools
+import os
+from collections.abc import Iterable, Mapping
+from ctypes import POINTER, c_char_p, c_int, c_int32, c_size_t, c_uint32, c_uint64, c_void_p
+from datetime import datetime, timedelta, timezone
+
+from ._errors import ConfigError, LibraryError, error_of
+
+Data = str | bytes | bytearray | memoryview
+Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
+
+VERSION_NUMBER = 2000  # the oldest library that has every function below
+RECORD_PARTITION = 1
+RECORD_OPAQUE = 2
+EPOCH = datetime.fromtimestamp(0, timezone.utc)
+
+
+class Header(ctypes.Structure):
+  _fields_ = [("name", c_char_p), ("name_bytes", c_size_t), ("value", c_char_p), ("value_bytes", c_size_t)]
+
+
+class Record(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("value", c_char_p), ("value_bytes", c_size_t), ("key", c_char_p), ("key_bytes", c_size_t), ("headers", POINTER(Header)),
+              ("header_count", c_size_t), ("timestamp_ns", c_uint64), ("flags", c_uint32), ("partition", c_uint32), ("offset", c_uint64),
+              ("append_time_ns", c_uint64), ("count", c_uint64)]
+
+
+class Result(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("sequence", c_uint64), ("offset", c_uint64), ("partition", c_uint32), ("error", c_int32), ("in_doubt", c_uint64)]
+
+
+class Position(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("partition", c_uint32), ("error", c_int32), ("next", c_uint64), ("start", c_uint64), ("end", c_uint64),
+              ("skipped", c_uint64)]
+
+
+# The same layouts for struct.iter_unpack, which reads arrays several times faster than ctypes does.
+HEADER_FORMAT, RECORD_FORMAT, RESULT_FORMAT = "PNPN", "NPNPNPNQIIQQQ", "NQQIiQ"
+
+# After "quorate_": the result, then the parameters.
+FUNCTIONS: dict[str, tuple[type | None, ...]] = {
+  "version_string": (c_char_p,),
+  "reason": (c_char_p,),
+  "config_create": (c_int, c_void_p),
+  "config_set": (c_int, c_void_p, c_char_p, c_char_p),
+  "config_destroy": (None, c_void_p),
+  "connect_async": (c_int, c_void_p, c_void_p),
+  "connect_wait": (c_int, c_void_p, c_int),
+  "close": (None, c_void_p),
+  "poll": (c_int, c_void_p, c_int),
+  "fd": (c_int, c_void_p),
+  "next_timeout": (c_int, c_void_p),
+  "writer_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
+  "writer_close": (None, c_void_p),
+  "writer_send": (c_int, c_void_p, POINTER(Record), c_int, POINTER(c_uint64)),
+  "writer_flush": (c_int, c_void_p, c_int),
+  "writer_results": (c_int, c_void_p, c_void_p, c_size_t, c_int, POINTER(c_size_t)),
+  "writer_resume": (None, c_void_p),
+  "writer_partitions": (c_int, c_void_p, c_int, POINTER(c_uint32)),
+  "consumer_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
+  "consumer_close": (None, c_void_p),
+  "consumer_ready": (c_int, c_void_p, c_int),
+  "consumer_fetch": (c_int, c_void_p, c_void_p, c_size_t, c_int, POINTER(c_size_t)),
+  "consumer_partitions": (c_size_t, c_void_p),
+  "consumer_position": (c_int, c_void_p, c_size_t, POINTER(Position)),
+}
+# These release the interpreter's lock. The others return sooner than another thread could use it.
+_SLOW = ("connect_async", "poll", "close")
+
+
+@functools.cache
+def library() -> ctypes.CDLL:
+  path = os.environ.get("QUORATE_LIBRARY") or "libquorate.so.0"
+  advice = "install libquorate0 0.2.0 or later, or set QUORATE_LIBRARY to the path of libquorate.so.0"
+  try:
+    quick, slow = ctypes.PyDLL(path), ctypes.CDLL(path)
+  except OSError as error:
+    raise LibraryError(f"cannot load libquorate ({error}): {advice}") from None
+  if not hasattr(quick, "quorate_version") or quick.quorate_version() < VERSION_NUMBER:
+    raise LibraryError(f"{path} is too old, or is not libquorate: {advice}")
+  for name, (result, *parameters) in FUNCTIONS.items():
+    function = getattr(slow if name in _SLOW else quick, f"quorate_{name}")
+    function.restype, function.argtypes = result, parameters
+    setattr(quick, f"quorate_{name}", function)
+  return quick
+
+
+def library_version() -> str:
+  """The version of the loaded libquorate, such as "0.2.0"."""
+  return str(library().quorate_version_string(), "ascii")
+
+
+def reason() -> str:
+  return str(library().quorate_reason(), "utf-8", "replace")
+
+
+def check(code: int) -> None:
+  if code:
+    raise error_of(code, reason())
+
+
+def to_bytes(data: Data) -> bytes:
+  if isinstance(data, bytes):
+    return data
+  return data.encode() if isinstance(data, str) else memoryview(data).tobytes()  # bytes(5) would be five zeros
+
+
+def to_ns(time: datetime | int) -> int:
+  """Nanoseconds since 1970. A datetime without a zone is local time, as elsewhere in Python."""
+  ns = (time.astimezone(timezone.utc) - EPOCH) // timedelta(microseconds=1) * 1000 if isinstance(time, datetime) else time
+  if not isinstance(ns, int) or not 0 <= ns < 1 << 64:
+    raise ConfigError(f"invalid time {time!r}: use a datetime from 1970 to 2553, or an int of nanoseconds since 1970")
+  return ns
+
+
+def to_text(name: str, value: Setting) -> bytes:
+  """A setting as the library spells it. The messages omit the value, which may be a secret."""
+  if isinstance(value, bool):
+    return b"yes" if value else b"no"
+  if isinstance(value, (str, bytes, os.PathLike)):
+    text = os.fsencode(value)
+  elif isinstance(value, Iterable):
+    text = b",".join(to_text(name, item) for item in value)
+    if not text:
+      raise ConfigError(f"{name} is empty: name at least one item, or omit it")
+  else:
+    text = b"" if value is None else str(value).encode()
+  if b"\0" in text:
+    raise ConfigError(f"{name} contains a NUL character: remove it")
+  return text
+
+
+def to_list(settings: Mapping[str, Setting]) -> "ctypes.Array[c_char_p]":
+  """Name, value, name, value, ..., NULL."""
+  texts = [to_text(name, text) for name, value in settings.items() if value is not None for text in (name, value)]
+  return (c_char_p * (len(texts) + 1))(*texts)

@@ -1,0 +1,152 @@
+"""The thread that polls one client of the library, and the lock that every call of that client holds.
+
+No call waits inside the library. A caller tries with timeout 0, and sleeps on a condition until the thread has polled. So Ctrl-C ends any wait, threads can
+share a client, and records leave while the application does something else. Only the thread frees what the library allocated.
+"""
+
+import collections
+import contextlib
+import math
+import os
+import select
+import signal
+import threading
+import time
+import weakref
+from collections.abc import Callable, Mapping
+from ctypes import byref, c_void_p
+from typing import Any
+
+from ._errors import Code, UsageError, error_of
+from ._native import check, library
+
+AGAIN = int(Code.AGAIN)
+STOP_S = 2.0  # the thread cannot end while a signal handler that closes the client holds the lock
+
+
+class Handle:
+  """A writer or a consumer of the library."""
+
+  def __init__(self, free: Callable[[c_void_p], None]) -> None:
+    self.pointer = c_void_p()
+    self.free = free
+    self.closed = False
+
+
+class Pump:
+  def __init__(self, settings: Mapping[bytes, bytes]) -> None:
+    self.library = library()
+    self.client = c_void_p()
+    self.chores: set[Callable[[], None]] = set()  # the thread runs them after each poll
+    self.pid = os.getpid()
+    self._lock = threading.RLock()  # unlike with a plain Lock, a signal cannot break a condition's wait halfway
+    self._polled = threading.Condition(self._lock)
+    self._in_call = False
+    self._stopping = False
+    self._failure: Exception | None = None
+    self._garbage: collections.deque[Handle] = collections.deque()
+    self._sleeps_until = 0.0  # 0: the thread will poll soon
+    self._bell, self._rope = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
+    for end in (self._bell, self._rope):
+      weakref.finalize(self, os.close, end).atexit = False  # not sooner: a finalizer may ring at any time
+    self._thread = threading.Thread(target=self._run, args=(settings,), name="quorate", daemon=True)
+    self._thread.start()
+
+  def call(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None) -> None:
+    """Run `attempt` under the lock while `handle` is open, and again after each poll as long as it returns AGAIN. Raise any other error."""
+    if self.pid != os.getpid():  # before the lock, which may be held for ever in a child process
+      raise UsageError("this client belongs to the parent process: create a new Client after fork()")
+    deadline = math.inf if timeout is None else time.monotonic() + timeout
+    with self._lock:
+      while self._try(handle, attempt) == AGAIN:
+        left = deadline - time.monotonic()
+        if not left > 0:
+          raise error_of(AGAIN, f"not finished within {timeout} s: repeat the call to wait longer")
+        self._polled.wait(min(left, threading.TIMEOUT_MAX))
+
+  def release(self, handle: Handle) -> None:
+    """Refuse further calls, and let the thread free the handle. This takes no lock, because the garbage collector calls it from anywhere."""
+    handle.closed = True
+    if self.pid == os.getpid():
+      self._garbage.append(handle)
+      self._ring()
+
+  def is_open(self, handle: Handle | None = None) -> bool:
+    return self.pid == os.getpid() and not self._stopping and not (handle and handle.closed)
+
+  def stop(self, wait: bool) -> None:
+    if self.pid == os.getpid():
+      self._stopping = True
+      self._ring()
+      if wait and threading.current_thread() is not self._thread:
+        self._thread.join(STOP_S)
+
+  def _ring(self) -> None:
+    with contextlib.suppress(BlockingIOError):  # a full pipe wakes the thread too
+      os.write(self._rope, b"!")
+
+  def _try(self, handle: Handle | None, attempt: Callable[[], Any]) -> Any:
+    if self._failure:
+      raise self._failure
+    if self._stopping or (handle and handle.closed):
+      raise UsageError("this object or its client is closed: open a new one")
+    if self._in_call:
+      raise UsageError("a signal handler or a finalizer called the client during another call: set a flag or raise an exception there instead")
+    try:
+      self._in_call = True
+      code = attempt() if self.client else AGAIN
+      if code and code != AGAIN:
+        check(code)
+      return code
+    finally:
+      self._in_call = False
+      if self._sleeps_until and self.client:  # the call may have left something to send
+        wait_ms = self.library.quorate_next_timeout(self.client)
+        if wait_ms == 0 or 0 < wait_ms < (self._sleeps_until - time.monotonic()) * 1000 - 1:
+          self._ring()
+          self._sleeps_until = 0.0
+
+  def _run(self, settings: Mapping[bytes, bytes]) -> None:
+    signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - {signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT})  # signals must wake the main thread
+    try:
+      self._connect(settings)
+      sleeper = select.poll()
+      sleeper.register(self._bell, select.POLLIN)
+      sleeper.register(self.library.quorate_fd(self.client), select.POLLIN)
+      while not self._stopping:
+        if (self._bell, select.POLLIN) in sleeper.poll(self._turn()):
+          os.read(self._bell, 4096)
+    except Exception as failure:  # the callers raise it
+      self._failure = failure
+    with self._lock:
+      self.library.quorate_close(self.client)
+      self.client.value = None
+      self.chores.clear()
+      self._polled.notify_all()
+
+  def _connect(self, settings: Mapping[bytes, bytes]) -> None:
+    """In the thread, because nothing can interrupt the lookup of a host name."""
+    config, client = c_void_p(), c_void_p()
+    check(self.library.quorate_config_create(byref(config)))
+    try:
+      for name, value in settings.items():
+        check(self.library.quorate_config_set(config, name, value))
+      check(self.library.quorate_connect_async(config, byref(client)))
+    finally:
+      self.library.quorate_config_destroy(config)
+    self.client.value = client.value
+
+  def _turn(self) -> int:
+    """Poll once. Returns how many milliseconds the thread may sleep; -1: no limit."""
+    with self._lock:
+      while self._garbage:
+        handle = self._garbage.popleft()
+        handle.free(handle.pointer)
+        handle.pointer.value = None
+      check(self.library.quorate_poll(self.client, 0))
+      for chore in list(self.chores):
+        chore()
+      self._polled.notify_all()
+      wait_ms: int = self.library.quorate_next_timeout(self.client)
+      self._sleeps_until = math.inf if wait_ms < 0 else time.monotonic() + wait_ms / 1000
+      return wait_ms

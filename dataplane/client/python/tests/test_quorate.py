@@ -1,0 +1,238 @@
+"""These tests need the cluster that tests/system/bindings.py starts and names in the environment."""
+
+import contextlib
+import gc
+import os
+import random
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
+
+import quorate
+
+ENDPOINTS, CLUSTER = os.environ.get("QUORATE_TEST_ENDPOINTS"), os.environ.get("QUORATE_TEST_CLUSTER")
+PROMPT_S = 10  # far below the 30 s that a deaf wait takes, and far above what a busy machine needs
+
+
+def connect(**settings):
+  return quorate.Client(ENDPOINTS, CLUSTER, **settings)
+
+
+def values(consumer):
+  return [record.value for record in consumer]
+
+
+def python(code, **environment):
+  return subprocess.run([sys.executable, "-c", code], env={**os.environ, **environment}, capture_output=True, text=True, timeout=60)
+
+
+@contextlib.contextmanager
+def frozen_nodes():
+  pids = [int(pid) for pid in os.environ["QUORATE_TEST_PIDS"].split()]
+  try:
+    for pid in pids:
+      os.kill(pid, signal.SIGSTOP)
+    yield
+  finally:
+    for pid in pids:
+      os.kill(pid, signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def ctrl_c(test):
+  timer, start = threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGINT)), time.monotonic()
+  signal.signal(signal.SIGINT, signal.default_int_handler)
+  with test.assertRaises(KeyboardInterrupt):
+    timer.start()
+    yield
+  test.assertLess(time.monotonic() - start, PROMPT_S)
+
+
+@unittest.skipUnless(ENDPOINTS, "run tests/system/bindings.py")
+class Test(unittest.TestCase):
+  def setUp(self):
+    self.client = connect()
+    self.addCleanup(self.client.close)
+
+  def ends(self, log):
+    return {partition: offsets.stop for partition, offsets in self.client.offsets(log).items()}
+
+  def impatient_producer(self):
+    for _ in range(100):  # a busy machine may miss the timeout
+      with contextlib.suppress(quorate.Unavailable):
+        return connect(timeout=0.4).producer("demo")
+    self.fail("no connection")
+
+  def test_random_records_survive(self):
+    chance, sent = random.Random(1), {}
+    before = self.ends("orders")
+    with self.client.producer("orders") as producer:
+      for _ in range(1000):
+        value, key = chance.randbytes(chance.choice([0, 1, 50, 3000])), chance.choice([None, b"", chance.randbytes(5)])
+        headers = tuple((chance.choice(["a", "é", "\udcff"]), chance.randbytes(chance.randrange(3))) for _ in range(chance.randrange(3)))
+        timestamp = chance.choice([0, 1, 2**64 - 1])
+        sent[producer.send(value, key=key, headers=headers, timestamp=timestamp)] = (value, key, headers, timestamp)
+    self.assertTrue(all(delivery.done() for delivery in sent))
+    got = {(r.partition, r.offset): (r.value, r.key, r.headers, r.timestamp_ns) for r in self.client.consumer("orders", offsets=before)}
+    self.assertEqual(got, {delivery.result(): record for delivery, record in sent.items()})
+
+  def test_text_and_times(self):
+    when = datetime(2024, 5, 6, 7, 8, 9, 123457, timezone(timedelta(hours=2)))
+    stored = self.client.producer("orders").append("ä", key=bytearray(b"k"), headers={"h": "ö"}, timestamp=when, partition=2)
+    [record] = self.client.consumer("orders", partitions=[2], start=stored.offset)
+    self.assertEqual(record[:5], ("ä".encode(), b"k", (("h", "ö".encode()),), 2, stored.offset))
+    self.assertEqual(record.timestamp, when)
+    self.assertLess(abs(record.append_time - datetime.now(timezone.utc)), timedelta(hours=1))
+
+  def test_starts_and_resume(self):
+    producer = self.client.producer("demo")
+    first = [producer.append(value) for value in "abc"][0]
+    self.assertEqual(self.client.offsets("demo"), {0: range(first.offset + 3)})
+    self.assertEqual(values(self.client.consumer("demo", last=2)), [b"b", b"c"])
+    self.assertEqual(values(self.client.consumer("demo", since=datetime.now() + timedelta(hours=1))), [])
+    consumer = self.client.consumer("demo", start=first.offset)
+    self.assertEqual(values(self.client.consumer("demo", since=next(consumer).append_time))[-3:], [b"a", b"b", b"c"])
+    self.assertEqual(values(self.client.consumer("demo", offsets=consumer.positions())), [b"b", b"c"])
+
+  def test_records_leave_without_a_flush(self):
+    consumer = connect().consumer("demo", start="end", follow=True)
+    self.assertEqual((consumer.poll(0.01), consumer.done), ([], False))
+    self.client.producer("demo").send("soon")
+    self.assertEqual(values(consumer.poll(60)), [b"soon"])
+
+  def test_errors_have_classes_and_reasons(self):
+    producer = self.client.producer("demo")
+    for kind, words, call in [
+        (quorate.ConfigError, "colour", lambda: connect(colour="red")),
+        (quorate.ConfigError, "timeout", lambda: connect(timeout=0)),
+        (quorate.ConfigError, "colour", lambda: self.client.producer("demo", colour=1)),
+        (quorate.ConfigError, "NUL", lambda: self.client.consumer("demo\0")),
+        (quorate.ConfigError, "empty", lambda: self.client.consumer("demo", partitions=[])),
+        (quorate.ConfigError, "1970", lambda: producer.send("", timestamp=datetime(1960, 1, 1))),
+        (quorate.NotFound, "missing", lambda: self.client.producer("missing")),
+        (quorate.NotFound, "missing", lambda: self.client.consumer("missing")),
+        (quorate.NotFound, "partition", lambda: producer.send("", partition=1)),
+        (quorate.NotFound, "partition", lambda: producer.send("", partition=2**32)),
+        (quorate.OutOfRange, "demo", lambda: next(self.client.consumer("demo", start=10**9))),
+        (quorate.TooLarge, "", lambda: producer.send(bytes(2 << 20))),
+        (TypeError, "int", lambda: producer.send(5))]:
+      with self.assertRaisesRegex(kind, words):
+        call()
+
+  def test_credentials(self):
+    with connect(key_file=os.environ["QUORATE_TEST_KEY_FILE"]) as client:
+      client.producer("demo").append("admitted")
+    with tempfile.NamedTemporaryFile("w") as wrong, self.assertRaises(quorate.Denied) as caught:
+      print("ab" * 32, file=wrong, flush=True)
+      connect(key_file=wrong.name)
+    self.assertIs(caught.exception.code, quorate.Code.DENIED)
+
+  def test_ctrl_c_ends_every_wait(self):
+    with socket.socket(type=socket.SOCK_DGRAM) as silent, ctrl_c(self):
+      silent.bind(("127.0.0.1", 0))
+      quorate.Client(f"127.0.0.1:{silent.getsockname()[1]}", CLUSTER)
+    consumer, producer = self.client.consumer("demo", start="end", follow=True), self.client.producer("demo", pending_records=1)
+    with frozen_nodes():
+      delivery = producer.send("once")
+      for wait in (consumer.__next__, delivery.result, producer.flush, lambda: producer.send("no room"), lambda: self.client.offsets("demo")):
+        with ctrl_c(self):
+          wait()
+    self.assertEqual(next(consumer).offset, delivery.result().offset)
+
+  def test_closing_reports_abandoned_records(self):
+    producer, other = self.client.producer("demo"), connect()
+    interrupted = other.producer("demo")
+    with frozen_nodes():
+      delivery = producer.send("abandoned")
+      self.assertRaises(quorate.Timeout, delivery.result, 0)
+      self.assertRaisesRegex(quorate.Timeout, "before 1 records", producer.close, 0.01)
+      with self.assertLogs("quorate") as logs, ctrl_c(self), other:
+        interrupted.send("abandoned").result()
+    self.assertIn("before 1 records", logs.output[0])
+    with self.assertRaises(quorate.Timeout) as caught:
+      delivery.result()
+    self.assertTrue(caught.exception.in_doubt)
+
+  def test_failed_records_are_never_silent(self):
+    closed, resumed, dropped = (self.impatient_producer() for _ in range(3))
+    with frozen_nodes(), self.assertLogs("quorate") as logs:
+      deliveries = [producer.send("lost") for producer in (resumed, dropped)]
+      with self.assertRaisesRegex(quorate.Unavailable, "demo"), closed:
+        closed.send("lost")
+      for delivery in deliveries:
+        self.assertRaisesRegex(quorate.Unavailable, "demo", delivery.result)
+      self.assertRaises(quorate.Unavailable, dropped.flush)
+      del dropped
+      gc.collect()
+    self.assertIn("never closed", logs.output[0])
+    self.assertRaises(quorate.Unavailable, resumed.send, "refused")
+    resumed.resume()
+    resumed.close()
+
+  def test_threads_share_a_client(self):
+    before = self.ends("orders")
+
+    def send(key):
+      for number in range(500):
+        producer.send(str(number), key=key)
+
+    with ThreadPoolExecutor(4) as pool:
+      with self.client.producer("orders", pending_records=200) as producer:
+        list(pool.map(send, "abcd"))
+      records = sorted(sum(pool.map(list, [self.client.consumer("orders", offsets=before)] * 4), []), key=lambda record: (record.key, record.offset))
+    self.assertEqual(values(records), [b"%d" % number for number in range(500)] * 4)
+
+  def test_use_after_close(self):
+    producer = self.client.producer("demo")
+    producer.append("buffered")
+    consumer, follower = self.client.consumer("demo"), self.client.consumer("demo", start="end", follow=True)
+    next(consumer)
+    with ThreadPoolExecutor() as pool:
+      waiting = pool.submit(next, follower)
+      follower.close()
+      self.assertIsInstance(waiting.exception(60), quorate.UsageError)
+    self.client.close()
+    for call in (consumer.__next__, consumer.positions, producer.flush, lambda: producer.send(""), lambda: self.client.producer("demo")):
+      self.assertRaisesRegex(quorate.UsageError, "closed", call)
+    for closed in (producer, consumer, self.client):
+      closed.close()
+
+  def test_garbage_is_flushed_and_freed(self):
+    def descriptors():
+      gc.collect()
+      return len(os.listdir("/proc/self/fd"))
+
+    before, deadline = descriptors(), time.monotonic() + 60
+    delivery = connect().producer("demo").send("orphan")
+    self.assertEqual(values(connect().consumer("demo", start=delivery.result().offset)), [b"orphan"])
+    del delivery
+    while descriptors() > before:
+      self.assertLess(time.monotonic(), deadline)
+
+  def test_exit_flushes_and_fork_is_refused(self):
+    done = python(f"""if True:
+      import os, quorate, sys
+      producer = quorate.Client({ENDPOINTS!r}, {CLUSTER!r}).producer("demo")
+      producer.send("before")
+      if os.fork() == 0:
+        try:
+          producer.send("child")
+        except quorate.UsageError as error:
+          print(error)
+        sys.exit()
+      os.wait()
+      producer.send("after")""", PYTHONWARNINGS="ignore::DeprecationWarning")
+    self.assertEqual((done.returncode, done.stderr), (0, ""))
+    self.assertIn("after fork()", done.stdout)
+    self.assertEqual(values(self.client.consumer("demo", last=2)), [b"before", b"after"])
+
+  def test_a_missing_or_wrong_library_is_named(self):
+    for path, words in (("/nonexistent/libquorate.so", "cannot load libquorate"), ("libm.so.6", "too old")):
+      self.assertRegex(python("import quorate; quorate.library_version()", QUORATE_LIBRARY=path).stderr, f"LibraryError: .*{words}.*QUORATE_LIBRARY")
