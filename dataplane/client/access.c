@@ -55,6 +55,7 @@ enum qr_error dp_access_create(const struct dp_access_config *config, struct dp_
 
 	if (access == NULL)
 		return QR_NO_MEMORY;
+	access->local_fd = -1;
 	identity = &access->identity;
 	*identity = *config->identity;
 	identity->credentials = (struct dp_credentials){0};
@@ -80,6 +81,7 @@ void dp_access_destroy(struct dp_access *access)
 	if (access == NULL)
 		return;
 	dp_post_destroy(access->post);
+	dp_access_close_local(access);
 	if (access->channels != NULL)
 		dp_channels_set_pass(access->channels, NULL, 0);
 	free(access->channels);
@@ -180,8 +182,13 @@ static enum qr_error look(struct dp_access *access, qr_ns now_ns)
 		return error;
 	(void)dp_reason_give(&access->problem, QR_OK, "%s",
 			     access->source == SOURCE_LOCAL ? NO_LOCAL_NODE : NO_CREDENTIALS);
-	if (dp_access_take_own_pass(access, now_ns))
+	if (dp_access_take_own_pass(access, !access->identity.never_waits, now_ns))
 		return QR_OK;
+	if (access->local_fd >= 0) {
+		access->look_ns = now_ns + MS / 4 + (now_ns - access->local_ns) / 8;
+		access->is_urged = was_refused;
+		return QR_OK;
+	}
 	/* A node of this machine that is only slow has taken the refusal back. */
 	if (!is_person || !was_refused || access->source != SOURCE_NONE || access->refused_ns == 0)
 		return dp_access_fail(access, now_ns);
@@ -199,7 +206,7 @@ static enum qr_error fall_on(struct dp_access *access, qr_ns now_ns)
 {
 	struct dp_reason problem = access->problem;
 
-	if (dp_access_take_own_pass(access, now_ns)) {
+	if (dp_access_take_own_pass(access, true, now_ns)) {
 		access->borrows_login = false;
 		return QR_OK;
 	}
@@ -234,7 +241,8 @@ static void take_hint(struct dp_access *access, enum dp_hint hint, qr_ns now_ns)
 /** Who was never let in does not wait for its timeout while all that it hears is no. */
 static bool is_turned_away(const struct dp_access *access, qr_ns now_ns)
 {
-	if (access->refused_ns != now_ns || dp_channels_heard_ns(access->channels) != 0)
+	if (access->refused_ns != now_ns || access->local_fd >= 0 ||
+	    dp_channels_heard_ns(access->channels) != 0)
 		return false;
 	if (access->refusal == DP_HINT_OPEN) {
 		return access->source == SOURCE_NONE &&
@@ -262,7 +270,9 @@ enum qr_error dp_access_turn(struct dp_access *access, qr_ns now_ns)
 		error = dp_access_poll_daemon(access, now_ns);
 	if (error == QR_DENIED && access->borrows_login)
 		error = fall_on(access, now_ns);
-	dp_channels_allow_open(access->channels, dp_access_allows_open(access));
+	/* Only a node of a secured cluster listens on that socket. */
+	dp_channels_allow_open(access->channels,
+			       dp_access_allows_open(access) && access->local_fd < 0);
 	if (hint != DP_HINT_NONE && is_turned_away(access, now_ns)) {
 		dp_channels_rest(access->channels);
 		return QR_DENIED;

@@ -42,6 +42,7 @@ struct dp_identity {
 	 * required.
 	 */
 	const enum seal_mode *mode;
+	bool never_waits; /* for a node of this machine: later turns collect its pass */
 };
 
 struct dp_access_config {
@@ -77,7 +78,7 @@ void dp_access_add_node(struct dp_access *access, const struct wire_endpoint *no
 
 /**
  * Do what is due: before the first datagram, after any came, and at the deadline. It waits for no
- * daemon, and for a local node a fifth of a second at most.
+ * daemon, and for a local node a fifth of a second at most, unless it `never_waits`.
  * Errors: QR_DENIED  give up what is under way. Whatever is sent later is another attempt.
  */
 QR_MUST_USE enum qr_error dp_access_turn(struct dp_access *access, qr_ns now_ns);

@@ -94,6 +94,7 @@ enum qr_error dp_access_ask_daemons(struct dp_access *access, qr_ns now_ns)
 {
 	enum qr_error error = seal_start();
 
+	dp_access_close_local(access);
 	access->source = SOURCE_DAEMON;
 	access->asked = 0;
 	access->is_misdirected = false;

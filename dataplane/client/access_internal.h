@@ -43,6 +43,10 @@ struct dp_access {
 	qr_ns stamp_ns;
 	struct seal_keyring ring;
 
+	int local_fd;	     /* a node of this machine has not answered here yet; -1: none */
+	uint32_t local_node; /* its place in `nodes` */
+	qr_ns local_ns;	     /* when it was asked */
+
 	struct dp_credentials found; /* for the present round of the daemons */
 	struct dp_post *post;
 	qr_ns poll_ns;
@@ -78,8 +82,14 @@ enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns);
 
 /* ---- access_key.c ---- */
 
-/** From the key file, or else from a node of this machine. @return whether there is one now. */
-bool dp_access_take_own_pass(struct dp_access *access, qr_ns now_ns);
+/**
+ * From the key file, or else from a node of this machine.
+ * @param may_wait  false: if `local_fd` is open afterwards, call again soon.
+ * @return whether there is a pass now.
+ */
+bool dp_access_take_own_pass(struct dp_access *access, bool may_wait, qr_ns now_ns);
+/** Stop waiting for a node of this machine. */
+void dp_access_close_local(struct dp_access *access);
 /** Notice that the key file has changed, or that the cluster has been secured. */
 void dp_access_watch_key(struct dp_access *access, qr_ns now_ns);
 

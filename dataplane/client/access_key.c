@@ -43,12 +43,45 @@ static bool mint(struct dp_access *access, struct seal_pass *ret_pass)
 	return true;
 }
 
-static bool ask_nodes(struct dp_access *access, struct seal_pass *ret_pass)
+void dp_access_close_local(struct dp_access *access)
 {
-	for (uint32_t i = 0; i < access->node_count; i++) {
-		struct wire_endpoint node = access->nodes[i];
-		enum qr_error error = dp_keys_local_ask(node.ip, node.port, LOCAL_MS, ret_pass);
+	if (access->local_fd >= 0)
+		(void)close(access->local_fd);
+	access->local_fd = -1;
+}
 
+/** Errors: those of dp_keys_local_ask; QR_AGAIN  the node still has time to answer. */
+static enum qr_error ask_node(struct dp_access *access, uint32_t index, bool may_wait, qr_ns now_ns,
+			      struct seal_pass *ret_pass)
+{
+	const struct wire_endpoint *node = &access->nodes[index];
+	enum qr_error error;
+
+	if (access->local_fd < 0) {
+		error = dp_keys_local_connect(node->ip, node->port, &access->local_fd);
+		if (error != QR_OK)
+			return error;
+		access->local_node = index;
+		access->local_ns = now_ns;
+	}
+	error = dp_keys_local_take(access->local_fd, may_wait ? LOCAL_MS : 0, ret_pass);
+	if (error == QR_TIMED_OUT && !may_wait && now_ns < access->local_ns + LOCAL_MS * MS)
+		return QR_AGAIN;
+	dp_access_close_local(access);
+	return error;
+}
+
+static bool ask_nodes(struct dp_access *access, bool may_wait, qr_ns now_ns,
+		      struct seal_pass *ret_pass)
+{
+	uint32_t first = access->local_fd >= 0 ? access->local_node : 0;
+
+	for (uint32_t i = first; i < access->node_count; i++) {
+		struct wire_endpoint node = access->nodes[i];
+		enum qr_error error = ask_node(access, i, may_wait, now_ns, ret_pass);
+
+		if (error == QR_AGAIN)
+			return false;
 		if (error == QR_OK)
 			return seal_start() == QR_OK;
 		if (error != QR_TIMED_OUT && error != QR_BUSY)
@@ -89,13 +122,14 @@ void dp_access_watch_key(struct dp_access *access, qr_ns now_ns)
 		access->is_secured = access->is_secured || hears_of_security(access);
 }
 
-bool dp_access_take_own_pass(struct dp_access *access, qr_ns now_ns)
+bool dp_access_take_own_pass(struct dp_access *access, bool may_wait, qr_ns now_ns)
 {
 	struct seal_pass pass;
 
 	if (access->identity.key_file != NULL && mint(access, &pass)) {
 		access->source = SOURCE_KEY;
-	} else if (access->identity.daemon_of == 0 && ask_nodes(access, &pass)) {
+		dp_access_close_local(access);
+	} else if (access->identity.daemon_of == 0 && ask_nodes(access, may_wait, now_ns, &pass)) {
 		access->source = SOURCE_LOCAL;
 	} else {
 		return false;

@@ -1,5 +1,5 @@
 /*
- * What stands behind the handles of quorate.h. Not for users.
+ * The objects behind the handles of quorate.h, and what the files quorate*.c share. Not for users.
  */
 #ifndef DP_CLIENT_LIBRARY_H
 #define DP_CLIENT_LIBRARY_H
@@ -7,6 +7,15 @@
 #include "dataplane/client/admin.h"
 #include "dataplane/client/quorate.h"
 #include "dataplane/client/udp.h"
+
+#define DP_RECORD_MAX (UINT32_MAX / 4)
+#define DP_LOG_BYTES (WIRE_NAME_MAX + 2) /* a name that is too long stays too long when it is cut */
+
+/** The settings producer.* and reader.*. */
+struct dp_defaults {
+	struct quorate_producer_options producer;
+	struct quorate_reader_options reader;
+};
 
 /** The settings; NULL or 0: the default. */
 struct quorate_config {
@@ -17,6 +26,8 @@ struct quorate_config {
 	char *key_file;
 	uint32_t datagram_bytes;
 	uint32_t timeout_ms;
+	bool ignores_signals;
+	struct dp_defaults defaults;
 	struct dp_credentials credentials;
 };
 
@@ -31,6 +42,8 @@ struct dp_task {
 	qr_ns (*deadline)(const void *context);
 	/* Must detach the task. The client closes tasks oldest first, then producers and readers. */
 	void (*close)(void *context);
+	/* What delays its appends, for dp_admin_watch. May be NULL. */
+	int (*trouble)(void *context);
 	void *context;
 	struct dp_task *previous, *next;
 };
@@ -42,6 +55,29 @@ struct dp_lookup {
 	qr_ns until_ns;
 };
 
+/** The result of an operation, with its reason, for a later call to report. */
+struct dp_outcome {
+	int error; /* QUORATE_AGAIN: the operation is running */
+	struct dp_reason reason;
+};
+
+/** The rounds that fetch the description (survey.c). */
+struct dp_survey {
+	uint64_t wanted;
+	uint64_t started;
+	uint64_t ended;
+	qr_ns until_ns;		   /* of the round that is wanted */
+	bool lacks_room;	   /* for its question */
+	struct dp_outcome outcome; /* of the round that ended last */
+
+	/* the running round */
+	struct quorate_partition *partitions;
+	uint32_t count;
+	uint32_t total;
+	struct quorate_node nodes[WIRE_DESCRIPTION_NODES];
+	uint32_t node_count;
+};
+
 /** Everything of one client: the machine in memory of its own, the socket, what is open. */
 struct quorate_client {
 	struct dp_client *machine;
@@ -51,44 +87,100 @@ struct quorate_client {
 	pid_t process; /* that connected: a child that closes its copy does not end the sessions */
 	uint8_t ticket[WIRE_TICKET_MAX];
 	size_t ticket_bytes;
-	struct quorate_producer *producers; /* open ones, for quorate_close */
-	struct quorate_reader *readers;
+	bool is_interruptible;
+	struct dp_defaults defaults;
 	dp_trouble_fn on_trouble; /* NULL: none */
 	void *trouble_context;
+
+	/* what is open */
+	struct quorate_producer *producers;
+	struct quorate_producer *interrupted_open; /* one of them, which the program never saw */
+	struct quorate_reader *readers;
+	uint32_t query_count;
+	struct dp_task *first_task, *last_task;
+	struct dp_task *next_task; /* while the tasks are served */
+
+	/* connecting is the first lookup */
+	struct dp_task connecting;
+	struct dp_lookup first_lookup;
+	struct dp_outcome connected;
 
 	/* as last described */
 	struct quorate_partition *partitions;
 	size_t partition_count;
-	struct quorate_node *nodes;
+	struct quorate_node nodes[WIRE_DESCRIPTION_NODES];
 	size_t node_count;
+	struct dp_survey survey;
 };
 
 struct quorate_producer {
 	struct quorate_client *client;
 	struct quorate_producer *next;
-	struct dp_producer *machine;
-	char log[WIRE_NAME_MAX + 1];
-	quorate_done_fn on_done;
-	void *user;
+	struct dp_producer *machine; /* NULL until `found` is QUORATE_OK */
+	struct quorate_producer_options options;
+	char log[DP_LOG_BYTES];
+	uint32_t partition;
+
 	/* quorate_append_wait */
-	uint64_t awaited; /* sequence; UINT64_MAX none */
+	uint64_t awaited; /* sequence */
 	uint64_t awaited_offset;
 	int awaited_error;
 	bool awaited_done;
+	void *interrupted; /* a copy of the awaited record, if a signal ended the wait; or NULL */
+	size_t interrupted_bytes;
+
+	/* opening */
+	struct dp_producer_config config;
+	struct dp_task task;
+	struct dp_lookup lookup;
+	struct dp_outcome found;
 };
 
 struct quorate_reader {
 	struct quorate_client *client;
 	struct quorate_reader *next;
-	struct dp_consumer *machine;
-	char log[WIRE_NAME_MAX + 1];
+	struct dp_consumer *machine; /* NULL until `found` is QUORATE_OK */
 	quorate_batch_fn on_batch;
 	void *user;
+	char log[DP_LOG_BYTES];
+	uint32_t partition;
+	bool is_paused;
+
+	/* opening */
+	struct dp_consumer_config config;
+	struct dp_task task;
+	struct dp_lookup lookup;
+	struct dp_outcome found;
 };
+
+/** An option, or else the client's setting, or else the library's default. */
+static inline uint32_t dp_first_set(uint32_t option, uint32_t setting, uint32_t otherwise)
+{
+	if (option != 0)
+		return option;
+	return setting != 0 ? setting : otherwise;
+}
+
+/* ---- quorate.c ---- */
+
+/** Create a client that is not interruptible, and start to connect. Errors set quorate_reason. */
+int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
+		     struct quorate_client **ret_client);
+/** Block until `client` is connected, and return it. Closes it on an error. */
+int dp_connect_finish(struct quorate_client *client, struct quorate_client **ret_client);
+/** An arena over fresh memory, of the size that `measured` used. NULL base: out of memory. */
+struct qr_arena quorate_arena(const struct qr_arena *measured);
+
+/* ---- quorate_wait.c ---- */
 
 void dp_task_attach(struct quorate_client *client, struct dp_task *task);
 /** Accepts a task that is not attached. */
 void dp_task_detach(struct quorate_client *client, struct dp_task *task);
+
+/** One turn of the machine and the tasks. UINT64_MAX: no limit. Errors: INTERRUPTED, IO. */
+int dp_turn(struct quorate_client *client, qr_ns timeout_ns);
+/** Report to dp_admin_watch what delays the appends. Every turn does so. */
+void quorate_tell_trouble(const struct quorate_client *client);
 
 /** @return QUORATE_AGAIN while the caller has to wait; anything else ends the wait. */
 typedef int (*dp_check_fn)(void *context);
@@ -99,6 +191,21 @@ typedef int (*dp_check_fn)(void *context);
  *         quorate_reason.
  */
 int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, void *context);
+/** dp_wait without a limit. Only an interruptible client returns INTERRUPTED. */
+int dp_block(struct quorate_client *client, dp_check_fn check, void *context);
+/**
+ * dp_block for a long wait that rarely sleeps, and would therefore miss most signals. It defers the
+ * program's signal handlers until it sleeps or returns.
+ */
+int dp_block_busy(struct quorate_client *client, dp_check_fn check, void *context);
+
+/* ---- survey.c ---- */
+
+/** Start the next round, if a lookup wants one. */
+void dp_survey_serve(struct quorate_client *client);
+bool dp_survey_is_due(const struct dp_survey *survey);
+/** The timeout for a question that must end at `until_ns`; never 0. */
+qr_ns dp_time_left(qr_ns until_ns);
 
 /**
  * Find a log without blocking. Zero `lookup`, then call this at once and from `serve` until it
@@ -110,25 +217,34 @@ int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, vo
  */
 int dp_lookup_log(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
 		  uint32_t *ret_count);
+/** Likewise for one partition. @param ret_partition  borrowed until the next turn. */
+int dp_lookup_partition(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
+			uint32_t partition, const struct quorate_partition **ret_partition);
+/** Likewise, but always fetch a new description. */
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup);
 /** A partition as last described, borrowed until the next turn; NULL: unknown, or no replicas. */
 const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
 						const char *log, uint32_t partition);
 
-/** An arena over fresh memory, of the size that `measure` says. NULL base: out of memory. */
-struct qr_arena quorate_arena(const struct qr_arena *measured);
-/** The partition as last described, asking once more if it is not there. */
-int quorate_find(struct quorate_client *client, const char *log, uint32_t partition,
-		 const struct quorate_partition **ret_partition);
-/** What quorate_reason gives in this thread. */
+/* ---- quorate_layout.c ---- */
+
+/** A copy of the client's description; to free(). NULL: out of memory. */
+struct quorate_layout *dp_layout_create(const struct quorate_client *client);
+size_t dp_count_partitions(const struct quorate_partition *partitions, size_t count,
+			   const char *log);
+
+/* ---- quorate_error.c ---- */
+
+/** What quorate_reason returns in this thread. */
 struct dp_reason *quorate_own_reason(void);
-/** If `error` is QUORATE_DENIED, give quorate_reason its sentence. @return `error`. */
+/** Set quorate_reason to the general text, unless `error` is OK or AGAIN. @return `error`. */
+int dp_explain(int error);
+/** Likewise, for an operation on a log: "cannot VERB 'LOG': ...". */
 int quorate_explain(const struct quorate_client *client, int error, const char *verb,
 		    const char *log);
-/** Tell who watches of what stands in the way. */
-void quorate_tell_trouble(const struct quorate_client *client);
-/** Ask a question and wait for its answer. */
-int quorate_ask(struct quorate_client *client,
-		enum qr_error (*ask)(struct dp_client *client, const struct dp_question *question),
-		const struct dp_question *question, struct dp_answer *ret_answer);
+/** Store `error` with the present quorate_reason. */
+void dp_outcome_set(struct dp_outcome *outcome, int error);
+/** Restore quorate_reason. @return the error. */
+int dp_outcome_report(const struct dp_outcome *outcome);
 
 #endif

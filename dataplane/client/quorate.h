@@ -23,9 +23,9 @@
  * operation fails by itself after the client's timeout.
  *
  * Signals: a call that has a timeout_ms returns when a signal handler runs while it sleeps, with or
- * without SA_RESTART. The other blocking calls do so only in an interruptible client: see the
- * setting `interruptible`. After QUORATE_INTERRUPTED, repeat the call with the same arguments: no
- * record is lost or duplicated. The library installs no handler.
+ * without SA_RESTART. So do the other blocking calls, unless the client came from quorate_connect
+ * or has the setting interruptible = no. After QUORATE_INTERRUPTED, repeat the call with the same
+ * arguments: no record is lost or duplicated. The library installs no handler.
  *
  * Threads: one thread at a time may use a client and everything opened from it; different clients
  * are independent. The library prints nothing and starts no threads; libcurl may start one to
@@ -135,8 +135,8 @@ struct quorate_options {
 };
 
 /**
- * Connect: try the endpoints in turn until one describes the cluster. The client is never
- * interruptible.
+ * Connect: try the endpoints in turn until one describes the cluster. This call, and the
+ * client's calls without a timeout_ms, never return INTERRUPTED.
  *
  * @param options  read until return.
  * Errors: CONFIG, DENIED, TIMED_OUT, FOREIGN, WRONG_VERSION, NO_MEMORY, IO. Blocks for at most the
@@ -154,8 +154,8 @@ QUORATE_API int quorate_config_create(struct quorate_config **ret_config);
  *   endpoints, cluster, ticket, datagram_bytes, timeout_ms
  *                  as in struct quorate_options; numbers are decimal
  *   interruptible  "yes": a signal ends every blocking call of this header with
- *                  QUORATE_INTERRUPTED. The default is "yes" for quorate_connect_async, and "no"
- *                  for quorate_connect_config
+ *                  QUORATE_INTERRUPTED. This is the default. "no": they continue, as they do after
+ *                  quorate_connect
  *   producer.window_chunks, producer.window_bytes, producer.buffer_bytes,
  *   producer.record_max_bytes, reader.record_max_bytes, reader.read_bytes
  *                  defaults for the options of this client's producers and readers
@@ -349,7 +349,7 @@ struct quorate_producer_options {
 };
 
 /**
- * Open a session with a partition. A client may have 256 producers.
+ * Open a session with a partition. A client may have 8192 producers.
  *
  * @param options  read until return; NULL: all defaults.
  * Errors: NOT_FOUND, DENIED, NO_QUORUM, TIMED_OUT, INTERRUPTED, CONFIG, NO_MEMORY, IO. Blocks for
@@ -435,7 +435,7 @@ struct quorate_reader_options {
 };
 
 /**
- * Start to read a partition; quorate_poll delivers the records. A client may have 64 readers.
+ * Start to read a partition; quorate_poll delivers the records. A client may have 8192 readers.
  *
  * @param options  read until return.
  * Errors: NOT_FOUND, CONFIG, NO_MEMORY. If the client does not know the partition yet, this call
@@ -466,7 +466,11 @@ QUORATE_API uint64_t quorate_reader_start(const struct quorate_reader *reader);
 QUORATE_API uint64_t quorate_reader_next(const struct quorate_reader *reader);
 /** Stop or resume requesting records. Records that were already requested may still arrive. */
 QUORATE_API void quorate_reader_pause(struct quorate_reader *reader, bool paused);
-/** Poll until a reader that does not follow is done. Errors: what ended it; INTERRUPTED, IO. */
+/**
+ * Poll until a reader that does not follow is done. If a signal can interrupt this call, it blocks
+ * the signals that have handlers while it works and runs callbacks, so that it misses none.
+ * Errors: what ended the reader; INTERRUPTED, IO.
+ */
 QUORATE_API int quorate_reader_drain(struct quorate_reader *reader);
 
 #ifdef __cplusplus

@@ -2,3 +2,168 @@
  * The public interface: versions, and the texts of errors. Owns one sentence for each thread.
  */
 #include "dataplane/client/library.h"
+
+#define TEXT(number) #number
+#define VERSION_TEXT(major, minor, patch) TEXT(major) "." TEXT(minor) "." TEXT(patch)
+
+/* Errors pass between the two lists by a cast. No node can send QUORATE_INTERRUPTED. */
+#define SAME(name) _Static_assert((int)QUORATE_##name == (int)QR_##name, "the lists differ")
+SAME(OK);
+SAME(BUSY);
+SAME(NOT_LEADER);
+SAME(NO_QUORUM);
+SAME(TIMED_OUT);
+SAME(AGAIN);
+SAME(MALFORMED);
+SAME(CHECKSUM);
+SAME(FOREIGN);
+SAME(UNKNOWN_GROUP);
+SAME(STALE);
+SAME(GAP);
+SAME(EXPIRED);
+SAME(DENIED);
+SAME(TOO_LARGE);
+SAME(OUT_OF_RANGE);
+SAME(CONFIG);
+SAME(LOCKED);
+SAME(NOT_FOUND);
+SAME(NO_DIRECT_IO);
+SAME(PORT_TAKEN);
+SAME(UNSUPPORTED);
+SAME(NO_SPACE);
+SAME(NO_MEMORY);
+SAME(IO);
+SAME(CORRUPT);
+SAME(POISONED);
+#undef SAME
+_Static_assert((int)QUORATE_WRONG_VERSION == (int)QR_VERSION, "the lists differ");
+_Static_assert((int)QUORATE_INTERRUPTED == (int)QR_ERROR_COUNT, "the lists differ");
+
+/* The same errors as in consensus/base/error.h, in the terms of a program that uses the library. */
+static const struct {
+	const char *text;
+	const char *step; /* NULL: report it */
+} errors[] = {
+	[QUORATE_OK] = {"success", NULL},
+	[QUORATE_BUSY] = {"the cluster is overloaded", "try again later"},
+	[QUORATE_NOT_LEADER] = {"the node does not lead the partition", "try again"},
+	[QUORATE_NO_QUORUM] = {"the partition has no quorum of replicas",
+			       "find the missing nodes with 'quorate status'"},
+	[QUORATE_TIMED_OUT] = {"no answer arrived within the timeout",
+			       "check the endpoints, and that the nodes are running"},
+	[QUORATE_AGAIN] = {"not ready yet: poll, then repeat the call", NULL},
+	[QUORATE_MALFORMED] = {"a message is malformed", NULL},
+	[QUORATE_CHECKSUM] = {"the network damaged the data", "check the network"},
+	[QUORATE_WRONG_VERSION] = {"the cluster uses another protocol version",
+				   "use the library of the cluster's release"},
+	[QUORATE_FOREIGN] = {"the nodes belong to another cluster",
+			     "check the cluster's name and the endpoints"},
+	[QUORATE_UNKNOWN_GROUP] = {"the nodes no longer have the partition",
+				   "check that the log still exists, and connect again"},
+	[QUORATE_STALE] = {"the cluster no longer remembers the result of the append",
+			   "read the log to see which records arrived"},
+	[QUORATE_GAP] = {"earlier records of the session are missing", NULL},
+	[QUORATE_EXPIRED] = {"the session has expired",
+			     "open a new producer, and read the log to see which records arrived"},
+	[QUORATE_DENIED] = {"permission denied", NULL},
+	[QUORATE_TOO_LARGE] = {"the size exceeds the limit",
+			       "raise record_max_bytes here, or record_max on the nodes"},
+	[QUORATE_OUT_OF_RANGE] = {"the offset is outside the log",
+				  "quorate_tail returns the offsets that exist"},
+	[QUORATE_CONFIG] = {"an option or setting is invalid", "quorate.h lists the valid values"},
+	[QUORATE_LOCKED] = {"another process is using the files", NULL},
+	[QUORATE_NOT_FOUND] = {"the requested item does not exist",
+			       "check the log's name and the partition with 'quorate status'"},
+	[QUORATE_NO_DIRECT_IO] = {"the file system does not support O_DIRECT", NULL},
+	[QUORATE_PORT_TAKEN] = {"the address is already in use", NULL},
+	[QUORATE_UNSUPPORTED] = {"the operation is not supported", "upgrade all nodes"},
+	[QUORATE_NO_SPACE] = {"the cluster's disks are full",
+			      "free space on the nodes, or shorten the log's retention"},
+	[QUORATE_NO_MEMORY] = {"out of memory", "use smaller buffers, or raise the memory limit"},
+	[QUORATE_IO] = {"a system call failed",
+			"check the limit of open files, and that nothing closed the client's"},
+	[QUORATE_CORRUPT] = {"the stored data is damaged", "see the nodes' output"},
+	[QUORATE_POISONED] = {"a node's disk failed a write", "see the nodes' output"},
+	[QUORATE_INTERRUPTED] = {"a signal interrupted the call", "repeat it to continue"},
+};
+
+#define ERROR_COUNT (sizeof(errors) / sizeof(errors[0]))
+
+static _Thread_local struct dp_reason reason;
+
+int quorate_version(void)
+{
+	return QUORATE_VERSION_NUMBER;
+}
+
+const char *quorate_version_string(void)
+{
+	return VERSION_TEXT(QUORATE_VERSION_MAJOR, QUORATE_VERSION_MINOR, QUORATE_VERSION_PATCH);
+}
+
+const char *quorate_strerror(int error)
+{
+	return (unsigned)error < ERROR_COUNT ? errors[error].text : "unknown error";
+}
+
+const char *quorate_reason(void)
+{
+	return reason.text;
+}
+
+struct dp_reason *quorate_own_reason(void)
+{
+	return &reason;
+}
+
+static const char *step_after(int error)
+{
+	const char *step = (unsigned)error < ERROR_COUNT ? errors[error].step : NULL;
+
+	return step != NULL ? step : "report this as a bug";
+}
+
+int dp_explain(int error)
+{
+	if (error != QUORATE_OK && error != QUORATE_AGAIN) {
+		(void)dp_reason_give(&reason, QR_OK, "%s: %s", quorate_strerror(error),
+				     step_after(error));
+	}
+	return error;
+}
+
+int quorate_explain(const struct quorate_client *client, int error, const char *verb,
+		    const char *log)
+{
+	const char *obstacle;
+
+	if (error == QUORATE_OK || error == QUORATE_AGAIN)
+		return error;
+	if (error != QUORATE_DENIED) {
+		(void)dp_reason_give(&reason, QR_OK, "cannot %s '%s': %s; %s", verb, log,
+				     quorate_strerror(error), step_after(error));
+		return error;
+	}
+	obstacle = dp_access_obstacle(client->udp.access, dp_udp_now());
+	if (obstacle != NULL)
+		return (int)dp_reason_give(&reason, QR_DENIED, "%s", obstacle);
+	return (int)dp_reason_give(
+		&reason, QR_DENIED,
+		"these credentials have no right to %s '%s': ask an administrator "
+		"for a role that has it",
+		verb, log);
+}
+
+void dp_outcome_set(struct dp_outcome *outcome, int error)
+{
+	outcome->error = error;
+	if (error != QUORATE_OK && error != QUORATE_AGAIN)
+		outcome->reason = reason;
+}
+
+int dp_outcome_report(const struct dp_outcome *outcome)
+{
+	if (outcome->error != QUORATE_OK && outcome->error != QUORATE_AGAIN)
+		reason = outcome->reason;
+	return outcome->error;
+}

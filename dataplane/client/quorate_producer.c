@@ -1,7 +1,9 @@
 /*
  * The public interface: appending. Owns a producer's memory, its ring included.
+ *
+ * A producer is a task until it has found its partition, and has a machine from then on. If the
+ * lookup fails, it never gets a machine, and `found` has the error.
  */
-#include "consensus/base/assert.h"
 #include "dataplane/client/library.h"
 
 #include <stdio.h>
@@ -13,9 +15,9 @@
 
 static int explain(const struct quorate_producer *producer, enum qr_error error)
 {
-	return error == QR_DENIED
-		       ? quorate_explain(producer->client, (int)error, "append to", producer->log)
-		       : (int)error;
+	return error == QR_OK
+		       ? QUORATE_OK
+		       : quorate_explain(producer->client, (int)error, "append to", producer->log);
 }
 
 static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
@@ -29,111 +31,180 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 		producer->awaited_error = (int)error;
 		producer->awaited_offset = offset + (producer->awaited - sequence);
 	}
-	if (producer->on_done != NULL) {
-		producer->on_done(producer->user, sequence, count, offset,
-				  explain(producer, error));
+	if (producer->options.on_done != NULL) {
+		producer->options.on_done(producer->options.user, sequence, count, offset,
+					  explain(producer, error));
 	}
 }
 
-/** The machine's configuration; false if the options make none. */
-static bool configure(const struct quorate_producer *producer,
-		      const struct quorate_partition *partition,
-		      const struct quorate_producer_options *options,
-		      struct dp_producer_config *ret_config)
-{
-	struct dp_producer_config config = dp_producer_config_default();
-	const struct quorate_client *client = producer->client;
+/* ---- opening and closing ---- */
 
-	config.group = partition->group;
-	config.replicas = partition->replicas;
-	config.leader = partition->leader;
+/** The machine's configuration, except for the partition. Errors: CONFIG. */
+static int configure(const struct quorate_client *client,
+		     const struct quorate_producer_options *options,
+		     struct dp_producer_config *ret_config)
+{
+	const struct quorate_producer_options *defaults = &client->defaults.producer;
+	struct dp_producer_config config = dp_producer_config_default();
+
 	config.timeout_ns = client->timeout_ns;
 	config.ticket = (struct qr_span){client->ticket, client->ticket_bytes};
 	config.on_done = on_done;
-	config.context = (void *)producer;
-	config.window_bytes = WINDOW_BYTES_DEFAULT;
-	if (options->window_chunks != 0)
-		config.window_chunks = options->window_chunks;
-	if (options->window_bytes != 0)
-		config.window_bytes = options->window_bytes;
-	if (options->record_max_bytes != 0)
-		config.record_max_bytes = options->record_max_bytes;
-	if (options->buffer_bytes != 0)
-		config.buffer_bytes = options->buffer_bytes & ~(BUFFER_ALIGN - 1);
+	config.window_chunks =
+		dp_first_set(options->window_chunks, defaults->window_chunks, config.window_chunks);
+	config.window_bytes =
+		dp_first_set(options->window_bytes, defaults->window_bytes, WINDOW_BYTES_DEFAULT);
+	config.record_max_bytes = dp_first_set(options->record_max_bytes,
+					       defaults->record_max_bytes, config.record_max_bytes);
+	config.buffer_bytes =
+		dp_first_set(options->buffer_bytes, defaults->buffer_bytes, config.buffer_bytes) &
+		~(BUFFER_ALIGN - 1);
 	*ret_config = config;
-	return config.window_chunks <= WIRE_WINDOW_CHUNKS &&
-	       config.record_max_bytes <= UINT32_MAX / 4 &&
-	       config.buffer_bytes >=
-		       config.record_max_bytes + WIRE_DATAGRAM_MIN + 2 * BUFFER_ALIGN;
+	if (config.window_chunks <= WIRE_WINDOW_CHUNKS &&
+	    config.record_max_bytes <= DP_RECORD_MAX &&
+	    config.buffer_bytes >= config.record_max_bytes + WIRE_DATAGRAM_MIN + 2 * BUFFER_ALIGN)
+		return QUORATE_OK;
+	return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
+				   "invalid producer options: use at most %u window_chunks, a "
+				   "record_max_bytes below 1 GiB, and a buffer_bytes of at least "
+				   "record_max_bytes + %u",
+				   WIRE_WINDOW_CHUNKS, WIRE_DATAGRAM_MIN + 3 * BUFFER_ALIGN);
 }
 
-static int create_machine(struct quorate_producer *producer,
-			  const struct dp_producer_config *config)
+static int create_machine(struct quorate_producer *producer, const struct quorate_partition *found)
 {
+	struct dp_producer_config *config = &producer->config;
 	struct dp_client *machine = producer->client->machine;
 	struct qr_arena arena;
 
+	config->group = found->group;
+	config->replicas = found->replicas;
+	config->leader = found->leader;
+	config->context = producer;
 	qr_arena_init(&arena, NULL, 0);
 	(void)dp_producer_create(&arena, machine, config);
 	arena = quorate_arena(&arena);
 	if (arena.base == NULL)
-		return QUORATE_NO_MEMORY;
+		return explain(producer, QR_NO_MEMORY);
 	producer->machine = dp_producer_create(&arena, machine, config);
 	if (producer->machine != NULL)
 		return QUORATE_OK;
 	free(arena.base);
-	return QUORATE_CONFIG; /* too many */
+	return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
+				   "the client has %u producers: close some, or use another client",
+				   DP_CLIENT_PRODUCERS_MAX);
 }
 
-static int wait_until_open(struct quorate_producer *producer)
+static void find_partition(void *context)
 {
-	while (!dp_producer_is_open(producer->machine)) {
-		enum qr_error error = dp_producer_error(producer->machine);
+	struct quorate_producer *producer = context;
+	const struct quorate_partition *found;
+	int error = dp_lookup_partition(producer->client, &producer->lookup, producer->log,
+					producer->partition, &found);
 
-		if (error == QR_OK)
-			error = dp_udp_turn(&producer->client->udp, UINT64_MAX);
-		if (error != QR_OK)
-			return explain(producer, error);
-		quorate_tell_trouble(producer->client);
+	dp_outcome_set(&producer->found,
+		       error == QUORATE_OK ? create_machine(producer, found) : error);
+	if (error != QUORATE_AGAIN)
+		dp_task_detach(producer->client, &producer->task);
+}
+
+static void close_producer(void *context)
+{
+	quorate_producer_close(context);
+}
+
+int quorate_producer_open_async(struct quorate_client *client, const char *log, uint32_t partition,
+				const struct quorate_producer_options *options,
+				struct quorate_producer **ret_producer)
+{
+	struct quorate_producer *producer = calloc(1, sizeof(*producer));
+	int error;
+
+	if (producer == NULL)
+		return dp_explain(QUORATE_NO_MEMORY);
+	if (options != NULL)
+		producer->options = *options;
+	error = configure(client, &producer->options, &producer->config);
+	if (error != QUORATE_OK) {
+		free(producer);
+		return error;
 	}
+	producer->client = client;
+	(void)snprintf(producer->log, sizeof(producer->log), "%s", log);
+	producer->partition = partition;
+	producer->awaited_done = true;
+	producer->next = client->producers;
+	client->producers = producer;
+	producer->task = (struct dp_task){
+		.serve = find_partition, .close = close_producer, .context = producer};
+	dp_task_attach(client, &producer->task);
+	find_partition(producer);
+	*ret_producer = producer;
 	return QUORATE_OK;
+}
+
+static int check_open(void *context)
+{
+	const struct quorate_producer *producer = context;
+	enum qr_error error;
+
+	if (producer->machine == NULL)
+		return dp_outcome_report(&producer->found);
+	error = dp_producer_error(producer->machine);
+	if (error == QR_OK && !dp_producer_is_open(producer->machine))
+		return QUORATE_AGAIN;
+	return explain(producer, error);
+}
+
+int quorate_producer_wait(struct quorate_producer *producer, int timeout_ms)
+{
+	return dp_wait(producer->client, timeout_ms, check_open, producer);
+}
+
+/**
+ * The producer whose open a signal interrupted, if this call repeats that one; else NULL. Starting
+ * again would leave a session on the nodes for each signal, and might never finish.
+ */
+static struct quorate_producer *resume_open(struct quorate_client *client, const char *log,
+					    uint32_t partition,
+					    const struct quorate_producer_options *options)
+{
+	const struct quorate_producer_options none = {0};
+	struct quorate_producer *producer = client->interrupted_open;
+	int state;
+
+	if (producer == NULL)
+		return NULL;
+	client->interrupted_open = NULL;
+	state = check_open(producer);
+	if ((state == QUORATE_OK || state == QUORATE_AGAIN) && producer->partition == partition &&
+	    strcmp(producer->log, log) == 0 &&
+	    memcmp(&producer->options, options != NULL ? options : &none, sizeof(none)) == 0)
+		return producer;
+	quorate_producer_close(producer);
+	return NULL;
 }
 
 int quorate_producer_open(struct quorate_client *client, const char *log, uint32_t partition,
 			  const struct quorate_producer_options *options,
 			  struct quorate_producer **ret_producer)
 {
-	const struct quorate_producer_options defaults = {0};
-	const struct quorate_partition *found;
-	struct dp_producer_config config;
-	struct quorate_producer *producer;
-	int error = quorate_find(client, log, partition, &found);
+	struct quorate_producer *producer = resume_open(client, log, partition, options);
+	int error = QUORATE_OK;
 
-	if (error != QUORATE_OK)
-		return error;
-	if (options == NULL)
-		options = &defaults;
-	producer = calloc(1, sizeof(*producer));
 	if (producer == NULL)
-		return QUORATE_NO_MEMORY;
-	producer->client = client;
-	(void)snprintf(producer->log, sizeof(producer->log), "%s", log);
-	producer->on_done = options->on_done;
-	producer->user = options->user;
-	producer->awaited_done = true;
-	producer->next = client->producers;
-	client->producers = producer;
-
-	error = configure(producer, found, options, &config) ? create_machine(producer, &config)
-							     : QUORATE_CONFIG;
-	if (error == QUORATE_OK)
-		error = wait_until_open(producer);
-	if (error != QUORATE_OK) {
-		quorate_producer_close(producer);
+		error = quorate_producer_open_async(client, log, partition, options, &producer);
+	if (producer == NULL)
 		return error;
+	error = dp_block(client, check_open, producer);
+	if (error == QUORATE_OK) {
+		*ret_producer = producer;
+	} else if (error == QUORATE_INTERRUPTED) {
+		client->interrupted_open = producer;
+	} else {
+		quorate_producer_close(producer);
 	}
-	*ret_producer = producer;
-	return QUORATE_OK;
+	return error;
 }
 
 void quorate_producer_close(struct quorate_producer *producer)
@@ -146,14 +217,18 @@ void quorate_producer_close(struct quorate_producer *producer)
 	while (*at != producer)
 		at = &(*at)->next;
 	*at = producer->next;
+	dp_task_detach(producer->client, &producer->task);
 	if (producer->machine != NULL) {
 		if (producer->client->process == getpid())
 			dp_udp_leave(&producer->client->udp, producer->machine);
 		dp_producer_remove(producer->machine);
 	}
 	free(producer->machine); /* the arena's memory begins with it */
+	free(producer->interrupted);
 	free(producer);
 }
+
+/* ---- appending ---- */
 
 int quorate_append(struct quorate_producer *producer, const void *data, size_t size_bytes,
 		   uint64_t *ret_sequence)
@@ -161,54 +236,103 @@ int quorate_append(struct quorate_producer *producer, const void *data, size_t s
 	uint64_t sequence;
 	enum qr_error error;
 
-	if (size_bytes > UINT32_MAX / 4)
-		return QUORATE_TOO_LARGE;
+	if (size_bytes > DP_RECORD_MAX)
+		return explain(producer, QR_TOO_LARGE);
+	if (producer->machine == NULL)
+		return dp_outcome_report(&producer->found);
 	error = dp_producer_append(producer->machine, data, (uint32_t)size_bytes, &sequence);
 	if (error == QR_OK && ret_sequence != NULL)
 		*ret_sequence = sequence;
 	return explain(producer, error);
 }
 
+uint64_t quorate_pending(const struct quorate_producer *producer)
+{
+	return producer->machine != NULL ? dp_producer_pending(producer->machine) : 0;
+}
+
+static int check_flushed(void *context)
+{
+	const struct quorate_producer *producer = context;
+	enum qr_error error;
+
+	if (producer->machine == NULL)
+		return dp_outcome_report(&producer->found);
+	error = dp_producer_error(producer->machine);
+	if (error == QR_OK && dp_producer_pending(producer->machine) != 0)
+		return QUORATE_AGAIN;
+	return explain(producer, error);
+}
+
 int quorate_flush(struct quorate_producer *producer)
 {
-	while (dp_producer_error(producer->machine) == QR_OK &&
-	       dp_producer_pending(producer->machine) != 0) {
-		enum qr_error error = dp_udp_turn(&producer->client->udp, UINT64_MAX);
+	return dp_block(producer->client, check_flushed, producer);
+}
 
-		if (error != QR_OK)
-			return (int)error;
+/* ---- appending one record, and waiting for it ---- */
+
+struct appending {
+	struct quorate_producer *producer;
+	const void *data;
+	size_t size_bytes;
+	bool is_taken;
+};
+
+static int check_appended(void *context)
+{
+	struct appending *appending = context;
+	struct quorate_producer *producer = appending->producer;
+
+	if (!appending->is_taken) {
+		int error = quorate_append(producer, appending->data, appending->size_bytes,
+					   &producer->awaited);
+
+		if (error != QUORATE_OK)
+			return error;
+		appending->is_taken = true;
+		producer->awaited_done = false;
 	}
-	return explain(producer, dp_producer_error(producer->machine));
+	return producer->awaited_done ? explain(producer, (enum qr_error)producer->awaited_error)
+				      : QUORATE_AGAIN;
+}
+
+static void forget_interrupted(struct quorate_producer *producer)
+{
+	free(producer->interrupted);
+	producer->interrupted = NULL;
+}
+
+/** Keep the record, to recognise the repeated call. @return false: out of memory. */
+static bool keep_interrupted(const struct appending *appending)
+{
+	struct quorate_producer *producer = appending->producer;
+
+	if (!appending->is_taken || producer->interrupted != NULL)
+		return true;
+	producer->interrupted = malloc(appending->size_bytes + 1);
+	producer->interrupted_bytes = appending->size_bytes;
+	if (producer->interrupted != NULL && appending->size_bytes != 0)
+		memcpy(producer->interrupted, appending->data, appending->size_bytes);
+	return producer->interrupted != NULL;
 }
 
 int quorate_append_wait(struct quorate_producer *producer, const void *data, size_t size_bytes,
 			uint64_t *ret_offset)
 {
-	uint64_t sequence = 0;
+	struct appending appending = {producer, data, size_bytes, false};
 	int error;
 
-	while ((error = quorate_append(producer, data, size_bytes, &sequence)) == QUORATE_AGAIN) {
-		error = (int)dp_udp_turn(&producer->client->udp, UINT64_MAX);
-		if (error != QUORATE_OK)
-			return error;
-	}
-	if (error != QUORATE_OK)
-		return error;
-	producer->awaited = sequence;
-	producer->awaited_done = false;
-	while (!producer->awaited_done) {
-		error = (int)dp_udp_turn(&producer->client->udp, UINT64_MAX);
-		if (error != QUORATE_OK) {
-			producer->awaited_done = true;
-			return error;
-		}
-	}
-	if (producer->awaited_error == QUORATE_OK && ret_offset != NULL)
+	appending.is_taken =
+		producer->interrupted != NULL && producer->interrupted_bytes == size_bytes &&
+		(size_bytes == 0 || memcmp(producer->interrupted, data, size_bytes) == 0);
+	if (!appending.is_taken)
+		forget_interrupted(producer);
+	do {
+		error = dp_block(producer->client, check_appended, &appending);
+	} while (error == QUORATE_INTERRUPTED && !keep_interrupted(&appending));
+	if (error != QUORATE_INTERRUPTED)
+		forget_interrupted(producer);
+	if (error == QUORATE_OK && ret_offset != NULL)
 		*ret_offset = producer->awaited_offset;
-	return explain(producer, (enum qr_error)producer->awaited_error);
-}
-
-uint64_t quorate_pending(const struct quorate_producer *producer)
-{
-	return dp_producer_pending(producer->machine);
+	return error;
 }

@@ -345,13 +345,17 @@ static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
 	qr_ns now_ns = dp_udp_now();
 	struct timespec timeout;
 	qr_ns wait_ns;
+	int count;
 
 	if (deadline_ns > until_ns)
 		deadline_ns = until_ns;
 	wait_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
 	timeout.tv_sec = (time_t)(wait_ns / 1000000000u);
 	timeout.tv_nsec = (long)(wait_ns % 1000000000u);
-	return ppoll(&readable, 1, deadline_ns == UINT64_MAX ? NULL : &timeout, NULL) > 0;
+	/* After SIGSTOP and SIGCONT the kernel restarts ppoll; only a handler ends it. */
+	count = ppoll(&readable, 1, deadline_ns == UINT64_MAX ? NULL : &timeout, udp->sleep_mask);
+	udp->was_interrupted = count < 0 && errno == EINTR;
+	return count > 0;
 }
 
 enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
@@ -360,15 +364,14 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 	qr_ns until_ns = timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
 	enum qr_error error = QR_OK;
 
+	udp->was_interrupted = false;
 	dp_client_set_wall_clock(udp->client, clock_ns(CLOCK_REALTIME), now_ns);
 	for (;;) {
-		bool was_due;
+		qr_ns due_ns = dp_udp_deadline(udp);
 		unsigned came;
 
-		now_ns = dp_udp_now();
-		was_due = dp_udp_deadline(udp) <= now_ns;
-		if (udp->access != NULL && dp_access_tend(udp->access, udp->client, now_ns))
-			was_due = true;
+		if (udp->access != NULL && dp_access_tend(udp->access, udp->client, dp_udp_now()))
+			due_ns = 0;
 		flush(udp);
 		came = receive(udp, &error);
 		if (error != QR_OK)
@@ -378,7 +381,7 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 			return QR_OK;
 		}
 		/* A timer may have ended what the caller waits for: nothing else may ever come. */
-		if (was_due || timeout_ns == 0 || dp_udp_now() >= until_ns)
+		if (timeout_ns == 0 || dp_udp_now() >= (due_ns < until_ns ? due_ns : until_ns))
 			return QR_OK;
 		if (!wait_until(udp, until_ns)) {
 			flush(udp);

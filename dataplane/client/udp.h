@@ -8,6 +8,8 @@
 #include "consensus/base/address.h"
 #include "dataplane/client/access.h"
 
+#include <signal.h>
+
 #define DP_UDP_BURST 32
 
 struct dp_udp {
@@ -20,11 +22,13 @@ struct dp_udp {
 	uint8_t *rx; /* DP_UDP_BURST buffers of WIRE_DATAGRAM_MAX */
 	uint8_t *tx; /* DP_UDP_BURST buffers of datagram_max */
 	uint32_t datagram_max;
+	const sigset_t *sleep_mask; /* the signal mask during a sleep; NULL: the thread's */
+	bool was_interrupted;	    /* a signal handler ended the last turn's sleep */
 };
 
 qr_ns dp_udp_now(void);
 /**
- * Resolve "host:port,[ipv6]:port" into seeds: the first address of each name, and behind all of
+ * Resolve "host:port,[ipv6]:port" into seeds: the first address of each name, and after all of
  * those its first one of the other family. Errors: QR_CONFIG. Blocks on name service.
  */
 QR_MUST_USE enum qr_error dp_udp_resolve(struct dp_udp *udp, const char *endpoints);

@@ -66,7 +66,7 @@ static bool is_service(uid_t uid)
 	return uid != 0 && stat("/run/quorate", &status) == 0 && status.st_uid == uid;
 }
 
-static enum qr_error receive(int fd, uint32_t timeout_ms, struct seal_pass *ret_pass)
+enum qr_error dp_keys_local_take(int fd, uint32_t timeout_ms, struct seal_pass *ret_pass)
 {
 	struct pollfd wait = {.fd = fd, .events = POLLIN};
 	uint8_t bytes[SEAL_PASS_MAX + 1];
@@ -86,21 +86,33 @@ static enum qr_error receive(int fd, uint32_t timeout_ms, struct seal_pass *ret_
 	return is_pass ? QR_OK : QR_MALFORMED;
 }
 
-enum qr_error dp_keys_local_ask(struct qr_ip ip, uint16_t port, uint32_t timeout_ms,
-				struct seal_pass *ret_pass)
+enum qr_error dp_keys_local_connect(struct qr_ip ip, uint16_t port, int *ret_fd)
 {
 	struct sockaddr_un address;
 	socklen_t size_bytes = dp_keys_local_name(ip, port, &address);
 	int fd = socket(AF_UNIX, KIND, 0);
-	enum qr_error error;
 
 	if (fd < 0)
 		return QR_IO;
-	if (connect(fd, (struct sockaddr *)&address, size_bytes) == 0) {
-		error = receive(fd, timeout_ms, ret_pass);
-	} else {
-		error = errno == EAGAIN ? QR_BUSY : QR_NOT_FOUND;
+	if (connect(fd, (struct sockaddr *)&address, size_bytes) != 0) {
+		enum qr_error error = errno == EAGAIN ? QR_BUSY : QR_NOT_FOUND;
+
+		(void)close(fd);
+		return error;
 	}
+	*ret_fd = fd;
+	return QR_OK;
+}
+
+enum qr_error dp_keys_local_ask(struct qr_ip ip, uint16_t port, uint32_t timeout_ms,
+				struct seal_pass *ret_pass)
+{
+	int fd;
+	enum qr_error error = dp_keys_local_connect(ip, port, &fd);
+
+	if (error != QR_OK)
+		return error;
+	error = dp_keys_local_take(fd, timeout_ms, ret_pass);
 	(void)close(fd);
 	return error;
 }

@@ -31,6 +31,12 @@ socklen_t dp_keys_local_name(struct qr_ip ip, uint16_t port, struct sockaddr_un 
 QR_MUST_USE enum qr_error dp_keys_local_ask(struct qr_ip ip, uint16_t port, uint32_t timeout_ms,
 					    struct seal_pass *ret_pass);
 
+/** The same in two steps. @param ret_fd  to pass to dp_keys_local_take, and to close. */
+QR_MUST_USE enum qr_error dp_keys_local_connect(struct qr_ip ip, uint16_t port, int *ret_fd);
+/** After QR_TIMED_OUT it may be repeated. */
+QR_MUST_USE enum qr_error dp_keys_local_take(int fd, uint32_t timeout_ms,
+					     struct seal_pass *ret_pass);
+
 /* ---- the node ---- */
 
 /** @param ret_fd  to poll and to close. Errors: QR_PORT_TAKEN, QR_IO. */
