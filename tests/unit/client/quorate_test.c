@@ -1,41 +1,19 @@
 /*
- * The public interface as programs of release 0.1.0 were compiled with it, and what it says of
- * addresses before it asks anybody. The numbers are those of x86-64.
+ * The public interface without a cluster: what is frozen, what it checks before it sends, and how
+ * its operations end when no node answers.
  */
 #include "dataplane/client/quorate.h"
 
 #include "consensus/base/address.h"
+#include "consensus/base/prng.h"
+#include "tests/system/library/frozen.h"
+#include "tests/system/library/program.h"
 #include "tests/unit/unit.h"
 
-#include <stddef.h>
+#include <time.h>
 #include <unistd.h>
 
-#define SAME(type, bytes) _Static_assert(sizeof(struct type) == (bytes), "programs have " #type)
-#define AT(type, field, bytes)                                                                     \
-	_Static_assert(offsetof(struct type, field) == (bytes), "programs look for " #field)
-
-SAME(quorate_options, 40);
-AT(quorate_options, ticket_bytes, 24);
-AT(quorate_options, datagram_bytes, 32);
-AT(quorate_options, timeout_ms, 36);
-SAME(quorate_partition, 88);
-AT(quorate_partition, replicas, 72);
-AT(quorate_partition, durable, 81);
-SAME(quorate_node, 8);
-AT(quorate_node, cores, 1);
-AT(quorate_node, port, 2);
-AT(quorate_node, ipv4, 4);
-SAME(quorate_description, 32);
-AT(quorate_description, nodes, 16);
-SAME(quorate_producer_options, 32);
-AT(quorate_producer_options, window_chunks, 16);
-AT(quorate_producer_options, record_max_bytes, 28);
-SAME(quorate_batch, 32);
-AT(quorate_batch, data, 16);
-SAME(quorate_reader_options, 48);
-AT(quorate_reader_options, read_bytes, 24);
-AT(quorate_reader_options, on_batch, 32);
-_Static_assert(QUORATE_CONFIG == 17 && QUORATE_POISONED == 27, "programs compare with these");
+_Static_assert(QUORATE_INTERRUPTED == 28, "programs of 0.2.0 compare with it");
 
 static int silent; /* a socket that takes what the tests send, and says nothing */
 static unsigned port;
@@ -110,11 +88,180 @@ static void as_many_names_as_ever_are_taken(void **state)
 	assert_int_equal(connect_to(list), QUORATE_TIMED_OUT);
 }
 
+static void the_version_is_that_of_the_build(void **state)
+{
+	char text[32];
+
+	(void)state;
+	(void)snprintf(text, sizeof(text), "%d.%d.%d", quorate_version() / 1000000,
+		       quorate_version() / 1000 % 1000, quorate_version() % 1000);
+	assert_string_equal(text, QUORATE_VERSION);
+	assert_string_equal(quorate_version_string(), QUORATE_VERSION);
+	assert_int_equal(quorate_version(), QUORATE_VERSION_NUMBER);
+}
+
+static void every_error_has_its_own_text(void **state)
+{
+	(void)state;
+	for (int error = 0; error <= QUORATE_INTERRUPTED; error++) {
+		for (int other = -1; other < error; other++)
+			assert_string_not_equal(quorate_strerror(error), quorate_strerror(other));
+	}
+	assert_string_equal(quorate_strerror(QUORATE_INTERRUPTED + 1), "unknown error");
+	assert_non_null(strstr(quorate_strerror(QUORATE_AGAIN), "poll"));
+}
+
+static void settings_refuse_wrong_values(void **state)
+{
+	static const char *const wrong[][2] = {
+		{"interruptible", "maybe"},	     {"producer.window_chunks", "65"},
+		{"producer.buffer_bytes", "-1"},     {"reader.record_max_bytes", "1073741824"},
+		{"reader.read_bytes", "4294967296"},
+	};
+	struct quorate_config *config;
+
+	(void)state;
+	assert_int_equal(quorate_config_create(&config), QUORATE_OK);
+	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+		assert_int_equal(quorate_config_set(config, wrong[i][0], wrong[i][1]),
+				 QUORATE_CONFIG);
+		assert_non_null(strstr(quorate_reason(), wrong[i][0]));
+		assert_int_equal(quorate_config_set(config, wrong[i][0], NULL), QUORATE_OK);
+	}
+	quorate_config_destroy(config);
+}
+
+static struct quorate_client *start_client(const char *timeout_ms, const char *interruptible)
+{
+	struct quorate_config *config;
+	struct quorate_client *client;
+	char endpoint[32];
+
+	(void)snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%u", port);
+	assert_int_equal(quorate_config_create(&config), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "endpoints", endpoint), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "cluster", "c"), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "timeout_ms", timeout_ms), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "interruptible", interruptible), QUORATE_OK);
+	assert_int_equal(quorate_connect_async(config, &client), QUORATE_OK);
+	quorate_config_destroy(config);
+	return client;
+}
+
+static void on_signal(int number)
+{
+	(void)number;
+}
+
+static void only_new_clients_and_new_calls_return_on_a_signal(void **state)
+{
+	const struct quorate_reader_options options = {.on_batch = count_records};
+	struct quorate_client *patient = start_client("30", "no");
+	struct quorate_client *client = start_client("600000", "no");
+	struct quorate_description description;
+	struct quorate_producer *producer;
+	struct quorate_reader *reader;
+	char endpoint[32];
+	uint64_t offset;
+
+	(void)state;
+	(void)snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%u", port);
+	assert_int_equal(quorate_connect_wait(client, 5), QUORATE_AGAIN);
+	signal_every(1000, on_signal);
+	assert_int_equal(connect_to(endpoint), QUORATE_TIMED_OUT);
+	assert_int_equal(quorate_describe(patient, &description), QUORATE_TIMED_OUT);
+	assert_int_equal(quorate_connect_wait(client, -1), QUORATE_INTERRUPTED);
+	assert_int_equal(quorate_poll(client, -1), QUORATE_OK);
+	quorate_close(client);
+
+	client = start_client("600000", NULL);
+	assert_int_equal(quorate_describe(client, &description), QUORATE_INTERRUPTED);
+	assert_int_equal(quorate_tail(client, "a", 0, &offset, &offset), QUORATE_INTERRUPTED);
+	assert_int_equal(quorate_reader_open(client, "a", 0, &options, &reader),
+			 QUORATE_INTERRUPTED);
+	for (uint32_t i = 0; i < 4; i++) {
+		assert_int_equal(quorate_producer_open(client, "a", i / 2, NULL, &producer),
+				 QUORATE_INTERRUPTED);
+	}
+	assert_non_null(strstr(quorate_reason(), "signal"));
+	signal_every(0, on_signal);
+	quorate_close(client);
+	quorate_close(patient);
+}
+
+static uint64_t now_ms(void)
+{
+	struct timespec time;
+
+	assert_int_equal(clock_gettime(CLOCK_MONOTONIC, &time), 0);
+	return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_nsec / 1000000;
+}
+
+/** Queries start and close at random. Each of the rest times out, and none before its own time. */
+static void queries_share_lookups_but_not_timeouts(void **state)
+{
+	struct quorate_client *client = start_client("20", NULL);
+	struct quorate_query *queries[16] = {0};
+	uint64_t started_ms[16] = {0};
+	unsigned timeouts = 0;
+	struct qr_prng prng;
+	uint64_t offset;
+
+	(void)state;
+	qr_prng_init(&prng, 21);
+	for (unsigned step = 0; step < 300; step++) {
+		uint64_t i = qr_prng_below(&prng, 16);
+		int timeout_ms = qr_prng_below(&prng, 20) == 0 ? -1 : 1;
+
+		if (queries[i] == NULL) {
+			started_ms[i] = now_ms();
+			assert_int_equal(quorate_tail_async(client, "a", 0, &queries[i]),
+					 QUORATE_OK);
+			assert_true(quorate_next_timeout(client) >= 0);
+			continue;
+		}
+		if (quorate_tail_wait(queries[i], timeout_ms, &offset, &offset) != QUORATE_AGAIN) {
+			assert_int_equal(quorate_tail_wait(queries[i], 0, &offset, &offset),
+					 QUORATE_TIMED_OUT);
+			assert_true(now_ms() >= started_ms[i] + 20);
+			timeouts++;
+		}
+		quorate_query_close(queries[i]);
+		queries[i] = NULL;
+	}
+	assert_true(timeouts != 0);
+	assert_int_equal(quorate_connect_wait(client, 0), QUORATE_TIMED_OUT);
+	quorate_close(client);
+}
+
+static void queries_have_a_limit_and_a_kind(void **state)
+{
+	struct quorate_client *client = start_client("600000", NULL);
+	struct quorate_query *query;
+	uint64_t offset;
+
+	(void)state;
+	for (unsigned i = 0; i < 4096; i++)
+		assert_int_equal(quorate_describe_async(client, &query), QUORATE_OK);
+	assert_int_equal(quorate_tail_async(client, "a", 0, &query), QUORATE_CONFIG);
+	assert_non_null(strstr(quorate_reason(), "4096"));
+	assert_int_equal(quorate_tail_wait(query, 0, &offset, &offset), QUORATE_CONFIG);
+	quorate_query_close(query);
+	assert_int_equal(quorate_tail_async(client, "a", 0, &query), QUORATE_OK);
+	quorate_close(client);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_endpoint_is_a_host_and_a_port),
 		cmocka_unit_test(as_many_names_as_ever_are_taken),
+		cmocka_unit_test(the_version_is_that_of_the_build),
+		cmocka_unit_test(every_error_has_its_own_text),
+		cmocka_unit_test(settings_refuse_wrong_values),
+		cmocka_unit_test(only_new_clients_and_new_calls_return_on_a_signal),
+		cmocka_unit_test(queries_share_lookups_but_not_timeouts),
+		cmocka_unit_test(queries_have_a_limit_and_a_kind),
 	};
 
 	return cmocka_run_group_tests_name("client/quorate", tests, open_silent, close_silent);
