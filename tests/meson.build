@@ -4,7 +4,9 @@
 #   main     false: there is no NAME_test.c
 #   script   an executable file that prints TAP, instead of a C program
 #   needs    targets that a script runs
-#   args, env, timeout (seconds, default 60), parallel (default true)
+#   args, env, timeout (seconds, default 60)
+#   parallel false: it measures time or polls, so nothing runs beside it
+#   long     true: a plain scripts/test has no time for it; it runs with --all, or when its suite is named
 #   tsan     true: also run under ThreadSanitizer
 # Every test prints TAP, so that results are counted by test function and not by binary. With cmocka 1.1.5
 # that means: one group per binary, and no skip(), which it reports as a failure.
@@ -37,44 +39,65 @@ suites = {
   'sim': sim_tests,
   'fuzz': fuzz_tests,
   'system': system_tests,
+  'package': package_tests,
   'bench': bench_tests,
 }
 
-if cmocka_dep.found()
-  foreach suite, tests : suites
-    foreach name, fields : tests
-      env = test_env
-      foreach key, value : fields.get('env', {})
-        env.set(key, value)
-      endforeach
+# Many tests share a rig. The first program that lists a source compiles it, and the others link that object.
+fs = import('fs')
+compiled_by = {}
+seed_args = get_option('b_sanitize') == 'none' ? [] : ['-DSEED_STEP=3'] # odd, so that even and odd seeds run
 
-      if fields.has_key('script')
-        program = fields['script']
-      else
-        sources = fields.get('sources', [])
-        if fields.get('main', true)
-          sources += files(suite / name + '_test.c')
-        endif
-        program = executable('-'.join([suite, name.underscorify()]), sources,
-          include_directories: qr_include,
-          implicit_include_directories: false,
-          dependencies: fields.get('deps', []) + [cmocka_dep],
-        )
-      endif
-
-      if suite == 'bench'
-        benchmark(name, program, args: fields.get('args', []), env: env, timeout: fields.get('timeout', 300))
-      else
-        test(name, program,
-          suite: [suite] + (fields.get('tsan', false) ? ['tsan'] : []),
-          protocol: 'tap',
-          args: fields.get('args', []),
-          env: env,
-          depends: fields.get('needs', []),
-          timeout: fields.get('timeout', 60),
-          is_parallel: fields.get('parallel', true),
-        )
-      endif
+foreach suite, tests : suites
+  foreach name, fields : tests
+    env = test_env
+    foreach key, value : fields.get('env', {})
+      env.set(key, value)
     endforeach
+
+    if fields.has_key('script')
+      program = fields['script']
+    else
+      listed = fields.get('sources', [])
+      if fields.get('main', true)
+        listed += files(suite / name + '_test.c')
+      endif
+      sources = []
+      paths = []
+      objects = []
+      foreach source : listed
+        path = fs.parent(source) / fs.name(source)
+        if compiled_by.has_key(path)
+          objects += compiled_by[path].extract_objects(source)
+        else
+          sources += source
+          paths += path
+        endif
+      endforeach
+      program = executable('-'.join([suite, name.underscorify()]), sources,
+        objects: objects,
+        c_args: seed_args,
+        include_directories: qr_include,
+        implicit_include_directories: false,
+        dependencies: fields.get('deps', []) + [cmocka_dep],
+      )
+      foreach path : paths
+        compiled_by += {path: program}
+      endforeach
+    endif
+
+    if suite == 'bench'
+      benchmark(name, program, args: fields.get('args', []), env: env, timeout: fields.get('timeout', 300))
+    else
+      test(name, program,
+        suite: [suite] + (fields.get('tsan', false) ? ['tsan'] : []) + (fields.get('long', false) ? ['long'] : []),
+        protocol: 'tap',
+        args: fields.get('args', []),
+        env: env,
+        depends: fields.get('needs', []),
+        timeout: fields.get('timeout', 60),
+        is_parallel: fields.get('parallel', true),
+      )
+    endif
   endforeach
-endif
+endforeach

@@ -9,7 +9,7 @@ bench_tests = {
   'seal': {'main': false, 'sources': files('seal_bench.c'), 'deps': [qr_seal_dep]},
   'store': {
     'main': false,
-    'sources': [files('store_bench.c'), store_files],
+    'sources': files('store_bench.c') + store_files,
     'deps': [qr_store_io_dep],
   },
   'transport': {

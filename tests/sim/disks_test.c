@@ -152,14 +152,14 @@ static void fail_the_leaders_write(uint64_t seed, qr_node nodes)
 static void a_leader_whose_write_fails_is_replaced(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 5; seed++)
+	for (uint64_t seed = 1; seed <= 5; seed += SEED_STEP)
 		fail_the_leaders_write(seed, 3);
 }
 
 static void a_single_node_whose_write_fails_begins_a_new_term(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 5; seed++)
+	for (uint64_t seed = 1; seed <= 5; seed += SEED_STEP)
 		fail_the_leaders_write(seed, 1);
 }
 
@@ -276,7 +276,7 @@ static void a_leader_that_cannot_read_for_a_follower_steps_down(void **state)
 static void a_node_that_never_has_read_its_log_keeps_no_client(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 3; seed++) {
+	for (uint64_t seed = 1; seed <= 3; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		uint64_t acked;
 		qr_node old;
@@ -378,7 +378,7 @@ static void a_full_disk_refuses_and_resumes_when_freed(void **state)
 static void a_full_leader_hands_over_to_a_node_with_room(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 5; seed++) {
+	for (uint64_t seed = 1; seed <= 5; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		uint64_t acked;
 		qr_term term;
@@ -406,7 +406,7 @@ static void a_full_leader_hands_over_to_a_node_with_room(void **state)
 static void a_full_leader_stays_until_a_quorum_has_room(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 11; seed <= 15; seed++) {
+	for (uint64_t seed = 11; seed <= 15; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 5);
 		uint64_t moves;
 		qr_nodes full;
@@ -491,14 +491,14 @@ static void lie_to_a_follower(enum sim_fault_kind kind, uint64_t seed)
 static void a_misdirected_write_is_noticed(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 10; seed < 18; seed++)
+	for (uint64_t seed = 10; seed < 18; seed += SEED_STEP)
 		lie_to_a_follower(SIM_FAULT_MISDIRECTED, seed);
 }
 
 static void a_lost_write_is_noticed(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 20; seed < 28; seed++)
+	for (uint64_t seed = 20; seed < 28; seed += SEED_STEP)
 		lie_to_a_follower(SIM_FAULT_LOST_WRITE, seed);
 }
 

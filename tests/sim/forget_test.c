@@ -39,7 +39,7 @@ static void expect_needed(struct story *story, qr_node node)
 static void a_node_without_hard_state_is_filled_and_counts_again(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 60; seed < 66; seed++) {
+	for (uint64_t seed = 60; seed < 66; seed += SEED_STEP) {
 		struct story *story = begin(seed, 3);
 		qr_node lost = story_next(story, story_leader(story), (qr_node)(seed % 3));
 		uint64_t acked = story->world.count.acked;
@@ -156,7 +156,7 @@ static bool only_lacks_the_commit(const struct story *story, qr_node leader, qr_
 static void who_asks_for_an_entry_says_that_it_is_committed(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 150; seed < 156; seed++) {
+	for (uint64_t seed = 150; seed < 156; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		const struct store_slot *slot;
 		qr_node leader;
@@ -253,7 +253,7 @@ static void the_only_member_without_hard_state_keeps_its_log(void **state)
 	static const uint8_t noise[STORE_SLOTS * STORE_SLOT_BYTES] = {1, [STORE_SLOT_BYTES] = 1};
 
 	(void)state;
-	for (uint64_t seed = 80; seed < 83; seed++) {
+	for (uint64_t seed = 80; seed < 83; seed += SEED_STEP) {
 		struct story *story = begin(seed, 3);
 		qr_node only = story_leader(story);
 		struct sim_node *node = &story->world.nodes[only];

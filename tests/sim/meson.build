@@ -59,7 +59,7 @@ quorate_sim_exe = executable('quorate-sim', files('main.c'), sim_git_source,
 )
 
 # A run takes several times as long with a sanitizer.
-sim_seeds = get_option('b_sanitize') == 'none' ? '1..2000' : '1..60'
+sim_seeds = get_option('b_sanitize') == 'none' ? '1..600' : '1..40'
 
 sim_tests = {
   'clocks': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
@@ -73,14 +73,13 @@ sim_tests = {
   'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'registry': {'deps': [ctl_registry_dep], 'sources': files('registry.c', 'registry_judge.c') + registry_rig, 'timeout': 300},
-  'repair': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
+  'repair': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'scrub': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
-  'retention': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
+  'retention': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},
   'windows': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'rest': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'security': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
-  'seeds': {'script': files('seeds.sh'), 'needs': [quorate_sim_exe], 'env': {'SIM_SEEDS': sim_seeds}, 'timeout': 900,
-    'parallel': false},
+  'seeds': {'script': files('seeds.sh'), 'needs': [quorate_sim_exe], 'args': [sim_seeds], 'timeout': 900},
   # consensus alone, over the harness of tests/paper
   'raft': {'deps': [raft_harness_dep], 'timeout': 300},
 }

@@ -19,7 +19,7 @@
 
 static uint64_t changes; /* that began, of all seeds */
 static uint64_t seed_first = 1;
-static uint64_t seed_count = 2000;
+static uint64_t seed_count = 2000 / SEED_STEP;
 
 /* How often things happen, in 1/1000 of the steps. */
 struct weather {

@@ -40,7 +40,7 @@ static void run(uint64_t seed, uint64_t sums[COUNTS])
 static void all_properties_hold(void **state)
 {
 	const char *wanted = secure_getenv("SIM_REGISTRY_SEEDS");
-	uint64_t seeds = wanted != NULL ? strtoull(wanted, NULL, 10) : 100;
+	uint64_t seeds = wanted != NULL ? strtoull(wanted, NULL, 10) : 100 / SEED_STEP;
 	uint64_t sums[COUNTS] = {0};
 
 	(void)state;

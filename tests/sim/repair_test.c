@@ -19,7 +19,7 @@ static struct story *begin(uint64_t seed, qr_node nodes)
 static void rot_is_found_and_repaired_while_the_group_serves(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 4; seed++) {
+	for (uint64_t seed = 1; seed <= 4; seed += SEED_STEP) {
 		struct story *story = begin(seed, 3);
 		qr_node leader = story_leader(story);
 		qr_node rots = story_next(story, leader, (qr_node)(seed % 3)); /* it, too */
@@ -39,7 +39,7 @@ static void rot_is_found_and_repaired_while_the_group_serves(void **state)
 static void different_damage_on_every_replica_heals(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 4; seed++) {
+	for (uint64_t seed = 1; seed <= 4; seed += SEED_STEP) {
 		struct story *story = begin(10 + seed, 3);
 
 		(void)rot_all_but_one(story);
@@ -213,7 +213,7 @@ static void rot_entries_and_restart(struct story *story, qr_node node, qr_index 
 static void all_start_over_different_damage(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 50; seed < 54; seed++) {
+	for (uint64_t seed = 50; seed < 54; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		uint64_t acked;
 
@@ -270,7 +270,7 @@ static void rot_all_but_some_copy(struct story *story)
 static void all_start_with_some_copy_of_each_entry(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 56; seed < 60; seed++) {
+	for (uint64_t seed = 56; seed < 60; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 
 		story->plan.snapshot_blocks = 0;
@@ -309,7 +309,7 @@ static void rot_unsettled(struct story *story, qr_node node, qr_ns for_ns)
 static void damage_above_what_is_settled_comes_back(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 160; seed < 168; seed++) {
+	for (uint64_t seed = 160; seed < 168; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		qr_node node;
 
@@ -351,7 +351,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 	const qr_block stride_blocks = 8;
 
 	(void)state;
-	for (uint64_t seed = 180; seed < 184; seed++) {
+	for (uint64_t seed = 180; seed < 184; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		const struct store_log *log;
 		uint32_t split;
@@ -456,7 +456,7 @@ static struct story *begin_with_suffix(uint64_t seed, qr_node *ret_old, struct s
 static void what_was_cut_off_is_given_to_nobody(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 190; seed < 194; seed++) {
+	for (uint64_t seed = 190; seed < 194; seed += SEED_STEP) {
 		struct suffix suffix;
 		qr_node old;
 		struct story *story = begin_with_suffix(seed, &old, &suffix);
@@ -481,7 +481,7 @@ static void what_was_cut_off_is_given_to_nobody(void **state)
 static void of_two_entries_none_is_taken_unseen(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 194; seed < 200; seed++) {
+	for (uint64_t seed = 194; seed < 200; seed += SEED_STEP) {
 		struct suffix suffix;
 		qr_node old;
 		struct story *story = begin_with_suffix(seed, &old, &suffix);

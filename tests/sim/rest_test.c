@@ -108,7 +108,7 @@ static bool is_led_by_others(const struct story *story, qr_node gone)
 static void a_leader_that_dies_at_rest_is_replaced_in_time(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 45; seed < 50; seed++) {
+	for (uint64_t seed = 45; seed < 50; seed += SEED_STEP) {
 		struct story *story = begin_at_rest(seed, 3);
 		qr_node old = story_leader(story);
 
@@ -166,7 +166,7 @@ static void a_follower_that_starts_again_finds_its_leader(void **state)
 static void logs_that_start_with_one_window_come_to_rest(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 53; seed < 57; seed++) {
+	for (uint64_t seed = 53; seed < 57; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 
 		story->plan.windows = 1;

@@ -340,7 +340,7 @@ static void a_loser_that_goes_further_than_the_floor_is_filled(void **state)
 static void a_leader_of_full_followers_takes_nothing(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 340; seed < 350; seed++) {
+	for (uint64_t seed = 340; seed < 350; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		const struct raft_group *raft;
 		uint64_t acked;
@@ -488,7 +488,7 @@ static uint32_t most_segments(struct story *story)
 static void a_full_disk_is_enough_for_a_log_that_gives_up_as_much_as_it_takes(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 300; seed < 310; seed++) {
+	for (uint64_t seed = 300; seed < 310; seed += SEED_STEP) {
 		struct story *story = begin(seed, 4);
 
 		uint32_t most;
@@ -509,7 +509,7 @@ static void a_full_disk_is_enough_for_a_log_that_gives_up_as_much_as_it_takes(vo
 static void a_full_log_goes_on_when_what_it_holds_is_old_enough(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 320; seed < 340; seed++) {
+	for (uint64_t seed = 320; seed < 340; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		uint64_t acked;
 

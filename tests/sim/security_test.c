@@ -20,7 +20,7 @@ static struct story *begin(uint64_t seed, bool begins_open)
 static void no_step_costs_an_election_or_a_session(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 5; seed++) {
+	for (uint64_t seed = 1; seed <= 5; seed += SEED_STEP) {
 		struct story *story = begin(seed, true);
 		uint64_t elections = story->world.count.elections;
 		uint32_t first = story->world.clients[1].incarnation;

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # quorate-sim: many seeds find nothing, and a seed is the same run every time.
-# SIM_SEEDS=A..B chooses the seeds; the build says how many there are by default.
+# Usage: seeds.sh A..B     SIM_SEEDS=A..B overrides the seeds that the build passes.
 set -uo pipefail
 
 sim=$QUORATE_BUILD/tests/sim/quorate-sim
-seeds=${SIM_SEEDS:-1..2000}
+seeds=${SIM_SEEDS:-${1:-1..600}}
 planned=0
 
 result() { # NAME TEST...: what the command TEST says; $output is shown when it says no

@@ -30,7 +30,7 @@ static qr_node leader_of(const struct story *story, qr_group group)
 static void one_window_serves_all_logs(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 3; seed++) {
+	for (uint64_t seed = 1; seed <= 3; seed += SEED_STEP) {
 		struct story *story = create(seed, 1);
 
 		story_begin(story);

@@ -9,13 +9,13 @@ port_probe_exe = executable('port-probe', files('port/probe.c', '../unit/port/ea
 )
 
 # Tests of a whole cluster: Python, with tap.py, traffic.py and scripts/cluster.py beside them. Nothing in them is
-# decided by the clock, so they may share a machine; scripts/test runs two at a time.
+# decided by the clock, so they may share a machine; scripts/test runs two for each core at a time.
 cluster_programs = [quorated_exe, quorate_exe, quorate_log_exe, quorate_check_exe, quorate_record_exe]
 cluster_tests = {
   'api': {'timeout': 300, 'needs': quorate_controld_exe},
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'backup': {'timeout': 300},
-  'bare_metal': {'timeout': 420, 'needs': [quorate_bench_exe]},
+  'bare_metal': {'timeout': 420, 'parallel': false, 'needs': [quorate_bench_exe]},
   'bench_peers': {'timeout': 120},
   'boot': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cards': {'timeout': 240, 'needs': [quorate_bench_exe]},
@@ -65,6 +65,7 @@ cluster_tests = {
   'repair': {'timeout': 300},
   'restart': {'timeout': 180},
   'retention': {'timeout': 300},
+  'runner': {'timeout': 60},
   'sandbox': {'timeout': 240},
   'roles': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'scrub': {'timeout': 240},
@@ -93,21 +94,34 @@ cluster_tests = {
   'witness': {'timeout': 120},
 }
 
-foreach name : ['bindings', 'embed', 'keyed_cli', 'library_growth', 'package', 'records']
+foreach name : ['bindings', 'embed', 'keyed_cli', 'library_growth', 'records']
   if import('fs').exists(name + '.py')
     cluster_tests += {name: {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]}}
   endif
 endforeach
 
+# A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
+long_tests = [
+  'audit', 'backup', 'bare_metal', 'bench_peers', 'cards', 'clocks', 'control', 'cores', 'disk', 'embed', 'flips', 'many', 'soak', 'space',
+  'systemd', 'upgrade',
+]
+
 system_tests = {
-  'bench': {'script': files('bench.sh'), 'needs': [quorate_bench_exe], 'parallel': false, 'timeout': 180},
-  'port/veth': {'script': files('port/veth.sh'), 'needs': [port_probe_exe], 'parallel': false, 'timeout': 120},
+  'bench': {'script': files('bench.sh'), 'needs': [quorate_bench_exe], 'parallel': false, 'long': true, 'timeout': 180},
+  'port/veth': {'script': files('port/veth.sh'), 'needs': [port_probe_exe], 'parallel': false, 'long': true, 'timeout': 120},
 }
 
 foreach name, fields : cluster_tests
   system_tests += {name: fields + {
     'script': files(name + '.py'),
+    'long': name in long_tests,
     'needs': cluster_programs + fields.get('needs', []),
     'env': {'PYTHONDONTWRITEBYTECODE': '1'},
   }}
 endforeach
+
+# It builds its own programs, and installs them on a system that it bootstraps.
+package_tests = {}
+if import('fs').exists('package.py')
+  package_tests += {'package': {'script': files('package.py'), 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600}}
+endif

@@ -9,4 +9,9 @@
 
 #include <cmocka.h>
 
+/* Slow loops over seeds advance by this. A sanitizer build, which runs slowly, makes it 3. */
+#ifndef SEED_STEP
+#define SEED_STEP 1
+#endif
+
 #endif

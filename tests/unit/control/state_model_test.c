@@ -464,7 +464,7 @@ static void end(struct run *run)
 static void daemons_come_to_what_the_rules_say(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= RUNS; seed++) {
+	for (uint64_t seed = 1; seed <= RUNS; seed += SEED_STEP) {
 		struct run *run = ctl_heap_take(1, sizeof(*run));
 
 		print_message("seed %llu\n", (unsigned long long)seed);

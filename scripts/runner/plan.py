@@ -1,0 +1,161 @@
+"""Turns the chosen suites into jobs: which builds they need, and which of meson's tests run in each."""
+
+import dataclasses
+import json
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+from typing import Any
+
+from schedule import Job, Lane
+
+PLAIN = ("unit", "paper", "scenario", "sim", "fuzz", "system")
+SUITES = ("checks", *PLAIN, "package", "debug", "asan", "tsan", "libfuzzer")
+CHECKS = ("style", "includes", "headers", "shell", "mutants", "python", "javascript", "wording")
+TEST_PREFIXES = ("unit-", "paper-", "scenario-", "sim-", "fuzz-", "bench-")
+FUZZ_SECONDS = 6
+SHORT_SEEDS = "1..100"  # of the simulator, in a run without the long tests
+TIMEOUT_FACTOR = 5  # timeouts end what hangs, on any machine
+
+Test = dict[str, Any]  # an entry of `meson introspect --tests`
+
+
+@dataclasses.dataclass(frozen=True)
+class Choice:
+  suites: frozenset[str]
+  names: frozenset[str]  # single tests, as SUITE/NAME
+  long: bool  # also the tests that are marked 'long'
+  tidy: bool
+  strict: bool  # test the release build, and make warnings fatal
+
+  def has(self, suite: str) -> bool:
+    return suite in self.suites or any(name.startswith(f"{suite}/") for name in self.names)
+
+  def wants(self, suite: str, name: str, long: bool = False) -> bool:
+    return f"{suite}/{name}" in self.names or (suite in self.suites and (self.long or not long))
+
+
+@dataclasses.dataclass(frozen=True)
+class Build:
+  stage: str
+  directory: str
+  options: tuple[str, ...] = ()
+  compiler: str | None = None
+
+  def configure(self) -> Job:
+    # ninja brings meson's list of tests up to date.
+    script = 'scripts/build --configure-only "$@" && ninja -C "$1" build.ninja'
+    return Job(f"{self.stage}-setup", "meson", ["sh", "-c", script, "sh", self.directory, *self.options],
+               env={"CC": self.compiler} if self.compiler else {})
+
+  def introspect(self, what: str) -> list[dict[str, Any]]:
+    entries: list[dict[str, Any]] = json.loads(pathlib.Path(self.directory, f"meson-info/intro-{what}.json").read_bytes())
+    return entries
+
+  def tests(self, suite: str) -> list[Test]:
+    """Those with the longest timeout come first, so that no slow one starts last."""
+    return sorted((test for test in self.introspect("tests") if f"quorate:{suite}" in test["suite"]), key=lambda test: -int(test["timeout"]))
+
+  def targets(self, tests: list[Test]) -> list[str]:
+    needed = {target for test in tests for target in test["depends"]}
+    return [os.path.relpath(target["filename"][0], self.directory) for target in self.introspect("targets") if target["id"] in needed]
+
+  def programs(self) -> list[str]:
+    """All targets except the tests in C: system tests run or install them."""
+    return [os.path.relpath(target["filename"][0], self.directory) for target in self.introspect("targets")
+            if target["build_by_default"] and target["type"] != "run" and not target["name"].startswith(TEST_PREFIXES)]
+
+  def compile(self, name: str, targets: list[str], after: Job | None = None) -> Job:
+    return Job(f"{self.stage}-build", name, ["ninja", "-C", self.directory, *targets], Lane.BUILD, background=True, after=after)
+
+
+def builds(choice: Choice) -> dict[str, Build]:
+  """The builds that the choice needs, by name. The sanitizer builds use clang, so that a second compiler checks the code."""
+  clang = shutil.which("clang-14") or shutil.which("clang") or "gcc"
+  strict = ("-Dwerror=true", "-Dman=disabled")
+  sanitized = (*strict, "-Db_lundef=false", "-Ddebug=false", "-Dc_args=-g1")  # reports need only lines
+  chosen = {}
+  if any(choice.has(suite) for suite in ("checks", "package", *PLAIN)):
+    chosen["main"] = Build("release", "build-release", ("-Dbuildtype=release", "-Dwerror=true")) if choice.strict else Build("main", "build")
+  if choice.has("debug"):
+    chosen["debug"] = Build("debug", "build-debug", (*strict, "-Dbuildtype=debug", "-Dtests=disabled"))
+  if choice.has("asan"):
+    chosen["asan"] = Build("asan", "build-asan", (*sanitized, "-Doptimization=1", "-Db_sanitize=address,undefined"), clang)
+  if choice.has("tsan"):
+    chosen["tsan"] = Build("tsan", "build-tsan", (*sanitized, "-Doptimization=0", "-Db_sanitize=thread"), clang)
+  return chosen
+
+
+def suite_of(test: Test) -> str:
+  return str(test["suite"][0]).removeprefix("quorate:")
+
+
+def is_long(test: Test) -> bool:
+  return "quorate:long" in test["suite"]
+
+
+def test_job(stage: str, name: str, test: Test, build: Build, after: Job | None) -> Job:
+  suite = suite_of(test)
+  lane = Lane.ALONE if not test["is_parallel"] else Lane.WAIT if suite == "system" else Lane.COMPUTE
+  # Like `meson test`, let glibc fill new and freed memory.
+  env = {"MALLOC_PERTURB_": os.environ.get("MALLOC_PERTURB_") or str(random.randint(1, 255)), **test["env"]}
+  return Job(stage, name, test["cmd"], lane, background=suite in ("paper", "scenario", "sim", "fuzz"), tap=True, after=after, env=env,
+             cwd=build.directory, timeout_s=test["timeout"] * TIMEOUT_FACTOR)
+
+
+def check_jobs(choice: Choice, build: Build, built: Job) -> list[Job]:
+  jobs = [Job("checks", name, [f"scripts/check-{name}"], background=True) for name in CHECKS if os.path.exists(f"scripts/check-{name}")]
+  jobs.append(Job("checks", "purity", ["scripts/check-purity", build.directory], background=True, after=built))
+  if choice.tidy:
+    jobs.append(Job("clang-tidy", "tidy", ["scripts/check-tidy", build.directory], Lane.BUILD, background=True, after=built))
+  return [job for job in jobs if choice.wants("checks", job.name)]
+
+
+def main_jobs(choice: Choice, build: Build) -> list[Job]:
+  """The system tests start as soon as their programs exist; the other tests compile meanwhile."""
+  tests = {suite: [test for test in build.tests(suite) if choice.wants(suite, test["name"], is_long(test))] for suite in (*PLAIN, "package")}
+  jobs = []
+  programs = None
+  if system := tests.pop("system"):
+    programs = build.compile("programs", build.programs())
+    jobs += [programs, *(test_job("system", test["name"], test, build, programs) for test in system)]
+  others = [test for suite in PLAIN for test in tests.get(suite, [])]
+  built = build.compile("all", [] if choice.suites or choice.has("checks") else ["build.ninja", *build.targets(others)], programs)
+  jobs += [built, *(test_job(suite_of(test), test["name"], test, build, built) for test in others)]
+  jobs += check_jobs(choice, build, built)
+  return jobs + [test_job("package", test["name"], test, build, built) for test in tests["package"]]
+
+
+def sanitizer_jobs(choice: Choice, build: Build, suites: tuple[str, ...]) -> list[Job]:
+  named = {f"{suite_of(test)}/{test['name']}": test for suite in suites for test in build.tests(suite)}
+  named = {name: test for name, test in named.items() if choice.wants(build.stage, name)}
+  if not named:
+    return []
+  built = build.compile("tests", build.targets(list(named.values())))
+  return [built, *(test_job(build.stage, name, test, build, built) for name, test in named.items())]
+
+
+def libfuzzer_jobs(choice: Choice) -> list[Job]:
+  seconds = os.environ.get("QUORATE_FUZZ_SECONDS") or str(FUZZ_SECONDS)
+  targets = subprocess.run(["scripts/fuzz", "--list"], check=True, capture_output=True, text=True).stdout.split()
+  built = Job("libfuzzer-build", "targets", ["scripts/fuzz", "--build"], Lane.BUILD, background=True)
+  return [built, *(Job("libfuzzer", name, ["scripts/fuzz", "--run", name, seconds], after=built, timeout_s=int(seconds) + 600)
+                   for name in targets if choice.wants("libfuzzer", name))]
+
+
+def jobs(choice: Choice, configured: dict[str, Build]) -> list[Job]:
+  """In the order in which they should start."""
+  planned = []
+  if "main" in configured:
+    planned += main_jobs(choice, configured["main"])
+  if "asan" in configured:
+    planned += sanitizer_jobs(choice, configured["asan"], ("sim", "unit", "paper", "scenario"))
+  if "tsan" in configured:
+    planned += sanitizer_jobs(choice, configured["tsan"], ("tsan",))
+  if choice.has("libfuzzer"):
+    planned += libfuzzer_jobs(choice)
+  if "debug" in configured:
+    planned.append(configured["debug"].compile("all", []))
+  return planned
