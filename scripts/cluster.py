@@ -73,14 +73,15 @@ class Ports:
 
 def wait_for(condition, timeout_s, what):
     """Until condition() is true; its value."""
-    end = time.monotonic() + timeout_s
+    start = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        waited_s = time.monotonic() - start
+        if waited_s > timeout_s:
             raise Problem(f"{what}: not within {timeout_s} s")
-        time.sleep(0.02)
+        time.sleep(min(max(waited_s / 25, 0.02), 0.1))  # most conditions start a program, so a long wait asks less often
 
 
 def mortal(command):
