@@ -88,6 +88,13 @@ enum qr_error dp_consumer_error(const struct dp_consumer *consumer)
 	return consumer->error;
 }
 
+void dp_consumer_route(const struct dp_consumer *consumer, qr_nodes *ret_replicas,
+		       qr_node *ret_node)
+{
+	*ret_replicas = consumer->route.replicas;
+	*ret_node = consumer->route.target;
+}
+
 void dp_consumer_pause(struct dp_consumer *consumer, bool paused)
 {
 	consumer->paused = paused;

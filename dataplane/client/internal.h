@@ -91,8 +91,6 @@ struct dp_producer {
 	uint64_t bytes_closed;
 	uint32_t window_chunks;
 	uint32_t chunk_max_bytes; /* what the buffer has room for beside a record, and nodes take */
-	uint32_t node_chunk_bytes; /* the limits that a node named last */
-	uint32_t node_record_bytes;
 	uint64_t unsupported;	/* this chunk ends the producer when it is first; DP_NEVER: none */
 	uint64_t refused;	/* this chunk and all later ones are not in the log; DP_NEVER */
 	uint32_t allowed_bytes; /* in flight, adapts */

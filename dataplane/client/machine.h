@@ -181,13 +181,6 @@ QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer
 						    const struct wire_record *record,
 						    uint64_t *ret_sequence);
 /**
- * Use the caller's memory for unanswered chunks from now on, in the same session. Allowed only
- * while dp_producer_pending is 0. The sizes obey the rules of dp_producer_config, and lower limits
- * of the nodes still apply.
- */
-void dp_producer_set_ring(struct dp_producer *producer, uint8_t *ring, uint32_t ring_bytes,
-			  uint32_t record_max_bytes);
-/**
  * After an error, and in the completion that reports it: failed records below this sequence may be
  * in the log. Those from it on are not: they were never sent, or sent once and refused.
  */
@@ -257,6 +250,9 @@ enum qr_error dp_consumer_error(const struct dp_consumer *consumer);
  * has been given up; 0: it lies beyond the log's end.
  */
 qr_offset dp_consumer_start(const struct dp_consumer *consumer);
+/** The replicas that it knows, and the one that it asks: where another consumer may begin. */
+void dp_consumer_route(const struct dp_consumer *consumer, qr_nodes *ret_replicas,
+		       qr_node *ret_node);
 /** Stop asking until resumed: what has been asked for may still be delivered. */
 void dp_consumer_pause(struct dp_consumer *consumer, bool paused);
 

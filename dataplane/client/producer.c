@@ -54,10 +54,12 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 	if (config->ticket.size_bytes != 0)
 		memcpy(producer->ticket, config->ticket.data, config->ticket.size_bytes);
 	producer->config.ticket.data = producer->ticket;
-	producer->node_chunk_bytes = producer->node_record_bytes = UINT32_MAX;
+	producer->ring = ring;
+	producer->ring_bytes = config->buffer_bytes;
 	producer->unsupported = producer->refused = DP_NEVER;
-	dp_producer_set_ring(producer, ring, config->buffer_bytes, config->record_max_bytes);
 	producer->window_chunks = config->window_chunks;
+	producer->chunk_max_bytes =
+		config->buffer_bytes - config->record_max_bytes - DP_PREFIX_BYTES - 2 * RING_ALIGN;
 	producer->allowed_bytes = config->window_bytes != 0 ? config->window_bytes : UINT32_MAX;
 	producer->nonce[0] = qr_prng_next(&client->prng);
 	producer->nonce[1] = qr_prng_next(&client->prng);
@@ -75,24 +77,6 @@ void dp_producer_remove(struct dp_producer *producer)
 }
 
 /* ---- the ring ---- */
-
-void dp_producer_set_ring(struct dp_producer *producer, uint8_t *ring, uint32_t ring_bytes,
-			  uint32_t record_max_bytes)
-{
-	QR_ASSERT(dp_producer_pending(producer) == 0);
-	producer->config.buffer_bytes = ring_bytes;
-	producer->config.record_max_bytes = record_max_bytes;
-	check_config(&producer->config);
-	producer->ring = ring;
-	producer->ring_bytes = ring_bytes;
-	producer->ring_head = 0;
-	producer->chunk_max_bytes =
-		ring_bytes - record_max_bytes - DP_PREFIX_BYTES - 2 * RING_ALIGN;
-	if (producer->node_chunk_bytes < producer->chunk_max_bytes)
-		producer->chunk_max_bytes = producer->node_chunk_bytes;
-	if (producer->node_record_bytes < record_max_bytes)
-		producer->config.record_max_bytes = producer->node_record_bytes;
-}
 
 /** Room for a contiguous body at ring_head, moved to the start of the ring if need be. */
 static bool reserve(struct dp_producer *producer, uint32_t size_bytes)

@@ -67,9 +67,6 @@ static void opened(struct dp_producer *producer, qr_node from,
 	producer->heard_ns = now_of(producer);
 	if (reply->window_chunks < producer->window_chunks)
 		producer->window_chunks = reply->window_chunks;
-	producer->node_record_bytes = reply->record_max_bytes;
-	if (reply->chunk_max_bytes >= 64)
-		producer->node_chunk_bytes = reply->chunk_max_bytes;
 	if (reply->record_max_bytes < producer->config.record_max_bytes)
 		producer->config.record_max_bytes = reply->record_max_bytes;
 	if (reply->chunk_max_bytes < producer->chunk_max_bytes && reply->chunk_max_bytes >= 64)
