@@ -104,7 +104,7 @@ if meson.is_subproject()
 endif
 
 # The examples are built as a user would build them, against the shared library and the public headers.
-foreach name : ['append_and_read', 'greeter']
+foreach name : ['append_and_read', 'greeter', 'keyed']
   set_variable(name + '_exe', executable(name, 'example' / name + '.c',
     include_directories: include_directories('.'),
     implicit_include_directories: false,

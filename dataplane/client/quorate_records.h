@@ -18,8 +18,9 @@
  * the call. TIMED_OUT and NO_QUORUM mean that the cluster did not serve a partition within the
  * client's timeout. Opening never waits, so a later call reports a log that does not exist.
  *
- * Event loops: when quorate_fd is readable or quorate_next_timeout has passed, call
- * quorate_poll(client, 0), and then the calls below with timeout 0 until they return AGAIN.
+ * Event loops: a call with timeout 0 neither sends nor receives. When quorate_fd is readable or
+ * quorate_next_timeout has passed, call quorate_poll(client, 0), and then the calls below until they
+ * return AGAIN. Ask quorate_next_timeout anew after them.
  *
  * Settings are a list of texts: name, value, name, value, ..., NULL. A NULL list or an empty value
  * means the default. Numbers are decimal, and switches are "yes" or "no".
@@ -51,7 +52,7 @@ extern "C" {
 
 /* ---- records ---- */
 
-/** This structure never grows. Names may repeat, and have no NUL at their end. */
+/** This structure never grows. Names may repeat, have at most 255 bytes and no final NUL. */
 struct quorate_header {
 	const char *name;
 	size_t name_bytes;
@@ -68,10 +69,10 @@ struct quorate_record {
 	size_t size;
 	const void *value;
 	size_t value_bytes;
-	const void *key; /* NULL: none, which differs from an empty key */
-	size_t key_bytes;
+	const void *key;  /* NULL: none, which differs from an empty key */
+	size_t key_bytes; /* at most 65535 */
 	const struct quorate_header *headers;
-	size_t header_count;
+	size_t header_count;   /* at most 256 */
 	uint64_t timestamp_ns; /* of the producer's choice, since 1970; 0: none */
 	uint32_t flags;
 	uint32_t partition;
@@ -96,7 +97,8 @@ struct quorate_result {
 	uint64_t offset;   /* if error is QUORATE_OK: the record is durable on a quorum, here */
 	uint32_t partition;
 	int32_t error;
-	uint64_t in_doubt; /* after an error. 1: the record may be in the log; 0: it is not */
+	uint64_t in_doubt;   /* after an error. 1: the record may be in the log; 0: it is not */
+	uint64_t batch_left; /* results that follow at once, of records stored together with it */
 };
 
 /**
@@ -119,13 +121,13 @@ QUORATE_API void quorate_writer_close(struct quorate_writer *writer);
 
 /**
  * Copy a record into the writer, waiting for room if need be. The next call that polls or waits
- * sends it; a send that finds room makes no system call. Its partition is the explicit one, else
- * that of its key, else the next in turn that has not failed.
+ * sends it, so flush or poll before a pause. Its partition is the explicit one, else that of its
+ * key, else the next in turn that has not failed.
  *
  * @param ret_sequence  its number in this writer, from 0; NULL is fine.
  * Errors, after which the writer has not taken the record: AGAIN, INTERRUPTED; NOT_FOUND: no such
- *         log or partition; TOO_LARGE; CONFIG: the record is invalid; BUSY: waiting results fill
- *         pending_records; NO_MEMORY; the error with which its partition has failed.
+ *         log or partition; TOO_LARGE; CONFIG: the record is invalid; BUSY: pending_records is
+ *         reached, so take results; NO_MEMORY; the error with which its partition has failed.
  */
 QUORATE_API int quorate_writer_send(struct quorate_writer *writer,
 				    const struct quorate_record *record, int timeout_ms,
@@ -146,7 +148,8 @@ QUORATE_API int quorate_writer_send_many(struct quorate_writer *writer,
 QUORATE_API int quorate_writer_flush(struct quorate_writer *writer, int timeout_ms);
 
 /**
- * Take up to `max` waiting results, waiting for the first.
+ * Take up to `max` waiting results, waiting for the first. The errors among those of one call are
+ * of one partition, and quorate_reason names their cause.
  *
  * @param ret_results  set the `size` of the first element.
  * @param ret_count    0: no result waits, and no record is pending.

@@ -8,6 +8,12 @@ port_probe_exe = executable('port-probe', files('port/probe.c', '../unit/port/ea
   dependencies: qr_port_dep,
 )
 
+records_driver_exe = executable('records-driver', 'records_driver.c',
+  include_directories: include_directories('../../dataplane/client'),
+  implicit_include_directories: false,
+  link_with: libquorate.get_shared_lib(),
+)
+
 # Tests of a whole cluster: Python, with tap.py, traffic.py and scripts/cluster.py beside them. Nothing in them is
 # decided by the clock, so they may share a machine; scripts/test runs two for each core at a time.
 cluster_programs = [quorated_exe, quorate_exe, quorate_log_exe, quorate_check_exe, quorate_record_exe]
@@ -61,6 +67,7 @@ cluster_tests = {
   'page': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'partition': {'timeout': 180},
   'pause': {'timeout': 180},
+  'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe]},
   'released': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'repair': {'timeout': 300},
   'restart': {'timeout': 180},
@@ -90,11 +97,11 @@ cluster_tests = {
   'truth': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
-  'upgrade': {'timeout': 900, 'needs': [quorate_controld_exe]},
+  'upgrade': {'timeout': 900, 'needs': [quorate_controld_exe, records_driver_exe]},
   'witness': {'timeout': 120},
 }
 
-foreach name : ['bindings', 'embed', 'keyed_cli', 'library_growth', 'records']
+foreach name : ['bindings', 'embed', 'keyed_cli', 'library_growth']
   if import('fs').exists(name + '.py')
     cluster_tests += {name: {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]}}
   endif

@@ -15,6 +15,7 @@ import signal
 import subprocess
 import time
 
+import keyed
 import tap
 from cluster import Daemons, mortal, wait_for
 from tap import Failure, Skip, check, diag, equal
@@ -132,6 +133,38 @@ def halves_of_both_builds():
             wait_for(lambda before=before: folders() == before, 30, "the files of the log are gone")
 
 
+def keys_wait_for_the_upgrade():
+    """Records with keys are refused while a node runs the release, and accepted afterwards; the release reads their values"""
+    released = released_build()
+    with tap.small_cluster(logs=("demo", "pair:partitions=2")) as nodes:
+        nodes.build = released
+        nodes.start()
+        keyed.write(nodes, "pair", ["- - 0 =plain"] * 4)
+        equal([(record.value, record.time) for record in keyed.read(nodes, "pair")], [("=plain", 0)] * 4, "records from released nodes")
+        equal(len(keyed.read(nodes, "pair", partitions=1, last=1)), 1, "the last record of one partition")
+        for settings in ({"since_ns": 1}, {"last": 1}, {"order": "time"}):
+            error, reason = keyed.Driver(nodes, "read", "pair", **settings).finish().said("ended")
+            check(error == keyed.UNSUPPORTED and "release 0.1.0" in reason, f"{settings} with released nodes: {error} {reason}")
+        for node in nodes.nodes:
+            writer = keyed.Driver(nodes, "write", "demo").tell("- =key 0 =early")
+            error, reason = writer.flush()
+            check(error == keyed.UNSUPPORTED and "release 0.1.0" in reason, f"a key before node {node} is upgraded: {error} {reason}")
+            equal(writer.tell("resume", "- - 0 =plain").flush(), (keyed.OK, ""), "a plain record after the refusal")
+            equal([(result.sequence, result.in_doubt) for result in writer.finish().results()], [(0, 0)], "the refused record")
+            nodes.stop(node)
+            nodes.build = tap.BUILD
+            nodes.start(node)
+            nodes.wait_caught_up(node)
+        writer = keyed.Driver(nodes, "write", "demo")
+        wait_for(lambda: writer.tell("resume", "- =key 7 =value =name =header").flush()[0] == keyed.OK, 30, "a key is accepted")
+        writer.finish()
+        records = keyed.read(nodes, "demo", since_ns=1)
+        equal([record[3:] for record in records], [*[("-", 0, "=plain", [])] * 3, ("=key", 7, "=value", ["=name", "=header"])], "records")
+        nodes.wait_converged()
+        nodes.build = released
+        equal(nodes.quorate("read", "demo").stdout, b"plain\n" * 3 + b"value\n", "what the released CLI reads")
+
+
 def rolling_upgrade():
     """Nodes change to this build one by one, one of them back and forth: clients notice nothing, nothing is lost"""
     released = released_build()
@@ -161,4 +194,4 @@ def rolling_upgrade():
 
 
 if __name__ == "__main__":
-    tap.run([rolling_upgrade, halves_of_both_builds])
+    tap.run([rolling_upgrade, keys_wait_for_the_upgrade, halves_of_both_builds])

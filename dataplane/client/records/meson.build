@@ -1,3 +1,14 @@
 # The writer and the consumer of a whole log: quorate_records.h.
 
-qr_client_records_sources = files()
+qr_client_records_sources = files(
+  'consumer.c',
+  'consumer_fetch.c',
+  'consumer_start.c',
+  'handle.c',
+  'merge.c',
+  'partitioner.c',
+  'seek.c',
+  'settings.c',
+  'writer.c',
+  'writer_results.c',
+)

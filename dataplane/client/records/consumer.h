@@ -1,0 +1,121 @@
+/*
+ * The parts of a consumer as its own files see them. Not for users.
+ */
+#ifndef DP_CLIENT_RECORDS_CONSUMER_H
+#define DP_CLIENT_RECORDS_CONSUMER_H
+
+#include "dataplane/client/records/handle.h"
+#include "dataplane/client/records/merge.h"
+#include "dataplane/client/records/seek.h"
+
+/* Reads under way at once: a core of a node serves 64 of all its clients. */
+#define DP_FETCHES_MAX 32u
+
+/** A copy of one batch. The caller has not taken `count` records from `offset` and `at` on. */
+struct dp_block {
+	struct dp_block *next;
+	uint64_t offset;
+	uint64_t time_ns;
+	uint32_t count;
+	uint32_t at;
+	uint32_t size_bytes;
+	enum wire_chunk_kind kind;
+	uint8_t bytes[];
+};
+
+/** One partition of a consumer. Its blocks hold the records from `next` to `fetched`. */
+struct dp_inlet {
+	struct quorate_consumer *consumer;
+	uint32_t partition;
+	struct dp_whereabouts whereabouts;
+	uint64_t start; /* of the partition, as last heard */
+	uint64_t end;
+	uint64_t next;
+	uint64_t fetched;
+	uint64_t until; /* UINT64_MAX: it follows */
+	uint64_t skipped;
+	uint64_t since_ns; /* older records are left out */
+	int error;	   /* which ends the consumer when the blocks are used up */
+	bool is_asked;	   /* a question about its start is under way */
+	bool is_loose;	   /* nothing is read yet, and retention may move the start */
+	bool is_listed;	   /* in the merge, or the current one */
+	bool is_hungry;	   /* it has no block, and more is to come */
+
+	struct dp_block *first;
+	struct dp_block *last;
+	uint64_t queued_bytes;
+	struct dp_fetch *fetch; /* NULL none */
+	qr_ns rest_until_ns;	/* it was at its end: no fetch before this time */
+};
+
+/** A machine that reads one partition for a while. */
+struct dp_fetch {
+	struct dp_inlet *inlet;	     /* NULL: not in use */
+	struct dp_consumer *machine; /* at the start of its own mapping */
+	size_t mapped_bytes;
+	uint64_t taken_bytes;
+	uint64_t probe_ns;
+	bool is_poll; /* it ends at the replica's end, although more is wanted */
+	bool is_paused;
+	bool is_spoiled; /* it has dropped a batch, and so must drop the rest */
+};
+
+enum dp_phase { DP_PHASE_FINDING, DP_PHASE_ASKING, DP_PHASE_SEEKING, DP_PHASE_READING };
+
+struct quorate_consumer {
+	struct dp_handle handle;
+	struct dp_consumer_settings settings;
+	enum dp_phase phase;
+	struct dp_inlet *inlets; /* in ascending order of partitions */
+	uint32_t inlet_count;
+
+	/* starting */
+	uint32_t asked; /* inlets */
+	uint32_t answered;
+	struct dp_seek *seeks; /* one for each inlet */
+	struct dp_seek_last last;
+
+	/* fetching */
+	struct dp_fetch fetches[DP_FETCHES_MAX];
+	uint32_t fetch_count;
+	uint32_t turn; /* the inlet that gets the next free fetch */
+	uint32_t share_bytes;
+	uint64_t held_bytes; /* of all blocks */
+	qr_ns tended_ns;
+	qr_ns due_ns;
+
+	/* taking */
+	struct dp_merge merge; /* the inlets that have blocks */
+	uint64_t place;	       /* in line, of the inlet that joined last */
+	uint32_t hungry;
+	struct dp_inlet *current;	/* the caller has taken a part of its first block */
+	struct dp_block *spent;		/* the caller still borrows these */
+	struct quorate_header *headers; /* of the records that the caller borrows */
+	struct quorate_record record;	/* of quorate_consumer_next */
+};
+
+static inline uint64_t dp_block_cost(const struct dp_block *block)
+{
+	return sizeof(*block) + block->size_bytes;
+}
+
+/* consumer.c */
+/** Bring the merge up to date after an inlet's blocks, progress or error have changed. */
+void dp_inlet_review(struct dp_inlet *inlet);
+
+/* consumer_start.c */
+/** Continue to find the log and where each partition starts. Not from a completion. */
+void dp_inlets_start(struct quorate_consumer *consumer);
+/** Forget the questions under way. */
+void dp_inlets_cancel(struct quorate_consumer *consumer);
+/** Retention has deleted the records below inlet->start: skip them, or fail. */
+void dp_inlet_pass_deleted(struct dp_inlet *inlet);
+
+/* consumer_fetch.c */
+/** End the fetches that are over, and resume those that have room. Not from a completion. */
+void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns);
+/** Start fetches for the inlets that want one, in turn. Not from a completion. */
+void dp_fetches_start(struct quorate_consumer *consumer, qr_ns now_ns);
+void dp_fetches_end(struct quorate_consumer *consumer);
+
+#endif

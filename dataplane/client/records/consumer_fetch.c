@@ -1,0 +1,308 @@
+/*
+ * How a consumer gets its records: a few machines read ahead into the inlets' blocks. Owns the
+ * machines' memory. Committed records never change, so a fetch may end at any moment, and another
+ * one continues at `fetched`.
+ *
+ * With at most DP_FETCHES_MAX partitions, each keeps its fetch, and a node holds the read at the
+ * end of the log. With more, partitions take turns: a fetch ends after one share, and a partition
+ * at its end rests before it is polled again.
+ *
+ * A fetch pauses when its inlet holds one share, and drops what still comes beyond two. No fetch
+ * starts while the blocks fill buffer_bytes, except for an empty inlet that a merge waits for.
+ *
+ * While the consumer seeks, a fetch is a probe: it reads one record for its append time.
+ */
+#include "consensus/base/assert.h"
+#include "dataplane/client/internal.h"
+#include "dataplane/client/records/consumer.h"
+
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#define FLIGHT_BYTES (512u << 10) /* that all fetches together ask for */
+#define READ_MAX_BYTES (128u << 10)
+#define REST_NS 500000u	      /* for each partition: all idle ones cost 2000 polls a second */
+#define ABSENT_NS 1500000000u /* longer than any timer of a machine */
+
+static bool takes_turns(const struct quorate_consumer *consumer)
+{
+	return consumer->inlet_count > DP_FETCHES_MAX;
+}
+
+static struct dp_seek *seek_of(const struct dp_inlet *inlet)
+{
+	return &inlet->consumer->seeks[inlet - inlet->consumer->inlets];
+}
+
+static bool is_full(const struct dp_fetch *fetch)
+{
+	const struct quorate_consumer *consumer = fetch->inlet->consumer;
+
+	return fetch->inlet->queued_bytes >= consumer->share_bytes ||
+	       (takes_turns(consumer) && fetch->taken_bytes >= consumer->share_bytes);
+}
+
+static void set_paused(struct dp_fetch *fetch, bool is_paused)
+{
+	if (fetch->is_paused != is_paused)
+		dp_consumer_pause(fetch->machine, is_paused);
+	fetch->is_paused = is_paused;
+}
+
+/* ---- batches ---- */
+
+static void on_probe(void *context, const struct dp_batch *batch)
+{
+	struct dp_fetch *fetch = context;
+
+	fetch->probe_ns = batch->time_ns;
+}
+
+static int keep(struct dp_fetch *fetch, const struct dp_batch *batch, uint32_t count)
+{
+	struct dp_inlet *inlet = fetch->inlet;
+	struct dp_block *block = malloc(sizeof(*block) + batch->body.size_bytes);
+
+	if (block == NULL)
+		return QUORATE_NO_MEMORY;
+	*block = (struct dp_block){
+		.offset = batch->offset,
+		.time_ns = batch->time_ns,
+		.count = count,
+		.size_bytes = (uint32_t)batch->body.size_bytes,
+		.kind = batch->kind,
+	};
+	if (block->size_bytes != 0)
+		memcpy(block->bytes, batch->body.data, block->size_bytes);
+	*(inlet->first == NULL ? &inlet->first : &inlet->last->next) = block;
+	inlet->last = block;
+	inlet->queued_bytes += dp_block_cost(block);
+	inlet->consumer->held_bytes += dp_block_cost(block);
+	fetch->taken_bytes += dp_block_cost(block);
+	return QUORATE_OK;
+}
+
+static void on_batch(void *context, const struct dp_batch *batch)
+{
+	struct dp_fetch *fetch = context;
+	struct dp_inlet *inlet = fetch->inlet;
+	const struct quorate_consumer *consumer = inlet->consumer;
+	bool needs_time =
+		inlet->since_ns != 0 || (consumer->settings.by_time && consumer->inlet_count > 1);
+	uint32_t count = batch->count;
+
+	fetch->is_spoiled |= inlet->error != QUORATE_OK || inlet->fetched >= inlet->until ||
+			     inlet->queued_bytes >= 2 * (uint64_t)consumer->share_bytes;
+	if (fetch->is_spoiled)
+		return;
+	if (batch->kind != WIRE_CHUNK_OPAQUE && count > inlet->until - batch->offset)
+		count = (uint32_t)(inlet->until - batch->offset);
+	if (needs_time && batch->time_ns == 0) {
+		inlet->error = QUORATE_UNSUPPORTED;
+	} else if (batch->time_ns >= inlet->since_ns) {
+		inlet->error = keep(fetch, batch, count);
+	}
+	if (inlet->error == QUORATE_OK)
+		inlet->fetched = batch->offset + count;
+	if (inlet->end < inlet->fetched)
+		inlet->end = inlet->fetched;
+	inlet->is_loose = false;
+	set_paused(fetch, is_full(fetch));
+	dp_inlet_review(inlet);
+}
+
+/* ---- starting ---- */
+
+static struct dp_consumer_config configure(struct dp_fetch *fetch)
+{
+	const struct dp_inlet *inlet = fetch->inlet;
+	const struct quorate_consumer *consumer = inlet->consumer;
+	struct dp_consumer_config config = dp_consumer_config_default();
+	uint32_t read_bytes =
+		FLIGHT_BYTES / (takes_turns(consumer) ? DP_FETCHES_MAX : consumer->inlet_count);
+
+	config.group = inlet->whereabouts.group;
+	config.replicas = inlet->whereabouts.replicas;
+	config.prefer = inlet->whereabouts.node;
+	config.attributes = true;
+	config.record_max_bytes = (uint32_t)consumer->settings.record_max_bytes;
+	config.timeout_ns = consumer->handle.client->timeout_ns;
+	config.context = fetch;
+	if (consumer->phase == DP_PHASE_SEEKING) {
+		config.from = seek_of(inlet)->probe;
+		config.until = config.from + 1;
+		config.read_bytes = 1;
+		config.on_batch = on_probe;
+		return config;
+	}
+	fetch->is_poll = takes_turns(consumer) && inlet->until > inlet->end;
+	config.from = inlet->fetched;
+	config.until = fetch->is_poll ? UINT64_MAX : inlet->until;
+	config.follow = !fetch->is_poll && inlet->until == UINT64_MAX;
+	read_bytes = read_bytes < READ_MAX_BYTES ? read_bytes : READ_MAX_BYTES;
+	config.read_bytes = read_bytes < consumer->share_bytes ? read_bytes : consumer->share_bytes;
+	config.on_batch = on_batch;
+	return config;
+}
+
+/** Errors: NO_MEMORY; CONFIG: the client has too many machines. */
+static int start(struct dp_inlet *inlet)
+{
+	struct quorate_consumer *consumer = inlet->consumer;
+	struct dp_client *client = consumer->handle.client->machine;
+	struct dp_fetch *fetch = consumer->fetches;
+	struct dp_consumer_config config;
+	struct qr_arena arena;
+	void *memory;
+
+	QR_ASSERT(consumer->fetch_count < DP_FETCHES_MAX);
+	while (fetch->inlet != NULL)
+		fetch++;
+	*fetch = (struct dp_fetch){.inlet = inlet};
+	config = configure(fetch);
+	qr_arena_init(&arena, NULL, 0);
+	(void)dp_consumer_create(&arena, client, &config);
+	fetch->mapped_bytes = arena.used_bytes;
+	/* Most of it is for large records and lost datagrams, and takes no memory until then. */
+	memory = mmap(NULL, fetch->mapped_bytes, PROT_READ | PROT_WRITE,
+		      MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	if (memory == MAP_FAILED) {
+		fetch->inlet = NULL;
+		return QUORATE_NO_MEMORY;
+	}
+	(void)madvise(memory, fetch->mapped_bytes, MADV_NOHUGEPAGE);
+	qr_arena_init(&arena, memory, fetch->mapped_bytes);
+	arena.fresh = true;
+	fetch->machine = dp_consumer_create(&arena, client, &config);
+	if (fetch->machine == NULL) {
+		(void)munmap(memory, fetch->mapped_bytes);
+		fetch->inlet = NULL;
+		return QUORATE_CONFIG;
+	}
+	inlet->fetch = fetch;
+	consumer->fetch_count++;
+	return QUORATE_OK;
+}
+
+static bool wants_fetch(const struct dp_inlet *inlet)
+{
+	const struct quorate_consumer *consumer = inlet->consumer;
+
+	if (inlet->fetch != NULL || inlet->error != QUORATE_OK)
+		return false;
+	if (consumer->phase != DP_PHASE_READING)
+		return seek_of(inlet)->wants;
+	if (inlet->fetched >= inlet->until || inlet->queued_bytes > consumer->share_bytes / 2)
+		return false;
+	return consumer->held_bytes < consumer->settings.buffer_bytes ||
+	       (consumer->settings.by_time && inlet->first == NULL);
+}
+
+void dp_fetches_start(struct quorate_consumer *consumer, qr_ns now_ns)
+{
+	uint32_t first = consumer->turn;
+
+	for (uint32_t i = 0; i < consumer->inlet_count && consumer->fetch_count < DP_FETCHES_MAX;
+	     i++) {
+		uint32_t index = (first + i) % consumer->inlet_count;
+		struct dp_inlet *inlet = &consumer->inlets[index];
+
+		if (!wants_fetch(inlet))
+			continue;
+		if (inlet->rest_until_ns > now_ns) {
+			if (inlet->rest_until_ns < consumer->due_ns)
+				consumer->due_ns = inlet->rest_until_ns;
+			continue;
+		}
+		inlet->error = start(inlet);
+		dp_inlet_review(inlet);
+		consumer->turn = index + 1;
+	}
+}
+
+/* ---- ending ---- */
+
+static void end(struct dp_fetch *fetch)
+{
+	struct dp_inlet *inlet = fetch->inlet;
+
+	inlet->whereabouts.replicas = fetch->machine->route.replicas;
+	inlet->whereabouts.node = fetch->machine->route.target;
+	dp_consumer_remove(fetch->machine);
+	(void)munmap(fetch->machine, fetch->mapped_bytes);
+	inlet->fetch = NULL;
+	inlet->consumer->fetch_count--;
+	fetch->inlet = NULL;
+}
+
+void dp_fetches_end(struct quorate_consumer *consumer)
+{
+	for (uint32_t i = 0; i < DP_FETCHES_MAX; i++) {
+		if (consumer->fetches[i].inlet != NULL)
+			end(&consumer->fetches[i]);
+	}
+}
+
+/** The machine is done: take its verdict. */
+static void conclude(struct dp_fetch *fetch, qr_ns now_ns)
+{
+	struct dp_inlet *inlet = fetch->inlet;
+	const struct quorate_consumer *consumer = inlet->consumer;
+	enum qr_error error = dp_consumer_error(fetch->machine);
+	bool is_deleted = error == QR_OUT_OF_RANGE && dp_consumer_start(fetch->machine) != 0;
+
+	if (is_deleted)
+		inlet->start = dp_consumer_start(fetch->machine);
+	if (consumer->phase == DP_PHASE_SEEKING) {
+		if (is_deleted || (error == QR_OK && fetch->probe_ns != 0)) {
+			dp_seek_learn(seek_of(inlet), fetch->probe_ns);
+		} else {
+			inlet->error = error == QR_OK ? QUORATE_UNSUPPORTED : (int)error;
+		}
+	} else if (is_deleted) {
+		dp_inlet_pass_deleted(inlet);
+	} else if (fetch->is_poll &&
+		   (error == QR_OK || error == QR_NO_QUORUM || error == QR_OUT_OF_RANGE)) {
+		/* A held read outlasts an election and lagging replicas, and so must polling. */
+		inlet->rest_until_ns = now_ns + (qr_ns)consumer->inlet_count * REST_NS;
+	} else {
+		inlet->error = (int)error;
+	}
+	dp_inlet_review(inlet);
+}
+
+/** The program has not polled for so long that a machine would take it for a silent cluster. */
+static bool was_absent(const struct quorate_consumer *consumer, qr_ns now_ns)
+{
+	qr_ns timeout_ns = consumer->handle.client->timeout_ns;
+	qr_ns gap_ns = now_ns - consumer->tended_ns;
+
+	return gap_ns >= timeout_ns || (gap_ns >= timeout_ns / 2 && gap_ns >= ABSENT_NS);
+}
+
+void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns)
+{
+	if (was_absent(consumer, now_ns))
+		dp_fetches_end(consumer);
+	consumer->tended_ns = now_ns;
+	for (uint32_t i = 0; i < DP_FETCHES_MAX; i++) {
+		struct dp_fetch *fetch = &consumer->fetches[i];
+		struct dp_inlet *inlet = fetch->inlet;
+
+		if (inlet == NULL)
+			continue;
+		if (consumer->phase == DP_PHASE_READING &&
+		    inlet->end < dp_consumer_committed(fetch->machine))
+			inlet->end = dp_consumer_committed(fetch->machine);
+		if (fetch->is_spoiled || inlet->error != QUORATE_OK) {
+			end(fetch);
+		} else if (dp_consumer_is_done(fetch->machine)) {
+			conclude(fetch, now_ns);
+			end(fetch);
+		} else if (takes_turns(consumer) && fetch->is_paused) {
+			end(fetch);
+		} else {
+			set_paused(fetch, is_full(fetch));
+		}
+	}
+}

@@ -1,0 +1,110 @@
+/*
+ * The common part of writers and consumers. Owns no memory.
+ */
+#include "dataplane/client/records/handle.h"
+
+#include "consensus/base/assert.h"
+
+#define STRUCTURE_MAX_BYTES 4096u
+
+int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
+		   const char *verb)
+{
+	size_t length = log != NULL ? strnlen(log, sizeof(handle->log)) : 0;
+
+	if (length == 0 || length == sizeof(handle->log))
+		return DP_REFUSE(QR_CONFIG, "log: give a name of 1 to %d bytes", WIRE_NAME_MAX);
+	*handle = (struct dp_handle){.client = client, .verb = verb};
+	memcpy(handle->log, log, length);
+	return QUORATE_OK;
+}
+
+bool dp_handle_find(struct dp_handle *handle)
+{
+	uint32_t count = 0;
+	int error;
+
+	if (handle->error != QUORATE_OK || handle->partition_count != 0)
+		return handle->error == QUORATE_OK;
+	error = dp_lookup_log(handle->client, &handle->lookup, handle->log, &count);
+	if (error == QUORATE_OK && count > DP_LOG_PARTITIONS_MAX) {
+		error = DP_REFUSE(QR_UNSUPPORTED,
+				  "the log has %u partitions, and this libquorate handles %u: "
+				  "install a newer one",
+				  count, DP_LOG_PARTITIONS_MAX);
+	}
+	if (error == QUORATE_OK) {
+		handle->partition_count = count;
+	} else if (error != QUORATE_AGAIN) {
+		dp_handle_end(handle, error);
+	}
+	return error == QUORATE_OK;
+}
+
+int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
+		     struct dp_whereabouts *ret_whereabouts)
+{
+	const struct quorate_partition *found =
+		dp_lookup_known(handle->client, handle->log, partition);
+
+	if (found == NULL)
+		return dp_handle_explain(handle, partition, QUORATE_NOT_FOUND);
+	*ret_whereabouts = (struct dp_whereabouts){found->group, found->replicas, found->leader};
+	return QUORATE_OK;
+}
+
+void dp_handle_end(struct dp_handle *handle, int error)
+{
+	QR_ASSERT(error != QUORATE_OK && error != QUORATE_AGAIN);
+	if (handle->error != QUORATE_OK)
+		return;
+	handle->error = error;
+	handle->reason = *quorate_own_reason();
+}
+
+int dp_handle_error(const struct dp_handle *handle)
+{
+	if (handle->error != QUORATE_OK)
+		*quorate_own_reason() = handle->reason;
+	return handle->error;
+}
+
+int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int error)
+{
+	char shown[DP_SHOWN_BYTES];
+	struct dp_reason cause;
+
+	if (error == QUORATE_NOT_FOUND && partition >= handle->partition_count) {
+		return DP_REFUSE(QR_NOT_FOUND,
+				 "log '%s' has no partition %u: choose one from 0 to %u",
+				 dp_settings_show(handle->log, shown), partition,
+				 handle->partition_count - 1);
+	}
+	(void)quorate_explain(handle->client, error, handle->verb, handle->log);
+	if (error == QUORATE_DENIED) /* rights are those of the whole log */
+		return error;
+	cause = *quorate_own_reason();
+	return DP_REFUSE((enum qr_error)error, "partition %u: %s", partition, cause.text);
+}
+
+int dp_handle_lack_memory(void)
+{
+	return DP_REFUSE(QR_NO_MEMORY, "out of memory: free some, or lower buffer_bytes");
+}
+
+int dp_handle_check_size(size_t size, size_t least_bytes)
+{
+	if (size >= least_bytes && size <= STRUCTURE_MAX_BYTES && size % sizeof(size_t) == 0)
+		return QUORATE_OK;
+	return DP_REFUSE(QR_CONFIG, "the member `size` is wrong: set it to the structure's sizeof");
+}
+
+void dp_handle_put(void *array, size_t size, size_t index, const void *own, size_t own_bytes)
+{
+	uint8_t *element = (uint8_t *)array + index * size;
+
+	memcpy(element, own, size < own_bytes ? size : own_bytes);
+	if (size > own_bytes)
+		memset(element + own_bytes, 0, size - own_bytes);
+	memcpy(element, &size, sizeof(size));
+}

@@ -1,0 +1,54 @@
+/*
+ * What writers and consumers have in common: the log that they belong to, their reasons for errors,
+ * and the callers' structures that begin with their size.
+ */
+#ifndef DP_CLIENT_RECORDS_HANDLE_H
+#define DP_CLIENT_RECORDS_HANDLE_H
+
+#include "dataplane/client/library.h"
+#include "dataplane/client/quorate_records.h"
+#include "dataplane/client/records/settings.h"
+
+struct dp_handle {
+	struct quorate_client *client;
+	struct dp_task task;
+	const char *verb; /* for reasons: "read", "append to" */
+	char log[WIRE_NAME_MAX + 1];
+	struct dp_lookup lookup;
+	uint32_t partition_count; /* 0 until the log is found */
+	int error;		  /* that has ended the whole handle */
+	struct dp_reason reason;  /* of that error */
+};
+
+/** Where a partition is served. */
+struct dp_whereabouts {
+	qr_group group;
+	qr_nodes replicas;
+	qr_node node; /* to ask first; 0 any */
+};
+
+/** Errors: CONFIG: no log can have this name. */
+int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
+		   const char *verb);
+/** Continue to look for the log; an error ends the handle. @return whether it is found. */
+bool dp_handle_find(struct dp_handle *handle);
+/** Errors: NOT_FOUND, with a reason. */
+int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
+		     struct dp_whereabouts *ret_whereabouts);
+/** End the handle with `error` and this thread's reason, unless it has ended already. */
+void dp_handle_end(struct dp_handle *handle, int error);
+/** The error that ended it, with its reason restored; or QUORATE_OK. */
+int dp_handle_error(const struct dp_handle *handle);
+/** Set the reason for an error of one partition. @return `error`. */
+int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int error);
+
+/** Set this thread's reason. @return the error. */
+#define DP_REFUSE(error, ...) ((int)dp_reason_give(quorate_own_reason(), error, __VA_ARGS__))
+
+int dp_handle_lack_memory(void);
+/** Check the `size` of a caller's structure against this library's first version. Errors: CONFIG. */
+int dp_handle_check_size(size_t size, size_t least_bytes);
+/** Write element `index` of a caller's array, whose elements have `size` bytes. */
+void dp_handle_put(void *array, size_t size, size_t index, const void *own, size_t own_bytes);
+
+#endif

@@ -1,0 +1,57 @@
+/*
+ * The named settings of writers and consumers, parsed. quorate_records.h says what they mean.
+ * Allocates nothing; any thread.
+ */
+#ifndef DP_CLIENT_RECORDS_SETTINGS_H
+#define DP_CLIENT_RECORDS_SETTINGS_H
+
+#include "dataplane/client/credentials.h"
+
+#define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */
+
+struct dp_writer_settings {
+	bool keeps_all; /* results */
+	uint64_t buffer_bytes;
+	uint64_t pending_records;
+	uint64_t record_max_bytes;
+	uint64_t window_chunks;
+	uint64_t window_bytes;
+};
+
+enum dp_start { DP_START_FIRST, DP_START_END, DP_START_OFFSET, DP_START_SINCE, DP_START_LAST };
+
+struct dp_consumer_settings {
+	enum dp_start start;
+	uint64_t start_value; /* the offset, the time or the count */
+	uint64_t until;	      /* UINT64_MAX: none */
+	bool follows;
+	bool by_time;
+	bool skips_deleted;
+	uint64_t buffer_bytes;
+	uint64_t record_max_bytes;
+
+	bool has_partitions; /* else all */
+	bool has_offsets;
+	bool is_chosen[DP_LOG_PARTITIONS_MAX];
+	bool has_offset[DP_LOG_PARTITIONS_MAX];
+	uint64_t offsets[DP_LOG_PARTITIONS_MAX];
+};
+
+/**
+ * @param list  name, value, ..., NULL; or NULL. Read until return.
+ * Errors: QR_CONFIG, with a reason of printable ASCII; the settings are then undefined.
+ */
+QR_MUST_USE enum qr_error dp_writer_settings_parse(const char *const *list,
+						   struct dp_writer_settings *ret_settings,
+						   struct dp_reason *ret_reason);
+/** As dp_writer_settings_parse. */
+QR_MUST_USE enum qr_error dp_consumer_settings_parse(const char *const *list,
+						     struct dp_consumer_settings *ret_settings,
+						     struct dp_reason *ret_reason);
+
+#define DP_SHOWN_BYTES 72
+
+/** A user's text for a message: printable ASCII, shortened. @return ret_shown. */
+const char *dp_settings_show(const char *text, char ret_shown[DP_SHOWN_BYTES]);
+
+#endif

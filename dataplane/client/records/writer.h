@@ -1,0 +1,71 @@
+/*
+ * The parts of a writer as its own files see them. Not for users.
+ */
+#ifndef DP_CLIENT_RECORDS_WRITER_H
+#define DP_CLIENT_RECORDS_WRITER_H
+
+#include "dataplane/client/records/handle.h"
+
+/** A record from its sending until the caller has its result. Stub 0 is never used. */
+struct dp_stub {
+	uint64_t sequence;
+	uint64_t offset;
+	uint32_t next; /* in its queue; 0 none */
+	uint32_t batch_left;
+	uint16_t partition;
+	uint8_t error;
+	bool in_doubt;
+};
+
+/** A queue of stubs, by their numbers; all zero: empty. */
+struct dp_stubs {
+	uint32_t first;
+	uint32_t last;
+};
+
+/** The writer's way into one partition. */
+struct dp_outlet {
+	struct quorate_writer *writer;
+	struct dp_producer *machine; /* at the start of its own memory; NULL: no session */
+	uint32_t ring_bytes;	     /* of that machine */
+	uint32_t partition;
+	struct dp_whereabouts whereabouts;
+	struct dp_stubs pending;
+	int error; /* with which it has failed */
+};
+
+struct quorate_writer {
+	struct dp_handle handle;
+	struct dp_writer_settings settings;
+	struct dp_outlet *outlets;	/* one for each partition; NULL until the log is found */
+	const struct dp_outlet *failed; /* first */
+	uint32_t turn;			/* the partition of the next record without a key */
+	uint32_t share_bytes;		/* the ring that a partition starts with */
+	uint32_t proven_bytes;		/* the cluster takes records of this size */
+	uint64_t rings_bytes;		/* of all machines */
+	uint64_t next_sequence;
+	uint64_t pending;
+
+	struct dp_stub *stubs;
+	uint32_t stub_capacity;
+	uint32_t stub_count; /* that were ever used, stub 0 included */
+	uint32_t spare;	     /* the first of a stack of free stubs; 0 none */
+	struct dp_stubs results;
+	quorate_result_fn on_result;
+	void *user;
+};
+
+/** Make sure that `spare` has a stub. Errors: AGAIN, BUSY, NO_MEMORY. */
+int dp_writer_reserve_stub(struct quorate_writer *writer);
+/** The outlet's machine has taken a record: give it the reserved stub and the next sequence. */
+void dp_writer_note_sent(struct dp_outlet *outlet);
+/** A dp_done_fn, with an outlet as its context. */
+void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
+			 enum qr_error error);
+void dp_writer_note_failure(struct dp_outlet *outlet, int error);
+/** Pass waiting results to on_result, if there is one. Not from a completion of the machine. */
+void dp_writer_report(struct quorate_writer *writer);
+/** Set the reason for the failure of a partition. @return `error`. */
+int dp_writer_explain(const struct quorate_writer *writer, uint32_t partition, int error);
+
+#endif

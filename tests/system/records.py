@@ -1,0 +1,277 @@
+#!/usr/bin/env python3
+"""quorate_records.h against a secured cluster: keys, headers and times, whole logs, and what happens when nodes fail."""
+
+import collections
+import contextlib
+import os
+import random
+import signal
+import subprocess
+import time
+
+import keyed
+import tap
+from cluster import wait_for
+from keyed import OK, Driver, read, write
+from tap import Skip, check, diag, equal
+
+WIDE = 200
+MIB = 1 << 20
+LOGS = ("demo", "keys:partitions=7", "times:partitions=5", "sizes:partitions=3", "example:partitions=2", "failing:partitions=4",
+        "kept:retention_bytes=4M", f"wide:partitions={WIDE}")
+SETTINGS = {**tap.PATIENT, "storage": {"snapshot": "2M", "sessions": "16"}}
+RELEASE = "84e00ded5b23140d452071b9a1df16ff91851e85"
+# From Apache Kafka's test of its murmur2.
+KAFKA = {"21": -973932308, "foobar": -790332482, "a-little-bit-long-string": -985981536, "abc": 479470107}
+
+OLD_READER = r"""
+#include "quorate.h"
+#include <stdio.h>
+
+static void on_batch(void *user, const struct quorate_batch *batch)
+{
+  const void *data;
+  size_t cursor = 0, size;
+
+  while (quorate_batch_next(batch, &cursor, &data, &size))
+    printf("=%.*s\n", (int)size, (const char *)data);
+}
+
+int main(int argc, char **argv)
+{
+  struct quorate_client *client;
+  struct quorate_reader *reader;
+
+  return quorate_connect(&(struct quorate_options){.endpoints = argv[1], .cluster = argv[2]}, &client) ||
+         quorate_reader_open(client, "demo", 0, &(struct quorate_reader_options){.on_batch = on_batch}, &reader) || quorate_reader_drain(reader);
+}
+"""
+
+
+@contextlib.contextmanager
+def make():
+  with tap.small_cluster(SETTINGS, logs=LOGS, security="required") as nodes:
+    nodes.start()
+    wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 120, "a healthy cluster")
+    yield nodes
+
+
+def by_partition(records):
+  found = collections.defaultdict(list)
+  for record in records:
+    found[record.partition].append(record)
+  return found
+
+
+def check_same(records, results, lines):
+  """Each line is where its result says, and nothing else was read. Each partition is in the order of sending."""
+  wanted = [(result.partition, result.offset, line.split(" ")[1], line.split(" ")[3]) for result, line in zip(results, lines)]
+  got = [(record.partition, record.offset, record.key, record.value) for record in records]
+  check(sorted(got, key=lambda each: each[0]) == sorted(wanted, key=lambda each: each[0]), f"{len(got)} records differ from the {len(wanted)} written")
+
+
+def refusal(driver, kind, error, words, number=0):
+  got, reason = driver.said(kind, number)
+  check(got == error and words in reason, f"expected error {error} with '{words}', got {got}: {reason}")
+
+
+def attributes(nodes):
+  """Keys, headers and timestamps come back as they were, among plain records of an old producer"""
+  before = time.time_ns()
+  nodes.quorate("append", "demo/0", input=b"old\n")
+  many = " ".join(f"=h{number} =v" for number in range(256))
+  lines = ["- - 0 =plain", "- = 0 =empty-key", "- =k 1700000000000000123 = =a =1 =a =2 = =", "- - 0 =plain", *[f"- =k 0 =many {many}"] * 20]
+  write(nodes, "demo", lines)
+  for settings in ({}, {"test__many": 1000}, {"test__many": 3, "test__loop": 1}):
+    records = read(nodes, "demo", **settings)
+    equal([" ".join(["-", record.key, str(record.timestamp), record.value, *record.headers]) for record in records], ["- - 0 =old", *lines], "records")
+    times = [record.time for record in records]
+    check(times == sorted(times) and before - 60e9 < times[0] and times[-1] < time.time_ns() + 60e9, f"append times: {times}")
+
+
+def old_program(nodes):
+  """A program built against the header of 0.1.0 reads the values of records with keys"""
+  header = subprocess.run(["git", "-C", tap.SOURCE, "show", f"{RELEASE}:dataplane/client/quorate.h"], capture_output=True, check=False)
+  if header.returncode != 0:
+    raise Skip("the release is not in the repository's history")
+  program, library = os.path.join(nodes.directory, "old"), os.path.join(tap.BUILD, "dataplane/client")
+  with open(os.path.join(nodes.directory, "quorate.h"), "wb") as out:
+    out.write(header.stdout)
+  subprocess.run(["cc", "-xc", "-", "-I", nodes.directory, "-o", program, "-L", library, f"-Wl,-rpath,{library}", "-lquorate"], input=OLD_READER,
+                 text=True, check=True, timeout=120)
+  write(nodes, "demo", ["- =key 5 =value =name =header"])
+  nodes.wait_converged()
+  printed = subprocess.run([program, nodes.endpoints(), nodes.name], stdout=subprocess.PIPE, text=True, check=True, timeout=120).stdout
+  equal(printed.splitlines(), [record.value for record in read(nodes, "demo")], "values")
+
+
+def partitions(nodes):
+  """A record goes to its explicit partition, else to Kafka's for its key, else to the next in turn"""
+  lines = [*(f"- ={key} 0 =kafka" for key in KAFKA), *(f"{number} =abc 0 =explicit" for number in range(7))]
+  lines += [line for number in range(700) for line in (f"- - 0 =turn{number}", f"- =key{number % 50} 0 ={number}")]
+  results = write(nodes, "keys", lines, test__callback=1, test__loop=1, pending_records=100)
+  chosen = [result.partition for result in results]
+  equal(chosen[:11], [*((value & 0x7fffffff) % 7 for value in KAFKA.values()), *range(7)], "partitions by key and by number")
+  equal(chosen[11::2], [(chosen[11] + number) % 7 for number in range(700)], "partitions in turn")
+  records = read(nodes, "keys")
+  check_same(records, results, lines)
+  equal(sorted(read(nodes, "keys", partitions="1,4-5")), sorted(record for record in records if record.partition in (1, 4, 5)), "chosen partitions")
+
+  first = Driver(nodes, "read", "keys", test__count=500, test__many=64).finish()
+  rest = read(nodes, "keys", offsets=",".join(f"{at.partition}:{at.next}" for at in first.positions()))
+  equal(len(first.records()), 500, "records before the stop")
+  check_same(first.records() + rest, results, lines)
+  equal({(record.partition, record.offset) for record in read(nodes, "keys", until=5, **{"from": 3})},
+        {(partition, offset) for partition in range(7) for offset in (3, 4)}, "records from 3 until 5")
+
+
+def times(nodes):
+  """A consumer starts at a time or at the last N records of the log, and merges by append time"""
+  chance = random.Random(1)
+  writer = Driver(nodes, "write", "times")
+  for burst in range(30):
+    writer.tell(*(f"{chance.choice((0, 0, 0, 1, 2, 3))} - 0 ={burst}" for _ in range(chance.randrange(1, 30))), "flush")
+  equal(writer.finish().lines["flushed"], ["0 "] * 31, "flushes")
+  merged = sorted(read(nodes, "times"), key=lambda record: (record.time, record.partition, record.offset))
+  equal(read(nodes, "times", order="time"), merged, "records by time")
+  for count in (0, 1, 10, 137, len(merged) - 1, 10**12):
+    equal(read(nodes, "times", last=count, order="time"), merged[max(0, len(merged) - count):], f"the last {count}")
+  for since in (1, merged[200].time, merged[200].time + 1, merged[-1].time + 1):
+    equal(read(nodes, "times", since_ns=since, order="time", test__loop=1), [record for record in merged if record.time >= since], f"since {since}")
+
+
+def ends(nodes):
+  """A consumer stops at the end that it started with, or follows; a signal ends its wait"""
+  write(nodes, "times", ["4 - 0 =before"])
+  bounded = Driver(nodes, "read", "times", partitions=4, test__hold=1, client__timeout_ms=20000)
+  follower = Driver(nodes, "read", "times", follow="yes", **{"from": "end"}, test__count=5)
+  idle = Driver(nodes, "read", "example", follow="yes")
+  equal([bounded.said("holding"), follower.said("ready"), idle.said("ready")], [(OK, "")] * 3, "starts")
+  lines = [f"{partition} - 0 =after" for partition in range(5)]
+  results = write(nodes, "times", lines)
+  equal([record.value for record in bounded.finish().records()], ["=before"], "the bounded read")
+  check_same(follower.finish().records(), results, lines)
+  wait_for(lambda: idle.process.send_signal(signal.SIGUSR1) or idle.process.poll() is not None, 60, "a signal ends the wait")
+  equal(idle.finish().said("ended")[0], keyed.INTERRUPTED, "the end of the wait")
+
+
+def sizes(nodes):
+  """Large records pass through small buffers in order, even if the program pauses beyond its timeout"""
+  chance = random.Random(2)
+  lines = [f"- =k{number % 9} 0 {chance.choice(('=small', '=small', '*3000', '*40000', '*250000'))}" for number in range(100)]
+  results = write(nodes, "sizes", lines, buffer_bytes=65536)
+  check_same(read(nodes, "sizes", buffer_bytes=65536, order="time"), results, lines)
+  slow = Driver(nodes, "read", "sizes", buffer_bytes=65536, test__hold=1, client__timeout_ms=2000)
+  slow.said("holding")
+  time.sleep(2.2)
+  equal(slow.finish().said("ended"), (OK, ""), "the end after a pause")
+  check_same(slow.records(), results, lines)
+  refusal(Driver(nodes, "read", "sizes", record_max_bytes=100000).finish(), "ended", keyed.TOO_LARGE, "raise record_max_bytes")
+
+
+def refusals(nodes):
+  """A refused record or setting has its cause, and the writer continues"""
+  refused = [("3 - 0 =v", keyed.NOT_FOUND, "has no partition 3: choose one from 0 to 2"), ("0 - 0 *300000", keyed.TOO_LARGE, "cluster's limit"),
+             ("0 - 0 *1048577", keyed.TOO_LARGE, "raise record_max_bytes"), ("0 *65536 0 =v", keyed.TOO_LARGE, "the key has 65536 bytes"),
+             ("0 - 0 =v *256 =v", keyed.TOO_LARGE, "name of header 0"), ("0 - 0 =v" + " =n =v" * 257, keyed.TOO_LARGE, "257 headers"),
+             (f"0 - {1 << 63} =v", keyed.CONFIG, "timestamp_ns"), ("0 -null 0 =v", keyed.CONFIG, "NULL")]
+  writer = Driver(nodes, "write", "sizes", results="all").tell(*(line for line, _, _ in refused), "0 - 0 =fine").finish()
+  for number, (_, error, words) in enumerate(refused):
+    refusal(writer, "refused", error, words, number)
+  equal([(result.sequence, result.error) for result in writer.results()], [(0, OK)], "results")
+  hoarder = Driver(nodes, "write", "sizes", results="all", pending_records=2, test__hold=1).tell(*["0 - 0 =v"] * 3).finish()
+  refusal(hoarder, "refused", keyed.BUSY, "holds 2 records and results")
+  refusal(Driver(nodes, "write", "absent").tell("- - 0 =v").finish(), "refused", keyed.NOT_FOUND, "absent")
+  refusal(Driver(nodes, "read", "absent").finish(), "ended", keyed.NOT_FOUND, "absent")
+  refusal(Driver(nodes, "read", "sizes", partitions="2-3").finish(), "ended", keyed.NOT_FOUND, "has no partition 3")
+  refusal(Driver(nodes, "read", "sizes", offsets="1:9999").finish(), "ended", keyed.OUT_OF_RANGE, "9999 lies beyond the end of partition 1")
+  refusal(Driver(nodes, "read", "sizes", lats=1).finish(), "exit", keyed.CONFIG, "no setting 'lats'")
+
+
+def retention(nodes):
+  """When retention deletes the next record, a consumer fails and says where the log starts, or skips and counts"""
+  write(nodes, "kept", ["- =k 0 *20000"] * 40)
+  failing, skipping = (Driver(nodes, "read", "kept", buffer_bytes=65536, test__hold=1, until=900, deleted=way) for way in ("fail", "skip"))
+  equal([failing.said("holding"), skipping.said("holding")], [(OK, "")] * 2, "the first records")
+  write(nodes, "kept", ["- =k 0 *20000"] * 860)
+  wait_for(lambda: min(replica["start"] for replica in nodes.replicas("kept").values()) > 100, 60, "retention deletes records")
+  at, = failing.finish().positions()
+  equal((at.next, at.error), (len(failing.records()), keyed.OUT_OF_RANGE), "the position after the failure")
+  refusal(failing, "ended", keyed.OUT_OF_RANGE, f"deleted offsets {at.next} to {at.start - 1} of partition 0")
+  at, = skipping.finish().positions()
+  check(at.next == 900 and at.skipped > 50 and at.skipped + len(skipping.records()) == 900, f"{len(skipping.records())} records and {at}")
+  equal(read(nodes, "kept", test__many=10)[-1].offset, 899, "the last record of a read from the start")
+
+
+def wide(nodes):
+  """Hundreds of partitions are written, read and followed in bounded memory, and a busy one starves no other"""
+  lines = [*["0 - 0 *2000"] * 2000, *(f"- =key{number} 0 ={number}" for number in range(6000))]
+  writer = Driver(nodes, "write", "wide", results="all", buffer_bytes=4 * MIB).tell(*lines).finish()
+  reader = Driver(nodes, "read", "wide", buffer_bytes=4 * MIB, test__many=100).finish()
+  idle = Driver(nodes, "write", "wide").finish()
+  records = reader.records()
+  equal(len(by_partition(records)), WIDE, "partitions with records")
+  check_same(records, sorted(writer.results()), lines)
+  check(len(by_partition(records[:-500])) > WIDE // 2 and len(by_partition(records[:7000])) > WIDE // 2, "partition 0 went first")
+  grown = [(driver.peak_bytes() - idle.peak_bytes()) / MIB for driver in (writer, reader)]
+  diag(f"the writer grew by {grown[0]:.1f} MiB, the consumer by {grown[1]:.1f} MiB")
+  check(max(grown) < 16, "memory is not bounded")
+  merged = sorted(records, key=lambda record: (record.time, record.partition, record.offset))
+  check(read(nodes, "wide", last=1000, order="time") == merged[-1000:], "the last 1000 differ")
+
+  lines = [f"- - 0 =new{number}" for number in range(2 * WIDE)]
+  follower = Driver(nodes, "read", "wide", follow="yes", **{"from": "end"}, test__count=len(lines), test__loop=1)
+  equal(follower.said("ready"), (OK, ""), "the start of the follower")
+  results = write(nodes, "wide", lines)
+  check_same(follower.finish().records(), results, lines)
+
+
+def example(nodes):
+  """The example writes records with keys and prints them"""
+  done = subprocess.run([os.path.join(tap.BUILD, "dataplane/client/keyed"), nodes.endpoints(), nodes.name, "example"], stdout=subprocess.PIPE,
+                        text=True, check=True, timeout=120)
+  printed = [line.partition(": ")[2] for line in done.stdout.splitlines()]
+  check("bob placed" in printed and [line for line in printed if line != "bob placed"] == ["ada placed", "ada paid"], done.stdout)
+
+
+def killed_leader(nodes):
+  """kill -9 of a leader under load with keys: every record is stored and read once, and in order"""
+  lines = [f"- =key{number % 100} 0 ={number}" for number in range(30000)]
+  victim = nodes.leader("failing")
+  writer = Driver(nodes, "write", "failing", results="all", pending_records=2000)
+  follower = Driver(nodes, "read", "failing", follow="yes", test__count=len(lines), test__many=100)
+  writer.tell(*lines[:15000])
+  nodes.kill(victim)
+  writer.tell(*lines[15000:]).finish()
+  equal((writer.said("flushed"), writer.lines["refused"]), ((OK, ""), []), "the flush")
+  check_same(follower.finish().records(), sorted(writer.results()), lines)
+  check_same(read(nodes, "failing"), sorted(writer.results()), lines)
+  nodes.start(victim)
+
+
+def doubt(nodes):
+  """Without a quorum, results say which records are in doubt, and a partition refuses more until the writer resumes"""
+  writer = Driver(nodes, "write", "demo", client__timeout_ms=3000, window_chunks=1).tell("- =k 0 *60000")
+  equal(writer.flush(), (OK, ""), "the flush with a quorum")
+  end = len(read(nodes, "demo"))
+  followers = [node for node in nodes.nodes if node != nodes.leader()]
+  for node in followers:
+    nodes.signal(node, signal.SIGSTOP)
+  try:
+    # The window of one chunk holds the second record back, so that it is never sent.
+    error, _ = writer.tell("- =k 0 *40", "- =k 0 *60000").flush()
+  finally:
+    for node in followers:
+      nodes.signal(node, signal.SIGCONT)
+  check(error in (keyed.NO_QUORUM, keyed.TIMED_OUT), f"the flush without a quorum: {error}")
+  equal([(result.sequence, result.error, result.in_doubt) for result in writer.results()], [(1, error, 1), (2, error, 0)], "results")
+  refusal(writer.tell("- =k 0 =refused"), "refused", error, "partition 0")
+  write(nodes, "demo", ["- - 0 =other"])
+  equal(writer.tell("resume", "- =k 0 =resumed").flush(), (OK, ""), "the flush after resuming")
+  writer.finish()
+  values = [record.value for record in read(nodes, "demo", **{"from": end})]
+  equal([value for value in values if value != "=" + "x" * 40], ["=other", "=resumed"], "records that are not in doubt")
+
+
+if __name__ == "__main__":
+  tap.run([attributes, old_program, partitions, times, ends, sizes, refusals, retention, wide, example, doubt, killed_leader], make)
