@@ -23,7 +23,7 @@ For any other history it prints the key, the reason, and the smallest set of ope
 
 _type_ is _invoke_, _ok_, _fail_ (the operation did not happen) or _info_ (the outcome is unknown). _f_ is _append_ or _read_ for a log, and _read_,
 _write_ or _cas_ for a register. Operations with different values of _key_ act on different objects. *--help* lists the values of calls and
-answers; _docs/formats/history.md_ in the source describes all their forms.
+answers; _/usr/share/doc/quorate/formats/history.md_ describes all their forms.
 
 # OPTIONS
 

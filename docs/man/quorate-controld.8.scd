@@ -33,10 +33,10 @@ or the edit that resolves it.
 
 If it has the cluster's key, the daemon authenticates its callers, issues tickets, passes the mode and revocations to its node, and writes the log
 _\_audit_. It accepts credentials only if the control log has confirmed its state in the last three seconds, but always admits holders of the key.
-_docs/operations/api.md_ describes the rights that each route needs.
+_/usr/share/doc/quorate/operations/api.md_ describes the rights that each route needs.
 
 The daemons also keep the registry of services in the log _\_services_. Each daemon checks its share of the instances and forwards calls. If the
-configuration says so, it also answers DNS queries and registers the services in a directory of files. See _docs/operations/services.md_.
+configuration says so, it also answers DNS queries and registers the services in a directory of files. See _/usr/share/doc/quorate/operations/services.md_.
 
 When the daemon serves its page, it prints:
 
@@ -87,12 +87,12 @@ control = 10.0.0.1:7180
 ```
 
 _nodes_ lists the nodes that hold the control log. Without this key there is no control log, and the daemon only shows the cluster. _control_ is the
-address of a node's daemon. The default is the node's _host_ with the port + 80. _docs/operations/configuration.md_ describes all keys.
+address of a node's daemon. The default is the node's _host_ with the port + 80. *quorate.ini*(5) describes all keys.
 
 # HEALTH PROBES
 
 *GET /livez* returns 200 while the daemon serves HTTP. *GET /readyz* returns 200 if all its checks pass, and 503 otherwise. The checks are _quorated_,
-_picture_, _control log_, _logs hosted_ and _services log_; *?verbose=1* lists their results. _docs/operations/api.md_ explains each.
+_picture_, _control log_, _logs hosted_ and _services log_; *?verbose=1* lists their results. _/usr/share/doc/quorate/operations/api.md_ explains each.
 
 # SIGNALS
 
@@ -149,4 +149,4 @@ systemd keeps restarting it, except after exit status 2. For data outside _/var/
 
 # SEE ALSO
 
-*quorated*(8), *quorate*(1)
+*quorated*(8), *quorate*(1), *quorate.ini*(5)

@@ -17,7 +17,7 @@ clients are the same code that *quorated*(8) and libquorate run. Only the networ
 takes a fraction of a second. With the same build, a seed gives the same run and the same trace hash on every machine.
 
 After every step, the simulator checks the properties against the nodes' simulated disks, not against what the nodes report.
-_docs/CORRECTNESS.md_ in the source lists the properties and their numbers. Each run ends with a period without faults, in which the cluster must recover by itself.
+_/usr/share/doc/quorate/CORRECTNESS.md_ lists the properties and their numbers. Each run ends with a period without faults, in which the cluster must recover by itself.
 
 The summary counts simulated hours, acknowledged appends, elections, crashes and faults by kind. It also lists the failpoints that no seed hit; a failpoint is
 an effect together with a way to fail. A run of 100 seeds or more fails if it acknowledged fewer than 50 appends per simulated second, because an idle cluster

@@ -85,7 +85,7 @@ When it has recovered all logs, it prints a line for each node:
 # CONFIGURATION
 
 A flag overrides the environment (_QUORATE_SECTION_KEY_), and the environment overrides the file.
-_docs/operations/configuration.md_ describes every key. An unknown key is an error, and the message names its line.
+*quorate.ini*(5) describes every key. An unknown key is an error, and the message names its line.
 
 A log keeps everything, unless its section says otherwise:
 
@@ -141,7 +141,7 @@ The node stores each change before it answers, and serves the logs again after a
 # SECURITY
 
 The banner's line _security_ names the mode and the key in use. Below _required_, it also says who can control the cluster.
-_docs/operations/security.md_ says what is protected.
+_/usr/share/doc/quorate/operations/security.md_ says what is protected.
 
 The cluster's keys are in one file: _cluster.key_ beside the configuration, or the file that *[security]* _key_ names. It must have mode 0600. The first
 start of a cluster with a *[security]* section creates it, if all nodes have loopback addresses. For any other cluster, run *quorate cluster key*
@@ -257,7 +257,7 @@ The unit supports the profile _dev_, and _lab_ with AF_PACKET. AF_XDP and _bare-
 
 ```
 mkdir -p /etc/systemd/system/quorated@.service.d
-cp /usr/local/share/quorate/device.conf /etc/systemd/system/quorated@.service.d/
+cp /usr/share/quorate/device.conf /etc/systemd/system/quorated@.service.d/
 systemctl daemon-reload
 ```
 
@@ -265,4 +265,4 @@ A slow reader of the output cannot block *quorated*: it drops the lines that a p
 
 # SEE ALSO
 
-*quorate*(1), *quorate-controld*(8)
+*quorate*(1), *quorate-log*(1), *quorate.ini*(5), *quorate-controld*(8)

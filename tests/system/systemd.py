@@ -122,6 +122,18 @@ def the_units_are_well_formed(machine):
         equal(machine.run("systemd-analyze", "verify", "--man=no", name), "", name)
 
 
+def an_installation_keeps_the_configuration(machine):
+    """`meson install` creates the example configuration, and replaces none that exists"""
+    path = os.path.join(machine.directory, "installed/etc/quorate/quorate.ini")
+    with open(path, "r+", encoding="utf-8") as config:
+        check("[node 1]" in config.read(), "no example")
+        config.write("# mine\n")
+    subprocess.run([os.path.join(tap.SOURCE, "scripts/installed/first-configuration"), os.devnull], check=True, timeout=60,
+                   env={**os.environ, "DESTDIR": os.path.join(machine.directory, "installed")}, stdout=subprocess.DEVNULL)
+    with open(path, encoding="utf-8") as config:
+        check(config.read().endswith("# mine\n"), "the configuration was replaced")
+
+
 def devices_can_be_opened(machine):
     """No list of devices keeps a node from its network card"""
     equal((machine.show("quorated@1", "DeviceAllow"), machine.show("quorated@1", "DevicePolicy")), ("", "auto"),
@@ -153,6 +165,10 @@ def what_is_temporary_is_waited_for(machine):
     """What stands in the way of a start is waited for, however often that takes"""
     units = ("quorated@1", "quorate-controld@1")
     directory = f"/proc/{machine.init}/root{DATA}"
+    for unit in units:
+        folder = f"/run/systemd/system/{unit}.service.d"
+        machine.run("sh", "-c", f"mkdir -p {folder}; printf '[Service]\\nRestartSec=100ms\\n' >{folder}/soon.conf")
+    machine.run("systemctl", "daemon-reload")
     with contextlib.ExitStack() as locks:
         for name in ("1", "1-control"):
             os.makedirs(f"{directory}/{name}", exist_ok=True)
@@ -246,7 +262,8 @@ def they_stop_in_order(machine):
 
 
 if __name__ == "__main__":
-    tap.run([the_units_are_well_formed, devices_can_be_opened, what_root_has_written_is_taken_over,
+    tap.run([the_units_are_well_formed, an_installation_keeps_the_configuration, devices_can_be_opened,
+             what_root_has_written_is_taken_over,
              the_data_is_mounted_first, what_is_temporary_is_waited_for, both_daemons_start, none_of_them_is_root,
              the_drop_in_adds_capabilities, who_dies_is_started_again, who_hangs_is_replaced,
              a_wrong_configuration_is_not_tried_for_ever, they_stop_in_order], make)

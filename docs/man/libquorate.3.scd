@@ -1,0 +1,66 @@
+libquorate(3)
+
+# NAME
+
+libquorate - append to and read from the logs of a Quorate cluster
+
+# SYNOPSIS
+
+*#include <quorate.h>*++
+*#include <quorate_records.h>*++
+*#include <quorate_service.h>*
+
+*cc* _program.c_ *$(pkg-config --cflags --libs quorate)*
+
+# DESCRIPTION
+
+The headers document every call, with its errors and limits.
+
+_quorate.h_
+	Clients, errors, and plain records of single partitions.
+
+_quorate_records.h_
+	Writers and consumers of whole logs; records with keys, headers and timestamps.
+
+_quorate_service.h_
+	Registration, lookup and calls of services.
+
+Calls return *QUORATE_OK*, which is 0, or an error number. *quorate_strerror*() describes the number, and *quorate_reason*() names the cause and the next step.
+One thread at a time may use a client and everything opened from it.
+
+An acknowledged record is on stable media on a majority of the replicas. The library's own retries never duplicate a record.
+
+The library loads libcurl and libjansson when it first needs a control daemon: for a ticket, or for services.
+
+# EXAMPLES
+
+This program appends one record to the node of the example configuration. Run it as root or as the user _quorate_; other users need credentials.
+
+```
+#include <stdio.h>
+#include <quorate.h>
+
+int main(void)
+{
+	struct quorate_options options = {
+		.endpoints = "127.0.0.1:7100", .cluster = "local"};
+	struct quorate_client *client = NULL;
+	struct quorate_producer *producer;
+	uint64_t offset;
+	int error = quorate_connect(&options, &client);
+
+	if (!error)
+		error = quorate_producer_open(client, "events", 0,
+					      NULL, &producer);
+	if (!error)
+		error = quorate_append_wait(producer, "hello", 5,
+					    &offset);
+	puts(error ? quorate_strerror(error) : "durable");
+	quorate_close(client);
+	return error != QUORATE_OK;
+}
+```
+
+# SEE ALSO
+
+*quorate*(1), and _library.md_, _records.md_ and _bindings.md_ in _/usr/share/doc/quorate_ (package quorate)

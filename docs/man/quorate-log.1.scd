@@ -1,0 +1,93 @@
+quorate-log(1)
+
+# NAME
+
+quorate-log - check, compare, back up and restore the data directories of Quorate nodes
+
+# SYNOPSIS
+
+*quorate-log verify* _DIR_++
+*quorate-log diff* _DIR_ _DIR_...++
+*quorate-log dump* _DIR_ *--group* _N_++
+*quorate-log backup* _DIR_... [*-o* _FILE_]++
+*quorate-log restore* _FILE_... _DIR_ *--node* _N_++
+*quorate-log restore --check* _FILE_
+
+# DESCRIPTION
+
+*quorate-log* works on a node's files, and needs neither a configuration nor a running cluster. Run it as the owner of the data directory, or as root.
+For routine backups, use *quorate backup* and *quorate restore*, which find the directories in the configuration.
+
+A *group* is one partition of a log. *quorate status* lists the groups' numbers.
+
+# COMMANDS
+
+*verify*, *diff* and *dump* write nothing, and need the node to be stopped.
+
+*verify* _DIR_
+	Check every block, and the chain of checksums of each group.
+
+*diff* _DIR_ _DIR_...
+	Compare replicas block by block, as far as all of them reach.
+
+*dump* _DIR_
+	Print the entries of one group, one per line.
+
+*backup* _DIR_...
+	Write the entries that the first directory proves committed to standard output. The node may be running; the backup then lacks about the newest second,
+	or more if the node lags. One line per group reports the age of its newest entry. Further directories are replicas, which supply what is damaged in the first.
+
+*restore* _FILE_... _DIR_
+	Create a data directory from a backup; *-* is standard input. With several backups, each log comes from the one that holds most of it.
+	*Restore the same backup for every node before you start any.* Otherwise nodes with empty directories can outvote a restored node, which then loses its log.
+
+# OPTIONS
+
+*--group*=_N_
+	Work on this group only. *dump* requires it.
+
+*--from*=_INDEX_, *--count*=_N_
+	*dump*: begin at this entry, and print at most _N_ entries.
+
+*--json*
+	*verify*, *diff*, *dump*: print JSON.
+
+*-o*, *--output*=_FILE_
+	*backup*: write to this file. The command replaces the file only when the backup is complete.
+
+*--majority-lost*
+	*backup*: include entries that the directories cannot prove committed, and take each log from the directory that reaches furthest.
+	Use it only if the majority is lost permanently.
+
+*--up-to-damage*
+	*backup --majority-lost*: end a log before an entry that is damaged in all directories, and abandon the rest.
+
+*--node*=_N_
+	*restore*: the node that will use the directory.
+
+*--cluster*=_NAME_
+	*restore*: restore the logs into this cluster instead of the backup's.
+
+*--members*=_N_,...
+	*restore*: make these nodes the only members of logs that have lost their majority.
+
+*--check*
+	*restore*: check the backup and list its contents, but write nothing.
+
+*-?*, *--help*; *--usage*
+	Print a summary of the options.
+
+# EXIT STATUS
+
+0 on success; 1 for damage, a difference or another failure; 2 for wrong usage.
+
+# EXAMPLES
+
+```
+quorate-log backup /var/lib/quorate/1 -o /var/backups/node1.backup
+quorate-log restore --check /var/backups/node1.backup
+```
+
+# SEE ALSO
+
+*quorate*(1), *quorated*(8), and _backup.md_ and _recovery.md_ in _/usr/share/doc/quorate/operations_
