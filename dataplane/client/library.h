@@ -8,6 +8,8 @@
 #include "dataplane/client/quorate.h"
 #include "dataplane/client/udp.h"
 
+/* While the machine has no room for a question. A cancelled question makes room silently. */
+#define DP_RETRY_NS 10000000u
 #define DP_RECORD_MAX (UINT32_MAX / 4)
 #define DP_LOG_BYTES (WIRE_NAME_MAX + 2) /* a name that is too long stays too long when it is cut */
 
@@ -67,7 +69,7 @@ struct dp_survey {
 	uint64_t started;
 	uint64_t ended;
 	qr_ns until_ns;		   /* of the round that is wanted */
-	bool lacks_room;	   /* for its question */
+	qr_ns retry_ns;		   /* the machine had no room for its question */
 	struct dp_outcome outcome; /* of the round that ended last */
 
 	/* the running round */
@@ -203,7 +205,8 @@ int dp_block_busy(struct quorate_client *client, dp_check_fn check, void *contex
 
 /** Start the next round, if a lookup wants one. */
 void dp_survey_serve(struct quorate_client *client);
-bool dp_survey_is_due(const struct dp_survey *survey);
+/** When dp_survey_serve has work; UINT64_MAX: never. */
+qr_ns dp_survey_deadline(const struct dp_survey *survey);
 /** The timeout for a question that must end at `until_ns`; never 0. */
 qr_ns dp_time_left(qr_ns until_ns);
 

@@ -25,6 +25,7 @@ struct quorate_query {
 	qr_ns until_ns;
 	struct dp_question question; /* on_answer is NULL until the partition is found */
 	bool is_asked;
+	qr_ns retry_ns; /* the machine had no room for the question; else UINT64_MAX */
 	uint64_t start;
 	uint64_t end;
 };
@@ -60,12 +61,21 @@ static int check(void *context)
 	return dp_outcome_report(&query->outcome);
 }
 
+static qr_ns deadline(const void *context)
+{
+	const struct quorate_query *query = context;
+
+	return query->retry_ns;
+}
+
 static void start(struct quorate_query *query, struct quorate_client *client,
 		  void (*serve)(void *context))
 {
 	query->client = client;
 	query->outcome.error = QUORATE_AGAIN;
-	query->task = (struct dp_task){.serve = serve, .close = close_query, .context = query};
+	query->retry_ns = UINT64_MAX;
+	query->task = (struct dp_task){
+		.serve = serve, .deadline = deadline, .close = close_query, .context = query};
 	dp_task_attach(client, &query->task);
 	serve(query);
 }
@@ -206,9 +216,9 @@ static void serve_tail(void *context)
 		return;
 	if (query->question.on_answer == NULL && !find_partition(query))
 		return;
-	/* If the machine has no room, another question ends in a later turn. */
 	query->question.timeout_ns = dp_time_left(query->until_ns);
 	query->is_asked = dp_client_ask_tail(query->client->machine, &query->question) == QR_OK;
+	query->retry_ns = query->is_asked ? UINT64_MAX : dp_udp_now() + DP_RETRY_NS;
 }
 
 static void start_tail(struct quorate_query *query, struct quorate_client *client, const char *log,

@@ -127,9 +127,9 @@ static bool is_wanted(const struct dp_survey *survey)
 	return survey->started == survey->ended && survey->wanted > survey->started;
 }
 
-bool dp_survey_is_due(const struct dp_survey *survey)
+qr_ns dp_survey_deadline(const struct dp_survey *survey)
 {
-	return is_wanted(survey) && !survey->lacks_room;
+	return is_wanted(survey) ? survey->retry_ns : UINT64_MAX;
 }
 
 qr_ns dp_time_left(qr_ns until_ns)
@@ -145,8 +145,12 @@ void dp_survey_serve(struct quorate_client *client)
 
 	if (!is_wanted(survey))
 		return;
-	survey->lacks_room = ask_page(client, dp_time_left(survey->until_ns)) != QR_OK;
-	survey->started += !survey->lacks_room;
+	if (ask_page(client, dp_time_left(survey->until_ns)) != QR_OK) {
+		survey->retry_ns = dp_udp_now() + DP_RETRY_NS;
+		return;
+	}
+	survey->retry_ns = 0;
+	survey->started++;
 }
 
 /* ---- lookups ---- */

@@ -10,7 +10,8 @@
 #include <sys/epoll.h>
 
 #define RECORDS 20000
-#define TAILS 300 /* more than the library asks at once */
+#define CANCELLED 150 /* more than the library asks at once */
+#define TAILS (2 * CANCELLED)
 #define SLEEP_MAX_MS 60000
 
 static unsigned sleeps;
@@ -101,12 +102,13 @@ static void tail_and_describe(const char *log, uint32_t partition)
 
 	for (unsigned i = 0; i < TAILS; i++)
 		EXPECT(quorate_tail_async(client, log, partition, &tails[i]), QUORATE_OK);
-	EXPECT(quorate_describe_async(client, &describe), QUORATE_OK);
-	quorate_query_close(tails[0]);
-	for (unsigned i = 1; i < TAILS; i++) {
+	for (unsigned i = 0; i < CANCELLED; i++)
+		quorate_query_close(tails[i]);
+	for (unsigned i = CANCELLED; i < TAILS; i++) {
 		AWAIT(quorate_tail_wait(tails[i], 0, &start, &end), QUORATE_OK);
 		EXPECT(end - start, RECORDS);
 	}
+	EXPECT(quorate_describe_async(client, &describe), QUORATE_OK);
 	AWAIT(quorate_describe_wait(describe, 0, &layout), QUORATE_OK);
 	for (uint32_t node = 0; (node = quorate_layout_next_node(layout, node)) != 0;)
 		(void)printf("node %u at %s; ", node, quorate_layout_address(layout, node));
