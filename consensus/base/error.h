@@ -9,10 +9,10 @@
 
 /*
  * What the caller can do about it:
- *   RETRY   nothing is wrong with the request: later, or elsewhere
+ *   RETRY   nothing is wrong with the request: retry later, or elsewhere
  *   PEER    the bytes or the order of the other side are wrong: drop and count
- *   CONFIG  the request or the set-up is wrong: a person mends it
- *   FATAL   this store or process must not go on as if nothing happened
+ *   CONFIG  the request or the set-up is wrong: an operator corrects it
+ *   FATAL   this store or process must not continue as if nothing happened
  */
 enum qr_error_class {
 	QR_CLASS_NONE,
@@ -29,7 +29,7 @@ enum qr_error_class {
 	X(NOT_LEADER, RETRY, "not the leader of this log")                                         \
 	X(NO_QUORUM, RETRY, "no quorum of replicas answers")                                       \
 	X(TIMED_OUT, RETRY, "no answer within the time given")                                     \
-	X(AGAIN, RETRY, "nothing to do yet")                                                       \
+	X(AGAIN, RETRY, "not ready yet: try again")                                                \
 	X(MALFORMED, PEER, "malformed message")                                                    \
 	X(CHECKSUM, PEER, "checksum does not match")                                               \
 	X(VERSION, PEER, "unknown protocol or format version")                                     \

@@ -14,11 +14,11 @@
 
 #define NEVER UINT64_MAX
 #define PAUSE_NS (100 * MS)	 /* between two looks; it grows while they fail */
-#define PAUSE_MAX_NS (800 * MS)	 /* and when a node lacks the key, which takes a person to mend */
+#define PAUSE_MAX_NS (800 * MS)	 /* and when a node lacks the key, which an operator must fix */
 #define OPEN_GRACE_NS (500 * MS) /* a node that starts serves datagrams before it gives passes */
 #define KEY_GRACE_NS (1500 * MS) /* nodes take a second to notice a new key */
 #define REFUSALS_APART_NS (2000 * MS) /* then they are not one series */
-#define NO_LOCAL_NODE "the node on this machine gives no new ticket: see whether it runs"
+#define NO_LOCAL_NODE "the node on this machine issues no new ticket: check that it is running"
 
 static bool copy(const char **text)
 {
@@ -238,7 +238,7 @@ static void take_hint(struct dp_access *access, enum dp_hint hint, qr_ns now_ns)
 	}
 }
 
-/** Who was never let in does not wait for its timeout while all that it hears is no. */
+/** A client that was never admitted, and hears only refusals, does not wait for its timeout. */
 static bool is_turned_away(const struct dp_access *access, qr_ns now_ns)
 {
 	if (access->refused_ns != now_ns || access->local_fd >= 0 ||
@@ -322,16 +322,17 @@ const char *dp_access_obstacle(const struct dp_access *access, qr_ns now_ns)
 	if (access->is_failing)
 		return access->problem.text;
 	if (!is_refused || access->refusal == DP_HINT_OPEN)
-		return access->post != NULL ? "no control daemon has given a ticket in time" : NULL;
+		return access->post != NULL ? "no control daemon issued a ticket in time" : NULL;
 	if (access->refusal == DP_HINT_KEYLESS) {
-		return "the nodes have no key, and this client sends nothing in the open: "
+		return "the nodes have no key, and this client sends nothing unencrypted: "
 		       "'quorate auth enable' secures the cluster";
 	}
 	if (access->refusal == DP_HINT_KEY) {
 		return "the nodes lack the key of this client's ticket: the key file must be the "
 		       "same on all machines";
 	}
-	return access->refusal == DP_HINT_EXPIRED
-		       ? "the nodes take new tickets for expired: compare the machines' clocks"
-		       : "the nodes take new tickets for revoked: the control daemon lags behind";
+	return access->refusal == DP_HINT_EXPIRED ? "the nodes mistake new tickets for expired "
+						    "ones: compare the machines' clocks"
+						  : "the nodes mistake new tickets for revoked "
+						    "ones: the control daemon lags; try again";
 }

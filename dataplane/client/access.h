@@ -12,7 +12,7 @@
  *   5. a daemon's Unix socket that `api` names, which knows this user
  *
  * A pass is renewed at half its life and when a node refuses it; files are read anew each time.
- * While nobody gives a new one, the old one serves until it expires.
+ * Until a new one arrives, the old one serves until it expires.
  *
  * One thread at a time. Not for users.
  */
@@ -26,7 +26,7 @@
 
 struct dp_access;
 
-/** Who a client is. Zeroed memory is a program that was told nothing. */
+/** A client's identity. Zeroed memory is a program without settings. */
 struct dp_identity {
 	struct dp_credentials credentials;
 	const char *credentials_file; /* NULL: dp_credentials_path, unless a secret is given */
@@ -79,7 +79,7 @@ void dp_access_add_node(struct dp_access *access, const struct wire_endpoint *no
 /**
  * Do what is due: before the first datagram, after any came, and at the deadline. It waits for no
  * daemon, and for a local node a fifth of a second at most, unless it `never_waits`.
- * Errors: QR_DENIED  give up what is under way. Whatever is sent later is another attempt.
+ * Errors: QR_DENIED  abort what is under way. Whatever is sent later is another attempt.
  */
 QR_MUST_USE enum qr_error dp_access_turn(struct dp_access *access, qr_ns now_ns);
 /** The same, and tell the state machine. @return whether that has ended what it had under way. */
@@ -88,7 +88,7 @@ bool dp_access_tend(struct dp_access *access, struct dp_client *client, qr_ns no
 qr_ns dp_access_deadline(const struct dp_access *access);
 /** Whether another pass has come since the last refusal, or may come in a moment. */
 bool dp_access_is_renewing(const struct dp_access *access);
-/** Whether it has no pass that is still good, and may not go on in the open. */
+/** Whether it has no pass that is still good, and may not continue unencrypted. */
 bool dp_access_is_stranded(const struct dp_access *access, qr_ns now_ns);
 /** Why nodes are closed to it now; NULL: they are not, as far as it knows. */
 const char *dp_access_obstacle(const struct dp_access *access, qr_ns now_ns);

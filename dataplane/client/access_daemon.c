@@ -33,7 +33,7 @@ static const char *daemons(const struct dp_access *access)
 	return access->identity.default_api != NULL ? access->identity.default_api : "";
 }
 
-/** The first problem that a person has to mend is the one to tell. */
+/** The first problem that an operator must fix is the one to report. */
 static void note(struct dp_access *access, enum qr_error error, const struct dp_reason *reason)
 {
 	if (!access->is_misdirected)
@@ -47,7 +47,7 @@ static enum qr_error ask_next(struct dp_access *access, qr_ns now_ns)
 	char address[DP_POST_ADDRESS_MAX + 2];
 	uint32_t count = pick(daemons(access), 0, address);
 
-	count += count == 0; /* which is then told as an address that is none */
+	count += count == 0; /* an empty list fails as an invalid address */
 	while (access->asked++ < count) {
 		struct dp_reason reason;
 		enum qr_error error;
@@ -100,7 +100,7 @@ enum qr_error dp_access_ask_daemons(struct dp_access *access, qr_ns now_ns)
 	access->is_misdirected = false;
 	if (error == QR_OK)
 		return ask_next(access, now_ns);
-	(void)dp_reason_give(&access->problem, error, "datagrams cannot be sealed here: %s",
+	(void)dp_reason_give(&access->problem, error, "this process cannot encrypt datagrams: %s",
 			     error == QR_UNSUPPORTED ? "the processor lacks AES-NI" : "no memory");
 	return dp_access_deny(access, now_ns);
 }
@@ -141,7 +141,7 @@ enum qr_error dp_access_find_credentials(const struct dp_identity *identity, con
 	return QR_OK;
 }
 
-/** What is wrong will not mend itself; but a file may be in the middle of a change. */
+/** The error is permanent, unless a file is in the middle of a change. */
 static enum qr_error fail_for_good(struct dp_access *access, qr_ns now_ns)
 {
 	return dp_channels_heard_ns(access->channels) != 0 && now_ns < access->expires_ns

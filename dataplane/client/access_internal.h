@@ -67,7 +67,7 @@ bool dp_access_allows_open(const struct dp_access *access);
 enum qr_error dp_access_take_pass(struct dp_access *access, struct seal_pass *pass, qr_ns now_ns);
 /** Again later while there is a pass to replace; else when something waits. @return QR_OK. */
 enum qr_error dp_access_fail(struct dp_access *access, qr_ns now_ns);
-/** The pass is given up. @return QR_DENIED. */
+/** Discard the pass. @return QR_DENIED. */
 enum qr_error dp_access_deny(struct dp_access *access, qr_ns now_ns);
 
 /* ---- access_daemon.c ---- */
@@ -77,7 +77,7 @@ bool dp_access_show_credentials(struct dp_access *access, bool takes_login, qr_n
 				enum qr_error *ret_error);
 /** Begin a round of the daemons, with what is in `found`. */
 enum qr_error dp_access_ask_daemons(struct dp_access *access, qr_ns now_ns);
-/** Go on with it, while there is a `post`. */
+/** Continue it, while there is a `post`. */
 enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns);
 
 /* ---- access_key.c ---- */

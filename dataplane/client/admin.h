@@ -9,7 +9,7 @@
 
 struct dp_identity;
 
-/** quorate_connect, as somebody (access.h); read until return. */
+/** quorate_connect with an identity (access.h), which is read until return. */
 int dp_admin_connect(const struct quorate_options *options, const struct dp_identity *identity,
 		     struct quorate_client **ret_client);
 /** The control daemons beside these endpoints, at port + 80; to free(). NULL: out of memory. */
@@ -32,12 +32,12 @@ int dp_admin_status(struct quorate_client *client, const struct dp_admin_target 
 		    struct wire_status_reply *ret_status);
 
 /**
- * What stands in the way of a producer while it goes on trying: an enum quorate_error; QUORATE_OK
- * when nothing does. Called again and again, from within quorate_poll and quorate_producer_open.
+ * What delays a producer that is still trying: an enum quorate_error, or QUORATE_OK. Every call
+ * that polls or waits reports it after each turn.
  */
 typedef void (*dp_trouble_fn)(void *context, int error);
 
-/** Have `on_trouble` told of the producers of this client. */
+/** Report this client's producers to `on_trouble`. */
 void dp_admin_watch(struct quorate_client *client, dp_trouble_fn on_trouble, void *context);
 
 #endif

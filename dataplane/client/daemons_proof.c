@@ -79,7 +79,7 @@ static enum qr_error take_token(struct dp_daemons *daemons, struct dp_attempt *a
 	dp_response_fini(attempt->response);
 	return is_token ? QR_OK
 			: dp_reason_give(attempt->reason, QR_CONFIG,
-					 "what %s answers is no token: check the setting api",
+					 "the answer from %s is not a token: check the setting api",
 					 attempt->address);
 }
 
@@ -187,7 +187,7 @@ static enum qr_error show_key(struct dp_attempt *attempt, const char *key_file)
 	if (!may_see_key(attempt, key_file)) {
 		return dp_reason_give(
 			attempt->reason, QR_TIMED_OUT,
-			"the key was not shown at %s, where no daemon or another user "
+			"the library did not send the key to %s, where no daemon or another user "
 			"listens: start the daemon, or use its socket or https",
 			attempt->address);
 	}

@@ -168,9 +168,10 @@ static enum qr_error explain(const struct dp_attempt *attempt, CURLcode code)
 	}
 	if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
 	    code == CURLE_SSL_CONNECT_ERROR || code == CURLE_URL_MALFORMAT) {
-		return dp_reason_give(attempt->reason, QR_CONFIG,
-				      "%s was asked nothing: %s; check the settings api and ca",
-				      attempt->address, cause);
+		return dp_reason_give(
+			attempt->reason, QR_CONFIG,
+			"the library sent no request to %s: %s; check the settings api and ca",
+			attempt->address, cause);
 	}
 	if (dp_response_is_of_instance(response)) {
 		return dp_reason_give(attempt->reason, error,

@@ -84,7 +84,7 @@ enum qr_error dp_post_place(const char *address, const struct dp_credentials *cr
 	    !is_loopback(address + strlen("http://"))) {
 		return dp_reason_give(
 			ret_reason, QR_CONFIG,
-			"credentials would travel to %s in the open: use https, or set "
+			"credentials would travel to %s unencrypted: use https, or set "
 			"insecure = yes",
 			address);
 	}
@@ -222,10 +222,11 @@ static enum qr_error judge_failure(const struct dp_post *post, CURLcode code,
 				      "no ticket from %s: %s; check the settings api and ca",
 				      post->address, dp_curl.easy_strerror(code));
 	}
-	return dp_reason_give(ret_reason, QR_TIMED_OUT,
-			      "no control daemon gives a ticket; at %s: %s. Start one, or name one "
-			      "in the setting api",
-			      post->address, dp_curl.easy_strerror(code));
+	return dp_reason_give(
+		ret_reason, QR_TIMED_OUT,
+		"no control daemon issues a ticket; at %s: %s. Start one, or name one "
+		"in the setting api",
+		post->address, dp_curl.easy_strerror(code));
 }
 
 enum qr_error dp_post_poll(struct dp_post *post, struct seal_pass *ret_pass,
@@ -249,13 +250,13 @@ enum qr_error dp_post_poll(struct dp_post *post, struct seal_pass *ret_pass,
 				   ret_pass))
 			return QR_OK;
 		return dp_reason_give(ret_reason, QR_CONFIG,
-				      "what %s answers is no ticket: check the setting api",
+				      "the answer from %s is not a ticket: check the setting api",
 				      post->address);
 	}
 	dp_post_detail(post->answer, detail, sizeof(detail));
 	(void)dp_reason_give(ret_reason, QR_OK,
-			     "the control daemon at %s gives no ticket (%ld)%s%s", post->address,
-			     status, detail[0] != '\0' ? ": " : "", detail);
+			     "the control daemon at %s refused to issue a ticket (%ld)%s%s",
+			     post->address, status, detail[0] != '\0' ? ": " : "", detail);
 	if (status == 401 || status == 403)
 		return QR_DENIED;
 	return status >= 500 || status == 408 || status == 429 ? QR_TIMED_OUT : QR_CONFIG;

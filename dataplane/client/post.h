@@ -42,7 +42,7 @@ QR_MUST_USE enum qr_error dp_post_create(const char *address, const char *cluste
 					 const struct dp_credentials *credentials,
 					 struct dp_post **ret_post, struct dp_reason *ret_reason);
 /**
- * Go on with it.
+ * Continue it.
  * Errors: QR_AGAIN      not yet: call again soon. After any other it is over.
  *         QR_DENIED     the daemon refuses the credentials.
  *         QR_CONFIG     asking this daemon again would not help: its certificate, its cluster.

@@ -349,7 +349,7 @@ struct quorate_producer_options {
 };
 
 /**
- * Open a session with a partition. A client may have 8192 producers.
+ * Open a session with a partition. A client may have 4096 producers.
  *
  * @param options  read until return; NULL: all defaults.
  * Errors: NOT_FOUND, DENIED, NO_QUORUM, TIMED_OUT, INTERRUPTED, CONFIG, NO_MEMORY, IO. Blocks for
@@ -435,7 +435,7 @@ struct quorate_reader_options {
 };
 
 /**
- * Start to read a partition; quorate_poll delivers the records. A client may have 8192 readers.
+ * Start to read a partition; quorate_poll delivers the records. A client may have 4096 readers.
  *
  * @param options  read until return.
  * Errors: NOT_FOUND, CONFIG, NO_MEMORY. If the client does not know the partition yet, this call

@@ -143,10 +143,9 @@ static enum qr_error start_renewing(struct quorate_registration *registration)
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return registration->has_thread
 		       ? QR_OK
-		       : dp_reason_give(
-				 quorate_own_reason(), QR_NO_MEMORY,
-				 "no thread can be started to renew the TTL: raise the limit "
-				 "on processes");
+		       : dp_reason_give(quorate_own_reason(), QR_NO_MEMORY,
+					"cannot start a thread to renew the TTL: raise the limit "
+					"on processes");
 }
 
 int quorate_registration_error(struct quorate_registration *registration)
@@ -291,7 +290,8 @@ int quorate_service_register(struct quorate_services *services,
 	if (error != QR_OK)
 		return (int)error;
 	if (own.check != NULL && strcmp(own.check, "ttl") == 0 && own.ttl_ms == 0)
-		return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG, "ttl_ms: give one");
+		return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
+					   "ttl_ms: a TTL check requires it");
 	registration = malloc(sizeof(*registration));
 	if (registration == NULL)
 		return (int)dp_reason_give(quorate_own_reason(), QR_NO_MEMORY, "out of memory");

@@ -99,7 +99,7 @@ enum qr_error dp_services_take(const struct quorate_services *services, const vo
 	memcpy(ret_own, given, head.size < own_bytes ? head.size : own_bytes);
 	memcpy(&head, given, sizeof(head));
 	if (head.service == NULL || head.service[0] == '\0')
-		return dp_reason_give(quorate_own_reason(), QR_CONFIG, "service: give its name");
+		return dp_reason_give(quorate_own_reason(), QR_CONFIG, "service: set its name");
 	return QR_OK;
 }
 
@@ -133,7 +133,7 @@ static enum qr_error look_up_page(struct quorate_services *services,
 		if (error == QR_MALFORMED) {
 			(void)dp_reason_give(
 				quorate_own_reason(), error,
-				"the answer is no list of instances: check the setting api");
+				"the answer is not a list of instances: check the setting api");
 		}
 	}
 	dp_response_fini(&response);
@@ -176,7 +176,7 @@ static enum qr_error check_call(const struct quorate_request *call)
 	     problem == NULL && line != NULL && *line != NULL; line++)
 		problem = dp_call_header_refusal(*line);
 	if (problem == NULL && call->timeout_ms > TIMEOUT_MAX_MS)
-		problem = "timeout_ms: give at most 86400000, which is a day";
+		problem = "timeout_ms: expected at most 86400000, which is a day";
 	return problem == NULL ? QR_OK
 			       : dp_reason_give(quorate_own_reason(), QR_CONFIG, "%s", problem);
 }
@@ -208,7 +208,7 @@ static enum qr_error send_call(struct quorate_services *services,
 {
 	qr_ns timeout_ns = call->timeout_ms != 0 ? call->timeout_ms * MS : services->timeout_ns;
 	struct dp_bytes path = {0};
-	char deadline[64];
+	char deadline[64] = "";
 	const char **headers = headers_of(call, deadline);
 	const struct dp_request request = {
 		.method = call->method,

@@ -24,6 +24,8 @@
  * The library stays with one daemon until that fails, and then moves to the next. It loads libcurl
  * and Jansson in quorate_services_open; a program does not link them.
  *
+ * Signals do not interrupt these calls.
+ *
  * Threads: any number may share a struct quorate_services. Each registration with a TTL has a
  * thread of its own, which blocks all signals. After fork(), and so after daemon(), the handle and
  * its registrations stay with the parent. The child opens its own: with the inherited ones, closing
@@ -112,7 +114,7 @@ struct quorate_registration;
 
 /**
  * Register an instance, or replace the one with its id. With a TTL, the library keeps renewing it.
- * It never gives up: it leaves a silent daemon for the next, and registers the instance again if
+ * It never stops: it leaves a silent daemon for the next, and registers the instance again if
  * the daemons have removed it. An earlier registration of the id through the same handle ends: it
  * renews no more, and deregistering it only frees it.
  *
@@ -132,7 +134,7 @@ QUORATE_API const char *quorate_registration_id(const struct quorate_registratio
  */
 QUORATE_API int quorate_registration_error(struct quorate_registration *registration);
 /**
- * Stop renewing, remove the instance, and free the registration, also after an error. An instance
+ * Stop renewing, remove the instance, and free the registration, even on an error. An instance
  * that is gone already is no error. NULL is fine.
  * Errors: DENIED, NO_QUORUM, TIMED_OUT: the instance stays until its check fails.
  */
