@@ -23,7 +23,7 @@
 #define BODY_MAX 6000u
 #define TX_MAX 8
 #define TURNS_MAX 4096
-#define QUESTIONS 3
+#define QUESTIONS 4
 
 struct told {
 	uint64_t sequence;
@@ -85,7 +85,15 @@ static void on_batch(void *context, const struct dp_batch *batch)
 
 	(void)context;
 	QR_ASSERT(batch->offset == play.read_next && batch->count != 0);
+	QR_ASSERT(play.consumer->config.attributes ||
+		  (batch->kind != WIRE_CHUNK_ATTRIBUTED && batch->time_ns == 0));
 	play.read_next += batch->count;
+	for (uint32_t i = 0; batch->kind == WIRE_CHUNK_ATTRIBUTED && i < batch->count; i++) {
+		struct wire_record record;
+		enum qr_error error = wire_record_next(&reader, true, &record);
+
+		QR_ASSERT(error == QR_OK);
+	}
 	for (uint32_t i = 0; batch->kind == WIRE_CHUNK_RECORDS && i < batch->count; i++) {
 		uint32_t size_bytes = qr_read_u32(&reader);
 		const uint8_t *record = qr_read_bytes(&reader, size_bytes);
@@ -98,13 +106,16 @@ static void on_batch(void *context, const struct dp_batch *batch)
 		QR_ASSERT(size_bytes == 0 ||
 			  record[size_bytes - 1] == (uint8_t)(batch->offset + i));
 	}
-	QR_ASSERT(batch->kind != WIRE_CHUNK_RECORDS || qr_reader_left(&reader) == 0);
+	QR_ASSERT(batch->kind == WIRE_CHUNK_OPAQUE || qr_reader_left(&reader) == 0);
 }
 
 static void on_answer(void *context, const struct dp_answer *answer)
 {
 	(void)context;
 	QR_ASSERT(answer->error != QR_AGAIN);
+	if (answer->error == QR_OK && answer->type == WIRE_RECORDS)
+		QR_ASSERT(answer->found.start <= answer->found.offset &&
+			  answer->found.offset <= answer->found.end);
 	play.answers++;
 }
 
@@ -123,6 +134,9 @@ static void ask_questions(struct dp_client *client)
 	QR_ASSERT(error == QR_OK);
 	question.node = 2;
 	error = dp_client_ask_status(client, &question);
+	QR_ASSERT(error == QR_OK);
+	question.time_ns = 128;
+	error = dp_client_ask_time(client, &question);
 	QR_ASSERT(error == QR_OK);
 }
 
@@ -151,6 +165,7 @@ static void make_client(uint8_t circumstances)
 	consumer.replicas = 0xe;
 	consumer.follow = (circumstances & 2) != 0;
 	consumer.until = (circumstances & 4) != 0 ? UINT64_MAX : 40;
+	consumer.attributes = (circumstances & 8) != 0;
 	consumer.record_max_bytes = RECORD_MAX;
 	consumer.reorder_slots = 4;
 	consumer.on_batch = on_batch;
@@ -353,6 +368,20 @@ static void step_records(const uint8_t *bytes)
 	records.bulk.data = body;
 	if (piece && records.bulk.size_bytes != 0)
 		cut_piece(&records, bytes);
+	records.has_time = bytes[11] % 4 == 1;
+	records.time_ns = bytes[14];
+	if (records.has_time && bytes[13] % 2 == 1) { /* some of these bytes are attributes */
+		records.kind = WIRE_CHUNK_ATTRIBUTED;
+		play.lied = true;
+	}
+	if (bytes[2] % 8 == 1) { /* to the search */
+		const struct dp_pending *pending = &play.client->pending[3];
+
+		records.request = pending->request;
+		records.offset =
+			fuzz_near((pending->search.low + pending->search.high) / 2, bytes[3]);
+		records.committed = fuzz_near(pending->search.end, bytes[10]);
+	}
 	if (bytes[12] >= 240)
 		spoil(&records, bytes);
 	wire_put_records(&writer, GROUP, &records);
@@ -364,10 +393,11 @@ static void step_told(const uint8_t *bytes)
 {
 	static struct wire_status_reply status;
 	struct qr_writer writer = begin();
-	struct wire_tail_reply tail = {.request = play.client->pending[0].request,
-				       .status = status_of(bytes[3]),
-				       .leader = bytes[4] % 5,
-				       .end = bytes[5]};
+	struct wire_tail_reply tail = {
+		.request = play.client->pending[bytes[7] % 2 == 1 ? 3 : 0].request,
+		.status = status_of(bytes[3]),
+		.leader = bytes[4] % 5,
+		.end = bytes[5]};
 	struct wire_description description = {.request = play.client->pending[1].request,
 					       .first = bytes[3] == 255,
 					       .total = 1,
@@ -416,8 +446,10 @@ static void step_append(const uint8_t *bytes)
 
 	for (unsigned n = 0; n < 1u + bytes[3] % 32u; n++) {
 		uint32_t size_bytes = bytes[1] < 200 ? bytes[1] : (bytes[1] - 199u) * 150u;
+		const struct wire_record keyed = {.value = {record, size_bytes},
+						  .has_key = (bytes[4] >> n % 8 & 1) != 0};
 
-		if (dp_producer_append(play.producer, record, size_bytes, &sequence) != QR_OK)
+		if (dp_producer_append_record(play.producer, &keyed, &sequence) != QR_OK)
 			break;
 	}
 }

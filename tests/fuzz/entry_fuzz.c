@@ -1,11 +1,21 @@
 /* Any bytes as an entry where one is expected, and its payload as chunks and session changes. */
 #include "consensus/base/assert.h"
+#include "consensus/wire/record.h"
 #include "storage/format/entry.h"
 #include "tests/fuzz/fuzz.h"
 
 #define BLOCKS 4
 
 static _Alignas(QR_BLOCK_BYTES) uint8_t bytes[BLOCKS * QR_BLOCK_BYTES];
+
+static void walk_records(struct qr_span body)
+{
+	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+	struct wire_record record;
+
+	while (wire_record_next(&reader, true, &record) == QR_OK)
+		QR_ASSERT(record.value.data + record.value.size_bytes == reader.at);
+}
 
 static void walk_chunks(const uint8_t *data, size_t size_bytes)
 {
@@ -16,6 +26,7 @@ static void walk_chunks(const uint8_t *data, size_t size_bytes)
 
 	while (store_chunk_next(&reader, &chunk, &body) == QR_OK) {
 		QR_ASSERT(body.data >= data && body.data + body.size_bytes <= data + size_bytes);
+		walk_records(body);
 		seen += store_chunk_bytes(chunk.body_bytes);
 		QR_ASSERT(seen <= size_bytes);
 	}

@@ -41,6 +41,7 @@ fuzz_targets = {
     'sources': store_rig + files('damage.c', 'snapshot.c'),
     'rounds': 50000,
   },
+  'record': {'deps': [qr_wire_dep]},
   'recover': {
     'deps': [qr_store_engine_dep, qr_wire_dep],
     'sources': store_rig + files('damage.c', 'snapshot.c'),

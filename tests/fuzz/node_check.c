@@ -220,6 +220,7 @@ static void check_records(const struct rig *rig, const struct wire_message *mess
 	if (records.piece_total != 0 || records.kind == WIRE_CHUNK_OPAQUE)
 		return;
 	reader = qr_reader_over(records.bulk.data, records.bulk.size_bytes);
+	/* A follower serves a leader's attributes unchecked: the client checks them. */
 	for (uint32_t r = 0; r < records.count; r++)
 		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
 	QR_ASSERT(!reader.failed && qr_reader_left(&reader) == 0);

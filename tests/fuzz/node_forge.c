@@ -55,7 +55,7 @@ void forge_records(uint8_t *body, uint32_t size_bytes, uint32_t count)
 {
 	struct qr_writer writer = qr_writer_over(body, size_bytes);
 
-	memset(body, 0x5a, size_bytes);
+	memset(body, 1, size_bytes); /* as attributes: a key of one byte */
 	for (uint32_t r = 0; r < count; r++) {
 		uint32_t left = (uint32_t)(writer.end - writer.at);
 		uint32_t share = r + 1 == count ? left : size_bytes / count;
@@ -83,7 +83,9 @@ static void put_chunk(const struct forge *forge, const struct dp_group *group,
 			ahead + (bytes[3] >= 250 ? bytes[3] - 249u : 0),
 		.count = bytes[5] % 4 == 3 ? UINT32_MAX >> bytes[6] % 32 : 1u + bytes[5] % 4,
 		.body_bytes = size_bytes,
-		.kind = (uint8_t)(bytes[5] >= 192 ? bytes[5] - 191u : WIRE_CHUNK_RECORDS),
+		.kind = (uint8_t)(bytes[5] >= 192     ? bytes[5] - 191u
+				  : bytes[7] % 8 == 1 ? WIRE_CHUNK_ATTRIBUTED
+						      : WIRE_CHUNK_RECORDS),
 	};
 	uint8_t *header = qr_write_room(&payload->writer, STORE_CHUNK_HEADER_BYTES);
 	uint8_t *body = qr_write_room(&payload->writer,
@@ -191,6 +193,7 @@ static uint32_t fill_payload(struct forge *forge, const struct dp_group *group,
 		break;
 	default:
 		entry->header.kind = RAFT_ENTRY_DATA;
+		entry->header.attributed = bytes[7] % 4 == 1;
 		for (unsigned c = 0; c < 1u + bytes[1] % 8; c++) {
 			uint32_t before = payload.records;
 

@@ -354,7 +354,9 @@ static void step_chunk(const uint8_t *bytes)
 			bytes[3] < 128 ? 0 : bytes[3]),
 		.count = bytes[4] < 200 ? 1u + bytes[4] % 4u : UINT32_MAX >> bytes[4] % 32,
 		.total_bytes = total,
-		.kind = bytes[6] % 4 == 3 ? WIRE_CHUNK_OPAQUE : WIRE_CHUNK_RECORDS,
+		.kind = bytes[6] % 4 == 3   ? WIRE_CHUNK_OPAQUE
+			: bytes[6] % 4 == 2 ? WIRE_CHUNK_ATTRIBUTED
+					    : WIRE_CHUNK_RECORDS,
 		.bulk = {body, total},
 	};
 	struct qr_writer writer = begin_datagram();
@@ -398,6 +400,7 @@ static void step_ask(const uint8_t *bytes)
 					 : fuzz_near(group->committed_end, bytes[4]),
 		.max_bytes = (uint32_t)fuzz_near((uint64_t)bytes[5] * 64, bytes[6]),
 		.wait_ms = bytes[7] < 128 ? 0 : (uint32_t)fuzz_near(5, bytes[7]),
+		.attributes = (bytes[3] & 8) != 0,
 	};
 	const struct wire_tail tail = {.request = bytes[3]};
 	const struct wire_describe describe = {.request = 1,

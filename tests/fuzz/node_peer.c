@@ -51,6 +51,8 @@ void peer_reply(struct rig *rig, uint32_t age, bool reject, qr_index index)
 		.hint_term = asked->log_term,
 		.round = asked->round,
 		.rests = asked->rests,
+		.next_term = asked->kind == RAFT_MESSAGE_HEARTBEAT ? qr_nodes_of(asked->to)
+								   : 0, /* attributes.c */
 	};
 	if (asked->kind == RAFT_MESSAGE_PRE_VOTE || asked->kind == RAFT_MESSAGE_VOTE ||
 	    asked->kind == RAFT_MESSAGE_APPEND || asked->kind == RAFT_MESSAGE_HEARTBEAT)

@@ -7,6 +7,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/client/internal.h"
+#include "tests/sim/attributes.h"
 #include "tests/sim/control.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
@@ -52,7 +53,7 @@ static void got_records(void *context, const struct dp_batch *batch)
 {
 	struct sim_consumer *consumer = context;
 
-	sim_oracle_read(consumer->client->world, consumer->group, consumer->since, batch);
+	sim_oracle_read(consumer->client->world, consumer, batch);
 	consumer->since = consumer->client->world->count.events;
 }
 
@@ -65,6 +66,10 @@ static void got_tail(void *context, const struct dp_answer *answer)
 	    answer->tail.status == QR_OK) {
 		sim_oracle_tail(question->client->world, question, answer->tail.end);
 	}
+	if (answer->error == QR_OK && answer->type == WIRE_RECORDS)
+		sim_check_found(question->client->world, question, &answer->found);
+	if (answer->error == QR_UNSUPPORTED)
+		sim_fail(question->client->world, 19, "a search takes a node for an old one");
 }
 
 /* ---- building ---- */
@@ -99,6 +104,8 @@ static struct dp_consumer_config consumer_config(struct sim_world *world,
 		config.from = sim_between(world, 0, log->record_count);
 	if (config.from < log->start.offset && sim_percent(world, 80))
 		config.from = log->start.offset;
+	consumer->attributes = world->plan->attributed_percent != 0 && sim_percent(world, 50);
+	config.attributes = consumer->attributes;
 	config.follow = true;
 	config.read_bytes = READ_BYTES;
 	config.wait_ms = 2000;
@@ -254,6 +261,19 @@ static void note(struct sim_producer *producer, uint32_t record)
 	producer->records[producer->appended++] = record;
 }
 
+static enum qr_error append_attributed(struct sim_world *world, struct sim_producer *producer,
+				       uint32_t number, struct qr_span value,
+				       uint64_t *ret_sequence)
+{
+	struct wire_record_header headers[SIM_HEADERS_MAX];
+	struct wire_record record;
+
+	world->oracle.records[number].attributed = true;
+	record = sim_attributes_of(world, number, headers);
+	record.value = value;
+	return dp_producer_append_record(producer->machine, &record, ret_sequence);
+}
+
 /** @return false: it takes no more now, or has ended. */
 static bool append_one(struct sim_world *world, struct sim_producer *producer)
 {
@@ -268,7 +288,14 @@ static bool append_one(struct sim_world *world, struct sim_producer *producer)
 		most = world->plan->record_max_bytes;
 	size_bytes = (uint32_t)sim_between(world, SIM_RECORD_MIN_BYTES, most);
 	(void)sim_oracle_append(world, producer->group, bytes, size_bytes);
-	error = dp_producer_append(producer->machine, bytes, size_bytes, &sequence);
+	if (world->plan->attributed_percent != 0 && !producer->client->is_plain &&
+	    size_bytes + SIM_ATTRIBUTES_MAX_BYTES <= world->plan->record_max_bytes &&
+	    sim_percent(world, world->plan->attributed_percent)) {
+		error = append_attributed(world, producer, record,
+					  (struct qr_span){bytes, size_bytes}, &sequence);
+	} else {
+		error = dp_producer_append(producer->machine, bytes, size_bytes, &sequence);
+	}
 	if (error != QR_OK) {
 		world->oracle.record_count = record; /* it was never handed over */
 		producer->ended = producer->ended || error != QR_AGAIN;
@@ -332,6 +359,7 @@ static void append_burst(struct sim_world *world, struct sim_client *client)
 static void ask(struct sim_world *world, struct sim_client *client, qr_group group, qr_node node)
 {
 	struct sim_question *question = &client->questions[group];
+	const struct sim_log *log = &world->oracle.logs[group];
 	struct dp_question tail = {
 		.group = group,
 		.replicas = sim_all_nodes(world),
@@ -343,11 +371,16 @@ static void ask(struct sim_world *world, struct sim_client *client, qr_group gro
 
 	if (question->asked)
 		return;
-	question->asked = true;
-	question->acked_end = world->oracle.logs[group].acked_end;
+	question->acked_end = log->acked_end;
 	question->since = world->count.events;
-	if (dp_client_ask_tail(client->machine, &tail) != QR_OK)
-		question->asked = false;
+	if (world->plan->attributed_percent != 0 && log->count != 0 && sim_percent(world, 20)) {
+		tail.time_ns = log->entries[sim_between(world, 0, log->count - 1)].time_ns;
+		tail.time_ns += sim_between(world, 0, 1);
+		question->time_ns = tail.time_ns;
+		question->asked = dp_client_ask_time(client->machine, &tail) == QR_OK;
+	} else {
+		question->asked = dp_client_ask_tail(client->machine, &tail) == QR_OK;
+	}
 }
 
 static void ask_anything(struct sim_world *world, struct sim_client *client)
@@ -396,6 +429,7 @@ static void look_for_ends(struct sim_world *world, struct sim_client *client)
 				sim_fail(world, 19, "no faults, and client %u gives up on group %u",
 					 client->id, producer->group);
 			}
+			client->is_plain = dp_producer_error(producer->machine) == QR_UNSUPPORTED;
 			sim_trace(world, SIM_TRACE_SESSION, client->id, producer->group,
 				  dp_producer_error(producer->machine), 0);
 			sim_client_end(world, client->id);

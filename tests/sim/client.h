@@ -30,7 +30,8 @@ struct sim_consumer {
 	struct sim_client *client;
 	qr_group group;
 	struct dp_consumer *machine;
-	uint64_t since; /* count of events, when it got the batch before */
+	bool attributes; /* it reads them; else values alone, like a reader of release 0.1.0 */
+	uint64_t since;	 /* count of events, when it got the batch before */
 };
 
 /** A linearizable question under way. */
@@ -39,6 +40,7 @@ struct sim_question {
 	qr_group group;
 	bool asked;
 	qr_offset acked_end; /* when it was asked */
+	uint64_t time_ns;    /* of a search */
 	uint64_t since;	     /* count of events */
 };
 
@@ -53,6 +55,7 @@ struct sim_client {
 	uint8_t *memory;
 	bool again; /* it has ended, and another one begins at the next turn */
 	qr_ns again_at_ns;
+	bool is_plain; /* the one before it was refused attributes */
 
 	sim_groups groups;  /* that were there when it began */
 	qr_ns renews_at_ns; /* it hears that there are others, and begins anew; 0: there are none */

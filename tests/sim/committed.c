@@ -5,6 +5,7 @@
 #include "dataplane/client/machine.h"
 #include "dataplane/node/state.h"
 #include "storage/engine/internal.h"
+#include "tests/sim/attributes.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 
@@ -79,11 +80,13 @@ static uint32_t recognise(struct sim_world *world, qr_group group, struct qr_spa
 }
 
 static void add_record(struct sim_world *world, struct sim_log *log, qr_group group,
-		       struct qr_span bytes)
+		       const struct wire_record *stored)
 {
-	uint32_t number = recognise(world, group, bytes);
+	uint32_t number = recognise(world, group, stored->value);
 	struct sim_record *record = &world->oracle.records[number];
 
+	sim_attributes_check(world, number, stored);
+	world->count.attributed += record->attributed;
 	if (record->offset != UINT64_MAX) {
 		sim_fail(world, 14, "record %u is at offset %lu and again at %lu", number,
 			 (unsigned long)record->offset, (unsigned long)log->record_count);
@@ -160,12 +163,12 @@ static void add_chunks(struct sim_world *world, struct sim_log *log, qr_group gr
 		}
 		session->next += chunk.count;
 		for (uint32_t r = 0; r < chunk.count; r++) {
-			struct qr_span bytes = {.size_bytes = qr_read_u32(&records)};
+			struct wire_record record = {0};
 
-			bytes.data = qr_read_bytes(&records, bytes.size_bytes);
-			if (bytes.data == NULL)
+			if (wire_record_next(&records, chunk.kind == WIRE_CHUNK_ATTRIBUTED,
+					     &record) != QR_OK)
 				sim_fail(world, 5, "a chunk shorter than its records");
-			add_record(world, log, group, bytes);
+			add_record(world, log, group, &record);
 		}
 		world->count.chunks++;
 	}
@@ -336,6 +339,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 			 (unsigned long)(log->record_count - decoded.first_offset));
 	}
 	entry->term = decoded.term;
+	entry->time_ns = decoded.time_ns;
 	entry->committed_in = sim_node_group(&world->nodes[node], group)->raft.state.term;
 	entry->first_offset = decoded.first_offset;
 	entry->record_count = decoded.record_count;
@@ -405,48 +409,57 @@ void sim_oracle_acked(struct sim_world *world, uint32_t number, qr_offset offset
 
 /** Records that somebody says are committed, as they are in a body. */
 static void check_records(struct sim_world *world, qr_group group, const struct dp_batch *batch,
-			  const char *who)
+			  bool with_attributes, const char *who)
 {
 	const struct sim_log *log = &world->oracle.logs[group];
 	struct qr_reader records = qr_reader_over(batch->body.data, batch->body.size_bytes);
 
+	if (!with_attributes && (batch->kind != WIRE_CHUNK_RECORDS || batch->time_ns != 0))
+		sim_fail(world, 5, "%s more than values, unasked", who);
 	for (uint32_t r = 0; r < batch->count; r++) {
-		struct qr_span bytes = {.size_bytes = qr_read_u32(&records)};
+		struct wire_record record = {0};
 		qr_offset offset = batch->offset + r;
 		uint32_t number;
 
-		bytes.data = qr_read_bytes(&records, bytes.size_bytes);
 		if (offset >= log->record_count) {
 			sim_fail(world, 15, "%s record %lu, committed are %lu", who,
 				 (unsigned long)offset, (unsigned long)log->record_count);
 		}
-		if (bytes.data == NULL) {
+		if (wire_record_next(&records, batch->kind == WIRE_CHUNK_ATTRIBUTED, &record) !=
+		    QR_OK) {
 			sim_fail(world, 5, "%s half a record at offset %lu", who,
 				 (unsigned long)offset);
 		}
-		number = recognise(world, group, bytes);
+		number = recognise(world, group, record.value);
 		if (number != log->records[offset]) {
 			sim_fail(world, 5, "%s record %u at offset %lu; it is at %ld", who, number,
 				 (unsigned long)offset, (long)world->oracle.records[number].offset);
 		}
+		if (!with_attributes)
+			continue;
+		sim_attributes_check(world, number, &record);
+		if (batch->time_ns != sim_append_time(log, offset))
+			sim_fail(world, 5, "%s another append time for record %u", who, number);
 	}
 }
 
-void sim_oracle_read(struct sim_world *world, qr_group group, uint64_t since,
+void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consumer,
 		     const struct dp_batch *batch)
 {
-	check_records(world, group, batch, "a reader gets");
-	sim_history_read(world, group, since, batch->offset, batch->count);
+	check_records(world, consumer->group, batch, consumer->attributes, "a reader gets");
+	sim_history_read(world, consumer->group, consumer->since, batch->offset, batch->count);
 	world->count.read += batch->count;
 }
 
 void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
-		      const struct dp_batch *batch)
+		      const struct wire_records *records)
 {
+	const struct dp_batch batch = {records->offset, records->count, records->kind,
+				       records->bulk, records->time_ns};
 	char who[32];
 
 	(void)snprintf(who, sizeof(who), "node %u serves", node);
-	check_records(world, group, batch, who);
+	check_records(world, group, &batch, records->has_time, who);
 }
 
 void sim_oracle_tail(struct sim_world *world, const struct sim_question *question, qr_offset end)

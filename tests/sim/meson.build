@@ -4,6 +4,7 @@
 # name: {deps: [...]}; the fields are described in tests/meson.build.
 
 sim_sources = files(
+  'attributes.c',
   'audit.c',
   'calm.c',
   'changes.c',

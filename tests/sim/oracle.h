@@ -15,7 +15,9 @@
 
 struct sim_world;
 struct dp_batch;
+struct sim_consumer;
 struct sim_question;
+struct wire_records;
 
 /** A record that a client appended; its id is its position, plus one, with the salt below. */
 struct sim_record {
@@ -23,6 +25,7 @@ struct sim_record {
 	uint32_t size_bytes;
 	uint8_t group;
 	bool acked;
+	bool attributed;  /* attributes.h */
 	uint64_t invoked; /* counts of events */
 	uint64_t answered;
 };
@@ -44,6 +47,7 @@ struct sim_entry {
 	uint32_t blocks;
 	qr_offset first_offset;
 	uint32_t record_count;
+	uint64_t time_ns;
 	uint64_t digest; /* of the header: by the chain, of everything up to here */
 };
 
@@ -124,8 +128,7 @@ qr_node sim_oracle_leader(const struct sim_world *world, qr_group number);
 uint32_t sim_oracle_append(struct sim_world *world, qr_group group, uint8_t *bytes,
 			   uint32_t size_bytes);
 void sim_oracle_acked(struct sim_world *world, uint32_t number, qr_offset offset);
-/** @param since  count of events before which it was not asked for. */
-void sim_oracle_read(struct sim_world *world, qr_group group, uint64_t since,
+void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consumer,
 		     const struct dp_batch *batch);
 /** A linearizable tail is answered. */
 void sim_oracle_tail(struct sim_world *world, const struct sim_question *question, qr_offset end);
@@ -146,7 +149,7 @@ struct raft_hard_state sim_promised_state(struct sim_world *world, qr_node node,
 struct sim_session *sim_find_session(const struct sim_log *log, uint64_t session);
 /** Records that the node gives to somebody are committed there. */
 void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
-		      const struct dp_batch *batch);
+		      const struct wire_records *records);
 /** The nodes are a majority of each of the configuration's halves. */
 bool sim_is_quorum(const struct raft_configuration *configuration, qr_nodes nodes);
 /** Node `node` says that everything up to `commit` is committed. */

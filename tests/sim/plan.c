@@ -370,4 +370,6 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds)
 	}
 	if (one_in(&prng, 2))
 		choose_hints(plan, &prng);
+	if (one_in(&prng, 2))
+		plan->attributed_percent = (uint32_t)spread(&prng, 2, 100);
 }

@@ -146,7 +146,8 @@ struct sim_plan {
 	uint32_t burst;		      /* records appended at a time, at most */
 	uint32_t record_bytes;	      /* at most, usually */
 	qr_ns append_timeout_ns;
-	qr_ns nap_ns; /* now and then all clients are quiet for so long; 0: never */
+	uint32_t attributed_percent; /* of records; if not 0, clients also search for times */
+	qr_ns nap_ns;		     /* now and then all clients are quiet for so long; 0: never */
 
 	bool in_parts;	  /* the calm comes to a quorum first */
 	bool tries_links; /* in the calm: one fails at a time */

@@ -287,10 +287,7 @@ void sim_oracle_served(struct sim_world *world, qr_node node, struct qr_span dat
 
 		if (message.type == WIRE_RECORDS && wire_get_records(&message, &records) == QR_OK &&
 		    records.status == QR_OK && records.piece_total == 0) {
-			sim_check_served(world, node, message.group,
-					 &(struct dp_batch){.offset = records.offset,
-							    .count = records.count,
-							    .body = records.bulk});
+			sim_check_served(world, node, message.group, &records);
 		}
 		if (message.type == WIRE_RECORDS && wire_get_records(&message, &records) == QR_OK &&
 		    records.status == QR_OK && records.count != 0)

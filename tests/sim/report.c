@@ -113,6 +113,8 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("entries committed", count->entries);
 	line("records read", count->read);
 	line("linearizable reads", count->tails);
+	line("records with attributes", count->attributed);
+	line("searches for a time", count->searches);
 	line("elections won", count->elections);
 	line("crashes", count->crashes);
 	line("starts", count->starts);

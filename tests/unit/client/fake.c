@@ -288,6 +288,8 @@ static void on_chunk(struct fake *fake, qr_node node, const struct wire_message 
 	} else if (fake->busy_left != 0) {
 		fake->busy_left--;
 		refuse(fake, node, &chunk, QR_BUSY);
+	} else if (fake->is_old && chunk.kind == WIRE_CHUNK_ATTRIBUTED) {
+		refuse(fake, node, &chunk, QR_TOO_LARGE);
 	} else if (fake->refuse_with != QR_OK) {
 		refuse(fake, node, &chunk, fake->refuse_with);
 		fake->refuse_with = QR_OK;
@@ -406,6 +408,7 @@ static void on_read(struct fake *fake, qr_node node, const struct wire_message *
 	struct wire_read read;
 
 	QR_ASSERT(wire_get_read(message, &read) == QR_OK);
+	read.max_bytes += read.max_bytes == 0; /* one record comes anyway */
 	none.request = read.request;
 	fake->last_read_request = read.request;
 	if (fake->node_busy[node]) {

@@ -73,8 +73,9 @@ struct fake {
 	qr_node leader; /* 0: none */
 	qr_node hint;	/* what the others say; 0: they do not know */
 	bool hold_commits;
-	uint32_t quiet_us;	   /* said with EXPIRED */
-	unsigned busy_left;	   /* chunks and opens to refuse with BUSY */
+	bool is_old;	    /* it refuses attributes as release 0.1.0 does; it never tells times */
+	uint32_t quiet_us;  /* said with EXPIRED */
+	unsigned busy_left; /* chunks and opens to refuse with BUSY */
 	enum qr_error refuse_with; /* chunks, once */
 	uint32_t record_max_bytes;
 	uint32_t window_chunks;

@@ -6,5 +6,6 @@ unit_tests += {
   'wire/message': {'deps': [qr_wire_dep], 'sources': wire_sample},
   'wire/peer': {'deps': [qr_wire_dep], 'sources': wire_sample},
   'wire/read': {'deps': [qr_wire_dep], 'sources': wire_sample},
+  'wire/record': {'deps': [qr_wire_dep]},
   'wire/status': {'deps': [qr_wire_dep], 'sources': wire_sample},
 }

@@ -191,7 +191,7 @@ void sample_chunk(struct qr_prng *prng, struct wire_chunk *ret_chunk)
 		.crc = any32(prng),
 		.time_ns = any(prng),
 		.offset = up_to(prng, 100000),
-		.kind = (enum wire_chunk_kind)up_to(prng, WIRE_CHUNK_OPAQUE),
+		.kind = (enum wire_chunk_kind)up_to(prng, WIRE_CHUNK_ATTRIBUTED),
 		.bulk = any_bulk(prng, 4),
 	};
 	ret_chunk->total_bytes =
@@ -486,7 +486,7 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 		sample_chunk_reply(prng, &it.answers);
 		break;
 	case WIRE_READ:
-		it.read = (struct wire_read){any(prng), any(prng), any32(prng), any32(prng)};
+		it.read = (struct wire_read){any(prng), any(prng), any32(prng), any32(prng), false};
 		break;
 	case WIRE_RECORDS:
 		sample_records(prng, &it.records);

@@ -1,0 +1,109 @@
+/*
+ * Attributes follow from a record's number and the seed, so the oracle stores none of them. Append
+ * times are those of the committed entries.
+ */
+#include "tests/sim/attributes.h"
+
+#include "dataplane/client/machine.h"
+#include "tests/sim/world.h"
+
+static const uint8_t text[160] = "The quick brown fox jumps over the lazy dog; 0123456789, "
+				 "PACK MY BOX WITH FIVE DOZEN LIQUOR JUGS, and then the "
+				 "five boxing wizards jump quickly.";
+
+static struct qr_span some_bytes(struct qr_prng *prng, uint32_t max_bytes)
+{
+	const uint8_t *data = text + qr_prng_below(prng, sizeof(text) - max_bytes);
+
+	return (struct qr_span){data, qr_prng_below(prng, max_bytes + 1)};
+}
+
+struct wire_record sim_attributes_of(const struct sim_world *world, uint32_t number,
+				     struct wire_record_header headers[SIM_HEADERS_MAX])
+{
+	struct wire_record record = {.headers = headers};
+	struct qr_prng prng;
+
+	if (!world->oracle.records[number].attributed)
+		return record;
+	qr_prng_init(&prng, world->plan->seed << 32 ^ number);
+	record.has_key = qr_prng_below(&prng, 4) != 0;
+	if (record.has_key)
+		record.key = some_bytes(&prng, 140); /* lengths of one byte and of two */
+	record.has_timestamp = qr_prng_below(&prng, 2) != 0;
+	if (record.has_timestamp)
+		record.timestamp_ns = (int64_t)qr_prng_next(&prng);
+	record.header_count = (uint32_t)qr_prng_below(&prng, SIM_HEADERS_MAX + 1);
+	for (uint32_t h = 0; h < record.header_count; h++) {
+		headers[h].name = some_bytes(&prng, 4);
+		headers[h].value = some_bytes(&prng, 8);
+	}
+	return record;
+}
+
+static bool is_same(struct qr_span left, struct qr_span right)
+{
+	return left.size_bytes == right.size_bytes &&
+	       (left.size_bytes == 0 || memcmp(left.data, right.data, left.size_bytes) == 0);
+}
+
+void sim_attributes_check(struct sim_world *world, uint32_t number, const struct wire_record *got)
+{
+	struct wire_record_header headers[SIM_HEADERS_MAX];
+	struct wire_record wanted = sim_attributes_of(world, number, headers);
+	struct qr_reader reader =
+		qr_reader_over(got->header_bytes.data, got->header_bytes.size_bytes);
+	bool same = got->has_key == wanted.has_key && is_same(got->key, wanted.key) &&
+		    got->has_timestamp == wanted.has_timestamp &&
+		    got->timestamp_ns == wanted.timestamp_ns &&
+		    got->header_count == wanted.header_count;
+
+	for (uint32_t h = 0; same && h < wanted.header_count; h++) {
+		struct wire_record_header header;
+
+		same = wire_record_next_header(&reader, &header) &&
+		       is_same(header.name, headers[h].name) &&
+		       is_same(header.value, headers[h].value);
+	}
+	if (!same)
+		sim_fail(world, 5, "record %u has other attributes than were appended", number);
+}
+
+uint64_t sim_append_time(const struct sim_log *log, qr_offset offset)
+{
+	qr_index low = 0;
+	qr_index high = log->count;
+
+	/* The last entry that begins at or before the offset. */
+	while (high - low > 1) {
+		qr_index middle = low + (high - low) / 2;
+
+		if (log->entries[middle].first_offset <= offset) {
+			low = middle;
+		} else {
+			high = middle;
+		}
+	}
+	return log->entries[low].time_ns;
+}
+
+void sim_check_found(struct sim_world *world, const struct sim_question *question,
+		     const struct dp_found *found)
+{
+	const struct sim_log *log = &world->oracle.logs[question->group];
+
+	if (found->start > log->start.offset || found->start > found->offset ||
+	    found->offset > found->end || found->end < question->acked_end ||
+	    found->end > log->record_count ||
+	    (found->offset > found->start &&
+	     sim_append_time(log, found->offset - 1) >= question->time_ns) ||
+	    (found->offset < found->end &&
+	     sim_append_time(log, found->offset) < question->time_ns)) {
+		sim_fail(world, 15,
+			 "a search for time %lu in group %u finds record %lu of %lu..%lu",
+			 (unsigned long)question->time_ns, question->group,
+			 (unsigned long)found->offset, (unsigned long)found->start,
+			 (unsigned long)found->end);
+	}
+	world->count.searches++;
+}

@@ -1,0 +1,187 @@
+/* When a leader takes records with attributes, and how it holds many reads. */
+#include "tests/fuzz/node_peer.h"
+#include "tests/unit/unit.h"
+
+#include "consensus/base/crc.h"
+
+#define TEXT(literal) ((struct qr_span){(const uint8_t *)(literal), sizeof(literal) - 1})
+#define KEYED TEXT("\4\0\0\0\1\1kv")
+
+static const uint64_t nonce[2] = {1, 2};
+
+static struct snapshot snapshot;
+static struct rig *rig;
+static uint8_t datagram[WIRE_DATAGRAM_MIN];
+
+static struct dp_group *group(void)
+{
+	return rig_group(rig, 0);
+}
+
+static struct qr_writer begin(void)
+{
+	struct qr_writer writer = qr_writer_over(datagram, sizeof(datagram));
+
+	wire_begin(&writer);
+	return writer;
+}
+
+static int set_up(void **state)
+{
+	const struct wire_session_open open = {.nonce = {nonce[0], nonce[1]}};
+	struct qr_writer writer;
+
+	(void)state;
+	if (snapshot.size_bytes == 0)
+		snapshot_init(&snapshot, rig_size_bytes());
+	snapshot.count = 0;
+	rig = rig_create(snapshot_prepare(&snapshot));
+	rig_drain(rig);
+	peer_follow(rig);
+	writer = begin();
+	wire_put_session_open(&writer, group()->config.group, &open);
+	rig_send(rig, 0, &writer);
+	peer_agree(rig);
+	return 0;
+}
+
+/** Send one record. @return the refusal; QR_OK: it is in the open entry. */
+static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
+{
+	struct qr_writer writer = begin();
+	const struct wire_chunk chunk = {
+		.session = rig->sessions[0],
+		.owner = wire_session_owner(nonce),
+		.sequence = store_log_end(group()->log),
+		.count = 1,
+		.crc = qr_crc32c(0, body.data, body.size_bytes),
+		.total_bytes = (uint32_t)body.size_bytes,
+		.kind = kind,
+		.bulk = body,
+	};
+	enum qr_error status = QR_OK;
+
+	wire_put_chunk(&writer, group()->config.group, &chunk);
+	qr_write_bytes(&writer, body.data, body.size_bytes);
+	rig_send(rig, 0, &writer);
+	if (rig->core->reply_count != 0) {
+		status = rig->core->replies[rig->core->reply_head].chunk.status;
+		rig_drain(rig);
+	}
+	assert_true(store_entry_is_open(group()->log) == (status == QR_OK));
+	return status;
+}
+
+/** A heartbeat's reply of a peer that names these nodes. */
+static void say(qr_node from, qr_nodes understanding)
+{
+	const struct raft_message reply = {.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
+					   .term = group()->raft.state.term,
+					   .next_term = understanding};
+
+	peer_send(rig, from, group()->config.group, &reply);
+}
+
+static uint8_t slot_version(uint8_t which)
+{
+	return rig->disks[which].slots[4];
+}
+
+static void an_old_member_prevents_attributes_until_it_is_upgraded(void **state)
+{
+	(void)state;
+	say(3, 0);
+	say(1, 0xe); /* hearsay does not override it */
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
+	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_OK);
+	peer_agree(rig);
+	assert_int_equal(slot_version(0), STORE_FORMAT_VERSION);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+	peer_agree(rig);
+	assert_int_equal(group()->committed_end, 2);
+	assert_int_equal(slot_version(0), STORE_FORMAT_ATTRIBUTED);
+	assert_int_equal(slot_version(1), STORE_FORMAT_VERSION);
+}
+
+static void an_unknown_member_is_awaited_only_while_it_is_heard(void **state)
+{
+	(void)state;
+	rig->senders[3].incarnation++; /* it may have come back as any release */
+	peer_tell_time(rig, 3, rig_time(rig));
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	dp_core_find_peer(rig->core, 3)->heard_ns -= RIG_TIMEOUT_NS;
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
+	say(1, 0xe);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+}
+
+static void after_the_first_record_no_member_is_awaited(void **state)
+{
+	(void)state;
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+	peer_agree(rig);
+	rig_restart(rig, &snapshot, 0);
+	rig_drain(rig);
+	peer_follow(rig);
+	dp_attributes_forget(rig->core, 3);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+	say(3, 0);
+	assert_true(dp_attributes_bar(rig->core, group(), qr_nodes_of(3)));
+	assert_false(dp_attributes_bar(rig->core, rig_group(rig, 1), qr_nodes_of(3)));
+}
+
+static void malformed_attributes_never_enter_the_log(void **state)
+{
+	(void)state;
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\0\0\0\0")), QR_MALFORMED);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\4\0\0\0\1\3kv")), QR_MALFORMED);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\1\0\0\0\0\1\0\0\0\0")), QR_MALFORMED);
+	assert_false(store_log_slot(group()->log)->attributed);
+}
+
+static uint32_t hold_reads(uint32_t count, uint32_t wait_ms)
+{
+	for (uint32_t r = 0; r < count; r++) {
+		const struct wire_read read = {.request = r, .max_bytes = 99, .wait_ms = wait_ms};
+		struct qr_writer writer = begin();
+
+		wire_put_read(&writer, group()->config.group, &read);
+		rig_send(rig, 0, &writer);
+	}
+	return rig->core->read_count + rig->core->parked.count;
+}
+
+static void parked_reads_end_with_a_record_or_with_their_time(void **state)
+{
+	const uint32_t most = DP_READS_MAX + RIG_GROUPS * DP_PARKED_PER_GROUP;
+
+	(void)state;
+	assert_int_equal(hold_reads(most + 1, 1), most);
+	assert_int_equal(rig->core->reply_count, 1); /* BUSY */
+	rig_drain(rig);
+	peer_agree(rig);
+	assert_int_equal(hold_reads(0, 0), 0);
+
+	assert_int_equal(hold_reads(most, 100000), most);
+	peer_agree(rig);
+	assert_int_equal(hold_reads(0, 0), most);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+	peer_agree(rig);
+	assert_int_equal(hold_reads(0, 0), 0);
+	assert_int_equal(group()->parked_count, 0);
+}
+
+#define STORY(name) cmocka_unit_test_setup(name, set_up)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		STORY(an_old_member_prevents_attributes_until_it_is_upgraded),
+		STORY(an_unknown_member_is_awaited_only_while_it_is_heard),
+		STORY(after_the_first_record_no_member_is_awaited),
+		STORY(malformed_attributes_never_enter_the_log),
+		STORY(parked_reads_end_with_a_record_or_with_their_time),
+	};
+
+	return cmocka_run_group_tests_name("node/attributes", tests, NULL, NULL);
+}
