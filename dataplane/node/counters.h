@@ -42,7 +42,7 @@
 	CORE(repaired_entries, "repaired_entries", 1, \
 	     "Damaged entries that came back from another node.") \
 	CORE(lost_entries, "lost_entries", 1, \
-	     "Damaged entries that no other node gave when it was asked; they are asked for " \
+	     "Damaged entries that no other node returned; the node requests them " \
 	     "again.") \
 	CORE(installs, "installed_snapshots", 1, \
 	     "Snapshots of a leader that took the place of a log.") \
@@ -65,8 +65,8 @@
 	CORE(refused_requests, "refused_requests", 1, \
 	     "Requests of clients whose ticket lacks the right.") \
 	VIEW(dropped_segments, "dropped_segments", 1, \
-	     "Segment files that retention gave up: removed, or used again.") \
-	LOOP(disk_submitted, "disk_operations", 1, "Operations that were given to the disk.") \
+	     "Segment files that retention deleted or recycled.") \
+	LOOP(disk_submitted, "disk_operations", 1, "Operations that were submitted to the disk.") \
 	LOOP(disk_deferred, "disk_deferrals", 1, "Turns in which the disk's queue was full.") \
 	LOOP(buffers_short, "buffer_shortages", 1, "Turns in which no packet buffer was left.") \
 	LOOP(handed_over, "handed_over_datagrams", 1, \

@@ -182,7 +182,16 @@ static void a_sound_checksum_does_not_save_nonsense(void **state)
 	struct store_entry entry;
 
 	(void)state;
-	bytes[4] = 2; /* version */
+	bytes[4] = STORE_FORMAT_ATTRIBUTED;
+	bytes[6] = RAFT_ENTRY_DATA;
+	mend(bytes);
+	assert_int_equal(store_entry_decode(bytes, &entry), QR_OK);
+	assert_true(entry.attributed);
+	bytes[6] = RAFT_ENTRY_NOOP; /* only data entries have that version */
+	mend(bytes);
+	assert_int_equal(store_entry_decode(bytes, &entry), QR_VERSION);
+	bytes[4] = 3; /* version */
+	bytes[6] = RAFT_ENTRY_DATA;
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_VERSION);
 	bytes[4] = 1;
