@@ -11,6 +11,7 @@
 #include "dataplane/lcore/internal.h"
 #include "dataplane/lcore/memory.h"
 #include "dataplane/lcore/plan.h"
+#include "dataplane/port/plugin.h"
 #include "dataplane/port/vdev.h"
 
 #include <rte_alarm.h>
@@ -70,17 +71,16 @@ enum qr_error dp_environment_run_dir(const char *path, struct dp_problem *ret_pr
 
 	if (!make_path(path) || lstat(path, &status) != 0) {
 		dp_complain(ret_problem,
-			    "%s: cannot be made (%s): set [dataplane] run_dir to a directory that "
-			    "you may write",
+			    "%s: cannot be created (%s): set [dataplane] run_dir to a directory "
+			    "that you may write",
 			    path, strerrordesc_np(errno));
 		return errno == EACCES || errno == EPERM ? QR_DENIED : QR_IO;
 	}
 	if (S_ISDIR(status.st_mode) && geteuid() == 0 && status.st_uid != 0) {
 		dp_complain(ret_problem,
 			    "%s belongs to user %u, who could pose as a node: if that is the user "
-			    "of the "
-			    "units, start it with 'runuser -u quorate -- quorated ...'; else set "
-			    "[dataplane] run_dir to a directory of your own",
+			    "of the units, start it with 'runuser -u quorate -- quorated ...'; "
+			    "otherwise set [dataplane] run_dir to a directory of your own",
 			    path, status.st_uid);
 		return QR_DENIED;
 	}
@@ -256,18 +256,22 @@ static enum qr_error add_devices(const struct dp_plan *plan, struct arguments *a
 }
 
 static enum qr_error explain(int error, const struct dp_environment *environment,
-			     const char *run_dir, struct dp_problem *problem)
+			     const struct dp_plan *plan, struct dp_problem *problem)
 {
 	if (error == EAGAIN || error == EALREADY || error == EEXIST) {
 		dp_complain(problem, "DPDK in %s is in use by another process (prefix %s): end it",
-			    run_dir, environment->prefix);
+			    plan->config->run_dir, environment->prefix);
 		return QR_LOCKED;
 	}
 	if (error == ENOMEM) {
 		dp_complain(problem, "DPDK found no memory: lower [dataplane] cores or lcores");
 		return QR_NO_MEMORY;
 	}
-	dp_complain(problem, "DPDK did not start%s%s: what it printed above says why",
+	/* Without the bus, EAL cannot parse the address of the NIC. */
+	if (error == ENODEV && plan->link == DP_LINK_PCI &&
+	    dp_plugin_is_missing(DP_PLUGIN_BUS_PCI, problem->text, sizeof(problem->text)))
+		return QR_UNSUPPORTED;
+	dp_complain(problem, "DPDK did not start%s%s: see its messages above",
 		    error != 0 ? ": " : "", error != 0 ? rte_strerror(error) : "");
 	return QR_UNSUPPORTED;
 }
@@ -304,7 +308,7 @@ enum qr_error dp_environment_start(const struct dp_plan *plan, uint64_t memory_b
 	(void)rte_openlog_stream(stderr);
 	rte_log_set_global_level(RTE_LOG_WARNING);
 	if (rte_eal_init(arguments.count, arguments.list) < 0)
-		return explain(rte_errno, ret_environment, plan->config->run_dir, ret_problem);
+		return explain(rte_errno, ret_environment, plan, ret_problem);
 	ret_environment->started = true;
 	return QR_OK;
 }

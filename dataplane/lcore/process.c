@@ -7,6 +7,7 @@
  */
 #include "dataplane/lcore/internal.h"
 
+#include "dataplane/port/plugin.h"
 #include "dataplane/port/pool.h"
 
 #include <rte_launch.h>
@@ -102,6 +103,9 @@ static enum qr_error make_shared(struct dp_process *process, struct dp_problem *
 				: plan->client_datagram_bytes;
 
 	process->pool = dp_pool_create(process->budget.mbuf_count, room, SOCKET_ID_ANY);
+	if (process->pool == NULL &&
+	    dp_plugin_is_missing(DP_PLUGIN_MEMPOOL_RING, problem->text, sizeof(problem->text)))
+		return QR_UNSUPPORTED;
 	if (process->pool != NULL && plan->link == DP_LINK_RING) {
 		process->fabric =
 			dp_fabric_create(dp_plan_fabric(plan), process->config.cores, DP_RING_SIZE);

@@ -139,15 +139,15 @@ static enum qr_error find_device(struct opening *opening)
 	uint16_t port_id;
 
 	if (rte_eth_dev_get_port_by_name(device, &port_id) != 0) {
-		return dp_port_fail(opening->problem, QR_NOT_FOUND,
-				    "no DPDK device %s: `dpdk-devbind.py --status-dev net` lists "
-				    "those that there are",
-				    device);
+		return dp_port_fail(
+			opening->problem, QR_NOT_FOUND,
+			"no DPDK device %s: `dpdk-devbind.py --status-dev net` lists the devices",
+			device);
 	}
 	if (rte_eth_dev_info_get(port_id, &opening->info) != 0) {
 		return dp_port_fail(opening->problem, QR_UNSUPPORTED,
-				    "device %s does not describe itself: is its link partner or "
-				    "firmware gone?",
+				    "device %s does not report its properties: is its link partner "
+				    "or firmware gone?",
 				    device);
 	}
 	opening->self->port_id = port_id;

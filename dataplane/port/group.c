@@ -59,7 +59,7 @@ enum qr_error dp_group_join(uint16_t port_id, uint32_t if_index, const struct rt
 	if (result == 0 || result == -ENOTSUP)
 		return QR_OK;
 	return dp_port_fail(problem, result == -EPERM ? QR_DENIED : QR_UNSUPPORTED,
-			    "the device does not take the multicast address at which IPv6 "
+			    "the device does not accept the multicast address at which IPv6 "
 			    "neighbours look for it: %s; use an IPv4 address",
 			    rte_strerror(-result));
 }

@@ -8,6 +8,7 @@ qr_port_sources = files(
   'group.c',
   'host.c',
   'memif.c',
+  'plugin.c',
   'pool.c',
   'port.c',
   'ring.c',

@@ -35,8 +35,8 @@ size_t dp_pool_size_bytes(uint32_t count, uint32_t datagram_max);
  * @param count   buffers. Ports hold some even when idle: DP_BURST a queue of a host port, a RX
  *                ring's worth a queue of a physical or AF_XDP port; a lcore's cache up to 384.
  * @param socket  NUMA socket or SOCKET_ID_ANY.
- * @return NULL when memory is short or datagram_max exceeds DP_POOL_DATAGRAM_MAX. rte_mempool_free
- *         gives it back.
+ * @return NULL when memory is short, DP_PLUGIN_MEMPOOL_RING is missing, or datagram_max exceeds
+ *         DP_POOL_DATAGRAM_MAX. rte_mempool_free releases the pool.
  */
 struct rte_mempool *dp_pool_create(uint32_t count, uint32_t datagram_max, int socket);
 

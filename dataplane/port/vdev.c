@@ -6,6 +6,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/port/memif.h"
+#include "dataplane/port/plugin.h"
 #include "dataplane/port/pool.h"
 
 #include <rte_dev.h>
@@ -313,8 +314,8 @@ enum qr_error dp_vdev_check_pci(const char *address, char *problem, size_t probl
 	}
 	return dp_port_fail(&words, QR_UNSUPPORTED,
 			    "NIC %s is bound to %s, not to vfio-pci: `modprobe vfio-pci && "
-			    "dpdk-devbind.py -b vfio-pci %s` (its kernel interface goes away; "
-			    "do not take the one you are logged in through)",
+			    "dpdk-devbind.py -b vfio-pci %s` (its kernel interface disappears; do "
+			    "not use the one you are logged in through)",
 			    name, driver[0] != '\0' ? driver : "no driver", name);
 }
 
@@ -359,6 +360,29 @@ static const char *hint(enum dp_vdev_kind kind)
 					 : "";
 }
 
+/** Whether a device failed for lack of its driver. If so, `problem` names the package. */
+static bool lacks_driver(const struct dp_vdev *vdev, int result,
+			 const struct dp_port_problem *problem)
+{
+	static const enum dp_plugin plugins[] = {
+		[DP_VDEV_MEMIF] = DP_PLUGIN_MEMIF,
+		[DP_VDEV_AF_PACKET] = DP_PLUGIN_AF_PACKET,
+		[DP_VDEV_AF_XDP] = DP_PLUGIN_AF_XDP,
+		[DP_VDEV_PCI] = DP_PLUGIN_BUS_PCI,
+	};
+
+	if (dp_plugin_is_missing(plugins[vdev->kind], problem->text, problem->size_bytes))
+		return true;
+	/* ENOTSUP is EAL's answer if no driver knows the card's PCI id. */
+	if (vdev->kind != DP_VDEV_PCI || result != -ENOTSUP)
+		return false;
+	(void)snprintf(problem->text, problem->size_bytes,
+		       "no installed DPDK driver supports NIC %s: install its driver (Debian: "
+		       "apt-get install librte-meta-net installs all of them)",
+		       vdev->device);
+	return true;
+}
+
 static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 			  const struct dp_port_problem *problem)
 {
@@ -374,13 +398,15 @@ static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 					      vdev->device);
 	}
 	result = rte_eal_hotplug_add(vdev->bus, vdev->device, arguments);
+	if (result != 0 && lacks_driver(vdev, result, problem))
+		return QR_UNSUPPORTED;
 	if (result != 0 || rte_eth_dev_get_port_by_name(vdev->device, &port_id) != 0) {
 		return dp_port_fail(
 			problem, QR_UNSUPPORTED,
 			"DPDK cannot use device %s (%s): %s; `--log-level=lib.eal:debug` "
 			"shows why%s",
 			vdev->device, arguments,
-			result != 0 ? rte_strerror(-result) : "no driver took it",
+			result != 0 ? rte_strerror(-result) : "no driver accepted it",
 			hint(vdev->kind));
 	}
 	vdev->is_plugged = true;

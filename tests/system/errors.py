@@ -6,11 +6,13 @@ and where data was at stake, that it is still there.
 """
 
 import contextlib
+import glob
 import os
 import shutil
 import socket
 import struct
 import subprocess
+import tempfile
 import time
 
 import tap
@@ -274,8 +276,39 @@ def direct_io_off():
         check(any("DIRECT I/O OFF" in warning for warning in status["warnings"]), "no warning")
 
 
+def without_plugins(nodes, kept, *flags):
+    """Start node 1 in a mount namespace in which DPDK finds only the plugins `kept`."""
+    installed = glob.glob("/usr/lib/*/dpdk/pmds-*")
+    if len(installed) != 1 or run("unshare", "-m", "true")[0] != 0:
+        raise Skip("hiding plugins needs Debian's DPDK and a mount namespace")
+    with tempfile.TemporaryDirectory() as folder:
+        for name in kept:
+            for path in glob.glob(f"{installed[0]}/librte_{name}.so*"):
+                shutil.copy(path, folder, follow_symlinks=False)
+        return run("unshare", "-mn", "sh", "-c", 'ip link set lo up && mount --bind "$1" "$2" && shift 2 && exec "$@"', "sh", folder, installed[0],
+                   nodes.binary("quorated"), "--config", nodes.config, "--node", "1", *flags)
+
+
+def missing_plugin():
+    """a missing DPDK plugin: the node names the package to install, and does not blame memory"""
+    def lab(link):
+        settings = ["cluster.profile=lab", f"dataplane.link={link}", "dataplane.datagram_max=1400"]
+        for node in (1, 2, 3):
+            settings += [f"node.{node}.device=lo", f"node.{node}.address=10.0.0.{node}/24"]
+        return [f"--set={setting}" for setting in settings]
+
+    with tap.small_cluster() as nodes:
+        for kept, flags, package in [([], [], "mempool-ring"), (["mempool_ring"], [], "net-memif"), (["mempool_ring", "bus_vdev"], [], "net-memif"),
+                                     (["mempool_ring", "bus_vdev"], lab("af_packet"), "net-af-packet"),
+                                     (["mempool_ring", "bus_vdev"], lab("af_xdp"), "net-af-xdp")]:
+            status, said = without_plugins(nodes, kept, *flags)
+            abi = glob.glob("/usr/lib/*/dpdk/pmds-*")[0].rpartition("-")[2].partition(".")[0]
+            expect((status, said), 1, f"apt-get install librte-{package}{abi})")
+            check("no memory" not in said, said)
+
+
 if __name__ == "__main__":
     tap.keep_mounts_private()
     tap.run([unknown_command, unknown_key, second_process, too_large, no_such_log, fewer_sessions,
              foreign_directory, patched_directory, port_taken, no_quorum, quorum_lost_meanwhile,
-             without_o_direct, direct_io_off], tap.running_cluster)
+             without_o_direct, direct_io_off, missing_plugin], tap.running_cluster)
