@@ -41,7 +41,7 @@ static void listen_for(struct dp_keeper *keeper, uint32_t position)
 	keeper->unserved |= qr_nodes_of(node->node);
 	(void)fprintf(stderr,
 		      "quorated: node %u cannot give local programs their credential at "
-		      "@quorate/%s (%s; 'ss -xlp' shows who has it): it goes on trying\n",
+		      "@quorate/%s (%s; 'ss -xlp' shows which process has it): it keeps trying\n",
 		      node->node, qr_address_print(node->host_ip, node->host_port, address),
 		      qr_error_text(error));
 }

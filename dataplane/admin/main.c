@@ -63,7 +63,7 @@ static enum dp_exit refuse(const char *problem, enum qr_error error)
 
 	if (dp_notify_is_temporary(error)) {
 		(void)fprintf(stderr, "quorated: this may be temporary: start it again, as a "
-				      "service manager does by itself\n");
+				      "service manager does automatically\n");
 	}
 	return result;
 }
@@ -251,7 +251,7 @@ static enum dp_exit serve(struct daemon *daemon)
 	enum qr_error error;
 
 	if (!take_signals(daemon))
-		return complain("signals cannot be taken", QR_IO);
+		return complain("signal handling cannot be set up", QR_IO);
 	error = dp_process_create(&options, &daemon->process, &problem);
 	if (error != QR_OK)
 		return refuse(problem.text, error);

@@ -21,34 +21,35 @@ enum option_key {
 
 static const struct argp_option descriptions[] = {
 	{"config", 'c', "FILE", 0,
-	 "Configuration; else QUORATE_CONFIG, ./quorate.ini, /etc/quorate/quorate.ini", 0},
-	{"node", 'n', "N", 0, "Host this node; can be given several times", 0},
+	 "Configuration file; default: QUORATE_CONFIG, then ./quorate.ini, then "
+	 "/etc/quorate/quorate.ini",
+	 0},
+	{"node", 'n', "N", 0, "Host this node; can be repeated", 0},
 	{"profile", OPTION_PROFILE, "NAME", 0, "dev, lab or bare-metal", 0},
 	{"set", OPTION_SET, "SECTION.KEY=VALUE", 0,
 	 "Override a setting, as storage.segment=32M or node.1.data=/srv/1", 0},
 	{"data", OPTION_DATA, "DIRECTORY", 0, "Data directory, with exactly one --node", 0},
 	{"join", OPTION_JOIN, "HOST:PORT", 0,
-	 "Become a new node of the running cluster that has a node there, and start a control "
-	 "daemon "
-	 "beside it. The same again starts it again: see 'quorate node join --help'",
+	 "Become a new node of the running cluster that has a node at this address, and start a "
+	 "control daemon beside it. The same command restarts it: see 'quorate node join --help'",
 	 0},
 	{"host", OPTION_HOST, "ADDRESS:PORT", 0,
 	 "With --join: where clients and nodes find this one", 0},
 	{"lost-data", OPTION_LOST_DATA, NULL, 0,
-	 "The node's disk was replaced: it counts for nothing until all others have filled it. "
-	 "Until it is ready once; with exactly one --node",
+	 "The node's disk was replaced: it does not vote until all others have filled it. Use it "
+	 "until the node has been ready once, with exactly one --node",
 	 0},
 	{"new-cluster", OPTION_NEW_CLUSTER, NULL, 0,
 	 "No node of this cluster has ever served: nodes with empty directories begin as soon as "
-	 "most of them run. One that is told tells the others",
+	 "most of them run. One node with this option informs the others",
 	 0},
 	{"direct-io", OPTION_DIRECT_IO, "on|off", 0,
 	 "off: for file systems without O_DIRECT; shown in every banner", 0},
 	{"check", OPTION_CHECK, NULL, 0,
 	 "Check the configuration, print it as it would take effect and the memory it needs", 0},
 	{"key-for", OPTION_KEY_FOR, "USER", 0,
-	 "As root, before a start as USER: make the key file if a first start would, give it to "
-	 "USER, and exit",
+	 "As root, before a start as USER: create the key file if a first start would, make USER "
+	 "its owner, and exit",
 	 0},
 	{"version", 'V', NULL, 0, "Print the version", 0},
 	{0},
@@ -86,7 +87,7 @@ static void check_together(struct argp_state *state)
 	const struct dp_options *options = state->input;
 
 	if (options->host != NULL && options->join == NULL)
-		argp_error(state, "--host belongs to --join");
+		argp_error(state, "--host needs --join");
 	if (options->join != NULL && options->nodes != 0)
 		argp_error(state, "--join finds out which node this is: leave --node out");
 	if (options->data != NULL && options->join == NULL && qr_nodes_count(options->nodes) != 1)
@@ -94,8 +95,9 @@ static void check_together(struct argp_state *state)
 	if (options->lost_data && qr_nodes_count(options->nodes) != 1)
 		argp_error(state, "--lost-data needs exactly one --node");
 	if (options->lost_data && options->new_cluster) {
-		argp_error(state, "a new cluster has lost no data: --lost-data or "
-				  "--new-cluster");
+		argp_error(
+			state,
+			"a new cluster has lost no data: use either --lost-data or --new-cluster");
 	}
 }
 
@@ -123,7 +125,8 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 	case OPTION_SET:
 		equals = strchr(argument, '=');
 		if (equals == NULL) {
-			argp_error(state, "--set %s has no '=': as storage.segment=32M", argument);
+			argp_error(state, "--set %s has no '=': write it like storage.segment=32M",
+				   argument);
 		} else {
 			add_setting(state, argument, (size_t)(equals - argument), equals + 1);
 		}
@@ -166,9 +169,8 @@ void dp_options_parse(int argc, char **argv, struct dp_options *ret_options)
 		.options = descriptions,
 		.parser = parse_option,
 		.doc = "The dataplane of Quorate: hosts nodes of a replicated, durable, ordered "
-		       "log."
-		       "\vExit status: 0 stopped in order, 1 failed, perhaps only for now, 2 usage "
-		       "or "
+		       "log.\v"
+		       "Exit status: 0 stopped cleanly, 1 failed, perhaps temporarily, 2 usage or "
 		       "configuration.",
 	};
 

@@ -40,8 +40,8 @@ enum dp_exit dp_owner_give_key(const struct dp_options *options, const struct dp
 
 	if (user == NULL) {
 		(void)fprintf(stderr,
-			      "quorated: there is no user '%s': 'systemd-sysusers' makes the one "
-			      "of the units\n",
+			      "quorated: there is no user '%s': 'systemd-sysusers' creates the "
+			      "user of the units\n",
 			      options->key_for);
 		return DP_EXIT_USAGE;
 	}
@@ -56,7 +56,7 @@ enum dp_exit dp_owner_give_key(const struct dp_options *options, const struct dp
 	seal_wipe(&ring, sizeof(ring));
 	if (error != QR_OK || lchown(path, user->pw_uid, user->pw_gid) == 0)
 		return DP_EXIT_OK;
-	(void)fprintf(stderr, "quorated: %s cannot be given to '%s': %s\n", path, options->key_for,
-		      strerrordesc_np(errno));
+	(void)fprintf(stderr, "quorated: the owner of %s cannot be changed to '%s': %s\n", path,
+		      options->key_for, strerrordesc_np(errno));
 	return DP_EXIT_FAILED;
 }

@@ -47,8 +47,8 @@ static void on_description(void *context, const struct dp_answer *answer)
 	load->describing = false;
 	if (answer->error != QR_OK) {
 		dp_bench_load_fail(load,
-				   "no node answers (%s): is the cluster running, and do its name "
-				   "and addresses hold?",
+				   "no node answers (%s): is the cluster running, and are its name "
+				   "and addresses correct?",
 				   qr_error_text(answer->error));
 		return;
 	}

@@ -187,7 +187,7 @@ static bool too_little(struct facts *facts)
 	const struct dp_bench_thread *busy = &facts->step->busiest;
 
 	return name(facts, "inflight",
-		    "Too little in flight: %.0f records/s at %s each used nothing up, and the "
+		    "Too little in flight: %.0f records/s at %s each saturated nothing, and the "
 		    "busiest thread worked %.0f %% of the time; raise %s.",
 		    facts->per_s, TIME(facts->p50_us), 100.0 * (busy->nodes + busy->client),
 		    facts->step->inflight != 0 ? "--inflight" : "--rate");

@@ -56,8 +56,8 @@ static const struct argp_option table[] = {
 	 1},
 	{"secure", KEY_SECURE, NULL, 0, "Embedded: with a key, and every datagram sealed", 1},
 	{"dir", KEY_DIR, "DIR", 0,
-	 "Embedded: put data below DIR (default: TMPDIR or /var/tmp), removed afterwards; else: "
-	 "measure the disk there",
+	 "Embedded: put data below DIR (default: TMPDIR or /var/tmp), removed afterwards; "
+	 "otherwise: measure the disk there",
 	 1},
 	{"config", KEY_CONFIG, "FILE", 0,
 	 "Measure the running cluster that FILE describes; with --log alone QUORATE_CONFIG, "
@@ -88,9 +88,10 @@ static const struct argp_option table[] = {
 	 "comparison",
 	 2},
 	{"log-state", KEY_LOG_STATE, "WORD", 0,
-	 "Embedded: new (default) is an empty log, as any node makes it; steady has retention, and "
-	 "is filled until it uses its segments again; prepared has all its space written in "
-	 "advance. Of a running cluster, steady says that retention may delete records of the run",
+	 "Embedded: new (default) is an empty log, as any node creates it; steady has retention, "
+	 "and is filled until it uses its segments again; prepared has all its space written in "
+	 "advance. For a running cluster, steady means that retention may delete records of the "
+	 "run",
 	 2},
 	{NULL, 0, NULL, 0, "Shape:", 3},
 	{"groups", KEY_GROUPS, "N", 0,
@@ -357,7 +358,7 @@ static const struct argp argp = {
 	.options = table,
 	.parser = parse,
 	.doc = "Measure a replicated, durable log: throughput, latency from the client's side, "
-	       "where the time goes, what limits, and the disk itself for comparison. Every "
+	       "where the time goes, the bottleneck, and the disk itself for comparison. Every "
 	       "acknowledged record that the log keeps is read back and compared at the end.",
 };
 

@@ -313,9 +313,8 @@ void dp_bench_report_table(const struct dp_bench_report *report, FILE *to)
 		      step->acked, report->errors);
 	if (report->unsent != 0) {
 		(void)fprintf(to,
-			      ROW "%" PRIu64
-				  " records were due and never sent: below the rate asked "
-				  "for, latencies grow with the run\n",
+			      ROW "%" PRIu64 " records were due and never sent: below the "
+				  "requested rate, latencies grow with the run\n",
 			      "OVERLOADED", report->unsent);
 	}
 	if (step->lag_bytes > DP_BENCH_LAG_BYTES) {

@@ -98,7 +98,7 @@ static bool check_foreign(struct dp_bench_verify *verify, qr_offset offset)
 	verify->foreign++;
 	if (verify->shared)
 		return true;
-	return fault(verify, "offset %" PRIu64 " holds a record that nobody appended", offset);
+	return fault(verify, "offset %" PRIu64 " holds a record that no producer appended", offset);
 }
 
 /** Hold the record `stream->next` at `offset` against what was acknowledged. */

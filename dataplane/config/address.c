@@ -104,14 +104,13 @@ bool dp_config_endpoint_fault(const char *text, char fault[DP_CONFIG_FAULT_MAX])
 
 	fault[0] = '\0';
 	if (strchr(text, '%') != NULL) {
-		(void)snprintf(
-			fault, DP_CONFIG_FAULT_MAX,
-			"an address with a zone ('%%') is of one link alone: use another one "
-			"of that machine ('ip -6 addr' lists them)");
+		(void)snprintf(fault, DP_CONFIG_FAULT_MAX,
+			       "an address with a zone ('%%') is valid on one link only: use "
+			       "another one of that machine ('ip -6 addr' lists them)");
 	} else if (lacks_brackets(text, address)) {
 		(void)snprintf(fault, DP_CONFIG_FAULT_MAX,
-			       "in front of a port an IPv6 address stands in brackets: [%s]%s",
-			       address, strrchr(text, ':'));
+			       "an IPv6 address with a port needs brackets: [%s]%s", address,
+			       strrchr(text, ':'));
 	} else if (lacks_port(text, &ip)) {
 		(void)snprintf(fault, DP_CONFIG_FAULT_MAX, "the port is missing: %s",
 			       qr_address_print(ip, 7100, whole));
@@ -168,8 +167,9 @@ enum qr_error dp_config_address_parse(const struct dp_config_key *key, void *obj
 	if (is_good && *at == '\0' && key->kind != DP_KIND_IP &&
 	    (qr_ip_is_none(ip) || qr_ip_is_link_local(ip))) {
 		return dp_config_complain(
-			problem, "%s = '%.80s' is %s, and others are told it: give another %s",
-			key->name, text, qr_ip_is_none(ip) ? "any address" : "of one link alone",
+			problem, "%s = '%.80s' is %s, and other machines use it: give another %s",
+			key->name, text,
+			qr_ip_is_none(ip) ? "any address" : "valid on one link only",
 			is_endpoint ? "address of the machine, such as 10.0.0.1:7100 ('ip addr' "
 				      "lists them)"
 				    : "one, such as fd00::1/64");
@@ -252,11 +252,10 @@ enum qr_error dp_config_networks_parse(const struct dp_config_key *key, void *ob
 						  key->name, DP_CONFIG_NETWORKS_MAX);
 		}
 		if (!read_network(&text, &networks.list[networks.count++])) {
-			return dp_config_complain(
-				problem,
-				"%s: '%.*s' is no address and no network, such as "
-				"10.1.0.0/16 or fd00::/64",
-				key->name, (int)strcspn(word, ", \t"), word);
+			return dp_config_complain(problem,
+						  "%s: '%.*s' is neither an address nor a network, "
+						  "such as 10.1.0.0/16 or fd00::/64",
+						  key->name, (int)strcspn(word, ", \t"), word);
 		}
 	}
 	if (print_networks(&networks, NULL, 0) >= DP_CONFIG_DIRECTORY_MAX) {

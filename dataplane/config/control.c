@@ -69,8 +69,8 @@ static enum qr_error check_pair(const struct dp_config *config, const struct dp_
 	if (node != other && qr_ip_is_same(node->control_ip, other->control_ip) &&
 	    node->control_port == other->control_port) {
 		return dp_config_complain(problem,
-					  "[node %u] and [node %u] have one control address: give "
-					  "each its own with control = ADDRESS:PORT",
+					  "[node %u] and [node %u] have the same control address: "
+					  "give each its own with control = ADDRESS:PORT",
 					  node->node, other->node);
 	}
 	if (node->dns_port != 0 && is_dns_taken(config, node, other)) {
@@ -89,7 +89,7 @@ static enum qr_error check_endpoint(const struct dp_config *config,
 {
 	if (node->control_port == 0) {
 		return dp_config_complain(problem,
-					  "[node %u] has no port behind its host port %u for its "
+					  "[node %u] has no port above its host port %u for its "
 					  "control daemon: give one with control = ADDRESS:PORT",
 					  node->node, node->host_port);
 	}

@@ -153,10 +153,9 @@ static void fill(struct dp_config *config)
 static enum qr_error check_times(const struct dp_config *config, struct dp_config_problem *problem)
 {
 	if (config->election_timeout_ms < 5) {
-		return dp_config_complain(problem,
-					  "[dataplane] election_timeout_ms = %u is too short: no "
-					  "less than 5",
-					  config->election_timeout_ms);
+		return dp_config_complain(
+			problem, "[dataplane] election_timeout_ms = %u is too short: use 5 or more",
+			config->election_timeout_ms);
 	}
 	if (config->heartbeat_ms * 3 > config->election_timeout_ms) {
 		return dp_config_complain(problem,
@@ -178,11 +177,10 @@ static enum qr_error check_link(const struct dp_config *config, struct dp_config
 
 	if (is_local != (config->profile == DP_PROFILE_DEV) ||
 	    is_pci != (config->profile == DP_PROFILE_BARE_METAL)) {
-		return dp_config_complain(
-			problem,
-			"[dataplane] link does not belong to the profile: it has %s there, or "
-			"change [cluster] profile",
-			allowed[config->profile]);
+		return dp_config_complain(problem,
+					  "[dataplane] link does not belong to the profile: use "
+					  "%s, or change [cluster] profile",
+					  allowed[config->profile]);
 	}
 	return QR_OK;
 }
@@ -196,8 +194,8 @@ static enum qr_error check_dataplane(const struct dp_config *config,
 		return QR_CONFIG;
 	if (datagram != 0 && datagram < WIRE_DATAGRAM_MIN) {
 		return dp_config_complain(problem,
-					  "[dataplane] datagram_max = %u is too small: from %u, or "
-					  "leave it out",
+					  "[dataplane] datagram_max = %u is too small: use %u or "
+					  "more, or leave it out",
 					  datagram, WIRE_DATAGRAM_MIN);
 	}
 	if (strlen(config->run_dir) > RUN_DIR_MAX) {
@@ -275,9 +273,9 @@ static enum qr_error check_pair(const struct dp_config *config, const struct dp_
 	/* At one host address they are on one machine. */
 	if (same_path(a->data, b->data) && qr_ip_is_same(a->host_ip, b->host_ip)) {
 		return dp_config_complain(problem,
-					  "[node %u] and [node %u] have one data directory: give "
-					  "each its own, or, if they are on different machines, "
-					  "each the address of its machine as host",
+					  "[node %u] and [node %u] have the same data directory: "
+					  "give each its own, or, if they are on different "
+					  "machines, each the address of its machine as host",
 					  a->node, b->node);
 	}
 	if (ports_overlap(config, a, b)) {
@@ -288,7 +286,7 @@ static enum qr_error check_pair(const struct dp_config *config, const struct dp_
 			a->node, b->node, a->host_port, b->host_port, config->cores);
 	}
 	if (!qr_ip_is_none(a->ip) && qr_ip_is_same(a->ip, b->ip)) {
-		return dp_config_complain(problem, "[node %u] and [node %u] have one address",
+		return dp_config_complain(problem, "[node %u] and [node %u] have the same address",
 					  a->node, b->node);
 	}
 	if (config->profile != DP_PROFILE_DEV && qr_ip_is_v4(a->ip) != qr_ip_is_v4(b->ip)) {
@@ -383,9 +381,8 @@ static enum qr_error check_retention(const struct dp_config *config,
 	if (log->durability == WIRE_DURABLE_MEMORY) {
 		return dp_config_complain(
 			problem,
-			"[log %s] %s does not go with durability = memory, which takes no "
-			"snapshots that the log could begin at: remove it, or use durability = "
-			"quorum",
+			"[log %s] %s conflicts with durability = memory, which takes no snapshots "
+			"that the log could begin at: remove it, or use durability = quorum",
 			log->name, log->retention_bytes != 0 ? "retention_bytes" : "retention_age");
 	}
 	if (log->retention_bytes == 0 || log->retention_bytes >= retention_step(config))
@@ -395,8 +392,8 @@ static enum qr_error check_retention(const struct dp_config *config,
 	format_of("log", "retention_bytes", log, given);
 	return dp_config_complain(
 		problem,
-		"[log %s] retention_bytes = %s is too small: with segment = %s and snapshot = %s a "
-		"log gives up %lluM at a time; use %lluM or more, or 0 to keep everything",
+		"[log %s] retention_bytes = %s is too small: with segment = %s and snapshot = %s "
+		"retention deletes %lluM at a time; use %lluM or more, or 0 to keep everything",
 		log->name, given, segment, snapshot, step_mib, step_mib);
 }
 
@@ -417,10 +414,10 @@ enum qr_error dp_config_check_log(const struct dp_config *config, const struct d
 			node);
 	}
 	if (both != 0) {
-		return dp_config_complain(problem,
-					  "[log %s] names node %u as replica and on standby: it is "
-					  "one of the two at the log's beginning",
-					  log->name, qr_nodes_take(&both));
+		return dp_config_complain(
+			problem,
+			"[log %s] names node %u as replica and on standby: choose one of the two",
+			log->name, qr_nodes_take(&both));
 	}
 	if (log->replicas == 0) {
 		return dp_config_complain(

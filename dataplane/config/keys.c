@@ -56,7 +56,7 @@ static const struct dp_config_key keys[] = {
 
 	{PROCESS("dataplane", "idle", WORD, idle), .second = FIELD(dp_config, idle_is_set),
 	 .words = idle_words, .computed = "adaptive in dev and lab, poll in bare-metal",
-	 .help = "what a core with nothing to do does: sleep with a bound, or keep polling"},
+	 .help = "what an idle core does: sleep with a bound, or keep polling"},
 	{PROCESS("dataplane", "link", WORD, link), .second = FIELD(dp_config, link_is_set),
 	 .words = link_words,
 	 .computed = "dev: ring when one process hosts all nodes, else memif; lab: af_packet; "
@@ -100,12 +100,11 @@ static const struct dp_config_key keys[] = {
 		 "share them"},
 	{PROCESS("storage", "segments_ahead", NUMBER, segments_ahead), .min = 1, .max = 64,
 	 .fallback = "4",
-	 .help = "segments that have their space on the disk in front of the end of a busy "
-		 "partition"},
+	 .help = "segments that are allocated on the disk after the end of a busy partition"},
 	{PROCESS("storage", "ready", SIZE, ready_bytes), .min = 256 * KIB, .max = 256 * GIB,
 	 .multiple = QR_BLOCK_BYTES, .fallback = "256K",
-	 .help = "bytes kept ready in front of the end of a partition that is hardly used: what an "
-		 "empty one takes of the disk"},
+	 .help = "bytes kept ready after the end of a partition that is hardly used: the disk "
+		 "space of an empty one"},
 	{PROCESS("storage", "write_depth", NUMBER, write_depth), .min = 1, .max = 32,
 	 .fallback = "4", .help = "disk writes in flight of a group"},
 	{PROCESS("storage", "write_max", SIZE, write_max_bytes), .min = QR_BLOCK_BYTES,
@@ -146,8 +145,8 @@ static const struct dp_config_key keys[] = {
 		 "file"},
 	{PROCESS("security", "mode", WORD, security_mode), .words = mode_words,
 	 .computed = "required with a [security] section, off without one",
-	 .help = "off: anybody is served; both: nodes encrypt, and anybody is still served; "
-		 "required: only holders of the key or of a ticket are"},
+	 .help = "off: nodes serve any client; both: nodes encrypt, and still serve any client; "
+		 "required: nodes serve only holders of the key or of a ticket"},
 	{PROCESS("security", "ticket_life", DURATION, ticket_life_ms), .min = 1000 * MS,
 	 .max = 7 * DAY, .multiple = MS, .fallback = "1h",
 	 .help = "how long a client's ticket lasts; the library renews it"},
@@ -181,8 +180,8 @@ static const struct dp_config_key keys[] = {
 	 .computed = "the address of host, its port + 80",
 	 .help = "HTTP address of the node's control daemon; quorated does not use it"},
 	{NODE("dns", ENDPOINT, dns_ip), .second = FIELD(dp_node_config, dns_port), .fallback = "",
-	 .help = "where that daemon answers DNS queries for services, to anybody; empty: it does "
-		 "not"},
+	 .help = "where that daemon answers DNS queries for services, from any client; empty: it "
+		 "does not"},
 	{NODE("zone", TEXT, zone), .fallback = "",
 	 .help = "calls through that daemon prefer instances of this zone"},
 

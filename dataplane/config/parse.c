@@ -142,9 +142,7 @@ static enum qr_error take_setting(struct parse *parse, const char *name, const c
 	if (parse->target.section == NULL) {
 		return dp_config_complain(
 			parse->problem,
-			"'%.60s' stands in front of the first section: begin with "
-			"[cluster]",
-			name);
+			"'%.60s' comes before the first section: begin with [cluster]", name);
 	}
 	if (dp_config_target_key(&parse->target, name, &key, parse->problem) != QR_OK)
 		return QR_CONFIG;
@@ -152,7 +150,7 @@ static enum qr_error take_setting(struct parse *parse, const char *name, const c
 	seen = &parse->seen[parse->target.number];
 	if ((*seen & bit) != 0) {
 		return dp_config_complain(parse->problem,
-					  "%s is given a second time: remove one of them", name);
+					  "%s is set a second time: remove one of them", name);
 	}
 	*seen |= bit;
 	return dp_config_value_parse(key, parse->target.object, value, parse->problem);
@@ -209,7 +207,7 @@ enum qr_error dp_config_parse(struct dp_config *config, const char *text, const 
 		parse.failed_line = 0;
 		parse.line = (unsigned)line;
 		(void)dp_config_complain(ret_problem,
-					 "neither 'key = value' nor [section]: mend the line");
+					 "neither 'key = value' nor [section]: fix the line");
 		fail_here(&parse);
 	}
 	return parse.failed_line == 0 ? QR_OK : QR_CONFIG;

@@ -24,7 +24,7 @@ static enum qr_error place_key(struct dp_config *config, struct dp_config_proble
 		return QR_OK;
 	return dp_config_complain(problem,
 				  "[security] key = %s, beside this file, has a path of more than "
-				  "%zu bytes: name a shorter one from '/' on",
+				  "%zu bytes: use a shorter absolute path",
 				  named, sizeof(config->security_key) - 1);
 }
 

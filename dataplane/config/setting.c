@@ -115,8 +115,7 @@ enum qr_error dp_config_target_key(const struct dp_config_target *target, const 
 					  nearest);
 	}
 	return dp_config_complain(problem,
-				  "unknown key '%.60s' in [%s]: docs/operations/configuration.md "
-				  "lists the keys",
+				  "unknown key '%.60s' in [%s]: quorate.ini(5) lists the keys",
 				  name, target->section);
 }
 

@@ -113,10 +113,9 @@ static enum qr_error read_bytes(const char *path, uint8_t *bytes, size_t *ret_si
 	enum qr_error error = QR_OK;
 
 	if (file == NULL) {
-		(void)dp_config_complain(problem,
-					 "cannot be read (%s): name another file, or see to its "
-					 "permissions",
-					 strerrordesc_np(errno));
+		(void)dp_config_complain(
+			problem, "cannot be read (%s): name another file, or check its permissions",
+			strerrordesc_np(errno));
 		return QR_NOT_FOUND;
 	}
 	*ret_size_bytes = fread(bytes, 1, DP_CONFIG_FILE_MAX + 1, file);

@@ -366,7 +366,7 @@ static enum qr_error parse_nodes(const struct dp_config_key *key, void *object, 
 			break;
 	}
 	if (error == QR_MALFORMED && at != text && *at != '\0' && strchr(",-", *at) == NULL) {
-		return dp_config_complain(problem, "%s = '%.80s' has '%.20s' where a comma is due",
+		return dp_config_complain(problem, "%s = '%.80s' has '%.20s' instead of a comma",
 					  key->name, text, at);
 	}
 	if (error != QR_NOT_FOUND || nodes == 0) {

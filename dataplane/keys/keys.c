@@ -42,7 +42,7 @@ static enum qr_error explain_unread(const char *path, int cause, struct dp_keys_
 {
 	if (cause == ENOENT || cause == ENOTDIR) {
 		say(problem, path,
-		    "does not exist: copy it from another machine of the cluster, or make the "
+		    "does not exist: copy it from another machine of the cluster, or create the "
 		    "first one with 'quorate cluster key'");
 		return QR_NOT_FOUND;
 	}
@@ -238,7 +238,7 @@ static enum qr_error explain_unwritten(const char *path, int cause, struct dp_ke
 	}
 	say(problem, path, "cannot be written: %s%s", strerrordesc_np(cause),
 	    is_denied	      ? "; run 'quorate cluster key' as a user who may write its directory"
-	    : cause == ENOENT ? "; make its directory first"
+	    : cause == ENOENT ? "; create its directory first"
 			      : "");
 	return is_denied ? QR_DENIED : QR_IO;
 }

@@ -123,13 +123,12 @@ static void say_whom_it_awaits(struct dp_host *host, qr_nodes awaits, struct dp_
 	host->founding.last_ns = now_ns;
 	host->founding.told = awaits;
 	list_nodes(nodes, sizeof(nodes), awaits);
-	dp_complain(
-		news,
-		"node %u has an empty data directory and cannot tell whether it is new: it "
-		"waits until it has heard from node %s. Start it. If %s should hold data, mount "
-		"it and start this node again. If no node of this cluster has ever served, "
-		"start this one with --new-cluster to go on without node %s",
-		host->node, nodes, host->config->data, nodes);
+	dp_complain(news,
+		    "node %u has an empty data directory and cannot tell whether it is new: it "
+		    "waits until it has heard from node %s. Start it. If %s should hold data, "
+		    "mount it and start this node again. If no node of this cluster has ever "
+		    "served, start this one with --new-cluster to continue without node %s",
+		    host->node, nodes, host->config->data, nodes);
 }
 
 static enum qr_error lose_group(struct dp_host *host, const struct dp_group_config *config,
@@ -142,13 +141,12 @@ static enum qr_error lose_group(struct dp_host *host, const struct dp_group_conf
 	if (store_directory_lose_group(&host->directory, config->group, &store) != QR_OK)
 		return dp_refuse(news, QR_IO, "node %u: %s", host->node, store.text);
 	store_group_name(folder, config->group);
-	(void)fprintf(
-		stderr,
-		"quorated: log %s/%u %s on node %u alone, and is not served%s: it was lost, or "
-		"%s is not mounted. To begin it anew, remove %s/%s before a start\n",
-		config->name, config->partition, had_others ? "began" : "was", host->node,
-		had_others ? " unless another node leads it now" : "", host->config->data,
-		host->config->data, folder);
+	(void)fprintf(stderr,
+		      "quorated: log %s/%u %s on node %u alone, and is not served%s: it was lost, "
+		      "or %s is not mounted. To recreate it empty, remove %s/%s before a start\n",
+		      config->name, config->partition, had_others ? "began" : "was", host->node,
+		      had_others ? " unless another node leads it now" : "", host->config->data,
+		      host->config->data, folder);
 	return QR_OK;
 }
 
@@ -176,9 +174,9 @@ static enum qr_error begin_anew(struct dp_process *process, struct dp_host *host
 	if (error != QR_OK)
 		return error;
 	dp_complain(news,
-		    "node %u began with an empty data directory, but it has served before: "
-		    "the others fill it, and it votes again when all of them have answered. "
-		    "If %s only was not mounted, stop this node now, mount it and start again",
+		    "node %u began with an empty data directory, but it has served before: the "
+		    "others fill it, and it votes again when all of them have answered. If %s was "
+		    "merely not mounted, stop this node now, mount it and start again",
 		    host->node, host->config->data);
 	return QR_OK;
 }

@@ -145,7 +145,7 @@ void dp_process_watch_security(struct dp_process *process, struct dp_problem *re
 		keys->is_told = keys->is_behind = true;
 		dp_complain(ret_news, "%s: %s",
 			    keys->ring.count != 0 ? "the keys stay as they were"
-						  : "going on without a key",
+						  : "continuing without a key",
 			    problem.text);
 	}
 	seal_wipe(&ring, sizeof(ring));

@@ -38,11 +38,12 @@ enum qr_error dp_host_open_directory(struct dp_process *process, struct dp_host 
 				     process->config.direct_io, &host->directory, &store);
 
 	if (error != QR_OK) {
-		dp_complain(problem, "node %u: %s%s", host->node, store.text,
-			    is_anothers(host->config->data)
-				    ? "; the directory is another user's: give it to the one who "
-				      "runs the node ('chown -R'; under systemd that is 'quorate')"
-				    : "");
+		dp_complain(
+			problem, "node %u: %s%s", host->node, store.text,
+			is_anothers(host->config->data)
+				? "; the directory belongs to another user: change its owner to "
+				  "the node's user ('chown -R'; under systemd that is 'quorate')"
+				: "");
 		return error;
 	}
 	host->has_directory = true;

@@ -113,9 +113,8 @@ enum qr_error dp_replicas_have_memory(const struct dp_process *process, const st
 		return QR_OK;
 	return dp_refuse(
 		problem, QR_NO_MEMORY,
-		"node %u: %u more partitions may need up to %llu MiB of memory, those that "
-		"are here %llu MiB, and there are %llu MiB: have fewer, or lower [storage] "
-		"sessions",
+		"node %u: %u more partitions may need up to %llu MiB of memory, those that are "
+		"here %llu MiB, and there are %llu MiB: create fewer, or lower [storage] sessions",
 		host->node, more, (unsigned long long)(more * place_bytes >> 20),
 		(unsigned long long)(promised >> 20),
 		(unsigned long long)((there + dp_memory_resident()) >> 20));

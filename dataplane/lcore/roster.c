@@ -379,13 +379,13 @@ static enum qr_error check(const struct dp_process *process, const struct dp_hos
 	if (error != QR_OK || !qr_nodes_has(log->hosts, host->node))
 		return error;
 	if (replica != NULL && replica->closing) {
-		return dp_refuse(problem, QR_BUSY, "group %u is being closed here: ask again",
+		return dp_refuse(problem, QR_BUSY, "group %u is being closed here: try again",
 				 log->group);
 	}
 	if (replica == NULL && host->published->doubt != DP_DOUBT_NONE &&
 	    log->hosts == qr_nodes_of(host->node) && process->config.node_count > 1) {
 		return dp_refuse(problem, QR_BUSY,
-				 "node %u cannot tell yet whether it has lost group %u: ask again",
+				 "node %u cannot tell yet whether it has lost group %u: try again",
 				 host->node, log->group);
 	}
 	return QR_OK;
@@ -526,8 +526,8 @@ enum qr_error dp_process_close_logs(struct dp_process *process, qr_node node,
 		if (is_seed(groups[g]) || groups[g] == UINT32_MAX) {
 			return dp_refuse(
 				ret_problem, QR_CONFIG,
-				"group %u is not one that was made while a node ran: those "
-				"of the configuration go with their section, at a start",
+				"group %u is not one that was created while a node ran: to delete "
+				"a log of the configuration, remove its section and restart",
 				groups[g]);
 		}
 		changes = changes || !store_roster_is_closed(&host->roster->saved, groups[g]);

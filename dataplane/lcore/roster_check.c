@@ -45,9 +45,9 @@ enum qr_error dp_roster_check_places(const struct dp_host_roster *roster, qr_nod
 		    (strcmp(saved->name, seed->name) == 0 && saved->partition == seed->partition))
 			continue;
 		return dp_refuse(problem, QR_CONFIG,
-				 "node %u: [log %s] stands where log %s stood, and would get its "
-				 "records: put the sections back as they were, and make new logs "
-				 "with 'quorate log create'",
+				 "node %u: [log %s] is in the position that log %s had, and would "
+				 "get its records: put the sections back as they were, and create "
+				 "new logs with 'quorate log create'",
 				 node, seed->name, saved->name);
 	}
 	return QR_OK;
@@ -58,11 +58,10 @@ static enum qr_error check_new(const struct dp_config *config, const struct stor
 			       struct dp_problem *problem)
 {
 	if (log->group < DP_MADE_FIRST || log->group == UINT32_MAX) {
-		return dp_refuse(
-			problem, QR_CONFIG,
-			"group %u: numbers of logs that are made while a node runs are from "
-			"%u on",
-			log->group, DP_MADE_FIRST);
+		return dp_refuse(problem, QR_CONFIG,
+				 "group %u: numbers of logs that are created while a node runs are "
+				 "from %u on",
+				 log->group, DP_MADE_FIRST);
 	}
 	if (log->name[0] == '_' && !wire_is_daemons_log(log->name)) {
 		return dp_refuse(problem, QR_CONFIG,
@@ -110,7 +109,7 @@ enum qr_error dp_roster_check_known(const struct dp_host_roster *roster,
 	if (store_roster_is_closed(&roster->saved, log->group)) {
 		return dp_refuse(
 			problem, QR_CONFIG,
-			"group %u was deleted, and numbers are not used again: take a new one",
+			"group %u was deleted, and numbers are not used again: use a new one",
 			log->group);
 	}
 	for (uint32_t k = 0; k < roster->known_count; k++) {
@@ -134,7 +133,7 @@ enum qr_error dp_roster_check_known(const struct dp_host_roster *roster,
 				 known->group, known->name, known->partition);
 	}
 	if (roster->next.log_count == STORE_ROSTER_LOGS_MAX) {
-		return dp_refuse(problem, QR_NO_MEMORY, "%u partitions were made: delete some",
+		return dp_refuse(problem, QR_NO_MEMORY, "%u partitions exist: delete some",
 				 STORE_ROSTER_LOGS_MAX);
 	}
 	return QR_OK;

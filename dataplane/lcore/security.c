@@ -169,7 +169,8 @@ static void name_strangers(const struct dp_process *process, char *text, size_t 
 		const struct dp_node_config *node = &config->nodes[i];
 
 		if (!qr_ip_is_loopback(node->host_ip)) {
-			(void)snprintf(text, text_bytes, "whoever reaches a node, such as %s,",
+			(void)snprintf(text, text_bytes,
+				       "any host that reaches a node, such as %s,",
 				       qr_address_print(node->host_ip, node->host_port, address));
 			return;
 		}
@@ -188,7 +189,8 @@ struct dp_line dp_process_describe_security(const struct dp_process *process)
 		(void)snprintf(key, sizeof(key), "key %08x", ring->keys[0].id);
 	if (mode == SEAL_MODE_REQUIRED) {
 		(void)snprintf(line.text, sizeof(line.text),
-			       "required, %s: only its holders and those of tickets get in", key);
+			       "required, %s: only holders of the key or of a ticket have access",
+			       key);
 		return line;
 	}
 	name_strangers(process, strangers, sizeof(strangers));

@@ -107,7 +107,7 @@ def a_bad_file_ends_only_a_secured_start():
     with tap.small_cluster(nodes=1, security="key") as nodes:
         os.chmod(nodes.key_file, 0o644)
         nodes.start()
-        wait_said(nodes, 1, "going on without a key")
+        wait_said(nodes, 1, "continuing without a key")
         check("NOT SECURED: every user of this machine" in nodes.output(1), "no warning in the banner")
         check("has no key" in ask(nodes, 1, "policy set both 0"), "it is secured without a key")
         check(serves_strangers(nodes, 1), "it does not serve")

@@ -138,10 +138,10 @@ static void an_unknown_key_names_its_line_and_the_nearest_one(void **state)
 static void what_a_line_cannot_mean_names_the_line(void **state)
 {
 	(void)state;
-	assert_says("name = x\n", "t.ini:1: 'name' stands in front of the first section");
+	assert_says("name = x\n", "t.ini:1: 'name' comes before the first section");
 	assert_says("[cluster]\nname\n", "t.ini:2: neither");
 	assert_says("[cluster\n", "t.ini:1: neither");
-	assert_says("[cluster]\nname = a\nname = b\n", "t.ini:3: name is given a second time");
+	assert_says("[cluster]\nname = a\nname = b\n", "t.ini:3: name is set a second time");
 	assert_says("[cluster]\nnme\nnaame = 3\n", "t.ini:2: neither");
 	assert_says("[node 0]\n", "from 1 to 63");
 	assert_says("[node 64]\n", "from 1 to 63");
@@ -214,7 +214,7 @@ static void a_bad_value_says_what_is_allowed(void **state)
 		{"[log a]\nreplicas = 1,1\n", "list of different node numbers"},
 		{"[log a]\nreplicas = 1,64\n", "list of different node numbers"},
 		{"[log a]\nreplicas = 1;2\n", ""},
-		{"[log a]\nreplicas = 1x\n", "where a comma is due"},
+		{"[log a]\nreplicas = 1x\n", "instead of a comma"},
 		{"[log a]\ndurability = none\n", "use one of quorum, memory"},
 		{"[log _a]\n", "log '_a' begins with '_'"},
 		{"[control]\nspare = 1025\n", "from 0 to 1024"},
@@ -238,12 +238,12 @@ static void a_bad_value_says_what_is_allowed(void **state)
 static void a_bad_address_says_what_it_lacks(void **state)
 {
 	static const struct bad_value bad[] = {
-		{"[node 1]\nhost = 0.0.0.0:80\n", "is any address, and others are told it"},
-		{"[node 1]\nhost = [::]:80\n", "is any address, and others are told it"},
-		{"[node 1]\nhost = [fe80::1]:80\n", "is of one link alone"},
+		{"[node 1]\nhost = 0.0.0.0:80\n", "is any address, and other machines use it"},
+		{"[node 1]\nhost = [::]:80\n", "is any address, and other machines use it"},
+		{"[node 1]\nhost = [fe80::1]:80\n", "is valid on one link only"},
 		{"[node 1]\ncontrol = [fe80::1%eth0]:80\n", "an address with a zone ('%')"},
-		{"[node 1]\nhost = fd00::1:7100\n", "stands in brackets: [fd00::1]:7100"},
-		{"[node 1]\nhost = ::1:7100\n", "stands in brackets: [::1]:7100"},
+		{"[node 1]\nhost = fd00::1:7100\n", "needs brackets: [fd00::1]:7100"},
+		{"[node 1]\nhost = ::1:7100\n", "needs brackets: [::1]:7100"},
 		{"[node 1]\nhost = [::1]\n", "the port is missing: [::1]:7100"},
 		{"[node 1]\nhost = fd00::1\n", "the port is missing: [fd00::1]:7100"},
 		{"[node 1]\nhost = [::1]:0\n", "such as 127.0.0.1:7100 or [fd00::1]:7100"},
@@ -254,7 +254,7 @@ static void a_bad_address_says_what_it_lacks(void **state)
 		{"[node 1]\nhost = 127.0.0.1\n", "the port is missing: 127.0.0.1:7100"},
 		{"[node 1]\nhost = 127.0.0.256:80\n", "such as 127.0.0.1:7100"},
 		{"[node 1]\nhost = 127.0.0.1:65001\n", "such as 127.0.0.1:7100"},
-		{"[node 1]\naddress = fe80::1/64\n", "is of one link alone"},
+		{"[node 1]\naddress = fe80::1/64\n", "is valid on one link only"},
 		{"[node 1]\naddress = 10.0.0.1/33\n", "such as 10.0.0.1/24"},
 		{"[node 1]\naddress = fd00::1/129\n", "such as 10.0.0.1/24 or fd00::1/64"},
 		{"[node 1]\naddress = [fd00::1]/64\n", "such as 10.0.0.1/24 or fd00::1/64"},
@@ -272,7 +272,7 @@ static void keys_must_agree_with_each_other(void **state)
 		{"[log a]\n", "there is no node"},
 		{NODES, "there is no log"},
 		{"[node 1]\n[log a]\n", "[node 1] needs data"},
-		{"[node 1]\ndata = /d\n[node 2]\ndata = /d/\n[log a]\n", "one data directory"},
+		{"[node 1]\ndata = /d\n[node 2]\ndata = /d/\n[log a]\n", "the same data directory"},
 		{"[dataplane]\ncores = 4\n[node 1]\ndata = /1\nhost = 127.0.0.1:80\n[node 2]\n"
 		 "data = /2\nhost = 127.0.0.1:83\n[log a]\n",
 		 "overlap"},
@@ -287,7 +287,7 @@ static void keys_must_agree_with_each_other(void **state)
 		{"[control]\nnodes = 1\n[node 1]\ncontrol = 127.0.0.1:7300\n" WHOLE_BUT_1,
 		 "[node 1] control port 7300 is one of the host ports of node 3"},
 		{"[control]\nnodes = 1\n[node 1]\ncontrol = 127.0.0.1:7280\n" WHOLE_BUT_1,
-		 "[node 1] and [node 2] have one control address"},
+		 "[node 1] and [node 2] have the same control address"},
 		{"[control]\nnodes = 1\n[node 1]\ndns = 127.0.0.1:7100\n" WHOLE_BUT_1,
 		 "[node 1] dns port 7100 is one that node 1"},
 		{"[control]\nnodes = 1\n[node 1]\ndns = 127.0.0.1:7280\n" WHOLE_BUT_1,
@@ -296,8 +296,8 @@ static void keys_must_agree_with_each_other(void **state)
 		 "[node 1]\ndns = [::1]:53\n" WHOLE_BUT_1,
 		 "dns port 53 is one that node"},
 		{"[control]\nnodes = 1\n[node 1]\nhost = 127.0.0.1:65000\n" WHOLE_BUT_1,
-		 "[node 1] has no port behind its host port 65000"},
-		{"[dataplane]\nelection_timeout_ms = 4\n" WHOLE, "no less than 5"},
+		 "[node 1] has no port above its host port 65000"},
+		{"[dataplane]\nelection_timeout_ms = 4\n" WHOLE, "use 5 or more"},
 		{"[dataplane]\nlink = pci\n" WHOLE, "does not belong to the profile"},
 		{"[dataplane]\ndatagram_max = 100\n" WHOLE, "too small"},
 		{"[cluster]\nprofile = lab\n" WHOLE, "needs device and address"},
@@ -305,13 +305,12 @@ static void keys_must_agree_with_each_other(void **state)
 		{LAB "[node 1]\ngateway = fe80::1\n", "outside the network"},
 		{LAB6 "fd01::1\n[log a]\n", "outside the network"},
 		{WHOLE "durability = memory\nretention_bytes = 1G\n",
-		 "[log events] retention_bytes does not go with durability = memory"},
+		 "[log events] retention_bytes conflicts with durability = memory"},
 		{WHOLE "durability = memory\nretention_age = 1d\n",
-		 "[log events] retention_age does not go with durability = memory"},
+		 "[log events] retention_age conflicts with durability = memory"},
 		{WHOLE "retention_bytes = 127M\n",
 		 "[log events] retention_bytes = 127M is too small: with segment = 64M and "
-		 "snapshot "
-		 "= 128M a log gives up 128M at a time; use 128M or more, or 0"},
+		 "snapshot = 128M retention deletes 128M at a time; use 128M or more, or 0"},
 		{"[storage]\nsegment = 96M\n" WHOLE "retention_bytes = 128M\n", "use 192M or more"},
 		{"[dataplane]\nrun_dir = "
 		 "/0123456789012345678901234567890123456789012345678901234567"
