@@ -59,11 +59,10 @@ static void advise(const struct tool_options *options)
 {
 	tool_complain("nothing was written. If another directory or a copy of it is left, name it "
 		      "as well: it may have what is damaged here");
-	tool_complain(options->up_to_damage
-			      ? "if none is, this log is lost: take the others one by one "
-				"(--group), and restore them together"
-			      : "if none is, --up-to-damage goes on with what lies in front of the "
-				"damage, and gives up the rest");
+	tool_complain(options->up_to_damage ? "if none is, this log is lost: back up the others "
+					      "one by one (--group), and restore them together"
+					    : "if none is, --up-to-damage keeps the entries before "
+					      "the damage, and abandons the rest");
 }
 
 /** Nothing of the group can be read, and that was to be no hindrance. */
@@ -100,20 +99,20 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 	if (error == QR_OK) {
 		tool_backup_print_named(stderr, name, &backup.begin, &backup.end);
 		if (options->majority_lost && options->operand_count > 1) {
-			(void)fprintf(stderr, "group %u: what it ends with is from %s\n", group,
+			(void)fprintf(stderr, "group %u: its last entries are from %s\n", group,
 				      directories[backup.survivors.best].path);
 		}
 	} else if (error == QR_NOT_FOUND) {
 		(void)fprintf(stderr, "group %u: %snever used\n", group, name);
 	} else if (error == QR_AGAIN) {
 		(void)fprintf(stderr,
-			      "quorate-log: group %u: its oldest segments were given up while they "
+			      "quorate-log: group %u: its oldest segments were deleted while they "
 			      "were read, %d times: back up a node that is stopped, or keep more "
 			      "(retention)\n",
 			      group, ATTEMPTS_MAX);
 	} else if (is_left_out(options, output, before_bytes, error)) {
 		(void)fprintf(stderr,
-			      "quorate-log: %s: GROUP %u IS LOST: the backup has nothing of it\n",
+			      "quorate-log: %s: GROUP %u IS LOST: the backup contains none of it\n",
 			      backup.problem.text, group);
 		error = QR_NOT_FOUND;
 	} else if (!tool_output_has_failed(output)) { /* else closing it tells */

@@ -118,7 +118,7 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 		if (store_directory_is_in_use(&backup->directories[0].directory))
 			return QR_AGAIN; /* it may have been written over just now */
 		return complain(backup, QR_CORRUPT,
-				"its first segments were given up, and no sound snapshot says what "
+				"its first segments were deleted, and no sound snapshot says what "
 				"was in them: back up another node");
 	}
 	backup->begin.snapshot_count =

@@ -175,8 +175,8 @@ static enum qr_error read_one(struct tool_choice *choice, uint32_t backup, struc
 		error = take(choice, &reading, &item, bytes);
 		if (error == QR_FOREIGN) {
 			(void)snprintf(problem->text, sizeof(problem->text),
-				       "%.120s is of another cluster than the backups in front of "
-				       "it: leave it out",
+				       "%.120s belongs to a different cluster than the backups "
+				       "before it: leave it out",
 				       input->name);
 		} else if (error != QR_OK) {
 			(void)snprintf(problem->text, sizeof(problem->text),

@@ -205,23 +205,24 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group)
 	char text[NODES_TEXT_BYTES];
 
 	if (chosen->end.index == 0) {
-		(void)printf("group %u: NO ENTRY OF IT IS LEFT: what the lost nodes had of it is "
-			     "lost. It begins anew with the replicas that it was made with, and "
-			     "gets no leader while most of them are gone: %s\n",
+		(void)printf("group %u: NO ENTRY OF IT IS LEFT: its records were lost with the "
+			     "nodes. It starts empty with its original replicas, and gets no "
+			     "leader while most of them are gone: %s\n",
 			     group,
 			     group < MADE_FIRST
 				     ? "name others in the configuration before the nodes start"
-				     : "delete it then, and create it anew");
+				     : "then delete it, and create it again");
 		return;
 	}
 	print_nodes(text, voters_of(decree, chosen), " ");
 	(void)printf("group %u: WITHOUT A VOTE, ITS VOTERS ARE NOW %s; ", group, text);
 	print_nodes(text, missing, " ");
 	if (raft_configuration_has_quorum(before, chosen->nodes)) {
-		(void)printf("a majority of those before is here: nothing acknowledged is lost\n");
+		(void)printf("a majority of the previous voters is here: nothing acknowledged is "
+			     "lost\n");
 	} else if (chosen->nodes == 0) {
-		(void)printf("the newest records may be missing: this is no backup of all that is "
-			     "left (backup --majority-lost)\n");
+		(void)printf("the newest records may be missing: this is not a backup of all that "
+			     "is left (backup --majority-lost)\n");
 	} else {
 		(void)printf("what only %s had is lost, acknowledged or not\n", text);
 	}

@@ -104,11 +104,11 @@ static uint8_t *next_of(const struct tool_input *input)
 static const char *text_of(const struct tool_input *input, enum qr_error error)
 {
 	if (error == QR_AGAIN)
-		return "it ends too soon: the backup is not whole, use another one";
+		return "it ends too soon: the backup is incomplete, use another one";
 	if (error == QR_VERSION)
 		return "written in another format version: use the release that wrote it";
 	if (error == QR_NOT_FOUND && input->parser.phase == STORE_BACKUP_BEGINS)
-		return "this is no backup of Quorate";
+		return "this is not a Quorate backup";
 	if (error == QR_IO || error == QR_NO_MEMORY)
 		return qr_error_text(error);
 	return "damaged: use another backup, or a copy of this one";
@@ -121,7 +121,7 @@ static enum qr_error check_nothing_follows(struct tool_input *input, struct stor
 	if (error == QR_AGAIN)
 		return QR_NOT_FOUND;
 	return told(input, error == QR_OK ? QR_MALFORMED : error,
-		    error == QR_OK ? "something follows the end of the backup: use another one"
+		    error == QR_OK ? "data follows the end of the backup: use another one"
 				   : qr_error_text(error),
 		    problem);
 }

@@ -26,29 +26,23 @@
 
 static const char doc[] =
 	"Look into data directories, back them up, and restore them.\v"
-	"Of a node that is not running; nothing is written:\n"
+	"For a stopped node; these commands write nothing:\n"
 	"  verify DIR        check every block and the chain of each group\n"
 	"  diff DIR DIR...   compare replicas block by block, as far as all of them reach\n"
-	"  dump DIR          print the entries of one group (--group), one line each\n"
-	"\n"
-	"Of a node that runs, or does not:\n"
-	"  backup DIR [DIR...]  its logs, as far as the directory proves them committed, to -o "
-	"FILE "
-	"or to standard output. Of a running node the newest second or so is left out; of one that "
-	"lags behind the others, more: a line per group says how old the newest entry is. What is "
-	"damaged in the first directory comes from the others, which are replicas of it.\n"
-	"  backup --majority-lost DIR [DIR...]  all that is left of logs whose majority is lost "
-	"for "
-	"good: of each log what the one has that goes on furthest.\n"
-	"\n"
-	"Of a backup (FILE, or - for standard input):\n"
-	"  restore FILE DIR --node N  make a data directory. Restore the same backup for every "
-	"node "
-	"before any of them is started: nodes with empty directories can outvote one that was "
-	"restored, and its log is cut then. Of several backups (FILE FILE DIR) each log comes from "
-	"the one that has the most of it.\n"
-	"  restore --check FILE       only say whether it is sound, and what is in it\n"
-	"\n"
+	"  dump DIR          print the entries of one group (--group), one line each\n\n"
+	"For a running or stopped node:\n"
+	"  backup DIR [DIR...]  write the entries that the directory proves committed to -o FILE "
+	"or to standard output. The backup of a running node lacks about the last second, and more "
+	"if the node lags: a line per group says how old the newest entry is. Entries that are "
+	"damaged in the first directory come from the others, which are its replicas.\n"
+	"  backup --majority-lost DIR [DIR...]  save what is left of logs whose majority is lost "
+	"for good. Each log comes from the directory that reaches furthest.\n\n"
+	"For a backup (FILE, or - for standard input):\n"
+	"  restore FILE DIR --node N  create a data directory. Restore the same backup for every "
+	"node before you start the first. A node with an empty directory does not vote until a "
+	"leader has filled it, so a log needs a restored majority. With several backups (FILE FILE "
+	"DIR), each log comes from the one that reaches furthest.\n"
+	"  restore --check FILE       only check the backup, and list its contents\n\n"
 	"Exit status: 0 all is well, 1 damage, a difference or a failure, 2 wrong usage.";
 
 static const struct argp_option options_known[] = {
@@ -57,22 +51,21 @@ static const struct argp_option options_known[] = {
 	{"count", OPTION_COUNT, "N", 0, "dump: print at most N entries", 0},
 	{"json", OPTION_JSON, NULL, 0, "verify, diff, dump: print JSON", 0},
 	{"output", OPTION_OUTPUT, "FILE", 0,
-	 "backup: into this file, which is replaced when the backup is whole", 0},
-	{"node", OPTION_NODE, "N", 0, "restore: whose directory it is to be", 0},
+	 "backup: into this file, which is replaced when the backup is complete", 0},
+	{"node", OPTION_NODE, "N", 0, "restore: the node that will use the directory", 0},
 	{"cluster", OPTION_CLUSTER, "NAME", 0,
 	 "restore: as logs of this cluster instead of the backup's", 0},
 	{"majority-lost", OPTION_MAJORITY_LOST, NULL, 0,
-	 "backup: take also what this directory cannot prove committed, since nobody is left who "
-	 "could",
+	 "backup: include entries that this directory cannot prove committed, because no other "
+	 "node is left to prove it",
 	 0},
 	{"up-to-damage", OPTION_UP_TO_DAMAGE, NULL, 0,
-	 "backup --majority-lost: a log that is damaged where nobody has the entry ends in front "
-	 "of "
-	 "it; the rest is given up",
+	 "backup --majority-lost: if no directory has an intact copy of an entry, end the log "
+	 "before it and abandon the rest",
 	 0},
 	{"members", OPTION_MEMBERS, "N,N,...", 0,
-	 "restore: these nodes go on without the others, whoever votes: for logs that have lost "
-	 "their majority",
+	 "restore: these nodes continue without the others, regardless of the previous voters: for "
+	 "logs that have lost their majority",
 	 0},
 	{"check", OPTION_CHECK, NULL, 0, "restore: check the backup, write nothing", 0},
 	{0},
@@ -138,7 +131,7 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 		return 0;
 	case OPTION_CLUSTER:
 		if (*argument == '\0')
-			argp_error(state, "a cluster has a name");
+			argp_error(state, "--cluster needs a name");
 		options->cluster = argument;
 		return 0;
 	case OPTION_CHECK:

@@ -30,7 +30,7 @@ static enum qr_error told(struct store_problem *problem, const char *name, int n
 		       strerrordesc_np(number));
 	if (number == EPIPE) {
 		(void)snprintf(problem->text, sizeof(problem->text),
-			       "%.180s was closed: the backup is not whole", name);
+			       "%.180s was closed: the backup is incomplete", name);
 	}
 	return number == ENOSPC || number == EDQUOT ? QR_NO_SPACE : QR_IO;
 }
@@ -124,7 +124,7 @@ enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 	*output = (struct tool_output){.fd = STDOUT_FILENO, .path = path};
 	if (path == NULL && isatty(STDOUT_FILENO)) {
 		(void)snprintf(ret_problem->text, sizeof(ret_problem->text),
-			       "a backup is no text: send it to a file with -o FILE or > FILE");
+			       "a backup is binary: send it to a file with -o FILE or > FILE");
 		return QR_CONFIG;
 	}
 	if (path != NULL)

@@ -229,7 +229,7 @@ static void explain(const struct tool_replica *replica, const char *path, const 
 	if (error == QR_CORRUPT && replica->segments.count == 0) {
 		(void)snprintf(problem->text, sizeof(problem->text),
 			       "%s/%s: this node has lost the log: the others fill it; if there "
-			       "are none, restore it, or remove this folder to begin it anew",
+			       "are none, restore it, or remove this folder to recreate it empty",
 			       path, name);
 		return;
 	}

@@ -61,7 +61,7 @@ static enum qr_error begin_group(struct restore *restore, const struct store_bac
 static enum qr_error contradict(struct restore *restore)
 {
 	(void)snprintf(restore->restored.problem.text, sizeof(restore->restored.problem.text),
-		       "group %u: %.80s goes on furthest, and lacks entry %llu, which another "
+		       "group %u: %.80s reaches furthest, and lacks entry %llu, which another "
 		       "backup knows to be committed: leave that one out",
 		       restore->group.group, restore->input.name,
 		       (unsigned long long)restore->chosen->settled);
@@ -207,10 +207,11 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 /** What a new majority by decree means. */
 static void warn(const struct restore *restore)
 {
-	(void)printf("The directories of the nodes that are lost must never be started again%s\n",
-		     restore->options->cluster != NULL
-			     ? ": they belong to another cluster now, and are not heard"
-			     : ": nothing but you prevents it (--cluster NAME would)");
+	(void)printf(
+		"The directories of the nodes that are lost must never be started again%s\n",
+		restore->options->cluster != NULL
+			? ": they belong to another cluster now, and the restored nodes ignore them"
+			: ": nothing enforces this (--cluster NAME would)");
 }
 
 static int restore_into(struct restore *restore, const char *path)
@@ -272,7 +273,7 @@ int tool_restore(const struct tool_options *options)
 		return TOOL_USAGE;
 	}
 	if (!options->check && options->node == 0) {
-		tool_complain("whose directory is it to be? restore needs --node N");
+		tool_complain("restore needs --node N, the node that will use the directory");
 		return TOOL_USAGE;
 	}
 	if (!choose(&restore))

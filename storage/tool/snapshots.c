@@ -98,11 +98,11 @@ static const char *contradiction(const struct tool_replica *replica, uint64_t cl
 	if (header->cluster != cluster || header->group != slot->group ||
 	    header->geometry.segment_blocks != slot->geometry.segment_blocks ||
 	    header->geometry.stride_blocks != slot->geometry.stride_blocks)
-		return "it is of another group or cluster";
+		return "it belongs to another group or cluster";
 	if (base->index > slot->settled.index || base->term > slot->state.term)
-		return "it knows of more than " STORE_STATE_NAME " does, of which a write was lost";
+		return "it is newer than " STORE_STATE_NAME ", which has lost a write";
 	if (base->index == slot->settled.index && memcmp(base, &slot->settled, sizeof(*base)) != 0)
-		return "it knows the last settled entry as another than " STORE_STATE_NAME;
+		return "its last settled entry differs from that in " STORE_STATE_NAME;
 	return NULL;
 }
 
@@ -193,15 +193,15 @@ static void judge(const struct tool_replica *replica,
 		if (files[n].state == TOOL_SNAPSHOT_HEADER_ONLY &&
 		    files[n].header.serial == newest) {
 			complain(snapshots, n, QR_CORRUPT,
-				 "the newest one, and its body does not hold");
+				 "the newest one, and its body is damaged");
 		}
 	}
 	if (first > 0 && !usable && snapshots->error == QR_OK) {
 		snapshots->error = QR_CORRUPT;
-		(void)snprintf(snapshots->problem.text, sizeof(snapshots->problem.text),
-			       "the log begins at segment %llu, and no snapshot says what was in "
-			       "front of it",
-			       (unsigned long long)first);
+		(void)snprintf(
+			snapshots->problem.text, sizeof(snapshots->problem.text),
+			"the log begins at segment %llu, and no snapshot says what came before it",
+			(unsigned long long)first);
 	}
 }
 
@@ -213,7 +213,7 @@ static void find_gap(const struct tool_snapshot files[STORE_SNAPSHOTS],
 		if (files[n - 1].state == TOOL_SNAPSHOT_UNUSED &&
 		    files[n].state != TOOL_SNAPSHOT_UNUSED && snapshots->error == QR_OK) {
 			complain(snapshots, n - 1, QR_CORRUPT,
-				 "empty, so a start does not look at those behind it");
+				 "empty, so a start does not look at those after it");
 		}
 	}
 }

@@ -167,7 +167,7 @@ static void a_damaged_backup_is_refused_and_leaves_nothing(void **state)
 	back_up("group 3");
 	for (off_t at = 0; at < size_of(file); at += size_of(file) / 37) {
 		flip_backup(at);
-		refused(at < 4 ? "no backup" : "damaged: use another backup");
+		refused(at < 4 ? "not a Quorate backup" : "damaged: use another backup");
 		flip_backup(at);
 	}
 	flip_backup(size_of(file) - 1);
@@ -197,7 +197,7 @@ static void what_follows_a_backup_is_refused(void **state)
 	fd = open(file, O_WRONLY | O_APPEND | O_CLOEXEC);
 	assert_int_equal(write(fd, "x", 1), 1);
 	(void)close(fd);
-	refused("something follows the end");
+	refused("data follows the end");
 }
 
 static void a_directory_that_is_in_use_is_not_restored_over(void **state)

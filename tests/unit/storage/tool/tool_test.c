@@ -162,7 +162,7 @@ static void a_damaged_snapshot_is_damage(void **state)
 	logs_make_trimmed(0, 200);
 	newest = logs_snapshot_file(0, 0);
 	logs_flip_snapshot(0, newest, STORE_SNAPSHOT_STATE_AT + LOGS_STATE_BYTES - 1);
-	verify_says(1, "the newest one, and its body does not hold");
+	verify_says(1, "the newest one, and its body is damaged");
 	logs_flip_snapshot(0, newest, STORE_SNAPSHOT_STATE_AT + LOGS_STATE_BYTES - 1);
 	verify_says(0, "snapshots: sound");
 	logs_flip_snapshot(0, logs_snapshot_file(0, 1), 40); /* of a header: one sector */
@@ -172,7 +172,7 @@ static void a_damaged_snapshot_is_damage(void **state)
 		assert_int_equal(ftruncate(fd, 0), 0);
 		(void)close(fd);
 	}
-	verify_says(1, "no snapshot says what was in front of it");
+	verify_says(1, "no snapshot says what came before it");
 }
 
 static void an_empty_snapshot_in_front_of_others_is_damage(void **state)
@@ -184,7 +184,7 @@ static void an_empty_snapshot_in_front_of_others_is_damage(void **state)
 	fd = logs_open_snapshot(0, 0);
 	assert_int_equal(ftruncate(fd, 0), 0);
 	(void)close(fd);
-	verify_says(1, "snapshot-0: empty, so a start does not look at those behind it");
+	verify_says(1, "snapshot-0: empty, so a start does not look at those after it");
 }
 
 static void entries_are_dumped_from_where_one_asks(void **state)
