@@ -31,7 +31,7 @@ def parse():
     parser.add_argument("--dir", help="data directory; default: a temporary one below /var/tmp")
     parser.add_argument("--keep", action="store_true", help="keep the data directory")
     parser.add_argument("--stay", action="store_true",
-                        help="go on afterwards, until Ctrl-C: to look at the page")
+                        help="keep running until Ctrl-C, so that you can open the page")
     parser.add_argument("--build", required=True, help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if arguments.records < 1:
@@ -85,7 +85,7 @@ class Demo:
             for line in got:
                 number = known.get(line)
                 if number is None:
-                    raise Problem(f"a record was read that nobody appended: {line!r}")
+                    raise Problem(f"a record was read that no producer appended: {line!r}")
                 duplicated += number in seen
                 reordered += number < highest
                 highest = max(highest, number)
@@ -161,14 +161,14 @@ class Demo:
         return whole
 
     def made_log(self, nodes, daemons):
-        """A log that is made while all runs, through a control daemon."""
+        """A log that is created while the cluster runs, through a control daemon."""
         daemons.start()
         self.say(f"control        daemons beside the nodes, page at http://{daemons.address(1)}/")
         nodes.quorate("log", "create", "made")
         text = b"".join(b"record %d of a log that was made just now\n" % n for n in range(1000))
         nodes.quorate("append", "made", input=text)
         whole = nodes.quorate("read", "made").stdout == text
-        self.say("a new log      made while all runs: " +
+        self.say("a new log      created while the cluster runs: " +
                  ("1,000 records identical" if whole else "NOT WHOLE"))
         return whole
 
@@ -195,7 +195,7 @@ class Demo:
         load = nodes.popen_other(nodes.binary("quorate-bench"), "--config", nodes.config, "--log",
                                  "bench", "--rate", "2000", "--seconds", "86400",
                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        print(f"\nThe cluster goes on: http://{daemons.address(1)}/   "
+        print(f"\nThe cluster keeps running: http://{daemons.address(1)}/   "
               f"{nodes.binary('quorate')} --config {nodes.config} status\n"
               f"Log in there as demo, with the password {password}\nCtrl-C ends it.", flush=True)
         try:
@@ -279,8 +279,8 @@ class Demo:
             ("reordered", result["reordered"]),
             ("replicas identical", "yes" if result["replicas_identical"] else "NO"),
             ("file identical", "yes" if result["file_identical"] else "NO"),
-            ("log moved to other nodes, whole", "yes" if result["moved"] else "NO"),
-            ("log made while running, whole", "yes" if result["made"] else "NO"),
+            ("log moved to other nodes, intact", "yes" if result["moved"] else "NO"),
+            ("log created while running, intact", "yes" if result["made"] else "NO"),
             ("longest wait for an answer (failover)", f"{result['failover_ms']} ms"),
             ("a steady load, failover included", f"{result['throughput_per_s']:,} records/s"),
             ("latency p50 / p99 under this load",

@@ -4,7 +4,7 @@ Several producers append at full speed while nodes are killed (kill -9: one, the
 again while they recover), stopped (SIGSTOP), cut off from each other, run out of disk, and the
 load itself is killed. In rounds, everything acknowledged is read back from replicas that were
 killed and restarted: each record once, in order, at its acknowledged offset, byte by byte; and the
-stopped replicas must be sound and equal. A reader follows all the time: what it was shown may
+stopped replicas must be sound and equal. A reader follows all the time: what it has read may
 never change.
 """
 
@@ -39,12 +39,12 @@ EPILOG = """
 It ends when --hours are over, or when --cycles and --records are both reached (the ones that are
 given; --hours 1 if none is). Ctrl-C ends it after the current fault, with the proof for what was
 done so far; a second Ctrl-C at once. Exit status: 0 nothing was lost; 1 something is wrong: what,
-where, the seed, and the directory that was kept are printed; 2 wrong usage or the machine cannot.
+where, the seed, and the directory that was kept are printed; 2 wrong usage or an unsuitable machine.
 
-A seed decides which faults are done in which order. When they hit is up to the machine, so a seed
+A seed decides which faults happen in which order. When they hit is up to the machine, so a seed
 alone does not repeat a failure: the kept directory is the evidence.
 
-kill -9 does not show durability against power loss, since the kernel keeps what it was given.
+kill -9 does not show durability against power loss, since the kernel keeps the data that it has accepted.
 """
 
 
@@ -248,7 +248,7 @@ def skip_what_cannot_be(options):
         options.skipped["full"] = reason
         print(f"soak: no full disks: {reason}", file=sys.stderr)
     if not options.faults:
-        raise Problem("none of the faults can be done here")
+        raise Problem("none of the faults is possible here")
 
 
 def main():
