@@ -170,7 +170,7 @@ void ctl_api_get_audit(const struct ctl_http_call *call)
 	if (error == QR_OK)
 		return;
 	ctl_http_problem(call->answer, 503, "audit-away",
-			 "ask again; GET /v1/logs/" WIRE_AUDIT_LOG " says what is wrong",
+			 "try again; GET /v1/logs/" WIRE_AUDIT_LOG " says what is wrong",
 			 "the audit log cannot be read now: %s", qr_error_text(error));
 	call->answer->retry_after_s = 1;
 }

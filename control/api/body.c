@@ -51,7 +51,7 @@ static bool has_members(const struct ctl_http_call *call, const struct ctl_field
 		if (!fields->needed || json_object_get(call->request->body, fields->name) != NULL)
 			continue;
 		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "give it; /openapi.json describes the body", "'%s' is missing",
+				 "add it; /openapi.json describes the body", "'%s' is missing",
 				 fields->name);
 		return false;
 	}
@@ -104,12 +104,12 @@ static bool refuse_value(const struct ctl_http_call *call, const struct ctl_fiel
 	if (text && field->kind == CTL_FIELD_ADDRESS) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
 				 "give one such as 10.0.0.4:7100 or [fd00::4]:7100",
-				 "'%s' is no address and port", field->name);
+				 "'%s' is not an address and port", field->name);
 		return false;
 	}
 	if (text && field->kind == CTL_FIELD_IP) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
-				 "'%s' is no IP address", field->name);
+				 "'%s' is not an IP address", field->name);
 		return false;
 	}
 	if (field->kind == CTL_FIELD_NODES)

@@ -37,7 +37,7 @@ void ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char 
 
 void ctl_api_no_log(struct ctl_http_answer *answer, const char *name)
 {
-	ctl_http_problem(answer, 404, "no-such-log", "see which there are: GET /v1/logs",
+	ctl_http_problem(answer, 404, "no-such-log", "GET /v1/logs lists the logs",
 			 "there is no log '%.64s'", name);
 }
 
@@ -49,7 +49,7 @@ bool ctl_api_number(const struct ctl_http_call *call, const char *what, uint64_t
 	if (ctl_units_parse_u64(text, max, ret_number) == QR_OK)
 		return true;
 	ctl_http_problem(call->answer, 400, "bad-number", "give its number, as the lists show it",
-			 "'%.64s' is the number of no %s", text, what);
+			 "'%.64s' is not a valid %s number", text, what);
 	return false;
 }
 
@@ -90,11 +90,11 @@ bool ctl_api_take_key(const struct ctl_http_call *call, struct ctl_api_key *ret_
 		return true;
 	}
 	if (strncmp(given, CTL_STATE_ID_END, strlen(CTL_STATE_ID_END)) == 0) {
-		ctl_http_problem(
-			call->answer, 400, "bad-key",
-			"use another one, such as a UUID, or leave the header out",
-			"an Idempotency-Key that begins with '%s' is the control daemons' own",
-			CTL_STATE_ID_END);
+		ctl_http_problem(call->answer, 400, "bad-key",
+				 "use another one, such as a UUID, or leave the header out",
+				 "an Idempotency-Key that begins with '%s' is reserved for the "
+				 "control daemons",
+				 CTL_STATE_ID_END);
 		return false;
 	}
 	if (ctl_state_is_id(given)) {
@@ -157,11 +157,10 @@ bool ctl_api_catch_up(const struct ctl_http_call *call)
 	error = ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE);
 	if (error == QR_OK)
 		return true;
-	ctl_http_problem(call->answer, 503, "not-fresh",
-			 "ask without 'fresh' for what this daemon knows; GET /readyz?verbose=1 "
-			 "says more",
-			 "the end of the control log cannot be found out now: %s",
-			 qr_error_text(error));
+	ctl_http_problem(
+		call->answer, 503, "not-fresh",
+		"leave out 'fresh' to get what this daemon knows; GET /readyz?verbose=1 says more",
+		"the end of the control log cannot be determined now: %s", qr_error_text(error));
 	call->answer->retry_after_s = 1;
 	return false;
 }
@@ -178,8 +177,8 @@ const struct ctl_picture *ctl_api_picture(const struct ctl_http_call *call)
 	if (picture != NULL)
 		return picture;
 	ctl_http_problem(call->answer, 503, "not-fresh",
-			 "ask without 'fresh' for the last picture there is",
-			 "no new picture of the cluster was made in time");
+			 "leave out 'fresh' to get the latest known status",
+			 "the daemon could not refresh the cluster's status in time");
 	call->answer->retry_after_s = 1;
 	return NULL;
 }

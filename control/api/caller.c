@@ -37,14 +37,15 @@ static json_t *endpoints_json(const struct ctl_http_call *call)
 }
 
 #define WHOAMI(X)                                                                                  \
-	X(TEXT, subject, "Null: nobody, which a cluster that is not secured lets in",              \
+	X(TEXT, subject, "Null: an anonymous caller, which an unsecured cluster accepts",          \
 	  caller->via != CTL_VIA_NONE ? caller->subject : NULL, .none = true)                      \
 	X(LIST, roles, "", caller->roles != NULL ? json_incref(caller->roles) : json_array())      \
-	X(WORD, via, "What it has shown", vias[caller->via], .words = vias)                        \
+	X(WORD, via, "The kind of credentials that it presented", vias[caller->via],               \
+	  .words = vias)                                                                           \
 	X(WHOLE, expires_ms, "Of that, since 1970; null: never",                                   \
 	  ctl_json_known(caller->expires_ms != 0, caller->expires_ms), .none = true)               \
 	X(TEXT, cluster, "", call->daemon->config->cluster)                                        \
-	X(TEXT, endpoints, "Where clients reach the nodes, with commas between",                   \
+	X(TEXT, endpoints, "Where clients reach the nodes, separated by commas",                   \
 	  endpoints_json(call))
 const struct ctl_resource ctl_api_whoami = CTL_RESOURCE("Whoami", WHOAMI);
 
@@ -69,7 +70,7 @@ static json_t *read_logs(const struct ctl_http_call *call, const char *list)
 			continue;
 		}
 		ctl_http_problem(call->answer, 400, "bad-name",
-				 "give names of logs with commas between, or leave 'logs' out",
+				 "list log names separated by commas, or leave 'logs' out",
 				 "'%.64s' cannot be the name of a log", name);
 		json_decref(logs);
 		logs = NULL;

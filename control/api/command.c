@@ -56,26 +56,26 @@ static void refuse_undecided(const struct ctl_http_call *call, enum qr_error err
 	char *next;
 
 	if (error == QR_NOT_FOUND) {
-		ctl_http_problem(call->answer, 409, "no-control-log",
-				 "add 'nodes = 1,2,3' to [control] in the configuration of all "
-				 "nodes, and restart them one by one",
-				 "the cluster has no control log, so nothing can be governed");
+		ctl_http_problem(
+			call->answer, 409, "no-control-log",
+			"add 'nodes = 1,2,3' to [control] in the configuration of all "
+			"nodes, and restart them one by one",
+			"the cluster has no control log, so it cannot be changed while it runs");
 		return;
 	}
 	if (error == QR_TOO_LARGE) {
-		ctl_http_problem(
-			call->answer, 413, "body-too-large",
-			"ask for less at a time, or raise 'record_max' in [storage] to 64K "
-			"and restart the nodes",
-			"the request does not fit a record of the control log");
+		ctl_http_problem(call->answer, 413, "body-too-large",
+				 "request less at a time, or raise 'record_max' in [storage] to "
+				 "64K and restart the nodes",
+				 "the request does not fit a record of the control log");
 		return;
 	}
-	next = ctl_heap_print("ask again with 'Idempotency-Key: %s': it is carried out once, and "
-			      "the answer says what came of it; GET /v1/events shows it once it "
-			      "is carried out, GET /readyz?verbose=1 what is wrong",
+	next = ctl_heap_print("try again with 'Idempotency-Key: %s': it is carried out once, and "
+			      "the answer reports the outcome; GET /v1/events shows it once it is "
+			      "carried out, GET /readyz?verbose=1 what is wrong",
 			      key->text);
 	ctl_http_problem(call->answer, 503, "undecided", next,
-			 "the control log has not answered in time (%s): the request may yet be "
+			 "the control log has not answered in time (%s): the request may still be "
 			 "carried out",
 			 qr_error_text(error));
 	call->answer->retry_after_s = 1;

@@ -107,7 +107,7 @@ static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_
 	}
 	if (error != QR_OK) {
 		ctl_http_problem(call->answer, 503, "undecided",
-				 "ask again; GET /readyz?verbose=1 says what is wrong",
+				 "try again; GET /readyz?verbose=1 says what is wrong",
 				 "the control log cannot be read now: %s", qr_error_text(error));
 		call->answer->retry_after_s = 1;
 		return;

@@ -28,20 +28,20 @@ static json_t *kept(const json_t *thing, const char *member)
 #define BUILT_IN(X) X(FLAG, built_in, "It cannot be changed", HAS(built_in))
 
 #define LOSS(X) \
-	X(TEXT, subject, "Or ISSUER:CLAIM=VALUE: whoever has that in a token", NULL) \
+	X(TEXT, subject, "Or ISSUER:CLAIM=VALUE: any subject whose token has that claim", NULL) \
 	X(WORD, verb, "", NULL, .words = ctl_identity_verbs) \
 	X(TEXT, resource, "Such as nodes, or logs:PATTERN; a part of a pattern may remain", NULL)
 static const struct ctl_resource loss = CTL_RESOURCE("Loss", LOSS);
-#define LOSSES(X) X(LIST, losses, "Who can no longer do what", NULL, .of = &loss)
+#define LOSSES(X) X(LIST, losses, "The rights that each subject loses", NULL, .of = &loss)
 
 #define GRANT(X) \
 	X(WORD, resource, "", NULL, .words = ctl_identity_resources) \
-	X(TEXT, pattern, "Of logs, and only there: a name, or its beginning and '*'", NULL, .optional = true) \
+	X(TEXT, pattern, "For logs only: a name, or its beginning and '*'", NULL, .optional = true) \
 	X(LIST, verbs, "append (logs only), read, admin (not the audit); none implies another", NULL)
 static const struct ctl_resource grant = CTL_RESOURCE("Grant", GRANT);
 
 #define MAPPING(X) \
-	X(TEXT, value, "Whoever has it in the claim", NULL) \
+	X(TEXT, value, "The claim's value that grants the role", NULL) \
 	X(TEXT, role, "has this role", NULL)
 static const struct ctl_resource mapping = CTL_RESOURCE("Mapping", MAPPING);
 static const struct ctl_resource jwk = {.name = "PublicKey"};
@@ -49,15 +49,15 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 /* KIND_BOTH, KIND_TAKEN and KIND_SHOWN are the members of a kind, besides its name. */
 #define USER_BOTH(X, is_new) \
 	BOTH(X, LIST, roles, "") \
-	BOTH(X, WHOLE, uid, "The local user who is this one on the Unix socket", .none = true)
+	BOTH(X, WHOLE, uid, "The local user that acts as this user on the Unix socket", .none = true)
 #define USER_TAKEN(X) TAKEN(X, TEXT, password, "8 to 1,024 bytes; a change ends the user's tokens", .none = true)
 #define USER_SHOWN(X) X(FLAG, has_password, "", HAS(password))
 
 #define CLIENT_BOTH(X, is_new) \
-	BOTH(X, LIST, roles, "What it may do by its own secret") \
+	BOTH(X, LIST, roles, "Its roles when it authenticates with its own secret") \
 	BOTH(X, LIST, redirects, "Where a login may return to; they match exactly") \
 	BOTH(X, FLAG, public, "It has no secret and no roles, and only acts for users")
-#define CLIENT_TAKEN(X) TAKEN(X, FLAG, new_secret, "Draw one in place of the old, and end the client's tokens")
+#define CLIENT_TAKEN(X) TAKEN(X, FLAG, new_secret, "Generate a new secret, and end the client's tokens")
 #define CLIENT_SHOWN(X) BUILT_IN(X)
 
 #define ROLE_BOTH(X, is_new) BOTH(X, LIST, grants, "", .of = &grant)
@@ -70,11 +70,11 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 	BOTH(X, TEXT, type, "Their typ: at+jwt (the default) or JWT", .none = true) \
 	BOTH(X, TEXT, claim, "Where roles come from: a name (roles by default), or a path with dots", .none = true) \
 	BOTH(X, LIST, mappings, "", .of = &mapping) \
-	BOTH(X, TEXT, client_id, "What 'quorate login' and the page are called there", .none = true) \
-	BOTH(X, TEXT, scope, "What they ask for", .none = true) \
+	BOTH(X, TEXT, client_id, "The client id of 'quorate login' and the page at the issuer", .none = true) \
+	BOTH(X, TEXT, scope, "The scopes that they request", .none = true) \
 	BOTH(X, TEXT, jwks_url, "Where its keys are, in place of discovery", .none = true) \
 	BOTH(X, LIST, keys, "Its public keys, in place of fetching any", .of = &jwk) \
-	BOTH(X, TEXT, algorithm, "Of RSA keys that name none: RS256 (the default) or PS256", .none = true) \
+	BOTH(X, TEXT, algorithm, "The algorithm of RSA keys that name none: RS256 (the default) or PS256", .none = true) \
 	BOTH(X, TEXT, ca, "A file of certificates on the daemons' machines", .none = true)
 #define ISSUER_TAKEN(X) TAKEN(X, TEXT, secret, "32 bytes at least, for HS256, in place of keys", .none = true)
 #define ISSUER_SHOWN(X) X(FLAG, has_secret, "", HAS(secret))
@@ -90,7 +90,7 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 	const struct ctl_resource ctl_api_new_##kind = {"New" title, .is_body = true, \
 		FIELDS(NAME(CTL_ROW) KIND##_BOTH(CTL_ROW, true) KIND##_TAKEN(CTL_ROW))}; \
 	const struct ctl_resource ctl_api_##kind##_patch = {title "Patch", .is_body = true, \
-		.about = "What it does not name stays; a list replaces the old one; null removes", \
+		.about = "Omitted members keep their values; a list replaces the old one; null removes", \
 		FIELDS(KIND##_BOTH(CTL_ROW, false) KIND##_TAKEN(CTL_ROW))}; \
 	const struct ctl_resource ctl_api_changed_##kind = {"Changed" title, .base = &ctl_api_##kind, \
 		FIELDS(LOSSES(CTL_ROW) more(CTL_ROW))}; \

@@ -39,9 +39,9 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 	} else if (on < 0) {
 		wrong = "'resource' has to be logs, nodes, services, identity or audit";
 	} else if (log != NULL && (on != CTL_IDENTITY_ON_LOGS || log[0] == '\0')) {
-		wrong = "'log' has to name a log, and goes with the resource 'logs' only";
+		wrong = "'log' has to name a log, and applies to the resource 'logs' only";
 	} else if (service != NULL && (on != CTL_IDENTITY_ON_SERVICES || service[0] == '\0')) {
-		wrong = "'service' has to name a service, and goes with the resource 'services' "
+		wrong = "'service' has to name a service, and applies to the resource 'services' "
 			"only";
 	}
 	if (wrong != NULL) {
@@ -61,7 +61,7 @@ static void refuse_subject(const struct ctl_http_call *call, const char *subject
 
 	if (is_user || strncmp(subject, "client:", strlen("client:")) == 0) {
 		ctl_http_problem(call->answer, 404, is_user ? "no-such-user" : "no-such-client",
-				 "'quorate user list' and 'quorate client list' show who there is",
+				 "'quorate user list' and 'quorate client list' list the subjects",
 				 "there is no '%.64s'", subject);
 	} else {
 		ctl_http_problem(call->answer, 400, "bad-argument",

@@ -7,10 +7,11 @@
 #define LISTED(resource) ANSWERS(OBJECT(200, "By name", resource))
 #define SHOWN(resource) ANSWERS(OBJECT(200, "As it is", resource))
 #define CREATED(resource)                                                                          \
-	ANSWERS(OBJECT(200, "Dry run: as it would be", resource),                                  \
+	ANSWERS(OBJECT(200, "Dry run: the result that it would have", resource),                   \
 		MADE(201, "It was created", resource))
-#define ALTERED(resource) ANSWERS(OBJECT(200, "As it is now, or would be", resource))
-#define DELETED ANSWERS(OBJECT(200, "It is gone, or would be", ctl_api_deleted_thing))
+#define ALTERED(resource)                                                                          \
+	ANSWERS(OBJECT(200, "Its new state; in a dry run, the state that it would have", resource))
+#define DELETED ANSWERS(OBJECT(200, "It is deleted; or a dry run", ctl_api_deleted_thing))
 
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
@@ -40,7 +41,7 @@ static const struct ctl_http_route routes[] = {
 	      .problems = "no-such-client built-in no-such-role")},
 	{CTL_HTTP_DELETE, "/v1/clients/{client}", ctl_api_change_thing, CTL_RULE_IDENTITY_ADMIN, NULL, "dry_run?",
 	 TEXT("deleteClient", "identity", "Delete a client", DELETED, .problems = "bad-argument no-such-client built-in",
-	      .about = "Its tokens and tickets end, and so do the logins that were made through it.")},
+	      .about = "Its tokens and tickets end, and so do the logins that were created through it.")},
 
 	{CTL_HTTP_GET, "/v1/roles", ctl_api_get_things, CTL_RULE_IDENTITY_READ, NULL, "fresh?",
 	 TEXT("getRoles", "identity", "All roles", LISTED(ctl_api_roles))},
@@ -54,7 +55,7 @@ static const struct ctl_http_route routes[] = {
 	      .problems = "no-such-role built-in")},
 	{CTL_HTTP_DELETE, "/v1/roles/{role}", ctl_api_change_thing, CTL_RULE_IDENTITY_ADMIN, NULL, "dry_run?",
 	 TEXT("deleteRole", "identity", "Delete a role", DELETED, .problems = "bad-argument no-such-role built-in",
-	      .about = "Users, clients and mappings that have it give it up.")},
+	      .about = "Users, clients and mappings lose the role.")},
 
 	{CTL_HTTP_GET, "/v1/issuers", ctl_api_get_things, CTL_RULE_IDENTITY_READ, NULL, "fresh?",
 	 TEXT("getIssuers", "identity", "All issuers", LISTED(ctl_api_issuers))},
@@ -73,7 +74,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_GET, "/v1/can-i", ctl_api_can_i, CTL_RULE_SUBJECT, NULL, "verb resource log service as fresh?",
 	 TEXT("canI", "identity", "Whether the roles of a subject permit something",
 	      ANSWERS(OBJECT(200, "Yes or no", ctl_api_permission)),
-	      .about = "To ask for another subject takes 'read' on identity.",
+	      .about = "Asking about another subject requires 'read' on identity.",
 	      .problems = "bad-argument no-such-user no-such-client")},
 };
 /* clang-format on */

@@ -43,7 +43,7 @@ bool ctl_api_prepare_user(const struct ctl_http_call *call, json_t *args, char *
 		return true;
 	error = ctl_password_hash(password, &hash);
 	if (error != QR_OK) {
-		ctl_http_problem(call->answer, 429, "too-many-requests", "ask again in a second",
+		ctl_http_problem(call->answer, 429, "too-many-requests", "try again in a second",
 				 "the password cannot be hashed now (%s)", qr_error_text(error));
 		call->answer->retry_after_s = 1;
 		return false;

@@ -28,12 +28,13 @@
 
 /* In a merge patch (RFC 7396) null takes a member away, and a bound that is not there is none. */
 #define RETENTION(type, bytes, age_ms)                                                             \
-	CTL_FIELD(WHOLE, "retention_bytes", type, bytes, .none = true,                             \
-		  .typed = "a number of bytes, or a size such as \"10 GiB\"",                      \
-		  .about =                                                                         \
-			  "Of each partition; also as a text with a unit, such as \"10 GiB\". 0 "  \
-			  "or null: no bound. Else at least what a log gives up at a time: "       \
-			  "[storage] snapshot, rounded up to whole segments; 128 MiB by default"), \
+	CTL_FIELD(                                                                                 \
+		WHOLE, "retention_bytes", type, bytes, .none = true,                               \
+		.typed = "a number of bytes, or a size such as \"10 GiB\"",                        \
+		.about =                                                                           \
+			"Of each partition; also as a text with a unit, such as \"10 GiB\". 0 or " \
+			"null: no bound. Otherwise at least what retention deletes at a time: "    \
+			"[storage] snapshot, rounded up to whole segments; 128 MiB by default"),   \
 		CTL_FIELD(WHOLE, "retention_age_ms", type, age_ms, .none = true,                   \
 			  .max = AGE_MAX_MS,                                                       \
 			  .typed = "a number of milliseconds, or a time such as \"7 days\"",       \
@@ -88,10 +89,10 @@ struct wish {
 #define WISH(kind, name, ...) CTL_FIELD(kind, #name, struct wish, name, ##__VA_ARGS__)
 static const struct ctl_field new_log[] = {
 	WISH(TEXT, log, .needed = true,
-	     .about = "Its name. One that begins with '-' can only be taken back"),
+	     .about = "Its name. One that begins with '-' can only be adopted"),
 	WISH(TEXT, durability, .words = CTL_WORDS("quorum")),
 	WISH(WHOLE, partitions, .max = CTL_STATE_GROUPS_MAX,
-	     .about = "All logs have 4096 together"),
+	     .about = "All logs together have at most 4096"),
 	WISH(WHOLE, replicas, .max = RAFT_VOTERS_MAX,
 	     .about =
 		     "Of each partition. Without it and 'nodes': 3, or as many as there are nodes"),
@@ -99,9 +100,9 @@ static const struct ctl_field new_log[] = {
 	     .about = "Also as a text, such as \"1-3\". Where replicas may be; without 'replicas' "
 		      "on each of them"),
 	WISH(FLAG, adopt,
-	     .about = "Take back, as it is, a log that the node of this daemon has and the control "
-		      "log does not know, since that was lost or restored as it was earlier. Goes "
-		      "with 'log' only"),
+	     .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
+		      "does not know, because the control log was lost or restored from an older "
+		      "backup. Use it with 'log' only"),
 	RETENTION(struct wish, retention.bytes, retention.age_ms),
 	{0}};
 const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
@@ -117,7 +118,7 @@ static bool are_known(const struct ctl_http_call *call, qr_nodes named)
 	}
 	if (named == 0)
 		return true;
-	ctl_http_problem(call->answer, 400, "bad-argument", "see which there are: GET /v1/nodes",
+	ctl_http_problem(call->answer, 400, "bad-argument", "GET /v1/nodes lists the nodes",
 			 "there is no node %s", ctl_units_nodes(named).text);
 	return false;
 }
@@ -128,15 +129,15 @@ static bool can_be_new(const struct ctl_http_call *call, const char *name)
 {
 	if (!dp_config_name_is_valid(name) || name[0] == '_') {
 		ctl_http_problem(call->answer, 400, "bad-name",
-				 "use 1 to 63 letters, digits, '.', '_' and '-', with a letter or "
-				 "a digit in front",
+				 "use 1 to 63 letters, digits, '.', '_' and '-', beginning with a "
+				 "letter or a digit",
 				 "'%.64s' cannot be the name of a log", name);
 		return false;
 	}
 	if (name[0] == '-') { /* to every command it looks like an option */
 		ctl_http_problem(
 			call->answer, 400, "bad-name",
-			"put a letter or a digit in front; logs that have such a name keep it",
+			"begin it with a letter or a digit; logs that have such a name keep it",
 			"'%.64s' cannot be the name of a new log: it begins with '-'", name);
 		return false;
 	}
@@ -149,13 +150,13 @@ static bool read_wish(const struct ctl_http_call *call, struct wish *wish)
 		return false;
 	if (wish->adopt && json_object_size(call->request->body) > 2) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give 'log' and 'adopt' only",
-				 "a log that is taken back stays as it is");
+				 "an adopted log keeps its settings");
 		return false;
 	}
 	if (wish->partitions == 0 ||
 	    (json_object_get(call->request->body, "replicas") != NULL && wish->replicas == 0)) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "give 1 at least",
-				 "a log has partitions, and they have replicas");
+		ctl_http_problem(call->answer, 400, "bad-argument", "give at least 1",
+				 "a log needs at least one partition and one replica");
 		return false;
 	}
 	if (!wish->adopt && !can_be_new(call, wish->log))
@@ -188,20 +189,19 @@ static json_t *refuse_place(const struct ctl_http_call *call, const struct ctl_p
 	const struct ctl_nodes_text nodes = ctl_units_nodes(placement->among);
 
 	if (there < wanted) {
-		ctl_http_problem(
-			call->answer, 409, "no-room",
-			"ask for fewer replicas, name more nodes, or start or resume those "
-			"that are away or drained",
-			"%u %s wanted of each partition, each on a node of its own, and "
-			"there %s %u for them: %s",
-			wanted, wanted == 1 ? "replica is" : "replicas are",
-			there == 1 ? "is" : "are", there, nodes.text);
+		ctl_http_problem(call->answer, 409, "no-room",
+				 "request fewer replicas, name more nodes, or start or resume "
+				 "those that are unreachable or drained",
+				 "%u %s wanted of each partition, each on a node of its own, and "
+				 "there %s %u for them: %s",
+				 wanted, wanted == 1 ? "replica is" : "replicas are",
+				 there == 1 ? "is" : "are", there, nodes.text);
 		return NULL;
 	}
 	ctl_http_problem(call->answer, 409, "no-room",
-			 "ask for fewer, delete a log that is not needed, or add nodes",
+			 "request fewer, delete a log that is not needed, or add nodes",
 			 "%u %s wanted for each partition, and %u of nodes %s %s room: each core "
-			 "makes up to %u partitions while running",
+			 "creates up to %u partitions while running",
 			 wanted, wanted == 1 ? "node is" : "nodes are", found, nodes.text,
 			 found == 1 ? "has" : "have", placement->spare);
 	return NULL;
@@ -229,11 +229,10 @@ static bool is_unknown_there(const struct ctl_http_call *call, const struct ctl_
 	}
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (unknown) {
-		ctl_http_problem(
-			call->answer, 409, "log-exists",
-			"take it back with \"adopt\": true ('quorate log create NAME --adopt'), "
-			"and delete it if it is not needed",
-			"nodes have a log '%s' that the control log does not know", name);
+		ctl_http_problem(call->answer, 409, "log-exists",
+				 "adopt it with \"adopt\": true ('quorate log create NAME "
+				 "--adopt'), and delete it if it is not needed",
+				 "nodes have a log '%s' that the control log does not know", name);
 	}
 	return unknown;
 }
@@ -411,7 +410,7 @@ static bool is_borne(const struct ctl_http_call *call, const json_t *placement)
 		return true;
 	ctl_http_problem(
 		call->answer, 409, "no-room",
-		"ask for fewer partitions, name other nodes, or delete a log that is not needed",
+		"request fewer partitions, name other nodes, or delete a log that is not needed",
 		"%s", lacks);
 	free(lacks);
 	return false;
@@ -530,7 +529,7 @@ static bool spares_own(const struct ctl_http_call *call, bool may_touch_audit)
 		call->answer, 409, "log-of-the-cluster",
 		is_audit ? "leave it; a holder of the cluster's key can change what it keeps"
 			 : "leave it; the control daemons decide what it keeps",
-		"log '%s' is the cluster's own", name);
+		"log '%s' belongs to the cluster itself", name);
 	return false;
 }
 
@@ -567,7 +566,7 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 			call->answer, 409, "log-of-the-file",
 			"remove its section there on all nodes, restart them and their control "
 			"daemons one by one, and delete it again if it is still listed",
-			"log '%s' is one of the configuration file", name);
+			"log '%s' is defined in the configuration file", name);
 		return;
 	}
 	if (!dry_run && (confirmed == NULL || strcmp(confirmed, name) != 0)) {

@@ -101,7 +101,7 @@ static json_t *obstacle_json(const struct ctl_cluster *cluster, const char *log,
 	  .of = &ctl_member_configuration, .none = true)                                           \
 	X(NODES, missing, "Members that do not answer, or have not opened the partition", missing) \
 	X(TEXT, obstacle,                                                                          \
-	  "Why it takes no appends: which nodes it waits for, and what they need. Null: a node "   \
+	  "Why it accepts no appends: which nodes it waits for, and what they need. Null: a node " \
 	  "leads it",                                                                              \
 	  led ? json_null() : obstacle_json(picture->cluster, log, partition, missing),            \
 	  .none = true)                                                                            \
@@ -110,7 +110,7 @@ static json_t *obstacle_json(const struct ctl_cluster *cluster, const char *log,
 	X(WHOLE, end, "One past the last committed record",                                        \
 	  ctl_json_known(best != NULL, size.end), .none = true)                                    \
 	X(WHOLE, log_bytes, "", ctl_json_known(best != NULL, size.log_bytes), .none = true)        \
-	X(WORD, health, "degraded: a voter is away or not well; down: nobody leads",               \
+	X(WORD, health, "degraded: a voter is unreachable or unhealthy; down: there is no leader", \
 	  known ? health_of(view, leader) : "down", .words = CTL_WORDS("ok", "degraded", "down"))
 static const struct ctl_resource partition_resource = CTL_RESOURCE("Partition", PARTITION);
 
@@ -135,13 +135,13 @@ static json_t *partition_json(const struct ctl_picture *picture, const char *log
 
 #define LOG(X)                                                                                     \
 	X(TEXT, log, "", name)                                                                     \
-	X(FLAG, managed, "It was made while the cluster ran, and can be changed here",             \
+	X(FLAG, managed, "It was created while the cluster ran, and can be changed here",          \
 	  section == NULL)                                                                         \
 	X(WORD, durability, "", in_memory ? "memory" : "quorum",                                   \
 	  .words = CTL_WORDS("quorum", "memory"))                                                  \
 	X(WHOLE, retention_bytes, "Kept at least; 0: no bound", retention.bytes)                   \
-	X(WHOLE, retention_age_ms, "Likewise; with neither bound everything is kept",              \
-	  retention.age_ms)                                                                        \
+	X(WHOLE, retention_age_ms,                                                                 \
+	  "Kept at least; 0: no bound. With neither bound, everything is kept", retention.age_ms)  \
 	X(LIST, partitions, "", partitions, .of = &partition_resource)
 const struct ctl_resource ctl_api_log = CTL_RESOURCE("Log", LOG);
 

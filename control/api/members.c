@@ -85,19 +85,19 @@ static const struct ctl_field change_fields[] = {
 	 .kind = CTL_FIELD_TEXT,
 	 .needed = true,
 	 .words = ctl_change_verbs,
-	 .about = "add: as learners, voters once they kept up. promote: at once. replace: 'old' "
-		  "goes when the new one is filled. transfer: leadership"},
+	 .about = "add: as learners, voters once they have kept up. promote: at once. replace: "
+		  "'old' leaves when the new one is filled. transfer: leadership"},
 	LATER(NODES, "nodes",
-	      "Also as a text, such as \"1-3\". Whom it is about; transfer: who is to lead, or any "
-	      "other without it",
+	      "Also as a text, such as \"1-3\". The nodes to change. transfer: the new leader; "
+	      "without it, any other voter",
 	      .typed = CTL_API_TYPED_NODES),
-	LATER(NODE, "old", "replace: the voter that goes"),
+	LATER(NODE, "old", "replace: the voter that leaves"),
 	LATER(WHOLE, "partition", "Null, or without it: all", .none = true),
 	LATER(FLAG, "learner", "add: they stay learners"),
-	LATER(REAL, "kept_up_s", "How long a node keeps up before it votes; 3"),
+	LATER(REAL, "kept_up_s", "How long a node keeps up before it votes; default 3"),
 	LATER(NODES, "force",
-	      "Those in 'nodes' once more, all of them (replace: or 'old'), which may be away for "
-	      "all that; other numbers force nothing. The risk is in the plan"),
+	      "Repeat all of 'nodes' (replace: or 'old') to force the change even if they are "
+	      "unreachable; other numbers force nothing. The risk is in the plan"),
 	{0}};
 const struct ctl_resource ctl_api_change = {
 	.name = "MemberChange", .fields = change_fields, .is_body = true};
@@ -151,7 +151,8 @@ static void answer_plan(const struct ctl_http_call *call, const struct ctl_membe
 	ctl_watch_release(call->daemon->watch, picture);
 	if (call->answer->json == NULL) {
 		ctl_api_refuse(call->answer, 409, "change-refused",
-			       problem != NULL ? problem : "it cannot be made now: ask again");
+			       problem != NULL ? problem
+					       : "the plan cannot be computed now: try again");
 	}
 	free(problem);
 }

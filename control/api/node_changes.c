@@ -18,7 +18,7 @@
 static const struct ctl_field addresses[] = {
 	NODE(ADDRESS, host, .needed = true,
 	     .about = "Address and port for clients, as 10.0.0.4:7100"),
-	NODE(ADDRESS, control, .about = "Of its control daemon; else the port 80 above"),
+	NODE(ADDRESS, control, .about = "Of its control daemon; by default the client port + 80"),
 	NODE(IP, link, .about = "IP address on the network between the nodes, where they have one"),
 	{0}};
 const struct ctl_resource ctl_api_addresses = {
@@ -202,9 +202,10 @@ static bool is_member(const struct ctl_http_call *call, qr_node node)
 	}
 	ctl_watch_release(call->daemon->watch, picture);
 	if (name != NULL) {
-		ctl_http_problem(call->answer, 409, "node-in-use",
-				 "drain it first, or take it out there with 'quorate member'",
-				 "node %u is a member of %s", node, name);
+		ctl_http_problem(
+			call->answer, 409, "node-in-use",
+			"drain it first, or remove it from those logs with 'quorate member'",
+			"node %u is a member of %s", node, name);
 	}
 	free(name);
 	return name != NULL;

@@ -96,7 +96,7 @@ qr_node ctl_api_path_node(const struct ctl_http_call *call)
 		return 0;
 	if (number <= QR_NODE_MAX && ctl_api_has_node(call, (qr_node)number))
 		return (qr_node)number;
-	ctl_http_problem(call->answer, 404, "no-such-node", "see which there are: GET /v1/nodes",
+	ctl_http_problem(call->answer, 404, "no-such-node", "GET /v1/nodes lists the nodes",
 			 "there is no node %llu", (unsigned long long)number);
 	return 0;
 }
@@ -118,11 +118,12 @@ void ctl_api_get_node(const struct ctl_http_call *call)
 	X(WHOLE, group, "", view->group)                                                           \
 	X(TEXT, partition, "Such as orders/0", name)                                               \
 	X(FLAG, leads, "Leadership is handed over", leads)                                         \
-	X(FLAG, learns, "The replica has no vote: it is removed, and nobody takes it",             \
+	X(FLAG, learns, "The replica has no vote: it is removed, and no other node takes it",      \
 	  place.learns)                                                                            \
-	X(FLAG, moves, "Another node takes the replica; else it stays, unless it learns",          \
+	X(FLAG, moves,                                                                             \
+	  "Another node takes the replica; otherwise it stays, unless it is a learner",            \
 	  place.to != 0)                                                                           \
-	X(NODE, to, "Who takes it, as things are now", place.to, .none = true)
+	X(NODE, to, "The node that would take it now", place.to, .none = true)
 static const struct ctl_resource move_resource = CTL_RESOURCE("Move", MOVE);
 
 #define DRAIN(X) X(NODE, node, "", node) X(LIST, groups, "", groups, .of = &move_resource)

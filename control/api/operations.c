@@ -45,7 +45,7 @@ static struct ctl_member_filling filling_of(const struct ctl_operation *operatio
 	X(WORD, kind, "", members ? "members" : "drain", .words = CTL_WORDS("members", "drain"))   \
 	X(TEXT, log, "", members ? operation->log : NULL, .none = true)                            \
 	X(NODE, node, "", operation->node, .none = true)                                           \
-	X(TEXT, text, "Where it is, or how it ended", operation->text)                             \
+	X(TEXT, text, "Its progress, or how it ended", operation->text)                            \
 	X(WORD, state, "", state, .words = ctl_operation_states)                                   \
 	X(FLAG, cancel_wanted, "", operation->cancel_wanted)                                       \
 	X(WHOLE, done, "", filling.bytes)                                                          \
@@ -53,12 +53,12 @@ static struct ctl_member_filling filling_of(const struct ctl_operation *operatio
 	X(WHOLE, begun_ms, "Since 1970", operation->begun_ms)                                      \
 	X(WHOLE, ended_ms, "Since 1970", ctl_json_known(!running, operation->ended_ms),            \
 	  .none = true)                                                                            \
-	X(TEXT, by, "Who asked", operation->by)                                                    \
+	X(TEXT, by, "The subject that requested it", operation->by)                                \
 	X(WORD, result,                                                                            \
 	  "partial: a drain; something stays on the node, since no other one can take it. Only a " \
 	  "node whose drain is done can be wiped",                                                 \
 	  running ? NULL : state, .words = ctl_operation_states + 1, .none = true)                 \
-	X(OBJECT, args, "As they were asked for", json_deep_copy(operation->args))
+	X(OBJECT, args, "As they were requested", json_deep_copy(operation->args))
 const struct ctl_resource ctl_api_operation = CTL_RESOURCE("Operation", OPERATION);
 
 /* An operation, as all routes show it; a new reference. */
@@ -90,7 +90,7 @@ static json_t *find(const struct ctl_daemon *daemon, uint64_t id, bool *ret_runn
 static void no_operation(struct ctl_http_answer *answer, uint64_t id)
 {
 	ctl_http_problem(
-		answer, 404, "no-such-operation", "see which are known: GET /v1/operations",
+		answer, 404, "no-such-operation", "GET /v1/operations lists the known ones",
 		"there is no operation %llu, or it ended long ago", (unsigned long long)id);
 }
 
@@ -132,7 +132,7 @@ void ctl_api_get_operations(const struct ctl_http_call *call)
 	if (!known) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
 				 "use running, done, partial, failed or cancelled, or leave it out",
-				 "no operation is ever '%.64s'", wanted);
+				 "'%.64s' is not a state of an operation", wanted);
 		return;
 	}
 	if (!ctl_api_catch_up(call))

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define PICTURE_OLD (5 * CTL_API_SECOND) /* they are made every 3 s at least */
-#define UNTOLD "not so; who has read on nodes is told why"
+#define UNTOLD "failed; callers with read on nodes see the reason"
 
 static void answer_text(struct ctl_http_answer *answer, char *text)
 {
@@ -38,7 +38,7 @@ static char *check_quorated(const struct ctl_daemon *daemon, const struct ctl_pi
 			continue;
 		if (ctl_cluster_present(member) == member->endpoint.cores)
 			return NULL;
-		return ctl_heap_print("%u of %u cores of node %u answer; see that quorated runs "
+		return ctl_heap_print("%u of %u cores of node %u answer; check that quorated runs "
 				      "on this machine",
 				      ctl_cluster_present(member), member->endpoint.cores,
 				      daemon->node);
@@ -53,8 +53,8 @@ static char *check_watch(const struct ctl_daemon *daemon, const struct ctl_pictu
 	(void)daemon;
 	if (age < PICTURE_OLD)
 		return NULL;
-	return ctl_heap_print("the newest picture of the cluster is %llu seconds old; restart "
-			      "quorate-controld if that stays so",
+	return ctl_heap_print("the daemon's view of the cluster is %llu seconds old; restart "
+			      "quorate-controld if this persists",
 			      (unsigned long long)(age / CTL_API_SECOND));
 }
 

@@ -115,8 +115,8 @@ static bool are_ready(const struct ctl_http_call *call, const struct ctl_picture
 		return true;
 	ctl_http_problem(
 		call->answer, 409, "not-ready",
-		"see that every node and its control daemon run and have the same key "
-		"file, and go through the mode 'both'; 'quorate auth enable' does the steps",
+		"check that every node and its control daemon run and have the same key file, and "
+		"go through the mode 'both'; 'quorate auth enable' does the steps",
 		"the mode '%s' would cut nodes off: %s", seal_mode_name(mode), obstacles);
 	free(obstacles);
 	return false;

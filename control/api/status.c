@@ -37,11 +37,11 @@ static json_t *daemons_json(const struct ctl_http_call *call, const json_t *node
 }
 
 #define CONTROL(X)                                                                                 \
-	X(NODE, node, "Whose daemon answers", daemon->node)                                        \
-	X(NODE, controller, "Whose daemon carries out operations",                                 \
+	X(NODE, node, "The node whose daemon answers", daemon->node)                               \
+	X(NODE, controller, "The node whose daemon carries out operations",                        \
 	  leader != NULL ? leader->node : 0, .none = true)                                         \
 	X(FLAG, exists, "The cluster has a control log", health.exists)                            \
-	X(FLAG, following, "Its records come", health.following)                                   \
+	X(FLAG, following, "The daemon receives its records", health.following)                    \
 	X(WHOLE, applied, "Next offset of the control log", health.applied)                        \
 	X(WHOLE, tail_known, "Its end, as last heard", health.end)                                 \
 	X(FLAG, balance, "Leaders are kept balanced", balances)                                    \
@@ -119,7 +119,7 @@ void ctl_api_get_group(const struct ctl_http_call *call)
 	ctl_watch_release(call->daemon->watch, picture);
 	if (call->answer->json == NULL) {
 		ctl_http_problem(call->answer, 404, "no-such-group",
-				 "see which there are: GET /v1/groups", "there is no group %llu",
+				 "GET /v1/groups lists the groups", "there is no group %llu",
 				 (unsigned long long)number);
 	}
 }

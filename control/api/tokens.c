@@ -33,7 +33,7 @@ static const struct ctl_resource new_token = {
 
 #define TOKEN(X)                                                                                   \
 	X(TEXT, token, "It is shown this once; not in a dry run", NULL, .optional = true)          \
-	X(TEXT, id, "What revokes it; likewise", NULL, .optional = true)                           \
+	X(TEXT, id, "The id that revokes it; not in a dry run", NULL, .optional = true)            \
 	X(TEXT, subject, "", NULL)                                                                 \
 	X(WHOLE, expires_ms, "Since 1970; likewise", 0, .optional = true)
 static const struct ctl_resource token = CTL_RESOURCE("Token", TOKEN);
@@ -87,7 +87,7 @@ static void create_token(const struct ctl_http_call *call)
 		return;
 	if (access.life_s == 0) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
-				 "'life_s' has to be 1 at least");
+				 "'life_s' has to be at least 1");
 		return;
 	}
 	if (!ctl_oauth_is_ready(call) || !vouch(call, &access))
@@ -169,7 +169,7 @@ static void revoke_shown(const struct ctl_http_call *call, const char *text)
 	} else {
 		ctl_http_problem(call->answer, 400, "bad-argument",
 				 "if it is another issuer's, revoke it by its id or its subject",
-				 "that is no token of this cluster that holds (%s)", why);
+				 "that is not a valid token of this cluster (%s)", why);
 	}
 	json_decref(claims);
 }
@@ -185,7 +185,7 @@ static void revoke_token(const struct ctl_http_call *call)
 		return;
 	if (json_object_size(call->request->body) != 1) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give exactly one of them",
-				 "it takes 'id', 'token' or 'subject'");
+				 "the request needs 'id', 'token' or 'subject'");
 	} else if (target.token != NULL) {
 		revoke_shown(call, target.token);
 	} else if ((has_token && target.subject != NULL &&
@@ -250,14 +250,14 @@ static void rotate_keys(const struct ctl_http_call *call)
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_POST, "/v1/tokens", create_token, CTL_RULE_IDENTITY_ADMIN, &new_token, "dry_run?",
-	 TEXT("createToken", "oauth", "Make an access token for a user or a client",
+	 TEXT("createToken", "oauth", "Create an access token for a user or a client",
 	      ANSWERS(OBJECT(200, "Dry run", token), OBJECT(201, "The token", token)),
-	      .about = "Only an administrator may, also for their own subject: else a stolen token could prolong itself.",
+	      .about = "Only an administrator may do this, even for their own subject: otherwise a stolen token could renew itself.",
 	      .problems = "no-such-subject cannot-issue")},
 	{CTL_HTTP_POST, "/v1/tokens/revoke", revoke_token, CTL_RULE_SUBJECT, &revocation, "dry_run?",
-	 TEXT("revokeToken", "oauth", "End a token, or all that a subject has",
+	 TEXT("revokeToken", "oauth", "Revoke a token, or all tokens of a subject",
 	      ANSWERS(OBJECT(200, "It is refused from now on", revoked)),
-	      .about = "Every subject may end a token that it shows, and with a token all of its own. All else takes admin on identity.",
+	      .about = "Every subject may revoke a token that it presents, and may use a token to revoke all of its own. Everything else requires admin on identity.",
 	      .problems = "no-such-user no-such-client")},
 	{CTL_HTTP_GET, "/v1/keys", get_keys, CTL_RULE_IDENTITY_READ, NULL, "fresh?",
 	 TEXT("getKeys", "oauth", "The keys that sign and verify tokens", ANSWERS(OBJECT(200, "Keys", keys)))},

@@ -149,7 +149,7 @@ static void prepare(struct exchange *exchange, const struct curl_slist *headers)
 static const char *problem_of(CURLcode code)
 {
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
-		return "its certificate is a stranger's: --ca FILE says who vouches for it";
+		return "its certificate is not trusted: name its authority with --ca FILE";
 	if (code == CURLE_SSL_CACERT_BADFILE)
 		return "the file of --ca cannot be read, or holds no certificate in PEM";
 	if (code == CURLE_GOT_NOTHING)
@@ -195,9 +195,8 @@ bool ctl_curl_ask(const struct ctl_curl_request *request, struct ctl_curl_answer
 
 	*ret_answer = (struct ctl_curl_answer){0};
 	if (!ctl_curl_load()) {
-		ctl_complain("libcurl cannot be loaded, and control daemons and issuers are asked "
-			     "with it: install it "
-			     "(Debian: apt-get install libcurl4)");
+		ctl_complain("libcurl cannot be loaded, and requests to control daemons and "
+			     "issuers need it: install it (Debian: apt-get install libcurl4)");
 		return false;
 	}
 	exchange.handle = ctl_curl.easy_init();

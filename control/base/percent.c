@@ -62,7 +62,7 @@ bool ctl_percent_decode_field(char *text, enum ctl_percent_rule rule)
 static const char *take_pair(json_t *form, char *pair, enum ctl_percent_rule rule)
 {
 	static const char unreadable[] =
-		"the form has a bad escape, a control character, or what is no UTF-8";
+		"the form has a bad escape, a control character, or invalid UTF-8";
 	char *value = strchrnul(pair, '=');
 
 	if (*value == '=')
@@ -70,7 +70,7 @@ static const char *take_pair(json_t *form, char *pair, enum ctl_percent_rule rul
 	if (!ctl_percent_decode_field(pair, rule) || !ctl_percent_decode_field(value, rule))
 		return unreadable;
 	if (json_object_get(form, pair) != NULL)
-		return "a name stands in the form more than once";
+		return "a name appears in the form more than once";
 	return json_object_set_new(form, pair, json_string(value)) == 0 ? NULL : unreadable;
 }
 

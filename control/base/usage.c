@@ -180,7 +180,7 @@ void ctl_usage_refuse(const struct argp_state *state, const char *format, ...)
 void ctl_usage_number(void *field, char *text, struct argp_state *state)
 {
 	if (ctl_units_parse_u64(text, UINT64_MAX - 1, field) != QR_OK)
-		ctl_usage_refuse(state, "'%s' is no number: give digits alone", text);
+		ctl_usage_refuse(state, "'%s' is not a number: use only digits", text);
 }
 
 void ctl_usage_node(void *field, char *text, struct argp_state *state)
@@ -188,7 +188,7 @@ void ctl_usage_node(void *field, char *text, struct argp_state *state)
 	uint64_t node = 0;
 
 	if (ctl_units_parse_u64(text, QR_NODE_MAX, &node) != QR_OK || node == 0) {
-		ctl_usage_refuse(state, "'%s' is no node: give a number from 1 to %d", text,
+		ctl_usage_refuse(state, "'%s' is not a node: give a number from 1 to %d", text,
 				 QR_NODE_MAX);
 	}
 	*(qr_node *)field = (qr_node)node;

@@ -48,13 +48,13 @@ void ctl_read_log(void *field, char *text, struct argp_state *state)
 	char *slash = strchr(text, '/');
 
 	if (slash != NULL && ctl_units_parse_u64(slash + 1, UINT32_MAX, &partition) != QR_OK) {
-		ctl_usage_refuse(state,
-				 "'%s' is no partition: give LOG or LOG/PARTITION, such as "
-				 "events/0",
-				 text);
+		ctl_usage_refuse(
+			state,
+			"'%s' is not a partition: give LOG or LOG/PARTITION, such as events/0",
+			text);
 	}
 	if (name->partition != CTL_PARTITION_UNSET && name->partition != partition) {
-		ctl_usage_refuse(state, "%s and --partition %llu are two: give one of them", text,
+		ctl_usage_refuse(state, "%s and --partition %llu conflict: use one of them", text,
 				 (unsigned long long)name->partition);
 	}
 	if (slash != NULL)
@@ -87,7 +87,7 @@ unsigned ctl_read_nodes(const char *word, const struct argp_state *state,
 	if (error != QR_NOT_FOUND || count == 0) {
 		at += strspn(at, ", ");
 		ctl_usage_refuse(state,
-				 "'%s' is no node: give a number from 1 to %d, or several, such "
+				 "'%s' is not a node: give a number from 1 to %d, or several, such "
 				 "as 4,5 or 1-3",
 				 *at != '\0' ? at : word, QR_NODE_MAX);
 	}

@@ -8,12 +8,9 @@
 #include <string.h>
 
 static const char *const purposes[] = {
-	[CTL_TO_LOOK] = "See how it is",
-	[CTL_TO_USE] = "Write and read",
-	[CTL_TO_CHANGE] = "Change the cluster",
-	[CTL_TO_PERMIT] = "Say who may do what",
-	[CTL_TO_KEEP] = "Look after machines and data",
-	[CTL_TO_SET_UP] = "Set up",
+	[CTL_TO_LOOK] = "Watch the cluster",	      [CTL_TO_USE] = "Write and read",
+	[CTL_TO_CHANGE] = "Change the cluster",	      [CTL_TO_PERMIT] = "Control access",
+	[CTL_TO_KEEP] = "Maintain machines and data", [CTL_TO_SET_UP] = "Set up",
 };
 
 /* What a noun is, where its verbs alone do not say it. */
@@ -23,7 +20,7 @@ static const struct {
 } nouns[] = {
 	{"auth", "the cluster's security"},
 	{"client", "programs"},
-	{"cluster", "what the nodes share"},
+	{"cluster", "the key of the nodes"},
 	{"config", "the configuration"},
 	{"context", "clusters by name"},
 	{"group", "consensus groups"},
@@ -33,7 +30,7 @@ static const struct {
 	{"log", "logs"},
 	{"member", "of a log"},
 	{"node", "nodes"},
-	{"operation", "what takes a while"},
+	{"operation", "long-running changes"},
 	{"role", "sets of rights"},
 	{"token", "access tokens"},
 	{"user", "people"},
@@ -95,6 +92,9 @@ char *ctl_command_help_of(const char *noun)
 		}
 	}
 	if (text != NULL)
-		ctl_heap_add(&text, "\n'quorate %s VERB --help' tells more of one.\n", noun);
+		ctl_heap_add(&text,
+			     "\n"
+			     "'quorate %s VERB --help' describes each verb.\n",
+			     noun);
 	return text;
 }

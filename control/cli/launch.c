@@ -79,9 +79,10 @@ static enum ctl_exit launch(const char *build_folder, struct words *words, char 
 		add(words, *rest++);
 	(void)fflush(stdout);
 	if (path == NULL) {
-		ctl_complain("%s is not installed: it belongs next to this binary or in %s; "
-			     "build it with 'scripts/build', or install with 'meson install'",
-			     program, QUORATE_BINDIR);
+		ctl_complain(
+			"%s is not installed: it belongs next to this binary or in %s; install the "
+			"package that contains it, or build it with 'scripts/build'",
+			program, QUORATE_BINDIR);
 	} else {
 		(void)execv(path, (char **)words->all);
 		ctl_complain("cannot run %s: %s", path, strerrordesc_np(errno));

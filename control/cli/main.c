@@ -36,11 +36,11 @@ static int read_line(int argc, char **argv, struct ctl_options *options)
 	static const struct ctl_usage_item items[] = {
 		{NULL, 0, "COMMAND [ARGUMENT...]", NULL, 0, read_command}, {0}};
 	char *commands = ctl_command_help();
-	char *doc = ctl_heap_print(
-		"The command line of Quorate, a durable replicated log.\n\n%s\v"
-		"'quorate help COMMAND' tells more, with examples. Exit codes: 0 done, 1 failed, 2 "
-		"wrong usage, 3 unhealthy.",
-		commands);
+	char *doc = ctl_heap_print("The command line of Quorate, a durable replicated log.\n\n"
+				   "%s\v"
+				   "'quorate help COMMAND' explains a command, with examples. Exit "
+				   "codes: 0 done, 1 failed, 2 wrong usage, 3 unhealthy.",
+				   commands);
 	const struct ctl_usage usage = {.doc = doc,
 					.items = {items},
 					.check = check,

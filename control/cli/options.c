@@ -30,10 +30,10 @@ static void read_output(void *field, char *word, struct argp_state *state)
 	options->json = strcmp(word, "json") == 0;
 	options->csv = strcmp(word, "csv") == 0;
 	if (!options->json && !options->csv && strcmp(word, "table") != 0) {
-		ctl_usage_refuse(state,
-				 "unknown output '%s': give '-o table', '-o json', or, for "
-				 "lists, '-o csv'",
-				 word);
+		ctl_usage_refuse(
+			state,
+			"unknown output '%s': use '-o table', '-o json', or, for lists, '-o csv'",
+			word);
 	}
 }
 
@@ -44,7 +44,7 @@ void ctl_options_time(void *field, char *text, struct argp_state *state)
 	if (ctl_units_parse_seconds(text, time) != QR_OK &&
 	    (!dp_config_duration(text, time) || *time < TIME_MIN || *time > TIME_MAX)) {
 		ctl_usage_refuse(state,
-				 "'%s' is no time: give seconds from 0.001 to 86400, such as "
+				 "'%s' is not a time: give seconds from 0.001 to 86400, such as "
 				 "2.5, or a unit, such as 500ms or 2m",
 				 text);
 	}
@@ -61,7 +61,7 @@ static void read_credentials(void *field, char *path, struct argp_state *state)
 
 const struct ctl_usage_item ctl_options_watch_items[] = {
 	{"watch", 'w', NULL, "again every second, until interrupted", AT(watch), NULL},
-	{.help = "Whom to talk to, and how:"},
+	{.help = "Connection and output:"},
 	{"config", 'c', "FILE", "configuration; else ./quorate.ini, /etc/quorate/quorate.ini",
 	 AT(target.config), NULL},
 	{"endpoints", 0, "HOST:PORT", "one or more nodes; IPv6: [fd00::1]:7100",
@@ -69,8 +69,9 @@ const struct ctl_usage_item ctl_options_watch_items[] = {
 	{"cluster", 0, "NAME", "name of the cluster, with --endpoints", AT(target.cluster), NULL},
 	{"context", 0, "NAME", "a cluster kept by 'quorate context add'", AT(context), NULL},
 	{"api", 0, "URL", "address of the page; no other is needed", AT(api), NULL},
-	{"ca", 0, "FILE", "who vouches for its certificate, with https", AT(ca), NULL},
-	{"credentials", 0, "FILE", "who you are; else your login, or the key", 0, read_credentials},
+	{"ca", 0, "FILE", "the authority that signed its certificate, with https", AT(ca), NULL},
+	{"credentials", 0, "FILE", "your credentials; default: your login, or the key", 0,
+	 read_credentials},
 	{"output", 'o', "FORMAT", "table, json; csv for lists", 0, read_output},
 	{"timeout", 0, "SECONDS", "how long to wait for an answer", AT(timeout), ctl_options_time},
 	{0},
@@ -127,7 +128,7 @@ static bool is_overruled_here(const json_t *context, const char *name)
 	free(here);
 	if (is_other) {
 		ctl_complain(LOCAL_CONFIG " says which cluster is meant, and not the context '%s' "
-					  "in use: for that one give --context %s",
+					  "in use: for that one use --context %s",
 			     name, name);
 	}
 	return is_other;
@@ -298,7 +299,7 @@ struct dp_config *ctl_options_config(struct ctl_options *options, bool needed,
 		return NULL;
 	if (needed && options->target.config == NULL && options->target.endpoints != NULL) {
 		ctl_complain("this works on the nodes of this machine, and needs their "
-			     "configuration: give --config FILE instead of endpoints");
+			     "configuration: use --config FILE instead of endpoints");
 		*ret_exit = CTL_EXIT_USAGE;
 		return NULL;
 	}
@@ -341,10 +342,9 @@ bool ctl_options_is_barred(struct ctl_options *options)
 	}
 	options->is_barred = json_is_false(json_object_get(answer, "allowed"));
 	if (options->is_barred) {
-		ctl_complain(
-			"%s may not see how nodes and their logs are: this needs read on nodes; "
-			"ask an admin for a role that grants it",
-			ctl_json_word(answer, "subject"));
+		ctl_complain("%s may not see the status of nodes and logs: this needs read on "
+			     "nodes; ask an admin for a role that grants it",
+			     ctl_json_word(answer, "subject"));
 	}
 	json_decref(answer);
 	free(subject);
@@ -368,7 +368,7 @@ enum ctl_exit ctl_options_look(struct ctl_options *options)
 void ctl_options_tell_gaps(const struct ctl_cluster *cluster)
 {
 	if (ctl_cluster_is_silent(cluster)) {
-		ctl_complain("no node answers: logs that were made while the cluster ran are "
+		ctl_complain("no node answers: logs that were created while the cluster ran are "
 			     "missing here; 'quorate status' says what to start");
 	}
 }

@@ -309,10 +309,9 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	if (result == CTL_EXIT_OK && !inquiry->is_told && !target->discovered) {
 		result = CTL_EXIT_UNHEALTHY;
 		if (!is_complained(inquiry)) {
-			ctl_complain(
-				"no node of cluster '%s' answers at the endpoints given: check "
-				"that quorated runs there, and the cluster's name",
-				cluster->name);
+			ctl_complain("no node of cluster '%s' answers at these endpoints: check "
+				     "that quorated runs there, and the cluster's name",
+				     cluster->name);
 		}
 	}
 	free(inquiry);
@@ -527,9 +526,8 @@ bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name)
 		ctl_complain("no log '%s' in cluster '%s': did you mean '%s'?", name, cluster->name,
 			     near);
 	} else if (!found) {
-		ctl_complain(
-			"no log '%s' in cluster '%s': 'quorate log list' names those there are",
-			name, cluster->name);
+		ctl_complain("no log '%s' in cluster '%s': 'quorate log list' lists them", name,
+			     cluster->name);
 	}
 	free(names);
 	return found;

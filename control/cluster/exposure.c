@@ -44,7 +44,7 @@ static void find_open(const struct ctl_cluster *cluster, struct ctl_findings *fi
 	ctl_findings_add(findings,
 			 "NOT SECURED: %s %s %s can read and write every log, and change its "
 			 "members; 'quorate auth enable' %s",
-			 is_local ? "every user of the machine of" : "whoever reaches",
+			 is_local ? "every user of the machine of" : "any host that reaches",
 			 qr_nodes_count(open) == 1 ? "node" : "the nodes",
 			 ctl_units_nodes(open).text,
 			 lowest_mode(cluster) == SEAL_MODE_OFF ? "secures the cluster"
@@ -99,13 +99,13 @@ static void find_other_keys(const struct ctl_cluster *cluster, struct ctl_findin
 				member->endpoint.node, usual->endpoint.node);
 			continue;
 		}
-		ctl_findings_add(
-			findings,
-			"KEYS DIFFER: node %u has %u and uses %08x, node %u has %u and uses "
-			"%08x; copy the newest key file to all machines ('quorate cluster "
-			"key' shows who has it)",
-			member->endpoint.node, member->health.key_count, member->health.key,
-			usual->endpoint.node, usual->health.key_count, usual->health.key);
+		ctl_findings_add(findings,
+				 "KEYS DIFFER: node %u has %u and uses %08x, node %u has %u and "
+				 "uses %08x; copy the newest key file to all machines ('quorate "
+				 "cluster key' shows which nodes have it)",
+				 member->endpoint.node, member->health.key_count,
+				 member->health.key, usual->endpoint.node, usual->health.key_count,
+				 usual->health.key);
 	}
 }
 

@@ -53,9 +53,8 @@ static void find_strange(const struct ctl_member *member, struct ctl_findings *f
 	if (member->cores[0].strange == QR_DENIED) {
 		ctl_findings_add(
 			findings,
-			"node %u runs at %s, and refuses to tell you how it is; log in ('quorate "
-			"login') "
-			"with a role that may read nodes ('quorate auth can-i read nodes')",
+			"node %u runs at %s, and refuses to report its status; log in ('quorate "
+			"login') with a role that may read nodes ('quorate auth can-i read nodes')",
 			member->endpoint.node, address.text);
 	} else if (member->cores[0].strange == QR_STALE ||
 		   member->cores[0].strange == QR_NOT_FOUND) {
@@ -67,15 +66,13 @@ static void find_strange(const struct ctl_member *member, struct ctl_findings *f
 				 member->cores[0].strange == QR_STALE ? "another key" : "no key");
 	} else if (member->cores[0].strange == QR_VERSION) {
 		ctl_findings_add(findings,
-				 "node %u is away: who answers at %s speaks another version of the "
-				 "protocol; "
-				 "use the same release of Quorate there and here",
+				 "node %u is unreachable: the process at %s speaks another version "
+				 "of the protocol; use the same release of Quorate there and here",
 				 member->endpoint.node, address.text);
 	} else {
 		ctl_findings_add(findings,
-				 "node %u is away: a node of another cluster answers at %s; check "
-				 "the address, "
-				 "and the cluster's name",
+				 "node %u is unreachable: a node of another cluster answers at %s; "
+				 "check the address, and the cluster's name",
 				 member->endpoint.node, address.text);
 	}
 }
@@ -125,24 +122,21 @@ static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *fi
 			find_strange(member, findings);
 		} else if (qr_ip_is_loopback(member->endpoint.ip) &&
 			   is_heard(cluster, member->endpoint.node)) {
-			ctl_findings_add(
-				findings,
-				"node %u is away: nothing listens at %s; start its quorated, or, "
-				"if "
-				"it runs on another machine, set its 'host' to an address that "
-				"others reach",
-				member->endpoint.node, address.text);
+			ctl_findings_add(findings,
+					 "node %u is unreachable: nothing listens at %s; start its "
+					 "quorated, or, if it runs on another machine, set its "
+					 "'host' to an address that others reach",
+					 member->endpoint.node, address.text);
 		} else if (member->cores[0].refused) {
 			ctl_findings_add(
 				findings,
-				"node %u is away: nothing listens at %s; start its quorated",
+				"node %u is unreachable: nothing listens at %s; start its quorated",
 				member->endpoint.node, address.text);
 		} else {
-			ctl_findings_add(
-				findings,
-				"node %u is away: no answer from %s; is the machine up, quorated "
-				"running, the network open?",
-				member->endpoint.node, address.text);
+			ctl_findings_add(findings,
+					 "node %u is unreachable: no answer from %s; is the "
+					 "machine up, quorated running, the network open?",
+					 member->endpoint.node, address.text);
 		}
 	}
 }
@@ -164,7 +158,7 @@ static void find_unknown(const struct wire_partition *partition, qr_nodes presen
 	if ((partition->replicas & ~present) == 0) {
 		ctl_findings_add(findings,
 				 "%s/%u has no leader: its nodes answer, and have not opened it "
-				 "yet; ask again",
+				 "yet; try again",
 				 partition->name, partition->partition);
 		return;
 	}
@@ -181,17 +175,17 @@ static const char *what_helps(unsigned voters, unsigned able, unsigned present, 
 			      bool strange)
 {
 	if (able > voters / 2)
-		return "; an election may be under way: ask again";
+		return "; an election may be under way: try again";
 	if (strange)
-		return "; see what is said of those that are away";
+		return "; see the problems of the unreachable nodes";
 	if (present < voters)
-		return "; start the nodes that are away";
+		return "; start the unreachable nodes";
 	if (keeps) {
 		return "; the others have lost their hard state, and keep their logs: see 'Without "
-		       "hard state' in docs/operations/lost-majority.md";
+		       "hard state' in " QUORATE_DOCDIR "/operations/lost-majority.md";
 	}
-	return "; the others have lost what they had: go on with those that have it by 'quorate "
-	       "restore --members'";
+	return "; the others have lost their data: continue with the remaining nodes by using "
+	       "'quorate restore --members'";
 }
 
 /* In front of their numbers. */
@@ -254,7 +248,7 @@ static bool find_lone_founder(const struct ctl_cluster *cluster,
 	}
 	if (awaited == 0) {
 		ctl_findings_add(findings,
-				 "%s/%u is new: its node hears from the others; ask again",
+				 "%s/%u is new: its node is contacting the others; try again",
 				 partition->name, partition->partition);
 		return true;
 	}
@@ -281,7 +275,7 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 		awaited &= ~qr_nodes_of(replica->node);
 	if (awaited == 0) {
 		ctl_findings_add(findings,
-				 "%s/%u is new: its nodes are finding each other; ask again",
+				 "%s/%u is new: its nodes are finding each other; try again",
 				 partition->name, partition->partition);
 		return true;
 	}
@@ -377,9 +371,8 @@ static void find_missing(const struct ctl_cluster *cluster, struct ctl_findings 
 			    !lacks(cluster, member, partition->group))
 				continue;
 			ctl_findings_add(findings,
-					 "%s/%u on node %u is missing, though it is a voter: a log "
-					 "just made "
-					 "is there in seconds; else the log of its "
+					 "%s/%u on node %u is missing, though it is a voter: a new "
+					 "log appears within seconds; otherwise the log of its "
 					 "quorate-controld says why",
 					 partition->name, partition->partition,
 					 member->endpoint.node);
@@ -409,7 +402,7 @@ static void find_starting(const struct ctl_cluster *cluster, const struct ctl_re
 	qr_ns uptime_ns = uptime_of(cluster, replica);
 
 	if (uptime_ns < LONG_START_NS) {
-		ctl_findings_add(findings, "%s on node %u is starting: it reads its log; ask again",
+		ctl_findings_add(findings, "%s on node %u is starting: it reads its log; try again",
 				 name, replica->node);
 	} else {
 		ctl_findings_add(findings,
@@ -424,11 +417,11 @@ static void find_starting(const struct ctl_cluster *cluster, const struct ctl_re
 static const char *advice(enum qr_error condition)
 {
 	if (condition == QR_NO_SPACE)
-		return "free space on its device; it resumes by itself";
+		return "free space on its device; it resumes automatically";
 	if (condition == QR_CORRUPT)
 		return "stop that node and run 'quorate verify' on its data directory";
 	if (condition == QR_CONFIG) {
-		return "its log was made with other replicas, segments or strides, or has more "
+		return "its log was created with other replicas, segments or strides, or has more "
 		       "sessions, than its configuration says: put those back";
 	}
 	return "restart that node, and look at its disk (dmesg) if it happens again";
@@ -464,26 +457,25 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 	struct ctl_nodes_text nodes = ctl_units_nodes(replica->health.waits_for);
 	const char *kept = replica->group.condition == QR_OK
 				   ? ""
-				   : "; what it has is kept until another one leads";
+				   : "; it keeps its data until another node leads";
 
 	if (!replica->has_health) {
 		ctl_findings_add(
 			findings,
-			"%s on node %u has lost its hard state and counts for nothing until it was "
-			"filled and has heard from all other nodes: see that they run%s",
+			"%s on node %u has lost its hard state and does not vote until it is "
+			"filled and has heard from all other nodes: check that they run%s",
 			name, replica->node, kept);
 	} else if (replica->health.waits_for != 0) {
 		ctl_findings_add(
 			findings,
-			"%s on node %u has lost its hard state and counts for nothing until it was "
-			"filled and has heard from %s %s: see that quorated runs there%s",
+			"%s on node %u has lost its hard state and does not vote until it is "
+			"filled and has heard from %s %s: check that quorated runs there%s",
 			name, replica->node, some(replica->health.waits_for), nodes.text, kept);
 	} else {
-		ctl_findings_add(
-			findings,
-			"%s on node %u has lost its hard state and counts for nothing until it was "
-			"filled: that is under way%s",
-			name, replica->node, kept);
+		ctl_findings_add(findings,
+				 "%s on node %u has lost its hard state and does not vote until it "
+				 "is filled: that is under way%s",
+				 name, replica->node, kept);
 	}
 	free(name);
 }
@@ -567,12 +559,11 @@ static bool find_socketless(const struct ctl_cluster *cluster, const struct fail
 			      node < leader ? leader : node);
 	gone = access(path, F_OK) != 0 && errno == ENOENT;
 	if (gone) {
-		ctl_findings_add(
-			findings,
-			"%s on node %u does not follow node %u, which leads: they meet at %s, and "
-			"somebody removed it; restart quorated of node %u (systemctl restart "
-			"quorated@%u)",
-			failure->what, node, leader, path, low, low);
+		ctl_findings_add(findings,
+				 "%s on node %u does not follow node %u, which leads: they meet at "
+				 "%s, and that socket was removed; restart quorated of node %u "
+				 "(systemctl restart quorated@%u)",
+				 failure->what, node, leader, path, low, low);
 	}
 	free(path);
 	return gone;
@@ -588,20 +579,17 @@ static void find_deaf(const struct ctl_cluster *cluster, const struct failure *f
 		return;
 	if (uptime_of(cluster, failure->replica) < MEETING_NS ||
 	    uptime_of(cluster, failure->leader) < MEETING_NS) {
-		ctl_findings_add(
-			findings,
-			"%s on node %u does not hear node %u yet, as one of them has just started; "
-			"ask again",
-			failure->what, node, leader);
+		ctl_findings_add(findings,
+				 "%s on node %u does not hear node %u yet, as one of them has just "
+				 "started; try again",
+				 failure->what, node, leader);
 		return;
 	}
-	ctl_findings_add(
-		findings,
-		"%s on node %u does not follow node %u, which leads: both run, but what one sends "
-		"does not reach the other; see whether the link was closed (quorate link list), "
-		"and "
-		"look at the network between them",
-		failure->what, node, leader);
+	ctl_findings_add(findings,
+			 "%s on node %u does not follow node %u, which leads: both run, but what "
+			 "one sends does not reach the other; check whether the link was closed "
+			 "(quorate link list), and look at the network between them",
+			 failure->what, node, leader);
 }
 
 static void find_stuck(const struct failure *failure, struct ctl_findings *findings)
@@ -610,13 +598,11 @@ static void find_stuck(const struct failure *failure, struct ctl_findings *findi
 	uint64_t lag_bytes = ctl_cluster_lag(failure->leader, node);
 
 	ctl_findings_add(findings,
-			 "%s on node %u does not follow node %u, which leads: it has stood still "
-			 "for a while, "
-			 "%s behind; run 'quorate doctor' there, and restart its quorated "
-			 "(systemctl restart "
-			 "quorated@%u)",
+			 "%s on node %u does not follow node %u, which leads: it has made no "
+			 "progress for a while, %s behind; run 'quorate doctor' there, and restart "
+			 "its quorated (systemctl restart quorated@%u)",
 			 failure->what, node, failure->leader->node,
-			 lag_bytes == WIRE_LAG_UNKNOWN ? "nobody knows how far"
+			 lag_bytes == WIRE_LAG_UNKNOWN ? "an unknown amount"
 						       : ctl_units_bytes((double)lag_bytes).text,
 			 node);
 }
@@ -688,9 +674,8 @@ static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings
 			findings,
 			"%s HAS DIVERGED on %s %s: what was committed there is not what the other "
 			"replicas have, from record %llu (entry %llu) on or earlier; keep a copy "
-			"of "
-			"its data, see with 'quorate diff' who is right, and replace the wrong "
-			"replica ('quorate member replace')",
+			"of its data, find the correct replica with 'quorate diff', and replace "
+			"the wrong replica ('quorate member replace')",
 			name, some(health->diverged), nodes.text,
 			(unsigned long long)health->differs_offset,
 			(unsigned long long)health->differs_index);
@@ -724,20 +709,19 @@ static void warn_of_clock(const struct ctl_member *member, struct ctl_findings *
 
 	if (member->health.clock_offset_known && apart_ns >= CLOCK_OFFSET_NS) {
 		ctl_findings_add(findings,
-				 "CLOCK: that of node %u is %s %s the others; set it (chronyc "
-				 "makestep), and "
-				 "see that a time service runs there",
+				 "CLOCK: the clock of node %u is %s %s the others; set it (chronyc "
+				 "makestep), and see that a time service runs there",
 				 member->endpoint.node,
 				 apart_ns < MINUTE_NS ? ctl_units_duration(apart_ns).text
 						      : ctl_units_span(apart_ns).text,
 				 offset_ns < 0 ? "behind" : "ahead of");
 	}
 	if (member->health.deletion_paused) {
-		ctl_findings_add(findings,
-				 "DELETION PAUSED: node %u gives up no record for its age, as "
-				 "clocks differ; "
-				 "set the clocks, and it goes on by itself",
-				 member->endpoint.node);
+		ctl_findings_add(
+			findings,
+			"DELETION PAUSED: node %u deletes no records by age, because clocks "
+			"differ; set the clocks, and deletion resumes automatically",
+			member->endpoint.node);
 	}
 }
 

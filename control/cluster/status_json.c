@@ -122,13 +122,14 @@ static const char *state_of(const struct ctl_member *member)
 	X(WHOLE, disk_free_bytes, "What is free there",                                            \
 	  ctl_json_known(has_disk, health->disk_free_bytes), .none = true)                         \
 	X(REAL, clock_offset_s,                                                                    \
-	  "Of its clock to the time that a quorum agrees on, + is ahead; null: not known",         \
+	  "The offset of its clock from the time that a quorum agrees on, + is ahead; null: not "  \
+	  "known",                                                                                 \
 	  member->has_health && health->clock_offset_known                                         \
 		  ? json_real((double)health->clock_offset_ns / 1e9)                               \
 		  : json_null(),                                                                   \
 	  .none = true)                                                                            \
 	X(FLAG, deletion_paused,                                                                   \
-	  "It gives up nothing for its age, because clocks differ; null: not known",               \
+	  "It deletes no records by age, because clocks differ; null: not known",                  \
 	  member->has_health ? ctl_json_flag(health->deletion_paused) : json_null(), .none = true) \
 	SECURITY(X)                                                                                \
 	X(LIST, cores, "", cores, .of = &core_resource)
@@ -184,7 +185,8 @@ _Static_assert(sizeof(stages) / sizeof(stages[0]) == WIRE_HEALTH_LOST + 2, "one 
 	X(WHOLE, lag_bytes, "Behind the leader; null: not known", lag(replica->node, leader),      \
 	  .none = true)                                                                            \
 	X(FLAG, follows,                                                                           \
-	  "It answers the leader, and has everything or comes nearer to it; null: no leader says", \
+	  "It answers the leader, and has everything or is catching up; null: no leader reports "  \
+	  "it",                                                                                    \
 	  follows(replica->node, leader), .none = true)                                            \
 	X(TEXT, condition, "OK, or what is wrong with the group there",                            \
 	  qr_error_name((enum qr_error)group->condition))                                          \
@@ -192,7 +194,8 @@ _Static_assert(sizeof(stages) / sizeof(stages[0]) == WIRE_HEALTH_LOST + 2, "one 
 	  "founding: it waits for other founders; lost: its data was lost, and it does not count " \
 	  "yet; null: not known",                                                                  \
 	  replica->has_health ? stages[health->stage] : NULL, .words = stages, .none = true)       \
-	X(NODES, waits_for, "Who has to answer before the stage ends", health->waits_for)          \
+	X(NODES, waits_for, "The nodes that have to answer before the stage ends",                 \
+	  health->waits_for)                                                                       \
 	X(NODES, diverged, "Members whose log is known to differ", health->diverged)               \
 	X(WHOLE, differs_from, "The first record that is known to differ; null: none is",          \
 	  ctl_json_known(health->diverged != 0, health->differs_offset), .none = true)
@@ -210,7 +213,7 @@ json_t *ctl_status_replica_json(const struct ctl_cluster *cluster,
 
 #define FOLLOWER(X)                                                                                \
 	X(NODE, node, "", node)                                                                    \
-	X(FLAG, follows, "As of a replica", follows(node, leader), .none = true)                   \
+	X(FLAG, follows, "As for a replica", follows(node, leader), .none = true)                  \
 	X(WHOLE, lag_bytes, "Null: not known", lag(node, leader), .none = true)
 static const struct ctl_resource follower_resource = CTL_RESOURCE("Follower", FOLLOWER);
 
@@ -243,14 +246,14 @@ static json_t *followers_array(const struct ctl_replica *leader)
 #define REPLICAS(X)                                                                                \
 	X(NODE, leader, "Null: none", leader != NULL ? leader->node : 0, .none = true)             \
 	X(LIST, replicas, "", replicas, .of = &replica_resource)                                   \
-	X(LIST, followers, "Members as the leader knows them, also those that do not answer",      \
+	X(LIST, followers, "Members as the leader knows them, including those that do not answer", \
 	  steady ? json_array() : followers_array(leader), .of = &follower_resource)
 #define STEADY(X)                                                                                  \
 	X(WHOLE, term, "In a brief answer only, in place of replicas and followers",               \
 	  leader->group.term, .optional = true)                                                    \
-	X(WHOLE, end, "Likewise: one past the last committed record", leader->group.end,           \
-	  .optional = true)                                                                        \
-	X(WHOLE, log_bytes, "Likewise", leader->group.log_bytes, .optional = true)
+	X(WHOLE, end, "In a brief answer only: one past the last committed record",                \
+	  leader->group.end, .optional = true)                                                     \
+	X(WHOLE, log_bytes, "In a brief answer only", leader->group.log_bytes, .optional = true)
 #define GROUP(X) NUMBER(X) PARTITION(X) REPLICAS(X) STEADY(X)
 const struct ctl_resource ctl_status_group = CTL_RESOURCE(
 	"Group", GROUP, .about = "A consensus group: a partition of a log, or the control log");
@@ -360,7 +363,7 @@ static json_t *security_array(const struct ctl_cluster *cluster)
 	X(FLAG, healthy, "", problems->count == 0)                                                 \
 	X(LIST, problems, "Each names the cause and the next step", texts_array(problems))         \
 	X(LIST, warnings, "", texts_array(warnings))                                               \
-	X(LIST, security, "Who could control the cluster, and nodes with other keys",              \
+	X(LIST, security, "Open access to the cluster, and nodes with other keys",                 \
 	  security_array(cluster))                                                                 \
 	X(LIST, nodes, "", ctl_status_nodes_json(cluster), .of = &ctl_status_node)                 \
 	X(LIST, groups, "", ctl_status_groups_json(cluster, brief), .of = &ctl_status_group)

@@ -65,9 +65,9 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 	if (path == NULL) {
 		if (!needed)
 			return NULL;
-		ctl_complain("no configuration: neither ./quorate.ini nor "
-			     "/etc/quorate/quorate.ini is there; give --config FILE, or --api "
-			     "URL, the address of a control daemon's page");
+		ctl_complain("no configuration: neither ./quorate.ini nor /etc/quorate/quorate.ini "
+			     "is there; use --config FILE, or --api URL, the address of a control "
+			     "daemon's page");
 		*ret_exit = CTL_EXIT_USAGE;
 		return NULL;
 	}
@@ -127,9 +127,9 @@ static enum ctl_exit complain_of_endpoint(const char *text)
 	char fault[DP_CONFIG_FAULT_MAX];
 
 	if (dp_config_endpoint_fault(text, fault)) {
-		ctl_complain("'%s' is no endpoint: %s", text, fault);
+		ctl_complain("'%s' is not an endpoint: %s", text, fault);
 	} else {
-		ctl_complain("'%s' is no endpoint: give HOST:PORT, such as 127.0.0.1:7100 or "
+		ctl_complain("'%s' is not an endpoint: give HOST:PORT, such as 127.0.0.1:7100 or "
 			     "[fd00::1]:7100",
 			     text);
 	}
@@ -200,7 +200,7 @@ static enum ctl_exit take_endpoints(struct ctl_target *target, const char *list)
 		struct wire_endpoint *node = &target->nodes[count];
 
 		if (count == CTL_TARGET_NODES_MAX) {
-			ctl_complain("more than %u endpoints: some of them suffice",
+			ctl_complain("more than %u endpoints: a few are enough",
 				     CTL_TARGET_NODES_MAX);
 			result = CTL_EXIT_USAGE;
 			break;
@@ -247,7 +247,7 @@ enum ctl_exit ctl_target_init(struct ctl_target *ret_target, const struct ctl_ta
 		if (result != CTL_EXIT_OK)
 			return result;
 		if (ret_target->config == NULL) {
-			ctl_complain("--endpoints needs the cluster's name: give --cluster NAME");
+			ctl_complain("--endpoints needs the cluster's name: use --cluster NAME");
 			return CTL_EXIT_USAGE;
 		}
 		take_config(ret_target, ret_target->config);

@@ -91,7 +91,7 @@ static enum qr_error complain_of_node(const struct dp_config *config, qr_node no
 		ctl_complain("node %u has no section in %s: add [node %u], or give another --node",
 			     node, config->source, node);
 	} else {
-		ctl_complain("no node of %s has an address of this machine: give --node N",
+		ctl_complain("no node of %s has an address of this machine: use --node N",
 			     config->source);
 	}
 	return QR_NOT_FOUND;

@@ -123,8 +123,8 @@ static void leave_untaken(struct ctl_drain *drain, const struct ctl_member_view 
 
 	if (!qr_nodes_has(raft_configuration_members(&view->members.configuration), drain->node)) {
 		ctl_drain_fail(drain, view->group,
-			       ctl_heap_print("it has a voter fewer, and no other node can be one: "
-					      "resume or add a node, and drain node %u again",
+			       ctl_heap_print("it has one voter fewer, and no other node can be "
+					      "one: resume or add a node, and drain node %u again",
 					      drain->node));
 	} else if (attempt != NULL) {
 		ctl_drain_fail(drain, view->group, ctl_heap_print("%s", attempt->why));

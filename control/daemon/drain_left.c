@@ -163,8 +163,8 @@ static char *obstacle(const struct ctl_drain *drain, const struct ctl_round *rou
 	struct ctl_drain_place place;
 
 	if (!ctl_round_has_group(round, view->group)) {
-		return ctl_heap_print("the control log does not know it: take it back with "
-				      "'quorate log create %s --adopt', and drain node %u again",
+		return ctl_heap_print("the control log does not know it: adopt it with 'quorate "
+				      "log create %s --adopt', and drain node %u again",
 				      ctl_cluster_partition(cluster, view->group)->name,
 				      drain->node);
 	}
@@ -175,10 +175,10 @@ static char *obstacle(const struct ctl_drain *drain, const struct ctl_round *rou
 	}
 	place = ctl_drain_find_place(drain, round, view);
 	if (place.away == 0)
-		return ctl_heap_print("the control log does not take what is done");
+		return ctl_heap_print("the control log does not accept the result");
 	return ctl_heap_print("node %u could take it, and %s", place.away,
 			      qr_nodes_has(view->present, place.away)
-				      ? "its replica is not well: GET /v1/groups says more"
+				      ? "its replica is unhealthy: GET /v1/groups says more"
 				      : "does not answer");
 }
 
@@ -212,14 +212,14 @@ void ctl_drain_tell_wait(struct ctl_drain *drain, const struct ctl_round *round)
 		}
 	}
 	if (unseen != 0) {
-		ctl_drain_tell(drain, ctl_heap_print("partitions; waiting until a node tells of "
+		ctl_drain_tell(drain, ctl_heap_print("partitions; waiting until a node reports "
 						     "group %u, which node %u is to host",
 						     unseen, drain->node));
 	} else if (ctl_drain_is_joining(drain, round)) {
-		ctl_drain_tell(drain, ctl_heap_print("partitions; waiting for another operation, "
-						     "which takes node %u into a log: GET "
-						     "/v1/operations shows it",
-						     drain->node));
+		ctl_drain_tell(drain,
+			       ctl_heap_print("partitions; waiting for another operation, which "
+					      "adds node %u to a log: GET /v1/operations shows it",
+					      drain->node));
 	} else {
 		ctl_drain_tell(drain, ctl_heap_print("partitions; waiting until other nodes lead "
 						     "what node %u leads",
@@ -239,7 +239,7 @@ void ctl_drain_give_up(struct ctl_drain *drain, const struct ctl_round *round)
 		ctl_drain_fail(drain, view->group, obstacle(drain, round, view));
 	}
 	while ((unseen = ctl_drain_unseen(drain, round)) != 0)
-		ctl_drain_fail(drain, unseen, ctl_heap_print("no node tells of it"));
+		ctl_drain_fail(drain, unseen, ctl_heap_print("no node reports it"));
 }
 
 void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)

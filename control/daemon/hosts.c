@@ -113,7 +113,7 @@ static bool mend(const struct ctl_round *round, const struct ctl_wrong_hosts *wr
 		return true; /* deleted */
 	if (wrong->missing != 0) {
 		ctl_complain("group %u has members that the control log does not have as its hosts "
-			     "(was it restored older?): node %s is added",
+			     "(was it restored from an older backup?): node %s is added",
 			     wrong->group, ctl_units_nodes(wrong->missing).text);
 	}
 	return ctl_round_submit(

@@ -128,10 +128,10 @@ static bool list_anew(struct ctl_keeper *keeper, struct ctl_keeper_health *healt
 		whole = reply.text != NULL && page < PAGES_MAX &&
 			ctl_listing_take(&keeper->listing, reply.text, &next);
 		if (!whole) {
-			(void)snprintf(
-				health->problem, sizeof(health->problem),
-				"quorated does not tell its logs (%s): is it of this version?",
-				reply.text == NULL ? reply.error : "its list makes no sense");
+			(void)snprintf(health->problem, sizeof(health->problem),
+				       "quorated does not report its logs (%s): is it the same "
+				       "version as this daemon?",
+				       reply.text == NULL ? reply.error : "its list is malformed");
 		}
 		free(command);
 		free(reply.answer);
@@ -172,8 +172,8 @@ static void give(const struct ctl_keeper *keeper, const char *command, qr_ns sin
 		int length = (int)strcspn(command, "\n");
 
 		if (strstr(reply.error, WIRE_SERVICES_LOG ": names of users' logs") != NULL) {
-			reply.error = "this quorated is of a version without services: restart it "
-				      "with the new version";
+			reply.error = "this version of quorated has no services: restart it with "
+				      "the new version";
 		}
 		health->kept = false;
 		(void)snprintf(health->problem, sizeof(health->problem), "'%.*s': %s", length,
@@ -253,11 +253,10 @@ static void note_unknown(struct ctl_keeper *keeper, struct ctl_gap *gap,
 			name = gap->unknown[i].name;
 	}
 	if (name != NULL) {
-		text = ctl_heap_print(
-			"node %u has log '%s', which the control log does not know (was that "
-			"lost, or restored older?): take it back with 'quorate log create %s "
-			"--adopt'",
-			keeper->node, name, name);
+		text = ctl_heap_print("node %u has log '%s', which the control log does not know "
+				      "(was that lost, or restored from an older backup?): adopt "
+				      "it with 'quorate log create %s --adopt'",
+				      keeper->node, name, name);
 	} else if (gap->altered[0] != '\0') {
 		text = ctl_heap_print("node %u keeps log '%s' by a retention that neither the file "
 				      "nor the control log has: set it with 'quorate log alter %s'",
@@ -317,10 +316,9 @@ static void adopt_services(struct ctl_keeper *keeper)
 		    &(struct ctl_ledger_record){.type = "services.adopt", .by = by, .args = args},
 		    SECOND, &result) == QR_OK &&
 	    !result.accepted && strcmp(result.problem, "log-exists") != 0) {
-		ctl_complain(
-			"the services log cannot be taken back (%s), so lookups fail: restore a "
-			"control log that has it, and start the daemons again",
-			result.detail);
+		ctl_complain("the services log cannot be adopted (%s), so lookups fail: restore a "
+			     "control log that has it, and start the daemons again",
+			     result.detail);
 		keeper->is_refused = true;
 	}
 	ctl_ledger_result_fini(&result);
@@ -395,7 +393,7 @@ static qr_ns keep(struct ctl_keeper *keeper, uint64_t least)
 	} else if (!closed) {
 		health.kept = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
-			       "node %u is being told its logs", keeper->node);
+			       "the daemon is sending node %u its logs", keeper->node);
 		again = 0;
 	} else if (gap.failed > 0) {
 		health.kept = false;
@@ -430,8 +428,8 @@ static bool is_current(struct ctl_keeper *keeper, uint64_t *ret_next)
 		ctl_complain("%s", health.problem);
 	} else {
 		(void)snprintf(health.problem, sizeof(health.problem),
-			       "it is not known now what node %u is to host: the control log does "
-			       "not answer",
+			       "the daemon cannot tell which logs node %u should host: the control "
+			       "log does not answer",
 			       keeper->node);
 	}
 	report(keeper, &health);

@@ -188,16 +188,17 @@ static void describe(const struct ctl_ledger *ledger, struct ctl_ledger_health *
 	} else if (error == QR_NO_QUORUM) {
 		(void)snprintf(no_quorum, sizeof(no_quorum),
 			       "no quorum of the %s's nodes answers: start those that 'quorate "
-			       "status' names as away",
+			       "status' reports as unreachable",
 			       ledger->machine->title);
 		text = no_quorum;
 	} else if (error == QR_TIMED_OUT) {
-		text = "no node answers: start quorated; 'quorate status' says who is away";
+		text = "no node answers: start quorated; 'quorate status' lists the unreachable "
+		       "nodes";
 	} else if (error == QR_NOT_FOUND || error == QR_UNKNOWN_GROUP) {
 		text = ledger->machine->if_unhosted;
 	} else if (error == QR_DENIED) {
-		text = "the nodes do not take this daemon's key, or it has none: copy the key file "
-		       "from another machine of the cluster";
+		text = "the nodes do not accept this daemon's key, or it has none: copy the key "
+		       "file from another machine of the cluster";
 	} else if (error == QR_OK) {
 		return;
 	}

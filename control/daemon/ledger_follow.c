@@ -114,7 +114,7 @@ static void begin_anew(struct follower *follower)
 {
 	struct ctl_ledger *ledger = follower->ledger;
 
-	ctl_complain("%s: it is of another %s than this cluster has: the log is read from "
+	ctl_complain("%s: it belongs to a different %s than this cluster's: the log is read from "
 		     "its beginning",
 		     ledger->snapshot, ledger->machine->title);
 	quorate_reader_close(follower->reader);

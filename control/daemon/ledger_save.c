@@ -12,9 +12,10 @@ static void *write_image(void *context)
 
 	saver->error = ledger->machine->write(saver->image, ledger->snapshot);
 	if (saver->error != QR_OK) {
-		ctl_complain("%s: the snapshot cannot be written (%s): make room, or see who may "
-			     "write there; nothing is lost, the next start takes longer",
-			     ledger->snapshot, qr_error_text(saver->error));
+		ctl_complain(
+			"%s: the snapshot cannot be written (%s): free some space, or check the "
+			"directory's permissions; nothing is lost, the next start takes longer",
+			ledger->snapshot, qr_error_text(saver->error));
 	}
 	return NULL;
 }

@@ -81,9 +81,10 @@ static bool was_signalled(const struct process *process)
 static void print_address(const struct process *process, const char *what)
 {
 	const struct dp_node_config *node = process->claim.node;
-	const char *warning = process->target.config->security_mode == SEAL_MODE_REQUIRED
-				      ? ", INSECURE: it takes credentials without TLS"
-				      : ", INSECURE: whoever reaches it may change everything";
+	const char *warning =
+		process->target.config->security_mode == SEAL_MODE_REQUIRED
+			? ", INSECURE: it accepts credentials without TLS"
+			: ", INSECURE: any host that reaches it may change everything";
 
 	(void)printf("quorate-controld: node %u %s, page at %s://%s/%s\n", node->node, what,
 		     process->options.certificate != NULL ? "https" : "http",
@@ -215,8 +216,8 @@ static enum qr_error start(struct process *process)
 static enum ctl_exit refuse(enum qr_error error)
 {
 	if (dp_notify_is_temporary(error)) {
-		ctl_complain("this may be temporary: start it again, as a service manager does by "
-			     "itself");
+		ctl_complain("this may be temporary: start it again, as a service manager does "
+			     "automatically");
 	}
 	return (enum ctl_exit)dp_notify_exit_status(error);
 }
@@ -226,7 +227,7 @@ static enum ctl_exit serve(struct process *process)
 	enum qr_error error;
 
 	if (!take_signals(process)) {
-		ctl_complain("signals cannot be taken: %s", strerrordesc_np(errno));
+		ctl_complain("signal handling cannot be set up: %s", strerrordesc_np(errno));
 		return CTL_EXIT_FAILED;
 	}
 	process->names = names_of(process);

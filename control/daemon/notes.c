@@ -121,7 +121,7 @@ char *ctl_task_lack(const struct ctl_task *task, const struct ctl_round *round)
 		    !ctl_member_plan_lacks_voter(ctl_state_operation_voters(operation, work->group),
 						 &view->members.configuration))
 			continue;
-		lack = ctl_heap_print("%s has a voter fewer, since node %u had to go first: "
+		lack = ctl_heap_print("%s has one voter fewer, since node %u had to leave first: "
 				      "'quorate member add %s %s' makes node %s one",
 				      work->name, task->order.change.old, task->log,
 				      ctl_units_nodes(task->order.change.nodes).text,

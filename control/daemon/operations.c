@@ -54,8 +54,9 @@ bool ctl_round_submit(const struct ctl_round *round, const char *type, const cha
 	error = ctl_ledger_submit(round->daemon->ledger, &record, SUBMIT_TIMEOUT, &result);
 	json_decref(args);
 	if (error != QR_OK) {
-		ctl_complain("the control log has not taken '%s' in time (%s): it is tried again",
-			     type, qr_error_text(error));
+		ctl_complain(
+			"the control log has not accepted '%s' in time (%s): it is tried again",
+			type, qr_error_text(error));
 		return false;
 	}
 	accepted = result.accepted;
@@ -206,12 +207,11 @@ static void end_old(const struct ctl_round *round, struct running *one)
 	char *lack = one->kind == CTL_OPERATION_MEMBERS && ctl_task_is_quiet(&one->task, round)
 			     ? ctl_task_lack(&one->task, round)
 			     : NULL;
-	char *text =
-		ctl_heap_print("nobody has told of it for long: perhaps the control log was "
-			       "restored as it was earlier, so this is not carried on; %s%ssee "
-			       "what is so now (GET /v1/nodes), and ask again if it is still "
-			       "wanted",
-			       lack != NULL ? lack : "", lack != NULL ? "; " : "");
+	char *text = ctl_heap_print(
+		"it has reported no progress for a long time: the control log may have been "
+		"restored from an older backup, so the operation is abandoned; %s%scheck the "
+		"current state (GET /v1/nodes), and try again if it is still wanted",
+		lack != NULL ? lack : "", lack != NULL ? "; " : "");
 
 	end(round, one, "failed", text);
 	free(text);
@@ -221,9 +221,9 @@ static void end_old(const struct ctl_round *round, struct running *one)
 static void end_cancelled(const struct ctl_round *round, struct running *one)
 {
 	char *lack = ctl_task_lack(&one->task, round);
-	char *text = ctl_heap_print("stopped as asked; what was done stays%s%s: GET "
-				    "/v1/logs/LOG/members shows it",
-				    lack != NULL ? "; " : "", lack != NULL ? lack : "");
+	char *text = ctl_heap_print(
+		"stopped on request; what was done stays%s%s: GET /v1/logs/LOG/members shows it",
+		lack != NULL ? "; " : "", lack != NULL ? lack : "");
 
 	end(round, one, "cancelled", text);
 	free(text);
@@ -243,14 +243,14 @@ static bool cancel(const struct ctl_round *round, struct running *one)
 		one->cancel_since = round->now;
 	if (quiet && one->kind == CTL_OPERATION_DRAIN) {
 		end(round, one, "cancelled",
-		    "stopped as asked; what was done stays: drain the node again to go on, or "
-		    "resume it; GET /v1/logs/LOG/members shows who is what");
+		    "stopped on request; what was done stays: drain the node again to continue, or "
+		    "resume it; GET /v1/logs/LOG/members shows each node's role");
 	} else if (quiet) {
 		end_cancelled(round, one);
 	} else if (round->now - one->cancel_since >= CTL_ROUND_STILL) {
 		end(round, one, "cancelled",
-		    "stopped as asked; a change of members that was under way may yet happen: GET "
-		    "/v1/logs/LOG/members shows it");
+		    "stopped on request; a change of members that was under way may still happen: "
+		    "GET /v1/logs/LOG/members shows it");
 	}
 	return true;
 }

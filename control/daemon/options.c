@@ -6,23 +6,25 @@
 
 static const struct ctl_usage_item items[] = {
 	{"config", 'c', "FILE",
-	 "Configuration; without it ./quorate.ini, then /etc/quorate/quorate.ini", AT(config),
-	 NULL},
+	 "Configuration file; default: QUORATE_CONFIG, then ./quorate.ini, then "
+	 "/etc/quorate/quorate.ini",
+	 AT(config), NULL},
 	{"node", 'n', "N",
-	 "The node it stands beside; without it the first of this machine that has no control "
+	 "The node that it serves; default: the first node of this machine that has no control "
 	 "daemon",
 	 AT(node), ctl_usage_node},
 	{"state", 0, "DIRECTORY",
-	 "Where it keeps snapshots; without it the node's data directory with -control behind its "
-	 "name",
+	 "Where it keeps snapshots; default: the name of the node's data directory, followed by "
+	 "-control",
 	 AT(directory), NULL},
 	{"certificate", 0, "FILE", "PEM: serve HTTPS; with --key", AT(certificate), NULL},
 	{"key", 0, "FILE", "PEM: the certificate's private key", AT(key), NULL},
 	{"name", 0, "NAME[,...]",
-	 "Names, beside the machine's own, by which its page may be opened to change something",
-	 AT(names), NULL},
+	 "Host names, besides the machine's own, under which the page accepts changes", AT(names),
+	 NULL},
 	{"insecure", 0, NULL,
-	 "Trust the network: credentials without TLS; changes by anybody unless secured",
+	 "Trust the network: credentials without TLS; changes by any caller unless the cluster is "
+	 "secured",
 	 AT(insecure), NULL},
 	{"check", 0, NULL, "Check the configuration, say what would be served, and exit", AT(check),
 	 NULL},
@@ -41,10 +43,10 @@ static void check(void *fields, const struct argp_state *state)
 void ctl_daemon_options_parse(int argc, char **argv, struct ctl_daemon_options *ret_options)
 {
 	static const struct ctl_usage usage = {
-		.doc = "The control plane of Quorate: the HTTP API, the page, and who carries out "
-		       "what they are asked. One stands beside each node; appends do not need it."
-		       "\vExit status: 0 stopped in order, 1 failed, perhaps only for now, 2 usage "
-		       "or "
+		.doc = "The control plane of Quorate: it serves the HTTP API and the page, and "
+		       "carries out their requests. One daemon runs beside each node; appends do "
+		       "not need it.\v"
+		       "Exit status: 0 stopped cleanly, 1 failed, perhaps temporarily, 2 usage or "
 		       "configuration.",
 		.items = {items},
 		.check = check,

@@ -138,8 +138,8 @@ static void compare_key(char **lines, const char *key, const char *option,
 
 	if (strcmp(ours.text, theirs.text) == 0)
 		return;
-	ctl_heap_add(lines, "[log %s] has %s = %s, but the cluster goes by %s: ", section->name,
-		     key, ours.text, theirs.text);
+	ctl_heap_add(lines, "[log %s] has %s = %s, but the cluster uses %s: ", section->name, key,
+		     ours.text, theirs.text);
 	if (option != NULL) {
 		ctl_heap_add(lines,
 			     "write that into the file, or run 'quorate log alter %s %s %s'\n",
@@ -193,7 +193,7 @@ static void compare_node(char **lines, const struct dp_config *config,
 	} else if (section->host_port != known->host.port ||
 		   !qr_ip_is_same(section->host_ip, known->host.ip)) {
 		ctl_heap_add(lines,
-			     "[node %u] has host = %s, but the cluster goes by %s: write that into "
+			     "[node %u] has host = %s, but the cluster uses %s: write that into "
 			     "the file, or run 'quorate node move %u %s'\n",
 			     known->node, host.text,
 			     ctl_units_address(known->host.ip, known->host.port).text, known->node,

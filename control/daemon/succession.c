@@ -155,7 +155,7 @@ static void ask(const struct ctl_round *round, struct ctl_succession *succession
 	qr_node from;
 
 	ctl_complain("node %u leads the control log, and its control daemon does nothing: node %u "
-		     "is to lead it; see that quorate-controld runs beside node %u",
+		     "will lead it; check that quorate-controld runs beside node %u",
 		     view->leader->node, to, view->leader->node);
 	if (succession->pause == 0 || round->now - succession->next >= PAUSE_MAX) {
 		succession->pause = PAUSE_MIN;

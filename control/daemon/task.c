@@ -123,9 +123,8 @@ static char *absence_of(const struct ctl_task *task, const struct ctl_member_wor
 
 	if (absent != 0 && !ctl_member_plan_is_forced(&task->order.change)) {
 		return ctl_heap_print(
-			"%s: node %s does not host it yet: see that quorated and its "
-			"control daemon run there, and what /readyz?verbose=1 of that "
-			"daemon says",
+			"%s: node %s does not host it yet: check that quorated and its control "
+			"daemon run there, and what /readyz?verbose=1 of that daemon says",
 			work->name, ctl_units_nodes(absent).text);
 	}
 	return ctl_member_change_ignorance(&task->change, work);
@@ -142,10 +141,9 @@ static enum ctl_task_state let_in(struct ctl_task *task, struct ctl_round *round
 	if (!add_hosts(task, round, task->order.change.nodes, &made)) {
 		if (round->now - task->since < 2 * CTL_ROUND_STILL)
 			return CTL_TASK_RUNS;
-		return fail(task,
-			    ctl_heap_print("the control log does not take the new hosts of %s: "
-					   "see 'quorate events', and ask again",
-					   task->log));
+		return fail(task, ctl_heap_print("the control log does not accept the new hosts of "
+						 "%s: see 'quorate events', and try again",
+						 task->log));
 	}
 	if (!made) {
 		why = ctl_member_change_obstacle(&task->change);
@@ -301,7 +299,7 @@ enum ctl_task_state ctl_task_advance(struct ctl_task *task, struct ctl_round *ro
 		prepare(task, round);
 	if (!is_there(task, round)) {
 		return fail(task, ctl_heap_print("there is no such log or partition any more: GET "
-						 "/v1/logs names those there are"));
+						 "/v1/logs lists them"));
 	}
 	if (first && replaces && is_new(task, round))
 		why = mistake(task);
@@ -316,10 +314,11 @@ enum ctl_task_state ctl_task_advance(struct ctl_task *task, struct ctl_round *ro
 	    (hands_over && !ctl_task_note_leaders(task, round))) {
 		if (task->begun || round->now - task->since < CTL_ROUND_STILL)
 			return CTL_TASK_RUNS;
-		return fail(task,
-			    ctl_heap_print("the control log does not take what is so now, and "
-					   "nothing was changed: see what /readyz?verbose=1 "
-					   "says, and ask again"));
+		return fail(
+			task,
+			ctl_heap_print(
+				"the control log does not accept the current state, and nothing "
+				"was changed: see what /readyz?verbose=1 says, and try again"));
 	}
 	if (!task->begun) {
 		state = let_in(task, round);

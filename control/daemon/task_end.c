@@ -32,7 +32,7 @@ static char *achievement(const struct ctl_change *wanted)
 		return ctl_heap_print("%s %s %s", who, nodes.text, one ? "votes" : "vote");
 	case CTL_CHANGE_REMOVE:
 		return ctl_heap_print("%s %s %s", who, nodes.text,
-				      one ? "is no member any more" : "are no members any more");
+				      one ? "is no longer a member" : "are no longer members");
 	case CTL_CHANGE_REPLACE:
 		return ctl_heap_print("node %s votes in the place of node %u", nodes.text,
 				      wanted->old);

@@ -31,8 +31,8 @@ void ctl_gate_note(struct ctl_gate *gate, enum ctl_backlog_lane lane,
 	if (!is_lost)
 		return;
 	atomic_fetch_add_explicit(&gate->daemon->tally.audit_lost, 1, memory_order_relaxed);
-	ctl_complain("the audit log takes nothing, and changes are only counted: 'quorate status' "
-		     "says what is wrong with " WIRE_AUDIT_LOG);
+	ctl_complain("the audit log accepts no records, and changes are only counted: 'quorate "
+		     "status' says what is wrong with " WIRE_AUDIT_LOG);
 }
 
 /* Cut between characters of UTF-8. */

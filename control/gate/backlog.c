@@ -28,14 +28,14 @@ static const char *or_none(const char *text)
 
 #define ENTRY(X)                                                                                   \
 	X(WHOLE, time_ms, "Since 1970; of the first, if there were several", entry->time_ms)       \
-	X(TEXT, subject, "Who it was, or claimed to be; null: nobody", or_none(entry->subject),    \
+	X(TEXT, subject, "The subject, real or claimed; null: anonymous", or_none(entry->subject), \
 	  .none = true)                                                                            \
 	X(TEXT, from, "An address, or a user at the Unix socket", or_none(entry->from),            \
 	  .none = true)                                                                            \
 	X(NODE, node, "Where it happened", entry->node)                                            \
-	X(TEXT, action, "An operationId, a step of a login, or what a node was asked",             \
+	X(TEXT, action, "An operationId, a step of a login, or a request to a node",               \
 	  entry->action)                                                                           \
-	X(TEXT, object, "What it was done to", or_none(entry->object), .none = true)               \
+	X(TEXT, object, "The target of the action", or_none(entry->object), .none = true)          \
 	X(TEXT, result, "ok, or a word for what was wrong", entry->result)                         \
 	X(WHOLE, count, "How often", entry->count)
 #define RECORD(X) X(WHOLE, offset, "In the audit log", 0) ENTRY(X)

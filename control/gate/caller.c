@@ -26,8 +26,8 @@
 
 #define REMEMBER (5 * CTL_GATE_SECOND) /* that a token was good */
 
-const char ctl_gate_issuer_away[] = "the keys of the token's issuer cannot be had now";
-static const char revoked[] = "the token was revoked, or its subject is no more";
+const char ctl_gate_issuer_away[] = "the keys of the token's issuer cannot be fetched now";
+static const char revoked[] = "the token was revoked, or its subject was deleted";
 static const char wrong_secret[] = "there is no such client, or this is not its secret";
 
 static const char *text_of(const json_t *object, const char *key)
@@ -81,7 +81,7 @@ static const char *review_uid(const struct ctl_identity *identity,
 
 	name_uid(identity, uid, subject);
 	if (strcmp(subject, caller->subject) != 0)
-		return "this local user is somebody else now";
+		return "this local user now maps to another subject";
 	if (ctl_identity_find_uid(identity, uid) == NULL && (uid == geteuid() || uid == 0))
 		*ret_given = json_pack("[s]", uid == geteuid() ? "admin" : "operator");
 	return NULL;
@@ -208,7 +208,7 @@ static const char *identify_pass(struct ctl_gate *gate, const struct seal_pass *
 	seal_wipe(&ring, sizeof(ring));
 	seal_wipe(&session, sizeof(session));
 	if (!is_good)
-		return "the pass was not made with a key that this daemon has";
+		return "the pass was not created with a key that this daemon has";
 	caller->via = CTL_VIA_KEY;
 	caller->expires_ms = ticket.expires_ms;
 	caller->claims = json_pack("{s:I}", "key", (json_int_t)seal_ticket_key(bytes));

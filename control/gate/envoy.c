@@ -43,8 +43,8 @@ static char *ask(const struct envoy *envoy, const char *command, char **ret_text
 
 	*ret_text = answer != NULL ? ctl_admin_accepted(answer, &error) : NULL;
 	if (answer != NULL && *ret_text == NULL) {
-		ctl_complain("node %u: '%.10s': %s; is quorated of this version?", daemon->node,
-			     command, error);
+		ctl_complain("node %u: '%.10s': %s; is quorated the same version as this daemon?",
+			     daemon->node, command, error);
 	}
 	return answer;
 }

@@ -142,10 +142,10 @@ bool ctl_gate_catch_up(struct ctl_gate *gate, uint64_t next)
 
 void ctl_gate_refuse_keyless(const struct ctl_http_call *call)
 {
-	ctl_http_problem(call->answer, 409, "no-key",
-			 "make one with 'quorate cluster key', and copy its file to every machine",
-			 "the control daemon of node %u has no key of the cluster",
-			 call->daemon->node);
+	ctl_http_problem(
+		call->answer, 409, "no-key",
+		"create one with 'quorate cluster key', and copy its file to every machine",
+		"the control daemon of node %u has no key of the cluster", call->daemon->node);
 }
 
 /* False: in the answer. */
@@ -156,13 +156,12 @@ static bool knows_all(const struct ctl_http_call *call)
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (later == 0)
 		return true;
-	ctl_http_problem(
-		call->answer, 503, "not-current",
-		"update quorate on this machine. If no daemon is newer, somebody has appended "
-		"that record: restore the control log from before it",
-		"this daemon cannot confirm who may do what: the control log has a record of "
-		"version %u, which it does not know",
-		later);
+	ctl_http_problem(call->answer, 503, "not-current",
+			 "update quorate on this machine. If no daemon is newer, another program "
+			 "has appended that record: restore the control log from before it",
+			 "this daemon cannot confirm the current permissions: the control log has "
+			 "a record of version %u, which it does not know",
+			 later);
 	return false;
 }
 
@@ -175,8 +174,8 @@ void ctl_gate_refuse_stale(const struct ctl_http_call *call)
 	ctl_http_problem(answer, 503, "not-current",
 			 "ask the daemon of another node, or 'quorate status' as a holder of the "
 			 "cluster's key",
-			 "this daemon cannot confirm who may do what: the control log does not "
-			 "answer, or is ahead of it");
+			 "this daemon cannot confirm the current permissions: the control log does "
+			 "not answer, or is ahead of it");
 	answer->retry_after_s = 1;
 }
 

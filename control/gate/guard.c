@@ -26,7 +26,7 @@ static void refuse_credentials(const struct ctl_http_call *call, const char *why
 
 	if (why == ctl_gate_issuer_away) {
 		ctl_http_problem(call->answer, 503, "issuer-away",
-				 "ask again; the log of this daemon says what is wrong", "%s", why);
+				 "try again; the log of this daemon says what is wrong", "%s", why);
 		call->answer->retry_after_s = 1;
 		return;
 	}
@@ -75,10 +75,11 @@ static bool is_confidential(const struct ctl_http_call *call)
 {
 	if (call->request->peer.confidential)
 		return true;
-	ctl_http_problem(call->answer, 403, "not-confidential",
-			 "take what was sent for disclosed. Ask on the node itself or through 'ssh "
-			 "-L', or start the daemon with a certificate for TLS",
-			 "credentials are not taken from %s without TLS", call->request->peer.name);
+	ctl_http_problem(
+		call->answer, 403, "not-confidential",
+		"treat the credentials that were sent as disclosed. Connect on the node itself or "
+		"through 'ssh -L', or start the daemon with a certificate for TLS",
+		"credentials are not accepted from %s without TLS", call->request->peer.name);
 	return false;
 }
 

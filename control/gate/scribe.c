@@ -87,7 +87,7 @@ static void make_log(const struct ctl_daemon *daemon)
 	if (args != NULL && health.reached &&
 	    ctl_ledger_submit(daemon->ledger, &record, CTL_GATE_PATIENCE, &result) == QR_OK &&
 	    !result.accepted && strcmp(result.problem, "log-exists") != 0)
-		ctl_complain("the audit log cannot be made: %s", result.detail);
+		ctl_complain("the audit log cannot be created: %s", result.detail);
 	ctl_ledger_result_fini(&result);
 	json_decref(unknown);
 	json_decref(args);
@@ -155,8 +155,8 @@ static void try_writing(struct scribe *scribe)
 	if (error == QR_OK || scribe->failing == 0)
 		scribe->failing = error == QR_OK ? 0 : ctl_clock_now();
 	if (error != QR_OK && ctl_clock_now() - scribe->failing > 30 * CTL_GATE_SECOND) {
-		ctl_complain("the audit log cannot be written (%s), and records wait: see that all "
-			     "nodes have the key, and 'quorate status'",
+		ctl_complain("the audit log cannot be written (%s), and records wait: check that "
+			     "all nodes have the key, and 'quorate status'",
 			     qr_error_text(error));
 	}
 }

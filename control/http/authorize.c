@@ -145,7 +145,7 @@ static bool is_meant(const struct ctl_http_options *options, const struct ctl_ht
 	ctl_http_problem(answer, 403, "other-cluster",
 			 "give the configuration of the cluster that is meant, or --api URL for "
 			 "whichever is there",
-			 "this is a control daemon of cluster '%s', and '%s' was asked for",
+			 "this is a control daemon of cluster '%s', but the request is for '%s'",
 			 options->cluster, cluster);
 	return false;
 }
@@ -204,12 +204,12 @@ bool ctl_http_authorize_anonymous(const struct ctl_http_options *options,
 	    (request->peer.local && !ctl_http_is_proxied(request)))
 		return true;
 	(void)snprintf(next, sizeof(next),
-		       "ask on the node itself, at %s or by the Unix socket; or through "
-		       "'ssh -L %u:%s NODE', at localhost:%u; or start the daemon with "
-		       "--insecure where everybody who reaches it may change everything",
+		       "connect on the node itself, at %s or by the Unix socket; or through 'ssh "
+		       "-L %u:%s NODE', at localhost:%u; or start the daemon with --insecure where "
+		       "any host that reaches it may change everything",
 		       address.text, options->port, address.text, options->port);
 	ctl_http_problem(answer, 403, "not-local", next,
-			 "changes are only taken from this machine; %s may look",
+			 "changes are accepted only from this machine; %s may only read",
 			 request->peer.name);
 	return false;
 }

@@ -153,8 +153,8 @@ static void refuse_busy(struct exchange *exchange, const char *what)
 		return;
 	}
 	ctl_http_problem(&exchange->answer, 429, "too-many-requests",
-			 "ask again after the time in Retry-After",
-			 "the daemon has as many %s at a time as it may have", what);
+			 "try again after the time in Retry-After",
+			 "the daemon has reached its limit of concurrent %s", what);
 	exchange->answer.retry_after_s = RETRY_AFTER_S;
 }
 
@@ -327,11 +327,12 @@ static bool check_framing(struct exchange *exchange, const char *version)
 	if (framing.coding != NULL && strcasecmp(framing.coding, "chunked") != 0) {
 		ctl_http_problem(answer, 501, "coding-unknown",
 				 "send the body as it is, with its length, or in chunks",
-				 "'%.64s' is no Transfer-Encoding of this server", framing.coding);
+				 "'%.64s' is not a Transfer-Encoding that this server supports",
+				 framing.coding);
 	} else if (framing.lengths > 1) {
 		ctl_http_problem(answer, 400, "length-ambiguous",
 				 "send one Content-Length, or chunks without one",
-				 "the request says in two ways how long its body is");
+				 "the request states the length of its body in two ways");
 	} else if (framing.is_malformed && is_passed_on(exchange)) {
 		ctl_http_problem(answer, 400, "header-malformed",
 				 "send each header on one line, as 'Name: value'",
@@ -347,8 +348,7 @@ static bool check_framing(struct exchange *exchange, const char *version)
 		   (framing.hosts > 1 ||
 		    (framing.hosts == 0 && strcmp(version, "HTTP/1.1") == 0))) {
 		ctl_http_problem(answer, 400, "host-missing", "send one Host header",
-				 "HTTP/1.1 wants every request to name the one host that it is "
-				 "for");
+				 "HTTP/1.1 requires exactly one Host header");
 	}
 	return answer->status == 0;
 }
@@ -367,12 +367,12 @@ static bool check_form(struct exchange *exchange, const char *version)
 		ctl_http_problem(answer, 431, "headers-too-large",
 				 "send fewer or shorter headers; a browser may have cookies to "
 				 "delete",
-				 "the request's headers have %zu bytes; %zu may be",
+				 "the request's headers have %zu bytes; the limit is %zu",
 				 info->header_size, HEADERS_MAX);
 	} else if (check_framing(exchange, version) && !clean && !exchange->is_relay) {
 		ctl_http_problem(answer, 400, "query-malformed",
 				 "encode the query as UTF-8 with percent signs",
-				 "the query has control characters or is no UTF-8");
+				 "the query has control characters or is not UTF-8");
 	}
 	return answer->status == 0;
 }

@@ -89,11 +89,11 @@ static json_t *parse(const struct ctl_http_request *request, struct ctl_http_ans
 	if (body == NULL) {
 		ctl_http_problem(answer, 400, "json-malformed",
 				 "correct the body; one JSON object is expected",
-				 "the body is no JSON: line %d, column %d: %s", error.line,
+				 "the body is not JSON: line %d, column %d: %s", error.line,
 				 error.column, error.text);
 	} else if (!json_is_object(body)) {
 		ctl_http_problem(answer, 400, "json-no-object", "send one JSON object: {...}",
-				 "the body is JSON, but no object");
+				 "the body is JSON, but not an object");
 		json_decref(body);
 		body = NULL;
 	}
@@ -107,7 +107,7 @@ static void read_form(struct ctl_http_request *request)
 		request->body = ctl_percent_read_form(request->raw, request->raw_bytes,
 						      CTL_PERCENT_CLEAN, &request->form_problem);
 	} else {
-		request->form_problem = "the body is no application/x-www-form-urlencoded";
+		request->form_problem = "the body is not application/x-www-form-urlencoded";
 	}
 }
 
@@ -136,7 +136,7 @@ bool ctl_http_intake_read(struct ctl_http_request *request, struct ctl_http_answ
 		request->body = parse(request, answer);
 	if (request->route->body == NULL && json_object_size(request->body) > 0) {
 		ctl_http_problem(answer, 400, "body-unexpected",
-				 "leave the body out; what can be chosen stands in the query",
+				 "leave the body out; options belong in the query",
 				 "this request takes no body");
 	}
 	return answer->status == 0;

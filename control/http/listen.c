@@ -35,7 +35,7 @@ enum qr_error ctl_http_listen_tcp(struct qr_ip ip, uint16_t port, int *ret_liste
 	if (listener >= 0)
 		(void)close(listener);
 	if (cause == EADDRINUSE) {
-		ctl_complain("%s is taken by another process (ss -ltnp tells which): end it, or "
+		ctl_complain("%s is taken by another process (ss -ltnp shows which): end it, or "
 			     "give this node another address (control = ADDRESS:PORT)",
 			     name.text);
 		return QR_PORT_TAKEN;
@@ -57,7 +57,7 @@ static enum qr_error clear(const char *path, const struct sockaddr_un *address)
 	if (lstat(path, &status) != 0)
 		return QR_OK; /* bind finds out what else is wrong */
 	if (!S_ISSOCK(status.st_mode)) {
-		ctl_complain("%s is there and is no socket: move it away", path);
+		ctl_complain("%s exists and is not a socket: move or remove it", path);
 		return QR_CONFIG;
 	}
 	probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

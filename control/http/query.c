@@ -61,10 +61,10 @@ static enum MHD_Result check_one(void *context, enum MHD_ValueKind kind, const c
 	char mark;
 
 	if (!takes(check->route->query, name, &mark)) {
-		ctl_http_problem(check->answer, 400, "query-unknown",
-				 "correct it, or leave it out; GET /openapi.json says what may "
-				 "stand there",
-				 "this request takes no '%.*s' in its query", NAME_SHOWN_MAX, name);
+		ctl_http_problem(
+			check->answer, 400, "query-unknown",
+			"correct it, or leave it out; GET /openapi.json lists the parameters",
+			"this request takes no '%.*s' in its query", NAME_SHOWN_MAX, name);
 	} else if (mark == '?' && value != NULL &&
 		   flag_place(value) == sizeof(flag_values) / sizeof(flag_values[0])) {
 		ctl_http_problem(check->answer, 400, "query-no-flag",
@@ -74,7 +74,7 @@ static enum MHD_Result check_one(void *context, enum MHD_ValueKind kind, const c
 	} else if (mark != '*' &&
 		   MHD_lookup_connection_value(check->connection, kind, name) != value) {
 		ctl_http_problem(check->answer, 400, "query-repeated", "leave one of them out",
-				 "'%s' stands in the query more than once", name);
+				 "'%s' appears in the query more than once", name);
 	}
 	return check->answer->status == 0 ? MHD_YES : MHD_NO;
 }

@@ -93,7 +93,7 @@ static char *read_pem(const char *path)
 	}
 	if (size_bytes > 0)
 		return text;
-	ctl_complain("cannot read %s: %s; a PEM file is wanted there", path,
+	ctl_complain("cannot read %s: %s; it must be a PEM file", path,
 		     file == NULL ? strerrordesc_np(errno) : "it is empty");
 	free(text);
 	return NULL;
@@ -150,7 +150,7 @@ static enum qr_error open_port(struct ctl_http_server *server, struct ctl_http_p
 	}
 	(void)close(listener);
 	ctl_complain("cannot start the HTTP server: %s%s",
-		     start_log.text[0] != '\0' ? start_log.text : "no thread can be made",
+		     start_log.text[0] != '\0' ? start_log.text : "no thread can be started",
 		     certificate != NULL ? "; do the certificate and the key belong together?"
 					 : "");
 	return QR_IO; /* also a key that does not fit: both may be about to be renewed */

@@ -114,7 +114,7 @@ static bool is_public_key(const json_t *key)
 #define LIST(item, least, most, text) {JSON_ARRAY, text, least, most, .of = &(item)}
 
 const struct form ctl_form_name = TEXT(1, CTL_IDENTITY_NAME_MAX,
-	"1 to 40 letters, digits, '.', '_', '-' and '@', with a letter or digit in front",
+	"1 to 40 letters, digits, '.', '_', '-' and '@', beginning with a letter or digit",
 	.alphabet = ALNUM "._-@", .holds = is_name);
 const struct form ctl_form_names = LIST(ctl_form_name, 0, 32, "a list of up to 32 names, each once");
 const struct form ctl_form_subject = TEXT(2, CTL_IDENTITY_SUBJECT_MAX,
@@ -140,9 +140,7 @@ static const struct form verbs = LIST(verb, 1, 4, "a list of one to four verbs, 
 static const struct form pattern = TEXT(1, 255,
 	"the name of a log or a service, or its beginning and '*'", .holds = is_pattern);
 static const struct form grant = {JSON_OBJECT,
-	"objects with 'resource' and 'verbs' (logs need a 'pattern' of their names, without '_' in "
-	"front, and services may have one; only logs take 'append', only services 'register' and "
-	"'call', and the audit takes only 'read')",
+	"objects with 'resource' and 'verbs' (logs need a 'pattern' of their names, not beginning with '_', and services may have one; only logs take 'append', only services 'register' and 'call', and the audit takes only 'read')",
 	.members = MEMBERS({"resource", &resource, NEEDED}, {"verbs", &verbs, NEEDED}, {"pattern", &pattern, 0}),
 	.holds = is_grant};
 const struct form ctl_form_grants = LIST(grant, 0, 32, "a list of up to 32 grants, each once");

@@ -86,7 +86,7 @@ bool ctl_login_issue(const struct deed *deed)
 	    ctl_json_number(deed->args, "issued") <= ctl_json_number(user, "since"))
 		return refuse(deed, "the user's password was changed or revoked meanwhile");
 	if (ctl_identity_find(deed->identity, CTL_IDENTITY_CODE, name) != NULL)
-		return refuse(deed, "this code was given out before");
+		return refuse(deed, "this code was issued before");
 	make_room(deed, CTL_IDENTITY_CODE, subject);
 	code = ctl_thing_new(deed, name);
 	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++)

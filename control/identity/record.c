@@ -45,9 +45,10 @@ static bool raise_mode(const struct deed *deed)
 	enum seal_mode mode;
 
 	if (!seal_mode_read(ctl_json_word(deed->args, "mode"), &mode) || mode < policy->mode) {
-		return ctl_identity_refuse(deed->outcome, "mode-only-rises",
-					   "the cluster's mode is '%s', and it only rises: keep it",
-					   seal_mode_name(policy->mode));
+		return ctl_identity_refuse(
+			deed->outcome, "mode-only-rises",
+			"the cluster's mode is '%s', and it cannot be lowered: keep it",
+			seal_mode_name(policy->mode));
 	}
 	policy->mode = mode;
 	return true;

@@ -113,20 +113,21 @@ static void take_answer(struct ctl_member_changes *change, struct ctl_member_wor
 		fail(change, work, lacking(change, step, from));
 	} else if (status == QR_CONFIG) {
 		fail(change, work,
-		     ctl_heap_print("node %u takes voters %s for no configuration: 'quorate member "
-				    "list %s' shows what there is",
+		     ctl_heap_print("node %u rejects voters %s as an invalid configuration: "
+				    "'quorate member list %s' shows what there is",
 				    from, ctl_units_nodes(step->target.voters).text,
 				    change->order->log));
 	} else if (status == QR_STALE) {
-		set_cause(work, ctl_heap_print("its members change again and again: see who else "
-					       "changes them"));
+		set_cause(work, ctl_heap_print("its members keep changing: check whether another "
+					       "operator is changing them"));
 	} else if (status == QR_BUSY) {
 		set_cause(work, ctl_heap_print("its leader, node %u, has another change under way, "
-					       "or has just begun to lead: ask again",
+					       "or has just begun to lead: try again",
 					       from));
 	} else {
-		set_cause(work, ctl_heap_print("node %u does not take the change (%s): see its log",
-					       from, qr_error_text(status)));
+		set_cause(work,
+			  ctl_heap_print("node %u does not accept the change (%s): see its log",
+					 from, qr_error_text(status)));
 	}
 }
 
@@ -152,7 +153,7 @@ static void request(struct ctl_member_changes *change, struct ctl_member_work *w
 	take_answer(change, work, step, status, from);
 	if (!work->taken || !change->order->no_wait)
 		return;
-	tell(change, work, ctl_heap_print("node %u, the leader, has taken it", from));
+	tell(change, work, ctl_heap_print("node %u, the leader, has accepted it", from));
 	work->done = true;
 }
 
@@ -203,9 +204,8 @@ static char *stalled(const struct ctl_member_changes *change, const struct ctl_m
 	char *all = ctl_member_report_say(
 		nodes,
 		"[node|nodes] %s %s; [it is a learner|they are learners] until [it has|they have] "
-		"kept up: see that [it runs|they run], and the log there; %s goes on then, "
-		"'quorate "
-		"member remove %s %s' gives up",
+		"kept up: check that [it runs|they run], and the log there; %s then continues, and "
+		"'quorate member remove %s %s' aborts the change",
 		text.text, where, again, change->order->log, text.text);
 
 	free(again);
@@ -302,8 +302,8 @@ static void transfer(const struct ctl_member_changes *change, struct ctl_member_
 		return;
 	}
 	if (leader == 0) {
-		set_cause(work, ctl_heap_print("no leader answers yet: 'quorate status' says who "
-					       "is away"));
+		set_cause(work, ctl_heap_print("no leader answers yet: 'quorate status' lists the "
+					       "unreachable nodes"));
 		return;
 	}
 	status = ctl_member_view_request(change->cluster, view, &members, REQUEST_TIMEOUT, &leader);
@@ -318,7 +318,7 @@ static void transfer(const struct ctl_member_changes *change, struct ctl_member_
 		tell(change, work, ctl_heap_print("node %u hands over", leader));
 	} else {
 		set_cause(work, ctl_heap_print("node %u still leads (%s): see 'quorate member list "
-					       "%s' for how far the others are, and ask again",
+					       "%s' for the progress of the others, and try again",
 					       leader, qr_error_text(status), change->order->log));
 	}
 }
@@ -360,8 +360,8 @@ static void fail_for_conflict(const struct ctl_member_changes *change, struct ct
 					      change->order->log);
 
 	fail(change, work,
-	     ctl_heap_print("somebody else has changed the members meanwhile: from %s, to %s "
-			    "(entry %llu). Now %s; give the command again if it is still wanted",
+	     ctl_heap_print("another request has changed the members meanwhile: from %s, to %s "
+			    "(entry %llu). Now %s; run the command again if it is still wanted",
 			    before, now, (unsigned long long)view->members.index, why));
 	free(before);
 	free(now);
@@ -456,7 +456,7 @@ uint32_t ctl_member_change_advance(struct ctl_member_changes *change, qr_ns now)
 			fail(change, work,
 			     ctl_heap_print("nothing has moved for %s: %s",
 					    ctl_units_span(change->order->timeout).text,
-					    work->cause != NULL ? work->cause : "ask again"));
+					    work->cause != NULL ? work->cause : "try again"));
 		}
 		left += !work->done && !work->failed;
 	}

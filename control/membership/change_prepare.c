@@ -26,7 +26,7 @@ char *ctl_member_change_obstacle(const struct ctl_member_changes *change)
 			strangers, "there [is no node|are no nodes] %s: %s",
 			ctl_units_nodes(strangers).text,
 			ctl_cluster_partition(change->cluster, 0) != NULL
-				? "'quorate node add' takes a new machine into the cluster"
+				? "'quorate node add' adds a new machine to the cluster"
 				: "add [node N] with its 'data' and 'host' to the configuration of "
 				  "all nodes, and restart them one by one");
 	}
@@ -264,8 +264,8 @@ static char *refuse_transfer(const struct ctl_member_view *view, qr_node to)
 	qr_nodes voters = view->members.configuration.voters;
 
 	if (to != 0 && !qr_nodes_has(voters, to)) {
-		return ctl_heap_print("node %u is no voter (those are %s), and only a voter leads: "
-				      "'quorate member promote' or 'add' makes it one",
+		return ctl_heap_print("node %u is not a voter (the voters are %s), and only a "
+				      "voter leads: 'quorate member promote' or 'add' makes it one",
 				      to, ctl_units_nodes(voters).text);
 	}
 	if (to != 0 && !qr_nodes_has(view->up, to)) {

@@ -110,7 +110,7 @@ json_t *ctl_member_change_dry_run(const struct ctl_member_order *order,
 	begin(order, cluster, views, &rehearsal);
 	rehearsal.problem = change->count == 0
 				    ? ctl_heap_print("there is no such log or partition: 'quorate "
-						     "log list' shows those there are")
+						     "log list' lists them")
 				    : ctl_member_change_obstacle(change);
 	for (uint32_t i = 0; i < change->count && rehearsal.problem == NULL; i++) {
 		char *unrest = ctl_member_change_unrest(change, &change->works[i]);

@@ -120,7 +120,7 @@ char *ctl_member_report_step(const struct ctl_member_step *step,
 				      "a majority of each%s",
 				      ctl_units_nodes(now->voters).text,
 				      ctl_units_nodes(step->target.voters).text,
-				      step->early ? ": who comes was a member before, and votes "
+				      step->early ? ": the new node was a member before, and votes "
 						    "once all voters have answered it"
 						  : "");
 	}
@@ -144,7 +144,7 @@ static char *standing_text(enum ctl_member_problem problem, qr_nodes nodes, cons
 
 		return ctl_member_report_say(nodes,
 					     "[node|nodes] %s [is already a|are already] %s[|s]: "
-					     "'quorate member list %s' shows who is what",
+					     "'quorate member list %s' shows each node's role",
 					     text.text, what, log);
 	}
 	if (problem == CTL_MEMBER_WOULD_LEARN) {
@@ -158,16 +158,15 @@ static char *standing_text(enum ctl_member_problem problem, qr_nodes nodes, cons
 	if (problem == CTL_MEMBER_IS_NO_LEARNER) {
 		return ctl_member_report_say(
 			nodes,
-			"[node|nodes] %s [is no learner|are no learners]: 'quorate member add %s "
-			"%s' takes [it|them] in, and makes [it a voter once it was|them voters "
-			"once "
-			"they were] filled",
+			"[node|nodes] %s [is not a learner|are not learners]: 'quorate member add "
+			"%s %s' adds [it|them], and makes [it a voter once it is|them voters once "
+			"they are] filled",
 			text.text, log, text.text);
 	}
 	if (problem == CTL_MEMBER_IS_NO_MEMBER) {
 		return ctl_member_report_say(nodes,
 					     "[node|nodes] %s [is not a member|are not members]: "
-					     "'quorate member list %s' shows who is",
+					     "'quorate member list %s' shows the members",
 					     text.text, log);
 	}
 	return NULL;
@@ -180,10 +179,10 @@ char *ctl_member_report_problem(const struct ctl_change *goal, enum ctl_member_p
 	const struct ctl_nodes_text comes = ctl_units_nodes(goal->nodes);
 
 	if (problem == CTL_MEMBER_IS_VOTER && goal->verb == CTL_CHANGE_REPLACE) {
-		return ctl_heap_print("node %s is a voter already, and node %u is no member: "
-				      "nothing is left to do; 'quorate member list %s' shows who "
-				      "is what",
-				      text.text, goal->old, log);
+		return ctl_heap_print(
+			"node %s is a voter already, and node %u is not a member: nothing is left "
+			"to do; 'quorate member list %s' shows each node's role",
+			text.text, goal->old, log);
 	}
 	switch (problem) {
 	case CTL_MEMBER_OLD_LEARNS:
@@ -191,24 +190,23 @@ char *ctl_member_report_problem(const struct ctl_change *goal, enum ctl_member_p
 				      "member add %s %s', and 'quorate member remove %s %s'",
 				      text.text, log, comes.text, log, text.text);
 	case CTL_MEMBER_OLD_IS_GONE:
-		return ctl_heap_print("node %s is not a member, so nobody can take its place: "
-				      "'quorate member list %s' shows who is; if it was one, and "
-				      "had to go first, 'quorate member add %s %s' goes on",
+		return ctl_heap_print("node %s is not a member, so it cannot be replaced: 'quorate "
+				      "member list %s' shows the members; if it was one, and had "
+				      "to leave first, 'quorate member add %s %s' continues",
 				      text.text, log, log, comes.text);
 	case CTL_MEMBER_BOTH_VOTE:
-		return ctl_heap_print(
-			"node %s votes already beside node %u, so there would only be "
-			"a voter fewer: name a node that does not vote, or, if one "
-			"fewer is wanted, 'quorate member remove %s %u'",
-			text.text, goal->old, log, goal->old);
+		return ctl_heap_print("node %s votes already beside node %u, so the log would only "
+				      "lose a voter: name a node that does not vote, or, if one "
+				      "fewer is wanted, 'quorate member remove %s %u'",
+				      text.text, goal->old, log, goal->old);
 	case CTL_MEMBER_LAST_VOTER:
 		return ctl_heap_print("no voter would be left of %s: add another node first, or "
 				      "'quorate member replace'",
 				      text.text);
 	case CTL_MEMBER_WAS_REMOVED:
 		return ctl_member_report_say(nodes,
-					     "[node|nodes] %s had joined, and [is no member|are no "
-					     "members] any more",
+					     "[node|nodes] %s had joined, and [is no longer a "
+					     "member|are no longer members]",
 					     text.text);
 	case CTL_MEMBER_TOO_MANY_VOTERS:
 		return ctl_heap_print("there would be more than %d voters: add it with --learner, "
@@ -242,19 +240,18 @@ char *ctl_member_report_risk(const struct ctl_change *goal, const struct ctl_mem
 		return ctl_member_report_say(
 			risk.away,
 			"no answer from [node|nodes] %s, or the log was not yet started there: "
-			"start quorated there ('quorate status' says more), or, knowing better, "
-			"give --force %s",
+			"start quorated there ('quorate status' says more), or, to accept the "
+			"risk, use --force %s",
 			ctl_units_nodes(risk.away).text, ctl_units_nodes(goal->nodes).text);
 	}
 	if (!risk.no_quorum)
 		return NULL;
 	quorum = ctl_member_report_quorum(&step->next, up);
-	text = ctl_member_report_say(away,
-				     "with the nodes that answer now there would be no quorum: it "
-				     "is %s. Start [node|nodes] %s first, or, knowing better, give "
-				     "--force %s",
-				     quorum, ctl_units_nodes(away).text,
-				     ctl_units_nodes(named).text);
+	text = ctl_member_report_say(
+		away,
+		"with the nodes that answer now there would be no quorum: it is %s. Start "
+		"[node|nodes] %s first, or, to accept the risk, use --force %s",
+		quorum, ctl_units_nodes(away).text, ctl_units_nodes(named).text);
 	free(quorum);
 	return text;
 }
@@ -265,9 +262,9 @@ char *ctl_member_report_commit(const struct ctl_member_view *view)
 {
 	char *quorum = ctl_member_report_quorum(&view->members.configuration, view->up);
 	char *text = ctl_heap_print(
-		"its leader, node %u, has taken the change (entry %llu), which is not in force and "
-		"committed yet; the quorum is %s. It is still under way and may yet happen: start "
-		"the nodes that are away; 'quorate member list' shows it",
+		"its leader, node %u, has accepted the change (entry %llu), which is not yet "
+		"committed and in force; the quorum is %s. It is still under way and may still "
+		"happen: start the unreachable nodes; 'quorate member list' shows it",
 		view->source, (unsigned long long)view->members.index, quorum);
 
 	free(quorum);
@@ -318,7 +315,7 @@ static char *missing_majority(const struct ctl_member_view *view)
 
 	if (one->spare >= 0) {
 		free(start);
-		start = ctl_heap_print("and %u %s needed: they can elect one, so ask again",
+		start = ctl_heap_print("and %u %s needed: they can elect one, so try again",
 				       one->needed, one->needed == 1 ? "is" : "are");
 	}
 	text = ctl_member_report_say(
@@ -338,7 +335,7 @@ char *ctl_member_report_leaderless(const struct ctl_cluster *cluster,
 				      : ctl_member_report_unknown(cluster, view);
 	char *text = ctl_heap_print(
 		"no leader answers, and only a leader changes anything; %s%s", who,
-		taken ? ". An earlier leader has taken the change: it may yet happen" : "");
+		taken ? ". An earlier leader has accepted the change: it may still happen" : "");
 
 	free(who);
 	return text;
@@ -352,13 +349,13 @@ char *ctl_member_report_leaderless(const struct ctl_cluster *cluster,
 	X(NODES, learners, "", configuration->learners)
 const struct ctl_resource ctl_member_configuration = CTL_RESOURCE(
 	"Configuration", CONFIGURATION,
-	.about = "Who belongs to a group. voters_outgoing is empty but while voters change");
+	.about = "The members of a group. voters_outgoing is empty except while voters change");
 
 #define QUORUM(X)                                                                                  \
 	X(NODES, voters, "", majority->voters)                                                     \
 	X(NODES, answering, "", majority->up)                                                      \
 	X(WHOLE, needed, "A majority", majority->needed)                                           \
-	X(SIGNED, survives, "More failures that leave a majority; below 0: it is not there",       \
+	X(SIGNED, survives, "How many more voters may fail; below 0: the majority is lost",        \
 	  majority->spare)
 static const struct ctl_resource quorum =
 	CTL_RESOURCE("Quorum", QUORUM, .about = "One majority that is needed");

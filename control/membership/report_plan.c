@@ -77,7 +77,7 @@ static void print_transfer(FILE *stream, const struct ctl_member_work *work, qr_
 	if (work->reached) {
 		fprintf(stream, "nothing to do\n");
 	} else if (to == 0) {
-		fprintf(stream, "from node %u to the voter that has most\n", work->from);
+		fprintf(stream, "from node %u to the most up-to-date voter\n", work->from);
 	} else {
 		fprintf(stream, "from node %u to node %u\n", work->from, to);
 	}
@@ -172,9 +172,9 @@ static json_t *steps_json(const struct ctl_member_work *work, const struct ctl_m
 	  .of = &ctl_member_state, .optional = true)                                               \
 	X(LIST, steps, "", steps_json(work, view, order->change.kept_up_ms * 1000000),             \
 	  .of = &step_resource, .optional = true)                                                  \
-	X(TEXT, refused, "Why it would be", refusal, .none = true, .optional = true)
+	X(TEXT, refused, "Why it would be refused", refusal, .none = true, .optional = true)
 #define TRANSFER(X)                                                                                \
-	X(NODE, to, "transfer: who is to lead; null: any other", order->change.leader,             \
+	X(NODE, to, "transfer: the new leader; null: any other", order->change.leader,             \
 	  .none = true, .optional = true)
 #define ANY_PLAN(X) PLAN(X) CHANGE(X) TRANSFER(X)
 static const struct ctl_resource partition_plan = CTL_RESOURCE("PartitionPlan", ANY_PLAN);

@@ -61,7 +61,7 @@ static json_t *member_json(const struct ctl_cluster *cluster, const struct ctl_m
 	X(WHOLE, partition, "", partition != NULL ? partition->partition : 0)                      \
 	X(WHOLE, group, "", view->group)                                                           \
 	X(NODE, leader, "Null: none", view->leader != NULL ? view->leader->node : 0, .none = true) \
-	X(NODE, source, "Whose word this is", view->source, .none = true)                          \
+	X(NODE, source, "The node that reported this", view->source, .none = true)                 \
 	X(WHOLE, index, "The entry that brought the configuration", view->members.index)           \
 	X(FLAG, committed, "", view->members.committed)                                            \
 	X(FLAG, joint, "Voters are being changed", raft_configuration_is_joint(configuration))     \

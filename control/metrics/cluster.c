@@ -49,13 +49,14 @@ static const struct ctl_family node_families[NODE_VALUES] = {
 		    "Whether a log has the node among its members; else it may not have been "
 		    "started yet."},
 	[CORES] = {"quorate_node_cores", CTL_FAMILY_GAUGE, "Replication cores of the node."},
-	[CORES_UP] = {"quorate_node_cores_up", CTL_FAMILY_GAUGE, "Those of them that answer."},
+	[CORES_UP] = {"quorate_node_cores_up", CTL_FAMILY_GAUGE,
+		      "Replication cores of the node that answer."},
 	[DIRECT_IO] = {"quorate_node_direct_io", CTL_FAMILY_GAUGE,
 		       "0 if the node writes through the page cache."},
 	[CLOCK] = {"quorate_node_clock_offset_seconds", CTL_FAMILY_GAUGE,
 		   "How far the node's clock is ahead of the time that a quorum agrees on."},
 	[PAUSED] = {"quorate_node_deletion_paused", CTL_FAMILY_GAUGE,
-		    "1 while the node gives up no record for its age, as clocks differ."},
+		    "1 while the node deletes no records by age, because clocks differ."},
 };
 
 static void fill_node_health(struct ctl_row *row, const struct ctl_member *member)
@@ -171,11 +172,12 @@ void ctl_metrics_cluster(struct ctl_page *page, const struct ctl_metrics_input *
 {
 	static const struct ctl_family families[] = {
 		{"quorate_cluster_problems", CTL_FAMILY_GAUGE,
-		 "What 'quorate status' calls unhealthy; it says what and what to do."},
+		 "Problems that 'quorate status' reports; that command names each problem and the "
+		 "next step."},
 		{"quorate_cluster_warnings", CTL_FAMILY_GAUGE,
-		 "What weakens the cluster's promises though it works."},
+		 "Warnings: the cluster works, but with weaker guarantees."},
 		{"quorate_picture_age_seconds", CTL_FAMILY_GAUGE,
-		 "Since when the daemon has not looked at the cluster."},
+		 "Time since the daemon last queried the cluster."},
 	};
 	struct ctl_row row = {
 		.labels = ctl_metrics_labels(input, 0),

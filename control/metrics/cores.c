@@ -99,9 +99,9 @@ void ctl_metrics_cores(struct ctl_page *page, const struct ctl_metrics_input *in
 {
 	static const struct ctl_family stages = {
 		"quorate_stage_duration_seconds", CTL_FAMILY_HISTOGRAM,
-		"Where the time of an append goes. rx: in front of the poll loop; batch: in the "
-		"open entry; disk: from its close to durable here; quorum: from its close to "
-		"committed; ack: from there to the answer."};
+		"Where the time of an append goes. rx: before the poll loop; batch: in the open "
+		"entry; disk: from its close to durable here; quorum: from its close to committed; "
+		"ack: from there to the answer."};
 	static const struct ctl_family writes = {"quorate_device_write_duration_seconds",
 						 CTL_FAMILY_HISTOGRAM,
 						 "How long the device took for a durable write."};

@@ -35,7 +35,7 @@ static const struct ctl_family families[DAEMON_VALUES] = {
 	[CONTROLLER] = {"quorate_control_is_controller", CTL_FAMILY_GAUGE,
 			"1 if this daemon carries out operations: its node leads the control log."},
 	[FOLLOWING] = {"quorate_control_log_following", CTL_FAMILY_GAUGE,
-		       "Whether the records of the control log come."},
+		       "Whether the daemon receives the records of the control log."},
 	[APPLIED] = {"quorate_control_log_applied_offset", CTL_FAMILY_GAUGE,
 		     "The next record of the control log that the daemon will apply."},
 	[BEHIND] = {"quorate_control_log_behind_records", CTL_FAMILY_GAUGE,
@@ -43,7 +43,7 @@ static const struct ctl_family families[DAEMON_VALUES] = {
 	[SKIPPED] = {"quorate_control_log_skipped_records", CTL_FAMILY_COUNTER,
 		     "Records of the control log that it does not understand."},
 	[LOGS] = {"quorate_control_logs", CTL_FAMILY_GAUGE,
-		  "Logs that were made through the control plane."},
+		  "Logs that were created through the control plane."},
 	[OPERATIONS] = {"quorate_control_operations_running", CTL_FAMILY_GAUGE,
 			"Changes of members and drains that are under way."},
 	[CONNECTIONS] = {"quorate_control_http_connections", CTL_FAMILY_GAUGE,
@@ -55,12 +55,13 @@ static const struct ctl_family families[DAEMON_VALUES] = {
 	[AUDIT_WRITTEN] = {"quorate_control_audit_records", CTL_FAMILY_COUNTER,
 			   "Records that this daemon has written to the audit log."},
 	[AUDIT_WAITING] = {"quorate_control_audit_waiting_records", CTL_FAMILY_GAUGE,
-			   "Records that the audit log has not taken; they are tried again."},
+			   "Records that the audit log has not accepted; they are tried again."},
 	[AUDIT_LOST] = {"quorate_control_audit_lost_records", CTL_FAMILY_COUNTER,
 			"Changes that were only counted, since too many waited."},
 	[ALLOCATED] = {"quorate_control_heap_allocated_bytes", CTL_FAMILY_GAUGE,
 		       "Memory that the daemon asked for."},
-	[ACTIVE] = {"quorate_control_heap_active_bytes", CTL_FAMILY_GAUGE, "Pages that hold it."},
+	[ACTIVE] = {"quorate_control_heap_active_bytes", CTL_FAMILY_GAUGE,
+		    "Pages that hold the daemon's allocated memory."},
 	[RESIDENT] = {"quorate_control_heap_resident_bytes", CTL_FAMILY_GAUGE,
 		      "Memory that the allocator keeps from the system."},
 };
@@ -86,7 +87,7 @@ static void put_denials(struct ctl_page *page, const struct ctl_metrics_input *i
 			const uint64_t refused[CTL_REFUSALS])
 {
 	static const struct ctl_family family = {"quorate_control_denials", CTL_FAMILY_COUNTER,
-						 "Callers that were turned away, by reason."};
+						 "Callers that were refused, by reason."};
 	static const char *const reasons[CTL_REFUSALS] = {
 		[CTL_REFUSAL_NO_CREDENTIALS] = "no_credentials",
 		[CTL_REFUSAL_BAD_CREDENTIALS] = "bad_credentials",
@@ -108,9 +109,9 @@ static void put_denials(struct ctl_page *page, const struct ctl_metrics_input *i
 static void put_draining(struct ctl_page *page, const struct ctl_metrics_input *input,
 			 qr_nodes draining)
 {
-	static const struct ctl_family family = {
-		"quorate_node_draining", CTL_FAMILY_GAUGE,
-		"1 if the node is to lead nothing and to host nothing that can be elsewhere."};
+	static const struct ctl_family family = {"quorate_node_draining", CTL_FAMILY_GAUGE,
+						 "1 if the node is drained: it leads nothing, and "
+						 "hosts nothing that another node can host."};
 
 	ctl_page_family(page, &family);
 	for (uint32_t i = 0; i < input->picture->cluster->member_count; i++) {

@@ -6,8 +6,9 @@
 
 static void put_build(struct ctl_page *page, const struct ctl_metrics_input *input)
 {
-	static const struct ctl_family family = {"quorate_build_info", CTL_FAMILY_GAUGE,
-						 "Always 1; what runs is in its labels."};
+	static const struct ctl_family family = {
+		"quorate_build_info", CTL_FAMILY_GAUGE,
+		"Always 1; the labels describe the running build."};
 	struct ctl_labels labels = ctl_metrics_labels(input, input->node);
 
 	ctl_labels_add(&labels, "version", QUORATE_VERSION);
@@ -19,7 +20,7 @@ static void put_duration(struct ctl_page *page, const struct ctl_metrics_input *
 {
 	static const struct ctl_family family = {"quorate_control_metrics_seconds",
 						 CTL_FAMILY_GAUGE,
-						 "How long it took to make this page."};
+						 "How long it took to generate this page."};
 
 	ctl_page_family(page, &family);
 	ctl_page_sample(page, ctl_metrics_labels(input, input->node).text,

@@ -31,34 +31,33 @@ enum replica_value {
 static const struct ctl_family families[REPLICA_VALUES] = {
 	[ROLE] = {"quorate_replica_role", CTL_FAMILY_GAUGE,
 		  "0 follower, 1 pre-candidate, 2 candidate, 3 leader, 4 has lost its hard state "
-		  "and does not vote until it was filled."},
+		  "and does not vote until it is filled."},
 	[VOTES] = {"quorate_replica_votes", CTL_FAMILY_GAUGE,
-		   "1 if the replica counts when a quorum is looked for; 0: a learner, or on "
-		   "standby."},
+		   "1 if the replica counts towards a quorum; 0: a learner, or on standby."},
 	[HEALTHY] = {"quorate_replica_healthy", CTL_FAMILY_GAUGE,
 		     "0 while it starts, and if its store failed, is damaged or has no space."},
 	[TERM] = {"quorate_replica_term", CTL_FAMILY_GAUGE, "Raft's term."},
 	[ELECTIONS] = {"quorate_replica_elections", CTL_FAMILY_COUNTER,
 		       "Elections that the replica began."},
-	[LAST] = {"quorate_replica_last_index", CTL_FAMILY_GAUGE, "The last entry that it has."},
+	[LAST] = {"quorate_replica_last_index", CTL_FAMILY_GAUGE, "The replica's last entry."},
 	[DURABLE] = {"quorate_replica_durable_index", CTL_FAMILY_GAUGE,
-		     "The last entry that it has on stable media."},
+		     "The replica's last entry on stable media."},
 	[COMMIT] = {"quorate_replica_commit_index", CTL_FAMILY_GAUGE,
-		    "The last entry that it knows to be committed."},
+		    "The last entry that the replica knows to be committed."},
 	[START] = {"quorate_replica_start_offset", CTL_FAMILY_GAUGE,
 		   "The first record that is kept."},
 	[END] = {"quorate_replica_end_offset", CTL_FAMILY_GAUGE,
 		 "One past the last committed record; its rate is records a second."},
 	[LOG_BYTES] = {"quorate_replica_log_bytes", CTL_FAMILY_GAUGE,
-		       "The log on the disk, from its start on."},
+		       "Size of the log on the disk."},
 	[SESSIONS] = {"quorate_replica_sessions", CTL_FAMILY_GAUGE, "Sessions of producers."},
 	[WINDOW] = {"quorate_replica_window_bytes", CTL_FAMILY_GAUGE,
 		    "Memory over the newest part of the log."},
 	[WINDOW_USED] = {"quorate_replica_window_used_bytes", CTL_FAMILY_GAUGE,
-			 "What of it is not yet durable and applied; when all of it is, appends "
-			 "are refused for the moment."},
+			 "The part of the window that is not yet durable and applied; while the "
+			 "window is full, the node refuses appends."},
 	[READY] = {"quorate_replica_ready_segments", CTL_FAMILY_GAUGE,
-		   "Segment files that are prepared in front of the log's end."},
+		   "Segment files that are prepared after the log's end."},
 	[STAGE] = {"quorate_replica_stage", CTL_FAMILY_GAUGE,
 		   "0 normal; 1 new, and waiting until other founders have answered; 2 it has lost "
 		   "its data and does not count yet."},
@@ -70,10 +69,13 @@ static const struct ctl_family peer_families[PEER_VALUES] = {
 	[CONNECTED] = {"quorate_follower_connected", CTL_FAMILY_GAUGE,
 		       "Whether the leader heard the follower within two election timeouts."},
 	[FOLLOWS] = {"quorate_follower_follows", CTL_FAMILY_GAUGE,
-		     "Whether the follower answers, and has everything or comes nearer to it."},
-	[LAG_ENTRIES] = {"quorate_follower_lag_entries", CTL_FAMILY_GAUGE,
-			 "Entries of the leader that the follower has not yet on stable media."},
-	[LAG_BYTES] = {"quorate_follower_lag_bytes", CTL_FAMILY_GAUGE, "The same in bytes."},
+		     "Whether the follower answers, and has everything or is catching up."},
+	[LAG_ENTRIES] =
+		{"quorate_follower_lag_entries", CTL_FAMILY_GAUGE,
+		 "Entries of the leader that the follower does not yet have on stable media."},
+	[LAG_BYTES] =
+		{"quorate_follower_lag_bytes", CTL_FAMILY_GAUGE,
+		 "Bytes of the leader's log that the follower does not yet have on stable media."},
 };
 
 /* ---- replicas ---- */

@@ -155,7 +155,7 @@ static const char *error_of(const json_t *request, const char **ret_description)
 		return "invalid_request";
 	if (strcmp(type, "code") != 0)
 		return "unsupported_response_type";
-	*ret_description = "it takes a code_challenge, and the code_challenge_method S256";
+	*ret_description = "the request needs a code_challenge, and the code_challenge_method S256";
 	if (!has_challenge(request))
 		return "invalid_request";
 	*ret_description = "there are no scopes, since roles decide: leave scope out";
@@ -180,7 +180,7 @@ static json_t *take_request(const struct ctl_http_call *call)
 		return NULL;
 	request = read_request(call->request);
 	if (request == NULL) {
-		description = "A parameter of the request is repeated, too long or no text.";
+		description = "A parameter of the request is repeated, too long or not text.";
 	} else if (!is_registered(call, ctl_json_word(request, "client_id"),
 				  ctl_json_word(request, "redirect_uri"))) {
 		description =

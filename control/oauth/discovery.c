@@ -80,7 +80,7 @@ static const struct ctl_resource provider = CTL_RESOURCE("Provider", PROVIDER);
 	  ctl_gate_mode(call->daemon->gate) == SEAL_MODE_REQUIRED)                                 \
 	X(LIST, providers, "External ones first; none in a cluster without a key", providers,      \
 	  .of = &provider)                                                                         \
-	X(LIST, unreachable, "Issuers whose endpoints cannot be found out now", unreachable)
+	X(LIST, unreachable, "Issuers whose endpoints cannot be determined now", unreachable)
 const struct ctl_resource ctl_oauth_login = CTL_RESOURCE("Login", LOGIN);
 
 static json_t *provider_json(const json_t *issuer, const json_t *endpoints, bool built_in)

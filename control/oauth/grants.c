@@ -120,8 +120,8 @@ static void by_code(const struct ctl_oauth_request *request, const json_t *form)
 
 	if (ctl_oauth_field(form, "code") == NULL || redirect == NULL || !is_verifier(verifier)) {
 		ctl_oauth_refuse(request, "invalid_request",
-				 "it takes code, redirect_uri, and a code_verifier of 43 to 128 "
-				 "letters, digits and -._~");
+				 "the request needs code, redirect_uri, and a code_verifier of 43 "
+				 "to 128 letters, digits and -._~");
 	} else if (strcmp(ctl_json_word(code, "redirect"), redirect) != 0 ||
 		   strcmp(ctl_json_word(code, "client"), request->client) != 0 ||
 		   !ctl_secret_is_same(ctl_json_word(code, "challenge"), challenge)) {

@@ -12,14 +12,14 @@
 
 #define CLIENT(X)                                                                                  \
 	MAYBE(X, client_id, "Or by Basic")                                                         \
-	MAYBE(X, client_secret, "Likewise; a public client has none")
+	MAYBE(X, client_secret, "Or by Basic; a public client has none")
 #define LOGIN(X)                                                                                   \
 	NEEDED(X, username, "Beside the parameters of the request that showed the form")           \
 	NEEDED(X, password, "")
 #define GRANT(X)                                                                                   \
 	NEEDED(X, grant_type, "authorization_code, refresh_token or client_credentials")           \
 	MAYBE(X, code, "")                                                                         \
-	MAYBE(X, redirect_uri, "With a code: as it was asked for")                                 \
+	MAYBE(X, redirect_uri, "With a code: as in the authorization request")                     \
 	MAYBE(X, code_verifier, "With a code")                                                     \
 	MAYBE(X, refresh_token, "") CLIENT(X)
 #define INQUIRY(X) NEEDED(X, token, "An access token or a refresh token") CLIENT(X)
@@ -29,7 +29,7 @@ static const struct ctl_resource inquiry = FORM("OAuthInquiry", INQUIRY);
 
 #define ERROR(X) X(TEXT, error, "RFC 6749 5.2", NULL) X(TEXT, error_description, "", NULL)
 #define FINDING(X)                                                                                 \
-	X(FLAG, active, "All else comes only if so", false)                                        \
+	X(FLAG, active, "The other members are present only if this is true", false)               \
 	MAYBE(X, sub, "")                                                                          \
 	MAYBE(X, client_id, "")                                                                    \
 	MAYBE(X, token_type, "")                                                                   \
@@ -65,25 +65,25 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_GET, "/oauth/authorize", ctl_oauth_get_authorize, CTL_RULE_LOGIN, NULL, NULL,
 	 TEXT("getLoginPage", "oauth", "Ask for a code",
 	      ANSWERS(HTML(200, "The login page"), FILE(303, "Back to the client, with an error", NULL),
-		      HTML(400, "The client or its address is not known"), HTML(403, "A password may not travel here")),
+		      HTML(400, "The client or its address is not known"), HTML(403, "This connection is not secure enough for a password")),
 	      .about = "It takes response_type=code, client_id, redirect_uri, code_challenge, "
 		       "code_challenge_method=S256 and state, of 1024 bytes each at most.")},
 	{CTL_HTTP_POST, "/oauth/authorize", ctl_oauth_post_authorize, CTL_RULE_LOGIN, &login, NULL,
-	 TEXT("login", "oauth", "Give a password for a code",
+	 TEXT("login", "oauth", "Exchange a password for a code",
 	      ANSWERS(FILE(303, "Back to the client, with code, state and iss", NULL),
 		      HTML(400, "The client or its address is not known"), HTML(403, "The user or the password is wrong"),
 		      HTML(429, "Too many attempts")))},
 	{CTL_HTTP_POST, "/oauth/token", ctl_oauth_post_token, CTL_RULE_OAUTH, &grant, NULL,
 	 TEXT("grantToken", "oauth", "Get an access token",
 	      ANSWERS(OBJECT(200, "Tokens", ctl_oauth_tokens), REFUSALS,
-		      OBJECT(429, "slow_down: the login is refreshed too often; its refresh token stays good", error)),
+		      OBJECT(429, "slow_down: the login is refreshed too often; its refresh token stays valid", error)),
 	      .problems = "undecided cannot-issue")},
 	{CTL_HTTP_POST, "/oauth/revoke", ctl_oauth_post_revoke, CTL_RULE_OAUTH, &inquiry, NULL,
-	 TEXT("logout", "oauth", "End a token of one's own (RFC 7009)",
-	      ANSWERS(FILE(200, "It does not hold any more, or never did", NULL), REFUSALS),
-	      .about = "A refresh token takes all tokens of its login with it.", .problems = "undecided cannot-issue")},
+	 TEXT("logout", "oauth", "Revoke your own token (RFC 7009)",
+	      ANSWERS(FILE(200, "It is revoked, or was never valid", NULL), REFUSALS),
+	      .about = "Revoking a refresh token revokes all tokens of its login.", .problems = "undecided cannot-issue")},
 	{CTL_HTTP_POST, "/oauth/introspect", ctl_oauth_post_introspect, CTL_RULE_OAUTH, &inquiry, NULL,
-	 TEXT("introspectToken", "oauth", "Ask whether a token holds (RFC 7662)",
+	 TEXT("introspectToken", "oauth", "Check whether a token is valid (RFC 7662)",
 	      ANSWERS(OBJECT(200, "What it says", finding), REFUSALS),
 	      .about = "For clients with a secret.", .problems = "undecided")},
 };

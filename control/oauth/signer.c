@@ -38,7 +38,7 @@ static void cannot_sign(const struct ctl_http_call *call)
 		call->answer, 503, "cannot-issue",
 		"see what quorate-controld printed, and that all machines have the same key "
 		"file",
-		"this daemon can make or use no signing key");
+		"this daemon can neither create nor use a signing key");
 }
 
 /* The number of the cluster key that is in use; 0: there is none. */

@@ -90,8 +90,8 @@ void ctl_state_node_add(struct request *request)
 	}
 	if (node.node == 0 && above >= QR_NODE_MAX) {
 		(void)ctl_state_refuse(request->outcome, "nodes-exhausted",
-				       "all numbers up to %d were given to nodes, and none is used "
-				       "again: move a node that is there, or make a new cluster",
+				       "all node numbers up to %d have been used, and none is "
+				       "reused: move an existing node, or create a new cluster",
 				       QR_NODE_MAX);
 		return;
 	}

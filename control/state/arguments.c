@@ -23,23 +23,23 @@ static bool refuse(const struct request *request, const struct ctl_field *field,
 
 	if (field->kind == CTL_FIELD_WHOLE) {
 		return ctl_state_refuse(outcome, "bad-argument",
-					"'%s' is no whole number from 0 to %llu: correct it",
+					"'%s' is not a whole number from 0 to %llu: correct it",
 					field->name, (unsigned long long)ctl_field_max(field));
 	}
 	if (text != NULL && field->kind == CTL_FIELD_WORD) {
 		return ctl_state_refuse(outcome, "bad-argument",
-					"'%s' is '%s', which is none of its words: correct it",
+					"'%s' is '%s', which is not a permitted value: correct it",
 					field->name, ctl_state_quote(text).text);
 	}
 	if (text != NULL && field->kind == CTL_FIELD_ADDRESS) {
 		return ctl_state_refuse(outcome, "bad-argument",
-					"'%s' is no address and port, such as 10.0.0.4:7100 or "
+					"'%s' is not an address and port, such as 10.0.0.4:7100 or "
 					"[fd00::4]:7100: correct it",
 					field->name);
 	}
 	if (text != NULL && field->kind == CTL_FIELD_IP) {
 		return ctl_state_refuse(outcome, "bad-argument",
-					"'%s' is no IP address: correct it", field->name);
+					"'%s' is not an IP address: correct it", field->name);
 	}
 	return ctl_state_refuse(outcome, "bad-argument", "'%s' is not %s: correct it", field->name,
 				field->kind <= CTL_FIELD_NODES && kinds[field->kind] != NULL

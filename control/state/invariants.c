@@ -77,7 +77,7 @@ static const char *check_logs(const struct ctl_state *state)
 		groups += log->partition_count;
 	}
 	if (free_from > state->group_next && free_from > CTL_STATE_GROUP_FIRST)
-		return "a group that was not given out belongs to nobody";
+		return "a group that was not given out belongs to no log";
 	if (groups != state->group_count || groups > CTL_STATE_GROUPS_MAX)
 		return "the partitions are counted, and not too many";
 	return NULL;

@@ -187,7 +187,7 @@ static bool name_is_free(const struct request *request, const char *name)
 		return ctl_state_refuse(
 			request->outcome, "bad-name",
 			"'%s' cannot be the name of a log: use 1 to %d letters, digits, '.', '_' "
-			"and '-', with a letter, a digit or '-' in front",
+			"and '-', beginning with a letter, a digit or '-'",
 			ctl_state_quote(name).text, WIRE_NAME_MAX);
 	}
 	if (find(request->state, name) != NULL) {
@@ -225,14 +225,15 @@ static bool has_room(const struct request *request, size_t partitions, uint64_t 
 	if (partitions > room) {
 		return ctl_state_refuse(
 			request->outcome, "too-many-partitions",
-			"%zu partitions more than the %u that there are would be above the limit "
-			"of %u: ask for fewer, or delete a log that is not needed",
+			"adding %zu partitions to the existing %u would exceed the limit of %u: "
+			"request fewer, or delete a log that is not needed",
 			partitions, state->group_count, state->group_count + room);
 	}
 	if (partitions > UINT32_MAX - first) {
-		return ctl_state_refuse(request->outcome, "groups-exhausted",
-					"all numbers of groups were given out: this cluster makes "
-					"no more logs; use those that it has, or a new cluster");
+		return ctl_state_refuse(
+			request->outcome, "groups-exhausted",
+			"all group numbers have been used: this cluster cannot create more logs; "
+			"use those that it has, or a new cluster");
 	}
 	return true;
 }
@@ -266,11 +267,10 @@ static bool is_nobodys(const struct request *request, uint64_t first, size_t cou
 
 		if (!deleted && find_group(request->state, group, &log) == NULL)
 			continue;
-		return ctl_state_refuse(request->outcome, "number-taken",
-					"group %u %s%s: the log cannot be taken back under this "
-					"number",
-					group, deleted ? "was deleted" : "belongs to log ",
-					deleted ? "" : log->name);
+		return ctl_state_refuse(
+			request->outcome, "number-taken",
+			"group %u %s%s: the log cannot be adopted under this number", group,
+			deleted ? "was deleted" : "belongs to log ", deleted ? "" : log->name);
 	}
 	return true;
 }
@@ -364,8 +364,8 @@ void ctl_state_log_adopt(struct request *request)
 		return;
 	if (ctl_state_is_seed(first)) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
-				       "group %u belongs to the configuration file: logs that "
-				       "were made while the cluster ran have numbers from %d on",
+				       "group %u belongs to the configuration file: logs that were "
+				       "created while the cluster ran have numbers from %d on",
 				       first, CTL_STATE_GROUP_FIRST);
 		return;
 	}
@@ -447,7 +447,7 @@ void ctl_state_log_alter(struct request *request)
 	if (!ctl_state_has(request, "retention_bytes") &&
 	    !ctl_state_has(request, "retention_age_ms")) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
-				       "nothing is to be changed: give 'retention_bytes' or "
+				       "the request changes nothing: give 'retention_bytes' or "
 				       "'retention_age_ms'");
 		return;
 	}
@@ -528,8 +528,8 @@ static bool follows(const struct request *request, const struct ctl_state_log *l
 	if (same)
 		return true;
 	return ctl_state_refuse(request->outcome, "hosts-changed",
-				"who hosts group %u, or is to, has changed since this was decided: "
-				"look again",
+				"the current or planned hosts of group %u have changed since this "
+				"was decided: check them again",
 				group->group);
 }
 
@@ -545,17 +545,17 @@ void ctl_state_group_host(struct request *request)
 	}
 	found = find_group(request->state, group, &log);
 	if (found == NULL) {
-		(void)ctl_state_refuse(request->outcome, "no-such-group",
-				       "group %u belongs to no log that was made while the "
-				       "cluster ran: hosts of the others are in the configuration "
-				       "file",
-				       group);
+		(void)ctl_state_refuse(
+			request->outcome, "no-such-group",
+			"group %u belongs to no log that was created while the cluster ran: hosts "
+			"of the others are in the configuration file",
+			group);
 		return;
 	}
 	if (hosts == 0) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
-				       "'nodes' is empty: somebody has to host group %u; delete "
-				       "log '%s' if it is not needed",
+				       "'nodes' is empty: group %u needs a host; delete log '%s' "
+				       "if it is not needed",
 				       group, log->name);
 		return;
 	}

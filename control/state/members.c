@@ -36,23 +36,24 @@ static bool fits(const struct request *request, const struct ctl_change *change)
 	bool transfers = change->verb == CTL_CHANGE_TRANSFER;
 
 	if (transfers && change->nodes != 0) {
-		return refuse(request, "'transfer' names the node that is to lead as 'leader', or "
-				       "none: leave 'nodes' out");
+		return refuse(
+			request,
+			"'transfer' names the new leader as 'leader', or none: leave 'nodes' out");
 	}
 	if (!transfers && change->leader != 0)
-		return refuse(request, "'leader' goes with 'transfer' only: leave it out");
+		return refuse(request, "'leader' applies to 'transfer' only: leave it out");
 	if (!transfers && change->nodes == 0)
-		return refuse(request, "'nodes' is missing: name the nodes that it is about");
+		return refuse(request, "'nodes' is missing: name the nodes to change");
 	if (replaces && (change->old == 0 || qr_nodes_count(change->nodes) != 1)) {
-		return refuse(request, "'replace' needs the voter that goes as 'old', and the one "
-				       "node that comes in 'nodes'");
+		return refuse(request, "'replace' needs the voter that leaves as 'old', and the "
+				       "one node that joins in 'nodes'");
 	}
 	if (replaces && qr_nodes_has(change->nodes, change->old))
 		return refuse(request, "a node cannot replace itself: name another one in 'nodes'");
 	if (!replaces && change->old != 0)
-		return refuse(request, "'old' goes with 'replace' only: leave it out");
+		return refuse(request, "'old' applies to 'replace' only: leave it out");
 	if (change->learner && change->verb != CTL_CHANGE_ADD)
-		return refuse(request, "'learner' goes with 'add' only: leave it out");
+		return refuse(request, "'learner' applies to 'add' only: leave it out");
 	return true;
 }
 

@@ -195,11 +195,10 @@ static struct ctl_operation *running(const struct request *request)
 		return NULL;
 	operation = find(request->state, id);
 	if (operation == NULL) {
-		(void)ctl_state_refuse(
-			request->outcome, "no-such-operation",
-			"there is no operation %llu, or it ended long ago: see which "
-			"are known: GET /v1/operations",
-			(unsigned long long)id);
+		(void)ctl_state_refuse(request->outcome, "no-such-operation",
+				       "there is no operation %llu, or it ended long ago: GET "
+				       "/v1/operations lists the known ones",
+				       (unsigned long long)id);
 		return NULL;
 	}
 	if (operation->state != CTL_OPERATION_RUNNING) {

@@ -11,8 +11,8 @@
 static bool refuse(const struct request *request, const char *cause)
 {
 	return ctl_state_refuse(request->outcome, "no-record",
-				"this is no record of the control log: %s. It was skipped; records "
-				"are written by quorate-controld",
+				"this is not a record of the control log: %s. It was skipped; "
+				"records are written by quorate-controld",
 				cause);
 }
 
@@ -73,7 +73,7 @@ bool ctl_state_record_read(const void *bytes, size_t size_bytes, struct request 
 	request->root = json_loadb(bytes, size_bytes, JSON_REJECT_DUPLICATES, &error);
 	QR_ASSERT(request->root != NULL || json_error_code(&error) != json_error_out_of_memory);
 	if (!json_is_object(request->root))
-		return refuse(request, "it is no JSON object");
+		return refuse(request, "it is not a JSON object");
 	version = json_object_get(request->root, "v");
 	request->version = (int)json_integer_value(version);
 	if (is_later(request, version))

@@ -50,7 +50,7 @@ static json_t *document_of(struct visit *visit, const char *url,
 		document =
 			json_loadb(answer->text, answer->size_bytes, JSON_REJECT_DUPLICATES, NULL);
 		if (document == NULL) {
-			ctl_heap_add(&visit->problem, "%s is no JSON, or names a member twice",
+			ctl_heap_add(&visit->problem, "%s is not JSON, or names a member twice",
 				     url);
 		}
 	}
@@ -115,7 +115,7 @@ static json_t *metadata_of(struct visit *visit)
 	if (strcmp(ctl_json_word(metadata, "issuer"), issuer) == 0)
 		return metadata;
 	visit->problem =
-		ctl_heap_print("it calls itself \"%.200s\", and its url must be that to the letter",
+		ctl_heap_print("it calls itself \"%.200s\", and its url must match that exactly",
 			       ctl_json_word(metadata, "issuer"));
 	json_decref(metadata);
 	return NULL;
@@ -140,7 +140,7 @@ static json_t *keys_at(struct visit *visit, const char *url)
 	if (json_is_array(all) && json_array_size(all) <= CTL_ISSUER_KEYS_MAX) {
 		keys = ctl_issuer_sift(visit->issuer, all);
 	} else if (set != NULL) {
-		visit->problem = ctl_heap_print("%s is no JWKS with %d keys at most", url,
+		visit->problem = ctl_heap_print("%s is not a JWKS with %d keys at most", url,
 						CTL_ISSUER_KEYS_MAX);
 	}
 	json_decref(set);

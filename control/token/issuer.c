@@ -111,7 +111,7 @@ static const char *value_problem(const json_t *issuer)
 		       "bytes at most; http is for loopback only";
 	}
 	if (has(issuer, "secret") && strlen(ctl_json_word(issuer, "secret")) < SECRET_MIN)
-		return "secret is shorter than 32 bytes: draw a longer one at random";
+		return "secret is shorter than 32 bytes: generate a longer random one";
 	if (!is_either(issuer, "type", CTL_TOKEN_ACCESS, "JWT"))
 		return "type must be at+jwt or JWT";
 	if (!is_either(issuer, "algorithm", "RS256", "PS256"))

@@ -128,7 +128,8 @@ static void fetch(struct ctl_issuers *issuers, struct entry *entry, const struct
 	(void)pthread_mutex_unlock(&issuers->lock);
 	value = source->fetch(issuer, &problem);
 	if (value == NULL) {
-		ctl_complain("the %s of issuer %s cannot be had: %s", source->what, name, problem);
+		ctl_complain("the %s of issuer %s cannot be fetched: %s", source->what, name,
+			     problem);
 	} else if (json_is_array(value) && json_array_size(value) == 0) {
 		ctl_complain("issuer %s publishes no key for RS256, PS256, ES256 or EdDSA, so its "
 			     "tokens are refused",

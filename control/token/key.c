@@ -47,9 +47,9 @@ static const char *rsa_problem(const json_t *key)
 	struct number exponent = number_of(key, "e");
 
 	if (modulus.bits < 2048 || modulus.bits > 8192 || !modulus.is_odd)
-		return "its n is no modulus of 2048 to 8192 bits in base64url";
+		return "its n is not a modulus of 2048 to 8192 bits in base64url";
 	if (exponent.bits < 2 || exponent.bits > 64 || !exponent.is_odd)
-		return "its e is no odd number from 3 to 2^64 in base64url";
+		return "its e is not an odd number from 3 to 2^64 in base64url";
 	return NULL;
 }
 
@@ -92,7 +92,9 @@ static const char *okp_problem(const json_t *key)
 		return "its crv is not Ed25519";
 	if (ctl_base64url_size(ctl_json_word(key, "x")) != CURVE_BYTES)
 		return "its x is not 32 bytes in base64url";
-	return is_of_small_order(ctl_json_word(key, "x")) ? "anybody can sign for its x" : NULL;
+	return is_of_small_order(ctl_json_word(key, "x"))
+		       ? "its x is a weak key, so its signatures can be forged"
+		       : NULL;
 }
 
 static const char *oct_problem(const json_t *key)
@@ -151,7 +153,7 @@ const char *ctl_jwk_problem(const json_t *key)
 		       "EdDSA, or oct with HS256";
 	}
 	if (kid != NULL && !json_is_string(kid))
-		return "its kid is no text";
+		return "its kid is not a text";
 	if (!is_for_verifying(key))
 		return "its use or key_ops say that it is not for verifying";
 	return kind->problem(key);

@@ -32,11 +32,11 @@
 	X(SIGNATURE, "the signature of the token is wrong")                                        \
 	X(TYPE, "the token is not of the expected type: use an access token")                      \
 	X(CLAIMS, "the token lacks exp, iss, aud or sub, or has a claim of a wrong form")          \
-	X(ISSUER, "the token is of another issuer")                                                \
+	X(ISSUER, "the token is from another issuer")                                              \
 	X(AUDIENCE, "the token is meant for another audience")                                     \
 	X(EXPIRED, "the token has expired: get a new one")                                         \
 	X(EARLY, "the token is not valid yet: compare the clocks")                                 \
-	X(UNAVAILABLE, "the keys of the issuer cannot be had: try again later")
+	X(UNAVAILABLE, "the keys of the issuer cannot be fetched: try again later")
 
 enum ctl_token_verdict {
 #define CTL_TOKEN_ENUM(name, text) CTL_TOKEN_##name,

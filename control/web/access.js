@@ -43,7 +43,7 @@ function door() {
 	return [h('h1', {}, `Log in to see ${login.cluster}`),
 		h('p', {class: 'ways'}, buttons(true)),
 		(login.unreachable.length > 0 || !login.providers.length) &&
-			h('p', {}, login.unreachable.length ? `This daemon does not reach ${list(login.unreachable)} now. `
+			h('p', {}, login.unreachable.length ? `This daemon cannot reach ${list(login.unreachable)} now. `
 							    : 'This daemon lacks the cluster\'s key. ',
 			  h('b', {}, 'See what quorate-controld printed.'))];
 }

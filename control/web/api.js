@@ -28,7 +28,7 @@ function problemOf(status, text) {
 function causeOf(error, response) {
 	if (response)
 		return error.name === 'TimeoutError' ? 'its answer took too long' : 'its answer broke off';
-	return error.name === 'TimeoutError' ? 'it took the request and sent nothing back'
+	return error.name === 'TimeoutError' ? 'it accepted the request and sent nothing back'
 					     : 'nothing listens at its address';
 }
 
@@ -70,7 +70,7 @@ export async function ask(method, path, body, key) {
 		throw new Problem({
 			title: 'This control daemon does not answer',
 			detail: causeOf(error, response),
-			next: 'See that quorate-controld runs on that machine, or use another node\'s page.',
+			next: 'Check that quorate-controld runs on that machine, or use another node\'s page.',
 			status: 0,
 		});
 	}

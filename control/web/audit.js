@@ -17,7 +17,7 @@ function row(record) {
 
 	return h('tr', {},
 		 h('td', {class: 'quiet'}, h('time', {datetime: when.toISOString(), title: when.toLocaleString('en-GB')}, clock(when))),
-		 h('th', {scope: 'row'}, record.subject || 'nobody known'),
+		 h('th', {scope: 'row'}, record.subject || 'anonymous'),
 		 h('td', {}, record.action, ' ', h('span', {class: 'quiet'}, record.object)),
 		 h('td', {class: isRefusal(record) && 'bad'}, record.result, record.count > 1 && ` (${whole(record.count)} times)`),
 		 h('td', {class: 'quiet'}, [record.from, record.node && `at node ${record.node}`].filter(Boolean).join(' ')));
@@ -27,7 +27,7 @@ function show() {
 	const wanted = records.filter(record => !byId('audit-refused').checked || isRefusal(record));
 
 	fill(byId('audit'), wanted.length ? wanted.map(record => kept(`a${record.offset}`, 'made', () => row(record)))
-					  : h('tr', {}, h('td', {class: 'empty', colspan: 5}, 'Nothing of late.')));
+					  : h('tr', {}, h('td', {class: 'empty', colspan: 5}, 'No recent records.')));
 }
 
 function note(...newer) {

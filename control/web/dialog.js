@@ -43,8 +43,8 @@ function foresight(held) {
 		return null;
 	if (plan)
 		return form.preview(plan, held);
-	return h('p', {class: 'empty'}, form.request(held) ? 'Asking what it would mean…'
-							   : 'What it means shows here before anything is done.');
+	return h('p', {class: 'empty'}, form.request(held) ? 'Checking the effect…'
+							   : 'The effect appears here before anything changes.');
 }
 
 function isAllowed(held) {
@@ -121,7 +121,7 @@ async function submit(event) {
 
 		if (obstacle)
 			throw new Problem({title: 'It is not ready yet', detail: obstacle,
-					   next: 'It will be by itself once that is so; the button waits for it again.'});
+					   next: 'It becomes ready once that is resolved. Press the button to wait again.'});
 		dialog.close();
 	} catch (error) {
 		problem = error;

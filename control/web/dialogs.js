@@ -15,7 +15,7 @@ function retentionFields(log) {
 	return [
 		field('Keep the newest, GiB', 'gib', {type: 'number', min: 0, step: 'any', inputmode: 'decimal',
 						      value: log?.retention_bytes ? log.retention_bytes / GIB : ''},
-		      'of each partition, at least what a log gives up at a time; empty: everything'),
+		      'of each partition, at least what retention deletes at a time; empty: everything'),
 		field('Keep for, hours', 'hours', {type: 'number', min: 0, step: 'any', inputmode: 'decimal',
 						   value: log?.retention_age_ms ? log.retention_age_ms / HOUR_MS : ''},
 		      'empty: for ever'),
@@ -33,7 +33,7 @@ function makeForm(view) {
 	const most = view.status.nodes.length;
 
 	return {
-		title: 'Make a log',
+		title: 'Create a log',
 		fields: () => [
 			field('Name', 'log', {required: true, pattern: NAME, maxlength: 63, spellcheck: 'false'},
 			      'letters, digits, dots, dashes, underscores'),
@@ -48,7 +48,7 @@ function makeForm(view) {
 			body: {log: values.log[0], partitions: Number(values.partitions[0]),
 			       replicas: Number(values.replicas[0]), ...retentionOf(values)},
 		} : null,
-		verb: values => values.log?.[0] ? `Make ${values.log[0]}` : 'Make the log',
+		verb: values => values.log?.[0] ? `Make ${values.log[0]}` : 'Create the log',
 		obstacle: log => log.partitions.find(partition => partition.obstacle)?.obstacle,
 	};
 }
@@ -70,7 +70,7 @@ function deleteForm(name) {
 	return {
 		title: `Delete ${name}`,
 		danger: true,
-		note: 'All of its records go, on all nodes, for good.',
+		note: 'This deletes all of its records on all nodes, for good.',
 		fields: () => [field(`Type ${name} to confirm`, 'confirm', {required: true, spellcheck: 'false'})],
 		request: values => values.confirm?.[0] === name
 			? {method: 'DELETE', path: `${pathOf(name)}?confirm=${encodeURIComponent(name)}`} : null,
@@ -95,7 +95,7 @@ function drainForm(node) {
 		fields: () => [],
 		request: () => ({method: 'POST', path: `/v1/nodes/${node}/drain`, body: {}}),
 		verb: () => `Drain node ${node}`,
-		preview: ({groups}) => h('ul', {class: 'plan'}, groups.length ? groups.map(drained) : h('li', {}, 'It has nothing.')),
+		preview: ({groups}) => h('ul', {class: 'plan'}, groups.length ? groups.map(drained) : h('li', {}, 'It hosts nothing.')),
 	};
 }
 

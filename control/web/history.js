@@ -20,7 +20,7 @@ function stageOf({done, total, text}) {
 function change(args) {
 	switch (args.verb) {
 	case 'replace': return `${args.log}: node ${nodesOf(args)} replaces node ${args.old}`;
-	case 'transfer': return `${args.log}: node ${args.leader} is to lead`;
+	case 'transfer': return `${args.log}: node ${args.leader} will lead`;
 	default: return `${args.log}: ${args.verb} node ${nodesOf(args)}`;
 	}
 }
@@ -59,15 +59,15 @@ const SENTENCES = {
 	'node.move': args => `node ${args.node} is at ${args.host} now`,
 	'node.remove': args => `node ${args.node} removed`,
 	'group.host': args => `group ${args.group} is hosted by nodes ${nodesOf(args)}`,
-	'node.drain': args => `node ${args.node} is to be drained`,
+	'node.drain': args => `node ${args.node} will be drained`,
 	'node.resume': args => `node ${args.node} is back in service`,
 	'member.change': change,
 	'operation.step': args => `operation ${args.operation}: ${[stageOf(args).amount, stageOf(args).where].filter(Boolean).join(', ')}`,
 	'operation.end': args => `operation ${args.operation} ${args.result}${args.text ? `: ${args.text}` : ''}`,
-	'operation.cancel': args => `operation ${args.operation} is to stop`,
+	'operation.cancel': args => `operation ${args.operation} will stop`,
 	'balance': args => `leaders are ${args.on ? 'kept balanced' : 'left where they are'}`,
-	'audit.create': () => 'the audit log made',
-	'services.create': () => 'the log of services made',
+	'audit.create': () => 'the audit log created',
+	'services.create': () => 'the log of services created',
 	// Of these only who may read identity gets the arguments.
 	'security.mode': args => `the mode of security is ${args.mode ?? 'higher'}`,
 	'key.create': args => `a new key signs tokens${args.alone ? '; all others are dropped' : ''}`,

@@ -34,12 +34,12 @@ function nodeFields(view, verb, partitions) {
 	const of = (legend, name, type, nodes) => choice(legend, name, type, chips(view, nodes));
 
 	switch (verb) {
-	case 'replace': return [of('This node goes', 'old', 'radio', who.voters),
-				of('This node comes', 'nodes', 'radio', who.outside)];
-	case 'add': return [of('These nodes come', 'nodes', 'checkbox', who.outside),
+	case 'replace': return [of('This node leaves', 'old', 'radio', who.voters),
+				of('This node joins', 'nodes', 'radio', who.outside)];
+	case 'add': return [of('These nodes join', 'nodes', 'checkbox', who.outside),
 			    choice('They', 'learner', 'radio', [['', 'vote, once they are filled', {checked: true}],
 								['1', 'only learn']])];
-	case 'remove': return of('These nodes go', 'nodes', 'checkbox', who.members);
+	case 'remove': return of('These nodes leave', 'nodes', 'checkbox', who.members);
 	case 'promote': return of('These learners get a vote', 'nodes', 'checkbox', who.learners);
 	default: return of('This node leads', 'nodes', 'radio', who.voters);
 	}
@@ -138,7 +138,7 @@ const isRefused = plans => plans.some(plan => plan.refused);
 function force(values) {
 	return h('label', {class: 'check', 'data-key': 'force'},
 		 h('input', {type: 'checkbox', name: 'force', value: '1', checked: Boolean(values.force)}),
-		 'I know better: do it though it is refused');
+		 'Force the change, even if it is refused');
 }
 
 export function memberForm(log, view) {

@@ -88,7 +88,7 @@ export async function arrive() {
 		return;
 	history.replaceState(null, '', HOME);
 	if (!attempt || back.get('state') !== attempt.state)
-		throw new Error('that login was not begun in this tab');
+		throw new Error('that login was not started in this tab');
 	if ((attempt.needs_iss || back.has('iss')) && back.get('iss') !== attempt.provider.issuer)
 		throw new Error(`the answer does not say by 'iss' that it is from ${attempt.provider.issuer}`);
 	if (back.has('error'))

@@ -86,8 +86,8 @@ export function picker({all, at}, chosen) {
 
 export function time({at}) {
 	if (!at)
-		return [h('p', {class: 'empty'}, 'Nothing was appended since the nodes started. ',
-			  'Append something, and its way shows here.')];
+		return [h('p', {class: 'empty'}, 'Nothing has been appended since the nodes started. ',
+			  'Append a record to see its stages here.')];
 	const [typical, slow] = ['p50', 'p99'].map(quantile => partsOf(at.core.stages_us, quantile));
 
 	return [

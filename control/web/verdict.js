@@ -17,7 +17,7 @@ function endurance(partitions) {
 	if (!partitions.length)
 		return 'There are no logs yet.';
 	if (least > 0)
-		return `${least === 1 ? 'Any node' : `Any ${least} nodes`} can fail, and every log goes on.`;
+		return `${least === 1 ? 'Any node' : `Any ${least} nodes`} can fail, and every log keeps working.`;
 	const voters = weakest[0].present;
 	const others = weakest.length === 1 ? '' : `; ${many(weakest.length - 1, 'other partition')} cannot spare a node, either`;
 
@@ -75,24 +75,24 @@ export function verdict(view) {
 	if (idle.length)
 		return [heading('bad', `${many(idle.length, 'partition')} cannot be appended to`),
 			h('p', {}, `${list(naming(idle.map(p => p.name)))} ${idle.length > 1 ? 'have' : 'has'} no leader. `,
-			  idle.length < logs.length ? 'The other logs go on.' : 'No log goes on.')];
+			  idle.length < logs.length ? 'The other logs keep working.' : 'No log is working.')];
 	if (!status.healthy)
 		return [heading('warn', `Every log works, with ${many(status.problems.length, 'problem')}`),
 			h('p', {}, endurance(logs))];
 	return [warnings ? heading('warn', `Every log works, with ${many(warnings, 'warning')}`)
-			 : heading('good', 'The cluster is well'),
+			 : heading('good', 'The cluster is healthy'),
 		h('p', {}, endurance(logs))];
 }
 
 /** What is wrong, each with what to do about it. */
 export function findings({status, problem, age_s, checks}) {
 	return problem ? [] : [
-		age_s > OLD_S && h('li', {class: 'warn'}, `The figures are ${span(age_s)} old: nothing newer has come. `,
-				   h('b', {}, 'If that stays so, see what quorate-controld printed.')),
+		age_s > OLD_S && h('li', {class: 'warn'}, `The figures are ${span(age_s)} old: nothing newer has arrived. `,
+				   h('b', {}, 'If this persists, see what quorate-controld printed.')),
 		several(status.problems, 'bad'),
 		checks.map(text => finding(text, 'warn')),
 		status.control?.exists && !status.control.following &&
-			h('li', {class: 'warn'}, 'Appends go on, but nothing can be changed until the control log is back.'),
+			h('li', {class: 'warn'}, 'Appends continue, but nothing can be changed until the control log is back.'),
 		several(status.warnings, 'warn'),
 	];
 }

@@ -1,8 +1,8 @@
 # Alert rules of a Quorate cluster, for Prometheus: name this file under rule_files. What each of them rests on, and what the
-# metrics mean: monitoring.md. Severity critical: appends stop or records are in danger, wake somebody; warning: today;
+# metrics mean: monitoring.md. Severity critical: appends stop or records are in danger, page the operator; warning: today;
 # info: know it.
 #
-# Every control daemon tells of the whole cluster, so rules about it take the best that any of them sees: one that is cut off
+# Every control daemon reports on the whole cluster, so rules about it take the best that any of them sees: one that is cut off
 # itself raises no alarm about the others.
 #
 # What has to last is a matter of `for`. A range, such as [10m], has only what is there: of a series that is a minute old that is a
@@ -19,9 +19,9 @@ groups:
         annotations:
           summary: "{{ $labels.log }}/{{ $labels.partition }} has no quorum: appends stop"
           description: >-
-            Too few of its voters answer. Nothing that was acknowledged is lost. 'quorate status' names the nodes that are away:
+            Too few of its voters answer. Nothing that was acknowledged is lost. 'quorate status' names the unreachable nodes:
             start their quorated, or open the network to them. Should the disks of a majority be gone for good, the nodes that are
-            left can go on without them, by decree: lost-majority.md.
+            left can continue without them: see lost-majority.md.
 
       - alert: QuorateNoLeader
         expr: >-
@@ -34,7 +34,7 @@ groups:
           summary: "{{ $labels.log }}/{{ $labels.partition }} has no leader though enough voters answer"
           description: >-
             An election takes less than a second, so something prevents it: links between nodes that are closed ('quorate link
-            list'), disks that do not answer (QuorateDiskSlow), or cores without time (QuorateCoreSaturated). 'quorate status'
+            list'), disks that do not answer (QuorateDiskSlow), or overloaded cores (QuorateCoreSaturated). 'quorate status'
             shows how far terms have come: terms that grow mean that votes do not arrive.
 
       - alert: QuorateQuorumAtRisk
@@ -70,7 +70,7 @@ groups:
         annotations:
           summary: "node {{ $labels.node }}: {{ $value }} of its logs are damaged and do not serve"
           description: >-
-            Start the other nodes first: what they have is taken from them by itself. If it stays, stop this node and run
+            Start the other nodes first: the node repairs itself from them. If the alert persists, stop this node and run
             'quorate verify' on its data directory: it names entry, segment and byte (scrub.md says how to put them back).
 
       - alert: QuorateEntriesLost
@@ -80,9 +80,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "node {{ $labels.node }} has damaged entries that no other node gave"
+          summary: "node {{ $labels.node }} has damaged entries that no other node could supply"
           description: >-
-            Readers get an error there; appends go on. A node that was away may have them: start all nodes and run 'quorate scrub'
+            Readers get an error there; appends continue. A node that was unreachable may have them: start all nodes and run 'quorate scrub'
             on node {{ $labels.node }}. If it still says LOST, a backup or an old disk may have the segment: see "When something
             is lost" in scrub.md.
 
@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: "the disk of node {{ $labels.node }} altered or forgot what was written"
           description: >-
-            Such entries are taken from other nodes and written again, without anybody's doing. But a disk that forgets once does
+            The node fetches such entries from other nodes and rewrites them automatically. But a disk that forgets once does
             it again: run 'quorate scrub' there, look at smartctl and dmesg, and plan to replace it.
 
       - alert: QuorateNonVoter
@@ -106,8 +106,8 @@ groups:
         annotations:
           summary: "{{ $labels.log }}/{{ $labels.partition }} on node {{ $labels.node }} has lost its hard state and does not vote"
           description: >-
-            It votes again by itself once it was filled and has heard from all other members: see that all of them run. If one of
-            them is gone for good, take it out of the log with 'quorate member remove' or 'replace'. If it is the only member, see
+            It votes again once it is filled and has heard from all other members: check that all of them run. If one of
+            them is gone for good, remove it from the log with 'quorate member remove' or 'replace'. If it is the only member, see
             "Without hard state" in lost-majority.md.
 
       - alert: QuoratePromisesWeakened
@@ -155,9 +155,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "the clock of node {{ $labels.node }} is off, or keeps logs from giving up old records"
+          summary: "the clock of node {{ $labels.node }} is off, or prevents retention from deleting old records"
           description: >-
-            Set the clock (chronyc makestep), and see that a time service runs there. Records are kept meanwhile, so disks fill.
+            Set the clock (chronyc makestep), and check that a time service runs there. Records are kept meanwhile, so disks fill.
 
       - alert: QuorateNodeAway
         expr: >-
@@ -169,7 +169,7 @@ groups:
         annotations:
           summary: "node {{ $labels.node }} does not answer, or not on all of its cores"
           description: >-
-            Is the machine up? 'quorate status' tells whether nothing listens there (start its quorated; its log says why it ended)
+            Is the machine up? 'quorate status' shows whether nothing listens there (start its quorated; its log says why it ended)
             or nothing comes back (a firewall, a wrong address).
 
       - alert: QuorateDaemonAway
@@ -180,7 +180,7 @@ groups:
         annotations:
           summary: "the control daemon at {{ $labels.instance }} does not answer Prometheus"
           description: >-
-            Appends and reads do not need it; alerts about that node's inside do. Start its quorate-controld: its log says why it
+            Appends and reads do not need it; alerts about that node's internals do. Start its quorate-controld: its log says why it
             ended. Any other node's daemon takes requests meanwhile.
 
       - alert: QuorateFiguresMissing
@@ -189,7 +189,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "node {{ $labels.node }} serves, but tells its control daemon nothing of its inside"
+          summary: "node {{ $labels.node }} serves, but reports no metrics to its control daemon"
           description: >-
             Latencies, drops and damage of that node are not watched. The daemon must run as the same user as quorated, or as
             root, with the same [dataplane] run_dir.
@@ -203,7 +203,7 @@ groups:
           summary: "{{ $labels.log }}/{{ $labels.partition }}: node {{ $labels.peer }} has been behind for ten minutes"
           description: >-
             Until it has caught up, the log can afford one failure less. While quorate_filled_bytes_total of the leader's node grows it is
-            being filled: raise [storage] fill if the disks have time. If that stands still, look at the follower's disk
+            being filled: raise [storage] fill if the disks have time. If it does not grow, look at the follower's disk
             (QuorateDiskSlow) and at the link between the two nodes.
 
       - alert: QuorateLinkDown
@@ -217,7 +217,7 @@ groups:
         annotations:
           summary: "nodes {{ $labels.node }} and {{ $labels.peer }} do not hear each other, though both run"
           description: >-
-            'quorate link list' on both machines shows links that were closed by hand; else it is the network between them:
+            'quorate link list' on both machines shows links that were closed by hand; otherwise check the network between them:
             cable, VLAN, firewall for UDP from [dataplane] peer_port on.
 
       - alert: QuorateElections
@@ -225,9 +225,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.log }}/{{ $labels.partition }} elects leaders again and again"
+          summary: "{{ $labels.log }}/{{ $labels.partition }} keeps electing new leaders"
           description: >-
-            Each election costs some hundred milliseconds. Heartbeats come too late: cores without time (QuorateCoreSaturated,
+            Each election costs some hundred milliseconds. Heartbeats come too late: overloaded cores (QuorateCoreSaturated,
             or other programs on their CPUs: 'quorate doctor'), or a network that loses datagrams.
 
   - name: quorate-disks
@@ -240,7 +240,7 @@ groups:
           summary: "node {{ $labels.node }} has no space: {{ $value }} of its logs take no appends there"
           description: >-
             Leadership goes to nodes with room as long as a quorum has some; then appends are refused. Free space on its device, or
-            lower the retention of a log. It resumes by itself; never delete files of its data directory.
+            lower the retention of a log. It resumes automatically; never delete files of its data directory.
 
       - alert: QuorateDiskFilling
         expr: >-
@@ -254,7 +254,7 @@ groups:
         annotations:
           summary: "the disk of node {{ $labels.node }} is nearly full, or will be within a day"
           description: >-
-            Bound what is kept ([log NAME] retention_bytes and retention_age; for logs that were made through the control plane:
+            Bound what is kept ([log NAME] retention_bytes and retention_age; for logs that were created through the control plane:
             PATCH /v1/logs/NAME), move logs to other nodes ('quorate member replace'), or enlarge the file system.
 
       - alert: QuorateDiskSlow
@@ -267,8 +267,8 @@ groups:
         annotations:
           summary: "node {{ $labels.node }}: one durable write in a hundred takes longer than {{ $value | humanizeDuration }}"
           description: >-
-            Every append waits for a quorum of such writes. Who else writes to the device (iostat, a backup, a RAID that is being
-            rebuilt)? 'quorate doctor' tells whether it has a volatile cache without FUA. A node that stays slow should not lead:
+            Every append waits for a quorum of such writes. Does something else write to the device (iostat, a backup, a RAID that is being
+            rebuilt)? 'quorate doctor' shows whether it has a volatile cache without FUA. A node that stays slow should not lead:
             'quorate member transfer'.
 
   - name: quorate-load
@@ -294,7 +294,7 @@ groups:
         annotations:
           summary: "node {{ $labels.node }} refuses {{ $value | humanize }} appends a second for the moment"
           description: >-
-            Producers are faster than the slowest part, and try again by themselves. The dashboard's stages say which part:
+            Producers are faster than the slowest part, and retry automatically. The dashboard's stages say which part:
             disk and quorum (QuorateDiskSlow, QuorateFollowerBehind), or the core itself (QuorateCoreSaturated).
 
       - alert: QuorateStrangeDatagrams
@@ -307,8 +307,8 @@ groups:
         annotations:
           summary: "node {{ $labels.node }} drops datagrams: {{ $labels.reason }}"
           description: >-
-            checksum, malformed: a network card or cable that alters bytes, or somebody who tries; foreign, not_peer: a client or
-            node with another cluster's configuration; version: a node that was not upgraded. None of it does harm to the log.
+            checksum, malformed: a network card or cable that alters bytes, or an attacker; foreign, not_peer: a client or
+            node with another cluster's configuration; version: a node that was not upgraded. None of these harms the log.
 
       - alert: QuorateControlLogStopped
         expr: >-

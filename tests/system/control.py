@@ -213,7 +213,7 @@ def lone_daemon(daemons):
     """A daemon whose node is away says so, takes requests all the same, and is ready when it is back"""
     nodes = daemons.cluster
     nodes.kill(2)
-    wait_for(lambda: "node 2" in (unready(daemons, 2) or ""), PATIENCE_S, "daemon 2 says that its node is away")
+    wait_for(lambda: "node 2" in (unready(daemons, 2) or ""), PATIENCE_S, "daemon 2 says that its node is unreachable")
     equal(daemons.api(2).ask("put", "/v1/balance", {"on": True}).status, 200, "a request")
     nodes.start(2)
     wait_for(lambda: unready(daemons, 2) is None, PATIENCE_S, "daemon 2 is ready")

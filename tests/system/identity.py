@@ -83,7 +83,7 @@ def it_warns(world):
 def it_is_secured(world):
     """auth enable secures it under load, in steps, and can be repeated"""
     with load(world, "before"):
-        check("anybody, until" in world.operator.run("auth", "enable", "--mode", "both"), "who has access in between")
+        check("any caller, until" in world.operator.run("auth", "enable", "--mode", "both"), "who has access in between")
         check("takes the last step" in world.nodes.status()["security"][0], "no warning in between")
         check("who can read the key file" in world.operator.run("auth", "enable"), "who has access")
     equal(world.operator.ask("auth", "enable")["mode"], "required", "the mode, at a second call")

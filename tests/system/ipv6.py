@@ -120,7 +120,7 @@ def page(daemons):
         raise Skip(webdriver.missing())
     with webdriver.Browser() as browser:
         browser.open(f"http://{daemons.address(2)}/")
-        browser.wait("/The cluster is well/.test(document.querySelector('h1')?.innerText)", "the verdict", 60)
+        browser.wait("/The cluster is healthy/.test(document.querySelector('h1')?.innerText)", "the verdict", 60)
         links = browser.run("return [...document.querySelectorAll('#nodes a')].map(one => one.href)")
         check(f"http://{daemons.address(3)}/" in links, f"links to the other pages: {links}")
         browser.click("[data-do=make-log]")

@@ -177,7 +177,7 @@ def outage(on):
     on.daemons.start()
     on.nodes.quorate("issuer", "list")  # the holder of the cluster key still gets in
     tap.equal(ask(on, token)[0], 503, "without keys")
-    tap.check("the keys of issuer corp cannot be had" in on.daemons.output(1), on.daemons.output(1))
+    tap.check("the keys of issuer corp cannot be fetched" in on.daemons.output(1), on.daemons.output(1))
     on.provider.start()
     await_status(on, token, 200)
 

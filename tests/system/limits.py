@@ -199,7 +199,7 @@ def only_the_named_authority_is_trusted(world: World) -> None:
         daemons.start(3)
         run(world, "operation", "list", "--api", page, "--ca", system[0])
         said = run(world, "operation", "list", "--api", page, "--ca", other[0], code=1)
-        check("its certificate is a stranger's" in said, said)
+        check("its certificate is not trusted" in said, said)
     finally:
         subprocess.run(["umount", "/etc/ssl/certs"], check=True, timeout=PATIENCE_S)
         daemons.kill(3)

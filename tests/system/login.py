@@ -160,7 +160,7 @@ def planted_code(on):
     """a link with somebody else's code, or with a text of its own, does nothing"""
     for query in ("?code=planted&state=s", "?error=x&error_description=call+this+number"):
         browser = begin(on, query)
-        look(browser, "not begun in this tab", "#failure")
+        look(browser, "not started in this tab", "#failure")
         equal(browser.text("#who"), "", "who is logged in")
 
 

@@ -70,7 +70,7 @@ def nothing_has_moved(world):
     nodes.quorate("log", "alter", "demo", "--retention-age", "7d")
     for node in nodes.nodes:
         restart(world, node)
-        wait_said(daemons, node, "[log demo] has retention_age = 0, but the cluster goes by 7d")
+        wait_said(daemons, node, "[log demo] has retention_age = 0, but the cluster uses 7d")
     equal(moves(nodes), [], "moves")
 
 
@@ -117,7 +117,7 @@ def a_command_stands(world):
     nodes, daemons = world
     nodes.quorate("node", "move", "3", host(nodes, 3, 3))
     restart(world, 2)
-    wait_said(daemons, 2, f"[node 3] has host = {nodes.host(3)}, but the cluster goes by {host(nodes, 3, 3)}")
+    wait_said(daemons, 2, f"[node 3] has host = {nodes.host(3)}, but the cluster uses {host(nodes, 3, 3)}")
     restart(world, 3, (nodes.host(3), host(nodes, 3, 3)))
     wait_said(daemons, 3, "[log demo]")
     equal(moves(nodes), [host(nodes, 3, 2), host(nodes, 3, 3)], "moves")
@@ -145,7 +145,7 @@ def another_section_takes_its_place(world):
     nodes.stop(1)
     with edited(nodes, ("[log last]", "[log next]")):
         nodes.start(1, wait=False)
-        wait_for(lambda: "[log next] stands where log last stood" in nodes.output(1), PATIENCE_S, "node 1 refuses")
+        wait_for(lambda: "[log next] is in the position that log last had" in nodes.output(1), PATIENCE_S, "node 1 refuses")
 
 
 if __name__ == "__main__":

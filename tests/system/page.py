@@ -96,7 +96,7 @@ def place(browser, group, node):
 def at_a_glance(on):
     """at one glance: whether it is well, who is there, who leads what on which core"""
     browser, world = on.open()
-    equal(browser.text("#verdict h1"), "The cluster is well", "the verdict")
+    equal(browser.text("#verdict h1"), "The cluster is healthy", "the verdict")
     check("Any node can fail" in browser.text("#verdict"), "what may fail is not said")
     equal(browser.run("return document.querySelectorAll('#discs .up').length"), 5, "nodes up")
     for _, _, partition in world.partitions():
@@ -170,7 +170,7 @@ def truth(on):
     with world.lock:
         world.up[1] = False
     browser.wait("/5.GiB behind/.test(document.querySelector(`[data-key=g1] [data-node='node 1']`).innerText)",
-                 "how far a node that is away is behind")
+                 "how far a node that is unreachable is behind")
 
 
 def hundreds(on):
@@ -231,7 +231,7 @@ def broken(on):
     browser.wait("/does not answer/.test(document.querySelector('h1').innerText)", "the break")
     with world.lock:
         world.cut, world.up[2] = False, False
-    browser.wait("/Node 2 is away/.test(document.querySelector('#findings').innerText)", "newer figures")
+    browser.wait("/Node 2 is unreachable/.test(document.querySelector('#findings').innerText)", "newer figures")
 
 
 def events(on):
@@ -450,7 +450,7 @@ def real_cluster(browser):
         daemons.start()
         browser.size(1280, 900)
         browser.open(f"http://{daemons.address(1)}/")
-        look(browser, "The cluster is well", "h1")
+        look(browser, "The cluster is healthy", "h1")
         yield nodes
 
 
@@ -470,7 +470,7 @@ def real_members(on):
         look(browser, "waits", "[data-key=g1] [data-node='node 3']")
         look(browser, "done", "#events li")
         nodes.kill(3)
-        look(browser, "Node 3 is away", "#findings")
+        look(browser, "Node 3 is unreachable", "#findings")
         stream.finish()
         verify(nodes, [stream])
 

@@ -160,14 +160,14 @@ def group_of(world, name, number, partition):
 
 
 def problems(world):
-    found = [f"node {node} is away: nothing listens at 10.0.0.{node}:7100; start its quorated"
+    found = [f"node {node} is unreachable: nothing listens at 10.0.0.{node}:7100; start its quorated"
              for node, up in world.up.items() if not up]
     for name, number, partition in world.partitions():
         if partition.leader is None:
             alive = sum(world.up[node] for node in partition.voters)
             found.append(f"{name}/{number} has no leader: {alive} of its {len(partition.voters)} "
                          f"voters answer, {len(partition.voters) // 2 + 1} are needed; start the "
-                         "nodes that are away")
+                         "unreachable nodes")
     return found
 
 
@@ -250,7 +250,7 @@ def plan_of(world, name, number, change):
                                             "kept up for 3 s", "nodes": change["nodes"]}]
         if away and not set(away) <= set(change.get("force", [])):
             refused = (f"no answer from node {away[0]}, or the log was not yet started there: start "
-                       f"quorated there, or, knowing better, give --force {away[0]}")
+                       f"quorated there, or, to accept the risk, use --force {away[0]}")
     steps.append({"action": "change", "nodes": change["nodes"],
                   "text": f"voters {','.join(map(str, sorted(partition.voters)))} become "
                           f"{','.join(map(str, sorted(after)))}, over a joint configuration that "

@@ -99,7 +99,7 @@ def joined(nodes):
         process.send_signal(signal.SIGINT)
         _, said = process.communicate(timeout=60)
     equal(process.returncode, 1, "exit status of an interrupted scrub")
-    check(b"the pass goes on" in said, said)
+    check(b"the pass continues" in said, said)
     done = nodes.quorate("scrub", "--no-wait")
     equal(done.stdout.decode().count("a pass was running already"), 3, done.stdout)
     status, seen, said = scrub(nodes)
@@ -129,7 +129,7 @@ def nobody_has_it(nodes):
         log = seen[node, "cold/0"]
         equal((log["damaged"], log["repaired"], log["lost"]), (2, 1, 1), f"entries of node {node}")
         equal(log["first_lost"][0]["index"], lost.index, f"what node {node} has lost")
-        check(f"node {node}, log cold/0 (group 2): no sound copy of entry {lost.index}" in said, said)
+        check(f"node {node}, log cold/0 (group 2): no intact copy of entry {lost.index}" in said, said)
     Segments(nodes.data(3), LOGS["cold"]).flip(lost, bits[3])
     status, seen, said = scrub(nodes)
     equal((status, said), (0, ""), "exit status and complaints, once one has it again")

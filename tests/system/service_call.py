@@ -284,7 +284,7 @@ def failures(world):
     for script, status, code, cause in [
             (None, 502, "instance-unreachable", "connection refused"),
             (says(""), 502, "instance-broke-off", "without an answer"),
-            (says("HTTP/1.1 200 OK\r\nContent-Le"), 502, "instance-broke-off", "in the midst of its headers"),
+            (says("HTTP/1.1 200 OK\r\nContent-Le"), 502, "instance-broke-off", "in the middle of its headers"),
             (says("SSH-2.0-x\r\n", False), 502, "instance-malformed", "not HTTP"),
             (says("HTTP/1.1 200 OK\r\nX: " + "x" * 20000, False), 502, "instance-malformed", "16 KiB"),
             (says(CHUNKED[:-2] + "Content-Length: 1\r\n\r\n"), 502, "instance-malformed", "both"),

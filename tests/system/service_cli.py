@@ -114,13 +114,13 @@ def life_of_a_service(daemons):
     for words, next_word in [(["describe", ""], "orders"), (["deregister", "orders", ""], "b")]:
         check(next_word in daemons.cluster.quorate("completion", "next", "--", "service", *words).stdout.decode().split(), "completion")
     for arguments, status, cause in [
-            (["register", "orders", "127.0.0.1"], 2, "no address with a port"),
-            (["register", "orders", "::1:80"], 2, "no address with a port"),
-            (["register", "a/b", "127.0.0.1:80"], 2, "no name"),
+            (["register", "orders", "127.0.0.1"], 2, "not an address with a port"),
+            (["register", "orders", "::1:80"], 2, "not an address with a port"),
+            (["register", "a/b", "127.0.0.1:80"], 2, "not a name"),
             (["register", "a\x1b[2J", "127.0.0.1:80"], 2, "control character"),
             (["register", "orders", "127.0.0.1:80", "--ttl", "1s", "--tcp"], 2, "one check"),
             (["register", "orders", "127.0.0.1:80", "--keep"], 2, "--ttl"),
-            (["register", "orders", "127.0.0.1:80", "--ttl", "9s", "true"], 2, "behind '--'"),
+            (["register", "orders", "127.0.0.1:80", "--ttl", "9s", "true"], 2, "after '--'"),
             (["register", "orders", "127.0.0.1:80", "--ttl", "1ms"], 2, "100ms to 24h"),
             (["register", "orders", "127.0.0.1:80", "--weight", "99999"], 1, "weight"),
             (["list", "--tag", "v2"], 2, "name a service"),

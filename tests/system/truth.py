@@ -48,7 +48,7 @@ def a_lag_has_no_ceiling(nodes):
         check(filled_bytes <= lag_bytes <= 1.2 * filled_bytes + WINDOW_BYTES, f"{name} says {lag_bytes} bytes")
     code, tables, problems = status(nodes)
     equal(code, 3, "exit status")
-    check(f"node {behind} is away" in problems, problems)
+    check(f"node {behind} is unreachable" in problems, problems)
     diag(tables)
     nodes.start(behind)
     wait_for(lambda: healthy(nodes), 60, "all follow again")

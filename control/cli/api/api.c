@@ -103,9 +103,8 @@ bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentia
 	is_named = list != NULL && dp_credentials_set(credentials, "api", list) == QR_OK &&
 		   dp_credentials_set(credentials, "ca", ca) == QR_OK;
 	if (!is_named) {
-		ctl_complain(
-			"credentials do not go to another machine in the open: use https (--ca "
-			"FILE), or 'ssh -L' and --api http://localhost:PORT");
+		ctl_complain("credentials are not sent to another machine unencrypted: use https "
+			     "(--ca FILE), or 'ssh -L' and --api http://localhost:PORT");
 	}
 	free(list);
 	free(ca);

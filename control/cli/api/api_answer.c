@@ -15,11 +15,10 @@ static void complain_of_absence(const struct ctl_api *api)
 	char *places = ctl_api_places_text(&api->places);
 
 	if (!api->places.planned) {
-		ctl_complain(
-			"the cluster has no control plane, and this needs it: put '[control] "
-			"nodes = 1,2,3' (who keeps its log) into %s, restart the nodes, and run "
-			"'quorate-controld --node N' beside each",
-			api->places.source);
+		ctl_complain("the cluster has no control plane, and this needs it: put '[control] "
+			     "nodes = 1,2,3' (the nodes that keep its log) into %s, restart the "
+			     "nodes, and run 'quorate-controld --node N' beside each",
+			     api->places.source);
 	} else {
 		ctl_complain(
 			"no control daemon answers at %s: start one with 'quorate-controld%s%s "
@@ -101,17 +100,18 @@ static void complain(const struct ctl_api_asking *asking, const json_t *document
 		free(said);
 	} else if (answer->status != 0) {
 		ctl_complain("%s answered with HTTP status %u, and not as a control daemon does: "
-			     "check --api, and what stands between",
+			     "check --api, and any proxy in between",
 			     places, answer->status);
 	} else if (answer->untrusted) {
-		ctl_complain("%s was asked nothing: %s", places, answer->problem);
+		ctl_complain("no request was sent to %s: %s", places, answer->problem);
 	} else if (asking->request.key != NULL && strstr(asking->path, "dry_run") == NULL) {
-		ctl_complain("no answer from %s (%s): the request may yet be carried out: 'quorate "
-			     "events' shows it once it is, and 'quorate status' what is wrong",
-			     places, answer->problem);
+		ctl_complain(
+			"no answer from %s (%s): the request may still be carried out: 'quorate "
+			"events' shows it once it is, and 'quorate status' what is wrong",
+			places, answer->problem);
 	} else {
-		ctl_complain("no answer from %s (%s): is the control daemon well? Its page "
-			     "/readyz?verbose=1 says; the same command may be given again",
+		ctl_complain("no answer from %s (%s): check the control daemon at its page "
+			     "/readyz?verbose=1; it is safe to repeat the command",
 			     places, answer->problem);
 	}
 	if (answer->status == 401 && asking->api->proof.file != NULL &&

@@ -137,8 +137,8 @@ enum ctl_exit ctl_api_places_add(struct ctl_api_places *places, const char *list
 		address += strspn(address, " ");
 		if (address[0] != '/' && strncmp(address, "unix:", 5) != 0 &&
 		    lacks_brackets(address)) {
-			ctl_complain("'%s' is no address of a control daemon: an IPv6 address "
-				     "stands in brackets, as in http://[fd00::1]:7180",
+			ctl_complain("'%s' is not an address of a control daemon: an IPv6 address "
+				     "needs brackets, as in http://[fd00::1]:7180",
 				     address);
 			result = CTL_EXIT_USAGE;
 		} else if (address[0] != '\0') {
@@ -296,8 +296,8 @@ enum ctl_exit ctl_api_find_nodes(struct ctl_options *options)
 	}
 	if (result == CTL_EXIT_OK &&
 	    (endpoints == NULL || ctl_json_word(status, "cluster")[0] == '\0')) {
-		ctl_complain("what answers there does not tell of a cluster: is --api the address "
-			     "of a control daemon?");
+		ctl_complain("the server there reports no cluster: is --api the address of a "
+			     "control daemon?");
 		result = CTL_EXIT_FAILED;
 	}
 	if (result == CTL_EXIT_OK) {

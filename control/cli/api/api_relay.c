@@ -265,8 +265,8 @@ static enum outcome judge(struct transfer *transfer, CURLcode code, struct ctl_a
 		ctl_complain("the body cannot be read (%s): give a file or a pipe",
 			     strerrordesc_np(transfer->read_error));
 	} else if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
-		ctl_complain("the daemon was asked nothing (%s): --ca FILE says who vouches for "
-			     "its certificate",
+		ctl_complain("the request was not sent (%s): name the authority of its certificate "
+			     "with --ca FILE",
 			     cause);
 	} else if (transfer->is_delivering) {
 		ctl_complain("the answer broke off (%s), so the output is incomplete: 'quorate "
@@ -376,8 +376,8 @@ enum ctl_exit ctl_api_relay(struct ctl_options *options, const struct ctl_api_re
 	}
 	if ((outcome == MOVES || outcome == REFUSED) &&
 	    ctl_api_conclude(&asking, &look, &answer) == CTL_EXIT_OK) {
-		ctl_complain(
-			"what answers is no control daemon: check --api, and what stands between");
+		ctl_complain("the server is not a control daemon: check --api, and any proxy in "
+			     "between");
 	}
 	json_decref(answer);
 	ctl_curl_answer_fini(&asking.best);

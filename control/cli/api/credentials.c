@@ -89,8 +89,9 @@ bool ctl_credentials_write(const char *path, const struct dp_credentials *creden
 #undef PUT
 	written = written && fsync(fd) == 0 && rename(half, path) == 0;
 	if (!written) {
-		ctl_complain("%s cannot be written (%s): see to its folder's permissions and room",
-			     path, strerrordesc_np(errno));
+		ctl_complain(
+			"%s cannot be written (%s): check its folder's permissions and free space",
+			path, strerrordesc_np(errno));
 	}
 	if (fd >= 0 && !written)
 		(void)unlink(half);

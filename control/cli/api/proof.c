@@ -95,9 +95,10 @@ static enum ctl_exit take_file(struct ctl_proof *proof, struct ctl_api_places *p
 	bool fits = is_read && (named.count == 0 || ctl_api_places_keep(places, &named));
 
 	if (is_read && !fits) {
-		(void)snprintf(proof->withheld.text, sizeof(proof->withheld.text),
-			       "the credentials in %s go to %s alone: name one of these with --api",
-			       proof->file, credentials.api);
+		(void)snprintf(
+			proof->withheld.text, sizeof(proof->withheld.text),
+			"the credentials in %s are only for %s: name one of these with --api",
+			proof->file, credentials.api);
 		free(proof->file);
 		proof->file = NULL;
 	}
@@ -117,18 +118,17 @@ static enum ctl_exit take_file(struct ctl_proof *proof, struct ctl_api_places *p
 
 static void withhold(struct ctl_proof *proof, const struct ctl_api_place *place)
 {
-	(void)snprintf(
-		proof->withheld.text, sizeof(proof->withheld.text),
-		"credentials do not go to %s in the open: use https (--ca FILE), or 'ssh -L' "
-		"and --api http://localhost:PORT",
-		place->url);
+	(void)snprintf(proof->withheld.text, sizeof(proof->withheld.text),
+		       "credentials are not sent to %s unencrypted: use https (--ca FILE), or 'ssh "
+		       "-L' and --api http://localhost:PORT",
+		       place->url);
 }
 
 /* A client's secret is good for a token, which is asked for once a minute at most. */
 static bool get_token(struct ctl_proof *proof, const struct ctl_api_place *place,
 		      struct dp_credentials *credentials)
 {
-	struct dp_reason reason = {"there is no memory"};
+	struct dp_reason reason = {"out of memory"};
 	char *form = NULL;
 	bool is_given;
 	char *api;
@@ -279,7 +279,8 @@ static char *show_key(struct ctl_proof *proof, const struct ctl_api_place *place
 		header = header_of(&pass);
 	} else if (proof->withheld.text[0] == '\0') {
 		(void)snprintf(proof->withheld.text, sizeof(proof->withheld.text),
-			       "the key was not shown at %s: nobody listens there, or another user",
+			       "the key was not presented at %s: nothing listens there, or another "
+			       "user's process does",
 			       place->url);
 	}
 	seal_wipe(&pass, sizeof(pass));

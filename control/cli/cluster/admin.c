@@ -28,7 +28,7 @@ static void complain_of_absence(const char *run_dir, qr_node node, int error)
 		ctl_complain("%s: a process does not answer: is its quorated stopped?", run_dir);
 	} else {
 		ctl_complain("%s run%s here: none of the sockets %s/admin-*.sock has it; start its "
-			     "quorated, run this as its user, or give --run-dir DIR",
+			     "quorated, run this as its user, or use --run-dir DIR",
 			     who, node != 0 ? "" : "s", run_dir);
 	}
 }

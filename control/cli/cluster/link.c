@@ -102,7 +102,7 @@ static void check(void *context, const struct argp_state *state)
 	const struct ctl_arguments *arguments = context;
 
 	if (arguments->node == 0 || arguments->peer == 0)
-		ctl_usage_refuse(state, "which link? give --node N and --peer M");
+		ctl_usage_refuse(state, "which link? use --node N and --peer M");
 	if (arguments->node == arguments->peer)
 		ctl_usage_refuse(state, "a node has no link to itself");
 }

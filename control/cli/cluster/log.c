@@ -15,8 +15,7 @@ static const char list_doc[] = "List the logs of the cluster."
 			       "  quorate log list -o csv";
 
 static const char describe_doc[] =
-	"Show the partitions of a log: who leads them, and which offsets they hold."
-	"\v"
+	"Show the partitions of a log: their leaders, and the offsets that they hold.\v"
 	"Example:\n"
 	"  quorate log describe events";
 

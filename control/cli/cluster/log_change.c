@@ -18,9 +18,8 @@
 #include <string.h>
 
 static const char create_doc[] =
-	"Create a log while the cluster runs, and wait until it takes appends. Its replicas go "
-	"to the nodes that hold least, or to those of --nodes."
-	"\v"
+	"Create a log while the cluster runs, and wait until it accepts appends. Its replicas go "
+	"to the nodes that hold the fewest, or to those of --nodes.\v"
 	"Examples:\n"
 	"  quorate log create orders\n"
 	"  quorate log create orders --partitions 3 --nodes 1,2,3 --retention-age 7d";
@@ -39,12 +38,10 @@ static const char alter_doc[] =
 	"Example:\n"
 	"  quorate log alter orders --retention-bytes 10G --retention-age 0";
 
-static const char delete_doc[] =
-	"Delete a log with all its records, on all nodes. This cannot be undone, so you have "
-	"to type its name, or give --yes."
-	"\v"
-	"Example:\n"
-	"  quorate log delete orders";
+static const char delete_doc[] = "Delete a log with all its records, on all nodes. This cannot be "
+				 "undone, so you have to type its name, or use --yes.\v"
+				 "Example:\n"
+				 "  quorate log delete orders";
 
 /* ---- create ---- */
 
@@ -121,9 +118,10 @@ static void tell_of_degraded(const json_t *log)
 	char *missing = json_dumps(json_object_get(partition, "missing"), JSON_COMPACT);
 
 	if (partition != NULL) {
-		ctl_complain("%zu of its partitions %s not on all nodes yet, and can bear fewer "
-			     "failures (missing: %s): do quorated and quorate-controld run there?",
-			     count, count == 1 ? "is" : "are", missing != NULL ? missing : "?");
+		ctl_complain(
+			"%zu of its partitions %s not on all nodes yet, and can tolerate fewer "
+			"failures (missing: %s): do quorated and quorate-controld run there?",
+			count, count == 1 ? "is" : "are", missing != NULL ? missing : "?");
 	}
 	free(missing);
 }
@@ -160,7 +158,7 @@ static void tell_of_wait(const struct ctl_arguments *arguments, const char *obst
 
 	if (*told != NULL && strcmp(*told, obstacle) == 0 && now < *told_at + TELL_AGAIN)
 		return;
-	ctl_complain("log '%s' takes no appends yet, waiting: %s", arguments->log.log, obstacle);
+	ctl_complain("log '%s' accepts no appends yet, waiting: %s", arguments->log.log, obstacle);
 	free(*told);
 	*told = ctl_heap_print("%s", obstacle);
 	*told_at = now;
@@ -221,9 +219,9 @@ static enum ctl_exit create(struct ctl_arguments *arguments)
 			ctl_rows_print_json(log, arguments->options);
 	}
 	if (result == CTL_EXIT_OK && obstacle != NULL) {
-		ctl_complain("log '%s' takes no appends yet: %s. It will as soon as that is so: "
-			     "'quorate log describe %s' shows its leaders, 'quorate log delete %s' "
-			     "gives it up",
+		ctl_complain("log '%s' accepts no appends yet: %s. It will as soon as that is "
+			     "resolved: 'quorate log describe %s' shows its leaders, 'quorate log "
+			     "delete %s' deletes it",
 			     name, obstacle, name, name);
 		result = CTL_EXIT_FAILED;
 	} else if (result == CTL_EXIT_OK && !arguments->options->json) {
@@ -305,8 +303,8 @@ static enum ctl_exit erase(struct ctl_arguments *arguments)
 	enum ctl_exit result = CTL_EXIT_OK;
 
 	if (!arguments->yes && !ctl_confirm_can()) {
-		ctl_complain("nobody is there to type the name of log '%s': give --yes to delete "
-			     "it all the same",
+		ctl_complain("there is no terminal to confirm the name of log '%s': use --yes to "
+			     "delete it anyway",
 			     arguments->log.log);
 		return CTL_EXIT_USAGE;
 	}
@@ -327,8 +325,8 @@ static void read_name(void *field, char *text, struct argp_state *state)
 {
 	if (strchr(text, '/') != NULL) {
 		ctl_usage_refuse(state,
-				 "'%s' is a partition, and a log is made, changed and deleted as "
-				 "a whole: give its name alone",
+				 "'%s' is a partition, and a log is created, changed and deleted "
+				 "as a whole: give its name alone",
 				 text);
 	}
 	*(const char **)field = text;
@@ -362,7 +360,7 @@ static void read_count(json_t **body, const char *key, uint64_t max, const char 
 	uint64_t count;
 
 	if (ctl_units_parse_u64(text, max, &count) != QR_OK || count == 0) {
-		ctl_usage_refuse(state, "'%s' is no number of %s: give 1 to %llu", text, key,
+		ctl_usage_refuse(state, "'%s' is not a number of %s: give 1 to %llu", text, key,
 				 (unsigned long long)max);
 	}
 	put(body, key, json_integer((json_int_t)count));
@@ -416,20 +414,21 @@ static void read_age(void *field, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item retention[] = {
-	{"retention-bytes", 0, "SIZE", "keep at least so much of each partition, such as 10G",
+	{"retention-bytes", 0, "SIZE", "keep at least this much of each partition, such as 10G",
 	 CTL_AT(body), read_bytes},
-	{"retention-age", 0, "TIME", "keep records at least so long, such as 7d or 12h",
+	{"retention-age", 0, "TIME", "keep records at least this long, such as 7d or 12h",
 	 CTL_AT(body), read_age},
 	{0},
 };
 static const struct ctl_usage_item create_items[] = {
-	{NULL, 0, "NAME", "which name shall the log have?", 0, read_new_name},
+	{NULL, 0, "NAME", "the log needs a name", 0, read_new_name},
 	{"partitions", 0, "N", "how many; default 1", CTL_AT(body), read_partitions},
 	{"replicas", 0, "N", "of each partition; default 3, or all nodes if fewer", CTL_AT(body),
 	 read_replicas},
-	{"nodes", 0, "N,M,...", "where they may be; without --replicas on each of them",
-	 CTL_AT(body), read_nodes},
-	{"adopt", 0, NULL, "take back a log that nodes have and the control log does not know",
+	{"nodes", 0, "N,M,...",
+	 "the nodes that may host replicas; without --replicas on each of them", CTL_AT(body),
+	 read_nodes},
+	{"adopt", 0, NULL, "adopt a log that nodes have and the control log does not know",
 	 CTL_AT(body), read_adopt},
 	{0},
 };
@@ -444,7 +443,7 @@ static void check_alter(void *context, const struct argp_state *state)
 	const struct ctl_arguments *arguments = context;
 
 	if (arguments->body == NULL)
-		ctl_usage_refuse(state, "give --retention-bytes or --retention-age");
+		ctl_usage_refuse(state, "use --retention-bytes or --retention-age");
 }
 
 const struct ctl_verb ctl_log_create = {

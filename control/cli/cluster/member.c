@@ -13,21 +13,17 @@
 
 #define KEPT_UP_MS 3000
 
-static const char list_doc[] =
-	"List the nodes that hold each log, or one log: who votes, who only receives, and how "
-	"far each of them is, as the leader knows it."
-	"\v"
-	"Example:\n"
-	"  quorate member list events";
+static const char list_doc[] = "List the nodes that hold each log, or one log: voters, learners "
+			       "and the progress of each, as the leader knows it.\v"
+			       "Example:\n"
+			       "  quorate member list events";
 
 static const char add_doc[] =
 	"Add nodes to a log. A node joins as a learner, which receives everything and does not "
-	"count, and becomes a voter when it has been filled and has kept up.\n"
-	"\n"
+	"count, and becomes a voter when it has been filled and has kept up.\n\n"
 	"Where control daemons run, a log takes any node of the cluster; without them it takes the "
-	"nodes in 'replicas' or 'standby' of its section. Given again, the "
-	"command goes on where it was interrupted."
-	"\v"
+	"nodes in 'replicas' or 'standby' of its section. If you repeat it, the command continues "
+	"where it was interrupted.\v"
 	"Examples:\n"
 	"  quorate member add events 4 --dry-run\n"
 	"  quorate member add events 4\n"
@@ -38,23 +34,20 @@ static const char promote_doc[] = "Make learners voters at once, even if they ar
 				  "Example:\n"
 				  "  quorate member promote events 4";
 
-static const char remove_doc[] =
-	"Remove nodes from a log. They keep what they have, and receive nothing more."
-	"\v"
-	"Example:\n"
-	"  quorate member remove events 4 --dry-run";
+static const char remove_doc[] = "Remove nodes from a log. They receive nothing more. A node "
+				 "deletes its replica of a log that was created while the cluster "
+				 "ran, and keeps its files of a log from the configuration file.\v"
+				 "Example:\n"
+				 "  quorate member remove events 4 --dry-run";
 
 static const char replace_doc[] =
-	"Put a new node in the place of an old one, a voter that may be dead. The new node joins "
-	"as a learner and is filled; when it has kept up, one change of voters takes it in and "
-	"the old one out."
-	"\v"
+	"Replace a voter, even a dead one, with a new node. The new node joins as a learner and is "
+	"filled; when it has kept up, one change of voters adds it and removes the old one.\v"
 	"Example:\n"
 	"  quorate member replace events 3 5";
 
 static const char transfer_doc[] =
-	"Hand leadership of a log to a node, or to the voter that is furthest."
-	"\v"
+	"Hand leadership of a log to a node, or to the most up-to-date voter.\v"
 	"Examples:\n"
 	"  quorate member transfer events 2\n"
 	"  quorate member transfer events/0 2";
@@ -80,7 +73,7 @@ bool ctl_member_has(const struct ctl_cluster *cluster, const struct ctl_log_name
 		ctl_complain("log '%s' has no partition %llu: it has only partition 0", name->log,
 			     (unsigned long long)name->partition);
 	} else if (!found && name->log != NULL) {
-		ctl_complain("log '%s' has no partition %llu: give --partition 0 to %u", name->log,
+		ctl_complain("log '%s' has no partition %llu: use --partition 0 to %u", name->log,
 			     (unsigned long long)name->partition, partitions - 1);
 	} else if (!found) {
 		ctl_complain("no log has a partition %llu: 'quorate log list' shows how many there "
@@ -181,7 +174,7 @@ static void read_kept_up(void *field, char *text, struct argp_state *state)
 	*(uint64_t *)field = time / 1000000;
 }
 
-#define TWO "give the node that goes, and the one that comes"
+#define TWO "name the node that leaves, and the one that joins"
 
 static void check(void *context, const struct argp_state *state)
 {
@@ -190,8 +183,7 @@ static void check(void *context, const struct argp_state *state)
 	if (arguments->change.old != 0 && qr_nodes_count(arguments->change.nodes) != 1)
 		ctl_usage_refuse(state, TWO);
 	if (arguments->change.nodes == 0) {
-		ctl_usage_refuse(state,
-				 "which node? 'quorate member list %s' shows those there are",
+		ctl_usage_refuse(state, "which node? 'quorate member list %s' lists them",
 				 arguments->log.log);
 	}
 	if (arguments->change.force != 0 && !ctl_member_plan_is_forced(&arguments->change)) {

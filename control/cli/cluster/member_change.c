@@ -237,7 +237,7 @@ static bool is_agreed(const struct command *command)
 	if (arguments->yes || !ctl_confirm_can())
 		return true;
 	(void)show(command, arguments->options->json ? stderr : stdout);
-	return ctl_confirm("go on? [y/N] ", NULL);
+	return ctl_confirm("continue? [y/N] ", NULL);
 }
 
 /* ---- carrying it out ---- */
@@ -383,8 +383,8 @@ static enum ctl_exit carry_out(struct command *command)
 	left = advance_until_done(command, &result);
 	ctl_progress_fini(&command->progress);
 	if (left > 0 && result == CTL_EXIT_OK) {
-		ctl_complain("interrupted: what was asked for may yet happen; 'quorate member list "
-			     "%s' shows it, and the same command goes on",
+		ctl_complain("interrupted: the requested change may still happen; 'quorate member "
+			     "list %s' shows it, and the same command continues",
 			     command->order.log);
 	}
 	for (uint32_t i = 0; i < command->change.count; i++) {
@@ -395,8 +395,8 @@ static enum ctl_exit carry_out(struct command *command)
 		print_result(command);
 	if (result == CTL_EXIT_OK && command->order.no_wait && ctl_member_plan_takes_in(wanted) &&
 	    !wanted->learner) {
-		ctl_complain("it stays a learner until somebody waits: the same command without "
-			     "--no-wait goes on once it was filled");
+		ctl_complain("it stays a learner for now: the same command without --no-wait makes "
+			     "it a voter once it is filled");
 	}
 	return result;
 }

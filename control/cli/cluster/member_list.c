@@ -97,7 +97,7 @@ static enum ctl_exit remark(const struct ctl_cluster *cluster, const struct ctl_
 		result = CTL_EXIT_UNHEALTHY;
 	} else if (!ctl_member_view_is_led(view)) {
 		ctl_complain("%s: no leader answers; this is what node %u knows, from entry %llu, "
-			     "and there may be newer: 'quorate status' says who is away",
+			     "and there may be newer: 'quorate status' lists the unreachable nodes",
 			     name, view->source, (unsigned long long)view->members.index);
 		result = CTL_EXIT_UNHEALTHY;
 	} else if (!view->members.committed ||

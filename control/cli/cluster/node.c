@@ -27,12 +27,10 @@ static const char list_doc[] =
 static const char drain_doc[] =
 	"Take a node out of service, before its machine is restarted or because it is gone for "
 	"good: it hands leadership over, its replicas move to other nodes that can host them, and "
-	"it gets nothing new until 'quorate node resume'."
-	"\v"
-	"Waits until it is done; the drain goes on if you interrupt the command. Exits with 3 when "
-	"something stays that no other node can take: you can restart the machine then, but not "
-	"wipe it.\n"
-	"\n"
+	"it gets nothing new until 'quorate node resume'.\v"
+	"Waits until it is done; the drain continues if you interrupt the command. Exits with 3 "
+	"when something stays that no other node can take: you can restart the machine then, but "
+	"not wipe it.\n\n"
 	"Examples:\n"
 	"  quorate node drain 3 --dry-run\n"
 	"  quorate node drain 3";
@@ -42,12 +40,10 @@ static const char resume_doc[] = "Put a drained node into service again."
 				 "Example:\n"
 				 "  quorate node resume 3";
 
-static const char balance_doc[] =
-	"Set whether the cluster moves leadership by itself, so that all nodes lead about as many "
-	"groups."
-	"\v"
-	"Example:\n"
-	"  quorate node balance on";
+static const char balance_doc[] = "Set whether the cluster moves leadership automatically, so that "
+				  "all nodes lead about the same number of groups.\v"
+				  "Example:\n"
+				  "  quorate node balance on";
 
 /* ---- list ---- */
 

@@ -27,8 +27,7 @@ static const char add_doc[] =
 
 static const char move_doc[] =
 	"Tell all nodes that one of them has a new address. A node that starts with a new 'host' "
-	"in its own section does this by itself, through its control daemon."
-	"\v"
+	"in its own section does this automatically, through its control daemon.\v"
 	"Example:\n"
 	"  quorate node move 3 10.0.0.33:7100";
 
@@ -140,9 +139,8 @@ static enum ctl_exit remove_node(struct ctl_arguments *arguments)
 }
 
 static const struct ctl_usage_item where[] = {
-	{NULL, 0, "HOST:PORT", "where is it? give the address and port for clients", CTL_AT(host),
-	 NULL},
-	{"control", 0, "ADDRESS:PORT", "of its control daemon, if that is not the port 80 above",
+	{NULL, 0, "HOST:PORT", "give the node's address and port for clients", CTL_AT(host), NULL},
+	{"control", 0, "ADDRESS:PORT", "of its control daemon, if that is not the client port + 80",
 	 CTL_AT(control), NULL},
 	{"link", 0, "IP", "on the network between the nodes, where they have one", CTL_AT(link),
 	 NULL},

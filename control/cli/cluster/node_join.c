@@ -31,19 +31,15 @@
 
 static const char doc[] =
 	"Make this machine a node of a running cluster: get the configuration from the control "
-	"daemon of any node, and write it to DIRECTORY/quorate.ini."
-	"\v"
+	"daemon of any node, and write it to DIRECTORY/quorate.ini.\v"
 	"The new node hosts nothing at first. New logs are placed on it, and 'quorate member add' "
-	"and 'quorate node drain' move others there. Given again with another --host, the command "
-	"moves the node there.\n"
-	"\n"
+	"and 'quorate node drain' move others there. If you repeat it with another --host, the "
+	"command moves the node there.\n\n"
 	"Control daemons may accept changes from their own machine only. Then run 'quorate node "
-	"add HOST:PORT' there first, with the address of this machine.\n"
-	"\n"
+	"add HOST:PORT' there first, with the address of this machine.\n\n"
 	"For a secured cluster, copy its key file to DIRECTORY/cluster.key first, unless its "
-	"configuration is on this machine. A daemon of another machine must speak https: give "
-	"--ca.\n"
-	"\n"
+	"configuration is on this machine. A daemon of another machine must speak https: use "
+	"--ca.\n\n"
 	"Examples:\n"
 	"  quorate node join 10.0.0.1:7180 --data /var/lib/quorate --start\n"
 	"  quorate node join 10.0.0.1:7180 --data /srv/q --device eth1 --address 10.9.0.4/24";
@@ -345,7 +341,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	if (arguments->data == NULL)
 		arguments->data = "quorate-data";
 	if (mkdir(arguments->data, 0700) != 0 && errno != EEXIST) {
-		ctl_complain("%s cannot be made: %s", arguments->data, strerrordesc_np(errno));
+		ctl_complain("%s cannot be created: %s", arguments->data, strerrordesc_np(errno));
 		free(daemons);
 		return CTL_EXIT_FAILED;
 	}
@@ -381,7 +377,7 @@ static const struct ctl_usage_item items[] = {
 	{NULL, 0, "HOST:PORT", "which cluster? give the address of one of its nodes", CTL_AT(name),
 	 NULL},
 	{"host", 0, "ADDRESS:PORT",
-	 "where clients and nodes find this one; else the address that leads to the cluster",
+	 "where clients and nodes find this one; otherwise the address that leads to the cluster",
 	 CTL_AT(host), read_host},
 	{"data", 0, "DIRECTORY", "where it keeps everything (./quorate-data)", CTL_AT(data), NULL},
 	{"device", 0, "NAME", "of the network between the nodes, as their configuration has it",

@@ -13,17 +13,14 @@
 
 static const char list_doc[] =
 	"List operations, which are changes that take a while, such as drains and changes of "
-	"members: those that run, and those that ended lately."
-	"\v"
+	"members: those that run, and those that ended recently.\v"
 	"Examples:\n"
 	"  quorate operation list --watch\n"
 	"  quorate operation list --running -o json";
 
-static const char show_doc[] =
-	"Show one operation: what was asked for, how far it is, how it ended."
-	"\v"
-	"Example:\n"
-	"  quorate operation show 17";
+static const char show_doc[] = "Show one operation: the request, its progress and its result.\v"
+			       "Example:\n"
+			       "  quorate operation show 17";
 
 static const char wait_doc[] =
 	"Wait until an operation has ended, and show its progress. Exits with 1 if it failed, "
@@ -143,7 +140,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 static void read_number(void *field, char *text, struct argp_state *state)
 {
 	if (ctl_units_parse_u64(text, INT64_MAX, field) != QR_OK)
-		ctl_usage_refuse(state, "'%s' is no operation: give its number", text);
+		ctl_usage_refuse(state, "'%s' is not an operation: give its number", text);
 }
 
 static const struct ctl_usage_item items[] = {

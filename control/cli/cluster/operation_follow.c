@@ -57,7 +57,7 @@ static char *progress_text(const json_t *operation)
 	char *progress =
 		ctl_heap_print("operation %lld: %s%s", (long long)number_of(operation, "id"), steps,
 			       text[0] != '\0' ? text
-					       : "it was begun, and waits for the control daemon "
+					       : "it has begun, and waits for the control daemon "
 						 "beside the node that leads the control log");
 
 	free(steps);
@@ -146,8 +146,9 @@ enum ctl_exit ctl_operation_wait_for(json_t **operation, struct ctl_options *opt
 	}
 	free(shown.text);
 	if (ctl_interrupt_is_wanted()) {
-		ctl_complain("interrupted: the operation goes on without you; 'quorate operation "
-			     "wait %lld' waits again, 'quorate operation cancel %lld' stops it",
+		ctl_complain("interrupted: the operation continues in the background; 'quorate "
+			     "operation wait %lld' waits again, 'quorate operation cancel %lld' "
+			     "stops it",
 			     id, id);
 		return CTL_EXIT_FAILED;
 	}

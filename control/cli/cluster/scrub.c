@@ -23,13 +23,11 @@
 #define PAGES_MAX 4096 /* of an answer */
 
 static const char doc[] =
-	"Read all logs of the nodes of this machine, and repair what is damaged.\n"
-	"\n"
-	"Every entry that was committed when the pass began is verified. Damaged ones come "
-	"back from another node while the logs are served. Exits with 1 when something was not "
-	"read, or is lost because no node has it. If you interrupt the command, the pass goes "
-	"on, and the same command shows it again."
-	"\v"
+	"Read all logs of the nodes of this machine, and repair what is damaged.\n\n"
+	"Every entry that was committed when the pass began is verified. Damaged ones come back "
+	"from another node while the logs are served. Exits with 1 when something was not read, or "
+	"is lost because no node has it. If you interrupt the command, the pass continues, and the "
+	"same command shows it again.\v"
 	"Examples:\n"
 	"  quorate scrub\n"
 	"  quorate scrub --node 1 --rate 64M";
@@ -45,8 +43,8 @@ struct scrub {
 static bool ask(struct scrub *scrub, struct ctl_scrub_node *node, const char *verb,
 		unsigned long long number)
 {
-	const char *error = "its process has ended, or does not answer any more: see to it, then "
-			    "scrub again";
+	const char *error =
+		"its process has ended, or does not answer any more: check it, then scrub again";
 	char *command = ctl_heap_print("scrub %s %u %llu", verb, node->node, number);
 	char *answer = ctl_admin_exchange(node->socket, command,
 					  ctl_options_timeout(scrub->arguments->options, TIMEOUT));
@@ -54,7 +52,7 @@ static bool ask(struct scrub *scrub, struct ctl_scrub_node *node, const char *ve
 	bool taken = text != NULL && ctl_scrub_node_parse(node, text);
 
 	if (text != NULL)
-		error = "its process does not know 'scrub': it is an older one";
+		error = "its quorated is too old for 'scrub'";
 	if (!taken) {
 		ctl_complain("node %u: %s", node->node, error);
 		node->gone = scrub->failed = true;
@@ -69,7 +67,7 @@ static void start(struct scrub *scrub, struct ctl_scrub_node *node)
 	uint64_t rate = scrub->arguments->rate;
 
 	if (ask(scrub, node, "start", rate) && node->joined && (uint64_t)node->rate != rate) {
-		ctl_complain("node %u: a pass was running already; it goes on at its own rate",
+		ctl_complain("node %u: a pass was running already; it continues at its own rate",
 			     node->node);
 	}
 }
@@ -175,8 +173,8 @@ static enum ctl_exit scrub_nodes(struct scrub *scrub)
 	}
 	well = ctl_scrub_complain(scrub->nodes, scrub->node_count);
 	if (!ended) {
-		ctl_complain("interrupted: the pass goes on without you; 'quorate scrub' shows it "
-			     "again");
+		ctl_complain("interrupted: the pass continues in the background; 'quorate scrub' "
+			     "shows it again");
 	}
 	return ended && well && !scrub->failed ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
@@ -208,16 +206,16 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 static void read_rate(void *field, char *text, struct argp_state *state)
 {
 	if (!dp_config_size(text, field))
-		ctl_usage_refuse(state, "'%s' is no rate: give bytes, as 64M", text);
+		ctl_usage_refuse(state, "'%s' is not a rate: give bytes, as 64M", text);
 }
 
 static const struct ctl_usage_item items[] = {
 	{"node", 0, "NODE", "only this node", CTL_AT(node), ctl_usage_node},
 	{"rate", 0, "SIZE",
-	 "bytes a second at most of each core of a node, such as 64M; 0, the default: as fast as "
-	 "the disk gives them, one read at a time",
+	 "the limit in bytes per second for each core of a node, such as 64M; 0, the default: as "
+	 "fast as the disk gives them, one read at a time",
 	 CTL_AT(rate), read_rate},
-	{"no-wait", 0, NULL, "start it, or say how far it is, and do not watch", CTL_AT(no_wait),
+	{"no-wait", 0, NULL, "start the pass, or show its progress, and return", CTL_AT(no_wait),
 	 NULL},
 	{0},
 };

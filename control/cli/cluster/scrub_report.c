@@ -93,14 +93,14 @@ static void complain_of_lost(qr_node node, const json_t *log)
 				     figure_of(lost, "next") - 1);
 		}
 	}
-	ctl_complain("node %u, log %s (group %lld): no sound copy of %s %s%s%s: %s, and scrub "
-		     "again; else put the segment of a backup in its place: 'quorate verify' of a "
-		     "stopped node names it",
+	ctl_complain("node %u, log %s (group %lld): no intact copy of %s %s%s%s: %s, and scrub "
+		     "again; otherwise put the segment of a backup in its place: 'quorate verify' "
+		     "of a stopped node names it",
 		     node, ctl_json_word(log, "log"), figure_of(log, "group"),
 		     count == 1 ? "entry" : "entries", text != NULL ? text : "",
 		     count > (long long)json_array_size(all) ? ", ..." : "",
 		     unheard ? ", and a replica did not answer" : "",
-		     unheard ? "start the replica that is away"
+		     unheard ? "start the unreachable replica"
 			     : "if there is another replica, bring it back");
 	free(text);
 }

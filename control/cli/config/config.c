@@ -16,11 +16,9 @@
 #include <string.h>
 
 static const char check_doc[] =
-	"List every problem of a configuration, with its line and how to mend it."
-	"\v"
-	"Exits with 2 when there is one. QUORATE_SECTION_KEY in the environment counts, as it "
-	"does for quorated.\n"
-	"\n"
+	"List every problem of a configuration, with its line and how to fix it.\v"
+	"Exits with 2 when there is one. QUORATE_SECTION_KEY in the environment counts, as it does "
+	"for quorated.\n\n"
 	"Examples:\n"
 	"  quorate config check\n"
 	"  quorate config check new.ini && mv new.ini /etc/quorate/quorate.ini";

@@ -17,22 +17,25 @@
 #define NODES 3
 
 static const char doc[] =
-	"Write a configuration for a secured cluster of three nodes on this machine, with one log."
-	"\v"
-	"The file is ./quorate.ini unless you name another; '-' is standard output. One that is "
-	"there stays as it is. The first start of a node creates the key beside it.\n"
-	"\n"
+	"Write a configuration for a secured cluster of three nodes on this machine, with one "
+	"log.\v"
+	"The file is ./quorate.ini unless you name another; '-' is standard output. An existing "
+	"file is not overwritten. The first start of a node creates the key beside it.\n\n"
 	"Example:\n"
 	"  quorate config init --cluster shop && quorated --node 1 --node 2 --node 3";
 
 static char *text_of(const char *cluster, const char *data)
 {
 	char *text = ctl_heap_print("# 'quorate config show' prints all that can be set.\n"
-				    "[cluster]\nname = %s\n\n"
-				    "# Nodes and daemons require credentials. Whoever can read the "
-				    "key may do everything.\n"
-				    "[security]\nmode = required\nkey = cluster.key\n\n"
-				    "[control]\nnodes = 1,2,3\n\n",
+				    "[cluster]\n"
+				    "name = %s\n\n"
+				    "# Nodes and daemons require credentials. Any user who can "
+				    "read the key may do everything.\n"
+				    "[security]\n"
+				    "mode = required\n"
+				    "key = cluster.key\n\n"
+				    "[control]\n"
+				    "nodes = 1,2,3\n\n",
 				    cluster);
 
 	for (unsigned node = 1; node <= NODES; node++)
@@ -96,7 +99,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		cluster = "quorate";
 	if (!dp_config_name_is_valid(cluster)) {
 		ctl_complain(
-			"'%s' is no name: letters, digits, '.', '_' and '-', at most %d of them",
+			"'%s' is not a name: letters, digits, '.', '_' and '-', at most %d of them",
 			cluster, WIRE_NAME_MAX);
 		return CTL_EXIT_USAGE;
 	}

@@ -49,7 +49,7 @@ const json_t *ctl_contexts_need(const struct ctl_contexts *contexts, const char 
 	if (near != NULL) {
 		ctl_complain("no context '%s': did you mean '%s'?", name, near);
 	} else if (count != 0) {
-		ctl_complain("no context '%s': 'quorate context list' names those there are", name);
+		ctl_complain("no context '%s': 'quorate context list' lists them", name);
 	} else {
 		ctl_complain("no context '%s', nor any other: make it with 'quorate context add %s "
 			     "--api URL', the address of its page",
@@ -162,9 +162,8 @@ enum ctl_exit ctl_contexts_load(struct ctl_contexts *ret_contexts)
 		number++;
 		if (!take_line(ret_contexts, &context, dp_config_trim(line))) {
 			ctl_complain(
-				"%s:%u: neither [NAME] nor one of 'use', 'config', "
-				"'endpoints', 'cluster', 'api', 'ca' = VALUE: mend the line, or "
-				"remove it",
+				"%s:%u: neither [NAME] nor one of 'use', 'config', 'endpoints', "
+				"'cluster', 'api', 'ca' = VALUE: fix the line, or remove it",
 				ret_contexts->path, number);
 			result = CTL_EXIT_USAGE;
 		}
@@ -214,7 +213,7 @@ enum ctl_exit ctl_contexts_save(const struct ctl_contexts *contexts)
 	path = ctl_heap_print("%s.new", contexts->path);
 	ctl_folders_make(path);
 	if (!write_all(contexts, path) || rename(path, contexts->path) != 0) {
-		ctl_complain("%s: cannot be written (%s): make room there, or see to its "
+		ctl_complain("%s: cannot be written (%s): free some space there, or check its "
 			     "permissions",
 			     path, strerrordesc_np(errno));
 		(void)unlink(path);

@@ -98,9 +98,9 @@ static enum ctl_exit add(struct ctl_contexts *contexts, const struct ctl_argumen
 	char *config = NULL;
 
 	if (!dp_config_name_is_valid(arguments->name)) {
-		ctl_complain("'%s' is no name: letters, digits, '.', '_' and '-', at most %d of "
-			     "them",
-			     arguments->name, WIRE_NAME_MAX);
+		ctl_complain(
+			"'%s' is not a name: letters, digits, '.', '_' and '-', at most %d of them",
+			arguments->name, WIRE_NAME_MAX);
 		return CTL_EXIT_USAGE;
 	}
 	if (options->api != NULL && target->config == NULL && target->endpoints == NULL &&
@@ -167,15 +167,16 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	if (result == CTL_EXIT_OK)
 		result = ctl_contexts_save(&contexts);
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
-		printf("in use: %s\n",
-		       contexts.used != NULL ? contexts.used : "none, but the configuration here");
+		printf("in use: %s\n", contexts.used != NULL
+					       ? contexts.used
+					       : "none; the local configuration applies");
 	}
 	ctl_contexts_fini(&contexts);
 	return result;
 }
 
 static const struct ctl_usage_item add_items[] = {
-	{NULL, 0, "NAME", "which name shall the cluster have?", CTL_AT(name), NULL}, {0}};
+	{NULL, 0, "NAME", "the context needs a name", CTL_AT(name), NULL}, {0}};
 static const struct ctl_usage_item use_items[] = {{NULL, 0, "[CONTEXT]", NULL, CTL_AT(name), NULL},
 						  {0}};
 static const struct ctl_usage_item remove_items[] = {

@@ -16,12 +16,10 @@
 #define PATIENCE 500000000ull /* for each of two rounds of questions to the cluster */
 
 static const char doc[] =
-	"Check what this machine can do, and say how to mend what it cannot. Changes nothing."
-	"\v"
+	"Check what this machine can do, and say how to fix what it cannot. Changes nothing.\v"
 	"Exits with 3 when the profile cannot run here. Directories and profile come from the "
-	"configuration, if there is one. If its cluster answers within a second, its problems "
-	"and warnings follow, except with -o json.\n"
-	"\n"
+	"configuration, if there is one. If its cluster answers within a second, its problems and "
+	"warnings follow, except with -o json.\n\n"
 	"Examples:\n"
 	"  quorate doctor --dir /var/lib/quorate\n"
 	"  quorate doctor --profile bare-metal -o json";

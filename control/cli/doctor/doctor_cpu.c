@@ -87,7 +87,7 @@ static void check_governor(struct ctl_report *report)
 	}
 	if (!any) {
 		ctl_report_ok(report, "governor",
-			      "none: the frequency is not this kernel's to scale");
+			      "none: this kernel does not control the frequency");
 	} else if (CPU_COUNT(&slow) == 0) {
 		ctl_report_ok(report, "governor", "performance");
 	} else {

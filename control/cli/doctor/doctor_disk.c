@@ -87,9 +87,10 @@ static void report_direct(struct ctl_report *report, int fd)
 		ctl_report_ok(report, "O_DIRECT", "supported");
 	} else if (info.stx_dio_mem_align == 0) {
 		ctl_report_bad(report, CTL_PROFILES_ALL, "O_DIRECT",
-			       "taken, but writes stay in the page cache, as on ext4 with "
-			       "data=journal\vmount it with data=ordered, or set '[storage] "
-			       "direct_io = off' (shown in every banner)");
+			       "accepted, but writes stay in the page cache, as on ext4 with "
+			       "data=journal\v"
+			       "mount it with data=ordered, or set '[storage] direct_io = off' "
+			       "(shown in every banner)");
 	} else if (info.stx_dio_offset_align > QR_BLOCK_BYTES) {
 		ctl_report_bad(report, CTL_PROFILES_ALL, "O_DIRECT",
 			       "aligned to %u B, but a log's block has %u B\v"
@@ -115,7 +116,8 @@ static void check_direct(struct ctl_report *report, const char *directory, const
 		(void)close(fd);
 	} else if (error == EOPNOTSUPP || error == EISDIR || error == ENOENT) {
 		ctl_report_ok(report, "O_DIRECT",
-			      "not known: the file system has no unnamed files; quorated tells");
+			      "not known: the file system has no unnamed files; quorated reports "
+			      "it at start");
 	} else if (error == EINVAL) {
 		ctl_report_bad(report, CTL_PROFILES_ALL, "O_DIRECT",
 			       "not supported by this file system\v"
@@ -145,7 +147,7 @@ static void check_new_space(struct ctl_report *report, const char *existing)
 			       "put the data on ext4 or xfs",
 			       name);
 	} else {
-		ctl_report_ok(report, "new space", "%s: no file could be made to try it", name);
+		ctl_report_ok(report, "new space", "%s: no test file could be created", name);
 	}
 }
 
@@ -208,7 +210,7 @@ static void check_scheduler(struct ctl_report *report, const char *device, const
 		ctl_report_ok(report, "scheduler", "none");
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "scheduler",
-			       "%.*s: it reorders what is in order already\v"
+			       "%.*s: it reorders writes that are already in order\v"
 			       "echo none >/sys/block/%s/queue/scheduler",
 			       (int)strcspn(chosen + 1, "]"), chosen + 1, name);
 	}
@@ -227,7 +229,7 @@ static void check_device(struct ctl_report *report, const char *existing)
 	name = ctl_machine_link(report->root, "%s", device.text);
 	if (name.text[0] == '\0') {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "device",
-			       "none known: what is under this file system cannot be judged\v"
+			       "none known: the device under this file system cannot be checked\v"
 			       "put the data on ext4 or xfs on a local device");
 		return;
 	}

@@ -113,7 +113,7 @@ static void check_memlock(struct ctl_report *report)
 	} else if (limit.rlim_cur >= MEMLOCK_BYTES || root) {
 		ctl_report_ok(report, "locked memory", "%s%s",
 			      ctl_units_bytes((double)limit.rlim_cur).text,
-			      root ? ", which does not bind root" : "");
+			      root ? ", which does not apply to root" : "");
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "locked memory",
 			       "%s: too little to register log windows with io_uring\v"

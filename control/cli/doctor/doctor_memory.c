@@ -50,8 +50,9 @@ static void check_available(struct ctl_report *report)
 		ctl_report_ok(report, "available", "%s", size.text);
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "available",
-			       "%s\vstop what takes it ('ps aux --sort -rss | head'), or lower "
-			       "[storage] window",
+			       "%s\v"
+			       "stop the processes that use it ('ps aux --sort -rss | head'), or "
+			       "lower [storage] window",
 			       size.text);
 	}
 }

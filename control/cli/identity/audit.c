@@ -13,17 +13,15 @@
 #include <string.h>
 
 static const char doc[] =
-	"Show who did what, when, from where, and with what result: changes, logins, tickets and "
-	"refusals. The newest records, or all from an offset on."
-	"\v"
-	"With -o json, each record is an object on a line of its own.\n"
-	"\n"
+	"Show the audit log: changes, logins, tickets and refusals, each with its subject, time, "
+	"origin and result. It prints the newest records, or all from an offset.\v"
+	"With -o json, each record is an object on a line of its own.\n\n"
 	"Examples:\n"
 	"  quorate audit --follow\n"
 	"  quorate audit --from 0 -o json | jq 'select(.result != \"ok\")'";
 
 static const struct ctl_usage_item items[] = {
-	{"follow", 'f', NULL, "go on with new ones, until interrupted", CTL_AT(follow), NULL},
+	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT(follow), NULL},
 	{"from", 0, "OFFSET", "begin with this one", CTL_AT(from), ctl_usage_number},
 	{0},
 };

@@ -24,12 +24,10 @@
 
 static const char enable_doc[] =
 	"Secure a running cluster: give all nodes a key, let them seal what they send, and then "
-	"require credentials of everybody."
-	"\v"
-	"The command says what to copy where, and exits with 3 while it waits for that; give it "
-	"again then. With --mode both it stops before the last step, so that programs can get "
-	"their credentials first. There is no way back.\n"
-	"\n"
+	"require credentials from every caller.\v"
+	"The command says what to copy where, and exits with 3 while it waits for that; then run "
+	"it again. With --mode both it stops before the last step, so that programs can get their "
+	"credentials first. There is no way back.\n\n"
 	"Examples:\n"
 	"  quorate auth enable --mode both\n"
 	"  quorate auth enable";
@@ -105,10 +103,9 @@ static enum ctl_exit reach(struct ctl_options *options, enum seal_mode mode, enu
 			break;
 	}
 	if (below != 0) {
-		ctl_complain(
-			"mode '%s' has not reached node %s: start quorate-controld there, and give "
-			"the same command again",
-			seal_mode_name(mode), ctl_units_nodes(below).text);
+		ctl_complain("mode '%s' has not reached node %s: start quorate-controld there, and "
+			     "run the same command again",
+			     seal_mode_name(mode), ctl_units_nodes(below).text);
 		return CTL_EXIT_UNHEALTHY;
 	}
 	if (result == CTL_EXIT_OK && !options->json) {
@@ -155,7 +152,7 @@ static enum ctl_exit list_access(struct ctl_options *options, enum seal_mode mod
 							{"ROLES", "roles", CTL_ROW_WORD, 0},
 							{0}};
 	json_t *rows = json_pack("[{s:s, s:[s]}]", "who",
-				 "who can read the key file: root, and the user of the nodes",
+				 "users who can read the key file: root, and the user of the nodes",
 				 "roles", "admin");
 
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
@@ -170,9 +167,10 @@ static enum ctl_exit list_access(struct ctl_options *options, enum seal_mode mod
 	}
 	if (mode != SEAL_MODE_REQUIRED) {
 		ctl_json_append(
-			rows, json_pack("{s:s, s:[]}", "who",
-					"anybody, until 'quorate auth enable' takes the last step",
-					"roles"));
+			rows,
+			json_pack("{s:s, s:[]}", "who",
+				  "any caller, until 'quorate auth enable' takes the last step",
+				  "roles"));
 	}
 	if (!options->json)
 		putchar('\n');
@@ -219,7 +217,7 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 	if (result == CTL_EXIT_OK && mode == SEAL_MODE_OFF) {
 		result = ctl_cluster_key_spread(options);
 		if (result == CTL_EXIT_UNHEALTHY)
-			ctl_complain("then give the same command again");
+			ctl_complain("then run the same command again");
 	}
 	if (result == CTL_EXIT_OK)
 		result = reach(options, SEAL_MODE_BOTH, mode);
@@ -275,7 +273,7 @@ static void print_verdict(const struct ctl_arguments *arguments, const json_t *a
 	const char *role = ctl_json_word(answer, "role");
 	const char *subject = ctl_json_word(answer, "subject");
 	char *text = ctl_heap_print("%s: %s may%s %s %s%s%s", may ? "yes" : "no",
-				    subject[0] != '\0' ? subject : "anybody", may ? "" : " not",
+				    subject[0] != '\0' ? subject : "any caller", may ? "" : " not",
 				    arguments->right, arguments->name,
 				    role[0] != '\0' ? ", as " : "", role);
 	char *plain = ctl_plain_for(stdout, text);
@@ -319,15 +317,16 @@ static void read_right(void *field, char *text, struct argp_state *state)
 	while (verbs[at] != NULL && strcmp(verbs[at], text) != 0)
 		at++;
 	if (verbs[at] == NULL) {
-		ctl_usage_refuse(
-			state, "'%s' is no verb: give append, read, admin, register or call", text);
+		ctl_usage_refuse(state,
+				 "'%s' is not a verb: give append, read, admin, register or call",
+				 text);
 	}
 	*(const char **)field = text;
 }
 
 static const struct ctl_usage_item can_items[] = {
-	{NULL, 0, "append|read|admin", "do what? give append, read or admin", CTL_AT(right),
-	 read_right},
+	{NULL, 0, "append|read|admin|register|call",
+	 "which verb? give append, read, admin, register or call", CTL_AT(right), read_right},
 	{NULL, 0, "[LOG|RESOURCE]", NULL, CTL_AT(name), NULL},
 	{"as", 0, "SUBJECT", "for another: user:NAME, client:NAME", CTL_AT(subject), NULL},
 	{0},

@@ -31,12 +31,10 @@
 
 static const char doc[] =
 	"Create the cluster's key file if there is none, and show which keys the nodes have. With "
-	"--rotate, replace the key while the cluster runs."
-	"\v"
+	"--rotate, replace the key while the cluster runs.\v"
 	"You copy the file to each machine; it never travels through the cluster. A rotation has "
-	"three steps. Where the nodes share the file, one call takes them all. Else each call "
-	"takes one, says where to copy the file, and exits with 3.\n"
-	"\n"
+	"three steps. Where the nodes share the file, one call takes them all. Otherwise each call "
+	"takes one, says where to copy the file, and exits with 3.\n\n"
 	"Examples:\n"
 	"  quorate cluster key\n"
 	"  quorate cluster key --rotate";
@@ -205,7 +203,7 @@ static enum ctl_exit create(struct keys *keys)
 		ctl_complain("%s", problem.text);
 		return CTL_EXIT_FAILED;
 	}
-	ctl_complain("%s was created: whoever can read it controls the cluster",
+	ctl_complain("%s was created: any user who can read it controls the cluster",
 		     keys->config->security_key);
 	hand_over(keys->config);
 	return CTL_EXIT_OK;
@@ -360,9 +358,8 @@ static enum ctl_exit conclude(const struct keys *keys, enum ctl_exit result)
 	if (result != CTL_EXIT_OK)
 		ctl_complain("that ends the rotation: --rotate would begin another");
 	if (keys->config->control_nodes != 0) {
-		ctl_complain(
-			"whoever had the old key can still sign tokens: if it has leaked, or a "
-			"machine has left, run 'quorate key rotate --drop'");
+		ctl_complain("a holder of the old key can still sign tokens: if it has leaked, or "
+			     "a machine has left, run 'quorate key rotate --drop'");
 	}
 	return result;
 }
@@ -373,7 +370,7 @@ static enum ctl_exit rotate(struct keys *keys)
 
 	if (keys->ring.count > 2) {
 		ctl_complain(
-			"%s has %u keys, and a rotation goes from one to one: remove the others",
+			"%s has %u keys, and a rotation replaces a single key: remove the others",
 			keys->config->security_key, keys->ring.count);
 		return CTL_EXIT_FAILED;
 	}
@@ -389,7 +386,7 @@ static enum ctl_exit rotate(struct keys *keys)
 		if (keys->ring.count == 1)
 			return conclude(keys, result);
 	}
-	ctl_complain("then give the same command again");
+	ctl_complain("then run the same command again");
 	return result;
 }
 
@@ -417,6 +414,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"rotate", 0, NULL, "replace the key, or go on with that", CTL_AT(renews), NULL}, {0}};
+	{"rotate", 0, NULL, "replace the key, or continue its replacement", CTL_AT(renews), NULL},
+	{0}};
 
 const struct ctl_verb ctl_cluster_key = {.doc = doc, .items = {items}, .run = run, .lists = true};

@@ -50,8 +50,7 @@ static const char logout_doc[] = "End the login at its provider, and forget it."
 				 "Example:\n"
 				 "  quorate logout";
 
-static const char whoami_doc[] = "Show who you are to the cluster, why, and which roles you have."
-				 "\v"
+static const char whoami_doc[] = "Show your identity in the cluster, its source, and your roles.\v"
 				 "Example:\n"
 				 "  quorate whoami";
 
@@ -103,8 +102,7 @@ static const json_t *choose_provider(const json_t *offer, const char *name)
 	if (names != NULL) {
 		ctl_complain("there is no provider '%s': give one of %s", name, names);
 	} else if (!is_any_away) {
-		ctl_complain(
-			"nobody can log in to this cluster yet: 'quorate auth enable' secures it");
+		ctl_complain("this cluster has no login yet: 'quorate auth enable' secures it");
 	}
 	free(names);
 	return NULL;
@@ -178,10 +176,11 @@ static char *form_of(const struct flow *flow, const json_t *parameters)
 	char *form = NULL;
 
 	if (parameters == NULL) {
-		ctl_complain("nobody has logged in; over ssh, give --port N and forward it: ssh -L "
-			     "N:127.0.0.1:N");
+		ctl_complain("the login was not completed; over ssh, use --port N and forward it: "
+			     "ssh -L N:127.0.0.1:N");
 	} else if (named != NULL && strcmp(json_string_value(named), issuer) != 0) {
-		ctl_complain("the answer is of %s, and %s was asked: check the issuer's url",
+		ctl_complain("the answer comes from %s, but the request went to %s: check the "
+			     "issuer's url",
 			     json_string_value(named), issuer);
 	} else if (named == NULL && flow->needs_issuer &&
 		   json_object_get(parameters, "code") != NULL) {
@@ -215,7 +214,7 @@ static bool take_provider(const json_t *provider, struct dp_credentials *credent
 	}
 	if (!is_good) {
 		ctl_complain("provider '%s' has no address with https or on this machine, so a "
-			     "password would travel in the open: serve it with TLS",
+			     "password would travel unencrypted: serve it with TLS",
 			     ctl_json_word(provider, "name"));
 	}
 	return is_good;
@@ -325,11 +324,11 @@ static enum ctl_exit log_in(struct ctl_arguments *arguments, const json_t *offer
 	bool is_in;
 
 	if (!dp_config_name_is_valid(cluster)) {
-		ctl_complain("what answers there names no cluster: is it a control daemon?");
+		ctl_complain("the server there names no cluster: is it a control daemon?");
 		return CTL_EXIT_FAILED;
 	}
 	if (!dp_credentials_path(cluster, path, NULL)) {
-		ctl_complain("nowhere to keep a login: set HOME, or give --credentials FILE");
+		ctl_complain("nowhere to keep a login: set HOME, or use --credentials FILE");
 		return CTL_EXIT_FAILED;
 	}
 	if (ctl_api_name_daemons(arguments->options, &credentials)) {
@@ -366,7 +365,7 @@ static void check(void *fields, const struct argp_state *state)
 	if (arguments->number > UINT16_MAX)
 		ctl_usage_refuse(state, "a port is a number from 1 to 65535");
 	if (arguments->name == NULL && arguments->secret_file != NULL)
-		ctl_usage_refuse(state, "whose secret is it? give --client NAME");
+		ctl_usage_refuse(state, "a secret needs its client: use --client NAME");
 	if (arguments->name != NULL && (arguments->provider != NULL || arguments->number != 0)) {
 		ctl_usage_refuse(state,
 				 "a client needs no browser: leave out --provider and --port");
@@ -376,10 +375,10 @@ static void check(void *fields, const struct argp_state *state)
 static const struct ctl_usage_item items[] = {
 	{"provider", 0, "NAME", "an issuer, or '" BUILT_IN "'; default: the first issuer",
 	 CTL_AT(provider), NULL},
-	{"port", 0, "N", "where the browser comes back to; default: any", CTL_AT(number),
+	{"port", 0, "N", "the local port that the browser returns to; default: any", CTL_AT(number),
 	 ctl_usage_number},
 	{"client", 0, "NAME", "as this client, and not as a person", CTL_AT(name), NULL},
-	{"secret-file", 0, "FILE", "its secret; else a prompt, or standard input",
+	{"secret-file", 0, "FILE", "its secret; otherwise a prompt, or standard input",
 	 CTL_AT(secret_file), NULL},
 	{0},
 };

@@ -36,7 +36,7 @@ static json_t *list_of(void *body, const char *key)
 void ctl_thing_set(void *body, const char *key, json_t *value, const struct argp_state *state)
 {
 	if (value == NULL)
-		ctl_usage_refuse(state, "what was given as '%s' is not UTF-8", key);
+		ctl_usage_refuse(state, "the value of '%s' is not UTF-8", key);
 	ctl_json_set(body_of(body), key, value);
 }
 
@@ -68,7 +68,7 @@ json_t *ctl_thing_fetch(struct ctl_options *options, const struct ctl_thing_kind
 	json_t *rows = json_incref(json_object_get(answer, key));
 
 	if (result == CTL_EXIT_OK && rows == NULL)
-		ctl_complain("what answers there knows no %s: is it a control daemon?", key);
+		ctl_complain("the server there knows no %s: is it a control daemon?", key);
 	json_decref(answer);
 	free(key);
 	return rows;
@@ -120,7 +120,8 @@ static void print_outcome(const struct ctl_arguments *arguments, const struct ch
 	bool is_harmless = json_array_size(losses) == 0;
 
 	printf("%s '%s' %s %s%s\n", arguments->kind->noun, name, dry_run ? "would be" : "was",
-	       change->done, is_harmless && change != &creation ? "; nobody loses a right" : "");
+	       change->done,
+	       is_harmless && change != &creation ? "; no subject loses a right" : "");
 	if (!is_harmless)
 		ctl_rows_print(columns, json_incref(losses), arguments->options);
 	free(name);
@@ -170,7 +171,7 @@ enum ctl_exit ctl_thing_alter(struct ctl_arguments *arguments)
 	enum ctl_exit result = complete(arguments, false);
 
 	if (result == CTL_EXIT_OK && json_object_size(arguments->body) == 0) {
-		ctl_complain("nothing to change: 'quorate %s alter --help' tells what can be",
+		ctl_complain("nothing to change: 'quorate %s alter --help' lists the options",
 			     arguments->kind->noun);
 		result = CTL_EXIT_USAGE;
 	}

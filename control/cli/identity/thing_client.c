@@ -45,8 +45,8 @@ static void read_redirect(void *body, char *text, struct argp_state *state)
 
 static const struct ctl_usage_item items[] = {
 	{"role", 0, "ROLE,...", "all of its roles", CTL_AT(body), ctl_thing_read_roles},
-	{"redirect", 0, "URI", "where people come back to it after a login; can be repeated",
-	 CTL_AT(body), read_redirect},
+	{"redirect", 0, "URI", "a redirect address for logins; can be repeated", CTL_AT(body),
+	 read_redirect},
 	{"write", 0, "FILE", "put its credentials there, with mode 0600", CTL_AT(file), NULL},
 	{0},
 };
@@ -68,7 +68,7 @@ static bool can_write(const char *file, bool creates)
 		ctl_complain("%s cannot be written (%s): name another file", file,
 			     strerrordesc_np(errno));
 	} else if (creates && access(file, F_OK) == 0) {
-		ctl_complain("%s is there already: remove it, or name another file", file);
+		ctl_complain("%s already exists: remove it, or name another file", file);
 	} else {
 		can = true;
 	}
@@ -86,7 +86,7 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 		return CTL_EXIT_OK;
 	if (creates ? arguments->no_secret : !arguments->renews) {
 		ctl_complain("there is no secret to write: %s",
-			     creates ? "a public client has none" : "give --new-secret");
+			     creates ? "a public client has none" : "use --new-secret");
 		return CTL_EXIT_USAGE;
 	}
 	return can_write(arguments->file, creates) ? CTL_EXIT_OK : CTL_EXIT_USAGE;
@@ -122,7 +122,7 @@ static enum ctl_exit conclude(struct ctl_arguments *arguments, json_t *answer)
 	}
 	plain = ctl_plain_for(stdout, has_file ? arguments->file : secret);
 	if (!arguments->options->json) {
-		printf(has_file ? "a program is this client with QUORATE_CREDENTIALS=%s\n"
+		printf(has_file ? "a program acts as this client with QUORATE_CREDENTIALS=%s\n"
 				: "its secret, which is not shown again: %s\n",
 		       plain);
 	}

@@ -8,10 +8,8 @@
 
 #include <string.h>
 
-static const char list_doc[] = "List the external identity providers that the cluster trusts."
-			       "\v"
-			       "With -o json, all that is set of each.\n"
-			       "\n"
+static const char list_doc[] = "List the external identity providers that the cluster trusts.\v"
+			       "With -o json, it prints all settings of each.\n\n"
 			       "Example:\n"
 			       "  quorate issuer list";
 
@@ -24,8 +22,7 @@ static const char create_doc[] =
 	"      --client-id quorate --claim groups --map ops=operator";
 
 static const char alter_doc[] =
-	"Change what is set of a provider. An empty value unsets; --map replaces all mappings."
-	"\v"
+	"Change a provider's settings. An empty value unsets; --map replaces all mappings.\v"
 	"Example:\n"
 	"  quorate issuer alter corp --map ops=operator --map dev=reader --dry-run";
 
@@ -56,7 +53,7 @@ static void read_mapping(void *body, char *text, struct argp_state *state)
 	const char *equals = strrchr(text, '=');
 
 	if (equals == NULL) {
-		ctl_usage_refuse(state, "'%s' is no mapping: give VALUE=ROLE", text);
+		ctl_usage_refuse(state, "'%s' is not a mapping: give VALUE=ROLE", text);
 		return;
 	}
 	ctl_thing_add(body, "mappings",
@@ -79,23 +76,25 @@ static void read_keys(void *body, char *file, struct argp_state *state)
 static const struct ctl_usage_item items[] = {
 	{"url", 0, "URL", "the iss of its tokens", CTL_AT(body), read_url},
 	{"audience", 0, "TEXT", "what their aud must hold", CTL_AT(body), read_audience},
-	{"claim", 0, "NAME", "the claim that roles follow from; default roles", CTL_AT(body),
+	{"claim", 0, "NAME", "the claim that determines roles; default roles", CTL_AT(body),
 	 read_claim},
-	{"map", 0, "VALUE=ROLE", "who has the value in that claim has the role; can be repeated",
+	{"map", 0, "VALUE=ROLE", "map a value of that claim to a role; can be repeated",
 	 CTL_AT(body), read_mapping},
-	{"client-id", 0, "ID", "who 'quorate login' and the page are there", CTL_AT(body),
+	{"client-id", 0, "ID", "the client id of 'quorate login' and the page", CTL_AT(body),
 	 read_client_id},
-	{"scope", 0, "TEXT", "what they ask for", CTL_AT(body), read_scope},
+	{"scope", 0, "TEXT", "the scopes that they request", CTL_AT(body), read_scope},
 	{"type", 0, "at+jwt|JWT", "the typ of its tokens; default at+jwt", CTL_AT(body), read_type},
-	{"algorithm", 0, "RS256|PS256", "of RSA keys that name none", CTL_AT(body), read_algorithm},
+	{"algorithm", 0, "RS256|PS256", "the algorithm of RSA keys that name none", CTL_AT(body),
+	 read_algorithm},
 	{"jwks-url", 0, "URL", "where its keys are, instead of discovery", CTL_AT(body),
 	 read_jwks_url},
 	{"keys", 0, "FILE", "its public keys as a JWKS, instead of fetching any", CTL_AT(body),
 	 read_keys},
 	{"secret-file", 0, "FILE", "its secret for HS256, instead of keys", CTL_AT(secret_file),
 	 NULL},
-	{"issuer-ca", 0, "FILE", "who vouches for its certificate, on the daemons' machines",
-	 CTL_AT(body), read_ca},
+	{"issuer-ca", 0, "FILE",
+	 "the authority that signed its certificate, on the daemons' machines", CTL_AT(body),
+	 read_ca},
 	{0},
 };
 

@@ -23,17 +23,16 @@ static const char create_doc[] =
 	"  quorate role create billing --register billing --lookup '*' --call orders\n"
 	"  quorate role create monitor --allow read:nodes --allow read:audit";
 
-static const char alter_doc[] = "Replace all grants of a role by those of the options."
-				"\v"
-				"With --dry-run, the command only lists who would lose what.\n"
-				"\n"
-				"Example:\n"
-				"  quorate role alter shop --read 'orders*' --dry-run";
+static const char alter_doc[] =
+	"Replace all grants of a role by those of the options.\v"
+	"With --dry-run, the command only lists the rights that each subject would lose.\n\n"
+	"Example:\n"
+	"  quorate role alter shop --read 'orders*' --dry-run";
 
-static const char delete_doc[] = "Delete a role, and take it from all who have it."
-				 "\v"
-				 "Example:\n"
-				 "  quorate role delete shop --dry-run";
+static const char delete_doc[] =
+	"Delete a role, and remove it from all users, clients and mappings.\v"
+	"Example:\n"
+	"  quorate role delete shop --dry-run";
 
 /* Verbs on the same thing are one grant. @param pattern  NULL: the resource has none. */
 static void grant(void *field, const char *verb, const char *resource, const char *pattern,
@@ -75,8 +74,8 @@ static void read_allow(void *body, char *text, struct argp_state *state)
 
 	if (resource == NULL || strncmp(resource, ":logs", strlen(":logs")) == 0) {
 		ctl_usage_refuse(state,
-				 "'%s' is no grant: give VERB:RESOURCE, such as read:nodes; logs "
-				 "have --append, --read and --admin",
+				 "'%s' is not a grant: give VERB:RESOURCE, such as read:nodes; "
+				 "logs have --append, --read and --admin",
 				 text);
 		return;
 	}
@@ -103,8 +102,8 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
 	if (!creates || json_object_get(arguments->body, "grants") != NULL)
 		return CTL_EXIT_OK;
-	ctl_complain("what shall the role permit? give --append, --read, --admin, --register, "
-		     "--lookup, --call or --allow");
+	ctl_complain("the role needs a grant: use --append, --read, --admin, --register, --lookup, "
+		     "--call or --allow");
 	return CTL_EXIT_USAGE;
 }
 

@@ -40,7 +40,7 @@ static void read_uid(void *body, char *text, struct argp_state *state)
 	uint64_t uid = 0;
 
 	if (!is_none && ctl_units_parse_u64(text, UINT32_MAX - 1, &uid) != QR_OK) {
-		ctl_usage_refuse(state, "'%s' is no uid: give what 'id -u' prints, or 'none'",
+		ctl_usage_refuse(state, "'%s' is not a uid: give what 'id -u' prints, or 'none'",
 				 text);
 	}
 	ctl_thing_set(body, "uid", is_none ? json_null() : ctl_json_whole(uid), state);
@@ -48,7 +48,7 @@ static void read_uid(void *body, char *text, struct argp_state *state)
 
 static const struct ctl_usage_item items[] = {
 	{"role", 0, "ROLE,...", "all of its roles", CTL_AT(body), ctl_thing_read_roles},
-	{"uid", 0, "N|none", "the local user who is this one on a daemon's Unix socket",
+	{"uid", 0, "N|none", "the local user that acts as this user on a daemon's Unix socket",
 	 CTL_AT(body), read_uid},
 	{"password-file", 0, "FILE", "its first line is the password", CTL_AT(secret_file), NULL},
 	{"no-password", 0, NULL, "it cannot log in", CTL_AT(no_secret), NULL},
@@ -65,7 +65,7 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 	char *password;
 
 	if (arguments->no_secret && is_given) {
-		ctl_complain("a password or none? leave out one of the options");
+		ctl_complain("the password options conflict: leave one out");
 		return CTL_EXIT_USAGE;
 	}
 	if (arguments->no_secret && !creates)
@@ -79,7 +79,7 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 	ctl_secret_free(password);
 	if (value == NULL) {
 		ctl_complain(
-			"the password is not UTF-8, so no browser could send it: take another");
+			"the password is not UTF-8, so no browser could send it: choose another");
 		return CTL_EXIT_USAGE;
 	}
 	ctl_json_set(arguments->body, "password", value);

@@ -29,10 +29,8 @@ static const char create_doc[] =
 	"  quorate token create client:prometheus --life 30d >/etc/prometheus/quorate.token";
 
 static const char inspect_doc[] =
-	"Show what a token says of itself, from a file or from standard input."
-	"\v"
-	"The command asks nobody, and does not check the signature.\n"
-	"\n"
+	"Show a token's claims, from a file or from standard input.\v"
+	"The command contacts no daemon, and does not check the signature.\n\n"
 	"Example:\n"
 	"  quorate token create user:ada | quorate token inspect";
 
@@ -54,18 +52,16 @@ static const char keys_doc[] = "List the keys that sign access tokens."
 			       "Example:\n"
 			       "  quorate key list";
 
-static const char rotate_doc[] =
-	"Sign access tokens with a new key from now on. Tokens of older keys stay good until they "
-	"expire."
-	"\v"
-	"Example:\n"
-	"  quorate key rotate";
+static const char rotate_doc[] = "Sign access tokens with a new key from now on. Tokens of older "
+				 "keys stay valid until they expire.\v"
+				 "Example:\n"
+				 "  quorate key rotate";
 
 static void read_subject(void *body, char *text, struct argp_state *state)
 {
 	if (strchr(text, ':') == NULL) {
-		ctl_usage_refuse(state, "'%s' is no subject: give user:%s or client:%s", text, text,
-				 text);
+		ctl_usage_refuse(state, "'%s' is not a subject: give user:%s or client:%s", text,
+				 text, text);
 	}
 	ctl_thing_set(body, "subject", json_string(text), state);
 }
@@ -95,7 +91,8 @@ static void read_life(void *body, char *text, struct argp_state *state)
 	qr_ns life = 0;
 
 	if (!dp_config_duration(text, &life) || life < SECOND)
-		ctl_usage_refuse(state, "'%s' is no life: give a time such as 10m or 30d", text);
+		ctl_usage_refuse(state, "'%s' is not a lifetime: give a time such as 10m or 30d",
+				 text);
 	ctl_thing_set(body, "life_s", ctl_json_whole(life / SECOND), state);
 }
 
@@ -108,7 +105,7 @@ static enum ctl_exit create(struct ctl_arguments *arguments)
 		print_plain("", ctl_json_word(answer, "token"));
 		(void)fflush(stdout);
 		ctl_complain(
-			"token %s of %s is good until %s", ctl_json_word(answer, "id"),
+			"token %s of %s is valid until %s", ctl_json_word(answer, "id"),
 			ctl_json_word(answer, "subject"),
 			ctl_rows_time(json_integer_value(json_object_get(answer, "expires_ms")))
 				.text);
@@ -119,7 +116,7 @@ static enum ctl_exit create(struct ctl_arguments *arguments)
 
 static const struct ctl_usage_item create_items[] = {
 	{NULL, 0, "[SUBJECT]", NULL, CTL_AT(body), read_subject},
-	{"life", 0, "TIME", "how long it is good, such as 30d", CTL_AT(body), read_life},
+	{"life", 0, "TIME", "how long it is valid, such as 30d", CTL_AT(body), read_life},
 	{0},
 };
 
@@ -241,7 +238,7 @@ static enum ctl_exit revoke(struct ctl_arguments *arguments)
 
 static const struct ctl_usage_item revoke_items[] = {
 	{"id", 0, "ID", "the token with this jti", CTL_AT(body), read_id},
-	{"subject", 0, "SUBJECT", "all that this one has", CTL_AT(body), read_subject},
+	{"subject", 0, "SUBJECT", "all tokens of this subject", CTL_AT(body), read_subject},
 	{0},
 };
 

@@ -63,7 +63,7 @@ static void check(void *context, const struct argp_state *state)
 	const char *refusal;
 
 	if (arguments->data != NULL && arguments->file != NULL)
-		ctl_usage_refuse(state, "a request has one body: give --data or --file");
+		ctl_usage_refuse(state, "a request has one body: use --data or --file");
 	if (arguments->method == NULL)
 		arguments->method = has_body ? "POST" : "GET";
 	if (has_body && strcmp(arguments->method, "HEAD") == 0)
@@ -180,7 +180,7 @@ static enum ctl_exit conclude(const struct ctl_arguments *arguments, struct outp
 		(void)fflush(stdout);
 	}
 	if (output->error != 0 && output->error != EPIPE && output->error != EINTR) {
-		ctl_complain("the answer cannot be written (%s): see to where the output goes",
+		ctl_complain("the answer cannot be written (%s): check where the output goes",
 			     strerrordesc_np(output->error));
 	}
 	arguments->options->is_answered = output->status != 0 || ctl_interrupt_is_wanted();

@@ -76,7 +76,7 @@ static bool start(struct keeping *keeping, char **command)
 	if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent)
 		(void)execvp(command[0], command);
 	keeping->status = errno;
-	ctl_complain("'%s' cannot be run (%s): check the words behind '--'", command[0],
+	ctl_complain("'%s' cannot be run (%s): check the words after '--'", command[0],
 		     strerrordesc_np(keeping->status));
 	_exit(keeping->status == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN);
 }
@@ -138,8 +138,8 @@ static bool renew(struct keeping *keeping)
 	}
 	json_decref(answer);
 	if (result == CTL_EXIT_UNHEALTHY && !keeping->is_failing && !ctl_interrupt_is_wanted()) {
-		ctl_complain("no control daemon takes the renewal, and this keeps trying: 'quorate "
-			     "status' says what is wrong");
+		ctl_complain("no control daemon accepts the renewal, and the command keeps trying: "
+			     "'quorate status' says what is wrong");
 	} else if (result == CTL_EXIT_OK && keeping->is_failing) {
 		ctl_complain("renewals arrive again");
 	}

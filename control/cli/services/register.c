@@ -73,8 +73,8 @@ static void read_address(void *body, char *text, struct argp_state *state)
 	}
 	if (!is_good || (*rest != '\0' && strcmp(rest, "/") != 0)) {
 		ctl_usage_refuse(state,
-				 "'%s' is no address with a port: give one such as 10.0.0.7:8080, "
-				 "[fd00::7]:8080 or https://orders.internal:8443",
+				 "'%s' is not an address with a port: give one such as "
+				 "10.0.0.7:8080, [fd00::7]:8080 or https://orders.internal:8443",
 				 text);
 	}
 	ctl_service_put(body, "address", json_stringn(host + in_brackets, length));
@@ -85,7 +85,7 @@ static void read_address(void *body, char *text, struct argp_state *state)
 static void read_command(void *field, char *text, struct argp_state *state)
 {
 	if (state->quoted == 0) {
-		ctl_usage_refuse(state, "'%s' is one word too many: a command stands behind '--'",
+		ctl_usage_refuse(state, "'%s' is one word too many: put a command after '--'",
 				 text);
 	}
 	*(char ***)field = state->argv + state->next - 1;
@@ -104,7 +104,7 @@ static void read_pair(void *body, char *text, struct argp_state *state)
 
 	json_decref(ctl_service_text(text, state));
 	if (length == 0 || text[length] != '=')
-		ctl_usage_refuse(state, "'%s' is no pair: give KEY=VALUE", text);
+		ctl_usage_refuse(state, "'%s' is not a pair: give KEY=VALUE", text);
 	(void)json_object_setn_new(ctl_service_member(body, "metadata", json_object), text, length,
 				   json_string(text + length + 1));
 }
@@ -119,7 +119,8 @@ static void read_weight(void *body, char *text, struct argp_state *state)
 	uint64_t weight = 0;
 
 	if (ctl_units_parse_u64(text, UINT32_MAX, &weight) != QR_OK)
-		ctl_usage_refuse(state, "'%s' is no weight: give a number such as 1 or 10", text);
+		ctl_usage_refuse(state, "'%s' is not a weight: give a number such as 1 or 10",
+				 text);
 	ctl_service_put(body, "weight", ctl_json_whole(weight));
 }
 
@@ -129,7 +130,8 @@ static json_t *time_of(const char *text, const struct argp_state *state)
 	qr_ns time = 0;
 
 	if (ctl_units_parse_seconds(text, &time) != QR_OK && !dp_config_duration(text, &time))
-		ctl_usage_refuse(state, "'%s' is no time: give one such as 500ms, 10s or 2m", text);
+		ctl_usage_refuse(state, "'%s' is not a time: give one such as 500ms, 10s or 2m",
+				 text);
 	return ctl_json_whole(time / MILLISECOND);
 }
 
@@ -149,7 +151,7 @@ static json_t *check_of(json_t **body, const char *kind, const struct argp_state
 
 	if (json_object_get(check, "kind") != NULL) {
 		ctl_usage_refuse(state,
-				 "an instance has one check: give --ttl, --http or --tcp, once");
+				 "an instance has one check: use --ttl, --http or --tcp, once");
 	}
 	ctl_json_set(check, "kind", json_string(kind));
 	return check;
@@ -189,8 +191,7 @@ static void read_remove_after(void *body, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item register_items[] = {
-	{NULL, 0, "SERVICE", "which name does the service have?", CTL_AT(name),
-	 ctl_service_read_name},
+	{NULL, 0, "SERVICE", "the service needs a name", CTL_AT(name), ctl_service_read_name},
 	{NULL, 0, "ADDRESS:PORT", "where does the instance listen? Give ADDRESS:PORT", CTL_AT(body),
 	 read_address},
 	{NULL, 0, "[-- COMMAND...]", NULL, CTL_AT(command), read_command},
@@ -202,7 +203,7 @@ static const struct ctl_usage_item register_items[] = {
 	{"zone", 0, "ZONE", "daemons prefer instances of their own zone", CTL_AT(body), read_zone},
 	{"keep", 0, NULL, "stay until interrupted, and then deregister it", CTL_AT(keeps), NULL},
 	{.help = "Its health; without a check it always passes:"},
-	{"ttl", 0, "TIME", "it is critical after so long without a renewal", CTL_AT(body),
+	{"ttl", 0, "TIME", "it is critical after this long without a renewal", CTL_AT(body),
 	 read_ttl},
 	{"http", 0, "PATH", "the daemons GET this path", CTL_AT(body), read_http},
 	{"tcp", 0, NULL, "the daemons connect to its port", CTL_AT(body), read_tcp},
@@ -210,7 +211,7 @@ static const struct ctl_usage_item register_items[] = {
 	 read_interval},
 	{"check-timeout", 0, "TIME", "of such a check; default 2s", CTL_AT(body),
 	 read_check_timeout},
-	{"remove-after", 0, "TIME", "remove it after it was critical for so long", CTL_AT(body),
+	{"remove-after", 0, "TIME", "remove it after it was critical for this long", CTL_AT(body),
 	 read_remove_after},
 	{0},
 };
@@ -229,11 +230,10 @@ static void check_register(void *context, const struct argp_state *state)
 	if ((json_object_get(check, "interval_ms") != NULL ||
 	     json_object_get(check, "timeout_ms") != NULL) &&
 	    strcmp(kind, "http") != 0 && strcmp(kind, "tcp") != 0)
-		ctl_usage_refuse(state, "--interval and --check-timeout go with --http or --tcp");
+		ctl_usage_refuse(state, "--interval and --check-timeout need --http or --tcp");
 	if (stays(arguments) && check == NULL) {
-		ctl_usage_refuse(state,
-				 "without a check the instance would pass for ever if this "
-				 "process were killed: give --ttl 10s, --http PATH or --tcp");
+		ctl_usage_refuse(state, "without a check the instance would pass for ever if this "
+					"process were killed: use --ttl 10s, --http PATH or --tcp");
 	}
 }
 
@@ -313,10 +313,9 @@ static enum ctl_exit confirm_delete(const struct ctl_arguments *arguments)
 	if (result != CTL_EXIT_OK || count == 0)
 		return result;
 	if (!ctl_confirm_can()) {
-		ctl_complain(
-			"service '%s' has %llu instance%s, which would get no more calls: give "
-			"--yes to delete it",
-			arguments->name, count, count == 1 ? "" : "s");
+		ctl_complain("service '%s' has %llu instance%s, which would get no more calls: use "
+			     "--yes to delete it",
+			     arguments->name, count, count == 1 ? "" : "s");
 		return CTL_EXIT_USAGE;
 	}
 	question = ctl_heap_print("Delete service '%s' and its %llu instance%s? [y/N] ",

@@ -32,9 +32,9 @@ void ctl_service_read_name(void *field, char *text, struct argp_state *state)
 	json_decref(ctl_service_text(text, state));
 	if (text[0] == '\0' || strcmp(text, ".") == 0 || strcmp(text, "..") == 0 ||
 	    strchr(text, '/') != NULL) {
-		ctl_usage_refuse(state,
-				 "'%s' is no name: give one without '/', other than '.' and '..'",
-				 text);
+		ctl_usage_refuse(
+			state, "'%s' is not a name: give one without '/', other than '.' and '..'",
+			text);
 	}
 	if (strlen(text) > CTL_API_NAME_MAX) {
 		ctl_usage_refuse(state, "a name of %zu bytes is too long: give a shorter one",

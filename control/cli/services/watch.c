@@ -60,7 +60,7 @@ static void check(void *context, const struct argp_state *state)
 	const struct ctl_arguments *arguments = context;
 
 	if (arguments->from_end && arguments->from != UINT64_MAX)
-		ctl_usage_refuse(state, "a stream has one beginning: give --from or --new");
+		ctl_usage_refuse(state, "a stream has one beginning: use --from or --new");
 }
 
 static char *subject_of(const json_t *row)

@@ -15,11 +15,9 @@
 #include <string.h>
 
 static const char doc[] =
-	"Show who asked for which change of the cluster, and what came of it: the newest "
-	"events, or all from an offset on."
-	"\v"
-	"With -o json, each event is an object on a line of its own.\n"
-	"\n"
+	"Show the changes to the cluster, each with its subject and outcome: the newest events, or "
+	"all from an offset on.\v"
+	"With -o json, each event is an object on a line of its own.\n\n"
 	"Examples:\n"
 	"  quorate events --follow\n"
 	"  quorate events --from 0 -o json | jq 'select(.outcome.accepted | not)'";
@@ -27,7 +25,7 @@ static const char doc[] =
 #define MARGIN 42 /* columns in front of an event's arguments */
 
 static const struct ctl_usage_item items[] = {
-	{"follow", 'f', NULL, "go on with new ones, until interrupted", CTL_AT(follow), NULL},
+	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT(follow), NULL},
 	{"from", 0, "OFFSET", "begin with this one", CTL_AT(from), ctl_usage_number},
 	{0},
 };

@@ -14,12 +14,9 @@
 #include <string.h>
 
 static const char list_doc[] =
-	"List the consensus groups: who leads and votes, and how far the slowest member is "
-	"behind."
-	"\v"
-	"A group is 'degraded' while a member is away or damaged: it works, but survives fewer "
-	"failures.\n"
-	"\n"
+	"List the consensus groups: leader, voters, and the lag of the slowest member.\v"
+	"A group is 'degraded' while a member is unreachable or damaged: it works, but survives "
+	"fewer failures.\n\n"
 	"Examples:\n"
 	"  quorate group list --watch\n"
 	"  quorate group list -o csv";
@@ -128,9 +125,8 @@ static bool find_group(const struct ctl_cluster *cluster, const char *text, qr_g
 			     "a group '%s': 'quorate status' says what to start",
 			     cluster->name, text);
 	} else {
-		ctl_complain("no group '%s' in cluster '%s': 'quorate group list' names those "
-			     "there are",
-			     text, cluster->name);
+		ctl_complain("no group '%s' in cluster '%s': 'quorate group list' lists them", text,
+			     cluster->name);
 	}
 	return false;
 }

@@ -15,11 +15,9 @@
 #include <string.h>
 
 static const char doc[] =
-	"Show the nodes, the groups, the latency of each stage, and what was dropped."
-	"\v"
-	"Exits with 3, and says what helps, when a node is away, a log has no leader, a "
-	"replica has diverged or does not follow its leader, or a store is damaged.\n"
-	"\n"
+	"Show the nodes, the groups, the latency of each stage, and what was dropped.\v"
+	"Exits with 3, and says what helps, when a node is unreachable, a log has no leader, a "
+	"replica has diverged or does not follow its leader, or a store is damaged.\n\n"
 	"Examples:\n"
 	"  quorate status --watch\n"
 	"  quorate status -o json | jq '.groups[] | {log, leader}'";

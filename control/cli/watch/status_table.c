@@ -244,7 +244,8 @@ static void print_groups(const struct ctl_cluster *cluster, FILE *stream, unsign
 	(void)print_more(columns, rows, stream, cells);
 	if (hidden != 0) {
 		fprintf(stream,
-			"\n%u partitions%s are well: 'quorate status -o json' has them all\n",
+			"\n"
+			"%u partitions%s are healthy: 'quorate status -o json' has them all\n",
 			hidden, hidden < count ? " more" : "");
 	}
 }
@@ -319,13 +320,13 @@ unsigned ctl_status_print_stages(const struct ctl_cluster *cluster, bool by_core
 static const char *meaning_of(enum wire_drop drop)
 {
 	static const char *const meanings[WIRE_DROPS] = {
-		[WIRE_DROP_MALFORMED] = "altered on the way, or not of Quorate",
+		[WIRE_DROP_MALFORMED] = "altered on the way, or not from Quorate",
 		[WIRE_DROP_VERSION] = "its sender has another version",
 		[WIRE_DROP_CHECKSUM] = "altered on the way: look at the network card",
 		[WIRE_DROP_FOREIGN] = "for another cluster, or another node",
 		[WIRE_DROP_REPLAYED] = "came twice: harmless",
 		[WIRE_DROP_UNKNOWN_GROUP] = "for a log that is not here, or not yet",
-		[WIRE_DROP_NOT_PEER] = "of a node that has no part in it here",
+		[WIRE_DROP_NOT_PEER] = "from a node that is not a member here",
 		[WIRE_DROP_STALE] = "overtaken by something newer: harmless",
 		[WIRE_DROP_NO_ROOM] = "faster than the disk: it is sent again",
 	};

@@ -139,7 +139,7 @@ static char *find_older(const struct ctl_daemon *daemon, const struct ctl_cluste
 		if (node != daemon->node && address.port != 0 &&
 		    ctl_cluster_present(&cluster->members[i]) > 0 &&
 		    is_older_daemon(daemon, address)) {
-			return ctl_heap_print("the control daemon of node %u is of a version "
+			return ctl_heap_print("the control daemon of node %u runs a version "
 					      "without services: update quorate on all machines, "
 					      "and restart nodes and daemons one by one",
 					      node);

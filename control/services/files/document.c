@@ -77,7 +77,7 @@ static char *text_of(struct qr_span bytes, char **ret_problem)
 					      line_at(text, text + size_bytes), encoding, encoding);
 	} else if (strlen(text) != size_bytes) {
 		*ret_problem = ctl_heap_print("line %u: the file has a zero byte, so it is damaged "
-					      "or no text; save it again as UTF-8",
+					      "or not text; save it again as UTF-8",
 					      line_at(text, text + strlen(text)));
 	} else {
 		if (strncmp(text, UTF8_MARK, strlen(UTF8_MARK)) == 0)

@@ -176,7 +176,7 @@ static json_t *services_json(const struct ctl_survey *survey)
 	  ctl_usage_window(now.ns) / 1000000)                                                      \
 	X(LIST, latency_bounds_us, "", numbers(ctl_usage_bounds_us, CTL_USAGE_BUCKETS - 1),        \
 	  .of = &count_resource)                                                                   \
-	X(WHOLE, service_count, "That the caller may look up", survey->total)                      \
+	X(WHOLE, service_count, "The services that the caller may look up", survey->total)         \
 	X(WHOLE, failing_count, "Those of them that are degraded or down", survey->failing)        \
 	X(LIST, services, "Down, degraded, called through this daemon, then the rest",             \
 	  services_json(survey), .of = &service_resource)

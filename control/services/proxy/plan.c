@@ -61,9 +61,10 @@ static bool check(const struct ctl_http_call *call, const struct ctl_plan_source
 		ctl_http_problem(call->answer, 400, refusal.problem,
 				 "GET /v1/services lists the names", "%s", refusal.detail);
 	} else if (problem != NULL) {
-		ctl_http_problem(call->answer, 400, "path-malformed",
-				 "send the path as the service is to get it, with percent signs",
-				 "the path for the service %s", problem);
+		ctl_http_problem(
+			call->answer, 400, "path-malformed",
+			"send the path as the service should receive it, with percent signs",
+			"the path for the service %s", problem);
 	} else if (ctl_headers_count_hops(source->request) >= HOPS_MAX) {
 		ctl_http_problem(call->answer, 508, "call-loop",
 				 "check whether an instance passes its requests back to a daemon",

@@ -106,7 +106,7 @@ static const char *read_length(const char *value, struct ctl_reply *reply)
 	uint64_t length = 0;
 
 	if (digits == 0 || digits > LENGTH_DIGITS_MAX || value[digits] != '\0')
-		return "has a Content-Length that is no number";
+		return "has a Content-Length that is not a number";
 	for (; *value != '\0'; value++)
 		length = length * 10 + (uint64_t)(*value - '0');
 	if (reply->length != CTL_HTTP_LENGTH_UNKNOWN && reply->length != length)

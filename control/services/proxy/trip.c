@@ -85,8 +85,8 @@ static void fail(struct ctl_trip *trip, enum ctl_channel_result result)
 	} else {
 		ctl_failure_set(&trip->failure, CTL_CAUSE_RESET, "it %s the connection %s",
 				result == CTL_CHANNEL_END ? "closed" : "broke",
-				trip->has_head	  ? "in the midst of its answer"
-				: trip->has_heard ? "in the midst of its headers"
+				trip->has_head	  ? "in the middle of its answer"
+				: trip->has_heard ? "in the middle of its headers"
 						  : "without an answer");
 	}
 }

@@ -47,7 +47,7 @@ static const char *read_members(const json_t *root, struct registry_request *req
 	request->args = json_object_get(root, "args");
 	request->at_ms = (uint64_t)json_integer_value(at_ms);
 	if (!json_is_object(root))
-		return "it is no JSON object of at most 64 KiB";
+		return "it is not a JSON object of at most 64 KiB";
 	if (json_integer_value(json_object_get(root, "v")) < 1)
 		return "it has no version 'v'";
 	if (request->type == NULL)
@@ -80,8 +80,8 @@ static bool read_envelope(struct registry_head *head, const json_t *root,
 	}
 	if (cause != NULL) {
 		(void)ctl_registry_refuse(request->refusal, "no-record",
-					  "this is no record of the registry: %s. It was skipped; "
-					  "records are written by quorate-controld",
+					  "this is not a record of the registry: %s. It was "
+					  "skipped; records are written by quorate-controld",
 					  cause);
 	}
 	return cause == NULL;

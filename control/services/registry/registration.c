@@ -54,7 +54,7 @@ static bool check_word(const char *text, const char *what, size_t max,
 		       struct ctl_registry_refusal *refusal)
 {
 	return check_text(text, what, max, refusal) &&
-	       (text[0] != '\0' || REFUSE(refusal, "%s is empty: give it a character", what));
+	       (text[0] != '\0' || REFUSE(refusal, "%s is empty: give it a value", what));
 }
 
 static bool check_name(const char *name, const char *what, size_t max,
@@ -351,7 +351,7 @@ static bool read_path(const struct reading *reading, const json_t *given, const 
 	*ret_path = path;
 	return (path[0] == '/' && path[length] == '\0') ||
 	       REFUSE(reading->refusal,
-		      "'%s' is no path on the instance: begin it with '/', and percent-encode "
+		      "'%s' is not a path on the instance: begin it with '/', and percent-encode "
 		      "blanks, '#' and all that is not ASCII",
 		      ctl_registry_quote(path).text);
 }

@@ -183,9 +183,9 @@ static void answer_page(const struct ctl_http_call *call, const struct ctl_looku
 	if (!has_page) {
 		ctl_http_problem(
 			answer, 410, "changes-gone",
-			"look the services up again, and continue behind that answer's index",
+			"look the services up again, and continue after that answer's index",
 			"the registry no longer has the changes from %" PRIu64
-			" on: they are too old, or its log was made anew",
+			" on: they are too old, or its log was recreated",
 			from);
 	}
 }

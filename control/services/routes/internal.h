@@ -75,7 +75,7 @@ struct ctl_services_view {
 	X(WHOLE, index, "Of the registry's newest change, in any service", index)                  \
 	X(WORD, consistency, "", view.is_local ? "local" : "linearizable",                         \
 	  .words = CTL_WORDS("linearizable", "local"))                                             \
-	X(WHOLE, age_ms, "The answer has all that was committed so long ago. Null: not known",     \
+	X(WHOLE, age_ms, "The answer has all that was committed this long ago. Null: not known",   \
 	  ctl_json_known(view.has_age, view.age_ms), .none = true)
 
 /** Wait until the registry is as recent as the lookup asks, and for the change that it awaits. */

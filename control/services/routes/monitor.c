@@ -100,7 +100,7 @@ static void add_reset(struct ctl_api_feed *feed, uint64_t first, json_t *events)
 	const struct ctl_trip reset = {
 		.offset = first - 1,
 		.at_ms = ctl_clock_wall_ms(),
-		.cause = "this daemon does not have the events that were asked for",
+		.cause = "this daemon does not have the requested events",
 	};
 
 	ctl_json_append(events, ctl_monitor_trip_json(&reset, feed->daemon->node));

@@ -31,7 +31,7 @@ void ctl_services_no_instance(struct ctl_http_answer *answer, const char *servic
 
 void ctl_services_no_service(struct ctl_http_answer *answer, const char *service)
 {
-	ctl_http_problem(answer, 404, "no-such-service", "see which there are: GET /v1/services",
+	ctl_http_problem(answer, 404, "no-such-service", "GET /v1/services lists the services",
 			 "there is no service '%s'", service);
 }
 

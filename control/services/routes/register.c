@@ -65,14 +65,13 @@ static void refuse_undecided(const struct ctl_http_call *call, enum qr_error err
 			"the request does not fit a record of the log of services");
 		return;
 	}
-	next = ctl_heap_print("ask again, at any daemon, with 'Idempotency-Key: %s': it is carried "
+	next = ctl_heap_print("try again, at any daemon, with 'Idempotency-Key: %s': it is carried "
 			      "out once; GET /readyz?verbose=1 says what is wrong",
 			      key->text);
-	ctl_http_problem(
-		call->answer, 503, "undecided", next,
-		"the log of services has not answered in time (%s): the request may yet be "
-		"carried out",
-		qr_error_text(error));
+	ctl_http_problem(call->answer, 503, "undecided", next,
+			 "the log of services has not answered in time (%s): the request may still "
+			 "be carried out",
+			 qr_error_text(error));
 	call->answer->retry_after_s = 1;
 	free(next);
 }

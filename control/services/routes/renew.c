@@ -35,7 +35,7 @@ static void refuse(struct ctl_http_answer *answer, const struct ctl_renewal *ren
 #define RENEWED(X)                                                                                 \
 	X(TEXT, service, "", renewal.service)                                                      \
 	X(TEXT, id, "", renewal.id)                                                                \
-	X(WHOLE, ttl_ms, "The instance passes for so long from now", renewal.ttl_ms)
+	X(WHOLE, ttl_ms, "The instance passes for this long from now", renewal.ttl_ms)
 const struct ctl_resource ctl_services_renewed = CTL_RESOURCE("Renewed", RENEWED);
 
 void ctl_services_put_renewal(const struct ctl_http_call *call)
@@ -76,7 +76,8 @@ static bool read_renewal(const struct ctl_http_call *call, const json_t *item,
 #define FAILED(X)                                                                                  \
 	X(TEXT, service, "", renewal->service)                                                     \
 	X(TEXT, id, "", renewal->id)                                                               \
-	X(WORD, problem, "What a single renewal would have got", ctl_http_problem_code(&answer),   \
+	X(WORD, problem, "What a single renewal would have returned",                              \
+	  ctl_http_problem_code(&answer),                                                          \
 	  .words = CTL_WORDS("no-such-instance", "not-owner", "no-ttl", "undecided"))
 static const struct ctl_resource failed_resource = CTL_RESOURCE("FailedRenewal", FAILED);
 

@@ -24,7 +24,7 @@ static const struct ctl_http_route routes[] = {
 	      .problems = READING " no-such-service")},
 	{CTL_HTTP_DELETE, "/v1/services/{service}", ctl_services_delete_service, CTL_RULE_SERVICE_REGISTER, NULL, "dry_run?",
 	 TEXT("deleteService", "services", "Remove a service with all its instances, and free its name",
-	      ANSWERS(OBJECT(200, "It is gone; or a dry run", ctl_services_deleted)),
+	      ANSWERS(OBJECT(200, "It is deleted; or a dry run", ctl_services_deleted)),
 	      .about = "For its owner, or an admin of the service.", .problems = "bad-name no-such-service not-owner")},
 
 	{CTL_HTTP_GET, "/v1/services/{service}/instances", ctl_services_get_instances, CTL_RULE_SERVICE_READ, NULL,
@@ -51,7 +51,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_DELETE, "/v1/services/{service}/instances/{instance}", ctl_services_delete_instance,
 	 CTL_RULE_SERVICE_REGISTER, NULL, "dry_run?",
 	 TEXT("deregister", "services", "Remove an instance",
-	      ANSWERS(OBJECT(200, "It is gone; or a dry run", ctl_services_deregistered)),
+	      ANSWERS(OBJECT(200, "It is deleted; or a dry run", ctl_services_deregistered)),
 	      .about = "For the owner, or an admin of the service. The owner keeps the service's name.",
 	      .problems = "bad-name no-such-instance no-such-service not-owner")},
 	{CTL_HTTP_PUT, "/v1/services/{service}/instances/{instance}/renew", ctl_services_put_renewal,

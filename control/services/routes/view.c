@@ -17,12 +17,11 @@
 
 static bool refuse_stale(const struct ctl_http_call *call, enum qr_error error)
 {
-	ctl_http_problem(
-		call->answer, 503, "not-fresh",
-		"ask again, or look up with 'consistency=local' what this daemon knows; GET "
-		"/readyz?verbose=1 says more",
-		"the daemon cannot confirm that it has all changes of the registry: %s",
-		qr_error_text(error));
+	ctl_http_problem(call->answer, 503, "not-fresh",
+			 "try again, or look up with 'consistency=local' what this daemon knows; "
+			 "GET /readyz?verbose=1 says more",
+			 "the daemon cannot confirm that it has all changes of the registry: %s",
+			 qr_error_text(error));
 	call->answer->retry_after_s = 1;
 	return false;
 }
@@ -114,7 +113,7 @@ static bool may_still_read(const struct ctl_http_call *call, const char *service
 	ctl_gate_caller_fini(&caller);
 	if (may)
 		return true;
-	ctl_http_problem(call->answer, 503, "not-current", "ask again",
+	ctl_http_problem(call->answer, 503, "not-current", "try again",
 			 "the daemon can no longer confirm the rights that the caller had when its "
 			 "wait began");
 	call->answer->retry_after_s = 1;

@@ -47,28 +47,29 @@ static const struct ctl_field registration[] = {
 	MEMBER(TEXT, service_url, "Where the instance listens, as http://10.0.0.7:8080",
 	       .needed = true),
 	MEMBER(TEXT, id, "Of the instance; without it, ADDRESS:PORT"),
-	PASSED(LIST, tags, "In a form, with commas between"),
+	PASSED(LIST, tags, "In a form, separated by commas"),
 	PASSED(TEXT, zone, "Calls prefer instances in the daemon's own zone"),
-	PASSED(WHOLE, weight, "Its share of the calls; 1"),
+	PASSED(WHOLE, weight, "Its share of the calls; default 1"),
 	PASSED(WHOLE, ttl_ms,
 	       "The instance turns critical unless it registers again within this time"),
 	MEMBER(TEXT, health_path,
 	       "In place of ttl_ms: the daemons GET this path to check the instance"),
-	PASSED(WHOLE, interval_ms, "Between those checks; 10000"),
+	PASSED(WHOLE, interval_ms, "Between those checks; default 10000"),
 	{0}};
-static const struct ctl_field search[] = {
-	SERVICE_NAME,
-	MEMBER(TEXT, tag, "Only instances with this tag"),
-	MEMBER(TEXT, zone, "Only instances in this zone"),
-	MEMBER(WHOLE, limit, "List at most so many instances; 100", .max = CTL_LOOKUP_LIMIT_MAX),
-	{0}};
+static const struct ctl_field search[] = {SERVICE_NAME,
+					  MEMBER(TEXT, tag, "Only instances with this tag"),
+					  MEMBER(TEXT, zone, "Only instances in this zone"),
+					  MEMBER(WHOLE, limit,
+						 "List at most this many instances; default 100",
+						 .max = CTL_LOOKUP_LIMIT_MAX),
+					  {0}};
 static const struct ctl_field order[] = {
 	SERVICE_NAME,
 	MEMBER(TEXT, method, "GET without a body, else POST"),
 	MEMBER(TEXT, path, "With its query, percent-encoded; /"),
 	PASSED(TEXT, body, "A text. In JSON also an object or a list, which is sent as JSON"),
 	MEMBER(TEXT, content_type, "Of the body; text/plain, or application/json for JSON"),
-	MEMBER(WHOLE, timeout_ms, "For the whole call; 30000"),
+	MEMBER(WHOLE, timeout_ms, "For the whole call; default 30000"),
 	{0}};
 static const struct ctl_field question[] = {MEMBER(TEXT, service_name, "Without it, all services"),
 					    {0}};

@@ -146,8 +146,8 @@ static void XMLCALL open_element(void *context, const char *name, const char **a
 		open_header(reader, name, attributes);
 	} else if (reader->depth > AT_MEMBER && reader->is_in_body) {
 		refuse(reader, "Client",
-		       "<%.64s> stands inside a member, which holds only text; "
-		       "escape it, or use CDATA",
+		       "<%.64s> appears inside a member, which holds only text; escape it, or use "
+		       "CDATA",
 		       local_name(name));
 	}
 }
@@ -174,7 +174,7 @@ static void close_member(struct reader *reader, const char *name)
 		return;
 	}
 	if (json_object_get(members, name) != NULL)
-		refuse(reader, "Client", "<%.64s> stands in the request more than once", name);
+		refuse(reader, "Client", "<%.64s> appears in the request more than once", name);
 	(void)json_object_set_new(members, name, value);
 }
 

@@ -209,7 +209,7 @@ static void a_change_without_an_answer_may_be_carried_out(void **state)
 	(void)state;
 	serve(hangs_up, hangs_up);
 	assert_null(ask_within("POST", CTL_EXIT_FAILED, 1000000000));
-	assert_non_null(strstr(told(), "may yet be carried out"));
+	assert_non_null(strstr(told(), "may still be carried out"));
 	assert_non_null(strstr(told(), "quorate events"));
 	stop();
 }

@@ -40,7 +40,7 @@ static void all_problems_are_found_each_at_its_line(void **state)
 	expect(0, 2, "did you mean 'name'?");
 	expect(1, 6, "host = '7'");
 	expect(2, 8, "segment = '3Q'");
-	expect(3, 9, "mend the line");
+	expect(3, 9, "fix the line");
 }
 
 /* Its keys are not taken for those of the section before. */

@@ -248,7 +248,7 @@ static void no_wait_returns_once_it_was_taken(void **state)
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_OK);
 	assert_int_equal(leader.members.state.configuration.learners, TWO);
 	assert_false(leader.members.state.committed);
-	expect_said("has taken it");
+	expect_said("has accepted it");
 	expect_said("the same command without --no-wait");
 }
 
@@ -349,7 +349,7 @@ static void who_is_asked_sees_what_about(void **state)
 	options.json = true;
 	assert_int_equal(run_at_terminal(ctl_member_run_change), CTL_EXIT_FAILED);
 	assert_non_null(strstr(shown, "step 1:  node 2 joins as a learner"));
-	assert_non_null(strstr(strstr(shown, "step 1:"), "go on? [y/N]"));
+	assert_non_null(strstr(strstr(shown, "step 1:"), "continue? [y/N]"));
 	assert_string_equal(said, "");
 	assert_int_equal(atomic_load(&leader.members.changes), 0);
 }
@@ -365,7 +365,7 @@ static void without_a_quorum_it_is_refused(void **state)
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("refused, nothing was changed");
 	expect_said("2 of nodes 1,3 (3 does not answer, and counts as failed): there is none");
-	expect_said("Start node 3 first, or, knowing better, give --force 2");
+	expect_said("Start node 3 first, or, to accept the risk, use --force 2");
 	assert_int_equal(atomic_load(&leader.members.changes), 0);
 }
 
@@ -383,8 +383,8 @@ static void force_goes_on_and_a_dead_quorum_ends_at_the_timeout(void **state)
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	assert_int_equal(atomic_load(&leader.members.changes), 1);
 	expect_said("nothing has moved for 1s");
-	expect_said("has taken the change (entry 8)");
-	expect_said("may yet happen");
+	expect_said("has accepted the change (entry 8)");
+	expect_said("may still happen");
 }
 
 static void whom_the_leader_does_not_know_does_not_count(void **state)
@@ -519,7 +519,7 @@ static void who_is_a_member_nowhere_does_not_go(void **state)
 	leader.members.peers = TWO;
 	leader.members.state.configuration.learners = TWO;
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
-	expect_said("node 9 is not a member: 'quorate member list events' shows who is");
+	expect_said("node 9 is not a member: 'quorate member list events' shows the members");
 	assert_int_equal(atomic_load(&leader.members.changes), 0);
 }
 
@@ -554,9 +554,9 @@ static void what_others_made_impossible_is_told(void **state)
 	leader.members.refusal = QR_STALE;
 	leader.members.intrusion = (struct raft_configuration){.voters = ONE};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
-	expect_said("somebody else has changed the members meanwhile: from voters 1, learners 2, "
+	expect_said("another request has changed the members meanwhile: from voters 1, learners 2, "
 		    "to voters 1, learners none (entry 8)");
-	expect_said("give the command again if it is still wanted");
+	expect_said("run the command again if it is still wanted");
 }
 
 /* Node 2 was let in by this command; what it was before does not matter any more. */
@@ -608,7 +608,7 @@ static void voters_without_a_leader_may_elect_one(void **state)
 	atomic_store(&leader.members.own_leader, 0);
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("of voters 1 (as node 1 knows them) 1 answers, and 1 is needed: they can elect "
-		    "one, so ask again");
+		    "one, so try again");
 }
 
 static void who_is_not_filled_stays_a_learner(void **state)
@@ -620,7 +620,7 @@ static void who_is_not_filled_stays_a_learner(void **state)
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_configuration(ONE, TWO);
 	expect_said("node 2 stays at entry 10 of 100");
-	expect_said("'quorate member remove events 2' gives up");
+	expect_said("'quorate member remove events 2' aborts the change");
 }
 
 static void who_has_nothing_is_not_at_an_entry(void **state)
@@ -730,7 +730,7 @@ static void only_a_voter_that_answers_can_lead(void **state)
 	(void)state;
 	arguments.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
-	expect_said("node 2 is no voter (those are 1)");
+	expect_said("node 2 is not a voter (the voters are 1)");
 }
 
 static void nobody_takes_over_from_the_only_voter(void **state)

@@ -136,10 +136,10 @@ static void nothing_goes_to_another_machine_in_the_open(void **state)
 {
 	(void)state;
 	expect("http://" FAR, NULL);
-	assert_non_null(strstr(withheld.text, "in the open"));
+	assert_non_null(strstr(withheld.text, "unencrypted"));
 	put(LOGIN, "api = http://" FAR "\ntoken = t\n");
 	expect("http://" FAR, NULL);
-	assert_non_null(strstr(withheld.text, "in the open"));
+	assert_non_null(strstr(withheld.text, "unencrypted"));
 	put(LOGIN, "api = http://" FAR "\ntoken = t\ninsecure = yes\n");
 	expect("http://" FAR, "Bearer t");
 }

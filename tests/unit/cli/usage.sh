@@ -24,9 +24,9 @@ expect() { # NAME EXIT-CODE PATTERN ARGUMENT...: the pattern stands somewhere in
 	fi
 }
 
-expect 'no command: the help, and wrong usage' 2 'See how it is:'
-expect 'help' 0 'See how it is:' help
-expect '--help' 0 'See how it is:' --help
+expect 'no command: the help, and wrong usage' 2 'Watch the cluster:'
+expect 'help' 0 'Watch the cluster:' help
+expect '--help' 0 'Watch the cluster:' --help
 expect 'help of a noun lists its verbs' 0 'quorate member replace' help member
 expect '--version' 0 'quorate 0.' --version
 expect 'an unknown command suggests the nearest' 2 "did you mean 'status'?" stauts
@@ -37,13 +37,13 @@ expect 'a wrong verb suggests the nearest' 2 "did you mean 'log list'?" log lits
 expect 'an unknown option' 2 "unrecognized option '--nonsense'" status --nonsense
 expect 'a surplus argument' 2 'Too many arguments' status surplus
 expect 'an unknown output' 2 "unknown output 'xml'" status -o xml
-expect 'a timeout that is none' 2 "'soon' is no time" status --timeout soon
-expect 'no configuration' 2 'give --config FILE, or --api' status
+expect 'a timeout that is none' 2 "'soon' is not a time" status --timeout soon
+expect 'no configuration' 2 'use --config FILE, or --api' status
 expect 'a configuration that is not there' 2 'missing.ini' --config missing.ini status
-expect 'endpoints without a cluster' 2 'give --cluster NAME' --endpoints 127.0.0.1:1 status
+expect 'endpoints without a cluster' 2 'use --cluster NAME' --endpoints 127.0.0.1:1 status
 expect 'an endpoint without a port' 2 'give HOST:PORT' --endpoints localhost --cluster c status
 expect 'an IPv6 endpoint without a port' 2 'the port is missing: [::1]:7100' --endpoints '[::1]' --cluster c status
-expect 'one without brackets' 2 'stands in brackets: [fd00::1]:7100' --endpoints fd00::1:7100 --cluster c status
+expect 'one without brackets' 2 'needs brackets: [fd00::1]:7100' --endpoints fd00::1:7100 --cluster c status
 expect 'one of a link' 2 "an address with a zone ('%')" --endpoints '[fe80::1%eth0]:7100' --cluster c status
 expect 'a port out of range' 2 'give HOST:PORT' --endpoints 127.0.0.1:70000 --cluster c status
 expect 'nobody there is unhealthy' 3 'no node of cluster' \
@@ -51,29 +51,29 @@ expect 'nobody there is unhealthy' 3 'no node of cluster' \
 expect 'several endpoints, with blanks' 3 'no node of cluster' \
 	--endpoints '127.0.0.1:1, 127.0.0.1:2' --cluster c --timeout 0.2 status
 expect 'a time with its unit' 3 'no node of cluster' --endpoints 127.0.0.1:1 --cluster c --timeout '200 ms' status
-expect 'both nodes of a replacement are needed' 2 'the node that goes, and the one that comes' member replace events 3
+expect 'both nodes of a replacement are needed' 2 'the node that leaves, and the one that joins' member replace events 3
 expect 'they may come as one word' 3 'no node of cluster' \
 	--endpoints 127.0.0.1:1 --cluster c --timeout 0.2 member replace events 3,4
 expect 'append without a log' 2 'which log?' append
 expect 'append with a file that is not there' 1 'missing.txt' \
 	--endpoints 127.0.0.1:1 --cluster c append events --file missing.txt
 expect 'read from nowhere' 2 "'middle' is no offset" read events --from middle
-expect 'a link needs both ends' 2 'give --node N and --peer M' link down --node 1
+expect 'a link needs both ends' 2 'use --node N and --peer M' link down --node 1
 expect 'a node has no link to itself' 2 'no link to itself' link up --node 1 --peer 1
 expect 'a node that does not run here' 1 'node 1 does not run here' \
 	link list --node 1 --run-dir "$work"
 expect 'a noun with many verbs' 2 "'member' needs one of: list, add, promote, remove, replace, transfer" member
 expect 'members of which log' 2 'which log?' member add
 expect 'which member' 2 "which node? 'quorate member list events'" member remove events
-expect 'a replacement needs two' 2 'the node that goes, and the one that comes' member replace events 3
-expect 'a node is no word' 2 "'four' is no node" member add events four
+expect 'a replacement needs two' 2 'the node that leaves, and the one that joins' member replace events 3
+expect 'a node is no word' 2 "'four' is not a node" member add events four
 expect 'a node twice' 2 'node 4 is named twice' member replace events 4 4
-expect 'a list of nodes' 2 "'x' is no node" member add events 4,x
+expect 'a list of nodes' 2 "'x' is not a node" member add events 4,x
 expect 'force for another node' 2 'the number of the node' member remove events 4 --force 5
-expect 'a time that is none' 2 "'soon' is no time" member add events 4 --kept-up soon
+expect 'a time that is none' 2 "'soon' is not a time" member add events 4 --kept-up soon
 expect 'a time out of range' 2 "give seconds from 0.001 to 86400, such as 2.5, or a unit" member add events 4 --kept-up 90000
 expect 'a transfer goes to one' 2 'Too many arguments' member transfer events 1 2
-expect 'a rate that is none' 2 "'fast' is no rate" scrub --rate fast
+expect 'a rate that is none' 2 "'fast' is not a rate" scrub --rate fast
 expect 'nobody to scrub' 1 'no node runs here' scrub --run-dir "$work"
 expect 'doctor: an unknown profile' 2 'there are dev, lab and bare-metal' doctor --profile fast
 expect 'completion is for bash' 2 "'bash'" completion fish
@@ -100,7 +100,7 @@ expect 'a configuration that is no file' 2 'reading failed: is it a file?' confi
 expect 'a configuration to check' 2 'name the file to check' config check
 expect 'a configuration with its defaults' 0 'heartbeat_ms = ' config show good.ini
 
-expect 'a cluster without a control plane' 1 "put '[control] nodes = 1,2,3' (who keeps its log) into good.ini" \
+expect 'a cluster without a control plane' 1 "put '[control] nodes = 1,2,3' (the nodes that keep its log) into good.ini" \
 	--config good.ini log create orders
 printf '[control]\nnodes = 1\n' >>good.ini
 expect 'a control daemon that does not run' 1 'start one with '"'quorate-controld --config good.ini" \
@@ -108,28 +108,28 @@ expect 'a control daemon that does not run' 1 'start one with '"'quorate-control
 expect 'a control daemon that was named' 1 'no control daemon answers at http://127.0.0.1:1' events --api 127.0.0.1:1
 expect 'one at an IPv6 address' 1 'no control daemon answers at http://[::1]:1' events --api '[::1]:1'
 expect 'one without brackets around its address' 2 'as in http://[fd00::1]:7180' events --api http://::1:7180/
-expect 'a change of nothing' 2 'give --retention-bytes or --retention-age' log alter orders
+expect 'a change of nothing' 2 'use --retention-bytes or --retention-age' log alter orders
 expect 'a size that is none' 2 'retention_bytes' log create orders --retention-bytes much
-expect 'a deletion by nobody' 2 'give --yes' --config good.ini log delete orders
+expect 'a deletion by nobody' 2 'use --yes' --config good.ini log delete orders
 expect 'an operation by its name' 2 'give its number' operation wait drain
 expect 'a node to drain' 2 "'quorate node list' names them" node drain
 expect 'neither on nor off' 2 "'maybe' is neither 'on' nor 'off'" node balance maybe
 
 expect 'a user needs a password' 2 'no password came from standard input' user create ada
 expect 'a password is no argument' 2 "doesn't allow an argument" user alter ada --password=sesame
-expect 'a password, or none' 2 'a password or none?' user create ada --password-file x --no-password
-expect 'a uid that is none' 2 "'ada' is no uid" user create ada --uid ada
+expect 'a password, or none' 2 'the password options conflict' user create ada --password-file x --no-password
+expect 'a uid that is none' 2 "'ada' is not a uid" user create ada --uid ada
 expect 'a user that stays as it is' 2 'nothing to change' user alter ada
 expect 'a role that permits nothing' 2 '--register, --lookup, --call or --allow' role create idle
 expect 'a grant without a resource' 2 'give VERB:RESOURCE' role create shop --allow read
 expect 'a mapping without a role' 2 'give VALUE=ROLE' issuer add corp --map ops
-expect 'credentials replace no file' 2 'good.ini is there already' client create shop --write good.ini
-expect 'no secret to write' 2 'give --new-secret' client alter shop --write shop.credentials
+expect 'credentials replace no file' 2 'good.ini already exists' client create shop --write good.ini
+expect 'no secret to write' 2 'use --new-secret' client alter shop --write shop.credentials
 expect 'a subject without its kind' 2 'give user:ada or client:ada' token create ada
 expect 'what is no token' 1 'not a signed JWT' token inspect good.ini
 expect 'two things to revoke' 2 'one at a time' token revoke --id 1 --subject user:ada
 expect 'there is no way back' 2 "neither 'both' nor 'required'" auth enable --mode off
-expect 'a secret of nobody' 2 'give --client NAME' login --secret-file x
+expect 'a secret of nobody' 2 'use --client NAME' login --secret-file x
 expect 'a rotation needs a key' 1 'cluster.key' --config good.ini cluster key --rotate
 expect 'nothing to log out of' 0 'there is no login' --config good.ini logout
 expect 'credentials that are not there' 2 'missing.credentials' --credentials missing.credentials --api 127.0.0.1:1 whoami

@@ -410,7 +410,7 @@ static void a_mistaken_change_of_members_is_refused_at_once(void **state)
 		{"{\"verb\": \"replace\", \"old\": 4, \"nodes\": [2]}", "nothing is left to do"},
 		{"{\"verb\": \"replace\", \"old\": 1, \"nodes\": [9]}", "there is no node 9"},
 		{"{\"verb\": \"add\", \"nodes\": [3], \"learner\": true}", "node 3 is a voter"},
-		{"{\"verb\": \"promote\", \"nodes\": [4]}", "node 4 is no learner"},
+		{"{\"verb\": \"promote\", \"nodes\": [4]}", "node 4 is not a learner"},
 		{"{\"verb\": \"remove\", \"nodes\": [1, 4]}", "node 4 is not a member"},
 		{"{\"verb\": \"remove\", \"nodes\": [1, 2, 3]}", "no voter"},
 	};
@@ -479,7 +479,7 @@ static void a_request_that_is_undecided_names_the_key_to_repeat_it_with(void **s
 	reply = http_ask(http_connect(options.port), "POST /v1/logs",
 			 JSON "Idempotency-Key: the key\r\n", "{\"log\": \"orders\"}");
 	assert_true(http_is_problem(&reply, 503, "undecided"));
-	assert_non_null(strstr(reply.body, "may yet be carried out"));
+	assert_non_null(strstr(reply.body, "may still be carried out"));
 	assert_non_null(strstr(reply.body, "Idempotency-Key: the key"));
 	assert_true(http_has_header(&reply, "Retry-After: 1"));
 	http_reply_fini(&reply);

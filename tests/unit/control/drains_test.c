@@ -124,7 +124,7 @@ static void a_log_that_nobody_tells_of_is_not_passed_over(void **state)
 	(void)state;
 	stage.up &= ~(qr_nodes)0x10;
 	stage.old_pictures = 2 * LATE;
-	(void)expect(drain(4), CTL_OPERATION_FAILED, "no node tells of it");
+	(void)expect(drain(4), CTL_OPERATION_FAILED, "no node reports it");
 	assert_int_equal(alone->now.voters, 0x10);
 }
 
@@ -147,14 +147,14 @@ static void if_all_are_damaged_that_is_told(void **state)
 {
 	(void)state;
 	stage.groups[0].damaged = 0x30;
-	(void)expect(drain(3), CTL_OPERATION_FAILED, "could take it, and its replica is not well");
+	(void)expect(drain(3), CTL_OPERATION_FAILED, "could take it, and its replica is unhealthy");
 }
 
 /* A drain that says nothing for half a minute looks as if it hung. */
 static void what_a_drain_waits_for_is_told_at_once(void **state)
 {
 	static const char wait[] = "partitions; events/0 has to wait: node 5 could take it, and "
-				   "its replica is not well";
+				   "its replica is unhealthy";
 	const struct ctl_operation *operation;
 	unsigned looks = 0;
 	uint64_t id;

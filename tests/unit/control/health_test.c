@@ -104,9 +104,9 @@ static void a_node_away_is_named_with_its_address(void **state)
 	cluster.members[2].cores[0].answered = false;
 	cluster.replica_count = 2;
 	assert_ptr_equal(ctl_cluster_leader(&cluster, 1), &replicas[1]);
-	expect_problem("node 3 is away: no answer from 127.0.0.1:7000");
+	expect_problem("node 3 is unreachable: no answer from 127.0.0.1:7000");
 	cluster.members[2].cores[0].refused = true;
-	expect_problem("node 3 is away: nothing listens at 127.0.0.1:7000");
+	expect_problem("node 3 is unreachable: nothing listens at 127.0.0.1:7000");
 	replicas[1].has_health = true;
 	replicas[1].health = (struct wire_health_group){
 		.group = 1, .peer_count = 1, .peers = {{.node = 3, .follows = 1}}};
@@ -121,12 +121,12 @@ static void a_node_that_cannot_serve_us_is_told_with_the_cause(void **state)
 	cluster.members[2].cores[0].answered = false;
 	cluster.members[2].cores[0].strange = QR_FOREIGN;
 	cluster.replica_count = 2;
-	expect_problem("node 3 is away: a node of another cluster answers at 127.0.0.1:7000; "
-		       "check the address, and the cluster's name");
+	expect_problem("node 3 is unreachable: a node of another cluster answers at "
+		       "127.0.0.1:7000; check the address, and the cluster's name");
 	expect_no_problem("quorated running");
 	cluster.members[2].cores[0].strange = QR_VERSION;
-	expect_problem("node 3 is away: who answers at 127.0.0.1:7000 speaks another version of "
-		       "the protocol; use the same release of Quorate there and here");
+	expect_problem("node 3 is unreachable: the process at 127.0.0.1:7000 speaks another "
+		       "version of the protocol; use the same release of Quorate there and here");
 	expect_no_problem("quorated running");
 }
 
@@ -139,7 +139,7 @@ static void a_log_of_another_cluster_is_not_said_to_lack_a_leader(void **state)
 		cluster.members[i].cores[0].answered = false;
 		cluster.members[i].cores[0].strange = QR_FOREIGN;
 	}
-	expect_problem("node 1 is away: a node of another cluster");
+	expect_problem("node 1 is unreachable: a node of another cluster");
 	expect_no_problem("has no leader");
 }
 
@@ -153,9 +153,9 @@ static void voters_of_another_version_are_not_to_be_started(void **state)
 		cluster.members[i].cores[0].answered = false;
 		cluster.members[i].cores[0].strange = QR_VERSION;
 	}
-	expect_problem("events/0 has no leader: 1 of its 3 voters answer, 2 are needed; see what "
-		       "is said of those that are away");
-	expect_no_problem("start the nodes");
+	expect_problem("events/0 has no leader: 1 of its 3 voters answer, 2 are needed; see the "
+		       "problems of the unreachable nodes");
+	expect_no_problem("start the unreachable nodes");
 }
 
 static char *printed(void)
@@ -194,7 +194,7 @@ static void a_node_that_starts_is_not_blamed_for_its_disk(void **state)
 	(void)state;
 	replicas[2].group.condition = QR_BUSY;
 	cluster.members[2].cores[0].status.uptime_ns = 3000000000;
-	expect_problem("events/0 on node 3 is starting: it reads its log; ask again");
+	expect_problem("events/0 on node 3 is starting: it reads its log; try again");
 	cluster.members[2].cores[0].status.uptime_ns = 600000000000;
 	expect_problem("events/0 on node 3 has been reading its log for 10m00s");
 }
@@ -234,7 +234,7 @@ static void who_removed_the_sockets_is_told_whom_to_restart(void **state)
 	judge_follower(1, false, 0);
 	replicas[2].group.leader = 0;
 	strcpy(cluster.run_dir, "/nonexistent");
-	expect_problem("they meet at /nonexistent/memif-2-3.sock, and somebody removed it; "
+	expect_problem("they meet at /nonexistent/memif-2-3.sock, and that socket was removed; "
 		       "restart quorated of node 2 (systemctl restart quorated@2)");
 	strcpy(cluster.run_dir, "");
 }
@@ -265,8 +265,8 @@ static void a_replica_that_stands_still_is_named_with_its_lag(void **state)
 
 	(void)state;
 	judge_follower(0, false, 5ull << 30);
-	expect_problem("events/0 on node 1 does not follow node 2, which leads: it has stood "
-		       "still for a while, 5.00 GiB behind; run 'quorate doctor' there");
+	expect_problem("events/0 on node 1 does not follow node 2, which leads: it has made no "
+		       "progress for a while, 5.00 GiB behind; run 'quorate doctor' there");
 	text = printed();
 	assert_non_null(strstr(text, "5.00 GiB"));
 	free(text);
@@ -304,7 +304,7 @@ static void a_log_that_waits_for_founders_says_for_whom(void **state)
 		replicas[i].health.stage = WIRE_HEALTH_FOUNDING;
 		replicas[i].health.waits_for = i == 0 ? 0xc : 8;
 	}
-	expect_problem("events/0 is new: its nodes are finding each other; ask again");
+	expect_problem("events/0 is new: its nodes are finding each other; try again");
 	cluster.replica_count = 2;
 	expect_problem("it is not known whether node 3 had it before; start quorated there");
 }
@@ -338,10 +338,10 @@ static void a_log_that_cannot_be_opened_is_not_about_to_be(void **state)
 	expect_problem("events/0 has no leader: its nodes answer, and have not opened it yet");
 	replicas[0].group.condition = QR_CORRUPT;
 	expect_problem("events/0 on node 1: stored data is damaged");
-	expect_no_problem("ask again");
+	expect_no_problem("try again");
 	replicas[0].group = (struct wire_status_group){.group = 1, .role = WIRE_ROLE_NON_VOTER};
 	expect_problem("events/0 has no leader: it was lost on node 1, and no other node has it");
-	expect_no_problem("ask again");
+	expect_no_problem("try again");
 }
 
 static void expect_warning(const char *part)
@@ -375,12 +375,12 @@ static void clocks_and_disks_are_warned_of(void **state)
 	health->clock_offset_ns = -5000000000;
 	expect_warning("");
 	health->clock_offset_known = true;
-	expect_warning("CLOCK: that of node 3 is 5.00s behind the others");
+	expect_warning("CLOCK: the clock of node 3 is 5.00s behind the others");
 	health->clock_offset_ns = 90000000000;
-	expect_warning("CLOCK: that of node 3 is 1m30s ahead of the others");
+	expect_warning("CLOCK: the clock of node 3 is 1m30s ahead of the others");
 	health->clock_offset_known = false;
 	health->deletion_paused = true;
-	expect_warning("DELETION PAUSED: node 3 gives up no record for its age");
+	expect_warning("DELETION PAUSED: node 3 deletes no records by age");
 }
 
 static void a_leader_that_few_follow_is_none(void **state)
@@ -400,8 +400,7 @@ static void voters_that_have_lost_their_data_are_not_enough(void **state)
 		replicas[i].group.leader = 0;
 		replicas[i].group.role = i == 0 ? RAFT_FOLLOWER : WIRE_ROLE_NON_VOTER;
 	}
-	expect_problem(
-		"1 of its 3 voters answer, 2 are needed; the others have lost what they had");
+	expect_problem("1 of its 3 voters answer, 2 are needed; the others have lost their data");
 }
 
 /* One of them may have the only copy: nobody is told to go on without it. */
@@ -413,14 +412,14 @@ static void a_log_without_hard_state_that_is_kept_is_not_given_up(void **state)
 	replicas[0].group.role = replicas[1].group.role = WIRE_ROLE_NON_VOTER;
 	replicas[1].group.condition = QR_CORRUPT;
 	expect_problem("the others have lost their hard state, and keep their logs: see");
-	expect_problem("events/0 on node 2 has lost its hard state and counts for nothing");
-	expect_problem("see that they run; what it has is kept until another one leads");
+	expect_problem("events/0 on node 2 has lost its hard state and does not vote");
+	expect_problem("check that they run; it keeps its data until another node leads");
 	replicas[1].has_health = true;
 	replicas[1].health.waits_for = 8;
 	expect_problem(
-		"until it was filled and has heard from node 3: see that quorated runs there");
+		"until it is filled and has heard from node 3: check that quorated runs there");
 	replicas[1].health.waits_for = 0;
-	expect_problem("until it was filled: that is under way");
+	expect_problem("until it is filled: that is under way");
 }
 
 static void of_two_that_claim_to_lead_the_later_term_counts(void **state)
@@ -448,7 +447,7 @@ static void a_voter_that_holds_nothing_is_named(void **state)
 	expect_problem("");
 	cluster.members[2].cores[0].status.total = 0;
 	cluster.members[2].cores[0].answered = false; /* then nobody knows */
-	expect_problem("node 3 is away");
+	expect_problem("node 3 is unreachable");
 	replicas[1].group.configuration.voters = 0x6;
 	cluster.members[2].cores[0].answered = true;
 	expect_problem(""); /* no voter */

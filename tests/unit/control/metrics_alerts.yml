@@ -89,9 +89,9 @@ tests:
             exp_annotations:
               summary: "events/0 has no quorum: appends stop"
               description: >-
-                Too few of its voters answer. Nothing that was acknowledged is lost. 'quorate status' names the nodes that are away:
+                Too few of its voters answer. Nothing that was acknowledged is lost. 'quorate status' names the unreachable nodes:
                 start their quorated, or open the network to them. Should the disks of a majority be gone for good, the nodes that are
-                left can go on without them, by decree: lost-majority.md.
+                left can continue without them: see lost-majority.md.
 
   - name: what has just begun has not lasted, and is no trend
     interval: 30s

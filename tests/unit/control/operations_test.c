@@ -340,7 +340,7 @@ static void go_on_as_an_addition(bool taken_over)
 		stage_take_over();
 	operation = stage_finish(id, LATE);
 	expect_end(operation, CTL_OPERATION_FAILED);
-	expect_text(operation, "'quorate member add made 4' goes on then");
+	expect_text(operation, "'quorate member add made 4' then continues");
 	stage.up |= 0x10;
 	expect_end(stage_finish(add_four(), SOON), CTL_OPERATION_DONE);
 	expect_members(made, 0x16, 0);
@@ -370,7 +370,7 @@ static void a_cancelled_replacement_says_who_is_missing(void **state)
 	(void)stage_ask("operation.cancel", "'operation':%llu", (unsigned long long)id);
 	operation = stage_finish(id, SOON);
 	expect_end(operation, CTL_OPERATION_CANCELLED);
-	expect_text(operation, "made/0 has a voter fewer");
+	expect_text(operation, "made/0 has one voter fewer");
 	expect_text(operation, "'quorate member add made 4'");
 }
 
@@ -448,7 +448,7 @@ static void the_end_tells_of_all_partitions(void **state)
 	expect_text(operation, "orders: node 5 votes in the place of node 3 in all 2 partitions");
 	operation = stage_finish(
 		stage_ask("member.change", "'log':'orders','verb':'remove','nodes':[1,2]"), SOON);
-	expect_text(operation, "nodes 1,2 are no members any more in all 2 partitions");
+	expect_text(operation, "nodes 1,2 are no longer members in all 2 partitions");
 }
 
 static void a_failure_tells_of_what_was_done(void **state)
@@ -462,7 +462,7 @@ static void a_failure_tells_of_what_was_done(void **state)
 	operation = stage_finish(
 		stage_ask("member.change", "'log':'orders','verb':'remove','nodes':[3]"), LATE);
 	expect_end(operation, CTL_OPERATION_FAILED);
-	expect_text(operation, "node 3 is no member any more in 1 of 2 partitions; orders/1: ");
+	expect_text(operation, "node 3 is no longer a member in 1 of 2 partitions; orders/1: ");
 }
 
 static void who_was_replaced_is_not_replaced_again(void **state)
@@ -855,7 +855,7 @@ static void a_drain_that_leaves_a_voter_fewer_says_so(void **state)
 	(void)stage_ask("node.drain", "'node':4");
 	operation = stage_finish(id, LATE);
 	expect_end(operation, CTL_OPERATION_FAILED);
-	expect_text(operation, "made/0: it has a voter fewer");
+	expect_text(operation, "made/0: it has one voter fewer");
 	for (unsigned i = 0; i < 10; i++)
 		stage_look(); /* the other drain removes the learner */
 	stage.nodes = stage.up = 0x3e;

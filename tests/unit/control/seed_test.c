@@ -62,9 +62,8 @@ static void a_retention_is_the_files_until_it_is_altered(void **state)
 	assert_true(records_apply(&records, "log.alter", "'name':'a','retention_bytes':1073741824")
 			    .accepted);
 	expect(NODES LOG "retention_bytes = 1G\nretention_age = 1d\n", NULL);
-	expect(NODES LOG "retention_bytes = 2G\n",
-	       "goes by 1G: write that into the file, or run 'quorate log alter a "
-	       "--retention-bytes 2G'");
+	expect(NODES LOG "retention_bytes = 2G\n", "uses 1G: write that into the file, or run "
+						   "'quorate log alter a --retention-bytes 2G'");
 	expect(NODES LOG, "'quorate log alter a --retention-bytes 0'");
 }
 
@@ -74,8 +73,8 @@ static void how_a_log_began_does_not_change(void **state)
 	assert_true(records_apply(&records, "log.create", "'name':'b','placement':[[1]]").accepted);
 	assert_true(records_apply(&records, "group.host", "'group':1,'nodes':[2,3]").accepted);
 	expect(NODES LOG, NULL);
-	expect(NODES "[log a]\nreplicas = 2,3\n", "replicas = 2,3, but the cluster goes by 1,2");
-	expect(NODES LOG "partitions = 2\n", "partitions = 2, but the cluster goes by 1");
+	expect(NODES "[log a]\nreplicas = 2,3\n", "replicas = 2,3, but the cluster uses 1,2");
+	expect(NODES LOG "partitions = 2\n", "partitions = 2, but the cluster uses 1");
 	expect(NODES, "run 'quorate log delete a'");
 }
 

@@ -188,7 +188,7 @@ static void a_log_gets_a_number_above_the_one_proposed(void **state)
 	assert_int_equal(ctl_state_group_next(records.state), 70003);
 	expect_refused(records_apply(&records, "log.create",
 				     "'name':'c','placement':[[1]],'group':4294967295"),
-		       "groups-exhausted", "all numbers");
+		       "groups-exhausted", "all group numbers");
 	/* What lies between was never given out here, and may be anybody's. */
 	assert_false(ctl_state_is_deleted(records.state, 65536));
 	assert_false(ctl_state_is_deleted(records.state, 69999));
@@ -272,7 +272,7 @@ static void retention_is_altered_one_or_both(void **state)
 		       "bad-argument", "retention_age_ms");
 	assert_int_equal(log->retention_bytes, 5); /* all or nothing */
 	expect_refused(records_apply(&records, "log.alter", "'name':'a'"), "bad-argument",
-		       "nothing is to be changed");
+		       "the request changes nothing");
 	expect_refused(records_apply(&records, "log.alter", "'name':'x','retention_bytes':6"),
 		       "no-such-log", "configuration file");
 }
@@ -288,7 +288,7 @@ static void hosts_of_a_group_are_named_while_it_runs(void **state)
 	expect_refused(records_apply(&records, "group.host", "'group':65537,'nodes':[1]"),
 		       "no-such-group", "configuration file");
 	expect_refused(records_apply(&records, "group.host", "'group':65536,'nodes':[]"),
-		       "bad-argument", "somebody has to host group 65536");
+		       "bad-argument", "group 65536 needs a host");
 }
 
 /* A daemon was held up between looking and saying. */
@@ -302,11 +302,11 @@ static void hosts_that_were_decided_on_too_long_ago_are_refused(void **state)
 			    .accepted);
 	expect_refused(records_apply(&records, "group.host",
 				     "'group':65536,'nodes':[1,2,3,5],'known':[1,2,3]"),
-		       "hosts-changed", "look again");
+		       "hosts-changed", "check them again");
 	(void)records_apply(&records, "member.change", "'log':'a','verb':'add','nodes':[4]");
 	expect_refused(records_apply(&records, "group.host",
 				     "'group':65536,'nodes':[1,2,3],'known':[1,2,3,4],'since':2"),
-		       "hosts-changed", "look again");
+		       "hosts-changed", "check them again");
 	assert_int_equal(ctl_state_log(records.state, 0)->partitions[0].hosts, 0x1e);
 }
 
@@ -322,7 +322,7 @@ static void there_are_as_many_partitions_as_a_cluster_takes(void **state)
 	assert_true(records_apply(&records, "log.create", "'name':'a','placement':[%s]", placement)
 			    .accepted);
 	expect_refused(records_apply(&records, "log.create", "'name':'b','placement':[[1],[1]]"),
-		       "too-many-partitions", "above the limit of 1024");
+		       "too-many-partitions", "exceed the limit of 1024");
 	assert_true(records_apply(&records, "log.create", "'name':'b','placement':[[1]]").accepted);
 	expect_refused(records_apply(&records, "log.create", "'name':'c','placement':[[1]]"),
 		       "too-many-partitions", "delete a log that is not needed");
@@ -449,7 +449,7 @@ static void a_node_comes_moves_and_leaves_for_good(void **state)
 					       "'host':'[fd00::5]:7100','link':'fd01::5'")),
 			 5);
 	expect_refused(records_apply(&records, "node.add", "'host':'10.0.0.4'"), "bad-argument",
-		       "no address and port");
+		       "not an address and port");
 
 	assert_true(
 		records_apply(&records, "node.move", "'node':4,'host':'10.0.0.9:7300'").accepted);
@@ -475,7 +475,7 @@ static void a_node_comes_moves_and_leaves_for_good(void **state)
 	/* Its address is free, its number is not. */
 	assert_int_equal(node_of(records_apply(&records, "node.add", "'host':'10.0.0.4:7100'")), 6);
 	expect_refused(records_apply(&records, "node.add", "'host':'10.0.0.7:7100','above':63"),
-		       "nodes-exhausted", "none is used again");
+		       "nodes-exhausted", "none is reused");
 }
 
 /* ---- requests that are made again ---- */

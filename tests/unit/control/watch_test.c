@@ -237,7 +237,7 @@ static void a_node_that_is_away_is_told(void **state)
 	assert_non_null(picture);
 	assert_int_equal(picture->cluster->replica_count, 0);
 	assert_true(picture->problems.count > 0);
-	assert_non_null(strstr(picture->problems.texts[0], "node 1 is away"));
+	assert_non_null(strstr(picture->problems.texts[0], "node 1 is unreachable"));
 	ctl_watch_release(watch, picture);
 	fake_node_start(&fake, 0); /* for tear_down */
 }

@@ -273,7 +273,7 @@ static void answers_are_bounded_and_strict(void **state)
 	provider_serve(&one.provider, "/keys", 200, json_string("{\"keys\":[],\"keys\":[]}"));
 	assert_unavailable("names a member twice");
 	provider_serve(&one.provider, "/keys", 200, json_array());
-	assert_unavailable("is no JWKS");
+	assert_unavailable("is not a JWKS");
 }
 
 static void a_changed_description_takes_effect_at_once(void **state)
