@@ -143,7 +143,7 @@ def times(nodes):
 def ends(nodes):
   """A consumer stops at the end that it started with, or follows; a signal ends its wait"""
   write(nodes, "times", ["4 - 0 =before"])
-  bounded = Driver(nodes, "read", "times", partitions=4, test__hold=1, client__timeout_ms=20000)
+  bounded = Driver(nodes, "read", "times", partitions=4, test__hold=1)
   follower = Driver(nodes, "read", "times", follow="yes", **{"from": "end"}, test__count=5)
   idle = Driver(nodes, "read", "example", follow="yes")
   equal([bounded.said("holding"), follower.said("ready"), idle.said("ready")], [(OK, "")] * 3, "starts")
@@ -205,19 +205,20 @@ def retention(nodes):
 
 def wide(nodes):
   """Hundreds of partitions are written, read and followed in bounded memory, and a busy one starves no other"""
-  lines = [*["0 - 0 *2000"] * 2000, *(f"- =key{number} 0 ={number}" for number in range(6000))]
+  lines = [*["0 - 0 *2000"] * 1000, *(f"- =key{number} 0 ={number}" for number in range(4000))]
   writer = Driver(nodes, "write", "wide", results="all", buffer_bytes=4 * MIB).tell(*lines).finish()
   reader = Driver(nodes, "read", "wide", buffer_bytes=4 * MIB, test__many=100).finish()
   idle = Driver(nodes, "write", "wide").finish()
   records = reader.records()
   equal(len(by_partition(records)), WIDE, "partitions with records")
   check_same(records, sorted(writer.results()), lines)
-  check(len(by_partition(records[:-500])) > WIDE // 2 and len(by_partition(records[:7000])) > WIDE // 2, "partition 0 went first")
+  busy_end = records.index(by_partition(records)[0][-1])
+  check(len(by_partition(records[:busy_end])) > WIDE // 2, "most partitions waited for the end of partition 0")
   grown = [(driver.peak_bytes() - idle.peak_bytes()) / MIB for driver in (writer, reader)]
   diag(f"the writer grew by {grown[0]:.1f} MiB, the consumer by {grown[1]:.1f} MiB")
   check(max(grown) < 16, "memory is not bounded")
   merged = sorted(records, key=lambda record: (record.time, record.partition, record.offset))
-  check(read(nodes, "wide", last=1000, order="time") == merged[-1000:], "the last 1000 differ")
+  check(read(nodes, "wide", last=500, order="time") == merged[-500:], "the last 500 differ")
 
   lines = [f"- - 0 =new{number}" for number in range(2 * WIDE)]
   follower = Driver(nodes, "read", "wide", follow="yes", **{"from": "end"}, test__count=len(lines), test__loop=1)

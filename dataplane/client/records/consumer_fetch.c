@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#define MS 1000000u
 #define FLIGHT_BYTES (512u << 10) /* that all fetches together ask for */
 #define READ_MAX_BYTES (128u << 10)
 #define REST_NS 500000u	      /* for each partition: all idle ones cost 2000 polls a second */
@@ -127,6 +128,9 @@ static struct dp_consumer_config configure(struct dp_fetch *fetch)
 	config.attributes = true;
 	config.record_max_bytes = (uint32_t)consumer->settings.record_max_bytes;
 	config.timeout_ns = consumer->handle.client->timeout_ns;
+	/* A held read must not look like a silent cluster, or like an absent program. */
+	if (config.wait_ms > config.timeout_ns / 4 / MS)
+		config.wait_ms = (uint32_t)(config.timeout_ns / 4 / MS) + 1;
 	config.context = fetch;
 	if (consumer->phase == DP_PHASE_SEEKING) {
 		config.from = seek_of(inlet)->probe;
