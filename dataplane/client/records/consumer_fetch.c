@@ -13,7 +13,6 @@
  * While the consumer seeks, a fetch is a probe: it reads one record for its append time.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/client/internal.h"
 #include "dataplane/client/records/consumer.h"
 
 #include <stdlib.h>
@@ -230,8 +229,7 @@ static void end(struct dp_fetch *fetch)
 {
 	struct dp_inlet *inlet = fetch->inlet;
 
-	inlet->whereabouts.replicas = fetch->machine->route.replicas;
-	inlet->whereabouts.node = fetch->machine->route.target;
+	dp_consumer_route(fetch->machine, &inlet->whereabouts.replicas, &inlet->whereabouts.node);
 	dp_consumer_remove(fetch->machine);
 	(void)munmap(fetch->machine, fetch->mapped_bytes);
 	inlet->fetch = NULL;
