@@ -65,7 +65,7 @@ static const struct {
 	[QUORATE_GAP] = {"earlier records of the session are missing", NULL},
 	[QUORATE_EXPIRED] = {"the session has expired",
 			     "open a new producer, and read the log to see which records arrived"},
-	[QUORATE_DENIED] = {"permission denied", NULL},
+	[QUORATE_DENIED] = {"not permitted", NULL},
 	[QUORATE_TOO_LARGE] = {"the size exceeds the limit",
 			       "raise record_max_bytes here, or record_max on the nodes"},
 	[QUORATE_OUT_OF_RANGE] = {"the offset is outside the log",
