@@ -23,7 +23,7 @@ static inline void expect(long long got, long long wanted, const char *what, int
 	if (got == wanted)
 		return;
 	(void)fprintf(stderr, "line %d: %s is %lld, expected %lld\n", line, what, got, wanted);
-	exit(1);
+	_Exit(1);
 }
 
 /** @return RECORD_BYTES bytes, until the next call. */
