@@ -1,0 +1,138 @@
+"""Debian machines that never saw the checkout: a debootstrap folder under systemd, in namespaces of their own.
+
+Only debootstrap and apt reach the network, and only the Debian mirrors that this machine's apt uses.
+"""
+
+import contextlib
+import os
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+from cluster import Problem, mortal, wait_for
+from tap import Skip
+
+BOOT = Path(__file__).resolve().with_name("debian_boot.sh")
+NAMESPACES = ["--mount", "--pid", "--cgroup", "--ipc", "--uts", "--net"]
+ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"]
+
+
+def output(*command):
+  return subprocess.run(command, check=True, timeout=600, stdout=subprocess.PIPE, text=True).stdout
+
+
+def mirrors():
+  """(address, suite) of this machine's sources of Debian 12, the release itself first."""
+  lines = output("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Origin: Debian", "Identifier: Packages", "Component: main")
+  found = {tuple(line.split()) for line in lines.splitlines()}
+  return sorted((source for source in found if source[1] in ("bookworm", "bookworm-updates", "bookworm-security")), key=lambda source: source[1])
+
+
+def bootstrap(cache):
+  """Fill `cache` with a minimal Debian, once."""
+  if os.geteuid() != 0 or not shutil.which("debootstrap"):
+    raise Skip("needs root and debootstrap")
+  if subprocess.run(["unshare", *NAMESPACES, "--fork", "true"], check=False).returncode or "overlay" not in Path("/proc/filesystems").read_text():
+    raise Skip("needs namespaces and overlayfs")
+  sources = mirrors()
+  if not sources or sources[0][1] != "bookworm":
+    raise Skip("apt knows no mirror of Debian 12")
+  base = cache / "base"
+  if not (cache / "done").exists():
+    shutil.rmtree(base, ignore_errors=True)
+    done = subprocess.run(["unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd,man-db,iproute2", "bookworm", base, sources[0][0]],
+                          check=False, timeout=1200, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    if "Failed getting release file" in done.stdout:
+      raise Skip("the mirror is unreachable")
+    if done.returncode:
+      raise Problem(f"debootstrap failed:\n{done.stdout[-1000:]}")
+    (cache / "done").touch()
+  for name in ("archives", "lists"):
+    (cache / name / "partial").mkdir(parents=True, exist_ok=True)
+  (base / "etc/apt/sources.list").write_text("".join(f"deb {address} {suite} main\n" for address, suite in sources))
+  proxies = output("apt-config", "dump", "Acquire::http", "Acquire::https")
+  (base / "etc/apt/apt.conf.d/99test").write_text(proxies + 'Acquire::Languages "none";\nDPkg::Options { "--force-unsafe-io"; };\nDpkg::Use-Pty "0";\n')
+  (base / "var/lib/man-db/auto-update").unlink(missing_ok=True)  # `man NAME` needs no index, which takes long to build
+  for name in ("etc/hosts", "etc/resolv.conf"):
+    shutil.copyfile(f"/{name}", base / name)
+
+
+@contextlib.contextmanager
+def control_group():
+  """A new group below ours. Two init systems in one group would take each other's processes for their own."""
+  mounts = output("findmnt", "--noheadings", "--list", "--output", "TARGET,FSTYPE").splitlines()
+  tops = [line.split()[0] for line in mounts if line.endswith(" cgroup2")]
+  ours = Path("/proc/self/cgroup").read_text().partition("0::")[2].split("\n")[0]
+  if not tops or not os.access(tops[0] + ours, os.W_OK):
+    raise Skip("needs a cgroup2 that root may write to")
+  group = Path(tempfile.mkdtemp(prefix="quorate-test-", dir=tops[0] + ours))
+  group.chmod(0o755)
+  try:
+    yield group
+  finally:
+    wait_for(lambda: "populated 0" in (group / "cgroup.events").read_text(), 60, "the end of the machine's processes")
+    for directory, _, _ in os.walk(group, topdown=False):
+      os.rmdir(directory)
+
+
+class Machine:
+  """Use it as a context manager. It begins as a copy of the machine `like`, or else as the cached system."""
+
+  def __init__(self, cache, like=None):
+    self.cache, self.like = cache, like
+    self.cleanup = contextlib.ExitStack()
+
+  def __enter__(self):
+    with self.cleanup:
+      self.directory = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="machine-", dir=self.cache)))
+      if self.like:
+        output("cp", "-a", self.like.directory / "changes", self.directory)
+      self.group = self.cleanup.enter_context(control_group())
+      self.cleanup.callback(self.power_off)
+      self.boot()
+      self.cleanup = self.cleanup.pop_all()
+    return self
+
+  def __exit__(self, *_):
+    self.cleanup.close()
+
+  def boot(self):
+    enter = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(self.group)]
+    self.outer = subprocess.Popen(mortal([*enter, "unshare", *NAMESPACES, "--fork", "--kill-child", str(BOOT), str(self.cache), str(self.directory)]),
+                                  stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+    self.init = wait_for(self._init, 120, "systemd as the first process")
+    wait_for(lambda: self.ask("systemctl is-active multi-user.target").returncode == 0, 120, "the end of the boot")
+
+  def _init(self):
+    """Its process number, once it is systemd: until then, a command would run on the real machine's files."""
+    if self.outer.poll() is not None:
+      raise Problem("the machine did not boot")
+    child = Path(f"/proc/{self.outer.pid}/task/{self.outer.pid}/children").read_text().strip()
+    return child and Path(f"/proc/{child}/comm").read_text() == "systemd\n" and child
+
+  def power_off(self):
+    self.outer.kill()  # and with it, by --kill-child, everything inside
+    self.outer.wait(60)
+    wait_for(lambda: "populated 0" in (self.group / "cgroup.events").read_text(), 60, "the end of the machine's processes")
+
+  def ask(self, script, stdin=b"", online=False):
+    """Run shell commands inside, as root; their completed process. `online`: with the real machine's network."""
+    spaces = [space for space in NAMESPACES if not (online and space == "--net")]
+    return subprocess.run(["nsenter", "--target", self.init, *spaces, "env", "-i", *ENVIRONMENT, "bash", "-e", "-o", "pipefail", "-c", script],
+                          check=False, timeout=900, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+  def run(self, script, **options):
+    """The same, and they must succeed; what they printed."""
+    done = self.ask(script, **options)
+    said = done.stdout.decode(errors="replace").strip()
+    if done.returncode:
+      journal = self.ask("journalctl --no-pager --lines 20 --unit 'quorate*'").stdout.decode(errors="replace")
+      raise Problem(f"{script}: exit {done.returncode}: {said[-2000:]}\n{journal}")
+    return said
+
+  def apt(self, arguments):
+    return self.run(f"cd /srv; apt-get --yes --no-install-recommends {arguments}", online=True)
+
+  def write(self, path, content):
+    self.run(f"cat >{path}", stdin=content)

@@ -1,0 +1,237 @@
+#!/usr/bin/env python3
+"""The Debian packages, from their build to their purge, on machines that never saw the checkout.
+
+The tests follow each other on one machine, and take their commands from the installation guide and the man pages.
+"""
+
+import contextlib
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import tap
+from cluster import Problem, wait_for
+from debian import Machine, bootstrap, output
+from tap import BUILD, SOURCE, Skip, check, equal
+
+PACKAGES = Path(BUILD, "package")
+CACHE = Path(BUILD, "package-machine")
+GUIDE = Path(SOURCE, "docs/operations/install.md").read_text(encoding="utf-8")
+START = "systemctl enable --now quorated@1 quorate-controld@1"
+MANUAL = "/usr/share/doc/quorate"
+# Everything but the logs and caches of the system, and the state of apt, dpkg and systemd.
+FILES = "find / -xdev -regextype egrep -regex '/(tmp|srv|var/(log|cache|lib/(apt|dpkg|systemd)))' -prune -o -print"
+
+
+def block(word):
+  """The first block of the guide that has this word."""
+  return next(code for code in re.findall(r"^```\w*\n(.*?)^```", GUIDE, re.M | re.S) if word in code)
+
+
+def healthy(machine):
+  try:
+    wait_for(lambda: machine.ask("quorate status && quorate log list").returncode == 0, 60, "a healthy cluster")
+  except Problem:
+    machine.run("quorate status && quorate log list")  # fails with the reason
+
+
+def processes(machine):
+  return machine.run("systemctl show --property MainPID --value quorated@1 quorate-controld@1").split()
+
+
+class Rig:
+  """The machine of all tests. The first test that needs it makes it, so that the build is tested without root too."""
+
+  def __init__(self):
+    self.cleanup = contextlib.ExitStack()
+    self.made = None
+    self.files_before = set()
+
+  def close(self):
+    self.cleanup.close()
+
+  @property
+  def machine(self):
+    if not self.made:
+      bootstrap(CACHE)
+      self.made = self.cleanup.enter_context(Machine(CACHE))
+      for package in PACKAGES.glob("*.deb"):
+        self.made.write(f"/srv/{package.name}", package.read_bytes())
+      self.made.apt("update")
+      self.files_before = set(self.made.run(FILES).splitlines())
+    return self.made
+
+
+def the_packages_build():
+  """scripts/package makes the packages from a release build without a warning"""
+  if not shutil.which("dpkg-buildpackage"):
+    raise Skip("needs Debian's tools")
+  done = subprocess.run([f"{SOURCE}/scripts/package", PACKAGES, "-Dwerror=true"], check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+  equal(done.returncode, 0, done.stdout)
+  names = {line.rpartition("/")[2].partition("_")[0] for line in done.stdout.splitlines() if line.startswith("/")}
+  equal(names, {"quorate", "quorate-dbgsym", "libquorate0", "libquorate0-dbgsym", "libquorate-dev", "python3-quorate"}, "the packages that it names")
+  listed = Path(SOURCE, "scripts/debian/libquorate0.symbols").read_text().count(" quorate_")
+  built = (PACKAGES / "quorate-source/debian/libquorate0/DEBIAN/symbols").read_text().count(" quorate_")
+  equal(listed, built, f"functions in scripts/debian/libquorate0.symbols; {PACKAGES}/package.log has the difference")
+
+
+def lintian_is_content():
+  """lintian reports nothing, even if pedantic"""
+  if not shutil.which("lintian"):
+    raise Skip("needs lintian")
+  packages = [package for package in PACKAGES.glob("*.deb") if "dbgsym" not in package.name]
+  done = subprocess.run(["lintian", "--allow-root", "--pedantic", "--display-info", "--tag-display-limit", "0", *packages], check=False,
+                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+  equal((done.stdout, done.returncode), ("", 0), "its report")
+
+
+def one_package_installs(rig):
+  """The package quorate installs alone, names the command that starts a node, and starts nothing"""
+  check(START in rig.machine.apt("install ./quorate_*.deb"), "the installation does not name the command")
+  equal(processes(rig.machine), ["0", "0"], "the daemons")
+  equal(rig.machine.run("stat --format '%U %a' /var/lib/quorate /run/quorate").split("\n"), ["quorate 750", "quorate 755"], "the directories")
+
+
+def one_command_runs_a_node(rig):
+  """After the one command, root appends and reads; other users and other machines cannot"""
+  machine = rig.machine
+  check(block("quorated@1").startswith(START), "the guide has another command")
+  equal(machine.run(block("quorated@1")).splitlines()[-1], "hello", "what the guide's commands read")
+  healthy(machine)
+  machine.run("quorate log create orders --partitions 2")
+  refused = machine.ask("runuser -u nobody -- quorate read events")
+  check(refused.returncode != 0 and b"hello" not in refused.stdout, f"any user can read: {refused.stdout}")
+  listening = machine.run("ss -Hltun 'sport < 32768'").splitlines()  # the higher ports are those of clients
+  equal({line.split()[4].rpartition(":")[0] for line in listening}, {"127.0.0.1"}, "addresses that listen")
+
+
+def the_node_returns_after_a_power_cut(rig):
+  """The node starts with the machine, and has its records"""
+  rig.machine.power_off()
+  rig.machine.boot()
+  healthy(rig.machine)
+  equal(rig.machine.run("quorate read events"), "hello", "the log")
+
+
+def the_plugins_are_there(rig):
+  """The dependencies include DPDK's plugin for each link that needs no card"""
+  machine = rig.machine
+  machine.run("ip link add one type veth peer name two; ip link set one up; ip link set two up")
+  for profile, link in (("dev", "memif"), ("dev", "host"), ("lab", "af_packet"), ("lab", "af_xdp")):
+    devices = [f"device = {name}\naddress = 10.9.0.{node}/24\n" if profile == "lab" else "" for node, name in ((1, "one"), (2, "two"))]
+    nodes = "".join(f"[node {node}]\ndata = /srv/{link}/{node}\nhost = 127.0.0.1:{8000 + 100 * node}\n{devices[node - 1]}" for node in (1, 2))
+    machine.write("/srv/link.ini", f"[cluster]\nname = {link}\nprofile = {profile}\n[dataplane]\nlink = {link}\n{nodes}[log both]\n".encode())
+    try:
+      for node in (1, 2):
+        machine.run(f"systemd-run --quiet --collect --unit quorate-link{node} -p Type=notify -p LimitMEMLOCK=infinity quorated -c /srv/link.ini -n {node}")
+      equal(machine.run(f"export QUORATE_CONFIG=/srv/link.ini; echo {link} | quorate append both >/dev/null 2>&1; quorate read both"), link, "the log")
+    finally:
+      machine.ask(f"systemctl stop 'quorate-link*'; rm -r /srv/{link}")
+
+
+def the_manual_is_installed(rig):
+  """Each program has a man page with all its options, the manual's links work, and bash completes"""
+  machine = rig.machine
+  for program in machine.run("dpkg -L quorate | sed -n 's|^/usr/bin/||p'").split():
+    page = machine.run(f"MANWIDTH=500 LC_ALL=C man {program}")
+    options = set(re.findall(r"^ +(?:-., )?(--[a-z-]+)", machine.run(f"{program} --help"), re.M)) - {"--usage"}
+    equal({option for option in options if option not in page}, set(), f"options that the page of {program} lacks")
+  keys = set(re.findall(r"^[#; ]*(\w+) *=", machine.run("quorate config show"), re.M))
+  described = set(re.findall(r"^ +(\w+) = ", machine.run("MANWIDTH=500 man 5 quorate.ini"), re.M))
+  check(len(keys) > 20 and keys <= described, f"quorate.ini(5) lacks {keys - described} of {len(keys)} keys")
+  manual = Path(f"/proc/{machine.init}/root{MANUAL}")
+  links = [(page, link) for page in manual.rglob("*.md") for link in re.findall(r"\]\(([^():#\s]+)[^():\s]*\)", page.read_text(encoding="utf-8"))]
+  check(len(links) > 100, f"only {len(links)} links")
+  equal([(page.name, link) for page, link in links if not (page.parent / link).exists()], [], "broken links")
+  named = machine.run(f"(cat /usr/bin/quorate* /etc/quorate/quorate.ini; man quorate quorated quorate-controld) | grep -aoE '({MANUAL}|docs)/[a-z/-]+[.]md'")
+  equal({path for path in named.split() if machine.ask(f"test -f {path}").returncode}, set(), "pages that are named but not installed")
+  completed = machine.run(". /usr/share/bash-completion/completions/quorate; COMP_WORDS=(quorate appe) COMP_CWORD=1; _quorate; echo $COMPREPLY")
+  equal(completed, "append", "the completion")
+
+
+def an_upgrade_disturbs_nothing(rig):
+  """An upgrade restarts nothing, and keeps the configuration and the key"""
+  machine = rig.machine
+  machine.run("""cd /srv; echo '# mine' >>/etc/quorate/quorate.ini; dpkg-deb --raw-extract quorate_*.deb next
+                 sed -i 's/^Version: .*/&+next/' next/DEBIAN/control; echo '# new' >>next/usr/share/quorate/quorate.ini; dpkg-deb -Znone --build next""")
+  before = processes(machine), machine.run("sha256sum /etc/quorate/*")
+  check("Restart one node at a time" in machine.apt("install ./next.deb"), "the upgrade does not mention the restart")
+  equal((processes(machine), machine.run("sha256sum /etc/quorate/*")), before, "processes and files")
+  machine.run("systemctl restart quorated@1 quorate-controld@1")
+  equal(machine.run("quorate read events"), "hello", "the log")
+
+
+def connect(machines):
+  """Two switches in the first machine: one for the kernels' interfaces, and one for the cards."""
+  script = []
+  for name in ("eth", "card"):
+    script += [f"link add {name}-switch up type bridge"]
+    script += [f"link add {name}-to{node} up master {name}-switch type veth peer name {name}0 netns {machine.init}" for node, machine in machines.items()]
+  for line in script:
+    output("nsenter", "--target", machines[1].init, "--net", "ip", *line.split())
+  for node, machine in machines.items():
+    machine.run(f"ip address add 192.168.1.1{node}/24 dev eth0; ip link set eth0 up; ip link set card0 up")
+
+
+def the_guide_makes_a_cluster(rig):
+  """The guide's steps turn three such machines into a secured cluster, with veth pairs for cards"""
+  with contextlib.ExitStack() as stack:
+    rig.machine.run("systemctl stop quorate-controld@1 quorated@1")
+    stack.callback(rig.machine.run, START)
+    machines = {node: stack.enter_context(Machine(CACHE, like=rig.machine)) for node in (1, 2, 3)}
+    connect(machines)
+    config = re.sub("lcore_list.*", "election_timeout_ms = 1000", block("[node 3]")).replace("bare-metal", "lab").replace("0000:3b:00.0", "card0")
+    for machine in machines.values():
+      machine.run(block("disable --now") + block("device.conf"))
+      machine.write("/etc/quorate/quorate.ini", config.encode())
+    machines[1].run(block("quorate cluster key").partition("for machine")[0])
+    files = machines[1].ask("tar -C /etc/quorate -c cluster.key").stdout
+    for node, machine in machines.items():
+      machine.run("tar -C /etc/quorate -x", stdin=files)
+      machine.run(f"quorated --check --node {node}; {START.replace('@1', f'@{node}')}")
+    healthy(machines[2])
+    equal(machines[3].run(block("seq 1000")).splitlines()[-1], "1000", "the last record")
+    equal(machines[1].run("quorate read events --from 999"), "1000", "the last record, on another machine")
+
+
+def a_purge_leaves_the_data(rig):
+  """Removal stops the daemons; a purge leaves the data with its key, from which the node starts again"""
+  machine = rig.machine
+  running, key = processes(machine), machine.run("sha256sum </etc/quorate/cluster.key")
+  machine.apt("remove quorate")
+  equal([pid for pid in running if machine.ask(f"test -e /proc/{pid}").returncode == 0], [], "daemons that still run")
+  machine.run("grep -q mine /etc/quorate/quorate.ini")
+  machine.apt("purge --autoremove quorate")
+  files = set(machine.run(FILES).splitlines())
+  left = {path for path in files - rig.files_before if not path.startswith("/var/lib/quorate")}
+  # apt keeps a dependency that an installed package suggests or recommends.
+  owned = {re.sub("^/(lib|bin|sbin)/", r"/usr/\1/", path) for path in machine.run("cat /var/lib/dpkg/info/*.list").splitlines()}
+  equal((sorted(left - owned), rig.files_before - files), ([], set()), "files that were added, and files that are missing")
+  equal(machine.run("find /run /var/lib/systemd /var/lib/dpkg/info -iname '*quorate*' -not -path '/run/systemd/*'"), "", "other traces")
+  equal(machine.run("sha256sum </var/lib/quorate/cluster.key"), key, "the key")
+  machine.apt("install ./quorate_*.deb")
+  machine.run(block("mv /var/lib/quorate/cluster.key") + START)
+  equal(machine.run("quorate read events"), "hello", "the log")
+
+
+def programs_use_the_library(rig):
+  """The example of libquorate(3) builds with pkg-config and appends; Python imports the module; a purge leaves nothing of them"""
+  machine = rig.machine
+  machine.apt("install ./libquorate0_*.deb ./libquorate-dev_*.deb ./python3-quorate_*.deb gcc libc6-dev pkgconf")
+  machine.write("/srv/example.c", re.search(r"#include <stdio.h>.*?\n {7}}\n", machine.run("LC_ALL=C man 3 libquorate"), re.S)[0].encode())
+  equal(machine.run("cd /srv; gcc -Wall -Werror example.c $(pkg-config --cflags --libs quorate); ./a.out"), "durable", "the example")
+  equal(machine.run("quorate read events").split(), ["hello", "hello"], "the log")
+  machine.run("for header in /usr/include/quorate*.h; do gcc -fsyntax-only $header; done; test -f /usr/include/quorate_records.h")
+  version = machine.run("pkg-config --modversion quorate")
+  check(version in machine.run("python3 -c 'import quorate; print(quorate.library_version())'"), f"Python does not report {version}")
+  machine.apt("purge libquorate0 libquorate-dev python3-quorate quorate")
+  equal(machine.run("find /etc /usr -iname '*quorate*'"), "", "what is left")
+
+
+if __name__ == "__main__":
+  os.umask(0o022)
+  tap.run([the_packages_build, lintian_is_content, one_package_installs, one_command_runs_a_node, the_node_returns_after_a_power_cut, the_plugins_are_there,
+           the_manual_is_installed, an_upgrade_disturbs_nothing, the_guide_makes_a_cluster, a_purge_leaves_the_data, programs_use_the_library],
+          lambda: contextlib.closing(Rig()))
