@@ -29,7 +29,8 @@ class Record(ctypes.Structure):
 
 
 class Result(ctypes.Structure):
-  _fields_ = [("size", c_size_t), ("sequence", c_uint64), ("offset", c_uint64), ("partition", c_uint32), ("error", c_int32), ("in_doubt", c_uint64)]
+  _fields_ = [("size", c_size_t), ("sequence", c_uint64), ("offset", c_uint64), ("partition", c_uint32), ("error", c_int32), ("in_doubt", c_uint64),
+              ("batch_left", c_uint64)]
 
 
 class Position(ctypes.Structure):
@@ -38,7 +39,7 @@ class Position(ctypes.Structure):
 
 
 # The same layouts for struct.iter_unpack, which reads arrays several times faster than ctypes does.
-HEADER_FORMAT, RECORD_FORMAT, RESULT_FORMAT = "PNPN", "NPNPNPNQIIQQQ", "NQQIiQ"
+HEADER_FORMAT, RECORD_FORMAT, RESULT_FORMAT = "PNPN", "NPNPNPNQIIQQQ", "NQQIiQQ"
 
 # After "quorate_": the result, then the parameters.
 FUNCTIONS: dict[str, tuple[type | None, ...]] = {
@@ -111,8 +112,8 @@ def to_bytes(data: Data) -> bytes:
 def to_ns(time: datetime | int) -> int:
   """Nanoseconds since 1970. A datetime without a zone is local time, as elsewhere in Python."""
   ns = (time.astimezone(timezone.utc) - EPOCH) // timedelta(microseconds=1) * 1000 if isinstance(time, datetime) else time
-  if not isinstance(ns, int) or not 0 <= ns < 1 << 64:
-    raise ConfigError(f"invalid time {time!r}: use a datetime from 1970 to 2553, or an int of nanoseconds since 1970")
+  if not isinstance(ns, int) or not 0 <= ns < 1 << 63:
+    raise ConfigError(f"invalid time {time!r}: use a datetime from 1970 to 2262, or an int of nanoseconds since 1970")
   return ns
 
 

@@ -195,7 +195,7 @@ class Producer:
       if code or not count.value:
         break
       reason = ""
-      for _, sequence, offset, partition, error, in_doubt in struct.iter_unpack(_native.RESULT_FORMAT, memoryview(self._results)[:count.value]):
+      for _, sequence, offset, partition, error, in_doubt, _ in struct.iter_unpack(_native.RESULT_FORMAT, memoryview(self._results)[:count.value]):
         if error:
           self._reason = reason = reason or _native.reason()
           self._failed += 1

@@ -5,7 +5,6 @@ import gc
 import os
 import random
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -77,7 +76,7 @@ class Test(unittest.TestCase):
       for _ in range(1000):
         value, key = chance.randbytes(chance.choice([0, 1, 50, 3000])), chance.choice([None, b"", chance.randbytes(5)])
         headers = tuple((chance.choice(["a", "é", "\udcff"]), chance.randbytes(chance.randrange(3))) for _ in range(chance.randrange(3)))
-        timestamp = chance.choice([0, 1, 2**64 - 1])
+        timestamp = chance.choice([0, 1, 2**63 - 1])
         sent[producer.send(value, key=key, headers=headers, timestamp=timestamp)] = (value, key, headers, timestamp)
     self.assertTrue(all(delivery.done() for delivery in sent))
     got = {(r.partition, r.offset): (r.value, r.key, r.headers, r.timestamp_ns) for r in self.client.consumer("orders", offsets=before)}
@@ -135,13 +134,10 @@ class Test(unittest.TestCase):
     self.assertIs(caught.exception.code, quorate.Code.DENIED)
 
   def test_ctrl_c_ends_every_wait(self):
-    with socket.socket(type=socket.SOCK_DGRAM) as silent, ctrl_c(self):
-      silent.bind(("127.0.0.1", 0))
-      quorate.Client(f"127.0.0.1:{silent.getsockname()[1]}", CLUSTER)
     consumer, producer = self.client.consumer("demo", start="end", follow=True), self.client.producer("demo", pending_records=1)
     with frozen_nodes():
       delivery = producer.send("once")
-      for wait in (consumer.__next__, delivery.result, producer.flush, lambda: producer.send("no room"), lambda: self.client.offsets("demo")):
+      for wait in (connect, consumer.__next__, delivery.result, producer.flush, lambda: producer.send("no room"), lambda: self.client.offsets("demo")):
         with ctrl_c(self):
           wait()
     self.assertEqual(next(consumer).offset, delivery.result().offset)
