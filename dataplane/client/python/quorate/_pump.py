@@ -18,7 +18,7 @@ from ctypes import byref, c_void_p
 from typing import Any
 
 from ._errors import Code, UsageError, error_of
-from ._native import check, library
+from ._native import check, library, reason
 
 AGAIN = int(Code.AGAIN)
 STOP_S = 2.0  # the thread cannot end while a signal handler that closes the client holds the lock
@@ -130,7 +130,8 @@ class Pump:
     check(self.library.quorate_config_create(byref(config)))
     try:
       for name, value in settings.items():
-        check(self.library.quorate_config_set(config, name, value))
+        if code := self.library.quorate_config_set(config, name, value):
+          raise error_of(code, f"setting {os.fsdecode(name)!r}: {reason()}")
       check(self.library.quorate_connect_async(config, byref(client)))
     finally:
       self.library.quorate_config_destroy(config)
