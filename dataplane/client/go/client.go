@@ -1,0 +1,235 @@
+// Package quorate appends to and reads from the logs of a Quorate cluster, through libquorate.
+//
+// Any goroutine may call any method. No call waits inside the library: a caller tries with timeout
+// 0 under the client's lock, and sleeps until the client's goroutine has polled. So a context ends
+// any wait, and the runtime's signals interrupt nothing.
+package quorate
+
+/*
+#cgo pkg-config: quorate
+#include <poll.h>
+#include <quorate.h>
+#include <sys/eventfd.h>
+
+#if !defined(QUORATE_VERSION_NUMBER) || QUORATE_VERSION_NUMBER < 2000
+#error "this package needs libquorate-dev 0.2.0 or later"
+#endif
+
+// A signal only causes an early poll.
+static void sleep_until_needed(int client_fd, int bell, int timeout_ms)
+{
+	struct pollfd fds[] = {{.fd = client_fd, .events = POLLIN}, {.fd = bell, .events = POLLIN}};
+	eventfd_t rings;
+
+	if (poll(fds, 2, timeout_ms) > 0 && fds[1].revents != 0)
+		(void)eventfd_read(bell, &rings);
+}
+*/
+import "C"
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// Client is a connection to a cluster. It has a goroutine and an OS thread until Close.
+type Client struct {
+	stopped chan struct{} // closed when the goroutine has freed everything
+
+	lock        sync.Mutex // for the rest, for producers and consumers, and for the library
+	handle      *C.struct_quorate_client
+	bell        C.int         // an eventfd that wakes the goroutine
+	sleepsUntil time.Time     // zero: the goroutine will poll soon
+	polled      chan struct{} // closed after the next poll; nil if no caller waits
+	producers   map[*Producer]struct{}
+	closing     bool  // no more producers open
+	err         error // why the goroutine stops
+}
+
+// Version is that of the library that the program runs with, such as "0.2.0".
+func Version() string { return C.GoString(C.quorate_version_string()) }
+
+// Connect tries the endpoints, "host:port,host:port", until one describes the named cluster. The
+// context limits only this call.
+func Connect(ctx context.Context, endpoints, cluster string, options ...Option) (*Client, error) {
+	c := &Client{stopped: make(chan struct{}), producers: map[*Producer]struct{}{}}
+	go c.run(append([]Option{Set("endpoints", endpoints), Set("cluster", cluster)}, options...))
+	if err := c.call(ctx, nil, func() C.int { return C.quorate_connect_wait(c.handle, 0) }); err != nil {
+		c.stop(ErrClosed)
+		return nil, err
+	}
+	return c, nil
+}
+
+// Offsets returns the Start and End that each partition of a log has now.
+func (c *Client) Offsets(ctx context.Context, log string) ([]Position, error) {
+	consumer, err := c.Consumer(ctx, log, FromEnd())
+	if err != nil {
+		return nil, err
+	}
+	defer consumer.Close()
+	return consumer.Positions()
+}
+
+// Close closes the producers as Producer.Close does, and then everything else. It returns the first
+// error of a producer. The client is closed in any case.
+func (c *Client) Close(ctx context.Context) (err error) {
+	var producers []*Producer
+	c.lock.Lock()
+	c.closing = true
+	for p := range c.producers {
+		p.closing = true
+		producers = append(producers, p)
+	}
+	c.lock.Unlock()
+	for _, p := range producers {
+		if failure := p.Close(ctx); err == nil {
+			err = failure
+		}
+	}
+	c.stop(ErrClosed)
+	<-c.stopped
+	return err
+}
+
+// call runs attempt under the lock, and again after each poll as long as it returns AGAIN. It fails
+// once *closed is true; closed may be nil.
+func (c *Client) call(ctx context.Context, closed *bool, attempt func() C.int) error {
+	for ctx.Err() == nil {
+		polled, err := c.try(closed, attempt)
+		if polled == nil {
+			return err
+		}
+		select {
+		case <-polled:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+// try returns either a channel to wait for, or the result.
+func (c *Client) try(closed *bool, attempt func() C.int) (<-chan struct{}, error) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	if c.err != nil {
+		return nil, c.err
+	}
+	if closed != nil && *closed {
+		return nil, ErrClosed
+	}
+	if c.handle != nil {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		defer c.wakeIfDue()
+		if code := attempt(); code != C.QUORATE_AGAIN {
+			return nil, errorOf(code)
+		}
+	}
+	if c.polled == nil {
+		c.polled = make(chan struct{})
+	}
+	return c.polled, nil
+}
+
+// wakeIfDue wakes the goroutine if a call has left something to do before its sleep ends.
+func (c *Client) wakeIfDue() {
+	if c.sleepsUntil.IsZero() {
+		return
+	}
+	wait := time.Duration(C.quorate_next_timeout(c.handle)) * time.Millisecond
+	if wait == 0 || wait > 0 && wait+time.Millisecond < time.Until(c.sleepsUntil) {
+		c.wake()
+	}
+}
+
+func (c *Client) wake() {
+	if !c.sleepsUntil.IsZero() {
+		c.sleepsUntil = time.Time{}
+		C.eventfd_write(c.bell, 1)
+	}
+}
+
+func (c *Client) wakeCallers() {
+	if c.polled != nil {
+		close(c.polled)
+		c.polled = nil
+	}
+}
+
+func (c *Client) stop(err error) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	if c.err == nil {
+		c.err = err
+	}
+	c.wake()
+	c.wakeCallers()
+}
+
+// run is the client's goroutine. It connects too, because nothing can interrupt a name's lookup.
+func (c *Client) run(options []Option) {
+	defer close(c.stopped)
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	bell, err := C.eventfd(0, C.EFD_CLOEXEC)
+	if bell < 0 {
+		c.stop(&Error{Err: ErrIO, Reason: fmt.Sprintf("cannot create an eventfd: %v", err)})
+		return
+	}
+	defer syscall.Close(int(bell))
+	handle, err := connect(options)
+	if err != nil {
+		c.stop(err)
+		return
+	}
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	c.handle, c.bell = handle, bell
+	for fd := C.quorate_fd(handle); c.err == nil; {
+		timeoutMs := c.poll()
+		c.lock.Unlock()
+		C.sleep_until_needed(fd, bell, timeoutMs)
+		c.lock.Lock()
+		c.sleepsUntil = time.Time{}
+	}
+	for p := range c.producers { // only after an error of poll
+		p.release(&Error{Err: c.err, Reason: "the client failed: " + c.err.Error(), inDoubt: true})
+	}
+	C.quorate_close(handle)
+}
+
+// poll returns how many milliseconds the goroutine may sleep; -1: no limit.
+func (c *Client) poll() C.int {
+	defer c.wakeCallers()
+	if c.err = errorOf(C.quorate_poll(c.handle, 0)); c.err != nil {
+		return 0
+	}
+	for p := range c.producers {
+		p.collect()
+	}
+	timeoutMs := C.quorate_next_timeout(c.handle)
+	c.sleepsUntil = time.Now().Add(time.Duration(uint32(timeoutMs)) * time.Millisecond)
+	return timeoutMs
+}
+
+func connect(options []Option) (handle *C.struct_quorate_client, err error) {
+	var config *C.struct_quorate_config
+	if err := errorOf(C.quorate_config_create(&config)); err != nil {
+		return nil, err
+	}
+	defer C.quorate_config_destroy(config)
+	err = withTexts("", options, func(texts []*C.char) error {
+		for i := 1; texts[i] != nil; i += 2 {
+			if err := errorOf(C.quorate_config_set(config, texts[i], texts[i+1])); err != nil {
+				return fmt.Errorf("setting %q: %w", options[i/2].name, err)
+			}
+		}
+		return errorOf(C.quorate_connect_async(config, &handle))
+	})
+	return handle, err
+}

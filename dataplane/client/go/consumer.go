@@ -1,0 +1,104 @@
+package quorate
+
+// #include <quorate_records.h>
+import "C"
+
+import (
+	"context"
+	"io"
+)
+
+// Consumer reads a log, each partition in order. Goroutines that share it get different records.
+type Consumer struct {
+	client  *Client
+	handle  *C.struct_quorate_consumer
+	closed  bool
+	fetched []C.struct_quorate_record
+}
+
+// Position is where a consumer stands in one partition.
+type Position struct {
+	Partition uint32
+	Next      uint64 // the offset of the next record that the application will get: resume here
+	Start     uint64 // the first kept offset
+	End       uint64 // one past the last committed record
+	Skipped   uint64 // records that retention deleted before the consumer could read them
+}
+
+// Consumer opens a consumer, and fixes where it starts. By default it reads all records that the
+// log has now. The options are the settings of quorate_consumer_open.
+func (c *Client) Consumer(ctx context.Context, log string, options ...Option) (*Consumer, error) {
+	r := &Consumer{client: c, fetched: make([]C.struct_quorate_record, 256)}
+	r.fetched[0].size = C.sizeof_struct_quorate_record
+	var handle *C.struct_quorate_consumer
+	err := withTexts(log, options, func(texts []*C.char) error {
+		return c.call(ctx, nil, func() C.int { return C.quorate_consumer_open(c.handle, texts[0], &texts[1], &handle) })
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.handle = handle
+	if err := c.call(ctx, nil, func() C.int { return C.quorate_consumer_ready(handle, 0) }); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// Next waits for one record, and returns io.EOF at the end. The end of the context loses nothing.
+func (r *Consumer) Next(ctx context.Context) (Record, error) {
+	var one [1]Record
+	_, err := r.Read(ctx, one[:])
+	return one[0], err
+}
+
+// Read waits for one record, and adds those that have arrived with it, as far as they fit. It
+// returns their number, or 0 and an error: io.EOF at the end.
+func (r *Consumer) Read(ctx context.Context, records []Record) (int, error) {
+	if len(records) == 0 {
+		return 0, nil
+	}
+	if len(records) > len(r.fetched) {
+		records = records[:len(r.fetched)]
+	}
+	fetched := r.fetched[:len(records):len(records)] // cgo checks pointers up to the capacity
+	var count C.size_t
+	err := r.client.call(ctx, &r.closed, func() C.int {
+		code := C.quorate_consumer_fetch(r.handle, &fetched[0], C.size_t(len(fetched)), 0, &count)
+		for i := range fetched[:count] {
+			records[i] = recordOf(&fetched[i])
+			fetched[i] = C.struct_quorate_record{size: C.sizeof_struct_quorate_record} // keep no pointer that C frees
+		}
+		return code
+	})
+	if err == nil && count == 0 {
+		err = io.EOF
+	}
+	return int(count), err
+}
+
+// Positions lists the partitions in ascending order, even after an error has ended the consumer.
+func (r *Consumer) Positions() (positions []Position, err error) {
+	err = r.client.call(context.Background(), &r.closed, func() C.int {
+		raw := C.struct_quorate_position{size: C.sizeof_struct_quorate_position}
+		for i := C.size_t(0); i < C.quorate_consumer_partitions(r.handle); i++ {
+			if code := C.quorate_consumer_position(r.handle, i, &raw); code != C.QUORATE_OK {
+				return code
+			}
+			positions = append(positions,
+				Position{uint32(raw.partition), uint64(raw.next), uint64(raw.start), uint64(raw.end), uint64(raw.skipped)})
+		}
+		return C.QUORATE_OK
+	})
+	return positions, err
+}
+
+// Close does not block. A goroutine that waits for a record gets ErrClosed.
+func (r *Consumer) Close() {
+	_ = r.client.call(context.Background(), &r.closed, func() C.int { // it fails only if already closed
+		C.quorate_consumer_close(r.handle)
+		r.closed = true
+		r.client.wakeCallers()
+		return C.QUORATE_OK
+	})
+}

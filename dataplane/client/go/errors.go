@@ -1,0 +1,62 @@
+package quorate
+
+// #include <quorate.h>
+import "C"
+
+import "errors"
+
+// Code is an error number of the library. Compare errors with these by errors.Is.
+type Code int
+
+// The codes that reach applications; <quorate.h> explains each.
+const (
+	ErrBusy         = Code(C.QUORATE_BUSY)
+	ErrNoQuorum     = Code(C.QUORATE_NO_QUORUM)
+	ErrTimedOut     = Code(C.QUORATE_TIMED_OUT)
+	ErrMalformed    = Code(C.QUORATE_MALFORMED)
+	ErrChecksum     = Code(C.QUORATE_CHECKSUM)
+	ErrWrongVersion = Code(C.QUORATE_WRONG_VERSION)
+	ErrForeign      = Code(C.QUORATE_FOREIGN)
+	ErrUnknownGroup = Code(C.QUORATE_UNKNOWN_GROUP)
+	ErrStale        = Code(C.QUORATE_STALE)
+	ErrExpired      = Code(C.QUORATE_EXPIRED)
+	ErrDenied       = Code(C.QUORATE_DENIED)
+	ErrTooLarge     = Code(C.QUORATE_TOO_LARGE)
+	ErrOutOfRange   = Code(C.QUORATE_OUT_OF_RANGE)
+	ErrConfig       = Code(C.QUORATE_CONFIG)
+	ErrNotFound     = Code(C.QUORATE_NOT_FOUND)
+	ErrUnsupported  = Code(C.QUORATE_UNSUPPORTED)
+	ErrNoSpace      = Code(C.QUORATE_NO_SPACE)
+	ErrNoMemory     = Code(C.QUORATE_NO_MEMORY)
+	ErrIO           = Code(C.QUORATE_IO)
+	ErrCorrupt      = Code(C.QUORATE_CORRUPT)
+	ErrPoisoned     = Code(C.QUORATE_POISONED)
+)
+
+func (c Code) Error() string { return C.GoString(C.quorate_strerror(C.int(c))) }
+
+var (
+	// ErrClosed means that the object or its client is closed.
+	ErrClosed = errors.New("quorate: this object or its client is closed: open a new one")
+	// ErrInDoubt matches the error of a record that failed, but may be in the log.
+	ErrInDoubt = errors.New("quorate: the record may be in the log")
+)
+
+// Error is a failure, with its cause and the next step.
+type Error struct {
+	Err     error // a Code, or the error of the context that made a producer abandon records
+	Reason  string
+	inDoubt bool
+}
+
+func (e *Error) Error() string        { return "quorate: " + e.Reason }
+func (e *Error) Unwrap() error        { return e.Err }
+func (e *Error) Is(target error) bool { return e.inDoubt && target == ErrInDoubt }
+
+// errorOf must run on the OS thread that received the code, because each has its own reason.
+func errorOf(code C.int) error {
+	if code == C.QUORATE_OK {
+		return nil
+	}
+	return &Error{Err: Code(code), Reason: C.GoString(C.quorate_reason())}
+}

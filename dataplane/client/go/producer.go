@@ -1,0 +1,226 @@
+package quorate
+
+/*
+#include <quorate_records.h>
+#include <stdlib.h>
+
+struct sent {
+	int code;
+	uint64_t sequence;
+};
+
+// Go may not store its pointers in a struct that it passes to C, so they arrive as arguments.
+static struct sent send_record(struct quorate_writer *writer, struct quorate_record record,
+			       const uint8_t *value, const uint8_t *key)
+{
+	struct sent sent = {0};
+
+	record.value = value;
+	record.key = key;
+	sent.code = quorate_writer_send(writer, &record, 0, &sent.sequence);
+	return sent;
+}
+*/
+import "C"
+
+import (
+	"context"
+	"fmt"
+	"unsafe"
+)
+
+// Producer writes to all partitions of a log. Records with the same key keep their order.
+type Producer struct {
+	client     *Client
+	log        string
+	partitions uint32
+	handle     *C.struct_quorate_writer
+	closing    bool // it takes no more records
+	closed     bool
+	closeErr   error
+	pending    map[C.uint64_t]*Delivery // by sequence
+	results    []C.struct_quorate_result
+}
+
+// Stored is the place of a record that is durable on a quorum.
+type Stored struct {
+	Partition uint32
+	Offset    uint64
+}
+
+// Delivery is the future result of one record.
+type Delivery struct {
+	done   chan struct{}
+	stored Stored
+	err    error
+}
+
+// Done is closed when the record has its result.
+func (d *Delivery) Done() <-chan struct{} { return d.done }
+
+// Wait returns the result. The end of the context does not withdraw the record.
+func (d *Delivery) Wait(ctx context.Context) (Stored, error) {
+	select {
+	case <-d.done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-d.done:
+		return d.stored, d.err
+	default:
+		reason := fmt.Sprintf("%v: the record has no result yet, and may still reach the log", ctx.Err())
+		return Stored{}, &Error{Err: ctx.Err(), Reason: reason, inDoubt: true}
+	}
+}
+
+// Producer opens a producer. The options are the settings of quorate_writer_open, except "results".
+func (c *Client) Producer(ctx context.Context, log string, options ...Option) (*Producer, error) {
+	p := &Producer{client: c, log: log, pending: map[C.uint64_t]*Delivery{}}
+	p.results = make([]C.struct_quorate_result, 1024)
+	p.results[0].size = C.sizeof_struct_quorate_result
+	options = append(options[:len(options):len(options)], Set("results", "all"))
+	err := withTexts(log, options, func(texts []*C.char) error {
+		return c.call(ctx, &c.closing, func() C.int {
+			var handle *C.struct_quorate_writer
+			code := C.quorate_writer_open(c.handle, texts[0], &texts[1], &handle)
+			if code == C.QUORATE_OK {
+				p.handle, c.producers[p] = handle, struct{}{}
+			}
+			return code
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	var count C.uint32_t
+	err = c.call(ctx, &p.closing, func() C.int { return C.quorate_writer_partitions(p.handle, 0, &count) })
+	if err != nil {
+		_ = p.Close(ctx) // it has no records
+		return nil, err
+	}
+	p.partitions = uint32(count)
+	return p, nil
+}
+
+// Partitions is the log's number of partitions.
+func (p *Producer) Partitions() uint32 { return p.partitions }
+
+// Send copies a record into the buffer, waiting only if that is full. Its partition is that of its
+// key; records without a key take turns. After an error, the producer has not taken the record.
+func (p *Producer) Send(ctx context.Context, record Record) (*Delivery, error) {
+	return p.send(ctx, &record, C.struct_quorate_record{})
+}
+
+// SendTo is Send with a partition of the caller's choice.
+func (p *Producer) SendTo(ctx context.Context, partition uint32, record Record) (*Delivery, error) {
+	raw := C.struct_quorate_record{flags: C.QUORATE_RECORD_PARTITION, partition: C.uint32_t(partition)}
+	return p.send(ctx, &record, raw)
+}
+
+// Append sends one record, and waits until it is durable.
+func (p *Producer) Append(ctx context.Context, record Record) (Stored, error) {
+	delivery, err := p.Send(ctx, record)
+	if err != nil {
+		return Stored{}, err
+	}
+	return delivery.Wait(ctx)
+}
+
+// Flush waits until every record has its result. It fails if a record has failed since Resume.
+func (p *Producer) Flush(ctx context.Context) error {
+	return p.client.call(ctx, &p.closed, func() C.int {
+		p.collect()
+		return C.quorate_writer_flush(p.handle, 0)
+	})
+}
+
+// Resume accepts the failures so far, and lets failed partitions take records again.
+func (p *Producer) Resume() error {
+	return p.client.call(context.Background(), &p.closing, func() C.int {
+		C.quorate_writer_resume(p.handle)
+		return C.QUORATE_OK
+	})
+}
+
+// Close flushes, and closes in any case. It fails if a record has failed, or if the end of the
+// context makes it abandon one. Later calls return the same result.
+func (p *Producer) Close(ctx context.Context) error {
+	c := p.client
+	c.lock.Lock()
+	p.closing = true
+	c.lock.Unlock()
+	err := p.Flush(ctx)
+	if err != nil && err == ctx.Err() {
+		err = c.call(context.Background(), &p.closed, func() C.int {
+			if len(p.pending) == 0 {
+				return C.quorate_writer_flush(p.handle, 0)
+			}
+			p.release(&Error{Err: ctx.Err(), inDoubt: true, Reason: fmt.Sprintf(
+				"the producer of log %q closed before %d records had a result: read the log to see whether it has them",
+				p.log, len(p.pending))})
+			return C.QUORATE_OK
+		})
+	}
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	p.release(err)
+	return p.closeErr
+}
+
+func (p *Producer) send(ctx context.Context, record *Record, raw C.struct_quorate_record) (*Delivery, error) {
+	ns, err := nanoseconds(record.Timestamp)
+	if err != nil {
+		return nil, err
+	}
+	raw.size, raw.timestamp_ns = C.sizeof_struct_quorate_record, C.uint64_t(ns)
+	raw.value_bytes, raw.key_bytes = C.size_t(len(record.Value)), C.size_t(len(record.Key))
+	if len(record.Headers) != 0 {
+		raw.headers, raw.header_count = copyHeaders(record.Headers), C.size_t(len(record.Headers))
+		defer C.free(unsafe.Pointer(raw.headers))
+	}
+	delivery := &Delivery{done: make(chan struct{})}
+	err = p.client.call(ctx, &p.closing, func() C.int {
+		sent := C.send_record(p.handle, raw, address(record.Value), address(record.Key))
+		if sent.code == C.QUORATE_OK {
+			p.pending[sent.sequence] = delivery
+		}
+		return sent.code
+	})
+	if err != nil {
+		return nil, err
+	}
+	return delivery, nil
+}
+
+// collect passes the waiting results to their deliveries, under the lock.
+func (p *Producer) collect() {
+	var count C.size_t
+	for len(p.pending) != 0 &&
+		C.quorate_writer_results(p.handle, &p.results[0], C.size_t(len(p.results)), 0, &count) == C.QUORATE_OK && count != 0 {
+		for _, result := range p.results[:count] {
+			delivery := p.pending[result.sequence]
+			delete(p.pending, result.sequence)
+			if result.error == C.QUORATE_OK {
+				delivery.stored = Stored{uint32(result.partition), uint64(result.offset)}
+			} else {
+				delivery.err = &Error{Code(result.error), C.GoString(C.quorate_reason()), result.in_doubt != 0}
+			}
+			close(delivery.done)
+		}
+	}
+}
+
+// release frees the writer, under the lock. Pending records fail with err.
+func (p *Producer) release(err error) {
+	if p.closed {
+		return
+	}
+	C.quorate_writer_close(p.handle)
+	for _, delivery := range p.pending {
+		delivery.err = err
+		close(delivery.done)
+	}
+	p.closing, p.closed, p.closeErr, p.pending = true, true, err, nil
+	delete(p.client.producers, p)
+	p.client.wake()
+}

@@ -1,0 +1,286 @@
+// These tests need the cluster that tests/system/bindings.py starts and names in the environment.
+package quorate_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"reflect"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"quorate"
+)
+
+var (
+	ctx       = context.Background()
+	endpoints = os.Getenv("QUORATE_TEST_ENDPOINTS")
+	cluster   = os.Getenv("QUORATE_TEST_CLUSTER")
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func second[T any](_ T, err error) error { return err }
+
+func equal(t *testing.T, got, want any) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Fatalf("got %#v, want %#v", got, want)
+	}
+}
+
+func is(t *testing.T, err, want error, words ...string) {
+	t.Helper()
+	if !errors.Is(err, want) || !strings.Contains(fmt.Sprint(err), strings.Join(words, "")) {
+		t.Fatalf("got %v, want %v %q", err, want, words)
+	}
+}
+
+func connect(t testing.TB) *quorate.Client {
+	if endpoints == "" {
+		t.Skip("run tests/system/bindings.py")
+	}
+	client := must(quorate.Connect(ctx, endpoints, cluster))
+	t.Cleanup(func() { client.Close(ctx) })
+	return client
+}
+
+func brief(t *testing.T) context.Context {
+	limited, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	t.Cleanup(cancel)
+	return limited
+}
+
+func text(value string) quorate.Record { return quorate.Record{Value: []byte(value)} }
+
+func values(client *quorate.Client, log string, options ...quorate.Option) (all []string) {
+	consumer := must(client.Consumer(ctx, log, options...))
+	defer consumer.Close()
+	records := make([]quorate.Record, 1000)
+	for {
+		count, err := consumer.Read(ctx, records)
+		if err == io.EOF {
+			return all
+		}
+		for _, record := range records[:must(count, err)] {
+			all = append(all, string(record.Value))
+		}
+	}
+}
+
+// freeze stops all nodes until the test calls the result.
+func freeze(t *testing.T) (thaw func()) {
+	send := func(number syscall.Signal) {
+		for _, pid := range strings.Fields(os.Getenv("QUORATE_TEST_PIDS")) {
+			equal(t, syscall.Kill(must(strconv.Atoi(pid)), number), nil)
+		}
+	}
+	thaw = func() { send(syscall.SIGCONT) }
+	t.Cleanup(thaw)
+	send(syscall.SIGSTOP)
+	return thaw
+}
+
+func TestAttributesSurvive(t *testing.T) {
+	client := connect(t)
+	producer := must(client.Producer(ctx, "orders"))
+	equal(t, producer.Partitions(), uint32(4))
+	withPointer := &struct {
+		bytes [3]byte
+		other *int
+	}{other: new(int)} // cgo must not reject a value that lies beside a pointer
+	for _, sent := range []quorate.Record{
+		{Value: []byte{}},
+		{Value: withPointer.bytes[:], Key: []byte{}},
+		{Value: make([]byte, 200000), Key: []byte("k\x00"), Timestamp: time.Unix(1700000000, 1)},
+		{Value: []byte("v"), Headers: []quorate.Header{{"a", []byte("1")}, {"a", []byte{}}}},
+	} {
+		stored := must(must(producer.SendTo(ctx, 3, sent)).Wait(ctx))
+		got := must(must(client.Consumer(ctx, "orders", quorate.Partitions(3), quorate.From(stored.Offset))).Next(ctx))
+		equal(t, time.Since(got.AppendTime).Abs() < time.Hour, true)
+		sent.Partition, sent.Offset, sent.AppendTime = 3, stored.Offset, got.AppendTime
+		equal(t, got, sent)
+	}
+}
+
+func TestStartsAndResume(t *testing.T) {
+	client := connect(t)
+	producer := must(client.Producer(ctx, "demo"))
+	first := must(producer.Append(ctx, text("a")))
+	must(producer.Append(ctx, text("b")))
+	must(producer.Append(ctx, text("c")))
+	equal(t, must(client.Offsets(ctx, "demo"))[0].End, first.Offset+3)
+	equal(t, values(client, "demo", quorate.Last(2)), []string{"b", "c"})
+	equal(t, len(values(client, "demo", quorate.Since(time.Now().Add(time.Hour)))), 0)
+	consumer := must(client.Consumer(ctx, "demo", quorate.From(first.Offset)))
+	since := values(client, "demo", quorate.Since(must(consumer.Next(ctx)).AppendTime))
+	equal(t, since[len(since)-3:], []string{"a", "b", "c"})
+	equal(t, values(client, "demo", quorate.Resume(must(consumer.Positions()))), []string{"b", "c"})
+}
+
+func TestGoroutinesShareAClientUnderSignals(t *testing.T) {
+	client := connect(t)
+	before := must(client.Offsets(ctx, "orders"))
+	producer := must(client.Producer(ctx, "orders", quorate.Set("pending_records", 64)))
+	var group sync.WaitGroup
+	for i := 0; i < 8; i++ {
+		group.Add(1)
+		go func(key string) {
+			defer group.Done()
+			for n := 0; n < 200; n++ {
+				must(producer.Send(ctx, quorate.Record{Key: []byte(key), Value: []byte(fmt.Sprint(key, " ", n))}))
+				if n%20 == 0 {
+					for _, task := range must(os.ReadDir("/proc/self/task")) {
+						syscall.Tgkill(os.Getpid(), must(strconv.Atoi(task.Name())), syscall.SIGURG)
+					}
+				}
+				// The reason must be this goroutine's own.
+				if err := second(client.Consumer(ctx, "orders", quorate.Set(key, 1))); !strings.Contains(err.Error(), key) {
+					t.Errorf("%s got %v", key, err)
+				}
+			}
+		}(fmt.Sprint("key", i))
+	}
+	group.Wait()
+	equal(t, client.Close(ctx), nil) // it flushes
+	next := map[string]int{}
+	all := values(connect(t), "orders", quorate.Resume(before))
+	for _, value := range all {
+		key, n, _ := strings.Cut(value, " ")
+		equal(t, n, strconv.Itoa(next[key]))
+		next[key]++
+	}
+	equal(t, len(all), 8*200)
+}
+
+func TestErrorsHaveCodesAndReasons(t *testing.T) {
+	client := connect(t)
+	producer := must(client.Producer(ctx, "demo"))
+	is(t, second(quorate.Connect(ctx, endpoints, cluster, quorate.Set("colour", "red"))), quorate.ErrConfig, "colour")
+	is(t, second(quorate.Connect(ctx, endpoints, cluster, quorate.Timeout(0))), quorate.ErrConfig)
+	is(t, second(client.Producer(ctx, "missing")), quorate.ErrNotFound, "missing")
+	is(t, second(client.Consumer(ctx, "missing")), quorate.ErrNotFound, "missing")
+	is(t, second(client.Consumer(ctx, "demo\x00")), quorate.ErrConfig, "NUL")
+	is(t, second(client.Consumer(ctx, "demo", quorate.Partitions())), quorate.ErrConfig)
+	is(t, second(producer.SendTo(ctx, 1, text(""))), quorate.ErrNotFound)
+	is(t, second(producer.Send(ctx, quorate.Record{Value: make([]byte, 2<<20)})), quorate.ErrTooLarge)
+	is(t, second(producer.Send(ctx, quorate.Record{Timestamp: time.Unix(-1, 0)})), quorate.ErrConfig)
+	equal(t, producer.Close(ctx), nil)
+}
+
+func TestContextsEndWaitsAndLoseNothing(t *testing.T) {
+	client := connect(t)
+	consumer := must(client.Consumer(ctx, "demo", quorate.FromEnd(), quorate.Follow()))
+	is(t, second(consumer.Next(brief(t))), context.DeadlineExceeded)
+	producer := must(client.Producer(ctx, "demo"))
+	thaw := freeze(t)
+	is(t, second(quorate.Connect(brief(t), endpoints, cluster)), context.DeadlineExceeded)
+	delivery := must(producer.Send(ctx, text("late")))
+	is(t, second(delivery.Wait(brief(t))), quorate.ErrInDoubt)
+	is(t, producer.Flush(brief(t)), context.DeadlineExceeded)
+	thaw()
+	equal(t, must(consumer.Next(ctx)).Offset, must(delivery.Wait(ctx)).Offset)
+}
+
+func TestCloseReportsAbandonedRecords(t *testing.T) {
+	client := connect(t)
+	producer := must(client.Producer(ctx, "demo"))
+	thaw := freeze(t)
+	delivery := must(producer.Send(ctx, text("abandoned")))
+	is(t, client.Close(brief(t)), context.DeadlineExceeded, "before 1 records")
+	thaw()
+	is(t, second(delivery.Wait(ctx)), quorate.ErrInDoubt)
+	is(t, producer.Close(ctx), quorate.ErrInDoubt)
+}
+
+func TestAFailedPartitionResumes(t *testing.T) {
+	connect(t)
+	var producer *quorate.Producer
+	for deadline := time.Now().Add(time.Minute); producer == nil; { // a busy machine may miss the timeout
+		equal(t, time.Now().Before(deadline), true)
+		if client, err := quorate.Connect(ctx, endpoints, cluster, quorate.Timeout(400*time.Millisecond)); err == nil {
+			defer client.Close(ctx)
+			producer, _ = client.Producer(ctx, "demo")
+		}
+	}
+	thaw := freeze(t)
+	is(t, second(producer.Append(ctx, text("lost"))), quorate.ErrTimedOut, "demo")
+	thaw()
+	is(t, second(producer.Send(ctx, text("refused"))), quorate.ErrTimedOut)
+	is(t, producer.Flush(ctx), quorate.ErrTimedOut)
+	equal(t, producer.Resume(), nil)
+	equal(t, producer.Close(ctx), nil)
+}
+
+func TestCloseEndsWaitsAndLaterCalls(t *testing.T) {
+	connect(t)
+	descriptors := len(must(os.ReadDir("/proc/self/fd")))
+	client := connect(t)
+	producer := must(client.Producer(ctx, "demo"))
+	ended := make(chan error)
+	var consumer *quorate.Consumer
+	for _, close := range []func(){func() { consumer.Close() }, func() { client.Close(ctx) }} {
+		consumer = must(client.Consumer(ctx, "demo", quorate.FromEnd(), quorate.Follow()))
+		go func() { ended <- second(consumer.Next(ctx)) }()
+		runtime.Gosched()
+		close()
+		is(t, <-ended, quorate.ErrClosed)
+		close()
+	}
+	consumer.Close()
+	is(t, second(consumer.Positions()), quorate.ErrClosed)
+	is(t, second(producer.Send(ctx, text(""))), quorate.ErrClosed)
+	is(t, second(client.Producer(ctx, "demo")), quorate.ErrClosed)
+	equal(t, len(must(os.ReadDir("/proc/self/fd"))) <= descriptors, true)
+}
+
+// The other half is in tests/system/bindings.py: copy each record, and add how it looked in Go.
+func TestEcho(t *testing.T) {
+	if os.Getenv("QUORATE_TEST_ECHO") == "" {
+		t.Skip("tests/system/bindings.py runs this alone")
+	}
+	client := connect(t)
+	consumer := must(client.Consumer(ctx, "there", quorate.Follow()))
+	producer := must(client.Producer(ctx, "back"))
+	for record := text(""); string(record.Value) != "end"; {
+		record = must(consumer.Next(ctx))
+		seen := fmt.Sprintf("%s %s %s %d", record.Key, record.Value, record.Headers, record.Timestamp.UnixMicro())
+		record.Headers = append(record.Headers, quorate.Header{Name: "seen", Value: []byte(seen)})
+		must(producer.Send(ctx, record))
+	}
+	equal(t, producer.Close(ctx), nil)
+}
+
+func BenchmarkMillionRecords(b *testing.B) {
+	const count = 1000000
+	client := connect(b)
+	before := must(client.Offsets(ctx, "demo"))
+	producer, record, start := must(client.Producer(ctx, "demo")), quorate.Record{Value: make([]byte, 100)}, time.Now()
+	rate := func(err error, unit string) {
+		b.ReportMetric(count/time.Since(must(start, err)).Seconds(), unit)
+		start = time.Now()
+	}
+	for i := 0; i < count; i++ {
+		must(producer.Send(ctx, record))
+	}
+	rate(producer.Close(ctx), "Send/s")
+	for _, batch := range []int{1, 256} {
+		consumer, records := must(client.Consumer(ctx, "demo", quorate.Resume(before))), make([]quorate.Record, batch)
+		for i := 0; i < count; {
+			i += must(consumer.Read(ctx, records))
+		}
+		rate(nil, fmt.Sprintf("Read%d/s", batch))
+	}
+}
