@@ -1,0 +1,227 @@
+#!/usr/bin/env python3
+"""The bindings for Python and Go, against one secured cluster: their own tests, their agreement with the headers and with each other, and their manual.
+
+With --measure it prints the records per second of each instead.
+"""
+
+import contextlib
+import ctypes
+import functools
+import os
+import re
+import shutil
+import struct
+import subprocess
+import sys
+import time
+import zlib
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timedelta, timezone
+
+import tap
+from tap import Skip, check, equal
+
+CLIENT = os.path.join(tap.SOURCE, "dataplane/client")
+PYTHON, GO = os.path.join(CLIENT, "python"), os.path.join(CLIENT, "go")
+WORK = os.path.join(tap.BUILD, "bindings")
+GO_TEST = os.path.join(WORK, "go.test")
+LIBRARY = os.path.join(tap.BUILD, "dataplane/client")
+INTERNAL = {"OK", "NOT_LEADER", "AGAIN", "GAP", "LOCKED", "NO_DIRECT_IO", "PORT_TAKEN", "INTERRUPTED"}
+
+os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=LIBRARY, PYTHONPATH=PYTHON, PKG_CONFIG_PATH=f"{tap.BUILD}/meson-uninstalled",
+                  GOFLAGS="-mod=mod -buildvcs=false", GOPROXY="off", GOCACHE=f"{WORK}/cache", GOPATH=f"{WORK}/path", CGO_ENABLED="1")
+sys.path.insert(0, PYTHON)
+
+import quorate  # noqa: E402
+from quorate import _native  # noqa: E402
+
+
+def read(*path):
+  with open(os.path.join(*path), encoding="utf-8") as text:
+    return text.read()
+
+
+def write(name, text):
+  path = os.path.join(WORK, name)
+  os.makedirs(os.path.dirname(path), exist_ok=True)
+  with open(path, "w", encoding="utf-8") as out:
+    out.write(text)
+  return path
+
+
+def run(*command, must=True, cwd=None, **environment):
+  done = subprocess.run(tap.cluster.mortal(list(command)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=280, cwd=cwd,
+                        env={**os.environ, **environment})
+  check(done.returncode == 0 or not must, f"{' '.join(command)}: exit {done.returncode}: {done.stdout}")
+  return done.stdout
+
+
+HEADERS = read(CLIENT, "quorate.h") + read(CLIENT, "quorate_records.h")
+ERRORS = {name: int(number) for name, number in re.findall(r"^\tQUORATE_(\w+) = (\d+)", HEADERS, re.M)}
+
+
+def go(*arguments, cwd=GO):
+  if not shutil.which("go"):
+    raise Skip("go is not installed")
+  # Go's cache does not notice a changed header, but it notices a changed flag.
+  return run("go", *arguments, cwd=cwd, CGO_CFLAGS=f"-O1 -DHEADERS={zlib.crc32(HEADERS.encode())}")
+
+
+@functools.cache
+def go_compiling():
+  """With an empty cache, the race detector needs its own standard library: compile while Python's tests run."""
+  return ThreadPoolExecutor().submit(go, "test", "-c", "-race", "-vet=off", "-ldflags=-s -w", "-o", GO_TEST)
+
+
+def go_test():
+  go_compiling().result()
+  return GO_TEST
+
+
+@functools.cache
+def python_report():
+  return run(sys.executable, "-W", "error", "-m", "unittest", "-v", "test_quorate", must=False, cwd=f"{PYTHON}/tests")
+
+
+@functools.cache
+def go_report():
+  return run(go_test(), "-test.v", "-test.timeout=200s", must=False, GODEBUG="cgocheck=2", GORACE="atexit_sleep_ms=0")
+
+
+def own_tests(language, names, report, passed):
+  """Each suite runs once, and each of its tests becomes a line of TAP."""
+  check(names, f"no tests of {language}")
+  for name in names:
+    def test(*, name=name):
+      check(re.search(passed.replace("NAME", name), report(), re.M), report())
+    test.__doc__ = f"{language}: {name}"
+    yield test
+
+
+def python_matches_the_headers():
+  """Python's structs, formats, flags, error numbers and functions are those of the headers"""
+  claims = [f"QUORATE_RECORD_PARTITION == {_native.RECORD_PARTITION}", f"QUORATE_RECORD_OPAQUE == {_native.RECORD_OPAQUE}",
+            f"QUORATE_VERSION_NUMBER >= {_native.VERSION_NUMBER}"]
+  for mirror in (_native.Header, _native.Record, _native.Result, _native.Position):
+    name = f"struct quorate_{mirror.__name__.lower()}"
+    claims.append(f"sizeof({name}) == {ctypes.sizeof(mirror)}")
+    letters = getattr(_native, f"{mirror.__name__.upper()}_FORMAT", None)
+    claims += [f"sizeof({name}) == {struct.calcsize(letters)}"] if letters else []
+    for index, (member, _) in enumerate(mirror._fields_):
+      field = getattr(mirror, member)
+      claims.append(f"offsetof({name}, {member}) == {field.offset} && sizeof((({name} *)0)->{member}) == {field.size}")
+      if letters:
+        equal((struct.calcsize(letters[:index + 1]), struct.calcsize(letters[index])), (field.offset + field.size, field.size), f"the format of {member}")
+  source = "#include <quorate_records.h>\n" + "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)
+  run("cc", "-fsyntax-only", f"-I{CLIENT}", write("claims.c", source))
+  equal({code.name: code.value for code in quorate.Code}, ERRORS, "error numbers")
+  for name, (_, *parameters) in _native.FUNCTIONS.items():
+    declared = re.search(rf"QUORATE_API [^(;]*\bquorate_{name}\(([^)]*)\)", HEADERS)[1]
+    equal(["*" in text for text in declared.split(",") if text != "void"], [kind not in (ctypes.c_int, ctypes.c_size_t) for kind in parameters], name)
+  check(f'version = "{quorate.library_version()}"' in read(PYTHON, "pyproject.toml"), "pyproject.toml has another version than the library")
+
+
+def go_matches_the_headers():
+  """Go names every error that reaches applications, and passes gofmt and go vet"""
+  named = re.findall(r"Err(\w+) += Code\(C\.QUORATE_(\w+)\)", read(GO, "errors.go"))  # cgo takes numbers and layouts from the headers
+  equal({(ours.upper(), theirs) for ours, theirs in named}, {(name.replace("_", ""), name) for name in set(ERRORS) - INTERNAL}, "errors")
+  go("vet", "-race")  # with -race, it shares the compiled packages with the tests
+  equal(run("gofmt", "-l", GO), "", "files that gofmt would change")
+
+
+def examples(language):
+  """The manual's programs, each with the output that follows it."""
+  found = re.findall(rf"^```{language}\n(.*?)^```\n.*?^```text\n(.*?)^```", read(tap.SOURCE, "docs/bindings.md"), re.M | re.S)
+  equal(len(found), read(tap.SOURCE, "docs/bindings.md").count(f"```{language}\n") or None, "examples with an output")
+  return found
+
+
+def python_manual(nodes):
+  """the manual's Python programs print what it says"""
+  for source, output in examples("python"):
+    equal(run(sys.executable, write("example.py", source), nodes.endpoints(), nodes.name), output, "the output")
+
+
+def go_program(name, source, *flags):
+  """Build it as the manual says."""
+  folder = os.path.dirname(write(f"{name}/main.go", source))
+  write(f"{name}/go.mod", f"module {name}\n\ngo 1.19\n")
+  go("mod", "edit", "-require=quorate@v0.2.0", f"-replace=quorate={GO}", cwd=folder)
+  go("build", "-ldflags=-s -w", *flags, cwd=folder)
+  return os.path.join(folder, name)
+
+
+def go_manual(nodes):
+  """the manual's Go program prints what it says"""
+  for source, output in examples("go"):
+    equal(run(go_program("example", source, "-race"), nodes.endpoints(), nodes.name, GORACE="atexit_sleep_ms=0"), output, "the output")
+
+
+def echo_under_failover(nodes):
+  """Go copies Python's records back to it while the leaders die of kill -9: each arrives once, in order and unchanged"""
+  start, count = datetime(2024, 1, 1, tzinfo=timezone.utc), 3000
+  kills = {1000: "there", 2000: "back"}
+  echo = nodes.popen_other(go_test(), "-test.run=TestEcho", stdout=subprocess.PIPE, env={**os.environ, "QUORATE_TEST_ECHO": "1", "GORACE": "atexit_sleep_ms=0"})
+  try:
+    with quorate.Client(nodes.endpoints(), nodes.name) as client, client.producer("there") as producer:
+      consumer, got = client.consumer("back", follow=True), []
+
+      def receive(least):
+        while len(got) < least:
+          records = consumer.poll(60)
+          check(records, f"only {len(got)} records came back")
+          got.extend(records)
+
+      for number in range(count):
+        if number in kills:
+          receive(number - 500)  # all four streams are running
+          leader = nodes.leader(kills[number])
+        producer.send(f"ü{number}", key=f"k{number}", headers={"h": "x"}, timestamp=start + timedelta(microseconds=number))
+        if number in kills:
+          nodes.kill(leader)
+          nodes.start(leader)
+      producer.send("end")
+      receive(count + 1)
+    equal((echo.communicate(timeout=60)[0], echo.returncode), (b"PASS\n", 0), "the end of Go's half")
+  finally:
+    echo.kill()
+    echo.wait()
+  equal((len(got), nodes.end("back")), (count + 1, count + 1), "records")
+  for number, record in enumerate(got[:count]):
+    seen = f"k{number} ü{number} [{{h x}}] {int(start.timestamp()) * 10**6 + number}".encode()
+    equal((record.value.decode(), record.key, record.headers, record.timestamp),
+          (f"ü{number}", b"k%d" % number, (("h", b"x"), ("seen", seen)), start + timedelta(microseconds=number)), "a record")
+
+
+def measure(nodes):
+  """records per second, with values of 100 bytes"""
+  with quorate.Client(nodes.endpoints(), nodes.name) as client:
+    value, count, start = bytes(100), 300_000, time.monotonic()
+    with client.producer("demo") as producer:
+      for _ in range(count):
+        producer.send(value)
+    middle = time.monotonic()
+    equal(sum(1 for _ in client.consumer("demo")), count, "records")
+    tap.diag(f"Python: send {count / (middle - start):.0f} records/s, iterate {count / (time.monotonic() - middle):.0f} records/s")
+  tap.diag(go("test", "-vet=off", "-run=^$", "-bench=.", "-benchtime=1x"))
+
+
+@contextlib.contextmanager
+def make():
+  logs = ("demo", "orders:partitions=4", "there", "back")
+  with tap.running_cluster(logs=logs, security="required") as nodes:
+    os.environ.pop("QUORATE_CREDENTIALS", None)
+    os.environ.update(QUORATE_TEST_ENDPOINTS=nodes.endpoints(), QUORATE_TEST_CLUSTER=nodes.name, QUORATE_TEST_KEY_FILE=nodes.key_file,
+                      QUORATE_TEST_PIDS=" ".join(str(process.pid) for process in nodes.processes.values()), XDG_CONFIG_HOME=nodes.directory)
+    yield nodes
+
+
+if __name__ == "__main__":
+  if sys.argv[1:] == ["--measure"]:
+    tap.run([measure], make)
+  go_compiling()
+  tap.run([
+    python_matches_the_headers, python_manual,
+    *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py")), python_report, r"^NAME .* ok$"),
+    *own_tests("Go", re.findall(r"func (Test(?!Echo)\w+)", read(GO, "quorate_test.go")), go_report, r"^--- PASS: NAME "),
+    go_matches_the_headers, go_manual, echo_under_failover], make)
