@@ -42,7 +42,7 @@ struct dp_task {
 	void (*serve)(void *context);
 	/* When `serve` must run even if nothing arrives; UINT64_MAX: never. May be NULL. */
 	qr_ns (*deadline)(const void *context);
-	/* Must detach the task. The client closes tasks oldest first, then producers and readers. */
+	/* Must detach the task. The client closes tasks oldest first, before anything else. */
 	void (*close)(void *context);
 	/* What delays its appends, for dp_admin_watch. May be NULL. */
 	int (*trouble)(void *context);
