@@ -7,6 +7,7 @@
 
 #include "control/base/change.h"
 #include "control/cli/options.h"
+#include "control/cli/records/choices.h"
 
 #include <jansson.h>
 
@@ -72,7 +73,9 @@ struct ctl_arguments {
 	bool local;
 	bool once;
 	bool shows_head;
-	bool renews;		  /* a password, a secret or a key */
+	bool renews; /* a password, a secret or a key */
+	struct ctl_append_choices appending;
+	struct ctl_read_choices reading;
 	struct ctl_change change; /* but for its partition */
 };
 

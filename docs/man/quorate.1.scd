@@ -30,7 +30,7 @@ If both a _./quorate.ini_ and a context in use exist, the command reports that i
 the setting that selected it. Destructive commands (*log delete*, *log alter*, *member remove*, *member replace*, *node drain*) print
 that before they start.
 
-# WHO YOU ARE
+# CREDENTIALS
 
 A secured cluster requires credentials. A command uses the first of these that exists:
 
@@ -73,10 +73,10 @@ These options can come before or after the command's name.
 	a scheme then means *https://*.
 
 *--credentials*=_FILE_
-	Act as the subject of this file. See *WHO YOU ARE*.
+	Act as the subject of this file. See *CREDENTIALS*.
 
 *-o*, *--output*=*table*|*json*|*csv*
-	The output format. Default *table*. Commands that list can print CSV. Its first line names the columns, figures are exact, a list of nodes is one
+	The output format. Default *table*. *read* and the commands that list can print CSV. Its first line names the columns, figures are exact, a list of nodes is one
 	field with spaces, and an unknown value is empty. Text that a spreadsheet would evaluate, such as _=1+1_, gets a leading apostrophe.
 
 *--timeout*=_TIME_
@@ -102,7 +102,7 @@ and ack; the figures are the median and 99th percentile over the last seconds wi
 belongs to no log yet. _FREE_ is the free space on the node's data disk. Warnings above the tables name what works but needs attention,
 such as disabled durability, a wrong clock, or a nearly full disk.
 
-Until all nodes require credentials, a warning says who could control the cluster. Other warnings name a node with a missing or different key, and a local key file
+Until all nodes require credentials, a warning says which users or machines could control the cluster. Other warnings name a node with a missing or different key, and a local key file
 that other users can read. These warnings do not change the exit code. With *-o json*, those about nodes are in _security_, not in _warnings_.
 
 Exits with 3, and prints the next step, if a node is unreachable, a log has no leader, a replica has diverged or does not follow its leader,
@@ -297,37 +297,80 @@ Appends each line of _FILE_ as a record. Without _FILE_, or when it is *-*, the 
 included, and may be empty. The record does not include the newline: *read* prints one after each record. The command sends each record at once, without waiting
 to fill a batch.
 
+If the log has several partitions and you name none, a record's key chooses its partition, as Kafka's default partitioner does. So records with the same
+key keep their order. Records without a key go to each partition in turn. Keys, headers and timestamps count towards the size of a record, and
+need release 0.2.0 or later on all nodes of the log.
+
 *-f*, *--file*=_FILE_
 	The same as _FILE_ after the log's name.
 
 *-p*, *--partition*=_P_
-	The partition; needed when the log has several.
+	Append all records to this partition, whatever their keys are.
+
+*-k*, *--key*=_KEY_
+	Give every record this key, of at most 65535 bytes. An empty key is a key.
+
+*-K*, *--key-separator*=_TEXT_
+	Split each line at the first _TEXT_ into a key and a value. _TEXT_ has at most 16 bytes, and may hold the escapes *\\t*, *\\n*, *\\r*, *\\0*, *\\\\* and
+	*\\xHH*. The command skips a byte order mark and blank lines, and stops at any other line without the separator. Quotes and carriage returns are
+	ordinary bytes.
+
+*-H*, *--header*=_NAME_=_VALUE_
+	Add this header to every record. Repeat the option for up to 64 headers. A name has at most 255 bytes, and may occur more than once.
+
+*--timestamp*=_TIME_
+	Give every record this timestamp; see *TIMES*. It is the producer's own: *read --since* uses the time of the append instead.
+
+*-i*, *--input*=*lines*|*json*
+	With *json*, each line is an object as *read -o json* prints it, with up to 256 headers. Only _data_ or _base64_ is required. The command ignores _partition_,
+	_offset_ and _append\_time_, and refuses unknown members. *--key* and *--timestamp* apply to objects that have none, and *--header* comes before an object's
+	own headers. A byte order mark, CR LF and blank lines are fine.
 
 *-w*, *--window*=_N_
-	Keep at most _N_ records unacknowledged. Default: as many as fit.
+	Keep at most _N_ records unacknowledged. Default: as many as fit, up to 65536.
 
 *-0*, *--null*
 	Records end with NUL instead of a newline.
 
 *--raw*
-	Keep the newline (or NUL) in the record. *read --raw* then returns the exact bytes of the input, even if its last line has no newline.
+	Keep the newline (or NUL) in the record. *read --raw* then returns the exact bytes of the input, even if its last line has no newline. Bytes need one
+	order, so a log with several partitions needs *--partition* or a key.
 
 *--acks*
 	Print a line for every acknowledgement, in the order of the input: the offset of the first record, a tab, and the number of records. They are
 	consecutive and became durable together. With *-o json*, each line is an object with _offset_, _records_, _sent\_ns_ and _acked\_ns_. _sent\_ns_ is when the
 	last of the records was passed to the library, and _acked\_ns_ is when the answer arrived, both in ns of the monotonic clock. The last line is the summary.
+	With several partitions, the offset is _PARTITION_:_OFFSET_ and a third column has the first record's line number; objects have _partition_ and _line_.
 
-A line that is too long for a record ends the command. The error names the line, and all earlier lines are in the log. Ctrl-C stops sending, waits
+A line that is too long or malformed ends the command. The error names the line, and all earlier lines are in the log. Ctrl-C stops sending, waits
 for the records in flight, and reports what was acknowledged. A second Ctrl-C ends the command at once. The summary on standard error counts
 only acknowledged records. On a terminal, the command shows its progress.
 
+If a partition fails, the command stops sending to all partitions, waits for the others, and exits with 1. It names the last line that it sent, the lines that are
+not in the log, and the lines that may or may not be. All other lines up to the last one are in the log. A terminal shows only the first twelve ranges of each list.
+
+With *-o json*, the summary goes to standard output. It has _records_ (acknowledged), _bytes_, _unacknowledged_, _first\_offset_ and _last\_offset_. With several
+partitions, the offsets are in the list _partitions_, and _last\_line_ is the last line that was sent. After a failure, _lines\_in\_doubt_ and
+_lines\_not\_stored_ list ranges of lines as [first, last].
+
 ## read LOG[/PARTITION]
 
-Prints the records of a log in order, one per line, up to the end that the log has when the command starts.
+Prints the values of a log's records, one per line, up to the end that the log has when the command starts. It reads all partitions unless you name one.
+The records of each partition come in order. Between partitions there is no order, except with *--last* and *--since*, which merge the existing records by append time.
 
-*--from*=_OFFSET_|*start*|*end*
-	Where to begin. Default *start*: the first record that the log still has. If retention has deleted the record at _OFFSET_, the error names the
-	first one that is left.
+*-p*, *--partition*=_P_
+	Read only this partition.
+
+*--from*=_OFFSET_|*start*|*end*|_PARTITION_:_OFFSET_[,...]
+	Where to start. Default *start*: the first record that the log still has. If retention has deleted the record at _OFFSET_, the error names the
+	first one that is left. Each partition has its own offsets, so several partitions need a list such as _0:15,1:40_. Partitions that the list omits
+	start at their first record.
+
+*--last*=_N_
+	Start at the _N_ newest records of all partitions together.
+
+*--since*=_TIME_
+	Start at the first record that the cluster appended at or after _TIME_; see *TIMES*. The leader's clock sets the append time.
 
 *-f*, *--follow*
 	Continue with new records, until interrupted. With *--timeout*, the command exits with 1 when no record arrives for that long.
@@ -335,23 +378,42 @@ Prints the records of a log in order, one per line, up to the end that the log h
 *-n*, *--count*=_N_
 	Stop after _N_ records.
 
+*--show*=_COLUMN_[,...]
+	Print these columns before each value, each followed by a tab: *partition*, *offset*, *time* (of the append), *timestamp* (of the producer), *key* and
+	*headers* (_NAME_=_VALUE_, with commas). Times are local, in RFC 3339. A column that a record lacks is empty. With several partitions and without the column
+	*partition*, an offset is _PARTITION_:_OFFSET_. If keys or headers may hold tabs or newlines, use *-o json*.
+
 *--offsets*
-	Print the offset and a tab before each record.
+	The same as *--show offset*.
 
 *-0*, *--null*
 	End records with NUL, so that they may hold newlines.
 
 *--raw*
-	Print only the bytes of the records, even on a terminal.
+	Print only the bytes of the values, even on a terminal.
 
-*-p*, *--partition*=_P_
-	The partition; needed when the log has several.
+If Ctrl-C or a failure ends a read of several partitions, the command prints on standard error the *--from* that continues after the last printed record.
+Nodes of release 0.1.0 report no append times. With them, *--since* fails, and so does *--last* over several partitions.
 
 Control characters can clear a terminal or type commands into it. So on a terminal, *read* and *events* show them as text,
 as *less*(1) does: ESC appears as _^[_. A pipe or a file gets the unchanged bytes.
 
-With *-o json*, each record is an object on a line of its own: _offset_, and _data_ where the record is UTF-8 text or
-_base64_ where it is not.
+With *-o json*, each record is an object on a line of its own, which *append --input json* accepts:
+
+[[ _offset_
+:< always
+|  _data_ or _base64_
+:< the value: _data_ if it is UTF-8 text
+|  _key_ or _key\_base64_
+:< if the record has a key
+|  _headers_
+:< if it has any: a list of objects with _name_ or _name\_base64_, and _value_ or _value\_base64_
+|  _timestamp_
+:< if it has one: RFC 3339 in UTC, with nine decimals
+|  _partition_, _append\_time_
+:< with several partitions, or with *--show partition,time*
+
+*-o csv* prints all of these as columns. A key or a value with a NUL is in base64 too, and the headers are one field of JSON.
 
 ## service register SERVICE ADDRESS:PORT [-- COMMAND...]
 
@@ -547,14 +609,14 @@ A holder of the old key can still sign tokens. If it has leaked, or a machine ha
 
 ## audit [-f|--follow] [--from OFFSET]
 
-Lists who did what, when, from where, and with what result: changes, logins, tickets and refusals. Without *--from*, it shows the newest records. With *-o json*,
+Lists changes, logins, tickets and refusals, each with its subject, time, origin and result. Without *--from*, it shows the newest records. With *-o json*,
 each record is an object on a line of its own.
 
 ## bench
 
 Runs *quorate-bench* with the same arguments. It measures the disk, and then either three embedded nodes on that disk or a log of a running cluster.
 It prints throughput, latency with a histogram, and the stage that limits. Then it reads back and compares every acknowledged record that the
-log keeps. *quorate bench --help* lists all options; _docs/operations/bench.md_ explains the figures.
+log keeps. *quorate bench --help* lists all options; _/usr/share/doc/quorate/operations/bench.md_ explains the figures.
 
 *-n*, *--inflight*=_N_; *-r*, *--rate*=_R_
 	The load: keep _N_ records in flight (default 16384), or send _R_ records per second.
@@ -613,7 +675,7 @@ such a directory, it names the damaged entry and exits with 1.
 
 *--majority-lost*
 	Also include entries that the directories cannot prove to be committed. For each group, the command uses the directory whose log reaches furthest. Use it
-	on all remaining nodes, stopped, when the majority is lost permanently (_docs/operations/lost-majority.md_).
+	on all remaining nodes, stopped, when the majority is lost permanently (_/usr/share/doc/quorate/operations/lost-majority.md_).
 
 *--up-to-damage*
 	With *--majority-lost*: if no directory has an intact copy of an entry, end that log before the entry, and abandon the rest. Omit a log
@@ -640,7 +702,7 @@ not replace a single lost node from a backup. Start it with an empty directory, 
 
 *--members*=_N_[,...]
 	Continue with these nodes, without the consent of the old majority. Those that were members of a log become its voters; if none was, all of them do. Use it for
-	logs that have lost their majority permanently (_docs/operations/lost-majority.md_). With this option, or with several backups, the command reads each
+	logs that have lost their majority permanently (_/usr/share/doc/quorate/operations/lost-majority.md_). With this option, or with several backups, the command reads each
 	backup twice, so none can come from standard input.
 
 *--check*
@@ -659,7 +721,7 @@ Makes the nodes of this machine verify every byte of their logs now, up to the l
 from another node, and keeps serving. For each node and log, the command prints how much was verified, and how many entries were damaged, repaired and lost.
 
 An entry is *lost* if no node has an intact copy. The message names the log, the entries and the next step. The nodes do not truncate the log. If a copy
-returns, with a node that was unreachable or from a backup (_docs/operations/scrub.md_), the next pass repairs the other nodes from it.
+returns, with a node that was unreachable or from a backup (_/usr/share/doc/quorate/operations/scrub.md_), the next pass repairs the other nodes from it.
 
 The nodes run the pass, so it continues if you end the command, and a second command joins the running pass. A pass replaces the background scrub
 (_storage.scrub_) while it runs, and works even if that is off. Each core reads its logs one after another. It postpones a log that is not serving, and skips and
@@ -707,8 +769,25 @@ none and find no _./quorate.ini_. Without _CONTEXT_, it deselects the context. S
 
 ## completion bash
 
-Prints a completion script: *source <(quorate completion bash)*. It completes commands, options, contexts, and the names of logs and nodes,
+Prints the completion script that the package installs. Without the package, run *source <(quorate completion bash)*. It completes commands, options, contexts, and the names of logs and nodes,
 for which it waits up to 100 ms. It requests the names of users, clients, roles, issuers, services and instances from a daemon.
+
+# TIMES
+
+*read --since* and *append --timestamp* take a time from 1970 to 2261 in one of these forms:
+
+[[ _10m_, _2h30m_, _7 days ago_
+:< an age, by this machine's clock
+|  _2026-01-31T11:00:00.5Z_, _2026-01-31 12:00 +01:00_
+:< RFC 3339; seconds are optional
+|  _2026-01-31 12:00_, _2026-01-31_
+:< local time
+|  _12:00_, *now*, *today*, *yesterday*
+:< local time; a day starts at midnight
+|  _@1769857200.5_
+:< seconds since 1970
+
+The commands refuse a number without a unit, and a local time that a change of the clocks skips or repeats. Add an offset to such a time.
 
 # EXIT CODES
 
@@ -765,6 +844,14 @@ QUORATE_CREDENTIALS=shop.credentials quorate append orders < orders.txt
 quorate client delete shop
 ```
 
+Append records with keys, show the newest ten and wait for more, and copy the last hour to another log:
+
+```
+printf 'ada:paid\\nbob:open\\n' | quorate append orders --key-separator : --header source=shop
+quorate read orders --last 10 --follow --show time,key
+quorate read orders --since 1h -o json | quorate append recent --input json
+```
+
 Follow a log as JSON:
 
 ```
@@ -812,4 +899,4 @@ until quorate status >/dev/null; do sleep 1; done
 
 # SEE ALSO
 
-*quorated*(8), *quorate-controld*(8)
+*quorated*(8), *quorate-controld*(8), *quorate.ini*(5), *quorate-log*(1), *quorate-bench*(1), *libquorate*(3)

@@ -172,10 +172,7 @@ def interrupted(nodes):
 
 
 def partitions(nodes):
-    """a log with several partitions: one must be named, and each has an order of its own"""
-    done = nodes.quorate("append", "wide", input=b"x\n", check=False)
-    equal(done.returncode, USAGE, "exit status without --partition")
-    check(b"0 to 1" in done.stderr, f"it said {done.stderr}")
+    """a log with several partitions: each can be named, and has an order of its own"""
     for partition in ("0", "1"):
         nodes.quorate("append", "wide", "-p", partition, input=b"p%s\n" % partition.encode())
     for partition in ("0", "1"):
@@ -328,7 +325,7 @@ def node_away(nodes):
     nodes.kill(victim)
     done = nodes.quorate("status", check=False)
     equal(done.returncode, UNHEALTHY, "exit status of status")
-    check(b"node %d is away" % victim in done.stderr, f"it said {done.stderr}")
+    check(b"node %d is unreachable" % victim in done.stderr, f"it said {done.stderr}")
     done = nodes.quorate("status", "-o", "json", check=False)
     equal(done.returncode, UNHEALTHY, "exit status of status -o json")
     equal(json.loads(done.stdout)["healthy"], False, "healthy")

@@ -1,77 +1,85 @@
 /*
  * `quorate append LOG [FILE]`: each line of a file or of standard input becomes a record.
  *
- * The loop reads, cuts and appends as far as the window goes, then waits for whatever comes first:
- * answers, more input, a signal. Nothing is held back to fill a batch, so a slow input is appended
- * line by line. What was acknowledged is counted from the answers alone; at the end, whichever way
- * it comes, everything in flight is waited for, with a bound, before anything is said.
+ * The loop reads, cuts and appends as far as the window allows. Then it waits for answers, more
+ * input or a signal. It holds nothing back to fill a batch, so it appends a slow input line by
+ * line. The first failure in any partition stops the sending in all. However the loop ends, the
+ * command waits for the records in flight, up to the timeout, before it reports.
  */
-#include "consensus/base/histogram.h"
 #include "control/base/clock.h"
 #include "control/base/units.h"
 #include "control/cli/command.h"
-#include "control/cli/records/acks.h"
 #include "control/cli/records/channel.h"
+#include "control/cli/records/input.h"
+#include "control/cli/records/ledger.h"
 #include "control/cli/records/lines.h"
+#include "control/cli/records/moment.h"
+#include "control/cli/records/summary.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/progress.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define SECOND 1000000000ull
-#define REDRAW (SECOND / 10)
+#define REDRAW_MS 100
+#define SPLIT_IT "split it, or raise '[storage] record_max'"
+#define BUFFER_BYTES (32u << 20) /* for unanswered records, besides two of the largest size */
 
 static const char doc[] =
 	"Append the lines of a file, or of standard input, to a log. Each line is a record."
 	"\v"
-	"A line may hold any bytes. Its newline is not part of the record; 'read' prints one "
-	"after each record. With --raw the newline stays in the record, and 'read --raw' gives "
-	"back the very bytes of the input. With --null, records end with NUL and may hold "
-	"newlines.\n"
+	"A line may hold any bytes. The record does not include the newline; 'read' prints one "
+	"after each record. With --raw the newline stays in the record, and 'read --raw' returns "
+	"the exact bytes of the input.\n"
 	"\n"
-	"A line that is too long for a record ends the command. The error names the line, and "
-	"all lines before it are in the log.\n"
+	"If the log has several partitions and you name none, records with the same key go to "
+	"the same partition, in order. Records without a key go to each partition in turn.\n"
 	"\n"
-	"With --acks, standard output gets a line for every acknowledgement, in the order of "
-	"the input: the offset of the first record and the number of records, which are "
-	"consecutive and became durable together. With -o json it is an object that also says "
-	"when the records were sent and when the answer came, in ns of the monotonic clock. "
-	"The summary is the last line.\n"
+	"--input json reads what 'read -o json' prints: an object per line with \"data\", and "
+	"optionally \"key\", \"headers\" and \"timestamp\".\n"
+	"\n"
+	"A line that is too long or malformed ends the command. The error names the line, and "
+	"all earlier lines are in the log.\n"
+	"\n"
+	"--acks prints a line for every acknowledgement, in the order of the input: the offset "
+	"of the first record, and the number of records that became durable with it. With "
+	"several partitions, it prints PARTITION:OFFSET, the number, and the first line's "
+	"number.\n"
 	"\n"
 	"Examples:\n"
 	"  quorate append events /var/log/syslog\n"
-	"  journalctl -f | quorate append journal\n"
-	"  quorate append backup --raw <dump.bin && quorate read backup --raw >copy.bin";
+	"  echo paid | quorate append orders --key ada --header source=shop\n"
+	"  printf 'ada:paid\\nbob:open\\n' | quorate append orders --key-separator :\n"
+	"  quorate read orders -o json | quorate append copy --input json\n"
+	"  quorate append backup --raw <dump.bin";
 
 struct append {
 	const struct ctl_arguments *arguments;
-	struct ctl_channel *channel;
+	struct ctl_channel channel;
+	struct quorate_writer *writer;
 	struct ctl_lines lines;
+	struct ctl_input input;
+	struct ctl_ledger ledger;
 	struct ctl_progress progress;
-	struct ctl_acks acks;
-	int input;
-	bool end_of_input;
-	bool stopping; /* nothing more is sent */
+	int file;
+	bool stopping; /* it sends nothing more */
 	bool failed;
-	bool has_held; /* cut, but the window was full */
-	struct qr_span held;
+	bool has_held;	     /* `input` has a record that waits for room */
+	bool has_return;     /* the first line ends with a carriage return */
+	enum qr_error error; /* of the client as a whole */
 	qr_ns started;
-	qr_ns heard; /* the last answer */
-	uint64_t sent;
-	uint64_t sent_bytes;
-	uint64_t acked;
-	qr_offset first;
-	qr_offset last;
-	qr_ns longest_gap; /* between answers while something was unanswered */
-	uint64_t sampled;  /* the record whose latency is taken next; 0: choose one */
-	qr_ns sampled_at;
-	struct qr_histogram latency; /* of samples, one record at a time */
+	uint64_t sent_bytes; /* of values */
+	uint64_t cut_bytes;  /* of lines */
 };
+
+/* ---- the command line ---- */
 
 static void read_file(void *field, char *text, struct argp_state *state)
 {
@@ -84,266 +92,387 @@ static void read_file(void *field, char *text, struct argp_state *state)
 	*file = text;
 }
 
+static void read_separator(void *field, char *text, struct argp_state *state)
+{
+	const char *problem = ctl_input_separator(text, field);
+
+	if (problem != NULL)
+		ctl_usage_refuse(state, "'%s' %s", text, problem);
+}
+
+static void read_header(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_append_choices *choices = field;
+	size_t name_bytes = strcspn(text, "=");
+
+	if (text[name_bytes] != '=' || name_bytes == 0)
+		ctl_usage_refuse(state, "'%s' is not a header: give NAME=VALUE", text);
+	if (name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
+		ctl_usage_refuse(state, "a header's name is too long: give at most %u bytes",
+				 WIRE_RECORD_HEADER_NAME_MAX);
+	}
+	if (choices->header_count == CTL_CHOICES_HEADERS_MAX) {
+		ctl_usage_refuse(state, "too many headers: give at most %d, or use --input json",
+				 CTL_CHOICES_HEADERS_MAX);
+	}
+	choices->headers[choices->header_count++] = (struct quorate_header){
+		text, name_bytes, text + name_bytes + 1, strlen(text + name_bytes + 1)};
+}
+
+static void read_timestamp(void *field, char *text, struct argp_state *state)
+{
+	qr_ns *timestamp = field;
+	const char *problem = ctl_moment_parse(text, ctl_moment_now(), timestamp);
+
+	if (problem != NULL || *timestamp == 0) {
+		ctl_usage_refuse(state, "'%s' %s", text,
+				 problem != NULL ? problem : CTL_INPUT_ZERO_TIMESTAMP);
+	}
+}
+
+static void read_format(void *field, char *text, struct argp_state *state)
+{
+	bool *is_json = field;
+
+	*is_json = strcmp(text, "json") == 0;
+	if (!*is_json && strcmp(text, "lines") != 0)
+		ctl_usage_refuse(state, "'%s' is not an input format: give lines or json", text);
+}
+
+static void check(void *context, const struct argp_state *state)
+{
+	const struct ctl_arguments *arguments = context;
+	const struct ctl_append_choices *choices = &arguments->appending;
+	const struct ctl_separator *separator = &choices->separator;
+
+	if (separator->size_bytes != 0 && (choices->key != NULL || choices->is_json)) {
+		ctl_usage_refuse(state, "--key-separator and %s both set the key: give one of them",
+				 choices->is_json ? "--input json" : "--key");
+	}
+	if (memchr(separator->bytes, arguments->null ? '\0' : '\n', separator->size_bytes) != NULL)
+		ctl_usage_refuse(state, "the key separator would end the record: give another one");
+	if (choices->is_json && arguments->raw)
+		ctl_usage_refuse(state, "--raw keeps lines as they are: leave out --input json");
+	if (choices->key != NULL && strlen(choices->key) > WIRE_RECORD_KEY_MAX) {
+		ctl_usage_refuse(state, "the key is too long: give at most %u bytes",
+				 WIRE_RECORD_KEY_MAX);
+	}
+}
+
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "[FILE]", NULL, CTL_AT(file), read_file},
 	{"file", 'f', "FILE", "the same as FILE; '-': standard input", CTL_AT(file), read_file},
-	{"window", 'w', "N", "records unacknowledged at most; default: as many as fit",
+	{"key", 'k', "KEY", "give every record this key", CTL_AT(appending.key), NULL},
+	{"key-separator", 'K', "TEXT", "each line is a key, this text, and a value; '\\t' is a tab",
+	 CTL_AT(appending.separator), read_separator},
+	{"header", 'H', "NAME=VALUE", "add this header to every record; can be repeated",
+	 CTL_AT(appending), read_header},
+	{"timestamp", 0, "TIME", "give every record this timestamp: now, RFC 3339 or @SECONDS",
+	 CTL_AT(appending.timestamp), read_timestamp},
+	{"input", 'i', "lines|json", "the format of the input; default lines",
+	 CTL_AT(appending.is_json), read_format},
+	{"window", 'w', "N", "keep at most N records unacknowledged; default: as many as fit",
 	 CTL_AT(window), ctl_usage_number},
 	{"null", '0', NULL, "records end with NUL instead of a newline", CTL_AT(null), NULL},
-	{"acks", 0, NULL, "print offset and count of what is acknowledged, as it comes",
-	 CTL_AT(acks), NULL},
+	{"acks", 0, NULL, "print each acknowledgement when it arrives", CTL_AT(acks), NULL},
 	{"raw", 0, NULL, "keep each record's newline (or NUL) in the record", CTL_AT(raw), NULL},
 	{0},
 };
 
-static void on_done(void *context, uint64_t count, qr_offset offset, enum qr_error error)
-{
-	struct append *append = context;
-	qr_ns now = ctl_clock_now();
+/* ---- sending ---- */
 
-	if (now - append->heard > append->longest_gap)
-		append->longest_gap = now - append->heard;
-	append->heard = now;
-	if (error != QR_OK || count == 0)
-		return; /* the channel has it, and tells */
-	if (append->arguments->acks)
-		ctl_acks_done(&append->acks, count, offset, now);
-	if (append->acked == 0)
-		append->first = offset;
-	append->acked += count;
-	append->last = offset + count - 1;
-	if (append->sampled != 0 && append->acked >= append->sampled) {
-		qr_histogram_record(&append->latency, now - append->sampled_at);
-		append->sampled = 0;
-	}
-}
-
-/* Silence counts from here on when nothing was in flight; and time one record at a time. */
-static void note_sent(struct append *append)
-{
-	if (append->sent == append->acked)
-		append->heard = ctl_clock_now();
-	append->sent++;
-	if (append->sampled == 0) {
-		append->sampled = append->sent;
-		append->sampled_at = ctl_clock_now();
-	}
-}
-
-static void complain_of_line(struct append *append)
+static void fail(struct append *append)
 {
 	append->failed = true;
 	append->stopping = true;
-	ctl_complain("line %llu is larger than a record can be (at most %zu bytes): split it, or "
-		     "raise '[storage] record_max'; nothing from it on was sent",
-		     (unsigned long long)append->lines.count + (append->has_held ? 0 : 1),
-		     ctl_channel_record_max(append->channel));
 }
 
-/* Append what was cut. Returns false when the window is full or all is over. */
+static void complain_of_line(struct append *append, uint64_t line, const char *problem)
+{
+	ctl_complain("line %" PRIu64 " %s; nothing from it on was sent", line, problem);
+	fail(append);
+}
+
+static void complain_of_size(struct append *append, uint64_t line)
+{
+	char problem[128];
+
+	(void)snprintf(problem, sizeof(problem),
+		       "is larger than a record can be (at most %u bytes): " SPLIT_IT,
+		       append->channel.record_max_bytes);
+	complain_of_line(append, line, problem);
+}
+
+static void complain_of_refusal(struct append *append, int error)
+{
+	if (error == QUORATE_TOO_LARGE) {
+		complain_of_line(
+			append, append->lines.count,
+			"is larger than a record can be, with any key and headers: " SPLIT_IT);
+		return;
+	}
+	ctl_channel_complain(&append->channel, append->channel.partition, (enum qr_error)error);
+	complain_of_line(append, append->lines.count, "is not in the log");
+}
+
+/* Returns false if the record has to wait, or if the command has failed. */
 static bool send_held(struct append *append)
 {
-	qr_ns now = append->arguments->acks ? ctl_clock_now() : 0;
-	enum qr_error error = ctl_channel_append(append->channel, append->held);
+	struct quorate_record *record = &append->input.record;
+	uint64_t window = append->arguments->window;
+	int error;
 
-	if (error == QR_OK) {
+	if (ctl_ledger_is_full(&append->ledger) ||
+	    (window != 0 && append->ledger.sent - append->ledger.answered >= window))
+		return false;
+	if (!ctl_channel_is_whole(&append->channel)) {
+		record->flags = QUORATE_RECORD_PARTITION;
+		record->partition = (uint32_t)append->channel.partition;
+	}
+	error = quorate_writer_send(append->writer, record, 0, NULL);
+	if (error == QUORATE_OK) {
 		append->has_held = false;
-		if (append->arguments->acks)
-			ctl_acks_sent(&append->acks, now);
-		note_sent(append);
-		append->sent_bytes += append->held.size_bytes;
-		return true;
+		append->sent_bytes += record->value_bytes;
+		ctl_ledger_send(&append->ledger, append->lines.count);
+	} else if (error != QUORATE_AGAIN && error != QUORATE_INTERRUPTED) {
+		complain_of_refusal(append, error);
 	}
-	if (error == QR_TOO_LARGE) {
-		complain_of_line(append);
-	} else if (error != QR_AGAIN) {
-		append->stopping = true; /* the channel has it, and tells */
-	}
-	return false;
+	return error == QUORATE_OK;
 }
 
-/* Cut and append as far as the input and the window go. Returns true if it wants more input. */
+static void hold(struct append *append, struct qr_span line)
+{
+	const struct quorate_record *record = &append->input.record;
+	enum qr_error error = ctl_input_parse(&append->input, line);
+
+	append->cut_bytes += line.size_bytes;
+	append->has_held = error == QR_OK;
+	if (append->lines.count == 1 && append->arguments->appending.separator.size_bytes != 0)
+		append->has_return = line.size_bytes > 0 && line.data[line.size_bytes - 1] == '\r';
+	if (error == QR_MALFORMED) {
+		complain_of_line(append, append->lines.count, append->input.problem);
+	} else if (error == QR_OK && record->value_bytes > append->channel.record_max_bytes) {
+		complain_of_size(append, append->lines.count);
+	}
+}
+
+/* Cut and append as far as the input and the window allow. Returns true if it needs more input. */
 static bool feed(struct append *append)
 {
-	while (!append->stopping) {
+	while (!append->stopping && !append->ledger.has_failed) {
+		struct qr_span line;
 		enum qr_error error;
 
 		if (append->has_held && !send_held(append))
 			return false;
-		error = ctl_lines_next(&append->lines, &append->held);
-		append->has_held = error == QR_OK;
-		if (error == QR_TOO_LARGE) {
-			complain_of_line(append);
-		} else if (error == QR_AGAIN) {
-			append->stopping |= append->lines.finished;
+		error = ctl_lines_next(&append->lines, &line);
+		if (error == QR_OK) {
+			hold(append, line);
+		} else if (error == QR_TOO_LARGE) {
+			complain_of_size(append, append->lines.count + 1);
+		} else {
+			append->stopping = append->lines.finished;
 			return !append->lines.finished;
 		}
 	}
+	append->stopping = true;
 	return false;
+}
+
+static const char *name_of_input(const struct append *append)
+{
+	return append->arguments->file != NULL ? append->arguments->file : "standard input";
 }
 
 static void read_input(struct append *append)
 {
 	size_t room;
 	uint8_t *into = ctl_lines_room(&append->lines, &room);
-	ssize_t got = read(append->input, into, room);
+	ssize_t got = read(append->file, into, room);
 
 	if (got > 0) {
 		ctl_lines_fill(&append->lines, (size_t)got);
 	} else if (got == 0) {
-		append->end_of_input = true;
 		ctl_lines_finish(&append->lines);
 	} else if (errno != EINTR && errno != EAGAIN) {
-		ctl_complain("%s: %s",
-			     append->arguments->file != NULL ? append->arguments->file
-							     : "standard input",
-			     strerrordesc_np(errno));
-		append->failed = true;
-		append->stopping = true;
+		ctl_complain("%s: %s", name_of_input(append), strerrordesc_np(errno));
+		fail(append);
 	}
 }
 
-/* Wait for answers, and for input if it is wanted; a signal ends the wait through an answer's turn.
- */
+/* Wait for the client, `file` (or -1) or a signal; then send and receive. True: `file` is ready. */
+static bool turn(struct append *append, int file)
+{
+	struct quorate_client *client = append->channel.client;
+	struct pollfd fds[] = {
+		{.fd = quorate_fd(client), .events = POLLIN},
+		{.fd = file, .events = POLLIN},
+		{.fd = append->stopping ? -1 : ctl_interrupt_fd(), .events = POLLIN},
+	};
+	int timer_ms = quorate_next_timeout(client);
+	int error;
+
+	(void)poll(fds, 3, timer_ms >= 0 && timer_ms < REDRAW_MS ? timer_ms : REDRAW_MS);
+	error = quorate_poll(client, 0);
+	if (error != QUORATE_INTERRUPTED)
+		append->error = (enum qr_error)error;
+	return fds[1].revents != 0;
+}
+
 static void wait_for_more(struct append *append, bool wants_input)
 {
-	struct pollfd more = {.fd = wants_input ? append->input : ctl_interrupt_fd(),
-			      .events = POLLIN};
+	bool is_readable = turn(append, wants_input ? append->file : -1);
 
-	ctl_channel_turn(append->channel, &more, ctl_clock_now() + REDRAW);
 	if (append->arguments->acks && !append->failed && fflush(stdout) != 0) {
-		ctl_complain("standard output: %s: nothing after line %llu was sent",
-			     strerrordesc_np(errno), (unsigned long long)append->sent);
-		append->stopping = append->failed = true;
+		ctl_complain("standard output: %s: nothing after line %" PRIu64 " was sent",
+			     strerrordesc_np(errno), append->ledger.last_line);
+		fail(append);
 	}
-	if (wants_input && more.revents != 0)
+	if (is_readable)
 		read_input(append);
-	ctl_progress_update(&append->progress, append->acked, append->sent_bytes, ctl_clock_now());
+	ctl_progress_update(&append->progress, append->ledger.acked, append->cut_bytes,
+			    ctl_clock_now());
 }
 
-static void append_on(struct append *append)
+static void send_all(struct append *append)
 {
-	while (!append->stopping && ctl_channel_error(append->channel) == QR_OK) {
+	while (!append->stopping && append->error == QR_OK) {
 		bool wants_input = feed(append);
 
-		if (ctl_interrupt_is_wanted()) {
-			append->stopping = true;
-			append->failed = true;
-		}
+		if (ctl_interrupt_is_wanted())
+			fail(append);
 		if (!append->stopping)
 			wait_for_more(append, wants_input);
 	}
-	while (ctl_channel_pending(append->channel) != 0 &&
-	       ctl_channel_error(append->channel) == QR_OK)
+	while (append->ledger.answered != append->ledger.sent && append->error == QR_OK)
 		wait_for_more(append, false);
 }
 
-static void print_summary(const struct append *append)
-{
-	double seconds = (double)(ctl_clock_now() - append->started) / (double)SECOND;
-	uint64_t unknown = append->sent - append->acked;
+/* ---- the beginning and the end ---- */
 
-	if (append->arguments->options->json) {
-		printf("{\"log\": \"%s\", \"records\": %llu, \"bytes\": %llu, "
-		       "\"unacknowledged\": %llu, ",
-		       append->arguments->log.log, (unsigned long long)append->acked,
-		       (unsigned long long)append->sent_bytes, (unsigned long long)unknown);
-		if (append->acked > 0) {
-			printf("\"first_offset\": %llu, \"last_offset\": %llu, ",
-			       (unsigned long long)append->first, (unsigned long long)append->last);
-		}
-		printf("\"longest_gap_us\": %.1f, \"latency_us\": {\"p50\": %.1f, \"p99\": %.1f}, ",
-		       (double)append->longest_gap / 1000,
-		       (double)qr_histogram_quantile(&append->latency, 0.5) / 1000,
-		       (double)qr_histogram_quantile(&append->latency, 0.99) / 1000);
-		printf("\"seconds\": %.6f}\n", seconds);
+/* The summary names the lines of all failed partitions; this names the first one's cause. */
+static void complain_of_partition(struct append *append)
+{
+	int error = quorate_writer_flush(append->writer, 0);
+	uint32_t partition = 0;
+
+	while (partition + 1 < append->ledger.partition_count &&
+	       append->ledger.partitions[partition].error != error)
+		partition++;
+	ctl_channel_complain(&append->channel, partition, (enum qr_error)error);
+}
+
+static void print_notes(const struct append *append)
+{
+	if (append->arguments->raw || append->arguments->appending.is_json)
 		return;
-	}
-	fprintf(stderr, "%s records acknowledged", ctl_units_count(append->acked).text);
-	if (append->acked > 0) {
-		fprintf(stderr, ", offsets %llu to %llu", (unsigned long long)append->first,
-			(unsigned long long)append->last);
-	}
-	fprintf(stderr, ", %s in %.2f s", ctl_units_bytes((double)append->sent_bytes).text,
-		seconds);
-	if (seconds > 0.001 && append->acked > 0) {
-		fprintf(stderr, ": %s records/s, %s/s",
-			ctl_units_count((uint64_t)((double)append->acked / seconds)).text,
-			ctl_units_bytes((double)append->sent_bytes / seconds).text);
-	}
-	fputc('\n', stderr);
-	if (append->lines.cut && !append->arguments->raw) {
+	if (append->lines.cut) {
 		fputs("note: the last line has no newline; 'read' will end it with one "
-		      "(--raw on both sides gives back the very bytes)\n",
+		      "(--raw on both sides returns the exact bytes)\n",
+		      stderr);
+	}
+	if (append->has_return) {
+		fputs("note: the lines end with CR LF, and the values keep the CR "
+		      "(\"tr -d '\\r'\" removes it from the input)\n",
 		      stderr);
 	}
 }
 
 static enum ctl_exit finish(struct append *append)
 {
-	enum qr_error error = ctl_channel_error(append->channel);
-	uint64_t unknown = append->sent - append->acked;
+	const struct ctl_summary summary = {
+		.channel = &append->channel,
+		.ledger = &append->ledger,
+		.sent_bytes = append->sent_bytes,
+		.seconds = (double)(ctl_clock_now() - append->started) / (double)SECOND,
+	};
 
 	ctl_progress_fini(&append->progress);
-	if (error != QR_OK) {
-		ctl_channel_complain(append->channel, error);
+	ctl_ledger_finish(&append->ledger);
+	if (append->error != QR_OK) {
+		ctl_channel_complain(&append->channel, append->channel.partition, append->error);
+	} else if (append->ledger.has_failed) {
+		complain_of_partition(append);
 	} else if (ctl_interrupt_is_wanted()) {
-		ctl_complain("interrupted: nothing after line %llu was sent",
-			     (unsigned long long)append->sent);
+		ctl_complain("interrupted: nothing after line %" PRIu64 " was sent",
+			     append->ledger.last_line);
 	}
-	print_summary(append);
-	if (unknown != 0) {
-		ctl_complain("%s records were sent and not acknowledged: they may or may not be in "
-			     "the log ('quorate read %s --from %llu' shows)",
-			     ctl_units_count(unknown).text, append->arguments->log.log,
-			     (unsigned long long)(append->acked > 0 ? append->last + 1 : 0));
+	if (append->arguments->options->json) {
+		ctl_summary_print_json(&summary);
+	} else {
+		ctl_summary_print(&summary);
+		print_notes(append);
 	}
-	return error == QR_OK && !append->failed && unknown == 0 ? CTL_EXIT_OK : CTL_EXIT_FAILED;
+	ctl_summary_complain(&summary);
+	return append->error != QR_OK || append->failed || append->ledger.has_failed
+		       ? CTL_EXIT_FAILED
+		       : CTL_EXIT_OK;
 }
 
 static enum ctl_exit open_input(struct append *append)
 {
 	const char *file = append->arguments->file;
 	struct stat info = {0};
-	uint64_t total = 0;
 
-	append->input = file != NULL ? open(file, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
-	if (append->input < 0 || fstat(append->input, &info) != 0) {
-		ctl_complain("%s: %s", file != NULL ? file : "standard input",
-			     strerrordesc_np(errno));
+	append->file = file != NULL ? open(file, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
+	if (append->file < 0 || fstat(append->file, &info) != 0) {
+		ctl_complain("%s: %s", name_of_input(append), strerrordesc_np(errno));
 		return CTL_EXIT_FAILED;
 	}
 	if (S_ISDIR(info.st_mode)) {
-		ctl_complain("%s: is a directory: give a file",
-			     file != NULL ? file : "standard input");
+		ctl_complain("%s: is a directory: give a file", name_of_input(append));
 		return CTL_EXIT_FAILED;
 	}
-	if (S_ISREG(info.st_mode))
-		total = (uint64_t)info.st_size;
-	append->started = append->heard = ctl_clock_now();
-	ctl_progress_init(&append->progress, stderr, "append", total, append->started);
+	append->started = ctl_clock_now();
+	ctl_progress_init(&append->progress, stderr, "append",
+			  S_ISREG(info.st_mode) ? (uint64_t)info.st_size : 0, append->started);
+	return CTL_EXIT_OK;
+}
+
+static enum ctl_exit open_writer(struct append *append)
+{
+	const struct ctl_append_choices *choices = &append->arguments->appending;
+	const struct ctl_channel *channel = &append->channel;
+	char record_max[16];
+	char buffer[16];
+	int error;
+
+	if (ctl_channel_is_whole(channel) && append->arguments->raw && choices->key == NULL &&
+	    choices->separator.size_bytes == 0) {
+		ctl_complain("log '%s' has %u partitions, and --raw needs one order for all bytes: "
+			     "use --partition 0 to %u, or --key",
+			     channel->log, channel->partition_count, channel->partition_count - 1);
+		return CTL_EXIT_USAGE;
+	}
+	(void)snprintf(record_max, sizeof(record_max), "%u", channel->record_max_bytes);
+	(void)snprintf(buffer, sizeof(buffer), "%u", 2 * channel->record_max_bytes + BUFFER_BYTES);
+	error = quorate_writer_open(
+		channel->client, channel->log,
+		QUORATE_LIST("record_max_bytes", record_max, "buffer_bytes", buffer),
+		&append->writer);
+	if (error != QUORATE_OK) {
+		ctl_channel_complain(channel, channel->partition, (enum qr_error)error);
+		return CTL_EXIT_FAILED;
+	}
+	quorate_writer_on_result(append->writer, ctl_ledger_answer, &append->ledger);
 	return CTL_EXIT_OK;
 }
 
 static enum ctl_exit append_all(struct append *append)
 {
 	const struct ctl_arguments *arguments = append->arguments;
-	struct ctl_channel_events events = {.on_done = on_done, .context = append};
-	enum ctl_exit result;
 
-	result = ctl_channel_open(arguments, &events, &append->channel);
-	if (result == CTL_EXIT_OK)
-		result = ctl_channel_produce(append->channel, arguments->window);
-	if (result != CTL_EXIT_OK)
-		return result;
-	ctl_lines_init(&append->lines, ctl_channel_record_max(append->channel),
+	append->input.choices = &arguments->appending;
+	append->ledger.acks = arguments->acks ? stdout : NULL;
+	append->ledger.is_json = arguments->options->json;
+	append->ledger.is_whole = ctl_channel_is_whole(&append->channel);
+	ctl_ledger_init(&append->ledger, append->channel.partition_count);
+	ctl_lines_init(&append->lines,
+		       ctl_input_line_max(&arguments->appending, append->channel.record_max_bytes),
 		       arguments->null ? '\0' : '\n', arguments->raw);
-	append->acks.json = arguments->options->json;
 	ctl_interrupt_catch();
-	append_on(append);
-	result = finish(append);
-	ctl_lines_fini(&append->lines);
-	return result;
+	send_all(append);
+	return finish(append);
 }
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
@@ -355,13 +484,21 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		arguments->file = NULL;
 	result = open_input(&append);
 	if (result == CTL_EXIT_OK)
+		result = ctl_channel_init(&append.channel, arguments);
+	if (result == CTL_EXIT_OK)
+		result = open_writer(&append);
+	if (result == CTL_EXIT_OK)
 		result = append_all(&append);
-	ctl_channel_close(append.channel);
-	ctl_acks_fini(&append.acks);
-	if (append.input > STDIN_FILENO)
-		(void)close(append.input);
+	ctl_channel_fini(&append.channel);
+	ctl_lines_fini(&append.lines);
+	ctl_input_fini(&append.input);
+	ctl_ledger_fini(&append.ledger);
+	if (append.file > STDIN_FILENO)
+		(void)close(append.file);
 	return result;
 }
 
-const struct ctl_verb ctl_append = {
-	.doc = doc, .items = {ctl_takes_log, ctl_takes_partition, items}, .run = run};
+const struct ctl_verb ctl_append = {.doc = doc,
+				    .items = {ctl_takes_log, ctl_takes_partition, items},
+				    .check = check,
+				    .run = run};

@@ -1,8 +1,13 @@
 ctl_cli_records_sources = files(
-  'acks.c',
   'append.c',
   'base64.c',
   'channel.c',
+  'format.c',
+  'input.c',
+  'ledger.c',
   'lines.c',
+  'moment.c',
+  'output.c',
   'read.c',
+  'summary.c',
 )

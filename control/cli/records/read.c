@@ -1,320 +1,432 @@
 /*
- * `quorate read LOG`: records to standard output, in order.
+ * `quorate read LOG`: records to standard output, each partition's in order.
  *
- * Records are gathered in one buffer, which is written whenever it is full and at the end of every
- * turn, so that --follow shows a record as soon as it is committed. A reader of ours that goes away
- * (`| head`) ends the command quietly: it has what it wanted.
+ * The output is flushed whenever no record is ready, so --follow shows a record as soon as it is
+ * committed. A pipe that loses its reader (`| head`) ends the command quietly.
  *
- * Retention may take the first records away between the answer where the log begins and the first
- * request for them. Whoever asked for the start means whatever it is; whoever named an offset is
- * told that it is gone.
+ * --last and --since merge several partitions by append time. That needs an end, so with --follow a
+ * second consumer continues where the first one ended.
  */
 #include "control/base/clock.h"
 #include "control/base/heap.h"
-#include "control/base/json.h"
-#include "control/base/plain.h"
-#include "control/base/terminal.h"
 #include "control/base/units.h"
 #include "control/cli/command.h"
-#include "control/cli/records/base64.h"
 #include "control/cli/records/channel.h"
+#include "control/cli/records/moment.h"
+#include "control/cli/records/output.h"
 #include "control/cli/terminal/interrupt.h"
 
-#include <errno.h>
-#include <jansson.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#define BUFFER_BYTES (1u << 20)
-#define TURN 100000000ull
+#define TURN_MS 100
+#define FETCH_RECORDS 256
+#define RECORD_MAX_BYTES "67108864" /* the most that a configuration allows */
 
 static const char doc[] =
-	"Print the records of a log, one a line."
+	"Print the records of a log, one per line."
 	"\v"
-	"Stops at the end that the log has when the command begins, or goes on with --follow. "
-	"Records that hold newlines need --null, which ends each record with NUL, or --raw, "
-	"which adds nothing. With -o json, each record is an object with \"data\" where it is "
-	"UTF-8 text, and \"base64\" where it is not. On a terminal, control characters are "
-	"shown as text (ESC as ^[), except with --raw.\n"
+	"The command stops at the end that the log has when it starts, or continues with "
+	"--follow. It reads all partitions unless you name one. The records of each partition "
+	"come in order; --last and --since also merge the partitions by append time.\n"
+	"\n"
+	"TIME is an age (10m, 2h30m, 7d), a local time ('2026-01-31 12:00', 12:00, yesterday), "
+	"RFC 3339 (2026-01-31T11:00:00Z) or @SECONDS since 1970.\n"
+	"\n"
+	"COLUMNS are partition, offset, time (of the append), timestamp (of the producer), key "
+	"and headers, with commas between them. With several partitions, an offset is "
+	"PARTITION:OFFSET, and --from takes a list of those, such as 0:15,1:40.\n"
+	"\n"
+	"With -o json, each record is an object with \"data\" if it is UTF-8 text or \"base64\" "
+	"if it is not, and with its key, headers and timestamp. -o csv prints every column. On "
+	"a terminal, control characters appear as text (ESC as ^[), except with --raw.\n"
 	"\n"
 	"Examples:\n"
+	"  quorate read events --last 10 --follow\n"
+	"  quorate read orders --since 10m --show time,key\n"
 	"  quorate read events --from 1000 --count 10 --offsets\n"
 	"  quorate read events --from end --follow -o json\n"
 	"  quorate read backup --raw >copy.bin";
 
-struct output {
+struct reading {
 	const struct ctl_arguments *arguments;
-	uint8_t *buffer;
-	size_t used_bytes;
-	uint64_t count;
-	bool plain;  /* a terminal would obey what is in a record */
-	bool closed; /* nobody reads any more, or it failed */
-	bool failed;
-	bool silent; /* no record came within --timeout */
+	struct ctl_channel channel;
+	struct ctl_output output;
+	struct quorate_consumer *consumer;
+	bool has_begun; /* the output has */
+	bool is_opaque; /* it stopped at a batch that it cannot print */
+	bool is_silent; /* no record came within --timeout */
 };
+
+/* ---- the command line ---- */
+
+static void choose_start(struct ctl_read_choices *choices, const char *option, const char *setting,
+			 const struct argp_state *state)
+{
+	if (choices->start_option != NULL && strcmp(choices->start_option, option) != 0) {
+		ctl_usage_refuse(state, "%s and %s both say where to start: give one of them",
+				 choices->start_option, option);
+	}
+	choices->start_option = option;
+	choices->setting = setting;
+	choices->text = NULL;
+}
 
 static void read_from(void *field, char *text, struct argp_state *state)
 {
-	struct ctl_arguments *arguments = field;
+	struct ctl_read_choices *choices = field;
+	bool is_list = strchr(text, ':') != NULL; /* the consumer checks it */
 
-	arguments->from_end = strcmp(text, "end") == 0;
-	if (!arguments->from_end && strcmp(text, "start") != 0 &&
-	    ctl_units_parse_u64(text, UINT64_MAX - 1, &arguments->from) != QR_OK) {
-		ctl_usage_refuse(state, "'%s' is no offset: give a number from 0, 'start' or 'end'",
+	choose_start(choices, "--from", is_list ? "offsets" : "from", state);
+	if (is_list || strcmp(text, "start") == 0 || strcmp(text, "end") == 0) {
+		choices->text = text;
+	} else if (ctl_units_parse_u64(text, UINT64_MAX - 1, &choices->number) != QR_OK) {
+		ctl_usage_refuse(state,
+				 "'%s' is not an offset: give a number from 0, 'start', 'end', or "
+				 "PARTITION:OFFSET,...",
 				 text);
+	}
+}
+
+static void read_last(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_read_choices *choices = field;
+
+	choose_start(choices, "--last", "last", state);
+	if (ctl_units_parse_u64(text, INT64_MAX, &choices->number) != QR_OK) {
+		ctl_usage_refuse(state,
+				 "'%s' is not a number of records: give one such as 10, or use "
+				 "--since for a time",
+				 text);
+	}
+	if (choices->number == 0) {
+		choices->setting = "from";
+		choices->text = "end";
+	}
+}
+
+static void read_since(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_read_choices *choices = field;
+	const char *problem = ctl_moment_parse(text, ctl_moment_now(), &choices->number);
+
+	choose_start(choices, "--since", "since_ns", state);
+	if (problem != NULL)
+		ctl_usage_refuse(state, "'%s' %s", text, problem);
+}
+
+static void read_columns(void *field, char *text, struct argp_state *state)
+{
+	static const char *const names[CTL_COLUMN_COUNT] = {
+		[CTL_COLUMN_PARTITION] = "partition",
+		[CTL_COLUMN_OFFSET] = "offset",
+		[CTL_COLUMN_TIME] = "time",
+		[CTL_COLUMN_TIMESTAMP] = "timestamp",
+		[CTL_COLUMN_KEY] = "key",
+		[CTL_COLUMN_HEADERS] = "headers",
+	};
+	struct ctl_read_choices *choices = field;
+	const char *name;
+
+	while ((name = strsep(&text, ",")) != NULL) {
+		unsigned column = 0;
+
+		name += strspn(name, " ");
+		while (column < CTL_COLUMN_COUNT && strcmp(names[column], name) != 0)
+			column++;
+		if (column == CTL_COLUMN_COUNT) {
+			ctl_usage_refuse(state,
+					 "'%s' is not a column: give partition, offset, time, "
+					 "timestamp, key or headers",
+					 name);
+		} else if (!ctl_output_shows(choices, (enum ctl_column)column)) {
+			choices->columns[choices->column_count++] = (enum ctl_column)column;
+		}
 	}
 }
 
 static void check(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
+	const struct ctl_options *options = arguments->options;
 
-	if (arguments->raw && (arguments->null || arguments->offsets || arguments->options->json)) {
+	if (arguments->raw && (arguments->null || arguments->offsets || options->json ||
+			       options->csv || arguments->reading.column_count != 0)) {
 		ctl_usage_refuse(state,
-				 "--raw adds nothing: leave out --null, --offsets and -o json");
+				 "--raw adds nothing: leave out --null, --offsets, --show and -o");
 	}
+	if (arguments->null && options->csv)
+		ctl_usage_refuse(state, "CSV ends its rows with newlines: leave out --null");
 }
 
 static const struct ctl_usage_item items[] = {
-	{"from", 0, "OFFSET|start|end", "where to begin; default start, the first record kept", 0,
-	 read_from},
+	{"from", 0, "OFFSET|start|end", "where to start; default start, the first record kept",
+	 CTL_AT(reading), read_from},
+	{"last", 0, "N", "start at the N newest records", CTL_AT(reading), read_last},
+	{"since", 0, "TIME", "start at the first record appended at or after TIME", CTL_AT(reading),
+	 read_since},
 	{"follow", 'f', NULL, "wait for new records, until interrupted, or for --timeout",
 	 CTL_AT(follow), NULL},
 	{"count", 'n', "N", "stop after N records", CTL_AT(count), ctl_usage_number},
-	{"offsets", 0, NULL, "put the offset and a tab in front of each record", CTL_AT(offsets),
-	 NULL},
+	{"show", 0, "COLUMNS", "print these before each value, each followed by a tab",
+	 CTL_AT(reading), read_columns},
+	{"offsets", 0, NULL, "the same as --show offset", CTL_AT(offsets), NULL},
 	{"null", '0', NULL, "end records with NUL instead of a newline", CTL_AT(null), NULL},
-	{"raw", 0, NULL, "the records' bytes and nothing else", CTL_AT(raw), NULL},
+	{"raw", 0, NULL, "print the values' bytes and nothing else", CTL_AT(raw), NULL},
 	{0},
 };
 
-static void write_out(struct output *output, const uint8_t *data, size_t size_bytes)
-{
-	while (size_bytes > 0 && !output->closed) {
-		ssize_t written = write(STDOUT_FILENO, data, size_bytes);
+/* ---- positions ---- */
 
-		if (written >= 0) {
-			data += written;
-			size_bytes -= (size_t)written;
-		} else if (errno == EPIPE) {
-			output->closed = true;
-		} else if (errno != EINTR) {
-			ctl_complain("standard output: %s", strerrordesc_np(errno));
-			output->closed = output->failed = true;
-		}
-	}
+static bool position_at(const struct reading *reading, size_t index,
+			struct quorate_position *ret_position)
+{
+	*ret_position = (struct quorate_position){.size = sizeof(*ret_position)};
+	return quorate_consumer_position(reading->consumer, index, ret_position) == QUORATE_OK;
 }
 
-static void flush(struct output *output)
+/* "0:15,1:40", where a new consumer continues; to free. NULL: it does not know that yet. */
+static char *positions_of(const struct reading *reading)
 {
-	write_out(output, output->buffer, output->used_bytes);
-	output->used_bytes = 0;
+	struct quorate_position at;
+	char *list = NULL;
+
+	for (size_t i = 0; position_at(reading, i, &at); i++) {
+		bool is_deleted = at.error == QUORATE_OUT_OF_RANGE && at.next < at.start;
+
+		ctl_heap_add(&list, "%s%u:%" PRIu64, i > 0 ? "," : "", at.partition,
+			     is_deleted ? at.start : at.next);
+	}
+	return list;
 }
 
-static void put(struct output *output, const void *data, size_t size_bytes)
+/* With one partition, --offsets shows where to continue. With several, nothing else does. */
+static void print_positions(const struct reading *reading)
 {
-	if (size_bytes > BUFFER_BYTES - output->used_bytes)
-		flush(output);
-	if (size_bytes > BUFFER_BYTES) {
-		write_out(output, data, size_bytes);
-	} else if (size_bytes > 0) {
-		memcpy(output->buffer + output->used_bytes, data, size_bytes);
-		output->used_bytes += size_bytes;
+	char *list = positions_of(reading);
+
+	if (list != NULL && ctl_channel_is_whole(&reading->channel)) {
+		fprintf(stderr, "to continue: quorate read %s --from %s\n", reading->channel.log,
+			list);
 	}
+	free(list);
 }
 
-static void put_json(struct output *output, qr_offset offset, struct qr_span record)
+static void complain_of_range(const struct reading *reading, const struct quorate_position *at)
 {
-	json_t *data = json_stringn((const char *)record.data, record.size_bytes);
-	const char *key = data != NULL ? "data" : "base64";
-	json_t *object;
-	char *text;
+	const char *log = reading->channel.log;
 
-	if (data == NULL) { /* not UTF-8 */
-		text = ctl_base64(record);
-		data = json_string(text);
-		free(text);
-	}
-	object = json_pack("{s:I, s:o}", "offset", (json_int_t)offset, key, data);
-	text = ctl_json_text(object, JSON_COMPACT);
-	if (text != NULL)
-		put(output, text, strlen(text));
-	put(output, "\n", 1);
-	free(text);
-	json_decref(object);
-}
-
-static void put_plain(struct output *output, qr_offset offset, struct qr_span record)
-{
-	char prefix[32];
-
-	if (output->arguments->offsets) {
-		put(output, prefix,
-		    (size_t)snprintf(prefix, sizeof(prefix), "%llu\t", (unsigned long long)offset));
-	}
-	if (output->plain) {
-		size_t size_bytes;
-		char *text = ctl_plain_text(record.data, record.size_bytes, &size_bytes);
-
-		put(output, text, size_bytes);
-		free(text);
+	if (at->next >= at->start) {
+		ctl_complain("offset %" PRIu64
+			     " is outside the log '%s', partition %u: it holds %" PRIu64
+			     " to %" PRIu64 "; use --from start or --from end",
+			     at->next, log, at->partition, at->start,
+			     at->end - (at->end > at->start));
+	} else if (ctl_channel_is_whole(&reading->channel)) {
+		ctl_complain("offset %" PRIu64
+			     " of log '%s', partition %u, is gone: retention keeps "
+			     "it from %" PRIu64 " on",
+			     at->next, log, at->partition, at->start);
+		print_positions(reading);
 	} else {
-		put(output, record.data, record.size_bytes);
-	}
-	if (!output->arguments->raw)
-		put(output, output->arguments->null ? "\0" : "\n", 1);
-}
-
-static void on_record(void *context, qr_offset offset, struct qr_span record)
-{
-	struct output *output = context;
-
-	if (output->closed || output->count == output->arguments->count)
-		return;
-	output->count++;
-	if (output->arguments->options->json) {
-		put_json(output, offset, record);
-	} else {
-		put_plain(output, offset, record);
+		ctl_complain("offset %" PRIu64
+			     " of log '%s', partition %u, is gone: retention keeps "
+			     "it from %" PRIu64 " on; read from there with --from %" PRIu64
+			     ", or --from start",
+			     at->next, log, at->partition, at->start, at->start);
 	}
 }
 
-/* What to read: from the first record to the end that the log had, or for ever. */
-struct range {
-	qr_offset from;
-	qr_offset end; /* UINT64_MAX: --follow */
-};
-
-/* The range to read, by the log's start and end. */
-static enum ctl_exit find_range(struct ctl_channel *channel, const struct ctl_arguments *arguments,
-				struct range *ret_range)
+static void complain(const struct reading *reading, int error)
 {
-	qr_offset start;
-	qr_offset end;
-	qr_offset from;
-	enum ctl_exit result = ctl_channel_tail(channel, &start, &end);
+	uint64_t partition = reading->channel.partition;
+	struct quorate_position at;
 
-	if (result != CTL_EXIT_OK)
-		return result;
-	from = arguments->from_end ? end : arguments->from == UINT64_MAX ? start : arguments->from;
-	if (from < start) {
-		ctl_channel_complain_of_start(channel, from, start);
-		return CTL_EXIT_FAILED;
-	}
-	if (from > end) {
-		ctl_complain("offset %llu is outside the log: it holds %llu to %llu; give --from "
-			     "start or --from end",
-			     (unsigned long long)from, (unsigned long long)start,
-			     (unsigned long long)end - (end > start));
-		return CTL_EXIT_FAILED;
-	}
-	*ret_range = (struct range){.from = from, .end = arguments->follow ? UINT64_MAX : end};
-	return CTL_EXIT_OK;
-}
-
-/* Until the range is read, or something ends it: with --follow also --timeout without a record. */
-static enum qr_error read_on(struct ctl_channel *channel, struct output *output)
-{
-	struct pollfd interrupted = {.fd = ctl_interrupt_fd(), .events = POLLIN};
-	qr_ns patience = output->arguments->follow ? output->arguments->options->timeout : 0;
-	qr_ns since = ctl_clock_now();
-	enum qr_error error = QR_OK;
-
-	while (!ctl_channel_is_done(channel) && error == QR_OK && !output->closed &&
-	       !ctl_interrupt_is_wanted()) {
-		uint64_t count = output->count;
-
-		ctl_channel_turn(channel, &interrupted, ctl_clock_now() + TURN);
-		flush(output);
-		error = ctl_channel_error(channel);
-		if (output->count != count)
-			since = ctl_clock_now();
-		if (patience != 0 && ctl_clock_now() - since >= patience) {
-			output->silent = true;
-			break;
+	for (size_t i = 0; position_at(reading, i, &at); i++) {
+		if (at.error == error && error == QUORATE_OUT_OF_RANGE) {
+			complain_of_range(reading, &at);
+			return;
 		}
+		if (at.error == error && partition == CTL_PARTITION_UNSET)
+			partition = at.partition;
+	}
+	ctl_channel_complain(&reading->channel, partition, (enum qr_error)error);
+	if (reading->output.count != 0)
+		print_positions(reading);
+}
+
+/* ---- reading ---- */
+
+static bool wants_more(const struct reading *reading)
+{
+	return reading->output.count < reading->arguments->count && !reading->output.closed &&
+	       !reading->is_opaque && !reading->is_silent && !ctl_interrupt_is_wanted();
+}
+
+static int open_consumer(struct reading *reading, const char *setting, const char *value,
+			 bool merges)
+{
+	bool follows = reading->arguments->follow && !merges;
+	char partition[24] = "";
+
+	if (!ctl_channel_is_whole(&reading->channel)) {
+		(void)snprintf(partition, sizeof(partition), "%" PRIu64,
+			       reading->channel.partition);
+	}
+	quorate_consumer_close(reading->consumer);
+	reading->consumer = NULL;
+	return quorate_consumer_open(reading->channel.client, reading->channel.log,
+				     QUORATE_LIST("partitions", partition, "follow",
+						  follows ? "yes" : "no", "order",
+						  merges ? "time" : "partition", "record_max_bytes",
+						  RECORD_MAX_BYTES, setting, value),
+				     &reading->consumer);
+}
+
+/* Print what is ready, or else wait a turn for it. */
+static int print_some(struct reading *reading, size_t *ret_count)
+{
+	struct quorate_record records[FETCH_RECORDS];
+	uint64_t left = reading->arguments->count - reading->output.count;
+	size_t most = left < FETCH_RECORDS ? (size_t)left : FETCH_RECORDS;
+	int error;
+
+	records[0].size = sizeof(records[0]);
+	error = quorate_consumer_fetch(reading->consumer, records, most, 0, ret_count);
+	if (error == QUORATE_AGAIN) {
+		(void)quorate_poll(reading->channel.client, 0); /* the nodes work while we write */
+		ctl_output_flush(&reading->output);
+		error = quorate_consumer_fetch(reading->consumer, records, most, TURN_MS,
+					       ret_count);
+	}
+	for (size_t i = 0; error == QUORATE_OK && i < *ret_count && !reading->is_opaque; i++) {
+		reading->is_opaque = (records[i].flags & QUORATE_RECORD_OPAQUE) != 0;
+		if (!reading->is_opaque)
+			ctl_output_record(&reading->output, &records[i]);
 	}
 	return error;
 }
 
-/* The start has moved on before the first record came, and the start is what was asked for. */
-static bool follows_start(const struct ctl_channel *channel, const struct output *output,
-			  enum qr_error error, struct range *range)
+static bool is_passing(int error)
 {
-	qr_offset start = ctl_channel_start(channel);
-
-	if (error != QR_OUT_OF_RANGE || start <= range->from || output->count != 0 ||
-	    output->arguments->from != UINT64_MAX || output->arguments->from_end)
-		return false;
-	range->from = start < range->end ? start : range->end;
-	return true;
+	return error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED;
 }
 
-static void complain(const struct ctl_channel *channel, enum qr_error error)
+/* Until the consumer ends or fails, or the command has enough. */
+static int print_all(struct reading *reading)
 {
-	qr_offset start = error == QR_OUT_OF_RANGE ? ctl_channel_start(channel) : 0;
-
-	if (start != 0) {
-		ctl_channel_complain_of_start(channel, ctl_channel_next(channel), start);
-	} else {
-		ctl_channel_complain(channel, error);
-	}
-}
-
-static enum ctl_exit read_range(struct ctl_channel *channel, struct output *output,
-				struct range range)
-{
-	enum qr_error error;
+	qr_ns patience = reading->arguments->follow ? reading->arguments->options->timeout : 0;
+	qr_ns quiet_since = 0;
+	int error;
 
 	do {
-		uint64_t left = range.end - range.from;
+		error = quorate_consumer_ready(reading->consumer, TURN_MS);
+	} while (is_passing(error) && !ctl_interrupt_is_wanted());
+	if (error == QUORATE_OK && !reading->has_begun)
+		ctl_output_begin(&reading->output);
+	reading->has_begun = true;
+	while ((error == QUORATE_OK || is_passing(error)) && wants_more(reading)) {
+		qr_ns before = patience != 0 ? ctl_clock_now() : 0;
+		size_t count = 0;
 
-		if (output->arguments->count < left)
-			left = output->arguments->count;
-		if (left == 0)
-			return CTL_EXIT_OK;
-		if (ctl_channel_consume(channel, range.from, range.from + left) != CTL_EXIT_OK)
+		error = print_some(reading, &count);
+		if (error == QUORATE_OK && count == 0)
+			break;
+		quiet_since = count != 0 ? 0 : quiet_since != 0 ? quiet_since : before;
+		reading->is_silent = quiet_since != 0 && ctl_clock_now() - quiet_since >= patience;
+	}
+	ctl_output_flush(&reading->output);
+	return is_passing(error) ? QUORATE_OK : error;
+}
+
+static enum ctl_exit finish(const struct reading *reading, int error)
+{
+	bool is_interrupted = ctl_interrupt_is_wanted();
+
+	if (reading->output.closed)
+		return reading->output.failed ? CTL_EXIT_FAILED : CTL_EXIT_OK;
+	if (error != QUORATE_OK) {
+		complain(reading, error);
+		return CTL_EXIT_FAILED;
+	}
+	if (reading->is_opaque) {
+		ctl_complain("log '%s' holds batches in another producer's format: read it with "
+			     "libquorate",
+			     reading->channel.log);
+		return CTL_EXIT_FAILED;
+	}
+	if (reading->is_silent) {
+		ctl_complain("no record came within %s; without --timeout, --follow waits forever",
+			     ctl_units_span(reading->arguments->options->timeout).text);
+	}
+	if (reading->is_silent || is_interrupted)
+		print_positions(reading);
+	return reading->is_silent || (is_interrupted && !reading->arguments->follow)
+		       ? CTL_EXIT_FAILED
+		       : CTL_EXIT_OK;
+}
+
+static enum ctl_exit read_log(struct reading *reading)
+{
+	const struct ctl_read_choices *choices = &reading->arguments->reading;
+	bool is_whole = ctl_channel_is_whole(&reading->channel);
+	bool is_number = choices->setting != NULL && choices->text == NULL;
+	bool is_offset = is_number && strcmp(choices->setting, "from") == 0;
+	/* The second consumer would not know of a time that is still to come. */
+	bool merges = is_whole && is_number && choices->number <= ctl_moment_now();
+	char number[24];
+	int error;
+
+	if (is_whole && is_offset) {
+		ctl_complain(
+			"log '%s' has %u partitions, each with its own offsets: use --partition "
+			"0 to %u, or --from PARTITION:OFFSET,...",
+			reading->channel.log, reading->channel.partition_count,
+			reading->channel.partition_count - 1);
+		return CTL_EXIT_USAGE;
+	}
+	(void)snprintf(number, sizeof(number), "%" PRIu64, choices->number);
+	error = open_consumer(reading, choices->setting, is_number ? number : choices->text,
+			      merges);
+	if (error != QUORATE_OK) {
+		ctl_channel_complain(&reading->channel, reading->channel.partition,
+				     (enum qr_error)error);
+		return error == QUORATE_CONFIG ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
+	}
+	error = print_all(reading);
+	if (error == QUORATE_OK && merges && reading->arguments->follow && wants_more(reading)) {
+		char *list = positions_of(reading);
+
+		error = open_consumer(reading, "offsets", list, false);
+		free(list);
+		if (error != QUORATE_OK) {
+			ctl_complain("%s", quorate_reason());
 			return CTL_EXIT_FAILED;
-		error = read_on(channel, output);
-	} while (follows_start(channel, output, error, &range));
-	if (error != QR_OK && !output->closed) {
-		complain(channel, error);
-		return CTL_EXIT_FAILED;
+		}
+		error = print_all(reading);
 	}
-	if (output->silent) {
-		ctl_complain("no record came within %s; without --timeout, --follow waits for ever",
-			     ctl_units_span(output->arguments->options->timeout).text);
-		return CTL_EXIT_FAILED;
-	}
-	if (output->failed || (ctl_interrupt_is_wanted() && !output->arguments->follow))
-		return CTL_EXIT_FAILED;
-	return CTL_EXIT_OK;
+	return finish(reading, error);
 }
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	struct output output = {.arguments = arguments};
-	struct ctl_channel_events events = {.on_record = on_record, .context = &output};
-	struct ctl_channel *channel = NULL;
-	struct range range;
-	enum ctl_exit result;
+	struct reading reading = {.arguments = arguments};
+	enum ctl_exit result = ctl_channel_init(&reading.channel, arguments);
 
-	output.plain = ctl_terminal_is(stdout) && !arguments->raw;
-	output.buffer = ctl_heap_take(BUFFER_BYTES, 1);
-	result = ctl_channel_open(arguments, &events, &channel);
-	ctl_interrupt_catch();
-	if (result == CTL_EXIT_OK)
-		result = find_range(channel, arguments, &range);
-	if (result == CTL_EXIT_OK)
-		result = read_range(channel, &output, range);
-	ctl_channel_close(channel);
-	free(output.buffer);
+	if (result == CTL_EXIT_OK) {
+		ctl_interrupt_catch();
+		ctl_output_init(&reading.output, arguments, ctl_channel_is_whole(&reading.channel));
+		result = read_log(&reading);
+	}
+	ctl_channel_fini(&reading.channel);
+	ctl_output_fini(&reading.output);
 	return result;
 }
 
 const struct ctl_verb ctl_read = {.doc = doc,
 				  .items = {ctl_takes_log, ctl_takes_partition, items},
 				  .check = check,
-				  .run = run};
+				  .run = run,
+				  .lists = true};

@@ -1,5 +1,4 @@
 unit_tests += {
-  'cli/acks': {'deps': [ctl_cli_dep]},
   'cli/admin': {'deps': [ctl_cli_dep]},
   'cli/api': {'deps': [ctl_cli_dep, threads_dep], 'sources': files('fake_daemon.c')},
   'cli/base64': {'deps': [ctl_cli_dep]},
@@ -8,9 +7,12 @@ unit_tests += {
   'cli/context': {'deps': [ctl_cli_dep]},
   'cli/doctor': {'deps': [ctl_cli_dep]},
   'cli/figures': {'deps': [ctl_cli_dep]},
+  'cli/input': {'deps': [ctl_cli_dep]},
+  'cli/ledger': {'deps': [ctl_cli_dep]},
   'cli/lines': {'deps': [ctl_cli_dep]},
   'cli/machine': {'deps': [ctl_cli_dep]},
   'cli/member_change': {'deps': [ctl_cli_dep, threads_dep], 'sources': control_fake_node, 'timeout': 180},
+  'cli/moment': {'deps': [ctl_cli_dep]},
   'cli/plain': {'deps': [ctl_base_dep]},
   'cli/progress': {'deps': [ctl_cli_dep]},
   'cli/proof': {'deps': [ctl_cli_dep]},

@@ -57,7 +57,7 @@ expect 'they may come as one word' 3 'no node of cluster' \
 expect 'append without a log' 2 'which log?' append
 expect 'append with a file that is not there' 1 'missing.txt' \
 	--endpoints 127.0.0.1:1 --cluster c append events --file missing.txt
-expect 'read from nowhere' 2 "'middle' is no offset" read events --from middle
+expect 'read from nowhere' 2 "'middle' is not an offset" read events --from middle
 expect 'a link needs both ends' 2 'use --node N and --peer M' link down --node 1
 expect 'a node has no link to itself' 2 'no link to itself' link up --node 1 --peer 1
 expect 'a node that does not run here' 1 'node 1 does not run here' \

@@ -1,0 +1,303 @@
+/*
+ * Parses the lines of `append`. It refuses what it does not understand, such as an unknown member
+ * of an object, because a log cannot take back a record that lost a part on its way.
+ */
+#include "control/cli/records/input.h"
+#include "control/base/heap.h"
+#include "control/cli/records/base64.h"
+#include "control/cli/records/moment.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define JSON_BYTES_PER_BYTE 6	     /* \u0000 */
+#define JSON_FRAME_BYTES (64u << 10) /* the members' names, of 256 headers too */
+#define AS_IT_IS "to store each line as it is, leave out --input json"
+
+static bool refuse(struct ctl_input *input, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
+static bool refuse(struct ctl_input *input, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(input->problem, sizeof(input->problem), format, arguments);
+	va_end(arguments);
+	return false;
+}
+
+/* ---- JSON ---- */
+
+static bool is_set(const json_t *value)
+{
+	return value != NULL && !json_is_null(value);
+}
+
+static bool check_members(struct ctl_input *input, json_t *object, const char *const *known,
+			  const char *advice)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(object, name, value)
+	{
+		const char *const *at = known;
+
+		while (*at != NULL && strcmp(*at, name) != 0)
+			at++;
+		if (*at == NULL)
+			return refuse(input, "has the unknown member \"%.40s\": %s", name, advice);
+	}
+	return true;
+}
+
+/* Bytes from one of two members. If neither is set, the outputs keep their values. */
+static bool take_bytes(struct ctl_input *input, const json_t *object, const char *const names[2],
+		       const void **data, size_t *size_bytes)
+{
+	const json_t *text = json_object_get(object, names[0]);
+	const json_t *coded = json_object_get(object, names[1]);
+	const json_t *value = is_set(coded) ? coded : text;
+	uint8_t *into = input->decoded + input->decoded_bytes;
+
+	if (!is_set(value))
+		return true;
+	if (is_set(text) && is_set(coded))
+		return refuse(input, "has both \"%s\" and \"%s\": keep one", names[0], names[1]);
+	if (!json_is_string(value)) {
+		return refuse(input,
+			      "has a \"%s\" that is not a string: convert it, as jq's tojson does",
+			      names[value == coded]);
+	}
+	if (value == text) {
+		*data = json_string_value(text);
+		*size_bytes = json_string_length(text);
+		return true;
+	}
+	if (!ctl_base64_read(json_string_value(coded), json_string_length(coded), into, size_bytes))
+		return refuse(input, "has a \"%s\" that is not base64 (RFC 4648)", names[1]);
+	*data = into;
+	input->decoded_bytes += *size_bytes;
+	return true;
+}
+
+static bool take_header(struct ctl_input *input, json_t *object)
+{
+	static const char *const members[] = {"name", "name_base64", "value", "value_base64", NULL};
+	static const char advice[] = "write headers as [{\"name\": \"a\", \"value\": \"b\"}]";
+	struct quorate_header *header = &input->headers[input->record.header_count];
+	const void *name = NULL;
+
+	if (input->record.header_count == WIRE_RECORD_HEADERS_MAX) {
+		return refuse(input, "has more than %u headers: move some into the value",
+			      WIRE_RECORD_HEADERS_MAX);
+	}
+	*header = (struct quorate_header){.value = ""};
+	if (!check_members(input, object, members, advice) ||
+	    !take_bytes(input, object, members, &name, &header->name_bytes) ||
+	    !take_bytes(input, object, members + 2, &header->value, &header->value_bytes))
+		return false;
+	if (name == NULL)
+		return refuse(input, "has a header without a name: %s", advice);
+	if (header->name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
+		return refuse(input, "has a header whose name is over %u bytes: shorten it",
+			      WIRE_RECORD_HEADER_NAME_MAX);
+	}
+	header->name = name;
+	input->record.header_count++;
+	return true;
+}
+
+static bool take_headers(struct ctl_input *input, const json_t *headers)
+{
+	if (!is_set(headers))
+		return true;
+	if (!json_is_array(headers)) {
+		return refuse(input, "has \"headers\" that are not an array: write "
+				     "[{\"name\": \"a\", \"value\": \"b\"}]");
+	}
+	memcpy(input->headers, input->choices->headers,
+	       input->choices->header_count * sizeof(*input->headers));
+	input->record.headers = input->headers;
+	for (size_t i = 0; i < json_array_size(headers); i++) {
+		if (!take_header(input, json_array_get(headers, i)))
+			return false;
+	}
+	return true;
+}
+
+static bool take_timestamp(struct ctl_input *input, const json_t *timestamp)
+{
+	const char *text = json_string_value(timestamp);
+	const char *problem;
+
+	if (!is_set(timestamp))
+		return true;
+	if (text == NULL || strlen(text) != json_string_length(timestamp)) {
+		return refuse(input, "has a \"timestamp\" that is not a time: write a string such "
+				     "as \"2026-01-31T11:00:00Z\" or \"@1769857200.5\"");
+	}
+	problem = ctl_moment_parse(text, ctl_moment_now(), &input->record.timestamp_ns);
+	if (problem == NULL && input->record.timestamp_ns == 0)
+		problem = CTL_INPUT_ZERO_TIMESTAMP;
+	return problem == NULL || refuse(input, "has a bad timestamp: '%.64s' %s", text, problem);
+}
+
+static bool parse_json(struct ctl_input *input, struct qr_span line)
+{
+	/* The last three say where `read` found the record, and mean nothing for its copy. */
+	static const char *const members[] = {
+		"data",	   "base64",	"key",	  "key_base64",	 "timestamp",
+		"headers", "partition", "offset", "append_time", NULL,
+	};
+	struct quorate_record *record = &input->record;
+	json_error_t error;
+
+	json_decref(input->object);
+	input->object = json_loadb((const char *)line.data, line.size_bytes,
+				   JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
+	if (input->object == NULL) {
+		return refuse(input, "is not JSON (%s): write one object per line, as 'jq -c' does",
+			      error.text);
+	}
+	if (!json_is_object(input->object)) {
+		return refuse(input,
+			      "is an array: write one object per line, as \"jq -c '.[]'\" does");
+	}
+	if (input->decoded_max_bytes < line.size_bytes) {
+		input->decoded_max_bytes = line.size_bytes;
+		input->decoded = ctl_heap_resize(input->decoded, line.size_bytes, 1);
+	}
+	input->decoded_bytes = 0;
+	record->value = NULL;
+	if (!check_members(
+		    input, input->object, members,
+		    "a record has \"data\", \"key\", \"headers\" and \"timestamp\"; " AS_IT_IS) ||
+	    !take_bytes(input, input->object, members, &record->value, &record->value_bytes) ||
+	    !take_bytes(input, input->object, members + 2, &record->key, &record->key_bytes))
+		return false;
+	if (record->value == NULL)
+		return refuse(input, "has neither \"data\" nor \"base64\": " AS_IT_IS);
+	return take_headers(input, json_object_get(input->object, "headers")) &&
+	       take_timestamp(input, json_object_get(input->object, "timestamp"));
+}
+
+/* ---- lines ---- */
+
+static bool parse_keyed(struct ctl_input *input, struct qr_span line)
+{
+	const struct ctl_separator *separator = &input->choices->separator;
+	const uint8_t *found =
+		memmem(line.data, line.size_bytes, separator->bytes, separator->size_bytes);
+	struct quorate_record *record = &input->record;
+
+	if (found == NULL)
+		return refuse(input, "has no key separator: check --key-separator, or add a key");
+	record->key = line.data;
+	record->key_bytes = (size_t)(found - line.data);
+	record->value = found + separator->size_bytes;
+	record->value_bytes = line.size_bytes - record->key_bytes - separator->size_bytes;
+	return true;
+}
+
+static bool check_key(struct ctl_input *input)
+{
+	return input->record.key_bytes <= WIRE_RECORD_KEY_MAX ||
+	       refuse(input, "has a key of over %u bytes: shorten it", WIRE_RECORD_KEY_MAX);
+}
+
+static bool starts_with(struct qr_span line, const char *mark)
+{
+	return line.size_bytes >= strlen(mark) && memcmp(line.data, mark, strlen(mark)) == 0;
+}
+
+static bool is_blank(struct qr_span line)
+{
+	for (size_t i = 0; i < line.size_bytes; i++) {
+		if (!isspace(line.data[i]))
+			return false;
+	}
+	return true;
+}
+
+enum qr_error ctl_input_parse(struct ctl_input *input, struct qr_span line)
+{
+	const struct ctl_append_choices *choices = input->choices;
+	bool is_first = !input->has_begun;
+
+	input->has_begun = true;
+	if (is_first || choices->is_json) {
+		input->record = (struct quorate_record){
+			.size = sizeof(input->record),
+			.key = choices->key,
+			.key_bytes = choices->key != NULL ? strlen(choices->key) : 0,
+			.headers = choices->headers,
+			.header_count = choices->header_count,
+			.timestamp_ns = choices->timestamp,
+		};
+	}
+	if (!choices->is_json && choices->separator.size_bytes == 0) {
+		input->record.value = line.data;
+		input->record.value_bytes = line.size_bytes;
+		return QR_OK;
+	}
+	if (is_first && (starts_with(line, "\xff\xfe") || starts_with(line, "\xfe\xff"))) {
+		(void)refuse(input, "is UTF-16: convert the input with 'iconv -f UTF-16 -t UTF-8'");
+		return QR_MALFORMED;
+	}
+	if (is_first && starts_with(line, "\xef\xbb\xbf"))
+		line = (struct qr_span){.data = line.data + 3, .size_bytes = line.size_bytes - 3};
+	if (choices->is_json ? parse_json(input, line) : parse_keyed(input, line))
+		return check_key(input) ? QR_OK : QR_MALFORMED;
+	return is_blank(line) ? QR_AGAIN : QR_MALFORMED;
+}
+
+void ctl_input_fini(struct ctl_input *input)
+{
+	json_decref(input->object);
+	free(input->decoded);
+	input->object = NULL;
+	input->decoded = NULL;
+}
+
+size_t ctl_input_line_max(const struct ctl_append_choices *choices, size_t record_max_bytes)
+{
+	return choices->is_json ? JSON_BYTES_PER_BYTE * record_max_bytes + JSON_FRAME_BYTES
+				: record_max_bytes + choices->separator.size_bytes;
+}
+
+const char *ctl_input_separator(const char *text, struct ctl_separator *ret_separator)
+{
+	static const char letters[] = "tnr0\\";
+	static const char meanings[] = "\t\n\r\0\\";
+	struct ctl_separator separator = {0};
+
+	for (const char *at = text; *at != '\0'; at++) {
+		uint8_t byte = (uint8_t)*at;
+
+		if (separator.size_bytes == sizeof(separator.bytes))
+			return "is too long for a separator: give at most 16 bytes";
+		if (byte == '\\' && at[1] == 'x' && isxdigit((uint8_t)at[2]) &&
+		    isxdigit((uint8_t)at[3])) {
+			byte = (uint8_t)strtoul((char[]){at[2], at[3], '\0'}, NULL, 16);
+			at += 3;
+		} else if (byte == '\\' && at[1] != '\0') {
+			const char *letter = strchr(letters, *++at);
+
+			if (letter == NULL) {
+				return "has an unknown escape: use \\t, \\n, \\r, \\0, \\\\ or "
+				       "\\xHH";
+			}
+			byte = (uint8_t)meanings[letter - letters];
+		}
+		separator.bytes[separator.size_bytes++] = byte;
+	}
+	if (separator.size_bytes == 0)
+		return "is empty: give a separator such as : or '\\t'";
+	*ret_separator = separator;
+	return NULL;
+}

@@ -1,0 +1,48 @@
+/*
+ * Makes a record of a line: the line as it is, a key and a value around a separator, or the JSON
+ * object that `read -o json` prints.
+ */
+#ifndef CTL_CLI_INPUT_H
+#define CTL_CLI_INPUT_H
+
+#include "control/cli/records/choices.h"
+
+#include "consensus/base/codec.h"
+#include "consensus/base/error.h"
+#include "consensus/wire/record.h"
+
+#include <jansson.h>
+
+#define CTL_INPUT_ZERO_TIMESTAMP "stands for no timestamp: give a later time, or none"
+
+/** Set `choices`, and zero the rest. */
+struct ctl_input {
+	const struct ctl_append_choices *choices;
+	struct quorate_record record; /* of the last line; borrows from it, and from below */
+	char problem[400];	      /* of the last line, with the fix */
+	bool has_begun;
+	json_t *object;
+	uint8_t *decoded; /* what the line has in base64 */
+	size_t decoded_bytes;
+	size_t decoded_max_bytes;
+	struct quorate_header headers[WIRE_RECORD_HEADERS_MAX];
+};
+
+void ctl_input_fini(struct ctl_input *input);
+/**
+ * Fill `record`. Lines with keys and lines of JSON are text: the first may start with a byte order
+ * mark, and empty ones do not count.
+ * Errors: QR_AGAIN      the line holds no record.
+ *         QR_MALFORMED  `problem` says why.
+ */
+QR_MUST_USE enum qr_error ctl_input_parse(struct ctl_input *input, struct qr_span line);
+/** The longest line that can stand for a record of this size. */
+size_t ctl_input_line_max(const struct ctl_append_choices *choices, size_t record_max_bytes);
+
+/**
+ * Read a separator, with the escapes \t, \n, \r, \0, \\ and \xHH.
+ * @return NULL, or the problem and its fix, worded to follow the quoted text.
+ */
+const char *ctl_input_separator(const char *text, struct ctl_separator *ret_separator);
+
+#endif

@@ -1,0 +1,205 @@
+/*
+ * Prints records. Owns one buffer, which it writes when it is full and when the caller flushes. It
+ * does not use stdio, which drops its buffer when a signal interrupts a write: the positions that
+ * `read` reports after Ctrl-C have to match what it printed.
+ */
+#include "control/cli/records/output.h"
+#include "control/base/complain.h"
+#include "control/base/heap.h"
+#include "control/base/json.h"
+#include "control/base/plain.h"
+#include "control/base/terminal.h"
+#include "control/cli/records/format.h"
+#include "control/cli/records/moment.h"
+
+#include "consensus/base/assert.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BUFFER_BYTES (1u << 20)
+
+void ctl_output_init(struct ctl_output *output, const struct ctl_arguments *arguments,
+		     bool is_whole)
+{
+	*output = (struct ctl_output){
+		.arguments = arguments,
+		.buffer = ctl_heap_take(BUFFER_BYTES, 1),
+		.is_whole = is_whole,
+		.is_plain = ctl_terminal_is(stdout) && !arguments->raw,
+	};
+}
+
+void ctl_output_fini(struct ctl_output *output)
+{
+	free(output->buffer);
+}
+
+static void write_out(struct ctl_output *output, const uint8_t *data, size_t size_bytes)
+{
+	while (size_bytes > 0 && !output->closed) {
+		ssize_t written = write(STDOUT_FILENO, data, size_bytes);
+
+		if (written >= 0) {
+			data += written;
+			size_bytes -= (size_t)written;
+		} else if (errno == EPIPE) {
+			output->closed = true;
+		} else if (errno != EINTR) {
+			ctl_complain("standard output: %s", strerrordesc_np(errno));
+			output->closed = output->failed = true;
+		}
+	}
+}
+
+void ctl_output_flush(struct ctl_output *output)
+{
+	write_out(output, output->buffer, output->used_bytes);
+	output->used_bytes = 0;
+}
+
+static inline void put(struct ctl_output *output, const void *data, size_t size_bytes)
+{
+	if (size_bytes > BUFFER_BYTES - output->used_bytes)
+		ctl_output_flush(output);
+	if (size_bytes > BUFFER_BYTES) {
+		write_out(output, data, size_bytes);
+	} else if (size_bytes > 0) {
+		memcpy(output->buffer + output->used_bytes, data, size_bytes);
+		output->used_bytes += size_bytes;
+	}
+}
+
+static void put_text(struct ctl_output *output, const char *text)
+{
+	put(output, text, strlen(text));
+}
+
+/* Bytes of a user. */
+static void put_bytes(struct ctl_output *output, const void *data, size_t size_bytes)
+{
+	if (output->is_plain && size_bytes > 0) {
+		char *text = ctl_plain_text(data, size_bytes, &size_bytes);
+
+		put(output, text, size_bytes);
+		free(text);
+	} else {
+		put(output, data, size_bytes);
+	}
+}
+
+bool ctl_output_shows(const struct ctl_read_choices *choices, enum ctl_column column)
+{
+	for (size_t i = 0; i < choices->column_count; i++) {
+		if (choices->columns[i] == column)
+			return true;
+	}
+	return false;
+}
+
+static void put_json(struct ctl_output *output, const struct quorate_record *record)
+{
+	const struct ctl_read_choices *choices = &output->arguments->reading;
+	json_t *object = ctl_format_object(
+		record, output->is_whole || ctl_output_shows(choices, CTL_COLUMN_PARTITION),
+		output->is_whole || ctl_output_shows(choices, CTL_COLUMN_TIME));
+	char *text = ctl_json_text(object, JSON_COMPACT);
+
+	QR_ASSERT(text != NULL);
+	put_text(output, text);
+	put(output, "\n", 1);
+	free(text);
+	json_decref(object);
+}
+
+/* @param record  NULL: the names of the columns. */
+static void put_csv(struct ctl_output *output, const struct quorate_record *record)
+{
+	json_t *row = record != NULL ? ctl_format_row(record) : NULL;
+	char *text = NULL;
+	size_t size_bytes = 0;
+	FILE *line = open_memstream(&text, &size_bytes);
+
+	QR_ASSERT(line != NULL);
+	ctl_rows_print_csv_line(ctl_format_columns, row, line);
+	(void)fclose(line);
+	put_bytes(output, text, size_bytes);
+	free(text);
+	json_decref(row);
+}
+
+static void put_time(struct ctl_output *output, qr_ns time)
+{
+	if (time != 0)
+		put_text(output, ctl_moment_text(time, 3, true).text);
+}
+
+static void put_headers(struct ctl_output *output, const struct quorate_record *record)
+{
+	for (size_t i = 0; i < record->header_count; i++) {
+		put_text(output, i > 0 ? "," : "");
+		put_bytes(output, record->headers[i].name, record->headers[i].name_bytes);
+		put_text(output, "=");
+		put_bytes(output, record->headers[i].value, record->headers[i].value_bytes);
+	}
+}
+
+static void put_column(struct ctl_output *output, const struct quorate_record *record,
+		       enum ctl_column column)
+{
+	char text[48] = "";
+
+	if (column == CTL_COLUMN_PARTITION) {
+		(void)snprintf(text, sizeof(text), "%u", record->partition);
+	} else if (column == CTL_COLUMN_OFFSET && output->is_whole &&
+		   !ctl_output_shows(&output->arguments->reading, CTL_COLUMN_PARTITION)) {
+		(void)snprintf(text, sizeof(text), "%u:%" PRIu64, record->partition,
+			       record->offset);
+	} else if (column == CTL_COLUMN_OFFSET) {
+		(void)snprintf(text, sizeof(text), "%" PRIu64, record->offset);
+	} else if (column == CTL_COLUMN_TIME) {
+		put_time(output, record->append_time_ns);
+	} else if (column == CTL_COLUMN_TIMESTAMP) {
+		put_time(output, record->timestamp_ns);
+	} else if (column == CTL_COLUMN_KEY) {
+		put_bytes(output, record->key, record->key_bytes);
+	} else {
+		put_headers(output, record);
+	}
+	put_text(output, text);
+	put(output, "\t", 1);
+}
+
+static void put_line(struct ctl_output *output, const struct quorate_record *record)
+{
+	const struct ctl_arguments *arguments = output->arguments;
+
+	if (arguments->offsets && !ctl_output_shows(&arguments->reading, CTL_COLUMN_OFFSET))
+		put_column(output, record, CTL_COLUMN_OFFSET);
+	for (size_t i = 0; i < arguments->reading.column_count; i++)
+		put_column(output, record, arguments->reading.columns[i]);
+	put_bytes(output, record->value, record->value_bytes);
+	if (!arguments->raw)
+		put(output, arguments->null ? "\0" : "\n", 1);
+}
+
+void ctl_output_begin(struct ctl_output *output)
+{
+	if (output->arguments->options->csv)
+		put_csv(output, NULL);
+}
+
+void ctl_output_record(struct ctl_output *output, const struct quorate_record *record)
+{
+	output->count++;
+	if (output->arguments->options->json) {
+		put_json(output, record);
+	} else if (output->arguments->options->csv) {
+		put_csv(output, record);
+	} else {
+		put_line(output, record);
+	}
+}

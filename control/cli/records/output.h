@@ -1,0 +1,31 @@
+/*
+ * The standard output of `read`: records as text, JSON or CSV.
+ */
+#ifndef CTL_CLI_OUTPUT_H
+#define CTL_CLI_OUTPUT_H
+
+#include "control/cli/arguments.h"
+
+struct ctl_output {
+	const struct ctl_arguments *arguments;
+	uint8_t *buffer;
+	size_t used_bytes;
+	uint64_t count; /* of records */
+	bool is_whole;	/* they come from several partitions */
+	bool is_plain;	/* a terminal would obey the bytes of a record */
+	bool closed;	/* the pipe has no reader any more, or a write failed */
+	bool failed;	/* a write failed, and the message is printed */
+};
+
+void ctl_output_init(struct ctl_output *output, const struct ctl_arguments *arguments,
+		     bool is_whole);
+void ctl_output_fini(struct ctl_output *output);
+/** Print what comes before the first record: the names of the columns of CSV. */
+void ctl_output_begin(struct ctl_output *output);
+void ctl_output_record(struct ctl_output *output, const struct quorate_record *record);
+void ctl_output_flush(struct ctl_output *output);
+
+/** Whether --show names this column. */
+bool ctl_output_shows(const struct ctl_read_choices *choices, enum ctl_column column);
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * The last words of `append`: what the cluster acknowledged, and which lines it did not.
+ */
+#ifndef CTL_CLI_SUMMARY_H
+#define CTL_CLI_SUMMARY_H
+
+#include "control/cli/records/channel.h"
+#include "control/cli/records/ledger.h"
+
+struct ctl_summary {
+	const struct ctl_channel *channel;
+	const struct ctl_ledger *ledger;
+	uint64_t sent_bytes; /* of values */
+	double seconds;
+};
+
+/** One line for a person, on standard error. */
+void ctl_summary_print(const struct ctl_summary *summary);
+/** One object, on standard output. */
+void ctl_summary_print_json(const struct ctl_summary *summary);
+/** Name the lines that were sent and not acknowledged, if there are any. */
+void ctl_summary_complain(const struct ctl_summary *summary);
+
+#endif

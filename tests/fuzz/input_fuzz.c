@@ -1,0 +1,72 @@
+/*
+ * Any bytes as the input of `quorate append`. As JSON, a record that is accepted prints the same
+ * after a round trip. As a separator, a NUL and a line, the parts of a record add up to the line.
+ */
+#include "consensus/base/assert.h"
+#include "control/base/heap.h"
+#include "control/base/json.h"
+#include "control/cli/records/format.h"
+#include "control/cli/records/input.h"
+#include "tests/fuzz/fuzz.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* To free; NULL: the line holds no record. */
+static char *reprint(const void *line, size_t size_bytes)
+{
+	static const struct ctl_append_choices choices = {.is_json = true};
+	struct ctl_input input = {.choices = &choices};
+	char *text = NULL;
+
+	if (ctl_input_parse(&input, (struct qr_span){.data = line, .size_bytes = size_bytes}) ==
+	    QR_OK) {
+		json_t *object = ctl_format_object(&input.record, true, true);
+
+		text = ctl_json_text(object, JSON_COMPACT);
+		QR_ASSERT(text != NULL);
+		json_decref(object);
+		json_decref(ctl_format_row(&input.record));
+	}
+	ctl_input_fini(&input);
+	return text;
+}
+
+static void split(const char *text, size_t size_bytes)
+{
+	struct ctl_append_choices choices = {0};
+	struct ctl_input input = {.choices = &choices, .has_begun = true};
+	const struct quorate_record *record = &input.record;
+	size_t start = strlen(text);
+	struct qr_span line = {.data = (const uint8_t *)text + start,
+			       .size_bytes = size_bytes - start};
+
+	if (ctl_input_separator(text, &choices.separator) == NULL &&
+	    ctl_input_parse(&input, line) == QR_OK) {
+		QR_ASSERT(record->key_bytes + choices.separator.size_bytes + record->value_bytes ==
+			  line.size_bytes);
+		QR_ASSERT(memmem(record->key, record->key_bytes, choices.separator.bytes,
+				 choices.separator.size_bytes) == NULL);
+	}
+	ctl_input_fini(&input);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
+{
+	char *text = ctl_heap_take(size_bytes + 1, 1);
+	char *first;
+
+	if (size_bytes != 0)
+		memcpy(text, data, size_bytes);
+	first = reprint(text, size_bytes);
+	if (first != NULL) {
+		char *second = reprint(first, strlen(first));
+
+		QR_ASSERT(second != NULL && strcmp(first, second) == 0);
+		free(second);
+	}
+	split(text, size_bytes);
+	free(first);
+	free(text);
+	return 0;
+}

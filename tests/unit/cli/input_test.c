@@ -1,0 +1,222 @@
+/*
+ * Lines into records: separators, JSON, and the round trip from what `read -o json` prints.
+ */
+#include "control/cli/records/input.h"
+
+#include "consensus/base/prng.h"
+#include "control/base/heap.h"
+#include "control/base/json.h"
+#include "control/cli/records/format.h"
+#include "tests/unit/unit.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define ASSERT_BYTES(data, size_bytes, text)                                                       \
+	do {                                                                                       \
+		assert_non_null(data);                                                             \
+		assert_int_equal(size_bytes, sizeof(text) - 1);                                    \
+		assert_memory_equal(data, text, sizeof(text) - 1);                                 \
+	} while (0)
+
+static struct ctl_append_choices choices;
+static struct ctl_input input;
+static const struct quorate_record *const record = &input.record;
+
+static int begin(void **state)
+{
+	(void)state;
+	ctl_input_fini(&input);
+	choices = (struct ctl_append_choices){0};
+	input = (struct ctl_input){.choices = &choices};
+	return 0;
+}
+
+static enum qr_error parse(const char *line)
+{
+	return ctl_input_parse(&input, (struct qr_span){.data = (const uint8_t *)line,
+							.size_bytes = strlen(line)});
+}
+
+static void expect_refusal(const char *line, const char *words)
+{
+	if (parse(line) != QR_MALFORMED || strstr(input.problem, words) == NULL)
+		fail_msg("%s: %s", line, input.problem);
+}
+
+static void separators_have_escapes(void **state)
+{
+	struct ctl_separator separator;
+
+	(void)state;
+	assert_null(ctl_input_separator("\\t", &separator));
+	ASSERT_BYTES(separator.bytes, separator.size_bytes, "\t");
+	assert_null(ctl_input_separator("a\\0\\x1F\\\\\\r\\n→\\", &separator));
+	ASSERT_BYTES(separator.bytes, separator.size_bytes, "a\0\x1f\\\r\n→\\");
+	assert_null(ctl_input_separator("0123456789abcde\\t", &separator));
+	assert_non_null(ctl_input_separator("0123456789abcdef\\t", &separator));
+	assert_non_null(ctl_input_separator("", &separator));
+	assert_non_null(ctl_input_separator("\\q", &separator));
+	assert_non_null(ctl_input_separator("\\x1", &separator));
+}
+
+static void a_plain_line_keeps_every_byte(void **state)
+{
+	(void)state;
+	assert_int_equal(parse("\xef\xbb\xbf a:b\r"), QR_OK);
+	ASSERT_BYTES(record->value, record->value_bytes, "\xef\xbb\xbf a:b\r");
+	assert_null(record->key);
+	assert_int_equal(parse(""), QR_OK);
+	assert_int_equal(record->value_bytes, 0);
+}
+
+static void the_first_separator_ends_the_key(void **state)
+{
+	(void)state;
+	assert_null(ctl_input_separator("::", &choices.separator));
+	assert_int_equal(parse("\xef\xbb\xbfk:y:::v::w"), QR_OK);
+	ASSERT_BYTES(record->key, record->key_bytes, "k:y");
+	ASSERT_BYTES(record->value, record->value_bytes, ":v::w");
+	assert_int_equal(parse("::"), QR_OK);
+	ASSERT_BYTES(record->key, record->key_bytes, "");
+	assert_int_equal(record->value_bytes, 0);
+	assert_int_equal(parse("\xef\xbb\xbfk::"), QR_OK);
+	assert_int_equal(record->key_bytes, 4);
+	assert_int_equal(parse("\r"), QR_AGAIN);
+	expect_refusal("k:v", "no key separator");
+}
+
+static void options_fill_what_an_object_leaves_out(void **state)
+{
+	(void)state;
+	choices = (struct ctl_append_choices){.is_json = true, .key = "all", .timestamp = 7};
+	choices.headers[choices.header_count++] = (struct quorate_header){"h", 1, "1", 1};
+	assert_int_equal(
+		parse("\xef\xbb\xbf{\"key\": \"\", \"base64\": \"/w\", \"timestamp\": \"@1\","
+		      " \"headers\": [{\"name\": \"h\"}]}\r"),
+		QR_OK);
+	ASSERT_BYTES(record->key, record->key_bytes, "");
+	ASSERT_BYTES(record->value, record->value_bytes, "\xff");
+	assert_true(record->timestamp_ns == 1000000000 && record->header_count == 2);
+	assert_true(record->headers[0].value_bytes == 1 && record->headers[1].value_bytes == 0);
+	assert_int_equal(parse("{\"key\": null, \"data\": \"a\\u0000\", \"offset\": 5}"), QR_OK);
+	ASSERT_BYTES(record->key, record->key_bytes, "all");
+	ASSERT_BYTES(record->value, record->value_bytes, "a\0");
+	assert_true(record->timestamp_ns == 7 && record->header_count == 1);
+	assert_int_equal(parse(" \t"), QR_AGAIN);
+}
+
+static void an_object_that_would_lose_a_part_is_refused(void **state)
+{
+	char *many = ctl_heap_print("{\"data\": \"\", \"headers\": [{\"name\": \"\"}");
+	char *line;
+
+	(void)state;
+	choices.is_json = true;
+	expect_refusal("\xff\xfe{", "UTF-16");
+	expect_refusal("{", "not JSON");
+	expect_refusal("{\"data\": \"a\"} {\"data\": \"b\"}", "not JSON");
+	expect_refusal("{\"data\": \"a\", \"data\": \"b\"}", "duplicate");
+	expect_refusal("[]", "array");
+	expect_refusal("{\"value\": \"a\"}", "unknown member \"value\"");
+	expect_refusal("{\"key\": \"a\"}", "neither");
+	expect_refusal("{\"data\": {}}", "\"data\" that is not a string");
+	expect_refusal("{\"data\": \"\", \"base64\": \"\"}", "both");
+	expect_refusal("{\"base64\": \"Zm9vY\"}", "not base64");
+	expect_refusal("{\"base64\": \"Zg=a\"}", "not base64");
+	expect_refusal("{\"data\": \"\", \"timestamp\": 1769857200}", "not a time");
+	expect_refusal("{\"data\": \"\", \"timestamp\": \"@0\"}", "no timestamp");
+	expect_refusal("{\"data\": \"\", \"headers\": {}}", "not an array");
+	expect_refusal("{\"data\": \"\", \"headers\": [1]}", "without a name");
+	for (unsigned i = 1; i < WIRE_RECORD_HEADERS_MAX; i++)
+		ctl_heap_add(&many, ", {\"name\": \"\"}");
+	line = ctl_heap_print("%s]}", many);
+	assert_int_equal(parse(line), QR_OK);
+	ctl_heap_add(&many, ", {\"name\": \"\"}]}");
+	expect_refusal(many, "more than 256 headers");
+	free(line);
+	free(many);
+}
+
+/* Text with control characters, or any bytes. */
+static size_t fill(struct qr_prng *prng, char bytes[16])
+{
+	size_t size_bytes = qr_prng_next(prng) % 16;
+	unsigned bound = qr_prng_next(prng) % 2 == 0 ? 128 : 256;
+
+	for (size_t i = 0; i < size_bytes; i++)
+		bytes[i] = (char)(qr_prng_next(prng) % bound);
+	return size_bytes;
+}
+
+static void assert_same(const void *got, size_t got_bytes, const void *wanted, size_t wanted_bytes)
+{
+	assert_true((got == NULL) == (wanted == NULL));
+	assert_int_equal(got_bytes, wanted_bytes);
+	assert_memory_equal(got, wanted, wanted_bytes);
+}
+
+static void round_trip(const struct quorate_record *sent)
+{
+	json_t *object = ctl_format_object(sent, true, true);
+	char *line = ctl_json_text(object, JSON_COMPACT);
+
+	assert_int_equal(parse(line), QR_OK);
+	assert_same(record->value, record->value_bytes, sent->value, sent->value_bytes);
+	assert_same(record->key, record->key_bytes, sent->key, sent->key_bytes);
+	assert_true(record->timestamp_ns == sent->timestamp_ns);
+	assert_int_equal(record->header_count, sent->header_count);
+	for (size_t i = 0; i < sent->header_count; i++) {
+		const struct quorate_header *got = &record->headers[i];
+		const struct quorate_header *wanted = &sent->headers[i];
+
+		assert_same(got->name, got->name_bytes, wanted->name, wanted->name_bytes);
+		assert_same(got->value, got->value_bytes, wanted->value, wanted->value_bytes);
+	}
+	free(line);
+	json_decref(object);
+}
+
+static void any_record_survives_json(void **state)
+{
+	struct qr_prng prng;
+
+	(void)state;
+	choices.is_json = true;
+	qr_prng_init(&prng, 21);
+	for (unsigned round = 0; round < 3000; round++) {
+		struct quorate_record sent = {.append_time_ns = 1, .header_count = round % 4};
+		struct quorate_header headers[3];
+		char bytes[8][16];
+
+		sent.value = bytes[6];
+		sent.value_bytes = fill(&prng, bytes[6]);
+		if (round % 3 != 0) {
+			sent.key = bytes[7];
+			sent.key_bytes = fill(&prng, bytes[7]);
+		}
+		sent.timestamp_ns = round % 5 != 0 ? qr_prng_next(&prng) >> 2 : 0;
+		for (size_t i = 0; i < 3; i++) {
+			headers[i] =
+				(struct quorate_header){.name = bytes[i], .value = bytes[3 + i]};
+			headers[i].name_bytes = fill(&prng, bytes[i]);
+			headers[i].value_bytes = fill(&prng, bytes[3 + i]);
+		}
+		sent.headers = headers;
+		round_trip(&sent);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(separators_have_escapes, begin),
+		cmocka_unit_test_setup(a_plain_line_keeps_every_byte, begin),
+		cmocka_unit_test_setup(the_first_separator_ends_the_key, begin),
+		cmocka_unit_test_setup(options_fill_what_an_object_leaves_out, begin),
+		cmocka_unit_test_setup(an_object_that_would_lose_a_part_is_refused, begin),
+		cmocka_unit_test_setup_teardown(any_record_survives_json, begin, begin),
+	};
+
+	return cmocka_run_group_tests_name("cli/input", tests, NULL, NULL);
+}
