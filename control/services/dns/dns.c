@@ -97,6 +97,7 @@ static void drop(struct client *client)
 {
 	if (client->socket >= 0)
 		(void)close(client->socket);
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): send_reply clears what it frees */
 	free(client->reply);
 	*client = (struct client){.socket = -1};
 }
