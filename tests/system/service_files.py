@@ -169,6 +169,7 @@ def checked(machines):
         machines.save(2, "up.json", {"service": "up", "id": "a", "port": upstream.port,
                                      "check": {"kind": "http", "path": "/health", "interval": "200ms"}})
         services.wait_health(machines.api(1), "up", "a", "passing")
+        wait_for(lambda: machines.api(1).send("get", "/v1/services/up/call/x").status == 200, 30, "the proxy uses the instance")
         equal(machines.api(1).send("get", "/v1/services/up/call/x").json["path"], "/x", "a call")
     machines.save(2, "up.json", {"service": "up", "id": "a", "port": int(machines.address(1).split(":")[1])})
     machines.expect_message(2, "up.json: the registration at line 1: 127.0.0.1 is ")
