@@ -23,6 +23,7 @@ cluster_tests = {
   'backup': {'timeout': 300},
   'bare_metal': {'timeout': 420, 'parallel': false, 'needs': [quorate_bench_exe]},
   'bench_peers': {'timeout': 120},
+  'bindings': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'boot': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cards': {'timeout': 240, 'needs': [quorate_bench_exe]},
   'cli': {'timeout': 120},
@@ -37,6 +38,7 @@ cluster_tests = {
   'disk': {'timeout': 240},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'dynamic': {'timeout': 300},
+  'embed': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'errors': {'timeout': 180},
   'failover': {'timeout': 360},
   'flips': {'timeout': 240},
@@ -47,11 +49,13 @@ cluster_tests = {
   'ipv6': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
   'issuers': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'joining': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'keyed_cli': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'keys': {'timeout': 300},
   'lab': {'timeout': 180},
   'lab_clients': {'timeout': 180},
   'library': {'timeout': 180, 'needs': [append_and_read_exe, quorate_bench_exe,
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
+  'library_growth': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'limits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'login': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'lost': {'timeout': 240},
@@ -101,16 +105,11 @@ cluster_tests = {
   'witness': {'timeout': 120},
 }
 
-foreach name : ['bindings', 'embed', 'keyed_cli', 'library_growth']
-  if import('fs').exists(name + '.py')
-    cluster_tests += {name: {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]}}
-  endif
-endforeach
-
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'audit', 'backup', 'bare_metal', 'bench_peers', 'cards', 'clocks', 'control', 'cores', 'disk', 'embed', 'flips', 'many', 'soak', 'space',
-  'systemd', 'upgrade',
+  'audit', 'backup', 'bare_metal', 'bench_peers', 'cards', 'clocks', 'control', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
+  'identity', 'ipv6', 'issuers', 'lab_clients', 'login', 'lost_control', 'many', 'members', 'oauth', 'page', 'repair', 'retention', 'scrub',
+  'service_api', 'service_faults', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'upgrade',
 ]
 
 system_tests = {
@@ -128,7 +127,4 @@ foreach name, fields : cluster_tests
 endforeach
 
 # It builds its own programs, and installs them on a system that it bootstraps.
-package_tests = {}
-if import('fs').exists('package.py')
-  package_tests += {'package': {'script': files('package.py'), 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600}}
-endif
+package_tests = {'package': {'script': files('package.py'), 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600}}

@@ -36,16 +36,16 @@ READ_S = 300  # all of a replica, while all of it is being repaired
 SCRUB_S = 600  # the minute, and a pass on a busy machine
 
 MIB = 1 << 20
-SNAPSHOT_BLOCKS = 128 * MIB // BLOCK  # of log, from one to the next
+SNAPSHOT_BLOCKS = 64 * MIB // BLOCK  # of log, from one to the next
 SNAPSHOT_BLOCK_AT = 56
 SNAPSHOTS = 16  # files of a group
 # Two halves, each with a snapshot in it: one is at most half of that behind the end, one more.
-BULK_BYTES = 320 * MIB
+BULK_BYTES = 160 * MIB
 BULK_RECORD_BYTES = 100000
 BULK_S = 300
 ROOM_BYTES = 4 * BULK_BYTES
 # Segments for that much; and nobody reads but the starts.
-LARGE = {"storage": {"segment": "16M", "stride": "4M", "window": "16M", "scrub": "0",
+LARGE = {"storage": {"segment": "8M", "stride": "2M", "window": "8M", "snapshot": "64M", "scrub": "0",
                      "segments_ahead": "2"}}
 
 
