@@ -119,7 +119,7 @@ class Test(unittest.TestCase):
         (quorate.NotFound, "missing", lambda: self.client.consumer("missing")),
         (quorate.NotFound, "partition", lambda: producer.send("", partition=1)),
         (quorate.NotFound, "partition", lambda: producer.send("", partition=2**32)),
-        (quorate.OutOfRange, "demo", lambda: next(self.client.consumer("demo", start=10**9))),
+        (quorate.OutOfRange, "beyond the end", lambda: next(self.client.consumer("demo", start=10**9))),
         (quorate.TooLarge, "", lambda: producer.send(bytes(2 << 20))),
         (TypeError, "int", lambda: producer.send(5))]:
       with self.assertRaisesRegex(kind, words):
