@@ -290,18 +290,18 @@ void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns)
 	for (uint32_t i = 0; i < DP_FETCHES_MAX; i++) {
 		struct dp_fetch *fetch = &consumer->fetches[i];
 		struct dp_inlet *inlet = fetch->inlet;
+		bool is_lost;
 
 		if (inlet == NULL)
 			continue;
 		if (consumer->phase == DP_PHASE_READING &&
 		    inlet->end < dp_consumer_committed(fetch->machine))
 			inlet->end = dp_consumer_committed(fetch->machine);
-		if (fetch->is_spoiled || inlet->error != QUORATE_OK) {
-			end(fetch);
-		} else if (dp_consumer_is_done(fetch->machine)) {
+		is_lost = fetch->is_spoiled || inlet->error != QUORATE_OK;
+		if (!is_lost && dp_consumer_is_done(fetch->machine)) {
 			conclude(fetch, now_ns);
 			end(fetch);
-		} else if (takes_turns(consumer) && fetch->is_paused) {
+		} else if (is_lost || (takes_turns(consumer) && fetch->is_paused)) {
 			end(fetch);
 		} else {
 			set_paused(fetch, is_full(fetch));

@@ -154,9 +154,10 @@ static enum qr_error take_for_writer(const struct pair *pair, void *context)
 
 	if (sets(pair, "results", &is_known))
 		return take_switch(pair, "errors", "all", &settings->keeps_all);
-	if (sets(pair, "buffer_bytes", &is_known))
+	if (sets(pair, "buffer_bytes", &is_known)) {
 		return take_number(pair, BUFFER_MIN_BYTES, BUFFER_MAX_BYTES,
 				   &settings->buffer_bytes);
+	}
 	if (sets(pair, "pending_records", &is_known))
 		return take_number(pair, 1, PENDING_MAX, &settings->pending_records);
 	if (sets(pair, "record_max_bytes", &is_known))
@@ -278,9 +279,10 @@ static enum qr_error take_for_consumer(const struct pair *pair, void *context)
 		return take_switch(pair, "partition", "time", &settings->by_time);
 	if (sets(pair, "deleted", &is_known))
 		return take_switch(pair, "fail", "skip", &settings->skips_deleted);
-	if (sets(pair, "buffer_bytes", &is_known))
+	if (sets(pair, "buffer_bytes", &is_known)) {
 		return take_number(pair, BUFFER_MIN_BYTES, BUFFER_MAX_BYTES,
 				   &settings->buffer_bytes);
+	}
 	if (sets(pair, "record_max_bytes", &is_known))
 		return take_number(pair, 1, RECORD_MAX_BYTES, &settings->record_max_bytes);
 	return is_known ? QR_OK
