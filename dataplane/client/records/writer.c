@@ -201,9 +201,10 @@ static int check_record(const struct quorate_record *record, size_t size)
 	}
 	if (is_missing(record->value, record->value_bytes) ||
 	    is_missing(record->key, record->key_bytes) ||
-	    is_missing(record->headers, record->header_count))
+	    is_missing(record->headers, record->header_count)) {
 		return DP_REFUSE(QR_CONFIG,
 				 "the value, the key or the headers are NULL: set their size to 0");
+	}
 	if (record->timestamp_ns > INT64_MAX)
 		return DP_REFUSE(QR_CONFIG, "timestamp_ns: give a time from 1970 to 2262");
 	if (record->key_bytes > WIRE_RECORD_KEY_MAX) {
@@ -455,9 +456,10 @@ int quorate_writer_open(struct quorate_client *client, const char *log, const ch
 	if (writer == NULL)
 		return dp_handle_lack_memory();
 	error = dp_handle_init(&writer->handle, client, log, "append to");
-	if (error == QUORATE_OK)
+	if (error == QUORATE_OK) {
 		error = (int)dp_writer_settings_parse(settings, &writer->settings,
 						      quorate_own_reason());
+	}
 	if (error != QUORATE_OK) {
 		free(writer);
 		return error;
