@@ -184,6 +184,7 @@ def refusals(nodes):
   refused(nodes, USAGE, "0:x", "read", "wide", "--from", "0:x")
   refused(nodes, USAGE, "both say where to start", "read", "wide", "--last", "1", "--since", "1m")
   refused(nodes, USAGE, "not a column", "read", "wide", "--show", "keys")
+  refused(nodes, FAILED, "partition 7", "read", "wide", "--from", "7:0")
   refused(nodes, FAILED, "partition 2: it holds", "read", "wide", "--from", "2:999999999")
   begin = ends(nodes, "wide")
   refused(nodes, FAILED, "line 3 has no key separator", "append", "wide", "-K", ":", data=b"a:1\n\nb\nc:x\n")

@@ -184,7 +184,9 @@ static bool position_at(const struct reading *reading, size_t index,
 			struct quorate_position *ret_position)
 {
 	*ret_position = (struct quorate_position){.size = sizeof(*ret_position)};
-	return quorate_consumer_position(reading->consumer, index, ret_position) == QUORATE_OK;
+	/* A call that fails would replace quorate_reason. */
+	return index < quorate_consumer_partitions(reading->consumer) &&
+	       quorate_consumer_position(reading->consumer, index, ret_position) == QUORATE_OK;
 }
 
 /* "0:15,1:40", where a new consumer continues; to free. NULL: it does not know that yet. */
@@ -390,10 +392,16 @@ static enum ctl_exit read_log(struct reading *reading)
 	(void)snprintf(number, sizeof(number), "%" PRIu64, choices->number);
 	error = open_consumer(reading, choices->setting, is_number ? number : choices->text,
 			      merges);
+	if (error == QUORATE_CONFIG && choices->text != NULL) {
+		ctl_complain(
+			"'%s' is not a list of offsets: give PARTITION:OFFSET at most once for "
+			"each partition that you read, such as 0:15,1:40",
+			choices->text);
+		return CTL_EXIT_USAGE;
+	}
 	if (error != QUORATE_OK) {
-		ctl_channel_complain(&reading->channel, reading->channel.partition,
-				     (enum qr_error)error);
-		return error == QUORATE_CONFIG ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
+		ctl_complain("%s", quorate_reason());
+		return CTL_EXIT_FAILED;
 	}
 	error = print_all(reading);
 	if (error == QUORATE_OK && merges && reading->arguments->follow && wants_more(reading)) {

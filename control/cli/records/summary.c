@@ -135,9 +135,10 @@ void ctl_summary_complain(const struct ctl_summary *summary)
 
 	if (ledger->sent == ledger->acked)
 		return;
-	ctl_complain("%s records were sent and not acknowledged; all others up to line %" PRIu64
-		     " are in the log",
-		     ctl_units_count(ledger->sent - ledger->acked).text, ledger->last_line);
+	ctl_complain("%s records were sent and not acknowledged; nothing after line %" PRIu64
+		     " was sent%s",
+		     ctl_units_count(ledger->sent - ledger->acked).text, ledger->last_line,
+		     ledger->acked > 0 ? ", and the lines up to it are in the log, except:" : "");
 	print_lines(ledger, "  lines that are not in the log: ", CTL_FATE_ABSENT);
 	print_lines(ledger, "  lines that may or may not be in the log: ", CTL_FATE_IN_DOUBT);
 	for (uint32_t i = 0; i < ledger->partition_count; i++) {
