@@ -366,7 +366,7 @@ static void print_notes(const struct append *append)
 {
 	if (append->arguments->raw || append->arguments->appending.is_json)
 		return;
-	if (append->lines.cut) {
+	if (append->lines.cut && !append->arguments->options->json) {
 		fputs("note: the last line has no newline; 'read' will end it with one "
 		      "(--raw on both sides returns the exact bytes)\n",
 		      stderr);
@@ -401,8 +401,8 @@ static enum ctl_exit finish(struct append *append)
 		ctl_summary_print_json(&summary);
 	} else {
 		ctl_summary_print(&summary);
-		print_notes(append);
 	}
+	print_notes(append);
 	ctl_summary_complain(&summary);
 	return append->error != QR_OK || append->failed || append->ledger.has_failed
 		       ? CTL_EXIT_FAILED
