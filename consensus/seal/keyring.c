@@ -10,7 +10,7 @@
 
 #define DIGITS ((size_t)2 * SEAL_SECRET_BYTES)
 
-static const char heading[] = "# The keys of a Quorate cluster. Whoever reads them controls it.\n"
+static const char heading[] = "# The keys of a Quorate cluster. Any reader of them controls it.\n"
 			      "# The first is in use; any others are accepted.\n";
 
 _Static_assert(sizeof(heading) + SEAL_KEYS_MAX * (DIGITS + 1) <= SEAL_KEYRING_TEXT_MAX,
