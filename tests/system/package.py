@@ -220,7 +220,7 @@ def programs_use_the_library(rig):
   """The example of libquorate(3) builds with pkg-config and appends; Python imports the module; a purge leaves nothing of them"""
   machine = rig.machine
   machine.apt("install ./libquorate0_*.deb ./libquorate-dev_*.deb ./python3-quorate_*.deb gcc libc6-dev pkgconf")
-  machine.write("/srv/example.c", re.search(r"#include <stdio.h>.*?\n {7}}\n", machine.run("LC_ALL=C man 3 libquorate"), re.S)[0].encode())
+  machine.write("/srv/example.c", re.search(r"#include <stdio.h>.*?\n *}\n", machine.run("LC_ALL=C man 3 libquorate"), re.S)[0].encode())
   equal(machine.run("cd /srv; gcc -Wall -Werror example.c $(pkg-config --cflags --libs quorate); ./a.out"), "durable", "the example")
   equal(machine.run("quorate read events").split(), ["hello", "hello"], "the log")
   machine.run("for header in /usr/include/quorate*.h; do gcc -fsyntax-only $header; done; test -f /usr/include/quorate_records.h")
