@@ -90,6 +90,7 @@ struct quorate_client {
 	uint8_t ticket[WIRE_TICKET_MAX];
 	size_t ticket_bytes;
 	bool is_interruptible;
+	bool is_in_turn; /* then a call of the program comes from one of its callbacks */
 	struct dp_defaults defaults;
 	dp_trouble_fn on_trouble; /* NULL: none */
 	void *trouble_context;
@@ -128,7 +129,8 @@ struct quorate_producer {
 	uint64_t awaited_offset;
 	int awaited_error;
 	bool awaited_done;
-	void *interrupted; /* a copy of the awaited record, if a signal ended the wait; or NULL */
+	bool is_resumable; /* a signal ended the wait, and the program may still repeat the call */
+	void *interrupted; /* then a copy of the awaited record */
 	size_t interrupted_bytes;
 
 	/* opening */

@@ -24,8 +24,8 @@
  *
  * Signals: a call that has a timeout_ms returns when a signal handler runs while it sleeps, with or
  * without SA_RESTART. So do the other blocking calls, unless the client came from quorate_connect
- * or has the setting interruptible = no. After QUORATE_INTERRUPTED, repeat the call with the same
- * arguments: no record is lost or duplicated. The library installs no handler.
+ * or has the setting interruptible = no. After QUORATE_INTERRUPTED, repeat the call at once, with
+ * the same arguments: no record is lost or duplicated. The library installs no handler.
  *
  * Threads: one thread at a time may use a client and everything opened from it; different clients
  * are independent. The library prints nothing and starts no threads; libcurl may start one to
@@ -353,7 +353,7 @@ struct quorate_producer_options {
  *
  * @param options  read until return; NULL: all defaults.
  * Errors: NOT_FOUND, DENIED, NO_QUORUM, TIMED_OUT, INTERRUPTED, CONFIG, NO_MEMORY, IO. Blocks for
- *         at most the timeout.
+ *         at most the timeout, after a quorate_describe if the client does not know the partition.
  */
 QUORATE_API int quorate_producer_open(struct quorate_client *client, const char *log,
 				      uint32_t partition,
@@ -387,9 +387,10 @@ QUORATE_API int quorate_flush(struct quorate_producer *producer);
 /**
  * Append one record and wait for it. on_done reports it too.
  *
- * After INTERRUPTED the record may be on its way. If this producer's next quorate_append_wait has
- * the same bytes, it continues the interrupted call, and the log receives the record once. If it
- * has other bytes, the interrupted record may or may not reach the log.
+ * After INTERRUPTED the record may be on its way. Repeat the call with the same bytes, and the log
+ * receives the record once. Do so before you append another record to this producer (outside a
+ * callback) or complete a quorate_flush: after either, the same bytes are a new record. If you do
+ * not repeat the call, the interrupted record may or may not reach the log.
  *
  * Errors: those of quorate_append except AGAIN, and those of quorate_flush.
  */

@@ -241,9 +241,14 @@ int quorate_append(struct quorate_producer *producer, const void *data, size_t s
 	if (producer->machine == NULL)
 		return dp_outcome_report(&producer->found);
 	error = dp_producer_append(producer->machine, data, (uint32_t)size_bytes, &sequence);
-	if (error == QR_OK && ret_sequence != NULL)
+	if (error != QR_OK)
+		return explain(producer, error);
+	/* The next quorate_append_wait must follow this record, so it cannot be a repetition. */
+	if (!producer->client->is_in_turn)
+		producer->is_resumable = false;
+	if (ret_sequence != NULL)
 		*ret_sequence = sequence;
-	return explain(producer, error);
+	return QUORATE_OK;
 }
 
 uint64_t quorate_pending(const struct quorate_producer *producer)
@@ -266,7 +271,11 @@ static int check_flushed(void *context)
 
 int quorate_flush(struct quorate_producer *producer)
 {
-	return dp_block(producer->client, check_flushed, producer);
+	int error = dp_block(producer->client, check_flushed, producer);
+
+	if (error == QUORATE_OK)
+		producer->is_resumable = false; /* an interrupted record is in the log now */
+	return error;
 }
 
 /* ---- appending one record, and waiting for it ---- */
@@ -300,6 +309,7 @@ static void forget_interrupted(struct quorate_producer *producer)
 {
 	free(producer->interrupted);
 	producer->interrupted = NULL;
+	producer->is_resumable = false;
 }
 
 /** Keep the record, to recognise the repeated call. @return false: out of memory. */
@@ -307,13 +317,14 @@ static bool keep_interrupted(const struct appending *appending)
 {
 	struct quorate_producer *producer = appending->producer;
 
-	if (!appending->is_taken || producer->interrupted != NULL)
+	if (!appending->is_taken || producer->is_resumable)
 		return true;
 	producer->interrupted = malloc(appending->size_bytes + 1);
 	producer->interrupted_bytes = appending->size_bytes;
-	if (producer->interrupted != NULL && appending->size_bytes != 0)
+	producer->is_resumable = producer->interrupted != NULL;
+	if (producer->is_resumable && appending->size_bytes != 0)
 		memcpy(producer->interrupted, appending->data, appending->size_bytes);
-	return producer->interrupted != NULL;
+	return producer->is_resumable;
 }
 
 int quorate_append_wait(struct quorate_producer *producer, const void *data, size_t size_bytes,
@@ -323,7 +334,7 @@ int quorate_append_wait(struct quorate_producer *producer, const void *data, siz
 	int error;
 
 	appending.is_taken =
-		producer->interrupted != NULL && producer->interrupted_bytes == size_bytes &&
+		producer->is_resumable && producer->interrupted_bytes == size_bytes &&
 		(size_bytes == 0 || memcmp(producer->interrupted, data, size_bytes) == 0);
 	if (!appending.is_taken)
 		forget_interrupted(producer);

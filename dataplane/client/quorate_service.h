@@ -24,7 +24,7 @@
  * The library stays with one daemon until that fails, and then moves to the next. It loads libcurl
  * and Jansson in quorate_services_open; a program does not link them.
  *
- * Signals do not interrupt these calls.
+ * Signals do not interrupt these calls, because libcurl continues to wait. The timeout bounds them.
  *
  * Threads: any number may share a struct quorate_services. Each registration with a TTL has a
  * thread of its own, which blocks all signals. After fork(), and so after daemon(), the handle and

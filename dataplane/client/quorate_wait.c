@@ -105,7 +105,9 @@ int dp_turn(struct quorate_client *client, qr_ns timeout_ns)
 
 	dp_survey_serve(client);
 	tasks_ns = timeout_ns != 0 ? time_until(deadline_of_tasks(client)) : 0;
+	client->is_in_turn = true;
 	error = dp_udp_turn(&client->udp, tasks_ns < timeout_ns ? tasks_ns : timeout_ns);
+	client->is_in_turn = false;
 	dp_survey_serve(client); /* before the tasks take all the room for questions */
 	serve_tasks(client);
 	quorate_tell_trouble(client);

@@ -11,7 +11,7 @@ import os
 import signal
 import subprocess
 import sys
-from ctypes import byref, c_size_t, c_uint64, c_void_p
+from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
 
 import tap
 from cluster import Daemons, wait_for
@@ -22,6 +22,7 @@ PARTITIONS = 9  # a description has two pages
 PATIENCE_S = 120
 CLIENT = os.path.join(tap.SOURCE, "dataplane/client")
 LIBRARY = os.path.join(tap.BUILD, "dataplane/client/libquorate.so")
+ON_DONE = ctypes.CFUNCTYPE(None, c_void_p, c_uint64, c_uint32, c_uint64, ctypes.c_int)
 lib = ctypes.CDLL(LIBRARY)
 
 WAITS_FOR_EVER = """
@@ -37,6 +38,10 @@ try:
 except KeyboardInterrupt:
   print("Ctrl-C")
 """
+
+
+class ProducerOptions(ctypes.Structure):
+  _fields_ = [("on_done", ON_DONE), ("user", c_void_p), ("limits", c_uint32 * 4)]
 
 
 def succeed(*command, **options):
@@ -93,6 +98,12 @@ def alarms():
     signal.setitimer(signal.ITIMER_REAL, 0)
 
 
+def append_wait(producer, data):
+  offset = c_uint64()
+  error = lib.quorate_append_wait(producer, data, c_size_t(len(data)), byref(offset))
+  return error, offset.value if error == OK else None
+
+
 def headers():
   """The public headers compile as C99 and as C++11, and the version is the build's"""
   for header in ("quorate.h", "quorate_records.h", "quorate_service.h"):
@@ -137,21 +148,42 @@ def interrupted_append(nodes):
   with connected(nodes) as client:
     producer, offset = c_void_p(), c_uint64()
     equal(lib.quorate_producer_open(client, b"demo", 5, None, byref(producer)), OK, "open")
-
-    def append(data):
-      return lib.quorate_append_wait(producer, data, c_size_t(len(data)), byref(offset))
-
     with stopped(nodes), alarms():
       for data in (b"abandoned", b"same", b"same"):
-        equal(append(data), INTERRUPTED, "append")
-      equal(lib.quorate_append(producer, b"between", c_size_t(7), None), OK, "append between two tries")
+        equal(append_wait(producer, data), (INTERRUPTED, None), "append")
       equal(lib.quorate_flush(producer), INTERRUPTED, "flush")
       equal(lib.quorate_tail(client, b"demo", 5, byref(offset), byref(offset)), INTERRUPTED, "tail")
+    equal(append_wait(producer, b"same"), (OK, 1), "the repeated call")
+    equal(append_wait(producer, b"same"), (OK, 2), "a new call with the same bytes")
+    equal((lib.quorate_tail(client, b"demo", 5, byref(c_uint64()), byref(offset)), offset.value), (OK, 3), "a tail after an interrupted one")
+  equal(nodes.quorate("read", "demo", "-p", "5").stdout.split(), [b"abandoned", b"same", b"same"], "the log")
+
+
+def abandoned_append(nodes):
+  """After another record or a flush, the bytes of an interrupted append are a new record; a callback's record does not count"""
+  producer = c_void_p()
+
+  @ON_DONE
+  def on_done(_user, sequence, count, _offset, _error):
+    if sequence <= 5 < sequence + count:
+      lib.quorate_append(producer, b"echo", c_size_t(4), None)
+
+  def interrupt(data):
+    with stopped(nodes), alarms():
+      equal(append_wait(producer, data), (INTERRUPTED, None), "append")
+
+  with connected(nodes) as client:
+    equal(lib.quorate_producer_open(client, b"demo", 6, byref(ProducerOptions(on_done)), byref(producer)), OK, "open")
+    interrupt(b"on")
+    equal(lib.quorate_append(producer, b"off", c_size_t(3), None), OK, "another record")
+    equal(append_wait(producer, b"on"), (OK, 2), "after another record")
+    interrupt(b"tick")
     equal(lib.quorate_flush(producer), OK, "flush")
-    equal((append(b"same"), offset.value), (OK, 1), "the repeated call")
-    equal((append(b"same"), offset.value), (OK, 3), "a new call with the same bytes")
-    equal((lib.quorate_tail(client, b"demo", 5, byref(c_uint64()), byref(offset)), offset.value), (OK, 4), "a tail after an interrupted one")
-  equal(nodes.quorate("read", "demo", "-p", "5").stdout.split(), [b"abandoned", b"same", b"between", b"same"], "the log")
+    equal(append_wait(producer, b"tick"), (OK, 4), "after a flush")
+    interrupt(b"once")
+    wait_for(lambda: lib.quorate_poll(client, 100) == OK and lib.quorate_pending(producer) == 0, PATIENCE_S, "the callback's record")
+    equal(append_wait(producer, b"once"), (OK, 5), "after a callback's record")
+  equal(nodes.quorate("read", "demo", "-p", "6").stdout.split(), b"on off on tick tick once echo".split(), "the log")
 
 
 def ctrl_c(nodes):
@@ -192,4 +224,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([headers, released_program, event_loop, new_log, repeated_calls, interrupted_append, ctrl_c], make)
+  tap.run([headers, released_program, event_loop, new_log, repeated_calls, interrupted_append, abandoned_append, ctrl_c], make)
