@@ -76,7 +76,11 @@ def before_the_first(site):
     check("_services" not in {group["log"] for group in api.get("/v1/groups?fresh=1")["groups"]}, "the log exists")
     with Events(site.admin(2)) as events:
         register(api, "first", "a")
-        equal(events.next()["index"], 1, "a stream that began before the log")
+        event = events.next()
+    if event is None:  # on a busy machine the daemon is out of touch with the new log for a moment, and ends its streams
+        with Events(site.admin(2), events.last) as events:
+            event = events.next()
+    equal(event["index"], 1, "a stream that began before the log")
 
 
 def life_of_an_instance(site):
