@@ -198,7 +198,7 @@ func (c *Client) run(options []Option) {
 		c.sleepsUntil = time.Time{}
 	}
 	for p := range c.producers { // only after an error of poll
-		p.release(&Error{Err: c.err, Reason: "the client failed: " + c.err.Error(), inDoubt: true})
+		p.release(c.err)
 	}
 	C.quorate_close(handle)
 }

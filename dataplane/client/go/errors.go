@@ -44,7 +44,7 @@ var (
 
 // Error is a failure, with its cause and the next step.
 type Error struct {
-	Err     error // a Code, or the error of the context that made a producer abandon records
+	Err     error // a Code, or the error that ended a wait for records, such as a context's
 	Reason  string
 	inDoubt bool
 }

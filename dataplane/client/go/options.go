@@ -11,7 +11,7 @@ import (
 	"unsafe"
 )
 
-// Option is a named setting of the library. Of two with the same name, the later one counts.
+// Option is a named setting of the library. Producer and Consumer refuse two with the same name.
 type Option struct {
 	name, value string
 	err         error

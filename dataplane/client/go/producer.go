@@ -37,7 +37,7 @@ type Producer struct {
 	handle     *C.struct_quorate_writer
 	closing    bool // it takes no more records
 	closed     bool
-	closeErr   error
+	failure    error                    // of a record since Resume; one in doubt, if there is any
 	pending    map[C.uint64_t]*Delivery // by sequence
 	results    []C.struct_quorate_result
 }
@@ -126,18 +126,36 @@ func (p *Producer) Append(ctx context.Context, record Record) (Stored, error) {
 	return delivery.Wait(ctx)
 }
 
-// Flush waits until every record has its result. It fails if a record has failed since Resume.
+// Flush waits until every record sent so far has its result. It fails if a record has failed since
+// Resume.
 func (p *Producer) Flush(ctx context.Context) error {
-	return p.client.call(ctx, &p.closed, func() C.int {
-		p.collect()
-		return C.quorate_writer_flush(p.handle, 0)
+	var earlier []*Delivery // quorate_writer_flush never finishes while other goroutines send
+	err := p.client.call(ctx, &p.closed, func() C.int {
+		for _, delivery := range p.pending {
+			earlier = append(earlier, delivery)
+		}
+		return C.QUORATE_OK
 	})
+	if err != nil {
+		return err
+	}
+	for _, delivery := range earlier {
+		select {
+		case <-delivery.done:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	p.client.lock.Lock()
+	defer p.client.lock.Unlock()
+	return p.failure
 }
 
 // Resume accepts the failures so far, and lets failed partitions take records again.
 func (p *Producer) Resume() error {
 	return p.client.call(context.Background(), &p.closing, func() C.int {
 		C.quorate_writer_resume(p.handle)
+		p.failure = nil
 		return C.QUORATE_OK
 	})
 }
@@ -150,21 +168,10 @@ func (p *Producer) Close(ctx context.Context) error {
 	p.closing = true
 	c.lock.Unlock()
 	err := p.Flush(ctx)
-	if err != nil && err == ctx.Err() {
-		err = c.call(context.Background(), &p.closed, func() C.int {
-			if len(p.pending) == 0 {
-				return C.quorate_writer_flush(p.handle, 0)
-			}
-			p.release(&Error{Err: ctx.Err(), inDoubt: true, Reason: fmt.Sprintf(
-				"the producer of log %q closed before %d records had a result: read the log to see whether it has them",
-				p.log, len(p.pending))})
-			return C.QUORATE_OK
-		})
-	}
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	p.release(err)
-	return p.closeErr
+	return p.failure
 }
 
 func (p *Producer) send(ctx context.Context, record *Record, raw C.struct_quorate_record) (*Delivery, error) {
@@ -204,23 +211,31 @@ func (p *Producer) collect() {
 				delivery.stored = Stored{uint32(result.partition), uint64(result.offset)}
 			} else {
 				delivery.err = &Error{Code(result.error), C.GoString(C.quorate_reason()), result.in_doubt != 0}
+				if p.failure == nil || result.in_doubt != 0 {
+					p.failure = delivery.err
+				}
 			}
 			close(delivery.done)
 		}
 	}
 }
 
-// release frees the writer, under the lock. Pending records fail with err.
-func (p *Producer) release(err error) {
+// release frees the writer, under the lock. It abandons pending records because of cause.
+func (p *Producer) release(cause error) {
 	if p.closed {
 		return
 	}
 	C.quorate_writer_close(p.handle)
+	if len(p.pending) != 0 {
+		p.failure = &Error{Err: cause, inDoubt: true, Reason: fmt.Sprintf(
+			"the producer of log %q closed before %d records had a result (%v): read the log to see whether it has them",
+			p.log, len(p.pending), cause)}
+	}
 	for _, delivery := range p.pending {
-		delivery.err = err
+		delivery.err = p.failure
 		close(delivery.done)
 	}
-	p.closing, p.closed, p.closeErr, p.pending = true, true, err, nil
+	p.closing, p.closed, p.pending = true, true, nil
 	delete(p.client.producers, p)
 	p.client.wake()
 }

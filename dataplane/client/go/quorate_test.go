@@ -165,6 +165,27 @@ func TestGoroutinesShareAClientUnderSignals(t *testing.T) {
 	equal(t, len(all), 8*200)
 }
 
+func TestFlushDoesNotWaitForLaterRecords(t *testing.T) {
+	producer := must(connect(t).Producer(ctx, "orders", quorate.Set("pending_records", 2000)))
+	for i := 0; i < 4; i++ {
+		go func() {
+			for second(producer.Send(ctx, text("more"))) == nil {
+			}
+		}()
+	}
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for i := 0; i < 3; i++ {
+		delivery := must(producer.Send(ctx, text("mine")))
+		equal(t, producer.Flush(limited), nil)
+		select {
+		case <-delivery.Done():
+		default:
+			t.Fatal("Flush returned before the result")
+		}
+	}
+}
+
 func TestErrorsHaveCodesAndReasons(t *testing.T) {
 	client := connect(t)
 	producer := must(client.Producer(ctx, "demo"))

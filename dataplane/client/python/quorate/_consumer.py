@@ -1,9 +1,10 @@
 """Reads records from a whole log, and tracks how far the application has come."""
 
-import collections
 import contextlib
+import copy
+import operator
 import struct
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from ctypes import byref, c_size_t, sizeof, string_at
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -61,7 +62,7 @@ class Consumer:
     self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
     self._handle = Handle(self._library.quorate_consumer_close)
     self._consumer = self._handle.pointer
-    self._ready: collections.deque[Record] = collections.deque()
+    self._ready: Iterator[Record] = iter([])  # `for` and `*` take from it without a call, after which Ctrl-C could drop what they took
     self._fetched, self._fetched_count = (_native.Record * BATCH_RECORDS)(), c_size_t()
     self._fetched[0].size = sizeof(_native.Record)
     self._ended = False
@@ -77,23 +78,18 @@ class Consumer:
 
   def __next__(self) -> Record:
     while True:
-      if not self._ready or not self._pump.is_open(self._handle):
-        self._pump.call(self._handle, self._fill)
-      try:
-        return self._ready.popleft()
-      except IndexError:  # the end, or another thread took the last record
+      if self._pump.is_open(self._handle):
+        for record in self._ready:
+          return record
         if self._ended:
-          raise StopIteration from None
+          raise StopIteration
+      self._pump.call(self._handle, self._fill)
 
   def poll(self, timeout: float | None = None) -> list[Record]:
     """Wait for records, and return those that have arrived. The list is empty after the timeout, and at the end: see `done`."""
-    records: list[Record] = []
-    with contextlib.suppress(Timeout, IndexError):
+    with contextlib.suppress(Timeout):
       self._pump.call(self._handle, self._fill, timeout)
-      ready = self._ready
-      while True:
-        records.append(ready.popleft())  # one by one, because other threads may take records too
-    return records
+    return [*self._ready]
 
   @property
   def done(self) -> bool:
@@ -106,7 +102,7 @@ class Consumer:
 
     def attempt() -> None:
       self._decode()
-      waiting = {record.partition: record.offset for record in reversed(self._ready.copy())}
+      waiting = {record.partition: record.offset for record in reversed([*copy.copy(self._ready)])}
       raw = _native.Position(sizeof(_native.Position))
       for index in range(self._library.quorate_consumer_partitions(self._consumer)):
         _native.check(self._library.quorate_consumer_position(self._consumer, index, raw))
@@ -131,7 +127,7 @@ class Consumer:
   # The rest runs under the pump's lock.
 
   def _fill(self) -> int:
-    if not self._ready and not self._fetched_count.value:
+    if not operator.length_hint(self._ready) and not self._fetched_count.value:
       code: int = self._library.quorate_consumer_fetch(self._consumer, self._fetched, BATCH_RECORDS, 0, self._fetched_count)
       if code:
         return code
@@ -143,8 +139,8 @@ class Consumer:
     """Copy the fetched records. If Ctrl-C interrupts this, they stay fetched, and the next call starts again."""
     if count := self._fetched_count.value:
       rows = struct.iter_unpack(_native.RECORD_FORMAT, memoryview(self._fetched)[:count])
-      records = collections.deque(
+      records = [
         Record(string_at(value, value_bytes), string_at(key, key_bytes) if key else None, _to_headers(headers, header_count) if header_count else (),
                partition, offset, timestamp_ns, append_time_ns, offsets if flags & _native.RECORD_OPAQUE else 0)
-        for _, value, value_bytes, key, key_bytes, headers, header_count, timestamp_ns, flags, partition, offset, append_time_ns, offsets in rows)
-      self._ready, self._fetched_count.value = records, 0
+        for _, value, value_bytes, key, key_bytes, headers, header_count, timestamp_ns, flags, partition, offset, append_time_ns, offsets in rows]
+      self._ready, self._fetched_count.value = iter(records), 0

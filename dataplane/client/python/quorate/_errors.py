@@ -11,7 +11,7 @@ class Error(Exception):
   """The base of this package's exceptions. Its text names the cause and the next step."""
 
   code: int | None = None  # a Code, if the library reported the error
-  in_doubt = False  # from Delivery.result: the record may be in the log
+  in_doubt = False  # from a producer or a delivery: a record may be in the log, or may still reach it
 
 
 class Unavailable(Error):

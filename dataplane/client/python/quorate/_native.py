@@ -57,7 +57,6 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "writer_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
   "writer_close": (None, c_void_p),
   "writer_send": (c_int, c_void_p, POINTER(Record), c_int, POINTER(c_uint64)),
-  "writer_flush": (c_int, c_void_p, c_int),
   "writer_results": (c_int, c_void_p, c_void_p, c_size_t, c_int, POINTER(c_size_t)),
   "writer_resume": (None, c_void_p),
   "writer_partitions": (c_int, c_void_p, c_int, POINTER(c_uint32)),

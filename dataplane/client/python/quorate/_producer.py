@@ -1,5 +1,6 @@
 """Writes records to a whole log, and tracks what becomes of each."""
 
+import contextlib
 import logging
 import struct
 from collections.abc import Iterable, Mapping
@@ -8,12 +9,15 @@ from datetime import datetime
 from typing import NamedTuple
 
 from . import _native
-from ._errors import Code, Error, NotFound, Timeout, error_of
+from ._errors import Error, NotFound, Timeout, UsageError, error_of
 from ._native import Data, Setting, to_bytes
 from ._pump import AGAIN, Handle, Pump
 
 Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
+Failure = tuple[int, str, bool]  # the arguments of error_of
 INTERRUPTED_FLUSH_S = 1.0
+NO_SEQUENCE = 2**64 - 1
+_warn = logging.getLogger("quorate").warning
 
 
 class Stored(NamedTuple):
@@ -30,23 +34,24 @@ class Delivery:
 
   def __init__(self, pump: Pump) -> None:
     self._pump = pump
-    self._outcome: tuple[int, int, int, int, str] | None = None  # partition, offset, error, in doubt, reason
+    self._outcome: tuple[int, int, Failure | None] | None = None  # partition, offset, failure
 
   def done(self) -> bool:
     return self._outcome is not None
 
   def result(self, timeout: float | None = None) -> Stored:
-    """Wait for the record. If it failed, raise the error, whose in_doubt says whether the record may be in the log."""
+    """Wait for the record. The in_doubt of any error says whether the record may be in the log."""
     try:
       if self._outcome is None:
         self._pump.call(None, lambda: None if self._outcome else AGAIN, timeout)
-    except Error:
+    except Error as error:
       if self._outcome is None:  # else the client closed just after the result
+        error.in_doubt = True
         raise
     assert self._outcome
-    partition, offset, code, in_doubt, reason = self._outcome
-    if code:
-      raise error_of(code, reason, bool(in_doubt))
+    partition, offset, failure = self._outcome
+    if failure:
+      raise error_of(*failure)
     return Stored(partition, offset)
 
 
@@ -59,9 +64,9 @@ class Producer:
     self._handle = Handle(self._library.quorate_writer_close)
     self._writer = self._handle.pointer
     self._pending: dict[int, Delivery] = {}
-    self._failed, self._reason = 0, ""  # since the last resume
-    self._sequence = c_uint64()
-    self._results, self._result_count = (_native.Result * 1024)(), c_size_t()
+    self._failure: Failure | None = None  # since the last resume
+    self._closing = False
+    self._results = (_native.Result * 1024)()
     self._results[0].size = sizeof(_native.Result)
     count = c_uint32()
     try:
@@ -92,12 +97,16 @@ class Producer:
       record.flags, record.partition = _native.RECORD_PARTITION, partition
     delivery = Delivery(self._pump)
 
-    def attempt() -> int:
+    def attempt() -> object:
+      if self._closing:
+        raise UsageError("the producer is closed: open a new one")
       self._pump.chores.add(self._collect)  # this also keeps the producer alive while records are pending
-      code: int = self._library.quorate_writer_send(self._writer, record, 0, self._sequence)
-      if not code:
-        self._pending[self._sequence.value] = delivery
-      return code
+      sequence = c_uint64(NO_SEQUENCE)
+      try:
+        return self._library.quorate_writer_send(self._writer, record, 0, sequence)
+      finally:  # Ctrl-C may arrive just after the library took the record
+        if sequence.value != NO_SEQUENCE:
+          self._pending[sequence.value] = delivery
 
     self._pump.call(self._handle, attempt, timeout)
     return delivery
@@ -108,33 +117,39 @@ class Producer:
     return self.send(value, key=key, headers=headers, timestamp=timestamp, partition=partition).result()
 
   def flush(self, timeout: float | None = None) -> None:
-    """Wait until every record has its result. Raise an error if a record has failed since the last resume."""
-    self._pump.call(self._handle, self._flushed, timeout)
+    """Wait until every record sent so far has its result. Raise an error if a record has failed since the last resume."""
+    self._wait(self._handle, timeout)
+    if failure := self._failure:
+      raise error_of(*failure)
 
   def resume(self) -> None:
     """Accept the failures so far, and let failed partitions take records again."""
 
     def attempt() -> None:
-      self._collect()
       self._library.quorate_writer_resume(self._writer)
-      self._failed = 0
+      self._failure = None
 
     self._pump.call(self._handle, attempt)
 
   def close(self, timeout: float | None = None) -> None:
-    """Flush, and close in any case. Raise an error if a record has failed, or if the timeout makes it abandon one."""
+    """Refuse further records, flush, and close. Raise an error if a record has failed, or if the timeout makes it abandon one."""
     if not self._pump.is_open(self._handle):
       return
+    self._closing = True
     try:
-      self._pump.call(None, self._finish, timeout)
-    except Timeout:
-      if count := self._abandon():
-        raise error_of(Code.AGAIN, self._abandoned(count), True) from None
-      self._pump.call(None, self._finish)
+      with contextlib.suppress(Timeout):
+        self._wait(None, timeout)
+      self._pump.call(None, self._release)
+    except UsageError:
+      if not self._handle.closed:  # else another thread closed the producer, and then the client
+        raise
     except KeyboardInterrupt:
-      if count := self._abandon():
-        logging.getLogger("quorate").warning("%s", self._abandoned(count))
+      self._pump.call(None, self._release)
+      if self._failure:
+        _warn("%s", self._failure[1])
       raise
+    if self._failure:
+      raise error_of(*self._failure)
 
   def __enter__(self) -> "Producer":
     return self
@@ -145,63 +160,47 @@ class Producer:
     try:
       self.close(INTERRUPTED_FLUSH_S)
     except Error as error:
-      logging.getLogger("quorate").warning("%s", error)
+      _warn("%s", error)
 
   def __del__(self) -> None:
-    if self._failed and self._pump.is_open() and not self._handle.closed:
-      logging.getLogger("quorate").warning("%d records for log %r failed, and the producer was never closed: %s", self._failed, self.log, self._reason)
+    if self._failure and self._pump.is_open(self._handle):
+      _warn("records for log %r failed, and the producer was never closed: %s", self.log, self._failure[1])
     self._pump.release(self._handle)
 
-  def _abandoned(self, count: int) -> str:
-    return f"the producer of log {self.log!r} closed before {count} records had a result: read the log to see whether it has them"
+  def _wait(self, handle: Handle | None, timeout: float | None) -> None:
+    """Not quorate_writer_flush, which never finishes while other threads send."""
+    earlier: list[Delivery] = []
 
-  def _abandon(self) -> int:
-    """Close now, unless nothing is pending. Returns how many records that abandons."""
-    abandoned: list[Delivery] = []
+    def attempt() -> int:
+      while earlier and earlier[-1].done():
+        earlier.pop()
+      return AGAIN if earlier else 0
 
-    def attempt() -> None:
-      abandoned.extend(self._pending.values())
-      if abandoned:
-        self._pump.release(self._handle)
-        outcome = (0, 0, AGAIN, 1, self._abandoned(len(abandoned)))
-        for delivery in abandoned:
-          delivery._outcome = outcome
-        self._pending.clear()
-
-    self._pump.call(None, attempt)
-    return len(abandoned)
+    self._pump.call(handle, lambda: earlier.extend(self._pending.values()))
+    self._pump.call(None, attempt, timeout)
 
   # The rest runs under the pump's lock.
 
-  def _flushed(self) -> int:
-    self._collect()
-    code: int = self._library.quorate_writer_flush(self._writer, 0)
-    return code
-
-  def _finish(self) -> int | None:
-    """Flush and close in one step, so that no other thread can send between the two."""
-    if self._handle.closed:
-      return None
-    code = self._flushed()
-    if code != AGAIN:
-      self._pump.release(self._handle)
-    return code
+  def _release(self) -> None:
+    if count := len(self._pending):
+      self._failure = (AGAIN, f"the producer of log {self.log!r} closed before {count} records had a result: read the log to see whether it has them", True)
+    for delivery in self._pending.values():
+      delivery._outcome = (0, 0, self._failure)
+    self._pending.clear()
+    self._pump.release(self._handle)
 
   def _collect(self) -> None:
-    """Pass the waiting results to their deliveries. If Ctrl-C interrupts this, the next call continues."""
-    count, code = self._result_count, 0
-    while not self._handle.closed:
-      code = 0 if count.value else self._library.quorate_writer_results(self._writer, self._results, len(self._results), 0, count)
-      if code or not count.value:
-        break
+    """Pass the results to their deliveries. The pump's thread runs this after each poll, so Ctrl-C cannot interrupt it."""
+    count = c_size_t()
+    while self._pending and not self._library.quorate_writer_results(self._writer, self._results, len(self._results), 0, count) and count.value:
       reason = ""
       for _, sequence, offset, partition, error, in_doubt, _ in struct.iter_unpack(_native.RESULT_FORMAT, memoryview(self._results)[:count.value]):
+        failure = None
         if error:
-          self._reason = reason = reason or _native.reason()
-          self._failed += 1
-        if sequence in self._pending:
-          self._pending[sequence]._outcome = (partition, offset, error, in_doubt, reason)
-          del self._pending[sequence]
-      count.value = 0
-    if code != AGAIN:
+          reason = reason or _native.reason()
+          failure = (error, reason, bool(in_doubt))
+          if in_doubt or not self._failure:
+            self._failure = failure
+        self._pending.pop(sequence)._outcome = (partition, offset, failure)
+    if not self._pending:
       self._pump.chores.discard(self._collect)

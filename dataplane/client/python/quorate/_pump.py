@@ -1,6 +1,6 @@
 """The thread that polls one client of the library, and the lock that every call of that client holds.
 
-No call waits inside the library. A caller tries with timeout 0, and sleeps on a condition until the thread has polled. So Ctrl-C ends any wait, threads can
+No call waits inside the library. A caller tries with timeout 0, and sleeps until the thread has polled. So Ctrl-C ends any wait, threads can
 share a client, and records leave while the application does something else. Only the thread frees what the library allocated.
 """
 
@@ -39,8 +39,8 @@ class Pump:
     self.client = c_void_p()
     self.chores: set[Callable[[], None]] = set()  # the thread runs them after each poll
     self.pid = os.getpid()
-    self._lock = threading.RLock()  # unlike with a plain Lock, a signal cannot break a condition's wait halfway
-    self._polled = threading.Condition(self._lock)
+    self._lock = threading.RLock()  # a signal handler that calls the client must not wait for it
+    self._waiters: list[threading.Lock] = []  # each poll releases them; Ctrl-C could break the wait of a Condition halfway
     self._in_call = False
     self._stopping = False
     self._failure: Exception | None = None
@@ -57,12 +57,17 @@ class Pump:
     if self.pid != os.getpid():  # before the lock, which may be held for ever in a child process
       raise UsageError("this client belongs to the parent process: create a new Client after fork()")
     deadline = math.inf if timeout is None else time.monotonic() + timeout
-    with self._lock:
-      while self._try(handle, attempt) == AGAIN:
+    while True:
+      with self._lock:
+        if self._try(handle, attempt) != AGAIN:
+          return
         left = deadline - time.monotonic()
         if not left > 0:
           raise error_of(AGAIN, f"not finished within {timeout} s: repeat the call to wait longer")
-        self._polled.wait(min(left, threading.TIMEOUT_MAX))
+        waiter = threading.Lock()
+        waiter.acquire()
+        self._waiters.append(waiter)
+      waiter.acquire(timeout=min(left, threading.TIMEOUT_MAX))
 
   def release(self, handle: Handle) -> None:
     """Refuse further calls, and let the thread free the handle. This takes no lock, because the garbage collector calls it from anywhere."""
@@ -84,6 +89,10 @@ class Pump:
   def _ring(self) -> None:
     with contextlib.suppress(BlockingIOError):  # a full pipe wakes the thread too
       os.write(self._rope, b"!")
+
+  def _wake_callers(self) -> None:
+    while self._waiters:
+      self._waiters.pop().release()
 
   def _try(self, handle: Handle | None, attempt: Callable[[], Any]) -> Any:
     if self._failure:
@@ -122,7 +131,7 @@ class Pump:
       self.library.quorate_close(self.client)
       self.client.value = None
       self.chores.clear()
-      self._polled.notify_all()
+      self._wake_callers()
 
   def _connect(self, settings: Mapping[bytes, bytes]) -> None:
     """In the thread, because nothing can interrupt the lookup of a host name."""
@@ -147,7 +156,7 @@ class Pump:
       check(self.library.quorate_poll(self.client, 0))
       for chore in list(self.chores):
         chore()
-      self._polled.notify_all()
+      self._wake_callers()
       wait_ms: int = self.library.quorate_next_timeout(self.client)
       self._sleeps_until = math.inf if wait_ms < 0 else time.monotonic() + wait_ms / 1000
       return wait_ms

@@ -2,6 +2,7 @@
 
 import contextlib
 import gc
+import itertools
 import os
 import random
 import signal
@@ -142,12 +143,47 @@ class Test(unittest.TestCase):
           wait()
     self.assertEqual(next(consumer).offset, delivery.result().offset)
 
+  def test_interrupts_drop_no_record(self):
+    def interrupt(frame, event, _):  # Python runs signal handlers when a function starts, and after a call
+      if event in ("call", "c_return") and frame.f_code.co_name in ("__next__", "poll", "_fill", "_decode") and next(countdown) == 0:
+        raise KeyboardInterrupt
+
+    with self.client.producer("demo") as producer:
+      offsets = [delivery.result().offset for delivery in [producer.send("") for _ in range(3000)]]
+    consumer, got, chance = self.client.consumer("demo", start=offsets[0], until=offsets[-1] + 1), [], random.Random(1)
+    while not consumer.done:
+      countdown = itertools.count(-chance.randrange(30))
+      with contextlib.suppress(KeyboardInterrupt):
+        sys.setprofile(interrupt)
+        for record in consumer if chance.randrange(20) else consumer.poll():
+          got.append(record.offset)
+      sys.setprofile(None)
+      self.assertEqual(consumer.positions()[0].next, offsets[0] + len(got))
+    self.assertEqual(got, offsets)
+
+  def test_flush_and_exit_finish_while_threads_send(self):
+    done = python(f"""if True:
+      import contextlib, quorate, threading
+      producer = quorate.Client({ENDPOINTS!r}, {CLUSTER!r}).producer("orders")
+      def send():
+        with contextlib.suppress(quorate.UsageError):
+          while True:
+            producer.send("more")
+      for _ in range(4):
+        threading.Thread(target=send, daemon=True).start()
+      delivery = producer.send("mine")
+      producer.flush()
+      print(delivery.done())""")
+    self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "True\n", ""))
+
   def test_closing_reports_abandoned_records(self):
     producer, other = self.client.producer("demo"), connect()
     interrupted = other.producer("demo")
     with frozen_nodes():
       delivery = producer.send("abandoned")
-      self.assertRaises(quorate.Timeout, delivery.result, 0)
+      with self.assertRaises(quorate.Timeout) as caught:
+        delivery.result(0)
+      self.assertTrue(caught.exception.in_doubt)
       self.assertRaisesRegex(quorate.Timeout, "before 1 records", producer.close, 0.01)
       with self.assertLogs("quorate") as logs, ctrl_c(self), other:
         interrupted.send("abandoned").result()
