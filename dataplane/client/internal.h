@@ -39,7 +39,6 @@ struct dp_chunk {
 	qr_ns first_ns; /* sent first */
 	qr_ns sent_ns;	/* sent last */
 	uint32_t sends;
-	uint32_t starts; /* sends, and those that stopped after some pieces */
 	enum wire_chunk_kind kind;
 	bool answered;
 	qr_offset offset;
@@ -92,7 +91,6 @@ struct dp_producer {
 	uint32_t window_chunks;
 	uint32_t chunk_max_bytes; /* what the buffer has room for beside a record, and nodes take */
 	uint64_t unsupported;	/* this chunk ends the producer when it is first; DP_NEVER: none */
-	uint64_t refused;	/* this chunk and all later ones are not in the log; DP_NEVER */
 	uint32_t allowed_bytes; /* in flight, adapts */
 	uint32_t piece_at;	/* of chunk `next`: bytes that have been sent */
 	uint32_t burst_bytes;	/* of pieces since the last pause */

@@ -182,7 +182,8 @@ QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer
 						    uint64_t *ret_sequence);
 /**
  * After an error, and in the completion that reports it: failed records below this sequence may be
- * in the log. Those from it on are not: they were never sent, or sent once and refused.
+ * in the log. Those from it on were never sent. A refusal removes no doubt: the network may deliver
+ * a copy of the datagram after the cause has ended.
  */
 uint64_t dp_producer_doubt_end(const struct dp_producer *producer);
 /** The session was opened; it is opened again when it has expired during a pause. */
@@ -201,8 +202,9 @@ qr_node dp_producer_leader(const struct dp_producer *producer);
 /**
  * Consecutive committed records, in order, none twice: `count` of them from `offset`. Borrowed
  * until return. Native records are a u32 length and bytes each, checked to fill `body`; an opaque
- * chunk is verbatim and whole, even if it begins before `from`. Only a consumer with `attributes` gets WIRE_CHUNK_ATTRIBUTED, among batches of
- * the other kinds. Its records have been checked, and wire_record_next decodes both native kinds.
+ * chunk is verbatim and whole, even if it begins before `from`. Only a consumer with `attributes`
+ * gets WIRE_CHUNK_ATTRIBUTED, among batches of the other kinds. Its records have been checked, and
+ * wire_record_next decodes both native kinds.
  */
 struct dp_batch {
 	qr_offset offset;

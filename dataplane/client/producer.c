@@ -56,7 +56,7 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 	producer->config.ticket.data = producer->ticket;
 	producer->ring = ring;
 	producer->ring_bytes = config->buffer_bytes;
-	producer->unsupported = producer->refused = DP_NEVER;
+	producer->unsupported = DP_NEVER;
 	producer->window_chunks = config->window_chunks;
 	producer->chunk_max_bytes =
 		config->buffer_bytes - config->record_max_bytes - DP_PREFIX_BYTES - 2 * RING_ALIGN;
@@ -336,7 +336,7 @@ uint64_t dp_producer_doubt_end(const struct dp_producer *producer)
 	for (uint64_t number = producer->first; number < producer->closed; number++) {
 		const struct dp_chunk *chunk = &producer->chunks[number & (DP_CHUNK_SLOTS - 1)];
 
-		if (chunk->sends == 0 || number >= producer->refused)
+		if (chunk->sends == 0)
 			return chunk->sequence;
 	}
 	return producer->next_sequence - producer->open_count;

@@ -284,14 +284,6 @@ static void stop_before(struct dp_producer *producer, uint64_t number)
 		dp_producer_rewind(producer, number, false);
 }
 
-/** A node has refused the only copy of a chunk for good, so no later chunk can follow it. */
-static void note_refusal(struct dp_producer *producer, uint64_t number, enum qr_error status)
-{
-	if (is_final(status) && status != QR_EXPIRED && status != QR_STALE &&
-	    dp_producer_chunk(producer, number)->starts == 1 && number < producer->refused)
-		producer->refused = number;
-}
-
 static void refused(struct dp_producer *producer, qr_node from,
 		    const struct wire_chunk_reply *reply)
 {
@@ -300,7 +292,6 @@ static void refused(struct dp_producer *producer, qr_node from,
 
 	if (number >= producer->closed)
 		return; /* of a copy that was answered meanwhile */
-	note_refusal(producer, number, reply->status);
 	if (is_unsupported(dp_producer_chunk(producer, number), reply)) {
 		stop_before(producer, number);
 	} else if (reply->status == QR_EXPIRED && is_not_in_log(producer, reply->retry_us)) {
@@ -372,8 +363,6 @@ void dp_producer_replied(struct dp_producer *producer, qr_node from,
 	}
 	if (is_stale)
 		dp_producer_end(producer, QR_STALE);
-	if (producer->first > producer->refused)
-		producer->refused = DP_NEVER; /* the network made a copy, and a leader took it */
 	if (producer->first >= producer->unsupported)
 		dp_producer_end(producer, QR_UNSUPPORTED);
 }

@@ -119,7 +119,6 @@ static bool send_chunk(struct dp_producer *producer, struct dp_client_turn *turn
 	qr_write_bytes(&writer, message.bulk.data, message.bulk.size_bytes);
 	dp_client_turn_send(turn, tx, &writer, producer->route.target,
 			    dp_route_core(producer->client, &producer->route));
-	chunk->starts += producer->piece_at == 0;
 	if (left <= room) {
 		turn->client->stats.retransmits += chunk->sends != 0;
 		if (chunk->sends == 0)

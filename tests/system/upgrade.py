@@ -150,7 +150,7 @@ def keys_wait_for_the_upgrade():
             error, reason = writer.flush()
             check(error == keyed.UNSUPPORTED and "release 0.1.0" in reason, f"a key before node {node} is upgraded: {error} {reason}")
             equal(writer.tell("resume", "- - 0 =plain").flush(), (keyed.OK, ""), "a plain record after the refusal")
-            equal([(result.sequence, result.in_doubt) for result in writer.finish().results()], [(0, 0)], "the refused record")
+            equal([(result.sequence, result.in_doubt) for result in writer.finish().results()], [(0, 1)], "the refused record")
             nodes.stop(node)
             nodes.build = tap.BUILD
             nodes.start(node)

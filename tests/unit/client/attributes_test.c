@@ -87,7 +87,7 @@ static void an_old_leader_ends_the_producer_after_its_plain_records(void **state
 	fake_run(fake, SECOND / 10);
 	assert_int_equal(done_ok, 1);
 	assert_int_equal(done_error, QR_UNSUPPORTED);
-	assert_int_equal(dp_producer_doubt_end(producer), 1);
+	assert_int_equal(dp_producer_doubt_end(producer), 3); /* a late copy could be accepted */
 	assert_int_equal(fake->record_count, 1);
 	assert_int_equal(dp_producer_append_record(producer, &keyed, &sequence), QR_UNSUPPORTED);
 }
