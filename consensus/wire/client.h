@@ -175,11 +175,19 @@ struct wire_answer {
 	qr_offset offset;
 };
 
+/** The member that keeps a group from taking attributes. */
+struct wire_obstacle {
+	qr_node node;
+	bool is_unreachable; /* and its release is not known; false: it runs release 0.1.0 */
+};
+
 /*
  * CHUNK_REPLY: OK carries answers, to a retry also those of all later chunks that are committed.
  * Any other status speaks of the chunk at `sequence`: NOT_LEADER (leader; also said by a node that
  * has not read its log yet), BUSY (retry_us), GAP (expected: send again from there), EXPIRED,
  * TOO_LARGE, NO_SPACE, CHECKSUM, MALFORMED, UNKNOWN_GROUP, UNSUPPORTED (attributes).
+ *
+ * UNSUPPORTED has a wire_obstacle: its node in `leader`, and is_unreachable in retry_us.
  *
  * TOO_LARGE has the node's largest record in retry_us. A node of release 0.1.0 sends 0 there, and
  * takes every chunk with attributes for too large.

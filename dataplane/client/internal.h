@@ -88,12 +88,13 @@ struct dp_producer {
 	uint64_t stamped; /* chunks below it know when their time began */
 	uint64_t completed_sequence;
 	uint64_t bytes_closed;
+	uint64_t unsupported; /* this chunk ends the producer when it is first; DP_NEVER: none */
+	struct wire_obstacle obstacle;
 	uint32_t window_chunks;
 	uint32_t chunk_max_bytes; /* what the buffer has room for beside a record, and nodes take */
-	uint64_t unsupported;	/* this chunk ends the producer when it is first; DP_NEVER: none */
-	uint32_t allowed_bytes; /* in flight, adapts */
-	uint32_t piece_at;	/* of chunk `next`: bytes that have been sent */
-	uint32_t burst_bytes;	/* of pieces since the last pause */
+	uint32_t allowed_bytes;	  /* in flight, adapts */
+	uint32_t piece_at;	  /* of chunk `next`: bytes that have been sent */
+	uint32_t burst_bytes;	  /* of pieces since the last pause */
 	qr_ns pace_until;
 	uint64_t expected; /* by the target, the highest that it named */
 	uint64_t mended;   /* the gap in front of which the window was sent again last */

@@ -186,6 +186,8 @@ QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer
  * a copy of the datagram after the cause has ended.
  */
 uint64_t dp_producer_doubt_end(const struct dp_producer *producer);
+/** After QR_UNSUPPORTED, and in the completion that reports it: the cause. */
+struct wire_obstacle dp_producer_obstacle(const struct dp_producer *producer);
 /** The session was opened; it is opened again when it has expired during a pause. */
 bool dp_producer_is_open(const struct dp_producer *producer);
 /** QR_OK, or what ended it: TIMED_OUT, NO_QUORUM, EXPIRED, DENIED, ... */

@@ -342,6 +342,11 @@ uint64_t dp_producer_doubt_end(const struct dp_producer *producer)
 	return producer->next_sequence - producer->open_count;
 }
 
+struct wire_obstacle dp_producer_obstacle(const struct dp_producer *producer)
+{
+	return producer->obstacle;
+}
+
 qr_node dp_producer_leader(const struct dp_producer *producer)
 {
 	return producer->route.target;

@@ -272,6 +272,14 @@ static bool is_unsupported(const struct dp_chunk *chunk, const struct wire_chunk
 		(reply->status == QR_TOO_LARGE && reply->retry_us == 0));
 }
 
+static struct wire_obstacle obstacle_of(qr_node from, const struct wire_chunk_reply *reply)
+{
+	return (struct wire_obstacle){
+		.node = reply->status == QR_UNSUPPORTED ? reply->leader : from,
+		.is_unreachable = reply->retry_us != 0,
+	};
+}
+
 /**
  * The group takes no attributes. Send nothing from this chunk on, and wait for the answers to the
  * earlier ones: they may well be committed.
@@ -293,6 +301,7 @@ static void refused(struct dp_producer *producer, qr_node from,
 	if (number >= producer->closed)
 		return; /* of a copy that was answered meanwhile */
 	if (is_unsupported(dp_producer_chunk(producer, number), reply)) {
+		producer->obstacle = obstacle_of(from, reply);
 		stop_before(producer, number);
 	} else if (reply->status == QR_EXPIRED && is_not_in_log(producer, reply->retry_us)) {
 		open_anew(producer);
@@ -363,6 +372,8 @@ void dp_producer_replied(struct dp_producer *producer, qr_node from,
 	}
 	if (is_stale)
 		dp_producer_end(producer, QR_STALE);
-	if (producer->first >= producer->unsupported)
+	if (producer->first > producer->unsupported)
+		producer->unsupported = DP_NEVER; /* a leader took another copy of it */
+	if (producer->first == producer->unsupported)
 		dp_producer_end(producer, QR_UNSUPPORTED);
 }

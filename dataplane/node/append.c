@@ -53,6 +53,12 @@ void dp_append_reply(struct dp_core *core, const struct dp_group *group,
 				: status == QR_EXPIRED	 ? quiet_us(core, group)
 				: status == QR_TOO_LARGE ? core->config.record_max_bytes
 							 : 0;
+	if (status == QR_UNSUPPORTED) {
+		struct wire_obstacle obstacle = dp_attributes_obstacle(core, group);
+
+		reply->chunk.leader = obstacle.node;
+		reply->chunk.retry_us = obstacle.is_unreachable;
+	}
 	reply->chunk.expected =
 		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
 	core->stats.busy_replies += status == QR_BUSY;

@@ -52,19 +52,31 @@ void dp_attributes_forget(struct dp_core *core, qr_node node)
 	core->attributes.old &= ~qr_nodes_of(node);
 }
 
-/** Whether all these nodes can be expected to answer a heartbeat soon. */
-static bool will_answer(struct dp_core *core, const struct dp_group *group, qr_nodes nodes)
+/** Whether the leader has waited an election timeout for this member, and has heard nothing. */
+static bool is_unreachable(struct dp_core *core, const struct dp_group *group, qr_node node)
 {
+	const struct dp_peer *peer = dp_core_find_peer(core, node);
 	qr_ns patience_ns = core->config.election_timeout_ns;
 
-	while (nodes != 0 && core->now_ns - group->tenure_ns >= patience_ns) {
-		const struct dp_peer *peer = dp_core_find_peer(core, qr_nodes_take(&nodes));
+	return core->now_ns - group->awaited_ns >= patience_ns &&
+	       core->now_ns - group->tenure_ns >= patience_ns &&
+	       (peer == NULL || core->now_ns - peer->heard_ns >= patience_ns);
+}
 
-		if (peer == NULL || peer->heard_ns == 0 ||
-		    core->now_ns - peer->heard_ns >= patience_ns)
-			return false;
+struct wire_obstacle dp_attributes_obstacle(struct dp_core *core, const struct dp_group *group)
+{
+	qr_nodes awaited = group->awaited;
+	qr_nodes old = awaited & core->attributes.old;
+
+	if (old != 0)
+		return (struct wire_obstacle){.node = qr_nodes_take(&old)};
+	while (awaited != 0) {
+		qr_node node = qr_nodes_take(&awaited);
+
+		if (is_unreachable(core, group, node))
+			return (struct wire_obstacle){.node = node, .is_unreachable = true};
 	}
-	return true;
+	return (struct wire_obstacle){0};
 }
 
 enum qr_error dp_attributes_refusal(struct dp_core *core, struct dp_group *group)
@@ -72,12 +84,13 @@ enum qr_error dp_attributes_refusal(struct dp_core *core, struct dp_group *group
 	qr_nodes missing =
 		raft_configuration_members(&group->raft.configuration) & ~understanding(core);
 
+	if ((missing & ~group->awaited) != 0)
+		group->awaited_ns = core->now_ns;
+	group->awaited = missing;
 	if (missing == 0 || store_log_slot(group->log)->attributed)
 		return QR_OK;
 	dp_rest_wake(core, group); /* a group that rests sends no heartbeats */
-	return (missing & core->attributes.old) == 0 && will_answer(core, group, missing)
-		       ? QR_BUSY
-		       : QR_UNSUPPORTED;
+	return dp_attributes_obstacle(core, group).node != 0 ? QR_UNSUPPORTED : QR_BUSY;
 }
 
 bool dp_attributes_bar(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes)

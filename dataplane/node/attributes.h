@@ -21,9 +21,12 @@ void dp_attributes_forget(struct dp_core *core, qr_node node);
 /**
  * Whether the leader may append a chunk with attributes.
  * Errors: QR_BUSY         a member has not answered yet;
- *         QR_UNSUPPORTED  a member runs release 0.1.0, or is unreachable and not known.
+ *         QR_UNSUPPORTED  a member runs release 0.1.0; or its release is not known, and it has been
+ *                         silent for an election timeout since a chunk first waited for it.
  */
 QR_MUST_USE enum qr_error dp_attributes_refusal(struct dp_core *core, struct dp_group *group);
+/** The cause of that QR_UNSUPPORTED. */
+struct wire_obstacle dp_attributes_obstacle(struct dp_core *core, const struct dp_group *group);
 /** Whether one of the nodes is known to be unable to store the group's log. */
 bool dp_attributes_bar(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes);
 

@@ -158,6 +158,8 @@ struct dp_group {
 	bool wants_leave;
 	bool wants_expiries;   /* of sessions whose clients have left */
 	qr_ns tenure_ns;       /* since when it leads, or tried to hand that over */
+	qr_nodes awaited;      /* members not known to understand attributes: attributes.c */
+	qr_ns awaited_ns;      /* since when a chunk waits for them */
 	uint32_t open_records; /* in the open entry */
 	qr_ns opened_ns;
 	qr_ns retry_ns;		       /* of store_log_retry */

@@ -31,7 +31,8 @@ struct dp_outlet {
 	uint32_t partition;
 	struct dp_whereabouts whereabouts;
 	struct dp_stubs pending;
-	int error; /* with which it has failed */
+	int error;		       /* with which it has failed */
+	struct wire_obstacle obstacle; /* the cause of its last UNSUPPORTED */
 };
 
 struct quorate_writer {

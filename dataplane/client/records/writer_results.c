@@ -101,6 +101,8 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 
 	QR_ASSERT(count <= writer->pending);
 	writer->pending -= count;
+	if (error == QR_UNSUPPORTED)
+		outlet->obstacle = dp_producer_obstacle(outlet->machine);
 	if (error != QR_OK)
 		dp_writer_note_failure(outlet, (int)error);
 	for (uint32_t i = 0; i < count; i++) {
@@ -122,15 +124,25 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 
 /* ---- results ---- */
 
+static int explain_obstacle(uint32_t partition, struct wire_obstacle obstacle)
+{
+	if (obstacle.is_unreachable) {
+		return DP_REFUSE(QR_UNSUPPORTED,
+				 "partition %u needs all its nodes for its first key, header or "
+				 "timestamp, and node %u is unreachable: start or replace that "
+				 "node, or send values alone",
+				 partition, obstacle.node);
+	}
+	return DP_REFUSE(QR_UNSUPPORTED,
+			 "partition %u takes no keys, headers or timestamps, because node %u runs "
+			 "release 0.1.0: upgrade all nodes, or send values alone",
+			 partition, obstacle.node);
+}
+
 int dp_writer_explain(const struct quorate_writer *writer, uint32_t partition, int error)
 {
-	if (error == QUORATE_UNSUPPORTED) {
-		return DP_REFUSE(QR_UNSUPPORTED,
-				 "partition %u takes no keys, headers or timestamps yet: one of "
-				 "its nodes runs release 0.1.0, or is unreachable. Upgrade and "
-				 "start all of them, or send values alone",
-				 partition);
-	}
+	if (error == QUORATE_UNSUPPORTED)
+		return explain_obstacle(partition, writer->outlets[partition].obstacle);
 	if (error == QUORATE_TOO_LARGE) {
 		return DP_REFUSE(QR_TOO_LARGE,
 				 "a record with its key and headers is over the "

@@ -12,6 +12,7 @@ static const uint64_t nonce[2] = {1, 2};
 static struct snapshot snapshot;
 static struct rig *rig;
 static uint8_t datagram[WIRE_DATAGRAM_MIN];
+static struct wire_obstacle named; /* by the last refusal */
 
 static struct dp_group *group(void)
 {
@@ -66,6 +67,8 @@ static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
 	rig_send(rig, 0, &writer);
 	if (rig->core->reply_count != 0) {
 		status = rig->core->replies[rig->core->reply_head].chunk.status;
+		named.node = rig->core->replies[rig->core->reply_head].chunk.leader;
+		named.is_unreachable = rig->core->replies[rig->core->reply_head].chunk.retry_us;
 		rig_drain(rig);
 	}
 	assert_true(store_entry_is_open(group()->log) == (status == QR_OK));
@@ -93,6 +96,7 @@ static void an_old_member_prevents_attributes_until_it_is_upgraded(void **state)
 	say(3, 0);
 	say(1, 0xe); /* hearsay does not override it */
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
+	assert_true(named.node == 3 && !named.is_unreachable);
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_OK);
 	peer_agree(rig);
 	assert_int_equal(slot_version(0), STORE_FORMAT_VERSION);
@@ -109,9 +113,27 @@ static void an_unknown_member_is_awaited_only_while_it_is_heard(void **state)
 	rig->senders[3].incarnation++; /* it may have come back as any release */
 	peer_tell_time(rig, 3, rig_time(rig));
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	group()->awaited_ns -= RIG_TIMEOUT_NS;
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
 	dp_core_find_peer(rig->core, 3)->heard_ns -= RIG_TIMEOUT_NS;
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
+	assert_true(named.node == 3 && named.is_unreachable);
 	say(1, 0xe);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+}
+
+/** Such as one that has just joined, or that starts a moment after the others. */
+static void a_member_that_was_never_heard_has_time_to_answer(void **state)
+{
+	(void)state;
+	dp_attributes_forget(rig->core, 3);
+	dp_core_find_peer(rig->core, 3)->heard_ns = 0;
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	group()->awaited_ns -= RIG_TIMEOUT_NS;
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
+	group()->tenure_ns = rig->core->now_ns; /* each election begins the wait anew */
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	say(3, 0x8);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 }
 
@@ -178,6 +200,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		STORY(an_old_member_prevents_attributes_until_it_is_upgraded),
 		STORY(an_unknown_member_is_awaited_only_while_it_is_heard),
+		STORY(a_member_that_was_never_heard_has_time_to_answer),
 		STORY(after_the_first_record_no_member_is_awaited),
 		STORY(malformed_attributes_never_enter_the_log),
 		STORY(parked_reads_end_with_a_record_or_with_their_time),
