@@ -52,15 +52,18 @@ void dp_attributes_forget(struct dp_core *core, qr_node node)
 	core->attributes.old &= ~qr_nodes_of(node);
 }
 
-/** Whether the leader has waited an election timeout for this member, and has heard nothing. */
+/**
+ * Whether the leader has waited long enough for this member. Other signs of life do not extend the
+ * wait: a node with a stuck disk sends those for ever, and answers no heartbeat.
+ */
 static bool is_unreachable(struct dp_core *core, const struct dp_group *group, qr_node node)
 {
 	const struct dp_peer *peer = dp_core_find_peer(core, node);
-	qr_ns patience_ns = core->config.election_timeout_ns;
+	qr_ns patience_ns = core->config.election_timeout_ns + DP_ATTRIBUTES_PATIENCE_NS;
 
 	return core->now_ns - group->awaited_ns >= patience_ns &&
 	       core->now_ns - group->tenure_ns >= patience_ns &&
-	       (peer == NULL || core->now_ns - peer->heard_ns >= patience_ns);
+	       (peer == NULL || core->now_ns - peer->met_ns >= patience_ns);
 }
 
 struct wire_obstacle dp_attributes_obstacle(struct dp_core *core, const struct dp_group *group)

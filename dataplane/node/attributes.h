@@ -4,6 +4,9 @@
 
 #include "dataplane/node/core.h"
 
+/* A member has an election timeout and this long for its first answer. */
+#define DP_ATTRIBUTES_PATIENCE_NS ((qr_ns)2000000000)
+
 struct dp_group;
 
 /** No node is in both sets. Of a node in neither, nothing is known. */
@@ -21,8 +24,8 @@ void dp_attributes_forget(struct dp_core *core, qr_node node);
 /**
  * Whether the leader may append a chunk with attributes.
  * Errors: QR_BUSY         a member has not answered yet;
- *         QR_UNSUPPORTED  a member runs release 0.1.0; or its release is not known, and it has been
- *                         silent for an election timeout since a chunk first waited for it.
+ *         QR_UNSUPPORTED  a member runs release 0.1.0; or its release is not known, and it has not
+ *                         answered in time.
  */
 QR_MUST_USE enum qr_error dp_attributes_refusal(struct dp_core *core, struct dp_group *group);
 /** The cause of that QR_UNSUPPORTED. */

@@ -198,6 +198,7 @@ struct dp_peer {
 	struct dp_replay sealed; /* which nothing that came in the open can move */
 	uint32_t incarnation;
 	qr_ns heard_ns;
+	qr_ns met_ns;	      /* when this incarnation was first heard */
 	bool watches;	      /* it has sent a WATCH since its start */
 	bool is_silent;	      /* for nearly an election timeout */
 	bool is_gone;	      /* a hint said so, and it was not heard since: gone.c */

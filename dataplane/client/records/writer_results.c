@@ -129,7 +129,7 @@ static int explain_obstacle(uint32_t partition, struct wire_obstacle obstacle)
 	if (obstacle.is_unreachable) {
 		return DP_REFUSE(QR_UNSUPPORTED,
 				 "partition %u needs all its nodes for its first key, header or "
-				 "timestamp, and node %u is unreachable: start or replace that "
+				 "timestamp, and node %u does not answer: start or replace that "
 				 "node, or send values alone",
 				 partition, obstacle.node);
 	}

@@ -107,33 +107,44 @@ static void an_old_member_prevents_attributes_until_it_is_upgraded(void **state)
 	assert_int_equal(slot_version(1), STORE_FORMAT_VERSION);
 }
 
-static void an_unknown_member_is_awaited_only_while_it_is_heard(void **state)
+/** Move the beginnings of the wait for node 3 into the past. */
+static void wait_in_vain(void)
+{
+	qr_ns long_ago_ns = rig->core->now_ns - DP_ATTRIBUTES_PATIENCE_NS - RIG_TIMEOUT_NS;
+
+	group()->awaited_ns = group()->tenure_ns = long_ago_ns;
+	dp_core_find_peer(rig->core, 3)->met_ns = long_ago_ns;
+}
+
+static void an_unknown_member_has_time_to_answer(void **state)
+{
+	(void)state;
+	dp_attributes_forget(rig->core, 3);
+	dp_core_find_peer(rig->core, 3)->heard_ns = 0;
+	wait_in_vain(); /* no chunk has waited yet */
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	wait_in_vain();
+	group()->tenure_ns = rig->core->now_ns; /* an election */
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	wait_in_vain();
+	rig->senders[3].incarnation++; /* a start */
+	peer_tell_time(rig, 3, rig_time(rig));
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	say(3, 0x8);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+}
+
+static void a_member_that_lives_but_answers_no_heartbeat_is_named(void **state)
 {
 	(void)state;
 	rig->senders[3].incarnation++; /* it may have come back as any release */
 	peer_tell_time(rig, 3, rig_time(rig));
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	group()->awaited_ns -= RIG_TIMEOUT_NS;
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	dp_core_find_peer(rig->core, 3)->heard_ns -= RIG_TIMEOUT_NS;
+	wait_in_vain();
+	peer_tell_time(rig, 3, rig_time(rig));
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
 	assert_true(named.node == 3 && named.is_unreachable);
 	say(1, 0xe);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
-}
-
-/** Such as one that has just joined, or that starts a moment after the others. */
-static void a_member_that_was_never_heard_has_time_to_answer(void **state)
-{
-	(void)state;
-	dp_attributes_forget(rig->core, 3);
-	dp_core_find_peer(rig->core, 3)->heard_ns = 0;
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	group()->awaited_ns -= RIG_TIMEOUT_NS;
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
-	group()->tenure_ns = rig->core->now_ns; /* each election begins the wait anew */
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	say(3, 0x8);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 }
 
@@ -199,8 +210,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		STORY(an_old_member_prevents_attributes_until_it_is_upgraded),
-		STORY(an_unknown_member_is_awaited_only_while_it_is_heard),
-		STORY(a_member_that_was_never_heard_has_time_to_answer),
+		STORY(an_unknown_member_has_time_to_answer),
+		STORY(a_member_that_lives_but_answers_no_heartbeat_is_named),
 		STORY(after_the_first_record_no_member_is_awaited),
 		STORY(malformed_attributes_never_enter_the_log),
 		STORY(parked_reads_end_with_a_record_or_with_their_time),
