@@ -75,9 +75,9 @@ static void fill_run_dir(struct dp_config *config)
 		return;
 	while (strncmp(below, "./", 2) == 0)
 		below += 2;
-	if (strlen(here) + 1 + strlen(below) > RUN_DIR_MAX)
+	if (snprintf(whole, sizeof(whole), "%s/%s", strcmp(here, "/") == 0 ? "" : here, below) >
+	    (int)RUN_DIR_MAX)
 		return;
-	(void)snprintf(whole, sizeof(whole), "%s/%s", strcmp(here, "/") == 0 ? "" : here, below);
 	memcpy(config->run_dir, whole, sizeof(whole));
 }
 
