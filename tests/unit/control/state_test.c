@@ -37,10 +37,12 @@ static int tear_down(void **state)
 
 static void expect_refused(struct ctl_outcome outcome, const char *problem, const char *says)
 {
+	const char *detail = outcome.detail != NULL ? outcome.detail : "";
+
 	assert_false(outcome.accepted);
 	assert_string_equal(outcome.problem, problem);
-	if (strstr(outcome.detail, says) == NULL)
-		fail_msg("'%s' does not say '%s'", outcome.detail, says);
+	if (strstr(detail, says) == NULL)
+		fail_msg("'%s' does not say '%s'", detail, says);
 	assert_non_null(outcome.values);
 }
 
