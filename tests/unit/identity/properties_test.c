@@ -202,7 +202,7 @@ static void all_holds_after_every_record(void **state)
 	struct run run = {0};
 
 	(void)state;
-	for (uint64_t seed = 1; seed <= RUNS; seed += SEED_STEP) {
+	for (uint64_t seed = 1; seed <= RUNS; seed++) {
 		print_message("seed %llu\n", (unsigned long long)seed);
 		qr_prng_init(&run.prng, seed);
 		memset(run.tokens, 0, sizeof(run.tokens));

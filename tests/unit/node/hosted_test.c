@@ -103,7 +103,7 @@ static void logs_come_and_go_under_load_and_crashes(void **state)
 	unsigned busy_closes = 0;
 
 	(void)state;
-	for (uint64_t seed = 1; seed <= SEEDS; seed += SEED_STEP) {
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
 		struct world *world = world_create(seed);
 
 		for (uint32_t step = 0; step < STEPS; step++) {
