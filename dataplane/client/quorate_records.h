@@ -18,9 +18,12 @@
  * the call. TIMED_OUT and NO_QUORUM mean that the cluster did not serve a partition within the
  * client's timeout. Opening never waits, so a later call reports a log that does not exist.
  *
+ * A writer or consumer looks for its log anew, and then stays with it: if the log is deleted, it
+ * fails with UNKNOWN_GROUP, even if another log takes the name. Open a new one.
+ *
  * Event loops: a call with timeout 0 neither sends nor receives. When quorate_fd is readable or
- * quorate_next_timeout has passed, call quorate_poll(client, 0), and then the calls below until they
- * return AGAIN. Ask quorate_next_timeout anew after them.
+ * quorate_next_timeout has passed, call quorate_poll(client, 0), and then the calls below until
+ * they return AGAIN. Ask quorate_next_timeout anew after them.
  *
  * Settings are a list of texts: name, value, name, value, ..., NULL. A NULL list or an empty value
  * means the default. Numbers are decimal, and switches are "yes" or "no".
@@ -107,7 +110,7 @@ struct quorate_result {
  *   results           which results wait for quorate_writer_results: "errors" (default) or "all"
  *   buffer_bytes      for unanswered records of all partitions together; 33554432
  *   pending_records   unanswered records and waiting results together; 262144
- *   record_max_bytes  key, headers and value together; 1048576. The cluster's limit holds too
+ *   record_max_bytes  key, headers and value together; 1048576. The cluster's limit applies too
  *   window_chunks, window_bytes
  *                     for each partition, as in struct quorate_producer_options
  *
@@ -133,7 +136,8 @@ QUORATE_API int quorate_writer_send(struct quorate_writer *writer,
 				    const struct quorate_record *record, int timeout_ms,
 				    uint64_t *ret_sequence);
 /**
- * Send records in order, until one fails. Their sequences follow each other.
+ * Send records in order, until one fails. Their sequences follow each other, unless a
+ * quorate_result_fn sends in between.
  *
  * @param ret_taken  how many the writer took; written after an error too.
  * Errors: of quorate_writer_send, for records[*ret_taken].
@@ -223,9 +227,10 @@ QUORATE_API int quorate_consumer_ready(struct quorate_consumer *consumer, int ti
  * @param ret_record  NULL at the end. Borrowed, with all that it points to, until the next
  *                    quorate_consumer_next, _fetch or _close.
  * Errors: AGAIN, INTERRUPTED. Any other ends the consumer, and every later call returns it:
- *         NOT_FOUND, DENIED, NO_QUORUM, TIMED_OUT, TOO_LARGE, UNSUPPORTED, CORRUPT, NO_MEMORY;
- *         OUT_OF_RANGE: retention has deleted the next record, or a start lies beyond the end.
- *         The positions then say which partition failed, and where a new consumer can resume.
+ *         NOT_FOUND, UNKNOWN_GROUP, DENIED, NO_QUORUM, TIMED_OUT, TOO_LARGE, UNSUPPORTED, CORRUPT,
+ *         NO_MEMORY; OUT_OF_RANGE: retention has deleted the next record, or a start lies beyond
+ *         the end. If the consumer had found its starts, the positions then say which partition
+ *         failed, and where a new consumer can resume.
  */
 QUORATE_API int quorate_consumer_next(struct quorate_consumer *consumer, int timeout_ms,
 				      const struct quorate_record **ret_record);

@@ -11,7 +11,8 @@ from cluster import wait_for
 from tap import equal
 
 DRIVER = os.path.join(tap.BUILD, "tests/system/records-driver")
-OK, BUSY, NO_QUORUM, TIMED_OUT, DENIED, TOO_LARGE, OUT_OF_RANGE, CONFIG, NOT_FOUND, UNSUPPORTED, INTERRUPTED = 0, 1, 3, 4, 14, 15, 16, 17, 19, 22, 28
+OK, BUSY, NO_QUORUM, TIMED_OUT, UNKNOWN_GROUP, DENIED, TOO_LARGE, OUT_OF_RANGE = 0, 1, 3, 4, 10, 14, 15, 16
+CONFIG, NOT_FOUND, UNSUPPORTED, INTERRUPTED = 17, 19, 22, 28
 
 Record = collections.namedtuple("Record", "partition offset time key timestamp value headers")
 Result = collections.namedtuple("Result", "sequence partition offset error in_doubt")
@@ -23,7 +24,7 @@ class Driver:
 
   def __init__(self, nodes, command, log, **settings):
     client = {"client__endpoints": nodes.endpoints(), "client__cluster": nodes.name}
-    if os.path.exists(nodes.key_file):
+    if os.path.exists(nodes.key_file) and "client__credentials" not in settings:
       client["client__key_file"] = nodes.key_file
     words = [f"{name.replace('__', '.')}={value}" for name, value in {**client, **settings}.items()]
     self.process = nodes.popen_other(DRIVER, command, log, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

@@ -9,8 +9,11 @@ import signal
 import subprocess
 import time
 
+import tap  # first: it puts scripts/ on the path
+import callers
+import controld
 import keyed
-import tap
+import wire
 from cluster import wait_for
 from keyed import OK, Driver, read, write
 from tap import Skip, check, diag, equal
@@ -18,8 +21,8 @@ from tap import Skip, check, diag, equal
 WIDE = 200
 MIB = 1 << 20
 LOGS = ("demo", "keys:partitions=7", "times:partitions=5", "sizes:partitions=3", "example:partitions=2", "failing:partitions=4",
-        "kept:retention_bytes=4M", f"wide:partitions={WIDE}")
-SETTINGS = {**tap.PATIENT, "storage": {"snapshot": "2M", "sessions": "16"}}
+        "kept:retention_bytes=4M", "opaque", f"wide:partitions={WIDE}")
+SETTINGS = {**callers.SETTINGS, "storage": {"snapshot": "2M", "sessions": "16"}}
 RELEASE = "84e00ded5b23140d452071b9a1df16ff91851e85"
 # From Apache Kafka's test of its murmur2.
 KAFKA = {"21": -973932308, "foobar": -790332482, "a-little-bit-long-string": -985981536, "abc": 479470107}
@@ -50,8 +53,9 @@ int main(int argc, char **argv)
 
 @contextlib.contextmanager
 def make():
-  with tap.small_cluster(SETTINGS, logs=LOGS, security="required") as nodes:
+  with tap.small_cluster(SETTINGS, logs=LOGS, security="both") as nodes, controld.Daemons(nodes) as nodes.daemons:
     nodes.start()
+    nodes.daemons.start()
     wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 120, "a healthy cluster")
     yield nodes
 
@@ -169,6 +173,74 @@ def sizes(nodes):
   refusal(Driver(nodes, "read", "sizes", record_max_bytes=100000).finish(), "ended", keyed.TOO_LARGE, "raise record_max_bytes")
 
 
+def pauses(nodes):
+  """A program may pause beyond its timeout after it has opened a writer or consumer"""
+  writer = Driver(nodes, "write", "demo", client__timeout_ms=2000)
+  equal(writer.flush(), (OK, ""), "the flush of an unused writer")
+  wanted = read(nodes, "keys", order="time")
+  consumers = [Driver(nodes, "read", "keys", since_ns=1, order="time", test__late=late, client__timeout_ms=2000) for late in (1, 3, 5, 7)]
+  for consumer in consumers:
+    consumer.said("holding")
+  time.sleep(2.2)
+  equal(writer.tell("- - 0 =late").finish().lines["refused"] + writer.lines["flushed"], ["0 ", "0 "], "refusals and flushes")
+  for consumer in consumers:
+    equal(consumer.finish().said("ended"), (OK, ""), "the end after a pause")
+    check(consumer.records() == wanted, "the records differ")
+
+
+def opaque(nodes):
+  """An opaque batch comes whole and once, even if the start or the end lies inside it"""
+  write(nodes, "opaque", ["- - 0 =before"])
+  group, (host, _, port) = nodes.group("opaque")["group"], nodes.host(nodes.leader("opaque")).rpartition(":")
+  with contextlib.closing(wire.Client((host, int(port)), nodes.name, timeout_s=1)) as client:
+    client.ask(wire.batch(client.open_session(1, group), 1, 0, 5, b"verbatim", group, is_opaque=True), wire.CHUNK_REPLY)
+  wait_for(lambda: nodes.end("opaque") == 6, 60, "the batch is committed")
+  write(nodes, "opaque", ["- =k 0 =after"])
+  before, batch, after = (0, "=before"), (1, "=verbatim"), (6, "=after")
+  for settings, wanted, end in (({}, [before, batch, after], 7), ({"from": 3}, [batch, after], 7), ({"until": 3}, [before, batch], 6),
+                                ({"last": 2}, [batch, after], 7), ({"since_ns": read(nodes, "opaque")[1].time}, [batch, after], 7)):
+    driver = Driver(nodes, "read", "opaque", **settings).finish()
+    equal(([(record.offset, record.value) for record in driver.records()], driver.lines["opaque"], driver.positions()[0].next),
+          (wanted, ["1 5"], end), f"records, batches and the position with {settings}")
+
+
+def roles(nodes):
+  """A role that may only append cannot read, and one that may only read cannot append"""
+  site = callers.Site(nodes, nodes.daemons)
+  site.wait_ready(1)
+  may = {}
+  for verb in ("append", "read"):
+    site.role(f"may-{verb}", f"logs:{verb}:keys")
+    path = os.path.join(nodes.directory, f"{verb}.credentials")
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as out:
+      out.write(f"api = http://{site.daemons.address(1)}\nclient_id = {verb}\nclient_secret = {site.client(verb, f'may-{verb}')}\n")
+    may[verb] = {"client__credentials": path}
+  write(nodes, "keys", ["- =k 0 =allowed"], **may["append"])
+  for settings in ({}, {"since_ns": 1}, {"last": 1}):
+    refusal(Driver(nodes, "read", "keys", **settings, **may["append"]).finish(), "ended", keyed.DENIED, "no right to read 'keys'")
+  writer = Driver(nodes, "write", "keys", **may["read"]).tell("- =k 0 =denied").finish()
+  refusal(writer, "flushed", keyed.DENIED, "no right to append to 'keys'")
+  equal([(result.error, result.in_doubt) for result in writer.results()], [(keyed.DENIED, 0)], "results")
+  equal([record.value for record in read(nodes, "keys", last=1, **may["read"])], ["=allowed"], "the last record")
+
+
+def created_again(nodes):
+  """A writer stays with its deleted log and fails; a new writer of the same client finds the new log of that name"""
+  nodes.quorate("log", "create", "again")
+  nodes.leader("again")
+  writer = Driver(nodes, "write", "again", client__timeout_ms=2000)
+  equal(writer.tell("- - 0 =old").flush(), (OK, ""), "the flush to the first log")
+  follower = Driver(nodes, "read", "again", follow="yes", client__timeout_ms=2000)
+  follower.said("ready")
+  nodes.quorate("log", "delete", "again", "--yes")
+  nodes.quorate("log", "create", "again", "--partitions", "2")
+  nodes.leader("again", partition=1)
+  equal(writer.tell("- - 0 =lost").flush()[0], keyed.UNKNOWN_GROUP, "the flush to the deleted log")
+  equal(follower.finish().said("ended")[0], keyed.UNKNOWN_GROUP, "the end of the follower")
+  equal((writer.tell("reopen", "1 - 0 =new").flush(), writer.finish().lines["refused"]), ((OK, ""), []), "the flush of the new writer")
+  equal([record.value for record in read(nodes, "again")], ["=new"], "records of the new log")
+
+
 def refusals(nodes):
   """A refused record or setting has its cause, and the writer continues"""
   refused = [("3 - 0 =v", keyed.NOT_FOUND, "has no partition 3: choose one from 0 to 2"), ("0 - 0 *300000", keyed.TOO_LARGE, "cluster's limit"),
@@ -275,4 +347,5 @@ def doubt(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([attributes, old_program, partitions, times, ends, sizes, refusals, retention, wide, example, doubt, killed_leader], make)
+  tap.run([attributes, old_program, partitions, times, ends, sizes, pauses, opaque, roles, created_again, refusals, retention, wide, example,
+           doubt, killed_leader], make)

@@ -10,9 +10,11 @@
  *	many      records in one call of quorate_consumer_fetch; 0: quorate_consumer_next
  *	count     stop after so many records
  *	hold      1: wait for input after the first record read; take results only at a flush
+ *	late      N: poll N - 1 times after opening a consumer, and then wait for input
  *
- * `write` reads the lines "flush", "resume" and "PARTITION KEY TIMESTAMP VALUE [NAME VALUE]...". A
- * text is "=" and its bytes, "*N" for N times x, or "-" for none. `read` prints texts the same way.
+ * `write` reads the lines "flush", "resume", "reopen" and "PARTITION KEY TIMESTAMP VALUE [NAME
+ * VALUE]...". A text is "=" and its bytes, "*N" for N times x, or "-" for none. `read` prints texts
+ * the same way.
  */
 #include <inttypes.h>
 #include <poll.h>
@@ -30,7 +32,7 @@
 static struct quorate_client *client;
 static const char *settings[WORDS_MAX];
 static char filler[FILLER_BYTES];
-static uint64_t loop, callback, many, count = UINT64_MAX, hold;
+static uint64_t loop, callback, many, count = UINT64_MAX, hold, late;
 
 static uint64_t number(const char *text)
 {
@@ -130,28 +132,37 @@ static void flush(struct quorate_writer *writer)
 	say("flushed", error);
 }
 
+static int open_writer(const char *log, struct quorate_writer **ret_writer)
+{
+	int error = quorate_writer_open(client, log, settings, ret_writer);
+
+	if (error == QUORATE_OK && callback != 0)
+		quorate_writer_on_result(*ret_writer, print_result, NULL);
+	return error;
+}
+
 static int write_log(const char *log)
 {
 	static char line[1 << 16];
 	struct quorate_writer *writer;
-	int error = quorate_writer_open(client, log, settings, &writer);
+	int error = open_writer(log, &writer);
 
-	if (error != QUORATE_OK)
-		return error;
-	if (callback != 0)
-		quorate_writer_on_result(writer, print_result, NULL);
-	while (fgets(line, sizeof(line), stdin) != NULL) {
+	while (error == QUORATE_OK && fgets(line, sizeof(line), stdin) != NULL) {
 		line[strcspn(line, "\n")] = '\0';
 		if (strcmp(line, "flush") == 0) {
 			flush(writer);
 		} else if (strcmp(line, "resume") == 0) {
 			quorate_writer_resume(writer);
+		} else if (strcmp(line, "reopen") == 0) {
+			quorate_writer_close(writer);
+			error = open_writer(log, &writer);
 		} else {
 			send_line(writer, line);
 		}
 	}
-	flush(writer);
-	return QUORATE_OK;
+	if (error == QUORATE_OK)
+		flush(writer);
+	return error;
 }
 
 /* ---- read ---- */
@@ -169,6 +180,8 @@ static void print_text(const void *text, size_t size_bytes)
 
 static void print_record(const struct quorate_record *record)
 {
+	if ((record->flags & QUORATE_RECORD_OPAQUE) != 0)
+		printf("opaque %" PRIu64 " %" PRIu64 "\n", record->offset, record->count);
 	printf("record %" PRIu32 " %" PRIu64 " %" PRIu64, record->partition, record->offset,
 	       record->append_time_ns);
 	print_text(record->key, record->key_bytes);
@@ -195,6 +208,8 @@ static int take(struct quorate_consumer *consumer, size_t *ret_taken)
 		error = quorate_consumer_next(consumer, patience(), &records);
 		*ret_taken = records != NULL;
 	}
+	if (loop != 0 && error == QUORATE_OK)
+		error = quorate_poll(client, 0); /* borrowed records outlast it */
 	for (size_t i = 0; error == QUORATE_OK && i < *ret_taken; i++)
 		print_record(&records[i]);
 	return error;
@@ -209,6 +224,12 @@ static int read_log(const char *log)
 
 	if (error != QUORATE_OK)
 		return error;
+	for (uint64_t i = 1; i < late; i++)
+		(void)quorate_poll(client, 100);
+	if (late != 0) {
+		say("holding", error);
+		(void)getchar();
+	}
 	while (again(error = quorate_consumer_ready(consumer, patience())))
 		continue;
 	say("ready", error);
@@ -297,15 +318,15 @@ static int measure(const char *log)
 static int take_argument(struct quorate_config *config, char *value)
 {
 	static size_t setting_count;
-	static const char *const names[] = {"loop", "callback", "many", "count", "hold"};
-	uint64_t *const options[] = {&loop, &callback, &many, &count, &hold};
+	static const char *const names[] = {"loop", "callback", "many", "count", "hold", "late"};
+	uint64_t *const options[] = {&loop, &callback, &many, &count, &hold, &late};
 	const char *name = strsep(&value, "=");
 
 	if (value == NULL || setting_count + 2 >= WORDS_MAX)
 		return QUORATE_CONFIG;
 	if (strncmp(name, "client.", strlen("client.")) == 0)
 		return quorate_config_set(config, name + strlen("client."), value);
-	for (size_t i = 0; strncmp(name, "test.", strlen("test.")) == 0 && i < 5; i++) {
+	for (size_t i = 0; strncmp(name, "test.", strlen("test.")) == 0 && i < 6; i++) {
 		if (strcmp(name + strlen("test."), names[i]) == 0) {
 			*options[i] = number(value);
 			return many <= MANY_MAX ? QUORATE_OK : QUORATE_CONFIG;

@@ -105,8 +105,12 @@ def session_reply(body):
 
 def chunk(session, nonce, sequence, records, group):
     body = b"".join(struct.pack("<I", len(record)) + record for record in records)
-    fixed = struct.pack("<QQIIQIIB3xI", session, sequence, len(records), crc32c(body), 0, len(body),
-                        0, 0, owner(nonce))
+    return batch(session, nonce, sequence, len(records), body, group)
+
+
+def batch(session, nonce, sequence, count, body, group, is_opaque=False):
+    fixed = struct.pack("<QQIIQIIB3xI", session, sequence, count, crc32c(body), 0, len(body),
+                        0, is_opaque, owner(nonce))
     return message(CHUNK, fixed + body, group)
 
 

@@ -84,9 +84,14 @@ void dp_inlet_review(struct dp_inlet *inlet)
 static void serve(void *context)
 {
 	struct quorate_consumer *consumer = context;
-	const struct dp_handle *handle = &consumer->handle;
+	struct dp_handle *handle = &consumer->handle;
 	qr_ns now_ns = dp_udp_now();
 
+	if (dp_handle_was_absent(handle, now_ns)) { /* what is under way has run out of time */
+		dp_inlets_cancel(consumer);
+		dp_fetches_end(consumer);
+	}
+	dp_handle_note_served(handle, now_ns);
 	consumer->due_ns = UINT64_MAX;
 	if (handle->error == QUORATE_OK)
 		dp_fetches_collect(consumer, now_ns);

@@ -81,7 +81,6 @@ struct quorate_consumer {
 	uint32_t turn; /* the inlet that gets the next free fetch */
 	uint32_t share_bytes;
 	uint64_t held_bytes; /* of all blocks */
-	qr_ns tended_ns;
 	qr_ns due_ns;
 
 	/* taking */
@@ -106,7 +105,7 @@ void dp_inlet_review(struct dp_inlet *inlet);
 /* consumer_start.c */
 /** Continue to find the log and where each partition starts. Not from a completion. */
 void dp_inlets_start(struct quorate_consumer *consumer);
-/** Forget the questions under way. */
+/** Forget the questions under way. A consumer that is still asking will ask all of them again. */
 void dp_inlets_cancel(struct quorate_consumer *consumer);
 /** Retention has deleted the records below inlet->start: skip them, or fail. */
 void dp_inlet_pass_deleted(struct dp_inlet *inlet);

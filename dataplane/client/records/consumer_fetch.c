@@ -21,8 +21,7 @@
 #define MS 1000000u
 #define FLIGHT_BYTES (512u << 10) /* that all fetches together ask for */
 #define READ_MAX_BYTES (128u << 10)
-#define REST_NS 500000u	      /* for each partition: all idle ones cost 2000 polls a second */
-#define ABSENT_NS 1500000000u /* longer than any timer of a machine */
+#define REST_NS 500000u /* for each partition: all idle ones cost 2000 polls a second */
 
 static bool takes_turns(const struct quorate_consumer *consumer)
 {
@@ -273,20 +272,8 @@ static void conclude(struct dp_fetch *fetch, qr_ns now_ns)
 	dp_inlet_review(inlet);
 }
 
-/** The program has not polled for so long that a machine would take it for a silent cluster. */
-static bool was_absent(const struct quorate_consumer *consumer, qr_ns now_ns)
-{
-	qr_ns timeout_ns = consumer->handle.client->timeout_ns;
-	qr_ns gap_ns = now_ns - consumer->tended_ns;
-
-	return gap_ns >= timeout_ns || (gap_ns >= timeout_ns / 2 && gap_ns >= ABSENT_NS);
-}
-
 void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns)
 {
-	if (was_absent(consumer, now_ns))
-		dp_fetches_end(consumer);
-	consumer->tended_ns = now_ns;
 	for (uint32_t i = 0; i < DP_FETCHES_MAX; i++) {
 		struct dp_fetch *fetch = &consumer->fetches[i];
 		struct dp_inlet *inlet = fetch->inlet;

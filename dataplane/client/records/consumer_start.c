@@ -59,6 +59,8 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	struct dp_inlet *inlet = context;
 
 	inlet->is_asked = false;
+	if (dp_handle_was_absent(&inlet->consumer->handle, dp_udp_now()))
+		return; /* the task asks again */
 	inlet->consumer->answered++;
 	if (answer->error != QR_OK) {
 		inlet->error = (int)answer->error;
@@ -107,6 +109,8 @@ void dp_inlets_cancel(struct quorate_consumer *consumer)
 			dp_client_cancel(consumer->handle.client->machine, &consumer->inlets[i]);
 		consumer->inlets[i].is_asked = false;
 	}
+	consumer->asked = 0;
+	consumer->answered = 0;
 }
 
 /* ---- places ---- */

@@ -6,6 +6,8 @@
 #include "consensus/base/assert.h"
 
 #define STRUCTURE_MAX_BYTES 4096u
+#define PRESENT_NS 100000000u /* below this, a gap may be a sleep of one whole short timeout */
+#define ABSENT_NS 1500000000u /* longer than any timer of a machine */
 
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
 		   const char *verb)
@@ -19,6 +21,22 @@ int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, cons
 	return QUORATE_OK;
 }
 
+bool dp_handle_was_absent(const struct dp_handle *handle, qr_ns now_ns)
+{
+	qr_ns timeout_ns = handle->client->timeout_ns;
+	qr_ns gap_ns = now_ns - handle->served_ns;
+
+	return (gap_ns >= timeout_ns && gap_ns >= PRESENT_NS) ||
+	       (gap_ns >= timeout_ns / 2 && gap_ns >= ABSENT_NS);
+}
+
+void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns)
+{
+	if (dp_handle_was_absent(handle, now_ns))
+		handle->lookup = (struct dp_lookup){0};
+	handle->served_ns = now_ns;
+}
+
 bool dp_handle_find(struct dp_handle *handle)
 {
 	uint32_t count = 0;
@@ -26,7 +44,10 @@ bool dp_handle_find(struct dp_handle *handle)
 
 	if (handle->error != QUORATE_OK || handle->partition_count != 0)
 		return handle->error == QUORATE_OK;
-	error = dp_lookup_log(handle->client, &handle->lookup, handle->log, &count);
+	/* The log that the client knows by this name may have been deleted, or moved. */
+	error = dp_lookup_all(handle->client, &handle->lookup);
+	if (error == QUORATE_OK)
+		error = dp_lookup_log(handle->client, &handle->lookup, handle->log, &count);
 	if (error == QUORATE_OK && count > DP_LOG_PARTITIONS_MAX) {
 		error = DP_REFUSE(QR_UNSUPPORTED,
 				  "the log has %u partitions, and this libquorate handles %u: "

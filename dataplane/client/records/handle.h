@@ -15,6 +15,7 @@ struct dp_handle {
 	const char *verb; /* for reasons: "read", "append to" */
 	char log[WIRE_NAME_MAX + 1];
 	struct dp_lookup lookup;
+	qr_ns served_ns;	  /* when its task last ran */
 	uint32_t partition_count; /* 0 until the log is found */
 	int error;		  /* that has ended the whole handle */
 	struct dp_reason reason;  /* of that error */
@@ -30,6 +31,10 @@ struct dp_whereabouts {
 /** Errors: CONFIG: no log can have this name. */
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
 		   const char *verb);
+/** The program has not polled for so long that a machine would take it for a silent cluster. */
+bool dp_handle_was_absent(const struct dp_handle *handle, qr_ns now_ns);
+/** Note that the task runs. After an absence, the search for the log begins again. */
+void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns);
 /** Continue to look for the log; an error ends the handle. @return whether it is found. */
 bool dp_handle_find(struct dp_handle *handle);
 /** Errors: NOT_FOUND, with a reason. */

@@ -145,7 +145,10 @@ static void find_log(struct quorate_writer *writer)
 {
 	int error;
 
-	if (writer->outlets != NULL || !dp_handle_find(&writer->handle))
+	if (writer->outlets != NULL)
+		return;
+	dp_handle_note_served(&writer->handle, dp_udp_now());
+	if (!dp_handle_find(&writer->handle))
 		return;
 	error = create_outlets(writer);
 	if (error != QUORATE_OK)
