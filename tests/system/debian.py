@@ -5,6 +5,7 @@ Only debootstrap and apt reach the network, and only the Debian mirrors that thi
 
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -29,22 +30,35 @@ def mirrors():
   return sorted((source for source in found if source[1] in ("bookworm", "bookworm-updates", "bookworm-security")), key=lambda source: source[1])
 
 
+def is_reachable(address, suite):
+  """apt fails within seconds, while debootstrap would retry for hours."""
+  with tempfile.TemporaryDirectory() as directory:
+    command = ["/usr/lib/apt/apt-helper", "-o", "Acquire::Retries=1", "-o", "Acquire::http::Timeout=20", "download-file",
+               f"{address.rstrip('/')}/dists/{suite}/InRelease", f"{directory}/InRelease"]
+    return subprocess.run(["timeout", "90", *command], check=False, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
+
+
 def bootstrap(cache):
   """Fill `cache` with a minimal Debian, once."""
   if os.geteuid() != 0 or not shutil.which("debootstrap"):
     raise Skip("needs root and debootstrap")
   if subprocess.run(["unshare", *NAMESPACES, "--fork", "true"], check=False).returncode or "overlay" not in Path("/proc/filesystems").read_text():
     raise Skip("needs namespaces and overlayfs")
+  if re.search(r"[^\w/.+@-]", str(cache)):
+    raise Skip("debootstrap needs a path without spaces or special characters")
   sources = mirrors()
   if not sources or sources[0][1] != "bookworm":
     raise Skip("apt knows no mirror of Debian 12")
+  for address, suite in sources:
+    if not is_reachable(address, suite):
+      raise Skip(f"apt's mirror of {suite} is unreachable")
   base = cache / "base"
   if not (cache / "done").exists():
     shutil.rmtree(base, ignore_errors=True)
-    done = subprocess.run(["unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd,man-db,iproute2", "bookworm", base, sources[0][0]],
-                          check=False, timeout=1200, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    if "Failed getting release file" in done.stdout:
-      raise Skip("the mirror is unreachable")
+    # Its mounts and processes end with it.
+    command = ["unshare", "--mount-proc", "--pid", "--fork", "--kill-child",
+               "debootstrap", "--variant=minbase", "--include=systemd,man-db,iproute2", "bookworm", base, sources[0][0]]
+    done = subprocess.run(mortal(command), check=False, timeout=900, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode:
       raise Problem(f"debootstrap failed:\n{done.stdout[-1000:]}")
     (cache / "done").touch()
@@ -54,6 +68,7 @@ def bootstrap(cache):
   proxies = output("apt-config", "dump", "Acquire::http", "Acquire::https")
   (base / "etc/apt/apt.conf.d/99test").write_text(proxies + 'Acquire::Languages "none";\nDPkg::Options { "--force-unsafe-io"; };\nDpkg::Use-Pty "0";\n')
   (base / "var/lib/man-db/auto-update").unlink(missing_ok=True)  # `man NAME` needs no index, which takes long to build
+  (base / "etc/systemd/system/timers.target").write_text("")  # masked: daily jobs would take apt's locks, and add files
   for name in ("etc/hosts", "etc/resolv.conf"):
     shutil.copyfile(f"/{name}", base / name)
 
@@ -76,11 +91,17 @@ def control_group():
       os.rmdir(directory)
 
 
+def in_group(group, command):
+  """The command, made to start in this control group, and to end when we do."""
+  return mortal(["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(group), *command])
+
+
 class Machine:
   """Use it as a context manager. It begins as a copy of the machine `like`, or else as the cached system."""
 
   def __init__(self, cache, like=None):
     self.cache, self.like = cache, like
+    self.init = None
     self.cleanup = contextlib.ExitStack()
 
   def __enter__(self):
@@ -98,8 +119,7 @@ class Machine:
     self.cleanup.close()
 
   def boot(self):
-    enter = ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(self.group)]
-    self.outer = subprocess.Popen(mortal([*enter, "unshare", *NAMESPACES, "--fork", "--kill-child", str(BOOT), str(self.cache), str(self.directory)]),
+    self.outer = subprocess.Popen(in_group(self.group, ["unshare", *NAMESPACES, "--fork", "--kill-child", BOOT, self.cache, self.directory]),
                                   stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
     self.init = wait_for(self._init, 120, "systemd as the first process")
     wait_for(lambda: self.ask("systemctl is-active multi-user.target").returncode == 0, 120, "the end of the boot")
@@ -112,15 +132,18 @@ class Machine:
     return child and Path(f"/proc/{child}/comm").read_text() == "systemd\n" and child
 
   def power_off(self):
+    self.init = None
     self.outer.kill()  # and with it, by --kill-child, everything inside
     self.outer.wait(60)
     wait_for(lambda: "populated 0" in (self.group / "cgroup.events").read_text(), 60, "the end of the machine's processes")
 
   def ask(self, script, stdin=b"", online=False):
     """Run shell commands inside, as root; their completed process. `online`: with the real machine's network."""
+    if not self.init or self.outer.poll() is not None:  # the number could belong to a process of the real machine by now
+      raise Problem("the machine is off")
     spaces = [space for space in NAMESPACES if not (online and space == "--net")]
     return subprocess.run(["nsenter", "--target", self.init, *spaces, "env", "-i", *ENVIRONMENT, "bash", "-e", "-o", "pipefail", "-c", script],
-                          check=False, timeout=900, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                          check=False, timeout=300, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
   def run(self, script, **options):
     """The same, and they must succeed; what they printed."""

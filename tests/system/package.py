@@ -41,12 +41,19 @@ def processes(machine):
   return machine.run("systemctl show --property MainPID --value quorated@1 quorate-controld@1").split()
 
 
+def packages():
+  if found := list(PACKAGES.glob("*.deb")):
+    return found
+  raise Skip("no packages were built")
+
+
 class Rig:
   """The machine of all tests. The first test that needs it makes it, so that the build is tested without root too."""
 
   def __init__(self):
     self.cleanup = contextlib.ExitStack()
     self.made = None
+    self.obstacle = None
     self.files_before = set()
 
   def close(self):
@@ -54,26 +61,39 @@ class Rig:
 
   @property
   def machine(self):
+    if self.obstacle:  # a second attempt would take as long as the first
+      raise Skip(self.obstacle)
     if not self.made:
-      bootstrap(CACHE)
-      self.made = self.cleanup.enter_context(Machine(CACHE))
-      for package in PACKAGES.glob("*.deb"):
-        self.made.write(f"/srv/{package.name}", package.read_bytes())
-      self.made.apt("update")
-      self.files_before = set(self.made.run(FILES).splitlines())
+      self.obstacle = "the machine could not be set up"
+      try:
+        self.made = self.make(packages())
+      except Skip as skip:
+        self.obstacle = str(skip)
+        raise
+      self.obstacle = None
     return self.made
+
+  def make(self, files):
+    bootstrap(CACHE)
+    machine = self.cleanup.enter_context(Machine(CACHE))
+    for package in files:
+      machine.write(f"/srv/{package.name}", package.read_bytes())
+    machine.apt("update")
+    self.files_before = set(machine.run(FILES).splitlines())
+    return machine
 
 
 def the_packages_build():
   """scripts/package makes the packages from a release build without a warning"""
   if not shutil.which("dpkg-buildpackage"):
     raise Skip("needs Debian's tools")
-  done = subprocess.run([f"{SOURCE}/scripts/package", PACKAGES, "-Dwerror=true"], check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+  done = subprocess.run([f"{SOURCE}/scripts/package", PACKAGES, "-Dwerror=true"], check=False, timeout=2400,
+                        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
   equal(done.returncode, 0, done.stdout)
   names = {line.rpartition("/")[2].partition("_")[0] for line in done.stdout.splitlines() if line.startswith("/")}
   equal(names, {"quorate", "quorate-dbgsym", "libquorate0", "libquorate0-dbgsym", "libquorate-dev", "python3-quorate"}, "the packages that it names")
   listed = Path(SOURCE, "scripts/debian/libquorate0.symbols").read_text().count(" quorate_")
-  built = (PACKAGES / "quorate-source/debian/libquorate0/DEBIAN/symbols").read_text().count(" quorate_")
+  built = output("dpkg-deb", "--info", *PACKAGES.glob("libquorate0_*.deb"), "symbols").count(" quorate_")
   equal(listed, built, f"functions in scripts/debian/libquorate0.symbols; {PACKAGES}/package.log has the difference")
 
 
@@ -81,8 +101,8 @@ def lintian_is_content():
   """lintian reports nothing, even if pedantic"""
   if not shutil.which("lintian"):
     raise Skip("needs lintian")
-  packages = [package for package in PACKAGES.glob("*.deb") if "dbgsym" not in package.name]
-  done = subprocess.run(["lintian", "--allow-root", "--pedantic", "--display-info", "--tag-display-limit", "0", *packages], check=False,
+  files = [package for package in packages() if "dbgsym" not in package.name]
+  done = subprocess.run(["lintian", "--allow-root", "--pedantic", "--display-info", "--tag-display-limit", "0", *files], check=False, timeout=900,
                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
   equal((done.stdout, done.returncode), ("", 0), "its report")
 
@@ -211,8 +231,9 @@ def a_purge_leaves_the_data(rig):
   equal((sorted(left - owned), rig.files_before - files), ([], set()), "files that were added, and files that are missing")
   equal(machine.run("find /run /var/lib/systemd /var/lib/dpkg/info -iname '*quorate*' -not -path '/run/systemd/*'"), "", "other traces")
   equal(machine.run("sha256sum </var/lib/quorate/cluster.key"), key, "the key")
-  machine.apt("install ./quorate_*.deb")
-  machine.run(block("mv /var/lib/quorate/cluster.key") + START)
+  advice = block("mv /var/lib/quorate/cluster.key")
+  check(advice.strip() in machine.apt("install ./quorate_*.deb"), "the installation does not mention the key")
+  machine.run(advice + START)
   equal(machine.run("quorate read events"), "hello", "the log")
 
 
@@ -230,8 +251,18 @@ def programs_use_the_library(rig):
   equal(machine.run("find /etc /usr -iname '*quorate*'"), "", "what is left")
 
 
+def a_purge_replaces_no_key(rig):
+  """Without systemd too, the package installs, and its purge neither replaces an earlier key nor moves a link"""
+  machine = rig.machine
+  machine.run("unshare --mount bash -e", stdin=b"""
+    mount -t tmpfs none /run; rm -r /var/lib/quorate; userdel quorate
+    for key in first second; do dpkg --install /srv/quorate_*.deb; echo $key >/etc/quorate/cluster.key; dpkg --purge quorate; done
+    dpkg --install /srv/quorate_*.deb; ln -s /var/lib/quorate/cluster.key /etc/quorate/; dpkg --purge quorate""")
+  equal(machine.run("id -un quorate; cat /var/lib/quorate/cluster.key* /etc/quorate/cluster.key").split(), ["quorate", "second", "first", "second"], "the keys")
+
+
 if __name__ == "__main__":
   os.umask(0o022)
   tap.run([the_packages_build, lintian_is_content, one_package_installs, one_command_runs_a_node, the_node_returns_after_a_power_cut, the_plugins_are_there,
-           the_manual_is_installed, an_upgrade_disturbs_nothing, the_guide_makes_a_cluster, a_purge_leaves_the_data, programs_use_the_library],
-          lambda: contextlib.closing(Rig()))
+           the_manual_is_installed, an_upgrade_disturbs_nothing, the_guide_makes_a_cluster, a_purge_leaves_the_data, programs_use_the_library,
+           a_purge_replaces_no_key], lambda: contextlib.closing(Rig()))

@@ -11,12 +11,12 @@ import subprocess
 import tempfile
 
 import tap
-from cluster import Problem, mortal, scratch, wait_for
+from cluster import Problem, scratch, wait_for
+from debian import NAMESPACES, control_group, in_group
 from tap import BUILD, Skip, check, equal
 
 BOOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "systemd_boot.sh")
 SYSTEMD = "/lib/systemd/systemd"
-NAMESPACES = ["--mount", "--pid", "--cgroup", "--ipc", "--uts", "--net"]
 CONFIG = """
 [cluster]
 name = units
@@ -43,7 +43,7 @@ CAP_NET_BIND_SERVICE = 10
 class Machine:
     """An init system in namespaces, which ends with this process."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, group):
         self.directory = directory
         os.chmod(directory, 0o755)
         with open(os.path.join(directory, "quorate.ini"), "w", encoding="utf-8") as out:
@@ -55,8 +55,11 @@ class Machine:
         with open(self.log_path, "wb") as log:
             # pylint: disable-next=consider-using-with
             self.outer = subprocess.Popen(
-                mortal(["unshare", *NAMESPACES, "--fork", "--kill-child", "--mount-proc", BOOT, directory]),
+                in_group(group, ["unshare", *NAMESPACES, "--fork", "--kill-child", "--mount-proc", BOOT, directory]),
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.init = None
+
+    def wait_until_up(self):
         self.init = wait_for(self._find_init, 60, "the first process")
         wait_for(self.is_up, 60, "systemd up")
 
@@ -110,8 +113,9 @@ def make():
     if subprocess.run(["unshare", *NAMESPACES, "--fork", "--mount-proc", "mount", "-t", "cgroup2", "none",
                        "/sys/fs/cgroup"], check=False, stderr=subprocess.DEVNULL).returncode:
         raise Skip("no cgroup2 of our own can be mounted here")
-    with tempfile.TemporaryDirectory(prefix="quorate-", dir=scratch()) as directory:
-        with contextlib.closing(Machine(directory)) as machine:
+    with tempfile.TemporaryDirectory(prefix="quorate-", dir=scratch()) as directory, control_group() as group:
+        with contextlib.closing(Machine(directory, group)) as machine:
+            machine.wait_until_up()
             yield machine
 
 
