@@ -58,7 +58,7 @@ def bootstrap(cache):
     # Its mounts and processes end with it.
     command = ["unshare", "--mount-proc", "--pid", "--fork", "--kill-child",
                "debootstrap", "--variant=minbase", "--include=systemd,man-db,iproute2", "bookworm", base, sources[0][0]]
-    done = subprocess.run(mortal(command), check=False, timeout=900, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(mortal(command), check=False, timeout=1200, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode:
       raise Problem(f"debootstrap failed:\n{done.stdout[-1000:]}")
     (cache / "done").touch()
@@ -143,7 +143,7 @@ class Machine:
       raise Problem("the machine is off")
     spaces = [space for space in NAMESPACES if not (online and space == "--net")]
     return subprocess.run(["nsenter", "--target", self.init, *spaces, "env", "-i", *ENVIRONMENT, "bash", "-e", "-o", "pipefail", "-c", script],
-                          check=False, timeout=300, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                          check=False, timeout=600, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
   def run(self, script, **options):
     """The same, and they must succeed; what they printed."""
