@@ -491,5 +491,6 @@ void quorate_writer_close(struct quorate_writer *writer)
 		close_outlet(&writer->outlets[p]);
 	free(writer->outlets);
 	free(writer->stubs);
+	free(writer->spares);
 	free(writer);
 }

@@ -50,15 +50,17 @@ struct quorate_writer {
 	struct dp_stub *stubs;
 	uint32_t stub_capacity;
 	uint32_t stub_count; /* that were ever used, stub 0 included */
-	uint32_t spare;	     /* the first of a stack of free stubs; 0 none */
+	uint64_t *spares;    /* a bit for each stub that is free */
+	uint32_t spare_count;
+	uint32_t spare_word; /* where the search for one begins */
 	struct dp_stubs results;
 	quorate_result_fn on_result;
 	void *user;
 };
 
-/** Make sure that `spare` has a stub. Errors: AGAIN, BUSY, NO_MEMORY. */
+/** Make sure that a stub is spare. Errors: AGAIN, BUSY, NO_MEMORY. */
 int dp_writer_reserve_stub(struct quorate_writer *writer);
-/** The outlet's machine has taken a record: give it the reserved stub and the next sequence. */
+/** The outlet's machine has taken a record: give it a spare stub and the next sequence. */
 void dp_writer_note_sent(struct dp_outlet *outlet);
 /** A dp_done_fn, with an outlet as its context. */
 void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,

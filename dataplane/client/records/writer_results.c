@@ -9,12 +9,19 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define STUBS_FIRST 256u
+#define WORD_BITS 64u
 
 _Static_assert(DP_LOG_PARTITIONS_MAX <= UINT16_MAX, "a partition fits a stub");
 
 /* ---- stubs ---- */
+
+static uint32_t words_for(uint32_t stubs)
+{
+	return (stubs + WORD_BITS - 1) / WORD_BITS;
+}
 
 static void push(struct quorate_writer *writer, struct dp_stubs *queue, uint32_t number)
 {
@@ -34,15 +41,50 @@ static uint32_t pop(const struct quorate_writer *writer, struct dp_stubs *queue)
 
 static void release(struct quorate_writer *writer, uint32_t number)
 {
-	writer->stubs[number].next = writer->spare;
-	writer->spare = number;
+	writer->spares[number / WORD_BITS] |= UINT64_C(1) << number % WORD_BITS;
+	writer->spare_count++;
+}
+
+/*
+ * Spares are taken in the order of memory. A list of them would get shuffled when partitions answer
+ * out of turn, and then every step along a queue would miss the cache.
+ */
+static uint32_t take_spare(struct quorate_writer *writer)
+{
+	uint32_t words = words_for(writer->stub_count);
+	uint64_t bits;
+
+	QR_ASSERT(writer->spare_count != 0);
+	while ((bits = writer->spares[writer->spare_word]) == 0)
+		writer->spare_word = writer->spare_word + 1 < words ? writer->spare_word + 1 : 0;
+	writer->spares[writer->spare_word] = bits & (bits - 1);
+	writer->spare_count--;
+	return writer->spare_word * WORD_BITS + (uint32_t)__builtin_ctzll(bits);
+}
+
+static bool grow(struct quorate_writer *writer, uint32_t capacity)
+{
+	uint32_t had_words = words_for(writer->stub_capacity);
+	struct dp_stub *stubs = realloc(writer->stubs, capacity * sizeof(*stubs));
+	uint64_t *spares;
+
+	if (stubs == NULL)
+		return false;
+	writer->stubs = stubs;
+	spares = realloc(writer->spares, words_for(capacity) * sizeof(*spares));
+	if (spares == NULL)
+		return false;
+	memset(spares + had_words, 0, (words_for(capacity) - had_words) * sizeof(*spares));
+	writer->spares = spares;
+	writer->stub_capacity = capacity;
+	return true;
 }
 
 int dp_writer_reserve_stub(struct quorate_writer *writer)
 {
 	uint64_t most = writer->settings.pending_records;
 
-	if (writer->spare != 0)
+	if (writer->spare_count != 0)
 		return QUORATE_OK;
 	if (writer->stub_count > most) {
 		/* Waiting helps if an answer can free a stub, or if no result can be taken yet. */
@@ -58,16 +100,11 @@ int dp_writer_reserve_stub(struct quorate_writer *writer)
 	if (writer->stub_count >= writer->stub_capacity) {
 		uint32_t capacity =
 			writer->stub_capacity != 0 ? 2 * writer->stub_capacity : STUBS_FIRST;
-		struct dp_stub *stubs;
 
-		if (capacity > most)
-			capacity = (uint32_t)most + 1;
-		stubs = realloc(writer->stubs, capacity * sizeof(*stubs));
-		if (stubs == NULL)
+		if (!grow(writer, capacity > most ? (uint32_t)most + 1 : capacity))
 			return dp_handle_lack_memory();
-		writer->stubs = stubs;
-		writer->stub_capacity = capacity;
 	}
+	writer->spare_word = writer->stub_count / WORD_BITS;
 	release(writer, writer->stub_count++);
 	return QUORATE_OK;
 }
@@ -75,10 +112,8 @@ int dp_writer_reserve_stub(struct quorate_writer *writer)
 void dp_writer_note_sent(struct dp_outlet *outlet)
 {
 	struct quorate_writer *writer = outlet->writer;
-	uint32_t number = writer->spare;
+	uint32_t number = take_spare(writer);
 
-	QR_ASSERT(number != 0);
-	writer->spare = writer->stubs[number].next;
 	writer->stubs[number].sequence = writer->next_sequence++;
 	writer->pending++;
 	push(writer, &outlet->pending, number);
