@@ -93,6 +93,4 @@ subdir('docs')
 alias_target('product', quorate_exe, quorated_exe, quorate_bench_exe, quorate_controld_exe, quorate_log_exe, man_targets)
 
 subdir('scripts/systemd')
-if import('fs').exists('scripts/installed/meson.build')
-  subdir('scripts/installed')
-endif
+subdir('scripts/installed')

@@ -38,7 +38,7 @@ cluster_tests = {
   'disk': {'timeout': 240},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'dynamic': {'timeout': 300},
-  'embed': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'embed': {'timeout': 300, 'needs': [libquorate.get_shared_lib(), libquorate.get_static_lib()]},
   'errors': {'timeout': 180},
   'failover': {'timeout': 360},
   'flips': {'timeout': 240},
