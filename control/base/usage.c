@@ -128,6 +128,23 @@ static error_t parse(int key, char *text, struct argp_state *state)
 	}
 }
 
+/* A hidden option of its own, because getopt prefers an exact name to any longer one. */
+static struct argp_option abbreviate(const struct ctl_usage *usage,
+				     const struct ctl_usage_abbreviation *abbreviation)
+{
+	struct argp_option option = {
+		.name = abbreviation->text, .key = 'h', .flags = OPTION_HIDDEN};
+	const struct ctl_usage_item *item;
+
+	for (size_t i = 0; (item = ctl_usage_item_at(usage, i)) != NULL; i++) {
+		if (item->name != NULL && strcmp(item->name, abbreviation->option) == 0) {
+			option.key = key_of(item, i);
+			option.arg = item->value;
+		}
+	}
+	return option;
+}
+
 void ctl_usage_read(const struct ctl_usage *usage, int argc, char **argv, void *fields,
 		    void *others)
 {
@@ -149,6 +166,11 @@ void ctl_usage_read(const struct ctl_usage *usage, int argc, char **argv, void *
 					     .key = item->name != NULL ? key_of(item, i) : 0,
 					     .arg = item->value,
 					     .doc = item->help};
+	}
+	for (size_t i = 0; usage->abbreviations != NULL && usage->abbreviations[i].text != NULL;
+	     i++) {
+		options = ctl_heap_resize(options, count + 3, sizeof(*options));
+		options[count++] = abbreviate(usage, &usage->abbreviations[i]);
 	}
 	options[count++] = (struct argp_option){.key = 'h', .flags = OPTION_HIDDEN, .group = -1};
 	options[count] = (struct argp_option){0};

@@ -346,6 +346,9 @@ A line that is too long or malformed ends the command. The error names the line,
 for the records in flight, and reports what was acknowledged. A second Ctrl-C ends the command at once. The summary on standard error counts
 only acknowledged records. On a terminal, the command shows its progress.
 
+An empty input appends nothing, but still needs a quorum and the right to append: in the named partition, or else in all. So a script can use
+*quorate append* _LOG_ *</dev/null* as a probe.
+
 If a partition fails, the command stops sending to all partitions, waits for the others, and exits with 1. It names the last line that it sent, the lines that are
 not in the log, and the lines that may or may not be. All other lines up to the last one are in the log. A terminal shows only the first twelve ranges of each list.
 

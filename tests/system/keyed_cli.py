@@ -184,14 +184,31 @@ def refusals(nodes):
   refused(nodes, USAGE, "0:x", "read", "wide", "--from", "0:x")
   refused(nodes, USAGE, "both say where to start", "read", "wide", "--last", "1", "--since", "1m")
   refused(nodes, USAGE, "not a column", "read", "wide", "--show", "keys")
+  refused(nodes, FAILED, "no record came within 1.50s", "read", "demo", "--from", "end", "--follow", "--timeout", "1.5")
   refused(nodes, FAILED, "partition 7", "read", "wide", "--from", "7:0")
   refused(nodes, FAILED, "partition 2: it holds", "read", "wide", "--from", "2:999999999")
   begin = ends(nodes, "wide")
   refused(nodes, FAILED, "line 3 has no key separator", "append", "wide", "-K", ":", data=b"a:1\n\nb\nc:x\n")
   refused(nodes, FAILED, "line 2 is not JSON", "append", "wide", "-i", "json", data=b'{"data": "2"}\n{"data":\n"x"}\n')
+  for data, advice in ((b"[\n{}\n]\n", "jq -c '.[]'"), (b"// today\n", "remove comments"), (b'{"data": "x"}\r{"data": "y"}\r', "instead of CR")):
+    refused(nodes, FAILED, advice, "append", "wide", "-i", "json", data=data)
   refused(nodes, FAILED, "line 2 has a key of over", "append", "wide", "-K", ":", data=b"a:3\n" + b"k" * 65536 + b":x\na:x\n")
   refused(nodes, FAILED, "line 2 is larger", "append", "wide", "-k", "a", data=b"4\n" + b"x" * 262144 + b"\nx\n")
   equal(sorted(nodes.quorate("read", "wide", *begin).stdout.split()), [b"1", b"2", b"3", b"4"], "records")
+
+
+def abbreviations(nodes):
+  """every abbreviation that release 0.1.0 accepts for an option still means that option"""
+  shared = ["api", "ca", "cluster", "config", "context", "endpoints", "help", "null", "output", "partition", "raw", "timeout", "usage", "version"]
+  for command, names in (("append", [*shared, "acks", "file", "window"]), ("read", [*shared, "count", "follow", "from", "offsets"])):
+    for name in names:
+      wanted = nodes.quorate(command, f"--{name}", check=False)
+      for start in (name[:length] for length in range(1, len(name))):
+        if sum(other.startswith(start) for other in [*names, "program-name"]) == 1:  # argp adds that one
+          done = nodes.quorate(command, f"--{start}", check=False)
+          equal((done.returncode, done.stdout, done.stderr.replace(f"'--{start}'".encode(), f"'--{name}'".encode())),
+                (wanted.returncode, wanted.stdout, wanted.stderr), f"{command} --{start}")
+  refused(nodes, USAGE, "give seconds", "append", "demo", "--time", "now")
 
 
 def one_partition_fails(nodes):
@@ -216,6 +233,24 @@ def one_partition_fails(nodes):
   check(len(stored) == 10 and b"log 'apart', partition 1" in said, f"{stored}: {said}")
   equal(b"quorate read apart/1" in said, bool(doubtful), "whether it says where to check lines in doubt")
   refused(nodes, FAILED, "partition 1", "read", "apart", "--timeout", "1")
+  refused(nodes, FAILED, "log 'apart', partition 1", "append", "apart", "--timeout", "2", data=b"")  # an empty input is a probe
+  nodes.quorate("append", "apart/0", input=b"")
+  with running(nodes, "append", "apart/1", "--timeout", "1", stdin=subprocess.PIPE) as process:
+    equal(process.wait(60), FAILED, "exit status before the first line")
+
+
+def lines_in_doubt(nodes):
+  """append names the lines that it sent to a silent node, and the command that shows whether they are stored"""
+  with running(nodes, "append", "apart/2", "--acks", "--timeout", "3", stdin=subprocess.PIPE, bufsize=0) as process:
+    process.stdin.write(b"stored\n")
+    offset = int(process.stdout.readline().split()[0])
+    nodes.kill(nodes.leader("apart", partition=2))
+    said = process.communicate(numbered(2, 5), timeout=60)[1].decode()
+    equal(process.returncode, FAILED, "exit status")
+  equal(said[said.index("3 records were sent"):].splitlines()[:3], [
+    "3 records were sent and not acknowledged; nothing after line 4 was sent, and the lines up to it are in the log, except:",
+    "  lines that may or may not be in the log: 2-4",
+    f"  to check them: quorate read apart/2 --from {offset + 1}"], "the report")
 
 
 @contextlib.contextmanager
@@ -228,4 +263,4 @@ def cluster():
 
 if __name__ == "__main__":
   tap.run([attributes, partition_by_key, json_round_trip, last_and_since, resume_reading, interrupted_append, text_stays_text, refusals,
-           one_partition_fails], cluster)
+           abbreviations, one_partition_fails, lines_in_doubt], cluster)

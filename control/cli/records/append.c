@@ -179,6 +179,17 @@ static const struct ctl_usage_item items[] = {
 	{0},
 };
 
+/* Release 0.1.0 accepts these, because it has neither --header nor --timestamp. */
+static const struct ctl_usage_abbreviation abbreviations[] = {
+	{"h", "help"},
+	{"he", "help"},
+	{"t", "timeout"},
+	{"ti", "timeout"},
+	{"tim", "timeout"},
+	{"time", "timeout"},
+	{0},
+};
+
 /* ---- sending ---- */
 
 static void fail(struct append *append)
@@ -220,6 +231,7 @@ static bool send_held(struct append *append)
 {
 	struct quorate_record *record = &append->input.record;
 	uint64_t window = append->arguments->window;
+	size_t taken;
 	int error;
 
 	if (ctl_ledger_is_full(&append->ledger) ||
@@ -229,12 +241,12 @@ static bool send_held(struct append *append)
 		record->flags = QUORATE_RECORD_PARTITION;
 		record->partition = (uint32_t)append->channel.partition;
 	}
-	error = quorate_writer_send(append->writer, record, 0, NULL);
+	error = quorate_writer_send_many(append->writer, record, 1, 0, &taken);
 	if (error == QUORATE_OK) {
 		append->has_held = false;
 		append->sent_bytes += record->value_bytes;
 		ctl_ledger_send(&append->ledger, append->lines.count);
-	} else if (error != QUORATE_AGAIN && error != QUORATE_INTERRUPTED) {
+	} else if (!ctl_channel_is_passing(error)) {
 		complain_of_refusal(append, error);
 	}
 	return error == QUORATE_OK;
@@ -350,6 +362,47 @@ static void send_all(struct append *append)
 
 /* ---- the beginning and the end ---- */
 
+/*
+ * The writer opens a session only for a record. This opens one without a record, so that a missing
+ * quorum or right fails the command all the same. Scripts use an empty input as such a probe.
+ */
+static bool probe_partition(struct append *append, uint32_t partition)
+{
+	struct quorate_producer *producer = NULL;
+	int error = quorate_producer_open_async(append->channel.client, append->channel.log,
+						partition, NULL, &producer);
+
+	if (error == QUORATE_OK) {
+		do {
+			error = quorate_producer_wait(producer, REDRAW_MS);
+		} while (ctl_channel_is_passing(error) && !ctl_interrupt_is_wanted());
+	}
+	if (ctl_channel_is_passing(error)) {
+		ctl_complain("interrupted: nothing was sent");
+	} else if (error != QUORATE_OK) {
+		ctl_channel_complain(&append->channel, partition, (enum qr_error)error);
+	}
+	quorate_producer_close(producer);
+	return error == QUORATE_OK;
+}
+
+static bool probe(struct append *append)
+{
+	const struct ctl_channel *channel = &append->channel;
+	bool is_open = true;
+
+	if (!ctl_channel_is_whole(channel))
+		return probe_partition(append, (uint32_t)channel->partition);
+	for (uint32_t i = 0; is_open && i < channel->partition_count; i++)
+		is_open = probe_partition(append, i);
+	return is_open;
+}
+
+static bool is_input_ready(const struct append *append)
+{
+	return poll(&(struct pollfd){.fd = append->file, .events = POLLIN}, 1, 0) > 0;
+}
+
 /* The summary names the lines of all failed partitions; this names the first one's cause. */
 static void complain_of_partition(struct append *append)
 {
@@ -371,7 +424,11 @@ static void print_notes(const struct append *append)
 		      "(--raw on both sides returns the exact bytes)\n",
 		      stderr);
 	}
-	if (append->has_return) {
+	if (append->has_return && append->lines.cut && append->lines.count == 1) {
+		fputs("note: CR does not end a line, so the input became one record "
+		      "(\"tr '\\r' '\\n'\" converts it)\n",
+		      stderr);
+	} else if (append->has_return) {
 		fputs("note: the lines end with CR LF, and the values keep the CR "
 		      "(\"tr -d '\\r'\" removes it from the input)\n",
 		      stderr);
@@ -387,7 +444,6 @@ static enum ctl_exit finish(struct append *append)
 		.seconds = (double)(ctl_clock_now() - append->started) / (double)SECOND,
 	};
 
-	ctl_progress_fini(&append->progress);
 	ctl_ledger_finish(&append->ledger);
 	if (append->error != QR_OK) {
 		ctl_channel_complain(&append->channel, append->channel.partition, append->error);
@@ -461,6 +517,8 @@ static enum ctl_exit open_writer(struct append *append)
 static enum ctl_exit append_all(struct append *append)
 {
 	const struct ctl_arguments *arguments = append->arguments;
+	/* The first line may take hours. Of several partitions, the input may need only some. */
+	bool probes_first = !ctl_channel_is_whole(&append->channel) && !is_input_ready(append);
 
 	append->input.choices = &arguments->appending;
 	append->ledger.acks = arguments->acks ? stdout : NULL;
@@ -471,7 +529,13 @@ static enum ctl_exit append_all(struct append *append)
 		       ctl_input_line_max(&arguments->appending, append->channel.record_max_bytes),
 		       arguments->null ? '\0' : '\n', arguments->raw);
 	ctl_interrupt_catch();
+	if (probes_first && !probe(append))
+		return CTL_EXIT_FAILED;
 	send_all(append);
+	ctl_progress_fini(&append->progress);
+	if (!probes_first && append->ledger.sent == 0 && !append->failed &&
+	    append->error == QR_OK && !probe(append))
+		return CTL_EXIT_FAILED;
 	return finish(append);
 }
 
@@ -501,4 +565,5 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 const struct ctl_verb ctl_append = {.doc = doc,
 				    .items = {ctl_takes_log, ctl_takes_partition, items},
 				    .check = check,
+				    .abbreviations = abbreviations,
 				    .run = run};

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SECOND 1000000000ull
 #define RECORD_MAX_BYTES (1u << 20)    /* without a configuration */
 #define TIMEOUT 30000000000ull	       /* for an append or a read, retries included */
 #define TROUBLE_PATIENCE 2000000000ull /* before an append reports what it waits for */
@@ -40,6 +41,12 @@ static const char *advice(enum qr_error error)
 	if (error == QR_TOO_LARGE)
 		return "raise '[storage] record_max'";
 	return "see the nodes' logs, and 'quorate status'";
+}
+
+struct ctl_text ctl_channel_timeout_text(const struct ctl_channel *channel)
+{
+	return channel->timeout % SECOND == 0 ? ctl_units_span(channel->timeout)
+					      : ctl_units_duration(channel->timeout);
 }
 
 /* "log 'events', partition 2"; to free. */
@@ -91,7 +98,7 @@ static void on_trouble(void *context, int error)
 	channel->trouble_told = true;
 	place = place_of(channel, channel->partition);
 	ctl_complain("%s: %s; trying again for %s", place, qr_error_text(trouble),
-		     ctl_units_span(channel->timeout).text);
+		     ctl_channel_timeout_text(channel).text);
 	free(place);
 }
 

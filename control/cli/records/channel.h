@@ -4,6 +4,7 @@
 #ifndef CTL_CLI_CHANNEL_H
 #define CTL_CLI_CHANNEL_H
 
+#include "control/base/units.h"
 #include "control/cli/arguments.h"
 
 #include "consensus/base/error.h"
@@ -32,6 +33,14 @@ static inline bool ctl_channel_is_whole(const struct ctl_channel *channel)
 	return channel->partition == CTL_PARTITION_UNSET;
 }
 
+/** Whether the caller should repeat a call that returned this. */
+static inline bool ctl_channel_is_passing(int error)
+{
+	return error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED;
+}
+
+/** "300ms", "2.50s", "30s", "5m00s". */
+struct ctl_text ctl_channel_timeout_text(const struct ctl_channel *channel);
 /**
  * Print the error that the last call of the library returned, and the next step.
  * @param partition  the one that failed, or CTL_PARTITION_UNSET.

@@ -23,10 +23,13 @@ static bool refuse(struct ctl_input *input, const char *format, ...)
 static bool refuse(struct ctl_input *input, const char *format, ...)
 {
 	va_list arguments;
+	char *text;
 
 	va_start(arguments, format);
-	(void)vsnprintf(input->problem, sizeof(input->problem), format, arguments);
+	text = ctl_heap_vprint(format, arguments);
 	va_end(arguments);
+	(void)snprintf(input->problem, sizeof(input->problem), "%s", text);
+	free(text);
 	return false;
 }
 
@@ -147,6 +150,22 @@ static bool take_timestamp(struct ctl_input *input, const json_t *timestamp)
 	return problem == NULL || refuse(input, "has a bad timestamp: '%.64s' %s", text, problem);
 }
 
+/* The next step for a line that is not one JSON object. */
+static const char *advise(struct qr_span line)
+{
+	size_t at = 0;
+
+	while (at < line.size_bytes && isspace(line.data[at]))
+		at++;
+	if (at < line.size_bytes && line.data[at] == '[')
+		return "write the elements of an array one per line, as \"jq -c '.[]'\" does";
+	if (at < line.size_bytes && line.data[at] != '{')
+		return "each line must start with '{', so remove comments and other text";
+	if (memmem(line.data, line.size_bytes, "}\r{", 3) != NULL)
+		return "end lines with a newline instead of CR, as \"tr '\\r' '\\n'\" does";
+	return "write one object per line, as 'jq -c' does";
+}
+
 static bool parse_json(struct ctl_input *input, struct qr_span line)
 {
 	/* The last three say where `read` found the record, and mean nothing for its copy. */
@@ -160,14 +179,10 @@ static bool parse_json(struct ctl_input *input, struct qr_span line)
 	json_decref(input->object);
 	input->object = json_loadb((const char *)line.data, line.size_bytes,
 				   JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
-	if (input->object == NULL) {
-		return refuse(input, "is not JSON (%s): write one object per line, as 'jq -c' does",
-			      error.text);
-	}
-	if (!json_is_object(input->object)) {
-		return refuse(input,
-			      "is an array: write one object per line, as \"jq -c '.[]'\" does");
-	}
+	if (input->object == NULL)
+		return refuse(input, "is not JSON (%s): %s", error.text, advise(line));
+	if (!json_is_object(input->object))
+		return refuse(input, "is an array: %s", advise(line));
 	if (input->decoded_max_bytes < line.size_bytes) {
 		input->decoded_max_bytes = line.size_bytes;
 		input->decoded = ctl_heap_resize(input->decoded, line.size_bytes, 1);
@@ -224,7 +239,7 @@ static bool is_blank(struct qr_span line)
 	return true;
 }
 
-enum qr_error ctl_input_parse(struct ctl_input *input, struct qr_span line)
+enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span line)
 {
 	const struct ctl_append_choices *choices = input->choices;
 	bool is_first = !input->has_begun;
@@ -240,11 +255,9 @@ enum qr_error ctl_input_parse(struct ctl_input *input, struct qr_span line)
 			.timestamp_ns = choices->timestamp,
 		};
 	}
-	if (!choices->is_json && choices->separator.size_bytes == 0) {
-		input->record.value = line.data;
-		input->record.value_bytes = line.size_bytes;
-		return QR_OK;
-	}
+	input->is_plain = !choices->is_json && choices->separator.size_bytes == 0;
+	if (input->is_plain)
+		return ctl_input_take_plain(input, line);
 	if (is_first && (starts_with(line, "\xff\xfe") || starts_with(line, "\xfe\xff"))) {
 		(void)refuse(input, "is UTF-16: convert the input with 'iconv -f UTF-16 -t UTF-8'");
 		return QR_MALFORMED;

@@ -21,6 +21,7 @@ struct ctl_input {
 	struct quorate_record record; /* of the last line; borrows from it, and from below */
 	char problem[400];	      /* of the last line, with the fix */
 	bool has_begun;
+	bool is_plain; /* it has begun, and each line is a value */
 	json_t *object;
 	uint8_t *decoded; /* what the line has in base64 */
 	size_t decoded_bytes;
@@ -29,13 +30,29 @@ struct ctl_input {
 };
 
 void ctl_input_fini(struct ctl_input *input);
+
+/** The two halves of ctl_input_parse. */
+enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span line);
+static inline enum qr_error ctl_input_take_plain(struct ctl_input *input, struct qr_span line)
+{
+	input->record.value = line.data;
+	input->record.value_bytes = line.size_bytes;
+	return QR_OK;
+}
+
 /**
  * Fill `record`. Lines with keys and lines of JSON are text: the first may start with a byte order
  * mark, and empty ones do not count.
  * Errors: QR_AGAIN      the line holds no record.
  *         QR_MALFORMED  `problem` says why.
  */
-QR_MUST_USE enum qr_error ctl_input_parse(struct ctl_input *input, struct qr_span line);
+QR_MUST_USE static inline enum qr_error ctl_input_parse(struct ctl_input *input,
+							struct qr_span line)
+{
+	return input->is_plain ? ctl_input_take_plain(input, line)
+			       : ctl_input_parse_slowly(input, line);
+}
+
 /** The longest line that can stand for a record of this size. */
 size_t ctl_input_line_max(const struct ctl_append_choices *choices, size_t record_max_bytes);
 

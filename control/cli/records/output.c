@@ -192,9 +192,8 @@ void ctl_output_begin(struct ctl_output *output)
 		put_csv(output, NULL);
 }
 
-void ctl_output_record(struct ctl_output *output, const struct quorate_record *record)
+static void put_record(struct ctl_output *output, const struct quorate_record *record)
 {
-	output->count++;
 	if (output->arguments->options->json) {
 		put_json(output, record);
 	} else if (output->arguments->options->csv) {
@@ -202,4 +201,31 @@ void ctl_output_record(struct ctl_output *output, const struct quorate_record *r
 	} else {
 		put_line(output, record);
 	}
+}
+
+size_t ctl_output_records(struct ctl_output *output, const struct quorate_record *records,
+			  size_t count)
+{
+	const struct ctl_arguments *arguments = output->arguments;
+	bool is_bare = !output->is_plain && !arguments->options->json && !arguments->options->csv &&
+		       !arguments->offsets && arguments->reading.column_count == 0;
+	uint8_t ending = arguments->null ? '\0' : '\n';
+	size_t ending_bytes = arguments->raw ? 0 : 1;
+	size_t i;
+
+	for (i = 0; i < count && (records[i].flags & QUORATE_RECORD_OPAQUE) == 0; i++) {
+		size_t size_bytes = records[i].value_bytes;
+		uint8_t *into = output->buffer + output->used_bytes;
+
+		/* The common case, at a third of the cost. */
+		if (is_bare && size_bytes > 0 && size_bytes < BUFFER_BYTES - output->used_bytes) {
+			output->used_bytes += size_bytes + ending_bytes;
+			into[size_bytes] = ending;
+			memcpy(into, records[i].value, size_bytes);
+		} else {
+			put_record(output, &records[i]);
+		}
+	}
+	output->count += i;
+	return i;
 }

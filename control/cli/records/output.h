@@ -22,7 +22,9 @@ void ctl_output_init(struct ctl_output *output, const struct ctl_arguments *argu
 void ctl_output_fini(struct ctl_output *output);
 /** Print what comes before the first record: the names of the columns of CSV. */
 void ctl_output_begin(struct ctl_output *output);
-void ctl_output_record(struct ctl_output *output, const struct quorate_record *record);
+/** Print up to the first opaque record. Returns how many it printed. */
+size_t ctl_output_records(struct ctl_output *output, const struct quorate_record *records,
+			  size_t count);
 void ctl_output_flush(struct ctl_output *output);
 
 /** Whether --show names this column. */

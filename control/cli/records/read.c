@@ -303,17 +303,10 @@ static int print_some(struct reading *reading, size_t *ret_count)
 		error = quorate_consumer_fetch(reading->consumer, records, most, TURN_MS,
 					       ret_count);
 	}
-	for (size_t i = 0; error == QUORATE_OK && i < *ret_count && !reading->is_opaque; i++) {
-		reading->is_opaque = (records[i].flags & QUORATE_RECORD_OPAQUE) != 0;
-		if (!reading->is_opaque)
-			ctl_output_record(&reading->output, &records[i]);
-	}
+	if (error == QUORATE_OK)
+		reading->is_opaque =
+			ctl_output_records(&reading->output, records, *ret_count) < *ret_count;
 	return error;
-}
-
-static bool is_passing(int error)
-{
-	return error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED;
 }
 
 /* Until the consumer ends or fails, or the command has enough. */
@@ -325,11 +318,11 @@ static int print_all(struct reading *reading)
 
 	do {
 		error = quorate_consumer_ready(reading->consumer, TURN_MS);
-	} while (is_passing(error) && !ctl_interrupt_is_wanted());
+	} while (ctl_channel_is_passing(error) && !ctl_interrupt_is_wanted());
 	if (error == QUORATE_OK && !reading->has_begun)
 		ctl_output_begin(&reading->output);
 	reading->has_begun = true;
-	while ((error == QUORATE_OK || is_passing(error)) && wants_more(reading)) {
+	while ((error == QUORATE_OK || ctl_channel_is_passing(error)) && wants_more(reading)) {
 		qr_ns before = patience != 0 ? ctl_clock_now() : 0;
 		size_t count = 0;
 
@@ -340,7 +333,7 @@ static int print_all(struct reading *reading)
 		reading->is_silent = quiet_since != 0 && ctl_clock_now() - quiet_since >= patience;
 	}
 	ctl_output_flush(&reading->output);
-	return is_passing(error) ? QUORATE_OK : error;
+	return ctl_channel_is_passing(error) ? QUORATE_OK : error;
 }
 
 static enum ctl_exit finish(const struct reading *reading, int error)
@@ -361,7 +354,7 @@ static enum ctl_exit finish(const struct reading *reading, int error)
 	}
 	if (reading->is_silent) {
 		ctl_complain("no record came within %s; without --timeout, --follow waits forever",
-			     ctl_units_span(reading->arguments->options->timeout).text);
+			     ctl_channel_timeout_text(&reading->channel).text);
 	}
 	if (reading->is_silent || is_interrupted)
 		print_positions(reading);
