@@ -163,6 +163,8 @@ static const char *advise(struct qr_span line)
 		return "each line must start with '{', so remove comments and other text";
 	if (memmem(line.data, line.size_bytes, "}\r{", 3) != NULL)
 		return "end lines with a newline instead of CR, as \"tr '\\r' '\\n'\" does";
+	if (memmem(line.data, line.size_bytes, ",}", 2) != NULL)
+		return "JSON allows no comma before '}'";
 	return "write one object per line, as 'jq -c' does";
 }
 

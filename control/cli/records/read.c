@@ -303,9 +303,10 @@ static int print_some(struct reading *reading, size_t *ret_count)
 		error = quorate_consumer_fetch(reading->consumer, records, most, TURN_MS,
 					       ret_count);
 	}
-	if (error == QUORATE_OK)
+	if (error == QUORATE_OK) {
 		reading->is_opaque =
 			ctl_output_records(&reading->output, records, *ret_count) < *ret_count;
+	}
 	return error;
 }
 

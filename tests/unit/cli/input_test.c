@@ -118,6 +118,7 @@ static void an_object_that_would_lose_a_part_is_refused(void **state)
 	expect_refusal("{\"data\": \"a\"} {\"data\": \"b\"}", "not JSON");
 	expect_refusal("{\"data\": \"a\", \"data\": \"b\"}", "duplicate");
 	expect_refusal("[]", "array");
+	expect_refusal("{\"data\": \"a\",}", "no comma");
 	expect_refusal("{\"value\": \"a\"}", "unknown member \"value\"");
 	expect_refusal("{\"key\": \"a\"}", "neither");
 	expect_refusal("{\"data\": {}}", "\"data\" that is not a string");
