@@ -7,13 +7,13 @@
 
 /*        name    word in /openapi.json */
 #define CTL_RULES(X)                                                                               \
-	X(PUBLIC, "public") /* anybody; credentials are not looked at */                           \
-	X(PROBE, "probe")   /* anybody; credentials that come are judged */                        \
-	X(LOGIN, "login")   /* the handler authenticates and audits; from our own page only */     \
-	X(OAUTH, "oauth")   /* likewise, from any site: nothing counts that a browser adds */      \
-	X(ANYBODY, "any caller") /* any subject; below `required` also none */                     \
-	X(SUBJECT, "subject")	 /* any subject */                                                 \
-	X(TICKET, "ticket")	 /* likewise, also by a client's secret */                         \
+	X(PUBLIC, "public")   /* anybody; credentials are not looked at */                         \
+	X(PROBE, "probe")     /* anybody; credentials that come are judged */                      \
+	X(LOGIN, "login")     /* the handler authenticates and audits; from our own page only */   \
+	X(OAUTH, "oauth")     /* likewise, from any site: nothing counts that a browser adds */    \
+	X(ANYBODY, "anybody") /* any subject; below `required` also none */                        \
+	X(SUBJECT, "subject") /* any subject */                                                    \
+	X(TICKET, "ticket")   /* likewise, also by a client's secret */                            \
 	X(NODES_READ, "nodes:read")                                                                \
 	X(NODES_ADMIN, "nodes:admin")                                                              \
 	X(LOG_SEE, "log:see")		  /* any verb on the log in the path, or nodes:read */     \

@@ -51,7 +51,7 @@ int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int er
 #define DP_REFUSE(error, ...) ((int)dp_reason_give(quorate_own_reason(), error, __VA_ARGS__))
 
 int dp_handle_lack_memory(void);
-/** Check the `size` of a caller's structure against this library's first version. Errors: CONFIG. */
+/** Check a structure's `size` against its first version. Errors: CONFIG. */
 int dp_handle_check_size(size_t size, size_t least_bytes);
 /** Write element `index` of a caller's array, whose elements have `size` bytes. */
 void dp_handle_put(void *array, size_t size, size_t index, const void *own, size_t own_bytes);
