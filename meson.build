@@ -5,7 +5,7 @@ project('quorate', 'c',
   default_options: [
     'c_std=gnu17',
     'buildtype=debugoptimized',
-    'warning_level=0',
+    'warning_level=2',
   ],
 )
 
@@ -16,8 +16,6 @@ docdir = get_option('prefix') / get_option('datadir') / 'doc/quorate'
 qr_include = include_directories('.')
 
 add_project_arguments(
-  '-Wall',
-  '-Wextra',
   '-Wconversion',
   '-Wshadow',
   '-Wstrict-prototypes',
@@ -51,9 +49,6 @@ if get_option('programs').disable_auto_if(meson.is_subproject()).disabled()
   foreach folder : ['consensus/base', 'consensus/wire', 'consensus/seal', 'dataplane/keys', 'dataplane/client']
     subdir(folder)
   endforeach
-  if not meson.is_subproject()
-    subdir('docs')
-  endif
   subdir_done()
 endif
 
