@@ -91,10 +91,11 @@ char *ctl_command_help_of(const char *noun)
 				     command->verb, command->summary);
 		}
 	}
-	if (text != NULL)
+	if (text != NULL) {
 		ctl_heap_add(&text,
 			     "\n"
 			     "'quorate %s VERB --help' describes each verb.\n",
 			     noun);
+	}
 	return text;
 }

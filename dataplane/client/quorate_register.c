@@ -289,9 +289,10 @@ int quorate_service_register(struct quorate_services *services,
 
 	if (error != QR_OK)
 		return (int)error;
-	if (own.check != NULL && strcmp(own.check, "ttl") == 0 && own.ttl_ms == 0)
+	if (own.check != NULL && strcmp(own.check, "ttl") == 0 && own.ttl_ms == 0) {
 		return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
 					   "ttl_ms: a TTL check requires it");
+	}
 	registration = malloc(sizeof(*registration));
 	if (registration == NULL)
 		return (int)dp_reason_give(quorate_own_reason(), QR_NO_MEMORY, "out of memory");

@@ -113,9 +113,10 @@ static void on_answer(void *context, const struct dp_answer *answer)
 {
 	(void)context;
 	QR_ASSERT(answer->error != QR_AGAIN);
-	if (answer->error == QR_OK && answer->type == WIRE_RECORDS)
+	if (answer->error == QR_OK && answer->type == WIRE_RECORDS) {
 		QR_ASSERT(answer->found.start <= answer->found.offset &&
 			  answer->found.offset <= answer->found.end);
+	}
 	play.answers++;
 }
 

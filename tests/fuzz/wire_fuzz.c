@@ -17,9 +17,10 @@ static void check_messages(struct qr_reader *messages)
 	while (wire_next(messages, &message) == QR_OK) {
 		struct qr_writer writer = qr_writer_over(again, sizeof(again));
 
-		if (message.type == WIRE_READ && wire_next_read_repeated(messages, &message))
+		if (message.type == WIRE_READ && wire_next_read_repeated(messages, &message)) {
 			QR_ASSERT(messages->at == message.body.data + 2 * message.body.size_bytes +
 							  WIRE_MESSAGE_HEADER_BYTES);
+		}
 		if (sample_reencode(&message, &writer) != QR_OK)
 			continue;
 		QR_ASSERT(!writer.failed);

@@ -90,9 +90,10 @@ static void read_life(void *body, char *text, struct argp_state *state)
 {
 	qr_ns life = 0;
 
-	if (!dp_config_duration(text, &life) || life < SECOND)
+	if (!dp_config_duration(text, &life) || life < SECOND) {
 		ctl_usage_refuse(state, "'%s' is not a lifetime: give a time such as 10m or 30d",
 				 text);
+	}
 	ctl_thing_set(body, "life_s", ctl_json_whole(life / SECOND), state);
 }
 

@@ -29,9 +29,10 @@ static void read_zone(void *body, char *text, struct argp_state *state)
 static void read_health(void *body, char *text, struct argp_state *state)
 {
 	if (strcmp(text, "passing") != 0 && strcmp(text, "critical") != 0 &&
-	    strcmp(text, "any") != 0)
+	    strcmp(text, "any") != 0) {
 		ctl_usage_refuse(state, "'%s' is not a health state: give passing, critical or any",
 				 text);
+	}
 	ctl_service_put(body, "health", json_pack("[s]", text));
 }
 

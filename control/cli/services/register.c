@@ -118,9 +118,10 @@ static void read_weight(void *body, char *text, struct argp_state *state)
 {
 	uint64_t weight = 0;
 
-	if (ctl_units_parse_u64(text, UINT32_MAX, &weight) != QR_OK)
+	if (ctl_units_parse_u64(text, UINT32_MAX, &weight) != QR_OK) {
 		ctl_usage_refuse(state, "'%s' is not a weight: give a number such as 1 or 10",
 				 text);
+	}
 	ctl_service_put(body, "weight", ctl_json_whole(weight));
 }
 
@@ -129,9 +130,10 @@ static json_t *time_of(const char *text, const struct argp_state *state)
 {
 	qr_ns time = 0;
 
-	if (ctl_units_parse_seconds(text, &time) != QR_OK && !dp_config_duration(text, &time))
+	if (ctl_units_parse_seconds(text, &time) != QR_OK && !dp_config_duration(text, &time)) {
 		ctl_usage_refuse(state, "'%s' is not a time: give one such as 500ms, 10s or 2m",
 				 text);
+	}
 	return ctl_json_whole(time / MILLISECOND);
 }
 

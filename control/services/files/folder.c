@@ -82,9 +82,10 @@ static char *load(int file, uint8_t *room, size_t *ret_bytes)
 	size_t size_bytes = 0;
 	ssize_t got = 0;
 
-	if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode))
+	if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode)) {
 		return ctl_heap_print(
 			"it is not a regular file; the daemon reads no subdirectories");
+	}
 	while ((got = read(file, room + size_bytes, CTL_FILES_FILE_MAX + 1 - size_bytes)) > 0)
 		size_bytes += (size_t)got;
 	if (got < 0)
