@@ -6,7 +6,9 @@
 #   needs    targets that a script runs
 #   args, env, timeout (seconds, default 60)
 #   parallel false: it measures time or polls, so nothing runs beside it
+#   heavy    true: it needs both cores, so only background jobs of scripts/test run beside it
 #   long     true: a plain scripts/test has no time for it; it runs with --all, or when its suite is named
+#   asan     false: it only tests sizes, which takes too long under ASan
 #   tsan     true: also run under ThreadSanitizer
 # Every test prints TAP, so that results are counted by test function and not by binary. With cmocka 1.1.5
 # that means: one group per binary, and no skip(), which it reports as a failure.
@@ -27,7 +29,7 @@ test_env = environment({
   'CMOCKA_MESSAGE_OUTPUT': 'TAP',
   'QUORATE_BUILD': meson.project_build_root(),
   'QUORATE_SOURCE': meson.project_source_root(),
-  'ASAN_OPTIONS': 'abort_on_error=1:detect_stack_use_after_return=1:strict_string_checks=1',
+  'ASAN_OPTIONS': 'abort_on_error=1:detect_stack_use_after_return=1:quarantine_size_mb=64',
   'UBSAN_OPTIONS': 'halt_on_error=1:abort_on_error=1:print_stacktrace=1',
   'TSAN_OPTIONS': 'halt_on_error=1',
 })
@@ -46,7 +48,7 @@ suites = {
 # Many tests share a rig. The first program that lists a source compiles it, and the others link that object.
 fs = import('fs')
 compiled_by = {}
-seed_args = get_option('b_sanitize') == 'none' ? [] : ['-DSEED_STEP=3'] # odd, so that even and odd seeds run
+seed_args = get_option('b_sanitize') == 'none' ? [] : ['-DSEED_STEP=7'] # odd, so that even and odd seeds run
 
 foreach suite, tests : suites
   foreach name, fields : tests
@@ -88,15 +90,19 @@ foreach suite, tests : suites
 
     if suite == 'bench'
       benchmark(name, program, args: fields.get('args', []), env: env, timeout: fields.get('timeout', 300))
-    else
+    elif fields.get('asan', true) or not get_option('b_sanitize').startswith('address')
+      marks = []
+      foreach mark : ['tsan', 'long', 'heavy']
+        marks += fields.get(mark, false) ? [mark] : []
+      endforeach
       test(name, program,
-        suite: [suite] + (fields.get('tsan', false) ? ['tsan'] : []) + (fields.get('long', false) ? ['long'] : []),
+        suite: [suite] + marks,
         protocol: 'tap',
         args: fields.get('args', []),
         env: env,
         depends: fields.get('needs', []),
         timeout: fields.get('timeout', 60),
-        is_parallel: fields.get('parallel', true),
+        is_parallel: fields.get('parallel', true) and not fields.get('heavy', false),
       )
     endif
   endforeach

@@ -18,6 +18,7 @@ TEST_PREFIXES = ("unit-", "paper-", "scenario-", "sim-", "fuzz-", "bench-")
 FUZZ_SECONDS = 6
 SHORT_SEEDS = "1..100"  # of the simulator, in a run without the long tests
 TIMEOUT_FACTOR = 5  # timeouts end what hangs, on any machine
+COMPILING = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # huge pages spare a compiler many page faults
 
 Test = dict[str, Any]  # an entry of `meson introspect --tests`
 
@@ -68,14 +69,16 @@ class Build:
             if target["build_by_default"] and target["type"] != "run" and not target["name"].startswith(TEST_PREFIXES)]
 
   def compile(self, name: str, targets: list[str], after: Job | None = None) -> Job:
-    return Job(f"{self.stage}-build", name, ["ninja", "-C", self.directory, *targets], Lane.BUILD, background=True, after=after)
+    return Job(f"{self.stage}-build", name, ["ninja", "-C", self.directory, *targets], Lane.BUILD, background=True, after=after, env=COMPILING)
 
 
 def builds(choice: Choice) -> dict[str, Build]:
   """The builds that the choice needs, by name. The sanitizer builds use clang, so that a second compiler checks the code."""
   clang = shutil.which("clang-14") or shutil.which("clang") or "gcc"
   strict = ("-Dwerror=true", "-Dman=disabled")
-  sanitized = (*strict, "-Db_lundef=false", "-Ddebug=false", "-Dc_args=-g1")  # reports need only lines
+  sanitized: tuple[str, ...] = (*strict, "-Db_lundef=false", "-Ddebug=false", "-Dc_args=-g1")  # reports need only lines
+  if shutil.which("ld.lld-14"):
+    sanitized += ("-Dc_link_args=-fuse-ld=lld",)  # twice as fast with a sanitizer's runtime
   chosen = {}
   if any(choice.has(suite) for suite in ("checks", "package", *PLAIN)):
     chosen["main"] = Build("release", "build-release", ("-Dbuildtype=release", "-Dwerror=true")) if choice.strict else Build("main", "build")
@@ -96,12 +99,19 @@ def is_long(test: Test) -> bool:
   return "quorate:long" in test["suite"]
 
 
+def lane_of(test: Test) -> Lane:
+  if "quorate:heavy" in test["suite"]:
+    return Lane.HEAVY
+  if not test["is_parallel"]:
+    return Lane.ALONE
+  return Lane.WAIT if suite_of(test) == "system" else Lane.COMPUTE
+
+
 def test_job(stage: str, name: str, test: Test, build: Build, after: Job | None) -> Job:
   suite = suite_of(test)
-  lane = Lane.ALONE if not test["is_parallel"] else Lane.WAIT if suite == "system" else Lane.COMPUTE
   # Like `meson test`, let glibc fill new and freed memory.
   env = {"MALLOC_PERTURB_": os.environ.get("MALLOC_PERTURB_") or str(random.randint(1, 255)), **test["env"]}
-  return Job(stage, name, test["cmd"], lane, background=suite in ("paper", "scenario", "sim", "fuzz"), tap=True, after=after, env=env,
+  return Job(stage, name, test["cmd"], lane_of(test), background=suite in ("paper", "scenario", "sim", "fuzz"), tap=True, after=after, env=env,
              cwd=build.directory, timeout_s=test["timeout"] * TIMEOUT_FACTOR)
 
 
@@ -109,7 +119,7 @@ def check_jobs(choice: Choice, build: Build, built: Job) -> list[Job]:
   jobs = [Job("checks", name, [f"scripts/check-{name}"], background=True) for name in CHECKS]
   jobs.append(Job("checks", "purity", ["scripts/check-purity", build.directory], background=True, after=built))
   if choice.tidy:
-    jobs.append(Job("clang-tidy", "tidy", ["scripts/check-tidy", build.directory], Lane.BUILD, background=True, after=built))
+    jobs.append(Job("clang-tidy", "tidy", ["scripts/check-tidy", build.directory], Lane.BUILD, background=True, after=built, env=COMPILING))
   return [job for job in jobs if choice.wants("checks", job.name)]
 
 
@@ -140,7 +150,7 @@ def sanitizer_jobs(choice: Choice, build: Build, suites: tuple[str, ...]) -> lis
 def libfuzzer_jobs(choice: Choice) -> list[Job]:
   seconds = os.environ.get("QUORATE_FUZZ_SECONDS") or str(FUZZ_SECONDS)
   targets = subprocess.run(["scripts/fuzz", "--list"], check=True, capture_output=True, text=True).stdout.split()
-  built = Job("libfuzzer-build", "targets", ["scripts/fuzz", "--build"], Lane.BUILD, background=True)
+  built = Job("libfuzzer-build", "targets", ["scripts/fuzz", "--build"], Lane.BUILD, background=True, env=COMPILING)
   return [built, *(Job("libfuzzer", name, ["scripts/fuzz", "--run", name, seconds], after=built, timeout_s=int(seconds) + 600)
                    for name in targets if choice.wants("libfuzzer", name))]
 

@@ -22,6 +22,7 @@ class Lane(enum.Enum):
   BUILD = enum.auto()  # uses every core: ninja, clang-tidy
   COMPUTE = enum.auto()  # uses one core
   WAIT = enum.auto()  # waits most of the time: a test of a cluster
+  HEAVY = enum.auto()  # needs every core: runs after the tests that wait, and beside background jobs only
   ALONE = enum.auto()  # measures time or polls: runs last, and beside nothing
 
 
@@ -111,6 +112,10 @@ class Scheduler:
       return False
     if job.lane is Lane.ALONE:
       return not lanes and all(other.lane is Lane.ALONE for other in self.queue if self.is_ready(other))
+    if Lane.HEAVY in lanes and (job.lane is Lane.HEAVY or not job.background):
+      return False
+    if job.lane is Lane.HEAVY:
+      return all(process.job.background for process in self.running) and not any(other.lane is Lane.WAIT and self.is_ready(other) for other in self.queue)
     if job.lane is Lane.WAIT:
       return lanes.count(Lane.WAIT) < self.waiting
     if job.lane is Lane.BUILD:

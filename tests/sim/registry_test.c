@@ -10,6 +10,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#define SEEDS (SEED_STEP == 1 ? 100 : 33) /* fewer may miss the rare events */
+
 #define RECORDS 400
 #define COUNTS (sizeof(struct sim_registry_counts) / sizeof(uint64_t))
 
@@ -40,7 +42,7 @@ static void run(uint64_t seed, uint64_t sums[COUNTS])
 static void all_properties_hold(void **state)
 {
 	const char *wanted = secure_getenv("SIM_REGISTRY_SEEDS");
-	uint64_t seeds = wanted != NULL ? strtoull(wanted, NULL, 10) : 100 / SEED_STEP;
+	uint64_t seeds = wanted != NULL ? strtoull(wanted, NULL, 10) : SEEDS;
 	uint64_t sums[COUNTS] = {0};
 
 	(void)state;

@@ -94,13 +94,16 @@ def lanes():
     choose = random.Random(seed)
     jobs = []
     for number in range(20):
-      jobs.append(job(str(number), f"sleep 0.0{choose.randrange(4)}", lane=choose.choice(list(Lane)), after=choose.choice([None] * 10 + jobs)))
+      jobs.append(job(str(number), f"sleep 0.0{choose.randrange(4)}", lane=choose.choice(list(Lane)), after=choose.choice([None] * 10 + jobs),
+                      background=choose.random() < 0.3))
     outcomes, _ = run(jobs)
     equal(len(outcomes), len(jobs), f"seed {seed}: jobs that ran")
     for this in outcomes.values():
       beside = [other.job.lane for other in outcomes.values() if other.started <= this.started < other.ended]
-      limits = {Lane.BUILD: 1, Lane.COMPUTE: 3, Lane.WAIT: 3, Lane.ALONE: int(len(beside) == 1)}
+      limits = {Lane.BUILD: 1, Lane.COMPUTE: 3, Lane.WAIT: 3, Lane.HEAVY: 1, Lane.ALONE: int(len(beside) == 1)}
       check(all(beside.count(lane) <= limit for lane, limit in limits.items()), f"seed {seed}: {beside} at a time")
+      foreground = [other.job.lane for other in outcomes.values() if other.started <= this.started < other.ended and not other.job.background]
+      check(Lane.HEAVY not in foreground or len(foreground) == 1, f"seed {seed}: {foreground} beside a heavy job")
       check(not this.job.after or outcomes[this.job.after.name].ended <= this.started, f"seed {seed}: job {this.job.name} started early")
 
 

@@ -23,7 +23,7 @@ from traffic import Stream, Witness, read_lines, stop_and_compare, verify
 
 COMMIT = "84e00ded5b23140d452071b9a1df16ff91851e85"
 TARGETS = ("dataplane/quorated", "control/quorate", "control/quorate-controld")
-OPTIONS = ("-Dtests=disabled", "-Dman=disabled", "-Dwerror=false", "-Ddebug=false", "-Doptimization=1")
+OPTIONS = ("-Dtests=disabled", "-Dman=disabled", "-Dwerror=false", "-Ddebug=false", "-Doptimization=0")
 BUILD_S = 600
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "4"}}
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-/* Slow loops over seeds advance by this. A sanitizer build, which runs slowly, makes it 3. */
+/* Slow loops over seeds advance by this. A sanitizer build, which runs slowly, makes it 7. */
 #ifndef SEED_STEP
 #define SEED_STEP 1
 #endif

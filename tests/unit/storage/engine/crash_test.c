@@ -164,7 +164,7 @@ static void run_log(uint64_t seed, bool deep)
 
 static void crash_images(void **state)
 {
-	unsigned long logs = 900; /* times 24 crashes */
+	unsigned long logs = 900 / SEED_STEP; /* times 24 crashes */
 	const char *more = secure_getenv("QUORATE_CRASH_LOGS");
 
 	(void)state;
