@@ -41,12 +41,13 @@ foreach row : [
   ['ctl_proxy', ctl_proxy_sources, ['ctl_balance', 'ctl_reach', 'ctl_oauth']],
   ['ctl_monitor', ctl_monitor_sources, ['ctl_balance', 'ctl_health']],
   ['ctl_dns', ctl_dns_sources, ['ctl_catalog', 'ctl_gate']],
-  ['ctl_files', ctl_files_sources, ['ctl_catalog', 'ctl_reach', 'ctl_gate']],
+  ['ctl_folder', ctl_folder_sources, ['ctl_registry']],
+  ['ctl_files', ctl_files_sources, ['ctl_folder', 'ctl_catalog', 'ctl_reach', 'ctl_gate']],
   ['ctl_metrics', ctl_metrics_sources,
    ['ctl_daemon', 'ctl_gate', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
   ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,
    ['ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files']],
-  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token']],
+  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder']],
 ]
   uses = get_variable(row[0] + '_libraries', [])
   foreach use : row[2]

@@ -7,6 +7,8 @@
 #include "control/base/plain.h"
 #include "control/base/units.h"
 
+#include "consensus/base/option.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,6 +18,8 @@ struct reading {
 	const struct ctl_usage *usage;
 	void *fields;
 	void *others;
+	const struct argp_option *options;
+	struct qr_option_values values;
 };
 
 static bool is_end(const struct ctl_usage_item *item)
@@ -110,9 +114,10 @@ static void finish(const struct reading *reading, const struct argp_state *state
 
 static error_t parse(int key, char *text, struct argp_state *state)
 {
-	const struct reading *reading = state->input;
+	struct reading *reading = state->input;
 	const struct ctl_usage *usage = reading->usage;
 
+	qr_option_warn_of_repeat(&reading->values, reading->options, key, text, state);
 	switch (key) {
 	case 'h':
 		/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
@@ -174,7 +179,7 @@ void ctl_usage_read(const struct ctl_usage *usage, int argc, char **argv, void *
 	}
 	options[count++] = (struct argp_option){.key = 'h', .flags = OPTION_HIDDEN, .group = -1};
 	options[count] = (struct argp_option){0};
-	argp.options = options;
+	argp.options = reading.options = options;
 	argp.args_doc = words;
 	argp_err_exit_status = CTL_EXIT_USAGE;
 	/* argp may exit: there is one thread yet. NOLINTNEXTLINE(concurrency-mt-unsafe) */

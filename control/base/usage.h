@@ -12,7 +12,10 @@
 /** Reads a value into its field, or refuses it. `text` may be written to. */
 typedef void ctl_usage_reader(void *field, char *text, struct argp_state *state);
 
-/** An option, or a word of the line; with `help` alone, the heading of the options that follow. */
+/**
+ * An option, or a word of the line; with `help` alone, the heading of the options that follow.
+ * The help of an option that collects several values must say "be repeated" (base/option.h).
+ */
 struct ctl_usage_item {
 	const char *name; /* of the option; NULL: it is a word, and words come in this order */
 	int letter;	  /* of its short form; 0: there is none */

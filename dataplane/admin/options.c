@@ -1,6 +1,8 @@
 /* The command line of quorated. Owns no state; argp prints and exits where people expect it to. */
 #include "dataplane/admin/options.h"
 
+#include "consensus/base/option.h"
+
 #include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +29,7 @@ static const struct argp_option descriptions[] = {
 	{"node", 'n', "N", 0, "Host this node; can be repeated", 0},
 	{"profile", OPTION_PROFILE, "NAME", 0, "dev, lab or bare-metal", 0},
 	{"set", OPTION_SET, "SECTION.KEY=VALUE", 0,
-	 "Override a setting, as storage.segment=32M or node.1.data=/srv/1", 0},
+	 "Override a setting, as storage.segment=32M or node.1.data=/srv/1; can be repeated", 0},
 	{"data", OPTION_DATA, "DIRECTORY", 0, "Data directory, with exactly one --node", 0},
 	{"join", OPTION_JOIN, "HOST:PORT", 0,
 	 "Become a new node of the running cluster that has a node at this address, and start a "
@@ -103,9 +105,11 @@ static void check_together(struct argp_state *state)
 
 static error_t parse_option(int key, char *argument, struct argp_state *state)
 {
+	static struct qr_option_values values;
 	struct dp_options *options = state->input;
 	const char *equals;
 
+	qr_option_warn_of_repeat(&values, descriptions, key, argument, state);
 	switch (key) {
 	case 'c':
 		options->config = argument;

@@ -4,6 +4,7 @@
  */
 #include "dataplane/bench/options.h"
 
+#include "consensus/base/option.h"
 #include "dataplane/bench/content.h"
 #include "dataplane/bench/schedule.h"
 #include "dataplane/client/machine.h"
@@ -342,8 +343,10 @@ static void check(struct dp_bench_options *options, struct argp_state *state)
 
 static error_t parse(int key, char *text, struct argp_state *state)
 {
+	static struct qr_option_values values;
 	struct dp_bench_options *options = state->input;
 
+	qr_option_warn_of_repeat(&values, table, key, text, state);
 	if (key == ARGP_KEY_END) {
 		check(options, state);
 		return 0;

@@ -48,7 +48,8 @@ No command takes a password, a secret or a token as an argument. They come from 
 
 # OPTIONS OF EVERY COMMAND
 
-These options can come before or after the command's name.
+These options can come before or after the command's name; a value after the name replaces one before it.
+If an option takes one value and is given two, the command warns, and uses the last.
 
 *-c*, *--config*=_FILE_
 	The configuration file of the cluster.
@@ -301,6 +302,9 @@ If the log has several partitions and you name none, a record's key chooses its 
 key keep their order. Records without a key go to each partition in turn. Keys, headers and timestamps count towards the size of a record, and
 need release 0.2.0 or later on all nodes of the log.
 
+The command refuses text in UTF-16, except with *--raw*. It prints a note if the input only resembles UTF-16, or if the values keep a byte order mark or
+the CR of CR LF.
+
 *-f*, *--file*=_FILE_
 	The same as _FILE_ after the log's name.
 
@@ -358,11 +362,11 @@ _lines\_not\_stored_ list ranges of lines as [first, last].
 
 ## read LOG[/PARTITION]
 
-Prints the values of a log's records, one per line, up to the end that the log has when the command starts. It reads all partitions unless you name one.
+Prints the values of a log's records, one per line, up to the end that the log has when the command starts. It reads all partitions unless you name some.
 The records of each partition come in order. Between partitions there is no order, except with *--last* and *--since*, which merge the existing records by append time.
 
-*-p*, *--partition*=_P_
-	Read only this partition.
+*-p*, *--partition*=_P_[,...]
+	Read only these partitions, such as *0,2* or *4-7*. The option can be repeated.
 
 *--from*=_OFFSET_|*start*|*end*|_PARTITION_:_OFFSET_[,...]
 	Where to start. Default *start*: the first record that the log still has. If retention has deleted the record at _OFFSET_, the error names the
@@ -759,7 +763,7 @@ nodes keep their logs below _./quorate-data_ or _DIRECTORY_. The first start of 
 ## config check [FILE]; config show [FILE]
 
 *check* lists every problem in a configuration, with its line and the fix. If each line is valid by itself, it checks that the lines agree
-with each other. It exits with 2 if it finds a problem. *show* prints the effective configuration, with all defaults and with what the
+with each other, and then the files in *directory* of *[services]*, except whether a daemon may connect to their addresses. It exits with 2 if it finds a problem. *show* prints the effective configuration, with all defaults and with what the
 environment changes; with *-o json*, as an object of sections.
 
 ## context list|add|use|remove

@@ -5,6 +5,8 @@
  */
 #include "storage/tool/tool.h"
 
+#include "consensus/base/option.h"
+
 #include <argp.h>
 #include <errno.h>
 #include <stdio.h>
@@ -153,8 +155,10 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 
 static error_t parse_option(int key, char *argument, struct argp_state *state)
 {
+	static struct qr_option_values values;
 	struct tool_options *options = state->input;
 
+	qr_option_warn_of_repeat(&values, options_known, key, argument, state);
 	switch (key) {
 	case OPTION_GROUP:
 		options->group = (qr_group)parse_number(argument, state);

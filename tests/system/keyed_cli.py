@@ -21,7 +21,7 @@ from cluster import Daemons, wait_for
 from tap import check, equal
 
 OK, FAILED, USAGE = 0, 1, 2
-LOGS = ("demo", "wide:partitions=3", "copy:partitions=3", "times:partitions=3")
+LOGS = ("demo", "wide:partitions=3", "copy:partitions=3", "times:partitions=3", "some:partitions=3")
 
 
 def objects(nodes, log, *options):
@@ -254,6 +254,30 @@ def lines_in_doubt(nodes):
     f"  to check them: quorate read apart/2 --from {offset + 1}"], "the report")
 
 
+def some_partitions(nodes):
+  """`read` takes several partitions as a list, as a range or by repeating -p"""
+  for partition in "012":
+    nodes.quorate("append", "some", "-p", partition, input=partition.encode() + b"\n")
+  for options, wanted in (("-p 0 -p 1", b"01"), ("-p 2,0", b"02"), ("-p 1-2 --last 5", b"12"), ("-p 1 -p 1 --from 0", b"1")):
+    done = nodes.quorate("read", "some", *options.split())
+    equal((b"".join(sorted(done.stdout.split())), done.stderr), (wanted, b""), options)
+  refused(nodes, FAILED, "has no partition 3", "read", "some", "-p", "3,0")
+  refused(nodes, FAILED, "quorate read some -p 0,2 --from 0:1,2:1", "read", "some", "-p", "0,2", "--follow", "--timeout", "1")
+
+
+def encodings(nodes):
+  """plain `append` refuses UTF-16, and names what else it keeps of a Windows file"""
+  begin = ends(nodes, "demo")
+  for encoding in ("utf-16-le", "utf-16-be"):
+    refused(nodes, FAILED, "is UTF-16", "append", "demo", data="\ufeffpaid\r\n".encode(encoding))
+  equal(ends(nodes, "demo"), begin, "the end of the log")
+  nodes.quorate("append", "demo", "--raw", input="paid\n".encode("utf-16"))
+  equal(nodes.quorate("read", "demo", "--raw", *begin).stdout, "paid\n".encode("utf-16"), "the raw bytes")
+  for data, note in (("paid\n".encode("utf-16-be"), "looks like UTF-16"), (b"\xff\xfe\x00binary\n", "looks like UTF-16"),
+                     ("paid\n".encode("utf-8-sig"), "byte order mark"), (b"paid\r\n", "CR LF")):
+    refused(nodes, OK, note, "append", "demo", data=data)
+
+
 @contextlib.contextmanager
 def cluster():
   with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, logs=LOGS) as nodes:
@@ -264,4 +288,4 @@ def cluster():
 
 if __name__ == "__main__":
   tap.run([attributes, partition_by_key, json_round_trip, last_and_since, resume_reading, interrupted_append, text_stays_text, refusals,
-           abbreviations, one_partition_fails, lines_in_doubt], cluster)
+           abbreviations, some_partitions, encodings, one_partition_fails, lines_in_doubt], cluster)

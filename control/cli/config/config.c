@@ -18,7 +18,7 @@
 static const char check_doc[] =
 	"List every problem of a configuration, with its line and how to fix it.\v"
 	"Exits with 2 when there is one. QUORATE_SECTION_KEY in the environment counts, as it does "
-	"for quorated.\n\n"
+	"for quorated. The files in 'directory' of [services] are checked too.\n\n"
 	"Examples:\n"
 	"  quorate config check\n"
 	"  quorate config check new.ini && mv new.ini /etc/quorate/quorate.ini";
@@ -64,6 +64,8 @@ static enum ctl_exit check(const char *path, const struct ctl_options *options)
 	}
 	config = ctl_heap_take(1, sizeof(*config));
 	problems = ctl_config_problems_find(text, path, config);
+	if (json_array_size(problems) == 0)
+		ctl_config_problems_add_services(config, problems);
 	sound = json_array_size(problems) == 0;
 	object = json_pack("{s:o, s:b, s:o}", "file", ctl_json_string(path), "sound", sound,
 			   "problems", problems);

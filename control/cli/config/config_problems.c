@@ -4,10 +4,14 @@
  * since its keys would be taken for those of the section before.
  */
 #include "control/cli/config/config_problems.h"
+#include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/terminal.h"
+#include "control/services/files/folder.h"
+#include "control/services/files/plan.h"
 
+#include "consensus/base/address.h"
 #include "dataplane/config/text.h"
 
 #include <stdio.h>
@@ -134,4 +138,46 @@ json_t *ctl_config_problems_find(const char *text, const char *name, struct dp_c
 	     dp_config_finish(ret_config, &problem) != QR_OK))
 		(void)add(problems, &problem, name);
 	return problems;
+}
+
+/* Only a daemon can tell where it may connect, because that depends on the cluster's state. */
+static const char *refuse_no_address(const void *context, const char *address, uint16_t port)
+{
+	(void)context;
+	(void)address;
+	(void)port;
+	return NULL;
+}
+
+void ctl_config_problems_add_services(const struct dp_config *config, json_t *problems)
+{
+	char address[INET6_ADDRSTRLEN];
+	struct ctl_files_folder folder = {
+		.path = config->services_directory,
+		.machine = {.address = qr_ip_print(config->nodes[0].host_ip, address),
+			    .refusal = refuse_no_address},
+	};
+	struct ctl_files_plan plan;
+	const char *problem;
+	json_t *value;
+
+	if (folder.path[0] == '\0')
+		return;
+	/* The folder reads a file when two scans have seen it unchanged. */
+	(void)ctl_files_folder_scan(&folder);
+	(void)ctl_files_folder_scan(&folder);
+	/* The configuration may be meant for another machine, so this is not its problem. */
+	if (folder.problem != NULL)
+		ctl_complain("%s was not checked: %s", folder.path, folder.problem);
+	ctl_files_plan_init(&plan, config->nodes[0].node, folder.files);
+	json_object_foreach(plan.problems, problem, value)
+	{
+		char *text = ctl_heap_print("%s/%s", folder.path, problem);
+
+		ctl_json_append(problems,
+				json_pack("{s:n, s:o}", "line", "text", ctl_json_string(text)));
+		free(text);
+	}
+	ctl_files_plan_fini(&plan);
+	ctl_files_folder_fini(&folder);
 }

@@ -19,4 +19,7 @@
  */
 json_t *ctl_config_problems_find(const char *text, const char *name, struct dp_config *ret_config);
 
+/** Add the problems of the files in `[services] directory`, as a daemon would report them. */
+void ctl_config_problems_add_services(const struct dp_config *config, json_t *problems);
+
 #endif

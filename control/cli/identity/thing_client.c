@@ -44,7 +44,8 @@ static void read_redirect(void *body, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"role", 0, "ROLE,...", "all of its roles", CTL_AT(body), ctl_thing_read_roles},
+	{"role", 0, "ROLE,...", "all of its roles; can be repeated", CTL_AT(body),
+	 ctl_thing_read_roles},
 	{"redirect", 0, "URI", "a redirect address for logins; can be repeated", CTL_AT(body),
 	 read_redirect},
 	{"write", 0, "FILE", "put its credentials there, with mode 0600", CTL_AT(file), NULL},

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#define REPEATS "; can be repeated"
+
 static const char list_doc[] = "List the roles, and what each of them grants."
 			       "\v"
 			       "Example:\n"
@@ -15,8 +17,7 @@ static const char create_doc[] =
 	"Create a role. It permits what the options say, and nothing else."
 	"\v"
 	"A pattern is the name of a log or a service, or the beginning of names and '*'. No verb "
-	"implies "
-	"another. All options can be repeated.\n"
+	"implies another.\n"
 	"\n"
 	"Examples:\n"
 	"  quorate role create shop --append orders --read 'orders*'\n"
@@ -85,16 +86,19 @@ static void read_allow(void *body, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"append", 0, "LOGS", "append to the logs of this pattern", CTL_AT(body), read_append},
-	{"read", 0, "LOGS", "read them", CTL_AT(body), read_read},
-	{"admin", 0, "LOGS", "create, alter and delete them, and change their members",
+	{"append", 0, "LOGS", "append to the logs of this pattern" REPEATS, CTL_AT(body),
+	 read_append},
+	{"read", 0, "LOGS", "read them" REPEATS, CTL_AT(body), read_read},
+	{"admin", 0, "LOGS", "create, alter and delete them, and change their members" REPEATS,
 	 CTL_AT(body), read_admin},
-	{"register", 0, "SERVICES", "register instances of the services of this pattern",
+	{"register", 0, "SERVICES", "register instances of the services of this pattern" REPEATS,
 	 CTL_AT(body), read_register},
-	{"lookup", 0, "SERVICES", "look them up, and monitor them", CTL_AT(body), read_lookup},
-	{"call", 0, "SERVICES", "call them through a daemon", CTL_AT(body), read_call},
-	{"allow", 0, "VERB:RESOURCE", "read or admin of nodes, services or identity; read of audit",
-	 CTL_AT(body), read_allow},
+	{"lookup", 0, "SERVICES", "look them up, and monitor them" REPEATS, CTL_AT(body),
+	 read_lookup},
+	{"call", 0, "SERVICES", "call them through a daemon" REPEATS, CTL_AT(body), read_call},
+	{"allow", 0, "VERB:RESOURCE",
+	 "read or admin of nodes, services or identity; read of audit" REPEATS, CTL_AT(body),
+	 read_allow},
 	{0},
 };
 

@@ -47,7 +47,8 @@ static void read_uid(void *body, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"role", 0, "ROLE,...", "all of its roles", CTL_AT(body), ctl_thing_read_roles},
+	{"role", 0, "ROLE,...", "all of its roles; can be repeated", CTL_AT(body),
+	 ctl_thing_read_roles},
 	{"uid", 0, "N|none", "the local user that acts as this user on a daemon's Unix socket",
 	 CTL_AT(body), read_uid},
 	{"password-file", 0, "FILE", "its first line is the password", CTL_AT(secret_file), NULL},

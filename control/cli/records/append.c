@@ -259,7 +259,7 @@ static void hold(struct append *append, struct qr_span line)
 
 	append->cut_bytes += line.size_bytes;
 	append->has_held = error == QR_OK;
-	if (append->lines.count == 1 && append->arguments->appending.separator.size_bytes != 0)
+	if (append->lines.count == 1 && !append->arguments->null)
 		append->has_return = line.size_bytes > 0 && line.data[line.size_bytes - 1] == '\r';
 	if (error == QR_MALFORMED) {
 		complain_of_line(append, append->lines.count, append->input.problem);
@@ -417,6 +417,8 @@ static void complain_of_partition(struct append *append)
 
 static void print_notes(const struct append *append)
 {
+	if (append->input.note != NULL)
+		fprintf(stderr, "note: %s\n", append->input.note);
 	if (append->arguments->raw || append->arguments->appending.is_json)
 		return;
 	if (append->lines.cut && !append->arguments->options->json) {
@@ -521,6 +523,7 @@ static enum ctl_exit append_all(struct append *append)
 	bool probes_first = !ctl_channel_is_whole(&append->channel) && !is_input_ready(append);
 
 	append->input.choices = &arguments->appending;
+	append->input.is_raw = arguments->raw;
 	append->ledger.acks = arguments->acks ? stdout : NULL;
 	append->ledger.is_json = arguments->options->json;
 	append->ledger.is_whole = ctl_channel_is_whole(&append->channel);

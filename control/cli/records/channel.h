@@ -13,7 +13,7 @@
 struct ctl_channel {
 	struct quorate_client *client;
 	const char *log;
-	uint64_t partition; /* the named or the only one; CTL_PARTITION_UNSET: all of several */
+	uint64_t partition; /* the named or the only one; CTL_PARTITION_UNSET: several */
 	uint32_t partition_count;
 	uint32_t record_max_bytes;
 	struct ctl_target target;

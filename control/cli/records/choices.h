@@ -42,6 +42,9 @@ struct ctl_read_choices {
 	uint64_t number;
 	enum ctl_column columns[CTL_COLUMN_COUNT];
 	size_t column_count;
+	char *partitions; /* the values of --partition, as "0,2-3"; to free. NULL: none */
+	uint32_t lowest_partition;
+	uint32_t highest_partition;
 };
 
 #endif

@@ -13,6 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define UTF8_MARK "\xef\xbb\xbf"
+#define CONVERT_UTF16 "convert the input with 'iconv -f UTF-16 -t UTF-8'"
 #define JSON_BYTES_PER_BYTE 6	     /* \u0000 */
 #define JSON_FRAME_BYTES (64u << 10) /* the members' names, of 256 headers too */
 #define AS_IT_IS "to store each line as it is, leave out --input json"
@@ -241,6 +243,45 @@ static bool is_blank(struct qr_span line)
 	return true;
 }
 
+/* True if the line has `least` or more ASCII characters in UTF-16, and they fill half of it. */
+static bool has_utf16_ascii(struct qr_span line, size_t least)
+{
+	size_t counts[2] = {0}; /* little-endian, big-endian */
+	size_t count;
+
+	for (size_t i = 0; i + 1 < line.size_bytes; i += 2) {
+		counts[0] += isprint(line.data[i]) && line.data[i + 1] == 0;
+		counts[1] += line.data[i] == 0 && isprint(line.data[i + 1]);
+	}
+	count = counts[0] > counts[1] ? counts[0] : counts[1];
+	return count >= least && 2 * count >= line.size_bytes / 2;
+}
+
+/*
+ * Look at the first line. Cutting UTF-16 at newline bytes garbles every record, so it is refused.
+ * But a plain line may hold any bytes, and gets only a note unless the evidence is clear.
+ */
+static bool check_encoding(struct ctl_input *input, struct qr_span line)
+{
+	bool has_mark = starts_with(line, "\xff\xfe") || starts_with(line, "\xfe\xff");
+
+	if (input->is_plain && input->is_raw)
+		return true;
+	if (has_mark && !input->is_plain)
+		return refuse(input, "is UTF-16: " CONVERT_UTF16);
+	if (has_mark && has_utf16_ascii(line, 2))
+		return refuse(input, "is UTF-16: " CONVERT_UTF16 ", or keep its bytes with --raw");
+	if (has_mark || has_utf16_ascii(line, 4)) {
+		input->note =
+			"the input looks like UTF-16, and was cut at its newline bytes: if it "
+			"is text, " CONVERT_UTF16;
+	} else if (input->is_plain && starts_with(line, UTF8_MARK)) {
+		input->note = "the input starts with a byte order mark, and the first value keeps "
+			      "it ('tail -c +4' removes it from the input)";
+	}
+	return true;
+}
+
 enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span line)
 {
 	const struct ctl_append_choices *choices = input->choices;
@@ -258,13 +299,11 @@ enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span lin
 		};
 	}
 	input->is_plain = !choices->is_json && choices->separator.size_bytes == 0;
+	if (is_first && !check_encoding(input, line))
+		return QR_MALFORMED;
 	if (input->is_plain)
 		return ctl_input_take_plain(input, line);
-	if (is_first && (starts_with(line, "\xff\xfe") || starts_with(line, "\xfe\xff"))) {
-		(void)refuse(input, "is UTF-16: convert the input with 'iconv -f UTF-16 -t UTF-8'");
-		return QR_MALFORMED;
-	}
-	if (is_first && starts_with(line, "\xef\xbb\xbf"))
+	if (is_first && starts_with(line, UTF8_MARK))
 		line = (struct qr_span){.data = line.data + 3, .size_bytes = line.size_bytes - 3};
 	if (choices->is_json ? parse_json(input, line) : parse_keyed(input, line))
 		return check_key(input) ? QR_OK : QR_MALFORMED;

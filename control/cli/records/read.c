@@ -16,6 +16,8 @@
 #include "control/cli/records/output.h"
 #include "control/cli/terminal/interrupt.h"
 
+#include "dataplane/config/quantity.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +31,7 @@ static const char doc[] =
 	"Print the records of a log, one per line."
 	"\v"
 	"The command stops at the end that the log has when it starts, or continues with "
-	"--follow. It reads all partitions unless you name one. The records of each partition "
+	"--follow. It reads all partitions unless you name some. The records of each partition "
 	"come in order; --last and --since also merge the partitions by append time.\n"
 	"\n"
 	"TIME is an age (10m, 2h30m, 7d), a local time ('2026-01-31 12:00', 12:00, yesterday), "
@@ -147,11 +149,56 @@ static void read_columns(void *field, char *text, struct argp_state *state)
 	}
 }
 
+static void read_partitions(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_read_choices *choices = field;
+	struct dp_config_range range;
+	const char *at = text;
+	enum qr_error error;
+
+	while ((error = dp_config_range_next(&at, UINT32_MAX, &range)) == QR_OK) {
+		bool is_first = choices->partitions == NULL;
+
+		if (is_first || range.first < choices->lowest_partition)
+			choices->lowest_partition = range.first;
+		if (range.last > choices->highest_partition)
+			choices->highest_partition = range.last;
+		ctl_heap_add(&choices->partitions, "%s%u", is_first ? "" : ",", range.first);
+		if (range.last != range.first)
+			ctl_heap_add(&choices->partitions, "-%u", range.last);
+	}
+	if (error != QR_NOT_FOUND || at == text) {
+		ctl_usage_refuse(state,
+				 "'%s' is not a partition: give a number from 0, or several, such "
+				 "as 0,2 or 4-7",
+				 text);
+	}
+}
+
+static bool names_several_partitions(const struct ctl_read_choices *choices)
+{
+	return choices->lowest_partition != choices->highest_partition;
+}
+
 static void check(void *context, const struct argp_state *state)
 {
-	const struct ctl_arguments *arguments = context;
+	struct ctl_arguments *arguments = context;
 	const struct ctl_options *options = arguments->options;
+	const struct ctl_read_choices *choices = &arguments->reading;
+	struct ctl_log_name *name = &arguments->log;
 
+	if (choices->partitions != NULL) {
+		if (name->partition != CTL_PARTITION_UNSET &&
+		    (names_several_partitions(choices) ||
+		     name->partition != choices->highest_partition)) {
+			ctl_usage_refuse(state,
+					 "%s/%" PRIu64
+					 " and --partition %s conflict: use one of them",
+					 name->log, name->partition, choices->partitions);
+		}
+		/* If the channel finds the highest partition, the others exist too. */
+		name->partition = choices->highest_partition;
+	}
 	if (arguments->raw && (arguments->null || arguments->offsets || options->json ||
 			       options->csv || arguments->reading.column_count != 0)) {
 		ctl_usage_refuse(state,
@@ -162,6 +209,8 @@ static void check(void *context, const struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
+	{"partition", 'p', "P,...", "only these partitions, such as 0,2 or 4-7; can be repeated",
+	 CTL_AT(reading), read_partitions},
 	{"from", 0, "OFFSET|start|end", "where to start; default start, the first record kept",
 	 CTL_AT(reading), read_from},
 	{"last", 0, "N", "start at the N newest records", CTL_AT(reading), read_last},
@@ -170,8 +219,9 @@ static const struct ctl_usage_item items[] = {
 	{"follow", 'f', NULL, "wait for new records, until interrupted, or for --timeout",
 	 CTL_AT(follow), NULL},
 	{"count", 'n', "N", "stop after N records", CTL_AT(count), ctl_usage_number},
-	{"show", 0, "COLUMNS", "print these before each value, each followed by a tab",
-	 CTL_AT(reading), read_columns},
+	{"show", 0, "COLUMNS",
+	 "print these before each value, each followed by a tab; can be repeated", CTL_AT(reading),
+	 read_columns},
 	{"offsets", 0, NULL, "the same as --show offset", CTL_AT(offsets), NULL},
 	{"null", '0', NULL, "end records with NUL instead of a newline", CTL_AT(null), NULL},
 	{"raw", 0, NULL, "print the values' bytes and nothing else", CTL_AT(raw), NULL},
@@ -207,11 +257,13 @@ static char *positions_of(const struct reading *reading)
 /* With one partition, --offsets shows where to continue. With several, nothing else does. */
 static void print_positions(const struct reading *reading)
 {
+	const char *partitions = reading->arguments->reading.partitions;
 	char *list = positions_of(reading);
 
 	if (list != NULL && ctl_channel_is_whole(&reading->channel)) {
-		fprintf(stderr, "to continue: quorate read %s --from %s\n", reading->channel.log,
-			list);
+		fprintf(stderr, "to continue: quorate read %s%s%s --from %s\n",
+			reading->channel.log, partitions != NULL ? " -p " : "",
+			partitions != NULL ? partitions : "", list);
 	}
 	free(list);
 }
@@ -271,6 +323,7 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 			 bool merges)
 {
 	bool follows = reading->arguments->follow && !merges;
+	const char *partitions = reading->arguments->reading.partitions;
 	char partition[24] = "";
 
 	if (!ctl_channel_is_whole(&reading->channel)) {
@@ -279,12 +332,12 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 	}
 	quorate_consumer_close(reading->consumer);
 	reading->consumer = NULL;
-	return quorate_consumer_open(reading->channel.client, reading->channel.log,
-				     QUORATE_LIST("partitions", partition, "follow",
-						  follows ? "yes" : "no", "order",
-						  merges ? "time" : "partition", "record_max_bytes",
-						  RECORD_MAX_BYTES, setting, value),
-				     &reading->consumer);
+	return quorate_consumer_open(
+		reading->channel.client, reading->channel.log,
+		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
+			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
+			     "record_max_bytes", RECORD_MAX_BYTES, setting, value),
+		&reading->consumer);
 }
 
 /* Print what is ready, or else wait a turn for it. */
@@ -418,17 +471,17 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	enum ctl_exit result = ctl_channel_init(&reading.channel, arguments);
 
 	if (result == CTL_EXIT_OK) {
+		if (names_several_partitions(&arguments->reading))
+			reading.channel.partition = CTL_PARTITION_UNSET;
 		ctl_interrupt_catch();
 		ctl_output_init(&reading.output, arguments, ctl_channel_is_whole(&reading.channel));
 		result = read_log(&reading);
 	}
 	ctl_channel_fini(&reading.channel);
 	ctl_output_fini(&reading.output);
+	free(arguments->reading.partitions);
 	return result;
 }
 
-const struct ctl_verb ctl_read = {.doc = doc,
-				  .items = {ctl_takes_log, ctl_takes_partition, items},
-				  .check = check,
-				  .run = run,
-				  .lists = true};
+const struct ctl_verb ctl_read = {
+	.doc = doc, .items = {ctl_takes_log, items}, .check = check, .run = run, .lists = true};

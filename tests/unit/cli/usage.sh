@@ -97,6 +97,19 @@ expect 'its first problem' 2 "bad.ini:2: unknown key 'nam'" config check bad.ini
 expect 'and its second' 2 "bad.ini:5: host = 'y'" config check bad.ini
 expect 'problems as JSON' 2 '"line": 5' config check bad.ini -o json
 expect 'a configuration that is no file' 2 'reading failed: is it a file?' config check .
+printf '[services]\ndirectory = %s/services\n' "$work" | cat good.ini - >services.ini
+expect 'a missing directory of services is named' 0 'services was not checked' config check services.ini
+mkdir services
+echo '{"service": "web", "port": 8001}' >services/a.json
+expect 'a sound service file' 0 'sound' config check services.ini
+echo '{"service": "web", "port": 8001, "weight": 2}' >services/b.json
+expect 'service files that disagree' 2 'services/b.json: a.json describes' config check services.ini
+echo '{"service": "web", "port": }' >services/b.json
+expect 'a broken service file' 2 'services/b.json: line 1' config check services.ini
+expect 'a repeated option warns' 0 'warning: --config takes one value' config show -c bad.ini -c good.ini
+expect 'an option of quorate-log warns too' 2 'warning: --group takes one value' dump --group 1 --group 2
+expect 'a list of partitions that is none' 2 "'0,x' is not a partition" read events -p 0,x
+expect 'partitions beside LOG/P' 2 'events/1 and --partition 0,1 conflict' read events/1 -p 0 -p 1
 expect 'a configuration to check' 2 'name the file to check' config check
 expect 'a configuration with its defaults' 0 'heartbeat_ms = ' config show good.ini
 
