@@ -6,6 +6,9 @@
  * It is decided once for each start. So a `node move` that an operator gives later stands, and a
  * copy of a node that has found the real one does not take its place when that one restarts.
  *
+ * A restored control log may have old addresses of several nodes. Passing them on would cut the
+ * quorum that their correction needs, so a daemon first corrects those of its node's peers.
+ *
  * Owns nothing. After a crash the next start decides again.
  */
 #include "control/daemon/arrival.h"
@@ -15,6 +18,7 @@
 #include "control/daemon/seed.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/lines/lines.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -96,25 +100,28 @@ static void ask_peers(const struct ctl_daemon *daemon, struct search *search)
 
 /* ---- moving ---- */
 
-static bool submit(const struct ctl_daemon *daemon, const struct dp_node_config *own)
+/* @return false: the control log did not answer. */
+static bool submit(struct ctl_ledger *ledger, qr_node author, const struct dp_node_config *moved)
 {
+	const struct ctl_address_text control =
+		ctl_units_address(moved->control_ip, moved->control_port);
 	char link[INET6_ADDRSTRLEN];
-	char *by = ctl_heap_print("node %u", own->node);
-	json_t *args = json_pack("{s:i, s:s, s:s, s:s*}", "node", own->node, "host",
-				 ctl_units_address(own->host_ip, own->host_port).text, "control",
-				 ctl_units_address(own->control_ip, own->control_port).text, "link",
-				 qr_ip_is_none(own->ip) ? NULL : qr_ip_print(own->ip, link));
+	char *by = ctl_heap_print("node %u", author);
+	json_t *args = json_pack("{s:i, s:s, s:s*, s:s*}", "node", moved->node, "host",
+				 ctl_units_address(moved->host_ip, moved->host_port).text,
+				 "control", moved->control_port != 0 ? control.text : NULL, "link",
+				 qr_ip_is_none(moved->ip) ? NULL : qr_ip_print(moved->ip, link));
 	const struct ctl_ledger_record record = {.type = "node.move", .by = by, .args = args};
 	struct ctl_ledger_result result;
-	enum qr_error error = ctl_ledger_submit(daemon->ledger, &record, PATIENCE, &result);
+	enum qr_error error = ctl_ledger_submit(ledger, &record, PATIENCE, &result);
 
 	json_decref(args);
 	free(by);
 	if (error != QR_OK)
 		return false;
 	if (result.accepted) {
-		ctl_complain("node %u has moved to %s, and the control log says so now", own->node,
-			     ctl_units_address(own->host_ip, own->host_port).text);
+		ctl_complain("node %u has moved to %s, and the control log says so now",
+			     moved->node, ctl_units_address(moved->host_ip, moved->host_port).text);
 	} else {
 		ctl_complain("%s", result.detail);
 	}
@@ -133,7 +140,7 @@ static bool move(const struct ctl_daemon *daemon, const struct search *search)
 		return false;
 	error = probe(daemon, search->elsewhere, PATIENCE);
 	if (error != QR_OK)
-		return error == QR_NOT_FOUND && submit(daemon, own);
+		return error == QR_NOT_FOUND && submit(daemon->ledger, daemon->node, own);
 	ctl_complain("node %u still answers at %s, so the cluster does not use the one at %s: stop "
 		     "this copy; or stop the other one, and run 'quorate node move %u %s'",
 		     own->node,
@@ -175,4 +182,73 @@ bool ctl_arrival_settle(const struct ctl_daemon *daemon)
 		ctl_complain("%s: %s", daemon->config->source, line);
 	free(lines);
 	return true;
+}
+
+/* ---- the peers, after a restore ---- */
+
+/* The peer as the local node knows it: from its list of nodes, or else from the configuration. */
+static bool find_peer(const struct dp_config *config, const char *listed, qr_node number,
+		      struct dp_node_config *ret_peer)
+{
+	const struct dp_node_config *section = dp_config_node(config, number);
+	char *copy = ctl_heap_print("%s", listed);
+	struct store_node told = {0};
+	char *rest = copy;
+
+	for (char *line; told.node != number && (line = dp_lines_line(&rest)) != NULL;) {
+		if (!dp_lines_read_node(line, &told))
+			told.node = 0;
+	}
+	free(copy);
+	*ret_peer = section != NULL ? *section : (struct dp_node_config){0};
+	if (told.node == number && (told.host_port != ret_peer->host_port ||
+				    !qr_ip_is_same(told.host_ip, ret_peer->host_ip))) {
+		*ret_peer = (struct dp_node_config){.node = number,
+						    .host_ip = told.host_ip,
+						    .host_port = told.host_port,
+						    .ip = told.ip};
+	}
+	return ret_peer->host_port != 0;
+}
+
+static struct ctl_ask status_ask(qr_node node, struct qr_ip ip, uint16_t port)
+{
+	return (struct ctl_ask){.ip = ip, .port = port, .node = node, .type = WIRE_STATUS};
+}
+
+bool ctl_arrival_correct_peers(struct ctl_ledger *ledger, const struct dp_config *config,
+			       qr_node own, const char *listed)
+{
+	const struct dp_node_config *section = dp_config_node(config, own);
+	struct dp_node_config *peers = ctl_heap_take(QR_NODE_MAX, sizeof(*peers));
+	struct ctl_ask *asks = ctl_heap_take(QR_NODE_MAX, 2 * sizeof(*asks)); /* in use, recorded */
+	const struct ctl_state *state = ctl_ledger_lock(ledger);
+	size_t count = 0;
+	bool is_done;
+
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		const struct ctl_state_node *known = ctl_state_node(state, i);
+		struct dp_node_config *peer = &peers[count];
+
+		/* Beside a real address, a loopback address is only the file's default. */
+		if (known->node == own || known->is_gone ||
+		    !find_peer(config, listed, known->node, peer) ||
+		    qr_ip_is_loopback(peer->host_ip) != qr_ip_is_loopback(section->host_ip) ||
+		    (peer->host_port == known->host.port &&
+		     qr_ip_is_same(peer->host_ip, known->host.ip)))
+			continue;
+		asks[2 * count] = status_ask(known->node, peer->host_ip, peer->host_port);
+		asks[2 * count + 1] = status_ask(known->node, known->host.ip, known->host.port);
+		count++;
+	}
+	ctl_ledger_unlock(ledger);
+	is_done = count == 0 ||
+		  ctl_query(config->cluster, asks, 2 * count, PATIENCE, take_status) == QR_OK;
+	for (size_t i = 0; is_done && i < count; i++) {
+		if (asks[2 * i].done && !asks[2 * i + 1].done)
+			is_done = submit(ledger, own, &peers[i]);
+	}
+	free(asks);
+	free(peers);
+	return is_done;
 }

@@ -14,4 +14,14 @@
  */
 QR_MUST_USE bool ctl_arrival_settle(const struct ctl_daemon *daemon);
 
+/**
+ * Record the address at which node `own` reaches a peer, if the peer answers there and not at its
+ * address in the state. Call this once, before the node first gets the state's addresses.
+ * @param listed  the node's answer to `node list`.
+ * @return false: the control log did not answer, so call it again. Blocks for some seconds.
+ */
+QR_MUST_USE bool ctl_arrival_correct_peers(struct ctl_ledger *ledger,
+					   const struct dp_config *config, qr_node own,
+					   const char *listed);
+
 #endif

@@ -7,6 +7,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/cluster/admin.h"
+#include "control/daemon/arrival.h"
 #include "control/daemon/gap.h"
 
 #include <dirent.h>
@@ -34,6 +35,7 @@ struct ctl_keeper {
 	struct ctl_listing listing; /* the thread's own, as is the next */
 	char version[64];	    /* `log version` before that listing; "": the node told none */
 	bool is_refused; /* services.adopt: each further try would be a record, and cause a look */
+	bool has_corrected_peers;
 	pthread_mutex_t lock; /* over what follows */
 	bool stop;
 	struct ctl_keeper_health health;
@@ -326,13 +328,17 @@ static void adopt_services(struct ctl_keeper *keeper)
 }
 
 /* Have the node know where the others are, before it is told that they host something. */
-static void keep_nodes(const struct ctl_keeper *keeper, struct ctl_keeper_health *health)
+static void keep_nodes(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
 {
 	struct store_node nodes[QR_NODE_MAX];
 	struct reply reply = ask(keeper, "node list");
 	uint32_t count = 0;
 
-	if (reply.text != NULL) {
+	if (reply.text != NULL && !keeper->has_corrected_peers) {
+		keeper->has_corrected_peers = ctl_arrival_correct_peers(
+			keeper->ledger, keeper->config, keeper->node, reply.text);
+	}
+	if (reply.text != NULL && keeper->has_corrected_peers) {
 		count = ctl_gap_find_nodes(ctl_ledger_lock(keeper->ledger), keeper->node,
 					   reply.text, nodes);
 		ctl_ledger_unlock(keeper->ledger);

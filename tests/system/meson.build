@@ -108,7 +108,7 @@ cluster_tests = {
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
   'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'clocks', 'control', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
-  'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'oauth', 'page', 'records', 'repair',
+  'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'upgrade',
 ]

@@ -148,7 +148,34 @@ def another_section_takes_its_place(world):
         wait_for(lambda: "[log next] is in the position that log last had" in nodes.output(1), PATIENCE_S, "node 1 refuses")
 
 
+def restored_elsewhere():
+    """Nodes that once moved keep their quorum after a restore at new addresses, and after one of the control log alone"""
+    with make() as (nodes, daemons):
+        backup = os.path.join(nodes.directory, "backup")
+        for node in (2, 3):
+            nodes.quorate("node", "move", str(node), nodes.host(node))
+        nodes.quorate("log", "alter", "demo", "--retention-age", "7d")  # a backup may lack the last commit
+        nodes.quorate_log("backup", nodes.data(nodes.leader("_control")), "-o", backup)
+        with edited(nodes, ("127.0.0.1", "127.0.0.9")):
+            for folder, flags in (("", ()), ("/group-00000000", ("--group", "0"))):
+                daemons.close()
+                nodes.stop()
+                for node in nodes.nodes:
+                    data = nodes.data(node)
+                    shutil.rmtree(data + "-control")
+                    shutil.rmtree(data + folder)
+                    nodes.quorate_log("restore", backup, data + "-new", "--node", str(node), *flags)
+                    os.rename(data + "-new" + folder, data + folder)
+                nodes.start()
+                daemons.start()
+                wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in nodes.nodes),
+                         PATIENCE_S, "all daemons ready")
+                equal(set(moves(nodes)[2:]), {host(nodes, 2, 9), host(nodes, 3, 9)}, "moves")
+                nodes.quorate("append", "demo", input=b"one\n")
+                nodes.wait_converged()
+
+
 if __name__ == "__main__":
     os.environ.pop("QUORATE_API", None)
     tap.run([nothing_has_moved, the_command_applies_the_file, a_node_comes_up_elsewhere, a_copy_takes_nothing,
-             a_command_stands, a_section_goes, another_section_takes_its_place], make)
+             a_command_stands, a_section_goes, another_section_takes_its_place, restored_elsewhere], make)
