@@ -40,7 +40,7 @@ foreach row : [
   ['ctl_balance', ctl_balance_sources, ['ctl_catalog']],
   ['ctl_proxy', ctl_proxy_sources, ['ctl_balance', 'ctl_reach', 'ctl_oauth']],
   ['ctl_monitor', ctl_monitor_sources, ['ctl_balance', 'ctl_health']],
-  ['ctl_dns', ctl_dns_sources, ['ctl_catalog', 'ctl_gate']],
+  ['ctl_dns', ctl_dns_sources, ['ctl_catalog', 'ctl_gate', 'ctl_reach']],
   ['ctl_folder', ctl_folder_sources, ['ctl_registry']],
   ['ctl_files', ctl_files_sources, ['ctl_folder', 'ctl_catalog', 'ctl_reach', 'ctl_gate']],
   ['ctl_metrics', ctl_metrics_sources,
