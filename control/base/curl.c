@@ -119,6 +119,8 @@ static void prepare(struct exchange *exchange, const struct curl_slist *headers)
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_CUSTOMREQUEST, request->method);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
+	/* Web application firewalls refuse requests without this header. */
+	(void)ctl_curl.easy_setopt(handle, CURLOPT_USERAGENT, "quorate/" QUORATE_VERSION);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEDATA, exchange);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);

@@ -305,6 +305,15 @@ static json_t *find_signer(const struct ctl_gate *gate, const struct ctl_token *
 	return signer;
 }
 
+/* Why a token has no signer. Only the cluster's own tokens have the claim `ctl`. */
+static enum ctl_token_verdict judge_unknown(const struct ctl_token *token)
+{
+	if (json_object_get(token->claims, "ctl") != NULL)
+		return CTL_TOKEN_NO_KEY;
+	return ctl_json_word(token->claims, "iss")[0] == '\0' ? CTL_TOKEN_CLAIMS
+							      : CTL_TOKEN_NO_ISSUER;
+}
+
 static const char *identify_token(struct ctl_gate *gate, const char *text, bool takes_external,
 				  struct ctl_http_caller *caller)
 {
@@ -315,8 +324,10 @@ static const char *identify_token(struct ctl_gate *gate, const char *text, bool 
 
 	if (verdict == CTL_TOKEN_GOOD) {
 		signer = find_signer(gate, &token, &is_own);
-		if (signer == NULL || (!is_own && !takes_external)) {
-			verdict = CTL_TOKEN_NO_KEY;
+		if (signer == NULL) {
+			verdict = judge_unknown(&token);
+		} else if (!is_own && !takes_external) {
+			verdict = CTL_TOKEN_ISSUER;
 		} else {
 			verdict = is_own ? accept_own(gate, &token, signer)
 					 : accept_external(gate, &token, signer);

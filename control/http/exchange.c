@@ -359,16 +359,21 @@ static bool check_form(struct exchange *exchange, const char *version)
 	struct ctl_http_answer *answer = &exchange->answer;
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(
 		exchange->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+	/* A token has its own limit, and is never passed on. */
+	const char *credentials = ctl_http_header(&exchange->request, "Authorization");
+	size_t header_bytes =
+		info == NULL ? 0
+			     : info->header_size - (credentials != NULL ? strlen(credentials) : 0);
 	bool clean = true;
 
 	(void)MHD_get_connection_values(exchange->connection, MHD_GET_ARGUMENT_KIND, check_argument,
 					&clean);
-	if (info != NULL && info->header_size > HEADERS_MAX) {
+	if (header_bytes > HEADERS_MAX) {
 		ctl_http_problem(answer, 431, "headers-too-large",
 				 "send fewer or shorter headers; a browser may have cookies to "
 				 "delete",
 				 "the request's headers have %zu bytes; the limit is %zu",
-				 info->header_size, HEADERS_MAX);
+				 header_bytes, HEADERS_MAX);
 	} else if (check_framing(exchange, version) && !clean && !exchange->is_relay) {
 		ctl_http_problem(answer, 400, "query-malformed",
 				 "encode the query as UTF-8 with percent signs",

@@ -68,6 +68,10 @@ void ctl_oauth_get_jwks(const struct ctl_http_call *call)
 	X(TEXT, issuer, "", ctl_json_word(issuer, "url"))                                          \
 	X(TEXT, client_id, "", ctl_json_word(issuer, "client_id"))                                 \
 	X(TEXT, scope, "", ctl_oauth_field(issuer, "scope"), .none = true)                         \
+	X(TEXT, audience, "For the authorization request", ctl_oauth_field(issuer, "audience"),    \
+	  .none = true)                                                                            \
+	X(FLAG, sends_iss, "Whether it announces the parameter iss of RFC 9207",                   \
+	  built_in || json_is_true(json_object_get(endpoints, "sends_iss")))                       \
 	X(TEXT, authorization_endpoint, "", ctl_json_word(endpoints, "authorization_endpoint"))    \
 	X(TEXT, token_endpoint, "", ctl_json_word(endpoints, "token_endpoint"))                    \
 	X(TEXT, revocation_endpoint, "", ctl_oauth_field(endpoints, "revocation_endpoint"),        \

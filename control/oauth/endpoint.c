@@ -28,8 +28,7 @@ void ctl_oauth_refuse(const struct ctl_oauth_request *request, const char *error
 	call->answer->status = strcmp(error, "invalid_client") == 0 ? 401 : 400;
 	call->answer->json =
 		json_pack("{s:s, s:s}", "error", error, "error_description", description);
-	/* Not to who has not tried Basic: a browser would ask its user for a password. */
-	if (call->answer->status == 401 && ctl_http_header(call->request, "Authorization") != NULL)
+	if (call->answer->status == 401) /* RFC 9110 15.5.2 */
 		ctl_http_answer_header(call->answer, "WWW-Authenticate", "Basic realm=\"quorate\"");
 	ctl_gate_audit(call, request->subject[0] != '\0' ? request->subject : NULL,
 		       call->request->route->text->id, NULL, error);
@@ -77,7 +76,9 @@ bool ctl_oauth_begin(const struct ctl_http_call *call, struct ctl_oauth_request 
 		ctl_oauth_refuse(ret_request, "invalid_request",
 				 "the client is in the header and in the form: use one of them");
 	} else {
-		is_good = authenticate(ret_request, basic.name, basic.secret);
+		/* Some libraries send a public client as Basic with an empty secret. */
+		is_good = authenticate(ret_request, basic.name,
+				       basic.secret[0] != '\0' ? basic.secret : NULL);
 	}
 	seal_wipe(&basic, sizeof(basic));
 	return is_good;

@@ -183,6 +183,9 @@ json_t *ctl_discovery_endpoints(const json_t *issuer, char **ret_problem)
 		if (url != NULL)
 			ctl_json_set(endpoints, names[i], json_string(url));
 	}
+	if (json_is_true(
+		    json_object_get(metadata, "authorization_response_iss_parameter_supported")))
+		ctl_json_set(endpoints, "sends_iss", json_true());
 	json_decref(metadata);
 	*ret_problem = visit.problem;
 	return endpoints;

@@ -221,19 +221,25 @@ json_t *ctl_issuer_own_keys(const json_t *issuer)
 	return keys;
 }
 
-/* At each level the whole rest is tried as a name first: names may be URLs, with dots in them. */
+/*
+ * A dot in `path` may separate two names or belong to one, as in "kubernetes.io.namespace". The
+ * whole path is tried as a name first, and then each prefix, from the shortest.
+ */
+/* NOLINTNEXTLINE(misc-no-recursion): each level uses up a dot, and visits another object */
 static const json_t *claim_at(const json_t *claims, const char *path)
 {
-	const char *dot;
+	const json_t *claim = json_object_get(claims, path);
 
-	while (json_object_get(claims, path) == NULL && (dot = strchr(path, '.')) != NULL) {
+	for (const char *dot = strchr(path, '.'); claim == NULL && dot != NULL;
+	     dot = strchr(dot + 1, '.')) {
 		char *name = ctl_heap_print("%.*s", (int)(dot - path), path);
+		const json_t *member = json_object_get(claims, name);
 
-		claims = json_object_get(claims, name);
-		path = dot + 1;
 		free(name);
+		if (json_is_object(member))
+			claim = claim_at(member, dot + 1);
 	}
-	return json_object_get(claims, path);
+	return claim;
 }
 
 static bool has_word(const char *text, const char *word)

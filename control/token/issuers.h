@@ -35,7 +35,8 @@ enum ctl_token_verdict ctl_issuers_accept(struct ctl_issuers *issuers, const jso
 
 /**
  * Where people log in: {"authorization_endpoint", "token_endpoint", "revocation_endpoint"}, those
- * that the issuer names with a safe URL. A new object; NULL: discovery failed.
+ * that the issuer names with a safe URL, and "sends_iss": true if it announces RFC 9207.
+ * A new object; NULL: discovery failed.
  */
 json_t *ctl_issuers_endpoints(struct ctl_issuers *issuers, const json_t *issuer);
 

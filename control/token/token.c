@@ -101,18 +101,17 @@ void ctl_token_fini(struct ctl_token *token)
 }
 
 /* A media type, of which "application/" may be left out: RFC 7515 section 4.1.9. */
-static bool is_of_type(const json_t *header, const char *wanted)
+static enum ctl_token_verdict judge_type(const json_t *header, const char *wanted)
 {
 	static const char prefix[] = "application/";
 	const char *type = json_string_value(json_object_get(header, "typ"));
 	bool is_lenient = wanted != NULL && strcmp(wanted, "JWT") == 0;
 
-	if (type == NULL)
-		return is_lenient;
-	if (strncasecmp(type, prefix, sizeof(prefix) - 1) == 0)
+	if (type != NULL && strncasecmp(type, prefix, sizeof(prefix) - 1) == 0)
 		type += sizeof(prefix) - 1;
-	return strcasecmp(type, CTL_TOKEN_ACCESS) == 0 ||
-	       (is_lenient && strcasecmp(type, "JWT") == 0);
+	if (type == NULL || strcasecmp(type, "JWT") == 0)
+		return is_lenient ? CTL_TOKEN_GOOD : CTL_TOKEN_GENERIC_TYPE;
+	return strcasecmp(type, CTL_TOKEN_ACCESS) == 0 ? CTL_TOKEN_GOOD : CTL_TOKEN_TYPE;
 }
 
 /* False: it is there, and no time. It may have a fraction: RFC 7519 section 2. */
@@ -156,12 +155,12 @@ enum ctl_token_verdict ctl_token_check(const struct ctl_token *token,
 	const char *issuer = ctl_json_word(token->claims, "iss");
 	size_t subject_bytes = strlen(ctl_json_word(token->claims, "sub"));
 	uint64_t expires_ms = ctl_token_expires_ms(token);
-	enum ctl_token_verdict verdict;
+	enum ctl_token_verdict verdict = judge_type(token->header, rules->type);
 	uint64_t begins_ms;
 	uint64_t issued_ms;
 
-	if (!is_of_type(token->header, rules->type))
-		return CTL_TOKEN_TYPE;
+	if (verdict != CTL_TOKEN_GOOD)
+		return verdict;
 	if (issuer[0] == '\0' || subject_bytes == 0 || subject_bytes > CTL_TOKEN_SUBJECT_MAX ||
 	    expires_ms == 0 || !read_time(token->claims, "nbf", &begins_ms) ||
 	    !read_time(token->claims, "iat", &issued_ms))

@@ -14,7 +14,8 @@
 
 #include <jansson.h>
 
-#define CTL_TOKEN_MAX 8192 /* bytes */
+/* Bytes. An access token and an ID token of this size fit into one 64 KiB answer of a provider. */
+#define CTL_TOKEN_MAX 24576
 #define CTL_TOKEN_SKEW_MS 30000
 #define CTL_TOKEN_SUBJECT_MAX 255 /* bytes: OpenID Connect Core, section 2 */
 #define CTL_TOKEN_ACCESS "at+jwt" /* the type of an access token: RFC 9068 */
@@ -22,7 +23,8 @@
 /* The texts hold no quote and no backslash, so that they fit into WWW-Authenticate. */
 #define CTL_TOKEN_VERDICTS(X)                                                                      \
 	X(GOOD, "the token is good")                                                               \
-	X(TOO_LARGE, "the token is longer than 8192 bytes")                                        \
+	X(TOO_LARGE,                                                                               \
+	  "the token is longer than 24576 bytes: let the provider put fewer groups into it")       \
 	X(MALFORMED, "the token is not a signed JWT in canonical base64url")                       \
 	X(DUPLICATE, "the token names a member twice")                                             \
 	X(ALGORITHM, "the algorithm of the token is not that of its key")                          \
@@ -30,9 +32,14 @@
 	X(CRITICAL, "the token demands an extension that is unknown here")                         \
 	X(NO_KEY, "the key of the token is unknown or unusable: get a new token")                  \
 	X(SIGNATURE, "the signature of the token is wrong")                                        \
-	X(TYPE, "the token is not of the expected type: use an access token")                      \
+	X(TYPE, "the typ of the token is not that of an access token")                             \
+	X(GENERIC_TYPE, "the typ of the token is JWT or absent, not at+jwt: use an access token, " \
+			"or set '--type JWT' on the issuer if its access tokens look like this")   \
 	X(CLAIMS, "the token lacks exp, iss, aud or sub, or has a claim of a wrong form")          \
 	X(ISSUER, "the token is from another issuer")                                              \
+	X(NO_ISSUER,                                                                               \
+	  "the iss of the token is not the url of any issuer: they must match exactly, including " \
+	  "a final slash ('quorate token inspect', 'quorate issuer list')")                        \
 	X(AUDIENCE, "the token is meant for another audience")                                     \
 	X(EXPIRED, "the token has expired: get a new one")                                         \
 	X(EARLY, "the token is not valid yet: compare the clocks")                                 \

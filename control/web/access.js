@@ -84,9 +84,9 @@ export async function review(now) {
 
 /*
  * All providers send the browser back to one address, so one could pass off the code of another that does not name
- * itself (RFC 9700 4.4). The built-in one always does: a nameless answer is safe only from a sole external one.
+ * itself (RFC 9700 4.4). A nameless answer is safe only from a sole external provider that does not announce `iss` (RFC 9207 2.4).
  */
-const needsIss = provider => provider.built_in ||
+const needsIss = provider => provider.sends_iss ||
 			     login.providers.filter(one => !one.built_in).length + login.unreachable.length > 1;
 
 function fail(error) {

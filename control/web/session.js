@@ -72,6 +72,7 @@ export async function logIn(provider, needs_iss) {
 	for (const [name, value] of Object.entries({
 		response_type: 'code', client_id: provider.client_id, redirect_uri: HOME, state: attempt.state,
 		code_challenge: base64url(challenge), code_challenge_method: 'S256',
+		...(provider.audience && {audience: provider.audience}),
 		...(provider.scope && {scope: provider.scope, nonce: luck()})}))
 		url.searchParams.set(name, value);
 	keep('attempt', attempt);

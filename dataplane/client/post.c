@@ -169,7 +169,8 @@ static bool set_request(struct dp_post *post, const struct dp_post_place *place,
 	return SET(URL, text) && SET(UNIX_SOCKET_PATH, place->socket_path) && SET(PROXY, "") &&
 	       SET(NOSIGNAL, 1L) && SET(POSTFIELDS, "") && SET(HTTPHEADER, post->headers) &&
 	       SET(CONNECTTIMEOUT_MS, CONNECT_MS) && SET(TIMEOUT_MS, WHOLE_MS) &&
-	       SET(WRITEFUNCTION, take) && SET(WRITEDATA, post);
+	       SET(USERAGENT, "libquorate/" QUORATE_VERSION) && SET(WRITEFUNCTION, take) &&
+	       SET(WRITEDATA, post);
 }
 
 enum qr_error dp_post_create(const char *address, const char *cluster,

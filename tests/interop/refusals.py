@@ -180,12 +180,12 @@ def altered():
 
 
 def large():
-    """Tokens over 8 KiB, to the byte"""
+    """Tokens over 24 KiB, to the byte"""
     key = key_of("HS256")
     by_size = {len(token): token for token in (key.token({"a": "a" * size}, kid="k" * more)
-                                               for size in range(6040, 6100) for more in range(3))}
-    yield key.jwk, by_size[8192], "valid"
-    yield key.jwk, by_size[8193], "TOO_LARGE"
+                                               for size in range(18328, 18388) for more in range(3))}
+    yield key.jwk, by_size[24576], "valid"
+    yield key.jwk, by_size[24577], "TOO_LARGE"
     for key in keys():
         yield key.jwk, key.token({"a": "a" * 100000}), "TOO_LARGE"
 

@@ -212,7 +212,7 @@ def external(on):
             browser.click("#door .primary")
             look(browser, wanted, where)
         look(browser, "demo", "#logs-rows")
-        equal([server.asked[name] for name in ("realm", "client_id", "scope")], ["1", "q", "openid logs"], "what it was asked")
+        equal([server.asked[name] for name in ("realm", "client_id", "scope", "audience")], ["1", "q", "openid logs", "logs"], "what it was asked")
         on.admin("post", "/v1/issuers", {"name": "other", "url": f"{server.url}/other", "audience": "logs", "client_id": "q"})
         for server.back, wanted, where in [({"iss": None}, "does not say", "#failure"), ({}, "corp:grace", "#who")]:
             begin(on).click("#door [data-provider=corp]")  # one of two now

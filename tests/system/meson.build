@@ -71,6 +71,7 @@ cluster_tests = {
   'page': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'partition': {'timeout': 180},
   'pause': {'timeout': 180},
+  'provider_habits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
   'released': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'repair': {'timeout': 300},

@@ -96,6 +96,7 @@ class Provider(http.server.ThreadingHTTPServer):
         self.life_s = life_s
         self.lock = threading.Lock()
         self.asked = self.refresh_token = None
+        self.groups, self.sends_iss, self.announces_iss = ["dev"], True, False
         self.refreshes = self.refusals = 0
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -105,7 +106,7 @@ class Provider(http.server.ThreadingHTTPServer):
 
     def _tokens(self):
         now = int(time.time())
-        claims = {"iss": self.url, "aud": "logs", "sub": "grace", "iat": now, "exp": now + self.life_s, "groups": ["dev"]}
+        claims = {"iss": self.url, "aud": "logs", "sub": "grace", "iat": now, "exp": now + self.life_s, "groups": self.groups}
         self.refresh_token = os.urandom(16).hex() + "+/="
         return {"access_token": hs256(self.SECRET, claims), "token_type": "bearer", "refresh_token": self.refresh_token}
 
@@ -128,6 +129,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         pass
 
     def answer(self, status, document, **headers):
+        if not self.headers["User-Agent"]:  # as a web application firewall does
+            status, document = 403, {}
         body = json.dumps(document).encode()
         self.send_response(status)
         for name, value in {"Content-Type": "application/json", "Content-Length": len(body), **headers}.items():
@@ -139,10 +142,11 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         url = self.server.url
         if not self.path.startswith("/authorize?"):
             self.answer(200, {"issuer": url, "authorization_endpoint": f"{url}/authorize", "token_endpoint": f"{url}/token",
-                              "revocation_endpoint": f"{url}/revoke", "jwks_uri": f"{url}/keys"})
+                              "revocation_endpoint": f"{url}/revoke", "jwks_uri": f"{url}/keys",
+                              "authorization_response_iss_parameter_supported": self.server.announces_iss})
             return
         asked = self.server.asked = dict(urllib.parse.parse_qsl(self.path.split("?")[1]))
-        query = urllib.parse.urlencode({"code": "a code", "state": asked["state"], "iss": url})
+        query = urllib.parse.urlencode({"code": "a code", "state": asked["state"], **({"iss": url} if self.server.sends_iss else {})})
         self.answer(303, {}, Location=f"{asked['redirect_uri']}?{query}")
 
     def do_POST(self):  # pylint: disable=invalid-name

@@ -134,13 +134,38 @@ struct flow {
 	char *redirect;
 	char *state;
 	char *verifier;
-	bool needs_issuer; /* in the answer: another provider could be behind it (RFC 9700 4.4) */
+	const char *iss_advice; /* what to do if the answer lacks `iss`; NULL: it may lack it */
 };
+
+/*
+ * All providers send the browser back to one address, so one could pass off the code of another
+ * (RFC 9700 4.4). An answer without `iss` is safe only from the sole external provider, and only if
+ * that provider does not announce the parameter (RFC 9207 2.4). The page has the same rule.
+ */
+static const char *advise_on_iss(const json_t *offer, const json_t *chosen)
+{
+	size_t externals = json_array_size(json_object_get(offer, "unreachable"));
+	const json_t *provider;
+	size_t i;
+
+	if (json_is_true(json_object_get(chosen, "built_in")) ||
+	    json_is_true(json_object_get(chosen, "sends_iss")))
+		return "the provider announces 'iss', so check what stands between it and the "
+		       "browser";
+	json_array_foreach(json_object_get(offer, "providers"), i, provider)
+	{
+		externals += !json_is_true(json_object_get(provider, "built_in"));
+	}
+	return externals > 1
+		       ? "let the provider send 'iss', or unset --client-id of the other issuers"
+		       : NULL;
+}
 
 static void send_person(const struct flow *flow)
 {
 	const char *endpoint = ctl_json_word(flow->provider, "authorization_endpoint");
 	const char *scope = ctl_json_word(flow->provider, "scope");
+	const char *audience = ctl_json_word(flow->provider, "audience");
 	char *challenge = ctl_secret_digest(flow->verifier);
 	char *nonce = ctl_secret_draw(SECRET_BYTES);
 	char *query = NULL;
@@ -155,6 +180,8 @@ static void send_person(const struct flow *flow)
 	ctl_curl_form_add(&query, "code_challenge_method", "S256");
 	if (scope[0] != '\0')
 		ctl_curl_form_add(&query, "scope", scope);
+	if (audience[0] != '\0') /* without it, Auth0 issues an opaque token */
+		ctl_curl_form_add(&query, "audience", audience);
 	if (strstr(scope, "openid") != NULL) /* some providers demand it; no ID token is read */
 		ctl_curl_form_add(&query, "nonce", nonce);
 	url = ctl_heap_print("%s%c%s", endpoint, strchr(endpoint, '?') != NULL ? '&' : '?', query);
@@ -182,11 +209,11 @@ static char *form_of(const struct flow *flow, const json_t *parameters)
 		ctl_complain("the answer comes from %s, but the request went to %s: check the "
 			     "issuer's url",
 			     json_string_value(named), issuer);
-	} else if (named == NULL && flow->needs_issuer &&
+	} else if (named == NULL && flow->iss_advice != NULL &&
 		   json_object_get(parameters, "code") != NULL) {
 		ctl_complain("the answer does not name its issuer (RFC 9207), and could be another "
-			     "provider's: let %s send 'iss', or remove the other issuers",
-			     issuer);
+			     "provider's: %s",
+			     flow->iss_advice);
 	} else if (ctl_json_word(parameters, "code")[0] == '\0') {
 		ctl_complain("%s refuses the login: %s %s", issuer,
 			     ctl_json_word(parameters, "error"),
@@ -235,8 +262,7 @@ static char *ask_person(const struct ctl_arguments *arguments, const json_t *off
 	if (listener < 0)
 		return NULL;
 	flow.redirect = ctl_heap_print("http://127.0.0.1:%u" CTL_REDIRECT_PATH, port);
-	flow.needs_issuer = strcmp(ctl_json_word(flow.provider, "name"), BUILT_IN) == 0 ||
-			    json_array_size(json_object_get(offer, "providers")) > 2;
+	flow.iss_advice = advise_on_iss(offer, flow.provider);
 	flow.state = ctl_secret_draw(SECRET_BYTES);
 	flow.verifier = ctl_secret_draw(SECRET_BYTES);
 	ctl_interrupt_catch();

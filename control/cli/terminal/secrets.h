@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#define CTL_SECRETS_MAX 16384 /* bytes */
+#define CTL_SECRETS_MAX 32768 /* bytes; more than the largest token */
 
 /**
  * The first line, without its end. A terminal is asked, and does not show what is typed.

@@ -163,6 +163,14 @@ static void claims_give_the_roles_that_are_mapped(void **state)
 		{"{'claim': 'https://a.example/r'}", "{'https://a.example/r': ['qa']}",
 		 "['writer']"},
 		{"{'claim': 'access.a.b'}", "{'access': {'a.b': 'qa'}}", "['writer']"},
+		{"{'claim': 'kubernetes.io.namespace'}", "{'kubernetes.io': {'namespace': 'qa'}}",
+		 "['writer']"},
+		{"{'claim': 'a.b.c.d.e'}", "{'a': {'b': {}, 'b.c': 1, 'b.c.d': {'e': 'qa'}}}",
+		 "['writer']"},
+		{"{'claim': 'a.b.c'}", "{'a.b': {'c': 'ops'}, 'a': {'b': {'c': 'qa'}}}",
+		 "['writer']"},
+		{"{'claim': 'a.b.c'}", "{'a.b.c': 'ops', 'a': {'b': {'c': 'qa'}}}", "['operator']"},
+		{"{'claim': 'a.b.'}", "{'a.b': 'ops', 'a': {'b': 'qa'}}", "[]"},
 		{"{'mappings': null}", "{'roles': ['ops']}", "[]"},
 	};
 

@@ -91,8 +91,9 @@ static void only_access_tokens_count_unless_the_rules_say_jwt(void **state)
 	(void)state;
 	lenient.type = "JWT";
 	assert_int_equal(check("{'typ': 'application/AT+JWT'}", "{}", usual), CTL_TOKEN_GOOD);
-	assert_int_equal(check("{'typ': 'JWT'}", "{}", usual), CTL_TOKEN_TYPE);
-	assert_int_equal(check("{}", "{}", usual), CTL_TOKEN_TYPE);
+	assert_int_equal(check("{'typ': 'JWT'}", "{}", usual), CTL_TOKEN_GENERIC_TYPE);
+	assert_int_equal(check("{}", "{}", usual), CTL_TOKEN_GENERIC_TYPE);
+	assert_int_equal(check("{'typ': 'logout+jwt'}", "{}", usual), CTL_TOKEN_TYPE);
 	assert_int_equal(check("{'typ': 'JWT'}", "{}", lenient), CTL_TOKEN_GOOD);
 	assert_int_equal(check("{'typ': 'at+jwt'}", "{}", lenient), CTL_TOKEN_GOOD);
 	assert_int_equal(check("{}", "{}", lenient), CTL_TOKEN_GOOD);
@@ -136,7 +137,9 @@ static void nothing_is_signed_that_would_be_refused(void **state)
 	(void)state;
 	assert_null(ctl_token_sign(half, claims));
 	assert_null(ctl_token_sign(NULL, claims));
-	assert_int_equal(json_object_set_new(claims, "more", json_sprintf("%06200d", 0)), 0);
+	assert_int_equal(
+		json_object_set_new(claims, "more", json_sprintf("%0*d", CTL_TOKEN_MAX / 4 * 3, 0)),
+		0);
 	assert_null(ctl_token_sign(key, claims));
 	json_decref(claims);
 	json_decref(half);
