@@ -62,6 +62,14 @@ static bool has_lost_fragments(const struct sim_world *world)
 	return world->net.fragments_lost_until_ns != UINT64_MAX || all_idle(world);
 }
 
+static bool has_committed_all(const struct sim_world *world)
+{
+	const struct dp_group *leader =
+		sim_node_group(&world->nodes[world->net.fragments_lost_of], 1);
+
+	return leader->raft.commit == leader->raft.last;
+}
+
 static void wait_for(struct sim_world *world, bool (*holds)(const struct sim_world *),
 		     qr_ns within_ns, const char *what)
 {
@@ -193,19 +201,19 @@ static void deafen(struct sim_world *world)
 	check_terms(world, terms, "one node does not hear one leader");
 }
 
-/**
- * The first fragments of what is appended now are lost, and nothing follows that would tell: they
- * are repeated before consensus would see to it.
+/*
+ * The short bound applies to the nodes alone. Keys rotate during the calm too, so a node may refuse
+ * the client's channel, and the client then resends only when its own timer expires.
  */
-static void lose_fragments(struct sim_world *world)
+void sim_calm_lose_fragments(struct sim_world *world)
 {
-	qr_ns timeout_ns = world->plan->election_timeout_ns;
-
 	world->net.fragments_lost_of = sim_oracle_leader(world, 1);
 	world->net.fragments_lost_until_ns = UINT64_MAX; /* until the first was */
 	if (sim_client_append(world, 1, 1)) {
-		wait_for(world, has_lost_fragments, timeout_ns, "a leader sends what was appended");
-		wait_for(world, all_idle, timeout_ns * 3 / 4, "lost fragments are repeated");
+		wait_for(world, has_lost_fragments, SIM_ANSWERED_WITHIN_NS,
+			 "a leader sends what was appended");
+		wait_for(world, has_committed_all, world->plan->election_timeout_ns * 3 / 4,
+			 "lost fragments are repeated");
 	}
 	world->net.fragments_lost_of = 0;
 }
@@ -330,7 +338,7 @@ void sim_calm(struct sim_world *world)
 	settle(world);
 	if (world->plan->tries_links) {
 		deafen(world);
-		lose_fragments(world);
+		sim_calm_lose_fragments(world);
 		settle(world);
 	}
 	cut_power_of_all(world);

@@ -1,6 +1,7 @@
 /*
  * A cluster is secured and its key replaced while clients append: nobody notices.
  */
+#include "dataplane/client/machine.h"
 #include "tests/sim/story.h"
 
 #define STEP_NS STORY_SECOND
@@ -71,12 +72,51 @@ static void a_leader_whose_clock_is_a_year_ahead_still_takes_tickets(void **stat
 	story_end(story);
 }
 
+/** Restart client 1 with a retransmission timer as slow as an outage can leave it. */
+static void slow_down_client(struct story *story, qr_ns timer_ns)
+{
+	qr_ns usual_ns = story->plan.retransmit_min_ns;
+
+	story->plan.retransmit_min_ns = timer_ns / 2; /* clients double it */
+	sim_client_end(&story->world, 1);
+	STORY_AWAIT(story, !story->world.clients[1].again);
+	story->plan.retransmit_min_ns = usual_ns;
+	STORY_AWAIT(story, story->world.clients[1].producers[0].answered > 0);
+}
+
+/* The node refuses the client's first datagram. That delay is no fault of the leader. */
+static void an_idle_client_whose_key_was_dropped_appends_after_one_timeout(void **state)
+{
+	const qr_ns timer_ns = 2 * STORY_ELECTION_NS;
+	struct story *story = story_create(8, 3);
+	struct sim_client *client = &story->world.clients[1];
+	qr_ns began_ns;
+
+	(void)state;
+	story->plan.security_step_ns = STEP_NS;
+	story->plan.ticket_life_ns = STORY_FOR_EVER;
+	story_begin(story);
+	slow_down_client(story, timer_ns);
+	story->world.quiet = true;
+	dp_consumer_remove(client->consumers[1].machine); /* its reads would renew the channel */
+	client->consumers[1].machine = NULL;
+	story_run(story, 6 * STEP_NS);
+
+	began_ns = story->world.now_ns;
+	sim_calm_lose_fragments(&story->world);
+	STORY_AWAIT(story, sim_client_is_idle(&story->world, 1));
+	assert_in_range(story->world.now_ns - began_ns, timer_ns, timer_ns + STORY_ELECTION_NS);
+	story->world.quiet = false;
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(no_step_costs_an_election_or_a_session),
 		cmocka_unit_test(the_leader_loses_power_in_the_middle_of_each_step),
 		cmocka_unit_test(a_leader_whose_clock_is_a_year_ahead_still_takes_tickets),
+		cmocka_unit_test(an_idle_client_whose_key_was_dropped_appends_after_one_timeout),
 	};
 
 	return cmocka_run_group_tests_name("sim/security", tests, NULL, NULL);

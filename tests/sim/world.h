@@ -171,6 +171,8 @@ bool sim_world_had_damage(const struct sim_world *world);
 
 /** Everything comes back by itself: calm.c. */
 void sim_calm(struct sim_world *world);
+/** Lose the first fragments of one append. The transport must resend them before consensus does. */
+void sim_calm_lose_fragments(struct sim_world *world);
 
 /* ---- faults.c ---- */
 
