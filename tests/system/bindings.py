@@ -60,11 +60,18 @@ HEADERS = read(CLIENT, "quorate.h") + read(CLIENT, "quorate_records.h")
 ERRORS = {name: int(number) for name, number in re.findall(r"^\tQUORATE_(\w+) = (\d+)", HEADERS, re.M)}
 
 
-def go(*arguments, cwd=GO):
+@functools.cache
+def pointer_checks():
+  """The environment that turns on all of cgo's pointer checks. Since Go 1.21, they are chosen when compiling."""
   if not shutil.which("go"):
     raise Skip("go is not installed")
+  minor = int(re.search(r"go1\.(\d+)", run("go", "version"))[1])
+  return {"GOEXPERIMENT": "cgocheck2"} if minor >= 21 else {"GODEBUG": "cgocheck=2"}
+
+
+def go(*arguments, cwd=GO):
   # Go's cache does not notice a changed header, but it notices a changed flag.
-  return run("go", *arguments, cwd=cwd, CGO_CFLAGS=f"-O1 -DHEADERS={zlib.crc32(HEADERS.encode())}")
+  return run("go", *arguments, cwd=cwd, CGO_CFLAGS=f"-O1 -DHEADERS={zlib.crc32(HEADERS.encode())}", **pointer_checks())
 
 
 @functools.cache
@@ -85,7 +92,7 @@ def python_report():
 
 @functools.cache
 def go_report():
-  return run(go_test(), "-test.v", "-test.timeout=200s", must=False, GODEBUG="cgocheck=2", GORACE="atexit_sleep_ms=0")
+  return run(go_test(), "-test.v", "-test.timeout=200s", must=False, GORACE="atexit_sleep_ms=0", **pointer_checks())
 
 
 def own_tests(language, names, report, passed):
