@@ -189,8 +189,7 @@ def fewer_sessions():
         expect(ask(nodes, "status"), 3, "more sessions", "CONFIG")
         nodes.stop()
         nodes.start()
-        nodes.leader()
-        equal(nodes.end(), 20, "records")
+        tap.cluster.wait_for(lambda: nodes.end() == 20, 60, "the 20 records committed")
 
 
 def timed(call):

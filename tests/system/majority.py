@@ -63,6 +63,7 @@ def lose_majority(nodes):
         nodes.quorate("append", log, input=lines(RECORDS, 100))
         if log in lacks.values():
             nodes.wait_converged(log)
+    nodes.wait_caught_up(2, "solo")  # nodes 3 and 4 can commit without the only replica that will be left
     nodes.kill_all()
     for node, log in lacks.items():
         shutil.rmtree(folder(nodes, node, log))
@@ -210,6 +211,7 @@ def strangers():
         nodes.quorate("append", "demo", input=lines(0, 10))
         nodes.wait_converged()
         nodes.kill(1)
+        nodes.leader()
         for nonce in range(1000, 1020):  # entries that will be lost: more than the restored log begins with
             Producer(nodes, nonce).open()
         before = Producer(nodes, 1, [b"acknowledged before"])

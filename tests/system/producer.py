@@ -1,7 +1,9 @@
 """A producer's session, opened and used by hand."""
 
+import contextlib
+
 import wire
-from tap import equal
+from tap import cluster, equal
 
 
 class Producer:
@@ -12,28 +14,33 @@ class Producer:
         self.session = None
         self.answer = None
 
-    def _ask(self, kind, make):
-        leader = self.nodes.leader()
+    def _ask(self, kind, make, parse):
+        """The leader's (status, value). A new leader is busy at first, and may lose its office at any time."""
         name, group = self.nodes.status()["cluster"], self.nodes.group()["group"]
-        client = wire.Client(("127.0.0.1", self.nodes.ports + 16 * (leader - 1)), name)
-        try:
-            client.send_messages(make(group), to=leader)
-            return client.receive(kind)
-        finally:
-            client.close()
+
+        def verdict():
+            leader = self.nodes.leader()
+            client = wire.Client(("127.0.0.1", self.nodes.ports + 16 * (leader - 1)), name, timeout_s=1)
+            with contextlib.closing(client), contextlib.suppress(TimeoutError):
+                client.send_messages(make(group), to=leader)
+                status, value = parse(client.receive(kind))
+                if status not in (wire.STATUS_BUSY, wire.STATUS_NOT_LEADER):
+                    return status, value
+            return None
+
+        return cluster.wait_for(verdict, 60, "an answer of the leader")
 
     def open(self):
         """The session's number."""
-        body = self._ask(wire.SESSION_REPLY, lambda group: wire.session_open(self.nonce, group))
-        session, status = wire.session_reply(body)
+        status, session = self._ask(wire.SESSION_REPLY, lambda group: wire.session_open(self.nonce, group),
+                                    lambda body: wire.session_reply(body)[::-1])
         equal(status, wire.STATUS_OK, "status of the session")
         return session
 
     def chunk(self):
         """(status, answers)"""
-        body = self._ask(wire.CHUNK_REPLY, lambda group: wire.chunk(
-            self.session, self.nonce, 0, self.records, group))
-        return wire.chunk_reply(body)[3:]
+        return self._ask(wire.CHUNK_REPLY, lambda group: wire.chunk(self.session, self.nonce, 0, self.records, group),
+                         lambda body: wire.chunk_reply(body)[3:])
 
     def append(self):
         self.session = self.open()
@@ -42,7 +49,7 @@ class Producer:
 
     def repeat(self):
         """It is known, and nothing is appended twice."""
-        end = self.nodes.end()
         equal(self.open(), self.session, "the session of a repeated opening")
+        end = self.nodes.end()  # a leader that answers knows what is committed
         equal(self.chunk(), self.answer, "the answer to a repeated chunk")
         equal(self.nodes.end(), end, "records after a repeated chunk")

@@ -29,7 +29,7 @@ def kill_all():
                 nodes.start()
                 nodes.leader()
                 nodes.wait_progress()
-                check(nodes.end() >= committed, "committed records are gone after the restart")
+                tap.cluster.wait_for(lambda old=committed: nodes.end() >= old, 60, "the committed records, after the restart")
             one.finish()
             two.finish()
             witness.finish()
