@@ -28,8 +28,13 @@ QR_MUST_USE enum qr_error dp_memory_map(size_t size_bytes, struct dp_memory *ret
 QR_MUST_USE enum qr_error dp_memory_reserve(size_t size_bytes, struct dp_memory *ret_memory);
 /** The content of whole pages may go; they are zeros again. */
 void dp_memory_give_back(const struct dp_memory *memory, struct qr_span span);
-/** What the machine, or the process's control group, could still give to somebody; 0: not known. */
+/**
+ * The memory that this process could still get: the least that the machine, its cgroup and the
+ * cgroup's ancestors have left. Page cache counts as free. 0: not known.
+ */
 uint64_t dp_memory_available(void);
+/** The same, from the /proc and /sys below `root`. */
+uint64_t dp_memory_available_below(const char *root);
 /** What the process has of it. */
 uint64_t dp_memory_resident(void);
 /** Takes one that was never mapped. */
