@@ -19,7 +19,9 @@
 #include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_log.h>
+#include <rte_vfio.h>
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <mntent.h>
@@ -255,9 +257,33 @@ static enum qr_error add_devices(const struct dp_plan *plan, struct arguments *a
 	return error;
 }
 
+static bool lacks_modules(void)
+{
+	return access("/sys/module", F_OK) != 0;
+}
+
+/*
+ * EAL always probes for VFIO, fails if /sys/module is missing, as in systemd-nspawn, and has no
+ * option against that. This definition overrides the shared library's, and treats a missing
+ * /sys/module like a missing module. It is weak, so that a static DPDK keeps its own.
+ */
+__attribute__((weak)) int rte_vfio_enable(const char *modname)
+{
+	__typeof__(rte_vfio_enable) *original =
+		__extension__(__typeof__(rte_vfio_enable) *) dlsym(RTLD_NEXT, "rte_vfio_enable");
+	int result = original != NULL ? original(modname) : 0;
+
+	return lacks_modules() ? 0 : result;
+}
+
 static enum qr_error explain(int error, const struct dp_environment *environment,
 			     const struct dp_plan *plan, struct dp_problem *problem)
 {
+	if (error == EAGAIN && lacks_modules()) {
+		dp_complain(problem, "this build of DPDK needs /sys/module: mount it, as with "
+				     "'systemd-nspawn --bind-ro=/sys/module'");
+		return QR_UNSUPPORTED;
+	}
 	if (error == EAGAIN || error == EALREADY || error == EEXIST) {
 		dp_complain(problem, "DPDK in %s is in use by another process (prefix %s): end it",
 			    plan->config->run_dir, environment->prefix);

@@ -123,6 +123,23 @@ def a_cpu_of_others():
         check("names CPU 1" in said and "choose from 0," in said, f"it says: {said}")
 
 
+def no_sys_module():
+    """A node starts with the /sys of systemd-nspawn, which has no modules"""
+    if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
+        raise Skip("needs a mount namespace")
+    with one_node() as nodes:
+        nodes.prefixes[1] = ["unshare", "-m", "sh", "-ec", """
+            cd /sys; mount -t tmpfs none /sys
+            for part in block bus class dev devices kernel; do
+                mkdir /sys/$part; mount --no-canonicalize --rbind ./$part /sys/$part
+            done
+            cd "$OLDPWD"; exec "$@"
+            """, "sh"]
+        nodes.start()
+        nodes.quorate("append", "demo", input=b"one\n")
+        equal(nodes.stop(), [0], "the exit status")
+
+
 def writes_that_stay_in_the_cache():
     """A file system that takes O_DIRECT and keeps writes in the page cache: refused, unless direct I/O is off"""
     path = os.environ.get("PATH", "") + ":/usr/sbin:/sbin"
@@ -254,5 +271,5 @@ def output_that_nobody_reads():
 if __name__ == "__main__":
     tap.keep_mounts_private()
     tap.run([an_address_comes_later, an_interface_comes_later, a_port_is_free_later, a_directory_is_free_later,
-             a_mistake_stays, a_cpu_of_others, writes_that_stay_in_the_cache, no_descriptor_is_free,
+             a_mistake_stays, a_cpu_of_others, no_sys_module, writes_that_stay_in_the_cache, no_descriptor_is_free,
              output_that_nobody_reads])
