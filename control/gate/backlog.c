@@ -10,15 +10,17 @@
 #include <string.h>
 
 #define SECOND 1000000000ull
+#define HOLD (600 * SECOND)
 
 static const struct {
 	uint32_t places;
 	qr_ns pause; /* between two writes, once the burst is used up; 0: it is not folded */
+	bool holds_repeats;
 } limits[CTL_BACKLOG_LANES] = {
-	[CTL_BACKLOG_CHANGES] = {4096, 0},
-	[CTL_BACKLOG_GRANTED] = {256, 5 * SECOND},
-	[CTL_BACKLOG_KNOWN] = {256, 5 * SECOND},
-	[CTL_BACKLOG_STRANGERS] = {64, 60 * SECOND},
+	[CTL_BACKLOG_CHANGES] = {4096, 0, false},
+	[CTL_BACKLOG_GRANTED] = {256, 5 * SECOND, false},
+	[CTL_BACKLOG_KNOWN] = {256, 5 * SECOND, true},
+	[CTL_BACKLOG_STRANGERS] = {64, 60 * SECOND, true},
 };
 
 static const char *or_none(const char *text)
@@ -66,33 +68,57 @@ bool ctl_backlog_add(struct ctl_backlog *backlog, enum ctl_backlog_lane lane,
 		     const struct ctl_audit_entry *entry)
 {
 	struct ctl_backlog_queue *queue = &backlog->lanes[lane];
+	struct ctl_audit_entry *spare = NULL; /* the oldest entry without repeats */
 
 	for (uint32_t i = 0; limits[lane].pause != 0 && i < queue->count; i++) {
-		if (is_alike(&queue->entries[i], entry)) {
-			queue->entries[i].count += entry->count;
+		struct ctl_audit_entry *known = &queue->entries[i];
+
+		if (is_alike(known, entry)) {
+			if (known->count == 0)
+				known->time_ms = entry->time_ms;
+			known->count += entry->count;
 			return true;
 		}
+		if (known->count == 0 && (spare == NULL || known->held_until < spare->held_until))
+			spare = known;
 	}
 	if (queue->count == limits[lane].places) {
-		count_overflow(queue, lane, entry);
-		return false;
+		if (spare != NULL) {
+			*spare = *entry;
+		} else {
+			count_overflow(queue, lane, entry);
+		}
+		return spare != NULL;
 	}
 	queue->entries = ctl_heap_resize(queue->entries, queue->count + 1, sizeof(*entry));
 	queue->entries[queue->count++] = *entry;
 	return true;
 }
 
+/* When the first entry may be written. A lane that has overflowed holds nothing back. */
+static qr_ns first_release(const struct ctl_backlog_queue *queue)
+{
+	qr_ns first = queue->overflow.count > 0 ? 0 : UINT64_MAX;
+
+	for (uint32_t i = 0; first != 0 && i < queue->count; i++) {
+		if (queue->entries[i].count > 0 && queue->entries[i].held_until < first)
+			first = queue->entries[i].held_until;
+	}
+	return first;
+}
+
 static qr_ns due_of(const struct ctl_backlog *backlog, unsigned lane)
 {
 	const struct ctl_backlog_queue *queue = &backlog->lanes[lane];
 	qr_ns credit = (CTL_BACKLOG_BURST - 1) * limits[lane].pause;
+	qr_ns release = first_release(queue);
+	qr_ns turn;
 
-	if (queue->count == 0)
-		return UINT64_MAX;
 	if (limits[lane].pause == 0 || queue->taken == 0)
-		return 0;
-	return queue->rested > queue->taken + SECOND + credit ? queue->rested - credit
+		return release;
+	turn = queue->rested > queue->taken + SECOND + credit ? queue->rested - credit
 							      : queue->taken + SECOND;
+	return turn > release ? turn : release;
 }
 
 qr_ns ctl_backlog_due(const struct ctl_backlog *backlog)
@@ -116,13 +142,19 @@ static void insert(json_t *records, const struct ctl_audit_entry *entry)
 	(void)json_array_insert_new(records, at, CTL_OBJECT(ENTRY));
 }
 
-static void empty(struct ctl_backlog_queue *queue, json_t *records)
+static void empty(struct ctl_backlog_queue *queue, bool takes_held, qr_ns now, json_t *records)
 {
-	for (uint32_t i = 0; i < queue->count; i++)
-		insert(records, &queue->entries[i]);
+	for (uint32_t i = 0; i < queue->count; i++) {
+		struct ctl_audit_entry *entry = &queue->entries[i];
+
+		if (entry->count == 0 || (entry->held_until > now && !takes_held))
+			continue;
+		insert(records, entry);
+		entry->count = 0;
+		entry->held_until = now + HOLD;
+	}
 	if (queue->overflow.count > 0)
 		insert(records, &queue->overflow);
-	queue->count = 0;
 	queue->overflow.count = 0;
 }
 
@@ -141,7 +173,9 @@ json_t *ctl_backlog_take(struct ctl_backlog *backlog, qr_ns now)
 			queue->rested =
 				(queue->rested > now ? queue->rested : now) + limits[lane].pause;
 		}
-		empty(queue, records);
+		empty(queue, takes_all || queue->overflow.count > 0, now, records);
+		if (!limits[lane].holds_repeats)
+			queue->count = 0;
 	}
 	return records;
 }

@@ -1,7 +1,8 @@
 /*
  * What waits for the audit log. Changes go one by one and at once. All else can be repeated at will
  * by whoever causes it, so it is folded: entries that differ only in their time are one with a
- * count, a lane has few places, and it is written only so often.
+ * count, a lane has few places, and it is written only so often. The first refusal of a kind is
+ * written promptly; its repeats are held, and written together ten minutes later.
  *
  * Pure but for memory; the caller brings the time and the lock.
  */
@@ -23,7 +24,8 @@ enum ctl_backlog_lane {
 /** A text that is empty stands for none. */
 struct ctl_audit_entry {
 	uint64_t time_ms; /* of the first */
-	uint64_t count;
+	uint64_t count;	  /* 0 in a lane: the entry was written, and has no repeats yet */
+	qr_ns held_until; /* in a lane: repeats wait until then */
 	qr_node node;
 	char subject[CTL_HTTP_SUBJECT_MAX + 1];
 	char from[64];

@@ -1,5 +1,6 @@
 #include "control/gate/backlog.h"
 
+#include "consensus/base/prng.h"
 #include "control/base/json.h"
 
 #include "tests/unit/unit.h"
@@ -53,7 +54,7 @@ static void a_change_is_due_at_once_and_takes_the_others_along_in_order(void **s
 	(void)state;
 	(void)add(&backlog, CTL_BACKLOG_KNOWN, 0, 1);
 	json_decref(ctl_backlog_take(&backlog, SECOND));
-	(void)add(&backlog, CTL_BACKLOG_KNOWN, 0, 3);
+	(void)add(&backlog, CTL_BACKLOG_KNOWN, 1, 3);
 	assert_int_equal(ctl_backlog_due(&backlog), 2 * SECOND);
 	(void)add(&backlog, CTL_BACKLOG_CHANGES, 0, 2);
 	(void)add(&backlog, CTL_BACKLOG_CHANGES, 0, 4);
@@ -121,6 +122,64 @@ static void a_flood_is_written_once_a_minute_and_counted_exactly(void **state)
 	ctl_backlog_fini(&backlog);
 }
 
+static void a_refusal_that_keeps_coming_is_written_every_ten_minutes(void **state)
+{
+	struct ctl_backlog backlog = {0};
+	size_t written = 0;
+
+	(void)state;
+	for (unsigned second = 1; second <= 3600; second++) {
+		json_t *records;
+
+		(void)add(&backlog, CTL_BACKLOG_KNOWN, 0, second);
+		if (second == 100) /* another refusal is not held up */
+			(void)add(&backlog, CTL_BACKLOG_KNOWN, 1, second);
+		records = ctl_backlog_take(&backlog, second * SECOND);
+		assert_int_equal(json_array_size(records), second % 600 == 1 || second == 100);
+		if (second == 601) {
+			assert_int_equal(number(records, 0, "count"), 600);
+			assert_int_equal(number(records, 0, "time_ms"), 2);
+		}
+		written += json_array_size(records);
+		json_decref(records);
+	}
+	assert_int_equal(written, 7);
+	assert_int_equal(ctl_backlog_due(&backlog), 3601 * SECOND);
+	ctl_backlog_fini(&backlog);
+}
+
+/* A writer that sleeps until the backlog is due never wakes in vain, and gets every count. */
+static void any_mix_is_counted_exactly(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 20; seed++) {
+		struct ctl_backlog backlog = {0};
+		json_int_t waiting = 0;
+		struct qr_prng prng;
+
+		qr_prng_init(&prng, seed);
+		for (unsigned second = 1; second <= 1500; second++) {
+			json_t *records;
+
+			for (uint64_t i = second <= 800 ? qr_prng_below(&prng, 6) : 0; i > 0; i--) {
+				(void)add(&backlog,
+					  (enum ctl_backlog_lane)(1 + qr_prng_below(&prng, 3)),
+					  (unsigned)qr_prng_below(&prng, seed * seed), second);
+				waiting++;
+			}
+			if (ctl_backlog_due(&backlog) > second * SECOND)
+				continue;
+			records = ctl_backlog_take(&backlog, second * SECOND);
+			assert_true(json_array_size(records) > 0);
+			for (size_t i = 0; i < json_array_size(records); i++)
+				waiting -= number(records, i, "count");
+			json_decref(records);
+		}
+		assert_int_equal(waiting, 0);
+		ctl_backlog_fini(&backlog);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -129,6 +188,8 @@ int main(void)
 		cmocka_unit_test(changes_that_find_no_place_are_told_as_lost),
 		cmocka_unit_test(refusals_take_no_place_from_logins),
 		cmocka_unit_test(a_flood_is_written_once_a_minute_and_counted_exactly),
+		cmocka_unit_test(a_refusal_that_keeps_coming_is_written_every_ten_minutes),
+		cmocka_unit_test(any_mix_is_counted_exactly),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
