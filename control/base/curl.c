@@ -10,6 +10,8 @@
 #include "control/base/curl_table.h"
 #include "control/base/heap.h"
 
+#include "consensus/base/verify_result.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -148,8 +150,15 @@ static void prepare(struct exchange *exchange, const struct curl_slist *headers)
 }
 
 /* Why there was no answer; what a person can do about it where that is known. */
-static const char *problem_of(CURLcode code)
+static const char *problem_of(CURL *handle, CURLcode code)
 {
+	const char *date_problem;
+	long verify_result = 0;
+
+	(void)ctl_curl.easy_getinfo(handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+	date_problem = qr_verify_result_date_problem(verify_result);
+	if (code == CURLE_PEER_FAILED_VERIFICATION && date_problem != NULL)
+		return date_problem;
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
 		return "its certificate is not trusted: name its authority with --ca FILE";
 	if (code == CURLE_SSL_CACERT_BADFILE)
@@ -181,7 +190,8 @@ static void judge(const struct exchange *exchange, CURLcode code)
 		(void)snprintf(answer->problem, sizeof(answer->problem),
 			       "its answer is longer than %zu bytes", exchange->max_bytes);
 	} else {
-		(void)snprintf(answer->problem, sizeof(answer->problem), "%s", problem_of(code));
+		(void)snprintf(answer->problem, sizeof(answer->problem), "%s",
+			       problem_of(exchange->handle, code));
 	}
 }
 

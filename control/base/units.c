@@ -65,6 +65,18 @@ struct ctl_text ctl_units_span(qr_ns duration)
 	return out;
 }
 
+struct ctl_text ctl_units_expiry(uint64_t expiry_s, uint64_t now_s)
+{
+	struct ctl_text out;
+
+	if (now_s <= expiry_s) {
+		PRINT(out, "expires in %.16s", ctl_units_span((expiry_s - now_s) * SECOND).text);
+	} else {
+		PRINT(out, "expired %.16s ago", ctl_units_span((now_s - expiry_s) * SECOND).text);
+	}
+	return out;
+}
+
 struct ctl_text ctl_units_count(uint64_t count)
 {
 	char digits[24];

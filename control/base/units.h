@@ -34,6 +34,8 @@ struct ctl_text ctl_units_bytes(double bytes);
 struct ctl_text ctl_units_duration(qr_ns duration);
 /** Long times: "42s", "5m07s", "3h12m", "12d04h". */
 struct ctl_text ctl_units_span(qr_ns duration);
+/** "expires in 3d04h", "expired 5m07s ago". The times are seconds since 1970. */
+struct ctl_text ctl_units_expiry(uint64_t expiry_s, uint64_t now_s);
 /** "1,234,567". */
 struct ctl_text ctl_units_count(uint64_t count);
 /** A count without a space to spare: "950", "12.3k", "4.56M". */

@@ -219,6 +219,7 @@ static void keep_daemon(const char *config, qr_node node)
 
 enum ctl_exit ctl_launch_node(const char *config, qr_node node)
 {
+	(void)signal(SIGHUP, SIG_IGN); /* for the process that keeps the daemon running */
 	keep_daemon(config, node);
 	return launch_for("quorated", "dataplane", config, node);
 }

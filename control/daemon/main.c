@@ -4,8 +4,8 @@
  * tells the service manager that all is alive.
  *
  * It prints one "ready" line when the page is served; whether there is a cluster to show is the
- * page's matter. SIGTERM and SIGINT: requests are answered, a snapshot is written, exit 0. A crash
- * loses nothing: see ledger.h and driver.h.
+ * page's matter. SIGTERM and SIGINT: requests are answered, a snapshot is written, exit 0. SIGHUP
+ * reloads the certificate. A crash loses nothing: see ledger.h and driver.h.
  */
 #include "control/api/routes.h"
 #include "control/base/clock.h"
@@ -16,6 +16,7 @@
 #include "control/daemon/claim.h"
 #include "control/daemon/daemon.h"
 #include "control/daemon/driver.h"
+#include "control/daemon/expiry.h"
 #include "control/daemon/options.h"
 #include "control/gate/life.h"
 #include "control/services/balance/life.h"
@@ -62,6 +63,7 @@ static bool take_signals(struct process *process)
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGINT);
+	(void)sigaddset(&set, SIGHUP);
 	(void)signal(SIGPIPE, SIG_IGN);
 	if (pthread_sigmask(SIG_BLOCK, &set, NULL) != 0)
 		return false;
@@ -69,11 +71,17 @@ static bool take_signals(struct process *process)
 	return process->signals >= 0;
 }
 
-static bool was_signalled(const struct process *process)
+/* Act on the pending signals. @return true if one of them stops the daemon. */
+static bool handle_signals(const struct process *process)
 {
 	struct signalfd_siginfo info;
 
-	return read(process->signals, &info, sizeof(info)) == (ssize_t)sizeof(info);
+	while (read(process->signals, &info, sizeof(info)) == (ssize_t)sizeof(info)) {
+		if (info.ssi_signo != SIGHUP)
+			return true;
+		ctl_http_reload_certificate(process->daemon.server);
+	}
+	return false;
 }
 
 /* ---- running ---- */
@@ -105,11 +113,13 @@ static bool is_alive(const struct process *process)
 static void run(const struct process *process)
 {
 	struct pollfd wait = {.fd = process->signals, .events = POLLIN};
+	struct ctl_expiry expiry = {0};
 	bool settled = false;
 
 	print_address(process, "ready");
 	dp_notify(process->notify_socket, "READY=1");
-	while (!was_signalled(process)) {
+	while (!handle_signals(process)) {
+		ctl_expiry_watch(&expiry, &process->daemon);
 		settled = settled || ctl_arrival_settle(&process->daemon);
 		ctl_http_share_socket(process->daemon.server,
 				      ctl_gate_has_local_users(process->daemon.gate));
@@ -244,13 +254,17 @@ static enum ctl_exit serve(struct process *process)
 
 static enum ctl_exit check(const struct process *process)
 {
-	const char *files[] = {process->options.certificate, process->options.key};
+	const struct ctl_daemon_options *options = &process->options;
+	struct ctl_certificate *certificate;
 
-	for (unsigned i = 0; i < 2; i++) {
-		if (files[i] != NULL && access(files[i], R_OK) != 0) {
-			ctl_complain("%s: %s", files[i], strerrordesc_np(errno));
+	if (options->certificate != NULL) {
+		if (ctl_certificate_load(options->certificate, options->key, &certificate) != QR_OK)
 			return CTL_EXIT_USAGE;
-		}
+		(void)printf(
+			"quorate-controld: the certificate %s\n",
+			ctl_units_expiry(certificate->dates.expiry_s, ctl_clock_wall_ms() / 1000)
+				.text);
+		ctl_certificate_release(certificate);
 	}
 	print_address(process, "would be served");
 	(void)printf("quorate-controld: snapshots in %s, Unix socket %s\n",
@@ -274,6 +288,7 @@ int main(int argc, char **argv)
 	enum ctl_exit result;
 	enum qr_error error;
 
+	(void)signal(SIGHUP, SIG_IGN); /* Linux still queues it once take_signals blocks it. */
 	ctl_daemon_options_parse(argc, argv, &process.options);
 	if (process.options.version) {
 		(void)printf("quorate-controld %s\n", QUORATE_VERSION);

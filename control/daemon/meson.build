@@ -9,6 +9,7 @@ ctl_daemon_sources = files(
   'drain_place.c',
   'driver.c',
   'ends.c',
+  'expiry.c',
   'gap.c',
   'hosts.c',
   'keeper.c',

@@ -28,6 +28,8 @@ struct ctl_http_server {
 	bool is_shared; /* with other local users */
 	struct ctl_http_port tcp;
 	struct ctl_http_port local;
+	pthread_mutex_t certificate_lock;
+	struct ctl_certificate *certificate; /* for new connections; NULL: no TLS */
 	atomic_bool ending;
 	/* What was answered; summed up for metrics, so no order is needed. */
 	_Atomic uint64_t answered[6];

@@ -9,6 +9,7 @@
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/http/certificate.h"
 
 #include "consensus/base/assert.h"
 
@@ -26,6 +27,7 @@ struct ctl_http_link {
 	struct ctl_http_link *next;
 	struct ctl_http_link **at; /* what points to this one */
 	int descriptor;
+	struct ctl_certificate *certificate; /* NULL: no TLS */
 	enum ctl_http_load load;
 	uint16_t *share; /* that counts its call; or NULL */
 	bool cut;
@@ -208,7 +210,13 @@ void ctl_http_link_close(struct ctl_http_links *links, struct ctl_http_link *lin
 	links->count--;
 	links->loads[CTL_LOAD_NONE]--;
 	(void)pthread_mutex_unlock(&links->lock);
+	ctl_certificate_release(link->certificate);
 	free(link);
+}
+
+void ctl_http_link_keep(struct ctl_http_link *link, struct ctl_certificate *certificate)
+{
+	link->certificate = certificate;
 }
 
 enum qr_error ctl_http_link_begin(struct ctl_http_links *links, struct ctl_http_link *link,

@@ -24,6 +24,7 @@
 
 #define CTL_HTTP_SHARES 4096
 
+struct ctl_certificate;
 struct ctl_http_link;
 
 /** What a connection is busy with. */
@@ -61,6 +62,8 @@ void ctl_http_links_stop(struct ctl_http_links *links);
 /** @param descriptor  of the socket, which stays open until ctl_http_link_close. */
 struct ctl_http_link *ctl_http_link_open(struct ctl_http_links *links, int descriptor);
 void ctl_http_link_close(struct ctl_http_links *links, struct ctl_http_link *link);
+/** The link takes over a reference to its certificate, and releases it when it closes. */
+void ctl_http_link_keep(struct ctl_http_link *link, struct ctl_certificate *certificate);
 
 /** Whether the client has closed its side: it waits for nothing any more. */
 bool ctl_http_link_is_gone(const struct ctl_http_link *link);

@@ -6,12 +6,15 @@
 #include "control/http/exchange.h"
 #include "control/http/listen.h"
 
+#include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
+#include "control/base/units.h"
 
 #include "consensus/base/assert.h"
 
 #include <errno.h>
+#include <gnutls/abstract.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +35,6 @@
 #define TIMEOUT_S 15
 #define CONNECTION_BYTES ((size_t)64 << 10)
 #define SHORTAGE_MS 100 /* between two looks whether a descriptor is free again */
-#define PEM_MAX ((size_t)256 << 10)
 
 /* What libmicrohttpd says of its start, to the thread that starts it. What it says later is about
  * clients that went away: the counts tell that better. */
@@ -61,6 +63,84 @@ static void listen_to_library(void *context, const char *format, va_list argumen
 	start_log.text[strcspn(start_log.text, "\n")] = '\0';
 }
 
+/* ---- TLS ---- */
+
+/*
+ * libmicrohttpd cannot replace its certificate, so each new session gets credentials of its own
+ * before its handshake.
+ */
+static void give_certificate(struct ctl_http_server *server, struct MHD_Connection *connection,
+			     struct ctl_http_link *link)
+{
+	gnutls_session_t session =
+		MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)
+			->tls_session;
+	struct ctl_certificate *certificate;
+
+	(void)pthread_mutex_lock(&server->certificate_lock);
+	certificate = ctl_certificate_hold(server->certificate);
+	(void)pthread_mutex_unlock(&server->certificate_lock);
+	ctl_http_link_keep(link, certificate);
+	(void)gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, certificate->credentials);
+}
+
+/* libmicrohttpd needs a source of certificates. Only a session that got none asks it, and fails. */
+/* NOLINTBEGIN(readability-function-size,readability-non-const-parameter): GnuTLS's signature */
+static int refuse_handshake(gnutls_session_t session, const struct gnutls_cert_retr_st *request,
+			    gnutls_pcert_st **chain, unsigned *chain_count,
+			    gnutls_ocsp_data_st **ocsp, unsigned *ocsp_count, gnutls_privkey_t *key,
+			    unsigned *flags)
+{
+	(void)session, (void)request, (void)chain, (void)chain_count;
+	(void)ocsp, (void)ocsp_count, (void)key, (void)flags;
+	return -1;
+}
+/* NOLINTEND(readability-function-size,readability-non-const-parameter) */
+
+void ctl_http_reload_certificate(struct ctl_http_server *server)
+{
+	const char *path = server->options.certificate;
+	struct ctl_certificate *loaded;
+	struct ctl_certificate *old;
+	struct ctl_text expiry;
+
+	if (path == NULL)
+		return;
+	if (ctl_certificate_load(path, server->options.key, &loaded) != QR_OK) {
+		ctl_complain("the daemon keeps its old certificate");
+		return;
+	}
+	expiry = ctl_units_expiry(loaded->dates.expiry_s, ctl_clock_wall_ms() / 1000);
+	if (!loaded->was_valid) {
+		ctl_complain("%s is not valid now (it %s): the daemon keeps its old certificate",
+			     path, expiry.text);
+		ctl_certificate_release(loaded);
+		return;
+	}
+	(void)pthread_mutex_lock(&server->certificate_lock);
+	old = server->certificate;
+	server->certificate = loaded;
+	(void)pthread_mutex_unlock(&server->certificate_lock);
+	ctl_certificate_release(old);
+	ctl_complain("reloaded %s, which %s", path, expiry.text);
+}
+
+struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *server)
+{
+	struct ctl_certificate_dates dates = {0};
+
+	(void)pthread_mutex_lock(&server->certificate_lock);
+	if (server->certificate != NULL)
+		dates = server->certificate->dates;
+	(void)pthread_mutex_unlock(&server->certificate_lock);
+	return dates;
+}
+
+static bool has_tls(const struct ctl_http_port *port)
+{
+	return port == &port->server->tcp && port->server->options.certificate != NULL;
+}
+
 /* ---- connections ---- */
 
 static void notice_connection(void *context, struct MHD_Connection *connection,
@@ -73,46 +153,19 @@ static void notice_connection(void *context, struct MHD_Connection *connection,
 			&port->links,
 			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
 				->connect_fd);
+		if (has_tls(port))
+			give_certificate(port->server, connection, *socket_context);
 	} else {
 		ctl_http_link_close(&port->links, *socket_context);
 	}
 }
 
-/* ---- TLS ---- */
-
-/* The text of a PEM file, to free(); NULL: it cannot be read, which has been told. */
-static char *read_pem(const char *path)
-{
-	char *text = ctl_heap_take(1, PEM_MAX + 1);
-	FILE *file = fopen(path, "re");
-	size_t size_bytes = 0;
-
-	if (file != NULL) {
-		size_bytes = fread(text, 1, PEM_MAX, file);
-		(void)fclose(file);
-	}
-	if (size_bytes > 0)
-		return text;
-	ctl_complain("cannot read %s: %s; it must be a PEM file", path,
-		     file == NULL ? strerrordesc_np(errno) : "it is empty");
-	free(text);
-	return NULL;
-}
-
-static void free_pem(char *text)
-{
-	if (text != NULL)
-		explicit_bzero(text, PEM_MAX);
-	free(text);
-}
-
 /* ---- start ---- */
 
-static struct MHD_Daemon *start_daemon(struct ctl_http_port *port, char *certificate, char *key)
+static struct MHD_Daemon *start_daemon(struct ctl_http_port *port)
 {
 	const struct MHD_OptionItem tls[] = {
-		{MHD_OPTION_HTTPS_MEM_CERT, 0, certificate},
-		{MHD_OPTION_HTTPS_MEM_KEY, 0, key},
+		{MHD_OPTION_HTTPS_CERT_CALLBACK2, 0, __extension__(void *) refuse_handshake},
 		{MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3"},
 		{MHD_OPTION_END, 0, NULL},
 	};
@@ -121,20 +174,19 @@ static struct MHD_Daemon *start_daemon(struct ctl_http_port *port, char *certifi
 			 MHD_USE_POLL | MHD_USE_ITC | MHD_USE_ERROR_LOG;
 
 	/* No timeout of its own: link.c has better ones. */
-	return MHD_start_daemon(flags | (certificate != NULL ? MHD_USE_TLS : 0), 0, NULL, NULL,
-				ctl_http_exchange_take, port, MHD_OPTION_EXTERNAL_LOGGER,
-				listen_to_library, NULL, MHD_OPTION_LISTEN_SOCKET, port->listener,
-				MHD_OPTION_CONNECTION_LIMIT, port->links.max + CONNECTIONS_SPARE,
-				MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
-				MHD_OPTION_NOTIFY_CONNECTION, notice_connection, port,
-				MHD_OPTION_URI_LOG_CALLBACK, ctl_http_exchange_begin, port,
-				MHD_OPTION_NOTIFY_COMPLETED, ctl_http_exchange_end, port,
-				MHD_OPTION_ARRAY, certificate != NULL ? tls : none, MHD_OPTION_END);
+	return MHD_start_daemon(
+		flags | (has_tls(port) ? MHD_USE_TLS : 0), 0, NULL, NULL, ctl_http_exchange_take,
+		port, MHD_OPTION_EXTERNAL_LOGGER, listen_to_library, NULL, MHD_OPTION_LISTEN_SOCKET,
+		port->listener, MHD_OPTION_CONNECTION_LIMIT, port->links.max + CONNECTIONS_SPARE,
+		MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION,
+		notice_connection, port, MHD_OPTION_URI_LOG_CALLBACK, ctl_http_exchange_begin, port,
+		MHD_OPTION_NOTIFY_COMPLETED, ctl_http_exchange_end, port, MHD_OPTION_ARRAY,
+		has_tls(port) ? tls : none, MHD_OPTION_END);
 }
 
 /* Takes the listener over. */
 static enum qr_error open_port(struct ctl_http_server *server, struct ctl_http_port *port,
-			       int listener, char *certificate, char *key)
+			       int listener)
 {
 	port->server = server;
 	port->listener = listener;
@@ -142,40 +194,25 @@ static enum qr_error open_port(struct ctl_http_server *server, struct ctl_http_p
 	port->links.timeout = (qr_ns)server->options.timeout_s * 1000000000;
 	if (ctl_http_links_start(&port->links) == QR_OK) {
 		start_log = (struct ctl_text_line){.wanted = true};
-		port->daemon = start_daemon(port, certificate, key);
+		port->daemon = start_daemon(port);
 		start_log.wanted = false;
 		if (port->daemon != NULL)
 			return QR_OK;
 		ctl_http_links_stop(&port->links);
 	}
 	(void)close(listener);
-	ctl_complain("cannot start the HTTP server: %s%s",
-		     start_log.text[0] != '\0' ? start_log.text : "no thread can be started",
-		     certificate != NULL ? "; do the certificate and the key belong together?"
-					 : "");
-	return QR_IO; /* also a key that does not fit: both may be about to be renewed */
+	ctl_complain("cannot start the HTTP server: %s",
+		     start_log.text[0] != '\0' ? start_log.text : "no thread can be started");
+	return QR_IO;
 }
 
 static enum qr_error open_tcp(struct ctl_http_server *server)
 {
 	const struct ctl_http_options *options = &server->options;
-	char *certificate = NULL;
-	char *key = NULL;
-	enum qr_error error = QR_OK;
 	int listener;
+	enum qr_error error = ctl_http_listen_tcp(options->ip, options->port, &listener);
 
-	if (options->certificate != NULL) {
-		certificate = read_pem(options->certificate);
-		key = certificate == NULL ? NULL : read_pem(options->key);
-		error = key == NULL ? QR_NOT_FOUND : QR_OK;
-	}
-	if (error == QR_OK)
-		error = ctl_http_listen_tcp(options->ip, options->port, &listener);
-	if (error == QR_OK)
-		error = open_port(server, &server->tcp, listener, certificate, key);
-	free_pem(certificate);
-	free_pem(key);
-	return error;
+	return error == QR_OK ? open_port(server, &server->tcp, listener) : error;
 }
 
 static enum qr_error open_local(struct ctl_http_server *server)
@@ -185,7 +222,7 @@ static enum qr_error open_local(struct ctl_http_server *server)
 
 	error = ctl_http_listen_unix(server->socket_path, &listener);
 	if (error == QR_OK) {
-		error = open_port(server, &server->local, listener, NULL, NULL);
+		error = open_port(server, &server->local, listener);
 		if (error != QR_OK)
 			(void)unlink(server->socket_path);
 	}
@@ -229,7 +266,11 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 		server->options.connections_max = make_descriptors();
 	if (server->options.timeout_s == 0)
 		server->options.timeout_s = TIMEOUT_S;
-	if (options->socket_path != NULL) {
+	(void)pthread_mutex_init(&server->certificate_lock, NULL);
+	if (options->certificate != NULL)
+		error = ctl_certificate_load(options->certificate, options->key,
+					     &server->certificate);
+	if (error == QR_OK && options->socket_path != NULL) {
 		server->socket_path = ctl_heap_print("%s", options->socket_path);
 		error = open_local(server);
 	}
@@ -277,6 +318,8 @@ void ctl_http_stop(struct ctl_http_server *server)
 		ctl_http_links_stop(&ports[i]->links);
 		(void)close(ports[i]->listener);
 	}
+	ctl_certificate_release(server->certificate);
+	(void)pthread_mutex_destroy(&server->certificate_lock);
 	free(server->socket_path);
 	free(server);
 }

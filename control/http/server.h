@@ -9,6 +9,7 @@
 #ifndef CTL_HTTP_SERVER_H
 #define CTL_HTTP_SERVER_H
 
+#include "control/http/certificate.h"
 #include "control/http/rule.h"
 
 #include "consensus/base/error.h"
@@ -217,6 +218,12 @@ struct ctl_http_server;
  */
 QR_MUST_USE enum qr_error ctl_http_start(const struct ctl_http_options *options,
 					 struct ctl_http_server **ret_server);
+/**
+ * Read the certificate and its key again, for new connections. The old ones stay if the new ones
+ * are unusable or outside their dates. Prints the outcome. Does nothing without TLS.
+ */
+void ctl_http_reload_certificate(struct ctl_http_server *server);
+struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *server);
 /** Whether other local users may connect to the Unix socket. At first not. One thread. */
 void ctl_http_share_socket(struct ctl_http_server *server, bool is_shared);
 /** Ends streams and waits for handlers. NULL is fine. */

@@ -3,6 +3,7 @@
  */
 #include "control/metrics/print.h"
 
+#include <math.h>
 #include <stdio.h>
 
 enum daemon_value {
@@ -18,6 +19,8 @@ enum daemon_value {
 	CONNECTIONS,
 	REFUSED,
 	HANDLING,
+	CERTIFICATE_EXPIRY,
+	CERTIFICATE_WARNING,
 	AUDIT_WRITTEN,
 	AUDIT_WAITING,
 	AUDIT_LOST,
@@ -52,6 +55,11 @@ static const struct ctl_family families[DAEMON_VALUES] = {
 		     "Requests and connections that were over a limit."},
 	[HANDLING] = {"quorate_control_http_handling_seconds", CTL_FAMILY_COUNTER,
 		      "Time that requests took, all together."},
+	[CERTIFICATE_EXPIRY] = {"quorate_control_certificate_expiry_time_seconds", CTL_FAMILY_GAUGE,
+				"When the daemon's certificate expires, since 1970."},
+	[CERTIFICATE_WARNING] = {"quorate_control_certificate_warning_time_seconds",
+				 CTL_FAMILY_GAUGE,
+				 "When the warnings of that expiry begin, since 1970."},
 	[AUDIT_WRITTEN] = {"quorate_control_audit_records", CTL_FAMILY_COUNTER,
 			   "Records that this daemon has written to the audit log."},
 	[AUDIT_WAITING] = {"quorate_control_audit_waiting_records", CTL_FAMILY_GAUGE,
@@ -126,29 +134,33 @@ void ctl_metrics_daemon(struct ctl_page *page, const struct ctl_metrics_input *i
 			const struct ctl_metrics_self *self)
 {
 	const struct ctl_ledger_health *ledger = &self->ledger;
-	struct ctl_row row = {.labels = ctl_metrics_labels(input, input->node),
-			      .values = {
-				      [STARTED] = (double)self->started_ms / 1e3,
-				      [CPU] = self->cpu_s,
-				      [CONTROLLER] = self->controller,
-				      [FOLLOWING] = ledger->following,
-				      [APPLIED] = (double)ledger->applied,
-				      [BEHIND] = ledger->end > ledger->applied
-							 ? (double)(ledger->end - ledger->applied)
-							 : 0,
-				      [SKIPPED] = (double)self->skipped_records,
-				      [LOGS] = self->logs,
-				      [OPERATIONS] = self->operations_running,
-				      [CONNECTIONS] = (double)self->http.connections,
-				      [REFUSED] = (double)self->http.refused,
-				      [HANDLING] = (double)self->http.seconds_ns / 1e9,
-				      [AUDIT_WRITTEN] = (double)self->audit_written,
-				      [AUDIT_WAITING] = (double)self->audit_waiting,
-				      [AUDIT_LOST] = (double)self->audit_lost,
-				      [ALLOCATED] = self->allocated_bytes,
-				      [ACTIVE] = self->active_bytes,
-				      [RESIDENT] = self->resident_bytes,
-			      }};
+	bool has_tls = self->certificate.expiry_s != 0;
+	struct ctl_row row = {
+		.labels = ctl_metrics_labels(input, input->node),
+		.values = {
+			[STARTED] = (double)self->started_ms / 1e3,
+			[CPU] = self->cpu_s,
+			[CONTROLLER] = self->controller,
+			[FOLLOWING] = ledger->following,
+			[APPLIED] = (double)ledger->applied,
+			[BEHIND] = ledger->end > ledger->applied
+					   ? (double)(ledger->end - ledger->applied)
+					   : 0,
+			[SKIPPED] = (double)self->skipped_records,
+			[LOGS] = self->logs,
+			[OPERATIONS] = self->operations_running,
+			[CONNECTIONS] = (double)self->http.connections,
+			[REFUSED] = (double)self->http.refused,
+			[HANDLING] = (double)self->http.seconds_ns / 1e9,
+			[CERTIFICATE_EXPIRY] = has_tls ? (double)self->certificate.expiry_s : NAN,
+			[CERTIFICATE_WARNING] = has_tls ? (double)self->certificate.warning_s : NAN,
+			[AUDIT_WRITTEN] = (double)self->audit_written,
+			[AUDIT_WAITING] = (double)self->audit_waiting,
+			[AUDIT_LOST] = (double)self->audit_lost,
+			[ALLOCATED] = self->allocated_bytes,
+			[ACTIVE] = self->active_bytes,
+			[RESIDENT] = self->resident_bytes,
+		}};
 
 	ctl_page_rows(page, families, DAEMON_VALUES, &row, 1);
 	put_answers(page, input, &self->http);

@@ -79,8 +79,10 @@ static void look_at_self(const struct ctl_daemon *daemon, const struct ctl_pictu
 	self->controller = ctl_daemon_is_controller(daemon, picture);
 	ctl_ledger_look(daemon->ledger, &self->ledger);
 	look_at_state(daemon->ledger, self);
-	if (daemon->server != NULL)
+	if (daemon->server != NULL) {
 		ctl_http_count(daemon->server, &self->http);
+		self->certificate = ctl_http_certificate_dates(daemon->server);
+	}
 	look_at_gate(&daemon->tally, self);
 	look_at_memory(self);
 	(void)getrusage(RUSAGE_SELF, &used);

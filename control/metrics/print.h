@@ -23,6 +23,7 @@ struct ctl_metrics_self {
 	bool controller;
 	struct ctl_ledger_health ledger;
 	struct ctl_http_counts http;
+	struct ctl_certificate_dates certificate;
 	uint64_t refused[CTL_REFUSALS];
 	uint64_t audit_written;
 	uint64_t audit_waiting;

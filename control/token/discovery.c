@@ -36,10 +36,10 @@ static json_t *document_of(struct visit *visit, const char *url,
 
 	visit->status = answer->status;
 	if (answer->untrusted) {
-		ctl_heap_add(
-			&visit->problem,
-			"%s: its certificate is not trusted, or the issuer's ca cannot be read",
-			url);
+		ctl_heap_add(&visit->problem,
+			     "%s: its certificate has expired or is not trusted, or the issuer's "
+			     "ca cannot be read",
+			     url);
 	} else if (answer->status == 0) {
 		ctl_heap_add(&visit->problem, "%s: %s", url, answer->problem);
 	} else if (answer->status != 200) {

@@ -4,6 +4,7 @@
  */
 #include "dataplane/client/daemons.h"
 
+#include "consensus/base/verify_result.h"
 #include "dataplane/client/udp.h"
 
 #include <sys/socket.h>
@@ -151,12 +152,13 @@ static bool prepare(CURL *handle, struct dp_attempt *attempt)
 	       SET(WRITEFUNCTION, take_body) && SET(WRITEDATA, attempt);
 }
 
-static enum qr_error explain(const struct dp_attempt *attempt, CURLcode code)
+static enum qr_error explain(const struct dp_attempt *attempt, CURLcode code, long verify_result)
 {
 	const struct quorate_response *response = attempt->response;
 	const char *cause = code == CURLE_ABORTED_BY_CALLBACK ? "the connection was closed"
 							      : dp_curl.easy_strerror(code);
 	enum qr_error error = code == CURLE_OPERATION_TIMEDOUT ? QR_TIMED_OUT : QR_IO;
+	const char *date_problem = qr_verify_result_date_problem(verify_result);
 
 	if (code == CURLE_OUT_OF_MEMORY || response->head.is_short || response->body.is_short)
 		return dp_reason_give(attempt->reason, QR_NO_MEMORY, "no memory for the exchange");
@@ -165,6 +167,11 @@ static enum qr_error explain(const struct dp_attempt *attempt, CURLcode code)
 				      "the response has more than %zu bytes: raise "
 				      "response_max_bytes, or ask for less",
 				      response_max(attempt->request));
+	}
+	if (code == CURLE_PEER_FAILED_VERIFICATION && date_problem != NULL) {
+		return dp_reason_give(attempt->reason, QR_CONFIG,
+				      "the library sent no request to %s: %s", attempt->address,
+				      date_problem);
 	}
 	if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
 	    code == CURLE_SSL_CONNECT_ERROR || code == CURLE_URL_MALFORMAT) {
@@ -197,6 +204,7 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 	struct curl_slist *headers = NULL;
 	CURLcode code = CURLE_OUT_OF_MEMORY;
 	long sent_bytes = 0;
+	long verify_result = 0;
 	long status = 0;
 
 	if (handle != NULL && make_headers(daemons, attempt, &headers) &&
@@ -205,6 +213,7 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 		/* It counts a first copy too, which libcurl sent on a connection that then died. */
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_REQUEST_SIZE, &sent_bytes);
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);
+		(void)dp_curl.easy_getinfo(handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
 	}
 	if (handle != NULL)
 		give_handle_back(daemons, handle);
@@ -213,5 +222,5 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 	dp_curl.slist_free_all(headers);
 	attempt->was_sent = sent_bytes != 0;
 	attempt->response->status = code == CURLE_OK ? (int)status : 0;
-	return code == CURLE_OK ? QR_OK : explain(attempt, code);
+	return code == CURLE_OK ? QR_OK : explain(attempt, code, verify_result);
 }

@@ -55,8 +55,8 @@ When the daemon serves its page, it prints:
 	contents while the daemon is stopped. It then rebuilds its state from the cluster's logs.
 
 *--certificate* _FILE_, *--key* _FILE_
-	Serve HTTPS (TLS 1.3) with this certificate and its private key, both in PEM. The daemon reads them when it starts, so restart it after
-	you renew them.
+	Serve HTTPS (TLS 1.3) with this certificate and its private key, both in PEM. Send the daemon *SIGHUP* after you renew them. It
+	warns once a day during the last 14 days of the certificate, or during the last quarter of its lifetime if that is shorter.
 
 *--name* _NAME_[,...]
 	Host names, besides the machine's own, under which a browser may use the page to make changes. The daemon refuses changes under any other name,
@@ -98,6 +98,10 @@ _picture_, _control log_, _logs hosted_ and _services log_; *?verbose=1* lists t
 
 *SIGTERM*, *SIGINT*
 	End streams, answer pending requests, write a snapshot, and exit with 0.
+
+*SIGHUP*
+	Read the certificate and its key again, for new connections. Keep the old ones if the new ones are unusable or outside their dates. Without
+	*--certificate*, do nothing.
 
 # FILES
 

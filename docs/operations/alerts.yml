@@ -323,6 +323,19 @@ groups:
             User logs do not need it. 'curl .../readyz?verbose=1' at that daemon names cause and next step; when no
             quorum of [control] nodes runs, no daemon can take changes.
 
+      - alert: QuorateCertificateExpires
+        expr: >-
+          quorate_control_certificate_expiry_time_seconds - time()
+          and quorate_control_certificate_warning_time_seconds <= time()
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the certificate of the control daemon of node {{ $labels.node }} has {{ $value | humanizeDuration }} left"
+          description: >-
+            Clients get no tickets from a daemon whose certificate has expired. Renew the files, and run
+            'systemctl reload quorate-controld@{{ $labels.node }}'.
+
   - name: quorate-services
     rules:
       - alert: QuorateServiceDown

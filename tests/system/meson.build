@@ -26,6 +26,7 @@ cluster_tests = {
   'bindings': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'boot': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cards': {'timeout': 240, 'needs': [quorate_bench_exe]},
+  'certificates': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'cli': {'timeout': 120},
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},

@@ -197,7 +197,10 @@ def both_daemons_start(machine):
         equal(machine.show(f"quorated@{node}", "ActiveState"), "active", f"node {node}")
     wait_for(lambda: machine.ask("quorate", "status").returncode == 0, 60, "a healthy cluster")
     machine.run("sh", "-c", "seq 1000 | quorate append demo")
+    pid = machine.main_pid("quorate-controld@1")
+    machine.run("systemctl", "reload", "quorate-controld@1")
     machine.run("quorate", "log", "create", "events")
+    equal(machine.main_pid("quorate-controld@1"), pid, "the daemon after a reload")
 
 
 def none_of_them_is_root(machine):

@@ -13,6 +13,7 @@
 #include "control/cli/terminal/interrupt.h"
 #include "control/token/secret.h"
 
+#include "consensus/base/verify_result.h"
 #include "dataplane/client/call.h"
 #include "dataplane/client/loaded.h"
 
@@ -254,9 +255,13 @@ static enum outcome judge_refusal(struct transfer *transfer, struct ctl_api_aski
 static enum outcome judge(struct transfer *transfer, CURLcode code, struct ctl_api_asking *asking)
 {
 	const char *cause = dp_curl.easy_strerror(code);
+	const char *date_problem;
+	long verify_result = 0;
 	long sent_bytes = 0;
 
 	(void)dp_curl.easy_getinfo(transfer->handle, CURLINFO_REQUEST_SIZE, &sent_bytes);
+	(void)dp_curl.easy_getinfo(transfer->handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+	date_problem = qr_verify_result_date_problem(verify_result);
 	if (code == CURLE_OK)
 		return transfer->is_delivering ? DELIVERED : judge_refusal(transfer, asking);
 	if (transfer->is_unwanted || ctl_interrupt_is_wanted())
@@ -264,6 +269,8 @@ static enum outcome judge(struct transfer *transfer, CURLcode code, struct ctl_a
 	if (transfer->read_error != 0) {
 		ctl_complain("the body cannot be read (%s): give a file or a pipe",
 			     strerrordesc_np(transfer->read_error));
+	} else if (code == CURLE_PEER_FAILED_VERIFICATION && date_problem != NULL) {
+		ctl_complain("the request was not sent to the daemon: %s", date_problem);
 	} else if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
 		ctl_complain("the request was not sent (%s): name the authority of its certificate "
 			     "with --ca FILE",

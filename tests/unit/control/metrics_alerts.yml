@@ -229,6 +229,19 @@ tests:
           - {labels: '{alertname="QuorateControlLogStopped"}', value: 2}
           - {labels: '{alertname="QuoratePromisesWeakened"}', value: 2}
 
+  - name: a certificate within its warning period, and one before it
+    interval: 30s
+    input_series:
+      - {series: 'quorate_control_certificate_expiry_time_seconds{cluster="c",node="1"}', values: '9000x60'}
+      - {series: 'quorate_control_certificate_warning_time_seconds{cluster="c",node="1"}', values: '300x60'}
+      - {series: 'quorate_control_certificate_expiry_time_seconds{cluster="c",node="2"}', values: '9000x60'}
+      - {series: 'quorate_control_certificate_warning_time_seconds{cluster="c",node="2"}', values: '900x60'}
+    promql_expr_test:
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateCertificateExpires",node="1"}', value: 1}
+
   - name: replicas that are not what they should be
     interval: 30s
     input_series:
