@@ -267,9 +267,10 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 	if (server->options.timeout_s == 0)
 		server->options.timeout_s = TIMEOUT_S;
 	(void)pthread_mutex_init(&server->certificate_lock, NULL);
-	if (options->certificate != NULL)
+	if (options->certificate != NULL) {
 		error = ctl_certificate_load(options->certificate, options->key,
 					     &server->certificate);
+	}
 	if (error == QR_OK && options->socket_path != NULL) {
 		server->socket_path = ctl_heap_print("%s", options->socket_path);
 		error = open_local(server);
