@@ -284,6 +284,7 @@ enum ctl_exit ctl_options_target(struct ctl_options *options, struct ctl_target 
 
 	if (result == CTL_EXIT_OK && names_daemon_only(options))
 		result = ctl_api_find_nodes(options);
+	options->target.timeout = ctl_options_timeout(options, 0);
 	if (result == CTL_EXIT_OK)
 		result = ctl_target_init(ret_target, &options->target);
 	if (result == CTL_EXIT_OK)
@@ -370,5 +371,8 @@ void ctl_options_tell_gaps(const struct ctl_cluster *cluster)
 	if (ctl_cluster_is_silent(cluster)) {
 		ctl_complain("no node answers: logs that were created while the cluster ran are "
 			     "missing here; 'quorate status' says what to start");
+	} else if (!ctl_cluster_lists_all_logs(cluster)) {
+		ctl_complain("too few nodes answer: the newest logs may be missing here; 'quorate "
+			     "status' says what to start");
 	}
 }

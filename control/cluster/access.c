@@ -37,6 +37,9 @@ static char *daemons_of(const struct ctl_target *target)
 		ctl_heap_add(&list, "%s,",
 			     ctl_units_address(target->nodes[i].ip, target->nodes[i].port).text);
 	}
+	/* The names come too: they follow the daemons, and a certificate may have no address. */
+	if (target->has_names)
+		ctl_heap_add(&list, "%s", target->endpoints);
 	beside = dp_admin_default_api(list);
 	free(list);
 	return beside;

@@ -9,6 +9,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
+#include "dataplane/client/credentials.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +23,7 @@ void ctl_cluster_destroy(struct ctl_cluster *cluster)
 {
 	if (cluster == NULL)
 		return;
+	free(cluster->endpoints);
 	free(cluster->partitions);
 	free(cluster->replicas);
 	free(cluster);
@@ -260,6 +262,17 @@ static enum ctl_exit inquire(struct inquiry *inquiry, qr_ns timeout)
 	return error == QR_OK ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
 
+/** The cluster may have moved behind its host names. */
+static void ask_names(struct inquiry *inquiry, qr_ns timeout)
+{
+	struct ctl_target target = {.endpoints = inquiry->cluster->endpoints};
+	struct dp_reason unused;
+
+	ctl_target_resolve(&target, timeout, &unused);
+	for (uint32_t i = 0; i < target.node_count; i++)
+		add_ask(inquiry, &target.nodes[i]);
+}
+
 /** With the newest word of nodes that were heard of, or of those whose logs nobody knows. */
 static enum ctl_exit describe_again(struct ctl_cluster *cluster, qr_ns timeout)
 {
@@ -271,6 +284,10 @@ static enum ctl_exit describe_again(struct ctl_cluster *cluster, qr_ns timeout)
 	inquiry->cluster = cluster;
 	inquiry->replaces = replaces;
 	cluster->is_just_described = false;
+	if (replaces && cluster->endpoints != NULL && ctl_cluster_is_silent(cluster)) {
+		ask_names(inquiry, timeout);
+		nodes = 0;
+	}
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		if (qr_nodes_has(nodes, cluster->members[i].endpoint.node))
 			add_ask(inquiry, &cluster->members[i].endpoint);
@@ -300,6 +317,8 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	memcpy(cluster->name, target->cluster, sizeof(cluster->name));
 	if (target->discovered)
 		ctl_cluster_configure(cluster, target);
+	if (target->has_names && cluster->endpoints == NULL)
+		cluster->endpoints = ctl_heap_print("%s", target->endpoints);
 	inquiry->cluster = cluster;
 	inquiry->replaces = true;
 	for (uint32_t i = 0; i < target->node_count; i++)
@@ -507,6 +526,35 @@ bool ctl_cluster_is_silent(const struct ctl_cluster *cluster)
 	return true;
 }
 
+/* Logs are created through the control log, so nodes without its quorum may have missed one. */
+bool ctl_cluster_lists_all_logs(const struct ctl_cluster *cluster)
+{
+	const struct raft_configuration *control = ctl_cluster_members(cluster, 0);
+	qr_nodes present = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (ctl_cluster_present(&cluster->members[i]) != 0)
+			present |= qr_nodes_of(cluster->members[i].endpoint.node);
+	}
+	if (present == 0 || !cluster->is_described)
+		return false;
+	if (control == NULL)
+		return ctl_cluster_partition(cluster, 0) == NULL;
+	return raft_configuration_has_quorum(control, present);
+}
+
+void ctl_cluster_complain_of_doubt(const struct ctl_cluster *cluster, const char *kind,
+				   const char *name)
+{
+	ctl_complain(
+		ctl_cluster_is_silent(cluster)
+			? "no node of cluster '%s' answers, and only they know whether there is "
+			  "a %s '%s': 'quorate status' says what to start"
+			: "too few nodes of cluster '%s' answer to tell whether there is a %s "
+			  "'%s': 'quorate status' says what to start",
+		cluster->name, kind, name);
+}
+
 bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name)
 {
 	const char **names = ctl_heap_take(cluster->partition_count, sizeof(*names));
@@ -518,10 +566,8 @@ bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name)
 		found |= strcmp(names[i], name) == 0;
 	}
 	near = ctl_suggest(name, names, cluster->partition_count);
-	if (!found && ctl_cluster_is_silent(cluster)) {
-		ctl_complain("no node of cluster '%s' answers, and only they know whether there is "
-			     "a log '%s': 'quorate status' says what to start",
-			     cluster->name, name);
+	if (!found && !ctl_cluster_lists_all_logs(cluster)) {
+		ctl_cluster_complain_of_doubt(cluster, "log", name);
 	} else if (!found && near != NULL) {
 		ctl_complain("no log '%s' in cluster '%s': did you mean '%s'?", name, cluster->name,
 			     near);

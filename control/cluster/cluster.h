@@ -38,6 +38,7 @@ struct ctl_cluster {
 	char name[WIRE_NAME_MAX + 1];
 	char run_dir[DP_CONFIG_DIRECTORY_MAX]; /* where nodes of a machine meet; "": they do not */
 	uint8_t cores;			       /* of each node, as configured */
+	char *endpoints; /* with host names, to resolve again when no member answers; or NULL */
 	uint32_t member_count;
 	struct ctl_member members[CTL_TARGET_NODES_MAX];
 	uint32_t partition_count;
@@ -72,6 +73,11 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout);
 uint32_t ctl_cluster_present(const struct ctl_member *member);
 /** Whether no node answers. Logs that were made while they ran are not known then. */
 bool ctl_cluster_is_silent(const struct ctl_cluster *cluster);
+/** True if enough nodes have answered to conclude that a log which is not listed does not exist. */
+bool ctl_cluster_lists_all_logs(const struct ctl_cluster *cluster);
+/** Tell that too few nodes answer to say whether a log or a group (`kind`) exists. */
+void ctl_cluster_complain_of_doubt(const struct ctl_cluster *cluster, const char *kind,
+				   const char *name);
 /** Whether the node belongs to a log: one that is on standby only may have never been started. */
 bool ctl_cluster_uses(const struct ctl_cluster *cluster, qr_node node);
 /** The partition of a group; NULL: not known (the control group, or a newer log). */

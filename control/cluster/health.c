@@ -56,6 +56,11 @@ static void find_strange(const struct ctl_member *member, struct ctl_findings *f
 			"node %u runs at %s, and refuses to report its status; log in ('quorate "
 			"login') with a role that may read nodes ('quorate auth can-i read nodes')",
 			member->endpoint.node, address.text);
+	} else if (member->cores[0].strange == QR_TIMED_OUT) {
+		ctl_findings_add(findings,
+				 "the state of node %u at %s is not known: this command got no "
+				 "ticket in time; start a control daemon, or use the cluster's key",
+				 member->endpoint.node, address.text);
 	} else if (member->cores[0].strange == QR_STALE ||
 		   member->cores[0].strange == QR_NOT_FOUND) {
 		ctl_findings_add(findings,

@@ -259,9 +259,11 @@ static void complain_of_stranger(const struct query *query, const struct ctl_ask
 	struct ctl_address_text address = ctl_units_address(ask->ip, ask->port);
 	const char *obstacle = dp_access_obstacle(query->access, now);
 
-	if (ask->strange == QR_DENIED) { /* the same for all nodes: said once */
+	if (ask->strange == QR_DENIED ||
+	    ask->strange == QR_TIMED_OUT) { /* the same for all nodes: said once */
 		if (atomic_fetch_or(&told[TOLD_DENIED], qr_nodes_of(node)) == 0)
-			ctl_complain("%s", obstacle != NULL ? obstacle : qr_error_text(QR_DENIED));
+			ctl_complain("%s",
+				     obstacle != NULL ? obstacle : qr_error_text(ask->strange));
 	} else if (ask->strange == QR_VERSION && is_news(TOLD_VERSION, node)) {
 		ctl_complain("node %u at %s speaks another version of the protocol: use the same "
 			     "release of Quorate there and here",
@@ -301,8 +303,8 @@ static void take_hint(struct query *query, const struct dp_arrival *arrival,
 
 	(void)!dp_access_turn(query->access, now); /* the verdict is one for this place alone */
 	is_final = !dp_access_is_renewing(query->access) &&
-		   (hint == DP_HINT_OPEN ? dp_access_obstacle(query->access, now) != NULL
-					 : arrival->is_shut);
+		   (hint == DP_HINT_OPEN || arrival->is_shut) &&
+		   (hint == DP_HINT_KEY || dp_access_is_barred(query->access, now));
 	if (hint == DP_HINT_KEYLESS && arrival->is_shut) {
 		give_up(query, from, arrival->header.from, QR_NOT_FOUND, now);
 	} else if (is_final) {
@@ -310,10 +312,13 @@ static void take_hint(struct query *query, const struct dp_arrival *arrival,
 			hint == DP_HINT_KEY ? QR_STALE : QR_DENIED, now);
 	}
 	/* What was refused is lost; what waits for a HELLO is not. */
-	for (size_t i = 0; i < query->ask_count && !arrival->is_shut; i++) {
+	for (size_t i = 0; i < query->ask_count; i++) {
 		struct ctl_ask *ask = &query->asks[i];
 
-		if (is_open(ask) && is_at(ask, from) && ask->tries == 1)
+		if (!is_open(ask) || !is_at(ask, from))
+			continue;
+		ask->awaits_ticket = hint != DP_HINT_CHANNEL;
+		if (!arrival->is_shut && ask->tries == 1)
 			send_question(query, ask, now);
 	}
 }
@@ -372,6 +377,7 @@ static bool take_refusal(struct query *query)
 	if (recvmsg(query->socket, &message, MSG_ERRQUEUE | MSG_DONTWAIT) < 0)
 		return false;
 	closed = place_of(&address);
+	dp_access_note_closed(query->access, &closed, ctl_clock_now());
 	for (size_t i = 0; i < query->ask_count; i++) {
 		struct ctl_ask *ask = &query->asks[i];
 
@@ -408,6 +414,23 @@ static qr_ns earlier(qr_ns left, qr_ns right)
 	return left < right ? left : right;
 }
 
+/* The time is over. A question that failed for want of a ticket says nothing about its node. */
+static void end_without_ticket(struct query *query, qr_ns now)
+{
+	bool is_stranded = dp_access_is_stranded(query->access, now);
+	enum qr_error why = dp_access_is_barred(query->access, now) ? QR_DENIED : QR_TIMED_OUT;
+
+	for (size_t i = 0; i < query->ask_count; i++) {
+		struct ctl_ask *ask = &query->asks[i];
+
+		if (is_open(ask) && (is_stranded || ask->awaits_ticket) &&
+		    dp_access_obstacle(query->access, now) != NULL) {
+			ask->strange = why;
+			complain_of_stranger(query, ask, 0, now);
+		}
+	}
+}
+
 static void run(struct query *query, qr_ns timeout)
 {
 	qr_ns deadline = ctl_clock_now() + timeout;
@@ -417,9 +440,10 @@ static void run(struct query *query, qr_ns timeout)
 		qr_ns now = ctl_clock_now();
 		qr_ns next;
 
-		if (dp_access_turn(query->access, now) != QR_OK ||
-		    (now >= deadline && dp_access_is_stranded(query->access, now)))
+		if (dp_access_turn(query->access, now) != QR_OK)
 			give_up(query, NULL, 0, QR_DENIED, now);
+		if (now >= deadline)
+			end_without_ticket(query, now);
 		next = send_due(query, now);
 		if (next == UINT64_MAX || now >= deadline)
 			return;

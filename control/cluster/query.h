@@ -27,9 +27,11 @@ struct ctl_ask {
 	/*
 	 * Who is there is of another cluster (QR_FOREIGN) or version (QR_VERSION), has another key
 	 * (QR_STALE) or none (QR_NOT_FOUND), or wants credentials that this process cannot show
-	 * (QR_DENIED). It is not asked again, and a person has been told.
+	 * (QR_DENIED). QR_TIMED_OUT: an outage has kept this process from getting a ticket. The
+	 * node is not asked again, and a person has been told.
 	 */
 	enum qr_error strange;
+	bool awaits_ticket; /* the node has refused the question, and another ticket may come */
 	qr_ns sent;
 	uint32_t tries;
 };

@@ -7,14 +7,19 @@
 #include "control/base/units.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/client/endpoints.h"
 #include "dataplane/config/text.h"
 
 #include <errno.h>
-#include <netdb.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define RESOLVE_TIMEOUT 10000000000ull
+
+_Static_assert(DP_CLIENT_SEEDS_MAX <= CTL_TARGET_NODES_MAX, "all seeds fit a target");
 
 const char *ctl_target_config_path(const struct ctl_target_choice *choice)
 {
@@ -83,45 +88,6 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 	return NULL;
 }
 
-/* Where a name like localhost is: a node is at one of its addresses, and nobody says at which. */
-struct place {
-	struct qr_ip ips[2];
-	unsigned ip_count;
-};
-
-/* The first address of each family, IPv4 in front: nodes are at 127.0.0.1 by default. */
-static enum qr_error resolve(const char *host, struct place *ret_place)
-{
-	static const int families[] = {AF_INET, AF_INET6};
-	struct addrinfo hints = {.ai_socktype = SOCK_DGRAM};
-	struct addrinfo *found = NULL;
-
-	*ret_place = (struct place){.ip_count = 1};
-	if (qr_ip_read(host, &ret_place->ips[0]))
-		return QR_OK;
-	if (getaddrinfo(host, NULL, &hints, &found) != 0)
-		return QR_NOT_FOUND;
-	ret_place->ip_count = 0;
-	for (unsigned f = 0; f < 2; f++) {
-		const struct addrinfo *at = found;
-		union qr_socket_address address;
-		uint16_t port;
-
-		while (at != NULL && at->ai_family != families[f])
-			at = at->ai_next;
-		if (at == NULL)
-			continue;
-		memcpy(&address, at->ai_addr, at->ai_addrlen);
-		qr_address_from_socket(&address, &ret_place->ips[ret_place->ip_count++], &port);
-	}
-	freeaddrinfo(found);
-	/* Both by definition (RFC 6761 6.3), also where /etc/hosts knows one. */
-	if (ret_place->ip_count == 1 && strcasecmp(host, "localhost") == 0 &&
-	    qr_ip_is_v4(ret_place->ips[0]))
-		ret_place->ips[ret_place->ip_count++] = (struct qr_ip){{[15] = 1}};
-	return ret_place->ip_count != 0 ? QR_OK : QR_NOT_FOUND;
-}
-
 static enum ctl_exit complain_of_endpoint(const char *text)
 {
 	char fault[DP_CONFIG_FAULT_MAX];
@@ -136,26 +102,26 @@ static enum ctl_exit complain_of_endpoint(const char *text)
 	return CTL_EXIT_USAGE;
 }
 
-static enum ctl_exit parse_endpoint(char *text, struct place *ret_place, uint16_t *ret_port)
+/** The library takes lists that this refuses, and does not say which endpoint is wrong. */
+static enum ctl_exit check_endpoints(const char *list)
 {
-	char *colon;
-	uint64_t port;
-	bool in_brackets;
+	char *copy = ctl_heap_print("%s", list);
+	enum ctl_exit result = CTL_EXIT_OK;
+	uint32_t count = 0;
+	char *word;
 
-	text = dp_config_trim(text); /* "a:1, b:2" */
-	colon = strrchr(text, ':');
-	in_brackets = colon != NULL && text[0] == '[' && colon[-1] == ']';
-	if (colon == NULL || colon == text || (!in_brackets && strchr(text, ':') != colon) ||
-	    strchr(text, '%') != NULL ||
-	    ctl_units_parse_u64(colon + 1, UINT16_MAX, &port) != QR_OK || port == 0)
-		return complain_of_endpoint(text);
-	colon[in_brackets ? -1 : 0] = '\0';
-	text += in_brackets ? 1 : 0;
-	*ret_port = (uint16_t)port;
-	if (resolve(text, ret_place) == QR_OK)
-		return CTL_EXIT_OK;
-	ctl_complain("host '%s' is not known: check its spelling, or give its address", text);
-	return CTL_EXIT_FAILED;
+	for (char *rest = copy; result == CTL_EXIT_OK && (word = strsep(&rest, ",")) != NULL;) {
+		word = dp_config_trim(word); /* "a:1, b:2" */
+		if (++count > CTL_TARGET_NODES_MAX) {
+			ctl_complain("more than %u endpoints: a few are enough",
+				     CTL_TARGET_NODES_MAX);
+			result = CTL_EXIT_USAGE;
+		} else if (!dp_endpoints_is_valid(word)) {
+			result = complain_of_endpoint(word);
+		}
+	}
+	free(copy);
+	return result;
 }
 
 /* Connecting a UDP socket sends nothing: the kernel looks for a way. 0: there is one. */
@@ -172,48 +138,55 @@ static int look_for_way(const struct wire_endpoint *node)
 	return cause;
 }
 
-/* Names' second addresses come behind all first ones, as far as there is room and a way. */
-static void add_seconds(struct ctl_target *target, const struct place *places, uint32_t count)
+/** A name's further addresses count only where there is a way to them, as to ::1 of localhost. */
+static void take_seeds(struct ctl_target *target, const struct dp_endpoints *endpoints)
 {
-	for (uint32_t i = 0; i < count && target->node_count < CTL_TARGET_NODES_MAX; i++) {
-		struct wire_endpoint second = {.ip = places[i].ips[1],
-					       .port = target->nodes[i].port};
+	target->node_count = 0;
+	for (uint32_t i = 0; i < endpoints->seed_count; i++) {
+		const struct wire_endpoint *seed = &endpoints->seeds[i];
+		bool is_first = false;
 
-		if (places[i].ip_count == 2 && look_for_way(&second) == 0)
-			target->nodes[target->node_count++] = second;
+		for (uint32_t h = 0; h < endpoints->count; h++)
+			is_first |= qr_ip_is_same(endpoints->hosts[h].addresses[0], seed->ip);
+		if (is_first || look_for_way(seed) == 0)
+			target->nodes[target->node_count++] = *seed;
 	}
 }
 
-static enum ctl_exit take_endpoints(struct ctl_target *target, const char *list)
+void ctl_target_resolve(struct ctl_target *target, qr_ns timeout, struct dp_reason *ret_problem)
 {
-	struct place places[CTL_TARGET_NODES_MAX];
-	char *copy = strdup(list);
-	char *rest = copy;
-	char *word;
-	enum ctl_exit result = CTL_EXIT_OK;
-	uint32_t count = 0;
+	struct dp_endpoints endpoints;
 
-	if (copy == NULL)
-		return CTL_EXIT_FAILED;
+	if (dp_endpoints_init(&endpoints, target->endpoints))
+		dp_endpoints_wait(&endpoints, timeout);
+	take_seeds(target, &endpoints);
+	for (uint32_t i = 0; i < endpoints.count; i++)
+		target->has_names |= !endpoints.hosts[i].is_constant;
+	ret_problem->text[0] = '\0';
+	(void)dp_endpoints_explain(&endpoints, ret_problem);
+	dp_endpoints_fini(&endpoints);
+}
+
+static enum ctl_exit take_endpoints(struct ctl_target *target,
+				    const struct ctl_target_choice *choice)
+{
+	static atomic_bool has_warned; /* a command may look for its target twice */
+	enum ctl_exit result = check_endpoints(choice->endpoints);
+	struct dp_reason problem;
+
+	if (result != CTL_EXIT_OK)
+		return result;
 	target->discovered = false;
-	while (result == CTL_EXIT_OK && (word = strsep(&rest, ",")) != NULL) {
-		struct wire_endpoint *node = &target->nodes[count];
-
-		if (count == CTL_TARGET_NODES_MAX) {
-			ctl_complain("more than %u endpoints: a few are enough",
-				     CTL_TARGET_NODES_MAX);
-			result = CTL_EXIT_USAGE;
-			break;
-		}
-		*node = (struct wire_endpoint){0};
-		result = parse_endpoint(word, &places[count], &node->port);
-		node->ip = places[count++].ips[0];
+	target->endpoints = choice->endpoints;
+	ctl_target_resolve(target, choice->timeout != 0 ? choice->timeout : RESOLVE_TIMEOUT,
+			   &problem);
+	if (target->node_count == 0) {
+		ctl_complain("%s", problem.text);
+		return CTL_EXIT_FAILED;
 	}
-	target->node_count = count;
-	if (result == CTL_EXIT_OK)
-		add_seconds(target, places, count);
-	free(copy);
-	return result;
+	if (problem.text[0] != '\0' && !atomic_exchange(&has_warned, true))
+		ctl_complain("%s; continuing with the other endpoints", problem.text);
+	return CTL_EXIT_OK;
 }
 
 static void take_config(struct ctl_target *target, const struct dp_config *config)
@@ -257,7 +230,7 @@ enum ctl_exit ctl_target_init(struct ctl_target *ret_target, const struct ctl_ta
 			       choice->cluster);
 	}
 	if (choice->endpoints != NULL)
-		result = take_endpoints(ret_target, choice->endpoints);
+		result = take_endpoints(ret_target, choice);
 	if (result != CTL_EXIT_OK)
 		ctl_target_fini(ret_target);
 	return result;

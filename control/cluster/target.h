@@ -17,11 +17,14 @@ struct ctl_target_choice {
 	const char *config;    /* NULL: QUORATE_CONFIG, ./quorate.ini, /etc/quorate/quorate.ini */
 	const char *endpoints; /* HOST:PORT[,...]; NULL: from the configuration */
 	const char *cluster;   /* NULL: from the configuration */
+	qr_ns timeout;	       /* for resolving host names; 0: ten seconds */
 };
 
 struct ctl_target {
 	char cluster[WIRE_NAME_MAX + 1];
-	bool discovered; /* nodes have numbers and cores; else only addresses are known */
+	bool discovered;       /* nodes have numbers and cores; else only addresses are known */
+	const char *endpoints; /* as chosen, with their host names; NULL: from the configuration */
+	bool has_names;	       /* among the endpoints, so their addresses may change */
 	uint32_t node_count;
 	struct wire_endpoint nodes[CTL_TARGET_NODES_MAX];
 	struct dp_config *config; /* NULL: none was read */
@@ -31,6 +34,14 @@ struct ctl_target {
 enum ctl_exit ctl_target_init(struct ctl_target *ret_target,
 			      const struct ctl_target_choice *choice);
 void ctl_target_fini(struct ctl_target *target);
+
+struct dp_reason;
+
+/**
+ * Replace the nodes by today's addresses of `endpoints`, of which there may be none.
+ * @param ret_problem  describes a name that did not resolve; else empty.
+ */
+void ctl_target_resolve(struct ctl_target *target, qr_ns timeout, struct dp_reason *ret_problem);
 
 /**
  * Whether the kernel has a way to any of the nodes; sends nothing. Tells the cause if not.

@@ -180,12 +180,13 @@ bool dp_bench_remote_run(struct dp_bench_run *run, struct dp_bench_problem *ret_
 	static struct remote remote; /* large, and there is one */
 	bool whole;
 
-	remote = (struct remote){.run = run, .problem = ret_problem};
+	remote = (struct remote){.run = run, .problem = ret_problem, .seeds.fd = -1};
 	whole = find_nodes(&remote) && measure_device(&remote) && start_loads(&remote) &&
 		dp_bench_run_execute(run);
 	for (uint32_t i = 0; i < DP_BENCH_LOADS_MAX; i++)
 		dp_bench_socket_stop(remote.sockets[i]);
 	dp_bench_run_destroy_loads(run);
+	dp_udp_close(&remote.seeds);
 	free(remote.api);
 	return whole;
 }

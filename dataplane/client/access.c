@@ -18,7 +18,8 @@
 #define OPEN_GRACE_NS (500 * MS) /* a node that starts serves datagrams before it gives passes */
 #define KEY_GRACE_NS (1500 * MS) /* nodes take a second to notice a new key */
 #define REFUSALS_APART_NS (2000 * MS) /* then they are not one series */
-#define NO_LOCAL_NODE "the node on this machine issues no new ticket: check that it is running"
+#define NO_LOCAL_NODE                                                                              \
+	"the node on this machine issues no ticket: check that it is running, or use credentials"
 
 static bool copy(const char **text)
 {
@@ -102,13 +103,19 @@ struct dp_channels *dp_access_channels(struct dp_access *access)
 
 void dp_access_add_node(struct dp_access *access, const struct wire_endpoint *node)
 {
-	for (uint32_t i = 0; i < access->node_count; i++) {
-		if (access->nodes[i].port == node->port &&
-		    qr_ip_is_same(access->nodes[i].ip, node->ip))
-			return;
-	}
-	if (access->node_count < NODES_MAX)
-		access->nodes[access->node_count++] = *node;
+	if (dp_access_has_node(access, &(struct dp_place){node->ip, node->port}))
+		return;
+	if (access->node_count == NODES_MAX) /* the oldest addresses are the seeds, and stay */
+		access->node_count--;
+	access->nodes[access->node_count++] = *node;
+}
+
+void dp_access_add_seed(struct dp_access *access, const struct wire_endpoint *seed)
+{
+	if (access->source == SOURCE_NONE &&
+	    !dp_access_has_node(access, &(struct dp_place){seed->ip, seed->port}))
+		access->look_ns = 0;
+	dp_access_add_node(access, seed);
 }
 
 /* ---- what a look can end with ---- */
@@ -133,13 +140,13 @@ enum qr_error dp_access_take_pass(struct dp_access *access, struct seal_pass *pa
 	access->expires_ns = now_ns + life_ns;
 	access->look_ns = now_ns + (life_ns / 2 > PAUSE_NS ? life_ns / 2 : PAUSE_NS);
 	access->pause_ns = PAUSE_NS;
-	access->is_failing = false;
+	access->failure = QR_OK;
 	return QR_OK;
 }
 
-enum qr_error dp_access_fail(struct dp_access *access, qr_ns now_ns)
+enum qr_error dp_access_fail(struct dp_access *access, enum qr_error failure, qr_ns now_ns)
 {
-	access->is_failing = true;
+	access->failure = failure;
 	access->looked_ns = now_ns;
 	if (access->source != SOURCE_NONE)
 		access->pause_ns = earlier(access->pause_ns + PAUSE_NS, PAUSE_MAX_NS);
@@ -151,7 +158,7 @@ enum qr_error dp_access_deny(struct dp_access *access, qr_ns now_ns)
 {
 	dp_channels_set_pass(access->channels, NULL, now_ns);
 	access->expires_ns = 0;
-	(void)dp_access_fail(access, now_ns);
+	(void)dp_access_fail(access, QR_DENIED, now_ns);
 	access->pause_ns = 0; /* the next attempt is the user's own */
 	return QR_DENIED;
 }
@@ -161,6 +168,15 @@ enum qr_error dp_access_deny(struct dp_access *access, qr_ns now_ns)
 static bool names_socket(const char *api)
 {
 	return api != NULL && (api[0] == '/' || strncmp(api, "unix:", strlen("unix:")) == 0);
+}
+
+/** The look has found neither credentials, nor the key, nor a node that gives a pass. */
+static enum qr_error fail_without_source(struct dp_access *access, qr_ns now_ns)
+{
+	if (access->source != SOURCE_LOCAL && !dp_access_is_local_node_down(access, now_ns))
+		return dp_access_fail(access, QR_DENIED, now_ns);
+	(void)dp_reason_give(&access->problem, QR_OK, NO_LOCAL_NODE);
+	return dp_access_fail(access, QR_TIMED_OUT, now_ns);
 }
 
 static enum qr_error look(struct dp_access *access, qr_ns now_ns)
@@ -180,8 +196,7 @@ static enum qr_error look(struct dp_access *access, qr_ns now_ns)
 				       access->identity.prefers_login || access->borrows_login,
 				       now_ns, &error))
 		return error;
-	(void)dp_reason_give(&access->problem, QR_OK, "%s",
-			     access->source == SOURCE_LOCAL ? NO_LOCAL_NODE : NO_CREDENTIALS);
+	(void)dp_reason_give(&access->problem, QR_OK, NO_CREDENTIALS);
 	if (dp_access_take_own_pass(access, !access->identity.never_waits, now_ns))
 		return QR_OK;
 	if (access->local_fd >= 0) {
@@ -191,14 +206,14 @@ static enum qr_error look(struct dp_access *access, qr_ns now_ns)
 	}
 	/* A node of this machine that is only slow has taken the refusal back. */
 	if (!is_person || !was_refused || access->source != SOURCE_NONE || access->refused_ns == 0)
-		return dp_access_fail(access, now_ns);
+		return fail_without_source(access, now_ns);
 	if (!access->identity.prefers_login &&
 	    dp_access_show_credentials(access, true, now_ns, &error)) {
 		access->borrows_login = true;
 		return error;
 	}
 	return names_socket(access->found.api) ? dp_access_ask_daemons(access, now_ns)
-					       : dp_access_fail(access, now_ns);
+					       : fail_without_source(access, now_ns);
 }
 
 /** A login that the program never asked for has ended. The reason stays if nothing else serves. */
@@ -242,7 +257,7 @@ static void take_hint(struct dp_access *access, enum dp_hint hint, qr_ns now_ns)
 static bool is_turned_away(const struct dp_access *access, qr_ns now_ns)
 {
 	if (access->refused_ns != now_ns || access->local_fd >= 0 ||
-	    dp_channels_heard_ns(access->channels) != 0)
+	    access->failure == QR_TIMED_OUT || dp_channels_heard_ns(access->channels) != 0)
 		return false;
 	if (access->refusal == DP_HINT_OPEN) {
 		return access->source == SOURCE_NONE &&
@@ -250,6 +265,7 @@ static bool is_turned_away(const struct dp_access *access, qr_ns now_ns)
 	}
 	/* A daemon may lag behind a node, and the next one is asked after each pause. */
 	return access->refusal != DP_HINT_REVOKED && access->post == NULL &&
+	       dp_channels_are_refused(access->channels, now_ns) &&
 	       now_ns >= access->refused_first_ns + KEY_GRACE_NS +
 				 (access->source == SOURCE_DAEMON ? KEY_GRACE_NS : 0);
 }
@@ -273,6 +289,7 @@ enum qr_error dp_access_turn(struct dp_access *access, qr_ns now_ns)
 	/* Only a node of a secured cluster listens on that socket. */
 	dp_channels_allow_open(access->channels,
 			       dp_access_allows_open(access) && access->local_fd < 0);
+	access->has_been_open |= dp_access_allows_open(access);
 	if (hint != DP_HINT_NONE && is_turned_away(access, now_ns)) {
 		dp_channels_rest(access->channels);
 		return QR_DENIED;
@@ -301,8 +318,8 @@ bool dp_access_is_renewing(const struct dp_access *access)
 {
 	if (access->post != NULL)
 		return true;
-	if (access->is_failing)
-		return false;
+	if (access->failure != QR_OK)
+		return access->failure == QR_TIMED_OUT;
 	return access->looked_ns >= access->refused_ns ||
 	       (access->is_urged && access->look_ns <= access->looked_ns + PAUSE_NS);
 }
@@ -312,17 +329,36 @@ bool dp_access_is_stranded(const struct dp_access *access, qr_ns now_ns)
 	return now_ns >= access->expires_ns && !dp_access_allows_open(access);
 }
 
+static bool is_refused(const struct dp_access *access, qr_ns now_ns)
+{
+	return access->refused_ns > dp_channels_heard_ns(access->channels) &&
+	       now_ns <= access->refused_ns + REFUSALS_APART_NS;
+}
+
+bool dp_access_is_barred(const struct dp_access *access, qr_ns now_ns)
+{
+	if (dp_access_obstacle(access, now_ns) == NULL)
+		return false;
+	if (access->failure != QR_OK)
+		return access->failure == QR_DENIED;
+	return is_refused(access, now_ns) && access->refusal != DP_HINT_OPEN &&
+	       access->refusal != DP_HINT_REVOKED &&
+	       dp_channels_are_refused(access->channels, now_ns);
+}
+
 const char *dp_access_obstacle(const struct dp_access *access, qr_ns now_ns)
 {
-	bool is_refused = access->refused_ns > dp_channels_heard_ns(access->channels) &&
-			  now_ns <= access->refused_ns + REFUSALS_APART_NS;
-
-	if (!is_refused && !dp_access_is_stranded(access, now_ns))
+	if (!is_refused(access, now_ns) && !dp_access_is_stranded(access, now_ns))
 		return NULL;
-	if (access->is_failing)
+	if (access->failure != QR_OK)
 		return access->problem.text;
-	if (!is_refused || access->refusal == DP_HINT_OPEN)
+	if (!is_refused(access, now_ns) || access->refusal == DP_HINT_OPEN)
 		return access->post != NULL ? "no control daemon issued a ticket in time" : NULL;
+	if (access->refusal != DP_HINT_REVOKED &&
+	    !dp_channels_are_refused(access->channels, now_ns)) {
+		return "a node refuses this client's ticket, and the others do not answer: "
+		       "'quorate status' says what is wrong with each";
+	}
 	if (access->refusal == DP_HINT_KEYLESS) {
 		return "the nodes have no key, and this client sends nothing unencrypted: "
 		       "'quorate auth enable' secures the cluster";

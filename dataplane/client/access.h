@@ -24,6 +24,8 @@
 #include "dataplane/client/credentials.h"
 #include "dataplane/client/machine.h"
 
+#define DP_ACCESS_DAEMONS_MAX WIRE_DESCRIPTION_NODES
+
 struct dp_access;
 
 /** A client's identity. Zeroed memory is a program without settings. */
@@ -75,6 +77,16 @@ void dp_access_destroy(struct dp_access *access);
 struct dp_channels *dp_access_channels(struct dp_access *access);
 /** Another node that may be on this machine. */
 void dp_access_add_node(struct dp_access *access, const struct wire_endpoint *node);
+/** Likewise for a seed that was resolved late. A client without a pass asks that node at once. */
+void dp_access_add_seed(struct dp_access *access, const struct wire_endpoint *seed);
+/** The kernel has reported that nothing listens at this address. */
+void dp_access_note_closed(struct dp_access *access, const struct dp_place *place, qr_ns now_ns);
+/**
+ * The control daemons that the nodes have announced. The access asks them after those of `api`, so
+ * a client outlives the daemons that it started with. @param count  DP_ACCESS_DAEMONS_MAX at most.
+ */
+void dp_access_set_daemons(struct dp_access *access, const struct dp_place *daemons,
+			   uint32_t count);
 
 /**
  * Do what is due: before the first datagram, after any came, and at the deadline. It waits for no
@@ -86,11 +98,13 @@ QR_MUST_USE enum qr_error dp_access_turn(struct dp_access *access, qr_ns now_ns)
 bool dp_access_tend(struct dp_access *access, struct dp_client *client, qr_ns now_ns);
 /** UINT64_MAX: none. */
 qr_ns dp_access_deadline(const struct dp_access *access);
-/** Whether another pass has come since the last refusal, or may come in a moment. */
+/** Whether another pass has come since the last refusal, or may still come. */
 bool dp_access_is_renewing(const struct dp_access *access);
 /** Whether it has no pass that is still good, and may not continue unencrypted. */
 bool dp_access_is_stranded(const struct dp_access *access, qr_ns now_ns);
 /** Why nodes are closed to it now; NULL: they are not, as far as it knows. */
 const char *dp_access_obstacle(const struct dp_access *access, qr_ns now_ns);
+/** True if there is an obstacle, and it is a refusal. False if the obstacle is an outage. */
+bool dp_access_is_barred(const struct dp_access *access, qr_ns now_ns);
 
 #endif

@@ -4,6 +4,9 @@
  */
 #include "dataplane/client/access_internal.h"
 
+#include "consensus/base/address.h"
+#include "consensus/base/assert.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -33,27 +36,72 @@ static const char *daemons(const struct dp_access *access)
 	return access->identity.default_api != NULL ? access->identity.default_api : "";
 }
 
+void dp_access_set_daemons(struct dp_access *access, const struct dp_place *daemons, uint32_t count)
+{
+	QR_ASSERT(count <= DP_ACCESS_DAEMONS_MAX);
+	access->announced_count = access->has_been_open ? 0 : count;
+	memcpy(access->announced, daemons, count * sizeof(*daemons));
+}
+
+/**
+ * An announced daemon gets the credentials only over a connection that is as well protected as one
+ * to the named daemons. @return false: skip it, because it is named too, or only sockets are.
+ */
+static bool pick_announced(const struct dp_access *access, uint32_t index,
+			   char ret_address[DP_POST_ADDRESS_MAX + 2])
+{
+	const struct dp_place *daemon = &access->announced[index];
+	uint32_t count = pick(daemons(access), 0, ret_address);
+	char text[QR_ADDRESS_BYTES];
+	bool has_network = false;
+	bool has_tls = false;
+
+	(void)qr_address_print(daemon->ip, daemon->port, text);
+	for (uint32_t i = 0; i < count; i++) {
+		struct dp_post_place named;
+		struct dp_reason unused;
+
+		(void)pick(daemons(access), i, ret_address);
+		if (dp_post_place(ret_address, &access->found, &named, &unused) != QR_OK ||
+		    named.socket_path != NULL)
+			continue;
+		if (strcmp(strstr(named.url, "://") + strlen("://"), text) == 0)
+			return false;
+		has_network = true;
+		has_tls |= strncmp(named.url, "https:", strlen("https:")) == 0;
+	}
+	(void)snprintf(ret_address, DP_POST_ADDRESS_MAX + 2, "%s%s", has_tls ? "https://" : "",
+		       text);
+	return has_network;
+}
+
 /** The first problem that an operator must fix is the one to report. */
 static void note(struct dp_access *access, enum qr_error error, const struct dp_reason *reason)
 {
 	if (!access->is_misdirected)
 		access->problem = *reason;
 	access->is_misdirected |= error != QR_TIMED_OUT;
+	access->has_silent_daemon |= error == QR_TIMED_OUT;
 	access->daemon++;
 }
 
 static enum qr_error ask_next(struct dp_access *access, qr_ns now_ns)
 {
 	char address[DP_POST_ADDRESS_MAX + 2];
-	uint32_t count = pick(daemons(access), 0, address);
+	uint32_t named = pick(daemons(access), 0, address);
 
-	count += count == 0; /* an empty list fails as an invalid address */
-	while (access->asked++ < count) {
+	named += named == 0; /* an empty list fails as an invalid address */
+	while (access->asked++ < named + access->announced_count) {
 		struct dp_reason reason;
 		enum qr_error error;
 
-		access->daemon %= count;
-		(void)pick(daemons(access), access->daemon, address);
+		access->daemon %= named + access->announced_count;
+		if (access->daemon < named) {
+			(void)pick(daemons(access), access->daemon, address);
+		} else if (!pick_announced(access, access->daemon - named, address)) {
+			access->daemon++;
+			continue;
+		}
 		error = dp_post_create(address, access->cluster, &access->found, &access->post,
 				       &reason);
 		access->poll_ns = now_ns;
@@ -62,9 +110,11 @@ static enum qr_error ask_next(struct dp_access *access, qr_ns now_ns)
 		note(access, error, &reason);
 	}
 	dp_credentials_fini(&access->found);
-	if (access->is_misdirected && dp_channels_heard_ns(access->channels) == 0)
+	if (access->has_silent_daemon)
+		return dp_access_fail(access, QR_TIMED_OUT, now_ns);
+	if (dp_channels_heard_ns(access->channels) == 0)
 		return dp_access_deny(access, now_ns);
-	return dp_access_fail(access, now_ns);
+	return dp_access_fail(access, QR_DENIED, now_ns);
 }
 
 /** Its sockets are not the one that users wait on, so it is polled: less often as it lasts. */
@@ -98,6 +148,7 @@ enum qr_error dp_access_ask_daemons(struct dp_access *access, qr_ns now_ns)
 	access->source = SOURCE_DAEMON;
 	access->asked = 0;
 	access->is_misdirected = false;
+	access->has_silent_daemon = false;
 	if (error == QR_OK)
 		return ask_next(access, now_ns);
 	(void)dp_reason_give(&access->problem, error, "this process cannot encrypt datagrams: %s",
@@ -145,7 +196,7 @@ enum qr_error dp_access_find_credentials(const struct dp_identity *identity, con
 static enum qr_error fail_for_good(struct dp_access *access, qr_ns now_ns)
 {
 	return dp_channels_heard_ns(access->channels) != 0 && now_ns < access->expires_ns
-		       ? dp_access_fail(access, now_ns)
+		       ? dp_access_fail(access, QR_DENIED, now_ns)
 		       : dp_access_deny(access, now_ns);
 }
 

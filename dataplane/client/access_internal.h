@@ -30,8 +30,9 @@ struct dp_access {
 	qr_ns looked_ns;
 	qr_ns look_ns;
 	qr_ns pause_ns;
-	bool is_urged;	 /* the next look is for a refusal */
-	bool is_failing; /* the last one gave nothing, and `problem` says why */
+	bool is_urged; /* the next look is for a refusal */
+	/* Why the last look gave no pass: QR_DENIED, or QR_TIMED_OUT for an outage; else QR_OK. */
+	enum qr_error failure;
 	struct dp_reason problem;
 
 	enum dp_hint refusal; /* the last of a series, */
@@ -43,16 +44,23 @@ struct dp_access {
 	qr_ns stamp_ns;
 	struct seal_keyring ring;
 
-	int local_fd;	     /* a node of this machine has not answered here yet; -1: none */
-	uint32_t local_node; /* its place in `nodes` */
-	qr_ns local_ns;	     /* when it was asked */
+	int local_fd;		/* a node of this machine has not answered here yet; -1: none */
+	uint32_t local_node;	/* its place in `nodes` */
+	qr_ns local_ns;		/* when it was asked */
+	bool is_denied_locally; /* in the last look, a node of this machine refused this user */
+	qr_ns local_down_ns; /* when an address of a node on this machine was last found closed or slow */
 
 	struct dp_credentials found; /* for the present round of the daemons */
 	struct dp_post *post;
 	qr_ns poll_ns;
-	uint32_t daemon;     /* which of `api` is asked; one that served stays the first */
-	uint32_t asked;	     /* in this round */
-	bool is_misdirected; /* one of them will never serve */
+	uint32_t
+		daemon; /* the position in `api`, then in `announced`; one that served stays first */
+	uint32_t asked;		/* in this round */
+	bool is_misdirected;	/* one of them will never serve */
+	bool has_silent_daemon; /* one of them may serve later */
+	bool has_been_open;	/* so the addresses that the client has learned may be forged */
+	uint32_t announced_count;
+	struct dp_place announced[DP_ACCESS_DAEMONS_MAX];
 };
 
 static inline qr_ns earlier(qr_ns left, qr_ns right)
@@ -66,7 +74,7 @@ bool dp_access_allows_open(const struct dp_access *access);
 /** @param pass  is wiped. @return QR_OK. */
 enum qr_error dp_access_take_pass(struct dp_access *access, struct seal_pass *pass, qr_ns now_ns);
 /** Again later while there is a pass to replace; else when something waits. @return QR_OK. */
-enum qr_error dp_access_fail(struct dp_access *access, qr_ns now_ns);
+enum qr_error dp_access_fail(struct dp_access *access, enum qr_error failure, qr_ns now_ns);
 /** Discard the pass. @return QR_DENIED. */
 enum qr_error dp_access_deny(struct dp_access *access, qr_ns now_ns);
 
@@ -88,6 +96,9 @@ enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns);
  * @return whether there is a pass now.
  */
 bool dp_access_take_own_pass(struct dp_access *access, bool may_wait, qr_ns now_ns);
+bool dp_access_has_node(const struct dp_access *access, const struct dp_place *place);
+/** True if a node of this machine does not run, and might give this user a pass if it did. */
+bool dp_access_is_local_node_down(const struct dp_access *access, qr_ns now_ns);
 /** Stop waiting for a node of this machine. */
 void dp_access_close_local(struct dp_access *access);
 /** Notice that the key file has changed, or that the cluster has been secured. */

@@ -4,6 +4,7 @@
  */
 #include "dataplane/client/access_internal.h"
 
+#include "consensus/base/address.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/keys/local.h"
 
@@ -12,6 +13,7 @@
 
 #define STAMP_NS (250 * MS) /* between two looks at the key file */
 #define LOCAL_MS 200
+#define DOWN_NS (2000 * MS) /* so long a closed port counts; a node that starts needs a moment */
 #define LIFE_DEFAULT_MS 3600000u
 
 /** A file that is gone or damaged leaves the keys that were read before, as it does at a node. */
@@ -76,6 +78,7 @@ static bool ask_nodes(struct dp_access *access, bool may_wait, qr_ns now_ns,
 {
 	uint32_t first = access->local_fd >= 0 ? access->local_node : 0;
 
+	access->is_denied_locally &= first != 0;
 	for (uint32_t i = first; i < access->node_count; i++) {
 		struct wire_endpoint node = access->nodes[i];
 		enum qr_error error = ask_node(access, i, may_wait, now_ns, ret_pass);
@@ -84,6 +87,7 @@ static bool ask_nodes(struct dp_access *access, bool may_wait, qr_ns now_ns,
 			return false;
 		if (error == QR_OK)
 			return seal_start() == QR_OK;
+		access->is_denied_locally |= error == QR_DENIED;
 		if (error != QR_TIMED_OUT && error != QR_BUSY)
 			continue;
 		/* It is there, and slow: no verdict yet, and the others come first next time. */
@@ -91,9 +95,46 @@ static bool ask_nodes(struct dp_access *access, bool may_wait, qr_ns now_ns,
 			(access->node_count - i - 1) * sizeof(node));
 		access->nodes[access->node_count - 1] = node;
 		access->refused_ns = 0;
+		access->local_down_ns = now_ns;
 		return false;
 	}
 	return false;
+}
+
+bool dp_access_has_node(const struct dp_access *access, const struct dp_place *place)
+{
+	for (uint32_t i = 0; i < access->node_count; i++) {
+		if (access->nodes[i].port == place->port &&
+		    qr_ip_is_same(access->nodes[i].ip, place->ip))
+			return true;
+	}
+	return false;
+}
+
+/** A socket can be bound only to an address of this machine. */
+static bool is_local(struct qr_ip ip)
+{
+	union qr_socket_address address;
+	socklen_t size_bytes = qr_address_to_socket(ip, 0, qr_ip_family(ip), &address);
+	int probe = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	bool is_bound = probe >= 0 && bind(probe, &address.any, size_bytes) == 0;
+
+	if (probe >= 0)
+		(void)close(probe);
+	return is_bound;
+}
+
+void dp_access_note_closed(struct dp_access *access, const struct dp_place *place, qr_ns now_ns)
+{
+	if (access->source == SOURCE_NONE && dp_access_has_node(access, place) &&
+	    is_local(place->ip))
+		access->local_down_ns = now_ns;
+}
+
+bool dp_access_is_local_node_down(const struct dp_access *access, qr_ns now_ns)
+{
+	return access->identity.daemon_of == 0 && !access->is_denied_locally &&
+	       access->local_down_ns != 0 && now_ns < access->local_down_ns + DOWN_NS;
 }
 
 /** Nodes give passes only in a secured cluster, and nobody on the network can deny that they do. */

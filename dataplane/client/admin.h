@@ -15,6 +15,12 @@ int dp_admin_connect(const struct quorate_options *options, const struct dp_iden
 /** The control daemons beside these endpoints, at port + 80; to free(). NULL: out of memory. */
 char *dp_admin_default_api(const char *endpoints);
 
+/**
+ * After TIMED_OUT or NO_QUORUM: what keeps the answers away, and the next step.
+ * @return borrowed until this thread's next call of the library; NULL: the cause is not known.
+ */
+const char *dp_admin_outage(const struct quorate_client *client, int error);
+
 /** Which core of which node. */
 struct dp_admin_target {
 	qr_node node; /* one that quorate_describe named */

@@ -10,6 +10,7 @@
 
 #define HOLD_NS 1000000000u    /* and so long HELLO is repeated after the last datagram */
 #define SILENCE_NS 2000000000u /* longer than a node holds a READ */
+#define LATELY_NS 5000000000u
 #define HELLO_FIRST_NS 10000000u
 #define HELLO_LAST_NS 320000000u
 
@@ -90,6 +91,27 @@ bool dp_channels_has_hint(const struct dp_channels *channels)
 qr_ns dp_channels_heard_ns(const struct dp_channels *channels)
 {
 	return channels->heard_ns;
+}
+
+bool dp_channels_are_refused(const struct dp_channels *channels, qr_ns now_ns)
+{
+	qr_nodes nodes = 0;
+	uint32_t refusing = 0;
+	uint32_t others = 0;
+
+	for (uint32_t i = 0; i < channels->count; i++) {
+		const struct dp_destination *destination = &channels->destinations[i];
+
+		if (now_ns > destination->used_ns + LATELY_NS)
+			continue;
+		if (destination->refused_by == 0) {
+			others++;
+		} else {
+			refusing++;
+			nodes |= qr_nodes_of(destination->refused_by);
+		}
+	}
+	return refusing != 0 && (others == 0 || (qr_nodes_count(nodes) > 1 && refusing >= others));
 }
 
 qr_ns dp_channels_deadline(const struct dp_channels *channels)

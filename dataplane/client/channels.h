@@ -63,6 +63,11 @@ enum dp_hint dp_channels_take_hint(struct dp_channels *channels);
 bool dp_channels_has_hint(const struct dp_channels *channels);
 /** When a node last proved that it has the key; 0: never. */
 qr_ns dp_channels_heard_ns(const struct dp_channels *channels);
+/**
+ * True if the refusals of the pass speak for the cluster: all places that were used lately refuse
+ * it, or at least two nodes and half of those places do. Otherwise the silent nodes may accept it.
+ */
+bool dp_channels_are_refused(const struct dp_channels *channels, qr_ns now_ns);
 
 /* ---- out ---- */
 

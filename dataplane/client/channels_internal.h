@@ -28,6 +28,7 @@ struct dp_destination {
 	bool lacks_key;	     /* so it is spoken to in the open, if that is allowed */
 	bool is_secured;     /* it has had a channel, or refused the open: never the open again */
 	bool is_doubted;     /* the node may have forgotten `current` */
+	qr_node refused_by;  /* the node that refused a HELLO since the last WELCOME; 0: none */
 	qr_ns used_ns;	     /* when the caller last had a datagram for it */
 	qr_ns unanswered_ns; /* of the first that was sent since something came; 0: none */
 

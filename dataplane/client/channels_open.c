@@ -48,6 +48,7 @@ static enum qr_error take_welcome(struct dp_channels *channels, const struct sea
 	destination->hello_ns = now_ns + DP_HELLO_PAUSE_NS;
 	destination->is_secured = true;
 	destination->is_doubted = false;
+	destination->refused_by = 0;
 	destination->unanswered_ns = 0;
 	channels->heard_ns = now_ns;
 	channels->due_ns = 0;
@@ -106,8 +107,10 @@ static enum qr_error refused_hello(struct dp_channels *channels, struct dp_desti
 	}
 	arrival->is_shut = !dp_destination_is_sound(destination, now_ns);
 	arrival->place = destination->place;
-	if (arrival->hint != DP_HINT_CHANNEL)
+	if (arrival->hint != DP_HINT_CHANNEL) {
 		channels->hint = arrival->hint;
+		destination->refused_by = arrival->header.from;
+	}
 	return QR_DENIED;
 }
 

@@ -26,6 +26,8 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'daemons.c',
   'daemons_proof.c',
   'daemons_send.c',
+  'endpoints.c',
+  'hostname.c',
   'listener.c',
   'loaded.c',
   'post.c',
@@ -43,6 +45,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'service_json.c',
   'survey.c',
   'udp.c',
+  'udp_addresses.c',
 )
 
 # What is installed stands alone: it is made of the sources, not of the archives.
@@ -74,7 +77,8 @@ libquorate_needs = [cc.find_library('isal'), ipsec_mb_dep, cc.find_library('nett
 libquorate_map = meson.current_source_dir() / 'libquorate.map'
 libquorate = both_libraries('quorate', libquorate_object,
   dependencies: libquorate_needs,
-  link_args: '-Wl,--version-script=' + libquorate_map,
+  # nodelete: a thread that resolves a host name may outlive dlclose.
+  link_args: ['-Wl,--version-script=' + libquorate_map, '-Wl,-z,nodelete'],
   link_depends: libquorate_map,
   link_language: 'c',
   version: meson.project_version(),

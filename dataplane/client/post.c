@@ -1,11 +1,15 @@
 /*
  * One request for a pass. The address that is named is the one that is asked: no proxy of the
- * environment, no redirection.
+ * environment, no redirection. A host name may stand for several daemons. libcurl would stay with
+ * the first one that accepts a connection, so the request resolves the name itself, and tries each
+ * address in turn. The certificate must still match the name.
  */
 #include "dataplane/client/post.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/client/hostname.h"
 #include "dataplane/client/loaded.h"
+#include "dataplane/keys/keys.h"
 
 #include <stdlib.h>
 
@@ -20,6 +24,11 @@ struct dp_post {
 	CURL *handle;
 	struct curl_slist *headers;
 	char address[DP_POST_URL_BYTES];
+	struct dp_hostname host; /* zeroed unless `address` has a name to resolve */
+	uint32_t first; /* random, so that a daemon with bad passes is not asked for ever */
+	uint32_t tried;
+	bool has_silent_daemon;
+	struct curl_slist *connect_to;
 	size_t answer_bytes;
 	char answer[ANSWER_MAX + 1];
 };
@@ -93,6 +102,28 @@ enum qr_error dp_post_place(const char *address, const struct dp_credentials *cr
 	(void)snprintf(ret_place->url, sizeof(ret_place->url), "%s%.*s", scheme, (int)length,
 		       address);
 	return QR_OK;
+}
+
+bool dp_post_hostname(const struct dp_post_place *place, struct dp_hostname *ret_host)
+{
+	const char *host = strstr(place->url, "://") + strlen("://");
+	size_t length = strspn(host, ALPHANUMERIC "._-");
+
+	if (place->socket_path == NULL && strchr(":/", host[length]) != NULL &&
+	    dp_hostname_init(ret_host, host, length) && !ret_host->is_constant)
+		return true;
+	*ret_host = (struct dp_hostname){0};
+	return false;
+}
+
+struct curl_slist *dp_post_connect_to(struct qr_ip ip)
+{
+	char address[INET6_ADDRSTRLEN];
+	char rule[sizeof(address) + sizeof("::[]:")];
+
+	(void)snprintf(rule, sizeof(rule),
+		       qr_ip_is_v4(ip) ? "::%s:" : "::[%s]:", qr_ip_print(ip, address));
+	return dp_curl.slist_append(NULL, rule);
 }
 
 void dp_post_key_token(const struct seal_pass *pass, char ret_token[DP_POST_KEY_TOKEN_BYTES])
@@ -204,9 +235,14 @@ enum qr_error dp_post_create(const char *address, const char *cluster,
 	}
 	if (post == NULL || post->multi == NULL || post->handle == NULL ||
 	    !set_request(post, &place, cluster, logs) || !set_credentials(post, credentials) ||
-	    dp_curl.multi_add_handle(post->multi, post->handle) != CURLM_OK) {
+	    (!dp_post_hostname(&place, &post->host) &&
+	     dp_curl.multi_add_handle(post->multi, post->handle) != CURLM_OK)) {
 		dp_post_destroy(post);
 		return dp_reason_give(ret_reason, QR_NO_MEMORY, "no memory to ask for a ticket");
+	}
+	if (post->host.error == QR_AGAIN) {
+		dp_keys_random(&post->first, sizeof(post->first));
+		dp_hostname_resolve(&post->host);
 	}
 	*ret_post = post;
 	return QR_OK;
@@ -218,8 +254,10 @@ static enum qr_error judge_failure(const struct dp_post *post, CURLcode code,
 	bool is_of_tls = code == CURLE_PEER_FAILED_VERIFICATION ||
 			 code == CURLE_SSL_CACERT_BADFILE || code == CURLE_SSL_CONNECT_ERROR;
 
+	/* A handshake also breaks off when the daemon stops, or is down behind a forwarded port. */
 	if (is_of_tls || code == CURLE_URL_MALFORMAT) {
-		return dp_reason_give(ret_reason, QR_CONFIG,
+		return dp_reason_give(ret_reason,
+				      code == CURLE_SSL_CONNECT_ERROR ? QR_TIMED_OUT : QR_CONFIG,
 				      "no ticket from %s: %s; check the settings api and ca",
 				      post->address, dp_curl.easy_strerror(code));
 	}
@@ -230,8 +268,9 @@ static enum qr_error judge_failure(const struct dp_post *post, CURLcode code,
 		post->address, dp_curl.easy_strerror(code));
 }
 
-enum qr_error dp_post_poll(struct dp_post *post, struct seal_pass *ret_pass,
-			   struct dp_reason *ret_reason)
+/** Continue the exchange with one daemon. Errors: those of dp_post_poll. */
+static enum qr_error poll_exchange(struct dp_post *post, struct seal_pass *ret_pass,
+				   struct dp_reason *ret_reason)
 {
 	char detail[DP_REASON_BYTES];
 	const CURLMsg *message;
@@ -258,9 +297,44 @@ enum qr_error dp_post_poll(struct dp_post *post, struct seal_pass *ret_pass,
 	(void)dp_reason_give(ret_reason, QR_OK,
 			     "the control daemon at %s refused to issue a ticket (%ld)%s%s",
 			     post->address, status, detail[0] != '\0' ? ": " : "", detail);
-	if (status == 401 || status == 403)
+	if (status == 401 || (status == 403 && strstr(post->answer, "/other-cluster\"") == NULL))
 		return QR_DENIED;
 	return status >= 500 || status == 408 || status == 429 ? QR_TIMED_OUT : QR_CONFIG;
+}
+
+static enum qr_error try_next_address(struct dp_post *post, struct dp_reason *ret_reason)
+{
+	uint32_t at = (post->first % post->host.count + post->tried++) % post->host.count;
+
+	(void)dp_curl.multi_remove_handle(post->multi, post->handle);
+	memset(post->answer, 0, sizeof(post->answer));
+	post->answer_bytes = 0;
+	dp_curl.slist_free_all(post->connect_to);
+	post->connect_to = dp_post_connect_to(post->host.addresses[at]);
+	if (post->connect_to == NULL || !SET(CONNECT_TO, post->connect_to) ||
+	    dp_curl.multi_add_handle(post->multi, post->handle) != CURLM_OK)
+		return judge_failure(post, CURLE_OUT_OF_MEMORY, ret_reason);
+	return QR_AGAIN;
+}
+
+enum qr_error dp_post_poll(struct dp_post *post, struct seal_pass *ret_pass,
+			   struct dp_reason *ret_reason)
+{
+	enum qr_error error;
+
+	if (dp_hostname_poll(&post->host))
+		return QR_AGAIN;
+	if (post->host.error != QR_OK)
+		return judge_failure(post, CURLE_COULDNT_RESOLVE_HOST, ret_reason);
+	if (post->tried == 0 && post->host.count != 0)
+		return try_next_address(post, ret_reason);
+	error = poll_exchange(post, ret_pass, ret_reason);
+	if (error != QR_TIMED_OUT && error != QR_CONFIG)
+		return error;
+	post->has_silent_daemon |= error == QR_TIMED_OUT;
+	if (post->tried < post->host.count)
+		return try_next_address(post, ret_reason);
+	return post->has_silent_daemon ? QR_TIMED_OUT : error;
 }
 
 void dp_post_destroy(struct dp_post *post)
@@ -273,6 +347,8 @@ void dp_post_destroy(struct dp_post *post)
 	if (post->multi != NULL)
 		(void)dp_curl.multi_cleanup(post->multi);
 	dp_curl.slist_free_all(post->headers);
+	dp_curl.slist_free_all(post->connect_to);
+	dp_hostname_fini(&post->host);
 	explicit_bzero(post, sizeof(*post));
 	free(post);
 }

@@ -7,12 +7,14 @@
 
 #include "consensus/seal/ticket.h"
 #include "dataplane/client/credentials.h"
+#include "dataplane/client/hostname.h"
 
 #define DP_POST_ADDRESS_MAX 256
 #define DP_POST_URL_BYTES (DP_POST_ADDRESS_MAX + sizeof("https://"))
 
 #define DP_POST_KEY_TOKEN_BYTES (sizeof("qk.") + 2 * (size_t)SEAL_PASS_MAX)
 
+struct curl_slist;
 struct dp_post;
 
 struct dp_post_place {
@@ -29,6 +31,10 @@ QR_MUST_USE enum qr_error dp_post_place(const char *address,
 					const struct dp_credentials *credentials,
 					struct dp_post_place *ret_place,
 					struct dp_reason *ret_reason);
+/** Take the host name of a place. @return false, and zero `ret_host`: it needs no lookup. */
+bool dp_post_hostname(const struct dp_post_place *place, struct dp_hostname *ret_host);
+/** A value of CURLOPT_CONNECT_TO that leads any host to this address. NULL: out of memory. */
+struct curl_slist *dp_post_connect_to(struct qr_ip ip);
 /** A key holder's pass as the bearer token that a daemon takes. */
 void dp_post_key_token(const struct seal_pass *pass, char ret_token[DP_POST_KEY_TOKEN_BYTES]);
 /** The member `detail` of a problem document, as far as it is printable ASCII; else "". */

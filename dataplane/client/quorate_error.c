@@ -131,21 +131,35 @@ int dp_explain(int error)
 	return error;
 }
 
+const char *dp_admin_outage(const struct quorate_client *client, int error)
+{
+	static _Thread_local struct dp_reason outage;
+
+	if (error != QUORATE_TIMED_OUT && error != QUORATE_NO_QUORUM)
+		return NULL;
+	return dp_udp_explain_outage(&client->udp, &outage) ? outage.text : NULL;
+}
+
 int quorate_explain(const struct quorate_client *client, int error, const char *verb,
 		    const char *log)
 {
-	const char *obstacle;
+	qr_ns now_ns;
 
 	if (error == QUORATE_OK || error == QUORATE_AGAIN)
 		return error;
 	if (error != QUORATE_DENIED) {
+		const char *outage = dp_admin_outage(client, error);
+
 		(void)dp_reason_give(&reason, QR_OK, "cannot %s '%s': %s; %s", verb, log,
-				     quorate_strerror(error), step_after(error));
+				     quorate_strerror(error),
+				     outage != NULL ? outage : step_after(error));
 		return error;
 	}
-	obstacle = dp_access_obstacle(client->udp.access, dp_udp_now());
-	if (obstacle != NULL)
-		return (int)dp_reason_give(&reason, QR_DENIED, "%s", obstacle);
+	now_ns = dp_udp_now();
+	if (dp_access_obstacle(client->udp.access, now_ns) != NULL) {
+		return (int)dp_reason_give(&reason, QR_DENIED, "%s",
+					   dp_access_obstacle(client->udp.access, now_ns));
+	}
 	return (int)dp_reason_give(
 		&reason, QR_DENIED,
 		"these credentials have no right to %s '%s': ask an administrator "

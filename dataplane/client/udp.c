@@ -7,13 +7,10 @@
  */
 #include "dataplane/client/udp.h"
 
-#include "consensus/base/assert.h"
 #include "consensus/base/refusal.h"
 
 #include <errno.h>
-#include <netdb.h>
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -36,104 +33,6 @@ qr_ns dp_udp_now(void)
 }
 
 /* ---- set-up ---- */
-
-/** Cut "host:port" or "[ipv6]:port" in two. @return the port; 0: it is none. */
-static uint16_t cut_port(char **endpoint)
-{
-	char *colon = strrchr(*endpoint, ':');
-	unsigned long port;
-	char *end = NULL;
-
-	if (colon == NULL || colon == *endpoint || colon[1] < '0' || colon[1] > '9')
-		return 0;
-	port = strtoul(colon + 1, &end, 10);
-	if (*end != '\0' || port > UINT16_MAX)
-		return 0;
-	*colon = '\0';
-	if (**endpoint == '[' && colon[-1] == ']') {
-		colon[-1] = '\0';
-		(*endpoint)++;
-	} else if (strchr(*endpoint, ':') != NULL) {
-		return 0; /* where the address of an IPv6 node ends is not to be seen */
-	}
-	return (uint16_t)port;
-}
-
-/** The first address of a family that a name has. */
-static bool first_of(const struct addrinfo *found, int family, struct qr_ip *ret_ip)
-{
-	union qr_socket_address address;
-	uint16_t port;
-
-	while (found != NULL && found->ai_family != family)
-		found = found->ai_next;
-	if (found == NULL)
-		return false;
-	QR_ASSERT(found->ai_addrlen <= sizeof(address));
-	memcpy(&address, found->ai_addr, found->ai_addrlen);
-	qr_address_from_socket(&address, ret_ip, &port);
-	return true;
-}
-
-/**
- * A name can have addresses of both families, and a node serves one.
- * @return how many places: the first address of each family; 0: it is no endpoint.
- */
-static uint32_t resolve_one(char *endpoint, struct wire_endpoint ret_places[2])
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM};
-	uint16_t port = cut_port(&endpoint);
-	struct addrinfo *found = NULL;
-	uint32_t count = 0;
-
-	/* An address with a zone ("%eth0") is of one link alone, which seeds do not name. */
-	if (port == 0 || strchr(endpoint, '%') != NULL ||
-	    getaddrinfo(endpoint, NULL, &hints, &found) != 0)
-		return 0;
-	ret_places[0] = ret_places[1] = (struct wire_endpoint){.port = port};
-	count += first_of(found, AF_INET, &ret_places[0].ip);
-	if (first_of(found, AF_INET6, &ret_places[count].ip)) {
-		count++;
-	} else if (strcasecmp(endpoint, "localhost") == 0) {
-		ret_places[count++].ip = (struct qr_ip){{[15] = 1}}; /* RFC 6761 6.3 */
-	}
-	freeaddrinfo(found);
-	return count;
-}
-
-enum qr_error dp_udp_resolve(struct dp_udp *udp, const char *endpoints)
-{
-	struct wire_endpoint places[DP_CLIENT_SEEDS_MAX][2];
-	uint32_t counts[DP_CLIENT_SEEDS_MAX];
-	char *copy = strdup(endpoints);
-	char *rest = NULL;
-	uint32_t given = 0;
-	bool is_good = true;
-
-	if (copy == NULL)
-		return QR_NO_MEMORY;
-	for (char *one = strtok_r(copy, ", ", &rest); one != NULL && is_good;
-	     one = strtok_r(NULL, ", ", &rest)) {
-		is_good = given < DP_CLIENT_SEEDS_MAX;
-		if (is_good) {
-			counts[given] = resolve_one(one, places[given]);
-			is_good = counts[given++] != 0;
-		}
-	}
-	free(copy);
-	udp->seed_count = 0;
-	if (!is_good || given == 0)
-		return QR_CONFIG;
-	while (udp->seed_count < given) {
-		udp->seeds[udp->seed_count] = places[udp->seed_count][0];
-		udp->seed_count++;
-	}
-	for (uint32_t i = 0; i < given && udp->seed_count < DP_CLIENT_SEEDS_MAX; i++) {
-		if (counts[i] == 2)
-			udp->seeds[udp->seed_count++] = places[i][1];
-	}
-	return QR_OK;
-}
 
 /**
  * An IPv6 socket reaches IPv4 addresses as well, and nodes that are described later can have either
@@ -175,6 +74,10 @@ void dp_udp_close(struct dp_udp *udp)
 	if (udp->fd >= 0)
 		(void)close(udp->fd);
 	udp->fd = -1;
+	if (udp->endpoints != NULL)
+		dp_endpoints_fini(udp->endpoints);
+	free(udp->endpoints);
+	udp->endpoints = NULL;
 	free(udp->rx);
 	free(udp->tx);
 	udp->rx = NULL;
@@ -186,18 +89,19 @@ void dp_udp_close(struct dp_udp *udp)
 /** After a call that failed. */
 static void take_refusals(struct dp_udp *udp)
 {
-	struct qr_ip ip = {{0}};
-	uint16_t port;
+	struct dp_place closed = {0};
 
-	for (unsigned i = 0; i < QR_REFUSALS_MAX && qr_refusal_take(udp->fd, &ip, &port); i++) {
-		for (qr_node node = 1; node <= QR_NODE_MAX && port != 0; node++) {
-			const struct wire_endpoint *at = dp_client_node(udp->client, node);
+	for (unsigned i = 0;
+	     i < QR_REFUSALS_MAX && qr_refusal_take(udp->fd, &closed.ip, &closed.port); i++) {
+		if (closed.port == 0)
+			continue;
+		if (udp->access != NULL)
+			dp_access_note_closed(udp->access, &closed, dp_udp_now());
+		for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+			uint8_t core = (uint8_t)(closed.port - dp_udp_node(udp, node).port);
 
-			if (port >= at->port && port - at->port < at->cores &&
-			    qr_ip_is_same(at->ip, ip)) {
-				dp_client_gone(udp->client, node, (uint8_t)(port - at->port),
-					       dp_udp_now());
-			}
+			if (dp_udp_is_at(udp, node, &closed))
+				dp_client_gone(udp->client, node, core, dp_udp_now());
 		}
 	}
 }
@@ -205,17 +109,14 @@ static void take_refusals(struct dp_udp *udp)
 /* ---- sending ---- */
 
 /** @return the size of the address; 0, which the kernel refuses: this socket cannot reach it. */
-static socklen_t address_of(const struct dp_udp *udp, const struct dp_client_tx *tx,
+static socklen_t address_of(struct dp_udp *udp, const struct dp_client_tx *tx, qr_ns now_ns,
 			    union qr_socket_address *ret_address)
 {
-	const struct wire_endpoint *to =
-		tx->node == 0 ? &udp->seeds[tx->seed] : dp_client_node(udp->client, tx->node);
+	struct dp_place to = dp_udp_destination(udp, tx, now_ns);
 
-	QR_ASSERT(tx->node != 0 || tx->seed < udp->seed_count);
-	if (udp->family == AF_INET && !qr_ip_is_v4(to->ip))
+	if (to.port == 0 || (udp->family == AF_INET && !qr_ip_is_v4(to.ip)))
 		return 0;
-	return qr_address_to_socket(to->ip, (uint16_t)(to->port + (tx->node == 0 ? 0 : tx->core)),
-				    udp->family, ret_address);
+	return qr_address_to_socket(to.ip, to.port, udp->family, ret_address);
 }
 
 /** Hand a burst to the kernel; one that is refused is skipped. */
@@ -258,18 +159,20 @@ static void flush(struct dp_udp *udp)
 	unsigned count;
 
 	do {
+		qr_ns now_ns = dp_udp_now();
+
 		for (unsigned i = 0; i < DP_UDP_BURST; i++) {
 			tx[i] = (struct dp_client_tx){
 				.data = udp->tx + (size_t)i * udp->datagram_max,
 				.capacity_bytes = udp->datagram_max,
 			};
 		}
-		count = dp_client_poll(udp->client, dp_udp_now(), tx, DP_UDP_BURST);
+		count = dp_client_poll(udp->client, now_ns, tx, DP_UDP_BURST);
 		for (unsigned i = 0; i < count; i++) {
 			spans[i] = (struct iovec){tx[i].data, tx[i].size_bytes};
 			messages[i] = (struct mmsghdr){
 				.msg_hdr = {.msg_name = &to[i],
-					    .msg_namelen = address_of(udp, &tx[i], &to[i]),
+					    .msg_namelen = address_of(udp, &tx[i], now_ns, &to[i]),
 					    .msg_iov = &spans[i],
 					    .msg_iovlen = 1}};
 		}
@@ -288,7 +191,7 @@ void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer)
 	if (!dp_producer_leave(producer, dp_udp_now(), &tx))
 		return;
 	span.iov_len = tx.size_bytes;
-	message.msg_hdr.msg_namelen = address_of(udp, &tx, &to);
+	message.msg_hdr.msg_namelen = address_of(udp, &tx, dp_udp_now(), &to);
 	/* One that is lost leaves a session behind, which expires when another one needs room. */
 	send_burst(udp, &message, 1);
 }
@@ -298,6 +201,8 @@ void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer)
 /** Take a burst. @return how many came; ret_error QR_IO if the socket is broken. */
 static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 {
+	const struct dp_client_stats *stats = dp_client_stats(udp->client);
+	union qr_socket_address from[DP_UDP_BURST];
 	struct iovec spans[DP_UDP_BURST];
 	struct mmsghdr messages[DP_UDP_BURST];
 	qr_ns now_ns;
@@ -306,7 +211,10 @@ static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 	for (unsigned i = 0; i < DP_UDP_BURST; i++) {
 		spans[i] =
 			(struct iovec){udp->rx + (size_t)i * WIRE_DATAGRAM_MAX, WIRE_DATAGRAM_MAX};
-		messages[i] = (struct mmsghdr){.msg_hdr = {.msg_iov = &spans[i], .msg_iovlen = 1}};
+		messages[i] = (struct mmsghdr){.msg_hdr = {.msg_name = &from[i],
+							   .msg_namelen = sizeof(from[i]),
+							   .msg_iov = &spans[i],
+							   .msg_iovlen = 1}};
 	}
 	*ret_error = QR_OK;
 	for (unsigned tries = 0; tries < 2; tries++) {
@@ -323,8 +231,13 @@ static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 		return 0;
 	now_ns = dp_udp_now();
 	for (int i = 0; i < count; i++) {
+		uint64_t drops = stats->drops;
+		struct dp_place source;
+
 		dp_client_receive(udp->client,
 				  (struct qr_span){spans[i].iov_base, messages[i].msg_len}, now_ns);
+		qr_address_from_socket(&from[i], &source.ip, &source.port);
+		dp_udp_note_answer(udp, &source, stats->drops == drops);
 	}
 	return (unsigned)count;
 }
@@ -332,9 +245,11 @@ static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 qr_ns dp_udp_deadline(const struct dp_udp *udp)
 {
 	qr_ns machine_ns = dp_client_next_deadline(udp->client);
-	qr_ns access_ns = udp->access != NULL ? dp_access_deadline(udp->access) : UINT64_MAX;
+	qr_ns edge_ns = udp->access != NULL ? dp_access_deadline(udp->access) : UINT64_MAX;
 
-	return machine_ns < access_ns ? machine_ns : access_ns;
+	if (udp->lookup_ns != 0 && udp->lookup_ns < edge_ns)
+		edge_ns = udp->lookup_ns;
+	return machine_ns < edge_ns ? machine_ns : edge_ns;
 }
 
 /** Wait until something comes, which makes it true, or until the machine has something to do. */
@@ -370,7 +285,9 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 		qr_ns due_ns = dp_udp_deadline(udp);
 		unsigned came;
 
-		if (udp->access != NULL && dp_access_tend(udp->access, udp->client, dp_udp_now()))
+		now_ns = dp_udp_now();
+		dp_udp_refresh(udp, now_ns);
+		if (udp->access != NULL && dp_access_tend(udp->access, udp->client, now_ns))
 			due_ns = 0;
 		flush(udp);
 		came = receive(udp, &error);

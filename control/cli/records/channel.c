@@ -26,8 +26,12 @@ _Static_assert((int)QUORATE_OK == (int)QR_OK && (int)QUORATE_POISONED == (int)QR
 
 /* ---- messages ---- */
 
-static const char *advice(enum qr_error error)
+static const char *advice(const struct ctl_channel *channel, enum qr_error error)
 {
+	const char *outage = dp_admin_outage(channel->client, (int)error);
+
+	if (outage != NULL)
+		return outage;
 	if (error == QR_NO_QUORUM || error == QR_TIMED_OUT || error == QR_NOT_LEADER)
 		return "'quorate status' shows which nodes are unreachable";
 	if (error == QR_BUSY)
@@ -74,7 +78,7 @@ void ctl_channel_complain(const struct ctl_channel *channel, uint64_t partition,
 	subject = error == QR_DENIED ? ctl_credentials_subject(channel->target.cluster) : NULL;
 	place = place_of(channel, partition);
 	ctl_complain("%s: %s%s%s; %s", place, qr_error_text(error), subject != NULL ? " to " : "",
-		     subject != NULL ? subject : "", advice(error));
+		     subject != NULL ? subject : "", advice(channel, error));
 	free(place);
 	free(subject);
 }
@@ -124,11 +128,12 @@ static enum ctl_exit complain_of_log(const struct ctl_channel *channel,
 
 /* ---- opening ---- */
 
+/* The client gets host names as they are, so that it can resolve them again. */
 static char *endpoints_of(const struct ctl_target *target)
 {
-	char *list = ctl_heap_print("%s", "");
+	char *list = ctl_heap_print("%s", target->has_names ? target->endpoints : "");
 
-	for (uint32_t i = 0; i < target->node_count; i++) {
+	for (uint32_t i = 0; !target->has_names && i < target->node_count; i++) {
 		struct ctl_address_text address =
 			ctl_units_address(target->nodes[i].ip, target->nodes[i].port);
 
@@ -185,7 +190,7 @@ static enum ctl_exit find_partitions(struct ctl_channel *channel)
 
 	if (error != QR_OK) {
 		ctl_complain("cluster '%s' does not say which logs it has: %s; %s",
-			     channel->target.cluster, qr_error_text(error), advice(error));
+			     channel->target.cluster, qr_error_text(error), advice(channel, error));
 		return CTL_EXIT_FAILED;
 	}
 	for (size_t i = 0; i < description.partition_count; i++) {

@@ -120,10 +120,8 @@ static bool find_group(const struct ctl_cluster *cluster, const char *text, qr_g
 	if (found > 1) {
 		ctl_complain("log '%s' has %u partitions: give %s/0 to %s/%u", text, found, text,
 			     text, found - 1);
-	} else if (ctl_cluster_is_silent(cluster)) {
-		ctl_complain("no node of cluster '%s' answers, and only they know whether there is "
-			     "a group '%s': 'quorate status' says what to start",
-			     cluster->name, text);
+	} else if (!ctl_cluster_lists_all_logs(cluster)) {
+		ctl_cluster_complain_of_doubt(cluster, "group", text);
 	} else {
 		ctl_complain("no group '%s' in cluster '%s': 'quorate group list' lists them", text,
 			     cluster->name);

@@ -58,7 +58,7 @@ static void a_name_stands_for_both_families(void **state)
 	const struct ctl_target loopback = {.node_count = 1,
 					    .nodes = {{.ip = {{[15] = 1}}, .port = 1}}};
 	bool has_v6 = ctl_target_check_way(&loopback, false) == CTL_EXIT_OK;
-	char list[CTL_TARGET_NODES_MAX * 12 + 1] = "";
+	char list[CTL_TARGET_NODES_MAX * 13 + 1] = "";
 
 	(void)state;
 	assert_int_equal(choose("localhost:7100,10.0.0.2:7200"), CTL_EXIT_OK);
@@ -68,10 +68,10 @@ static void a_name_stands_for_both_families(void **state)
 	if (has_v6)
 		assert_at(2, "[::1]:7100");
 	for (size_t i = 0; i < CTL_TARGET_NODES_MAX; i++)
-		(void)snprintf(list + i * 12, 13, "localhost:%u%s", 1, i < 15 ? "," : "");
+		(void)snprintf(list + i * 13, 14, "localhost:%zu%s", 10 + i, i < 15 ? "," : "");
 	assert_int_equal(choose(list), CTL_EXIT_OK);
 	assert_int_equal(target.node_count, CTL_TARGET_NODES_MAX);
-	assert_at(CTL_TARGET_NODES_MAX - 1, "127.0.0.1:1");
+	assert_at(CTL_TARGET_NODES_MAX - 1, "127.0.0.1:25");
 }
 
 /** In a network with nothing in it; only root can make one. */
