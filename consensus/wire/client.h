@@ -54,6 +54,8 @@ struct wire_description {
 	struct wire_partition partitions[WIRE_DESCRIPTION_PARTITIONS];
 	uint32_t node_count;
 	struct wire_endpoint nodes[WIRE_DESCRIPTION_NODES];
+	uint64_t version; /* of the node's layout: a higher one is newer; 0: it has none */
+	uint64_t digest;  /* of all partitions, without their leaders; 0: an earlier release */
 };
 
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe);
@@ -66,8 +68,12 @@ QR_MUST_USE enum qr_error wire_get_description(const struct wire_message *messag
 /*
  * ADDRESSES follows DESCRIPTION in its datagram, and says of the same nodes what that has no room
  * for: IPv6 addresses and datagram_max. Nodes of 0.1.0 send none, and its clients leave it unread.
+ *
+ * VERSION follows ADDRESSES in the same way, with `version` and `digest`. Release 0.2.0 neither
+ * sends nor reads it. The two functions below handle both messages.
  */
 #define WIRE_ADDRESSES 30
+#define WIRE_LAYOUT_VERSION 31
 
 void wire_put_addresses(struct qr_writer *writer, const struct wire_description *description);
 /**

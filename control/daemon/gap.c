@@ -17,6 +17,7 @@
 #include <string.h>
 
 #define OPEN_AT_A_TIME 64 /* partitions: a node makes their files before it answers */
+#define OFFSET_BITS 38	  /* of a layout's version; the bits above them are its epoch */
 #define GROWTH 256	  /* elements that a list grows by */
 
 _Static_assert(CTL_AS_CONFIGURED == DP_AS_CONFIGURED, "the state and the node mean the same");
@@ -226,7 +227,8 @@ void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *pictu
 	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 
-		for (uint32_t p = 0; p < log->partition_count; p++)
+		/* Clients find a log by its partition 0, so they never see half of a new one. */
+		for (uint32_t p = log->partition_count; p-- > 0;)
 			compare(ret_gap, record_of(log, p), removed, picture, listing);
 	}
 }
@@ -263,6 +265,27 @@ char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done)
 		}
 	}
 	return command;
+}
+
+/* ---- the layout ---- */
+
+uint64_t ctl_gap_layout_version(uint64_t seen, uint64_t next)
+{
+	uint64_t epoch = seen >> OFFSET_BITS;
+
+	if (next < seen - (epoch << OFFSET_BITS))
+		epoch++;
+	return epoch << OFFSET_BITS | next;
+}
+
+char *ctl_gap_print_deleted(const struct ctl_state *state)
+{
+	char *lines = ctl_heap_print("%s", "");
+	struct store_roster_range range;
+
+	for (uint32_t i = 0; ctl_state_deleted(state, i, &range.first, &range.last); i++)
+		ctl_heap_add(&lines, "\n%s", dp_lines_print_deleted(&range).text);
+	return lines;
 }
 
 /* ---- nodes ---- */

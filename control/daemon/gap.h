@@ -63,6 +63,16 @@ static inline uint32_t ctl_gap_size(const struct ctl_gap *gap)
  */
 char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done);
 
+/**
+ * The version of the layout that a node has once it matches the state. Versions never fall: if the
+ * control log was restored to an earlier offset, they continue in a new epoch.
+ * @param seen  the node's version, read before the state caught up with the control log.
+ * @param next  the state's next offset after that.
+ */
+uint64_t ctl_gap_layout_version(uint64_t seen, uint64_t next);
+/** The lines of `layout set` for the logs that the state knows as deleted; to free(). */
+char *ctl_gap_print_deleted(const struct ctl_state *state);
+
 /** ctl_keeper_find_unknown, over the `unknown` of a gap. */
 json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
 			     const char *name);

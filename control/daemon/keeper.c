@@ -25,6 +25,7 @@
 #define FRESH SECOND	   /* so long a comparison holds */
 #define NEWER (2 * SECOND) /* for a picture, behind one that waits for a node that is away */
 #define PAGES_MAX 1024
+#define NO_LAYOUT UINT64_MAX /* the node does not run, or its release has no layout versions */
 
 struct ctl_keeper {
 	struct ctl_ledger *ledger;
@@ -36,6 +37,8 @@ struct ctl_keeper {
 	char version[64];	    /* `log version` before that listing; "": the node told none */
 	bool is_refused; /* services.adopt: each further try would be a record, and cause a look */
 	bool has_corrected_peers;
+	bool has_changed_node; /* since the node last got a layout version */
+	char *deleted; /* the deleted logs that came with that version; NULL before the first */
 	pthread_mutex_t lock; /* over what follows */
 	bool stop;
 	struct ctl_keeper_health health;
@@ -163,13 +166,14 @@ static bool list(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
 }
 
 /* In time or not at all: it may wait for a quorated that is busy, and be wrong by then. */
-static void give(const struct ctl_keeper *keeper, const char *command, qr_ns since,
+static void give(struct ctl_keeper *keeper, const char *command, qr_ns since,
 		 struct ctl_keeper_health *health)
 {
 	char *timely =
 		ctl_heap_print("before %llu %s", (unsigned long long)(since + 2 * FRESH), command);
 	struct reply reply = ask(keeper, timely);
 
+	keeper->has_changed_node = true;
 	if (reply.text == NULL) {
 		int length = (int)strcspn(command, "\n");
 
@@ -185,6 +189,53 @@ static void give(const struct ctl_keeper *keeper, const char *command, qr_ns sin
 	}
 	free(timely);
 	free(reply.answer);
+}
+
+static uint64_t ask_layout(const struct ctl_keeper *keeper)
+{
+	struct reply reply = ask(keeper, "layout");
+	uint64_t version = NO_LAYOUT;
+
+	if (reply.text != NULL)
+		(void)!dp_lines_number(dp_lines_word(&reply.text), UINT64_MAX, &version);
+	free(reply.answer);
+	return version;
+}
+
+/* What a look at the node starts from. */
+struct baseline {
+	uint64_t layout; /* the node's version, before the state caught up with the control log */
+	uint64_t next;	 /* of the state after that */
+};
+
+/*
+ * The node matches the state: give its layout a version, so that its peers and clients prefer it.
+ * Records that change no log and no node cause no new version. Returns false to be called again.
+ */
+static bool set_layout(struct ctl_keeper *keeper, const struct baseline *baseline)
+{
+	char *deleted = ctl_gap_print_deleted(ctl_ledger_lock(keeper->ledger));
+	struct reply reply = {0};
+	char *command;
+
+	ctl_ledger_unlock(keeper->ledger);
+	if (baseline->layout == NO_LAYOUT || baseline->next == 0 ||
+	    (baseline->layout != 0 && !keeper->has_changed_node && keeper->deleted != NULL &&
+	     strcmp(deleted, keeper->deleted) == 0)) {
+		free(deleted);
+		return true;
+	}
+	command = ctl_heap_print(
+		"layout set %llu %llu%s", (unsigned long long)baseline->layout,
+		(unsigned long long)ctl_gap_layout_version(baseline->layout, baseline->next),
+		deleted);
+	reply = ask(keeper, command);
+	keeper->has_changed_node = reply.text == NULL;
+	free(keeper->deleted);
+	keeper->deleted = deleted;
+	free(command);
+	free(reply.answer);
+	return !keeper->has_changed_node;
 }
 
 /* ---- keeping ---- */
@@ -356,7 +407,7 @@ static void keep_nodes(struct ctl_keeper *keeper, struct ctl_keeper_health *heal
 }
 
 /* The commands that close a gap, as long as it is fresh. False: some are left. */
-static bool close_gap(const struct ctl_keeper *keeper, const struct ctl_gap *gap, qr_ns since,
+static bool close_gap(struct ctl_keeper *keeper, const struct ctl_gap *gap, qr_ns since,
 		      struct ctl_keeper_health *health)
 {
 	bool many = keeper->version[0] != '\0';
@@ -373,10 +424,9 @@ static bool close_gap(const struct ctl_keeper *keeper, const struct ctl_gap *gap
 
 /*
  * Have the node host what it should, as far as is known.
- * @param least  what the state has to have: it may have been begun anew meanwhile.
  * @return when to look again, from now.
  */
-static qr_ns keep(struct ctl_keeper *keeper, uint64_t least)
+static qr_ns keep(struct ctl_keeper *keeper, const struct baseline *baseline)
 {
 	struct ctl_keeper_health health = {.kept = true};
 	struct ctl_gap gap = {0};
@@ -387,13 +437,19 @@ static qr_ns keep(struct ctl_keeper *keeper, uint64_t least)
 	keep_nodes(keeper, &health);
 	if (!list(keeper, &health)) {
 		health.kept = false;
-	} else if (!compare_now(keeper, least, &gap, &since)) {
+	} else if (ask_layout(keeper) != baseline->layout) {
+		return 0; /* a peer's layout has come, which may be newer than the state */
+	} else if (!compare_now(keeper, baseline->next, &gap, &since)) {
 		health.kept = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
 			       "the control log is being read from its beginning");
 	}
 	note_unknown(keeper, &gap, &health);
 	closed = close_gap(keeper, &gap, since, &health);
+	if (health.kept && closed && !set_layout(keeper, baseline))
+		again = TRY_AGAIN;
+	/* The node may have changes that are newer than its version. */
+	keeper->has_changed_node = keeper->has_changed_node || gap.next != baseline->next;
 	if (!health.kept) {
 		again = TRY_AGAIN;
 	} else if (!closed) {
@@ -455,7 +511,7 @@ static bool is_stopped(struct ctl_keeper *keeper)
 static void *run(void *context)
 {
 	struct ctl_keeper *keeper = context;
-	uint64_t current = 0;
+	struct baseline baseline = {0};
 	uint64_t seen = 0;
 	qr_ns next = 0;
 
@@ -469,7 +525,8 @@ static void *run(void *context)
 			continue;
 		}
 		seen = applied;
-		next = is_current(keeper, &current) ? keep(keeper, current) : TRY_AGAIN;
+		baseline.layout = ask_layout(keeper);
+		next = is_current(keeper, &baseline.next) ? keep(keeper, &baseline) : TRY_AGAIN;
 		next += ctl_clock_now();
 	}
 	return NULL;
@@ -514,5 +571,6 @@ void ctl_keeper_stop(struct ctl_keeper *keeper)
 	(void)pthread_mutex_destroy(&keeper->lock);
 	free(keeper->listing.logs);
 	free(keeper->unknown);
+	free(keeper->deleted);
 	free(keeper);
 }

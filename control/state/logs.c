@@ -116,6 +116,16 @@ bool ctl_state_is_deleted(const struct ctl_state *state, qr_group group)
 	return false;
 }
 
+bool ctl_state_deleted(const struct ctl_state *state, uint32_t position, qr_group *ret_first,
+		       qr_group *ret_last)
+{
+	if (position >= state->deleted_count)
+		return false;
+	*ret_first = state->deleted[position].first;
+	*ret_last = *ret_first + state->deleted[position].count - 1;
+	return true;
+}
+
 qr_group ctl_state_group_next(const struct ctl_state *state)
 {
 	return state->group_next;

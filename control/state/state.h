@@ -176,6 +176,9 @@ const struct ctl_state_log *ctl_state_find_group(const struct ctl_state *state, 
  * needed, since a control log can be lost, or restored as it was earlier.
  */
 bool ctl_state_is_deleted(const struct ctl_state *state, qr_group group);
+/** The groups of a deleted log, oldest first. Returns false beyond the last one. */
+bool ctl_state_deleted(const struct ctl_state *state, uint32_t position, qr_group *ret_first,
+		       qr_group *ret_last);
 /** Above all groups that were ever given out here: a log that is made now gets no lower one. */
 qr_group ctl_state_group_next(const struct ctl_state *state);
 

@@ -190,7 +190,13 @@ struct dp_client {
 	struct dp_agenda agenda;
 	struct dp_pending pending[DP_CLIENT_REQUESTS_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
-	bool looks_around; /* dp_client_look_around */
+	uint64_t nodes_version;	  /* of the description that `nodes` last came from, */
+	qr_node nodes_source;	  /* and its sender */
+	uint32_t describe_cursor; /* the seed or node that answered a DESCRIBE last */
+	bool looks_around;	  /* dp_client_look_around */
+	uint64_t surprises;
+	dp_locate_fn locate; /* NULL: routes keep the replicas that they began with */
+	void *locate_context;
 
 	/* decoded messages: too large for every stack */
 	struct wire_chunk_reply chunk_reply;

@@ -50,11 +50,21 @@ struct dp_task {
 	struct dp_task *previous, *next;
 };
 
+/** How much a round has to find out. Each value includes the ones before it. */
+enum dp_depth {
+	DP_DEPTH_FIRST,	   /* the description of the first node that answers */
+	DP_DEPTH_MAJORITY, /* the newest one of a majority, unless the client has it already */
+	DP_DEPTH_LEADERS,  /* that one in any case, because its leaders may have changed */
+	DP_DEPTH_ALL,	   /* the newest one of all nodes that answer promptly */
+};
+
 /** The search for a log in the cluster's description. It owns nothing, and needs no cancelling. */
 struct dp_lookup {
 	uint64_t round; /* the first description that is new enough; 0: none was requested yet */
 	uint64_t seen;	/* the description that was searched last */
 	qr_ns until_ns;
+	enum dp_depth depth; /* of that round */
+	bool is_renewed;     /* by dp_lookup_renew */
 };
 
 /** The result of an operation, with its reason, for a later call to report. */
@@ -68,16 +78,30 @@ struct dp_survey {
 	uint64_t wanted;
 	uint64_t started;
 	uint64_t ended;
-	qr_ns until_ns;		   /* of the round that is wanted */
-	qr_ns retry_ns;		   /* the machine had no room for its question */
+	enum dp_depth wanted_depth;
+	qr_ns wanted_until_ns;
+	qr_ns retry_ns;		   /* no question is asked before this time */
 	struct dp_outcome outcome; /* of the round that ended last */
+	qr_ns ended_ns;
+	uint64_t surprises; /* of the machine, when the last round started */
+
+	/* the client's description */
+	uint64_t version;
+	uint64_t digest;
+	qr_node source;
+	qr_nodes witnesses; /* the nodes that answered in the last successful round */
 
 	/* the running round */
-	struct quorate_partition *partitions;
+	enum dp_depth depth;
+	qr_ns until_ns;
+	qr_nodes asked;
+	qr_nodes answered;
+	qr_ns grace_until_ns; /* for the nodes that have not answered; 0 before the first answer */
+	qr_node newest_from;
+	bool is_newest_direct;		/* it answered at the address that the nodes announce */
+	struct wire_description newest; /* its first page */
+	struct quorate_partition *partitions; /* NULL until the round fetches the other pages */
 	uint32_t count;
-	uint32_t total;
-	struct quorate_node nodes[WIRE_DESCRIPTION_NODES];
-	uint32_t node_count;
 };
 
 /** Everything of one client: the machine in memory of its own, the socket, what is open. */
@@ -134,6 +158,7 @@ struct quorate_producer {
 	size_t interrupted_bytes;
 
 	/* opening */
+	bool has_records; /* they belong to the log that the machine has */
 	struct dp_producer_config config;
 	struct dp_task task;
 	struct dp_lookup lookup;
@@ -205,12 +230,18 @@ int dp_block_busy(struct quorate_client *client, dp_check_fn check, void *contex
 
 /* ---- survey.c ---- */
 
-/** Start the next round, if a lookup wants one. */
+/** Start or continue a round, if a lookup, a surprise or the description's age calls for one. */
 void dp_survey_serve(struct quorate_client *client);
 /** When dp_survey_serve has work; UINT64_MAX: never. */
-qr_ns dp_survey_deadline(const struct dp_survey *survey);
+qr_ns dp_survey_deadline(const struct quorate_client *client);
+/** Ask for a round that starts after this call. @return its number. */
+uint64_t dp_survey_request(struct dp_survey *survey, enum dp_depth depth, qr_ns until_ns);
+/** The machine's dp_locate_fn; `context` is the client. */
+qr_nodes dp_survey_locate(void *context, qr_group group);
 /** The timeout for a question that must end at `until_ns`; never 0. */
 qr_ns dp_time_left(qr_ns until_ns);
+
+/* ---- lookup.c ---- */
 
 /**
  * Find a log without blocking. Zero `lookup`, then call this at once and from `serve` until it
@@ -218,7 +249,8 @@ qr_ns dp_time_left(qr_ns until_ns);
  * not know the log, and ends within the client's timeout.
  *
  * @param ret_count  the number of partitions; dp_lookup_known returns each.
- * Errors: AGAIN; NOT_FOUND, DENIED, TIMED_OUT, FOREIGN, ..., which set quorate_reason.
+ * Errors: AGAIN; NOT_FOUND, only if a majority of the nodes has answered; NO_QUORUM, DENIED,
+ *         TIMED_OUT, FOREIGN, ..., which set quorate_reason.
  */
 int dp_lookup_log(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
 		  uint32_t *ret_count);
@@ -226,7 +258,13 @@ int dp_lookup_log(struct quorate_client *client, struct dp_lookup *lookup, const
 int dp_lookup_partition(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
 			uint32_t partition, const struct quorate_partition **ret_partition);
 /** Likewise, but always fetch a new description. */
-int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup);
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup, enum dp_depth depth);
+/**
+ * The first request to a partition that the lookup found has ended with `error`. If its log was
+ * deleted, the name may belong to a new log by now: then the lookup starts again, but only once.
+ * @return whether it does.
+ */
+bool dp_lookup_renew(struct dp_lookup *lookup, int error);
 /** A partition as last described, borrowed until the next turn; NULL: unknown, or no replicas. */
 const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
 						const char *log, uint32_t partition);

@@ -5,6 +5,7 @@
  * Hostile input: a datagram is validated whole, must be of this cluster and from a node, and a
  * message must answer something that is under way; else it is counted and dropped.
  */
+#include "consensus/wire/layout.h"
 #include "dataplane/client/channels.h"
 #include "dataplane/client/internal.h"
 
@@ -53,22 +54,56 @@ void dp_client_set_barred(struct dp_client *client, bool is_barred)
 	client->is_barred = is_barred;
 }
 
-void dp_client_deny(struct dp_client *client)
+/** Whether an event concerns a route: all routes if `group` is NULL, else those of that group. */
+static bool concerns(const struct dp_route *route, const qr_group *group)
 {
+	return group == NULL || (route->group == *group && !route->is_groupless);
+}
+
+static void end_all(struct dp_client *client, const qr_group *group, enum qr_error error)
+{
+	uint32_t first = group != NULL ? *group % DP_BUCKETS : 0;
+	uint32_t end = group != NULL ? first + 1 : DP_BUCKETS;
+
 	for (uint32_t i = 0; i < client->pending_end; i++) {
-		if (client->pending[i].used)
-			dp_pending_end(client, &client->pending[i], QR_DENIED);
+		if (client->pending[i].used && concerns(&client->pending[i].route, group))
+			dp_pending_end(client, &client->pending[i], error);
 	}
 	for (uint32_t i = 0; i < client->agenda.consumer_end; i++) {
-		if (client->agenda.consumers[i] != NULL)
-			dp_consumer_end(client->agenda.consumers[i], QR_DENIED);
+		struct dp_consumer *consumer = client->agenda.consumers[i];
+
+		if (consumer != NULL && concerns(&consumer->route, group))
+			dp_consumer_end(consumer, error);
 	}
 	/* By bucket: a completion may append, which reorders the list. */
-	for (uint32_t b = 0; b < DP_BUCKETS; b++) {
+	for (uint32_t b = first; b < end; b++) {
 		for (struct dp_producer *producer = client->agenda.buckets[b]; producer != NULL;
-		     producer = producer->next_in_bucket)
-			dp_producer_end(producer, QR_DENIED);
+		     producer = producer->next_in_bucket) {
+			if (concerns(&producer->route, group))
+				dp_producer_end(producer, error);
+		}
 	}
+}
+
+void dp_client_deny(struct dp_client *client)
+{
+	end_all(client, NULL, QR_DENIED);
+}
+
+void dp_client_set_locator(struct dp_client *client, dp_locate_fn locate, void *context)
+{
+	client->locate = locate;
+	client->locate_context = context;
+}
+
+uint64_t dp_client_surprises(const struct dp_client *client)
+{
+	return client->surprises;
+}
+
+bool dp_consumer_was_served(const struct dp_consumer *consumer)
+{
+	return consumer->route.was_served;
 }
 
 void dp_client_set_node(struct dp_client *client, const struct wire_endpoint *endpoint)
@@ -264,6 +299,7 @@ void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns 
 	struct wire_message message;
 	struct dp_arrival arrival;
 	enum qr_error error;
+	qr_group deleted;
 
 	client->now_ns = now_ns;
 	client->stats.rx_datagrams++;
@@ -274,6 +310,11 @@ void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns 
 		receive_refusal(client, datagram, &arrival, error);
 	if (error != QR_OK || arrival.header.from == 0 || arrival.header.to != 0) {
 		client->stats.drops++;
+		return;
+	}
+	if (wire_get_deleted(&arrival.messages, &deleted) == QR_OK) {
+		client->surprises++;
+		end_all(client, &deleted, QR_UNKNOWN_GROUP);
 		return;
 	}
 	while ((error = wire_next(&arrival.messages, &message)) == QR_OK) {

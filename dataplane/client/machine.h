@@ -99,6 +99,12 @@ void dp_client_deny(struct dp_client *client);
 void dp_client_set_node(struct dp_client *client, const struct wire_endpoint *endpoint);
 /** What is known of a node: `cores` is 0 if nothing. */
 const struct wire_endpoint *dp_client_node(const struct dp_client *client, qr_node node);
+/** Returns the replicas of a group in the caller's newest description; 0 if the group is absent. */
+typedef qr_nodes (*dp_locate_fn)(void *context, qr_group group);
+/** Whenever a request leaves a replica, it chooses the next one among those that `locate` returns. */
+void dp_client_set_locator(struct dp_client *client, dp_locate_fn locate, void *context);
+/** Counts the answers and silences that suggest that the caller's description is out of date. */
+uint64_t dp_client_surprises(const struct dp_client *client);
 /** Wall clock for the informative time of chunks; 0 until set. */
 void dp_client_set_wall_clock(struct dp_client *client, uint64_t time_ns, qr_ns now_ns);
 
@@ -246,6 +252,8 @@ void dp_consumer_remove(struct dp_consumer *consumer);
 qr_offset dp_consumer_next(const struct dp_consumer *consumer);
 /** The log's end as the replica last said. */
 qr_offset dp_consumer_committed(const struct dp_consumer *consumer);
+/** Whether a replica has ever served a request of this consumer, with or without records. */
+bool dp_consumer_was_served(const struct dp_consumer *consumer);
 bool dp_consumer_is_done(const struct dp_consumer *consumer);
 /** QR_OK, or what ended it: OUT_OF_RANGE, CORRUPT, TOO_LARGE, TIMED_OUT, ... */
 enum qr_error dp_consumer_error(const struct dp_consumer *consumer);

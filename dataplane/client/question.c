@@ -31,11 +31,12 @@ static enum qr_error start(struct dp_client *client, enum wire_type type,
 		.searches = type == WIRE_READ,
 		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_CONSUMERS_MAX + slot),
 		.question = *question,
+		.cursor = client->describe_cursor,
 	};
-	/* For DESCRIBE and STATUS only the timers of the route are used. */
 	dp_route_init(client, &pending->route, question->group,
 		      pending->type == WIRE_TAIL ? question->replicas : (qr_nodes)2,
 		      question->node);
+	pending->route.is_groupless = pending->type != WIRE_TAIL;
 	return QR_OK;
 }
 
@@ -232,8 +233,14 @@ struct dp_pending *dp_pending_find(struct dp_client *client, enum wire_type type
 										     : NULL;
 }
 
-static void learn(struct dp_client *client, const struct wire_description *description)
+/** An older description counts only from the same node: then the cluster was set up again. */
+static void learn(struct dp_client *client, qr_node from,
+		  const struct wire_description *description)
 {
+	if (description->version < client->nodes_version && from != client->nodes_source)
+		return;
+	client->nodes_version = description->version;
+	client->nodes_source = from;
 	for (uint32_t i = 0; i < description->node_count; i++)
 		dp_client_set_node(client, &description->nodes[i]);
 }
@@ -254,7 +261,9 @@ enum qr_error dp_client_described(struct dp_client *client, qr_node from,
 	pending = dp_pending_find(client, WIRE_DESCRIBE, description->request);
 	if (pending == NULL || description->first != pending->question.first)
 		return QR_STALE;
-	learn(client, description);
+	learn(client, from, description);
+	if (pending->question.node == 0 && pending->cursor != 0)
+		client->describe_cursor = pending->cursor - 1;
 	dp_pending_end(client, pending, QR_OK);
 	return QR_OK;
 }

@@ -70,6 +70,7 @@ static enum qr_error create_machine(struct quorate_client *client,
 		return QR_NO_MEMORY;
 	client->machine = dp_client_create(&arena, &config, dp_udp_now());
 	client->udp.client = client->machine;
+	dp_client_set_locator(client->machine, dp_survey_locate, client);
 	dp_client_set_channels(client->machine, dp_access_channels(client->udp.access));
 	return QR_OK;
 }
@@ -106,7 +107,8 @@ static void serve_connecting(void *context)
 {
 	struct quorate_client *client = context;
 
-	dp_outcome_set(&client->connected, dp_lookup_all(client, &client->first_lookup));
+	dp_outcome_set(&client->connected,
+		       dp_lookup_all(client, &client->first_lookup, DP_DEPTH_FIRST));
 	if (client->connected.error != QUORATE_AGAIN)
 		stop_connecting(client);
 }

@@ -1,8 +1,9 @@
 /*
  * The public interface: appending. Owns a producer's memory, its ring included.
  *
- * A producer is a task until it has found its partition, and has a machine from then on. If the
- * lookup fails, it never gets a machine, and `found` has the error.
+ * A producer gets a machine when it has found its partition. If the lookup fails, it never gets
+ * one, and `found` has the error. The producer remains a task until its session is open, because
+ * the client's description may still have had a deleted log under the name.
  */
 #include "dataplane/client/library.h"
 
@@ -98,13 +99,27 @@ static int create_machine(struct quorate_producer *producer, const struct quorat
 static void find_partition(void *context)
 {
 	struct quorate_producer *producer = context;
+	struct dp_producer *machine = producer->machine;
 	const struct quorate_partition *found;
-	int error = dp_lookup_partition(producer->client, &producer->lookup, producer->log,
-					producer->partition, &found);
+	int error;
 
+	if (machine != NULL) {
+		if (dp_producer_error(machine) == QR_OK && !dp_producer_is_open(machine))
+			return;
+		if (producer->has_records ||
+		    !dp_lookup_renew(&producer->lookup, (int)dp_producer_error(machine))) {
+			dp_task_detach(producer->client, &producer->task);
+			return;
+		}
+		dp_producer_remove(machine);
+		free(machine);
+		producer->machine = NULL;
+	}
+	error = dp_lookup_partition(producer->client, &producer->lookup, producer->log,
+				    producer->partition, &found);
 	dp_outcome_set(&producer->found,
 		       error == QUORATE_OK ? create_machine(producer, found) : error);
-	if (error != QUORATE_AGAIN)
+	if (producer->machine == NULL && error != QUORATE_AGAIN)
 		dp_task_detach(producer->client, &producer->task);
 }
 
@@ -243,6 +258,7 @@ int quorate_append(struct quorate_producer *producer, const void *data, size_t s
 	error = dp_producer_append(producer->machine, data, (uint32_t)size_bytes, &sequence);
 	if (error != QR_OK)
 		return explain(producer, error);
+	producer->has_records = true;
 	/* The next quorate_append_wait must follow this record, so it cannot be a repetition. */
 	if (!producer->client->is_in_turn)
 		producer->is_resumable = false;

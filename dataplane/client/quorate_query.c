@@ -117,7 +117,7 @@ static void serve_describe(void *context)
 
 	if (query->outcome.error != QUORATE_AGAIN)
 		return;
-	error = dp_lookup_all(query->client, &query->lookup);
+	error = dp_lookup_all(query->client, &query->lookup, DP_DEPTH_LEADERS);
 	if (error == QUORATE_OK) {
 		query->layout = dp_layout_create(query->client);
 		error = dp_explain(query->layout != NULL ? QUORATE_OK : QUORATE_NO_MEMORY);
@@ -151,7 +151,7 @@ static int check_description(void *context)
 {
 	struct quorate_query *query = context;
 
-	return dp_lookup_all(query->client, &query->lookup);
+	return dp_lookup_all(query->client, &query->lookup, DP_DEPTH_LEADERS);
 }
 
 int quorate_describe(struct quorate_client *client, struct quorate_description *ret_description)
@@ -178,6 +178,12 @@ static void on_tail(void *context, const struct dp_answer *answer)
 	struct quorate_client *client = query->client;
 	const struct quorate_partition *found;
 
+	if (dp_lookup_renew(&query->lookup, (int)answer->error)) {
+		query->lookup.until_ns = query->until_ns;
+		query->question.on_answer = NULL;
+		query->is_asked = false;
+		return;
+	}
 	dp_outcome_set(&query->outcome,
 		       quorate_explain(client, (int)answer->error, "use", query->log));
 	if (answer->error != QR_OK)

@@ -1,8 +1,9 @@
 /*
  * The public interface: reading. Owns a reader's memory.
  *
- * A reader is a task until it has found its partition, and has a machine from then on. If the
- * lookup fails, it never gets a machine, and `found` has the error.
+ * A reader gets a machine when it has found its partition. If the lookup fails, it never gets one,
+ * and `found` has the error. The reader remains a task until a replica has served it, because the
+ * client's description may still have had a deleted log under the name.
  */
 #include "dataplane/client/library.h"
 
@@ -52,12 +53,27 @@ static int create_machine(struct quorate_reader *reader, const struct quorate_pa
 static void find_partition(void *context)
 {
 	struct quorate_reader *reader = context;
+	struct dp_consumer *machine = reader->machine;
 	const struct quorate_partition *found;
-	int error = dp_lookup_partition(reader->client, &reader->lookup, reader->log,
-					reader->partition, &found);
+	int error;
 
+	if (machine != NULL) {
+		if (!dp_consumer_is_done(machine) && !dp_consumer_was_served(machine))
+			return;
+		/* An offset other than 0 may have come from the deleted log. */
+		if (dp_consumer_was_served(machine) || dp_consumer_next(machine) != 0 ||
+		    !dp_lookup_renew(&reader->lookup, (int)dp_consumer_error(machine))) {
+			dp_task_detach(reader->client, &reader->task);
+			return;
+		}
+		dp_consumer_remove(machine);
+		free(machine);
+		reader->machine = NULL;
+	}
+	error = dp_lookup_partition(reader->client, &reader->lookup, reader->log, reader->partition,
+				    &found);
 	dp_outcome_set(&reader->found, error == QUORATE_OK ? create_machine(reader, found) : error);
-	if (error != QUORATE_AGAIN)
+	if (reader->machine == NULL && error != QUORATE_AGAIN)
 		dp_task_detach(reader->client, &reader->task);
 }
 

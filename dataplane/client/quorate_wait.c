@@ -51,7 +51,7 @@ static void serve_tasks(struct quorate_client *client)
 
 static qr_ns deadline_of_tasks(const struct quorate_client *client)
 {
-	qr_ns earliest_ns = dp_survey_deadline(&client->survey);
+	qr_ns earliest_ns = dp_survey_deadline(client);
 
 	for (const struct dp_task *task = client->first_task; task != NULL; task = task->next) {
 		qr_ns own_ns = task->deadline != NULL ? task->deadline(task->context) : UINT64_MAX;

@@ -5,6 +5,9 @@
  * When a node is said to have ended, the others have that hint as well and elect at once: then the
  * back-off stays at its shortest for a while.
  *
+ * Partitions move. Each surprise makes the caller fetch a newer description, and a route that leaves
+ * a replica chooses the next one from that description.
+ *
  * Pure. Nothing here can fail.
  */
 #include "dataplane/client/internal.h"
@@ -29,6 +32,7 @@ void dp_route_init(const struct dp_client *client, struct dp_route *route, qr_gr
 	*route = (struct dp_route){
 		.group = group,
 		.replicas = replicas,
+		.described = replicas,
 		.target = first,
 		.backoff = client->config.backoff_min_ns,
 		.rto = rto_initial(client),
@@ -64,6 +68,7 @@ void dp_route_sample(const struct dp_client *client, struct dp_route *route, qr_
 void dp_route_progress(const struct dp_client *client, struct dp_route *route)
 {
 	route->confirmed = true;
+	route->was_served = true;
 	route->gone = 0;
 	route->brisk = 0;
 	route->denied = 0;
@@ -71,6 +76,8 @@ void dp_route_progress(const struct dp_client *client, struct dp_route *route)
 	route->timeouts = 0;
 	route->laters = 0;
 	route->trouble = QR_OK;
+	route->strangers = 0;
+	route->refusers = 0;
 	route->backoff = client->config.backoff_min_ns;
 	route->rto = rto_of(client, route);
 }
@@ -90,12 +97,32 @@ static void aim(const struct dp_client *client, struct dp_route *route, qr_node 
 	route->rto = rto_of(client, route);
 }
 
-static qr_node next_replica(const struct dp_route *route)
+/** The group's replicas in the newest description; 0 if they are not known. */
+static qr_nodes locate(const struct dp_client *client, const struct dp_route *route)
 {
-	qr_nodes above = route->replicas & ~((qr_nodes_of(route->target) << 1) - 1);
-	qr_nodes from = above != 0 ? above : route->replicas;
+	if (client->locate == NULL || route->is_groupless)
+		return 0;
+	return client->locate(client->locate_context, route->group);
+}
 
-	return qr_nodes_take(&from);
+static void aim_at_next(const struct dp_client *client, struct dp_route *route)
+{
+	qr_nodes described = locate(client, route);
+	qr_nodes above;
+
+	if (described != 0 && described != route->described)
+		route->replicas = route->described = described;
+	above = route->replicas & ~((qr_nodes_of(route->target) << 1) - 1);
+	if (above == 0)
+		above = route->replicas;
+	aim(client, route, qr_nodes_take(&above));
+}
+
+/** The partition or the node may have moved. @param node  the one to ask; 0: any. */
+static void suspect_move(struct dp_client *client, const struct dp_route *route, qr_node node)
+{
+	client->surprises += !route->is_groupless;
+	dp_client_look_around(client, node);
 }
 
 /** Half to whole of the back-off from now; then it doubles. */
@@ -127,9 +154,9 @@ void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns no
 	route->denied = 0; /* long ago by now */
 	if (route->trouble == QR_OK || route->trouble == QR_BUSY)
 		route->trouble = QR_TIMED_OUT;
-	aim(client, route, next_replica(route));
+	aim_at_next(client, route);
 	back_off(client, route, now_ns);
-	dp_client_look_around(client, 0); /* it may be elsewhere by now */
+	suspect_move(client, route, 0);
 }
 
 void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_ns)
@@ -138,8 +165,8 @@ void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_n
 
 	if (route->trouble == QR_OK || route->trouble == QR_BUSY)
 		route->trouble = QR_TIMED_OUT;
-	aim(client, route, next_replica(route));
-	dp_client_look_around(client, 0); /* it may be elsewhere by now */
+	aim_at_next(client, route);
+	suspect_move(client, route, 0);
 	if ((route->gone & target) != 0) {
 		back_off(client, route, now_ns);
 		return;
@@ -171,13 +198,15 @@ bool dp_route_not_leader(struct dp_client *client, struct dp_route *route, qr_no
 		return false;
 	client->stats.redirects++;
 	route->trouble = QR_NO_QUORUM;
+	if (leader == 0 || !qr_nodes_has(route->described, leader))
+		client->surprises++; /* a removed replica knows no leader, or one that has joined */
 	if (leader != 0 && leader != from && client->nodes[leader].cores != 0) {
-		route->replicas |= qr_nodes_of(leader); /* members change */
+		route->replicas |= qr_nodes_of(leader);
 	} else if (leader != 0 && leader != from) {
-		dp_client_look_around(client, from); /* and nodes come */
+		suspect_move(client, route, from);
 	}
 	if (is_no_use(route, from, leader)) {
-		aim(client, route, next_replica(route));
+		aim_at_next(client, route);
 		back_off(client, route, now_ns);
 		return true;
 	}
@@ -192,8 +221,18 @@ bool dp_route_not_leader(struct dp_client *client, struct dp_route *route, qr_no
 void dp_route_refused(struct dp_client *client, struct dp_route *route, enum qr_error why,
 		      qr_ns now_ns)
 {
-	route->trouble = why;
-	aim(client, route, next_replica(route));
+	if (why == QR_UNKNOWN_GROUP) {
+		route->strangers |= qr_nodes_of(route->target);
+		if (route->trouble == QR_OK)
+			route->trouble = QR_NO_QUORUM;
+	} else {
+		route->refusers = why == route->refusal ? route->refusers : 0;
+		route->refusers |= qr_nodes_of(route->target);
+		route->strangers &= ~qr_nodes_of(route->target);
+		route->trouble = route->refusal = why;
+	}
+	client->surprises += why != QR_BUSY;
+	aim_at_next(client, route);
 	back_off(client, route, now_ns);
 }
 
@@ -218,8 +257,16 @@ void dp_route_later(struct dp_client *client, struct dp_route *route, enum qr_er
 
 enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_route *route)
 {
+	qr_nodes hosts = route->replicas & ~route->strangers;
+
 	if (client->is_barred)
 		return QR_DENIED;
+	/* Earlier releases send no DELETED, and neither does a node whose [log] section is gone. */
+	if (hosts == 0)
+		return locate(client, route) == 0 ? QR_UNKNOWN_GROUP : QR_NO_QUORUM;
+	if (route->refusers != 0 && route->trouble == route->refusal && route->trouble != QR_BUSY &&
+	    (hosts & ~route->refusers) != 0)
+		return QR_NO_QUORUM;
 	return route->trouble != QR_OK ? route->trouble : QR_TIMED_OUT;
 }
 

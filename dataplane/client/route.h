@@ -9,9 +9,12 @@
 
 struct dp_route {
 	qr_group group;
+	bool is_groupless; /* of a DESCRIBE or a STATUS, which uses only the timers */
 	qr_nodes replicas;
+	qr_nodes described; /* as last located; `replicas` also has the leaders that nodes named */
 	qr_node target;
 	bool confirmed;	 /* the target answered as the one that serves: more than a probe may go */
+	bool was_served; /* `confirmed` was true at some time */
 	qr_nodes denied; /* who said since the last progress that it does not lead */
 	qr_nodes gone;	 /* who seemed to have ended, since the last progress */
 	uint8_t brisk;	 /* so many more back-offs do not double: an election is under way */
@@ -19,6 +22,10 @@ struct dp_route {
 	uint8_t timeouts;      /* of this target in a row */
 	uint8_t laters;	       /* told to come later, since the last progress */
 	enum qr_error trouble; /* what stood in the way last; OK since there was progress */
+	/* Since the last progress: */
+	qr_nodes strangers; /* the nodes that do not host the group */
+	qr_nodes refusers;  /* the replicas that have answered with `refusal` */
+	enum qr_error refusal;
 
 	qr_ns hold_until; /* nothing is sent before */
 	qr_ns backoff;
@@ -48,7 +55,7 @@ void dp_route_refused(struct dp_client *client, struct dp_route *route, enum qr_
 /** The target can serve, but later. */
 void dp_route_later(struct dp_client *client, struct dp_route *route, enum qr_error why,
 		    uint32_t retry_us, qr_ns now_ns);
-/** What to tell the user when the time is over. */
+/** The error for the user after the timeout. It is an outage unless all replicas agree. */
 enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_route *route);
 /** The core of the target that owns the group. */
 uint8_t dp_route_core(const struct dp_client *client, const struct dp_route *route);

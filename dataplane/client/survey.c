@@ -1,22 +1,134 @@
 /*
- * Fetches the cluster's description, and finds logs in it. Owns the client's description, and the
- * pages of the next one.
+ * Keeps the client's description of the cluster current. Owns that description, and the pages of
+ * the next one.
  *
- * One round fetches all pages. At most one round runs at a time, and all waiting lookups share it.
- * A lookup waits for a round that starts after its request, so it finds every log that the
- * answering node knew by then. The client's description changes only when a round succeeds.
+ * A round asks the nodes for their first pages, and then fetches the other pages of the newest
+ * description. At most one round runs at a time, and all waiting lookups share it. The client also
+ * starts rounds by itself: after a surprise, and periodically while anything is open, so that it
+ * knows the new nodes before the last old one has gone.
+ *
+ * The description changes only when a round succeeds, and is never a mix of two rosters.
  *
  * Invariants: ended <= started <= ended + 1; wanted <= started + 1.
  */
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 #include "dataplane/client/library.h"
 
 #include <stdlib.h>
 
+#define MS ((qr_ns)1000000)
 #define PARTITIONS_MAX 65536u
-#define TIMEOUT_MIN_NS 1000000u
+#define TIMEOUT_MIN_NS MS
+#define GRACE_NS (200 * MS)	     /* from the first answer on, for the other nodes */
+#define PAGE_NS (1000 * MS)	     /* then the round starts again, with whichever nodes answer */
+#define SURPRISE_PAUSE_NS (100 * MS) /* between the rounds that surprises cause */
+#define MAX_AGE_NS (5000 * MS)
+
+qr_ns dp_time_left(qr_ns until_ns)
+{
+	qr_ns now_ns = dp_udp_now();
+
+	return until_ns > now_ns + TIMEOUT_MIN_NS ? until_ns - now_ns : TIMEOUT_MIN_NS;
+}
+
+/* ---- the client's description ---- */
+
+qr_nodes dp_survey_locate(void *context, qr_group group)
+{
+	const struct quorate_client *client = context;
+	uint32_t count = (uint32_t)client->partition_count;
+	uint32_t at = QR_SEARCH(client->partitions, count, group, group);
+
+	return at < count && client->partitions[at].group == group ? client->partitions[at].replicas
+								   : 0;
+}
+
+static void publish_nodes(struct quorate_client *client)
+{
+	struct dp_survey *survey = &client->survey;
+
+	survey->version = survey->newest.version;
+	survey->digest = survey->newest.digest;
+	survey->source = survey->newest_from;
+	client->node_count = survey->newest.node_count;
+	for (uint32_t i = 0; i < survey->newest.node_count; i++) {
+		const struct wire_endpoint *node = &survey->newest.nodes[i];
+
+		client->nodes[i] = (struct quorate_node){node->node, node->cores, node->port,
+							 qr_ip_v4(node->ip)};
+		dp_access_add_node(client->udp.access, node);
+	}
+}
+
+/** Copies, so that a description of the same size keeps the address that a program may hold. */
+static enum qr_error publish(struct quorate_client *client)
+{
+	const struct dp_survey *survey = &client->survey;
+	struct quorate_partition *partitions =
+		reallocarray(client->partitions, survey->count + 1, sizeof(*partitions));
+
+	if (partitions == NULL)
+		return QR_NO_MEMORY;
+	memcpy(partitions, survey->partitions, survey->count * sizeof(*partitions));
+	client->partitions = partitions;
+	client->partition_count = survey->count;
+	publish_nodes(client);
+	return QR_OK;
+}
 
 /* ---- rounds ---- */
+
+/** Forget what the running round has learned. dp_survey_serve then starts it from the top. */
+static void reset_round(struct quorate_client *client)
+{
+	struct dp_survey *survey = &client->survey;
+
+	dp_client_cancel(client->machine, survey);
+	free(survey->partitions);
+	survey->partitions = NULL;
+	survey->count = 0;
+	survey->asked = 0;
+	survey->answered = 0;
+	survey->grace_until_ns = 0;
+}
+
+static void end_round(struct quorate_client *client, enum qr_error error)
+{
+	struct dp_survey *survey = &client->survey;
+
+	if (error == QR_OK)
+		survey->witnesses = survey->answered;
+	reset_round(client);
+	survey->ended = survey->started;
+	survey->ended_ns = dp_udp_now();
+	dp_outcome_set(&survey->outcome, error == QR_DENIED
+						 ? quorate_explain(client, (int)error, "list", "*")
+						 : dp_explain((int)error));
+}
+
+static struct quorate_client *client_of(struct dp_survey *survey)
+{
+	return (struct quorate_client *)((char *)survey - offsetof(struct quorate_client, survey));
+}
+
+/** @param node  0: the endpoints and the known nodes in turn. */
+static bool ask(struct quorate_client *client, qr_node node, qr_ns timeout_ns,
+		dp_answer_fn on_answer)
+{
+	const struct dp_question question = {.node = node,
+					     .first = client->survey.count,
+					     .timeout_ns = timeout_ns,
+					     .on_answer = on_answer,
+					     .context = &client->survey};
+
+	if (dp_client_ask_describe(client->machine, &question) == QR_OK)
+		return true;
+	client->survey.retry_ns = dp_udp_now() + DP_RETRY_NS;
+	return false;
+}
+
+/* ---- the pages of the newest description ---- */
 
 static struct quorate_partition partition_of(const struct wire_partition *from)
 {
@@ -33,151 +145,246 @@ static struct quorate_partition partition_of(const struct wire_partition *from)
 	return partition;
 }
 
-/** The first page has the nodes, and the total that counts. Errors: QR_NO_MEMORY. */
-static enum qr_error take_first_page(struct quorate_client *client,
-				     const struct wire_description *page)
-{
-	struct dp_survey *survey = &client->survey;
-
-	QR_ASSERT(page->node_count <= WIRE_DESCRIPTION_NODES);
-	QR_ASSERT(survey->partitions == NULL);
-	survey->total = page->total < PARTITIONS_MAX ? page->total : PARTITIONS_MAX;
-	survey->node_count = page->node_count;
-	for (uint32_t i = 0; i < page->node_count; i++) {
-		const struct wire_endpoint *node = &page->nodes[i];
-
-		survey->nodes[i] = (struct quorate_node){node->node, node->cores, node->port,
-							 qr_ip_v4(node->ip)};
-		dp_access_add_node(client->udp.access, node);
-	}
-	survey->partitions = calloc(survey->total + 1, sizeof(*survey->partitions));
-	return survey->partitions != NULL ? QR_OK : QR_NO_MEMORY;
-}
-
-/** Copies, so that a description of the same size keeps the address that a program may hold. */
-static enum qr_error publish(struct quorate_client *client)
-{
-	const struct dp_survey *survey = &client->survey;
-	struct quorate_partition *partitions =
-		reallocarray(client->partitions, survey->count + 1, sizeof(*partitions));
-
-	if (partitions == NULL)
-		return QR_NO_MEMORY;
-	memcpy(partitions, survey->partitions, survey->count * sizeof(*partitions));
-	client->partitions = partitions;
-	client->partition_count = survey->count;
-	memcpy(client->nodes, survey->nodes, sizeof(client->nodes));
-	client->node_count = survey->node_count;
-	return QR_OK;
-}
-
-static void end_round(struct quorate_client *client, enum qr_error error)
-{
-	struct dp_survey *survey = &client->survey;
-
-	if (error == QR_OK)
-		error = publish(client);
-	free(survey->partitions);
-	survey->partitions = NULL;
-	survey->count = 0;
-	survey->ended = survey->started;
-	dp_outcome_set(&survey->outcome, error == QR_DENIED
-						 ? quorate_explain(client, (int)error, "list", "*")
-						 : dp_explain((int)error));
-}
-
 static void on_page(void *context, const struct dp_answer *answer);
 
-static enum qr_error ask_page(struct quorate_client *client, qr_ns timeout_ns)
+static void take_page(struct quorate_client *client, const struct wire_description *page)
 {
-	const struct dp_question question = {.first = client->survey.count,
-					     .timeout_ns = timeout_ns,
-					     .on_answer = on_page,
-					     .context = client};
+	struct dp_survey *survey = &client->survey;
+	qr_ns left_ns = dp_time_left(survey->until_ns);
 
-	return dp_client_ask_describe(client->machine, &question);
+	for (uint32_t i = 0; i < page->partition_count; i++)
+		survey->partitions[survey->count++] = partition_of(&page->partitions[i]);
+	if (page->partition_count == 0 || survey->count == page->total) {
+		end_round(client, publish(client));
+	} else if (!ask(client, survey->is_newest_direct ? survey->newest_from : 0,
+			left_ns < PAGE_NS ? left_ns : PAGE_NS, on_page)) {
+		reset_round(client);
+	}
 }
 
 static void on_page(void *context, const struct dp_answer *answer)
 {
 	const struct wire_description *page = &answer->description;
-	struct quorate_client *client = context;
+	struct dp_survey *survey = context;
+
+	if (answer->error == QR_OK && page->digest == survey->newest.digest &&
+	    page->total == survey->newest.total) {
+		take_page(client_of(survey), page);
+	} else if (dp_udp_now() < survey->until_ns) {
+		reset_round(client_of(survey)); /* the node has failed, or its logs have changed */
+	} else {
+		end_round(client_of(survey), answer->error != QR_OK ? answer->error : QR_BUSY);
+	}
+}
+
+static void fetch_newest(struct quorate_client *client)
+{
 	struct dp_survey *survey = &client->survey;
-	enum qr_error error = answer->error;
+	const struct wire_description *newest = &survey->newest;
 
-	if (error == QR_OK && survey->count == 0)
-		error = take_first_page(client, page);
-	/* If the logs change between two pages, the first page's total holds. */
-	if (error != QR_OK || page->partition_count > survey->total - survey->count) {
-		end_round(client, error);
-		return;
-	}
-	for (uint32_t i = 0; i < page->partition_count; i++)
-		survey->partitions[survey->count++] = partition_of(&page->partitions[i]);
-	if (page->partition_count == 0 || survey->count == survey->total) {
+	dp_client_cancel(client->machine, survey);
+	/* If the description's own source has gone back, the cluster was set up again. */
+	if (newest->version < survey->version && !qr_nodes_has(survey->answered, survey->source)) {
 		end_round(client, QR_OK);
-		return;
+	} else if (newest->digest != 0 && newest->digest == survey->digest &&
+		   survey->depth != DP_DEPTH_LEADERS) {
+		publish_nodes(client);
+		end_round(client, QR_OK);
+	} else if (newest->total > PARTITIONS_MAX) {
+		end_round(client, QR_MALFORMED);
+	} else if ((survey->partitions = calloc(newest->total + 1, sizeof(*survey->partitions))) ==
+		   NULL) {
+		end_round(client, QR_NO_MEMORY);
+	} else {
+		take_page(client, newest);
 	}
-	error = ask_page(client, client->timeout_ns);
-	QR_ASSERT(error == QR_OK); /* the answered question has made room */
 }
 
-static bool is_wanted(const struct dp_survey *survey)
+/* ---- the first pages of all nodes ---- */
+
+/** Among equal versions, the node with more partitions has probably begun on the next one. */
+static void note_answer(struct dp_survey *survey, const struct dp_answer *answer, bool is_direct)
 {
-	return survey->started == survey->ended && survey->wanted > survey->started;
+	const struct wire_description *page = &answer->description;
+
+	if (survey->answered == 0)
+		survey->grace_until_ns = dp_udp_now() + GRACE_NS;
+	if (survey->answered == 0 || page->version > survey->newest.version ||
+	    (page->version == survey->newest.version && page->total > survey->newest.total)) {
+		survey->newest = *page;
+		survey->newest_from = answer->from;
+		survey->is_newest_direct = is_direct;
+	} else if (answer->from == survey->newest_from && is_direct) {
+		survey->is_newest_direct = true;
+	}
+	survey->answered |= qr_nodes_of(answer->from);
 }
 
-qr_ns dp_survey_deadline(const struct dp_survey *survey)
+static void on_node_answer(void *context, const struct dp_answer *answer)
 {
-	return is_wanted(survey) ? survey->retry_ns : UINT64_MAX;
+	if (answer->error == QR_OK)
+		note_answer(context, answer, true);
 }
 
-qr_ns dp_time_left(qr_ns until_ns)
+static void on_any_answer(void *context, const struct dp_answer *answer)
 {
-	qr_ns now_ns = dp_udp_now();
+	struct dp_survey *survey = context;
 
-	return until_ns > now_ns + TIMEOUT_MIN_NS ? until_ns - now_ns : TIMEOUT_MIN_NS;
+	if (answer->error == QR_OK) {
+		note_answer(survey, answer, false);
+	} else if (survey->answered == 0) {
+		end_round(client_of(survey), answer->error);
+	}
+}
+
+/** The nodes of the newest description that the client has seen. */
+static qr_nodes listed_nodes(const struct quorate_client *client)
+{
+	const struct dp_survey *survey = &client->survey;
+	bool is_newer = survey->answered != 0 && survey->newest.version >= survey->version;
+	size_t count = is_newer ? survey->newest.node_count : client->node_count;
+	qr_nodes nodes = 0;
+
+	for (size_t i = 0; i < count; i++)
+		nodes |= qr_nodes_of(is_newer ? survey->newest.nodes[i].node
+					      : client->nodes[i].node);
+	return nodes;
+}
+
+static bool has_heard_enough(const struct quorate_client *client)
+{
+	const struct dp_survey *survey = &client->survey;
+	qr_nodes listed = listed_nodes(client);
+	unsigned heard = qr_nodes_count(survey->answered & listed);
+
+	if (survey->answered == 0)
+		return false;
+	if (survey->depth == DP_DEPTH_FIRST || dp_udp_now() >= survey->grace_until_ns ||
+	    dp_udp_now() >= survey->until_ns)
+		return true;
+	return survey->depth == DP_DEPTH_ALL ? heard == qr_nodes_count(listed)
+					     : 2 * heard > qr_nodes_count(listed);
+}
+
+/** Node 0 stands for the question that the endpoints get too. Its failure ends the round. */
+static qr_nodes unasked_nodes(const struct quorate_client *client)
+{
+	const struct dp_survey *survey = &client->survey;
+	qr_nodes nodes = survey->depth != DP_DEPTH_FIRST ? listed_nodes(client) : 0;
+
+	return (nodes | 1) & ~survey->asked;
+}
+
+static void ask_nodes(struct quorate_client *client)
+{
+	struct dp_survey *survey = &client->survey;
+
+	for (qr_nodes nodes = unasked_nodes(client); nodes != 0; nodes &= nodes - 1) {
+		qr_node node = (qr_node)__builtin_ctzll(nodes);
+
+		if (!ask(client, node, dp_time_left(survey->until_ns),
+			 node != 0 ? on_node_answer : on_any_answer))
+			return;
+		survey->asked |= (qr_nodes)1 << node;
+	}
+}
+
+/* ---- when rounds run ---- */
+
+uint64_t dp_survey_request(struct dp_survey *survey, enum dp_depth depth, qr_ns until_ns)
+{
+	bool is_first = survey->wanted <= survey->started;
+
+	if (is_first || until_ns < survey->wanted_until_ns)
+		survey->wanted_until_ns = until_ns;
+	if (is_first || depth > survey->wanted_depth)
+		survey->wanted_depth = depth;
+	survey->wanted = survey->started + 1;
+	return survey->wanted;
+}
+
+static qr_ns next_round_ns(const struct quorate_client *client)
+{
+	const struct dp_survey *survey = &client->survey;
+
+	if (survey->wanted > survey->started)
+		return 0;
+	if (client->producers == NULL && client->readers == NULL && client->first_task == NULL)
+		return UINT64_MAX;
+	return survey->ended_ns + (dp_client_surprises(client->machine) != survey->surprises
+					   ? SURPRISE_PAUSE_NS
+					   : MAX_AGE_NS);
+}
+
+qr_ns dp_survey_deadline(const struct quorate_client *client)
+{
+	const struct dp_survey *survey = &client->survey;
+	qr_ns due_ns = UINT64_MAX;
+
+	if (survey->started == survey->ended) {
+		due_ns = next_round_ns(client);
+	} else if (survey->partitions == NULL) {
+		if (survey->answered != 0)
+			due_ns = survey->grace_until_ns < survey->until_ns ? survey->grace_until_ns
+									   : survey->until_ns;
+		if (unasked_nodes(client) != 0)
+			due_ns = 0;
+	}
+	return due_ns > survey->retry_ns ? due_ns : survey->retry_ns;
 }
 
 void dp_survey_serve(struct quorate_client *client)
 {
 	struct dp_survey *survey = &client->survey;
+	qr_ns now_ns = dp_udp_now();
 
-	if (!is_wanted(survey))
+	if (now_ns < survey->retry_ns)
 		return;
-	if (ask_page(client, dp_time_left(survey->until_ns)) != QR_OK) {
-		survey->retry_ns = dp_udp_now() + DP_RETRY_NS;
-		return;
+	if (survey->started != survey->ended && survey->partitions == NULL &&
+	    has_heard_enough(client))
+		fetch_newest(client);
+	if (survey->started == survey->ended && now_ns >= next_round_ns(client)) {
+		if (survey->wanted <= survey->started)
+			(void)dp_survey_request(survey, DP_DEPTH_MAJORITY,
+						now_ns + client->timeout_ns);
+		survey->started++;
+		survey->depth = survey->wanted_depth;
+		survey->until_ns = survey->wanted_until_ns;
+		survey->surprises = dp_client_surprises(client->machine);
 	}
-	survey->retry_ns = 0;
-	survey->started++;
+	if (survey->started != survey->ended && survey->partitions == NULL)
+		ask_nodes(client);
 }
 
-/* ---- lookups ---- */
-
-static int request(struct dp_survey *survey, struct dp_lookup *lookup)
+static int request(struct quorate_client *client, struct dp_lookup *lookup, enum dp_depth depth)
 {
-	if (survey->wanted <= survey->started || lookup->until_ns < survey->until_ns)
-		survey->until_ns = lookup->until_ns;
-	survey->wanted = survey->started + 1;
-	lookup->round = survey->wanted;
+	if (lookup->until_ns == 0)
+		lookup->until_ns = dp_udp_now() + client->timeout_ns;
+	lookup->round = dp_survey_request(&client->survey, depth, lookup->until_ns);
+	lookup->depth = depth;
 	return QUORATE_AGAIN;
 }
 
-int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup)
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup, enum dp_depth depth)
 {
-	struct dp_survey *survey = &client->survey;
+	const struct dp_survey *survey = &client->survey;
 
-	if (lookup->round == 0) {
-		lookup->until_ns = dp_udp_now() + client->timeout_ns;
-		return request(survey, lookup);
-	}
+	if (lookup->round == 0 || lookup->depth < depth)
+		return request(client, lookup, depth);
 	if (survey->ended < lookup->round)
 		return QUORATE_AGAIN;
 	/* A round has the time of its oldest lookup, and this one may have more. */
 	if (survey->outcome.error == QUORATE_TIMED_OUT && dp_udp_now() < lookup->until_ns)
-		return request(survey, lookup);
+		return request(client, lookup, lookup->depth);
 	return dp_outcome_report(&survey->outcome);
+}
+
+bool dp_lookup_renew(struct dp_lookup *lookup, int error)
+{
+	if (error != QUORATE_UNKNOWN_GROUP || lookup->is_renewed)
+		return false;
+	*lookup = (struct dp_lookup){.is_renewed = true};
+	return true;
 }
 
 const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
@@ -192,36 +399,52 @@ const struct quorate_partition *dp_lookup_known(const struct quorate_client *cli
 	return NULL;
 }
 
+/** The newest description lacks the partition. */
+static int explain_miss(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
+			uint32_t partition)
+{
+	unsigned witnesses = 0;
+
+	if (partition != 0 && dp_lookup_known(client, log, 0) != NULL) {
+		return (int)dp_reason_give(
+			quorate_own_reason(), QR_NOT_FOUND,
+			"partition %u of log '%s' does not exist: use one from 0 to %zu", partition,
+			log,
+			dp_count_partitions(client->partitions, client->partition_count, log) - 1);
+	}
+	for (size_t i = 0; i < client->node_count; i++)
+		witnesses += qr_nodes_has(client->survey.witnesses, client->nodes[i].node);
+	if (2 * witnesses > client->node_count) {
+		return (int)dp_reason_give(
+			quorate_own_reason(), QR_NOT_FOUND,
+			"log '%.*s' does not exist: 'quorate log list' shows the logs",
+			WIRE_NAME_MAX + 1, log);
+	}
+	if (dp_udp_now() < lookup->until_ns)
+		return request(client, lookup, DP_DEPTH_ALL);
+	return (int)dp_reason_give(quorate_own_reason(), QR_NO_QUORUM,
+				   "cannot tell whether log '%.*s' exists, because only %u of %zu "
+				   "nodes answered: find the missing nodes with 'quorate status'",
+				   WIRE_NAME_MAX + 1, log, witnesses, client->node_count);
+}
+
 int dp_lookup_partition(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
 			uint32_t partition, const struct quorate_partition **ret_partition)
 {
-	const struct quorate_partition *found;
-	int error;
+	const struct quorate_partition *found = NULL;
+	int error = lookup->is_renewed ? dp_lookup_all(client, lookup, DP_DEPTH_ALL) : QUORATE_OK;
 
-	if (lookup->round != 0 && lookup->seen == client->survey.ended &&
-	    lookup->seen < lookup->round)
-		return QUORATE_AGAIN;
+	if (error != QUORATE_OK)
+		return error;
+	if (lookup->round == 0 || lookup->seen != client->survey.ended)
+		found = dp_lookup_known(client, log, partition);
 	lookup->seen = client->survey.ended;
-	found = dp_lookup_known(client, log, partition);
 	if (found != NULL) {
 		*ret_partition = found;
 		return QUORATE_OK;
 	}
-	error = dp_lookup_all(client, lookup); /* it may be new */
-	if (error != QUORATE_OK)
-		return error;
-	if (partition != 0 && dp_lookup_known(client, log, 0) != NULL) {
-		return (int)dp_reason_give(
-			quorate_own_reason(), QR_NOT_FOUND,
-			"partition %u of log '%s' does not exist: use one from 0 "
-			"to %zu",
-			partition, log,
-			dp_count_partitions(client->partitions, client->partition_count, log) - 1);
-	}
-	return (int)dp_reason_give(quorate_own_reason(), QR_NOT_FOUND,
-				   "log '%.*s' does not exist, or these credentials have no right "
-				   "to it: 'quorate log list' shows the logs",
-				   WIRE_NAME_MAX + 1, log);
+	error = dp_lookup_all(client, lookup, DP_DEPTH_ALL); /* the log may be new */
+	return error != QUORATE_OK ? error : explain_miss(client, lookup, log, partition);
 }
 
 int dp_lookup_log(struct quorate_client *client, struct dp_lookup *lookup, const char *log,

@@ -18,8 +18,6 @@
 #include "storage/io/nodes.h"
 #include "storage/io/roster.h"
 
-#define DP_MADE_FIRST 65536u /* groups of logs that are made while nodes run: from here on */
-
 struct dp_process; /* the hosting process */
 struct rte_mempool;
 struct dp_fabric;

@@ -108,6 +108,14 @@ struct dp_line dp_lines_print_node(const struct store_node *node)
 	return line;
 }
 
+struct dp_line dp_lines_print_deleted(const struct store_roster_range *range)
+{
+	struct dp_line line = {""};
+
+	put(&line, "deleted %u %u", range->first, range->last);
+	return line;
+}
+
 /* ---- words ---- */
 
 static char *cut(char **rest, const char *separators)
@@ -291,6 +299,43 @@ bool dp_lines_read_node(char *line, struct store_node *ret_node)
 		return false;
 	*ret_node = node;
 	return true;
+}
+
+static bool read_deleted(char *line, struct store_roster_range *range)
+{
+	return read_u32(dp_lines_word(&line), UINT32_MAX - 1, &range->first) &&
+	       read_u32(dp_lines_word(&line), UINT32_MAX - 1, &range->last) &&
+	       range->first >= DP_MADE_FIRST && range->first <= range->last &&
+	       dp_lines_word(&line)[0] == '\0';
+}
+
+static bool add_log(char *line, struct dp_lines_layout *layout)
+{
+	struct store_roster_log *log = &layout->logs[layout->log_count];
+
+	return layout->log_count < STORE_ROSTER_LOGS_MAX && dp_lines_read_log(line, log) == NULL &&
+	       (layout->log_count++ == 0 || log[-1].group < log->group);
+}
+
+bool dp_lines_read_layout(char *text, struct dp_lines_layout *layout)
+{
+	bool is_valid = true;
+
+	layout->node_count = layout->deleted_count = layout->log_count = 0;
+	for (char *line; is_valid && (line = dp_lines_line(&text)) != NULL;) {
+		const char *kind = dp_lines_word(&line);
+
+		if (strcmp(kind, "log") == 0) {
+			is_valid = add_log(line, layout);
+		} else if (strcmp(kind, "node") == 0) {
+			is_valid = layout->node_count < QR_NODE_MAX &&
+				   dp_lines_read_node(line, &layout->nodes[layout->node_count++]);
+		} else if (strcmp(kind, "deleted") == 0) {
+			is_valid = layout->deleted_count < STORE_ROSTER_CLOSED_MAX &&
+				   read_deleted(line, &layout->deleted[layout->deleted_count++]);
+		}
+	}
+	return is_valid;
 }
 
 /* ---- comparing ---- */

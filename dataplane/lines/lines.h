@@ -7,6 +7,8 @@
  *   view    65536 events 0 1,2,3 1,2,3 quorum 0 - state open|closing|failed REASON IN WORDS
  *   spare   spare 7 of 8 [lost 65538]
  *   node    4 10.0.0.4 7100 fd01::4|-, or: 4 gone
+ *   deleted deleted 65536 65539
+ *   layout  many lines: "log" and a log, "node" and a node, or a deleted range
  *
  * A printed line has no line end. A reader takes its line apart in place, and writes its record
  * only if the line is one. No system call, no allocation, no state; any thread.
@@ -20,6 +22,7 @@
 #define DP_AS_CONFIGURED UINT64_MAX /* a retention that no command has changed: "-" */
 #define DP_LINES_NS_PER_MS 1000000u /* a line has ages in ms */
 #define DP_LINES_AGE_MS_MAX ((DP_AS_CONFIGURED - 1) / DP_LINES_NS_PER_MS)
+#define DP_MADE_FIRST 65536u	 /* groups of logs that are made while nodes run: from here on */
 #define DP_LINES_AT_A_TIME 1024u /* partitions of one command */
 
 enum dp_log_state { DP_LOG_OPEN, DP_LOG_CLOSING, DP_LOG_FAILED };
@@ -38,6 +41,16 @@ struct dp_spare_view {
 	qr_group lost_below; /* what is missing of these was lost; 0: nothing was */
 };
 
+/** What a node tells its peers. It is too large for a stack. */
+struct dp_lines_layout {
+	uint32_t node_count;
+	uint32_t deleted_count;
+	uint32_t log_count;
+	struct store_node nodes[QR_NODE_MAX];
+	struct store_roster_range deleted[STORE_ROSTER_CLOSED_MAX];
+	struct store_roster_log logs[STORE_ROSTER_LOGS_MAX]; /* ascending */
+};
+
 /** Holds the longest line. */
 struct dp_line {
 	char text[640];
@@ -49,6 +62,7 @@ struct dp_line dp_lines_print_log(const struct store_roster_log *log);
 struct dp_line dp_lines_print_view(const struct dp_log_view *view);
 struct dp_line dp_lines_print_spare(const struct dp_spare_view *spare);
 struct dp_line dp_lines_print_node(const struct store_node *node);
+struct dp_line dp_lines_print_deleted(const struct store_roster_range *range);
 
 /** @return NULL, or the first word that is wrong; "": a word is missing. */
 QR_MUST_USE const char *dp_lines_read_log(char *line, struct store_roster_log *ret_log);
@@ -57,6 +71,8 @@ QR_MUST_USE bool dp_lines_read_view(char *line, struct dp_log_view *ret_view);
 /** A later version may add words. */
 QR_MUST_USE bool dp_lines_read_spare(char *line, struct dp_spare_view *ret_spare);
 QR_MUST_USE bool dp_lines_read_node(char *line, struct store_node *ret_node);
+/** Skips the kinds of line that only a later version knows. A failure leaves a partial layout. */
+QR_MUST_USE bool dp_lines_read_layout(char *text, struct dp_lines_layout *layout);
 
 /** Cut the next line that is not empty off a text. @return NULL at its end. */
 char *dp_lines_line(char **rest);

@@ -7,9 +7,13 @@
 #define QR_STORE_FORMAT_ROSTER_H
 
 #include "consensus/base/ip.h"
+#include "consensus/base/search.h"
 #include "consensus/base/types.h"
 
 #define STORE_ROSTER_NAME_MAX 63
+#define STORE_ROSTER_LOGS_MAX 4096u
+#define STORE_ROSTER_CLOSED_MAX 8192u
+#define STORE_ROSTER_VERSION_MAX (((uint64_t)1 << 48) - 1)
 
 /** A partition. */
 struct store_roster_log {
@@ -24,6 +28,25 @@ struct store_roster_log {
 	uint64_t retention_bytes;
 	qr_ns retention_ns;
 };
+
+/** The numbers of deleted groups. Nothing is known about the numbers between two ranges. */
+struct store_roster_range {
+	qr_group first;
+	qr_group last;
+};
+
+struct store_roster_ranges {
+	const struct store_roster_range *ranges;
+	uint32_t count;
+};
+
+/** The ranges must ascend. */
+static inline bool store_roster_ranges_have(const struct store_roster_ranges *list, qr_group group)
+{
+	uint32_t at = QR_SEARCH(list->ranges, list->count, last, group);
+
+	return at < list->count && list->ranges[at].first <= group;
+}
 
 struct store_node {
 	qr_node node;

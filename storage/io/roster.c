@@ -21,6 +21,7 @@
 #define HEADER_BYTES 32
 #define LOG_BYTES 112
 #define RANGE_BYTES 8
+#define VERSION_SHIFT 16 /* the bits of the serial below it count the saves of one version */
 #define BYTES_MAX                                                                                  \
 	(HEADER_BYTES + STORE_ROSTER_LOGS_MAX * LOG_BYTES + STORE_ROSTER_CLOSED_MAX * RANGE_BYTES)
 
@@ -48,11 +49,9 @@ struct store_roster_log *store_roster_log_of(const struct store_roster *roster, 
 
 bool store_roster_is_closed(const struct store_roster *roster, qr_group group)
 {
-	for (uint32_t r = 0; r < roster->closed_count; r++) {
-		if (group >= roster->closed[r].first && group <= roster->closed[r].last)
-			return true;
-	}
-	return false;
+	const struct store_roster_ranges closed = {roster->closed, roster->closed_count};
+
+	return store_roster_ranges_have(&closed, group);
 }
 
 void store_roster_add(struct store_roster *roster, const struct store_roster_log *log)
@@ -77,49 +76,64 @@ void store_roster_copy(struct store_roster *to, const struct store_roster *from)
 	memcpy(to->closed, from->closed, from->closed_count * sizeof(from->closed[0]));
 }
 
-static void remove_range(struct store_roster *roster, uint32_t at)
+/** Replace `removed` ranges from position `at` on by one range. */
+static void replace_ranges(struct store_roster *roster, uint32_t at, uint32_t removed,
+			   struct store_roster_range range)
 {
-	roster->closed_count--;
-	memmove(&roster->closed[at], &roster->closed[at + 1],
-		(roster->closed_count - at) * sizeof(roster->closed[0]));
+	memmove(&roster->closed[at + 1], &roster->closed[at + removed],
+		(roster->closed_count - at - removed) * sizeof(roster->closed[0]));
+	roster->closed[at] = range;
+	roster->closed_count += 1 - removed;
 }
 
-/** Range `at` and the one right behind it become one. */
-static void join(struct store_roster *roster, uint32_t at)
+bool store_roster_close_range(struct store_roster *roster, struct store_roster_range range)
 {
-	roster->closed[at].last = roster->closed[at + 1].last;
-	remove_range(roster, at + 1);
+	struct store_roster_range *closed = roster->closed;
+	uint32_t from = place_of(roster, range.first);
+	uint32_t until = place_of(roster, range.last + 1);
+	uint32_t at = QR_SEARCH(closed, roster->closed_count, last, range.first - 1);
+	uint32_t end = at;
+
+	QR_ASSERT(range.first != 0 && range.first <= range.last && range.last != UINT32_MAX);
+	memmove(&roster->logs[from], &roster->logs[until],
+		(roster->log_count - until) * sizeof(roster->logs[0]));
+	roster->log_count -= until - from;
+	if (at < roster->closed_count && closed[at].first <= range.first &&
+	    closed[at].last >= range.last)
+		return until != from;
+	for (; end < roster->closed_count && closed[end].first <= range.last + 1; end++) {
+		range.first = closed[end].first < range.first ? closed[end].first : range.first;
+		range.last = closed[end].last > range.last ? closed[end].last : range.last;
+	}
+	/*
+	 * A full list forgets its oldest range. Joining that range with the next one would delete
+	 * the numbers between them, which may belong to a log that this node has yet to learn of.
+	 */
+	if (end == at && roster->closed_count == STORE_ROSTER_CLOSED_MAX) {
+		replace_ranges(roster, 0, 2, closed[1]);
+		at = end = at != 0 ? at - 1 : 0;
+	}
+	replace_ranges(roster, at, end - at, range);
+	return true;
 }
 
 void store_roster_close(struct store_roster *roster, qr_group group)
 {
-	struct store_roster_log *log = store_roster_log_of(roster, group);
-	uint32_t at = 0;
+	(void)store_roster_close_range(roster, (struct store_roster_range){group, group});
+}
 
-	if (log != NULL) {
-		roster->log_count--;
-		memmove(log, log + 1,
-			(size_t)(&roster->logs[roster->log_count] - log) * sizeof(*log));
-	}
-	if (store_roster_is_closed(roster, group))
-		return;
-	/*
-	 * The oldest is forgotten: nobody speaks of it any more. Were it joined with the next one,
-	 * what lies between them would count as deleted, and may be a log that this node has yet to
-	 * be told of.
-	 */
-	if (roster->closed_count == STORE_ROSTER_CLOSED_MAX)
-		remove_range(roster, 0);
-	while (at < roster->closed_count && roster->closed[at].first < group)
-		at++;
-	memmove(&roster->closed[at + 1], &roster->closed[at],
-		(roster->closed_count - at) * sizeof(roster->closed[0]));
-	roster->closed[at] = (struct store_roster_range){.first = group, .last = group};
-	roster->closed_count++;
-	if (at + 1 < roster->closed_count && roster->closed[at + 1].first == group + 1)
-		join(roster, at);
-	if (at > 0 && roster->closed[at - 1].last + 1 == group)
-		join(roster, at - 1);
+uint64_t store_roster_version(const struct store_roster *roster)
+{
+	return roster->serial >> VERSION_SHIFT;
+}
+
+bool store_roster_raise_version(struct store_roster *roster, uint64_t version)
+{
+	QR_ASSERT(version <= STORE_ROSTER_VERSION_MAX);
+	if (version <= store_roster_version(roster))
+		return false;
+	roster->serial = version << VERSION_SHIFT;
+	return true;
 }
 
 /* ---- bytes ---- */

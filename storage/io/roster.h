@@ -13,15 +13,6 @@
 #include "storage/format/roster.h"
 #include "storage/io/io.h"
 
-#define STORE_ROSTER_LOGS_MAX 4096u
-#define STORE_ROSTER_CLOSED_MAX 8192u
-
-/** Numbers that are used up. There is a gap between two ranges: whose they are is not known. */
-struct store_roster_range {
-	qr_group first;
-	qr_group last;
-};
-
 struct store_roster {
 	uint64_t serial;     /* of the latest store_roster_save; 0: none yet */
 	qr_group lost_below; /* what is missing of these was lost with the node's data */
@@ -57,6 +48,13 @@ void store_roster_copy(struct store_roster *to, const struct store_roster *from)
 /** Its number is used up, whether it stands in `logs` or not. The lowest may be forgotten for it.
  */
 void store_roster_close(struct store_roster *roster, qr_group group);
+/** The same for a range of groups. @return whether the roster has changed. */
+bool store_roster_close_range(struct store_roster *roster, struct store_roster_range range);
+
+/** The version of the layout that the roster holds. It is the upper 48 bits of the serial. */
+uint64_t store_roster_version(const struct store_roster *roster);
+/** A version that is not higher changes nothing. @return whether it was higher. */
+bool store_roster_raise_version(struct store_roster *roster, uint64_t version);
 
 /** Remove folders of groups from `first` on that are not to be kept. */
 void store_directory_sweep(struct store_directory *directory, qr_group first,

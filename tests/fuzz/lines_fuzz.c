@@ -59,6 +59,21 @@ static void as_page(char *text)
 	free(listing.logs);
 }
 
+static void as_layout(char *text)
+{
+	static struct dp_lines_layout layout;
+
+	if (!dp_lines_read_layout(text, &layout))
+		return;
+	for (uint32_t r = 0; r < layout.deleted_count; r++) {
+		QR_ASSERT(layout.deleted[r].first >= DP_MADE_FIRST);
+		QR_ASSERT(layout.deleted[r].first <= layout.deleted[r].last);
+		QR_ASSERT(layout.deleted[r].last != UINT32_MAX);
+	}
+	for (uint32_t l = 1; l < layout.log_count; l++)
+		QR_ASSERT(layout.logs[l - 1].group < layout.logs[l].group);
+}
+
 static void as_policy(char *text)
 {
 	struct seal_policy policy;
@@ -89,7 +104,8 @@ static void as_denial(char *text)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
-	static void (*const readers[])(char *) = {as_log, as_node, as_page, as_policy, as_denial};
+	static void (*const readers[])(char *) = {as_log,    as_node,	as_page,
+						  as_layout, as_policy, as_denial};
 
 	for (size_t r = 0; r < sizeof(readers) / sizeof(readers[0]); r++) {
 		char *text = calloc(size_bytes + 1, 1);

@@ -45,7 +45,7 @@ bool dp_handle_find(struct dp_handle *handle)
 	if (handle->error != QUORATE_OK || handle->partition_count != 0)
 		return handle->error == QUORATE_OK;
 	/* The log that the client knows by this name may have been deleted, or moved. */
-	error = dp_lookup_all(handle->client, &handle->lookup);
+	error = dp_lookup_all(handle->client, &handle->lookup, DP_DEPTH_MAJORITY);
 	if (error == QUORATE_OK)
 		error = dp_lookup_log(handle->client, &handle->lookup, handle->log, &count);
 	if (error == QUORATE_OK && count > DP_LOG_PARTITIONS_MAX) {

@@ -156,6 +156,56 @@ static void when_all_are_gone_it_asks_briskly_and_then_backs_off(void **state)
 	assert_int_equal(dp_route_verdict(&client, &route), QR_TIMED_OUT);
 }
 
+static qr_nodes locate(void *context, qr_group group)
+{
+	assert_int_equal(group, 5);
+	return *(const qr_nodes *)context;
+}
+
+static void a_route_follows_the_newest_description(void **state)
+{
+	qr_nodes described = 0xe;
+
+	(void)state;
+	dp_client_set_locator(&client, locate, &described);
+	dp_route_refused(&client, &route, QR_UNKNOWN_GROUP, NOW);
+	assert_int_equal(route.target, 3);
+	assert_int_equal(dp_client_surprises(&client), 1);
+	described = qr_nodes_of(4) | qr_nodes_of(5);
+	for (unsigned times = 0; times < 4; times++) {
+		dp_route_gone(&client, &route, NOW);
+		assert_int_equal(route.target, 4 + times % 2);
+	}
+}
+
+static void only_all_replicas_together_give_a_verdict(void **state)
+{
+	static const enum qr_error refusals[] = {QR_UNKNOWN_GROUP, QR_CORRUPT, QR_OUT_OF_RANGE};
+
+	for (size_t r = 0; r < sizeof(refusals) / sizeof(refusals[0]); r++) {
+		(void)set_up(state);
+		for (unsigned replicas = 0; replicas < 2; replicas++) {
+			dp_route_refused(&client, &route, refusals[r], NOW);
+			assert_int_equal(dp_route_verdict(&client, &route), QR_NO_QUORUM);
+		}
+		dp_route_refused(&client, &route, refusals[r], NOW);
+		assert_int_equal(dp_route_verdict(&client, &route), refusals[r]);
+	}
+}
+
+static void a_described_log_is_never_reported_as_deleted(void **state)
+{
+	qr_nodes described = 0xe;
+
+	(void)state;
+	dp_client_set_locator(&client, locate, &described);
+	for (unsigned replicas = 0; replicas < 3; replicas++)
+		dp_route_refused(&client, &route, QR_UNKNOWN_GROUP, NOW);
+	assert_int_equal(dp_route_verdict(&client, &route), QR_NO_QUORUM);
+	described = 0;
+	assert_int_equal(dp_route_verdict(&client, &route), QR_UNKNOWN_GROUP);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -169,6 +219,9 @@ int main(void)
 		cmocka_unit_test_setup(when_all_are_gone_it_asks_briskly_and_then_backs_off,
 				       set_up),
 		cmocka_unit_test_setup(without_a_time_it_backs_off, set_up),
+		cmocka_unit_test_setup(a_route_follows_the_newest_description, set_up),
+		cmocka_unit_test_setup(only_all_replicas_together_give_a_verdict, set_up),
+		cmocka_unit_test_setup(a_described_log_is_never_reported_as_deleted, set_up),
 		cmocka_unit_test_setup(
 			who_has_said_that_it_does_not_lead_is_not_asked_again_at_once, set_up),
 	};

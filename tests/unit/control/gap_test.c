@@ -92,7 +92,7 @@ static void a_new_node_is_told_everything(void **context)
 {
 	(void)context;
 	compare("spare 8 of 8\n");
-	assert_commands(true, "log open " FIRST "\n" SECOND_ONE);
+	assert_commands(true, "log open " SECOND_ONE "\n" FIRST);
 }
 
 static void who_has_it_all_is_told_nothing(void **context)
@@ -240,7 +240,7 @@ static void a_node_that_lost_its_data_is_told_what_is_new(void **context)
 {
 	(void)context;
 	compare("spare 8 of 8 lost 4294967295\n");
-	assert_commands(true, "log lost 65538; log open " FIRST "\n" SECOND_ONE);
+	assert_commands(true, "log lost 65538; log open " SECOND_ONE "\n" FIRST);
 	compare("spare 8 of 8 lost 65538\n");
 	assert_int_equal(gap.lost_below, 0);
 }
@@ -279,10 +279,10 @@ static void a_released_node_gets_one_partition_at_a_time(void **context)
 		 "{\"name\":\"b\",\"partitions\":2,\"placement\":[[1],[2]]}}");
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
 	assert_commands(true, "log close 65536\n65537; "
-			      "log open 65538 b 0 1 1 quorum 0 0\n65539 b 1 2 2 quorum 0 0");
+			      "log open 65539 b 1 2 2 quorum 0 0\n65538 b 0 1 1 quorum 0 0");
 	assert_commands(false,
 			"log close 65536; log close 65537; "
-			"log open 65538 b 0 1 1 quorum 0 0; log open 65539 b 1 2 2 quorum 0 0");
+			"log open 65539 b 1 2 2 quorum 0 0; log open 65538 b 0 1 1 quorum 0 0");
 }
 
 /* Were the line passed over, the node would get hosts that nobody has compared with its own. */
@@ -302,6 +302,19 @@ static void a_line_that_makes_no_sense_spoils_the_listing(void **context)
 	free(listing.logs);
 }
 
+static void versions_rise_although_the_control_log_goes_back(void **context)
+{
+	uint64_t restored = ctl_gap_layout_version(100, 40);
+
+	(void)context;
+	assert_int_equal(ctl_gap_layout_version(0, 100), 100);
+	assert_int_equal(ctl_gap_layout_version(100, 100), 100);
+	assert_true(restored > 100);
+	assert_int_equal(ctl_gap_layout_version(restored, 40), restored);
+	/* Daemons that notice it at different times arrive at the same versions. */
+	assert_int_equal(ctl_gap_layout_version(restored, 41), ctl_gap_layout_version(90, 41));
+}
+
 static void sockets_tell_their_nodes(void **context)
 {
 	(void)context;
@@ -317,6 +330,7 @@ static void sockets_tell_their_nodes(void **context)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(versions_rise_although_the_control_log_goes_back),
 		TEST(a_new_node_is_told_everything),
 		TEST(who_has_it_all_is_told_nothing),
 		TEST(other_hosts_are_told),

@@ -177,6 +177,32 @@ static void the_longest_line_fits(void **state)
 	assert_non_null(strstr(dp_lines_print_view(&view).text, view.reason));
 }
 
+static void a_layout_is_read_whole_or_refused(void **state)
+{
+	static const char *const wrong[] = {
+		"deleted 1 5",
+		"deleted 65537 65536",
+		"deleted 65536 4294967295",
+		"deleted 65536 65537 65538",
+		"node 64 gone",
+		"log 65537 a 1 1 1 quorum 0 0\nlog 65537 a 0 1 1 quorum 0 0",
+	};
+	static struct dp_lines_layout layout;
+	char text[256] = "node 4 gone\nof a later version\ndeleted 65536 65539\n"
+			 "log 65540 events 0 1,2 1,2 quorum 0 0\n";
+
+	(void)state;
+	assert_true(dp_lines_read_layout(text, &layout));
+	assert_true(layout.node_count == 1 && layout.nodes[0].is_gone);
+	assert_true(layout.log_count == 1 && layout.logs[0].group == 65540);
+	assert_int_equal(layout.deleted_count, 1);
+	assert_string_equal(dp_lines_print_deleted(&layout.deleted[0]).text, "deleted 65536 65539");
+	for (size_t w = 0; w < sizeof(wrong) / sizeof(wrong[0]); w++) {
+		(void)snprintf(text, sizeof(text), "%s", wrong[w]);
+		assert_false(dp_lines_read_layout(text, &layout));
+	}
+}
+
 static void the_wrong_word_is_named(void **state)
 {
 	static const char *const cases[][2] = {
@@ -216,6 +242,7 @@ int main(void)
 		cmocka_unit_test(records_are_the_same_if_their_lines_are),
 		cmocka_unit_test(the_words_are_the_released_ones),
 		cmocka_unit_test(the_longest_line_fits),
+		cmocka_unit_test(a_layout_is_read_whole_or_refused),
 		cmocka_unit_test(the_wrong_word_is_named),
 	};
 

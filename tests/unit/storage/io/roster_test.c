@@ -240,6 +240,52 @@ static void numbers_that_are_used_up_are_ranges(void **state)
 
 /* Numbers have gaps: the list stays bounded, and what was not closed is not taken for closed, be it
  * known here or not. */
+static void ranges_close_what_their_groups_would(void **state)
+{
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 29);
+	for (unsigned round = 0; round < 50; round++) {
+		bool is_closed[200] = {false};
+
+		roster.log_count = roster.closed_count = 0;
+		for (qr_group group = 0; group < 200; group += 3)
+			add(FIRST + group);
+		for (unsigned step = 0; step < 30; step++) {
+			qr_group first = (qr_group)qr_prng_below(&prng, 190);
+			qr_group last = first + (qr_group)qr_prng_below(&prng, 10);
+			const struct store_roster_range range = {FIRST + first, FIRST + last};
+			bool is_new = false;
+
+			for (qr_group group = first; group <= last; group++) {
+				is_new = is_new || !is_closed[group];
+				is_closed[group] = true;
+			}
+			assert_int_equal(store_roster_close_range(&roster, range), is_new);
+		}
+		for (qr_group group = 0; group < 200; group++) {
+			assert_int_equal(store_roster_is_closed(&roster, FIRST + group),
+					 is_closed[group]);
+			assert_int_equal(store_roster_log_of(&roster, FIRST + group) != NULL,
+					 group % 3 == 0 && !is_closed[group]);
+		}
+		for (uint32_t r = 1; r < roster.closed_count; r++)
+			assert_true(roster.closed[r].first > roster.closed[r - 1].last + 1);
+	}
+}
+
+static void the_version_only_rises_and_survives_a_restart(void **state)
+{
+	(void)state;
+	assert_true(store_roster_raise_version(&roster, STORE_ROSTER_VERSION_MAX));
+	assert_false(store_roster_raise_version(&roster, 7));
+	for (unsigned saves = 0; saves < 2; saves++)
+		assert_int_equal(store_roster_save(&directory, &roster, &problem), QR_OK);
+	assert_int_equal(store_roster_load(&directory, &other, &problem), QR_OK);
+	assert_int_equal(store_roster_version(&other), STORE_ROSTER_VERSION_MAX);
+}
+
 static void the_list_is_bounded(void **state)
 {
 	struct qr_prng prng;
@@ -301,6 +347,8 @@ int main(void)
 		TEST(a_replaced_copy_is_told_from_a_full_disk),
 		TEST(damage_to_both_is_told_with_the_next_step),
 		TEST(numbers_that_are_used_up_are_ranges),
+		TEST(ranges_close_what_their_groups_would),
+		TEST(the_version_only_rises_and_survives_a_restart),
 		TEST(the_list_is_bounded),
 		TEST(folders_that_nobody_wants_are_removed),
 	};
