@@ -181,6 +181,45 @@ static void the_leader_may_change_meanwhile(void **state)
 	story_end(story);
 }
 
+/*
+ * The leader dies with a trim that its followers have stored, but do not know as committed. Its
+ * successor checks the retention before its first commit. The oracle refuses a repeated trim.
+ */
+static void a_new_leader_does_not_repeat_the_trim_of_the_old_one(void **state)
+{
+	struct story *story = story_create(80, 3);
+	struct sim_world *world = &story->world;
+	struct dp_group *group;
+	qr_node old;
+
+	(void)state;
+	story->plan.retention_blocks = 2 * story->plan.geometry.segment_blocks;
+	story->plan.retention_hold_ns = STORY_MS; /* no leader waits for the dead node */
+	story_begin(story);
+	old = story_leader(story);
+	group = story_group(story, old);
+	STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
+		       group->trim_index > group->raft.commit);
+	world->quiet = true;
+	for (qr_node step = 1; step <= 2; step++)
+		world->net.cut[story_next(story, old, step)][old] = true;
+	story_run(story, 10 * STORY_MS);
+	assert_true(sim_node_crash(world, old, false, world->now_ns + 10 * STORY_SECOND));
+	sim_net_rewire(world);
+	story->plan.disk_min_ns = story->plan.disk_max_ns = STORY_ELECTION_NS / 3;
+	STORY_AWAIT(story, sim_oracle_leader(world, 1) != 0);
+	group = story_group(story, story_leader(story));
+	assert_int_equal(world->count.trims, 0);
+	for (unsigned step = 0; step < 100; step++) {
+		group->retry_ns = 0; /* check at every tick, not once a second */
+		story_run(story, 10 * STORY_MS);
+	}
+	assert_true(world->count.trims > 0);
+	story->plan.disk_min_ns = story->plan.disk_max_ns = STORY_MS / 10;
+	world->quiet = false;
+	story_end(story);
+}
+
 /** A bit flips in what a block says. */
 static void flip(struct story *story, qr_node node, struct sim_place place)
 {
@@ -429,10 +468,11 @@ static void the_pace_is_on_top_of_what_the_log_grows_by(void **state)
 		uint64_t appended = story->world.count.acked;
 		qr_ns began_ns = story->world.now_ns;
 
+		story->plan.record_bytes = 1600; /* at most: the average record has half of it */
 		STORY_AWAIT_IN(story, STORY_STEP_NS, 60 * STORY_SECOND, has_all(story, away));
 		/* They appended more than the pace alone would have brought. */
-		assert_true((story->world.count.acked - appended) * story->plan.record_bytes >
-			    (story->world.now_ns - began_ns) * FILL_BYTES / STORY_SECOND / 2);
+		assert_true((story->world.count.acked - appended) * story->plan.record_bytes / 2 >
+			    (story->world.now_ns - began_ns) * FILL_BYTES / STORY_SECOND);
 		story_end(story);
 	}
 }
@@ -538,6 +578,7 @@ int main(void)
 		cmocka_unit_test(a_crash_while_it_is_filled_begins_it_again),
 		cmocka_unit_test(a_crash_while_it_takes_the_place_leaves_one_of_the_two),
 		cmocka_unit_test(the_leader_may_change_meanwhile),
+		cmocka_unit_test(a_new_leader_does_not_repeat_the_trim_of_the_old_one),
 		cmocka_unit_test(a_loser_that_goes_further_than_the_floor_is_filled),
 		cmocka_unit_test(a_damaged_snapshot_fills_nobody),
 		cmocka_unit_test(a_log_stays_until_the_snapshot_is_there),

@@ -12,6 +12,7 @@ import callers
 import services
 import upstreams
 from cluster import wait_for
+from provider import part_of
 from tap import check, equal
 
 AT = {"address": "127.0.0.1", "port": 8080}
@@ -72,8 +73,10 @@ def callee_token(site):
           ("user:buyer", f"quorate:{site.nodes.name}:service:заказы", ["buyer"], 60), "its claims")
     for path in ("/v1/whoami", call_path("заказы")):
         equal(site.api(header).send("get", path).status, 401, f"the callee's token at {path}")
-    other = site.local().send("get", call_path("заказы")).json["headers"]["authorization"]
-    check(other != header, "another caller got the same token")
+    twins = {"user:twin": site.api(site.user("twin", "buyer"), 2), "user:buyer": site.buyer}
+    for subject, api in twins.items():  # the same roles, at the same daemon
+        token = api.send("get", call_path("заказы")).json["headers"]["authorization"]
+        equal(part_of(token.split()[1])["sub"], subject, "whom the callee's token names")
 
 
 def revocation(site):

@@ -125,6 +125,8 @@ def _run_all(tests, context):
             if test.__code__.co_argcount:
                 _show_outputs(context)
         print(f"{'ok' if passed else 'not ok'} {number} - {_name(test)}{remark}", flush=True)
+        if failed and os.environ.get("QUORATE_TEST_FAIL_FAST"):  # for scripts/mutants
+            break
     return failed
 
 

@@ -6,6 +6,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/percent.h"
+#include "control/gate/internal.h"
 #include "control/gate/life.h"
 #include "control/identity/record.h"
 #include "control/token/key.h"
@@ -209,6 +210,26 @@ static void a_retired_key_verifies_only_as_long_as_its_tokens_can_live(void **st
 		free(headers[i]);
 }
 
+/* Streams and running calls ask again and again. */
+static void an_admitted_caller_loses_its_rights_when_its_token_expires(void **state)
+{
+	struct ctl_gate *gate = fake.daemon.gate;
+	struct ctl_http_caller caller = {0};
+	char *header;
+
+	(void)state;
+	apply(CTL_STATE_VERSION, "balance", 1, json_pack("{s:b}", "on", true));
+	apply(CTL_STATE_VERSION, "user.create", 1, json_pack("{s:s}", "name", "ada"));
+	header = sign_with_new_key(1);
+	header[strcspn(header, "\r")] = '\0';
+	assert_null(ctl_gate_identify(gate, strstr(header, "Bearer"), false, &caller));
+	assert_true(ctl_gate_still_permits(gate, &caller, CTL_RULE_SUBJECT));
+	caller.expires_ms = ctl_clock_wall_ms() - CTL_TOKEN_SKEW_MS - 1000;
+	assert_false(ctl_gate_still_permits(gate, &caller, CTL_RULE_SUBJECT));
+	ctl_gate_caller_fini(&caller);
+	free(header);
+}
+
 static void a_record_of_a_later_version_is_named_and_keeps_the_mode_from_rising(void **state)
 {
 	char *header = holder(0);
@@ -316,6 +337,7 @@ int main(void)
 		TEST(credentials_are_not_taken_from_another_machine_without_tls),
 		TEST(a_pass_ends_with_its_time_and_with_its_key),
 		TEST(a_retired_key_verifies_only_as_long_as_its_tokens_can_live),
+		TEST(an_admitted_caller_loses_its_rights_when_its_token_expires),
 		TEST(a_record_of_a_later_version_is_named_and_keeps_the_mode_from_rising),
 		TEST(a_key_file_that_is_gone_leaves_the_keys_and_no_core_dump),
 		TEST(a_sealed_secret_opens_for_its_purpose_while_its_key_is_there),

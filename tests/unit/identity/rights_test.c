@@ -116,6 +116,18 @@ static void an_admins_ticket_stays_out_of_the_control_log(void **state)
 	assert_int_equal(seal_ticket_rights(&ticket, "_control"), 0);
 }
 
+static void the_right_to_watch_nodes_opens_no_log(void **state)
+{
+	struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
+
+	(void)state;
+	ACCEPTED("role.create", "'name':'r','grants':[{'resource':'nodes','verbs':['read']}]");
+	ACCEPTED("user.create", "'name':'ada','roles':['r']");
+	assert_true(ctl_identity_grant(rig_identity(), ADA, NULL, &ticket));
+	assert_true(ticket.monitors);
+	assert_int_equal(seal_ticket_rights(&ticket, "orders"), 0);
+}
+
 static void too_many_patterns_are_narrowed_or_covered(void **state)
 {
 	struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
@@ -206,6 +218,7 @@ int main(void)
 		RIG_TEST(a_role_covers_its_patterns_and_verbs_only),
 		RIG_TEST(services_have_their_own_verbs_and_patterns),
 		RIG_TEST(an_admins_ticket_stays_out_of_the_control_log),
+		RIG_TEST(the_right_to_watch_nodes_opens_no_log),
 		RIG_TEST(too_many_patterns_are_narrowed_or_covered),
 		RIG_TEST(a_loss_is_what_no_other_role_makes_up_for),
 		RIG_TEST(tickets_of_others_stay),

@@ -172,6 +172,7 @@ static void claims_give_the_roles_that_are_mapped(void **state)
 		{"{'claim': 'a.b.c'}", "{'a.b.c': 'ops', 'a': {'b': {'c': 'qa'}}}", "['operator']"},
 		{"{'claim': 'a.b.'}", "{'a.b': 'ops', 'a': {'b': 'qa'}}", "[]"},
 		{"{'mappings': null}", "{'roles': ['ops']}", "[]"},
+		{"{}", "{'roles': 'ops-former de devops'}", "[]"},
 	};
 
 	(void)state;

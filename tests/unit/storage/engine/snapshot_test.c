@@ -322,6 +322,15 @@ static void it_is_due_when_the_log_has_grown_enough(void **state)
 	assert_true(store_snapshot_is_due(rig.log, 128));
 }
 
+/* A log can begin only at a snapshot, so a full disk needs one to get free. */
+static void it_is_due_on_a_full_disk_too(void **state)
+{
+	(void)state;
+	append_upto(33);
+	rig.log->condition = QR_NO_SPACE;
+	assert_true(store_snapshot_is_due(rig.log, 32));
+}
+
 /** Crashes anywhere in the writing of many snapshots: the newest that was whole is found. */
 static void a_crash_anywhere_leaves_the_newest_whole_one(void **state)
 {
@@ -389,6 +398,7 @@ int main(void)
 			tear_down),
 		cmocka_unit_test_setup_teardown(it_is_due_when_the_log_has_grown_enough, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(it_is_due_on_a_full_disk_too, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_crash_anywhere_leaves_the_newest_whole_one,
 						set_up, tear_down),
 	};
