@@ -7,6 +7,7 @@
 #include "dataplane/client/post.h"
 
 #include "consensus/base/address.h"
+#include "consensus/base/verify_result.h"
 #include "dataplane/client/hostname.h"
 #include "dataplane/client/loaded.h"
 #include "dataplane/keys/keys.h"
@@ -253,7 +254,15 @@ static enum qr_error judge_failure(const struct dp_post *post, CURLcode code,
 {
 	bool is_of_tls = code == CURLE_PEER_FAILED_VERIFICATION ||
 			 code == CURLE_SSL_CACERT_BADFILE || code == CURLE_SSL_CONNECT_ERROR;
+	const char *date_problem;
+	long verify_result = 0;
 
+	(void)dp_curl.easy_getinfo(post->handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+	date_problem = qr_verify_result_date_problem(verify_result);
+	if (code == CURLE_PEER_FAILED_VERIFICATION && date_problem != NULL) {
+		return dp_reason_give(ret_reason, QR_CONFIG, "no ticket from %s: %s", post->address,
+				      date_problem);
+	}
 	/* A handshake also breaks off when the daemon stops, or is down behind a forwarded port. */
 	if (is_of_tls || code == CURLE_URL_MALFORMAT) {
 		return dp_reason_give(ret_reason,

@@ -112,7 +112,7 @@ def an_expired_certificate_is_named(world):
     """The daemon's log and the errors of clients name an expired certificate"""
     wait_for(lambda: "the certificate expired 2d00h ago" in world.daemons.output(1), PATIENCE_S, "the daemon's warning")
     for environment in environments(world):
-        for command in (f"user list --api https://{world.api}", f"service call web / --api https://{world.api}"):
+        for command in ("append demo", f"user list --api https://{world.api}", f"service call web / --api https://{world.api}"):
             done = world.nodes.quorate("--credentials", world.path("shop"), *command.split(), input=b"x\n", check=False, env=environment)
             check(done.returncode == 1 and b"its certificate has expired" in done.stderr, f"{command}: {done.stderr}")
 
