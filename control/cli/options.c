@@ -14,6 +14,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOOK_TIMEOUT 1000000000ull
@@ -262,8 +263,42 @@ static bool names_daemon_only(const struct ctl_options *options)
 		ctl_target_config_path(target) == NULL);
 }
 
+/* A daemon opens its socket to all while the cluster has users with a uid. To free; NULL: none. */
+static char *find_shared_sockets(const struct dp_config *config)
+{
+	char *list = NULL;
+
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		char *path = ctl_heap_print("%s/control-%u.sock", config->run_dir,
+					    config->nodes[i].node);
+		struct stat status;
+
+		if (stat(path, &status) == 0 && (status.st_mode & S_IWOTH) != 0)
+			ctl_heap_add(&list, "%s%s", list != NULL ? "," : "", path);
+		free(path);
+	}
+	return list;
+}
+
+/* On its Unix socket, a daemon knows the caller by uid. The library asks there as a last resort. */
+static void introduce_by_uid(struct ctl_options *options, const struct dp_config *config,
+			     const char *api)
+{
+	char *sockets = NULL;
+
+	if (config != NULL && access(config->security_key, R_OK) == 0)
+		return;
+	if (api != NULL && (api[0] == '/' || strncmp(api, "unix:", strlen("unix:")) == 0)) {
+		sockets = ctl_heap_print("%s", api);
+	} else if (api == NULL && config != NULL) {
+		sockets = find_shared_sockets(config);
+	}
+	options->is_local_user = sockets != NULL && ctl_access_set("api", sockets);
+	free(sockets);
+}
+
 /* Credentials that name daemons go to those alone; others go where the line says. */
-static void introduce(const struct ctl_options *options, const struct ctl_target *target)
+static void introduce(struct ctl_options *options, const struct ctl_target *target)
 {
 	const char *api = options->api != NULL ? options->api : environment("QUORATE_API");
 	struct dp_credentials credentials;
@@ -274,6 +309,8 @@ static void introduce(const struct ctl_options *options, const struct ctl_target
 			(void)ctl_access_set("api", api);
 		if (ctl_options_ca(options) != NULL)
 			(void)ctl_access_set("ca", ctl_options_ca(options));
+	} else {
+		introduce_by_uid(options, target->config, api);
 	}
 	dp_credentials_fini(&credentials);
 }
@@ -331,25 +368,53 @@ enum ctl_exit ctl_options_discover(struct ctl_options *options)
 	return result;
 }
 
-bool ctl_options_is_barred(struct ctl_options *options)
+/* The subject, to free, if a daemon says that it may not see the status; else NULL. */
+static char *find_barred_subject(struct ctl_options *options, bool may_be_local_user)
 {
 	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
 	char *subject = ctl_credentials_subject(options->cluster->name);
 	json_t *answer = NULL;
+	char *barred = NULL;
 
-	if (subject != NULL && options->cluster->is_described) {
+	if ((subject != NULL || (may_be_local_user && options->is_local_user)) &&
+	    options->cluster->is_described) {
 		(void)ctl_api_call(options, &quietly, &answer,
 				   "/v1/can-i?verb=read&resource=nodes");
 	}
-	options->is_barred = json_is_false(json_object_get(answer, "allowed"));
+	if (json_is_false(json_object_get(answer, "allowed")))
+		barred = ctl_heap_print("%s", ctl_json_word(answer, "subject"));
+	json_decref(answer);
+	free(subject);
+	return barred;
+}
+
+static bool complain_if_barred(struct ctl_options *options, bool may_be_local_user)
+{
+	char *subject = find_barred_subject(options, may_be_local_user);
+
+	options->is_barred = subject != NULL;
 	if (options->is_barred) {
 		ctl_complain("%s may not see the status of nodes and logs: this needs read on "
 			     "nodes; ask an admin for a role that grants it",
-			     ctl_json_word(answer, "subject"));
+			     subject);
 	}
-	json_decref(answer);
 	free(subject);
 	return options->is_barred;
+}
+
+/* Not for a local user: in the mode `both`, nodes answer that user whatever its roles are. */
+bool ctl_options_is_barred(struct ctl_options *options)
+{
+	return complain_if_barred(options, false);
+}
+
+bool ctl_options_lacks_status(struct ctl_options *options)
+{
+	char *subject = find_barred_subject(options, true);
+	bool lacks = subject != NULL;
+
+	free(subject);
+	return lacks;
 }
 
 enum ctl_exit ctl_options_look(struct ctl_options *options)
@@ -361,7 +426,7 @@ enum ctl_exit ctl_options_look(struct ctl_options *options)
 					 ctl_options_timeout(options, LOOK_TIMEOUT));
 	}
 	if (result == CTL_EXIT_OK && ctl_cluster_is_silent(options->cluster) &&
-	    ctl_options_is_barred(options))
+	    complain_if_barred(options, true))
 		result = CTL_EXIT_FAILED;
 	return result;
 }

@@ -19,6 +19,7 @@ struct ctl_options {
 	bool is_anonymous;    /* daemons are shown no credentials */
 	bool is_answered;     /* the exit code is an answer, and no failure */
 	bool is_barred;	      /* as ctl_options_is_barred has found last */
+	bool is_local_user;   /* without credentials or key, tickets come from a daemon's socket */
 	bool json;
 	bool csv;
 	bool watch;		      /* again every second */
@@ -68,6 +69,8 @@ enum ctl_exit ctl_options_look(struct ctl_options *options);
  * do not answer then, and would seem to be away; a daemon is asked.
  */
 bool ctl_options_is_barred(struct ctl_options *options);
+/** The same question, also for a local user, and without a message. */
+bool ctl_options_lacks_status(struct ctl_options *options);
 /** Below a list of logs or groups: what it cannot have while no node answers. */
 void ctl_options_tell_gaps(const struct ctl_cluster *cluster);
 

@@ -126,8 +126,12 @@ def a_program_is_held_to_its_role(world):
     check(shop.run("auth", "can-i", "append", "orders").startswith("yes: client:shop"), "can-i")
     check(world.ada.run("auth", "can-i", "append", "payroll", "--as", "client:shop", status=1).startswith("no:"), "can-i --as")
     shop.run("append", "orders", text="one\n")
+    seen, whole = (person.ask("log", "describe", "orders")["partitions"][0] for person in (shop, world.ada))
+    check(seen["end"] == 1 and all(seen[key] == whole[key] for key in ("group", "nodes", "start")), f"its own log: {seen}")
+    check("REPLICAS" in shop.run("log", "describe", "orders/0"), "no table of its own log")
+    check("no partition 7" in shop.run("log", "describe", "orders/7", status=1), "a partition that does not exist")
     for refused in (("append", "payroll"), ("read", "orders"), ("log", "create", "more"), ("user", "list"), ("status",),
-                    ("member", "transfer", "orders")):
+                    ("member", "transfer", "orders"), ("log", "describe", "payroll")):
         said = shop.run(*refused, text="two\n", status=1)
         diag(said.splitlines()[0])
         check("client:shop" in said, f"the refusal of {refused} does not name the subject")
@@ -148,6 +152,32 @@ def a_program_is_held_to_its_role(world):
         said = errors.read()
     diag(f"after 'client delete' was started: last acknowledgement {last_s:+.3f} s, end of the program {ended_s:+.3f} s\n{said}")
     check(ended_s < STOP_BOUND_S and "shop" in said, "it has not stopped in time, or does not say why")
+
+
+def a_local_user_needs_no_login(world):
+    """A user with a uid reads and describes on the node's machine, and is held to its role"""
+    if os.geteuid() != 0:
+        raise tap.Skip("only root can be somebody else")
+    nodes = world.nodes
+    program = shutil.copy(nodes.binary("quorate"), nodes.directory)
+    socket = os.path.join(nodes.directory, "run", "control-1.sock")
+    os.chmod(nodes.directory, 0o711)
+    os.chmod(nodes.config, 0o644)
+
+    def run(uid, *arguments, status=0):
+        done = subprocess.run([program, *arguments], user=uid, cwd="/", input="x\n", capture_output=True, text=True, check=False,
+                              timeout=PATIENCE_S)
+        equal(done.returncode, status, f"exit code of {arguments}, which said {done.stderr!r}")
+        return done.stdout + done.stderr
+
+    world.ada.run("user", "create", "local", "--uid", "60001", "--role", "reader", "--no-password")
+    wait_for(lambda: os.stat(socket).st_mode & stat.S_IWOTH, PATIENCE_S, "a socket for all")
+    for place in (("--config", nodes.config), ("--api", socket)):
+        equal(run(60001, *place, "read", "orders", "--count", "1"), "one\n", "the first record")
+        check("LEADER" in run(60001, *place, "log", "describe", "orders"), "no description")
+    check("append" in run(60001, "--config", nodes.config, "append", "orders", status=1), "the right that it lacks")
+    run(60002, "--config", nodes.config, "read", "orders", status=1)
+    world.ada.run("user", "delete", "local")
 
 
 def tokens_come_and_go(world):
@@ -273,5 +303,5 @@ def all_is_in_the_audit(world):
 if __name__ == "__main__":
     for variable in ("QUORATE_API", "QUORATE_CONFIG", "QUORATE_CONTEXT", "QUORATE_CREDENTIALS"):
         os.environ.pop(variable, None)
-    tap.run([it_warns, it_is_secured, a_user_logs_in, a_program_is_held_to_its_role, tokens_come_and_go, an_external_login_lasts,
-             the_old_commands_work, the_key_is_rotated, a_node_joins, she_logs_out, all_is_in_the_audit], old_cluster)
+    tap.run([it_warns, it_is_secured, a_user_logs_in, a_program_is_held_to_its_role, a_local_user_needs_no_login, tokens_come_and_go,
+             an_external_login_lasts, the_old_commands_work, the_key_is_rotated, a_node_joins, she_logs_out, all_is_in_the_audit], old_cluster)

@@ -2,6 +2,7 @@
  * `quorate log list` and `quorate log describe NAME`: the logs as the nodes tell of them.
  */
 #include "control/base/json.h"
+#include "control/cli/api/api.h"
 #include "control/cli/cluster/member.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/rows.h"
@@ -140,6 +141,86 @@ static json_t *partition_row(const struct ctl_cluster *cluster,
 	return row;
 }
 
+static bool is_named(const struct ctl_log_name *name, uint64_t partition)
+{
+	return name->partition == CTL_PARTITION_UNSET || name->partition == partition;
+}
+
+/* Add a row for each partition that is named, as the nodes report it. */
+static enum ctl_exit ask_nodes(struct ctl_arguments *arguments, json_t *rows,
+			       const char **ret_durability)
+{
+	const struct ctl_log_name *name = &arguments->log;
+	enum ctl_exit result = ctl_options_look(arguments->options);
+	const struct ctl_cluster *cluster = arguments->options->cluster;
+
+	if (result != CTL_EXIT_OK)
+		return result;
+	if (!ctl_member_has(cluster, name))
+		return CTL_EXIT_FAILED;
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+
+		if (strcmp(partition->name, name->log) != 0 ||
+		    !is_named(name, partition->partition))
+			continue;
+		*ret_durability = durability_text(partition);
+		ctl_json_append(rows, partition_row(cluster, partition));
+	}
+	return CTL_EXIT_OK;
+}
+
+/* The row of a partition of GET /v1/logs/NAME, which has no sessions, term or commit. */
+static json_t *daemon_row(const json_t *partition)
+{
+	static const char *const keys[] = {"partition", "group", "leader",
+					   "start",	"end",	 "log_bytes"};
+	json_t *members = json_object_get(partition, "members");
+	json_t *row = json_object();
+	qr_nodes all = 0;
+	const char *role;
+	json_t *list;
+
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+		(void)json_object_set(row, keys[i], json_object_get(partition, keys[i]));
+	json_object_foreach(members, role, list)
+	{
+		qr_nodes nodes;
+
+		if (ctl_json_read_nodes(list, &nodes))
+			all |= nodes;
+	}
+	ctl_json_set(row, "nodes", ctl_json_nodes(all));
+	return row;
+}
+
+/* Nodes report only to subjects with read on nodes. A daemon needs just any right on the log. */
+static enum ctl_exit ask_daemon(struct ctl_arguments *arguments, json_t *rows,
+				const char **ret_durability)
+{
+	const struct ctl_log_name *name = &arguments->log;
+	const json_t *partition;
+	json_t *log;
+	size_t i;
+	enum ctl_exit result = ctl_api_call(arguments->options, NULL, &log, "/v1/logs/%s?fresh=1",
+					    ctl_api_quote(name->log).text);
+
+	json_array_foreach(json_object_get(log, "partitions"), i, partition)
+	{
+		if (is_named(name, ctl_json_number(partition, "partition")))
+			ctl_json_append(rows, daemon_row(partition));
+	}
+	if (result == CTL_EXIT_OK && json_array_size(rows) == 0) {
+		ctl_complain("log '%s' has no partition %llu: leave it out to see all", name->log,
+			     (unsigned long long)name->partition);
+		result = CTL_EXIT_FAILED;
+	}
+	*ret_durability =
+		strcmp(ctl_json_word(log, "durability"), "memory") == 0 ? "memory" : "quorum";
+	json_decref(log);
+	return result;
+}
+
 static enum ctl_exit describe(struct ctl_arguments *arguments)
 {
 	static const struct ctl_row_column columns[] = {
@@ -153,32 +234,24 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 		{"SESSIONS", "sessions", CTL_ROW_COUNT, 1},
 		{0},
 	};
-	const struct ctl_log_name *name = &arguments->log;
-	enum ctl_exit result = ctl_options_look(arguments->options);
-	const struct ctl_cluster *cluster = arguments->options->cluster;
+	struct ctl_options *options = arguments->options;
+	enum ctl_exit result = ctl_options_discover(options);
 	const char *durability = "quorum";
 	json_t *rows;
 
 	if (result != CTL_EXIT_OK)
 		return result;
-	if (!ctl_member_has(cluster, name))
-		return CTL_EXIT_FAILED;
 	rows = json_array();
-	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		const struct wire_partition *partition = &cluster->partitions[i];
-
-		if (strcmp(partition->name, name->log) != 0 ||
-		    (name->partition != CTL_PARTITION_UNSET &&
-		     name->partition != partition->partition))
-			continue;
-		durability = durability_text(partition);
-		(void)json_array_append_new(rows, partition_row(cluster, partition));
+	result = ctl_options_lacks_status(options) ? ask_daemon(arguments, rows, &durability)
+						   : ask_nodes(arguments, rows, &durability);
+	if (result == CTL_EXIT_OK) {
+		ctl_rows_print_of(columns,
+				  json_pack("{s:s, s:s, s:O}", "log", arguments->log.log,
+					    "durability", durability, "partitions", rows),
+				  "partitions", options);
 	}
-	ctl_rows_print_of(columns,
-			  json_pack("{s:s, s:s, s:o}", "log", name->log, "durability", durability,
-				    "partitions", rows),
-			  "partitions", arguments->options);
-	return CTL_EXIT_OK;
+	json_decref(rows);
+	return result;
 }
 
 const struct ctl_verb ctl_log_describe = {.doc = describe_doc,
