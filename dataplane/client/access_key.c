@@ -4,7 +4,7 @@
  */
 #include "dataplane/client/access_internal.h"
 
-#include "consensus/base/address.h"
+#include "dataplane/client/listener.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/keys/local.h"
 
@@ -111,23 +111,10 @@ bool dp_access_has_node(const struct dp_access *access, const struct dp_place *p
 	return false;
 }
 
-/** A socket can be bound only to an address of this machine. */
-static bool is_local(struct qr_ip ip)
-{
-	union qr_socket_address address;
-	socklen_t size_bytes = qr_address_to_socket(ip, 0, qr_ip_family(ip), &address);
-	int probe = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	bool is_bound = probe >= 0 && bind(probe, &address.any, size_bytes) == 0;
-
-	if (probe >= 0)
-		(void)close(probe);
-	return is_bound;
-}
-
 void dp_access_note_closed(struct dp_access *access, const struct dp_place *place, qr_ns now_ns)
 {
 	if (access->source == SOURCE_NONE && dp_access_has_node(access, place) &&
-	    is_local(place->ip))
+	    dp_listener_is_local(place->ip))
 		access->local_down_ns = now_ns;
 }
 

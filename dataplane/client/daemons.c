@@ -56,6 +56,9 @@ static enum qr_error split_list(struct dp_daemons *daemons, struct dp_reason *re
 		}
 		daemons->addresses[daemons->count++] = address;
 		error = dp_daemons_place(daemons, &attempt);
+		if (error == QR_OK)
+			(void)dp_post_hostname(&attempt.place,
+					       &daemons->names[daemons->count - 1].host);
 		dp_credentials_fini(&attempt.credentials);
 	}
 	if (daemons->count == 0) {
@@ -94,12 +97,59 @@ void dp_daemons_fini(struct dp_daemons *daemons)
 {
 	while (daemons->idle_count > 0)
 		dp_curl.easy_cleanup(daemons->idle[--daemons->idle_count]);
+	for (uint32_t i = 0; i < daemons->count; i++)
+		dp_hostname_fini(&daemons->names[i].host);
 	dp_daemons_drop_token(daemons);
 	dp_credentials_fini(&daemons->identity.credentials);
 	free((void *)daemons->identity.credentials_file);
 	free((void *)daemons->identity.key_file);
 	free((void *)daemons->cluster);
 	free(daemons->list);
+}
+
+/* ---- the addresses of a host name ---- */
+
+/** Set attempt->ip, after a lookup if the name has no address yet. Errors: QR_TIMED_OUT. */
+static enum qr_error choose_address(struct dp_daemons *daemons, struct dp_daemon_name *name,
+				    struct dp_attempt *attempt)
+{
+	struct dp_hostname *host = &name->host;
+	bool is_found;
+
+	(void)pthread_mutex_lock(&daemons->lock);
+	if (host->text[0] != '\0' && !dp_hostname_poll(host) && host->count == 0)
+		dp_hostname_resolve(host);
+	while (dp_hostname_poll(host) && host->count == 0 && dp_udp_now() < attempt->until_ns) {
+		(void)pthread_mutex_unlock(&daemons->lock);
+		(void)poll(NULL, 0, 1);
+		(void)pthread_mutex_lock(&daemons->lock);
+	}
+	if (host->count != 0)
+		attempt->ip = host->addresses[name->failures % host->count];
+	is_found = host->count != 0 || host->text[0] == '\0';
+	(void)pthread_mutex_unlock(&daemons->lock);
+	return is_found ? QR_OK
+			: dp_reason_give(
+				  attempt->reason, QR_TIMED_OUT,
+				  "no control daemon answers; the host of %s is not resolved: "
+				  "check the setting api, and the name service",
+				  attempt->address);
+}
+
+/** An address has failed. After the last one, resolve the name again. @return how many it has. */
+static uint32_t leave_address(struct dp_daemons *daemons, struct dp_daemon_name *name,
+			      struct qr_ip failed)
+{
+	struct dp_hostname *host = &name->host;
+	uint32_t count;
+
+	(void)pthread_mutex_lock(&daemons->lock);
+	count = host->count;
+	if (count != 0 && qr_ip_is_same(host->addresses[name->failures % count], failed) &&
+	    ++name->failures % count == 0)
+		dp_hostname_resolve(host);
+	(void)pthread_mutex_unlock(&daemons->lock);
+	return count;
 }
 
 /* ---- a request ---- */
@@ -128,6 +178,14 @@ static enum next judge(const struct dp_attempt *attempt, enum qr_error *error)
 		    dp_response_is_of_instance(response))
 			return DECIDED;
 		return *error == QR_CONFIG ? ELSEWHERE : SILENT;
+	}
+	if (response->status == 401 && attempt->is_local_node_down) {
+		(void)dp_reason_give(
+			attempt->reason, QR_OK,
+			"%s demands credentials, and the node on this machine issues no "
+			"ticket: check that it is running, or use credentials",
+			attempt->address);
+		return SILENT;
 	}
 	if (attempt->was_sent && attempt->request->is_call && !may_move(attempt)) {
 		*error =
@@ -176,7 +234,8 @@ static bool is_over(const struct dp_request *request)
 	       (request->is_stopped != NULL && atomic_load(request->is_stopped));
 }
 
-static void ask_one(struct dp_daemons *daemons, struct asking *asking, unsigned number)
+/** Ask one address of a daemon's name. @return how many it has, after a failure; else 0. */
+static uint32_t ask_one(struct dp_daemons *daemons, struct asking *asking, unsigned number)
 {
 	struct dp_reason reason = {""};
 	struct dp_attempt attempt = {.request = asking->request,
@@ -185,11 +244,16 @@ static void ask_one(struct dp_daemons *daemons, struct asking *asking, unsigned 
 				     .response = asking->response,
 				     .reason = &reason};
 	enum qr_error error;
+	struct dp_daemon_name *name = &daemons->names[number];
+	uint32_t addresses = 0;
 	enum next next;
 
 	if (asking->patience_ns != 0 && dp_udp_now() + asking->patience_ns < attempt.until_ns)
 		attempt.until_ns = dp_udp_now() + asking->patience_ns;
-	error = exchange(daemons, &attempt);
+	dp_response_fini(asking->response);
+	error = choose_address(daemons, name, &attempt);
+	if (error == QR_OK)
+		error = exchange(daemons, &attempt);
 	if (error != QR_OK && asking->response->status == 401 && attempt.has_own_token) {
 		dp_daemons_drop_token(daemons); /* it was revoked, and the secret may be good */
 		error = exchange(daemons, &attempt);
@@ -197,6 +261,7 @@ static void ask_one(struct dp_daemons *daemons, struct asking *asking, unsigned 
 	next = judge(&attempt, &error);
 	if (next != DECIDED ||
 	    (asking->response->status == 0 && !dp_response_is_of_instance(asking->response))) {
+		addresses = leave_address(daemons, name, attempt.ip);
 		(void)atomic_compare_exchange_strong(&daemons->current, &number,
 						     (number + 1) % daemons->count);
 	}
@@ -204,6 +269,20 @@ static void ask_one(struct dp_daemons *daemons, struct asking *asking, unsigned 
 		asking->best = next;
 		asking->error = next == SILENT ? QR_TIMED_OUT : error;
 		*asking->reason = reason;
+	}
+	return addresses;
+}
+
+static void ask_all(struct dp_daemons *daemons, struct asking *asking)
+{
+	unsigned first = atomic_load(&daemons->current);
+
+	for (unsigned i = 0; i < daemons->count; i++) {
+		for (uint32_t tried = 0, addresses = 1; tried < addresses; tried++) {
+			if (asking->best == DECIDED || is_over(asking->request))
+				return;
+			addresses = ask_one(daemons, asking, (first + i) % daemons->count);
+		}
 	}
 }
 
@@ -221,17 +300,14 @@ enum qr_error dp_daemons_ask(struct dp_daemons *daemons, const struct dp_request
 		return dp_reason_give(ret_reason, QR_NO_MEMORY, "no memory for the request");
 	(void)dp_reason_give(ret_reason, QR_OK, "no control daemon answered in time");
 	for (;;) {
-		unsigned first = atomic_load(&daemons->current);
+		qr_ns left_ms;
 
-		for (unsigned i = 0; i < daemons->count && asking.best != DECIDED; i++) {
-			if (!is_over(request))
-				ask_one(daemons, &asking, (first + i) % daemons->count);
-		}
+		ask_all(daemons, &asking);
 		if (asking.best == DECIDED || asking.best == ELSEWHERE ||
-		    request->is_stopped != NULL ||
-		    dp_udp_now() + PAUSE_MS * DP_DAEMONS_MS >= request->until_ns)
+		    request->is_stopped != NULL || is_over(request))
 			return asking.error;
-		(void)poll(NULL, 0, PAUSE_MS);
+		left_ms = dp_time_left(request->until_ns) / DP_DAEMONS_MS + 1;
+		(void)poll(NULL, 0, left_ms < PAUSE_MS ? (int)left_ms : PAUSE_MS);
 		if (asking.patience_ns < 4 * DP_DAEMONS_PATIENCE)
 			asking.patience_ns *= 2;
 	}

@@ -31,6 +31,10 @@ struct dp_daemons {
 	atomic_uint current;   /* it is asked first; only a failure moves it */
 
 	pthread_mutex_t lock; /* over the rest; never held during an exchange */
+	struct dp_daemon_name {
+		struct dp_hostname host; /* zeroed if the address needs no lookup */
+		uint32_t failures;	 /* modulo host.count: the address to ask */
+	} names[DP_DAEMONS_MAX];
 	CURL *idle[DP_DAEMONS_IDLE_MAX];
 	uint32_t idle_count;
 	char *token; /* that the client's secret got; or NULL */
@@ -76,6 +80,9 @@ struct dp_attempt {
 	qr_ns until_ns;
 	struct dp_credentials credentials;
 	struct dp_post_place place;
+	struct qr_ip
+		ip; /* the address of the place's host name to connect to; none: it has no name */
+	bool is_local_node_down;       /* so it has no proof to show, and a 401 means an outage */
 	struct dp_bytes authorization; /* the header's line; or empty */
 	bool has_own_token;	       /* it shows the token of `struct dp_daemons` */
 	bool was_sent;		       /* the daemon may have acted on it */

@@ -210,12 +210,17 @@ static void show_local(struct dp_attempt *attempt)
 	uint16_t port = (uint16_t)(strtoul(colon + 1, NULL, 10) - WIRE_DAEMON_DISTANCE);
 	char host[INET6_ADDRSTRLEN];
 	struct seal_pass pass;
+	enum qr_error error;
 	struct qr_ip ip;
 
 	(void)snprintf(host, sizeof(host), "%.*s", (int)(colon - attempt->address) - 2 * bracket,
 		       attempt->address + bracket);
-	if (qr_ip_read(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, &ip) &&
-	    dp_keys_local_ask(ip, port, LOCAL_MS, &pass) == QR_OK && may_see_key(attempt, NULL))
+	if (!qr_ip_read(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, &ip))
+		return;
+	error = dp_keys_local_ask(ip, port, LOCAL_MS, &pass);
+	attempt->is_local_node_down = error == QR_TIMED_OUT || error == QR_BUSY ||
+				      (error == QR_NOT_FOUND && dp_listener_is_local(ip));
+	if (error == QR_OK && may_see_key(attempt, NULL))
 		show_pass(attempt, &pass);
 	seal_wipe(&pass, sizeof(pass));
 }

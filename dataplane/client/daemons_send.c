@@ -176,7 +176,7 @@ static enum qr_error explain(const struct dp_attempt *attempt, CURLcode code, lo
 	if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
 	    code == CURLE_SSL_CONNECT_ERROR || code == CURLE_URL_MALFORMAT) {
 		return dp_reason_give(
-			attempt->reason, QR_CONFIG,
+			attempt->reason, code == CURLE_SSL_CONNECT_ERROR ? QR_IO : QR_CONFIG,
 			"the library sent no request to %s: %s; check the settings api and ca",
 			attempt->address, cause);
 	}
@@ -202,13 +202,15 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 {
 	CURL *handle = take_handle(daemons);
 	struct curl_slist *headers = NULL;
+	struct curl_slist *connect_to =
+		qr_ip_is_none(attempt->ip) ? NULL : dp_post_connect_to(attempt->ip);
 	CURLcode code = CURLE_OUT_OF_MEMORY;
 	long sent_bytes = 0;
 	long verify_result = 0;
 	long status = 0;
 
 	if (handle != NULL && make_headers(daemons, attempt, &headers) &&
-	    SET(HTTPHEADER, headers) && prepare(handle, attempt)) {
+	    SET(HTTPHEADER, headers) && SET(CONNECT_TO, connect_to) && prepare(handle, attempt)) {
 		code = dp_curl.easy_perform(handle);
 		/* It counts a first copy too, which libcurl sent on a connection that then died. */
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_REQUEST_SIZE, &sent_bytes);
@@ -220,6 +222,7 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 	for (struct curl_slist *line = headers; line != NULL; line = line->next)
 		explicit_bzero(line->data, strlen(line->data));
 	dp_curl.slist_free_all(headers);
+	dp_curl.slist_free_all(connect_to);
 	attempt->was_sent = sent_bytes != 0;
 	attempt->response->status = code == CURLE_OK ? (int)status : 0;
 	return code == CURLE_OK ? QR_OK : explain(attempt, code, verify_result);

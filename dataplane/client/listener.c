@@ -1,6 +1,8 @@
 /* Reads the kernel's tables of TCP sockets, proc(5). Owns no state. */
 #include "dataplane/client/listener.h"
 
+#include "consensus/base/address.h"
+
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,4 +51,17 @@ bool dp_listener_is_trusted(uint16_t port, uid_t other)
 		(void)fclose(table);
 	}
 	return listeners != 0 && trusted == listeners;
+}
+
+/* A socket can be bound only to an address of this machine. */
+bool dp_listener_is_local(struct qr_ip ip)
+{
+	union qr_socket_address address;
+	socklen_t size_bytes = qr_address_to_socket(ip, 0, qr_ip_family(ip), &address);
+	int probe = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	bool is_bound = probe >= 0 && bind(probe, &address.any, size_bytes) == 0;
+
+	if (probe >= 0)
+		(void)close(probe);
+	return is_bound;
 }
