@@ -3,6 +3,7 @@
  * configuration), and how they are (STATUS and then HEALTH, to each core at its own port).
  */
 #include "control/cluster/cluster.h"
+#include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/suggest.h"
 #include "control/cluster/query.h"
@@ -132,10 +133,13 @@ void ctl_cluster_configure(struct ctl_cluster *cluster, const struct ctl_target 
 /* ---- what nodes say of the cluster ---- */
 
 #define PARTITIONS_OF_ALL 256 /* so many are asked of all nodes at once */
+#define GRACE 200000000ull    /* after the first whole description, for nodes with a newer one */
 
 /** What one of them says, page by page. */
 struct account {
 	struct inquiry *inquiry;
+	uint64_t version;
+	uint64_t digest;
 	uint32_t node_count;
 	struct wire_endpoint nodes[WIRE_DESCRIPTION_NODES];
 	uint32_t partition_count;
@@ -147,8 +151,9 @@ struct inquiry {
 	size_t ask_count;
 	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
 	struct account accounts[CTL_TARGET_NODES_MAX];
-	bool replaces; /* the first account that is whole takes the place of what was known */
-	bool is_begun; /* a node has given its first page */
+	bool replaces;	 /* the newest account that is whole takes the place of what was known */
+	bool is_begun;	 /* a node has given its first page */
+	uint64_t newest; /* the highest version on a first page */
 	bool is_told;
 };
 
@@ -182,44 +187,71 @@ static void drop_members(struct ctl_cluster *cluster)
 	cluster->member_count = kept;
 }
 
+/*
+ * One node that knows all is enough. A node that was started a moment ago may not know all logs:
+ * while a replica was seen that nobody described, the others are heard. A node that is cut off may
+ * have an old description, so nodes that have not answered yet get a moment to show a newer one.
+ */
+static void close_needless_asks(struct inquiry *inquiry)
+{
+	const struct ctl_cluster *cluster = inquiry->cluster;
+
+	if (!inquiry->is_told || hosts_of_unknown(cluster) != 0)
+		return;
+	for (size_t i = 0; i < inquiry->ask_count; i++) {
+		const struct account *account = &inquiry->accounts[i];
+		struct ctl_ask *ask = &inquiry->asks[i];
+
+		if (inquiry->replaces && account->version > cluster->version) {
+			ask->until = 0;
+		} else if (!inquiry->replaces || account->digest != 0 ||
+			   (cluster->version == 0 && ctl_cluster_partition(cluster, 0) == NULL)) {
+			ask->done = true;
+		} else if (ask->until == 0) {
+			ask->until = ctl_clock_now() + GRACE;
+		}
+	}
+}
+
 /** A node has told all that it knows. */
 static void take_account(struct inquiry *inquiry, const struct account *account)
 {
 	struct ctl_cluster *cluster = inquiry->cluster;
+	bool replaces =
+		inquiry->replaces && (!inquiry->is_told || account->version > cluster->version);
 
-	if (inquiry->replaces) {
+	if (replaces) {
+		cluster->version = account->version;
 		cluster->partition_count = 0;
 		drop_members(cluster);
 	}
-	for (uint32_t i = 0; inquiry->replaces && i < account->node_count; i++)
+	for (uint32_t i = 0; replaces && i < account->node_count; i++)
 		ctl_cluster_add_node(cluster, &account->nodes[i]);
-	for (uint32_t i = 0; i < account->partition_count; i++) {
-		if (inquiry->replaces || is_unknown(cluster, account->partitions[i].group))
+	for (uint32_t i = 0; account->version >= cluster->version && i < account->partition_count;
+	     i++) {
+		if (replaces || is_unknown(cluster, account->partitions[i].group))
 			ctl_cluster_add(cluster, &account->partitions[i]);
 	}
-	inquiry->replaces = false;
 	inquiry->is_told = true;
-	/*
-	 * One that knows all is enough. A node that was started a moment ago, or has no control
-	 * daemon, may not know all logs: while a replica was seen that nobody described, others are
-	 * heard.
-	 */
-	for (size_t i = 0; hosts_of_unknown(cluster) == 0 && i < inquiry->ask_count; i++)
-		inquiry->asks[i].done = true;
 }
 
-static void take_description(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_page(struct ctl_ask *ask, const struct wire_description *description)
 {
-	const struct wire_description *description = &answer->description;
 	struct account *account = ask->context;
 	uint32_t count = description->partition_count;
 
-	if (description->first != ask->first)
-		return; /* a repeated page */
+	if (ask->first != 0 && description->digest != account->digest) {
+		ask->first = account->partition_count = 0; /* the node's logs have changed */
+		return;
+	}
+	account->version = description->version;
+	account->digest = description->digest;
 	/* Of many pages one node's are enough: the others go on when they are asked again. */
 	if (ask->first == 0 && ask->tries == 1 && description->total > PARTITIONS_OF_ALL &&
-	    account->inquiry->is_begun)
+	    account->inquiry->is_begun && description->version <= account->inquiry->newest)
 		return;
+	if (description->version > account->inquiry->newest)
+		account->inquiry->newest = description->version;
 	account->inquiry->is_begun = true;
 	account->node_count = description->node_count;
 	memcpy(account->nodes, description->nodes, sizeof(account->nodes));
@@ -234,6 +266,16 @@ static void take_description(struct ctl_ask *ask, const struct ctl_answer *answe
 		return;
 	ask->done = true;
 	take_account(account->inquiry, account);
+}
+
+static void take_description(struct ctl_ask *ask, const struct ctl_answer *answer)
+{
+	struct account *account = ask->context;
+
+	if (answer->description.first != ask->first)
+		return; /* a repeated page */
+	take_page(ask, &answer->description);
+	close_needless_asks(account->inquiry);
 }
 
 static void add_ask(struct inquiry *inquiry, const struct wire_endpoint *endpoint)
@@ -257,8 +299,10 @@ static enum ctl_exit inquire(struct inquiry *inquiry, qr_ns timeout)
 		error = ctl_query(inquiry->cluster->name, inquiry->asks, inquiry->ask_count,
 				  timeout, take_description);
 	}
-	for (size_t i = 0; i < inquiry->ask_count; i++)
+	for (size_t i = 0; i < inquiry->ask_count; i++) {
 		free(inquiry->accounts[i].partitions);
+		inquiry->accounts[i] = (struct account){0};
+	}
 	return error == QR_OK ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
 
@@ -297,6 +341,28 @@ static enum ctl_exit describe_again(struct ctl_cluster *cluster, qr_ns timeout)
 	return result;
 }
 
+/** The endpoints may be a few old nodes: ask the members that they have described, too. */
+static enum ctl_exit ask_other_members(struct inquiry *inquiry, const struct ctl_target *target,
+				       qr_ns timeout)
+{
+	const struct ctl_cluster *cluster = inquiry->cluster;
+
+	inquiry->ask_count = 0;
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct wire_endpoint *member = &cluster->members[i].endpoint;
+		bool was_asked = false;
+
+		for (uint32_t t = 0; t < target->node_count; t++) {
+			was_asked |= target->nodes[t].port == member->port &&
+				     qr_ip_is_same(target->nodes[t].ip, member->ip);
+		}
+		if (!was_asked)
+			add_ask(inquiry, member);
+	}
+	close_needless_asks(inquiry);
+	return inquire(inquiry, timeout);
+}
+
 /** Whether somebody has said why nobody serves us. */
 static bool is_complained(const struct inquiry *inquiry)
 {
@@ -324,6 +390,8 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	for (uint32_t i = 0; i < target->node_count; i++)
 		add_ask(inquiry, &target->nodes[i]);
 	result = inquire(inquiry, target->discovered ? timeout / 2 : timeout);
+	if (result == CTL_EXIT_OK && inquiry->is_told)
+		result = ask_other_members(inquiry, target, timeout / 2);
 	cluster->is_described = cluster->is_just_described = inquiry->is_told;
 	if (result == CTL_EXIT_OK && !inquiry->is_told && !target->discovered) {
 		result = CTL_EXIT_UNHEALTHY;

@@ -187,8 +187,10 @@ static qr_ns send_due(struct query *query, qr_ns now)
 	for (size_t i = 0; i < query->ask_count; i++) {
 		struct ctl_ask *ask = &query->asks[i];
 
-		if (!is_open(ask))
+		if (!is_open(ask) || (ask->until != 0 && now >= ask->until))
 			continue;
+		if (ask->until != 0 && ask->until < next)
+			next = ask->until;
 		if (ask->tries == 0 && fresh == FRESH_MAX)
 			continue; /* once one of those was answered, or asked again */
 		fresh += ask->tries == 0;

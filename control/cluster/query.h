@@ -20,7 +20,8 @@ struct ctl_ask {
 	qr_group group;		     /* WIRE_TAIL, WIRE_MEMBERS */
 	uint32_t first;		     /* page; moved on by the taker */
 	struct wire_members members; /* WIRE_MEMBERS: all but its `request` */
-	void *context;		     /* the taker's */
+	qr_ns until;   /* give up at this time, unless the timeout is earlier; 0: at the timeout */
+	void *context; /* the taker's */
 	/* filled here, `done` by the taker */
 	bool done;
 	bool refused;

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#define RESOLVE_TIMEOUT_NS 10000000000ull
 #define WINDOW_BYTES 131072u /* what a default socket buffer holds */
 
 struct remote {
@@ -88,6 +89,18 @@ static bool fail_endpoints(struct remote *remote, const char *endpoints)
 				       "resolved");
 }
 
+static bool resolve(struct remote *remote, const char *text)
+{
+	struct dp_endpoints endpoints;
+
+	if (dp_endpoints_init(&endpoints, text))
+		dp_endpoints_wait(&endpoints, RESOLVE_TIMEOUT_NS);
+	remote->seeds.seed_count = endpoints.seed_count;
+	memcpy(remote->seeds.seeds, endpoints.seeds, sizeof(endpoints.seeds));
+	dp_endpoints_fini(&endpoints);
+	return endpoints.seed_count != 0;
+}
+
 static bool find_nodes(struct remote *remote)
 {
 	const struct dp_bench_options *options = remote->run->options;
@@ -100,8 +113,7 @@ static bool find_nodes(struct remote *remote)
 			return false;
 		look_at_nodes(remote);
 	}
-	if (options->endpoints != NULL &&
-	    dp_udp_resolve(&remote->seeds, options->endpoints) != QR_OK)
+	if (options->endpoints != NULL && !resolve(remote, options->endpoints))
 		return fail_endpoints(remote, options->endpoints);
 	remote->api = options->endpoints != NULL ? dp_admin_default_api(options->endpoints)
 						 : dp_config_daemons(&remote->config);
@@ -180,13 +192,12 @@ bool dp_bench_remote_run(struct dp_bench_run *run, struct dp_bench_problem *ret_
 	static struct remote remote; /* large, and there is one */
 	bool whole;
 
-	remote = (struct remote){.run = run, .problem = ret_problem, .seeds.fd = -1};
+	remote = (struct remote){.run = run, .problem = ret_problem};
 	whole = find_nodes(&remote) && measure_device(&remote) && start_loads(&remote) &&
 		dp_bench_run_execute(run);
 	for (uint32_t i = 0; i < DP_BENCH_LOADS_MAX; i++)
 		dp_bench_socket_stop(remote.sockets[i]);
 	dp_bench_run_destroy_loads(run);
-	dp_udp_close(&remote.seeds);
 	free(remote.api);
 	return whole;
 }

@@ -301,7 +301,7 @@ bool dp_access_tend(struct dp_access *access, struct dp_client *client, qr_ns no
 {
 	bool is_denied = dp_access_turn(access, now_ns) != QR_OK;
 
-	dp_client_set_barred(client, dp_access_obstacle(access, now_ns) != NULL);
+	dp_client_set_barred(client, dp_access_is_barred(access, now_ns));
 	if (is_denied)
 		dp_client_deny(client);
 	return is_denied;

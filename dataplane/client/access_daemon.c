@@ -6,9 +6,11 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/assert.h"
+#include "dataplane/client/listener.h"
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /** Address number `index`, counted round. @return how many there are. */
@@ -53,6 +55,7 @@ static bool pick_announced(const struct dp_access *access, uint32_t index,
 	const struct dp_place *daemon = &access->announced[index];
 	uint32_t count = pick(daemons(access), 0, ret_address);
 	char text[QR_ADDRESS_BYTES];
+	struct stat service = {0};
 	bool has_network = false;
 	bool has_tls = false;
 
@@ -72,7 +75,11 @@ static bool pick_announced(const struct dp_access *access, uint32_t index,
 	}
 	(void)snprintf(ret_address, DP_POST_ADDRESS_MAX + 2, "%s%s", has_tls ? "https://" : "",
 		       text);
-	return has_network;
+	if (has_tls || !qr_ip_is_loopback(daemon->ip))
+		return has_network;
+	/* Without TLS, any user of this machine could have taken the port. */
+	(void)stat("/run/quorate", &service);
+	return has_network && dp_listener_is_trusted(daemon->port, service.st_uid);
 }
 
 /** The first problem that an operator must fix is the one to report. */

@@ -106,6 +106,21 @@ bool dp_consumer_was_served(const struct dp_consumer *consumer)
 	return consumer->route.was_served;
 }
 
+void dp_client_set_seeds(struct dp_client *client, uint32_t count)
+{
+	QR_ASSERT(count != 0 && count <= DP_CLIENT_SEEDS_MAX);
+	client->config.seed_count = count;
+	for (uint32_t i = 0; i < client->pending_end; i++) {
+		struct dp_pending *pending = &client->pending[i];
+
+		if (pending->used && pending->type == WIRE_DESCRIBE &&
+		    pending->question.node == 0) {
+			pending->refused = 0;
+			pending->route.timer_at = 0;
+		}
+	}
+}
+
 void dp_client_set_node(struct dp_client *client, const struct wire_endpoint *endpoint)
 {
 	QR_ASSERT(endpoint->node != 0 && endpoint->node <= QR_NODE_MAX && endpoint->cores != 0);

@@ -95,6 +95,8 @@ void dp_client_set_channels(struct dp_client *client, struct dp_channels *channe
 void dp_client_set_barred(struct dp_client *client, bool is_barred);
 /** End all producers, consumers and questions with QR_DENIED. Not from a completion. */
 void dp_client_deny(struct dp_client *client);
+/** The seeds have changed, and there are `count` now. Pending descriptions are asked for again. */
+void dp_client_set_seeds(struct dp_client *client, uint32_t count);
 /** Tell of a node and its cores (descriptions do it by themselves). */
 void dp_client_set_node(struct dp_client *client, const struct wire_endpoint *endpoint);
 /** What is known of a node: `cores` is 0 if nothing. */

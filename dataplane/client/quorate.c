@@ -56,7 +56,7 @@ static enum qr_error create_machine(struct quorate_client *client,
 	config.cluster = wire_cluster_id(options->cluster);
 	config.datagram_max = client->udp.datagram_max;
 	config.datagram_untold = options->datagram_bytes;
-	config.seed_count = client->udp.seed_count;
+	config.seed_count = dp_first_set(client->udp.seed_count, 0, 1); /* names may be pending */
 	if (getentropy(&config.random_seed, sizeof(config.random_seed)) != 0 ||
 	    getentropy(&config.incarnation, sizeof(config.incarnation)) != 0)
 		return QR_IO;
@@ -107,8 +107,13 @@ static void serve_connecting(void *context)
 {
 	struct quorate_client *client = context;
 
-	dp_outcome_set(&client->connected,
-		       dp_lookup_all(client, &client->first_lookup, DP_DEPTH_FIRST));
+	if (dp_endpoints_are_unknown(client->udp.endpoints)) {
+		(void)dp_endpoints_explain(client->udp.endpoints, quorate_own_reason());
+		dp_outcome_set(&client->connected, QUORATE_CONFIG);
+	} else {
+		dp_outcome_set(&client->connected,
+			       dp_lookup_all(client, &client->first_lookup, DP_DEPTH_FIRST));
+	}
 	if (client->connected.error != QUORATE_AGAIN)
 		stop_connecting(client);
 }
@@ -121,8 +126,7 @@ static int open_client(struct quorate_client *client, const struct quorate_optio
 	if (error == QR_CONFIG) {
 		return (int)dp_reason_give(
 			quorate_own_reason(), QR_CONFIG,
-			"endpoints: expected 1 to 16 of HOST:PORT, separated by commas, with host "
-			"names that resolve");
+			"endpoints: expected 1 to 16 of HOST:PORT, separated by commas");
 	}
 	if (error == QR_OK) {
 		error = dp_udp_open(&client->udp, options->datagram_bytes != 0

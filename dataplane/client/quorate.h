@@ -28,8 +28,8 @@
  * the same arguments: no record is lost or duplicated. The library installs no handler.
  *
  * Threads: one thread at a time may use a client and everything opened from it; different clients
- * are independent. The library prints nothing and starts no threads; libcurl may start one to
- * resolve the name of a control daemon. After fork(), only one of the two processes may continue to
+ * are independent. The library prints nothing. It starts a short-lived thread for each lookup of
+ * a host name, and no others. After fork(), only one of the two processes may continue to
  * use a client, because both share its socket and its sessions.
  *
  * Compatibility: the functions, error numbers and structs in this header are frozen. No struct here
@@ -118,7 +118,7 @@ QUORATE_API const char *quorate_reason(void);
  *
  * It exchanges credentials for a ticket at a control daemon, and loads libcurl to do so. It renews
  * the ticket at half its life, inside the calls that poll; producers and readers continue. If no
- * daemon answers, the ticket works until it expires. If a daemon refuses the credentials, all
+ * daemon answers, the ticket works until it expires; then calls end with QUORATE_TIMED_OUT. If a daemon refuses the credentials, all
  * producers and readers end with QUORATE_DENIED. A new right applies from the next ticket. A client
  * that has credentials, or has had a ticket, encrypts everything that it sends.
  */
@@ -135,7 +135,8 @@ struct quorate_options {
 };
 
 /**
- * Connect: try the endpoints in turn until one describes the cluster. This call, and the
+ * Connect: try the endpoints in turn until one describes the cluster. A host name stands for all
+ * its addresses, and one that does not resolve is skipped; if none exists, the error is CONFIG. This call, and the
  * client's calls without a timeout_ms, never return INTERRUPTED.
  *
  * @param options  read until return.
@@ -188,8 +189,7 @@ QUORATE_API int quorate_connect_config(const struct quorate_config *config,
 				       struct quorate_client **ret_client);
 
 /**
- * Start to connect. The client accepts other calls at once. This call blocks only to resolve host
- * names among the endpoints; numeric addresses avoid that.
+ * Start to connect. The client accepts other calls at once. Host names are resolved in the background.
  * Errors: CONFIG, NO_MEMORY, IO.
  */
 QUORATE_API int quorate_connect_async(const struct quorate_config *config,

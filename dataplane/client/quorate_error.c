@@ -149,14 +149,19 @@ int quorate_explain(const struct quorate_client *client, int error, const char *
 		return error;
 	if (error != QUORATE_DENIED) {
 		const char *outage = dp_admin_outage(client, error);
+		const char *step = outage != NULL ? outage : step_after(error);
 
-		(void)dp_reason_give(&reason, QR_OK, "cannot %s '%s': %s; %s", verb, log,
-				     quorate_strerror(error),
-				     outage != NULL ? outage : step_after(error));
+		if (log == NULL) {
+			(void)dp_reason_give(&reason, QR_OK, "%s: %s", quorate_strerror(error),
+					     step);
+		} else {
+			(void)dp_reason_give(&reason, QR_OK, "cannot %s '%s': %s; %s", verb, log,
+					     quorate_strerror(error), step);
+		}
 		return error;
 	}
 	now_ns = dp_udp_now();
-	if (dp_access_obstacle(client->udp.access, now_ns) != NULL) {
+	if (dp_access_is_barred(client->udp.access, now_ns)) {
 		return (int)dp_reason_give(&reason, QR_DENIED, "%s",
 					   dp_access_obstacle(client->udp.access, now_ns));
 	}
@@ -164,7 +169,7 @@ int quorate_explain(const struct quorate_client *client, int error, const char *
 		&reason, QR_DENIED,
 		"these credentials have no right to %s '%s': ask an administrator "
 		"for a role that has it",
-		verb, log);
+		verb, log != NULL ? log : "*");
 }
 
 void dp_outcome_set(struct dp_outcome *outcome, int error)

@@ -102,9 +102,7 @@ static void end_round(struct quorate_client *client, enum qr_error error)
 	reset_round(client);
 	survey->ended = survey->started;
 	survey->ended_ns = dp_udp_now();
-	dp_outcome_set(&survey->outcome, error == QR_DENIED
-						 ? quorate_explain(client, (int)error, "list", "*")
-						 : dp_explain((int)error));
+	dp_outcome_set(&survey->outcome, quorate_explain(client, (int)error, "list", NULL));
 }
 
 static struct quorate_client *client_of(struct dp_survey *survey)

@@ -59,7 +59,10 @@ void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer);
 
 /* ---- udp_addresses.c ---- */
 
-/** Resolve "host:port,[ipv6]:port" into seeds. Errors: QR_CONFIG, QR_NO_MEMORY. */
+/**
+ * Take the seeds from "host:port,[ipv6]:port". Those of host names follow in later turns.
+ * Errors: QR_CONFIG, QR_NO_MEMORY.
+ */
 QR_MUST_USE enum qr_error dp_udp_resolve(struct dp_udp *udp, const char *endpoints);
 /** Take new addresses of the seeds, and tell the access where the daemons are. */
 void dp_udp_refresh(struct dp_udp *udp, qr_ns now_ns);

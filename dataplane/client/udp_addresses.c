@@ -17,7 +17,6 @@
 #define LATELY_NS (5000 * MS) /* an error names only the nodes that were asked within this time */
 #define RESOLVE_SILENT_NS (1000 * MS)
 #define RESOLVE_ANSWERED_NS (30000 * MS)
-#define RESOLVE_FIRST_NS (30000 * MS)
 #define POLL_MAX_NS (20 * MS) /* between two looks at a running lookup */
 
 /* ---- seeds ---- */
@@ -35,10 +34,9 @@ enum qr_error dp_udp_resolve(struct dp_udp *udp, const char *endpoints)
 		return QR_NO_MEMORY;
 	if (!dp_endpoints_init(udp->endpoints, endpoints))
 		return QR_CONFIG;
-	dp_endpoints_wait(udp->endpoints, RESOLVE_FIRST_NS);
 	udp->resolved_ns = udp->lookup_ns = dp_udp_now();
 	copy_seeds(udp);
-	return udp->seed_count != 0 ? QR_OK : QR_CONFIG;
+	return QR_OK;
 }
 
 static void resolve_again(struct dp_udp *udp, qr_ns now_ns)
@@ -59,7 +57,11 @@ static void take_lookups(struct dp_udp *udp, qr_ns now_ns)
 
 	udp->lookup_ns =
 		is_running ? now_ns + (pause_ns < POLL_MAX_NS ? pause_ns : POLL_MAX_NS) : 0;
+	if (udp->seed_count == udp->endpoints->seed_count &&
+	    memcmp(udp->seeds, udp->endpoints->seeds, sizeof(udp->seeds)) == 0)
+		return;
 	copy_seeds(udp);
+	dp_client_set_seeds(udp->client, udp->seed_count);
 	for (uint32_t i = 0; udp->access != NULL && i < udp->seed_count; i++)
 		dp_access_add_seed(udp->access, &udp->seeds[i]);
 }
@@ -106,11 +108,8 @@ struct dp_place dp_udp_destination(struct dp_udp *udp, const struct dp_client_tx
 		udp->unanswered_ns = now_ns;
 	if (tx->node == 0) {
 		resolve_again(udp, now_ns);
-		if (udp->seed_count != 0) {
-			const struct wire_endpoint *seed = &udp->seeds[tx->seed % udp->seed_count];
-
-			to = (struct dp_place){seed->ip, seed->port};
-		}
+		if (tx->seed < udp->seed_count)
+			to = (struct dp_place){udp->seeds[tx->seed].ip, udp->seeds[tx->seed].port};
 		return to;
 	}
 	if (!qr_nodes_has(udp->awaited, tx->node))

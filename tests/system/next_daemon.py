@@ -33,13 +33,13 @@ class Played(http.server.ThreadingHTTPServer):
             self.server.asked += 1
             time.sleep(self.server.takes_s)
             with contextlib.suppress(ConnectionError):  # the client has ended
-                self.send_response(200)
+                self.send_response(self.server.status)
                 self.end_headers()
                 self.wfile.write(self.server.given)
 
-    def __init__(self, given, takes_s=0.0):
-        super().__init__(("127.0.0.1", 0), self.Handler)
-        self.given, self.takes_s, self.asked = given, takes_s, 0
+    def __init__(self, given, takes_s=0.0, address=("127.0.0.1", 0)):
+        super().__init__(address, self.Handler)
+        self.given, self.takes_s, self.asked, self.status = given, takes_s, 0, 200
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, *exception):
@@ -114,6 +114,16 @@ def stays(nodes):
         equal(first.asked, before, "requests to the first daemon")
 
 
+def one_is_down(nodes):
+    """one daemon's bad answer is no verdict while another one is down, or of another cluster"""
+    with Played(b"no pass") as first, Played(nodes.good) as second:
+        settings = through(first, second)
+        second.status = 503
+        tickets.outage(nodes, api=settings["api"], token="any")
+        first.status, first.given, second.status = 403, b'{"type": "/problems/other-cluster"}', 200
+        tickets.append(nodes, **settings)
+
+
 def none_serves(nodes):
     """if all daemons have another key, it has asked each when it says so"""
     with Played(nodes.foreign) as first, Played(nodes.foreign) as second:
@@ -122,4 +132,4 @@ def none_serves(nodes):
 
 
 if __name__ == "__main__":
-    tap.run([moves_on, slow_first, slow_next, stays, none_serves], make)
+    tap.run([moves_on, slow_first, slow_next, stays, one_is_down, none_serves], make)

@@ -23,7 +23,7 @@ from cluster import Daemons, new_key, wait_for
 
 LIFE_S = 2
 PATIENCE_S = 60
-OK, DENIED, CONFIG = 0, 14, 17
+OK, TIMED_OUT, DENIED, CONFIG = 0, 4, 14, 17
 EXAMPLE = os.path.join(tap.BUILD, "dataplane/client/append_and_read")
 BATCH = 500
 SEALED = 2  # the version of such a datagram
@@ -82,6 +82,14 @@ def refusal(nodes, log="demo", error=DENIED, **settings):
         check(time.monotonic() - start < PATIENCE_S, "it waited for its timeout")
         return str(refused)
     raise tap.Failure("it was not refused")
+
+
+def outage(nodes, timeout_s=1.0, **settings):
+    """The sentence with which an append times out, and not before its time."""
+    start = time.monotonic()
+    said = refusal(nodes, error=TIMED_OUT, timeout_ms=int(1000 * timeout_s), **settings)
+    check(time.monotonic() - start >= timeout_s, "it gave up early")
+    return said
 
 
 class Load(threading.Thread):
@@ -236,6 +244,16 @@ def renewal(nodes):
             nodes.daemons.start(1)
 
 
+def announced_daemons(nodes):
+    """when the daemon that a client has named is gone, it gets tickets from those that the nodes announce"""
+    with Load(nodes, api=nodes.daemons.address(1), timeout_ms=5000 * LIFE_S, **program(nodes, "lasting")) as load:
+        nodes.daemons.kill(1)
+        try:
+            load.goes_on(1.5 * LIFE_S)
+        finally:
+            nodes.daemons.start(1)
+
+
 def token_file(nodes):
     """a token file is read anew, and revoking its token ends the producer"""
     program(nodes, "mounted")
@@ -301,7 +319,10 @@ def without_daemons(nodes):
     with Load(nodes, timeout_ms=1000 * PATIENCE_S, **good) as load:
         nodes.daemons.close()
         try:
-            check("no control daemon" in refusal(nodes, timeout_ms=1000 * (LIFE_S + 1), **good), "a new client")
+            check("no control daemon" in outage(nodes, LIFE_S + 1, **good), "a new client")
+            login = write(nodes, "patient", "".join(f"{name} = {value}\n" for name, value in good.items()))
+            said = nodes.quorate("status", check=False, env={**os.environ, "QUORATE_CREDENTIALS": login})
+            check(b"no ticket in time" in said.stdout + said.stderr and b"refuses" not in said.stdout + said.stderr, said)
         finally:
             nodes.daemons.start()
         load.goes_on()
@@ -373,5 +394,5 @@ def key_on_one_machine():
 
 
 if __name__ == "__main__":
-    tap.run([same_user, other_user, refusals, renewal, token_file, tls, benchmark, stranger, without_daemons,
-             securing, key_on_one_machine], make)
+    tap.run([same_user, other_user, refusals, renewal, announced_daemons, token_file, tls, benchmark, stranger,
+             without_daemons, securing, key_on_one_machine], make)

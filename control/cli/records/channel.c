@@ -182,12 +182,32 @@ static enum ctl_exit connect_to(struct ctl_channel *channel, qr_ns timeout)
 	return error == QR_OK ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
 
+static bool lists(const struct quorate_description *description, const char *log)
+{
+	for (size_t i = 0; i < description->partition_count; i++) {
+		if (strcmp(description->partitions[i].log, log) == 0)
+			return true;
+	}
+	return false;
+}
+
 static enum ctl_exit find_partitions(struct ctl_channel *channel)
 {
 	struct quorate_description description;
 	enum qr_error error = (enum qr_error)quorate_describe(channel->client, &description);
 	bool found = channel->partition == CTL_PARTITION_UNSET;
+	uint64_t unused;
 
+	/* A minority may have missed the log. A lookup by name waits until enough nodes answer. */
+	if (error == QR_OK && !lists(&description, channel->log)) {
+		int verdict = quorate_tail(channel->client, channel->log, 0, &unused, &unused);
+
+		if (verdict == QUORATE_NO_QUORUM || verdict == QUORATE_TIMED_OUT) {
+			ctl_complain("%s", quorate_reason());
+			return CTL_EXIT_FAILED;
+		}
+		error = (enum qr_error)quorate_describe(channel->client, &description);
+	}
 	if (error != QR_OK) {
 		ctl_complain("cluster '%s' does not say which logs it has: %s; %s",
 			     channel->target.cluster, qr_error_text(error), advice(channel, error));

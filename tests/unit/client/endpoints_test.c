@@ -3,6 +3,7 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/prng.h"
+#include "dataplane/client/quorate.h"
 #include "dataplane/client/udp.h"
 #include "tests/unit/unit.h"
 
@@ -188,6 +189,24 @@ static void seeds_follow_a_name_and_keep_their_order(void **state)
 	}
 }
 
+static void connecting_does_not_wait_for_the_name_service(void **state)
+{
+	struct quorate_config *config;
+	struct quorate_client *client;
+
+	(void)state;
+	assert_int_equal(quorate_config_create(&config), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "endpoints", "slow:1"), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "cluster", "c"), QUORATE_OK);
+	assert_int_equal(quorate_config_set(config, "timeout_ms", "50"), QUORATE_OK);
+	assert_int_equal(quorate_connect_async(config, &client), QUORATE_OK);
+	assert_int_equal(quorate_connect_wait(client, -1), QUORATE_TIMED_OUT);
+	assert_non_null(strstr(quorate_reason(), "'slow' was not resolved"));
+	quorate_close(client);
+	quorate_config_destroy(config);
+	assert_int_equal(sem_post(&slow_answers), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -197,6 +216,7 @@ int main(void)
 		cmocka_unit_test(a_failing_name_service_is_not_an_unknown_name),
 		cmocka_unit_test(a_slow_name_delays_nothing),
 		cmocka_unit_test(seeds_follow_a_name_and_keep_their_order),
+		cmocka_unit_test(connecting_does_not_wait_for_the_name_service),
 	};
 
 	(void)sem_init(&slow_answers, 0, 0);

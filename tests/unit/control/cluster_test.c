@@ -271,6 +271,37 @@ static void a_closed_port_is_refused_at_once(void **state)
 	ctl_cluster_destroy(cluster);
 }
 
+static void the_newest_description_counts(void **state)
+{
+	static struct fake_node stale;
+	struct ctl_target target = {.cluster = "demo", .node_count = 2};
+	struct fake_node *const fakes[] = {&stale, &fake};
+
+	(void)state;
+	fake_node_prepare(&stale, 0);
+	stale.node = 2;
+	stale.log = "deleted";
+	stale.first_group = CTL_CLUSTER_MADE_FIRST;
+	stale.partitions = 1; /* one page, so it is the first to finish */
+	fake_node_prepare(&fake, 0);
+	for (uint32_t i = 0; i < 2; i++) {
+		fakes[i]->version = 7 + i;
+		fake_node_run(fakes[i]);
+		target.nodes[i] = (struct wire_endpoint){.ip = qr_ip_of_v4(INADDR_LOOPBACK),
+							 .port = fakes[i]->port};
+	}
+	for (int look = 0; look < 10; look++) {
+		struct ctl_cluster *cluster = ctl_cluster_create();
+
+		assert_int_equal(ctl_cluster_discover(cluster, &target, 20 * SECOND), CTL_EXIT_OK);
+		assert_int_equal(cluster->partition_count, FAKE_PARTITIONS);
+		assert_null(ctl_cluster_partition(cluster, CTL_CLUSTER_MADE_FIRST));
+		ctl_cluster_destroy(cluster);
+	}
+	fake_node_stop(&stale);
+	fake_node_stop(&fake);
+}
+
 /* Such as one that was started a moment ago, or has no control daemon to tell it. */
 static void who_answers_first_need_not_know_all_logs(void **state)
 {
@@ -331,6 +362,7 @@ int main(void)
 		cmocka_unit_test(a_node_that_cannot_serve_is_named_with_the_cause),
 		cmocka_unit_test(the_picture_has_the_cause),
 		cmocka_unit_test(who_finds_another_cluster_is_told_no_more),
+		cmocka_unit_test(the_newest_description_counts),
 		cmocka_unit_test(a_closed_port_is_refused_at_once),
 		cmocka_unit_test(who_answers_first_need_not_know_all_logs),
 		cmocka_unit_test(many_questions_are_all_answered),

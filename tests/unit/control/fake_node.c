@@ -71,6 +71,10 @@ static void describe(struct exchange *exchange, const struct wire_message *messa
 		strcpy(answer.partitions[answer.partition_count++].name, fake->log);
 	}
 	wire_put_description(begin(exchange), &answer);
+	answer.version = answer.digest = fake->version;
+	answer.nodes[0].datagram_max = WIRE_DATAGRAM_MIN;
+	if (fake->version != 0)
+		wire_put_addresses(&exchange->writer, &answer);
 	send_out(exchange);
 }
 

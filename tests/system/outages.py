@@ -1,0 +1,56 @@
+#!/usr/bin/env python3
+"""An outage is reported as an outage: never as a missing right, a missing key or a missing log."""
+
+import contextlib
+import os
+
+import tap
+import tickets
+from cluster import new_key
+from forwarder import Forwarder
+from tap import check
+from tickets import outage
+
+
+@contextlib.contextmanager
+def make():
+    """A secured cluster without daemons, of which only node 2 runs."""
+    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, security="required") as nodes:
+        os.environ["XDG_CONFIG_HOME"] = os.path.join(nodes.directory, "home")
+        os.environ.pop("QUORATE_CREDENTIALS", None)
+        nodes.start()
+        nodes.leader()
+        nodes.stop(1, 3)
+        yield nodes
+
+
+def one_node_refuses(nodes):
+    """one node's refusal of a key is no verdict while the others are silent"""
+    said = outage(nodes, 2.5, key_file=tickets.write(nodes, "other.key", new_key()))
+    check("the others do not answer" in said, said)
+
+
+def local_node_is_down(nodes):
+    """a program whose ticket would come from a stopped node of its machine does not lack credentials"""
+    with Forwarder() as forwarder:
+        said = outage(nodes, 1.5, endpoints=f"{nodes.host(1)},{forwarder.udp(nodes.host(2))}")
+    check("the node on this machine" in said, said)
+
+
+def minority(nodes):
+    """a minority of the nodes cannot say that a log or a group does not exist"""
+    for command in (("log", "describe", "new"), ("member", "list", "new"), ("group", "describe", "new")):
+        said = nodes.quorate(*command, check=False).stderr.decode()
+        check("too few nodes" in said and "no log" not in said and "no group" not in said, f"{command}: {said}")
+    said = nodes.quorate("read", "new", "--timeout", "0.5", check=False).stderr.decode()
+    check("cannot tell whether" in said, said)
+
+
+def silent_nodes_are_named(nodes):
+    """an append that times out names the nodes that do not answer"""
+    said = nodes.quorate("append", "demo", "--timeout", "1.5", input=b"one\n", check=False).stderr.decode()
+    check(f"node 1 at {nodes.host(1)}, node 3 at {nodes.host(3)}" in said, said)
+
+
+if __name__ == "__main__":
+    tap.run([one_node_refuses, local_node_is_down, minority, silent_nodes_are_named], make)
