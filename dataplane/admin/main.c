@@ -282,6 +282,8 @@ int main(int argc, char **argv)
 	struct dp_config_problem problem = {""};
 	enum qr_error error;
 
+	(void)signal(SIGHUP,
+		     SIG_IGN); /* A hook that reloads certificates may signal all daemons. */
 	dp_options_parse(argc, argv, &daemon.options);
 	if (daemon.options.version) {
 		(void)printf("quorated %s\n", QUORATE_VERSION);

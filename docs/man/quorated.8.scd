@@ -186,6 +186,9 @@ that the group may read. A node of a secured cluster with control daemons gives 
 *SIGTERM*, *SIGINT*
 	Hand over leadership, finish writes, and exit with 0 within five seconds. A second signal ends the process at once.
 
+*SIGHUP*
+	Ignored. A node has no certificate, and notices a new key file by itself.
+
 # FILES
 
 _RUN_DIR/admin-PREFIX.sock_

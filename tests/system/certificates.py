@@ -151,5 +151,16 @@ def warnings_come_ahead(world):
     wait_for(lambda: world.metric("warning") == expiry - 14 * DAY_S, PATIENCE_S, "the start of the warnings")
 
 
+def sighup_ends_no_daemon(world):
+    """A node, and a control daemon without a certificate, continue after SIGHUP"""
+    world.daemons.stop(1)
+    world.daemons.flags = ()
+    world.daemons.start(1)
+    world.daemons.processes[1].send_signal(signal.SIGHUP)
+    world.nodes.signal(1, signal.SIGHUP)
+    world.nodes.quorate("log", "create", "after")
+    equal((world.daemons.stop(1), world.nodes.stop()), (0, [0]), "the exit statuses")
+
+
 if __name__ == "__main__":
-    tap.run([an_expired_certificate_is_named, sighup_renews_it, a_bad_one_keeps_the_old, warnings_come_ahead], make)
+    tap.run([an_expired_certificate_is_named, sighup_renews_it, a_bad_one_keeps_the_old, warnings_come_ahead, sighup_ends_no_daemon], make)
