@@ -195,6 +195,8 @@ struct quorate_consumer;
  *   last              start at the N newest records, by append time, of these partitions together
  *   offsets           such as "0:15,2:40": start these partitions here, to resume. The others
  *                     start as from or since_ns says
+ *   log_id            the quorate_consumer_log_id of the offsets. If the name belongs to another
+ *                     log by now, the consumer fails with UNKNOWN_GROUP. 0 (default): any log
  *   until             stop each partition before this offset, waiting for it if need be
  *   follow            "yes": wait for new records. By default the consumer stops at the ends that
  *                     the partitions had when it started
@@ -255,6 +257,11 @@ struct quorate_position {
 	uint64_t skipped; /* records that retention deleted before the consumer could read them */
 };
 
+/**
+ * The id of the consumer's log; 0 until it has found the log. A new log of the same name has another
+ * id. Store it with the positions, and pass it as the setting log_id.
+ */
+QUORATE_API uint64_t quorate_consumer_log_id(const struct quorate_consumer *consumer);
 /** How many partitions it reads; 0 until it knows where they start. */
 QUORATE_API size_t quorate_consumer_partitions(const struct quorate_consumer *consumer);
 /**

@@ -265,6 +265,18 @@ def some_partitions(nodes):
   refused(nodes, FAILED, "quorate read some -p 0,2 --from 0:1,2:1", "read", "some", "-p", "0,2", "--follow", "--timeout", "1")
 
 
+def positions_name_their_log(nodes):
+  """`read` prints positions with their log's id, and refuses them for another log"""
+  for log, other in (("some", "wide"), ("some/1", "wide/1")):
+    position = nodes.quorate("read", log, "--show", "position", "-n", "1").stdout.split()[0].decode()
+    check(re.fullmatch(rf"(\d:)?1@{nodes.group('some')['group']}", position), position)
+    equal(len(objects(nodes, log, "--from", position)), len(objects(nodes, log)) - 1, "records after the position")
+    refused(nodes, FAILED, "belongs to the log with id", "read", other, "--from", position)
+  equal(objects(nodes, "some", "--from", ",".join(one["position"] for one in objects(nodes, "some", "--show", "position"))), [], "the rest")
+  for wrong in ("1@", "1@x", "0:1@5,1:1@6"):
+    refused(nodes, USAGE, "the id of one log", "read", "some", "--from", wrong)
+
+
 def encodings(nodes):
   """plain `append` refuses UTF-16, and names what else it keeps of a Windows file"""
   begin = ends(nodes, "demo")
@@ -288,4 +300,4 @@ def cluster():
 
 if __name__ == "__main__":
   tap.run([attributes, partition_by_key, json_round_trip, last_and_since, resume_reading, interrupted_append, text_stays_text, refusals,
-           abbreviations, some_partitions, encodings, one_partition_fails, lines_in_doubt], cluster)
+           abbreviations, some_partitions, positions_name_their_log, encodings, one_partition_fails, lines_in_doubt], cluster)

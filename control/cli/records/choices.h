@@ -17,6 +17,7 @@ enum ctl_column {
 	CTL_COLUMN_TIMESTAMP,
 	CTL_COLUMN_KEY,
 	CTL_COLUMN_HEADERS,
+	CTL_COLUMN_POSITION,
 	CTL_COLUMN_COUNT
 };
 
@@ -40,6 +41,7 @@ struct ctl_read_choices {
 	const char *setting;	  /* the consumer's setting for that start; NULL: its default */
 	const char *text;	  /* the value of the setting; NULL: `number` is */
 	uint64_t number;
+	uint64_t log_id; /* that --from names; 0: any */
 	enum ctl_column columns[CTL_COLUMN_COUNT];
 	size_t column_count;
 	char *partitions; /* the values of --partition, as "0,2-3"; to free. NULL: none */

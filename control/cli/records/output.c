@@ -100,14 +100,31 @@ bool ctl_output_shows(const struct ctl_read_choices *choices, enum ctl_column co
 	return false;
 }
 
+/* Where --from continues after this record; to free. */
+static char *position_after(const struct ctl_output *output, const struct quorate_record *record)
+{
+	char *text = NULL;
+
+	if (output->is_whole)
+		ctl_heap_add(&text, "%u:", record->partition);
+	ctl_heap_add(&text, "%" PRIu64 "@%" PRIu64, record->offset + 1, output->log_id);
+	return text;
+}
+
 static void put_json(struct ctl_output *output, const struct quorate_record *record)
 {
 	const struct ctl_read_choices *choices = &output->arguments->reading;
 	json_t *object = ctl_format_object(
 		record, output->is_whole || ctl_output_shows(choices, CTL_COLUMN_PARTITION),
 		output->is_whole || ctl_output_shows(choices, CTL_COLUMN_TIME));
-	char *text = ctl_json_text(object, JSON_COMPACT);
+	char *text;
 
+	if (ctl_output_shows(choices, CTL_COLUMN_POSITION)) {
+		text = position_after(output, record);
+		(void)json_object_set_new(object, "position", json_string(text));
+		free(text);
+	}
+	text = ctl_json_text(object, JSON_COMPACT);
 	QR_ASSERT(text != NULL);
 	put_text(output, text);
 	put(output, "\n", 1);
@@ -166,6 +183,11 @@ static void put_column(struct ctl_output *output, const struct quorate_record *r
 		put_time(output, record->timestamp_ns);
 	} else if (column == CTL_COLUMN_KEY) {
 		put_bytes(output, record->key, record->key_bytes);
+	} else if (column == CTL_COLUMN_POSITION) {
+		char *position = position_after(output, record);
+
+		put_text(output, position);
+		free(position);
 	} else {
 		put_headers(output, record);
 	}

@@ -11,10 +11,11 @@ struct ctl_output {
 	uint8_t *buffer;
 	size_t used_bytes;
 	uint64_t count; /* of records */
-	bool is_whole;	/* they come from several partitions */
-	bool is_plain;	/* a terminal would obey the bytes of a record */
-	bool closed;	/* the pipe has no reader any more, or a write failed */
-	bool failed;	/* a write failed, and the message is printed */
+	uint64_t log_id;
+	bool is_whole; /* they come from several partitions */
+	bool is_plain; /* a terminal would obey the bytes of a record */
+	bool closed;   /* the pipe has no reader any more, or a write failed */
+	bool failed;   /* a write failed, and the message is printed */
 };
 
 void ctl_output_init(struct ctl_output *output, const struct ctl_arguments *arguments,

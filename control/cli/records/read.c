@@ -37,13 +37,16 @@ static const char doc[] =
 	"TIME is an age (10m, 2h30m, 7d), a local time ('2026-01-31 12:00', 12:00, yesterday), "
 	"RFC 3339 (2026-01-31T11:00:00Z) or @SECONDS since 1970.\n"
 	"\n"
-	"COLUMNS are partition, offset, time (of the append), timestamp (of the producer), key "
-	"and headers, with commas between them. With several partitions, an offset is "
-	"PARTITION:OFFSET, and --from takes a list of those, such as 0:15,1:40.\n"
+	"COLUMNS are partition, offset, time (of the append), timestamp (of the producer), key, "
+	"headers and position, with commas between them. With several partitions, an offset is "
+	"PARTITION:OFFSET, and --from takes a list of those, such as 0:15,1:40. A position is "
+	"where --from continues after the record. It ends with @ and the log's id, so that "
+	"--from refuses it for a new log of the same name.\n"
 	"\n"
 	"With -o json, each record is an object with \"data\" if it is UTF-8 text or \"base64\" "
-	"if it is not, and with its key, headers and timestamp. -o csv prints every column. On "
-	"a terminal, control characters appear as text (ESC as ^[), except with --raw.\n"
+	"if it is not, and with its key, headers and timestamp. -o csv prints every column but "
+	"position. On a terminal, control characters appear as text (ESC as ^[), except with "
+	"--raw.\n"
 	"\n"
 	"Examples:\n"
 	"  quorate read events --last 10 --follow\n"
@@ -57,9 +60,10 @@ struct reading {
 	struct ctl_channel channel;
 	struct ctl_output output;
 	struct quorate_consumer *consumer;
-	bool has_begun; /* the output has */
-	bool is_opaque; /* it stopped at a batch that it cannot print */
-	bool is_silent; /* no record came within --timeout */
+	uint64_t log_id; /* that the consumer must find; 0: any */
+	bool has_begun;	 /* the output has */
+	bool is_opaque;	 /* it stopped at a batch that it cannot print */
+	bool is_silent;	 /* no record came within --timeout */
 };
 
 /* ---- the command line ---- */
@@ -76,12 +80,37 @@ static void choose_start(struct ctl_read_choices *choices, const char *option, c
 	choices->text = NULL;
 }
 
+/* Remove each "@ID" from the value of --from, and keep the id. */
+static void cut_log_ids(struct ctl_read_choices *choices, char *text,
+			const struct argp_state *state)
+{
+	char *sign;
+
+	choices->log_id = 0;
+	while ((sign = strchr(text, '@')) != NULL) {
+		char *rest = strchrnul(sign, ',');
+		char *digits = ctl_heap_print("%.*s", (int)(rest - sign - 1), sign + 1);
+		uint64_t id = 0;
+		bool is_id = ctl_units_parse_u64(digits, UINT64_MAX, &id) == QR_OK;
+
+		free(digits);
+		if (!is_id || (choices->log_id != 0 && id != choices->log_id)) {
+			ctl_usage_refuse(
+				state, "--from takes the id of one log after '@', such as 15@7 or "
+				       "0:15,1:40@7");
+		}
+		choices->log_id = id;
+		memmove(sign, rest, strlen(rest) + 1);
+	}
+}
+
 static void read_from(void *field, char *text, struct argp_state *state)
 {
 	struct ctl_read_choices *choices = field;
 	bool is_list = strchr(text, ':') != NULL; /* the consumer checks it */
 
 	choose_start(choices, "--from", is_list ? "offsets" : "from", state);
+	cut_log_ids(choices, text, state);
 	if (is_list || strcmp(text, "start") == 0 || strcmp(text, "end") == 0) {
 		choices->text = text;
 	} else if (ctl_units_parse_u64(text, UINT64_MAX - 1, &choices->number) != QR_OK) {
@@ -128,6 +157,7 @@ static void read_columns(void *field, char *text, struct argp_state *state)
 		[CTL_COLUMN_TIMESTAMP] = "timestamp",
 		[CTL_COLUMN_KEY] = "key",
 		[CTL_COLUMN_HEADERS] = "headers",
+		[CTL_COLUMN_POSITION] = "position",
 	};
 	struct ctl_read_choices *choices = field;
 	const char *name;
@@ -141,7 +171,7 @@ static void read_columns(void *field, char *text, struct argp_state *state)
 		if (column == CTL_COLUMN_COUNT) {
 			ctl_usage_refuse(state,
 					 "'%s' is not a column: give partition, offset, time, "
-					 "timestamp, key or headers",
+					 "timestamp, key, headers or position",
 					 name);
 		} else if (!ctl_output_shows(choices, (enum ctl_column)column)) {
 			choices->columns[choices->column_count++] = (enum ctl_column)column;
@@ -261,9 +291,9 @@ static void print_positions(const struct reading *reading)
 	char *list = positions_of(reading);
 
 	if (list != NULL && ctl_channel_is_whole(&reading->channel)) {
-		fprintf(stderr, "to continue: quorate read %s%s%s --from %s\n",
+		fprintf(stderr, "to continue: quorate read %s%s%s --from %s@%" PRIu64 "\n",
 			reading->channel.log, partitions != NULL ? " -p " : "",
-			partitions != NULL ? partitions : "", list);
+			partitions != NULL ? partitions : "", list, reading->output.log_id);
 	}
 	free(list);
 }
@@ -285,11 +315,11 @@ static void complain_of_range(const struct reading *reading, const struct quorat
 			     at->next, log, at->partition, at->start);
 		print_positions(reading);
 	} else {
-		ctl_complain("offset %" PRIu64
-			     " of log '%s', partition %u, is gone: retention keeps "
-			     "it from %" PRIu64 " on; read from there with --from %" PRIu64
-			     ", or --from start",
-			     at->next, log, at->partition, at->start, at->start);
+		ctl_complain(
+			"offset %" PRIu64 " of log '%s', partition %u, is gone: retention keeps "
+			"it from %" PRIu64 " on; read from there with --from %" PRIu64 "@%" PRIu64
+			", or --from start",
+			at->next, log, at->partition, at->start, at->start, reading->output.log_id);
 	}
 }
 
@@ -298,6 +328,11 @@ static void complain(const struct reading *reading, int error)
 	uint64_t partition = reading->channel.partition;
 	struct quorate_position at;
 
+	if (error == QUORATE_UNKNOWN_GROUP && reading->log_id != 0 &&
+	    reading->log_id != reading->output.log_id) {
+		ctl_complain("%s", quorate_reason());
+		return;
+	}
 	for (size_t i = 0; position_at(reading, i, &at); i++) {
 		if (at.error == error && error == QUORATE_OUT_OF_RANGE) {
 			complain_of_range(reading, &at);
@@ -325,7 +360,9 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 	bool follows = reading->arguments->follow && !merges;
 	const char *partitions = reading->arguments->reading.partitions;
 	char partition[24] = "";
+	char log_id[24];
 
+	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, reading->log_id);
 	if (!ctl_channel_is_whole(&reading->channel)) {
 		(void)snprintf(partition, sizeof(partition), "%" PRIu64,
 			       reading->channel.partition);
@@ -336,7 +373,8 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 		reading->channel.client, reading->channel.log,
 		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
 			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
-			     "record_max_bytes", RECORD_MAX_BYTES, setting, value),
+			     "record_max_bytes", RECORD_MAX_BYTES, "log_id", log_id, setting,
+			     value),
 		&reading->consumer);
 }
 
@@ -373,6 +411,7 @@ static int print_all(struct reading *reading)
 	do {
 		error = quorate_consumer_ready(reading->consumer, TURN_MS);
 	} while (ctl_channel_is_passing(error) && !ctl_interrupt_is_wanted());
+	reading->output.log_id = quorate_consumer_log_id(reading->consumer);
 	if (error == QUORATE_OK && !reading->has_begun)
 		ctl_output_begin(&reading->output);
 	reading->has_begun = true;
@@ -454,6 +493,7 @@ static enum ctl_exit read_log(struct reading *reading)
 	if (error == QUORATE_OK && merges && reading->arguments->follow && wants_more(reading)) {
 		char *list = positions_of(reading);
 
+		reading->log_id = reading->output.log_id;
 		error = open_consumer(reading, "offsets", list, false);
 		free(list);
 		if (error != QUORATE_OK) {
@@ -467,7 +507,7 @@ static enum ctl_exit read_log(struct reading *reading)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	struct reading reading = {.arguments = arguments};
+	struct reading reading = {.arguments = arguments, .log_id = arguments->reading.log_id};
 	enum ctl_exit result = ctl_channel_init(&reading.channel, arguments);
 
 	if (result == CTL_EXIT_OK) {

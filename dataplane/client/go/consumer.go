@@ -25,6 +25,12 @@ type Position struct {
 	Skipped   uint64 // records that retention deleted before the consumer could read them
 }
 
+// Bookmark is where a consumer stands in one log. Store it whole, and pass it to ResumeAt.
+type Bookmark struct {
+	LogID     uint64 // a new log of the same name has another id
+	Positions []Position
+}
+
 // Consumer opens a consumer, and fixes where it starts. By default it reads all records that the
 // log has now. The options are the settings of quorate_consumer_open.
 func (c *Client) Consumer(ctx context.Context, log string, options ...Option) (*Consumer, error) {
@@ -91,6 +97,18 @@ func (r *Consumer) Positions() (positions []Position, err error) {
 		return C.QUORATE_OK
 	})
 	return positions, err
+}
+
+// Bookmark returns the Positions together with the id of their log.
+func (r *Consumer) Bookmark() (bookmark Bookmark, err error) {
+	err = r.client.call(context.Background(), &r.closed, func() C.int {
+		bookmark.LogID = uint64(C.quorate_consumer_log_id(r.handle))
+		return C.QUORATE_OK
+	})
+	if err == nil {
+		bookmark.Positions, err = r.Positions()
+	}
+	return bookmark, err
 }
 
 // Close does not block. A goroutine that waits for a record gets ErrClosed.

@@ -15,6 +15,7 @@ import (
 type Option struct {
 	name, value string
 	err         error
+	logID       uint64 // not 0: the option also sets log_id
 }
 
 // Set is any setting of quorate_config_set, quorate_writer_open or quorate_consumer_open.
@@ -48,7 +49,7 @@ func Last(count uint64) Option { return Set("last", count) }
 // Since starts a consumer at the first record that the cluster appended at or after this time.
 func Since(start time.Time) Option {
 	ns, err := nanoseconds(start)
-	return Option{"since_ns", fmt.Sprint(ns), err}
+	return Option{name: "since_ns", value: fmt.Sprint(ns), err: err}
 }
 
 // Partitions limits a consumer to these partitions.
@@ -59,13 +60,22 @@ func Partitions(numbers ...uint32) Option {
 	return Set("partitions", strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", ","))
 }
 
-// Resume starts each of these partitions at the Next of its position.
+// Resume starts each of these partitions at the Next of its position, in whichever log has the
+// name now. Prefer ResumeAt.
 func Resume(positions []Position) Option {
 	pairs := make([]string, len(positions))
 	for i, position := range positions {
 		pairs[i] = fmt.Sprintf("%d:%d", position.Partition, position.Next)
 	}
 	return Set("offsets", strings.Join(pairs, ","))
+}
+
+// ResumeAt is Resume for the bookmark's log alone. If the name belongs to another log by now, the
+// consumer fails with ErrUnknownGroup.
+func ResumeAt(bookmark Bookmark) Option {
+	option := Resume(bookmark.Positions)
+	option.logID = bookmark.LogID
+	return option
 }
 
 func invalid(format string, arguments ...any) error {
@@ -91,6 +101,9 @@ func withTexts(first string, options []Option, use func(texts []*C.char) error) 
 			return option.err
 		}
 		words = append(words, option.name, option.value)
+		if option.logID != 0 {
+			words = append(words, "log_id", fmt.Sprint(option.logID))
+		}
 	}
 	texts := make([]*C.char, len(words)+1)
 	for i, word := range words {

@@ -128,6 +128,9 @@ func TestStartsAndResume(t *testing.T) {
 	since := values(client, "demo", quorate.Since(must(consumer.Next(ctx)).AppendTime))
 	equal(t, since[len(since)-3:], []string{"a", "b", "c"})
 	equal(t, values(client, "demo", quorate.Resume(must(consumer.Positions()))), []string{"b", "c"})
+	bookmark := must(consumer.Bookmark())
+	equal(t, values(client, "demo", quorate.ResumeAt(bookmark)), []string{"b", "c"})
+	is(t, second(client.Consumer(ctx, "orders", quorate.ResumeAt(bookmark))), quorate.ErrUnknownGroup, "belongs to the log with id")
 }
 
 func TestGoroutinesShareAClientUnderSignals(t *testing.T) {

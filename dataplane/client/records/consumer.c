@@ -283,6 +283,11 @@ int quorate_consumer_fetch(struct quorate_consumer *consumer, struct quorate_rec
 
 /* ---- positions ---- */
 
+uint64_t quorate_consumer_log_id(const struct quorate_consumer *consumer)
+{
+	return consumer->log_id;
+}
+
 size_t quorate_consumer_partitions(const struct quorate_consumer *consumer)
 {
 	return consumer->phase == DP_PHASE_READING ? consumer->inlet_count : 0;

@@ -66,6 +66,7 @@ struct quorate_consumer {
 	struct dp_handle handle;
 	struct dp_consumer_settings settings;
 	enum dp_phase phase;
+	uint64_t log_id;	 /* the group of partition 0, whose number is never used again */
 	struct dp_inlet *inlets; /* in ascending order of partitions */
 	uint32_t inlet_count;
 

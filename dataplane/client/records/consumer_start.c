@@ -5,6 +5,7 @@
 #include "consensus/base/assert.h"
 #include "dataplane/client/records/consumer.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define QUESTIONS_MAX 32u /* at once, which leaves the client room for others */
@@ -15,6 +16,26 @@
 static bool is_chosen(const struct dp_consumer_settings *settings, uint32_t partition)
 {
 	return !settings->has_partitions || settings->is_chosen[partition];
+}
+
+/** Errors: UNKNOWN_GROUP: the caller's positions belong to another log. */
+static int identify_log(struct quorate_consumer *consumer)
+{
+	uint64_t wanted = consumer->settings.log_id;
+	struct dp_whereabouts first;
+	char shown[DP_SHOWN_BYTES];
+	int error = dp_handle_locate(&consumer->handle, 0, &first);
+
+	if (error != QUORATE_OK)
+		return error;
+	consumer->log_id = first.group;
+	if (wanted == 0 || wanted == consumer->log_id)
+		return QUORATE_OK;
+	return DP_REFUSE(
+		QR_UNKNOWN_GROUP,
+		"the position belongs to the log with id %" PRIu64 ", but '%s' has id %" PRIu64
+		": if the log was deleted and created again, read the new one from its start",
+		wanted, dp_settings_show(consumer->handle.log, shown), consumer->log_id);
 }
 
 static int create_inlets(struct quorate_consumer *consumer)
@@ -171,8 +192,10 @@ static void begin_seeking(struct quorate_consumer *consumer)
 void dp_inlets_start(struct quorate_consumer *consumer)
 {
 	if (consumer->phase == DP_PHASE_FINDING && dp_handle_find(&consumer->handle)) {
-		int error = create_inlets(consumer);
+		int error = identify_log(consumer);
 
+		if (error == QUORATE_OK)
+			error = create_inlets(consumer);
 		if (error != QUORATE_OK) {
 			dp_handle_end(&consumer->handle, error);
 			return;

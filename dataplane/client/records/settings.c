@@ -271,6 +271,8 @@ static enum qr_error take_for_consumer(const struct pair *pair, void *context)
 	if (sets(pair, "from", &is_known) || sets(pair, "since_ns", &is_known) ||
 	    sets(pair, "last", &is_known))
 		return take_start(pair, parse);
+	if (sets(pair, "log_id", &is_known))
+		return take_number(pair, 0, UINT64_MAX, &settings->log_id);
 	if (sets(pair, "until", &is_known))
 		return take_number(pair, 0, OFFSET_MAX, &settings->until);
 	if (sets(pair, "follow", &is_known))
@@ -286,8 +288,8 @@ static enum qr_error take_for_consumer(const struct pair *pair, void *context)
 	if (sets(pair, "record_max_bytes", &is_known))
 		return take_number(pair, 1, RECORD_MAX_BYTES, &settings->record_max_bytes);
 	return is_known ? QR_OK
-			: refuse_name(pair, "partitions, from, since_ns, last, offsets, until, "
-					    "follow, order, deleted, buffer_bytes or "
+			: refuse_name(pair, "partitions, from, since_ns, last, offsets, log_id, "
+					    "until, follow, order, deleted, buffer_bytes or "
 					    "record_max_bytes");
 }
 

@@ -24,6 +24,7 @@ struct dp_consumer_settings {
 	enum dp_start start;
 	uint64_t start_value; /* the offset, the time or the count */
 	uint64_t until;	      /* UINT64_MAX: none */
+	uint64_t log_id;      /* 0: any */
 	bool follows;
 	bool by_time;
 	bool skips_deleted;

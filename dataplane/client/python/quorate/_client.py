@@ -50,7 +50,11 @@ class Client:
                offsets: Mapping[int, int | Position] | None = None, follow: bool = False, **settings: Setting) -> Consumer:
     """Open a consumer, and fix where it starts. Unless it follows, it stops at the present end. `settings` are those of quorate_consumer_open."""
     resume = ",".join(f"{partition}:{at.next if isinstance(at, Position) else at}" for partition, at in (offsets or {}).items())
-    named = {"from": start, "since_ns": None if since is None else to_ns(since), "last": last, "offsets": resume or None, "follow": follow or None}
+    log_ids = {at.log_id for at in (offsets or {}).values() if isinstance(at, Position)} - {0}
+    if len(log_ids) > 1:
+      raise ConfigError("offsets has positions of different logs: use those of one log")
+    named = {"log_id": min(log_ids, default=None), "from": start, "since_ns": None if since is None else to_ns(since), "last": last,
+             "offsets": resume or None, "follow": follow or None}
     return Consumer(self, self._pump, log, {**named, **settings})
 
   def offsets(self, log: str) -> dict[int, range]:

@@ -38,11 +38,17 @@ class Record(NamedTuple):
     return _to_datetime(self.append_time_ns)
 
 
-class Position(NamedTuple):
+class _Offsets(NamedTuple):
   next: int  # the offset of the next record that the application will get: resume here
   start: int  # the first kept offset
   end: int  # one past the last committed record
   skipped: int  # records that retention deleted before the consumer could read them
+
+
+class Position(_Offsets):
+  """Where a consumer stands in one partition. `log_id` is not an item of the tuple, so programs may unpack four items."""
+
+  log_id = 0  # of the log that the offsets belong to; 0: any
 
 
 def _to_datetime(ns: int) -> datetime | None:
@@ -59,6 +65,7 @@ class Consumer:
 
   def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
     self.log = log
+    self.log_id = 0  # a new log of the same name has another id
     self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
     self._handle = Handle(self._library.quorate_consumer_close)
     self._consumer = self._handle.pointer
@@ -69,6 +76,7 @@ class Consumer:
     try:
       pump.call(None, lambda: self._library.quorate_consumer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._consumer)))
       pump.call(self._handle, lambda: self._library.quorate_consumer_ready(self._consumer, 0))
+      pump.call(self._handle, self._identify)
     except BaseException:
       self.close()
       raise
@@ -107,6 +115,7 @@ class Consumer:
       for index in range(self._library.quorate_consumer_partitions(self._consumer)):
         _native.check(self._library.quorate_consumer_position(self._consumer, index, raw))
         positions[raw.partition] = Position(waiting.get(raw.partition, raw.next), raw.start, raw.end, raw.skipped)
+        positions[raw.partition].log_id = self.log_id
 
     self._pump.call(self._handle, attempt)
     return positions
@@ -125,6 +134,9 @@ class Consumer:
     self.close()
 
   # The rest runs under the pump's lock.
+
+  def _identify(self) -> None:
+    self.log_id = self._library.quorate_consumer_log_id(self._consumer)
 
   def _fill(self) -> int:
     if not operator.length_hint(self._ready) and not self._fetched_count.value:

@@ -12,7 +12,7 @@ from ._errors import ConfigError, LibraryError, error_of
 Data = str | bytes | bytearray | memoryview
 Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
 
-VERSION_NUMBER = 2000  # the oldest library that has every function below
+VERSION_NUMBER = 2000  # the oldest library that has the structures below
 RECORD_PARTITION = 1
 RECORD_OPAQUE = 2
 EPOCH = datetime.fromtimestamp(0, timezone.utc)
@@ -64,6 +64,7 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "consumer_close": (None, c_void_p),
   "consumer_ready": (c_int, c_void_p, c_int),
   "consumer_fetch": (c_int, c_void_p, c_void_p, c_size_t, c_int, POINTER(c_size_t)),
+  "consumer_log_id": (c_uint64, c_void_p),
   "consumer_partitions": (c_size_t, c_void_p),
   "consumer_position": (c_int, c_void_p, c_size_t, POINTER(Position)),
 }
@@ -74,12 +75,12 @@ _SLOW = ("connect_async", "poll", "close")
 @functools.cache
 def library() -> ctypes.CDLL:
   path = os.environ.get("QUORATE_LIBRARY") or "libquorate.so.0"
-  advice = "install libquorate0 0.2.0 or later, or set QUORATE_LIBRARY to the path of libquorate.so.0"
+  advice = "install the libquorate0 of this package's release or a later one, or set QUORATE_LIBRARY to the path of libquorate.so.0"
   try:
     quick, slow = ctypes.PyDLL(path), ctypes.CDLL(path)
   except OSError as error:
     raise LibraryError(f"cannot load libquorate ({error}): {advice}") from None
-  if not hasattr(quick, "quorate_version") or quick.quorate_version() < VERSION_NUMBER:
+  if not all(hasattr(quick, f"quorate_{name}") for name in ("version", *FUNCTIONS)) or quick.quorate_version() < VERSION_NUMBER:
     raise LibraryError(f"{path} is too old, or is not libquorate: {advice}")
   for name, (result, *parameters) in FUNCTIONS.items():
     function = getattr(slow if name in _SLOW else quick, f"quorate_{name}")

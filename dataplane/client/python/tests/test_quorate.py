@@ -4,6 +4,7 @@ import contextlib
 import gc
 import itertools
 import os
+import pickle
 import random
 import signal
 import subprocess
@@ -100,6 +101,17 @@ class Test(unittest.TestCase):
     consumer = self.client.consumer("demo", start=first.offset)
     self.assertEqual(values(self.client.consumer("demo", since=next(consumer).append_time))[-3:], [b"a", b"b", b"c"])
     self.assertEqual(values(self.client.consumer("demo", offsets=consumer.positions())), [b"b", b"c"])
+
+  def test_positions_name_their_log(self):
+    consumer = self.client.consumer("demo", start="end")
+    stored = pickle.loads(pickle.dumps(consumer.positions()))
+    self.assertEqual((len(stored[0]), stored[0].log_id), (4, consumer.log_id))
+    self.assertEqual(values(self.client.consumer("demo", offsets=stored)), [])
+    for settings in ({"offsets": stored}, {"offsets": {0: 0}, "log_id": consumer.log_id}):
+      with self.assertRaisesRegex(quorate.NotFound, f"belongs to the log with id {consumer.log_id}, but 'orders' has"):
+        self.client.consumer("orders", **settings)
+    with self.assertRaisesRegex(quorate.ConfigError, "different logs"):
+      self.client.consumer("orders", offsets={**self.client.consumer("orders").positions(), **stored})
 
   def test_records_leave_without_a_flush(self):
     consumer = connect().consumer("demo", start="end", follow=True)
