@@ -14,15 +14,20 @@ _Static_assert(BODY_START + 4 * 8 + 2 + 10 + 4 == WIRE_HEALTH_REPLY_BYTES,
 	       "the fixed fields of a health reply");
 _Static_assert(4 + 1 + 1 + 2 + 4 * 8 == WIRE_HEALTH_GROUP_BYTES, "the fixed fields of a group");
 _Static_assert(1 + 1 + 8 == WIRE_HEALTH_PEER_BYTES, "the fields of a peer");
+_Static_assert(WIRE_HEALTH_PEERS <= 16, "a bit for each peer");
 
-static void put_group(struct qr_writer *writer, const struct wire_health_group *group)
+static void put_group(struct qr_writer *writer, const struct wire_health_group *group,
+		      bool has_space_fields)
 {
-	QR_ASSERT(group->peer_count <= WIRE_HEALTH_PEERS);
+	uint16_t lagging = 0;
 
+	QR_ASSERT(group->peer_count <= WIRE_HEALTH_PEERS);
+	for (uint32_t i = 0; has_space_fields && i < group->peer_count; i++)
+		lagging |= (uint16_t)(group->peers[i].lags_retention << i);
 	qr_write_u32(writer, group->group);
 	qr_write_u8(writer, group->stage);
 	qr_write_u8(writer, (uint8_t)group->peer_count);
-	qr_write_zeros(writer, 2);
+	qr_write_u16(writer, lagging);
 	qr_write_u64(writer, group->waits_for);
 	qr_write_u64(writer, group->diverged);
 	qr_write_u64(writer, group->differs_index);
@@ -42,12 +47,16 @@ static qr_nodes read_nodes(struct qr_reader *reader)
 	return nodes;
 }
 
-static void get_group(struct qr_reader *reader, struct wire_health_group *ret_group)
+static void get_group(struct qr_reader *reader, bool has_space_fields,
+		      struct wire_health_group *ret_group)
 {
+	uint16_t lagging;
+
 	ret_group->group = qr_read_u32(reader);
 	ret_group->stage = wire_read_at_most(reader, WIRE_HEALTH_LOST);
 	ret_group->peer_count = wire_read_at_most(reader, WIRE_HEALTH_PEERS);
-	wire_read_zeros(reader, 2);
+	lagging = qr_read_u16(reader);
+	wire_require(reader, lagging >> (has_space_fields ? ret_group->peer_count : 0) == 0);
 	ret_group->waits_for = read_nodes(reader);
 	ret_group->diverged = read_nodes(reader);
 	ret_group->differs_index = qr_read_u64(reader);
@@ -55,6 +64,7 @@ static void get_group(struct qr_reader *reader, struct wire_health_group *ret_gr
 	for (uint32_t i = 0; !reader->failed && i < ret_group->peer_count; i++) {
 		ret_group->peers[i].node = wire_read_node(reader);
 		ret_group->peers[i].follows = wire_read_bool(reader);
+		ret_group->peers[i].lags_retention = (lagging >> i & 1) != 0;
 		ret_group->peers[i].lag_bytes = qr_read_u64(reader);
 	}
 }
@@ -73,9 +83,11 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 	qr_write_u8(writer, health->key_count);
 	qr_write_u32(writer, health->key);
 	qr_write_u32(writer, health->key_sum);
+	if (health->has_space_fields)
+		qr_write_u64(writer, health->disk_full_in_s);
 	qr_write_u32(writer, health->group_count);
 	for (uint32_t i = 0; i < health->group_count; i++)
-		put_group(writer, &health->groups[i]);
+		put_group(writer, &health->groups[i], health->has_space_fields);
 }
 
 void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
@@ -90,8 +102,10 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 	ret_health->key_count = qr_read_u8(reader);
 	ret_health->key = qr_read_u32(reader);
 	ret_health->key_sum = qr_read_u32(reader);
+	if (ret_health->has_space_fields)
+		ret_health->disk_full_in_s = qr_read_u64(reader);
 	ret_health->group_count = qr_read_u32(reader);
 	wire_require(reader, ret_health->group_count <= WIRE_HEALTH_GROUPS);
 	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++)
-		get_group(reader, &ret_health->groups[i]);
+		get_group(reader, ret_health->has_space_fields, &ret_health->groups[i]);
 }

@@ -13,6 +13,7 @@
 #include "consensus/raft/configuration.h"
 
 #define WIRE_HEALTH_FIRST 0x80000000u /* added to the position of the first group wanted */
+#define WIRE_HEALTH_SPACE 0x40000000u /* added too, for the fields about disk space */
 #define WIRE_HEALTH_GROUPS 8	      /* in one reply */
 #define WIRE_HEALTH_PEERS (RAFT_MEMBERS_MAX - 1)
 #define WIRE_LAG_UNKNOWN UINT64_MAX
@@ -26,8 +27,9 @@ enum wire_health_stage {
 /** What a leader knows of another member. */
 struct wire_health_peer {
 	qr_node node;
-	bool follows;	    /* it answers, and has everything or comes nearer to it */
-	uint64_t lag_bytes; /* of log that it lacks, however many; or WIRE_LAG_UNKNOWN */
+	bool follows;	     /* it answers, and has everything or comes nearer to it */
+	bool lags_retention; /* it needs entries that retention wants to delete */
+	uint64_t lag_bytes;  /* of log that it lacks, however many; or WIRE_LAG_UNKNOWN */
 };
 
 struct wire_health_group {
@@ -48,22 +50,25 @@ struct wire_health {
 	bool deletion_paused;	   /* nothing is given up for its age, because clocks differ */
 	uint64_t disk_total_bytes; /* of the file system of the data directory; 0: not known */
 	uint64_t disk_free_bytes;
-	uint8_t mode;	   /* enum seal_mode */
-	uint8_t key_count; /* of the cluster's keys that it has; 0: none */
-	uint32_t key;	   /* the id of the one in use */
-	uint32_t key_sum;  /* seal_keyring_sum */
+	bool has_space_fields; /* the reply has `disk_full_in_s` and the peers' `lags_retention` */
+	uint64_t disk_full_in_s; /* at the recent rate; 0: the disk is not filling */
+	uint8_t mode;		 /* enum seal_mode */
+	uint8_t key_count;	 /* of the cluster's keys that it has; 0: none */
+	uint32_t key;		 /* the id of the one in use */
+	uint32_t key_sum;	 /* seal_keyring_sum */
 	uint32_t group_count;
 	struct wire_health_group groups[WIRE_HEALTH_GROUPS];
 };
 
 /* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
 #define WIRE_HEALTH_REPLY_BYTES 72 /* without the groups */
+#define WIRE_HEALTH_SPACE_BYTES 8  /* more with has_space_fields */
 #define WIRE_HEALTH_GROUP_BYTES 40 /* without the peers */
 #define WIRE_HEALTH_PEER_BYTES 10
 
 /** What follows the total and the position of the first group: for the codec of STATUS_REPLY. */
 void wire_put_health(struct qr_writer *writer, const struct wire_health *health);
-/** Marks the reader as failed where the bytes cannot be. */
+/** Marks the reader as failed where the bytes cannot be. The caller sets `has_space_fields`. */
 void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health);
 
 #endif

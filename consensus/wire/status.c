@@ -176,6 +176,15 @@ static void get_counters(struct qr_reader *reader, struct wire_status_reply *ret
 	}
 }
 
+enum form { FORM_STATUS, FORM_HEALTH, FORM_HEALTH_WITH_SPACE };
+
+static uint8_t form_of(const struct wire_status_reply *reply)
+{
+	if (!reply->is_health)
+		return FORM_STATUS;
+	return reply->health.has_space_fields ? FORM_HEALTH_WITH_SPACE : FORM_HEALTH;
+}
+
 void wire_put_status_reply(struct qr_writer *writer, const struct wire_status_reply *reply)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_STATUS_REPLY, 0);
@@ -187,7 +196,7 @@ void wire_put_status_reply(struct qr_writer *writer, const struct wire_status_re
 	qr_write_u8(writer, reply->core);
 	qr_write_u8(writer, reply->cores);
 	qr_write_u8(writer, reply->direct_io);
-	qr_write_u8(writer, reply->is_health);
+	qr_write_u8(writer, form_of(reply));
 	qr_write_zeros(writer, 3);
 	if (!reply->is_health)
 		put_counters(writer, reply);
@@ -206,6 +215,7 @@ enum qr_error wire_get_status_reply(const struct wire_message *message,
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_status_reply reply = {0};
+	uint8_t form;
 
 	QR_ASSERT(message->type == WIRE_STATUS_REPLY);
 
@@ -214,7 +224,9 @@ enum qr_error wire_get_status_reply(const struct wire_message *message,
 	reply.core = qr_read_u8(&reader);
 	reply.cores = qr_read_u8(&reader);
 	reply.direct_io = wire_read_bool(&reader);
-	reply.is_health = wire_read_bool(&reader);
+	form = wire_read_at_most(&reader, FORM_HEALTH_WITH_SPACE);
+	reply.is_health = form != FORM_STATUS;
+	reply.health.has_space_fields = form == FORM_HEALTH_WITH_SPACE;
 	wire_read_zeros(&reader, 3);
 	if (!reply.is_health)
 		get_counters(&reader, &reply);

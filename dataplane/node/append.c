@@ -18,6 +18,7 @@
 #include "dataplane/node/reader.h"
 
 #include "consensus/base/crc.h"
+#include "consensus/wire/control.h"
 #include "consensus/wire/record.h"
 
 #define EXPIRED_AT_ONCE 16 /* sessions whose clients have left, in one entry */
@@ -64,7 +65,14 @@ void dp_append_reply(struct dp_core *core, const struct dp_group *group,
 	core->stats.busy_replies += status == QR_BUSY;
 }
 
-static enum qr_error refusal(const struct dp_core *core, const struct dp_group *group)
+static bool is_control_log(const struct dp_group *group)
+{
+	return group->config.group == WIRE_CONTROL_GROUP;
+}
+
+/** @param is_urgent  the entry may use the reserve, which full followers have too. */
+static enum qr_error refusal(const struct dp_core *core, const struct dp_group *group,
+			     bool is_urgent)
 {
 	enum qr_error error = dp_group_leader_refusal(group);
 
@@ -72,7 +80,7 @@ static enum qr_error refusal(const struct dp_core *core, const struct dp_group *
 		return error;
 	if (core->stopping || group->wants_noop || !raft_can_propose(&group->raft))
 		return QR_BUSY;
-	return dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
+	return is_urgent || dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
 }
 
 /* ---- entries ---- */
@@ -173,17 +181,26 @@ void dp_append_close(struct dp_core *core, struct dp_group *group)
 	dp_sessions_truncate(group->sessions, store_log_last(group->log));
 }
 
-static enum qr_error open_entry(struct dp_core *core, struct dp_group *group,
-				enum raft_entry_kind kind, uint32_t room_bytes)
+static enum qr_error open_entry_as(struct dp_core *core, struct dp_group *group,
+				   enum raft_entry_kind kind, uint32_t room_bytes, bool is_urgent)
 {
+	qr_term term = group->raft.state.term;
 	enum qr_error error = QR_BUSY;
 
 	dp_rest_wake(core, group);
-	if (dp_window_claim(core, group))
-		error = store_entry_open(group->log, group->raft.state.term, kind, room_bytes);
+	if (dp_window_claim(core, group)) {
+		error = is_urgent ? store_entry_open_urgent(group->log, term, kind, room_bytes)
+				  : store_entry_open(group->log, term, kind, room_bytes);
+	}
 	group->opened_ns = core->now_ns;
 	group->open_records = 0;
 	return error;
+}
+
+static enum qr_error open_entry(struct dp_core *core, struct dp_group *group,
+				enum raft_entry_kind kind, uint32_t room_bytes)
+{
+	return open_entry_as(core, group, kind, room_bytes, false);
 }
 
 void dp_append_noop(struct dp_core *core, struct dp_group *group)
@@ -360,7 +377,8 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	if (error != QR_OK)
 		return error;
 	dp_append_close(core, group);
-	error = open_entry(core, group, RAFT_ENTRY_SESSION, 2 * STORE_SESSION_CHANGE_BYTES);
+	error = open_entry_as(core, group, RAFT_ENTRY_SESSION, 2 * STORE_SESSION_CHANGE_BYTES,
+			      is_control_log(group));
 	if (error != QR_OK)
 		return error;
 	if (expire.session != 0)
@@ -387,7 +405,7 @@ void dp_append_expiries(struct dp_core *core, struct dp_group *group)
 	uint32_t row;
 
 	/* First what is cheap: a full disk may refuse them for hours, in each turn. */
-	if (refusal(core, group) != QR_OK ||
+	if (refusal(core, group, false) != QR_OK ||
 	    dp_sessions_expiring(group->sessions) + EXPIRED_AT_ONCE > DP_SESSIONS_EXPIRING_MAX)
 		return;
 	row = find_left(group);
@@ -427,7 +445,8 @@ static void take_end(struct dp_group *group, const struct wire_chunk *chunk)
 void dp_append_session(struct dp_core *core, struct dp_group *group,
 		       const struct wire_session_open *open, struct dp_address from)
 {
-	enum qr_error error = refusal(core, group);
+	/* An urgent record of the control log may need a new session. */
+	enum qr_error error = refusal(core, group, is_control_log(group));
 	struct dp_open *waiting;
 	uint32_t row;
 
@@ -532,7 +551,7 @@ static enum qr_error check_body(const struct dp_core *core, const struct wire_ch
 
 /** Make sure that the open entry has room for a chunk, its bytes and the count of its records. */
 static enum qr_error make_room(struct dp_core *core, struct dp_group *group,
-			       const struct wire_chunk *chunk)
+			       const struct wire_chunk *chunk, bool is_urgent)
 {
 	uint32_t need_bytes = store_chunk_bytes(chunk->total_bytes);
 
@@ -546,7 +565,7 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group,
 			return QR_OK;
 		dp_append_close(core, group);
 	}
-	return open_entry(core, group, RAFT_ENTRY_DATA, need_bytes);
+	return open_entry_as(core, group, RAFT_ENTRY_DATA, need_bytes, is_urgent);
 }
 
 static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, const uint8_t *body)
@@ -576,6 +595,47 @@ static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, c
 	group->open_records += chunk->count;
 }
 
+static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
+			       const struct wire_chunk *chunk, const uint8_t *body, bool is_urgent)
+{
+	enum qr_error error = make_room(core, group, chunk, is_urgent);
+
+	if (error == QR_OK)
+		copy_chunk(group, chunk, body);
+	return error;
+}
+
+/** The first record of a checked chunk. Daemons write no other kind, so those give no bytes. */
+static struct qr_span first_record(const struct wire_chunk *chunk, const uint8_t *body)
+{
+	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
+	uint32_t size_bytes = chunk->kind == WIRE_CHUNK_RECORDS ? qr_read_u32(&reader) : 0;
+
+	return (struct qr_span){qr_read_bytes(&reader, size_bytes), size_bytes};
+}
+
+/** As add_chunk, and obey the prefix of the chunk's first record (consensus/wire/control.h). */
+static enum qr_error add_control_chunk(struct dp_core *core, struct dp_group *group,
+				       const struct wire_chunk *chunk, const uint8_t *body)
+{
+	struct qr_span record = first_record(chunk, body);
+	bool is_urgent = wire_control_is_urgent(record);
+	enum qr_error error = refusal(core, group, is_urgent);
+	struct wire_piece piece;
+
+	if (error == QR_OK)
+		error = add_chunk(core, group, chunk, body, is_urgent);
+	if (error != QR_OK)
+		return error;
+	if (is_urgent) /* no ordinary chunk may follow it into the reserve */
+		dp_append_close(core, group);
+	/* The base is committed already. A daemon rereads the last record of its state. */
+	if (wire_piece_parse(record.data, record.size_bytes, &piece) && piece.is_last &&
+	    piece.base.next > 0 && piece.at.next <= store_log_end(group->log))
+		group->needed_offset = piece.base.next - 1;
+	return QR_OK;
+}
+
 /** A whole chunk, next in its session's sequence. */
 static void append_body(struct dp_core *core, struct dp_group *group,
 			const struct wire_chunk *chunk, const uint8_t *body, struct dp_address from)
@@ -584,13 +644,14 @@ static void append_body(struct dp_core *core, struct dp_group *group,
 
 	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
 		error = check_attributes(chunk, body);
-	if (error == QR_OK)
-		error = make_room(core, group, chunk);
+	if (error == QR_OK) {
+		error = is_control_log(group) ? add_control_chunk(core, group, chunk, body)
+					      : add_chunk(core, group, chunk, body, false);
+	}
 	if (error != QR_OK) {
 		dp_append_reply(core, group, chunk, error, from);
 		return;
 	}
-	copy_chunk(group, chunk, body);
 	dp_group_touch(group);
 }
 
@@ -660,7 +721,8 @@ static bool is_next(struct dp_core *core, struct dp_group *group, const struct w
 void dp_append_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
 		     struct dp_address from)
 {
-	enum qr_error error = refusal(core, group);
+	/* Only the whole body shows whether a chunk is urgent: see add_control_chunk. */
+	enum qr_error error = refusal(core, group, is_control_log(group));
 	uint32_t size_max = core->config.entry_max_bytes > core->config.record_max_bytes
 				    ? core->config.entry_max_bytes
 				    : core->config.record_max_bytes;

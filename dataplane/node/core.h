@@ -70,6 +70,7 @@ struct dp_peer_config {
 
 #define DP_CHECKPOINTS_MAX (1u << 16)		   /* a good value for checkpoints_max: 1.5 MiB */
 #define DP_SCRUB_PAUSE_NS ((qr_ns)60 * 1000000000) /* a good value for scrub_pause_ns */
+#define DP_URGENT_BLOCKS 512			   /* a good value for urgent_blocks */
 #define DP_RETENTION_HOLD_NS ((qr_ns)10 * 1000000000) /* a good value for retention_hold_ns */
 #define DP_PEERS_MAX RAFT_MEMBERS_MAX
 
@@ -103,6 +104,7 @@ struct dp_core_config {
 	uint32_t write_max_blocks;
 	uint32_t segments_ahead;
 	uint32_t ready_blocks;	  /* of a group that is hardly used; 0: as many */
+	uint32_t urgent_blocks;	  /* the control log's reserve for records that free space */
 	uint32_t checkpoints_max; /* of a group's sparse index */
 	uint32_t snapshot_blocks; /* of log from one snapshot of a group to the next; 0: none */
 	uint32_t entry_max_bytes; /* an entry closes at this; one record more may go in */

@@ -5,6 +5,8 @@
 #include "dataplane/node/internal.h"
 #include "dataplane/node/reader.h"
 
+#include "consensus/wire/control.h"
+
 struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *own,
 						   const struct dp_group_config *config)
 {
@@ -19,6 +21,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 		.write_max_blocks = own->write_max_blocks,
 		.segments_ahead = own->segments_ahead,
 		.ready_blocks = own->ready_blocks,
+		.urgent_blocks = config->group == WIRE_CONTROL_GROUP ? own->urgent_blocks : 0,
 		.checkpoints_max = own->checkpoints_max,
 		.snapshot_blocks = own->snapshot_blocks,
 		.lazy = config->durability == WIRE_DURABLE_MEMORY,

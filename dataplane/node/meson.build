@@ -14,6 +14,7 @@ qr_node_sources = files(
   'digest.c',
   'fetch.c',
   'follow.c',
+  'forecast.c',
   'forget.c',
   'founding.c',
   'gone.c',

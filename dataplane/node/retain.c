@@ -6,11 +6,16 @@
  * nodes agree on (clock.h), may go. A log begins at a segment in front of which there is a
  * snapshot, so a little more is kept than asked.
  *
- * A follower that is being filled from what would be given up is waited for, as long as it makes
- * progress: else it would have to begin anew from a later place, again and again.
+ * The control log has no retention. Its records may go once a checkpoint replaces them.
+ *
+ * The leader delays a deletion for a follower that still needs the entries and makes progress.
+ * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
+ * the log has doubled, or when disks are full, so a slow follower cannot fill the other disks.
  */
 #include "dataplane/node/append.h"
 #include "dataplane/node/internal.h"
+
+#define HELD_STEPS_MIN 2 /* a follower may always delay this many deletions */
 
 /** It got something since it was last looked at, or has been told where to begin. */
 static bool moves(const struct dp_core *core, struct dp_link *link,
@@ -25,28 +30,45 @@ static bool moves(const struct dp_core *core, struct dp_link *link,
 	return core->now_ns - link->moved_ns < core->config.retention_hold_ns;
 }
 
-/** Whether somebody who is behind `start` is being filled. */
+/** True if the log may still keep the entries before `start` for a follower. */
+static bool may_hold(const struct dp_core *core, const struct dp_group *group,
+		     const struct store_start *start)
+{
+	uint64_t segment_blocks = core->config.geometry.segment_blocks;
+	uint64_t held_blocks =
+		(start->segment - store_log_start(group->log).segment) * segment_blocks;
+	uint64_t kept_blocks = store_log_tail(group->log) - start->segment * segment_blocks;
+	uint64_t step_blocks = core->config.snapshot_blocks + segment_blocks;
+
+	if (store_log_condition(group->log) == QR_NO_SPACE || !dp_room_in_quorum(core, group))
+		return false;
+	return held_blocks <= kept_blocks || held_blocks <= HELD_STEPS_MIN * step_blocks;
+}
+
+/** True if the deletion waits for a follower that needs entries before `start`. */
 static bool is_held(const struct dp_core *core, struct dp_group *group,
 		    const struct store_start *start)
 {
-	bool held = false;
+	bool needed = false;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		const struct raft_progress *progress =
 			raft_progress_of(&group->raft, core->peers[p].config.node);
 
 		if (progress != NULL && progress->match < start->before &&
-		    moves(core, &group->links[p], progress))
-			held = true;
+		    moves(core, &group->links[p], progress)) {
+			group->links[p].lags_retention = true;
+			needed = true;
+		}
 	}
-	return held;
+	return needed && may_hold(core, group, start);
 }
 
 static bool is_wanted(const struct dp_core *core, const struct dp_group *group,
 		      struct store_start *ret_start)
 {
-	struct store_retention far = {.keep_blocks =
-					      group->config.retention_bytes / QR_BLOCK_BYTES};
+	struct store_retention far = {.keep_blocks = group->config.retention_bytes / QR_BLOCK_BYTES,
+				      .before_offset = group->needed_offset};
 	struct store_retention old = {.before_ns = dp_clock_age_limit(core, group)};
 	struct store_start start;
 	bool wanted = store_trim_wanted(group->log, &far, ret_start);

@@ -10,6 +10,7 @@
 #include "dataplane/node/clock.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/digest.h"
+#include "dataplane/node/forecast.h"
 #include "dataplane/node/guard.h"
 #include "dataplane/node/recent.h"
 #include "dataplane/node/repair.h"
@@ -82,9 +83,10 @@ struct dp_link {
 	uint64_t grown_bytes;	  /* of the log meanwhile: they go without a pace */
 	qr_index moved_to;	  /* what it had, or was offered, when that last changed */
 	qr_ns moved_ns;
-	qr_index lacks; /* the entry that it asked for last, */
-	uint64_t chain; /* what it has in front of that, */
-	qr_ns lacks_ns; /* and when it asked */
+	bool lags_retention; /* it was found to need entries that retention wants to delete */
+	qr_index lacks;	     /* the entry that it asked for last, */
+	uint64_t chain;	     /* what it has in front of that, */
+	qr_ns lacks_ns;	     /* and when it asked */
 	struct dp_compared compared;
 };
 
@@ -166,6 +168,7 @@ struct dp_group {
 	bool may_rest;		       /* its heartbeats say so: rest.c */
 	qr_nodes resting;	       /* followers that have said that they do */
 	qr_index trim_index;	       /* of the latest trim entry of this leader */
+	qr_offset needed_offset;       /* a checkpoint replaces the control log's earlier records */
 	uint64_t last_time_ns;	       /* when the last entry was closed; 0: not known */
 	struct dp_reader *time_reader; /* that looks for it; NULL */
 
@@ -260,6 +263,7 @@ struct dp_core {
 	qr_ns wall_at_ns;
 	uint64_t disk_total_bytes; /* 0: not known */
 	uint64_t disk_free_bytes;
+	struct dp_forecast forecast;
 	struct dp_clock clock;
 	struct dp_attributes attributes;
 	qr_ns rest_at_ns;			      /* the next WATCH */

@@ -199,14 +199,20 @@ static void judge_peers(const struct dp_core *core, struct dp_group *group,
 		qr_node node = core->peers[p].config.node;
 		const struct raft_progress *progress = raft_progress_of(&group->raft, node);
 		struct dp_link *link = &group->links[p];
+		struct wire_health_peer *peer = &health->peers[health->peer_count];
 
 		if (progress == NULL)
 			continue;
-		health->peers[health->peer_count++] = (struct wire_health_peer){
+		*peer = (struct wire_health_peer){
 			.node = node,
 			.follows = follows(core, group, p, progress),
 			.lag_bytes = lag_bytes(core, group, link, progress->match),
 		};
+		/* A restart from a later snapshot does not clear the mark; catching up does. */
+		if (peer->lag_bytes < log_bytes(core, group) / 4)
+			link->lags_retention = false;
+		peer->lags_retention = peer->follows && link->lags_retention;
+		health->peer_count++;
 	}
 }
 
@@ -270,9 +276,10 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 {
 	const struct dp_security *security = &core->guard.security;
 	struct wire_health *health = &reply->health;
-	size_t used_bytes = WIRE_HEALTH_REPLY_BYTES;
+	size_t used_bytes = WIRE_HEALTH_REPLY_BYTES + WIRE_HEALTH_SPACE_BYTES;
 	uint32_t positions[WIRE_HEALTH_GROUPS];
-	uint32_t count = dp_hosted_page(core, first, positions, WIRE_HEALTH_GROUPS);
+	uint32_t count =
+		dp_hosted_page(core, first & ~WIRE_HEALTH_SPACE, positions, WIRE_HEALTH_GROUPS);
 	struct dp_clock_view clock;
 
 	reply->is_health = true;
@@ -287,6 +294,8 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->key_sum = seal_keyring_sum(&security->ring);
 	health->disk_total_bytes = core->disk_total_bytes;
 	health->disk_free_bytes = core->disk_free_bytes;
+	health->has_space_fields = (first & WIRE_HEALTH_SPACE) != 0;
+	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, core->disk_free_bytes);
 	for (uint32_t i = 0; i < count; i++) {
 		struct wire_health_group *group = &health->groups[i];
 
@@ -303,6 +312,7 @@ void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_
 {
 	core->disk_total_bytes = total_bytes;
 	core->disk_free_bytes = free_bytes;
+	dp_forecast_note(&core->forecast, core->now_ns, free_bytes);
 }
 
 /* ---- answers ---- */

@@ -119,6 +119,7 @@ struct store_open {
 	qr_block block;
 	uint32_t used_bytes; /* of the payload */
 	bool attributed;
+	bool is_urgent;
 };
 
 /* ---- write.c ---- */
@@ -197,6 +198,8 @@ void store_segments_tick(struct store_log *log);
 unsigned store_segments_poll(struct store_log *log, struct store_op *ret_op);
 /** So many blocks at the end of what is ready are kept for entries without data. */
 uint32_t store_segments_reserve(const struct store_log *log);
+/** Further ready blocks that only urgent entries may use. */
+uint32_t store_segments_urgent(const struct store_log *log);
 /** @param is_new  as the op's tag says: a segment came to be, or more of one is ready. */
 void store_segments_complete(struct store_log *log, bool is_new,
 			     const struct store_completion *completion);

@@ -28,12 +28,18 @@ static bool is_for_reserve(enum raft_entry_kind kind)
 	       kind == RAFT_ENTRY_TRIM;
 }
 
+/** The ready blocks that an entry with records must leave unused. */
+static uint32_t kept_back(const struct store_log *log, bool is_urgent)
+{
+	return store_segments_reserve(log) + (is_urgent ? 0 : store_segments_urgent(log));
+}
+
 /** Without its no-op a leader commits nothing, and what is not committed frees no room. */
-static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind)
+static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind, bool is_urgent)
 {
 	qr_block limit = store_log_limit(log);
 	qr_block ready = log->segments.ready;
-	uint32_t reserve = store_segments_reserve(log);
+	uint32_t reserve = kept_back(log, is_urgent);
 
 	if (is_for_reserve(kind))
 		return store_log_limit_overdrawn(log);
@@ -42,8 +48,8 @@ static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind
 	return limit < ready - reserve ? limit : ready - reserve;
 }
 
-enum qr_error store_entry_open(struct store_log *log, qr_term term, enum raft_entry_kind kind,
-			       uint32_t room_bytes)
+static enum qr_error open_entry(struct store_log *log, qr_term term, enum raft_entry_kind kind,
+				uint32_t room_bytes, bool is_urgent)
 {
 	uint64_t bytes = (uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes;
 	uint32_t blocks = qr_blocks_for(bytes);
@@ -52,7 +58,7 @@ enum qr_error store_entry_open(struct store_log *log, qr_term term, enum raft_en
 	QR_ASSERT(!log->open.active);
 	QR_ASSERT(term > 0 && term >= log->last.term);
 	if (log->condition == QR_NO_SPACE) {
-		if (!is_for_reserve(kind))
+		if (!is_for_reserve(kind) && !is_urgent)
 			return QR_NO_SPACE;
 	} else if (log->condition != QR_OK) {
 		return log->condition == QR_AGAIN ? QR_BUSY : log->condition;
@@ -62,13 +68,26 @@ enum qr_error store_entry_open(struct store_log *log, qr_term term, enum raft_en
 	if (log->window == NULL)
 		return QR_BUSY;
 	block = place_for(log, blocks);
-	if (block + blocks > limit_for(log, kind)) {
-		store_log_ask(log, block + blocks + store_segments_reserve(log));
+	if (block + blocks > limit_for(log, kind, is_urgent)) {
+		store_log_ask(log, block + blocks + kept_back(log, is_urgent));
 		return log->condition == QR_NO_SPACE ? QR_NO_SPACE : QR_BUSY;
 	}
-	log->open = (struct store_open){.active = true, .kind = kind, .term = term, .block = block};
+	log->open = (struct store_open){
+		.active = true, .kind = kind, .term = term, .block = block, .is_urgent = is_urgent};
 	store_window_touch(log, block + 1);
 	return QR_OK;
+}
+
+enum qr_error store_entry_open(struct store_log *log, qr_term term, enum raft_entry_kind kind,
+			       uint32_t room_bytes)
+{
+	return open_entry(log, term, kind, room_bytes, false);
+}
+
+enum qr_error store_entry_open_urgent(struct store_log *log, qr_term term,
+				      enum raft_entry_kind kind, uint32_t room_bytes)
+{
+	return open_entry(log, term, kind, room_bytes, true);
 }
 
 bool store_entry_is_open(const struct store_log *log)
@@ -80,7 +99,7 @@ uint32_t store_entry_room(const struct store_log *log)
 {
 	uint64_t used_bytes = (uint64_t)STORE_ENTRY_HEADER_BYTES + log->open.used_bytes;
 	qr_block end = log->open.block + store_stride_rest(log, log->open.block);
-	qr_block limit = limit_for(log, log->open.kind);
+	qr_block limit = limit_for(log, log->open.kind, log->open.is_urgent);
 
 	QR_ASSERT(log->open.active);
 	if (end > limit)

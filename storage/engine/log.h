@@ -53,6 +53,7 @@ struct store_log_parameters {
 	uint32_t write_max_blocks; /* one write merges neighbouring entries up to this */
 	uint32_t segments_ahead;   /* how many ready segments to keep in front of the tail */
 	uint32_t ready_blocks;	   /* as long as the log is hardly used, so much; 0: all of them */
+	uint32_t urgent_blocks;	   /* kept ready for store_entry_open_urgent */
 	uint32_t checkpoints_max;  /* of the sparse index; when full, every second one is dropped */
 	uint32_t snapshot_blocks;  /* of log from one snapshot to the next; 0: none is taken */
 	bool lazy;		   /* durability = memory: accepted is called durable */
@@ -120,8 +121,9 @@ bool store_trim(struct store_log *log, const struct store_start *start);
 
 /** What is to be kept; 0 is no bound. */
 struct store_retention {
-	uint64_t keep_blocks; /* at least so much in front of what is released */
-	uint64_t before_ns;   /* entries that were closed before this wall clock time may go */
+	uint64_t keep_blocks;	 /* at least so much in front of what is released */
+	uint64_t before_ns;	 /* entries that were closed before this wall clock time may go */
+	qr_offset before_offset; /* records before this one may go */
 };
 /** @return whether the log could begin later: ret_start is then the latest that is allowed. */
 bool store_trim_wanted(const struct store_log *log, const struct store_retention *retention,
@@ -139,6 +141,9 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
  */
 QR_MUST_USE enum qr_error store_entry_open(struct store_log *log, qr_term term,
 					   enum raft_entry_kind kind, uint32_t room_bytes);
+/** As store_entry_open, but the entry may use the `urgent_blocks`, also on a full disk. */
+QR_MUST_USE enum qr_error store_entry_open_urgent(struct store_log *log, qr_term term,
+						  enum raft_entry_kind kind, uint32_t room_bytes);
 bool store_entry_is_open(const struct store_log *log);
 /** Payload bytes that the open entry could still take: up to its stride's end and the limit. */
 uint32_t store_entry_room(const struct store_log *log);

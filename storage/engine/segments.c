@@ -25,6 +25,7 @@
 #define STEPS 16u
 #define QUIET_TICKS 10u
 #define SURPLUS_TIMES 2u
+#define URGENT_PART 4u /* at most a quarter of the ready blocks is kept for urgent entries */
 
 /* What a completion is of. */
 enum { DROPPED_FIRST, DROPPED_LAST, GIVEN_BACK };
@@ -87,6 +88,8 @@ static uint32_t ahead_min(const struct store_log *log)
 
 	if (blocks < reserve_ahead(log) && has_snapshot(log))
 		blocks = reserve_ahead(log);
+	if (blocks < URGENT_PART * log->parameters.urgent_blocks)
+		blocks = URGENT_PART * log->parameters.urgent_blocks;
 	return log->parameters.ready_blocks == 0 || blocks > ahead_max(log) ? ahead_max(log)
 									    : blocks;
 }
@@ -96,6 +99,13 @@ uint32_t store_segments_reserve(const struct store_log *log)
 	uint32_t blocks = log->segments.ahead_min / 2;
 
 	return blocks < log->stride_blocks ? blocks : log->stride_blocks;
+}
+
+uint32_t store_segments_urgent(const struct store_log *log)
+{
+	uint32_t blocks = log->segments.ahead_min / URGENT_PART;
+
+	return blocks < log->parameters.urgent_blocks ? blocks : log->parameters.urgent_blocks;
 }
 
 void store_log_ask(struct store_log *log, qr_block end)
@@ -302,7 +312,7 @@ static void judge(struct store_log *log)
 
 	if (!segments->full && log->condition != QR_NO_SPACE)
 		return;
-	if (ahead > reserve_ahead(log))
+	if (ahead > reserve_ahead(log) && log->parameters.urgent_blocks == 0)
 		ahead = reserve_ahead(log);
 	enough = low_mark(log, ahead);
 	if (enough < segments->asked)

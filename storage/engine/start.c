@@ -49,9 +49,11 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
 		bool is_far = retention->keep_blocks != 0 &&
 			      store_segment_block(log, file->segment) + retention->keep_blocks <=
 				      log->released_block;
+		bool is_unneeded = retention->before_offset != 0 &&
+				   file->base.offset <= retention->before_offset;
 
 		if (file->serial == 0 || file == newest || file->segment <= after ||
-		    !(is_old || is_far))
+		    !(is_old || is_far || is_unneeded))
 			continue;
 		after = file->segment;
 		*ret_start = (struct store_start){.segment = file->segment,

@@ -1,8 +1,9 @@
 /*
  * A small list that a node keeps in two files, the same in both. They are replaced as a whole, one
- * after the other, when both new ones have been written beside them: for want of space none is. A
- * crash at any line leaves the old list or the new one, and damage to one file costs nothing: the
- * one with the higher serial counts.
+ * after the other, when both new ones have been written beside them. On a full disk they are
+ * overwritten in place instead, because deleting a log changes such a list. A crash at any line
+ * leaves the old list or the new one, and damage to one file costs nothing: the one with the higher
+ * serial counts.
  *
  * Both begin, little-endian, with
  *
@@ -20,6 +21,9 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+/* This part of its maximum is allocated after a file's end, so a list can grow on a full disk. */
+#define SPARE_PART 8
 
 /** Errors: QR_CORRUPT; QR_VERSION. */
 static enum qr_error check(const struct io_copies *kind, struct io_copy *copy)
@@ -81,6 +85,61 @@ static enum qr_error choose(int folder, const struct io_copies *kind, struct io_
 	return *ret_chosen == IO_COPIES ? worst : QR_OK;
 }
 
+/** Allocate a file's space without changing its length. Returns false if that fails. */
+static bool allocate(int folder, const char *name, size_t size_bytes)
+{
+	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
+	bool is_allocated =
+		fd >= 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size_bytes) == 0;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return is_allocated;
+}
+
+static enum qr_error overwrite(int folder, const char *name, struct qr_span bytes,
+			       struct store_problem *problem)
+{
+	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
+	bool is_written;
+	int failed;
+
+	if (fd < 0)
+		return io_told(problem, name, errno);
+	errno = ENOSPC; /* for a short write */
+	is_written = pwrite(fd, bytes.data, bytes.size_bytes, 0) == (ssize_t)bytes.size_bytes &&
+		     ftruncate(fd, (off_t)bytes.size_bytes) == 0 && fsync(fd) == 0;
+	failed = errno;
+	(void)close(fd);
+	return is_written ? QR_OK : io_told(problem, name, failed);
+}
+
+/** Returns true if both files exist and now have that much space. */
+static bool allocate_all(int folder, const struct io_copies *kind, size_t size_bytes)
+{
+	for (unsigned c = 0; c < IO_COPIES; c++) {
+		if (!allocate(folder, kind->names[c], size_bytes))
+			return false;
+	}
+	return true;
+}
+
+/** A crash may tear the file that is being overwritten, so the other one must be sound. */
+static enum qr_error overwrite_all(int folder, const struct io_copies *kind, struct qr_span bytes,
+				   struct store_problem *problem)
+{
+	struct io_copy present = {.bytes = malloc(kind->bytes_max + 1)};
+	enum qr_error error = QR_NO_MEMORY;
+	unsigned sound = 0;
+
+	if (present.bytes != NULL)
+		error = choose(folder, kind, &present, &sound);
+	free(present.bytes);
+	for (unsigned c = 1; c <= IO_COPIES && error == QR_OK; c++)
+		error = overwrite(folder, kind->names[(sound + c) % IO_COPIES], bytes, problem);
+	return error;
+}
+
 /** @param ret_replaces  either file may be the old one or the new one, whatever the error is. */
 static enum qr_error write_all(int folder, const struct io_copies *kind, const struct io_copy *copy,
 			       bool *ret_replaces, struct store_problem *problem)
@@ -99,6 +158,13 @@ static enum qr_error write_all(int folder, const struct io_copies *kind, const s
 	*ret_replaces = error == QR_OK;
 	for (unsigned c = 0; c < IO_COPIES && error == QR_OK; c++)
 		error = io_take_beside(folder, kind->names[c], problem);
+	if (!*ret_replaces && error == QR_NO_SPACE &&
+	    allocate_all(folder, kind, bytes.size_bytes)) {
+		*ret_replaces = true;
+		error = overwrite_all(folder, kind, bytes, problem);
+	}
+	if (error == QR_OK)
+		(void)allocate_all(folder, kind, bytes.size_bytes + kind->bytes_max / SPARE_PART);
 	return error;
 }
 

@@ -31,6 +31,8 @@ static void sample_health(struct wire_status_reply *ret_reply)
 	health->deletion_paused = any() % 2 != 0;
 	health->disk_total_bytes = any();
 	health->disk_free_bytes = any();
+	health->has_space_fields = any() % 2 != 0;
+	health->disk_full_in_s = health->has_space_fields ? any() : 0;
 	health->group_count = (uint32_t)(any() % (WIRE_HEALTH_GROUPS + 1));
 	for (uint32_t g = 0; g < health->group_count; g++) {
 		struct wire_health_group *group = &health->groups[g];
@@ -46,6 +48,7 @@ static void sample_health(struct wire_status_reply *ret_reply)
 			group->peers[p] = (struct wire_health_peer){
 				.node = (qr_node)(any() % (QR_NODE_MAX + 1)),
 				.follows = any() % 2 != 0,
+				.lags_retention = health->has_space_fields && any() % 2 != 0,
 				.lag_bytes = any(),
 			};
 		}
@@ -64,6 +67,7 @@ static void same_group(const struct wire_health_group *put, const struct wire_he
 	for (uint32_t p = 0; p < put->peer_count; p++) {
 		SAME(*put, *got, peers[p].node);
 		SAME(*put, *got, peers[p].follows);
+		SAME(*put, *got, peers[p].lags_retention);
 		SAME(*put, *got, peers[p].lag_bytes);
 	}
 }
@@ -90,6 +94,8 @@ static void health_comes_back(void **state)
 		SAME(put, got, health.deletion_paused);
 		SAME(put, got, health.disk_total_bytes);
 		SAME(put, got, health.disk_free_bytes);
+		SAME(put, got, health.has_space_fields);
+		SAME(put, got, health.disk_full_in_s);
 		SAME(put, got, health.group_count);
 		for (uint32_t g = 0; g < put.health.group_count; g++)
 			same_group(&put.health.groups[g], &got.health.groups[g]);
@@ -124,7 +130,8 @@ static void impossible_health_is_malformed(void **state)
 	} cases[] = {
 		{8, 64},   /* node */
 		{12, 0},   /* the ordinary form, which is longer */
-		{12, 2},   /* no form */
+		{12, 2},   /* the form with the fields about space, which is longer */
+		{12, 3},   /* no form */
 		{13, 1},   /* reserved */
 		{56, 2},   /* the offset is known */
 		{57, 2},   /* deletion is paused */

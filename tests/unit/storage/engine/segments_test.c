@@ -281,6 +281,40 @@ static void a_start_on_a_full_disk_finds_the_space_that_has_no_zeros(void **stat
 	assert_int_equal(rig_poll(&rig), 0);
 }
 
+#define URGENT_BLOCKS 12
+
+static void urgent_entries_find_room_whatever_came_before(void **state)
+{
+	struct store_log_parameters parameters = rig_parameters();
+
+	(void)state;
+	parameters.ready_blocks = READY_BLOCKS;
+	parameters.urgent_blocks = URGENT_BLOCKS;
+	for (uint64_t seed = 1; seed <= 30; seed++) {
+		enum qr_error error = QR_OK;
+
+		rig_init(&rig, &parameters, seed);
+		rig.disk.blocks_limit = 4 * URGENT_BLOCKS + (uint32_t)qr_prng_below(&rig.prng, 100);
+		assert_int_equal(rig_open(&rig), QR_NOT_FOUND);
+		for (unsigned turn = 0; turn < 1000 && error != QR_NO_SPACE; turn++) {
+			error = rig_append(&rig, (uint32_t)qr_prng_below(&rig.prng, 20000));
+			if (error == QR_OK && qr_prng_below(&rig.prng, 8) != 0)
+				continue; /* a burst outruns the news that the disk is full */
+			rig_drain(&rig);
+			store_release(rig.log, store_log_durable(rig.log).index);
+		}
+		assert_int_equal(error, QR_NO_SPACE);
+		for (unsigned i = 0; i < URGENT_BLOCKS; i++) {
+			assert_int_equal(store_entry_open_urgent(rig.log, 1, RAFT_ENTRY_DATA, 0),
+					 QR_OK);
+			write_open_entry();
+		}
+		assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_DATA, 0), QR_NO_SPACE);
+		assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_NOOP, 0), QR_OK);
+		rig_fini(&rig);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -303,6 +337,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(it_resumes_when_space_was_made, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(it_resumes_when_it_needs_no_more, set_up,
 						tear_down),
+		cmocka_unit_test(urgent_entries_find_room_whatever_came_before),
 		cmocka_unit_test_setup_teardown(a_log_on_a_full_disk_opens, set_up, tear_down),
 	};
 
