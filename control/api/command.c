@@ -63,6 +63,14 @@ static void refuse_undecided(const struct ctl_http_call *call, enum qr_error err
 			"the cluster has no control log, so it cannot be changed while it runs");
 		return;
 	}
+	if (error == QR_NO_SPACE) {
+		ctl_http_problem(call->answer, 409, "no-room",
+				 "delete a log ('quorate log delete'), lower a retention ('quorate "
+				 "log alter') or free disk space; then repeat the request",
+				 "the disks of the control log are full, so it takes only changes "
+				 "that free space");
+		return;
+	}
 	if (error == QR_TOO_LARGE) {
 		ctl_http_problem(call->answer, 413, "body-too-large",
 				 "request less at a time, or raise 'record_max' in [storage] to "

@@ -206,7 +206,7 @@ static char *problems_of(const struct ctl_http_route *route)
 			ctl_heap_add(&codes, "%s ", follow[i][1]);
 	}
 	if (is_command(route))
-		ctl_heap_add(&codes, "bad-key no-control-log id-taken undecided ");
+		ctl_heap_add(&codes, "bad-key no-control-log no-room id-taken undecided ");
 	return codes;
 }
 

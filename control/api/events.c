@@ -93,6 +93,13 @@ static const struct ctl_resource event_resource = {.name = "Event"};
 	X(WHOLE, next, "'from' of the next page", next)
 const struct ctl_resource ctl_api_events = CTL_RESOURCE("Events", EVENTS);
 
+static void refuse_gone(const struct ctl_http_call *call, uint64_t from)
+{
+	ctl_http_problem(call->answer, 404, "events-gone",
+			 "leave 'from' out for the newest events, or give 0 for the oldest ones",
+			 "the control log does not have offset %llu", (unsigned long long)from);
+}
+
 static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_t limit)
 {
 	json_t *page = NULL;
@@ -100,9 +107,7 @@ static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_
 	enum qr_error error = read_page(call->daemon->ledger, &next, limit, &page);
 
 	if (error == QR_OUT_OF_RANGE) {
-		ctl_http_problem(
-			call->answer, 404, "events-gone", "leave 'from' out for the newest ones",
-			"the control log does not have offset %llu", (unsigned long long)from);
+		refuse_gone(call, from);
 		return;
 	}
 	if (error != QR_OK) {
@@ -122,13 +127,19 @@ void ctl_api_get_events(const struct ctl_http_call *call)
 {
 	uint64_t end = ctl_state_next(ctl_ledger_lock(call->daemon->ledger));
 	struct ctl_api_feed feed = {.read = read_more};
+	struct ctl_ledger_health health;
 	struct ctl_api_window window;
 
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (!ctl_api_feed_window(call, &window) || !ctl_api_catch_up(call))
 		return;
 	feed.next = ctl_api_feed_from(&window, end);
-	if (window.is_page) {
+	ctl_ledger_look(call->daemon->ledger, &health);
+	if (feed.next < health.start && (window.from == 0 || window.from == UINT64_MAX))
+		feed.next = health.start;
+	if (feed.next < health.start) {
+		refuse_gone(call, feed.next);
+	} else if (window.is_page) {
 		answer_page(call, feed.next, window.limit);
 	} else {
 		ctl_api_feed_answer(call, &feed);

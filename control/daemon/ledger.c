@@ -23,14 +23,23 @@ bool ctl_ledger_await(struct ctl_ledger *ledger, qr_ns until)
 	return ctl_clock_await(&ledger->changed, &ledger->lock, until);
 }
 
-void ctl_ledger_pause(struct ctl_ledger *ledger, qr_ns duration)
+bool ctl_ledger_pause(struct ctl_ledger *ledger, qr_ns duration)
 {
 	qr_ns until = ctl_clock_now() + duration;
+	bool stop;
 
 	(void)pthread_mutex_lock(&ledger->lock);
-	while (!ledger->stop && ctl_ledger_await(ledger, until))
+	while (!ledger->stop && duration > 0 &&
+	       ctl_clock_await(&ledger->stopped, &ledger->lock, until))
 		;
+	stop = ledger->stop;
 	(void)pthread_mutex_unlock(&ledger->lock);
+	return !stop;
+}
+
+void *ctl_ledger_context(const struct ctl_ledger *ledger)
+{
+	return ledger->context;
 }
 
 const void *ctl_ledger_hold(struct ctl_ledger *ledger)
@@ -140,6 +149,25 @@ static enum qr_error await_answer(struct ctl_ledger *ledger, struct ctl_ledger_r
 	return request->answered ? request->error : excuse(ledger);
 }
 
+/* Returns the record's text, to free(), or NULL if a text in it is not UTF-8. */
+static char *text_of(struct ctl_ledger *ledger, const struct ctl_ledger_record *record,
+		     bool *ret_is_urgent)
+{
+	const struct ctl_ledger_machine *machine = ledger->machine;
+	char *text = ctl_ledger_text_as(record, machine->version_of(record->type, record->args));
+	char *marked;
+
+	if (text == NULL || machine->is_urgent == NULL)
+		return text;
+	*ret_is_urgent = machine->is_urgent(ctl_ledger_hold(ledger), record);
+	ctl_ledger_unlock(ledger);
+	if (!*ret_is_urgent)
+		return text;
+	marked = ctl_heap_print(WIRE_URGENT_PREFIX "%s", text + strlen("{"));
+	free(text);
+	return marked;
+}
+
 enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger, const struct ctl_ledger_record *record,
 				qr_ns timeout, struct ctl_ledger_result *ret_result)
 {
@@ -150,7 +178,7 @@ enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger, const struct ctl_ledg
 
 	if (!ledger->exists)
 		return QR_NOT_FOUND;
-	text = ctl_ledger_text_as(record, ledger->machine->version_of(record->type, record->args));
+	text = text_of(ledger, record, &request.is_urgent);
 	if (text == NULL)
 		return QR_MALFORMED;
 	request.record = text;
@@ -279,9 +307,14 @@ struct ctl_ledger *ctl_ledger_create(const struct ctl_ledger_machine *machine,
 	struct ctl_ledger *ledger = ctl_heap_take(1, sizeof(*ledger));
 
 	ledger->machine = machine;
+	ledger->context = options->context;
+	ledger->watch = options->watch;
+	ledger->node = options->node;
+	ledger->piece_max_bytes = machine->record_max_bytes;
 	(void)pthread_mutex_init(&ledger->listener_lock, NULL);
 	(void)pthread_mutex_init(&ledger->lock, NULL);
 	(void)pthread_cond_init(&ledger->changed, NULL);
+	(void)pthread_cond_init(&ledger->stopped, NULL);
 	(void)pthread_cond_init(&ledger->to_append, NULL);
 	(void)pthread_cond_init(&ledger->to_ask, NULL);
 	(void)pthread_cond_init(&ledger->told[0], NULL);
@@ -293,6 +326,8 @@ struct ctl_ledger *ctl_ledger_create(const struct ctl_ledger_machine *machine,
 		ledger->record_max_bytes = config->entry_max_bytes > config->record_max_bytes
 						   ? config->entry_max_bytes
 						   : config->record_max_bytes;
+		if (config->record_max_bytes < ledger->piece_max_bytes)
+			ledger->piece_max_bytes = config->record_max_bytes;
 	}
 	load_state(ledger);
 	return ledger;
@@ -301,8 +336,8 @@ struct ctl_ledger *ctl_ledger_create(const struct ctl_ledger_machine *machine,
 enum qr_error ctl_ledger_open(struct ctl_ledger *ledger)
 {
 	static void *(*const runs[])(void *) = {ctl_ledger_follow, ctl_ledger_append,
-						ctl_ledger_ask};
-	unsigned wanted = ledger->machine->has_asker ? 3 : 2;
+						ctl_ledger_upkeep, ctl_ledger_ask};
+	unsigned wanted = ledger->machine->has_asker ? 4 : 3;
 
 	(void)pthread_mutex_lock(&ledger->lock);
 	while (ledger->thread_count < wanted &&
@@ -325,6 +360,7 @@ void ctl_ledger_stop(struct ctl_ledger *ledger)
 	QR_ASSERT(ledger->requests == NULL);
 	ledger->stop = true;
 	(void)pthread_cond_broadcast(&ledger->changed);
+	(void)pthread_cond_broadcast(&ledger->stopped);
 	(void)pthread_cond_signal(&ledger->to_append);
 	(void)pthread_cond_signal(&ledger->to_ask);
 	(void)pthread_mutex_unlock(&ledger->lock);
@@ -336,6 +372,7 @@ void ctl_ledger_stop(struct ctl_ledger *ledger)
 	(void)pthread_cond_destroy(&ledger->told[0]);
 	(void)pthread_cond_destroy(&ledger->to_ask);
 	(void)pthread_cond_destroy(&ledger->to_append);
+	(void)pthread_cond_destroy(&ledger->stopped);
 	(void)pthread_cond_destroy(&ledger->changed);
 	(void)pthread_mutex_destroy(&ledger->lock);
 	(void)pthread_mutex_destroy(&ledger->listener_lock);

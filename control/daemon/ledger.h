@@ -12,12 +12,15 @@
 #include "control/state/state.h"
 
 struct ctl_ledger;
+struct ctl_watch;
 struct quorate_client;
 
 struct ctl_ledger_options {
 	const struct ctl_target *target; /* read until return */
 	qr_node node;			 /* whose quorated is asked first; 0: any */
 	const char *directory;		 /* of snapshots; made if it is not there */
+	struct ctl_watch *watch; /* shows whether the control log's disks are full; may be NULL */
+	void *context;		 /* for the machine's functions */
 };
 
 /** Errors: QR_IO, QR_NO_MEMORY, QR_CONFIG; the cause has been told. Does not wait for the log. */
@@ -61,7 +64,8 @@ char *ctl_ledger_text(const struct ctl_ledger_record *record);
  * Append a record and wait until it was applied here.
  * Errors: QR_NO_QUORUM, QR_TIMED_OUT: it may yet be applied; with the same id it can be asked
  * again. QR_NOT_FOUND: the cluster has no control log. QR_TOO_LARGE; QR_MALFORMED: texts that are
- * no UTF-8. Any thread.
+ * no UTF-8. QR_NO_SPACE: the control log's disks are full, and the record would not free space.
+ * Any thread.
  */
 QR_MUST_USE enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger,
 					    const struct ctl_ledger_record *record, qr_ns timeout,

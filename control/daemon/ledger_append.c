@@ -21,13 +21,14 @@ struct appender {
 	struct quorate_producer *producer;
 	bool appends;
 	bool asks;
+	bool lacked_space; /* at the latest append */
 	qr_ns next_look;
 };
 
-static bool has_unsent(const struct ctl_ledger *ledger)
+static bool has_unsent(const struct ctl_ledger *ledger, bool only_urgent)
 {
 	for (const struct ctl_ledger_request *at = ledger->requests; at != NULL; at = at->next) {
-		if (!at->sent && !at->answered)
+		if (!at->sent && !at->answered && (at->is_urgent || !only_urgent))
 			return true;
 	}
 	return false;
@@ -42,7 +43,7 @@ static bool wait_for_work(struct appender *appender, bool *ret_look, bool *ret_a
 
 	(void)pthread_mutex_lock(&ledger->lock);
 	for (;;) {
-		*ret_append = appender->appends && has_unsent(ledger);
+		*ret_append = appender->appends && has_unsent(ledger, false);
 		*ret_look = (appender->asks && ledger->tails_wanted != ledger->tails_done) ||
 			    ctl_clock_now() >= appender->next_look;
 		stop = ledger->stop;
@@ -142,26 +143,58 @@ static void take_back(struct ctl_ledger *ledger)
 	(void)pthread_mutex_unlock(&ledger->lock);
 }
 
-/* Appending copies and never waits. What is too large for the cluster is so for good, and must not
- * hold up the rest. */
+/* Under the lock. */
+static void refuse(struct ctl_ledger_request *request, enum qr_error error)
+{
+	request->error = error;
+	request->answered = true;
+	(void)pthread_cond_signal(&request->done);
+}
+
+/*
+ * While the log is full, refuse all but urgent requests. Each further attempt would open a session,
+ * which takes a block of the reserve. Returns false if no request is left to send.
+ */
+static bool refuse_if_full(struct appender *appender)
+{
+	struct ctl_ledger *ledger = appender->ledger;
+	bool has_more;
+
+	if (ledger->machine->is_full == NULL ||
+	    !ledger->machine->is_full(ledger, appender->lacked_space))
+		return true;
+	(void)pthread_mutex_lock(&ledger->lock);
+	for (struct ctl_ledger_request *at = ledger->requests; at != NULL; at = at->next) {
+		if (!at->sent && !at->answered && !at->is_urgent)
+			refuse(at, QR_NO_SPACE);
+	}
+	has_more = has_unsent(ledger, false);
+	(void)pthread_mutex_unlock(&ledger->lock);
+	return has_more;
+}
+
+/*
+ * Appending copies and never waits. A record that is too large must not hold up the rest. Urgent
+ * records go first and by themselves, because a node judges a chunk by its first record.
+ */
 static enum qr_error send_all(struct appender *appender)
 {
 	struct ctl_ledger *ledger = appender->ledger;
 	enum qr_error error = QR_OK;
+	bool is_urgent;
 
 	(void)pthread_mutex_lock(&ledger->lock);
+	is_urgent = has_unsent(ledger, true);
 	for (struct ctl_ledger_request *at = ledger->requests; at != NULL && error == QR_OK;
 	     at = at->next) {
-		if (at->sent || at->answered)
+		if (at->sent || at->answered || at->is_urgent != is_urgent)
 			continue;
 		error = (enum qr_error)quorate_append(appender->producer, at->record,
 						      at->record_bytes, NULL);
 		at->sent = error == QR_OK;
 		if (error == QR_TOO_LARGE) {
-			at->error = error;
-			at->answered = true;
+			refuse(at, error);
 			error = QR_OK;
-			(void)pthread_cond_signal(&at->done);
 		}
 	}
 	(void)pthread_mutex_unlock(&ledger->lock);
@@ -172,6 +205,8 @@ static enum qr_error append(struct appender *appender)
 {
 	enum qr_error error = QR_OK;
 
+	if (!refuse_if_full(appender))
+		return QR_OK;
 	if (appender->producer == NULL) {
 		error = (enum qr_error)quorate_producer_open(appender->client,
 							     appender->ledger->machine->log, 0,
@@ -182,6 +217,7 @@ static enum qr_error append(struct appender *appender)
 	error = send_all(appender);
 	if (error == QR_OK)
 		error = (enum qr_error)quorate_flush(appender->producer);
+	appender->lacked_space = error == QR_NO_SPACE;
 	if (error == QR_OK)
 		return QR_OK;
 	quorate_producer_close(appender->producer);
@@ -227,7 +263,7 @@ static void *run(struct appender appender)
 			note(appender.ledger, error);
 		if (error != QR_OK) {
 			disconnect(&appender);
-			ctl_ledger_pause(appender.ledger, TRY_AGAIN);
+			(void)ctl_ledger_pause(appender.ledger, TRY_AGAIN);
 		}
 	}
 	quorate_close(appender.client);

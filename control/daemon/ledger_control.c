@@ -1,6 +1,7 @@
 /* The control state as a ledger's machine. Owns nothing. */
 #include "control/cluster/access.h"
-#include "control/daemon/ledger_machine.h"
+#include "control/daemon/control_codec.h"
+#include "control/daemon/ledger_internal.h"
 
 #include <errno.h>
 #include <string.h>
@@ -55,8 +56,9 @@ static const struct ctl_ledger_machine machine = {
 	.file = "state",
 	.if_unhosted = "no node hosts the control log yet: restart quorated, so that it reads "
 		       "[control] in the configuration",
-	.if_trimmed = "the control log no longer has the records that this daemon lacks: stop it, "
-		      "copy the directory of snapshots from another daemon, and start it",
+	.if_trimmed =
+		"the control log no longer has the records that this daemon lacks, so the "
+		"daemon looks for a checkpoint: if this lasts, update quorate on this machine",
 	.record_max_bytes = CTL_STATE_RECORD_MAX,
 	.snapshot_records = 1000,
 	.snapshot_age = 60 * SECOND,
@@ -72,6 +74,11 @@ static const struct ctl_ledger_machine machine = {
 	.write = write_state,
 	.read = read_state,
 	.unlink = ctl_state_unlink,
+	.codec = &ctl_control_codec,
+	.checkpoint_is_due = ctl_control_checkpoint_is_due,
+	.begin_checkpoint = ctl_control_begin_checkpoint,
+	.is_urgent = ctl_control_is_urgent,
+	.is_full = ctl_control_is_full,
 };
 
 const struct ctl_state *ctl_ledger_lock(struct ctl_ledger *ledger)

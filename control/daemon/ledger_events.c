@@ -65,16 +65,20 @@ void ctl_ledger_forget(struct ctl_ledger *ledger)
 
 /* ---- as JSON ---- */
 
-/* A record that is no object is told as one without anything in it. */
+/* A record that is not an object appears as an empty one. A piece's secrets do not appear. */
 static json_t *event_json(uint64_t offset, const void *record, size_t record_bytes, json_t *outcome)
 {
-	json_t *object = json_loadb(record, record_bytes, 0, NULL);
+	struct wire_piece piece;
+	json_t *object = wire_piece_parse(record, record_bytes, &piece)
+				 ? json_pack("{s:s}", "type", "checkpoint")
+				 : json_loadb(record, record_bytes, 0, NULL);
 
 	if (!json_is_object(object)) {
 		json_decref(object);
 		object = json_object();
 	}
 	ctl_identity_hide(object);
+	(void)json_object_del(object, "urgent");
 	(void)json_object_set_new(object, "offset", json_integer((json_int_t)offset));
 	(void)json_object_set_new(object, "outcome",
 				  outcome != NULL ? json_deep_copy(outcome) : json_null());

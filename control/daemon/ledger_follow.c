@@ -2,8 +2,8 @@
  * The thread that follows the log: the only writer of the state.
  *
  * A snapshot is written now and then, and at the end. A crash leaves the one before it, from which
- * the log is read on; without any it is read from its beginning, or from a state that the
- * machine recovers from it.
+ * the log is read on; without any it is read from its beginning, or from its newest
+ * checkpoint.
  */
 #include "control/base/clock.h"
 #include "control/daemon/ledger_internal.h"
@@ -19,7 +19,7 @@ struct follower {
 	struct quorate_client *client;
 	struct quorate_reader *reader;
 	struct ctl_ledger_saver saver;
-	bool lacks_state; /* it has none, or the log begins behind it */
+	bool lacks_state; /* it is to start from a checkpoint */
 	bool has_news;	  /* for the listener */
 	uint64_t seen;	  /* next offset, which was the log's end or a new one */
 	qr_ns seen_at;
@@ -46,6 +46,7 @@ static void apply(struct ctl_ledger *ledger, uint64_t offset, const void *record
 		  size_t record_bytes)
 {
 	struct ctl_outcome outcome = {0};
+	struct wire_piece piece;
 
 	if (offset + 1 == ctl_ledger_next(ledger)) {
 		ledger->is_foreign |=
@@ -55,6 +56,10 @@ static void apply(struct ctl_ledger *ledger, uint64_t offset, const void *record
 		return;
 	ledger->machine->apply(ledger->state, offset, record, record_bytes, &outcome);
 	answer_requests(ledger, record, record_bytes, &outcome);
+	if (wire_piece_parse(record, record_bytes, &piece)) {
+		ledger->pieces++;
+		ctl_ledger_note_piece(ledger, &piece);
+	}
 	if (ledger->machine->keeps_events)
 		ctl_ledger_keep(ledger, offset, record, record_bytes, &outcome);
 }
@@ -100,6 +105,8 @@ static void replace_state(struct follower *follower, void *state)
 	ledger->state = state;
 	ctl_ledger_forget(ledger);
 	ledger->ends = (struct ctl_ends){0};
+	ledger->checkpoint = (struct wire_piece){0};
+	ledger->knows_checkpoint = false;
 	ledger->confirmed = 0;
 	ledger->is_foreign = false;
 	(void)pthread_cond_broadcast(&ledger->changed);
@@ -121,15 +128,14 @@ static void begin_anew(struct follower *follower)
 	follower->reader = NULL;
 	ctl_ledger_discard(&follower->saver);
 	replace_state(follower, ledger->machine->create());
-	follower->lacks_state = true;
+	follower->lacks_state = ledger->machine->skips_history;
 }
 
 /* If the log has no state, the reader shows whether it has all of its records. */
 static enum qr_error recover(struct follower *follower)
 {
-	struct ctl_ledger *ledger = follower->ledger;
 	void *state;
-	enum qr_error error = ledger->machine->recover(ledger, follower->client, &state);
+	enum qr_error error = ctl_ledger_recover(follower->ledger, follower->client, &state);
 
 	if (error == QR_OK)
 		replace_state(follower, state);
@@ -151,16 +157,6 @@ static void take_part(void *context, const struct quorate_batch *batch)
 		range->take(range->context, offset++, record, record_bytes);
 }
 
-static bool is_stopped(struct ctl_ledger *ledger)
-{
-	bool stop;
-
-	(void)pthread_mutex_lock(&ledger->lock);
-	stop = ledger->stop;
-	(void)pthread_mutex_unlock(&ledger->lock);
-	return stop;
-}
-
 enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *client,
 			      const struct ctl_ledger_range *range)
 {
@@ -176,7 +172,8 @@ enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *
 	int reason = QUORATE_TIMED_OUT;
 	int error = quorate_reader_open(client, ledger->machine->log, 0, &options, &reader);
 
-	while (error == QUORATE_OK && !is_stopped(ledger) && !quorate_reader_done(reader, &reason))
+	while (error == QUORATE_OK && ctl_ledger_pause(ledger, 0) &&
+	       !quorate_reader_done(reader, &reason))
 		error = quorate_poll(client, TURN_MS);
 	if (error == QUORATE_OK)
 		error = quorate_reader_done(reader, NULL) ? reason : QUORATE_TIMED_OUT;
@@ -209,7 +206,7 @@ static enum qr_error turn(struct follower *follower)
 
 	if (follower->client == NULL)
 		error = ctl_ledger_connect(follower->ledger, &follower->client);
-	if (error == QR_OK && follower->lacks_state && follower->ledger->machine->recover != NULL)
+	if (error == QR_OK && follower->lacks_state)
 		error = recover(follower);
 	if (error == QR_OK && follower->reader == NULL)
 		error = open_reader(follower);
@@ -279,14 +276,15 @@ static bool note(struct follower *follower, enum qr_error error, bool *ret_forei
 
 void *ctl_ledger_follow(void *context)
 {
-	uint64_t next = ctl_ledger_next(context);
+	const struct ctl_ledger *ledger = context;
+	uint64_t next = ctl_ledger_next(ledger);
 	struct follower follower = {
 		.ledger = context,
 		.saver = {.ledger = context,
 			  .saved = next,
 			  .saved_at = ctl_clock_now(),
 			  .image_next = next},
-		.lacks_state = next == 0,
+		.lacks_state = next == 0 && ledger->machine->skips_history,
 		.seen_at = ctl_clock_now(),
 	};
 	bool foreign = false;
@@ -302,7 +300,7 @@ void *ctl_ledger_follow(void *context)
 		if (error != QR_OK || stands_still(&follower))
 			disconnect(&follower);
 		if (error != QR_OK)
-			ctl_ledger_pause(follower.ledger, TRY_AGAIN);
+			(void)ctl_ledger_pause(follower.ledger, TRY_AGAIN);
 		if (foreign)
 			begin_anew(&follower);
 		ctl_ledger_save_if_due(&follower.saver);

@@ -1,7 +1,8 @@
 /*
  * The ledger between its parts: ledger.c has the calls, ledger_follow.c the thread that applies
  * records, ledger_append.c the thread that appends them, ledger_events.c what is kept of them,
- * ledger_save.c the snapshots.
+ * ledger_save.c the snapshots, ledger_upkeep.c the thread that writes checkpoints, and
+ * ledger_recover.c the search for them.
  *
  * Each thread has a client of its own, since a client belongs to one thread. So a log that takes no
  * records holds up nobody who reads.
@@ -27,6 +28,7 @@ struct ctl_ledger_request {
 	size_t record_bytes;
 	bool sent; /* handed to the producer; not any more once that has ended without an answer */
 	bool answered;
+	bool is_urgent;
 	enum qr_error
 		error; /* then: the log does not take it; else `result` says what came of it */
 	struct ctl_ledger_result result;
@@ -43,10 +45,14 @@ struct ctl_ledger_event {
 
 struct ctl_ledger {
 	const struct ctl_ledger_machine *machine;
+	void *context;
+	struct ctl_watch *watch;
+	qr_node node;
 	char cluster[WIRE_NAME_MAX + 1];
 	char *endpoints;
 	char *snapshot;		   /* path */
 	uint32_t record_max_bytes; /* of what may be in it, whoever wrote that; 0: not known */
+	size_t piece_max_bytes;	   /* of a record that both the machine and the nodes accept */
 	_Atomic bool exists;	   /* the ledger was opened */
 
 	pthread_mutex_t listener_lock; /* over the next two; taken before `lock` */
@@ -55,11 +61,12 @@ struct ctl_ledger {
 
 	pthread_mutex_t lock;	/* over all that follows */
 	pthread_cond_t changed; /* the state, or `stop` */
+	pthread_cond_t stopped;
 	pthread_cond_t to_append;
 	pthread_cond_t to_ask;
 	pthread_cond_t told[2]; /* of the question under way, and of the next */
 	unsigned next_told;
-	pthread_t threads[3];
+	pthread_t threads[4];
 	unsigned thread_count;
 	bool stop;
 	void *state; /* written by the follower alone, which may read without the lock */
@@ -68,6 +75,9 @@ struct ctl_ledger {
 	uint64_t event_first; /* numbers in the ring, not offsets */
 	uint64_t event_next;
 	size_t event_bytes;
+	uint64_t pieces;	      /* of checkpoints, that this process has applied */
+	struct wire_piece checkpoint; /* `at` and `number` of the newest one's last piece */
+	bool knows_checkpoint;	      /* false: the log may have a newer one than `checkpoint` */
 
 	/* by the appender, or the asker */
 	enum qr_error append_error; /* the latest */
@@ -90,6 +100,7 @@ struct ctl_ledger {
 void *ctl_ledger_follow(void *context);
 void *ctl_ledger_append(void *context);
 void *ctl_ledger_ask(void *context);
+void *ctl_ledger_upkeep(void *context);
 
 /** Under the lock, or by the follower. */
 static inline uint64_t ctl_ledger_next(const struct ctl_ledger *ledger)
@@ -101,8 +112,36 @@ static inline uint64_t ctl_ledger_next(const struct ctl_ledger *ledger)
 bool ctl_ledger_await(struct ctl_ledger *ledger, qr_ns until);
 /** Under the lock: as in struct ctl_ledger_health. */
 qr_ns ctl_ledger_confirmed(const struct ctl_ledger *ledger);
-/** Wait, unless the ledger stops. */
-void ctl_ledger_pause(struct ctl_ledger *ledger, qr_ns duration);
+
+struct ctl_ledger_range {
+	uint64_t from;
+	uint64_t until; /* above `from` */
+	void (*take)(void *context, uint64_t offset, const void *record, size_t size_bytes);
+	void *context;
+};
+/** Read records of the log. Errors: QR_OUT_OF_RANGE; QR_TIMED_OUT, also when the ledger stops. */
+QR_MUST_USE enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *client,
+					  const struct ctl_ledger_range *range);
+
+/* ---- ledger_recover.c ---- */
+
+/**
+ * Make a state from the log's newest usable checkpoint.
+ * Errors: QR_NOT_FOUND: the log has none; those of ctl_ledger_read.
+ */
+QR_MUST_USE enum qr_error ctl_ledger_recover(struct ctl_ledger *ledger,
+					     struct quorate_client *client, void **ret_state);
+/** Search the log to update `checkpoint`. Sets `knows_checkpoint` if the log answers. */
+void ctl_ledger_find_checkpoint(struct ctl_ledger *ledger);
+/** Under the lock. Update `checkpoint` with a piece that the state has passed. */
+void ctl_ledger_note_piece(struct ctl_ledger *ledger, const struct wire_piece *piece);
+
+/* ---- ledger_space.c: functions of the control log's machine ---- */
+
+bool ctl_control_is_urgent(const void *state, const struct ctl_ledger_record *record);
+bool ctl_control_is_full(struct ctl_ledger *ledger, bool is_suspected);
+bool ctl_control_checkpoint_is_due(struct ctl_ledger *ledger);
+struct ctl_checkpoint *ctl_control_begin_checkpoint(struct ctl_ledger *ledger);
 
 /* ---- ledger_save.c: by the follower ---- */
 

@@ -5,6 +5,7 @@
 #ifndef CTL_DAEMON_LEDGER_MACHINE_H
 #define CTL_DAEMON_LEDGER_MACHINE_H
 
+#include "control/daemon/checkpoint.h"
 #include "control/daemon/ledger.h"
 
 struct ctl_ledger_machine {
@@ -20,6 +21,7 @@ struct ctl_ledger_machine {
 	qr_ns stands_still;	   /* until the follower gives up a replica that sends nothing */
 	bool has_asker;		   /* a third thread asks for the end, so no write delays a read */
 	bool keeps_events;
+	bool skips_history; /* without a state, start from a checkpoint even if all records exist */
 
 	int (*version_of)(const char *type, const json_t *args);
 	void *(*create)(void);
@@ -38,13 +40,19 @@ struct ctl_ledger_machine {
 	enum qr_error (*write)(void *image, const char *path);
 	enum qr_error (*read)(const char *path, void **ret_state);
 	void (*unlink)(const char *path);
-	/**
-	 * Make a state from what the log itself has, with ctl_ledger_read. The follower calls it
-	 * when it has no state, or when the log begins behind its state. NULL: no log has any.
-	 * Errors: QR_NOT_FOUND: this log has none; those of ctl_ledger_read.
-	 */
-	enum qr_error (*recover)(struct ctl_ledger *ledger, struct quorate_client *client,
-				 void **ret_state);
+
+	/* Checkpoints. The ledger's upkeep thread calls these functions without the lock. */
+	const struct ctl_checkpoint_codec *codec;
+	bool (*checkpoint_is_due)(struct ctl_ledger *ledger);
+	/** Freeze the state. Returns NULL if the state lacks records of a later version. */
+	struct ctl_checkpoint *(*begin_checkpoint)(struct ctl_ledger *ledger);
+	/** Optional; called before each piece, with the cost of the pieces up to that one. */
+	enum qr_error (*make_room)(struct ctl_ledger *ledger, uint64_t written_bytes);
+
+	/** Optional; called under the lock. True if the record may use the log's reserve. */
+	bool (*is_urgent)(const void *state, const struct ctl_ledger_record *record);
+	/** With `is_urgent`. True if the log takes only urgent records now. May block. */
+	bool (*is_full)(struct ctl_ledger *ledger, bool is_suspected);
 };
 
 /** With the state of the newest snapshot, and without threads. For ctl_ledger_stop. */
@@ -65,15 +73,12 @@ const void *ctl_ledger_hold(struct ctl_ledger *ledger);
  */
 void ctl_ledger_listen(struct ctl_ledger *ledger, void (*listener)(void *context), void *context);
 
-struct ctl_ledger_range {
-	uint64_t from;
-	uint64_t until; /* above `from` */
-	void (*take)(void *context, uint64_t offset, const void *record, size_t size_bytes);
-	void *context;
-};
-/** Read records of the log. Errors: QR_OUT_OF_RANGE; QR_TIMED_OUT, also when the ledger stops. */
-QR_MUST_USE enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *client,
-					  const struct ctl_ledger_range *range);
+/** That of the ledger's options. */
+void *ctl_ledger_context(const struct ctl_ledger *ledger);
+/** Wait for `duration`. Returns false, at once, if the ledger stops. */
+bool ctl_ledger_pause(struct ctl_ledger *ledger, qr_ns duration);
+/** A random number of 52 bits, which every reader of JSON keeps. */
+uint64_t ctl_ledger_make_checkpoint_id(void);
 
 /** As ctl_ledger_text, with this version. */
 char *ctl_ledger_text_as(const struct ctl_ledger_record *record, int version);

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#define CHECKPOINT_ID_DIGITS 13 /* hexadecimal */
+
 struct ctl_ledger_result ctl_ledger_copy(const struct ctl_outcome *outcome)
 {
 	return (struct ctl_ledger_result){
@@ -35,6 +37,15 @@ void ctl_ledger_make_id(char ret_id[CTL_STATE_ID_MAX + 1])
 		random[0] = ctl_clock_now(); /* never: the kernel's pool is ready by now */
 	(void)snprintf(ret_id, CTL_STATE_ID_MAX + 1, "%016llx%016llx",
 		       (unsigned long long)random[0], (unsigned long long)random[1]);
+}
+
+uint64_t ctl_ledger_make_checkpoint_id(void)
+{
+	char id[CTL_STATE_ID_MAX + 1];
+
+	ctl_ledger_make_id(id);
+	id[CHECKPOINT_ID_DIGITS] = '\0';
+	return strtoull(id, NULL, 16);
 }
 
 char *ctl_ledger_text_as(const struct ctl_ledger_record *record, int version)

@@ -176,7 +176,7 @@ static enum qr_error start(struct process *process)
 {
 	struct ctl_daemon *daemon = &process->daemon;
 	const struct dp_node_config *node = process->claim.node;
-	const struct ctl_ledger_options ledger = {
+	struct ctl_ledger_options ledger = {
 		.target = &process->target,
 		.node = node->node,
 		.directory = process->claim.directory,
@@ -205,6 +205,7 @@ static enum qr_error start(struct process *process)
 	daemon->gate = ctl_gate_create(daemon);
 	ctl_access_init(&process->target, node->node);
 	error = ctl_watch_start(&process->target, &daemon->watch);
+	ledger.watch = daemon->watch;
 	if (error == QR_OK)
 		error = ctl_ledger_start(&ledger, &daemon->ledger);
 	if (error == QR_OK && daemon->config->control_nodes != 0) {

@@ -2,7 +2,9 @@
 
 ctl_daemon_sources = files(
   'arrival.c',
+  'checkpoint.c',
   'claim.c',
+  'control_codec.c',
   'daemon.c',
   'drain.c',
   'drain_left.c',
@@ -20,7 +22,10 @@ ctl_daemon_sources = files(
   'ledger_events.c',
   'ledger_follow.c',
   'ledger_record.c',
+  'ledger_recover.c',
   'ledger_save.c',
+  'ledger_space.c',
+  'ledger_upkeep.c',
   'notes.c',
   'operations.c',
   'options.c',

@@ -9,6 +9,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
+#include "consensus/wire/control.h"
 #include "control/base/heap.h"
 
 #include <stdlib.h>
@@ -255,13 +256,16 @@ void ctl_state_apply(struct ctl_state *state, uint64_t offset, const void *recor
 {
 	struct request request = {
 		.state = state, .offset = offset, .outcome = ctl_state_outcome_take(offset)};
+	struct wire_piece piece;
 
 	QR_ASSERT(offset >= state->next && offset < INT64_MAX);
 	ctl_state_outcome_free(state->passing);
 	state->passing = NULL;
 	state->next = offset + 1;
 	state->last = qr_crc32c(0, record, size_bytes);
-	if (ctl_state_record_read(record, size_bytes, &request)) {
+	if (wire_piece_parse(record, size_bytes, &piece)) { /* a checkpoint changes nothing */
+		pass(&request, ret_outcome);
+	} else if (ctl_state_record_read(record, size_bytes, &request)) {
 		apply(&request, ret_outcome);
 	} else {
 		state->skipped++;

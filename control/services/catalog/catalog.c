@@ -174,10 +174,6 @@ static void note_control(void *context)
 	if (exists && !catalog->exists)
 		exists = ctl_ledger_open(catalog->ledger) == QR_OK;
 	(void)pthread_mutex_lock(&catalog->lock);
-	if (exists && !catalog->has_upkeep) {
-		catalog->has_upkeep =
-			pthread_create(&catalog->upkeep, NULL, ctl_catalog_upkeep, catalog) == 0;
-	}
 	is_news = exists != catalog->exists;
 	catalog->exists = exists;
 	catalog->retention_bytes = retention_bytes;
@@ -332,9 +328,13 @@ enum qr_error ctl_catalog_submit(struct ctl_catalog *catalog,
 
 enum qr_error ctl_catalog_start(struct ctl_daemon *daemon)
 {
-	const struct ctl_ledger_options options = {
-		.target = daemon->target, .node = daemon->node, .directory = daemon->directory};
 	struct ctl_catalog *catalog = ctl_heap_take(1, sizeof(*catalog));
+	const struct ctl_ledger_options options = {
+		.target = daemon->target,
+		.node = daemon->node,
+		.directory = daemon->directory,
+		.context = catalog,
+	};
 
 	catalog->daemon = daemon;
 	catalog->ledger = ctl_ledger_create(&ctl_catalog_machine, &options);
@@ -342,7 +342,6 @@ enum qr_error ctl_catalog_start(struct ctl_daemon *daemon)
 	catalog->is_unsure = true; /* the snapshot may be old */
 	(void)pthread_mutex_init(&catalog->lock, NULL);
 	(void)pthread_cond_init(&catalog->changed, NULL);
-	(void)pthread_cond_init(&catalog->stopped, NULL);
 	(void)pthread_cond_init(&catalog->any.rung, NULL);
 	for (unsigned i = 0; i < CTL_CATALOG_BELLS; i++)
 		(void)pthread_cond_init(&catalog->bells[i].rung, NULL);
@@ -357,18 +356,11 @@ void ctl_catalog_stop(struct ctl_catalog *catalog)
 	if (catalog == NULL)
 		return;
 	ctl_ledger_listen(catalog->daemon->ledger, NULL, NULL);
-	(void)pthread_mutex_lock(&catalog->lock);
-	catalog->stop = true;
-	(void)pthread_cond_broadcast(&catalog->stopped);
-	(void)pthread_mutex_unlock(&catalog->lock);
-	if (catalog->has_upkeep)
-		(void)pthread_join(catalog->upkeep, NULL);
 	ctl_ledger_stop(catalog->ledger);
 	ctl_registry_destroy(catalog->empty);
 	for (unsigned i = 0; i < CTL_CATALOG_BELLS; i++)
 		(void)pthread_cond_destroy(&catalog->bells[i].rung);
 	(void)pthread_cond_destroy(&catalog->any.rung);
-	(void)pthread_cond_destroy(&catalog->stopped);
 	(void)pthread_cond_destroy(&catalog->changed);
 	(void)pthread_mutex_destroy(&catalog->lock);
 	free(catalog);

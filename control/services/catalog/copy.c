@@ -16,18 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ID_DIGITS 13 /* hexadecimal: 52 bits, which every reader of JSON keeps */
-
 /* ---- the file ---- */
-
-struct ctl_checkpoint *ctl_catalog_freeze(const struct ctl_copy *copy)
-{
-	char id[CTL_STATE_ID_MAX + 1];
-
-	ctl_ledger_make_id(id);
-	id[ID_DIGITS] = '\0';
-	return ctl_checkpoint_begin(copy, strtoull(id, NULL, 16));
-}
 
 static enum qr_error write_error(void)
 {
@@ -71,18 +60,16 @@ static enum qr_error write_file(void *image, const char *path)
 static enum qr_error read_file(const char *path, void **ret_copy)
 {
 	FILE *file = fopen(path, "re");
-	struct ctl_assembly assembly = {0};
-	struct ctl_copy *copy;
-	enum qr_error error;
+	struct ctl_assembly assembly = {.codec = &ctl_copy_codec};
 	char *line;
 
 	if (file == NULL)
 		return errno == ENOENT ? QR_NOT_FOUND : QR_IO;
 	line = ctl_heap_take(CTL_REGISTRY_RECORD_MAX, 1);
 	while (assembly.error == QR_OK && fgets(line, (int)CTL_REGISTRY_RECORD_MAX, file) != NULL) {
-		struct ctl_piece piece;
+		struct wire_piece piece;
 
-		if (ctl_piece_parse(line, strcspn(line, "\n"), &piece)) {
+		if (wire_piece_parse(line, strcspn(line, "\n"), &piece)) {
 			ctl_assembly_add(&assembly, &piece);
 		} else {
 			assembly.error = QR_CORRUPT;
@@ -90,10 +77,7 @@ static enum qr_error read_file(const char *path, void **ret_copy)
 	}
 	free(line);
 	(void)fclose(file);
-	error = ctl_assembly_finish(&assembly, &copy);
-	if (error == QR_OK)
-		*ret_copy = copy;
-	return error;
+	return ctl_assembly_finish(&assembly, ret_copy);
 }
 
 static void unlink_file(const char *path)
@@ -153,7 +137,15 @@ static bool was_last(const void *state, const void *record, size_t size_bytes)
 
 static void *freeze(const void *copy)
 {
-	return ctl_catalog_freeze(copy);
+	return ctl_copy_freeze(copy, ctl_ledger_make_checkpoint_id());
+}
+
+static struct ctl_checkpoint *begin_checkpoint(struct ctl_ledger *ledger)
+{
+	struct ctl_checkpoint *checkpoint = freeze(ctl_ledger_hold(ledger));
+
+	ctl_ledger_unlock(ledger);
+	return checkpoint;
 }
 
 const struct ctl_ledger_machine ctl_catalog_machine = {
@@ -170,6 +162,7 @@ const struct ctl_ledger_machine ctl_catalog_machine = {
 	.look_again = CTL_CATALOG_SECOND * 2 / 5,
 	.stands_still = CTL_CATALOG_SECOND,
 	.has_asker = true,
+	.skips_history = true,
 	.version_of = version_of,
 	.create = create,
 	.destroy = destroy,
@@ -180,5 +173,8 @@ const struct ctl_ledger_machine ctl_catalog_machine = {
 	.write = write_file,
 	.read = read_file,
 	.unlink = unlink_file,
-	.recover = ctl_catalog_recover,
+	.codec = &ctl_copy_codec,
+	.checkpoint_is_due = ctl_catalog_checkpoint_is_due,
+	.begin_checkpoint = begin_checkpoint,
+	.make_room = ctl_catalog_make_room,
 };

@@ -1,6 +1,6 @@
 /*
  * The catalog between its parts: catalog.c has the calls, copy.c the ledger's machine and its
- * snapshot file, founding.c creates the log, upkeep.c writes checkpoints, recovery.c reads them.
+ * snapshot file, founding.c creates the log, upkeep.c fits checkpoints to the retention.
  *
  * Order of locks: the services ledger's, then the catalog's. Callers may take the control ledger's
  * while they hold the registry, so nothing here takes a lock while it holds the control state.
@@ -34,11 +34,7 @@ struct ctl_catalog {
 
 	pthread_mutex_t lock;	/* over all that follows */
 	pthread_cond_t changed; /* there is room, the log exists, or a founder is done */
-	pthread_cond_t stopped;
-	bool stop;
 	bool is_founding;
-	bool has_upkeep;
-	pthread_t upkeep;
 	uint64_t retention_bytes;
 	uint64_t behind_base_bytes; /* cost of the records that a new daemon needs */
 	uint64_t flying_bytes;	    /* cost of what is being submitted */
@@ -52,8 +48,6 @@ struct ctl_catalog {
 /* ---- copy.c ---- */
 
 extern const struct ctl_ledger_machine ctl_catalog_machine;
-/** The state as it is now, with an id of its own. @param copy  under the ledger's lock. */
-struct ctl_checkpoint *ctl_catalog_freeze(const struct ctl_copy *copy);
 
 /* ---- founding.c ---- */
 
@@ -71,13 +65,10 @@ QR_MUST_USE enum qr_error ctl_catalog_govern(const struct ctl_daemon *daemon, co
 					     json_t *args, qr_ns timeout,
 					     struct ctl_ledger_result *ret_result);
 
-/* ---- recovery.c, upkeep.c ---- */
+/* ---- upkeep.c: functions of the machine; the ledger's context is the catalog ---- */
 
-/** The machine's `recover`. */
-QR_MUST_USE enum qr_error ctl_catalog_recover(struct ctl_ledger *ledger,
-					      struct quorate_client *client, void **ret_copy);
-/** The thread, with the catalog as context. */
-void *ctl_catalog_upkeep(void *context);
+bool ctl_catalog_checkpoint_is_due(struct ctl_ledger *ledger);
+QR_MUST_USE enum qr_error ctl_catalog_make_room(struct ctl_ledger *ledger, uint64_t written_bytes);
 
 /** Nanoseconds from now until then; 0: it has passed. */
 qr_ns ctl_catalog_left(qr_ns until);

@@ -5,6 +5,5 @@ ctl_catalog_sources = files(
   'checkpoint.c',
   'copy.c',
   'founding.c',
-  'recovery.c',
   'upkeep.c',
 )

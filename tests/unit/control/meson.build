@@ -27,6 +27,7 @@ unit_tests += {
   'control/metrics_page': {'deps': [ctl_metrics_dep]},
   'control/plan': {'deps': [ctl_membership_dep]},
   'control/ledger': {'deps': [ctl_daemon_dep], 'sources': control_fake_node, 'tsan': true},
+  'control/control_codec': {'deps': [ctl_daemon_dep]},
   'control/drains': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/operations': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/placement': {'deps': [ctl_daemon_dep]},

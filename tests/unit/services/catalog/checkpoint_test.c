@@ -78,7 +78,7 @@ static void enter_many(unsigned count)
 
 static void write_checkpoint(uint64_t id)
 {
-	struct ctl_checkpoint *checkpoint = ctl_checkpoint_begin(story.copy, id);
+	struct ctl_checkpoint *checkpoint = ctl_copy_freeze(story.copy, id);
 	char *record;
 
 	while ((record = ctl_checkpoint_next(checkpoint)) != NULL)
@@ -87,14 +87,14 @@ static void write_checkpoint(uint64_t id)
 }
 
 /* From the pieces of one checkpoint behind `from`, but for that at `lost`. */
-static enum qr_error assemble(uint64_t id, uint64_t from, uint64_t lost, struct ctl_copy **ret_copy)
+static enum qr_error assemble(uint64_t id, uint64_t from, uint64_t lost, void **ret_copy)
 {
-	struct ctl_assembly assembly = {0};
-	struct ctl_piece piece;
+	struct ctl_assembly assembly = {.codec = &ctl_copy_codec};
+	struct wire_piece piece;
 
 	for (uint64_t i = from; i < story.end; i++) {
 		if (i != lost &&
-		    ctl_piece_parse(story.records[i], strlen(story.records[i]), &piece) &&
+		    wire_piece_parse(story.records[i], strlen(story.records[i]), &piece) &&
 		    piece.checkpoint == id)
 			ctl_assembly_add(&assembly, &piece);
 	}
@@ -132,7 +132,7 @@ static uint64_t write_at_random(struct qr_prng *prng)
 			enter((unsigned)qr_prng_below(prng, 100), step);
 		if (writers[at] == NULL) {
 			ids[at] = step;
-			writers[at] = ctl_checkpoint_begin(story.copy, step);
+			writers[at] = ctl_copy_freeze(story.copy, step);
 		}
 		record = qr_prng_below(prng, 10) == 0 ? NULL : ctl_checkpoint_next(writers[at]);
 		if (record != NULL) {
@@ -154,7 +154,7 @@ static uint64_t write_at_random(struct qr_prng *prng)
 static void the_log_from_the_base_on_gives_the_whole_state(void **state)
 {
 	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-		struct ctl_copy *copy = NULL;
+		void *copy = NULL;
 		struct qr_prng prng;
 		uint64_t id;
 
@@ -170,7 +170,7 @@ static void the_log_from_the_base_on_gives_the_whole_state(void **state)
 
 static void a_checkpoint_that_lacks_any_piece_is_refused(void **state)
 {
-	struct ctl_copy *copy = NULL;
+	void *copy = NULL;
 
 	(void)state;
 	enter_many(100);
@@ -188,7 +188,6 @@ static void a_piece_that_claims_a_later_state_moves_no_base(void **state)
 	enter_many(2);
 	(void)append(ctl_heap_print("{\"checkpoint\":[1,3,0,0,0,0,1],\"piece\":[]}"));
 	(void)append(ctl_heap_print("{\"checkpoint\":[1,1,999999,0,0,0,1],\"piece\":[]}"));
-	assert_int_equal(story.copy->pieces, 2);
 	assert_int_equal(story.copy->base.next, 0);
 }
 
@@ -202,14 +201,14 @@ static void only_the_exact_spelling_is_a_piece(void **state)
 		"{\"checkpoint\":[9,-5,70,4,60,3,1],\"piece\":[1]}",
 		"{\"checkpoint\":[18446744073709551617,5,70,4,60,3,1],\"piece\":[1]}",
 	};
-	struct ctl_piece piece;
+	struct wire_piece piece;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		assert_false(ctl_piece_parse(bad[i], strlen(bad[i]), &piece));
+		assert_false(wire_piece_parse(bad[i], strlen(bad[i]), &piece));
 	for (size_t length = 0; length < strlen(good); length++)
-		assert_false(ctl_piece_parse(good, length, &piece));
-	assert_true(ctl_piece_parse(good, strlen(good), &piece));
+		assert_false(wire_piece_parse(good, length, &piece));
+	assert_true(wire_piece_parse(good, strlen(good), &piece));
 	assert_true(piece.checkpoint == 9 && piece.at.next == 5 && piece.number == 3);
 	assert_true(piece.is_last && piece.text_bytes == 3);
 }
