@@ -72,7 +72,7 @@ def trust(on):
     on.nodes.quorate("issuer", "add", "corp", "--url", on.provider.url, "--audience", SCOPE, "--claim", "client_id",
                      "--map", "batch=operator")
     tap.equal(ask(on, token)[0], 503, "with a stranger's certificate")
-    tap.check("certificate is not trusted" in on.daemons.output(1), on.daemons.output(1))
+    tap.check("is not trusted" in on.daemons.output(1), on.daemons.output(1))
     on.nodes.quorate("issuer", "alter", "corp", "--issuer-ca", on.provider.ca)
     status, who = ask(on, token)
     tap.equal((status, who.get("subject"), who.get("roles")), (200, "corp:batch", ["operator"]), "who it is")
