@@ -17,6 +17,7 @@ const char *ctl_token_verdict_text(enum ctl_token_verdict verdict)
 {
 	static const char *const texts[] = {
 #define TEXT(name, text) text,
+		/* NOLINTNEXTLINE(bugprone-suspicious-missing-comma): long texts take two lines */
 		CTL_TOKEN_VERDICTS(TEXT)
 #undef TEXT
 	};

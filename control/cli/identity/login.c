@@ -149,9 +149,10 @@ static const char *advise_on_iss(const json_t *offer, const json_t *chosen)
 	size_t i;
 
 	if (json_is_true(json_object_get(chosen, "built_in")) ||
-	    json_is_true(json_object_get(chosen, "sends_iss")))
+	    json_is_true(json_object_get(chosen, "sends_iss"))) {
 		return "the provider announces 'iss', so check what stands between it and the "
 		       "browser";
+	}
 	json_array_foreach(json_object_get(offer, "providers"), i, provider)
 	{
 		externals += !json_is_true(json_object_get(provider, "built_in"));
