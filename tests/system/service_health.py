@@ -2,7 +2,9 @@
 """Health of instances on real daemons: leases, and checks of upstreams that misbehave in every way."""
 
 import contextlib
+import glob
 import os
+import pathlib
 import shutil
 import socket
 import socketserver
@@ -171,37 +173,83 @@ def a_name_is_held_against_the_allow_list(daemons):
         wait_cause(api, name, "a", "the daemon does not connect to")
 
 
-def https_checks_trust_what_calls_trust(daemons):
-    """an HTTPS check passes only with a certificate that a call accepts"""
+def certificate(daemons, name):
+    """The file of a new self-signed certificate for 127.0.0.1, with its key."""
     if not shutil.which("openssl"):
         raise tap.Skip("this needs openssl")
-    pem = os.path.join(daemons.cluster.directory, "upstream.pem")
+    pem = os.path.join(daemons.cluster.directory, f"{name}.pem")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
-                    "/CN=upstream", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", pem, "-out", pem],
+                    f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", pem, "-out", pem],
                    check=True, capture_output=True)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(pem)
+    return pem
 
-    class Secure(Rascal):
-        def get_request(self):
-            connection, address = super().get_request()
-            return context.wrap_socket(connection, server_side=True), address
 
+class Secure(Rascal):
+    def __init__(self, pem):
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain(pem)
+        super().__init__()
+
+    def get_request(self):
+        connection, address = super().get_request()
+        return self.context.wrap_socket(connection, server_side=True), address
+
+
+def restart(daemons, **environment):
+    daemons.close()
+    os.environ.update(environment)
+    daemons.start()
+    services.wait_ready(daemons)
+
+
+def https_checks_trust_what_calls_trust(daemons):
+    """an HTTPS check passes only with a certificate that a call accepts"""
+    pem = certificate(daemons, "upstream")
     api = daemons.api(1)
-    with service(api, "secure") as name, Secure() as secure:
+    with service(api, "secure") as name, Secure(pem) as secure:
         register(api, name, "signed", secure.port, scheme="https", check=http_check("/ok"))
         register(api, name, "plain", secure.port, check=http_check("/ok"))
         wait_cause(api, name, "signed", "unknown authority")
         wait_cause(api, name, "plain", "closed the connection")
 
-        daemons.close()
-        os.environ["QUORATE_SERVICES_CA"] = pem
-        daemons.start()
-        services.wait_ready(daemons)
+        restart(daemons, QUORATE_SERVICES_CA=pem)
         register(api, name, "misnamed", secure.port, "localhost", scheme="https", check=http_check("/ok"))
         wait_health(api, name, "signed", "passing")
         wait_cause(api, name, "misnamed", "the certificate")
         equal(api.send("get", f"/v1/services/{name}/call/ok").status, 200, "a call to the instance that passes")
+
+
+def https_checks_with_gnutls(daemons):
+    """with libcurl's GnuTLS build, checks verify certificates without reading the authorities again, and notice a new `ca`"""
+    def bytes_read():
+        return sum(int(pathlib.Path(f"/proc/{process.pid}/io").read_text("ascii").split()[1]) for process in daemons.processes.values())
+
+    libraries = glob.glob("/usr/lib/*/libcurl-gnutls.so.4")
+    if not libraries:
+        raise tap.Skip("this needs libcurl3-gnutls")
+    directory = daemons.cluster.directory
+    os.symlink(libraries[0], f"{directory}/libcurl.so.4")
+    old, new = certificate(daemons, "old"), certificate(daemons, "new")
+    ca = shutil.copy(old, f"{directory}/ca.pem")
+    restart(daemons, QUORATE_SERVICES_CA=ca, LD_LIBRARY_PATH=directory)
+    api = daemons.api(1)
+    with service(api, "gnutls") as name, Secure(old) as first, Secure(new) as second:
+        register(api, name, "old", first.port, scheme="https", check=http_check("/ok"))
+        register(api, name, "misnamed", first.port, "localhost", scheme="https", check=http_check("/misnamed"))
+        register(api, name, "new", second.port, scheme="https", check=http_check("/ok"))
+        wait_health(api, name, "old", "passing")
+        for instance in ("misnamed", "new"):
+            wait_cause(api, name, instance, "the certificate")
+        equal((set(first.paths), second.paths), ({"/ok"}, []), "the requests that arrived")
+        equal(api.send("get", f"/v1/services/{name}/call/ok").status, 200, "a call")
+        before, checks = bytes_read(), len(first.paths)
+        wait_for(lambda: len(first.paths) >= checks + 4, 60, "four more rounds of checks")
+        check(bytes_read() - before < 200 << 10, f"the daemons read {bytes_read() - before} bytes")  # less than the system's authorities
+
+        os.replace(shutil.copy(new, f"{ca}.next"), ca)
+        wait_health(api, name, "new", "passing")
+        wait_health(api, name, "old", "critical")
+        equal(api.send("get", f"/v1/services/{name}/call/ok").status, 200, "a call with the new authority")
 
 
 @contextlib.contextmanager
@@ -217,4 +265,4 @@ def make():
 if __name__ == "__main__":
     tap.run([a_lease_ends_returns_and_is_removed, a_steady_state_writes_nothing, checks_follow_an_upstream,
              each_failure_has_its_cause, hanging_instances_delay_no_other, a_name_is_held_against_the_allow_list,
-             https_checks_trust_what_calls_trust], make)
+             https_checks_trust_what_calls_trust, https_checks_with_gnutls], make)

@@ -26,6 +26,7 @@
 #include "control/base/curl_table.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
+#include "control/services/reach/trust.h"
 
 #define MILLISECOND 1000000u
 #define RAISE "raise the daemon's limits"
@@ -43,7 +44,8 @@ struct transfer {
 	int socket_error;    /* errno of socket(2) */
 	const char *refusal; /* of the address below */
 	struct ctl_address refused;
-	bool has_head; /* the final one, and all of it */
+	CURLcode distrust; /* why verify_instance ended the transfer; else CURLE_OK */
+	bool has_head;	   /* the final one, and all of it */
 	size_t head_bytes;
 	size_t body_bytes;
 	LIST_ENTRY(transfer) link;
@@ -54,6 +56,7 @@ struct ctl_prober {
 	int epoll;
 	CURLM *multi;
 	struct curl_slist *headers;
+	struct ctl_trust *trust;
 	qr_ns curl_due;
 	qr_ns deadline; /* no transfer has an earlier one */
 	uint32_t running;
@@ -99,6 +102,29 @@ static curl_socket_t open_socket(void *context, curlsocktype purpose, struct cur
 		transfer->socket_error = errno;
 	transfer->has_socket |= fd >= 0;
 	return fd;
+}
+
+/* Called between the handshake and the request, if libcurl uses GnuTLS. */
+static int verify_instance(void *context, char *to, char *from, int to_port, int from_port)
+{
+	struct transfer *transfer = context;
+	const struct curl_tlssessioninfo *tls = NULL;
+	unsigned status = GNUTLS_CERT_INVALID;
+
+	(void)to;
+	(void)from;
+	(void)to_port;
+	(void)from_port;
+	(void)ctl_curl.easy_getinfo(transfer->handle, CURLINFO_TLS_SSL_PTR, &tls);
+	/* After its timeout a probe has given its instance back. */
+	if (transfer->deadline != NEVER && tls != NULL && tls->internals != NULL &&
+	    !ctl_trust_verify(transfer->prober->trust, tls->internals,
+			      transfer->probe.instance->address, &status)) {
+		transfer->distrust = CURLE_SSL_CACERT_BADFILE;
+	} else if (status != 0) {
+		transfer->distrust = CURLE_PEER_FAILED_VERIFICATION;
+	}
+	return transfer->distrust == CURLE_OK ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
 }
 
 static size_t take_head(char *line, size_t one, size_t size_bytes, void *context)
@@ -313,6 +339,35 @@ static char *url_of(const struct ctl_instance *instance)
 			      is_http ? instance->check.path : "/");
 }
 
+/*
+ * With OpenSSL, libcurl opens only the one file of the system's directory that a certificate needs.
+ * With GnuTLS it parses all of them for each connection, which takes tens of milliseconds. So there
+ * the prober verifies the certificate itself.
+ */
+static void prepare_tls(struct transfer *transfer, const char *url)
+{
+	const char *ca = transfer->prober->options.ca;
+	const struct curl_tlssessioninfo *tls = NULL;
+	bool curl_verifies = transfer->probe.instance != NULL;
+	CURL *handle = transfer->handle;
+
+	if (strncmp(url, "https:", strlen("https:")) != 0)
+		return;
+	(void)ctl_curl.easy_getinfo(handle, CURLINFO_TLS_SSL_PTR, &tls);
+	if (curl_verifies && tls != NULL && tls->backend == CURLSSLBACKEND_GNUTLS) {
+		(void)ctl_curl.easy_setopt(handle, CURLOPT_PREREQDATA, transfer);
+		curl_verifies = ctl_curl.easy_setopt(handle, CURLOPT_PREREQFUNCTION,
+						     verify_instance) != CURLE_OK;
+	}
+	/* In place of the system's bundle, which is slow to read; its directory still counts. */
+	(void)ctl_curl.easy_setopt(handle, CURLOPT_CAINFO, curl_verifies ? ca : NULL);
+	if (!curl_verifies) {
+		(void)ctl_curl.easy_setopt(handle, CURLOPT_CAPATH, NULL);
+		(void)ctl_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYPEER, 0L);
+		(void)ctl_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYHOST, 0L);
+	}
+}
+
 static void prepare(struct transfer *transfer, const char *url)
 {
 	static const struct {
@@ -324,7 +379,6 @@ static void prepare(struct transfer *transfer, const char *url)
 		{CURLOPT_FORBID_REUSE, 1}, {CURLOPT_DNS_CACHE_TIMEOUT, 0},
 		{CURLOPT_QUICK_EXIT, 1}, /* never wait for the thread of a name lookup */
 	};
-	bool verifies = transfer->probe.instance != NULL;
 	CURL *handle = transfer->handle;
 
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
@@ -333,11 +387,7 @@ static void prepare(struct transfer *transfer, const char *url)
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_CONNECT_ONLY, (long)is_tcp(&transfer->probe));
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_PROXY, "");
-	/* In place of the system's bundle, which is slow to read; its directory still counts. */
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_CAINFO,
-				   verifies ? transfer->prober->options.ca : NULL);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYPEER, verifies ? 1L : 0L);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYHOST, verifies ? 2L : 0L);
+	prepare_tls(transfer, url);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_HTTPHEADER, transfer->prober->headers);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_PRIVATE, transfer);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_OPENSOCKETFUNCTION, open_socket);
@@ -382,8 +432,11 @@ static void collect(struct ctl_prober *prober)
 		struct transfer *transfer = NULL;
 
 		(void)ctl_curl.easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
-		if (transfer->deadline != NEVER)
-			tell(transfer, judge_end(transfer, message->data.result));
+		if (transfer->deadline != NEVER) {
+			tell(transfer, judge_end(transfer, transfer->distrust != CURLE_OK
+								   ? transfer->distrust
+								   : message->data.result));
+		}
 		release(transfer);
 	}
 }
@@ -460,6 +513,7 @@ struct ctl_prober *ctl_prober_create(const struct ctl_prober_options *options)
 	}
 	prober = ctl_heap_take(1, sizeof(*prober));
 	prober->options = *options;
+	prober->trust = ctl_trust_create(options->ca);
 	prober->curl_due = prober->deadline = NEVER;
 	prober->epoll = epoll_create1(EPOLL_CLOEXEC);
 	prober->multi = ctl_curl.multi_init();
@@ -490,6 +544,7 @@ void ctl_prober_destroy(struct ctl_prober *prober)
 	}
 	(void)ctl_curl.multi_cleanup(prober->multi);
 	ctl_curl.slist_free_all(prober->headers);
+	ctl_trust_destroy(prober->trust);
 	if (prober->epoll >= 0)
 		(void)close(prober->epoll);
 	free(prober);

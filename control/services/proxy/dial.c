@@ -1,11 +1,13 @@
 /*
- * Connecting. Owns the certificates that are trusted, which it loads with the first call to https.
+ * Connecting. Owns the certificate authorities that calls trust.
  */
 #include "control/services/proxy/dial.h"
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/services/reach/lookup.h"
 #include "control/services/reach/reach.h"
+#include "control/services/reach/trust.h"
 
 #include "consensus/base/address.h"
 
@@ -15,17 +17,16 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/param.h>
 #include <unistd.h>
 
 #define STEP_NS 2000000000ull
-#define ADDRESSES_MAX 4 /* of one name that are tried */
+#define ADDRESSES_MAX 4u /* of one name that are tried */
 
 struct ctl_dialer {
 	const struct ctl_daemon *daemon;
-	pthread_mutex_t lock;
-	gnutls_certificate_credentials_t trust; /* NULL until it is needed */
+	struct ctl_trust *trust;
+	gnutls_certificate_credentials_t credentials; /* empty, for the handshakes */
 };
 
 struct dial {
@@ -74,81 +75,31 @@ static bool await(const struct dial *dial, int descriptor, short events, qr_ns u
 
 /* ---- names ---- */
 
-/* getaddrinfo has no deadline, so it gets a thread. The last of the two threads frees this. */
-struct question {
-	char name[CTL_INSTANCE_ADDRESS_MAX + 1];
-	int answered; /* an eventfd */
-	atomic_uint holders;
-	struct addrinfo *found;
-	atomic_int error; /* written after `found`, and read before it */
-};
-
-static void drop_question(struct question *question)
-{
-	if (atomic_fetch_sub(&question->holders, 1) > 1)
-		return;
-	if (question->found != NULL)
-		freeaddrinfo(question->found);
-	(void)close(question->answered);
-	free(question);
-}
-
-static void *ask(void *argument)
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	struct question *question = argument;
-
-	atomic_store(&question->error, getaddrinfo(question->name, NULL, &hints, &question->found));
-	(void)eventfd_write(question->answered, 1);
-	drop_question(question);
-	return NULL;
-}
-
-static unsigned read_answer(const struct dial *dial, struct question *question,
-			    struct qr_ip ret_ips[ADDRESSES_MAX])
-{
-	int error = atomic_load(&question->error);
-	unsigned count = 0;
-
-	for (const struct addrinfo *at = question->found; at != NULL && count < ADDRESSES_MAX;
-	     at = at->ai_next) {
-		union qr_socket_address address = {0};
-		uint16_t port;
-
-		memcpy(&address, at->ai_addr, MIN((size_t)at->ai_addrlen, sizeof(address)));
-		qr_address_from_socket(&address, &ret_ips[count++], &port);
-	}
-	if (count == 0) {
-		ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT, "its name has no address: %s",
-				gai_strerror(error));
-	}
-	return count;
-}
-
 /* @return how many addresses the instance has; 0: a failure. */
 static unsigned resolve(const struct dial *dial, struct qr_ip ret_ips[ADDRESSES_MAX])
 {
-	struct question *question;
+	const struct ctl_lookup_result *result;
+	struct ctl_lookup *lookup;
 	unsigned count = 0;
-	pthread_t thread = {0};
-	int cause;
 
 	if (qr_ip_read(dial->instance->address, &ret_ips[0]))
 		return 1;
-	question = ctl_heap_take(1, sizeof(*question));
-	(void)snprintf(question->name, sizeof(question->name), "%s", dial->instance->address);
-	atomic_init(&question->holders, 2);
-	question->answered = eventfd(0, EFD_CLOEXEC);
-	cause = question->answered < 0 ? errno : pthread_create(&thread, NULL, ask, question);
-	if (cause != 0) {
-		fail_here(dial, "look the name up", cause);
-		atomic_store(&question->holders, 1);
-	} else if (pthread_detach(thread) == 0 &&
-		   await(dial, question->answered, POLLIN, ctl_clock_now() + STEP_NS,
-			 "address for its name")) {
-		count = read_answer(dial, question, ret_ips);
+	lookup = ctl_lookup_start(dial->instance->address);
+	if (lookup == NULL) {
+		fail_here(dial, "look the name up", errno);
+		return 0;
 	}
-	drop_question(question);
+	if (await(dial, ctl_lookup_fd(lookup), POLLIN, ctl_clock_now() + STEP_NS,
+		  "address for its name") &&
+	    (result = ctl_lookup_result(lookup)) != NULL) {
+		count = MIN(result->count, ADDRESSES_MAX);
+		memcpy(ret_ips, result->ips, count * sizeof(ret_ips[0]));
+		if (count == 0) {
+			ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT,
+					"its name has no address: %s", gai_strerror(result->error));
+		}
+	}
+	ctl_lookup_drop(lookup);
 	return count;
 }
 
@@ -216,26 +167,8 @@ static int connect_to_any(const struct dial *dial)
 
 /* ---- TLS ---- */
 
-static gnutls_certificate_credentials_t trust_of(struct ctl_dialer *dialer)
-{
-	const char *file = dialer->daemon->config->services_ca;
-	gnutls_certificate_credentials_t trust;
-
-	(void)pthread_mutex_lock(&dialer->lock);
-	if (dialer->trust == NULL && gnutls_certificate_allocate_credentials(&dialer->trust) == 0) {
-		(void)gnutls_certificate_set_x509_system_trust(dialer->trust);
-		if (file[0] != '\0' && gnutls_certificate_set_x509_trust_file(
-					       dialer->trust, file, GNUTLS_X509_FMT_PEM) <= 0) {
-			gnutls_certificate_free_credentials(dialer->trust);
-			dialer->trust = NULL;
-		}
-	}
-	trust = dialer->trust;
-	(void)pthread_mutex_unlock(&dialer->lock);
-	return trust;
-}
-
-static int begin_session(struct ctl_upstream *upstream, gnutls_certificate_credentials_t trust)
+static int begin_session(struct ctl_upstream *upstream,
+			 gnutls_certificate_credentials_t credentials)
 {
 	gnutls_session_t session;
 	struct qr_ip ip;
@@ -246,10 +179,9 @@ static int begin_session(struct ctl_upstream *upstream, gnutls_certificate_crede
 		return error;
 	upstream->channel.tls = session;
 	gnutls_transport_set_int(session, upstream->channel.descriptor);
-	gnutls_session_set_verify_cert(session, upstream->address, 0);
 	error = gnutls_set_default_priority_append(session, "-VERS-TLS1.1:-VERS-TLS1.0", NULL, 0);
 	if (error == 0)
-		error = gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, trust);
+		error = gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, credentials);
 	if (error == 0 && !qr_ip_read(upstream->address, &ip)) {
 		error = gnutls_server_name_set(session, GNUTLS_NAME_DNS, upstream->address,
 					       strlen(upstream->address));
@@ -257,34 +189,35 @@ static int begin_session(struct ctl_upstream *upstream, gnutls_certificate_crede
 	return error;
 }
 
-static void fail_handshake(const struct dial *dial, gnutls_session_t session, int error)
+static bool verify(const struct dial *dial, const struct ctl_upstream *upstream)
 {
 	gnutls_datum_t text = {0};
+	unsigned status;
 
-	if (error == GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR) {
-		(void)gnutls_certificate_verification_status_print(
-			gnutls_session_get_verify_cert_status(session), GNUTLS_CRT_X509, &text, 0);
-	}
-	while (text.size > 0 && text.data[text.size - 1] == ' ')
-		text.data[--text.size] = '\0';
-	ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT, "TLS failed: %s",
-			text.data != NULL ? (const char *)text.data : gnutls_strerror(error));
-	gnutls_free(text.data);
-}
-
-static bool shake_hands(const struct dial *dial, struct ctl_upstream *upstream)
-{
-	gnutls_certificate_credentials_t trust = trust_of(dial->dialer);
-	const struct ctl_channel *channel = &upstream->channel;
-	qr_ns until = ctl_clock_now() + STEP_NS;
-	int error;
-
-	if (trust == NULL) {
+	if (!ctl_trust_verify(dial->dialer->trust, upstream->channel.tls, upstream->address,
+			      &status)) {
 		ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT,
 				"the daemon finds no certificate in the file 'ca' of [services]");
 		return false;
 	}
-	error = begin_session(upstream, trust);
+	if (status == 0)
+		return true;
+	(void)gnutls_certificate_verification_status_print(status, GNUTLS_CRT_X509, &text, 0);
+	while (text.size > 0 && text.data[text.size - 1] == ' ')
+		text.data[--text.size] = '\0';
+	ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT, "TLS failed: %s",
+			text.data != NULL ? (const char *)text.data
+					  : "its certificate is not trusted");
+	gnutls_free(text.data);
+	return false;
+}
+
+static bool shake_hands(const struct dial *dial, struct ctl_upstream *upstream)
+{
+	const struct ctl_channel *channel = &upstream->channel;
+	qr_ns until = ctl_clock_now() + STEP_NS;
+	int error = begin_session(upstream, dial->dialer->credentials);
+
 	if (error == 0)
 		error = gnutls_handshake(channel->tls);
 	while (error != 0 && !gnutls_error_is_fatal(error)) {
@@ -294,9 +227,11 @@ static bool shake_hands(const struct dial *dial, struct ctl_upstream *upstream)
 			return false;
 		error = gnutls_handshake(channel->tls);
 	}
-	if (error != 0)
-		fail_handshake(dial, channel->tls, error);
-	return error == 0;
+	if (error != 0) {
+		ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT, "TLS failed: %s",
+				gnutls_strerror(error));
+	}
+	return error == 0 && verify(dial, upstream);
 }
 
 /* ---- all of it ---- */
@@ -306,15 +241,16 @@ struct ctl_dialer *ctl_dialer_create(const struct ctl_daemon *daemon)
 	struct ctl_dialer *dialer = ctl_heap_take(1, sizeof(*dialer));
 
 	dialer->daemon = daemon;
-	(void)pthread_mutex_init(&dialer->lock, NULL);
+	dialer->trust = ctl_trust_create(daemon->config->services_ca);
+	if (gnutls_certificate_allocate_credentials(&dialer->credentials) != 0)
+		abort(); /* no memory, as in ctl_heap_take */
 	return dialer;
 }
 
 void ctl_dialer_destroy(struct ctl_dialer *dialer)
 {
-	if (dialer->trust != NULL)
-		gnutls_certificate_free_credentials(dialer->trust);
-	(void)pthread_mutex_destroy(&dialer->lock);
+	gnutls_certificate_free_credentials(dialer->credentials);
+	ctl_trust_destroy(dialer->trust);
 	free(dialer);
 }
 

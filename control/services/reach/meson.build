@@ -1,1 +1,5 @@
-ctl_reach_sources = files('reach.c')
+ctl_reach_sources = files(
+  'lookup.c',
+  'reach.c',
+  'trust.c',
+)
