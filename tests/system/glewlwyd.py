@@ -5,7 +5,6 @@ database, and enables and starts a service with a known password. Its libraries 
 """
 
 import contextlib
-import glob
 import http.client
 import json
 import os
@@ -13,13 +12,12 @@ import shutil
 import sqlite3
 import ssl
 import subprocess
-import tempfile
 import urllib.parse
 
 import tap
 from cluster import Ports, Problem, mortal, wait_for
+from unpacked import unpack
 
-UNPACKED = os.path.join(tap.BUILD, "glewlwyd")
 SCOPE = "quorate"  # Glewlwyd makes the scope the audience
 PASSWORD = "a password of the test"
 KEYS = {"ES256": ("ecdsa", "EC", "ec_paramgen_curve:P-256"), "PS256": ("rsa-pss", "RSA", "rsa_keygen_bits:2048"),
@@ -44,25 +42,13 @@ def _run(*command, **options):
     return subprocess.run(command, **{"check": True, "capture_output": True, "text": True, "timeout": 120, **options})
 
 
-def unpack():
-    if not shutil.which("openssl") or not shutil.which("apt-get"):
-        raise tap.Skip("this needs openssl and apt-get")
-    if not os.path.isdir(UNPACKED):
-        with tempfile.TemporaryDirectory(dir=tap.BUILD) as work:
-            if _run("apt-get", "download", "glewlwyd", cwd=work, check=False).returncode != 0:
-                raise tap.Skip("the package glewlwyd cannot be downloaded: run `apt-get update`")
-            _run("dpkg-deb", "-x", glob.glob(f"{work}/*.deb")[0], f"{work}/unpacked")
-            with contextlib.suppress(OSError):  # somebody else was faster
-                os.rename(f"{work}/unpacked", UNPACKED)
-    if "not found" in _run("ldd", f"{UNPACKED}/usr/bin/glewlwyd").stdout:
-        raise tap.Skip("libraries of glewlwyd are missing: run scripts/install-deps")
-
-
 class Glewlwyd:
     """Running, with an ES256 key. `url` is the issuer, and `ca` the file of its certificate."""
 
     def __init__(self, directory):
-        unpack()
+        if not shutil.which("openssl"):
+            raise tap.Skip("this needs openssl")
+        self.root = unpack("glewlwyd", "usr/bin/glewlwyd")
         self.directory = directory
         self._ports = Ports()
         self.port, self.spare_port = self._ports.tcp, self._ports.tcp + 1
@@ -71,7 +57,7 @@ class Glewlwyd:
         self.process = None
         _run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
              "-subj", "/CN=provider", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", f"{directory}/tls.key", "-out", self.ca)
-        with open(f"{UNPACKED}/usr/share/dbconfig-common/data/glewlwyd/install/sqlite3", encoding="utf-8") as schema:
+        with open(f"{self.root}/usr/share/dbconfig-common/data/glewlwyd/install/sqlite3", encoding="utf-8") as schema:
             with contextlib.closing(sqlite3.connect(f"{directory}/db")) as database:
                 database.executescript(f"PRAGMA synchronous = OFF; {schema.read()}")
                 database.execute("UPDATE g_user_module_instance SET gumi_parameters = json_set(gumi_parameters,"
@@ -80,7 +66,7 @@ class Glewlwyd:
         self._write_config()
 
     def _write_config(self):
-        modules = f"{UNPACKED}/usr/lib/glewlwyd"
+        modules = f"{self.root}/usr/lib/glewlwyd"
         os.mkdir(f"{self.directory}/none")
         os.mkdir(f"{self.directory}/web")
         with open(f"{self.directory}/web/login.html", "w", encoding="utf-8") as page:
@@ -122,7 +108,7 @@ class Glewlwyd:
     def start(self):
         with open(f"{self.directory}/log", "a", encoding="utf-8") as log:
             # pylint: disable-next=consider-using-with
-            self.process = subprocess.Popen(mortal([f"{UNPACKED}/usr/bin/glewlwyd", "-c", f"{self.directory}/glewlwyd.conf"]),
+            self.process = subprocess.Popen(mortal([f"{self.root}/usr/bin/glewlwyd", "-c", f"{self.directory}/glewlwyd.conf"]),
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
         wait_for(self._is_up, 60, "glewlwyd ready")
 

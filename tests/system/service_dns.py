@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The DNS port of a daemon, asked by dig and by bare sockets, on loopback only."""
+"""The DNS port of a daemon, asked by dig, through unbound and by bare sockets, on loopback only."""
 
 import contextlib
 import re
@@ -9,11 +9,34 @@ import subprocess
 
 import services
 import tap
-from cluster import Problem, wait_for
+from cluster import Problem, mortal, wait_for
 from controld import Daemons
 from tap import check, equal
+from unpacked import unpack
 
 CLIENTS_MAX = 64
+# The daemon also stands in for the root, so unbound uses no root hints. The trust anchor makes it validate, as Debian's does.
+UNBOUND = """
+server:
+    interface: 127.0.0.1@{port}
+    outgoing-interface: 127.0.0.1
+    do-ip6: no
+    username: ""
+    chroot: ""
+    directory: "{directory}"
+    pidfile: ""
+    use-syslog: no
+    trust-anchor: ". DS 1 8 2 {digest}"
+    qname-minimisation-strict: yes
+    do-not-query-localhost: no
+    {insecure}
+stub-zone:
+    name: "."
+    stub-addr: 127.0.0.1@{daemon}
+stub-zone:
+    name: "quorate."
+    stub-addr: 127.0.0.1@{daemon}
+"""
 
 
 def dns_port(nodes, node):
@@ -112,6 +135,53 @@ def other_scripts(daemons):
     wait_for(lambda: Dig(daemons, name).data == ["127.0.0.1"], 60, name)
 
 
+def host_names(daemons):
+    """an instance with a host name gives that name's addresses, to the first query over UDP and over TCP"""
+    for node, transport in [(1, "+notcp"), (2, "+tcp")]:
+        services.register(daemons.api(node), "named", "a", 8004, "localhost")
+        wait_for(lambda node=node: Dig(daemons, "named.service.quorate", "SRV", node=node).data == ["1 1 8004 localhost."], 60, "SRV")
+        first = Dig(daemons, "named.service.quorate", transport, node=node)
+        is_late = int(re.search(r"Query time: (\d+)", first.text)[1]) >= 400  # a busy machine may outlast the daemon's patience
+        check(first.answer == [("named.service.quorate.", "A", "127.0.0.1")] or is_late, first.text)
+        wait_for(lambda node=node: Dig(daemons, "named.service.quorate", node=node).data == ["127.0.0.1"], 60, "the address")
+
+
+@contextlib.contextmanager
+def unbound(daemons, insecure):
+    """It listens at the DNS port of node 3, which no daemon uses."""
+    program = f"{unpack('unbound', 'usr/sbin/unbound')}/usr/sbin/unbound"
+    nodes = daemons.cluster
+    path = f"{nodes.directory}/unbound.conf"
+    with open(path, "w", encoding="utf-8") as config:
+        config.write(UNBOUND.format(port=dns_port(nodes, 3), daemon=dns_port(nodes, 1), directory=nodes.directory, digest="0" * 64, insecure=insecure))
+    with subprocess.Popen(mortal([program, "-d", "-c", path]), stderr=subprocess.PIPE, text=True) as process:
+        try:
+            said = ""
+            while "start of service" not in said:
+                line = process.stderr.readline()
+                check(line, f"unbound has ended: {said}")
+                said += line
+            yield lambda *words: Dig(daemons, *words, node=3)
+        finally:
+            process.kill()
+
+
+def through_a_resolver(daemons):
+    """unbound, which asks for each ancestor of a name, gets every record; it needs domain-insecure"""
+    services.register(daemons.api(1), "api.shop.eu", "a", 8005, tags=["v1.2"])
+    with unbound(daemons, 'domain-insecure: "quorate."') as ask:
+        equal(ask("quorate", "NS").data, ["quorate."], "the name server")
+        for name in ("api.shop.eu", "v1.2.api.shop.eu", "_api.shop.eu._tcp", "_v1.2.api.shop.eu._tcp"):
+            equal(ask(f"{name}.service.quorate", "SRV").data, ["1 1 8005 7f000001.addr.quorate."], name)
+        for name in ("7f000001.addr.quorate", "named.service.quorate"):
+            equal(ask(name).data, ["127.0.0.1"], name)
+        for name in ("named", "_named._tcp"):
+            equal(ask(f"{name}.service.quorate", "SRV").data, ["1 1 8004 localhost."], name)
+        equal([ask(f"{name}.service.quorate").status for name in ("shop.eu", "other.eu")], ["NOERROR", "NXDOMAIN"], "names without data")
+    with unbound(daemons, "") as ask:
+        equal(ask("named.service.quorate").status, "SERVFAIL", "without domain-insecure")
+
+
 def truncation(daemons):
     """a large answer is truncated over UDP, and dig gets all of it over TCP"""
     many = [{"service": "many", "address": f"127.0.1.{i}", "port": 8080} for i in range(1, 201)]
@@ -179,5 +249,5 @@ def stale(daemons):
 
 
 if __name__ == "__main__":
-    tap.run([before_any_service, records, health, other_scripts, truncation, tcp_clients, counters, port_taken, stale],
-            running)
+    tap.run([before_any_service, records, health, other_scripts, host_names, through_a_resolver, truncation,
+             tcp_clients, counters, port_taken, stale], running)

@@ -2,6 +2,8 @@
  * The DNS port of a daemon: one thread that owns a UDP socket, a TCP listener and its clients, and
  * never blocks on any of them. It keeps nothing that a crash could lose.
  *
+ * A query that needs the lookup of a host name waits, and the thread tries it again at intervals.
+ *
  * DNS has no credentials: every client that reaches the port can look up every service. So there is
  * no port unless the configuration names one.
  */
@@ -21,6 +23,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define SECOND 1000000000ull
@@ -28,7 +31,10 @@
 #define CLIENTS_MAX 64		 /* over TCP; one more takes the place of the one idle longest */
 #define CLIENT_TIME (5 * SECOND) /* to send a whole query and take its reply */
 #define BURST 32		 /* datagrams between two looks at TCP */
-#define LENGTH_BYTES 2		 /* in front of a message over TCP */
+#define WAITING_MAX 64		 /* datagrams that wait for a lookup; further ones get SERVFAIL */
+#define LOOKUP_TIME SECOND	 /* that a query may wait for all its lookups */
+#define RETRY_TIME (SECOND / 200)
+#define LENGTH_BYTES 2 /* in front of a message over TCP */
 
 enum { POLL_STOP, POLL_UDP, POLL_TCP, POLL_CLIENTS };
 
@@ -37,9 +43,18 @@ struct client {
 	qr_ns deadline;
 	uint8_t query[LENGTH_BYTES + CTL_DNS_UDP_MAX];
 	size_t query_bytes;
-	uint8_t *reply; /* NULL: the client is sending */
+	qr_ns waits_until; /* for a lookup; 0: it does not wait */
+	uint8_t *reply;	   /* NULL: the client is sending */
 	size_t reply_bytes;
 	size_t sent_bytes;
+};
+
+struct datagram {
+	uint8_t query[CTL_DNS_UDP_MAX + 1];
+	size_t query_bytes;
+	union qr_socket_address from;
+	socklen_t from_bytes;
+	qr_ns waits_until;
 };
 
 struct ctl_dns {
@@ -47,48 +62,81 @@ struct ctl_dns {
 	struct ctl_dns_zone zone;
 	int sockets[POLL_CLIENTS];
 	struct client clients[CLIENTS_MAX];
+	struct datagram datagrams[WAITING_MAX + 1]; /* those that wait, and room for the next one */
+	unsigned waiting_count;
+	qr_ns next_retry; /* UINT64_MAX: no query waits */
 	uint8_t room[LENGTH_BYTES + CTL_DNS_TCP_MAX];
 	pthread_t thread;
 	bool has_thread;
 	_Atomic uint64_t queries[CTL_DNS_RESULT_COUNT]; /* only metrics read them: no order */
 };
 
-/* @return the size of the reply, which stands behind the room for its length; 0: there is none. */
-static size_t answer(struct ctl_dns *dns, struct ctl_dns_request request)
+/*
+ * @param ret_bytes  the size of the reply, which stands behind the room for its length; 0: none.
+ * @return false: the query waits for a lookup, and has to be tried again at `next_retry`.
+ */
+static bool answer(struct ctl_dns *dns, struct ctl_dns_request request, qr_ns waits_until,
+		   size_t *ret_bytes)
 {
 	struct ctl_ledger_health health;
 	enum ctl_dns_result result;
-	size_t size_bytes;
 
 	ctl_catalog_look(dns->catalog, &health);
 	request.now = ctl_clock_now();
 	request.is_stale = health.confirmed == 0 || request.now > health.confirmed + AGE_MAX;
-	result = ctl_dns_zone_answer(&dns->zone, &request, dns->room + LENGTH_BYTES, &size_bytes);
+	request.may_wait = request.now < waits_until;
+	result = ctl_dns_zone_answer(&dns->zone, &request, dns->room + LENGTH_BYTES, ret_bytes);
+	if (result == CTL_DNS_PENDING) {
+		dns->next_retry = MIN(dns->next_retry, request.now + RETRY_TIME);
+		return false;
+	}
 	atomic_fetch_add_explicit(&dns->queries[result], 1, memory_order_relaxed);
-	return size_bytes;
+	return true;
 }
 
 /* ---- UDP ---- */
 
-/* @return false: no datagram is waiting. */
-static bool serve_datagram(struct ctl_dns *dns)
+/* @return false: the query waits for a lookup. */
+static bool answer_datagram(struct ctl_dns *dns, const struct datagram *datagram)
 {
-	uint8_t query[CTL_DNS_UDP_MAX + 1];
-	union qr_socket_address from = {.any.sa_family = AF_UNSPEC};
-	socklen_t from_bytes = sizeof(from);
-	int udp = dns->sockets[POLL_UDP];
-	ssize_t got = recvfrom(udp, query, sizeof(query), 0, &from.any, &from_bytes);
-	struct ctl_dns_request request = {.bytes = {query, (size_t)got}};
+	struct ctl_dns_request request = {.bytes = {datagram->query, datagram->query_bytes}};
 	size_t size_bytes;
 	uint16_t port;
 
+	qr_address_from_socket(&datagram->from, &request.from, &port);
+	if (!answer(dns, request, datagram->waits_until, &size_bytes))
+		return false;
+	if (size_bytes > 0) {
+		(void)sendto(dns->sockets[POLL_UDP], dns->room + LENGTH_BYTES, size_bytes, 0,
+			     &datagram->from.any, datagram->from_bytes);
+	}
+	return true;
+}
+
+/* @return false: the socket has no datagram. */
+static bool serve_datagram(struct ctl_dns *dns, qr_ns now)
+{
+	struct datagram *datagram = &dns->datagrams[dns->waiting_count];
+	ssize_t got;
+
+	datagram->from_bytes = sizeof(datagram->from);
+	got = recvfrom(dns->sockets[POLL_UDP], datagram->query, sizeof(datagram->query), 0,
+		       &datagram->from.any, &datagram->from_bytes);
 	if (got < 0)
 		return false;
-	qr_address_from_socket(&from, &request.from, &port);
-	size_bytes = answer(dns, request);
-	if (size_bytes > 0)
-		(void)sendto(udp, dns->room + LENGTH_BYTES, size_bytes, 0, &from.any, from_bytes);
+	datagram->query_bytes = (size_t)got;
+	datagram->waits_until = dns->waiting_count < WAITING_MAX ? now + LOOKUP_TIME : 0;
+	if (!answer_datagram(dns, datagram))
+		dns->waiting_count++;
 	return true;
+}
+
+static void retry_datagrams(struct ctl_dns *dns)
+{
+	for (unsigned i = dns->waiting_count; i-- > 0;) {
+		if (answer_datagram(dns, &dns->datagrams[i]))
+			dns->datagrams[i] = dns->datagrams[--dns->waiting_count];
+	}
 }
 
 /* ---- TCP ---- */
@@ -163,7 +211,11 @@ static bool read_query(struct ctl_dns *dns, struct client *client)
 	}
 	request.bytes =
 		(struct qr_span){client->query + LENGTH_BYTES, client->query_bytes - LENGTH_BYTES};
-	size_bytes = answer(dns, request);
+	if (client->waits_until == 0)
+		client->waits_until = ctl_clock_now() + LOOKUP_TIME;
+	if (!answer(dns, request, client->waits_until, &size_bytes))
+		return true;
+	client->waits_until = 0;
 	if (size_bytes == 0)
 		return false;
 	ldns_write_uint16(dns->room, (uint16_t)size_bytes);
@@ -186,15 +238,16 @@ static void serve_client(struct ctl_dns *dns, struct client *client, bool is_rea
 
 static void wait_for_work(const struct ctl_dns *dns, struct pollfd *waits)
 {
-	qr_ns until = UINT64_MAX;
+	qr_ns until = dns->next_retry;
 
 	for (unsigned i = 0; i < POLL_CLIENTS; i++)
 		waits[i] = (struct pollfd){.fd = dns->sockets[i], .events = POLLIN};
 	for (unsigned i = 0; i < CLIENTS_MAX; i++) {
 		const struct client *client = &dns->clients[i];
 
-		waits[POLL_CLIENTS + i] = (struct pollfd){
-			.fd = client->socket, .events = client->reply != NULL ? POLLOUT : POLLIN};
+		waits[POLL_CLIENTS + i] =
+			(struct pollfd){.fd = client->waits_until == 0 ? client->socket : -1,
+					.events = client->reply != NULL ? POLLOUT : POLLIN};
 		if (client->socket >= 0 && client->deadline < until)
 			until = client->deadline;
 	}
@@ -210,13 +263,23 @@ static void *run(void *context)
 	(void)pthread_setname_np(pthread_self(), "dns");
 	for (wait_for_work(dns, waits); waits[POLL_STOP].revents == 0; wait_for_work(dns, waits)) {
 		qr_ns now = ctl_clock_now();
+		bool retries = now >= dns->next_retry;
 
+		if (retries) {
+			dns->next_retry = UINT64_MAX;
+			retry_datagrams(dns);
+		}
 		for (unsigned i = 0; waits[POLL_UDP].revents != 0 && i < BURST; i++) {
-			if (!serve_datagram(dns))
+			if (!serve_datagram(dns, now))
 				break;
 		}
 		for (unsigned i = 0; i < CLIENTS_MAX; i++) {
-			serve_client(dns, &dns->clients[i], waits[POLL_CLIENTS + i].revents != 0,
+			struct client *client = &dns->clients[i];
+
+			serve_client(dns, client,
+				     client->waits_until != 0
+					     ? retries
+					     : waits[POLL_CLIENTS + i].revents != 0,
 				     now);
 		}
 		if (waits[POLL_TCP].revents != 0)
@@ -287,6 +350,9 @@ enum qr_error ctl_dns_start(struct ctl_daemon *daemon)
 	daemon->dns = dns;
 	dns->catalog = daemon->catalog;
 	dns->zone.view = ctl_dns_view_create(&source);
+	dns->zone.hosts = ctl_dns_hosts_create();
+	dns->zone.find_host = ctl_dns_hosts_find;
+	dns->next_retry = UINT64_MAX;
 	qr_prng_init(&dns->zone.prng, ctl_clock_now());
 	dns->zone.limit.salt = qr_prng_next(&dns->zone.prng);
 	for (unsigned i = 0; i < CLIENTS_MAX; i++)
@@ -315,6 +381,7 @@ void ctl_dns_stop(struct ctl_dns *dns)
 			(void)close(dns->sockets[i]);
 	}
 	ctl_dns_view_destroy(dns->zone.view);
+	ctl_dns_hosts_destroy(dns->zone.hosts);
 	free(dns);
 }
 

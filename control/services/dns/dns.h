@@ -12,7 +12,7 @@
 	X(NO_DATA, "nodata") /* the name exists, without records of that type */                   \
 	X(NO_NAME, "nxdomain")                                                                     \
 	X(TRUNCATED, "truncated") /* the client has to ask again over TCP */                       \
-	X(STALE, "servfail")	  /* this daemon's copy of the registry is too old */              \
+	X(FAILED, "servfail")	  /* the registry is too old, or no host name could be resolved */ \
 	X(REFUSED, "refused")	  /* another zone or class, a transfer, or another opcode */       \
 	X(MALFORMED, "malformed")                                                                  \
 	X(DROPPED, "dropped") /* it was no query */
@@ -21,7 +21,8 @@ enum ctl_dns_result {
 #define CTL_DNS_RESULT_ENUM(name, word) CTL_DNS_##name,
 	CTL_DNS_RESULTS(CTL_DNS_RESULT_ENUM)
 #undef CTL_DNS_RESULT_ENUM
-		CTL_DNS_RESULT_COUNT
+		CTL_DNS_RESULT_COUNT,
+	CTL_DNS_PENDING, /* no result yet: the query waits for the lookup of a host name */
 };
 
 struct ctl_dns_counts {

@@ -1,5 +1,6 @@
 ctl_dns_sources = files(
   'dns.c',
+  'hosts.c',
   'limit.c',
   'message.c',
   'view.c',

@@ -1,6 +1,6 @@
 /*
- * Owns a copy of each service that was asked for lately, and an index of the names that are not
- * ASCII. Under the registry's lock it only takes references.
+ * Owns a copy of each service that was asked for lately, and indexes of the names that are not
+ * ASCII or have dots. Under the registry's lock it only takes references.
  *
  * Names are compared by their keys: lower-case ASCII, with other scripts as IDNA spells them. Where
  * a query can mean two services, such as `b.a` beside `a` with the tag `b`, the older one gets it,
@@ -45,8 +45,10 @@ struct ctl_dns_view {
 	void *copies; /* of struct copy */
 	qr_ns copies_until;
 	json_t *spellings; /* by key, the name of each service that is not ASCII */
-	uint64_t spellings_index;
-	qr_ns spellings_until;
+	json_t *parents;   /* has a member for each suffix that follows a dot in a service's key */
+	uint64_t names_index; /* of the registry, when those two were built */
+	qr_ns names_until;
+	struct ctl_dns_group empty;
 };
 
 /* ---- keys ---- */
@@ -131,8 +133,10 @@ static void copy_destroy(void *item)
 
 	tdestroy(copy->tags, tagged_destroy);
 	group_fini(&copy->all);
-	for (size_t i = 0; i < copy->target_count; i++)
+	for (size_t i = 0; i < copy->target_count; i++) {
 		free(copy->targets[i].host);
+		free(copy->targets[i].host_text);
+	}
 	free(copy->targets);
 	free(copy->name);
 	free(copy);
@@ -150,9 +154,11 @@ static const struct ctl_dns_target *add_target(struct copy *copy,
 		char *key = key_of(instance->address);
 		ldns_rdf *host = ldns_dname_new_frm_str(key);
 
-		free(key);
-		if (host == NULL)
+		if (host == NULL) {
+			free(key);
 			return NULL;
+		}
+		target.host_text = key;
 		target.ip = (struct qr_ip){{0}};
 		target.host = ldns_rdf_data(host);
 		target.host_bytes = ldns_rdf_size(host);
@@ -162,7 +168,22 @@ static const struct ctl_dns_target *add_target(struct copy *copy,
 	return &copy->targets[copy->target_count++];
 }
 
-/* The tag of a critical instance gets a group too: its name exists, without data. */
+static struct ctl_dns_group *add_tag(struct copy *copy, const char *key)
+{
+	struct tagged *tagged = find_key(&copy->tags, key);
+
+	if (tagged == NULL) {
+		tagged = ctl_heap_take(1, sizeof(*tagged));
+		tagged->key = ctl_heap_print("%s", key);
+		insert(&copy->tags, tagged);
+	}
+	return &tagged->group;
+}
+
+/*
+ * The tag of a critical instance gets a group too, and so does the parent "2" of a tag "v1.2":
+ * their names exist, without data.
+ */
 static void add_instance(struct copy *copy, const struct ctl_instance *instance)
 {
 	const struct ctl_dns_target *target =
@@ -172,17 +193,13 @@ static void add_instance(struct copy *copy, const struct ctl_instance *instance)
 		join(&copy->all, target);
 	for (uint32_t i = 0; i < instance->tag_count; i++) {
 		char *key = key_of(instance->tags[i]);
-		struct tagged *tagged = find_key(&copy->tags, key);
+		struct ctl_dns_group *group = add_tag(copy, key);
 
-		if (tagged == NULL) {
-			tagged = ctl_heap_take(1, sizeof(*tagged));
-			tagged->key = key;
-			insert(&copy->tags, tagged);
-		} else {
-			free(key);
-		}
 		if (target != NULL)
-			join(&tagged->group, target);
+			join(group, target);
+		for (const char *dot = key; (dot = strchr(dot, '.')) != NULL;)
+			(void)add_tag(copy, ++dot);
+		free(key);
 	}
 	copy->kept_until += (qr_ns)CTL_DNS_VIEW_PAUSE_NS * (1 + instance->tag_count);
 }
@@ -243,7 +260,7 @@ static struct copy *copy_of(struct ctl_dns_view *view, const struct ctl_registry
 
 /* ---- names ---- */
 
-static void index_spellings(struct ctl_dns_view *view, qr_ns now)
+static void index_names(struct ctl_dns_view *view, qr_ns now)
 {
 	const struct ctl_registry *registry = view->source.lock(view->source.context);
 	const struct ctl_registry_service *service;
@@ -251,27 +268,31 @@ static void index_spellings(struct ctl_dns_view *view, qr_ns now)
 	const char *name;
 	json_t *created;
 
-	if (ctl_registry_index(registry) == view->spellings_index || now < view->spellings_until) {
+	if (ctl_registry_index(registry) == view->names_index || now < view->names_until) {
 		view->source.unlock(view->source.context);
 		return;
 	}
 	ages = json_object();
-	view->spellings_index = ctl_registry_index(registry);
-	view->spellings_until =
+	view->names_index = ctl_registry_index(registry);
+	view->names_until =
 		now + (qr_ns)CTL_DNS_VIEW_PAUSE_NS * ctl_registry_totals(registry).services;
 	for (uint32_t i = 0; (service = ctl_registry_at(registry, i)) != NULL; i++) {
-		if (!is_ascii(service->name))
+		if (!is_ascii(service->name) || strchr(service->name, '.') != NULL)
 			ctl_json_set(ages, service->name, ctl_json_whole(service->created));
 	}
 	view->source.unlock(view->source.context);
 	(void)json_object_clear(view->spellings);
+	(void)json_object_clear(view->parents);
 	json_object_foreach(ages, name, created)
 	{
 		char *key = key_of(name);
 		uint64_t rival = ctl_json_number(ages, ctl_json_word(view->spellings, key));
 
-		if (rival == 0 || (uint64_t)json_integer_value(created) < rival)
+		if (!is_ascii(name) &&
+		    (rival == 0 || (uint64_t)json_integer_value(created) < rival))
 			ctl_json_set(view->spellings, key, json_string(name));
+		for (const char *dot = key; (dot = strchr(dot, '.')) != NULL;)
+			ctl_json_set(view->parents, ++dot, json_true());
 		free(key);
 	}
 	json_decref(ages);
@@ -321,6 +342,7 @@ static struct ctl_dns_group *find_group(struct ctl_dns_view *view, char *key, qr
 		return &copy->all;
 	key[start - 1] = '\0';
 	tagged = find_key(&copy->tags, key);
+	key[start - 1] = '.';
 	return tagged != NULL ? &tagged->group : NULL;
 }
 
@@ -335,8 +357,12 @@ struct ctl_dns_group *ctl_dns_view_find(struct ctl_dns_view *view, const char *n
 		view->copies_until = now + COPIES_LIFE;
 	}
 	if (strstr(key, IDNA_PREFIX) != NULL || !is_ascii(name))
-		index_spellings(view, now);
+		index_names(view, now);
 	group = find_group(view, key, now);
+	if (group == NULL) {
+		index_names(view, now);
+		group = json_object_get(view->parents, key) != NULL ? &view->empty : NULL;
+	}
 	free(key);
 	return group;
 }
@@ -347,6 +373,7 @@ struct ctl_dns_view *ctl_dns_view_create(const struct ctl_dns_source *source)
 
 	view->source = *source;
 	view->spellings = json_object();
+	view->parents = json_object();
 	return view;
 }
 
@@ -354,5 +381,6 @@ void ctl_dns_view_destroy(struct ctl_dns_view *view)
 {
 	tdestroy(view->copies, copy_destroy);
 	json_decref(view->spellings);
+	json_decref(view->parents);
 	free(view);
 }

@@ -21,6 +21,7 @@ struct ctl_dns_target {
 	struct qr_ip ip;
 	uint8_t *host; /* in place of `ip`: a name in wire format; else NULL */
 	size_t host_bytes;
+	char *host_text; /* the same name for the resolver; else NULL */
 	uint16_t port;
 	uint16_t weight;
 };
@@ -54,6 +55,8 @@ void ctl_dns_view_destroy(struct ctl_dns_view *view);
  * @param name  "orders" or "TAG.orders", in any case; both parts may have dots, and either
  *              spelling of IDNA.
  * @return valid until the next call; NULL: there is no such service, or no instance has the tag.
+ *         A name that only has other names below it, such as "b" beside a service "a.b", has an
+ *         empty group.
  */
 struct ctl_dns_group *ctl_dns_view_find(struct ctl_dns_view *view, const char *name, qr_ns now);
 

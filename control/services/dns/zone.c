@@ -1,7 +1,7 @@
 /*
  * What the names of the zone mean. Owns nothing.
  *
- *	quorate                        SOA
+ *	quorate                        SOA and NS
  *	[TAG.]NAME.service.quorate     A, AAAA and SRV of the passing instances
  *	_NAME._tcp.service.quorate     the same, as RFC 2782 spells it
  *	HEX.addr.quorate               A or AAAA: the target of an SRV record spells its address
@@ -9,6 +9,9 @@
  * NXDOMAIN tells a resolver that nothing exists below a name either (RFC 8020), so the names above
  * these have no data instead. Every TTL is 0, also that of negative answers: health changes at any
  * time.
+ *
+ * The zone has no CNAME, because an alias cannot stand beside SRV records (RFC 1034 §3.6.2). An
+ * instance with a host name contributes the addresses of that name instead.
  */
 #include "control/services/dns/zone.h"
 
@@ -19,6 +22,7 @@
 #define ADDRESSES "\4addr" APEX
 #define LABELS_MAX (LDNS_MAX_DOMAINLEN / 2)
 #define DRAWS_MAX 1024 /* many instances may share an address */
+#define HOSTS_MAX 16   /* host names whose addresses one reply holds */
 #define SRV_NUMBERS_BYTES 6
 #define V4_BYTES 4
 
@@ -32,7 +36,11 @@ struct work {
 	size_t label_count;
 	struct qr_ip sent[CTL_DNS_ANSWERS_MAX]; /* a set of records has no duplicates */
 	size_t sent_count;
+	bool is_pending;    /* the lookup of a host name is running */
+	bool is_unresolved; /* the resolver has answered for none of the host names */
 };
+
+_Static_assert(HOSTS_MAX *CTL_LOOKUP_ADDRESSES_MAX <= CTL_DNS_ANSWERS_MAX, "`sent` has room");
 
 /* ---- names ---- */
 
@@ -141,6 +149,17 @@ static void add_soa(struct work *work, ldns_pkt_section section)
 		  });
 }
 
+/* Every zone has an NS record (RFC 2181 §6.1). A local zone names itself there (RFC 6303 §3). */
+static void add_ns(struct work *work)
+{
+	(void)add(work, &(struct ctl_dns_record){
+				.section = LDNS_SECTION_ANSWER,
+				.owner_at = CTL_DNS_QUESTION_AT,
+				.type = LDNS_RR_TYPE_NS,
+				.data = {(const uint8_t *)APEX, sizeof(APEX)},
+			});
+}
+
 static void add_address(struct work *work, ldns_pkt_section section, size_t owner_at,
 			struct qr_ip ip)
 {
@@ -176,6 +195,24 @@ static void add_addresses(struct work *work, struct ctl_dns_targets *targets)
 			    draw(work, targets, i)->ip);
 		if (work->reply.is_truncated || work->sent_count == CTL_DNS_ANSWERS_MAX)
 			return;
+	}
+}
+
+static void add_host_addresses(struct work *work, struct ctl_dns_targets *targets, bool is_v4)
+{
+	work->is_unresolved = true;
+	for (size_t i = 0; i < targets->count && i < HOSTS_MAX; i++) {
+		const struct ctl_dns_host host = work->zone->find_host(
+			work->zone->hosts, draw(work, targets, i)->host_text, work->now);
+
+		work->is_pending |= host.state == CTL_DNS_HOST_PENDING;
+		work->is_unresolved &= host.state != CTL_DNS_HOST_KNOWN;
+		for (unsigned j = 0; j < host.count; j++) {
+			if (qr_ip_is_v4(host.ips[j]) == is_v4) {
+				add_address(work, LDNS_SECTION_ANSWER, CTL_DNS_QUESTION_AT,
+					    host.ips[j]);
+			}
+		}
 	}
 }
 
@@ -238,7 +275,6 @@ static bool wants(const struct work *work, enum ctl_dns_kind kind)
 static void answer_group(struct work *work, struct ctl_dns_group *group)
 {
 	struct ctl_dns_targets *of = group->of;
-	const struct ctl_dns_target *named;
 
 	if (work->query.type == LDNS_RR_TYPE_SRV) {
 		add_services(work, &of[CTL_DNS_ALL]);
@@ -248,12 +284,7 @@ static void answer_group(struct work *work, struct ctl_dns_group *group)
 		add_addresses(work, &of[CTL_DNS_V6]);
 	} else if ((wants(work, CTL_DNS_V4) || wants(work, CTL_DNS_V6)) &&
 		   of[CTL_DNS_HOST].count > 0 && of[CTL_DNS_HOST].count == of[CTL_DNS_ALL].count) {
-		/* The daemon resolves nothing, and an alias cannot stand beside addresses. */
-		named = draw(work, &of[CTL_DNS_HOST], 0);
-		(void)add(work, &(struct ctl_dns_record){.section = LDNS_SECTION_ANSWER,
-							 .owner_at = CTL_DNS_QUESTION_AT,
-							 .type = LDNS_RR_TYPE_CNAME,
-							 .data = {named->host, named->host_bytes}});
+		add_host_addresses(work, &of[CTL_DNS_HOST], wants(work, CTL_DNS_V4));
 	}
 }
 
@@ -266,11 +297,16 @@ static bool answer_service(struct work *work)
 
 	if (is_rfc_2782 && work->label_count == 3)
 		return true;
-	if (join(work, is_rfc_2782 ? 3 : 2, name) && (!is_rfc_2782 || name[0] == '_'))
+	if (!join(work, is_rfc_2782 ? 3 : 2, name))
+		return false;
+	if (!is_rfc_2782 || name[0] == '_')
 		group = ctl_dns_view_find(work->zone->view, name + is_rfc_2782, work->now);
-	if (group != NULL)
+	if (group != NULL) {
 		answer_group(work, group);
-	return group != NULL;
+		return true;
+	}
+	/* "orders._tcp" is the parent of "_v2.orders._tcp". */
+	return is_rfc_2782 && ctl_dns_view_find(work->zone->view, name, work->now) != NULL;
 }
 
 static bool answer_address(struct work *work)
@@ -290,6 +326,8 @@ static bool answer_name(struct work *work)
 	if (work->label_count == 1) {
 		if (work->query.type == LDNS_RR_TYPE_SOA || work->query.type == LDNS_RR_TYPE_ANY)
 			add_soa(work, LDNS_SECTION_ANSWER);
+		if (work->query.type == LDNS_RR_TYPE_NS)
+			add_ns(work);
 		return true;
 	}
 	if (is_label(work, 1, "service"))
@@ -297,7 +335,7 @@ static bool answer_name(struct work *work)
 	return is_label(work, 1, "addr") && (work->label_count == 2 || answer_address(work));
 }
 
-static enum ctl_dns_result answer_query(struct work *work, bool is_stale)
+static enum ctl_dns_result answer_query(struct work *work, const struct ctl_dns_request *request)
 {
 	const struct ctl_dns_query *query = &work->query;
 	struct ctl_dns_reply *reply = &work->reply;
@@ -309,9 +347,9 @@ static enum ctl_dns_result answer_query(struct work *work, bool is_stale)
 		reply->code = LDNS_RCODE_REFUSED;
 		return CTL_DNS_REFUSED;
 	}
-	if (is_stale && is_label(work, 1, "service")) {
+	if (request->is_stale && is_label(work, 1, "service")) {
 		reply->code = LDNS_RCODE_SERVFAIL;
-		return CTL_DNS_STALE;
+		return CTL_DNS_FAILED;
 	}
 	reply->is_authoritative = true;
 	exists = answer_name(work);
@@ -319,6 +357,13 @@ static enum ctl_dns_result answer_query(struct work *work, bool is_stale)
 		return CTL_DNS_TRUNCATED;
 	if (reply->counts[LDNS_SECTION_ANSWER] > 0)
 		return CTL_DNS_ANSWERED;
+	if (work->is_pending && request->may_wait)
+		return CTL_DNS_PENDING;
+	if (work->is_unresolved) {
+		reply->is_authoritative = false;
+		reply->code = LDNS_RCODE_SERVFAIL;
+		return CTL_DNS_FAILED;
+	}
 	reply->code = exists ? LDNS_RCODE_NOERROR : LDNS_RCODE_NXDOMAIN;
 	add_soa(work, LDNS_SECTION_AUTHORITY);
 	return exists ? CTL_DNS_NO_DATA : CTL_DNS_NO_NAME;
@@ -341,10 +386,12 @@ enum ctl_dns_result ctl_dns_zone_answer(struct ctl_dns_zone *zone,
 			   request->is_tcp ? CTL_DNS_TCP_MAX : work.query.udp_bytes);
 	work.reply.code = code;
 	if (code == LDNS_RCODE_NOERROR) {
-		result = answer_query(&work, request->is_stale);
+		result = answer_query(&work, request);
 	} else {
 		result = code == LDNS_RCODE_FORMERR ? CTL_DNS_MALFORMED : CTL_DNS_REFUSED;
 	}
+	if (result == CTL_DNS_PENDING)
+		return result;
 	size_bytes = ctl_dns_reply_size(&work.reply);
 	/* An empty reply is no larger than its query, and sends a real client to TCP. */
 	if (!request->is_tcp && size_bytes > asked_bytes &&

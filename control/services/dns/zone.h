@@ -7,6 +7,7 @@
 #define CTL_SERVICES_DNS_ZONE_H
 
 #include "control/services/dns/dns.h"
+#include "control/services/dns/hosts.h"
 #include "control/services/dns/limit.h"
 #include "control/services/dns/message.h"
 #include "control/services/dns/view.h"
@@ -17,6 +18,9 @@
 
 struct ctl_dns_zone {
 	struct ctl_dns_view *view;
+	struct ctl_dns_hosts *hosts;
+	__typeof__(ctl_dns_hosts_find)
+		*find_host; /* that function, or a resolver without threads */
 	struct qr_prng prng;
 	struct ctl_dns_limit limit;
 };
@@ -25,13 +29,14 @@ struct ctl_dns_request {
 	struct qr_span bytes;
 	bool is_tcp;
 	bool is_stale; /* the registry is too old to answer from */
+	bool may_wait; /* the caller can repeat the request after CTL_DNS_PENDING */
 	struct qr_ip from;
 	qr_ns now;
 };
 
 /**
  * @param room       of CTL_DNS_TCP_MAX bytes.
- * @param ret_bytes  the size of the reply; 0 with CTL_DNS_DROPPED.
+ * @param ret_bytes  the size of the reply; 0 with CTL_DNS_DROPPED and CTL_DNS_PENDING.
  */
 enum ctl_dns_result ctl_dns_zone_answer(struct ctl_dns_zone *zone,
 					const struct ctl_dns_request *request, uint8_t *room,

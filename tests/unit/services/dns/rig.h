@@ -65,10 +65,28 @@ static inline void rig_unlock(void *registry)
 	(void)registry;
 }
 
+/** Names that begin with "slow" or "broken" do not resolve, and "gone" has no address. */
+static inline struct ctl_dns_host rig_find_host(struct ctl_dns_hosts *hosts, const char *name,
+						qr_ns now)
+{
+	static struct qr_ip ips[2] = {[1] = {{0xfd, [15] = 0xdb}}};
+
+	(void)hosts;
+	(void)now;
+	if (strncmp(name, "slow", 4) == 0)
+		return (struct ctl_dns_host){.state = CTL_DNS_HOST_PENDING};
+	if (strncmp(name, "broken", 6) == 0)
+		return (struct ctl_dns_host){.state = CTL_DNS_HOST_FAILED};
+	ips[0] = qr_ip_of_v4(0x0a090000u + (uint8_t)name[0]);
+	return (struct ctl_dns_host){CTL_DNS_HOST_KNOWN, ips,
+				     strncmp(name, "gone", 4) == 0 ? 0 : 2};
+}
+
 static inline void rig_zone_init(struct ctl_dns_zone *zone, struct ctl_registry *registry)
 {
 	*zone = (struct ctl_dns_zone){.view = ctl_dns_view_create(&(struct ctl_dns_source){
 					      rig_lock, rig_unlock, registry})};
+	zone->find_host = rig_find_host;
 	qr_prng_init(&zone->prng, 1);
 }
 

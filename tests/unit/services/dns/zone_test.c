@@ -50,7 +50,7 @@ static enum ctl_dns_result send_bytes(const uint8_t *bytes, size_t size_bytes)
 	result = ctl_dns_zone_answer(&zone, &request, room, &reply_bytes);
 	ldns_pkt_free(reply);
 	reply = NULL;
-	if (result != CTL_DNS_DROPPED)
+	if (reply_bytes > 0)
 		assert_int_equal(ldns_wire2pkt(&reply, room, reply_bytes), LDNS_STATUS_OK);
 	return result;
 }
@@ -68,9 +68,11 @@ static enum ctl_dns_result ask(const char *name, ldns_rr_type type)
 	ldns_pkt_set_edns_udp_size(query, edns_bytes);
 	assert_int_equal(ldns_pkt2wire(&bytes, query, &size_bytes), LDNS_STATUS_OK);
 	result = send_bytes(bytes, size_bytes);
-	assert_int_equal(ldns_pkt_id(reply), 0x1234);
-	assert_true(ldns_pkt_rd(reply) && !ldns_pkt_ra(reply));
-	assert_int_equal(ldns_pkt_edns(reply), edns_bytes != 0);
+	if (result != CTL_DNS_PENDING) {
+		assert_int_equal(ldns_pkt_id(reply), 0x1234);
+		assert_true(ldns_pkt_rd(reply) && !ldns_pkt_ra(reply));
+		assert_int_equal(ldns_pkt_edns(reply), edns_bytes != 0);
+	}
 	ldns_pkt_free(query);
 	free(bytes);
 	return result;
@@ -168,7 +170,100 @@ static void passing_instances_each_once(void **state)
 	expect("0A000001.addr.quorate", A, "A 10.0.0.1;");
 	expect("fd000000000000000000000000000002.addr.quorate", AAAA, "AAAA fd00::2;");
 	expect("v1.2.orders.service.quorate", SRV, "SRV 1 1 80 0a000001.addr.quorate.;");
-	expect("db.orders.service.quorate", A, "CNAME db.example.;");
+}
+
+static void register_host(const char *service, const char *host)
+{
+	char *text = ctl_heap_print("{'service':'%s','address':'%s','port':83}", service, host);
+
+	rig_register(registry, text);
+	free(text);
+}
+
+static void host_names_give_their_addresses_and_no_alias(void **state)
+{
+	(void)state;
+	register_host("db", "a.example");
+	register_host("db", "b.example");
+	register_host("db", "also-a.example");
+	register_host("db", "slow.example");
+	register_host("db", "broken.example");
+	request.may_wait = true;
+	expect("db.service.quorate", A, "A 10.9.0.97;A 10.9.0.98;");
+	expect("db.service.quorate", AAAA, "AAAA fd00::db;");
+	expect_negative("db.service.quorate", LDNS_RR_TYPE_CNAME, LDNS_RCODE_NOERROR);
+	register_host("gone", "gone.example");
+	register_host("gone", "broken.example");
+	expect_negative("gone.service.quorate", A, LDNS_RCODE_NOERROR);
+	register_host("broken", "broken.example");
+	assert_int_equal(ask("broken.service.quorate", A), CTL_DNS_FAILED);
+	assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_SERVFAIL);
+	register_host("slow", "slow.example");
+	expect("slow.service.quorate", SRV, "SRV 1 1 83 slow.example.;");
+	assert_int_equal(ask("slow.service.quorate", A), CTL_DNS_PENDING);
+	assert_int_equal(reply_bytes, 0);
+	request.may_wait = false;
+	assert_int_equal(ask("slow.service.quorate", A), CTL_DNS_FAILED);
+}
+
+/* One to three labels of a small alphabet, so that names often end in each other. To free. */
+static char *draw_name(struct qr_prng *prng)
+{
+	static const char *const labels[] = {"a", "B", "c", "_a", "я"};
+	char *name = NULL;
+
+	for (uint64_t left = 1 + qr_prng_below(prng, 3); left > 0; left--)
+		ctl_heap_add(&name, "%s%s", labels[qr_prng_below(prng, 5)], left > 1 ? "." : "");
+	return name;
+}
+
+/* @return whether the name has records. */
+static bool check_ancestors(const char *prefix, const char *tag, const char *service)
+{
+	char *name =
+		ctl_heap_print("%s%s%s%s%s.service.quorate", prefix, tag, tag[0] != '\0' ? "." : "",
+			       service, prefix[0] == '_' ? "._tcp" : "");
+	bool has_records = ask(name, SRV) == CTL_DNS_ANSWERED;
+
+	for (const char *dot = name; has_records && (dot = strchr(dot, '.')) != NULL;) {
+		if (ask(++dot, A) == CTL_DNS_NO_NAME)
+			fail_msg("%s has records, but %s does not exist", name, dot);
+	}
+	free(name);
+	return has_records;
+}
+
+/* RFC 8020. A resolver that minimises its queries asks for each ancestor first. */
+static void every_ancestor_of_a_name_exists(void **state)
+{
+	int answered = 0;
+
+	request.is_tcp = true;
+	for (uint64_t seed = 1; seed <= 100; seed++) {
+		struct qr_prng prng;
+
+		qr_prng_init(&prng, seed);
+		for (unsigned i = 0; i < 6; i++) {
+			char *service = draw_name(&prng);
+			char *tag = draw_name(&prng);
+			char *text = ctl_heap_print(
+				"{'service':'%s','address':'10.0.0.1','port':%u,'tags':['%s']}",
+				service, i + 1, tag);
+
+			rig_register(registry, text);
+			request.now += SECOND;
+			answered += check_ancestors("", "", service) +
+				    check_ancestors("", tag, service) +
+				    check_ancestors("_", "", service) +
+				    check_ancestors("_", tag, service);
+			free(text);
+			free(tag);
+			free(service);
+		}
+		(void)tear_down(state);
+		(void)set_up(state);
+	}
+	assert_true(answered > 1000);
 }
 
 static void names_without_data_and_no_names(void **state)
@@ -176,13 +271,16 @@ static void names_without_data_and_no_names(void **state)
 	static const char *const empty[] = {"service.quorate",
 					    "_tcp.service.quorate",
 					    "addr.quorate",
+					    "2.orders.service.quorate",
+					    "orders._tcp.service.quorate",
 					    "sick.orders.service.quorate",
 					    "v1.2.orders.service.quorate",
 					    "0a000001.addr.quorate"};
 	static const char *const absent[] = {"other.quorate",
 					     "order.service.quorate",
 					     "v3.orders.service.quorate",
-					     "orders._tcp.service.quorate",
+					     "order._tcp.service.quorate",
+					     "1.2.orders.service.quorate",
 					     "_._tcp.service.quorate",
 					     "orders\\000x.service.quorate",
 					     "0a00000g.addr.quorate",
@@ -197,6 +295,7 @@ static void names_without_data_and_no_names(void **state)
 		expect_negative(absent[i], A, LDNS_RCODE_NXDOMAIN);
 	expect_negative("orders.service.quorate", LDNS_RR_TYPE_MX, LDNS_RCODE_NOERROR);
 	assert_int_equal(ask("quorate", LDNS_RR_TYPE_SOA), CTL_DNS_ANSWERED);
+	expect("quorate", LDNS_RR_TYPE_NS, "NS quorate.;");
 }
 
 static void refusals(void **state)
@@ -222,7 +321,7 @@ static void refusals(void **state)
 	assert_int_equal(send_bytes(query, sizeof(query) - 11), CTL_DNS_REFUSED);
 	assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_NOTIMPL);
 	request.is_stale = true;
-	assert_int_equal(ask("orders.service.quorate", A), CTL_DNS_STALE);
+	assert_int_equal(ask("orders.service.quorate", A), CTL_DNS_FAILED);
 	assert_int_equal(ldns_pkt_get_rcode(reply), LDNS_RCODE_SERVFAIL);
 	expect("0a000001.addr.quorate", A, "A 10.0.0.1;");
 }
@@ -343,6 +442,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(passing_instances_each_once),
 		TEST(names_without_data_and_no_names),
+		TEST(host_names_give_their_addresses_and_no_alias),
+		TEST(every_ancestor_of_a_name_exists),
 		TEST(refusals),
 		TEST(other_scripts),
 		TEST(an_answer_does_not_depend_on_earlier_queries),
