@@ -371,7 +371,8 @@ The records of each partition come in order. Between partitions there is no orde
 *--from*=_OFFSET_|*start*|*end*|_PARTITION_:_OFFSET_[,...]
 	Where to start. Default *start*: the first record that the log still has. If retention has deleted the record at _OFFSET_, the error names the
 	first one that is left. Each partition has its own offsets, so several partitions need a list such as _0:15,1:40_. Partitions that the list omits
-	start at their first record.
+	start at their first record. *@*_ID_ after an offset or a list names the log, as in _15@7_: the command then refuses a new log of the same name. A log's id
+	is the group number of its partition 0. Every position that *read* and *append* suggest has it.
 
 *--last*=_N_
 	Start at the _N_ newest records of all partitions together.
@@ -386,8 +387,9 @@ The records of each partition come in order. Between partitions there is no orde
 	Stop after _N_ records.
 
 *--show*=_COLUMN_[,...]
-	Print these columns before each value, each followed by a tab: *partition*, *offset*, *time* (of the append), *timestamp* (of the producer), *key* and
-	*headers* (_NAME_=_VALUE_, with commas). Times are local, in RFC 3339. A column that a record lacks is empty. With several partitions and without the column
+	Print these columns before each value, each followed by a tab: *partition*, *offset*, *time* (of the append), *timestamp* (of the producer), *key*,
+	*headers* (_NAME_=_VALUE_, with commas) and *position* (the value of *--from* that continues after this record; also with *-o json*).
+	Times are local, in RFC 3339. A column that a record lacks is empty. With several partitions and without the column
 	*partition*, an offset is _PARTITION_:_OFFSET_. If keys or headers may hold tabs or newlines, use *-o json*.
 
 *--offsets*

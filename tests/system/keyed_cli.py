@@ -242,6 +242,7 @@ def one_partition_fails(nodes):
 
 def lines_in_doubt(nodes):
   """append names the lines that it sent to a silent node, and the command that shows whether they are stored"""
+  log_id = nodes.group("apart")["group"]
   with running(nodes, "append", "apart/2", "--acks", "--timeout", "3", stdin=subprocess.PIPE, bufsize=0) as process:
     process.stdin.write(b"stored\n")
     offset = int(process.stdout.readline().split()[0])
@@ -251,7 +252,7 @@ def lines_in_doubt(nodes):
   equal(said[said.index("3 records were sent"):].splitlines()[:3], [
     "3 records were sent and not acknowledged; nothing after line 4 was sent, and the lines up to it are in the log, except:",
     "  lines that may or may not be in the log: 2-4",
-    f"  to check them: quorate read apart/2 --from {offset + 1}"], "the report")
+    f"  to check them: quorate read apart/2 --from {offset + 1}@{log_id}"], "the report")
 
 
 def some_partitions(nodes):

@@ -220,6 +220,8 @@ static enum ctl_exit find_partitions(struct ctl_channel *channel)
 			continue;
 		if (partition->partition >= channel->partition_count)
 			channel->partition_count = partition->partition + 1;
+		if (partition->partition == 0)
+			channel->log_id = partition->group;
 		found |= channel->partition == partition->partition;
 	}
 	if (channel->partition_count == 0)

@@ -15,6 +15,7 @@ struct ctl_channel {
 	const char *log;
 	uint64_t partition; /* the named or the only one; CTL_PARTITION_UNSET: several */
 	uint32_t partition_count;
+	uint64_t log_id; /* as quorate_consumer_log_id */
 	uint32_t record_max_bytes;
 	struct ctl_target target;
 	qr_ns timeout;

@@ -149,8 +149,10 @@ void ctl_summary_complain(const struct ctl_summary *summary)
 		fprintf(stderr, "  to check them: quorate read %s", summary->channel->log);
 		if (ledger->partition_count > 1)
 			fprintf(stderr, "/%u", i);
-		if (partition->acked > 0)
-			fprintf(stderr, " --from %" PRIu64, partition->last + 1);
+		if (partition->acked > 0) {
+			fprintf(stderr, " --from %" PRIu64 "@%" PRIu64, partition->last + 1,
+				summary->channel->log_id);
+		}
 		fputc('\n', stderr);
 	}
 }
