@@ -1,9 +1,11 @@
 /*
- * Reading: READ, RECORDS, TAIL, TAIL_REPLY. Owns no state. The byte table is docs/formats/wire.md.
+ * Reading: READ, RECORDS, TAIL, TAIL_REPLY, WAIT, NEWS. Owns no state. The byte table is
+ * docs/formats/wire.md.
  */
 #include "consensus/base/assert.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/message.h"
+#include "consensus/wire/wait.h"
 
 #define RECORDS_SPARE_BYTES 4
 #define RECORD_PREFIX_BYTES 4
@@ -186,5 +188,79 @@ enum qr_error wire_get_tail_reply(const struct wire_message *message,
 		return QR_MALFORMED;
 
 	*ret_reply = reply;
+	return QR_OK;
+}
+
+void wire_put_wait(struct qr_writer *writer, const struct wire_wait *wait)
+{
+	uint8_t *header = wire_message_begin(writer, WIRE_WAIT, 0);
+
+	QR_ASSERT(wait->count <= WIRE_WAIT_GROUPS);
+	qr_write_u64(writer, wait->request);
+	qr_write_u8(writer, (uint8_t)wait->count);
+	qr_write_zeros(writer, 3);
+	for (uint32_t i = 0; i < wait->count; i++) {
+		qr_write_u32(writer, wait->groups[i].group);
+		qr_write_u64(writer, wait->groups[i].offset);
+	}
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_get_wait(const struct wire_message *message, struct wire_wait *ret_wait)
+{
+	struct qr_reader reader = wire_message_reader(message);
+	struct wire_wait wait = {0};
+
+	QR_ASSERT(message->type == WIRE_WAIT);
+
+	wait.request = qr_read_u64(&reader);
+	wait.count = wire_read_at_most(&reader, WIRE_WAIT_GROUPS);
+	wire_read_zeros(&reader, 3);
+	for (uint32_t i = 0; i < wait.count && !reader.failed; i++) {
+		wait.groups[i].group = qr_read_u32(&reader);
+		wait.groups[i].offset = qr_read_u64(&reader);
+	}
+	if (!wire_message_is_whole(&reader) || wait.request == 0)
+		return QR_MALFORMED;
+
+	*ret_wait = wait;
+	return QR_OK;
+}
+
+void wire_put_news(struct qr_writer *writer, const struct wire_news *news)
+{
+	uint8_t *header = wire_message_begin(writer, WIRE_NEWS, 0);
+
+	QR_ASSERT(news->count <= WIRE_WAIT_GROUPS);
+	qr_write_u64(writer, news->request);
+	qr_write_u64(writer, news->declined);
+	qr_write_u8(writer, news->is_full);
+	qr_write_u8(writer, (uint8_t)news->count);
+	qr_write_zeros(writer, 2);
+	for (uint32_t i = 0; i < news->count; i++)
+		qr_write_u32(writer, news->groups[i]);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_get_news(const struct wire_message *message, struct wire_news *ret_news)
+{
+	struct qr_reader reader = wire_message_reader(message);
+	struct wire_news news = {0};
+
+	QR_ASSERT(message->type == WIRE_NEWS);
+
+	news.request = qr_read_u64(&reader);
+	news.declined = qr_read_u64(&reader);
+	news.is_full = wire_read_bool(&reader);
+	news.count = wire_read_at_most(&reader, WIRE_WAIT_GROUPS);
+	wire_read_zeros(&reader, 2);
+	for (uint32_t i = 0; i < news.count && !reader.failed; i++)
+		news.groups[i] = qr_read_u32(&reader);
+	wire_require(&reader,
+		     news.request != 0 ? news.count == 0 : news.declined == 0 && !news.is_full);
+	if (!wire_message_is_whole(&reader))
+		return QR_MALFORMED;
+
+	*ret_news = news;
 	return QR_OK;
 }

@@ -26,6 +26,10 @@
 #define WIRE_MESSAGE_HEADER_BYTES 8
 #define WIRE_DATAGRAM_MAX 65507u /* UDP over IPv4 */
 #define WIRE_DATAGRAM_MIN 1280u	 /* every port carries at least this */
+/* Passes every path with an MTU of 1280, IPv6's smallest. */
+#define WIRE_DATAGRAM_SMALL 1200u
+/* In the request number of a READ: answer in such datagrams. A node that obeys clears the bit. */
+#define WIRE_REQUEST_SMALL ((uint64_t)1 << 63)
 
 /** Which conversation it belongs to: a client with a node (either may be the sender), or peers. */
 enum wire_source { WIRE_FROM_CLIENT = 0, WIRE_FROM_PEER = 1 };
@@ -64,6 +68,8 @@ enum wire_type {
 	WIRE_MEMBERS = 28,
 	WIRE_MEMBERS_REPLY = 29,
 	/* 30 is WIRE_ADDRESSES, which completes a DESCRIPTION */
+	WIRE_WAIT = 32,
+	WIRE_NEWS = 33,
 };
 
 /**

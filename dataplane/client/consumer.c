@@ -7,15 +7,24 @@
  * of their records, and committed records never change, so late answers to earlier requests are
  * taken like any other. slice.c puts them in order.
  *
- * Any replica may be asked. One that lags refuses offsets that it has not seen committed; only when
- * all of them do so, and none ever delivered, does the offset lie outside the log. One that refuses
- * an offset which it has seen committed has given it up, and so have all, since they agreed on it:
- * its word ends the consumer, and says where the log begins now. One that hears of no leader does
- * not know whether there is more: the next one is asked, for as long as that is so of all.
+ * Any replica may be asked, and one that refuses is left for the next. Errors end the consumer
+ * early only on this evidence:
+ *
+ *   deleted records     one replica has committed the offset and starts after it; all agree on that
+ *   beyond the end      the leader's answer to TAIL, because any replica may lag
+ *   damage              every replica has reported it
+ *   a missing right     one replica; all judge a ticket alike
+ *
+ * The timeout counts from the last progress: new bytes, or word that the consumer has all records
+ * that it knows of. Slices that cannot be used are no progress, because a path may lose only the
+ * large ones. A stalled consumer asks for small datagrams. Nodes of 0.1.0 and 0.2.0 ignore that, so
+ * if it stalls again, it asks for one small slice at a time.
  */
 #include "dataplane/client/internal.h"
 
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
+#define TRICKLE_BYTES 1000u	/* of records, which fit WIRE_DATAGRAM_SMALL */
+#define TRICKLE_REQUESTS 64u	/* then a whole answer is tried again */
 
 struct dp_consumer_config dp_consumer_config_default(void)
 {
@@ -50,6 +59,7 @@ struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client 
 	consumer->config = *config;
 	consumer->serial_first = client->serial + 1;
 	consumer->next = config->from;
+	consumer->known_end = config->known_end;
 	consumer->early = early;
 	consumer->piece = piece;
 	consumer->heard_ns = 0;
@@ -60,6 +70,7 @@ struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client 
 void dp_consumer_remove(struct dp_consumer *consumer)
 {
 	dp_agenda_remove_consumer(&consumer->client->agenda, consumer);
+	dp_client_cancel(consumer->client, consumer);
 	consumer->done = true;
 }
 
@@ -119,31 +130,61 @@ static bool waits_at_the_end(const struct dp_consumer *consumer)
 	return consumer->config.follow || consumer->config.until != UINT64_MAX;
 }
 
+/** How long a replica may hold a request. Only a request that waits learns of a missing leader. */
+static uint32_t wait_ms_of(const struct dp_consumer *consumer)
+{
+	if (waits_at_the_end(consumer))
+		return consumer->config.wait_ms;
+	return consumer->config.needs_leader ? 1 : 0;
+}
+
+static qr_ns answer_time_ns(const struct dp_consumer *consumer)
+{
+	qr_ns floor_ns = consumer->client->read_rto_floor_ns;
+
+	return consumer->route.rto > floor_ns ? consumer->route.rto : floor_ns;
+}
+
 static void ask(struct dp_consumer *consumer, struct dp_client_turn *turn)
 {
 	struct dp_client *client = consumer->client;
 	struct qr_writer writer;
 	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
 	struct wire_read read = {
-		.request = ++client->serial << DP_SLOT_BITS | consumer->slot,
 		.offset = consumer->next,
 		.max_bytes = consumer->config.read_bytes,
-		.wait_ms = waits_at_the_end(consumer) ? consumer->config.wait_ms : 0,
+		.wait_ms = wait_ms_of(consumer),
 		.attributes = consumer->config.attributes,
 	};
 
 	if (tx == NULL)
 		return;
+	consumer->request = ++client->serial << DP_SLOT_BITS | consumer->slot;
+	consumer->asked_small = dp_path_is_narrow(client, consumer->route.target);
+	read.request = consumer->request | (consumer->asked_small ? WIRE_REQUEST_SMALL : 0);
+	if (consumer->trickle != 0) {
+		consumer->trickle--;
+		read.max_bytes = read.max_bytes < TRICKLE_BYTES ? read.max_bytes : TRICKLE_BYTES;
+	}
 	wire_put_read(&writer, consumer->config.group, &read);
 	dp_client_turn_send(turn, tx, &writer, consumer->route.target,
 			    dp_route_core(client, &consumer->route));
-	consumer->request = read.request;
 	consumer->asked_ns = turn->now_ns;
 	consumer->first_slice = true;
 	consumer->progressed = false;
 	consumer->last_known = false;
 	consumer->route.timer_at =
-		turn->now_ns + consumer->route.rto + (qr_ns)read.wait_ms * 1000000u;
+		turn->now_ns + answer_time_ns(consumer) + (qr_ns)read.wait_ms * 1000000u;
+}
+
+/** The current request has brought nothing. */
+static void stalled(struct dp_consumer *consumer, qr_ns now_ns)
+{
+	if (consumer->asked_small &&
+	    !qr_nodes_has(consumer->client->small_senders, consumer->route.target))
+		consumer->trickle = TRICKLE_REQUESTS;
+	dp_path_stalled(consumer->client, consumer->route.target, now_ns - consumer->heard_ns);
+	dp_route_timeout(consumer->client, &consumer->route, now_ns);
 }
 
 void dp_consumer_poll(struct dp_consumer *consumer, struct dp_client_turn *turn)
@@ -155,14 +196,16 @@ void dp_consumer_poll(struct dp_consumer *consumer, struct dp_client_turn *turn)
 	if (consumer->heard_ns == 0)
 		consumer->heard_ns = turn->now_ns;
 	if (!consumer->paused && turn->now_ns >= consumer->heard_ns + consumer->config.timeout_ns) {
-		dp_consumer_end(consumer, dp_route_verdict(consumer->client, route));
+		dp_consumer_end(consumer, consumer->is_beyond_end
+						  ? QR_OUT_OF_RANGE
+						  : dp_route_verdict(consumer->client, route));
 		return;
 	}
 	if (dp_route_is_late(route, turn->now_ns)) {
 		if (consumer->progressed) {
 			route->timer_at = 0; /* a loss on the way, not a silent replica */
 		} else {
-			dp_route_timeout(consumer->client, route, turn->now_ns);
+			stalled(consumer, turn->now_ns);
 		}
 	}
 	if (!consumer->paused && route->timer_at == 0 && turn->now_ns >= route->hold_until &&
@@ -183,92 +226,180 @@ qr_ns dp_consumer_deadline(const struct dp_consumer *consumer)
 	return consumer->paused || next < end ? next : end;
 }
 
-/* ---- answers ---- */
+/* ---- refusals ---- */
 
-static void refused(struct dp_consumer *consumer, qr_node from, const struct wire_records *records)
+/** A consumer that can wait, or that has read some records, hopes for a change until its timeout. */
+static void end_unless_patient(struct dp_consumer *consumer, enum qr_error error)
+{
+	if (consumer->next == consumer->config.from && !waits_at_the_end(consumer))
+		dp_consumer_end(consumer, error);
+}
+
+static void on_tail(void *context, const struct dp_answer *answer)
+{
+	struct dp_consumer *consumer = context;
+
+	consumer->asks_tail = false;
+	if (answer->error != QR_OK || consumer->next != consumer->tail_for)
+		return;
+	consumer->known_end = answer->tail.end;
+	consumer->is_beyond_end = consumer->next > answer->tail.end;
+	if (consumer->is_beyond_end)
+		end_unless_patient(consumer, QR_OUT_OF_RANGE);
+}
+
+/** The target lacks records that exist, or the offset is wrong. Only the leader can tell which. */
+static void replica_lags(struct dp_consumer *consumer)
+{
+	const struct dp_question question = {
+		.group = consumer->config.group,
+		.replicas = consumer->route.replicas,
+		.timeout_ns = consumer->config.timeout_ns,
+		.on_answer = on_tail,
+		.context = consumer,
+	};
+
+	if (consumer->has_met_lag && !consumer->asks_tail) {
+		consumer->asks_tail = dp_client_ask_tail(consumer->client, &question) == QR_OK;
+		consumer->tail_for = consumer->next;
+	}
+	consumer->has_met_lag = true;
+	dp_route_refused(consumer->client, &consumer->route, QR_NO_QUORUM,
+			 consumer->client->now_ns);
+}
+
+/** The target has all that the consumer has, and cannot know whether there is more. */
+static void replica_has_no_leader(struct dp_consumer *consumer)
 {
 	struct dp_client *client = consumer->client;
-	struct dp_route *route = &consumer->route;
-	bool lags = records->status == QR_OUT_OF_RANGE && records->committed < consumer->next;
 
-	if (from != route->target)
-		return;
-	if (records->status == QR_NO_QUORUM) /* it has all that is known there: no silence */
-		consumer->heard_ns = client->now_ns;
-	if (records->status == QR_BUSY) { /* any replica will do */
-		dp_route_refused(client, route, QR_BUSY, client->now_ns);
-		return;
-	}
-	if (records->status == QR_DENIED) { /* all replicas judge a ticket alike */
-		dp_consumer_end(consumer, QR_DENIED);
-		return;
-	}
-	if (records->status == QR_OUT_OF_RANGE && !lags) {
-		if (records->offset > consumer->next)
-			consumer->start = records->offset;
-		dp_consumer_end(consumer, QR_OUT_OF_RANGE);
-		return;
-	}
-	if (++consumer->refusals >= qr_nodes_count(route->replicas) &&
-	    consumer->next == consumer->config.from && !waits_at_the_end(consumer)) {
-		dp_consumer_end(consumer, records->status);
-		return;
-	}
-	dp_route_refused(client, route, records->status, client->now_ns);
+	if (consumer->config.needs_leader &&
+	    qr_nodes_has(consumer->leaderless, consumer->route.target))
+		dp_consumer_end(consumer, QR_AGAIN);
+	consumer->leaderless |= qr_nodes_of(consumer->route.target);
+	consumer->heard_ns = client->now_ns;
+	dp_route_refused(client, &consumer->route, QR_NO_QUORUM, client->now_ns);
 }
+
+void dp_consumer_replica_failed(struct dp_consumer *consumer, enum qr_error error)
+{
+	struct dp_client *client = consumer->client;
+
+	dp_route_refused(client, &consumer->route, error, client->now_ns);
+	if (dp_route_verdict(client, &consumer->route) == error)
+		end_unless_patient(consumer, error);
+}
+
+static void refused(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	struct dp_client *client = consumer->client;
+	enum qr_error status = records->status;
+
+	if (status == QR_DENIED) {
+		dp_consumer_end(consumer, QR_DENIED);
+	} else if (status == QR_OUT_OF_RANGE && records->offset > consumer->next) {
+		consumer->start = records->offset;
+		dp_consumer_end(consumer, QR_OUT_OF_RANGE);
+	} else if (status == QR_NO_QUORUM && consumer->next >= consumer->known_end) {
+		replica_has_no_leader(consumer);
+	} else if (status == QR_OUT_OF_RANGE || status == QR_NO_QUORUM || status == QR_OK) {
+		replica_lags(consumer);
+	} else if (status == QR_BUSY || status == QR_UNKNOWN_GROUP) {
+		dp_route_refused(client, &consumer->route, status, client->now_ns);
+	} else {
+		dp_consumer_replica_failed(consumer, status);
+	}
+}
+
+/* ---- answers ---- */
 
 /** The current answer is complete: whether to go on, and when. */
 static void finished(struct dp_consumer *consumer, bool empty)
 {
 	struct dp_client *client = consumer->client;
-	bool at_end = consumer->next >= consumer->committed;
 
 	consumer->route.timer_at = 0;
 	consumer->last_known = false;
-	if (consumer->config.follow) {
-		consumer->done = false;
-	} else if (consumer->config.until == UINT64_MAX) {
-		consumer->done = at_end;
-	}
+	if (!waits_at_the_end(consumer))
+		consumer->done = consumer->next >= consumer->known_end;
 	if (empty && client->now_ns < consumer->asked_ns + EMPTY_PAUSE_NS)
 		consumer->route.hold_until = client->now_ns + EMPTY_PAUSE_NS;
+}
+
+/**
+ * An answer began after its request was given up, so the timer is too short for this path. The
+ * floor is the client's, because consumers of many partitions live for only one round trip.
+ */
+static void raise_rto_floor(struct dp_consumer *consumer)
+{
+	struct dp_client *client = consumer->client;
+
+	client->read_rto_floor_ns =
+		dp_earlier(2 * answer_time_ns(consumer), client->config.retransmit_max_ns);
+}
+
+static void note_current(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	struct dp_client *client = consumer->client;
+	qr_ns rtt_ns = client->now_ns - consumer->asked_ns;
+
+	consumer->committed = records->committed;
+	if (consumer->known_end < records->committed)
+		consumer->known_end = records->committed;
+	if (consumer->first_slice && rtt_ns < (qr_ns)consumer->config.wait_ms * 1000000u) {
+		dp_route_sample(client, &consumer->route, rtt_ns);
+		client->read_rto_floor_ns = dp_earlier(client->read_rto_floor_ns, 2 * rtt_ns);
+	}
+	if (consumer->asked_small && (records->request & WIRE_REQUEST_SMALL) == 0) {
+		client->small_senders |= qr_nodes_of(consumer->route.target);
+		consumer->trickle = 0;
+	}
+	consumer->first_slice = false;
+	consumer->route.timer_at = client->now_ns + answer_time_ns(consumer);
+	if (records->last) {
+		consumer->last_known = true;
+		consumer->last_end = records->offset + records->count;
+	}
 }
 
 void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 			  const struct wire_records *records)
 {
 	struct dp_client *client = consumer->client;
-	bool current = records->request == consumer->request && consumer->route.timer_at != 0;
-	qr_offset before = consumer->next;
+	bool is_latest = (records->request & ~WIRE_REQUEST_SMALL) == consumer->request;
+	bool current = is_latest && consumer->route.timer_at != 0;
+	bool is_end = records->status == QR_OK && records->count == 0;
+	qr_offset next_before = consumer->next;
+	uint32_t piece_before = consumer->piece_filled;
+	bool advanced;
 
 	if (consumer->done)
 		return;
-	if (records->status != QR_OK) {
-		if (current)
-			refused(consumer, from, records);
+	if (!is_latest && records->slice == 0)
+		raise_rto_floor(consumer);
+	if (records->status != QR_OK || (is_end && consumer->next < consumer->known_end)) {
+		if (current && from == consumer->route.target)
+			refused(consumer, records);
 		return;
 	}
-	if (current) {
-		consumer->heard_ns = client->now_ns;
-		consumer->refusals = 0;
-		consumer->committed = records->committed;
-		if (consumer->first_slice && client->now_ns - consumer->asked_ns <
-						     (qr_ns)consumer->config.wait_ms * 1000000u) {
-			dp_route_sample(client, &consumer->route,
-					client->now_ns - consumer->asked_ns);
-		}
-		consumer->first_slice = false;
-		dp_route_progress(client, &consumer->route);
-		consumer->route.timer_at = client->now_ns + consumer->route.rto;
-		if (records->last) {
-			consumer->last_known = true;
-			consumer->last_end = records->offset + records->count;
-		}
-	}
+	if (current)
+		note_current(consumer, records);
 	dp_consumer_take(consumer, records);
-	if (consumer->next != before || records->piece_total != 0)
+	advanced = consumer->next != next_before || (current && is_end);
+	if (advanced) {
+		consumer->is_beyond_end = false;
+		consumer->leaderless = 0;
+		consumer->has_met_lag = false;
+	}
+	/* The pieces of a damaged record may arrive again and again. */
+	if (advanced ||
+	    (consumer->piece_filled > piece_before && consumer->route.trouble != QR_CORRUPT)) {
 		consumer->progressed = true;
+		consumer->heard_ns = client->now_ns;
+		if (current)
+			dp_route_progress(client, &consumer->route);
+	}
 	if (!consumer->done && consumer->last_known && consumer->route.timer_at != 0 &&
 	    consumer->next >= consumer->last_end)
-		finished(consumer, records->count == 0);
+		finished(consumer, is_end);
 }

@@ -117,16 +117,25 @@ struct dp_consumer {
 	uint64_t serial_first; /* of the first request of this consumer */
 	uint64_t request;      /* the current one; 0 none */
 	qr_ns asked_ns;
-	qr_ns heard_ns;
-	uint32_t refusals; /* by replicas in a row */
-	bool first_slice;  /* of the current request is still to come */
-	bool progressed;   /* the current request delivered something */
-	bool last_known;   /* where the current answer ends */
+	qr_ns heard_ns;	  /* the last progress */
+	uint32_t trickle; /* this many more requests ask for one small slice */
+	bool asked_small; /* the current request has WIRE_REQUEST_SMALL */
+	bool first_slice; /* of the current request is still to come */
+	bool progressed;  /* the current request delivered something */
+	bool last_known;  /* where the current answer ends */
 	qr_offset last_end;
+
+	/* what was heard since the last record */
+	qr_nodes leaderless; /* replicas that hear no leader */
+	bool has_met_lag;    /* a replica lacked records */
+	bool is_beyond_end;  /* the leader's log ends before `next` */
+	bool asks_tail;	     /* a TAIL is under way, */
+	qr_offset tail_for;  /* to check this offset */
 
 	qr_offset next;
 	qr_offset committed;
-	qr_offset start; /* that a refusal named; 0 none */
+	qr_offset known_end; /* the highest end that any replica reported */
+	qr_offset start;     /* that a refusal named; 0 none */
 	bool paused;
 	bool done;
 	enum qr_error error;
@@ -172,6 +181,7 @@ struct dp_agenda {
 	struct dp_producer *buckets[DP_BUCKETS]; /* by group */
 	struct dp_consumer *consumers[DP_CLIENT_CONSUMERS_MAX];
 	qr_ns consumers_due[DP_CLIENT_CONSUMERS_MAX];
+	struct dp_waitset *waitsets; /* a list */
 };
 
 struct dp_client {
@@ -190,6 +200,9 @@ struct dp_client {
 	struct dp_agenda agenda;
 	struct dp_pending pending[DP_CLIENT_REQUESTS_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
+	qr_ns narrow_until_ns[QR_NODE_MAX + 1]; /* path.c */
+	qr_nodes small_senders;			/* nodes that have obeyed WIRE_REQUEST_SMALL */
+	qr_ns read_rto_floor_ns;		/* the least time that a READ has for its answer */
 	uint64_t nodes_version;	  /* of the description that `nodes` last came from, */
 	qr_node nodes_source;	  /* and its sender */
 	uint32_t describe_cursor; /* the seed or node that answered a DESCRIBE last */
@@ -272,6 +285,14 @@ void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 			  const struct wire_records *records);
 void dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records);
 void dp_consumer_end(struct dp_consumer *consumer, enum qr_error error);
+/** The target cannot deliver the next record: ask another replica. */
+void dp_consumer_replica_failed(struct dp_consumer *consumer, enum qr_error error);
+/* path.c */
+/** A timer ran out, and large datagrams to or from the node have not passed for `stall_ns`. */
+void dp_path_stalled(struct dp_client *client, qr_node node, qr_ns stall_ns);
+/** True while datagrams to and from the node should not exceed WIRE_DATAGRAM_SMALL. */
+bool dp_path_is_narrow(const struct dp_client *client, qr_node node);
+/* machine.c */
 /** The largest datagram that both take. */
 uint32_t dp_client_datagram_max(const struct dp_client *client, qr_node node);
 

@@ -8,6 +8,7 @@
 #include "consensus/wire/layout.h"
 #include "dataplane/client/channels.h"
 #include "dataplane/client/internal.h"
+#include "dataplane/client/waitset.h"
 
 #define DATAGRAM_ANYWHERE 1452u /* fits a frame of 1500 bytes, with headers of IPv6 */
 
@@ -137,6 +138,8 @@ uint32_t dp_client_datagram_max(const struct dp_client *client, qr_node node)
 {
 	uint32_t theirs = client->nodes[node].datagram_max;
 
+	if (dp_path_is_narrow(client, node))
+		return WIRE_DATAGRAM_SMALL;
 	if (theirs == 0) {
 		theirs = client->config.datagram_untold != 0 ? client->config.datagram_untold
 							     : DATAGRAM_ANYWHERE;
@@ -221,6 +224,7 @@ static enum qr_error receive_records(struct dp_client *client, qr_node from,
 	enum qr_error error = wire_get_records(message, &records);
 	struct dp_consumer *consumer;
 	struct dp_pending *pending;
+	uint64_t request;
 	uint32_t slot;
 
 	if (error != QR_OK)
@@ -230,11 +234,11 @@ static enum qr_error receive_records(struct dp_client *client, qr_node from,
 		dp_search_received(client, pending, from, &records);
 		return QR_OK;
 	}
-	slot = records.request & DP_SLOT_MASK;
+	request = records.request & ~WIRE_REQUEST_SMALL;
+	slot = request & DP_SLOT_MASK;
 	consumer = slot < DP_CLIENT_CONSUMERS_MAX ? client->agenda.consumers[slot] : NULL;
 	if (consumer == NULL || consumer->config.group != message->group ||
-	    records.request >> DP_SLOT_BITS < consumer->serial_first ||
-	    records.request > consumer->request)
+	    request >> DP_SLOT_BITS < consumer->serial_first || request > consumer->request)
 		return QR_STALE;
 	if (records.has_time && !consumer->config.attributes)
 		return QR_MALFORMED;
@@ -254,6 +258,8 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 		return receive_chunk_reply(client, from, message);
 	case WIRE_RECORDS:
 		return receive_records(client, from, message);
+	case WIRE_NEWS:
+		return dp_waitsets_receive(client, from, message);
 	case WIRE_DESCRIPTION:
 		return dp_client_described(client, from, message, rest);
 	case WIRE_TAIL_REPLY:
@@ -269,6 +275,7 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_SESSION_OPEN:
 	case WIRE_CHUNK:
 	case WIRE_READ:
+	case WIRE_WAIT:
 	case WIRE_TAIL:
 	case WIRE_STATUS:
 	case WIRE_MEMBERS:
@@ -365,6 +372,7 @@ void dp_client_gone(struct dp_client *client, qr_node node, uint8_t core, qr_ns 
 		    leave(client, &consumer->route, node, core))
 			dp_agenda_renew(&client->agenda, consumer);
 	}
+	dp_waitsets_gone(client, node);
 	for (uint32_t i = 0; i < client->agenda.busy_count; i++) {
 		struct dp_producer *producer = client->agenda.producers[i];
 
@@ -451,6 +459,7 @@ unsigned dp_client_poll(struct dp_client *client, qr_ns now_ns, struct dp_client
 			dp_pending_poll(&client->pending[i], &turn);
 	}
 	dp_agenda_poll(&client->agenda, &turn);
+	dp_waitsets_poll(&turn);
 	/* Who heard of nothing has begun to look around. */
 	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used && client->pending[i].deadline_ns == 0)
@@ -471,5 +480,6 @@ qr_ns dp_client_next_deadline(const struct dp_client *client)
 		if (client->pending[i].used)
 			deadline = dp_earlier(deadline, dp_pending_deadline(&client->pending[i]));
 	}
+	deadline = dp_earlier(dp_waitsets_deadline(client), deadline);
 	return dp_earlier(dp_agenda_deadline(&client->agenda), deadline);
 }

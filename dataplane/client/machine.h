@@ -233,13 +233,16 @@ struct dp_consumer_config {
 	qr_node prefer; /* replica to begin with; 0 any */
 	qr_offset from;
 	qr_offset until;     /* done when reached; UINT64_MAX: when the replica's end is reached */
+	qr_offset known_end; /* records below it are committed: a replica without them lags */
 	bool follow;	     /* never done by itself */
+	bool needs_leader;   /* only a replica that hears a leader may tell the end; if none does,
+				the consumer ends with QR_AGAIN */
 	bool attributes;     /* deliver attributes and append times; false: values alone */
 	uint32_t read_bytes; /* asked for at a time */
 	uint32_t wait_ms;    /* how long a replica may hold a request at the end of the log */
 	uint32_t record_max_bytes; /* memory for one record in pieces */
 	uint32_t reorder_slots;	   /* datagrams kept that came too early */
-	qr_ns timeout_ns;	   /* without any answer */
+	qr_ns timeout_ns;	   /* without progress */
 	dp_batch_fn on_batch;
 	void *context;
 };

@@ -6,6 +6,7 @@ qr_client_sources = files(
   'channels_open.c',
   'consumer.c',
   'machine.c',
+  'path.c',
   'producer.c',
   'question.c',
   'reply.c',
@@ -13,6 +14,7 @@ qr_client_sources = files(
   'search.c',
   'send.c',
   'slice.c',
+  'waitset.c',
 )
 
 subdir('records')

@@ -193,8 +193,15 @@ static qr_ns expires_at(const struct dp_producer *producer)
 
 static void check_timer(struct dp_producer *producer, qr_ns now_ns)
 {
+	const struct dp_chunk *oldest = dp_producer_chunk(producer, producer->first);
+
 	if (!dp_route_is_late(&producer->route, now_ns))
 		return;
+	if (producer->first < producer->next && oldest->sends != 0 &&
+	    oldest->body_bytes + DP_CHUNK_OVERHEAD > WIRE_DATAGRAM_SMALL) {
+		dp_path_stalled(producer->client, producer->route.target,
+				now_ns - oldest->first_ns);
+	}
 	dp_route_timeout(producer->client, &producer->route, now_ns);
 	if (producer->state == DP_PRODUCER_OPEN)
 		dp_producer_rewind(producer, producer->first, true);

@@ -69,7 +69,8 @@ static void deliver_pieces(struct dp_consumer *consumer, const struct wire_recor
 	if (records->kind != WIRE_CHUNK_OPAQUE &&
 	    (qr_read_u32(&reader) != qr_reader_left(&reader) || reader.failed ||
 	     !has_sound_attributes(records->kind, body))) {
-		dp_consumer_end(consumer, QR_CORRUPT); /* whole, and yet not a record */
+		consumer->piece_filled = 0; /* whole, and yet not a record */
+		dp_consumer_replica_failed(consumer, QR_CORRUPT);
 		return;
 	}
 	deliver(consumer, records->offset, records->count, records, body);

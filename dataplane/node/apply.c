@@ -8,6 +8,7 @@
 #include "dataplane/node/append.h"
 #include "dataplane/node/internal.h"
 #include "dataplane/node/probe.h"
+#include "dataplane/node/wait.h"
 
 static void commit_session_changes(struct dp_group *group, struct qr_span payload)
 {
@@ -103,6 +104,8 @@ static void note_quorum(struct dp_core *core, const struct dp_group *group, qr_i
 
 void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index commit)
 {
+	qr_offset end_before = group->committed_end;
+
 	group->committed_ns = core->now_ns;
 	while (group->applied < commit) {
 		dp_snapshot_offer(core, group);
@@ -116,4 +119,6 @@ void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index c
 	dp_read_tail_applied(core, group);
 	if (group->parked_count != 0)
 		core->parked.look_at_ns = 0;
+	if (group->committed_end != end_before)
+		dp_wait_committed(core, group);
 }

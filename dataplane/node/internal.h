@@ -19,6 +19,7 @@
  *   mail.c       consensus messages: held until durable, packed per peer
  *   read.c       records for clients
  *   reader.c     the readers that fetch them from the disk
+ *   wait.c       clients that wait for new records in many groups
  *   tail.c       where a log ends
  *   reply.c      small answers to clients
  *   snapshot.c   what a group is, on its way to the disk and back
@@ -296,6 +297,8 @@ void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 		    const struct dp_core_config *config);
 void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
 		     struct dp_address from);
+/** True if this replica serves the group, is a member, and hears a leader. Does not wake it. */
+bool dp_read_is_current(const struct dp_core *core, const struct dp_group *group);
 void dp_read_tail(struct dp_core *core, struct dp_group *group, uint64_t request,
 		  struct dp_address from);
 void dp_read_tail_done(struct dp_core *core, const struct raft_read_done *done);

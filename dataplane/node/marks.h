@@ -11,6 +11,7 @@
 #define DP_MARK_TOUCHED 1u /* something has happened to it, or is left to do */
 #define DP_MARK_DISK 2u	   /* it may want something of the disk, or has something in flight */
 #define DP_MARK_RESTS 4u   /* rest.c */
+#define DP_MARK_NEWS 8u	   /* its waiters have not all been told of new records: wait.c */
 #define DP_MARKS_LINE 64u  /* their number is a multiple of it */
 
 static inline void dp_group_touch(struct dp_group *group)

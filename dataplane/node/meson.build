@@ -46,5 +46,6 @@ qr_node_sources = files(
   'snapshot.c',
   'status.c',
   'tail.c',
+  'wait.c',
   'window.c',
 )

@@ -16,6 +16,7 @@
 #include "dataplane/node/internal.h"
 #include "dataplane/node/reader.h"
 #include "dataplane/node/slice.h"
+#include "dataplane/node/wait.h"
 
 #define PARKED_LATE_NS 1000000u /* parked reads end so much later, several at one look */
 
@@ -79,7 +80,9 @@ static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_w
 {
 	uint32_t fixed_bytes = WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES +
 			       (read->attributes ? WIRE_RECORDS_TIME_BYTES : 0);
-	uint32_t room = (uint32_t)qr_writer_left(writer) - fixed_bytes;
+	uint32_t left_bytes = read->is_small ? WIRE_DATAGRAM_SMALL - WIRE_HEADER_BYTES
+					     : (uint32_t)qr_writer_left(writer);
+	uint32_t room = left_bytes - fixed_bytes;
 
 	return (struct dp_slice){
 		.records = {.offset = read->next,
@@ -147,6 +150,12 @@ static bool is_left_behind(const struct dp_core *core, const struct dp_group *gr
 
 	return raft_configuration_is_waiting(configuration) ||
 	       (!qr_nodes_has(staying, core->config.node) && !dp_group_hears_a_leader(core, group));
+}
+
+bool dp_read_is_current(const struct dp_core *core, const struct dp_group *group)
+{
+	return dp_group_refusal(group) == QR_OK && !is_left_behind(core, group) &&
+	       dp_group_hears_a_leader(core, group);
 }
 
 /**
@@ -238,6 +247,7 @@ void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 
 	if (core != NULL)
 		core->parked.reads = reads;
+	dp_wait_create(core, arena, config);
 }
 
 static uint32_t count_reads(const struct dp_core *core, uint64_t subject)
@@ -369,6 +379,7 @@ void dp_read_end(struct dp_core *core, const struct dp_group *group)
 			refuse(core, &read, QR_BUSY);
 		}
 	}
+	dp_wait_forget(core, group);
 }
 
 void dp_read_pump(struct dp_core *core)
@@ -379,6 +390,9 @@ void dp_read_pump(struct dp_core *core)
 	if (core->parked.count != 0 && core->now_ns >= core->parked.look_at_ns)
 		wake_parked(core);
 	core->read_at_ns = core->parked.count != 0 ? core->parked.look_at_ns : UINT64_MAX;
+	dp_wait_pump(core);
+	if (core->waits.has_news)
+		core->read_at_ns = core->now_ns;
 	if (core->read_count == 0)
 		return;
 	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
@@ -404,7 +418,8 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.group = group,
 		.to = from,
 		.subject = dp_callers_subject(core, &from),
-		.request = request->request,
+		.request = request->request & ~WIRE_REQUEST_SMALL,
+		.is_small = (request->request & WIRE_REQUEST_SMALL) != 0,
 		.next = request->offset,
 		.left_bytes =
 			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
@@ -422,7 +437,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
 		struct dp_read *read = &core->reads[r];
 
-		if (read->used && read->request == request->request && read->group == group &&
+		if (read->used && read->request == wanted.request && read->group == group &&
 		    dp_address_is_same(&read->to, &from)) {
 			read->to = from; /* maybe by another channel */
 			return;		 /* a repeated request: it is being served */

@@ -7,6 +7,7 @@
 #include "dataplane/node/internal.h"
 #include "dataplane/node/probe.h"
 #include "dataplane/node/reader.h"
+#include "dataplane/node/wait.h"
 
 /**
  * A group that waits for an entry at its start asks for it, and is asked for others; one without
@@ -196,7 +197,9 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	struct dp_group *group = of_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
 
-	if (of_node) {
+	if (message->type == WIRE_WAIT) {
+		error = dp_wait_request(core, message, from);
+	} else if (of_node) {
 		if (dp_callers_permit(core, &from, message, NULL))
 			error = receive_node_request(core, message, from);
 	} else if (group == NULL) {

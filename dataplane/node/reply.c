@@ -2,6 +2,7 @@
  * Small answers to clients: kept as values until a turn has a buffer for them. Too many at once are
  * dropped: every request can be repeated.
  */
+#include "consensus/wire/wait.h"
 #include "dataplane/node/internal.h"
 #include "dataplane/node/probe.h"
 
@@ -137,6 +138,15 @@ static void put_description(struct dp_core *core, struct qr_writer *writer,
 	wire_put_addresses(writer, &description);
 }
 
+static void put_news(struct qr_writer *writer, const struct dp_wait_answer *answer)
+{
+	const struct wire_news news = {.request = answer->request,
+				       .declined = answer->declined,
+				       .is_full = answer->is_full};
+
+	wire_put_news(writer, &news);
+}
+
 static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *reply)
 {
 	switch (reply->kind) {
@@ -160,6 +170,9 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 		break;
 	case DP_REPLY_MEMBERS:
 		wire_put_members_reply(writer, reply->group, &reply->members);
+		break;
+	case DP_REPLY_NEWS:
+		put_news(writer, &reply->news);
 		break;
 	}
 }

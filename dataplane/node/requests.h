@@ -11,6 +11,7 @@
 #define DP_REPLIES_MAX 256    /* small answers that wait for a datagram */
 #define DP_READS_MAX 64	      /* client reads being served or held */
 #define DP_PARKED_PER_GROUP 8 /* more that are held, on average */
+#define DP_WAITERS_MAX 1024   /* clients that wait for many groups */
 #define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
 #define DP_TAILS_MAX RAFT_READS_MAX
 #define DP_PARTS_MAX 8		/* chunks being put together from several datagrams */
@@ -28,6 +29,14 @@ enum dp_reply_kind {
 	DP_REPLY_DESCRIPTION,
 	DP_REPLY_STATUS,
 	DP_REPLY_MEMBERS,
+	DP_REPLY_NEWS,
+};
+
+/** The fields of struct wire_news that answer a WAIT. */
+struct dp_wait_answer {
+	uint64_t request;
+	uint64_t declined;
+	bool is_full;
 };
 
 /** A small answer, turned into a datagram when there is a buffer. */
@@ -51,6 +60,7 @@ struct dp_reply {
 		struct wire_describe describe;
 		struct wire_status status;
 		struct wire_members_reply members;
+		struct dp_wait_answer news;
 	};
 };
 
@@ -67,6 +77,7 @@ struct dp_read {
 	uint32_t piece_offset; /* of a record that is larger than a datagram */
 	bool attributes;       /* and append times are wanted, */
 	bool time_only;	       /* or one time and no records */
+	bool is_small;	       /* WIRE_REQUEST_SMALL */
 	bool waits;	       /* for records that are not there yet, */
 	qr_ns until_ns;	       /* held at the end of the log until then */
 	struct dp_reader *reader;
@@ -77,6 +88,24 @@ struct dp_parked {
 	struct dp_read *reads; /* DP_PARKED_PER_GROUP for each group that the core has room for */
 	uint32_t count;
 	qr_ns look_at_ns; /* when one of them may be due */
+};
+
+struct dp_waiter {
+	struct dp_address to;
+	qr_ns until_ns; /* from then on its place is vacant */
+};
+
+/** A bit for each waiter. */
+struct dp_waiter_set {
+	uint64_t words[DP_WAITERS_MAX / 64];
+};
+
+/** Clients that wait for many groups: wait.c. */
+struct dp_waits {
+	struct dp_waiter *waiters;
+	uint32_t waiter_end;	    /* no place from here on was ever taken */
+	struct dp_waiter_set *sets; /* by the position of the group */
+	bool has_news;		    /* a group may have DP_MARK_NEWS */
 };
 
 struct dp_open {

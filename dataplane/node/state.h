@@ -331,6 +331,7 @@ struct dp_core {
 	qr_ns read_at_ns;     /* when the reads want the next turn; UINT64_MAX: none waits */
 	struct dp_read reads[DP_READS_MAX];
 	struct dp_parked parked;
+	struct dp_waits waits;
 	struct dp_open opens[DP_OPENS_MAX];
 	uint64_t tail_context;
 	struct dp_tail tails[DP_TAILS_MAX];

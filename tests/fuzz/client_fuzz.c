@@ -9,7 +9,9 @@
  * one kind of step takes the bytes behind it as the body of a message.
  */
 #include "consensus/base/assert.h"
+#include "consensus/wire/wait.h"
 #include "dataplane/client/internal.h"
+#include "dataplane/client/waitset.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>
@@ -24,6 +26,7 @@
 #define TX_MAX 8
 #define TURNS_MAX 4096
 #define QUESTIONS 4
+#define WAITED 8u /* groups */
 
 struct told {
 	uint64_t sequence;
@@ -35,6 +38,8 @@ struct play {
 	struct dp_client *client;
 	struct dp_producer *producer;
 	struct dp_consumer *consumer;
+	struct dp_waitset *waitset;
+	bool is_waiting[WAITED];
 	struct qr_reader input;
 	qr_ns now_ns;
 	qr_ns idle_until;
@@ -141,6 +146,14 @@ static void ask_questions(struct dp_client *client)
 	QR_ASSERT(error == QR_OK);
 }
 
+static void on_release(void *context, uint32_t index, qr_ns silent_ns)
+{
+	(void)context;
+	(void)silent_ns;
+	QR_ASSERT(play.is_waiting[index]);
+	play.is_waiting[index] = false;
+}
+
 static void make_client(uint8_t circumstances)
 {
 	struct dp_client_config config = dp_client_config_default();
@@ -172,6 +185,8 @@ static void make_client(uint8_t circumstances)
 	consumer.on_batch = on_batch;
 	play.consumer = dp_consumer_create(&arena, play.client, &consumer);
 	QR_ASSERT(play.producer != NULL && play.consumer != NULL);
+	play.waitset = dp_waitset_create(
+		&arena, play.client, &(struct dp_waitset_config){WAITED, 500, on_release, NULL});
 	ask_questions(play.client);
 }
 
@@ -455,6 +470,27 @@ static void step_append(const uint8_t *bytes)
 	}
 }
 
+/** Wait for one more group, or take news about recent requests. */
+static void step_wait(const uint8_t *bytes)
+{
+	struct wire_news news = {.count = 2, .groups = {bytes[3] % 16u, bytes[4] % 16u}};
+	uint32_t index = bytes[3] % WAITED;
+	struct qr_writer writer = begin();
+
+	if (bytes[2] % 3 == 0 && !play.is_waiting[index]) {
+		play.is_waiting[index] = true;
+		dp_waitset_add(play.waitset, index, index, (qr_node)(1 + bytes[1] % 3), 0);
+		return;
+	}
+	if (bytes[2] % 3 == 1) {
+		news = (struct wire_news){.request = play.client->serial - bytes[3] % 4u,
+					  .declined = bytes[4],
+					  .is_full = bytes[5] >= 192};
+	}
+	wire_put_news(&writer, &news);
+	send(bytes[1], &writer);
+}
+
 static void one_step(const uint8_t *bytes)
 {
 	switch (bytes[0] % 16) {
@@ -481,6 +517,9 @@ static void one_step(const uint8_t *bytes)
 		break;
 	case 9:
 		dp_consumer_pause(play.consumer, bytes[1] % 2 == 0);
+		break;
+	case 15:
+		step_wait(bytes);
 		break;
 	default:
 		step_records(bytes);

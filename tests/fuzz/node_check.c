@@ -2,6 +2,7 @@
  * What must hold of a node, seen from outside: consensus' invariants, and of all that leaves, that
  * it decodes, that the disk holds what it promises, and that no answer is ever taken back.
  */
+#include "consensus/wire/wait.h"
 #include "storage/engine/internal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/node_rig.h"
@@ -233,6 +234,7 @@ static void check_client_message(struct rig *rig, const struct wire_message *mes
 	struct wire_status_reply status;
 	struct wire_tail_reply tail;
 	struct wire_members_reply members;
+	struct wire_news news;
 	enum qr_error error = QR_OK;
 
 	if (message->type == WIRE_CHUNK_REPLY) {
@@ -247,6 +249,8 @@ static void check_client_message(struct rig *rig, const struct wire_message *mes
 			error = wire_next_addresses(rest, &description);
 	} else if (message->type == WIRE_STATUS_REPLY) {
 		error = wire_get_status_reply(message, &status);
+	} else if (message->type == WIRE_NEWS) {
+		error = wire_get_news(message, &news);
 	} else if (message->type == WIRE_MEMBERS_REPLY) {
 		error = wire_get_members_reply(message, &members);
 	} else {

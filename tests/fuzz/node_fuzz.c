@@ -8,6 +8,7 @@
  * after it goes.
  */
 #include "consensus/base/crc.h"
+#include "consensus/wire/wait.h"
 #include "dataplane/node/sessions_table.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/image.h"
@@ -395,7 +396,7 @@ static void step_ask(const uint8_t *bytes)
 {
 	const struct dp_group *group = rig_group(play.rig, bytes[2]);
 	const struct wire_read read = {
-		.request = bytes[3] % 8,
+		.request = bytes[3] % 8 | (bytes[3] >= 192 ? WIRE_REQUEST_SMALL : 0),
 		.offset = bytes[4] < 128 ? bytes[4] * group->committed_end / 128
 					 : fuzz_near(group->committed_end, bytes[4]),
 		.max_bytes = (uint32_t)fuzz_near((uint64_t)bytes[5] * 64, bytes[6]),
@@ -403,6 +404,10 @@ static void step_ask(const uint8_t *bytes)
 		.attributes = (bytes[3] & 8) != 0,
 	};
 	const struct wire_tail tail = {.request = bytes[3]};
+	const struct wire_wait wait = {
+		1,
+		bytes[3] % 3,
+		{{group->config.group, group->committed_end}, {bytes[5] % 4, read.offset}}};
 	const struct wire_describe describe = {.request = 1,
 					       .first = (uint32_t)fuzz_near(0, bytes[4])};
 	const struct wire_status status = {.request = 1, .first = (uint32_t)fuzz_near(0, bytes[4])};
@@ -416,6 +421,8 @@ static void step_ask(const uint8_t *bytes)
 		wire_put_status(&writer, &status);
 		break;
 	case 2:
+		wire_put_wait(&writer, &wait);
+		break;
 	case 3:
 		wire_put_tail(&writer, group->config.group, &tail);
 		break;

@@ -232,6 +232,8 @@ def created_again(nodes):
   equal(writer.tell("- - 0 =old").flush(), (OK, ""), "the flush to the first log")
   follower = Driver(nodes, "read", "again", follow="yes", client__timeout_ms=2000)
   follower.said("ready")
+  old_id = nodes.group("again")["group"]
+  equal(len(read(nodes, "again", offsets="0:0", log_id=old_id)), 1, "records at a position of the first log")
   nodes.quorate("log", "delete", "again", "--yes")
   nodes.quorate("log", "create", "again", "--partitions", "2")
   nodes.leader("again", partition=1)
@@ -239,6 +241,7 @@ def created_again(nodes):
   equal(follower.finish().said("ended")[0], keyed.UNKNOWN_GROUP, "the end of the follower")
   equal((writer.tell("reopen", "1 - 0 =new").flush(), writer.finish().lines["refused"]), ((OK, ""), []), "the flush of the new writer")
   equal([record.value for record in read(nodes, "again")], ["=new"], "records of the new log")
+  refusal(Driver(nodes, "read", "again", offsets="0:0", log_id=old_id).finish(), "ended", keyed.UNKNOWN_GROUP, f"belongs to the log with id {old_id}")
 
 
 def refusals(nodes):
@@ -299,6 +302,25 @@ def wide(nodes):
   check_same(follower.finish().records(), results, lines)
 
 
+def cut_off(nodes):
+  """A follower of many partitions leaves a replica that is cut off from the other nodes"""
+  follower = Driver(nodes, "read", "wide", follow="yes", **{"from": "end"}, test__count=2 * WIDE)
+  equal(follower.said("ready"), (OK, ""), "the start of the follower")
+  lines = [f"{partition} - 0 =cut" for partition in range(WIDE)]
+  results = write(nodes, "wide", lines)
+  wait_for(lambda: len(follower.lines["record"]) == WIDE, 60, "the follower waits in every partition")
+  victim = nodes.leader("wide")
+  peers = [node for node in nodes.nodes if node != victim]
+  try:
+    for peer in peers:
+      nodes.link("down", victim, peer)
+    results += write(nodes, "wide", lines)
+    check_same(follower.finish().records(), results, lines * 2)
+  finally:
+    for peer in peers:
+      nodes.link("up", victim, peer)
+
+
 def example(nodes):
   """The example writes records with keys and prints them"""
   done = subprocess.run([os.path.join(tap.BUILD, "dataplane/client/keyed"), nodes.endpoints(), nodes.name, "example"], stdout=subprocess.PIPE,
@@ -347,5 +369,5 @@ def doubt(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([attributes, old_program, partitions, times, ends, sizes, pauses, opaque, roles, created_again, refusals, retention, wide, example,
-           doubt, killed_leader], make)
+  tap.run([attributes, old_program, partitions, times, ends, sizes, pauses, opaque, roles, created_again, refusals, retention, wide, cut_off,
+           example, doubt, killed_leader], make)

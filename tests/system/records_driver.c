@@ -192,6 +192,8 @@ static void print_record(const struct quorate_record *record)
 		print_text(record->headers[i].value, record->headers[i].value_bytes);
 	}
 	printf("\n");
+	if (count != UINT64_MAX) /* a test may watch a follower */
+		(void)fflush(stdout);
 }
 
 /** Print the records of one call. */

@@ -7,6 +7,7 @@
 #include "dataplane/client/records/handle.h"
 #include "dataplane/client/records/merge.h"
 #include "dataplane/client/records/seek.h"
+#include "dataplane/client/waitset.h"
 
 /* Reads under way at once: a core of a node serves 64 of all its clients. */
 #define DP_FETCHES_MAX 32u
@@ -45,7 +46,9 @@ struct dp_inlet {
 	struct dp_block *last;
 	uint64_t queued_bytes;
 	struct dp_fetch *fetch; /* NULL none */
-	qr_ns rest_until_ns;	/* it was at its end: no fetch before this time */
+	bool is_waiting;	/* it is in the wait set */
+	qr_ns silent_ns;	/* its node has left the wait unanswered for this long */
+	qr_ns rest_until_ns;	/* no replica heard a leader: no fetch before this time */
 };
 
 /** A machine that reads one partition for a while. */
@@ -55,7 +58,7 @@ struct dp_fetch {
 	size_t mapped_bytes;
 	uint64_t taken_bytes;
 	uint64_t probe_ns;
-	bool is_poll; /* it ends at the replica's end, although more is wanted */
+	bool is_turn; /* it ends at the replica's end, although more is wanted */
 	bool is_paused;
 	bool is_spoiled; /* it has dropped a batch, and so must drop the rest */
 };
@@ -79,7 +82,8 @@ struct quorate_consumer {
 	/* fetching */
 	struct dp_fetch fetches[DP_FETCHES_MAX];
 	uint32_t fetch_count;
-	uint32_t turn; /* the inlet that gets the next free fetch */
+	struct dp_waitset *waitset; /* with an entry for each inlet; NULL until one waits */
+	uint32_t turn;		    /* the inlet that gets the next free fetch */
 	uint32_t share_bytes;
 	uint64_t held_bytes; /* of all blocks */
 	qr_ns due_ns;
@@ -116,6 +120,7 @@ void dp_inlet_pass_deleted(struct dp_inlet *inlet);
 void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns);
 /** Start fetches for the inlets that want one, in turn. Not from a completion. */
 void dp_fetches_start(struct quorate_consumer *consumer, qr_ns now_ns);
+/** End all fetches and waits. */
 void dp_fetches_end(struct quorate_consumer *consumer);
 
 #endif

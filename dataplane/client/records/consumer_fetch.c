@@ -4,8 +4,8 @@
  * one continues at `fetched`.
  *
  * With at most DP_FETCHES_MAX partitions, each keeps its fetch, and a node holds the read at the
- * end of the log. With more, partitions take turns: a fetch ends after one share, and a partition
- * at its end rests before it is polled again.
+ * end of the log. With more, partitions take turns: a fetch ends after one share, or at the end of
+ * a replica that hears a leader. The partition then waits at that replica, in the wait set.
  *
  * A fetch pauses when its inlet holds one share, and drops what still comes beyond two. No fetch
  * starts while the blocks fill buffer_bytes, except for an empty inlet that a merge waits for.
@@ -21,11 +21,20 @@
 #define MS 1000000u
 #define FLIGHT_BYTES (512u << 10) /* that all fetches together ask for */
 #define READ_MAX_BYTES (128u << 10)
-#define REST_NS 500000u /* for each partition: all idle ones cost 2000 polls a second */
+#define REST_NS 500000u /* for each partition: without leaders, 2000 fetches a second */
 
 static bool takes_turns(const struct quorate_consumer *consumer)
 {
 	return consumer->inlet_count > DP_FETCHES_MAX;
+}
+
+/** How long a node may hold a read or a wait. That must not look like an absent program. */
+static uint32_t hold_ms(const struct quorate_consumer *consumer)
+{
+	uint64_t quarter_ms = consumer->handle.client->timeout_ns / 4 / MS;
+	uint32_t usual_ms = dp_consumer_config_default().wait_ms;
+
+	return usual_ms > quarter_ms ? (uint32_t)quarter_ms + 1 : usual_ms;
 }
 
 static struct dp_seek *seek_of(const struct dp_inlet *inlet)
@@ -110,6 +119,49 @@ static void on_batch(void *context, const struct dp_batch *batch)
 	dp_inlet_review(inlet);
 }
 
+/* ---- waiting ---- */
+
+static void on_release(void *context, uint32_t index, qr_ns silent_ns)
+{
+	struct quorate_consumer *consumer = context;
+
+	consumer->inlets[index].is_waiting = false;
+	consumer->inlets[index].silent_ns = silent_ns;
+	consumer->due_ns = 0;
+}
+
+static struct dp_waitset *create_waitset(struct quorate_consumer *consumer)
+{
+	struct dp_client *client = consumer->handle.client->machine;
+	const struct dp_waitset_config config = {
+		.count = consumer->inlet_count,
+		.renew_ms = hold_ms(consumer),
+		.on_release = on_release,
+		.context = consumer,
+	};
+	struct qr_arena arena;
+
+	qr_arena_init(&arena, NULL, 0);
+	(void)dp_waitset_create(&arena, client, &config);
+	arena = quorate_arena(&arena);
+	return arena.base != NULL ? dp_waitset_create(&arena, client, &config) : NULL;
+}
+
+/** Errors: NO_MEMORY. */
+static int wait_for_records(struct dp_inlet *inlet)
+{
+	struct quorate_consumer *consumer = inlet->consumer;
+
+	if (consumer->waitset == NULL)
+		consumer->waitset = create_waitset(consumer);
+	if (consumer->waitset == NULL)
+		return QUORATE_NO_MEMORY;
+	dp_waitset_add(consumer->waitset, (uint32_t)(inlet - consumer->inlets),
+		       inlet->whereabouts.group, inlet->whereabouts.node, inlet->fetched);
+	inlet->is_waiting = true;
+	return QUORATE_OK;
+}
+
 /* ---- starting ---- */
 
 static struct dp_consumer_config configure(struct dp_fetch *fetch)
@@ -125,10 +177,11 @@ static struct dp_consumer_config configure(struct dp_fetch *fetch)
 	config.prefer = inlet->whereabouts.node;
 	config.attributes = true;
 	config.record_max_bytes = (uint32_t)consumer->settings.record_max_bytes;
+	config.known_end = inlet->end;
 	config.timeout_ns = consumer->handle.client->timeout_ns;
-	/* A held read must not look like a silent cluster, or like an absent program. */
-	if (config.wait_ms > config.timeout_ns / 4 / MS)
-		config.wait_ms = (uint32_t)(config.timeout_ns / 4 / MS) + 1;
+	if (inlet->silent_ns < config.timeout_ns)
+		config.timeout_ns -= inlet->silent_ns;
+	config.wait_ms = hold_ms(consumer);
 	config.context = fetch;
 	if (consumer->phase == DP_PHASE_SEEKING) {
 		config.from = seek_of(inlet)->probe;
@@ -137,10 +190,11 @@ static struct dp_consumer_config configure(struct dp_fetch *fetch)
 		config.on_batch = on_probe;
 		return config;
 	}
-	fetch->is_poll = takes_turns(consumer) && inlet->until > inlet->end;
+	fetch->is_turn = takes_turns(consumer) && inlet->until > inlet->end;
 	config.from = inlet->fetched;
-	config.until = fetch->is_poll ? UINT64_MAX : inlet->until;
-	config.follow = !fetch->is_poll && inlet->until == UINT64_MAX;
+	config.until = fetch->is_turn ? UINT64_MAX : inlet->until;
+	config.follow = !fetch->is_turn && inlet->until == UINT64_MAX;
+	config.needs_leader = fetch->is_turn;
 	read_bytes = read_bytes < READ_MAX_BYTES ? read_bytes : READ_MAX_BYTES;
 	config.read_bytes = read_bytes < consumer->share_bytes ? read_bytes : consumer->share_bytes;
 	config.on_batch = on_batch;
@@ -182,6 +236,7 @@ static int start(struct dp_inlet *inlet)
 		return QUORATE_CONFIG;
 	}
 	inlet->fetch = fetch;
+	inlet->silent_ns = 0;
 	consumer->fetch_count++;
 	return QUORATE_OK;
 }
@@ -190,7 +245,7 @@ static bool wants_fetch(const struct dp_inlet *inlet)
 {
 	const struct quorate_consumer *consumer = inlet->consumer;
 
-	if (inlet->fetch != NULL || inlet->error != QUORATE_OK)
+	if (inlet->is_waiting || inlet->fetch != NULL || inlet->error != QUORATE_OK)
 		return false;
 	if (consumer->phase != DP_PHASE_READING)
 		return seek_of(inlet)->wants;
@@ -228,7 +283,6 @@ static void end(struct dp_fetch *fetch)
 {
 	struct dp_inlet *inlet = fetch->inlet;
 
-	dp_consumer_route(fetch->machine, &inlet->whereabouts.replicas, &inlet->whereabouts.node);
 	dp_consumer_remove(fetch->machine);
 	(void)munmap(fetch->machine, fetch->mapped_bytes);
 	inlet->fetch = NULL;
@@ -241,6 +295,15 @@ void dp_fetches_end(struct quorate_consumer *consumer)
 	for (uint32_t i = 0; i < DP_FETCHES_MAX; i++) {
 		if (consumer->fetches[i].inlet != NULL)
 			end(&consumer->fetches[i]);
+	}
+	if (consumer->waitset == NULL)
+		return;
+	dp_waitset_remove(consumer->waitset);
+	free(consumer->waitset); /* the arena's memory begins with it */
+	consumer->waitset = NULL;
+	for (uint32_t i = 0; i < consumer->inlet_count; i++) {
+		consumer->inlets[i].is_waiting = false;
+		consumer->inlets[i].silent_ns = 0;
 	}
 }
 
@@ -262,9 +325,9 @@ static void conclude(struct dp_fetch *fetch, qr_ns now_ns)
 		}
 	} else if (is_deleted) {
 		dp_inlet_pass_deleted(inlet);
-	} else if (fetch->is_poll &&
-		   (error == QR_OK || error == QR_NO_QUORUM || error == QR_OUT_OF_RANGE)) {
-		/* A held read outlasts an election and lagging replicas, and so must polling. */
+	} else if (error == QR_OK && fetch->is_turn && inlet->fetched < inlet->until) {
+		inlet->error = wait_for_records(inlet);
+	} else if (error == QR_AGAIN) {
 		inlet->rest_until_ns = now_ns + (qr_ns)consumer->inlet_count * REST_NS;
 	} else {
 		inlet->error = (int)error;
@@ -284,6 +347,8 @@ void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns)
 		if (consumer->phase == DP_PHASE_READING &&
 		    inlet->end < dp_consumer_committed(fetch->machine))
 			inlet->end = dp_consumer_committed(fetch->machine);
+		dp_consumer_route(fetch->machine, &inlet->whereabouts.replicas,
+				  &inlet->whereabouts.node);
 		is_lost = fetch->is_spoiled || inlet->error != QUORATE_OK;
 		if (!is_lost && dp_consumer_is_done(fetch->machine)) {
 			conclude(fetch, now_ns);

@@ -403,6 +403,150 @@ static void a_slice_that_does_not_add_up_is_dropped(void **state)
 	assert_true(seen_next == 20);
 }
 
+static void small_datagrams_pass_where_large_ones_are_lost(void **state)
+{
+	(void)state;
+	start(40, 2000, 3000);
+	fake->path_max = 1232;
+	open_consumer();
+	run_to_the_end(SECOND);
+	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_true(seen_next == 2000);
+}
+
+static void an_old_node_is_asked_for_one_small_slice_at_a_time(void **state)
+{
+	(void)state;
+	start(41, 2000, 100);
+	fake->path_max = 1232;
+	fake->ignores_small = true;
+	open_consumer();
+	run_to_the_end(5 * SECOND);
+	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_true(seen_next == 2000);
+}
+
+/* Only the short last slice of each answer passes. */
+static void useless_slices_do_not_extend_the_timeout(void **state)
+{
+	static const uint8_t data[1400];
+
+	(void)state;
+	start(42, 0, 0);
+	fake_put(fake, data, sizeof(data));
+	fake->path_max = 1000;
+	config.timeout_ns = SECOND;
+	open_consumer();
+	run_to_the_end(SECOND + SECOND / 50);
+	assert_int_equal(dp_consumer_error(consumer), QR_TIMED_OUT);
+}
+
+static void a_long_round_trip_is_learnt(void **state)
+{
+	(void)state;
+	start(43, 100, 100);
+	fake->delay_min_ns = fake->delay_max_ns = SECOND / 10;
+	open_consumer();
+	run_to_the_end(2 * SECOND);
+	assert_true(dp_consumer_is_done(consumer));
+	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+}
+
+/** Node 1 is the only one that answers, and cannot serve offset 60, until the others return. */
+static void check_outage_then_success(void)
+{
+	config.from = 60;
+	config.timeout_ns = SECOND;
+	fake->leader = fake->hint = 2;
+	for (unsigned is_healed = 0; is_healed < 2; is_healed++) {
+		fake->node_down[2] = fake->node_down[3] = true;
+		open_consumer();
+		run_to_the_end(SECOND / 2);
+		assert_false(dp_consumer_is_done(consumer));
+		fake->node_down[2] = !is_healed;
+		run_to_the_end(SECOND / 2 + SECOND / 20);
+		assert_true(dp_consumer_is_done(consumer));
+		assert_int_equal(dp_consumer_error(consumer), is_healed ? QR_OK : QR_NO_QUORUM);
+		dp_consumer_remove(consumer);
+		free(consumer);
+		consumer = NULL;
+	}
+	assert_true(seen_next == 100);
+}
+
+static void one_lagging_replica_proves_no_wrong_offset(void **state)
+{
+	(void)state;
+	start(44, 100, 100);
+	fake->lag[1] = 50;
+	check_outage_then_success();
+}
+
+static void one_damaged_replica_proves_no_corruption(void **state)
+{
+	(void)state;
+	start(45, 100, 100);
+	fake->read_error[1] = QR_CORRUPT;
+	check_outage_then_success();
+}
+
+static void a_stuck_replica_does_not_hide_known_records(void **state)
+{
+	(void)state;
+	start(46, 100, 100);
+	fake->lag[1] = 40;
+	config.until = config.known_end = 100;
+	check_outage_then_success();
+}
+
+static void a_cut_off_replica_does_not_hide_known_records(void **state)
+{
+	(void)state;
+	start(47, 100, 100);
+	fake->lag[1] = 40;
+	fake->node_alone[1] = true;
+	config.until = config.known_end = 100;
+	check_outage_then_success();
+}
+
+/* After a restart, no replica knows what is committed until one of them leads. */
+static void replicas_without_a_leader_prove_no_wrong_offset(void **state)
+{
+	(void)state;
+	start(48, 100, 100);
+	fake->lag[1] = fake->lag[2] = fake->lag[3] = 50;
+	fake_elect(fake, 0);
+	config.from = 60;
+	open_consumer();
+	run_to_the_end(SECOND);
+	assert_false(dp_consumer_is_done(consumer));
+	memset(fake->lag, 0, sizeof(fake->lag));
+	run_to_the_end(SECOND);
+	assert_true(seen_next == 100);
+}
+
+static void damage_on_every_replica_is_an_error(void **state)
+{
+	(void)state;
+	start(49, 100, 100);
+	fake->read_error[1] = fake->read_error[2] = fake->read_error[3] = QR_CORRUPT;
+	open_consumer();
+	run_to_the_end(SECOND / 10);
+	assert_int_equal(dp_consumer_error(consumer), QR_CORRUPT);
+}
+
+static void a_consumer_that_needs_a_leader_tries_each_replica_once(void **state)
+{
+	(void)state;
+	start(50, 0, 0);
+	fake->node_alone[1] = fake->node_alone[2] = fake->node_alone[3] = true;
+	config.needs_leader = true;
+	open_consumer();
+	run_to_the_end(SECOND / 10);
+	assert_int_equal(dp_consumer_error(consumer), QR_AGAIN);
+	assert_true(fake->received[2] != 0 && fake->received[3] != 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -427,6 +571,19 @@ int main(void)
 		cmocka_unit_test_teardown(a_record_larger_than_the_memory_for_it_is_an_error,
 					  finish),
 		cmocka_unit_test_teardown(a_slice_that_does_not_add_up_is_dropped, finish),
+		cmocka_unit_test_teardown(small_datagrams_pass_where_large_ones_are_lost, finish),
+		cmocka_unit_test_teardown(an_old_node_is_asked_for_one_small_slice_at_a_time,
+					  finish),
+		cmocka_unit_test_teardown(useless_slices_do_not_extend_the_timeout, finish),
+		cmocka_unit_test_teardown(a_long_round_trip_is_learnt, finish),
+		cmocka_unit_test_teardown(one_lagging_replica_proves_no_wrong_offset, finish),
+		cmocka_unit_test_teardown(one_damaged_replica_proves_no_corruption, finish),
+		cmocka_unit_test_teardown(a_stuck_replica_does_not_hide_known_records, finish),
+		cmocka_unit_test_teardown(a_cut_off_replica_does_not_hide_known_records, finish),
+		cmocka_unit_test_teardown(replicas_without_a_leader_prove_no_wrong_offset, finish),
+		cmocka_unit_test_teardown(damage_on_every_replica_is_an_error, finish),
+		cmocka_unit_test_teardown(a_consumer_that_needs_a_leader_tries_each_replica_once,
+					  finish),
 	};
 
 	return cmocka_run_group_tests_name("client/consumer", tests, NULL, NULL);

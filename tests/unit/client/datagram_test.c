@@ -221,6 +221,25 @@ static void a_copy_that_is_not_needed_any_more_leaves_no_trace(void **state)
 	assert_true(done == 4);
 }
 
+static void appends_find_a_size_that_passes_and_try_the_full_size_again_later(void **state)
+{
+	(void)state;
+	start(OLD);
+	fake->path_max = 1232;
+	open_producer(0);
+	for (unsigned i = 0; i < 50; i++)
+		append(1300);
+	fake_run(fake, SECOND);
+	check_log(50, 1300);
+	fake->path_max = 0;
+	fake_run(fake, 60 * SECOND);
+	fake->pieces = 0;
+	append(1300);
+	fake_run(fake, SECOND);
+	check_log(51, 1300);
+	assert_int_equal(fake->pieces, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -231,6 +250,8 @@ int main(void)
 					  finish),
 		cmocka_unit_test_teardown(a_copy_that_is_not_needed_any_more_leaves_no_trace,
 					  finish),
+		cmocka_unit_test_teardown(
+			appends_find_a_size_that_passes_and_try_the_full_size_again_later, finish),
 	};
 
 	return cmocka_run_group_tests_name("client/datagram", tests, NULL, NULL);

@@ -29,6 +29,8 @@ static void enqueue(struct fake *fake, const struct fake_packet *packet, const u
 
 static void transmit(struct fake *fake, const struct fake_packet *packet, const uint8_t *data)
 {
+	if (fake->path_max != 0 && packet->size_bytes > fake->path_max)
+		return;
 	if (!happens(fake, fake->loss_percent))
 		enqueue(fake, packet, data);
 	if (happens(fake, fake->double_percent))
@@ -367,9 +369,11 @@ static void send_pieces(struct fake *fake, qr_node node, struct wire_records *re
 static void serve(struct fake *fake, qr_node node, const struct wire_read *read, qr_offset end)
 {
 	static uint8_t slice[2 * WIRE_DATAGRAM_MAX + FAKE_PARTS_BYTES];
-	uint32_t room = fake->datagram_max - WIRE_HEADER_BYTES - WIRE_MESSAGE_HEADER_BYTES -
-			WIRE_RECORDS_BYTES;
-	struct wire_records records = {.request = read->request, .committed = end};
+	uint64_t small = fake->ignores_small ? 0 : read->request & WIRE_REQUEST_SMALL;
+	uint32_t room = (small != 0 ? WIRE_DATAGRAM_SMALL : fake->datagram_max) -
+			WIRE_HEADER_BYTES - WIRE_MESSAGE_HEADER_BYTES - WIRE_RECORDS_BYTES;
+	struct wire_records records = {.request = read->request & ~small, .committed = end};
+	uint32_t limit = read->max_bytes < room ? read->max_bytes : room;
 	qr_offset at = read->offset;
 	uint32_t sent = 0;
 
@@ -382,7 +386,7 @@ static void serve(struct fake *fake, qr_node node, const struct wire_read *read,
 			const struct fake_record *record = &fake->records[at];
 
 			if (records.count != 0 &&
-			    qr_writer_size(&writer) + 4 + record->size_bytes > room)
+			    qr_writer_size(&writer) + 4 + record->size_bytes > limit)
 				break;
 			qr_write_u32(&writer, record->size_bytes);
 			qr_write_bytes(&writer, record->data, record->size_bytes);
@@ -413,6 +417,8 @@ static void on_read(struct fake *fake, qr_node node, const struct wire_message *
 	fake->last_read_request = read.request;
 	if (fake->node_busy[node]) {
 		none.status = QR_BUSY;
+	} else if (fake->read_error[node] != QR_OK) {
+		none.status = fake->read_error[node];
 	} else if (read.offset > end || read.offset < fake->start) {
 		none.status = QR_OUT_OF_RANGE;
 		none.offset = fake->start;

@@ -62,8 +62,11 @@ struct fake {
 	qr_ns delay_min_ns;
 	qr_ns delay_max_ns;
 	bool node_down[FAKE_NODES + 1];
-	bool node_busy[FAKE_NODES + 1];	 /* for reads */
-	bool node_alone[FAKE_NODES + 1]; /* it hears no leader */
+	bool node_busy[FAKE_NODES + 1];		  /* for reads */
+	bool node_alone[FAKE_NODES + 1];	  /* it hears no leader */
+	enum qr_error read_error[FAKE_NODES + 1]; /* its answer to every READ, unless QR_OK */
+	uint32_t path_max;			  /* larger datagrams are lost; 0: no limit */
+	bool ignores_small;			  /* WIRE_REQUEST_SMALL, as release 0.2.0 does */
 	uint32_t datagram_max;
 	uint32_t takes[FAKE_NODES + 1]; /* the largest datagram for a node; 0: any */
 	uint32_t packet_count;

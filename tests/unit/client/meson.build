@@ -11,4 +11,5 @@ unit_tests += {
   'client/route': {'deps': [qr_client_dep]},
   'client/session': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/udp': {'deps': [qr_client_socket_dep, qr_client_dep]},
+  'client/waitset': {'deps': [qr_client_dep], 'sources': client_fake},
 }

@@ -5,6 +5,7 @@
 #include "tests/unit/unit.h"
 
 #include "consensus/wire/members.h"
+#include "consensus/wire/wait.h"
 
 #define GROUP 1
 #define MS 1000000u
@@ -14,7 +15,7 @@
 #define ATTEMPTS 10000000u
 #endif
 
-enum request { DESCRIBE, STATUS, OPEN, CHUNK, READ, TAIL, TELL, CHANGE, TRANSFER, REQUESTS };
+enum request { DESCRIBE, STATUS, OPEN, CHUNK, READ, WAIT, TAIL, TELL, CHANGE, TRANSFER, REQUESTS };
 
 static struct door door;
 static const struct dp_address peer = {.udp = 9};
@@ -53,6 +54,8 @@ static struct qr_span message_of(enum request request)
 		qr_write_bytes(&writer, record, sizeof(record));
 	} else if (request == READ) {
 		wire_put_read(&writer, GROUP, &(struct wire_read){.request = 1, .max_bytes = 100});
+	} else if (request == WAIT) {
+		wire_put_wait(&writer, &(struct wire_wait){1, 1, {{GROUP, 0}}});
 	} else if (request == TAIL) {
 		wire_put_tail(&writer, GROUP, &(struct wire_tail){.request = 1});
 	} else {
@@ -108,7 +111,7 @@ static bool should_pass(enum request request, unsigned rights, bool monitors)
 	static const unsigned needs[REQUESTS] = {
 		[OPEN] = SEAL_APPEND,	  [CHUNK] = SEAL_APPEND,    [READ] = SEAL_READ,
 		[TAIL] = SEAL_ALL_RIGHTS, [TELL] = SEAL_ALL_RIGHTS, [CHANGE] = SEAL_ADMIN,
-		[TRANSFER] = SEAL_ADMIN};
+		[TRANSFER] = SEAL_ADMIN,  [WAIT] = SEAL_READ};
 
 	return request == DESCRIBE || (rights & needs[request]) != 0 ||
 	       (monitors && (request == STATUS || request == TAIL || request == TELL));

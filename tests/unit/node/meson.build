@@ -26,5 +26,6 @@ unit_tests += {
   'node/sessions_image': {'deps': [qr_node_dep]},
   'node/sessions_model': {'deps': [qr_node_dep]},
   'node/row_map': {'deps': [qr_node_dep]},
+  'node/wait': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/pull': {'deps': [qr_node_dep]},
 }

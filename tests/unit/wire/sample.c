@@ -1,11 +1,14 @@
 #include "tests/unit/wire/sample.h"
 
+#include "consensus/wire/wait.h"
+
 const enum wire_type sample_types[SAMPLE_TYPES] = {
 	WIRE_RAFT,	  WIRE_FRAGMENT,     WIRE_ACK,		 WIRE_DESCRIBE,
 	WIRE_DESCRIPTION, WIRE_SESSION_OPEN, WIRE_SESSION_REPLY, WIRE_CHUNK,
 	WIRE_CHUNK_REPLY, WIRE_READ,	     WIRE_RECORDS,	 WIRE_TAIL,
 	WIRE_TAIL_REPLY,  WIRE_STATUS,	     WIRE_STATUS_REPLY,	 WIRE_FETCH,
-	WIRE_FETCHED,	  WIRE_MEMBERS,	     WIRE_MEMBERS_REPLY,
+	WIRE_FETCHED,	  WIRE_MEMBERS,	     WIRE_MEMBERS_REPLY, WIRE_WAIT,
+	WIRE_NEWS,
 };
 
 static uint8_t bulk_bytes[SAMPLE_BULK_MAX];
@@ -280,6 +283,29 @@ static void sample_members_reply(struct qr_prng *prng, struct wire_members_reply
 	};
 }
 
+static void sample_wait(struct qr_prng *prng, struct wire_wait *ret_wait)
+{
+	ret_wait->request = any(prng) | 1;
+	ret_wait->count = up_to(prng, WIRE_WAIT_GROUPS);
+	for (uint32_t i = 0; i < ret_wait->count; i++) {
+		ret_wait->groups[i].group = any32(prng);
+		ret_wait->groups[i].offset = any(prng);
+	}
+}
+
+static void sample_news(struct qr_prng *prng, struct wire_news *ret_news)
+{
+	if (up_to(prng, 1) != 0) {
+		ret_news->request = any(prng) | 1;
+		ret_news->declined = any(prng);
+		ret_news->is_full = up_to(prng, 1) != 0;
+		return;
+	}
+	ret_news->count = up_to(prng, WIRE_WAIT_GROUPS);
+	for (uint32_t i = 0; i < ret_news->count; i++)
+		ret_news->groups[i] = any32(prng);
+}
+
 static void sample_group(struct qr_prng *prng, struct wire_status_group *ret_group)
 {
 	*ret_group = (struct wire_status_group){
@@ -367,6 +393,8 @@ union anything {
 	struct wire_status_reply status_reply;
 	struct wire_fetch fetch;
 	struct wire_fetched fetched;
+	struct wire_wait wait;
+	struct wire_news news;
 };
 
 static void put_peer(struct qr_writer *writer, enum wire_type type, qr_group group,
@@ -442,6 +470,12 @@ static void put_anything(struct qr_writer *writer, enum wire_type type, qr_group
 	case WIRE_MEMBERS_REPLY:
 		wire_put_members_reply(writer, group, &it->members_reply);
 		break;
+	case WIRE_WAIT:
+		wire_put_wait(writer, &it->wait);
+		break;
+	case WIRE_NEWS:
+		wire_put_news(writer, &it->news);
+		break;
 	}
 }
 
@@ -502,6 +536,12 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 		break;
 	case WIRE_MEMBERS_REPLY:
 		sample_members_reply(prng, &it.members_reply);
+		break;
+	case WIRE_WAIT:
+		sample_wait(prng, &it.wait);
+		break;
+	case WIRE_NEWS:
+		sample_news(prng, &it.news);
 		break;
 	case WIRE_DESCRIBE:
 	case WIRE_TAIL:
@@ -581,6 +621,10 @@ static enum qr_error get_anything(const struct wire_message *message, union anyt
 		return wire_get_members(message, &ret_it->members);
 	case WIRE_MEMBERS_REPLY:
 		return wire_get_members_reply(message, &ret_it->members_reply);
+	case WIRE_WAIT:
+		return wire_get_wait(message, &ret_it->wait);
+	case WIRE_NEWS:
+		return wire_get_news(message, &ret_it->news);
 	}
 	return QR_MALFORMED;
 }
