@@ -304,6 +304,11 @@ static enum qr_error load(struct dp_process *process, struct dp_host *host,
 		error = dp_roster_check_places(roster, host->node, problem);
 	if (error == QR_OK && host->directory.lost_data)
 		error = dp_host_lose_made(host, problem);
+	/* On a full disk, only files that exist already can record a lower retention. */
+	if (error == QR_OK && roster->saved.serial == 0 && process->config.control_nodes != 0) {
+		store_roster_copy(&roster->next, &roster->saved);
+		(void)save(host, &(struct dp_problem){""});
+	}
 	return error;
 }
 
