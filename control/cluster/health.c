@@ -14,7 +14,10 @@
 #define LONG_START_NS MINUTE_NS
 #define MEETING_NS 5000000000u	   /* nodes find each other within that after a start */
 #define CLOCK_OFFSET_NS 1000000000 /* clocks that are further apart deserve a word */
-#define DISK_FREE_SHARE 10	   /* likewise a disk of which less than a tenth is free */
+#define SECOND_NS 1000000000ull
+#define DISK_SOON_S 86400    /* likewise a half-full disk that will be full within a day, */
+#define DISK_IMMINENT_S 3600 /* any disk that will be full within an hour, */
+#define DISK_FREE_SHARE 10   /* and a disk of which less than a tenth is free */
 
 void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
 {
@@ -733,16 +736,48 @@ static void warn_of_clock(const struct ctl_member *member, struct ctl_findings *
 static void warn_of_disk(const struct ctl_member *member, struct ctl_findings *findings)
 {
 	const struct wire_health *health = &member->health;
+	bool is_low = health->disk_free_bytes < health->disk_total_bytes / DISK_FREE_SHARE;
+	bool is_half_full = health->disk_free_bytes < health->disk_total_bytes / 2;
+	bool is_filling = health->disk_full_in_s != 0 &&
+			  health->disk_full_in_s < (is_half_full ? DISK_SOON_S : DISK_IMMINENT_S);
 
-	if (health->disk_free_bytes < health->disk_total_bytes / DISK_FREE_SHARE) {
-		ctl_findings_add(findings,
-				 "DISK NEARLY FULL: node %u has %s left of %s; free space there, "
-				 "or let logs "
-				 "keep less (quorate log alter)",
-				 member->endpoint.node,
-				 ctl_units_bytes((double)health->disk_free_bytes).text,
-				 ctl_units_bytes((double)health->disk_total_bytes).text);
+	if (!is_low && !is_filling)
+		return;
+	ctl_findings_add(findings,
+			 "DISK %s: node %u has %s left of %s%s%s; free space there, or let logs "
+			 "keep less (quorate log alter)",
+			 is_low ? "NEARLY FULL" : "FILLING", member->endpoint.node,
+			 ctl_units_bytes((double)health->disk_free_bytes).text,
+			 ctl_units_bytes((double)health->disk_total_bytes).text,
+			 is_filling ? ", which at the recent rate lasts " : "",
+			 is_filling ? ctl_units_span(health->disk_full_in_s * SECOND_NS).text : "");
+}
+
+/* One warning for each node, however many of its partitions lag. */
+static void warn_of_retention(const struct ctl_cluster *cluster, qr_node node,
+			      struct ctl_findings *findings)
+{
+	uint32_t count = 0;
+	char *name = NULL;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *leader = &cluster->replicas[i];
+		const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
+
+		if (follower != NULL && follower->lags_retention && count++ == 0)
+			name = ctl_health_group_name(cluster, leader->group.group);
 	}
+	if (count == 0)
+		return;
+	if (count > 1)
+		ctl_heap_add(&name, " (and %u more)", count - 1);
+	ctl_findings_add(
+		findings,
+		"RETENTION DELAYED: %s on node %u lags so far that the other replicas keep "
+		"up to twice as much for it; unless it is just being filled, look at its "
+		"disk and its network",
+		name, node);
+	free(name);
 }
 
 void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
@@ -770,5 +805,6 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 			warn_of_clock(member, ret_findings);
 			warn_of_disk(member, ret_findings);
 		}
+		warn_of_retention(cluster, member->endpoint.node, ret_findings);
 	}
 }

@@ -121,6 +121,10 @@ static const char *state_of(const struct ctl_member *member)
 	  ctl_json_known(has_disk, health->disk_total_bytes), .none = true)                        \
 	X(WHOLE, disk_free_bytes, "What is free there",                                            \
 	  ctl_json_known(has_disk, health->disk_free_bytes), .none = true)                         \
+	X(WHOLE, disk_full_in_s,                                                                   \
+	  "When the disk is full at its recent rate; null: it is not filling",                     \
+	  ctl_json_known(has_disk && health->disk_full_in_s != 0, health->disk_full_in_s),         \
+	  .none = true)                                                                            \
 	X(REAL, clock_offset_s,                                                                    \
 	  "The offset of its clock from the time that a quorum agrees on, + is ahead; null: not "  \
 	  "known",                                                                                 \

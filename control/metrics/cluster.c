@@ -40,7 +40,7 @@ struct ctl_labels ctl_metrics_group_labels(const struct ctl_metrics_input *input
 
 /* ---- nodes ---- */
 
-enum node_value { UP, IN_USE, CORES, CORES_UP, DIRECT_IO, CLOCK, PAUSED, NODE_VALUES };
+enum node_value { UP, IN_USE, CORES, CORES_UP, DIRECT_IO, CLOCK, PAUSED, FULL_IN, NODE_VALUES };
 
 static const struct ctl_family node_families[NODE_VALUES] = {
 	[UP] = {"quorate_node_up", CTL_FAMILY_GAUGE,
@@ -57,6 +57,9 @@ static const struct ctl_family node_families[NODE_VALUES] = {
 		   "How far the node's clock is ahead of the time that a quorum agrees on."},
 	[PAUSED] = {"quorate_node_deletion_paused", CTL_FAMILY_GAUGE,
 		    "1 while the node deletes no records by age, because clocks differ."},
+	[FULL_IN] = {"quorate_node_disk_full_seconds", CTL_FAMILY_GAUGE,
+		     "Time until the node's disk is full at its recent rate; absent if it is not "
+		     "filling."},
 };
 
 static void fill_node_health(struct ctl_row *row, const struct ctl_member *member)
@@ -67,6 +70,9 @@ static void fill_node_health(struct ctl_row *row, const struct ctl_member *membe
 				     ? (double)health->clock_offset_ns / 1e9
 				     : NAN;
 	row->values[PAUSED] = member->has_health ? (double)health->deletion_paused : NAN;
+	row->values[FULL_IN] = member->has_health && health->disk_full_in_s != 0
+				       ? (double)health->disk_full_in_s
+				       : NAN;
 }
 
 static void put_nodes(struct ctl_page *page, const struct ctl_metrics_input *input)

@@ -63,7 +63,7 @@ static const struct ctl_family families[REPLICA_VALUES] = {
 		   "its data and does not count yet."},
 };
 
-enum peer_value { CONNECTED, FOLLOWS, LAG_ENTRIES, LAG_BYTES, PEER_VALUES };
+enum peer_value { CONNECTED, FOLLOWS, LAG_ENTRIES, LAG_BYTES, LAGS_RETENTION, PEER_VALUES };
 
 static const struct ctl_family peer_families[PEER_VALUES] = {
 	[CONNECTED] = {"quorate_follower_connected", CTL_FAMILY_GAUGE,
@@ -76,6 +76,8 @@ static const struct ctl_family peer_families[PEER_VALUES] = {
 	[LAG_BYTES] =
 		{"quorate_follower_lag_bytes", CTL_FAMILY_GAUGE,
 		 "Bytes of the leader's log that the follower does not yet have on stable media."},
+	[LAGS_RETENTION] = {"quorate_follower_delays_retention", CTL_FAMILY_GAUGE,
+			    "Whether the follower needs records that retention wants to delete."},
 };
 
 /* ---- replicas ---- */
@@ -181,6 +183,8 @@ static uint32_t add_followers(const struct ctl_labels *labels, const struct ctl_
 		ctl_labels_add_number(&row->labels, "peer", node);
 		row->values[CONNECTED] = peer == NULL ? NAN : (double)peer->connected;
 		row->values[FOLLOWS] = follower == NULL ? NAN : (double)follower->follows;
+		row->values[LAGS_RETENTION] =
+			follower == NULL ? NAN : (double)follower->lags_retention;
 		row->values[LAG_ENTRIES] = NAN;
 		if (peer != NULL) {
 			row->values[LAG_ENTRIES] =

@@ -257,6 +257,28 @@ groups:
             Bound what is kept ([log NAME] retention_bytes and retention_age; for logs that were created through the control plane:
             PATCH /v1/logs/NAME), move logs to other nodes ('quorate member replace'), or enlarge the file system.
 
+      - alert: QuorateDiskFullSoon
+        expr: min by (cluster, node) (quorate_node_disk_full_seconds) < 3600
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the disk of node {{ $labels.node }} will be full in {{ $value | humanizeDuration }}"
+          description: >-
+            Appends stop when the disks of a majority are full. Lower a retention ('quorate log alter'), delete a log, or slow the
+            producers down. 'quorate log list' shows the size of each log.
+
+      - alert: QuorateRetentionDelayed
+        expr: quorate_follower_delays_retention == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.log }}/{{ $labels.partition }}: node {{ $labels.peer }} is too slow for the log's retention"
+          description: >-
+            The other replicas keep up to twice as much for it. Then it must restart from a snapshot, so it may never catch up. Look at
+            its disk (QuorateDiskSlow) and its network, or replace it ('quorate member replace').
+
       - alert: QuorateDiskSlow
         expr: >-
           histogram_quantile(0.99, sum by (cluster, node, le) (rate(quorate_device_write_duration_seconds_bucket[5m]))) > 0.02

@@ -1,6 +1,7 @@
 /*
  * Logs that give up what is old, and nodes that were away meanwhile.
  */
+#include "dataplane/node/internal.h"
 #include "tests/sim/story.h"
 
 #include <string.h>
@@ -569,6 +570,60 @@ static void a_full_log_goes_on_when_what_it_holds_is_old_enough(void **state)
 	}
 }
 
+static bool is_reported(struct story *story, qr_node leader, qr_node follower)
+{
+	static struct wire_status_reply reply;
+	const struct wire_status request = {.first = WIRE_HEALTH_FIRST + WIRE_HEALTH_SPACE};
+	const struct wire_health_group *group = &reply.health.groups[0];
+
+	dp_status_fill(story->world.nodes[leader].core, &request, WIRE_DATAGRAM_MIN, &reply);
+	for (uint32_t p = 0; p < group->peer_count; p++) {
+		if (group->peers[p].node == follower)
+			return group->peers[p].lags_retention;
+	}
+	return false;
+}
+
+/* It makes progress all the time, but less than the log does. */
+static void a_slow_follower_delays_retention_within_a_bound(void **state)
+{
+	const uint32_t kept_segments = 64;
+	struct story *story = story_create(57, 3);
+	uint64_t segment_blocks = story->plan.geometry.segment_blocks;
+	const struct store_log *log;
+	uint64_t most_segments = 0;
+	bool was_reported = false;
+	qr_node leader;
+	qr_node slow;
+
+	(void)state;
+	story->plan.retention_blocks = kept_segments * story->plan.geometry.segment_blocks;
+	story->plan.retention_hold_ns = 10 * STORY_SECOND;
+	story_begin(story);
+	leader = story_leader(story);
+	slow = story_next(story, leader, 1);
+	log = story_group(story, leader)->log;
+	(void)story_fault(
+		story, (struct sim_fault){.kind = SIM_FAULT_DISK_SLOW, .a = slow, .amount = 1000},
+		STORY_FOR_EVER);
+	for (unsigned turn = 0; store_log_tail(log) < 8 * segment_blocks * kept_segments; turn++) {
+		uint64_t segments =
+			store_log_tail(log) / segment_blocks - store_log_start(log).segment;
+
+		assert_true(turn < 6000);
+		most_segments = segments > most_segments ? segments : most_segments;
+		was_reported |= is_reported(story, leader, slow);
+		assert_false(is_reported(story, leader, story_next(story, leader, 2)));
+		story_run(story, 100 * STORY_MS);
+	}
+	/* The leader looks once a second, and the log grows meanwhile. */
+	assert_in_range(most_segments, 2 * kept_segments, 3 * kept_segments);
+	assert_true(was_reported);
+	story->world.nodes[slow].disk.slow_until_ns = 0;
+	STORY_AWAIT(story, !is_reported(story, leader, slow));
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -590,6 +645,7 @@ int main(void)
 		cmocka_unit_test(a_full_disk_is_enough_for_a_log_that_gives_up_as_much_as_it_takes),
 		cmocka_unit_test(a_full_log_goes_on_when_what_it_holds_is_old_enough),
 		cmocka_unit_test(a_leader_of_full_followers_takes_nothing),
+		cmocka_unit_test(a_slow_follower_delays_retention_within_a_bound),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -355,6 +355,19 @@ static void expect_warning(const char *part)
 	ctl_findings_fini(&warnings);
 }
 
+static void a_follower_that_delays_retention_is_warned_of(void **state)
+{
+	struct ctl_replica *leader = &cluster.replicas[0];
+
+	(void)state;
+	leader->has_health = true;
+	leader->health.peer_count = 1;
+	leader->health.peers[0] = (struct wire_health_peer){.node = 3, .follows = true};
+	expect_warning("");
+	leader->health.peers[0].lags_retention = true;
+	expect_warning("/0 on node 3 lags so far");
+}
+
 static void clocks_and_disks_are_warned_of(void **state)
 {
 	struct wire_health *health = &cluster.members[2].health;
@@ -367,7 +380,18 @@ static void clocks_and_disks_are_warned_of(void **state)
 	health->disk_total_bytes = 100ull << 30;
 	health->disk_free_bytes = 9ull << 30;
 	expect_warning("DISK NEARLY FULL: node 3 has 9.00 GiB left of 100 GiB");
+	health->disk_full_in_s = 600;
+	expect_warning("DISK NEARLY FULL: node 3 has 9.00 GiB left of 100 GiB, which at the recent "
+		       "rate lasts 10m00s;");
+	health->disk_free_bytes = 40ull << 30;
+	health->disk_full_in_s = 7200;
+	expect_warning("DISK FILLING: node 3 has 40.0 GiB left of 100 GiB, which at the recent "
+		       "rate lasts 2h00m;");
 	health->disk_free_bytes = 50ull << 30;
+	expect_warning("");
+	health->disk_full_in_s = 3000;
+	expect_warning("DISK FILLING");
+	health->disk_full_in_s = 0;
 	expect_warning("");
 	text = printed();
 	assert_non_null(strstr(text, "50.0 GiB"));
@@ -573,6 +597,7 @@ int main(void)
 		cmocka_unit_test_setup(a_log_of_one_node_waits_for_whom_its_other_logs_wait,
 				       set_up),
 		cmocka_unit_test_setup(clocks_and_disks_are_warned_of, set_up),
+		cmocka_unit_test_setup(a_follower_that_delays_retention_is_warned_of, set_up),
 		cmocka_unit_test_setup(a_leader_that_few_follow_is_none, set_up),
 		cmocka_unit_test_setup(voters_that_have_lost_their_data_are_not_enough, set_up),
 		cmocka_unit_test_setup(a_log_without_hard_state_that_is_kept_is_not_given_up,

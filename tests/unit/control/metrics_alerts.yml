@@ -191,6 +191,20 @@ tests:
           - {labels: '{alertname="QuorateDiskFilling",node="2"}', value: 1}
           - {labels: '{alertname="QuorateDiskSlow",node="1"}', value: 1}
 
+  - name: a disk that will be full within the hour, and a follower that delays retention
+    interval: 30s
+    input_series:
+      - {series: 'quorate_node_disk_full_seconds{cluster="c",node="1"}', values: '3000-30x60'}
+      - {series: 'quorate_node_disk_full_seconds{cluster="c",node="2"}', values: '90000-30x60'}
+      - {series: 'quorate_follower_delays_retention{cluster="c",node="1",group="1",log="events",partition="0",peer="2"}', values: '1x10 0x50'}
+      - {series: 'quorate_follower_delays_retention{cluster="c",node="1",group="1",log="events",partition="0",peer="3"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, node, peer) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuorateDiskFullSoon",node="1"}', value: 1}
+          - {labels: '{alertname="QuorateRetentionDelayed",node="1",peer="3"}', value: 1}
+
   - name: more load than there is room for, and datagrams of strangers
     interval: 30s
     input_series:
