@@ -15,6 +15,7 @@ unit_tests += {
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/crowd': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
   'node/deadline': {'deps': [qr_node_dep], 'sources': node_rig},
+  'node/forecast': {'deps': [qr_node_dep]},
   'node/forget': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/founding': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/guard': {'deps': [qr_node_dep], 'sources': node_door},
