@@ -133,6 +133,9 @@ static bool waits_at_the_end(const struct dp_consumer *consumer)
 /** How long a replica may hold a request. Only a request that waits learns of a missing leader. */
 static uint32_t wait_ms_of(const struct dp_consumer *consumer)
 {
+	/* A dead replica looks like one that holds the request, so it must answer once first. */
+	if (consumer->config.follow && !consumer->route.confirmed)
+		return 1;
 	if (waits_at_the_end(consumer))
 		return consumer->config.wait_ms;
 	return consumer->config.needs_leader ? 1 : 0;

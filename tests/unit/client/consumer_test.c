@@ -256,6 +256,20 @@ static void another_replica_is_asked_when_one_is_silent(void **state)
 	assert_true(fake->received[2] + fake->received[3] != 0);
 }
 
+/* A control daemon follows its log with a timeout of two seconds, and its founders may be gone. */
+static void a_follower_passes_silent_replicas_within_a_short_timeout(void **state)
+{
+	(void)state;
+	start(33, 100, 100);
+	config.follow = true;
+	config.timeout_ns = SECOND;
+	fake->node_down[1] = fake->node_down[2] = true;
+	open_consumer();
+	fake_run(fake, 2 * SECOND);
+	assert_true(seen_next == 100);
+	assert_false(dp_consumer_is_done(consumer));
+}
+
 static void a_replica_that_lags_is_left(void **state)
 {
 	(void)state;
@@ -561,6 +575,8 @@ int main(void)
 		cmocka_unit_test_teardown(a_replica_that_hears_no_leader_is_left, finish),
 		cmocka_unit_test_teardown(a_log_without_a_leader_is_waited_for, finish),
 		cmocka_unit_test_teardown(another_replica_is_asked_when_one_is_silent, finish),
+		cmocka_unit_test_teardown(a_follower_passes_silent_replicas_within_a_short_timeout,
+					  finish),
 		cmocka_unit_test_teardown(a_replica_that_lags_is_left, finish),
 		cmocka_unit_test_teardown(an_offset_beyond_the_end_is_an_error, finish),
 		cmocka_unit_test_teardown(an_offset_before_the_start_is_an_error, finish),
