@@ -91,8 +91,12 @@ static struct MHD_Response *make_stream(struct ctl_http_answer *answer,
 	response = MHD_create_response_from_callback(
 		length, length == MHD_SIZE_UNKNOWN ? STREAM_BLOCK_BYTES : PASSED_BLOCK_BYTES,
 		read_stream, stream, free_stream);
-	/* libmicrohttpd 0.9.75 ends chunks that HEAD has none of; without chunks it does not. */
-	if (response != NULL && line->headers_only && length == MHD_SIZE_UNKNOWN) {
+	/*
+	 * libmicrohttpd 0.9.75 sends a last chunk even where no body may follow. With this
+	 * option it sends neither chunks nor a length, and closes the connection.
+	 */
+	if (response != NULL && (line->headers_only || answer->status == MHD_HTTP_NOT_MODIFIED) &&
+	    length == MHD_SIZE_UNKNOWN) {
 		(void)MHD_set_response_options(response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT,
 					       MHD_RO_END);
 	}

@@ -84,6 +84,22 @@ static void judge_location(const char *value)
 	free(location);
 }
 
+/* What passes begins with the scheme Bearer, and passes again unchanged. */
+static void judge_challenges(const struct ctl_reply *reply)
+{
+	char *once = ctl_headers_bearer_challenges(reply->fields, reply->field_count);
+	char *twice;
+
+	if (once == NULL)
+		return;
+	twice = ctl_headers_bearer_challenges(&(struct ctl_http_field){"WWW-Authenticate", once},
+					      1);
+	QR_ASSERT(strncasecmp(once, "Bearer", strlen("Bearer")) == 0);
+	QR_ASSERT(twice != NULL && strcmp(once, twice) == 0);
+	free(twice);
+	free(once);
+}
+
 static void judge_headers(const struct ctl_reply *reply)
 {
 	struct ctl_http_field fields[CTL_HTTP_FIELDS_MAX + CTL_HEADERS_ADDED];
@@ -114,6 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	    head_bytes > 0) {
 		QR_ASSERT(head_bytes <= size_bytes);
 		judge_headers(&reply);
+		judge_challenges(&reply);
 		judge_body(&reply, bytes + head_bytes, size_bytes - head_bytes, data[0] % 16u + 1);
 	}
 	free(bytes);

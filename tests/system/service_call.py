@@ -197,13 +197,52 @@ def without_bodies(world):
                "/head-chunks": "200 OK\r\n" + IN_CHUNKS + "\r\n"}
     prefix, upstream = world.serve(lambda wire: wire.send("HTTP/1.1 " + answers[wire.line.split()[1]]))
     wire = world.connect()
-    for line, status, length in [("HEAD /head", 200, "5"), ("GET /204", 204, None), ("GET /304", 304, "0"),
+    for line, status, length in [("HEAD /head", 200, "5"), ("GET /204", 204, None),
                                  ("GET /304-sized", 304, "7"), ("GET /empty", 200, "0"), ("GET /no-chunk", 200, "0"),
                                  ("GET /interim", 201, "0"), ("HEAD /head-chunks", 200, None)]:
         world.ask(line.replace(" ", " " + prefix), wire=wire)
         equal((wire.status, wire.get("content-length"), wire.get("link")), (status, length, None), line)
     equal(wire.file.read(), b"", "behind the last head")
     equal(upstream.connections, 3, "connections to the instance")  # it might send a body for a length
+    wire = world.ask(f"GET {prefix}/304")
+    equal((wire.status, wire.get("content-length"), wire.get("transfer-encoding"), wire.file.read()), (304, None, None, b""), "a 304 without a length")
+
+
+def challenges(world):
+    """a Bearer challenge passes, whatever words it holds; no other scheme does"""
+    prefix, _ = world.serve(lambda wire: wire.answer("", 401, 'WWW-Authenticate: Basic realm="a", Bearer scope="basic"\r\n'))
+    equal(world.ask(f"GET {prefix}/").all("www-authenticate"), ['Bearer scope="basic"'], "the challenges")
+
+
+def chunks_need_http_1_1(world):
+    """an instance gets chunks only if it has answered in HTTP/1.1; others get a length, or no request"""
+    def old(wire):
+        body = wire.file.read(int(wire.get("content-length") or 0))
+        wire.send(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+        return False
+
+    def upload(prefix, body):
+        return world.curl(f"{prefix}/", "-T", "-", "-w", "%{stderr}%{http_code}", input=body)
+
+    for probe in (old, lambda wire: False, says("no HTTP\r\n\r\n")):
+        upstream = world.upstream(old, probe=probe)
+        prefix = world.register(upstream.port)
+        for body in (b"", b"hello", os.urandom(1 << 20)):
+            answer = upload(prefix, body)
+            check((answer.stderr, answer.stdout) == (b"200", body), f"{answer.stderr}: {len(answer.stdout)} of {len(body)} bytes")
+        for _ in range(4):  # more than a breaker would bear
+            answer = upload(prefix, bytes((1 << 20) + 1))
+            check(answer.stderr == b"411" and b"length-required" in answer.stdout, answer)
+        equal([{"transfer-encoding", "expect"} & set(dict(fields)) for _, fields in upstream.requests], [set()] * 3, "its requests")
+    for probe, connections in [(fine, 1), (says("HTTP/1.1 400 No\r\nContent-Length: 9\r\n\r\n", False), 2)]:
+        upstream = world.upstream(fine, probe=probe)
+        wire = world.begin(f"PUT {world.register(upstream.port)}/", IN_CHUNKS)
+        wire.send("2\r\nab\r\n0\r\n\r\n")
+        check(wire.read_head(), "no answer")
+        equal((wire.body(), dict(upstream.requests[0][1]).get("transfer-encoding"), upstream.probes, upstream.connections),
+              (b"ab", "chunked", 1, connections), "a call to an HTTP/1.1 instance")
+    prefix = world.register(world.upstream(fine, probe=silent).port)
+    problem(world.ask(f"PUT {prefix}/", IN_CHUNKS + "Quorate-Idle-Timeout-Ms: 200\r\n"), 504, "instance-timeout")
 
 
 def redirects(world):
@@ -646,7 +685,7 @@ def tidy(test):
     return run
 
 
-TESTS = [methods_and_paths, request_headers, answer_headers, without_bodies, redirects, refusals, names, ipv6,
+TESTS = [methods_and_paths, request_headers, answer_headers, without_bodies, challenges, chunks_need_http_1_1, redirects, refusals, names, ipv6,
          hanging_connect, failures, truncation, retries, stale_connections, out_of_step, deadlines, events, buffered,
          large_bodies, both_ways, early_answers, websocket, https, many_at_once, stopping, behind_tls]
 

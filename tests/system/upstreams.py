@@ -78,10 +78,14 @@ class Wire:
 
 
 class Scripted:
-    """Calls `script(wire)` behind the head of each request; a result of False closes the connection."""
+    """Calls `script(wire)` behind the head of each request; a result of False closes the connection.
 
-    def __init__(self, script, tls=None, host="127.0.0.1"):
-        self.script, self.tls = script, tls
+    `probe` is the script for "OPTIONS *", with which a daemon asks for the version of HTTP.
+    """
+
+    def __init__(self, script, tls=None, host="127.0.0.1", probe=lambda wire: wire.answer("")):
+        self.script, self.tls, self.probe = script, tls, probe
+        self.probes = 0
         self.listener = socket.create_server((host, 0), backlog=4096,
                                              family=socket.AF_INET6 if ":" in host else socket.AF_INET)
         self.port = self.listener.getsockname()[1]
@@ -102,8 +106,12 @@ class Scripted:
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             with contextlib.closing(Wire(self.tls.wrap_socket(sock, server_side=True) if self.tls else sock)) as wire:
                 while wire.read_head():
-                    self.requests.append((wire.line, wire.fields))
-                    if self.script(wire) is False:
+                    is_probe = wire.line.startswith("OPTIONS * ")
+                    if is_probe:
+                        self.probes += 1
+                    else:
+                        self.requests.append((wire.line, wire.fields))
+                    if (self.probe if is_probe else self.script)(wire) is False:
                         break
         self.ended.release()
 

@@ -63,7 +63,13 @@ static void explain_failure(const struct ctl_trip *trip, struct ctl_http_answer 
 	const struct ctl_instance *instance = trip->balance.instance;
 	enum ctl_cause cause = trip->failure.cause;
 
-	if (trip->is_stalled) {
+	if (trip->needs_length) {
+		ctl_http_problem(
+			answer, 411, "length-required", "send the body with Content-Length",
+			"instance '%s' of service '%s' does not answer in HTTP/1.1, so it takes no "
+			"chunks, and the body has more than the %zu bytes that the daemon collects",
+			instance->id, trip->plan.service, CTL_TRIP_COLLECTED_MAX);
+	} else if (trip->is_stalled) {
 		ctl_http_problem(answer, 408, "upload-stalled",
 				 "send the body without such pauses, or raise " CTL_HEADER_IDLE,
 				 "%s", trip->failure.detail);

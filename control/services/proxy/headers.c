@@ -12,6 +12,7 @@
 #include <string.h>
 
 #define PSEUDONYM "quorate"
+#define BLANKS " \t"
 
 /* RFC 9110 7.6.1, the framing, and what only daemons may say. */
 static const char *const of_one_hop[] = {
@@ -47,6 +48,7 @@ static const char *const of_the_origin[] = {
 	"access-control-*",
 	"cross-origin-*",
 	"x-content-type-options",
+	"www-authenticate", /* see ctl_headers_bearer_challenges */
 	NULL,
 };
 
@@ -233,13 +235,52 @@ void ctl_headers_forward(const struct ctl_http_relayed *request,
 
 /* ---- answers ---- */
 
-/* For any scheme but Bearer a browser would ask its user for a password, in the daemon's name. */
-static bool asks_for_password(struct ctl_http_field field)
+/* The size of the list element at `text`, up to its comma. 0: it has an unclosed quote. */
+static size_t measure_element(const char *text)
 {
-	return fits(field.name, "www-authenticate") &&
-	       (strncasecmp(field.value, "Bearer", 6) != 0 ||
-		strcasestr(field.value, "Basic") != NULL ||
-		strcasestr(field.value, "Digest") != NULL);
+	bool is_quoted = false;
+	size_t at = 0;
+
+	for (; text[at] != '\0' && (is_quoted || text[at] != ','); at++) {
+		if (text[at] == '"') {
+			is_quoted = !is_quoted;
+		} else if (is_quoted && text[at] == '\\' && text[at + 1] != '\0') {
+			at++;
+		}
+	}
+	return is_quoted ? 0 : at;
+}
+
+/* RFC 9110 11.6.1: an element is either NAME=VALUE, or begins a new challenge with its scheme. */
+static void add_bearer_challenges(const char *list, struct ctl_wording *challenges)
+{
+	bool is_bearer = false;
+	size_t size_bytes;
+
+	while ((size_bytes = measure_element(list += strspn(list, BLANKS ","))) > 0) {
+		size_t word_bytes = strcspn(list, BLANKS ",=");
+
+		if (list[word_bytes] != '=') {
+			is_bearer = word_bytes == strlen("Bearer") &&
+				    strncasecmp(list, "Bearer", word_bytes) == 0;
+		}
+		if (is_bearer) {
+			ctl_wording_add(challenges, challenges->size_bytes > 0 ? ", " : "");
+			ctl_wording_add_bytes(challenges, list, size_bytes);
+		}
+		list += size_bytes;
+	}
+}
+
+char *ctl_headers_bearer_challenges(const struct ctl_http_field *fields, unsigned count)
+{
+	struct ctl_wording challenges = {0};
+
+	for (unsigned i = 0; i < count; i++) {
+		if (fits(fields[i].name, "www-authenticate"))
+			add_bearer_challenges(fields[i].value, &challenges);
+	}
+	return challenges.bytes;
 }
 
 unsigned ctl_headers_return(const struct ctl_http_field *fields, unsigned count,
@@ -255,7 +296,7 @@ unsigned ctl_headers_return(const struct ctl_http_field *fields, unsigned count,
 
 	for (unsigned i = 0; i < count; i++) {
 		if (!is_of_one_hop(fields, count, fields[i].name) &&
-		    !is_among(fields[i].name, of_the_origin) && !asks_for_password(fields[i]))
+		    !is_among(fields[i].name, of_the_origin))
 			ret_fields[kept++] = fields[i];
 	}
 	memcpy(ret_fields + kept, added, sizeof(added));

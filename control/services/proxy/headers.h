@@ -51,5 +51,11 @@ bool ctl_headers_is_trail(const char *name);
  */
 unsigned ctl_headers_return(const struct ctl_http_field *fields, unsigned count,
 			    struct ctl_http_field *ret_fields);
+/**
+ * The Bearer challenges of an answer, as one value of WWW-Authenticate. For other schemes a browser
+ * would ask its user for a password in the daemon's name.
+ * @return to free; NULL: there is none.
+ */
+char *ctl_headers_bearer_challenges(const struct ctl_http_field *fields, unsigned count);
 
 #endif

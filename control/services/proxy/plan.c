@@ -114,13 +114,8 @@ static void add_framing(const struct ctl_http_relayed *request, struct ctl_trip_
 
 	plan->wants_body = !is_one_of(request->method, without_body);
 	plan->has_body = request->length > 0;
-	if (plan->in_chunks) {
-		ctl_wording_add(&plan->head, "Transfer-Encoding: chunked\r\n");
-	} else if (plan->has_body || plan->wants_body) {
+	if (!plan->in_chunks && (plan->has_body || plan->wants_body))
 		ctl_wording_add_number(&plan->head, "Content-Length", request->length);
-	}
-	if (plan->expects)
-		ctl_wording_add(&plan->head, "Expect: 100-continue\r\n");
 	if (plan->is_upgrade)
 		ctl_wording_add(&plan->head, "Connection: Upgrade\r\nUpgrade: websocket\r\n");
 }

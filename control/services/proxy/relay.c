@@ -17,6 +17,7 @@ struct relay {
 	struct ctl_wording target;
 	struct ctl_wording host; /* that the caller asked for, if any */
 	char *location;
+	char *challenges;
 	struct ctl_wording instance; /* its id, as a header can carry it */
 	struct ctl_http_passed passed;
 	struct ctl_http_field fields[CTL_HTTP_FIELDS_MAX + CTL_HEADERS_ADDED + 1];
@@ -31,6 +32,7 @@ static void close_relay(void *stream)
 	free(relay->target.bytes);
 	free(relay->host.bytes);
 	free(relay->location);
+	free(relay->challenges);
 	free(relay->instance.bytes);
 	free(relay);
 }
@@ -59,6 +61,11 @@ static void pass_headers(struct relay *relay)
 		if (field.value != NULL)
 			relay->fields[kept++] = field;
 	}
+	relay->challenges = ctl_headers_bearer_challenges(reply->fields, reply->field_count);
+	if (relay->challenges != NULL) { /* in the room of the field that it came from */
+		relay->fields[kept++] =
+			(struct ctl_http_field){"WWW-Authenticate", relay->challenges};
+	}
 	ctl_wording_add_encoded(&relay->instance, relay->trip.balance.instance->id, true);
 	relay->fields[kept++] = (struct ctl_http_field){CTL_HEADER_INSTANCE, relay->instance.bytes};
 	relay->passed = (struct ctl_http_passed){relay->fields, kept, reply->length};
@@ -68,9 +75,8 @@ static void pass_headers(struct relay *relay)
 static void pass_answer(struct relay *relay, struct ctl_http_answer *answer)
 {
 	struct ctl_trip *trip = &relay->trip;
-	/* These name the length of a body that does not follow. */
-	bool is_outline = trip->plan.is_head || (trip->reply.status == 304 &&
-						 trip->reply.length != CTL_HTTP_LENGTH_UNKNOWN);
+	/* These describe a body that does not follow, with its length or without. */
+	bool is_outline = trip->plan.is_head || trip->reply.status == 304;
 
 	pass_headers(relay);
 	answer->status = trip->reply.status;

@@ -77,7 +77,8 @@ static const char *read_status(const char *line, struct ctl_reply *reply)
 	    (code[3] != '\0' && code[3] != ' '))
 		return "has no status from 100 to 599";
 	reply->status = (unsigned)((code[0] - '0') * 100 + (code[1] - '0') * 10 + code[2] - '0');
-	reply->is_reusable = line[strlen(VERSION)] == '1';
+	reply->is_http_1_0 = line[strlen(VERSION)] == '0';
+	reply->is_reusable = !reply->is_http_1_0;
 	return NULL;
 }
 

@@ -23,7 +23,8 @@ enum ctl_reply_stage {
 
 struct ctl_reply {
 	unsigned status;
-	uint64_t length;  /* Content-Length; or CTL_HTTP_LENGTH_UNKNOWN */
+	uint64_t length; /* Content-Length; or CTL_HTTP_LENGTH_UNKNOWN */
+	bool is_http_1_0;
 	bool is_reusable; /* the connection may carry another request after the body */
 	enum ctl_reply_stage stage;
 	uint64_t left_bytes;  /* of the body or the chunk */

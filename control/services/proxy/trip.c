@@ -5,6 +5,9 @@
  * 9.2.2) and the whole body is still at hand. An instance may close an idle connection just as a
  * request sets out. A repeatable request then goes to the same instance again, at no cost. Other
  * requests avoid the race: they take only connections that were in use within the last second.
+ *
+ * Only an instance that is known to speak HTTP/1.1 gets chunks (RFC 9112 6.1): any other would run
+ * the request with an empty body. For such an instance the daemon collects the body first.
  */
 #include "control/services/proxy/trip.h"
 
@@ -77,7 +80,10 @@ static void fail(struct ctl_trip *trip, enum ctl_channel_result result)
 {
 	if (has_failed(trip))
 		return;
-	if (result == CTL_CHANNEL_ABANDONED || trip->is_stopped) {
+	if (trip->needs_length) {
+		ctl_failure_set(&trip->failure, CTL_CAUSE_ABANDONED,
+				"the caller's body is too large to collect");
+	} else if (result == CTL_CHANNEL_ABANDONED || trip->is_stopped) {
 		ctl_failure_set(&trip->failure, CTL_CAUSE_ABANDONED,
 				"the caller left, or the daemon is being stopped");
 	} else if (result == CTL_CHANNEL_LATE) {
@@ -245,6 +251,13 @@ static enum ctl_channel_result send_request(struct ctl_trip *trip, struct ctl_ch
 		ctl_wording_add_number(head, CTL_HEADER_TIMEOUT,
 				       (trip->deadline - now) / CTL_TRIP_MS);
 	}
+	if (trip->is_collecting) {
+		ctl_wording_add_number(head, "Content-Length", trip->collected.size_bytes);
+	} else if (trip->plan.in_chunks) {
+		ctl_wording_add_field(head, "Transfer-Encoding", "chunked");
+	}
+	if (trip->plan.expects && !trip->is_collecting)
+		ctl_wording_add_field(head, "Expect", "100-continue");
 	ctl_wording_add(head, "\r\n");
 	ctl_wording_add_bytes(head, trip->plan.body, trip->plan.body_bytes);
 	result = ctl_channel_send(&trip->upstream->channel, head->bytes, head->size_bytes, wait);
@@ -252,23 +265,65 @@ static enum ctl_channel_result send_request(struct ctl_trip *trip, struct ctl_ch
 	return result;
 }
 
+static void forget_answer(struct ctl_trip *trip)
+{
+	trip->failure.cause = CTL_CAUSE_NONE;
+	trip->used_bytes = trip->filled_bytes = 0;
+	trip->has_heard = trip->has_head = false;
+	trip->is_deaf = false;
+}
+
 /* @param idle_ns  how long a connection may have been idle; 0: make a new one. */
-static void exchange(struct ctl_trip *trip, qr_ns idle_ns)
+static bool reconnect(struct ctl_trip *trip, qr_ns idle_ns, struct ctl_channel_wait wait)
 {
 	const struct ctl_proxy *proxy = trip->daemon->proxy;
 	const struct ctl_instance *instance = trip->balance.instance;
-	const struct ctl_channel_wait wait = {limit_of(trip), trip->plan.caller};
-	enum ctl_channel_result result;
 
 	ctl_upstream_close(trip->upstream);
-	trip->failure.cause = CTL_CAUSE_NONE;
-	trip->filled_bytes = 0;
-	trip->has_heard = false;
-	trip->is_deaf = false;
+	forget_answer(trip);
 	trip->upstream = idle_ns > 0 ? ctl_dock_take(proxy->dock, instance, idle_ns) : NULL;
 	if (trip->upstream == NULL)
 		trip->upstream = ctl_dial(proxy->dialer, instance, wait, &trip->failure);
-	if (trip->upstream == NULL)
+	return trip->upstream != NULL;
+}
+
+/*
+ * Set `is_collecting` from the version of the answer to "OPTIONS *", which has no effect (RFC 9110
+ * 9.3.7). Any status will do. Returns false if the try has failed; otherwise the trip has a
+ * connection for the real request.
+ */
+static bool ask_version(struct ctl_trip *trip, struct ctl_channel_wait wait)
+{
+	char *request = ctl_heap_print(
+		"OPTIONS * HTTP/1.1\r\nHost: %s\r\nUser-Agent: quorate/" QUORATE_VERSION "\r\n\r\n",
+		trip->authority);
+
+	trip->is_sending = true; /* a timeout is not the caller's fault */
+	(void)ctl_channel_send(&trip->upstream->channel, request, strlen(request), wait);
+	await_head(trip, UINT64_MAX); /* this also notices a failed send */
+	trip->is_sending = false;
+	free(request);
+	if (trip->failure.cause == CTL_CAUSE_TIMEOUT || trip->failure.cause == CTL_CAUSE_ABANDONED)
+		return false;
+	trip->is_collecting = !trip->has_head || trip->reply.is_http_1_0;
+	if (!trip->has_head || !ctl_trip_is_whole(trip) || !trip->reply.is_reusable)
+		return reconnect(trip, 0, wait);
+	forget_answer(trip);
+	return true;
+}
+
+/* @param idle_ns  as for reconnect. */
+static void exchange(struct ctl_trip *trip, qr_ns idle_ns)
+{
+	const struct ctl_channel_wait wait = {limit_of(trip), trip->plan.caller};
+	enum ctl_channel_result result;
+
+	trip->is_collecting = false;
+	if (!reconnect(trip, idle_ns, wait))
+		return;
+	/* A connection from the dock has carried an HTTP/1.1 answer. */
+	if (trip->plan.in_chunks && trip->upstream->docked == 0 &&
+	    (!ask_version(trip, wait) || trip->is_collecting))
 		return;
 	result = send_request(trip, wait);
 	trip->is_deaf = result != CTL_CHANNEL_OK;
@@ -290,7 +345,6 @@ static void try_instance(struct ctl_trip *trip)
 	(void)snprintf(trip->authority, sizeof(trip->authority),
 		       strchr(instance->address, ':') != NULL ? "[%s]:%u" : "%s:%u",
 		       instance->address, instance->port);
-	trip->has_head = false;
 	trip->is_reported = false;
 	trip->moved = trip->picked = ctl_clock_now();
 	exchange(trip, plan->is_repeatable && !plan->is_streamed ? CTL_DOCK_IDLE_NS : FRESH_NS);
@@ -349,9 +403,32 @@ bool ctl_trip_start(struct ctl_trip *trip)
 
 /* ---- bodies ---- */
 
+/* Keep a piece of the body. At the end of the body, send the whole request. */
+static enum ctl_channel_result collect(struct ctl_trip *trip, const char *bytes, size_t size_bytes,
+				       struct ctl_channel_wait wait)
+{
+	struct ctl_wording *body = &trip->collected;
+	enum ctl_channel_result result;
+
+	if (size_bytes > CTL_TRIP_COLLECTED_MAX - body->size_bytes) {
+		trip->needs_length = true;
+		ctl_trip_stop(trip);
+		return CTL_CHANNEL_ABANDONED;
+	}
+	if (size_bytes > 0) {
+		ctl_wording_add_bytes(body, bytes, size_bytes);
+		return CTL_CHANNEL_OK;
+	}
+	result = send_request(trip, wait);
+	return result != CTL_CHANNEL_OK ? result
+					: ctl_channel_send(&trip->upstream->channel, body->bytes,
+							   body->size_bytes, wait);
+}
+
 void ctl_trip_upload(struct ctl_trip *trip, const char *bytes, size_t size_bytes)
 {
 	const struct ctl_channel *channel = &trip->upstream->channel;
+	enum ctl_channel_result result;
 	/* The thread that reads keeps the time, and stops the trip. */
 	const struct ctl_channel_wait wait = {UINT64_MAX, trip->plan.caller};
 
@@ -359,8 +436,14 @@ void ctl_trip_upload(struct ctl_trip *trip, const char *bytes, size_t size_bytes
 		return;
 	trip->moved = ctl_clock_now();
 	trip->is_sending = true;
-	trip->is_deaf = (trip->plan.in_chunks ? ctl_channel_send_chunk : ctl_channel_send)(
-				channel, bytes, size_bytes, wait) != CTL_CHANNEL_OK;
+	if (trip->is_collecting) {
+		result = collect(trip, bytes, size_bytes, wait);
+	} else if (trip->plan.in_chunks) {
+		result = ctl_channel_send_chunk(channel, bytes, size_bytes, wait);
+	} else {
+		result = ctl_channel_send(channel, bytes, size_bytes, wait);
+	}
+	trip->is_deaf = result != CTL_CHANNEL_OK;
 	trip->moved = ctl_clock_now();
 	trip->is_sending = false;
 	if (size_bytes == 0)
@@ -449,5 +532,6 @@ void ctl_trip_fini(struct ctl_trip *trip)
 		ctl_balance_end(trip->daemon->balance, &trip->balance);
 	release_upstream(trip);
 	free(trip->buffer);
+	free(trip->collected.bytes);
 	free(trip->plan.head.bytes);
 }

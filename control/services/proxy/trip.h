@@ -14,6 +14,8 @@
 #define CTL_TRIP_TIMEOUT_MS                                                                        \
 	30000 /* for the head of the answer, unless the caller sets a deadline */
 #define CTL_TRIP_IDLE_MS 300000
+/* Bytes of a chunked body for an instance that takes no chunks. */
+#define CTL_TRIP_COLLECTED_MAX ((size_t)1 << 20)
 
 struct ctl_proxy {
 	struct ctl_dialer *dialer;
@@ -24,9 +26,8 @@ struct ctl_proxy {
 struct ctl_trip_plan {
 	char service[CTL_SERVICE_NAME_MAX + 1];
 	char trace_id[CTL_TRACE_ID_BYTES + 1];
-	struct ctl_wording
-		head;	  /* but for Host, the deadline and the empty line; the trip frees it */
-	const char *body; /* borrowed until ctl_trip_start returns */
+	struct ctl_wording head; /* without the headers that depend on the try; the trip frees it */
+	const char *body;	 /* borrowed until ctl_trip_start returns */
 	size_t body_bytes;
 	uint64_t timeout_ms; /* for all of the call; 0: the caller set none */
 	uint64_t idle_ms;
@@ -63,6 +64,9 @@ struct ctl_trip {
 	char *buffer; /* CTL_REPLY_HEAD_MAX bytes: the head of the answer, and what came with it */
 	size_t used_bytes;
 	size_t filled_bytes;
+	/* The instance takes no chunks, so the request waits until its body is complete. */
+	bool is_collecting;
+	struct ctl_wording collected; /* only the uploading thread uses it */
 
 	/* Shared with the thread that uploads. Each stands for itself, so no order is needed. */
 	_Atomic qr_ns moved; /* when bytes last went either way */
@@ -70,6 +74,7 @@ struct ctl_trip {
 	atomic_bool is_sending;
 	atomic_bool is_deaf; /* the instance takes no more of the request */
 	atomic_bool is_stopped;
+	atomic_bool needs_length; /* the body was too large to collect; set before `is_stopped` */
 };
 
 /**
