@@ -34,6 +34,12 @@ struct wire_partition {
 
 enum wire_durability { WIRE_DURABLE_QUORUM = 0, WIRE_DURABLE_MEMORY = 1 };
 
+/** An address that need not be set: then it is all zeros. */
+struct wire_address {
+	struct qr_ip ip;
+	uint16_t port;
+};
+
 /** A node's address for clients: UDP, base port; core c listens at port + c. */
 struct wire_endpoint {
 	qr_node node;
@@ -41,7 +47,28 @@ struct wire_endpoint {
 	uint16_t port;
 	uint16_t datagram_max; /* the largest that it takes there; 0: an older node does not say */
 	struct qr_ip ip;
+	struct wire_address advertised; /* takes the place of `ip` and `port` outside a NAT */
+	struct wire_address daemon; /* of its control daemon, unless that is at the default port */
 };
+
+/**
+ * A client that gets its first description from a node's own address is inside the cluster's
+ * network. Every other client has come through NAT or a forwarded port, and is outside.
+ */
+static inline bool wire_endpoint_is_at(const struct wire_endpoint *node, struct qr_ip ip,
+				       uint16_t port)
+{
+	return node->cores != 0 && node->port == port && qr_ip_is_same(node->ip, ip);
+}
+
+/** Where a client reaches core 0 of the node. */
+static inline struct wire_address wire_endpoint_address(const struct wire_endpoint *node,
+							bool is_outside)
+{
+	return is_outside && node->advertised.port != 0
+		       ? node->advertised
+		       : (struct wire_address){node->ip, node->port};
+}
 
 #define WIRE_DESCRIPTION_PARTITIONS 8
 #define WIRE_DESCRIPTION_NODES 16
@@ -70,10 +97,12 @@ QR_MUST_USE enum qr_error wire_get_description(const struct wire_message *messag
  * for: IPv6 addresses and datagram_max. Nodes of 0.1.0 send none, and its clients leave it unread.
  *
  * VERSION follows ADDRESSES in the same way, with `version` and `digest`. Release 0.2.0 neither
- * sends nor reads it. The two functions below handle both messages.
+ * sends nor reads it. ADVERTISED comes last, and only if a node has `advertised` or `daemon`.
+ * DESCRIPTION then omits the partitions that would not fit. The functions below handle all three.
  */
 #define WIRE_ADDRESSES 30
 #define WIRE_LAYOUT_VERSION 31
+#define WIRE_ADVERTISED 35
 
 void wire_put_addresses(struct qr_writer *writer, const struct wire_description *description);
 /**

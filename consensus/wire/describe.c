@@ -13,13 +13,20 @@
 #define NODE_BYTES (1 + 1 + 2 + 4)
 #define ADDRESS_BYTES (16 + 2)
 #define VERSION_BYTES (8 + 8)
+#define ADVERTISED_BYTES (1 + 2 * (16 + 2))
+/* A datagram with a description of so many nodes, of which `advertised` are in ADVERTISED. */
+#define BYTES_WITHOUT_PARTITIONS(nodes, advertised)                                                \
+	(WIRE_HEADER_BYTES + 4 * WIRE_MESSAGE_HEADER_BYTES + FIXED_BYTES + VERSION_BYTES +         \
+	 (nodes) * (NODE_BYTES + ADDRESS_BYTES) + (advertised)*ADVERTISED_BYTES)
 
-_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + FIXED_BYTES +
-			       WIRE_DESCRIPTION_PARTITIONS * PARTITION_BYTES_MAX +
-			       WIRE_DESCRIPTION_NODES * (NODE_BYTES + ADDRESS_BYTES) +
-			       2 * WIRE_MESSAGE_HEADER_BYTES + VERSION_BYTES <=
+_Static_assert(BYTES_WITHOUT_PARTITIONS(WIRE_DESCRIPTION_NODES, 0) +
+			       WIRE_DESCRIPTION_PARTITIONS * PARTITION_BYTES_MAX <=
 		       WIRE_DATAGRAM_MIN,
 	       "a full description and its addresses fit the smallest datagram");
+_Static_assert(BYTES_WITHOUT_PARTITIONS(WIRE_DESCRIPTION_NODES, WIRE_DESCRIPTION_NODES) +
+			       PARTITION_BYTES_MAX <=
+		       WIRE_DATAGRAM_MIN,
+	       "advertised addresses leave room for a partition");
 
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe)
 {
@@ -122,8 +129,27 @@ static void get_endpoint(struct qr_reader *reader, struct wire_endpoint *ret_end
 	*known |= qr_nodes_of(ret_endpoint->node);
 }
 
+static bool is_advertised(const struct wire_endpoint *node)
+{
+	return node->advertised.port != 0 || node->daemon.port != 0;
+}
+
+static uint32_t count_advertised(const struct wire_description *description)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < description->node_count; i++)
+		count += is_advertised(&description->nodes[i]);
+	return count;
+}
+
 void wire_put_description(struct qr_writer *writer, const struct wire_description *description)
 {
+	uint32_t room =
+		(WIRE_DATAGRAM_MIN -
+		 BYTES_WITHOUT_PARTITIONS(description->node_count, count_advertised(description))) /
+		PARTITION_BYTES_MAX;
+	uint32_t count = description->partition_count < room ? description->partition_count : room;
 	uint8_t *header = wire_message_begin(writer, WIRE_DESCRIPTION, 0);
 
 	QR_ASSERT(description->partition_count <= WIRE_DESCRIPTION_PARTITIONS);
@@ -132,10 +158,10 @@ void wire_put_description(struct qr_writer *writer, const struct wire_descriptio
 	qr_write_u64(writer, description->request);
 	qr_write_u32(writer, description->total);
 	qr_write_u32(writer, description->first);
-	qr_write_u8(writer, (uint8_t)description->partition_count);
+	qr_write_u8(writer, (uint8_t)count);
 	qr_write_u8(writer, (uint8_t)description->node_count);
 	qr_write_zeros(writer, 2);
-	for (uint32_t i = 0; i < description->partition_count; i++)
+	for (uint32_t i = 0; i < count; i++)
 		put_partition(writer, &description->partitions[i]);
 	for (uint32_t i = 0; i < description->node_count; i++)
 		put_endpoint(writer, &description->nodes[i]);
@@ -173,7 +199,29 @@ enum qr_error wire_get_description(const struct wire_message *message,
 	return QR_OK;
 }
 
-/* ---- ADDRESSES and VERSION ---- */
+/* ---- ADDRESSES, VERSION and ADVERTISED ---- */
+
+static void put_address(struct qr_writer *writer, const struct wire_address *address)
+{
+	qr_write_bytes(writer, address->ip.bytes, sizeof(address->ip));
+	qr_write_u16(writer, address->port);
+}
+
+static void put_advertised(struct qr_writer *writer, const struct wire_description *description)
+{
+	uint8_t *header = wire_message_begin(writer, (enum wire_type)WIRE_ADVERTISED, 0);
+
+	for (uint32_t i = 0; i < description->node_count; i++) {
+		const struct wire_endpoint *node = &description->nodes[i];
+
+		if (!is_advertised(node))
+			continue;
+		qr_write_u8(writer, (uint8_t)i);
+		put_address(writer, &node->advertised);
+		put_address(writer, &node->daemon);
+	}
+	wire_message_end(writer, header, 0);
+}
 
 void wire_put_addresses(struct qr_writer *writer, const struct wire_description *description)
 {
@@ -184,24 +232,55 @@ void wire_put_addresses(struct qr_writer *writer, const struct wire_description 
 		qr_write_u16(writer, description->nodes[i].datagram_max);
 	}
 	wire_message_end(writer, header, 0);
-	if (description->digest == 0)
-		return;
-	header = wire_message_begin(writer, (enum wire_type)WIRE_LAYOUT_VERSION, 0);
-	qr_write_u64(writer, description->version);
-	qr_write_u64(writer, description->digest);
-	wire_message_end(writer, header, 0);
+	if (description->digest != 0) {
+		header = wire_message_begin(writer, (enum wire_type)WIRE_LAYOUT_VERSION, 0);
+		qr_write_u64(writer, description->version);
+		qr_write_u64(writer, description->digest);
+		wire_message_end(writer, header, 0);
+	}
+	if (count_advertised(description) != 0)
+		put_advertised(writer, description);
 }
 
 /** Read the header of the next message, if it has this type. */
-static bool enter(struct qr_reader *messages, uint8_t type, size_t body_bytes)
+static bool enter(struct qr_reader *messages, uint8_t type, size_t *ret_body_bytes)
 {
 	if (messages->failed || messages->at == messages->end || *messages->at != type)
 		return false;
 	(void)qr_read_u8(messages);
 	wire_read_zeros(messages, 1);
-	wire_require(messages, qr_read_u16(messages) == body_bytes);
+	*ret_body_bytes = qr_read_u16(messages);
 	wire_read_zeros(messages, sizeof(qr_group));
 	return true;
+}
+
+static void get_address(struct qr_reader *reader, struct wire_address *ret_address)
+{
+	const uint8_t *ip = qr_read_bytes(reader, sizeof(ret_address->ip));
+
+	if (ip != NULL)
+		memcpy(ret_address->ip.bytes, ip, sizeof(ret_address->ip));
+	ret_address->port = qr_read_u16(reader);
+}
+
+static void get_advertised(struct qr_reader *reader, size_t body_bytes, struct wire_endpoint *nodes,
+			   uint32_t node_count)
+{
+	uint32_t next = 0; /* positions ascend */
+
+	wire_require(reader, body_bytes != 0 && body_bytes % ADVERTISED_BYTES == 0);
+	for (size_t i = 0; i < body_bytes / ADVERTISED_BYTES; i++) {
+		uint32_t at = qr_read_u8(reader);
+
+		wire_require(reader, at >= next && at < node_count);
+		if (reader->failed)
+			return;
+		get_address(reader, &nodes[at].advertised);
+		get_address(reader, &nodes[at].daemon);
+		wire_require(reader, is_advertised(&nodes[at]));
+		wire_require(reader, nodes[at].advertised.port + nodes[at].cores - 1 <= UINT16_MAX);
+		next = at + 1;
+	}
 }
 
 enum qr_error wire_next_addresses(struct qr_reader *messages, struct wire_description *description)
@@ -209,9 +288,11 @@ enum qr_error wire_next_addresses(struct qr_reader *messages, struct wire_descri
 	struct wire_endpoint nodes[WIRE_DESCRIPTION_NODES];
 	uint64_t version = 0;
 	uint64_t digest = 0;
+	size_t body_bytes;
 
-	if (!enter(messages, WIRE_ADDRESSES, (size_t)description->node_count * ADDRESS_BYTES))
+	if (!enter(messages, WIRE_ADDRESSES, &body_bytes))
 		return QR_AGAIN;
+	wire_require(messages, body_bytes == (size_t)description->node_count * ADDRESS_BYTES);
 	memcpy(nodes, description->nodes, sizeof(nodes));
 	for (uint32_t i = 0; i < description->node_count; i++) {
 		const uint8_t *ip = qr_read_bytes(messages, sizeof(struct qr_ip));
@@ -221,11 +302,13 @@ enum qr_error wire_next_addresses(struct qr_reader *messages, struct wire_descri
 		nodes[i].datagram_max = qr_read_u16(messages);
 		wire_require(messages, nodes[i].datagram_max >= WIRE_DATAGRAM_MIN);
 	}
-	if (enter(messages, WIRE_LAYOUT_VERSION, VERSION_BYTES)) {
+	if (enter(messages, WIRE_LAYOUT_VERSION, &body_bytes)) {
 		version = qr_read_u64(messages);
 		digest = qr_read_u64(messages);
-		wire_require(messages, digest != 0);
+		wire_require(messages, body_bytes == VERSION_BYTES && digest != 0);
 	}
+	if (enter(messages, WIRE_ADVERTISED, &body_bytes))
+		get_advertised(messages, body_bytes, nodes, description->node_count);
 	if (messages->failed)
 		return QR_MALFORMED;
 	memcpy(description->nodes, nodes, sizeof(nodes));

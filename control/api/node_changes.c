@@ -57,6 +57,9 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 			continue;
 		placed->control_ip = node->control.ip;
 		placed->control_port = node->control.port;
+		placed->advertise = (struct wire_address){node->advertise.ip, node->advertise.port};
+		placed->advertise_control = (struct wire_address){node->advertise_control.ip,
+								  node->advertise_control.port};
 		if (placed->data[0] == '\0') { /* on its own machine, where it was said */
 			(void)snprintf(placed->data, sizeof(placed->data), "/var/lib/quorate/%u",
 				       node->node);

@@ -225,8 +225,14 @@ static void take_account(struct inquiry *inquiry, const struct account *account)
 		cluster->partition_count = 0;
 		drop_members(cluster);
 	}
-	for (uint32_t i = 0; replaces && i < account->node_count; i++)
-		ctl_cluster_add_node(cluster, &account->nodes[i]);
+	for (uint32_t i = 0; replaces && i < account->node_count; i++) {
+		struct wire_endpoint node = account->nodes[i];
+		struct wire_address at = wire_endpoint_address(&node, cluster->is_outside);
+
+		node.ip = at.ip;
+		node.port = at.port;
+		ctl_cluster_add_node(cluster, &node);
+	}
 	for (uint32_t i = 0; account->version >= cluster->version && i < account->partition_count;
 	     i++) {
 		if (replaces || is_unknown(cluster, account->partitions[i].group))
@@ -235,9 +241,19 @@ static void take_account(struct inquiry *inquiry, const struct account *account)
 	inquiry->is_told = true;
 }
 
+static bool is_own_address(const struct ctl_ask *ask, const struct wire_description *description)
+{
+	for (uint32_t i = 0; i < description->node_count; i++) {
+		if (wire_endpoint_is_at(&description->nodes[i], ask->ip, ask->port))
+			return true;
+	}
+	return false;
+}
+
 static void take_page(struct ctl_ask *ask, const struct wire_description *description)
 {
 	struct account *account = ask->context;
+	struct ctl_cluster *cluster = account->inquiry->cluster;
 	uint32_t count = description->partition_count;
 
 	if (ask->first != 0 && description->digest != account->digest) {
@@ -265,6 +281,8 @@ static void take_page(struct ctl_ask *ask, const struct wire_description *descri
 	if (ask->first < description->total && count != 0)
 		return;
 	ask->done = true;
+	if (!account->inquiry->is_told && !cluster->is_described)
+		cluster->is_outside = !is_own_address(ask, description);
 	take_account(account->inquiry, account);
 }
 

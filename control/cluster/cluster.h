@@ -45,7 +45,8 @@ struct ctl_cluster {
 	struct wire_partition *partitions; /* ascending by group */
 	bool is_described;		   /* by a node: it is asked again at each look, */
 	bool is_just_described;		   /* but for the first one */
-	uint64_t version;		   /* of that description */
+	bool is_outside;  /* of a NAT, so the members have their advertised addresses */
+	uint64_t version; /* of that description */
 	uint32_t replica_count;
 	uint32_t replica_room;
 	struct ctl_replica *replicas; /* by partition, then by node, once asked: */

@@ -100,33 +100,80 @@ static void ask_peers(const struct ctl_daemon *daemon, struct search *search)
 
 /* ---- moving ---- */
 
-/* @return false: the control log did not answer. */
-static bool submit(struct ctl_ledger *ledger, qr_node author, const struct dp_node_config *moved)
+static void set_address(json_t *args, const char *name, struct qr_ip ip, uint16_t port)
 {
-	const struct ctl_address_text control =
-		ctl_units_address(moved->control_ip, moved->control_port);
+	if (port != 0)
+		(void)json_object_set_new(args, name,
+					  json_string(ctl_units_address(ip, port).text));
+}
+
+static json_t *addresses_of(const struct dp_node_config *node)
+{
 	char link[INET6_ADDRSTRLEN];
+	json_t *args = json_pack("{s:i, s:s*}", "node", node->node, "link",
+				 qr_ip_is_none(node->ip) ? NULL : qr_ip_print(node->ip, link));
+
+	set_address(args, "host", node->host_ip, node->host_port);
+	set_address(args, "control", node->control_ip, node->control_port);
+	return args;
+}
+
+/* Takes `args`. Errors: QR_DENIED  the record was refused, which has been told; QR_TIMED_OUT. */
+static enum qr_error write_record(struct ctl_ledger *ledger, qr_node author, const char *type,
+				  json_t *args)
+{
 	char *by = ctl_heap_print("node %u", author);
-	json_t *args = json_pack("{s:i, s:s, s:s*, s:s*}", "node", moved->node, "host",
-				 ctl_units_address(moved->host_ip, moved->host_port).text,
-				 "control", moved->control_port != 0 ? control.text : NULL, "link",
-				 qr_ip_is_none(moved->ip) ? NULL : qr_ip_print(moved->ip, link));
-	const struct ctl_ledger_record record = {.type = "node.move", .by = by, .args = args};
+	const struct ctl_ledger_record record = {.type = type, .by = by, .args = args};
 	struct ctl_ledger_result result;
 	enum qr_error error = ctl_ledger_submit(ledger, &record, PATIENCE, &result);
 
 	json_decref(args);
 	free(by);
 	if (error != QR_OK)
-		return false;
-	if (result.accepted) {
-		ctl_complain("node %u has moved to %s, and the control log says so now",
-			     moved->node, ctl_units_address(moved->host_ip, moved->host_port).text);
-	} else {
+		return QR_TIMED_OUT;
+	if (!result.accepted) {
 		ctl_complain("%s", result.detail);
+		error = QR_DENIED;
 	}
 	ctl_ledger_result_fini(&result);
-	return true;
+	return error;
+}
+
+/* @return false: the control log did not answer. */
+static bool submit(struct ctl_ledger *ledger, qr_node author, const struct dp_node_config *moved)
+{
+	enum qr_error error = write_record(ledger, author, "node.move", addresses_of(moved));
+
+	if (error == QR_OK) {
+		ctl_complain("node %u has moved to %s, and the control log says so now",
+			     moved->node, ctl_units_address(moved->host_ip, moved->host_port).text);
+	}
+	return error != QR_TIMED_OUT;
+}
+
+static bool is_same(struct ctl_address recorded, struct wire_address configured)
+{
+	return recorded.port == configured.port &&
+	       (recorded.port == 0 || qr_ip_is_same(recorded.ip, configured.ip));
+}
+
+/* A node's own file decides what it advertises. @return false: the control log did not answer. */
+static bool advertise(const struct ctl_daemon *daemon, const struct dp_node_config *own)
+{
+	const struct ctl_state_node *found =
+		ctl_state_find_node(ctl_ledger_lock(daemon->ledger), own->node);
+	const struct ctl_state_node known = found != NULL ? *found : (struct ctl_state_node){0};
+	json_t *args;
+
+	ctl_ledger_unlock(daemon->ledger);
+	if (is_same(known.advertise, own->advertise) &&
+	    is_same(known.advertise_control, own->advertise_control))
+		return true;
+	args = addresses_of(own);
+	set_address(args, "advertise", own->advertise.ip, own->advertise.port);
+	set_address(args, "advertise_control", own->advertise_control.ip,
+		    own->advertise_control.port);
+	return write_record(daemon->ledger, own->node, "node.advertise", args) != QR_TIMED_OUT;
 }
 
 /* Only to where the node answers, and only from where it does not. @return it is decided. */
@@ -139,8 +186,10 @@ static bool move(const struct ctl_daemon *daemon, const struct search *search)
 	if (probe(daemon, here, GLANCE) != QR_OK)
 		return false;
 	error = probe(daemon, search->elsewhere, PATIENCE);
-	if (error != QR_OK)
-		return error == QR_NOT_FOUND && submit(daemon->ledger, daemon->node, own);
+	if (error != QR_OK) {
+		return error == QR_NOT_FOUND && submit(daemon->ledger, daemon->node, own) &&
+		       advertise(daemon, own);
+	}
 	ctl_complain("node %u still answers at %s, so the cluster does not use the one at %s: stop "
 		     "this copy; or stop the other one, and run 'quorate node move %u %s'",
 		     own->node,
@@ -164,7 +213,9 @@ static bool announce(const struct ctl_daemon *daemon)
 		return true; /* the keeper says so */
 	if (!search.answered)
 		ask_peers(daemon, &search);
-	return search.answered && (search.elsewhere.port == 0 || move(daemon, &search));
+	if (!search.answered)
+		return false;
+	return search.elsewhere.port == 0 ? advertise(daemon, search.own) : move(daemon, &search);
 }
 
 bool ctl_arrival_settle(const struct ctl_daemon *daemon)

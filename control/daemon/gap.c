@@ -304,11 +304,15 @@ uint32_t ctl_gap_find_nodes(const struct ctl_state *state, qr_node own, char *li
 	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
 		const struct ctl_state_node *node = ctl_state_node(state, i);
 
-		record = (struct store_node){.node = node->node,
-					     .is_gone = node->is_gone,
-					     .host_ip = node->host.ip,
-					     .host_port = node->host.port,
-					     .ip = node->link};
+		record =
+			(struct store_node){.node = node->node,
+					    .is_gone = node->is_gone,
+					    .host_ip = node->host.ip,
+					    .host_port = node->host.port,
+					    .ip = node->link,
+					    .advertise = {node->advertise.ip, node->advertise.port},
+					    .advertise_control = {node->advertise_control.ip,
+								  node->advertise_control.port}};
 		if ((node->node != own || node->is_gone) &&
 		    !dp_lines_is_same_node(&known[node->node], &record))
 			ret_nodes[count++] = record;

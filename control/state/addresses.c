@@ -101,24 +101,45 @@ void ctl_state_node_add(struct request *request)
 	ctl_state_give(request->outcome, "node", json_integer(node.node));
 }
 
-void ctl_state_node_move(struct request *request)
+/* The record's node as the state has it; its addresses are empty if it has none. */
+static bool find_subject(struct request *request, struct ctl_state_node *ret_node)
 {
-	struct ctl_state_node node = {0};
 	const struct ctl_state_node *known;
 
-	if (!READ(request, NODE, "node", &node.node))
-		return;
-	known = ctl_state_find_node(request->state, node.node);
+	*ret_node = (struct ctl_state_node){0};
+	if (!READ(request, NODE, "node", &ret_node->node))
+		return false;
+	known = ctl_state_find_node(request->state, ret_node->node);
 	if (known != NULL && known->is_gone) {
-		(void)ctl_state_refuse(request->outcome, "node-gone",
-				       "node %u was removed, and its number is not used again: add "
-				       "the machine as a new node",
-				       node.node);
-		return;
+		return ctl_state_refuse(
+			request->outcome, "node-gone",
+			"node %u was removed, and its number is not used again: add "
+			"the machine as a new node",
+			ret_node->node);
 	}
 	if (known != NULL)
-		node = *known;
-	if (read_node(request, &node))
+		*ret_node = *known;
+	return true;
+}
+
+void ctl_state_node_move(struct request *request)
+{
+	struct ctl_state_node node;
+
+	if (find_subject(request, &node) && read_node(request, &node))
+		ctl_state_node_set(request->state, &node);
+}
+
+/* The record's other addresses count only for a node that the state does not know yet. */
+void ctl_state_node_advertise(struct request *request)
+{
+	struct ctl_state_node node;
+
+	if (!find_subject(request, &node) || (node.host.port == 0 && !read_node(request, &node)))
+		return;
+	node.advertise = node.advertise_control = (struct ctl_address){0};
+	if (READ(request, ADDRESS, "advertise", &node.advertise) &&
+	    READ(request, ADDRESS, "advertise_control", &node.advertise_control))
 		ctl_state_node_set(request->state, &node);
 }
 

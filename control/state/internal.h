@@ -131,6 +131,7 @@ bool ctl_state_arguments(const struct request *request, const struct ctl_field *
 
 void ctl_state_node_add(struct request *request);
 void ctl_state_node_move(struct request *request);
+void ctl_state_node_advertise(struct request *request);
 void ctl_state_node_remove(struct request *request);
 /** In the place of what was known of the node. */
 void ctl_state_node_set(struct ctl_state *state, const struct ctl_state_node *node);

@@ -31,6 +31,11 @@ static const struct ctl_field node_fields[] = {NODE(NODE, "node", node),
 					       NODE(ADDRESS, "control", control, .none = true),
 					       NODE(IP, "link", link, .none = true),
 					       {0}};
+static const struct ctl_field advertised_fields[] = {
+	NODE(NODE, "node", node),
+	NODE(ADDRESS, "advertise", advertise, .none = true),
+	NODE(ADDRESS, "advertise_control", advertise_control, .none = true),
+	{0}};
 
 #define GROUP(kind, name) CTL_FIELD(kind, #name, struct ctl_state_group, name)
 static const struct ctl_field group_fields[] = {
@@ -91,6 +96,42 @@ static bool add_node(struct ctl_state *state, const json_t *saved)
 	if (!ctl_fields_read(node_fields, saved, 0, &node) ||
 	    ctl_state_find_node(state, node.node) != NULL)
 		return false;
+	ctl_state_node_set(state, &node);
+	return true;
+}
+
+/* The nodes that advertise an address, counted from 0. NULL: there are no more. */
+static const struct ctl_state_node *find_advertised(const struct ctl_state *state, uint32_t i)
+{
+	for (uint32_t n = 0; n < state->node_count; n++) {
+		const struct ctl_state_node *node = &state->nodes[n];
+
+		if ((node->advertise.port != 0 || node->advertise_control.port != 0) && i-- == 0)
+			return node;
+	}
+	return NULL;
+}
+
+static json_t *advertised_json(const struct ctl_state *state, uint32_t i)
+{
+	const struct ctl_state_node *node = find_advertised(state, i);
+
+	return node != NULL ? ctl_fields_json(advertised_fields, node) : NULL;
+}
+
+static bool add_advertised(struct ctl_state *state, const json_t *saved)
+{
+	const struct ctl_state_node *known;
+	struct ctl_state_node node = {0};
+
+	if (!ctl_fields_read(advertised_fields, saved, 0, &node))
+		return false;
+	known = ctl_state_find_node(state, node.node);
+	if (known == NULL || known->is_gone)
+		return false;
+	node.host = known->host;
+	node.control = known->control;
+	node.link = known->link;
 	ctl_state_node_set(state, &node);
 	return true;
 }
@@ -225,6 +266,7 @@ static const struct {
 	bool (*add)(struct ctl_state *state, const json_t *saved);
 } lists[] = {
 	{"nodes", 2, node_json, add_node},
+	{"advertised", 5, advertised_json, add_advertised},
 	{"logs", 1, log_json, add_log},
 	{"deleted", 1, deleted_json, add_deleted},
 	{"operations", 1, operation_json, add_operation},
@@ -238,6 +280,8 @@ int ctl_state_version(const struct ctl_state *state)
 	bool has_seed =
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
 
+	if (find_advertised(state, 0) != NULL)
+		return 5;
 	if (ctl_state_find_log(state, WIRE_SERVICES_LOG) != NULL ||
 	    ctl_identity_has_service_roles(state->identity))
 		return 4;

@@ -22,7 +22,7 @@
 
 #include <jansson.h>
 
-#define CTL_STATE_VERSION 4
+#define CTL_STATE_VERSION 5
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
 #define CTL_STATE_LOGS_MAX 1024
 #define CTL_STATE_GROUPS_MAX 4096     /* partitions of all logs that are known here */
@@ -40,10 +40,12 @@
 /** A node that came, moved or left since the configuration was written. */
 struct ctl_state_node {
 	qr_node node;
-	bool is_gone;		    /* for good: its number is used up, and it has no addresses */
-	struct ctl_address host;    /* for clients */
-	struct ctl_address control; /* its control daemon */
-	struct qr_ip link;	    /* between nodes, where those have a network of their own */
+	bool is_gone;		      /* for good: its number is used up, and it has no addresses */
+	struct ctl_address host;      /* for clients */
+	struct ctl_address control;   /* its control daemon */
+	struct qr_ip link;	      /* between nodes, where those have a network of their own */
+	struct ctl_address advertise; /* as in the node's own configuration; port 0: none */
+	struct ctl_address advertise_control;
 };
 
 /** A partition of a log that is governed by the control plane. */

@@ -36,7 +36,8 @@ struct dp_udp {
 		qr_ns first_ns;
 		qr_ns last_ns;
 	} unanswered[QR_NODE_MAX + 1]; /* when datagrams left for each of those */
-	bool has_reached_node;	       /* a node has answered at its announced address */
+	enum { DP_SIDE_UNKNOWN, DP_SIDE_INSIDE, DP_SIDE_OUTSIDE } side; /* wire_endpoint_is_at */
+	bool has_reached_node; /* a node has answered at its announced address */
 };
 
 qr_ns dp_udp_now(void);

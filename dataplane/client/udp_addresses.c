@@ -70,9 +70,37 @@ static void take_lookups(struct dp_udp *udp, qr_ns now_ns)
 
 struct dp_place dp_udp_node(const struct dp_udp *udp, qr_node node)
 {
-	const struct wire_endpoint *at = dp_client_node(udp->client, node);
+	struct wire_address at = wire_endpoint_address(dp_client_node(udp->client, node),
+						       udp->side == DP_SIDE_OUTSIDE);
 
-	return (struct dp_place){at->ip, at->port};
+	return (struct dp_place){at.ip, at.port};
+}
+
+/** Once the client knows nodes, the source of that datagram tells on which side of a NAT it is. */
+static void find_side(struct dp_udp *udp, const struct dp_place *from)
+{
+	for (qr_node node = 1; node <= QR_NODE_MAX && udp->side != DP_SIDE_INSIDE; node++) {
+		const struct wire_endpoint *known = dp_client_node(udp->client, node);
+
+		if (known->cores != 0) {
+			udp->side = wire_endpoint_is_at(known, from->ip, from->port)
+					    ? DP_SIDE_INSIDE
+					    : DP_SIDE_OUTSIDE;
+		}
+	}
+}
+
+/** Port 0: the client knows no such node. */
+static struct dp_place daemon_of(const struct dp_udp *udp, qr_node node)
+{
+	const struct wire_endpoint *known = dp_client_node(udp->client, node);
+	struct dp_place at = dp_udp_node(udp, node);
+
+	if (known->daemon.port != 0 &&
+	    (udp->side == DP_SIDE_OUTSIDE || known->advertised.port == 0))
+		return (struct dp_place){known->daemon.ip, known->daemon.port};
+	at.port = known->cores != 0 ? wire_daemon_port(at.port) : 0;
+	return at;
 }
 
 /** The newest nodes come first: the client also remembers nodes that have left. */
@@ -82,10 +110,8 @@ static void announce_daemons(struct dp_udp *udp)
 	uint32_t count = 0;
 
 	for (qr_node node = QR_NODE_MAX; node != 0 && count < DP_ACCESS_DAEMONS_MAX; node--) {
-		const struct wire_endpoint *at = dp_client_node(udp->client, node);
-
-		daemons[count] = (struct dp_place){at->ip, wire_daemon_port(at->port)};
-		count += at->cores != 0 && daemons[count].port != 0;
+		daemons[count] = daemon_of(udp, node);
+		count += daemons[count].port != 0;
 	}
 	dp_access_set_daemons(udp->access, daemons, count);
 }
@@ -132,6 +158,8 @@ bool dp_udp_is_at(const struct dp_udp *udp, qr_node node, const struct dp_place 
 
 void dp_udp_note_answer(struct dp_udp *udp, const struct dp_place *from, bool is_accepted)
 {
+	if (udp->side == DP_SIDE_UNKNOWN)
+		find_side(udp, from);
 	if (is_accepted)
 		udp->unanswered_ns = 0;
 	for (qr_nodes rest = udp->awaited; rest != 0;) {

@@ -65,8 +65,10 @@ struct dp_node_config {
 	struct qr_ip
 		control_ip;    /* control = ADDRESS:PORT, the HTTP address of its control daemon */
 	uint16_t control_port; /* 0: the computed one would be beyond the last port */
-	struct qr_ip dns_ip;   /* dns = ADDRESS:PORT, where that daemon answers DNS */
-	uint16_t dns_port;     /* 0: it does not */
+	struct wire_address advertise;	       /* `host` as clients outside a NAT reach it */
+	struct wire_address advertise_control; /* `control`, likewise */
+	struct qr_ip dns_ip;	      /* dns = ADDRESS:PORT, where that daemon answers DNS */
+	uint16_t dns_port;	      /* 0: it does not */
 	char zone[WIRE_NAME_MAX + 1]; /* calls through that daemon prefer it; empty: none */
 };
 

@@ -7,6 +7,7 @@
 #include "dataplane/config/keys.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -284,6 +285,14 @@ static enum qr_error check_pair(const struct dp_config *config, const struct dp_
 			"[node %u] and [node %u]: host ports %u and %u overlap (each takes %u, one "
 			"a core): move one",
 			a->node, b->node, a->host_port, b->host_port, config->cores);
+	}
+	if (a->advertise.port != 0 && qr_ip_is_same(a->advertise.ip, b->advertise.ip) &&
+	    abs(a->advertise.port - b->advertise.port) < config->cores) {
+		return dp_config_complain(
+			problem,
+			"[node %u] and [node %u] advertise overlapping ports (each "
+			"takes %u, one a core): forward other ports to one of them",
+			a->node, b->node, config->cores);
 	}
 	if (!qr_ip_is_none(a->ip) && qr_ip_is_same(a->ip, b->ip)) {
 		return dp_config_complain(problem, "[node %u] and [node %u] have the same address",

@@ -22,12 +22,19 @@ struct dp_host_nodes {
 /** The configuration follows. @return whether there is room for it. */
 static bool apply(struct dp_config *config, const struct store_node *node)
 {
+	struct dp_node_config *placed;
+
 	if (node->is_gone) {
 		dp_config_drop(config, node->node);
 		return true;
 	}
-	return dp_config_place(config, node->node, node->host_ip, node->host_port, node->ip) !=
-	       NULL;
+	placed = dp_config_place(config, node->node, node->host_ip, node->host_port, node->ip);
+	if (placed == NULL)
+		return false;
+	placed->advertise = (struct wire_address){node->advertise.ip, node->advertise.port};
+	placed->advertise_control =
+		(struct wire_address){node->advertise_control.ip, node->advertise_control.port};
+	return true;
 }
 
 /* ---- the start ---- */

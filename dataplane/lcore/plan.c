@@ -153,6 +153,16 @@ static uint16_t card_datagram_bytes(const struct dp_plan *plan, struct qr_ip ip)
 									: WIRE_DATAGRAM_MIN);
 }
 
+/** What clients must be told of a daemon; nothing if they find it at the default port. */
+static struct wire_address daemon_address(const struct dp_node_config *node)
+{
+	if (node->advertise_control.port != 0 || node->advertise.port != 0 ||
+	    !qr_ip_is_same(node->control_ip, node->host_ip) ||
+	    node->control_port == wire_daemon_port(node->host_port))
+		return node->advertise_control;
+	return (struct wire_address){node->control_ip, node->control_port};
+}
+
 void dp_plan_endpoints(struct dp_plan *plan)
 {
 	for (uint32_t i = 0; i < plan->config->node_count; i++) {
@@ -164,6 +174,8 @@ void dp_plan_endpoints(struct dp_plan *plan)
 			.port = node->host_port,
 			.datagram_max = client_datagram_bytes(plan, node->host_ip),
 			.ip = node->host_ip,
+			.advertised = node->advertise,
+			.daemon = daemon_address(node),
 		};
 		plan->cards[i] = (struct wire_endpoint){
 			.node = node->node,

@@ -12,6 +12,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#define ADVERTISED_PORT_MAX 65000 /* as in the configuration: clients add a core to it */
+
 _Static_assert(STORE_ROSTER_NAME_MAX == WIRE_NAME_MAX, "a valid name fits a record");
 
 static const char *const durabilities[] = {
@@ -93,6 +95,15 @@ struct dp_line dp_lines_print_spare(const struct dp_spare_view *spare)
 	return line;
 }
 
+/** " NAME IP PORT", if the address is set. */
+static void put_address(struct dp_line *line, const char *name, const struct store_address *address)
+{
+	char ip[INET6_ADDRSTRLEN];
+
+	if (address->port != 0)
+		put(line, " %s %s %u", name, qr_ip_print(address->ip, ip), address->port);
+}
+
 struct dp_line dp_lines_print_node(const struct store_node *node)
 {
 	struct dp_line line = {""};
@@ -104,6 +115,8 @@ struct dp_line dp_lines_print_node(const struct store_node *node)
 	} else {
 		put(&line, "%u %s %u %s", node->node, qr_ip_print(node->host_ip, host),
 		    node->host_port, qr_ip_is_none(node->ip) ? "-" : qr_ip_print(node->ip, link));
+		put_address(&line, "advertise", &node->advertise);
+		put_address(&line, "advertise_control", &node->advertise_control);
 	}
 	return line;
 }
@@ -279,6 +292,22 @@ bool dp_lines_read_spare(char *line, struct dp_spare_view *ret_spare)
 	return true;
 }
 
+/** If `word` is `name`, read the address that follows, and move `word` behind it. */
+static bool read_address(char **line, const char **word, const char *name,
+			 struct store_address *ret_address)
+{
+	uint32_t port = 0;
+
+	if (strcmp(*word, name) != 0)
+		return true;
+	if (!qr_ip_read(dp_lines_word(line), &ret_address->ip) ||
+	    !read_u32(dp_lines_word(line), ADVERTISED_PORT_MAX, &port) || port == 0)
+		return false;
+	ret_address->port = (uint16_t)port;
+	*word = dp_lines_word(line);
+	return true;
+}
+
 bool dp_lines_read_node(char *line, struct store_node *ret_node)
 {
 	struct store_node node = {.node = dp_config_node_number(dp_lines_word(&line))};
@@ -295,7 +324,12 @@ bool dp_lines_read_node(char *line, struct store_node *ret_node)
 		if (strcmp(word, "-") != 0 && !qr_ip_read(word, &node.ip))
 			return false;
 	}
-	if (node.node == 0 || dp_lines_word(&line)[0] != '\0')
+	word = dp_lines_word(&line);
+	if (!node.is_gone &&
+	    (!read_address(&line, &word, "advertise", &node.advertise) ||
+	     !read_address(&line, &word, "advertise_control", &node.advertise_control)))
+		return false;
+	if (node.node == 0 || word[0] != '\0')
 		return false;
 	*ret_node = node;
 	return true;
@@ -348,11 +382,18 @@ bool dp_lines_is_same_log(const struct store_roster_log *a, const struct store_r
 	       strcmp(a->name, b->name) == 0;
 }
 
+static bool is_same_address(const struct store_address *a, const struct store_address *b)
+{
+	return a->port == b->port && (a->port == 0 || qr_ip_is_same(a->ip, b->ip));
+}
+
 bool dp_lines_is_same_node(const struct store_node *a, const struct store_node *b)
 {
 	if (a->node != b->node || a->is_gone != b->is_gone)
 		return false;
 	return a->is_gone ||
 	       (qr_ip_is_same(a->host_ip, b->host_ip) && a->host_port == b->host_port &&
+		is_same_address(&a->advertise, &b->advertise) &&
+		is_same_address(&a->advertise_control, &b->advertise_control) &&
 		(qr_ip_is_same(a->ip, b->ip) || (qr_ip_is_none(a->ip) && qr_ip_is_none(b->ip))));
 }

@@ -48,12 +48,20 @@ static inline bool store_roster_ranges_have(const struct store_roster_ranges *li
 	return at < list->count && list->ranges[at].first <= group;
 }
 
+/** All zeros: none. */
+struct store_address {
+	struct qr_ip ip;
+	uint16_t port;
+};
+
 struct store_node {
 	qr_node node;
 	bool is_gone;	      /* for good: its number is used up, and it has no addresses */
 	struct qr_ip host_ip; /* for clients */
 	uint16_t host_port;
 	struct qr_ip ip; /* on the device that links the nodes; none where there is no such */
+	struct store_address advertise; /* as in the configuration */
+	struct store_address advertise_control;
 };
 
 #endif

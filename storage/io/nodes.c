@@ -2,8 +2,11 @@
  * The list of nodes as bytes, for the two files that hold it. Behind their header (copies.c), whose
  * own word is the number of nodes, each takes 40 bytes, little-endian:
  *
- *   0 node u8, 1 gone u8, 2 port for clients u16, 4 zero, 8 IP address for clients, 24 IP address
- *   between nodes; IPv4 addresses are mapped into IPv6
+ *   0 node u8, 1 gone u8, 2 port for clients u16, 4 advertised port u16, 6 advertised port of the
+ *   daemon u16, 8 IP address for clients, 24 IP address between nodes
+ *
+ * For each advertised port that is not 0, its IP address follows in 16 more bytes. IPv4 addresses
+ * are mapped into IPv6.
  */
 #include "storage/io/nodes.h"
 
@@ -15,7 +18,7 @@
 #include <string.h>
 
 #define NODE_BYTES 40
-#define BYTES_MAX (IO_COPIES_HEADER_BYTES + QR_NODE_MAX * NODE_BYTES)
+#define BYTES_MAX (IO_COPIES_HEADER_BYTES + QR_NODE_MAX * (NODE_BYTES + 2 * sizeof(struct qr_ip)))
 
 static const struct io_copies files = {
 	.names = {"nodes", "nodes-2"},
@@ -53,20 +56,29 @@ void store_nodes_set(struct store_nodes *nodes, const struct store_node *node)
 
 /* ---- bytes ---- */
 
+static uint8_t *put_advertised(uint8_t *at, const struct store_address *address)
+{
+	return address->port != 0 ? mempcpy(at, address->ip.bytes, sizeof(address->ip)) : at;
+}
+
 static size_t encode(const struct store_nodes *nodes, uint8_t *bytes)
 {
 	uint8_t *at = bytes + IO_COPIES_HEADER_BYTES;
 
 	memset(bytes, 0, BYTES_MAX);
 	store_put_u32(bytes + IO_COPIES_WORD, nodes->count);
-	for (uint32_t n = 0; n < nodes->count; n++, at += NODE_BYTES) {
+	for (uint32_t n = 0; n < nodes->count; n++) {
 		const struct store_node *node = &nodes->list[n];
 
 		at[0] = node->node;
 		at[1] = node->is_gone;
 		store_put_u16(at + 2, node->host_port);
+		store_put_u16(at + 4, node->advertise.port);
+		store_put_u16(at + 6, node->advertise_control.port);
 		memcpy(at + 8, node->host_ip.bytes, sizeof(node->host_ip.bytes));
 		memcpy(at + 24, node->ip.bytes, sizeof(node->ip.bytes));
+		at = put_advertised(at + NODE_BYTES, &node->advertise);
+		at = put_advertised(at, &node->advertise_control);
 	}
 	return (size_t)(at - bytes);
 }
@@ -96,9 +108,14 @@ static bool decode(const struct io_copy *copy, struct store_nodes *nodes)
 		node->node = qr_read_u8(&reader);
 		node->is_gone = qr_read_u8(&reader) != 0;
 		node->host_port = qr_read_u16(&reader);
-		(void)qr_read_u32(&reader);
+		node->advertise.port = qr_read_u16(&reader);
+		node->advertise_control.port = qr_read_u16(&reader);
 		read_ip(&reader, &node->host_ip);
 		read_ip(&reader, &node->ip);
+		if (node->advertise.port != 0)
+			read_ip(&reader, &node->advertise.ip);
+		if (node->advertise_control.port != 0)
+			read_ip(&reader, &node->advertise_control.ip);
 		if (node->node <= last || node->node > QR_NODE_MAX)
 			return false;
 		last = node->node;

@@ -432,6 +432,31 @@ static qr_node node_of(struct ctl_outcome outcome)
 	return (qr_node)json_integer_value(json_object_get(outcome.values, "node"));
 }
 
+static void advertised_addresses_last_until_they_are_withdrawn(void **state)
+{
+	const struct ctl_state_node *node;
+
+	(void)state;
+	assert_true(records_apply(&records, "node.advertise",
+				  "'node':2,'host':'10.0.0.2:7100','advertise':'10.9.0.1:7200'")
+			    .accepted);
+	assert_true(
+		records_apply(&records, "node.move", "'node':2,'host':'10.0.0.9:7100'").accepted);
+	assert_int_equal(ctl_state_version(records.state), 5);
+	records_restart(&records);
+	node = ctl_state_find_node(records.state, 2);
+	assert_int_equal(node->advertise.port, 7200);
+	assert_int_equal(node->advertise_control.port, 0);
+	assert_int_equal(node->control.port, 7180);
+
+	assert_true(
+		records_apply(&records, "node.advertise", "'node':2,'host':'10.0.0.2:1'").accepted);
+	node = ctl_state_find_node(records.state, 2);
+	assert_int_equal(node->advertise.port, 0);
+	assert_int_equal(node->host.port, 7100); /* the record moves no node */
+	assert_true(ctl_state_version(records.state) < 5);
+}
+
 static void a_node_comes_moves_and_leaves_for_good(void **state)
 {
 	const struct ctl_state_node *node;
@@ -835,7 +860,7 @@ static void the_examples_of_the_documentation_are_accepted(void **state)
 		if (strncmp(line, "{\"v\":", 5) == 0)
 			assert_true(records_apply_raw(&records, line).accepted);
 	}
-	assert_int_equal(ctl_state_next(records.state), 25);
+	assert_int_equal(ctl_state_next(records.state), 26);
 	assert_int_equal(fclose(page), 0);
 }
 
@@ -884,6 +909,7 @@ int main(void)
 		TEST(there_are_as_many_partitions_as_a_cluster_takes),
 		TEST(a_log_of_the_configuration_is_known_from_when_it_is_changed),
 		TEST(a_node_comes_moves_and_leaves_for_good),
+		TEST(advertised_addresses_last_until_they_are_withdrawn),
 		TEST(who_asks_again_is_told_the_first_outcome),
 		TEST(an_id_that_was_used_for_something_else_is_refused),
 		TEST(the_newest_outcomes_are_remembered),

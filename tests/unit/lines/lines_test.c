@@ -97,6 +97,8 @@ static void any_node_comes_back(void **state)
 		node.host_ip = any_ip();
 		node.host_port = (uint16_t)(1 + any(UINT16_MAX - 1));
 		node.ip = any_ip();
+		node.advertise = (struct store_address){any_ip(), (uint16_t)(any(1) * any(65000))};
+		node.advertise_control = (struct store_address){any_ip(), (uint16_t)any(1)};
 		line = dp_lines_print_node(&node);
 		assert_true(dp_lines_read_node(line.text, &got));
 		assert_true(dp_lines_is_same_node(&got, &node));

@@ -169,6 +169,53 @@ static void addresses_complete_a_description(void **state)
 	}
 }
 
+static struct wire_address any_address(void)
+{
+	struct wire_address address = {0};
+
+	if (qr_prng_below(&prng, 3) != 0) {
+		address.ip.bytes[qr_prng_below(&prng, sizeof(address.ip))] = 7;
+		address.port = (uint16_t)(1 + qr_prng_below(&prng, 65000));
+	}
+	return address;
+}
+
+static void advertised_addresses_fit_the_smallest_datagram(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < ONE_ROUNDS; i++) {
+		struct wire_description put;
+		struct wire_description got;
+		struct qr_reader rest;
+
+		sample_description(&prng, &put);
+		put.version = put.digest = i % 2;
+		for (uint32_t j = 0; j < put.partition_count; j++)
+			memset(put.partitions[j].name, 'n', WIRE_NAME_MAX);
+		for (uint32_t j = 0; j < put.node_count; j++) {
+			put.nodes[j].datagram_max = WIRE_DATAGRAM_MIN;
+			put.nodes[j].advertised = any_address();
+			put.nodes[j].daemon = any_address();
+		}
+		rest = put_both(&put, &got);
+		assert_in_range(qr_writer_size(&one.writer), 1,
+				WIRE_DATAGRAM_MIN - WIRE_HEADER_BYTES);
+		assert_in_range(got.partition_count, put.partition_count != 0, put.partition_count);
+		assert_int_equal(wire_next_addresses(&rest, &got), QR_OK);
+		assert_int_equal(qr_reader_left(&rest), 0);
+		assert_memory_equal(put.nodes, got.nodes, put.node_count * sizeof(put.nodes[0]));
+
+		/* Damage is refused, or leaves ports to which a client can add a core. */
+		rest = put_both(&put, &got);
+		one.bytes[qr_writer_size(&one.writer) - 1 -
+			  qr_prng_below(&prng, qr_reader_left(&rest))] = 0xff;
+		(void)!wire_next_addresses(&rest, &got);
+		for (uint32_t j = 0; j < got.node_count; j++)
+			assert_true(got.nodes[j].advertised.port + got.nodes[j].cores - 1 <=
+				    UINT16_MAX);
+	}
+}
+
 static void a_client_of_an_older_version_has_its_description(void **state)
 {
 	struct wire_description put = small();
@@ -220,6 +267,7 @@ int main(void)
 		cmocka_unit_test(impossible_descriptions_are_malformed),
 		cmocka_unit_test(a_node_is_described_once),
 		cmocka_unit_test(addresses_complete_a_description),
+		cmocka_unit_test(advertised_addresses_fit_the_smallest_datagram),
 		cmocka_unit_test(a_client_of_an_older_version_has_its_description),
 		cmocka_unit_test(wrong_addresses_change_nothing),
 	};

@@ -41,6 +41,10 @@ static struct store_node any_node(struct qr_prng *prng)
 
 	if (qr_prng_below(prng, 2) == 0)
 		node.ip.bytes[15] = 7;
+	if (qr_prng_below(prng, 2) == 0)
+		node.advertise = (struct store_address){qr_ip_of_v4(node.host_port), 1};
+	if (qr_prng_below(prng, 2) == 0)
+		node.advertise_control = (struct store_address){qr_ip_of_v4(node.node), 2};
 	return qr_prng_below(prng, 4) == 0 ? (struct store_node){.node = node.node, .is_gone = true}
 					   : node;
 }
