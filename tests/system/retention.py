@@ -147,6 +147,22 @@ def empty_disk_is_filled():
         stop_and_compare(nodes)
 
 
+def a_slow_follower_is_named():
+    """the status warns of a follower that still needs what retention wants to delete"""
+    with tap.small_cluster({"storage": {**KEPT["storage"], "fill": "64K"}, **tap.PATIENT}, logs=LOGS) as nodes:
+        nodes.start()
+        slow = 1 + nodes.leader() % 3
+        nodes.kill(slow)
+        append(nodes, 24)
+        wait_gone(nodes, 0)
+        nodes.start(slow)
+
+        def warned():
+            append(nodes, 1)
+            return any(text.startswith(f"RETENTION DELAYED: demo/0 on node {slow}") for text in nodes.status()["warnings"])
+        wait_for(warned, 60, "the warning")
+
+
 if __name__ == "__main__":
     tap.run([old_records_go, filled_from_a_snapshot, killed_while_it_is_filled,
-              empty_disk_is_filled])
+              empty_disk_is_filled, a_slow_follower_is_named])
