@@ -83,8 +83,10 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 	qr_write_u8(writer, health->key_count);
 	qr_write_u32(writer, health->key);
 	qr_write_u32(writer, health->key_sum);
-	if (health->has_space_fields)
+	if (health->has_space_fields) {
 		qr_write_u64(writer, health->disk_full_in_s);
+		qr_write_u64(writer, health->certificate_expiry_s);
+	}
 	qr_write_u32(writer, health->group_count);
 	for (uint32_t i = 0; i < health->group_count; i++)
 		put_group(writer, &health->groups[i], health->has_space_fields);
@@ -102,8 +104,10 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 	ret_health->key_count = qr_read_u8(reader);
 	ret_health->key = qr_read_u32(reader);
 	ret_health->key_sum = qr_read_u32(reader);
-	if (ret_health->has_space_fields)
+	if (ret_health->has_space_fields) {
 		ret_health->disk_full_in_s = qr_read_u64(reader);
+		ret_health->certificate_expiry_s = qr_read_u64(reader);
+	}
 	ret_health->group_count = qr_read_u32(reader);
 	wire_require(reader, ret_health->group_count <= WIRE_HEALTH_GROUPS);
 	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++)

@@ -13,7 +13,7 @@
 #include "consensus/raft/configuration.h"
 
 #define WIRE_HEALTH_FIRST 0x80000000u /* added to the position of the first group wanted */
-#define WIRE_HEALTH_SPACE 0x40000000u /* added too, for the fields about disk space */
+#define WIRE_HEALTH_SPACE 0x40000000u /* added too, for the fields of form 2 */
 #define WIRE_HEALTH_GROUPS 8	      /* in one reply */
 #define WIRE_HEALTH_PEERS (RAFT_MEMBERS_MAX - 1)
 #define WIRE_LAG_UNKNOWN UINT64_MAX
@@ -50,19 +50,20 @@ struct wire_health {
 	bool deletion_paused;	   /* nothing is given up for its age, because clocks differ */
 	uint64_t disk_total_bytes; /* of the file system of the data directory; 0: not known */
 	uint64_t disk_free_bytes;
-	bool has_space_fields; /* the reply has `disk_full_in_s` and the peers' `lags_retention` */
+	bool has_space_fields;	 /* the reply has the next two, and the peers' `lags_retention` */
 	uint64_t disk_full_in_s; /* at the recent rate; 0: the disk is not filling */
-	uint8_t mode;		 /* enum seal_mode */
-	uint8_t key_count;	 /* of the cluster's keys that it has; 0: none */
-	uint32_t key;		 /* the id of the one in use */
-	uint32_t key_sum;	 /* seal_keyring_sum */
+	uint64_t certificate_expiry_s; /* of its daemon, since 1970; 0: no expiry is near */
+	uint8_t mode;		       /* enum seal_mode */
+	uint8_t key_count;	       /* of the cluster's keys that it has; 0: none */
+	uint32_t key;		       /* the id of the one in use */
+	uint32_t key_sum;	       /* seal_keyring_sum */
 	uint32_t group_count;
 	struct wire_health_group groups[WIRE_HEALTH_GROUPS];
 };
 
 /* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
 #define WIRE_HEALTH_REPLY_BYTES 72 /* without the groups */
-#define WIRE_HEALTH_SPACE_BYTES 8  /* more with has_space_fields */
+#define WIRE_HEALTH_SPACE_BYTES 16 /* more with has_space_fields */
 #define WIRE_HEALTH_GROUP_BYTES 40 /* without the peers */
 #define WIRE_HEALTH_PEER_BYTES 10
 

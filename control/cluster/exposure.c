@@ -1,8 +1,9 @@
 /*
- * Judging what nodes say of their mode and their keys. A node of an earlier version says nothing,
+ * Judging what nodes say of their mode, their keys and their daemons' certificates. A node of an earlier version says nothing,
  * and is open.
  */
 #include "control/cluster/exposure.h"
+#include "control/base/clock.h"
 #include "control/base/units.h"
 
 static enum seal_mode mode_of(const struct ctl_member *member)
@@ -109,9 +110,29 @@ static void find_other_keys(const struct ctl_cluster *cluster, struct ctl_findin
 	}
 }
 
+static void find_expiring_certificates(const struct ctl_cluster *cluster,
+				       struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+		uint64_t expiry_s = member->health.certificate_expiry_s;
+		uint64_t now_s = ctl_clock_wall_ms() / 1000;
+
+		if (!member->has_health || expiry_s == 0)
+			continue;
+		ctl_findings_add(
+			findings,
+			"CERTIFICATE %s: that of node %u's control daemon %s; renew it, and "
+			"run 'systemctl reload quorate-controld@%u' or send SIGHUP",
+			now_s > expiry_s ? "EXPIRED" : "EXPIRES", member->endpoint.node,
+			ctl_units_expiry(expiry_s, now_s).text, member->endpoint.node);
+	}
+}
+
 void ctl_exposure_find(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
 	*ret_findings = (struct ctl_findings){0};
 	find_open(cluster, ret_findings);
 	find_other_keys(cluster, ret_findings);
+	find_expiring_certificates(cluster, ret_findings);
 }

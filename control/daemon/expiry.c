@@ -4,9 +4,26 @@
 #include "control/daemon/expiry.h"
 
 #include "control/base/clock.h"
+#include "control/base/heap.h"
 #include "control/base/units.h"
 
+#include <stdlib.h>
+
 #define DAY_S 86400
+#define PATIENCE_NS 500000000ull
+
+/* A node forgets the expiry when it restarts, so it is told again and again. */
+static void tell_node(struct ctl_expiry *last, const struct ctl_daemon *daemon)
+{
+	char *command = ctl_heap_print("policy certificate %u %llu", daemon->node,
+				       (unsigned long long)last->expiry_s);
+	char *answer = ctl_keeper_ask(daemon->config, daemon->node, command, PATIENCE_NS);
+
+	/* An older node refuses the command, and reports no expiry either. */
+	last->is_node_clear = last->expiry_s == 0 && answer != NULL;
+	free(answer);
+	free(command);
+}
 
 void ctl_expiry_watch(struct ctl_expiry *last, const struct ctl_daemon *daemon)
 {
@@ -22,4 +39,6 @@ void ctl_expiry_watch(struct ctl_expiry *last, const struct ctl_daemon *daemon)
 		last->warned_s = now_s;
 	}
 	last->expiry_s = expiry_s;
+	if (expiry_s != 0 || !last->is_node_clear)
+		tell_node(last, daemon);
 }

@@ -27,6 +27,8 @@
  *                          how strict the hosted nodes are, and which tickets are void; they
  *                          remember it. The configuration's mode holds where it is higher
  *   policy get             what they remember, in these words (dataplane/lines/security.h)
+ *   policy certificate NODE SECONDS
+ *                          when the certificate of the node's daemon expires, for status; or 0
  *   denials                take what they have refused since it was last asked, a line each
  *
  *   before INSTANT ...     any of these, unless it is INSTANT by now, in ns of CLOCK_MONOTONIC

@@ -47,17 +47,35 @@ static void set(const struct dp_command_server *server, char *rest, char *answer
 		dp_say(answer, "ok\n");
 }
 
+static void set_certificate(const struct dp_command_server *server, char *rest, char *answer)
+{
+	uint64_t expiry_s;
+	uint64_t node;
+
+	if (dp_lines_number(dp_lines_word(&rest), QR_NODE_MAX, &node) &&
+	    dp_lines_number(dp_lines_word(&rest), UINT64_MAX, &expiry_s) &&
+	    dp_lines_word(&rest)[0] == '\0' &&
+	    dp_process_set_certificate_expiry(server->process, (qr_node)node, expiry_s)) {
+		dp_say(answer, "ok\n");
+	} else {
+		dp_say(answer,
+		       "error: expected policy certificate NODE SECONDS, of a hosted node\n");
+	}
+}
+
 void dp_command_policy(const struct dp_command_server *server, char *rest, char *answer)
 {
 	const char *verb = dp_lines_word(&rest);
 
 	if (strcmp(verb, "set") == 0) {
 		set(server, rest, answer);
+	} else if (strcmp(verb, "certificate") == 0) {
+		set_certificate(server, rest, answer);
 	} else if (strcmp(verb, "get") == 0 && dp_lines_word(&rest)[0] == '\0') {
 		get(server, answer);
 	} else {
 		dp_say(answer, "error: not a command: policy set MODE FLOOR [HASH:OFFSET ...], "
-			       "policy get\n");
+			       "policy get, policy certificate NODE SECONDS\n");
 	}
 }
 

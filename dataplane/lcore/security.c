@@ -22,6 +22,7 @@ struct dp_host_security {
 	struct store_policy stored;
 	struct seal_policy remembered; /* what `stored` says on the disk */
 	struct seal_policy told;       /* the same, unless the disk has failed */
+	uint64_t certificate_expiry_s;
 	uint64_t version;
 	struct dp_security published[2]; /* the one in force, and room for the next */
 };
@@ -81,6 +82,7 @@ static const struct dp_security *next_version(const struct dp_process *process,
 	next->version = host->security->version;
 	next->ring = process->keys.ring;
 	next->policy = host->security->told;
+	next->certificate_expiry_s = host->security->certificate_expiry_s;
 	next->policy.mode = dp_host_mode(process, host);
 	QR_ASSERT(next->ring.count != 0 || next->policy.mode == SEAL_MODE_OFF);
 	return next;
@@ -142,6 +144,17 @@ enum qr_error dp_process_set_policy(struct dp_process *process, qr_node node,
 	if (dp_lines_is_same_policy(policy, &host->security->remembered))
 		return QR_OK;
 	return remember(host, ret_problem);
+}
+
+bool dp_process_set_certificate_expiry(struct dp_process *process, qr_node node, uint64_t expiry_s)
+{
+	struct dp_host *host = dp_process_host(process, node);
+
+	if (host != NULL && host->security->certificate_expiry_s != expiry_s) {
+		host->security->certificate_expiry_s = expiry_s;
+		dp_host_publish_security(process, host);
+	}
+	return host != NULL;
 }
 
 enum seal_mode dp_process_mode(const struct dp_process *process)

@@ -41,6 +41,8 @@ const struct seal_policy *dp_process_policy(const struct dp_process *process, qr
 QR_MUST_USE enum qr_error dp_process_set_policy(struct dp_process *process, qr_node node,
 						const struct seal_policy *policy,
 						struct dp_problem *ret_problem);
+/** Set what the node reports of its daemon's certificate. @return false: it is not hosted here. */
+bool dp_process_set_certificate_expiry(struct dp_process *process, qr_node node, uint64_t expiry_s);
 /** The lowest that is in force among the hosted nodes. */
 enum seal_mode dp_process_mode(const struct dp_process *process);
 /** That mode and the key in use, and below "required" who could control the cluster. */

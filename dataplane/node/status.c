@@ -292,6 +292,7 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->key_count = (uint8_t)security->ring.count;
 	health->key = security->ring.count != 0 ? security->ring.keys[0].id : 0;
 	health->key_sum = seal_keyring_sum(&security->ring);
+	health->certificate_expiry_s = security->certificate_expiry_s;
 	health->disk_total_bytes = core->disk_total_bytes;
 	health->disk_free_bytes = core->disk_free_bytes;
 	health->has_space_fields = (first & WIRE_HEALTH_SPACE) != 0;

@@ -33,6 +33,7 @@ static void sample_health(struct wire_status_reply *ret_reply)
 	health->disk_free_bytes = any();
 	health->has_space_fields = any() % 2 != 0;
 	health->disk_full_in_s = health->has_space_fields ? any() : 0;
+	health->certificate_expiry_s = health->has_space_fields ? any() : 0;
 	health->group_count = (uint32_t)(any() % (WIRE_HEALTH_GROUPS + 1));
 	for (uint32_t g = 0; g < health->group_count; g++) {
 		struct wire_health_group *group = &health->groups[g];
@@ -96,6 +97,7 @@ static void health_comes_back(void **state)
 		SAME(put, got, health.disk_free_bytes);
 		SAME(put, got, health.has_space_fields);
 		SAME(put, got, health.disk_full_in_s);
+		SAME(put, got, health.certificate_expiry_s);
 		SAME(put, got, health.group_count);
 		for (uint32_t g = 0; g < put.health.group_count; g++)
 			same_group(&put.health.groups[g], &got.health.groups[g]);
