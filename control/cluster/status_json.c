@@ -367,7 +367,7 @@ static json_t *security_array(const struct ctl_cluster *cluster)
 	X(FLAG, healthy, "", problems->count == 0)                                                 \
 	X(LIST, problems, "Each names the cause and the next step", texts_array(problems))         \
 	X(LIST, warnings, "", texts_array(warnings))                                               \
-	X(LIST, security, "Open access to the cluster, and nodes with other keys",                 \
+	X(LIST, security, "Open access, nodes with other keys, expiring certificates",             \
 	  security_array(cluster))                                                                 \
 	X(LIST, nodes, "", ctl_status_nodes_json(cluster), .of = &ctl_status_node)                 \
 	X(LIST, groups, "", ctl_status_groups_json(cluster, brief), .of = &ctl_status_group)

@@ -80,6 +80,14 @@ class World:
         with contextlib.closing(self.connect()) as connection:
             return ssl.cert_time_to_seconds(connection.sock.getpeercert()["notAfter"])
 
+    def wait_status(self, words):
+        """Until `quorate status` has one warning about a certificate, with `words`; or, with None, has none."""
+        def is_so():
+            found = [text for text in self.nodes.status()["security"] if "CERTIFICATE" in text]
+            return not found if words is None else len(found) == 1 and words in found[0]
+
+        wait_for(is_so, PATIENCE_S, f"the warning of status: {words}")
+
     def metric(self, name):
         page = subprocess.run(["curl", "-s", "--unix-socket", self.path("run/control-1.sock"), "http://localhost/metrics"],
                               check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout
@@ -109,8 +117,11 @@ def environments(world):
 
 
 def an_expired_certificate_is_named(world):
-    """The daemon's log and the errors of clients name an expired certificate"""
+    """The daemon's log, status, doctor and the errors of clients name an expired certificate"""
     wait_for(lambda: "the certificate expired 2d00h ago" in world.daemons.output(1), PATIENCE_S, "the daemon's warning")
+    world.wait_status("expired 2d00h ago")
+    for command in ("status", "doctor"):
+        check(b"CERTIFICATE EXPIRED" in world.nodes.quorate(command, check=False).stdout, f"no warning of {command}")
     for environment in environments(world):
         for command in ("append demo", f"user list --api https://{world.api}", f"service call web / --api https://{world.api}"):
             done = world.nodes.quorate("--credentials", world.path("shop"), *command.split(), input=b"x\n", check=False, env=environment)
@@ -121,6 +132,7 @@ def sighup_renews_it(world):
     """SIGHUP gives new connections the new certificate, and keeps open ones"""
     world.issue(-1, 50)
     world.reload("reloaded")
+    world.wait_status(None)
     world.nodes.quorate("--credentials", world.path("shop"), "append", "demo", input=b"x\n")
     with contextlib.closing(world.connect()) as old:
         expiry = world.issue(-1, 90)
@@ -148,6 +160,9 @@ def warnings_come_ahead(world):
     equal(world.metric("warning"), expiry - DAY_S, "the start of the warnings")
     expiry = world.issue(-80, 10)
     world.reload("the certificate expires in")
+    world.nodes.stop()
+    world.nodes.start()
+    world.wait_status("CERTIFICATE EXPIRES")
     wait_for(lambda: world.metric("warning") == expiry - 14 * DAY_S, PATIENCE_S, "the start of the warnings")
 
 
@@ -156,6 +171,7 @@ def sighup_ends_no_daemon(world):
     world.daemons.stop(1)
     world.daemons.flags = ()
     world.daemons.start(1)
+    world.wait_status(None)
     world.daemons.processes[1].send_signal(signal.SIGHUP)
     world.nodes.signal(1, signal.SIGHUP)
     world.nodes.quorate("log", "create", "after")
