@@ -17,9 +17,10 @@ enum raft_entry_kind {
 	RAFT_ENTRY_NOOP = 2, /* a new leader's first entry (Raft §8) */
 	RAFT_ENTRY_CONFIGURATION = 3,
 	RAFT_ENTRY_SESSION = 4,
-	RAFT_ENTRY_TRIM = 5, /* the log begins later from here on */
+	RAFT_ENTRY_TRIM = 5,  /* the log begins later from here on */
+	RAFT_ENTRY_CLOSE = 6, /* the log is being deleted, and takes no more records */
 };
-#define RAFT_ENTRY_KIND_MAX RAFT_ENTRY_TRIM
+#define RAFT_ENTRY_KIND_MAX RAFT_ENTRY_CLOSE
 
 /** What consensus sees of an entry. */
 struct raft_entry {

@@ -28,7 +28,7 @@ enum qr_error wire_get_members(const struct wire_message *message, struct wire_m
 	QR_ASSERT(message->type == WIRE_MEMBERS);
 
 	members.request = qr_read_u64(&reader);
-	members.op = (enum wire_members_op)wire_read_at_most(&reader, WIRE_MEMBERS_TRANSFER);
+	members.op = (enum wire_members_op)wire_read_at_most(&reader, WIRE_MEMBERS_CLOSE);
 	members.to = wire_read_node(&reader);
 	wire_read_zeros(&reader, 6);
 	members.known = qr_read_u64(&reader);
@@ -50,7 +50,10 @@ void wire_put_members_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u8(writer, (uint8_t)reply->status);
 	qr_write_u8(writer, reply->leader);
 	qr_write_u8(writer, reply->committed);
-	qr_write_zeros(writer, 5);
+	qr_write_u8(writer, reply->format);
+	qr_write_u8(writer, reply->obstacle);
+	qr_write_u8(writer, reply->is_unreachable);
+	qr_write_zeros(writer, 2);
 	qr_write_u64(writer, reply->index);
 	qr_write_u64(writer, reply->configuration.voters);
 	qr_write_u64(writer, reply->configuration.voters_outgoing);
@@ -70,7 +73,10 @@ enum qr_error wire_get_members_reply(const struct wire_message *message,
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
 	reply.committed = wire_read_bool(&reader);
-	wire_read_zeros(&reader, 5);
+	reply.format = qr_read_u8(&reader);
+	reply.obstacle = wire_read_node(&reader);
+	reply.is_unreachable = wire_read_bool(&reader);
+	wire_read_zeros(&reader, 2);
 	reply.index = qr_read_u64(&reader);
 	reply.configuration.voters = qr_read_u64(&reader);
 	reply.configuration.voters_outgoing = qr_read_u64(&reader);

@@ -12,17 +12,24 @@
 #include "consensus/raft/configuration.h"
 #include "consensus/wire/wire.h"
 
+#define WIRE_CLOSE_FORMAT 3 /* the log format that CLOSE needs */
+
 enum wire_members_op {
 	WIRE_MEMBERS_TELL = 0,
 	WIRE_MEMBERS_CHANGE = 1,   /* to `voters` and `learners`: Raft §6, thesis §4 */
 	WIRE_MEMBERS_TRANSFER = 2, /* leadership to `to`: thesis §3.10 */
+	WIRE_MEMBERS_CLOSE = 3,	   /* the log, for good; OK: that is committed */
 };
 
 struct wire_members {
 	uint64_t request;
 	enum wire_members_op op;
-	qr_node to;	/* TRANSFER; 0: the voter that has most */
-	qr_index known; /* CHANGE: the `index` of an earlier answer */
+	qr_node to; /* TRANSFER; 0: the voter that has most */
+	/*
+	 * CHANGE: the `index` of an earlier answer. TELL: 0; or a log format, to ask the leader
+	 * whether the log can take entries of that format.
+	 */
+	qr_index known;
 	qr_nodes voters;
 	qr_nodes learners;
 };
@@ -31,7 +38,8 @@ struct wire_members {
  * OK: it was taken, or asked for nothing new. NOT_LEADER (leader), BUSY: a change is under way or
  * the leader is too new, ask again; STALE: `known` is not the latest any more; NOT_FOUND: a node
  * that does not host the group, or is no voter (TRANSFER); CONFIG: no configuration; NO_SPACE;
- * those of a group that cannot serve. The rest is true whatever the status.
+ * UNSUPPORTED: a node is too old for the log's format; those of a group that cannot serve. The rest
+ * is true whatever the status.
  */
 struct wire_members_reply {
 	uint64_t request;
@@ -40,6 +48,10 @@ struct wire_members_reply {
 	bool committed; /* the configuration is */
 	qr_index index; /* of the entry that brought it; 0: the group's first */
 	struct raft_configuration configuration;
+	/* Only after CLOSE, or TELL with a format. Releases 0.1.0 and 0.2.0 leave them 0. */
+	uint8_t format;	     /* the newest that the answering node supports */
+	qr_node obstacle;    /* UNSUPPORTED: the member that prevents the format */
+	bool is_unreachable; /* its release is not known; false: it runs an older one */
 };
 
 void wire_put_members(struct qr_writer *writer, qr_group group, const struct wire_members *members);

@@ -12,6 +12,7 @@
  * What a crash leaves: doubt, at the worst. The next start asks again.
  */
 #include "dataplane/lcore/roster.h"
+#include "dataplane/lcore/support.h"
 
 #include <stdio.h>
 
@@ -206,6 +207,8 @@ static void conclude(struct dp_process *process, struct dp_host *host, enum dp_p
 	if (proof == DP_PROOF_LOST && next.doubt != DP_DOUBT_NONE) {
 		error = begin_anew(process, host, news);
 	} else if (proof == DP_PROOF_NEW) {
+		dp_host_assume_support(process, host);
+		next.support = host->published->support;
 		error = prove(host, news);
 	}
 	if (error != QR_OK)
@@ -256,6 +259,7 @@ bool dp_process_watch_founding(struct dp_process *process, struct dp_problem *re
 		struct dp_host *host = &process->hosts[h];
 		struct dp_founding founding;
 
+		dp_host_watch_support(process, host);
 		if (host->heard != 0 || host->directory.is_first || host->directory.unproven)
 			be_heard(process, host, ret_news);
 		if (!host->directory.unproven || host->founding.over)

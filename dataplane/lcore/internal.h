@@ -67,6 +67,7 @@ struct dp_host {
 		qr_ns last_ns; /* when that was said */
 	} founding;	       /* founding.c */
 	uint32_t incarnation;
+	bool support_is_unsaved; /* support.c */
 
 	uint32_t port_count;
 	struct dp_port *ports[DP_PORTS_MAX];

@@ -24,4 +24,5 @@ qr_lcore_sources = files(
   'runner.c',
   'security.c',
   'seqlock.c',
+  'support.c',
 )

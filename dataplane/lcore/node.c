@@ -8,6 +8,7 @@
 #include "dataplane/lcore/internal.h"
 
 #include "dataplane/keys/keys.h"
+#include "storage/io/support.h"
 
 #include <rte_errno.h>
 #include <rte_malloc.h>
@@ -98,6 +99,7 @@ static enum qr_error build_core(struct dp_process *process, struct dp_host *host
 	config.direct_io = host->directory.direct;
 	config.unproven = host->directory.unproven;
 	config.security = host->published->security;
+	config.made_first = DP_MADE_FIRST;
 	config.vouched = host->config->new_cluster;
 	config.places = places_with_files(config.places,
 					  dp_plan_expected(plan, host->node, runner->number));
@@ -170,6 +172,7 @@ enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
 	if (begun != QR_OK)
 		return begun;
 	host->published = &host->versions[0];
+	host->published->support = store_support_load(&host->directory);
 	dp_host_begin_security(process, host);
 	for (uint8_t c = 0; c < process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];

@@ -44,7 +44,7 @@ static void hear(struct dp_core *core, struct dp_peer *peer, const struct wire_h
 		dp_rest_restarted(core, peer);
 		peer->met_ns = core->now_ns;
 		if (peer->incarnation != 0)
-			dp_attributes_forget(core, peer->config.node);
+			dp_formats_forget(core, peer->config.node);
 	}
 	peer->incarnation = header->incarnation;
 	peer->heard_ns = core->now_ns;

@@ -55,10 +55,8 @@ void dp_append_reply(struct dp_core *core, const struct dp_group *group,
 				: status == QR_TOO_LARGE ? core->config.record_max_bytes
 							 : 0;
 	if (status == QR_UNSUPPORTED) {
-		struct wire_obstacle obstacle = dp_attributes_obstacle(core, group);
-
-		reply->chunk.leader = obstacle.node;
-		reply->chunk.retry_us = obstacle.is_unreachable;
+		reply->chunk.leader = group->format.obstacle.node;
+		reply->chunk.retry_us = group->format.obstacle.is_unreachable;
 	}
 	reply->chunk.expected =
 		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
@@ -80,6 +78,8 @@ static enum qr_error refusal(const struct dp_core *core, const struct dp_group *
 		return error;
 	if (core->stopping || group->wants_noop || !raft_can_propose(&group->raft))
 		return QR_BUSY;
+	if (group->close_index != 0)
+		return QR_BUSY; /* until the close entry is committed or cut off */
 	return is_urgent || dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
 }
 
@@ -154,6 +154,7 @@ static void propose(struct dp_core *core, struct dp_group *group,
 	};
 
 	QR_ASSERT(entry.index == group->raft.last + 1);
+	dp_format_append(group, entry.index, entry.format);
 	times->opened_ns = group->opened_ns;
 	times->closed_ns = core->now_ns;
 	group->open_records = 0;
@@ -230,6 +231,20 @@ enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 	store_trim_encode(bytes, start);
 	belongs = dp_retain_append(group, store_entry_index(group->log), payload);
 	QR_ASSERT(belongs);
+	propose(core, group, NULL);
+	return QR_OK;
+}
+
+enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group)
+{
+	enum qr_error error;
+
+	dp_append_close(core, group);
+	error = open_entry(core, group, RAFT_ENTRY_CLOSE, 0);
+	if (error != QR_OK)
+		return error;
+	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
+	group->close_index = store_entry_index(group->log);
 	propose(core, group, NULL);
 	return QR_OK;
 }
@@ -404,6 +419,10 @@ void dp_append_expiries(struct dp_core *core, struct dp_group *group)
 	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
 	uint32_t row;
 
+	if (group->close_index != 0) {
+		group->wants_expiries = false;
+		return;
+	}
 	/* First what is cheap: a full disk may refuse them for hours, in each turn. */
 	if (refusal(core, group, false) != QR_OK ||
 	    dp_sessions_expiring(group->sessions) + EXPIRED_AT_ONCE > DP_SESSIONS_EXPIRING_MAX)
@@ -589,7 +608,7 @@ static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, c
 	memcpy(to + STORE_CHUNK_HEADER_BYTES, body, chunk->total_bytes);
 	memset(to + used_bytes, 0, whole_bytes - used_bytes);
 	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
-		store_entry_mark_attributed(group->log);
+		store_entry_raise_format(group->log, STORE_FORMAT_ATTRIBUTED);
 	belongs = dp_sessions_apply_chunk(group->sessions, open_place(group), &stored, offset);
 	QR_ASSERT(belongs);
 	group->open_records += chunk->count;
@@ -740,7 +759,7 @@ void dp_append_chunk(struct dp_core *core, struct dp_group *group, const struct 
 	if (!is_next(core, group, chunk, from))
 		return;
 	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
-		error = dp_attributes_refusal(core, group);
+		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
 	if (error == QR_OK) {
 		append_piece(core, group, chunk, from);
 	} else {

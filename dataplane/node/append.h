@@ -28,5 +28,7 @@ void dp_append_sessions_committed(struct dp_core *core, struct dp_group *group);
 void dp_append_lost(struct dp_core *core, struct dp_group *group);
 void dp_append_reply(struct dp_core *core, const struct dp_group *group,
 		     const struct wire_chunk *chunk, enum qr_error status, struct dp_address to);
+/** Append the entry that closes the log. Errors: those of store_entry_open. */
+QR_MUST_USE enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group);
 
 #endif

@@ -117,6 +117,8 @@ void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index c
 	}
 	store_release(group->log, group->applied);
 	dp_read_tail_applied(core, group);
+	if (dp_group_is_closed(group))
+		dp_read_end(core, group); /* waiting readers ask again, and learn of the deletion */
 	if (group->parked_count != 0)
 		core->parked.look_at_ns = 0;
 	if (group->committed_end != end_before)

@@ -183,6 +183,8 @@ static void visit_group(struct dp_core *core, struct dp_group *group)
 		dp_append_noop(core, group);
 	if (group->wants_leave)
 		dp_append_leave(core, group);
+	if (group->wants_close)
+		(void)!dp_close_request(core, group); /* the client asks again for the result */
 	if (group->wants_expiries)
 		dp_append_expiries(core, group);
 	if (store_entry_is_open(group->log) && store_log_can_write(group->log))
@@ -219,7 +221,7 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 
 	*group->marks &= (uint8_t)~DP_MARK_TOUCHED;
 	if (dp_replicate_pump(core, group) || group->wants_noop || group->wants_leave ||
-	    group->wants_expiries || store_entry_is_open(group->log) ||
+	    group->wants_close || group->wants_expiries || store_entry_is_open(group->log) ||
 	    (dp_group_is_leader(group) && dp_sessions_has_reply(group->sessions)))
 		dp_group_touch(group);
 	deadline_ns = dp_replicate_deadline(core, group);

@@ -92,6 +92,7 @@ struct dp_core_config {
 	bool direct_io; /* shown in status */
 	bool unproven;	/* what is not here may have been lost: a new replica asks the others */
 	bool vouched;	/* an operator says that the cluster is new */
+	qr_group made_first; /* lower groups belong to the configuration, and cannot be closed */
 
 	qr_ns election_timeout_ns;
 	qr_ns heartbeat_interval_ns;
@@ -175,6 +176,7 @@ struct dp_published {
 	bool proven; /* what is not here never was, whatever dp_core_config.unproven says */
 	uint32_t incarnation; /* the node goes on with it, if it is higher */
 	enum dp_doubt doubt;
+	struct store_support support; /* what the node remembers of the others' log formats */
 };
 
 /** Other members of a group: joint consensus, one change at a time (Raft §6). */

@@ -57,7 +57,7 @@ static bool apply_chunks(struct dp_group *group, const struct store_entry *entry
 	enum qr_error error;
 
 	while ((error = store_chunk_next(&reader, &chunk, &body)) == QR_OK) {
-		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && !entry->attributed)
+		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && entry->format < STORE_FORMAT_ATTRIBUTED)
 			return false; /* release 0.1.0 would take this entry */
 		if (!dp_sessions_apply_chunk(group->sessions, place_of(entry), &chunk,
 					     entry->first_offset + records))
@@ -70,6 +70,9 @@ static bool apply_chunks(struct dp_group *group, const struct store_entry *entry
 bool dp_follow_apply_appended(struct dp_group *group, const struct store_entry *entry,
 			      struct qr_span payload)
 {
+	dp_format_append(group, entry->index, entry->format);
+	if (!dp_close_append(group, entry))
+		return false;
 	if (entry->kind == RAFT_ENTRY_SESSION)
 		return apply_changes(group, entry, payload);
 	if (entry->kind == RAFT_ENTRY_DATA)
@@ -141,7 +144,7 @@ static void take_back_entry(struct dp_core *core, struct dp_group *group)
 {
 	store_truncate(group->log, group->raft.last, group->raft.generation);
 	dp_sessions_truncate(group->sessions, group->raft.last);
-	dp_retain_cut(group, group->raft.last);
+	dp_group_cut_tables(group, group->raft.last);
 	refuse_entry(core, group);
 }
 

@@ -24,6 +24,13 @@
 
 /* ---- carrying out what consensus wants ---- */
 
+void dp_group_cut_tables(struct dp_group *group, qr_index to)
+{
+	dp_retain_cut(group, to);
+	dp_format_cut(group, to);
+	dp_close_cut(group, to);
+}
+
 static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to,
 		       uint64_t generation)
 {
@@ -33,7 +40,7 @@ static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to
 	store_truncate(group->log, to, generation);
 	dp_sessions_truncate(group->sessions, to);
 	dp_reader_cut(core, group, to);
-	dp_retain_cut(group, to);
+	dp_group_cut_tables(group, to);
 	dp_follow_reset(group);
 }
 
@@ -267,7 +274,7 @@ enum qr_error dp_group_refusal(const struct dp_group *group)
 		return QR_CORRUPT;
 	if (group->phase != DP_PHASE_RUNNING)
 		return QR_BUSY;
-	return QR_OK;
+	return dp_group_is_closed(group) ? QR_UNKNOWN_GROUP : QR_OK;
 }
 
 enum qr_error dp_group_condition(const struct dp_group *group)
@@ -348,7 +355,7 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 	group->run_count = 0;
 	group->commit_hint = 0;
 	group->membership = group->previous = (struct raft_membership){0};
-	dp_retain_cut(group, 0);
+	dp_group_cut_tables(group, 0);
 	group->applied = 0;
 	group->committed_end = 0;
 	group->stream_from = 0;

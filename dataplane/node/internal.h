@@ -16,6 +16,8 @@
  *   follow.c     a follower's fragments become entries
  *   window.c     the memory that logs are written in, and which groups have it
  *   membership.c who belongs to a group
+ *   formats.c    when a log may switch to a newer format
+ *   close.c      a log that is being deleted
  *   mail.c       consensus messages: held until durable, packed per peer
  *   read.c       records for clients
  *   reader.c     the readers that fetch them from the disk
@@ -141,6 +143,11 @@ static inline bool dp_group_is_leader(const struct dp_group *group)
 {
 	return group->phase == DP_PHASE_RUNNING && group->raft.role == RAFT_LEADER;
 }
+/** The entry that closes the log is committed: clients receive QR_UNKNOWN_GROUP. */
+static inline bool dp_group_is_closed(const struct dp_group *group)
+{
+	return group->close_index != 0 && group->close_index <= group->applied;
+}
 static inline bool dp_group_hears_a_leader(const struct dp_core *core, const struct dp_group *group)
 {
 	return group->rests || raft_hears_a_leader(&group->raft, core->now_ns);
@@ -158,6 +165,8 @@ enum qr_error dp_group_condition(const struct dp_group *group);
 /** The same, for what only a leader does: NOT_LEADER as well. */
 enum qr_error dp_group_leader_refusal(const struct dp_group *group);
 
+/** Entries above `to` were cut off: undo what they did to the tables other than the sessions. */
+void dp_group_cut_tables(struct dp_group *group, qr_index to);
 /** Tell consensus where the log begins. */
 void dp_group_set_floor(struct dp_group *group);
 /** It serves and promises nothing from here on, until it has recovered. */
@@ -184,6 +193,21 @@ bool dp_retain_append(struct dp_group *group, qr_index index, struct qr_span pay
 void dp_retain_commit(struct dp_group *group, qr_index commit);
 /** Entries above `to` were cut off. */
 void dp_retain_cut(struct dp_group *group, qr_index to);
+
+/* ---- close.c ---- */
+
+/**
+ * Close the log. QR_OK: the close entry is committed.
+ * Errors: QR_BUSY  not yet: ask again; QR_DENIED  this log is never deleted; those of
+ *         dp_group_leader_refusal, dp_format_refusal and store_entry_open.
+ */
+QR_MUST_USE enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group);
+/** Any entry enters the appended view. @return false: no leader writes it at this place. */
+QR_MUST_USE bool dp_close_append(struct dp_group *group, const struct store_entry *entry);
+void dp_close_cut(struct dp_group *group, qr_index to);
+void dp_close_save(const struct dp_group *group, qr_index index, struct qr_writer *writer);
+QR_MUST_USE bool dp_close_restore(struct dp_group *group, const struct store_prefix *base,
+				  struct qr_reader *reader);
 
 /* ---- window.c ---- */
 

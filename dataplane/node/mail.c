@@ -113,7 +113,7 @@ static void pack(struct dp_core *core, struct dp_peer *peer, uint32_t *next, uin
 	while (*next < peer->mail_count && qr_writer_left(writer) >= RAFT_MESSAGE_ROOM) {
 		struct dp_mail *mail = &peer->mail[(*next)++];
 
-		dp_attributes_say(core, &mail->message);
+		dp_formats_announce(core, &mail->message);
 		wire_put_raft(writer, mail->group, &mail->message);
 	}
 	while (*next_group < core->group_count && qr_writer_left(writer) >= ACK_ROOM) {

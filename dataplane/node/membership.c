@@ -115,6 +115,14 @@ static bool is_reached(const struct dp_group *group, const struct dp_change *cha
 	return now->voters == change->voters && now->learners == change->learners;
 }
 
+/** The new voters and the new learners. */
+static qr_nodes added_by(const struct dp_group *group, const struct dp_change *change)
+{
+	const struct raft_configuration *now = &group->raft.configuration;
+
+	return (change->voters & ~now->voters) | (change->learners & ~now->learners);
+}
+
 enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
 				     const struct dp_change *change)
 {
@@ -127,15 +135,16 @@ enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
 	error = dp_group_leader_refusal(group);
 	if (error != QR_OK)
 		return error;
+	/* It was asked again, or is on its way. A learner may have turned out to be too old. */
 	if (is_reached(group, change))
-		return QR_OK; /* asked again, or on its way */
+		return dp_format_excludes(core, group, change->learners) ? QR_UNSUPPORTED : QR_OK;
 	if (change->known != group->raft.configuration_index)
 		return QR_STALE;
 	if (core->stopping || group->wants_noop || !raft_can_change(&group->raft))
 		return QR_BUSY;
 	if (((change->voters | change->learners) & ~group->config.replicas) != 0)
 		return QR_NOT_FOUND;
-	if (dp_attributes_bar(core, group, change->voters & ~group->raft.configuration.voters))
+	if (dp_format_excludes(core, group, added_by(group, change)))
 		return QR_UNSUPPORTED;
 	if (raft_configuration_is_joint(&group->raft.configuration))
 		return QR_BUSY;
@@ -160,6 +169,18 @@ static enum qr_error transfer(struct dp_core *core, struct dp_group *group, qr_n
 	return group->raft.transfer_to != 0 ? QR_OK : QR_NOT_FOUND;
 }
 
+/** Whether the leader could write an entry of this format now. */
+static enum qr_error check_format(struct dp_core *core, struct dp_group *group, uint64_t format)
+{
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	if (error != QR_OK)
+		return error;
+	return format > STORE_FORMAT_NEWEST
+		       ? QR_VERSION
+		       : dp_format_refusal(core, group, (enum store_format)format);
+}
+
 static enum qr_error carry_out(struct dp_core *core, struct dp_group *group,
 			       const struct wire_members *request)
 {
@@ -167,11 +188,15 @@ static enum qr_error carry_out(struct dp_core *core, struct dp_group *group,
 
 	switch (request->op) {
 	case WIRE_MEMBERS_TELL:
-		return dp_group_refusal(group);
+		if (request->known != 0)
+			return check_format(core, group, request->known);
+		return dp_group_is_closed(group) ? QR_OK : dp_group_refusal(group);
 	case WIRE_MEMBERS_CHANGE:
 		return dp_core_change_members(core, group->config.group, &change);
 	case WIRE_MEMBERS_TRANSFER:
 		return transfer(core, group, request->to);
+	case WIRE_MEMBERS_CLOSE:
+		return dp_close_request(core, group);
 	}
 	return QR_MALFORMED;
 }
@@ -186,6 +211,15 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 	if (reply == NULL)
 		return;
 	reply->members = (struct wire_members_reply){.request = request->request, .status = status};
+	/* Released clients refuse a reply with these fields, and never ask in this way. */
+	if (request->op == WIRE_MEMBERS_CLOSE ||
+	    (request->op == WIRE_MEMBERS_TELL && request->known != 0)) {
+		reply->members.format = STORE_FORMAT_NEWEST;
+		if (status == QR_UNSUPPORTED) {
+			reply->members.obstacle = group->format.obstacle.node;
+			reply->members.is_unreachable = group->format.obstacle.is_unreachable;
+		}
+	}
 	if (group->phase != DP_PHASE_RUNNING)
 		return;
 	reply->members.leader = raft->leader;

@@ -69,7 +69,7 @@ static enum qr_error receive_raft(struct dp_core *core, struct dp_group *group,
 		return error;
 	raft.from = peer->config.node;
 	raft.to = core->config.node;
-	dp_attributes_hear(core, &raft);
+	dp_formats_hear(core, &raft);
 	if (group->phase == DP_PHASE_LOST) {
 		dp_forget_heard(core, group, &raft);
 		return QR_OK;
@@ -207,6 +207,8 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 		error = dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
 	} else if (!dp_callers_permit(core, &from, message, group->config.name)) {
 		error = dp_reply_decline(core, message, QR_DENIED, from);
+	} else if (dp_group_is_closed(group) && message->type != WIRE_MEMBERS) {
+		error = dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
 	} else {
 		error = receive_group_request(core, group, message, is_repeated, from);
 	}

@@ -16,11 +16,12 @@
 
 #define RUN_BYTES 16
 #define MEMBERSHIP_BYTES 32
+#define FORMAT_BYTES 12 /* the format, and the index of the close entry */
 
 static size_t state_bytes_max(const struct dp_core_config *config)
 {
 	return sizeof(uint32_t) + (size_t)RAFT_TERM_RUNS_MAX * RUN_BYTES +
-	       dp_sessions_image_bytes(config->sessions_max) + MEMBERSHIP_BYTES;
+	       dp_sessions_image_bytes(config->sessions_max) + MEMBERSHIP_BYTES + FORMAT_BYTES;
 }
 
 void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,
@@ -76,6 +77,18 @@ static void save_runs(const struct raft_group *raft, qr_index index, struct qr_w
 	}
 }
 
+/** The state of formats 1 and 2 ends before this part, so that older releases can read it. */
+static void save_newer_tables(const struct dp_group *group, qr_index index,
+			      struct qr_writer *writer)
+{
+	enum store_format format = dp_format_at(group, index);
+
+	if (format < STORE_FORMAT_CLOSABLE)
+		return;
+	qr_write_u32(writer, format);
+	dp_close_save(group, index, writer);
+}
+
 void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
 {
 	struct store_snapshot_buffer buffer = core->snapshot_buffer;
@@ -90,6 +103,7 @@ void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
 	save_runs(&group->raft, group->applied, &writer);
 	dp_sessions_save(group->sessions, group->applied, &writer);
 	dp_membership_save(group, group->applied, &writer);
+	save_newer_tables(group, group->applied, &writer);
 	QR_ASSERT(!writer.failed);
 	store_snapshot_take(group->log, group->applied, group->applied_time_ns, buffer,
 			    qr_writer_size(&writer));
@@ -118,6 +132,20 @@ static bool restore_runs(struct dp_group *group, const struct store_prefix *base
 	return !reader->failed && group->runs[count - 1].term == base->term;
 }
 
+static bool restore_newer_tables(struct dp_group *group, const struct store_prefix *base,
+				 struct qr_reader *reader)
+{
+	uint32_t format;
+
+	if (qr_reader_left(reader) == 0)
+		return true;
+	format = qr_read_u32(reader);
+	if (format < STORE_FORMAT_CLOSABLE || !store_format_is_known(format))
+		return false;
+	dp_format_append(group, base->index, (enum store_format)format);
+	return dp_close_restore(group, base, reader);
+}
+
 enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group)
 {
 	struct store_recovered_state found;
@@ -137,7 +165,8 @@ enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group)
 		return QR_CORRUPT;
 	if (!dp_sessions_restore(group->sessions, &found.base, &reader))
 		return dp_sessions_crowded(group->sessions) != 0 ? QR_CONFIG : QR_CORRUPT;
-	if (!dp_membership_restore(group, &found.base, &reader) || qr_reader_left(&reader) != 0)
+	if (!dp_membership_restore(group, &found.base, &reader) ||
+	    !restore_newer_tables(group, &found.base, &reader) || qr_reader_left(&reader) != 0)
 		return QR_CORRUPT;
 	group->commit_hint = found.base.index;
 	return QR_OK;

@@ -6,11 +6,11 @@
 #ifndef DP_NODE_STATE_H
 #define DP_NODE_STATE_H
 
-#include "dataplane/node/attributes.h"
 #include "dataplane/node/clock.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/digest.h"
 #include "dataplane/node/forecast.h"
+#include "dataplane/node/formats.h"
 #include "dataplane/node/guard.h"
 #include "dataplane/node/recent.h"
 #include "dataplane/node/repair.h"
@@ -146,6 +146,9 @@ struct dp_group {
 	struct dp_trim trims[DP_TRIMS_MAX]; /* that were read, and not yet known to be committed */
 	struct dp_claim claim;		    /* without hard state */
 
+	struct dp_log_format format;
+	qr_index close_index; /* of the entry that closes the log, committed or not; 0: none */
+
 	qr_index applied;
 	uint64_t applied_time_ns; /* when that entry was closed; 0: not known */
 	qr_offset committed_end;  /* one past the last committed record */
@@ -158,10 +161,9 @@ struct dp_group {
 	bool resigns; /* it led when the core was told to stop, and takes no more entries */
 	bool wants_noop;
 	bool wants_leave;
+	bool wants_close;
 	bool wants_expiries;   /* of sessions whose clients have left */
 	qr_ns tenure_ns;       /* since when it leads, or tried to hand that over */
-	qr_nodes awaited;      /* members not known to understand attributes: attributes.c */
-	qr_ns awaited_ns;      /* since when a chunk waits for them */
 	uint32_t open_records; /* in the open entry */
 	qr_ns opened_ns;
 	qr_ns retry_ns;		       /* of store_log_retry */
@@ -265,7 +267,7 @@ struct dp_core {
 	uint64_t disk_free_bytes;
 	struct dp_forecast forecast;
 	struct dp_clock clock;
-	struct dp_attributes attributes;
+	struct dp_formats formats;
 	qr_ns rest_at_ns;			      /* the next WATCH */
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* of the groups that rest with each node */
 	const struct dp_published *published;

@@ -118,8 +118,7 @@ void store_index_append(struct store_log *log, const struct store_entry *entry, 
 	if (log->intact > entry->block)
 		log->intact = entry->block;
 	log->last = store_index_prefix_after(entry, digest);
-	if (entry->attributed)
-		store_slots_note_attributed(log);
+	store_slots_raise_format(log, entry->format);
 }
 
 void store_index_truncate(struct store_log *log, qr_index to)

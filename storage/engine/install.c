@@ -84,6 +84,7 @@ void store_install_name(struct store_log *log)
 	struct store_slot *slot = &log->slots.current;
 
 	QR_ASSERT(log->snapshots.phase == STORE_SNAPSHOT_NAME);
+	store_slots_raise_format(log, given->format);
 	if (log->start.segment < given->segment) {
 		log->start = (struct store_start){.segment = given->segment,
 						  .before = given->base.index,

@@ -118,7 +118,7 @@ struct store_open {
 	qr_term term;
 	qr_block block;
 	uint32_t used_bytes; /* of the payload */
-	bool attributed;
+	enum store_format format;
 	bool is_urgent;
 };
 
@@ -250,7 +250,7 @@ struct store_slots {
 
 void store_slots_begin(struct store_log *log);
 void store_slots_touch(struct store_log *log);
-void store_slots_note_attributed(struct store_log *log);
+void store_slots_raise_format(struct store_log *log, enum store_format format);
 bool store_slots_is_busy(const struct store_log *log);
 /** Whether the newest (term, vote) that was asked for is on stable media. */
 bool store_slots_is_state_durable(const struct store_log *log);

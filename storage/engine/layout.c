@@ -25,7 +25,7 @@ static qr_block place_for(const struct store_log *log, uint32_t blocks)
 static bool is_for_reserve(enum raft_entry_kind kind)
 {
 	return kind == RAFT_ENTRY_NOOP || kind == RAFT_ENTRY_CONFIGURATION ||
-	       kind == RAFT_ENTRY_TRIM;
+	       kind == RAFT_ENTRY_TRIM || kind == RAFT_ENTRY_CLOSE;
 }
 
 /** The ready blocks that an entry with records must leave unused. */
@@ -130,10 +130,11 @@ uint8_t *store_entry_take(struct store_log *log, uint32_t size_bytes)
 	return store_window_at(log, open->block) + start;
 }
 
-void store_entry_mark_attributed(struct store_log *log)
+void store_entry_raise_format(struct store_log *log, enum store_format format)
 {
-	QR_ASSERT(log->open.active && log->open.kind == RAFT_ENTRY_DATA);
-	log->open.attributed = true;
+	QR_ASSERT(log->open.active);
+	if (format > log->open.format)
+		log->open.format = format;
 }
 
 qr_index store_entry_index(const struct store_log *log)
@@ -169,7 +170,7 @@ struct store_entry store_entry_close(struct store_log *log, uint32_t record_coun
 		.chain = log->last.chain,
 		.commit = commit,
 		.time_ns = time_ns,
-		.attributed = open->attributed,
+		.format = open->format,
 	};
 
 	QR_ASSERT(open->active);

@@ -151,8 +151,8 @@ uint32_t store_entry_room(const struct store_log *log);
 uint32_t store_entry_used(const struct store_log *log);
 /** The next `size_bytes` of its payload, to be filled by the caller; at most store_entry_room. */
 uint8_t *store_entry_take(struct store_log *log, uint32_t size_bytes);
-/** The open entry holds records with attributes. */
-void store_entry_mark_attributed(struct store_log *log);
+/** The open entry holds something that needs at least this format. */
+void store_entry_raise_format(struct store_log *log, enum store_format format);
 /** The index that it will have: last + 1. */
 qr_index store_entry_index(const struct store_log *log);
 /** Take back the latest `size_bytes` (a chunk that turned out to be bad). */

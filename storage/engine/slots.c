@@ -56,14 +56,16 @@ void store_slots_touch(struct store_log *log)
 		slots->dirty = true;
 }
 
-/* No write waits for this: until the slots say so, the entry's own version stops release 0.1.0. */
-void store_slots_note_attributed(struct store_log *log)
+/* No write waits for this: until the slots say so, the entry's own version stops older releases. */
+void store_slots_raise_format(struct store_log *log, enum store_format format)
 {
 	struct store_slots *slots = &log->slots;
 
-	if (!slots->current.attributed && log->condition != QR_AGAIN)
+	if (format <= store_format_number(slots->current.format))
+		return;
+	if (log->condition != QR_AGAIN)
 		slots->dirty = true; /* recovery writes the slots when it ends */
-	slots->current.attributed = true;
+	slots->current.format = format;
 }
 
 bool store_slots_is_busy(const struct store_log *log)

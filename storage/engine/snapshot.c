@@ -192,6 +192,7 @@ void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns
 		.spacing_blocks = log->index.spacing_blocks,
 		.time_ns = time_ns,
 		.segment = segment_behind(log, index),
+		.format = log->slots.current.format,
 	};
 	QR_ASSERT(store_snapshot_file_bytes(&taken) <= buffer.size_bytes);
 	put_checkpoints(log, buffer.data + STORE_SNAPSHOT_STATE_AT + state_bytes,

@@ -45,7 +45,7 @@ _Static_assert(INDEX_AT % 8 == 0 && FIRST_OFFSET_AT % 8 == 0, "u64 fields lie al
 _Static_assert(RESERVED_AT == TIME_AT + 8 && RESERVED_BYTES == 32, "nothing between the fields");
 _Static_assert(STORE_ENTRY_HEADER_BYTES <= 512, "the header lies in one sector");
 _Static_assert(STORE_ENTRY_HEADER_BYTES % STORE_CHUNK_ALIGN_BYTES == 0, "chunks lie aligned");
-_Static_assert(RAFT_ENTRY_DATA == 1 && RAFT_ENTRY_TRIM == 5, "kinds are stored: never renumber");
+_Static_assert(RAFT_ENTRY_DATA == 1 && RAFT_ENTRY_CLOSE == 6, "kinds are stored: never renumber");
 
 void store_entry_encode(uint8_t bytes[STORE_ENTRY_HEADER_BYTES], const struct store_entry *entry)
 {
@@ -53,8 +53,7 @@ void store_entry_encode(uint8_t bytes[STORE_ENTRY_HEADER_BYTES], const struct st
 	QR_ASSERT(entry->blocks == qr_blocks_for(store_entry_bytes(entry)));
 
 	store_put_u32(bytes + MAGIC_AT, STORE_ENTRY_MAGIC);
-	store_put_u16(bytes + VERSION_AT,
-		      entry->attributed ? STORE_FORMAT_ATTRIBUTED : STORE_FORMAT_VERSION);
+	store_put_u16(bytes + VERSION_AT, store_format_number(entry->format));
 	bytes[KIND_AT] = (uint8_t)entry->kind;
 	bytes[FLAGS_AT] = 0;
 	store_put_u32(bytes + HEADER_CRC_AT, 0);
@@ -75,13 +74,21 @@ void store_entry_encode(uint8_t bytes[STORE_ENTRY_HEADER_BYTES], const struct st
 	store_put_u32(bytes + HEADER_CRC_AT, qr_crc32c(0, bytes, STORE_ENTRY_HEADER_BYTES));
 }
 
+/** Whether the entry's format has entries of its kind. */
+static bool has_kind(const struct store_entry *entry)
+{
+#define KINDS(name, kinds) [STORE_FORMAT_##name] = (kinds),
+	static const uint32_t kinds[STORE_FORMAT_END] = {STORE_FORMATS(KINDS)};
+#undef KINDS
+
+	return entry->kind <= RAFT_ENTRY_KIND_MAX && (kinds[entry->format] >> entry->kind & 1) != 0;
+}
+
 /** What a sound header can still get wrong: values that no writer of ours produces. */
 static bool is_well_formed(const struct store_entry *entry)
 {
 	uint64_t bytes = (uint64_t)STORE_ENTRY_HEADER_BYTES + entry->payload_bytes;
 
-	if (entry->kind < RAFT_ENTRY_DATA || entry->kind > RAFT_ENTRY_KIND_MAX)
-		return false;
 	if (entry->index == 0 || entry->term == 0 || entry->commit >= entry->index)
 		return false;
 	if (bytes > UINT32_MAX || entry->blocks != qr_blocks_for(bytes))
@@ -113,9 +120,11 @@ enum qr_error store_entry_decode(const uint8_t *bytes, struct store_entry *ret_e
 	crc = qr_read_u32(&reader);
 	if (crc != qr_crc32c_around(bytes, STORE_ENTRY_HEADER_BYTES, HEADER_CRC_AT))
 		return QR_CHECKSUM;
-	entry.attributed = version == STORE_FORMAT_ATTRIBUTED && entry.kind == RAFT_ENTRY_DATA;
-	if (version != STORE_FORMAT_VERSION && !entry.attributed)
+	if (!store_format_is_known(version))
 		return QR_VERSION;
+	entry.format = (enum store_format)version;
+	if (!has_kind(&entry))
+		return entry.format == STORE_FORMAT_FIRST ? QR_MALFORMED : QR_VERSION;
 	entry.payload_crc = qr_read_u32(&reader);
 	entry.cluster = qr_read_u64(&reader);
 	entry.group = qr_read_u32(&reader);

@@ -16,14 +16,9 @@
 #include "consensus/base/error.h"
 #include "consensus/base/types.h"
 #include "consensus/raft/raft.h"
+#include "storage/format/version.h"
 
 #define STORE_ENTRY_MAGIC 0x31455251u /* "QRE1" */
-#define STORE_FORMAT_VERSION 1
-/*
- * Version 2 has the same layout. It marks only an entry that holds records with attributes, and the
- * slots of a log that has had one: release 0.1.0 refuses both, and can still use every other log.
- */
-#define STORE_FORMAT_ATTRIBUTED 2
 #define STORE_ENTRY_HEADER_BYTES 128
 
 struct store_entry {
@@ -41,7 +36,7 @@ struct store_entry {
 	uint64_t chain;	  /* store_entry_digest of the entry before; 0 before the first */
 	qr_index commit;  /* the leader's commit index when it closed the entry */
 	uint64_t time_ns; /* the leader's wall clock then, ns since 1970; informative */
-	bool attributed;  /* a data entry that may hold WIRE_CHUNK_ATTRIBUTED */
+	enum store_format format;
 };
 
 /** Header and payload, without padding. */

@@ -57,8 +57,7 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 
 	memset(bytes, 0, STORE_SLOT_BYTES);
 	store_put_u32(bytes + MAGIC_AT, STORE_SLOT_MAGIC);
-	store_put_u16(bytes + VERSION_AT,
-		      slot->attributed ? STORE_FORMAT_ATTRIBUTED : STORE_FORMAT_VERSION);
+	store_put_u16(bytes + VERSION_AT, store_format_number(slot->format));
 	bytes[NODE_AT] = slot->node;
 	bytes[VOTE_AT] = slot->state.vote;
 	store_put_u32(bytes + GROUP_AT, slot->group);
@@ -176,9 +175,9 @@ enum qr_error store_slot_decode(const uint8_t bytes[STORE_SLOT_BYTES], struct st
 	slot.state.vote = qr_read_u8(&reader);
 	if (qr_read_u32(&reader) != qr_crc32c_around(bytes, STORE_SLOT_BYTES, CRC_AT))
 		return QR_CHECKSUM;
-	slot.attributed = version == STORE_FORMAT_ATTRIBUTED;
-	if (version != STORE_FORMAT_VERSION && !slot.attributed)
+	if (!store_format_is_known(version))
 		return QR_VERSION;
+	slot.format = (enum store_format)version;
 	sound = read_fields(&reader, &slot, &flags);
 	QR_ASSERT(!reader.failed && reader.at == bytes + SLOT_USED_BYTES);
 	slot.lazy = (flags & FLAG_LAZY) != 0;

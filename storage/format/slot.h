@@ -61,7 +61,7 @@ struct store_slot {
 	struct store_prefix settled;
 	struct store_start start; /* at or below the settled prefix */
 	bool reset; /* the log begins at `settled`, with nothing: segments that are there are old */
-	bool attributed; /* the log has had an entry with attributes; never cleared */
+	enum store_format format; /* the highest that this replica has stored; it never falls */
 };
 
 /** Whether a log that reaches to `within` can begin there. */

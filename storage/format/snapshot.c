@@ -45,7 +45,10 @@ void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 
 	memset(bytes, 0, STORE_SNAPSHOT_HEADER_BYTES);
 	store_put_u32(bytes + MAGIC_AT, STORE_SNAPSHOT_MAGIC);
-	store_put_u16(bytes + VERSION_AT, STORE_FORMAT_VERSION);
+	/* Release 0.2.0 stores logs of format 2, but reads only snapshots of format 1. */
+	store_put_u16(bytes + VERSION_AT, snapshot->format > STORE_FORMAT_ATTRIBUTED
+						  ? (uint16_t)snapshot->format
+						  : STORE_FORMAT_FIRST);
 	store_put_u32(bytes + GROUP_AT, snapshot->group);
 	store_put_u64(bytes + CLUSTER_AT, snapshot->cluster);
 	store_put_u64(bytes + SERIAL_AT, snapshot->serial);
@@ -108,8 +111,9 @@ enum qr_error store_snapshot_decode(const uint8_t bytes[STORE_SNAPSHOT_HEADER_BY
 	reserved = qr_read_u16(&reader);
 	if (qr_read_u32(&reader) != qr_crc32c_around(bytes, STORE_SNAPSHOT_HEADER_BYTES, CRC_AT))
 		return QR_CHECKSUM;
-	if (version != STORE_FORMAT_VERSION)
+	if (!store_format_is_known(version) || version == STORE_FORMAT_ATTRIBUTED)
 		return QR_VERSION;
+	snapshot.format = (enum store_format)version;
 	snapshot.group = qr_read_u32(&reader);
 	snapshot.cluster = qr_read_u64(&reader);
 	snapshot.serial = qr_read_u64(&reader);

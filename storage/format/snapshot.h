@@ -32,6 +32,7 @@ struct store_snapshot {
 	uint64_t time_ns;	 /* of the last entry that it contains, as its header says */
 	uint64_t segment;	 /* that begins right behind the base; 0: none does */
 	bool given; /* by a peer: counts once the slots name its base, and not before */
+	enum store_format format; /* of the slots when it was taken; format 2 is stored as 1 */
 };
 
 /** Entry `index` begins at `block`. */

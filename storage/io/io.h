@@ -14,6 +14,7 @@
  *   DIR/roster, DIR/roster-2            logs that were made or changed while it ran: roster.h
  *   DIR/nodes, DIR/nodes-2              nodes that came, moved or left since: nodes.h
  *   DIR/policy, DIR/policy-2            the security mode and the revoked tickets: policy.h
+ *   DIR/formats, DIR/formats-2          the log formats that other nodes support: support.h
  *   DIR/group-%08x/state                two hard-state slots
  *   DIR/group-%08x/snapshot-%u          snapshots, by turns; empty until they are used
  *   DIR/group-%08x/%016x.seg            segments, by number

@@ -15,5 +15,6 @@ qr_store_io_sources = files(
   'roster.c',
   'segment.c',
   'starts.c',
+  'support.c',
   'written.c',
 )

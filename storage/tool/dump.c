@@ -16,6 +16,8 @@ static const char *kind_name(enum raft_entry_kind kind)
 		return "session";
 	case RAFT_ENTRY_TRIM:
 		return "trim";
+	case RAFT_ENTRY_CLOSE:
+		return "close";
 	default:
 		return "unknown";
 	}
@@ -36,7 +38,8 @@ static void print_entry(const struct store_entry *entry, bool json)
 		     entry->payload_bytes, (unsigned long long)entry->first_offset,
 		     entry->record_count, (unsigned long long)entry->commit,
 		     (unsigned long long)entry->time_ns, entry->payload_crc,
-		     (unsigned long long)entry->chain, entry->attributed ? attributes : "");
+		     (unsigned long long)entry->chain,
+		     entry->format == STORE_FORMAT_ATTRIBUTED ? attributes : "");
 }
 
 /** What was asked for has been given up. */

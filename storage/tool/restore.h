@@ -28,7 +28,7 @@ struct tool_restored {
 	struct tool_segment segment;
 	int unsynced; /* the segment before it, whose bytes are on their way; -1 */
 	uint64_t chain;
-	bool attributed; /* an entry was */
+	enum store_format format; /* the highest of its entries and snapshots */
 	struct store_snapshot snapshots[STORE_SNAPSHOTS];
 	uint32_t snapshot_count;
 	struct store_problem problem;

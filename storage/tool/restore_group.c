@@ -207,7 +207,7 @@ enum qr_error tool_restored_group(struct tool_restored *restored,
 	restored->segment_blocks = group->geometry.segment_blocks;
 	restored->chain = group->before.chain;
 	restored->snapshot_count = 0;
-	restored->attributed = false;
+	restored->format = STORE_FORMAT_FIRST;
 	error = store_directory_group(restored->directory, group->group, &none, &restored->problem);
 	if (error != QR_OK)
 		return error;
@@ -237,6 +237,8 @@ enum qr_error tool_restored_snapshot(struct tool_restored *restored,
 
 	QR_ASSERT(number < STORE_SNAPSHOTS);
 	restored->snapshots[number] = *snapshot;
+	if (snapshot->format > restored->format)
+		restored->format = snapshot->format;
 	store_snapshot_name(name, number);
 	return write_file(restored, name,
 			  (struct qr_span){bytes, store_snapshot_file_bytes(snapshot)});
@@ -265,7 +267,8 @@ enum qr_error tool_restored_entry(struct tool_restored *restored, const struct s
 	if (entry->cluster != restored->cluster)
 		adopt_entry(restored, entry, bytes);
 	restored->chain = store_entry_digest(bytes);
-	restored->attributed = restored->attributed || entry->attributed;
+	if (entry->format > restored->format)
+		restored->format = entry->format;
 	for (uint32_t n = 0; n < restored->snapshot_count; n++) {
 		if (restored->snapshots[n].base.index == entry->index)
 			restored->snapshots[n].base.chain = restored->chain;
@@ -323,7 +326,7 @@ static enum qr_error write_slots(struct tool_restored *restored, const struct st
 		.configuration = first_configuration(restored),
 		.settled = *last,
 		.start = restored->group.start,
-		.attributed = restored->attributed,
+		.format = restored->format,
 	};
 
 	slot.settled.chain = restored->chain;

@@ -193,7 +193,8 @@ static uint32_t fill_payload(struct forge *forge, const struct dp_group *group,
 		break;
 	default:
 		entry->header.kind = RAFT_ENTRY_DATA;
-		entry->header.attributed = bytes[7] % 4 == 1;
+		entry->header.format =
+			bytes[7] % 4 == 1 ? STORE_FORMAT_ATTRIBUTED : STORE_FORMAT_FIRST;
 		for (unsigned c = 0; c < 1u + bytes[1] % 8; c++) {
 			uint32_t before = payload.records;
 

@@ -382,7 +382,7 @@ static void put_members(struct qr_writer *writer, const struct dp_group *group,
 {
 	const struct wire_members members = {
 		.request = bytes[3],
-		.op = (enum wire_members_op)(bytes[4] % 3),
+		.op = bytes[4] >= 240 ? WIRE_MEMBERS_CLOSE : (enum wire_members_op)(bytes[4] % 3),
 		.to = bytes[5] % 5,
 		.known = fuzz_near(group->raft.configuration_index, bytes[6]),
 		.voters = bytes[7] < 240 ? bytes[7] & 0xeu : bytes[7],

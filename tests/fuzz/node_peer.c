@@ -51,9 +51,12 @@ void peer_reply(struct rig *rig, uint32_t age, bool reject, qr_index index)
 		.hint_term = asked->log_term,
 		.round = asked->round,
 		.rests = asked->rests,
-		.next_term = asked->kind == RAFT_MESSAGE_HEARTBEAT ? qr_nodes_of(asked->to)
-								   : 0, /* attributes.c */
 	};
+	if (asked->kind == RAFT_MESSAGE_HEARTBEAT) { /* the announcement of formats.c */
+		reply.hint_term = 0;
+		reply.log_term = STORE_FORMAT_NEWEST;
+		reply.last = reply.next_term = qr_nodes_of(asked->to);
+	}
 	if (asked->kind == RAFT_MESSAGE_PRE_VOTE || asked->kind == RAFT_MESSAGE_VOTE ||
 	    asked->kind == RAFT_MESSAGE_APPEND || asked->kind == RAFT_MESSAGE_HEARTBEAT)
 		peer_send(rig, asked->to, sent->group, &reply);

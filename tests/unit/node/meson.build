@@ -11,7 +11,7 @@ node_rig = files(
 node_door = node_rig + files('door.c')
 
 unit_tests += {
-  'node/attributes': {'deps': [qr_node_dep], 'sources': node_rig},
+  'node/formats': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/chunks': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/crowd': {'deps': [qr_node_dep], 'sources': files('../storage/disk.c')},
   'node/deadline': {'deps': [qr_node_dep], 'sources': node_rig},

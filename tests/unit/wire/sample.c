@@ -263,7 +263,7 @@ static void sample_members(struct qr_prng *prng, struct wire_members *ret_member
 {
 	*ret_members = (struct wire_members){
 		.request = any(prng),
-		.op = (enum wire_members_op)up_to(prng, WIRE_MEMBERS_TRANSFER),
+		.op = (enum wire_members_op)up_to(prng, WIRE_MEMBERS_CLOSE),
 		.to = any_node(prng),
 		.known = any(prng),
 		.voters = any(prng),
@@ -280,6 +280,9 @@ static void sample_members_reply(struct qr_prng *prng, struct wire_members_reply
 		.committed = up_to(prng, 1) != 0,
 		.index = any(prng),
 		.configuration = {any(prng), any(prng), any(prng)},
+		.format = (uint8_t)any(prng),
+		.obstacle = any_node(prng),
+		.is_unreachable = up_to(prng, 1) != 0,
 	};
 }
 

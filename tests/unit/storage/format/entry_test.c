@@ -186,11 +186,19 @@ static void a_sound_checksum_does_not_save_nonsense(void **state)
 	bytes[6] = RAFT_ENTRY_DATA;
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_OK);
-	assert_true(entry.attributed);
+	assert_int_equal(entry.format, STORE_FORMAT_ATTRIBUTED);
+	bytes[6] = RAFT_ENTRY_CLOSE;
+	for (unsigned format = STORE_FORMAT_FIRST; format <= STORE_FORMAT_CLOSABLE; format++) {
+		bytes[4] = (uint8_t)format;
+		mend(bytes);
+		assert_int_equal(store_entry_decode(bytes, &entry) == QR_OK,
+				 format == STORE_FORMAT_CLOSABLE);
+	}
+	bytes[4] = STORE_FORMAT_ATTRIBUTED;
 	bytes[6] = RAFT_ENTRY_NOOP; /* only data entries have that version */
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_VERSION);
-	bytes[4] = 3; /* version */
+	bytes[4] = STORE_FORMAT_END;
 	bytes[6] = RAFT_ENTRY_DATA;
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_VERSION);

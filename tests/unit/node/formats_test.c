@@ -1,4 +1,4 @@
-/* When a leader takes records with attributes, and how it holds many reads. */
+/* When a leader switches a log's format, how it closes a log, and how it holds many reads. */
 #include "tests/fuzz/node_peer.h"
 #include "tests/unit/unit.h"
 
@@ -75,7 +75,7 @@ static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
 	return status;
 }
 
-/** A heartbeat's reply of a peer that names these nodes. */
+/** A heartbeat's reply from an older release, which knows these nodes to support format 2. */
 static void say(qr_node from, qr_nodes understanding)
 {
 	const struct raft_message reply = {.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
@@ -99,27 +99,27 @@ static void an_old_member_prevents_attributes_until_it_is_upgraded(void **state)
 	assert_true(named.node == 3 && !named.is_unreachable);
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_OK);
 	peer_agree(rig);
-	assert_int_equal(slot_version(0), STORE_FORMAT_VERSION);
+	assert_int_equal(slot_version(0), STORE_FORMAT_FIRST);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 	peer_agree(rig);
 	assert_int_equal(group()->committed_end, 2);
 	assert_int_equal(slot_version(0), STORE_FORMAT_ATTRIBUTED);
-	assert_int_equal(slot_version(1), STORE_FORMAT_VERSION);
+	assert_int_equal(slot_version(1), STORE_FORMAT_FIRST);
 }
 
 /** Move the beginnings of the wait for node 3 into the past. */
 static void wait_in_vain(void)
 {
-	qr_ns long_ago_ns = rig->core->now_ns - DP_ATTRIBUTES_PATIENCE_NS - RIG_TIMEOUT_NS;
+	qr_ns long_ago_ns = rig->core->now_ns - DP_FORMAT_PATIENCE_NS - RIG_TIMEOUT_NS;
 
-	group()->awaited_ns = group()->tenure_ns = long_ago_ns;
+	group()->format.awaited_ns = group()->tenure_ns = long_ago_ns;
 	dp_core_find_peer(rig->core, 3)->met_ns = long_ago_ns;
 }
 
 static void an_unknown_member_has_time_to_answer(void **state)
 {
 	(void)state;
-	dp_attributes_forget(rig->core, 3);
+	dp_formats_forget(rig->core, 3);
 	dp_core_find_peer(rig->core, 3)->heard_ns = 0;
 	wait_in_vain(); /* no chunk has waited yet */
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
@@ -156,11 +156,123 @@ static void after_the_first_record_no_member_is_awaited(void **state)
 	rig_restart(rig, &snapshot, 0);
 	rig_drain(rig);
 	peer_follow(rig);
-	dp_attributes_forget(rig->core, 3);
+	dp_formats_forget(rig->core, 3);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 	say(3, 0);
-	assert_true(dp_attributes_bar(rig->core, group(), qr_nodes_of(3)));
-	assert_false(dp_attributes_bar(rig->core, rig_group(rig, 1), qr_nodes_of(3)));
+	assert_true(dp_format_excludes(rig->core, group(), qr_nodes_of(3)));
+	assert_false(dp_format_excludes(rig->core, rig_group(rig, 1), qr_nodes_of(3)));
+}
+
+static enum qr_error close_log(void)
+{
+	return dp_close_request(rig->core, group());
+}
+
+static void a_remembered_member_that_is_down_delays_nothing(void **state)
+{
+	(void)state;
+	dp_formats_forget(rig->core, 3);
+	dp_core_find_peer(rig->core, 3)->is_silent = true;
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	rig->published.support.nodes[STORE_FORMAT_ATTRIBUTED] = qr_nodes_of(3);
+	assert_int_equal(dp_format_refusal(rig->core, group(), STORE_FORMAT_CLOSABLE), QR_BUSY);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+}
+
+static void a_running_member_is_asked_in_case_it_was_downgraded(void **state)
+{
+	(void)state;
+	rig->published.support.nodes[STORE_FORMAT_ATTRIBUTED] = qr_nodes_of(3);
+	rig->senders[3].incarnation++;
+	peer_tell_time(rig, 3, rig_time(rig));
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
+	say(3, 0);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
+}
+
+static void a_member_of_format_2_prevents_closing_but_not_attributes(void **state)
+{
+	(void)state;
+	say(3, 0xe);
+	assert_int_equal(close_log(), QR_UNSUPPORTED);
+	assert_true(group()->format.obstacle.node == 3 && !group()->format.obstacle.is_unreachable);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+}
+
+static void a_future_release_supports_all_formats_of_this_one(void **state)
+{
+	const struct raft_message reply = {.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
+					   .term = group()->raft.state.term,
+					   .log_term = STORE_FORMAT_NEWEST + 1,
+					   .last = 0xa};
+
+	(void)state;
+	dp_formats_forget(rig->core, 3);
+	dp_core_find_peer(rig->core, 3)->is_silent = true;
+	peer_send(rig, 1, group()->config.group, &reply);
+	assert_int_equal(dp_format_refusal(rig->core, group(), STORE_FORMAT_NEWEST), QR_OK);
+}
+
+static void a_node_that_is_too_old_becomes_no_learner(void **state)
+{
+	struct dp_change change = {.voters = 0x6};
+
+	(void)state;
+	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_OK);
+	peer_agree(rig);
+	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+	peer_agree(rig);
+	say(3, 0);
+	change = (struct dp_change){group()->raft.configuration_index, 0x6, 0x8};
+	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_UNSUPPORTED);
+	dp_formats_forget(rig->core, 3); /* so the leader finds out only afterwards */
+	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_OK);
+	say(3, 0);
+	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_UNSUPPORTED);
+}
+
+static void a_log_is_closed_once_its_close_entry_is_committed(void **state)
+{
+	(void)state;
+	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_OK);
+	assert_int_equal(close_log(), QR_BUSY);
+	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_BUSY);
+	assert_int_equal(close_log(), QR_BUSY);
+	peer_agree(rig);
+	assert_int_equal(close_log(), QR_OK);
+	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_UNKNOWN_GROUP);
+	assert_int_equal(group()->committed_end, 1);
+	assert_int_equal(slot_version(0), STORE_FORMAT_CLOSABLE);
+	assert_int_equal(slot_version(1), STORE_FORMAT_FIRST);
+}
+
+/* Its members can still change. That adds entries, until a snapshot covers the close entry. */
+static void a_closed_log_stays_closed_after_a_start_from_a_snapshot(void **state)
+{
+	(void)state;
+	assert_int_equal(close_log(), QR_BUSY);
+	peer_agree(rig);
+	for (unsigned n = 0; n < RIG_SEGMENT_BLOCKS; n++) {
+		const struct dp_change change = {group()->raft.configuration_index, 0x6,
+						 n % 2 == 0 ? 0 : 0x8};
+
+		assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_OK);
+		peer_agree(rig);
+	}
+	rig_restart(rig, &snapshot, 0);
+	rig_drain(rig);
+	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_UNKNOWN_GROUP);
+	assert_true(group()->format.switched[STORE_FORMAT_CLOSABLE] > group()->close_index);
+}
+
+static void the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed(void **state)
+{
+	(void)state;
+	rig->core->config.made_first = 2;
+	assert_int_equal(close_log(), QR_DENIED);
+	rig->core->config.made_first = 1;
+	memcpy(group()->config.name, "_audit", sizeof("_audit"));
+	assert_int_equal(close_log(), QR_DENIED);
 }
 
 static void malformed_attributes_never_enter_the_log(void **state)
@@ -169,7 +281,7 @@ static void malformed_attributes_never_enter_the_log(void **state)
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\0\0\0\0")), QR_MALFORMED);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\4\0\0\0\1\3kv")), QR_MALFORMED);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\1\0\0\0\0\1\0\0\0\0")), QR_MALFORMED);
-	assert_false(store_log_slot(group()->log)->attributed);
+	assert_int_equal(slot_version(0), STORE_FORMAT_FIRST);
 }
 
 static uint32_t hold_reads(uint32_t count, uint32_t wait_ms)
@@ -204,6 +316,15 @@ static void parked_reads_end_with_a_record_or_with_their_time(void **state)
 	assert_int_equal(group()->parked_count, 0);
 }
 
+static void closing_ends_parked_reads(void **state)
+{
+	(void)state;
+	assert_int_equal(hold_reads(DP_READS_MAX + 1, 100000), DP_READS_MAX + 1);
+	assert_int_equal(close_log(), QR_BUSY);
+	peer_agree(rig);
+	assert_int_equal(hold_reads(1, 100000), 0);
+}
+
 #define STORY(name) cmocka_unit_test_setup(name, set_up)
 
 int main(void)
@@ -213,9 +334,18 @@ int main(void)
 		STORY(an_unknown_member_has_time_to_answer),
 		STORY(a_member_that_lives_but_answers_no_heartbeat_is_named),
 		STORY(after_the_first_record_no_member_is_awaited),
+		STORY(a_remembered_member_that_is_down_delays_nothing),
+		STORY(a_running_member_is_asked_in_case_it_was_downgraded),
+		STORY(a_member_of_format_2_prevents_closing_but_not_attributes),
+		STORY(a_future_release_supports_all_formats_of_this_one),
+		STORY(a_node_that_is_too_old_becomes_no_learner),
+		STORY(a_log_is_closed_once_its_close_entry_is_committed),
+		STORY(a_closed_log_stays_closed_after_a_start_from_a_snapshot),
+		STORY(the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed),
+		STORY(closing_ends_parked_reads),
 		STORY(malformed_attributes_never_enter_the_log),
 		STORY(parked_reads_end_with_a_record_or_with_their_time),
 	};
 
-	return cmocka_run_group_tests_name("node/attributes", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("node/formats", tests, NULL, NULL);
 }

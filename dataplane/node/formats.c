@@ -1,0 +1,202 @@
+/*
+ * The gate for log formats: which nodes support which format, and when a log may switch.
+ *
+ * A node refuses an entry of a format that it does not know, so it cannot misread one, but it falls
+ * behind until it is upgraded. A leader therefore writes a log's first entry of a newer format only
+ * when it knows that all members support it. That entry is the switch: from then on an unreachable
+ * member delays nothing. A cut suffix takes its switch back, and snapshots keep it.
+ *
+ * Heartbeats and their replies carry the announcements, in fields that older releases send as 0 and
+ * ignore:
+ *
+ *   log_term   the sender's newest format; 0 from releases 0.1.0 and 0.2.0
+ *   last       the nodes that the sender knows to support that format
+ *   next_term  the nodes that it knows to support format 2; 0 from release 0.1.0
+ *
+ * What a node announces about itself overrides what others report and what this node remembers. It
+ * may have been downgraded, so the leader waits for a running member's own announcement, and relies
+ * on the other sources only for a member that does not answer.
+ *
+ * A crash forgets what the core has learned. The main thread stores it, and publishes it to all
+ * cores (dataplane/lcore/support.c).
+ */
+#include "dataplane/node/formats.h"
+
+#include "dataplane/node/internal.h"
+
+/* ---- the nodes ---- */
+
+static qr_nodes supporting(const struct dp_core *core, enum store_format format)
+{
+	const struct dp_formats *known = &core->formats;
+	qr_nodes remembered = core->published != NULL ? core->published->support.nodes[format] : 0;
+
+	QR_ASSERT(format > STORE_FORMAT_FIRST && format <= STORE_FORMAT_NEWEST);
+	return known->support.nodes[format] | (remembered & ~known->heard) |
+	       qr_nodes_of(core->config.node);
+}
+
+struct dp_formats dp_core_formats(const struct dp_core *core)
+{
+	const struct dp_formats *known = &core->formats;
+	struct dp_formats copy = {.heard = __atomic_load_n(&known->heard, __ATOMIC_RELAXED)};
+
+	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f < STORE_FORMAT_END; f++)
+		copy.support.nodes[f] = __atomic_load_n(&known->support.nodes[f], __ATOMIC_RELAXED);
+	return copy;
+}
+
+static bool carries_announcement(const struct raft_message *message)
+{
+	return message->kind == RAFT_MESSAGE_HEARTBEAT ||
+	       message->kind == RAFT_MESSAGE_HEARTBEAT_REPLY;
+}
+
+void dp_formats_announce(const struct dp_core *core, struct raft_message *message)
+{
+	if (!carries_announcement(message))
+		return;
+	message->log_term = STORE_FORMAT_NEWEST;
+	message->last = supporting(core, STORE_FORMAT_NEWEST);
+	message->next_term = supporting(core, STORE_FORMAT_ATTRIBUTED);
+}
+
+void dp_formats_hear(struct dp_core *core, struct raft_message *message)
+{
+	struct dp_formats *known = &core->formats;
+	qr_nodes sender = qr_nodes_of(message->from);
+
+	if (!carries_announcement(message))
+		return;
+	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f < STORE_FORMAT_END; f++) {
+		qr_nodes reported = (f <= message->log_term ? message->last : 0) |
+				    (f == STORE_FORMAT_ATTRIBUTED ? message->next_term : 0);
+		qr_nodes nodes =
+			(known->support.nodes[f] & ~sender) | (reported & (sender | ~known->heard));
+
+		__atomic_store_n(&known->support.nodes[f], nodes, __ATOMIC_RELAXED);
+	}
+	__atomic_store_n(&known->heard, known->heard | sender, __ATOMIC_RELAXED);
+	message->log_term = message->last = message->next_term = 0;
+}
+
+void dp_formats_forget(struct dp_core *core, qr_node node)
+{
+	struct dp_formats *known = &core->formats;
+	qr_nodes others = ~qr_nodes_of(node);
+
+	__atomic_store_n(&known->heard, known->heard & others, __ATOMIC_RELAXED);
+	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f < STORE_FORMAT_END; f++) {
+		__atomic_store_n(&known->support.nodes[f], known->support.nodes[f] & others,
+				 __ATOMIC_RELAXED);
+	}
+}
+
+/* ---- the gate ---- */
+
+static qr_nodes running(const struct dp_core *core)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (core->peers[p].heard_ns != 0 && !core->peers[p].is_silent)
+			nodes |= qr_nodes_of(core->peers[p].config.node);
+	}
+	return nodes;
+}
+
+/**
+ * Whether the leader has waited long enough for this member. Other signs of life do not extend the
+ * wait: a node with a stuck disk sends those for ever, and answers no heartbeat.
+ */
+static bool is_overdue(struct dp_core *core, const struct dp_group *group, qr_node node)
+{
+	const struct dp_peer *peer = dp_core_find_peer(core, node);
+	qr_ns patience_ns = core->config.election_timeout_ns + DP_FORMAT_PATIENCE_NS;
+
+	return core->now_ns - group->format.awaited_ns >= patience_ns &&
+	       core->now_ns - group->tenure_ns >= patience_ns &&
+	       (peer == NULL || core->now_ns - peer->met_ns >= patience_ns);
+}
+
+/** Snapshots of format 2 are those of format 1, so only the slots remember that switch. */
+static bool has_switched(const struct dp_group *group, enum store_format format)
+{
+	return group->format.switched[format] != 0 ||
+	       (format == STORE_FORMAT_ATTRIBUTED && store_log_slot(group->log)->format >= format);
+}
+
+enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
+				enum store_format format)
+{
+	struct dp_log_format *log = &group->format;
+	qr_nodes members = raft_configuration_members(&group->raft.configuration);
+	enum qr_error error = QR_OK;
+	qr_nodes awaited;
+	qr_nodes missing;
+	qr_nodes old;
+
+	if (format == STORE_FORMAT_FIRST || has_switched(group, format))
+		return QR_OK;
+	missing = members & ~supporting(core, format);
+	old = missing & core->formats.heard;
+	if (old != 0) {
+		log->obstacle = (struct wire_obstacle){.node = qr_nodes_take(&old)};
+		return QR_UNSUPPORTED;
+	}
+	awaited = missing | (members & running(core) & ~core->formats.heard);
+	if ((awaited & ~log->awaited) != 0)
+		log->awaited_ns = core->now_ns;
+	log->awaited = awaited;
+	if (awaited != 0)
+		dp_rest_wake(core, group); /* a group that rests sends no heartbeats */
+	while (awaited != 0) {
+		qr_node node = qr_nodes_take(&awaited);
+
+		if (!is_overdue(core, group, node)) {
+			error = QR_BUSY;
+		} else if (qr_nodes_has(missing, node)) {
+			log->obstacle =
+				(struct wire_obstacle){.node = node, .is_unreachable = true};
+			return QR_UNSUPPORTED;
+		}
+	}
+	return error;
+}
+
+/* The slots decide, because the snapshots that this replica sends carry their format. */
+bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes)
+{
+	enum store_format format = store_log_slot(group->log)->format;
+
+	return format > STORE_FORMAT_FIRST &&
+	       (nodes & core->formats.heard & ~supporting(core, format)) != 0;
+}
+
+/* ---- the log ---- */
+
+void dp_format_append(struct dp_group *group, qr_index index, enum store_format format)
+{
+	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f <= format; f++) {
+		if (group->format.switched[f] == 0)
+			group->format.switched[f] = index;
+	}
+}
+
+void dp_format_cut(struct dp_group *group, qr_index to)
+{
+	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f < STORE_FORMAT_END; f++) {
+		if (group->format.switched[f] > to)
+			group->format.switched[f] = 0;
+	}
+}
+
+enum store_format dp_format_at(const struct dp_group *group, qr_index index)
+{
+	enum store_format format = STORE_FORMAT_NEWEST;
+
+	while (format > STORE_FORMAT_FIRST &&
+	       (group->format.switched[format] == 0 || group->format.switched[format] > index))
+		format--;
+	return format;
+}

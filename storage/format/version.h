@@ -1,0 +1,48 @@
+/*
+ * The versions of the log format. Every entry carries the oldest version that can express it, so a
+ * log stays readable by older releases until it uses a newer feature. The slots carry the highest
+ * version that the replica has stored. dataplane/node/formats.c decides when a log may switch.
+ */
+#ifndef QR_STORE_FORMAT_VERSION_H
+#define QR_STORE_FORMAT_VERSION_H
+
+#include "consensus/raft/message.h"
+
+/* The version of the files that are not part of a log. */
+#define STORE_FORMAT_VERSION 1
+
+#define STORE_KIND(name) (1u << RAFT_ENTRY_##name)
+
+/* One row for each version, from 1: its name, and the kinds of entries that can carry it. */
+#define STORE_FORMATS(X)                                                                           \
+	X(FIRST, STORE_KIND(DATA) | STORE_KIND(NOOP) | STORE_KIND(CONFIGURATION) |                 \
+			 STORE_KIND(SESSION) | STORE_KIND(TRIM))                                   \
+	X(ATTRIBUTED, STORE_KIND(DATA)) /* release 0.2.0 */                                        \
+	X(CLOSABLE, STORE_KIND(CLOSE))
+
+enum store_format {
+	STORE_FORMAT_UNSET, /* is encoded as STORE_FORMAT_FIRST */
+#define STORE_FORMAT_ENUM(name, kinds) STORE_FORMAT_##name,
+	STORE_FORMATS(STORE_FORMAT_ENUM)
+#undef STORE_FORMAT_ENUM
+		STORE_FORMAT_END
+};
+
+#define STORE_FORMAT_NEWEST (STORE_FORMAT_END - 1)
+
+static inline uint16_t store_format_number(enum store_format format)
+{
+	return format == STORE_FORMAT_UNSET ? STORE_FORMAT_FIRST : (uint16_t)format;
+}
+
+static inline bool store_format_is_known(uint32_t number)
+{
+	return number >= STORE_FORMAT_FIRST && number <= STORE_FORMAT_NEWEST;
+}
+
+/** For each format from STORE_FORMAT_ATTRIBUTED on, the nodes that are known to support it. */
+struct store_support {
+	qr_nodes nodes[STORE_FORMAT_END];
+};
+
+#endif
