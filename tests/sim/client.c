@@ -164,7 +164,7 @@ static void begin(struct sim_world *world, struct sim_client *client)
 	struct qr_arena arena;
 
 	client->again = false;
-	client->groups = world->logs.live;
+	client->groups = sim_logs_resolve(world);
 	client->renews_at_ns = 0;
 	client->producer_count =
 		sim_groups_count(client->groups) * world->plan->producers_per_group;
@@ -455,7 +455,9 @@ static void look_for_logs(struct sim_world *world, struct sim_client *client)
 		return;
 	if (client->renews_at_ns == 0) {
 		client->renews_at_ns =
-			world->now_ns + sim_between(world, 0, world->plan->election_timeout_ns);
+			world->now_ns + sim_between(world, 0,
+						    (world->plan->closes_logs ? 6 : 1) *
+							    world->plan->election_timeout_ns);
 	}
 	if (world->calm || world->now_ns >= client->renews_at_ns)
 		sim_client_end(world, client->id);

@@ -399,6 +399,12 @@ void sim_oracle_acked(struct sim_world *world, uint32_t number, qr_offset offset
 	}
 	if (record->acked)
 		sim_fail(world, 14, "record %u is acknowledged twice", number);
+	/* The answer for a record that was committed before the close entry may arrive late. */
+	if (log->is_deleted && offset >= log->deleted_end) {
+		sim_fail(world, 26,
+			 "group %u acknowledges record %u after its deletion was confirmed",
+			 record->group, number);
+	}
 	record->acked = true;
 	record->answered = world->count.events;
 	if (offset + 1 > log->acked_end)

@@ -7,6 +7,10 @@
  * A log is deleted when its fault ends, or earlier, at a moment when some node is doing with it
  * what the fault waits for. That node hears of it first.
  *
+ * With plan.closes_logs, a deletion first asks the nodes to close the log, and is
+ * confirmed when one of them reports that it is closed. All created logs have the same name, so a
+ * client that asks a stale node gets the old log. Otherwise deletions are forced.
+ *
  * The media keep a deleted log: what its node acknowledged may still count at a leader that has not
  * heard of the deletion. No operation may touch it any more (disk.c).
  */
@@ -106,10 +110,22 @@ static bool can_be_founded(struct sim_world *world)
 	return true;
 }
 
+/** The control log records the deletion of these logs. */
+static void remove_logs(struct sim_world *world, sim_groups groups)
+{
+	if (groups == 0)
+		return;
+	world->logs.live &= ~groups;
+	world->logs.doomed &= ~groups;
+	world->count.logs.deleted += sim_groups_count(groups);
+	sim_logs_announce(world);
+}
+
 bool sim_logs_make(struct sim_world *world, const struct sim_fault *fault)
 {
 	struct sim_logs *logs = &world->logs;
 
+	remove_logs(world, logs->doomed); /* the new log needs the place */
 	if (!can_be_founded(world))
 		return false;
 	QR_ASSERT(logs->last < SIM_GROUPS_MAX);
@@ -126,14 +142,28 @@ void sim_logs_delete(struct sim_world *world, const struct sim_fault *fault)
 	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
 		if (world->logs.faults[group] != fault)
 			continue;
-		world->logs.live &= ~sim_groups_of(group);
-		world->count.logs.deleted++;
-		sim_logs_announce(world);
+		if (world->plan->closes_logs && !world->calm) {
+			world->logs.doomed |= sim_groups_of(group);
+		} else {
+			remove_logs(world, sim_groups_of(group));
+		}
 	}
+}
+
+sim_groups sim_logs_resolve(struct sim_world *world)
+{
+	const struct sim_node *node;
+
+	if (!world->plan->closes_logs || world->calm)
+		return world->logs.live;
+	node = &world->nodes[sim_between(world, 1, world->plan->node_count)];
+	return node->up && node->keeper.hosts != 0 ? node->keeper.hosts : world->logs.live;
 }
 
 bool sim_logs_are_settled(const struct sim_world *world)
 {
+	if (world->logs.doomed != 0)
+		return false;
 	for (qr_node id = 1; id <= world->plan->node_count; id++) {
 		const struct sim_node *node = &world->nodes[id];
 
@@ -311,12 +341,32 @@ static void open_logs(struct sim_world *world, struct sim_node *node, sim_groups
 	}
 }
 
+/** A control daemon asks this node to close the logs that are being deleted. */
+static void ask_to_close(struct sim_world *world, struct sim_node *node)
+{
+	for (qr_group number = 0; sim_groups_next(world->logs.doomed, &number);) {
+		struct dp_group *group = dp_core_find_group(node->core, number);
+		struct sim_log *log = &world->oracle.logs[number];
+
+		if (group == NULL || dp_close_request(node->core, group) != QR_OK)
+			continue;
+		sim_oracle_turned(world, node->id); /* it may have committed in this very turn */
+		log->is_deleted = true;
+		log->deleted_end = log->record_count;
+		world->count.logs.confirmed++;
+		remove_logs(world, sim_groups_of(number));
+	}
+	if (world->calm)
+		remove_logs(world, world->logs.doomed);
+}
+
 void sim_keeper_look(struct sim_world *world, struct sim_node *node)
 {
 	struct sim_keeper *keeper = &node->keeper;
 	struct sim_keeper before = *keeper;
 	sim_groups wanted = 0;
 
+	ask_to_close(world, node);
 	for (qr_group group = world->plan->group_count;
 	     !world->calm && sim_groups_next(keeper->hosts & world->logs.live, &group);) {
 		if (is_bad_moment(world, node, group)) {
@@ -324,7 +374,7 @@ void sim_keeper_look(struct sim_world *world, struct sim_node *node)
 			keeper->looks_at_ns = world->now_ns;
 		}
 	}
-	if (world->now_ns < keeper->looks_at_ns)
+	if (world->now_ns < keeper->looks_at_ns || world->logs.is_unannounced)
 		return;
 	if (node->id <= world->node_count) {
 		wanted = world->logs.live;

@@ -32,7 +32,9 @@ enum sim_doing {
 /** What the control log would say. */
 struct sim_logs {
 	sim_groups live;
-	qr_group last;					    /* the highest number that was given */
+	sim_groups doomed;   /* live, and the nodes are being asked to close them */
+	bool is_unannounced; /* a story keeps all nodes stale */
+	qr_group last;	     /* the highest number that was given */
 	const struct sim_fault *faults[SIM_GROUPS_MAX + 1]; /* that made them; NULL: of the plan */
 };
 
@@ -80,10 +82,12 @@ void sim_logs_init(struct sim_world *world);
 struct raft_configuration sim_logs_founders(const struct sim_world *world, qr_group group);
 /** The fault begins. @return whether a log was made. */
 bool sim_logs_make(struct sim_world *world, const struct sim_fault *fault);
-/** It ends: its log is deleted, if that is still there. */
+/** It ends: its log is deleted, if it is still there; with plan.closes_logs after a while. */
 void sim_logs_delete(struct sim_world *world, const struct sim_fault *fault);
 /** The logs or the nodes are others: every keeper will see that, each at another time. */
 void sim_logs_announce(struct sim_world *world);
+/** The logs that a new client finds: with plan.closes_logs those of any node, however stale. */
+sim_groups sim_logs_resolve(struct sim_world *world);
 /** Every node hosts the logs that there are, and has let go of all others. */
 bool sim_logs_are_settled(const struct sim_world *world);
 

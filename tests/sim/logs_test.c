@@ -1,6 +1,8 @@
 /* A log is deleted in the middle of something, and the next one takes its place and its window. */
 #include "tests/sim/story.h"
 
+#include "dataplane/node/internal.h"
+
 #define MADE 2 /* the number of the first log that is made */
 
 static struct story *create(uint64_t seed)
@@ -138,6 +140,100 @@ static void a_log_goes_while_it_recovers(void **state)
 	replace_while(story, fault, SIM_DOING_START);
 }
 
+/* ---- deletions that close the log ---- */
+
+/** A log with appends. No node hears of a later change before announce(). */
+static struct story *create_closable(uint64_t seed, uint32_t *ret_fault)
+{
+	struct story *story = create(seed);
+
+	story->plan.closes_logs = true;
+	story_begin(story);
+	*ret_fault = make(story);
+	STORY_AWAIT(story, sim_logs_are_settled(&story->world));
+	story->world.logs.is_unannounced = true;
+	return story;
+}
+
+static void announce(struct sim_world *world)
+{
+	world->logs.is_unannounced = false;
+	sim_logs_announce(world);
+}
+
+static struct dp_group *replica(struct story *story, qr_node node)
+{
+	return dp_core_find_group(story->world.nodes[node].core, MADE);
+}
+
+static void no_stale_node_acknowledges_after_a_confirmed_deletion(void **state)
+{
+	uint32_t fault;
+	struct story *story = create_closable(79, &fault);
+	struct sim_world *world = &story->world;
+	qr_node leader = sim_oracle_leader(world, MADE);
+
+	(void)state;
+	story_heal(story, fault);
+	STORY_AWAIT(story, world->count.logs.confirmed == 1);
+	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_KILL, .a = leader},
+			  2 * STORY_SECOND);
+	story_run(story, 4 * STORY_SECOND);
+	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_POWER_ALL}, 10 * STORY_MS);
+	story_run(story, 4 * STORY_SECOND);
+	for (qr_node node = 1; node <= 3; node++)
+		assert_true(dp_group_is_closed(replica(story, node)));
+	announce(world);
+	(void)make(story);
+	story_end(story);
+}
+
+static void a_close_entry_that_is_cut_off_closes_nothing(void **state)
+{
+	uint32_t fault;
+	struct story *story = create_closable(80, &fault);
+	struct sim_world *world = &story->world;
+	qr_node leader = sim_oracle_leader(world, MADE);
+	uint32_t cut = story_fault(
+		story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = leader}, STORY_FOR_EVER);
+	uint64_t acked;
+
+	(void)state;
+	story_heal(story, fault);
+	STORY_AWAIT(story, replica(story, leader)->close_index != 0);
+	story_run(story, STORY_STEP_NS);
+	world->logs.doomed = 0; /* the daemon dies */
+	story_run(story, 3 * STORY_SECOND);
+	story_heal(story, cut);
+	acked = world->count.logs.acked;
+	STORY_AWAIT(story, world->count.logs.acked >= acked + 500);
+
+	/* Only the old leader is asked again. */
+	assert_int_equal(dp_close_request(world->nodes[leader].core, replica(story, leader)),
+			 QR_NOT_LEADER);
+	assert_int_equal(dp_format_at(replica(story, leader), UINT64_MAX), STORE_FORMAT_FIRST);
+	announce(world);
+	story_end(story);
+}
+
+static void a_log_is_closed_on_full_disks(void **state)
+{
+	uint32_t fault;
+	struct story *story = create_closable(81, &fault);
+	struct sim_world *world = &story->world;
+	qr_node leader = sim_oracle_leader(world, MADE);
+
+	(void)state;
+	story_fill_disks(story, 0xe);
+	STORY_AWAIT(story, store_log_condition(replica(story, leader)->log) == QR_NO_SPACE);
+	story_run(story, 3 * STORY_SECOND);
+	story_heal(story, fault);
+	STORY_AWAIT_IN(story, STORY_STEP_NS, STORY_SECOND, world->count.logs.confirmed == 1);
+	story_fill_disks(story, 0);
+	announce(world);
+	story_end(story);
+}
+
 /* It is the only voter when it is asked to. */
 static void a_node_leaves_for_good(void **state)
 {
@@ -171,6 +267,9 @@ int main(void)
 		cmocka_unit_test(a_log_goes_while_a_follower_fetches_its_snapshot),
 		cmocka_unit_test(a_log_goes_while_an_entry_is_repaired),
 		cmocka_unit_test(a_log_goes_while_it_recovers),
+		cmocka_unit_test(no_stale_node_acknowledges_after_a_confirmed_deletion),
+		cmocka_unit_test(a_close_entry_that_is_cut_off_closes_nothing),
+		cmocka_unit_test(a_log_is_closed_on_full_disks),
 		cmocka_unit_test(a_node_leaves_for_good),
 	};
 

@@ -70,7 +70,9 @@ struct sim_log {
 	struct sim_session *sessions;
 	struct store_start start;		 /* as agreed in the log */
 	struct raft_configuration configuration; /* the latest */
-	qr_offset acked_end; /* one past the last record that somebody was told is durable */
+	qr_offset acked_end;   /* one past the last record that somebody was told is durable */
+	bool is_deleted;       /* its deletion was confirmed, */
+	qr_offset deleted_end; /* when it had so many records */
 	uint32_t told_count;
 	uint32_t told_room;
 	struct sim_told *told;

@@ -149,6 +149,7 @@ struct sim_plan {
 	uint32_t attributed_percent; /* of records; if not 0, clients also search for times */
 	qr_ns nap_ns;		     /* now and then all clients are quiet for so long; 0: never */
 
+	bool closes_logs; /* a deletion closes the log first, and clients may ask a stale node */
 	bool in_parts;	  /* the calm comes to a quorum first */
 	bool tries_links; /* in the calm: one fails at a time */
 	qr_ns calm_at_ns; /* faults end here: since the start */

@@ -92,6 +92,7 @@ static void print_logs(const struct sim_count *count)
 	line("logs made at run time", count->faults[SIM_FAULT_LOG]);
 	line("  appends acked", count->logs.acked);
 	line("  deleted", count->logs.deleted);
+	line("  closed first", count->logs.confirmed);
 	line("a node closed a log", count->logs.closed);
 	for (unsigned doing = 0; doing < SIM_DOING_COUNT; doing++)
 		line(words[doing], count->logs.doing[doing]);

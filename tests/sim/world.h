@@ -79,6 +79,7 @@ struct sim_changes {
 struct sim_log_count {
 	uint64_t acked; /* records */
 	uint64_t deleted;
+	uint64_t confirmed;		 /* deletions that closed the log first */
 	uint64_t closed;		 /* replicas, on nodes that ran, */
 	uint64_t doing[SIM_DOING_COUNT]; /* and in the middle of what */
 	uint64_t places_reused;
