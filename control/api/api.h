@@ -64,6 +64,11 @@ void ctl_api_advance_key(struct ctl_api_key *key);
  */
 bool ctl_api_command(const struct ctl_http_call *call, const char *type, json_t *args,
 		     struct ctl_ledger_result *ret_result);
+/**
+ * Whether the state, with all that is committed by now, would accept the record. For a command that
+ * does something irreversible first. False: it would not, or that is not known; in the answer.
+ */
+bool ctl_api_would_accept(const struct ctl_http_call *call, const char *type, const json_t *args);
 /** What the state refuses, as a status. Its codes are described in openapi.json. */
 unsigned ctl_api_status_of(const char *problem);
 /**
@@ -107,8 +112,10 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call);
 /** Whether there is such a node now. */
 bool ctl_api_has_node(const struct ctl_http_call *call, qr_node node);
 
-/* ---- logs.c ---- */
+/* ---- logs.c, log_changes.c ---- */
 
+/** False: the log in the path belongs to the control daemons; that refusal is in the answer. */
+bool ctl_api_spares_own_log(const struct ctl_http_call *call, bool may_touch_audit);
 /** A log as GET shows it; NULL: there is none. A new reference. */
 json_t *ctl_api_log_json(const struct ctl_http_call *call, const struct ctl_picture *picture,
 			 const char *name);

@@ -90,24 +90,31 @@ static void refuse_undecided(const struct ctl_http_call *call, enum qr_error err
 	free(next);
 }
 
+/* Apply all that is committed. False: the control log does not answer; in the answer. */
+static bool catch_up(const struct ctl_http_call *call, struct ctl_api_key *ret_key)
+{
+	enum qr_error error;
+
+	if (!ctl_api_take_key(call, ret_key))
+		return false;
+	error = ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE);
+	if (error != QR_OK)
+		refuse_undecided(call, error, ret_key);
+	return error == QR_OK;
+}
+
 bool ctl_api_find_repeated(const struct ctl_http_call *call, bool *ret_repeated)
 {
 	struct ctl_ledger *ledger = call->daemon->ledger;
 	struct ctl_outcome outcome;
-	enum qr_error error;
 	struct ctl_api_key key;
 
 	*ret_repeated = false;
 	if (ctl_http_header(call->request, "Idempotency-Key") == NULL ||
 	    ctl_http_flag(call->request, "dry_run"))
 		return true;
-	if (!ctl_api_take_key(call, &key))
+	if (!catch_up(call, &key))
 		return false;
-	error = ctl_ledger_catch_up(ledger, CTL_API_PATIENCE);
-	if (error != QR_OK) {
-		refuse_undecided(call, error, &key);
-		return false;
-	}
 	*ret_repeated = ctl_state_outcome(ctl_ledger_lock(ledger), key.id, &outcome) == QR_OK;
 	ctl_ledger_unlock(ledger);
 	return true;
@@ -138,6 +145,21 @@ static void rehearse(const struct ctl_http_call *call, const char *type, const j
 	free(text);
 	*ret_result = ctl_ledger_copy(&outcome);
 	ctl_state_destroy(copy);
+}
+
+bool ctl_api_would_accept(const struct ctl_http_call *call, const char *type, const json_t *args)
+{
+	struct ctl_ledger_result result;
+	bool accepted;
+
+	if (!ctl_http_flag(call->request, "dry_run") && !catch_up(call, &(struct ctl_api_key){0}))
+		return false;
+	rehearse(call, type, args, &result);
+	accepted = result.accepted;
+	if (!accepted)
+		refuse(call->answer, result.problem, result.detail, result.values);
+	ctl_ledger_result_fini(&result);
+	return accepted;
 }
 
 /* Append it to the control log. The result stays as it is if nothing was decided; in the answer. */

@@ -1,5 +1,5 @@
 /*
- * Making logs, changing and deleting them. The state decides; a daemon only says where the
+ * Creating and changing logs. The state decides; a daemon only says where the
  * partitions of a new log go, from the picture that it has. Owns nothing; a daemon that dies after
  * the record was committed leaves a log that all daemons open on their nodes.
  */
@@ -487,7 +487,7 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 	json_decref(placement);
 }
 
-/* ---- changing and deleting ---- */
+/* ---- changing ---- */
 
 /* The arguments of the record. What the body does not name stays, and has to go with the rest.
  * NULL: it cannot be; in the answer. */
@@ -518,7 +518,7 @@ static json_t *alter_arguments(const struct ctl_http_call *call, const char *nam
  * The audit log is not for those whom it tells of, and the daemons fit the retention of the
  * services log to its checkpoints. False: in the answer.
  */
-static bool spares_own(const struct ctl_http_call *call, bool may_touch_audit)
+bool ctl_api_spares_own_log(const struct ctl_http_call *call, bool may_touch_audit)
 {
 	const char *name = call->request->parts[0];
 	bool is_audit = strcmp(name, WIRE_AUDIT_LOG) == 0;
@@ -536,7 +536,7 @@ static bool spares_own(const struct ctl_http_call *call, bool may_touch_audit)
 void ctl_api_alter_log(const struct ctl_http_call *call)
 {
 	const char *name = call->request->parts[0];
-	bool may = spares_own(call, ctl_gate_holds_key(&call->request->caller));
+	bool may = ctl_api_spares_own_log(call, ctl_gate_holds_key(&call->request->caller));
 	json_t *args = may ? alter_arguments(call, name) : NULL;
 
 	if (args == NULL)
@@ -548,33 +548,4 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
 	if (ctl_api_command(call, "log.alter", args, NULL))
 		ctl_api_get_log(call);
-}
-
-#define DELETED(X) X(TEXT, log, "", name) X(FLAG, deleted, "Not in a dry run", !dry_run)
-const struct ctl_resource ctl_api_deleted_log = CTL_RESOURCE("DeletedLog", DELETED);
-
-void ctl_api_delete_log(const struct ctl_http_call *call)
-{
-	const char *confirmed = ctl_http_query(call->request, "confirm");
-	const char *name = call->request->parts[0];
-	bool dry_run = ctl_http_flag(call->request, "dry_run");
-
-	if (!spares_own(call, false))
-		return;
-	if (ctl_api_static_log(call->daemon, name) != NULL) {
-		ctl_http_problem(
-			call->answer, 409, "log-of-the-file",
-			"remove its section there on all nodes, restart them and their control "
-			"daemons one by one, and delete it again if it is still listed",
-			"log '%s' is defined in the configuration file", name);
-		return;
-	}
-	if (!dry_run && (confirmed == NULL || strcmp(confirmed, name) != 0)) {
-		ctl_http_problem(
-			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
-			"deleting log '%.64s' deletes its records on all nodes, for good", name);
-		return;
-	}
-	if (ctl_api_command(call, "log.delete", json_pack("{s:s}", "name", name), NULL))
-		call->answer->json = CTL_OBJECT(DELETED);
 }

@@ -16,6 +16,7 @@ ctl_api_sources = files(
   'identity_secrets.c',
   'identity_things.c',
   'log_changes.c',
+  'log_delete.c',
   'logs.c',
   'members.c',
   'node_changes.c',

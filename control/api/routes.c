@@ -90,10 +90,10 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("alterLog", "logs", "Change a log's retention",
 	      ANSWERS(OBJECT(200, "As it is now; in a dry run nothing has changed", ctl_api_log)),
 	      .problems = "log-of-the-cluster log-of-the-file")},
-	{CTL_HTTP_DELETE, "/v1/logs/{log}", ctl_api_delete_log, CTL_RULE_LOG_ADMIN, NULL, "confirm dry_run?",
+	{CTL_HTTP_DELETE, "/v1/logs/{log}", ctl_api_delete_log, CTL_RULE_LOG_ADMIN, NULL, "confirm force? dry_run?",
 	 TEXT("deleteLog", "logs", "Delete a log and its records, for good",
 	      ANSWERS(OBJECT(200, "It is deleted; or a dry run", ctl_api_deleted_log)),
-	      .problems = "not-confirmed log-of-the-cluster log-of-the-file")},
+	      .problems = "not-confirmed not-closed log-of-the-cluster log-of-the-file")},
 
 	{CTL_HTTP_GET, "/v1/logs/{log}/members", ctl_api_get_members, CTL_RULE_LOG_SEE, NULL, "fresh?",
 	 TEXT("getMembers", "members", "The members of a log, and the progress of each",

@@ -66,6 +66,7 @@ struct ctl_arguments {
 	bool start;
 	bool dry_run;
 	bool yes;
+	bool force;
 	bool no_wait;
 	bool no_secret;
 	bool drops;

@@ -4,6 +4,7 @@ ctl_membership_sources = files(
   'change.c',
   'change_prepare.c',
   'change_rehearse.c',
+  'close.c',
   'plan.c',
   'report.c',
   'report_plan.c',

@@ -6,6 +6,7 @@
  * {method, path, body}; null while something is missing. With preview every change of a field asks
  * for a dry run, and the button works only for what the newest one allowed: allows(plan). learn(plan)
  * may add fields. obstacle(answer) is what keeps it from being done though the daemon has taken it.
+ * done(answer) runs after the dialog has closed.
  */
 import {ask, newKey, Problem} from './api.js';
 import {byId, fill, h} from './dom.js';
@@ -123,6 +124,7 @@ async function submit(event) {
 			throw new Problem({title: 'It is not ready yet', detail: obstacle,
 					   next: 'It becomes ready once that is resolved. Press the button to wait again.'});
 		dialog.close();
+		wanted.done?.(answer);
 	} catch (error) {
 		problem = error;
 		plan = null;

@@ -9,6 +9,10 @@ import {memberForm} from './members.js';
 const GIB = 2 ** 30;
 const HOUR_MS = 3600000;
 
+function notify(problem) {
+	fill(byId('notice'), problemView(problem), h('button', {type: 'button', 'data-do': 'dismiss'}, 'Close'));
+}
+
 /* ---- logs ---- */
 
 function retentionFields(log) {
@@ -71,9 +75,15 @@ function deleteForm(name) {
 		title: `Delete ${name}`,
 		danger: true,
 		note: 'This deletes all of its records on all nodes, for good.',
-		fields: () => [field(`Type ${name} to confirm`, 'confirm', {required: true, spellcheck: 'false'})],
+		fields: () => [field(`Type ${name} to confirm`, 'confirm', {required: true, spellcheck: 'false'}),
+			       choice('If the majority of a partition is gone for good', 'force', 'checkbox',
+				      [['1', 'Delete anyway: its nodes may acknowledge appends that are lost']])],
 		request: values => values.confirm?.[0] === name
-			? {method: 'DELETE', path: `${pathOf(name)}?confirm=${encodeURIComponent(name)}`} : null,
+			? {method: 'DELETE',
+			   path: `${pathOf(name)}?confirm=${encodeURIComponent(name)}${values.force ? '&force=1' : ''}`}
+			: null,
+		done: ({warning}) => warning && notify(new Problem({title: `${name} was deleted, but that is not confirmed`,
+								    detail: warning})),
 		verb: () => `Delete ${name} for good`,
 	};
 }
@@ -107,8 +117,7 @@ async function tell(promise) {
 	} catch (error) {
 		if (!(error instanceof Problem))
 			throw error;
-		fill(byId('notice'), problemView(error),
-		     h('button', {type: 'button', 'data-do': 'dismiss'}, 'Close'));
+		notify(error);
 	}
 }
 

@@ -141,6 +141,9 @@ If a daemon fails during a change, another one finishes it, and the change takes
 the command exits with 1. The log remains, and accepts appends as soon as it can. The daemon refuses a log in advance if a node lacks the
 disk space for it, or if its own node lacks the memory. If another node lacks the memory, the command prints the error from that node's daemon.
 
+*log delete* first closes every partition, so that no node can acknowledge another append. If it cannot close one, it says which and why, and exits with 1.
+The name then stays taken, and the same command continues. If a member runs an older release, it deletes the log and warns that this is not confirmed.
+
 *--partitions*=_N_, *--replicas*=_N_, *--nodes*=_N_,_M_,...
 	How many partitions (1 to 1024, default 1), how many replicas of each (1 to 7, default 3, or all nodes if there are fewer), and which nodes
 	may hold them (default: those that hold least). With *--nodes* and without *--replicas*, each of these nodes gets a replica.
@@ -155,6 +158,10 @@ disk space for it, or if its own node lacks the memory. If another node lacks th
 
 *--dry-run*
 	With *create*: only show where the partitions would be.
+
+*--force*
+	With *delete*: delete the log even if partitions cannot be closed, because their majority is gone for good. Until their remaining nodes learn of the
+	deletion, these may acknowledge appends that are then lost.
 
 *--yes*
 	With *delete*: do not ask for the log's name. Scripts need this option.

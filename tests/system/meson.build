@@ -35,6 +35,7 @@ cluster_tests = {
   'control_log': {'timeout': 180},
   'cores': {'timeout': 240},
   'datagrams': {'timeout': 120},
+  'deletion': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'directory': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'disk': {'timeout': 240},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},

@@ -340,7 +340,7 @@ def delete_log(world, request):
         raise Refused(400, "not-confirmed", "a deletion is for good", "give ?confirm= and the name")
     del world.logs[request.parts[0]]
     world.record("log.delete", {"name": request.parts[0]})
-    return {}
+    return {"warning": "partition 0 is <b>open</b>" if request.query.get("force") else None}
 
 
 def cancel(world, request):

@@ -96,7 +96,7 @@ def change(nodes, daemons, node, build):
     diag(f"node {node} changed in {time.monotonic() - start:.1f} s")
 
 
-def operate(nodes, daemons, node):
+def operate(nodes, daemons, node, old):
     """A log is made by this node's control daemon, takes records, and is deleted by another one."""
     apis = {each: ("--api", f"http://{daemons.address(each)}") for each in nodes.nodes}
     other, log = node % 3 + 1, "made"
@@ -109,7 +109,9 @@ def operate(nodes, daemons, node):
     nodes.quorate(*apis[node], "log", "create", log)
     nodes.quorate("append", log, input=b"one\n")
     equal(nodes.quorate("read", log).stdout, b"one\n", f"records of the log that control daemon {node} made")
-    nodes.quorate(*apis[other], "log", "delete", log, "--yes")
+    said = nodes.quorate(*apis[other], "log", "delete", log, "--yes").stderr.decode()
+    if nodes.build == tap.BUILD and other not in old:
+        equal("runs an older release" in said, bool(old), f"a deletion while nodes {old} run the release: {said}")
 
 
 def halves_of_both_builds():
@@ -165,6 +167,19 @@ def keys_wait_for_the_upgrade():
         equal(nodes.quorate("read", "demo").stdout, b"plain\n" * 3 + b"value\n", "what the released CLI reads")
 
 
+def an_old_node_is_refused_as_a_member():
+    """A node of the release cannot become a member of a log with keys, and the command says why"""
+    released = released_build()
+    with tap.small_cluster({"log demo": {"replicas": "1", "standby": "2"}}, nodes=2) as nodes:
+        nodes.build = released
+        nodes.start(2)
+        nodes.build = tap.BUILD
+        nodes.start(1)
+        nodes.quorate("append", "demo", "--key", "k", input=b"value\n")
+        done = nodes.quorate("member", "add", "demo", "2", check=False)
+        check(done.returncode == 1 and b"node 2 runs a release that is too old" in done.stderr, done.stderr.decode())
+
+
 def rolling_upgrade():
     """Nodes change to this build one by one, one of them back and forth: clients notice nothing, nothing is lost"""
     released = released_build()
@@ -181,9 +196,11 @@ def rolling_upgrade():
         sources.append(stack.enter_context(Witness(nodes)))
         nodes.wait_progress()
         steps = [*((node, tap.BUILD) for node in nodes.nodes), (2, released), (2, tap.BUILD)]
+        old = set(nodes.nodes)
         for node, build in steps:
             change(nodes, daemons, node, build)
-            operate(nodes, daemons, node)
+            old = old - {node} if build == tap.BUILD else old | {node}
+            operate(nodes, daemons, node, old)
         for source in sources:
             source.finish()
         verify(nodes, sources)
@@ -194,4 +211,4 @@ def rolling_upgrade():
 
 
 if __name__ == "__main__":
-    tap.run([rolling_upgrade, keys_wait_for_the_upgrade, halves_of_both_builds])
+    tap.run([rolling_upgrade, keys_wait_for_the_upgrade, an_old_node_is_refused_as_a_member, halves_of_both_builds])

@@ -38,10 +38,12 @@ static const char alter_doc[] =
 	"Example:\n"
 	"  quorate log alter orders --retention-bytes 10G --retention-age 0";
 
-static const char delete_doc[] = "Delete a log with all its records, on all nodes. This cannot be "
-				 "undone, so you have to type its name, or use --yes.\v"
-				 "Example:\n"
-				 "  quorate log delete orders";
+static const char delete_doc[] =
+	"Delete a log with all its records, on all nodes. This cannot be "
+	"undone, so you have to type its name, or use --yes. Every partition needs a leader, "
+	"which closes it first.\v"
+	"Example:\n"
+	"  quorate log delete orders";
 
 /* ---- create ---- */
 
@@ -301,6 +303,8 @@ static enum ctl_exit erase(struct ctl_arguments *arguments)
 	const struct ctl_api_request request = {.method = "DELETE", .shows = true};
 	const struct ctl_api_name name = ctl_api_quote(arguments->log.log);
 	enum ctl_exit result = CTL_EXIT_OK;
+	json_t *answer = NULL;
+	const char *warning;
 
 	if (!arguments->yes && !ctl_confirm_can()) {
 		ctl_complain("there is no terminal to confirm the name of log '%s': use --yes to "
@@ -311,11 +315,16 @@ static enum ctl_exit erase(struct ctl_arguments *arguments)
 	if (!arguments->yes)
 		result = ask_for_name(arguments);
 	if (result == CTL_EXIT_OK) {
-		result = ctl_api_call(arguments->options, &request, NULL, "/v1/logs/%s?confirm=%s",
-				      name.text, name.text);
+		result = ctl_api_call(arguments->options, &request, &answer,
+				      "/v1/logs/%s?confirm=%s%s", name.text, name.text,
+				      arguments->force ? "&force=1" : "");
 	}
 	if (result == CTL_EXIT_OK && !arguments->options->json)
 		printf("log '%s' was deleted; its nodes are removing it\n", arguments->log.log);
+	warning = json_string_value(json_object_get(answer, "warning"));
+	if (result == CTL_EXIT_OK && warning != NULL)
+		ctl_complain("the deletion is not confirmed: %s", warning);
+	json_decref(answer);
 	return result;
 }
 
@@ -438,6 +447,14 @@ static const struct ctl_usage_item log_item[] = {
 	{0},
 };
 
+static const struct ctl_usage_item force_item[] = {
+	{"force", 0, NULL,
+	 "delete it even if partitions cannot be closed; their nodes may then acknowledge appends "
+	 "that are lost",
+	 CTL_AT(force), NULL},
+	{0},
+};
+
 static void check_alter(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
@@ -453,5 +470,7 @@ const struct ctl_verb ctl_log_alter = {.doc = alter_doc,
 				       .check = check_alter,
 				       .run = alter,
 				       .destroys = true};
-const struct ctl_verb ctl_log_delete = {
-	.doc = delete_doc, .items = {log_item, ctl_takes_yes}, .run = erase, .destroys = true};
+const struct ctl_verb ctl_log_delete = {.doc = delete_doc,
+					.items = {log_item, force_item, ctl_takes_yes},
+					.run = erase,
+					.destroys = true};

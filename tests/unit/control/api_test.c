@@ -123,6 +123,58 @@ static void a_log_is_made_changed_and_deleted(void **state)
 	expect_problem("GET /v1/logs/orders", NULL, 404, "no-such-log");
 }
 
+static void expect_deletion(const char *line, const char *headers, const char *confirmed,
+			    unsigned closed)
+{
+	json_t *answer = ask(200, line, headers, NULL);
+	char *text = json_dumps(json_object_get(answer, "confirmed"), JSON_ENCODE_ANY);
+
+	assert_string_equal(text, confirmed);
+	assert_true(json_is_string(json_object_get(answer, "warning")) ==
+		    (strcmp(confirmed, "false") == 0));
+	assert_int_equal(atomic_exchange(&fake.watch.closed, 0), closed);
+	free(text);
+	json_decref(answer);
+}
+
+/* One partition on each of the nodes. */
+static void create_spread_log(void)
+{
+	json_decref(
+		ask(201, "POST /v1/logs", JSON,
+		    "{\"log\": \"a\", \"partitions\": 3, \"replicas\": 1, \"nodes\": [1, 2, 3]}"));
+}
+
+static void a_deletion_closes_all_partitions_or_keeps_the_name(void **state)
+{
+	(void)state;
+	create_spread_log();
+	expect_deletion("DELETE /v1/logs/a?dry_run=1", "", "true", 0);
+	atomic_store(&fake.ledger.silent, true);
+	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 503, "undecided");
+	atomic_store(&fake.ledger.silent, false);
+	atomic_store(&fake.watch.away, qr_nodes_of(2));
+	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 409, "not-closed");
+	assert_int_equal(atomic_load(&fake.watch.closed), 0);
+	assert_int_equal(count("GET /v1/logs", "logs"), 2);
+	expect_deletion("DELETE /v1/logs/a?confirm=a&force=1", "", "false", 2);
+	atomic_store(&fake.watch.away, 0);
+
+	create_spread_log();
+	atomic_store(&fake.watch.old, qr_nodes_of(3));
+	expect_deletion("DELETE /v1/logs/a?confirm=a", "", "false", 2);
+}
+
+static void a_repeated_deletion_spares_a_new_log_of_that_name(void **state)
+{
+	(void)state;
+	create_spread_log();
+	expect_deletion("DELETE /v1/logs/a?confirm=a", "Idempotency-Key: k\r\n", "true", 3);
+	create_spread_log();
+	expect_deletion("DELETE /v1/logs/a?confirm=a", "Idempotency-Key: k\r\n", "null", 0);
+	assert_int_equal(count("GET /v1/logs", "logs"), 2);
+}
+
 /* The nodes would not open it, and the log would stand in the control log alone. */
 static void a_retention_that_nodes_refuse_is_refused_before_it_is_written(void **state)
 {
@@ -678,6 +730,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_log_is_made_changed_and_deleted),
+		TEST(a_deletion_closes_all_partitions_or_keeps_the_name),
+		TEST(a_repeated_deletion_spares_a_new_log_of_that_name),
 		TEST(a_retention_that_nodes_refuse_is_refused_before_it_is_written),
 		TEST(a_log_that_nodes_refuse_can_be_mended),
 		TEST(quantities_are_taken_as_people_type_them),

@@ -3,6 +3,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/gate/life.h"
+#include "control/membership/close.h"
 #include "control/metrics/metrics.h"
 #include "control/services/catalog/catalog.h"
 #include "control/services/registry/registry.h"
@@ -124,6 +125,34 @@ enum qr_error ctl_ledger_events(struct ctl_ledger *ledger, uint64_t offset, uint
 	}
 	(void)pthread_mutex_unlock(&ledger->lock);
 	return error;
+}
+
+/* ---- closing: a partition needs a leader, and no old host ---- */
+
+static struct ctl_watch *running_watch;
+
+void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *partitions,
+		       uint32_t count, enum ctl_close_state from, qr_ns patience)
+{
+	(void)patience;
+	for (struct ctl_closing *partition = partitions; partition < partitions + count;
+	     partition++) {
+		qr_nodes old = partition->hosts & atomic_load(&running_watch->old);
+
+		if (partition->state != from)
+			continue;
+		if (ctl_cluster_leader(cluster, partition->group) == NULL) {
+			partition->state = CTL_CLOSE_FAILED;
+			partition->status = QR_NOT_LEADER;
+		} else if (old != 0) {
+			partition->state = CTL_CLOSE_OLD;
+			partition->node = qr_nodes_take(&old);
+		} else {
+			partition->state =
+				from == CTL_CLOSE_READY ? CTL_CLOSE_DONE : CTL_CLOSE_READY;
+			atomic_fetch_add(&running_watch->closed, from == CTL_CLOSE_READY);
+		}
+	}
 }
 
 /* ---- the catalog: a registry in memory, which is silent when the ledger is ---- */
@@ -422,6 +451,7 @@ void fake_daemon_start(struct fake_daemon *fake)
 	fake->ledger.state = ctl_state_create();
 	fake->ledger.events = json_array();
 	atomic_store(&fake->ledger.exists, true);
+	running_watch = &fake->watch;
 	fake->watch.ledger = &fake->ledger;
 	fake->watch.config = &fake->config;
 	fake->daemon = (struct ctl_daemon){

@@ -3,7 +3,7 @@
  * "events" with two partitions on 1, 2 and 3 and on standby on 4, and a control log that is the
  * real state machine over memory. Stands in for control/daemon/{watch,ledger}.h and the metrics.
  *
- * Logs that are made are hosted by their founders at once, and the lowest one that is up leads.
+ * Logs that are created are hosted by their founders at once, and the lowest one that is up leads.
  */
 #ifndef TESTS_UNIT_CONTROL_FAKE_DAEMON_H
 #define TESTS_UNIT_CONTROL_FAKE_DAEMON_H
@@ -28,6 +28,8 @@ struct ctl_watch {
 	_Atomic qr_nodes away;
 	_Atomic qr_group stranger; /* hosted as "lost/0", and the state does not know it; 0: none */
 	_Atomic qr_nodes cramped;  /* have 1 MiB of their disks free; the others do not tell */
+	_Atomic qr_nodes old;	   /* run an older release */
+	atomic_uint closed;	   /* partitions, ever */
 	atomic_uint taken;	   /* pictures that were not released */
 };
 

@@ -1,0 +1,248 @@
+/*
+ * Deleting a log: check all partitions, close them, and only then free the name in the control log.
+ * A node that has not heard of the deletion can then no longer acknowledge an append.
+ *
+ * Owns nothing. A daemon that dies in between leaves a log that is listed and has closed
+ * partitions; the same request continues from there.
+ */
+#include "control/api/api.h"
+#include "control/api/handlers.h"
+#include "control/base/heap.h"
+#include "control/base/units.h"
+#include "control/membership/close.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define PATIENCE (3 * CTL_API_SECOND) /* without progress, beyond two election timeouts */
+#define RISK                                                                                       \
+	"until a node learns of the deletion, it may still acknowledge appends to the old log, "   \
+	"and "                                                                                     \
+	"those records are lost"
+
+struct deletion {
+	const char *name;
+	uint32_t count; /* 0: there is nothing to close */
+	struct ctl_closing *partitions;
+};
+
+/* ---- closing ---- */
+
+/* A log of the configuration is only forgotten: its groups belong to whichever section is there. */
+static void list_partitions(const struct ctl_http_call *call, struct deletion *deletion)
+{
+	struct ctl_ledger *ledger = call->daemon->ledger;
+	const struct ctl_state_log *log =
+		ctl_state_find_log(ctl_ledger_lock(ledger), deletion->name);
+
+	if (log != NULL && log->partitions[0].group >= CTL_STATE_GROUP_FIRST) {
+		deletion->count = log->partition_count;
+		deletion->partitions =
+			ctl_heap_take(deletion->count, sizeof(*deletion->partitions));
+		for (uint32_t i = 0; i < deletion->count; i++) {
+			deletion->partitions[i].group = log->partitions[i].group;
+			deletion->partitions[i].hosts = log->partitions[i].hosts;
+		}
+	}
+	ctl_ledger_unlock(ledger);
+}
+
+static void advance(const struct ctl_http_call *call, struct deletion *deletion,
+		    enum ctl_close_state from)
+{
+	const struct ctl_daemon *daemon = call->daemon;
+	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
+
+	ctl_close_advance(picture->cluster, deletion->partitions, deletion->count, from,
+			  PATIENCE + 2 * (qr_ns)daemon->config->election_timeout_ms * 1000000);
+	ctl_watch_release(daemon->watch, picture);
+}
+
+static uint32_t count_in(const struct deletion *deletion, enum ctl_close_state state)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < deletion->count; i++)
+		count += deletion->partitions[i].state == state;
+	return count;
+}
+
+/* ---- messages ---- */
+
+static char *cause_of(const struct ctl_closing *partition)
+{
+	if (partition->state == CTL_CLOSE_OLD)
+		return ctl_heap_print("node %u runs an older release", partition->node);
+	if (partition->state == CTL_CLOSE_ABSENT)
+		return ctl_heap_print("none of its nodes has a replica of it");
+	if (partition->status == QR_NOT_LEADER) {
+		return ctl_heap_print("it has no leader that answers (its nodes: %s)",
+				      ctl_units_nodes(partition->hosts).text);
+	}
+	if (partition->status == QR_UNSUPPORTED) {
+		return ctl_heap_print("node %u does not answer, and may run an older release",
+				      partition->node);
+	}
+	if (partition->status == QR_BUSY) {
+		return ctl_heap_print("its leader, node %u, has not committed that in time",
+				      partition->node);
+	}
+	return ctl_heap_print("its leader, node %u, refuses (%s)", partition->node,
+			      qr_error_text(partition->status));
+}
+
+/* The first partition in this state, and why it is open. NULL: there is none. */
+static char *describe(const struct deletion *deletion, enum ctl_close_state state)
+{
+	uint32_t count = count_in(deletion, state);
+	uint32_t first = 0;
+	char *cause;
+	char *text;
+
+	if (count == 0)
+		return NULL;
+	while (deletion->partitions[first].state != state)
+		first++;
+	cause = cause_of(&deletion->partitions[first]);
+	text = ctl_heap_print("%s/%u cannot be closed because %s", deletion->name, first, cause);
+	if (count > 1)
+		ctl_heap_add(&text, ", and neither can %u more", count - 1);
+	free(cause);
+	return text;
+}
+
+static void refuse_open(const struct ctl_http_call *call, const struct deletion *deletion)
+{
+	char *text = describe(deletion, CTL_CLOSE_FAILED);
+
+	ctl_http_problem(call->answer, 409, "not-closed",
+			 "start or repair its nodes, and repeat the deletion. If they are gone for "
+			 "good, 'quorate log delete --force' (?force=1) deletes it anyway; " RISK,
+			 "log '%s' was not deleted, and its name stays taken: %s. Partitions known "
+			 "to be closed: %u of %u",
+			 deletion->name, text, count_in(deletion, CTL_CLOSE_DONE), deletion->count);
+	free(text);
+}
+
+/* NULL: every partition is closed, or would be. */
+static char *warning_of(const struct deletion *deletion)
+{
+	char *text = describe(deletion, CTL_CLOSE_FAILED);
+
+	if (text == NULL)
+		text = describe(deletion, CTL_CLOSE_OLD);
+	if (text == NULL)
+		text = describe(deletion, CTL_CLOSE_ABSENT);
+	if (text != NULL)
+		ctl_heap_add(&text, "; " RISK);
+	return text;
+}
+
+/* ---- the request ---- */
+
+static bool is_permitted(const struct ctl_http_call *call, const char *name)
+{
+	const char *confirmed = ctl_http_query(call->request, "confirm");
+
+	if (!ctl_api_spares_own_log(call, false))
+		return false;
+	if (ctl_api_static_log(call->daemon, name) != NULL) {
+		ctl_http_problem(
+			call->answer, 409, "log-of-the-file",
+			"remove its section there on all nodes, restart them and their control "
+			"daemons one by one, and delete it again if it is still listed",
+			"log '%s' is defined in the configuration file", name);
+		return false;
+	}
+	if (!ctl_http_flag(call->request, "dry_run") &&
+	    (confirmed == NULL || strcmp(confirmed, name) != 0)) {
+		ctl_http_problem(
+			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
+			"deleting log '%.64s' deletes its records on all nodes, for good", name);
+		return false;
+	}
+	return true;
+}
+
+static bool is_still_listed(const struct ctl_http_call *call, const struct deletion *deletion)
+{
+	struct ctl_ledger *ledger = call->daemon->ledger;
+	const struct ctl_state_log *log =
+		ctl_state_find_log(ctl_ledger_lock(ledger), deletion->name);
+	bool is_listed = log != NULL && log->partitions[0].group == deletion->partitions[0].group;
+
+	ctl_ledger_unlock(ledger);
+	return is_listed;
+}
+
+/*
+ * The log was deleted while this request waited, perhaps by the same request at another daemon. The
+ * record names no groups, so any other request would now delete a new log of that name.
+ */
+static bool was_overtaken_by_itself(const struct ctl_http_call *call, struct deletion *deletion)
+{
+	bool repeated;
+
+	deletion->count = 0;
+	if (!ctl_api_find_repeated(call, &repeated))
+		return false;
+	if (!repeated)
+		ctl_api_no_log(call->answer, deletion->name);
+	return repeated;
+}
+
+/* Whether the name may be freed now. False: in the answer. */
+static bool close_partitions(const struct ctl_http_call *call, const json_t *args,
+			     struct deletion *deletion)
+{
+	bool force = ctl_http_flag(call->request, "force");
+
+	if (!ctl_api_would_accept(call, "log.delete", args))
+		return false;
+	list_partitions(call, deletion);
+	if (deletion->count == 0)
+		return true;
+	advance(call, deletion, CTL_CLOSE_UNCHECKED);
+	if ((force || count_in(deletion, CTL_CLOSE_FAILED) == 0) &&
+	    !ctl_http_flag(call->request, "dry_run"))
+		advance(call, deletion, CTL_CLOSE_READY);
+	if (!is_still_listed(call, deletion))
+		return was_overtaken_by_itself(call, deletion);
+	if (!force && count_in(deletion, CTL_CLOSE_FAILED) != 0) {
+		refuse_open(call, deletion);
+		return false;
+	}
+	return true;
+}
+
+#define DELETED(X)                                                                                 \
+	X(TEXT, log, "", deletion.name)                                                            \
+	X(FLAG, deleted, "Not in a dry run", !ctl_http_flag(call->request, "dry_run"))             \
+	X(FLAG, confirmed,                                                                         \
+	  "All partitions are closed, or would be: no node can acknowledge another append. Null: " \
+	  "the request was repeated, or the log was one of the configuration file",                \
+	  deletion.count == 0 ? json_null() : json_boolean(warning == NULL), .none = true)         \
+	X(TEXT, warning, "Why the deletion is not confirmed, and what that risks",                 \
+	  warning == NULL ? json_null() : json_string(warning), .none = true)
+const struct ctl_resource ctl_api_deleted_log = CTL_RESOURCE("DeletedLog", DELETED);
+
+void ctl_api_delete_log(const struct ctl_http_call *call)
+{
+	struct deletion deletion = {.name = call->request->parts[0]};
+	bool repeated;
+	json_t *args;
+
+	if (!is_permitted(call, deletion.name) || !ctl_api_find_repeated(call, &repeated))
+		return;
+	args = json_pack("{s:s}", "name", deletion.name);
+	/* A repeated request must close nothing: the name may belong to a new log by now. */
+	if ((repeated || close_partitions(call, args, &deletion)) &&
+	    ctl_api_command(call, "log.delete", json_incref(args), NULL)) {
+		char *warning = warning_of(&deletion);
+
+		call->answer->json = CTL_OBJECT(DELETED);
+		free(warning);
+	}
+	json_decref(args);
+	free(deletion.partitions);
+}
