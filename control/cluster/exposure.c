@@ -1,6 +1,6 @@
 /*
- * Judging what nodes say of their mode, their keys and their daemons' certificates. A node of an earlier version says nothing,
- * and is open.
+ * Judging what nodes say of their mode, their keys and their daemons' certificates. A node of an
+ * earlier version says nothing, and is open.
  */
 #include "control/cluster/exposure.h"
 #include "control/base/clock.h"

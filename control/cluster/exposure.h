@@ -1,6 +1,7 @@
 /*
  * Who could control a cluster, whether its nodes agree on its keys, and which certificates expire.
- * These findings are kept apart from the warnings: programs count those, and a cluster may be open on purpose.
+ * These findings are kept apart from the warnings: programs count those, and a cluster may be open
+ * on purpose.
  */
 #ifndef CTL_CLUSTER_EXPOSURE_H
 #define CTL_CLUSTER_EXPOSURE_H
