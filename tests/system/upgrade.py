@@ -180,6 +180,25 @@ def an_old_node_is_refused_as_a_member():
         check(done.returncode == 1 and b"node 2 runs a release that is too old" in done.stderr, done.stderr.decode())
 
 
+def many_partitions_are_followed():
+    """A follower of many partitions polls nodes of the release, and continues while they are upgraded"""
+    released = released_build()
+    lines = [f"{partition} - 0 =x" for partition in range(33)]
+    with tap.small_cluster({"storage": {"sessions": "16"}}, logs=(f"wide:partitions={len(lines)}",)) as nodes:
+        nodes.build = released
+        nodes.start()
+        follower = keyed.Driver(nodes, "read", "wide", follow="yes", test__count=4 * len(lines))
+        equal(follower.said("ready"), (keyed.OK, ""), "the start of the follower")
+        nodes.build = tap.BUILD
+        for node in nodes.nodes:
+            keyed.write(nodes, "wide", lines)
+            wait_for(lambda node=node: len(follower.lines["record"]) == node * len(lines), 60, "the follower has all records")
+            nodes.stop(node)
+            nodes.start(node)
+        keyed.write(nodes, "wide", lines)
+        equal(len({record[:2] for record in follower.finish().records()}), 4 * len(lines), "different records")
+
+
 def rolling_upgrade():
     """Nodes change to this build one by one, one of them back and forth: clients notice nothing, nothing is lost"""
     released = released_build()
@@ -211,4 +230,5 @@ def rolling_upgrade():
 
 
 if __name__ == "__main__":
-    tap.run([rolling_upgrade, keys_wait_for_the_upgrade, an_old_node_is_refused_as_a_member, halves_of_both_builds])
+    tap.run([rolling_upgrade, keys_wait_for_the_upgrade, many_partitions_are_followed, an_old_node_is_refused_as_a_member,
+             halves_of_both_builds])

@@ -105,9 +105,10 @@ static void run(unsigned for_ms)
 			struct dp_client_tx tx[8];
 			unsigned count;
 
-			for (unsigned i = 0; i < 8; i++)
+			for (unsigned i = 0; i < 8; i++) {
 				tx[i] = (struct dp_client_tx){.data = buffers[i],
 							      .capacity_bytes = WIRE_DATAGRAM_MAX};
+			}
 			count = dp_client_poll(fake->client, fake->now_ns, tx, 8);
 			for (unsigned i = 0; i < count; i++)
 				answer(&tx[i]);
@@ -234,9 +235,10 @@ static void no_record_is_missed_for_long_whatever_is_lost(void **state)
 	for (unsigned round = 0; round < 20; round++) {
 		fake->loss_percent = round * 5;
 		for (unsigned step = 0; step < 100; step++) {
-			if (qr_prng_below(&fake->prng, 30) == 0)
+			if (qr_prng_below(&fake->prng, 30) == 0) {
 				manners[1 + step % FAKE_NODES] =
 					(enum manner)qr_prng_below(&fake->prng, DECLINES);
+			}
 			append((qr_group)qr_prng_below(&fake->prng, GROUPS));
 			run((unsigned)qr_prng_below(&fake->prng, 20));
 		}
