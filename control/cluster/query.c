@@ -263,9 +263,10 @@ static void complain_of_stranger(const struct query *query, const struct ctl_ask
 
 	if (ask->strange == QR_DENIED ||
 	    ask->strange == QR_TIMED_OUT) { /* the same for all nodes: said once */
-		if (atomic_fetch_or(&told[TOLD_DENIED], qr_nodes_of(node)) == 0)
+		if (atomic_fetch_or(&told[TOLD_DENIED], qr_nodes_of(node)) == 0) {
 			ctl_complain("%s",
 				     obstacle != NULL ? obstacle : qr_error_text(ask->strange));
+		}
 	} else if (ask->strange == QR_VERSION && is_news(TOLD_VERSION, node)) {
 		ctl_complain("node %u at %s speaks another version of the protocol: use the same "
 			     "release of Quorate there and here",

@@ -102,9 +102,10 @@ static void ask_peers(const struct ctl_daemon *daemon, struct search *search)
 
 static void set_address(json_t *args, const char *name, struct qr_ip ip, uint16_t port)
 {
-	if (port != 0)
+	if (port != 0) {
 		(void)json_object_set_new(args, name,
 					  json_string(ctl_units_address(ip, port).text));
+	}
 }
 
 static json_t *addresses_of(const struct dp_node_config *node)

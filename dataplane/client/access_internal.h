@@ -48,13 +48,12 @@ struct dp_access {
 	uint32_t local_node;	/* its place in `nodes` */
 	qr_ns local_ns;		/* when it was asked */
 	bool is_denied_locally; /* in the last look, a node of this machine refused this user */
-	qr_ns local_down_ns; /* when an address of a node on this machine was last found closed or slow */
+	qr_ns local_down_ns;	/* when such a node was last found stopped or slow */
 
 	struct dp_credentials found; /* for the present round of the daemons */
 	struct dp_post *post;
 	qr_ns poll_ns;
-	uint32_t
-		daemon; /* the position in `api`, then in `announced`; one that served stays first */
+	uint32_t daemon;	/* in `api`, then in `announced`; one that served stays first */
 	uint32_t asked;		/* in this round */
 	bool is_misdirected;	/* one of them will never serve */
 	bool has_silent_daemon; /* one of them may serve later */

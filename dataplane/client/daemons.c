@@ -56,9 +56,10 @@ static enum qr_error split_list(struct dp_daemons *daemons, struct dp_reason *re
 		}
 		daemons->addresses[daemons->count++] = address;
 		error = dp_daemons_place(daemons, &attempt);
-		if (error == QR_OK)
+		if (error == QR_OK) {
 			(void)dp_post_hostname(&attempt.place,
 					       &daemons->names[daemons->count - 1].host);
+		}
 		dp_credentials_fini(&attempt.credentials);
 	}
 	if (daemons->count == 0) {

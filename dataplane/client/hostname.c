@@ -107,7 +107,8 @@ void dp_hostname_resolve(struct dp_hostname *host)
 	if (error == 0) {
 		(void)pthread_detach(thread);
 	} else { /* a process that may have no more threads must block */
-		(void)run(host->lookup);
+		look_up(&host->lookup->result);
+		atomic_store(&host->lookup->is_released, true);
 	}
 }
 

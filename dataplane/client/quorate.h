@@ -118,9 +118,10 @@ QUORATE_API const char *quorate_reason(void);
  *
  * It exchanges credentials for a ticket at a control daemon, and loads libcurl to do so. It renews
  * the ticket at half its life, inside the calls that poll; producers and readers continue. If no
- * daemon answers, the ticket works until it expires; then calls end with QUORATE_TIMED_OUT. If a daemon refuses the credentials, all
- * producers and readers end with QUORATE_DENIED. A new right applies from the next ticket. A client
- * that has credentials, or has had a ticket, encrypts everything that it sends.
+ * daemon answers, the ticket works until it expires; then calls end with QUORATE_TIMED_OUT. If a
+ * daemon refuses the credentials, all producers and readers end with QUORATE_DENIED. A new right
+ * applies from the next ticket. A client that has credentials, or has had a ticket, encrypts
+ * everything that it sends.
  */
 
 struct quorate_client;
@@ -136,8 +137,8 @@ struct quorate_options {
 
 /**
  * Connect: try the endpoints in turn until one describes the cluster. A host name stands for all
- * its addresses, and one that does not resolve is skipped; if none exists, the error is CONFIG. This call, and the
- * client's calls without a timeout_ms, never return INTERRUPTED.
+ * its addresses, and one that does not resolve is skipped; if none exists, the error is CONFIG.
+ * This call, and the client's calls without a timeout_ms, never return INTERRUPTED.
  *
  * @param options  read until return.
  * Errors: CONFIG, DENIED, TIMED_OUT, FOREIGN, WRONG_VERSION, NO_MEMORY, IO. Blocks for at most the
@@ -189,7 +190,8 @@ QUORATE_API int quorate_connect_config(const struct quorate_config *config,
 				       struct quorate_client **ret_client);
 
 /**
- * Start to connect. The client accepts other calls at once. Host names are resolved in the background.
+ * Start to connect. The client accepts other calls at once. Host names are resolved in the
+ * background.
  * Errors: CONFIG, NO_MEMORY, IO.
  */
 QUORATE_API int quorate_connect_async(const struct quorate_config *config,

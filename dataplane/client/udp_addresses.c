@@ -194,9 +194,10 @@ bool dp_udp_explain_outage(const struct dp_udp *udp, struct dp_reason *ret_reaso
 					 used != 0 ? ", " : "", node,
 					 qr_address_print(at.ip, at.port, address));
 	}
-	if (used == 0)
+	if (used == 0) {
 		return udp->unanswered_ns != 0 && udp->endpoints != NULL &&
 		       dp_endpoints_explain(udp->endpoints, ret_reason);
+	}
 	(void)dp_reason_give(
 		ret_reason, QR_OK, "no answer from %s: %s", list,
 		udp->has_reached_node

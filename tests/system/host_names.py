@@ -15,7 +15,6 @@ from tap import check, equal
 from tickets import PATIENCE_S, call, lib
 
 
-
 def place(nodes, network):
     """Put node N at 127.0.NETWORK.N, all with one port, and give these addresses to the name log.test."""
     with open(nodes.config, encoding="utf-8") as file:

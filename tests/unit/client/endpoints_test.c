@@ -182,9 +182,10 @@ static void seeds_follow_a_name_and_keep_their_order(void **state)
 			found ^= 1u << (qr_ip_v4(endpoints.seeds[i].ip) & 31);
 		assert_int_equal(found, expected);
 		for (uint32_t i = 0; i < before.seed_count; i++) {
-			if (expected >> (qr_ip_v4(before.seeds[i].ip) & 31) & 1)
+			if (expected >> (qr_ip_v4(before.seeds[i].ip) & 31) & 1) {
 				assert_true(qr_ip_is_same(before.seeds[i].ip,
 							  endpoints.seeds[kept++].ip));
+			}
 		}
 	}
 }

@@ -210,9 +210,10 @@ static void advertised_addresses_fit_the_smallest_datagram(void **state)
 		one.bytes[qr_writer_size(&one.writer) - 1 -
 			  qr_prng_below(&prng, qr_reader_left(&rest))] = 0xff;
 		(void)!wire_next_addresses(&rest, &got);
-		for (uint32_t j = 0; j < got.node_count; j++)
+		for (uint32_t j = 0; j < got.node_count; j++) {
 			assert_true(got.nodes[j].advertised.port + got.nodes[j].cores - 1 <=
 				    UINT16_MAX);
+		}
 	}
 }
 
