@@ -231,7 +231,7 @@ qr_ns dp_consumer_deadline(const struct dp_consumer *consumer)
 
 /* ---- refusals ---- */
 
-/** A consumer that can wait, or that has read some records, hopes for a change until its timeout. */
+/** A consumer that can wait, or has read some records, hopes for a change until its timeout. */
 static void end_unless_patient(struct dp_consumer *consumer, enum qr_error error)
 {
 	if (consumer->next == consumer->config.from && !waits_at_the_end(consumer))

@@ -258,8 +258,8 @@ struct quorate_position {
 };
 
 /**
- * The id of the consumer's log; 0 until it has found the log. A new log of the same name has another
- * id. Store it with the positions, and pass it as the setting log_id.
+ * The id of the consumer's log; 0 until it has found the log. A new log of the same name has
+ * another id. Store it with the positions, and pass it as the setting log_id.
  */
 QUORATE_API uint64_t quorate_consumer_log_id(const struct quorate_consumer *consumer);
 /** How many partitions it reads; 0 until it knows where they start. */
