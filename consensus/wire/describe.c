@@ -5,7 +5,6 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/wire/client.h"
-#include "consensus/wire/layout.h"
 #include "consensus/wire/message.h"
 
 #define FIXED_BYTES (8 + 4 + 4 + 1 + 1 + 2)
@@ -314,81 +313,5 @@ enum qr_error wire_next_addresses(struct qr_reader *messages, struct wire_descri
 	memcpy(description->nodes, nodes, sizeof(nodes));
 	description->version = version;
 	description->digest = digest;
-	return QR_OK;
-}
-
-/** Read the header of a message that fills its datagram. Returns false if it has another type. */
-static bool enter_alone(struct qr_reader *reader, uint8_t type, qr_group *ret_group)
-{
-	size_t body_bytes;
-
-	if (qr_reader_left(reader) == 0 || *reader->at != type)
-		return false;
-	(void)qr_read_u8(reader);
-	wire_read_zeros(reader, 1);
-	body_bytes = qr_read_u16(reader);
-	*ret_group = qr_read_u32(reader);
-	wire_require(reader, body_bytes == qr_reader_left(reader));
-	return true;
-}
-
-void wire_put_layout(struct qr_writer *writer, const struct wire_layout *layout)
-{
-	uint8_t *header = wire_message_begin(writer, (enum wire_type)WIRE_LAYOUT, 0);
-
-	qr_write_u64(writer, layout->version);
-	qr_write_u32(writer, layout->crc);
-	qr_write_u32(writer, layout->total_bytes);
-	qr_write_u32(writer, layout->offset);
-	qr_write_u8(writer, (uint8_t)layout->kind);
-	qr_write_zeros(writer, 3);
-	if (layout->bulk.size_bytes != 0)
-		qr_write_bytes(writer, layout->bulk.data, layout->bulk.size_bytes);
-	wire_message_end(writer, header, 0);
-}
-
-enum qr_error wire_get_layout(const struct qr_reader *messages, struct wire_layout *ret_layout)
-{
-	struct qr_reader reader = *messages;
-	struct wire_layout layout;
-	qr_group group;
-
-	if (!enter_alone(&reader, WIRE_LAYOUT, &group))
-		return QR_NOT_FOUND;
-	layout.version = qr_read_u64(&reader);
-	layout.crc = qr_read_u32(&reader);
-	layout.total_bytes = qr_read_u32(&reader);
-	layout.offset = qr_read_u32(&reader);
-	layout.kind = (enum wire_layout_kind)wire_read_at_most(&reader, WIRE_LAYOUT_ANSWER);
-	wire_read_zeros(&reader, 3);
-	layout.bulk = wire_read_rest(&reader);
-	wire_require(&reader, group == 0);
-	wire_require(&reader, layout.kind == WIRE_LAYOUT_ANSWER
-				      ? layout.offset + layout.bulk.size_bytes <= layout.total_bytes
-				      : layout.bulk.size_bytes == 0);
-	if (reader.failed)
-		return QR_MALFORMED;
-
-	*ret_layout = layout;
-	return QR_OK;
-}
-
-void wire_put_deleted(struct qr_writer *writer, qr_group group)
-{
-	wire_message_end(writer, wire_message_begin(writer, (enum wire_type)WIRE_DELETED, group),
-			 0);
-}
-
-enum qr_error wire_get_deleted(const struct qr_reader *messages, qr_group *ret_group)
-{
-	struct qr_reader reader = *messages;
-	qr_group group;
-
-	if (!enter_alone(&reader, WIRE_DELETED, &group))
-		return QR_NOT_FOUND;
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_group = group;
 	return QR_OK;
 }

@@ -6,6 +6,7 @@ qr_wire_sources = files(
   'datagram.c',
   'describe.c',
   'health.c',
+  'layout.c',
   'members.c',
   'peer.c',
   'read.c',

@@ -17,8 +17,8 @@
 #define SCRUB_LINE_MAX 768 /* of a log, with all that it may have lost */
 #define KNOWN                                                                                      \
 	"links, link down|up NODE PEER, ports, scrub start NODE RATE, scrub status NODE N, "       \
-	"figures NODE N, node set|gone|list, log open|close|list|version|room|lost, policy "       \
-	"set|get, "                                                                                \
+	"figures NODE N, node set|gone|list, log open|close|list|version|room|lost, layout "       \
+	"[set], policy set|get, "                                                                  \
 	"denials"
 #define WORDS_MAX 4 /* of a command that is not `log`, `node` or `policy` */
 
@@ -222,7 +222,7 @@ static char *check_instant(char *command, char *answer)
 	return end;
 }
 
-/** All but `log`, `node` and `policy`. */
+/** All but `log`, `node`, `layout` and `policy`. */
 static void run_short(struct dp_process *process, qr_nodes hosted, const char *first, char *rest,
 		      char *answer)
 {
@@ -271,6 +271,8 @@ void dp_command_run(const struct dp_command_server *server, char *command, char 
 		dp_command_log(server, command, answer);
 	} else if (is(first, "node")) {
 		dp_command_node(server, command, answer);
+	} else if (is(first, "layout")) {
+		dp_command_layout(server, command, answer);
 	} else if (is(first, "policy")) {
 		dp_command_policy(server, command, answer);
 	} else {

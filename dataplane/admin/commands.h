@@ -23,6 +23,10 @@
  *   log room COUNT         whether the node's memory bears so many partitions more
  *   log own                the names with '_' in front that `log open` accepts
  *   log lost GROUP         for a node whose data was lost: see below
+ *   layout                 the version of the node's logs and nodes (dataplane/lcore/layout.h)
+ *   layout set SEEN VERSION
+ *                          they are now those of VERSION; lines of "deleted FIRST LAST" follow.
+ *                          Refused if the version is no longer SEEN: a peer's layout has come since
  *   policy set MODE FLOOR [HASH:OFFSET ...]
  *                          how strict the hosted nodes are, and which tickets are void; they
  *                          remember it. The configuration's mode holds where it is higher

@@ -14,7 +14,8 @@ qr_ns dp_command_now(void);
 /** `log ...` and `node ...`. @param rest  behind that word; is taken apart. */
 void dp_command_log(const struct dp_command_server *server, char *rest, char *answer);
 void dp_command_node(const struct dp_command_server *server, char *rest, char *answer);
-/** `policy ...`, likewise, and `denials`. */
+/** `layout ...` and `policy ...`, likewise, and `denials`. */
+void dp_command_layout(const struct dp_command_server *server, char *rest, char *answer);
 void dp_command_policy(const struct dp_command_server *server, char *rest, char *answer);
 void dp_command_denials(struct dp_process *process, char *answer);
 

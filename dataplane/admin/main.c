@@ -17,6 +17,7 @@
 #include "dataplane/admin/owner.h"
 #include "dataplane/admin/sandbox.h"
 #include "dataplane/admin/telemetry.h"
+#include "dataplane/lcore/layout.h"
 #include "dataplane/lcore/observe.h"
 #include "dataplane/lcore/plan.h"
 
@@ -176,11 +177,20 @@ static int watch_founding(const struct daemon *daemon, int timeout_ms)
 	return again ? earlier(timeout_ms, FOUNDING_POLL_MS) : timeout_ms;
 }
 
+static void learn_layouts(const struct daemon *daemon)
+{
+	struct dp_problem news;
+
+	dp_process_learn_layouts(daemon->process, &news);
+	if (news.text[0] != '\0')
+		(void)fprintf(stderr, "quorated: %s\n", news.text);
+}
+
 /** Serve until a signal comes. */
 static void run(struct daemon *daemon)
 {
 	for (;;) {
-		struct pollfd polled[DESCRIPTORS_MAX + 1];
+		struct pollfd polled[DESCRIPTORS_MAX + 2];
 		int fds[DESCRIPTORS_MAX];
 		int keeper_ms = dp_keeper_tend(&daemon->keeper);
 		unsigned commands;
@@ -198,8 +208,12 @@ static void run(struct daemon *daemon)
 		for (unsigned i = 0; i < count; i++)
 			polled[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
 		polled[count] = (struct pollfd){.fd = daemon->signals, .events = POLLIN};
-		if (poll(polled, count + 1, timeout_ms) <= 0)
+		polled[count + 1] = (struct pollfd){.fd = dp_process_layout_fd(daemon->process),
+						    .events = POLLIN};
+		if (poll(polled, count + 2, timeout_ms) <= 0)
 			continue;
+		if (polled[count + 1].revents != 0)
+			learn_layouts(daemon);
 		for (unsigned i = 0; i < count; i++) {
 			if (polled[i].revents != 0 && i < commands) {
 				dp_command_serve(&daemon->commands, fds[i]);

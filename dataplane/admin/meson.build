@@ -6,6 +6,7 @@ qr_notify_sources = files('notify.c')
 qr_admin_sources = files(
   'commands.c',
   'figures.c',
+  'layout.c',
   'logs.c',
   'policy.c',
   'socket.c',

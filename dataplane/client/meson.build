@@ -45,6 +45,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'quorate_wait.c',
   'response.c',
   'service_json.c',
+  'lookup.c',
   'survey.c',
   'udp.c',
   'udp_addresses.c',

@@ -13,6 +13,7 @@
  *   runner.settled     an atomic: the roster that the runner has carried out
  *   runner.recovered ... atomics written by the lcore, read by others
  *   runner.denials     a ring: the lcore puts, the main thread takes
+ *   runner.layouts_fetched  an atomic and an eventfd: the inbox holds a peer's layout
  *   runner.views       sequence locks
  *   process.stopping   an atomic that a signal handler may set
  */
@@ -50,6 +51,7 @@ struct dp_route {
 };
 
 struct dp_runner;
+struct dp_host_layout;	 /* layout.c */
 struct dp_host_roster;	 /* roster.c */
 struct dp_host_nodes;	 /* nodes.c */
 struct dp_host_security; /* security.c */
@@ -76,6 +78,7 @@ struct dp_host {
 
 	struct dp_host_nodes *nodes;   /* what it was told of the cluster's nodes */
 	struct dp_host_roster *roster; /* the logs that it knows */
+	struct dp_host_layout *layout; /* both, as it offers them to its peers */
 	struct dp_host_security *security;
 
 	struct dp_published *published;	 /* RCU */
@@ -125,6 +128,7 @@ struct dp_runner {
 	qr_ns segments_at_ns;
 	uint64_t segments_after; /* disk operations, when they were last counted */
 	bool told_to_stop;
+	int layout_fd;		   /* the process's; set on core 0 only */
 	uint64_t attached_version; /* of the roster that the disk ring knows */
 	uint32_t attached_count;
 	qr_group *attached; /* groups that it knows; as many as the core has places */
@@ -143,6 +147,7 @@ struct dp_runner {
 	uint32_t heard;	      /* dp_core_heard */
 	uint32_t ready_segments;
 	uint64_t dropped_segments;
+	uint64_t layouts_fetched;
 	uint64_t polls_seen; /* by dp_process_is_turning: the main thread's */
 	struct dp_denials denials;
 } __rte_cache_aligned;
@@ -179,6 +184,7 @@ struct dp_process {
 	struct dp_budget budget;
 	struct dp_process_keys keys;
 	uint32_t denials_turn; /* the runner that is asked next, modulo their number */
+	int layout_fd;	       /* an eventfd; -1: closed */
 	struct dp_environment environment;
 	struct rte_mempool *pool;
 	struct dp_fabric *fabric;
@@ -267,6 +273,15 @@ QR_MUST_USE enum qr_error dp_host_load_roster(struct dp_process *process, struct
 void dp_host_close_roster(struct dp_host *host);
 /** The node's data was lost: so were logs that it is told of from here on (roster.c). */
 QR_MUST_USE enum qr_error dp_host_lose_made(struct dp_host *host, struct dp_problem *problem);
+
+/* ---- layout.c: what it exchanges with its peers ---- */
+
+/** After the nodes and the roster are loaded. */
+QR_MUST_USE enum qr_error dp_host_open_layout(struct dp_process *process, struct dp_host *host,
+					      struct dp_problem *problem);
+void dp_host_close_layout(struct dp_host *host);
+/** In the poll loop: wake the main thread if the core has fetched a layout. */
+void dp_runner_pass_layout(struct dp_runner *runner);
 
 /* ---- attach.c: the disk ring of a runner follows the roster ---- */
 

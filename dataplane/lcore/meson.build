@@ -10,6 +10,7 @@ qr_lcore_sources = files(
   'handover.c',
   'idle.c',
   'keys.c',
+  'layout.c',
   'links.c',
   'loop.c',
   'memory.c',

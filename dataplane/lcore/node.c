@@ -192,6 +192,8 @@ enum qr_error dp_host_build(struct dp_process *process, struct dp_host *host,
 			return error;
 	}
 	begun = dp_host_load_roster(process, host, problem);
+	if (begun == QR_OK)
+		begun = dp_host_open_layout(process, host, problem);
 	return begun == QR_OK ? all_are_there(host, problem) : begun;
 }
 
@@ -220,6 +222,7 @@ void dp_host_close(struct dp_process *process, struct dp_host *host)
 		dp_memory_unmap(&runner->sparse);
 	}
 	dp_host_close_ports(host);
+	dp_host_close_layout(host);
 	dp_host_close_roster(host);
 	dp_host_close_nodes(host);
 	dp_host_close_security(host);

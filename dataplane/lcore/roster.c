@@ -20,6 +20,7 @@
  */
 #include "dataplane/lcore/roster.h"
 
+#include "consensus/base/crc.h"
 #include "consensus/base/search.h"
 
 #include <stdlib.h>
@@ -40,8 +41,9 @@ static bool allocate(struct dp_host_roster *roster)
 		lists[i]->logs = calloc(STORE_ROSTER_LOGS_MAX, sizeof(*lists[i]->logs));
 		lists[i]->closed = calloc(STORE_ROSTER_CLOSED_MAX, sizeof(*lists[i]->closed));
 		roster->partitions[i] = calloc(known_max, sizeof(*roster->partitions[i]));
+		roster->deleted[i] = calloc(STORE_ROSTER_CLOSED_MAX, sizeof(*roster->deleted[i]));
 		whole = whole && lists[i]->logs != NULL && lists[i]->closed != NULL &&
-			roster->partitions[i] != NULL;
+			roster->partitions[i] != NULL && roster->deleted[i] != NULL;
 	}
 	roster->seeds = calloc(roster->seed_count + 1, sizeof(*roster->seeds));
 	roster->known = calloc(known_max, sizeof(*roster->known));
@@ -62,6 +64,8 @@ void dp_host_close_roster(struct dp_host *host)
 	free(roster->next.closed);
 	free(roster->partitions[0]);
 	free(roster->partitions[1]);
+	free(roster->deleted[0]);
+	free(roster->deleted[1]);
 	free(roster->seeds);
 	free(roster->known);
 	free(roster->failures);
@@ -158,6 +162,21 @@ static struct dp_group_config config_of(const struct dp_host *host,
 	return config;
 }
 
+/** Equal on all nodes that describe the same partitions, and never 0. */
+static uint64_t digest_of(const struct dp_host_roster *roster)
+{
+	uint64_t digest = 0;
+
+	for (uint32_t k = 0; k < roster->known_count; k++) {
+		const struct store_roster_log *log = &roster->known[k];
+		const uint64_t numbers[] = {log->group, log->partition, log->hosts};
+
+		digest = qr_crc64(digest, numbers, sizeof(numbers));
+		digest = qr_crc64(digest, log->name, strlen(log->name));
+	}
+	return digest | 1;
+}
+
 /** The next roster, in the memory of the one before the one in force. */
 static const struct dp_roster *make_roster(struct dp_host *host)
 {
@@ -178,8 +197,15 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 					!dp_roster_is_changed(roster, log->group);
 		partitions[k].files = &replica->files;
 	}
+	memcpy(roster->deleted[which], roster->saved.closed,
+	       roster->saved.closed_count * sizeof(roster->saved.closed[0]));
 	roster->published[which] = (struct dp_roster){
-		.version = roster->version, .count = roster->known_count, .partitions = partitions};
+		.version = roster->version,
+		.count = roster->known_count,
+		.partitions = partitions,
+		.digest = digest_of(roster),
+		.deleted = {roster->deleted[which], roster->saved.closed_count},
+	};
 	return &roster->published[which];
 }
 
@@ -545,6 +571,30 @@ enum qr_error dp_process_close_logs(struct dp_process *process, qr_node node,
 		return error;
 	for (uint32_t g = 0; g < count; g++)
 		let_go(host, groups[g]);
+	publish(host);
+	return QR_OK;
+}
+
+enum qr_error dp_roster_close_ranges(struct dp_host *host,
+				     const struct store_roster_ranges *deleted, uint64_t version,
+				     struct dp_problem *problem)
+{
+	struct dp_host_roster *roster = host->roster;
+	const struct dp_roster *before = host->published->roster;
+	bool changes;
+	enum qr_error error;
+
+	store_roster_copy(&roster->next, &roster->saved);
+	changes = store_roster_raise_version(&roster->next, version);
+	for (uint32_t r = 0; r < deleted->count; r++)
+		changes = store_roster_close_range(&roster->next, deleted->ranges[r]) || changes;
+	error = changes ? save(host, problem) : QR_OK;
+	if (!changes || error != QR_OK)
+		return error;
+	for (uint32_t p = 0; p < before->count; p++) {
+		if (dp_roster_known(roster, before->partitions[p].config.group) == NULL)
+			let_go(host, before->partitions[p].config.group);
+	}
 	publish(host);
 	return QR_OK;
 }

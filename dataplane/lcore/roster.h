@@ -45,6 +45,7 @@ struct dp_host_roster {
 	uint64_t version;
 	struct dp_roster published[2]; /* the one in force and the one before */
 	struct dp_partition *partitions[2];
+	struct store_roster_range *deleted[2];
 };
 
 /* ---- roster.c ---- */
@@ -53,6 +54,10 @@ struct dp_host_roster {
 bool dp_roster_is_changed(const struct dp_host_roster *roster, qr_group group);
 /** NULL: no log has the group. */
 const struct store_roster_log *dp_roster_known(const struct dp_host_roster *roster, qr_group group);
+/** Delete these groups and raise the layout's version, in one save. Errors: QR_NO_SPACE, QR_IO. */
+enum qr_error dp_roster_close_ranges(struct dp_host *host,
+				     const struct store_roster_ranges *deleted, uint64_t version,
+				     struct dp_problem *problem);
 
 /* ---- roster_check.c: errors are told in `problem`, with the next step ---- */
 

@@ -382,6 +382,7 @@ static void tick(struct dp_runner *runner, qr_ns now_ns)
 	__atomic_store_n(&runner->heard, dp_core_heard(runner->core), __ATOMIC_RELAXED);
 	count_segments(runner, now_ns);
 	dp_runner_pass_denials(runner, now_ns);
+	dp_runner_pass_layout(runner);
 	/* L0: release; who sees it sees what recovery wrote. Pairs with L1 in process.c. */
 	__atomic_store_n(&runner->recovered, dp_core_is_recovered(runner->core), __ATOMIC_RELEASE);
 }

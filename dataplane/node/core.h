@@ -23,10 +23,12 @@
 #include "consensus/raft/raft.h"
 #include "consensus/wire/client.h"
 #include "dataplane/node/address.h"
+#include "dataplane/node/layout.h"
 #include "dataplane/node/scrub.h"
 #include "dataplane/node/security.h"
 #include "dataplane/node/stats.h"
 #include "storage/engine/log.h"
+#include "storage/format/roster.h"
 
 struct dp_core;
 
@@ -152,6 +154,8 @@ struct dp_roster {
 	uint64_t version; /* rises, from 1 */
 	uint32_t count;
 	const struct dp_partition *partitions; /* ascending by group */
+	uint64_t digest;		       /* of the partitions, for descriptions */
+	struct store_roster_ranges deleted;
 };
 
 /** NULL: no log has it. */
@@ -173,6 +177,7 @@ struct dp_published {
 	const struct dp_roster *roster; /* read in the turn only; NULL: nothing is to be here yet */
 	const struct dp_nodes *nodes;	/* likewise; NULL: as configured */
 	const struct dp_security *security; /* likewise */
+	const struct dp_layout *layout;	    /* likewise; NULL: the node exchanges none */
 	bool proven; /* what is not here never was, whatever dp_core_config.unproven says */
 	uint32_t incarnation; /* the node goes on with it, if it is higher */
 	enum dp_doubt doubt;

@@ -24,6 +24,7 @@ qr_node_sources = files(
   'guard.c',
   'hosted.c',
   'install.c',
+  'layout.c',
   'mail.c',
   'membership.c',
   'parts.c',

@@ -188,6 +188,18 @@ static enum qr_error receive_node_request(struct dp_core *core, const struct wir
 	return error;
 }
 
+/** Refuse a request for a group that is closed, or not here (NULL). */
+static enum qr_error decline_absent(struct dp_core *core, const struct dp_group *closed,
+				    const struct wire_message *message, struct dp_address from)
+{
+	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
+
+	if (closed != NULL ||
+	    (roster != NULL && store_roster_ranges_have(&roster->deleted, message->group)))
+		(void)dp_reply_post(core, DP_REPLY_DELETED, message->group, from);
+	return dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
+}
+
 /** @param rest  what follows in the datagram. */
 static void receive_from_client(struct dp_core *core, const struct wire_message *message,
 				struct qr_reader *rest, struct dp_address from)
@@ -204,11 +216,11 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 			error = receive_node_request(core, message, from);
 	} else if (group == NULL) {
 		dp_core_drop(core, WIRE_DROP_UNKNOWN_GROUP);
-		error = dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
+		error = decline_absent(core, NULL, message, from);
 	} else if (!dp_callers_permit(core, &from, message, group->config.name)) {
 		error = dp_reply_decline(core, message, QR_DENIED, from);
 	} else if (dp_group_is_closed(group) && message->type != WIRE_MEMBERS) {
-		error = dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
+		error = decline_absent(core, group, message, from);
 	} else {
 		error = receive_group_request(core, group, message, is_repeated, from);
 	}
@@ -243,7 +255,8 @@ void dp_core_receive(struct dp_core *core, struct qr_span datagram, struct dp_ad
 	if (peer != NULL) {
 		receive_digests(core, peer, &messages);
 		if (dp_clock_receive(core, peer, &messages) ||
-		    dp_rest_receive(core, peer, &messages))
+		    dp_rest_receive(core, peer, &messages) ||
+		    dp_layout_receive(core, peer, &messages))
 			return;
 	}
 	qr_histogram_record(&core->stats.stages[WIRE_STAGE_RX], now_ns - core->polled_ns);

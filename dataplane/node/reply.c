@@ -2,6 +2,7 @@
  * Small answers to clients: kept as values until a turn has a buffer for them. Too many at once are
  * dropped: every request can be repeated.
  */
+#include "consensus/wire/layout.h"
 #include "consensus/wire/wait.h"
 #include "dataplane/node/internal.h"
 #include "dataplane/node/probe.h"
@@ -164,6 +165,9 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 		break;
 	case DP_REPLY_DESCRIPTION:
 		put_description(core, writer, reply);
+		break;
+	case DP_REPLY_DELETED:
+		wire_put_deleted(writer, reply->group);
 		break;
 	case DP_REPLY_STATUS:
 		put_status(core, writer, reply);

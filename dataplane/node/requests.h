@@ -27,6 +27,7 @@ enum dp_reply_kind {
 	DP_REPLY_TAIL,
 	DP_REPLY_RECORDS, /* an error or an empty end */
 	DP_REPLY_DESCRIPTION,
+	DP_REPLY_DELETED,
 	DP_REPLY_STATUS,
 	DP_REPLY_MEMBERS,
 	DP_REPLY_NEWS,

@@ -12,6 +12,7 @@
 #include "dataplane/node/forecast.h"
 #include "dataplane/node/formats.h"
 #include "dataplane/node/guard.h"
+#include "dataplane/node/layout.h"
 #include "dataplane/node/recent.h"
 #include "dataplane/node/repair.h"
 #include "dataplane/node/requests.h"
@@ -268,6 +269,7 @@ struct dp_core {
 	struct dp_forecast forecast;
 	struct dp_clock clock;
 	struct dp_formats formats;
+	struct dp_layout_exchange layout;
 	qr_ns rest_at_ns;			      /* the next WATCH */
 	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* of the groups that rest with each node */
 	const struct dp_published *published;

@@ -385,6 +385,9 @@ void dp_status_describe(struct dp_core *core, const struct wire_describe *reques
 	ret_description->request = request->request;
 	ret_description->total = roster != NULL ? roster->count : 0;
 	ret_description->first = request->first;
+	ret_description->digest = roster != NULL ? roster->digest : 0;
+	if (roster != NULL && core->published->layout != NULL)
+		ret_description->version = core->published->layout->version;
 	for (uint32_t p = request->first;
 	     p < ret_description->total &&
 	     ret_description->partition_count < WIRE_DESCRIPTION_PARTITIONS;

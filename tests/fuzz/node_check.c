@@ -2,6 +2,7 @@
  * What must hold of a node, seen from outside: consensus' invariants, and of all that leaves, that
  * it decodes, that the disk holds what it promises, and that no answer is ever taken back.
  */
+#include "consensus/wire/layout.h"
 #include "consensus/wire/wait.h"
 #include "storage/engine/internal.h"
 #include "tests/fuzz/fuzz.h"
@@ -368,6 +369,11 @@ bool rig_check_datagram(struct rig *rig, const struct dp_tx *tx)
 	if (tx->peer != 0 && (check_clock(&messages) || check_watch(rig, tx->peer, &messages) ||
 			      check_digests(rig, &messages)))
 		return false;
+	if (wire_get_deleted(&messages, &message.group) == QR_OK) {
+		QR_ASSERT(tx->peer == 0);
+		QR_ASSERT(dp_group_is_closed(dp_core_find_group(rig->core, message.group)));
+		return true;
+	}
 	while ((error = wire_next(&messages, &message)) == QR_OK) {
 		if (tx->peer == 0) {
 			check_client_message(rig, &message, &messages);

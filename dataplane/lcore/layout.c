@@ -1,0 +1,299 @@
+/*
+ * Prints a hosted node's layout for its peers, and applies the layouts that its core has fetched
+ * from them. Owns the published texts and the inbox.
+ *
+ * A peer is trusted less than the node's own daemon, which also asks each log's leader. So a
+ * layout never removes a replica of a log that still exists, nor a host of such a replica.
+ *
+ * The version rises only after the whole layout is on disk. After a crash or a refusal the node
+ * therefore fetches the layout again, and every step can be repeated.
+ */
+#include "dataplane/lcore/layout.h"
+
+#include "consensus/base/crc.h"
+#include "consensus/wire/known.h"
+#include "dataplane/lcore/roster.h"
+
+#include <stdlib.h>
+#include <sys/eventfd.h>
+
+/* More than the longest lines of all logs and ranges. Untouched pages cost nothing. */
+#define TEXT_BYTES_MAX (2u << 20)
+
+struct dp_host_layout {
+	struct dp_layout published[2]; /* the one in force and the one before */
+	char *text;
+	uint8_t *inbox;
+	uint64_t refused; /* the version whose refusal was reported last */
+};
+
+/* ---- publishing ---- */
+
+/** Returns NULL if there is no memory. */
+static char *print_layout(const struct dp_process *process, const struct dp_host *host,
+			  size_t *ret_size_bytes)
+{
+	const struct store_roster *saved = &host->roster->saved;
+	char *text = NULL;
+	FILE *stream = open_memstream(&text, ret_size_bytes);
+	struct store_node node;
+
+	if (stream == NULL)
+		return NULL;
+	for (uint32_t n = 0; dp_process_view_node(process, host->node, n, &node); n++)
+		(void)fprintf(stream, "node %s\n", dp_lines_print_node(&node).text);
+	for (uint32_t r = 0; r < saved->closed_count; r++)
+		(void)fprintf(stream, "%s\n", dp_lines_print_deleted(&saved->closed[r]).text);
+	for (uint32_t l = 0; l < saved->log_count; l++) {
+		struct store_roster_log log = saved->logs[l];
+
+		log.left = false; /* which is about this node's replica */
+		(void)fprintf(stream, "log %s\n", dp_lines_print_log(&log).text);
+	}
+	if (fclose(stream) == 0)
+		return text;
+	free(text);
+	return NULL;
+}
+
+/** The memory of the layout before the one in force, filled with the one in force. */
+static struct dp_layout *next_layout(struct dp_host *host)
+{
+	struct dp_layout *both = host->layout->published;
+	struct dp_layout *next = host->published->layout == &both[0] ? &both[1] : &both[0];
+
+	*next = *host->published->layout;
+	return next;
+}
+
+static void publish(struct dp_host *host, const struct dp_layout *layout)
+{
+	struct dp_published next = *host->published;
+
+	next.layout = layout;
+	dp_host_publish(host, next);
+}
+
+/** Returns the text, which `layout` borrows. Without memory, returns NULL and changes nothing. */
+static char *fill(const struct dp_process *process, const struct dp_host *host,
+		  struct dp_layout *layout)
+{
+	size_t size_bytes = 0;
+	char *text = print_layout(process, host, &size_bytes);
+
+	if (text != NULL) {
+		layout->version = store_roster_version(&host->roster->saved);
+		layout->crc = qr_crc32c(0, text, size_bytes);
+		layout->text = (struct qr_span){(const uint8_t *)text, size_bytes};
+	}
+	return text;
+}
+
+enum qr_error dp_host_open_layout(struct dp_process *process, struct dp_host *host,
+				  struct dp_problem *problem)
+{
+	struct dp_host_layout *layout = calloc(1, sizeof(*layout));
+
+	host->layout = layout;
+	if (layout != NULL) {
+		layout->inbox = malloc(TEXT_BYTES_MAX + 1);
+		layout->published[0] =
+			(struct dp_layout){.inbox = layout->inbox, .inbox_bytes = TEXT_BYTES_MAX};
+		layout->text = fill(process, host, &layout->published[0]);
+	}
+	if (layout == NULL || layout->inbox == NULL || layout->text == NULL)
+		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
+	host->published->layout = &layout->published[0];
+	host->runners[0].layout_fd = process->layout_fd;
+	return QR_OK;
+}
+
+void dp_host_close_layout(struct dp_host *host)
+{
+	if (host->layout == NULL)
+		return;
+	free(host->layout->text);
+	free(host->layout->inbox);
+	free(host->layout);
+	host->layout = NULL;
+}
+
+uint64_t dp_process_layout_version(const struct dp_process *process, qr_node node)
+{
+	const struct dp_host *host = dp_process_host(process, node);
+
+	return host != NULL ? host->published->layout->version : 0;
+}
+
+enum qr_error dp_process_set_layout(struct dp_process *process, qr_node node, uint64_t version,
+				    const struct store_roster_ranges *deleted,
+				    struct dp_problem *ret_problem)
+{
+	struct dp_host *host = dp_process_host(process, node);
+	struct dp_layout *next;
+	enum qr_error error;
+	char *text;
+
+	if (host == NULL)
+		return dp_refuse(ret_problem, QR_NOT_FOUND, "node %u is not hosted here", node);
+	error = dp_roster_close_ranges(host, deleted, version, ret_problem);
+	if (error != QR_OK || version <= host->published->layout->version)
+		return error;
+	next = next_layout(host);
+	text = fill(process, host, next);
+	if (text == NULL)
+		return dp_refuse(ret_problem, QR_NO_MEMORY, "out of memory");
+	publish(host, next);
+	free(host->layout->text);
+	host->layout->text = text;
+	return QR_OK;
+}
+
+/* ---- learning from a peer ---- */
+
+void dp_runner_pass_layout(struct dp_runner *runner)
+{
+	const struct dp_layout_fetched *fetched = dp_core_layout_fetched(runner->core);
+
+	if (fetched->count == runner->layouts_fetched)
+		return;
+	/* Release: the inbox and `fetched` are complete. Pairs with dp_process_learn_layouts. */
+	__atomic_store_n(&runner->layouts_fetched, fetched->count, __ATOMIC_RELEASE);
+	(void)eventfd_write(runner->layout_fd, 1);
+}
+
+int dp_process_layout_fd(const struct dp_process *process)
+{
+	return process->layout_fd;
+}
+
+static bool knows_node(const struct dp_process *process, qr_node hosted,
+		       const struct store_node *node)
+{
+	struct store_node known;
+
+	for (uint32_t n = 0; dp_process_view_node(process, hosted, n, &known); n++) {
+		if (known.node == node->node)
+			return known.is_gone || dp_lines_is_same_node(&known, node);
+	}
+	return node->node == hosted && !node->is_gone; /* its configuration has its address */
+}
+
+/**
+ * Adapt a peer's record of a partition to this node.
+ * Errors: QR_STALE  the record does not concern this node; QR_BUSY  only a daemon can decide.
+ */
+static enum qr_error adapt(const struct dp_process *process, const struct dp_host *host,
+			   struct store_roster_log *log)
+{
+	const struct dp_host_roster *roster = host->roster;
+	const struct store_roster_log *known = dp_roster_known(roster, log->group);
+
+	if (known == NULL &&
+	    (log->group < DP_MADE_FIRST || store_roster_is_closed(&roster->saved, log->group)))
+		return QR_STALE;
+	/* After a loss of data, the number does not show whether an adopted log is new here. */
+	if (known == NULL && roster->saved.lost_below != 0 &&
+	    log->group >= roster->saved.lost_below && qr_nodes_has(log->hosts, host->node))
+		return QR_BUSY;
+	if (known != NULL && qr_nodes_has(known->hosts, host->node))
+		log->hosts |= known->hosts;
+	log->hosts &= ~process->config.removed;
+	/* A lower retention could delete the last checkpoint. */
+	if (known != NULL && strcmp(log->name, WIRE_SERVICES_LOG) == 0 &&
+	    known->retention_bytes > log->retention_bytes)
+		log->retention_bytes = known->retention_bytes;
+	return log->hosts != 0 ? QR_OK : QR_STALE;
+}
+
+static enum qr_error open_logs(struct dp_process *process, const struct dp_host *host,
+			       struct dp_lines_layout *layout, struct dp_problem *problem)
+{
+	bool needs_daemon = false;
+	uint32_t count = 0;
+	enum qr_error error;
+
+	for (uint32_t l = 0; l < layout->log_count; l++) {
+		error = adapt(process, host, &layout->logs[l]);
+		needs_daemon = needs_daemon || error == QR_BUSY;
+		if (error == QR_OK)
+			layout->logs[count++] = layout->logs[l];
+	}
+	error = dp_process_open_logs(process, host->node, layout->logs, count, problem);
+	if (error != QR_OK || !needs_daemon)
+		return error;
+	return dp_refuse(problem, QR_BUSY,
+			 "the node has lost its data before, so only its control daemon can give "
+			 "it a new replica");
+}
+
+/** Deletions come first, because a new log may have the name of a deleted one. */
+static enum qr_error apply(struct dp_process *process, const struct dp_host *host, uint64_t version,
+			   struct dp_lines_layout *layout, struct dp_problem *problem)
+{
+	const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
+	enum qr_error error = dp_process_set_layout(process, host->node, 0, &deleted, problem);
+
+	/* Nodes that left make room for those that came. */
+	for (int is_gone = 1; is_gone >= 0; is_gone--) {
+		for (uint32_t n = 0; n < layout->node_count && error == QR_OK; n++) {
+			const struct store_node *node = &layout->nodes[n];
+
+			if (node->is_gone == is_gone && !knows_node(process, host->node, node))
+				error = dp_process_set_node(process, host->node, node, problem);
+		}
+	}
+	if (error == QR_OK)
+		error = open_logs(process, host, layout, problem);
+	return error == QR_OK
+		       ? dp_process_set_layout(process, host->node, version, &deleted, problem)
+		       : error;
+}
+
+static void learn(struct dp_process *process, struct dp_host *host,
+		  const struct dp_layout_fetched *fetched, struct dp_problem *news)
+{
+	struct dp_lines_layout *layout = malloc(sizeof(*layout));
+	char *text = (char *)host->layout->inbox;
+	struct dp_problem problem = {"out of memory"};
+	enum qr_error error = QR_NO_MEMORY;
+
+	text[fetched->size_bytes] = '\0';
+	if (layout != NULL && fetched->version <= STORE_ROSTER_VERSION_MAX &&
+	    dp_lines_read_layout(text, layout)) {
+		error = apply(process, host, fetched->version, layout, &problem);
+	} else if (layout != NULL) {
+		error = dp_refuse(&problem, QR_MALFORMED, "this release cannot read the list");
+	}
+	free(layout);
+	if (error == QR_OK || host->layout->refused == fetched->version)
+		return;
+	host->layout->refused = fetched->version;
+	dp_complain(news,
+		    "node %u cannot adopt the list of logs of node %u, and tries again: %.400s",
+		    host->node, fetched->source, problem.text);
+}
+
+void dp_process_learn_layouts(struct dp_process *process, struct dp_problem *ret_news)
+{
+	eventfd_t signals;
+
+	ret_news->text[0] = '\0';
+	(void)eventfd_read(process->layout_fd, &signals);
+	for (uint32_t h = 0; h < process->host_count; h++) {
+		struct dp_host *host = &process->hosts[h];
+		struct dp_runner *runner = &host->runners[0];
+		/* Acquire; pairs with dp_runner_pass_layout. */
+		uint64_t count = __atomic_load_n(&runner->layouts_fetched, __ATOMIC_ACQUIRE);
+		const struct dp_layout_fetched *fetched = dp_core_layout_fetched(runner->core);
+		struct dp_layout *next;
+
+		if (count == host->published->layout->released)
+			continue;
+		if (fetched->version > host->published->layout->version)
+			learn(process, host, fetched, ret_news);
+		next = next_layout(host);
+		next->released = count;
+		publish(host, next);
+	}
+}

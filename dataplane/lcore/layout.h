@@ -1,0 +1,31 @@
+/*
+ * The layout of a hosted node: its lists of logs and nodes, under a version. A control daemon
+ * assigns the version once the lists match the control state. Other nodes fetch the layout
+ * (dataplane/node/layout.c), and clients prefer the description with the highest version.
+ *
+ * Threads: the main thread.
+ */
+#ifndef DP_LCORE_LAYOUT_H
+#define DP_LCORE_LAYOUT_H
+
+#include "dataplane/lcore/host.h"
+
+/** 0 if the node has never had a layout, or is not hosted here. */
+uint64_t dp_process_layout_version(const struct dp_process *process, qr_node node);
+
+/**
+ * Delete the logs in these ranges of groups, and raise the node's version to `version`.
+ * Durability: the node remembers both when this returns QR_OK.
+ * Errors: QR_NOT_FOUND, QR_NO_SPACE, QR_IO.
+ */
+QR_MUST_USE enum qr_error dp_process_set_layout(struct dp_process *process, qr_node node,
+						uint64_t version,
+						const struct store_roster_ranges *deleted,
+						struct dp_problem *ret_problem);
+
+/** An eventfd that is readable when dp_process_learn_layouts has work. */
+int dp_process_layout_fd(const struct dp_process *process);
+/** Apply the layouts that the cores have fetched. @param ret_news  for the operator; or empty. */
+void dp_process_learn_layouts(struct dp_process *process, struct dp_problem *ret_news);
+
+#endif
