@@ -437,13 +437,14 @@ static struct ctl_state_log *named(const struct request *request)
 	return log;
 }
 
-/* Then the request is refused: a new daemon reads that log from its first record. */
+/* Then the request is refused: only checkpoints may delete records of that log. */
 static bool is_control_log(const struct request *request, const struct ctl_state_log *log)
 {
 	if (log->partitions[0].group != 0)
 		return false;
 	(void)ctl_state_refuse(request->outcome, "log-of-the-file",
-			       "log '%s' is the control log: it keeps all its records", log->name);
+			       "log '%s' is the control log: the daemons decide what it keeps",
+			       log->name);
 	return true;
 }
 

@@ -80,7 +80,7 @@ const SENTENCES = {
 
 /** The newest events with one more; of the steps of an operation only the last one stays. Logins are for the audit. */
 export function withEvent(events, record, most) {
-	if (/^(code|family)\./.test(record.type))
+	if (/^(code|family)\./.test(record.type) || record.type === 'checkpoint')
 		return events;
 	const isOlder = one => one.type === 'operation.step' && record.type === 'operation.step' &&
 			       one.args.operation === record.args.operation;

@@ -77,7 +77,7 @@ def a_standby_stays(world):
 def what_cannot_be_is_refused(world):
     """The control log gets no retention, and a log in memory no node outside its section"""
     nodes, _ = world
-    refused(nodes, "keeps all its records", "log", "alter", "_control", "--retention-age", "1h")
+    refused(nodes, "the daemons decide what it keeps", "log", "alter", "_control", "--retention-age", "1h")
     refused(nodes, "standby", "member", "add", "lazy", "5")
 
 

@@ -33,6 +33,7 @@ cluster_tests = {
   'configured': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'control': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'control_log': {'timeout': 180},
+  'control_space': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cores': {'timeout': 240},
   'datagrams': {'timeout': 120},
   'deletion': {'timeout': 180, 'needs': [quorate_controld_exe]},
@@ -110,7 +111,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'clocks', 'control', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
+  'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'upgrade',

@@ -420,10 +420,10 @@ static void a_log_of_the_configuration_is_known_from_when_it_is_changed(void **s
 	assert_true(records_apply(&records, "log.seed", "'name':'next','group':4,'placement':[[1]]")
 			    .accepted);
 	expect_refused(records_apply(&records, "log.delete", "'name':'_control'"),
-		       "log-of-the-file", "keeps all its records");
+		       "log-of-the-file", "the daemons decide what it keeps");
 	expect_refused(
 		records_apply(&records, "log.alter", "'name':'_control','retention_age_ms':1000"),
-		"log-of-the-file", "keeps all its records");
+		"log-of-the-file", "the daemons decide what it keeps");
 }
 
 static qr_node node_of(struct ctl_outcome outcome)

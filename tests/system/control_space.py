@@ -1,0 +1,186 @@
+#!/usr/bin/env python3
+"""The control log's disk space: checkpoints bound it, and its reserve lets an operator free full disks."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import shutil
+
+import services
+import smalldisk
+import tap
+from cluster import Problem, wait_for
+from controld import Daemons
+from tap import Skip, check, equal
+
+LOG = "_control"
+PATIENCE_S = 60
+SETTINGS = {"storage": {"snapshot": "2M"}}
+MIB = 1 << 20
+
+
+def directory(daemons, node):
+    return f"{daemons.cluster.data(node)}-control"
+
+
+def start_of(nodes):
+    return int(nodes.quorate("read", LOG, "--from", "start", "--offsets", "--count", "1").stdout.split(b"\t")[0])
+
+
+def add_interval(daemons, node):
+    """Append 4 MiB of records that change nothing, enough to make a checkpoint due. Wait until it is complete."""
+    nodes = daemons.cluster
+    end = nodes.end(LOG)
+    nodes.quorate("append", LOG, input=(b"x" * 2000 + b"\n") * 2100)
+
+    def complete():
+        records = nodes.quorate("read", LOG, "--from", str(end)).stdout.splitlines()
+        return any(record.startswith(b'{"checkpoint"') and json.loads(record)["checkpoint"][-1] for record in records)
+    services.wait_ready(daemons, node)
+    wait_for(complete, PATIENCE_S, "a checkpoint")
+
+
+def state_at(daemons, node):
+    services.wait_ready(daemons, node)
+    return {log["log"]: log["retention_bytes"] for log in daemons.api(node).get("/v1/logs")["logs"]}
+
+
+def it_is_bounded(daemons):
+    """The nodes delete old records, also if the only daemon restarts between any two checkpoints"""
+    nodes = daemons.cluster
+    nodes.quorate("log", "create", "orders", "--retention-bytes", "7M")
+    equal(daemons.stop(3), 0, "exit code")
+    daemons.kill(2)
+    nodes.kill(3)
+    for _ in range(6):
+        add_interval(daemons, 1)
+        equal(daemons.stop(1), 0, "exit code")
+        daemons.start(1)
+    wait_for(lambda: nodes.replicas(LOG)[1]["log_bytes"] < 14 * MIB, PATIENCE_S, "24 MiB of records take less than 14")
+    nodes.quorate("log", "alter", "demo", "--retention-bytes", "9M")
+
+
+def absent_daemons_catch_up(daemons):
+    """A daemon with an old snapshot and one with none get the state from a checkpoint; an absent node is filled"""
+    wanted = state_at(daemons, 1)
+    equal(wanted, {"orders": 7 * MIB, "demo": 9 * MIB}, "the retentions")
+    shutil.rmtree(directory(daemons, 2))
+    daemons.cluster.start(3)
+    daemons.start(2, 3)
+    for node in (2, 3):
+        equal(state_at(daemons, node), wanted, f"the state at daemon {node}")
+    daemons.cluster.wait_converged(LOG)
+
+
+def events_begin_at_the_start(daemons):
+    """Events from 0 begin with the oldest record, a deleted offset is refused, and pieces show no content"""
+    api = daemons.api(2)
+    as_page = {"Accept": "application/json"}
+    equal(api.ask("get", "/v1/events?from=0&limit=1", headers=as_page).json["events"][0]["offset"], start_of(daemons.cluster), "offset")
+    for headers in (as_page, {}):
+        equal(api.ask("get", "/v1/events?from=1", headers=headers).problem, "events-gone", "the problem")
+    events = [json.loads(line) for line in daemons.cluster.quorate("events", "--from", "0", "-o", "json").stdout.splitlines()]
+    equal({tuple(sorted(event)) for event in events if event.get("type") == "checkpoint"}, {("offset", "outcome", "type")}, "members")
+
+
+def the_cli_works_without_daemons(daemons):
+    """Without daemons, the CLI shows the cluster and moves the control log's leader"""
+    nodes = daemons.cluster
+    daemons.close()
+    target = 1 + nodes.leader(LOG) % 3
+    nodes.quorate("member", "transfer", LOG, str(target))
+    equal(nodes.leader(LOG), target, "the leader")
+    check(b"orders/0" in nodes.quorate("status", check=False).stdout, "the status lacks the log")
+    daemons.start()
+
+
+def a_backup_has_the_state(daemons):
+    """A restore of all nodes gives new daemons the state, and so does the restore after a lost majority"""
+    nodes = daemons.cluster
+    wanted = state_at(daemons, 1)
+    backup = os.path.join(nodes.directory, "backup")
+    for backup_options, restore_options, left in (((), (), nodes.nodes), (("--majority-lost",), ("--members", "1"), (1,))):
+        nodes.wait_converged(LOG)
+        daemons.close()
+        nodes.stop()
+        nodes.quorate_log("backup", nodes.data(1), *backup_options, "-o", f"{backup}{len(left)}")
+        for node in left:
+            shutil.rmtree(nodes.data(node))
+            shutil.rmtree(directory(daemons, node))
+            nodes.quorate_log("restore", f"{backup}{len(left)}", nodes.data(node), "--node", str(node), *restore_options)
+        nodes.start(*left)
+        daemons.start(*left)
+        for node in left:
+            equal(state_at(daemons, node), wanted, f"the state at daemon {node}")
+    nodes.quorate("node", "balance", "on")
+
+
+@contextlib.contextmanager
+def cluster_on_images():
+    """Gives the daemons and the disks of a cluster whose nodes have small file systems of their own."""
+    if reason := smalldisk.unavailable():
+        raise Skip(reason)
+    settings = {**tap.PATIENT, **SETTINGS, "control": {"nodes": "1,2,3"}}
+    with tap.small_cluster(settings) as nodes, contextlib.ExitStack() as stack:
+        disks = []
+        for node in nodes.nodes:
+            try:
+                disks.append(smalldisk.SmallDisk(os.path.join(nodes.directory, f"image-{node}"), nodes.data(node), 96 * MIB))
+            except Problem as problem:
+                raise Skip(problem) from None
+            stack.callback(disks[-1].umount)
+        stack.callback(nodes.close_processes)
+        daemons = stack.enter_context(Daemons(nodes))
+        nodes.start()
+        daemons.start()
+        services.wait_ready(daemons)
+        yield daemons, disks
+
+
+def lock_up(daemons, disks):
+    """Fill the disks to the last byte, and make ordinary changes at all daemons until they are refused."""
+    def change_until_refused(number):
+        api = daemons.api(1 + number % 3)
+        for _ in range(3000):
+            answer = api.ask("put", "/v1/balance", {"on": False})
+            if answer.status == 409:
+                return answer.problem
+        return None
+    for disk in disks:
+        disk.fill_to_the_last_byte()
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        equal(set(pool.map(change_until_refused, range(6))), {"no-room"}, "the problems")
+
+
+def full_disks_can_be_freed():
+    """On full disks, after any number of ordinary changes, a retention can be lowered and a log deleted"""
+    with cluster_on_images() as (daemons, disks):
+        nodes = daemons.cluster
+        for command in (("alter", "demo", "--retention-bytes", "2M"), ("delete", "big", "--yes")):
+            if command[1] == "big":  # not earlier: the first change must find nodes that never changed their rosters
+                wait_for(lambda: nodes.quorate("log", "create", "big", check=False).returncode == 0, PATIENCE_S, "a new log")
+            nodes.quorate("append", command[1], input=(b"x" * 60000 + b"\n") * 350)
+            lock_up(daemons, disks)
+            end = nodes.end(LOG)
+            for _ in range(10):
+                check(b"log delete" in nodes.quorate("node", "balance", "off", check=False).stderr, "no advice")
+            equal(nodes.end(LOG), end, "the end of the control log")
+            refused = nodes.quorate("append", LOG, "--timeout", "1", input=b"ordinary\n", check=False)
+            check(b"no space" in refused.stderr, repr(refused))
+            leader = nodes.leader(LOG)  # a new leader needs the reserve too, and a new daemon needs a session
+            daemons.close()
+            nodes.kill(leader)
+            nodes.start(leader)
+            daemons.start()
+            wait_for(lambda command=command: nodes.quorate("log", *command, check=False).returncode == 0, PATIENCE_S, command[0])
+            wait_for(lambda: all(disk.free_bytes() > 4 * MIB for disk in disks), PATIENCE_S, "space is freed")
+            wait_for(lambda: nodes.quorate("node", "balance", "off", check=False).returncode == 0, PATIENCE_S, "an ordinary change")
+            for disk in disks:
+                disk.free()
+
+
+if __name__ == "__main__":
+    tap.keep_mounts_private()
+    tap.run([it_is_bounded, absent_daemons_catch_up, events_begin_at_the_start, the_cli_works_without_daemons,
+             a_backup_has_the_state, full_disks_can_be_freed], lambda: services.running(SETTINGS))
