@@ -335,14 +335,20 @@ static bool is_refused(const struct dp_access *access, qr_ns now_ns)
 	       now_ns <= access->refused_ns + REFUSALS_APART_NS;
 }
 
+/** True if a daemon is slow to replace a ticket. The refusals of the old one then prove nothing. */
+static bool awaits_daemon(const struct dp_access *access, qr_ns now_ns)
+{
+	return access->post != NULL && now_ns >= access->looked_ns + PAUSE_NS;
+}
+
 bool dp_access_is_barred(const struct dp_access *access, qr_ns now_ns)
 {
 	if (dp_access_obstacle(access, now_ns) == NULL)
 		return false;
 	if (access->failure != QR_OK)
 		return access->failure == QR_DENIED;
-	return is_refused(access, now_ns) && access->refusal != DP_HINT_OPEN &&
-	       access->refusal != DP_HINT_REVOKED &&
+	return is_refused(access, now_ns) && !awaits_daemon(access, now_ns) &&
+	       access->refusal != DP_HINT_OPEN && access->refusal != DP_HINT_REVOKED &&
 	       dp_channels_are_refused(access->channels, now_ns);
 }
 
@@ -352,7 +358,8 @@ const char *dp_access_obstacle(const struct dp_access *access, qr_ns now_ns)
 		return NULL;
 	if (access->failure != QR_OK)
 		return access->problem.text;
-	if (!is_refused(access, now_ns) || access->refusal == DP_HINT_OPEN)
+	if (!is_refused(access, now_ns) || access->refusal == DP_HINT_OPEN ||
+	    awaits_daemon(access, now_ns))
 		return access->post != NULL ? "no control daemon issued a ticket in time" : NULL;
 	if (access->refusal != DP_HINT_REVOKED &&
 	    !dp_channels_are_refused(access->channels, now_ns)) {

@@ -104,6 +104,13 @@ def slow_next(nodes):
         tickets.append(nodes, **through(first, second))
 
 
+def hung_next(nodes):
+    """a refused ticket is no verdict while the daemon that was asked for a new one is silent"""
+    with Played(nodes.foreign) as first, Played(nodes.good, takes_s=4) as second:
+        said = tickets.outage(nodes, 2, api=through(first, second)["api"], token="any")
+        check("in time" in said, said)
+
+
 def stays(nodes):
     """it renews at the daemon that has served, although refusals of the old ticket came while it waited for that one"""
     short_lived = (1000).to_bytes(4, "little") + nodes.good[4:]
@@ -132,4 +139,4 @@ def none_serves(nodes):
 
 
 if __name__ == "__main__":
-    tap.run([moves_on, slow_first, slow_next, stays, one_is_down, none_serves], make)
+    tap.run([moves_on, slow_first, slow_next, hung_next, stays, one_is_down, none_serves], make)
