@@ -356,6 +356,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 		const struct store_log *log;
 		uint32_t split;
 		qr_block parted;
+		qr_block block;
 		qr_node old;
 
 		story->plan.snapshot_blocks = 0;
@@ -380,7 +381,9 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 			    parted + (STORE_REACH_STRIDES + 2) * stride_blocks);
 		(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_POWER, .a = old},
 				  seed % 2 * STORY_SECOND + STORY_MS);
-		assert_true(rot_flip(story, old, parted + seed / 2 % 2 * stride_blocks));
+		block = parted + seed / 2 % 2 * stride_blocks;
+		/* An entry has two blocks at most, so the gap that ends a stride has one. */
+		assert_true(rot_flip(story, old, block) || rot_flip(story, old, block + 1));
 		story->plan.appends_per_second = 200; /* the rest takes less time so */
 		story_heal(story, split);
 		STORY_AWAIT(story, story_all_run(story));

@@ -92,7 +92,14 @@ void story_end(struct story *story)
 
 void story_run(struct story *story, qr_ns for_ns)
 {
-	sim_world_run_until(&story->world, story->world.now_ns + for_ns);
+	struct sim_world *world = &story->world;
+
+	/* A client without any timer would sleep through the end of a quiet time. */
+	for (uint32_t id = 1; id <= story->plan.client_count && !world->quiet; id++) {
+		if (world->clients[id].turn_at_ns == UINT64_MAX)
+			sim_client_wake(world, id, world->now_ns);
+	}
+	sim_world_run_until(world, world->now_ns + for_ns);
 }
 
 void story_wait(struct story *story, qr_ns end_ns, qr_ns step_ns, const char *what)
