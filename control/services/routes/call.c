@@ -15,7 +15,7 @@
 	"bad-argument bad-name header-malformed no-such-service not-fresh no-instance "            \
 	"no-passing-instance breakers-open instance-unreachable instance-forbidden "               \
 	"instance-timeout instance-broke-off instance-malformed call-interrupted upload-stalled "  \
-	"call-loop"
+	"length-required call-loop"
 #define CALL(method, name)                                                                         \
 	{                                                                                          \
 		(method), "/v1/services/{service}/call/{path}", ctl_proxy_relay,                   \
