@@ -103,7 +103,7 @@ void dp_client_set_node(struct dp_client *client, const struct wire_endpoint *en
 const struct wire_endpoint *dp_client_node(const struct dp_client *client, qr_node node);
 /** Returns the replicas of a group in the caller's newest description; 0 if the group is absent. */
 typedef qr_nodes (*dp_locate_fn)(void *context, qr_group group);
-/** Whenever a request leaves a replica, it chooses the next one among those that `locate` returns. */
+/** A request that leaves a replica chooses the next one among those that `locate` returns. */
 void dp_client_set_locator(struct dp_client *client, dp_locate_fn locate, void *context);
 /** Counts the answers and silences that suggest that the caller's description is out of date. */
 uint64_t dp_client_surprises(const struct dp_client *client);

@@ -5,8 +5,8 @@
  * When a node is said to have ended, the others have that hint as well and elect at once: then the
  * back-off stays at its shortest for a while.
  *
- * Partitions move. Each surprise makes the caller fetch a newer description, and a route that leaves
- * a replica chooses the next one from that description.
+ * Partitions move. Each surprise makes the caller fetch a newer description, and a route that
+ * leaves a replica chooses the next one from that description.
  *
  * Pure. Nothing here can fail.
  */
