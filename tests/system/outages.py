@@ -5,10 +5,11 @@ import contextlib
 import os
 
 import tap
+import controld
 import tickets
 from cluster import new_key
 from forwarder import Forwarder
-from tap import check
+from tap import check, equal
 from tickets import outage
 
 
@@ -52,5 +53,17 @@ def silent_nodes_are_named(nodes):
     check(f"node 1 at {nodes.host(1)}, node 3 at {nodes.host(3)}" in said, said)
 
 
+def one_daemon():
+    """the first registration succeeds with three nodes and only one daemon"""
+    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes, controld.Daemons(nodes) as daemons:
+        nodes.start()
+        nodes.leader("_control")
+        daemons.start(2)
+        api = daemons.api(2)
+        answer = api.ask("post", "/register", {"service_name": "shop", "service_url": "http://127.0.0.1:9"})
+        equal(answer.status, 200, repr(answer))
+        equal(api.get("/lookup?service_name=shop")["service_url"], "http://127.0.0.1:9", "the lookup")
+
+
 if __name__ == "__main__":
-    tap.run([one_node_refuses, local_node_is_down, minority, silent_nodes_are_named], make)
+    tap.run([one_node_refuses, local_node_is_down, minority, silent_nodes_are_named, one_daemon], make)
