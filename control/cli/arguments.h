@@ -40,6 +40,8 @@ struct ctl_arguments {
 	const char *host;
 	const char *control;
 	const char *link;
+	const char *advertise;
+	const char *advertise_control;
 	const char *address;
 	const char *device;
 	const char *data;

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ARGUMENTS_MAX 12
+#define ARGUMENTS_MAX 14
 
 /** Next to this binary, or where the build tree has it; else on the PATH. */
 static const char *find_quorate(char path[PATH_MAX])
@@ -39,15 +39,17 @@ enum dp_exit dp_join(const struct dp_options *options)
 	char path[PATH_MAX];
 	const char *program = find_quorate(path);
 	const char *arguments[ARGUMENTS_MAX] = {program, "node", "join", options->join, "--start"};
+	const char *const passed[][2] = {{"--data", options->data},
+					 {"--host", options->host},
+					 {"--advertise", options->advertise},
+					 {"--advertise-control", options->advertise_control}};
 	unsigned count = 5;
 
-	if (options->data != NULL) {
-		arguments[count++] = "--data";
-		arguments[count++] = options->data;
-	}
-	if (options->host != NULL) {
-		arguments[count++] = "--host";
-		arguments[count++] = options->host;
+	for (size_t i = 0; i < sizeof(passed) / sizeof(passed[0]); i++) {
+		if (passed[i][1] != NULL) {
+			arguments[count++] = passed[i][0];
+			arguments[count++] = passed[i][1];
+		}
 	}
 	(void)execvp(program, (char *const *)arguments);
 	(void)fprintf(stderr,

@@ -18,6 +18,8 @@ enum option_key {
 	OPTION_NEW_CLUSTER,
 	OPTION_JOIN,
 	OPTION_HOST,
+	OPTION_ADVERTISE,
+	OPTION_ADVERTISE_CONTROL,
 	OPTION_KEY_FOR
 };
 
@@ -37,6 +39,10 @@ static const struct argp_option descriptions[] = {
 	 0},
 	{"host", OPTION_HOST, "ADDRESS:PORT", 0,
 	 "With --join: where clients and nodes find this one", 0},
+	{"advertise", OPTION_ADVERTISE, "ADDRESS:PORT", 0,
+	 "With --join: where clients outside a NAT find this node", 0},
+	{"advertise-control", OPTION_ADVERTISE_CONTROL, "ADDRESS:PORT", 0,
+	 "With --join: where they find its control daemon", 0},
 	{"lost-data", OPTION_LOST_DATA, NULL, 0,
 	 "The node's disk was replaced: it does not vote until all others have filled it. Use it "
 	 "until the node has been ready once, with exactly one --node",
@@ -90,6 +96,11 @@ static void check_together(struct argp_state *state)
 
 	if (options->host != NULL && options->join == NULL)
 		argp_error(state, "--host needs --join");
+	if ((options->advertise != NULL || options->advertise_control != NULL) &&
+	    options->join == NULL) {
+		argp_error(state,
+			   "--advertise needs --join; otherwise set it in the node's section");
+	}
 	if (options->join != NULL && options->nodes != 0)
 		argp_error(state, "--join finds out which node this is: leave --node out");
 	if (options->data != NULL && options->join == NULL && qr_nodes_count(options->nodes) != 1)
@@ -140,6 +151,12 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 		return 0;
 	case OPTION_JOIN:
 		options->join = argument;
+		return 0;
+	case OPTION_ADVERTISE:
+		options->advertise = argument;
+		return 0;
+	case OPTION_ADVERTISE_CONTROL:
+		options->advertise_control = argument;
 		return 0;
 	case OPTION_HOST:
 		options->host = argument;

@@ -16,8 +16,10 @@ struct dp_options {
 	bool lost_data;
 	bool new_cluster;
 	const char *data;
-	const char *join;    /* NULL: it is in a configuration */
-	const char *host;    /* with `join`; NULL: it is found out */
+	const char *join;      /* NULL: it is in a configuration */
+	const char *host;      /* with `join`; NULL: it is found out */
+	const char *advertise; /* with `join`; NULL: none */
+	const char *advertise_control;
 	const char *key_for; /* a user; NULL: the nodes are to run */
 	uint32_t setting_count;
 	struct {

@@ -183,11 +183,12 @@ the new machine, you only need to run *quorated --join* there.
 *--link*=_IP_
 	The node's address on the network between the nodes, if they have one.
 
-## node join HOST:PORT [--host ADDRESS] [--data DIRECTORY] [--device NAME] [--address IP/BITS] [--start]
+## node join HOST:PORT [--host ADDRESS] [--data DIRECTORY] [--device NAME] [--address IP/BITS] [--advertise ADDRESS] [--advertise-control ADDRESS] [--start]
 
 Makes this machine a node of the cluster that has a node at *HOST:PORT*. The command writes the cluster's configuration to _DIRECTORY/quorate.ini_; the default
 directory is _./quorate-data_. With *--start*, it then runs *quorated* and a control daemon, like *quorated --join*. Repeat the command to restart the same node,
 or give a different *--host* to move it. *--device* and *--address* name the node's interface and address on the network between the nodes.
+*--advertise* and *--advertise-control* say where clients outside a NAT reach the node and its control daemon.
 
 For a secured cluster, first copy its key file to _DIRECTORY/cluster.key_, with mode 0600. The command authenticates with that key, so a daemon on
 another machine must serve https. Give *--ca*, or set _$QUORATE_API_CA_ for *quorated --join*.

@@ -8,7 +8,7 @@ quorated - the dataplane of Quorate: hosts nodes of a replicated, durable, order
 
 *quorated* [*--config* _FILE_] [*--node* _N_]... [*--set* _SECTION.KEY=VALUE_]...
 
-*quorated* *--join* _HOST:PORT_ [*--host* _ADDRESS:PORT_] [*--data* _DIRECTORY_]
+*quorated* *--join* _HOST:PORT_ [*--host* _ADDRESS:PORT_] [*--advertise* _ADDRESS:PORT_] [*--data* _DIRECTORY_]
 
 *quorated* *--check* [*--config* _FILE_]
 
@@ -46,6 +46,9 @@ When it has recovered all logs, it prints a line for each node:
 *--join* _HOST:PORT_
 	Join the running cluster that has a node at this address, and start a control daemon beside the new node; see *node join* in *quorate*(1).
 	The directory is _./quorate-data_ unless *--data* names another. Run the same command to restart the node.
+
+*--advertise* _ADDRESS:PORT_, *--advertise-control* _ADDRESS:PORT_
+	With *--join*: where clients outside a NAT reach this node, and its control daemon. The daemon's default is the advertised port + 80.
 
 *--host* _ADDRESS:PORT_
 	With *--join*: the address at which clients and the other nodes reach this node. Default: the local address that leads to the cluster, with port 7100.

@@ -18,6 +18,7 @@ records_driver_exe = executable('records-driver', 'records_driver.c',
 # decided by the clock, so they may share a machine; scripts/test runs two for each core at a time.
 cluster_programs = [quorated_exe, quorate_exe, quorate_log_exe, quorate_check_exe, quorate_record_exe]
 cluster_tests = {
+  'advertised': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'api': {'timeout': 300, 'needs': quorate_controld_exe},
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'backup': {'timeout': 300},
@@ -47,6 +48,7 @@ cluster_tests = {
   'flips': {'timeout': 240},
   'gate': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'guests': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'host_names': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'identity': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'install_deps': {'timeout': 60},
   'ipv6': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
@@ -71,6 +73,7 @@ cluster_tests = {
   'next_daemon': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'oauth': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'operating': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'outages': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'page': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'partition': {'timeout': 180},
   'pause': {'timeout': 180},
@@ -111,7 +114,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
+  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'upgrade',

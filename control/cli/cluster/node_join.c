@@ -181,10 +181,13 @@ static bool sets(const char *line, const char *key)
 /* The text, with what the command says in the node's own section. The rest stays. To free. */
 static char *edit(const struct joining *joining, const char *text, const char *data)
 {
-	const char *const pairs[][2] = {{"data", data},
-					{"host", joining->host},
-					{"device", joining->arguments->device},
-					{"address", joining->arguments->address}};
+	const char *const pairs[][2] = {
+		{"data", data},
+		{"host", joining->host},
+		{"advertise", joining->arguments->advertise},
+		{"advertise_control", joining->arguments->advertise_control},
+		{"device", joining->arguments->device},
+		{"address", joining->arguments->address}};
 	char *head = ctl_heap_print("[node %u]", joining->node);
 	char *edited = NULL;
 	bool is_own = false;
@@ -379,6 +382,11 @@ static const struct ctl_usage_item items[] = {
 	{"host", 0, "ADDRESS:PORT",
 	 "where clients and nodes find this one; otherwise the address that leads to the cluster",
 	 CTL_AT(host), read_host},
+	{"advertise", 0, "ADDRESS:PORT", "where clients outside a NAT find this node",
+	 CTL_AT(advertise), read_host},
+	{"advertise-control", 0, "ADDRESS:PORT",
+	 "where they find its control daemon (the advertised port + 80)", CTL_AT(advertise_control),
+	 read_host},
 	{"data", 0, "DIRECTORY", "where it keeps everything (./quorate-data)", CTL_AT(data), NULL},
 	{"device", 0, "NAME", "of the network between the nodes, as their configuration has it",
 	 CTL_AT(device), NULL},
