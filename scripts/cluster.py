@@ -111,6 +111,7 @@ class Cluster:
         self.addresses = addresses or {}
         self.patience_s = 5
         self.prefixes = {}  # node: words in front of its command, such as nsenter's
+        self.configs = {}  # node: its own configuration file, if it has joined
         self.processes = {}
         self.config = os.path.join(self.directory, "quorate.ini")
         self._reserved = Ports(nodes)
@@ -182,7 +183,7 @@ class Cluster:
         groups = [nodes] if self.one_process else [(node,) for node in nodes]
         for group in groups:
             command = [*self.prefixes.get(group[0], ()), self.binary("quorated"), "--config",
-                       self.config, *flags]
+                       self.configs.get(group[0], self.config), *flags]
             for node in group:
                 command += ["--node", str(node)]
             with open(self.log_path(group[0]), "ab") as out:
@@ -430,7 +431,7 @@ class Daemons:
         nodes = nodes or self.cluster.nodes
         for node in nodes:
             command = [os.path.join(self.cluster.build, "control", "quorate-controld"), "--config",
-                       self.cluster.config, "--node", str(node), *self.flags]
+                       self.cluster.configs.get(node, self.cluster.config), "--node", str(node), *self.flags]
             with open(self.log_path(node), "w", encoding="utf-8") as log:
                 # pylint: disable-next=consider-using-with
                 self.processes[node] = subprocess.Popen(mortal(command), stdout=log,
