@@ -28,6 +28,7 @@ cluster_tests = {
   'boot': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cards': {'timeout': 240, 'needs': [quorate_bench_exe]},
   'certificates': {'timeout': 240, 'needs': [quorate_controld_exe]},
+  'chaos': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'cli': {'timeout': 120},
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},
@@ -114,7 +115,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
+  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'upgrade',
