@@ -24,7 +24,8 @@ struct dp_host_layout {
 	struct dp_layout published[2]; /* the one in force and the one before */
 	char *text;
 	uint8_t *inbox;
-	uint64_t refused; /* the version whose refusal was reported last */
+	uint64_t refused;  /* the version that could not be applied last, */
+	uint64_t refusals; /* and how often */
 };
 
 /* ---- publishing ---- */
@@ -192,9 +193,8 @@ static enum qr_error adapt(const struct dp_process *process, const struct dp_hos
 	if (known == NULL &&
 	    (log->group < DP_MADE_FIRST || store_roster_is_closed(&roster->saved, log->group)))
 		return QR_STALE;
-	/* After a loss of data, the number does not show whether an adopted log is new here. */
-	if (known == NULL && roster->saved.lost_below != 0 &&
-	    log->group >= roster->saved.lost_below && qr_nodes_has(log->hosts, host->node))
+	/* After a loss of data, only the control state tells new logs from lost ones. */
+	if (known == NULL && roster->saved.lost_below != 0 && qr_nodes_has(log->hosts, host->node))
 		return QR_BUSY;
 	if (known != NULL && qr_nodes_has(known->hosts, host->node))
 		log->hosts |= known->hosts;
@@ -266,9 +266,13 @@ static void learn(struct dp_process *process, struct dp_host *host,
 		error = dp_refuse(&problem, QR_MALFORMED, "this release cannot read the list");
 	}
 	free(layout);
-	if (error == QR_OK || host->layout->refused == fetched->version)
+	if (error == QR_OK)
 		return;
+	if (host->layout->refused != fetched->version)
+		host->layout->refusals = 0;
 	host->layout->refused = fetched->version;
+	if (++host->layout->refusals != 2) /* the node's daemon may just have been slower */
+		return;
 	dp_complain(news,
 		    "node %u cannot adopt the list of logs of node %u, and tries again: %.400s",
 		    host->node, fetched->source, problem.text);
