@@ -134,8 +134,9 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 	for (uint32_t i = 0; i < count; i++) {
 		struct ctl_closing *partition = &partitions[i];
 
-		if (partition->state == from)
+		if (partition->state == from) {
 			partition->state = partition->absent == partition->hosts ? CTL_CLOSE_ABSENT
 										 : CTL_CLOSE_FAILED;
+		}
 	}
 }

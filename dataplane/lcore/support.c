@@ -41,9 +41,10 @@ static void update(const struct dp_process *process, struct dp_host *host,
 		dp_host_publish(host, next);
 		host->support_is_unsaved = true;
 	}
-	if (host->support_is_unsaved)
+	if (host->support_is_unsaved) {
 		host->support_is_unsaved =
 			store_support_save(&host->directory, &support, &ignored) != QR_OK;
+	}
 }
 
 void dp_host_watch_support(const struct dp_process *process, struct dp_host *host)
