@@ -167,10 +167,13 @@ static bool is_permitted(const struct ctl_http_call *call, const char *name)
 static bool is_still_listed(const struct ctl_http_call *call, const struct deletion *deletion)
 {
 	struct ctl_ledger *ledger = call->daemon->ledger;
-	const struct ctl_state_log *log =
-		ctl_state_find_log(ctl_ledger_lock(ledger), deletion->name);
-	bool is_listed = log != NULL && log->partitions[0].group == deletion->partitions[0].group;
+	const struct ctl_state_log *log;
+	bool is_listed;
 
+	/* Without a quorum the record fails too. */
+	(void)!ctl_ledger_catch_up(ledger, CTL_API_SECOND);
+	log = ctl_state_find_log(ctl_ledger_lock(ledger), deletion->name);
+	is_listed = log != NULL && log->partitions[0].group == deletion->partitions[0].group;
 	ctl_ledger_unlock(ledger);
 	return is_listed;
 }

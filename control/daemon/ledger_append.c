@@ -166,7 +166,7 @@ static bool refuse_if_full(struct appender *appender)
 	(void)pthread_mutex_lock(&ledger->lock);
 	for (struct ctl_ledger_request *at = ledger->requests; at != NULL; at = at->next) {
 		if (!at->sent && !at->answered && !at->is_urgent)
-			refuse(at, QR_NO_SPACE);
+			refuse(at, at->is_in_doubt ? QR_TIMED_OUT : QR_NO_SPACE);
 	}
 	has_more = has_unsent(ledger, false);
 	(void)pthread_mutex_unlock(&ledger->lock);
@@ -192,6 +192,7 @@ static enum qr_error send_all(struct appender *appender)
 		error = (enum qr_error)quorate_append(appender->producer, at->record,
 						      at->record_bytes, NULL);
 		at->sent = error == QR_OK;
+		at->is_in_doubt = at->is_in_doubt || at->sent;
 		if (error == QR_TOO_LARGE) {
 			refuse(at, error);
 			error = QR_OK;

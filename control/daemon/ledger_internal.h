@@ -27,6 +27,7 @@ struct ctl_ledger_request {
 	const char *record;
 	size_t record_bytes;
 	bool sent; /* handed to the producer; not any more once that has ended without an answer */
+	bool is_in_doubt; /* it was sent at least once, so it may still be committed */
 	bool answered;
 	bool is_urgent;
 	enum qr_error

@@ -77,6 +77,16 @@ static enum qr_error publish(struct quorate_client *client)
 	return QR_OK;
 }
 
+/**
+ * Whether the round's best description is older than the client's. An earlier release reports no
+ * version. If the client's own source has gone back, the cluster was set up again.
+ */
+static bool has_only_older(const struct dp_survey *survey)
+{
+	return survey->newest.digest != 0 && survey->newest.version < survey->version &&
+	       !qr_nodes_has(survey->answered, survey->source);
+}
+
 /* ---- rounds ---- */
 
 /** Forget what the running round has learned. dp_survey_serve then starts it from the top. */
@@ -181,8 +191,7 @@ static void fetch_newest(struct quorate_client *client)
 	const struct wire_description *newest = &survey->newest;
 
 	dp_client_cancel(client->machine, survey);
-	/* If the description's own source has gone back, the cluster was set up again. */
-	if (newest->version < survey->version && !qr_nodes_has(survey->answered, survey->source)) {
+	if (has_only_older(survey)) {
 		end_round(client, QR_OK);
 	} else if (newest->digest != 0 && newest->digest == survey->digest &&
 		   survey->depth != DP_DEPTH_LEADERS) {
@@ -200,15 +209,23 @@ static void fetch_newest(struct quorate_client *client)
 
 /* ---- the first pages of all nodes ---- */
 
-/** Among equal versions, the node with more partitions has probably begun on the next one. */
+/** Where the versions do not decide, the node with more partitions is probably ahead. */
+static bool is_ahead(const struct wire_description *page, const struct wire_description *other)
+{
+	bool have_versions = page->digest != 0 && other->digest != 0;
+
+	if (page->total != other->total && (!have_versions || page->version == other->version))
+		return page->total > other->total;
+	return page->version > other->version;
+}
+
 static void note_answer(struct dp_survey *survey, const struct dp_answer *answer, bool is_direct)
 {
 	const struct wire_description *page = &answer->description;
 
 	if (survey->answered == 0)
 		survey->grace_until_ns = dp_udp_now() + GRACE_NS;
-	if (survey->answered == 0 || page->version > survey->newest.version ||
-	    (page->version == survey->newest.version && page->total > survey->newest.total)) {
+	if (survey->answered == 0 || is_ahead(page, &survey->newest)) {
 		survey->newest = *page;
 		survey->newest_from = answer->from;
 		survey->is_newest_direct = is_direct;
@@ -239,7 +256,7 @@ static void on_any_answer(void *context, const struct dp_answer *answer)
 static qr_nodes listed_nodes(const struct quorate_client *client)
 {
 	const struct dp_survey *survey = &client->survey;
-	bool is_newer = survey->answered != 0 && survey->newest.version >= survey->version;
+	bool is_newer = survey->answered != 0 && !has_only_older(survey);
 	size_t count = is_newer ? survey->newest.node_count : client->node_count;
 	qr_nodes nodes = 0;
 

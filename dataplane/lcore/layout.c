@@ -206,25 +206,49 @@ static enum qr_error adapt(const struct dp_process *process, const struct dp_hos
 	return log->hosts != 0 ? QR_OK : QR_STALE;
 }
 
+static bool changes_retention(const struct dp_host *host, const struct store_roster_log *log)
+{
+	const struct store_roster_log *known = dp_roster_known(host->roster, log->group);
+
+	return known != NULL && (known->retention_bytes != log->retention_bytes ||
+				 known->retention_ns != log->retention_ns);
+}
+
+/**
+ * Retentions change last, and only if the node accepts everything else. A node that refuses a log
+ * gets no version from its daemon either, so its retentions may be newer than its version says.
+ */
 static enum qr_error open_logs(struct dp_process *process, const struct dp_host *host,
 			       struct dp_lines_layout *layout, struct dp_problem *problem)
 {
+	struct store_roster_log *logs = layout->logs;
 	bool needs_daemon = false;
+	uint32_t early = 0;
 	uint32_t count = 0;
 	enum qr_error error;
 
 	for (uint32_t l = 0; l < layout->log_count; l++) {
-		error = adapt(process, host, &layout->logs[l]);
+		struct store_roster_log log = logs[l];
+
+		error = adapt(process, host, &log);
 		needs_daemon = needs_daemon || error == QR_BUSY;
-		if (error == QR_OK)
-			layout->logs[count++] = layout->logs[l];
+		if (error != QR_OK)
+			continue;
+		logs[count++] = log;
+		if (!changes_retention(host, &log)) {
+			logs[count - 1] = logs[early];
+			logs[early++] = log;
+		}
 	}
-	error = dp_process_open_logs(process, host->node, layout->logs, count, problem);
-	if (error != QR_OK || !needs_daemon)
+	error = dp_process_open_logs(process, host->node, logs, early, problem);
+	if (error == QR_OK && needs_daemon) {
+		return dp_refuse(problem, QR_BUSY,
+				 "the node has lost its data before, so only its control daemon "
+				 "can give it a new replica");
+	}
+	if (error != QR_OK)
 		return error;
-	return dp_refuse(problem, QR_BUSY,
-			 "the node has lost its data before, so only its control daemon can give "
-			 "it a new replica");
+	return dp_process_open_logs(process, host->node, logs + early, count - early, problem);
 }
 
 /** Deletions come first, because a new log may have the name of a deleted one. */
@@ -242,6 +266,11 @@ static enum qr_error apply(struct dp_process *process, const struct dp_host *hos
 			if (node->is_gone == is_gone && !knows_node(process, host->node, node))
 				error = dp_process_set_node(process, host->node, node, problem);
 		}
+	}
+	/* A changed log no longer shows whether an empty directory is new (founding.c). */
+	if (error == QR_OK && host->published->doubt != DP_DOUBT_NONE) {
+		error = dp_refuse(problem, QR_BUSY,
+				  "the node cannot tell yet whether it has lost its data");
 	}
 	if (error == QR_OK)
 		error = open_logs(process, host, layout, problem);

@@ -20,9 +20,9 @@ LINES = b"".join(b"line %d\n" % number for number in range(500))
 
 
 @contextlib.contextmanager
-def cluster(control="4"):
+def cluster(control="4", logs=()):
     settings = {**tap.PATIENT, "control": {"nodes": control, "spare": "4"}}
-    with tap.small_cluster(nodes=4, logs=(), settings=settings) as nodes:
+    with tap.small_cluster(nodes=4, logs=logs, settings=settings) as nodes:
         nodes.start()
         nodes.leader("_control")
         with Daemons(nodes) as daemons:
@@ -176,6 +176,25 @@ def a_disk_is_not_mounted():
         check(read(nodes, "orders") == LINES, "what was read is not what was appended")
 
 
+def peers_do_not_hide_an_empty_disk():
+    """A changed log of the configuration does not begin anew on an empty disk when the peers tell of the change"""
+    with cluster(control="1,2,3", logs=("solo:replicas=3",)) as (nodes, daemons):
+        nodes.quorate("append", "solo", input=LINES)
+        nodes.quorate("log", "alter", "solo", "--retention-age", "7d")
+        daemons.stop(3)
+        nodes.stop(3)
+        shutil.rmtree(nodes.data(3))
+        for node in (1, 2):
+            nodes.link("down", node, 3)
+        nodes.start(3)  # the founders are silent, so node 3 is still in doubt when it gets the layout of node 4
+        wait_for(lambda: "cannot adopt" in nodes.output(3), PATIENCE_S, "node 3 refuses the layout")
+        for node in (1, 2):
+            nodes.link("up", node, 3)
+        wait_for(lambda: "is not served" in nodes.output(3), PATIENCE_S, "node 3 reports the loss")
+        refused = nodes.quorate("append", "solo", "--timeout", "2", input=b"new\n", check=False)
+        check(refused.returncode != 0, "a log that was lost takes records")
+
+
 def a_node_was_replaced():
     """A node that was replaced in the control log while it was away comes back, and its daemon goes on"""
     with cluster(control="1,2,3") as (nodes, daemons):
@@ -196,4 +215,5 @@ def a_node_was_replaced():
 
 
 if __name__ == "__main__":
-    tap.run([it_is_lost, it_is_restored, a_node_lost_its_data, a_disk_is_not_mounted, a_node_was_replaced])
+    tap.run([it_is_lost, it_is_restored, a_node_lost_its_data, a_disk_is_not_mounted, peers_do_not_hide_an_empty_disk,
+             a_node_was_replaced])
