@@ -100,12 +100,21 @@ static void refuse_gone(const struct ctl_http_call *call, uint64_t from)
 			 "the control log does not have offset %llu", (unsigned long long)from);
 }
 
-static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_t limit)
+/* @param may_skip  the request is for the oldest events, wherever the log starts by now. */
+static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_t limit,
+			bool may_skip)
 {
 	json_t *page = NULL;
 	uint64_t next = from;
 	enum qr_error error = read_page(call->daemon->ledger, &next, limit, &page);
 
+	if (error == QR_OUT_OF_RANGE && may_skip) {
+		struct ctl_ledger_health health;
+
+		ctl_ledger_look(call->daemon->ledger, &health);
+		next = health.start;
+		error = read_page(call->daemon->ledger, &next, limit, &page);
+	}
 	if (error == QR_OUT_OF_RANGE) {
 		refuse_gone(call, from);
 		return;
@@ -129,18 +138,20 @@ void ctl_api_get_events(const struct ctl_http_call *call)
 	struct ctl_api_feed feed = {.read = read_more};
 	struct ctl_ledger_health health;
 	struct ctl_api_window window;
+	bool may_skip;
 
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (!ctl_api_feed_window(call, &window) || !ctl_api_catch_up(call))
 		return;
 	feed.next = ctl_api_feed_from(&window, end);
 	ctl_ledger_look(call->daemon->ledger, &health);
-	if (feed.next < health.start && (window.from == 0 || window.from == UINT64_MAX))
+	may_skip = window.from == 0 || window.from == UINT64_MAX;
+	if (feed.next < health.start && may_skip)
 		feed.next = health.start;
 	if (feed.next < health.start) {
 		refuse_gone(call, feed.next);
 	} else if (window.is_page) {
-		answer_page(call, feed.next, window.limit);
+		answer_page(call, feed.next, window.limit, may_skip);
 	} else {
 		ctl_api_feed_answer(call, &feed);
 	}

@@ -157,6 +157,13 @@ static enum qr_error read_past(const struct ctl_ledger *ledger, uint64_t offset,
 	while (error == QR_OK && !quorate_reader_done(reader, &reason) &&
 	       ctl_clock_now() < deadline)
 		error = (enum qr_error)quorate_poll(client, 100);
+	if (error == QR_OK && reason == QUORATE_OUT_OF_RANGE) {
+		/* A follower can delete records a moment before the leader reports it. */
+		(void)pthread_mutex_lock(&ledger->lock);
+		if (quorate_reader_start(reader) > ledger->first)
+			ledger->first = quorate_reader_start(reader);
+		(void)pthread_mutex_unlock(&ledger->lock);
+	}
 	quorate_close(client);
 	return error != QR_OK ? error : (enum qr_error)reason;
 }

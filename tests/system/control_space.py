@@ -77,7 +77,8 @@ def events_begin_at_the_start(daemons):
     """Events from 0 begin with the oldest record, a deleted offset is refused, and pieces show no content"""
     api = daemons.api(2)
     as_page = {"Accept": "application/json"}
-    equal(api.ask("get", "/v1/events?from=0&limit=1", headers=as_page).json["events"][0]["offset"], start_of(daemons.cluster), "offset")
+    wait_for(lambda: api.ask("get", "/v1/events?from=0&limit=1", headers=as_page).json["events"][0]["offset"] == start_of(daemons.cluster),
+             PATIENCE_S, "the first event is the oldest record")  # a deletion may be under way
     for headers in (as_page, {}):
         equal(api.ask("get", "/v1/events?from=1", headers=headers).problem, "events-gone", "the problem")
     events = [json.loads(line) for line in daemons.cluster.quorate("events", "--from", "0", "-o", "json").stdout.splitlines()]
