@@ -54,7 +54,7 @@ const struct quorate_partition *dp_lookup_known(const struct quorate_client *cli
 static int explain_miss(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
 			uint32_t partition)
 {
-	unsigned witnesses = 0;
+	size_t witnesses = 0;
 
 	if (partition != 0 && dp_lookup_known(client, log, 0) != NULL) {
 		return (int)dp_reason_give(
@@ -74,7 +74,7 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup *lookup,
 	if (dp_udp_now() < lookup->until_ns)
 		return request(client, lookup, DP_DEPTH_ALL);
 	return (int)dp_reason_give(quorate_own_reason(), QR_NO_QUORUM,
-				   "cannot tell whether log '%.*s' exists, because only %u of %zu "
+				   "cannot tell whether log '%.*s' exists, because only %zu of %zu "
 				   "nodes answered: find the missing nodes with 'quorate status'",
 				   WIRE_NAME_MAX + 1, log, witnesses, client->node_count);
 }

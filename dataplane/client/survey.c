@@ -199,11 +199,13 @@ static void fetch_newest(struct quorate_client *client)
 		end_round(client, QR_OK);
 	} else if (newest->total > PARTITIONS_MAX) {
 		end_round(client, QR_MALFORMED);
-	} else if ((survey->partitions = calloc(newest->total + 1, sizeof(*survey->partitions))) ==
-		   NULL) {
-		end_round(client, QR_NO_MEMORY);
 	} else {
-		take_page(client, newest);
+		survey->partitions = calloc(newest->total + 1, sizeof(*survey->partitions));
+		if (survey->partitions != NULL) {
+			take_page(client, newest);
+		} else {
+			end_round(client, QR_NO_MEMORY);
+		}
 	}
 }
 
@@ -260,9 +262,10 @@ static qr_nodes listed_nodes(const struct quorate_client *client)
 	size_t count = is_newer ? survey->newest.node_count : client->node_count;
 	qr_nodes nodes = 0;
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		nodes |= qr_nodes_of(is_newer ? survey->newest.nodes[i].node
 					      : client->nodes[i].node);
+	}
 	return nodes;
 }
 
@@ -339,9 +342,10 @@ qr_ns dp_survey_deadline(const struct quorate_client *client)
 	if (survey->started == survey->ended) {
 		due_ns = next_round_ns(client);
 	} else if (survey->partitions == NULL) {
-		if (survey->answered != 0)
+		if (survey->answered != 0) {
 			due_ns = survey->grace_until_ns < survey->until_ns ? survey->grace_until_ns
 									   : survey->until_ns;
+		}
 		if (unasked_nodes(client) != 0)
 			due_ns = 0;
 	}
@@ -359,9 +363,10 @@ void dp_survey_serve(struct quorate_client *client)
 	    has_heard_enough(client))
 		fetch_newest(client);
 	if (survey->started == survey->ended && now_ns >= next_round_ns(client)) {
-		if (survey->wanted <= survey->started)
+		if (survey->wanted <= survey->started) {
 			(void)dp_survey_request(survey, DP_DEPTH_MAJORITY,
 						now_ns + client->timeout_ns);
+		}
 		survey->started++;
 		survey->depth = survey->wanted_depth;
 		survey->until_ns = survey->wanted_until_ns;
