@@ -125,6 +125,13 @@ To do the same by hand, send the commands to every node.
 *log version*
 	Print a word that changes whenever that list changes or the node restarts. A control daemon requests the list again only after such a change.
 
+*layout*
+	Print the version of the node's logs and nodes. A node fetches them from a peer that has a higher version.
+
+*layout set* _SEEN_ _VERSION_
+	Declare that the node's logs and nodes are those of _VERSION_. Lines of the form *deleted* _FIRST_ _LAST_ may follow; they delete those groups. The node
+	refuses the command if its version is no longer _SEEN_.
+
 *log own*
 	List the names that begin with *\_* and that *log open* accepts. They belong to the control daemons' own logs.
 

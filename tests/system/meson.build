@@ -46,6 +46,7 @@ cluster_tests = {
   'embed': {'timeout': 300, 'needs': [libquorate.get_shared_lib(), libquorate.get_static_lib()]},
   'errors': {'timeout': 180},
   'failover': {'timeout': 360},
+  'finding': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'flips': {'timeout': 240},
   'gate': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'guests': {'timeout': 300, 'needs': [quorate_controld_exe]},
@@ -115,7 +116,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'flips', 'gate',
+  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'upgrade',
