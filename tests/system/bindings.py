@@ -153,7 +153,7 @@ def go_program(name, source, *flags):
   """Build it as the manual says."""
   folder = os.path.dirname(write(f"{name}/main.go", source))
   write(f"{name}/go.mod", f"module {name}\n\ngo 1.19\n")
-  go("mod", "edit", "-require=quorate@v0.2.0", f"-replace=quorate={GO}", cwd=folder)
+  go("mod", "edit", "-require=quorate@v0.3.0", f"-replace=quorate={GO}", cwd=folder)
   go("build", "-ldflags=-s -w", *flags, cwd=folder)
   return os.path.join(folder, name)
 

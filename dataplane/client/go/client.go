@@ -11,8 +11,8 @@ package quorate
 #include <quorate.h>
 #include <sys/eventfd.h>
 
-#if !defined(QUORATE_VERSION_NUMBER) || QUORATE_VERSION_NUMBER < 2000
-#error "this package needs libquorate-dev 0.2.0 or later"
+#if !defined(QUORATE_VERSION_NUMBER) || QUORATE_VERSION_NUMBER < 3000
+#error "this package needs libquorate-dev 0.3.0 or later"
 #endif
 
 // A signal only causes an early poll.

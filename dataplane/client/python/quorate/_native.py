@@ -12,7 +12,7 @@ from ._errors import ConfigError, LibraryError, error_of
 Data = str | bytes | bytearray | memoryview
 Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
 
-VERSION_NUMBER = 2000  # the oldest library that has the structures below
+VERSION_NUMBER = 3000  # the oldest library that has the functions and structures below
 RECORD_PARTITION = 1
 RECORD_OPAQUE = 2
 EPOCH = datetime.fromtimestamp(0, timezone.utc)
