@@ -134,7 +134,7 @@ static void take_batch(void *context, const struct quorate_batch *batch)
 	}
 }
 
-static enum qr_error read_past(const struct ctl_ledger *ledger, uint64_t offset, uint64_t until,
+static enum qr_error read_past(struct ctl_ledger *ledger, uint64_t offset, uint64_t until,
 			       struct past *past)
 {
 	const struct quorate_reader_options options = {
