@@ -84,7 +84,8 @@ static char *cause_of(const struct ctl_closing *partition)
 				      partition->node);
 	}
 	if (partition->status == QR_BUSY) {
-		return ctl_heap_print("its leader, node %u, has not committed that in time",
+		return ctl_heap_print("its leader, node %u, has not committed that in time (most "
+				      "replicas may be down, or behind on full disks)",
 				      partition->node);
 	}
 	return ctl_heap_print("its leader, node %u, refuses (%s)", partition->node,

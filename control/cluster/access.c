@@ -122,7 +122,7 @@ enum qr_error ctl_access_create(const char *cluster, uint32_t incarnation,
 
 	(void)pthread_mutex_lock(&lock);
 	error = dp_access_create(
-		&(struct dp_access_config){&identity, cluster, incarnation, nodes, node_count},
+		&(struct dp_access_config){&identity, cluster, incarnation, nodes, node_count, 0},
 		ret_access);
 	(void)pthread_mutex_unlock(&lock);
 	return error;

@@ -73,6 +73,7 @@ enum qr_error dp_access_create(const struct dp_access_config *config, struct dp_
 	for (uint32_t i = 0; i < config->node_count; i++)
 		dp_access_add_node(access, &config->nodes[i]);
 	access->pause_ns = PAUSE_NS;
+	access->share_ns = config->timeout_ns / 2;
 	*ret_access = access;
 	return QR_OK;
 }

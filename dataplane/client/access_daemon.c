@@ -112,6 +112,9 @@ static enum qr_error ask_next(struct dp_access *access, qr_ns now_ns)
 		error = dp_post_create(address, access->cluster, &access->found, &access->post,
 				       &reason);
 		access->poll_ns = now_ns;
+		access->leave_ns = access->share_ns != 0 && access->asked < named
+					   ? now_ns + access->share_ns
+					   : 0;
 		if (error == QR_OK)
 			return QR_OK;
 		note(access, error, &reason);
@@ -132,8 +135,13 @@ enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns)
 	enum qr_error error = dp_post_poll(access->post, &pass, &reason);
 
 	access->poll_ns = now_ns + earlier(MS / 4 + (now_ns - access->looked_ns) / 8, 20 * MS);
-	if (error == QR_AGAIN)
+	if (error == QR_AGAIN && (access->leave_ns == 0 || now_ns < access->leave_ns))
 		return QR_OK;
+	if (error == QR_AGAIN) {
+		error = dp_reason_give(&reason, QR_TIMED_OUT,
+				       "no control daemon issues a ticket in time: check that "
+				       "quorate-controld runs, or allow a longer timeout");
+	}
 	dp_post_destroy(access->post);
 	access->post = NULL;
 	if (error != QR_OK && error != QR_DENIED) {

@@ -20,6 +20,8 @@ char *dp_admin_default_api(const char *endpoints);
  * @return borrowed until this thread's next call of the library; NULL: the cause is not known.
  */
 const char *dp_admin_outage(const struct quorate_client *client, int error);
+/** Whether quorate_reason says more about this error than the general advice. */
+bool dp_admin_reason_has_cause(int error);
 
 /** Which core of which node. */
 struct dp_admin_target {

@@ -35,6 +35,7 @@ static enum qr_error create_access(struct quorate_client *client,
 		.incarnation = incarnation,
 		.nodes = client->udp.seeds,
 		.node_count = client->udp.seed_count,
+		.timeout_ns = client->timeout_ns,
 	};
 	enum qr_error error;
 

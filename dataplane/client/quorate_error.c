@@ -140,6 +140,11 @@ const char *dp_admin_outage(const struct quorate_client *client, int error)
 	return dp_udp_explain_outage(&client->udp, &outage) ? outage.text : NULL;
 }
 
+bool dp_admin_reason_has_cause(int error)
+{
+	return strstr(reason.text, step_after(error)) == NULL;
+}
+
 int quorate_explain(const struct quorate_client *client, int error, const char *verb,
 		    const char *log)
 {

@@ -396,7 +396,8 @@ The records of each partition come in order. Between partitions there is no orde
 
 *--show*=_COLUMN_[,...]
 	Print these columns before each value, each followed by a tab: *partition*, *offset*, *time* (of the append), *timestamp* (of the producer), *key*,
-	*headers* (_NAME_=_VALUE_, with commas) and *position* (the value of *--from* that continues after this record; also with *-o json*).
+	*headers* (_NAME_=_VALUE_, with commas) and *position* (the value of *--from* that continues after this record in its partition; also with *-o json*).
+	To resume a log of several partitions, join the last position of each with commas, and give the id once: *--from 0:15,1:40@7*.
 	Times are local, in RFC 3339. A column that a record lacks is empty. With several partitions and without the column
 	*partition*, an offset is _PARTITION_:_OFFSET_. If keys or headers may hold tabs or newlines, use *-o json*.
 

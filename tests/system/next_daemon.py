@@ -111,6 +111,12 @@ def hung_next(nodes):
         check("in time" in said, said)
 
 
+def hung_first(nodes):
+    """a daemon that hangs leaves half of a short timeout to the next one"""
+    with Played(nodes.good, takes_s=5.5) as hung, Played(nodes.good) as sound:
+        tickets.append(nodes, **{**through(hung, sound), "timeout_ms": 5000})
+
+
 def stays(nodes):
     """it renews at the daemon that has served, although refusals of the old ticket came while it waited for that one"""
     short_lived = (1000).to_bytes(4, "little") + nodes.good[4:]
@@ -139,4 +145,4 @@ def none_serves(nodes):
 
 
 if __name__ == "__main__":
-    tap.run([moves_on, slow_first, slow_next, hung_next, stays, one_is_down, none_serves], make)
+    tap.run([moves_on, slow_first, slow_next, hung_next, hung_first, stays, one_is_down, none_serves], make)

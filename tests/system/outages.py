@@ -3,6 +3,7 @@
 
 import contextlib
 import os
+import subprocess
 
 import tap
 import controld
@@ -38,6 +39,14 @@ def local_node_is_down(nodes):
     check("the node on this machine" in said, said)
 
 
+def no_daemon(nodes):
+    """the command line blames the daemons, not the nodes, if it gets no ticket"""
+    credentials = tickets.write(nodes, "shop.credentials", "client_id = shop\nclient_secret = any\n")
+    said = subprocess.run([nodes.binary("quorate"), "--endpoints", nodes.host(2), "--cluster", nodes.name, "--credentials", credentials,
+                           "read", "demo", "--timeout", "1.5"], capture_output=True, text=True, timeout=60, check=False).stderr
+    check("control daemon" in said and "no node" not in said, said)
+
+
 def minority(nodes):
     """a minority of the nodes cannot say that a log or a group does not exist"""
     for command in (("log", "describe", "new"), ("member", "list", "new"), ("group", "describe", "new")):
@@ -66,4 +75,4 @@ def one_daemon():
 
 
 if __name__ == "__main__":
-    tap.run([one_node_refuses, local_node_is_down, minority, silent_nodes_are_named, one_daemon], make)
+    tap.run([one_node_refuses, local_node_is_down, no_daemon, minority, silent_nodes_are_named, one_daemon], make)

@@ -169,6 +169,9 @@ static enum ctl_exit connect_to(struct ctl_channel *channel, qr_ns timeout)
 		ctl_complain("the nodes at %s speak another version of the protocol: use the "
 			     "'quorate' of their release",
 			     endpoints);
+	} else if (error == QR_TIMED_OUT && dp_admin_reason_has_cause((int)error)) {
+		ctl_complain("cannot connect to cluster '%s': %s", channel->target.cluster,
+			     quorate_reason());
 	} else if (error == QR_TIMED_OUT || error == QR_NO_QUORUM) {
 		if (ctl_target_check_way(&channel->target, false) == CTL_EXIT_OK) {
 			ctl_complain("no node of cluster '%s' answers at %s: check that quorated "

@@ -39,8 +39,8 @@ void ctl_summary_print(const struct ctl_summary *summary)
 		fprintf(stderr, ", offsets %" PRIu64 " to %" PRIu64, ledger->partitions[only].first,
 			ledger->partitions[only].last);
 	}
-	fprintf(stderr, ", %s in %.2f s", ctl_units_bytes((double)summary->sent_bytes).text,
-		summary->seconds);
+	fprintf(stderr, ", %s%s in %.2f s", ctl_units_bytes((double)summary->sent_bytes).text,
+		ledger->acked < ledger->sent ? " sent" : "", summary->seconds);
 	if (summary->seconds > 0.001 && ledger->acked > 0) {
 		fprintf(stderr, ": %s records/s, %s/s",
 			ctl_units_count((uint64_t)((double)ledger->acked / summary->seconds)).text,
