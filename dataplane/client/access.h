@@ -53,7 +53,7 @@ struct dp_access_config {
 	uint32_t incarnation;		   /* of the client's datagrams */
 	const struct wire_endpoint *nodes; /* those that may be on this machine */
 	uint32_t node_count;
-	qr_ns timeout_ns; /* of the caller: no daemon gets all of it while others are left; 0: none */
+	qr_ns timeout_ns; /* a daemon gets half of it while others are left; 0: no bound */
 };
 
 /**
