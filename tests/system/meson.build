@@ -82,6 +82,7 @@ cluster_tests = {
   'provider_habits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
   'released': {'timeout': 180, 'needs': [quorate_controld_exe]},
+  'released_secured': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'repair': {'timeout': 300},
   'restart': {'timeout': 180},
   'retention': {'timeout': 300},

@@ -26,12 +26,12 @@ LOGS = ("small", "mixed", "orders")
 NEW = b"appended by this build\n"
 
 
-def unpack(directory):
+def unpack(directory, commit="84e00de"):
     """Nodes' directories where Cluster wants them, node-1 and so on, and the rest of the archive in fixture/."""
     if not shutil.which("zstd"):
         raise Skip("needs zstd")
     subprocess.run(["tar", "-I", "zstd -d --long=27", "-C", directory, "--transform", "s,^fixture/data/,node-,",
-                    "-xf", f"{RELEASED}/data-84e00de.tar.zst"], check=True, timeout=60)
+                    "-xf", f"{RELEASED}/data-{commit}.tar.zst"], check=True, timeout=60)
 
 
 def settings_of(path):

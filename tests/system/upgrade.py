@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A rolling upgrade from release 0.1.0, under load.
+"""A rolling upgrade from releases 0.1.0 and 0.2.0, under load.
 
 Three nodes and their control daemons run the released binaries, and serve a producer, a reader and a witness. One
 after the other is stopped and started with this build; no client may see more than a wait. A node can go back to the
@@ -22,6 +22,7 @@ from tap import Failure, Skip, check, diag, equal
 from traffic import Stream, Witness, read_lines, stop_and_compare, verify
 
 COMMIT = "84e00ded5b23140d452071b9a1df16ff91851e85"
+COMMIT_0_2_0 = "21848784378a771c4401cdd8b89d6097c561990b"
 TARGETS = ("dataplane/quorated", "control/quorate", "control/quorate-controld")
 OPTIONS = ("-Dtests=disabled", "-Dman=disabled", "-Dwerror=false", "-Ddebug=false", "-Doptimization=0")
 BUILD_S = 600
@@ -35,14 +36,14 @@ def run(*command):
     check(done.returncode == 0, f"{' '.join(command)}: exit {done.returncode}:\n{said[-2000:]}")
 
 
-def released_build():
+def released_build(commit=COMMIT):
     """The build directory of the released commit; what is there is used again."""
-    source = os.path.join(tap.BUILD, "released", COMMIT[:7])
+    source = os.path.join(tap.BUILD, "released", commit[:7])
     build = f"{source}-build"
     if not os.path.exists(f"{build}/build.ninja"):
         os.makedirs(source, exist_ok=True)
         try:
-            run("git", "-C", tap.SOURCE, "archive", "--output", f"{source}.tar", COMMIT)
+            run("git", "-C", tap.SOURCE, "archive", "--output", f"{source}.tar", commit)
         except (Failure, FileNotFoundError) as problem:
             raise Skip(f"the release is not in the repository's history: {str(problem).splitlines()[-1]}") from None
         run("tar", "-C", source, "-xf", f"{source}.tar")
@@ -199,9 +200,7 @@ def many_partitions_are_followed():
         equal(len({record[:2] for record in follower.finish().records()}), 4 * len(lines), "different records")
 
 
-def rolling_upgrade():
-    """Nodes change to this build one by one, one of them back and forth: clients notice nothing, nothing is lost"""
-    released = released_build()
+def roll(released):
     with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons, contextlib.ExitStack() as stack:
         nodes.build = released
         nodes.start()
@@ -229,6 +228,16 @@ def rolling_upgrade():
         stop_and_compare(nodes)
 
 
+def rolling_upgrade():
+    """Nodes change to this build one by one, one of them back and forth: clients notice nothing, nothing is lost"""
+    roll(released_build())
+
+
+def rolling_upgrade_from_0_2_0():
+    """The same from release 0.2.0"""
+    roll(released_build(COMMIT_0_2_0))
+
+
 if __name__ == "__main__":
-    tap.run([rolling_upgrade, keys_wait_for_the_upgrade, many_partitions_are_followed, an_old_node_is_refused_as_a_member,
-             halves_of_both_builds])
+    tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
+             an_old_node_is_refused_as_a_member, halves_of_both_builds])
