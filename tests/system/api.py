@@ -92,9 +92,8 @@ def a_daemon_dies_in_the_midst(daemons):
     connection.request("POST", "/v1/logs", b'{"log": "survivor"}', {"Content-Type": "application/json", **headers})
     daemons.kill(3)
     connection.close()
-    answer = daemons.api(1).ask("post", "/v1/logs", {"log": "survivor"}, {**headers, "Prefer": "wait=1"})
-    if answer.status != 201:  # node 3 has not opened it yet, and a new log waits for all of its founders
-        equal((answer.status, answer.json["partitions"][0]["missing"]), (202, [3]), repr(answer))
+    answer = daemons.api(1).ask("post", "/v1/logs", {"log": "survivor"}, headers)
+    equal(answer.status, 201, repr(answer))  # node 3 learns of the log from its peers
     daemons.start(3)
     equal(daemons.api(1).ask("post", "/v1/logs", {"log": "survivor"}, headers).status, 201, "once daemon 3 is back")
     wait_for(lambda: daemons.api(3).send("get", "/readyz").status == 200, 60, "daemon 3 ready")

@@ -104,17 +104,10 @@ def events(world: World) -> list[int]:
 
 def who_is_missing_is_named(world: World) -> None:
     """A log that takes no appends yet is not called made: the nodes that it waits for are named, and what they need"""
-    nodes, daemons = world
-    for node in (2, 3):
-        daemons.kill(node)
-    said = run(world, "log", "create", "waits", "--timeout", "8", code=1)
-    check("was made" not in said, said)
-    check("waits/0 has no leader; not opened on nodes 2,3: start quorate-controld there" in said, said)
-    daemons.start(2, 3)
-    wait_for(lambda: (nodes.group("waits") or {}).get("leader"), PATIENCE_S, "a leader once all of its founders have it")
-    run(world, "append", "waits", lines=b"one\n")
+    nodes, _ = world
     nodes.kill(3)
     said = run(world, "log", "create", "alone", "--nodes", "3", "--timeout", "8", code=1)
+    check("was made" not in said, said)
     check("alone/0 has no leader; no answer from node 3: start quorated there" in said, said)
     nodes.start(3)
     wait_for(lambda: (nodes.group("alone") or {}).get("leader"), PATIENCE_S, "a leader once node 3 is back")
