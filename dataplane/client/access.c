@@ -139,6 +139,7 @@ enum qr_error dp_access_take_pass(struct dp_access *access, struct seal_pass *pa
 	seal_wipe(pass, sizeof(*pass));
 	access->looked_ns = now_ns; /* refusals up to now were of the pass before */
 	access->expires_ns = now_ns + life_ns;
+	access->share_ns = 0; /* later requests renew a pass, or wait for a better one */
 	access->look_ns = now_ns + (life_ns / 2 > PAUSE_NS ? life_ns / 2 : PAUSE_NS);
 	access->pause_ns = PAUSE_NS;
 	access->failure = QR_OK;

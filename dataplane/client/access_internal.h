@@ -53,7 +53,7 @@ struct dp_access {
 	struct dp_credentials found; /* for the present round of the daemons */
 	struct dp_post *post;
 	qr_ns poll_ns;
-	qr_ns share_ns;		/* of time for one daemon of several; 0: no bound */
+	qr_ns share_ns;		/* for each daemon, until there is a first pass; 0: no bound */
 	qr_ns leave_ns;		/* when the next daemon is asked instead; 0: never */
 	uint32_t daemon;	/* in `api`, then in `announced`; one that served stays first */
 	uint32_t asked;		/* in this round */
