@@ -193,11 +193,12 @@ static enum qr_error decline_absent(struct dp_core *core, const struct dp_group 
 				    const struct wire_message *message, struct dp_address from)
 {
 	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
+	enum qr_error error = dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
 
 	if (closed != NULL ||
 	    (roster != NULL && store_roster_ranges_have(&roster->deleted, message->group)))
 		(void)dp_reply_post(core, DP_REPLY_DELETED, message->group, from);
-	return dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
+	return error;
 }
 
 /** @param rest  what follows in the datagram. */

@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import shutil
 
 import tap
 import wire
@@ -53,11 +54,16 @@ def interrupted(daemons):
 
   backup, restored = (os.path.join(nodes.directory, name) for name in ("backup", "restored"))
   group = str(nodes.group("half")["group"])
-  nodes.stop(1)
-  nodes.quorate("backup", nodes.data(1), "-o", backup)
-  nodes.start(1)
-  nodes.quorate("restore", backup, restored, "--node", "1")
-  check(b" close " in nodes.quorate("dump", restored, "--group", group).stdout, "the restored log has no close entry")
+
+  def has_close_entry():  # a backup can lack the entries of the last second
+    shutil.rmtree(restored, ignore_errors=True)
+    with contextlib.suppress(FileNotFoundError):
+      os.remove(backup)
+    nodes.quorate("backup", nodes.data(1), "-o", backup)
+    nodes.quorate("restore", backup, restored, "--node", "1")
+    return b" close " in nodes.quorate("dump", restored, "--group", group).stdout
+
+  wait_for(has_close_entry, 30, "a close entry in the restored log")
   with open(os.path.join(restored, f"group-{int(group):08x}", "state"), "rb") as slots:
     equal(slots.read(5)[4], 3, "the format of the restored slots")
   check(b"not confirmed" not in nodes.quorate("log", "delete", "half", "--yes").stderr, "the deletion is not confirmed")
