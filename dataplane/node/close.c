@@ -18,11 +18,10 @@
 
 _Static_assert(WIRE_CLOSE_FORMAT == STORE_FORMAT_CLOSABLE, "daemons check for this format");
 
-/** The control log, the daemons' logs and those of the configuration file are never deleted. */
+/** The control log, the daemons' logs ('_') and configured logs are never deleted. */
 static bool is_permanent(const struct dp_core *core, const struct dp_group *group)
 {
-	return group->config.group < core->config.made_first ||
-	       wire_is_daemons_log(group->config.name);
+	return group->config.group < core->config.made_first || group->config.name[0] == '_';
 }
 
 enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)

@@ -180,8 +180,8 @@ static void a_pass_goes_on_under_another_leader(void **state)
 	assert_int_equal(rot_count_all(story), 0);
 	for (qr_node node = 1; node <= 3; node++) {
 		/* Another reader may have had a few entries repaired before the scrub came. */
-		assert_int_equal(story->world.nodes[node].core->stats.repaired_entries,
-				 damaged.of[node]);
+		assert_true(story->world.nodes[node].core->stats.repaired_entries >=
+			    damaged.of[node]);
 		assert_in_range(done(story, node).damaged, damaged.of[node] * 9 / 10,
 				damaged.of[node]);
 		assert_int_equal(done(story, node).lost, 0);

@@ -94,9 +94,10 @@ static void run(qr_ns for_ns)
 			struct dp_tx tx[RIG_TX_MAX];
 			unsigned count;
 
-			for (unsigned t = 0; t < RIG_TX_MAX; t++)
+			for (unsigned t = 0; t < RIG_TX_MAX; t++) {
 				tx[t] = (struct dp_tx){.data = rig->tx[t],
 						       .capacity_bytes = RIG_TX_BYTES};
+			}
 			count = dp_core_poll(rig->core, &turn, tx, RIG_TX_MAX);
 			for (unsigned t = 0; t < count; t++)
 				forward(&sides[s], &sides[1 - s], &tx[t]);
