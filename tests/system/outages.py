@@ -10,6 +10,7 @@ import controld
 import tickets
 from cluster import new_key
 from forwarder import Forwarder
+from people import Person
 from tap import check, equal
 from tickets import outage
 
@@ -62,6 +63,23 @@ def silent_nodes_are_named(nodes):
     check(f"node 1 at {nodes.host(1)}, node 3 at {nodes.host(3)}" in said, said)
 
 
+def command_waits_for_local_node():
+    """a command whose ticket would come from a stopped node of its machine names that node, and waits for it"""
+    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1"}}, nodes=1, security="required") as nodes, \
+            controld.Daemons(nodes) as daemons:
+        nodes.start()
+        nodes.leader("_control")
+        daemons.start()
+        local = Person(nodes, "local", "--endpoints", nodes.host(1), "--cluster", nodes.name)
+        local.run("events")
+        nodes.stop(1)
+        said = local.run("events", "--timeout", "1", status=1)
+        check("the node on this machine" in said and "log in" not in said, said)
+        with local.popen("events", "--timeout", "50", stdout=subprocess.DEVNULL) as waiting:
+            nodes.start()
+            equal(waiting.wait(60), 0, "the exit code")
+
+
 def one_daemon():
     """the first registration succeeds with three nodes and only one daemon"""
     with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes, controld.Daemons(nodes) as daemons:
@@ -75,4 +93,5 @@ def one_daemon():
 
 
 if __name__ == "__main__":
-    tap.run([one_node_refuses, local_node_is_down, no_daemon, minority, silent_nodes_are_named, one_daemon], make)
+    tap.run([one_node_refuses, local_node_is_down, no_daemon, minority, silent_nodes_are_named, command_waits_for_local_node,
+             one_daemon], make)

@@ -90,7 +90,10 @@ static void complain(const struct ctl_api_asking *asking, const json_t *document
 	const char *next = next_of(document);
 	char *places = ctl_api_places_text(&asking->api->places);
 
-	if (detail != NULL) {
+	if (answer->status == 401 && asking->verdict == CTL_API_LATER) {
+		ctl_complain("the node on this machine issues no ticket: check that it is running, "
+			     "or use credentials");
+	} else if (detail != NULL) {
 		char *said = ctl_heap_print("%s%s%s", detail, next != NULL ? ": " : "",
 					    next != NULL ? next : "");
 		char *text = ctl_api_as_commands(said);

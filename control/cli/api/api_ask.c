@@ -28,6 +28,15 @@ static enum ctl_api_verdict verdict_of(const struct ctl_curl_answer *answer)
 	return answer->status == 429 || answer->status == 503 ? CTL_API_LATER : CTL_API_ANSWERED;
 }
 
+/* On a 401 to a request without credentials. At a daemon's socket, the kernel vouches for us. */
+static enum ctl_api_verdict verdict_on_stranger(struct ctl_api *api,
+						const struct ctl_api_place *place)
+{
+	if (ctl_proof_is_late(&api->proof, place))
+		return CTL_API_LATER;
+	return api->places.all[0].socket_path != NULL ? CTL_API_ELSEWHERE : CTL_API_ANSWERED;
+}
+
 static void keep(struct ctl_api_asking *asking, struct ctl_curl_answer *answer,
 		 enum ctl_api_verdict verdict)
 {
@@ -59,6 +68,7 @@ bool ctl_api_ask_one(struct ctl_api_asking *asking, uint32_t number, uint32_t le
 	struct ctl_curl_answer answer;
 	enum ctl_api_verdict verdict;
 	char *authorization;
+	bool is_stranger;
 	bool asked;
 	char *url;
 
@@ -73,11 +83,12 @@ bool ctl_api_ask_one(struct ctl_api_asking *asking, uint32_t number, uint32_t le
 	if (asking->until != 0)
 		asking->request.timeout = share_of(asking, left);
 	asked = ctl_curl_ask(&asking->request, &answer);
+	is_stranger = authorization == NULL && asked && answer.status == 401;
 	ctl_secret_free(authorization);
 	free(url);
 	if (!asked)
 		return false;
-	verdict = verdict_of(&answer);
+	verdict = is_stranger ? verdict_on_stranger(asking->api, place) : verdict_of(&answer);
 	if (answer.retry_after_s != 0)
 		asking->pause = answer.retry_after_s * SECOND;
 	if (verdict == CTL_API_ANSWERED)

@@ -262,6 +262,19 @@ static bool may_have_key(const struct ctl_proof *proof, const struct ctl_api_pla
 	return dp_listener_is_trusted((uint16_t)strtoul(colon + 1, NULL, 10), owner.st_uid);
 }
 
+static bool pass_of_node(struct ctl_proof *proof, const struct ctl_api_place *place,
+			 struct seal_pass *ret_pass)
+{
+	enum qr_error error;
+
+	if (place->node.port == 0)
+		return false;
+	error = dp_keys_local_ask(place->node.ip, place->node.port, LOCAL_TIMEOUT_MS, ret_pass);
+	proof->is_node_down = error == QR_TIMED_OUT || error == QR_BUSY ||
+			      (error == QR_NOT_FOUND && dp_listener_is_local(place->node.ip));
+	return error == QR_OK;
+}
+
 static char *show_key(struct ctl_proof *proof, const struct ctl_api_place *place)
 {
 	struct seal_pass pass;
@@ -270,8 +283,7 @@ static char *show_key(struct ctl_proof *proof, const struct ctl_api_place *place
 	if (is_own_socket(place))
 		return NULL;
 	if (!(ctl_api_places_have(&proof->key_places, place) && pass_of_key(proof, &pass)) &&
-	    (place->node.port == 0 ||
-	     dp_keys_local_ask(place->node.ip, place->node.port, LOCAL_TIMEOUT_MS, &pass) != QR_OK))
+	    !pass_of_node(proof, place, &pass))
 		return NULL;
 	if (!ctl_api_place_is_private(place)) {
 		withhold(proof, place);
@@ -317,8 +329,18 @@ void ctl_proof_fini(struct ctl_proof *proof)
 bool ctl_proof_show(struct ctl_proof *proof, const struct ctl_api_place *place, char **ret_header)
 {
 	*ret_header = NULL;
+	proof->is_node_down = false;
 	if (proof->file != NULL)
 		return show_file(proof, place, ret_header);
 	*ret_header = show_key(proof, place);
 	return true;
+}
+
+bool ctl_proof_is_late(struct ctl_proof *proof, const struct ctl_api_place *place)
+{
+	char *header = proof->file == NULL && !proof->is_node_down ? show_key(proof, place) : NULL;
+	bool is_late = header != NULL || proof->is_node_down;
+
+	ctl_secret_free(header);
+	return is_late;
 }

@@ -25,6 +25,7 @@ struct ctl_proof {
 	char *key_file;			  /* NULL: none */
 	struct ctl_api_places key_places; /* whom the key is for */
 	struct dp_keys_problem withheld;  /* why something that is here was not shown; or "" */
+	bool is_node_down;		  /* the node that would vouch for us at the latest place */
 };
 
 /** @param places  loses those that the credentials are not for. Not OK: that has been told. */
@@ -36,6 +37,11 @@ void ctl_proof_fini(struct ctl_proof *proof);
  * @return false: the credentials cannot be read, which has been told.
  */
 bool ctl_proof_show(struct ctl_proof *proof, const struct ctl_api_place *place, char **ret_header);
+/**
+ * After ctl_proof_show had nothing for this place: whether that is temporary, because the node of
+ * this machine is down, or because the daemon has only just begun to listen.
+ */
+bool ctl_proof_is_late(struct ctl_proof *proof, const struct ctl_api_place *place);
 
 /** The credentials file for these daemons, to free; NULL: there is none. */
 char *ctl_proof_find_file(const struct ctl_api_places *places);
