@@ -304,6 +304,7 @@ static void introduce(struct ctl_options *options, const struct ctl_target *targ
 	struct dp_credentials credentials;
 
 	ctl_access_init(target, 0);
+	ctl_access_set_timeout(ctl_options_timeout(options, 0));
 	if (ctl_credentials_keep_fresh(target->cluster, &credentials)) {
 		if (credentials.api == NULL && api != NULL)
 			(void)ctl_access_set("api", api);

@@ -16,11 +16,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define TICKET_PATIENCE 6000000000ull /* for a person who has named no timeout */
+
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct dp_identity identity;
 static enum seal_mode strictest;
 static char *key_file;
 static char *default_api;
+static qr_ns timeout; /* that the person has named; or 0 */
 static uint32_t node_count;
 static struct wire_endpoint nodes[CTL_TARGET_NODES_MAX];
 
@@ -122,10 +125,28 @@ enum qr_error ctl_access_create(const char *cluster, uint32_t incarnation,
 
 	(void)pthread_mutex_lock(&lock);
 	error = dp_access_create(
-		&(struct dp_access_config){&identity, cluster, incarnation, nodes, node_count, 0},
+		&(struct dp_access_config){&identity, cluster, incarnation, nodes, node_count,
+					   timeout != 0 ? timeout : TICKET_PATIENCE},
 		ret_access);
 	(void)pthread_mutex_unlock(&lock);
 	return error;
+}
+
+void ctl_access_set_timeout(qr_ns named)
+{
+	(void)pthread_mutex_lock(&lock);
+	timeout = named;
+	(void)pthread_mutex_unlock(&lock);
+}
+
+qr_ns ctl_access_grace(void)
+{
+	qr_ns grace;
+
+	(void)pthread_mutex_lock(&lock);
+	grace = timeout != 0 ? 0 : TICKET_PATIENCE;
+	(void)pthread_mutex_unlock(&lock);
+	return grace;
 }
 
 static char *copy_of(const char *text)

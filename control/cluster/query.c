@@ -434,9 +434,20 @@ static void end_without_ticket(struct query *query, qr_ns now)
 	}
 }
 
+/* Questions that were refused for want of a ticket are repeated soon after the ticket has come. */
+static void forget_repetitions(struct query *query)
+{
+	for (size_t i = 0; i < query->ask_count; i++) {
+		if (query->asks[i].tries > 2)
+			query->asks[i].tries = 2;
+	}
+}
+
+/* The timeout is meant for the nodes, so it stands still while a daemon is asked for a ticket. */
 static void run(struct query *query, qr_ns timeout)
 {
 	qr_ns deadline = ctl_clock_now() + timeout;
+	qr_ns latest = deadline + ctl_access_grace();
 
 	for (;;) {
 		struct pollfd wait = {.fd = query->socket, .events = POLLIN};
@@ -445,6 +456,10 @@ static void run(struct query *query, qr_ns timeout)
 
 		if (dp_access_turn(query->access, now) != QR_OK)
 			give_up(query, NULL, 0, QR_DENIED, now);
+		if (dp_access_is_waiting(query->access, now)) {
+			deadline = earlier(now + timeout, latest);
+			forget_repetitions(query);
+		}
 		if (now >= deadline)
 			end_without_ticket(query, now);
 		next = send_due(query, now);

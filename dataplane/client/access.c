@@ -343,6 +343,11 @@ static bool awaits_daemon(const struct dp_access *access, qr_ns now_ns)
 	return access->post != NULL && now_ns >= access->looked_ns + PAUSE_NS;
 }
 
+bool dp_access_is_waiting(const struct dp_access *access, qr_ns now_ns)
+{
+	return access->post != NULL && dp_access_obstacle(access, now_ns) != NULL;
+}
+
 bool dp_access_is_barred(const struct dp_access *access, qr_ns now_ns)
 {
 	if (dp_access_obstacle(access, now_ns) == NULL)

@@ -103,6 +103,8 @@ qr_ns dp_access_deadline(const struct dp_access *access);
 bool dp_access_is_renewing(const struct dp_access *access);
 /** Whether it has no pass that is still good, and may not continue unencrypted. */
 bool dp_access_is_stranded(const struct dp_access *access, qr_ns now_ns);
+/** Whether nodes are closed to it until a daemon answers the request that is under way. */
+bool dp_access_is_waiting(const struct dp_access *access, qr_ns now_ns);
 /** Why nodes are closed to it now; NULL: they are not, as far as it knows. */
 const char *dp_access_obstacle(const struct dp_access *access, qr_ns now_ns);
 /** True if there is an obstacle, and it is a refusal. False if the obstacle is an outage. */

@@ -2,7 +2,9 @@
 """An outage is reported as an outage: never as a missing right, a missing key or a missing log."""
 
 import contextlib
+import json
 import os
+import signal
 import subprocess
 
 import tap
@@ -80,6 +82,26 @@ def command_waits_for_local_node():
             equal(waiting.wait(60), 0, "the exit code")
 
 
+def frozen_daemon():
+    """a daemon that hangs does not make the nodes look away, with and without a timeout"""
+    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, security="required") as nodes, \
+            controld.Daemons(nodes) as daemons:
+        nodes.start()
+        nodes.leader("_control")
+        daemons.start()
+        secret = json.loads(nodes.quorate("client", "create", "eye", "--role", "admin", "-o", "json").stdout)["secret"]
+        credentials = tickets.write(nodes, "eye.credentials", f"client_id = eye\nclient_secret = {secret}\n")
+        eye = Person(nodes, "eye", "--endpoints", nodes.endpoints(), "--cluster", nodes.name, "--credentials", credentials)
+        daemons.processes[1].send_signal(signal.SIGSTOP)
+        try:
+            for timeout in ((), ("--timeout", "4")):
+                with eye.popen("status", *timeout, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as status:
+                    said = status.communicate(timeout=60)[0]
+                check("demo" in said and "away" not in said and "ticket" not in said, said)
+        finally:
+            daemons.kill(1)
+
+
 def one_daemon():
     """the first registration succeeds with three nodes and only one daemon"""
     with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes, controld.Daemons(nodes) as daemons:
@@ -94,4 +116,4 @@ def one_daemon():
 
 if __name__ == "__main__":
     tap.run([one_node_refuses, local_node_is_down, no_daemon, minority, silent_nodes_are_named, command_waits_for_local_node,
-             one_daemon], make)
+             frozen_daemon, one_daemon], make)
