@@ -2,6 +2,7 @@
  * Disks that forget what they had: entries come back from the other nodes, while the group serves.
  * What is written in place of a lost entry is compared with the committed log by the simulator.
  */
+#include "dataplane/node/reader.h"
 #include "tests/sim/rot.h"
 
 #define MIB (1u << 20)
@@ -351,7 +352,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 	const qr_block stride_blocks = 8;
 
 	(void)state;
-	for (uint64_t seed = 180; seed < 184; seed += SEED_STEP) {
+	for (uint64_t seed = 180; seed < 192; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		const struct store_log *log;
 		uint32_t split;
@@ -365,7 +366,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 		story->plan.window_blocks = 256;
 		story->plan.entry_max_bytes = 4096;
 		story->plan.record_max_bytes = 4096;
-		story->plan.record_bytes = 4000;
+		story->plan.record_bytes = 4096;
 		story->plan.client_count = 4;
 		story->plan.appends_per_second = 4000;
 		story_begin(story);
@@ -384,6 +385,9 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 		block = parted + seed / 2 % 2 * stride_blocks;
 		/* An entry has two blocks at most, so the gap that ends a stride has one. */
 		assert_true(rot_flip(story, old, block) || rot_flip(story, old, block + 1));
+		/* The others then have those entries only on disk, at times at other places. */
+		if (seed >= 184)
+			story_run_acked(story, 2 * story->plan.window_blocks);
 		story->plan.appends_per_second = 200; /* the rest takes less time so */
 		story_heal(story, split);
 		STORY_AWAIT(story, story_all_run(story));
@@ -480,6 +484,31 @@ static void what_was_cut_off_is_given_to_nobody(void **state)
 	}
 }
 
+/* A running node's disk shows the old suffix again: sound, linked, and of the wrong term. */
+static void what_was_cut_off_is_not_read_from_the_disk(void **state)
+{
+	struct suffix suffix;
+	qr_node old;
+	struct story *story = begin_with_suffix(190, &old, &suffix);
+	struct sim_node *node = &story->world.nodes[old];
+	struct dp_reader *reader = dp_reader_acquire(node->core, story_group(story, old));
+	const struct sim_log *log = &story->world.oracle.logs[1];
+	qr_index index = 1;
+
+	(void)state;
+	while (log->entries[index - 1].block < suffix.from)
+		index++;
+	sim_media_damage(&node->disk.media, sim_media_place(&node->disk.media, 1, suffix.from),
+			 suffix.blocks[0]);
+	store_reader_start_index(reader->reader, story_group(story, old)->log, index,
+				 dp_reader_tag(node->core, reader));
+	STORY_AWAIT(story, dp_reader_peek(reader) != QR_AGAIN);
+	assert_true(reader->is_stale && !reader->has_entry);
+	dp_reader_release(reader);
+	sim_media_mend(&node->disk.media);
+	story_end(story);
+}
+
 /* Nobody can tell which of two entries was committed there: they wait for somebody who can. */
 static void of_two_entries_none_is_taken_unseen(void **state)
 {
@@ -542,6 +571,7 @@ int main(void)
 		cmocka_unit_test(damage_above_what_is_settled_comes_back),
 		cmocka_unit_test(damage_in_what_lost_is_not_waited_for),
 		cmocka_unit_test(what_was_cut_off_is_given_to_nobody),
+		cmocka_unit_test(what_was_cut_off_is_not_read_from_the_disk),
 		cmocka_unit_test(of_two_entries_none_is_taken_unseen),
 		cmocka_unit_test(a_start_waits_for_what_nobody_has),
 	};
