@@ -387,7 +387,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 		assert_true(rot_flip(story, old, block) || rot_flip(story, old, block + 1));
 		/* The others then have those entries only on disk, at times at other places. */
 		if (seed >= 184)
-			story_run_acked(story, 2 * story->plan.window_blocks);
+			story_run_acked(story, 2 * (uint64_t)story->plan.window_blocks);
 		story->plan.appends_per_second = 200; /* the rest takes less time so */
 		story_heal(story, split);
 		STORY_AWAIT(story, story_all_run(story));
