@@ -112,24 +112,12 @@ static void check_terms(struct sim_world *world, const qr_term terms[SIM_GROUPS_
 	}
 }
 
-/**
- * If logs share a window, and less than one record may be in flight, each entry waits for the
- * window and for a retransmission timer. A full backlog then drains steadily, but slowly.
- */
-static qr_ns answered_within_ns(const struct sim_plan *plan)
-{
-	bool crawls =
-		plan->windows < plan->group_count && plan->inflight_bytes < plan->record_bytes;
-
-	return crawls ? 2 * SIM_ANSWERED_WITHIN_NS : SIM_ANSWERED_WITHIN_NS;
-}
-
 /** Clients begin nothing new, and what they began is answered: the leader is there already. */
 static void hush(struct sim_world *world)
 {
 	world->quiet = true;
 	world->quiet_ns = world->now_ns;
-	wait_for(world, all_idle, answered_within_ns(world->plan), "every append is answered");
+	wait_for(world, all_idle, SIM_ANSWERED_WITHIN_NS, "every append is answered");
 }
 
 static bool all_whole(const struct sim_world *world)
