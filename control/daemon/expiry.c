@@ -12,7 +12,7 @@
 #define DAY_S 86400
 #define PATIENCE_NS 500000000ull
 
-/* A node forgets the expiry when it restarts, so it is told again and again. */
+/* A node forgets the expiry when it restarts, so the daemon repeats the command. */
 static void tell_node(struct ctl_expiry *last, const struct ctl_daemon *daemon)
 {
 	char *command = ctl_heap_print("policy certificate %u %llu", daemon->node,

@@ -121,7 +121,7 @@ bool store_trim(struct store_log *log, const struct store_start *start);
 
 /** What is to be kept; 0 is no bound. */
 struct store_retention {
-	uint64_t keep_blocks;	 /* at least so much in front of what is released */
+	uint64_t keep_blocks;	 /* the least number of blocks kept before the released one */
 	uint64_t before_ns;	 /* entries that were closed before this wall clock time may go */
 	qr_offset before_offset; /* records before this one may go */
 };
