@@ -255,16 +255,21 @@ uint64_t dp_clock_time(const struct dp_core *core)
 }
 
 /**
- * While nothing was ever agreed on, the latest clock counts: records that are stamped too late are
- * kept longer, those that are stamped too early would be given up before their time.
+ * The latest plausible clock counts: records that are stamped too late are kept longer, but records
+ * that are stamped too early would be deleted before their time. The node's wall clock is read
+ * anew, because the monotonic clock may have stood still since the last comparison.
  */
 uint64_t dp_clock_stamp(const struct dp_core *core)
 {
 	struct reading readings[DP_PEERS_MAX + 1];
+	uint64_t wall_ns = dp_core_wall_clock(core);
+	uint64_t latest_ns = core->clock.latest_ns + core->now_ns;
 	uint32_t count;
 
+	if (core->clock.known && wall_ns > latest_ns && is_near(wall_ns, dp_clock_time(core)))
+		return wall_ns;
 	if (core->clock.known)
-		return core->clock.latest_ns + core->now_ns;
+		return latest_ns;
 	count = gather(core, readings);
 	return count == 0 ? 0 : readings[count - 1].ahead_ns + core->now_ns;
 }

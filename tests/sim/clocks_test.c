@@ -164,6 +164,21 @@ static void times_go_on_after_a_start_with_clocks_that_are_behind(void **state)
 	}
 }
 
+/* The monotonic clock almost stops, as it does while a virtual machine is suspended. */
+static void a_slow_monotonic_clock_does_not_backdate_entries(void **state)
+{
+	struct story *story = begin(470, 1);
+	const struct dp_core *core = story->world.nodes[1].core;
+
+	(void)state;
+	sim_node_set_clock(&story->world, 1, -900000);
+	for (unsigned step = 0; step < 8; step++) {
+		story_run(story, STORY_SECOND);
+		assert_in_range(dp_clock_stamp(core), core->wall_ns, core->wall_ns + STORY_MS);
+	}
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -172,6 +187,7 @@ int main(void)
 		cmocka_unit_test(clocks_that_all_differ_pause_it),
 		cmocka_unit_test(clocks_that_leap_together_make_nothing_old),
 		cmocka_unit_test(times_go_on_after_a_start_with_clocks_that_are_behind),
+		cmocka_unit_test(a_slow_monotonic_clock_does_not_backdate_entries),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
