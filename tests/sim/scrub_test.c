@@ -162,12 +162,18 @@ static void the_last_entry_is_looked_at_too(void **state)
 
 static void a_pass_goes_on_under_another_leader(void **state)
 {
-	struct story *story = begin(9);
-	qr_node leader = story_leader(story);
-	struct rot_entries damaged = rot_all_but_one(story);
+	struct story *story = story_create(9, 3);
+	struct rot_entries damaged;
+	qr_node leader;
 	uint32_t isolated;
 
 	(void)state;
+	/* The old leader catches up from memory. A cold read would repair entries before the scrub. */
+	story->plan.window_blocks = 1024;
+	story_begin(story);
+	story_run_acked(story, 3000);
+	leader = story_leader(story);
+	damaged = rot_all_but_one(story);
 	for (qr_node node = 1; node <= 3; node++)
 		story_scrub(story, node, 0);
 	STORY_AWAIT(story, story_scrubbed(story, leader).repaired > 10);
@@ -179,11 +185,7 @@ static void a_pass_goes_on_under_another_leader(void **state)
 	assert_true(story_leader(story) != leader);
 	assert_int_equal(rot_count_all(story), 0);
 	for (qr_node node = 1; node <= 3; node++) {
-		/* Another reader may have had a few entries repaired before the scrub came. */
-		assert_true(story->world.nodes[node].core->stats.repaired_entries >=
-			    damaged.of[node]);
-		assert_in_range(done(story, node).damaged, damaged.of[node] * 9 / 10,
-				damaged.of[node]);
+		assert_int_equal(done(story, node).damaged, damaged.of[node]);
 		assert_int_equal(done(story, node).lost, 0);
 	}
 	story_end(story);
