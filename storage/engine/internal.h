@@ -273,7 +273,8 @@ struct store_log {
 	struct store_prefix last; /* the accepted prefix */
 	qr_block intact;	  /* the window still has the accepted entries from here on */
 	qr_index released;
-	qr_block released_block; /* what lies below may be overwritten */
+	qr_block released_block;  /* what lies below may be overwritten */
+	qr_block committed_block; /* the end of entry `released`, or an earlier block */
 	uint64_t generation;
 	enum qr_error condition; /* QR_AGAIN until recovered */
 

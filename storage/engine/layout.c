@@ -34,7 +34,11 @@ static uint32_t kept_back(const struct store_log *log, bool is_urgent)
 	return store_segments_reserve(log) + (is_urgent ? 0 : store_segments_urgent(log));
 }
 
-/** Without its no-op a leader commits nothing, and what is not committed frees no room. */
+/**
+ * Without its no-op a leader commits nothing, and what is not committed frees no room. So records
+ * stay within a window of the committed entries, also after a restart has emptied the window.
+ * Otherwise the next leader's no-op could lie beyond the limit of a follower that did not restart.
+ */
 static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind, bool is_urgent)
 {
 	qr_block limit = store_log_limit(log);
@@ -45,6 +49,8 @@ static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind
 		return store_log_limit_overdrawn(log);
 	if (ready < reserve)
 		return 0;
+	if (limit > log->committed_block + log->window_blocks)
+		limit = log->committed_block + log->window_blocks;
 	return limit < ready - reserve ? limit : ready - reserve;
 }
 

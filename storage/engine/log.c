@@ -233,6 +233,7 @@ void store_release(struct store_log *log, qr_index index)
 	if (entry == NULL)
 		return; /* older than anything that the window can hold */
 	end = entry->block + entry->blocks;
+	log->committed_block = end;
 	if (log->released_block < end)
 		log->released_block = end;
 }

@@ -178,7 +178,8 @@ QR_MUST_USE enum qr_error store_place(struct store_log *log, qr_block block, uin
  * position, chain, index = last + 1), zero its padding and append it to the index.
  * @param ret_entry  written only on QR_OK. Tell consensus next.
  * Errors: QR_CHECKSUM, QR_MALFORMED, QR_STALE, QR_FOREIGN, QR_VERSION: not accepted; the bytes must
- *         be sent again; QR_BUSY, QR_POISONED, QR_CORRUPT as in store_place.
+ *         be sent again; QR_NO_SPACE  the same, because the log has given the entry's space back
+ *         since it was placed; QR_BUSY, QR_POISONED, QR_CORRUPT as in store_place.
  */
 QR_MUST_USE enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry_bytes,
 				       struct store_entry *ret_entry);

@@ -78,9 +78,10 @@ enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry
 	if (block < log->last.block || log->open.active || !is_next_place(log, block))
 		return QR_STALE;
 	if (entry_bytes < STORE_ENTRY_HEADER_BYTES ||
-	    qr_blocks_for(entry_bytes) > expected.blocks_max ||
-	    block + qr_blocks_for(entry_bytes) > store_log_limit_overdrawn(log))
+	    qr_blocks_for(entry_bytes) > expected.blocks_max)
 		return QR_MALFORMED;
+	if (block + qr_blocks_for(entry_bytes) > store_log_limit_overdrawn(log))
+		return QR_NO_SPACE;
 	error = store_entry_decode(bytes, &entry);
 	if (error != QR_OK)
 		return error == QR_NOT_FOUND ? QR_CHECKSUM : error;

@@ -119,6 +119,7 @@ static enum qr_error finish(struct store_log *log)
 		log->intact = log->recovery.read_again;
 	store_window_touch(log, read_end);
 	log->released_block = log->intact; /* what is not there any more needs no protection */
+	log->committed_block = log->index.base.block;
 	log->writes.flushed = log->last;
 	log->writes.queued = log->last.index;
 	log->writes.issued = log->last.index;

@@ -204,6 +204,22 @@ static void a_full_window_still_takes_half_a_window_of_noops(void **state)
 	assert_int_equal(store_log_last(rig.log), last + 1 + noops);
 }
 
+/* A follower that has not restarted accepts nothing further from the committed entries. */
+static void a_restart_makes_no_room_for_more_uncommitted_records(void **state)
+{
+	(void)state;
+	assert_int_equal(rig_append(&rig, 0), QR_OK); /* and its term becomes durable */
+	rig_drain(&rig);
+	while (lay_empty(RAFT_ENTRY_DATA) == QR_OK)
+		assert_true(store_log_last(rig.log) <= 64);
+	rig_crash_and_open(&rig);
+	rig_drain(&rig);
+	assert_int_equal(lay_empty(RAFT_ENTRY_NOOP), QR_OK);
+	assert_int_equal(lay_empty(RAFT_ENTRY_DATA), QR_BUSY);
+	store_release(rig.log, store_log_last(rig.log));
+	assert_int_equal(lay_empty(RAFT_ENTRY_DATA), QR_OK);
+}
+
 /* What is not durable has no other copy. */
 static void noops_never_go_over_what_is_not_durable(void **state)
 {
@@ -234,6 +250,8 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_full_window_still_takes_half_a_window_of_noops,
 						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			a_restart_makes_no_room_for_more_uncommitted_records, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(noops_never_go_over_what_is_not_durable, set_up,
 						tear_down),
 	};

@@ -1,5 +1,6 @@
 #include "tests/unit/storage/rig.h"
 
+#include "storage/engine/internal.h"
 #include "tests/unit/unit.h"
 
 #include <string.h>
@@ -147,6 +148,18 @@ static void garbage_is_refused(void **state)
 	assert_int_equal(store_accept(follower.log, 5, 256, &entry), QR_STALE);
 }
 
+/* The entry is sound, so the node must not report a wrong checksum. */
+static void an_entry_whose_space_was_given_back_is_sent_again(void **state)
+{
+	struct qr_span bytes;
+
+	(void)state;
+	assert_int_equal(rig_append(&leader, 100), QR_OK);
+	assert_int_equal(place(1, 0, fetch(1, &bytes).bytes), QR_OK);
+	follower.log->segments.ready = 0;
+	assert_int_equal(accept(1), QR_NO_SPACE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -158,6 +171,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(an_entry_of_another_chain_is_refused, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(garbage_is_refused, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(an_entry_whose_space_was_given_back_is_sent_again,
+						set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("storage/engine/place", tests, NULL, NULL);

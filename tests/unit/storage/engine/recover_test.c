@@ -60,6 +60,7 @@ static void entries_come_back_in_order_and_stay_in_the_window(void **state)
 	for (qr_index index = 75; index <= 90; index++)
 		assert_int_equal(store_window_entry(rig.log, index, &location, &bytes), QR_OK);
 	assert_int_equal(store_window_entry(rig.log, 1, &location, &bytes), QR_NOT_FOUND);
+	store_release(rig.log, 90);
 	append(20, 5000);
 	rig_crash_and_open(&rig);
 	assert_int_equal(store_log_last(rig.log), 110);

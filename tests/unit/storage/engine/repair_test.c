@@ -17,6 +17,7 @@ static uint8_t *entry; /* room for one */
 
 static void append_upto(qr_index last)
 {
+	store_release(rig.log, store_log_last(rig.log)); /* as a node does after a recovery */
 	while (store_log_last(rig.log) < last) {
 		assert_int_equal(rig_append(&rig, 1000), QR_OK);
 		rig_drain(&rig);
