@@ -218,7 +218,8 @@ static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
 		if (error == QR_BUSY)
 			return;
 		if (error != QR_OK) {
-			dp_core_drop(core, WIRE_DROP_CHECKSUM);
+			dp_core_drop(core,
+				     error == QR_NO_SPACE ? WIRE_DROP_NO_ROOM : WIRE_DROP_CHECKSUM);
 			dp_assembly_spoil(group->assembly);
 			return;
 		}
@@ -268,9 +269,12 @@ static bool has_entry(struct dp_core *core, struct dp_group *group,
 static void place(struct dp_core *core, struct dp_group *group,
 		  const struct wire_fragment *fragment)
 {
-	qr_block end = fragment->block + qr_blocks_for(fragment->entry_bytes);
+	uint32_t blocks = qr_blocks_for(fragment->entry_bytes);
+	qr_block end = fragment->block + blocks;
 	enum qr_error error;
 
+	if (blocks > group->largest_entry_blocks && blocks <= core->config.geometry.stride_blocks)
+		group->largest_entry_blocks = blocks;
 	if (end > store_log_limit_overdrawn(group->log)) {
 		store_log_ask(group->log, end);
 		dp_core_drop(core, WIRE_DROP_NO_ROOM);
@@ -335,17 +339,19 @@ void dp_follow_probed(struct dp_group *group, qr_node from)
 }
 
 /**
- * Up to where the leader may send: what the window has room for, and no more at once than rings and
- * sockets hold. An entry beyond that is let through once the stream's timer has sent a piece of it.
+ * The block up to which the leader may send: what the window has room for, and no more at once than
+ * rings and sockets hold. That is at least two of the largest entries, so that one always fits
+ * behind the gap at the end of a stride. The leader's timer sends a piece of any larger entry.
  */
 static qr_block credit_of(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_block credit = store_log_tail(group->log) + qr_blocks_for(core->config.inflight_bytes);
-	qr_block next_end = dp_assembly_next_end(group->assembly);
+	qr_block blocks = qr_blocks_for(core->config.inflight_bytes);
 	qr_block limit = store_log_limit(group->log);
+	qr_block credit;
 
-	if (credit < next_end)
-		credit = next_end;
+	if (blocks < 2 * (qr_block)group->largest_entry_blocks)
+		blocks = 2 * (qr_block)group->largest_entry_blocks;
+	credit = store_log_tail(group->log) + blocks;
 	return credit < limit ? credit : limit;
 }
 

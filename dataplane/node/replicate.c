@@ -20,6 +20,13 @@ static void release_reader(struct dp_link *link)
 	if (link->reader != NULL)
 		dp_reader_release(link->reader);
 	link->reader = NULL;
+}
+
+/** The follower has reached the window, or its stream has ended. */
+static void end_filling(struct dp_link *link)
+{
+	release_reader(link);
+	link->is_filling = false;
 	link->grown_bytes = 0;
 }
 
@@ -36,7 +43,7 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 		/* A probe: until it is answered, nobody knows where the stream should start. */
 		if (link->stream.active)
 			dp_stream_stop(&link->stream);
-		release_reader(link);
+		end_filling(link);
 		dp_mail_post(core, group, message);
 		return;
 	}
@@ -66,7 +73,7 @@ static void stop_link(struct dp_link *link)
 	if (link->stream.active)
 		dp_stream_stop(&link->stream);
 	link->credit = 0;
-	release_reader(link);
+	end_filling(link);
 }
 
 void dp_replicate_stop(struct dp_core *core, struct dp_group *group)
@@ -126,17 +133,10 @@ static void fill_sent(struct dp_core *core, struct dp_link *link, uint64_t bytes
 
 void dp_replicate_grew(const struct dp_core *core, struct dp_group *group, uint64_t bytes)
 {
-	/* One that does not answer saves up no more than may be on its way to it. */
-	uint64_t most_bytes = core->config.inflight_bytes;
-
+	/* The stream to a follower that does not answer ends, so it saves up little. */
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		struct dp_link *link = &group->links[p];
-
-		if (link->reader == NULL)
-			continue;
-		link->grown_bytes += bytes;
-		if (link->grown_bytes > most_bytes)
-			link->grown_bytes = most_bytes;
+		if (group->links[p].is_filling)
+			group->links[p].grown_bytes += bytes;
 	}
 }
 
@@ -217,9 +217,10 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_group *group, st
 				qr_index index, struct found *ret_found)
 {
 	if (store_window_entry(group->log, index, &ret_found->at, &ret_found->bytes) == QR_OK) {
-		release_reader(link);
+		end_filling(link);
 		return QR_OK;
 	}
+	link->is_filling = true;
 	return find_cold(core, group, link, index, ret_found);
 }
 

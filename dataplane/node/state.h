@@ -81,6 +81,7 @@ struct dp_link {
 	qr_ns room_ns;		  /* when it said that its disk has room; 0: it said otherwise */
 	qr_ns full_ns;		  /* when it said that it has none */
 	struct dp_reader *reader; /* a cold reader that fills a lagging follower; NULL */
+	bool is_filling;	  /* the follower needs entries that only the disk has */
 	uint64_t grown_bytes;	  /* of the log meanwhile: they go without a pace */
 	qr_index moved_to;	  /* what it had, or was offered, when that last changed */
 	qr_ns moved_ns;
@@ -185,6 +186,7 @@ struct dp_group {
 	uint64_t echo_ns;
 	qr_index acked_index;
 	qr_block acked_credit;
+	uint32_t largest_entry_blocks; /* that a leader has sent */
 
 	struct dp_link links[DP_PEERS_MAX];    /* by the core's peer position */
 	struct raft_message held[DP_HELD_MAX]; /* they wait for the disk */

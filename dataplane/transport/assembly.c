@@ -112,13 +112,6 @@ qr_index dp_assembly_next(const struct dp_assembly *assembly)
 	return assembly->next;
 }
 
-qr_block dp_assembly_next_end(const struct dp_assembly *assembly)
-{
-	const struct account *account = account_of(assembly, assembly->next);
-
-	return is_known(account) ? account->block + qr_blocks_for(account->entry_bytes) : 0;
-}
-
 /* ---- adding ---- */
 
 static bool is_possible(const struct wire_fragment *fragment)

@@ -34,8 +34,6 @@ bool dp_assembly_is_empty(const struct dp_assembly *assembly);
 /** The leader's term and the entry that is to become whole next. */
 qr_term dp_assembly_term(const struct dp_assembly *assembly);
 qr_index dp_assembly_next(const struct dp_assembly *assembly);
-/** One past the last block of that entry; 0: nothing of it has arrived. */
-qr_block dp_assembly_next_end(const struct dp_assembly *assembly);
 
 /**
  * Account for a fragment. On QR_OK the caller must place its bytes: so it checks first that the

@@ -443,11 +443,13 @@ static void entries_above_what_a_follower_allows_arrive(void **state)
 	(void)state;
 	story->plan.inflight_bytes = QR_BLOCK_BYTES;
 	story->plan.record_bytes = story->plan.record_max_bytes;
-	story->plan.appends_per_second = 20;
+	story->plan.appends_per_second = 100;
+	story->plan.entry_max_bytes = 1024;
+	story->plan.retransmit_min_ns = 50 * STORY_MS;
 	story_begin(story);
 	assert_int_equal(story->world.count.elections, 1);
-	/* A piece for each timeout, which doubles, would take much longer. */
-	STORY_AWAIT_IN(story, STORY_STEP_NS, 6 * STORY_SECOND, story->world.count.acked >= 200);
+	/* If each entry waited for the retransmission timer, this would take ten seconds. */
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 3 * STORY_SECOND, story->world.count.acked >= 200);
 	story_end(story);
 }
 

@@ -478,6 +478,19 @@ static void the_pace_is_on_top_of_what_the_log_grows_by(void **state)
 	}
 }
 
+/* Each burst of appends is many times what may be in flight to a follower. */
+static void the_pace_is_on_top_of_large_bursts(void **state)
+{
+	qr_node away;
+	struct story *story = begin_far_behind(60, 64, &away);
+
+	(void)state;
+	story->world.nodes[story_leader(story)].core->config.inflight_bytes = 4 * QR_BLOCK_BYTES;
+	story->plan.record_bytes = 8000;
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 60 * STORY_SECOND, has_all(story, away));
+	story_end(story);
+}
+
 /* The group waits for it, so it is filled as fast as it goes; nobody pays for that afterwards. */
 static void a_node_that_is_needed_has_no_pace(void **state)
 {
@@ -641,6 +654,7 @@ int main(void)
 		cmocka_unit_test(damage_that_nobody_can_repair_is_replaced_by_a_snapshot),
 		cmocka_unit_test(a_node_far_behind_is_filled_at_a_pace),
 		cmocka_unit_test(the_pace_is_on_top_of_what_the_log_grows_by),
+		cmocka_unit_test(the_pace_is_on_top_of_large_bursts),
 		cmocka_unit_test(a_node_that_is_needed_has_no_pace),
 		cmocka_unit_test(a_full_disk_is_enough_for_a_log_that_gives_up_as_much_as_it_takes),
 		cmocka_unit_test(a_full_log_goes_on_when_what_it_holds_is_old_enough),
