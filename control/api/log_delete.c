@@ -17,8 +17,7 @@
 #define PATIENCE (3 * CTL_API_SECOND) /* without progress, beyond two election timeouts */
 #define RISK                                                                                       \
 	"until a node learns of the deletion, it may still acknowledge appends to the old log, "   \
-	"and "                                                                                     \
-	"those records are lost"
+	"and those records are lost"
 
 struct deletion {
 	const char *name;

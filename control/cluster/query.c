@@ -261,8 +261,8 @@ static void complain_of_stranger(const struct query *query, const struct ctl_ask
 	struct ctl_address_text address = ctl_units_address(ask->ip, ask->port);
 	const char *obstacle = dp_access_obstacle(query->access, now);
 
-	if (ask->strange == QR_DENIED ||
-	    ask->strange == QR_TIMED_OUT) { /* the same for all nodes: said once */
+	if (ask->strange == QR_DENIED || ask->strange == QR_TIMED_OUT) {
+		/* The cause is the same for all nodes, so it is told once. */
 		if (atomic_fetch_or(&told[TOLD_DENIED], qr_nodes_of(node)) == 0) {
 			ctl_complain("%s",
 				     obstacle != NULL ? obstacle : qr_error_text(ask->strange));

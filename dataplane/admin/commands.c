@@ -17,9 +17,8 @@
 #define SCRUB_LINE_MAX 768 /* of a log, with all that it may have lost */
 #define KNOWN                                                                                      \
 	"links, link down|up NODE PEER, ports, scrub start NODE RATE, scrub status NODE N, "       \
-	"figures NODE N, node set|gone|list, log open|close|list|version|room|lost, layout "       \
-	"[set], policy set|get, "                                                                  \
-	"denials"
+	"figures NODE N, node set|gone|list, log open|close|list|version|room|lost, "              \
+	"layout [set], policy set|get|certificate, denials"
 #define WORDS_MAX 4 /* of a command that is not `log`, `node` or `policy` */
 
 qr_node dp_node_of(const char *word)

@@ -296,8 +296,8 @@ int main(int argc, char **argv)
 	struct dp_config_problem problem = {""};
 	enum qr_error error;
 
-	(void)signal(SIGHUP,
-		     SIG_IGN); /* A hook that reloads certificates may signal all daemons. */
+	/* A hook that reloads certificates may signal all daemons. */
+	(void)signal(SIGHUP, SIG_IGN);
 	dp_options_parse(argc, argv, &daemon.options);
 	if (daemon.options.version) {
 		(void)printf("quorated %s\n", QUORATE_VERSION);

@@ -80,8 +80,7 @@ struct dp_attempt {
 	qr_ns until_ns;
 	struct dp_credentials credentials;
 	struct dp_post_place place;
-	struct qr_ip
-		ip; /* the address of the place's host name to connect to; none: it has no name */
+	struct qr_ip ip;	       /* of the place's host name; none: it has no name */
 	bool is_local_node_down;       /* so it has no proof to show, and a 401 means an outage */
 	struct dp_bytes authorization; /* the header's line; or empty */
 	bool has_own_token;	       /* it shows the token of `struct dp_daemons` */

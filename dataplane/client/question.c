@@ -211,9 +211,8 @@ void dp_client_refused(struct dp_client *client, uint64_t counter, enum qr_error
 		pending->refused |= 1u << pending->seed;
 		pending->route.trouble = why;
 		pending->route.timer_at = 0; /* the next one, at once */
-		if (client->nodes_source !=
-		    0) /* the cluster exists: it has only left this address */
-			return;
+		if (client->nodes_source != 0)
+			return; /* the cluster exists: it has only left this address */
 		if (pending->refused == (1u << client->config.seed_count) - 1) {
 			dp_pending_end(client, pending, why);
 		} else if (client->now_ns + REFUSED_NS < pending->deadline_ns) {

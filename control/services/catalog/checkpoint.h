@@ -12,8 +12,7 @@
 struct ctl_copy {
 	struct ctl_registry *registry;
 	uint64_t cost_bytes;
-	struct wire_log_mark
-		base; /* of the newest whole checkpoint: the log is needed from there on */
+	struct wire_log_mark base; /* of the newest whole checkpoint; earlier records may go */
 };
 
 struct ctl_copy *ctl_copy_create(void);

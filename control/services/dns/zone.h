@@ -19,8 +19,7 @@
 struct ctl_dns_zone {
 	struct ctl_dns_view *view;
 	struct ctl_dns_hosts *hosts;
-	__typeof__(ctl_dns_hosts_find)
-		*find_host; /* that function, or a resolver without threads */
+	__typeof__(ctl_dns_hosts_find) *find_host; /* or a resolver without threads */
 	struct qr_prng prng;
 	struct ctl_dns_limit limit;
 };
