@@ -8,8 +8,8 @@
  * again.
  *
  * When all are in use all the time, whoever has had one for the longest time gives it to whoever
- * found none: its next entries wait until those that it has there are durable. A follower then asks
- * for what it had to refuse: its leader's patience grows each time.
+ * found none: after its first write, its next entries wait until those that it has there are
+ * durable. A follower then asks for what it had to refuse: its leader's patience grows each time.
  *
  * As long as there are as many as groups that write, nobody ever loses one. Whoever lost it gets
  * what it still needs from the disk.
@@ -139,6 +139,14 @@ void dp_window_release(struct dp_core *core, struct dp_group *group)
 	group->window = NULL;
 }
 
+/** A turn lasts until the holder's first write is durable, so that it takes a batch of entries. */
+static bool has_had_its_turn(const struct dp_core *core, const struct dp_window *window)
+{
+	return !is_kept(core, window) &&
+	       (window->group->phase != DP_PHASE_RUNNING ||
+		store_log_durable(window->group->log).index > window->last);
+}
+
 bool dp_window_claim(struct dp_core *core, struct dp_group *group)
 {
 	struct dp_window_wait *wait = &core->window_wait;
@@ -152,8 +160,7 @@ bool dp_window_claim(struct dp_core *core, struct dp_group *group)
 			*wait = (struct dp_window_wait){group, oldest(core)};
 		}
 	}
-	/* Who has to let it go writes no more than one entry. */
-	if (window == NULL || (window == wait->window && !is_kept(core, window))) {
+	if (window == NULL || (window == wait->window && has_had_its_turn(core, window))) {
 		group->starved = true;
 		return false;
 	}

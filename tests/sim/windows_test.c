@@ -44,6 +44,30 @@ static void one_window_serves_all_logs(void **state)
 }
 
 /** How many groups are led, and not by `node`. */
+/* A turn with the window must bring a lagging follower a batch of entries, and not a single one. */
+static void followers_that_share_a_window_catch_up_in_batches(void **state)
+{
+	struct story *story = create(6, 1);
+	uint32_t cut;
+
+	(void)state;
+	story->plan.entry_max_bytes = 1024;
+	story->plan.disk_min_ns = 3 * STORY_MS;
+	story->plan.disk_max_ns = 10 * STORY_MS;
+	story->plan.retransmit_min_ns = 50 * STORY_MS;
+	story->plan.appends_per_second = 100;
+	story_begin(story);
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = 3},
+			  STORY_FOR_EVER);
+	story_run_acked(story, 3000);
+	story->world.quiet = true;
+	story_heal(story, cut);
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 3500 * STORY_MS,
+		       sim_oracle_is_converged(&story->world));
+	story->world.quiet = false;
+	story_end(story);
+}
+
 static uint32_t count_led_elsewhere(const struct story *story, qr_node node)
 {
 	uint32_t count = 0;
@@ -142,6 +166,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_window_serves_all_logs),
+		cmocka_unit_test(followers_that_share_a_window_catch_up_in_batches),
 		cmocka_unit_test(a_leader_whose_disk_hangs_lets_all_its_logs_go),
 		cmocka_unit_test(followers_that_are_filled_at_a_pace_hold_no_commit_up),
 	};
