@@ -1,14 +1,18 @@
 /*
  * The snapshot where this log begins, for a replica that lacks what lies in front of it: its file,
- * a piece at a time, as it lies there. Nothing is verified: whoever gets it does that.
+ * a piece at a time, as it lies there. The receiver verifies it. The giver only follows the file's
+ * checksum to notice damage: after two failures in a row, it offers the next snapshot instead.
  *
  * The file may be used again between two pieces. Then it has another base, and the next piece is
  * refused; what was mixed in between does not hold.
  */
 #include "consensus/base/assert.h"
+#include "consensus/base/crc.h"
 #include "storage/engine/internal.h"
 
-/** The earliest that is not in front of the origin. */
+#define FAILURES_MAX 2 /* one may be a bad read of a sound file */
+
+/** The earliest that is neither in front of the origin nor known to be damaged. */
 const struct store_snapshot *store_snapshot_to_give(const struct store_log *log)
 {
 	const struct store_snapshot *first = NULL;
@@ -16,7 +20,7 @@ const struct store_snapshot *store_snapshot_to_give(const struct store_log *log)
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		const struct store_snapshot *file = &log->snapshots.files[n];
 
-		if (file->serial != 0 && file->segment != 0 &&
+		if (file->serial != 0 && file->segment > log->give_check.damaged_segment &&
 		    file->segment >= log->origin.segment &&
 		    (first == NULL || file->segment < first->segment))
 			first = file;
@@ -52,6 +56,7 @@ enum qr_error store_give_begin(struct store_log *log, qr_index base, uint32_t at
 	if (piece.size_bytes > file_bytes - at_bytes)
 		piece.size_bytes = file_bytes - at_bytes;
 	log->give = (struct store_give){.file = (uint32_t)(file - log->snapshots.files),
+					.serial = file->serial,
 					.at_bytes = at_bytes,
 					.file_bytes = (uint32_t)file_bytes,
 					.piece = piece,
@@ -101,9 +106,53 @@ unsigned store_give_poll(struct store_log *log, struct store_op *ret_op)
 	return 1;
 }
 
+/** Extend the checksum by the piece that was read. Errors: QR_CORRUPT. */
+static enum qr_error check_piece(struct store_give_check *check, const struct store_give *give,
+				 const struct store_snapshot *file)
+{
+	uint64_t body_end = STORE_SNAPSHOT_HEADER_BYTES + store_snapshot_body_bytes(file);
+	uint64_t end = give->at_bytes + give->piece.size_bytes;
+	struct store_snapshot header;
+
+	if (give->at_bytes == 0) {
+		if (store_snapshot_decode(give->piece.data, &header) != QR_OK ||
+		    header.serial != file->serial)
+			return QR_CORRUPT;
+		check->bytes = STORE_SNAPSHOT_HEADER_BYTES;
+		check->crc = 0;
+	}
+	end = end < body_end ? end : body_end;
+	if (check->bytes < give->at_bytes || check->bytes >= end)
+		return QR_OK;
+	check->crc = qr_crc32c(check->crc, give->piece.data + (check->bytes - give->at_bytes),
+			       end - check->bytes);
+	check->bytes = end;
+	if (end < body_end)
+		return QR_OK;
+	if (check->crc != file->body_crc)
+		return QR_CORRUPT;
+	check->failures = 0;
+	return QR_OK;
+}
+
 void store_give_complete(struct store_log *log, enum qr_error result)
 {
-	QR_ASSERT(log->give.inflight);
-	log->give.inflight = false;
-	log->give.result = result;
+	struct store_give *give = &log->give;
+	struct store_give_check *check = &log->give_check;
+	const struct store_snapshot *file = &log->snapshots.files[give->file];
+
+	QR_ASSERT(give->inflight);
+	give->inflight = false;
+	give->result = result;
+	if (file->serial != give->serial)
+		return; /* the file is being used again */
+	if (check->serial != file->serial) {
+		*check = (struct store_give_check){.serial = file->serial,
+						   .damaged_segment = check->damaged_segment};
+	}
+	if (result == QR_OK)
+		give->result = check_piece(check, give, file);
+	if (give->result != QR_OK && ++check->failures >= FAILURES_MAX &&
+	    check->damaged_segment < file->segment)
+		check->damaged_segment = file->segment;
 }

@@ -292,6 +292,7 @@ struct store_log {
 	struct store_restore restore;
 	struct store_repair repair;
 	struct store_give give;
+	struct store_give_check give_check;
 	struct store_recovery recovery;
 	struct store_log_counters counters;
 	uint64_t completions; /* of every kind */

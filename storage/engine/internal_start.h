@@ -52,11 +52,21 @@ void store_snapshot_lend(struct store_log *log, const struct store_snapshot *sna
 struct store_give {
 	struct store_snapshot_buffer piece; /* lent */
 	uint32_t file;
+	uint64_t serial; /* of the snapshot in that file */
 	uint32_t at_bytes;
 	uint32_t file_bytes;
 	bool wanted;
 	bool inflight;
 	enum qr_error result;
+};
+
+/** What the pieces that were read say about damage. */
+struct store_give_check {
+	uint64_t serial; /* of the snapshot that was read last */
+	uint64_t bytes;	 /* of its file that `crc` has reached; 0: none */
+	uint32_t crc;
+	uint32_t failures;	  /* in a row */
+	uint64_t damaged_segment; /* no snapshot up to this segment is offered */
 };
 
 unsigned store_give_poll(struct store_log *log, struct store_op *ret_op);

@@ -258,6 +258,31 @@ static void a_damaged_snapshot_fills_nobody(void **state)
 	story_end(story);
 }
 
+/* No appends come, so the start of the log does not move past the damage. */
+static void a_damaged_first_snapshot_gives_way_to_the_next(void **state)
+{
+	struct story *story = begin(55, 2);
+	qr_node leader = story_leader(story);
+	qr_node away = story_next(story, leader, 1);
+	uint32_t cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
+				   STORY_FOR_EVER);
+	const struct store_log *log;
+	uint32_t first;
+
+	(void)state;
+	run_until_gone(story, log_of(story)->record_count + 500);
+	story->world.quiet = true;
+	story_run(story, 3 * STORY_SECOND);
+	log = story_group(story, leader)->log;
+	first = (uint32_t)(store_snapshot_to_give(log) - log->snapshots.files);
+	flip(story, leader, (struct sim_place){1, SIM_SNAPSHOT_SEGMENT + first, 1});
+	story_heal(story, cut);
+	STORY_AWAIT(story, story->world.count.installs > 0);
+	story->world.quiet = false;
+	story_run_acked(story, 300);
+	story_end(story);
+}
+
 /*
  * The device says that the snapshot is there, and has lost a part of it. The node looks before it
  * gives its own log up, which is sound: it keeps that, and is given the snapshot again.
@@ -649,6 +674,7 @@ int main(void)
 		cmocka_unit_test(a_new_leader_does_not_repeat_the_trim_of_the_old_one),
 		cmocka_unit_test(a_loser_that_goes_further_than_the_floor_is_filled),
 		cmocka_unit_test(a_damaged_snapshot_fills_nobody),
+		cmocka_unit_test(a_damaged_first_snapshot_gives_way_to_the_next),
 		cmocka_unit_test(a_log_stays_until_the_snapshot_is_there),
 		cmocka_unit_test(a_snapshot_that_is_refused_is_not_waited_for),
 		cmocka_unit_test(damage_that_nobody_can_repair_is_replaced_by_a_snapshot),
