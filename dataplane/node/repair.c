@@ -118,7 +118,20 @@ static void note_unheard(struct dp_repair *repair)
 		repair->unheard = true;
 }
 
-/** The next replica that was not asked, members first; 0: all were. Who leads has it most surely.
+static qr_nodes heard_lately(const struct dp_core *core)
+{
+	qr_nodes heard = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (core->now_ns - core->peers[p].heard_ns < core->config.election_timeout_ns)
+			heard |= qr_nodes_of(core->peers[p].config.node);
+	}
+	return heard;
+}
+
+/**
+ * The next replica to ask; 0: all were asked. The leader comes first, then the members. Silent
+ * nodes come last among those, because each one costs several timeouts.
  */
 static qr_node next_peer(const struct dp_core *core, const struct dp_repair *repair)
 {
@@ -130,6 +143,8 @@ static qr_node next_peer(const struct dp_core *core, const struct dp_repair *rep
 		return raft->leader;
 	if ((left & members_of(repair->group)) != 0)
 		left &= members_of(repair->group);
+	if ((left & heard_lately(core)) != 0)
+		left &= heard_lately(core);
 	return left == 0 ? 0 : qr_nodes_take(&left);
 }
 

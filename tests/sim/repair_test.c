@@ -51,6 +51,27 @@ static void different_damage_on_every_replica_heals(void **state)
 	}
 }
 
+/* A silent peer costs a second, and the leader reads nothing for its followers meanwhile. */
+static void a_leader_asks_the_peers_that_it_hears_first(void **state)
+{
+	struct story *story = begin(5, 3);
+	qr_node leader = story_leader(story);
+	const struct dp_repair *repair = &story->world.nodes[leader].core->repair;
+	qr_node silent = leader == 1 ? 2 : 1; /* the lower of the followers */
+	qr_block block = rot_settled(story) / 2;
+	uint32_t cut = story_fault(
+		story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = silent}, STORY_FOR_EVER);
+
+	(void)state;
+	story_run(story, 2 * STORY_ELECTION_NS);
+	while (!rot_flip(story, leader, block))
+		block++;
+	STORY_AWAIT(story, rot_count(story, leader) == 0);
+	assert_false(qr_nodes_has(repair->asked, silent));
+	story_heal(story, cut);
+	story_end(story);
+}
+
 /* An entry that nobody has is an error for its readers; the rest of the log is served and mended.
  */
 static void what_nobody_has_stays_lost_and_nothing_else(void **state)
@@ -561,6 +582,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(rot_is_found_and_repaired_while_the_group_serves),
 		cmocka_unit_test(different_damage_on_every_replica_heals),
+		cmocka_unit_test(a_leader_asks_the_peers_that_it_hears_first),
 		cmocka_unit_test(what_nobody_has_stays_lost_and_nothing_else),
 		cmocka_unit_test(a_leader_repairs_what_it_needs_for_a_follower),
 		cmocka_unit_test(a_leader_that_lacks_an_entry_waits_for_who_has_it),

@@ -168,7 +168,7 @@ static void a_pass_goes_on_under_another_leader(void **state)
 	uint32_t isolated;
 
 	(void)state;
-	/* The old leader catches up from memory. A cold read would repair entries before the scrub. */
+	/* The old leader catches up from memory. Cold reads would repair before the scrub does. */
 	story->plan.window_blocks = 1024;
 	story_begin(story);
 	story_run_acked(story, 3000);

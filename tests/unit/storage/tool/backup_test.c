@@ -76,6 +76,7 @@ static void opens_with(unsigned number, qr_index last)
 	assert_int_equal(files_open(&files, logs_paths[number], &logs_parameters, &problem), QR_OK);
 	assert_int_equal(files.recovered, QR_NOT_FOUND);
 	assert_int_equal(store_log_last(files.log), last);
+	store_release(files.log, last); /* records stay within a window of the committed entries */
 	while (files_append(&files, 5000, 9) != QR_OK)
 		files_turn(&files);
 	files_drain(&files);
