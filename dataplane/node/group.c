@@ -20,6 +20,8 @@
 #include "dataplane/node/probe.h"
 #include "dataplane/node/reader.h"
 
+#define STUCK_RETRIES 10 /* of DP_RETRY_NS each */
+
 #define RECOVERED_PER_TURN 64
 
 /* ---- carrying out what consensus wants ---- */
@@ -204,6 +206,20 @@ static bool store_hangs(const struct dp_core *core, struct dp_group *group)
 	return owed != 0 && core->now_ns - group->owed_since_ns >= core->config.election_timeout_ns;
 }
 
+/** A group that commits nothing for long may need a follower that waits for a sound snapshot. */
+static void unblock(struct dp_group *group)
+{
+	qr_index awaited = dp_group_is_leader(group) && group->raft.commit < group->raft.last
+				   ? group->raft.commit + 1
+				   : 0;
+
+	group->stuck_retries =
+		awaited != 0 && awaited == group->awaited_index ? group->stuck_retries + 1 : 0;
+	group->awaited_index = awaited;
+	if (group->stuck_retries >= STUCK_RETRIES)
+		store_give_skip_damaged(group->log);
+}
+
 void dp_group_tick(struct dp_core *core, struct dp_group *group)
 {
 	struct raft_event event = {.kind = RAFT_EVENT_TICK, .random = core->random};
@@ -212,6 +228,7 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 		group->retry_ns =
 			group->rests ? dp_rest_next_look(core, group) : core->now_ns + DP_RETRY_NS;
 		store_log_retry(group->log);
+		unblock(group);
 		dp_group_set_floor(group);
 		dp_retain_tick(core, group);
 	}

@@ -169,6 +169,8 @@ struct dp_group {
 	uint32_t open_records; /* in the open entry */
 	qr_ns opened_ns;
 	qr_ns retry_ns;		       /* of store_log_retry */
+	qr_index awaited_index;	       /* the leader's first uncommitted entry; 0: none */
+	uint32_t stuck_retries;	       /* in a row that found the same one */
 	bool may_rest;		       /* its heartbeats say so: rest.c */
 	qr_nodes resting;	       /* followers that have said that they do */
 	qr_index trim_index;	       /* of the latest trim entry of this leader */

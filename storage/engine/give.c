@@ -1,7 +1,7 @@
 /*
  * The snapshot where this log begins, for a replica that lacks what lies in front of it: its file,
  * a piece at a time, as it lies there. The receiver verifies it. The giver only follows the file's
- * checksum to notice damage: after two failures in a row, it offers the next snapshot instead.
+ * checksum to notice damage, so that it can offer the next snapshot in an emergency.
  *
  * The file may be used again between two pieces. Then it has another base, and the next piece is
  * refused; what was mixed in between does not hold.
@@ -12,7 +12,7 @@
 
 #define FAILURES_MAX 2 /* one may be a bad read of a sound file */
 
-/** The earliest that is neither in front of the origin nor known to be damaged. */
+/** The earliest that is neither in front of the origin nor skipped. */
 const struct store_snapshot *store_snapshot_to_give(const struct store_log *log)
 {
 	const struct store_snapshot *first = NULL;
@@ -20,12 +20,19 @@ const struct store_snapshot *store_snapshot_to_give(const struct store_log *log)
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		const struct store_snapshot *file = &log->snapshots.files[n];
 
-		if (file->serial != 0 && file->segment > log->give_check.damaged_segment &&
+		if (file->serial != 0 && file->segment > log->skipped_segment &&
 		    file->segment >= log->origin.segment &&
 		    (first == NULL || file->segment < first->segment))
 			first = file;
 	}
 	return first;
+}
+
+void store_give_skip_damaged(struct store_log *log)
+{
+	if (log->give_check.failures >= FAILURES_MAX &&
+	    log->skipped_segment < log->give_check.segment)
+		log->skipped_segment = log->give_check.segment;
 }
 
 static const struct store_snapshot *find(const struct store_log *log, qr_index base)
@@ -146,13 +153,10 @@ void store_give_complete(struct store_log *log, enum qr_error result)
 	give->result = result;
 	if (file->serial != give->serial)
 		return; /* the file is being used again */
-	if (check->serial != file->serial) {
-		*check = (struct store_give_check){.serial = file->serial,
-						   .damaged_segment = check->damaged_segment};
-	}
+	if (check->serial != file->serial)
+		*check =
+			(struct store_give_check){.serial = file->serial, .segment = file->segment};
 	if (result == QR_OK)
 		give->result = check_piece(check, give, file);
-	if (give->result != QR_OK && ++check->failures >= FAILURES_MAX &&
-	    check->damaged_segment < file->segment)
-		check->damaged_segment = file->segment;
+	check->failures += give->result != QR_OK;
 }

@@ -293,6 +293,7 @@ struct store_log {
 	struct store_repair repair;
 	struct store_give give;
 	struct store_give_check give_check;
+	uint64_t skipped_segment; /* no snapshot up to this segment is offered */
 	struct store_recovery recovery;
 	struct store_log_counters counters;
 	uint64_t completions; /* of every kind */

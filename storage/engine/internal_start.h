@@ -62,11 +62,11 @@ struct store_give {
 
 /** What the pieces that were read say about damage. */
 struct store_give_check {
-	uint64_t serial; /* of the snapshot that was read last */
-	uint64_t bytes;	 /* of its file that `crc` has reached; 0: none */
+	uint64_t serial;  /* of the snapshot that was read last */
+	uint64_t segment; /* of that snapshot */
+	uint64_t bytes;	  /* of its file that `crc` has reached; 0: none */
 	uint32_t crc;
-	uint32_t failures;	  /* in a row */
-	uint64_t damaged_segment; /* no snapshot up to this segment is offered */
+	uint32_t failures; /* in a row */
 };
 
 unsigned store_give_poll(struct store_log *log, struct store_op *ret_op);

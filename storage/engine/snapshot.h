@@ -43,6 +43,11 @@ bool store_snapshot_is_busy(const struct store_log *log);
  */
 const struct store_snapshot *store_snapshot_to_give(const struct store_log *log);
 /**
+ * If the snapshot that was read last is damaged, offer only later ones from now on. Their receivers
+ * lack the oldest records.
+ */
+void store_give_skip_damaged(struct store_log *log);
+/**
  * Read a piece of the file of that with base `base`. One at a time.
  * @param piece  whole blocks; lent while store_give_is_busy.
  * Errors: QR_NOT_FOUND  there is no such snapshot; QR_OUT_OF_RANGE  the file ends before.

@@ -258,7 +258,7 @@ static void a_damaged_snapshot_fills_nobody(void **state)
 	story_end(story);
 }
 
-/* No appends come, so the start of the log does not move past the damage. */
+/* The next snapshot lacks the oldest records, so it is given only when the log is stuck. */
 static void a_damaged_first_snapshot_gives_way_to_the_next(void **state)
 {
 	struct story *story = begin(55, 2);
@@ -277,9 +277,16 @@ static void a_damaged_first_snapshot_gives_way_to_the_next(void **state)
 	first = (uint32_t)(store_snapshot_to_give(log) - log->snapshots.files);
 	flip(story, leader, (struct sim_place){1, SIM_SNAPSHOT_SEGMENT + first, 1});
 	story_heal(story, cut);
-	STORY_AWAIT(story, story->world.count.installs > 0);
+	story_run(story, 5 * STORY_SECOND);
+	assert_int_equal(story->world.count.installs, 0);
+	cut = story_fault(
+		story,
+		(struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = story_next(story, leader, 2)},
+		STORY_FOR_EVER);
 	story->world.quiet = false;
 	story_run_acked(story, 300);
+	assert_int_equal(story->world.count.installs, 1);
+	story_heal(story, cut);
 	story_end(story);
 }
 
