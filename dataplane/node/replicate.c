@@ -8,7 +8,8 @@
  * What comes from the segments has a pace, so that a replica that is being filled does not take the
  * disk, the links and the cores from the appends. It is on top of what the log grows by meanwhile:
  * however slow the pace, and however many appends there are, the follower gets nearer. When the
- * group waits for it, there is nothing to spare, and no pace.
+ * group waits for it, there is nothing to spare, and no pace. Uncommitted entries have none either:
+ * they come from the segments when the group has given its window to another one.
  */
 #include "dataplane/node/internal.h"
 #include "dataplane/node/reader.h"
@@ -112,7 +113,7 @@ static bool is_paced(const struct dp_core *core, const struct dp_group *group,
 		     const struct dp_link *link)
 {
 	return link->reader != NULL && link->grown_bytes == 0 && core->now_ns < core->fill_at_ns &&
-	       !is_needed(core, group);
+	       link->stream.received < group->raft.commit && !is_needed(core, group);
 }
 
 static void fill_sent(struct dp_core *core, struct dp_link *link, uint64_t bytes)

@@ -162,6 +162,28 @@ static void followers_that_are_filled_at_a_pace_hold_no_commit_up(void **state)
 	story_end(story);
 }
 
+/* Logs that take turns with a window send even their newest entries from the segments. */
+static void the_pace_of_filling_does_not_slow_appends(void **state)
+{
+	struct story *story = story_create(6, 3);
+	qr_ns start_ns;
+
+	(void)state;
+	story->plan.group_count = GROUPS;
+	story->plan.windows = 1;
+	story->plan.record_bytes = 4000;
+	story->plan.election_timeout_ns = 3 * STORY_SECOND;
+	story->plan.heartbeat_interval_ns = STORY_SECOND;
+	story->plan.fill_bytes_per_second = 16 << 10;
+	story_begin(story);
+	start_ns = story->world.now_ns;
+	story_run_acked(story, 2000);
+	assert_in_range(story->world.now_ns - start_ns, 0, 10 * STORY_SECOND);
+	for (qr_node node = 1; node <= 3; node++)
+		story->world.nodes[node].core->config.fill_bytes_per_second = 0;
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -169,6 +191,7 @@ int main(void)
 		cmocka_unit_test(followers_that_share_a_window_catch_up_in_batches),
 		cmocka_unit_test(a_leader_whose_disk_hangs_lets_all_its_logs_go),
 		cmocka_unit_test(followers_that_are_filled_at_a_pace_hold_no_commit_up),
+		cmocka_unit_test(the_pace_of_filling_does_not_slow_appends),
 	};
 
 	return cmocka_run_group_tests_name("windows", tests, NULL, NULL);
