@@ -3,6 +3,7 @@
  *
  *   load.c      memory, phases
  *   find.c      which groups the log has, and where each ends
+ *   follow.c    consumers that read during the load
  *   readback.c  reading a group and holding it against the ledgers
  */
 #ifndef DP_BENCH_INTERNAL_H
@@ -29,6 +30,7 @@ struct dp_bench_group {
 	struct dp_bench_stream *streams; /* the same, as the verification sees them */
 	struct dp_bench_verify verify;
 	struct dp_consumer *consumer;
+	struct dp_consumer *follower; /* with --follow, until the load is over */
 };
 
 struct dp_bench_load {
@@ -85,6 +87,16 @@ bool dp_bench_find_tails(struct dp_bench_load *load);
 void dp_bench_forget_stages(struct dp_bench_load *load);
 /** Ask on for the stages of the core that leads the first partition. @return whether known. */
 bool dp_bench_find_stages(struct dp_bench_load *load);
+
+/* ---- follow.c ---- */
+
+/** The settings that all followers share. */
+struct dp_consumer_config dp_bench_follow_config(const struct dp_bench_load *load);
+/** With --follow: start a consumer at the end of each group. */
+void dp_bench_follow_start(struct dp_bench_load *load);
+/** Fail the load if a follower has ended. */
+void dp_bench_follow_check(struct dp_bench_load *load);
+void dp_bench_follow_stop(struct dp_bench_load *load);
 
 /* ---- readback.c ---- */
 

@@ -35,6 +35,7 @@ enum qr_error dp_bench_lane_init(struct dp_bench_lane *lane,
 		.record_bytes = options->record_bytes,
 		.token = dp_bench_token(config->run, config->number),
 		.mode = options->mode,
+		.follow = options->follow,
 		.record = malloc(options->record_bytes),
 		.bursts = malloc(DP_BENCH_BURSTS * sizeof(struct dp_bench_burst)),
 	};
@@ -83,7 +84,7 @@ static uint64_t wanted(const struct dp_bench_lane *lane, qr_ns now)
 	if (lane->mode == DP_BENCH_OPEN) {
 		until = due(lane, now);
 	} else {
-		until = lane->answered + lane->target;
+		until = lane->answered.sequence + lane->target;
 	}
 	return until > lane->appended ? until - lane->appended : 0;
 }
@@ -92,8 +93,12 @@ static void remember(struct dp_bench_lane *lane, qr_ns now)
 {
 	const uint32_t mask = DP_BENCH_BURSTS - 1;
 
-	if (lane->burst_tail - lane->burst_head == DP_BENCH_BURSTS) {
+	if (lane->burst_tail - lane->answered.burst == DP_BENCH_BURSTS ||
+	    (lane->follow && lane->burst_tail - lane->delivered.burst == DP_BENCH_BURSTS)) {
 		lane->bursts[(lane->burst_tail - 1) & mask].end = lane->appended;
+		/* A cursor that had passed the newest burst is inside it again. */
+		lane->answered.burst -= lane->answered.burst == lane->burst_tail;
+		lane->delivered.burst -= lane->follow && lane->delivered.burst == lane->burst_tail;
 		return;
 	}
 	lane->bursts[lane->burst_tail++ & mask] = (struct dp_bench_burst){lane->appended, now};
@@ -141,33 +146,28 @@ qr_ns dp_bench_lane_next_due(const struct dp_bench_lane *lane)
 	return dp_bench_schedule_at(&lane->schedule, lane->appended);
 }
 
-static void record(struct dp_bench_lane *lane, qr_ns from, qr_ns now, uint64_t count)
+/** Move `cursor` up to record `until`, and add the latency of the records it passes to `latency`. */
+static void advance(const struct dp_bench_lane *lane, struct dp_bench_cursor *cursor,
+		    uint64_t until, qr_ns now, struct qr_histogram *latency)
 {
-	if (from >= lane->times->measure && from < lane->times->end)
-		qr_histogram_record_many(&lane->tally->latency, now - from, count);
-}
+	while (cursor->sequence < until) {
+		uint64_t end = cursor->sequence + 1;
+		qr_ns from;
 
-static void record_closed(struct dp_bench_lane *lane, uint64_t until, qr_ns now)
-{
-	while (lane->answered < until) {
-		struct dp_bench_burst *burst =
-			&lane->bursts[lane->burst_head & (DP_BENCH_BURSTS - 1)];
-		uint64_t end = burst->end < until ? burst->end : until;
+		if (lane->mode == DP_BENCH_OPEN) {
+			from = dp_bench_schedule_at(&lane->schedule, cursor->sequence);
+		} else {
+			const struct dp_bench_burst *burst =
+				&lane->bursts[cursor->burst & (DP_BENCH_BURSTS - 1)];
 
-		QR_ASSERT(lane->burst_head != lane->burst_tail);
-		record(lane, burst->at, now, end - lane->answered);
-		lane->answered = end;
-		if (burst->end == end)
-			lane->burst_head++;
-	}
-}
-
-static void record_open(struct dp_bench_lane *lane, uint64_t until, qr_ns now)
-{
-	for (; lane->answered < until; lane->answered++) {
-		qr_ns from = dp_bench_schedule_at(&lane->schedule, lane->answered);
-
-		record(lane, from, now, 1);
+			QR_ASSERT(cursor->burst != lane->burst_tail);
+			from = burst->at;
+			end = burst->end < until ? burst->end : until;
+			cursor->burst += burst->end == end;
+		}
+		if (from >= lane->times->measure && from < lane->times->end)
+			qr_histogram_record_many(latency, now - from, end - cursor->sequence);
+		cursor->sequence = end;
 	}
 }
 
@@ -178,12 +178,12 @@ void dp_bench_lane_done(void *context, uint64_t sequence, uint32_t count, qr_off
 	struct dp_bench_tally *tally = lane->tally;
 	qr_ns now = dp_clock_now();
 
-	QR_ASSERT(sequence == lane->answered && sequence + count <= lane->appended);
+	QR_ASSERT(sequence == lane->answered.sequence && sequence + count <= lane->appended);
 
 	if (error != QR_OK) {
 		if (tally->error == QR_OK)
 			tally->error = error;
-		lane->answered = sequence + count;
+		lane->answered.sequence = sequence + count;
 		add(&tally->errors, count);
 		return;
 	}
@@ -191,9 +191,19 @@ void dp_bench_lane_done(void *context, uint64_t sequence, uint32_t count, qr_off
 	add(&tally->acked_total, count);
 	if (now >= lane->times->measure && now < lane->times->end)
 		add(&tally->acked, count);
-	if (lane->mode == DP_BENCH_OPEN) {
-		record_open(lane, sequence + count, now);
-	} else {
-		record_closed(lane, sequence + count, now);
-	}
+	advance(lane, &lane->answered, sequence + count, now, &tally->latency);
+}
+
+bool dp_bench_lane_deliver(struct dp_bench_lane *lane, uint64_t sequence, qr_ns now)
+{
+	if (sequence != lane->delivered.sequence || sequence >= lane->appended)
+		return false;
+	advance(lane, &lane->delivered, sequence + 1, now, &lane->tally->delivery);
+	return true;
+}
+
+bool dp_bench_lane_is_drained(const struct dp_bench_lane *lane)
+{
+	return lane->answered.sequence == lane->appended &&
+	       (!lane->follow || lane->delivered.sequence == lane->appended);
 }

@@ -24,8 +24,9 @@ struct dp_bench_times {
 
 /** Results that the lanes of one thread share. The counters may be read by others (relaxed). */
 struct dp_bench_tally {
-	struct qr_histogram latency; /* of records that were due in the measured time */
-	uint64_t acked;		     /* answered in the measured time */
+	struct qr_histogram latency;  /* of records that were due in the measured time */
+	struct qr_histogram delivery; /* the same, until a consumer had the record */
+	uint64_t acked;		      /* answered in the measured time */
 	uint64_t acked_total;
 	uint64_t errors;
 	enum qr_error error; /* the first one */
@@ -37,6 +38,12 @@ struct dp_bench_burst {
 	qr_ns at;
 };
 
+/** How many of a lane's records have been answered, or delivered. */
+struct dp_bench_cursor {
+	uint64_t sequence; /* of the next record */
+	uint32_t burst;	   /* closed loop: the burst that holds that record */
+};
+
 struct dp_bench_lane {
 	const struct dp_bench_times *times;
 	struct dp_bench_tally *tally;
@@ -45,14 +52,16 @@ struct dp_bench_lane {
 	uint8_t *record; /* the next one, but for its sequence */
 	uint32_t record_bytes;
 	uint64_t token;
-	uint64_t appended; /* also the next sequence */
-	uint64_t answered; /* completed, well or not */
+	uint64_t appended;		  /* also the next sequence */
+	struct dp_bench_cursor answered;  /* completed, well or not */
+	struct dp_bench_cursor delivered; /* to the consumer; moves only if `follow` is set */
+	bool follow;
 
 	enum dp_bench_mode mode;
 	uint64_t target; /* closed loop: in flight */
 	struct dp_bench_schedule schedule;
-	uint32_t burst_head; /* closed loop: when the unanswered ones were sent */
-	uint32_t burst_tail;
+	uint32_t
+		burst_tail; /* closed loop: the ring holds the bursts that a cursor has not passed */
 	struct dp_bench_burst *bursts;
 };
 
@@ -81,5 +90,12 @@ qr_ns dp_bench_lane_next_due(const struct dp_bench_lane *lane);
 /** For dp_producer_config.on_done, with the lane as context. `now` is taken by the lane. */
 void dp_bench_lane_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 			enum qr_error error);
+/**
+ * The consumer has received record `sequence`, perhaps before its acknowledgement.
+ * @return false if that is not the lane's next record; nothing has changed then.
+ */
+QR_MUST_USE bool dp_bench_lane_deliver(struct dp_bench_lane *lane, uint64_t sequence, qr_ns now);
+/** True if every record has been answered and, with a consumer, delivered. */
+bool dp_bench_lane_is_drained(const struct dp_bench_lane *lane);
 
 #endif

@@ -111,11 +111,14 @@ static enum qr_error create_groups(struct dp_bench_load *load)
 {
 	struct dp_producer_config producer = producer_config(load);
 	struct dp_consumer_config consumer = dp_bench_readback_config(load);
+	struct dp_consumer_config follower = dp_bench_follow_config(load);
 
 	qr_arena_init(&load->arena, NULL, 0);
 	take_groups(load);
 	for (uint32_t i = 0; i < load->group_count * load->config.options->sessions; i++)
 		(void)dp_producer_create(&load->arena, load->client, &producer);
+	for (uint32_t i = 0; load->config.options->follow && i < load->group_count; i++)
+		(void)dp_consumer_create(&load->arena, load->client, &follower);
 	(void)dp_consumer_create(&load->arena, load->client, &consumer);
 	load->memory = give_memory(&load->arena);
 	if (load->memory == NULL)
@@ -252,6 +255,7 @@ static void start_round(struct dp_bench_load *load)
 
 	options.inflight = load->round.inflight;
 	qr_histogram_reset(&load->tally.latency);
+	qr_histogram_reset(&load->tally.delivery);
 	load->tally.acked = 0;
 	dp_bench_forget_stages(load);
 	for (uint32_t i = 0; i < load->group_count; i++) {
@@ -300,7 +304,7 @@ static bool is_drained(const struct dp_bench_load *load)
 		for (uint32_t s = 0; s < load->config.options->sessions; s++) {
 			const struct dp_bench_lane *lane = &load->groups[i].lanes[s];
 
-			drained = drained && (lane->answered == lane->appended ||
+			drained = drained && (dp_bench_lane_is_drained(lane) ||
 					      dp_producer_error(lane->producer) != QR_OK);
 		}
 	}
@@ -320,6 +324,7 @@ static void go_on(struct dp_bench_load *load)
 	if (!__atomic_load_n(&load->begun, __ATOMIC_ACQUIRE))
 		return;
 	if (load->is_over) {
+		dp_bench_follow_stop(load);
 		dp_bench_forget_tails(load);
 	} else {
 		start_round(load);
@@ -354,8 +359,10 @@ bool dp_bench_load_turn(struct dp_bench_load *load, qr_ns now)
 		tend_access(load, now);
 	switch (load->phase) {
 	case DP_BENCH_FINDING:
-		if (find_and_open(load))
+		if (find_and_open(load)) {
+			dp_bench_follow_start(load);
 			enter(load, DP_BENCH_READY);
+		}
 		break;
 	case DP_BENCH_READY:
 		go_on(load);
@@ -367,6 +374,7 @@ bool dp_bench_load_turn(struct dp_bench_load *load, qr_ns now)
 		enter(load, DP_BENCH_DRAINING);
 		break;
 	case DP_BENCH_DRAINING:
+		dp_bench_follow_check(load);
 		if (is_drained(load) && (load->config.options->embedded ||
 					 (dp_bench_find_tails(load) && dp_bench_find_stages(load))))
 			enter(load, DP_BENCH_READY);

@@ -20,6 +20,7 @@ quorate_bench_sources = quorate_bench_pure_sources + quorate_bench_lane_sources 
   'embedded.c',
   'fabric.c',
   'find.c',
+  'follow.c',
   'load.c',
   'main.c',
   'options.c',

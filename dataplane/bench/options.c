@@ -47,6 +47,7 @@ enum key {
 	KEY_SECURE,
 	KEY_LOG_STATE,
 	KEY_SATURATE,
+	KEY_FOLLOW,
 };
 
 static const struct argp_option table[] = {
@@ -78,6 +79,10 @@ static const struct argp_option table[] = {
 	{"saturate", KEY_SATURATE, NULL, 0,
 	 "Closed loop in steps, each with four times as many in flight, until throughput stops "
 	 "rising or --inflight (default 1048576) is reached",
+	 2},
+	{"follow", KEY_FOLLOW, NULL, 0,
+	 "Follow each partition with a consumer, and report the latency from append to delivery "
+	 "too",
 	 2},
 	{"size", KEY_SIZE, "BYTES", 0, "Bytes of a record (default 64, at least 16)", 2},
 	{"seconds", KEY_SECONDS, "S", 0,
@@ -245,6 +250,9 @@ static bool parse_what(struct dp_bench_options *options, int key, char *text,
 	case KEY_SATURATE:
 		options->saturate = true;
 		return true;
+	case KEY_FOLLOW:
+		options->follow = true;
+		return true;
 	case KEY_SIZE:
 		options->record_bytes = size(state, text, 1u << 30);
 		return true;
@@ -311,8 +319,8 @@ static void check(struct dp_bench_options *options, struct argp_state *state)
 	check_where(options, state);
 	if (options->mode == DP_BENCH_OPEN && options->inflight != 0)
 		argp_error(state, "--inflight is a closed loop and --rate an open one: choose one");
-	if (options->mode == DP_BENCH_OPEN && options->rate < DP_BENCH_RATE_MIN)
-		argp_error(state, "--rate: at least 1 record per second");
+	if (options->mode == DP_BENCH_OPEN && options->rate / (double)producers < DP_BENCH_RATE_MIN)
+		argp_error(state, "--rate: at least 1 record per second for each producer");
 	if (options->mode == DP_BENCH_OPEN && options->saturate)
 		argp_error(state, "--saturate raises a closed loop: leave out --rate");
 	if (options->seconds < 0.0)

@@ -41,6 +41,7 @@ struct dp_bench_options {
 	uint64_t inflight; /* closed loop: records in flight, over all producers */
 	bool saturate;	   /* closed loop: step by step, up to `inflight` at most */
 	double rate;	   /* open loop: records per second, over all producers */
+	bool follow;	   /* a consumer follows each partition during the load */
 	uint32_t record_bytes;
 	double seconds;
 	double warmup_seconds;

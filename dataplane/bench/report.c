@@ -77,12 +77,14 @@ static json_t *stages_json(const struct dp_bench_step *step)
 	return stages;
 }
 
-static json_t *latency_json(const struct dp_bench_step *step)
+static json_t *latency_json(const struct qr_histogram *latency)
 {
-	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "p50", number(latency_us(step, 0.5)), "p90",
-			 number(latency_us(step, 0.9)), "p99", number(latency_us(step, 0.99)),
-			 "p999", number(latency_us(step, 0.999)), "max",
-			 number((double)step->latency.max_ns / 1e3));
+	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "p50",
+			 number(dp_bench_latency_us(latency, 0.5)), "p90",
+			 number(dp_bench_latency_us(latency, 0.9)), "p99",
+			 number(dp_bench_latency_us(latency, 0.99)), "p999",
+			 number(dp_bench_latency_us(latency, 0.999)), "max",
+			 number((double)latency->max_ns / 1e3));
 }
 
 static json_t *histogram_json(const struct dp_bench_step *step)
@@ -108,16 +110,17 @@ static json_t *step_json(const struct dp_bench_report *report, const struct dp_b
 	double written = dp_bench_report_written_mib_per_s(report, step);
 
 	return json_pack(
-		"{s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:o, s:o}, s:{s:s, s:s}}",
+		"{s:I, s:I, s:o, s:o, s:o, s:o, s:o, s:o*, s:o, s:o, s:{s:o, s:o}, s:{s:s, s:s}}",
 		"inflight", (json_int_t)step->inflight, "acked", (json_int_t)step->acked,
 		"throughput_per_s", number(dp_bench_report_per_s(report, step)), "mib_per_s",
 		number(mib_per_s(report, step)), "written_mib_per_s",
 		report->embedded ? number(written) : json_null(), "lag_mib",
 		report->embedded ? number((double)step->lag_bytes / MIB) : json_null(),
-		"latency_us", latency_json(step), "stages_us", stages_json(step), "cpu_seconds",
-		number(step->cpu_seconds), "busiest_thread", "nodes", number(step->busiest.nodes),
-		"client", number(step->busiest.client), "limit", "stage", limit.stage, "text",
-		limit.text);
+		"latency_us", latency_json(&step->latency), "delivery_us",
+		report->follow ? latency_json(&step->delivery) : NULL, "stages_us",
+		stages_json(step), "cpu_seconds", number(step->cpu_seconds), "busiest_thread",
+		"nodes", number(step->busiest.nodes), "client", number(step->busiest.client),
+		"limit", "stage", limit.stage, "text", limit.text);
 }
 
 /** What --saturate adds. */
@@ -269,6 +272,14 @@ static void table_text(const char *label, const char *text, FILE *to)
 	(void)fprintf(to, ROW "%s\n", label, text);
 }
 
+static void table_latency(const char *label, const struct qr_histogram *latency, FILE *to)
+{
+	(void)fprintf(to, ROW "p50 %.1f  p90 %.1f  p99 %.1f  p99.9 %.1f  max %.1f us\n", label,
+		      dp_bench_latency_us(latency, 0.5), dp_bench_latency_us(latency, 0.9),
+		      dp_bench_latency_us(latency, 0.99), dp_bench_latency_us(latency, 0.999),
+		      (double)latency->max_ns / 1e3);
+}
+
 static void table_stages(const struct dp_bench_step *step, FILE *to)
 {
 	(void)fprintf(to, ROW, "stages p50/p99");
@@ -322,9 +333,9 @@ void dp_bench_report_table(const struct dp_bench_report *report, FILE *to)
 			      ROW "a replica ended %.0f MiB behind: the others carried the load\n",
 			      "LAGGING", (double)step->lag_bytes / MIB);
 	}
-	(void)fprintf(to, ROW "p50 %.1f  p90 %.1f  p99 %.1f  p99.9 %.1f  max %.1f us\n", "latency",
-		      latency_us(step, 0.5), latency_us(step, 0.9), latency_us(step, 0.99),
-		      latency_us(step, 0.999), (double)step->latency.max_ns / 1e3);
+	table_latency("latency", &step->latency, to);
+	if (report->follow)
+		table_latency("to a consumer", &step->delivery, to);
 	table_stages(step, to);
 	table_device(report, to);
 	(void)fprintf(to, ROW "%.2f s of CPU\n", "cost", step->cpu_seconds);

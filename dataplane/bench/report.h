@@ -27,6 +27,7 @@ struct dp_bench_report {
 	uint32_t window_bytes; /* that a producer sends before an answer; 0: no bound */
 	enum dp_bench_mode mode;
 	bool saturate;
+	bool follow;
 	double rate;
 	double seconds; /* measured in each step, without warm-up */
 

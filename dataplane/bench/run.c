@@ -64,6 +64,7 @@ void dp_bench_run_init(struct dp_bench_run *run, const struct dp_bench_options *
 				.record_bytes = options->record_bytes,
 				.mode = options->mode,
 				.saturate = options->saturate,
+				.follow = options->follow,
 				.rate = options->rate,
 				.seconds = options->seconds,
 			},
@@ -259,6 +260,7 @@ static void collect_step(const struct dp_bench_run *run, struct dp_bench_step *s
 		struct dp_bench_result result = dp_bench_load_result(run->loads[i]);
 
 		qr_histogram_merge(&step->latency, &result.tally->latency);
+		qr_histogram_merge(&step->delivery, &result.tally->delivery);
 		step->acked += result.tally->acked;
 		if (!run->report.embedded)
 			memcpy(step->stages, result.stages, sizeof(step->stages));

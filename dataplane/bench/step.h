@@ -29,6 +29,7 @@ struct dp_bench_step {
 	uint64_t inflight; /* 0: an open loop */
 	uint64_t acked;
 	struct qr_histogram latency;
+	struct qr_histogram delivery; /* with --follow: from append to consumer */
 	struct dp_bench_stage stages[WIRE_STAGES];
 	double cpu_seconds;		/* of this process */
 	uint64_t written_bytes;		/* by this process: records, their padding, and zeros */

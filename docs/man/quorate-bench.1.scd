@@ -46,10 +46,13 @@ Options marked _embedded_ do not apply to a running cluster.
 	Keep _N_ records in flight, over all producers. Default 16384.
 
 *-r*, *--rate*=_R_
-	Send _R_ records per second, over all producers. Latency counts from the time at which a record was due.
+	Send _R_ records per second, over all producers, and at least one for each. Latency counts from the time at which a record was due.
 
 *--saturate*
 	Quadruple the records in flight at each step, until throughput stops rising or they reach *--inflight* (default 1048576).
+
+*--follow*
+	Follow each partition with a consumer during the load, and report the latency from append to delivery too (_delivery_us_ in JSON).
 
 *-s*, *--size*=_BYTES_
 	The size of a record. Default 64, and at least 16.

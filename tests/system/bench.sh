@@ -33,13 +33,27 @@ expect() { # NAME CONDITION-ON-r OPTION...: the object `r` fulfils a Python expr
 	fi
 }
 
-echo 1..12
-expect "one in flight" 'r["log_state"] == "new" and r["mode"] == "closed" and r["inflight"] == 1 and r["latency_us"]["p50"] > 0' --inflight 1
+refused() { # NAME MESSAGE OPTION...: wrong usage
+	local name=$1 message=$2 status=0
+	shift 2
+	"$bench" "$@" >"$work/out" 2>"$work/err" || status=$?
+	if [[ $status == 2 ]] && grep -q "$message" "$work/err"; then
+		report ok "$name"
+	else
+		report "not ok" "$name"
+	fi
+}
+
+echo 1..14
+expect "one in flight" 'r["log_state"] == "new" and r["mode"] == "closed" and r["inflight"] == 1 and r["latency_us"]["p50"] > 0 and
+	"delivery_us" not in r' --inflight 1
 expect "many in flight, several producers" 'r["sessions"] == 3' --inflight 5000 --sessions 3
 expect "groups on two cores" 'r["groups"] == 4 and r["cores"] == 2' --inflight 1000 --groups 4 --cores 2
 expect "records larger than a datagram, in units" 'r["record_bytes"] == 51200' --size "50 KB" --warmup 100ms --inflight 8
 expect "an open loop" 'r["mode"] == "open" and r["unsent"] == 0 and r["acked_total"] == 1400 and
 	sum(row["records"] for row in r["histogram"]) == 1000' --rate 2000
+expect "consumers follow several groups and producers" 'r["acked_total"] == 1400 and
+	0 < r["delivery_us"]["p50"] <= r["delivery_us"]["max"]' --rate 2000 --groups 3 --sessions 2 --follow
 expect "durability memory is named" 'r["durability"] == "memory"' --inflight 100 --durability memory
 expect "a prepared log" 'r["log_state"] == "prepared"' --rate 500 --log-state prepared
 QUORATE_STORAGE_SEGMENT=8M QUORATE_STORAGE_SNAPSHOT=8M QUORATE_LOG_BENCH_RETENTION_BYTES=8M \
@@ -50,13 +64,8 @@ expect "steps raise the load, and each names its limit" \
 	all(s["limit"]["text"] for s in r["steps"]) and sum(s["acked"] for s in r["steps"]) <= r["acked_total"]' \
 	--saturate --sessions 2 --inflight 100
 
-status=0
-"$bench" --saturate --rate 10 >"$work/out" 2>"$work/err" || status=$?
-if [[ $status == 2 ]] && grep -q "leave out --rate" "$work/err"; then
-	report ok "an open loop has no steps"
-else
-	report "not ok" "an open loop has no steps"
-fi
+refused "an open loop has no steps" "leave out --rate" --saturate --rate 10
+refused "an open loop needs a record a second for each producer" "for each producer" --rate 10 --groups 11
 
 status=0
 "$bench" --endpoints 127.0.0.1:1 --cluster none --log demo --rate 10 >"$work/out" 2>"$work/err" || status=$?

@@ -198,7 +198,7 @@ static void a_failed_append_is_an_error_and_not_in_the_ledger(void **state)
 	dp_bench_lane_done(&lane, 0, 10, 0, QR_TIMED_OUT);
 	assert_true(tally.errors == 10 && tally.error == QR_TIMED_OUT);
 	assert_true(lane.ledger.records == 0 && tally.latency.count == 0);
-	assert_true(lane.answered == lane.appended);
+	assert_true(lane.answered.sequence == lane.appended);
 }
 
 static void an_ended_producer_is_left_alone(void **state)
@@ -223,7 +223,67 @@ static void many_single_bursts_are_remembered_or_merged(void **state)
 	}
 	dp_bench_lane_done(&lane, 0, (uint32_t)BURSTS, 0, QR_OK);
 	assert_true(tally.latency.count == BURSTS);
-	assert_true(lane.answered == BURSTS);
+	assert_true(lane.answered.sequence == BURSTS);
+}
+
+static void delivery_is_timed_before_and_after_the_acknowledgement(void **state)
+{
+	(void)state;
+	options.follow = true;
+	options.inflight = 2;
+	start();
+	(void)dp_bench_lane_generate(&lane, now);
+	assert_true(dp_bench_lane_deliver(&lane, 0, now + 10));
+	now += 20;
+	dp_bench_lane_done(&lane, 0, 2, 0, QR_OK);
+	assert_false(dp_bench_lane_is_drained(&lane));
+	assert_true(dp_bench_lane_deliver(&lane, 1, now + 50));
+	assert_true(dp_bench_lane_is_drained(&lane));
+	assert_true(tally.latency.sum_ns == 20 + 20);
+	assert_true(tally.delivery.sum_ns == 10 + 70);
+}
+
+static void delivery_in_an_open_loop_counts_from_the_due_time(void **state)
+{
+	(void)state;
+	options.follow = true;
+	options.mode = DP_BENCH_OPEN;
+	options.rate = 1e6;
+	start();
+	(void)dp_bench_lane_generate(&lane, now + 1500);
+	assert_true(dp_bench_lane_deliver(&lane, 0, now + 5000));
+	assert_true(dp_bench_lane_deliver(&lane, 1, now + 5000));
+	assert_true(tally.delivery.sum_ns == 5000 + 4000);
+}
+
+static void only_the_next_appended_record_can_be_delivered(void **state)
+{
+	(void)state;
+	options.follow = true;
+	start();
+	assert_false(dp_bench_lane_deliver(&lane, 0, now));
+	(void)dp_bench_lane_generate(&lane, now);
+	assert_false(dp_bench_lane_deliver(&lane, 1, now));
+	assert_true(dp_bench_lane_deliver(&lane, 0, now));
+	assert_false(dp_bench_lane_deliver(&lane, 0, now));
+	assert_true(tally.delivery.count == 1);
+}
+
+static void a_lagging_consumer_never_lowers_a_latency(void **state)
+{
+	(void)state;
+	options.follow = true;
+	options.inflight = 1;
+	start();
+	for (uint64_t i = 0; i < BURSTS; i++, now++) {
+		(void)dp_bench_lane_generate(&lane, now);
+		dp_bench_lane_done(&lane, i, 1, i, QR_OK);
+	}
+	for (uint64_t i = 0; i < BURSTS; i++)
+		assert_true(dp_bench_lane_deliver(&lane, i, now));
+	assert_true(dp_bench_lane_is_drained(&lane));
+	assert_true(tally.delivery.max_ns == BURSTS);
+	assert_true(tally.delivery.sum_ns >= BURSTS * (BURSTS + 1) / 2);
 }
 
 int main(void)
@@ -240,6 +300,10 @@ int main(void)
 		STORY(a_failed_append_is_an_error_and_not_in_the_ledger),
 		STORY(an_ended_producer_is_left_alone),
 		STORY(many_single_bursts_are_remembered_or_merged),
+		STORY(delivery_is_timed_before_and_after_the_acknowledgement),
+		STORY(delivery_in_an_open_loop_counts_from_the_due_time),
+		STORY(only_the_next_appended_record_can_be_delivered),
+		STORY(a_lagging_consumer_never_lowers_a_latency),
 	};
 
 	return cmocka_run_group_tests_name("bench/lane", tests, NULL, NULL);
