@@ -5,7 +5,7 @@ subdir('tool')
 
 # [archive, sources, what it may use]: one row per folder. The child's meson.build lists the sources.
 foreach row : [
-  ['qr_store_format', qr_store_format_sources, ['qr_base', 'isal']],
+  ['qr_store_format', qr_store_format_sources, ['qr_base', 'isal', 'xxhash']],
   ['qr_store_engine', qr_store_engine_sources, ['qr_base', 'qr_store_format']],
   ['qr_store_io', qr_store_io_sources, ['qr_base', 'qr_store_format', 'qr_store_engine', 'uring']],
 ]

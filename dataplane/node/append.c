@@ -229,6 +229,7 @@ enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 		return error;
 	payload.data = bytes = store_entry_take(group->log, STORE_TRIM_BYTES);
 	store_trim_encode(bytes, start);
+	store_entry_raise_format(group->log, dp_format_of_trim(core, group));
 	belongs = dp_retain_append(group, store_entry_index(group->log), payload);
 	QR_ASSERT(belongs);
 	propose(core, group, NULL);

@@ -22,6 +22,7 @@
  */
 #include "dataplane/node/formats.h"
 
+#include "consensus/wire/control.h"
 #include "dataplane/node/internal.h"
 
 /* ---- the nodes ---- */
@@ -162,6 +163,24 @@ enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 		}
 	}
 	return error;
+}
+
+/*
+ * A log needs payload hashes once it reuses files (storage/engine/reuse.c). If the gate is closed,
+ * the next trim entry tries again. The daemons' logs ('_') are small and never switch, so that a
+ * cluster does not lose its way back to an older release by merely running.
+ */
+enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group)
+{
+	qr_nodes members = raft_configuration_members(&group->raft.configuration);
+
+	if (group->config.group == WIRE_CONTROL_GROUP || group->config.name[0] == '_')
+		return STORE_FORMAT_FIRST;
+	/* Asking the gate about an unknown member would restart the wait of a client's append. */
+	if ((members & ~supporting(core, STORE_FORMAT_HASHED)) != 0 ||
+	    dp_format_refusal(core, group, STORE_FORMAT_HASHED) != QR_OK)
+		return STORE_FORMAT_FIRST;
+	return STORE_FORMAT_HASHED;
 }
 
 /* The slots decide, because the snapshots that this replica sends carry their format. */

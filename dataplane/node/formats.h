@@ -44,6 +44,8 @@ void dp_formats_forget(struct dp_core *core, qr_node node);
  */
 QR_MUST_USE enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 					    enum store_format format);
+/** The format of the leader's next trim entry, which may switch the log. It never waits. */
+enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group);
 /** Whether one of the nodes has announced that it is too old to store the group's log. */
 bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes);
 

@@ -143,6 +143,7 @@ static bool restore_newer_tables(struct dp_group *group, const struct store_pref
 	if (format < STORE_FORMAT_CLOSABLE || !store_format_is_known(format))
 		return false;
 	dp_format_append(group, base->index, (enum store_format)format);
+	store_require_hash(group->log, base->index);
 	return dp_close_restore(group, base, reader);
 }
 

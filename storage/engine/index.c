@@ -98,6 +98,7 @@ void store_index_append(struct store_log *log, const struct store_entry *entry, 
 	QR_ASSERT(entry->index == log->last.index + 1);
 	QR_ASSERT(entry->block == log->last.block ||
 		  entry->block == store_stride_end(log, log->last.block));
+	store_reuse_examine(log, entry);
 	*at = (struct store_index_entry){
 		.term = entry->term,
 		.block = entry->block,
@@ -126,6 +127,8 @@ void store_index_truncate(struct store_log *log, qr_index to)
 	struct store_index *index = &log->index;
 
 	log->last = store_index_prefix(log, to);
+	if (log->hashed_from > to)
+		log->hashed_from = 0;
 	while (index->checkpoint_count > 0 &&
 	       index->checkpoints[index->checkpoint_count - 1].index > to)
 		index->checkpoint_count--;

@@ -85,6 +85,7 @@ void store_install_name(struct store_log *log)
 
 	QR_ASSERT(log->snapshots.phase == STORE_SNAPSHOT_NAME);
 	store_slots_raise_format(log, given->format);
+	store_reuse_forbid(log, given->base.block); /* recovery skips these entries unexamined */
 	if (log->start.segment < given->segment) {
 		log->start = (struct store_start){.segment = given->segment,
 						  .before = given->base.index,

@@ -20,6 +20,7 @@
  *   recover.c   the start: entry after entry, and what lies behind the first hole
  *   recover_read.c, recover_slots.c  what it reads, and where it begins
  *   start.c     where the log begins: what was given up, and what is still there
+ *   reuse.c     which reused files keep their old content
  *   reader.c    cold reads
  *   repair.c    entries that the disk has lost, written again
  */
@@ -280,6 +281,7 @@ struct store_log {
 
 	struct store_start start; /* as agreed; the slots follow */
 	struct store_origin origin;
+	qr_index hashed_from; /* the first entry known to have a payload hash; 0: none */
 
 	struct store_open open;
 	struct store_index index;

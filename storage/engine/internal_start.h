@@ -132,6 +132,17 @@ void store_origin_advance(struct store_log *log);
 /** At a start, once slots and snapshots are known. */
 void store_origin_restore(struct store_log *log);
 
+/* ---- reuse.c ---- */
+
+/** The files that hold blocks below `end` must be zeroed before they are reused. */
+void store_reuse_forbid(struct store_log *log, qr_block end);
+/** Called for every entry that joins the log, while it is in the window. */
+void store_reuse_examine(struct store_log *log, const struct store_entry *entry);
+/** Whether the file of an expired segment may keep its content when it is reused. */
+bool store_reuse_keeps(const struct store_log *log, uint64_t segment);
+/** How many blocks recovery must zero, from this block after the end of the log on. */
+uint32_t store_reuse_remains(const struct store_log *log, const uint8_t *bytes, qr_block block);
+
 /* ---- recover.c ---- */
 
 enum store_recovery_phase {
@@ -179,7 +190,7 @@ struct store_recovery {
 	qr_index refuted_after;
 	uint64_t refuted_chain; /* of the entry that showed it */
 	uint32_t ahead;		/* strides read ahead */
-	qr_block torn_end;	/* one past the last block behind the hole that is not zero */
+	qr_block torn_end;	/* one past the last block after the hole that must be zeroed */
 	uint64_t sync_next;	/* SYNC: the next segment, up to the tail's */
 	bool sync_inflight;
 	struct store_recovery_read reads[STORE_RECOVERY_AHEAD_MAX + 1];

@@ -60,6 +60,7 @@ struct store_log_parameters {
 	bool mends;		   /* recovery waits for what is missing below the settled prefix */
 	bool forgets;		   /* store_log_forget */
 	bool borrows;		   /* its window: it has one while it is lent one */
+	bool erases;		   /* a reused file never keeps its old content */
 	/* Without slots the log is filled anew, and begins with these members; none: there is
 	 * nobody else, and it is damage. */
 	struct raft_configuration anew;
@@ -118,6 +119,12 @@ struct store_prefix store_log_origin(const struct store_log *log);
  * @return false: it begins there or later already, or that cannot be.
  */
 bool store_trim(struct store_log *log, const struct store_start *start);
+
+/**
+ * The entry at `index` has a payload hash, so all later entries must have one (reuse.c). The log
+ * notices that in the entries that it sees; the caller reports it for the base of a snapshot.
+ */
+void store_require_hash(struct store_log *log, qr_index index);
 
 /** What is to be kept; 0 is no bound. */
 struct store_retention {

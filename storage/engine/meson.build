@@ -14,6 +14,7 @@ qr_store_engine_sources = files(
   'recover_slots.c',
   'repair.c',
   'restore.c',
+  'reuse.c',
   'segments.c',
   'slots.c',
   'snapshot.c',

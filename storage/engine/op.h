@@ -55,6 +55,7 @@ struct store_op {
 	uint32_t file_bytes; /* PREPARE, FILL: of the whole segment */
 	bool whole;	     /* PREPARE, FILL: take space for all the rest of it as well */
 	bool zeros;	     /* PREPARE, FILL: write them; else it only reads as zeros */
+	bool keeps;	     /* PREPARE: the file of `recycled` keeps its old content */
 	uint64_t tag;	     /* comes back */
 	qr_ns asked_ns;	     /* the loop's, which measures the device; comes back */
 };

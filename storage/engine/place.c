@@ -66,6 +66,7 @@ enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry
 		.block = block,
 		.blocks_max = store_stride_rest(log, block),
 		.linked = true,
+		.hashed = log->hashed_from != 0,
 		.chain = log->last.chain,
 		.first_offset = log->last.offset,
 	};

@@ -49,7 +49,8 @@
  *
  * The torn tail is zeroed from the top down before the log opens, which restores the invariant that
  * nothing valid lies above the end. A crash during that leaves a shorter torn tail. Identical
- * entries that arrive again from a leader are written as if they were new.
+ * entries that arrive again from a leader are written as if they were new. The old content of a
+ * reused file is no torn tail, and stays (reuse.c).
  *
  * What was read need not be on stable media: a process that was killed leaves writes in the
  * device's cache that were never acknowledged to it, entries as well as zeros over a suffix that
@@ -62,7 +63,6 @@
  */
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
-#include "storage/format/zero.h"
 
 #include <string.h>
 
@@ -146,6 +146,7 @@ static enum qr_error probe(struct store_log *log, qr_block block, struct store_e
 		.block = block,
 		.blocks_max = store_stride_rest(log, block),
 		.linked = true,
+		.hashed = log->hashed_from != 0,
 		.chain = log->last.chain,
 		.first_offset = log->last.offset,
 	};
@@ -222,6 +223,8 @@ static enum qr_error adopt(struct store_log *log)
 
 	if (error == QR_OK)
 		error = store_entry_decode(store_window_at(log, log->last.block), &entry);
+	if (error == QR_OK && entry.block != log->last.block)
+		error = QR_STALE; /* old content of a reused file */
 	if (error == QR_OK) {
 		before.index = entry.index - 1;
 		before.offset = entry.first_offset;
@@ -308,13 +311,17 @@ static enum qr_error look_at_stride(struct store_log *log, uint64_t stride)
 	const uint8_t *bytes = store_recovery_memory(log, stride);
 
 	for (uint32_t i = 0; i < log->stride_blocks; i++, block++, bytes += QR_BLOCK_BYTES) {
-		if (block < log->last.block || store_is_zero(bytes, QR_BLOCK_BYTES))
+		uint32_t remains =
+			block < log->last.block ? 0 : store_reuse_remains(log, bytes, block);
+
+		if (remains == 0)
 			continue;
 		if (block >= reach && is_evidence(log, bytes, block))
 			return miss(log, QR_CORRUPT);
 		if (is_refuter(log, bytes, block))
 			return store_recovery_fail(log, QR_CORRUPT);
-		recovery->torn_end = block + 1;
+		if (recovery->torn_end < block + remains)
+			recovery->torn_end = block + remains;
 	}
 	return QR_OK;
 }

@@ -236,6 +236,8 @@ static enum qr_error step_reset(struct store_log *log)
 					   QR_NOT_FOUND);
 		return store_recovery_fail(log, QR_CORRUPT);
 	}
+	if (slot->format < STORE_FORMAT_HASHED) /* such slots do not store reusable_from */
+		store_reuse_forbid(log, store_segment_block(log, segments->end));
 	recovery->stride_first = segments->first * strides;
 	recovery->stride_count = segments->end * strides;
 	/* Holes are zeros, and need no reading. */

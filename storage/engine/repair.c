@@ -111,6 +111,8 @@ void store_repair_complete(struct store_log *log, enum qr_error result)
 		store_log_poison(log);
 	} else {
 		log->counters.repairs++;
+		/* The file may have more damage, which must not outlive its entries. */
+		store_reuse_forbid(log, log->repair.block + log->repair.blocks);
 		if (store_is_mending(log)) /* from now on it must be there */
 			log->recovery.given = log->last.index + 1;
 	}

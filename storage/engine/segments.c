@@ -26,6 +26,7 @@
 #define QUIET_TICKS 10u
 #define SURPLUS_TIMES 2u
 #define URGENT_PART 4u /* at most a quarter of the ready blocks is kept for urgent entries */
+#define SPARE_ONE_IN 8u
 
 /* What a completion is of. */
 enum { DROPPED_FIRST, DROPPED_LAST, GIVEN_BACK };
@@ -174,13 +175,22 @@ static uint64_t count_unneeded(const struct store_log *log)
 	return log->origin.segment > segments->first ? log->origin.segment - segments->first : 0;
 }
 
-/** As many are kept as will be wanted next. */
-static uint32_t count_kept(const struct store_log *log)
+/**
+ * How many expired files to keep for reuse. Retention deletes in batches: the growth of one second,
+ * or an eighth of a long log. A busy log needs the whole batch before the next one expires.
+ */
+static uint64_t count_kept(const struct store_log *log)
 {
-	uint32_t wanted = log->segments.ahead / log->parameters.geometry.segment_blocks;
+	const struct store_segments *segments = &log->segments;
+	uint32_t segment_blocks = log->parameters.geometry.segment_blocks;
+	uint32_t wanted = segments->ahead / segment_blocks;
 	uint32_t most = log->parameters.segments_ahead;
+	uint64_t needed = segments->end - segments->first - count_unneeded(log);
+	uint64_t lately = (log->counters.write_blocks - log->zeros.ticks[0]) / segment_blocks;
 
-	return log->segments.full || wanted > most ? most : wanted;
+	if (segments->full)
+		return most;
+	return wanted <= most ? wanted : most + needed / SPARE_ONE_IN + lately;
 }
 
 static unsigned drop(struct store_log *log, uint64_t segment, uint32_t which,
@@ -270,6 +280,7 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 	uint32_t rest = segment_blocks - (uint32_t)(segments->ready % segment_blocks);
 	uint32_t step = segments->ahead / STEPS;
 	bool is_new = segment == segments->end;
+	bool keeps;
 
 	if (segments->waits && unneeded == 0)
 		return 0;
@@ -288,7 +299,8 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 		blocks = rest;
 	segments->preparing = true;
 	segments->recycling = is_new && unneeded > 0 && !log->repair.inflight;
-	segments->step = (uint32_t)blocks;
+	keeps = segments->recycling && store_reuse_keeps(log, segments->first);
+	segments->step = keeps ? segment_blocks : (uint32_t)blocks;
 	*ret_op = (struct store_op){.kind = is_new ? STORE_OP_PREPARE : STORE_OP_FILL,
 				    .recycled = segments->recycling ? segments->first
 								    : STORE_NONE_RECYCLED,
@@ -296,10 +308,11 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 				    .blocks = segments->step,
 				    .file_bytes = segment_blocks * QR_BLOCK_BYTES,
 				    .whole = has_snapshot(log),
-				    .zeros = store_zeros_at_once(log),
+				    .zeros = !keeps && store_zeros_at_once(log),
+				    .keeps = keeps,
 				    .tag = store_tag(STORE_PART_SEGMENTS, is_new)};
 	store_op_locate(log, ret_op, segments->ready);
-	segments->written = ret_op->zeros;
+	segments->written = ret_op->zeros || keeps;
 	return 1;
 }
 

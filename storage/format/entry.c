@@ -8,7 +8,7 @@
  *
  * A crash in the middle of a write leaves some 512-byte sectors new and some old. The header lies
  * in the first sector of its block; the payload's checksum is in it; so an entry is valid exactly
- * when every one of its sectors has arrived.
+ * when every one of its sectors has arrived. Over old content that takes the hash (hash.c).
  */
 #include "storage/format/entry.h"
 
@@ -37,12 +37,13 @@
 #define CHAIN_AT 72
 #define COMMIT_AT 80
 #define TIME_AT 88
-#define RESERVED_AT 96
+#define HASH_AT 96
+#define RESERVED_AT 112
 #define RESERVED_BYTES (STORE_ENTRY_HEADER_BYTES - RESERVED_AT)
 
 _Static_assert(HEADER_CRC_AT == VERSION_AT + 4, "version, kind and flags fill four bytes");
 _Static_assert(INDEX_AT % 8 == 0 && FIRST_OFFSET_AT % 8 == 0, "u64 fields lie aligned");
-_Static_assert(RESERVED_AT == TIME_AT + 8 && RESERVED_BYTES == 32, "nothing between the fields");
+_Static_assert(HASH_AT == TIME_AT + 8 && RESERVED_AT == HASH_AT + 16, "nothing between the fields");
 _Static_assert(STORE_ENTRY_HEADER_BYTES <= 512, "the header lies in one sector");
 _Static_assert(STORE_ENTRY_HEADER_BYTES % STORE_CHUNK_ALIGN_BYTES == 0, "chunks lie aligned");
 _Static_assert(RAFT_ENTRY_DATA == 1 && RAFT_ENTRY_CLOSE == 6, "kinds are stored: never renumber");
@@ -70,6 +71,8 @@ void store_entry_encode(uint8_t bytes[STORE_ENTRY_HEADER_BYTES], const struct st
 	store_put_u64(bytes + CHAIN_AT, entry->chain);
 	store_put_u64(bytes + COMMIT_AT, entry->commit);
 	store_put_u64(bytes + TIME_AT, entry->time_ns);
+	store_put_u64(bytes + HASH_AT, entry->payload_hash.low);
+	store_put_u64(bytes + HASH_AT + sizeof(uint64_t), entry->payload_hash.high);
 	memset(bytes + RESERVED_AT, 0, RESERVED_BYTES);
 	store_put_u32(bytes + HEADER_CRC_AT, qr_crc32c(0, bytes, STORE_ENTRY_HEADER_BYTES));
 }
@@ -91,6 +94,9 @@ static bool is_well_formed(const struct store_entry *entry)
 
 	if (entry->index == 0 || entry->term == 0 || entry->commit >= entry->index)
 		return false;
+	if (!store_entry_is_hashed(entry) &&
+	    (entry->payload_hash.low | entry->payload_hash.high) != 0)
+		return false;
 	if (bytes > UINT32_MAX || entry->blocks != qr_blocks_for(bytes))
 		return false;
 	return entry->first_offset <= UINT64_MAX - entry->record_count &&
@@ -100,6 +106,13 @@ static bool is_well_formed(const struct store_entry *entry)
 uint64_t store_entry_time(const uint8_t bytes[STORE_ENTRY_HEADER_BYTES])
 {
 	struct qr_reader reader = qr_reader_over(bytes + TIME_AT, sizeof(uint64_t));
+
+	return qr_read_u64(&reader);
+}
+
+qr_block store_entry_block(const uint8_t bytes[STORE_ENTRY_HEADER_BYTES])
+{
+	struct qr_reader reader = qr_reader_over(bytes + BLOCK_AT, sizeof(uint64_t));
 
 	return qr_read_u64(&reader);
 }
@@ -138,6 +151,8 @@ enum qr_error store_entry_decode(const uint8_t *bytes, struct store_entry *ret_e
 	entry.chain = qr_read_u64(&reader);
 	entry.commit = qr_read_u64(&reader);
 	entry.time_ns = qr_read_u64(&reader);
+	entry.payload_hash.low = qr_read_u64(&reader);
+	entry.payload_hash.high = qr_read_u64(&reader);
 	QR_ASSERT(!reader.failed && qr_reader_left(&reader) == RESERVED_BYTES);
 	if (flags != 0 || !store_is_zero(reader.at, RESERVED_BYTES) || !is_well_formed(&entry))
 		return QR_MALFORMED;
@@ -162,6 +177,8 @@ enum qr_error store_entry_check_place(const struct store_entry *entry,
 	if (expected->linked &&
 	    (entry->chain != expected->chain || entry->first_offset != expected->first_offset))
 		return QR_STALE;
+	if (expected->hashed && !store_entry_is_hashed(entry))
+		return QR_STALE;
 	if (entry->blocks > expected->blocks_max)
 		return QR_MALFORMED;
 	return QR_OK;
@@ -170,8 +187,12 @@ enum qr_error store_entry_check_place(const struct store_entry *entry,
 enum qr_error store_entry_check_payload(const uint8_t *bytes, const struct store_entry *entry)
 {
 	const uint8_t *payload = bytes + STORE_ENTRY_HEADER_BYTES;
+	struct store_hash hash;
 
 	if (qr_crc32c(0, payload, entry->payload_bytes) != entry->payload_crc)
+		return QR_CHECKSUM;
+	hash = store_entry_hash(entry, payload);
+	if (hash.low != entry->payload_hash.low || hash.high != entry->payload_hash.high)
 		return QR_CHECKSUM;
 	return QR_OK;
 }

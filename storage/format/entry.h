@@ -21,6 +21,11 @@
 #define STORE_ENTRY_MAGIC 0x31455251u /* "QRE1" */
 #define STORE_ENTRY_HEADER_BYTES 128
 
+struct store_hash {
+	uint64_t low;
+	uint64_t high;
+};
+
 struct store_entry {
 	enum raft_entry_kind kind;
 	uint64_t cluster;
@@ -37,7 +42,16 @@ struct store_entry {
 	qr_index commit;  /* the leader's commit index when it closed the entry */
 	uint64_t time_ns; /* the leader's wall clock then, ns since 1970; informative */
 	enum store_format format;
+	struct store_hash payload_hash; /* zero below STORE_FORMAT_HASHED */
 };
+
+static inline bool store_entry_is_hashed(const struct store_entry *entry)
+{
+	return entry->format >= STORE_FORMAT_HASHED;
+}
+
+/** The payload_hash that the entry must have. Its index, term and time are the seed. */
+struct store_hash store_entry_hash(const struct store_entry *entry, const uint8_t *payload);
 
 /** Header and payload, without padding. */
 static inline uint32_t store_entry_bytes(const struct store_entry *entry)
@@ -61,6 +75,9 @@ uint64_t store_entry_digest(const uint8_t bytes[STORE_ENTRY_HEADER_BYTES]);
 /** The time stamp of an encoded header that was verified before. */
 uint64_t store_entry_time(const uint8_t bytes[STORE_ENTRY_HEADER_BYTES]);
 
+/** The field `block` of bytes that may be a damaged header. */
+qr_block store_entry_block(const uint8_t bytes[STORE_ENTRY_HEADER_BYTES]);
+
 /** Where and after what an entry is expected. */
 struct store_expected {
 	uint64_t cluster;
@@ -70,6 +87,7 @@ struct store_expected {
 	qr_block block;
 	uint32_t blocks_max; /* up to the end of the stride, or of the bytes at hand */
 	bool linked;	     /* `chain` and `first_offset` are known */
+	bool hashed;	     /* the entry before has a payload hash, so this one needs one too */
 	uint64_t chain;
 	qr_offset first_offset;
 };
@@ -82,7 +100,7 @@ struct store_expected {
  */
 QR_MUST_USE enum qr_error store_entry_check_place(const struct store_entry *entry,
 						  const struct store_expected *expected);
-/** The payload's checksum. `bytes` starts with the header. Errors: QR_CHECKSUM. */
+/** The payload's CRC and hash. `bytes` starts with the header. Errors: QR_CHECKSUM. */
 QR_MUST_USE enum qr_error store_entry_check_payload(const uint8_t *bytes,
 						    const struct store_entry *entry);
 /** Zeros to the end of the last block. Errors: QR_CHECKSUM. */

@@ -44,7 +44,8 @@
 #define START_BEFORE_AT 136
 #define START_OFFSET_AT 144
 #define LIFE_AT 152
-#define SLOT_USED_BYTES (LIFE_AT + 8)
+#define REUSABLE_FROM_AT 160
+#define SLOT_USED_BYTES (REUSABLE_FROM_AT + 8)
 
 _Static_assert(SLOT_USED_BYTES <= 512, "a slot lies in one sector");
 _Static_assert(STORE_SLOT_BYTES == QR_BLOCK_BYTES, "a slot is written as one block");
@@ -82,6 +83,8 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 	store_put_u64(bytes + START_BEFORE_AT, slot->start.before);
 	store_put_u64(bytes + START_OFFSET_AT, slot->start.offset);
 	store_put_u64(bytes + LIFE_AT, slot->state.life);
+	if (slot->format >= STORE_FORMAT_HASHED)
+		store_put_u64(bytes + REUSABLE_FROM_AT, slot->reusable_from);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SLOT_BYTES));
 }
 
@@ -125,6 +128,8 @@ static bool is_well_formed(const struct store_slot *slot)
 		return false;
 	if (slot->serial > STORE_COUNT_MAX || slot->state.generation > STORE_COUNT_MAX)
 		return false;
+	if (slot->format < STORE_FORMAT_HASHED && slot->reusable_from != 0)
+		return false;
 	return is_empty_or_not(&slot->settled) && store_geometry_is_sound(&slot->geometry) &&
 	       store_start_is_sound(&slot->start, &slot->settled, &slot->geometry);
 }
@@ -155,6 +160,7 @@ static bool read_fields(struct qr_reader *reader, struct store_slot *slot, uint3
 	slot->start.before = qr_read_u64(reader);
 	slot->start.offset = qr_read_u64(reader);
 	slot->state.life = qr_read_u64(reader);
+	slot->reusable_from = qr_read_u64(reader);
 	return reserved == 0;
 }
 

@@ -62,6 +62,8 @@ struct store_slot {
 	struct store_start start; /* at or below the settled prefix */
 	bool reset; /* the log begins at `settled`, with nothing: segments that are there are old */
 	enum store_format format; /* the highest that this replica has stored; it never falls */
+	/* Segments below this one are zeroed before reuse. Stored from STORE_FORMAT_HASHED on. */
+	uint64_t reusable_from;
 };
 
 /** Whether a log that reaches to `within` can begin there. */

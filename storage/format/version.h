@@ -1,7 +1,8 @@
 /*
- * The versions of the log format. Every entry carries the oldest version that can express it, so a
- * log stays readable by older releases until it uses a newer feature. The slots carry the highest
- * version that the replica has stored. dataplane/node/formats.c decides when a log may switch.
+ * The versions of the log format. An entry carries the oldest version that can express it, so a
+ * log stays readable by older releases until it uses a newer feature. From version 3 on, no entry
+ * has a lower version than its predecessor. The slots carry the highest version that the replica
+ * has stored. dataplane/node/formats.c decides when a log may switch.
  */
 #ifndef QR_STORE_FORMAT_VERSION_H
 #define QR_STORE_FORMAT_VERSION_H
@@ -18,7 +19,8 @@
 	X(FIRST, STORE_KIND(DATA) | STORE_KIND(NOOP) | STORE_KIND(CONFIGURATION) |                 \
 			 STORE_KIND(SESSION) | STORE_KIND(TRIM))                                   \
 	X(ATTRIBUTED, STORE_KIND(DATA)) /* release 0.2.0 */                                        \
-	X(CLOSABLE, STORE_KIND(CLOSE))
+	X(CLOSABLE, STORE_KIND(DATA) | STORE_KIND(NOOP) | STORE_KIND(CONFIGURATION) |              \
+			    STORE_KIND(SESSION) | STORE_KIND(TRIM) | STORE_KIND(CLOSE))
 
 enum store_format {
 	STORE_FORMAT_UNSET, /* is encoded as STORE_FORMAT_FIRST */
@@ -28,6 +30,8 @@ enum store_format {
 		STORE_FORMAT_END
 };
 
+/* From this format on, an entry's header also holds a hash of its payload. */
+#define STORE_FORMAT_HASHED STORE_FORMAT_CLOSABLE
 #define STORE_FORMAT_NEWEST (STORE_FORMAT_END - 1)
 
 static inline uint16_t store_format_number(enum store_format format)

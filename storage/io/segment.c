@@ -10,8 +10,9 @@
  * without writing them does that (space.h). Else zeros are written if the engine asks for them, in
  * small pieces, one at a time for all groups of the core; or the space is only allocated.
  *
- * A file that is used again keeps its space and loses what it holds. Where a file system cannot do
- * that, or cannot allocate without writing, the whole file is written.
+ * A reused file keeps its space, and loses its content unless the operation says `keeps`.
+ * Where a file system cannot do that, or cannot allocate without writing, the whole file is
+ * written.
  *
  * One that goes is gone for good before the next one can go, and before it is anything else: the
  * folder is synced. Else a crash may bring an earlier one back and not a later one, and the hole
@@ -82,7 +83,8 @@ static void start_allocate(struct store_io *io)
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_ALLOCATE);
 
 	if (prepare->recycled[0] != 0) {
-		io_uring_prep_fallocate(sqe, 0, FALLOC_FL_ZERO_RANGE, 0, op->file_bytes);
+		io_uring_prep_fallocate(sqe, 0, op->keeps ? 0 : FALLOC_FL_ZERO_RANGE, 0,
+					op->file_bytes);
 	} else {
 		io_uring_prep_fallocate(sqe, 0, 0, (off_t)from_bytes,
 					(off_t)(op->file_bytes - from_bytes));
@@ -172,7 +174,8 @@ static void make_space(struct store_io *io)
 	const struct io_prepare *prepare = &io->prepare;
 	const struct store_op *op = &io->requests[prepare->request].op;
 
-	if (!prepare->cannot_clear) {
+	QR_ASSERT(!op->keeps || !op->zeros);
+	if (!op->keeps && !prepare->cannot_clear) {
 		start_space(io, IO_PREPARE_CLEAR);
 	} else if (op->zeros) {
 		start_piece(io);

@@ -55,7 +55,7 @@ static enum qr_error append(const struct appending *appending, enum raft_entry_k
 	struct tool_restored *restored = appending->restored;
 	struct store_prefix *last = appending->last;
 	uint8_t block[QR_BLOCK_BYTES] = {0};
-	const struct store_entry entry = {
+	struct store_entry entry = {
 		.kind = kind,
 		.cluster = restored->cluster,
 		.group = restored->group.group,
@@ -74,6 +74,9 @@ static enum qr_error append(const struct appending *appending, enum raft_entry_k
 	enum qr_error error;
 
 	QR_ASSERT(payload.size_bytes <= PAYLOAD_MAX);
+	if (restored->format >= STORE_FORMAT_HASHED)
+		entry.format = restored->format;
+	entry.payload_hash = store_entry_hash(&entry, payload.data);
 	memcpy(block + STORE_ENTRY_HEADER_BYTES, payload.data, payload.size_bytes);
 	store_entry_encode(block, &entry);
 	error = tool_restored_entry(restored, &entry, block);

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "consensus/wire/client.h"
+
 static const char *kind_name(enum raft_entry_kind kind)
 {
 	switch (kind) {
@@ -23,7 +25,25 @@ static const char *kind_name(enum raft_entry_kind kind)
 	}
 }
 
-static void print_entry(const struct store_entry *entry, bool json)
+/** @param bytes  header and payload. */
+static bool has_attributes(const struct store_entry *entry, struct qr_span bytes)
+{
+	struct qr_reader payload =
+		qr_reader_over(bytes.data + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes);
+	struct store_chunk chunk;
+	struct qr_span body;
+
+	if (!store_entry_is_hashed(entry))
+		return entry->format == STORE_FORMAT_ATTRIBUTED;
+	while (entry->kind == RAFT_ENTRY_DATA &&
+	       store_chunk_next(&payload, &chunk, &body) == QR_OK) {
+		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED)
+			return true;
+	}
+	return false;
+}
+
+static void print_entry(const struct store_entry *entry, struct qr_span bytes, bool json)
 {
 	const char *attributes = json ? ",\"attributes\":true" : " attributes";
 
@@ -39,7 +59,7 @@ static void print_entry(const struct store_entry *entry, bool json)
 		     entry->record_count, (unsigned long long)entry->commit,
 		     (unsigned long long)entry->time_ns, entry->payload_crc,
 		     (unsigned long long)entry->chain,
-		     entry->format == STORE_FORMAT_ATTRIBUTED ? attributes : "");
+		     has_attributes(entry, bytes) ? attributes : "");
 }
 
 /** What was asked for has been given up. */
@@ -73,7 +93,7 @@ static int dump_group(const struct tool_directory *directory, const struct tool_
 			tell_start(directory, options, entry.index);
 		if (entry.index < options->from)
 			continue;
-		print_entry(&entry, options->json);
+		print_entry(&entry, bytes, options->json);
 		printed++;
 	}
 	if (error != QR_OK && error != QR_NOT_FOUND)

@@ -327,6 +327,8 @@ static enum qr_error write_slots(struct tool_restored *restored, const struct st
 		.settled = *last,
 		.start = restored->group.start,
 		.format = restored->format,
+		/* Nobody has examined the restored entries (storage/engine/reuse.c). */
+		.reusable_from = last->block / restored->segment_blocks + 1,
 	};
 
 	slot.settled.chain = restored->chain;

@@ -6,18 +6,37 @@
 
 #include "consensus/base/assert.h"
 #include "tests/crash/tap.h"
+#include "tests/unit/storage/forge.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define TX_BURST 32
 #define APPENDS_PER_TURN 6
 #define BUFFER_BYTES (256u << 10)
 #define TIMEOUT_NS 120000000000u
 #define LAZY_TIMEOUT_NS 2000000000u
+#define RECORD_BYTES_MAX (1u << 20)
+/* If all records have 8n + 4 bytes, this byte of each lies at a multiple of 8 in its entry. */
+#define ALIGNED_AT (LOAD_RECORD_MIN + 4)
 #define MEMORY_ALIGN 4096u
 #define MEMORY_BYTES ((size_t)16 << 20)
 
 /* ---- records ---- */
+
+/*
+ * Rounds with an odd seed have retention, so they reuse files. In half of them the records imitate
+ * entry headers. In the other half, old and new sectors can replace each other under the CRC32C.
+ */
+static bool has_forged_headers(uint64_t seed)
+{
+	return seed % 4 == 1;
+}
+
+static bool has_collisions(uint64_t seed)
+{
+	return seed % 4 == 3;
+}
 
 static uint64_t fill_of(uint64_t seed, uint32_t producer, uint64_t sequence)
 {
@@ -36,11 +55,19 @@ static uint8_t fill_byte(uint64_t fill, size_t at)
 void load_record(uint64_t seed, uint32_t producer, uint64_t sequence, struct qr_writer *writer)
 {
 	uint64_t fill = fill_of(seed, producer, sequence);
+	uint8_t *record = writer->at;
+	size_t size_bytes = (size_t)(writer->end - record);
 
 	qr_write_u64(writer, producer);
 	qr_write_u64(writer, sequence);
 	for (size_t at = 0; writer->at < writer->end; at++)
 		qr_write_u8(writer, fill_byte(fill, at));
+	if (writer->failed)
+		return;
+	if (has_forged_headers(seed))
+		forge_headers(record, LOAD_RECORD_MIN, size_bytes);
+	if (has_collisions(seed) && size_bytes > ALIGNED_AT)
+		forge_collisions(record + ALIGNED_AT, size_bytes - ALIGNED_AT);
 }
 
 bool load_is_record(uint64_t seed, struct qr_span record, uint32_t *ret_producer,
@@ -49,14 +76,15 @@ bool load_is_record(uint64_t seed, struct qr_span record, uint32_t *ret_producer
 	struct qr_reader reader = qr_reader_over(record.data, record.size_bytes);
 	uint32_t producer = (uint32_t)qr_read_u64(&reader);
 	uint64_t sequence = qr_read_u64(&reader);
-	uint64_t fill = fill_of(seed, producer, sequence);
+	static uint8_t wanted[RECORD_BYTES_MAX];
+	struct qr_writer writer;
 
-	if (reader.failed)
+	if (reader.failed || record.size_bytes > sizeof(wanted))
 		return false;
-	for (size_t at = 0; reader.at < reader.end; at++) {
-		if (qr_read_u8(&reader) != fill_byte(fill, at))
-			return false;
-	}
+	writer = qr_writer_over(wanted, record.size_bytes);
+	load_record(seed, producer, sequence, &writer);
+	if (memcmp(wanted, record.data, record.size_bytes) != 0)
+		return false;
 	*ret_producer = producer;
 	*ret_sequence = sequence;
 	return true;
@@ -168,13 +196,16 @@ static uint32_t draw_size(struct load *load)
 
 	if (bound > load->record_max)
 		bound = load->record_max;
+	if (has_collisions(load->cluster->round.seed))
+		return ALIGNED_AT +
+		       8 * (uint32_t)qr_prng_below(&load->prng, (bound - ALIGNED_AT) / 8);
 	return LOAD_RECORD_MIN + (uint32_t)qr_prng_below(&load->prng, bound - LOAD_RECORD_MIN + 1);
 }
 
 /** @return false: not now. */
 static bool append(struct load *load, struct load_producer *producer)
 {
-	static uint8_t record[1u << 20];
+	static uint8_t record[RECORD_BYTES_MAX];
 	uint32_t size_bytes = draw_size(load);
 	struct qr_writer writer = qr_writer_over(record, size_bytes);
 	struct tape_event event = {.kind = TAPE_APPENDED};

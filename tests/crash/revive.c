@@ -14,6 +14,7 @@
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
 #include "storage/io/io.h"
+#include "tests/unit/storage/forge.h"
 
 #include <sched.h>
 #include <stdlib.h>
@@ -394,8 +395,7 @@ static enum qr_error end_op(struct revive *revive, const struct files *files,
 }
 
 /** Whether something behind the end could ever be taken for an entry of this log. */
-static bool has_remains(const struct revive *revive, qr_group group, const struct files *files,
-			qr_index last)
+static bool has_remains(const struct revive *revive, qr_group group, const struct files *files)
 {
 	uint32_t segment_blocks = revive->truth->round.segment_blocks;
 	qr_block end = (files->extent.first + files->extent.count) * segment_blocks;
@@ -405,11 +405,9 @@ static bool has_remains(const struct revive *revive, qr_group group, const struc
 		const struct media_file *file =
 			number == MEDIA_NONE ? NULL : media_file(revive->media, number);
 		uint32_t at = (uint32_t)(block % segment_blocks) * QR_BLOCK_BYTES;
-		struct store_entry entry;
 
 		if (file != NULL && at < file->size_bytes &&
-		    store_entry_decode(file->data + at, &entry) == QR_OK && entry.group == group &&
-		    entry.block == block && entry.index > last)
+		    forge_could_mislead(file->data + at, group, block))
 			return true;
 	}
 	return false;
@@ -464,7 +462,7 @@ static void look_around(const struct revive *revive, qr_group group, const struc
 			struct revived *revived)
 {
 	revived->trimmed = files->extent.first > 0;
-	revived->remains = has_remains(revive, group, files, revived->last);
+	revived->remains = has_remains(revive, group, files);
 	if (revived->base == 0 || revived->wrong != NULL || revived->invented)
 		return;
 	revived->missing = find_missing(revive, files, revived);

@@ -20,7 +20,7 @@ static void check_nothing_behind(struct sim_world *world, qr_node node, qr_group
 
 		if (!sim_media_has_segment(media, group, place.segment))
 			return;
-		if (!sim_media_is_zero(sim_media_promised(media, place))) {
+		if (!sim_media_is_free(media, place)) {
 			sim_fail(world, 21,
 				 "node %u has something in block %lu of group %u, which ends at "
 				 "%lu",

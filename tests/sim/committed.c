@@ -8,6 +8,7 @@
 #include "tests/sim/attributes.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
+#include "tests/unit/storage/forge.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -22,7 +23,7 @@ static uint64_t mixed(uint64_t value)
 	return value;
 }
 
-/** A record is its number, and bytes that follow from it. */
+/** A record is its number, and bytes that follow from it. In every third world some are crafted. */
 static void fill(uint8_t *bytes, uint32_t size_bytes, uint32_t number, uint64_t seed)
 {
 	uint64_t word = mixed(seed ^ (uint64_t)number << 32);
@@ -36,6 +37,8 @@ static void fill(uint8_t *bytes, uint32_t size_bytes, uint32_t number, uint64_t 
 	}
 	for (; at < size_bytes; at++)
 		bytes[at] = (uint8_t)(word >> 8 * (at % sizeof(word)));
+	if (seed % 3 == 0 && number % 2 == 0)
+		forge_headers(bytes, sizeof(head), size_bytes);
 }
 
 uint32_t sim_oracle_append(struct sim_world *world, qr_group group, uint8_t *bytes,

@@ -160,7 +160,7 @@ static bool is_unused(const struct sim_media *media, qr_group group, uint64_t se
 	    segment + 1 != media->groups[group].segment_count)
 		return false;
 	for (; place.block < media->segment_blocks; place.block++) {
-		if (!sim_media_is_zero(sim_media_promised(media, place)))
+		if (!sim_media_is_free(media, place))
 			return false;
 	}
 	return true;
@@ -229,14 +229,29 @@ static void add_segment(struct sim_disk *disk, const struct store_op *op)
 	segment->whole = op->whole || op->recycled != STORE_NONE_RECYCLED;
 }
 
+/** The file of the first segment becomes a new last one. */
+static void recycle(struct sim_world *world, struct sim_disk *disk, const struct store_op *op)
+{
+	add_segment(disk, op);
+	if (op->keeps)
+		sim_media_hand_on(&disk->media, op->group);
+	drop(world, disk, op->group, op->recycled);
+	for (uint32_t b = 0; b < disk->media.segment_blocks; b++) {
+		if (!sim_media_is_free(&disk->media, sim_disk_place(op, b))) {
+			sim_fail(world, 21,
+				 "block %u of new segment %lu of group %u is like an entry", b,
+				 (unsigned long)op->segment, op->group);
+		}
+	}
+}
+
 static enum qr_error prepare(struct sim_world *world, struct sim_disk *disk,
 			     const struct store_op *op)
 {
 	if (sim_media_has_segment(&disk->media, op->group, op->segment))
 		return QR_OK;
 	if (op->recycled != STORE_NONE_RECYCLED) {
-		drop(world, disk, op->group, op->recycled);
-		add_segment(disk, op);
+		recycle(world, disk, op);
 		return QR_OK;
 	}
 	if (!take_room(world, disk, op->whole ? world->plan->geometry.segment_blocks : op->blocks))
@@ -253,7 +268,7 @@ static enum qr_error fill(struct sim_world *world, struct sim_disk *disk, const 
 	uint32_t end = from + op->blocks;
 
 	for (uint32_t b = 0; b < op->blocks; b++) {
-		if (!sim_media_is_zero(sim_media_promised(&disk->media, sim_disk_place(op, b)))) {
+		if (!sim_media_is_free(&disk->media, sim_disk_place(op, b))) {
 			sim_fail(world, 9, "block %u of segment %lu of group %u is used, not free",
 				 from + b, (unsigned long)op->segment, op->group);
 		}
@@ -648,14 +663,14 @@ static void leave_segment(struct sim_world *world, struct sim_disk *disk, const 
 	}
 	if (sim_media_has_segment(&disk->media, op->group, op->segment) || sim_percent(world, 50))
 		return;
-	if (op->recycled != STORE_NONE_RECYCLED) {
-		drop(world, disk, op->group, op->recycled);
-		if (sim_percent(world, 50))
-			return; /* it has its temporary name */
-	} else if (disk->full_until_ns > world->now_ns) {
-		return;
+	if (op->recycled == STORE_NONE_RECYCLED) {
+		if (disk->full_until_ns <= world->now_ns)
+			add_segment(disk, op);
+	} else if (sim_percent(world, 50)) {
+		drop(world, disk, op->group, op->recycled); /* it has its temporary name */
+	} else {
+		recycle(world, disk, op);
 	}
-	add_segment(disk, op);
 }
 
 void sim_disk_crash(struct sim_world *world, qr_node node, bool power)

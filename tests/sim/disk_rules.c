@@ -96,11 +96,34 @@ static void check_zeros(struct sim_world *world, qr_node node, const struct stor
 		place = sim_media_place(&disk->media, op->group, behind);
 		if (!sim_media_has_segment(&disk->media, op->group, place.segment))
 			return;
-		if (!sim_media_is_zero(sim_media_promised(&disk->media, place))) {
+		if (!sim_media_is_free(&disk->media, place)) {
 			sim_fail(world, 11,
 				 "node %u zeroes a suffix of group %u below block %lu, which holds "
 				 "something",
 				 node, op->group, (unsigned long)behind);
+		}
+	}
+}
+
+/** Over old content, only the payload hash tells a torn write from a whole one. */
+static void check_hashes(struct sim_world *world, qr_node node, const struct store_op *op)
+{
+	const struct sim_media *media = &world->nodes[node].disk.media;
+	struct store_entry entry;
+	uint32_t b = 0;
+
+	if (op->kind != STORE_OP_WRITE || is_repair(world, node, op) || sim_world_had_damage(world))
+		return;
+	while (b < op->blocks &&
+	       store_entry_decode(op->data + (size_t)b * QR_BLOCK_BYTES, &entry) == QR_OK) {
+		for (uint32_t end = b + entry.blocks; b < end; b++) {
+			if (!store_entry_is_hashed(&entry) &&
+			    !sim_media_is_zero(sim_media_promised(media, sim_disk_place(op, b)))) {
+				sim_fail(world, 21,
+					 "node %u writes entry %lu of group %u over old content "
+					 "without a hash",
+					 node, (unsigned long)entry.index, op->group);
+			}
 		}
 	}
 }
@@ -150,6 +173,7 @@ void sim_disk_check_write(struct sim_world *world, qr_node node, const struct st
 	}
 	check_zeros(world, node, op);
 	check_repair(world, node, op);
+	check_hashes(world, node, op);
 	if (op->kind == STORE_OP_WRITE_SNAPSHOT)
 		check_newest_snapshot(world, node, op);
 	if (op->kind == STORE_OP_WRITE_SLOT)

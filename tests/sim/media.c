@@ -6,6 +6,7 @@
 
 #include "consensus/base/assert.h"
 #include "tests/sim/memory.h"
+#include "tests/unit/storage/forge.h"
 
 #include <string.h>
 
@@ -74,6 +75,18 @@ void sim_media_drop_last_segment(struct sim_media *media, qr_group number)
 {
 	drop_segment(media, number, media->groups[number].segment_count - 1);
 	media->groups[number].segment_count--;
+}
+
+void sim_media_hand_on(struct sim_media *media, qr_group number)
+{
+	struct sim_media_group *group = &media->groups[number];
+	struct sim_segment *first = &group->segments[group->segment_first];
+	struct sim_segment *last = &group->segments[group->segment_count - 1];
+	uint8_t **empty = last->blocks;
+
+	last->blocks = first->blocks;
+	first->blocks = empty;
+	group->kept++;
 }
 
 struct store_extent sim_media_extent(const struct sim_media *media, qr_group number)
@@ -178,6 +191,16 @@ const uint8_t *sim_media_block(const struct sim_media *media, qr_group group, qr
 bool sim_media_is_zero(const uint8_t *bytes)
 {
 	return bytes == zeros || memcmp(bytes, zeros, QR_BLOCK_BYTES) == 0;
+}
+
+bool sim_media_is_free(const struct sim_media *media, struct sim_place place)
+{
+	const uint8_t *bytes = sim_media_promised(media, place);
+	qr_block block = (qr_block)place.segment * media->segment_blocks + place.block;
+
+	if (media->groups[place.group].segment_first == 0)
+		return sim_media_is_zero(bytes);
+	return !forge_could_mislead(bytes, place.group, block);
 }
 
 static bool is_same(const struct sim_place *a, const struct sim_place *b)

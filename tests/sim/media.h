@@ -50,6 +50,7 @@ struct sim_media_group {
 	uint32_t segment_first; /* segments first..count-1 exist */
 	uint32_t segment_count;
 	uint32_t segment_room;
+	uint32_t kept; /* segments that began with the old content of their file */
 	struct sim_segment *segments;
 	uint8_t *slots[STORE_SLOTS];
 	uint32_t snapshot_blocks[STORE_SNAPSHOTS]; /* how long the files are */
@@ -72,6 +73,8 @@ void sim_media_add_segment(struct sim_media *media, qr_group number, uint64_t se
 void sim_media_drop_segment(struct sim_media *media, qr_group number);
 /** So does the last one. */
 void sim_media_drop_last_segment(struct sim_media *media, qr_group number);
+/** Move the content of the first segment to the last one, which is new. */
+void sim_media_hand_on(struct sim_media *media, qr_group number);
 /** A log is deleted: it stays as the device promised it, whatever happens. */
 void sim_media_retire(struct sim_media *media, qr_group number);
 /** The files, and how far they are written. */
@@ -96,6 +99,11 @@ const uint8_t *sim_media_at(const struct sim_media *media, struct sim_place plac
 const uint8_t *sim_media_block(const struct sim_media *media, qr_group group, qr_block block);
 /** Whether a block holds zeros. @param bytes  as one of the above returned it. */
 bool sim_media_is_zero(const uint8_t *bytes);
+/**
+ * Whether a place of the log is, as promised, fit to lie behind the end: zeros or, once files are
+ * used again, whatever cannot be taken for an entry.
+ */
+bool sim_media_is_free(const struct sim_media *media, struct sim_place place);
 /**
  * Replace a block.
  * @param bytes  its sectors with a bit in `sectors` are taken.

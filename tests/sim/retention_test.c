@@ -97,6 +97,51 @@ static void a_log_grows_no_further_than_it_is_kept(void **state)
 	story_end(story);
 }
 
+static uint32_t kept_of(const struct story *story, qr_node node)
+{
+	return story->world.nodes[node].disk.media.groups[1].kept;
+}
+
+/* Each node in turn loses power while it writes over old content. */
+static void reused_files_keep_their_content(void **state)
+{
+	struct story *story = begin(50, 2);
+
+	(void)state;
+	for (qr_node node = 1; node <= 3; node++) {
+		uint32_t kept = kept_of(story, node);
+
+		STORY_AWAIT(story, kept_of(story, node) > kept + 3);
+		STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
+			       story_group(story, node)->log->writes.inflight > 0);
+		assert_true(sim_node_crash(&story->world, node, true,
+					   story->world.now_ns + STORY_SECOND));
+		STORY_AWAIT(story, story_all_run(story));
+	}
+	story_end(story);
+}
+
+/* Records of this seed are full of headers, and some of those lie at the beginning of a block. */
+static void files_with_crafted_records_are_zeroed(void **state)
+{
+	struct story *story = story_create(48, 3);
+
+	(void)state;
+	story->plan.retention_blocks = 4 * story->plan.geometry.segment_blocks;
+	story->plan.retention_hold_ns = STORY_SECOND;
+	story->plan.record_bytes = 16000;
+	story->plan.appends_per_second = 100;
+	story_begin(story);
+	STORY_AWAIT(story, store_log_slot(story_group(story, 1)->log)->reusable_from > 0);
+	for (unsigned round = 0; round < 12; round++) {
+		run_until_gone(story, log_of(story)->record_count);
+		assert_true(sim_node_crash(&story->world, (qr_node)(round % 3 + 1), true,
+					   story->world.now_ns + STORY_MS));
+		STORY_AWAIT(story, story_all_run(story));
+	}
+	story_end(story);
+}
+
 /* What it lacks is not there any more: it gets the state, and the log from there on. */
 static void a_node_that_was_away_too_long_begins_with_a_snapshot(void **state)
 {
@@ -673,6 +718,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_log_grows_no_further_than_it_is_kept),
+		cmocka_unit_test(reused_files_keep_their_content),
+		cmocka_unit_test(files_with_crafted_records_are_zeroed),
 		cmocka_unit_test(a_node_that_was_away_too_long_begins_with_a_snapshot),
 		cmocka_unit_test(nobody_waits_for_a_node_that_is_being_filled),
 		cmocka_unit_test(a_crash_while_it_is_filled_begins_it_again),

@@ -177,6 +177,9 @@ def of_a_log_that_begins_later():
         wait_trimmed(nodes)
         before = nodes.quorate("read", "demo", "--from", "start", "--offsets").stdout.splitlines()
         equal(set(nodes.stop()), {0}, "exits")
+        alone = os.path.join(nodes.directory, "alone")
+        tool(nodes, "restore", path, alone, "--node", "1", "--members", "1")
+        tool(nodes, "verify", alone)  # the log has payload hashes, so the new configuration entry needs one
         put_away(nodes)
         for node in nodes.nodes:
             with open(path, "rb") as file:

@@ -9,10 +9,13 @@ snapshot of its leader, also if it is killed while it is filled.
 import glob
 import os
 import re
+import struct
 import time
 
 import tap
+import wire
 from cluster import wait_for
+from segments import MAGIC, Segments
 from tap import check, diag
 from traffic import Stream, stop_and_compare
 
@@ -34,9 +37,9 @@ def disk_bytes(nodes, node):
     return total
 
 
-def append(nodes, megabytes):
-    count = megabytes * MIB // len(RECORD)
-    lines = b"".join(b"%d %s\n" % (number, RECORD) for number in range(count))
+def append(nodes, megabytes, record=RECORD):
+    count = megabytes * MIB // len(record)
+    lines = b"".join(b"%d %s\n" % (number, record) for number in range(count))
     nodes.quorate("append", "demo", input=lines)
 
 
@@ -75,6 +78,47 @@ def old_records_go():
         wait_for(lambda: start_of(nodes) >= start, 60, "the log begins no earlier than before")
         nodes.wait_converged()
         stop_and_compare(nodes)
+
+
+FORGED_BLOCK = 1 << 40
+
+
+def forged_record():
+    """Sound headers of another cluster, 129 bytes apart: one block in 129 begins with one."""
+    head = MAGIC + struct.pack("<HBB", 1, 2, 0)
+    rest = struct.pack("<IQIIQQQI", 0, 1, 1, 0, 1 << 40, 1, FORGED_BLOCK, 1).ljust(116, b"\0")
+    header = head + struct.pack("<I", wire.crc32c(head + bytes(4) + rest)) + rest
+    check(b"\n" not in header, "a record is a line")
+    return (header + b"x") * 400
+
+
+def append_in_steps(nodes, steps, record):
+    """In each step, one file expires and one is needed."""
+    for _ in range(steps):
+        append(nodes, 2, record)
+        wait_for(lambda: (nodes.end() - start_of(nodes)) * len(record) < 20 * MIB, 60,
+                 "retention keeps up")
+
+
+def old_blocks_after(nodes, record):
+    """Fill the log several times. Returns the blocks named by the headers that then lie after its ends."""
+    nodes.start()
+    nodes.leader()
+    append_in_steps(nodes, 20, record)
+    nodes.wait_converged()
+    stop_and_compare(nodes)
+    for node in nodes.nodes:
+        said = nodes.quorate("verify", nodes.data(node)).stdout.decode()
+        check("torn" not in said, f"old content is taken for a torn tail: {said}")
+    return [entry.block for node in nodes.nodes for entry in Segments(nodes.data(node)).unused_headers()]
+
+
+def files_keep_their_content():
+    """reused files keep their content, unless a record in them looks like an entry"""
+    crafted = forged_record()
+    with tap.small_cluster(KEPT, logs=LOGS) as nodes:
+        check(old_blocks_after(nodes, b"x" * len(crafted)), "no file has kept its entries")
+        check(FORGED_BLOCK not in old_blocks_after(nodes, crafted), "a crafted header lies after the end of the log")
 
 
 def fall_behind(nodes, node):
@@ -164,5 +208,5 @@ def a_slow_follower_is_named():
 
 
 if __name__ == "__main__":
-    tap.run([old_records_go, filled_from_a_snapshot, killed_while_it_is_filled,
-              empty_disk_is_filled, a_slow_follower_is_named])
+    tap.run([old_records_go, files_keep_their_content, filled_from_a_snapshot, killed_while_it_is_filled,
+             empty_disk_is_filled, a_slow_follower_is_named])

@@ -95,6 +95,23 @@ class Segments:
     def _path(self, number):
         return os.path.join(self.folder, f"{number:016x}.seg")
 
+    def headers(self):
+        """(block, header) for every block that begins like a header. The node must be stopped."""
+        segment_blocks = self.slot().segment_blocks
+        for name in sorted(name for name in os.listdir(self.folder) if name.endswith(".seg")):
+            number = int(name[:16], 16)
+            data = pread(self._path(number), 0, segment_blocks * BLOCK)
+            for at in range(0, len(data), BLOCK):
+                entry = self._entry(data[at:at + HEADER_BYTES])
+                if entry:
+                    yield number * segment_blocks + at // BLOCK, entry
+
+    def unused_headers(self):
+        """The headers that lie after the last entry."""
+        found = list(self.headers())
+        end = max(at + entry.blocks for at, entry in found if entry.block == at)
+        return [entry for at, entry in found if at >= end]
+
     def place(self, entry):
         """(segment, byte) where an entry begins."""
         segment_blocks = self.slot().segment_blocks

@@ -16,8 +16,10 @@ import subprocess
 import time
 
 import keyed
+import retention
 import tap
 from cluster import Daemons, mortal, wait_for
+from segments import Segments
 from tap import Failure, Skip, check, diag, equal
 from traffic import Stream, Witness, read_lines, stop_and_compare, verify
 
@@ -200,6 +202,26 @@ def many_partitions_are_followed():
         equal(len({record[:2] for record in follower.finish().records()}), 4 * len(lines), "different records")
 
 
+def files_are_zeroed_until_all_are_upgraded():
+    """A log with retention stays readable for a member of 0.2.0, and keeps old content once all members are upgraded"""
+    released = released_build(COMMIT_0_2_0)
+    with tap.small_cluster(retention.KEPT, logs=retention.LOGS) as nodes:
+        def old_headers_after_load(build_of_node_3):
+            nodes.build = build_of_node_3
+            nodes.start(3)
+            nodes.build = tap.BUILD
+            for node in (1, 2):
+                nodes.start(node)
+            nodes.quorate("member", "transfer", "demo", "1")
+            retention.append_in_steps(nodes, 20, retention.RECORD)
+            nodes.wait_converged()
+            nodes.stop()
+            return Segments(nodes.data(1)).unused_headers()
+
+        equal(old_headers_after_load(released), [], "old headers beside a member of the release")
+        check(old_headers_after_load(tap.BUILD), "no file has kept its entries after the upgrade")
+
+
 def roll(released):
     with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons, contextlib.ExitStack() as stack:
         nodes.build = released
@@ -240,4 +262,4 @@ def rolling_upgrade_from_0_2_0():
 
 if __name__ == "__main__":
     tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
-             an_old_node_is_refused_as_a_member, halves_of_both_builds])
+             an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded])

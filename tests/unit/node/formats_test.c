@@ -3,6 +3,7 @@
 #include "tests/unit/unit.h"
 
 #include "consensus/base/crc.h"
+#include "storage/engine/internal.h"
 
 #define TEXT(literal) ((struct qr_span){(const uint8_t *)(literal), sizeof(literal) - 1})
 #define KEYED TEXT("\4\0\0\0\1\1kv")
@@ -231,6 +232,24 @@ static void a_node_that_is_too_old_becomes_no_learner(void **state)
 	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_UNSUPPORTED);
 }
 
+static void a_trim_switches_the_log_only_if_all_members_support_hashes(void **state)
+{
+	(void)state;
+	say(3, 0xe);
+	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
+	dp_formats_forget(rig->core, 3);
+	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
+	assert_int_equal(group()->format.awaited, 0);
+	peer_send(rig, 3, group()->config.group,
+		  &(struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
+					 .term = group()->raft.state.term,
+					 .log_term = STORE_FORMAT_NEWEST,
+					 .last = 0xe});
+	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_HASHED);
+	memcpy(group()->config.name, "_audit", sizeof("_audit"));
+	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
+}
+
 static void a_log_is_closed_once_its_close_entry_is_committed(void **state)
 {
 	(void)state;
@@ -263,6 +282,7 @@ static void a_closed_log_stays_closed_after_a_start_from_a_snapshot(void **state
 	rig_drain(rig);
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_UNKNOWN_GROUP);
 	assert_true(group()->format.switched[STORE_FORMAT_CLOSABLE] > group()->close_index);
+	assert_int_equal(group()->log->hashed_from, group()->format.switched[STORE_FORMAT_HASHED]);
 }
 
 static void the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed(void **state)
@@ -339,6 +359,7 @@ int main(void)
 		STORY(a_member_of_format_2_prevents_closing_but_not_attributes),
 		STORY(a_future_release_supports_all_formats_of_this_one),
 		STORY(a_node_that_is_too_old_becomes_no_learner),
+		STORY(a_trim_switches_the_log_only_if_all_members_support_hashes),
 		STORY(a_log_is_closed_once_its_close_entry_is_committed),
 		STORY(a_closed_log_stays_closed_after_a_start_from_a_snapshot),
 		STORY(the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed),

@@ -2,6 +2,8 @@
 
 #include "consensus/base/assert.h"
 #include "storage/format/zero.h"
+#include "tests/unit/storage/forge.h"
+#include "tests/unit/storage/rig.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -94,15 +96,29 @@ void disk_start(struct disk *disk, const struct store_op *op)
 	memcpy(pending->copy, op->data, op->size_bytes);
 }
 
+/** Zeros or, once files are used again, whatever cannot be taken for an entry. */
+static bool is_free(struct disk *disk, uint64_t segment, uint32_t from, uint32_t blocks)
+{
+	qr_block first = segment * disk->segment_blocks + from;
+
+	for (qr_block block = first; block < first + blocks; block++) {
+		const uint8_t *bytes = disk_block(disk, block);
+
+		if (disk->extent.first == 0 ? !store_is_zero(bytes, QR_BLOCK_BYTES)
+					    : forge_could_mislead(bytes, RIG_GROUP, block))
+			return false;
+	}
+	return true;
+}
+
 /** The first one or, if nothing was ever in it, the last one. */
 static void drop(struct disk *disk, uint64_t segment)
 {
-	size_t bytes = (size_t)disk->segment_blocks * QR_BLOCK_BYTES;
 	bool is_first = segment == disk->extent.first;
 
 	QR_ASSERT(disk->extent.count > 0);
 	QR_ASSERT(is_first || (segment == disk->extent.first + disk->extent.count - 1 &&
-			       store_is_zero(disk->segments[segment], bytes)));
+			       is_free(disk, segment, 0, disk->segment_blocks)));
 	if (segment >= disk->lent_count)
 		free(disk->segments[segment]);
 	disk->segments[segment] = NULL;
@@ -125,7 +141,7 @@ static enum qr_error fill(struct disk *disk, const struct store_op *op)
 	uint32_t *filled = &disk->filled[op->segment];
 	uint32_t end = op->kind == STORE_OP_FREE ? from : from + op->blocks;
 
-	QR_ASSERT(store_is_zero(target(disk, op), op->size_bytes));
+	QR_ASSERT(is_free(disk, op->segment, from, op->blocks));
 	QR_ASSERT(from <= *filled && from + op->blocks <= disk->segment_blocks);
 	QR_ASSERT(op->kind == STORE_OP_FILL || from + op->blocks == *filled);
 	if (op->kind == STORE_OP_FILL && end <= *filled)
@@ -139,7 +155,13 @@ static enum qr_error fill(struct disk *disk, const struct store_op *op)
 static enum qr_error prepare(struct disk *disk, const struct store_op *op)
 {
 	struct store_extent *extent = &disk->extent;
+	uint8_t *kept = NULL;
 
+	if (op->keeps) {
+		QR_ASSERT(op->recycled >= disk->lent_count && op->blocks == disk->segment_blocks);
+		kept = disk->segments[op->recycled];
+		disk->segments[op->recycled] = NULL;
+	}
 	if (op->recycled != STORE_NONE_RECYCLED)
 		drop(disk, op->recycled);
 	if (extent->count == 0)
@@ -147,9 +169,12 @@ static enum qr_error prepare(struct disk *disk, const struct store_op *op)
 	QR_ASSERT(op->segment == extent->first + extent->count && op->offset_bytes == 0);
 	QR_ASSERT(op->file_bytes == (uint64_t)disk->segment_blocks * QR_BLOCK_BYTES);
 	if (extent->count == disk->segment_limit || op->segment == DISK_SEGMENTS_MAX ||
-	    !has_room(disk, op->blocks))
+	    !has_room(disk, op->blocks)) {
+		free(kept);
 		return QR_NO_SPACE;
-	disk->segments[op->segment] = calloc(disk->segment_blocks, QR_BLOCK_BYTES);
+	}
+	disk->segments[op->segment] =
+		op->keeps ? kept : calloc(disk->segment_blocks, QR_BLOCK_BYTES);
 	QR_ASSERT(disk->segments[op->segment] != NULL);
 	disk->filled[op->segment] = op->blocks;
 	extent->count++;

@@ -223,6 +223,9 @@ enum qr_error rig_lay(struct rig *rig, uint32_t payload_bytes)
 	at = store_entry_take(rig->log, payload_bytes);
 	for (uint32_t i = 0; i < payload_bytes; i++)
 		at[i] = (uint8_t)(qr_prng_next(&rig->prng) >> 24);
+	if (rig->craft != NULL)
+		rig->craft(at - STORE_ENTRY_HEADER_BYTES, payload_bytes);
+	store_entry_raise_format(rig->log, rig->format);
 	entry = store_entry_close(rig->log, 1 + payload_bytes / 1000, 0, 1);
 	QR_ASSERT(store_window_entry(rig->log, entry.index, &location, &bytes) == QR_OK);
 	QR_ASSERT(rig->laid_count < RIG_ENTRIES_MAX);

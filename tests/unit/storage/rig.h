@@ -28,6 +28,8 @@ struct rig {
 	struct store_log *log;
 	uint64_t generation;
 	qr_term term;
+	void (*craft)(uint8_t *entry, uint32_t payload_bytes); /* changes payload; may be NULL */
+	enum store_format format; /* of the entries that rig_lay opens */
 	uint32_t laid_count;
 	struct rig_entry laid[RIG_ENTRIES_MAX];
 	enum qr_error recovered;	    /* how the latest recovery ended */

@@ -167,6 +167,27 @@ static void an_entry_of_another_place_is_refused(void **state)
 	assert_int_equal(store_entry_verify(bytes, &other, &entry), QR_MALFORMED);
 }
 
+/* The expected bytes come from the shared library of xxHash. */
+static void the_hash_follows_the_format(void **state)
+{
+	static const uint8_t hash[] = {0xd1, 0xfd, 0x9f, 0x82, 0x4d, 0x1e, 0x7b, 0x3b,
+				       0x2b, 0x69, 0x28, 0x59, 0xa5, 0x8a, 0x46, 0xb0};
+	struct store_entry entry;
+
+	(void)state;
+	sample.format = STORE_FORMAT_HASHED;
+	sample.payload_hash = store_entry_hash(&sample, bytes + STORE_ENTRY_HEADER_BYTES);
+	store_entry_encode(bytes, &sample);
+	assert_memory_equal(bytes + 96, hash, sizeof(hash));
+	expected.cluster = ++sample.cluster; /* as a restore does */
+	expected.chain = ++sample.chain;
+	store_entry_encode(bytes, &sample);
+	assert_int_equal(store_entry_verify(bytes, &expected, &entry), QR_OK);
+	sample.time_ns++;
+	store_entry_encode(bytes, &sample);
+	assert_int_equal(store_entry_verify(bytes, &expected, &entry), QR_CHECKSUM);
+}
+
 static void mend(uint8_t *header)
 {
 	uint32_t crc;
@@ -254,6 +275,7 @@ int main(void)
 		cmocka_unit_test_setup(every_torn_write_is_detected, set_up),
 		cmocka_unit_test_setup(random_damage_is_detected, set_up),
 		cmocka_unit_test_setup(an_entry_of_another_place_is_refused, set_up),
+		cmocka_unit_test_setup(the_hash_follows_the_format, set_up),
 		cmocka_unit_test_setup(a_sound_checksum_does_not_save_nonsense, set_up),
 		cmocka_unit_test_setup(nothing_is_found_in_zeros, set_up),
 		cmocka_unit_test_setup(the_digest_depends_on_every_bit_of_the_header, set_up),
