@@ -146,7 +146,7 @@ qr_ns dp_bench_lane_next_due(const struct dp_bench_lane *lane)
 	return dp_bench_schedule_at(&lane->schedule, lane->appended);
 }
 
-/** Move `cursor` up to record `until`, and add the latency of the records it passes to `latency`. */
+/** Move `cursor` up to record `until`, and count the records that it passes in `latency`. */
 static void advance(const struct dp_bench_lane *lane, struct dp_bench_cursor *cursor,
 		    uint64_t until, qr_ns now, struct qr_histogram *latency)
 {

@@ -60,8 +60,7 @@ struct dp_bench_lane {
 	enum dp_bench_mode mode;
 	uint64_t target; /* closed loop: in flight */
 	struct dp_bench_schedule schedule;
-	uint32_t
-		burst_tail; /* closed loop: the ring holds the bursts that a cursor has not passed */
+	uint32_t burst_tail; /* closed loop: bursts stay until the cursors have passed them */
 	struct dp_bench_burst *bursts;
 };
 
