@@ -1,11 +1,15 @@
 """The systems of scripts/bench-peers: what each needs, how it starts, and how it takes a load.
 
-`start(place)` starts what lasts for a round and returns a function that measures one load. Every
-process and port belongs to the Place, which ends them and removes its directory.
+`start(place, loads)` starts the servers and returns a function that measures one load.
+Systems with the same `start` share their servers. Every process and port belongs to the Place, which
+ends them and removes its directory.
 """
 
+import base64
+import concurrent.futures
 import contextlib
 import glob
+import itertools
 import json
 import math
 import os
@@ -13,13 +17,17 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import time
+import xml.etree.ElementTree as xml
 from typing import Any, Callable, NamedTuple
 
 from cluster import Cluster, Ports, Problem, mortal, wait_for
 
 HARNESSES = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests/bench/peers")
 GOPATH = "/usr/share/gocode"
+NATS_SERVER = "github.com/nats-io/nats-server/v2"
 PATIENCE_S = 120
+OPEN_LANES = 256  # records that a peer can have in flight in an open loop
 
 Figures = dict[str, Any]
 
@@ -34,10 +42,16 @@ class Load(NamedTuple):
     warmup_s: float
     seconds: float
     batch_max: int  # records that a peer's client sends together
+    partitions: int = 1
+    rate: int = 0  # of an open loop, which ignores `inflight`
+    follow: bool = False  # the latency ends at a consumer
+    flags: tuple[str, ...] = ()  # for a peer's harness
 
     def split(self) -> tuple[int, int]:
         """(batches in flight, records of each)"""
-        records = min(self.inflight, self.batch_max)
+        if self.rate:
+            return OPEN_LANES, 1
+        records = min(self.inflight // self.partitions, self.batch_max)
         return self.inflight // records, records
 
 
@@ -59,9 +73,11 @@ def output(command: list[Any], timeout_s: float = PATIENCE_S, **options: Any) ->
 class Place(contextlib.ExitStack):
     """A new directory, with the servers that use it."""
 
-    def __init__(self, build: str, parent: str) -> None:
+    def __init__(self, build: str, parent: str, jvm_warmup_s: float = 0) -> None:
         super().__init__()
         self.build = build
+        self.jvm_warmup_s = jvm_warmup_s
+        self.servers: list[subprocess.Popen[bytes]] = []
         self.directory = self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-peers-", dir=parent))
 
     def addresses(self) -> list[str]:
@@ -76,13 +92,33 @@ class Place(contextlib.ExitStack):
     def harness(self, name: str) -> str:
         return os.path.join(self.build, "peers", name)
 
+    def configure(self, replica: int, text: str) -> str:
+        """Write a server's configuration file; its path."""
+        path = f"{self.data(replica)}.conf"
+        with open(path, "w", encoding="utf-8") as out:
+            out.write(text)
+        return path
+
     def serve(self, replica: int, command: list[Any]) -> subprocess.Popen[bytes]:
         with open(f"{self.data(replica)}.out", "wb") as out:
             server = subprocess.Popen(mortal([str(word) for word in command]), stdin=subprocess.DEVNULL,
                                       stdout=out, stderr=out, start_new_session=True)
         self.callback(server.wait)
         self.callback(server.kill)
+        self.servers.append(server)
         return server
+
+    def wait_until_listening(self, addresses: list[str]) -> None:
+        def ready() -> bool:
+            if any(server.poll() is not None for server in self.servers):
+                raise Problem("a server has ended")
+            return all(map(listens, addresses))
+
+        wait_for(ready, PATIENCE_S, "the servers listen")
+
+    def signal(self, number: int) -> None:
+        for server in self.servers:
+            server.send_signal(number)
 
     def last_words(self) -> str:
         """What the servers printed last."""
@@ -95,13 +131,13 @@ class Place(contextlib.ExitStack):
 
 def figures(lines: str, load: Load, records: int) -> Figures:
     """Of a harness's batches, as `quorate bench` counts: the latency of those that were sent in the
-    measured time, the rate of those that were acknowledged in it."""
+    measured time, the rate of those that were acknowledged in it. A latency ends at the line's last time."""
     begin, end = load.warmup_s * 1e9, (load.warmup_s + load.seconds) * 1e9
     batches = [tuple(map(int, line.split())) for line in lines.splitlines()]
-    waits = sorted(acked - sent for sent, acked in batches if begin <= sent < end)
-    done = sum(begin <= acked < end for _, acked in batches)
+    waits = sorted(times[-1] - times[0] for times in batches if begin <= times[0] < end)
+    done = sum(begin <= times[1] < end for times in batches)
     if not waits or not done:
-        raise TooShort(f"{load.seconds:g} s are too short for {load.inflight} in flight: raise --seconds")
+        raise TooShort(f"{load.seconds:g} s are too short for this load: raise --seconds")
     return {"per_s": done * records / load.seconds,
             **{f"p{rank}_us": waits[math.ceil(len(waits) * rank / 100) - 1] / 1e3 for rank in (50, 99)},
             "verified": len(batches) * records, "batch_records": records}
@@ -110,33 +146,39 @@ def figures(lines: str, load: Load, records: int) -> Figures:
 def client(program: str, addresses: list[str], load: Load) -> Figures:
     batches, records = load.split()
     length_s = load.warmup_s + load.seconds
-    lines = output([program, batches, records, load.size, length_s, *addresses], PATIENCE_S + 3 * length_s)
+    flags = [*load.flags, f"-rate={load.rate}", f"-follow={load.follow}"]
+    if load.partitions > 1:
+        flags.append(f"-partitions={load.partitions}")
+    lines = output([program, *flags, batches, records, load.size, length_s, *addresses], PATIENCE_S + 3 * length_s)
     return figures(lines, load, records)
 
 
 # ---- Quorate ----
 
 def quorate_bench(place: Place, load: Load, *where: str) -> Figures:
+    loop = ["--rate", load.rate] if load.rate else ["--inflight", load.inflight]
     result = json.loads(output(
-        [os.path.join(place.build, "dataplane/quorate-bench"), *where, "--size", load.size, "--inflight",
-         load.inflight, "--warmup", load.warmup_s, "--seconds", load.seconds, "-o", "json"],
+        [os.path.join(place.build, "dataplane/quorate-bench"), *where, "--size", load.size, *loop,
+         "--groups", load.partitions, *(["--follow"] if load.follow else []),
+         "--warmup", load.warmup_s, "--seconds", load.seconds, "-o", "json"],
         PATIENCE_S + 5 * (load.warmup_s + load.seconds)))
     if not result["acked"] or not result["histogram"]:
         raise TooShort("no record was sent, or none acknowledged, in the measured time")
-    return {"per_s": result["throughput_per_s"], "p50_us": result["latency_us"]["p50"],
-            "p99_us": result["latency_us"]["p99"], "verified": result["verified"], "report": result}
+    latency = result["delivery_us" if load.follow else "latency_us"]
+    return {"per_s": result["throughput_per_s"], "p50_us": latency["p50"], "p99_us": latency["p99"],
+            "verified": result["verified"], "report": result}
 
 
-def quorate_embedded(place: Place) -> Measure:
+def quorate_embedded(place: Place, _loads: list[Load]) -> Measure:
     return lambda load: quorate_bench(place, load, "--embedded", "--dir", place.directory)
 
 
-def quorate_processes(place: Place) -> Measure:
-    nodes = place.enter_context(Cluster(place.build, place.directory, keep=True))
+def quorate_processes(place: Place, loads: list[Load]) -> Measure:
+    logs = [f"p{count}:partitions={count}" for count in sorted({load.partitions for load in loads})]
+    nodes = place.enter_context(Cluster(place.build, place.directory, logs=logs, keep=True))
     nodes.start()
-    nodes.leader()
     return lambda load: quorate_bench(place, load, "--endpoints", nodes.endpoints(), "--cluster", nodes.name,
-                                      "--log", "demo")
+                                      "--log", f"p{load.partitions}")
 
 
 # ---- the peers ----
@@ -164,7 +206,7 @@ def libraft(place: Place, packed: bool) -> Measure:
     return measure
 
 
-def etcd(place: Place) -> Measure:
+def etcd(place: Place, _loads: list[Load]) -> Measure:
     clients, members = place.addresses(), place.addresses()
     everybody = ",".join(f"m{replica}=http://{address}" for replica, address in enumerate(members))
     for replica in range(3):
@@ -174,11 +216,11 @@ def etcd(place: Place) -> Measure:
             *(f"--{flag}-urls=http://{members[replica]}" for flag in ("listen-peer", "initial-advertise-peer")),
             "--quota-backend-bytes", 8 << 30, "--max-txn-ops", 16384, "--max-request-bytes", 8 << 20,
             "--logger", "zap", "--log-level", "error"])
-    wait_for(lambda: all(map(listens, clients)), 30, "etcd listens")
+    place.wait_until_listening(clients)
     return lambda load: client(place.harness("etcd"), clients, load)
 
 
-def redis(place: Place) -> Measure:
+def redis(place: Place, _loads: list[Load]) -> Measure:
     addresses = place.addresses()
     for replica, address in enumerate(addresses):
         host, port = address.split(":")
@@ -200,6 +242,80 @@ def redis(place: Place) -> Measure:
     return lambda load: client(place.harness("redis"), addresses, load)
 
 
+KAFKA_SETTINGS = {
+    "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER",
+    "min.insync.replicas": 2, "num.replica.fetchers": 2,
+    "message.max.bytes": 8 << 20, "replica.fetch.max.bytes": 8 << 20,
+    "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1,
+    "replica.fetch.backoff.ms": 50,  # a follower may ask for a new partition before the leader has it
+    "log.segment.delete.delay.ms": 100,  # the files of one load are gone before the next
+    "broker.session.timeout.ms": 3600_000, "controller.quorum.fetch.timeout.ms": 3600_000}  # longer than a pause
+# The collector's settings are those of kafka-server-start.sh.
+KAFKA_JVM = ["-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
+             "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15"]
+
+
+def compiler_seconds(servers: list[subprocess.Popen[bytes]]) -> float:
+    """The CPU time that the JIT compilers of these JVMs have used."""
+    ticks = 0
+    for path in (path for server in servers for path in glob.glob(f"/proc/{server.pid}/task/*/stat")):
+        with contextlib.suppress(OSError), open(path, encoding="utf-8") as text:  # the thread may have ended
+            name, _, fields = text.read().rpartition(")")
+            if "Compiler" in name:
+                ticks += sum(map(int, fields.split()[11:13]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def warm_up(measure: Measure, loads: list[Load], seconds: float) -> None:
+    """Run the loads in a cycle. Before each comes a longer one of small requests, in which every broker leads."""
+    deadline = time.monotonic() + seconds
+    small = [Load(64, 6, 0, 3, 1, 3, follow=True, flags=load.flags) for load in loads]
+    for load in itertools.cycle(itertools.chain(*zip(small, loads))):
+        if time.monotonic() >= deadline:
+            return
+        with contextlib.suppress(TooShort):
+            measure(load._replace(warmup_s=0, seconds=min(load.seconds, 3, seconds)))
+
+
+def kafka(place: Place, loads: list[Load]) -> Measure:
+    brokers, controllers = place.addresses(), place.addresses()
+    java = ["java", "-cp", os.path.join(place.harness("kafka-jars"), "*"), "-XX:-UsePerfData",
+            "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+    files = [place.configure(replica, "".join(f"{key}={value}\n" for key, value in {
+        **KAFKA_SETTINGS, "node.id": replica, "log.dirs": place.data(replica),
+        "listeners": f"PLAINTEXT://{brokers[replica]},CONTROLLER://{controllers[replica]}",
+        "controller.quorum.voters": ",".join(f"{voter}@{address}" for voter, address in enumerate(controllers)),
+    }.items())) for replica in range(3)]
+    cluster_id = base64.urlsafe_b64encode(b"quorate's peers.").decode().rstrip("=")  # any 16 bytes
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(output, ([*java, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format",
+                                "--cluster-id", cluster_id, "--config", file] for file in files)))
+    for replica, file in enumerate(files):
+        place.serve(replica, [*java, *KAFKA_JVM, "kafka.Kafka", file])
+    place.wait_until_listening(brokers)
+
+    def measure(load: Load) -> Figures:
+        began, compiled_s = time.monotonic(), compiler_seconds(place.servers)
+        result = client(place.harness("kafka"), brokers, load)
+        return {**result, "jit_cpus": (compiler_seconds(place.servers) - compiled_s) / (time.monotonic() - began)}
+
+    warm_up(measure, loads, place.jvm_warmup_s)
+    return measure
+
+
+def nats(place: Place, _loads: list[Load]) -> Measure:
+    clients, members = place.addresses(), place.addresses()
+    for replica in range(3):
+        settings = {"server_name": f"n{replica}", "listen": clients[replica],
+                    "jetstream": {"store_dir": place.data(replica), "sync_interval": "always"},
+                    "cluster": {"name": "peers", "listen": members[replica],
+                                "routes": [f"nats-route://{address}" for address in members]}}
+        file = place.configure(replica, json.dumps(settings, indent=1, ensure_ascii=False))
+        place.serve(replica, [place.harness("nats-server"), "--config", file])
+    place.wait_until_listening(clients)
+    return lambda load: client(place.harness("nats"), clients, load)
+
+
 def listens(address: str) -> bool:
     host, port = address.split(":")
     with socket.socket() as probe:
@@ -208,30 +324,54 @@ def listens(address: str) -> bool:
 
 class System(NamedTuple):
     title: str
-    start: Callable[[Place], Measure]
+    start: Callable[[Place, list[Load]], Measure]
     against: str = ""  # of a peer: the Quorate whose client runs where its own does
     batch_max: int = 0
     harness: str = ""
     needs: dict[str, str] = {}  # package: a program or file of it
-    version: tuple[str, ...] = ()
+    version: Callable[[], str] | None = None  # a text whose first dotted number is the version
+    partitioned: bool = False  # it takes the loads with partitions, a rate or a consumer
+    flags: tuple[str, ...] = ()  # for its harness
+    lasting: bool = False  # its servers start once, and are paused between its turns
+
+
+def printed(*command: str) -> Callable[[], str]:
+    return lambda: output(list(command))
+
+
+def kafka_version() -> str:
+    return xml.parse(os.path.join(HARNESSES, "pom.xml")).findtext(".//*[artifactId='kafka_2.13']/version", "")
+
+
+def nats_version() -> str:
+    with open(os.path.join(HARNESSES, "go.mod"), encoding="utf-8") as text:
+        return text.read().partition(f"{NATS_SERVER} v")[2]
 
 
 LIBRAFT: dict[str, Any] = {
-    "against": "embedded", "harness": "libraft", "version": ("pkg-config", "--modversion", "raft"),
+    "against": "embedded", "harness": "libraft", "version": printed("pkg-config", "--modversion", "raft"),
     "needs": {"libraft-dev": "/usr/include/raft.h", "libuv1-dev": "/usr/include/uv.h"}}
+KAFKA: dict[str, Any] = {
+    "against": "processes", "batch_max": 4096, "harness": "kafka", "version": kafka_version, "partitioned": True,
+    "lasting": True, "needs": {"default-jre-headless": "java", "maven": "mvn", "golang-go": "go"}}
 SYSTEMS = {
     "embedded": System("Quorate, embedded", quorate_embedded),
-    "libraft-packed": System("libraft, an entry per batch", lambda place: libraft(place, True),
+    "libraft-packed": System("libraft, an entry per batch", lambda place, _: libraft(place, True),
                              batch_max=1024, **LIBRAFT),
-    "libraft": System("libraft, an entry per record", lambda place: libraft(place, False),
+    "libraft": System("libraft, an entry per record", lambda place, _: libraft(place, False),
                       batch_max=512, **LIBRAFT),
-    "processes": System("Quorate, three processes", quorate_processes),
+    "processes": System("Quorate, three processes", quorate_processes, partitioned=True),
+    "kafka-flush": System("Kafka, flush.messages=1", kafka, flags=("-flush",), **KAFKA),
+    "kafka": System("Kafka, no flush", kafka, **KAFKA),
+    "nats": System("NATS JetStream, sync always", nats, "processes", 256, "nats", {"golang-go": "go"}, nats_version,
+                   partitioned=True),
     "redis": System("Redis streams", redis, "processes", 128, "redis",
                     {"redis-server": "redis-server", "redis-tools": "redis-cli", "golang-go": "go"},
-                    ("redis-server", "--version")),
+                    printed("redis-server", "--version")),
     "etcd": System("etcd", etcd, "processes", 512, "etcd",
                    {"etcd-server": "etcd", "golang-go": "go",
-                    "golang-etcd-server-dev": f"{GOPATH}/src/go.etcd.io/etcd/clientv3"}, ("etcd", "--version")),
+                    "golang-etcd-server-dev": f"{GOPATH}/src/go.etcd.io/etcd/clientv3"},
+                   printed("etcd", "--version")),
 }
 
 
@@ -241,10 +381,30 @@ def missing(needs: dict[str, str]) -> list[str]:
 
 
 def build_harness(build: str, name: str) -> None:
-    program = os.path.join(build, "peers", name)
-    os.makedirs(os.path.dirname(program), exist_ok=True)
+    """Into BUILD/peers, which also keeps the downloads. pom.xml and go.mod name their versions."""
+    folder = os.path.join(build, "peers")
+    program = os.path.join(folder, name)
+    os.makedirs(folder, exist_ok=True)
+
+    def run(*command: str, **environment: str) -> None:
+        output(list(command), 1200, cwd=HARNESSES, env={**os.environ, "CGO_ENABLED": "0", **environment})
+
+    def build_with_modules(target: str, *sources: str) -> None:
+        run("go", "build", "-trimpath", "-modcacherw", "-o", target, *sources,
+            GOMODCACHE=os.path.join(folder, "modules"))
+
     if name == "libraft":
-        command = ["cc", "-O2", "-Wall", "-Wextra", "-o", program, "libraft.c", "-lraft", "-luv"]
+        run("cc", "-O2", "-Wall", "-Wextra", "-o", program, "libraft.c", "-lraft", "-luv")
+    elif name in ("etcd", "redis"):
+        run("go", "build", "-o", program, "load.go", f"{name}.go", GO111MODULE="off", GOPATH=GOPATH)
     else:
-        command = ["go", "build", "-o", program, "load.go", f"{name}.go"]
-    output(command, 600, cwd=HARNESSES, env={**os.environ, "GO111MODULE": "off", "GOPATH": GOPATH, "CGO_ENABLED": "0"})
+        build_with_modules(program, "load.go", "partitioned.go", f"{name}.go")
+    if name == "nats":
+        build_with_modules(f"{program}-server", NATS_SERVER)
+    jars = f"{program}-jars"
+    if name == "kafka" and not os.path.exists(os.path.join(jars, f"kafka_2.13-{kafka_version()}.jar")):
+        with tempfile.TemporaryDirectory(dir=folder) as fresh:  # an interrupted download leaves no partial set
+            run("mvn", "--quiet", "--batch-mode", f"-Dmaven.repo.local={folder}/maven", f"-DoutputDirectory={fresh}/jars",
+                "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
+            shutil.rmtree(jars, ignore_errors=True)
+            os.rename(f"{fresh}/jars", jars)

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What scripts/bench-peers computes, prints and cleans up. No peer is needed, and none runs."""
 
+import argparse
 import json
 import os
 import runpy
@@ -8,11 +9,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import unittest.mock
 import xml.etree.ElementTree as xml
 
 import tap
 import peers
-from cluster import Problem
+from cluster import Problem, wait_for
 from tap import check, equal
 
 SCRIPT = os.path.join(tap.SOURCE, "scripts/bench-peers")
@@ -53,18 +55,63 @@ def counting():
           {"per_s": 101 * 4 / 2, "p50_us": 50, "p99_us": 99, "verified": 103 * 4, "batch_records": 4}, "figures")
     equal(peers.figures(f"{second} {second + 1000}\n{3 * second - 1} {5 * second - 1}", load, 4)["p99_us"], 2e6,
           "p99 with a batch that ends after the measured time")
+    equal([peers.figures(f"{second} {second + 1000} {5 * second}", load, 1)[name] for name in ("per_s", "p50_us")],
+          [1 / 2, 4e6], "a consumer ends the latency, and the acknowledgement counts for the rate")
     stalled = f"0 {2 * second}\n" + f"{4 * second} {5 * second}\n"
     equal(script["patiently"](lambda load: peers.figures(stalled, load, 4), load)["seconds"], 8,
           "seconds of a run in which nothing was sent at first")
 
 
+def options(**given):
+    return argparse.Namespace(**{"rows": ",".join(script["ROWS"]), "warmup": 0, "seconds": 1, "batch": None,
+                                 "jvm_warmup": 0, "build": tap.BUILD, **given})
+
+
 def same_load():
     """every peer has exactly the records in flight that a row names"""
-    for name, system in peers.SYSTEMS.items():
-        for size, inflight in script["LOADS"] if system.against else ():
-            batches, records = peers.Load(size, inflight, 0, 1, system.batch_max).split()
-            equal(batches * records, inflight, f"in flight at {name}")
-            check(records <= system.batch_max, f"{records} records in a batch of {name}")
+    for turn in script["plan"]([name for name, system in peers.SYSTEMS.items() if system.against], options()).values():
+        for name, row, load in turn:
+            batches, records = load.split()
+            equal(batches * records, row.inflight or peers.OPEN_LANES, f"in flight at {name}")
+            check(records <= peers.SYSTEMS[name].batch_max, f"{records} records in a batch of {name}")
+            equal(batches % row.partitions, 0, f"batches beyond an equal share of each partition at {name}")
+
+
+def planning():
+    """--rows chooses loads, a system gets only those that it can take, and both Kafkas share a turn"""
+    planned = script["plan"](["kafka-flush", "kafka", "redis"], options(rows="64,wide-1024"))
+    equal({first: [(name, load.partitions, load.flags) for name, _, load in turn] for first, turn in planned.items()},
+          {"kafka-flush": [("kafka-flush", 1, ("-flush",)), ("kafka-flush", 64, ("-flush",)), ("kafka", 1, ()),
+                           ("kafka", 64, ())], "redis": [("redis", 1, ())]}, "turns")
+
+
+def pausing(directory):
+    """a lasting system starts once and is paused while another runs; the others start for each turn"""
+    servers, seen = [], []
+
+    def state(server):
+        with open(f"/proc/{server.pid}/stat", encoding="utf-8") as text:
+            return text.read().rpartition(")")[2].split()[0]
+
+    def start(place, _loads):
+        own = place.serve(0, ["sleep", "100"])
+        servers.append(own)
+
+        def measure(_load):
+            alive = [server for server in servers if server.returncode is None]
+            wait_for(lambda: all((state(server) == "T") == (server is not own) for server in alive), 10, "a pause")
+            seen.append((servers.index(own), len(alive)))
+            return {"per_s": 1, "p50_us": 1, "p99_us": 1}
+        return measure
+
+    systems = {"a": peers.System("a", start, lasting=True), "b": peers.System("b", lambda *given: start(*given))}
+    arguments = options(rows="1", rounds=2, dir=directory)
+    before = os.listdir(directory)
+    with unittest.mock.patch.dict(peers.SYSTEMS, systems), unittest.mock.patch("os.sync"):
+        list(script["take_turns"](script["plan"](["a", "b"], arguments), arguments))
+    equal(seen, [(0, 1), (1, 2), (2, 2), (0, 1)], "the server of each turn, and the servers alive then")
+    equal([server.returncode for server in servers], [-9] * 3, "the servers' ends")
+    equal(os.listdir(directory), before, "what is left")
 
 
 def turns():
@@ -80,6 +127,16 @@ def table(directory):
                  ["libraft, an entry per record", "200", "200 to 200", "80", "400", "4.00", "0.250", "0.100"],
                  ["Quorate, three processes", "600", "600 to 600", "50", "70", "", "", ""],
                  ["etcd 3.4.23", "2", "2 to 2", "1,000", "7,000", "300", "0.0500", "0.0100"]], "rows")
+
+
+def other_rows(directory):
+    """loads with partitions or a consumer have rows of their own, and stay out of the picture"""
+    wide = [{**one, "partitions": 64, "follow": True, "per_s": 7} for one in RESULTS["runs"] if one["inflight"] == 64]
+    results = {**RESULTS, "runs": RESULTS["runs"] + wide}
+    lines = [line for line in run("--from", saved(directory, results)).splitlines() if "Quorate, three" in line]
+    equal([[cell.strip() for cell in line.split("|")[1:4:2]] for line in lines if "64 in flight" in line],
+          [["64 B, 64 in flight", "38,400"], ["64 B, 64 in flight, 64 partitions, to a consumer", "7"]], "rows")
+    equal(script["plot"](results), script["plot"](RESULTS), "the picture")
 
 
 def points():
@@ -105,7 +162,8 @@ def refusals(directory):
     with open(os.path.join(tap.SOURCE, "scripts/packages.txt"), encoding="utf-8") as text:
         listed = {line.split()[1] for line in text if line.startswith("peers ")}
     equal({package for system in peers.SYSTEMS.values() for package in system.needs} - listed, set(), "unlisted")
-    for option, value in (("--only", "kafka"), ("--rounds", "0"), ("--batch", "100"), ("--seconds", "nan")):
+    for option, value in (("--only", "pigeon"), ("--rows", "2"), ("--rounds", "0"), ("--batch", "100"),
+                          ("--seconds", "nan"), ("--jvm-warmup", "-1")):
         check(option in run(option, value, status=2).splitlines()[-1], f"{option} is not named")
     for wrong in ([], {**RESULTS, "runs": []}, {**RESULTS, "versions": {"etcd": "3'"}}):
         check("is not what --json writes" in run("--from", saved(directory, wrong), status=1), f"{wrong}")
@@ -128,4 +186,5 @@ def cleaning(directory):
 
 
 if __name__ == "__main__":
-    tap.run([counting, same_load, turns, table, points, picture, refusals, cleaning], tempfile.TemporaryDirectory)
+    tap.run([counting, same_load, planning, pausing, turns, table, other_rows, points, picture, refusals, cleaning],
+            tempfile.TemporaryDirectory)

@@ -1,4 +1,7 @@
+//go:build ignore
+
 // etcd through its own client, connected to the leader. A record is a new key, a batch a transaction.
+// The client is Debian's; the constraint above keeps it out of go.mod.
 package main
 
 import (
