@@ -3,7 +3,8 @@
  * that name each other would be asked for ever. Who knows no leader is asked again later, with a
  * back-off that doubles and is jittered, so that clients do not march in step through an election.
  * When a node is said to have ended, the others have that hint as well and elect at once: then the
- * back-off stays at its shortest for a while.
+ * back-off stays at its shortest for a while. The same holds when a route has been served, and a
+ * replica then knows no leader.
  *
  * Partitions move. Each surprise makes the caller fetch a newer description, and a route that
  * leaves a replica chooses the next one from that description.
@@ -71,6 +72,7 @@ void dp_route_progress(const struct dp_client *client, struct dp_route *route)
 	route->was_served = true;
 	route->gone = 0;
 	route->brisk = 0;
+	route->saw_election = false;
 	route->denied = 0;
 	route->redirects = 0;
 	route->timeouts = 0;
@@ -140,8 +142,17 @@ static void back_off(struct dp_client *client, struct dp_route *route, qr_ns now
 		route->backoff = client->config.backoff_max_ns;
 }
 
+/** An election is under way, and takes only a few round trips. */
+static void hurry(const struct dp_client *client, struct dp_route *route)
+{
+	route->brisk = BRISK_MAX;
+	route->backoff = client->config.backoff_min_ns;
+}
+
 void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns now_ns)
 {
+	qr_ns gentle_ns = route->backoff + route->backoff / 4;
+
 	client->stats.timeouts++;
 	route->timer_at = 0;
 	route->confirmed = false;
@@ -156,6 +167,9 @@ void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns no
 		route->trouble = QR_TIMED_OUT;
 	aim_at_next(client, route);
 	back_off(client, route, now_ns);
+	/* The replicas will elect another leader. A doubled back-off would find it much later. */
+	if (route->backoff > gentle_ns)
+		route->backoff = gentle_ns;
 	suspect_move(client, route, 0);
 }
 
@@ -172,8 +186,7 @@ void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_n
 		return;
 	}
 	route->gone |= target;
-	route->brisk = BRISK_MAX;
-	route->backoff = client->config.backoff_min_ns;
+	hurry(client, route);
 }
 
 /**
@@ -197,6 +210,10 @@ bool dp_route_not_leader(struct dp_client *client, struct dp_route *route, qr_no
 	if (from != route->target)
 		return false;
 	client->stats.redirects++;
+	if (leader == 0 && route->was_served && !route->saw_election) {
+		route->saw_election = true;
+		hurry(client, route);
+	}
 	route->trouble = QR_NO_QUORUM;
 	if (leader == 0 || !qr_nodes_has(route->described, leader))
 		client->surprises++; /* a removed replica knows no leader, or one that has joined */

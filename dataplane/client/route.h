@@ -18,6 +18,7 @@ struct dp_route {
 	qr_nodes denied; /* who said since the last progress that it does not lead */
 	qr_nodes gone;	 /* who seemed to have ended, since the last progress */
 	uint8_t brisk;	 /* so many more back-offs do not double: an election is under way */
+	bool saw_election;     /* a replica knew no leader, since the last progress */
 	uint8_t redirects;     /* followed since the last progress */
 	uint8_t timeouts;      /* of this target in a row */
 	uint8_t laters;	       /* told to come later, since the last progress */

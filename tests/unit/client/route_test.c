@@ -156,6 +156,28 @@ static void when_all_are_gone_it_asks_briskly_and_then_backs_off(void **state)
 	assert_int_equal(dp_route_verdict(&client, &route), QR_TIMED_OUT);
 }
 
+/* The target is silent, and the next replica knows no leader. @return the pause after that. */
+static qr_ns time_out_into_an_election(void)
+{
+	dp_route_timeout(&client, &route, NOW);
+	dp_route_timeout(&client, &route, NOW);
+	assert_true(dp_route_not_leader(&client, &route, route.target, 0, NOW));
+	return route.hold_until - NOW;
+}
+
+static void an_election_is_followed_briskly_but_not_for_ever(void **state)
+{
+	(void)state;
+	dp_route_progress(&client, &route);
+	route.backoff = client.config.backoff_max_ns;
+	assert_in_range(time_out_into_an_election(), MS / 2, MS);
+	for (unsigned times = 0; times < 20; times++)
+		(void)time_out_into_an_election();
+	assert_true(time_out_into_an_election() >= client.config.backoff_max_ns / 2);
+	dp_route_progress(&client, &route);
+	assert_in_range(time_out_into_an_election(), MS / 2, MS);
+}
+
 static qr_nodes locate(void *context, qr_group group)
 {
 	assert_int_equal(group, 5);
@@ -218,6 +240,7 @@ int main(void)
 		cmocka_unit_test_setup(a_node_that_is_gone_is_left_at_once, set_up),
 		cmocka_unit_test_setup(when_all_are_gone_it_asks_briskly_and_then_backs_off,
 				       set_up),
+		cmocka_unit_test_setup(an_election_is_followed_briskly_but_not_for_ever, set_up),
 		cmocka_unit_test_setup(without_a_time_it_backs_off, set_up),
 		cmocka_unit_test_setup(a_route_follows_the_newest_description, set_up),
 		cmocka_unit_test_setup(only_all_replicas_together_give_a_verdict, set_up),
