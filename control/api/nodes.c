@@ -133,7 +133,7 @@ const struct ctl_resource ctl_api_drain = CTL_RESOURCE("DrainPlan", DRAIN);
 static json_t *drain_plan(struct ctl_daemon *daemon, const struct ctl_picture *picture,
 			  qr_node node)
 {
-	const struct ctl_round round = {.daemon = daemon, .picture = picture};
+	struct ctl_round round = {.daemon = daemon, .picture = picture};
 	json_t *groups = json_array();
 
 	for (uint32_t i = 0; i < picture->members.count; i++) {
@@ -147,6 +147,7 @@ static json_t *drain_plan(struct ctl_daemon *daemon, const struct ctl_picture *p
 		if (ctl_round_has_group(&round, view->group) &&
 		    ctl_member_view_is_certain(picture->cluster, view))
 			place = ctl_drain_place(&round, view, node, 0);
+		ctl_drain_reserve(&round, view, place.to);
 		name = ctl_health_group_name(picture->cluster, view->group);
 		ctl_json_append(groups, CTL_OBJECT(MOVE));
 		free(name);

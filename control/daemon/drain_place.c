@@ -91,6 +91,8 @@ static struct ctl_placement survey(const struct ctl_round *round, const struct c
 		if (ctl_cluster_present(&cluster->members[i]) != cluster->members[i].endpoint.cores)
 			*ret_away |= qr_nodes_of(cluster->members[i].endpoint.node);
 	}
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++)
+		placement.hosted[node] += round->arriving[node];
 	placement.among &= ~*ret_away;
 	*ret_away &= ~ctl_state_draining(state);
 	return placement;
@@ -113,6 +115,18 @@ static qr_nodes newcomers(const struct ctl_state *state, qr_group group, qr_node
 			found |= qr_nodes_of(newcomer);
 	}
 	return found;
+}
+
+/* The newcomer that the node's running drain has noted, as a set. */
+static qr_nodes planned_for(const struct ctl_state *state, qr_group group, qr_node node)
+{
+	for (uint32_t i = 0; i < ctl_state_operation_count(state); i++) {
+		const struct ctl_operation *operation = ctl_state_operation(state, i);
+
+		if (operation->state == CTL_OPERATION_RUNNING && operation->node == node)
+			return qr_nodes_of(newcomer_of(operation, group));
+	}
+	return 0;
 }
 
 /* Of those that host it already and could vote, the one that hosts least; who is being filled comes
@@ -193,12 +207,21 @@ struct ctl_drain_place ctl_drain_place(const struct ctl_round *round,
 	if (place.learns) {
 		place.busy |= qr_nodes_has(others, node); /* another drain finds another one */
 	} else {
-		placement.among = answering & ~unsound;
+		placement.among = answering & ~unsound & planned_for(state, view->group, node);
 		place.to = find_node(state, &placement, view);
+		placement.among = answering & ~unsound;
+		if (place.to == 0)
+			place.to = find_node(state, &placement, view);
 		placement.among = (away & ~except) | (answering & unsound);
 		if (place.to == 0)
 			place.away = find_node(state, &placement, view);
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
 	return place;
+}
+
+void ctl_drain_reserve(struct ctl_round *round, const struct ctl_member_view *view, qr_node to)
+{
+	if (to != 0 && !qr_nodes_has(view->present, to))
+		round->arriving[to]++;
 }

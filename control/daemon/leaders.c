@@ -9,7 +9,8 @@
 
 #include <stdlib.h>
 
-#define REQUESTS_MAX 8	       /* of one look: each may have to be waited for */
+#define REQUESTS_MAX 256       /* of one look: so many elections run at once */
+#define TIMEOUTS_MAX 8	       /* of one look: each is waited for */
 #define LAG_BYTES (1ull << 20) /* who lacks more would hold up appends while it catches up */
 #define REQUEST_TIMEOUT 200000000ull
 
@@ -51,13 +52,12 @@ static struct ctl_led *look(const struct ctl_picture *picture, bool control, uin
 	return led;
 }
 
-static void request(const struct ctl_picture *picture, const struct ctl_transfer *transfer)
+static enum qr_error request(const struct ctl_picture *picture, const struct ctl_transfer *transfer)
 {
 	const struct wire_members members = {.op = WIRE_MEMBERS_TRANSFER, .to = transfer->to};
 	qr_node from;
 
-	/* refused, or lost: at the next look it is seen who leads */
-	(void)!ctl_member_view_request(picture->cluster,
+	return ctl_member_view_request(picture->cluster,
 				       ctl_member_views_find(&picture->members, transfer->group),
 				       &members, REQUEST_TIMEOUT, &from);
 }
@@ -70,28 +70,33 @@ static void note(struct ctl_led *led, uint32_t count, const struct ctl_transfer 
 	}
 }
 
-void ctl_leaders_advance(struct ctl_round *round, qr_nodes draining, bool balances)
+/*
+ * Request the transfers that `choose` proposes. The next look shows which were refused or lost.
+ * @param control  whether the control log's leadership may move.
+ * @return whether no more are needed.
+ */
+static bool transfer_all(const struct ctl_picture *picture, bool control, qr_nodes draining,
+			 struct ctl_transfer (*choose)(const struct ctl_led *, uint32_t, qr_nodes))
 {
 	uint32_t count;
-	struct ctl_led *led = look(round->picture, true, &count);
-	struct ctl_transfer next = {0};
+	struct ctl_led *led = look(picture, control, &count);
+	struct ctl_transfer next = choose(led, count, draining);
+	unsigned timeouts = 0;
 
-	for (unsigned i = 0; i < REQUESTS_MAX; i++) {
-		next = ctl_placement_relieve(led, count, draining);
-		if (next.to == 0)
-			break;
-		request(round->picture, &next);
+	for (unsigned i = 0; next.to != 0 && i < REQUESTS_MAX && timeouts < TIMEOUTS_MAX; i++) {
+		timeouts += request(picture, &next) == QR_TIMED_OUT;
 		note(led, count, &next);
+		next = choose(led, count, draining);
 	}
 	free(led);
-	if (next.to != 0 || !balances)
-		return;
-	/* the control log stays where it is: with it moves who carries out operations */
-	led = look(round->picture, false, &count);
-	next = ctl_placement_even_out(led, count, draining);
-	if (next.to != 0)
-		request(round->picture, &next);
-	free(led);
+	return next.to == 0;
+}
+
+void ctl_leaders_advance(struct ctl_round *round, qr_nodes draining, bool balances)
+{
+	/* Balancing leaves the control log alone: the controller would move with its leader. */
+	if (transfer_all(round->picture, true, draining, ctl_placement_relieve) && balances)
+		(void)transfer_all(round->picture, false, draining, ctl_placement_even_out);
 }
 
 bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)

@@ -81,8 +81,7 @@ bool ctl_task_note_voters(struct ctl_task *task, const struct ctl_round *round)
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	const struct ctl_operation *operation = ctl_state_find_operation(state, task->operation);
-	json_t *notes = operation != NULL ? json_deep_copy(operation->notes) : json_object();
-	bool news = false;
+	json_t *notes = NULL; /* copied only if they change: a drain calls this for every move */
 
 	for (uint32_t i = 0; i < task->change.count && operation != NULL; i++) {
 		struct ctl_member_work *work = &task->change.works[i];
@@ -93,17 +92,15 @@ bool ctl_task_note_voters(struct ctl_task *task, const struct ctl_round *round)
 		work->past.voters = voters != 0 ? voters : noted;
 		if (voters == 0)
 			continue;
+		if (notes == NULL)
+			notes = json_deep_copy(operation->notes);
 		ctl_notes_set(notes, work->group, ctl_state_operation_note(operation, work->group),
 			      voters);
-		news = true;
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
-	if (news) {
-		return ctl_round_note(round, task->operation, notes,
-				      task->text != NULL ? task->text : "voters are counted");
-	}
-	json_decref(notes);
-	return true;
+	return notes == NULL ||
+	       ctl_round_note(round, task->operation, notes,
+			      task->text != NULL ? task->text : "voters are counted");
 }
 
 char *ctl_task_lack(const struct ctl_task *task, const struct ctl_round *round)

@@ -21,6 +21,8 @@ struct ctl_round {
 	qr_ns now;
 	uint64_t young; /* from this offset on the control log is younger than CTL_FORGOTTEN_MS */
 	bool filling;	/* filled: nodes are being filled, so the next look has time */
+	/* Replicas that drains have assigned to each node, and that the picture lacks. */
+	uint32_t arriving[QR_NODE_MAX + 1];
 };
 
 /** Whether the state still has a group: the picture may be older. task.c. Any thread. */
@@ -81,14 +83,21 @@ bool ctl_task_note_leaders(struct ctl_task *task, const struct ctl_round *round)
 
 /* ---- drain.c ---- */
 
-/** Partitions that go from a node to others, one after the other. Begins as zeros but for the first
- *  two. */
+#define CTL_DRAIN_MOVES_MAX 256 /* partitions that move at once; their notes fill one record */
+#define CTL_DRAIN_BYTES_MAX (64ull << 20) /* their total size; a larger partition moves alone */
+
+/** The move of one partition. */
+struct ctl_move {
+	qr_group group;
+	struct ctl_task task;
+};
+
+/** Moves all partitions off a node. Begins as zeros but for the first two fields. */
 struct ctl_drain {
 	uint64_t operation;
 	qr_node node;
-	struct ctl_task task; /* the one that moves */
-	bool moves;
-	qr_group group; /* of it */
+	uint32_t move_count;
+	struct ctl_move *moves[CTL_DRAIN_MOVES_MAX]; /* the one to advance next comes first */
 	uint32_t moved;
 	qr_ns progress;	 /* when something was under way last */
 	bool seen_clear; /* at the look before nothing was left */
@@ -170,6 +179,8 @@ struct ctl_drain_place {
 struct ctl_drain_place ctl_drain_place(const struct ctl_round *round,
 				       const struct ctl_member_view *view, qr_node node,
 				       qr_nodes except);
+/** Count a partition towards the load of the node that is to take it, for later placements. */
+void ctl_drain_reserve(struct ctl_round *round, const struct ctl_member_view *view, qr_node to);
 
 /* ---- leaders.c ---- */
 
@@ -180,7 +191,7 @@ bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node);
 
 /* ---- hosts.c ---- */
 
-#define CTL_WRONG_HOSTS_MAX 16 /* of one look: the others come later */
+#define CTL_WRONG_HOSTS_MAX 256 /* of one look: the others come later */
 
 /** Groups whose hosts are not their members. Begins as zeros. */
 struct ctl_hosts {

@@ -4,8 +4,10 @@
  */
 #include "tests/unit/control/stage.h"
 
+#include "consensus/base/prng.h"
 #include "tests/unit/unit.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define SOON 60 /* looks: half a minute */
@@ -239,6 +241,113 @@ static void what_could_have_gone_is_told_first(void **state)
 	(void)expect(drain(1), CTL_OPERATION_FAILED, "such as lame/0: node 3 does not host it yet");
 }
 
+/* ---- many partitions ---- */
+
+#define MANY (CTL_DRAIN_MOVES_MAX + 44)
+
+static void make_many(unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		char name[16];
+
+		(void)snprintf(name, sizeof(name), "many%u", i);
+		(void)stage_ask("log.create", "'name':'%s','placement':[[1,2,3]]", name);
+	}
+	stage_pass();
+}
+
+/* The partitions that have a newcomer, and still have node 3. */
+static unsigned count_moving(uint64_t *ret_bytes)
+{
+	unsigned count = 0;
+
+	*ret_bytes = 0;
+	for (uint32_t i = 0; i < stage.group_count; i++) {
+		const struct stage_group *group = &stage.groups[i];
+		qr_nodes members = raft_configuration_members(&group->now);
+
+		if ((members & 0x30) != 0 && qr_nodes_has(members, 3)) {
+			count++;
+			*ret_bytes += group->last * 4096;
+		}
+	}
+	return count;
+}
+
+static unsigned count_hosted(qr_node node)
+{
+	unsigned count = 0;
+
+	for (uint32_t i = 0; i < stage.group_count; i++)
+		count += qr_nodes_has(stage.groups[i].hosting, node);
+	return count;
+}
+
+static void small_partitions_move_together_and_spread_out(void **state)
+{
+	unsigned most = 0;
+	uint64_t bytes;
+	uint64_t id;
+
+	(void)state;
+	stage.quiet = true;
+	make_many(MANY);
+	id = drain(3);
+	for (unsigned look = 0; look < SOON; look++) {
+		unsigned moving = count_moving(&bytes);
+
+		most = moving > most ? moving : most;
+		stage_look();
+	}
+	assert_int_equal(ctl_state_find_operation(stage.state, id)->state, CTL_OPERATION_DONE);
+	assert_int_equal(most, CTL_DRAIN_MOVES_MAX);
+	assert_int_equal(count_hosted(3), 1); /* the log of the configuration file */
+	assert_in_range(count_hosted(4), MANY / 2 - 2, MANY / 2 + 3);
+}
+
+/* Sizes from nothing to twice the bound; the controller changes at random. */
+static void the_bytes_that_move_at_once_are_bounded(void **state)
+{
+	for (uint64_t seed = 1; seed <= 20; seed++) {
+		const struct ctl_operation *operation;
+		struct qr_prng prng;
+
+		qr_prng_init(&prng, seed);
+		stage.quiet = true;
+		make_many(12);
+		for (uint32_t i = 0; i < stage.group_count; i++) {
+			struct stage_group *group = &stage.groups[i];
+
+			group->last += (2 * CTL_DRAIN_BYTES_MAX / 4096) >> qr_prng_below(&prng, 8);
+			group->match[1] = group->match[2] = group->match[3] = group->last;
+		}
+		operation = ctl_state_find_operation(stage.state, drain(3));
+		for (unsigned i = 0; i < 2 * LATE && operation->state == CTL_OPERATION_RUNNING;
+		     i++) {
+			uint64_t bytes;
+
+			stage_look();
+			if (count_moving(&bytes) > 1)
+				assert_in_range(bytes, 0, CTL_DRAIN_BYTES_MAX);
+			if (qr_prng_below(&prng, 20) == 0)
+				stage_take_over();
+		}
+		assert_int_equal(operation->state, CTL_OPERATION_DONE);
+		tear_down(state);
+		set_up(state);
+	}
+}
+
+/* No other node can take a replica, so only the leaders move. */
+static void many_leaders_move_in_a_few_looks(void **state)
+{
+	(void)state;
+	stage.nodes = stage.up = 0xe;
+	make_many(MANY);
+	assert_int_equal(stage_finish(drain(1), 6)->state, CTL_OPERATION_PARTIAL);
+	assert_int_equal(stage.transfers, stage.group_count);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -256,6 +365,9 @@ int main(void)
 		TEST(who_fails_once_holds_up_one_partition),
 		TEST(a_node_that_keeps_something_is_not_called_empty),
 		TEST(what_could_have_gone_is_told_first),
+		TEST(small_partitions_move_together_and_spread_out),
+		TEST(the_bytes_that_move_at_once_are_bounded),
+		TEST(many_leaders_move_in_a_few_looks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -170,7 +170,7 @@ static void replicate(struct stage_group *group)
 
 	if (group->leader == 0)
 		return;
-	group->last += PACE;
+	group->last += stage.quiet ? 0 : PACE;
 	while (members != 0) {
 		qr_node node = qr_nodes_take(&members);
 		bool heard = (voters & ~live(group) & ~qr_nodes_of(node)) == 0;
@@ -417,9 +417,9 @@ struct ctl_picture *stage_picture(void)
 			(struct wire_endpoint){.node = qr_nodes_take(&nodes), .cores = 1};
 		member->cores[0].answered = qr_nodes_has(stage.up, member->endpoint.node);
 	}
-	cluster->replicas =
-		ctl_heap_take((size_t)STAGE_GROUPS * QR_NODE_MAX, sizeof(*cluster->replicas));
-	picture->members.views = ctl_heap_take(STAGE_GROUPS, sizeof(struct ctl_member_view));
+	cluster->replicas = ctl_heap_take((size_t)stage.group_count * cluster->member_count,
+					  sizeof(*cluster->replicas));
+	picture->members.views = ctl_heap_take(stage.group_count, sizeof(struct ctl_member_view));
 	for (uint32_t i = 0; i < groups; i++) {
 		ctl_cluster_add(cluster, &stage.groups[i].partition);
 		see_replicas(&stage.groups[i], cluster);

@@ -14,7 +14,7 @@
 #include "control/daemon/ends.h"
 #include "control/daemon/operations.h"
 
-#define STAGE_GROUPS 16
+#define STAGE_GROUPS 320
 #define STAGE_LOOK 500000000ull /* from one to the next */
 
 struct stage_group {
@@ -45,6 +45,7 @@ struct stage {
 	qr_nodes idle; /* their control daemons do nothing */
 	uint32_t group_count;
 	struct stage_group groups[STAGE_GROUPS];
+	bool quiet; /* no client appends */
 	qr_ns now;
 	uint64_t ahead_ms;    /* the clock of the daemon that drives, before those of the others */
 	struct ctl_ends ends; /* of the control log, as the daemon that drives has heard */
