@@ -91,6 +91,7 @@ static void end(struct raft_group *group, bool lost, struct raft_effects *effect
 	group->recalled = 0;
 	group->recall_round = 0;
 	group->recall_at_ns = 0;
+	raft_timer_start(group);
 	if (lost)
 		raft_role_forget(group, effects);
 }

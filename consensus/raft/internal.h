@@ -52,10 +52,13 @@ void raft_role_lead(struct raft_group *group, struct raft_effects *effects);
 void raft_role_record_vote(struct raft_group *group, qr_node candidate,
 			   struct raft_effects *effects);
 void raft_role_fail(struct raft_group *group, struct raft_effects *effects);
-void raft_role_arm_election(struct raft_group *group);
 void raft_role_remember(struct raft_group *group, struct raft_effects *effects);
 void raft_role_forget(struct raft_group *group, struct raft_effects *effects);
 void raft_role_record_founding(struct raft_group *group, struct raft_effects *effects);
+
+/* timer.c */
+void raft_timer_arm(struct raft_group *group);
+void raft_timer_start(struct raft_group *group);
 
 /* What a member is told of itself, for one that has nothing (found.c). A vote that it is about to
  * get is none yet. */

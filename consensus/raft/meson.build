@@ -18,6 +18,7 @@ qr_raft_sources = files(
   'role.c',
   'terms.c',
   'tick.c',
+  'timer.c',
   'transfer.c',
   'vote.c',
 )

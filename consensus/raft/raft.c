@@ -62,7 +62,8 @@ void raft_init(struct raft_group *group, const struct raft_parameters *parameter
 	group->lease_until_ns = now_ns + parameters->election_timeout_ns;
 	/* Until the first tick brings random bits, at least not all nodes alike. */
 	group->random = (uint32_t)parameters->self * 0x9e3779b9u;
-	raft_role_arm_election(group);
+	raft_timer_arm(group);
+	raft_timer_start(group);
 	raft_found_init(group);
 }
 

@@ -23,11 +23,20 @@
 
 #define RAFT_TERM_RUNS_MAX 1024 /* elections that left entries and that term_at can answer */
 
+/** The order in which a group's voters stand for election (timer.c). All zeros: by chance. */
+struct raft_election_order {
+	qr_nodes higher;   /* nodes with a higher priority, which stand before this one */
+	qr_nodes equal;	   /* nodes with the same priority, this one included */
+	uint32_t rotation; /* the same on all nodes; selects the first among equal voters */
+	qr_ns lag_ns;	   /* how much later than usual the first voter may create the group */
+};
+
 struct raft_parameters {
 	qr_node self;
 	qr_ns election_timeout_ns; /* a follower waits 1..2 times this, and its priority's share */
 	qr_ns heartbeat_interval_ns; /* at most a third of the election timeout */
 	uint8_t priority;	     /* 0..100: lower waits longer, by up to one election timeout */
+	struct raft_election_order order;
 	/* Whom a replica that has nothing asks whether it ever had anything, before it takes part
 	 * (found.c): all others that host the group. None: it is known to be new. */
 	qr_nodes witnesses;

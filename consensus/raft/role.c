@@ -83,17 +83,6 @@ static void move(struct raft_group *group, enum raft_role role, qr_node leader,
 	group->votes_rejected = 0;
 }
 
-/* When to stand if no leader is heard until then. Spread by the random bits of the newest tick. */
-void raft_role_arm_election(struct raft_group *group)
-{
-	const struct raft_parameters *parameters = &group->parameters;
-	qr_ns timeout = parameters->election_timeout_ns;
-	qr_ns spread = (timeout * (group->random >> 16)) >> 16;
-	qr_ns priority = timeout / 100 * (100u - parameters->priority);
-
-	group->election_at_ns = group->now_ns + timeout + spread + priority;
-}
-
 /*
  * Figure 2, all servers: "if RPC request or response contains term T > currentTerm: set currentTerm
  * = T, convert to follower". Also within a term: a leader that gives up, a candidate that lost.
@@ -109,7 +98,7 @@ void raft_role_follow(struct raft_group *group, struct raft_effects *effects, qr
 		save_state(group, term, 0, effects);
 	move(group, RAFT_FOLLOWER, leader, effects);
 	if (led)
-		raft_role_arm_election(group);
+		raft_timer_arm(group);
 }
 
 /*
@@ -127,7 +116,7 @@ bool raft_role_hear_leader(struct raft_group *group, qr_node from, struct raft_e
 		raft_role_follow(group, effects, group->state.term, from);
 	QR_ASSERT(group->leader == from);
 	group->lease_until_ns = group->now_ns + group->parameters.election_timeout_ns;
-	raft_role_arm_election(group);
+	raft_timer_arm(group);
 	group->gone.leader = 0;
 	return true;
 }
@@ -137,7 +126,7 @@ void raft_role_sound_out(struct raft_group *group, struct raft_effects *effects)
 {
 	move(group, RAFT_PRE_CANDIDATE, 0, effects);
 	group->votes_granted = qr_nodes_of(group->parameters.self);
-	raft_role_arm_election(group);
+	raft_timer_arm(group);
 }
 
 /*
@@ -148,7 +137,7 @@ void raft_role_stand(struct raft_group *group, struct raft_effects *effects)
 {
 	save_state(group, group->state.term + 1, group->parameters.self, effects);
 	move(group, RAFT_CANDIDATE, 0, effects);
-	raft_role_arm_election(group);
+	raft_timer_arm(group);
 }
 
 void raft_role_lead(struct raft_group *group, struct raft_effects *effects)

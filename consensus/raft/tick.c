@@ -75,7 +75,7 @@ void raft_tick(struct raft_group *group, const struct raft_event *event,
 	} else if (raft_vote_may_stand(group)) {
 		raft_vote_sound_out(group, effects);
 	} else {
-		raft_role_arm_election(group);
+		raft_timer_arm(group);
 	}
 }
 

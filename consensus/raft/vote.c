@@ -174,7 +174,7 @@ static bool contend(struct raft_group *group, const struct raft_message *request
 			  effects);
 	} else if (may_grant(group, request)) {
 		raft_role_follow(group, effects, group->state.term, 0);
-		raft_role_arm_election(group);
+		raft_timer_arm(group);
 	}
 	return outranks;
 }
@@ -203,7 +203,7 @@ void raft_vote_request(struct raft_group *group, const struct raft_message *requ
 	}
 	if (group->state.vote == 0)
 		raft_role_record_vote(group, request->from, effects);
-	raft_role_arm_election(group);
+	raft_timer_arm(group);
 	(void)answer(group, request, effects);
 }
 

@@ -140,8 +140,62 @@ const struct store_roster_log *dp_roster_known(const struct dp_host_roster *rost
 
 /* ---- publishing ---- */
 
+#define PRIORITY_DEFAULT 50 /* assumed of a node that has no section in this node's file */
+#define LAG_STEP 64 /* partitions, which may take one node LAG_STEP_NS longer than another */
+#define LAG_STEP_NS ((qr_ns)1000000000)
+#define LAG_STEPS_MAX 6
+
+/* This node's place among all nodes, including those that have yet to join. */
+static struct raft_election_order order_by_priority(const struct dp_host *host)
+{
+	struct raft_election_order order = {.equal = qr_nodes_of(host->node)};
+
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		const struct dp_node_config *peer = dp_config_node(host->roster->config, node);
+		uint8_t priority =
+			peer != NULL && !peer->has_joined ? peer->priority : PRIORITY_DEFAULT;
+
+		if (priority == host->config->priority) {
+			order.equal |= qr_nodes_of(node);
+		} else if (priority > host->config->priority && node != host->node) {
+			order.higher |= qr_nodes_of(node);
+		}
+	}
+	return order;
+}
+
+/*
+ * Consecutive groups get consecutive first leaders. Each further run of partitions begins one voter
+ * later, because groups also go round the cores and the nodes, possibly with the same period.
+ */
+static uint32_t rotation_of(const struct store_roster_log *log)
+{
+	uint32_t run = log->founders != 0 ? qr_nodes_count(log->founders) : 1;
+
+	return log->group - log->partition % run + (log->partition + log->partition / run) % run;
+}
+
+/*
+ * Nodes create a log's partitions from the last to the first, each at its own pace. So they drift
+ * apart with every partition that they have created.
+ */
+static qr_ns lag_of(const struct dp_host_roster *roster, const struct store_roster_log *log)
+{
+	qr_ns lag_ns = 0;
+
+	for (uint32_t ahead = LAG_STEP; ahead <= LAG_STEP * LAG_STEPS_MAX; ahead += LAG_STEP) {
+		const struct store_roster_log *later = dp_roster_known(roster, log->group + ahead);
+
+		if (later == NULL || later->partition != log->partition + ahead)
+			break;
+		lag_ns += LAG_STEP_NS;
+	}
+	return lag_ns;
+}
+
 static struct dp_group_config config_of(const struct dp_host *host,
-					const struct store_roster_log *log)
+					const struct store_roster_log *log,
+					const struct raft_election_order *order)
 {
 	struct dp_group_config config = {
 		.group = log->group,
@@ -150,6 +204,7 @@ static struct dp_group_config config_of(const struct dp_host *host,
 		.configuration = {.voters = log->founders},
 		.durability = (enum wire_durability)log->durability,
 		.priority = host->config->priority,
+		.order = {order->higher, order->equal, rotation_of(log), lag_of(host->roster, log)},
 		.retention_bytes = log->retention_bytes,
 		.retention_ns = log->retention_ns,
 	};
@@ -183,12 +238,13 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 	struct dp_host_roster *roster = host->roster;
 	uint32_t which = ++roster->version % 2;
 	struct dp_partition *partitions = roster->partitions[which];
+	const struct raft_election_order order = order_by_priority(host);
 
 	for (uint32_t k = 0; k < roster->known_count; k++) {
 		const struct store_roster_log *log = &roster->known[k];
 		const struct dp_replica *replica = dp_replica_find(roster, log->group);
 
-		partitions[k] = (struct dp_partition){.config = config_of(host, log)};
+		partitions[k] = (struct dp_partition){.config = config_of(host, log, &order)};
 		if (replica == NULL || replica->closing)
 			continue;
 		partitions[k].here = true;
@@ -345,8 +401,10 @@ enum qr_error dp_host_load_roster(struct dp_process *process, struct dp_host *ho
 	enum qr_error error;
 
 	host->roster = roster;
-	if (roster != NULL)
+	if (roster != NULL) {
+		roster->config = &process->config;
 		roster->seed_count = process->plan.group_count;
+	}
 	if (roster == NULL || !allocate(roster))
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
 	error = load(process, host, problem);

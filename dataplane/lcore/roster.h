@@ -29,6 +29,7 @@ struct dp_replica_failure {
 };
 
 struct dp_host_roster {
+	const struct dp_config *config; /* the process's, for the nodes' priorities */
 	uint32_t seed_count;
 	struct store_roster_log *seeds; /* logs of the configuration, ascending */
 	struct store_roster saved; /* what the files say: logs that were made or changed since, */

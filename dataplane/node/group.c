@@ -439,6 +439,7 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 		.election_timeout_ns = own->election_timeout_ns,
 		.heartbeat_interval_ns = own->heartbeat_interval_ns,
 		.priority = group->config.priority,
+		.order = group->config.order,
 		.witnesses = own->unproven && (core->published == NULL || !core->published->proven)
 				     ? group->config.replicas & ~qr_nodes_of(own->node)
 				     : 0,

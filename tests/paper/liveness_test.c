@@ -297,6 +297,79 @@ static void priority_decides_who_stands_first(void **state)
 	}
 }
 
+/* Three new replicas with equal priorities, none of which runs yet. */
+static struct cluster *create_ordered(uint32_t rotation)
+{
+	struct cluster *cluster = cluster_create(3, rotation + 1);
+
+	cluster->parameters.order =
+		(struct raft_election_order){.equal = 0xe, .rotation = rotation};
+	for (qr_node node = 1; node <= 3; node++)
+		cluster_crash(cluster, node, 0);
+	return cluster;
+}
+
+static void the_first_in_the_order_leads_a_new_group_even_if_it_starts_late(void **state)
+{
+	(void)state;
+	for (uint32_t rotation = 0; rotation < 6; rotation++) {
+		struct cluster *cluster = create_ordered(rotation);
+
+		for (qr_node node = 1; node <= 3; node++) {
+			cluster_restart(cluster, node);
+			cluster_live_for(cluster, CLUSTER_ELECTION_NS);
+		}
+		cluster_live_for(cluster, 2ull * CLUSTER_ELECTION_NS);
+		assert_int_equal(cluster_leader(cluster), 1 + rotation % 3);
+		cluster_destroy(cluster);
+	}
+}
+
+static void a_new_group_does_without_the_first_in_the_order(void **state)
+{
+	struct cluster *cluster = create_ordered(0);
+
+	(void)state;
+	cluster_restart(cluster, 2);
+	cluster_restart(cluster, 3);
+	cluster_live_for(cluster, 1000000000 + 4ull * CLUSTER_ELECTION_NS);
+	assert_int_equal(cluster_leader(cluster), 2);
+	cluster_destroy(cluster);
+}
+
+static void an_expected_lag_lengthens_the_head_start(void **state)
+{
+	struct cluster *cluster = create_ordered(0);
+
+	(void)state;
+	cluster->parameters.order.lag_ns = 3000000000;
+	cluster_restart(cluster, 2);
+	cluster_restart(cluster, 3);
+	cluster_live_for(cluster, 3000000000);
+	cluster_restart(cluster, 1);
+	cluster_live_for(cluster, 2ull * CLUSTER_ELECTION_NS);
+	assert_int_equal(cluster_leader(cluster), 1);
+	cluster_destroy(cluster);
+}
+
+/* Groups 0 and 3 have the same first leader. */
+static void the_groups_of_a_silent_leader_go_to_different_nodes(void **state)
+{
+	(void)state;
+	for (uint32_t rotation = 0; rotation <= 3; rotation += 3) {
+		struct cluster *cluster = create_ordered(rotation);
+
+		for (qr_node node = 1; node <= 3; node++)
+			cluster_restart(cluster, node);
+		cluster_live_for(cluster, 3ull * CLUSTER_ELECTION_NS);
+		cluster_crash(cluster, 1, 0);
+		cluster_live_for(cluster, 3ull * CLUSTER_ELECTION_NS / 2);
+		assert_int_equal(cluster_leader(cluster), 2 + rotation % 2);
+		assert_int_equal(cluster_group(cluster, 2)->state.term, 2);
+		cluster_destroy(cluster);
+	}
+}
+
 /* An idle core sleeps until the deadline: ticking only then must be enough. */
 static void ticks_at_the_deadlines_alone_are_enough(void **state)
 {
@@ -361,6 +434,10 @@ int main(void)
 		cmocka_unit_test(s5_3_a_follower_that_lost_entries_in_flight_is_filled_again),
 		cmocka_unit_test(t4_2_1_a_learner_catches_up),
 		cmocka_unit_test(priority_decides_who_stands_first),
+		cmocka_unit_test(the_first_in_the_order_leads_a_new_group_even_if_it_starts_late),
+		cmocka_unit_test(a_new_group_does_without_the_first_in_the_order),
+		cmocka_unit_test(an_expected_lag_lengthens_the_head_start),
+		cmocka_unit_test(the_groups_of_a_silent_leader_go_to_different_nodes),
 		cmocka_unit_test(ticks_at_the_deadlines_alone_are_enough),
 		cmocka_unit_test(a_leader_whose_store_hangs_steps_down_unless_it_was_paused),
 		cmocka_unit_test(time_that_runs_backwards_counts_as_standing_still),

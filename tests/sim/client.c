@@ -129,10 +129,12 @@ static struct dp_client *build(struct sim_world *world, struct sim_client *clien
 	config.incarnation = client->incarnation = (uint32_t)qr_prng_next(&world->prng);
 	config.random_seed = qr_prng_next(&world->prng);
 	config.datagram_max = world->plan->datagram_max;
-	config.retransmit_min_ns = world->plan->retransmit_min_ns * 2;
-	config.retransmit_max_ns = 2 * SECOND;
-	config.backoff_min_ns = 20 * MS;
-	config.backoff_max_ns = 500 * MS;
+	if (!world->plan->library_timers) {
+		config.retransmit_min_ns = world->plan->retransmit_min_ns * 2;
+		config.retransmit_max_ns = 2 * SECOND;
+		config.backoff_min_ns = 20 * MS;
+		config.backoff_max_ns = 500 * MS;
+	}
 	machine = dp_client_create(arena, &config, world->now_ns);
 	for (qr_node node = 1; node <= world->plan->node_count; node++) {
 		struct wire_endpoint endpoint = {.node = node,

@@ -6,6 +6,8 @@
 
 #define GROUPS 3
 #define AT_ONCE_NS (80 * STORY_MS)
+#define DEV_TIMEOUT_NS (150 * STORY_MS) /* the election timeout of the default profile */
+#define VANISHINGS 12
 
 static bool is_led_by_others(const struct story *story, qr_node gone)
 {
@@ -121,6 +123,58 @@ static void groups_that_rest_elect_at_once_too(void **state)
 	}
 }
 
+static qr_term term_of_leader(const struct story *story)
+{
+	return story_group(story, story_leader(story))->raft.state.term;
+}
+
+/** The leader's machine vanishes without a hint. @return how long the next append takes. */
+static qr_ns vanish(uint64_t seed, bool resting)
+{
+	struct story *story = story_create(seed, seed % 4 == 0 ? 5 : 3);
+	qr_ns began_ns;
+	qr_ns elected_ns;
+	qr_ns took_ns;
+	qr_term term;
+	qr_node old;
+
+	story->plan.group_count = GROUPS;
+	story->plan.election_timeout_ns = DEV_TIMEOUT_NS;
+	story->plan.heartbeat_interval_ns = DEV_TIMEOUT_NS / 5;
+	story->plan.ordered_elections = true;
+	story->plan.library_timers = true;
+	story_begin(story);
+	story_run(story, DEV_TIMEOUT_NS + seed * 7 * STORY_MS);
+	story->world.quiet = true;
+	STORY_AWAIT(story, sim_client_is_idle(&story->world, 1) && (!resting || all_rest(story)));
+	old = story_leader(story);
+	term = term_of_leader(story);
+	began_ns = story->world.now_ns;
+	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = old},
+			  STORY_SECOND);
+	assert_true(sim_client_append(&story->world, 1, 1));
+	STORY_AWAIT_IN(story, STORY_MS, DEV_TIMEOUT_NS * 13 / 10, is_led_by_others(story, old));
+	elected_ns = story->world.now_ns - began_ns;
+	STORY_AWAIT_IN(story, STORY_MS, DEV_TIMEOUT_NS / 2, sim_client_is_idle(&story->world, 1));
+	took_ns = story->world.now_ns - began_ns;
+	print_message("# elected after %.2f timeouts, acknowledged after %.2f\n",
+		      (double)elected_ns / DEV_TIMEOUT_NS, (double)took_ns / DEV_TIMEOUT_NS);
+	assert_int_equal(term_of_leader(story), term + 1); /* no vote was split */
+	story->world.quiet = false;
+	story_end(story);
+	return took_ns;
+}
+
+static void appends_resume_soon_after_the_timeout_without_a_hint(void **state)
+{
+	qr_ns total_ns = 0;
+
+	(void)state;
+	for (uint64_t seed = 1; seed <= VANISHINGS; seed++)
+		total_ns += vanish(seed, seed % 3 == 0);
+	assert_in_range(total_ns / VANISHINGS, DEV_TIMEOUT_NS, DEV_TIMEOUT_NS * 14 / 10);
+}
+
 /* The third node is cut off from the leader, so every commit needs the one that is lied to. */
 static void forged_hints_at_one_node_and_a_client_depose_nobody(void **state)
 {
@@ -168,6 +222,7 @@ int main(void)
 		cmocka_unit_test(appends_resume_at_once_when_datagrams_are_refused),
 		cmocka_unit_test(a_leader_that_stops_names_its_successor_before_it_ends),
 		cmocka_unit_test(groups_that_rest_elect_at_once_too),
+		cmocka_unit_test(appends_resume_soon_after_the_timeout_without_a_hint),
 		cmocka_unit_test(forged_hints_at_one_node_and_a_client_depose_nobody),
 		cmocka_unit_test(false_hints_everywhere_lose_nothing),
 	};

@@ -188,6 +188,18 @@ static struct raft_configuration first_configuration(const struct sim_world *wor
 	return (struct raft_configuration){.learners = qr_nodes_of(node)};
 }
 
+static struct raft_election_order election_order(const struct sim_plan *plan, qr_node node,
+						 qr_group group)
+{
+	if (!plan->ordered_elections)
+		return (struct raft_election_order){0};
+	return (struct raft_election_order){
+		.higher = plan->priorities ? qr_nodes_of(node) - 1 : 0,
+		.equal = plan->priorities ? qr_nodes_of(node) : ~(qr_nodes)0,
+		.rotation = group,
+	};
+}
+
 /** What the node is to host, with what its disk has of it. */
 static void publish(struct sim_world *world, struct sim_node *node)
 {
@@ -206,6 +218,7 @@ static void publish(struct sim_world *world, struct sim_node *node)
 				   .configuration = first_configuration(world, node->id, group),
 				   .priority =
 					   (uint8_t)(plan->priorities ? 100 - 10 * node->id : 0),
+				   .order = election_order(plan, node->id, group),
 				   .retention_bytes =
 					   (uint64_t)plan->retention_blocks * QR_BLOCK_BYTES,
 				   .retention_ns = plan->retention_ns},

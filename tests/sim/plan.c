@@ -121,6 +121,7 @@ static void choose_sizes(struct sim_plan *plan, struct qr_prng *prng)
 		plan->fill_bytes_per_second = spread(prng, 1u << 18, 1u << 24);
 	plan->datagram_max = (uint32_t)between(prng, 1280, SIM_DATAGRAM_MAX);
 	plan->priorities = one_in(prng, 4);
+	plan->ordered_elections = plan->seed % 2 == 0;
 }
 
 /** Strides pass quickly: much is in flight, and far from where a slot was last written. */

@@ -119,6 +119,8 @@ struct sim_plan {
 	uint64_t fill_bytes_per_second;
 	uint32_t datagram_max;
 	bool priorities;
+	bool ordered_elections; /* as in quorated; otherwise by chance, as in earlier releases */
+	bool library_timers;	/* clients keep the library's default timers */
 
 	/* security.h */
 	qr_ns security_step_ns; /* between the operator's steps; 0: there are no keys */

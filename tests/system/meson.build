@@ -60,6 +60,7 @@ cluster_tests = {
   'keys': {'timeout': 300},
   'lab': {'timeout': 180},
   'lab_clients': {'timeout': 180},
+  'leaders': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'library': {'timeout': 180, 'needs': [append_and_read_exe, quorate_bench_exe,
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
   'library_growth': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},

@@ -44,7 +44,7 @@
 #define HEARTBEAT_NS (TICK_NS / 1000u)
 /* Where no file decides, an election timeout is the longest that etcd draws: 5 ticks. */
 #define DEFAULT_TICKS 5u
-/* Bits that make the core draw that: two thirds of a timeout more (raft_role_arm_election). */
+/* Bits that make the core draw that: two thirds of a timeout more (raft_timer_arm). */
 #define DEFAULT_RANDOM (UINT32_MAX / 3u * 2u)
 
 #define TERMS_MAX (CLUSTER_TERM_MAX - 2)

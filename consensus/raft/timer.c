@@ -1,0 +1,84 @@
+/*
+ * When a replica starts an election. Only timing is decided here, so safety depends on none of it.
+ * No replica waits less than one election timeout, the time for which the others ignore it anyway.
+ *
+ * With an election order, the voters stand one after the other: after a start, and when their
+ * leader falls silent. The first stands early and alone, so a failover is quick and splits no vote.
+ * Each group rotates the order differently, which spreads the leaders over the nodes. Further
+ * attempts wait for a random time (Raft §5.2), so that two replicas do not collide again and again.
+ */
+#include "consensus/raft/internal.h"
+
+/* Nodes create a new group at different times, and the fastest must not win all first elections. */
+#define HEAD_START_MIN_NS ((qr_ns)1000000000)
+
+/* The voters that may stand: all but the known leader. */
+static qr_nodes candidates(const struct raft_group *group)
+{
+	return group->configuration.voters & ~qr_nodes_of(group->leader);
+}
+
+static bool is_in_order(const struct raft_group *group)
+{
+	return qr_nodes_has(candidates(group) & group->parameters.order.equal,
+			    group->parameters.self);
+}
+
+/* How many candidates stand before this replica. */
+static unsigned position(const struct raft_group *group)
+{
+	const struct raft_election_order *order = &group->parameters.order;
+	qr_nodes equal = candidates(group) & order->equal;
+	unsigned count = qr_nodes_count(equal);
+	unsigned index = qr_nodes_count(equal & (qr_nodes_of(group->parameters.self) - 1));
+
+	QR_ASSERT(index < count);
+	return qr_nodes_count(candidates(group) & order->higher) +
+	       (index + count - order->rotation % count) % count;
+}
+
+/*
+ * From 1.25 to 2 timeouts. The margin covers a voter that heard the leader one heartbeat later than
+ * this replica did, and would still ignore the request.
+ */
+static qr_ns ordered_wait_ns(const struct raft_group *group)
+{
+	qr_ns timeout = group->parameters.election_timeout_ns;
+	qr_ns margin = timeout / 4;
+
+	return timeout + margin +
+	       (timeout - margin) * position(group) / qr_nodes_count(candidates(group));
+}
+
+/* From 1 to 2 timeouts by the random bits of the newest tick, and up to one more by priority. */
+static qr_ns random_wait_ns(const struct raft_group *group)
+{
+	qr_ns timeout = group->parameters.election_timeout_ns;
+	qr_ns spread = (timeout * (group->random >> 16)) >> 16;
+
+	return timeout + spread + timeout / 100 * (100u - group->parameters.priority);
+}
+
+/* Set the time at which this replica stands, unless it hears a leader before. */
+void raft_timer_arm(struct raft_group *group)
+{
+	bool ordered = is_in_order(group) &&
+		       (group->leader != 0 || (group->state.term == 0 && position(group) == 0));
+
+	group->election_at_ns =
+		group->now_ns + (ordered ? ordered_wait_ns(group) : random_wait_ns(group));
+}
+
+/* The replica begins to take part. In a new group, the first in the order gets a head start. */
+void raft_timer_start(struct raft_group *group)
+{
+	qr_ns head_start_ns = 2 * group->parameters.election_timeout_ns;
+
+	if (!is_in_order(group))
+		return;
+	if (head_start_ns < HEAD_START_MIN_NS)
+		head_start_ns = HEAD_START_MIN_NS;
+	group->election_at_ns = group->now_ns + ordered_wait_ns(group);
+	if (group->state.term == 0 && position(group) != 0)
+		group->election_at_ns += head_start_ns + group->parameters.order.lag_ns;
+}
