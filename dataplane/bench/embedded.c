@@ -188,7 +188,8 @@ bool dp_bench_embedded_recycles(const struct dp_bench_embedded *embedded)
 
 	for (unsigned i = 0; dp_process_view(embedded->process, i, &view); i++)
 		dropped += view.dropped_segments;
-	return dropped >= logs * (embedded->config.segments_ahead + 1);
+	/* The first reused file is prepared far ahead, and the log has to reach it. */
+	return dropped >= logs * 2 * (embedded->config.segments_ahead + 1);
 }
 
 uint64_t dp_bench_embedded_lag_bytes(const struct dp_bench_embedded *embedded)

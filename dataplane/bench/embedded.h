@@ -57,7 +57,7 @@ QR_MUST_USE enum qr_error dp_bench_embedded_create(struct dp_bench_embedded *emb
 QR_MUST_USE enum qr_error dp_bench_embedded_start(struct dp_bench_embedded *embedded,
 						  struct dp_bench_problem *ret_problem);
 
-/** Whether the logs have given up as many segments as they keep ready. */
+/** Whether the logs have deleted so many segments that they write to reused files. */
 bool dp_bench_embedded_recycles(const struct dp_bench_embedded *embedded);
 
 /** How far the slowest replica of any group was behind its leader a moment ago. */

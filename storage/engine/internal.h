@@ -172,15 +172,16 @@ void store_wipe_complete(struct store_log *log, enum qr_error result);
 struct store_segments {
 	uint64_t first; /* segments first..end-1 exist */
 	uint64_t end;
-	qr_block ready;	    /* from the tail to here writes find their space */
-	qr_block found;	    /* the start saw space taken up to about here */
-	qr_block goal;	    /* that is being moved to here, */
-	uint32_t step;	    /* by so much at a time */
-	uint32_t step_max;  /* while a full disk is searched for what was found; 0: no bound */
-	qr_block asked;	    /* somebody waits for an entry that ends here */
-	uint32_t ahead;	    /* blocks to keep ready in front of the tail */
-	uint32_t ahead_min; /* of a log that is hardly used */
-	uint32_t quiet;	    /* ticks since that grew */
+	qr_block ready;	     /* from the tail to here writes find their space */
+	qr_block found;	     /* the start saw space taken up to about here */
+	qr_block goal;	     /* that is being moved to here, */
+	uint32_t step;	     /* by so much at a time */
+	uint32_t step_max;   /* while a full disk is searched for what was found; 0: no bound */
+	qr_block asked;	     /* somebody waits for an entry that ends here */
+	uint32_t ahead;	     /* blocks to keep ready in front of the tail */
+	uint32_t ahead_min;  /* of a log that is hardly used */
+	uint32_t quiet;	     /* ticks since that grew */
+	uint32_t busy_ticks; /* left until expired files are no longer kept for reuse */
 	bool preparing;
 	bool recycling; /* the first one's file becomes the one that is being prepared */
 	bool written;	/* what is being prepared needs no zeros afterwards */

@@ -27,6 +27,7 @@
 #define SURPLUS_TIMES 2u
 #define URGENT_PART 4u /* at most a quarter of the ready blocks is kept for urgent entries */
 #define SPARE_ONE_IN 8u
+#define BUSY_TICKS 30u /* a log counts as busy for so long after it was last not calm */
 
 /* What a completion is of. */
 enum { DROPPED_FIRST, DROPPED_LAST, GIVEN_BACK };
@@ -146,6 +147,11 @@ void store_segments_tick(struct store_log *log)
 
 	segments->waits = false;
 	segments->stuck = false;
+	if (!store_zeros_at_once(log)) {
+		segments->busy_ticks = BUSY_TICKS;
+	} else if (segments->busy_ticks > 0) {
+		segments->busy_ticks--;
+	}
 	segments->asked = 0; /* whoever still wants it asks again */
 	segments->ahead_min = ahead_min(log);
 	if (segments->ahead < segments->ahead_min) {
@@ -177,7 +183,8 @@ static uint64_t count_unneeded(const struct store_log *log)
 
 /**
  * How many expired files to keep for reuse. Retention deletes in batches: the growth of one second,
- * or an eighth of a long log. A busy log needs the whole batch before the next one expires.
+ * or an eighth of a long log. A busy log keeps the whole batch if the files need no zeros, because
+ * it would otherwise create as many new files before the next batch expires.
  */
 static uint64_t count_kept(const struct store_log *log)
 {
@@ -188,9 +195,9 @@ static uint64_t count_kept(const struct store_log *log)
 	uint64_t needed = segments->end - segments->first - count_unneeded(log);
 	uint64_t lately = (log->counters.write_blocks - log->zeros.ticks[0]) / segment_blocks;
 
-	if (segments->full)
-		return most;
-	return wanted <= most ? wanted : most + needed / SPARE_ONE_IN + lately;
+	if (!segments->full && segments->busy_ticks > 0 && store_reuse_keeps(log, segments->first))
+		return most + needed / SPARE_ONE_IN + lately;
+	return segments->full || wanted > most ? most : wanted;
 }
 
 static unsigned drop(struct store_log *log, uint64_t segment, uint32_t which,

@@ -237,6 +237,11 @@ static void a_long_log_keeps_the_files_that_go_at_once(void **state)
 	rig_drain(&rig);
 	/* Two are to be ready, and an eighth of the 24 to 31 that are left. */
 	assert_int_equal(rig.log->origin.segment - rig.disk.extent.first, 2 + 3);
+	for (unsigned tick = 0; tick < 35; tick++) { /* an idle log frees them */
+		store_log_retry(rig.log);
+		rig_drain(&rig);
+	}
+	assert_int_equal(rig.log->origin.segment - rig.disk.extent.first, 2);
 }
 
 /* ---- crafted payload ---- */
