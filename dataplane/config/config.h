@@ -106,6 +106,7 @@ struct dp_config {
 
 	/* [storage] */
 	bool direct_io;
+	bool erase_expired;
 	uint64_t segment_bytes;
 	uint64_t stride_bytes;
 	uint64_t window_bytes;

@@ -105,6 +105,9 @@ static const struct dp_config_key keys[] = {
 	 .multiple = QR_BLOCK_BYTES, .fallback = "256K",
 	 .help = "bytes kept ready after the end of a partition that is hardly used: the disk "
 		 "space of an empty one"},
+	{PROCESS("storage", "erase_expired", SWITCH, erase_expired), .fallback = "off",
+	 .help = "on: zero the files of expired records before they are reused, which can double "
+		 "the bytes written"},
 	{PROCESS("storage", "write_depth", NUMBER, write_depth), .min = 1, .max = 32,
 	 .fallback = "4", .help = "disk writes in flight of a group"},
 	{PROCESS("storage", "write_max", SIZE, write_max_bytes), .min = QR_BLOCK_BYTES,

@@ -107,6 +107,7 @@ struct dp_core_config {
 	uint32_t write_depth;
 	uint32_t write_max_blocks;
 	uint32_t segments_ahead;
+	bool erase_expired;	  /* zero the file of an expired segment before it is reused */
 	uint32_t ready_blocks;	  /* of a group that is hardly used; 0: as many */
 	uint32_t urgent_blocks;	  /* the control log's reserve for records that free space */
 	uint32_t checkpoints_max; /* of a group's sparse index */

@@ -27,6 +27,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 		.lazy = config->durability == WIRE_DURABLE_MEMORY,
 		.mends = own->nodes.peer_count != 0,
 		.borrows = true,
+		.erases = own->erase_expired,
 	};
 	qr_nodes others = ~qr_nodes_of(own->node);
 

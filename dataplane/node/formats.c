@@ -174,7 +174,8 @@ enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group
 {
 	qr_nodes members = raft_configuration_members(&group->raft.configuration);
 
-	if (group->config.group == WIRE_CONTROL_GROUP || group->config.name[0] == '_')
+	if (core->config.erase_expired || group->config.group == WIRE_CONTROL_GROUP ||
+	    group->config.name[0] == '_')
 		return STORE_FORMAT_FIRST;
 	/* Asking the gate about an unknown member would restart the wait of a client's append. */
 	if ((members & ~supporting(core, STORE_FORMAT_HASHED)) != 0 ||

@@ -72,6 +72,7 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.write_depth = plan->write_depth,
 		.write_max_blocks = plan->write_max_blocks,
 		.segments_ahead = plan->segments_ahead,
+		.erase_expired = qr_nodes_has(plan->erasing, node->id),
 		.ready_blocks = plan->ready_blocks,
 		.checkpoints_max = 64,
 		.snapshot_blocks = plan->snapshot_blocks,

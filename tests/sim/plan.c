@@ -274,6 +274,8 @@ static void choose_retention(struct sim_plan *plan, struct qr_prng *prng)
 		plan->retention_blocks = segments * plan->geometry.segment_blocks;
 	if (plan->fault_count != 0 && one_in(prng, 2))
 		keep_one_away(plan, prng);
+	if (one_in(prng, 2))
+		plan->erasing = qr_prng_next(prng);
 }
 
 /** How members change, where they do: now and then, or one change after the other. */

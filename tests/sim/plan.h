@@ -112,6 +112,7 @@ struct sim_plan {
 	uint32_t retention_blocks;
 	qr_ns retention_ns;
 	qr_ns retention_hold_ns;
+	qr_nodes erasing; /* nodes with erase_expired; as leaders they do not switch a log */
 	uint32_t scrub_bytes_per_second;
 	bool asks_scrub; /* every start is followed by a pass that somebody asks for */
 	uint32_t asked_bytes_per_second;

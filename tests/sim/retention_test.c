@@ -121,6 +121,35 @@ static void reused_files_keep_their_content(void **state)
 	story_end(story);
 }
 
+/* The follower receives entries without a hash while the others already keep old content. */
+static void a_follower_catches_up_across_the_switch_to_hashes(void **state)
+{
+	struct story *story = story_create(50, 3);
+	qr_node leader;
+	qr_node away;
+	uint32_t cut;
+
+	(void)state;
+	story->plan.retention_blocks = 6 * story->plan.geometry.segment_blocks;
+	story->plan.retention_hold_ns = STORY_MS;
+	story_begin(story);
+	leader = story_leader(story);
+	away = story_next(story, leader, 1);
+	story->world.nodes[leader].core->config.erase_expired = true; /* closes the gate */
+	run_until_gone(story, log_of(story)->record_count);
+	run_until_gone(story, log_of(story)->record_count);
+	assert_int_equal(kept_of(story, 1) + kept_of(story, 2) + kept_of(story, 3), 0);
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
+			  STORY_FOR_EVER);
+	story_run_acked(story, 10);
+	story->world.nodes[leader].core->config.erase_expired = false;
+	STORY_AWAIT(story, kept_of(story, leader) > 0);
+	assert_int_equal(story_group(story, away)->log->hashed_from, 0);
+	story_heal(story, cut);
+	STORY_AWAIT(story, kept_of(story, away) > 0);
+	story_end(story);
+}
+
 /* Records of this seed are full of headers, and some of those lie at the beginning of a block. */
 static void files_with_crafted_records_are_zeroed(void **state)
 {
@@ -719,6 +748,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_log_grows_no_further_than_it_is_kept),
 		cmocka_unit_test(reused_files_keep_their_content),
+		cmocka_unit_test(a_follower_catches_up_across_the_switch_to_hashes),
 		cmocka_unit_test(files_with_crafted_records_are_zeroed),
 		cmocka_unit_test(a_node_that_was_away_too_long_begins_with_a_snapshot),
 		cmocka_unit_test(nobody_waits_for_a_node_that_is_being_filled),

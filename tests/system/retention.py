@@ -15,8 +15,8 @@ import time
 import tap
 import wire
 from cluster import wait_for
-from segments import MAGIC, Segments
-from tap import check, diag
+from segments import BLOCK, MAGIC, Segments, pread
+from tap import check, diag, equal
 from traffic import Stream, stop_and_compare
 
 MIB = 1 << 20
@@ -121,6 +121,13 @@ def files_keep_their_content():
         check(FORGED_BLOCK not in old_blocks_after(nodes, crafted), "a crafted header lies after the end of the log")
 
 
+def expired_records_are_erased():
+    """with erase_expired, reused files lose their content, and the log keeps its format"""
+    with tap.small_cluster({"storage": {**KEPT["storage"], "erase_expired": "on"}}, logs=LOGS) as nodes:
+        equal(old_blocks_after(nodes, RECORD), [], "old headers after the ends")
+        equal(pread(os.path.join(Segments(nodes.data(1)).folder, "state"), 0, BLOCK)[4], 1, "version of the slots")
+
+
 def fall_behind(nodes, node):
     """The node is away until the log begins behind what it has."""
     with Stream(nodes, "one") as one:
@@ -208,5 +215,5 @@ def a_slow_follower_is_named():
 
 
 if __name__ == "__main__":
-    tap.run([old_records_go, files_keep_their_content, filled_from_a_snapshot, killed_while_it_is_filled,
-             empty_disk_is_filled, a_slow_follower_is_named])
+    tap.run([old_records_go, files_keep_their_content, expired_records_are_erased, filled_from_a_snapshot,
+             killed_while_it_is_filled, empty_disk_is_filled, a_slow_follower_is_named])

@@ -246,6 +246,9 @@ static void a_trim_switches_the_log_only_if_all_members_support_hashes(void **st
 					 .log_term = STORE_FORMAT_NEWEST,
 					 .last = 0xe});
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_HASHED);
+	rig->core->config.erase_expired = true;
+	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
+	rig->core->config.erase_expired = false;
 	memcpy(group()->config.name, "_audit", sizeof("_audit"));
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
 }
