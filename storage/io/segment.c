@@ -11,7 +11,7 @@
  * small pieces, one at a time for all groups of the core; or the space is only allocated.
  *
  * A reused file keeps its space, and loses its content unless the operation says `keeps`.
- * Where a file system cannot do that, or cannot allocate without writing, the whole file is
+ * Where a file system cannot zero a range, or cannot allocate without writing, the whole file is
  * written.
  *
  * One that goes is gone for good before the next one can go, and before it is anything else: the

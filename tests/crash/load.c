@@ -196,9 +196,10 @@ static uint32_t draw_size(struct load *load)
 
 	if (bound > load->record_max)
 		bound = load->record_max;
-	if (has_collisions(load->cluster->round.seed))
+	if (has_collisions(load->cluster->round.seed)) {
 		return ALIGNED_AT +
 		       8 * (uint32_t)qr_prng_below(&load->prng, (bound - ALIGNED_AT) / 8);
+	}
 	return LOAD_RECORD_MIN + (uint32_t)qr_prng_below(&load->prng, bound - LOAD_RECORD_MIN + 1);
 }
 
