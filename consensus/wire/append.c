@@ -6,7 +6,10 @@
 #include "consensus/wire/client.h"
 #include "consensus/wire/message.h"
 
-#define CHUNK_SPARE_BYTES 3 /* room for a codec */
+/* A chunk's flags. The other bits are room for a codec. */
+#define NUMBERED 1u
+#define WANTS_RECEIPT 2u
+#define QUERY 4u
 /*
  * Added to a chunk's size, this stands for WIRE_CHUNK_ATTRIBUTED. A node of release 0.1.0 refuses
  * such a size at once, whereas it would drop an unknown kind without an answer.
@@ -14,7 +17,7 @@
 #define ATTRIBUTED_BIT 0x80000000u
 #define RECORD_PREFIX_BYTES 4
 
-_Static_assert(8 + 8 + 4 + 4 + 8 + 4 + 4 + 1 + CHUNK_SPARE_BYTES + 4 == WIRE_CHUNK_BYTES,
+_Static_assert(8 + 8 + 4 + 4 + 8 + 4 + 4 + 1 + 1 + 2 + 4 == WIRE_CHUNK_BYTES,
 	       "the fixed fields of a chunk");
 _Static_assert(8 + 8 + 8 + 4 + 1 + 1 + 1 + 1 + 4 == WIRE_CHUNK_REPLY_BYTES,
 	       "the fixed fields of a chunk reply");
@@ -124,7 +127,10 @@ void wire_put_chunk(struct qr_writer *writer, qr_group group, const struct wire_
 	qr_write_u32(writer, chunk->total_bytes | (is_attributed ? ATTRIBUTED_BIT : 0));
 	qr_write_u32(writer, chunk->offset);
 	qr_write_u8(writer, (uint8_t)(is_attributed ? WIRE_CHUNK_RECORDS : chunk->kind));
-	qr_write_zeros(writer, CHUNK_SPARE_BYTES);
+	qr_write_u8(writer,
+		    (uint8_t)(chunk->is_numbered * NUMBERED | chunk->wants_receipt * WANTS_RECEIPT |
+			      chunk->is_query * QUERY));
+	qr_write_u16(writer, chunk->serial);
 	qr_write_u32(writer, chunk->owner);
 	wire_message_end(writer, header, chunk->bulk.size_bytes);
 }
@@ -143,13 +149,14 @@ static bool is_end(const struct wire_chunk *chunk)
 {
 	return chunk->session != 0 && chunk->bulk.size_bytes == 0 && chunk->total_bytes == 0 &&
 	       chunk->offset == 0 && chunk->crc == 0 && chunk->time_ns == 0 &&
-	       chunk->kind == WIRE_CHUNK_RECORDS;
+	       chunk->kind == WIRE_CHUNK_RECORDS && !chunk->is_numbered;
 }
 
 enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chunk *ret_chunk)
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_chunk chunk;
+	uint8_t flags;
 
 	QR_ASSERT(message->type == WIRE_CHUNK);
 
@@ -161,7 +168,12 @@ enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chu
 	chunk.total_bytes = qr_read_u32(&reader);
 	chunk.offset = qr_read_u32(&reader);
 	chunk.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_OPAQUE);
-	wire_read_zeros(&reader, CHUNK_SPARE_BYTES);
+	flags = wire_read_at_most(&reader, NUMBERED | WANTS_RECEIPT | QUERY);
+	chunk.is_numbered = (flags & NUMBERED) != 0;
+	chunk.wants_receipt = (flags & WANTS_RECEIPT) != 0;
+	chunk.is_query = (flags & QUERY) != 0;
+	chunk.serial = qr_read_u16(&reader);
+	wire_require(&reader, chunk.is_numbered || (flags == 0 && chunk.serial == 0));
 	chunk.owner = qr_read_u32(&reader);
 	chunk.bulk = wire_read_rest(&reader);
 	if (chunk.kind == WIRE_CHUNK_RECORDS && chunk.total_bytes >= ATTRIBUTED_BIT) {

@@ -184,6 +184,10 @@ struct wire_chunk {
 	uint32_t offset;
 	enum wire_chunk_kind kind;
 	struct qr_span bulk;
+	bool is_numbered; /* see receipt.h; otherwise the fields below are zero */
+	bool wants_receipt;
+	bool is_query; /* asks what became of the chunk; the bulk counts only if it is whole */
+	uint16_t serial;
 };
 
 #define WIRE_CHUNK_BYTES 48 /* fixed fields in front of the bulk */
@@ -196,6 +200,7 @@ QR_MUST_USE enum qr_error wire_get_chunk(const struct wire_message *message,
 #define WIRE_ANSWERS_MAX WIRE_WINDOW_CHUNKS
 #define WIRE_CHUNK_REPLY_BYTES 36 /* without the answers */
 #define WIRE_ANSWER_BYTES 24
+#define WIRE_BUSY_HELD UINT32_MAX
 #define WIRE_ANSWERS_FIT_MIN 48 /* answers that fit a datagram of WIRE_DATAGRAM_MIN */
 
 /**
@@ -221,6 +226,9 @@ struct wire_obstacle {
  * Any other status speaks of the chunk at `sequence`: NOT_LEADER (leader; also said by a node that
  * has not read its log yet), BUSY (retry_us), GAP (expected: send again from there), EXPIRED,
  * TOO_LARGE, NO_SPACE, CHECKSUM, MALFORMED, UNKNOWN_GROUP, UNSUPPORTED (attributes).
+ *
+ * To a query, GAP at the expected sequence says that the leader lacks some of the chunk, and BUSY
+ * with WIRE_BUSY_HELD in retry_us says that the leader holds all of it until the log has room.
  *
  * UNSUPPORTED has a wire_obstacle: its node in `leader`, and is_unreachable in retry_us.
  *

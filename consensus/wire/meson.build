@@ -10,6 +10,7 @@ qr_wire_sources = files(
   'members.c',
   'peer.c',
   'read.c',
+  'receipt.c',
   'record.c',
   'status.c',
 )

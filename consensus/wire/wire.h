@@ -70,6 +70,9 @@ enum wire_type {
 	/* 30 is WIRE_ADDRESSES, which completes a DESCRIPTION */
 	WIRE_WAIT = 32,
 	WIRE_NEWS = 33,
+	/* 34 is WIRE_DELETED, 35 WIRE_ADVERTISED */
+	WIRE_PING = 36,
+	WIRE_RECEIPT = 37,
 };
 
 /**

@@ -142,17 +142,13 @@ static bool log_window(struct facts *facts)
 						       100.0 * facts->step->refused);
 }
 
-/** Little's law says how many records the producers held; they send a window of them at most. */
+/** Little's law says how many records the producers held. */
 static bool producer_window(struct facts *facts)
 {
 	const struct dp_bench_report *report = facts->report;
 	double inflight = facts->per_s * facts->mean_us / 1e6;
 	double asked = (double)facts->step->inflight;
-	double sent = (double)report->window_bytes * report->groups * report->sessions /
-		      report->record_bytes;
 
-	if (sent >= 1.0 && sent < inflight)
-		inflight = sent;
 	return asked * report->record_bytes > WINDOW_MIN && inflight < HELD_BACK * asked &&
 	       name(facts, "window",
 		    "The window: the producers had room for %.0f records in flight, of %.0f; more "

@@ -45,7 +45,7 @@ static struct dp_producer_config producer_config(const struct dp_bench_load *loa
 	config.buffer_bytes = PRODUCER_BUFFER_BYTES;
 	if (config.buffer_bytes / 4 < options->record_bytes)
 		config.buffer_bytes = (uint32_t)whole_pages((size_t)options->record_bytes * 4);
-	config.window_bytes = load->config.window_bytes;
+	config.shares_path = load->config.shares_path;
 	config.timeout_ns = DP_BENCH_TIMEOUT_NS;
 	config.on_done = dp_bench_lane_done;
 	return config;

@@ -32,7 +32,7 @@ struct dp_bench_load_config {
 	const char *log; /* its name */
 	struct dp_client_config client;
 	const struct dp_access_config *access; /* but for the incarnation; NULL: all in the open */
-	uint32_t window_bytes;		       /* of a producer, in flight; 0: no bound */
+	bool shares_path; /* with other senders: see struct dp_producer_config */
 	bool may_give_up; /* the log may have retention: what that deleted is not missing */
 	uint64_t run;	  /* random; the same for all loads of a run */
 	uint32_t number;  /* of this load: it owns partitions p with p % load_count == number */

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #define RESOLVE_TIMEOUT_NS 10000000000ull
-#define WINDOW_BYTES 131072u /* what a default socket buffer holds */
 
 struct remote {
 	struct dp_bench_run *run;
@@ -154,7 +153,7 @@ static bool start_loads(struct remote *remote)
 		.options = run->options,
 		.log = run->options->log,
 		.client = dp_client_config_default(),
-		.window_bytes = WINDOW_BYTES,
+		.shares_path = true,
 		.may_give_up = run->options->log_state == DP_BENCH_STEADY,
 	};
 

@@ -24,7 +24,6 @@ struct dp_bench_report {
 	uint32_t cores;
 	uint32_t lcores; /* embedded */
 	uint32_t record_bytes;
-	uint32_t window_bytes; /* that a producer sends before an answer; 0: no bound */
 	enum dp_bench_mode mode;
 	bool saturate;
 	bool follow;

@@ -81,7 +81,6 @@ enum qr_error dp_bench_run_create_loads(struct dp_bench_run *run, uint32_t count
 	if (getrandom(&own.run, sizeof(own.run), 0) != sizeof(own.run))
 		return QR_IO;
 	own.load_count = count;
-	run->report.window_bytes = config->window_bytes;
 	for (; run->load_count < count; run->load_count++) {
 		enum qr_error error;
 		uint64_t seeds[2];

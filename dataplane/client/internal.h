@@ -6,6 +6,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/prng.h"
+#include "dataplane/client/flow.h"
 #include "dataplane/client/machine.h"
 #include "dataplane/client/route.h"
 
@@ -39,6 +40,9 @@ struct dp_chunk {
 	qr_ns first_ns; /* sent first */
 	qr_ns sent_ns;	/* sent last */
 	uint32_t sends;
+	uint32_t copy;		    /* counts the times that the producer went back to it */
+	uint32_t unreceipted_bytes; /* of this copy: its flow may still repair them */
+	bool is_lacked;		    /* the leader answered a query by asking for the whole chunk */
 	enum wire_chunk_kind kind;
 	bool answered;
 	qr_offset offset;
@@ -92,13 +96,17 @@ struct dp_producer {
 	struct wire_obstacle obstacle;
 	uint32_t window_chunks;
 	uint32_t chunk_max_bytes; /* what the buffer has room for beside a record, and nodes take */
-	uint32_t allowed_bytes;	  /* in flight, adapts */
+	uint32_t allowed_bytes;	  /* in flight without receipts; adapts */
 	uint32_t piece_at;	  /* of chunk `next`: bytes that have been sent */
 	uint32_t burst_bytes;	  /* of pieces since the last pause */
 	qr_ns pace_until;
-	uint64_t expected; /* by the target, the highest that it named */
-	uint64_t mended;   /* the gap in front of which the window was sent again last */
-	qr_ns gap_until;   /* its reports may come until then */
+	uint64_t expected;	/* by the target, the highest that it named */
+	uint64_t mended;	/* the gap in front of which the window was sent again last */
+	qr_ns gap_until;	/* its reports may come until then */
+	struct dp_flow *flow;	/* to the target; NULL: none */
+	uint64_t charged_bytes; /* its part of the flow's unanswered_bytes */
+	bool wants_query;	/* about chunk `first` */
+	qr_ns held_ns;		/* the leader last said that it holds that chunk */
 	struct dp_chunk chunks[DP_CHUNK_SLOTS];
 };
 
@@ -198,6 +206,7 @@ struct dp_client {
 
 	uint32_t pending_end; /* no question from here on is used */
 	struct dp_agenda agenda;
+	struct dp_flows flows;
 	struct dp_pending pending[DP_CLIENT_REQUESTS_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
 	qr_ns narrow_until_ns[QR_NODE_MAX + 1]; /* path.c */
@@ -242,6 +251,12 @@ static inline struct dp_chunk *dp_producer_chunk(struct dp_producer *producer, u
 	return &producer->chunks[number & (DP_CHUNK_SLOTS - 1)];
 }
 
+/** True if the producer's datagrams are numbered, and its flow controls and repairs them. */
+static inline bool dp_producer_has_receipts(const struct dp_producer *producer)
+{
+	return producer->flow != NULL && producer->flow->has_receipts;
+}
+
 static inline qr_ns dp_earlier(qr_ns left, qr_ns right)
 {
 	return left < right ? left : right;
@@ -273,6 +288,15 @@ void dp_producer_end(struct dp_producer *producer, enum qr_error error);
 void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn);
 qr_ns dp_producer_deadline(const struct dp_producer *producer);
 void dp_producer_rewind(struct dp_producer *producer, uint64_t number, bool lost);
+/** The most that `allowed_bytes` grows to. */
+uint32_t dp_producer_window_bytes(const struct dp_producer *producer);
+/** After a change of the target, the state or what is in flight: charge the right flow. */
+void dp_producer_charge(struct dp_producer *producer);
+/** The piece's chunk; NULL if the piece no longer has to arrive. */
+struct dp_chunk *dp_piece_chunk(const struct dp_chunk_piece *piece);
+/** Send a piece to its producer's target. The turn is not full. */
+void dp_piece_send(const struct dp_chunk_piece *piece, struct dp_client_turn *turn,
+		   bool wants_receipt);
 /* reply.c */
 void dp_producer_opened(struct dp_producer *producer, qr_node from,
 			const struct wire_session_reply *reply);

@@ -260,6 +260,8 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 		return receive_records(client, from, message);
 	case WIRE_NEWS:
 		return dp_waitsets_receive(client, from, message);
+	case WIRE_RECEIPT:
+		return dp_flows_receive(client, from, message);
 	case WIRE_DESCRIPTION:
 		return dp_client_described(client, from, message, rest);
 	case WIRE_TAIL_REPLY:
@@ -276,6 +278,7 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_CHUNK:
 	case WIRE_READ:
 	case WIRE_WAIT:
+	case WIRE_PING:
 	case WIRE_TAIL:
 	case WIRE_STATUS:
 	case WIRE_MEMBERS:
@@ -458,6 +461,7 @@ unsigned dp_client_poll(struct dp_client *client, qr_ns now_ns, struct dp_client
 		if (client->pending[i].used)
 			dp_pending_poll(&client->pending[i], &turn);
 	}
+	dp_flows_poll(&turn);
 	dp_agenda_poll(&client->agenda, &turn);
 	dp_waitsets_poll(&turn);
 	/* Who heard of nothing has begun to look around. */
@@ -481,5 +485,6 @@ qr_ns dp_client_next_deadline(const struct dp_client *client)
 			deadline = dp_earlier(deadline, dp_pending_deadline(&client->pending[i]));
 	}
 	deadline = dp_earlier(dp_waitsets_deadline(client), deadline);
+	deadline = dp_earlier(dp_flows_deadline(client), deadline);
 	return dp_earlier(dp_agenda_deadline(&client->agenda), deadline);
 }

@@ -11,8 +11,8 @@
  *	dp_client_poll                  fills buffers of the caller with datagrams to send
  *
  * dp_client_poll ends the burst: what was appended since the last turn leaves now, as one chunk, or
- * as several when a chunk is full; while the window is full it keeps filling the next chunk. There
- * is no timer that holds a record back.
+ * as several when a chunk is full; while the window is full it keeps filling the next chunk. No
+ * timer holds a record back until half of the window is in use.
  *
  * Nodes are numbers here; where a node's core is reached is the caller's to know. Seeds are the
  * addresses that a user gave, before any node is known.
@@ -66,6 +66,7 @@ struct dp_client_stats {
 	uint64_t tx_datagrams;
 	uint64_t drops;	      /* foreign, damaged or unasked for */
 	uint64_t retransmits; /* chunks sent again */
+	uint64_t repairs;     /* single datagrams sent again */
 	uint64_t timeouts;    /* timers that ran out */
 	uint64_t redirects;   /* NOT_LEADER answers */
 	uint64_t busy;
@@ -139,10 +140,11 @@ struct dp_producer_config {
 	qr_nodes replicas;
 	qr_node leader;		/* where to begin; 0 unknown */
 	uint32_t buffer_bytes;	/* chunks unanswered: at least one largest record and a chunk */
-	uint32_t chunk_bytes;	/* a chunk closes at this; 0: one datagram */
+	uint32_t chunk_bytes;	/* a chunk closes at this; 0: one datagram, or more under load */
 	uint32_t window_chunks; /* unanswered at most, 1..WIRE_WINDOW_CHUNKS; the node may allow
 				   fewer */
-	uint32_t window_bytes;	/* in flight at most; adapts below this under loss. 0: no bound */
+	uint32_t window_bytes;	/* unanswered at most; 0: no bound of its own */
+	bool shares_path;	/* with other senders: use congestion control (flow.h) */
 	uint32_t record_max_bytes;
 	qr_ns timeout_ns;      /* for one append, retries included */
 	struct qr_span ticket; /* copied; at most WIRE_TICKET_MAX */

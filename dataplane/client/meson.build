@@ -5,6 +5,8 @@ qr_client_sources = files(
   'channels.c',
   'channels_open.c',
   'consumer.c',
+  'cubic.c',
+  'flow.c',
   'machine.c',
   'path.c',
   'producer.c',

@@ -12,9 +12,12 @@
  * leaves a hole in the sequence that nothing may jump over, so all that follow end with it.
  */
 #include "consensus/base/crc.h"
+#include "consensus/wire/control.h"
 #include "dataplane/client/internal.h"
 
 #define RING_ALIGN 8u
+#define BACKLOG_CHUNKS 8 /* unanswered: then chunks grow */
+#define BULK_MAX_BYTES (128u << 10)
 
 struct dp_producer_config dp_producer_config_default(void)
 {
@@ -60,7 +63,7 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 	producer->window_chunks = config->window_chunks;
 	producer->chunk_max_bytes =
 		config->buffer_bytes - config->record_max_bytes - DP_PREFIX_BYTES - 2 * RING_ALIGN;
-	producer->allowed_bytes = config->window_bytes != 0 ? config->window_bytes : UINT32_MAX;
+	producer->allowed_bytes = dp_producer_window_bytes(producer);
 	producer->nonce[0] = qr_prng_next(&client->prng);
 	producer->nonce[1] = qr_prng_next(&client->prng);
 	dp_route_init(client, &producer->route, config->group, config->replicas, config->leader);
@@ -74,6 +77,8 @@ void dp_producer_remove(struct dp_producer *producer)
 
 	dp_agenda_remove_producer(&client->agenda, producer);
 	producer->state = DP_PRODUCER_ENDED;
+	dp_producer_charge(producer);
+	dp_flows_forget(client, producer);
 }
 
 /* ---- the ring ---- */
@@ -135,7 +140,25 @@ bool dp_producer_close_chunk(struct dp_producer *producer)
 	return true;
 }
 
-/** A datagram of the node that leads now, unless the configuration says another size. */
+/**
+ * A window of one-datagram chunks cannot fill a long path. So under load a chunk takes as many
+ * datagrams as let the window cover the buffer. Nodes read the control log's chunks by their first
+ * record, so those stay small.
+ */
+static uint32_t datagrams_per_chunk(const struct dp_producer *producer, uint32_t room_bytes)
+{
+	uint32_t bytes = producer->ring_bytes;
+
+	if (!dp_producer_has_receipts(producer) || producer->config.group == WIRE_CONTROL_GROUP ||
+	    producer->closed - producer->first < BACKLOG_CHUNKS)
+		return 1;
+	if (producer->config.window_bytes != 0 && producer->config.window_bytes < bytes)
+		bytes = producer->config.window_bytes;
+	bytes /= WIRE_WINDOW_CHUNKS - BACKLOG_CHUNKS;
+	return 1 + (bytes < BULK_MAX_BYTES ? bytes : BULK_MAX_BYTES) / room_bytes;
+}
+
+/** Whole datagrams of the node that leads now, unless the configuration says another size. */
 static uint32_t chunk_bytes(const struct dp_producer *producer)
 {
 	uint32_t bytes = producer->config.chunk_bytes;
@@ -143,6 +166,7 @@ static uint32_t chunk_bytes(const struct dp_producer *producer)
 	if (bytes == 0) {
 		bytes = dp_client_datagram_max(producer->client, producer->route.target) -
 			DP_CHUNK_OVERHEAD;
+		bytes *= datagrams_per_chunk(producer, bytes);
 	}
 	return bytes < producer->chunk_max_bytes ? bytes : producer->chunk_max_bytes;
 }
@@ -273,7 +297,8 @@ void dp_producer_complete(struct dp_producer *producer)
 
 		if (!chunk->answered)
 			return;
-		if (producer->allowed_bytes < producer->config.window_bytes)
+		if (producer->allowed_bytes + (uint64_t)chunk->body_bytes / 4 <=
+		    dp_producer_window_bytes(producer))
 			producer->allowed_bytes += chunk->body_bytes / 4; /* 1/4 a round trip */
 		/* Before the callback, which may append into the room that this makes. */
 		producer->first++;
@@ -298,6 +323,7 @@ void dp_producer_end(struct dp_producer *producer, enum qr_error error)
 		return;
 	producer->state = DP_PRODUCER_ENDED;
 	producer->error = error;
+	dp_producer_charge(producer);
 	producer->open_room = 0;
 	producer->attributed_room = 0;
 	producer->completed_sequence = until;

@@ -345,7 +345,7 @@ struct quorate_producer_options {
 	quorate_done_fn on_done; /* may be NULL */
 	void *user;
 	uint32_t window_chunks;	   /* most unanswered chunks, 1..64; 0: 64 */
-	uint32_t window_bytes;	   /* most bytes in flight; 0: 131072, a default socket buffer */
+	uint32_t window_bytes;	   /* most unanswered bytes; 0: what the path and the node allow */
 	uint32_t buffer_bytes;	   /* 0: 4 MiB; at least record_max_bytes + 1472 */
 	uint32_t record_max_bytes; /* 0: 1 MiB; the cluster's limit also applies */
 };

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define WINDOW_BYTES_DEFAULT (128u << 10)
 #define BUFFER_ALIGN 64u
 
 static int explain(const struct quorate_producer *producer, enum qr_error error)
@@ -53,8 +52,8 @@ static int configure(const struct quorate_client *client,
 	config.on_done = on_done;
 	config.window_chunks =
 		dp_first_set(options->window_chunks, defaults->window_chunks, config.window_chunks);
-	config.window_bytes =
-		dp_first_set(options->window_bytes, defaults->window_bytes, WINDOW_BYTES_DEFAULT);
+	config.window_bytes = dp_first_set(options->window_bytes, defaults->window_bytes, 0);
+	config.shares_path = true;
 	config.record_max_bytes = dp_first_set(options->record_max_bytes,
 					       defaults->record_max_bytes, config.record_max_bytes);
 	config.buffer_bytes =

@@ -188,10 +188,11 @@ static qr_ns patience(const struct dp_producer *producer)
 {
 	const struct dp_route *route = &producer->route;
 	qr_ns most = producer->client->config.retransmit_max_ns;
-	qr_ns spread = 4 * route->rttvar;
-	qr_ns patience = route->srtt + (spread > route->srtt / 4 ? spread : route->srtt / 4);
+	qr_ns spread = 4 * route->rtt.variation;
+	qr_ns patience = route->rtt.smoothed +
+			 (spread > route->rtt.smoothed / 4 ? spread : route->rtt.smoothed / 4);
 
-	if (route->srtt == 0)
+	if (route->rtt.smoothed == 0)
 		return route->rto;
 	return patience < most ? patience : most;
 }
@@ -216,11 +217,25 @@ static void resume(struct dp_producer *producer, uint64_t expected, bool was_con
 	if (expected == producer->mended && now_ns < producer->gap_until)
 		return;
 	/* A reply that is no complaint may have left before the chunk came. */
-	if (!is_gap && now_ns - dp_producer_chunk(producer, number)->sent_ns <= patience(producer))
+	if (!is_gap &&
+	    (dp_producer_has_receipts(producer) ||
+	     now_ns - dp_producer_chunk(producer, number)->sent_ns <= patience(producer)))
 		return;
 	producer->mended = expected;
 	producer->gap_until = now_ns + patience(producer);
 	dp_producer_rewind(producer, number, true);
+}
+
+/** The target answers a query: it lacks some of the chunk that it expects. */
+static void resend(struct dp_producer *producer, uint64_t number)
+{
+	struct dp_chunk *chunk = dp_producer_chunk(producer, number);
+
+	if (number >= producer->next || chunk->unreceipted_bytes != 0)
+		return; /* the rest is on its way */
+	chunk->is_lacked = true;
+	dp_producer_rewind(producer, number, false);
+	restart_timer(producer);
 }
 
 /** The target refuses the chunk for now. */
@@ -309,6 +324,10 @@ static void refused(struct dp_producer *producer, qr_node from,
 		if (dp_route_not_leader(client, &producer->route, from, reply->leader,
 					now_of(producer)))
 			dp_producer_rewind(producer, producer->first, false);
+	} else if (reply->status == QR_BUSY && reply->retry_us == WIRE_BUSY_HELD) {
+		client->stats.busy++;
+		producer->route.trouble = QR_BUSY;
+		producer->held_ns = now_of(producer);
 	} else if (reply->status == QR_BUSY || reply->status == QR_NO_SPACE ||
 		   reply->status == QR_CHECKSUM) {
 		client->stats.busy += reply->status == QR_BUSY;
@@ -330,6 +349,10 @@ static void served(struct dp_producer *producer, const struct wire_chunk_reply *
 
 	if (is_gap && !place_of(producer, reply->expected, &number))
 		return;
+	if (is_gap && reply->sequence == reply->expected && dp_producer_has_receipts(producer)) {
+		resend(producer, number);
+		return;
+	}
 	/*
 	 * What was sent behind a chunk that is refused for now reports a gap in front of itself:
 	 * that the leader waits for the very chunk that is the probe, or will be, tells nothing.
@@ -348,6 +371,16 @@ static void served(struct dp_producer *producer, const struct wire_chunk_reply *
 	if (producer->route.confirmed)
 		resume(producer, reply->expected, was_confirmed, is_gap);
 	restart_timer(producer);
+}
+
+/** Answers come in order, so one beyond the oldest chunk shows that a reply was lost. */
+static void miss_answer(struct dp_producer *producer, const struct wire_chunk_reply *reply)
+{
+	if (!dp_producer_has_receipts(producer) || now_of(producer) < producer->gap_until ||
+	    reply->answers[reply->answer_count - 1].sequence < producer->completed_sequence)
+		return;
+	producer->wants_query = true;
+	producer->gap_until = now_of(producer) + patience(producer);
 }
 
 void dp_producer_replied(struct dp_producer *producer, qr_node from,
@@ -369,6 +402,7 @@ void dp_producer_replied(struct dp_producer *producer, qr_node from,
 		dp_producer_complete(producer);
 		if (producer->next == producer->first)
 			producer->route.timer_at = 0; /* the last one: nothing can be lost */
+		miss_answer(producer, reply);
 	}
 	if (is_stale)
 		dp_producer_end(producer, QR_STALE);
@@ -376,4 +410,5 @@ void dp_producer_replied(struct dp_producer *producer, qr_node from,
 		producer->unsupported = DP_NEVER; /* a leader took another copy of it */
 	if (producer->first == producer->unsupported)
 		dp_producer_end(producer, QR_UNSUPPORTED);
+	dp_producer_charge(producer);
 }

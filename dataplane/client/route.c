@@ -42,28 +42,32 @@ void dp_route_init(const struct dp_client *client, struct dp_route *route, qr_gr
 		route->target = qr_nodes_take(&replicas);
 }
 
-/** The timer that the round trips seen so far call for. */
-static qr_ns rto_of(const struct dp_client *client, const struct dp_route *route)
+qr_ns dp_rtt_timeout(const struct dp_client *client, const struct dp_rtt *rtt)
 {
-	qr_ns rto = route->srtt == 0 ? rto_initial(client) : route->srtt + 4 * route->rttvar;
+	qr_ns rto = rtt->smoothed == 0 ? rto_initial(client) : rtt->smoothed + 4 * rtt->variation;
 
 	if (rto < client->config.retransmit_min_ns)
 		return client->config.retransmit_min_ns;
 	return rto < client->config.retransmit_max_ns ? rto : client->config.retransmit_max_ns;
 }
 
+void dp_rtt_sample(struct dp_rtt *rtt, qr_ns sample_ns)
+{
+	qr_ns error =
+		sample_ns > rtt->smoothed ? sample_ns - rtt->smoothed : rtt->smoothed - sample_ns;
+
+	if (rtt->smoothed == 0) {
+		*rtt = (struct dp_rtt){sample_ns != 0 ? sample_ns : 1, sample_ns / 2};
+	} else {
+		rtt->variation = (3 * rtt->variation + error) / 4;
+		rtt->smoothed = (7 * rtt->smoothed + sample_ns) / 8;
+	}
+}
+
 void dp_route_sample(const struct dp_client *client, struct dp_route *route, qr_ns rtt)
 {
-	qr_ns error = rtt > route->srtt ? rtt - route->srtt : route->srtt - rtt;
-
-	if (route->srtt == 0) {
-		route->srtt = rtt != 0 ? rtt : 1;
-		route->rttvar = rtt / 2;
-	} else {
-		route->rttvar = (3 * route->rttvar + error) / 4;
-		route->srtt = (7 * route->srtt + rtt) / 8;
-	}
-	route->rto = rto_of(client, route);
+	dp_rtt_sample(&route->rtt, rtt);
+	route->rto = dp_rtt_timeout(client, &route->rtt);
 }
 
 void dp_route_progress(const struct dp_client *client, struct dp_route *route)
@@ -81,22 +85,20 @@ void dp_route_progress(const struct dp_client *client, struct dp_route *route)
 	route->strangers = 0;
 	route->refusers = 0;
 	route->backoff = client->config.backoff_min_ns;
-	route->rto = rto_of(client, route);
+	route->rto = dp_rtt_timeout(client, &route->rtt);
 }
 
 /** Long round trips to one node, through an outage perhaps, say nothing of another. */
 static void aim(const struct dp_client *client, struct dp_route *route, qr_node target)
 {
-	if (target != route->target && rto_of(client, route) > rto_initial(client)) {
-		route->srtt = 0;
-		route->rttvar = 0;
-	}
+	if (target != route->target && dp_rtt_timeout(client, &route->rtt) > rto_initial(client))
+		route->rtt = (struct dp_rtt){0};
 	route->target = target;
 	route->confirmed = false;
 	route->timeouts = 0;
 	route->laters = 0;
 	route->timer_at = 0;
-	route->rto = rto_of(client, route);
+	route->rto = dp_rtt_timeout(client, &route->rtt);
 }
 
 /** The group's replicas in the newest description; 0 if they are not known. */
@@ -171,6 +173,14 @@ void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns no
 	if (route->backoff > gentle_ns)
 		route->backoff = gentle_ns;
 	suspect_move(client, route, 0);
+}
+
+void dp_route_extend(const struct dp_client *client, struct dp_route *route, qr_ns now_ns)
+{
+	route->timeouts = TIMEOUTS_MAX - 1;
+	if (route->rto < client->config.retransmit_max_ns / 4)
+		route->rto *= 2;
+	route->timer_at = now_ns + route->rto;
 }
 
 void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_ns)

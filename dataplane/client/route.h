@@ -7,6 +7,16 @@
 
 #include "dataplane/client/machine.h"
 
+/** Round trips as in RFC 6298. */
+struct dp_rtt {
+	qr_ns smoothed; /* 0 before the first sample */
+	qr_ns variation;
+};
+
+void dp_rtt_sample(struct dp_rtt *rtt, qr_ns sample_ns);
+/** The timer that the round trips seen so far call for. */
+qr_ns dp_rtt_timeout(const struct dp_client *client, const struct dp_rtt *rtt);
+
 struct dp_route {
 	qr_group group;
 	bool is_groupless; /* of a DESCRIBE or a STATUS, which uses only the timers */
@@ -31,8 +41,7 @@ struct dp_route {
 	qr_ns hold_until; /* nothing is sent before */
 	qr_ns backoff;
 	qr_ns timer_at; /* an answer is due by then; 0 not waiting */
-	qr_ns srtt;	/* RFC 6298; 0 before the first sample */
-	qr_ns rttvar;
+	struct dp_rtt rtt;
 	qr_ns rto;
 };
 
@@ -44,6 +53,8 @@ void dp_route_sample(const struct dp_client *client, struct dp_route *route, qr_
 void dp_route_progress(const struct dp_client *client, struct dp_route *route);
 /** The timer ran out. */
 void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns now_ns);
+/** The timer ran out, but the target is known to live: wait for longer, once more. */
+void dp_route_extend(const struct dp_client *client, struct dp_route *route, qr_ns now_ns);
 /** A hint says that the target's process has ended. */
 void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_ns);
 /** `from` said that it does not lead, and who might (0 unknown). @return whether it was the target.

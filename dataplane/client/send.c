@@ -1,13 +1,16 @@
 /*
  * What a producer sends, and when again.
  *
- * A node takes the chunks of a session in order only. So what is in flight is a window that goes
+ * A node appends the chunks of a session in order only. So what is in flight is a window that goes
  * back: on a gap, to the sequence that the leader expects; on a timer, to the oldest chunk, alone,
  * as a probe, until somebody answers it. Chunks that a leader already has are dropped there and
  * answered when they commit, so sending one again is never wrong, only wasteful.
  *
- * Bytes in flight adapt: halved when something was lost, grown back by what is acknowledged. A
- * chunk of many datagrams has no answer before it is whole, so its pieces are paced instead.
+ * With receipts the window rarely goes back. The flow (flow.h) decides when a datagram may leave
+ * and repairs losses, and a late answer causes a small query instead of another copy.
+ *
+ * Without receipts, bytes in flight are halved when something was lost, and grow back by what is
+ * acknowledged. A chunk of many datagrams has no answer before it is whole, so its pieces are paced.
  *
  * After a pause the node is asked whether the session is still open. One that has expired is opened
  * anew: nothing was unanswered, so no record can be appended twice. reply.c does the same when the
@@ -15,43 +18,104 @@
  */
 #include "dataplane/client/internal.h"
 
-#define PACE_NS 500000u /* pause between bursts of pieces */
+#define PACE_NS 500000u			/* pause between bursts of pieces */
+#define BLIND_WINDOW_BYTES (128u << 10) /* without receipts: fits a default socket buffer */
 #define QUIET_NS (WIRE_SESSION_QUIET_MS * 1000000ull / 2)
 
 /* ---- the window ---- */
+
+uint32_t dp_producer_window_bytes(const struct dp_producer *producer)
+{
+	if (producer->config.window_bytes != 0)
+		return producer->config.window_bytes;
+	return producer->config.shares_path ? BLIND_WINDOW_BYTES : UINT32_MAX;
+}
 
 void dp_producer_rewind(struct dp_producer *producer, uint64_t number, bool lost)
 {
 	uint32_t floor_bytes = 2 * dp_client_datagram_max(producer->client, producer->route.target);
 
 	QR_ASSERT(number >= producer->first && number <= producer->closed);
+	for (uint64_t n = number; n <= producer->next && n < producer->closed; n++) {
+		dp_producer_chunk(producer, n)->copy++;
+		dp_producer_chunk(producer, n)->unreceipted_bytes = 0;
+	}
 	producer->next = number;
 	producer->piece_at = 0;
 	producer->burst_bytes = 0;
 	producer->pace_until = 0;
-	if (lost && producer->config.window_bytes != 0) {
+	producer->wants_query = false;
+	if (lost && dp_producer_window_bytes(producer) != UINT32_MAX) {
 		producer->allowed_bytes /= 2;
 		if (producer->allowed_bytes < floor_bytes)
 			producer->allowed_bytes = floor_bytes;
 	}
 }
 
-/** Bodies that were sent and are not answered. */
+/** Bodies that were sent or begun, and are not answered. */
 static uint64_t inflight_bytes(struct dp_producer *producer)
 {
+	uint64_t end = producer->next + (producer->piece_at != 0);
 	const struct dp_chunk *first = dp_producer_chunk(producer, producer->first);
-	const struct dp_chunk *last;
 
-	if (producer->next == producer->first)
+	if (end == producer->first)
 		return 0;
-	last = dp_producer_chunk(producer, producer->next - 1);
-	return last->bytes_until - (first->bytes_until - first->body_bytes);
+	return dp_producer_chunk(producer, end - 1)->bytes_until -
+	       (first->bytes_until - first->body_bytes);
+}
+
+void dp_producer_charge(struct dp_producer *producer)
+{
+	struct dp_flow *flow = producer->flow;
+	uint8_t core = dp_route_core(producer->client, &producer->route);
+
+	if (flow != NULL)
+		flow->unanswered_bytes -= producer->charged_bytes;
+	if (producer->state == DP_PRODUCER_ENDED || !producer->config.shares_path) {
+		flow = NULL;
+	} else if (flow == NULL || flow->node != producer->route.target || flow->core != core) {
+		flow = dp_flow_to(producer->client, producer->route.target, core);
+	}
+	producer->flow = flow;
+	if (flow == NULL)
+		return;
+	producer->charged_bytes = inflight_bytes(producer);
+	flow->unanswered_bytes += producer->charged_bytes;
+}
+
+/** True if the flow and the node's credit let the producer's next datagram leave. */
+static bool flow_has_room(struct dp_producer *producer)
+{
+	struct dp_flow *flow = producer->flow;
+
+	if (producer->piece_at == 0) {
+		dp_producer_charge(producer);
+		if (flow->unanswered_bytes >= flow->receipt.credit_bytes)
+			return false;
+	}
+	return dp_flow_has_room(producer->client, flow);
+}
+
+/**
+ * Once half of the window's chunks are in use, the others are spread over a round trip. Otherwise
+ * small chunks would use them up at once, and later records would wait for the whole round trip.
+ */
+static bool may_close(struct dp_producer *producer, qr_ns now_ns)
+{
+	uint32_t half = producer->window_chunks / 2;
+
+	if (half == 0 || producer->closed - producer->first < half)
+		return true;
+	producer->pace_until = dp_producer_chunk(producer, producer->closed - 1)->sent_ns +
+			       producer->route.rtt.smoothed / half;
+	return now_ns >= producer->pace_until;
 }
 
 /** Make `next` a chunk that may leave now. */
 static bool has_next(struct dp_producer *producer, qr_ns now_ns)
 {
 	uint32_t probes = producer->route.confirmed ? producer->window_chunks : 1;
+	uint64_t allowed_bytes = producer->allowed_bytes;
 
 	if (now_ns < producer->route.hold_until || now_ns < producer->pace_until)
 		return false;
@@ -60,14 +124,22 @@ static bool has_next(struct dp_producer *producer, qr_ns now_ns)
 		producer->next++;
 		producer->piece_at = 0; /* the rest of a copy that is not needed any more */
 	}
-	if (producer->next - producer->first >= probes || producer->next >= producer->unsupported)
+	if (producer->next - producer->first >= probes || producer->next >= producer->unsupported ||
+	    (producer->next == producer->closed && producer->open_count == 0))
 		return false;
-	if (producer->next == producer->closed &&
-	    (producer->open_count == 0 || !dp_producer_close_chunk(producer)))
+	if (dp_producer_has_receipts(producer)) {
+		dp_route_wait(&producer->route, now_ns); /* a dead node's flow never has room */
+		if (!flow_has_room(producer) ||
+		    (producer->next == producer->closed && !may_close(producer, now_ns)))
+			return false;
+		allowed_bytes = producer->config.window_bytes != 0 ? producer->config.window_bytes
+								   : UINT32_MAX;
+	}
+	if (producer->next == producer->closed && !dp_producer_close_chunk(producer))
 		return false;
 	return producer->piece_at != 0 || producer->next == producer->first ||
 	       inflight_bytes(producer) + dp_producer_chunk(producer, producer->next)->body_bytes <=
-		       producer->allowed_bytes;
+		       allowed_bytes;
 }
 
 /* ---- datagrams ---- */
@@ -90,14 +162,23 @@ static void send_open(struct dp_producer *producer, struct dp_client_turn *turn)
 	dp_route_wait(&producer->route, turn->now_ns);
 }
 
-/** A whole chunk, or its next piece. */
-static bool send_chunk(struct dp_producer *producer, struct dp_client_turn *turn)
+struct dp_chunk *dp_piece_chunk(const struct dp_chunk_piece *piece)
 {
-	struct dp_chunk *chunk = dp_producer_chunk(producer, producer->next);
-	uint32_t room = dp_client_datagram_max(producer->client, producer->route.target) -
-			DP_CHUNK_OVERHEAD;
-	uint32_t left = chunk->body_bytes - producer->piece_at;
-	struct wire_chunk message = {
+	struct dp_producer *producer = piece->producer;
+	struct dp_chunk *chunk;
+
+	if (producer == NULL || producer->state != DP_PRODUCER_OPEN ||
+	    piece->number < producer->first || piece->number >= producer->closed)
+		return NULL;
+	chunk = dp_producer_chunk(producer, piece->number);
+	return chunk->answered || chunk->copy != piece->copy ? NULL : chunk;
+}
+
+static struct wire_chunk message_of(const struct dp_producer *producer,
+				    const struct dp_chunk *chunk, uint32_t offset,
+				    uint32_t size_bytes)
+{
+	return (struct wire_chunk){
 		.session = producer->session,
 		.owner = wire_session_owner(producer->nonce),
 		.sequence = chunk->sequence - producer->session_first,
@@ -105,38 +186,90 @@ static bool send_chunk(struct dp_producer *producer, struct dp_client_turn *turn
 		.crc = chunk->crc,
 		.time_ns = chunk->time_ns,
 		.total_bytes = chunk->body_bytes,
-		.offset = producer->piece_at,
+		.offset = offset,
 		.kind = chunk->kind,
-		.bulk = {producer->ring + chunk->start + producer->piece_at,
-			 left < room ? left : room},
+		.bulk = {producer->ring + chunk->start + offset, size_bytes},
 	};
+}
+
+static void send_message(struct dp_producer *producer, struct dp_client_turn *turn,
+			 const struct wire_chunk *message)
+{
 	struct qr_writer writer;
 	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
 
-	if (tx == NULL)
-		return false;
-	wire_put_chunk(&writer, producer->config.group, &message);
-	qr_write_bytes(&writer, message.bulk.data, message.bulk.size_bytes);
+	QR_ASSERT(tx != NULL);
+	wire_put_chunk(&writer, producer->config.group, message);
+	if (message->bulk.size_bytes != 0)
+		qr_write_bytes(&writer, message->bulk.data, message->bulk.size_bytes);
 	dp_client_turn_send(turn, tx, &writer, producer->route.target,
 			    dp_route_core(producer->client, &producer->route));
-	if (left <= room) {
+}
+
+void dp_piece_send(const struct dp_chunk_piece *piece, struct dp_client_turn *turn,
+		   bool wants_receipt)
+{
+	struct dp_producer *producer = piece->producer;
+	struct dp_chunk *chunk = dp_producer_chunk(producer, piece->number);
+	struct wire_chunk message = message_of(producer, chunk, piece->offset, piece->size_bytes);
+
+	if (dp_producer_has_receipts(producer)) {
+		message.wants_receipt = wants_receipt;
+		chunk->unreceipted_bytes += piece->size_bytes;
+		dp_flow_number(turn->client, producer->flow, piece, &message);
+	}
+	send_message(producer, turn, &message);
+}
+
+/** Ask what became of the oldest chunk. A small chunk is its own query, which saves a round trip. */
+static void send_query(struct dp_producer *producer, struct dp_client_turn *turn)
+{
+	struct dp_chunk *chunk = dp_producer_chunk(producer, producer->first);
+	bool is_small = chunk->body_bytes + DP_CHUNK_OVERHEAD <= WIRE_DATAGRAM_SMALL;
+	struct wire_chunk message =
+		message_of(producer, chunk, 0, is_small ? chunk->body_bytes : 1);
+
+	QR_ASSERT(chunk->sends != 0);
+	message.is_query = true;
+	message.wants_receipt = true;
+	dp_flow_number(turn->client, producer->flow, &(struct dp_chunk_piece){0}, &message);
+	send_message(producer, turn, &message);
+	chunk->sends++;
+}
+
+/** A whole chunk, or its next piece. */
+static void send_chunk(struct dp_producer *producer, struct dp_client_turn *turn)
+{
+	struct dp_chunk *chunk = dp_producer_chunk(producer, producer->next);
+	uint32_t room = dp_client_datagram_max(producer->client, producer->route.target) -
+			DP_CHUNK_OVERHEAD;
+	uint32_t left = chunk->body_bytes - producer->piece_at;
+	const struct dp_chunk_piece piece = {producer, producer->next, chunk->copy,
+					     producer->piece_at, left < room ? left : room};
+
+	if (dp_producer_has_receipts(producer) && !producer->route.confirmed && chunk->sends != 0 &&
+	    producer->piece_at == 0 && left > room && !chunk->is_lacked) {
+		send_query(producer, turn); /* a probe that may well have arrived before */
+	} else if (left > room) {
+		dp_piece_send(&piece, turn, false);
+		producer->piece_at += room;
+		producer->burst_bytes += dp_producer_has_receipts(producer) ? 0 : room;
+		if (producer->burst_bytes >= producer->allowed_bytes) {
+			producer->burst_bytes = 0;
+			producer->pace_until = turn->now_ns + PACE_NS;
+		}
+		return;
+	} else {
+		dp_piece_send(&piece, turn, producer->piece_at != 0);
 		turn->client->stats.retransmits += chunk->sends != 0;
-		if (chunk->sends == 0)
+		if (chunk->sends++ == 0)
 			chunk->first_ns = turn->now_ns;
-		chunk->sends++;
-		chunk->sent_ns = turn->now_ns;
-		producer->next++;
-		producer->piece_at = 0;
-		dp_route_wait(&producer->route, turn->now_ns);
-		return true;
+		chunk->is_lacked = false;
 	}
-	producer->piece_at += room;
-	producer->burst_bytes += room;
-	if (producer->burst_bytes >= producer->allowed_bytes) {
-		producer->burst_bytes = 0;
-		producer->pace_until = turn->now_ns + PACE_NS;
-	}
-	return true;
+	chunk->sent_ns = turn->now_ns;
+	producer->next++;
+	producer->piece_at = 0;
+	dp_route_wait(&producer->route, turn->now_ns);
 }
 
 bool dp_producer_leave(struct dp_producer *producer, qr_ns now_ns, struct dp_client_tx *tx)
@@ -148,13 +281,9 @@ bool dp_producer_leave(struct dp_producer *producer, qr_ns now_ns, struct dp_cli
 		.owner = wire_session_owner(producer->nonce),
 		.sequence = producer->next_sequence - producer->session_first,
 	};
-	struct qr_writer writer;
 
-	if (producer->session == 0 || dp_client_turn_begin(&turn, &writer) == NULL)
-		return false;
-	wire_put_chunk(&writer, producer->config.group, &end);
-	dp_client_turn_send(&turn, tx, &writer, producer->route.target,
-			    dp_route_core(producer->client, &producer->route));
+	if (producer->session != 0)
+		send_message(producer, &turn, &end);
 	return turn.count != 0;
 }
 
@@ -191,11 +320,32 @@ static qr_ns expires_at(const struct dp_producer *producer)
 	return since == DP_NEVER ? DP_NEVER : since + producer->config.timeout_ns;
 }
 
+/**
+ * An answer is late, but the node sends receipts. Returns false once the oldest chunk has waited so
+ * long that the node may have lost its quorum without knowing it.
+ */
+static bool stays_patient(struct dp_producer *producer, qr_ns now_ns)
+{
+	const struct dp_chunk *oldest = dp_producer_chunk(producer, producer->first);
+	qr_ns since_ns = oldest->sent_ns > producer->held_ns ? oldest->sent_ns : producer->held_ns;
+
+	if (producer->state != DP_PRODUCER_OPEN || !dp_producer_has_receipts(producer) ||
+	    dp_flow_is_silent(producer->flow))
+		return false;
+	if (producer->first < producer->next) {
+		if (now_ns - since_ns >= producer->client->config.retransmit_max_ns)
+			return false;
+		producer->wants_query = now_ns - oldest->sent_ns >= producer->route.rto;
+	}
+	dp_route_extend(producer->client, &producer->route, now_ns);
+	return true;
+}
+
 static void check_timer(struct dp_producer *producer, qr_ns now_ns)
 {
 	const struct dp_chunk *oldest = dp_producer_chunk(producer, producer->first);
 
-	if (!dp_route_is_late(&producer->route, now_ns))
+	if (!dp_route_is_late(&producer->route, now_ns) || stays_patient(producer, now_ns))
 		return;
 	if (producer->first < producer->next && oldest->sends != 0 &&
 	    oldest->body_bytes + DP_CHUNK_OVERHEAD > WIRE_DATAGRAM_SMALL) {
@@ -231,6 +381,9 @@ void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn)
 		return;
 	}
 	check_timer(producer, turn->now_ns);
+	dp_producer_charge(producer);
+	if (producer->flow != NULL)
+		dp_flow_greet(producer->flow, turn, producer->route.confirmed);
 	if (wants_to_ask(producer, turn->now_ns)) {
 		producer->state = DP_PRODUCER_OPENING;
 		producer->route.timer_at = 0; /* of what was answered */
@@ -240,8 +393,14 @@ void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn)
 			send_open(producer, turn);
 		return;
 	}
-	while (has_next(producer, turn->now_ns) && send_chunk(producer, turn))
-		continue;
+	if (producer->wants_query && !dp_client_turn_is_full(turn)) {
+		producer->wants_query = false;
+		if (producer->first < producer->next && dp_producer_has_receipts(producer))
+			send_query(producer, turn);
+	}
+	while (!dp_client_turn_is_full(turn) && has_next(producer, turn->now_ns))
+		send_chunk(producer, turn);
+	dp_producer_charge(producer);
 }
 
 qr_ns dp_producer_deadline(const struct dp_producer *producer)
@@ -259,6 +418,8 @@ qr_ns dp_producer_deadline(const struct dp_producer *producer)
 		return DP_NEVER;
 	if (route->timer_at != 0 && route->timer_at < deadline)
 		deadline = route->timer_at;
+	if (producer->flow != NULL && !producer->flow->has_receipts)
+		deadline = dp_earlier(deadline, producer->flow->hello_ns);
 	/* Held back by the window alone, only an answer or the timer changes anything. */
 	if (wants_to_send && (may_send > producer->client->now_ns || route->timer_at == 0) &&
 	    may_send < deadline)

@@ -1,7 +1,7 @@
 /*
  * The leader takes records.
  *
- * A chunk is checked (leadership, session, sequence, sizes, its own checksum), then copied once,
+ * A chunk that intake.c admits has its sizes and its own checksum checked, and is then copied
  * into the open entry at the tail of the log window. The entry closes when the burst is drained and
  * the disk can take another write (core.c), or here when it is full. There is no timer: a lone
  * record leaves at once, and under load the batch is what arrived during the last write.
@@ -23,45 +23,7 @@
 
 #define EXPIRED_AT_ONCE 16 /* sessions whose clients have left, in one entry */
 
-/* ---- answers ---- */
-
-/** For how long now no session has expired within WIRE_SESSION_QUIET_MS of a chunk. */
-static uint32_t quiet_us(const struct dp_core *core, const struct dp_group *group)
-{
-	const qr_ns most_us = (qr_ns)WIRE_SESSION_QUIET_MS * 1000u;
-	qr_ns tenure_us = (core->now_ns - group->tenure_ns) / 1000u;
-
-	return (uint32_t)(tenure_us < most_us ? tenure_us : most_us);
-}
-
-void dp_append_reply(struct dp_core *core, const struct dp_group *group,
-		     const struct wire_chunk *chunk, enum qr_error status, struct dp_address to)
-{
-	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_CHUNK, group->config.group, to);
-	uint32_t row;
-
-	if (reply == NULL)
-		return;
-	row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
-	reply->chunk.session = chunk->session;
-	reply->chunk.owner = chunk->owner;
-	reply->chunk.sequence = chunk->sequence;
-	reply->chunk.status = status;
-	reply->chunk.leader = status == QR_NOT_LEADER && group->raft.leader != core->config.node
-				      ? group->raft.leader
-				      : 0;
-	reply->chunk.retry_us = status == QR_BUSY	 ? DP_BUSY_RETRY_US
-				: status == QR_EXPIRED	 ? quiet_us(core, group)
-				: status == QR_TOO_LARGE ? core->config.record_max_bytes
-							 : 0;
-	if (status == QR_UNSUPPORTED) {
-		reply->chunk.leader = group->format.obstacle.node;
-		reply->chunk.retry_us = group->format.obstacle.is_unreachable;
-	}
-	reply->chunk.expected =
-		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
-	core->stats.busy_replies += status == QR_BUSY;
-}
+/* ---- refusals ---- */
 
 static bool is_control_log(const struct dp_group *group)
 {
@@ -81,6 +43,12 @@ static enum qr_error refusal(const struct dp_core *core, const struct dp_group *
 	if (group->close_index != 0)
 		return QR_BUSY; /* until the close entry is committed or cut off */
 	return is_urgent || dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
+}
+
+enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_group *group)
+{
+	/* Only the whole body shows whether a chunk is urgent: see add_control_chunk. */
+	return refusal(core, group, is_control_log(group));
 }
 
 /* ---- entries ---- */
@@ -450,7 +418,7 @@ void dp_append_expiries(struct dp_core *core, struct dp_group *group)
  * not got an answer for may be in the log or not, as it knows; a late copy of it is refused from
  * now on.
  */
-static void take_end(struct dp_group *group, const struct wire_chunk *chunk)
+void dp_append_end(struct dp_group *group, const struct wire_chunk *chunk)
 {
 	uint32_t row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
 
@@ -516,6 +484,7 @@ void dp_append_lost(struct dp_core *core, struct dp_group *group)
 	group->last_time_ns = 0;
 	group->open_records = 0;
 	dp_sessions_drop_replies(group->sessions);
+	dp_parts_forget(&core->parts, group->config.group);
 	for (uint32_t o = 0; o < DP_OPENS_MAX; o++) {
 		struct dp_open *open = &core->opens[o];
 
@@ -559,14 +528,18 @@ static enum qr_error check_attributes(const struct wire_chunk *chunk, const uint
 	return error == QR_AGAIN ? QR_OK : error;
 }
 
-static enum qr_error check_body(const struct dp_core *core, const struct wire_chunk *chunk,
-				const uint8_t *body)
+enum qr_error dp_append_check(const struct dp_core *core, const struct wire_chunk *chunk,
+			      const uint8_t *body)
 {
-	if (chunk->count == 0)
-		return QR_MALFORMED;
+	enum qr_error error;
+
+	QR_ASSERT(chunk->count != 0);
 	if (qr_crc32c(0, body, chunk->total_bytes) != chunk->crc)
 		return QR_CHECKSUM;
-	return check_records(core, chunk, body);
+	error = check_records(core, chunk, body);
+	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
+		error = check_attributes(chunk, body);
+	return error;
 }
 
 /** Make sure that the open entry has room for a chunk, its bytes and the count of its records. */
@@ -656,114 +629,13 @@ static enum qr_error add_control_chunk(struct dp_core *core, struct dp_group *gr
 	return QR_OK;
 }
 
-/** A whole chunk, next in its session's sequence. */
-static void append_body(struct dp_core *core, struct dp_group *group,
-			const struct wire_chunk *chunk, const uint8_t *body, struct dp_address from)
+enum qr_error dp_append_chunk(struct dp_core *core, struct dp_group *group,
+			      const struct wire_chunk *chunk, const uint8_t *body)
 {
-	enum qr_error error = check_body(core, chunk, body);
+	enum qr_error error = is_control_log(group) ? add_control_chunk(core, group, chunk, body)
+						    : add_chunk(core, group, chunk, body, false);
 
-	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
-		error = check_attributes(chunk, body);
-	if (error == QR_OK) {
-		error = is_control_log(group) ? add_control_chunk(core, group, chunk, body)
-					      : add_chunk(core, group, chunk, body, false);
-	}
-	if (error != QR_OK) {
-		dp_append_reply(core, group, chunk, error, from);
-		return;
-	}
-	dp_group_touch(group);
-}
-
-static void append_piece(struct dp_core *core, struct dp_group *group,
-			 const struct wire_chunk *chunk, struct dp_address from)
-{
-	struct dp_parts *parts;
-
-	if (chunk->bulk.size_bytes == chunk->total_bytes) {
-		append_body(core, group, chunk, chunk->bulk.data, from);
-		return;
-	}
-	if (dp_parts_add(core, group->config.group, chunk, &parts) != QR_OK)
-		return;
-	append_body(core, group, chunk, parts->body, from);
-	dp_parts_release(parts);
-}
-
-/** The session's own account: QR_OK if the chunk is the next one; else it has been answered. */
-static bool is_next(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
-		    struct dp_address from)
-{
-	uint32_t row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
-	enum dp_session_verdict verdict;
-	struct wire_answer answer;
-
-	if (row == DP_SESSION_NONE) {
-		/*
-		 * A leader that was deposed and does not know it never saw the session open: it may
-		 * have given the number to another client, but in an entry that is not committed.
-		 */
-		bool gone = chunk->session >> STORE_SESSION_NUMBER_BITS <= group->applied;
-
-		dp_append_reply(core, group, chunk, gone ? QR_EXPIRED : QR_NOT_LEADER, from);
-		return false;
-	}
-	if (dp_sessions_has_left(group->sessions, row))
-		return false; /* its end is on the way */
-	verdict = dp_sessions_check(group->sessions, row, chunk, &answer);
-	dp_sessions_note_heard(group->sessions, row, core->now_ns);
-	/* A copy of the client, or a late datagram, does not get what the client waits for. */
-	if (verdict != DP_SESSION_FORGOTTEN)
-		dp_sessions_set_address(group->sessions, row, from);
-	switch (verdict) {
-	case DP_SESSION_APPEND:
-		return true;
-	case DP_SESSION_ANSWERED:
-		dp_sessions_answer_again(group->sessions, row, &answer);
+	if (error == QR_OK)
 		dp_group_touch(group);
-		return false;
-	case DP_SESSION_PENDING:
-	case DP_SESSION_EXPIRING:
-		return false; /* the commit decides */
-	case DP_SESSION_FULL:
-		dp_append_reply(core, group, chunk, QR_BUSY, from);
-		return false;
-	case DP_SESSION_GAP:
-		dp_append_reply(core, group, chunk, QR_GAP, from);
-		return false;
-	case DP_SESSION_FORGOTTEN:
-		break;
-	}
-	dp_append_reply(core, group, chunk, QR_STALE, from);
-	return false;
-}
-
-void dp_append_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
-		     struct dp_address from)
-{
-	/* Only the whole body shows whether a chunk is urgent: see add_control_chunk. */
-	enum qr_error error = refusal(core, group, is_control_log(group));
-	uint32_t size_max = core->config.entry_max_bytes > core->config.record_max_bytes
-				    ? core->config.entry_max_bytes
-				    : core->config.record_max_bytes;
-
-	if (chunk->count == 0) {
-		take_end(group, chunk);
-		return;
-	}
-	if (error == QR_OK && chunk->total_bytes > size_max + (uint32_t)sizeof(uint32_t))
-		error = QR_TOO_LARGE;
-	if (error != QR_OK) {
-		dp_append_reply(core, group, chunk, error, from);
-		return;
-	}
-	if (!is_next(core, group, chunk, from))
-		return;
-	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
-		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
-	if (error == QR_OK) {
-		append_piece(core, group, chunk, from);
-	} else {
-		dp_append_reply(core, group, chunk, error, from);
-	}
+	return error;
 }

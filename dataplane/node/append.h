@@ -4,8 +4,16 @@
 
 #include "dataplane/node/state.h"
 
-void dp_append_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
-		     struct dp_address from);
+/** Why the group takes no chunk now; QR_OK if it does. */
+enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_group *group);
+/** Check a chunk's whole body. Errors: QR_CHECKSUM, QR_MALFORMED, QR_TOO_LARGE. */
+QR_MUST_USE enum qr_error dp_append_check(const struct dp_core *core,
+					  const struct wire_chunk *chunk, const uint8_t *body);
+/** Append a checked chunk that is next in its session. Errors: QR_BUSY, QR_NO_SPACE, ... */
+QR_MUST_USE enum qr_error dp_append_chunk(struct dp_core *core, struct dp_group *group,
+					  const struct wire_chunk *chunk, const uint8_t *body);
+/** Take the chunk without records that ends a session. */
+void dp_append_end(struct dp_group *group, const struct wire_chunk *chunk);
 void dp_append_session(struct dp_core *core, struct dp_group *group,
 		       const struct wire_session_open *open, struct dp_address from);
 /** Close the open entry if there is one with anything in it, and propose it. */
@@ -26,8 +34,6 @@ QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *
 void dp_append_sessions_committed(struct dp_core *core, struct dp_group *group);
 /** Leadership is lost: clients that wait are told to look elsewhere. */
 void dp_append_lost(struct dp_core *core, struct dp_group *group);
-void dp_append_reply(struct dp_core *core, const struct dp_group *group,
-		     const struct wire_chunk *chunk, enum qr_error status, struct dp_address to);
 /** Append the entry that closes the log. Errors: those of store_entry_open. */
 QR_MUST_USE enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group);
 

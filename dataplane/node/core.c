@@ -289,6 +289,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	if (dp_hosted_is_due(core))
 		dp_hosted_follow(core);
 	dp_windows_turn(core);
+	dp_intake_turn(core);
 	dp_rest_turn(core);
 	run_timers(core);
 	dp_recent_turn(&core->recent, &core->stats, core->now_ns);
@@ -296,6 +297,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_mail_flush(core);
 	dp_greetings_flush(core);
 	dp_gone_turn(core);
+	dp_receipts_flush(core); /* before the refusals, which a client judges by them */
 	dp_reply_flush(core);
 	send_groups(core);
 	dp_fetch_pump(core);
@@ -395,7 +397,7 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 	qr_ns deadline_ns;
 
 	if (core->recovering > core->mending || core->reply_count != 0 ||
-	    core->guard.greeting_count != 0)
+	    core->receipts.due_count != 0 || core->guard.greeting_count != 0)
 		return core->now_ns;
 	deadline_ns = dp_repair_deadline(core);
 	if (dp_install_deadline(core) < deadline_ns)
@@ -406,6 +408,8 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 		deadline_ns = core->rest_at_ns;
 	if (core->now_ns < core->linger_until_ns && core->linger_until_ns < deadline_ns)
 		deadline_ns = core->linger_until_ns;
+	if (core->parts.retry_at_ns != 0 && core->parts.retry_at_ns < deadline_ns)
+		deadline_ns = core->parts.retry_at_ns;
 	if (core->read_at_ns < deadline_ns)
 		deadline_ns = core->read_at_ns;
 	return core->deadline_ns < deadline_ns ? core->deadline_ns : deadline_ns;

@@ -119,7 +119,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	dp_read_create(core, sparse, config);
 	dp_windows_create(core, arena, config);
 	dp_reader_create(core, arena, config);
-	dp_parts_create(core, arena, config);
+	dp_parts_create(core != NULL ? &core->parts : NULL, arena, dp_chunk_max_bytes(config));
 	dp_snapshot_create(core, arena, config);
 	dp_repair_create(core, arena, config);
 	dp_fetch_create(core, arena);

@@ -10,7 +10,9 @@
  *   group.c      one group: recovery, raft's events and effects
  *   apply.c      what committed entries do
  *   append.c     the leader takes sessions and chunks, closes entries
- *   parts.c      chunks that came in several datagrams
+ *   intake.c     which arriving chunks are appended, held or refused
+ *   parts.c      the pool for chunks that are held
+ *   receipts.c   which datagrams of clients have arrived
  *   replicate.c  the leader's streams become fragments
  *   room.c       a full leader looks for one that has room
  *   follow.c     a follower's fragments become entries
@@ -211,6 +213,7 @@ QR_MUST_USE bool dp_close_restore(struct dp_group *group, const struct store_pre
 
 /* ---- window.c ---- */
 
+/** `core` is NULL while the arena measures; so for the other parts that take an arena. */
 void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
 		       const struct dp_core_config *config);
 /**
@@ -242,18 +245,26 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 bool dp_membership_restore(struct dp_group *group, const struct store_prefix *base,
 			   struct qr_reader *reader);
 
-/* ---- parts.c ---- */
+/* ---- intake.c ---- */
 
-/** `core` is NULL while the arena measures; so for the other parts that take an arena. */
-void dp_parts_create(struct dp_core *core, struct qr_arena *arena,
-		     const struct dp_core_config *config);
-/**
- * Add a piece. Errors: QR_AGAIN  not whole yet; QR_MALFORMED.
- * @param ret_parts  whole: its body; give it back with dp_parts_release.
- */
-QR_MUST_USE enum qr_error dp_parts_add(struct dp_core *core, qr_group group,
-				       const struct wire_chunk *chunk, struct dp_parts **ret_parts);
-void dp_parts_release(struct dp_parts *parts);
+/** The largest body of a chunk: a full entry, or one largest record with its length. */
+static inline uint32_t dp_chunk_max_bytes(const struct dp_core_config *config)
+{
+	return (config->entry_max_bytes > config->record_max_bytes ? config->entry_max_bytes
+								   : config->record_max_bytes) +
+	       (uint32_t)sizeof(uint32_t);
+}
+void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
+		     struct dp_address from);
+/** Try again to append the chunks that wait for room. */
+void dp_intake_turn(struct dp_core *core);
+
+/* ---- receipts.c ---- */
+
+/** A numbered datagram has arrived. */
+void dp_receipts_note(struct dp_core *core, uint16_t serial, bool wants_receipt,
+		      struct dp_address from);
+void dp_receipts_flush(struct dp_core *core);
 
 /* ---- replicate.c ---- */
 

@@ -1,99 +1,158 @@
 /*
- * Chunks that are larger than a datagram, put together in one of a few buffers.
+ * A pool for chunks that cannot be appended on arrival: those of several datagrams, those that
+ * overtook an earlier one, and those that wait for room in their log.
  *
- * Pieces come in any order. The account of a chunk is a sorted list of islands; a piece that would
- * need one island too many is dropped and comes again. When all buffers are taken, the one that was
- * touched longest ago is given up: its client sends the chunk again.
+ * A chunk gets room for its whole body with its first piece, and keeps it while its client sends
+ * anything about it. So chunks never evict each other, and each one that is admitted can complete.
+ * Early chunks stay out of the last quarter of the pool, which leaves room for the chunks that they
+ * wait for.
+ *
+ * Pieces arrive in any order. A chunk records them as a sorted list of islands.
  */
-#include "dataplane/node/internal.h"
+#include "dataplane/node/parts.h"
 
-void dp_parts_create(struct dp_core *core, struct qr_arena *arena,
-		     const struct dp_core_config *config)
+#include "consensus/base/assert.h"
+
+#define LARGEST_CHUNKS 8 /* that fit the pool */
+#define ALIGN_BYTES 64u
+
+static size_t room_for(uint64_t body_bytes)
 {
-	size_t size_bytes =
-		(config->entry_max_bytes > config->record_max_bytes ? config->entry_max_bytes
-								    : config->record_max_bytes) +
-		sizeof(uint64_t);
+	return (sizeof(struct dp_part) + body_bytes + ALIGN_BYTES - 1) & ~(size_t)(ALIGN_BYTES - 1);
+}
 
-	for (uint32_t p = 0; p < DP_PARTS_MAX; p++) {
-		uint8_t *body = qr_arena_take(arena, size_bytes, 64);
+void dp_parts_create(struct dp_parts *parts, struct qr_arena *arena, uint32_t body_max_bytes)
+{
+	size_t size_bytes = LARGEST_CHUNKS * room_for(body_max_bytes);
+	uint8_t *pool = qr_arena_take(arena, size_bytes, ALIGN_BYTES);
 
-		if (core != NULL)
-			core->parts[p].body = body;
+	if (parts != NULL) {
+		parts->pool = pool;
+		parts->pool_bytes = size_bytes;
 	}
 }
 
-static struct dp_parts *find(struct dp_core *core, qr_group group, const struct wire_chunk *chunk)
+struct dp_part *dp_parts_find(const struct dp_parts *parts, qr_group group, uint64_t session,
+			      uint64_t sequence)
 {
-	struct dp_parts *oldest = &core->parts[0];
+	for (uint32_t p = 0; p < parts->count; p++) {
+		const struct dp_part_key *key = &parts->keys[p];
 
-	for (uint32_t p = 0; p < DP_PARTS_MAX; p++) {
-		struct dp_parts *parts = &core->parts[p];
-
-		if (parts->used && parts->group == group && parts->session == chunk->session &&
-		    parts->owner == chunk->owner && parts->sequence == chunk->sequence &&
-		    parts->total_bytes == chunk->total_bytes)
-			return parts;
-		if (!parts->used || (oldest->used && parts->touched_turn < oldest->touched_turn))
-			oldest = parts;
+		if (key->sequence == sequence && key->session == session && key->group == group)
+			return key->part;
 	}
-	oldest->used = true;
-	oldest->group = group;
-	oldest->session = chunk->session;
-	oldest->owner = chunk->owner;
-	oldest->sequence = chunk->sequence;
-	oldest->total_bytes = chunk->total_bytes;
-	oldest->island_count = 0;
-	return oldest;
+	return NULL;
 }
 
-/** Add [from, until) to the islands. @return false: one too many. */
-static bool add_island(struct dp_parts *parts, uint32_t from, uint32_t until)
+void dp_parts_release(struct dp_parts *parts, const struct dp_part *part)
+{
+	uint32_t p = 0;
+
+	while (p < parts->count && parts->keys[p].part != part)
+		p++;
+	QR_ASSERT(p < parts->count);
+	parts->count--;
+	memmove(&parts->keys[p], &parts->keys[p + 1], (parts->count - p) * sizeof(parts->keys[0]));
+}
+
+void dp_parts_forget(struct dp_parts *parts, qr_group group)
+{
+	for (uint32_t p = parts->count; p-- > 0;) {
+		if (parts->keys[p].group == group)
+			dp_parts_release(parts, parts->keys[p].part);
+	}
+}
+
+void dp_parts_expire(struct dp_parts *parts, qr_ns now_ns)
+{
+	if (now_ns < parts->expire_at_ns)
+		return;
+	parts->expire_at_ns = now_ns + DP_PART_LIFE_NS / 8;
+	for (uint32_t p = parts->count; p-- > 0;) {
+		if (now_ns - parts->keys[p].part->heard_ns >= DP_PART_LIFE_NS)
+			dp_parts_release(parts, parts->keys[p].part);
+	}
+}
+
+/** The first gap that fits, or NULL. */
+static struct dp_part *allocate(struct dp_parts *parts, qr_group group,
+				const struct wire_chunk *chunk, bool is_early)
+{
+	size_t room_bytes = room_for(chunk->total_bytes);
+	size_t limit_bytes = is_early ? parts->pool_bytes / 4 * 3 : parts->pool_bytes;
+	uint8_t *start = parts->pool;
+	uint32_t p = 0;
+
+	if (parts->count >= (is_early ? DP_PARTS_MAX / 4 * 3 : DP_PARTS_MAX))
+		return NULL;
+	for (; p < parts->count && (size_t)((uint8_t *)parts->keys[p].part - start) < room_bytes;
+	     p++)
+		start = (uint8_t *)parts->keys[p].part + room_for(parts->keys[p].body_bytes);
+	if ((size_t)(start - parts->pool) + room_bytes > limit_bytes)
+		return NULL;
+	memmove(&parts->keys[p + 1], &parts->keys[p], (parts->count - p) * sizeof(parts->keys[0]));
+	parts->count++;
+	parts->keys[p] = (struct dp_part_key){.session = chunk->session,
+					      .sequence = chunk->sequence,
+					      .group = group,
+					      .body_bytes = chunk->total_bytes,
+					      .part = (void *)start};
+	*parts->keys[p].part = (struct dp_part){.chunk = *chunk};
+	return parts->keys[p].part;
+}
+
+static bool is_same(const struct wire_chunk *chunk, const struct wire_chunk *other)
+{
+	return chunk->owner == other->owner && chunk->count == other->count &&
+	       chunk->crc == other->crc && chunk->total_bytes == other->total_bytes &&
+	       chunk->kind == other->kind;
+}
+
+struct dp_part *dp_parts_claim(struct dp_parts *parts, qr_group group,
+			       const struct wire_chunk *chunk, bool is_early)
+{
+	struct dp_part *part = dp_parts_find(parts, group, chunk->session, chunk->sequence);
+
+	if (part != NULL && is_same(&part->chunk, chunk))
+		return part;
+	if (part != NULL)
+		dp_parts_release(parts, part);
+	return allocate(parts, group, chunk, is_early);
+}
+
+/** Add [from, until) to the islands. Returns false if that would be one too many. */
+static bool add_island(struct dp_part *part, uint32_t from, uint32_t until)
 {
 	uint32_t first = 0;
 	uint32_t last;
 
-	while (first < parts->island_count && parts->islands[first].until < from)
+	while (first < part->island_count && part->islands[first].until < from)
 		first++;
 	last = first;
-	while (last < parts->island_count && parts->islands[last].from <= until) {
-		from = parts->islands[last].from < from ? parts->islands[last].from : from;
-		until = parts->islands[last].until > until ? parts->islands[last].until : until;
+	while (last < part->island_count && part->islands[last].from <= until) {
+		from = part->islands[last].from < from ? part->islands[last].from : from;
+		until = part->islands[last].until > until ? part->islands[last].until : until;
 		last++;
 	}
-	if (first == last && parts->island_count == DP_ISLANDS_MAX)
+	if (first == last && part->island_count == DP_ISLANDS_MAX)
 		return false;
-	memmove(&parts->islands[first + 1], &parts->islands[last],
-		(parts->island_count - last) * sizeof(parts->islands[0]));
-	parts->island_count = parts->island_count - (last - first) + 1;
-	parts->islands[first].from = from;
-	parts->islands[first].until = until;
+	memmove(&part->islands[first + 1], &part->islands[last],
+		(part->island_count - last) * sizeof(part->islands[0]));
+	part->island_count = part->island_count - (last - first) + 1;
+	part->islands[first].from = from;
+	part->islands[first].until = until;
 	return true;
 }
 
-enum qr_error dp_parts_add(struct dp_core *core, qr_group group, const struct wire_chunk *chunk,
-			   struct dp_parts **ret_parts)
+bool dp_part_add(struct dp_part *part, const struct wire_chunk *piece)
 {
-	uint32_t size_bytes = (uint32_t)chunk->bulk.size_bytes;
-	struct dp_parts *parts;
+	uint32_t size_bytes = (uint32_t)piece->bulk.size_bytes;
 
-	if (size_bytes == 0 || chunk->offset > chunk->total_bytes ||
-	    size_bytes > chunk->total_bytes - chunk->offset)
-		return QR_MALFORMED;
-	parts = find(core, group, chunk);
-	parts->touched_turn = core->turn;
-	if (!add_island(parts, chunk->offset, chunk->offset + size_bytes))
-		return QR_AGAIN;
-	memcpy(parts->body + chunk->offset, chunk->bulk.data, size_bytes);
-	if (parts->island_count != 1 || parts->islands[0].from != 0 ||
-	    parts->islands[0].until != parts->total_bytes)
-		return QR_AGAIN;
-	*ret_parts = parts;
-	return QR_OK;
-}
-
-void dp_parts_release(struct dp_parts *parts)
-{
-	QR_ASSERT(parts->used);
-	parts->used = false;
+	QR_ASSERT(piece->offset + (uint64_t)size_bytes <= part->chunk.total_bytes);
+	if (dp_part_is_whole(part))
+		return true; /* the body may have been checked, and must not change */
+	if (!add_island(part, piece->offset, piece->offset + size_bytes))
+		return false;
+	memcpy(part->body + piece->offset, piece->bulk.data, size_bytes);
+	return true;
 }

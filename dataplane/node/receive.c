@@ -133,7 +133,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 
 		error = wire_get_chunk(message, &chunk);
 		if (error == QR_OK)
-			dp_append_chunk(core, group, &chunk, from);
+			dp_intake_chunk(core, group, &chunk, from);
 	} else if (message->type == WIRE_SESSION_OPEN) {
 		struct wire_session_open open;
 
@@ -212,6 +212,12 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 
 	if (message->type == WIRE_WAIT) {
 		error = dp_wait_request(core, message, from);
+	} else if (message->type == WIRE_PING) {
+		uint16_t serial;
+
+		error = wire_get_ping(message, &serial);
+		if (error == QR_OK)
+			dp_receipts_note(core, serial, true, from);
 	} else if (of_node) {
 		if (dp_callers_permit(core, &from, message, NULL))
 			error = receive_node_request(core, message, from);

@@ -1,12 +1,14 @@
 /*
  * What a replication core holds for clients: answers that wait for a datagram, reads that are being
- * served, sessions and tails that wait for a commit, chunks that came in several datagrams. All of
+ * served, sessions and tails that wait for a commit, receipts. All of
  * it is bounded; who finds no place is told to come again.
  */
 #ifndef DP_NODE_REQUESTS_H
 #define DP_NODE_REQUESTS_H
 
+#include "consensus/wire/receipt.h"
 #include "dataplane/node/core.h"
+#include "dataplane/node/parts.h"
 
 #define DP_REPLIES_MAX 256    /* small answers that wait for a datagram */
 #define DP_READS_MAX 64	      /* client reads being served or held */
@@ -14,8 +16,7 @@
 #define DP_WAITERS_MAX 1024   /* clients that wait for many groups */
 #define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
 #define DP_TAILS_MAX RAFT_READS_MAX
-#define DP_PARTS_MAX 8		/* chunks being put together from several datagrams */
-#define DP_ISLANDS_MAX 32	/* pieces of such a chunk that do not touch yet */
+#define DP_SENDERS_MAX 1024	/* clients whose numbered datagrams are remembered */
 #define DP_ANSWERS_PER_REPLY 46 /* fit a frame of 1,280 bytes */
 
 struct dp_group;
@@ -126,21 +127,23 @@ struct dp_tail {
 	qr_index index;
 };
 
-/** A chunk of several datagrams. */
-struct dp_parts {
-	bool used;
-	qr_group group;
-	uint64_t session;
-	uint32_t owner;
-	uint64_t sequence;
-	uint32_t total_bytes;
-	uint32_t island_count;
-	struct {
-		uint32_t from;
-		uint32_t until;
-	} islands[DP_ISLANDS_MAX];
-	uint64_t touched_turn;
-	uint8_t *body;
+/** A client that numbers its datagrams. */
+struct dp_sender {
+	struct dp_address address;
+	struct wire_receipt receipt;
+	qr_ns heard_ns;
+	uint64_t period; /* in which it last got a receipt */
+	bool is_due;	 /* the row is in dp_receipts.due */
+};
+
+/** receipts.c */
+struct dp_receipts {
+	uint64_t period;
+	uint32_t active;	/* senders that got a receipt in this period, */
+	uint32_t active_before; /* and in the one before */
+	uint32_t due_count;
+	uint16_t due[DP_SENDERS_MAX];
+	struct dp_sender senders[DP_SENDERS_MAX];
 };
 
 #endif

@@ -343,7 +343,8 @@ struct dp_core {
 	struct dp_open opens[DP_OPENS_MAX];
 	uint64_t tail_context;
 	struct dp_tail tails[DP_TAILS_MAX];
-	struct dp_parts parts[DP_PARTS_MAX];
+	struct dp_parts parts;
+	struct dp_receipts receipts;
 
 	/* the buffers of this turn */
 	struct dp_tx *tx;

@@ -170,6 +170,7 @@ static void make_client(uint8_t circumstances)
 	producer.group = GROUP;
 	producer.replicas = 0xe;
 	producer.on_done = on_done;
+	producer.shares_path = true;
 	producer.buffer_bytes = 64 << 10;
 	producer.record_max_bytes = 8 << 10;
 	producer.chunk_bytes = (circumstances & 1) != 0 ? 4000 : 0;
@@ -491,6 +492,22 @@ static void step_wait(const uint8_t *bytes)
 	send(bytes[1], &writer);
 }
 
+/** A receipt for recent serials, mostly, with holes. */
+static void step_receipt(const uint8_t *bytes)
+{
+	const struct dp_flow *flow = play.producer->flow;
+	struct wire_receipt receipt = {
+		.core = bytes[2] == 255,
+		.highest = (uint16_t)fuzz_near(flow != NULL ? flow->serial : 0, bytes[3]),
+		.credit_bytes = 1u << bytes[4] % 32,
+	};
+	struct qr_writer writer = begin();
+
+	memset(receipt.arrived, ~(bytes[5] & bytes[6]), sizeof(receipt.arrived));
+	wire_put_receipt(&writer, &receipt);
+	send(bytes[1], &writer);
+}
+
 static void one_step(const uint8_t *bytes)
 {
 	switch (bytes[0] % 16) {
@@ -517,6 +534,9 @@ static void one_step(const uint8_t *bytes)
 		break;
 	case 9:
 		dp_consumer_pause(play.consumer, bytes[1] % 2 == 0);
+		break;
+	case 14:
+		step_receipt(bytes);
 		break;
 	case 15:
 		step_wait(bytes);

@@ -236,6 +236,7 @@ static void check_client_message(struct rig *rig, const struct wire_message *mes
 	struct wire_tail_reply tail;
 	struct wire_members_reply members;
 	struct wire_news news;
+	struct wire_receipt receipt;
 	enum qr_error error = QR_OK;
 
 	if (message->type == WIRE_CHUNK_REPLY) {
@@ -252,6 +253,8 @@ static void check_client_message(struct rig *rig, const struct wire_message *mes
 		error = wire_get_status_reply(message, &status);
 	} else if (message->type == WIRE_NEWS) {
 		error = wire_get_news(message, &news);
+	} else if (message->type == WIRE_RECEIPT) {
+		error = wire_get_receipt(message, &receipt);
 	} else if (message->type == WIRE_MEMBERS_REPLY) {
 		error = wire_get_members_reply(message, &members);
 	} else {

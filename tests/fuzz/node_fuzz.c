@@ -359,6 +359,10 @@ static void step_chunk(const uint8_t *bytes)
 			: bytes[6] % 4 == 2 ? WIRE_CHUNK_ATTRIBUTED
 					    : WIRE_CHUNK_RECORDS,
 		.bulk = {body, total},
+		.is_numbered = bytes[13] >= 128,
+		.wants_receipt = bytes[13] >= 192,
+		.is_query = bytes[13] >= 240,
+		.serial = bytes[13] >= 128 ? (uint16_t)(bytes[14] << bytes[13] % 9) : 0,
 	};
 	struct qr_writer writer = begin_datagram();
 

@@ -84,6 +84,7 @@ static struct dp_producer_config producer_config(const struct sim_world *world,
 	config.buffer_bytes = BUFFER_BYTES;
 	config.record_max_bytes = world->plan->record_max_bytes;
 	config.timeout_ns = world->plan->append_timeout_ns;
+	config.shares_path = world->plan->uses_receipts && producer->client->id != 2;
 	config.on_done = answered;
 	config.context = producer;
 	return config;

@@ -143,6 +143,7 @@ static qr_ns vanish(uint64_t seed, bool resting)
 	story->plan.heartbeat_interval_ns = DEV_TIMEOUT_NS / 5;
 	story->plan.ordered_elections = true;
 	story->plan.library_timers = true;
+	story->plan.uses_receipts = true;
 	story_begin(story);
 	story_run(story, DEV_TIMEOUT_NS + seed * 7 * STORY_MS);
 	story->world.quiet = true;

@@ -376,4 +376,5 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds)
 	if (one_in(&prng, 2))
 		plan->attributed_percent = (uint32_t)spread(&prng, 2, 100);
 	plan->closes_logs = plan->spare_places != 0 && one_in(&prng, 2);
+	plan->uses_receipts = !one_in(&prng, 4);
 }

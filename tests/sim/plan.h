@@ -121,6 +121,7 @@ struct sim_plan {
 	uint32_t datagram_max;
 	bool priorities;
 	bool ordered_elections; /* as in quorated; otherwise by chance, as in earlier releases */
+	bool uses_receipts;	/* most clients do; otherwise all act like those of release 0.2.0 */
 	bool library_timers;	/* clients keep the library's default timers */
 
 	/* security.h */

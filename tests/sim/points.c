@@ -77,8 +77,10 @@ enum sim_effect sim_effect_of_datagram(struct qr_span datagram)
 	case WIRE_SESSION_REPLY:
 		return SIM_EFFECT_SESSION_REPLY;
 	case WIRE_CHUNK:
+	case WIRE_PING:
 		return SIM_EFFECT_CHUNK;
 	case WIRE_CHUNK_REPLY:
+	case WIRE_RECEIPT:
 		return SIM_EFFECT_CHUNK_REPLY;
 	case WIRE_READ:
 		return SIM_EFFECT_READ;

@@ -180,7 +180,6 @@ enum qr_error dp_writer_settings_parse(const char *const *list,
 		.pending_records = 1u << 18,
 		.record_max_bytes = RECORD_DEFAULT_BYTES,
 		.window_chunks = WIRE_WINDOW_CHUNKS,
-		.window_bytes = 128u << 10,
 	};
 	return take_list(list, take_for_writer, ret_settings, ret_reason);
 }

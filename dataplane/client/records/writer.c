@@ -70,6 +70,7 @@ static int create_machine(struct dp_outlet *outlet, uint32_t ring_bytes)
 		.record_max_bytes = ring_bytes / 2,
 		.window_chunks = (uint32_t)writer->settings.window_chunks,
 		.window_bytes = (uint32_t)writer->settings.window_bytes,
+		.shares_path = true,
 		.timeout_ns = client->timeout_ns,
 		.ticket = {client->ticket, client->ticket_bytes},
 		.on_done = dp_writer_note_done,

@@ -123,8 +123,6 @@ static void producers_may_hold_fewer_than_asked(void **state)
 	load(4000, 400);
 	report.has_device = false;
 	expect("inflight", "--inflight");
-	report.window_bytes = 64 * 2048;
-	expect("window", "room for 2048 records in flight, of 4000");
 }
 
 static void an_open_loop_is_judged_by_whether_it_keeps_up(void **state)

@@ -5,6 +5,7 @@ unit_tests += {
   'client/credentials': {'deps': [qr_client_socket_dep]},
   'client/datagram': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/endpoints': {'deps': [qr_client_socket_dep, qr_client_dep], 'tsan': true},
+  'client/flow': {'deps': [qr_client_dep, qr_node_dep], 'sources': files('link.c', '../storage/disk.c')},
   'client/producer': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/question': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/quorate': {'deps': [qr_client_socket_dep, qr_client_dep]},

@@ -143,7 +143,7 @@ static void impossible_chunks_are_malformed(void **state)
 	}
 }
 
-static void the_spare_bytes_of_a_chunk_are_zero(void **state)
+static void a_chunk_without_a_number_has_no_flags_and_no_serial(void **state)
 {
 	static const uint8_t bytes[64];
 	const struct wire_chunk put = {.count = 1, .total_bytes = 64, .bulk = {bytes, 64}};
@@ -154,7 +154,7 @@ static void the_spare_bytes_of_a_chunk_are_zero(void **state)
 		wire_put_chunk(one_begin(&one), 5, &put);
 		qr_write_bytes(&one.writer, bytes, sizeof(bytes));
 		assert_int_equal(wire_get_chunk(one_end(&one), &got), QR_OK);
-		*one_body(&one, at) = 1;
+		*one_body(&one, at) = 2;
 		assert_int_equal(wire_get_chunk(&one.message, &got), QR_MALFORMED);
 	}
 }
@@ -235,7 +235,7 @@ int main(void)
 		cmocka_unit_test(impossible_session_replies_are_malformed),
 		cmocka_unit_test(chunks_come_back),
 		cmocka_unit_test(impossible_chunks_are_malformed),
-		cmocka_unit_test(the_spare_bytes_of_a_chunk_are_zero),
+		cmocka_unit_test(a_chunk_without_a_number_has_no_flags_and_no_serial),
 		cmocka_unit_test(chunk_replies_come_back),
 		cmocka_unit_test(impossible_chunk_replies_are_malformed),
 		cmocka_unit_test(what_fits_the_smallest_datagram_does),

@@ -1,5 +1,6 @@
 #include "tests/unit/wire/sample.h"
 
+#include "consensus/wire/receipt.h"
 #include "consensus/wire/wait.h"
 
 const enum wire_type sample_types[SAMPLE_TYPES] = {
@@ -8,7 +9,7 @@ const enum wire_type sample_types[SAMPLE_TYPES] = {
 	WIRE_CHUNK_REPLY, WIRE_READ,	     WIRE_RECORDS,	 WIRE_TAIL,
 	WIRE_TAIL_REPLY,  WIRE_STATUS,	     WIRE_STATUS_REPLY,	 WIRE_FETCH,
 	WIRE_FETCHED,	  WIRE_MEMBERS,	     WIRE_MEMBERS_REPLY, WIRE_WAIT,
-	WIRE_NEWS,
+	WIRE_NEWS,	  WIRE_PING,	     WIRE_RECEIPT,
 };
 
 static uint8_t bulk_bytes[SAMPLE_BULK_MAX];
@@ -200,6 +201,12 @@ void sample_chunk(struct qr_prng *prng, struct wire_chunk *ret_chunk)
 	ret_chunk->total_bytes =
 		ret_chunk->offset + (uint32_t)ret_chunk->bulk.size_bytes + up_to(prng, 9);
 	ret_chunk->count += up_to(prng, ret_chunk->total_bytes / 4 - 1);
+	if (up_to(prng, 1) == 0)
+		return;
+	ret_chunk->is_numbered = true;
+	ret_chunk->wants_receipt = up_to(prng, 1) != 0;
+	ret_chunk->is_query = up_to(prng, 1) != 0;
+	ret_chunk->serial = (uint16_t)any(prng);
 }
 
 void sample_chunk_reply(struct qr_prng *prng, struct wire_chunk_reply *ret_reply)
@@ -398,6 +405,8 @@ union anything {
 	struct wire_fetched fetched;
 	struct wire_wait wait;
 	struct wire_news news;
+	uint16_t ping;
+	struct wire_receipt receipt;
 };
 
 static void put_peer(struct qr_writer *writer, enum wire_type type, qr_group group,
@@ -479,6 +488,12 @@ static void put_anything(struct qr_writer *writer, enum wire_type type, qr_group
 	case WIRE_NEWS:
 		wire_put_news(writer, &it->news);
 		break;
+	case WIRE_PING:
+		wire_put_ping(writer, it->ping);
+		break;
+	case WIRE_RECEIPT:
+		wire_put_receipt(writer, &it->receipt);
+		break;
 	}
 }
 
@@ -546,6 +561,13 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 	case WIRE_NEWS:
 		sample_news(prng, &it.news);
 		break;
+	case WIRE_RECEIPT:
+		it.receipt = (struct wire_receipt){(uint8_t)any(prng),
+						   (uint16_t)any(prng),
+						   any32(prng) | 1,
+						   {any(prng), any(prng), any(prng), any(prng)}};
+		break;
+	case WIRE_PING:
 	case WIRE_DESCRIBE:
 	case WIRE_TAIL:
 	case WIRE_STATUS:
@@ -628,6 +650,10 @@ static enum qr_error get_anything(const struct wire_message *message, union anyt
 		return wire_get_wait(message, &ret_it->wait);
 	case WIRE_NEWS:
 		return wire_get_news(message, &ret_it->news);
+	case WIRE_PING:
+		return wire_get_ping(message, &ret_it->ping);
+	case WIRE_RECEIPT:
+		return wire_get_receipt(message, &ret_it->receipt);
 	}
 	return QR_MALFORMED;
 }

@@ -1,0 +1,275 @@
+/*
+ * What a leader does with an arriving CHUNK: append it, hold it in the pool of parts, or refuse it.
+ *
+ * A session's chunks enter the log in order. The usual chunk is whole and next, and goes straight
+ * into the open entry. A numbered chunk is also held if it comes early or finds the log's window
+ * full, because its client obeys the credit in its receipts. Other clients get GAP or BUSY.
+ *
+ * Holding promises nothing. A held chunk passes all checks again when it is appended, as if the
+ * network had delayed it, and the leader may drop it at any time. Its client finds that out with a
+ * query about its oldest unanswered chunk.
+ */
+#include "dataplane/node/append.h"
+#include "dataplane/node/internal.h"
+
+#define RETRIES_AT_ONCE 64
+#define RETRY_NS ((qr_ns)DP_BUSY_RETRY_US * 1000)
+
+/* ---- refusals ---- */
+
+/** For how long now no session has expired within WIRE_SESSION_QUIET_MS of a chunk. */
+static uint32_t quiet_us(const struct dp_core *core, const struct dp_group *group)
+{
+	const qr_ns most_us = (qr_ns)WIRE_SESSION_QUIET_MS * 1000u;
+	qr_ns tenure_us = (core->now_ns - group->tenure_ns) / 1000u;
+
+	return (uint32_t)(tenure_us < most_us ? tenure_us : most_us);
+}
+
+/** @return the posted reply; NULL if too many wait. */
+static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *group,
+			       const struct wire_chunk *chunk, enum qr_error status,
+			       struct dp_address to)
+{
+	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_CHUNK, group->config.group, to);
+	uint32_t row;
+
+	if (reply == NULL)
+		return NULL;
+	row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
+	reply->chunk.session = chunk->session;
+	reply->chunk.owner = chunk->owner;
+	reply->chunk.sequence = chunk->sequence;
+	reply->chunk.status = status;
+	reply->chunk.leader = status == QR_NOT_LEADER && group->raft.leader != core->config.node
+				      ? group->raft.leader
+				      : 0;
+	reply->chunk.retry_us = status == QR_BUSY	 ? DP_BUSY_RETRY_US
+				: status == QR_EXPIRED	 ? quiet_us(core, group)
+				: status == QR_TOO_LARGE ? core->config.record_max_bytes
+							 : 0;
+	if (status == QR_UNSUPPORTED) {
+		reply->chunk.leader = group->format.obstacle.node;
+		reply->chunk.retry_us = group->format.obstacle.is_unreachable;
+	}
+	reply->chunk.expected =
+		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
+	core->stats.busy_replies += status == QR_BUSY;
+	return reply;
+}
+
+/* ---- checks ---- */
+
+/** Errors: QR_AGAIN  there is nothing to do or to say now; QR_GAP  it is early; refusals. */
+static enum qr_error check_session(struct dp_core *core, struct dp_group *group,
+				   const struct wire_chunk *chunk, struct dp_address from)
+{
+	uint32_t row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
+	enum dp_session_verdict verdict;
+	struct wire_answer answer;
+
+	if (row == DP_SESSION_NONE) {
+		/*
+		 * A leader that was deposed and does not know it never saw the session open: it may
+		 * have given the number to another client, but in an entry that is not committed.
+		 */
+		bool gone = chunk->session >> STORE_SESSION_NUMBER_BITS <= group->applied;
+
+		return gone ? QR_EXPIRED : QR_NOT_LEADER;
+	}
+	if (dp_sessions_has_left(group->sessions, row))
+		return QR_AGAIN; /* its end is on the way */
+	verdict = dp_sessions_check(group->sessions, row, chunk, &answer);
+	dp_sessions_note_heard(group->sessions, row, core->now_ns);
+	/* A copy of the client, or a late datagram, does not get what the client waits for. */
+	if (verdict != DP_SESSION_FORGOTTEN)
+		dp_sessions_set_address(group->sessions, row, from);
+	switch (verdict) {
+	case DP_SESSION_APPEND:
+		return QR_OK;
+	case DP_SESSION_ANSWERED:
+		dp_sessions_answer_again(group->sessions, row, &answer);
+		dp_group_touch(group);
+		return QR_AGAIN;
+	case DP_SESSION_PENDING:
+	case DP_SESSION_EXPIRING:
+		return QR_AGAIN; /* the commit decides */
+	case DP_SESSION_FULL:
+		return QR_BUSY;
+	case DP_SESSION_GAP:
+		return QR_GAP;
+	case DP_SESSION_FORGOTTEN:
+		break;
+	}
+	return QR_STALE;
+}
+
+/** Everything but the body. QR_OK: the chunk is next in its session. Errors: as check_session. */
+static enum qr_error check(struct dp_core *core, struct dp_group *group,
+			   const struct wire_chunk *chunk, struct dp_address from)
+{
+	enum qr_error error = dp_append_refusal(core, group);
+
+	if (error == QR_OK && chunk->total_bytes > dp_chunk_max_bytes(&core->config))
+		error = QR_TOO_LARGE;
+	if (error == QR_OK)
+		error = check_session(core, group, chunk, from);
+	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
+		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
+	return error;
+}
+
+/* ---- held chunks ---- */
+
+/** Append a whole part that is next in its session. Returns false if it waits or was refused. */
+static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_part *part)
+{
+	const struct wire_chunk *chunk = &part->chunk;
+	enum qr_error error = dp_guard_reaches(core, &part->from) && !dp_group_is_closed(group)
+				      ? check(core, group, chunk, part->from)
+				      : QR_AGAIN;
+
+	if (error == QR_OK && !part->is_waiting)
+		error = dp_append_check(core, chunk, part->body);
+	if (error == QR_OK) {
+		error = dp_append_chunk(core, group, chunk, part->body);
+		if (error == QR_BUSY && chunk->is_numbered) {
+			core->stats.busy_replies += !part->is_waiting; /* as a sign of overload */
+			part->is_waiting = true;
+			if (core->parts.retry_at_ns == 0)
+				core->parts.retry_at_ns = core->now_ns + RETRY_NS;
+			return false;
+		}
+	}
+	if (error != QR_OK && error != QR_AGAIN)
+		(void)refuse(core, group, chunk, error, part->from);
+	dp_parts_release(&core->parts, part);
+	return error == QR_OK;
+}
+
+static struct dp_part *part_after(const struct dp_core *core, const struct dp_group *group,
+				  const struct wire_chunk *chunk)
+{
+	return dp_parts_find(&core->parts, group->config.group, chunk->session,
+			     chunk->sequence + chunk->count);
+}
+
+/** Append the session's next part, which may be NULL, and all whole ones that follow it. */
+static void drain(struct dp_core *core, struct dp_group *group, struct dp_part *part)
+{
+	while (part != NULL && dp_part_is_whole(part)) {
+		const struct wire_chunk chunk = part->chunk;
+
+		part = append_part(core, group, part) ? part_after(core, group, &chunk) : NULL;
+	}
+}
+
+/** Errors: QR_BUSY  the pool is full; QR_NOT_FOUND  the piece was dropped, and counts as lost. */
+static enum qr_error hold(struct dp_core *core, struct dp_group *group,
+			  const struct wire_chunk *piece, struct dp_address from, bool is_early)
+{
+	struct dp_part *part;
+
+	dp_parts_expire(&core->parts, core->now_ns);
+	part = dp_parts_claim(&core->parts, group->config.group, piece, is_early);
+	if (part == NULL)
+		return QR_BUSY;
+	part->chunk.is_numbered = piece->is_numbered;
+	part->from = from;
+	part->heard_ns = core->now_ns;
+	if (!dp_part_add(part, piece))
+		return QR_NOT_FOUND;
+	if (!is_early)
+		drain(core, group, part);
+	return QR_OK;
+}
+
+void dp_intake_turn(struct dp_core *core)
+{
+	struct dp_parts *parts = &core->parts;
+	uint32_t retries = 0;
+
+	if (parts->retry_at_ns == 0 || core->now_ns < parts->retry_at_ns)
+		return;
+	dp_parts_expire(parts, core->now_ns);
+	for (uint32_t left = parts->count; left != 0 && parts->count != 0; left--) {
+		const struct dp_part_key *key = &parts->keys[parts->retry_cursor++ % parts->count];
+		struct dp_group *group;
+
+		if (!key->part->is_waiting)
+			continue;
+		group = dp_core_find_group(core, key->group);
+		if (group != NULL) {
+			drain(core, group, key->part);
+		} else {
+			dp_parts_release(parts, key->part);
+		}
+		if (++retries == RETRIES_AT_ONCE)
+			break;
+	}
+	parts->retry_cursor++; /* another part is first in the next round */
+	parts->retry_at_ns = retries != 0 ? core->now_ns + RETRY_NS : 0;
+}
+
+/* ---- arrivals ---- */
+
+/** A query for the session's next chunk. Errors: QR_GAP  the client must send the chunk again. */
+static enum qr_error answer_query(struct dp_core *core, const struct dp_group *group,
+				  struct dp_part *part, struct dp_address from)
+{
+	struct dp_reply *reply;
+
+	if (part == NULL || !part->is_waiting)
+		return QR_GAP;
+	part->from = from;
+	part->heard_ns = core->now_ns;
+	reply = refuse(core, group, &part->chunk, QR_BUSY, from);
+	if (reply != NULL)
+		reply->chunk.retry_us = WIRE_BUSY_HELD;
+	return QR_OK;
+}
+
+/** A piece of the session's next chunk. Errors: refusals, and those of hold. */
+static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
+			       const struct wire_chunk *chunk, struct dp_address from)
+{
+	struct dp_part *part =
+		dp_parts_find(&core->parts, group->config.group, chunk->session, chunk->sequence);
+	bool is_whole = chunk->bulk.size_bytes == chunk->total_bytes;
+	enum qr_error error;
+
+	if (chunk->is_query && (!is_whole || (part != NULL && part->is_waiting)))
+		return answer_query(core, group, part, from);
+	if (part != NULL || !is_whole)
+		return hold(core, group, chunk, from, false);
+	error = dp_append_check(core, chunk, chunk->bulk.data);
+	if (error == QR_OK)
+		error = dp_append_chunk(core, group, chunk, chunk->bulk.data);
+	if (error == QR_OK)
+		drain(core, group, part_after(core, group, chunk));
+	return error == QR_BUSY && chunk->is_numbered ? hold(core, group, chunk, from, false)
+						      : error;
+}
+
+void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
+		     struct dp_address from)
+{
+	enum qr_error error;
+
+	if (chunk->count == 0) {
+		dp_append_end(group, chunk);
+		return;
+	}
+	error = check(core, group, chunk, from);
+	if (error == QR_OK) {
+		error = take_next(core, group, chunk, from);
+	} else if (error == QR_GAP && chunk->is_numbered && !chunk->is_query) {
+		error = hold(core, group, chunk, from, true);
+	}
+	if (error == QR_NOT_FOUND)
+		return;
+	if (chunk->is_numbered)
+		dp_receipts_note(core, chunk->serial, chunk->wants_receipt, from);
+	if (error != QR_OK && error != QR_AGAIN)
+		(void)refuse(core, group, chunk, error, from);
+}
