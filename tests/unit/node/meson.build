@@ -22,6 +22,7 @@ unit_tests += {
   'node/hostile': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/install': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/layout': {'deps': [qr_node_dep], 'sources': node_rig},
+  'node/parts': {'deps': [qr_node_dep]},
   'node/recent': {'deps': [qr_node_dep]},
   'node/hosted': {'deps': [qr_node_dep], 'sources': files('hosted_world.c', '../storage/disk.c')},
   'node/sessions': {'deps': [qr_node_dep]},

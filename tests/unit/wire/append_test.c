@@ -1,3 +1,4 @@
+#include "consensus/wire/receipt.h"
 #include "tests/unit/wire/one.h"
 #include "tests/unit/wire/sample.h"
 
@@ -159,6 +160,27 @@ static void a_chunk_without_a_number_has_no_flags_and_no_serial(void **state)
 	}
 }
 
+/** Serials arrive out of order, with holes, and wrap three times. */
+static void a_receipt_names_exactly_what_has_arrived(void **state)
+{
+	static bool arrived[200000];
+	struct wire_receipt receipt = {0};
+	uint32_t highest = 1000;
+
+	(void)state;
+	for (uint32_t next = highest; next < sizeof(arrived); next += 1 + next % 3) {
+		uint32_t serial = next - (uint32_t)qr_prng_below(&prng, 100);
+		uint32_t asked = next - (uint32_t)qr_prng_below(&prng, 400);
+
+		wire_receipt_add(&receipt, (uint16_t)serial);
+		arrived[serial] = true;
+		highest = serial > highest || next == 1000 ? serial : highest;
+		assert_int_equal(receipt.highest, (uint16_t)highest);
+		assert_int_equal(wire_receipt_has(&receipt, (uint16_t)asked),
+				 arrived[asked] && highest - asked < WIRE_RECEIPT_SERIALS);
+	}
+}
+
 static void chunk_replies_come_back(void **state)
 {
 	(void)state;
@@ -236,6 +258,7 @@ int main(void)
 		cmocka_unit_test(chunks_come_back),
 		cmocka_unit_test(impossible_chunks_are_malformed),
 		cmocka_unit_test(a_chunk_without_a_number_has_no_flags_and_no_serial),
+		cmocka_unit_test(a_receipt_names_exactly_what_has_arrived),
 		cmocka_unit_test(chunk_replies_come_back),
 		cmocka_unit_test(impossible_chunk_replies_are_malformed),
 		cmocka_unit_test(what_fits_the_smallest_datagram_does),
