@@ -210,20 +210,20 @@ static bool ping(struct dp_flow *flow, struct dp_client_turn *turn)
 	return true;
 }
 
-void dp_flow_greet(struct dp_flow *flow, struct dp_client_turn *turn, bool node_serves)
+void dp_flow_probe(struct dp_flow *flow, struct dp_client_turn *turn, bool node_serves)
 {
 	qr_ns first_ns = dp_rtt_timeout(turn->client, &flow->rtt);
 
-	if (flow->has_receipts || turn->now_ns < flow->hello_ns)
+	if (flow->has_receipts || turn->now_ns < flow->probe_at_ns)
 		return;
 	if (flow->pings >= SILENT_PINGS && flow->sent.first != NULL)
 		retire(&turn->client->flows, pop(&flow->sent));
 	if (!ping(flow, turn))
 		return;
 	if (flow->pings < SILENT_PINGS) {
-		flow->hello_ns = turn->now_ns + first_ns * flow->pings;
+		flow->probe_at_ns = turn->now_ns + first_ns * flow->pings;
 	} else {
-		flow->hello_ns = turn->now_ns + (node_serves ? OLD_NODE_NS : FORGET_NS);
+		flow->probe_at_ns = turn->now_ns + (node_serves ? OLD_NODE_NS : FORGET_NS);
 	}
 }
 
@@ -287,7 +287,7 @@ static void sample(struct dp_flow *flow, qr_ns rtt_ns)
 static uint64_t settle(struct dp_client *client, struct dp_flow *flow)
 {
 	qr_ns overdue_ns = flow->latest_rtt + flow->min_rtt / 4 + flow->rtt.variation;
-	struct dp_flight_list doubtful = {0};
+	struct dp_flight_list overtaken = {0};
 	uint64_t growth_bytes = 0;
 
 	while (flow->sent.first != NULL &&
@@ -296,7 +296,7 @@ static uint64_t settle(struct dp_client *client, struct dp_flow *flow)
 		bool has_arrived = wire_receipt_has(&flow->receipt, flight->serial);
 
 		if (!has_arrived && client->now_ns < flight->sent_ns + overdue_ns) {
-			push(&doubtful, flight);
+			push(&overtaken, flight);
 			continue;
 		}
 		flow->flight_bytes -= flight->piece.size_bytes;
@@ -313,12 +313,12 @@ static uint64_t settle(struct dp_client *client, struct dp_flow *flow)
 		retire(&client->flows, flight);
 	}
 	flow->loss_at_ns = DP_NEVER;
-	if (doubtful.first != NULL) {
-		flow->loss_at_ns = doubtful.first->sent_ns + overdue_ns;
-		doubtful.last->next = flow->sent.first;
+	if (overtaken.first != NULL) {
+		flow->loss_at_ns = overtaken.first->sent_ns + overdue_ns;
+		overtaken.last->next = flow->sent.first;
 		if (flow->sent.first != NULL)
-			doubtful.last = flow->sent.last;
-		flow->sent = doubtful;
+			overtaken.last = flow->sent.last;
+		flow->sent = overtaken;
 	}
 	return growth_bytes;
 }

@@ -30,7 +30,7 @@ struct dp_flight {
 	qr_ns sent_ns;
 	uint16_t serial;
 	bool wants_receipt;
-	bool fills_window; /* so its arrival lets the window grow */
+	bool fills_window; /* the window was half full, so its arrival lets it grow */
 };
 
 struct dp_flight_list {
@@ -53,18 +53,18 @@ struct dp_flow {
 	uint32_t unasked_count;	     /* datagrams since `asked` */
 	uint64_t unasked_bytes;
 	struct dp_cubic cubic;
-	qr_ns shrunk_ns; /* losses of datagrams from before belong to the same event */
+	qr_ns shrunk_ns; /* the window shrinks only for datagrams sent after this */
 	qr_ns pace_ns;	 /* nothing leaves before */
 	qr_ns latest_rtt;
 	qr_ns min_rtt;
 	struct dp_rtt rtt;
-	qr_ns heard_ns;	  /* the last receipt */
-	qr_ns stalled_ns; /* large datagrams have only been lost since then; 0: no */
-	qr_ns loss_at_ns; /* an overtaken datagram counts as lost; DP_NEVER: none */
-	qr_ns ping_at_ns; /* a receipt is overdue; DP_NEVER: none is expected */
-	qr_ns hello_ns;	  /* without receipts: no PING before */
-	qr_ns silent_ns;  /* the first of the `pings` left */
-	uint32_t pings;	  /* since the last receipt */
+	qr_ns heard_ns;	   /* the last receipt */
+	qr_ns stalled_ns;  /* first loss of a large datagram since one arrived; 0: none */
+	qr_ns loss_at_ns;  /* when an overtaken datagram counts as lost; or DP_NEVER */
+	qr_ns ping_at_ns;  /* when a receipt is overdue; or DP_NEVER */
+	qr_ns probe_at_ns; /* without receipts: no PING before */
+	qr_ns silent_ns;   /* when the first of the unanswered PINGs left */
+	uint32_t pings;	   /* since the last receipt */
 };
 
 struct dp_flows {
@@ -78,7 +78,7 @@ struct dp_flows {
 /** The flow to a core, created if necessary. NULL if there are too many. */
 struct dp_flow *dp_flow_to(struct dp_client *client, qr_node node, uint8_t core);
 /** A producer is about to use the flow: find out whether the node sends receipts. */
-void dp_flow_greet(struct dp_flow *flow, struct dp_client_turn *turn, bool node_serves);
+void dp_flow_probe(struct dp_flow *flow, struct dp_client_turn *turn, bool node_serves);
 /** True if window and pace allow a new datagram. Otherwise the flow will cause a later turn. */
 bool dp_flow_has_room(struct dp_client *client, struct dp_flow *flow);
 /** Number a CHUNK that leaves now, and watch over its piece. */

@@ -42,7 +42,7 @@ struct dp_chunk {
 	uint32_t sends;
 	uint32_t copy;		    /* counts the times that the producer went back to it */
 	uint32_t unreceipted_bytes; /* of this copy: its flow may still repair them */
-	bool is_lacked;		    /* the leader answered a query by asking for the whole chunk */
+	bool needs_resend;	    /* the leader answered a query by asking for the whole chunk */
 	enum wire_chunk_kind kind;
 	bool answered;
 	qr_offset offset;

@@ -141,8 +141,8 @@ bool dp_producer_close_chunk(struct dp_producer *producer)
 }
 
 /**
- * A window of one-datagram chunks cannot fill a long path. So under load a chunk takes as many
- * datagrams as let the window cover the buffer. Nodes read the control log's chunks by their first
+ * A window of one-datagram chunks cannot fill a long path. So under load chunks grow, until a full
+ * window of them is as large as the buffer. Nodes read the control log's chunks by their first
  * record, so those stay small.
  */
 static uint32_t datagrams_per_chunk(const struct dp_producer *producer, uint32_t room_bytes)
@@ -294,12 +294,14 @@ void dp_producer_complete(struct dp_producer *producer)
 		uint64_t sequence = chunk->sequence;
 		uint32_t count = chunk->count;
 		qr_offset offset = chunk->offset;
+		uint32_t growth_bytes;
 
 		if (!chunk->answered)
 			return;
-		if (producer->allowed_bytes + (uint64_t)chunk->body_bytes / 4 <=
-		    dp_producer_window_bytes(producer))
-			producer->allowed_bytes += chunk->body_bytes / 4; /* 1/4 a round trip */
+		/* The window grows by a quarter in a round trip. */
+		growth_bytes = dp_producer_window_bytes(producer) - producer->allowed_bytes;
+		producer->allowed_bytes +=
+			growth_bytes < chunk->body_bytes / 4 ? growth_bytes : chunk->body_bytes / 4;
 		/* Before the callback, which may append into the room that this makes. */
 		producer->first++;
 		producer->completed_sequence = sequence + count;

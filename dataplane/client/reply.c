@@ -233,7 +233,7 @@ static void resend(struct dp_producer *producer, uint64_t number)
 
 	if (number >= producer->next || chunk->unreceipted_bytes != 0)
 		return; /* the rest is on its way */
-	chunk->is_lacked = true;
+	chunk->needs_resend = true;
 	dp_producer_rewind(producer, number, false);
 	restart_timer(producer);
 }

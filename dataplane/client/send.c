@@ -9,8 +9,8 @@
  * With receipts the window rarely goes back. The flow (flow.h) decides when a datagram may leave
  * and repairs losses, and a late answer causes a small query instead of another copy.
  *
- * Without receipts, bytes in flight are halved when something was lost, and grow back by what is
- * acknowledged. A chunk of many datagrams has no answer before it is whole, so its pieces are paced.
+ * Without receipts, bytes in flight are halved after a loss, and grow back by what is acknowledged.
+ * A chunk of many datagrams has no answer before it is whole, so its pieces are paced.
  *
  * After a pause the node is asked whether the session is still open. One that has expired is opened
  * anew: nothing was unanswered, so no record can be appended twice. reply.c does the same when the
@@ -34,6 +34,7 @@ uint32_t dp_producer_window_bytes(const struct dp_producer *producer)
 void dp_producer_rewind(struct dp_producer *producer, uint64_t number, bool lost)
 {
 	uint32_t floor_bytes = 2 * dp_client_datagram_max(producer->client, producer->route.target);
+	uint32_t window_bytes = dp_producer_window_bytes(producer);
 
 	QR_ASSERT(number >= producer->first && number <= producer->closed);
 	for (uint64_t n = number; n <= producer->next && n < producer->closed; n++) {
@@ -45,10 +46,11 @@ void dp_producer_rewind(struct dp_producer *producer, uint64_t number, bool lost
 	producer->burst_bytes = 0;
 	producer->pace_until = 0;
 	producer->wants_query = false;
-	if (lost && dp_producer_window_bytes(producer) != UINT32_MAX) {
+	if (lost && window_bytes != UINT32_MAX) {
 		producer->allowed_bytes /= 2;
 		if (producer->allowed_bytes < floor_bytes)
-			producer->allowed_bytes = floor_bytes;
+			producer->allowed_bytes =
+				floor_bytes < window_bytes ? floor_bytes : window_bytes;
 	}
 }
 
@@ -72,6 +74,9 @@ void dp_producer_charge(struct dp_producer *producer)
 	if (flow != NULL)
 		flow->unanswered_bytes -= producer->charged_bytes;
 	if (producer->state == DP_PRODUCER_ENDED || !producer->config.shares_path) {
+		if (flow != NULL && producer->charged_bytes != 0)
+			flow->is_paced =
+				true; /* others may wait for the credit: give them a turn */
 		flow = NULL;
 	} else if (flow == NULL || flow->node != producer->route.target || flow->core != core) {
 		flow = dp_flow_to(producer->client, producer->route.target, core);
@@ -83,17 +88,23 @@ void dp_producer_charge(struct dp_producer *producer)
 	flow->unanswered_bytes += producer->charged_bytes;
 }
 
-/** True if the flow and the node's credit let the producer's next datagram leave. */
-static bool flow_has_room(struct dp_producer *producer)
+/**
+ * True if the node's credit lets the producer begin a chunk. A producer with nothing in flight may
+ * go further than the others, so that a stuck partition does not starve it.
+ */
+static bool has_credit(struct dp_producer *producer)
 {
-	struct dp_flow *flow = producer->flow;
+	const struct dp_flow *flow = producer->flow;
+	uint64_t quarter_bytes = flow->receipt.credit_bytes / 4 + 1;
+	uint64_t body_bytes = producer->next < producer->closed
+				      ? dp_producer_chunk(producer, producer->next)->body_bytes
+				      : (uint64_t)(producer->open_at - producer->open_start);
 
-	if (producer->piece_at == 0) {
-		dp_producer_charge(producer);
-		if (flow->unanswered_bytes >= flow->receipt.credit_bytes)
-			return false;
-	}
-	return dp_flow_has_room(producer->client, flow);
+	dp_producer_charge(producer);
+	if (producer->next != producer->first)
+		return flow->unanswered_bytes < 3 * quarter_bytes;
+	return flow->unanswered_bytes < 5 * quarter_bytes ||
+	       body_bytes + DP_CHUNK_OVERHEAD <= WIRE_DATAGRAM_SMALL;
 }
 
 /**
@@ -129,7 +140,8 @@ static bool has_next(struct dp_producer *producer, qr_ns now_ns)
 		return false;
 	if (dp_producer_has_receipts(producer)) {
 		dp_route_wait(&producer->route, now_ns); /* a dead node's flow never has room */
-		if (!flow_has_room(producer) ||
+		if ((producer->piece_at == 0 && !has_credit(producer)) ||
+		    !dp_flow_has_room(producer->client, producer->flow) ||
 		    (producer->next == producer->closed && !may_close(producer, now_ns)))
 			return false;
 		allowed_bytes = producer->config.window_bytes != 0 ? producer->config.window_bytes
@@ -221,7 +233,7 @@ void dp_piece_send(const struct dp_chunk_piece *piece, struct dp_client_turn *tu
 	send_message(producer, turn, &message);
 }
 
-/** Ask what became of the oldest chunk. A small chunk is its own query, which saves a round trip. */
+/** Ask what became of the oldest chunk. A small one goes whole, which saves a round trip. */
 static void send_query(struct dp_producer *producer, struct dp_client_turn *turn)
 {
 	struct dp_chunk *chunk = dp_producer_chunk(producer, producer->first);
@@ -248,7 +260,7 @@ static void send_chunk(struct dp_producer *producer, struct dp_client_turn *turn
 					     producer->piece_at, left < room ? left : room};
 
 	if (dp_producer_has_receipts(producer) && !producer->route.confirmed && chunk->sends != 0 &&
-	    producer->piece_at == 0 && left > room && !chunk->is_lacked) {
+	    producer->piece_at == 0 && left > room && !chunk->needs_resend) {
 		send_query(producer, turn); /* a probe that may well have arrived before */
 	} else if (left > room) {
 		dp_piece_send(&piece, turn, false);
@@ -264,7 +276,7 @@ static void send_chunk(struct dp_producer *producer, struct dp_client_turn *turn
 		turn->client->stats.retransmits += chunk->sends != 0;
 		if (chunk->sends++ == 0)
 			chunk->first_ns = turn->now_ns;
-		chunk->is_lacked = false;
+		chunk->needs_resend = false;
 	}
 	chunk->sent_ns = turn->now_ns;
 	producer->next++;
@@ -321,10 +333,10 @@ static qr_ns expires_at(const struct dp_producer *producer)
 }
 
 /**
- * An answer is late, but the node sends receipts. Returns false once the oldest chunk has waited so
- * long that the node may have lost its quorum without knowing it.
+ * Wait longer for a late answer if the node sends receipts. Returns false once the oldest chunk has
+ * waited so long that the node may have lost its quorum without knowing it.
  */
-static bool stays_patient(struct dp_producer *producer, qr_ns now_ns)
+static bool extend_timer(struct dp_producer *producer, qr_ns now_ns)
 {
 	const struct dp_chunk *oldest = dp_producer_chunk(producer, producer->first);
 	qr_ns since_ns = oldest->sent_ns > producer->held_ns ? oldest->sent_ns : producer->held_ns;
@@ -345,7 +357,7 @@ static void check_timer(struct dp_producer *producer, qr_ns now_ns)
 {
 	const struct dp_chunk *oldest = dp_producer_chunk(producer, producer->first);
 
-	if (!dp_route_is_late(&producer->route, now_ns) || stays_patient(producer, now_ns))
+	if (!dp_route_is_late(&producer->route, now_ns) || extend_timer(producer, now_ns))
 		return;
 	if (producer->first < producer->next && oldest->sends != 0 &&
 	    oldest->body_bytes + DP_CHUNK_OVERHEAD > WIRE_DATAGRAM_SMALL) {
@@ -383,7 +395,7 @@ void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn)
 	check_timer(producer, turn->now_ns);
 	dp_producer_charge(producer);
 	if (producer->flow != NULL)
-		dp_flow_greet(producer->flow, turn, producer->route.confirmed);
+		dp_flow_probe(producer->flow, turn, producer->route.confirmed);
 	if (wants_to_ask(producer, turn->now_ns)) {
 		producer->state = DP_PRODUCER_OPENING;
 		producer->route.timer_at = 0; /* of what was answered */
@@ -419,7 +431,7 @@ qr_ns dp_producer_deadline(const struct dp_producer *producer)
 	if (route->timer_at != 0 && route->timer_at < deadline)
 		deadline = route->timer_at;
 	if (producer->flow != NULL && !producer->flow->has_receipts)
-		deadline = dp_earlier(deadline, producer->flow->hello_ns);
+		deadline = dp_earlier(deadline, producer->flow->probe_at_ns);
 	/* Held back by the window alone, only an answer or the timer changes anything. */
 	if (wants_to_send && (may_send > producer->client->now_ns || route->timer_at == 0) &&
 	    may_send < deadline)

@@ -133,7 +133,8 @@ static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_
 		error = dp_append_check(core, chunk, part->body);
 	if (error == QR_OK) {
 		error = dp_append_chunk(core, group, chunk, part->body);
-		if (error == QR_BUSY && chunk->is_numbered) {
+		if (error == QR_BUSY && chunk->is_numbered &&
+		    (part->is_waiting || dp_parts_may_wait(&core->parts, part))) {
 			core->stats.busy_replies += !part->is_waiting; /* as a sign of overload */
 			part->is_waiting = true;
 			if (core->parts.retry_at_ns == 0)

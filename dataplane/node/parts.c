@@ -4,8 +4,8 @@
  *
  * A chunk gets room for its whole body with its first piece, and keeps it while its client sends
  * anything about it. So chunks never evict each other, and each one that is admitted can complete.
- * Early chunks stay out of the last quarter of the pool, which leaves room for the chunks that they
- * wait for.
+ * Early and waiting chunks stay out of the last quarter of the pool. That leaves room for the
+ * chunks that can be appended as soon as they are whole.
  *
  * Pieces arrive in any order. A chunk records them as a sorted list of islands.
  */
@@ -99,6 +99,24 @@ static struct dp_part *allocate(struct dp_parts *parts, qr_group group,
 					      .part = (void *)start};
 	*parts->keys[p].part = (struct dp_part){.chunk = *chunk};
 	return parts->keys[p].part;
+}
+
+/** The bytes from the start of the pool to the end of the part. */
+static size_t reach_of(const struct dp_parts *parts, const struct dp_part *part)
+{
+	return (size_t)((const uint8_t *)part - parts->pool) + room_for(part->chunk.total_bytes);
+}
+
+bool dp_parts_may_wait(const struct dp_parts *parts, const struct dp_part *part)
+{
+	return parts->count <= DP_PARTS_MAX / 8 * 7 &&
+	       reach_of(parts, part) <= parts->pool_bytes / 4 * 3;
+}
+
+bool dp_parts_is_half_empty(const struct dp_parts *parts)
+{
+	return parts->count == 0 ||
+	       reach_of(parts, parts->keys[parts->count - 1].part) <= parts->pool_bytes / 2;
 }
 
 static bool is_same(const struct wire_chunk *chunk, const struct wire_chunk *other)

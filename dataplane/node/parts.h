@@ -53,6 +53,9 @@ struct dp_part *dp_parts_find(const struct dp_parts *parts, qr_group group, uint
  */
 struct dp_part *dp_parts_claim(struct dp_parts *parts, qr_group group,
 			       const struct wire_chunk *chunk, bool is_early);
+/** False if the part takes room that must be free again soon. */
+bool dp_parts_may_wait(const struct dp_parts *parts, const struct dp_part *part);
+bool dp_parts_is_half_empty(const struct dp_parts *parts);
 void dp_parts_release(struct dp_parts *parts, const struct dp_part *part);
 /** Release all parts of a group. */
 void dp_parts_forget(struct dp_parts *parts, qr_group group);

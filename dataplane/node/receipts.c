@@ -12,6 +12,7 @@
 
 #define WAYS 4 /* rows in which a client may lie */
 #define PERIOD_NS 250000000u
+#define ROOMY_SHARES 4
 
 static struct dp_sender *find_row(struct dp_receipts *receipts, const struct dp_address *from)
 {
@@ -60,6 +61,20 @@ void dp_receipts_note(struct dp_core *core, uint16_t serial, bool wants_receipt,
 	receipts->due[receipts->due_count++] = (uint16_t)(sender - receipts->senders);
 }
 
+/** Many active clients are mostly light ones, so shares stay large while the pool has room. */
+static uint32_t credit_of(const struct dp_core *core)
+{
+	const struct dp_receipts *receipts = &core->receipts;
+	uint32_t shares = receipts->active > receipts->active_before ? receipts->active
+								     : receipts->active_before;
+	uint64_t bytes;
+
+	if (shares > ROOMY_SHARES && dp_parts_is_half_empty(&core->parts))
+		shares = ROOMY_SHARES;
+	bytes = core->parts.pool_bytes / 2 / shares;
+	return bytes < UINT32_MAX ? (uint32_t)bytes + 1 : UINT32_MAX;
+}
+
 void dp_receipts_flush(struct dp_core *core)
 {
 	struct dp_receipts *receipts = &core->receipts;
@@ -69,17 +84,11 @@ void dp_receipts_flush(struct dp_core *core)
 			&receipts->senders[receipts->due[receipts->due_count - 1]];
 		struct qr_writer writer;
 		struct dp_tx *tx = dp_core_tx_begin_for(core, &sender->address, &writer);
-		uint64_t share_bytes;
 
 		if (tx == NULL)
 			return;
 		count_active(receipts, sender, core->now_ns);
-		share_bytes =
-			core->parts.pool_bytes / 2 /
-			(receipts->active > receipts->active_before ? receipts->active
-								    : receipts->active_before);
-		sender->receipt.credit_bytes =
-			share_bytes < UINT32_MAX ? (uint32_t)share_bytes + 1 : UINT32_MAX;
+		sender->receipt.credit_bytes = credit_of(core);
 		sender->receipt.core = core->config.core;
 		sender->is_due = false;
 		wire_put_receipt(&writer, &sender->receipt);

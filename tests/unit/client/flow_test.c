@@ -213,6 +213,25 @@ static void clients_share_a_link_and_the_pool(void **state)
 		assert_in_range(lanes[l].answered, total / 8, total / 2);
 }
 
+static void stuck_partitions_do_not_starve_the_others(void **state)
+{
+	struct link_shape shape = usual;
+
+	(void)state;
+	shape.groups = 3;
+	shape.bytes_per_second = 1000 * MB;
+	start(11, shape, 100 * KIB, true);
+	net->stuck_groups = 2;
+	lanes[0].goal = lanes[1].goal = UINT64_MAX;
+	for (qr_ns until_ns = net->now_ns + 100 * LINK_MS; net->now_ns < until_ns;)
+		feed();
+	lanes[2].goal = 10;
+	for (qr_ns until_ns = net->now_ns + 100 * LINK_MS; net->now_ns < until_ns;)
+		feed();
+	assert_int_equal(lanes[0].answered, 0);
+	assert_int_equal(lanes[2].answered, 10);
+}
+
 static void light_traffic_needs_few_receipts_and_no_waiting(void **state)
 {
 	uint64_t up;
@@ -294,6 +313,7 @@ int main(void)
 		cmocka_unit_test_teardown(large_records_survive_heavy_loss, finish),
 		cmocka_unit_test_teardown(a_slow_disk_sets_the_pace, finish),
 		cmocka_unit_test_teardown(clients_share_a_link_and_the_pool, finish),
+		cmocka_unit_test_teardown(stuck_partitions_do_not_starve_the_others, finish),
 		cmocka_unit_test_teardown(light_traffic_needs_few_receipts_and_no_waiting, finish),
 		cmocka_unit_test_teardown(what_the_node_drops_is_sent_again, finish),
 		cmocka_unit_test_teardown(a_path_that_loses_large_datagrams_gets_small_ones,

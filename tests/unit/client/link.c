@@ -175,6 +175,8 @@ static void run_disk(struct link *link)
 
 		assert_true(link->op_end - link->op_first < LINK_OPS_MAX);
 		disk_start(&link->disks[ops[o].group - 1], &ops[o]);
+		if (ops[o].group <= link->stuck_groups)
+			continue;
 		link->disk_free_ns = later(link->disk_free_ns, link->now_ns) +
 				     bytes * LINK_SECOND / link->shape.disk_bytes_per_second;
 		link->ops[link->op_end % LINK_OPS_MAX].due_ns =

@@ -61,6 +61,7 @@ struct link {
 	struct dp_roster roster;
 	struct dp_published published;
 	struct disk disks[LINK_GROUPS_MAX];
+	qr_group stuck_groups; /* new disk operations of the first so many never complete */
 	qr_ns disk_free_ns;
 	uint64_t op_first;
 	uint64_t op_end;
