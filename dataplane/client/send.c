@@ -48,9 +48,10 @@ void dp_producer_rewind(struct dp_producer *producer, uint64_t number, bool lost
 	producer->wants_query = false;
 	if (lost && window_bytes != UINT32_MAX) {
 		producer->allowed_bytes /= 2;
-		if (producer->allowed_bytes < floor_bytes)
+		if (producer->allowed_bytes < floor_bytes) {
 			producer->allowed_bytes =
 				floor_bytes < window_bytes ? floor_bytes : window_bytes;
+		}
 	}
 }
 
@@ -74,9 +75,10 @@ void dp_producer_charge(struct dp_producer *producer)
 	if (flow != NULL)
 		flow->unanswered_bytes -= producer->charged_bytes;
 	if (producer->state == DP_PRODUCER_ENDED || !producer->config.shares_path) {
-		if (flow != NULL && producer->charged_bytes != 0)
+		if (flow != NULL && producer->charged_bytes != 0) {
 			flow->is_paced =
 				true; /* others may wait for the credit: give them a turn */
+		}
 		flow = NULL;
 	} else if (flow == NULL || flow->node != producer->route.target || flow->core != core) {
 		flow = dp_flow_to(producer->client, producer->route.target, core);

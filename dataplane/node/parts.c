@@ -97,6 +97,7 @@ static struct dp_part *allocate(struct dp_parts *parts, qr_group group,
 					      .group = group,
 					      .body_bytes = chunk->total_bytes,
 					      .part = (void *)start};
+	QR_ASSERT(start != NULL);
 	*parts->keys[p].part = (struct dp_part){.chunk = *chunk};
 	return parts->keys[p].part;
 }

@@ -69,6 +69,7 @@ static uint32_t credit_of(const struct dp_core *core)
 								     : receipts->active_before;
 	uint64_t bytes;
 
+	QR_ASSERT(shares != 0);
 	if (shares > ROOMY_SHARES && dp_parts_is_half_empty(&core->parts))
 		shares = ROOMY_SHARES;
 	bytes = core->parts.pool_bytes / 2 / shares;

@@ -153,9 +153,10 @@ void store_give_complete(struct store_log *log, enum qr_error result)
 	give->result = result;
 	if (file->serial != give->serial)
 		return; /* the file is being used again */
-	if (check->serial != file->serial)
+	if (check->serial != file->serial) {
 		*check =
 			(struct store_give_check){.serial = file->serial, .segment = file->segment};
+	}
 	if (result == QR_OK)
 		give->result = check_piece(check, give, file);
 	check->failures += give->result != QR_OK;

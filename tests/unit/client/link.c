@@ -234,9 +234,10 @@ static void run_client(struct link *link, uint32_t client)
 						      .capacity_bytes = LINK_DATAGRAM_BYTES};
 		}
 		count = dp_client_poll(link->clients[client], link->now_ns, tx, BURST);
-		for (unsigned t = 0; t < count; t++)
+		for (unsigned t = 0; t < count; t++) {
 			transmit(link, &link->up, client,
 				 (struct qr_span){tx[t].data, tx[t].size_bytes});
+		}
 	} while (count == BURST);
 	assert_true(dp_client_next_deadline(link->clients[client]) > link->now_ns);
 }

@@ -293,6 +293,24 @@ static void sample_members_reply(struct qr_prng *prng, struct wire_members_reply
 	};
 }
 
+static void sample_receipt(struct qr_prng *prng, struct wire_receipt *ret_receipt)
+{
+	ret_receipt->core = (uint8_t)any(prng);
+	ret_receipt->highest = (uint16_t)any(prng);
+	ret_receipt->credit_bytes = any32(prng) | 1;
+	for (uint32_t w = 0; w < WIRE_RECEIPT_SERIALS / 64; w++)
+		ret_receipt->arrived[w] = any(prng);
+}
+
+static void sample_session_open(struct qr_prng *prng, struct wire_session_open *ret_open)
+{
+	ret_open->nonce[0] = any(prng);
+	ret_open->nonce[1] = any(prng);
+	ret_open->ticket = any_bulk(prng, 0);
+	if (ret_open->ticket.size_bytes > WIRE_TICKET_MAX)
+		ret_open->ticket.size_bytes = WIRE_TICKET_MAX;
+}
+
 static void sample_wait(struct qr_prng *prng, struct wire_wait *ret_wait)
 {
 	ret_wait->request = any(prng) | 1;
@@ -522,11 +540,7 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 		sample_description(prng, &it.description);
 		break;
 	case WIRE_SESSION_OPEN:
-		it.open.nonce[0] = any(prng);
-		it.open.nonce[1] = any(prng);
-		it.open.ticket = any_bulk(prng, 0);
-		if (it.open.ticket.size_bytes > WIRE_TICKET_MAX)
-			it.open.ticket.size_bytes = WIRE_TICKET_MAX;
+		sample_session_open(prng, &it.open);
 		break;
 	case WIRE_SESSION_REPLY:
 		sample_session_reply(prng, &it.session);
@@ -562,10 +576,7 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 		sample_news(prng, &it.news);
 		break;
 	case WIRE_RECEIPT:
-		it.receipt = (struct wire_receipt){(uint8_t)any(prng),
-						   (uint16_t)any(prng),
-						   any32(prng) | 1,
-						   {any(prng), any(prng), any(prng), any(prng)}};
+		sample_receipt(prng, &it.receipt);
 		break;
 	case WIRE_PING:
 	case WIRE_DESCRIBE:
