@@ -76,8 +76,10 @@ void dp_producer_charge(struct dp_producer *producer)
 		flow->unanswered_bytes -= producer->charged_bytes;
 	if (producer->state == DP_PRODUCER_ENDED || !producer->config.shares_path) {
 		if (flow != NULL && producer->charged_bytes != 0) {
-			flow->is_paced =
-				true; /* others may wait for the credit: give them a turn */
+			/* Other producers may wait for this credit, so the flow causes a turn. */
+			flow->is_paced = true;
+			if (flow->pace_ns <= producer->client->now_ns)
+				flow->pace_ns = producer->client->now_ns + 1;
 		}
 		flow = NULL;
 	} else if (flow == NULL || flow->node != producer->route.target || flow->core != core) {

@@ -122,7 +122,7 @@ void sim_media_fini(struct sim_media *media)
 		for (uint32_t s = 0; s < STORE_SLOTS; s++)
 			sim_free(group->slots[s]);
 		for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
-			for (uint32_t b = 0; b < group->snapshot_blocks[n]; b++)
+			for (uint32_t b = 0; b < SIM_SNAPSHOT_BLOCKS_MAX; b++)
 				sim_free(group->snapshots[n][b]);
 		}
 	}

@@ -263,7 +263,7 @@ static void the_machine_sends_through_them(void **state)
 	enum qr_error told = QR_AGAIN;
 	const struct dp_question question = {
 		.timeout_ns = 100 * ECHO_MS, .on_answer = note, .context = &told};
-	static _Alignas(64) uint8_t memory[1 << 19];
+	static _Alignas(64) uint8_t memory[1 << 21];
 	struct echo_packet packet = {.node = 1};
 	struct dp_client_tx tx = {.data = packet.data, .capacity_bytes = sizeof(packet.data)};
 	struct echo *echo = *state;
