@@ -14,8 +14,8 @@
 
 struct wire_receipt {
 	uint8_t core;
-	uint16_t highest;			     /* serial that has arrived; serials wrap */
-	uint32_t credit_bytes;			     /* about so much may be unanswered; not 0 */
+	uint16_t highest;      /* serial that has arrived; serials wrap */
+	uint32_t credit_bytes; /* the rough limit of unanswered bytes; not 0 */
 	uint64_t arrived[WIRE_RECEIPT_SERIALS / 64]; /* bit serial % WIRE_RECEIPT_SERIALS */
 };
 

@@ -178,7 +178,7 @@ static void leave_untaken(struct ctl_drain *drain, const struct ctl_member_view 
 	}
 }
 
-/* Begin the partition's move if it fits. What nobody could take stays; the rest is waited for. */
+/* Begin the partition's move if it fits. A partition that no node can take stays in place. */
 static void consider(struct ctl_drain *drain, struct ctl_round *round,
 		     const struct ctl_member_view *view, struct choice *choice)
 {

@@ -49,7 +49,7 @@ static struct dp_flight *take_flight(struct dp_flows *flows)
 	return flight;
 }
 
-/** The piece has arrived, or nobody needs it any more. */
+/** Free a flight whose piece has arrived or is no longer needed. */
 static void retire(struct dp_flows *flows, struct dp_flight *flight)
 {
 	struct dp_chunk *chunk = dp_piece_chunk(&flight->piece);
