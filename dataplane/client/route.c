@@ -148,6 +148,7 @@ static void back_off(struct dp_client *client, struct dp_route *route, qr_ns now
 static void hurry(const struct dp_client *client, struct dp_route *route)
 {
 	route->brisk = BRISK_MAX;
+	route->reasked = 0;
 	route->backoff = client->config.backoff_min_ns;
 }
 
@@ -202,7 +203,7 @@ void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_n
 /**
  * Whether there is no use in asking `leader`. A replica that hears of nothing any more, since it
  * was removed perhaps, names the last leader that it knew; that one has said by now that it is
- * none.
+ * none. During a quick election, though, a node that said so may have won since: ask it once more.
  */
 static bool is_no_use(struct dp_route *route, qr_node from, qr_node leader)
 {
@@ -210,6 +211,11 @@ static bool is_no_use(struct dp_route *route, qr_node from, qr_node leader)
 	/* All did: whoever is asked first may lead by now. */
 	if ((route->replicas & ~route->denied) == 0)
 		route->denied = qr_nodes_of(from);
+	if (route->brisk != 0 && leader != 0 &&
+	    qr_nodes_has(route->denied & ~route->reasked, leader)) {
+		route->reasked |= qr_nodes_of(leader);
+		route->denied &= ~qr_nodes_of(leader);
+	}
 	return leader == 0 || leader == from || !qr_nodes_has(route->replicas, leader) ||
 	       qr_nodes_has(route->denied, leader);
 }

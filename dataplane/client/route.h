@@ -23,11 +23,12 @@ struct dp_route {
 	qr_nodes replicas;
 	qr_nodes described; /* as last located; `replicas` also has the leaders that nodes named */
 	qr_node target;
-	bool confirmed;	 /* the target answered as the one that serves: more than a probe may go */
-	bool was_served; /* `confirmed` was true at some time */
-	qr_nodes denied; /* who said since the last progress that it does not lead */
-	qr_nodes gone;	 /* who seemed to have ended, since the last progress */
-	uint8_t brisk;	 /* so many more back-offs do not double: an election is under way */
+	bool confirmed;	  /* the target answered as the one that serves: more than a probe may go */
+	bool was_served;  /* `confirmed` was true at some time */
+	qr_nodes denied;  /* who said since the last progress that it does not lead */
+	qr_nodes reasked; /* denied, and asked again in this election */
+	qr_nodes gone;	  /* who seemed to have ended, since the last progress */
+	uint8_t brisk;	  /* so many more back-offs do not double: an election is under way */
 	bool saw_election;     /* a replica knew no leader, since the last progress */
 	uint8_t redirects;     /* followed since the last progress */
 	uint8_t timeouts;      /* of this target in a row */

@@ -130,6 +130,19 @@ static void who_has_said_that_it_does_not_lead_is_not_asked_again_at_once(void *
 	assert_int_equal(route.denied, 0);
 }
 
+static void a_node_that_has_won_the_election_since_is_asked_once_more(void **state)
+{
+	(void)state;
+	dp_route_init(&client, &route, 5, 0x3e, 5);
+	dp_route_gone(&client, &route, NOW);
+	assert_true(dp_route_not_leader(&client, &route, 1, 0, NOW));
+	assert_true(dp_route_not_leader(&client, &route, 2, 1, NOW));
+	assert_int_equal(route.target, 1);
+	assert_true(dp_route_not_leader(&client, &route, 1, 0, NOW));
+	assert_true(dp_route_not_leader(&client, &route, 2, 1, NOW));
+	assert_int_equal(route.target, 3);
+}
+
 static void a_node_that_is_gone_is_left_at_once(void **state)
 {
 	(void)state;
@@ -237,6 +250,8 @@ int main(void)
 		cmocka_unit_test_setup(progress_forgets_how_busy_it_was, set_up),
 		cmocka_unit_test_setup(another_node_is_not_held_to_what_the_first_one_said, set_up),
 		cmocka_unit_test_setup(another_node_has_a_round_trip_of_its_own, set_up),
+		cmocka_unit_test_setup(a_node_that_has_won_the_election_since_is_asked_once_more,
+				       set_up),
 		cmocka_unit_test_setup(a_node_that_is_gone_is_left_at_once, set_up),
 		cmocka_unit_test_setup(when_all_are_gone_it_asks_briskly_and_then_backs_off,
 				       set_up),
