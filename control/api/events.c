@@ -108,10 +108,12 @@ static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_
 	uint64_t next = from;
 	enum qr_error error = read_page(call->daemon->ledger, &next, limit, &page);
 
-	if (error == QR_OUT_OF_RANGE && may_skip) {
+	while (error == QR_OUT_OF_RANGE && may_skip) {
 		struct ctl_ledger_health health;
 
 		ctl_ledger_look(call->daemon->ledger, &health);
+		if (health.start <= next)
+			break;
 		next = health.start;
 		error = read_page(call->daemon->ledger, &next, limit, &page);
 	}

@@ -81,7 +81,13 @@ def events_begin_at_the_start(daemons):
              PATIENCE_S, "the first event is the oldest record")  # a deletion may be under way
     for headers in (as_page, {}):
         equal(api.ask("get", "/v1/events?from=1", headers=headers).problem, "events-gone", "the problem")
-    events = [json.loads(line) for line in daemons.cluster.quorate("events", "--from", "0", "-o", "json").stdout.splitlines()]
+
+    def read_all():
+        """A deletion that overtakes the command ends it, but the command always finds the oldest event."""
+        done = daemons.cluster.quorate("events", "--from", "0", "-o", "json", check=False)
+        check(done.returncode == 0 or (done.stdout and b"does not have offset" in done.stderr), f"events said {done.stderr}")
+        return done.returncode == 0 and [json.loads(line) for line in done.stdout.splitlines()]
+    events = wait_for(read_all, PATIENCE_S, "all events")
     equal({tuple(sorted(event)) for event in events if event.get("type") == "checkpoint"}, {("offset", "outcome", "type")}, "members")
 
 
