@@ -90,6 +90,7 @@ void raft_recall_try(struct raft_group *group, struct raft_effects *effects);
 
 /* vote.c: elections */
 bool raft_vote_may_stand(const struct raft_group *group);
+void raft_vote_abstain(struct raft_group *group, qr_ns until_ns, struct raft_effects *effects);
 void raft_vote_sound_out(struct raft_group *group, struct raft_effects *effects);
 void raft_vote_campaign(struct raft_group *group, bool transfer, struct raft_effects *effects);
 bool raft_vote_is_held_off(const struct raft_group *group, const struct raft_message *request);

@@ -53,6 +53,7 @@ void raft_log_truncate(struct raft_group *group, qr_index to, struct raft_effect
 	raft_membership_truncate(group, to);
 	group->last = to;
 	group->generation++;
+	group->abstains_until_ns = 0;
 	if (group->durable.index > to)
 		group->durable.index = to;
 	group->durable.term = raft_term_at(group, group->durable.index);

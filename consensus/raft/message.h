@@ -150,6 +150,11 @@ enum raft_event_kind {
 	RAFT_EVENT_TRANSFER,	   /* leader: hand over to `peer` (0: the best caught-up voter) */
 	RAFT_EVENT_STORAGE_FAILED, /* the store is poisoned: step down, never ack again */
 	RAFT_EVENT_PEER_GONE,	   /* the process of `peer` seems to have ended; may be false */
+	/*
+	 * Leader: step down, and stand in no election before `until_ns`, or until another leader
+	 * cuts this log. So a replica with a shorter log can win.
+	 */
+	RAFT_EVENT_ABSTAIN,
 };
 
 struct raft_event {
@@ -167,6 +172,7 @@ struct raft_event {
 		uint64_t state_generation;
 		uint64_t context;
 		qr_node peer;
+		qr_ns until_ns;
 	};
 };
 

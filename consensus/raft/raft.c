@@ -267,6 +267,9 @@ void raft_step(struct raft_group *group, const struct raft_event *event,
 	case RAFT_EVENT_TRANSFER:
 		raft_transfer_request(group, event->peer, effects);
 		break;
+	case RAFT_EVENT_ABSTAIN:
+		raft_vote_abstain(group, event->until_ns, effects);
+		break;
 	case RAFT_EVENT_STORAGE_FAILED:
 		raft_role_fail(group, effects);
 		break;

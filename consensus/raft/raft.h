@@ -131,6 +131,7 @@ struct raft_group {
 	 * of 0: nothing else either, for want of a snapshot. */
 	qr_index floor;
 	qr_term floor_term;
+	qr_ns abstains_until_ns;
 	qr_ns write_since_ns; /* while durable.index < last: when the store last made progress */
 	qr_index commit;
 

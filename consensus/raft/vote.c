@@ -26,7 +26,15 @@ bool raft_vote_may_stand(const struct raft_group *group)
 {
 	return !group->failed && !group->state.amnesia && !group->founding &&
 	       !raft_log_is_stalled(group) && group->state.term < RAFT_TERM_MAX &&
-	       raft_membership_may_lead(group);
+	       group->now_ns >= group->abstains_until_ns && raft_membership_may_lead(group);
+}
+
+void raft_vote_abstain(struct raft_group *group, qr_ns until_ns, struct raft_effects *effects)
+{
+	if (group->role != RAFT_LEADER)
+		return;
+	group->abstains_until_ns = until_ns;
+	raft_role_follow(group, effects, group->state.term, 0);
 }
 
 static struct raft_message *ask(const struct raft_group *group, enum raft_message_kind kind,

@@ -275,8 +275,8 @@ static void place(struct dp_core *core, struct dp_group *group,
 
 	if (blocks > group->largest_entry_blocks && blocks <= core->config.geometry.stride_blocks)
 		group->largest_entry_blocks = blocks;
+	store_place_ask(group->log, end);
 	if (end > store_log_limit_overdrawn(group->log)) {
-		store_log_ask(group->log, end);
 		dp_core_drop(core, WIRE_DROP_NO_ROOM);
 		return;
 	}
@@ -346,7 +346,7 @@ void dp_follow_probed(struct dp_group *group, qr_node from)
 static qr_block credit_of(const struct dp_core *core, const struct dp_group *group)
 {
 	qr_block blocks = qr_blocks_for(core->config.inflight_bytes);
-	qr_block limit = store_log_limit(group->log);
+	qr_block limit = store_place_limit(group->log);
 	qr_block credit;
 
 	if (blocks < 2 * (qr_block)group->largest_entry_blocks)

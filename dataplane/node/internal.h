@@ -291,6 +291,8 @@ void dp_room_heard(const struct dp_core *core, struct dp_group *group, const str
 		   const struct raft_message *message);
 /** Not so many members have said that they are full that nothing more can be committed. */
 bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group);
+/** True if the leader's entry `index` has long been uncommitted because a quorum is full. */
+bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index);
 /** Hand leadership over if another node can do what this one cannot. Called at every tick. */
 void dp_room_seek(struct dp_core *core, struct dp_group *group);
 

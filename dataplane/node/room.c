@@ -19,6 +19,11 @@
  *   - A leadership lasts a while, and as long again after each attempt. So nodes whose disks fill
  *     and empty in turns do not pass it around, and what does not work is not tried without end.
  *
+ * A leader may have written records before it hears that its followers are full. Those records are
+ * stranded: no quorum can store them, so nothing behind them commits. If the leader's no-op, a trim
+ * or a close entry lies there, the leader abstains. The followers then elect one of themselves, who
+ * cuts the stranded records off. They keep a few blocks free for that leader's entries (place.c).
+ *
  * Entries that this leader's disk has lost are no reason. All members were asked for them before
  * they count as lost (repair.c), and a member gives what it is asked for from the very window and
  * segments that it would read as a leader: a target that is heard, as it must be, either has given
@@ -28,7 +33,8 @@
  */
 #include "dataplane/node/internal.h"
 
-#define TENURE_TIMES 4 /* of the election timeout: so long a leadership lasts at least */
+#define TENURE_TIMES 4	    /* of the election timeout: so long a leadership lasts at least */
+#define STRANDED_RETRIES 2u /* of DP_RETRY_NS each, without a commit */
 
 void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 		   const struct raft_message *message)
@@ -100,14 +106,11 @@ static qr_node find_target(const struct dp_core *core, const struct dp_group *gr
 	return 0;
 }
 
-void dp_room_seek(struct dp_core *core, struct dp_group *group)
+static void hand_over(struct dp_core *core, struct dp_group *group)
 {
 	struct raft_event event = {.kind = RAFT_EVENT_TRANSFER};
-	qr_nodes nodes;
+	qr_nodes nodes = nodes_with_room(core, group);
 
-	if (!dp_group_is_leader(group) || core->stopping || may_keep(core, group))
-		return;
-	nodes = nodes_with_room(core, group);
 	if (!raft_configuration_has_quorum(&group->raft.configuration, nodes))
 		return;
 	event.peer = find_target(core, group, nodes);
@@ -116,4 +119,45 @@ void dp_room_seek(struct dp_core *core, struct dp_group *group)
 	group->tenure_ns = core->now_ns;
 	core->stats.transfers++;
 	dp_group_step(core, group, &event);
+}
+
+bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index)
+{
+	return group->raft.commit < index && group->stuck_retries >= STRANDED_RETRIES &&
+	       !dp_room_in_quorum(core, group);
+}
+
+/** Step down, if the followers that answer can elect a leader without this node's help. */
+static void abstain(struct dp_core *core, struct dp_group *group)
+{
+	qr_ns attempt_ns =
+		(STRANDED_RETRIES + 1) * (qr_ns)DP_RETRY_NS + 2 * core->config.election_timeout_ns;
+	struct raft_event event = {.kind = RAFT_EVENT_ABSTAIN, .until_ns = core->now_ns};
+	qr_nodes others = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		const struct dp_link *link = &group->links[p];
+		bool is_heard = is_recent(core, link->room_ns) || is_recent(core, link->full_ns);
+		qr_node node = core->peers[p].config.node;
+
+		if (!is_heard || !counts(group, node))
+			continue;
+		others |= qr_nodes_of(node);
+		event.until_ns += attempt_ns; /* each of them may hold stranded records too */
+	}
+	if (raft_configuration_has_quorum(&group->raft.configuration, others))
+		dp_group_step(core, group, &event);
+}
+
+void dp_room_seek(struct dp_core *core, struct dp_group *group)
+{
+	if (!dp_group_is_leader(group) || core->stopping)
+		return;
+	if (dp_room_is_stranded(core, group, group->raft.term_start) ||
+	    dp_room_is_stranded(core, group, group->trim_index) ||
+	    dp_room_is_stranded(core, group, group->close_index)) {
+		abstain(core, group);
+	} else if (!may_keep(core, group)) {
+		hand_over(core, group);
+	}
 }

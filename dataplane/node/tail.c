@@ -31,6 +31,8 @@ void dp_read_tail(struct dp_core *core, struct dp_group *group, uint64_t request
 
 	for (uint32_t t = 0; t < DP_TAILS_MAX && tail == NULL; t++)
 		tail = core->tails[t].used ? NULL : &core->tails[t];
+	if (error == QR_OK && dp_room_is_stranded(core, group, group->raft.term_start))
+		error = QR_NO_SPACE;
 	if (error == QR_OK && tail == NULL)
 		error = QR_BUSY;
 	if (error != QR_OK) {

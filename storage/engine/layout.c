@@ -20,14 +20,6 @@ static qr_block place_for(const struct store_log *log, uint32_t blocks)
 	return blocks <= store_stride_rest(log, tail) ? tail : store_stride_end(log, tail);
 }
 
-/** When the disk is full, what is left is kept for what leaders need to work at all, and to make
- * room. */
-static bool is_for_reserve(enum raft_entry_kind kind)
-{
-	return kind == RAFT_ENTRY_NOOP || kind == RAFT_ENTRY_CONFIGURATION ||
-	       kind == RAFT_ENTRY_TRIM || kind == RAFT_ENTRY_CLOSE;
-}
-
 /** The ready blocks that an entry with records must leave unused. */
 static uint32_t kept_back(const struct store_log *log, bool is_urgent)
 {
@@ -45,7 +37,7 @@ static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind
 	qr_block ready = log->segments.ready;
 	uint32_t reserve = kept_back(log, is_urgent);
 
-	if (is_for_reserve(kind))
+	if (store_segments_reserve_takes(kind))
 		return store_log_limit_overdrawn(log);
 	if (ready < reserve)
 		return 0;
@@ -64,7 +56,7 @@ static enum qr_error open_entry(struct store_log *log, qr_term term, enum raft_e
 	QR_ASSERT(!log->open.active);
 	QR_ASSERT(term > 0 && term >= log->last.term);
 	if (log->condition == QR_NO_SPACE) {
-		if (!is_for_reserve(kind) && !is_urgent)
+		if (!store_segments_reserve_takes(kind) && !is_urgent)
 			return QR_NO_SPACE;
 	} else if (log->condition != QR_OK) {
 		return log->condition == QR_AGAIN ? QR_BUSY : log->condition;

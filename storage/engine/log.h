@@ -172,6 +172,11 @@ void store_entry_drop(struct store_log *log);
 
 /* ---- a follower places fragments ---- */
 
+/** The block at which entries with records must end, for the window and the ready space. */
+qr_block store_place_limit(const struct store_log *log);
+/** A leader has sent a part of an entry that ends at `end`: make enough space ready for it. */
+void store_place_ask(struct store_log *log, qr_block end);
+
 /**
  * Copy bytes of an entry that is not yet accepted to their final position.
  * Errors: QR_STALE   below the accepted tail: refused, that memory is no longer the sender's;

@@ -21,6 +21,30 @@ static enum qr_error placing_condition(const struct store_log *log)
 	return log->condition == QR_AGAIN ? QR_BUSY : log->condition;
 }
 
+/**
+ * Ready blocks that a follower fills with no records, so that it can lead on a full disk. A leader
+ * keeps more, so its records fit on a follower that has as much ready.
+ */
+static uint32_t follower_reserve(const struct store_log *log)
+{
+	return store_segments_reserve(log) / 2;
+}
+
+qr_block store_place_limit(const struct store_log *log)
+{
+	qr_block limit = store_log_window_limit(log);
+	qr_block ready = log->segments.ready;
+
+	ready -= ready < follower_reserve(log) ? ready : follower_reserve(log);
+	return limit < ready ? limit : ready;
+}
+
+void store_place_ask(struct store_log *log, qr_block end)
+{
+	if (end + follower_reserve(log) > log->segments.ready)
+		store_log_ask(log, end + follower_reserve(log));
+}
+
 enum qr_error store_place(struct store_log *log, qr_block block, uint32_t offset,
 			  struct qr_span bytes)
 {
@@ -91,6 +115,9 @@ enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry
 		return error;
 	if (store_entry_bytes(&entry) != entry_bytes)
 		return QR_MALFORMED;
+	if (!store_segments_reserve_takes(entry.kind) &&
+	    block + entry.blocks + follower_reserve(log) > log->segments.ready)
+		return QR_NO_SPACE;
 	error = store_entry_check_payload(bytes, &entry);
 	if (error != QR_OK)
 		return error;

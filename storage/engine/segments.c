@@ -103,6 +103,12 @@ uint32_t store_segments_reserve(const struct store_log *log)
 	return blocks < log->stride_blocks ? blocks : log->stride_blocks;
 }
 
+bool store_segments_reserve_takes(enum raft_entry_kind kind)
+{
+	return kind == RAFT_ENTRY_NOOP || kind == RAFT_ENTRY_CONFIGURATION ||
+	       kind == RAFT_ENTRY_TRIM || kind == RAFT_ENTRY_CLOSE;
+}
+
 uint32_t store_segments_urgent(const struct store_log *log)
 {
 	uint32_t blocks = log->segments.ahead_min / URGENT_PART;

@@ -441,6 +441,12 @@ static void live(const uint8_t *bytes)
 		}
 		break;
 	case 6:
+		if (bytes[1] == UINT8_MAX) {
+			step((struct raft_event){.kind = RAFT_EVENT_ABSTAIN,
+						 .until_ns =
+							 life.now_ns + ((qr_ns)bytes[2] << 20)});
+			break;
+		}
 		step((struct raft_event){.kind = bytes[1] < 128 ? RAFT_EVENT_TRANSFER
 								: RAFT_EVENT_PEER_GONE,
 					 .random = bytes[2],

@@ -244,6 +244,7 @@ static void note_event(struct oracle *oracle, const struct raft_group *before,
 	case RAFT_EVENT_TRANSFER:
 	case RAFT_EVENT_STORAGE_FAILED:
 	case RAFT_EVENT_PEER_GONE:
+	case RAFT_EVENT_ABSTAIN:
 		break;
 	}
 }

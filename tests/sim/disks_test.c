@@ -374,6 +374,43 @@ static void a_full_disk_refuses_and_resumes_when_freed(void **state)
 	story_end(story);
 }
 
+/**
+ * The followers' disks fill first, so the leader is left with records that nobody else can store.
+ * A power cut then makes it the next leader too, with its no-op behind those records.
+ */
+static void restart_behind_stranded_records(uint64_t seed, qr_node nodes)
+{
+	struct story *story = story_create(seed, nodes);
+	qr_nodes full = 0;
+	uint64_t tails;
+	qr_node old;
+
+	story->plan.ready_blocks = 16;
+	story_begin(story);
+	old = story_leader(story);
+	for (qr_node n = 1; n < nodes; n++) { /* one by one, so that their logs differ in length */
+		full |= qr_nodes_of(story_next(story, old, n));
+		story_fill_disks(story, full);
+		story_run(story, 20 * STORY_MS);
+	}
+	await_nothing_acked(story);
+	story_fill_disks(story, full | qr_nodes_of(old));
+	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_POWER_ALL}, 10 * STORY_MS);
+	story_run(story, STORY_ELECTION_NS);
+	tails = story->world.count.tails;
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 20 * STORY_SECOND, story->world.count.tails > tails);
+	story_fill_disks(story, 0);
+	story_run_acked(story, 500);
+	story_end(story);
+}
+
+static void reads_go_on_after_a_restart_with_records_that_no_quorum_can_store(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 12; seed += SEED_STEP)
+		restart_behind_stranded_records(seed, seed % 3 == 0 ? 5 : 3);
+}
+
 /* Its followers find nothing wrong with it, and could take what it refuses. */
 static void a_full_leader_hands_over_to_a_node_with_room(void **state)
 {
@@ -515,6 +552,7 @@ int main(void)
 		cmocka_unit_test(a_node_that_never_has_read_its_log_keeps_no_client),
 		cmocka_unit_test(a_slow_follower_leaves_the_commit_path),
 		cmocka_unit_test(a_full_disk_refuses_and_resumes_when_freed),
+		cmocka_unit_test(reads_go_on_after_a_restart_with_records_that_no_quorum_can_store),
 		cmocka_unit_test(a_full_leader_hands_over_to_a_node_with_room),
 		cmocka_unit_test(a_full_leader_stays_until_a_quorum_has_room),
 		cmocka_unit_test(disks_that_are_full_in_turns_do_not_pass_leadership_around),

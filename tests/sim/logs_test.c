@@ -143,16 +143,16 @@ static void a_log_goes_while_it_recovers(void **state)
 /* ---- deletions that close the log ---- */
 
 /** A log with appends. No node hears of a later change before announce(). */
-static struct story *create_closable(uint64_t seed, uint32_t *ret_fault)
+static uint32_t begin_closable(struct story *story)
 {
-	struct story *story = create(seed);
+	uint32_t fault;
 
 	story->plan.closes_logs = true;
 	story_begin(story);
-	*ret_fault = make(story);
+	fault = make(story);
 	STORY_AWAIT(story, sim_logs_are_settled(&story->world));
 	story->world.logs.is_unannounced = true;
-	return story;
+	return fault;
 }
 
 static void announce(struct sim_world *world)
@@ -168,8 +168,8 @@ static struct dp_group *replica(struct story *story, qr_node node)
 
 static void no_stale_node_acknowledges_after_a_confirmed_deletion(void **state)
 {
-	uint32_t fault;
-	struct story *story = create_closable(79, &fault);
+	struct story *story = create(79);
+	uint32_t fault = begin_closable(story);
 	struct sim_world *world = &story->world;
 	qr_node leader = sim_oracle_leader(world, MADE);
 
@@ -190,8 +190,8 @@ static void no_stale_node_acknowledges_after_a_confirmed_deletion(void **state)
 
 static void a_close_entry_that_is_cut_off_closes_nothing(void **state)
 {
-	uint32_t fault;
-	struct story *story = create_closable(80, &fault);
+	struct story *story = create(80);
+	uint32_t fault = begin_closable(story);
 	struct sim_world *world = &story->world;
 	qr_node leader = sim_oracle_leader(world, MADE);
 	uint32_t cut = story_fault(
@@ -218,8 +218,8 @@ static void a_close_entry_that_is_cut_off_closes_nothing(void **state)
 
 static void a_log_is_closed_on_full_disks(void **state)
 {
-	uint32_t fault;
-	struct story *story = create_closable(81, &fault);
+	struct story *story = create(81);
+	uint32_t fault = begin_closable(story);
 	struct sim_world *world = &story->world;
 	qr_node leader = sim_oracle_leader(world, MADE);
 
@@ -232,6 +232,42 @@ static void a_log_is_closed_on_full_disks(void **state)
 	story_fill_disks(story, 0);
 	announce(world);
 	story_end(story);
+}
+
+/** Close a log whose followers are full. Returns true if they lacked some of its records. */
+static bool close_with_full_followers(uint64_t seed)
+{
+	struct story *story = create(seed);
+	struct sim_world *world = &story->world;
+	bool is_stranded;
+	uint32_t fault;
+	qr_node leader;
+
+	story->plan.ready_blocks = 8;
+	story->plan.record_bytes = 4000;
+	story->plan.snapshot_blocks = 1u << 20; /* with a snapshot, a log keeps two windows ready */
+	fault = begin_closable(story);
+	leader = sim_oracle_leader(world, MADE);
+	story_fill_disks(story, 0xe & ~qr_nodes_of(leader));
+	story_run(story, 3 * STORY_SECOND);
+	is_stranded = replica(story, leader)->raft.commit < replica(story, leader)->raft.last;
+	story_heal(story, fault);
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 10 * STORY_SECOND, world->count.logs.confirmed == 1);
+	story_fill_disks(story, 0);
+	announce(world);
+	story_end(story);
+	return is_stranded;
+}
+
+static void a_log_is_closed_behind_records_that_no_quorum_can_store(void **state)
+{
+	unsigned stranded = 0;
+
+	(void)state;
+	for (uint64_t seed = 82; stranded < 2; seed++) {
+		assert_true(seed < 100);
+		stranded += close_with_full_followers(seed);
+	}
 }
 
 /* It is the only voter when it is asked to. */
@@ -270,6 +306,7 @@ int main(void)
 		cmocka_unit_test(no_stale_node_acknowledges_after_a_confirmed_deletion),
 		cmocka_unit_test(a_close_entry_that_is_cut_off_closes_nothing),
 		cmocka_unit_test(a_log_is_closed_on_full_disks),
+		cmocka_unit_test(a_log_is_closed_behind_records_that_no_quorum_can_store),
 		cmocka_unit_test(a_node_leaves_for_good),
 	};
 
