@@ -30,6 +30,15 @@
 #define WIRE_DATAGRAM_SMALL 1200u
 /* In the request number of a READ: answer in such datagrams. A node that obeys clears the bit. */
 #define WIRE_REQUEST_SMALL ((uint64_t)1 << 63)
+/*
+ * In the request number of a READ: begin a burst of the answer only every so often. The low bits of
+ * `max_bytes` give that time, so a node that ignores the flag merely sends a little more.
+ */
+#define WIRE_REQUEST_PACED ((uint64_t)1 << 62)
+#define WIRE_REQUEST_FLAGS (WIRE_REQUEST_SMALL | WIRE_REQUEST_PACED)
+#define WIRE_READ_BURST_BYTES (64u << 10)
+#define WIRE_READ_PAUSE_MASK 0xfffu
+#define WIRE_READ_PAUSE_UNIT_NS 16000u
 
 /** Which conversation it belongs to: a client with a node (either may be the sender), or peers. */
 enum wire_source { WIRE_FROM_CLIENT = 0, WIRE_FROM_PEER = 1 };

@@ -7,7 +7,6 @@
 #include "dataplane/bench/content.h"
 
 #define READ_BYTES (1u << 20)
-#define REORDER_SLOTS 256
 
 /** Records of others in an opaque chunk: offsets are counted, content is not ours to read. */
 static bool pass_over(struct dp_bench_group *group, const struct dp_batch *batch)
@@ -59,8 +58,7 @@ struct dp_consumer_config dp_bench_readback_config(const struct dp_bench_load *l
 {
 	struct dp_consumer_config consumer = dp_consumer_config_default();
 
-	consumer.read_bytes = READ_BYTES;
-	consumer.reorder_slots = REORDER_SLOTS;
+	consumer.read_bytes = consumer.first_bytes = consumer.reorder_bytes = READ_BYTES;
 	if (load->config.options->record_bytes > consumer.record_max_bytes)
 		consumer.record_max_bytes = load->config.options->record_bytes;
 	consumer.on_batch = on_batch;

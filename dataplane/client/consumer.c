@@ -2,10 +2,10 @@
  * A consumer: asks a replica for records from an offset, and again from where it stands.
  *
  * One request is under way at a time. Where its answer ends is not known before its last slice has
- * come, so the next request leaves with that slice. A request whose answer stays incomplete is not
- * repaired: another one asks from the next offset that was not delivered. Slices name the offsets
- * of their records, and committed records never change, so late answers to earlier requests are
- * taken like any other. slice.c puts them in order.
+ * come, so the next request leaves with that slice. If an answer stays incomplete, the next request
+ * asks for the part up to its last hole. Slices name the offsets of their records, and committed
+ * records never change, so late answers to earlier requests are taken like any other. slice.c puts
+ * them in order, and read_window.c chooses the size of a request.
  *
  * Any replica may be asked, and one that refuses is left for the next. Errors end the consumer
  * early only on this evidence:
@@ -23,6 +23,7 @@
 #include "dataplane/client/internal.h"
 
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
+#define SLICE_BYTES 512u	/* the average for which slices can be kept */
 #define TRICKLE_BYTES 1000u	/* of records, which fit WIRE_DATAGRAM_SMALL */
 #define TRICKLE_REQUESTS 64u	/* then a whole answer is tried again */
 
@@ -31,9 +32,10 @@ struct dp_consumer_config dp_consumer_config_default(void)
 	return (struct dp_consumer_config){
 		.until = UINT64_MAX,
 		.read_bytes = 128u << 10,
+		.first_bytes = 128u << 10,
 		.wait_ms = 500,
 		.record_max_bytes = 1u << 20,
-		.reorder_slots = 64,
+		.reorder_bytes = 160u << 10,
 		.timeout_ns = 30000000000u,
 	};
 }
@@ -42,19 +44,16 @@ struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client 
 				       const struct dp_consumer_config *config)
 {
 	struct dp_consumer *consumer = qr_arena_take(arena, sizeof(*consumer), 64);
-	struct dp_early *early =
-		qr_arena_take(arena, config->reorder_slots * sizeof(*early), sizeof(void *));
-	uint8_t *slots = qr_arena_take(
-		arena, (size_t)config->reorder_slots * client->config.datagram_max, 64);
+	struct dp_early early = {.max = config->reorder_bytes / SLICE_BYTES};
 	uint8_t *piece =
 		qr_arena_take(arena, (size_t)config->record_max_bytes + DP_PREFIX_BYTES, 64);
 
+	early.slices = qr_arena_take(arena, early.max * sizeof(*early.slices), sizeof(void *));
+	early.data = qr_arena_take(arena, config->reorder_bytes, 64);
 	QR_ASSERT(config->on_batch != NULL && config->read_bytes != 0 && config->timeout_ns != 0);
 	if (consumer == NULL || !dp_agenda_add_consumer(&client->agenda, consumer))
 		return NULL;
 
-	for (uint32_t i = 0; i < config->reorder_slots; i++)
-		early[i].data = slots + (size_t)i * client->config.datagram_max;
 	consumer->client = client;
 	consumer->config = *config;
 	consumer->serial_first = client->serial + 1;
@@ -62,6 +61,7 @@ struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client 
 	consumer->known_end = config->known_end;
 	consumer->early = early;
 	consumer->piece = piece;
+	consumer->window = dp_read_window_initial(config->first_bytes, config->read_bytes);
 	consumer->heard_ns = 0;
 	dp_route_init(client, &consumer->route, config->group, config->replicas, config->prefer);
 	return consumer;
@@ -148,6 +148,34 @@ static qr_ns answer_time_ns(const struct dp_consumer *consumer)
 	return consumer->route.rto > floor_ns ? consumer->route.rto : floor_ns;
 }
 
+/** Choose the size and the pace of a request. */
+static void size_request(struct dp_consumer *consumer, struct wire_read *read)
+{
+	uint64_t lacking_bytes = dp_consumer_lacking_bytes(consumer);
+	qr_ns units;
+
+	if (consumer->window_node != consumer->route.target)
+		consumer->window.rtt_ns = 0;
+	consumer->window_node = consumer->route.target;
+	consumer->is_repair = lacking_bytes != 0;
+	lacking_bytes += lacking_bytes / 8; /* records differ in size */
+	read->max_bytes = dp_read_window_bytes(&consumer->window);
+	if (consumer->is_repair && lacking_bytes < read->max_bytes)
+		read->max_bytes = (uint32_t)lacking_bytes;
+	if (consumer->trickle != 0) {
+		consumer->trickle--;
+		read->max_bytes = read->max_bytes < TRICKLE_BYTES ? read->max_bytes : TRICKLE_BYTES;
+	}
+	units = dp_read_window_pause(&consumer->window, read->max_bytes) / WIRE_READ_PAUSE_UNIT_NS;
+	units = units < WIRE_READ_PAUSE_MASK ? units : WIRE_READ_PAUSE_MASK;
+	consumer->pause_ns = units * WIRE_READ_PAUSE_UNIT_NS;
+	if (units != 0) {
+		read->request |= WIRE_REQUEST_PACED;
+		read->max_bytes = ((read->max_bytes - (uint32_t)units) & ~WIRE_READ_PAUSE_MASK) |
+				  (uint32_t)units;
+	}
+}
+
 static void ask(struct dp_consumer *consumer, struct dp_client_turn *turn)
 {
 	struct dp_client *client = consumer->client;
@@ -155,7 +183,6 @@ static void ask(struct dp_consumer *consumer, struct dp_client_turn *turn)
 	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
 	struct wire_read read = {
 		.offset = consumer->next,
-		.max_bytes = consumer->config.read_bytes,
 		.wait_ms = wait_ms_of(consumer),
 		.attributes = consumer->config.attributes,
 	};
@@ -165,10 +192,7 @@ static void ask(struct dp_consumer *consumer, struct dp_client_turn *turn)
 	consumer->request = ++client->serial << DP_SLOT_BITS | consumer->slot;
 	consumer->asked_small = dp_path_is_narrow(client, consumer->route.target);
 	read.request = consumer->request | (consumer->asked_small ? WIRE_REQUEST_SMALL : 0);
-	if (consumer->trickle != 0) {
-		consumer->trickle--;
-		read.max_bytes = read.max_bytes < TRICKLE_BYTES ? read.max_bytes : TRICKLE_BYTES;
-	}
+	size_request(consumer, &read);
 	wire_put_read(&writer, consumer->config.group, &read);
 	dp_client_turn_send(turn, tx, &writer, consumer->route.target,
 			    dp_route_core(client, &consumer->route));
@@ -205,6 +229,8 @@ void dp_consumer_poll(struct dp_consumer *consumer, struct dp_client_turn *turn)
 		return;
 	}
 	if (dp_route_is_late(route, turn->now_ns)) {
+		if (!consumer->is_repair && !consumer->first_slice)
+			dp_read_window_shrink(&consumer->window);
 		if (consumer->progressed) {
 			route->timer_at = 0; /* a loss on the way, not a silent replica */
 		} else {
@@ -323,6 +349,8 @@ static void finished(struct dp_consumer *consumer, bool empty)
 
 	consumer->route.timer_at = 0;
 	consumer->last_known = false;
+	if (!consumer->is_repair && !empty && consumer->last_end < consumer->committed)
+		dp_read_window_grow(&consumer->window, client->now_ns - consumer->asked_ns);
 	if (!waits_at_the_end(consumer))
 		consumer->done = consumer->next >= consumer->known_end;
 	if (empty && client->now_ns < consumer->asked_ns + EMPTY_PAUSE_NS)
@@ -351,6 +379,7 @@ static void note_current(struct dp_consumer *consumer, const struct wire_records
 		consumer->known_end = records->committed;
 	if (consumer->first_slice && rtt_ns < (qr_ns)consumer->config.wait_ms * 1000000u) {
 		dp_route_sample(client, &consumer->route, rtt_ns);
+		dp_read_window_sample(&consumer->window, rtt_ns);
 		client->read_rto_floor_ns = dp_earlier(client->read_rto_floor_ns, 2 * rtt_ns);
 	}
 	if (consumer->asked_small && (records->request & WIRE_REQUEST_SMALL) == 0) {
@@ -358,7 +387,7 @@ static void note_current(struct dp_consumer *consumer, const struct wire_records
 		consumer->trickle = 0;
 	}
 	consumer->first_slice = false;
-	consumer->route.timer_at = client->now_ns + answer_time_ns(consumer);
+	consumer->route.timer_at = client->now_ns + answer_time_ns(consumer) + consumer->pause_ns;
 	if (records->last) {
 		consumer->last_known = true;
 		consumer->last_end = records->offset + records->count;
@@ -369,7 +398,7 @@ void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 			  const struct wire_records *records)
 {
 	struct dp_client *client = consumer->client;
-	bool is_latest = (records->request & ~WIRE_REQUEST_SMALL) == consumer->request;
+	bool is_latest = (records->request & ~WIRE_REQUEST_FLAGS) == consumer->request;
 	bool current = is_latest && consumer->route.timer_at != 0;
 	bool is_end = records->status == QR_OK && records->count == 0;
 	qr_offset next_before = consumer->next;
@@ -387,7 +416,7 @@ void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 	}
 	if (current)
 		note_current(consumer, records);
-	dp_consumer_take(consumer, records);
+	consumer->progressed |= dp_consumer_take(consumer, records);
 	advanced = consumer->next != next_before || (current && is_end);
 	if (advanced) {
 		consumer->is_beyond_end = false;
@@ -402,7 +431,11 @@ void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 		if (current)
 			dp_route_progress(client, &consumer->route);
 	}
-	if (!consumer->done && consumer->last_known && consumer->route.timer_at != 0 &&
-	    consumer->next >= consumer->last_end)
+	if (consumer->done || !consumer->last_known || consumer->route.timer_at == 0)
+		return;
+	if (consumer->next >= consumer->last_end) {
 		finished(consumer, is_end);
+	} else if (consumer->progressed) { /* what is not merely overtaken is lost */
+		consumer->route.timer_at = client->now_ns + consumer->window.rtt_ns / 4;
+	}
 }

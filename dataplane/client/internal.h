@@ -8,6 +8,7 @@
 #include "consensus/base/prng.h"
 #include "dataplane/client/flow.h"
 #include "dataplane/client/machine.h"
+#include "dataplane/client/read_window.h"
 #include "dataplane/client/route.h"
 
 #define DP_NEVER UINT64_MAX
@@ -111,10 +112,14 @@ struct dp_producer {
 };
 
 /** A slice that came too early. */
+/** Slices that came before their turn, in the order of their positions: slice.c. */
 struct dp_early {
-	bool used;
-	struct wire_records records; /* its bulk: `data` */
+	struct wire_records *slices; /* their bulk lies in `data` */
+	uint32_t first;
+	uint32_t end;
+	uint32_t max;
 	uint8_t *data;
+	uint32_t used_bytes;
 };
 
 struct dp_consumer {
@@ -129,9 +134,14 @@ struct dp_consumer {
 	uint32_t trickle; /* this many more requests ask for one small slice */
 	bool asked_small; /* the current request has WIRE_REQUEST_SMALL */
 	bool first_slice; /* of the current request is still to come */
-	bool progressed;  /* the current request delivered something */
+	bool progressed;  /* the current request has brought something new */
 	bool last_known;  /* where the current answer ends */
 	qr_offset last_end;
+
+	struct dp_read_window window;
+	qr_node window_node; /* whose round trip the window knows */
+	bool is_repair;	     /* the current request asks for what the one before has lost */
+	qr_ns pause_ns;	     /* between the bursts of the current answer */
 
 	/* what was heard since the last record */
 	qr_nodes leaderless; /* replicas that hear no leader */
@@ -151,8 +161,7 @@ struct dp_consumer {
 	uint8_t *piece; /* the record at `next`, when it comes in pieces */
 	uint32_t piece_total;
 	uint32_t piece_filled;
-	uint32_t early_count;
-	struct dp_early *early;
+	struct dp_early early;
 };
 
 /** Where a search for a time stands: search.c. */
@@ -307,7 +316,10 @@ void dp_consumer_poll(struct dp_consumer *consumer, struct dp_client_turn *turn)
 qr_ns dp_consumer_deadline(const struct dp_consumer *consumer);
 void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 			  const struct wire_records *records);
-void dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records);
+/** Deliver a slice, or keep it until its turn. Returns true if it was kept. */
+bool dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records);
+/** An estimate of the bytes from the next record to the last hole between kept slices; 0: none. */
+uint64_t dp_consumer_lacking_bytes(const struct dp_consumer *consumer);
 void dp_consumer_end(struct dp_consumer *consumer, enum qr_error error);
 /** The target cannot deliver the next record: ask another replica. */
 void dp_consumer_replica_failed(struct dp_consumer *consumer, enum qr_error error);

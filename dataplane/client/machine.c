@@ -234,7 +234,7 @@ static enum qr_error receive_records(struct dp_client *client, qr_node from,
 		dp_search_received(client, pending, from, &records);
 		return QR_OK;
 	}
-	request = records.request & ~WIRE_REQUEST_SMALL;
+	request = records.request & ~WIRE_REQUEST_FLAGS;
 	slot = request & DP_SLOT_MASK;
 	consumer = slot < DP_CLIENT_CONSUMERS_MAX ? client->agenda.consumers[slot] : NULL;
 	if (consumer == NULL || consumer->config.group != message->group ||

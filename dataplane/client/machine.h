@@ -234,22 +234,23 @@ struct dp_consumer_config {
 	qr_nodes replicas;
 	qr_node prefer; /* replica to begin with; 0 any */
 	qr_offset from;
-	qr_offset until;     /* done when reached; UINT64_MAX: when the replica's end is reached */
-	qr_offset known_end; /* records below it are committed: a replica without them lags */
-	bool follow;	     /* never done by itself */
-	bool needs_leader;   /* only a replica that hears a leader may tell the end; if none does,
+	qr_offset until;      /* done when reached; UINT64_MAX: when the replica's end is reached */
+	qr_offset known_end;  /* records below it are committed: a replica without them lags */
+	bool follow;	      /* never done by itself */
+	bool needs_leader;    /* only a replica that hears a leader may tell the end; if none does,
 				the consumer ends with QR_AGAIN */
-	bool attributes;     /* deliver attributes and append times; false: values alone */
-	uint32_t read_bytes; /* asked for at a time */
-	uint32_t wait_ms;    /* how long a replica may hold a request at the end of the log */
+	bool attributes;      /* deliver attributes and append times; false: values alone */
+	uint32_t read_bytes;  /* the most that one request asks for */
+	uint32_t first_bytes; /* the most that the first request asks for */
+	uint32_t wait_ms;     /* how long a replica may hold a request at the end of the log */
 	uint32_t record_max_bytes; /* memory for one record in pieces */
-	uint32_t reorder_slots;	   /* datagrams kept that came too early */
+	uint32_t reorder_bytes;	   /* memory for slices that follow a lost one */
 	qr_ns timeout_ns;	   /* without progress */
 	dp_batch_fn on_batch;
 	void *context;
 };
 
-/** 128 KiB at a time, 1 MiB records, 64 slots, 30 s, from 0 to the replica's end. */
+/** 128 KiB at a time, 1 MiB records, 30 s, from 0 to the replica's end. */
 struct dp_consumer_config dp_consumer_config_default(void);
 
 struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client *client,

@@ -11,6 +11,7 @@ qr_client_sources = files(
   'path.c',
   'producer.c',
   'question.c',
+  'read_window.c',
   'reply.c',
   'route.c',
   'search.c',

@@ -432,7 +432,7 @@ struct quorate_reader_options {
 	uint64_t until;		   /* one past the last; 0: the end that the replica reports */
 	bool follow;		   /* never finish: wait for new records */
 	uint32_t record_max_bytes; /* 0: 1 MiB */
-	uint32_t read_bytes;	   /* size of one request; 0: 131072 */
+	uint32_t read_bytes;	   /* the most that one request asks for; 0: 131072 */
 	quorate_batch_fn on_batch;
 	void *user;
 };

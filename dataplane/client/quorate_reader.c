@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define REORDER_MAX_BYTES (4u << 20)
+
 static void on_batch(void *context, const struct dp_batch *batch)
 {
 	struct quorate_reader *reader = context;
@@ -98,6 +100,9 @@ static struct dp_consumer_config configure(const struct quorate_client *client,
 					       defaults->record_max_bytes, config.record_max_bytes);
 	config.read_bytes =
 		dp_first_set(options->read_bytes, defaults->read_bytes, config.read_bytes);
+	if (config.reorder_bytes < config.read_bytes)
+		config.reorder_bytes = config.read_bytes < REORDER_MAX_BYTES ? config.read_bytes
+									     : REORDER_MAX_BYTES;
 	return config;
 }
 

@@ -1,6 +1,6 @@
 /*
  * Slices of answers, put in order. What starts at or before the next offset is delivered from there
- * on; what starts beyond is kept in one of a few slots, or dropped and asked for again.
+ * on; what starts beyond is kept while there is room, or dropped and asked for again.
  *
  * A record that comes in pieces grows from its beginning in memory of its own. Every length is
  * checked before anything of a slice is delivered.
@@ -118,59 +118,76 @@ static enum verdict take_one(struct dp_consumer *consumer, const struct wire_rec
 	return TAKEN;
 }
 
-static void keep(struct dp_consumer *consumer, const struct wire_records *records)
+static bool is_before(const struct wire_records *a, const struct wire_records *b)
 {
-	struct dp_early *free = NULL;
-
-	if (records->bulk.size_bytes > consumer->client->config.datagram_max)
-		return;
-	for (uint32_t i = 0; i < consumer->config.reorder_slots; i++) {
-		struct dp_early *early = &consumer->early[i];
-
-		if (!early->used) {
-			free = early;
-		} else if (early->records.offset == records->offset &&
-			   early->records.piece_offset == records->piece_offset) {
-			return;
-		}
-	}
-	if (free == NULL)
-		return;
-	free->used = true;
-	free->records = *records;
-	memcpy(free->data, records->bulk.data, records->bulk.size_bytes);
-	free->records.bulk.data = free->data;
-	consumer->early_count++;
+	return a->offset != b->offset ? a->offset < b->offset : a->piece_offset < b->piece_offset;
 }
 
-/** After something was delivered: what was kept may follow, or have become useless. */
-static bool take_early(struct dp_consumer *consumer)
+/** Returns false if the slice is known already, or if there is no room. */
+static bool keep(struct dp_consumer *consumer, const struct wire_records *records)
 {
-	bool any = false;
+	struct dp_early *early = &consumer->early;
+	struct wire_records *slices = early->slices;
+	uint32_t at = early->end;
 
-	for (uint32_t i = 0; i < consumer->config.reorder_slots; i++) {
-		struct dp_early *early = &consumer->early[i];
-		enum verdict verdict;
-
-		if (!early->used || consumer->done)
-			continue;
-		verdict = take_one(consumer, &early->records);
-		if (verdict == TOO_EARLY)
-			continue;
-		early->used = false;
-		consumer->early_count--;
-		any |= verdict == TAKEN;
-	}
-	return any;
+	if (early->end == early->max ||
+	    records->bulk.size_bytes > consumer->config.reorder_bytes - early->used_bytes)
+		return false;
+	while (at > early->first && is_before(records, &slices[at - 1]))
+		at--;
+	if (at > early->first && !is_before(&slices[at - 1], records))
+		return false;
+	memmove(&slices[at + 1], &slices[at], (early->end++ - at) * sizeof(*slices));
+	slices[at] = *records;
+	slices[at].bulk.data = memcpy(early->data + early->used_bytes, records->bulk.data,
+				      records->bulk.size_bytes);
+	early->used_bytes += (uint32_t)records->bulk.size_bytes;
+	return true;
 }
 
-void dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records)
+/** After something was delivered, kept slices may follow, or have become useless. */
+static void take_early(struct dp_consumer *consumer)
+{
+	struct dp_early *early = &consumer->early;
+
+	while (early->first < early->end && !consumer->done &&
+	       take_one(consumer, &early->slices[early->first]) != TOO_EARLY)
+		early->first++;
+	if (early->first == early->end)
+		early->first = early->end = early->used_bytes = 0;
+}
+
+bool dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records)
 {
 	enum verdict verdict = take_one(consumer, records);
 
-	if (verdict == TOO_EARLY)
-		keep(consumer, records);
-	while (verdict == TAKEN && consumer->early_count != 0 && !consumer->done &&
-	       take_early(consumer))
-		continue;
+	if (verdict == TAKEN)
+		take_early(consumer);
+	return verdict == TOO_EARLY && keep(consumer, records);
+}
+
+uint64_t dp_consumer_lacking_bytes(const struct dp_consumer *consumer)
+{
+	const struct dp_early *early = &consumer->early;
+	qr_offset offset = consumer->next;
+	uint32_t piece_offset = consumer->piece_filled;
+	qr_offset until = offset;
+	uint64_t records = 0;
+	uint64_t bytes = 0;
+
+	for (uint32_t i = early->first; i < early->end; i++) {
+		const struct wire_records *slice = &early->slices[i];
+		uint32_t size_bytes = (uint32_t)slice->bulk.size_bytes;
+		bool ends_record = slice->piece_offset + size_bytes >= slice->piece_total;
+
+		if (slice->offset > offset || slice->piece_offset > piece_offset)
+			until = slice->offset + (slice->piece_offset != 0);
+		offset = slice->offset + (ends_record ? slice->count : 0);
+		piece_offset = ends_record ? 0 : slice->piece_offset + size_bytes;
+		records += slice->count;
+		bytes += slice->piece_total != 0 ? slice->piece_total : size_bytes;
+	}
+	if (records == 0 || until - consumer->next > UINT32_MAX)
+		return 0;
+	return (until - consumer->next) * (bytes / records);
 }

@@ -113,6 +113,20 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_sli
 	dp_core_tx_finish(core, tx, writer);
 }
 
+/** Count a slice of a paced answer. Other reads may use the cold reader during a pause. */
+static void pace(const struct dp_core *core, struct dp_read *read, uint32_t size_bytes)
+{
+	if (read->burst_ns + read->pause_ns < core->now_ns)
+		read->burst_ns = core->now_ns; /* time that was lost is not made up */
+	read->burst_bytes += size_bytes;
+	if (read->burst_bytes < WIRE_READ_BURST_BYTES)
+		return;
+	read->burst_bytes = 0;
+	read->burst_ns += read->pause_ns;
+	if (read->burst_ns > core->now_ns)
+		release_reader(read);
+}
+
 static void finish(struct dp_core *core, struct dp_read *read)
 {
 	release_reader(read);
@@ -215,6 +229,8 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		return QR_NOT_FOUND;
 	}
 	send_slice(core, read, &slice, tx, &writer);
+	if (read->pause_ns != 0)
+		pace(core, read, slice.bytes);
 	return slice.records.last ? QR_NOT_FOUND : QR_OK;
 }
 
@@ -226,6 +242,8 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 	if (read->used && !dp_guard_reaches(core, &read->to))
 		finish(core, read);
 	while (read->used && error == QR_OK && core->stats.tx_bytes < until_bytes) {
+		if (core->now_ns < read->burst_ns)
+			return read->burst_ns;
 		error = serve(core, read);
 		if (error == QR_NOT_FOUND)
 			finish(core, read);
@@ -418,7 +436,11 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.group = group,
 		.to = from,
 		.subject = dp_callers_subject(core, &from),
-		.request = request->request & ~WIRE_REQUEST_SMALL,
+		.request = request->request & ~WIRE_REQUEST_FLAGS,
+		.pause_ns = (request->request & WIRE_REQUEST_PACED) != 0
+				    ? (request->max_bytes & WIRE_READ_PAUSE_MASK) *
+					      WIRE_READ_PAUSE_UNIT_NS
+				    : 0,
 		.is_small = (request->request & WIRE_REQUEST_SMALL) != 0,
 		.next = request->offset,
 		.left_bytes =

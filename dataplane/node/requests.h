@@ -82,6 +82,9 @@ struct dp_read {
 	bool is_small;	       /* WIRE_REQUEST_SMALL */
 	bool waits;	       /* for records that are not there yet, */
 	qr_ns until_ns;	       /* held at the end of the log until then */
+	uint32_t pause_ns;     /* between the beginnings of two bursts: WIRE_REQUEST_PACED */
+	uint32_t burst_bytes;  /* sent of the current burst */
+	qr_ns burst_ns;	       /* when the current burst may begin */
 	struct dp_reader *reader;
 };
 

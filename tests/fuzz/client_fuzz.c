@@ -182,7 +182,7 @@ static void make_client(uint8_t circumstances)
 	consumer.until = (circumstances & 4) != 0 ? UINT64_MAX : 40;
 	consumer.attributes = (circumstances & 8) != 0;
 	consumer.record_max_bytes = RECORD_MAX;
-	consumer.reorder_slots = 4;
+	consumer.reorder_bytes = 4096;
 	consumer.on_batch = on_batch;
 	play.consumer = dp_consumer_create(&arena, play.client, &consumer);
 	QR_ASSERT(play.producer != NULL && play.consumer != NULL);

@@ -400,7 +400,8 @@ static void step_ask(const uint8_t *bytes)
 {
 	const struct dp_group *group = rig_group(play.rig, bytes[2]);
 	const struct wire_read read = {
-		.request = bytes[3] % 8 | (bytes[3] >= 192 ? WIRE_REQUEST_SMALL : 0),
+		.request = bytes[3] % 8 | (bytes[3] >= 192 ? WIRE_REQUEST_SMALL : 0) |
+			   (bytes[3] % 64 >= 48 ? WIRE_REQUEST_PACED : 0),
 		.offset = bytes[4] < 128 ? bytes[4] * group->committed_end / 128
 					 : fuzz_near(group->committed_end, bytes[4]),
 		.max_bytes = (uint32_t)fuzz_near((uint64_t)bytes[5] * 64, bytes[6]),

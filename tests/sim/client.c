@@ -111,7 +111,7 @@ static struct dp_consumer_config consumer_config(struct sim_world *world,
 	config.read_bytes = READ_BYTES;
 	config.wait_ms = 2000;
 	config.record_max_bytes = world->plan->record_max_bytes;
-	config.reorder_slots = 8;
+	config.reorder_bytes = READ_BYTES * 3 / 4;
 	config.timeout_ns = 20 * SECOND;
 	config.on_batch = got_records;
 	config.context = consumer;

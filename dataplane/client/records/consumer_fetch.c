@@ -19,9 +19,8 @@
 #include <sys/mman.h>
 
 #define MS 1000000u
-#define FLIGHT_BYTES (512u << 10) /* that all fetches together ask for */
-#define READ_MAX_BYTES (128u << 10)
-#define REST_NS 500000u /* for each partition: without leaders, 2000 fetches a second */
+#define FLIGHT_BYTES (512u << 10) /* that all fetches together ask for at first */
+#define REST_NS 500000u		  /* for each partition: without leaders, 2000 fetches a second */
 
 static bool takes_turns(const struct quorate_consumer *consumer)
 {
@@ -169,7 +168,7 @@ static struct dp_consumer_config configure(struct dp_fetch *fetch)
 	const struct dp_inlet *inlet = fetch->inlet;
 	const struct quorate_consumer *consumer = inlet->consumer;
 	struct dp_consumer_config config = dp_consumer_config_default();
-	uint32_t read_bytes =
+	uint32_t first_bytes =
 		FLIGHT_BYTES / (takes_turns(consumer) ? DP_FETCHES_MAX : consumer->inlet_count);
 
 	config.group = inlet->whereabouts.group;
@@ -195,8 +194,10 @@ static struct dp_consumer_config configure(struct dp_fetch *fetch)
 	config.until = fetch->is_turn ? UINT64_MAX : inlet->until;
 	config.follow = !fetch->is_turn && inlet->until == UINT64_MAX;
 	config.needs_leader = fetch->is_turn;
-	read_bytes = read_bytes < READ_MAX_BYTES ? read_bytes : READ_MAX_BYTES;
-	config.read_bytes = read_bytes < consumer->share_bytes ? read_bytes : consumer->share_bytes;
+	if (config.first_bytes > first_bytes)
+		config.first_bytes = first_bytes;
+	config.read_bytes = consumer->share_bytes;
+	config.reorder_bytes = consumer->share_bytes + config.record_max_bytes;
 	config.on_batch = on_batch;
 	return config;
 }

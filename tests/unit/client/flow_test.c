@@ -1,4 +1,4 @@
-/* Producers fill a link without wasting it. Times are simulated, so the figures are exact. */
+/* Producers and consumers fill a link without wasting it. Times are simulated, so the figures are exact. */
 #include "dataplane/node/state.h"
 #include "tests/unit/client/link.h"
 #include "tests/unit/unit.h"
@@ -304,6 +304,101 @@ static void released_clients_get_large_records_through(void **state)
 	(void)append(1);
 }
 
+static void on_batch(void *context, const struct dp_batch *batch)
+{
+	qr_offset *next = context;
+
+	assert_int_equal(batch->offset, *next);
+	*next += batch->count;
+}
+
+/** Fill a log over a quick link, and read it over one of this shape. */
+static struct result read_over(struct link_shape shape, uint32_t size_bytes, uint64_t records)
+{
+	struct dp_consumer_config config = dp_consumer_config_default();
+	uint64_t bytes = records * size_bytes;
+	struct dp_consumer *consumer;
+	struct result result;
+	uint64_t before_bytes;
+	qr_offset next = 0;
+	qr_ns start_ns;
+
+	start(12, usual, size_bytes, true);
+	(void)append(records);
+	net->shape = shape;
+	config.group = 1;
+	config.replicas = 2;
+	config.read_bytes = config.reorder_bytes = 4096 * KIB;
+	config.on_batch = on_batch;
+	config.context = &next;
+	consumer = link_consumer(net, 0, &config);
+	before_bytes = net->down.sent_bytes;
+	start_ns = net->now_ns;
+	while (!dp_consumer_is_done(consumer))
+		link_step(net); /* the consumer's timeout bounds this */
+	assert_int_equal(next, records);
+	result = (struct result){bytes * LINK_SECOND / (net->now_ns - start_ns),
+				 (net->down.sent_bytes - before_bytes) * 100 / bytes};
+	print_message("read: %.2f MB/s, %u %% sent\n", (double)result.bytes_per_second / MB,
+		      (unsigned)result.sent_percent);
+	return result;
+}
+
+static void a_consumer_fills_short_and_long_links(void **state)
+{
+	(void)state;
+	for (qr_ns round_trip_ms = 1; round_trip_ms <= 20; round_trip_ms += 19) {
+		struct link_shape shape = usual;
+		struct result result;
+
+		shape.round_trip_ns = round_trip_ms * LINK_MS;
+		result = read_over(shape, 1300, 30000);
+		assert_in_range(result.bytes_per_second, shape.bytes_per_second / 2, UINT64_MAX);
+		assert_in_range(result.sent_percent, 100, 120);
+	}
+}
+
+static void a_consumer_repairs_losses_as_quickly_as_tcp(void **state)
+{
+	(void)state;
+	for (qr_ns round_trip_ms = 1; round_trip_ms <= 20; round_trip_ms += 19) {
+		uint64_t tcp_bytes_per_second = (uint64_t)12200 * 1448 / round_trip_ms;
+		struct link_shape shape = usual;
+		struct result result;
+
+		shape.round_trip_ns = round_trip_ms * LINK_MS;
+		shape.loss_per_mille = 10;
+		result = read_over(shape, 1300, 6000);
+		assert_in_range(result.bytes_per_second, tcp_bytes_per_second * 7 / 10,
+				tcp_bytes_per_second * 2);
+		assert_in_range(result.sent_percent, 100, 120);
+	}
+}
+
+static void a_consumer_does_not_flood_a_narrow_link(void **state)
+{
+	struct link_shape shape = usual;
+	struct result result;
+
+	(void)state;
+	shape.bytes_per_second = 2 * MB;
+	shape.round_trip_ns = 20 * LINK_MS;
+	shape.queue_bytes = 64 * KIB;
+	result = read_over(shape, 1300, 6000);
+	assert_in_range(result.bytes_per_second, shape.bytes_per_second / 2, UINT64_MAX);
+	assert_in_range(result.sent_percent, 100, 120);
+}
+
+static void a_consumer_completes_large_records_from_several_copies(void **state)
+{
+	struct link_shape shape = usual;
+
+	(void)state;
+	shape.queue_bytes = 2048 * KIB;
+	shape.loss_per_mille = 10;
+	assert_in_range(read_over(shape, 1024 * KIB, 8).sent_percent, 100, 300);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -320,6 +415,11 @@ int main(void)
 					  finish),
 		cmocka_unit_test_teardown(an_outage_ends_when_the_link_is_back, finish),
 		cmocka_unit_test_teardown(released_clients_get_large_records_through, finish),
+		cmocka_unit_test_teardown(a_consumer_fills_short_and_long_links, finish),
+		cmocka_unit_test_teardown(a_consumer_repairs_losses_as_quickly_as_tcp, finish),
+		cmocka_unit_test_teardown(a_consumer_does_not_flood_a_narrow_link, finish),
+		cmocka_unit_test_teardown(a_consumer_completes_large_records_from_several_copies,
+					  finish),
 	};
 
 	return cmocka_run_group_tests_name("client/flow", tests, NULL, NULL);
