@@ -51,6 +51,7 @@ struct dp_bench_load {
 	struct qr_arena arena;
 
 	uint32_t lane_count; /* of all loads */
+	qr_ns due_ns;	     /* no lane has a record to append before this */
 	uint32_t group_count;
 	struct dp_bench_group *groups;
 

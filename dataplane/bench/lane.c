@@ -59,6 +59,7 @@ void dp_bench_lane_start(struct dp_bench_lane *lane, const struct dp_bench_lane_
 	double apart; /* lanes of an open loop take turns */
 
 	if (lane->mode == DP_BENCH_CLOSED) {
+		lane->due_ns = 0;
 		lane->target = options->inflight / lanes;
 		lane->target += config->number < options->inflight % lanes;
 		return;
@@ -66,6 +67,8 @@ void dp_bench_lane_start(struct dp_bench_lane *lane, const struct dp_bench_lane_
 	apart = 1e9 / options->rate * config->number;
 	dp_bench_schedule_init(&lane->schedule, config->times->start + (qr_ns)apart,
 			       options->rate / lanes);
+	lane->schedule.first = lane->appended;
+	lane->due_ns = lane->schedule.start;
 }
 
 /** Open loop: records that are due by now; none is after the end. */
@@ -125,8 +128,11 @@ bool dp_bench_lane_generate(struct dp_bench_lane *lane, qr_ns now)
 	}
 	if (lane->appended == before)
 		return false;
-	if (lane->mode == DP_BENCH_CLOSED)
+	if (lane->mode == DP_BENCH_CLOSED) {
 		remember(lane, now);
+	} else {
+		lane->due_ns = dp_bench_schedule_at(&lane->schedule, lane->appended);
+	}
 	return true;
 }
 
@@ -137,13 +143,6 @@ uint64_t dp_bench_lane_unsent(const struct dp_bench_lane *lane)
 	return lane->mode == DP_BENCH_OPEN && has_begun
 		       ? due(lane, lane->times->end) - lane->appended
 		       : 0;
-}
-
-qr_ns dp_bench_lane_next_due(const struct dp_bench_lane *lane)
-{
-	if (lane->mode == DP_BENCH_CLOSED)
-		return UINT64_MAX;
-	return dp_bench_schedule_at(&lane->schedule, lane->appended);
 }
 
 /** Move `cursor` up to record `until`, and count the records that it passes in `latency`. */

@@ -17,6 +17,8 @@
 #define ALIGN_BYTES 4096u
 #define GRACE_NS 1000000000u
 #define PRODUCER_BUFFER_BYTES (8u << 20)
+#define PRODUCER_BUFFER_MIN_BYTES (64u << 10)
+#define ALL_BUFFERS_BYTES (128u << 20)
 
 void dp_bench_load_fail(struct dp_bench_load *load, const char *format, ...)
 {
@@ -43,6 +45,9 @@ static struct dp_producer_config producer_config(const struct dp_bench_load *loa
 
 	config.record_max_bytes = options->record_bytes;
 	config.buffer_bytes = PRODUCER_BUFFER_BYTES;
+	while (config.buffer_bytes > PRODUCER_BUFFER_MIN_BYTES &&
+	       (uint64_t)config.buffer_bytes * load->lane_count > ALL_BUFFERS_BYTES)
+		config.buffer_bytes /= 2;
 	if (config.buffer_bytes / 4 < options->record_bytes)
 		config.buffer_bytes = (uint32_t)whole_pages((size_t)options->record_bytes * 4);
 	config.shares_path = load->config.shares_path;
@@ -257,6 +262,7 @@ static void start_round(struct dp_bench_load *load)
 	qr_histogram_reset(&load->tally.latency);
 	qr_histogram_reset(&load->tally.delivery);
 	load->tally.acked = 0;
+	load->due_ns = 0;
 	dp_bench_forget_stages(load);
 	for (uint32_t i = 0; i < load->group_count; i++) {
 		for (uint32_t s = 0; s < options.sessions; s++) {
@@ -266,18 +272,24 @@ static void start_round(struct dp_bench_load *load)
 			config.options = &options;
 			lane->mode = options.inflight != 0 ? DP_BENCH_CLOSED : DP_BENCH_OPEN;
 			dp_bench_lane_start(lane, &config);
-			lane->schedule.first = lane->appended;
 		}
 	}
 }
 
 static bool generate(struct dp_bench_load *load, qr_ns now)
 {
+	struct dp_bench_lane *lanes = load->groups[0].lanes; /* of all groups, in one array */
+	uint32_t count = load->group_count * load->config.options->sessions;
 	bool any = false;
 
-	for (uint32_t i = 0; i < load->group_count; i++) {
-		for (uint32_t s = 0; s < load->config.options->sessions; s++)
-			any |= dp_bench_lane_generate(&load->groups[i].lanes[s], now);
+	if (now < load->due_ns)
+		return false;
+	load->due_ns = UINT64_MAX;
+	for (struct dp_bench_lane *lane = lanes; lane < lanes + count; lane++) {
+		if (lane->due_ns <= now)
+			any |= dp_bench_lane_generate(lane, now);
+		if (lane->due_ns < load->due_ns)
+			load->due_ns = lane->due_ns;
 	}
 	return any;
 }
@@ -397,18 +409,11 @@ bool dp_bench_load_turn(struct dp_bench_load *load, qr_ns now)
 
 qr_ns dp_bench_load_next_due(const struct dp_bench_load *load)
 {
-	qr_ns earliest = UINT64_MAX;
+	qr_ns end = load->round.times.end;
 
 	if (load->phase != DP_BENCH_LOADING)
-		return earliest;
-	for (uint32_t i = 0; i < load->group_count; i++) {
-		for (uint32_t s = 0; s < load->config.options->sessions; s++) {
-			qr_ns due = dp_bench_lane_next_due(&load->groups[i].lanes[s]);
-
-			earliest = due < earliest ? due : earliest;
-		}
-	}
-	return earliest < load->round.times.end ? earliest : load->round.times.end;
+		return UINT64_MAX;
+	return load->round.inflight == 0 && load->due_ns < end ? load->due_ns : end;
 }
 
 void dp_bench_load_abandon(struct dp_bench_load *load, const char *why)
