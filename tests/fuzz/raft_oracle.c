@@ -410,7 +410,7 @@ static void judge_standing(const struct oracle *oracle, const struct raft_group 
 {
 	bool stands = after->role == RAFT_PRE_CANDIDATE || after->role == RAFT_CANDIDATE;
 	bool may = members_may_stand(&oracle->members, after->commit, oracle->self) &&
-		   !after->state.amnesia;
+		   !after->state.amnesia && after->now_ns >= after->abstains_until_ns;
 	bool timed_out = event->kind == RAFT_EVENT_TICK && before->role != RAFT_LEADER &&
 			 after->now_ns >= before->election_at_ns;
 

@@ -401,6 +401,39 @@ static void a_leader_whose_store_hangs_steps_down_unless_it_was_paused(void **st
 	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
 }
 
+static void abstain_for(qr_ns for_ns)
+{
+	rig_start(&rig, 3, 4, "11");
+	rig_lead(&rig);
+	rig_durable(&rig, 3);
+	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_ABSTAIN,
+					   .now_ns = rig.group.now_ns,
+					   .until_ns = rig.group.now_ns + for_ns});
+	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+}
+
+static void a_leader_that_abstains_stands_only_when_its_time_is_over(void **state)
+{
+	(void)state;
+	abstain_for(10 * RIG_ELECTION_NS);
+	rig_run_for(&rig, 9 * RIG_ELECTION_NS);
+	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	rig_run_for(&rig, 4 * RIG_ELECTION_NS);
+	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+}
+
+static void a_replica_whose_log_was_cut_abstains_no_longer(void **state)
+{
+	(void)state;
+	abstain_for(10 * RIG_ELECTION_NS);
+	rig_append(&rig, 2, 6, 2, 1, "6", 0);
+	rig_expect_log(&rig, "116");
+	rig_state_durable(&rig);
+	rig_durable(&rig, 3);
+	rig_run_for(&rig, 3 * RIG_ELECTION_NS);
+	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+}
+
 /* The clock of the events is the only one, and it does not run backwards here. */
 static void time_that_runs_backwards_counts_as_standing_still(void **state)
 {
@@ -440,6 +473,8 @@ int main(void)
 		cmocka_unit_test(the_groups_of_a_silent_leader_go_to_different_nodes),
 		cmocka_unit_test(ticks_at_the_deadlines_alone_are_enough),
 		cmocka_unit_test(a_leader_whose_store_hangs_steps_down_unless_it_was_paused),
+		cmocka_unit_test(a_leader_that_abstains_stands_only_when_its_time_is_over),
+		cmocka_unit_test(a_replica_whose_log_was_cut_abstains_no_longer),
 		cmocka_unit_test(time_that_runs_backwards_counts_as_standing_still),
 	};
 
