@@ -343,7 +343,8 @@ static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigne
 }
 
 /** What a group wants of the disk. */
-static unsigned poll_group(struct dp_group *group, struct store_op *ops, unsigned max)
+static unsigned poll_group(const struct dp_core *core, struct dp_group *group, struct store_op *ops,
+			   unsigned max)
 {
 	unsigned taken;
 
@@ -351,6 +352,7 @@ static unsigned poll_group(struct dp_group *group, struct store_op *ops, unsigne
 	if (group->phase == DP_PHASE_NEW || group->phase == DP_PHASE_DOUBTED ||
 	    !dp_group_is_here(group))
 		return 0;
+	store_log_set_core_backlog(group->log, core->backlog / DP_BACKLOG_TURNS);
 	taken = store_log_poll(group->log, ops, max);
 	group->inflight += taken;
 	if (group->inflight != 0)
@@ -384,7 +386,9 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 	mark_quiet(core);
 	for (uint32_t g = dp_next_marked(core, 0, DP_MARK_DISK);
 	     g < core->group_count && count < max; g = dp_next_marked(core, g + 1, DP_MARK_DISK))
-		count += poll_group(&core->groups[g], &ops[count], max - count);
+		count += poll_group(core, &core->groups[g], &ops[count], max - count);
+	if (count != 0)
+		dp_windows_note_backlog(core);
 	count += poll_readers(core, ops + count, max - count);
 	if (core->inflight == 0)
 		core->answered_ns = core->now_ns; /* it owed nothing */

@@ -225,6 +225,8 @@ bool dp_window_claim(struct dp_core *core, struct dp_group *group);
 void dp_window_release(struct dp_core *core, struct dp_group *group);
 /** Who has waited for one gets it. */
 void dp_windows_turn(struct dp_core *core);
+/** Add what waits for the disk now to the average. All of that lies in the windows. */
+void dp_windows_note_backlog(struct dp_core *core);
 
 /* ---- membership.c ---- */
 

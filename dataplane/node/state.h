@@ -27,6 +27,7 @@
 #define DP_MAIL_MIN 256u /* messages to one peer that can wait for a datagram */
 #define DP_TRIMS_MAX 4	 /* there is one a second at most, and the slots are as old at most */
 #define DP_RETRY_NS 1000000000u /* how often the store is asked to look after itself */
+#define DP_BACKLOG_TURNS 16u
 #define DP_BUSY_RETRY_US 200u
 #define DP_LINGER_NS 10000000u /* a leader that stops answers its clients for so long afterwards */
 #define DP_READ_TURN_BYTES (128u << 10) /* of records for readers, in one turn */
@@ -309,6 +310,7 @@ struct dp_core {
 
 	uint32_t inflight; /* disk operations of all groups, */
 	qr_ns answered_ns; /* and when the disk last ended one */
+	uint64_t backlog; /* DP_BACKLOG_TURNS times the blocks that wait for the disk, on average */
 
 	uint32_t window_count;
 	struct dp_window *windows;

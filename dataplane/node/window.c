@@ -200,3 +200,14 @@ void dp_windows_turn(struct dp_core *core)
 	wait.window->is_new = true;
 	dp_follow_ask(wait.group);
 }
+
+void dp_windows_note_backlog(struct dp_core *core)
+{
+	core->backlog -= core->backlog / DP_BACKLOG_TURNS;
+	for (uint32_t w = 0; w < core->window_count; w++) {
+		const struct dp_group *group = core->windows[w].group;
+
+		if (group != NULL && group->phase == DP_PHASE_RUNNING)
+			core->backlog += store_log_backlog(group->log);
+	}
+}

@@ -215,9 +215,10 @@ void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error
 /* ---- zeros.c ---- */
 
 struct store_zeros {
-	qr_block from;	/* of the piece in flight */
-	qr_block next;	/* what lies below has zeros, or is left without */
-	uint64_t whole; /* segments that need none, by their number modulo 64 */
+	uint64_t core_backlog; /* blocks of all logs of the core that wait for the disk */
+	qr_block from;	       /* of the piece in flight */
+	qr_block next;	       /* what lies below has zeros, or is left without */
+	uint64_t whole;	       /* segments that need none, by their number modulo 64 */
 	/* The log's count of written blocks: */
 	uint64_t seen;	   /* at the latest poll, */
 	uint64_t paid;	   /* at the latest piece, */

@@ -248,6 +248,10 @@ enum qr_error store_log_condition(const struct store_log *log);
 bool store_log_can_write(const struct store_log *log);
 /** Writes queued or in flight. */
 unsigned store_log_pending(const struct store_log *log);
+/** Blocks of entries that are not durable yet. */
+uint64_t store_log_backlog(const struct store_log *log);
+/** Before a poll: the usual backlog of all logs that share this log's core, and so its disk. */
+void store_log_set_core_backlog(struct store_log *log, uint64_t blocks);
 /** How many segments are ready in front of the tail: a benchmark waits for them. */
 uint32_t store_log_ready_segments(const struct store_log *log);
 /** What a new log takes of the disk at once. @param ready_blocks  of its parameters. */

@@ -10,9 +10,11 @@
  * - A busy log writes a small piece each time that it has written half as much itself, until the
  *   zeros are more than a segment ahead. From there on they go to another file than its entries,
  *   whose writes then do not wait for the file system. The entries' flushes cover them.
- * - A log whose disk is far behind writes none. Its writes are large, and lose less to the file
- *   system than the half of the disk that zeros would take. Zeros that the tail has passed are
- *   never made up for.
+ * - A slow log rarely writes while a piece is in flight, so its zeros stay only a few pieces ahead.
+ *   Many such logs would otherwise triple the load of their disk for minutes.
+ * - A log whose disk is far behind, with this log or with all of the core together, writes none.
+ *   Its writes are large, and lose less to the file system than the half of the disk that zeros
+ *   would take. Zeros that the tail has passed are never made up for.
  *
  * Invariant: a piece begins above all that was ever handed to the disk, and no write of the log
  * reaches it while it is in flight (write.c). So zeros never meet an entry, and never follow one.
@@ -21,6 +23,7 @@
 #include "storage/engine/internal.h"
 
 #define CALM_BLOCKS 64u	   /* a calm log has written fewer in this tick and the one before */
+#define SLOW_BLOCKS 512u   /* and so has a slow log */
 #define PIECE_BLOCKS 64u   /* an append may wait behind one */
 #define BEHIND_BLOCKS 128u /* so much waits for a disk that is far behind, on average */
 #define AVERAGE_OF 16u	   /* writes */
@@ -49,10 +52,38 @@ void store_zeros_tick(struct store_log *log)
 	log->zeros.ticks[1] = log->counters.write_blocks;
 }
 
+static uint64_t written_lately(const struct store_log *log)
+{
+	return log->counters.write_blocks - log->zeros.ticks[0];
+}
+
+uint64_t store_log_backlog(const struct store_log *log)
+{
+	return log->last.block - log->writes.flushed.block;
+}
+
+void store_log_set_core_backlog(struct store_log *log, uint64_t blocks)
+{
+	log->zeros.core_backlog = blocks;
+}
+
+static bool is_core_behind(const struct store_log *log)
+{
+	return log->zeros.core_backlog >= BEHIND_BLOCKS;
+}
+
 bool store_zeros_at_once(const struct store_log *log)
 {
-	return !log->parameters.lazy &&
-	       log->counters.write_blocks - log->zeros.ticks[0] < CALM_BLOCKS;
+	return !log->parameters.lazy && !is_core_behind(log) && written_lately(log) < CALM_BLOCKS;
+}
+
+/** How many blocks the zeros may run ahead of the tail. */
+static uint32_t lead_blocks(const struct store_log *log)
+{
+	uint32_t most = log->parameters.geometry.segment_blocks + log->stride_blocks;
+
+	return written_lately(log) < SLOW_BLOCKS && most > 2 * PIECE_BLOCKS ? 2 * PIECE_BLOCKS
+									    : most;
 }
 
 void store_zeros_note(struct store_log *log, uint32_t blocks, bool written)
@@ -76,7 +107,7 @@ static uint64_t follow_backlog(struct store_log *log)
 
 	zeros->seen = log->counters.write_blocks;
 	zeros->backlog -= zeros->backlog / AVERAGE_OF;
-	zeros->backlog += log->last.block - log->writes.flushed.block;
+	zeros->backlog += store_log_backlog(log);
 	return zeros->backlog / AVERAGE_OF;
 }
 
@@ -105,12 +136,11 @@ unsigned store_zeros_poll(struct store_log *log, struct store_op *ret_op)
 	if (zeros->seen == log->counters.write_blocks || log->parameters.lazy)
 		return 0;
 	backlog = follow_backlog(log);
-	if (zeros->inflight || backlog >= BEHIND_BLOCKS ||
+	if (zeros->inflight || backlog >= BEHIND_BLOCKS || is_core_behind(log) ||
 	    zeros->seen - zeros->paid < PIECE_BLOCKS / 2)
 		return 0;
 	next = find_next(log, backlog);
-	if (next >= log->segments.ready ||
-	    next >= log->last.block + segment_blocks + log->stride_blocks)
+	if (next >= log->segments.ready || next >= log->last.block + lead_blocks(log))
 		return 0;
 	end = (next / segment_blocks + 1) * segment_blocks;
 	if (end > next + PIECE_BLOCKS)

@@ -218,6 +218,8 @@ void io_files_drop(struct store_io *io, uint32_t group);
 void io_drop_begin(struct store_io *io, uint32_t number);
 /** A step of it is done. @return false: that was the last one. */
 bool io_drop_go_on(struct store_io *io, uint32_t request, int result);
+/** True if one fallocate does all of this FILL, so that it need not wait for other groups. */
+bool io_fill_only_allocates(const struct store_io *io, const struct store_op *op);
 void io_prepare_begin(struct store_io *io, uint32_t request);
 /** A step, or a piece of `expected` bytes of one, is done. */
 void io_prepare_advance(struct store_io *io, uint32_t expected, int result);

@@ -132,12 +132,14 @@ void io_request_start(struct store_io *io, uint32_t number)
 				     : io_file_number(io, request->file);
 	struct io_uring_sqe *sqe;
 
-	if (op->kind == STORE_OP_FILL) {
+	if (op->kind == STORE_OP_FILL && !io_fill_only_allocates(io, op)) {
 		io_prepare_begin(io, number);
 		return;
 	}
 	sqe = io_sqe(io, IO_USER_REQUEST, number);
-	if (op->kind == STORE_OP_FREE) {
+	if (op->kind == STORE_OP_FILL) {
+		io_uring_prep_fallocate(sqe, file, 0, (off_t)op->offset_bytes, op->size_bytes);
+	} else if (op->kind == STORE_OP_FREE) {
 		io_uring_prep_fallocate(sqe, file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
 					(off_t)op->offset_bytes, op->size_bytes);
 	} else if (is_sync(op->kind)) {
@@ -220,7 +222,7 @@ static enum qr_error result_of(const struct store_op *op, int result)
 	if (result < 0)
 		return store_error_of(-result);
 	if (is_sync(op->kind) || op->kind == STORE_OP_DROP || op->kind == STORE_OP_FREE ||
-	    (uint32_t)result == op->size_bytes)
+	    op->kind == STORE_OP_FILL || (uint32_t)result == op->size_bytes)
 		return QR_OK;
 	return is_write(op->kind) ? QR_IO : QR_NOT_FOUND; /* short: the file ends too soon */
 }
@@ -235,6 +237,10 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 		if (io->requests[number].op.kind == STORE_OP_DROP &&
 		    io_drop_go_on(io, number, result))
 			break;
+		if (io->requests[number].op.kind == STORE_OP_FILL && result < 0) {
+			io_prepare_begin(io, number); /* it knows other ways to get space */
+			break;
+		}
 		io_request_finish(io, number, result_of(&io->requests[number].op, result));
 		break;
 	case IO_USER_OPEN:

@@ -227,6 +227,12 @@ static void begin_file(struct store_io *io, const struct store_op *op)
 	start_take(io);
 }
 
+/* It needs no sync either: a durable write to that space makes the allocation durable too. */
+bool io_fill_only_allocates(const struct store_io *io, const struct store_op *op)
+{
+	return io->prepare.cannot_clear && !op->zeros && !op->whole;
+}
+
 void io_prepare_begin(struct store_io *io, uint32_t request)
 {
 	struct io_prepare *prepare = &io->prepare;
