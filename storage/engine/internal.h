@@ -130,6 +130,7 @@ struct store_inflight {
 	bool stale;	/* some of it was cut off after it had started */
 	qr_index last;	/* what its completion makes durable; 0: nothing any more */
 	qr_block block; /* of its first block, for overlap with what follows a cut */
+	uint32_t blocks;
 };
 
 struct store_writes {
@@ -215,18 +216,26 @@ void store_segments_dropped(struct store_log *log, uint32_t which, enum qr_error
 /* ---- zeros.c ---- */
 
 struct store_zeros {
-	uint64_t core_backlog; /* blocks of all logs of the core that wait for the disk */
-	qr_block from;	       /* of the piece in flight */
-	qr_block next;	       /* what lies below has zeros, or is left without */
-	uint64_t whole;	       /* segments that need none, by their number modulo 64 */
+	qr_block from;	/* of the piece in flight */
+	qr_block next;	/* what lies below has zeros, or is left without */
+	uint64_t whole; /* segments that need none, by their number modulo 64 */
 	/* The log's count of written blocks: */
-	uint64_t seen;	   /* at the latest poll, */
-	uint64_t paid;	   /* at the latest piece, */
-	uint64_t ticks[2]; /* at the latest two ticks */
-	uint64_t backlog;  /* a moving sum of the blocks that wait for the disk */
+	uint64_t seen;	       /* at the latest poll, */
+	uint64_t paid;	       /* at the latest piece, */
+	uint64_t ticks[2];     /* at the latest two ticks */
+	uint64_t backlog;      /* a moving sum of the blocks that wait for the disk */
+	uint64_t sizes;	       /* a moving sum of the blocks of writes */
+	uint64_t core_backlog; /* blocks of all logs of the core that wait for the disk */
+	/* How long the disk has taken lately; 0: not known. */
+	qr_ns overwrite_ns;   /* for entries in written space */
+	qr_ns first_write_ns; /* for entries in space that was only allocated */
+	qr_ns block_ns;	      /* for each block of a piece */
+	uint32_t piece;	      /* blocks in flight */
 	bool inflight;
 };
 
+/** A write of entries has completed. */
+void store_zeros_observe(struct store_log *log, const struct store_inflight *write, qr_ns took_ns);
 void store_zeros_begin(struct store_log *log);
 void store_zeros_tick(struct store_log *log);
 /** Whether space is to be written as it is made. */
@@ -234,7 +243,7 @@ bool store_zeros_at_once(const struct store_log *log);
 /** So many blocks behind `ready` become ready. @param written  they need no zeros. */
 void store_zeros_note(struct store_log *log, uint32_t blocks, bool written);
 unsigned store_zeros_poll(struct store_log *log, struct store_op *ret_op);
-void store_zeros_complete(struct store_log *log, enum qr_error result);
+void store_zeros_complete(struct store_log *log, enum qr_error result, qr_ns took_ns);
 
 /* ---- slots.c ---- */
 

@@ -141,14 +141,15 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
 {
 	uint64_t tag = completion->tag & ~STORE_TAG_LOG;
 	uint32_t number = (uint32_t)tag;
+	qr_ns took_ns = completion->asked_ns != 0 ? now_ns - completion->asked_ns : 0;
 
-	(void)now_ns;
 	QR_ASSERT((completion->tag & STORE_TAG_LOG) != 0);
 	QR_ASSERT(completion->group == log->parameters.group);
 	log->completions++;
 	switch ((enum store_part)(tag >> 32)) {
 	case STORE_PART_WRITE:
 		store_writes_complete(log, number, completion->result);
+		store_zeros_observe(log, &log->writes.ring[number], took_ns);
 		break;
 	case STORE_PART_WIPE:
 		store_wipe_complete(log, completion->result);
@@ -157,7 +158,7 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
 		store_segments_complete(log, number != 0, completion);
 		break;
 	case STORE_PART_ZEROS:
-		store_zeros_complete(log, completion->result);
+		store_zeros_complete(log, completion->result, took_ns);
 		break;
 	case STORE_PART_DROP:
 		store_segments_dropped(log, number, completion->result);

@@ -104,7 +104,8 @@ unsigned store_writes_poll(struct store_log *log, struct store_op *ops, unsigned
 					.blocks = blocks,
 					.tag = store_tag(STORE_PART_WRITE, number)};
 		store_op_locate(log, op, block);
-		writes->ring[number] = (struct store_inflight){.last = last, .block = block};
+		writes->ring[number] =
+			(struct store_inflight){.last = last, .block = block, .blocks = blocks};
 		writes->issued = last;
 		writes->count++;
 		writes->inflight++;

@@ -4,17 +4,18 @@
  * as long, and with a journal much longer. Nothing depends on these zeros: what is ready has its
  * space without them (segments.c), and a crash at any line leaves zeros over what nobody needs.
  *
- * Every block that gets them is written twice, so the log's load decides:
+ * Every block that gets them is written twice, so the log's load and the disk's speed decide:
  *
  * - A log that is calm has its space written as it is made.
- * - A busy log writes a small piece each time that it has written half as much itself, until the
- *   zeros are more than a segment ahead. From there on they go to another file than its entries,
- *   whose writes then do not wait for the file system. The entries' flushes cover them.
- * - A slow log rarely writes while a piece is in flight, so its zeros stay only a few pieces ahead.
- *   Many such logs would otherwise triple the load of their disk for minutes.
- * - A log whose disk is far behind, with this log or with all of the core together, writes none.
- *   Its writes are large, and lose less to the file system than the half of the disk that zeros
- *   would take. Zeros that the tail has passed are never made up for.
+ * - A busy log writes a small piece whenever it has written a little less than that itself, until
+ *   the zeros are more than a segment ahead. From there on they go to another file than its
+ *   entries, whose writes then do not wait for the file system. The entries' flushes cover them.
+ * - A slow log rarely writes while a piece is in flight, so its zeros stay only two pieces ahead.
+ * - Zeros can save only a part of a write's latency, and cost more than their pieces show, because
+ *   a later flush pays for them too. So a log writes none while the zeros for one write would take
+ *   more than a quarter of that latency, as observed lately.
+ * - Nor does it while the disk is far behind with this log, or with the whole core. Zeros that the
+ *   tail has passed are never made up for.
  *
  * Invariant: a piece begins above all that was ever handed to the disk, and no write of the log
  * reaches it while it is in flight (write.c). So zeros never meet an entry, and never follow one.
@@ -22,9 +23,11 @@
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
 
-#define CALM_BLOCKS 64u	   /* a calm log has written fewer in this tick and the one before */
-#define SLOW_BLOCKS 512u   /* and so has a slow log */
-#define PIECE_BLOCKS 64u   /* an append may wait behind one */
+#define CALM_BLOCKS 64u	 /* a calm log has written fewer in this tick and the one before */
+#define SLOW_BLOCKS 512u /* the same for a slow log */
+#define PIECE_BLOCKS 64u /* an append may wait behind one */
+#define PIECE_MIN_BLOCKS 16u
+#define PIECE_WRITES 4u	   /* a piece takes about as long as so many writes */
 #define BEHIND_BLOCKS 128u /* so much waits for a disk that is far behind, on average */
 #define AVERAGE_OF 16u	   /* writes */
 #define SEGMENT_BITS 64u
@@ -50,6 +53,9 @@ void store_zeros_tick(struct store_log *log)
 {
 	log->zeros.ticks[0] = log->zeros.ticks[1];
 	log->zeros.ticks[1] = log->counters.write_blocks;
+	/* Only one of these two is being measured at a time. The other fades, and is tried again. */
+	log->zeros.block_ns -= log->zeros.block_ns / 4;
+	log->zeros.first_write_ns -= log->zeros.first_write_ns / 4;
 }
 
 static uint64_t written_lately(const struct store_log *log)
@@ -111,6 +117,42 @@ static uint64_t follow_backlog(struct store_log *log)
 	return zeros->backlog / AVERAGE_OF;
 }
 
+/** Follow the low samples: a write that has waited behind zeros must not argue for more zeros. */
+static qr_ns follow_low(qr_ns low_ns, qr_ns sample_ns)
+{
+	qr_ns raised_ns = low_ns + low_ns / AVERAGE_OF;
+
+	return low_ns == 0 || sample_ns < raised_ns ? sample_ns : raised_ns;
+}
+
+void store_zeros_observe(struct store_log *log, const struct store_inflight *write, qr_ns took_ns)
+{
+	struct store_zeros *zeros = &log->zeros;
+	bool is_first =
+		write->block >= zeros->next && (zeros->whole & bit_of(log, write->block)) == 0;
+	qr_ns *low_ns = is_first ? &zeros->first_write_ns : &zeros->overwrite_ns;
+
+	*low_ns = follow_low(*low_ns, took_ns);
+	zeros->sizes += write->blocks - zeros->sizes / AVERAGE_OF;
+}
+
+/** The size of the next piece; 0 if zeros would cost more than they can save. */
+static uint32_t piece_blocks(const struct store_zeros *zeros)
+{
+	qr_ns write_ns = zeros->first_write_ns > zeros->overwrite_ns ? zeros->first_write_ns
+								     : zeros->overwrite_ns;
+	uint64_t blocks;
+
+	if (zeros->block_ns == 0)
+		return PIECE_BLOCKS;
+	if (zeros->block_ns * zeros->sizes / AVERAGE_OF > write_ns / 4)
+		return 0;
+	blocks = PIECE_WRITES * write_ns / zeros->block_ns;
+	if (blocks < PIECE_MIN_BLOCKS)
+		return PIECE_MIN_BLOCKS;
+	return blocks < PIECE_BLOCKS ? (uint32_t)blocks : PIECE_BLOCKS;
+}
+
 /** The first block that lacks zeros, and that the tail will hardly reach before it has them. */
 static qr_block find_next(const struct store_log *log, uint64_t backlog)
 {
@@ -130,21 +172,23 @@ unsigned store_zeros_poll(struct store_log *log, struct store_op *ret_op)
 	struct store_zeros *zeros = &log->zeros;
 	uint32_t segment_blocks = log->parameters.geometry.segment_blocks;
 	uint64_t backlog;
+	uint32_t piece;
 	qr_block next;
 	qr_block end;
 
 	if (zeros->seen == log->counters.write_blocks || log->parameters.lazy)
 		return 0;
 	backlog = follow_backlog(log);
-	if (zeros->inflight || backlog >= BEHIND_BLOCKS || is_core_behind(log) ||
-	    zeros->seen - zeros->paid < PIECE_BLOCKS / 2)
+	piece = piece_blocks(zeros);
+	if (zeros->inflight || backlog >= BEHIND_BLOCKS || is_core_behind(log) || piece == 0 ||
+	    zeros->seen - zeros->paid < piece * 3 / 4)
 		return 0;
 	next = find_next(log, backlog);
 	if (next >= log->segments.ready || next >= log->last.block + lead_blocks(log))
 		return 0;
 	end = (next / segment_blocks + 1) * segment_blocks;
-	if (end > next + PIECE_BLOCKS)
-		end = next + PIECE_BLOCKS;
+	if (end > next + piece)
+		end = next + piece;
 	if (end > log->segments.ready)
 		end = log->segments.ready;
 	QR_ASSERT(next >= log->writes.end);
@@ -157,14 +201,19 @@ unsigned store_zeros_poll(struct store_log *log, struct store_op *ret_op)
 	zeros->paid = zeros->seen;
 	zeros->from = next;
 	zeros->next = end;
+	zeros->piece = ret_op->blocks;
 	zeros->inflight = true;
 	return 1;
 }
 
-void store_zeros_complete(struct store_log *log, enum qr_error result)
+void store_zeros_complete(struct store_log *log, enum qr_error result, qr_ns took_ns)
 {
-	QR_ASSERT(log->zeros.inflight);
-	log->zeros.inflight = false;
+	struct store_zeros *zeros = &log->zeros;
+
+	QR_ASSERT(zeros->inflight);
+	zeros->inflight = false;
+	if (zeros->piece >= PIECE_MIN_BLOCKS)
+		zeros->block_ns = (zeros->block_ns + took_ns / zeros->piece) / 2;
 	/* A device that fails here is not to be trusted with the log either. */
 	if (result != QR_OK && result != QR_NO_SPACE)
 		store_log_poison(log);

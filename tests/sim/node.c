@@ -286,6 +286,7 @@ static void take_completions(struct sim_world *world, struct sim_node *node, qr_
 		struct store_completion completion = {.kind = op->op.kind,
 						      .group = op->op.group,
 						      .tag = op->op.tag,
+						      .asked_ns = op->op.asked_ns,
 						      .result = op->result};
 
 		dp_core_complete(node->core, &completion, clock_ns);
@@ -370,6 +371,7 @@ static bool poll_disk(struct sim_world *world, struct sim_node *node, uint32_t *
 		for (unsigned o = 0; o < count; o++) {
 			if (!carry_on(world, node, sim_effect_of_op(ops[o].kind)))
 				return false;
+			ops[o].asked_ns = sim_node_clock(world, node);
 			sim_disk_start(world, node->id, &ops[o]);
 		}
 		*ret_started += count;

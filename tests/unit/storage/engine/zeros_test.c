@@ -20,6 +20,9 @@ static struct {
 	qr_block zero_end;     /* of the latest piece */
 	uint64_t first_writes; /* blocks of entries that were no overwrites */
 	bool clears;	       /* the device zeroes new space by itself */
+	qr_ns overwrite_ns;    /* what a write of entries takes; 0: nothing is timed */
+	qr_ns first_write_ns;
+	qr_ns zero_block_ns;
 } seen;
 
 static int set_up_as(bool lazy)
@@ -78,7 +81,11 @@ static void finish(uint32_t number)
 	struct store_completion completion = disk_finish(&rig.disk, number);
 	bool is_entry = (uint8_t)(op.tag >> 32) == STORE_PART_WRITE;
 	qr_block end = block_of(&op) + op.blocks;
+	qr_ns took_ns = seen.written[block_of(&op)] ? seen.overwrite_ns : seen.first_write_ns;
 
+	if (is_piece(&op))
+		took_ns = op.blocks * seen.zero_block_ns;
+	completion.asked_ns = 1;
 	completion.written = makes_space(&op) && seen.clears;
 	if (is_piece(&op)) {
 		assert_true(block_of(&op) >= seen.end);
@@ -93,7 +100,7 @@ static void finish(uint32_t number)
 			seen.written[block] = true;
 		}
 	}
-	store_log_complete(rig.log, &completion, 0);
+	store_log_complete(rig.log, &completion, completion.asked_ns + took_ns);
 }
 
 /** @param pieces  those as well; else the device takes its time for them. */
@@ -149,7 +156,7 @@ static void a_busy_log_keeps_zeros_a_segment_ahead(void **state)
 	uint64_t before;
 
 	(void)state;
-	append(400, 1);
+	append(800, 1);
 	assert_int_equal(seen.first_writes, 0);
 	assert_in_range(seen.zero_end - seen.end, SEGMENT_BLOCKS,
 			SEGMENT_BLOCKS + STRIDE_BLOCKS + PIECE_BLOCKS);
@@ -173,6 +180,61 @@ static void a_log_whose_disk_is_behind_writes_no_zeros_until_it_catches_up(void 
 	before = seen.first_writes;
 	append(100, 1);
 	assert_int_equal(seen.first_writes, before);
+}
+
+static void a_slow_log_keeps_zeros_two_pieces_ahead(void **state)
+{
+	(void)state;
+	for (unsigned second = 0; second < 40; second++) {
+		append(25, 1);
+		store_log_retry(rig.log);
+	}
+	assert_int_equal(seen.first_writes, 0);
+	assert_in_range(seen.zero_end - seen.end, 1, 3 * PIECE_BLOCKS);
+}
+
+static void a_log_writes_no_zeros_while_its_core_is_behind(void **state)
+{
+	(void)state;
+	store_log_set_core_backlog(rig.log, 1000);
+	append(100, 1);
+	assert_int_equal(seen.zero_blocks, 0);
+	store_log_set_core_backlog(rig.log, 0);
+	append(100, 1);
+	assert_int_not_equal(seen.zero_blocks, 0);
+}
+
+/** Twenty seconds on a disk with these times. Returns the zeros for 100 blocks of entries. */
+static uint64_t zeros_percent(qr_ns overwrite_us, qr_ns first_write_us, qr_ns zero_block_us)
+{
+	seen.overwrite_ns = overwrite_us * 1000;
+	seen.first_write_ns = first_write_us * 1000;
+	seen.zero_block_ns = zero_block_us * 1000;
+	for (unsigned second = 0; second < 20; second++) {
+		append(200, 1);
+		store_log_retry(rig.log);
+	}
+	return seen.zero_blocks * 100 / seen.end;
+}
+
+static void cheap_zeros_are_written(void **state)
+{
+	(void)state;
+	assert_in_range(zeros_percent(200, 400, 5), 95, 105);
+	assert_int_equal(seen.first_writes, 0);
+}
+
+static void zeros_that_cost_more_than_they_save_are_only_tried(void **state)
+{
+	(void)state;
+	assert_in_range(zeros_percent(200, 400, 100), 1, 5);
+}
+
+/* As with a file system's journal on a slow disk. */
+static void costly_zeros_are_written_if_first_writes_cost_far_more(void **state)
+{
+	(void)state;
+	assert_in_range(zeros_percent(200, 20000, 100), 90, 105);
 }
 
 static void an_entry_waits_for_zeros_in_flight_at_its_place(void **state)
@@ -247,6 +309,11 @@ int main(void)
 		TEST(a_calm_log_has_its_space_written_as_it_is_made),
 		TEST(a_busy_log_keeps_zeros_a_segment_ahead),
 		TEST(a_log_whose_disk_is_behind_writes_no_zeros_until_it_catches_up),
+		TEST(a_slow_log_keeps_zeros_two_pieces_ahead),
+		TEST(a_log_writes_no_zeros_while_its_core_is_behind),
+		TEST(cheap_zeros_are_written),
+		TEST(zeros_that_cost_more_than_they_save_are_only_tried),
+		TEST(costly_zeros_are_written_if_first_writes_cost_far_more),
 		TEST(an_entry_waits_for_zeros_in_flight_at_its_place),
 		TEST(nothing_is_given_back_under_zeros_in_flight),
 		TEST(zeros_that_fail_poison_unless_space_is_all_that_they_lack),
