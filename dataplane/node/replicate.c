@@ -7,9 +7,10 @@
  *
  * What comes from the segments has a pace, so that a replica that is being filled does not take the
  * disk, the links and the cores from the appends. It is on top of what the log grows by meanwhile:
- * however slow the pace, and however many appends there are, the follower gets nearer. When the
- * group waits for it, there is nothing to spare, and no pace. Uncommitted entries have none either:
- * they come from the segments when the group has given its window to another one.
+ * however slow the pace, and however many appends there are, the follower gets nearer. Bytes that
+ * are sent again bring it no nearer, so they use up neither. When the group waits for it, there is
+ * nothing to spare, and no pace. Uncommitted entries have none either: they come from the segments
+ * when the group has given its window to another one.
  */
 #include "dataplane/node/internal.h"
 #include "dataplane/node/reader.h"
@@ -288,7 +289,7 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 		fragment.bulk = (struct qr_span){found.bytes.data + want.from, until - want.from};
 		if (put_fragment(core, group, peer, &fragment) != QR_OK)
 			return QR_BUSY;
-		if (link->reader != NULL)
+		if (link->reader != NULL && !want.again)
 			fill_sent(core, link, fragment.bulk.size_bytes);
 	} /* else the ACK claimed more bytes than the entry has */
 	dp_stream_sent(&link->stream, &want, (uint32_t)fragment.bulk.size_bytes, found.at.bytes,

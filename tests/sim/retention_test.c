@@ -597,6 +597,21 @@ static void the_pace_is_on_top_of_large_bursts(void **state)
 	story_end(story);
 }
 
+/* What is sent again brings the follower no nearer, so it must not use up the log's growth. */
+static void the_pace_is_on_top_of_retransmissions(void **state)
+{
+	qr_node away;
+	struct story *story = begin_far_behind(62, 64, &away);
+	uint32_t loss = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_LOSS, .amount = 10},
+				    STORY_FOR_EVER);
+
+	(void)state;
+	story->plan.record_bytes = 8000;
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 60 * STORY_SECOND, has_all(story, away));
+	story_heal(story, loss);
+	story_end(story);
+}
+
 /* The group waits for it, so it is filled as fast as it goes; nobody pays for that afterwards. */
 static void a_node_that_is_needed_has_no_pace(void **state)
 {
@@ -765,6 +780,7 @@ int main(void)
 		cmocka_unit_test(a_node_far_behind_is_filled_at_a_pace),
 		cmocka_unit_test(the_pace_is_on_top_of_what_the_log_grows_by),
 		cmocka_unit_test(the_pace_is_on_top_of_large_bursts),
+		cmocka_unit_test(the_pace_is_on_top_of_retransmissions),
 		cmocka_unit_test(a_node_that_is_needed_has_no_pace),
 		cmocka_unit_test(a_full_disk_is_enough_for_a_log_that_gives_up_as_much_as_it_takes),
 		cmocka_unit_test(a_full_log_goes_on_when_what_it_holds_is_old_enough),
