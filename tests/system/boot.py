@@ -172,11 +172,13 @@ def cpu_ticks(pid, task=None):
     return int(fields[11]) + int(fields[12])
 
 
-def waits_quietly(process, client, ask, task=None):
+def waits_quietly(process, client, ask, kept, task=None):
     """Without a free descriptor the client waits, the daemon does next to nothing; then it answers."""
     pid = process.pid
     limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
-    resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    # The process never closes its first `kept` descriptors. With a lower limit, poll(2) would refuse
+    # the descriptors that it already watches, which no real shortage causes.
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (kept, limits[1]))
     try:
         client.connect()
         before = cpu_ticks(pid, task)
@@ -208,9 +210,9 @@ def no_descriptor_is_free():
         daemons.start()
         admin = Client(os.path.join(nodes.directory, "run", "admin-node1.sock"), socket.AF_UNIX, socket.SOCK_SEQPACKET)
         node = nodes.processes[1]
-        waits_quietly(node, admin, b"links", task=node.pid)
+        waits_quietly(node, admin, b"links", kept=8, task=node.pid)
         page = Client(("127.0.0.1", nodes.ports + 80), socket.AF_INET, socket.SOCK_STREAM)
-        waits_quietly(daemons.processes[1], page, b"GET /v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        waits_quietly(daemons.processes[1], page, b"GET /v1/status HTTP/1.1\r\nHost: localhost\r\n\r\n", kept=5)
         for client in (admin, page):
             client.socket.close()
 

@@ -14,6 +14,8 @@ from tap import check, equal
 from traffic import Stream, verify
 
 PATIENCE_S = 90
+# A node says this once its removal is on disk. Daemons mention the removal earlier, about their file.
+IS_TOLD = "runs here, and was removed from the cluster"
 SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3"}}
 
 
@@ -138,7 +140,7 @@ def a_node_leaves(nodes, daemons):
     nodes.quorate("append", "demo", input=b"without it\n")
     nodes.start(1)
     daemons.start(1)
-    wait_for(lambda: "removed from the cluster" in daemons.output(1), PATIENCE_S, "node 1 is told")
+    wait_for(lambda: IS_TOLD in daemons.output(1), PATIENCE_S, "node 1 is told")
     nodes.stop(1)
     nodes.start(1, wait=False)
     wait_for(lambda: "its number is not used again" in nodes.output(1), PATIENCE_S, "node 1 says why it does not start")
@@ -170,8 +172,7 @@ def in_one_process():
         nodes.leader()
         nodes.quorate("node", "drain", "4", "--yes")
         nodes.quorate("node", "remove", "4")
-        wait_for(lambda: any("removed from the cluster" in daemons.output(node) for node in nodes.nodes), PATIENCE_S,
-                 "the process is told")
+        wait_for(lambda: any(IS_TOLD in daemons.output(node) for node in nodes.nodes), PATIENCE_S, "the process is told")
         nodes.stop()
         nodes.start(wait=False)
         wait_for(lambda: "its number is not used again" in nodes.output(1), PATIENCE_S, "it says why it does not start")
