@@ -100,9 +100,10 @@ static struct dp_consumer_config configure(const struct quorate_client *client,
 					       defaults->record_max_bytes, config.record_max_bytes);
 	config.read_bytes =
 		dp_first_set(options->read_bytes, defaults->read_bytes, config.read_bytes);
-	if (config.reorder_bytes < config.read_bytes)
+	if (config.reorder_bytes < config.read_bytes) {
 		config.reorder_bytes = config.read_bytes < REORDER_MAX_BYTES ? config.read_bytes
 									     : REORDER_MAX_BYTES;
+	}
 	return config;
 }
 

@@ -53,7 +53,7 @@ void store_zeros_tick(struct store_log *log)
 {
 	log->zeros.ticks[0] = log->zeros.ticks[1];
 	log->zeros.ticks[1] = log->counters.write_blocks;
-	/* Only one of these two is being measured at a time. The other fades, and is tried again. */
+	/* Only one of these two is measured at a time. The other fades, and is tried again. */
 	log->zeros.block_ns -= log->zeros.block_ns / 4;
 	log->zeros.first_write_ns -= log->zeros.first_write_ns / 4;
 }

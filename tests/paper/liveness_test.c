@@ -415,22 +415,22 @@ static void abstain_for(qr_ns for_ns)
 static void a_leader_that_abstains_stands_only_when_its_time_is_over(void **state)
 {
 	(void)state;
-	abstain_for(10 * RIG_ELECTION_NS);
-	rig_run_for(&rig, 9 * RIG_ELECTION_NS);
+	abstain_for(10ull * RIG_ELECTION_NS);
+	rig_run_for(&rig, 9ull * RIG_ELECTION_NS);
 	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
-	rig_run_for(&rig, 4 * RIG_ELECTION_NS);
+	rig_run_for(&rig, 4ull * RIG_ELECTION_NS);
 	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
 }
 
 static void a_replica_whose_log_was_cut_abstains_no_longer(void **state)
 {
 	(void)state;
-	abstain_for(10 * RIG_ELECTION_NS);
+	abstain_for(10ull * RIG_ELECTION_NS);
 	rig_append(&rig, 2, 6, 2, 1, "6", 0);
 	rig_expect_log(&rig, "116");
 	rig_state_durable(&rig);
 	rig_durable(&rig, 3);
-	rig_run_for(&rig, 3 * RIG_ELECTION_NS);
+	rig_run_for(&rig, 3ull * RIG_ELECTION_NS);
 	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
 }
 

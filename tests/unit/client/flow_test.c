@@ -1,4 +1,4 @@
-/* Producers and consumers fill a link without wasting it. Times are simulated, so the figures are exact. */
+/* Producers and consumers fill a link without waste. Times are simulated, so figures are exact. */
 #include "dataplane/node/state.h"
 #include "tests/unit/client/link.h"
 #include "tests/unit/unit.h"
