@@ -154,10 +154,12 @@ static enum qr_error open_entry_as(struct dp_core *core, struct dp_group *group,
 				   enum raft_entry_kind kind, uint32_t room_bytes, bool is_urgent)
 {
 	qr_term term = group->raft.state.term;
+	qr_block blocks = qr_blocks_for((uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes);
 	enum qr_error error = QR_BUSY;
 
 	dp_rest_wake(core, group);
-	if (dp_window_claim(core, group)) {
+	/* The entry may have to skip the rest of a stride, which is then shorter than the entry. */
+	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1)) {
 		error = is_urgent ? store_entry_open_urgent(group->log, term, kind, room_bytes)
 				  : store_entry_open(group->log, term, kind, room_bytes);
 	}

@@ -170,7 +170,7 @@ static void visit_group(struct dp_core *core, struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_NEW &&
 	    (group->segments.has_no_snapshot || dp_snapshot_claim(core, group)) &&
-	    dp_window_claim(core, group)) {
+	    dp_window_claim(core, group, UINT64_MAX)) {
 		store_recover_begin(group->log, group->segments, &core->snapshot_buffer);
 		group->phase = DP_PHASE_RECOVERING;
 	}
@@ -379,6 +379,17 @@ static void mark_quiet(struct dp_core *core)
 	}
 }
 
+/** Add what waits for the disk now to the average. Groups with ops in flight keep their mark. */
+static void note_backlog(struct dp_core *core)
+{
+	core->backlog -= core->backlog / DP_BACKLOG_TURNS;
+	DP_FOR_MARKED(core, g, DP_MARK_DISK)
+	{
+		if (core->groups[g].phase == DP_PHASE_RUNNING)
+			core->backlog += store_log_backlog(core->groups[g].log);
+	}
+}
+
 unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned max)
 {
 	unsigned count = 0;
@@ -388,7 +399,7 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 	     g < core->group_count && count < max; g = dp_next_marked(core, g + 1, DP_MARK_DISK))
 		count += poll_group(core, &core->groups[g], &ops[count], max - count);
 	if (count != 0)
-		dp_windows_note_backlog(core);
+		note_backlog(core);
 	count += poll_readers(core, ops + count, max - count);
 	if (core->inflight == 0)
 		core->answered_ns = core->now_ns; /* it owed nothing */

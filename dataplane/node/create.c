@@ -17,6 +17,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 		.geometry = own->geometry,
 		.configuration = config->configuration,
 		.window_blocks = own->window_blocks,
+		.small_blocks = own->small_blocks,
 		.write_depth = own->write_depth,
 		.write_max_blocks = own->write_max_blocks,
 		.segments_ahead = own->segments_ahead,

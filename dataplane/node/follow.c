@@ -280,7 +280,7 @@ static void place(struct dp_core *core, struct dp_group *group,
 		dp_core_drop(core, WIRE_DROP_NO_ROOM);
 		return;
 	}
-	if (!dp_window_claim(core, group)) {
+	if (!dp_window_claim(core, group, end)) {
 		dp_core_drop(core, WIRE_DROP_NO_ROOM);
 		return;
 	}

@@ -500,7 +500,8 @@ static void mend(struct dp_core *core, struct dp_group *group)
 		/* the entries in front of it are not those that were committed */
 		refuse(core, group, QR_CORRUPT);
 	} else if (group->asked) {
-		group->asked = !dp_window_claim(core, group) || !store_recover_again(group->log);
+		group->asked = !dp_window_claim(core, group, UINT64_MAX) ||
+			       !store_recover_again(group->log);
 		*group->deadline_ns = core->now_ns;
 	} else {
 		group->asked = dp_repair_ask(core, group, &missing);

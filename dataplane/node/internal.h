@@ -218,15 +218,14 @@ void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
 		       const struct dp_core_config *config);
 /**
  * Something is going to be written to the group's log, or recovered.
+ * @param end  of the entry that needs memory; UINT64_MAX: the small window will not do.
  * @return false: all windows are in use; later.
  */
-bool dp_window_claim(struct dp_core *core, struct dp_group *group);
+bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end);
 /** It is idle, or the group ends. */
 void dp_window_release(struct dp_core *core, struct dp_group *group);
 /** Who has waited for one gets it. */
 void dp_windows_turn(struct dp_core *core);
-/** Add what waits for the disk now to the average. All of that lies in the windows. */
-void dp_windows_note_backlog(struct dp_core *core);
 
 /* ---- membership.c ---- */
 

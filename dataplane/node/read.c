@@ -65,7 +65,8 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
 				struct store_location *ret_at, struct qr_span *ret_bytes)
 {
 	if (store_window_find(read->group->log, read->next, ret_at, ret_bytes) == QR_OK) {
-		read->group->window->used_ns = core->now_ns;
+		if (read->group->window != NULL)
+			read->group->window->used_ns = core->now_ns;
 		release_reader(read);
 		return QR_OK;
 	}

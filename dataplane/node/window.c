@@ -7,6 +7,9 @@
  * for another node; what a leader has sent half of an entry of is given up after a while, and comes
  * again.
  *
+ * A group whose entries fit into its own small window takes only a window that has long been
+ * unused. So many groups with little load neither wait for windows nor take them from each other.
+ *
  * When all are in use all the time, whoever has had one for the longest time gives it to whoever
  * found none: after its first write, its next entries wait until those that it has there are
  * durable. A follower then asks for what it had to refuse: its leader's patience grows each time.
@@ -112,10 +115,18 @@ static struct dp_window *oldest(const struct dp_core *core)
 
 /* ---- taking and giving ---- */
 
+/** The parts of entries that a follower has placed do not move to another window. */
+static void forget_placed(struct dp_group *group)
+{
+	if (group->phase == DP_PHASE_RUNNING && !dp_assembly_is_empty(group->assembly))
+		dp_follow_reset(group);
+}
+
 static void lend(struct dp_core *core, struct dp_window *window, struct dp_group *group)
 {
 	if (window->group != NULL)
 		dp_window_release(core, window->group);
+	forget_placed(group);
 	window->group = group;
 	window->is_filled = true;
 	window->lent_ns = window->used_ns = core->now_ns;
@@ -133,8 +144,7 @@ void dp_window_release(struct dp_core *core, struct dp_group *group)
 	if (window == NULL)
 		return;
 	(void)store_window_take(group->log);
-	if (group->phase == DP_PHASE_RUNNING && !dp_assembly_is_empty(group->assembly))
-		dp_follow_reset(group);
+	forget_placed(group);
 	window->group = NULL;
 	group->window = NULL;
 }
@@ -147,13 +157,24 @@ static bool has_had_its_turn(const struct dp_core *core, const struct dp_window 
 		store_log_durable(window->group->log).index > window->last);
 }
 
-bool dp_window_claim(struct dp_core *core, struct dp_group *group)
+/** True if nothing is lost when the group moves from its small window to this one. */
+static bool is_spare(const struct dp_core *core, const struct dp_window *window,
+		     const struct dp_group *group)
+{
+	return window != NULL && !is_receiving(group) &&
+	       (window->group == NULL ||
+		core->now_ns - window->used_ns >= core->config.election_timeout_ns);
+}
+
+bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end)
 {
 	struct dp_window_wait *wait = &core->window_wait;
 	struct dp_window *window = group->window;
 
 	if (window == NULL) {
 		window = find_window(core);
+		if (end <= store_window_room(group->log) && !is_spare(core, window, group))
+			return true;
 		if (window != NULL) {
 			lend(core, window, group);
 		} else if (wait->group == NULL) {
@@ -199,15 +220,4 @@ void dp_windows_turn(struct dp_core *core)
 	lend(core, wait.window, wait.group);
 	wait.window->is_new = true;
 	dp_follow_ask(wait.group);
-}
-
-void dp_windows_note_backlog(struct dp_core *core)
-{
-	core->backlog -= core->backlog / DP_BACKLOG_TURNS;
-	for (uint32_t w = 0; w < core->window_count; w++) {
-		const struct dp_group *group = core->windows[w].group;
-
-		if (group != NULL && group->phase == DP_PHASE_RUNNING)
-			core->backlog += store_log_backlog(group->log);
-	}
 }

@@ -281,6 +281,7 @@ void store_slots_complete(struct store_log *log, enum qr_error result);
 struct store_log {
 	struct store_log_parameters parameters;
 	uint8_t *window; /* NULL: it is lent none */
+	uint8_t *small;	 /* the small window, of twice small_blocks */
 	uint32_t window_blocks;
 	uint32_t stride_blocks;
 
@@ -314,17 +315,27 @@ struct store_log {
 	uint64_t completions; /* of every kind */
 };
 
-/** Where a block lies in the window. */
-static inline uint8_t *store_window_at(const struct store_log *log, qr_block block)
+/** The size of the ring that is in use: the window, or else the small window. */
+static inline uint32_t store_ring_blocks(const struct store_log *log)
 {
-	return log->window + block % log->window_blocks * QR_BLOCK_BYTES;
+	return log->window != NULL ? log->window_blocks : log->parameters.small_blocks;
 }
 
-/** Blocks below `end` are about to change: those a window further down are gone. */
+/** Where the entry that begins at `block` lies in memory. */
+static inline uint8_t *store_window_at(const struct store_log *log, qr_block block)
+{
+	uint8_t *ring = log->window != NULL ? log->window : log->small;
+
+	return ring + block % store_ring_blocks(log) * QR_BLOCK_BYTES;
+}
+
+/** Blocks below `end` are about to change: those a ring further down are gone. */
 static inline void store_window_touch(struct store_log *log, qr_block end)
 {
-	if (end > log->window_blocks && log->intact < end - log->window_blocks)
-		log->intact = end - log->window_blocks;
+	uint32_t ring_blocks = store_ring_blocks(log);
+
+	if (end > ring_blocks && log->intact < end - ring_blocks)
+		log->intact = end - ring_blocks;
 }
 
 /** The first block of the next stride, for a block inside of one; itself for a stride's first. */

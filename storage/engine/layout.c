@@ -63,9 +63,9 @@ static enum qr_error open_entry(struct store_log *log, qr_term term, enum raft_e
 	}
 	if (bytes > (uint64_t)log->stride_blocks * QR_BLOCK_BYTES)
 		return QR_TOO_LARGE;
-	if (log->window == NULL)
-		return QR_BUSY;
 	block = place_for(log, blocks);
+	if (block + blocks > store_window_room(log))
+		return QR_BUSY;
 	if (block + blocks > limit_for(log, kind, is_urgent)) {
 		store_log_ask(log, block + blocks + kept_back(log, is_urgent));
 		return log->condition == QR_NO_SPACE ? QR_NO_SPACE : QR_BUSY;
@@ -102,6 +102,8 @@ uint32_t store_entry_room(const struct store_log *log)
 	QR_ASSERT(log->open.active);
 	if (end > limit)
 		end = limit;
+	if (end > store_window_room(log))
+		end = store_window_room(log);
 	/* More may be kept in reserve by now than when it was opened: then it is full. */
 	if (end <= log->open.block || (end - log->open.block) * QR_BLOCK_BYTES < used_bytes)
 		return 0;

@@ -22,6 +22,7 @@ static void check_parameters(const struct store_log_parameters *parameters)
 	QR_ASSERT(geometry->segment_blocks <= STORE_SEGMENT_BLOCKS_MAX);
 	QR_ASSERT(parameters->window_blocks % geometry->stride_blocks == 0);
 	QR_ASSERT(parameters->window_blocks / geometry->stride_blocks >= 2);
+	QR_ASSERT(parameters->small_blocks <= parameters->window_blocks);
 	QR_ASSERT(parameters->write_depth >= 1 && parameters->write_depth <= STORE_WRITES_MAX);
 	QR_ASSERT(parameters->write_max_blocks >= 1);
 	QR_ASSERT(parameters->node >= 1 && parameters->node <= QR_NODE_MAX);
@@ -44,6 +45,7 @@ struct store_extent store_log_restart(struct store_log *log)
 	*log = (struct store_log){
 		.parameters = before.parameters,
 		.window = before.window,
+		.small = before.small,
 		.wipe.zeros = before.wipe.zeros,
 		.slots.blocks = before.slots.blocks,
 		.counters = before.counters,
@@ -61,6 +63,7 @@ void store_log_assign(struct store_log *log, const struct store_log_parameters *
 {
 	check_parameters(parameters);
 	QR_ASSERT(parameters->window_blocks == log->parameters.window_blocks);
+	QR_ASSERT(parameters->small_blocks == log->parameters.small_blocks);
 	QR_ASSERT(parameters->geometry.stride_blocks == log->parameters.geometry.stride_blocks);
 	QR_ASSERT(parameters->checkpoints_max == log->parameters.checkpoints_max);
 	log->parameters = *parameters;
@@ -83,6 +86,8 @@ struct store_log *store_log_create(struct qr_arena *arena,
 		log->window = qr_arena_take(arena, (size_t)log->window_blocks * QR_BLOCK_BYTES,
 					    WINDOW_ALIGN_BYTES);
 	}
+	log->small = qr_arena_take(arena, (size_t)2 * parameters->small_blocks * QR_BLOCK_BYTES,
+				   QR_BLOCK_BYTES);
 	log->wipe.zeros =
 		qr_arena_take(arena, (size_t)STORE_WIPE_BLOCKS * QR_BLOCK_BYTES, QR_BLOCK_BYTES);
 	log->slots.blocks =

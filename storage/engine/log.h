@@ -49,6 +49,7 @@ struct store_log_parameters {
 	struct store_geometry geometry;
 	struct raft_configuration configuration; /* for a new group */
 	uint32_t window_blocks; /* whole strides, two at least; never less than in an earlier run */
+	uint32_t small_blocks;	/* of the small window, which serves while none is lent; 0: none */
 	uint32_t write_depth;	/* writes in flight, 1..STORE_WRITES_MAX */
 	uint32_t write_max_blocks; /* one write merges neighbouring entries up to this */
 	uint32_t segments_ahead;   /* how many ready segments to keep in front of the tail */
@@ -79,12 +80,17 @@ struct qr_span store_log_window(const struct store_log *log);
 /* ---- a borrowed window ---- */
 
 /*
- * Entries are recovered, opened and placed in a window, and written from there. Without one that is
- * refused as BUSY; everything else goes on, and what was accepted is on the disk.
+ * Entries are recovered, opened and placed in a window, and written from there. A log that is lent
+ * none uses its small window, and refuses as BUSY what does not fit there. Recovery needs a loan.
  */
 
-/** From store_recover_begin on, or whenever there is none. `window` holds window_blocks. */
+/**
+ * From store_recover_begin on, or whenever there is none. `window` holds window_blocks. What was
+ * placed in the small window and not accepted is gone.
+ */
 void store_window_lend(struct store_log *log, uint8_t *window);
+/** The block at which entries must end to find memory; UINT64_MAX while a window is lent. */
+qr_block store_window_room(const struct store_log *log);
 /**
  * Whether it can be taken away: nothing is open, and all that was accepted is durable here. So it
  * will be once the own disk has answered: it never waits for another node, as a commit does.
@@ -141,7 +147,7 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
 /**
  * Open an entry at the tail. One at a time; nothing is open before or after.
  * @param room_bytes  payload that must fit at least; decides whether the next stride is needed.
- * Errors: QR_BUSY       the window or the next segment is not free yet, or there is no window;
+ * Errors: QR_BUSY       the window or the next segment is not free yet;
  *         QR_NO_SPACE   no segment can be prepared: what is ready is kept for entries without data
  *                       (no-op, configuration), which are refused last;
  *         QR_TOO_LARGE  more than a stride; QR_POISONED, QR_CORRUPT.
@@ -180,7 +186,7 @@ void store_place_ask(struct store_log *log, qr_block end);
 /**
  * Copy bytes of an entry that is not yet accepted to their final position.
  * Errors: QR_STALE   below the accepted tail: refused, that memory is no longer the sender's;
- *         QR_BUSY    beyond the limit, or there is no window; QR_MALFORMED  crosses a stride;
+ *         QR_BUSY    beyond the limit or store_window_room; QR_MALFORMED  crosses a stride;
  *         QR_POISONED, QR_CORRUPT.
  */
 QR_MUST_USE enum qr_error store_place(struct store_log *log, qr_block block, uint32_t offset,

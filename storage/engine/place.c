@@ -14,7 +14,7 @@
 /** Whether the log takes entries from a leader. */
 static enum qr_error placing_condition(const struct store_log *log)
 {
-	if (log->window == NULL)
+	if (store_window_room(log) <= log->last.block)
 		return QR_BUSY;
 	if (log->condition == QR_OK || log->condition == QR_NO_SPACE)
 		return QR_OK; /* ready segments are still there: `limit` tells where they end */
@@ -62,6 +62,8 @@ enum qr_error store_place(struct store_log *log, qr_block block, uint32_t offset
 	    end_bytes > (uint64_t)store_stride_rest(log, block) * QR_BLOCK_BYTES)
 		return QR_MALFORMED;
 	limit = store_log_limit_overdrawn(log);
+	if (limit > store_window_room(log))
+		limit = store_window_room(log);
 	end = qr_blocks_for(end_bytes);
 	if (block >= limit || end > limit - block)
 		return QR_BUSY;
@@ -94,8 +96,8 @@ enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry
 		.chain = log->last.chain,
 		.first_offset = log->last.offset,
 	};
-	uint8_t *bytes = store_window_at(log, block);
 	struct store_entry entry;
+	uint8_t *bytes;
 	enum qr_error error = placing_condition(log);
 
 	if (error != QR_OK)
@@ -107,6 +109,9 @@ enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry
 		return QR_MALFORMED;
 	if (block + qr_blocks_for(entry_bytes) > store_log_limit_overdrawn(log))
 		return QR_NO_SPACE;
+	if (block + qr_blocks_for(entry_bytes) > store_window_room(log))
+		return QR_BUSY;
+	bytes = store_window_at(log, block);
 	error = store_entry_decode(bytes, &entry);
 	if (error != QR_OK)
 		return error == QR_NOT_FOUND ? QR_CHECKSUM : error;

@@ -7,14 +7,20 @@
  * for who applies them, for followers and for readers. Nothing that waits for another node keeps a
  * window: nodes that wait for each other's would wait for ever.
  *
- * `intact` says from which block on the accepted entries are in memory. Whoever is lent a window
- * begins with none: what lies in it is another log's. The limit (log.c) is the same with and
- * without one, so a follower's credit means the same whoever has its memory meanwhile.
+ * While it is lent none, a log uses a small window of its own, so that thousands of logs can write
+ * small entries at once. The small window is shorter than a stride, so an entry may cross the end of
+ * its ring. Such an entry continues in a second half instead of wrapping. Blocks that are less than
+ * a ring apart still never share memory.
+ *
+ * `intact` says from which block on the accepted entries are in memory. The limit (log.c) is the
+ * same with and without a loan, so a follower's credit means the same whoever has its memory.
  *
  * A crash forgets it; recovery fills it again.
  */
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
+
+#include <string.h>
 
 struct qr_span store_log_window(const struct store_log *log)
 {
@@ -23,10 +29,42 @@ struct qr_span store_log_window(const struct store_log *log)
 
 /* ---- having one ---- */
 
+static bool window_holds(const struct store_log *log, const struct store_index_entry *entry)
+{
+	return entry != NULL && entry->block >= log->intact;
+}
+
+static void copy_from_small(const struct store_log *log, uint8_t *window, qr_block block,
+			    size_t size_bytes)
+{
+	memcpy(window + block % log->window_blocks * QR_BLOCK_BYTES, store_window_at(log, block),
+	       size_bytes);
+}
+
+/* Writes in flight go on reading the small window: it is not used again until they are done. */
 void store_window_lend(struct store_log *log, uint8_t *window)
 {
 	QR_ASSERT(log->parameters.borrows && log->window == NULL && window != NULL);
+	for (qr_index at = log->last.index; window_holds(log, store_index_at(log, at)); at--) {
+		const struct store_index_entry *entry = store_index_at(log, at);
+
+		copy_from_small(log, window, entry->block, (size_t)entry->blocks * QR_BLOCK_BYTES);
+	}
+	if (log->open.active) {
+		copy_from_small(log, window, log->open.block,
+				STORE_ENTRY_HEADER_BYTES + log->open.used_bytes);
+	}
 	log->window = window;
+}
+
+qr_block store_window_room(const struct store_log *log)
+{
+	if (log->window != NULL)
+		return UINT64_MAX;
+	/* The device still reads what was cut off, which may lie anywhere in the small ring. */
+	if (log->writes.stale_count != 0)
+		return 0;
+	return log->writes.flushed.block + log->parameters.small_blocks;
 }
 
 bool store_window_is_idle(const struct store_log *log)
@@ -54,17 +92,12 @@ uint8_t *store_window_take(struct store_log *log)
 
 /* ---- what it holds ---- */
 
-static bool window_holds(const struct store_log *log, const struct store_index_entry *entry)
-{
-	return log->window != NULL && entry->block >= log->intact;
-}
-
 static void describe(const struct store_log *log, qr_index at, struct store_location *ret_location,
 		     struct qr_span *ret_bytes)
 {
 	const struct store_index_entry *entry = store_index_at(log, at);
 
-	QR_ASSERT(entry != NULL && window_holds(log, entry));
+	QR_ASSERT(window_holds(log, entry));
 	*ret_location = (struct store_location){
 		.index = at,
 		.term = entry->term,
@@ -83,7 +116,7 @@ enum qr_error store_window_entry(const struct store_log *log, qr_index index,
 {
 	const struct store_index_entry *entry = store_index_at(log, index);
 
-	if (entry == NULL || !window_holds(log, entry))
+	if (!window_holds(log, entry))
 		return QR_NOT_FOUND;
 	describe(log, index, ret_location, ret_bytes);
 	return QR_OK;
@@ -112,7 +145,7 @@ enum qr_error store_window_find(const struct store_log *log, qr_offset offset,
 		}
 	}
 	entry = store_index_at(log, low - 1);
-	if (entry == NULL || !window_holds(log, entry))
+	if (!window_holds(log, entry))
 		return QR_NOT_FOUND;
 	QR_ASSERT(offset - entry->first_offset < entry->record_count);
 	describe(log, low - 1, ret_location, ret_bytes);

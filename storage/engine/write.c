@@ -37,10 +37,11 @@ static uint32_t merge(const struct store_log *log, qr_index first, qr_index *ret
 	const struct store_index_entry *entry = store_index_at(log, first);
 	qr_block start = entry->block;
 	uint32_t rest = store_stride_rest(log, start);
+	uint32_t ring_rest = store_ring_blocks(log) - (uint32_t)(start % store_ring_blocks(log));
 	uint32_t blocks = entry->blocks;
 	qr_index last = first;
 
-	while (last < log->writes.queued) {
+	while (last < log->writes.queued && blocks < ring_rest) {
 		entry = store_index_at(log, last + 1);
 		if (entry->block != start + blocks || blocks + entry->blocks > rest ||
 		    blocks + entry->blocks > log->parameters.write_max_blocks)

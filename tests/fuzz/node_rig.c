@@ -49,6 +49,7 @@ static void configure(struct rig *rig)
 		.geometry = {.segment_blocks = RIG_SEGMENT_BLOCKS,
 			     .stride_blocks = RIG_STRIDE_BLOCKS},
 		.window_blocks = RIG_WINDOW_BLOCKS,
+		.small_blocks = 3,
 		.windows = 2,
 		.write_depth = 3,
 		.write_max_blocks = 4,

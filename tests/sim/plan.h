@@ -100,6 +100,7 @@ struct sim_plan {
 	qr_ns retransmit_min_ns;
 	struct store_geometry geometry;
 	uint32_t window_blocks;
+	uint32_t small_blocks;
 	uint32_t windows; /* of a node, for its groups; 0: one for each */
 	uint32_t write_depth;
 	uint32_t write_max_blocks;

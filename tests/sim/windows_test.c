@@ -43,7 +43,27 @@ static void one_window_serves_all_logs(void **state)
 	}
 }
 
-/** How many groups are led, and not by `node`. */
+/* Without small windows, followers drop fragments here while they wait for the only window. */
+static void logs_with_small_entries_wait_for_no_window(void **state)
+{
+	struct story *story = create(7, 1);
+	uint64_t drops[4];
+
+	(void)state;
+	story->plan.small_blocks = 32;
+	story->plan.disk_min_ns = 3 * STORY_MS;
+	story->plan.disk_max_ns = 10 * STORY_MS;
+	story->plan.appends_per_second = 100;
+	story_begin(story);
+	story_run_acked(story, 500);
+	for (qr_node node = 1; node <= 3; node++)
+		drops[node] = story_drops(story, node, WIRE_DROP_NO_ROOM);
+	story_run_acked(story, 2000);
+	for (qr_node node = 1; node <= 3; node++)
+		assert_int_equal(story_drops(story, node, WIRE_DROP_NO_ROOM), drops[node]);
+	story_end(story);
+}
+
 /* A turn with the window must bring a lagging follower a batch of entries, and not a single one. */
 static void followers_that_share_a_window_catch_up_in_batches(void **state)
 {
@@ -68,6 +88,7 @@ static void followers_that_share_a_window_catch_up_in_batches(void **state)
 	story_end(story);
 }
 
+/** How many groups are led, and not by `node`. */
 static uint32_t count_led_elsewhere(const struct story *story, qr_node node)
 {
 	uint32_t count = 0;
@@ -188,6 +209,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_window_serves_all_logs),
+		cmocka_unit_test(logs_with_small_entries_wait_for_no_window),
 		cmocka_unit_test(followers_that_share_a_window_catch_up_in_batches),
 		cmocka_unit_test(a_leader_whose_disk_hangs_lets_all_its_logs_go),
 		cmocka_unit_test(followers_that_are_filled_at_a_pace_hold_no_commit_up),

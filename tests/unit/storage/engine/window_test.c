@@ -8,15 +8,21 @@
 
 static struct rig rig;
 
-static int set_up(void **state)
+static void begin(uint32_t small_blocks)
 {
 	struct store_log_parameters parameters = rig_parameters();
 
-	(void)state;
 	parameters.borrows = true;
+	parameters.small_blocks = small_blocks;
 	rig_init(&rig, &parameters, 1);
 	assert_int_equal(rig_open(&rig), QR_NOT_FOUND);
 	rig_drain(&rig);
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	begin(0);
 	return 0;
 }
 
@@ -149,6 +155,91 @@ static void nothing_is_lost_with_it(void **state)
 	}
 }
 
+static void a_small_window_takes_entries_until_it_is_full_of_unwritten_ones(void **state)
+{
+	(void)state;
+	begin(5);
+	(void)store_window_take(rig.log);
+	assert_int_equal(rig_append(&rig, 5 * QR_BLOCK_BYTES), QR_BUSY);
+	assert_int_equal(rig_append(&rig, 5000), QR_OK);
+	assert_int_equal(rig_append(&rig, 5000), QR_OK);
+	assert_int_equal(rig_append(&rig, 5000), QR_BUSY);
+	rig_expect_durable(&rig, 2);
+	assert_int_equal(rig_append(&rig, 5000), QR_OK); /* it crosses the end of the ring */
+	assert_false(is_in_window(1));
+	assert_true(is_in_window(2));
+	lend_again();
+	assert_true(is_in_window(2));
+	rig_expect_durable(&rig, 3);
+	rig_crash_and_open(&rig);
+	assert_int_equal(rig.recovered_last, 3);
+}
+
+static void check_entries_in_memory(void)
+{
+	struct store_location location;
+	struct store_entry entry;
+	struct qr_span bytes;
+
+	for (qr_index at = store_log_last(rig.log);
+	     store_window_entry(rig.log, at, &location, &bytes) == QR_OK; at--) {
+		assert_int_equal(store_entry_decode(bytes.data, &entry), QR_OK);
+		assert_int_equal(entry.index, at);
+		assert_int_equal(store_entry_check_payload(bytes.data, &entry), QR_OK);
+	}
+}
+
+/** @return the entry up to which the log may no longer be cut. */
+static qr_index step_between_windows(struct qr_prng *prng, qr_index released)
+{
+	uint64_t choice = qr_prng_below(prng, 16);
+	bool is_lent = store_window_room(rig.log) == UINT64_MAX;
+
+	if (is_lent && store_window_is_idle(rig.log)) {
+		(void)store_window_take(rig.log);
+	} else if (!is_lent && choice == 0) {
+		lend_again();
+	} else if (choice == 1 && store_log_last(rig.log) > released) {
+		rig_truncate(&rig, store_log_last(rig.log) - 1);
+	} else if (choice < 6) {
+		released = store_log_durable(rig.log).index;
+		store_release(rig.log, released);
+	}
+	(void)rig_append(&rig, (uint32_t)qr_prng_below(prng, 12000));
+	for (uint64_t n = qr_prng_below(prng, 4); n > 0; n--) {
+		(void)rig_poll(&rig);
+		if (rig.disk.pending_count > 0)
+			rig_finish(&rig, (uint32_t)qr_prng_below(prng, rig.disk.pending_count));
+	}
+	return released;
+}
+
+/* Rings of every size, with entries that cross their ends, loans at any moment, and cuts. */
+static void entries_survive_moves_between_windows(void **state)
+{
+	struct qr_prng prng;
+
+	(void)state;
+	for (uint32_t seed = 1; seed <= 40; seed++) {
+		qr_index released = 0;
+		qr_index last;
+
+		if (seed != 1)
+			rig_fini(&rig);
+		begin(3 + seed % 10);
+		qr_prng_init(&prng, seed);
+		for (unsigned n = 0; n < 150; n++) {
+			released = step_between_windows(&prng, released);
+			check_entries_in_memory();
+		}
+		last = store_log_last(rig.log);
+		assert_true(last > 20);
+		rig_expect_durable(&rig, last);
+		rig_crash_and_open(&rig);
+		assert_int_equal(rig.recovered_last, last);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -158,6 +249,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(entries_that_it_never_had_can_be_cut, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(nothing_is_lost_with_it, set_up, tear_down),
+		cmocka_unit_test_teardown(
+			a_small_window_takes_entries_until_it_is_full_of_unwritten_ones, tear_down),
+		cmocka_unit_test_teardown(entries_survive_moves_between_windows, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("storage/engine/window", tests, NULL, NULL);
