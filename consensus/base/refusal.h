@@ -51,7 +51,7 @@ static inline bool qr_refusal_take(int fd, struct qr_ip *ret_ip, uint16_t *ret_p
 
 	if (recvmsg(fd, &message, MSG_ERRQUEUE | MSG_DONTWAIT) < 0)
 		return false;
-	/* The only control message, since no socket here asks for another kind. */
+	/* This is the only control message: no socket here asks for others with its reports. */
 	if (message.msg_controllen >= CMSG_LEN(sizeof(error)))
 		memcpy(&error, CMSG_DATA(&control.align), sizeof(error));
 	*ret_port = 0;

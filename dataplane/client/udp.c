@@ -7,6 +7,7 @@
  */
 #include "dataplane/client/udp.h"
 
+#include "consensus/base/burst.h"
 #include "consensus/base/refusal.h"
 
 #include <errno.h>
@@ -18,6 +19,8 @@
 
 #define SOCKET_BUFFER_BYTES (4 << 20) /* asked for; the kernel gives what it may */
 #define SEND_WAIT_MS 1
+
+_Static_assert(DP_UDP_BURST <= QR_BURST_MAX, "one call sends a burst");
 
 static uint64_t clock_ns(clockid_t id)
 {
@@ -54,6 +57,7 @@ static bool open_socket(struct dp_udp *udp)
 enum qr_error dp_udp_open(struct dp_udp *udp, uint32_t datagram_max)
 {
 	const int buffer_bytes = SOCKET_BUFFER_BYTES;
+	const int on = 1;
 
 	udp->datagram_max = datagram_max;
 	udp->rx = malloc((size_t)DP_UDP_BURST * WIRE_DATAGRAM_MAX);
@@ -63,6 +67,9 @@ enum qr_error dp_udp_open(struct dp_udp *udp, uint32_t datagram_max)
 	if (!open_socket(udp))
 		return QR_IO;
 	qr_refusals_ask(udp->fd);
+	udp->can_segment = qr_burst_can_segment(udp->fd);
+	/* A kernel without this option delivers each datagram alone. */
+	(void)setsockopt(udp->fd, SOL_UDP, UDP_GRO, &on, sizeof(on));
 	/* Less is given without privileges, and does: losses are repaired. */
 	(void)setsockopt(udp->fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof(buffer_bytes));
 	(void)setsockopt(udp->fd, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
@@ -119,34 +126,13 @@ static socklen_t address_of(struct dp_udp *udp, const struct dp_client_tx *tx, q
 	return qr_address_to_socket(to.ip, to.port, udp->family, ret_address);
 }
 
-/** Hand a burst to the kernel; one that is refused is skipped. */
-static void send_burst(struct dp_udp *udp, struct mmsghdr *messages, unsigned count)
+static void send_burst(struct dp_udp *udp, const struct mmsghdr *messages, unsigned count)
 {
-	bool waited = false;
-	bool has_failed = false;
-	bool is_repeated = false;
-	unsigned sent = 0;
+	struct qr_burst_socket socket = {
+		.fd = udp->fd, .can_segment = udp->can_segment, .wait_ms = SEND_WAIT_MS};
 
-	while (sent < count) {
-		int taken = sendmmsg(udp->fd, messages + sent, count - sent, 0);
-		struct pollfd writable = {.fd = udp->fd, .events = POLLOUT};
-
-		has_failed = has_failed || taken != (int)(count - sent);
-		if (taken > 0) {
-			sent += (unsigned)taken;
-			is_repeated = false;
-		} else if (errno == EINTR) {
-			continue;
-		} else if ((errno == EAGAIN || errno == ENOBUFS) && !waited) {
-			waited = true;
-			(void)poll(&writable, 1, SEND_WAIT_MS);
-		} else {
-			/* The first error may be an earlier datagram's; the second is its own. */
-			sent += is_repeated;
-			is_repeated = !is_repeated;
-		}
-	}
-	if (has_failed)
+	(void)qr_burst_send(&socket, messages, count);
+	if (socket.has_failed)
 		take_refusals(udp);
 }
 
@@ -198,10 +184,35 @@ void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer)
 
 /* ---- receiving ---- */
 
+/** The kernel may deliver a run of datagrams from one sender at once (udp(7), UDP_GRO). */
+static void deliver(struct dp_udp *udp, const struct mmsghdr *message, qr_ns now_ns)
+{
+	const struct dp_client_stats *stats = dp_client_stats(udp->client);
+	const struct cmsghdr *control = CMSG_FIRSTHDR(&message->msg_hdr);
+	struct qr_span rest = {message->msg_hdr.msg_iov->iov_base, message->msg_len};
+	int segment_bytes = 0;
+	struct dp_place source;
+
+	if (control != NULL && control->cmsg_level == SOL_UDP && control->cmsg_type == UDP_GRO)
+		memcpy(&segment_bytes, CMSG_DATA(control), sizeof(segment_bytes));
+	qr_address_from_socket(message->msg_hdr.msg_name, &source.ip, &source.port);
+	do {
+		struct qr_span datagram = rest;
+		uint64_t drops = stats->drops;
+
+		if (segment_bytes > 0 && (size_t)segment_bytes < rest.size_bytes)
+			datagram.size_bytes = (size_t)segment_bytes;
+		dp_client_receive(udp->client, datagram, now_ns);
+		dp_udp_note_answer(udp, &source, stats->drops == drops);
+		rest.data += datagram.size_bytes;
+		rest.size_bytes -= datagram.size_bytes;
+	} while (rest.size_bytes != 0);
+}
+
 /** Take a burst. @return how many came; ret_error QR_IO if the socket is broken. */
 static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 {
-	const struct dp_client_stats *stats = dp_client_stats(udp->client);
+	_Alignas(struct cmsghdr) uint8_t controls[DP_UDP_BURST][CMSG_SPACE(sizeof(int))];
 	union qr_socket_address from[DP_UDP_BURST];
 	struct iovec spans[DP_UDP_BURST];
 	struct mmsghdr messages[DP_UDP_BURST];
@@ -214,7 +225,9 @@ static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 		messages[i] = (struct mmsghdr){.msg_hdr = {.msg_name = &from[i],
 							   .msg_namelen = sizeof(from[i]),
 							   .msg_iov = &spans[i],
-							   .msg_iovlen = 1}};
+							   .msg_iovlen = 1,
+							   .msg_control = controls[i],
+							   .msg_controllen = sizeof(controls[i])}};
 	}
 	*ret_error = QR_OK;
 	for (unsigned tries = 0; tries < 2; tries++) {
@@ -230,15 +243,8 @@ static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 	if (count < 0)
 		return 0;
 	now_ns = dp_udp_now();
-	for (int i = 0; i < count; i++) {
-		uint64_t drops = stats->drops;
-		struct dp_place source;
-
-		dp_client_receive(udp->client,
-				  (struct qr_span){spans[i].iov_base, messages[i].msg_len}, now_ns);
-		qr_address_from_socket(&from[i], &source.ip, &source.port);
-		dp_udp_note_answer(udp, &source, stats->drops == drops);
-	}
+	for (int i = 0; i < count; i++)
+		deliver(udp, &messages[i], now_ns);
 	return (unsigned)count;
 }
 

@@ -15,7 +15,8 @@
 
 struct dp_udp {
 	int fd;
-	int family; /* AF_INET6, which reaches both families, unless the machine has none */
+	int family;	  /* AF_INET6, which reaches both families, unless the machine has none */
+	bool can_segment; /* qr_burst_can_segment */
 	struct dp_client *client;
 	struct dp_access *access; /* tended in each turn; NULL: none, or the caller does that */
 	uint32_t seed_count;

@@ -13,6 +13,7 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/assert.h"
+#include "consensus/base/burst.h"
 #include "consensus/base/refusal.h"
 
 #include <rte_malloc.h>
@@ -29,9 +30,13 @@
  * own overhead and caps it at net.core.rmem_max. */
 #define SOCKET_BUFFER_BYTES (4 << 20)
 
+_Static_assert(DP_BURST <= QR_BURST_MAX && DP_SEGMENTS_MAX <= QR_BURST_SPANS_MAX,
+	       "one call sends a burst");
+
 struct host_queue {
 	int fd;
 	int family;
+	bool can_segment;
 	unsigned armed_count;
 	struct rte_mbuf *armed[DP_BURST];
 	struct mmsghdr rx_messages[DP_BURST];
@@ -188,47 +193,21 @@ static bool describe(struct host_queue *queue, unsigned slot, const struct rte_m
 	return true;
 }
 
-/** @return how many of the described messages went out. Skips those that the kernel refuses. */
-static unsigned send_all(struct host_queue *queue, unsigned count)
-{
-	unsigned sent = 0;
-	unsigned at = 0;
-	bool has_failed = false;
-	bool is_repeated = false;
-
-	while (at < count) {
-		int n = sendmmsg(queue->fd, queue->tx_messages + at, count - at, MSG_DONTWAIT);
-
-		has_failed = has_failed || n != (int)(count - at);
-		if (n > 0) {
-			sent += (unsigned)n;
-			at += (unsigned)n;
-			is_repeated = false;
-		} else if (errno == EAGAIN || errno == ENOMEM) {
-			break; /* the socket buffer is full: the rest is lost */
-		} else {
-			/* The first error may be an earlier datagram's; the second is its own. */
-			at += is_repeated;
-			is_repeated = !is_repeated;
-		}
-	}
-	if (has_failed)
-		note_refusals(queue);
-	return sent;
-}
-
 static void host_tx(struct dp_port *port, uint8_t core, struct rte_mbuf **mbufs,
 		    const struct dp_address *to, unsigned count)
 {
 	struct host_queue *queue = &host_of(port)->queues[core];
 	struct dp_port_stats *stats = &port->counters[core].stats;
+	struct qr_burst_socket socket = {.fd = queue->fd, .can_segment = queue->can_segment};
 	unsigned described = 0;
 	unsigned sent;
 	unsigned i;
 
 	for (i = 0; i < count; i++)
 		described += describe(queue, described, mbufs[i], &to[i]) ? 1 : 0;
-	sent = send_all(queue, described);
+	sent = qr_burst_send(&socket, queue->tx_messages, described);
+	if (socket.has_failed)
+		note_refusals(queue);
 	rte_pktmbuf_free_bulk(mbufs, count);
 	dp_port_count(&stats->tx_frames, sent);
 	dp_port_count(&stats->tx_dropped, count - sent);
@@ -336,6 +315,7 @@ static enum qr_error open_queue(struct host_queue *queue, struct qr_ip ip, uint1
 		return explain(errno, ip, udp, problem);
 	raise_buffers(queue->fd);
 	qr_refusals_ask(queue->fd);
+	queue->can_segment = qr_burst_can_segment(queue->fd);
 	if (bind(queue->fd, &address.any, address_bytes) != 0)
 		return explain(errno, ip, udp, problem);
 	link_messages(queue);

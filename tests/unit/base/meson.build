@@ -1,6 +1,7 @@
 unit_tests += {
   'base/arena': {'deps': [qr_base_dep]},
   'base/assert': {'deps': [qr_base_dep]},
+  'base/burst': {'deps': [qr_base_dep]},
   'base/codec': {'deps': [qr_base_dep]},
   'base/crc': {'deps': [qr_base_dep]},
   'base/error': {'deps': [qr_base_dep]},
