@@ -18,3 +18,5 @@ bench_tests = {
     'deps': [qr_node_dep, qr_transport_dep],
   },
 }
+
+executable('wire', 'wire.c', dependencies: qr_base_dep) # for scripts/bench-network
