@@ -321,6 +321,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 {
 	const struct dp_config *from = plan->config;
 	uint32_t expected = dp_plan_expected(plan, node, core);
+	uint32_t windows = expected < from->windows ? expected : from->windows;
 	uint32_t two_entries_bytes = 2 * (from->entry_max_bytes + from->record_max_bytes);
 
 	*ret_config = (struct dp_core_config){
@@ -355,7 +356,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		.inflight_bytes =
 			two_entries_bytes > INFLIGHT_BYTES ? two_entries_bytes : INFLIGHT_BYTES,
 		.client_ports = 1u << DP_HOST_PORT_NUMBER,
-		.windows = expected < from->windows ? expected : from->windows,
+		.windows = windows != 0 ? windows : 1, /* 0 would be one for each place */
 		.places = expected > DP_PLACES_MAX ? expected : DP_PLACES_MAX,
 	};
 	dp_plan_nodes(plan, node, &ret_config->nodes);

@@ -165,6 +165,17 @@ static void the_budget_is_the_sum_of_its_rows_and_grows_with_the_groups(void **s
 			 one + 19 * budget.place_bytes + 15 * config.window_bytes);
 }
 
+static void a_core_without_partitions_gets_one_window(void **state)
+{
+	struct dp_core_config core;
+
+	(void)state;
+	make(NODES "[dataplane]\ncores = 2\n[log a]\n", 2);
+	assert_int_equal(dp_plan_expected(&plan, 1, 0), 0);
+	dp_plan_core(&plan, 1, 0, &core);
+	assert_int_equal(core.windows, 1);
+}
+
 static void a_budget_is_printed_with_its_total(void **state)
 {
 	char text[4096];
@@ -196,6 +207,7 @@ int main(void)
 		cmocka_unit_test(datagrams_fit_the_link_and_the_clients),
 		cmocka_unit_test(clients_of_a_node_with_a_card_have_datagrams_that_fit),
 		cmocka_unit_test(the_budget_is_the_sum_of_its_rows_and_grows_with_the_groups),
+		cmocka_unit_test(a_core_without_partitions_gets_one_window),
 		cmocka_unit_test(a_budget_is_printed_with_its_total),
 		cmocka_unit_test(the_control_plane_knows_what_an_empty_partition_takes),
 	};
