@@ -107,6 +107,7 @@ struct dp_config {
 	/* [storage] */
 	bool direct_io;
 	bool erase_expired;
+	uint32_t journal_partitions; /* 0: no journal */
 	uint64_t segment_bytes;
 	uint64_t stride_bytes;
 	uint64_t window_bytes;

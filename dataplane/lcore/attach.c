@@ -47,19 +47,23 @@ void dp_runner_settle(struct dp_runner *runner)
 {
 	uint64_t version = dp_core_roster_settled(runner->core);
 	uint32_t kept = 0;
+	bool waits = false; /* for the journal, which lets one group go at a time */
 
 	if (version != runner->attached_version)
 		return;
 	for (uint32_t a = 0; a < runner->attached_count; a++) {
 		qr_group group = runner->attached[a];
 
-		if (is_here(runner->published.roster, group)) {
+		if (waits || is_here(runner->published.roster, group)) {
 			runner->attached[kept++] = group;
-		} else {
-			store_io_detach(runner->io, group);
+		} else if (!store_io_detach(runner->io, group)) {
+			runner->attached[kept++] = group;
+			waits = true;
 		}
 	}
 	count_attached(runner, kept);
+	if (waits)
+		return;
 	/* L4: release; who sees it may remove the files. Pairs with L5 in roster.c. */
 	__atomic_store_n(&runner->settled, version, __ATOMIC_RELEASE);
 }

@@ -108,6 +108,7 @@ struct dp_runner {
 	uint32_t datagram_bytes; /* the largest of any kind */
 	struct rte_mempool *pool;
 	struct store_io *io;
+	struct store_journal_file journal; /* the main thread opens it; fd 0: not yet */
 	struct dp_memory memory;
 	struct dp_memory sparse; /* what its groups need */
 	struct qr_arena arena;

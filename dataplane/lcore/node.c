@@ -216,6 +216,8 @@ void dp_host_close(struct dp_process *process, struct dp_host *host)
 			drain_inbox(runner->inboxes[from]);
 			rte_ring_free(runner->inboxes[from]);
 		}
+		if (runner->journal.fd != 0)
+			(void)close(runner->journal.fd);
 		free(runner->views);
 		free(runner->attached);
 		dp_memory_unmap(&runner->memory);
@@ -226,6 +228,10 @@ void dp_host_close(struct dp_process *process, struct dp_host *host)
 	dp_host_close_roster(host);
 	dp_host_close_nodes(host);
 	dp_host_close_security(host);
-	if (host->has_directory)
-		store_directory_close(&host->directory);
+	if (!host->has_directory)
+		return;
+	/* Tools and earlier releases then need no journal. After an error, the next start replays. */
+	(void)!store_journal_replay(&host->directory, host->config->data,
+				    &(struct store_problem){""});
+	store_directory_close(&host->directory);
 }

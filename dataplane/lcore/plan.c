@@ -9,6 +9,7 @@
 #include "consensus/base/assert.h"
 #include "dataplane/port/vdev.h"
 #include "dataplane/transport/assembly.h"
+#include "storage/format/journal.h"
 
 #include <string.h>
 
@@ -255,6 +256,15 @@ uint32_t dp_plan_expected(const struct dp_plan *plan, qr_node node, uint8_t core
 	for (uint32_t i = 0; i < plan->config->log_count; i++)
 		places += count_places(plan, &plan->config->logs[i], node, core);
 	return places;
+}
+
+uint32_t dp_plan_journal_blocks(const struct dp_config *config)
+{
+	uint32_t blocks = qr_blocks_for(config->segment_bytes);
+
+	if (blocks < STORE_JOURNAL_BLOCKS_MIN)
+		return STORE_JOURNAL_BLOCKS_MIN;
+	return blocks < STORE_JOURNAL_BLOCKS_MAX ? blocks : STORE_JOURNAL_BLOCKS_MAX;
 }
 
 bool dp_plan_is_by_host(const struct dp_plan *plan, const struct dp_node_config *peer)

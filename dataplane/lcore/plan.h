@@ -49,6 +49,8 @@ void dp_plan_logs(const struct dp_plan *plan, qr_node node, struct store_roster_
 
 /** Partitions of a core that the configuration names, and those that it expects to come. */
 uint32_t dp_plan_expected(const struct dp_plan *plan, qr_node node, uint8_t core);
+/** The size of a new journal: that of a segment, within the bounds of the format. */
+uint32_t dp_plan_journal_blocks(const struct dp_config *config);
 /** What a core is told; all but the incarnation. */
 void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		  struct dp_core_config *ret_config);
@@ -61,7 +63,7 @@ qr_node dp_plan_highest_node(const struct dp_plan *plan);
 
 /* ---- memory ---- */
 
-#define DP_BUDGET_ROWS_MAX (3 * DP_CONFIG_NODES_MAX * 16 + 4)
+#define DP_BUDGET_ROWS_MAX (4 * DP_CONFIG_NODES_MAX * 16 + 4)
 
 struct dp_budget_row {
 	char name[48];

@@ -88,6 +88,22 @@ static enum qr_error open_files(const struct dp_host *host, struct dp_replica *r
 	return error;
 }
 
+/** A core gets its journal with the partition that could make it worth using. */
+static const struct store_journal_file *find_journal(const struct dp_process *process,
+						     struct dp_host *host, qr_group group)
+{
+	const struct dp_config *config = &process->config;
+	struct dp_runner *runner = &host->runners[group % config->cores];
+	struct store_journal_file journal = {.blocks = dp_plan_journal_blocks(config),
+					     .writers_min = config->journal_partitions};
+
+	if (runner->journal.fd == 0 && journal.writers_min != 0 &&
+	    count_on_core(host->roster, group, config->cores) >= journal.writers_min &&
+	    store_journal_open(&host->directory, runner->number, &journal))
+		runner->journal = journal;
+	return runner->journal.fd != 0 ? &runner->journal : NULL;
+}
+
 uint32_t dp_replicas_count_new(const struct dp_host *host, const struct store_roster_log *logs,
 			       uint32_t count)
 {
@@ -146,9 +162,12 @@ enum qr_error dp_replica_open(struct dp_process *process, struct dp_host *host,
 		store_group_files_close(&replica->files);
 		error = dp_refuse(problem, QR_NO_MEMORY, "out of memory");
 	}
-	if (error != QR_OK)
+	if (error != QR_OK) {
 		free(replica);
-	return error;
+		return error;
+	}
+	replica->files.journal = find_journal(process, host, log->group);
+	return QR_OK;
 }
 
 void dp_replica_undo(struct dp_host_roster *roster, qr_group group)

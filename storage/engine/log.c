@@ -154,7 +154,9 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
 	switch ((enum store_part)(tag >> 32)) {
 	case STORE_PART_WRITE:
 		store_writes_complete(log, number, completion->result);
-		store_zeros_observe(log, &log->writes.ring[number], took_ns);
+		log->zeros.is_journaled = completion->journaled;
+		if (!completion->journaled)
+			store_zeros_observe(log, &log->writes.ring[number], took_ns);
 		break;
 	case STORE_PART_WIPE:
 		store_wipe_complete(log, completion->result);

@@ -69,7 +69,8 @@ struct store_completion {
 	qr_group group;
 	uint64_t tag;
 	enum qr_error result;
-	bool written; /* PREPARE, FILL: the space is as good as written, whatever `zeros` said */
+	bool written;	/* PREPARE, FILL: the space is as good as written, whatever `zeros` said */
+	bool journaled; /* WRITE: durable in a journal, so it has not waited for its own file */
 	qr_ns asked_ns;
 };
 

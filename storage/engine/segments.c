@@ -314,16 +314,16 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 	segments->recycling = is_new && unneeded > 0 && !log->repair.inflight;
 	keeps = segments->recycling && store_reuse_keeps(log, segments->first);
 	segments->step = keeps ? segment_blocks : (uint32_t)blocks;
-	*ret_op = (struct store_op){.kind = is_new ? STORE_OP_PREPARE : STORE_OP_FILL,
-				    .recycled = segments->recycling ? segments->first
-								    : STORE_NONE_RECYCLED,
-				    .size_bytes = segments->step * QR_BLOCK_BYTES,
-				    .blocks = segments->step,
-				    .file_bytes = segment_blocks * QR_BLOCK_BYTES,
-				    .whole = has_snapshot(log),
-				    .zeros = !keeps && store_zeros_at_once(log),
-				    .keeps = keeps,
-				    .tag = store_tag(STORE_PART_SEGMENTS, is_new)};
+	*ret_op = (struct store_op){
+		.kind = is_new ? STORE_OP_PREPARE : STORE_OP_FILL,
+		.recycled = segments->recycling ? segments->first : STORE_NONE_RECYCLED,
+		.size_bytes = segments->step * QR_BLOCK_BYTES,
+		.blocks = segments->step,
+		.file_bytes = segment_blocks * QR_BLOCK_BYTES,
+		.whole = has_snapshot(log),
+		.zeros = !keeps && !log->zeros.is_journaled && store_zeros_at_once(log),
+		.keeps = keeps,
+		.tag = store_tag(STORE_PART_SEGMENTS, is_new)};
 	store_op_locate(log, ret_op, segments->ready);
 	segments->written = ret_op->zeros || keeps;
 	return 1;

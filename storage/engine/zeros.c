@@ -14,7 +14,8 @@
  * - Zeros can save only a part of a write's latency, and cost more than their pieces show, because
  *   a later flush pays for them too. So a log writes none while the zeros for one write would take
  *   more than a quarter of that latency, as observed lately.
- * - Nor does it while the disk is far behind with this log, or with the whole core. Zeros that the
+ * - A log whose writes go through the core's journal never waits for its own files, and needs none.
+ * - No log writes them while the disk is far behind with it, or with the whole core. Zeros that the
  *   tail has passed are never made up for.
  *
  * Invariant: a piece begins above all that was ever handed to the disk, and no write of the log
@@ -181,7 +182,7 @@ unsigned store_zeros_poll(struct store_log *log, struct store_op *ret_op)
 	backlog = follow_backlog(log);
 	piece = piece_blocks(zeros);
 	if (zeros->inflight || backlog >= BEHIND_BLOCKS || is_core_behind(log) || piece == 0 ||
-	    zeros->seen - zeros->paid < piece * 3 / 4)
+	    zeros->is_journaled || zeros->seen - zeros->paid < piece * 3 / 4)
 		return 0;
 	next = find_next(log, backlog);
 	if (next >= log->segments.ready || next >= log->last.block + lead_blocks(log))

@@ -7,6 +7,7 @@ qr_store_format_sources = files(
   'configuration.c',
   'entry.c',
   'hash.c',
+  'journal.c',
   'session.c',
   'trim.c',
   'slot.c',

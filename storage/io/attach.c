@@ -5,7 +5,7 @@
  * The folder and the state file are opened by whoever made them, outside of the poll loop; here
  * they are registered, which the kernel wants of the ring's own thread, and which does not wait.
  */
-#include "storage/io/internal.h"
+#include "storage/io/journal.h"
 
 #include "consensus/base/assert.h"
 
@@ -81,15 +81,23 @@ void store_io_attach(struct store_io *io, qr_group group, const struct store_gro
 	QR_ASSERT(number < io->group_count);
 	io->groups[number] =
 		(struct io_group){.group = group, .fd = files->folder, .hint = IO_NONE};
+	io->numbers[number] = group;
+	if (io->groups_used <= number)
+		io->groups_used = number + 1;
 	(void)io_uring_register_files_update(&io->ring, number, &files->state, 1);
+	io_journal_begin(io, files->journal);
 }
 
-void store_io_detach(struct store_io *io, qr_group group)
+bool store_io_detach(struct store_io *io, qr_group group)
 {
 	uint32_t number = io_group_find(io, group);
 	const int none = -1;
 
+	/* The group may come back with new files, which a replay must not touch. */
+	if (!io_journal_release(io, number))
+		return false;
 	io_files_drop(io, number);
 	(void)io_uring_register_files_update(&io->ring, number, &none, 1);
 	io->groups[number] = (struct io_group){.vacant = true, .fd = -1, .hint = IO_NONE};
+	return true;
 }

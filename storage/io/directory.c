@@ -4,7 +4,7 @@
  * The lock is flock on DIR/lock: it goes away with the process, however that ends. The writes of a
  * killed process may still be in flight then. So its rings hold DIR itself locked until the kernel
  * has ended them, and a start waits for that: no old write lands on a new one. The identity is
- * written once, as a temporary file that is renamed, and so are the state files of groups: a crash
+ * written as a temporary file that is renamed, and so are the state files of groups: a crash
  * leaves either none of it or all of it, and *.tmp, which the next start removes. Folders are
  * synced at every start: a name that a killed process gave without having lived to sync it becomes
  * durable before anything is built on it.
@@ -29,19 +29,21 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* DIR/node: 0 magic, 4 version u16, 6 node u8, 7 zero, 8 crc (its place zero), 12 zero, 16 cluster
+/*
+ * DIR/node: 0 magic, 4 version u16, 6 node u8, 7 zero, 8 crc of 24 bytes (its place zero), 12 zero,
+ * 16 cluster. While journals count, the version is 2, and it adds: 12 crc of the secret, 24 secret.
  */
 #define IDENTITY_MAGIC 0x314e5251u /* "QRN1" */
 #define IDENTITY_BYTES 24
+#define IDENTITY_JOURNALED 2
+#define SECRET_BYTES 8
 #define IDENTITY_NAME "node"
 #define PROBE_NAME "probe.tmp"
-#define TEMPORARY_SUFFIX ".tmp"
 #define SEGMENT_SUFFIX ".seg"
 #define SEGMENT_DIGITS 16
 #define STATE_BYTES ((size_t)STORE_SLOTS * STORE_SLOT_BYTES)
 #define DIRECTORY_MODE 0750
 #define RINGS_END_MS 30000u
-#define FILE_MODE 0640
 
 /* ---- small things ---- */
 
@@ -102,8 +104,8 @@ enum qr_error io_write_beside(int folder, const char *name, struct qr_span bytes
 	int failed;
 	int fd;
 
-	(void)snprintf(temporary, sizeof(temporary), "%s" TEMPORARY_SUFFIX, name);
-	fd = openat(folder, temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
+	(void)snprintf(temporary, sizeof(temporary), "%s" IO_TEMPORARY_SUFFIX, name);
+	fd = openat(folder, temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, IO_FILE_MODE);
 	if (fd < 0)
 		return io_told(problem, name, errno);
 	errno = ENOSPC; /* for a short write */
@@ -120,7 +122,7 @@ enum qr_error io_take_beside(int folder, const char *name, struct store_problem 
 {
 	char temporary[STORE_NAME_BYTES];
 
-	(void)snprintf(temporary, sizeof(temporary), "%s" TEMPORARY_SUFFIX, name);
+	(void)snprintf(temporary, sizeof(temporary), "%s" IO_TEMPORARY_SUFFIX, name);
 	if (renameat(folder, temporary, folder, name) != 0 || fsync(folder) != 0)
 		return io_told(problem, name, errno);
 	return QR_OK;
@@ -183,36 +185,47 @@ static uint32_t identity_crc(const uint8_t bytes[IDENTITY_BYTES])
 enum qr_error io_write_identity(int folder, const struct store_identity *identity,
 				struct store_problem *problem)
 {
-	uint8_t bytes[IDENTITY_BYTES] = {0};
+	uint8_t bytes[IDENTITY_BYTES + SECRET_BYTES] = {0};
+	struct qr_span file = {bytes, IDENTITY_BYTES};
 
 	store_put_u32(bytes, IDENTITY_MAGIC);
 	store_put_u16(bytes + 4, STORE_FORMAT_VERSION);
 	bytes[6] = identity->node;
 	store_put_u64(bytes + 16, identity->cluster);
+	if (identity->secret != 0) {
+		store_put_u16(bytes + 4, IDENTITY_JOURNALED);
+		store_put_u64(bytes + IDENTITY_BYTES, identity->secret);
+		store_put_u32(bytes + 12, qr_crc32c(0, bytes + IDENTITY_BYTES, SECRET_BYTES));
+		file.size_bytes += SECRET_BYTES;
+	}
 	store_put_u32(bytes + 8, identity_crc(bytes));
-	return io_write_file(folder, IDENTITY_NAME, (struct qr_span){bytes, sizeof(bytes)},
-			     problem);
+	return io_write_file(folder, IDENTITY_NAME, file, problem);
 }
 
-static enum qr_error decode_identity(const uint8_t bytes[IDENTITY_BYTES],
+static enum qr_error decode_identity(const uint8_t bytes[IDENTITY_BYTES + SECRET_BYTES],
 				     struct store_identity *ret_identity)
 {
-	struct qr_reader reader = qr_reader_over(bytes, IDENTITY_BYTES);
+	struct qr_reader reader = qr_reader_over(bytes, IDENTITY_BYTES + SECRET_BYTES);
 	uint32_t magic = qr_read_u32(&reader);
 	uint16_t version = qr_read_u16(&reader);
 	qr_node node = qr_read_u8(&reader);
+	uint32_t secret_crc;
 	uint32_t crc;
 
 	(void)qr_read_u8(&reader);
 	crc = qr_read_u32(&reader);
-	(void)qr_read_u32(&reader);
+	secret_crc = qr_read_u32(&reader);
 	if (magic != IDENTITY_MAGIC || crc != identity_crc(bytes) || node == 0 ||
 	    node > QR_NODE_MAX)
 		return QR_CORRUPT;
-	if (version != STORE_FORMAT_VERSION)
+	if (version != STORE_FORMAT_VERSION && version != IDENTITY_JOURNALED)
 		return QR_VERSION;
+	if (version == IDENTITY_JOURNALED &&
+	    secret_crc != qr_crc32c(0, bytes + IDENTITY_BYTES, SECRET_BYTES))
+		return QR_CORRUPT;
 	ret_identity->node = node;
 	ret_identity->cluster = qr_read_u64(&reader);
+	ret_identity->secret = version == IDENTITY_JOURNALED ? qr_read_u64(&reader) : 0;
 	return QR_OK;
 }
 
@@ -221,13 +234,13 @@ static enum qr_error read_identity(const struct store_directory *directory, cons
 				   struct store_identity *ret_identity,
 				   struct store_problem *problem)
 {
-	uint8_t bytes[IDENTITY_BYTES] = {0};
+	uint8_t bytes[IDENTITY_BYTES + SECRET_BYTES] = {0};
 	int fd = openat(directory->fd, IDENTITY_NAME, O_RDONLY | O_CLOEXEC);
 	enum qr_error error = QR_CORRUPT;
 
 	if (fd < 0)
 		return errno == ENOENT ? QR_NOT_FOUND : io_told(problem, path, errno);
-	if (pread(fd, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes))
+	if (pread(fd, bytes, sizeof(bytes), 0) >= IDENTITY_BYTES)
 		error = decode_identity(bytes, ret_identity);
 	(void)close(fd);
 	if (error == QR_VERSION) {
@@ -261,7 +274,7 @@ bool io_has_groups(int folder)
 	return found;
 }
 
-static enum qr_error check_identity(const struct store_directory *directory, const char *path,
+static enum qr_error check_identity(struct store_directory *directory, const char *path,
 				    const struct store_identity *wanted,
 				    struct store_problem *problem)
 {
@@ -293,6 +306,7 @@ static enum qr_error check_identity(const struct store_directory *directory, con
 					 "directory and node",
 					 path, found.node, wanted->node);
 	}
+	directory->identity = found;
 	return QR_OK;
 }
 
@@ -303,7 +317,7 @@ static int probe_direct(int folder)
 {
 	static _Alignas(QR_BLOCK_BYTES) uint8_t block[QR_BLOCK_BYTES];
 	int fd = openat(folder, PROBE_NAME, O_RDWR | O_CREAT | O_TRUNC | O_DIRECT | O_CLOEXEC,
-			FILE_MODE);
+			IO_FILE_MODE);
 	int failed = errno;
 
 	if (fd >= 0) {
@@ -414,7 +428,7 @@ static enum qr_error open_all(struct store_directory *directory, const char *pat
 	if (directory->fd < 0)
 		return io_told(problem, path, errno);
 	directory->lock_fd =
-		openat(directory->fd, IO_LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, FILE_MODE);
+		openat(directory->fd, IO_LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, IO_FILE_MODE);
 	if (directory->lock_fd < 0)
 		return io_told(problem, path, errno);
 	error = io_take_lock(directory, path, LOCK_EX, problem);
@@ -432,7 +446,9 @@ static enum qr_error open_all(struct store_directory *directory, const char *pat
 			"or xfs, or run with --direct-io=off",
 			path);
 	}
-	return fsync(directory->fd) == 0 ? QR_OK : io_told(problem, path, errno);
+	if (fsync(directory->fd) != 0)
+		return io_told(problem, path, errno);
+	return store_journal_replay(directory, path, problem);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): six, and each is the caller's to say */
@@ -441,7 +457,7 @@ enum qr_error store_directory_open(const char *path, uint64_t cluster, qr_node n
 				   struct store_problem *ret_problem)
 {
 	const struct store_identity identity = {.cluster = cluster, .node = node};
-	struct store_directory directory = {.fd = -1, .lock_fd = -1};
+	struct store_directory directory = {.fd = -1, .lock_fd = -1, .identity = identity};
 	enum qr_error error;
 
 	QR_ASSERT(node >= 1 && node <= QR_NODE_MAX);
@@ -487,6 +503,13 @@ enum qr_error store_directory_inspect(const char *path, bool running,
 		}
 	}
 	if (error == QR_OK) {
+		directory.identity = *ret_identity;
+		/* A running node's files are complete up to what their slots say. */
+		if (ret_identity->secret != 0 &&
+		    !(running && store_directory_is_in_use(&directory)))
+			error = io_replay_load(&directory, path, ret_problem);
+	}
+	if (error == QR_OK) {
 		*ret_directory = directory;
 	} else {
 		store_directory_close(&directory);
@@ -496,6 +519,7 @@ enum qr_error store_directory_inspect(const char *path, bool running,
 
 void store_directory_close(struct store_directory *directory)
 {
+	io_replay_free(directory);
 	if (directory->lock_fd > 0)
 		(void)close(directory->lock_fd);
 	if (directory->fd > 0)
@@ -532,7 +556,7 @@ static enum qr_error scan_group(int folder, const char *name, struct store_exten
 		return io_told(problem, name, errno);
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
 	while ((entry = readdir(stream)) != NULL) {
-		if (ends_with(entry->d_name, TEMPORARY_SUFFIX))
+		if (ends_with(entry->d_name, IO_TEMPORARY_SUFFIX))
 			(void)unlinkat(folder, entry->d_name, 0);
 		if (!parse_segment(entry->d_name, &segment))
 			continue;
@@ -599,7 +623,7 @@ static enum qr_error create_snapshots(int folder, struct store_extent *segments,
 		int fd;
 
 		store_snapshot_name(name, number);
-		fd = openat(folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, FILE_MODE);
+		fd = openat(folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, IO_FILE_MODE);
 		if (fd < 0 || fstat(fd, &status) != 0 || close(fd) != 0)
 			return io_told(problem, name, errno);
 		if (status.st_size != 0)

@@ -141,7 +141,7 @@ void io_files_use(struct store_io *io, uint32_t request)
 {
 	const struct store_op *op = &io->requests[request].op;
 	uint64_t segment = op->segment + (is_snapshot(op->kind) ? IO_SNAPSHOT_SEGMENT : 0);
-	uint32_t group = io_group_find(io, op->group);
+	uint32_t group = io->requests[request].group;
 	uint32_t number = find(io, group, segment);
 	struct io_file *file;
 

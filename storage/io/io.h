@@ -15,6 +15,7 @@
  *   DIR/nodes, DIR/nodes-2              nodes that came, moved or left since: nodes.h
  *   DIR/policy, DIR/policy-2            the security mode and the revoked tickets: policy.h
  *   DIR/formats, DIR/formats-2          the log formats that other nodes support: support.h
+ *   DIR/journal-%u                      a core's small writes, while many groups write: journal.c
  *   DIR/group-%08x/state                two hard-state slots
  *   DIR/group-%08x/snapshot-%u          snapshots, by turns; empty until they are used
  *   DIR/group-%08x/%016x.seg            segments, by number
@@ -28,13 +29,25 @@
 
 /* ---- a node's data directory ---- */
 
+struct store_identity {
+	uint64_t cluster;
+	qr_node node;
+	uint64_t secret; /* of the journals; 0: they hold nothing */
+};
+
+/** The records that a crash has left in the journals. */
+struct store_replay;
+
 struct store_directory {
 	int fd;
 	int lock_fd;
-	bool direct;	/* O_DIRECT is in use */
-	bool lost_data; /* it held more once: groups that are not here are lost, and not new */
-	bool is_first;	/* it remembers no start before this one */
-	bool unproven;	/* it began empty, and nobody has shown yet that it is new */
+	struct store_identity identity;
+	struct store_replay
+		*replay; /* after store_directory_inspect of a crashed node; else NULL */
+	bool direct;	 /* O_DIRECT is in use */
+	bool lost_data;	 /* it held more once: groups that are not here are lost, and not new */
+	bool is_first;	 /* it remembers no start before this one */
+	bool unproven;	 /* it began empty, and nobody has shown yet that it is new */
 };
 
 /** What a person needs to see when a directory is refused. */
@@ -44,12 +57,12 @@ struct store_problem {
 
 /**
  * Open, or create, the data directory of a node: takes the lock, checks or writes its identity
- * file.
+ * file, and replays its journals.
  *
  * @param direct  whether to insist on O_DIRECT.
  * Errors: QR_LOCKED, QR_FOREIGN (cluster or node), QR_VERSION, QR_NO_DIRECT_IO, QR_NO_SPACE, QR_IO,
- *         QR_CORRUPT (no valid identity where there are logs); ret_problem then names the cause and
- *         the next step.
+ *         QR_CORRUPT (no valid identity where there are logs, or a damaged journal); ret_problem
+ *         then names the cause and the next step.
  */
 QR_MUST_USE enum qr_error store_directory_open(const char *path, uint64_t cluster, qr_node node,
 					       bool direct, struct store_directory *ret_directory,
@@ -86,11 +99,6 @@ QR_MUST_USE enum qr_error store_directory_lose_group(struct store_directory *dir
 						     struct store_problem *ret_problem);
 /** Closing it lets the lock go. A zeroed or half-opened one is fine. */
 void store_directory_close(struct store_directory *directory);
-
-struct store_identity {
-	uint64_t cluster;
-	qr_node node;
-};
 
 /**
  * Open the directory of a node, to look at it: writes nothing, and shares the lock with others that
@@ -140,10 +148,35 @@ QR_MUST_USE enum qr_error store_directory_group(struct store_directory *director
 						struct store_extent *ret_segments,
 						struct store_problem *ret_problem);
 
+struct store_journal_file {
+	int fd;		      /* the caller closes it, after the ring */
+	uint32_t blocks;      /* of its ring */
+	uint32_t writers_min; /* so many groups must write within a second to use it */
+	uint64_t secret;
+};
+
+/**
+ * Open a core's journal, once after each store_directory_open. A missing one is created with
+ * `file->blocks`. From here until store_journal_replay, earlier releases refuse the directory.
+ * @return false: the core has to do without one, for example on a disk that is nearly full.
+ */
+bool store_journal_open(struct store_directory *directory, unsigned core,
+			struct store_journal_file *file);
+/**
+ * Write the journals' records to their own files. No ring may exist.
+ * Errors: QR_CORRUPT, QR_NO_MEMORY, QR_NO_SPACE, QR_IO.
+ */
+QR_MUST_USE enum qr_error store_journal_replay(struct store_directory *directory, const char *path,
+					       struct store_problem *ret_problem);
+/** Bring what a READ or READ_SLOTS has read up to date. @param replay  may be NULL. */
+void store_replay_overlay(const struct store_replay *replay, qr_group group,
+			  const struct store_op *op);
+
 /** What the ring needs of a group. */
 struct store_group_files {
 	int folder;
 	int state;
+	const struct store_journal_file *journal; /* that the ring uses from now on; may be NULL */
 };
 
 /** Open them. Errors: QR_NOT_FOUND, QR_NO_DIRECT_IO, QR_IO. */
@@ -194,12 +227,15 @@ void store_io_destroy(struct store_io *io);
  * on its state fails, and the group says so.
  */
 void store_io_attach(struct store_io *io, qr_group group, const struct store_group_files *files);
-/** Nothing of it is in flight. Its files are closed here: what is removed then is free. */
-void store_io_detach(struct store_io *io, qr_group group);
+/**
+ * Nothing of it is in flight. Its files are closed here: what is removed then is free.
+ * @return false: the journal still has records of it; reap, and try again.
+ */
+QR_MUST_USE bool store_io_detach(struct store_io *io, qr_group group);
 
 /** Start operations. @return how many were taken; the rest is offered again later. */
 unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsigned count);
-/** Completions that are there; never waits. */
+/** Completions that are there; never waits. Call it regularly: the journal works meanwhile. */
 unsigned store_io_reap(struct store_io *io, struct store_completion *completions, unsigned max);
 unsigned store_io_inflight(const struct store_io *io);
 /** For an idle core that sleeps: see store_io_await. */

@@ -4,8 +4,8 @@
  * An operation takes a request. Reads, writes and syncs need their segment's file in the ring's
  * table (files.c), may wait for it to be opened, and then are one submission each: with the
  * registered buffer that their memory lies in, if there is one, and RWF_DSYNC on what must be on
- * stable media when it completes. PREPARE and FILL are chains (segment.c). A finished request waits
- * in a list for the next reap.
+ * stable media when it completes. PREPARE and FILL are chains (segment.c). The journal may take a
+ * small write instead (journal.c). A finished request waits in a list for the next reap.
  *
  * A thread that sleeps is woken by an eventfd. The ring's own descriptor is not enough: with
  * DEFER_TASKRUN a completion waits for the thread to ask for it, and kernels later than 6.1 wake
@@ -15,7 +15,7 @@
  * all of its bytes were written with RWF_DSYNC. Short, failed or cancelled ones are errors, and
  * nothing is tried again.
  */
-#include "storage/io/internal.h"
+#include "storage/io/journal.h"
 
 #include "consensus/base/assert.h"
 #include "storage/format/slot.h"
@@ -77,7 +77,7 @@ uint32_t io_group_find(const struct store_io *io, qr_group group)
 {
 	uint32_t i = 0;
 
-	while (i < io->group_count && (io->groups[i].group != group || io->groups[i].vacant))
+	while (i < io->group_count && (io->numbers[i] != group || io->groups[i].vacant))
 		i++;
 	QR_ASSERT(i < io->group_count);
 	return i;
@@ -128,8 +128,7 @@ void io_request_start(struct store_io *io, uint32_t number)
 	const struct io_request *request = &io->requests[number];
 	const struct store_op *op = &request->op;
 	int buffer = buffer_of(io, op);
-	int file = is_slot(op->kind) ? (int)io_group_find(io, op->group)
-				     : io_file_number(io, request->file);
+	int file = is_slot(op->kind) ? (int)request->group : io_file_number(io, request->file);
 	struct io_uring_sqe *sqe;
 
 	if (op->kind == STORE_OP_FILL && !io_fill_only_allocates(io, op)) {
@@ -169,7 +168,32 @@ void io_request_finish(struct store_io *io, uint32_t number, enum qr_error resul
 	if (request->file != IO_NONE)
 		io_files_release(io, request->file);
 	request->file = IO_NONE;
-	io_list_push(io, &io->finished, number);
+	if (number == io->depth) {
+		io_writeback_written(io, result);
+	} else {
+		io_list_push(io, &io->finished, number);
+	}
+}
+
+void io_request_issue(struct store_io *io, uint32_t number)
+{
+	enum store_op_kind kind = io->requests[number].op.kind;
+
+	if (kind == STORE_OP_PREPARE) {
+		io_prepare_begin(io, number);
+	} else if (kind == STORE_OP_DROP) {
+		io_drop_begin(io, number);
+	} else if (is_slot(kind)) {
+		io_request_start(io, number);
+	} else {
+		io_files_use(io, number);
+	}
+}
+
+void io_request_begin(struct store_io *io, uint32_t number)
+{
+	if (!io_journal_take(io, number))
+		io_request_issue(io, number);
 }
 
 void io_enable(struct store_io *io)
@@ -196,18 +220,14 @@ unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsign
 
 		io->free = request->next;
 		io->inflight++;
-		*request = (struct io_request){.op = ops[taken], .file = IO_NONE, .next = IO_NONE};
-		if (request->op.kind == STORE_OP_PREPARE) {
-			io_prepare_begin(io, number);
-		} else if (request->op.kind == STORE_OP_DROP) {
-			io_drop_begin(io, number);
-		} else if (is_slot(request->op.kind)) {
-			io_request_start(io, number);
-		} else {
-			io_files_use(io, number);
-		}
+		*request = (struct io_request){.op = ops[taken],
+					       .group = io_group_find(io, ops[taken].group),
+					       .file = IO_NONE,
+					       .next = IO_NONE};
+		io_request_begin(io, number);
 		taken++;
 	}
+	io_journal_advance(io);
 	if (io_uring_sq_ready(&io->ring) > 0) {
 		(void)io_uring_submit(
 			&io->ring); /* what is not taken now is offered at the next reap */
@@ -233,7 +253,7 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 
 	switch ((enum io_user)(user_data >> 32)) {
 	case IO_USER_REQUEST:
-		QR_ASSERT(number < io->depth);
+		QR_ASSERT(number <= io->depth);
 		if (io->requests[number].op.kind == STORE_OP_DROP &&
 		    io_drop_go_on(io, number, result))
 			break;
@@ -253,6 +273,9 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 		break;
 	case IO_USER_PREPARE:
 		io_prepare_advance(io, number, result);
+		break;
+	case IO_USER_BATCH:
+		io_journal_written(io, number, result);
 		break;
 	default:
 		QR_ASSERT(false);
@@ -278,6 +301,7 @@ static void drain(struct store_io *io)
 			handle(io, cqes[i]->user_data, cqes[i]->res);
 		io_uring_cq_advance(&io->ring, count);
 	}
+	io_journal_advance(io);
 	if (io_uring_sq_ready(&io->ring) > 0)
 		(void)io_uring_submit(&io->ring);
 }
@@ -288,7 +312,7 @@ unsigned store_io_reap(struct store_io *io, struct store_completion *completions
 	uint32_t number;
 
 	(void)io_uring_cq_eventfd_toggle(&io->ring, false);
-	if (io->inflight == 0)
+	if (io->inflight == 0 && io->journal.memory == NULL)
 		return 0;
 	io_enable(io);
 	drain(io);
@@ -301,6 +325,7 @@ unsigned store_io_reap(struct store_io *io, struct store_completion *completions
 			.tag = request->op.tag,
 			.result = request->result,
 			.written = request->written,
+			.journaled = request->journaled,
 			.asked_ns = request->op.asked_ns,
 		};
 		request->next = io->free;
@@ -489,11 +514,12 @@ static bool allocate(struct store_io *io)
 
 	io->zeros = zeros == MAP_FAILED ? NULL : zeros;
 	io->groups = calloc(io->group_count + 1, sizeof(*io->groups));
+	io->numbers = calloc(io->group_count + 1, sizeof(*io->numbers));
 	io->buffers = calloc(io->buffer_count + 1, sizeof(*io->buffers));
 	io->files = calloc(io->file_count, sizeof(*io->files));
-	io->requests = calloc(io->depth, sizeof(*io->requests));
-	return io->zeros != NULL && io->groups != NULL && io->buffers != NULL &&
-	       io->files != NULL && io->requests != NULL;
+	io->requests = calloc(io->depth + 1, sizeof(*io->requests));
+	return io->zeros != NULL && io->groups != NULL && io->numbers != NULL &&
+	       io->buffers != NULL && io->files != NULL && io->requests != NULL;
 }
 
 static void set_up_lists(struct store_io *io)
@@ -520,12 +546,12 @@ static uint32_t file_count_for(const struct store_io_parameters *parameters)
 	if (count < FILES_MIN && parameters->files_max == 0)
 		count = FILES_MIN;
 	/*
-	 * Every request pins one file at most, and of every group one is closed at a time: with one
-	 * more there is always one to replace.
+	 * Every request and the writeback pin one file at most, and of every group one is closed at
+	 * a time: with one more there is always one to replace.
 	 */
-	return count > parameters->depth + parameters->places
+	return count > parameters->depth + 1 + parameters->places
 		       ? count
-		       : parameters->depth + parameters->places + 1;
+		       : parameters->depth + 1 + parameters->places + 1;
 }
 
 enum qr_error store_io_create(const struct store_io_parameters *parameters,
@@ -570,10 +596,11 @@ void store_io_destroy(struct store_io *io)
 
 	if (io == NULL)
 		return;
+	io->is_ending = true;
 	while (io->ring_exists && io->inflight > 0) {
 		struct io_uring_cqe *cqe;
 
-		if (store_io_reap(io, completions, REAP_BATCH) == 0 &&
+		if (store_io_reap(io, completions, REAP_BATCH) == 0 && io->inflight > 0 &&
 		    io_uring_wait_cqe(&io->ring, &cqe) < 0)
 			break; /* another thread's ring: the kernel waits when it closes it */
 	}
@@ -585,7 +612,9 @@ void store_io_destroy(struct store_io *io)
 		(void)close(io->event_fd);
 	if (io->zeros != NULL)
 		(void)munmap(io->zeros, ZEROS_BYTES);
+	io_journal_end(io);
 	free(io->groups);
+	free(io->numbers);
 	free(io->buffers);
 	free(io->files);
 	free(io->requests);

@@ -209,7 +209,7 @@ static void begin_file(struct store_io *io, const struct store_op *op)
 	struct io_file *file = &io->files[prepare->file];
 
 	*file = (struct io_file){.state = IO_FILE_OPENING,
-				 .group = io_group_find(io, op->group),
+				 .group = io->requests[prepare->request].group,
 				 .segment = op->segment,
 				 .pins = 1,
 				 .used = ++io->clock,
@@ -263,7 +263,7 @@ void io_prepare_begin(struct store_io *io, uint32_t request)
 void io_drop_begin(struct store_io *io, uint32_t number)
 {
 	struct io_request *request = &io->requests[number];
-	uint32_t group = io_group_find(io, request->op.group);
+	uint32_t group = request->group;
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_REQUEST, number);
 
 	io_files_forget(io, group, request->op.segment);
@@ -281,7 +281,7 @@ bool io_drop_go_on(struct store_io *io, uint32_t number, int result)
 		return false;
 	request->unlinked = true;
 	sqe = io_sqe(io, IO_USER_REQUEST, number);
-	io_uring_prep_fsync(sqe, io->groups[io_group_find(io, request->op.group)].fd, 0);
+	io_uring_prep_fsync(sqe, io->groups[request->group].fd, 0);
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_REQUEST, number));
 	return true;
 }

@@ -12,7 +12,6 @@
 #include "storage/tool/reads.h"
 
 #include "consensus/base/assert.h"
-#include "storage/io/io.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +27,7 @@ struct tool_reads {
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	int folder;
+	const struct store_replay *replay;
 	bool stops;
 	/* Positions that only grow: reaped <= done <= submitted. */
 	uint32_t submitted;
@@ -98,6 +98,7 @@ static void *run(void *argument)
 		op = reads->ops[reads->done % OPS_MAX];
 		(void)pthread_mutex_unlock(&reads->lock);
 		result = read_segment(reads, &op);
+		store_replay_overlay(reads->replay, op.group, &op);
 		(void)pthread_mutex_lock(&reads->lock);
 		reads->results[reads->done % OPS_MAX] = result;
 		reads->done++;
@@ -107,13 +108,14 @@ static void *run(void *argument)
 	return NULL;
 }
 
-struct tool_reads *tool_reads_create(int folder)
+struct tool_reads *tool_reads_create(int folder, const struct store_replay *replay)
 {
 	struct tool_reads *reads = calloc(1, sizeof(*reads));
 
 	if (reads == NULL)
 		return NULL;
 	reads->folder = folder;
+	reads->replay = replay;
 	reads->segment_fd = -1;
 	(void)pthread_mutex_init(&reads->lock, NULL);
 	(void)pthread_cond_init(&reads->changed, NULL);

@@ -3,12 +3,12 @@
 #define QR_STORE_TOOL_READS_H
 
 #include "consensus/base/error.h"
-#include "storage/engine/op.h"
+#include "storage/io/io.h"
 
 struct tool_reads;
 
 /** @param folder  of a group; outlives it. @return NULL: there is no memory, or no thread. */
-struct tool_reads *tool_reads_create(int folder);
+struct tool_reads *tool_reads_create(int folder, const struct store_replay *replay);
 /** What was not begun is dropped, and the one under way is waited for. NULL is fine. */
 void tool_reads_destroy(struct tool_reads *reads);
 

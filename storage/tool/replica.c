@@ -93,6 +93,7 @@ static enum qr_error read_slots(const struct tool_replica *replica, const struct
 		return errno == ENOENT ? QR_CORRUPT : QR_IO;
 	error = tool_read_at(fd, op);
 	(void)close(fd);
+	store_replay_overlay(replica->replay, replica->group, op);
 	return error == QR_NOT_FOUND ? QR_CORRUPT : error;
 }
 
@@ -182,7 +183,7 @@ static enum qr_error create_log(struct tool_replica *replica,
 		      MADV_HUGEPAGE); /* else reads are of 4 KiB pages */
 	qr_arena_init(&arena, replica->memory, size_bytes);
 	replica->log = store_log_create(&arena, &parameters);
-	replica->reads = tool_reads_create(replica->folder);
+	replica->reads = tool_reads_create(replica->folder, replica->replay);
 	return replica->reads != NULL ? QR_OK : QR_NO_MEMORY;
 }
 
@@ -194,6 +195,7 @@ enum qr_error tool_replica_slot(const struct tool_replica *replica, struct store
 
 	for (unsigned number = 0; number < STORE_SLOTS; number++) {
 		const struct store_op op = {
+			.kind = STORE_OP_READ_SLOTS,
 			.offset_bytes = (uint64_t)number * STORE_SLOT_BYTES,
 			.data = slots + (size_t)number * STORE_SLOT_BYTES,
 			.size_bytes = STORE_SLOT_BYTES,
@@ -243,7 +245,8 @@ enum qr_error tool_replica_look(const struct tool_directory *directory, qr_group
 	char name[STORE_NAME_BYTES];
 	enum qr_error error;
 
-	*ret_replica = (struct tool_replica){.folder = -1};
+	*ret_replica = (struct tool_replica){
+		.folder = -1, .group = group, .replay = directory->directory.replay};
 	store_group_name(name, group);
 	ret_replica->folder =
 		openat(directory->directory.fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -33,6 +33,8 @@ bool tool_directory_has(const struct tool_directory *directory, qr_group group);
 
 struct tool_replica {
 	int folder;
+	qr_group group;
+	const struct store_replay *replay; /* of its directory */
 	struct tool_reads *reads;
 	struct store_extent segments;
 	uint8_t *memory;

@@ -1,0 +1,58 @@
+/*
+ * A core's journal as bytes: a ring of batches, each with records for the files of several groups.
+ * docs/formats/log.md has the layout and the rules for replay.
+ *
+ * Positions count blocks from the node's start, and never wrap. A batch lies in the file at its
+ * position modulo the ring's size. The file is one largest batch longer, so no batch wraps.
+ */
+#ifndef QR_STORE_FORMAT_JOURNAL_H
+#define QR_STORE_FORMAT_JOURNAL_H
+
+#include "consensus/base/codec.h"
+
+#define STORE_BATCH_HEADER_BYTES 48u
+#define STORE_BATCH_BLOCKS_MAX 64u
+#define STORE_BATCHES_INFLIGHT 3u
+/* Batches in flight overwrite at most this much of the ring, so no needed record lies there. */
+#define STORE_JOURNAL_MARGIN_BLOCKS ((uint64_t)STORE_BATCHES_INFLIGHT * STORE_BATCH_BLOCKS_MAX)
+#define STORE_JOURNAL_BLOCKS_MIN 512u
+#define STORE_JOURNAL_BLOCKS_MAX 16384u
+#define STORE_RECORD_HEADER_BYTES 24u
+
+struct store_batch {
+	uint64_t position;
+	uint64_t tail;	  /* the records of all batches before this position are in their files */
+	uint64_t durable; /* all batches before this position were on stable media */
+	uint32_t size_bytes; /* header and records */
+};
+
+enum store_record_kind {
+	STORE_RECORD_SEGMENT = 1, /* one block of a segment */
+	STORE_RECORD_SLOT,	  /* one block of the state file */
+	STORE_RECORD_VOID,	  /* the group's earlier records must not be replayed */
+};
+
+struct store_record {
+	enum store_record_kind kind;
+	qr_group group;
+	uint64_t segment;
+	uint32_t block;	      /* in the file */
+	uint32_t previous;    /* the byte offset in the journal of the group's previous record */
+	struct qr_span bytes; /* the block's beginning; zeros follow */
+};
+
+/** Write the header in front of the records. @param secret  seeds the hash. */
+void store_batch_seal(uint8_t *bytes, const struct store_batch *batch, uint64_t secret);
+/** @return false: no batch that was sealed with this secret begins at `bytes`. */
+bool store_batch_decode(struct qr_span bytes, uint64_t secret, struct store_batch *ret_batch);
+
+/** A block without the zeros at its end. */
+struct qr_span store_record_trim(const uint8_t block[QR_BLOCK_BYTES]);
+/** @return the bytes that the record takes. */
+uint32_t store_record_encode(uint8_t *bytes, const struct store_record *record);
+/** Errors: QR_AGAIN (the end), QR_MALFORMED. */
+QR_MUST_USE enum qr_error store_record_next(struct qr_reader *reader,
+					    struct store_record *ret_record);
+void store_record_expand(const struct store_record *record, uint8_t block[QR_BLOCK_BYTES]);
+
+#endif

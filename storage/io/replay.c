@@ -1,0 +1,421 @@
+/*
+ * The journals of a directory while no ring writes them: creating one, and finding the records that
+ * a crash has left in them. A node writes those records to their files; a tool only reads them.
+ *
+ * Journals count only while the identity file holds their secret. That identity has a version which
+ * earlier releases refuse, so none of them starts without the records. A replay ends by taking the
+ * secret away, and a crash before that repeats the replay.
+ */
+#include "storage/io/internal.h"
+
+#include "consensus/base/search.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define JOURNALS_MAX 256 /* one for each core */
+#define FREE_TIMES 8u	 /* a new journal takes at most an eighth of the free space */
+#define PIECE_BYTES ((size_t)STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
+
+/** A record to replay. */
+struct item {
+	qr_group group;
+	size_t order;
+	struct store_record record;
+};
+
+struct store_replay {
+	uint8_t *journals[JOURNALS_MAX]; /* the files' bytes */
+	struct item *items;		 /* by group, then oldest first */
+	size_t count;
+	size_t room;
+};
+
+static void name_journal(char name[STORE_NAME_BYTES], unsigned core, const char *suffix)
+{
+	(void)snprintf(name, STORE_NAME_BYTES, "journal-%u%s", core, suffix);
+}
+
+/** @return the blocks of the journal's ring; 0: no journal has the file's size. */
+static uint32_t ring_blocks(int fd)
+{
+	struct stat status;
+	off_t blocks;
+
+	if (fstat(fd, &status) != 0 || status.st_size % QR_BLOCK_BYTES != 0)
+		return 0;
+	blocks = status.st_size / QR_BLOCK_BYTES - STORE_BATCH_BLOCKS_MAX;
+	return blocks >= STORE_JOURNAL_BLOCKS_MIN && blocks <= STORE_JOURNAL_BLOCKS_MAX
+		       ? (uint32_t)blocks
+		       : 0;
+}
+
+/* ---- creating ---- */
+
+/** Written space spares each batch an update of the file system's metadata. */
+static bool create_journal(const struct store_directory *directory, unsigned core, uint32_t blocks)
+{
+	static _Alignas(QR_BLOCK_BYTES) uint8_t zeros[PIECE_BYTES];
+	size_t size_bytes = ((size_t)blocks + STORE_BATCH_BLOCKS_MAX) * QR_BLOCK_BYTES;
+	int flags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | (directory->direct ? O_DIRECT : 0);
+	char temporary[STORE_NAME_BYTES];
+	char name[STORE_NAME_BYTES];
+	struct store_problem problem;
+	struct statvfs disk;
+	bool is_written;
+	int fd;
+
+	if (fstatvfs(directory->fd, &disk) != 0 ||
+	    disk.f_bavail * disk.f_frsize < FREE_TIMES * size_bytes)
+		return false;
+	name_journal(name, core, "");
+	name_journal(temporary, core, IO_TEMPORARY_SUFFIX);
+	fd = openat(directory->fd, temporary, flags, IO_FILE_MODE);
+	is_written = fd >= 0;
+	for (size_t at = 0; is_written && at < size_bytes; at += PIECE_BYTES) {
+		size_t piece_bytes = size_bytes - at < PIECE_BYTES ? size_bytes - at : PIECE_BYTES;
+
+		is_written = write(fd, zeros, piece_bytes) == (ssize_t)piece_bytes;
+	}
+	is_written = is_written && fsync(fd) == 0 &&
+		     io_take_beside(directory->fd, name, &problem) == QR_OK;
+	if (fd >= 0)
+		(void)close(fd);
+	(void)unlinkat(directory->fd, temporary, 0);
+	return is_written;
+}
+
+static bool choose_secret(struct store_directory *directory)
+{
+	struct store_identity identity = directory->identity;
+	struct store_problem problem;
+
+	if (getrandom(&identity.secret, sizeof(identity.secret), 0) != sizeof(identity.secret) ||
+	    identity.secret == 0 || io_write_identity(directory->fd, &identity, &problem) != QR_OK)
+		return false;
+	directory->identity = identity;
+	return true;
+}
+
+bool store_journal_open(struct store_directory *directory, unsigned core,
+			struct store_journal_file *file)
+{
+	int flags = O_WRONLY | O_CLOEXEC | (directory->direct ? O_DIRECT : 0);
+	char name[STORE_NAME_BYTES];
+	int fd;
+
+	name_journal(name, core, "");
+	fd = openat(directory->fd, name, flags);
+	if (fd < 0 && errno == ENOENT && create_journal(directory, core, file->blocks))
+		fd = openat(directory->fd, name, flags);
+	if (fd < 0)
+		return false;
+	if (ring_blocks(fd) == 0 ||
+	    (directory->identity.secret == 0 && !choose_secret(directory))) {
+		(void)close(fd);
+		return false;
+	}
+	file->fd = fd;
+	file->blocks = ring_blocks(fd);
+	file->secret = directory->identity.secret;
+	return true;
+}
+
+/* ---- finding the records ---- */
+
+/** One journal in memory. */
+struct ring {
+	const uint8_t *bytes;
+	uint32_t blocks;
+	uint64_t secret;
+};
+
+static const uint8_t *bytes_at(const struct ring *ring, uint64_t position)
+{
+	return ring->bytes + position % ring->blocks * QR_BLOCK_BYTES;
+}
+
+/** True if a batch of any lap begins at this place of the ring. */
+static bool find_batch(const struct ring *ring, uint64_t position, struct store_batch *ret_batch)
+{
+	return store_batch_decode((struct qr_span){bytes_at(ring, position), PIECE_BYTES},
+				  ring->secret, ret_batch) &&
+	       ret_batch->position % ring->blocks == position % ring->blocks;
+}
+
+static enum qr_error add_records(struct store_replay *replay, const uint8_t *bytes,
+				 const struct store_batch *batch)
+{
+	struct qr_reader reader = qr_reader_over(bytes + STORE_BATCH_HEADER_BYTES,
+						 batch->size_bytes - STORE_BATCH_HEADER_BYTES);
+	struct store_record record;
+	enum qr_error error;
+
+	while ((error = store_record_next(&reader, &record)) == QR_OK) {
+		if (replay->count == replay->room) {
+			size_t room = 2 * replay->room + 1024;
+			struct item *more = reallocarray(replay->items, room, sizeof(*more));
+
+			if (more == NULL)
+				return QR_NO_MEMORY;
+			replay->items = more;
+			replay->room = room;
+		}
+		replay->items[replay->count] = (struct item){record.group, replay->count, record};
+		replay->count++;
+	}
+	return error == QR_AGAIN ? QR_OK : QR_CORRUPT;
+}
+
+/**
+ * Take the batches from the newest one's tail on. Batches in flight may have overwritten the ring's
+ * oldest part, with VOID records in it, so that part never counts. Batches that were in flight may
+ * be missing; a batch that was durable may not.
+ */
+static enum qr_error add_batches(struct store_replay *replay, const struct ring *ring)
+{
+	struct store_batch newest = {0};
+	struct store_batch batch;
+	uint64_t position;
+	uint64_t end;
+	bool may_skip;
+
+	for (uint32_t block = 0; block < ring->blocks; block++) {
+		if (find_batch(ring, block, &batch) && batch.position >= newest.position)
+			newest = batch;
+	}
+	end = newest.position + qr_blocks_for(newest.size_bytes);
+	may_skip = newest.tail + ring->blocks < end + STORE_JOURNAL_MARGIN_BLOCKS;
+	position = may_skip ? end + STORE_JOURNAL_MARGIN_BLOCKS - ring->blocks : newest.tail;
+	while (position < end) {
+		enum qr_error error = QR_OK;
+
+		if (find_batch(ring, position, &batch) && batch.position == position) {
+			error = add_records(replay, bytes_at(ring, position), &batch);
+			position += qr_blocks_for(batch.size_bytes);
+			may_skip = false;
+		} else if (position++ < newest.durable && !may_skip) {
+			error = QR_CORRUPT;
+		}
+		if (error != QR_OK)
+			return error;
+	}
+	return QR_OK;
+}
+
+static enum qr_error add_journal(struct store_replay *replay, unsigned core, int fd,
+				 uint64_t secret)
+{
+	struct ring ring = {.blocks = ring_blocks(fd), .secret = secret};
+	size_t size_bytes = ((size_t)ring.blocks + STORE_BATCH_BLOCKS_MAX) * QR_BLOCK_BYTES;
+
+	if (ring.blocks == 0)
+		return QR_CORRUPT;
+	ring.bytes = replay->journals[core] = malloc(size_bytes);
+	if (ring.bytes == NULL)
+		return QR_NO_MEMORY;
+	if (pread(fd, replay->journals[core], size_bytes, 0) != (ssize_t)size_bytes)
+		return QR_CORRUPT;
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* it would slow direct writes down */
+	return add_batches(replay, &ring);
+}
+
+static int by_group(const void *left, const void *right)
+{
+	const struct item *a = left;
+	const struct item *b = right;
+
+	if (a->group != b->group)
+		return a->group < b->group ? -1 : 1;
+	return (a->order > b->order) - (a->order < b->order);
+}
+
+static void drop_voided(struct store_replay *replay)
+{
+	size_t kept = 0;
+
+	if (replay->count != 0)
+		qsort(replay->items, replay->count, sizeof(*replay->items), by_group);
+	for (size_t i = 0; i < replay->count; i++) {
+		struct item item = replay->items[i];
+
+		if (item.record.kind != STORE_RECORD_VOID)
+			replay->items[kept++] = item;
+		while (item.record.kind == STORE_RECORD_VOID && kept != 0 &&
+		       replay->items[kept - 1].group == item.group)
+			kept--;
+	}
+	replay->count = kept;
+}
+
+enum qr_error io_replay_load(struct store_directory *directory, const char *path,
+			     struct store_problem *problem)
+{
+	struct store_replay *replay = directory->replay = calloc(1, sizeof(*replay));
+	enum qr_error error = replay != NULL ? QR_OK : QR_NO_MEMORY;
+	char name[STORE_NAME_BYTES];
+
+	for (unsigned core = 0; core < JOURNALS_MAX && error == QR_OK; core++) {
+		int fd;
+
+		name_journal(name, core, "");
+		fd = openat(directory->fd, name, O_RDONLY | O_CLOEXEC);
+		if (fd < 0 && errno != ENOENT)
+			return io_told(problem, name, errno);
+		if (fd < 0)
+			continue;
+		error = add_journal(replay, core, fd, directory->identity.secret);
+		(void)close(fd);
+	}
+	if (error == QR_NO_MEMORY)
+		return store_problem_set(problem, error, "no memory to read the journal");
+	if (error != QR_OK) {
+		return store_problem_set(problem, error,
+					 "%s/%s is damaged: start this node with an empty "
+					 "directory and --lost-data",
+					 path, name);
+	}
+	drop_voided(replay);
+	return QR_OK;
+}
+
+void io_replay_free(struct store_directory *directory)
+{
+	struct store_replay *replay = directory->replay;
+
+	if (replay == NULL)
+		return;
+	for (unsigned core = 0; core < JOURNALS_MAX; core++)
+		free(replay->journals[core]);
+	free(replay->items);
+	free(replay);
+	directory->replay = NULL;
+}
+
+void store_replay_overlay(const struct store_replay *replay, qr_group group,
+			  const struct store_op *op)
+{
+	enum store_record_kind kind =
+		op->kind == STORE_OP_READ ? STORE_RECORD_SEGMENT : STORE_RECORD_SLOT;
+
+	if (replay == NULL)
+		return;
+	for (size_t i = QR_SEARCH(replay->items, (uint32_t)replay->count, group, group);
+	     i < replay->count && replay->items[i].group == group; i++) {
+		const struct store_record *record = &replay->items[i].record;
+		uint64_t at_bytes = (uint64_t)record->block * QR_BLOCK_BYTES;
+
+		if (record->kind == kind &&
+		    (kind == STORE_RECORD_SLOT || record->segment == op->segment) &&
+		    at_bytes >= op->offset_bytes && at_bytes < op->offset_bytes + op->size_bytes)
+			store_record_expand(record, op->data + (at_bytes - op->offset_bytes));
+	}
+}
+
+/* ---- writing them to their files ---- */
+
+static bool is_same_file(const struct store_record *a, const struct store_record *b)
+{
+	return a->group == b->group && a->kind == b->kind &&
+	       (a->kind == STORE_RECORD_SLOT || a->segment == b->segment);
+}
+
+/** The order of the records within each file stays. */
+static int by_file(const void *left, const void *right)
+{
+	const struct store_record *a = &((const struct item *)left)->record;
+	const struct store_record *b = &((const struct item *)right)->record;
+
+	if (a->group != b->group || is_same_file(a, b))
+		return by_group(left, right);
+	if (a->kind != b->kind)
+		return a->kind < b->kind ? -1 : 1;
+	return a->segment < b->segment ? -1 : 1;
+}
+
+/** A file that is missing was removed by hand; recovery deals with that. */
+static enum qr_error write_file(int folder, const struct item *items, size_t count,
+				struct store_problem *problem)
+{
+	char group[STORE_NAME_BYTES];
+	char file[STORE_NAME_BYTES] = STORE_STATE_NAME;
+	char path[2 * STORE_NAME_BYTES];
+	uint8_t block[QR_BLOCK_BYTES];
+	bool is_written = true;
+	enum qr_error error;
+	int fd;
+
+	store_group_name(group, items[0].group);
+	if (items[0].record.kind == STORE_RECORD_SEGMENT)
+		store_segment_name(file, items[0].record.segment);
+	(void)snprintf(path, sizeof(path), "%s/%s", group, file);
+	fd = openat(folder, path, O_WRONLY | O_CLOEXEC);
+	if (fd < 0)
+		return errno == ENOENT ? QR_OK : io_told(problem, path, errno);
+	errno = ENOSPC; /* for a short write */
+	for (size_t i = 0; i < count && is_written; i++) {
+		store_record_expand(&items[i].record, block);
+		is_written = pwrite(fd, block, sizeof(block),
+				    (off_t)items[i].record.block * QR_BLOCK_BYTES) == sizeof(block);
+	}
+	error = is_written && fdatasync(fd) == 0 ? QR_OK : io_told(problem, path, errno);
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	(void)close(fd);
+	return error;
+}
+
+static enum qr_error write_files(const struct store_directory *directory,
+				 struct store_problem *problem)
+{
+	struct store_replay *replay = directory->replay;
+	enum qr_error error = QR_OK;
+
+	if (replay->count != 0)
+		qsort(replay->items, replay->count, sizeof(*replay->items), by_file);
+	for (size_t first = 0, end = 0; first < replay->count && error == QR_OK; first = end) {
+		while (end < replay->count &&
+		       is_same_file(&replay->items[first].record, &replay->items[end].record))
+			end++;
+		error = write_file(directory->fd, &replay->items[first], end - first, problem);
+	}
+	return error;
+}
+
+/** A full disk has no room for another identity file, so the journals go instead. */
+static enum qr_error forget_secret(struct store_directory *directory, struct store_problem *problem)
+{
+	char name[STORE_NAME_BYTES];
+
+	directory->identity.secret = 0;
+	if (io_write_identity(directory->fd, &directory->identity, problem) == QR_OK)
+		return QR_OK;
+	for (unsigned core = 0; core < JOURNALS_MAX; core++) {
+		name_journal(name, core, "");
+		if (unlinkat(directory->fd, name, 0) != 0 && errno != ENOENT)
+			return io_told(problem, name, errno);
+	}
+	if (fsync(directory->fd) != 0)
+		return io_told(problem, name, errno);
+	(void)io_write_identity(directory->fd, &directory->identity, problem);
+	return QR_OK;
+}
+
+enum qr_error store_journal_replay(struct store_directory *directory, const char *path,
+				   struct store_problem *ret_problem)
+{
+	enum qr_error error;
+
+	if (directory->identity.secret == 0)
+		return QR_OK;
+	error = io_replay_load(directory, path, ret_problem);
+	if (error == QR_OK)
+		error = write_files(directory, ret_problem);
+	io_replay_free(directory);
+	return error == QR_OK ? forget_secret(directory, ret_problem) : error;
+}
