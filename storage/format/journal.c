@@ -51,6 +51,7 @@ bool store_batch_decode(struct qr_span bytes, uint64_t secret, struct store_batc
 	if (batch.size_bytes < STORE_BATCH_HEADER_BYTES || batch.size_bytes > bytes.size_bytes ||
 	    batch.size_bytes > STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES ||
 	    batch.position > STORE_COUNT_MAX || batch.tail > batch.position ||
+	    batch.position - batch.tail > STORE_JOURNAL_BLOCKS_MAX ||
 	    batch.durable > batch.position ||
 	    !XXH128_isEqual(hash, hash_batch(bytes.data, batch.size_bytes, secret)))
 		return false;

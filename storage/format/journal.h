@@ -13,7 +13,7 @@
 #define STORE_BATCH_HEADER_BYTES 48u
 #define STORE_BATCH_BLOCKS_MAX 64u
 #define STORE_BATCHES_INFLIGHT 3u
-/* Batches in flight overwrite at most this much of the ring, so no needed record lies there. */
+/* Each batch leaves this much of the ring free, so the batches in flight never reach its tail. */
 #define STORE_JOURNAL_MARGIN_BLOCKS ((uint64_t)STORE_BATCHES_INFLIGHT * STORE_BATCH_BLOCKS_MAX)
 #define STORE_JOURNAL_BLOCKS_MIN 512u
 #define STORE_JOURNAL_BLOCKS_MAX 16384u

@@ -173,34 +173,25 @@ static enum qr_error add_records(struct store_replay *replay, const uint8_t *byt
 	return error == QR_AGAIN ? QR_OK : QR_CORRUPT;
 }
 
-/**
- * Take the batches from the newest one's tail on. Batches in flight may have overwritten the ring's
- * oldest part, with VOID records in it, so that part never counts. Batches that were in flight may
- * be missing; a batch that was durable may not.
- */
+/** From the newest batch's tail on. Batches that were in flight may be missing, but no others. */
 static enum qr_error add_batches(struct store_replay *replay, const struct ring *ring)
 {
 	struct store_batch newest = {0};
 	struct store_batch batch;
-	uint64_t position;
 	uint64_t end;
-	bool may_skip;
 
 	for (uint32_t block = 0; block < ring->blocks; block++) {
 		if (find_batch(ring, block, &batch) && batch.position >= newest.position)
 			newest = batch;
 	}
 	end = newest.position + qr_blocks_for(newest.size_bytes);
-	may_skip = newest.tail + ring->blocks < end + STORE_JOURNAL_MARGIN_BLOCKS;
-	position = may_skip ? end + STORE_JOURNAL_MARGIN_BLOCKS - ring->blocks : newest.tail;
-	while (position < end) {
+	for (uint64_t position = newest.tail; position < end;) {
 		enum qr_error error = QR_OK;
 
 		if (find_batch(ring, position, &batch) && batch.position == position) {
 			error = add_records(replay, bytes_at(ring, position), &batch);
 			position += qr_blocks_for(batch.size_bytes);
-			may_skip = false;
-		} else if (position++ < newest.durable && !may_skip) {
+		} else if (position++ < newest.durable) {
 			error = QR_CORRUPT;
 		}
 		if (error != QR_OK)

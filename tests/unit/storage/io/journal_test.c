@@ -472,6 +472,34 @@ static void an_idle_core_leaves_nothing_to_replay(void **state)
 	check_files(NULL);
 }
 
+static void writes_go_to_their_files_while_the_journal_is_full(void **state)
+{
+	(void)state;
+	open_timeless_ring();
+	io->journal.writeback.group = 0; /* as if a writeback never ended */
+	for (uint32_t n = 0; n < STORE_JOURNAL_BLOCKS_MIN + 100; n++) {
+		assert_true(start(n % GROUPS, models[n % GROUPS].tail++, 1, true));
+		drain();
+	}
+	io->journal.writeback.group = IO_NONE;
+	assert_in_range(journaled_count, 100, STORE_JOURNAL_BLOCKS_MIN);
+	cut_power();
+	check_after_the_cut();
+}
+
+static void a_group_leaves_only_when_its_void_record_is_durable(void **state)
+{
+	(void)state;
+	open_timeless_ring();
+	write_each(GROUPS);
+	assert_false(store_io_detach(io, 1));
+	drain();
+	assert_false(store_io_detach(io, 1));
+	assert_int_not_equal(io->groups[1].journal.void_end, 0);
+	assert_false(store_io_detach(io, 1));
+	TURN_UNTIL(store_io_detach(io, 1));
+}
+
 static uint16_t identity_version(void)
 {
 	uint8_t bytes[6];
@@ -536,6 +564,8 @@ int main(void)
 		TEST(only_many_writers_use_the_journal),
 		TEST(the_writes_of_one_turn_share_a_batch),
 		TEST(an_idle_core_leaves_nothing_to_replay),
+		TEST(writes_go_to_their_files_while_the_journal_is_full),
+		TEST(a_group_leaves_only_when_its_void_record_is_durable),
 		TEST(the_identity_has_another_version_until_the_replay),
 		TEST(a_damaged_batch_is_not_taken_for_the_end),
 		TEST(a_failed_batch_fails_its_writes_and_keeps_earlier_ones),
