@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define SMALL_WINDOW_BLOCKS 32 /* the least that [storage] window allows */
+#define CROWDED_GROUPS 128u
 #define INFLIGHT_BYTES (4u << 20)
 #define READERS_FOR_CLIENTS 4u
 #define REMOTE_MTU 1500u /* between clients and nodes: not fragmented on the way */
@@ -346,6 +347,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		.geometry = {.segment_blocks = qr_blocks_for(from->segment_bytes),
 			     .stride_blocks = qr_blocks_for(from->stride_bytes)},
 		.window_blocks = qr_blocks_for(from->window_bytes),
+		.crowded_groups = CROWDED_GROUPS,
 		.small_blocks = SMALL_WINDOW_BLOCKS,
 		.write_depth = from->write_depth,
 		.write_max_blocks = qr_blocks_for(from->write_max_bytes),

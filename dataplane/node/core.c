@@ -14,7 +14,7 @@
 #include "dataplane/node/internal.h"
 #include "dataplane/node/reader.h"
 
-#define QUIET_ASKED 64u	  /* groups at a time, */
+#define QUIET_ASKED 8u	  /* groups at a time, */
 #define QUIET_NS 1000000u /* as often */
 
 /* ---- finding ---- */

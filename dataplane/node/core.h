@@ -103,8 +103,9 @@ struct dp_core_config {
 
 	struct store_geometry geometry;
 	uint32_t window_blocks;
-	uint32_t small_blocks; /* of each group's own small window */
-	uint32_t windows;      /* shared by the groups of this core; 0: one for each */
+	uint32_t small_blocks;	 /* of each group's own small window */
+	uint32_t crowded_groups; /* from so many on, a group rests after one heartbeat; 0: never */
+	uint32_t windows;	 /* shared by the groups of this core; 0: one for each */
 	uint32_t write_depth;
 	uint32_t write_max_blocks;
 	uint32_t segments_ahead;

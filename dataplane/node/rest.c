@@ -132,7 +132,8 @@ void dp_rest_wake(struct dp_core *core, struct dp_group *group)
 	if (!rested)
 		return;
 	QR_ASSERT(group->phase == DP_PHASE_RUNNING);
-	group->retry_ns = core->now_ns;
+	if (group->retry_ns > core->now_ns + DP_RETRY_NS)
+		group->retry_ns = core->now_ns;
 	if (dp_group_is_leader(group)) {
 		repeat_replies(core, group);
 	} else {
@@ -179,6 +180,15 @@ static bool is_caught_up(const struct dp_group *group)
 	       store_log_condition(group->log) == QR_OK;
 }
 
+/** On a crowded core, the heartbeats between a group's rare entries would cost more than those. */
+static qr_ns quiet_ns(const struct dp_core *core)
+{
+	bool is_crowded = core->config.crowded_groups != 0 &&
+			  core->hosted.count >= core->config.crowded_groups;
+
+	return (is_crowded ? 1 : QUIET_HEARTBEATS) * core->config.heartbeat_interval_ns;
+}
+
 /** All that the leader's group consists of has been done, a while ago. */
 static bool is_quiet(const struct dp_core *core, const struct dp_group *group)
 {
@@ -186,12 +196,11 @@ static bool is_quiet(const struct dp_core *core, const struct dp_group *group)
 	qr_ns since_ns =
 		group->committed_ns > group->tenure_ns ? group->committed_ns : group->tenure_ns;
 
-	return core->now_ns - since_ns >= QUIET_HEARTBEATS * core->config.heartbeat_interval_ns &&
-	       !core->stopping && is_caught_up(group) && raft->commit >= raft->term_start &&
-	       raft->read_count == 0 && raft->transfer_to == 0 &&
-	       !raft_configuration_is_joint(&raft->configuration) && !group->wants_noop &&
-	       !group->wants_leave && !group->wants_expiries && !store_entry_is_open(group->log) &&
-	       dp_replicate_deadline(core, group) == UINT64_MAX;
+	return core->now_ns - since_ns >= quiet_ns(core) && !core->stopping &&
+	       is_caught_up(group) && raft->commit >= raft->term_start && raft->read_count == 0 &&
+	       raft->transfer_to == 0 && !raft_configuration_is_joint(&raft->configuration) &&
+	       !group->wants_noop && !group->wants_leave && !group->wants_expiries &&
+	       !store_entry_is_open(group->log) && dp_replicate_deadline(core, group) == UINT64_MAX;
 }
 
 /** The members that follow. @return false: one of them could not rest. */

@@ -68,6 +68,7 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.retransmit_min_ns = plan->retransmit_min_ns,
 		.geometry = plan->geometry,
 		.window_blocks = plan->window_blocks,
+		.crowded_groups = plan->crowded_groups,
 		.small_blocks = plan->small_blocks,
 		.windows = plan->windows,
 		.write_depth = plan->write_depth,

@@ -122,6 +122,7 @@ static void choose_sizes(struct sim_plan *plan, struct qr_prng *prng)
 	plan->datagram_max = (uint32_t)between(prng, 1280, SIM_DATAGRAM_MAX);
 	plan->priorities = one_in(prng, 4);
 	plan->ordered_elections = plan->seed % 2 == 0;
+	plan->crowded_groups = plan->seed % 3 == 0 ? 1 : 0;
 	plan->small_blocks = 1 + (uint32_t)(plan->seed % 31);
 }
 

@@ -101,6 +101,7 @@ struct sim_plan {
 	struct store_geometry geometry;
 	uint32_t window_blocks;
 	uint32_t small_blocks;
+	uint32_t crowded_groups;
 	uint32_t windows; /* of a node, for its groups; 0: one for each */
 	uint32_t write_depth;
 	uint32_t write_max_blocks;
