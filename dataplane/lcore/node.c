@@ -207,6 +207,8 @@ static void drain_inbox(struct rte_ring *inbox)
 
 void dp_host_close(struct dp_process *process, struct dp_host *host)
 {
+	struct store_problem store = {""};
+
 	for (uint8_t c = 0; host->runners != NULL && c < process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];
 
@@ -230,8 +232,9 @@ void dp_host_close(struct dp_process *process, struct dp_host *host)
 	dp_host_close_security(host);
 	if (!host->has_directory)
 		return;
-	/* Tools and earlier releases then need no journal. After an error, the next start replays. */
-	(void)!store_journal_replay(&host->directory, host->config->data,
-				    &(struct store_problem){""});
+	if (store_journal_replay(&host->directory, host->config->data, &store) != QR_OK) {
+		(void)fprintf(stderr, "quorated: node %u: the next start needs the journal: %s\n",
+			      host->node, store.text);
+	}
 	store_directory_close(&host->directory);
 }

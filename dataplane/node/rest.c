@@ -180,7 +180,7 @@ static bool is_caught_up(const struct dp_group *group)
 	       store_log_condition(group->log) == QR_OK;
 }
 
-/** On a crowded core, the heartbeats between a group's rare entries would cost more than those. */
+/** On a crowded core, the heartbeats between rare entries would cost more than the entries. */
 static qr_ns quiet_ns(const struct dp_core *core)
 {
 	bool is_crowded = core->config.crowded_groups != 0 &&

@@ -232,7 +232,7 @@ struct store_zeros {
 	qr_ns block_ns;	      /* for each block of a piece */
 	uint32_t piece;	      /* blocks in flight */
 	bool inflight;
-	bool is_journaled; /* the log's latest write was */
+	bool is_journaled; /* the log's latest write went to the journal */
 };
 
 /** A write of entries has completed. */

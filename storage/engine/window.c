@@ -8,9 +8,9 @@
  * window: nodes that wait for each other's would wait for ever.
  *
  * While it is lent none, a log uses a small window of its own, so that thousands of logs can write
- * small entries at once. The small window is shorter than a stride, so an entry may cross the end of
- * its ring. Such an entry continues in a second half instead of wrapping. Blocks that are less than
- * a ring apart still never share memory.
+ * small entries at once. The small window is shorter than a stride, so an entry may cross the end
+ * of its ring. Such an entry continues in a second half instead of wrapping. Blocks that are less
+ * than a ring apart still never share memory.
  *
  * `intact` says from which block on the accepted entries are in memory. The limit (log.c) is the
  * same with and without a loan, so a follower's credit means the same whoever has its memory.

@@ -94,8 +94,10 @@ bool store_io_detach(struct store_io *io, qr_group group)
 	const int none = -1;
 
 	/* The group may come back with new files, which a replay must not touch. */
-	if (!io_journal_release(io, number))
+	if (!io_journal_release(io, number)) {
+		(void)store_io_submit(io, NULL, 0); /* what the release has begun */
 		return false;
+	}
 	io_files_drop(io, number);
 	(void)io_uring_register_files_update(&io->ring, number, &none, 1);
 	io->groups[number] = (struct io_group){.vacant = true, .fd = -1, .hint = IO_NONE};

@@ -31,12 +31,13 @@
 
 /*
  * DIR/node: 0 magic, 4 version u16, 6 node u8, 7 zero, 8 crc of 24 bytes (its place zero), 12 zero,
- * 16 cluster. While journals count, the version is 2, and it adds: 12 crc of the secret, 24 secret.
+ * 16 cluster. While journals count, the version is 3, and it adds: 12 crc of the following, 24 the
+ * secret, 32 the cores with journals.
  */
 #define IDENTITY_MAGIC 0x314e5251u /* "QRN1" */
 #define IDENTITY_BYTES 24
-#define IDENTITY_JOURNALED 2
-#define SECRET_BYTES 8
+#define IDENTITY_JOURNALED 3
+#define JOURNALS_BYTES 16
 #define IDENTITY_NAME "node"
 #define PROBE_NAME "probe.tmp"
 #define SEGMENT_SUFFIX ".seg"
@@ -182,50 +183,74 @@ static uint32_t identity_crc(const uint8_t bytes[IDENTITY_BYTES])
 	return qr_crc32c(0, copy, sizeof(copy));
 }
 
-enum qr_error io_write_identity(int folder, const struct store_identity *identity,
-				struct store_problem *problem)
+/** @return the size of the file. */
+static size_t encode_identity(uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES],
+			      const struct store_identity *identity)
 {
-	uint8_t bytes[IDENTITY_BYTES + SECRET_BYTES] = {0};
-	struct qr_span file = {bytes, IDENTITY_BYTES};
-
+	memset(bytes, 0, IDENTITY_BYTES + JOURNALS_BYTES);
 	store_put_u32(bytes, IDENTITY_MAGIC);
 	store_put_u16(bytes + 4, STORE_FORMAT_VERSION);
 	bytes[6] = identity->node;
 	store_put_u64(bytes + 16, identity->cluster);
-	if (identity->secret != 0) {
+	if (identity->journals != 0) {
 		store_put_u16(bytes + 4, IDENTITY_JOURNALED);
-		store_put_u64(bytes + IDENTITY_BYTES, identity->secret);
-		store_put_u32(bytes + 12, qr_crc32c(0, bytes + IDENTITY_BYTES, SECRET_BYTES));
-		file.size_bytes += SECRET_BYTES;
+		store_put_u64(bytes + 24, identity->secret);
+		store_put_u64(bytes + 32, identity->journals);
+		store_put_u32(bytes + 12, qr_crc32c(0, bytes + IDENTITY_BYTES, JOURNALS_BYTES));
 	}
 	store_put_u32(bytes + 8, identity_crc(bytes));
-	return io_write_file(folder, IDENTITY_NAME, file, problem);
+	return identity->journals != 0 ? IDENTITY_BYTES + JOURNALS_BYTES : IDENTITY_BYTES;
 }
 
-static enum qr_error decode_identity(const uint8_t bytes[IDENTITY_BYTES + SECRET_BYTES],
+enum qr_error io_write_identity(int folder, const struct store_identity *identity,
+				struct store_problem *problem)
+{
+	uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES];
+
+	return io_write_file(folder, IDENTITY_NAME,
+			     (struct qr_span){bytes, encode_identity(bytes, identity)}, problem);
+}
+
+enum qr_error io_overwrite_identity(int folder, const struct store_identity *identity,
+				    struct store_problem *problem)
+{
+	uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES];
+	size_t size_bytes = encode_identity(bytes, identity);
+	int fd = openat(folder, IDENTITY_NAME, O_WRONLY | O_DSYNC | O_CLOEXEC);
+	enum qr_error error = QR_OK;
+
+	if (fd < 0 || pwrite(fd, bytes, size_bytes, 0) < 0)
+		error = io_told(problem, IDENTITY_NAME, errno);
+	if (fd >= 0)
+		(void)close(fd);
+	return error;
+}
+
+static enum qr_error decode_identity(const uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES],
 				     struct store_identity *ret_identity)
 {
-	struct qr_reader reader = qr_reader_over(bytes, IDENTITY_BYTES + SECRET_BYTES);
+	struct qr_reader reader = qr_reader_over(bytes, IDENTITY_BYTES + JOURNALS_BYTES);
 	uint32_t magic = qr_read_u32(&reader);
 	uint16_t version = qr_read_u16(&reader);
 	qr_node node = qr_read_u8(&reader);
-	uint32_t secret_crc;
+	uint32_t journals_crc;
 	uint32_t crc;
 
 	(void)qr_read_u8(&reader);
 	crc = qr_read_u32(&reader);
-	secret_crc = qr_read_u32(&reader);
+	journals_crc = qr_read_u32(&reader);
 	if (magic != IDENTITY_MAGIC || crc != identity_crc(bytes) || node == 0 ||
 	    node > QR_NODE_MAX)
 		return QR_CORRUPT;
 	if (version != STORE_FORMAT_VERSION && version != IDENTITY_JOURNALED)
 		return QR_VERSION;
 	if (version == IDENTITY_JOURNALED &&
-	    secret_crc != qr_crc32c(0, bytes + IDENTITY_BYTES, SECRET_BYTES))
+	    journals_crc != qr_crc32c(0, bytes + IDENTITY_BYTES, JOURNALS_BYTES))
 		return QR_CORRUPT;
 	ret_identity->node = node;
 	ret_identity->cluster = qr_read_u64(&reader);
 	ret_identity->secret = version == IDENTITY_JOURNALED ? qr_read_u64(&reader) : 0;
+	ret_identity->journals = version == IDENTITY_JOURNALED ? qr_read_u64(&reader) : 0;
 	return QR_OK;
 }
 
@@ -234,7 +259,7 @@ static enum qr_error read_identity(const struct store_directory *directory, cons
 				   struct store_identity *ret_identity,
 				   struct store_problem *problem)
 {
-	uint8_t bytes[IDENTITY_BYTES + SECRET_BYTES] = {0};
+	uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES] = {0};
 	int fd = openat(directory->fd, IDENTITY_NAME, O_RDONLY | O_CLOEXEC);
 	enum qr_error error = QR_CORRUPT;
 
@@ -505,9 +530,12 @@ enum qr_error store_directory_inspect(const char *path, bool running,
 	if (error == QR_OK) {
 		directory.identity = *ret_identity;
 		/* A running node's files are complete up to what their slots say. */
-		if (ret_identity->secret != 0 &&
-		    !(running && store_directory_is_in_use(&directory)))
+		if (!running || ret_identity->journals == 0 ||
+		    !store_directory_is_in_use(&directory))
 			error = io_replay_load(&directory, path, ret_problem);
+		directory.has_damaged_journal = error == QR_CORRUPT;
+		if (directory.has_damaged_journal)
+			error = QR_OK;
 	}
 	if (error == QR_OK) {
 		*ret_directory = directory;

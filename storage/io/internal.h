@@ -59,6 +59,10 @@ enum qr_error io_take_lock(struct store_directory *directory, const char *path, 
 enum qr_error io_write_identity(int folder, const struct store_identity *identity,
 				struct store_problem *problem);
 
+/** The same in place, within one sector, for a disk that has no room for another file. */
+enum qr_error io_overwrite_identity(int folder, const struct store_identity *identity,
+				    struct store_problem *problem);
+
 /** A small file, durable, that has not got its name yet: what needs room is done. */
 enum qr_error io_write_beside(int folder, const char *name, struct qr_span bytes,
 			      struct store_problem *problem);
@@ -77,7 +81,10 @@ bool io_has_groups(int folder);
 void io_find_written(int folder, struct store_extent *segments);
 /** cache.c: what is read of a folder's files from here on comes from the disk. */
 enum qr_error io_forget_cached(int folder, const char *name, struct store_problem *problem);
-/** replay.c: read the journals into `directory->replay`, which has to be freed after errors too. */
+/**
+ * replay.c: read the journals into `directory->replay`, which has to be freed after errors too.
+ * After QR_CORRUPT it has the records of the sound batches.
+ */
 enum qr_error io_replay_load(struct store_directory *directory, const char *path,
 			     struct store_problem *problem);
 void io_replay_free(struct store_directory *directory);
@@ -115,29 +122,36 @@ struct io_list {
 
 /** A group's records in the journal. Positions are the journal's; blocks are io_op_start's. */
 struct io_journal_group {
-	uint32_t dirty;	     /* records that are not yet durable in their files */
-	uint32_t newest;     /* the byte offset of the last one */
-	uint64_t first;	     /* no dirty record lies before this position, */
-	uint64_t low;	     /* or is for a block below this one */
-	uint64_t high;	     /* one past the highest block of the logged records */
-	uint64_t logged_end; /* one past the position of the last record; 0: none */
-	uint64_t void_end;   /* the same for a VOID record after that one */
-	qr_ns since_ns;	     /* when it became dirty */
-	uint64_t period;     /* in which it last wrote */
-	uint32_t waiters;    /* its requests in io_journal.waiting */
+	uint32_t dirty;	      /* records that are not yet durable in their files */
+	uint32_t newest;      /* the byte offset of the last one */
+	uint64_t first;	      /* no dirty record lies before this position, */
+	uint64_t low;	      /* or is for a block below this one */
+	uint64_t high;	      /* one past the highest block of the replayable records */
+	uint64_t records_end; /* one past the position of the last record; 0: none */
+	uint64_t void_end;    /* the same for a VOID record after that one */
+	qr_ns since_ns;	      /* when it became dirty */
+	uint64_t period;      /* in which it last wrote */
+	uint32_t waiters;     /* its requests in io_journal.waiting */
+};
+
+/** All batches before `end` are on stable media, and the last of them has this tail. */
+struct io_journal_prefix {
+	uint64_t end;
+	uint64_t tail;
 };
 
 struct io_batch {
 	struct io_list requests;
 	uint32_t blocks;
 	uint64_t tail;
+	struct io_journal_prefix durable; /* of the journal, when the batch was sealed */
 	bool is_done;
 };
 
 struct io_writeback {
 	uint32_t group; /* position in `groups`; IO_NONE: none is under way */
 	uint32_t count; /* of the group's records that it covers */
-	uint32_t left;
+	uint32_t records_left;
 	uint32_t next;		     /* the byte offset of the newest record that is left */
 	uint32_t slots[STORE_SLOTS]; /* the same for the newest record of each slot; IO_NONE */
 	uint64_t head;		     /* of the journal, when it began */
@@ -155,11 +169,12 @@ struct io_journal {
 	struct io_batch batches[STORE_BATCHES_INFLIGHT];
 	uint32_t first_batch;
 	uint32_t batch_count;
-	uint64_t durable;      /* all batches before this position are */
-	uint64_t sealed_tail;  /* of the newest batch, */
-	uint64_t durable_tail; /* and of the newest durable one */
-	uint64_t logged_end;   /* the highest of all groups */
-	uint32_t oldest;       /* the dirty group with the lowest `first`; IO_NONE */
+	struct io_journal_prefix durable;
+	struct io_journal_prefix
+		proven;	      /* a later durable batch says that this prefix is durable */
+	uint64_t records_end; /* the highest of all groups */
+	uint64_t void_end;    /* the highest of all groups */
+	uint32_t oldest;      /* the dirty group with the lowest `first`; IO_NONE */
 	struct io_list waiting;
 	bool has_progressed; /* since the waiting requests were last tried */
 	bool has_failed;

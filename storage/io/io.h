@@ -32,7 +32,8 @@
 struct store_identity {
 	uint64_t cluster;
 	qr_node node;
-	uint64_t secret; /* of the journals; 0: they hold nothing */
+	uint64_t journals; /* bit c: the journal of core c counts */
+	uint64_t secret;   /* of those journals */
 };
 
 /** The records that a crash has left in the journals. */
@@ -42,6 +43,7 @@ struct store_directory {
 	int fd;
 	int lock_fd;
 	struct store_identity identity;
+	bool has_damaged_journal; /* `replay` then has the records of the sound batches */
 	struct store_replay
 		*replay; /* after store_directory_inspect of a crashed node; else NULL */
 	bool direct;	 /* O_DIRECT is in use */
@@ -103,6 +105,8 @@ void store_directory_close(struct store_directory *directory);
 /**
  * Open the directory of a node, to look at it: writes nothing, and shares the lock with others that
  * only look. Without a lock file (a copy) there is nothing to share.
+ *
+ * A damaged journal is no error here, but ret_problem names it.
  *
  * @param running  the node may run, or start meanwhile: the lock is left alone.
  * Errors: QR_NOT_FOUND, QR_LOCKED, QR_VERSION, QR_CORRUPT, QR_IO.

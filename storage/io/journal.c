@@ -7,16 +7,19 @@
  * The journal's memory is an image of its file, so a record is copied once, and stays there until
  * it has been written back. A write that finds no room goes straight to its file.
  *
- * A group is *dirty* while some of its records are not yet durable in their files. It is *logged*
- * while a replay would write some of its records. Invariants:
+ * A group is *dirty* while some of its records are not yet durable in their files. It is
+ * *replayable* while a replay would write some of its records. Invariants:
  *
- * - A group's logged records for segments ascend, and never overlap.
+ * - A group's replayable records for segments ascend, and never overlap.
  * - A read waits while a dirty record may lie in its range.
- * - Anything else that a replay could undo waits until the group is not logged. A VOID record
+ * - Anything else that a replay could undo waits until the group is not replayable. A VOID record
  *   brings that about once the group is clean.
  *
- * After a write of the journal or of its records has failed, a logged group can only be read. Its
- * records stay in the journal for the next start.
+ * A VOID record or a tail counts only once a later batch proves that it was durable. Otherwise one
+ * damaged block would pass for a torn write, and a replay would put old records over newer writes.
+ *
+ * After a write of the journal or of its records has failed, all operations of a replayable group
+ * fail, except for reads of what is in its files. Its records stay for the next start.
  */
 #include "storage/io/journal.h"
 
@@ -108,11 +111,17 @@ static uint32_t put_record(struct io_journal *journal, const struct store_record
 	return offset;
 }
 
-/** When the last group is clean, an empty batch says so: a replay then has nothing to do. */
-static bool wants_batch(const struct io_journal *journal)
+/** Empty batches prove a VOID record, or that all groups are clean and a replay has no work. */
+static bool wants_batch(const struct store_io *io)
 {
-	return journal->used_bytes > STORE_BATCH_HEADER_BYTES ||
-	       (journal->oldest == IO_NONE && journal->logged_end > journal->sealed_tail);
+	const struct io_journal *journal = &io->journal;
+
+	if (journal->used_bytes > STORE_BATCH_HEADER_BYTES)
+		return journal->batch_count < STORE_BATCHES_INFLIGHT;
+	return journal->batch_count == 0 &&
+	       (journal->void_end > journal->proven.end ||
+		(journal->oldest == IO_NONE && journal->records_end > journal->proven.tail)) &&
+	       has_room(io, 0);
 }
 
 static void write_batch(struct store_io *io)
@@ -123,7 +132,7 @@ static void write_batch(struct store_io *io)
 	uint32_t blocks = qr_blocks_for(journal->used_bytes);
 	const struct store_batch batch = {.position = journal->head,
 					  .tail = io_journal_tail(io),
-					  .durable = journal->durable,
+					  .durable = journal->durable.end,
 					  .size_bytes = journal->used_bytes};
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_BATCH, number);
 
@@ -132,10 +141,11 @@ static void write_batch(struct store_io *io)
 			    blocks * QR_BLOCK_BYTES, offset);
 	sqe->rw_flags = RWF_DSYNC;
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_BATCH, number));
-	journal->batches[number] =
-		(struct io_batch){.requests = journal->open, .blocks = blocks, .tail = batch.tail};
+	journal->batches[number] = (struct io_batch){.requests = journal->open,
+						     .blocks = blocks,
+						     .tail = batch.tail,
+						     .durable = journal->durable};
 	journal->batch_count++;
-	journal->sealed_tail = batch.tail;
 	journal->head += blocks;
 	journal->used_bytes = STORE_BATCH_HEADER_BYTES;
 	journal->open.head = IO_NONE;
@@ -163,8 +173,9 @@ void io_journal_written(struct store_io *io, uint32_t number, int result)
 		struct io_batch *batch = &journal->batches[journal->first_batch];
 
 		if (!journal->has_failed) {
-			journal->durable += batch->blocks;
-			journal->durable_tail = batch->tail;
+			journal->durable.end += batch->blocks;
+			journal->durable.tail = batch->tail;
+			journal->proven = batch->durable;
 		}
 		finish_requests(io, &batch->requests);
 		journal->first_batch = (journal->first_batch + 1) % STORE_BATCHES_INFLIGHT;
@@ -175,10 +186,10 @@ void io_journal_written(struct store_io *io, uint32_t number, int result)
 
 /* ---- a group's records ---- */
 
-static bool is_logged(const struct io_journal *journal, const struct io_journal_group *group)
+static bool is_replayable(const struct io_journal *journal, const struct io_journal_group *group)
 {
-	return group->logged_end > journal->durable_tail &&
-	       (group->void_end == 0 || group->void_end > journal->durable);
+	return group->records_end > journal->proven.tail &&
+	       (group->void_end == 0 || group->void_end > journal->proven.end);
 }
 
 /** True if enough groups have written in this period or the last one. */
@@ -209,7 +220,7 @@ static void put_write(struct store_io *io, uint32_t number, qr_ns now_ns)
 				      .segment = op->segment,
 				      .block = (uint32_t)(op->offset_bytes / QR_BLOCK_BYTES)};
 
-	if (!is_logged(journal, group))
+	if (!is_replayable(journal, group))
 		group->high = 0;
 	if (group->dirty == 0) {
 		group->first = journal->head;
@@ -228,14 +239,14 @@ static void put_write(struct store_io *io, uint32_t number, qr_ns now_ns)
 		group->newest = put_record(journal, &record);
 		group->dirty++;
 	}
-	journal->logged_end = group->logged_end = journal->head + 1;
+	journal->records_end = group->records_end = journal->head + 1;
 	group->void_end = 0;
 	request->journaled = true;
 	io_list_push(io, &journal->open, number);
 }
 
-/** Take the next step towards a group that is not logged. */
-static void unlog(struct store_io *io, uint32_t number)
+/** Take the next step towards a group that is not replayable. */
+static void withdraw(struct store_io *io, uint32_t number)
 {
 	struct io_journal *journal = &io->journal;
 	struct io_journal_group *group = &io->groups[number].journal;
@@ -246,16 +257,16 @@ static void unlog(struct store_io *io, uint32_t number)
 		(void)put_record(journal,
 				 &(struct store_record){.kind = STORE_RECORD_VOID,
 							.group = io->groups[number].group});
-		group->void_end = journal->head + 1;
+		journal->void_end = group->void_end = journal->head + 1;
 	}
 }
 
 bool io_journal_release(struct store_io *io, uint32_t group)
 {
-	if (io->journal.memory == NULL || !is_logged(&io->journal, &io->groups[group].journal))
+	if (io->journal.memory == NULL || !is_replayable(&io->journal, &io->groups[group].journal))
 		return true;
 	if (!io->journal.has_failed)
-		unlog(io, group);
+		withdraw(io, group);
 	return false;
 }
 
@@ -277,13 +288,13 @@ static bool conflicts(const struct io_journal *journal, const struct io_journal_
 		return group->dirty != 0 && op->kind == STORE_OP_READ_SLOTS;
 	if (op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_LAZY ||
 	    op->kind == STORE_OP_FILL || op->kind == STORE_OP_FREE)
-		return is_logged(journal, group) && io_op_start(op) < group->high;
-	return is_logged(journal, group);
+		return is_replayable(journal, group) && io_op_start(op) < group->high;
+	return is_replayable(journal, group);
 }
 
 /** A group with waiting operations gets no new records, or it might never become clean. */
-static bool may_log(struct store_io *io, struct io_journal_group *group, const struct store_op *op,
-		    qr_ns now_ns)
+static bool may_take(struct store_io *io, struct io_journal_group *group, const struct store_op *op,
+		     qr_ns now_ns)
 {
 	uint32_t blocks = op->size_bytes / QR_BLOCK_BYTES;
 
@@ -305,13 +316,13 @@ bool io_journal_take(struct store_io *io, uint32_t number)
 		return false;
 	if (journal->has_failed) {
 		if (is_read(request->op.kind) ? !conflicts(journal, group, &request->op)
-					      : !is_logged(journal, group))
+					      : !is_replayable(journal, group))
 			return false;
 		io_request_finish(io, number, QR_IO);
 		return true;
 	}
 	now_ns = io_journal_now();
-	if (may_log(io, group, &request->op, now_ns)) {
+	if (may_take(io, group, &request->op, now_ns)) {
 		put_write(io, number, now_ns);
 		return true;
 	}
@@ -319,7 +330,7 @@ bool io_journal_take(struct store_io *io, uint32_t number)
 		return false;
 	group->waiters++;
 	io_list_push(io, &journal->waiting, number);
-	unlog(io, request->group);
+	withdraw(io, request->group);
 	return true;
 }
 
@@ -349,7 +360,7 @@ void io_journal_advance(struct store_io *io)
 		finish_requests(io, &journal->open);
 		return;
 	}
-	if (journal->batch_count < STORE_BATCHES_INFLIGHT && wants_batch(journal))
+	if (wants_batch(io))
 		write_batch(io);
 	io_writeback_pace(io);
 }

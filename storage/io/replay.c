@@ -2,12 +2,13 @@
  * The journals of a directory while no ring writes them: creating one, and finding the records that
  * a crash has left in them. A node writes those records to their files; a tool only reads them.
  *
- * Journals count only while the identity file holds their secret. That identity has a version which
- * earlier releases refuse, so none of them starts without the records. A replay ends by taking the
- * secret away, and a crash before that repeats the replay.
+ * A journal counts only while the identity file names it. That identity has a version which earlier
+ * releases refuse, so none of them starts without the records. A replay ends by writing an identity
+ * without journals, and a crash before that repeats the replay.
  */
 #include "storage/io/internal.h"
 
+#include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 
 #include <errno.h>
@@ -19,8 +20,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define JOURNALS_MAX 256 /* one for each core */
-#define FREE_TIMES 8u	 /* a new journal takes at most an eighth of the free space */
+#define JOURNALS_MAX 64 /* one for each core */
+#define FREE_TIMES 8u	/* a new journal takes at most an eighth of the free space */
 #define PIECE_BYTES ((size_t)STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
 
 /** A record to replay. */
@@ -91,13 +92,18 @@ static bool create_journal(const struct store_directory *directory, unsigned cor
 	return is_written;
 }
 
-static bool choose_secret(struct store_directory *directory)
+/** The first journal of a start chooses the secret, which no batch in the files has yet. */
+static bool let_count(struct store_directory *directory, unsigned core)
 {
 	struct store_identity identity = directory->identity;
 	struct store_problem problem;
 
-	if (getrandom(&identity.secret, sizeof(identity.secret), 0) != sizeof(identity.secret) ||
-	    identity.secret == 0 || io_write_identity(directory->fd, &identity, &problem) != QR_OK)
+	QR_ASSERT(core < JOURNALS_MAX);
+	if (identity.journals == 0 &&
+	    getrandom(&identity.secret, sizeof(identity.secret), 0) != sizeof(identity.secret))
+		return false;
+	identity.journals |= (uint64_t)1 << core;
+	if (io_write_identity(directory->fd, &identity, &problem) != QR_OK)
 		return false;
 	directory->identity = identity;
 	return true;
@@ -116,8 +122,7 @@ bool store_journal_open(struct store_directory *directory, unsigned core,
 		fd = openat(directory->fd, name, flags);
 	if (fd < 0)
 		return false;
-	if (ring_blocks(fd) == 0 ||
-	    (directory->identity.secret == 0 && !choose_secret(directory))) {
+	if (ring_blocks(fd) == 0 || !let_count(directory, core)) {
 		(void)close(fd);
 		return false;
 	}
@@ -177,6 +182,7 @@ static enum qr_error add_records(struct store_replay *replay, const uint8_t *byt
 static enum qr_error add_batches(struct store_replay *replay, const struct ring *ring)
 {
 	struct store_batch newest = {0};
+	enum qr_error result = QR_OK;
 	struct store_batch batch;
 	uint64_t end;
 
@@ -185,7 +191,7 @@ static enum qr_error add_batches(struct store_replay *replay, const struct ring 
 			newest = batch;
 	}
 	end = newest.position + qr_blocks_for(newest.size_bytes);
-	for (uint64_t position = newest.tail; position < end;) {
+	for (uint64_t position = newest.tail; position < end && result != QR_NO_MEMORY;) {
 		enum qr_error error = QR_OK;
 
 		if (find_batch(ring, position, &batch) && batch.position == position) {
@@ -194,27 +200,55 @@ static enum qr_error add_batches(struct store_replay *replay, const struct ring 
 		} else if (position++ < newest.durable) {
 			error = QR_CORRUPT;
 		}
-		if (error != QR_OK)
-			return error;
+		result = error != QR_OK ? error : result;
 	}
-	return QR_OK;
+	return result;
 }
 
-static enum qr_error add_journal(struct store_replay *replay, unsigned core, int fd,
-				 uint64_t secret)
+/** A block that cannot be read holds no batch. That is damage only where a replay needs one. */
+static void read_ring(int fd, uint8_t *bytes, size_t size_bytes)
 {
-	struct ring ring = {.blocks = ring_blocks(fd), .secret = secret};
-	size_t size_bytes = ((size_t)ring.blocks + STORE_BATCH_BLOCKS_MAX) * QR_BLOCK_BYTES;
-
-	if (ring.blocks == 0)
-		return QR_CORRUPT;
-	ring.bytes = replay->journals[core] = malloc(size_bytes);
-	if (ring.bytes == NULL)
-		return QR_NO_MEMORY;
-	if (pread(fd, replay->journals[core], size_bytes, 0) != (ssize_t)size_bytes)
-		return QR_CORRUPT;
+	if (pread(fd, bytes, size_bytes, 0) != (ssize_t)size_bytes) {
+		for (size_t at = 0; at < size_bytes; at += QR_BLOCK_BYTES) {
+			if (pread(fd, bytes + at, QR_BLOCK_BYTES, (off_t)at) != QR_BLOCK_BYTES)
+				memset(bytes + at, 0, QR_BLOCK_BYTES);
+		}
+	}
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* it would slow direct writes down */
-	return add_batches(replay, &ring);
+}
+
+/** Errors: QR_CORRUPT, also if the file is missing; QR_NO_MEMORY; QR_IO. */
+static enum qr_error add_journal(const struct store_directory *directory, unsigned core,
+				 const char *path, struct store_problem *problem)
+{
+	struct ring ring = {.secret = directory->identity.secret};
+	enum qr_error error = QR_CORRUPT;
+	char name[STORE_NAME_BYTES];
+	size_t size_bytes;
+	int fd;
+
+	name_journal(name, core, "");
+	fd = openat(directory->fd, name, O_RDONLY | O_CLOEXEC);
+	if (fd < 0 && errno != ENOENT)
+		return io_told(problem, name, errno);
+	ring.blocks = fd >= 0 ? ring_blocks(fd) : 0;
+	size_bytes = ((size_t)ring.blocks + STORE_BATCH_BLOCKS_MAX) * QR_BLOCK_BYTES;
+	if (ring.blocks != 0) {
+		ring.bytes = directory->replay->journals[core] = malloc(size_bytes);
+		error = QR_NO_MEMORY;
+	}
+	if (ring.bytes != NULL) {
+		read_ring(fd, directory->replay->journals[core], size_bytes);
+		error = add_batches(directory->replay, &ring);
+	}
+	if (fd >= 0)
+		(void)close(fd);
+	if (error != QR_CORRUPT)
+		return error == QR_OK ? QR_OK : io_told(problem, name, ENOMEM);
+	return store_problem_set(problem, error,
+				 "%s/%s is damaged or missing, and may have held acknowledged "
+				 "records: start this node with an empty directory and --lost-data",
+				 path, name);
 }
 
 static int by_group(const void *left, const void *right)
@@ -248,32 +282,24 @@ static void drop_voided(struct store_replay *replay)
 enum qr_error io_replay_load(struct store_directory *directory, const char *path,
 			     struct store_problem *problem)
 {
-	struct store_replay *replay = directory->replay = calloc(1, sizeof(*replay));
-	enum qr_error error = replay != NULL ? QR_OK : QR_NO_MEMORY;
-	char name[STORE_NAME_BYTES];
+	enum qr_error result = QR_OK;
 
-	for (unsigned core = 0; core < JOURNALS_MAX && error == QR_OK; core++) {
-		int fd;
+	if (directory->identity.journals == 0)
+		return QR_OK;
+	directory->replay = calloc(1, sizeof(*directory->replay));
+	if (directory->replay == NULL)
+		return io_told(problem, path, ENOMEM);
+	for (unsigned core = 0; core < JOURNALS_MAX; core++) {
+		enum qr_error error = QR_OK;
 
-		name_journal(name, core, "");
-		fd = openat(directory->fd, name, O_RDONLY | O_CLOEXEC);
-		if (fd < 0 && errno != ENOENT)
-			return io_told(problem, name, errno);
-		if (fd < 0)
-			continue;
-		error = add_journal(replay, core, fd, directory->identity.secret);
-		(void)close(fd);
+		if ((directory->identity.journals >> core & 1) != 0)
+			error = add_journal(directory, core, path, problem);
+		if (error != QR_OK && error != QR_CORRUPT)
+			return error;
+		result = error != QR_OK ? error : result;
 	}
-	if (error == QR_NO_MEMORY)
-		return store_problem_set(problem, error, "no memory to read the journal");
-	if (error != QR_OK) {
-		return store_problem_set(problem, error,
-					 "%s/%s is damaged: start this node with an empty "
-					 "directory and --lost-data",
-					 path, name);
-	}
-	drop_voided(replay);
-	return QR_OK;
+	drop_voided(directory->replay);
+	return result;
 }
 
 void io_replay_free(struct store_directory *directory)
@@ -338,8 +364,8 @@ static enum qr_error write_file(int folder, const struct item *items, size_t cou
 	char file[STORE_NAME_BYTES] = STORE_STATE_NAME;
 	char path[2 * STORE_NAME_BYTES];
 	uint8_t block[QR_BLOCK_BYTES];
+	enum qr_error error = QR_OK;
 	bool is_written = true;
-	enum qr_error error;
 	int fd;
 
 	store_group_name(group, items[0].group);
@@ -355,7 +381,12 @@ static enum qr_error write_file(int folder, const struct item *items, size_t cou
 		is_written = pwrite(fd, block, sizeof(block),
 				    (off_t)items[i].record.block * QR_BLOCK_BYTES) == sizeof(block);
 	}
-	error = is_written && fdatasync(fd) == 0 ? QR_OK : io_told(problem, path, errno);
+	if (!is_written || fdatasync(fd) != 0) {
+		error = store_problem_set(problem, store_error_of(errno),
+					  "%s: %s: the journal has records for this file; free "
+					  "some space, or repair the disk, and start again",
+					  path, strerrordesc_np(errno));
+	}
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 	(void)close(fd);
 	return error;
@@ -378,35 +409,22 @@ static enum qr_error write_files(const struct store_directory *directory,
 	return error;
 }
 
-/** A full disk has no room for another identity file, so the journals go instead. */
-static enum qr_error forget_secret(struct store_directory *directory, struct store_problem *problem)
-{
-	char name[STORE_NAME_BYTES];
-
-	directory->identity.secret = 0;
-	if (io_write_identity(directory->fd, &directory->identity, problem) == QR_OK)
-		return QR_OK;
-	for (unsigned core = 0; core < JOURNALS_MAX; core++) {
-		name_journal(name, core, "");
-		if (unlinkat(directory->fd, name, 0) != 0 && errno != ENOENT)
-			return io_told(problem, name, errno);
-	}
-	if (fsync(directory->fd) != 0)
-		return io_told(problem, name, errno);
-	(void)io_write_identity(directory->fd, &directory->identity, problem);
-	return QR_OK;
-}
-
 enum qr_error store_journal_replay(struct store_directory *directory, const char *path,
 				   struct store_problem *ret_problem)
 {
 	enum qr_error error;
 
-	if (directory->identity.secret == 0)
+	if (directory->identity.journals == 0)
 		return QR_OK;
 	error = io_replay_load(directory, path, ret_problem);
 	if (error == QR_OK)
 		error = write_files(directory, ret_problem);
 	io_replay_free(directory);
-	return error == QR_OK ? forget_secret(directory, ret_problem) : error;
+	if (error != QR_OK)
+		return error;
+	directory->identity.journals = 0;
+	error = io_write_identity(directory->fd, &directory->identity, ret_problem);
+	return error == QR_NO_SPACE
+		       ? io_overwrite_identity(directory->fd, &directory->identity, ret_problem)
+		       : error;
 }

@@ -590,6 +590,14 @@ failed:
 	return error;
 }
 
+static int wait_for_completion(struct store_io *io)
+{
+	struct io_uring_cqe *cqe;
+	int result = io_uring_wait_cqe(&io->ring, &cqe);
+
+	return result == -EINTR ? 0 : result;
+}
+
 void store_io_destroy(struct store_io *io)
 {
 	struct store_completion completions[REAP_BATCH];
@@ -598,10 +606,8 @@ void store_io_destroy(struct store_io *io)
 		return;
 	io->is_ending = true;
 	while (io->ring_exists && io->inflight > 0) {
-		struct io_uring_cqe *cqe;
-
 		if (store_io_reap(io, completions, REAP_BATCH) == 0 && io->inflight > 0 &&
-		    io_uring_wait_cqe(&io->ring, &cqe) < 0)
+		    wait_for_completion(io) < 0)
 			break; /* another thread's ring: the kernel waits when it closes it */
 	}
 	if (io->ring_exists && io->inflight == 0)

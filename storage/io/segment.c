@@ -227,7 +227,10 @@ static void begin_file(struct store_io *io, const struct store_op *op)
 	start_take(io);
 }
 
-/* It needs no sync either: a durable write to that space makes the allocation durable too. */
+/*
+ * It needs no sync either: a durable write to that space makes the allocation durable too. If the
+ * journal takes that write, a replay may have to allocate the space again.
+ */
 bool io_fill_only_allocates(const struct store_io *io, const struct store_op *op)
 {
 	return io->prepare.cannot_clear && !op->zeros && !op->whole;

@@ -11,7 +11,7 @@
 #include "consensus/base/assert.h"
 
 #define AGE_NS 1000000000u /* a group gathers records for so long, unless the journal fills up */
-#define PAUSE_NS 4000000u  /* between two groups, on average, for the same time */
+#define PAUSE_NS 4000000u  /* between the writebacks of such groups, on average */
 
 static struct store_record record_at(const struct io_journal *journal, uint32_t offset)
 {
@@ -30,7 +30,7 @@ static uint32_t gather_run(struct io_journal *journal, struct store_record *ret_
 	struct io_writeback *writeback = &journal->writeback;
 	uint32_t blocks = 0;
 
-	for (; writeback->left != 0 && blocks < IO_RUN_BLOCKS; writeback->left--) {
+	for (; writeback->records_left != 0 && blocks < IO_RUN_BLOCKS; writeback->records_left--) {
 		struct store_record record = record_at(journal, writeback->next);
 
 		if (record.kind == STORE_RECORD_SEGMENT) {
@@ -102,7 +102,7 @@ void io_writeback_begin(struct store_io *io, uint32_t number)
 		return;
 	writeback->group = number;
 	writeback->next = group->newest;
-	writeback->left = writeback->count = group->dirty;
+	writeback->records_left = writeback->count = group->dirty;
 	writeback->head = io->journal.head;
 	writeback->high = group->high;
 	for (unsigned slot = 0; slot < STORE_SLOTS; slot++)

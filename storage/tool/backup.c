@@ -233,6 +233,12 @@ static bool open_directories(const struct tool_options *options, uint32_t *ret_o
 			tool_complain(problem.text);
 			return false;
 		}
+		if (directory->directory.has_damaged_journal && options->majority_lost &&
+		    !options->up_to_damage) {
+			tool_complain("--up-to-damage saves what is left");
+			(*ret_opened)++;
+			return false;
+		}
 		if (directory->identity.cluster != directories[0].identity.cluster) {
 			(void)fprintf(stderr,
 				      "quorate-log: %s belongs to another cluster than %s\n",

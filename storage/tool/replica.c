@@ -66,9 +66,12 @@ enum qr_error tool_directory_open(const char *path, bool running,
 	ret_directory->path = path;
 	error = store_directory_inspect(path, running, &ret_directory->directory,
 					&ret_directory->identity, ret_problem);
-	if (error == QR_OK)
-		list_groups(ret_directory);
-	return error;
+	if (error != QR_OK)
+		return error;
+	if (ret_directory->directory.has_damaged_journal)
+		(void)fprintf(stderr, "quorate-log: %s\n", ret_problem->text);
+	list_groups(ret_directory);
+	return QR_OK;
 }
 
 void tool_directory_close(struct tool_directory *directory)

@@ -148,6 +148,8 @@ int tool_verify(const struct tool_options *options)
 		tool_complain(problem.text);
 		return TOOL_FAILED;
 	}
+	if (directory.directory.has_damaged_journal)
+		status = TOOL_FAILED;
 	if (options->json)
 		(void)printf("[");
 	for (uint32_t i = 0; i < directory.group_count; i++) {

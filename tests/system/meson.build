@@ -64,6 +64,7 @@ cluster_tests = {
   'library': {'timeout': 180, 'needs': [append_and_read_exe, quorate_bench_exe,
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
   'library_growth': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'journal': {'timeout': 300},
   'limits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'login': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'lost': {'timeout': 240},

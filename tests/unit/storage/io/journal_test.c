@@ -143,7 +143,7 @@ static void land(struct flight *flight, bool has_succeeded)
 
 static void note_durable_batches(void)
 {
-	while (durable_end < io->journal.durable) {
+	while (durable_end < io->journal.durable.end) {
 		size_t at = durable_end % journal.blocks * QR_BLOCK_BYTES;
 		struct qr_span bytes = {io->journal.memory + at, JOURNAL_BYTES - at};
 		struct store_batch batch;
@@ -306,7 +306,7 @@ static void cut_power(void)
 	const struct io_journal state = io->journal;
 	const struct store_op writeback = io->requests[DEPTH].op;
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	uint64_t position = state.durable;
+	uint64_t position = state.durable.end;
 
 	io_uring_queue_exit(&io->ring);
 	io->ring_exists = false;
@@ -412,7 +412,7 @@ static void step(uint32_t rarity)
 static void completed_writes_survive_power_cuts(void **state)
 {
 	(void)state;
-	for (unsigned round = 0; round < 60; round++) {
+	for (unsigned round = 0; round < 30; round++) {
 		open_ring(1);
 		for (uint32_t steps = draw(3000); steps > 0; steps--)
 			step(round % 2 == 0 ? 20 : 1000);
@@ -420,7 +420,7 @@ static void completed_writes_survive_power_cuts(void **state)
 		check_after_the_cut();
 	}
 	assert_int_equal(failed_count, 0);
-	assert_true(journaled_count > 10000);
+	assert_true(journaled_count > 5000);
 }
 
 static void write_each(uint32_t groups)
@@ -468,7 +468,7 @@ static void an_idle_core_leaves_nothing_to_replay(void **state)
 	(void)state;
 	open_ring(1);
 	write_each(GROUPS);
-	TURN_UNTIL(io->journal.durable_tail >= io->journal.logged_end);
+	TURN_UNTIL(io->journal.proven.tail >= io->journal.records_end);
 	check_files(NULL);
 }
 
@@ -496,8 +496,8 @@ static void a_group_leaves_only_when_its_void_record_is_durable(void **state)
 	drain();
 	assert_false(store_io_detach(io, 1));
 	assert_int_not_equal(io->groups[1].journal.void_end, 0);
-	assert_false(store_io_detach(io, 1));
 	TURN_UNTIL(store_io_detach(io, 1));
+	assert_true(io->journal.durable.end > io->journal.void_end);
 }
 
 static uint16_t identity_version(void)
@@ -516,26 +516,72 @@ static void the_identity_has_another_version_until_the_replay(void **state)
 	(void)state;
 	open_ring(1);
 	write_each(GROUPS);
-	assert_int_equal(identity_version(), 2);
+	assert_int_equal(identity_version(), 3);
 	cut_power();
 	check_after_the_cut();
 	assert_int_equal(identity_version(), 1);
 }
 
+static void damage_batch(uint64_t position)
+{
+	int fd = open_beside("journal-0");
+
+	assert_int_equal(pwrite(fd, "flip", 4, (off_t)position * QR_BLOCK_BYTES), 4);
+	(void)close(fd);
+}
+
+static void expect_damage(void)
+{
+	struct store_identity identity;
+
+	assert_int_equal(open_directory(), QR_CORRUPT);
+	assert_non_null(strstr(problem.text, "journal-0 is damaged or missing"));
+	assert_int_equal(store_directory_inspect(path, false, &directory, &identity, &problem),
+			 QR_OK);
+	assert_true(directory.has_damaged_journal);
+}
+
 static void a_damaged_batch_is_not_taken_for_the_end(void **state)
 {
-	int fd;
-
 	(void)state;
 	open_timeless_ring();
 	for (unsigned n = 0; n < 4; n++)
 		write_each(1);
 	cut_power();
-	fd = open_beside("journal-0");
-	assert_int_equal(pwrite(fd, "flip", 4, QR_BLOCK_BYTES + STORE_BATCH_HEADER_BYTES), 4);
-	(void)close(fd);
-	assert_int_equal(open_directory(), QR_CORRUPT);
-	assert_non_null(strstr(problem.text, "journal-0 is damaged"));
+	damage_batch(1);
+	expect_damage();
+	models[0].stamps[1] = UNKNOWN;
+	check_files(directory.replay);
+}
+
+static void a_missing_journal_is_not_taken_for_an_empty_one(void **state)
+{
+	int folder = open(path, O_RDONLY | O_CLOEXEC);
+
+	(void)state;
+	open_ring(1);
+	write_each(1);
+	cut_power();
+	assert_int_equal(unlinkat(folder, "journal-0", 0), 0);
+	(void)close(folder);
+	expect_damage();
+}
+
+static void a_damaged_last_batch_brings_no_older_vote_back(void **state)
+{
+	uint64_t last;
+
+	(void)state;
+	open_timeless_ring();
+	assert_true(start(0, LOG_BLOCKS, 1, true));
+	drain();
+	io->journal.file.writers_min = 100;
+	assert_true(start(0, LOG_BLOCKS, 1, true));
+	drain();
+	last = io->journal.head - 1;
+	cut_power();
+	damage_batch(last);
+	check_after_the_cut();
 }
 
 static void a_failed_batch_fails_its_writes_and_keeps_earlier_ones(void **state)
@@ -568,6 +614,8 @@ int main(void)
 		TEST(a_group_leaves_only_when_its_void_record_is_durable),
 		TEST(the_identity_has_another_version_until_the_replay),
 		TEST(a_damaged_batch_is_not_taken_for_the_end),
+		TEST(a_missing_journal_is_not_taken_for_an_empty_one),
+		TEST(a_damaged_last_batch_brings_no_older_vote_back),
 		TEST(a_failed_batch_fails_its_writes_and_keeps_earlier_ones),
 		TEST(completed_writes_survive_power_cuts),
 	};

@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""Nodes with many busy partitions, whose newest records are only in the journal when they are killed."""
+
+import contextlib
+import os
+import re
+
+import tap
+from cluster import wait_for
+from tap import check, equal
+
+PARTITIONS = 24
+ROUNDS = 5
+PATIENCE_S = 90
+
+
+def identity_version(nodes, node):
+    with open(os.path.join(nodes.data(node), "node"), "rb") as file:
+        return int.from_bytes(file.read(6)[4:], "little")
+
+
+def start(nodes):
+    nodes.start()
+    wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, PATIENCE_S, "a healthy cluster")
+
+
+def append(nodes, word):
+    """Keyed records, which spread over all partitions; the lines that a reader must find."""
+    values = [f"{word}-{number}-{key}" for number in range(ROUNDS) for key in range(200)]
+    for number in range(ROUNDS):
+        lines = "".join(f"{value}:{value}\n" for value in values[200 * number:200 * (number + 1)])
+        nodes.quorate("append", "demo", "--key-separator", ":", input=lines.encode())
+    return values
+
+
+def files_with(nodes, node, text):
+    """The kinds of the node's files that contain the text: "journal", "seg"."""
+    kinds = set()
+    for folder, _, names in os.walk(nodes.data(node)):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, name), "rb") as file:
+                if text in file.read():
+                    kinds.add("journal" if name.startswith("journal-") else name.rpartition(".")[2])
+    return kinds
+
+
+def verified(nodes, node):
+    counts = re.findall(r"\d+ entries, \d+ records", nodes.quorate_log("verify", nodes.data(node)))
+    equal(len(counts), PARTITIONS, "verified groups")
+    return counts
+
+
+def records_survive_a_kill_of_all_nodes(nodes):
+    """after kill -9 of all nodes, the tools and the next start find every acknowledged record"""
+    written = []
+    for word in ("first", "second"):
+        start(nodes)
+        written += append(nodes, word)
+        nodes.kill_all()
+        check(any("journal" in files_with(nodes, node, f"{word}-{ROUNDS - 1}-".encode()) for node in nodes.nodes), "a journal was used")
+        equal(identity_version(nodes, 1), 3, "the identity's version after a crash")
+        before = verified(nodes, 1)
+        nodes.start(1)
+        nodes.stop(1)
+        equal(identity_version(nodes, 1), 1, "the identity's version after a clean stop")
+        equal(verified(nodes, 1), before, "what verify finds without the journal")
+    start(nodes)
+    equal(sorted(nodes.quorate("read", "demo").stdout.decode().split()), sorted(written), "the records")
+
+
+def a_clean_stop_needs_no_journal(nodes):
+    """after a clean stop, the partitions' own files have every record"""
+    written = nodes.quorate("read", "demo").stdout.decode().split() + append(nodes, "third")
+    nodes.stop()
+    for node in nodes.nodes:
+        os.remove(os.path.join(nodes.data(node), "journal-0"))
+    start(nodes)
+    equal(sorted(nodes.quorate("read", "demo").stdout.decode().split()), sorted(written), "the records")
+
+
+if __name__ == "__main__":
+    tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal],
+            lambda: tap.small_cluster(tap.PATIENT, logs=(f"demo:partitions={PARTITIONS}",)))
