@@ -78,9 +78,10 @@ static void check_blocks(const struct store_op *op, uint32_t first)
 
 		fill(expected, stamp, first + b);
 		if (stamp != UNKNOWN &&
-		    memcmp(op->data + (size_t)b * QR_BLOCK_BYTES, expected, QR_BLOCK_BYTES) != 0)
+		    memcmp(op->data + (size_t)b * QR_BLOCK_BYTES, expected, QR_BLOCK_BYTES) != 0) {
 			fail_msg("block %u of group %u lacks write %u", first + b, op->group,
 				 stamp);
+		}
 	}
 }
 
@@ -405,8 +406,9 @@ static void step(uint32_t rarity)
 		   model->tail % SEGMENT_BLOCKS + blocks > SEGMENT_BLOCKS) {
 		model->tail = (model->tail + blocks) % LOG_BLOCKS;
 	}
-	if (draw(3) == 0)
+	if (draw(3) == 0) {
 		TURN_UNTIL(store_io_inflight(io) < DEPTH / 2);
+	}
 }
 
 static void completed_writes_survive_power_cuts(void **state)
