@@ -34,6 +34,13 @@ void store_batch_seal(uint8_t *bytes, const struct store_batch *batch, uint64_t 
 	store_put_u64(bytes + 8, hash.high64);
 }
 
+void store_mark_seal(uint8_t *bytes, uint64_t durable, uint64_t secret)
+{
+	const struct store_batch mark = {durable, durable, durable, STORE_BATCH_HEADER_BYTES};
+
+	store_batch_seal(bytes, &mark, secret);
+}
+
 bool store_batch_decode(struct qr_span bytes, uint64_t secret, struct store_batch *ret_batch)
 {
 	struct qr_reader reader = qr_reader_over(bytes.data, bytes.size_bytes);

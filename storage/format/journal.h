@@ -3,7 +3,8 @@
  * docs/formats/log.md has the layout and the rules for replay.
  *
  * Positions count blocks from the node's start, and never wrap. A batch lies in the file at its
- * position modulo the ring's size. The file is one largest batch longer, so no batch wraps.
+ * position modulo the ring's size. The ring is followed by room for one largest batch, so that no
+ * batch wraps, and then by two marks. A mark is an empty batch that only says what is durable.
  */
 #ifndef QR_STORE_FORMAT_JOURNAL_H
 #define QR_STORE_FORMAT_JOURNAL_H
@@ -17,6 +18,7 @@
 #define STORE_JOURNAL_MARGIN_BLOCKS ((uint64_t)STORE_BATCHES_INFLIGHT * STORE_BATCH_BLOCKS_MAX)
 #define STORE_JOURNAL_BLOCKS_MIN 512u
 #define STORE_JOURNAL_BLOCKS_MAX 16384u
+#define STORE_JOURNAL_MARKS 2u
 #define STORE_RECORD_HEADER_BYTES 24u
 
 struct store_batch {
@@ -41,6 +43,14 @@ struct store_record {
 	struct qr_span bytes; /* the block's beginning; zeros follow */
 };
 
+/** Where a mark lies; for `mark` = STORE_JOURNAL_MARKS, the size of the file. */
+static inline size_t store_journal_mark_offset(uint32_t ring_blocks, uint32_t mark)
+{
+	return ((size_t)ring_blocks + STORE_BATCH_BLOCKS_MAX + mark) * QR_BLOCK_BYTES;
+}
+
+/** A mark that says that all batches before `durable` are on stable media. */
+void store_mark_seal(uint8_t *bytes, uint64_t durable, uint64_t secret);
 /** Write the header in front of the records. @param secret  seeds the hash. */
 void store_batch_seal(uint8_t *bytes, const struct store_batch *batch, uint64_t secret);
 /** @return false: no batch that was sealed with this secret begins at `bytes`. */

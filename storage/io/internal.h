@@ -94,7 +94,14 @@ void io_find_lost(struct store_directory *directory);
 enum qr_error io_doubt(int folder, struct store_problem *problem);
 
 /* What a completion of the ring belongs to; with a number, in its user data. */
-enum io_user { IO_USER_REQUEST = 1, IO_USER_OPEN, IO_USER_CLOSE, IO_USER_PREPARE, IO_USER_BATCH };
+enum io_user {
+	IO_USER_REQUEST = 1,
+	IO_USER_OPEN,
+	IO_USER_CLOSE,
+	IO_USER_PREPARE,
+	IO_USER_BATCH,
+	IO_USER_MARK
+};
 
 static inline uint64_t io_user_data(enum io_user user, uint32_t number)
 {
@@ -174,7 +181,11 @@ struct io_journal {
 		proven;	      /* a later durable batch says that this prefix is durable */
 	uint64_t records_end; /* the highest of all groups */
 	uint64_t void_end;    /* the highest of all groups */
-	uint32_t oldest;      /* the dirty group with the lowest `first`; IO_NONE */
+	uint64_t marked;      /* what the newest mark says */
+	qr_ns marked_ns;
+	uint32_t mark; /* the place of the newest mark */
+	bool is_marking;
+	uint32_t oldest; /* the dirty group with the lowest `first`; IO_NONE */
 	struct io_list waiting;
 	bool has_progressed; /* since the waiting requests were last tried */
 	bool has_failed;

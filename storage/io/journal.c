@@ -32,12 +32,13 @@
 
 #define WRITE_BLOCKS_MAX 4u /* larger writes would gain less than their second copy costs */
 #define BATCH_BYTES_MAX (STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
+#define MARK_NS 20000000u     /* at least, between two marks */
 #define PERIOD_NS 1000000000u /* in which writing groups are counted */
 
 static size_t memory_bytes(const struct io_journal *journal)
 {
-	return ((size_t)journal->file.blocks + STORE_BATCH_BLOCKS_MAX + IO_RUN_BLOCKS) *
-	       QR_BLOCK_BYTES;
+	return store_journal_mark_offset(journal->file.blocks, STORE_JOURNAL_MARKS) +
+	       (size_t)IO_RUN_BLOCKS * QR_BLOCK_BYTES;
 }
 
 void io_journal_begin(struct store_io *io, const struct store_journal_file *file)
@@ -124,6 +125,18 @@ static bool wants_batch(const struct store_io *io)
 	       has_room(io, 0);
 }
 
+static void write_out(struct store_io *io, enum io_user user, uint32_t number, size_t offset,
+		      uint32_t blocks)
+{
+	struct io_uring_sqe *sqe = io_sqe(io, user, number);
+
+	io_uring_prep_write(sqe, io->journal.file.fd, io->journal.memory + offset,
+			    blocks * QR_BLOCK_BYTES, offset);
+	sqe->rw_flags = RWF_DSYNC;
+	io_uring_sqe_set_data64(sqe, io_user_data(user, number));
+	io->inflight++;
+}
+
 static void write_batch(struct store_io *io)
 {
 	struct io_journal *journal = &io->journal;
@@ -134,13 +147,9 @@ static void write_batch(struct store_io *io)
 					  .tail = io_journal_tail(io),
 					  .durable = journal->durable.end,
 					  .size_bytes = journal->used_bytes};
-	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_BATCH, number);
 
 	store_batch_seal(journal->memory + offset, &batch, journal->file.secret);
-	io_uring_prep_write(sqe, journal->file.fd, journal->memory + offset,
-			    blocks * QR_BLOCK_BYTES, offset);
-	sqe->rw_flags = RWF_DSYNC;
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_BATCH, number));
+	write_out(io, IO_USER_BATCH, number, offset, blocks);
 	journal->batches[number] = (struct io_batch){.requests = journal->open,
 						     .blocks = blocks,
 						     .tail = batch.tail,
@@ -149,7 +158,6 @@ static void write_batch(struct store_io *io)
 	journal->head += blocks;
 	journal->used_bytes = STORE_BATCH_HEADER_BYTES;
 	journal->open.head = IO_NONE;
-	io->inflight++;
 }
 
 static void finish_requests(struct store_io *io, struct io_list *requests)
@@ -182,6 +190,35 @@ void io_journal_written(struct store_io *io, uint32_t number, int result)
 		journal->batch_count--;
 	}
 	journal->has_progressed = true;
+}
+
+/**
+ * Marks lie apart from the newest batches, and tell damage to those from the journal's end. They
+ * take turns, so a crash tears only one.
+ */
+static void write_mark(struct store_io *io)
+{
+	struct io_journal *journal = &io->journal;
+	size_t offset;
+
+	if (journal->is_marking || journal->marked == journal->proven.end ||
+	    io_journal_now() - journal->marked_ns < MARK_NS)
+		return;
+	journal->is_marking = true;
+	journal->marked = journal->proven.end;
+	journal->marked_ns = io_journal_now();
+	journal->mark = (journal->mark + 1) % STORE_JOURNAL_MARKS;
+	offset = store_journal_mark_offset(journal->file.blocks, journal->mark);
+	store_mark_seal(journal->memory + offset, journal->marked, journal->file.secret);
+	write_out(io, IO_USER_MARK, 0, offset, 1);
+}
+
+void io_journal_marked(struct store_io *io, int result)
+{
+	io->inflight--;
+	io->journal.is_marking = false;
+	if (result != (int)QR_BLOCK_BYTES)
+		io->journal.has_failed = io->journal.has_progressed = true;
 }
 
 /* ---- a group's records ---- */
@@ -362,5 +399,6 @@ void io_journal_advance(struct store_io *io)
 	}
 	if (wants_batch(io))
 		write_batch(io);
+	write_mark(io);
 	io_writeback_pace(io);
 }

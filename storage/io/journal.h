@@ -25,6 +25,7 @@ bool io_journal_release(struct store_io *io, uint32_t group);
 /** Start what has become possible: waiting requests, a batch, a writeback. */
 void io_journal_advance(struct store_io *io);
 void io_journal_written(struct store_io *io, uint32_t number, int result);
+void io_journal_marked(struct store_io *io, int result);
 /** No dirty record lies before this position. */
 uint64_t io_journal_tail(const struct store_io *io);
 qr_ns io_journal_now(void);

@@ -51,7 +51,7 @@ static uint32_t ring_blocks(int fd)
 
 	if (fstat(fd, &status) != 0 || status.st_size % QR_BLOCK_BYTES != 0)
 		return 0;
-	blocks = status.st_size / QR_BLOCK_BYTES - STORE_BATCH_BLOCKS_MAX;
+	blocks = status.st_size / QR_BLOCK_BYTES - STORE_BATCH_BLOCKS_MAX - STORE_JOURNAL_MARKS;
 	return blocks >= STORE_JOURNAL_BLOCKS_MIN && blocks <= STORE_JOURNAL_BLOCKS_MAX
 		       ? (uint32_t)blocks
 		       : 0;
@@ -63,7 +63,7 @@ static uint32_t ring_blocks(int fd)
 static bool create_journal(const struct store_directory *directory, unsigned core, uint32_t blocks)
 {
 	static _Alignas(QR_BLOCK_BYTES) uint8_t zeros[PIECE_BYTES];
-	size_t size_bytes = ((size_t)blocks + STORE_BATCH_BLOCKS_MAX) * QR_BLOCK_BYTES;
+	size_t size_bytes = store_journal_mark_offset(blocks, STORE_JOURNAL_MARKS);
 	int flags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | (directory->direct ? O_DIRECT : 0);
 	char temporary[STORE_NAME_BYTES];
 	char name[STORE_NAME_BYTES];
@@ -93,8 +93,9 @@ static bool create_journal(const struct store_directory *directory, unsigned cor
 }
 
 /** The first journal of a start chooses the secret, which no batch in the files has yet. */
-static bool let_count(struct store_directory *directory, unsigned core)
+static bool let_count(struct store_directory *directory, unsigned core, int fd)
 {
+	_Alignas(QR_BLOCK_BYTES) uint8_t mark[QR_BLOCK_BYTES] = {0};
 	struct store_identity identity = directory->identity;
 	struct store_problem problem;
 
@@ -103,7 +104,10 @@ static bool let_count(struct store_directory *directory, unsigned core)
 	    getrandom(&identity.secret, sizeof(identity.secret), 0) != sizeof(identity.secret))
 		return false;
 	identity.journals |= (uint64_t)1 << core;
-	if (io_write_identity(directory->fd, &identity, &problem) != QR_OK)
+	store_mark_seal(mark, 0, identity.secret);
+	if (pwrite(fd, mark, sizeof(mark), (off_t)store_journal_mark_offset(ring_blocks(fd), 0)) !=
+		    sizeof(mark) ||
+	    fdatasync(fd) != 0 || io_write_identity(directory->fd, &identity, &problem) != QR_OK)
 		return false;
 	directory->identity = identity;
 	return true;
@@ -118,11 +122,15 @@ bool store_journal_open(struct store_directory *directory, unsigned core,
 
 	name_journal(name, core, "");
 	fd = openat(directory->fd, name, flags);
-	if (fd < 0 && errno == ENOENT && create_journal(directory, core, file->blocks))
+	if (fd >= 0 && ring_blocks(fd) == 0) { /* it does not count yet, so nothing is lost */
+		(void)close(fd);
+		fd = -1;
+	}
+	if (fd < 0 && create_journal(directory, core, file->blocks))
 		fd = openat(directory->fd, name, flags);
 	if (fd < 0)
 		return false;
-	if (ring_blocks(fd) == 0 || !let_count(directory, core)) {
+	if (!let_count(directory, core, fd)) {
 		(void)close(fd);
 		return false;
 	}
@@ -178,6 +186,25 @@ static enum qr_error add_records(struct store_replay *replay, const uint8_t *byt
 	return error == QR_AGAIN ? QR_OK : QR_CORRUPT;
 }
 
+/** True if a mark is sound, and none names a batch from `end` on as durable. */
+static bool marks_allow_end(const struct ring *ring, uint64_t end)
+{
+	bool has_mark = false;
+
+	for (uint32_t m = 0; m < STORE_JOURNAL_MARKS; m++) {
+		const uint8_t *bytes = ring->bytes + store_journal_mark_offset(ring->blocks, m);
+		struct store_batch mark;
+
+		if (!store_batch_decode((struct qr_span){bytes, QR_BLOCK_BYTES}, ring->secret,
+					&mark))
+			continue;
+		if (mark.durable > end)
+			return false;
+		has_mark = true;
+	}
+	return has_mark;
+}
+
 /** From the newest batch's tail on. Batches that were in flight may be missing, but no others. */
 static enum qr_error add_batches(struct store_replay *replay, const struct ring *ring)
 {
@@ -191,6 +218,8 @@ static enum qr_error add_batches(struct store_replay *replay, const struct ring 
 			newest = batch;
 	}
 	end = newest.position + qr_blocks_for(newest.size_bytes);
+	if (!marks_allow_end(ring, end))
+		result = QR_CORRUPT;
 	for (uint64_t position = newest.tail; position < end && result != QR_NO_MEMORY;) {
 		enum qr_error error = QR_OK;
 
@@ -232,7 +261,7 @@ static enum qr_error add_journal(const struct store_directory *directory, unsign
 	if (fd < 0 && errno != ENOENT)
 		return io_told(problem, name, errno);
 	ring.blocks = fd >= 0 ? ring_blocks(fd) : 0;
-	size_bytes = ((size_t)ring.blocks + STORE_BATCH_BLOCKS_MAX) * QR_BLOCK_BYTES;
+	size_bytes = store_journal_mark_offset(ring.blocks, STORE_JOURNAL_MARKS);
 	if (ring.blocks != 0) {
 		ring.bytes = directory->replay->journals[core] = malloc(size_bytes);
 		error = QR_NO_MEMORY;
@@ -246,8 +275,8 @@ static enum qr_error add_journal(const struct store_directory *directory, unsign
 	if (error != QR_CORRUPT)
 		return error == QR_OK ? QR_OK : io_told(problem, name, ENOMEM);
 	return store_problem_set(problem, error,
-				 "%s/%s is damaged or missing, and may have held acknowledged "
-				 "records: start this node with an empty directory and --lost-data",
+				 "%s/%s is damaged or missing: keep this directory; if the other "
+				 "replicas are sound, start with an empty one and --lost-data",
 				 path, name);
 }
 

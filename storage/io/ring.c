@@ -274,6 +274,9 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 	case IO_USER_PREPARE:
 		io_prepare_advance(io, number, result);
 		break;
+	case IO_USER_MARK:
+		io_journal_marked(io, result);
+		break;
 	case IO_USER_BATCH:
 		io_journal_written(io, number, result);
 		break;

@@ -233,9 +233,9 @@ static bool open_directories(const struct tool_options *options, uint32_t *ret_o
 			tool_complain(problem.text);
 			return false;
 		}
-		if (directory->directory.has_damaged_journal && options->majority_lost &&
-		    !options->up_to_damage) {
-			tool_complain("--up-to-damage saves what is left");
+		if (directory->directory.has_damaged_journal && !options->up_to_damage) {
+			tool_complain("leave that directory out, or save what is left of it with "
+				      "--majority-lost --up-to-damage");
 			(*ret_opened)++;
 			return false;
 		}

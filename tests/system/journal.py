@@ -78,6 +78,19 @@ def a_clean_stop_needs_no_journal(nodes):
     equal(sorted(nodes.quorate("read", "demo").stdout.decode().split()), sorted(written), "the records")
 
 
+def a_zeroed_journal_is_refused(nodes):
+    """a crashed node whose journal is all zeros does not start, and no tool takes it for sound"""
+    append(nodes, "fourth")
+    nodes.kill(1)
+    with open(os.path.join(nodes.data(1), "journal-0"), "r+b") as file:
+        file.write(bytes(os.fstat(file.fileno()).st_size))
+    backup = os.path.join(nodes.directory, "left.backup")
+    for command in (["verify"], ["backup", "-o", backup]):
+        check("journal-0 is damaged or missing" in nodes.quorate_log(*command, nodes.data(1), status=1), command[0])
+    nodes.start(1, wait=False)
+    wait_for(lambda: "journal-0 is damaged or missing" in nodes.output(1), PATIENCE_S, "the node's refusal")
+
+
 if __name__ == "__main__":
-    tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal],
+    tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_zeroed_journal_is_refused],
             lambda: tap.small_cluster(tap.PATIENT, logs=(f"demo:partitions={PARTITIONS}",)))

@@ -168,8 +168,6 @@ static void the_budget_is_the_sum_of_its_rows_and_grows_with_the_groups(void **s
 
 static void a_core_without_partitions_gets_one_window(void **state)
 {
-	struct dp_core_config core;
-
 	(void)state;
 	make(NODES "[dataplane]\ncores = 2\n[log a]\n", 2);
 	assert_int_equal(dp_plan_expected(&plan, 1, 0), 0);

@@ -21,7 +21,9 @@
 #define OP_BLOCKS_MAX 6u
 #define SECTOR_BYTES 512u
 #define UNKNOWN UINT32_MAX /* the stamp of a block whose write was in flight at a cut */
-#define JOURNAL_BYTES ((size_t)(STORE_JOURNAL_BLOCKS_MIN + STORE_BATCH_BLOCKS_MAX) * QR_BLOCK_BYTES)
+#define JOURNAL_BYTES                                                                              \
+	((size_t)(STORE_JOURNAL_BLOCKS_MIN + STORE_BATCH_BLOCKS_MAX) *                             \
+	 QR_BLOCK_BYTES) /* without marks */
 #define PATIENCE_NS (60ull * 1000000000)
 
 struct model {
@@ -324,6 +326,10 @@ static void cut_power(void)
 		     (size_t)batch->blocks * QR_BLOCK_BYTES, durable_journal);
 		position += batch->blocks;
 	}
+	if (state.is_marking) {
+		tear(open_beside("journal-0"),
+		     store_journal_mark_offset(journal.blocks, state.mark), QR_BLOCK_BYTES, NULL);
+	}
 	if (state.writeback.group != IO_NONE)
 		tear(open_file(&writeback), writeback.offset_bytes, writeback.size_bytes, NULL);
 	for (unsigned f = 0; f < DEPTH; f++) {
@@ -353,6 +359,7 @@ static int set_up(void **state)
 	memset(models, 0, sizeof(models));
 	memset(flights, 0, sizeof(flights));
 	journaled_count = failed_count = 0;
+	last_stamp = 0; /* the first four writes take one block of the journal each */
 	qr_prng_init(&prng, 1);
 	assert_int_equal(open_directory(), QR_OK);
 	return 0;
@@ -556,6 +563,39 @@ static void a_damaged_batch_is_not_taken_for_the_end(void **state)
 	check_files(directory.replay);
 }
 
+static void damage_to_the_newest_batches_is_not_taken_for_the_end(void **state)
+{
+	(void)state;
+	open_timeless_ring();
+	for (unsigned n = 0; n < 4; n++)
+		write_each(1);
+	TURN_UNTIL(io->journal.marked == 3 && !io->journal.is_marking);
+	cut_power();
+	damage_batch(2);
+	damage_batch(3);
+	expect_damage();
+}
+
+static void a_journal_without_marks_is_damaged(void **state)
+{
+	(void)state;
+	open_ring(1);
+	cut_power();
+	damage_batch(store_journal_mark_offset(journal.blocks, 0) / QR_BLOCK_BYTES);
+	expect_damage();
+}
+
+static void a_file_of_another_size_is_replaced_if_it_does_not_count(void **state)
+{
+	int fd = openat(directory.fd, "journal-0", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	(void)state;
+	(void)close(fd);
+	open_ring(1);
+	write_each(1);
+	assert_int_equal(journaled_count, 1);
+}
+
 static void a_missing_journal_is_not_taken_for_an_empty_one(void **state)
 {
 	int folder = open(path, O_RDONLY | O_CLOEXEC);
@@ -616,6 +656,9 @@ int main(void)
 		TEST(a_group_leaves_only_when_its_void_record_is_durable),
 		TEST(the_identity_has_another_version_until_the_replay),
 		TEST(a_damaged_batch_is_not_taken_for_the_end),
+		TEST(damage_to_the_newest_batches_is_not_taken_for_the_end),
+		TEST(a_journal_without_marks_is_damaged),
+		TEST(a_file_of_another_size_is_replaced_if_it_does_not_count),
 		TEST(a_missing_journal_is_not_taken_for_an_empty_one),
 		TEST(a_damaged_last_batch_brings_no_older_vote_back),
 		TEST(a_failed_batch_fails_its_writes_and_keeps_earlier_ones),
