@@ -152,8 +152,10 @@ def wait_repaired(nodes, goal, timeout_s):
         now = repaired(nodes)
         return all(now.get(node, 0) >= count for node, count in goal.items()) and now
 
-    now = wait_for(reached, timeout_s, f"entries repaired: {goal}")
-    diag(f"after {time.monotonic() - start:.1f} s repaired: {now}, wanted {goal}")
+    try:
+        wait_for(reached, timeout_s, f"entries repaired: {goal}")
+    finally:
+        diag(f"after {time.monotonic() - start:.1f} s repaired: {repaired(nodes)}, wanted {goal}")
 
 
 @contextlib.contextmanager
