@@ -101,4 +101,4 @@ quorate log delete trial
 
 # SEE ALSO
 
-*quorate*(1), _/usr/share/doc/quorate/operations/bench.md_
+*quorate*(1), _/usr/share/doc/quorate/operations/quorate-bench.md_

@@ -634,7 +634,7 @@ each record is an object on a line of its own.
 
 Runs *quorate-bench* with the same arguments. It measures the disk, and then either three embedded nodes on that disk or a log of a running cluster.
 It prints throughput, latency with a histogram, and the stage that limits. Then it reads back and compares every acknowledged record that the
-log keeps. *quorate bench --help* lists all options; _/usr/share/doc/quorate/operations/bench.md_ explains the figures.
+log keeps. *quorate bench --help* lists all options; _/usr/share/doc/quorate/operations/quorate-bench.md_ explains the figures.
 
 *-n*, *--inflight*=_N_; *-r*, *--rate*=_R_
 	The load: keep _N_ records in flight (default 16384), or send _R_ records per second.
