@@ -66,12 +66,13 @@ static inline void wire_require(struct qr_reader *reader, bool holds)
 		reader->failed = true;
 }
 
+/** A larger value fails the reader and yields 0, so the result is safe as an index or a shift. */
 static inline uint8_t wire_read_at_most(struct qr_reader *reader, unsigned max)
 {
 	uint8_t value = qr_read_u8(reader);
 
 	wire_require(reader, value <= max);
-	return value;
+	return value <= max ? value : 0;
 }
 
 static inline bool wire_read_bool(struct qr_reader *reader)

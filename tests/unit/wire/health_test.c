@@ -144,6 +144,7 @@ static void impossible_health_is_malformed(void **state)
 		{76, 3},   /* stage */
 		{77, 0},   /* peers: fewer than are here */
 		{77, 16},  /* too many */
+		{77, 255}, /* more than a shift can take */
 		{78, 1},   /* reserved */
 		{80, 1},   /* waits for node 0 */
 		{88, 1},   /* node 0 diverged */
@@ -162,6 +163,7 @@ static void impossible_health_is_malformed(void **state)
 		assert_int_equal(wire_get_status_reply(one_end(&one), &got), QR_OK);
 		*one_body(&one, cases[i].at) = cases[i].value;
 		assert_int_equal(wire_get_status_reply(&one.message, &got), QR_MALFORMED);
+		assert_in_range(got.health.groups[0].peer_count, 0, WIRE_HEALTH_PEERS);
 	}
 }
 
