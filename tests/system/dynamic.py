@@ -72,6 +72,13 @@ def role_of(nodes, node, log="moves"):
     return nodes.replicas(log).get(node, {}).get("role")
 
 
+def admit(nodes, log, new, instead_of=None):
+    """Make a host a voter. A node answers `log open` before its core serves the replica, so wait for the replica first."""
+    wait_for(lambda: new in nodes.replicas(log), 60, f"node {new} hosts {log}")
+    change = ("replace", log, str(instead_of)) if instead_of else ("add", log)
+    nodes.quorate("member", *change, str(new), "--kept-up", "0.1")
+
+
 def a_log_is_made(nodes):
     """A log serves once its nodes were told, and is described like the others"""
     nodes.start()
@@ -164,7 +171,7 @@ def a_host_comes_and_goes(nodes):
     nodes.quorate("append", "moves", input=LINES)
     check(not os.path.exists(folder(nodes, 3, group)), "node 3 has files of it")
     tell(nodes, opening(group, "moves", founders="1,2"))
-    nodes.quorate("member", "add", "moves", "3", "--kept-up", "0.1")
+    admit(nodes, "moves", 3)
     nodes.wait_caught_up(3, "moves")
     nodes.quorate("member", "remove", "moves", "1")
     tell(nodes, opening(group, "moves", hosts="2,3", founders="1,2"))
@@ -173,7 +180,7 @@ def a_host_comes_and_goes(nodes):
     tell(nodes, opening(group, "moves", founders="1,2"))
     wait_for(lambda: 1 in nodes.replicas("moves"), 60, "node 1 hosts it again")
     wait_for(lambda: role_of(nodes, 1) == "non-voter", 60, "node 1 without a vote")
-    nodes.quorate("member", "add", "moves", "1", "--kept-up", "0.1")
+    admit(nodes, "moves", 1)
     wait_for(lambda: role_of(nodes, 1) in ("follower", "leader"), 60, "node 1 counts again")
     check(read(nodes, "moves") == LINES, "what was read is not what was appended")
     tell(nodes, f"log close {group}")
@@ -186,7 +193,7 @@ def the_only_replica_keeps_its_log(nodes):
     nodes.leader("moves")
     nodes.quorate("append", "moves", input=LINES)
     tell(nodes, opening(group, "moves", hosts="1,2", founders="1"))
-    nodes.quorate("member", "replace", "moves", "1", "2", "--kept-up", "0.1")
+    admit(nodes, "moves", 2, instead_of=1)
     tell(nodes, opening(group, "moves", hosts="2", founders="1"))
     wait_for(lambda: not os.path.exists(folder(nodes, 1, group)), 60, "the files of node 1 removed")
     nodes.stop(2)
@@ -350,7 +357,7 @@ def who_was_removed_has_no_vote():
         nodes.leader("moves")
         nodes.kill(2)
         tell(nodes, opening(FIRST, "moves", hosts=everybody), to=(1, 3, 4))
-        nodes.quorate("member", "replace", "moves", "3", "4", "--kept-up", "0.1")
+        admit(nodes, "moves", 4, instead_of=3)
         nodes.quorate("append", "moves", input=LINES)
         tell(nodes, opening(FIRST, "moves", hosts="1,2,4"), to=(1, 3, 4))
         wait_for(lambda: not os.path.exists(folder(nodes, 3, FIRST)), 60, "the files of node 3 removed")
@@ -380,7 +387,7 @@ def a_configured_log_moves():
         nodes.leader("fixed")
         nodes.quorate("append", "fixed", input=LINES)
         told("1,2,3,4")
-        nodes.quorate("member", "replace", "fixed", "3", "4", "--kept-up", "0.1")
+        admit(nodes, "fixed", 4, instead_of=3)
         told("1,2,4")
         wait_for(lambda: not os.path.exists(folder(nodes, 3, 1)), 60, "the files of node 3 removed")
         nodes.kill_all()
