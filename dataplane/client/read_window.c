@@ -13,8 +13,8 @@
 
 #define FLOOR_BYTES (32u << 10)
 #define UNPACED_BYTES (128u << 10)
-#define TRIP_BYTES (256u << 10)	    /* an answer gets one more round trip for each such part */
-#define STEP_MAX_BYTES (512u << 10) /* an overshoot costs most of an answer again */
+#define TRIP_BYTES (256u << 10) /* an answer gets one more round trip for each such part */
+#define STEP_BYTES (512u << 10)
 #define SPREAD_TRIPS 3u
 #define FULL_TRIPS 6u
 
@@ -54,12 +54,14 @@ void dp_read_window_sample(struct dp_read_window *window, qr_ns rtt_ns)
 void dp_read_window_grow(struct dp_read_window *window, qr_ns elapsed_ns)
 {
 	uint64_t before_bytes = window->cubic.window_bytes;
+	/* An overshoot costs most of an answer again, so a large window does not double. */
+	uint64_t step_bytes = before_bytes / 2 > STEP_BYTES ? before_bytes / 2 : STEP_BYTES;
 
 	if (before_bytes >= UNPACED_BYTES && elapsed_ns > FULL_TRIPS * window->rtt_ns)
 		return;
 	dp_cubic_grow(&window->cubic, before_bytes, elapsed_ns, WIRE_DATAGRAM_MIN);
-	if (window->cubic.window_bytes > before_bytes + STEP_MAX_BYTES)
-		window->cubic.window_bytes = before_bytes + STEP_MAX_BYTES;
+	if (window->cubic.window_bytes > before_bytes + step_bytes)
+		window->cubic.window_bytes = before_bytes + step_bytes;
 	clamp(window);
 }
 

@@ -11,7 +11,7 @@
 #define QUESTIONS_MAX 32u /* at once, which leaves the client room for others */
 #define RETRY_NS 1000000u
 #define SHARE_MIN_BYTES 4096u
-#define SHARE_MAX_BYTES (4u << 20)
+#define SHARE_MAX_BYTES (16u << 20)
 
 static bool is_chosen(const struct dp_consumer_settings *settings, uint32_t partition)
 {

@@ -328,7 +328,8 @@ static struct result read_over(struct link_shape shape, uint32_t size_bytes, uin
 	net->shape = shape;
 	config.group = 1;
 	config.replicas = 2;
-	config.read_bytes = config.reorder_bytes = 4096 * KIB;
+	config.until = records; /* such a consumer may wait, but here it has no reason to */
+	config.read_bytes = config.reorder_bytes = 16384 * KIB;
 	config.on_batch = on_batch;
 	config.context = &next;
 	consumer = link_consumer(net, 0, &config);
