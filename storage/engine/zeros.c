@@ -13,7 +13,7 @@
  * - A slow log rarely writes while a piece is in flight, so its zeros stay only two pieces ahead.
  * - Zeros can save only a part of a write's latency, and cost more than their pieces show, because
  *   a later flush pays for them too. So a log writes none while the zeros for one write would take
- *   more than a quarter of that latency, as observed lately.
+ *   more than an eighth of that latency, as observed lately.
  * - A log whose writes go through the core's journal never waits for its own files, and needs none.
  * - No log writes them while the disk is far behind with it, or with the whole core. Zeros that the
  *   tail has passed are never made up for.
@@ -146,7 +146,7 @@ static uint32_t piece_blocks(const struct store_zeros *zeros)
 
 	if (zeros->block_ns == 0)
 		return PIECE_BLOCKS;
-	if (zeros->block_ns * zeros->sizes / AVERAGE_OF > write_ns / 4)
+	if (zeros->block_ns * zeros->sizes / AVERAGE_OF > write_ns / 8)
 		return 0;
 	blocks = PIECE_WRITES * write_ns / zeros->block_ns;
 	if (blocks < PIECE_MIN_BLOCKS)
