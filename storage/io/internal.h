@@ -139,6 +139,7 @@ struct io_journal_group {
 	qr_ns since_ns;	      /* when it became dirty */
 	uint64_t period;      /* in which it last wrote */
 	uint32_t waiters;     /* its requests in io_journal.waiting */
+	uint32_t direct_left; /* not 0: its writes go straight to their files */
 };
 
 /** All batches before `end` are on stable media, and the last of them has this tail. */

@@ -31,6 +31,7 @@
 #include <time.h>
 
 #define WRITE_BLOCKS_MAX 4u /* larger writes would gain less than their second copy costs */
+#define DIRECT_WRITES 8u    /* small writes that follow a large one straight to the files */
 #define BATCH_BYTES_MAX (STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
 #define MARK_NS 20000000u     /* at least, between two marks */
 #define PERIOD_NS 1000000000u /* in which writing groups are counted */
@@ -329,17 +330,30 @@ static bool conflicts(const struct io_journal *journal, const struct io_journal_
 	return is_replayable(journal, group);
 }
 
-/** A group with waiting operations gets no new records, or it might never become clean. */
+/**
+ * A group with waiting operations gets no new records, or it might never become clean.
+ *
+ * Neither does a group that has lately made a large write. Its small writes would lie scattered
+ * between large ones, and writing them back one by one takes seconds on a saturated disk, while
+ * its votes wait. For the same reason its slots still go to the journal until it is clean.
+ */
 static bool may_take(struct store_io *io, struct io_journal_group *group, const struct store_op *op,
 		     qr_ns now_ns)
 {
 	uint32_t blocks = op->size_bytes / QR_BLOCK_BYTES;
+	bool is_slot = op->kind == STORE_OP_WRITE_SLOT;
 
-	if (op->kind != STORE_OP_WRITE && op->kind != STORE_OP_WRITE_SLOT)
+	if (op->kind != STORE_OP_WRITE && !is_slot)
 		return false;
-	return count_writer(&io->journal, group, now_ns) && blocks <= WRITE_BLOCKS_MAX &&
-	       group->waiters == 0 && has_room(io, blocks) &&
-	       (op->kind == STORE_OP_WRITE_SLOT || !conflicts(&io->journal, group, op));
+	if (blocks > WRITE_BLOCKS_MAX) {
+		group->direct_left = DIRECT_WRITES + 1;
+	} else if (group->direct_left != 0) {
+		group->direct_left--;
+	}
+	if (!count_writer(&io->journal, group, now_ns) || group->waiters != 0 ||
+	    (group->direct_left != 0 && !(is_slot && group->dirty != 0)))
+		return false;
+	return has_room(io, blocks) && (is_slot || !conflicts(&io->journal, group, op));
 }
 
 bool io_journal_take(struct store_io *io, uint32_t number)

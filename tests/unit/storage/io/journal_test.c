@@ -451,6 +451,19 @@ static void only_many_writers_use_the_journal(void **state)
 	assert_true(journaled_count >= 10 * (GROUPS - 3));
 }
 
+static void small_writes_between_large_ones_go_to_their_files(void **state)
+{
+	(void)state;
+	open_ring(1);
+	assert_true(start(0, 0, OP_BLOCKS_MAX, true));
+	models[0].tail = OP_BLOCKS_MAX;
+	for (unsigned n = 0; n < 8; n++)
+		write_each(1);
+	assert_int_equal(journaled_count, 0);
+	write_each(1);
+	assert_int_equal(journaled_count, 1);
+}
+
 static void the_writes_of_one_turn_share_a_batch(void **state)
 {
 	struct store_completion completions[GROUPS];
@@ -650,6 +663,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(only_many_writers_use_the_journal),
+		TEST(small_writes_between_large_ones_go_to_their_files),
 		TEST(the_writes_of_one_turn_share_a_batch),
 		TEST(an_idle_core_leaves_nothing_to_replay),
 		TEST(writes_go_to_their_files_while_the_journal_is_full),
