@@ -551,10 +551,12 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group,
 	uint32_t need_bytes = store_chunk_bytes(chunk->total_bytes);
 
 	if (store_entry_is_open(group->log)) {
-		bool fits =
-			need_bytes <= store_entry_room(group->log) &&
-			store_entry_used(group->log) + need_bytes <= core->config.entry_max_bytes &&
-			chunk->count <= UINT32_MAX - group->open_records;
+		uint64_t used_bytes = (uint64_t)store_entry_used(group->log) + need_bytes;
+		qr_block blocks = qr_blocks_for(STORE_ENTRY_HEADER_BYTES + used_bytes);
+		bool fits = need_bytes <= store_entry_room(group->log) &&
+			    used_bytes <= core->config.entry_max_bytes &&
+			    chunk->count <= UINT32_MAX - group->open_records &&
+			    dp_window_has_room(core, group, store_log_tail(group->log) + blocks);
 
 		if (fits)
 			return QR_OK;

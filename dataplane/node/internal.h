@@ -222,6 +222,8 @@ void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
  * @return false: all windows are in use; later.
  */
 bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end);
+/** True if the group's memory reaches `end`. A leader's uncommitted entries stay in that memory. */
+bool dp_window_has_room(const struct dp_core *core, const struct dp_group *group, qr_block end);
 /** It is idle, or the group ends. */
 void dp_window_release(struct dp_core *core, struct dp_group *group);
 /** Who has waited for one gets it. */

@@ -22,6 +22,8 @@
 #include "dataplane/transport/stream.h"
 #include "storage/engine/reader.h"
 
+#include <sys/queue.h>
+
 #define DP_TIMES 4096	 /* entries whose stage times are kept; a power of two */
 #define DP_HELD_MAX 64	 /* messages of a group that wait for the disk */
 #define DP_MAIL_MIN 256u /* messages to one peer that can wait for a datagram */
@@ -63,10 +65,10 @@ struct dp_window {
 	qr_ns used_ns;
 };
 
-/** A group that found none, and the one that it gets. */
-struct dp_window_wait {
-	struct dp_group *group; /* NULL: nobody waits */
-	struct dp_window *window;
+/** The groups that found no window, in the order in which they get one. */
+struct dp_window_queue {
+	TAILQ_HEAD(, dp_group) groups;
+	struct dp_window *draining; /* its holder must give it up; NULL: none */
 };
 
 /** An entry that says where the log begins. */
@@ -136,6 +138,8 @@ struct dp_group {
 	uint64_t owed; /* by the disk: a number, and since when it is this */
 	qr_ns owed_since_ns;
 	uint64_t elections;
+	bool awaits_window;
+	TAILQ_ENTRY(dp_group) window_link;
 
 	/* recovery */
 	bool mends;	    /* it waits for an entry that its disk has lost, */
@@ -314,7 +318,7 @@ struct dp_core {
 
 	uint32_t window_count;
 	struct dp_window *windows;
-	struct dp_window_wait window_wait;
+	struct dp_window_queue window_queue;
 
 	uint32_t reader_count;
 	struct dp_reader *readers;

@@ -412,8 +412,11 @@ static void check_shared(struct sim_world *world, const struct sim_node *node)
 {
 	const struct dp_core *core = node->core;
 	bool is_held = is_gone(core->repair.group) || is_gone(core->install.group) ||
-		       is_gone(core->snapshot_user) || is_gone(core->window_wait.group);
+		       is_gone(core->snapshot_user);
+	const struct dp_group *waiting;
 
+	TAILQ_FOREACH (waiting, &core->window_queue.groups, window_link)
+		is_held |= is_gone(waiting);
 	for (uint32_t w = 0; w < core->window_count; w++)
 		is_held |= is_gone(core->windows[w].group);
 	for (uint32_t r = 0; r < core->reader_count; r++) {

@@ -88,6 +88,31 @@ static void followers_that_share_a_window_catch_up_in_batches(void **state)
 	story_end(story);
 }
 
+/* With two replicas no follower lags behind a commit, so only a commit could need the segments. */
+static void commits_under_overload_read_nothing_back(void **state)
+{
+	(void)state;
+	for (uint32_t small_blocks = 1; small_blocks <= 7; small_blocks += 3) {
+		struct story *story = story_create(8, 2);
+		const struct sim_world *world = &story->world;
+
+		story->plan.group_count = SIM_PLACES_MAX;
+		story->plan.windows = 2;
+		story->plan.small_blocks = small_blocks;
+		story->plan.record_bytes = 4000;
+		story->plan.disk_min_ns = 3 * STORY_MS;
+		story->plan.disk_max_ns = 10 * STORY_MS;
+		story->plan.appends_per_second = 5000;
+		story_begin(story);
+		story_run_acked(story, 3000);
+		for (qr_node node = 1; node <= 2; node++)
+			assert_int_equal(world->nodes[node].core->stats.filled_bytes, 0);
+		for (qr_group group = 1; group <= SIM_PLACES_MAX; group++)
+			assert_true(world->oracle.logs[group].count > 100);
+		story_end(story);
+	}
+}
+
 /** How many groups are led, and not by `node`. */
 static uint32_t count_led_elsewhere(const struct story *story, qr_node node)
 {
@@ -211,6 +236,7 @@ int main(void)
 		cmocka_unit_test(one_window_serves_all_logs),
 		cmocka_unit_test(logs_with_small_entries_wait_for_no_window),
 		cmocka_unit_test(followers_that_share_a_window_catch_up_in_batches),
+		cmocka_unit_test(commits_under_overload_read_nothing_back),
 		cmocka_unit_test(a_leader_whose_disk_hangs_lets_all_its_logs_go),
 		cmocka_unit_test(followers_that_are_filled_at_a_pace_hold_no_commit_up),
 		cmocka_unit_test(the_pace_of_filling_does_not_slow_appends),
