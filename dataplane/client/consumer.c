@@ -136,7 +136,7 @@ static uint32_t wait_ms_of(const struct dp_consumer *consumer)
 	/* A dead replica looks like one that holds the request, so it must answer once first. */
 	if (consumer->config.follow && !consumer->route.confirmed)
 		return 1;
-	/* So does a lost request, so one for records that are known to exist waits only briefly. */
+	/* A lost request looks like a held one, so a request for known records waits briefly. */
 	if (waits_at_the_end(consumer))
 		return consumer->next < consumer->known_end ? 1 : consumer->config.wait_ms;
 	return consumer->config.needs_leader ? 1 : 0;

@@ -65,9 +65,12 @@ struct dp_window {
 	qr_ns used_ns;
 };
 
+TAILQ_HEAD(dp_window_waiters, dp_group);
+
 /** The groups that found no window, in the order in which they get one. */
 struct dp_window_queue {
-	TAILQ_HEAD(, dp_group) groups;
+	struct dp_window_waiters leaders;
+	struct dp_window_waiters others;
 	struct dp_window *draining; /* its holder must give it up; NULL: none */
 };
 
@@ -138,8 +141,9 @@ struct dp_group {
 	uint64_t owed; /* by the disk: a number, and since when it is this */
 	qr_ns owed_since_ns;
 	uint64_t elections;
-	bool awaits_window;
+	struct dp_window_waiters *window_waiters; /* where it waits for a window; NULL: nowhere */
 	TAILQ_ENTRY(dp_group) window_link;
+	qr_ns window_refused_ns;
 
 	/* recovery */
 	bool mends;	    /* it waits for an entry that its disk has lost, */

@@ -2,14 +2,14 @@
  * The log windows of a core, and which groups have them.
  *
  * A group takes one when it has something to write or to recover, and keeps it until another one
- * needs it: then the one goes that was used longest ago, of those that are idle. A follower's window
- * becomes idle by its own disk. What a leader has sent half of an entry of is given up after a
- * while, and comes again.
+ * needs it: then the one goes that was used longest ago, of those that are idle. A follower's
+ * window becomes idle by its own disk. What a leader has sent half of an entry of is given up after
+ * a while, and comes again.
  *
- * A leader keeps its window until its entries are committed, or for QUORUM_WAIT_NS. Otherwise the
+ * A leader keeps its window until its last entry is committed, or is PATIENCE_NS old. Otherwise the
  * commit would wait for a cold reader and a busy disk, and lose against the other groups each time.
- * Two nodes must not wait for each other's windows. So leaders get none while half of the windows
- * await a quorum, and a follower takes one of those if there is no other.
+ * Two nodes must not wait for each other's windows. So while half of the windows await a quorum,
+ * leaders get only a window that has long been unused. If all do, a follower may take one.
  *
  * A group whose entries fit into its own small window takes only a window that has long been
  * unused. So many groups with little load neither wait for windows nor take them from each other.
@@ -24,7 +24,7 @@
 #include "dataplane/node/internal.h"
 
 #define WINDOW_ALIGN_BYTES ((size_t)2 << 20)
-#define QUORUM_WAIT_NS ((qr_ns)1000000000)
+#define PATIENCE_NS ((qr_ns)1000000000)	 /* with a quorum, and with a waiter that asks no more */
 #define IDLE_NS ((qr_ns)60 * 1000000000) /* nobody wrote or read there for so long */
 
 void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
@@ -45,7 +45,8 @@ void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
 	if (core != NULL) {
 		core->windows = windows;
 		core->window_count = count;
-		TAILQ_INIT(&core->window_queue.groups);
+		TAILQ_INIT(&core->window_queue.leaders);
+		TAILQ_INIT(&core->window_queue.others);
 	}
 }
 
@@ -71,9 +72,18 @@ static bool awaits_quorum(const struct dp_core *core, const struct dp_window *wi
 {
 	const struct dp_group *group = window->group;
 
-	return group != NULL && dp_group_is_leader(group) &&
-	       (window->is_new || group->raft.commit < group->raft.last) &&
-	       core->now_ns - window->used_ns < QUORUM_WAIT_NS;
+	if (group == NULL || !dp_group_is_leader(group))
+		return false;
+	if (window->is_new && is_kept(core, window))
+		return true;
+	return !group->wants_noop && group->raft.commit < group->raft.last &&
+	       core->now_ns - group->times[group->raft.last % DP_TIMES].closed_ns < PATIENCE_NS;
+}
+
+static bool is_long_unused(const struct dp_core *core, const struct dp_window *window)
+{
+	return window->used_ns == 0 ||
+	       core->now_ns - window->used_ns >= core->config.election_timeout_ns;
 }
 
 static uint32_t count_awaiting_quorum(const struct dp_core *core)
@@ -107,17 +117,19 @@ static uint32_t worth(const struct dp_core *core, const struct dp_window *window
 static struct dp_window *find_window(const struct dp_core *core, const struct dp_group *group)
 {
 	uint32_t leaders = count_awaiting_quorum(core);
-	bool spares_leaders = leaders < core->window_count;
+	bool is_capped = dp_group_is_leader(group) && 2 * leaders >= core->window_count;
+	bool spares_leaders = is_capped || leaders < core->window_count;
 	struct dp_window *found = NULL;
 	uint32_t least = UINT32_MAX;
 
-	if (dp_group_is_leader(group) && 2 * leaders >= core->window_count)
-		return NULL;
 	for (uint32_t w = 0; w < core->window_count; w++) {
 		struct dp_window *window = &core->windows[w];
-		uint32_t its = spares_leaders && awaits_quorum(core, window) ? UINT32_MAX
-									     : worth(core, window);
+		uint32_t its;
 
+		if ((spares_leaders && awaits_quorum(core, window)) ||
+		    (is_capped && !is_long_unused(core, window)))
+			continue;
+		its = worth(core, window);
 		if (its < least ||
 		    (its == least && found != NULL && window->used_ns < found->used_ns)) {
 			least = its;
@@ -127,18 +139,62 @@ static struct dp_window *find_window(const struct dp_core *core, const struct dp
 	return found;
 }
 
-/** The one that somebody has had for the longest time. */
-static struct dp_window *oldest(const struct dp_core *core)
+/** The one that somebody has had for the longest time, of all or of those that await a quorum. */
+static struct dp_window *oldest(const struct dp_core *core, bool of_leaders)
 {
 	struct dp_window *found = NULL;
 
 	for (uint32_t w = 0; w < core->window_count; w++) {
 		struct dp_window *window = &core->windows[w];
 
-		if (window->group != NULL && (found == NULL || window->lent_ns < found->lent_ns))
+		if (window->group != NULL && (!of_leaders || awaits_quorum(core, window)) &&
+		    (found == NULL || window->lent_ns < found->lent_ns))
 			found = window;
 	}
 	return found;
+}
+
+/* ---- the queue ---- */
+
+static bool is_queue_empty(const struct dp_window_queue *queue)
+{
+	return TAILQ_EMPTY(&queue->leaders) && TAILQ_EMPTY(&queue->others);
+}
+
+static struct dp_window_waiters *waiters_for(struct dp_core *core, const struct dp_group *group)
+{
+	return dp_group_is_leader(group) ? &core->window_queue.leaders : &core->window_queue.others;
+}
+
+static void join_queue(struct dp_core *core, struct dp_group *group)
+{
+	group->window_refused_ns = core->now_ns;
+	if (group->window_waiters != NULL)
+		return;
+	group->window_waiters = waiters_for(core, group);
+	TAILQ_INSERT_TAIL(group->window_waiters, group, window_link);
+}
+
+static void leave_queue(struct dp_core *core, struct dp_group *group)
+{
+	if (group->window_waiters == NULL)
+		return;
+	TAILQ_REMOVE(group->window_waiters, group, window_link);
+	group->window_waiters = NULL;
+	if (is_queue_empty(&core->window_queue))
+		core->window_queue.draining = NULL;
+}
+
+/** Groups that have stopped asking, or have changed their role, lose their place. */
+static struct dp_group *first_waiter(struct dp_core *core, struct dp_window_waiters *waiters)
+{
+	struct dp_group *group;
+
+	while ((group = TAILQ_FIRST(waiters)) != NULL &&
+	       (core->now_ns - group->window_refused_ns >= PATIENCE_NS ||
+		waiters_for(core, group) != waiters))
+		leave_queue(core, group);
+	return group;
 }
 
 /* ---- taking and giving ---- */
@@ -148,23 +204,6 @@ static void forget_placed(struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_RUNNING && !dp_assembly_is_empty(group->assembly))
 		dp_follow_reset(group);
-}
-
-static void join_queue(struct dp_core *core, struct dp_group *group)
-{
-	if (!group->awaits_window)
-		TAILQ_INSERT_TAIL(&core->window_queue.groups, group, window_link);
-	group->awaits_window = true;
-}
-
-static void leave_queue(struct dp_core *core, struct dp_group *group)
-{
-	if (!group->awaits_window)
-		return;
-	TAILQ_REMOVE(&core->window_queue.groups, group, window_link);
-	group->awaits_window = false;
-	if (TAILQ_EMPTY(&core->window_queue.groups))
-		core->window_queue.draining = NULL;
 }
 
 static void lend(struct dp_core *core, struct dp_window *window, struct dp_group *group)
@@ -209,8 +248,7 @@ static bool is_spare(const struct dp_core *core, const struct dp_window *window,
 		     const struct dp_group *group)
 {
 	return window != NULL && !is_receiving(group) &&
-	       (window->group == NULL ||
-		core->now_ns - window->used_ns >= core->config.election_timeout_ns);
+	       (window->group == NULL || is_long_unused(core, window));
 }
 
 bool dp_window_has_room(const struct dp_core *core, const struct dp_group *group, qr_block end)
@@ -231,11 +269,9 @@ bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end)
 	struct dp_window *window = group->window;
 
 	if (window == NULL) {
-		window = TAILQ_EMPTY(&queue->groups) ? find_window(core, group) : NULL;
-		if (dp_window_has_room(core, group, end) && !is_spare(core, window, group)) {
-			leave_queue(core, group);
+		window = is_queue_empty(queue) ? find_window(core, group) : NULL;
+		if (dp_window_has_room(core, group, end) && !is_spare(core, window, group))
 			return true;
-		}
 		if (window != NULL) {
 			lend(core, window, group);
 		} else {
@@ -284,18 +320,19 @@ static bool serve(struct dp_core *core, struct dp_group *group)
 void dp_windows_turn(struct dp_core *core)
 {
 	struct dp_window_queue *queue = &core->window_queue;
+	struct dp_group *leader = first_waiter(core, &queue->leaders);
+	struct dp_group *other = first_waiter(core, &queue->others);
 	struct dp_window *draining = queue->draining;
-	struct dp_group *group = TAILQ_FIRST(&queue->groups);
+	bool is_odd = core->turn % 2 != 0; /* neither list is always first */
 
-	if (group == NULL)
+	if (is_queue_empty(queue))
 		return;
 	if (draining != NULL && !is_kept(core, draining) && !awaits_quorum(core, draining) &&
 	    store_window_is_idle(draining->group->log))
 		dp_window_release(core, draining->group);
-	if (serve(core, group))
+	if (serve(core, is_odd ? leader : other) || serve(core, is_odd ? other : leader) ||
+	    queue->draining != NULL)
 		return;
-	while (group != NULL && dp_group_is_leader(group))
-		group = TAILQ_NEXT(group, window_link);
-	if (!serve(core, group) && queue->draining == NULL)
-		queue->draining = oldest(core);
+	queue->draining = oldest(core, 2 * count_awaiting_quorum(core) >= core->window_count &&
+					       other == NULL);
 }

@@ -4,7 +4,7 @@
  *
  * A log may have it only for a while: a node has many logs, and few are written at a time. What is
  * needed of a window is needed until its entries are durable here; from then on the disk has them,
- * for who applies them, for followers and for readers. The node decides who keeps one for longer.
+ * for who applies them, for followers and for readers. Only a leader may keep it longer.
  *
  * While it is lent none, a log uses a small window of its own, so that thousands of logs can write
  * small entries at once. The small window is shorter than a stride, so an entry may cross the end

@@ -334,8 +334,8 @@ static bool conflicts(const struct io_journal *journal, const struct io_journal_
  * A group with waiting operations gets no new records, or it might never become clean.
  *
  * Neither does a group that has lately made a large write. Its small writes would lie scattered
- * between large ones, and writing them back one by one takes seconds on a saturated disk, while
- * its votes wait. For the same reason its slots still go to the journal until it is clean.
+ * between large ones, and writing them back one by one takes seconds on a saturated disk. While
+ * it is dirty, its slots still go to the journal, so votes need not wait.
  */
 static bool may_take(struct store_io *io, struct io_journal_group *group, const struct store_op *op,
 		     qr_ns now_ns)

@@ -415,7 +415,9 @@ static void check_shared(struct sim_world *world, const struct sim_node *node)
 		       is_gone(core->snapshot_user);
 	const struct dp_group *waiting;
 
-	TAILQ_FOREACH (waiting, &core->window_queue.groups, window_link)
+	TAILQ_FOREACH (waiting, &core->window_queue.leaders, window_link)
+		is_held |= is_gone(waiting);
+	TAILQ_FOREACH (waiting, &core->window_queue.others, window_link)
 		is_held |= is_gone(waiting);
 	for (uint32_t w = 0; w < core->window_count; w++)
 		is_held |= is_gone(core->windows[w].group);
