@@ -74,13 +74,14 @@ class Machine:
         self.disk = os.path.join(directory, f"{name}.disk")
         self.console = os.path.join(directory, f"{name}.console")
         self.devices = ["-smp", str(processors), "-m", str(memory_mib), *devices]
-        self.process = self.monitor = None
+        self.process = self.monitor = self.booted_with = None
         with open(self.disk, "wb") as disk:
             disk.truncate(1 << 30)
         subprocess.run(["mkfs.ext4", "-q", "-F", "-E", "nodiscard", self.disk], check=True, timeout=60)
 
     def start(self, root, archive, words=""):
         """Boot, with these words more on the kernel's command line; wait_up() waits for it."""
+        self.booted_with = root, archive, words
         monitor = os.path.join(self.directory, f"{self.name}.monitor")
         with contextlib.suppress(FileNotFoundError):
             os.remove(self.console)
@@ -110,7 +111,14 @@ class Machine:
         return False
 
     def wait_up(self):
-        wait_for(self.is_up, BOOT_S, f"{self.name} up")
+        """No part of Quorate runs during a boot, so a boot that hangs is reported and repeated once."""
+        try:
+            wait_for(self.is_up, BOOT_S, f"{self.name} up")
+        except Problem as problem:
+            print(f"# {problem}; booting it again; its console: {self.printed()[-2000:]!r}", flush=True)
+            self.kill()
+            self.start(*self.booted_with)
+            wait_for(self.is_up, BOOT_S, f"{self.name} up")
         self.monitor = Monitor(os.path.join(self.directory, f"{self.name}.monitor"))
 
     # ---- the shell ----
