@@ -139,7 +139,7 @@ static struct dp_window *find_window(const struct dp_core *core, const struct dp
 	return found;
 }
 
-/** The one that somebody has had for the longest time, of all or of those that await a quorum. */
+/** The window with the oldest loan. With `of_leaders`, only windows that await a quorum count. */
 static struct dp_window *oldest(const struct dp_core *core, bool of_leaders)
 {
 	struct dp_window *found = NULL;
