@@ -29,6 +29,7 @@
 struct sim_shared {
 	uint64_t next;	 /* seed */
 	uint64_t failed; /* seeds */
+	uint64_t hash;	 /* the sum of the seeds' trace hashes, in whatever order they ran */
 	struct sim_count counts[SIM_JOBS_MAX];
 };
 
@@ -185,6 +186,7 @@ static _Noreturn void work(const struct sim_request *request, uint32_t job,
 		sim_plan_make(&plan, seed, request->seconds);
 		run(false);
 		sim_count_add(&shared->counts[job], &running->count);
+		(void)__atomic_fetch_add(&shared->hash, running->hash, __ATOMIC_RELAXED);
 	}
 }
 
@@ -246,6 +248,7 @@ int sim_run_many(const struct sim_request *request)
 		       sim_report_rate(&sum));
 		return 1;
 	}
+	printf("sum of the trace hashes %016" PRIx64 "\n", shared->hash);
 	printf("%" PRIu64 " seeds, nothing found\n", sum.seeds);
 	return 0;
 }

@@ -35,6 +35,9 @@ done
 output=$first
 result 'another seed is another run' test "$(hash_of 2653)" != "$first"
 
+output=$("$sim" --seeds 159..159)
+result 'the sum over one seed is its hash' grep -qx "sum of the trace hashes $first" <<<"$output"
+
 output=$("$sim" --seeds 2..1 2>&1)
 result 'a range that ends before it begins is wrong usage' test $? == 2
 
