@@ -202,11 +202,11 @@ static struct dp_group_config config_of(const struct dp_host *host,
 		.partition = log->partition,
 		.replicas = log->hosts,
 		.configuration = {.voters = log->founders},
-		.durability = (enum wire_durability)log->durability,
 		.priority = host->config->priority,
 		.order = {order->higher, order->equal, rotation_of(log), lag_of(host->roster, log)},
-		.retention_bytes = log->retention_bytes,
-		.retention_ns = log->retention_ns,
+		.settings = {.durability = log->durability,
+			     .retention_bytes = log->retention_bytes,
+			     .retention_age_ms = log->retention_ns / QR_NS_PER_MS},
 	};
 
 	if (log->waits) {

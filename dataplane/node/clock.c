@@ -282,7 +282,7 @@ static bool has_quorum(const struct dp_group *group, qr_nodes nodes)
 uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *group)
 {
 	const struct dp_clock *clock = &core->clock;
-	qr_ns retention_ns = group->config.retention_ns;
+	qr_ns retention_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS;
 	qr_ns settled_ns = retention_ns < SETTLED_NS ? retention_ns : SETTLED_NS;
 	uint64_t time_ns = clock->earliest_ns + core->now_ns;
 	uint64_t limit_ns;
@@ -303,7 +303,8 @@ static bool is_paused(const struct dp_core *core)
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		const struct dp_group *group = &core->groups[g];
 
-		if (group->phase == DP_PHASE_RUNNING && group->config.retention_ns != 0 &&
+		if (group->phase == DP_PHASE_RUNNING &&
+		    group->config.settings.retention_age_ms != 0 &&
 		    has_quorum(group, core->clock.heard) &&
 		    !has_quorum(group, core->clock.agreeing))
 			return true;

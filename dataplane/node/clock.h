@@ -74,7 +74,7 @@ uint64_t dp_clock_time(const struct dp_core *core);
 /** What an entry that is closed now is stamped with, ns since 1970; 0: not known. */
 uint64_t dp_clock_stamp(const struct dp_core *core);
 /**
- * Entries of the group that were stamped before this are older than its retention_ns.
+ * Entries of the group that were stamped before this are older than its retention age.
  * 0: none is, or a quorum of the group's voters does not agree on the time.
  */
 uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *group);

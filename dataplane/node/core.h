@@ -20,6 +20,7 @@
 
 #include "consensus/base/arena.h"
 #include "consensus/base/codec.h"
+#include "consensus/base/log_settings.h"
 #include "consensus/raft/raft.h"
 #include "consensus/wire/client.h"
 #include "dataplane/node/address.h"
@@ -52,13 +53,9 @@ struct dp_group_config {
 	/* Who of them counts when the group is created; no members: all of them do. Only this node,
 	 * as a learner: it waits until a leader tells it that it belongs to the group. */
 	struct raft_configuration configuration;
-	enum wire_durability durability;
 	uint8_t priority; /* of this node for leading it, 0..100 */
 	struct raft_election_order order;
-	/* What lies further back, or is older, is given up, whole segments at a time. 0: no bound,
-	 * and with neither everything is kept. */
-	uint64_t retention_bytes;
-	qr_ns retention_ns;
+	struct qr_log_settings settings;
 };
 
 struct dp_peer_config {

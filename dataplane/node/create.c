@@ -25,7 +25,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 		.urgent_blocks = config->group == WIRE_CONTROL_GROUP ? own->urgent_blocks : 0,
 		.checkpoints_max = own->checkpoints_max,
 		.snapshot_blocks = own->snapshot_blocks,
-		.lazy = config->durability == WIRE_DURABLE_MEMORY,
+		.lazy = config->settings.durability == WIRE_DURABLE_MEMORY,
 		.mends = own->nodes.peer_count != 0,
 		.borrows = true,
 		.erases = own->erase_expired,

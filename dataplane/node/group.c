@@ -444,7 +444,7 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 				     ? group->config.replicas & ~qr_nodes_of(own->node)
 				     : 0,
 		.vouched = own->vouched,
-		.lazy = group->config.durability == WIRE_DURABLE_MEMORY,
+		.lazy = group->config.settings.durability == WIRE_DURABLE_MEMORY,
 	};
 	qr_index last = store_log_last(group->log);
 	qr_index known =

@@ -213,8 +213,7 @@ static void change_group(struct dp_group *group, const struct dp_partition *part
 {
 	QR_ASSERT(group->phase != DP_PHASE_CLOSING);
 	group->config.replicas = partition->config.replicas;
-	group->config.retention_bytes = partition->config.retention_bytes;
-	group->config.retention_ns = partition->config.retention_ns;
+	group->config.settings = partition->config.settings;
 }
 
 static void take_roster(struct dp_core *core, const struct dp_roster *roster)

@@ -2,8 +2,8 @@
  * Retention: the leader says where the log shall begin, in an entry like any other, and every
  * replica follows when that is committed. So they all begin at the same record, whoever leads.
  *
- * What lies further back than retention_bytes, or is older than retention_ns by the time that the
- * nodes agree on (clock.h), may go. A log begins at a segment in front of which there is a
+ * What lies further back than retention_bytes, or is older than the retention age by the time that
+ * the nodes agree on (clock.h), may go. A log begins at a segment in front of which there is a
  * snapshot, so a little more is kept than asked.
  *
  * The control log has no retention. Its records may go once a checkpoint replaces them.
@@ -67,7 +67,8 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
 static bool is_wanted(const struct dp_core *core, const struct dp_group *group,
 		      struct store_start *ret_start)
 {
-	struct store_retention far = {.keep_blocks = group->config.retention_bytes / QR_BLOCK_BYTES,
+	struct store_retention far = {.keep_blocks = group->config.settings.retention_bytes /
+						     QR_BLOCK_BYTES,
 				      .before_offset = group->needed_offset};
 	struct store_retention old = {.before_ns = dp_clock_age_limit(core, group)};
 	struct store_start start;

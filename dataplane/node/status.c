@@ -110,7 +110,7 @@ enum qr_error dp_core_describe_group(const struct dp_core *core, uint32_t positi
 	group = &core->groups[position];
 	*ret_status = (struct wire_status_group){
 		.group = group->config.group,
-		.durability = (uint8_t)group->config.durability,
+		.durability = (uint8_t)group->config.settings.durability,
 		.condition = (uint8_t)dp_group_condition(group),
 	};
 	if (group->phase == DP_PHASE_LOST)
@@ -400,7 +400,7 @@ void dp_status_describe(struct dp_core *core, const struct wire_describe *reques
 		to->group = from->group;
 		to->partition = from->partition;
 		to->replicas = from->replicas;
-		to->durability = (uint8_t)from->durability;
+		to->durability = (uint8_t)from->settings.durability;
 		to->leader =
 			group != NULL && group->phase == DP_PHASE_RUNNING ? group->raft.leader : 0;
 		memcpy(to->name, from->name, sizeof(to->name));

@@ -61,8 +61,9 @@ void cluster_init(struct cluster *cluster, const struct tape_round *round, const
 			.partition = g,
 			.group = g + 1,
 			.replicas = ((qr_nodes)1 << (TAPE_NODES + 1)) - 2,
-			.durability = lazy ? WIRE_DURABLE_MEMORY : WIRE_DURABLE_QUORUM,
-			.retention_bytes = (uint64_t)round->retention_blocks * QR_BLOCK_BYTES,
+			.settings.durability = lazy ? WIRE_DURABLE_MEMORY : WIRE_DURABLE_QUORUM,
+			.settings.retention_bytes =
+				(uint64_t)round->retention_blocks * QR_BLOCK_BYTES,
 		};
 	}
 	for (qr_node node = 1; node <= TAPE_NODES; node++) {

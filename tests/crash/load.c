@@ -139,7 +139,7 @@ static void create_client(struct load *load, struct qr_arena *arena)
  */
 static bool is_lazy(const struct load *load, qr_group group)
 {
-	return load->cluster->groups[group - 1].durability != WIRE_DURABLE_QUORUM;
+	return load->cluster->groups[group - 1].settings.durability != WIRE_DURABLE_QUORUM;
 }
 
 static void create_producer(struct load *load, struct qr_arena *arena, qr_group group)

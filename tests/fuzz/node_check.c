@@ -121,7 +121,7 @@ static void check_raft(struct rig *rig, const struct wire_message *message, qr_n
 	sent->group = message->group;
 	sent->message.to = to;
 	check_vote(rig, message->group, &sent->message, to);
-	if (group->config.durability == WIRE_DURABLE_MEMORY || sent->message.reject)
+	if (group->config.settings.durability == WIRE_DURABLE_MEMORY || sent->message.reject)
 		return;
 	if (sent->message.kind == RAFT_MESSAGE_APPEND_REPLY ||
 	    sent->message.kind == RAFT_MESSAGE_HEARTBEAT_REPLY)

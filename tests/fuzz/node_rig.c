@@ -31,10 +31,10 @@ static void configure(struct rig *rig)
 		group->replicas = g == RIG_GROUPS
 					  ? qr_nodes_of(1) | qr_nodes_of(3)
 					  : qr_nodes_of(1) | qr_nodes_of(2) | qr_nodes_of(3);
-		group->durability = g == 1 ? WIRE_DURABLE_MEMORY : WIRE_DURABLE_QUORUM;
+		group->settings.durability = g == 1 ? WIRE_DURABLE_MEMORY : WIRE_DURABLE_QUORUM;
 		group->priority = 100;
-		group->retention_bytes = (uint64_t)RIG_KEEP_BLOCKS * QR_BLOCK_BYTES;
-		group->retention_ns = RIG_TIMEOUT_NS;
+		group->settings.retention_bytes = (uint64_t)RIG_KEEP_BLOCKS * QR_BLOCK_BYTES;
+		group->settings.retention_age_ms = RIG_TIMEOUT_NS / QR_NS_PER_MS;
 		memcpy(group->name, "log", sizeof("log"));
 	}
 	rig->config = (struct dp_core_config){

@@ -219,9 +219,9 @@ static void publish(struct sim_world *world, struct sim_node *node)
 				   .priority =
 					   (uint8_t)(plan->priorities ? 100 - 10 * node->id : 0),
 				   .order = election_order(plan, node->id, group),
-				   .retention_bytes =
+				   .settings.retention_bytes =
 					   (uint64_t)plan->retention_blocks * QR_BLOCK_BYTES,
-				   .retention_ns = plan->retention_ns},
+				   .settings.retention_age_ms = plan->retention_ns / QR_NS_PER_MS},
 			.here = true,
 			.segments = segments,
 			.doubted = segments.count == 0 && group <= plan->group_count,

@@ -221,7 +221,7 @@ bool world_make_log(struct world *world)
 		.name = "made",
 		.replicas = log->founders,
 		.configuration = {.voters = log->founders},
-		.durability = one_in(world, 4) ? WIRE_DURABLE_MEMORY : WIRE_DURABLE_QUORUM,
+		.settings.durability = one_in(world, 4) ? WIRE_DURABLE_MEMORY : WIRE_DURABLE_QUORUM,
 		.priority = 50,
 	};
 	world->log_count++;
@@ -244,7 +244,8 @@ void world_alter_log(struct world *world, uint32_t log)
 	struct world_log *altered = &world->logs[log];
 	qr_nodes other = ALL_NODES & ~altered->founders;
 
-	altered->config.retention_bytes = one_in(world, 2) ? 0 : (uint64_t)SEGMENT_BLOCKS * 8192;
+	altered->config.settings.retention_bytes =
+		one_in(world, 2) ? 0 : (uint64_t)SEGMENT_BLOCKS * 8192;
 	if (other != 0)
 		altered->config.replicas ^= qr_nodes_of(qr_nodes_take(&other));
 	tell_all(world);
@@ -355,7 +356,7 @@ static void take_answer(struct world_log *log, const struct wire_message *messag
 
 	QR_ASSERT(wire_get_chunk_reply(message, &reply) == QR_OK);
 	/* A log in memory may lose what it answered for when its nodes crash: it goes on there. */
-	if (reply.status == QR_GAP && log->config.durability == WIRE_DURABLE_MEMORY)
+	if (reply.status == QR_GAP && log->config.settings.durability == WIRE_DURABLE_MEMORY)
 		log->sequence = reply.expected;
 	if (reply.status != QR_OK || reply.session != log->session)
 		return;

@@ -1,0 +1,57 @@
+/*
+ * The settings of a log, one row each. A row creates the field of struct qr_log_settings, which
+ * every layer copies whole. It also creates the configuration key, the option of `quorate log`, the
+ * member in the API, in control records and in snapshots, the word in a node's lines, the place in
+ * its roster, and the field on the page.
+ */
+#ifndef QR_BASE_LOG_SETTINGS_H
+#define QR_BASE_LOG_SETTINGS_H
+
+#include "consensus/base/types.h"
+
+/*
+ * WHEN(name, kind, words, max, version, key, option, title, help)
+ *
+ *   WHEN     IN_FILE: only the configuration file sets it. AT_CREATION: so does `log create`.
+ *            ANY_TIME: so does `log alter`.
+ *   name     of the field and the JSON member; a SIZE ends in _bytes, a DURATION in _ms
+ *   kind     NUMBER, SIZE, DURATION, or WORD, whose value is a position in `words`
+ *   max      the largest value, or 0 for no limit of its own
+ *   version  of the first control records that have it; a new row takes CTL_STATE_VERSION + 1
+ *
+ * The default is always 0, which must mean what logs did before the row existed. Add rows at the
+ * end, because the roster stores their positions.
+ */
+#define QR_LOG_SETTINGS(IN_FILE, AT_CREATION, ANY_TIME)                                            \
+	IN_FILE(durability, WORD, QR_WORDS("quorum", "memory"), 0, 1, "durability", NULL, NULL,    \
+		"quorum: acknowledged when on the disks of a majority; memory: for comparison "    \
+		"only")                                                                            \
+	ANY_TIME(retention_bytes, SIZE, NULL, 0, 1, "retention_bytes", "retention-bytes",          \
+		 "Keep the newest",                                                                \
+		 "how much of each partition is kept at least; older records are deleted; 0: no "  \
+		 "bound")                                                                          \
+	ANY_TIME(retention_age_ms, DURATION, NULL, UINT64_MAX / QR_NS_PER_MS, 1, "retention_age",  \
+		 "retention-age", "Keep for",                                                      \
+		 "how long records are kept at least; older ones are deleted; 0: no bound")
+
+#define QR_NS_PER_MS 1000000u
+#define QR_CREATED_FIRST 65536	    /* lower groups belong to logs of the configuration file */
+#define QR_AS_CONFIGURED UINT64_MAX /* a value of such a log that no command has changed */
+#define QR_WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define QR_SETTING_SKIP(...)
+#define QR_SETTING_FIELD(name, ...) uint64_t name;
+#define QR_SETTING_ROW(name, ...) QR_ROW_##name,
+
+enum { QR_LOG_SETTINGS(QR_SETTING_ROW, QR_SETTING_ROW, QR_SETTING_ROW) QR_SETTING_COUNT };
+enum qr_setting_when { QR_SET_IN_FILE = 1, QR_SET_AT_CREATION = 2, QR_SET_ANY_TIME = 4 };
+
+struct qr_log_settings {
+	union {
+		struct {
+			QR_LOG_SETTINGS(QR_SETTING_FIELD, QR_SETTING_FIELD, QR_SETTING_FIELD)
+		};
+		uint64_t values[QR_SETTING_COUNT];
+	};
+};
+
+#endif
