@@ -12,8 +12,8 @@
 /*
  * WHEN(name, kind, words, max, version, key, option, title, help)
  *
- *   WHEN     IN_FILE: only the configuration file sets it. AT_CREATION: so does `log create`.
- *            ANY_TIME: so does `log alter`.
+ *   WHEN     AT_CREATION: the configuration file and `log create` set it. ANY_TIME: so does `log
+ *            alter`. IN_FILE is for durability alone, which commands cannot choose.
  *   name     of the field and the JSON member; a SIZE ends in _bytes, a DURATION in _ms
  *   kind     NUMBER, SIZE, DURATION, or WORD, whose value is a position in `words`
  *   max      the largest value, or 0 for no limit of its own
@@ -53,5 +53,31 @@ struct qr_log_settings {
 		uint64_t values[QR_SETTING_COUNT];
 	};
 };
+
+/** A row at run time. */
+struct qr_setting {
+	const char *name;
+	const char *const *words;
+	uint64_t max; /* never 0 */
+	int version;
+	const char *key;
+	const char *option;
+	enum qr_setting_when when;
+};
+
+extern const struct qr_setting qr_settings[QR_SETTING_COUNT];
+
+/** The `when` bits of the rows in which the two differ; 0 if they are equal. */
+unsigned qr_settings_diff(const struct qr_log_settings *a, const struct qr_log_settings *b);
+/** `settings`, with the values of `section` in place of QR_AS_CONFIGURED. */
+struct qr_log_settings qr_settings_resolve(struct qr_log_settings settings,
+					   const struct qr_log_settings *section);
+/** `settings` of the log that has `group`, as they are while no command has set any. */
+struct qr_log_settings qr_settings_unset(struct qr_log_settings settings, qr_group group);
+/**
+ * True if records, snapshots, lines and the roster leave the row out. They omit a row of a version
+ * above 1 while it is unset, so older releases can read them until somebody uses the setting.
+ */
+bool qr_settings_omit(const struct qr_log_settings *settings, unsigned row, qr_group group);
 
 #endif

@@ -6,5 +6,6 @@ qr_base_sources = files(
   'crc.c',
   'error.c',
   'histogram.c',
+  'log_settings.c',
   'prng.c',
 )

@@ -120,12 +120,10 @@ bool ctl_api_spares_own_log(const struct ctl_http_call *call, bool may_touch_aud
 json_t *ctl_api_log_json(const struct ctl_http_call *call, const struct ctl_picture *picture,
 			 const char *name);
 /**
- * Whether the state knows the log, and what it keeps (NULL: nobody asks). One that another daemon
+ * Whether the state knows the log, and its settings (NULL: nobody asks). One that another daemon
  * has just made may not be known here yet, and gets a second.
  */
 bool ctl_api_made_log(const struct ctl_http_call *call, const char *name,
-		      struct ctl_retention *ret_retention);
-/** Whether the log is one of the configuration file. */
-const struct dp_log_config *ctl_api_static_log(const struct ctl_daemon *daemon, const char *name);
+		      struct qr_log_settings *ret_settings);
 
 #endif

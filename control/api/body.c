@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MEMBERS_MAX 16
+#define MEMBERS_MAX (16 + QR_SETTING_COUNT)
 
 static bool refuse(const struct ctl_http_call *call, const char *name, const char *kind)
 {
@@ -61,19 +61,19 @@ static bool has_members(const struct ctl_http_call *call, const struct ctl_field
 /* What a member that was typed stands for; NULL: nothing. */
 static json_t *read_typed(const char *name, const char *text)
 {
-	bool is_nodes = strcmp(name, "nodes") == 0;
-	bool is_age = strcmp(name, "retention_age_ms") == 0;
-	const char *key = is_nodes ? "replicas" : is_age ? "retention_age" : "retention_bytes";
 	struct dp_config_problem problem = {.text = ""};
 	struct dp_log_config log = {0};
+	unsigned row = 0;
+	bool is_nodes;
 
-	if (dp_config_value_parse(dp_config_key_find("log", key), &log, text, &problem) != QR_OK)
+	while (row < QR_SETTING_COUNT && strcmp(qr_settings[row].name, name) != 0)
+		row++;
+	is_nodes = row == QR_SETTING_COUNT;
+	if (dp_config_value_parse(
+		    dp_config_key_find("log", is_nodes ? "replicas" : qr_settings[row].key), &log,
+		    text, &problem) != QR_OK)
 		return NULL;
-	if (!is_nodes) {
-		return json_integer(
-			(json_int_t)(is_age ? log.retention_ns / 1000000 : log.retention_bytes));
-	}
-	return ctl_json_nodes(log.replicas);
+	return is_nodes ? ctl_json_nodes(log.replicas) : ctl_json_setting(&log.settings, row);
 }
 
 /*

@@ -105,6 +105,8 @@ static json_t *member_schema(struct resources *resources, const struct ctl_field
 	} else if (field->none) {
 		schema = json_pack("{s:[o, {s:s}]}", "oneOf", schema, "type", "null");
 	}
+	if (field->title != NULL)
+		ctl_json_set(schema, "title", json_string(field->title));
 	if (field->about != NULL && field->about[0] != '\0')
 		ctl_json_set(schema, "description", json_string(field->about));
 	return schema;

@@ -64,7 +64,7 @@ ctl_api_handler ctl_api_get_file;
 
 /* What they take, */
 extern const struct ctl_resource ctl_api_addresses, ctl_api_balance, ctl_api_change, ctl_api_mode,
-	ctl_api_new_log, ctl_api_retention;
+	ctl_api_new_log, ctl_api_log_change;
 
 /* and what they answer with. */
 extern const struct ctl_resource ctl_api_audit, ctl_api_deleted_log, ctl_api_description,

@@ -22,48 +22,52 @@
 
 #define OPENING_TIME (5 * CTL_API_SECOND) /* a control daemon looks each second */
 #define REPLICAS 3			  /* unless told */
-#define AGE_MAX_MS (UINT64_MAX / 1000000) /* a node counts in nanoseconds */
 
-/* ---- what is kept ---- */
+/* ---- what is asked for ---- */
 
-/* In a merge patch (RFC 7396) null takes a member away, and a bound that is not there is none. */
-#define RETENTION(type, bytes, age_ms)                                                             \
-	CTL_FIELD(                                                                                 \
-		WHOLE, "retention_bytes", type, bytes, .none = true,                               \
-		.typed = "a number of bytes, or a size such as \"10 GiB\"",                        \
-		.about =                                                                           \
-			"Of each partition; also as a text with a unit, such as \"10 GiB\". 0 or " \
-			"null: no bound. Otherwise at least what retention deletes at a time: "    \
-			"[storage] snapshot, rounded up to whole segments; 128 MiB by default"),   \
-		CTL_FIELD(WHOLE, "retention_age_ms", type, age_ms, .none = true,                   \
-			  .max = AGE_MAX_MS,                                                       \
-			  .typed = "a number of milliseconds, or a time such as \"7 days\"",       \
-			  .about = "Also as a text with a unit, such as \"7 days\". 0 or null: "   \
-				   "no bound")
-const struct ctl_resource ctl_api_retention = {
+struct log_request {
+	const char *log;
+	const char *durability; /* the state judges it */
+	uint64_t partitions;
+	uint64_t replicas; /* 0: not given */
+	qr_nodes nodes;	   /* likewise */
+	bool adopt;	   /* the nodes have it, and the control log does not know it */
+	struct qr_log_settings settings;
+};
+
+#define TYPED_WORD NULL
+#define TYPED_NUMBER NULL
+#define TYPED_SIZE "a number of bytes, or a size such as \"10 GiB\""
+#define TYPED_DURATION "a number of milliseconds, or a time such as \"7 days\""
+/* In a merge patch (RFC 7396) null removes a member, so it restores the default. */
+#define SETTING(name, kind, choices, limit, version, key, option, label, help)                     \
+	CTL_FIELD(kind, #name, struct log_request, settings.name, .none = true,                    \
+		  .words = (choices), .max = (limit), .typed = TYPED_##kind, .title = (label),     \
+		  .about = (help)),
+const struct ctl_resource ctl_api_log_change = {
 	.name = "Retention",
 	.is_body = true,
-	.fields = (const struct ctl_field[]){RETENTION(struct ctl_retention, bytes, age_ms), {0}}};
+	.fields = (const struct ctl_field[]){
+		QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
 
 /*
  * Whether nodes take it, by the rule that they judge by themselves: what they refuse would stand in
  * the control log, and nowhere else. The state does not ask, since it has no configuration, and
  * older records are to give what they gave.
  */
-static bool can_be_kept(const struct ctl_http_call *call, const char *log,
-			const struct ctl_retention *retention)
+static bool are_valid_settings(const struct ctl_http_call *call, const char *log,
+			       const struct qr_log_settings *settings)
 {
 	const struct dp_config *config = call->daemon->config;
 	struct dp_config_problem problem = {""};
 	struct dp_log_config section = {
 		.partitions = 1,
 		.replicas = qr_nodes_of(config->nodes[0].node),
-		.durability = WIRE_DURABLE_QUORUM,
-		.retention_bytes = retention->bytes,
-		.retention_ns = retention->age_ms * 1000000,
+		.settings = *settings,
 	};
 	const char *cause = problem.text;
 
+	section.settings.durability = WIRE_DURABLE_QUORUM; /* the state refuses any other log */
 	(void)snprintf(section.name, sizeof(section.name), "%s", log);
 	if (dp_config_check_log(config, &section, &problem) == QR_OK)
 		return true;
@@ -73,38 +77,25 @@ static bool can_be_kept(const struct ctl_http_call *call, const char *log,
 	return false;
 }
 
-/* ---- what is asked for ---- */
-
-struct wish {
-	const char *log;
-	const char *durability;
-	uint64_t partitions;
-	uint64_t replicas; /* 0: not told */
-	struct ctl_retention retention;
-	qr_nodes nodes; /* likewise */
-	bool adopt;	/* the nodes have it, and the control log does not know it */
-	bool repeated;	/* its first outcome is what it gets */
-};
-
-#define WISH(kind, name, ...) CTL_FIELD(kind, #name, struct wish, name, ##__VA_ARGS__)
+#define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct log_request, name, ##__VA_ARGS__)
 static const struct ctl_field new_log[] = {
-	WISH(TEXT, log, .needed = true,
-	     .about = "Its name. One that begins with '-' can only be adopted"),
-	WISH(TEXT, durability, .words = CTL_WORDS("quorum")),
-	WISH(WHOLE, partitions, .max = CTL_STATE_GROUPS_MAX,
-	     .about = "All logs together have at most 4096"),
-	WISH(WHOLE, replicas, .max = RAFT_VOTERS_MAX,
-	     .about =
-		     "Of each partition. Without it and 'nodes': 3, or as many as there are nodes"),
-	WISH(NODES, nodes, .typed = CTL_API_TYPED_NODES,
-	     .about = "Also as a text, such as \"1-3\". Where replicas may be; without 'replicas' "
-		      "on each of them"),
-	WISH(FLAG, adopt,
-	     .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
-		      "does not know, because the control log was lost or restored from an older "
-		      "backup. Use it with 'log' only"),
-	RETENTION(struct wish, retention.bytes, retention.age_ms),
-	{0}};
+	MEMBER(TEXT, log, .needed = true,
+	       .about = "Its name. One that begins with '-' can only be adopted"),
+	MEMBER(TEXT, durability, .words = CTL_WORDS("quorum")),
+	MEMBER(WHOLE, partitions, .max = CTL_STATE_GROUPS_MAX,
+	       .about = "All logs together have at most 4096"),
+	MEMBER(WHOLE, replicas, .max = RAFT_VOTERS_MAX,
+	       .about = "Of each partition. Without it and 'nodes': 3, or as many as there are "
+			"nodes"),
+	MEMBER(NODES, nodes, .typed = CTL_API_TYPED_NODES,
+	       .about =
+		       "Also as a text, such as \"1-3\". Where replicas may be; without 'replicas' "
+		       "on each of them"),
+	MEMBER(FLAG, adopt,
+	       .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
+			"does not know, because the control log was lost or restored from an older "
+			"backup. Use it with 'log' only"),
+	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
 const struct ctl_resource ctl_api_new_log = {.name = "NewLog", .fields = new_log, .is_body = true};
 
 /* Whether all nodes that were named are there. */
@@ -144,29 +135,29 @@ static bool can_be_new(const struct ctl_http_call *call, const char *name)
 	return true;
 }
 
-static bool read_wish(const struct ctl_http_call *call, struct wish *wish)
+static bool read_request(const struct ctl_http_call *call, struct log_request *request)
 {
-	if (!ctl_api_body(call, &ctl_api_new_log, wish))
+	if (!ctl_api_body(call, &ctl_api_new_log, request))
 		return false;
-	if (wish->adopt && json_object_size(call->request->body) > 2) {
+	if (request->adopt && json_object_size(call->request->body) > 2) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give 'log' and 'adopt' only",
 				 "an adopted log keeps its settings");
 		return false;
 	}
-	if (wish->partitions == 0 ||
-	    (json_object_get(call->request->body, "replicas") != NULL && wish->replicas == 0)) {
+	if (request->partitions == 0 ||
+	    (json_object_get(call->request->body, "replicas") != NULL && request->replicas == 0)) {
 		ctl_http_problem(call->answer, 400, "bad-argument", "give at least 1",
 				 "a log needs at least one partition and one replica");
 		return false;
 	}
-	if (!wish->adopt && !can_be_new(call, wish->log))
+	if (!request->adopt && !can_be_new(call, request->log))
 		return false;
-	if (ctl_api_static_log(call->daemon, wish->log) != NULL) {
+	if (dp_config_log(call->daemon->config, request->log) != NULL) {
 		ctl_http_problem(call->answer, 409, "log-exists", "choose another name",
-				 "the configuration file has a log '%s'", wish->log);
+				 "the configuration file has a log '%s'", request->log);
 		return false;
 	}
-	return are_known(call, wish->nodes);
+	return are_known(call, request->nodes);
 }
 
 /* ---- placing ---- */
@@ -250,11 +241,12 @@ static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes name
 }
 
 /* Lists of nodes, one a partition; NULL: they cannot be placed; in the answer. */
-static json_t *place(const struct ctl_http_call *call, const struct wish *wish, qr_group *ret_first)
+static json_t *place(const struct ctl_http_call *call, const struct log_request *request,
+		     qr_group *ret_first)
 {
 	const struct ctl_picture *picture = ctl_watch_next(call->daemon->watch, CTL_API_SECOND);
 	struct ctl_placement placement;
-	unsigned replicas = (unsigned)wish->replicas;
+	unsigned replicas = (unsigned)request->replicas;
 	json_t *lists;
 	bool taken;
 
@@ -263,17 +255,17 @@ static json_t *place(const struct ctl_http_call *call, const struct wish *wish, 
 	/* what the picture has of logs, the state has to have; in vain: the record will tell */
 	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
 	placement = look_around(call->daemon, picture);
-	taken = is_unknown_there(call, picture, wish->log);
+	taken = is_unknown_there(call, picture, request->log);
 	ctl_watch_release(call->daemon->watch, picture);
 	if (taken)
 		return NULL;
 	lists = json_array();
-	if (wish->nodes != 0)
-		placement.among = wish->nodes; /* whoever names them knows why */
+	if (request->nodes != 0)
+		placement.among = request->nodes; /* whoever names them knows why */
 	*ret_first = placement.next;
 	if (replicas == 0)
-		replicas = default_replicas(call, wish->nodes);
-	for (uint64_t i = 0; i < wish->partitions; i++) {
+		replicas = default_replicas(call, request->nodes);
+	for (uint64_t i = 0; i < request->partitions; i++) {
 		qr_nodes nodes = ctl_placement_next(&placement, replicas);
 
 		if (nodes == 0 || qr_nodes_count(nodes) < replicas) {
@@ -381,7 +373,7 @@ static char *lacks_disk(const struct dp_config *config, const struct ctl_member 
  * not tell others of their memory: one that lacks it refuses its replicas later, and its daemon
  * says why.
  */
-static bool is_borne(const struct ctl_http_call *call, const json_t *placement)
+static bool has_capacity(const struct ctl_http_call *call, const json_t *placement)
 {
 	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
@@ -417,24 +409,26 @@ static bool is_borne(const struct ctl_http_call *call, const json_t *placement)
 }
 
 /* The arguments of the record; NULL: it cannot be; in the answer. */
-static json_t *make_arguments(const struct ctl_http_call *call, const struct wish *wish)
+static json_t *make_arguments(const struct ctl_http_call *call, const struct log_request *request)
 {
 	qr_group first = 0;
 	json_t *placement;
+	json_t *args;
 
-	if (!can_be_kept(call, wish->log, &wish->retention))
+	if (!are_valid_settings(call, request->log, &request->settings))
 		return NULL;
-	placement = place(call, wish, &first);
-	if (placement == NULL || !is_borne(call, placement)) {
+	placement = place(call, request, &first);
+	if (placement == NULL || !has_capacity(call, placement)) {
 		json_decref(placement);
 		return NULL;
 	}
-	make_room(call, wish->partitions);
-	return json_pack("{s:s, s:I, s:I, s:s, s:o, s:I, s:I}", "name", wish->log, "partitions",
-			 (json_int_t)wish->partitions, "group", (json_int_t)first, "durability",
-			 wish->durability, "placement", placement, "retention_bytes",
-			 (json_int_t)wish->retention.bytes, "retention_age_ms",
-			 (json_int_t)wish->retention.age_ms);
+	make_room(call, request->partitions);
+	args = json_pack("{s:s, s:I, s:I, s:n, s:o}", "name", request->log, "partitions",
+			 (json_int_t)request->partitions, "group", (json_int_t)first, "durability",
+			 "placement", placement);
+	ctl_json_set_settings(args, &request->settings, first);
+	ctl_json_set(args, "durability", json_string(request->durability));
+	return args;
 }
 
 /* The same of a log that the node of this daemon has, and the control log not. */
@@ -456,32 +450,34 @@ static json_t *find_unknown(const struct ctl_http_call *call, const char *name)
 static const struct ctl_resource nodes_resource = {.name = "Nodes"};
 
 #define PLACEMENT(X)                                                                               \
-	X(TEXT, log, "", wish.log)                                                                 \
+	X(TEXT, log, "", request.log)                                                              \
 	X(LIST, placement, "One list of nodes a partition", json_incref(placement),                \
 	  .of = &nodes_resource)
 const struct ctl_resource ctl_api_placement = CTL_RESOURCE("Placement", PLACEMENT);
 
 void ctl_api_create_log(const struct ctl_http_call *call)
 {
-	struct wish wish = {.durability = "quorum", .partitions = 1};
+	struct log_request request = {.durability = "quorum", .partitions = 1};
+	bool repeated = false;
 	json_t *placement;
 	json_t *args;
 
-	if (!read_wish(call, &wish) || !ctl_api_find_repeated(call, &wish.repeated))
+	if (!read_request(call, &request) || !ctl_api_find_repeated(call, &repeated))
 		return;
-	if (wish.repeated) { /* the state knows */
-		args = json_pack("{s:s, s:[]}", "name", wish.log, "placement");
+	if (repeated) { /* the state answers with the first outcome */
+		args = json_pack("{s:s, s:[]}", "name", request.log, "placement");
 	} else {
-		args = wish.adopt ? find_unknown(call, wish.log) : make_arguments(call, &wish);
+		args = request.adopt ? find_unknown(call, request.log)
+				     : make_arguments(call, &request);
 	}
 	if (args == NULL)
 		return;
 	placement = json_incref(json_object_get(args, "placement"));
-	if (ctl_api_command(call, wish.adopt ? "log.adopt" : "log.create", args, NULL)) {
+	if (ctl_api_command(call, request.adopt ? "log.adopt" : "log.create", args, NULL)) {
 		if (ctl_http_flag(call->request, "dry_run")) {
 			call->answer->json = CTL_OBJECT(PLACEMENT);
 		} else {
-			answer_made(call, wish.log);
+			answer_made(call, request.log);
 		}
 	}
 	json_decref(placement);
@@ -493,23 +489,24 @@ void ctl_api_create_log(const struct ctl_http_call *call)
  * NULL: it cannot be; in the answer. */
 static json_t *alter_arguments(const struct ctl_http_call *call, const char *name)
 {
-	const struct dp_log_config *section = ctl_api_static_log(call->daemon, name);
-	struct ctl_retention retention = {0};
-	bool known;
+	const struct dp_log_config *section = dp_config_log(call->daemon->config, name);
+	struct log_request request = {0};
 	json_t *args;
+	bool known;
 
-	if (section != NULL) {
-		retention = (struct ctl_retention){section->retention_bytes,
-						   section->retention_ns / 1000000};
-	}
-	known = ctl_api_made_log(call, name, &retention) || section != NULL;
+	if (section != NULL)
+		request.settings = section->settings;
+	known = ctl_api_made_log(call, name, &request.settings) || section != NULL;
 	/* of one that is not there the state says so */
-	if (!ctl_api_body(call, &ctl_api_retention, &retention) ||
-	    (known && !can_be_kept(call, name, &retention)))
+	if (!ctl_api_body(call, &ctl_api_log_change, &request) ||
+	    (known && !are_valid_settings(call, name, &request.settings)))
 		return NULL;
 	args = json_pack("{s:s}", "name", name);
-	(void)json_object_update_existing_new(
-		call->request->body, ctl_fields_json(ctl_api_retention.fields, &retention));
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		if (json_object_get(call->request->body, qr_settings[row].name) != NULL)
+			ctl_json_set(call->request->body, qr_settings[row].name,
+				     ctl_json_setting(&request.settings, row));
+	}
 	(void)json_object_update(args, call->request->body);
 	return args;
 }
@@ -543,7 +540,7 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 		return;
 	/* Only for a change: older daemons stop at these records. In vain: the state says that
 	 * there is no such log. */
-	if (ctl_api_static_log(call->daemon, name) != NULL && json_object_size(args) > 1 &&
+	if (dp_config_log(call->daemon->config, name) != NULL && json_object_size(args) > 1 &&
 	    !ctl_http_flag(call->request, "dry_run"))
 		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
 	if (ctl_api_command(call, "log.alter", args, NULL))

@@ -146,7 +146,7 @@ static bool is_permitted(const struct ctl_http_call *call, const char *name)
 
 	if (!ctl_api_spares_own_log(call, false))
 		return false;
-	if (ctl_api_static_log(call->daemon, name) != NULL) {
+	if (dp_config_log(call->daemon->config, name) != NULL) {
 		ctl_http_problem(
 			call->answer, 409, "log-of-the-file",
 			"remove its section there on all nodes, restart them and their control "

@@ -136,30 +136,27 @@ static json_t *partition_json(const struct ctl_picture *picture, const char *log
 #define LOG(X)                                                                                     \
 	X(TEXT, log, "", name)                                                                     \
 	X(FLAG, managed, "It was created while the cluster ran, and can be changed here",          \
-	  section == NULL)                                                                         \
-	X(WORD, durability, "", in_memory ? "memory" : "quorum",                                   \
-	  .words = CTL_WORDS("quorum", "memory"))                                                  \
-	X(WHOLE, retention_bytes, "Kept at least; 0: no bound", retention.bytes)                   \
-	X(WHOLE, retention_age_ms,                                                                 \
-	  "Kept at least; 0: no bound. With neither bound, everything is kept", retention.age_ms)  \
-	X(LIST, partitions, "", partitions, .of = &partition_resource)
-const struct ctl_resource ctl_api_log = CTL_RESOURCE("Log", LOG);
+	  section == NULL)
+#define PARTITIONS(X) X(LIST, partitions, "", partitions, .of = &partition_resource)
+#define SETTING(name, kind, choices, limit, version, key, option, label, help)                     \
+	CTL_ROW(kind, name, help, , .words = (choices))
+const struct ctl_resource ctl_api_log = {
+	.name = "Log",
+	.fields = (const struct ctl_field[]){LOG(CTL_ROW) QR_LOG_SETTINGS(SETTING, SETTING, SETTING)
+						     PARTITIONS(CTL_ROW){0}}};
 
 /*
  * @param section  of the configuration file; NULL: it was made while the cluster ran.
  * @param made     what the state has of it; NULL: nothing.
  */
-static json_t *log_json(const struct ctl_daemon *daemon, const struct ctl_picture *picture,
-			const struct dp_log_config *section, const struct ctl_state_log *made)
+static json_t *log_json(const struct ctl_picture *picture, const struct dp_log_config *section,
+			const struct ctl_state_log *made)
 {
 	const char *name = section != NULL ? section->name : made->name;
 	uint32_t count = section != NULL ? section->partitions : made->partition_count;
-	bool in_memory = section != NULL && section->durability == WIRE_DURABLE_MEMORY;
-	struct ctl_retention retention =
-		made != NULL ? ctl_seed_retention(daemon->config, made)
-			     : (struct ctl_retention){section->retention_bytes,
-						      section->retention_ns / 1000000};
+	const struct qr_log_settings settings = ctl_seed_settings(section, made);
 	json_t *partitions = json_array();
+	json_t *object = json_object();
 
 	for (uint32_t i = 0; i < count; i++) {
 		ctl_json_append(partitions,
@@ -170,20 +167,15 @@ static json_t *log_json(const struct ctl_daemon *daemon, const struct ctl_pictur
 							 made->partitions[i].group,
 							 made->partitions[i].hosts));
 	}
-	return CTL_OBJECT(LOG);
-}
-
-const struct dp_log_config *ctl_api_static_log(const struct ctl_daemon *daemon, const char *name)
-{
-	for (uint32_t i = 0; i < daemon->config->log_count; i++) {
-		if (strcmp(daemon->config->logs[i].name, name) == 0)
-			return &daemon->config->logs[i];
-	}
-	return NULL;
+	LOG(CTL_SET);
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
+		ctl_json_set(object, qr_settings[row].name, ctl_json_setting(&settings, row));
+	PARTITIONS(CTL_SET);
+	return object;
 }
 
 bool ctl_api_made_log(const struct ctl_http_call *call, const char *name,
-		      struct ctl_retention *ret_retention)
+		      struct qr_log_settings *ret_settings)
 {
 	struct ctl_ledger *ledger = call->daemon->ledger;
 	const struct ctl_state_log *log = NULL;
@@ -192,8 +184,9 @@ bool ctl_api_made_log(const struct ctl_http_call *call, const char *name,
 		if (tries > 0)
 			(void)!ctl_ledger_catch_up(ledger, CTL_API_SECOND);
 		log = ctl_state_find_log(ctl_ledger_lock(ledger), name);
-		if (log != NULL && ret_retention != NULL)
-			*ret_retention = ctl_seed_retention(call->daemon->config, log);
+		if (log != NULL && ret_settings != NULL)
+			*ret_settings =
+				ctl_seed_settings(dp_config_log(call->daemon->config, name), log);
 		ctl_ledger_unlock(ledger);
 	}
 	return log != NULL;
@@ -202,13 +195,13 @@ bool ctl_api_made_log(const struct ctl_http_call *call, const char *name,
 json_t *ctl_api_log_json(const struct ctl_http_call *call, const struct ctl_picture *picture,
 			 const char *name)
 {
-	const struct dp_log_config *section = ctl_api_static_log(call->daemon, name);
+	const struct dp_log_config *section = dp_config_log(call->daemon->config, name);
 	const struct ctl_state_log *made =
 		ctl_state_find_log(ctl_ledger_lock(call->daemon->ledger), name);
 	json_t *object = NULL;
 
 	if (section != NULL || made != NULL)
-		object = log_json(call->daemon, picture, section, made);
+		object = log_json(picture, section, made);
 	ctl_ledger_unlock(call->daemon->ledger);
 	return object;
 }
@@ -221,14 +214,13 @@ static json_t *logs_json(const struct ctl_daemon *daemon, const struct ctl_pictu
 	for (uint32_t i = 0; i < daemon->config->log_count; i++) {
 		const struct dp_log_config *log = &daemon->config->logs[i];
 
-		ctl_json_append(
-			logs, log_json(daemon, picture, log, ctl_state_find_log(state, log->name)));
+		ctl_json_append(logs, log_json(picture, log, ctl_state_find_log(state, log->name)));
 	}
 	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 
 		if (log->partitions[0].group >= CTL_STATE_GROUP_FIRST && log->name[0] != '_')
-			ctl_json_append(logs, log_json(daemon, picture, NULL, log));
+			ctl_json_append(logs, log_json(picture, NULL, log));
 	}
 	ctl_ledger_unlock(daemon->ledger);
 	return logs;

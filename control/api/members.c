@@ -214,7 +214,7 @@ void ctl_api_change_members(const struct ctl_http_call *call)
 	if (!ctl_api_find_repeated(call, &repeated))
 		return;
 	/* the state takes those of the configuration file on trust */
-	if (!repeated && ctl_api_static_log(call->daemon, order.log) == NULL &&
+	if (!repeated && dp_config_log(call->daemon->config, order.log) == NULL &&
 	    strcmp(order.log, DP_CONFIG_CONTROL_LOG) != 0 &&
 	    !ctl_api_made_log(call, order.log, NULL)) {
 		ctl_api_no_log(call->answer, order.log);

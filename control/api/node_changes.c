@@ -241,20 +241,15 @@ void ctl_api_remove_node(const struct ctl_http_call *call)
 	X(NODE, node, "", node) X(TEXT, config, "The file, without the section of the node", text)
 const struct ctl_resource ctl_api_node_config = CTL_RESOURCE("NodeConfig", CONFIG);
 
-/* What logs of the file keep today: a new file does not begin by disagreeing. */
-static void take_retention(const struct ctl_http_call *call, struct dp_config *config)
+/* The settings of today: a new file does not begin by disagreeing. */
+static void take_settings(const struct ctl_http_call *call, struct dp_config *config)
 {
 	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
 
 	for (uint32_t i = 0; i < config->log_count; i++) {
 		const struct ctl_state_log *log = ctl_state_find_log(state, config->logs[i].name);
-		struct ctl_retention retention;
 
-		if (log == NULL)
-			continue;
-		retention = ctl_seed_retention(config, log);
-		config->logs[i].retention_bytes = retention.bytes;
-		config->logs[i].retention_ns = retention.age_ms * 1000000;
+		config->logs[i].settings = ctl_seed_settings(&config->logs[i], log);
 	}
 	ctl_ledger_unlock(call->daemon->ledger);
 }
@@ -279,7 +274,7 @@ void ctl_api_get_node_config(const struct ctl_http_call *call)
 	}
 	dp_config_drop(config, node); /* its own section is the machine's to write */
 	config->removed &= ~qr_nodes_of(node);
-	take_retention(call, config);
+	take_settings(call, config);
 	config->security_mode = ctl_gate_mode(call->daemon->gate);
 	config->has_security |= config->security_mode != SEAL_MODE_OFF;
 	/* The keys are the operator's to bring, to where a machine looks first. */

@@ -86,7 +86,7 @@ static const struct ctl_http_route routes[] = {
 	      .header = "prefer")},
 	{CTL_HTTP_GET, "/v1/logs/{log}", ctl_api_get_log, CTL_RULE_LOG_SEE, NULL, "fresh?",
 	 TEXT("getLog", "logs", "A log", ANSWERS(OBJECT(200, "The log", ctl_api_log)))},
-	{CTL_HTTP_PATCH, "/v1/logs/{log}", ctl_api_alter_log, CTL_RULE_LOG_ADMIN, &ctl_api_retention, "dry_run?",
+	{CTL_HTTP_PATCH, "/v1/logs/{log}", ctl_api_alter_log, CTL_RULE_LOG_ADMIN, &ctl_api_log_change, "dry_run?",
 	 TEXT("alterLog", "logs", "Change a log's retention",
 	      ANSWERS(OBJECT(200, "As it is now; in a dry run nothing has changed", ctl_api_log)),
 	      .problems = "log-of-the-cluster log-of-the-file")},

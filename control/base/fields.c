@@ -95,11 +95,13 @@ bool ctl_field_read(const struct ctl_field *field, const json_t *value, void *to
 
 bool ctl_fields_read(const struct ctl_field *fields, const json_t *object, size_t others, void *to)
 {
-	for (; fields->name != NULL; fields++, others++) {
+	for (; fields->name != NULL; fields++) {
 		const json_t *value = json_object_get(object, fields->name);
 
-		if (!ctl_field_read(fields, value, (char *)to + fields->offset))
+		if ((value != NULL || !fields->optional) &&
+		    !ctl_field_read(fields, value, (char *)to + fields->offset))
 			return false;
+		others += value != NULL;
 	}
 	return json_object_size(object) == others;
 }
@@ -145,8 +147,9 @@ json_t *ctl_fields_json(const struct ctl_field *fields, const void *from)
 	json_t *object = json_object();
 
 	for (; fields->name != NULL; fields++) {
-		ctl_json_set(object, fields->name,
-			     field_json(fields, (const char *)from + fields->offset));
+		if (!fields->optional)
+			ctl_json_set(object, fields->name,
+				     field_json(fields, (const char *)from + fields->offset));
 	}
 	return object;
 }

@@ -5,7 +5,7 @@
 #ifndef CTL_BASE_FIELDS_H
 #define CTL_BASE_FIELDS_H
 
-#include "consensus/base/types.h"
+#include "consensus/base/log_settings.h"
 
 #include <jansson.h>
 #include <stddef.h>
@@ -38,9 +38,10 @@ struct ctl_field {
 	uint64_t max; /* WHOLE; 0: what fits, here and in JSON. UINT64_MAX is -1 there */
 	const char *const *words; /* WORD: in the order of the enumeration; NULL at the end */
 	/* Of the API: */
+	const char *title;	       /* the label of its field on the page */
 	const char *about;	       /* for readers of /openapi.json */
 	const struct ctl_resource *of; /* OBJECT, LIST: what it is; NULL: anything, or texts */
-	bool optional;		       /* an answer may be without it */
+	bool optional;		       /* may be absent; ctl_fields_json omits it */
 	bool needed;		       /* a request may not */
 	bool unread;		       /* in a request: whoever carries it out judges it */
 	const char *typed; /* in a request, if it may be a text for people: what it has to be */
@@ -52,6 +53,11 @@ struct ctl_field {
 		.name = n, .kind = CTL_FIELD_##k, .offset = offsetof(type, member),                \
 		.size_bytes = sizeof(__typeof__(((type *)NULL)->member)), ##__VA_ARGS__            \
 	}
+
+/* The kinds of QR_LOG_SETTINGS. */
+#define CTL_FIELD_NUMBER CTL_FIELD_WHOLE
+#define CTL_FIELD_SIZE CTL_FIELD_WHOLE
+#define CTL_FIELD_DURATION CTL_FIELD_WHOLE
 
 /** The largest number that it can be. */
 uint64_t ctl_field_max(const struct ctl_field *field);

@@ -188,3 +188,21 @@ void ctl_json_make_plain(json_t *object, FILE *stream)
 		free(text);
 	}
 }
+
+json_t *ctl_json_setting(const struct qr_log_settings *settings, unsigned row)
+{
+	uint64_t value = settings->values[row];
+
+	if (qr_settings[row].words != NULL && value != QR_AS_CONFIGURED)
+		return json_string(qr_settings[row].words[value]);
+	return json_integer((json_int_t)value);
+}
+
+void ctl_json_set_settings(json_t *object, const struct qr_log_settings *settings, qr_group group)
+{
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		if (!qr_settings_omit(settings, row, group))
+			ctl_json_set(object, qr_settings[row].name,
+				     ctl_json_setting(settings, row));
+	}
+}

@@ -6,7 +6,7 @@
 #ifndef CTL_BASE_JSON_H
 #define CTL_BASE_JSON_H
 
-#include "consensus/base/types.h"
+#include "consensus/base/log_settings.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -42,5 +42,10 @@ uint64_t ctl_json_number(const json_t *object, const char *key);
 json_t *ctl_json_find(const json_t *array, const char *key, uint64_t number);
 /** Replace the strings that `object` holds by plain ones, if `stream` is a terminal. */
 void ctl_json_make_plain(json_t *object, FILE *stream);
+
+/** The value of one row of the settings; QR_AS_CONFIGURED is -1. A new reference. */
+json_t *ctl_json_setting(const struct qr_log_settings *settings, unsigned row);
+/** Set the members that a record or a snapshot has for the log of `group`. */
+void ctl_json_set_settings(json_t *object, const struct qr_log_settings *settings, qr_group group);
 
 #endif

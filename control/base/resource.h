@@ -36,7 +36,7 @@ struct ctl_resource {
 	}
 #define CTL_ROW(k, n, text, value, ...)                                                            \
 	{.name = #n, .kind = CTL_FIELD_##k, .about = (text), ##__VA_ARGS__},
-#define CTL_WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define CTL_WORDS QR_WORDS
 
 /** The object; a new reference. */
 #define CTL_OBJECT(ROWS)                                                                           \

@@ -106,7 +106,7 @@ static void take_log(struct ctl_cluster *cluster, const struct dp_log_config *lo
 			.group = log->first_group + partition,
 			.partition = partition,
 			.replicas = log->replicas | log->standby,
-			.durability = (uint8_t)log->durability,
+			.durability = (uint8_t)log->settings.durability,
 		};
 
 		memcpy(added.name, log->name, sizeof(added.name));

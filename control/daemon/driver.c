@@ -59,7 +59,7 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 				.group = log->partitions[p].group,
 				.partition = p,
 				.replicas = log->partitions[p].hosts,
-				.durability = (uint8_t)log->durability,
+				.durability = (uint8_t)log->settings.durability,
 			};
 
 			memcpy(partition.name, log->name, sizeof(partition.name));

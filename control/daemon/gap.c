@@ -15,12 +15,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define OPEN_AT_A_TIME 64 /* partitions: a node makes their files before it answers */
 #define OFFSET_BITS 38	  /* of a layout's version; the bits above them are its epoch */
 #define GROWTH 256	  /* elements that a list grows by */
-
-_Static_assert(CTL_AS_CONFIGURED == DP_AS_CONFIGURED, "the state and the node mean the same");
 
 /** A list of `count` elements, with room for one more. */
 static void *grown(void *list, uint32_t count, size_t size_bytes)
@@ -75,21 +74,21 @@ static const struct dp_log_view *find_listed(const struct ctl_listing *listing, 
 
 static struct store_roster_log record_of(const struct ctl_state_log *log, uint32_t partition)
 {
-	uint64_t age_ms = log->retention_age_ms < DP_LINES_AGE_MS_MAX ? log->retention_age_ms
-								      : DP_LINES_AGE_MS_MAX;
 	struct store_roster_log record = {
 		.group = log->partitions[partition].group,
 		.partition = partition,
 		.hosts = log->partitions[partition].hosts,
 		.founders = log->partitions[partition].founders,
-		.durability = (uint8_t)log->durability,
 		.left = log->adopted,
-		.retention_bytes = log->retention_bytes,
-		.retention_ns = log->retention_age_ms == CTL_AS_CONFIGURED
-					? DP_AS_CONFIGURED
-					: age_ms * DP_LINES_NS_PER_MS,
+		.settings = log->settings,
 	};
 
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) { /* the state accepts any number */
+		uint64_t *value = &record.settings.values[row];
+
+		if (*value != QR_AS_CONFIGURED && qr_settings[row].max < *value)
+			*value = qr_settings[row].max;
+	}
 	memcpy(record.name, log->name, sizeof(record.name));
 	return record;
 }
@@ -131,8 +130,8 @@ static void compare(struct ctl_gap *gap, struct store_roster_log wanted, qr_node
 	 * Only an old control log lowers it, and the nodes could then delete the last checkpoint.
 	 */
 	if (listed != NULL && strcmp(wanted.name, WIRE_SERVICES_LOG) == 0 &&
-	    listed->log.retention_bytes > wanted.retention_bytes)
-		wanted.retention_bytes = listed->log.retention_bytes;
+	    listed->log.settings.retention_bytes > wanted.settings.retention_bytes)
+		wanted.settings.retention_bytes = listed->log.settings.retention_bytes;
 	if (listed == NULL || !dp_lines_is_same_log(&listed->log, &wanted)) {
 		gap->open = grown(gap->open, gap->open_count, sizeof(*gap->open));
 		gap->open[gap->open_count++] = wanted;
@@ -149,14 +148,14 @@ static void look_at_listed(struct ctl_gap *gap, const struct ctl_state *state,
 			   const struct dp_log_view *listed)
 {
 	qr_group group = listed->log.group;
+	const struct qr_log_settings unset = qr_settings_unset(listed->log.settings, group);
 	uint32_t partition;
 
 	if (listed->state == DP_LOG_CLOSING ||
 	    ctl_state_find_group(state, group, &partition) != NULL)
 		return;
 	if (group < CTL_STATE_GROUP_FIRST) {
-		if (listed->log.retention_bytes != DP_AS_CONFIGURED ||
-		    listed->log.retention_ns != DP_AS_CONFIGURED)
+		if (qr_settings_diff(&listed->log.settings, &unset) != 0)
 			memcpy(gap->altered, listed->log.name, sizeof(gap->altered));
 	} else if (ctl_state_is_deleted(state, group)) {
 		gap->close = grown(gap->close, gap->close_count, sizeof(*gap->close));
@@ -165,13 +164,6 @@ static void look_at_listed(struct ctl_gap *gap, const struct ctl_state *state,
 		gap->unknown = grown(gap->unknown, gap->unknown_count, sizeof(*gap->unknown));
 		gap->unknown[gap->unknown_count++] = listed->log;
 	}
-}
-
-static json_int_t bound_of(uint64_t retention, uint64_t unit)
-{
-	if (retention == DP_AS_CONFIGURED)
-		return 0;
-	return retention / unit < INT64_MAX ? (json_int_t)(retention / unit) : INT64_MAX;
 }
 
 json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
@@ -195,12 +187,16 @@ json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t co
 		(void)json_array_append_new(hosts, ctl_json_nodes(log->hosts));
 	}
 	if (first != NULL && whole) {
-		args = json_pack("{s:s, s:s, s:I, s:I, s:I, s:O, s:O}", "name", name, "durability",
-				 first->durability == WIRE_DURABLE_MEMORY ? "memory" : "quorum",
-				 "retention_bytes", bound_of(first->retention_bytes, 1),
-				 "retention_age_ms",
-				 bound_of(first->retention_ns, DP_LINES_NS_PER_MS), "group",
-				 (json_int_t)first->group, "placement", founders, "hosts", hosts);
+		struct qr_log_settings settings =
+			qr_settings_resolve(first->settings, &(struct qr_log_settings){0});
+
+		for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
+			settings.values[row] = MIN(settings.values[row], (uint64_t)INT64_MAX);
+		args = json_pack("{s:s}", "name", name);
+		ctl_json_set_settings(args, &settings, first->group);
+		(void)json_object_update_new(args, json_pack("{s:I, s:O, s:O}", "group",
+							     (json_int_t)first->group, "placement",
+							     founders, "hosts", hosts));
 	}
 	json_decref(founders);
 	json_decref(hosts);

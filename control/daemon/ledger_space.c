@@ -36,8 +36,8 @@ bool ctl_control_is_urgent(const void *state, const struct ctl_ledger_record *re
 	if (strcmp(record->type, "log.delete") == 0)
 		return !wire_is_daemons_log(name);
 	return strcmp(record->type, "log.alter") == 0 &&
-	       (lowers(record->args, "retention_bytes", log->retention_bytes) ||
-		lowers(record->args, "retention_age_ms", log->retention_age_ms));
+	       (lowers(record->args, "retention_bytes", log->settings.retention_bytes) ||
+		lowers(record->args, "retention_age_ms", log->settings.retention_age_ms));
 }
 
 /* Releases the picture. True if it shows that no quorum of the control log has space. */

@@ -42,7 +42,7 @@ static json_t *arguments_of(const struct dp_log_config *log, qr_nodes gone)
 /* One whose records are kept in memory only is as its section says for good. */
 static bool can_be(const struct dp_log_config *log)
 {
-	return log->partitions != 0 && log->durability == WIRE_DURABLE_QUORUM;
+	return log->partitions != 0 && log->settings.durability == WIRE_DURABLE_QUORUM;
 }
 
 static bool seed(struct ctl_ledger *ledger, const struct dp_log_config *log)
@@ -97,26 +97,15 @@ void ctl_seed_copy(struct ctl_state *copy, const struct dp_config *config)
 		seed_copy(copy, &config->logs[i]);
 }
 
-static const struct dp_log_config *find_section(const struct dp_config *config, const char *name)
+struct qr_log_settings ctl_seed_settings(const struct dp_log_config *section,
+					 const struct ctl_state_log *log)
 {
-	for (uint32_t i = 0; i < config->log_count; i++) {
-		if (strcmp(config->logs[i].name, name) == 0)
-			return &config->logs[i];
-	}
-	return NULL;
-}
+	struct qr_log_settings settings = log != NULL ? log->settings : section->settings;
 
-struct ctl_retention ctl_seed_retention(const struct dp_config *config,
-					const struct ctl_state_log *log)
-{
-	const struct dp_log_config *section = find_section(config, log->name);
-	struct ctl_retention retention = {log->retention_bytes, log->retention_age_ms};
-
-	if (section != NULL && retention.bytes == CTL_AS_CONFIGURED)
-		retention.bytes = section->retention_bytes;
-	if (section != NULL && retention.age_ms == CTL_AS_CONFIGURED)
-		retention.age_ms = section->retention_ns / 1000000;
-	return retention;
+	if (section == NULL)
+		return settings;
+	settings.durability = section->settings.durability;
+	return qr_settings_resolve(settings, &section->settings);
 }
 
 /* ---- where the file disagrees ---- */
@@ -142,7 +131,7 @@ static void compare_key(char **lines, const char *key, const char *option,
 		     ours.text, theirs.text);
 	if (option != NULL) {
 		ctl_heap_add(lines,
-			     "write that into the file, or run 'quorate log alter %s %s %s'\n",
+			     "write that into the file, or run 'quorate log alter %s --%s %s'\n",
 			     section->name, option, ours.text);
 	} else {
 		ctl_heap_add(lines, "write that into the file, since it cannot change%s\n",
@@ -154,12 +143,10 @@ static void compare_key(char **lines, const char *key, const char *option,
 static void compare_log(char **lines, const struct dp_config *config,
 			const struct ctl_state_log *log)
 {
-	const struct ctl_retention retention = ctl_seed_retention(config, log);
+	const struct dp_log_config *section = dp_config_log(config, log->name);
 	const struct dp_log_config known = {.partitions = log->partition_count,
 					    .replicas = log->partitions[0].founders,
-					    .retention_bytes = retention.bytes,
-					    .retention_ns = retention.age_ms * 1000000};
-	const struct dp_log_config *section = find_section(config, log->name);
+					    .settings = ctl_seed_settings(section, log)};
 
 	if (section == NULL) {
 		ctl_heap_add(lines,
@@ -171,8 +158,8 @@ static void compare_log(char **lines, const struct dp_config *config,
 	}
 	compare_key(lines, "partitions", NULL, section, &known);
 	compare_key(lines, "replicas", NULL, section, &known);
-	compare_key(lines, "retention_bytes", "--retention-bytes", section, &known);
-	compare_key(lines, "retention_age", "--retention-age", section, &known);
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
+		compare_key(lines, qr_settings[row].key, qr_settings[row].option, section, &known);
 }
 
 static void compare_node(char **lines, const struct dp_config *config,

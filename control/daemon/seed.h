@@ -19,13 +19,9 @@ bool ctl_seed_is_known(struct ctl_ledger *ledger, const char *log);
 /** The same in a copy of a state: what is only tried out writes no records. */
 void ctl_seed_copy(struct ctl_state *copy, const struct dp_config *config);
 
-/** What a log keeps, where its section has the word. @param log  of the state. */
-struct ctl_retention {
-	uint64_t bytes; /* 0: no bound */
-	uint64_t age_ms;
-};
-struct ctl_retention ctl_seed_retention(const struct dp_config *config,
-					const struct ctl_state_log *log);
+/** A log's settings in force. Either its section or the state's record of it may be NULL. */
+struct qr_log_settings ctl_seed_settings(const struct dp_log_config *section,
+					 const struct ctl_state_log *log);
 
 /**
  * Where the configuration says something else than the state: a line each, with what ends the

@@ -19,6 +19,15 @@
 #define CONTROL_LOG "_control"
 #define GROUPS_MAX_1 1024u /* in version 1 */
 
+#define SETTING(name, kind, choices, ...)                                                          \
+	CTL_FIELD(kind, #name, struct qr_log_settings, name, .words = (choices)),
+#define OR_NAME(name, ...) " or '" #name "'"
+
+static const struct ctl_field setting_fields[] = {
+	CTL_FIELD(WORD, "durability", struct qr_log_settings, durability,
+		  .words = QR_WORDS("quorum")),
+	QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING){0}};
+
 /* ---- looking ---- */
 
 /* Where a name is, or would be. */
@@ -170,12 +179,6 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 		state->group_next = end; /* never one of the configuration */
 }
 
-static bool read_retention(const struct request *request, struct ctl_state_log *log)
-{
-	return READ(request, WHOLE, "retention_bytes", &log->retention_bytes) &&
-	       READ(request, WHOLE, "retention_age_ms", &log->retention_age_ms);
-}
-
 /* The only name that a record of this type can give; NULL: it makes logs of users. */
 static const char *own_name(const char *type)
 {
@@ -306,7 +309,6 @@ static bool read_hosts(const struct request *request, struct ctl_state_log *log)
 static struct ctl_state_log *make(const struct request *request, const char *name, uint64_t first,
 				  uint32_t room)
 {
-	static const char *const durabilities[] = {"quorum", NULL};
 	const json_t *placement = json_object_get(request->args, "placement");
 	size_t count = json_array_size(placement);
 	struct ctl_state_log *log;
@@ -314,9 +316,8 @@ static struct ctl_state_log *make(const struct request *request, const char *nam
 	if (!has_room(request, count, first, room) || !is_nobodys(request, first, count))
 		return NULL;
 	log = ctl_state_log_take((uint32_t)count);
-	if (!READ(request, WORD, "durability", &log->durability, .words = durabilities) ||
-	    !read_retention(request, log) || !place(request, placement, (qr_group)first, log) ||
-	    !read_hosts(request, log)) {
+	if (!ctl_state_arguments(request, setting_fields, &log->settings) ||
+	    !place(request, placement, (qr_group)first, log) || !read_hosts(request, log)) {
 		free(log);
 		return NULL;
 	}
@@ -410,10 +411,8 @@ void ctl_state_log_seed(struct request *request)
 		return;
 	}
 	log = make(request, name, first, CTL_STATE_GROUPS_MAX - request->state->group_count);
-	if (log == NULL)
-		return;
-	log->retention_bytes = CTL_AS_CONFIGURED;
-	log->retention_age_ms = CTL_AS_CONFIGURED;
+	if (log != NULL)
+		log->settings = qr_settings_unset(log->settings, first);
 }
 
 /* ---- changing ---- */
@@ -451,19 +450,22 @@ static bool is_control_log(const struct request *request, const struct ctl_state
 void ctl_state_log_alter(struct request *request)
 {
 	struct ctl_state_log *log = named(request);
-	struct ctl_state_log tried;
+	struct qr_log_settings settings;
+	bool changes = false;
 
 	if (log == NULL || is_control_log(request, log))
 		return;
-	if (!ctl_state_has(request, "retention_bytes") &&
-	    !ctl_state_has(request, "retention_age_ms")) {
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
+		changes = changes || ctl_state_has(request, qr_settings[row].name);
+	settings = log->settings;
+	if (!changes) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
-				       "the request changes nothing: give 'retention_bytes' or "
-				       "'retention_age_ms'");
-		return;
+				       "the request changes nothing: give %s",
+				       &QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP,
+							OR_NAME)[strlen(" or ")]);
+	} else if (ctl_state_arguments(request, setting_fields, &settings)) { /* all, or none */
+		log->settings = settings;
 	}
-	if (read_retention(request, &tried)) /* both, or none */
-		(void)read_retention(request, log);
 }
 
 static void take_out(struct ctl_state_log **logs, uint32_t *count, const struct ctl_state_log *log)

@@ -14,7 +14,6 @@
 #include <string.h>
 
 static const char *const kinds[] = {"members", "drain", NULL};
-static const char *const durabilities[] = {"quorum", NULL};
 
 #define STATE(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_state, name, ##__VA_ARGS__)
 static const struct ctl_field state_fields[] = {
@@ -42,12 +41,13 @@ static const struct ctl_field group_fields[] = {
 	GROUP(WHOLE, group), GROUP(NODES, founders), GROUP(NODES, hosts), {0}};
 
 #define LOG(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_state_log, name, ##__VA_ARGS__)
+#define SETTING(name, kind, choices, limit, version, ...)                                          \
+	CTL_FIELD(kind, #name, struct ctl_state_log, settings.name, .words = (choices),            \
+		  .max = QR_AS_CONFIGURED, .optional = (version) > 1),
 static const struct ctl_field log_fields[] = {
 	LOG(CHARS, name),
-	LOG(WORD, durability, .words = durabilities),
-	LOG(WHOLE, retention_bytes, .max = CTL_AS_CONFIGURED),
-	LOG(WHOLE, retention_age_ms, .max = CTL_AS_CONFIGURED),
-	LOG(WHOLE, created),
+	SETTING(durability, WORD, QR_WORDS("quorum"), 0, 1)
+		QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING) LOG(WHOLE, created),
 	LOG(FLAG, adopted),
 	{0}};
 
@@ -144,6 +144,8 @@ static json_t *log_json(const struct ctl_state *state, uint32_t i)
 	if (i == state->log_count)
 		return NULL;
 	object = ctl_fields_json(log_fields, state->made[i]);
+	ctl_json_set_settings(object, &state->made[i]->settings,
+			      state->made[i]->partitions[0].group);
 	partitions = json_array();
 	for (uint32_t p = 0; p < state->made[i]->partition_count; p++) {
 		ctl_json_append(partitions,
@@ -172,6 +174,7 @@ static bool add_log(struct ctl_state *state, const json_t *saved)
 			log->partitions[i].group == log->partitions[0].group + i;
 	}
 	first = log->partitions[0].group;
+	log->settings = qr_settings_unset(log->settings, first);
 	if (!whole || !ctl_fields_read(log_fields, saved, 1, log) ||
 	    (!ctl_state_is_seed(first) && first < state->group_next) ||
 	    first > UINT32_MAX - count) {
@@ -296,6 +299,15 @@ json_t *ctl_state_save(const struct ctl_state *state)
 	json_t *saved = ctl_fields_json(state_fields, state);
 	int version = ctl_state_version(state);
 
+	for (uint32_t i = 0; i < state->log_count; i++) {
+		const struct ctl_state_log *log = state->logs[i];
+
+		for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+			if (qr_settings[row].version > version &&
+			    !qr_settings_omit(&log->settings, row, log->partitions[0].group))
+				version = qr_settings[row].version;
+		}
+	}
 	ctl_json_set(saved, "v", json_integer(version));
 	for (size_t i = 0; i < LIST_COUNT; i++) {
 		json_t *list = json_array();

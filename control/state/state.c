@@ -22,22 +22,14 @@ struct type {
 	const char *name;
 	void (*apply)(struct request *request);
 	const char *needs[NEEDS_MAX]; /* arguments; the first says what the record is about */
-	const char *may[MAY_MAX];
-	int version; /* that knows it first */
+	const char *may[MAY_MAX];     /* besides the settings of a log */
+	int version;		      /* that knows it first */
 };
 
 static const struct type types[] = {
-	{"log.create",
-	 ctl_state_log_create,
-	 {"name", "placement"},
-	 {"partitions", "group", "durability", "retention_bytes", "retention_age_ms"},
-	 1},
-	{"log.adopt",
-	 ctl_state_log_adopt,
-	 {"name", "group", "placement"},
-	 {"hosts", "durability", "retention_bytes", "retention_age_ms"},
-	 1},
-	{"log.alter", ctl_state_log_alter, {"name"}, {"retention_bytes", "retention_age_ms"}, 1},
+	{"log.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 1},
+	{"log.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 1},
+	{"log.alter", ctl_state_log_alter, {"name"}, {NULL}, 1},
 	{"log.delete", ctl_state_log_delete, {"name"}, {NULL}, 1},
 	{"group.host", ctl_state_group_host, {"group", "nodes"}, {"known", "since"}, 1},
 	{"node.drain", ctl_state_node_drain, {"node"}, {NULL}, 1},
@@ -64,26 +56,14 @@ static const struct type types[] = {
 	 {"control", "link", "advertise", "advertise_control"},
 	 5},
 	{"node.remove", ctl_state_node_remove, {"node"}, {NULL}, 2},
-	{"audit.create",
-	 ctl_state_log_create,
-	 {"name", "placement"},
-	 {"partitions", "group", "durability", "retention_bytes", "retention_age_ms"},
-	 3},
-	{"audit.adopt",
-	 ctl_state_log_adopt,
-	 {"name", "group", "placement"},
-	 {"hosts", "durability", "retention_bytes", "retention_age_ms"},
-	 3},
+	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
+	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
 	{"services.create",
 	 ctl_state_log_create,
 	 {"name", "placement"},
-	 {"partitions", "group", "durability", "retention_bytes", "retention_age_ms"},
+	 {"partitions", "group"},
 	 4},
-	{"services.adopt",
-	 ctl_state_log_adopt,
-	 {"name", "group", "placement"},
-	 {"hosts", "durability", "retention_bytes", "retention_age_ms"},
-	 4},
+	{"services.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 4},
 };
 
 #define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
@@ -142,13 +122,36 @@ static const struct type *find_type(const char *name)
 	return ctl_identity_about(name) != NULL ? &identity_type : NULL;
 }
 
+/* The version from which records of this type have the setting `name`; 0 if they never do. */
+static int setting_version(const struct type *type, const char *name)
+{
+	bool creates = type->apply == ctl_state_log_create || type->apply == ctl_state_log_adopt;
+
+	for (const struct qr_setting *row = qr_settings; row < qr_settings + QR_SETTING_COUNT;
+	     row++) {
+		if (strcmp(row->name, name) == 0 &&
+		    (creates ||
+		     (type->apply == ctl_state_log_alter && row->when == QR_SET_ANY_TIME)))
+			return row->version;
+	}
+	return 0;
+}
+
 int ctl_state_version_of(const char *type, const json_t *args)
 {
 	const struct type *known = find_type(type);
+	int version = known != NULL ? known->version : 1;
+	const char *name;
+	json_t *value;
 
 	if (known == &identity_type && ctl_identity_is_of_services(args))
 		return 4;
-	return known != NULL ? known->version : 1;
+	json_object_foreach((json_t *)args, name, value)
+	{
+		if (known != NULL && setting_version(known, name) > version)
+			version = setting_version(known, name);
+	}
+	return version;
 }
 
 static bool is_among(const char *name, const char *const *names, size_t max)
@@ -177,7 +180,10 @@ static bool has_arguments(const struct request *request, const struct type *type
 	}
 	json_object_foreach((json_t *)request->args, name, value)
 	{
-		if (!is_among(name, type->needs, NEEDS_MAX) &&
+		int since = setting_version(type, name);
+
+		if ((since == 0 || since > request->version) &&
+		    !is_among(name, type->needs, NEEDS_MAX) &&
 		    !is_among(name, type->may, MAY_MAX) &&
 		    (strange == NULL || strcmp(name, strange) < 0))
 			strange = name;

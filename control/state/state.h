@@ -14,6 +14,7 @@
 #define CTL_STATE_STATE_H
 
 #include "consensus/base/error.h"
+#include "consensus/base/log_settings.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/known.h"
 #include "control/base/change.h"
@@ -22,12 +23,17 @@
 
 #include <jansson.h>
 
-#define CTL_STATE_VERSION 5
+/* 5, or the highest version of a setting: a union is as large as its largest member. */
+#define CTL_STATE_VERSION                                                                          \
+	((int)sizeof(union {                                                                       \
+		char records[5];                                                                   \
+		QR_LOG_SETTINGS(CTL_SINCE, CTL_SINCE, CTL_SINCE)                                   \
+	}))
+#define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
 #define CTL_STATE_LOGS_MAX 1024
-#define CTL_STATE_GROUPS_MAX 4096     /* partitions of all logs that are known here */
-#define CTL_STATE_GROUP_FIRST 65536   /* lower numbers belong to the configuration file */
-#define CTL_AS_CONFIGURED UINT64_MAX  /* of a log of the configuration: nothing was changed */
+#define CTL_STATE_GROUPS_MAX 4096 /* partitions of all logs that are known here */
+#define CTL_STATE_GROUP_FIRST QR_CREATED_FIRST
 #define CTL_STATE_OPERATIONS_MAX 1024 /* kept; the oldest that has ended goes for a new one */
 #define CTL_STATE_OUTCOMES_MAX 1024   /* remembered by id */
 #define CTL_STATE_ID_MAX 64	      /* bytes of a request's id */
@@ -57,11 +63,9 @@ struct ctl_state_group {
 
 struct ctl_state_log {
 	char name[WIRE_NAME_MAX + 1];
-	enum wire_durability durability;
-	uint64_t retention_bytes;  /* 0: no bound; CTL_AS_CONFIGURED: that of its section */
-	uint64_t retention_age_ms; /* likewise */
-	uint64_t created;	   /* offset of the record */
-	bool adopted;		   /* it was there before this control log knew of it */
+	struct qr_log_settings settings; /* a log of the file may have QR_AS_CONFIGURED */
+	uint64_t created;		 /* offset of the record */
+	bool adopted;			 /* it was there before this control log knew of it */
 	uint32_t partition_count;
 	struct ctl_state_group partitions[];
 };

@@ -1,13 +1,10 @@
 /*
  * What buttons do: data-do names it.
  */
-import {ask, Problem} from './api.js';
+import {ask, get, Problem} from './api.js';
 import {choice, close, field, open, problemView} from './dialog.js';
 import {byId, fill, h} from './dom.js';
 import {memberForm} from './members.js';
-
-const GIB = 2 ** 30;
-const HOUR_MS = 3600000;
 
 function notify(problem) {
 	fill(byId('notice'), problemView(problem), h('button', {type: 'button', 'data-do': 'dismiss'}, 'Close'));
@@ -15,25 +12,29 @@ function notify(problem) {
 
 /* ---- logs ---- */
 
-function retentionFields(log) {
-	return [
-		field('Keep the newest, GiB', 'gib', {type: 'number', min: 0, step: 'any', inputmode: 'decimal',
-						      value: log?.retention_bytes ? log.retention_bytes / GIB : ''},
-		      'of each partition, at least what retention deletes at a time; empty: everything'),
-		field('Keep for, hours', 'hours', {type: 'number', min: 0, step: 'any', inputmode: 'decimal',
-						   value: log?.retention_age_ms ? log.retention_age_ms / HOUR_MS : ''},
-		      'empty: for ever'),
-	];
+const UNITS = {bytes: [', GiB', 2 ** 30], ms: [', hours', 3600000]}; // by the end of a member's name
+
+/* The settings of a log are the members with a title in a schema of the daemon's API. */
+async function settingsOf(schema) {
+	const members = Object.entries((await get('/openapi.json')).components.schemas[schema].properties);
+
+	return members.filter(([, {title}]) => title).map(([name, member]) =>
+		({name, ...member, unit: UNITS[name.split('_').pop()] ?? ['', 1]}));
 }
 
-const retentionOf = values => ({
-	retention_bytes: Math.round(Number(values.gib?.[0] || 0) * GIB),
-	retention_age_ms: Math.round(Number(values.hours?.[0] || 0) * HOUR_MS),
-});
+const settingFields = (settings, log) => settings.map(({name, title, description, enum: words, unit: [unit, scale]}) => words
+	? choice(title, name, 'radio', words.filter(Boolean).map(word => [word, word, {checked: word === (log?.[name] ?? words[0])}]))
+	: field(title + unit, name, {type: 'number', min: 0, step: 'any', inputmode: 'decimal', placeholder: 0,
+				     value: log?.[name] ? log[name] / scale : ''}, description));
+
+/* Only changed members are sent, because older daemons stop at a record with a newer setting. */
+const changed = (settings, values, log) => Object.fromEntries(settings.map(({name, enum: words, unit: [, scale]}) =>
+	[name, words ? values[name]?.[0] : Math.round(Number(values[name]?.[0] || 0) * scale)]
+).filter(([name, value]) => value !== log?.[name]));
 
 const NAME = '[A-Za-z0-9][A-Za-z0-9._\\-]{0,62}';
 
-function makeForm(view) {
+function makeForm(view, settings) {
 	const most = view.status.nodes.length;
 
 	return {
@@ -45,12 +46,12 @@ function makeForm(view) {
 			      'each has an order of its own'),
 			choice('Replicas', 'replicas', 'radio', [1, 2, 3, 4, 5].filter(number => number <= most).map(number =>
 				[number, String(number), {checked: number === Math.min(3, most)}])),
-			retentionFields(),
+			settingFields(settings),
 		],
 		request: values => new RegExp(`^${NAME}$`).test(values.log?.[0]) ? {
 			method: 'POST', path: '/v1/logs',
 			body: {log: values.log[0], partitions: Number(values.partitions[0]),
-			       replicas: Number(values.replicas[0]), ...retentionOf(values)},
+			       replicas: Number(values.replicas[0]), ...changed(settings, values)},
 		} : null,
 		verb: values => values.log?.[0] ? `Make ${values.log[0]}` : 'Create the log',
 		obstacle: log => log.partitions.find(partition => partition.obstacle)?.obstacle,
@@ -59,13 +60,14 @@ function makeForm(view) {
 
 const pathOf = name => `/v1/logs/${encodeURIComponent(name)}`;
 
-function alterForm(log) {
+function alterForm(log, settings) {
 	return {
 		title: `Settings of ${log.log}`,
-		fields: () => [retentionFields(log),
+		fields: () => [settingFields(settings, log),
 			       log.managed && h('button', {type: 'button', class: 'danger', 'data-do': 'delete-log',
 							   'data-log': log.log}, 'Delete this log…')],
-		request: values => ({method: 'PATCH', path: pathOf(log.log), body: retentionOf(values)}),
+		request: values => Object.keys(changed(settings, values, log)).length
+			? {method: 'PATCH', path: pathOf(log.log), body: changed(settings, values, log)} : null,
 		verb: () => 'Save',
 	};
 }
@@ -123,8 +125,9 @@ async function tell(promise) {
 
 const ACTIONS = {
 	'members': ({log}, view) => open(memberForm(log, view)),
-	'make-log': (_, view) => view.status && open(makeForm(view)),
-	'alter-log': ({log}, view) => open(alterForm(view.logs.find(one => one.log === log))),
+	'make-log': (_, view) => view.status && tell(settingsOf('NewLog').then(settings => open(makeForm(view, settings)))),
+	'alter-log': ({log}, view) => tell(settingsOf('Retention').then(settings =>
+		open(alterForm(view.logs.find(one => one.log === log), settings)))),
 	'delete-log': ({log}) => open(deleteForm(log)),
 	'drain': ({node}) => open(drainForm(Number(node))),
 	'resume': ({node}) => tell(ask('POST', `/v1/nodes/${node}/resume`)),

@@ -51,15 +51,22 @@ struct dp_node_config *dp_config_node_add(struct dp_config *config, qr_node node
 	return added;
 }
 
-struct dp_log_config *dp_config_log_add(struct dp_config *config, const char *name)
+const struct dp_log_config *dp_config_log(const struct dp_config *config, const char *name)
 {
-	struct dp_log_config *added;
-
-	QR_ASSERT(dp_config_name_is_valid(name));
 	for (uint32_t i = 0; i < config->log_count; i++) {
 		if (strcmp(config->logs[i].name, name) == 0)
 			return &config->logs[i];
 	}
+	return NULL;
+}
+
+struct dp_log_config *dp_config_log_add(struct dp_config *config, const char *name)
+{
+	struct dp_log_config *added = (struct dp_log_config *)dp_config_log(config, name);
+
+	QR_ASSERT(dp_config_name_is_valid(name));
+	if (added != NULL)
+		return added;
 	if (config->log_count == DP_CONFIG_LOGS_MAX)
 		return NULL;
 	added = &config->logs[config->log_count++];

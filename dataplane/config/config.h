@@ -9,7 +9,7 @@
 
 #include "consensus/base/error.h"
 #include "consensus/base/ip.h"
-#include "consensus/base/types.h"
+#include "consensus/base/log_settings.h"
 #include "consensus/seal/policy.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/known.h"
@@ -78,10 +78,8 @@ struct dp_log_config {
 	uint32_t partitions;
 	qr_nodes replicas; /* members from the beginning */
 	qr_nodes standby;  /* host it as well, and wait until they are made members */
-	enum wire_durability durability;
-	uint64_t retention_bytes; /* what is kept at least; 0: no bound */
-	uint64_t retention_ns;	  /* likewise by age; with neither everything is kept */
-	qr_group first_group;	  /* assigned in the order of the file, from 1 */
+	struct qr_log_settings settings;
+	qr_group first_group; /* assigned in the order of the file, from 1 */
 };
 
 struct dp_config {
@@ -184,6 +182,8 @@ const char *dp_config_find(void);
 
 /** NULL when there is no such node. */
 const struct dp_node_config *dp_config_node(const struct dp_config *config, qr_node node);
+/** NULL when the file has no such log. */
+const struct dp_log_config *dp_config_log(const struct dp_config *config, const char *name);
 
 /**
  * A node is there from now on; one that the file does not have comes behind the others.

@@ -33,7 +33,6 @@ void dp_config_control_fill(struct dp_config *config, qr_nodes all)
 	config->control.partitions = 1;
 	config->control.replicas = config->control_nodes;
 	config->control.standby = all & ~config->control_nodes;
-	config->control.durability = WIRE_DURABLE_QUORUM;
 }
 
 static bool is_host_port(const struct dp_config *config, const struct dp_node_config *node,

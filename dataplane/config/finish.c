@@ -381,20 +381,21 @@ static enum qr_error check_retention(const struct dp_config *config,
 				     struct dp_config_problem *problem)
 {
 	unsigned long long step_mib = (retention_step(config) + MIB - 1) / MIB;
+	uint64_t bytes = log->settings.retention_bytes;
 	char segment[24];
 	char snapshot[24];
 	char given[24];
 
-	if (log->retention_bytes == 0 && log->retention_ns == 0)
+	if (bytes == 0 && log->settings.retention_age_ms == 0)
 		return QR_OK;
-	if (log->durability == WIRE_DURABLE_MEMORY) {
+	if (log->settings.durability == WIRE_DURABLE_MEMORY) {
 		return dp_config_complain(
 			problem,
 			"[log %s] %s conflicts with durability = memory, which takes no snapshots "
 			"that the log could begin at: remove it, or use durability = quorum",
-			log->name, log->retention_bytes != 0 ? "retention_bytes" : "retention_age");
+			log->name, bytes != 0 ? "retention_bytes" : "retention_age");
 	}
-	if (log->retention_bytes == 0 || log->retention_bytes >= retention_step(config))
+	if (bytes == 0 || bytes >= retention_step(config))
 		return QR_OK;
 	format_of("storage", "segment", config, segment);
 	format_of("storage", "snapshot", config, snapshot);

@@ -23,7 +23,6 @@ static const char *const profile_words[] = {"dev", "lab", "bare-metal", NULL};
 static const char *const idle_words[] = {"adaptive", "poll", NULL};
 static const char *const link_words[] = {"ring",   "memif", "host", "af_packet",
 					 "af_xdp", "pci",   NULL};
-static const char *const durability_words[] = {"quorum", "memory", NULL};
 static const char *const mode_words[] = {"off", "both", "required", NULL};
 
 _Static_assert(DP_PROFILE_BARE_METAL == 2 && DP_IDLE_POLL == 1 && DP_LINK_PCI == 5 &&
@@ -43,6 +42,13 @@ _Static_assert(DP_PROFILE_BARE_METAL == 2 && DP_IDLE_POLL == 1 && DP_LINK_PCI ==
 #define LOG(key_name, kind_name, member)                                                           \
 	.section = "log", .name = (key_name), .scope = DP_SCOPE_LOG, .kind = DP_KIND_##kind_name,  \
 	.field = FIELD(dp_log_config, member)
+#define AT_MOST(max, bound) ((max) != 0 && (max) < (bound) ? (max) : (bound))
+#define LIMITS_WORD(limit)
+#define LIMITS_NUMBER(limit) .max = AT_MOST(limit, UINT32_MAX)
+#define LIMITS_SIZE(limit) .max = AT_MOST(limit, 1024 * TIB), .multiple = 1
+#define LIMITS_DURATION(limit) .max = AT_MOST(limit, 36500 * DAY / MS) * MS, .multiple = MS
+#define SETTING(name, kind, choices, limit, version, key, option, title, text)                     \
+	{LOG(key, kind, settings.name), .words = (choices), .help = (text), LIMITS_##kind(limit)},
 
 static const struct dp_config_key keys[] = {
 	{PROCESS("cluster", "name", NAME, cluster), .fallback = "quorate",
@@ -207,17 +213,7 @@ static const struct dp_config_key keys[] = {
 	{LOG("standby", NODES, standby), .computed = "none",
 	 .help = "nodes that can join the log later, with 'quorate member add'; until then they "
 		 "hold none of it"},
-	{LOG("durability", WORD, durability), .words = durability_words, .fallback = "quorum",
-	 .help = "quorum: acknowledged when on the disks of a majority; memory: for comparison "
-		 "only"},
-	{LOG("retention_bytes", SIZE, retention_bytes), .min = 0, .max = 1024 * TIB, .multiple = 1,
-	 .fallback = "0",
-	 .help = "how much of each partition is kept at least; older records are deleted; 0: no "
-		 "bound"},
-	{LOG("retention_age", DURATION, retention_ns), .max = 36500 * DAY, .multiple = 1,
-	 .fallback = "0",
-	 .help = "how long records are kept at least; older ones are deleted; 0: no bound"},
-};
+	QR_LOG_SETTINGS(SETTING, SETTING, SETTING)};
 
 #define KEY_COUNT (sizeof(keys) / sizeof(keys[0]))
 

@@ -201,22 +201,22 @@ static enum qr_error adapt(const struct dp_process *process, const struct dp_hos
 	log->hosts &= ~process->config.removed;
 	/* A lower retention could delete the last checkpoint. */
 	if (known != NULL && strcmp(log->name, WIRE_SERVICES_LOG) == 0 &&
-	    known->retention_bytes > log->retention_bytes)
-		log->retention_bytes = known->retention_bytes;
+	    known->settings.retention_bytes > log->settings.retention_bytes)
+		log->settings.retention_bytes = known->settings.retention_bytes;
 	return log->hosts != 0 ? QR_OK : QR_STALE;
 }
 
-static bool changes_retention(const struct dp_host *host, const struct store_roster_log *log)
+static bool changes_settings(const struct dp_host *host, const struct store_roster_log *log)
 {
 	const struct store_roster_log *known = dp_roster_known(host->roster, log->group);
 
-	return known != NULL && (known->retention_bytes != log->retention_bytes ||
-				 known->retention_ns != log->retention_ns);
+	return known != NULL &&
+	       (qr_settings_diff(&known->settings, &log->settings) & QR_SET_ANY_TIME) != 0;
 }
 
 /**
- * Retentions change last, and only if the node accepts everything else. A node that refuses a log
- * gets no version from its daemon either, so its retentions may be newer than its version says.
+ * Settings change last, and only if the node accepts everything else. A node that refuses a log
+ * gets no version from its daemon either, so its settings may be newer than its version says.
  */
 static enum qr_error open_logs(struct dp_process *process, const struct dp_host *host,
 			       struct dp_lines_layout *layout, struct dp_problem *problem)
@@ -235,7 +235,7 @@ static enum qr_error open_logs(struct dp_process *process, const struct dp_host 
 		if (error != QR_OK)
 			continue;
 		logs[count++] = log;
-		if (!changes_retention(host, &log)) {
+		if (!changes_settings(host, &log)) {
 			logs[count - 1] = logs[early];
 			logs[early++] = log;
 		}

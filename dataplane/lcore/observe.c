@@ -213,7 +213,7 @@ static void put_durability(struct page *page, const struct dp_config *config)
 	uint32_t lazy = 0;
 
 	for (uint32_t i = 0; i < config->log_count; i++)
-		lazy += config->logs[i].durability == WIRE_DURABLE_MEMORY;
+		lazy += config->logs[i].settings.durability == WIRE_DURABLE_MEMORY;
 	if (lazy == 0) {
 		put(page, "durability   quorum on disk\n");
 	} else {

@@ -219,10 +219,8 @@ static uint32_t plan_log(const struct dp_log_config *log, qr_node node,
 			.partition = p,
 			.hosts = log->replicas | log->standby,
 			.founders = log->replicas,
-			.durability = (uint8_t)log->durability,
 			.waits = qr_nodes_has(log->standby, node),
-			.retention_bytes = log->retention_bytes,
-			.retention_ns = log->retention_ns,
+			.settings = log->settings,
 		};
 		memcpy(partitions[p].name, log->name, sizeof(partitions[p].name));
 	}

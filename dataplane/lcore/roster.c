@@ -96,10 +96,7 @@ static struct store_roster_log changed(const struct store_roster_log *seed,
 {
 	struct store_roster_log log = *saved;
 
-	if (log.retention_bytes == DP_AS_CONFIGURED)
-		log.retention_bytes = seed->retention_bytes;
-	if (log.retention_ns == DP_AS_CONFIGURED)
-		log.retention_ns = seed->retention_ns;
+	log.settings = qr_settings_resolve(saved->settings, &seed->settings);
 	return log;
 }
 
@@ -204,9 +201,7 @@ static struct dp_group_config config_of(const struct dp_host *host,
 		.configuration = {.voters = log->founders},
 		.priority = host->config->priority,
 		.order = {order->higher, order->equal, rotation_of(log), lag_of(host->roster, log)},
-		.settings = {.durability = log->durability,
-			     .retention_bytes = log->retention_bytes,
-			     .retention_age_ms = log->retention_ns / QR_NS_PER_MS},
+		.settings = log->settings,
 	};
 
 	if (log->waits) {
@@ -422,8 +417,7 @@ enum qr_error dp_host_load_roster(struct dp_process *process, struct dp_host *ho
 
 static bool is_same(const struct store_roster_log *a, const struct store_roster_log *b)
 {
-	return a->hosts == b->hosts && a->retention_bytes == b->retention_bytes &&
-	       a->retention_ns == b->retention_ns;
+	return a->hosts == b->hosts && qr_settings_diff(&a->settings, &b->settings) == 0;
 }
 
 /** Into `next`, as the node is to remember it. */
@@ -695,8 +689,8 @@ static void view_known(const struct dp_host_roster *roster, uint32_t position,
 		const struct store_roster_log *said =
 			store_roster_log_of(&roster->saved, log->group);
 
-		view->log.retention_bytes = said != NULL ? said->retention_bytes : DP_AS_CONFIGURED;
-		view->log.retention_ns = said != NULL ? said->retention_ns : DP_AS_CONFIGURED;
+		view->log.settings = said != NULL ? said->settings
+						  : qr_settings_unset(log->settings, log->group);
 	}
 	if (replica != NULL && replica->closing)
 		view->state = DP_LOG_CLOSING;

@@ -4,22 +4,13 @@
  */
 #include "dataplane/lcore/roster.h"
 
-static bool is_configured(const struct dp_config *config, const char *log)
-{
-	for (uint32_t i = 0; i < config->log_count; i++) {
-		if (strcmp(config->logs[i].name, log) == 0)
-			return true;
-	}
-	return false;
-}
-
 /** Clients would find the log of the configuration, and not the records of the other. */
 enum qr_error dp_roster_check_names(const struct dp_config *config, qr_node node,
 				    const struct store_roster *saved, struct dp_problem *problem)
 {
 	for (uint32_t l = 0; l < saved->log_count; l++) {
 		if (saved->logs[l].group < DP_MADE_FIRST ||
-		    !is_configured(config, saved->logs[l].name))
+		    dp_config_log(config, saved->logs[l].name) == NULL)
 			continue;
 		dp_complain(
 			problem,
@@ -67,7 +58,7 @@ static enum qr_error check_new(const struct dp_config *config, const struct stor
 		return dp_refuse(problem, QR_CONFIG,
 				 "log %s: names of users' logs do not begin with '_'", log->name);
 	}
-	if (is_configured(config, log->name)) {
+	if (dp_config_log(config, log->name) != NULL) {
 		return dp_refuse(problem, QR_CONFIG,
 				 "log %s is in the configuration: choose another name", log->name);
 	}
@@ -86,9 +77,7 @@ enum qr_error dp_roster_check_log(const struct dp_config *config,
 		.partitions = 1,
 		.replicas = holders,
 		.standby = log->hosts & ~holders,
-		.durability = (enum wire_durability)log->durability,
-		.retention_bytes = log->retention_bytes,
-		.retention_ns = log->retention_ns,
+		.settings = log->settings,
 	};
 
 	if (dp_roster_known(roster, log->group) == NULL && check_new(config, log, problem) != QR_OK)
@@ -116,11 +105,14 @@ enum qr_error dp_roster_check_known(const struct dp_host_roster *roster,
 		const struct store_roster_log *known = &roster->known[k];
 		bool same_name =
 			strcmp(known->name, log->name) == 0 && known->partition == log->partition;
+		struct qr_log_settings settings;
 
 		if (known->group != log->group && !same_name)
 			continue;
-		if (known->group == log->group && same_name &&
-		    known->durability == log->durability && known->founders == log->founders)
+		settings = qr_settings_resolve(log->settings, &known->settings);
+		if (known->group == log->group && same_name && known->founders == log->founders &&
+		    (qr_settings_diff(&known->settings, &settings) & ~(unsigned)QR_SET_ANY_TIME) ==
+			    0)
 			return QR_OK;
 		if (known->group != log->group) {
 			return dp_refuse(problem, QR_CONFIG,

@@ -12,12 +12,11 @@
 #include <stdarg.h>
 #include <string.h>
 
+#define BLANKS " \t\r\n"
 #define ADVERTISED_PORT_MAX 65000 /* as in the configuration: clients add a core to it */
 
 _Static_assert(STORE_ROSTER_NAME_MAX == WIRE_NAME_MAX, "a valid name fits a record");
 
-static const char *const durabilities[] = {
-	[WIRE_DURABLE_QUORUM] = "quorum", [WIRE_DURABLE_MEMORY] = "memory"};
 static const char *const states[] = {
 	[DP_LOG_OPEN] = "open", [DP_LOG_CLOSING] = "closing", [DP_LOG_FAILED] = "failed"};
 
@@ -44,12 +43,15 @@ static void put_nodes(struct dp_line *line, qr_nodes nodes)
 		put(line, "%c%u", separator, qr_nodes_take(&nodes));
 }
 
-static void put_retention(struct dp_line *line, uint64_t value, uint64_t unit)
+static void put_setting(struct dp_line *line, const struct qr_setting *setting, uint64_t value)
 {
-	if (value == DP_AS_CONFIGURED) {
-		put(line, " -");
+	put(line, setting->version > 1 ? " %s=" : " %.0s", setting->name);
+	if (value == QR_AS_CONFIGURED) {
+		put(line, "-");
+	} else if (setting->words != NULL) {
+		put(line, "%s", setting->words[value]);
 	} else {
-		put(line, " %llu", (unsigned long long)(value / unit));
+		put(line, "%llu", (unsigned long long)value);
 	}
 }
 
@@ -60,9 +62,10 @@ static struct dp_line print_partition(const struct store_roster_log *log)
 	put(&line, "%u %s %u", log->group, log->name, log->partition);
 	put_nodes(&line, log->hosts);
 	put_nodes(&line, log->founders);
-	put(&line, " %s", durabilities[log->durability]);
-	put_retention(&line, log->retention_bytes, 1);
-	put_retention(&line, log->retention_ns, DP_LINES_NS_PER_MS);
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		if (!qr_settings_omit(&log->settings, row, log->group))
+			put_setting(&line, &qr_settings[row], log->settings.values[row]);
+	}
 	return line;
 }
 
@@ -150,7 +153,7 @@ char *dp_lines_line(char **rest)
 
 char *dp_lines_word(char **rest)
 {
-	return cut(rest, " \t\r\n");
+	return cut(rest, BLANKS);
 }
 
 bool dp_lines_number(const char *word, uint64_t max, uint64_t *ret_value)
@@ -199,16 +202,36 @@ static qr_nodes nodes_of(const char *word)
 	}
 }
 
-static bool read_retention(const char *word, uint64_t unit, uint64_t *ret_value)
+static bool read_setting(const char *word, const struct qr_setting *setting, uint64_t *value)
 {
-	if (strcmp(word, "-") == 0) {
-		*ret_value = DP_AS_CONFIGURED;
-		return true;
-	}
-	if (!dp_lines_number(word, (DP_AS_CONFIGURED - 1) / unit, ret_value))
+	if (setting->words != NULL) {
+		for (*value = 0; setting->words[*value] != NULL; ++*value) {
+			if (strcmp(setting->words[*value], word) == 0)
+				return true;
+		}
 		return false;
-	*ret_value *= unit;
-	return true;
+	}
+	*value = QR_AS_CONFIGURED;
+	return (setting->version == 1 && strcmp(word, "-") == 0) ||
+	       dp_lines_number(word, setting->max, value);
+}
+
+/** @return NULL, or the word that is wrong. */
+static const char *read_settings(char **rest, struct store_roster_log *log)
+{
+	log->settings = qr_settings_unset(log->settings, log->group);
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		const struct qr_setting *setting = &qr_settings[row];
+		size_t skip = setting->version > 1 ? strlen(setting->name) + 1 : 0;
+		const char *word = *rest + strspn(*rest, BLANKS);
+
+		if (skip != 0 &&
+		    (strncmp(word, setting->name, skip - 1) != 0 || word[skip - 1] != '='))
+			continue;
+		if (!read_setting(dp_lines_word(rest) + skip, setting, &log->settings.values[row]))
+			return word;
+	}
+	return NULL;
 }
 
 /* ---- reading ---- */
@@ -216,9 +239,9 @@ static bool read_retention(const char *word, uint64_t unit, uint64_t *ret_value)
 /** The words that a log and a view begin with. @return NULL, or the one that is wrong. */
 static const char *read_partition(char **rest, struct store_roster_log *log)
 {
-	const char *words[8];
+	const char *words[5];
 
-	for (unsigned i = 0; i < 8; i++)
+	for (unsigned i = 0; i < 5; i++)
 		words[i] = dp_lines_word(rest);
 	if (!read_u32(words[0], UINT32_MAX, &log->group))
 		return words[0];
@@ -231,13 +254,7 @@ static const char *read_partition(char **rest, struct store_roster_log *log)
 	log->founders = nodes_of(words[4]);
 	if (log->hosts == 0 || log->founders == 0)
 		return log->hosts == 0 ? words[3] : words[4];
-	if (strcmp(words[5], durabilities[WIRE_DURABLE_MEMORY]) == 0)
-		log->durability = WIRE_DURABLE_MEMORY;
-	if (strcmp(words[5], durabilities[log->durability]) != 0)
-		return words[5];
-	if (!read_retention(words[6], 1, &log->retention_bytes))
-		return words[6];
-	return read_retention(words[7], DP_LINES_NS_PER_MS, &log->retention_ns) ? NULL : words[7];
+	return read_settings(rest, log);
 }
 
 const char *dp_lines_read_log(char *line, struct store_roster_log *ret_log)
@@ -377,8 +394,7 @@ bool dp_lines_read_layout(char *text, struct dp_lines_layout *layout)
 bool dp_lines_is_same_log(const struct store_roster_log *a, const struct store_roster_log *b)
 {
 	return a->group == b->group && a->partition == b->partition && a->hosts == b->hosts &&
-	       a->founders == b->founders && a->durability == b->durability &&
-	       a->retention_bytes == b->retention_bytes && a->retention_ns == b->retention_ns &&
+	       a->founders == b->founders && qr_settings_diff(&a->settings, &b->settings) == 0 &&
 	       strcmp(a->name, b->name) == 0;
 }
 

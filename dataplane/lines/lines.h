@@ -10,6 +10,7 @@
  *   deleted deleted 65536 65539
  *   layout  many lines: "log" and a log, "node" and a node, or a deleted range
  *
+ * "-" is QR_AS_CONFIGURED. Settings of a version above 1 follow the others as NAME=VALUE, if set.
  * A printed line has no line end. A reader takes its line apart in place, and writes its record
  * only if the line is one. No system call, no allocation, no state; any thread.
  */
@@ -19,17 +20,14 @@
 #include "consensus/base/error.h"
 #include "storage/format/roster.h"
 
-#define DP_AS_CONFIGURED UINT64_MAX /* a retention that no command has changed: "-" */
-#define DP_LINES_NS_PER_MS 1000000u /* a line has ages in ms */
-#define DP_LINES_AGE_MS_MAX ((DP_AS_CONFIGURED - 1) / DP_LINES_NS_PER_MS)
-#define DP_MADE_FIRST 65536u	 /* groups of logs that are made while nodes run: from here on */
+#define DP_MADE_FIRST ((qr_group)QR_CREATED_FIRST)
 #define DP_LINES_AT_A_TIME 1024u /* partitions of one command */
 
 enum dp_log_state { DP_LOG_OPEN, DP_LOG_CLOSING, DP_LOG_FAILED };
 
 /** A partition as a node lists it. */
 struct dp_log_view {
-	struct store_roster_log log; /* as commands have it: DP_AS_CONFIGURED stays */
+	struct store_roster_log log; /* as commands have it: QR_AS_CONFIGURED stays */
 	enum dp_log_state state;
 	char reason[128]; /* FAILED */
 };
@@ -53,7 +51,7 @@ struct dp_lines_layout {
 
 /** Holds the longest line. */
 struct dp_line {
-	char text[640];
+	char text[448 + 64 * QR_SETTING_COUNT];
 };
 
 /** `left` is "old"; `waits` is the node's own, and in no line. */

@@ -7,8 +7,8 @@
 #define QR_STORE_FORMAT_ROSTER_H
 
 #include "consensus/base/ip.h"
+#include "consensus/base/log_settings.h"
 #include "consensus/base/search.h"
-#include "consensus/base/types.h"
 
 #define STORE_ROSTER_NAME_MAX 63
 #define STORE_ROSTER_LOGS_MAX 4096u
@@ -22,11 +22,9 @@ struct store_roster_log {
 	char name[STORE_ROSTER_NAME_MAX + 1]; /* of the log */
 	qr_nodes hosts;
 	qr_nodes founders; /* members from the beginning */
-	uint8_t durability;
-	bool waits; /* this node has no say in it, founder or not, until a leader tells it */
-	bool left;  /* its replica was removed here, and what that promised is forgotten */
-	uint64_t retention_bytes;
-	qr_ns retention_ns;
+	bool waits;	   /* this node has no say in it, founder or not, until a leader tells it */
+	bool left;	   /* its replica was removed here, and what that promised is forgotten */
+	struct qr_log_settings settings;
 };
 
 /** The numbers of deleted groups. Nothing is known about the numbers between two ranges. */

@@ -2,10 +2,11 @@
  * The roster as bytes, for the two files that hold it (copies.c). Behind their header, whose own
  * word is lost_below, little-endian:
  *
- *   24 logs u32, 28 closed ranges u32; then the logs, then the ranges
- *   log    0 group, 4 partition, 8 hosts, 16 founders, 24 retention bytes, 32 retention ns,
- *          40 durability u8, 41 waits u8, 42 left u8, 43 zero, 48 name with zeros
- *   range  0 first, 4 last
+ *   24 logs u32, 28 closed ranges u32; then the logs, the ranges and further settings
+ *   log      0 group, 4 partition, 8 hosts, 16 founders, 24 retention bytes, 32 retention ns,
+ *            40 durability u8, 41 waits u8, 42 left u8, 43 zero, 48 name with zeros
+ *   range    0 first, 4 last
+ *   setting  0 group, 4 row (consensus/base/log_settings.h), 8 value
  */
 #include "storage/io/roster.h"
 
@@ -21,9 +22,13 @@
 #define HEADER_BYTES 32
 #define LOG_BYTES 112
 #define RANGE_BYTES 8
+#define SETTING_BYTES 16
+#define ROWS_IN_LOG 3	 /* settings with a fixed place in a log's bytes */
 #define VERSION_SHIFT 16 /* the bits of the serial below it count the saves of one version */
 #define BYTES_MAX                                                                                  \
-	(HEADER_BYTES + STORE_ROSTER_LOGS_MAX * LOG_BYTES + STORE_ROSTER_CLOSED_MAX * RANGE_BYTES)
+	(HEADER_BYTES +                                                                            \
+	 STORE_ROSTER_LOGS_MAX * (LOG_BYTES + (QR_SETTING_COUNT - ROWS_IN_LOG) * SETTING_BYTES) +  \
+	 STORE_ROSTER_CLOSED_MAX * RANGE_BYTES)
 
 static const struct io_copies files = {
 	.names = {"roster", "roster-2"},
@@ -140,13 +145,15 @@ bool store_roster_raise_version(struct store_roster *roster, uint64_t version)
 
 static void put_log(uint8_t *at, const struct store_roster_log *log)
 {
+	uint64_t age_ms = log->settings.retention_age_ms;
+
 	store_put_u32(at, log->group);
 	store_put_u32(at + 4, log->partition);
 	store_put_u64(at + 8, log->hosts);
 	store_put_u64(at + 16, log->founders);
-	store_put_u64(at + 24, log->retention_bytes);
-	store_put_u64(at + 32, log->retention_ns);
-	at[40] = log->durability;
+	store_put_u64(at + 24, log->settings.retention_bytes);
+	store_put_u64(at + 32, age_ms == QR_AS_CONFIGURED ? age_ms : age_ms * QR_NS_PER_MS);
+	at[40] = (uint8_t)log->settings.durability;
 	at[41] = log->waits;
 	at[42] = log->left;
 	memcpy(at + 48, log->name, sizeof(log->name));
@@ -167,20 +174,36 @@ static size_t encode(const struct store_roster *roster, uint8_t *bytes)
 		store_put_u32(at, roster->closed[r].first);
 		store_put_u32(at + 4, roster->closed[r].last);
 	}
+	for (uint32_t l = 0; l < roster->log_count; l++) {
+		const struct store_roster_log *log = &roster->logs[l];
+
+		for (unsigned row = ROWS_IN_LOG; row < QR_SETTING_COUNT; row++) {
+			if (qr_settings_omit(&log->settings, row, log->group))
+				continue;
+			store_put_u32(at, log->group);
+			store_put_u32(at + 4, row);
+			store_put_u64(at + 8, log->settings.values[row]);
+			at += SETTING_BYTES;
+		}
+	}
 	return (size_t)(at - bytes);
 }
 
 static void read_log(struct qr_reader *reader, struct store_roster_log *log)
 {
 	const uint8_t *rest;
+	qr_ns age_ns;
 
 	log->group = qr_read_u32(reader);
 	log->partition = qr_read_u32(reader);
 	log->hosts = qr_read_u64(reader);
 	log->founders = qr_read_u64(reader);
-	log->retention_bytes = qr_read_u64(reader);
-	log->retention_ns = qr_read_u64(reader);
-	log->durability = qr_read_u8(reader);
+	log->settings = qr_settings_unset(log->settings, log->group);
+	log->settings.retention_bytes = qr_read_u64(reader);
+	age_ns = qr_read_u64(reader);
+	log->settings.retention_age_ms =
+		age_ns == QR_AS_CONFIGURED ? age_ns : age_ns / QR_NS_PER_MS;
+	log->settings.durability = qr_read_u8(reader);
 	log->waits = qr_read_u8(reader) != 0;
 	log->left = qr_read_u8(reader) != 0;
 	(void)qr_read_bytes(reader, 5);
@@ -208,6 +231,14 @@ static bool decode(const struct io_copy *copy, struct store_roster *roster)
 	for (uint32_t r = 0; r < roster->closed_count; r++) {
 		roster->closed[r].first = qr_read_u32(&reader);
 		roster->closed[r].last = qr_read_u32(&reader);
+	}
+	while (!reader.failed && qr_reader_left(&reader) >= SETTING_BYTES) {
+		struct store_roster_log *log = store_roster_log_of(roster, qr_read_u32(&reader));
+		uint32_t row = qr_read_u32(&reader);
+
+		if (log == NULL || row < ROWS_IN_LOG || row >= QR_SETTING_COUNT)
+			return false;
+		log->settings.values[row] = qr_read_u64(&reader);
 	}
 	return !reader.failed && qr_reader_left(&reader) == 0;
 }

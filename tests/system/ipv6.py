@@ -124,6 +124,7 @@ def page(daemons):
         links = browser.run("return [...document.querySelectorAll('#nodes a')].map(one => one.href)")
         check(f"http://{daemons.address(3)}/" in links, f"links to the other pages: {links}")
         browser.click("[data-do=make-log]")
+        browser.wait("document.querySelector('#dialog').open", "the dialog")
         browser.press(*"paged", "enter")
         browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     check("paged" in daemons.cluster.quorate("log", "list").stdout.decode(), "no log was made")

@@ -101,6 +101,7 @@ def acting(on):
     look(browser, "live", "#audit-state")
     look(browser, "demo", "#logs-rows")
     browser.click("[data-do=make-log]")
+    browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"orders", "enter")
     look(browser, f"log orders made.*by user:{user}", "#events")
     look(browser, f"user:{user}.createLog", "#audit")

@@ -9,7 +9,7 @@ import re
 
 KNOWN = {"type", "properties", "required", "additionalProperties", "minProperties", "items", "minItems",
          "uniqueItems", "enum", "const", "minimum", "maximum", "minLength", "maxLength", "pattern", "oneOf",
-         "$ref", "description", "default", "example", "format"}
+         "$ref", "title", "description", "default", "example", "format"}
 TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "null": type(None)}
 
 

@@ -305,6 +305,7 @@ def problem(on):
     """a problem document shows its cause and the next step"""
     browser, _ = on.open()
     browser.click("[data-do=make-log]")
+    browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"events", "enter")
     browser.wait("document.querySelector('#dialog [role=alert]') !== null", "the problem")
     text = browser.text("#dialog [role=alert]")
@@ -318,13 +319,16 @@ def manage(on):
     """logs are made, altered and deleted; a node drained; an operation cancelled"""
     browser, world = on.open()
     browser.click("[data-do=make-log]")
+    browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"new-log", "enter")
     browser.wait("document.querySelector('[data-key=g65536]') !== null", "the log")
     browser.click("[data-do=alter-log][data-log=new-log]")
+    browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press("2", "enter")
     wait_for(lambda: world.logs["new-log"]["retention_bytes"] == 2 << 30, 60, "2 GiB kept")
     browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     browser.click("[data-do=alter-log][data-log=new-log]")
+    browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.click("[data-do=delete-log]")
     browser.press(*"new-lo", "enter")
     check("new-log" in world.logs, "it went without being named")
@@ -483,6 +487,7 @@ def real_logs(on):
     browser = on.browser
     with real_cluster(browser) as nodes:
         browser.click("[data-do=make-log]")
+        browser.wait("document.querySelector('#dialog').open", "the dialog")
         browser.press(*"orders", "enter")
         browser.wait("/leads/.test(document.querySelector('[data-do=alter-log][data-log=orders]')?.closest('tr').innerText)",
                      "a leader of it")
@@ -490,6 +495,7 @@ def real_logs(on):
         nodes.quorate("append", "orders", input=b"one\ntwo\n")
         equal(nodes.quorate("read", "orders").stdout, b"one\ntwo\n", "what was read")
         browser.click("[data-do=alter-log][data-log=orders]")
+        browser.wait("document.querySelector('#dialog').open", "the dialog")
         browser.click("[data-do=delete-log]")
         browser.press(*"orders", "enter")
         browser.wait("document.querySelector('[data-do=alter-log][data-log=orders]') === null", "the log gone")

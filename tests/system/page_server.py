@@ -22,6 +22,8 @@ POLICY = ("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'sel
           "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 STAGES = {"rx": (6.1, 41), "batch": (11.8, 96), "disk": (131, 402), "quorum": (168, 514),
           "ack": (2.4, 19)}
+SETTINGS = {"properties": {"retention_bytes": {"title": "Keep the newest", "description": "0: no bound"},
+                           "retention_age_ms": {"title": "Keep for", "description": "0: no bound"}}}
 STEP_S = 0.4  # of an operation
 
 
@@ -370,6 +372,7 @@ ROUTES = [(method, re.compile(f"^{path}$"), handler) for method, path, handler i
      lambda world, _: {"operations": [shown(each) for each in world.operations]}),
     ("GET", "/v1/service-monitor", lambda world, _: {"node": 1, "service_count": 0, "summary": "", "services": []}),
     ("GET", "/readyz", ready),
+    ("GET", "/openapi.json", lambda world, _: {"components": {"schemas": {"NewLog": SETTINGS, "Retention": SETTINGS}}}),
     ("GET", "/v1/logs/_control/members", control_members),
     ("POST", "/v1/logs/([^/]+)/members", change_members),
     ("POST", "/v1/nodes/([0-9]+)/drain", drain),
@@ -456,7 +459,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.seen.append((self.command, self.path, self.body))
         if where.path == "/v1/events":
             self.stream()
-        elif where.path.startswith("/v1/") or where.path == "/readyz":
+        elif where.path.startswith("/v1/") or where.path in ("/readyz", "/openapi.json"):
             self.handle_api(where.path)
         else:
             self.asset(where.path)

@@ -397,38 +397,35 @@ static void read_nodes(void *field, char *text, struct argp_state *state)
 }
 
 /* As the same key of the configuration is read. */
-static struct dp_log_config read_retention(const char *name, const char *text,
-					   const struct argp_state *state)
+static void read_setting(json_t **body, unsigned row, const char *text,
+			 const struct argp_state *state)
 {
 	struct dp_config_problem problem = {.text = ""};
 	struct dp_log_config log = {0};
 
-	if (dp_config_value_parse(dp_config_key_find("log", name), &log, text, &problem) != QR_OK)
+	if (dp_config_value_parse(dp_config_key_find("log", qr_settings[row].key), &log, text,
+				  &problem) != QR_OK)
 		ctl_usage_refuse(state, "%s", problem.text);
-	return log;
+	put(body, qr_settings[row].name, ctl_json_setting(&log.settings, row));
 }
 
-static void read_bytes(void *field, char *text, struct argp_state *state)
-{
-	struct dp_log_config log = read_retention("retention_bytes", text, state);
+#define READER(name, ...)                                                                          \
+	static void read_##name(void *field, char *text, struct argp_state *state)                 \
+	{                                                                                          \
+		read_setting(field, QR_ROW_##name, text, state);                                   \
+	}
+QR_LOG_SETTINGS(QR_SETTING_SKIP, READER, READER)
 
-	put(field, "retention_bytes", json_integer((json_int_t)log.retention_bytes));
-}
+#define VALUE_WORD(help) "WORD", help
+#define VALUE_NUMBER(help) "N", help
+#define VALUE_SIZE(help) "SIZE", help "; a size such as 10G"
+#define VALUE_DURATION(help) "TIME", help "; a time such as 7d or 12h"
+#define OPTION(name, kind, words, max, version, key, option, title, help)                          \
+	{option, 0, VALUE_##kind(help), CTL_AT(body), read_##name},
+#define OR_OPTION(name, kind, words, max, version, key, option, ...) " or --" option
 
-static void read_age(void *field, char *text, struct argp_state *state)
-{
-	struct dp_log_config log = read_retention("retention_age", text, state);
-
-	put(field, "retention_age_ms", json_integer((json_int_t)(log.retention_ns / 1000000)));
-}
-
-static const struct ctl_usage_item retention[] = {
-	{"retention-bytes", 0, "SIZE", "keep at least this much of each partition, such as 10G",
-	 CTL_AT(body), read_bytes},
-	{"retention-age", 0, "TIME", "keep records at least this long, such as 7d or 12h",
-	 CTL_AT(body), read_age},
-	{0},
-};
+static const struct ctl_usage_item alter_items[] = {
+	QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, OPTION){0}};
 static const struct ctl_usage_item create_items[] = {
 	{NULL, 0, "NAME", "the log needs a name", 0, read_new_name},
 	{"partitions", 0, "N", "how many; default 1", CTL_AT(body), read_partitions},
@@ -439,7 +436,7 @@ static const struct ctl_usage_item create_items[] = {
 	 read_nodes},
 	{"adopt", 0, NULL, "adopt a log that nodes have and the control log does not know",
 	 CTL_AT(body), read_adopt},
-	{0},
+	QR_LOG_SETTINGS(QR_SETTING_SKIP, OPTION, OPTION){0},
 };
 
 static const struct ctl_usage_item log_item[] = {
@@ -460,13 +457,15 @@ static void check_alter(void *context, const struct argp_state *state)
 	const struct ctl_arguments *arguments = context;
 
 	if (arguments->body == NULL)
-		ctl_usage_refuse(state, "use --retention-bytes or --retention-age");
+		ctl_usage_refuse(state, "use %s",
+				 &QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP,
+						  OR_OPTION)[strlen(" or ")]);
 }
 
 const struct ctl_verb ctl_log_create = {
-	.doc = create_doc, .items = {create_items, retention, ctl_takes_dry_run}, .run = create};
+	.doc = create_doc, .items = {create_items, ctl_takes_dry_run}, .run = create};
 const struct ctl_verb ctl_log_alter = {.doc = alter_doc,
-				       .items = {log_item, retention},
+				       .items = {log_item, alter_items},
 				       .check = check_alter,
 				       .run = alter,
 				       .destroys = true};

@@ -166,7 +166,7 @@ static void note_control(void *context)
 	struct ctl_ledger *control = catalog->daemon->ledger;
 	const struct ctl_state_log *log =
 		ctl_state_find_log(ctl_ledger_lock(control), WIRE_SERVICES_LOG);
-	uint64_t retention_bytes = log != NULL ? log->retention_bytes : 0;
+	uint64_t retention_bytes = log != NULL ? log->settings.retention_bytes : 0;
 	bool exists = log != NULL;
 	bool is_news;
 

@@ -369,20 +369,20 @@ static void a_log_keeps_everything_unless_told_otherwise(void **state)
 {
 	(void)state;
 	assert_int_equal(finish(WHOLE), QR_OK);
-	assert_int_equal(config.logs[0].retention_bytes, 0);
-	assert_int_equal(config.logs[0].retention_ns, 0);
+	assert_int_equal(config.logs[0].settings.retention_bytes, 0);
+	assert_int_equal(config.logs[0].settings.retention_age_ms, 0);
 	assert_int_equal(finish(WHOLE "retention_bytes = 128M\nretention_age = 90m\n"
 				      "[log b]\nretention_bytes = 2T\n[log c]\nretention_age = 7d\n"
 				      "[log d]\ndurability = memory\nretention_age = 0\n"),
 			 QR_OK);
-	assert_int_equal(config.logs[0].retention_bytes, 128 << 20);
-	assert_int_equal(config.logs[0].retention_ns, (uint64_t)5400 * 1000000000);
-	assert_int_equal(config.logs[1].retention_bytes, (uint64_t)2 << 40);
-	assert_int_equal(config.logs[1].retention_ns, 0);
-	assert_int_equal(config.logs[2].retention_ns, (uint64_t)7 * 86400 * 1000000000);
+	assert_int_equal(config.logs[0].settings.retention_bytes, 128 << 20);
+	assert_int_equal(config.logs[0].settings.retention_age_ms, (uint64_t)5400 * 1000);
+	assert_int_equal(config.logs[1].settings.retention_bytes, (uint64_t)2 << 40);
+	assert_int_equal(config.logs[1].settings.retention_age_ms, 0);
+	assert_int_equal(config.logs[2].settings.retention_age_ms, (uint64_t)7 * 86400 * 1000);
 	assert_int_equal(dp_config_set(&config, "log.b.retention_age", "36500d", &problem), QR_OK);
 	assert_int_equal(dp_config_set(&config, "log.b.retention_bytes", "0", &problem), QR_OK);
-	assert_int_equal(config.logs[1].retention_bytes, 0);
+	assert_int_equal(config.logs[1].settings.retention_bytes, 0);
 }
 
 static void the_control_log_is_group_0_and_every_node_hosts_it(void **state)

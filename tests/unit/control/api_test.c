@@ -2,9 +2,11 @@
  * answers, which api_contract.py looks at. */
 #include "control/api/api.h"
 #include "control/api/routes.h"
+#include "control/base/json.h"
 
 #include "tests/unit/control/fake_daemon.h"
 #include "tests/unit/control/http_client.h"
+#include "tests/unit/settings.h"
 #include "tests/unit/unit.h"
 
 #include <netinet/in.h>
@@ -293,6 +295,36 @@ static void a_new_log_has_no_name_like_an_option(void **state)
 }
 
 /* RFC 7396: the limit would go on deleting records. */
+static void each_setting_is_a_member(void **state)
+{
+	(void)state;
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		const struct qr_setting *setting = &qr_settings[row];
+		const struct qr_log_settings settings = settings_sample(row);
+		json_t *body = json_pack("{s:s, s:o}", "log", "a", setting->name,
+					 ctl_json_setting(&settings, row));
+		char *text = json_dumps(body, 0);
+		json_t *log = ask(setting->when == QR_SET_IN_FILE ? 400 : 201, "POST /v1/logs",
+				  JSON, text);
+		char reset[64];
+
+		if (setting->when != QR_SET_IN_FILE) {
+			assert_true(json_equal(json_object_get(log, setting->name),
+					       json_object_get(body, setting->name)));
+			(void)snprintf(reset, sizeof(reset), "{\"%s\": null}", setting->name);
+			json_decref(ask(setting->when == QR_SET_ANY_TIME ? 200 : 400,
+					"PATCH /v1/logs/a", JSON, reset));
+			assert_int_equal(
+				ctl_state_find_log(fake.ledger.state, "a")->settings.values[row],
+				setting->when == QR_SET_ANY_TIME ? 0 : settings.values[row]);
+			json_decref(ask(200, "DELETE /v1/logs/a?confirm=a&force=1", "", NULL));
+		}
+		json_decref(log);
+		json_decref(body);
+		free(text);
+	}
+}
+
 static void null_takes_a_bound_away(void **state)
 {
 	static const char *const types[] = {JSON, "Content-Type: application/merge-patch+json\r\n"};
@@ -324,7 +356,7 @@ static void a_log_of_the_file_is_altered_and_stays(void **state)
 	assert_int_equal(ctl_state_next(fake.ledger.state), 0); /* nothing was written */
 	expect_problem("POST /v1/logs", "{\"log\": \"events\"}", 409, "log-exists");
 	json_decref(ask(200, "PATCH /v1/logs/events", JSON, "{\"retention_bytes\": 1073741824}"));
-	assert_int_equal(ctl_state_find_log(fake.ledger.state, "events")->retention_bytes,
+	assert_int_equal(ctl_state_find_log(fake.ledger.state, "events")->settings.retention_bytes,
 			 1073741824);
 	expect_problem("DELETE /v1/logs/events?confirm=events", NULL, 409, "log-of-the-file");
 }
@@ -737,6 +769,7 @@ int main(void)
 		TEST(quantities_are_taken_as_people_type_them),
 		TEST(a_name_that_is_none_is_refused_before_it_is_written),
 		TEST(a_new_log_has_no_name_like_an_option),
+		TEST(each_setting_is_a_member),
 		TEST(null_takes_a_bound_away),
 		TEST(a_log_of_the_file_is_altered_and_stays),
 		TEST(a_request_that_is_repeated_is_carried_out_once),

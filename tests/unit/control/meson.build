@@ -21,6 +21,7 @@ unit_tests += {
   'control/http_server': {'deps': [ctl_http_dep], 'sources': control_http_rig, 'tsan': true},
   'control/http_tls': {'deps': [ctl_http_dep, dependency('libcurl'), dependency('gnutls')], 'sources': control_http_rig},
   'control/leaders': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
+  'control/log_settings': {'deps': [ctl_daemon_dep], 'sources': control_records},
   'control/metrics': {'deps': [ctl_metrics_dep]},
   'control/metrics_alerts': {'script': files('metrics_alerts.sh'), 'timeout': 180},
   'control/metrics_figures': {'deps': [ctl_metrics_dep]},

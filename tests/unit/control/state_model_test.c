@@ -310,7 +310,7 @@ static void compare(const struct model *model, const struct ctl_state *state)
 		logs++;
 		assert_int_equal(log->partition_count, model->logs[i].partitions);
 		assert_int_equal(log->partitions[0].group, model->logs[i].first);
-		assert_int_equal(log->retention_bytes, model->logs[i].retention);
+		assert_int_equal(log->settings.retention_bytes, model->logs[i].retention);
 	}
 	assert_int_equal(ctl_state_log_count(state), logs);
 	assert_int_equal(ctl_state_operation_count(state), model->operation_count);

@@ -83,8 +83,8 @@ static void a_log_is_made_and_its_groups_are_numbered(void **state)
 	assert_int_equal(log->partitions[1].group, 65537);
 	assert_int_equal(log->partitions[1].founders, 0x1c);
 	assert_int_equal(log->partitions[1].hosts, 0x1c);
-	assert_int_equal(log->retention_bytes, 1000);
-	assert_int_equal(log->retention_age_ms, 0);
+	assert_int_equal(log->settings.retention_bytes, 1000);
+	assert_int_equal(log->settings.retention_age_ms, 0);
 	assert_ptr_equal(ctl_state_find_group(records.state, 65537, &partition), log);
 	assert_int_equal(partition, 1);
 	assert_null(ctl_state_find_group(records.state, 65538, &partition));
@@ -231,7 +231,7 @@ static void a_log_that_is_not_known_is_taken_back(void **state)
 	log = ctl_state_find_log(records.state, "old");
 	assert_non_null(log);
 	assert_true(log->adopted);
-	assert_int_equal(log->retention_bytes, 7);
+	assert_int_equal(log->settings.retention_bytes, 7);
 	assert_int_equal(log->partitions[0].founders, 0x6);
 	assert_int_equal(log->partitions[0].hosts, 0xc);
 	assert_int_equal(ctl_state_group_next(records.state), 70001);
@@ -267,12 +267,12 @@ static void retention_is_altered_one_or_both(void **state)
 	log = ctl_state_find_log(records.state, "a");
 	assert_true(
 		records_apply(&records, "log.alter", "'name':'a','retention_age_ms':7").accepted);
-	assert_int_equal(log->retention_bytes, 5);
-	assert_int_equal(log->retention_age_ms, 7);
+	assert_int_equal(log->settings.retention_bytes, 5);
+	assert_int_equal(log->settings.retention_age_ms, 7);
 	expect_refused(records_apply(&records, "log.alter",
 				     "'name':'a','retention_bytes':6,'retention_age_ms':'soon'"),
 		       "bad-argument", "retention_age_ms");
-	assert_int_equal(log->retention_bytes, 5); /* all or nothing */
+	assert_int_equal(log->settings.retention_bytes, 5); /* all or nothing */
 	expect_refused(records_apply(&records, "log.alter", "'name':'a'"), "bad-argument",
 		       "the request changes nothing");
 	expect_refused(records_apply(&records, "log.alter", "'name':'x','retention_bytes':6"),
@@ -396,7 +396,7 @@ static void a_log_of_the_configuration_is_known_from_when_it_is_changed(void **s
 	assert_non_null(log);
 	assert_int_equal(log->partitions[0].hosts, 0xe);
 	assert_int_equal(log->partitions[0].founders, 0x6);
-	assert_true(log->retention_bytes == CTL_AS_CONFIGURED);
+	assert_true(log->settings.retention_bytes == QR_AS_CONFIGURED);
 
 	/* A second daemon says the same; numbers of logs that are made stay where they were. */
 	expect_refused(records_apply(&records, "log.seed",
@@ -411,8 +411,8 @@ static void a_log_of_the_configuration_is_known_from_when_it_is_changed(void **s
 	assert_true(records_apply(&records, "group.host", "'group':5,'nodes':[2,3,4]").accepted);
 	records_restart(&records);
 	log = ctl_state_find_log(records.state, "file");
-	assert_int_equal(log->retention_bytes, 9);
-	assert_true(log->retention_age_ms == CTL_AS_CONFIGURED);
+	assert_int_equal(log->settings.retention_bytes, 9);
+	assert_true(log->settings.retention_age_ms == QR_AS_CONFIGURED);
 	assert_int_equal(log->partitions[1].hosts, 0x1c);
 
 	/* Its section was removed: another one may get its numbers. The control log stays. */

@@ -42,7 +42,7 @@ static void logs_are_the_same_on_every_node_but_for_who_waits(void **state)
 	assert_int_equal(logs[1].group, 2);
 	assert_int_equal(logs[1].partition, 1);
 	assert_string_equal(logs[2].name, "b");
-	assert_int_equal(logs[2].durability, WIRE_DURABLE_MEMORY);
+	assert_int_equal(logs[2].settings.durability, WIRE_DURABLE_MEMORY);
 	assert_int_equal(logs[2].hosts, 6);
 	assert_int_equal(logs[2].founders, 2);
 	assert_false(logs[2].waits);
@@ -55,11 +55,11 @@ static void what_a_log_keeps_holds_for_each_of_its_groups(void **state)
 	make(NODES "[log a]\npartitions = 2\nretention_bytes = 1G\n[log b]\nretention_age = 2h\n",
 	     2);
 	dp_plan_logs(&plan, 1, logs);
-	assert_int_equal(logs[0].retention_bytes, 1 << 30);
-	assert_int_equal(logs[1].retention_bytes, 1 << 30);
-	assert_int_equal(logs[1].retention_ns, 0);
-	assert_int_equal(logs[2].retention_bytes, 0);
-	assert_int_equal(logs[2].retention_ns, (uint64_t)7200 * 1000000000);
+	assert_int_equal(logs[0].settings.retention_bytes, 1 << 30);
+	assert_int_equal(logs[1].settings.retention_bytes, 1 << 30);
+	assert_int_equal(logs[1].settings.retention_age_ms, 0);
+	assert_int_equal(logs[2].settings.retention_bytes, 0);
+	assert_int_equal(logs[2].settings.retention_age_ms, (uint64_t)7200 * 1000);
 }
 
 static void a_core_knows_its_peers_and_all_endpoints(void **state)

@@ -39,11 +39,11 @@ static struct store_roster_log any_log(void)
 	log.partition = (uint32_t)any(UINT16_MAX);
 	log.hosts = any_nodes();
 	log.founders = any_nodes();
-	log.durability = (uint8_t)any(1);
+	log.settings.durability = (uint8_t)any(1);
 	log.left = any(1) != 0;
-	log.retention_bytes = any(DP_AS_CONFIGURED);
-	log.retention_ns =
-		any(1) != 0 ? DP_AS_CONFIGURED : any(DP_LINES_AGE_MS_MAX) * DP_LINES_NS_PER_MS;
+	log.settings.retention_bytes = any(QR_AS_CONFIGURED);
+	log.settings.retention_age_ms =
+		any(1) != 0 ? QR_AS_CONFIGURED : any(UINT64_MAX / QR_NS_PER_MS);
 	any_text(log.name, 1 + any(STORE_ROSTER_NAME_MAX - 1), "azAZ09_-");
 	return log;
 }
@@ -124,9 +124,12 @@ static void records_are_the_same_if_their_lines_are(void **state)
 		b.log.partition = field == 1 ? other.partition : a.log.partition;
 		b.log.hosts = field == 2 ? other.hosts : a.log.hosts;
 		b.log.founders = field == 3 ? other.founders : a.log.founders;
-		b.log.durability = field == 4 ? other.durability : a.log.durability;
-		b.log.retention_bytes = field == 5 ? other.retention_bytes : a.log.retention_bytes;
-		b.log.retention_ns = field == 6 ? other.retention_ns : a.log.retention_ns;
+		b.log.settings.durability =
+			field == 4 ? other.settings.durability : a.log.settings.durability;
+		b.log.settings.retention_bytes = field == 5 ? other.settings.retention_bytes
+							    : a.log.settings.retention_bytes;
+		b.log.settings.retention_age_ms = field == 6 ? other.settings.retention_age_ms
+							     : a.log.settings.retention_age_ms;
 		if (field == 7)
 			memcpy(b.log.name, other.name, sizeof(other.name));
 		b.log.left = other.left;
@@ -146,8 +149,8 @@ static void the_words_are_the_released_ones(void **state)
 			.hosts = 0x1e,
 			.founders = 0x0e,
 			.left = true,
-			.retention_bytes = 7,
-			.retention_ns = 8000000},
+			.settings.retention_bytes = 7,
+			.settings.retention_age_ms = 8},
 		.state = DP_LOG_FAILED,
 		.reason = "no space\nleft",
 	};
@@ -168,8 +171,8 @@ static void the_longest_line_fits(void **state)
 			.partition = UINT32_MAX,
 			.hosts = UINT64_MAX,
 			.founders = UINT64_MAX,
-			.retention_bytes = DP_AS_CONFIGURED - 1,
-			.retention_ns = DP_AS_CONFIGURED - 1},
+			.settings.retention_bytes = QR_AS_CONFIGURED - 1,
+			.settings.retention_age_ms = QR_AS_CONFIGURED - 1},
 		.state = DP_LOG_FAILED,
 	};
 

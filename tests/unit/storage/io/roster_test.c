@@ -1,4 +1,5 @@
 /* What a node remembers of the logs that were made while it ran, also over damage to its files. */
+#include "tests/unit/settings.h"
 #include "tests/unit/storage/io/files.h"
 #include "tests/unit/unit.h"
 
@@ -78,11 +79,11 @@ static void add(qr_group group)
 		.name = "orders",
 		.hosts = 0xe,
 		.founders = 0x6,
-		.durability = 1,
+		.settings.durability = 1,
 		.waits = group % 2 == 0,
 		.left = group % 3 == 0,
-		.retention_bytes = 1u << 30,
-		.retention_ns = 77,
+		.settings.retention_bytes = 1u << 30,
+		.settings.retention_age_ms = 77,
 	};
 
 	store_roster_add(&roster, &log);
@@ -99,11 +100,10 @@ static void assert_same(void)
 		assert_string_equal(other.logs[l].name, roster.logs[l].name);
 		assert_int_equal(other.logs[l].hosts, roster.logs[l].hosts);
 		assert_int_equal(other.logs[l].founders, roster.logs[l].founders);
-		assert_int_equal(other.logs[l].durability, roster.logs[l].durability);
 		assert_int_equal(other.logs[l].waits, roster.logs[l].waits);
 		assert_int_equal(other.logs[l].left, roster.logs[l].left);
-		assert_int_equal(other.logs[l].retention_bytes, roster.logs[l].retention_bytes);
-		assert_int_equal(other.logs[l].retention_ns, roster.logs[l].retention_ns);
+		assert_memory_equal(&other.logs[l].settings, &roster.logs[l].settings,
+				    sizeof(struct qr_log_settings));
 	}
 	for (uint32_t r = 0; r < roster.closed_count; r++) {
 		assert_int_equal(other.closed[r].first, roster.closed[r].first);
@@ -334,6 +334,40 @@ static void folders_that_nobody_wants_are_removed(void **state)
 	assert_int_equal(faccessat(directory.fd, "group-00010002", F_OK, 0), 0);
 }
 
+static void each_setting_is_saved(void **state)
+{
+	(void)state;
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		struct store_roster_log created = {.group = FIRST + row,
+						   .settings = settings_sample(row)};
+		struct store_roster_log configured = {.group = 1 + row};
+
+		configured.settings = qr_settings_unset(configured.settings, configured.group);
+		configured.settings.values[row] = created.settings.values[row];
+		store_roster_add(&roster, &created);
+		store_roster_add(&roster, &configured);
+	}
+	assert_int_equal(store_roster_save(&directory, &roster, &problem), QR_OK);
+	assert_int_equal(store_roster_load(&directory, &other, &problem), QR_OK);
+	assert_same();
+}
+
+/* Rows that nobody has set add no bytes, and the age is stored in nanoseconds. */
+static void the_bytes_of_a_log_are_the_released_ones(void **state)
+{
+	const uint64_t expected[] = {1u << 30, 77000000, 1 | 1 << 8};
+	uint8_t bytes[256];
+	int fd;
+
+	(void)state;
+	add(FIRST);
+	assert_int_equal(store_roster_save(&directory, &roster, &problem), QR_OK);
+	fd = openat(directory.fd, "roster", O_RDONLY | O_CLOEXEC);
+	assert_int_equal(read(fd, bytes, sizeof(bytes)), 32 + 112);
+	assert_int_equal(close(fd), 0);
+	assert_memory_equal(bytes + 32 + 24, expected, sizeof(expected));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -341,6 +375,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_node_without_one_knows_nothing),
 		TEST(what_was_saved_is_loaded),
+		TEST(each_setting_is_saved),
+		TEST(the_bytes_of_a_log_are_the_released_ones),
 		TEST(damage_to_one_copy_costs_nothing),
 		TEST(the_newer_copy_counts),
 		TEST(what_finds_no_room_is_not_kept),
