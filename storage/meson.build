@@ -25,7 +25,7 @@ endforeach
 
 if quorate_log_sources.length() > 0
   quorate_log_exe = executable('quorate-log', quorate_log_sources,
-    dependencies: [qr_base_dep, qr_raft_dep, qr_wire_dep, qr_store_format_dep, qr_store_engine_dep, qr_store_io_dep,
+    dependencies: [qr_base_dep, qr_wire_dep, qr_store_format_dep, qr_store_engine_dep, qr_store_io_dep,
       threads_dep],
     implicit_include_directories: false,
     install: true,

@@ -3,6 +3,7 @@
 qr_base_sources = files(
   'arena.c',
   'assert.c',
+  'configuration.c',
   'crc.c',
   'error.c',
   'histogram.c',

@@ -20,14 +20,14 @@
  */
 #include "consensus/raft/internal.h"
 
-static bool is_entry(const struct raft_entry *entry)
+static bool is_entry(const struct qr_entry *entry)
 {
-	return entry->kind != RAFT_ENTRY_CONFIGURATION ||
-	       (entry->configuration != NULL && raft_configuration_is_valid(entry->configuration));
+	return entry->kind != QR_ENTRY_CONFIGURATION ||
+	       (entry->configuration != NULL && qr_configuration_is_valid(entry->configuration));
 }
 
 /* What a correct leader sends: a dense range, terms that never fall and never pass its own. */
-static bool is_well_formed(const struct raft_message *message)
+static bool is_well_formed(const struct qr_message *message)
 {
 	qr_term term = message->log_term;
 
@@ -37,7 +37,7 @@ static bool is_well_formed(const struct raft_message *message)
 	if (message->last > message->index && message->entries == NULL)
 		return false;
 	for (qr_index i = 0; i < message->last - message->index; i++) {
-		const struct raft_entry *entry = &message->entries[i];
+		const struct qr_entry *entry = &message->entries[i];
 
 		if (entry->index != message->index + 1 + i || entry->term < term ||
 		    entry->term == 0 || entry->term > message->term || !is_entry(entry))
@@ -62,11 +62,11 @@ static bool contains(const struct raft_group *group, qr_index index, qr_term ter
  * Refuse, and say where to look next: the last place where our term is not above the leader's.
  * Where either side has forgotten its terms that is what is matched, which needs no comparison.
  */
-static void refuse_and_hint(const struct raft_group *group, const struct raft_message *message,
-			    struct raft_effects *effects)
+static void refuse_and_hint(const struct raft_group *group, const struct qr_message *message,
+			    struct qr_effects *effects)
 {
-	struct raft_message *reply =
-		raft_send(group, effects, RAFT_MESSAGE_APPEND_REPLY, message->from);
+	struct qr_message *reply =
+		raft_send(group, effects, QR_MESSAGE_APPEND_REPLY, message->from);
 	qr_index hint = raft_min(message->index, group->last);
 
 	QR_ASSERT(message->index > group->matched);
@@ -81,11 +81,11 @@ static void refuse_and_hint(const struct raft_group *group, const struct raft_me
 }
 
 /* To a leader of an older term: "reply false if term < currentTerm" (rule 1). It steps down. */
-void raft_accept_refuse(const struct raft_group *group, const struct raft_message *message,
-			struct raft_effects *effects)
+void raft_accept_refuse(const struct raft_group *group, const struct qr_message *message,
+			struct qr_effects *effects)
 {
-	struct raft_message *reply =
-		raft_send(group, effects, RAFT_MESSAGE_APPEND_REPLY, message->from);
+	struct qr_message *reply =
+		raft_send(group, effects, QR_MESSAGE_APPEND_REPLY, message->from);
 
 	QR_ASSERT(message->term < group->state.term);
 	reply->reject = true;
@@ -93,12 +93,12 @@ void raft_accept_refuse(const struct raft_group *group, const struct raft_messag
 }
 
 /* Tell the leader how far both have the same log, and what of that is durable here. */
-void raft_accept_acknowledge(const struct raft_group *group, struct raft_effects *effects)
+void raft_accept_acknowledge(const struct raft_group *group, struct qr_effects *effects)
 {
-	struct raft_message *reply =
-		raft_send(group, effects, RAFT_MESSAGE_APPEND_REPLY, group->leader);
+	struct qr_message *reply =
+		raft_send(group, effects, QR_MESSAGE_APPEND_REPLY, group->leader);
 
-	QR_ASSERT(group->role == RAFT_FOLLOWER);
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER);
 	reply->requires.position = raft_log_acknowledged(group);
 	reply->index = reply->requires.position.index;
 	reply->hint_index = group->shared;
@@ -113,7 +113,7 @@ void raft_accept_acknowledge(const struct raft_group *group, struct raft_effects
  * may be the very entry, acknowledged long ago.
  */
 static bool make_room(struct raft_group *group, qr_index index, qr_term term,
-		      struct raft_effects *effects)
+		      struct qr_effects *effects)
 {
 	qr_term own;
 
@@ -131,7 +131,7 @@ static bool make_room(struct raft_group *group, qr_index index, qr_term term,
 	return true;
 }
 
-static qr_term term_in(const struct raft_message *message, qr_index index)
+static qr_term term_in(const struct qr_message *message, qr_index index)
 {
 	return index == message->index ? message->log_term
 				       : message->entries[index - message->index - 1].term;
@@ -152,7 +152,7 @@ static bool differs(const struct raft_group *group, qr_index index, qr_term term
  * committed (raft_commit_told); or one of the two has the files of another history. Nothing of it
  * may follow what is here.
  */
-static bool contradicts(const struct raft_group *group, const struct raft_message *message)
+static bool contradicts(const struct raft_group *group, const struct qr_message *message)
 {
 	qr_index both = raft_max(message->index, raft_min(message->last, group->matched));
 
@@ -161,19 +161,19 @@ static bool contradicts(const struct raft_group *group, const struct raft_messag
 }
 
 /* "Append any new entries not already in the log" (rule 4). False: stopped at a forgotten term. */
-static bool take_entries(struct raft_group *group, const struct raft_message *message,
-			 struct raft_effects *effects)
+static bool take_entries(struct raft_group *group, const struct qr_message *message,
+			 struct qr_effects *effects)
 {
 	qr_index index = raft_max(message->index, group->matched) + 1;
 
 	for (; index <= message->last; index++) {
-		const struct raft_entry *entry = &message->entries[index - message->index - 1];
+		const struct qr_entry *entry = &message->entries[index - message->index - 1];
 
 		if (!make_room(group, index, entry->term, effects))
 			return false;
 		if (index > group->last) {
 			raft_log_append(group, entry->term, effects);
-			if (entry->kind == RAFT_ENTRY_CONFIGURATION)
+			if (entry->kind == QR_ENTRY_CONFIGURATION)
 				raft_membership_append(group, entry->configuration, effects);
 		}
 		QR_ASSERT(raft_term_at(group, index) == entry->term);
@@ -183,8 +183,8 @@ static bool take_entries(struct raft_group *group, const struct raft_message *me
 }
 
 /* APPEND of this term. */
-void raft_accept_append(struct raft_group *group, const struct raft_message *message,
-			struct raft_effects *effects)
+void raft_accept_append(struct raft_group *group, const struct qr_message *message,
+			struct qr_effects *effects)
 {
 	if (!is_well_formed(message)) {
 		group->ignored++;
@@ -221,8 +221,8 @@ void raft_accept_append(struct raft_group *group, const struct raft_message *mes
  * the caller puts the leader's state in the place of all of it (rule 7). What is committed is never
  * rolled back: a snapshot of it is an old one.
  */
-void raft_accept_snapshot(struct raft_group *group, const struct raft_message *message,
-			  struct raft_effects *effects)
+void raft_accept_snapshot(struct raft_group *group, const struct qr_message *message,
+			  struct qr_effects *effects)
 {
 	if (message->index == 0 || message->log_term == 0 || message->log_term > message->term) {
 		group->ignored++;

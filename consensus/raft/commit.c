@@ -11,7 +11,7 @@
  */
 #include "consensus/raft/internal.h"
 
-static void move_to(struct raft_group *group, qr_index index, struct raft_effects *effects)
+static void move_to(struct raft_group *group, qr_index index, struct qr_effects *effects)
 {
 	QR_ASSERT(index > group->commit);
 	QR_ASSERT(index <= group->matched);
@@ -24,19 +24,19 @@ static void move_to(struct raft_group *group, qr_index index, struct raft_effect
  * "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and
  * log[N].term == currentTerm: set commitIndex = N" (figure 2, leaders).
  */
-void raft_commit_advance(struct raft_group *group, struct raft_effects *effects)
+void raft_commit_advance(struct raft_group *group, struct qr_effects *effects)
 {
 	qr_index reached[QR_NODE_MAX + 1];
 	qr_index index;
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	reached[group->parameters.self] = group->durable.index;
 	for (uint32_t i = 0; i < group->progress_count; i++) {
 		const struct raft_progress *progress = &group->progress[i];
 
 		reached[progress->node] = progress->amnesia ? 0 : progress->match;
 	}
-	index = raft_configuration_committed(&group->configuration, reached);
+	index = qr_configuration_committed(&group->configuration, reached);
 	if (index <= group->commit || raft_term_at(group, index) != group->state.term)
 		return;
 	move_to(group, index, effects);
@@ -48,12 +48,11 @@ void raft_commit_advance(struct raft_group *group, struct raft_effects *effects)
  * (figure 2, AppendEntries rule 5). The last *matched* entry: what lies above it in the own log may
  * be another leader's.
  */
-void raft_commit_learn(struct raft_group *group, qr_index leader_commit,
-		       struct raft_effects *effects)
+void raft_commit_learn(struct raft_group *group, qr_index leader_commit, struct qr_effects *effects)
 {
 	qr_index index = raft_min(leader_commit, group->matched);
 
-	QR_ASSERT(group->role == RAFT_FOLLOWER);
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER);
 	if (index > group->commit)
 		move_to(group, index, effects);
 }
@@ -65,10 +64,10 @@ void raft_commit_learn(struct raft_group *group, qr_index leader_commit,
  * member whose disk has lost that entry, and the only one that could give it, may wait for each
  * other where nobody can be elected. A leader finds out by itself, or steps down.
  */
-void raft_commit_told(struct raft_group *group, const struct raft_position *committed,
-		      struct raft_effects *effects)
+void raft_commit_told(struct raft_group *group, const struct qr_position *committed,
+		      struct qr_effects *effects)
 {
-	if (group->role == RAFT_LEADER || committed->term == 0 ||
+	if (group->role == QR_ROLE_LEADER || committed->term == 0 ||
 	    committed->index <= group->commit ||
 	    raft_term_at(group, committed->index) != committed->term)
 		return;

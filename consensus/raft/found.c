@@ -61,7 +61,7 @@ qr_nodes raft_found_awaits(const struct raft_group *group)
 {
 	qr_nodes heard = is_ready(group) ? group->readied : group->recalled;
 
-	if (!group->founding || raft_configuration_is_waiting(&group->configuration))
+	if (!group->founding || qr_configuration_is_waiting(&group->configuration))
 		return 0;
 	if ((founders(group) & ~heard) != 0)
 		return founders(group) & ~heard;
@@ -69,23 +69,23 @@ qr_nodes raft_found_awaits(const struct raft_group *group)
 }
 
 /* What the messages of recall.c say of their sender's stage. */
-void raft_found_tell(const struct raft_group *group, struct raft_message *message)
+void raft_found_tell(const struct raft_group *group, struct qr_message *message)
 {
 	if (!group->founding && !group->is_new)
 		return;
 	/* On standby it founds nothing, so nobody has to wait for it. */
 	message->hint_index = group->is_new || is_ready(group) ||
-					      raft_configuration_is_waiting(&group->configuration)
+					      qr_configuration_is_waiting(&group->configuration)
 				      ? STAGE_READY
 				      : STAGE_NEW;
 	message->hint_term = group->vouched;
 }
 
 /* It takes part: as it is, or without what it has lost. */
-static void end(struct raft_group *group, bool lost, struct raft_effects *effects)
+static void end(struct raft_group *group, bool lost, struct qr_effects *effects)
 {
 	group->founding = false;
-	group->is_new = !lost && !raft_configuration_is_waiting(&group->configuration) &&
+	group->is_new = !lost && !qr_configuration_is_waiting(&group->configuration) &&
 			(group->vouched ||
 			 (group->settled == 0 && (founders(group) & ~group->recalled) == 0));
 	group->recalled = 0;
@@ -100,8 +100,8 @@ static void end(struct raft_group *group, bool lost, struct raft_effects *effect
 static bool suffices(const struct raft_group *group, qr_nodes answered)
 {
 	if (group->vouched &&
-	    raft_configuration_has_quorum(&group->configuration,
-					  answered | qr_nodes_of(group->parameters.self)))
+	    qr_configuration_has_quorum(&group->configuration,
+					answered | qr_nodes_of(group->parameters.self)))
 		return true;
 	if ((founders(group) & ~answered) != 0)
 		return false;
@@ -109,9 +109,9 @@ static bool suffices(const struct raft_group *group, qr_nodes answered)
 	       group->now_ns - group->founding_since_ns >= PATIENCE_NS;
 }
 
-static void advance(struct raft_group *group, struct raft_effects *effects)
+static void advance(struct raft_group *group, struct qr_effects *effects)
 {
-	if (raft_configuration_is_waiting(&group->configuration))
+	if (qr_configuration_is_waiting(&group->configuration))
 		return;
 	if (!is_ready(group)) {
 		if (suffices(group, group->recalled))
@@ -123,21 +123,21 @@ static void advance(struct raft_group *group, struct raft_effects *effects)
 }
 
 /* Ask who is not known to be ready. */
-void raft_found_tick(struct raft_group *group, struct raft_effects *effects)
+void raft_found_tick(struct raft_group *group, struct qr_effects *effects)
 {
 	qr_nodes asked = group->parameters.witnesses & ~group->readied;
 
-	QR_ASSERT(group->founding && group->role == RAFT_FOLLOWER);
+	QR_ASSERT(group->founding && group->role == QR_ROLE_FOLLOWER);
 	if (group->now_ns < group->recall_at_ns)
 		return;
 	if (group->recall_round == 0)
 		group->recall_round = (uint64_t)group->random << 32 | (uint32_t)group->now_ns | 1;
 	group->recall_at_ns = group->now_ns + group->parameters.heartbeat_interval_ns;
-	if (raft_configuration_is_waiting(&group->configuration))
+	if (qr_configuration_is_waiting(&group->configuration))
 		return;
 	while (asked != 0) {
-		struct raft_message *question =
-			raft_send(group, effects, RAFT_MESSAGE_RECALL, qr_nodes_take(&asked));
+		struct qr_message *question =
+			raft_send(group, effects, QR_MESSAGE_RECALL, qr_nodes_take(&asked));
 
 		question->round = group->recall_round;
 		raft_found_tell(group, question);
@@ -146,12 +146,12 @@ void raft_found_tick(struct raft_group *group, struct raft_effects *effects)
 }
 
 /* Somebody says what it has. */
-static void hear(struct raft_group *group, const struct raft_message *message,
-		 struct raft_effects *effects)
+static void hear(struct raft_group *group, const struct qr_message *message,
+		 struct qr_effects *effects)
 {
 	qr_nodes from = qr_nodes_of(message->from) & group->parameters.witnesses;
 
-	if (raft_configuration_is_waiting(&group->configuration))
+	if (qr_configuration_is_waiting(&group->configuration))
 		return;
 	if (message->term > 0) {
 		end(group, !is_ready(group), effects);
@@ -170,37 +170,37 @@ static void hear(struct raft_group *group, const struct raft_message *message,
  * A message to a replica on standby, from a leader or one that stands, which know who has a vote.
  * Entries say nothing of it; nor do releases before this question, and then it is taken for new.
  */
-static bool admit_waiting(struct raft_group *group, const struct raft_message *message,
-			  struct raft_effects *effects)
+static bool admit_waiting(struct raft_group *group, const struct qr_message *message,
+			  struct qr_effects *effects)
 {
-	bool asks = message->kind == RAFT_MESSAGE_PRE_VOTE || message->kind == RAFT_MESSAGE_VOTE;
-	bool probes = message->kind == RAFT_MESSAGE_APPEND && message->last == message->index &&
+	bool asks = message->kind == QR_MESSAGE_PRE_VOTE || message->kind == QR_MESSAGE_VOTE;
+	bool probes = message->kind == QR_MESSAGE_APPEND && message->last == message->index &&
 		      message->hint_term != RAFT_STANDING_UNKNOWN;
 
-	if (!asks && !probes && message->kind != RAFT_MESSAGE_HEARTBEAT)
+	if (!asks && !probes && message->kind != QR_MESSAGE_HEARTBEAT)
 		return false;
 	end(group, message->hint_term == RAFT_STANDING_VOTE, effects);
 	return true;
 }
 
 /* Any message, while this replica does not take part. @return whether it is looked at further. */
-bool raft_found_admit(struct raft_group *group, const struct raft_message *message,
-		      struct raft_effects *effects)
+bool raft_found_admit(struct raft_group *group, const struct qr_message *message,
+		      struct qr_effects *effects)
 {
 	QR_ASSERT(group->founding);
-	if (message->kind == RAFT_MESSAGE_RECALL) {
+	if (message->kind == QR_MESSAGE_RECALL) {
 		hear(group, message, effects);
 		return true;
 	}
-	if (message->kind == RAFT_MESSAGE_RECALL_REPLY) {
+	if (message->kind == QR_MESSAGE_RECALL_REPLY) {
 		if (message->round == group->recall_round)
 			hear(group, message, effects);
 		return false;
 	}
-	if (raft_configuration_is_waiting(&group->configuration))
+	if (qr_configuration_is_waiting(&group->configuration))
 		return admit_waiting(group, message, effects);
 	/* Its sender does not ask, and has no term either: it sounds out the first one. */
-	if (message->kind == RAFT_MESSAGE_PRE_VOTE && message->term == 1 && !is_ready(group))
+	if (message->kind == QR_MESSAGE_PRE_VOTE && message->term == 1 && !is_ready(group))
 		return false;
 	end(group, !is_ready(group), effects); /* its sender takes part */
 	return true;

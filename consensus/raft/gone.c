@@ -24,12 +24,12 @@ static qr_node gone(const struct raft_group *group)
 	return group->now_ns < group->gone.until_ns ? group->gone.leader : 0;
 }
 
-void raft_gone_hint(struct raft_group *group, const struct raft_event *event,
-		    struct raft_effects *effects)
+void raft_gone_hint(struct raft_group *group, const struct qr_event *event,
+		    struct qr_effects *effects)
 {
-	const struct raft_parameters *parameters = &group->parameters;
+	const struct qr_replica_parameters *parameters = &group->parameters;
 
-	if (group->role != RAFT_FOLLOWER || group->leader == 0 || group->leader != event->peer ||
+	if (group->role != QR_ROLE_FOLLOWER || group->leader == 0 || group->leader != event->peer ||
 	    gone(group) != 0)
 		return;
 	group->gone = (struct raft_gone){
@@ -44,27 +44,27 @@ void raft_gone_hint(struct raft_group *group, const struct raft_event *event,
 }
 
 /* Of a request for a vote, or a reply to one. */
-void raft_gone_tell(const struct raft_group *group, struct raft_message *message)
+void raft_gone_tell(const struct raft_group *group, struct qr_message *message)
 {
 	message->hint_index = gone(group);
 	message->commit = gone(group) != 0 ? group->gone.rank : 0;
 }
 
 /* The sender of a request for a vote, or of a reply, has had the same hint. */
-bool raft_gone_is_shared(const struct raft_group *group, const struct raft_message *message)
+bool raft_gone_is_shared(const struct raft_group *group, const struct qr_message *message)
 {
 	return gone(group) != 0 && message->hint_index == gone(group);
 }
 
 /* A reply to a question that only the hint made this replica ask, from one that had none. */
-bool raft_gone_ignores(const struct raft_group *group, const struct raft_message *message)
+bool raft_gone_ignores(const struct raft_group *group, const struct qr_message *message)
 {
-	return message->kind == RAFT_MESSAGE_PRE_VOTE_REPLY && gone(group) != 0 &&
+	return message->kind == QR_MESSAGE_PRE_VOTE_REPLY && gone(group) != 0 &&
 	       group->now_ns < group->lease_until_ns && !raft_gone_is_shared(group, message);
 }
 
 /* This replica would rather stand itself than grant a PRE_VOTE. */
-bool raft_gone_outranks(const struct raft_group *group, const struct raft_message *request)
+bool raft_gone_outranks(const struct raft_group *group, const struct qr_message *request)
 {
 	qr_term last_term = raft_term_at(group, group->last);
 
@@ -92,5 +92,5 @@ void raft_gone_hurry(struct raft_group *group)
 /* Who will not answer a candidate, so that a split vote is seen to be lost. */
 qr_nodes raft_gone_silent(const struct raft_group *group)
 {
-	return group->role == RAFT_CANDIDATE && gone(group) != 0 ? qr_nodes_of(gone(group)) : 0;
+	return group->role == QR_ROLE_CANDIDATE && gone(group) != 0 ? qr_nodes_of(gone(group)) : 0;
 }

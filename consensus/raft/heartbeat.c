@@ -13,14 +13,14 @@
 #include "consensus/raft/internal.h"
 
 /* Begin a new round with everybody. */
-void raft_heartbeat_round(struct raft_group *group, struct raft_effects *effects)
+void raft_heartbeat_round(struct raft_group *group, struct qr_effects *effects)
 {
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	group->round++;
 	for (uint32_t i = 0; i < group->progress_count; i++) {
 		const struct raft_progress *progress = &group->progress[i];
-		struct raft_message *message =
-			raft_send(group, effects, RAFT_MESSAGE_HEARTBEAT, progress->node);
+		struct qr_message *message =
+			raft_send(group, effects, QR_MESSAGE_HEARTBEAT, progress->node);
 
 		message->commit = raft_min(group->commit, progress->match);
 		message->hint_index = progress->match;
@@ -30,9 +30,9 @@ void raft_heartbeat_round(struct raft_group *group, struct raft_effects *effects
 }
 
 /* Also to the leader of an older term, which learns the newer one from it and reads no further. */
-void raft_heartbeat_answer(const struct raft_group *group, qr_node to, struct raft_effects *effects)
+void raft_heartbeat_answer(const struct raft_group *group, qr_node to, struct qr_effects *effects)
 {
-	struct raft_message *reply = raft_send(group, effects, RAFT_MESSAGE_HEARTBEAT_REPLY, to);
+	struct qr_message *reply = raft_send(group, effects, QR_MESSAGE_HEARTBEAT_REPLY, to);
 
 	QR_ASSERT(!group->failed);
 	reply->requires.position = raft_log_acknowledged(group);
@@ -41,8 +41,8 @@ void raft_heartbeat_answer(const struct raft_group *group, qr_node to, struct ra
 }
 
 /* HEARTBEAT of this term. */
-void raft_heartbeat_take(struct raft_group *group, const struct raft_message *message,
-			 struct raft_effects *effects)
+void raft_heartbeat_take(struct raft_group *group, const struct qr_message *message,
+			 struct qr_effects *effects)
 {
 	if (!raft_role_hear_leader(group, message->from, effects))
 		return;
@@ -61,12 +61,12 @@ void raft_heartbeat_take(struct raft_group *group, const struct raft_message *me
 }
 
 /* HEARTBEAT_REPLY of this term. */
-void raft_heartbeat_reply(struct raft_group *group, const struct raft_message *reply,
-			  struct raft_effects *effects)
+void raft_heartbeat_reply(struct raft_group *group, const struct qr_message *reply,
+			  struct qr_effects *effects)
 {
 	struct raft_progress *progress = raft_progress_find(group, reply->from);
 
-	if (group->role != RAFT_LEADER)
+	if (group->role != QR_ROLE_LEADER)
 		return;
 	if (progress == NULL || reply->index > group->last) {
 		group->ignored++;

@@ -22,39 +22,37 @@ static inline qr_index raft_max(qr_index a, qr_index b)
 }
 
 /* raft.c */
-struct raft_message *raft_send(const struct raft_group *group, struct raft_effects *effects,
-			       enum raft_message_kind kind, qr_node to);
+struct qr_message *raft_send(const struct raft_group *group, struct qr_effects *effects,
+			     enum qr_message_kind kind, qr_node to);
 
 /* terms.c: which term each entry has */
-void raft_terms_init(struct raft_group *group, const struct raft_term_run *runs,
-		     uint32_t run_count);
+void raft_terms_init(struct raft_group *group, const struct qr_term_run *runs, uint32_t run_count);
 void raft_terms_append(struct raft_group *group, qr_index index, qr_term term);
 void raft_terms_truncate(struct raft_group *group, qr_index last);
 qr_index raft_terms_find_at_most(const struct raft_group *group, qr_index index, qr_term term);
 
 /* log.c: the own log */
-void raft_log_append(struct raft_group *group, qr_term term, struct raft_effects *effects);
+void raft_log_append(struct raft_group *group, qr_term term, struct qr_effects *effects);
 QR_MUST_USE bool raft_log_can_truncate(const struct raft_group *group, qr_index to);
-void raft_log_truncate(struct raft_group *group, qr_index to, struct raft_effects *effects);
-void raft_log_durable(struct raft_group *group, const struct raft_position *position,
-		      struct raft_effects *effects);
+void raft_log_truncate(struct raft_group *group, qr_index to, struct qr_effects *effects);
+void raft_log_durable(struct raft_group *group, const struct qr_position *position,
+		      struct qr_effects *effects);
 bool raft_log_is_stalled(const struct raft_group *group);
-struct raft_position raft_log_acknowledged(const struct raft_group *group);
+struct qr_position raft_log_acknowledged(const struct raft_group *group);
 
 /* role.c: hard state and roles */
-void raft_role_follow(struct raft_group *group, struct raft_effects *effects, qr_term term,
+void raft_role_follow(struct raft_group *group, struct qr_effects *effects, qr_term term,
 		      qr_node leader);
 QR_MUST_USE bool raft_role_hear_leader(struct raft_group *group, qr_node from,
-				       struct raft_effects *effects);
-void raft_role_sound_out(struct raft_group *group, struct raft_effects *effects);
-void raft_role_stand(struct raft_group *group, struct raft_effects *effects);
-void raft_role_lead(struct raft_group *group, struct raft_effects *effects);
-void raft_role_record_vote(struct raft_group *group, qr_node candidate,
-			   struct raft_effects *effects);
-void raft_role_fail(struct raft_group *group, struct raft_effects *effects);
-void raft_role_remember(struct raft_group *group, struct raft_effects *effects);
-void raft_role_forget(struct raft_group *group, struct raft_effects *effects);
-void raft_role_record_founding(struct raft_group *group, struct raft_effects *effects);
+				       struct qr_effects *effects);
+void raft_role_sound_out(struct raft_group *group, struct qr_effects *effects);
+void raft_role_stand(struct raft_group *group, struct qr_effects *effects);
+void raft_role_lead(struct raft_group *group, struct qr_effects *effects);
+void raft_role_record_vote(struct raft_group *group, qr_node candidate, struct qr_effects *effects);
+void raft_role_fail(struct raft_group *group, struct qr_effects *effects);
+void raft_role_remember(struct raft_group *group, struct qr_effects *effects);
+void raft_role_forget(struct raft_group *group, struct qr_effects *effects);
+void raft_role_record_founding(struct raft_group *group, struct qr_effects *effects);
 
 /* timer.c */
 void raft_timer_arm(struct raft_group *group);
@@ -66,50 +64,49 @@ enum raft_standing { RAFT_STANDING_UNKNOWN, RAFT_STANDING_NO_VOTE, RAFT_STANDING
 
 /* membership.c: which configuration is in force */
 enum raft_standing raft_membership_standing(const struct raft_group *group, qr_node node);
-void raft_membership_append(struct raft_group *group,
-			    const struct raft_configuration *configuration,
-			    struct raft_effects *effects);
+void raft_membership_append(struct raft_group *group, const struct qr_configuration *configuration,
+			    struct qr_effects *effects);
 QR_MUST_USE bool raft_membership_can_truncate(const struct raft_group *group, qr_index to);
 void raft_membership_truncate(struct raft_group *group, qr_index to);
 bool raft_membership_may_lead(const struct raft_group *group);
-void raft_membership_settle(struct raft_group *group, struct raft_effects *effects);
+void raft_membership_settle(struct raft_group *group, struct qr_effects *effects);
 
 /* found.c: with nothing */
 void raft_found_init(struct raft_group *group);
-void raft_found_tick(struct raft_group *group, struct raft_effects *effects);
-void raft_found_tell(const struct raft_group *group, struct raft_message *message);
-QR_MUST_USE bool raft_found_admit(struct raft_group *group, const struct raft_message *message,
-				  struct raft_effects *effects);
+void raft_found_tick(struct raft_group *group, struct qr_effects *effects);
+void raft_found_tell(const struct raft_group *group, struct qr_message *message);
+QR_MUST_USE bool raft_found_admit(struct raft_group *group, const struct qr_message *message,
+				  struct qr_effects *effects);
 
 /* recall.c: without hard state */
-void raft_recall_tick(struct raft_group *group, struct raft_effects *effects);
-void raft_recall_answer(struct raft_group *group, const struct raft_message *request,
-			struct raft_effects *effects);
-void raft_recall_reply(struct raft_group *group, const struct raft_message *reply);
-void raft_recall_try(struct raft_group *group, struct raft_effects *effects);
+void raft_recall_tick(struct raft_group *group, struct qr_effects *effects);
+void raft_recall_answer(struct raft_group *group, const struct qr_message *request,
+			struct qr_effects *effects);
+void raft_recall_reply(struct raft_group *group, const struct qr_message *reply);
+void raft_recall_try(struct raft_group *group, struct qr_effects *effects);
 
 /* vote.c: elections */
 bool raft_vote_may_stand(const struct raft_group *group);
-void raft_vote_abstain(struct raft_group *group, qr_ns until_ns, struct raft_effects *effects);
-void raft_vote_sound_out(struct raft_group *group, struct raft_effects *effects);
-void raft_vote_campaign(struct raft_group *group, bool transfer, struct raft_effects *effects);
-bool raft_vote_is_held_off(const struct raft_group *group, const struct raft_message *request);
-void raft_vote_refuse(const struct raft_group *group, const struct raft_message *request,
-		      struct raft_effects *effects);
-void raft_vote_request(struct raft_group *group, const struct raft_message *request,
-		       struct raft_effects *effects);
-void raft_vote_reply(struct raft_group *group, const struct raft_message *reply,
-		     struct raft_effects *effects);
+void raft_vote_abstain(struct raft_group *group, qr_ns until_ns, struct qr_effects *effects);
+void raft_vote_sound_out(struct raft_group *group, struct qr_effects *effects);
+void raft_vote_campaign(struct raft_group *group, bool transfer, struct qr_effects *effects);
+bool raft_vote_is_held_off(const struct raft_group *group, const struct qr_message *request);
+void raft_vote_refuse(const struct raft_group *group, const struct qr_message *request,
+		      struct qr_effects *effects);
+void raft_vote_request(struct raft_group *group, const struct qr_message *request,
+		       struct qr_effects *effects);
+void raft_vote_reply(struct raft_group *group, const struct qr_message *reply,
+		     struct qr_effects *effects);
 void raft_vote_state_durable(struct raft_group *group, uint64_t generation,
-			     struct raft_effects *effects);
+			     struct qr_effects *effects);
 
 /* gone.c: elections that a hint brings forward */
-void raft_gone_hint(struct raft_group *group, const struct raft_event *event,
-		    struct raft_effects *effects);
-void raft_gone_tell(const struct raft_group *group, struct raft_message *message);
-bool raft_gone_is_shared(const struct raft_group *group, const struct raft_message *message);
-bool raft_gone_ignores(const struct raft_group *group, const struct raft_message *message);
-bool raft_gone_outranks(const struct raft_group *group, const struct raft_message *request);
+void raft_gone_hint(struct raft_group *group, const struct qr_event *event,
+		    struct qr_effects *effects);
+void raft_gone_tell(const struct raft_group *group, struct qr_message *message);
+bool raft_gone_is_shared(const struct raft_group *group, const struct qr_message *message);
+bool raft_gone_ignores(const struct raft_group *group, const struct qr_message *message);
+bool raft_gone_outranks(const struct raft_group *group, const struct qr_message *request);
 void raft_gone_hurry(struct raft_group *group);
 qr_nodes raft_gone_silent(const struct raft_group *group);
 
@@ -117,65 +114,63 @@ qr_nodes raft_gone_silent(const struct raft_group *group);
 QR_MUST_USE uint32_t raft_progress_reconfigure(struct raft_group *group);
 struct raft_progress *raft_progress_find(struct raft_group *group, qr_node node);
 QR_MUST_USE bool raft_progress_heard(struct raft_group *group, struct raft_progress *progress,
-				     const struct raft_message *reply);
+				     const struct qr_message *reply);
 void raft_progress_forget(struct raft_group *group, struct raft_progress *progress);
 bool raft_progress_quorum_heard(const struct raft_group *group);
 QR_MUST_USE bool raft_progress_matched(struct raft_group *group, struct raft_progress *progress,
 				       qr_index durable, qr_index matched);
 QR_MUST_USE bool raft_progress_refused(const struct raft_group *group,
 				       struct raft_progress *progress,
-				       const struct raft_message *reply);
+				       const struct qr_message *reply);
 
 /* replicate.c: the leader's half of AppendEntries */
-void raft_replicate_reconfigure(struct raft_group *group, struct raft_effects *effects);
-void raft_replicate_propose(struct raft_group *group, const struct raft_event *event,
-			    struct raft_effects *effects);
-void raft_replicate_reply(struct raft_group *group, const struct raft_message *reply,
-			  struct raft_effects *effects);
+void raft_replicate_reconfigure(struct raft_group *group, struct qr_effects *effects);
+void raft_replicate_propose(struct raft_group *group, const struct qr_event *event,
+			    struct qr_effects *effects);
+void raft_replicate_reply(struct raft_group *group, const struct qr_message *reply,
+			  struct qr_effects *effects);
 void raft_replicate_acknowledged(struct raft_group *group, struct raft_progress *progress,
-				 qr_index durable, qr_index matched, struct raft_effects *effects);
+				 qr_index durable, qr_index matched, struct qr_effects *effects);
 void raft_replicate_remind(const struct raft_group *group, const struct raft_progress *progress,
-			   struct raft_effects *effects);
-void raft_replicate_repeat(struct raft_group *group, struct raft_effects *effects);
+			   struct qr_effects *effects);
+void raft_replicate_repeat(struct raft_group *group, struct qr_effects *effects);
 
 /* accept.c: the follower's half of AppendEntries */
-void raft_accept_append(struct raft_group *group, const struct raft_message *message,
-			struct raft_effects *effects);
-void raft_accept_snapshot(struct raft_group *group, const struct raft_message *message,
-			  struct raft_effects *effects);
-void raft_accept_refuse(const struct raft_group *group, const struct raft_message *message,
-			struct raft_effects *effects);
-void raft_accept_acknowledge(const struct raft_group *group, struct raft_effects *effects);
+void raft_accept_append(struct raft_group *group, const struct qr_message *message,
+			struct qr_effects *effects);
+void raft_accept_snapshot(struct raft_group *group, const struct qr_message *message,
+			  struct qr_effects *effects);
+void raft_accept_refuse(const struct raft_group *group, const struct qr_message *message,
+			struct qr_effects *effects);
+void raft_accept_acknowledge(const struct raft_group *group, struct qr_effects *effects);
 
 /* commit.c */
-void raft_commit_advance(struct raft_group *group, struct raft_effects *effects);
+void raft_commit_advance(struct raft_group *group, struct qr_effects *effects);
 void raft_commit_learn(struct raft_group *group, qr_index leader_commit,
-		       struct raft_effects *effects);
-void raft_commit_told(struct raft_group *group, const struct raft_position *committed,
-		      struct raft_effects *effects);
+		       struct qr_effects *effects);
+void raft_commit_told(struct raft_group *group, const struct qr_position *committed,
+		      struct qr_effects *effects);
 
 /* heartbeat.c */
-void raft_heartbeat_round(struct raft_group *group, struct raft_effects *effects);
-void raft_heartbeat_take(struct raft_group *group, const struct raft_message *message,
-			 struct raft_effects *effects);
-void raft_heartbeat_answer(const struct raft_group *group, qr_node to,
-			   struct raft_effects *effects);
-void raft_heartbeat_reply(struct raft_group *group, const struct raft_message *reply,
-			  struct raft_effects *effects);
+void raft_heartbeat_round(struct raft_group *group, struct qr_effects *effects);
+void raft_heartbeat_take(struct raft_group *group, const struct qr_message *message,
+			 struct qr_effects *effects);
+void raft_heartbeat_answer(const struct raft_group *group, qr_node to, struct qr_effects *effects);
+void raft_heartbeat_reply(struct raft_group *group, const struct qr_message *reply,
+			  struct qr_effects *effects);
 
 /* read.c */
-void raft_read_request(struct raft_group *group, uint64_t context, struct raft_effects *effects);
-void raft_read_confirm(struct raft_group *group, struct raft_effects *effects);
-void raft_read_fail_all(struct raft_group *group, struct raft_effects *effects);
+void raft_read_request(struct raft_group *group, uint64_t context, struct qr_effects *effects);
+void raft_read_confirm(struct raft_group *group, struct qr_effects *effects);
+void raft_read_fail_all(struct raft_group *group, struct qr_effects *effects);
 
 /* transfer.c */
-void raft_transfer_request(struct raft_group *group, qr_node peer, struct raft_effects *effects);
-void raft_transfer_try(const struct raft_group *group, struct raft_effects *effects);
-void raft_transfer_timeout_now(struct raft_group *group, const struct raft_message *message,
-			       struct raft_effects *effects);
+void raft_transfer_request(struct raft_group *group, qr_node peer, struct qr_effects *effects);
+void raft_transfer_try(const struct raft_group *group, struct qr_effects *effects);
+void raft_transfer_timeout_now(struct raft_group *group, const struct qr_message *message,
+			       struct qr_effects *effects);
 
 /* tick.c */
-void raft_tick(struct raft_group *group, const struct raft_event *event,
-	       struct raft_effects *effects);
+void raft_tick(struct raft_group *group, const struct qr_event *event, struct qr_effects *effects);
 
 #endif

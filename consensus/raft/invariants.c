@@ -24,14 +24,14 @@ static void check_log(const struct raft_group *group)
 
 static void check_runs(const struct raft_group *group)
 {
-	struct raft_term_run before = {0};
+	struct qr_term_run before = {0};
 
-	QR_ASSERT(group->run_count <= RAFT_TERM_RUNS_MAX);
-	QR_ASSERT(group->run_head < RAFT_TERM_RUNS_MAX);
+	QR_ASSERT(group->run_count <= QR_TERM_RUNS_MAX);
+	QR_ASSERT(group->run_head < QR_TERM_RUNS_MAX);
 	QR_ASSERT((group->run_count == 0) == (group->last == 0));
 	for (uint32_t i = 0; i < group->run_count; i++) {
-		const struct raft_term_run *run =
-			&group->runs[(group->run_head + i) % RAFT_TERM_RUNS_MAX];
+		const struct qr_term_run *run =
+			&group->runs[(group->run_head + i) % QR_TERM_RUNS_MAX];
 
 		QR_ASSERT(run->first > before.first);
 		QR_ASSERT(run->term > before.term);
@@ -46,31 +46,32 @@ static void check_role(const struct raft_group *group)
 	qr_nodes voters = group->configuration.voters | group->configuration.voters_outgoing |
 			  qr_nodes_of(self);
 
-	QR_ASSERT((group->role == RAFT_LEADER) == (group->leader == self));
-	QR_ASSERT(group->role == RAFT_FOLLOWER || (!group->failed && !group->state.amnesia));
-	QR_ASSERT(group->role == RAFT_FOLLOWER || group->role == RAFT_LEADER || group->leader == 0);
-	QR_ASSERT(group->role != RAFT_CANDIDATE || group->state.vote == self);
-	QR_ASSERT(group->role == RAFT_FOLLOWER || group->role == RAFT_LEADER ||
+	QR_ASSERT((group->role == QR_ROLE_LEADER) == (group->leader == self));
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER || (!group->failed && !group->state.amnesia));
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER || group->role == QR_ROLE_LEADER ||
+		  group->leader == 0);
+	QR_ASSERT(group->role != QR_ROLE_CANDIDATE || group->state.vote == self);
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER || group->role == QR_ROLE_LEADER ||
 		  raft_membership_may_lead(group));
 	QR_ASSERT((group->votes_granted & group->votes_rejected) == 0);
 	QR_ASSERT(((group->votes_granted | group->votes_rejected) & ~voters) == 0);
-	QR_ASSERT(group->votes_granted == 0 || group->role == RAFT_PRE_CANDIDATE ||
-		  group->role == RAFT_CANDIDATE);
+	QR_ASSERT(group->votes_granted == 0 || group->role == QR_ROLE_PRE_CANDIDATE ||
+		  group->role == QR_ROLE_CANDIDATE);
 	QR_ASSERT(group->state_durable_generation <= group->state.generation);
 	QR_ASSERT(group->state.term <= RAFT_TERM_MAX);
 }
 
 static void check_membership(const struct raft_group *group)
 {
-	QR_ASSERT(raft_configuration_is_valid(&group->configuration) ||
-		  (raft_configuration_is_waiting(&group->configuration) &&
+	QR_ASSERT(qr_configuration_is_valid(&group->configuration) ||
+		  (qr_configuration_is_waiting(&group->configuration) &&
 		   group->configuration_index == 0));
 	QR_ASSERT(group->previous.index <= group->configuration_index);
 	QR_ASSERT(group->configuration_index <= group->last);
 	QR_ASSERT(group->previous.index < group->configuration_index ||
-		  raft_configuration_equal(&group->previous.configuration, &group->configuration));
+		  qr_configuration_equal(&group->previous.configuration, &group->configuration));
 	/* It had committed the one before when it appended this one; or it was given both. */
-	QR_ASSERT(group->role != RAFT_LEADER || group->configuration_index < group->term_start ||
+	QR_ASSERT(group->role != QR_ROLE_LEADER || group->configuration_index < group->term_start ||
 		  group->previous.index <= group->commit);
 }
 
@@ -85,7 +86,7 @@ static void check_progress(const struct raft_group *group, const struct raft_pro
 
 static void check_leader(const struct raft_group *group)
 {
-	qr_nodes members = raft_configuration_members(&group->configuration);
+	qr_nodes members = qr_configuration_members(&group->configuration);
 
 	QR_ASSERT(group->state.vote == group->parameters.self);
 	QR_ASSERT(group->state_durable_generation == group->state.generation);
@@ -107,8 +108,8 @@ static void check_reads(const struct raft_group *group)
 {
 	uint64_t round = 0;
 
-	QR_ASSERT(group->read_count <= RAFT_READS_MAX);
-	QR_ASSERT(group->read_count == 0 || group->role == RAFT_LEADER);
+	QR_ASSERT(group->read_count <= QR_READS_MAX);
+	QR_ASSERT(group->read_count == 0 || group->role == QR_ROLE_LEADER);
 	for (uint32_t i = 0; i < group->read_count; i++) {
 		QR_ASSERT(group->reads[i].round >= round);
 		QR_ASSERT(group->reads[i].round <= group->round + 1);
@@ -124,7 +125,7 @@ void raft_invariants_check(const struct raft_group *group)
 	check_role(group);
 	check_membership(group);
 	check_reads(group);
-	if (group->role == RAFT_LEADER) {
+	if (group->role == QR_ROLE_LEADER) {
 		check_leader(group);
 	} else {
 		QR_ASSERT(group->progress_count == 0);
@@ -139,7 +140,8 @@ static void check_state_step(const struct raft_group *before, const struct raft_
 		before->state.term != after->state.term || before->state.vote != after->state.vote;
 
 	/* It is found out by a leader's word, or by that of another founder. */
-	QR_ASSERT(before->state.amnesia || !after->state.amnesia || after->role == RAFT_FOLLOWER);
+	QR_ASSERT(before->state.amnesia || !after->state.amnesia ||
+		  after->role == QR_ROLE_FOLLOWER);
 	QR_ASSERT(after->state.term >= before->state.term);
 	changed = changed || before->state.amnesia != after->state.amnesia;
 	QR_ASSERT(changed == (after->state.generation != before->state.generation));
@@ -148,8 +150,8 @@ static void check_state_step(const struct raft_group *before, const struct raft_
 	if (after->state.term == before->state.term && before->state.vote != 0 &&
 	    !after->state.amnesia)
 		QR_ASSERT(after->state.vote == before->state.vote);
-	if (after->role == RAFT_LEADER && before->role != RAFT_LEADER)
-		QR_ASSERT(before->role == RAFT_CANDIDATE);
+	if (after->role == QR_ROLE_LEADER && before->role != QR_ROLE_LEADER)
+		QR_ASSERT(before->role == QR_ROLE_CANDIDATE);
 	QR_ASSERT(after->failed || !before->failed);
 }
 
@@ -172,11 +174,11 @@ static void check_log_step(const struct raft_group *before, const struct raft_gr
 	if (decided != 0 && raft_term_at(after, before->commit) != 0)
 		QR_ASSERT(raft_term_at(after, before->commit) == decided);
 	/* "A leader never overwrites or deletes entries in its log" (Leader Append-Only). */
-	if (before->role == RAFT_LEADER && after->role == RAFT_LEADER)
+	if (before->role == QR_ROLE_LEADER && after->role == QR_ROLE_LEADER)
 		QR_ASSERT(!truncated);
 	/* "... only log entries from the leader's current term are committed by counting" (§5.4.2)
 	 */
-	if (after->role == RAFT_LEADER && after->commit != before->commit)
+	if (after->role == QR_ROLE_LEADER && after->commit != before->commit)
 		QR_ASSERT(raft_term_at(after, after->commit) == after->state.term);
 }
 
@@ -186,7 +188,7 @@ static void check_membership_step(const struct raft_group *before, const struct 
 	if (after->generation != before->generation) {
 		QR_ASSERT(after->configuration_index >= before->previous.index);
 	} else if (after->configuration_index == before->configuration_index) {
-		QR_ASSERT(raft_configuration_equal(&after->configuration, &before->configuration));
+		QR_ASSERT(qr_configuration_equal(&after->configuration, &before->configuration));
 	} else {
 		QR_ASSERT(after->configuration_index > before->last);
 	}
@@ -218,6 +220,6 @@ void raft_invariants_check_step(const struct raft_group *before, const struct ra
 	check_state_step(before, after);
 	check_log_step(before, after);
 	check_membership_step(before, after);
-	if (before->role == RAFT_LEADER && after->role == RAFT_LEADER)
+	if (before->role == QR_ROLE_LEADER && after->role == QR_ROLE_LEADER)
 		check_progress_step(before, after);
 }

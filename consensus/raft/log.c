@@ -19,7 +19,7 @@
  */
 #include "consensus/raft/internal.h"
 
-void raft_log_append(struct raft_group *group, qr_term term, struct raft_effects *effects)
+void raft_log_append(struct raft_group *group, qr_term term, struct qr_effects *effects)
 {
 	qr_index index = group->last + 1;
 
@@ -44,7 +44,7 @@ bool raft_log_can_truncate(const struct raft_group *group, qr_index to)
 	return (to == 0 || raft_term_at(group, to) != 0) && raft_membership_can_truncate(group, to);
 }
 
-void raft_log_truncate(struct raft_group *group, qr_index to, struct raft_effects *effects)
+void raft_log_truncate(struct raft_group *group, qr_index to, struct qr_effects *effects)
 {
 	QR_ASSERT(raft_log_can_truncate(group, to));
 	QR_ASSERT(to >= group->matched);
@@ -63,7 +63,7 @@ void raft_log_truncate(struct raft_group *group, qr_index to, struct raft_effect
 	effects->generation = group->generation;
 }
 
-static bool notice_counts(const struct raft_group *group, const struct raft_position *position)
+static bool notice_counts(const struct raft_group *group, const struct qr_position *position)
 {
 	return position->generation == group->generation && position->index <= group->last &&
 	       position->index > group->durable.index &&
@@ -71,8 +71,8 @@ static bool notice_counts(const struct raft_group *group, const struct raft_posi
 }
 
 /* The store says that everything up to `position` is on stable media. */
-void raft_log_durable(struct raft_group *group, const struct raft_position *position,
-		      struct raft_effects *effects)
+void raft_log_durable(struct raft_group *group, const struct qr_position *position,
+		      struct qr_effects *effects)
 {
 	qr_index before = raft_log_acknowledged(group).index;
 
@@ -80,7 +80,7 @@ void raft_log_durable(struct raft_group *group, const struct raft_position *posi
 		return;
 	group->durable = *position;
 	group->write_since_ns = group->now_ns;
-	if (group->role == RAFT_LEADER) {
+	if (group->role == QR_ROLE_LEADER) {
 		raft_commit_advance(group, effects);
 	} else if (group->leader != 0 && raft_log_acknowledged(group).index > before) {
 		raft_accept_acknowledge(group, effects);
@@ -95,11 +95,11 @@ bool raft_log_is_stalled(const struct raft_group *group)
 }
 
 /* What this replica may say it has: the leader's entry, on stable media. */
-struct raft_position raft_log_acknowledged(const struct raft_group *group)
+struct qr_position raft_log_acknowledged(const struct raft_group *group)
 {
 	qr_index index = raft_min(group->shared, group->durable.index);
 
-	return (struct raft_position){
+	return (struct qr_position){
 		.index = index,
 		.term = raft_term_at(group, index),
 		.generation = index == 0 ? 0 : group->generation,

@@ -30,33 +30,31 @@ bool raft_can_change(const struct raft_group *group)
 
 enum raft_standing raft_membership_standing(const struct raft_group *group, qr_node node)
 {
-	const struct raft_configuration *configuration = &group->configuration;
-	qr_nodes voters = raft_configuration_is_joint(configuration)
-				  ? configuration->voters_outgoing
-				  : configuration->voters;
+	const struct qr_configuration *configuration = &group->configuration;
+	qr_nodes voters = qr_configuration_is_joint(configuration) ? configuration->voters_outgoing
+								   : configuration->voters;
 
 	return qr_nodes_has(voters, node) ? RAFT_STANDING_VOTE : RAFT_STANDING_NO_VOTE;
 }
 
-static void put_in_force(struct raft_group *group, const struct raft_membership *membership,
-			 struct raft_effects *effects)
+static void put_in_force(struct raft_group *group, const struct qr_membership *membership,
+			 struct qr_effects *effects)
 {
 	group->configuration = membership->configuration;
 	group->configuration_index = membership->index;
-	if (group->role == RAFT_LEADER)
+	if (group->role == QR_ROLE_LEADER)
 		raft_replicate_reconfigure(group, effects);
 }
 
 /* The entry at `last` holds this configuration. */
-void raft_membership_append(struct raft_group *group,
-			    const struct raft_configuration *configuration,
-			    struct raft_effects *effects)
+void raft_membership_append(struct raft_group *group, const struct qr_configuration *configuration,
+			    struct qr_effects *effects)
 {
-	const struct raft_membership membership = {group->last, *configuration};
+	const struct qr_membership membership = {group->last, *configuration};
 
-	QR_ASSERT(raft_configuration_is_valid(configuration));
+	QR_ASSERT(qr_configuration_is_valid(configuration));
 	QR_ASSERT(group->last > group->configuration_index);
-	group->previous = (struct raft_membership){
+	group->previous = (struct qr_membership){
 		.index = group->configuration_index,
 		.configuration = group->configuration,
 	};
@@ -71,7 +69,7 @@ bool raft_membership_can_truncate(const struct raft_group *group, qr_index to)
 
 void raft_membership_truncate(struct raft_group *group, qr_index to)
 {
-	QR_ASSERT(group->role != RAFT_LEADER);
+	QR_ASSERT(group->role != QR_ROLE_LEADER);
 	QR_ASSERT(raft_membership_can_truncate(group, to));
 	if (to >= group->configuration_index)
 		return;
@@ -88,30 +86,30 @@ bool raft_membership_may_lead(const struct raft_group *group)
 {
 	qr_node self = group->parameters.self;
 
-	return raft_configuration_is_voter(&group->configuration, self) ||
+	return qr_configuration_is_voter(&group->configuration, self) ||
 	       (group->commit < group->configuration_index &&
-		raft_configuration_is_voter(&group->previous.configuration, self));
+		qr_configuration_is_voter(&group->previous.configuration, self));
 }
 
 /* A candidate that learns that it was removed. */
-static void give_up(struct raft_group *group, struct raft_effects *effects)
+static void give_up(struct raft_group *group, struct qr_effects *effects)
 {
-	if (group->role != RAFT_FOLLOWER && !raft_membership_may_lead(group))
+	if (group->role != QR_ROLE_FOLLOWER && !raft_membership_may_lead(group))
 		raft_role_follow(group, effects, group->state.term, 0);
 }
 
 /* After every step: what a committed configuration asks of whoever leads, or wants to. */
-void raft_membership_settle(struct raft_group *group, struct raft_effects *effects)
+void raft_membership_settle(struct raft_group *group, struct qr_effects *effects)
 {
-	if (group->role != RAFT_LEADER) {
+	if (group->role != QR_ROLE_LEADER) {
 		give_up(group, effects);
 		return;
 	}
 	if (!raft_can_change(group))
 		return;
-	if (raft_configuration_is_joint(&group->configuration)) {
+	if (qr_configuration_is_joint(&group->configuration)) {
 		effects->wants_leave = true;
-	} else if (!raft_configuration_is_voter(&group->configuration, group->parameters.self)) {
+	} else if (!qr_configuration_is_voter(&group->configuration, group->parameters.self)) {
 		raft_transfer_request(group, 0, effects);
 		if (group->transfer_to == 0)
 			raft_role_follow(group, effects, group->state.term, 0);

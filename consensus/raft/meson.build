@@ -3,7 +3,6 @@
 qr_raft_sources = files(
   'accept.c',
   'commit.c',
-  'configuration.c',
   'found.c',
   'gone.c',
   'heartbeat.c',
@@ -14,6 +13,7 @@ qr_raft_sources = files(
   'raft.c',
   'read.c',
   'recall.c',
+  'replica.c',
   'replicate.c',
   'role.c',
   'terms.c',

@@ -32,14 +32,14 @@ static qr_nodes keep(struct raft_group *group, qr_nodes members)
  */
 uint32_t raft_progress_reconfigure(struct raft_group *group)
 {
-	qr_nodes members = raft_configuration_members(&group->configuration);
+	qr_nodes members = qr_configuration_members(&group->configuration);
 	uint32_t known;
 
 	members &= ~qr_nodes_of(group->parameters.self);
 	members &= ~keep(group, members);
 	known = group->progress_count;
 	while (members != 0) {
-		QR_ASSERT(group->progress_count < RAFT_MEMBERS_MAX);
+		QR_ASSERT(group->progress_count < QR_MEMBERS_MAX);
 		group->progress[group->progress_count++] = (struct raft_progress){
 			.node = qr_nodes_take(&members),
 			.state = RAFT_PROBE,
@@ -72,7 +72,7 @@ const struct raft_progress *raft_progress_of(const struct raft_group *group, qr_
 /* It has lost its log with its promises: it is filled like a learner, and counts for nothing. */
 void raft_progress_forget(struct raft_group *group, struct raft_progress *progress)
 {
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	progress->amnesia = true;
 	progress->state = RAFT_PROBE;
 	progress->match = 0;
@@ -86,11 +86,11 @@ void raft_progress_forget(struct raft_group *group, struct raft_progress *progre
  * counts again, and so does what it has: there may be something to commit.
  */
 bool raft_progress_heard(struct raft_group *group, struct raft_progress *progress,
-			 const struct raft_message *reply)
+			 const struct qr_message *reply)
 {
 	bool again = progress->amnesia && !reply->amnesia;
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	if (reply->amnesia) {
 		/* With less than before it has lost its log once more, or only restarted: it does
 		 * not count, so it can be looked at anew. */
@@ -110,14 +110,14 @@ bool raft_progress_quorum_heard(const struct raft_group *group)
 {
 	qr_nodes heard = qr_nodes_of(group->parameters.self);
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	for (uint32_t i = 0; i < group->progress_count; i++) {
 		const struct raft_progress *progress = &group->progress[i];
 
 		if (group->now_ns - progress->heard_ns < group->parameters.election_timeout_ns)
 			heard |= qr_nodes_of(progress->node);
 	}
-	return raft_configuration_has_quorum(&group->configuration, heard);
+	return qr_configuration_has_quorum(&group->configuration, heard);
 }
 
 void raft_set_floor(struct raft_group *group, qr_index index, qr_term term)
@@ -125,7 +125,7 @@ void raft_set_floor(struct raft_group *group, qr_index index, qr_term term)
 	QR_ASSERT(index >= group->floor && index <= group->commit);
 	group->floor = index;
 	group->floor_term = term;
-	if (group->role != RAFT_LEADER)
+	if (group->role != QR_ROLE_LEADER)
 		return;
 	for (uint32_t i = 0; i < group->progress_count; i++) {
 		struct raft_progress *progress = &group->progress[i];
@@ -169,7 +169,7 @@ bool raft_progress_matched(struct raft_group *group, struct raft_progress *progr
  * True if a new probe is due; false if the refusal is of something else than what is asked now.
  */
 bool raft_progress_refused(const struct raft_group *group, struct raft_progress *progress,
-			   const struct raft_message *reply)
+			   const struct qr_message *reply)
 {
 	qr_index meet;
 

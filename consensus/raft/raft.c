@@ -9,7 +9,7 @@
  *   heartbeat.c    leadership and commit             read.c             ReadIndex
  *   transfer.c     handing over                      tick.c             deadlines
  *   recall.c       without hard state                found.c            with nothing at all
- *   membership.c   which configuration is in force   configuration.c    every quorum
+ *   membership.c   which configuration is in force   replica.c          the contract for nodes
  *   gone.c         a hint that the leader is dead    invariants.c       what must always hold
  *
  * One event changes one group and nothing else. All that must happen outside is in the effects, and
@@ -20,7 +20,7 @@
 
 #include <string.h>
 
-static void check_parameters(const struct raft_parameters *parameters)
+static void check_parameters(const struct qr_replica_parameters *parameters)
 {
 	QR_ASSERT(parameters->self >= 1 && parameters->self <= QR_NODE_MAX);
 	QR_ASSERT(parameters->heartbeat_interval_ns > 0);
@@ -30,13 +30,13 @@ static void check_parameters(const struct raft_parameters *parameters)
 }
 
 /* NOLINTNEXTLINE(readability-function-size): runs and their count are one argument in two */
-void raft_init(struct raft_group *group, const struct raft_parameters *parameters,
-	       const struct raft_recovered *recovered, const struct raft_term_run *runs,
+void raft_init(struct raft_group *group, const struct qr_replica_parameters *parameters,
+	       const struct qr_recovered *recovered, const struct qr_term_run *runs,
 	       uint32_t run_count, qr_ns now_ns)
 {
 	check_parameters(parameters);
-	QR_ASSERT(raft_configuration_is_valid(&recovered->membership.configuration) ||
-		  raft_configuration_is_waiting(&recovered->membership.configuration));
+	QR_ASSERT(qr_configuration_is_valid(&recovered->membership.configuration) ||
+		  qr_configuration_is_waiting(&recovered->membership.configuration));
 	QR_ASSERT(recovered->previous.index <= recovered->membership.index);
 	QR_ASSERT(recovered->membership.index <= recovered->last);
 	QR_ASSERT(recovered->commit <= recovered->last);
@@ -47,7 +47,7 @@ void raft_init(struct raft_group *group, const struct raft_parameters *parameter
 	group->previous = recovered->previous;
 	group->state = recovered->state;
 	group->state_durable_generation = recovered->state.generation;
-	group->role = RAFT_FOLLOWER;
+	group->role = QR_ROLE_FOLLOWER;
 	group->now_ns = now_ns;
 	group->ticked_ns = now_ns;
 	group->generation = 1;
@@ -68,7 +68,7 @@ void raft_init(struct raft_group *group, const struct raft_parameters *parameter
 }
 
 /* Scalars only: the arrays are counted, and large. */
-static void clear_effects(struct raft_effects *effects)
+static void clear_effects(struct qr_effects *effects)
 {
 	effects->save_state = false;
 	effects->truncated = false;
@@ -93,15 +93,15 @@ static void clear_effects(struct raft_effects *effects)
  * A new message of this term. It may not leave before the term and vote that it speaks for are on
  * stable media: "updated on stable storage before responding to RPCs" (figure 2, persistent state).
  */
-struct raft_message *raft_send(const struct raft_group *group, struct raft_effects *effects,
-			       enum raft_message_kind kind, qr_node to)
+struct qr_message *raft_send(const struct raft_group *group, struct qr_effects *effects,
+			     enum qr_message_kind kind, qr_node to)
 {
-	struct raft_message *message = &effects->messages[effects->message_count];
+	struct qr_message *message = &effects->messages[effects->message_count];
 
-	QR_ASSERT(effects->message_count < RAFT_MESSAGES_MAX);
+	QR_ASSERT(effects->message_count < QR_MESSAGES_MAX);
 	QR_ASSERT(to != group->parameters.self && to != 0);
 	effects->message_count++;
-	*message = (struct raft_message){
+	*message = (struct qr_message){
 		.kind = kind,
 		.from = group->parameters.self,
 		.to = to,
@@ -112,11 +112,11 @@ struct raft_message *raft_send(const struct raft_group *group, struct raft_effec
 	return message;
 }
 
-static bool is_for_us(const struct raft_group *group, const struct raft_message *message)
+static bool is_for_us(const struct raft_group *group, const struct qr_message *message)
 {
 	return message->to == group->parameters.self && message->from != group->parameters.self &&
 	       message->from >= 1 && message->from <= QR_NODE_MAX &&
-	       (message->term >= 1 || message->kind >= RAFT_MESSAGE_RECALL) &&
+	       (message->term >= 1 || message->kind >= QR_MESSAGE_RECALL) &&
 	       message->term <= RAFT_TERM_MAX;
 }
 
@@ -124,31 +124,31 @@ static bool is_for_us(const struct raft_group *group, const struct raft_message 
  * A message of an older term changes nothing, but its sender is told: a leader that does not know
  * that it was replaced, or an asker that could otherwise neither win nor rejoin (etcd #8501).
  */
-static void answer_stale(struct raft_group *group, const struct raft_message *message,
-			 struct raft_effects *effects)
+static void answer_stale(struct raft_group *group, const struct qr_message *message,
+			 struct qr_effects *effects)
 {
 	switch (message->kind) {
-	case RAFT_MESSAGE_PRE_VOTE:
-	case RAFT_MESSAGE_VOTE:
+	case QR_MESSAGE_PRE_VOTE:
+	case QR_MESSAGE_VOTE:
 		raft_vote_refuse(group, message, effects);
 		break;
-	case RAFT_MESSAGE_APPEND:
-	case RAFT_MESSAGE_SNAPSHOT:
+	case QR_MESSAGE_APPEND:
+	case QR_MESSAGE_SNAPSHOT:
 		raft_accept_refuse(group, message, effects);
 		break;
-	case RAFT_MESSAGE_HEARTBEAT:
+	case QR_MESSAGE_HEARTBEAT:
 		raft_heartbeat_answer(group, message->from, effects);
 		break;
-	case RAFT_MESSAGE_PRE_VOTE_REPLY:
-	case RAFT_MESSAGE_VOTE_REPLY:
-	case RAFT_MESSAGE_APPEND_REPLY:
-	case RAFT_MESSAGE_HEARTBEAT_REPLY:
-	case RAFT_MESSAGE_TIMEOUT_NOW:
+	case QR_MESSAGE_PRE_VOTE_REPLY:
+	case QR_MESSAGE_VOTE_REPLY:
+	case QR_MESSAGE_APPEND_REPLY:
+	case QR_MESSAGE_HEARTBEAT_REPLY:
+	case QR_MESSAGE_TIMEOUT_NOW:
 		break;
-	case RAFT_MESSAGE_RECALL:
+	case QR_MESSAGE_RECALL:
 		raft_recall_answer(group, message, effects);
 		break;
-	case RAFT_MESSAGE_RECALL_REPLY:
+	case QR_MESSAGE_RECALL_REPLY:
 		raft_recall_reply(group, message);
 		break;
 	}
@@ -158,17 +158,17 @@ static void answer_stale(struct raft_group *group, const struct raft_message *me
  * PreVote speaks of a term that nobody is in yet: asking and granting move no term. Nor does
  * RECALL, which says only that its sender has forgotten its own.
  */
-static bool moves_term(const struct raft_message *message)
+static bool moves_term(const struct qr_message *message)
 {
-	return message->kind != RAFT_MESSAGE_PRE_VOTE && message->kind != RAFT_MESSAGE_RECALL &&
-	       !(message->kind == RAFT_MESSAGE_PRE_VOTE_REPLY && !message->reject);
+	return message->kind != QR_MESSAGE_PRE_VOTE && message->kind != QR_MESSAGE_RECALL &&
+	       !(message->kind == QR_MESSAGE_PRE_VOTE_REPLY && !message->reject);
 }
 
 /* What figure 2 says of terms, for all servers. True: the message is of this term, look at it. */
-static bool admit(struct raft_group *group, const struct raft_message *message,
-		  struct raft_effects *effects)
+static bool admit(struct raft_group *group, const struct qr_message *message,
+		  struct qr_effects *effects)
 {
-	bool asks = message->kind == RAFT_MESSAGE_PRE_VOTE || message->kind == RAFT_MESSAGE_VOTE;
+	bool asks = message->kind == QR_MESSAGE_PRE_VOTE || message->kind == QR_MESSAGE_VOTE;
 
 	if (message->term < group->state.term) {
 		answer_stale(group, message, effects);
@@ -183,8 +183,8 @@ static bool admit(struct raft_group *group, const struct raft_message *message,
 	return true;
 }
 
-static void take_message(struct raft_group *group, const struct raft_message *message,
-			 struct raft_effects *effects)
+static void take_message(struct raft_group *group, const struct qr_message *message,
+			 struct qr_effects *effects)
 {
 	if (!is_for_us(group, message)) {
 		group->ignored++;
@@ -195,82 +195,81 @@ static void take_message(struct raft_group *group, const struct raft_message *me
 	if (!admit(group, message, effects))
 		return;
 	switch (message->kind) {
-	case RAFT_MESSAGE_PRE_VOTE:
-	case RAFT_MESSAGE_VOTE:
+	case QR_MESSAGE_PRE_VOTE:
+	case QR_MESSAGE_VOTE:
 		raft_vote_request(group, message, effects);
 		break;
-	case RAFT_MESSAGE_PRE_VOTE_REPLY:
-	case RAFT_MESSAGE_VOTE_REPLY:
+	case QR_MESSAGE_PRE_VOTE_REPLY:
+	case QR_MESSAGE_VOTE_REPLY:
 		raft_vote_reply(group, message, effects);
 		break;
-	case RAFT_MESSAGE_APPEND:
+	case QR_MESSAGE_APPEND:
 		raft_accept_append(group, message, effects);
 		break;
-	case RAFT_MESSAGE_SNAPSHOT:
+	case QR_MESSAGE_SNAPSHOT:
 		raft_accept_snapshot(group, message, effects);
 		break;
-	case RAFT_MESSAGE_APPEND_REPLY:
+	case QR_MESSAGE_APPEND_REPLY:
 		raft_replicate_reply(group, message, effects);
 		break;
-	case RAFT_MESSAGE_HEARTBEAT:
+	case QR_MESSAGE_HEARTBEAT:
 		raft_heartbeat_take(group, message, effects);
 		break;
-	case RAFT_MESSAGE_HEARTBEAT_REPLY:
+	case QR_MESSAGE_HEARTBEAT_REPLY:
 		raft_heartbeat_reply(group, message, effects);
 		break;
-	case RAFT_MESSAGE_TIMEOUT_NOW:
+	case QR_MESSAGE_TIMEOUT_NOW:
 		raft_transfer_timeout_now(group, message, effects);
 		break;
-	case RAFT_MESSAGE_RECALL:
+	case QR_MESSAGE_RECALL:
 		raft_recall_answer(group, message, effects);
 		break;
-	case RAFT_MESSAGE_RECALL_REPLY:
+	case QR_MESSAGE_RECALL_REPLY:
 		raft_recall_reply(group, message);
 		break;
 	}
 }
 
-void raft_step(struct raft_group *group, const struct raft_event *event,
-	       struct raft_effects *effects)
+void raft_step(struct raft_group *group, const struct qr_event *event, struct qr_effects *effects)
 {
 	clear_effects(effects);
 	if (event->now_ns > group->now_ns)
 		group->now_ns = event->now_ns;
 	/* A poisoned store: dead to the others, and a read is sent elsewhere. */
-	if (group->failed && event->kind != RAFT_EVENT_READ)
+	if (group->failed && event->kind != QR_EVENT_READ)
 		return;
 	switch (event->kind) {
-	case RAFT_EVENT_TICK:
+	case QR_EVENT_TICK:
 		raft_tick(group, event, effects);
 		break;
-	case RAFT_EVENT_MESSAGE:
+	case QR_EVENT_MESSAGE:
 		take_message(group, event->message, effects);
 		break;
-	case RAFT_EVENT_PROPOSE:
+	case QR_EVENT_PROPOSE:
 		raft_replicate_propose(group, event, effects);
 		break;
-	case RAFT_EVENT_ENTRIES_DURABLE:
+	case QR_EVENT_ENTRIES_DURABLE:
 		raft_log_durable(group, &event->position, effects);
 		break;
-	case RAFT_EVENT_STATE_DURABLE:
+	case QR_EVENT_STATE_DURABLE:
 		raft_vote_state_durable(group, event->state_generation, effects);
 		break;
-	case RAFT_EVENT_COMMITTED:
+	case QR_EVENT_COMMITTED:
 		raft_commit_told(group, &event->position, effects);
 		break;
-	case RAFT_EVENT_PEER_GONE:
+	case QR_EVENT_PEER_GONE:
 		raft_gone_hint(group, event, effects);
 		break;
-	case RAFT_EVENT_READ:
+	case QR_EVENT_READ:
 		raft_read_request(group, event->context, effects);
 		break;
-	case RAFT_EVENT_TRANSFER:
+	case QR_EVENT_TRANSFER:
 		raft_transfer_request(group, event->peer, effects);
 		break;
-	case RAFT_EVENT_ABSTAIN:
+	case QR_EVENT_ABSTAIN:
 		raft_vote_abstain(group, event->until_ns, effects);
 		break;
-	case RAFT_EVENT_STORAGE_FAILED:
+	case QR_EVENT_STORAGE_FAILED:
 		raft_role_fail(group, effects);
 		break;
 	}
@@ -281,5 +280,5 @@ void raft_step(struct raft_group *group, const struct raft_event *event,
 
 bool raft_can_propose(const struct raft_group *group)
 {
-	return group->role == RAFT_LEADER && group->transfer_to == 0;
+	return group->role == QR_ROLE_LEADER && group->transfer_to == 0;
 }

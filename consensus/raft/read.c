@@ -12,12 +12,12 @@
  */
 #include "consensus/raft/internal.h"
 
-_Static_assert(RAFT_READS_DONE_MAX >= RAFT_READS_MAX, "all waiting reads can end in one step");
+_Static_assert(QR_READS_MAX >= QR_READS_MAX, "all waiting reads can end in one step");
 
-static void done(struct raft_effects *effects, uint64_t context, qr_index index, bool failed)
+static void done(struct qr_effects *effects, uint64_t context, qr_index index, bool failed)
 {
-	QR_ASSERT(effects->read_count < RAFT_READS_DONE_MAX);
-	effects->reads[effects->read_count++] = (struct raft_read_done){
+	QR_ASSERT(effects->read_count < QR_READS_MAX);
+	effects->reads[effects->read_count++] = (struct qr_read_done){
 		.context = context,
 		.index = index,
 		.failed = failed,
@@ -29,14 +29,14 @@ static uint64_t confirmed_round(const struct raft_group *group)
 {
 	uint64_t answered[QR_NODE_MAX + 1];
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	answered[group->parameters.self] = group->round;
 	for (uint32_t i = 0; i < group->progress_count; i++)
 		answered[group->progress[i].node] = group->progress[i].round;
-	return raft_configuration_committed(&group->configuration, answered);
+	return qr_configuration_committed(&group->configuration, answered);
 }
 
-static void answer(struct raft_group *group, uint64_t confirmed, struct raft_effects *effects)
+static void answer(struct raft_group *group, uint64_t confirmed, struct qr_effects *effects)
 {
 	uint32_t count = 0;
 
@@ -53,7 +53,7 @@ static void answer(struct raft_group *group, uint64_t confirmed, struct raft_eff
 }
 
 /* Something changed that reads may wait for: a reply, or the commit index. */
-void raft_read_confirm(struct raft_group *group, struct raft_effects *effects)
+void raft_read_confirm(struct raft_group *group, struct qr_effects *effects)
 {
 	uint64_t confirmed;
 
@@ -71,9 +71,9 @@ void raft_read_confirm(struct raft_group *group, struct raft_effects *effects)
  * "The leader saves the current value of its commit index" (thesis §6.4, step 2). Before its no-op
  * is committed it knows a lower bound only; the no-op itself is above all that was committed.
  */
-void raft_read_request(struct raft_group *group, uint64_t context, struct raft_effects *effects)
+void raft_read_request(struct raft_group *group, uint64_t context, struct qr_effects *effects)
 {
-	if (group->role != RAFT_LEADER || group->read_count == RAFT_READS_MAX) {
+	if (group->role != QR_ROLE_LEADER || group->read_count == QR_READS_MAX) {
 		done(effects, context, 0, true);
 		return;
 	}
@@ -87,7 +87,7 @@ void raft_read_request(struct raft_group *group, uint64_t context, struct raft_e
 	raft_read_confirm(group, effects);
 }
 
-void raft_read_fail_all(struct raft_group *group, struct raft_effects *effects)
+void raft_read_fail_all(struct raft_group *group, struct qr_effects *effects)
 {
 	for (uint32_t i = 0; i < group->read_count; i++)
 		done(effects, group->reads[i].context, 0, true);

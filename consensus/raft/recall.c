@@ -17,7 +17,7 @@
  *      Voters are those of the configuration in force. While that is not committed, those of the
  *      one before it, too; once it is, that was without this replica, and whoever stands without
  *      having it finds a majority there that has it, and refuses. A replica that was told of none
- *      yet (raft_configuration_is_waiting) may have been in the life that it lost, and waits.
+ *      yet (qr_configuration_is_waiting) may have been in the life that it lost, and waits.
  *   2. The leader of the term that it is in has committed an entry of that term, and all up to
  *      there is on stable media here. Whatever was committed with this replica's help is part of
  *      it: the leader was elected with a vote that came from there (Leader Completeness).
@@ -33,7 +33,7 @@
 
 static qr_nodes other_voters(const struct raft_group *group)
 {
-	const struct raft_configuration *previous = &group->previous.configuration;
+	const struct qr_configuration *previous = &group->previous.configuration;
 	qr_nodes voters = group->configuration.voters | group->configuration.voters_outgoing;
 
 	if (group->commit < group->configuration_index)
@@ -42,30 +42,30 @@ static qr_nodes other_voters(const struct raft_group *group)
 }
 
 /* Ask who has not answered. */
-void raft_recall_tick(struct raft_group *group, struct raft_effects *effects)
+void raft_recall_tick(struct raft_group *group, struct qr_effects *effects)
 {
 	qr_nodes voters = other_voters(group) & ~group->recalled;
 
-	QR_ASSERT(group->role == RAFT_FOLLOWER);
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER);
 	if (group->now_ns < group->recall_at_ns)
 		return;
 	if (group->recall_round == 0)
 		group->recall_round = (uint64_t)group->random << 32 | (uint32_t)group->now_ns | 1;
 	group->recall_at_ns = group->now_ns + group->parameters.heartbeat_interval_ns;
 	while (voters != 0) {
-		struct raft_message *request =
-			raft_send(group, effects, RAFT_MESSAGE_RECALL, qr_nodes_take(&voters));
+		struct qr_message *request =
+			raft_send(group, effects, QR_MESSAGE_RECALL, qr_nodes_take(&voters));
 
 		request->round = group->recall_round;
 	}
 }
 
 /* RECALL of any term. */
-void raft_recall_answer(struct raft_group *group, const struct raft_message *request,
-			struct raft_effects *effects)
+void raft_recall_answer(struct raft_group *group, const struct qr_message *request,
+			struct qr_effects *effects)
 {
-	struct raft_message *reply =
-		raft_send(group, effects, RAFT_MESSAGE_RECALL_REPLY, request->from);
+	struct qr_message *reply =
+		raft_send(group, effects, QR_MESSAGE_RECALL_REPLY, request->from);
 	struct raft_progress *progress = raft_progress_find(group, request->from);
 
 	reply->round = request->round;
@@ -79,7 +79,7 @@ void raft_recall_answer(struct raft_group *group, const struct raft_message *req
 }
 
 /* RECALL_REPLY: of this term, which it may have brought, or of an older one. */
-void raft_recall_reply(struct raft_group *group, const struct raft_message *reply)
+void raft_recall_reply(struct raft_group *group, const struct qr_message *reply)
 {
 	if (!group->state.amnesia || reply->round != group->recall_round || reply->amnesia)
 		return;
@@ -93,13 +93,13 @@ void raft_recall_reply(struct raft_group *group, const struct raft_message *repl
 }
 
 /* Whether it counts again: the rules are at the head of this file. */
-void raft_recall_try(struct raft_group *group, struct raft_effects *effects)
+void raft_recall_try(struct raft_group *group, struct qr_effects *effects)
 {
 	qr_index until = group->recall_term == group->state.term ? group->recall_index : 0;
 
 	QR_ASSERT(group->state.amnesia);
 	if (group->failed || group->leader == 0 ||
-	    raft_configuration_is_waiting(&group->configuration) ||
+	    qr_configuration_is_waiting(&group->configuration) ||
 	    (other_voters(group) & ~group->recalled) != 0)
 		return;
 	if (group->commit == 0 || raft_term_at(group, group->commit) != group->state.term)

@@ -19,13 +19,13 @@
  */
 #include "consensus/raft/internal.h"
 
-_Static_assert(RAFT_MESSAGES_MAX >= 2 * RAFT_MEMBERS_MAX + 2,
+_Static_assert(QR_MESSAGES_MAX >= 2 * QR_MEMBERS_MAX + 2,
 	       "a heartbeat and an append to everybody, a transfer and a reply fit into one step");
 
 static void send_range(const struct raft_group *group, qr_node to, qr_index prev, qr_index last,
-		       struct raft_effects *effects)
+		       struct qr_effects *effects)
 {
-	struct raft_message *message = raft_send(group, effects, RAFT_MESSAGE_APPEND, to);
+	struct qr_message *message = raft_send(group, effects, QR_MESSAGE_APPEND, to);
 
 	QR_ASSERT(prev <= last && last <= group->last);
 	message->index = prev;
@@ -38,20 +38,20 @@ static void send_range(const struct raft_group *group, qr_node to, qr_index prev
 }
 
 static void offer_snapshot(const struct raft_group *group, struct raft_progress *progress,
-			   struct raft_effects *effects)
+			   struct qr_effects *effects)
 {
-	struct raft_message *message;
+	struct qr_message *message;
 
 	if (group->floor_term == 0)
 		return;
 	progress->offered = group->floor;
-	message = raft_send(group, effects, RAFT_MESSAGE_SNAPSHOT, progress->node);
+	message = raft_send(group, effects, QR_MESSAGE_SNAPSHOT, progress->node);
 	message->index = group->floor;
 	message->log_term = group->floor_term;
 }
 
 static void probe(const struct raft_group *group, struct raft_progress *progress,
-		  struct raft_effects *effects)
+		  struct qr_effects *effects)
 {
 	QR_ASSERT(progress->state == RAFT_PROBE);
 	progress->probed_ns = group->now_ns;
@@ -64,7 +64,7 @@ static void probe(const struct raft_group *group, struct raft_progress *progress
 
 /* "If last log index >= nextIndex for a follower: send AppendEntries starting at nextIndex". */
 static void send_next(const struct raft_group *group, struct raft_progress *progress,
-		      struct raft_effects *effects)
+		      struct qr_effects *effects)
 {
 	if (progress->state == RAFT_PROBE || progress->next > group->last)
 		return;
@@ -78,11 +78,11 @@ static void send_next(const struct raft_group *group, struct raft_progress *prog
  * A new leader, or another configuration: the leader makes itself known to whom it does not follow
  * yet, and looks for where the logs meet.
  */
-void raft_replicate_reconfigure(struct raft_group *group, struct raft_effects *effects)
+void raft_replicate_reconfigure(struct raft_group *group, struct qr_effects *effects)
 {
 	uint32_t known = raft_progress_reconfigure(group);
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	for (uint32_t i = known; i < group->progress_count; i++)
 		probe(group, &group->progress[i], effects);
 }
@@ -91,18 +91,18 @@ void raft_replicate_reconfigure(struct raft_group *group, struct raft_effects *e
  * "If command received from client: append entry to local log" (figure 2, leaders). The first entry
  * of a leader is its no-op (Raft §8).
  */
-void raft_replicate_propose(struct raft_group *group, const struct raft_event *event,
-			    struct raft_effects *effects)
+void raft_replicate_propose(struct raft_group *group, const struct qr_event *event,
+			    struct qr_effects *effects)
 {
-	bool noop = event->propose.kind == RAFT_ENTRY_NOOP;
+	bool noop = event->propose.kind == QR_ENTRY_NOOP;
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	QR_ASSERT(noop || raft_can_propose(group));
-	QR_ASSERT(event->propose.kind != RAFT_ENTRY_CONFIGURATION || raft_can_change(group));
+	QR_ASSERT(event->propose.kind != QR_ENTRY_CONFIGURATION || raft_can_change(group));
 	QR_ASSERT(noop == (group->last + 1 == group->term_start));
 	raft_log_append(group, group->state.term, effects);
 	group->matched = group->last;
-	if (event->propose.kind == RAFT_ENTRY_CONFIGURATION)
+	if (event->propose.kind == QR_ENTRY_CONFIGURATION)
 		raft_membership_append(group, event->propose.configuration, effects);
 	for (uint32_t i = 0; i < group->progress_count; i++)
 		send_next(group, &group->progress[i], effects);
@@ -110,7 +110,7 @@ void raft_replicate_propose(struct raft_group *group, const struct raft_event *e
 
 /* A follower has our log up to `matched`, on stable media up to `durable`: both of this term. */
 void raft_replicate_acknowledged(struct raft_group *group, struct raft_progress *progress,
-				 qr_index durable, qr_index matched, struct raft_effects *effects)
+				 qr_index durable, qr_index matched, struct qr_effects *effects)
 {
 	bool rose = raft_progress_matched(group, progress, durable, matched);
 
@@ -123,7 +123,7 @@ void raft_replicate_acknowledged(struct raft_group *group, struct raft_progress 
 }
 
 /* No correct follower of this term has matched more than its leader has. */
-static bool is_plausible(const struct raft_group *group, const struct raft_message *reply)
+static bool is_plausible(const struct raft_group *group, const struct qr_message *reply)
 {
 	if (reply->index > group->last)
 		return false;
@@ -133,12 +133,12 @@ static bool is_plausible(const struct raft_group *group, const struct raft_messa
 }
 
 /* APPEND_REPLY of this term. */
-void raft_replicate_reply(struct raft_group *group, const struct raft_message *reply,
-			  struct raft_effects *effects)
+void raft_replicate_reply(struct raft_group *group, const struct qr_message *reply,
+			  struct qr_effects *effects)
 {
 	struct raft_progress *progress = raft_progress_find(group, reply->from);
 
-	if (group->role != RAFT_LEADER)
+	if (group->role != QR_ROLE_LEADER)
 		return;
 	if (progress == NULL || !is_plausible(group, reply)) {
 		group->ignored++;
@@ -161,19 +161,19 @@ void raft_replicate_reply(struct raft_group *group, const struct raft_message *r
  * index with it, even if nothing is ever appended again.
  */
 void raft_replicate_remind(const struct raft_group *group, const struct raft_progress *progress,
-			   struct raft_effects *effects)
+			   struct qr_effects *effects)
 {
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	if (progress->state == RAFT_REPLICATE)
 		send_range(group, progress->node, progress->match, progress->match, effects);
 }
 
 /* With every heartbeat: repeat a probe that may be lost, question a pipe that stands still. */
-void raft_replicate_repeat(struct raft_group *group, struct raft_effects *effects)
+void raft_replicate_repeat(struct raft_group *group, struct qr_effects *effects)
 {
-	const struct raft_parameters *parameters = &group->parameters;
+	const struct qr_replica_parameters *parameters = &group->parameters;
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	for (uint32_t i = 0; i < group->progress_count; i++) {
 		struct raft_progress *progress = &group->progress[i];
 		qr_index sent = progress->next - 1;

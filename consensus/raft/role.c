@@ -22,22 +22,25 @@
 #include "consensus/raft/internal.h"
 
 static const bool may_become[4][4] = {
-	[RAFT_FOLLOWER] =
-		{[RAFT_FOLLOWER] = true, [RAFT_PRE_CANDIDATE] = true, [RAFT_CANDIDATE] = true},
-	[RAFT_PRE_CANDIDATE] =
-		{[RAFT_FOLLOWER] = true, [RAFT_PRE_CANDIDATE] = true, [RAFT_CANDIDATE] = true},
-	[RAFT_CANDIDATE] =
-		{[RAFT_FOLLOWER] = true, [RAFT_PRE_CANDIDATE] = true, [RAFT_LEADER] = true},
-	[RAFT_LEADER] = {[RAFT_FOLLOWER] = true},
+	[QR_ROLE_FOLLOWER] = {[QR_ROLE_FOLLOWER] = true,
+			      [QR_ROLE_PRE_CANDIDATE] = true,
+			      [QR_ROLE_CANDIDATE] = true},
+	[QR_ROLE_PRE_CANDIDATE] = {[QR_ROLE_FOLLOWER] = true,
+				   [QR_ROLE_PRE_CANDIDATE] = true,
+				   [QR_ROLE_CANDIDATE] = true},
+	[QR_ROLE_CANDIDATE] = {[QR_ROLE_FOLLOWER] = true,
+			       [QR_ROLE_PRE_CANDIDATE] = true,
+			       [QR_ROLE_LEADER] = true},
+	[QR_ROLE_LEADER] = {[QR_ROLE_FOLLOWER] = true},
 };
 
-const char *raft_role_name(enum raft_role role)
+const char *raft_role_name(enum qr_role role)
 {
 	static const char *const names[] = {
-		[RAFT_FOLLOWER] = "follower",
-		[RAFT_PRE_CANDIDATE] = "pre-candidate",
-		[RAFT_CANDIDATE] = "candidate",
-		[RAFT_LEADER] = "leader",
+		[QR_ROLE_FOLLOWER] = "follower",
+		[QR_ROLE_PRE_CANDIDATE] = "pre-candidate",
+		[QR_ROLE_CANDIDATE] = "candidate",
+		[QR_ROLE_LEADER] = "leader",
 	};
 
 	QR_ASSERT((size_t)role < sizeof(names) / sizeof(names[0]));
@@ -45,7 +48,7 @@ const char *raft_role_name(enum raft_role role)
 }
 
 static void save_state(struct raft_group *group, qr_term term, qr_node vote,
-		       struct raft_effects *effects)
+		       struct qr_effects *effects)
 {
 	QR_ASSERT(!group->failed);
 	QR_ASSERT(term > group->state.term ||
@@ -64,14 +67,14 @@ static void save_state(struct raft_group *group, qr_term term, qr_node vote,
 	effects->state = group->state;
 }
 
-static void move(struct raft_group *group, enum raft_role role, qr_node leader,
-		 struct raft_effects *effects)
+static void move(struct raft_group *group, enum qr_role role, qr_node leader,
+		 struct qr_effects *effects)
 {
 	QR_ASSERT(may_become[group->role][role]);
-	QR_ASSERT((role == RAFT_LEADER) == (leader == group->parameters.self));
+	QR_ASSERT((role == QR_ROLE_LEADER) == (leader == group->parameters.self));
 	if (group->role != role || group->leader != leader)
 		effects->role_changed = true;
-	if (group->role == RAFT_LEADER) {
+	if (group->role == QR_ROLE_LEADER) {
 		raft_read_fail_all(group, effects);
 		group->transfer_to = 0;
 		group->progress_count = 0;
@@ -87,16 +90,16 @@ static void move(struct raft_group *group, enum raft_role role, qr_node leader,
  * Figure 2, all servers: "if RPC request or response contains term T > currentTerm: set currentTerm
  * = T, convert to follower". Also within a term: a leader that gives up, a candidate that lost.
  */
-void raft_role_follow(struct raft_group *group, struct raft_effects *effects, qr_term term,
+void raft_role_follow(struct raft_group *group, struct qr_effects *effects, qr_term term,
 		      qr_node leader)
 {
-	bool led = group->role == RAFT_LEADER;
+	bool led = group->role == QR_ROLE_LEADER;
 
 	QR_ASSERT(term >= group->state.term);
 	QR_ASSERT(leader != group->parameters.self);
 	if (term > group->state.term)
 		save_state(group, term, 0, effects);
-	move(group, RAFT_FOLLOWER, leader, effects);
+	move(group, QR_ROLE_FOLLOWER, leader, effects);
 	if (led)
 		raft_timer_arm(group);
 }
@@ -106,13 +109,13 @@ void raft_role_follow(struct raft_group *group, struct raft_effects *effects, qr
  * received from new leader: convert to follower". False if the term has another leader, which no
  * correct peer brings about.
  */
-bool raft_role_hear_leader(struct raft_group *group, qr_node from, struct raft_effects *effects)
+bool raft_role_hear_leader(struct raft_group *group, qr_node from, struct qr_effects *effects)
 {
-	if (group->role == RAFT_LEADER || (group->leader != 0 && group->leader != from)) {
+	if (group->role == QR_ROLE_LEADER || (group->leader != 0 && group->leader != from)) {
 		group->ignored++;
 		return false;
 	}
-	if (group->role != RAFT_FOLLOWER || group->leader == 0)
+	if (group->role != QR_ROLE_FOLLOWER || group->leader == 0)
 		raft_role_follow(group, effects, group->state.term, from);
 	QR_ASSERT(group->leader == from);
 	group->lease_until_ns = group->now_ns + group->parameters.election_timeout_ns;
@@ -122,9 +125,9 @@ bool raft_role_hear_leader(struct raft_group *group, qr_node from, struct raft_e
 }
 
 /* Thesis §9.6: the term does not grow before a quorum would vote. Nothing durable changes. */
-void raft_role_sound_out(struct raft_group *group, struct raft_effects *effects)
+void raft_role_sound_out(struct raft_group *group, struct qr_effects *effects)
 {
-	move(group, RAFT_PRE_CANDIDATE, 0, effects);
+	move(group, QR_ROLE_PRE_CANDIDATE, 0, effects);
 	group->votes_granted = qr_nodes_of(group->parameters.self);
 	raft_timer_arm(group);
 }
@@ -133,18 +136,18 @@ void raft_role_sound_out(struct raft_group *group, struct raft_effects *effects)
  * Figure 2, candidates: "increment currentTerm, vote for self, reset election timer". The own vote
  * counts when it is on stable media, like any other.
  */
-void raft_role_stand(struct raft_group *group, struct raft_effects *effects)
+void raft_role_stand(struct raft_group *group, struct qr_effects *effects)
 {
 	save_state(group, group->state.term + 1, group->parameters.self, effects);
-	move(group, RAFT_CANDIDATE, 0, effects);
+	move(group, QR_ROLE_CANDIDATE, 0, effects);
 	raft_timer_arm(group);
 }
 
-void raft_role_lead(struct raft_group *group, struct raft_effects *effects)
+void raft_role_lead(struct raft_group *group, struct qr_effects *effects)
 {
 	QR_ASSERT(group->state.vote == group->parameters.self);
 	QR_ASSERT(group->state_durable_generation == group->state.generation);
-	move(group, RAFT_LEADER, group->parameters.self, effects);
+	move(group, QR_ROLE_LEADER, group->parameters.self, effects);
 	group->matched = group->last;
 	group->term_start = group->last + 1;
 	group->heartbeat_at_ns = group->now_ns + group->parameters.heartbeat_interval_ns;
@@ -154,11 +157,10 @@ void raft_role_lead(struct raft_group *group, struct raft_effects *effects)
 	raft_replicate_reconfigure(group, effects);
 }
 
-void raft_role_record_vote(struct raft_group *group, qr_node candidate,
-			   struct raft_effects *effects)
+void raft_role_record_vote(struct raft_group *group, qr_node candidate, struct qr_effects *effects)
 {
-	QR_ASSERT(group->role != RAFT_LEADER && group->leader == 0);
-	move(group, RAFT_FOLLOWER, 0, effects);
+	QR_ASSERT(group->role != QR_ROLE_LEADER && group->leader == 0);
+	move(group, QR_ROLE_FOLLOWER, 0, effects);
 	save_state(group, group->state.term, candidate, effects);
 }
 
@@ -166,9 +168,9 @@ void raft_role_record_vote(struct raft_group *group, qr_node candidate,
  * What was forgotten binds no more (recall.c). The vote of this term goes to its leader, whoever
  * had it before: the term has a leader, and needs no other.
  */
-void raft_role_remember(struct raft_group *group, struct raft_effects *effects)
+void raft_role_remember(struct raft_group *group, struct qr_effects *effects)
 {
-	QR_ASSERT(group->role == RAFT_FOLLOWER && group->leader != 0);
+	QR_ASSERT(group->role == QR_ROLE_FOLLOWER && group->leader != 0);
 	QR_ASSERT(group->state.amnesia);
 	group->state.amnesia = false;
 	group->state.life = group->recall_round;
@@ -179,11 +181,11 @@ void raft_role_remember(struct raft_group *group, struct raft_effects *effects)
  * It has less than it promised: from here on its promises are unknown (recall.c). What it still has
  * stays, and is judged like any follower's.
  */
-void raft_role_forget(struct raft_group *group, struct raft_effects *effects)
+void raft_role_forget(struct raft_group *group, struct qr_effects *effects)
 {
-	QR_ASSERT(group->role != RAFT_LEADER && !group->state.amnesia);
-	if (group->role != RAFT_FOLLOWER)
-		move(group, RAFT_FOLLOWER, 0, effects);
+	QR_ASSERT(group->role != QR_ROLE_LEADER && !group->state.amnesia);
+	if (group->role != QR_ROLE_FOLLOWER)
+		move(group, QR_ROLE_FOLLOWER, 0, effects);
 	group->state.amnesia = true;
 	group->state.vote = 0;
 	group->recall_round = 0;
@@ -195,7 +197,7 @@ void raft_role_forget(struct raft_group *group, struct raft_effects *effects)
 }
 
 /* All founders had nothing when this one had nothing (found.c). */
-void raft_role_record_founding(struct raft_group *group, struct raft_effects *effects)
+void raft_role_record_founding(struct raft_group *group, struct qr_effects *effects)
 {
 	QR_ASSERT(group->state.term == 0 && group->founding);
 	save_state(group, 0, group->parameters.self, effects);
@@ -206,11 +208,11 @@ void raft_role_record_founding(struct raft_group *group, struct raft_effects *ef
  * sends nor believes anything until it was restarted from verified media. So a leader can never
  * send other entries under an (index, term) that it sent before.
  */
-void raft_role_fail(struct raft_group *group, struct raft_effects *effects)
+void raft_role_fail(struct raft_group *group, struct qr_effects *effects)
 {
 	if (group->failed)
 		return;
-	move(group, RAFT_FOLLOWER, 0, effects);
+	move(group, QR_ROLE_FOLLOWER, 0, effects);
 	group->failed = true;
 	effects->role_changed = true;
 }

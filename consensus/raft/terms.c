@@ -2,7 +2,7 @@
  * Which term each entry of the own log has.
  *
  * Terms never fall along a log (Raft §5.4.1 follows from it), so a log is a short list of runs: the
- * first index of every term that left entries. The list is a ring of RAFT_TERM_RUNS_MAX; when it is
+ * first index of every term that left entries. The list is a ring of QR_TERM_RUNS_MAX; when it is
  * full the oldest run is forgotten. So the cost of everything here grows with elections, never with
  * the length of the log, and almost every question is about the newest run.
  *
@@ -14,18 +14,18 @@
 
 static uint32_t slot_of(const struct raft_group *group, uint32_t position)
 {
-	QR_ASSERT(position <= RAFT_TERM_RUNS_MAX);
-	return (group->run_head + position) % RAFT_TERM_RUNS_MAX;
+	QR_ASSERT(position <= QR_TERM_RUNS_MAX);
+	return (group->run_head + position) % QR_TERM_RUNS_MAX;
 }
 
-static const struct raft_term_run *run_at(const struct raft_group *group, uint32_t position)
+static const struct qr_term_run *run_at(const struct raft_group *group, uint32_t position)
 {
 	QR_ASSERT(position < group->run_count);
 	return &group->runs[slot_of(group, position)];
 }
 
 /* The newest run that starts at or below `index`; there is one. */
-static const struct raft_term_run *run_of(const struct raft_group *group, qr_index index)
+static const struct qr_term_run *run_of(const struct raft_group *group, qr_index index)
 {
 	uint32_t low = 0;
 	uint32_t high = group->run_count - 1;
@@ -45,9 +45,9 @@ static const struct raft_term_run *run_of(const struct raft_group *group, qr_ind
 	return run_at(group, low);
 }
 
-void raft_terms_init(struct raft_group *group, const struct raft_term_run *runs, uint32_t run_count)
+void raft_terms_init(struct raft_group *group, const struct qr_term_run *runs, uint32_t run_count)
 {
-	uint32_t skip = run_count > RAFT_TERM_RUNS_MAX ? run_count - RAFT_TERM_RUNS_MAX : 0;
+	uint32_t skip = run_count > QR_TERM_RUNS_MAX ? run_count - QR_TERM_RUNS_MAX : 0;
 
 	QR_ASSERT((run_count == 0) == (group->last == 0));
 	group->run_head = 0;
@@ -63,18 +63,18 @@ void raft_terms_append(struct raft_group *group, qr_index index, qr_term term)
 {
 	QR_ASSERT(term > 0);
 	if (group->run_count > 0) {
-		const struct raft_term_run *newest = run_at(group, group->run_count - 1);
+		const struct qr_term_run *newest = run_at(group, group->run_count - 1);
 
 		if (newest->term == term)
 			return;
 		QR_ASSERT(term > newest->term && index > newest->first);
 	}
-	if (group->run_count == RAFT_TERM_RUNS_MAX) {
+	if (group->run_count == QR_TERM_RUNS_MAX) {
 		group->run_head = slot_of(group, 1);
 	} else {
 		group->run_count++;
 	}
-	group->runs[slot_of(group, group->run_count - 1)] = (struct raft_term_run){
+	group->runs[slot_of(group, group->run_count - 1)] = (struct qr_term_run){
 		.first = index,
 		.term = term,
 	};
@@ -105,7 +105,7 @@ qr_index raft_terms_find_at_most(const struct raft_group *group, qr_index index,
 {
 	QR_ASSERT(index <= group->last);
 	for (uint32_t i = group->run_count; i > 0; i--) {
-		const struct raft_term_run *run = run_at(group, i - 1);
+		const struct qr_term_run *run = run_at(group, i - 1);
 
 		if (run->term <= term)
 			break;

@@ -24,13 +24,13 @@ static bool must_step_down(const struct raft_group *group, bool store_hangs)
 
 static void forgive_pause(struct raft_group *group)
 {
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	group->quorum_check_at_ns = group->now_ns + group->parameters.election_timeout_ns;
 	group->write_since_ns = group->now_ns;
 }
 
 static void tick_leader(struct raft_group *group, bool paused, bool store_hangs,
-			struct raft_effects *effects)
+			struct qr_effects *effects)
 {
 	QR_ASSERT(!group->failed);
 	if (paused)
@@ -42,7 +42,7 @@ static void tick_leader(struct raft_group *group, bool paused, bool store_hangs,
 	/* "Leadership transfer is aborted after about an election timeout" (thesis §3.10). */
 	if (group->transfer_to != 0 && group->now_ns >= group->transfer_until_ns) {
 		group->transfer_to = 0;
-		if (!raft_configuration_is_voter(&group->configuration, group->parameters.self)) {
+		if (!qr_configuration_is_voter(&group->configuration, group->parameters.self)) {
 			raft_role_follow(group, effects, group->state.term, 0);
 			return;
 		}
@@ -56,8 +56,7 @@ static void tick_leader(struct raft_group *group, bool paused, bool store_hangs,
 		raft_transfer_try(group, effects);
 }
 
-void raft_tick(struct raft_group *group, const struct raft_event *event,
-	       struct raft_effects *effects)
+void raft_tick(struct raft_group *group, const struct qr_event *event, struct qr_effects *effects)
 {
 	bool paused = group->now_ns - group->ticked_ns >= group->parameters.election_timeout_ns;
 
@@ -68,7 +67,7 @@ void raft_tick(struct raft_group *group, const struct raft_event *event,
 		raft_found_tick(group, effects);
 	if (group->state.amnesia)
 		raft_recall_tick(group, effects);
-	if (group->role == RAFT_LEADER) {
+	if (group->role == QR_ROLE_LEADER) {
 		tick_leader(group, paused, event->store_hangs, effects);
 	} else if (group->now_ns < group->election_at_ns) {
 		return;
@@ -81,7 +80,7 @@ void raft_tick(struct raft_group *group, const struct raft_event *event,
 
 qr_ns raft_next_deadline(const struct raft_group *group)
 {
-	const struct raft_parameters *parameters = &group->parameters;
+	const struct qr_replica_parameters *parameters = &group->parameters;
 	qr_ns deadline = group->heartbeat_at_ns;
 
 	if (group->failed)
@@ -89,7 +88,7 @@ qr_ns raft_next_deadline(const struct raft_group *group)
 	if ((group->state.amnesia || group->founding) &&
 	    group->recall_at_ns < group->election_at_ns)
 		return group->recall_at_ns;
-	if (group->role != RAFT_LEADER)
+	if (group->role != QR_ROLE_LEADER)
 		return group->election_at_ns;
 	if (group->transfer_to != 0 && group->transfer_until_ns < deadline)
 		deadline = group->transfer_until_ns;

@@ -27,7 +27,7 @@ static bool is_in_order(const struct raft_group *group)
 /* How many candidates stand before this replica. */
 static unsigned position(const struct raft_group *group)
 {
-	const struct raft_election_order *order = &group->parameters.order;
+	const struct qr_election_order *order = &group->parameters.order;
 	qr_nodes equal = candidates(group) & order->equal;
 	unsigned count = qr_nodes_count(equal);
 	unsigned index = qr_nodes_count(equal & (qr_nodes_of(group->parameters.self) - 1));

@@ -33,11 +33,11 @@ static const struct raft_progress *best_target(const struct raft_group *group)
 }
 
 /* To `peer`, or to the best voter if 0. Without such a voter nothing happens. */
-void raft_transfer_request(struct raft_group *group, qr_node peer, struct raft_effects *effects)
+void raft_transfer_request(struct raft_group *group, qr_node peer, struct qr_effects *effects)
 {
 	const struct raft_progress *target;
 
-	if (group->role != RAFT_LEADER)
+	if (group->role != QR_ROLE_LEADER)
 		return;
 	target = peer == 0 ? best_target(group) : raft_progress_of(group, peer);
 	if (target == NULL || !may_lead(group, target))
@@ -48,22 +48,22 @@ void raft_transfer_request(struct raft_group *group, qr_node peer, struct raft_e
 }
 
 /* "Once the target has caught up, the prior leader sends TimeoutNow". Again with each heartbeat. */
-void raft_transfer_try(const struct raft_group *group, struct raft_effects *effects)
+void raft_transfer_try(const struct raft_group *group, struct qr_effects *effects)
 {
 	const struct raft_progress *target = raft_progress_of(group, group->transfer_to);
 
-	QR_ASSERT(group->role == RAFT_LEADER);
+	QR_ASSERT(group->role == QR_ROLE_LEADER);
 	QR_ASSERT(target != NULL);
 	if (target->match == group->last)
-		raft_send(group, effects, RAFT_MESSAGE_TIMEOUT_NOW, target->node);
+		raft_send(group, effects, QR_MESSAGE_TIMEOUT_NOW, target->node);
 }
 
 /* TIMEOUT_NOW of this term: "has the same effect as the target server's election timer firing". */
-void raft_transfer_timeout_now(struct raft_group *group, const struct raft_message *message,
-			       struct raft_effects *effects)
+void raft_transfer_timeout_now(struct raft_group *group, const struct qr_message *message,
+			       struct qr_effects *effects)
 {
 	QR_ASSERT(!group->failed);
-	if (group->role != RAFT_FOLLOWER || group->leader != message->from)
+	if (group->role != QR_ROLE_FOLLOWER || group->leader != message->from)
 		return;
 	if (raft_vote_may_stand(group))
 		raft_vote_campaign(group, true, effects);

@@ -29,18 +29,18 @@ bool raft_vote_may_stand(const struct raft_group *group)
 	       group->now_ns >= group->abstains_until_ns && raft_membership_may_lead(group);
 }
 
-void raft_vote_abstain(struct raft_group *group, qr_ns until_ns, struct raft_effects *effects)
+void raft_vote_abstain(struct raft_group *group, qr_ns until_ns, struct qr_effects *effects)
 {
-	if (group->role != RAFT_LEADER)
+	if (group->role != QR_ROLE_LEADER)
 		return;
 	group->abstains_until_ns = until_ns;
 	raft_role_follow(group, effects, group->state.term, 0);
 }
 
-static struct raft_message *ask(const struct raft_group *group, enum raft_message_kind kind,
-				qr_term term, qr_node node, struct raft_effects *effects)
+static struct qr_message *ask(const struct raft_group *group, enum qr_message_kind kind,
+			      qr_term term, qr_node node, struct qr_effects *effects)
 {
-	struct raft_message *request = raft_send(group, effects, kind, node);
+	struct qr_message *request = raft_send(group, effects, kind, node);
 
 	request->term = term;
 	request->index = group->last;
@@ -51,8 +51,8 @@ static struct raft_message *ask(const struct raft_group *group, enum raft_messag
 	return request;
 }
 
-static void ask_voters(const struct raft_group *group, enum raft_message_kind kind, qr_term term,
-		       bool transfer, struct raft_effects *effects)
+static void ask_voters(const struct raft_group *group, enum qr_message_kind kind, qr_term term,
+		       bool transfer, struct qr_effects *effects)
 {
 	qr_nodes voters = group->configuration.voters | group->configuration.voters_outgoing;
 
@@ -62,18 +62,18 @@ static void ask_voters(const struct raft_group *group, enum raft_message_kind ki
 }
 
 /* Raise the term and ask for votes. */
-void raft_vote_campaign(struct raft_group *group, bool transfer, struct raft_effects *effects)
+void raft_vote_campaign(struct raft_group *group, bool transfer, struct qr_effects *effects)
 {
 	QR_ASSERT(raft_vote_may_stand(group));
 	raft_role_stand(group, effects);
 	QR_ASSERT(group->state.vote == group->parameters.self);
-	ask_voters(group, RAFT_MESSAGE_VOTE, group->state.term, transfer, effects);
+	ask_voters(group, QR_MESSAGE_VOTE, group->state.term, transfer, effects);
 }
 
 /* "If votes received from majority of servers: become leader" (figure 2, candidates). */
-static void win(struct raft_group *group, struct raft_effects *effects)
+static void win(struct raft_group *group, struct qr_effects *effects)
 {
-	if (group->role == RAFT_CANDIDATE) {
+	if (group->role == QR_ROLE_CANDIDATE) {
 		if (group->state_durable_generation == group->state.generation)
 			raft_role_lead(group, effects);
 	} else if (raft_vote_may_stand(group)) {
@@ -83,34 +83,34 @@ static void win(struct raft_group *group, struct raft_effects *effects)
 	}
 }
 
-static void tally(struct raft_group *group, struct raft_effects *effects)
+static void tally(struct raft_group *group, struct qr_effects *effects)
 {
-	const struct raft_configuration *configuration = &group->configuration;
+	const struct qr_configuration *configuration = &group->configuration;
 
 	QR_ASSERT((group->votes_granted & group->votes_rejected) == 0);
-	if (raft_configuration_has_quorum(configuration, group->votes_granted)) {
+	if (qr_configuration_has_quorum(configuration, group->votes_granted)) {
 		win(group, effects);
-	} else if (raft_configuration_has_blocked(configuration, group->votes_rejected |
-									 raft_gone_silent(group))) {
+	} else if (qr_configuration_has_blocked(configuration,
+						group->votes_rejected | raft_gone_silent(group))) {
 		raft_role_follow(group, effects, group->state.term, 0);
 		raft_gone_hurry(group);
 	}
 }
 
 /* The election timeout passed. "If election timeout elapses: start new election" (figure 2). */
-void raft_vote_sound_out(struct raft_group *group, struct raft_effects *effects)
+void raft_vote_sound_out(struct raft_group *group, struct qr_effects *effects)
 {
 	QR_ASSERT(raft_vote_may_stand(group));
-	QR_ASSERT(group->role != RAFT_LEADER);
+	QR_ASSERT(group->role != QR_ROLE_LEADER);
 	raft_role_sound_out(group, effects);
 	raft_gone_hurry(group);
-	ask_voters(group, RAFT_MESSAGE_PRE_VOTE, group->state.term + 1, false, effects);
+	ask_voters(group, QR_MESSAGE_PRE_VOTE, group->state.term + 1, false, effects);
 	tally(group, effects);
 }
 
 bool raft_hears_a_leader(const struct raft_group *group, qr_ns now_ns)
 {
-	return group->role == RAFT_LEADER || now_ns < group->lease_until_ns;
+	return group->role == QR_ROLE_LEADER || now_ns < group->lease_until_ns;
 }
 
 /*
@@ -118,18 +118,18 @@ bool raft_hears_a_leader(const struct raft_group *group, qr_ns now_ns)
  * current leader, it does not update its term or grant its vote" (thesis §4.2.3). A leader hears
  * itself; CheckQuorum ends that.
  */
-bool raft_vote_is_held_off(const struct raft_group *group, const struct raft_message *request)
+bool raft_vote_is_held_off(const struct raft_group *group, const struct qr_message *request)
 {
 	return !request->transfer && raft_hears_a_leader(group, group->now_ns);
 }
 
-static struct raft_message *answer(const struct raft_group *group,
-				   const struct raft_message *request, struct raft_effects *effects)
+static struct qr_message *answer(const struct raft_group *group, const struct qr_message *request,
+				 struct qr_effects *effects)
 {
-	bool pre = request->kind == RAFT_MESSAGE_PRE_VOTE;
-	struct raft_message *reply = raft_send(
-		group, effects, pre ? RAFT_MESSAGE_PRE_VOTE_REPLY : RAFT_MESSAGE_VOTE_REPLY,
-		request->from);
+	bool pre = request->kind == QR_MESSAGE_PRE_VOTE;
+	struct qr_message *reply =
+		raft_send(group, effects, pre ? QR_MESSAGE_PRE_VOTE_REPLY : QR_MESSAGE_VOTE_REPLY,
+			  request->from);
 
 	reply->round = request->round;
 	raft_gone_tell(group, reply);
@@ -137,14 +137,14 @@ static struct raft_message *answer(const struct raft_group *group,
 }
 
 /* Say no, in the own term: an asker that is behind learns it. */
-void raft_vote_refuse(const struct raft_group *group, const struct raft_message *request,
-		      struct raft_effects *effects)
+void raft_vote_refuse(const struct raft_group *group, const struct qr_message *request,
+		      struct qr_effects *effects)
 {
 	answer(group, request, effects)->reject = true;
 }
 
 /* "The later term is more up-to-date; if equal terms, the longer log is" (Raft §5.4.1). */
-static bool is_up_to_date(const struct raft_group *group, const struct raft_message *request)
+static bool is_up_to_date(const struct raft_group *group, const struct qr_message *request)
 {
 	qr_term last_term = raft_term_at(group, group->last);
 
@@ -158,27 +158,27 @@ static bool is_up_to_date(const struct raft_group *group, const struct raft_mess
  * log, grant vote" (figure 2, RequestVote rule 2). A term that is known to have a leader needs no
  * other. PreVote asks about a term that has not begun here.
  */
-static bool may_grant(const struct raft_group *group, const struct raft_message *request)
+static bool may_grant(const struct raft_group *group, const struct qr_message *request)
 {
 	if (group->state.amnesia)
 		return false;
 	if (!is_up_to_date(group, request))
 		return false;
-	if (request->kind == RAFT_MESSAGE_PRE_VOTE)
+	if (request->kind == QR_MESSAGE_PRE_VOTE)
 		return request->term > group->state.term;
 	return group->state.vote == request->from || (group->state.vote == 0 && group->leader == 0);
 }
 
 /* Both take the leader for gone, and one of them is to stand (gone.c). True: this one. */
-static bool contend(struct raft_group *group, const struct raft_message *request,
-		    struct raft_effects *effects)
+static bool contend(struct raft_group *group, const struct qr_message *request,
+		    struct qr_effects *effects)
 {
 	bool outranks = raft_gone_outranks(group, request);
 
-	if (group->role != RAFT_PRE_CANDIDATE)
+	if (group->role != QR_ROLE_PRE_CANDIDATE)
 		return outranks;
 	if (outranks) {
-		(void)ask(group, RAFT_MESSAGE_PRE_VOTE, group->state.term + 1, request->from,
+		(void)ask(group, QR_MESSAGE_PRE_VOTE, group->state.term + 1, request->from,
 			  effects);
 	} else if (may_grant(group, request)) {
 		raft_role_follow(group, effects, group->state.term, 0);
@@ -191,12 +191,12 @@ static bool contend(struct raft_group *group, const struct raft_message *request
  * VOTE or PRE_VOTE, not held off and not stale; for VOTE the term has been adopted.
  * Durability: the grant names the generation that holds the vote (raft_send).
  */
-void raft_vote_request(struct raft_group *group, const struct raft_message *request,
-		       struct raft_effects *effects)
+void raft_vote_request(struct raft_group *group, const struct qr_message *request,
+		       struct qr_effects *effects)
 {
 	QR_ASSERT(!group->failed);
 	QR_ASSERT(request->term >= group->state.term);
-	if (request->kind == RAFT_MESSAGE_PRE_VOTE && raft_gone_is_shared(group, request) &&
+	if (request->kind == QR_MESSAGE_PRE_VOTE && raft_gone_is_shared(group, request) &&
 	    contend(group, request, effects)) {
 		raft_vote_refuse(group, request, effects);
 		return;
@@ -205,7 +205,7 @@ void raft_vote_request(struct raft_group *group, const struct raft_message *requ
 		raft_vote_refuse(group, request, effects);
 		return;
 	}
-	if (request->kind == RAFT_MESSAGE_PRE_VOTE) {
+	if (request->kind == QR_MESSAGE_PRE_VOTE) {
 		answer(group, request, effects)->term = request->term;
 		return;
 	}
@@ -219,23 +219,23 @@ void raft_vote_request(struct raft_group *group, const struct raft_message *requ
  * A reply answers the open question if it is of its kind and of its term. A refusal to sound out
  * comes in the refuser's term; in a newer one it has made a follower of this replica already.
  */
-static bool is_awaited(const struct raft_group *group, const struct raft_message *reply)
+static bool is_awaited(const struct raft_group *group, const struct qr_message *reply)
 {
-	if (reply->kind == RAFT_MESSAGE_VOTE_REPLY)
-		return group->role == RAFT_CANDIDATE;
-	return group->role == RAFT_PRE_CANDIDATE &&
+	if (reply->kind == QR_MESSAGE_VOTE_REPLY)
+		return group->role == QR_ROLE_CANDIDATE;
+	return group->role == QR_ROLE_PRE_CANDIDATE &&
 	       reply->term == group->state.term + (reply->reject ? 0 : 1);
 }
 
-void raft_vote_reply(struct raft_group *group, const struct raft_message *reply,
-		     struct raft_effects *effects)
+void raft_vote_reply(struct raft_group *group, const struct qr_message *reply,
+		     struct qr_effects *effects)
 {
 	qr_nodes from = qr_nodes_of(reply->from);
 
-	QR_ASSERT(reply->kind != RAFT_MESSAGE_VOTE_REPLY || reply->term == group->state.term);
+	QR_ASSERT(reply->kind != QR_MESSAGE_VOTE_REPLY || reply->term == group->state.term);
 	/* What was granted to this replica before it lost its log was granted for that log. */
 	if (!is_awaited(group, reply) || reply->round != group->state.life ||
-	    !raft_configuration_is_voter(&group->configuration, reply->from))
+	    !qr_configuration_is_voter(&group->configuration, reply->from))
 		return;
 	if (((group->votes_granted | group->votes_rejected) & from) != 0)
 		return;
@@ -249,12 +249,12 @@ void raft_vote_reply(struct raft_group *group, const struct raft_message *reply,
 
 /* The hard state of `generation` is on stable media. */
 void raft_vote_state_durable(struct raft_group *group, uint64_t generation,
-			     struct raft_effects *effects)
+			     struct qr_effects *effects)
 {
 	if (generation > group->state.generation || generation <= group->state_durable_generation)
 		return;
 	group->state_durable_generation = generation;
-	if (group->role != RAFT_CANDIDATE || generation != group->state.generation)
+	if (group->role != QR_ROLE_CANDIDATE || generation != group->state.generation)
 		return;
 	group->votes_granted |= qr_nodes_of(group->parameters.self);
 	tally(group, effects);

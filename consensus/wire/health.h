@@ -10,12 +10,12 @@
 #define QR_WIRE_HEALTH_H
 
 #include "consensus/base/codec.h"
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 
 #define WIRE_HEALTH_FIRST 0x80000000u /* added to the position of the first group wanted */
 #define WIRE_HEALTH_SPACE 0x40000000u /* added too, for the fields of form 2 */
 #define WIRE_HEALTH_GROUPS 8	      /* in one reply */
-#define WIRE_HEALTH_PEERS (RAFT_MEMBERS_MAX - 1)
+#define WIRE_HEALTH_PEERS (QR_MEMBERS_MAX - 1)
 #define WIRE_LAG_UNKNOWN UINT64_MAX
 
 enum wire_health_stage {

@@ -9,7 +9,7 @@
 #ifndef QR_WIRE_MEMBERS_H
 #define QR_WIRE_MEMBERS_H
 
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 #include "consensus/wire/wire.h"
 
 #define WIRE_CLOSE_FORMAT 3 /* the log format that CLOSE needs */
@@ -47,7 +47,7 @@ struct wire_members_reply {
 	qr_node leader; /* as this node believes; 0 unknown */
 	bool committed; /* the configuration is */
 	qr_index index; /* of the entry that brought it; 0: the group's first */
-	struct raft_configuration configuration;
+	struct qr_configuration configuration;
 	/* Only after CLOSE, or TELL with a format. Releases 0.1.0 and 0.2.0 leave them 0. */
 	uint8_t format;	     /* the newest that the answering node supports */
 	qr_node obstacle;    /* UNSUPPORTED: the member that prevents the format */

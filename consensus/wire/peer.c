@@ -4,7 +4,7 @@
  * table is docs/formats/wire.md.
  */
 #include "consensus/base/assert.h"
-#include "consensus/raft/raft.h"
+#include "consensus/contract/message.h"
 #include "consensus/wire/message.h"
 
 #define MISSING_BYTES 16
@@ -18,7 +18,7 @@ _Static_assert(2 * 8 + 2 * 4 + 8 == WIRE_FETCHED_BYTES, "the fixed fields of wha
  * The transport carries what a message promises; that what it requires is durable was the sender's
  * to see to, before it came here.
  */
-void wire_put_raft(struct qr_writer *writer, qr_group group, const struct raft_message *message)
+void wire_put_raft(struct qr_writer *writer, qr_group group, const struct qr_message *message)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_RAFT, group);
 
@@ -41,14 +41,14 @@ void wire_put_raft(struct qr_writer *writer, qr_group group, const struct raft_m
 	wire_message_end(writer, header, 0);
 }
 
-enum qr_error wire_get_raft(const struct wire_message *message, struct raft_message *ret_raft)
+enum qr_error wire_get_raft(const struct wire_message *message, struct qr_message *ret_raft)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct raft_message raft = {0};
+	struct qr_message raft = {0};
 
 	QR_ASSERT(message->type == WIRE_RAFT);
 
-	raft.kind = (enum raft_message_kind)wire_read_at_most(&reader, RAFT_MESSAGE_MAX);
+	raft.kind = (enum qr_message_kind)wire_read_at_most(&reader, QR_MESSAGE_MAX);
 	raft.reject = wire_read_bool(&reader);
 	raft.transfer = wire_read_bool(&reader);
 	raft.full = wire_read_bool(&reader);
@@ -64,9 +64,9 @@ enum qr_error wire_get_raft(const struct wire_message *message, struct raft_mess
 	raft.hint_index = qr_read_u64(&reader);
 	raft.hint_term = qr_read_u64(&reader);
 	raft.round = qr_read_u64(&reader);
-	wire_require(&reader, raft.kind >= RAFT_MESSAGE_PRE_VOTE);
+	wire_require(&reader, raft.kind >= QR_MESSAGE_PRE_VOTE);
 	/* A range of entries counts last - index of them. */
-	wire_require(&reader, raft.kind != RAFT_MESSAGE_APPEND || raft.last >= raft.index);
+	wire_require(&reader, raft.kind != QR_MESSAGE_APPEND || raft.last >= raft.index);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 

@@ -3,7 +3,7 @@
  * The byte table is docs/formats/wire.md.
  */
 #include "consensus/base/assert.h"
-#include "consensus/raft/raft.h"
+#include "consensus/contract/replica.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/message.h"
 

@@ -5,7 +5,7 @@
 #ifndef QR_WIRE_STATUS_H
 #define QR_WIRE_STATUS_H
 
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 #include "consensus/wire/health.h"
 #include "consensus/wire/wire.h"
 
@@ -54,7 +54,7 @@ struct wire_status_peer {
 
 struct wire_status_group {
 	qr_group group;
-	uint8_t role; /* enum raft_role, or WIRE_ROLE_NON_VOTER */
+	uint8_t role; /* enum qr_role, or WIRE_ROLE_NON_VOTER */
 	qr_node leader;
 	uint8_t condition; /* enum qr_error: OK, POISONED, CORRUPT, NO_SPACE */
 	uint8_t durability;
@@ -67,7 +67,7 @@ struct wire_status_group {
 	uint64_t log_bytes; /* of the log from its start on */
 	uint32_t sessions;
 	uint64_t elections;
-	struct raft_configuration configuration; /* in force here, committed or not */
+	struct qr_configuration configuration; /* in force here, committed or not */
 	uint32_t peer_count;
 	struct wire_status_peer peers[WIRE_STATUS_PEERS];
 };

@@ -141,13 +141,13 @@ QR_MUST_USE enum qr_error wire_next(struct qr_reader *messages, struct wire_mess
 
 /* ---- peers ---- */
 
-struct raft_message;
+struct qr_message;
 
 /** RAFT: every consensus message except entries, which travel as fragments. */
-void wire_put_raft(struct qr_writer *writer, qr_group group, const struct raft_message *message);
+void wire_put_raft(struct qr_writer *writer, qr_group group, const struct qr_message *message);
 /** Fills all but from and to. Errors: QR_MALFORMED. */
 QR_MUST_USE enum qr_error wire_get_raft(const struct wire_message *message,
-					struct raft_message *ret_raft);
+					struct qr_message *ret_raft);
 
 /*
  * FRAGMENT: bytes [offset, offset + bulk) of the entry at `index`, and all that a receiver needs to

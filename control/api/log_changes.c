@@ -14,7 +14,7 @@
 #include "control/gate/gate.h"
 #include "control/membership/report.h"
 
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 #include "dataplane/config/keys.h"
 
 #include <stdio.h>
@@ -84,7 +84,7 @@ static const struct ctl_field new_log[] = {
 	MEMBER(TEXT, durability, .words = CTL_WORDS("quorum")),
 	MEMBER(WHOLE, partitions, .max = CTL_STATE_GROUPS_MAX,
 	       .about = "All logs together have at most 4096"),
-	MEMBER(WHOLE, replicas, .max = RAFT_VOTERS_MAX,
+	MEMBER(WHOLE, replicas, .max = QR_VOTERS_MAX,
 	       .about = "Of each partition. Without it and 'nodes': 3, or as many as there are "
 			"nodes"),
 	MEMBER(NODES, nodes, .typed = CTL_API_TYPED_NODES,

@@ -32,7 +32,7 @@ static const struct ctl_replica *best_replica(const struct ctl_cluster *cluster,
 /* "down": nobody leads it; "degraded": a voter is away or not well, so less may fail. */
 static const char *health_of(const struct ctl_member_view *view, const struct ctl_replica *leader)
 {
-	const struct raft_configuration *members = &view->members.configuration;
+	const struct qr_configuration *members = &view->members.configuration;
 
 	if (leader == NULL)
 		return "down";
@@ -125,7 +125,7 @@ static json_t *partition_json(const struct ctl_picture *picture, const char *log
 	const struct ctl_member_view *view = ctl_member_views_find(&picture->members, group);
 	bool known = view != NULL && view->source != 0;
 	bool led = known && leader != NULL;
-	qr_nodes members = known ? raft_configuration_members(&view->members.configuration) : hosts;
+	qr_nodes members = known ? qr_configuration_members(&view->members.configuration) : hosts;
 	qr_nodes missing = missing_of(picture->cluster, group, members);
 
 	return CTL_OBJECT(PARTITION);

@@ -16,13 +16,13 @@
 
 #define GROUP(X)                                                                                   \
 	X(TEXT, quorum, "How many are needed, and what may fail", text)                            \
-	X(NODES, standby, "", view->hosts & ~raft_configuration_members(configuration))
+	X(NODES, standby, "", view->hosts & ~qr_configuration_members(configuration))
 static const struct ctl_resource group_resource =
 	CTL_RESOURCE("PartitionMembers", GROUP, .base = &ctl_member_group);
 
 static json_t *view_json(const struct ctl_cluster *cluster, const struct ctl_member_view *view)
 {
-	const struct raft_configuration *configuration = &view->members.configuration;
+	const struct qr_configuration *configuration = &view->members.configuration;
 	json_t *object = ctl_member_report_view_json(cluster, view);
 	char *text;
 

@@ -145,7 +145,7 @@ static json_int_t highest_node(const struct ctl_daemon *daemon)
 	for (uint32_t i = 0; i < picture->cluster->replica_count; i++) {
 		const struct wire_status_group *group = &picture->cluster->replicas[i].group;
 
-		known |= raft_configuration_members(&group->configuration);
+		known |= qr_configuration_members(&group->configuration);
 		for (uint32_t p = 0; p < group->peer_count; p++)
 			known |= qr_nodes_of(group->peers[p].node);
 	}
@@ -200,7 +200,7 @@ static bool is_member(const struct ctl_http_call *call, qr_node node)
 	for (uint32_t i = 0; i < picture->members.count && name == NULL; i++) {
 		const struct ctl_member_view *view = &picture->members.views[i];
 
-		if (qr_nodes_has(raft_configuration_members(&view->members.configuration), node))
+		if (qr_nodes_has(qr_configuration_members(&view->members.configuration), node))
 			name = ctl_health_group_name(picture->cluster, view->group);
 	}
 	ctl_watch_release(call->daemon->watch, picture);

@@ -597,10 +597,10 @@ bool ctl_cluster_uses(const struct ctl_cluster *cluster, qr_node node)
 {
 	for (uint32_t i = 0; i < cluster->partition_count; i++) {
 		const struct wire_partition *partition = &cluster->partitions[i];
-		const struct raft_configuration *members =
+		const struct qr_configuration *members =
 			ctl_cluster_members(cluster, partition->group);
 
-		if (qr_nodes_has(members != NULL ? raft_configuration_members(members)
+		if (qr_nodes_has(members != NULL ? qr_configuration_members(members)
 						 : partition->replicas,
 				 node))
 			return true;
@@ -620,7 +620,7 @@ bool ctl_cluster_is_silent(const struct ctl_cluster *cluster)
 /* Logs are created through the control log, so nodes without its quorum may have missed one. */
 bool ctl_cluster_lists_all_logs(const struct ctl_cluster *cluster)
 {
-	const struct raft_configuration *control = ctl_cluster_members(cluster, 0);
+	const struct qr_configuration *control = ctl_cluster_members(cluster, 0);
 	qr_nodes present = 0;
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
@@ -631,7 +631,7 @@ bool ctl_cluster_lists_all_logs(const struct ctl_cluster *cluster)
 		return false;
 	if (control == NULL)
 		return ctl_cluster_partition(cluster, 0) == NULL;
-	return raft_configuration_has_quorum(control, present);
+	return qr_configuration_has_quorum(control, present);
 }
 
 void ctl_cluster_complain_of_doubt(const struct ctl_cluster *cluster, const char *kind,
@@ -722,8 +722,7 @@ const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, 
 	}
 	/* a leader that was cut off may still believe in itself: a quorum decides */
 	followers |= qr_nodes_of(leader->node);
-	return raft_configuration_has_quorum(&leader->group.configuration, followers) ? leader
-										      : NULL;
+	return qr_configuration_has_quorum(&leader->group.configuration, followers) ? leader : NULL;
 }
 
 static const char *role_name(uint8_t role)
@@ -736,8 +735,8 @@ static const char *role_name(uint8_t role)
 	return role <= WIRE_ROLE_NON_VOTER ? roles[role] : "unknown";
 }
 
-const struct raft_configuration *ctl_cluster_members(const struct ctl_cluster *cluster,
-						     qr_group group)
+const struct qr_configuration *ctl_cluster_members(const struct ctl_cluster *cluster,
+						   qr_group group)
 {
 	const struct ctl_replica *best = ctl_cluster_leader(cluster, group);
 
@@ -780,8 +779,7 @@ uint64_t ctl_cluster_lag(const struct ctl_replica *leader, qr_node node)
 
 const char *ctl_cluster_role(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
 {
-	const struct raft_configuration *members =
-		ctl_cluster_members(cluster, replica->group.group);
+	const struct qr_configuration *members = ctl_cluster_members(cluster, replica->group.group);
 	bool leads = replica->group.role == CTL_ROLE_LEADER;
 
 	if (leads || replica->group.role == WIRE_ROLE_NON_VOTER)
@@ -791,7 +789,7 @@ const char *ctl_cluster_role(const struct ctl_cluster *cluster, const struct ctl
 			       ? "standby"
 			       : role_name(replica->group.role);
 	}
-	if (!qr_nodes_has(raft_configuration_members(members), replica->node))
+	if (!qr_nodes_has(qr_configuration_members(members), replica->node))
 		return "standby"; /* whatever it believes: who was removed is not told */
 	return qr_nodes_has(members->learners, replica->node) ? "learner"
 							      : role_name(replica->group.role);

@@ -105,8 +105,8 @@ const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, 
  * Who belongs to the group, as its leader says, or without one the replica with most of the log
  * that knows it. NULL: nobody who answers does.
  */
-const struct raft_configuration *ctl_cluster_members(const struct ctl_cluster *cluster,
-						     qr_group group);
+const struct qr_configuration *ctl_cluster_members(const struct ctl_cluster *cluster,
+						   qr_group group);
 /** What the group's leader knows of a member; NULL: it did not say. */
 const struct wire_health_peer *ctl_cluster_follower(const struct ctl_replica *leader, qr_node node);
 /** How much of the log the member lacks, as its leader knows; or WIRE_LAG_UNKNOWN. */

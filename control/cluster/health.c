@@ -315,7 +315,7 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 
 	for (uint32_t i = 0; i < cluster->partition_count; i++) {
 		const struct wire_partition *partition = &cluster->partitions[i];
-		const struct raft_configuration *members =
+		const struct qr_configuration *members =
 			ctl_cluster_members(cluster, partition->group);
 		qr_nodes present = 0;
 		qr_nodes lost = 0;
@@ -369,7 +369,7 @@ static void find_missing(const struct ctl_cluster *cluster, struct ctl_findings 
 {
 	for (uint32_t i = 0; i < cluster->partition_count; i++) {
 		const struct wire_partition *partition = &cluster->partitions[i];
-		const struct raft_configuration *members =
+		const struct qr_configuration *members =
 			ctl_cluster_members(cluster, partition->group);
 
 		for (uint32_t m = 0; members != NULL && m < cluster->member_count; m++) {
@@ -495,7 +495,7 @@ static void find_non_voters(const struct ctl_cluster *cluster, struct ctl_findin
 
 		/* Who was removed and hosts it again belongs to nobody yet: nothing is wrong. */
 		if (replica->group.role == WIRE_ROLE_NON_VOTER &&
-		    !raft_configuration_is_waiting(&replica->group.configuration))
+		    !qr_configuration_is_waiting(&replica->group.configuration))
 			find_non_voter(cluster, replica, findings);
 	}
 }
@@ -531,7 +531,7 @@ static enum failing judge(const struct ctl_replica *leader, const struct ctl_rep
 
 	if (leader == replica || replica->group.condition != QR_OK ||
 	    replica->group.role == WIRE_ROLE_NON_VOTER ||
-	    !qr_nodes_has(raft_configuration_members(&leader->group.configuration), replica->node))
+	    !qr_nodes_has(qr_configuration_members(&leader->group.configuration), replica->node))
 		return FAILING_NOT;
 	if (follower == NULL)
 		return heard || hears(replica, leader) ? FAILING_NOT : FAILING_DEAF;

@@ -229,8 +229,8 @@ static json_t *followers_array(const struct ctl_replica *leader)
 
 	if (leader == NULL)
 		return array;
-	members = raft_configuration_members(&leader->group.configuration) &
-		  ~qr_nodes_of(leader->node);
+	members =
+		qr_configuration_members(&leader->group.configuration) & ~qr_nodes_of(leader->node);
 	while (members != 0) {
 		qr_node node = qr_nodes_take(&members);
 
@@ -288,8 +288,8 @@ static bool is_steady(const struct ctl_cluster *cluster, const struct wire_parti
 		plain |= qr_nodes_of(replica->node);
 	}
 	return plain == partition->replicas &&
-	       raft_configuration_equal(&leader->group.configuration,
-					&(struct raft_configuration){.voters = plain});
+	       qr_configuration_equal(&leader->group.configuration,
+				      &(struct qr_configuration){.voters = plain});
 }
 
 json_t *ctl_status_group_json(const struct ctl_cluster *cluster, qr_group group, bool brief)

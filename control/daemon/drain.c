@@ -163,7 +163,7 @@ static void leave_untaken(struct ctl_drain *drain, const struct ctl_member_view 
 {
 	const struct ctl_attempt *attempt = ctl_drain_attempt(drain, view->group);
 
-	if (!qr_nodes_has(raft_configuration_members(&view->members.configuration), drain->node)) {
+	if (!qr_nodes_has(qr_configuration_members(&view->members.configuration), drain->node)) {
 		ctl_drain_fail(drain, view->group,
 			       ctl_heap_print("it has one voter fewer, and no other node can be "
 					      "one: resume or add a node, and drain node %u again",

@@ -38,7 +38,7 @@ static const struct ctl_operation *drain_of(const struct ctl_state *state, qr_gr
 static bool lacks_newcomer(const struct ctl_round *round, const struct ctl_member_view *view,
 			   qr_node node)
 {
-	const struct raft_configuration *now = &view->members.configuration;
+	const struct qr_configuration *now = &view->members.configuration;
 	qr_nodes among = ~now->voters;
 	bool certain = ctl_member_view_is_certain(round->picture->cluster, view);
 	const struct ctl_operation *drain;
@@ -68,7 +68,7 @@ static bool is_deleted(const struct ctl_round *round, qr_group group)
 bool ctl_drain_concerns(const struct ctl_round *round, const struct ctl_member_view *view,
 			qr_node node)
 {
-	qr_nodes among = raft_configuration_members(&view->members.configuration);
+	qr_nodes among = qr_configuration_members(&view->members.configuration);
 
 	if (!ctl_member_view_is_certain(round->picture->cluster, view))
 		among |= view->hosts;
@@ -134,7 +134,7 @@ static qr_nodes planned_for(const struct ctl_state *state, qr_group group, qr_no
 static qr_node standby_for(const struct ctl_state *state, const struct ctl_placement *placement,
 			   const struct ctl_member_view *view)
 {
-	const struct raft_configuration *members = &view->members.configuration;
+	const struct qr_configuration *members = &view->members.configuration;
 	qr_nodes waiting = view->hosts & placement->among & ~members->voters;
 	/* Other learners are to stay what they are. */
 	qr_nodes filled = waiting & members->learners & newcomers(state, view->group, 0);
@@ -165,7 +165,7 @@ static qr_node find_node(const struct ctl_state *state, const struct ctl_placeme
 static unsigned voters_with(const struct ctl_state *state, const struct ctl_member_view *view,
 			    qr_node node)
 {
-	const struct raft_configuration *now = &view->members.configuration;
+	const struct qr_configuration *now = &view->members.configuration;
 	const struct ctl_operation *drain;
 
 	if (qr_nodes_has(now->voters, node))

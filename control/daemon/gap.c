@@ -100,7 +100,7 @@ static qr_nodes members_of(const struct ctl_picture *picture, qr_group group)
 
 	if (view == NULL || !ctl_member_view_is_certain(picture->cluster, view))
 		return ~(qr_nodes)0;
-	return raft_configuration_members(&view->members.configuration);
+	return qr_configuration_members(&view->members.configuration);
 }
 
 static qr_nodes removed_nodes(const struct ctl_state *state)

@@ -27,8 +27,8 @@
 static bool is_wanted(const struct ctl_state *state, const char *log,
 		      const struct ctl_member_view *view)
 {
-	const struct raft_configuration *now = &view->members.configuration;
-	qr_nodes members = raft_configuration_members(now);
+	const struct qr_configuration *now = &view->members.configuration;
+	qr_nodes members = qr_configuration_members(now);
 
 	for (uint32_t i = 0; i < ctl_state_operation_count(state); i++) {
 		const struct ctl_operation *operation = ctl_state_operation(state, i);
@@ -54,7 +54,7 @@ static bool is_wanted(const struct ctl_state *state, const char *log,
 static bool judge(const struct ctl_state *state, const struct ctl_cluster *cluster,
 		  const struct ctl_member_view *view, struct ctl_wrong_hosts *ret_wrong)
 {
-	qr_nodes members = raft_configuration_members(&view->members.configuration);
+	qr_nodes members = qr_configuration_members(&view->members.configuration);
 	const struct ctl_state_log *log;
 	uint32_t partition = 0;
 	qr_nodes hosts;

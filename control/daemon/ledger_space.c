@@ -43,7 +43,7 @@ bool ctl_control_is_urgent(const void *state, const struct ctl_ledger_record *re
 /* Releases the picture. True if it shows that no quorum of the control log has space. */
 static bool shows_full(struct ctl_watch *watch, const struct ctl_picture *picture)
 {
-	const struct raft_configuration *members;
+	const struct qr_configuration *members;
 	qr_nodes with_space = ~(qr_nodes)0;
 	bool is_full;
 
@@ -54,7 +54,7 @@ static bool shows_full(struct ctl_watch *watch, const struct ctl_picture *pictur
 			with_space &= ~qr_nodes_of(replica->node);
 	}
 	members = ctl_cluster_members(picture->cluster, WIRE_CONTROL_GROUP);
-	is_full = members != NULL && !raft_configuration_has_quorum(members, with_space);
+	is_full = members != NULL && !qr_configuration_has_quorum(members, with_space);
 	ctl_watch_release(watch, picture);
 	return is_full;
 }

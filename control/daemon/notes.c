@@ -68,7 +68,7 @@ bool ctl_task_note_leaders(struct ctl_task *task, const struct ctl_round *round)
 static unsigned new_voters(const struct ctl_task *task, const struct ctl_member_view *view,
 			   unsigned noted)
 {
-	const struct raft_configuration *now = &view->members.configuration;
+	const struct qr_configuration *now = &view->members.configuration;
 	unsigned voters = qr_nodes_count(now->voters);
 
 	if (!ctl_member_view_is_led(view) || !ctl_member_view_is_settled(view) ||

@@ -119,7 +119,7 @@ static char *absence_of(const struct ctl_task *task, const struct ctl_member_wor
 {
 	const struct ctl_member_view *view = ctl_member_change_view(&task->change, work);
 	qr_nodes absent = task->order.change.nodes & ~view->present &
-			  ~raft_configuration_members(&view->members.configuration);
+			  ~qr_configuration_members(&view->members.configuration);
 
 	if (absent != 0 && !ctl_member_plan_is_forced(&task->order.change)) {
 		return ctl_heap_print(

@@ -197,7 +197,7 @@ static char *stalled(const struct ctl_member_changes *change, const struct ctl_m
 		     qr_nodes nodes, qr_index match)
 {
 	const struct ctl_change *goal = &change->order->change;
-	qr_nodes members = raft_configuration_members(&view->members.configuration);
+	qr_nodes members = qr_configuration_members(&view->members.configuration);
 	qr_index last = view->leader->group.last;
 	bool old_is_gone = goal->verb == CTL_CHANGE_REPLACE && !qr_nodes_has(members, goal->old);
 	struct ctl_nodes_text text = ctl_units_nodes(nodes);
@@ -418,7 +418,7 @@ static void finish(const struct ctl_member_changes *change, struct ctl_member_wo
 static void advance(struct ctl_member_changes *change, struct ctl_member_work *work, qr_ns now)
 {
 	const struct ctl_member_view *view = ctl_member_change_view(change, work);
-	const struct raft_configuration *configuration;
+	const struct qr_configuration *configuration;
 	struct ctl_member_step step;
 
 	if (view == NULL) {
@@ -439,8 +439,7 @@ static void advance(struct ctl_member_changes *change, struct ctl_member_work *w
 		return;
 	}
 	configuration = &view->members.configuration;
-	work->past.joined |=
-		change->order->change.nodes & raft_configuration_members(configuration);
+	work->past.joined |= change->order->change.nodes & qr_configuration_members(configuration);
 	work->past.old_first = ctl_member_change_old_first(change, work);
 	if (change->order->change.verb == CTL_CHANGE_REPLACE &&
 	    qr_nodes_has(configuration->voters, change->order->change.old))

@@ -31,8 +31,8 @@ struct ctl_member_order {
 struct ctl_member_work {
 	char *name; /* "events/0" */
 	qr_group group;
-	struct raft_configuration basis; /* the plan's, not joint */
-	struct raft_configuration seen;	 /* in force and committed, at the last look */
+	struct qr_configuration basis; /* the plan's, not joint */
+	struct qr_configuration seen;  /* in force and committed, at the last look */
 	struct ctl_member_plan plan;
 	struct ctl_member_past past;
 	struct ctl_member_pace pace;

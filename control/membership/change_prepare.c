@@ -82,7 +82,7 @@ static qr_nodes voteless(const struct ctl_member_changes *change,
 
 static qr_nodes unheard(const struct ctl_member_view *view)
 {
-	const struct raft_configuration *configuration = &view->members.configuration;
+	const struct qr_configuration *configuration = &view->members.configuration;
 
 	return (configuration->voters | configuration->voters_outgoing) & ~view->up;
 }
@@ -144,7 +144,7 @@ char *ctl_member_change_strangers(const struct ctl_member_changes *change)
 		const struct ctl_member_view *view =
 			ctl_member_change_view(change, &change->works[i]);
 
-		strangers &= ~raft_configuration_members(&view->members.configuration);
+		strangers &= ~qr_configuration_members(&view->members.configuration);
 	}
 	if (goal->verb != CTL_CHANGE_REMOVE || strangers == 0 || strangers == goal->nodes)
 		return NULL;

@@ -19,7 +19,7 @@ static struct ctl_member_step problem_of(enum ctl_member_problem problem, qr_nod
 	return (struct ctl_member_step){.problem = problem, .nodes = nodes};
 }
 
-static struct ctl_member_step change_to(const struct raft_configuration *now, qr_nodes nodes,
+static struct ctl_member_step change_to(const struct qr_configuration *now, qr_nodes nodes,
 					qr_nodes voters, qr_nodes learners)
 {
 	struct ctl_member_step step = {
@@ -30,9 +30,9 @@ static struct ctl_member_step change_to(const struct raft_configuration *now, qr
 
 	if (voters == 0)
 		return problem_of(CTL_MEMBER_LAST_VOTER, now->voters);
-	if (qr_nodes_count(voters) > RAFT_VOTERS_MAX)
+	if (qr_nodes_count(voters) > QR_VOTERS_MAX)
 		return problem_of(CTL_MEMBER_TOO_MANY_VOTERS, nodes);
-	if (!raft_configuration_towards(now, voters, learners, &step.next))
+	if (!qr_configuration_towards(now, voters, learners, &step.next))
 		return problem_of(CTL_MEMBER_TOO_MANY, nodes);
 	return step;
 }
@@ -44,9 +44,9 @@ static struct ctl_member_step done(void)
 
 /* `left` have not come as far as they shall: in, filled, promoted. */
 static struct ctl_member_step take_in(const struct ctl_member_past *past,
-				      const struct raft_configuration *now, qr_nodes left)
+				      const struct qr_configuration *now, qr_nodes left)
 {
-	qr_nodes missing = left & ~raft_configuration_members(now);
+	qr_nodes missing = left & ~qr_configuration_members(now);
 
 	if ((missing & past->joined) != 0)
 		return problem_of(CTL_MEMBER_WAS_REMOVED, missing & past->joined);
@@ -57,7 +57,7 @@ static struct ctl_member_step take_in(const struct ctl_member_past *past,
 
 static struct ctl_member_step next_of_add(const struct ctl_change *goal,
 					  const struct ctl_member_past *past,
-					  const struct raft_configuration *now)
+					  const struct qr_configuration *now)
 {
 	qr_nodes reached = goal->nodes & (goal->learner ? now->learners : now->voters);
 	qr_nodes left = goal->nodes & ~reached;
@@ -75,7 +75,7 @@ static struct ctl_member_step next_of_add(const struct ctl_change *goal,
 
 static struct ctl_member_step next_of_promote(const struct ctl_change *goal,
 					      const struct ctl_member_past *past,
-					      const struct raft_configuration *now)
+					      const struct qr_configuration *now)
 {
 	qr_nodes left = goal->nodes & ~now->voters;
 	qr_nodes strangers = left & ~now->learners;
@@ -91,9 +91,9 @@ static struct ctl_member_step next_of_promote(const struct ctl_change *goal,
 
 static struct ctl_member_step next_of_remove(const struct ctl_change *goal,
 					     const struct ctl_member_past *past,
-					     const struct raft_configuration *now)
+					     const struct qr_configuration *now)
 {
-	qr_nodes left = goal->nodes & raft_configuration_members(now);
+	qr_nodes left = goal->nodes & qr_configuration_members(now);
 
 	if (left == 0)
 		return past->begun ? done() : problem_of(CTL_MEMBER_IS_NO_MEMBER, goal->nodes);
@@ -102,12 +102,12 @@ static struct ctl_member_step next_of_remove(const struct ctl_change *goal,
 
 static struct ctl_member_step next_of_replace(const struct ctl_change *goal,
 					      const struct ctl_member_past *past,
-					      const struct raft_configuration *now)
+					      const struct qr_configuration *now)
 {
 	qr_nodes old = qr_nodes_of(goal->old);
 	qr_nodes left = goal->nodes & ~now->voters;
 
-	bool gone = (raft_configuration_members(now) & old) == 0;
+	bool gone = (qr_configuration_members(now) & old) == 0;
 
 	if (left == 0 && gone)
 		return past->begun ? done() : problem_of(CTL_MEMBER_IS_VOTER, goal->nodes);
@@ -124,7 +124,7 @@ static struct ctl_member_step next_of_replace(const struct ctl_change *goal,
 
 static struct ctl_member_step next_of(const struct ctl_change *goal,
 				      const struct ctl_member_past *past,
-				      const struct raft_configuration *now)
+				      const struct qr_configuration *now)
 {
 	switch (goal->verb) {
 	case CTL_CHANGE_ADD:
@@ -146,7 +146,7 @@ static struct ctl_member_step next_of(const struct ctl_change *goal,
  */
 static struct ctl_member_step after_fill(const struct ctl_change *goal,
 					 const struct ctl_member_past *past,
-					 const struct raft_configuration *now, qr_nodes filled)
+					 const struct qr_configuration *now, qr_nodes filled)
 {
 	qr_nodes gone = goal->verb == CTL_CHANGE_REPLACE ? qr_nodes_of(goal->old) : 0;
 
@@ -163,11 +163,11 @@ static struct ctl_member_step after_fill(const struct ctl_change *goal,
 
 struct ctl_member_step ctl_member_plan_next(const struct ctl_change *goal,
 					    const struct ctl_member_past *past,
-					    const struct raft_configuration *now)
+					    const struct qr_configuration *now)
 {
 	struct ctl_member_step step = next_of(goal, past, now);
 
-	QR_ASSERT(!raft_configuration_is_joint(now));
+	QR_ASSERT(!qr_configuration_is_joint(now));
 	if (step.problem == CTL_MEMBER_FINE && step.action == CTL_MEMBER_FILL) {
 		struct ctl_member_step change = after_fill(goal, past, now, step.nodes);
 
@@ -185,19 +185,18 @@ bool ctl_member_plan_is_reached(enum ctl_member_problem problem)
 	       problem == CTL_MEMBER_IS_NO_MEMBER;
 }
 
-bool ctl_member_plan_is_overtaken(const struct ctl_change *goal,
-				  const struct raft_configuration *now)
+bool ctl_member_plan_is_overtaken(const struct ctl_change *goal, const struct qr_configuration *now)
 {
 	return goal->verb == CTL_CHANGE_REPLACE && (goal->nodes & ~now->voters) == 0 &&
 	       qr_nodes_has(now->voters, goal->old);
 }
 
-bool ctl_member_plan_lacks_voter(unsigned before, const struct raft_configuration *now)
+bool ctl_member_plan_lacks_voter(unsigned before, const struct qr_configuration *now)
 {
 	return qr_nodes_count(now->voters) < before;
 }
 
-void ctl_member_plan_make(const struct ctl_change *goal, const struct raft_configuration *now,
+void ctl_member_plan_make(const struct ctl_change *goal, const struct qr_configuration *now,
 			  bool old_first, struct ctl_member_plan *ret_plan)
 {
 	struct ctl_member_past past = {
@@ -243,13 +242,13 @@ static struct ctl_member_majority majority_of(qr_nodes voters, qr_nodes up)
 	};
 }
 
-unsigned ctl_member_plan_majorities(const struct raft_configuration *configuration, qr_nodes up,
+unsigned ctl_member_plan_majorities(const struct qr_configuration *configuration, qr_nodes up,
 				    struct ctl_member_majority ret_majorities[2])
 {
-	bool has = raft_configuration_has_quorum(configuration, up);
+	bool has = qr_configuration_has_quorum(configuration, up);
 
 	ret_majorities[0] = majority_of(configuration->voters, up);
-	if (!raft_configuration_is_joint(configuration)) {
+	if (!qr_configuration_is_joint(configuration)) {
 		QR_ASSERT(has == (ret_majorities[0].spare >= 0));
 		return 1;
 	}
@@ -264,7 +263,7 @@ struct ctl_member_risk ctl_member_plan_risk(const struct ctl_change *goal,
 	QR_ASSERT(step->action != CTL_MEMBER_DONE); /* of a fill: the change after it */
 	return (struct ctl_member_risk){
 		.away = goal->verb == CTL_CHANGE_REMOVE ? 0 : goal->nodes & step->nodes & ~up,
-		.no_quorum = !raft_configuration_has_quorum(&step->next, up),
+		.no_quorum = !qr_configuration_has_quorum(&step->next, up),
 	};
 }
 

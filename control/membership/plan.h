@@ -6,8 +6,8 @@
 #ifndef CTL_MEMBERSHIP_PLAN_H
 #define CTL_MEMBERSHIP_PLAN_H
 
+#include "consensus/base/configuration.h"
 #include "consensus/base/error.h"
-#include "consensus/raft/configuration.h"
 #include "control/base/change.h"
 
 /** What this command has seen and done so far: the same configuration means another thing then. */
@@ -53,10 +53,10 @@ enum ctl_member_action {
 struct ctl_member_step {
 	enum ctl_member_problem problem; /* not FINE: there is no step */
 	enum ctl_member_action action;
-	qr_nodes nodes;			  /* of the problem, or that the step is about */
-	bool early;			  /* CHANGE: the old one goes before the new one votes */
-	struct raft_configuration next;	  /* CHANGE: in force first, joint where voters change */
-	struct raft_configuration target; /* CHANGE: in force in the end */
+	qr_nodes nodes;			/* of the problem, or that the step is about */
+	bool early;			/* CHANGE: the old one goes before the new one votes */
+	struct qr_configuration next;	/* CHANGE: in force first, joint where voters change */
+	struct qr_configuration target; /* CHANGE: in force in the end */
 };
 
 /** Whether it brings nodes in that were no members. */
@@ -68,7 +68,7 @@ static inline bool ctl_member_plan_takes_in(const struct ctl_change *goal)
 /** @param now  not joint. */
 struct ctl_member_step ctl_member_plan_next(const struct ctl_change *goal,
 					    const struct ctl_member_past *past,
-					    const struct raft_configuration *now);
+					    const struct qr_configuration *now);
 
 /** Whether the problem is that all is as it shall be: in other groups it may not be. */
 bool ctl_member_plan_is_reached(enum ctl_member_problem problem);
@@ -78,11 +78,11 @@ bool ctl_member_plan_is_reached(enum ctl_member_problem problem);
  * that one away would leave a voter fewer than before. CTL_MEMBER_BOTH_VOTE.
  */
 bool ctl_member_plan_is_overtaken(const struct ctl_change *goal,
-				  const struct raft_configuration *now);
+				  const struct qr_configuration *now);
 
 /** Whether a voter that went first still lacks who comes in its place.
  * @param before  as ctl_member_past.voters. */
-bool ctl_member_plan_lacks_voter(unsigned before, const struct raft_configuration *now);
+bool ctl_member_plan_lacks_voter(unsigned before, const struct qr_configuration *now);
 
 #define CTL_MEMBER_STEPS_MAX 5
 
@@ -92,11 +92,11 @@ struct ctl_member_plan {
 	qr_nodes nodes;			 /* of the problem */
 	unsigned step_count;
 	struct ctl_member_step steps[CTL_MEMBER_STEPS_MAX];
-	struct raft_configuration after;
+	struct qr_configuration after;
 };
 
 /** @param old_first  as in ctl_member_past. */
-void ctl_member_plan_make(const struct ctl_change *goal, const struct raft_configuration *now,
+void ctl_member_plan_make(const struct ctl_change *goal, const struct qr_configuration *now,
 			  bool old_first, struct ctl_member_plan *ret_plan);
 
 /* ---- quorums ---- */
@@ -110,7 +110,7 @@ struct ctl_member_majority {
 };
 
 /** @return how many there are: 1, or 2 when joint. `ret_majorities[0]` is the incoming one. */
-unsigned ctl_member_plan_majorities(const struct raft_configuration *configuration, qr_nodes up,
+unsigned ctl_member_plan_majorities(const struct qr_configuration *configuration, qr_nodes up,
 				    struct ctl_member_majority ret_majorities[2]);
 
 /** Why a step had better not be taken with the nodes that are up. */

@@ -12,9 +12,9 @@
 
 /* ---- configurations and quorums ---- */
 
-char *ctl_member_report_configuration(const struct raft_configuration *configuration)
+char *ctl_member_report_configuration(const struct qr_configuration *configuration)
 {
-	bool joint = raft_configuration_is_joint(configuration);
+	bool joint = qr_configuration_is_joint(configuration);
 
 	return ctl_heap_print("voters %s%s%s%s, learners %s",
 			      ctl_units_nodes(configuration->voters).text, joint ? " and " : "",
@@ -85,7 +85,7 @@ static char *majority_text(const struct ctl_member_majority *majority)
 	return text;
 }
 
-char *ctl_member_report_quorum(const struct raft_configuration *configuration, qr_nodes up)
+char *ctl_member_report_quorum(const struct qr_configuration *configuration, qr_nodes up)
 {
 	struct ctl_member_majority majorities[2];
 	unsigned count = ctl_member_plan_majorities(configuration, up, majorities);
@@ -104,8 +104,8 @@ char *ctl_member_report_quorum(const struct raft_configuration *configuration, q
 
 /* ---- steps ---- */
 
-char *ctl_member_report_step(const struct ctl_member_step *step,
-			     const struct raft_configuration *now, qr_ns kept_up)
+char *ctl_member_report_step(const struct ctl_member_step *step, const struct qr_configuration *now,
+			     qr_ns kept_up)
 {
 	struct ctl_nodes_text nodes = ctl_units_nodes(step->nodes);
 
@@ -115,7 +115,7 @@ char *ctl_member_report_step(const struct ctl_member_step *step,
 					     "have] kept up for %s",
 					     nodes.text, ctl_units_duration(kept_up).text);
 	}
-	if (raft_configuration_is_joint(&step->next)) {
+	if (qr_configuration_is_joint(&step->next)) {
 		return ctl_heap_print("voters %s become %s, over a joint configuration that needs "
 				      "a majority of each%s",
 				      ctl_units_nodes(now->voters).text,
@@ -211,11 +211,11 @@ char *ctl_member_report_problem(const struct ctl_change *goal, enum ctl_member_p
 	case CTL_MEMBER_TOO_MANY_VOTERS:
 		return ctl_heap_print("there would be more than %d voters: add it with --learner, "
 				      "or remove one first ('quorate member list %s')",
-				      RAFT_VOTERS_MAX, log);
+				      QR_VOTERS_MAX, log);
 	case CTL_MEMBER_TOO_MANY:
 		return ctl_heap_print("there would be more than %d members: remove one first "
 				      "('quorate member list %s')",
-				      RAFT_MEMBERS_MAX, log);
+				      QR_MEMBERS_MAX, log);
 	case CTL_MEMBER_FINE:
 	case CTL_MEMBER_IS_VOTER:
 	case CTL_MEMBER_IS_LEARNER:
@@ -366,7 +366,7 @@ const struct ctl_resource ctl_member_state =
 		     .about = "A configuration and its majorities: one, or two while voters change",
 		     .base = &ctl_member_configuration);
 
-json_t *ctl_member_report_configuration_json(const struct raft_configuration *configuration)
+json_t *ctl_member_report_configuration_json(const struct qr_configuration *configuration)
 {
 	return CTL_OBJECT(CONFIGURATION);
 }
@@ -376,7 +376,7 @@ static json_t *quorum_json(const struct ctl_member_majority *majority)
 	return CTL_OBJECT(QUORUM);
 }
 
-json_t *ctl_member_report_state_json(const struct raft_configuration *configuration, qr_nodes up)
+json_t *ctl_member_report_state_json(const struct qr_configuration *configuration, qr_nodes up)
 {
 	struct ctl_member_majority majorities[2];
 	unsigned count = ctl_member_plan_majorities(configuration, up, majorities);

@@ -20,12 +20,12 @@ extern const struct ctl_resource ctl_member_plan;
 char *ctl_member_report_say(qr_nodes nodes, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 /** "voters 1,2,3, learners 4"; joint: "voters 1,2,4 and 1,2,3 (joint)". */
-char *ctl_member_report_configuration(const struct raft_configuration *configuration);
+char *ctl_member_report_configuration(const struct qr_configuration *configuration);
 /** "2 of 1,2,3 (3 does not answer); stops when any 1 of 1,2 fails". */
-char *ctl_member_report_quorum(const struct raft_configuration *configuration, qr_nodes up);
+char *ctl_member_report_quorum(const struct qr_configuration *configuration, qr_nodes up);
 /** What a step does. */
-char *ctl_member_report_step(const struct ctl_member_step *step,
-			     const struct raft_configuration *now, qr_ns kept_up);
+char *ctl_member_report_step(const struct ctl_member_step *step, const struct qr_configuration *now,
+			     qr_ns kept_up);
 /** Cause and next step. @param log  for the commands it names. */
 char *ctl_member_report_problem(const struct ctl_change *goal, enum ctl_member_problem problem,
 				qr_nodes nodes, const char *log);
@@ -43,8 +43,8 @@ char *ctl_member_report_leaderless(const struct ctl_cluster *cluster,
 /** Who belongs to a group and how far each is, as `quorate member list -o json` says it. */
 json_t *ctl_member_report_view_json(const struct ctl_cluster *cluster,
 				    const struct ctl_member_view *view);
-json_t *ctl_member_report_configuration_json(const struct raft_configuration *configuration);
+json_t *ctl_member_report_configuration_json(const struct qr_configuration *configuration);
 /** The same, with the majorities that it needs and how many more failures each survives. */
-json_t *ctl_member_report_state_json(const struct raft_configuration *configuration, qr_nodes up);
+json_t *ctl_member_report_state_json(const struct qr_configuration *configuration, qr_nodes up);
 
 #endif

@@ -18,7 +18,7 @@ static const struct ctl_resource behind_resource = CTL_RESOURCE("Behind", BEHIND
 
 /* Those that a change makes voters although they are far behind. @param filled  before it. */
 static json_t *behind_of(const struct ctl_member_view *view, const struct ctl_member_step *step,
-			 const struct raft_configuration *now, qr_nodes filled)
+			 const struct qr_configuration *now, qr_nodes filled)
 {
 	qr_nodes left = step->next.voters & ~now->voters & ~filled;
 	json_t *behind = json_array();
@@ -53,7 +53,7 @@ static void print_behind(FILE *stream, json_t *behind)
 }
 
 static void print_state(FILE *stream, const char *when,
-			const struct raft_configuration *configuration, qr_nodes up)
+			const struct qr_configuration *configuration, qr_nodes up)
 {
 	char *text = ctl_member_report_configuration(configuration);
 	char *quorum = ctl_member_report_quorum(configuration, up);
@@ -88,7 +88,7 @@ void ctl_member_report_plan(FILE *stream, const struct ctl_member_order *order,
 			    const char *refusal)
 {
 	qr_ns kept_up = order->change.kept_up_ms * 1000000;
-	struct raft_configuration now = work->basis;
+	struct qr_configuration now = work->basis;
 	qr_nodes filled = 0;
 
 	print_plain(stream, "", work->name, ": ");
@@ -113,7 +113,7 @@ void ctl_member_report_plan(FILE *stream, const struct ctl_member_order *order,
 			filled = step->nodes;
 			continue;
 		}
-		if (raft_configuration_is_joint(&step->next))
+		if (qr_configuration_is_joint(&step->next))
 			print_state(stream, "joint:", &step->next, view->up);
 		print_behind(stream, behind_of(view, step, &now, filled));
 		now = step->target;
@@ -137,7 +137,7 @@ static const struct ctl_resource step_resource = CTL_RESOURCE("Step", ANY_STEP);
 static json_t *steps_json(const struct ctl_member_work *work, const struct ctl_member_view *view,
 			  qr_ns kept_up)
 {
-	struct raft_configuration now = work->basis;
+	struct qr_configuration now = work->basis;
 	qr_nodes filled = 0;
 	json_t *steps = json_array();
 
@@ -202,7 +202,7 @@ json_t *ctl_member_report_result_json(const struct ctl_member_order *order,
 				      const struct ctl_member_work *work,
 				      const struct ctl_member_view *view)
 {
-	bool changed = !raft_configuration_equal(&work->basis, &work->seen);
+	bool changed = !qr_configuration_equal(&work->basis, &work->seen);
 	json_t *object = json_pack("{s:s, s:I, s:b}", "partition", work->name, "group",
 				   (json_int_t)work->group, "done", (int)work->done);
 

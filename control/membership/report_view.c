@@ -10,7 +10,7 @@
 static const char *role_of(const struct ctl_cluster *cluster, const struct ctl_member_view *view,
 			   qr_node node)
 {
-	const struct raft_configuration *configuration = &view->members.configuration;
+	const struct qr_configuration *configuration = &view->members.configuration;
 	const struct ctl_replica *replica = ctl_cluster_replica(cluster, view->group, node);
 
 	if (view->source == 0) {
@@ -42,10 +42,10 @@ static const struct ctl_resource member_resource = CTL_RESOURCE("Member", MEMBER
 static json_t *member_json(const struct ctl_cluster *cluster, const struct ctl_member_view *view,
 			   qr_node node)
 {
-	const struct raft_configuration *configuration = &view->members.configuration;
+	const struct qr_configuration *configuration = &view->members.configuration;
 	const struct wire_status_peer *peer = ctl_member_view_peer(view, node);
 	bool leads = view->leader != NULL && view->leader->node == node;
-	bool member = qr_nodes_has(raft_configuration_members(configuration), node);
+	bool member = qr_nodes_has(qr_configuration_members(configuration), node);
 	bool told = member && peer != NULL;
 	qr_index match = ctl_member_view_match(cluster, view, node);
 
@@ -64,7 +64,7 @@ static json_t *member_json(const struct ctl_cluster *cluster, const struct ctl_m
 	X(NODE, source, "The node that reported this", view->source, .none = true)                 \
 	X(WHOLE, index, "The entry that brought the configuration", view->members.index)           \
 	X(FLAG, committed, "", view->members.committed)                                            \
-	X(FLAG, joint, "Voters are being changed", raft_configuration_is_joint(configuration))     \
+	X(FLAG, joint, "Voters are being changed", qr_configuration_is_joint(configuration))       \
 	X(LIST, members, "", members, .of = &member_resource)
 const struct ctl_resource ctl_member_group = CTL_RESOURCE("GroupMembers", GROUP);
 
@@ -72,8 +72,8 @@ json_t *ctl_member_report_view_json(const struct ctl_cluster *cluster,
 				    const struct ctl_member_view *view)
 {
 	const struct wire_partition *partition = ctl_cluster_partition(cluster, view->group);
-	const struct raft_configuration *configuration = &view->members.configuration;
-	qr_nodes nodes = raft_configuration_members(configuration) | view->hosts;
+	const struct qr_configuration *configuration = &view->members.configuration;
+	qr_nodes nodes = qr_configuration_members(configuration) | view->hosts;
 	json_t *members = json_array();
 
 	while (nodes != 0)

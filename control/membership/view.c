@@ -56,8 +56,8 @@ static void take_members(struct ctl_ask *ask, const struct ctl_answer *answer)
 		      (!is_leader(view, view->source) && members->index > view->members.index);
 
 	ask->done = true;
-	if (members->status != QR_OK || raft_configuration_members(&members->configuration) == 0 ||
-	    raft_configuration_is_waiting(&members->configuration) || !better)
+	if (members->status != QR_OK || qr_configuration_members(&members->configuration) == 0 ||
+	    qr_configuration_is_waiting(&members->configuration) || !better)
 		return;
 	view->source = ask->node;
 	view->members = *members;
@@ -96,14 +96,14 @@ static bool is_heard(const struct ctl_member_view *view, const struct ctl_replic
 
 static void find_up(const struct ctl_cluster *cluster, struct ctl_member_view *view)
 {
-	qr_nodes members = raft_configuration_members(&view->members.configuration);
+	qr_nodes members = qr_configuration_members(&view->members.configuration);
 
 	CTL_FOR_REPLICAS (replica, cluster, view->group) {
 		view->present |= qr_nodes_of(replica->node);
 		/* One that comes back as a member gets its vote again by being filled. */
 		if (replica->group.condition != QR_OK ||
 		    (replica->group.role == WIRE_ROLE_NON_VOTER &&
-		     raft_configuration_is_voter(&view->members.configuration, replica->node)))
+		     qr_configuration_is_voter(&view->members.configuration, replica->node)))
 			continue;
 		if (!qr_nodes_has(members, replica->node) || is_heard(view, replica))
 			view->up |= qr_nodes_of(replica->node);
@@ -150,8 +150,8 @@ static bool take_from(const struct ctl_member_views *before, struct ctl_member_v
 	if (then == NULL || view->leader == NULL || !ctl_member_view_is_led(then) ||
 	    !ctl_member_view_is_settled(then) || then->leader->node != view->leader->node ||
 	    then->leader->group.term != view->leader->group.term ||
-	    !raft_configuration_equal(&then->members.configuration,
-				      &view->leader->group.configuration))
+	    !qr_configuration_equal(&then->members.configuration,
+				    &view->leader->group.configuration))
 		return false;
 	view->source = then->source;
 	view->members = then->members;

@@ -56,8 +56,7 @@ static inline bool ctl_member_view_is_led(const struct ctl_member_view *view)
 /** Whether no change is under way. */
 static inline bool ctl_member_view_is_settled(const struct ctl_member_view *view)
 {
-	return view->members.committed &&
-	       !raft_configuration_is_joint(&view->members.configuration);
+	return view->members.committed && !qr_configuration_is_joint(&view->members.configuration);
 }
 
 /** Whether it is known who belongs to it: a leader says so whom a quorum follows, and no change is

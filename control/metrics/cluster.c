@@ -123,10 +123,10 @@ static int spare_of(qr_nodes voters, qr_nodes up)
 
 static void fill_members(struct ctl_row *row, const struct ctl_member_view *view)
 {
-	const struct raft_configuration *members = &view->members.configuration;
+	const struct qr_configuration *members = &view->members.configuration;
 	int spare = spare_of(members->voters, view->up);
 
-	if (raft_configuration_is_joint(members)) {
+	if (qr_configuration_is_joint(members)) {
 		int outgoing = spare_of(members->voters_outgoing, view->up);
 
 		spare = outgoing < spare ? outgoing : spare;

@@ -166,11 +166,11 @@ static uint32_t add_followers(const struct ctl_labels *labels, const struct ctl_
 			      struct ctl_row *rows)
 {
 	const struct wire_status_group *group = &leader->group;
-	qr_nodes members = raft_configuration_members(&group->configuration);
+	qr_nodes members = qr_configuration_members(&group->configuration);
 	uint32_t count = 0;
 
 	members &= ~qr_nodes_of(leader->node);
-	while (members != 0 && count < RAFT_MEMBERS_MAX) {
+	while (members != 0 && count < QR_MEMBERS_MAX) {
 		qr_node node = qr_nodes_take(&members);
 		const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
 		const struct wire_status_peer *peer = peer_of(group, node);
@@ -219,7 +219,7 @@ void ctl_metrics_replicas(struct ctl_page *page, const struct ctl_metrics_input 
 	uint32_t count = count_replicas(input, &leaders);
 	struct ctl_row *rows = ctl_heap_take(count, sizeof(*rows));
 	struct ctl_row *followers =
-		ctl_heap_take((size_t)leaders * RAFT_MEMBERS_MAX, sizeof(*followers));
+		ctl_heap_take((size_t)leaders * QR_MEMBERS_MAX, sizeof(*followers));
 	struct ctl_row *row = rows;
 	uint32_t follower_count = 0;
 

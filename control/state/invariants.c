@@ -4,13 +4,13 @@
  */
 #include "control/state/internal.h"
 
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 
 #include <string.h>
 
 static const char *check_group(const struct ctl_state_group *group)
 {
-	if (group->founders == 0 || qr_nodes_count(group->founders) > RAFT_VOTERS_MAX)
+	if (group->founders == 0 || qr_nodes_count(group->founders) > QR_VOTERS_MAX)
 		return "a group has 1 to 7 founders";
 	if (group->hosts == 0 || qr_nodes_has(group->hosts, 0) || qr_nodes_has(group->founders, 0))
 		return "a group has hosts";

@@ -10,7 +10,7 @@
 #include "control/state/internal.h"
 
 #include "consensus/base/assert.h"
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 #include "control/base/heap.h"
 
 #include <stdlib.h>
@@ -258,11 +258,11 @@ static bool place(const struct request *request, const json_t *placement, qr_gro
 		struct ctl_state_group *group = &log->partitions[i];
 
 		if (!ctl_json_read_nodes(json_array_get(placement, i), &group->founders) ||
-		    qr_nodes_count(group->founders) > RAFT_VOTERS_MAX) {
+		    qr_nodes_count(group->founders) > QR_VOTERS_MAX) {
 			return ctl_state_refuse(request->outcome, "bad-argument",
 						"'placement' of partition %u is not a list of 1 to "
 						"%d nodes, each once: correct it",
-						i, RAFT_VOTERS_MAX);
+						i, QR_VOTERS_MAX);
 		}
 		group->group = first + i;
 		group->hosts = group->founders;

@@ -19,7 +19,7 @@
 #define READERS_FOR_CLIENTS 4u
 #define REMOTE_MTU 1500u /* between clients and nodes: not fragmented on the way */
 
-_Static_assert(DP_CONFIG_VOTERS_MAX == RAFT_VOTERS_MAX, "the configuration promises what raft can");
+_Static_assert(DP_CONFIG_VOTERS_MAX == QR_VOTERS_MAX, "the configuration promises what raft can");
 _Static_assert(DP_CONFIG_NODES_MAX <= DP_PEERS_MAX + 1, "every other node can be a peer");
 _Static_assert(DP_CONFIG_ENTRY_MAX_BYTES + 2 * QR_BLOCK_BYTES <= DP_ASSEMBLY_ENTRY_BYTES_MAX,
 	       "a follower takes the largest entry, headers and padding included");

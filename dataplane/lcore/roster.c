@@ -143,9 +143,9 @@ const struct store_roster_log *dp_roster_known(const struct dp_host_roster *rost
 #define LAG_STEPS_MAX 6
 
 /* This node's place among all nodes, including those that have yet to join. */
-static struct raft_election_order order_by_priority(const struct dp_host *host)
+static struct qr_election_order order_by_priority(const struct dp_host *host)
 {
-	struct raft_election_order order = {.equal = qr_nodes_of(host->node)};
+	struct qr_election_order order = {.equal = qr_nodes_of(host->node)};
 
 	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
 		const struct dp_node_config *peer = dp_config_node(host->roster->config, node);
@@ -192,7 +192,7 @@ static qr_ns lag_of(const struct dp_host_roster *roster, const struct store_rost
 
 static struct dp_group_config config_of(const struct dp_host *host,
 					const struct store_roster_log *log,
-					const struct raft_election_order *order)
+					const struct qr_election_order *order)
 {
 	struct dp_group_config config = {
 		.group = log->group,
@@ -206,7 +206,7 @@ static struct dp_group_config config_of(const struct dp_host *host,
 
 	if (log->waits) {
 		config.configuration =
-			(struct raft_configuration){.learners = qr_nodes_of(host->node)};
+			(struct qr_configuration){.learners = qr_nodes_of(host->node)};
 	}
 	memcpy(config.name, log->name, sizeof(config.name));
 	return config;
@@ -233,7 +233,7 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 	struct dp_host_roster *roster = host->roster;
 	uint32_t which = ++roster->version % 2;
 	struct dp_partition *partitions = roster->partitions[which];
-	const struct raft_election_order order = order_by_priority(host);
+	const struct qr_election_order order = order_by_priority(host);
 
 	for (uint32_t k = 0; k < roster->known_count; k++) {
 		const struct store_roster_log *log = &roster->known[k];

@@ -82,9 +82,9 @@ enum qr_error dp_roster_check_log(const struct dp_config *config,
 
 	if (dp_roster_known(roster, log->group) == NULL && check_new(config, log, problem) != QR_OK)
 		return QR_CONFIG;
-	if (qr_nodes_count(log->founders) > RAFT_VOTERS_MAX) {
+	if (qr_nodes_count(log->founders) > QR_VOTERS_MAX) {
 		return dp_refuse(problem, QR_CONFIG, "log %s has %u founders: name at most %u",
-				 log->name, qr_nodes_count(log->founders), RAFT_VOTERS_MAX);
+				 log->name, qr_nodes_count(log->founders), QR_VOTERS_MAX);
 	}
 	memcpy(section.name, log->name, sizeof(section.name));
 	if (dp_config_check_log(config, &section, &why) != QR_OK)

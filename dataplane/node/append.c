@@ -38,9 +38,9 @@ static enum qr_error refusal(const struct dp_core *core, const struct dp_group *
 
 	if (error != QR_OK)
 		return error;
-	if (core->stopping || group->wants_noop || !raft_can_propose(&group->raft))
+	if (core->stopping || group->wants_noop || !qr_replica_can_propose(group->replica))
 		return QR_BUSY;
-	if (group->close_index != 0)
+	if (group->partition->close_index != 0)
 		return QR_BUSY; /* until the close entry is committed or cut off */
 	return is_urgent || dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
 }
@@ -93,8 +93,8 @@ static bool learn_last_time(struct dp_core *core, struct dp_group *group)
 	qr_index last = store_log_last(group->log);
 
 	group->last_time_ns = store_log_time(group->log, last);
-	if (group->last_time_ns == 0 && group->applied == last)
-		group->last_time_ns = group->applied_time_ns;
+	if (group->last_time_ns == 0 && group->partition->applied == last)
+		group->last_time_ns = group->partition->applied_time_ns;
 	return last == 0 || group->last_time_ns != 0 || read_last_time(core, group);
 }
 
@@ -108,27 +108,24 @@ static uint64_t stamp(const struct dp_core *core, struct dp_group *group)
 	return group->last_time_ns;
 }
 
-/** @param configuration  of a configuration entry; else NULL. */
-static void propose(struct dp_core *core, struct dp_group *group,
-		    const struct raft_configuration *configuration)
+static void propose(struct dp_core *core, struct dp_group *group)
 {
 	uint32_t records = group->open_records;
 	struct store_entry entry =
-		store_entry_close(group->log, records, group->raft.commit, stamp(core, group));
+		store_entry_close(group->log, records, group->status->commit, stamp(core, group));
 	struct dp_times *times = &group->times[entry.index % DP_TIMES];
-	struct raft_event event = {
-		.kind = RAFT_EVENT_PROPOSE,
-		.propose = {.kind = entry.kind, .configuration = configuration},
-	};
+	struct qr_event event = {.kind = QR_EVENT_PROPOSE, .propose.kind = entry.kind};
 
-	QR_ASSERT(entry.index == group->raft.last + 1);
-	dp_format_append(group, entry.index, entry.format);
+	QR_ASSERT(entry.index == group->status->last + 1);
+	dp_partition_append_own(group->partition, &entry, dp_group_payload(group, entry.index));
+	if (entry.kind == QR_ENTRY_CONFIGURATION)
+		event.propose.configuration = &group->partition->membership.configuration;
 	times->opened_ns = group->opened_ns;
 	times->closed_ns = core->now_ns;
 	group->open_records = 0;
 	core->stats.entries_closed++;
 	dp_replicate_grew(core, group, STORE_ENTRY_HEADER_BYTES + entry.payload_bytes);
-	if (entry.kind == RAFT_ENTRY_DATA) {
+	if (entry.kind == QR_ENTRY_DATA) {
 		qr_histogram_record(&core->stats.stages[WIRE_STAGE_BATCH],
 				    core->now_ns - group->opened_ns);
 		DP_PROBE_BATCH(entry.group, entry.index, records, core->now_ns - group->opened_ns);
@@ -140,20 +137,20 @@ void dp_append_close(struct dp_core *core, struct dp_group *group)
 {
 	if (!store_entry_is_open(group->log))
 		return;
-	if (raft_can_propose(&group->raft)) {
-		propose(core, group, NULL);
+	if (qr_replica_can_propose(group->replica)) {
+		propose(core, group);
 		return;
 	}
 	/* Leadership is being handed over: the clients ask the next leader. */
 	store_entry_drop(group->log);
 	group->open_records = 0;
-	dp_sessions_truncate(group->sessions, store_log_last(group->log));
+	dp_partition_truncate(group->partition, store_log_last(group->log));
 }
 
 static enum qr_error open_entry_as(struct dp_core *core, struct dp_group *group,
-				   enum raft_entry_kind kind, uint32_t room_bytes, bool is_urgent)
+				   enum qr_entry_kind kind, uint32_t room_bytes, bool is_urgent)
 {
-	qr_term term = group->raft.state.term;
+	qr_term term = group->status->term;
 	qr_block blocks = qr_blocks_for((uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes);
 	enum qr_error error = QR_BUSY;
 
@@ -169,40 +166,34 @@ static enum qr_error open_entry_as(struct dp_core *core, struct dp_group *group,
 }
 
 static enum qr_error open_entry(struct dp_core *core, struct dp_group *group,
-				enum raft_entry_kind kind, uint32_t room_bytes)
+				enum qr_entry_kind kind, uint32_t room_bytes)
 {
 	return open_entry_as(core, group, kind, room_bytes, false);
 }
 
 void dp_append_noop(struct dp_core *core, struct dp_group *group)
 {
-	QR_ASSERT(group->raft.role == RAFT_LEADER);
+	QR_ASSERT(group->status->role == QR_ROLE_LEADER);
 	if (!learn_last_time(core, group))
 		return;
-	if (open_entry(core, group, RAFT_ENTRY_NOOP, 0) != QR_OK)
+	if (open_entry(core, group, QR_ENTRY_NOOP, 0) != QR_OK)
 		return; /* the window is full of what the last leader left: next turn */
 	group->wants_noop = false;
-	propose(core, group, NULL);
+	propose(core, group);
 }
 
 enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 			     const struct store_start *start)
 {
-	struct qr_span payload = {.size_bytes = STORE_TRIM_BYTES};
-	uint8_t *bytes;
-	bool belongs;
 	enum qr_error error;
 
 	dp_append_close(core, group);
-	error = open_entry(core, group, RAFT_ENTRY_TRIM, STORE_TRIM_BYTES);
+	error = open_entry(core, group, QR_ENTRY_TRIM, STORE_TRIM_BYTES);
 	if (error != QR_OK)
 		return error;
-	payload.data = bytes = store_entry_take(group->log, STORE_TRIM_BYTES);
-	store_trim_encode(bytes, start);
+	store_trim_encode(store_entry_take(group->log, STORE_TRIM_BYTES), start);
 	store_entry_raise_format(group->log, dp_format_of_trim(core, group));
-	belongs = dp_retain_append(group, store_entry_index(group->log), payload);
-	QR_ASSERT(belongs);
-	propose(core, group, NULL);
+	propose(core, group);
 	return QR_OK;
 }
 
@@ -211,29 +202,28 @@ enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group)
 	enum qr_error error;
 
 	dp_append_close(core, group);
-	error = open_entry(core, group, RAFT_ENTRY_CLOSE, 0);
+	error = open_entry(core, group, QR_ENTRY_CLOSE, 0);
 	if (error != QR_OK)
 		return error;
 	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
-	group->close_index = store_entry_index(group->log);
-	propose(core, group, NULL);
+	propose(core, group);
 	return QR_OK;
 }
 
 enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *group,
-				      const struct raft_configuration *configuration)
+				      const struct qr_configuration *configuration)
 {
 	enum qr_error error;
 
 	dp_append_close(core, group);
-	if (!raft_can_change(&group->raft))
+	if (!qr_replica_can_change(group->replica))
 		return QR_BUSY;
-	error = open_entry(core, group, RAFT_ENTRY_CONFIGURATION, STORE_CONFIGURATION_BYTES);
+	error = open_entry(core, group, QR_ENTRY_CONFIGURATION, STORE_CONFIGURATION_BYTES);
 	if (error != QR_OK)
 		return error;
 	store_configuration_encode(store_entry_take(group->log, STORE_CONFIGURATION_BYTES),
 				   configuration);
-	propose(core, group, configuration);
+	propose(core, group);
 	if (dp_group_is_leader(group))
 		dp_replicate_members(core, group);
 	return QR_OK;
@@ -241,14 +231,14 @@ enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *gro
 
 void dp_append_leave(struct dp_core *core, struct dp_group *group)
 {
-	const struct raft_configuration *joint = &group->raft.configuration;
-	struct raft_configuration left;
+	const struct qr_configuration *joint = &group->status->configuration;
+	struct qr_configuration left;
 
-	if (!raft_can_change(&group->raft) || !raft_configuration_is_joint(joint)) {
+	if (!qr_replica_can_change(group->replica) || !qr_configuration_is_joint(joint)) {
 		group->wants_leave = false; /* consensus says so again */
 		return;
 	}
-	left = raft_configuration_left(joint);
+	left = qr_configuration_left(joint);
 	if (dp_append_configuration(core, group, &left) == QR_OK)
 		group->wants_leave = false; /* else the window is full: next turn */
 }
@@ -267,7 +257,7 @@ static void session_reply(struct dp_core *core, const struct dp_group *group,
 	reply->session = (struct wire_session_reply){
 		.nonce = {nonce[0], nonce[1]},
 		.status = status,
-		.leader = status == QR_NOT_LEADER ? group->raft.leader : 0,
+		.leader = status == QR_NOT_LEADER ? group->status->leader : 0,
 		.retry_us = status == QR_BUSY ? DP_BUSY_RETRY_US : 0,
 		.session = status == QR_OK ? dp_sessions_id(group->sessions, row) : 0,
 		.window_chunks = WIRE_WINDOW_CHUNKS,
@@ -304,7 +294,7 @@ static struct dp_open *remember_open(struct dp_core *core, struct dp_group *grou
 static struct dp_session_entry open_place(const struct dp_group *group)
 {
 	return (struct dp_session_entry){.index = store_entry_index(group->log),
-					 .commit = group->raft.commit};
+					 .commit = group->status->commit};
 }
 
 static void put_change(struct dp_core *core, struct dp_group *group,
@@ -363,7 +353,7 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	if (error != QR_OK)
 		return error;
 	dp_append_close(core, group);
-	error = open_entry_as(core, group, RAFT_ENTRY_SESSION, 2 * STORE_SESSION_CHANGE_BYTES,
+	error = open_entry_as(core, group, QR_ENTRY_SESSION, 2 * STORE_SESSION_CHANGE_BYTES,
 			      is_control_log(group));
 	if (error != QR_OK)
 		return error;
@@ -371,7 +361,7 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 		put_change(core, group, &expire);
 	open.session = store_entry_index(group->log) << STORE_SESSION_NUMBER_BITS;
 	put_change(core, group, &open);
-	propose(core, group, NULL);
+	propose(core, group);
 	return QR_OK;
 }
 
@@ -390,7 +380,7 @@ void dp_append_expiries(struct dp_core *core, struct dp_group *group)
 	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
 	uint32_t row;
 
-	if (group->close_index != 0) {
+	if (group->partition->close_index != 0) {
 		group->wants_expiries = false;
 		return;
 	}
@@ -403,7 +393,7 @@ void dp_append_expiries(struct dp_core *core, struct dp_group *group)
 	if (row == DP_SESSION_NONE)
 		return;
 	dp_append_close(core, group);
-	if (open_entry(core, group, RAFT_ENTRY_SESSION,
+	if (open_entry(core, group, QR_ENTRY_SESSION,
 		       EXPIRED_AT_ONCE * STORE_SESSION_CHANGE_BYTES) != QR_OK)
 		return;
 	for (uint32_t e = 0; e < EXPIRED_AT_ONCE && row != DP_SESSION_NONE; e++) {
@@ -412,7 +402,7 @@ void dp_append_expiries(struct dp_core *core, struct dp_group *group)
 		row = find_left(group);
 	}
 	group->wants_expiries = row != DP_SESSION_NONE;
-	propose(core, group, NULL);
+	propose(core, group);
 }
 
 /**
@@ -562,7 +552,7 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group,
 			return QR_OK;
 		dp_append_close(core, group);
 	}
-	return open_entry_as(core, group, RAFT_ENTRY_DATA, need_bytes, is_urgent);
+	return open_entry_as(core, group, QR_ENTRY_DATA, need_bytes, is_urgent);
 }
 
 static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, const uint8_t *body)

@@ -22,7 +22,7 @@ void dp_append_close(struct dp_core *core, struct dp_group *group);
 void dp_append_noop(struct dp_core *core, struct dp_group *group);
 /** Propose another configuration: raft_can_change holds. Errors: no room now. */
 QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *group,
-						  const struct raft_configuration *configuration);
+						  const struct qr_configuration *configuration);
 /** Leave the joint configuration, which is committed. */
 void dp_append_leave(struct dp_core *core, struct dp_group *group);
 /** Expire the sessions whose clients have left: now, or else in a later turn. */

@@ -276,7 +276,7 @@ uint64_t dp_clock_stamp(const struct dp_core *core)
 
 static bool has_quorum(const struct dp_group *group, qr_nodes nodes)
 {
-	return raft_configuration_has_quorum(&group->raft.configuration, nodes);
+	return qr_configuration_has_quorum(&group->status->configuration, nodes);
 }
 
 uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *group)

@@ -225,9 +225,10 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 	    (dp_group_is_leader(group) && dp_sessions_has_reply(group->sessions)))
 		dp_group_touch(group);
 	deadline_ns = dp_replicate_deadline(core, group);
-	if (!group->rests && raft_next_deadline(&group->raft) < deadline_ns)
-		deadline_ns = raft_next_deadline(&group->raft);
-	if (group->ack_due && group->raft.role != RAFT_LEADER && group->ack_at_ns < deadline_ns)
+	if (!group->rests && qr_replica_next_deadline(group->replica) < deadline_ns)
+		deadline_ns = qr_replica_next_deadline(group->replica);
+	if (group->ack_due && group->status->role != QR_ROLE_LEADER &&
+	    group->ack_at_ns < deadline_ns)
 		deadline_ns = group->ack_at_ns;
 	/* Not left to consensus' deadline: heartbeats push a follower's on and on. */
 	if (group->retry_ns < deadline_ns)
@@ -451,7 +452,7 @@ void dp_core_stop(struct dp_core *core)
 	core->stop_at_ns = core->now_ns + 2 * core->config.election_timeout_ns;
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
-		struct raft_event event = {.kind = RAFT_EVENT_TRANSFER, .peer = 0};
+		struct qr_event event = {.kind = QR_EVENT_TRANSFER, .peer = 0};
 
 		if (dp_group_is_leader(group)) {
 			group->resigns = true;
@@ -471,7 +472,7 @@ bool dp_core_is_stopped(const struct dp_core *core)
 
 		if (group->phase != DP_PHASE_RUNNING)
 			continue;
-		leading = leading || group->raft.role == RAFT_LEADER;
+		leading = leading || group->status->role == QR_ROLE_LEADER;
 		writing = writing || (store_log_condition(group->log) == QR_OK &&
 				      store_log_pending(group->log) != 0);
 	}

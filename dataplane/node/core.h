@@ -21,13 +21,13 @@
 #include "consensus/base/arena.h"
 #include "consensus/base/codec.h"
 #include "consensus/base/log_settings.h"
-#include "consensus/raft/raft.h"
+#include "consensus/contract/replica.h"
 #include "consensus/wire/client.h"
-#include "dataplane/node/address.h"
 #include "dataplane/node/layout.h"
 #include "dataplane/node/scrub.h"
 #include "dataplane/node/security.h"
 #include "dataplane/node/stats.h"
+#include "dataplane/transport/address.h"
 #include "storage/engine/log.h"
 #include "storage/format/roster.h"
 
@@ -52,9 +52,9 @@ struct dp_group_config {
 	qr_nodes replicas; /* nodes that can have one */
 	/* Who of them counts when the group is created; no members: all of them do. Only this node,
 	 * as a learner: it waits until a leader tells it that it belongs to the group. */
-	struct raft_configuration configuration;
+	struct qr_configuration configuration;
 	uint8_t priority; /* of this node for leading it, 0..100 */
-	struct raft_election_order order;
+	struct qr_election_order order;
 	struct qr_log_settings settings;
 };
 
@@ -72,7 +72,7 @@ struct dp_peer_config {
 #define DP_SCRUB_PAUSE_NS ((qr_ns)60 * 1000000000) /* a good value for scrub_pause_ns */
 #define DP_URGENT_BLOCKS 512			   /* a good value for urgent_blocks */
 #define DP_RETENTION_HOLD_NS ((qr_ns)10 * 1000000000) /* a good value for retention_hold_ns */
-#define DP_PEERS_MAX RAFT_MEMBERS_MAX
+#define DP_PEERS_MAX QR_MEMBERS_MAX
 
 /** The cluster's nodes: how this one reaches the others, and where its clients find all of them. */
 struct dp_nodes {

@@ -32,7 +32,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 	};
 	qr_nodes others = ~qr_nodes_of(own->node);
 
-	if (raft_configuration_members(&config->configuration) == 0)
+	if (qr_configuration_members(&config->configuration) == 0)
 		parameters.configuration.voters = config->replicas;
 	if ((config->replicas & others) == 0)
 		return parameters;
@@ -41,9 +41,9 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 	 * no quorum waits to be told who belongs to the group now: by the founders alone it would
 	 * lead, with nothing.
 	 */
-	parameters.anew = raft_configuration_has_quorum(&parameters.configuration, others)
+	parameters.anew = qr_configuration_has_quorum(&parameters.configuration, others)
 				  ? parameters.configuration
-				  : (struct raft_configuration){.learners = ~others};
+				  : (struct qr_configuration){.learners = ~others};
 	return parameters;
 }
 
@@ -54,13 +54,17 @@ static void create_place(struct dp_group *group, struct qr_arena *arena,
 	static const struct dp_group_config nobody;
 	struct store_log_parameters parameters = dp_core_log_parameters(own, &nobody);
 	struct store_log *log = store_log_create(arena, &parameters);
-	struct dp_sessions *sessions = dp_sessions_create(arena, own->sessions_max);
+	struct qr_replica *replica = qr_replica_create(arena);
+	struct dp_partition_state *partition = dp_partition_create(arena, own->sessions_max);
 	struct dp_assembly *assembly = dp_assembly_create(arena);
 
 	if (group == NULL)
 		return;
 	group->log = log;
-	group->sessions = sessions;
+	group->replica = replica;
+	group->status = qr_replica_status(replica);
+	group->partition = partition;
+	group->sessions = partition->sessions;
 	group->assembly = assembly;
 }
 

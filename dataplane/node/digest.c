@@ -79,7 +79,7 @@ static enum qr_error look_up(struct dp_core *core, struct dp_lookup *lookup,
 {
 	const struct dp_group *group = lookup->group;
 
-	if (group->phase != DP_PHASE_RUNNING || lookup->index > group->applied)
+	if (group->phase != DP_PHASE_RUNNING || lookup->index > group->partition->applied)
 		return QR_NOT_FOUND;
 	if (store_log_prefix(group->log, lookup->index, ret_prefix))
 		return QR_OK;
@@ -113,7 +113,7 @@ static void take_told(struct dp_core *core, struct dp_group *group, struct dp_co
 {
 	struct store_prefix own;
 
-	if (digest->index > group->applied) {
+	if (digest->index > group->partition->applied) {
 		compared->owed = true;
 	} else if (store_log_prefix(group->log, digest->index, &own)) {
 		(void)compare(core, compared, &own, digest->chain);
@@ -242,9 +242,9 @@ static void answer_questions(struct dp_core *core)
 static bool is_to_be_told(const struct dp_core *core, const struct dp_group *group,
 			  const struct dp_compared *compared)
 {
-	return group->applied != 0 &&
-	       (compared->told != group->applied || compared->told_times < 2 || compared->owed ||
-		dp_digest_differs(core, group));
+	return group->partition->applied != 0 &&
+	       (compared->told != group->partition->applied || compared->told_times < 2 ||
+		compared->owed || dp_digest_differs(core, group));
 }
 
 /** Tell a peer where the logs of some groups end. */
@@ -262,7 +262,7 @@ static void tell_peer(struct dp_core *core, uint32_t peer, uint32_t first, uint3
 		if (group->phase != DP_PHASE_RUNNING ||
 		    !qr_nodes_has(group->config.replicas, node) ||
 		    !is_to_be_told(core, group, compared) ||
-		    !store_log_prefix(group->log, group->applied, &own))
+		    !store_log_prefix(group->log, group->partition->applied, &own))
 			continue;
 		if (tx == NULL)
 			tx = dp_core_tx_begin_to(core, &core->peers[peer], &writer);
@@ -468,7 +468,7 @@ bool dp_digest_differs_from(struct dp_core *core, const struct dp_group *group, 
 static qr_nodes name_diverged(const struct dp_core *core, const struct dp_group *group,
 			      qr_ns since_ns, qr_nodes differ, qr_nodes agree)
 {
-	qr_nodes members = raft_configuration_members(&group->raft.configuration);
+	qr_nodes members = qr_configuration_members(&group->status->configuration);
 	bool is_early = core->now_ns - since_ns < DIGEST_UNHEARD_ROUNDS * round_ns(core);
 
 	if (2 * qr_nodes_count(agree) > qr_nodes_count(members))
@@ -496,7 +496,7 @@ enum qr_error dp_core_divergence(const struct dp_core *core, uint32_t position,
 		const struct dp_compared *compared = &group->links[p].compared;
 		qr_node node = core->peers[p].config.node;
 
-		if (!qr_nodes_has(raft_configuration_members(&group->raft.configuration), node))
+		if (!qr_nodes_has(qr_configuration_members(&group->status->configuration), node))
 			continue;
 		if (compared->agrees)
 			agree |= qr_nodes_of(node);

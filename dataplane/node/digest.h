@@ -12,7 +12,7 @@
 #ifndef DP_NODE_DIGEST_H
 #define DP_NODE_DIGEST_H
 
-#include "consensus/raft/raft.h"
+#include "consensus/contract/replica.h"
 #include "consensus/wire/wire.h"
 #include "storage/engine/compare.h"
 
@@ -82,7 +82,7 @@ struct dp_digests {
 	struct {
 		struct dp_lookup own;
 		uint64_t chain;
-	} questions[RAFT_MEMBERS_MAX]; /* by peer position */
+	} questions[QR_MEMBERS_MAX]; /* by peer position */
 };
 
 void dp_digest_receive(struct dp_core *core, const struct dp_peer *peer, qr_group number,

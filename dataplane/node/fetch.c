@@ -259,8 +259,8 @@ static enum qr_error find_part(struct dp_core *core, struct dp_fetch *fetch,
 
 	if (error == QR_OK && fetch->offset >= at.bytes)
 		error = QR_OUT_OF_RANGE;
-	if (error == QR_OUT_OF_RANGE && fetch->index <= fetch->group->raft.floor)
-		fetched->block = fetch->group->raft.floor;
+	if (error == QR_OUT_OF_RANGE && fetch->index <= fetch->group->status->floor)
+		fetched->block = fetch->group->status->floor;
 	if (error != QR_OK)
 		return error;
 	left_bytes = at.bytes - fetch->offset;

@@ -18,73 +18,8 @@
 
 void dp_follow_reset(struct dp_group *group)
 {
-	group->stream_term = group->raft.state.term;
-	dp_assembly_reset(group->assembly, group->raft.state.term, store_log_last(group->log) + 1);
-}
-
-/* ---- the appended view of the sessions ---- */
-
-static struct dp_session_entry place_of(const struct store_entry *entry)
-{
-	return (struct dp_session_entry){.index = entry->index, .commit = entry->commit};
-}
-
-static bool apply_changes(struct dp_group *group, const struct store_entry *entry,
-			  struct qr_span payload)
-{
-	struct qr_reader reader = qr_reader_over(payload.data, payload.size_bytes);
-	struct store_session_change change;
-	enum qr_error error;
-
-	while ((error = store_session_change_next(&reader, &change)) == QR_OK) {
-		/* A session is named after the entry that opens it, or a later one could not be. */
-		if (change.op == STORE_SESSION_OPEN &&
-		    change.session >> STORE_SESSION_NUMBER_BITS != entry->index)
-			return false;
-		if (!dp_sessions_apply_change(group->sessions, place_of(entry), &change))
-			return false;
-	}
-	return error == QR_AGAIN && entry->record_count == 0;
-}
-
-static bool apply_chunks(struct dp_group *group, const struct store_entry *entry,
-			 struct qr_span payload)
-{
-	struct qr_reader reader = qr_reader_over(payload.data, payload.size_bytes);
-	uint64_t records = 0;
-	struct store_chunk chunk;
-	struct qr_span body;
-	enum qr_error error;
-
-	while ((error = store_chunk_next(&reader, &chunk, &body)) == QR_OK) {
-		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && entry->format < STORE_FORMAT_ATTRIBUTED)
-			return false; /* release 0.1.0 would take this entry */
-		if (!dp_sessions_apply_chunk(group->sessions, place_of(entry), &chunk,
-					     entry->first_offset + records))
-			return false;
-		records += chunk.count;
-	}
-	return error == QR_AGAIN && records == entry->record_count;
-}
-
-bool dp_follow_apply_appended(struct dp_group *group, const struct store_entry *entry,
-			      struct qr_span payload)
-{
-	dp_format_append(group, entry->index, entry->format);
-	if (!dp_close_append(group, entry))
-		return false;
-	if (entry->kind == RAFT_ENTRY_SESSION)
-		return apply_changes(group, entry, payload);
-	if (entry->kind == RAFT_ENTRY_DATA)
-		return apply_chunks(group, entry, payload);
-	if (entry->kind == RAFT_ENTRY_TRIM)
-		return entry->record_count == 0 && dp_retain_append(group, entry->index, payload);
-	if (entry->kind == RAFT_ENTRY_CONFIGURATION) {
-		struct raft_configuration configuration;
-
-		return entry->record_count == 0 && dp_membership_read(payload, &configuration);
-	}
-	return entry->record_count == 0;
+	group->stream_term = group->status->term;
+	dp_assembly_reset(group->assembly, group->status->term, store_log_last(group->log) + 1);
 }
 
 /* ---- stepping consensus ---- */
@@ -93,8 +28,8 @@ bool dp_follow_apply_appended(struct dp_group *group, const struct store_entry *
 static void step_header(struct dp_core *core, struct dp_group *group, qr_node from,
 			const struct wire_fragment *fragment)
 {
-	struct raft_message message = {
-		.kind = RAFT_MESSAGE_APPEND,
+	struct qr_message message = {
+		.kind = QR_MESSAGE_APPEND,
 		.from = from,
 		.to = core->config.node,
 		.term = fragment->term,
@@ -104,17 +39,17 @@ static void step_header(struct dp_core *core, struct dp_group *group, qr_node fr
 		.next_term = fragment->entry_term,
 		.commit = fragment->commit,
 	};
-	struct raft_event event = {.kind = RAFT_EVENT_MESSAGE, .message = &message};
+	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &message};
 
 	dp_group_step(core, group, &event);
 }
 
 static void step_entry(struct dp_core *core, struct dp_group *group,
 		       const struct wire_fragment *fragment, qr_term prev_term,
-		       const struct raft_entry *entry)
+		       const struct qr_entry *entry)
 {
-	struct raft_message message = {
-		.kind = RAFT_MESSAGE_APPEND,
+	struct qr_message message = {
+		.kind = QR_MESSAGE_APPEND,
 		.from = group->stream_from,
 		.to = core->config.node,
 		.term = fragment->term,
@@ -125,7 +60,7 @@ static void step_entry(struct dp_core *core, struct dp_group *group,
 		.entries = entry,
 		.commit = fragment->commit,
 	};
-	struct raft_event event = {.kind = RAFT_EVENT_MESSAGE, .message = &message};
+	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &message};
 
 	dp_group_step(core, group, &event);
 }
@@ -142,9 +77,8 @@ static void refuse_entry(struct dp_core *core, struct dp_group *group)
 /** The same of an entry that is in the log's index already, and in the sessions in part. */
 static void take_back_entry(struct dp_core *core, struct dp_group *group)
 {
-	store_truncate(group->log, group->raft.last, group->raft.generation);
-	dp_sessions_truncate(group->sessions, group->raft.last);
-	dp_group_cut_tables(group, group->raft.last);
+	store_truncate(group->log, group->status->last, group->status->generation);
+	dp_partition_truncate(group->partition, group->status->last);
 	refuse_entry(core, group);
 }
 
@@ -156,41 +90,35 @@ static bool take_entry(struct dp_core *core, struct dp_group *group,
 		       const struct wire_fragment *fragment, qr_term prev_term,
 		       const struct store_entry *entry)
 {
-	struct raft_entry light = {.index = entry->index, .term = entry->term, .kind = entry->kind};
+	struct qr_entry light = {.index = entry->index, .term = entry->term, .kind = entry->kind};
 	struct dp_times *times = &group->times[entry->index % DP_TIMES];
-	struct raft_configuration configuration;
 	struct wire_fragment heard = *fragment;
-	struct store_location at;
-	struct qr_span bytes;
-	enum qr_error error = store_window_entry(group->log, entry->index, &at, &bytes);
 
-	QR_ASSERT(error == QR_OK);
-	bytes.data += STORE_ENTRY_HEADER_BYTES;
-	bytes.size_bytes -= STORE_ENTRY_HEADER_BYTES;
-	if (!dp_follow_apply_appended(group, entry, bytes))
+	if (dp_partition_append(group->partition, entry, dp_group_payload(group, entry->index)) !=
+	    QR_OK)
 		return false;
-	if (entry->kind == RAFT_ENTRY_CONFIGURATION && dp_membership_read(bytes, &configuration))
-		light.configuration = &configuration;
+	if (entry->kind == QR_ENTRY_CONFIGURATION)
+		light.configuration = &group->partition->membership.configuration;
 	times->opened_ns = times->closed_ns = core->now_ns;
 	dp_assembly_pop(group->assembly);
 	/* What the entry's own leader knew is true for ever, and the sessions rely on it. */
 	if (heard.commit < entry->commit)
 		heard.commit = entry->commit;
 	step_entry(core, group, &heard, prev_term, &light);
-	QR_ASSERT(group->raft.last >= entry->index);
+	QR_ASSERT(group->status->last >= entry->index);
 	return true;
 }
 
 /**
  * Whether the next entry is a successor of what we have, whose last entry has this term. A leader
- * says 0 when it has forgotten that of the entry before (RAFT_TERM_RUNS_MAX): then only what is
+ * says 0 when it has forgotten that of the entry before (QR_TERM_RUNS_MAX): then only what is
  * known to be the leader's log is continued.
  */
 static bool is_successor(const struct dp_group *group, const struct dp_assembled *head,
 			 qr_term prev_term)
 {
 	return head->prev_term == prev_term ||
-	       (head->prev_term == 0 && group->raft.matched == group->raft.last);
+	       (head->prev_term == 0 && group->status->matched == group->status->last);
 }
 
 static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
@@ -199,18 +127,18 @@ static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
 	struct dp_assembled head;
 
 	while (dp_assembly_head(group->assembly, &head) == QR_OK) {
-		qr_term prev_term = raft_term_at(&group->raft, group->raft.last);
+		qr_term prev_term = dp_partition_term(group->partition, group->status->last);
 		struct store_entry entry;
 		enum qr_error error;
 
-		QR_ASSERT(head.index == group->raft.last + 1);
+		QR_ASSERT(head.index == group->status->last + 1);
 		if (!is_successor(group, &head, prev_term)) {
 			/* Not a successor of what we have: the leader looks for the match again. */
 			step_header(core, group, group->stream_from, fragment);
 			dp_follow_reset(group);
 			return;
 		}
-		if (head.entry_term < prev_term || head.entry_term > group->raft.state.term) {
+		if (head.entry_term < prev_term || head.entry_term > group->status->term) {
 			refuse_entry(core, group); /* no log has that */
 			return;
 		}
@@ -239,12 +167,12 @@ static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
 static bool follow_sender(struct dp_core *core, struct dp_group *group, qr_node from,
 			  const struct wire_fragment *fragment)
 {
-	if (fragment->term != group->raft.state.term || group->raft.leader != from)
+	if (fragment->term != group->status->term || group->status->leader != from)
 		step_header(core, group, from, fragment);
-	if (fragment->term != group->raft.state.term || group->raft.leader != from)
+	if (fragment->term != group->status->term || group->status->leader != from)
 		return false;
 	group->stream_from = from;
-	if (group->stream_term != group->raft.state.term)
+	if (group->stream_term != group->status->term)
 		dp_follow_reset(group);
 	return true;
 }
@@ -252,16 +180,16 @@ static bool follow_sender(struct dp_core *core, struct dp_group *group, qr_node 
 static bool has_entry(struct dp_core *core, struct dp_group *group,
 		      const struct wire_fragment *fragment)
 {
-	struct raft_entry known = {
-		.index = fragment->index, .term = fragment->entry_term, .kind = RAFT_ENTRY_DATA};
+	struct qr_entry known = {
+		.index = fragment->index, .term = fragment->entry_term, .kind = QR_ENTRY_DATA};
 
-	if (fragment->index > group->raft.last)
+	if (fragment->index > group->status->last)
 		return false;
-	if (raft_term_at(&group->raft, fragment->index) != fragment->entry_term) {
+	if (dp_partition_term(group->partition, fragment->index) != fragment->entry_term) {
 		step_header(core, group, group->stream_from, fragment);
-		return fragment->index <= group->raft.last;
+		return fragment->index <= group->status->last;
 	}
-	if (fragment->index > group->raft.matched)
+	if (fragment->index > group->status->matched)
 		step_entry(core, group, fragment, fragment->prev_term, &known);
 	return true;
 }
@@ -300,10 +228,10 @@ static void place(struct dp_core *core, struct dp_group *group,
 void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_peer *peer,
 			const struct wire_fragment *fragment)
 {
-	if (group->raft.failed)
+	if (group->status->failed)
 		return; /* the store is poisoned: consensus takes nothing either */
 	dp_rest_wake(core, group);
-	if (fragment->index == 0 || fragment->term < group->raft.state.term) {
+	if (fragment->index == 0 || fragment->term < group->status->term) {
 		dp_core_drop(core, WIRE_DROP_STALE);
 		if (fragment->index != 0)
 			step_header(core, group, peer->config.node, fragment);
@@ -331,7 +259,7 @@ void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_
 
 void dp_follow_probed(struct dp_group *group, qr_node from)
 {
-	if (group->raft.leader != from)
+	if (group->status->leader != from)
 		return;
 	group->stream_from = from;
 	group->ack_due = true;
@@ -366,7 +294,7 @@ static bool credit_grew(const struct dp_core *core, const struct dp_group *group
 
 void dp_follow_ask(struct dp_group *group)
 {
-	if (group->phase != DP_PHASE_RUNNING || group->raft.role == RAFT_LEADER ||
+	if (group->phase != DP_PHASE_RUNNING || group->status->role == QR_ROLE_LEADER ||
 	    group->stream_from == 0)
 		return; /* no ACK would leave, and it would be due for ever */
 	dp_group_touch(group);
@@ -377,7 +305,7 @@ void dp_follow_ask(struct dp_group *group)
 
 bool dp_follow_ack_is_due(const struct dp_core *core, const struct dp_group *group)
 {
-	if (group->phase != DP_PHASE_RUNNING || group->raft.role == RAFT_LEADER)
+	if (group->phase != DP_PHASE_RUNNING || group->status->role == QR_ROLE_LEADER)
 		return false;
 	if (!group->ack_due)
 		return credit_grew(core, group);
@@ -388,14 +316,15 @@ bool dp_follow_ack_is_due(const struct dp_core *core, const struct dp_group *gro
 void dp_follow_put_ack(struct dp_core *core, struct dp_group *group, struct qr_writer *writer)
 {
 	struct wire_ack ack = {
-		.term = group->raft.state.term,
-		.received = group->raft.matched,
+		.term = group->status->term,
+		.received = group->status->matched,
 		.credit = credit_of(core, group),
 		.echo_ns = group->echo_ns,
 	};
 
 	/* What the log holds beyond the match may yet turn out to be another leader's. */
-	if (group->stream_term == group->raft.state.term && group->raft.matched == group->raft.last)
+	if (group->stream_term == group->status->term &&
+	    group->status->matched == group->status->last)
 		dp_assembly_report(group->assembly, &ack);
 	if (group->asks && ack.missing_count == 0)
 		ack.missing[ack.missing_count++] = (struct wire_missing){ack.received + 1, 0, 0};

@@ -20,14 +20,13 @@
 
 #define CLAIM_TIMES 3 /* of the election timeout: so long a leader is listened to */
 
-static bool is_of_a_leader(const struct raft_message *message)
+static bool is_of_a_leader(const struct qr_message *message)
 {
-	return message->kind == RAFT_MESSAGE_APPEND || message->kind == RAFT_MESSAGE_HEARTBEAT ||
-	       message->kind == RAFT_MESSAGE_SNAPSHOT;
+	return message->kind == QR_MESSAGE_APPEND || message->kind == QR_MESSAGE_HEARTBEAT ||
+	       message->kind == QR_MESSAGE_SNAPSHOT;
 }
 
-void dp_forget_heard(struct dp_core *core, struct dp_group *group,
-		     const struct raft_message *message)
+void dp_forget_heard(struct dp_core *core, struct dp_group *group, const struct qr_message *message)
 {
 	struct dp_claim *claim = &group->claim;
 	qr_ns timeout_ns = core->config.election_timeout_ns;

@@ -47,13 +47,12 @@ struct dp_formats dp_core_formats(const struct dp_core *core)
 	return copy;
 }
 
-static bool carries_announcement(const struct raft_message *message)
+static bool carries_announcement(const struct qr_message *message)
 {
-	return message->kind == RAFT_MESSAGE_HEARTBEAT ||
-	       message->kind == RAFT_MESSAGE_HEARTBEAT_REPLY;
+	return message->kind == QR_MESSAGE_HEARTBEAT || message->kind == QR_MESSAGE_HEARTBEAT_REPLY;
 }
 
-void dp_formats_announce(const struct dp_core *core, struct raft_message *message)
+void dp_formats_announce(const struct dp_core *core, struct qr_message *message)
 {
 	if (!carries_announcement(message))
 		return;
@@ -62,7 +61,7 @@ void dp_formats_announce(const struct dp_core *core, struct raft_message *messag
 	message->next_term = supporting(core, STORE_FORMAT_ATTRIBUTED);
 }
 
-void dp_formats_hear(struct dp_core *core, struct raft_message *message)
+void dp_formats_hear(struct dp_core *core, struct qr_message *message)
 {
 	struct dp_formats *known = &core->formats;
 	qr_nodes sender = qr_nodes_of(message->from);
@@ -115,7 +114,7 @@ static bool is_overdue(struct dp_core *core, const struct dp_group *group, qr_no
 	const struct dp_peer *peer = dp_core_find_peer(core, node);
 	qr_ns patience_ns = core->config.election_timeout_ns + DP_FORMAT_PATIENCE_NS;
 
-	return core->now_ns - group->format.awaited_ns >= patience_ns &&
+	return core->now_ns - group->gate.awaited_ns >= patience_ns &&
 	       core->now_ns - group->tenure_ns >= patience_ns &&
 	       (peer == NULL || core->now_ns - peer->met_ns >= patience_ns);
 }
@@ -123,15 +122,15 @@ static bool is_overdue(struct dp_core *core, const struct dp_group *group, qr_no
 /** Snapshots of format 2 are those of format 1, so only the slots remember that switch. */
 static bool has_switched(const struct dp_group *group, enum store_format format)
 {
-	return group->format.switched[format] != 0 ||
+	return group->partition->switched[format] != 0 ||
 	       (format == STORE_FORMAT_ATTRIBUTED && store_log_slot(group->log)->format >= format);
 }
 
 enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 				enum store_format format)
 {
-	struct dp_log_format *log = &group->format;
-	qr_nodes members = raft_configuration_members(&group->raft.configuration);
+	struct dp_format_gate *gate = &group->gate;
+	qr_nodes members = qr_configuration_members(&group->status->configuration);
 	enum qr_error error = QR_OK;
 	qr_nodes awaited;
 	qr_nodes missing;
@@ -142,13 +141,13 @@ enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 	missing = members & ~supporting(core, format);
 	old = missing & core->formats.heard;
 	if (old != 0) {
-		log->obstacle = (struct wire_obstacle){.node = qr_nodes_take(&old)};
+		gate->obstacle = (struct wire_obstacle){.node = qr_nodes_take(&old)};
 		return QR_UNSUPPORTED;
 	}
 	awaited = missing | (members & running(core) & ~core->formats.heard);
-	if ((awaited & ~log->awaited) != 0)
-		log->awaited_ns = core->now_ns;
-	log->awaited = awaited;
+	if ((awaited & ~gate->awaited) != 0)
+		gate->awaited_ns = core->now_ns;
+	gate->awaited = awaited;
 	if (awaited != 0)
 		dp_rest_wake(core, group); /* a group that rests sends no heartbeats */
 	while (awaited != 0) {
@@ -157,7 +156,7 @@ enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 		if (!is_overdue(core, group, node)) {
 			error = QR_BUSY;
 		} else if (qr_nodes_has(missing, node)) {
-			log->obstacle =
+			gate->obstacle =
 				(struct wire_obstacle){.node = node, .is_unreachable = true};
 			return QR_UNSUPPORTED;
 		}
@@ -172,7 +171,7 @@ enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
  */
 enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group)
 {
-	qr_nodes members = raft_configuration_members(&group->raft.configuration);
+	qr_nodes members = qr_configuration_members(&group->status->configuration);
 
 	if (core->config.erase_expired || group->config.group == WIRE_CONTROL_GROUP ||
 	    group->config.name[0] == '_')
@@ -191,32 +190,4 @@ bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group
 
 	return format > STORE_FORMAT_FIRST &&
 	       (nodes & core->formats.heard & ~supporting(core, format)) != 0;
-}
-
-/* ---- the log ---- */
-
-void dp_format_append(struct dp_group *group, qr_index index, enum store_format format)
-{
-	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f <= format; f++) {
-		if (group->format.switched[f] == 0)
-			group->format.switched[f] = index;
-	}
-}
-
-void dp_format_cut(struct dp_group *group, qr_index to)
-{
-	for (unsigned f = STORE_FORMAT_ATTRIBUTED; f < STORE_FORMAT_END; f++) {
-		if (group->format.switched[f] > to)
-			group->format.switched[f] = 0;
-	}
-}
-
-enum store_format dp_format_at(const struct dp_group *group, qr_index index)
-{
-	enum store_format format = STORE_FORMAT_NEWEST;
-
-	while (format > STORE_FORMAT_FIRST &&
-	       (group->format.switched[format] == 0 || group->format.switched[format] > index))
-		format--;
-	return format;
 }

@@ -18,21 +18,20 @@ struct dp_formats {
 	qr_nodes heard; /* nodes that have announced their own format since their last start */
 };
 
-/** The format of one log, in the appended view. */
-struct dp_log_format {
-	qr_index switched[STORE_FORMAT_END]; /* the first entry of at least that format; 0: none */
-	qr_nodes awaited;		     /* members whose announcement the leader waits for */
-	qr_ns awaited_ns;		     /* when that wait began */
-	struct wire_obstacle obstacle;	     /* the cause of the latest QR_UNSUPPORTED */
+/** A leader's wait for the members of one log. */
+struct dp_format_gate {
+	qr_nodes awaited;	       /* members whose announcement the leader waits for */
+	qr_ns awaited_ns;	       /* when that wait began */
+	struct wire_obstacle obstacle; /* the cause of the latest QR_UNSUPPORTED */
 };
 
 /** Any thread. A result that mixes two moments is corrected by the next call. */
 struct dp_formats dp_core_formats(const struct dp_core *core);
 
 /** Add the announcement to a message that is about to leave. */
-void dp_formats_announce(const struct dp_core *core, struct raft_message *message);
+void dp_formats_announce(const struct dp_core *core, struct qr_message *message);
 /** Learn from a message, and remove its announcement. */
-void dp_formats_hear(struct dp_core *core, struct raft_message *message);
+void dp_formats_hear(struct dp_core *core, struct qr_message *message);
 /** The node has restarted or left, so it may run another release. */
 void dp_formats_forget(struct dp_core *core, qr_node node);
 
@@ -40,7 +39,7 @@ void dp_formats_forget(struct dp_core *core, qr_node node);
  * Whether the leader may append an entry of this format.
  * Errors: QR_BUSY         a member has not answered yet;
  *         QR_UNSUPPORTED  a member runs an older release; or its release is not known, and it has
- *                         not answered in time. group->format.obstacle names the member.
+ *                         not answered in time. group->gate.obstacle names the member.
  */
 QR_MUST_USE enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 					    enum store_format format);
@@ -48,12 +47,5 @@ QR_MUST_USE enum qr_error dp_format_refusal(struct dp_core *core, struct dp_grou
 enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group);
 /** Whether one of the nodes has announced that it is too old to store the group's log. */
 bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes);
-
-/** The entry at `index` has this format. */
-void dp_format_append(struct dp_group *group, qr_index index, enum store_format format);
-/** Entries above `to` were cut off. */
-void dp_format_cut(struct dp_group *group, qr_index to);
-/** The log's format after the entry at `index`. */
-enum store_format dp_format_at(const struct dp_group *group, qr_index index);
 
 #endif

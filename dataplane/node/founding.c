@@ -12,9 +12,9 @@
 
 static qr_nodes founders(const struct dp_group *group)
 {
-	const struct raft_configuration *first = &group->config.configuration;
+	const struct qr_configuration *first = &group->config.configuration;
 
-	return raft_configuration_members(first) == 0 ? group->config.replicas : first->voters;
+	return qr_configuration_members(first) == 0 ? group->config.replicas : first->voters;
 }
 
 static bool is_founder(const struct dp_core *core, const struct dp_group *group)
@@ -56,12 +56,11 @@ enum qr_error dp_core_group_founding(const struct dp_core *core, uint32_t positi
 				     struct dp_founding *ret_founding)
 {
 	const struct dp_group *group;
-	const struct raft_group *raft;
+	struct qr_origin origin;
 
 	if (dp_core_is_vacant(core, position))
 		return QR_NOT_FOUND;
 	group = &core->groups[position];
-	raft = &group->raft;
 	*ret_founding = (struct dp_founding){.proof = DP_PROOF_OPEN};
 	if (group->phase == DP_PHASE_LOST)
 		ret_founding->proof = DP_PROOF_LOST;
@@ -69,12 +68,13 @@ enum qr_error dp_core_group_founding(const struct dp_core *core, uint32_t positi
 		ret_founding->proof = DP_PROOF_ALONE;
 	if (group->phase != DP_PHASE_RUNNING)
 		return QR_OK;
-	ret_founding->awaits = raft_found_awaits(raft);
-	if (raft->state.amnesia || raft->state.life != 0) {
+	origin = qr_replica_origin(group->replica);
+	ret_founding->awaits = origin.awaits;
+	if (origin.has_lost) {
 		ret_founding->proof = DP_PROOF_LOST;
-	} else if (raft->is_new) {
+	} else if (origin.is_new) {
 		ret_founding->proof = DP_PROOF_NEW;
-	} else if (!raft->founding || !is_founder(core, group)) {
+	} else if (!origin.is_founding || !is_founder(core, group)) {
 		ret_founding->proof = DP_PROOF_NONE;
 	}
 	return QR_OK;

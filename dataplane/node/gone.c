@@ -23,13 +23,13 @@ void dp_core_peer_gone(struct dp_core *core, qr_node node, qr_ns now_ns)
 	peer->is_gone = true;
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
-		struct raft_event event = {
-			.kind = RAFT_EVENT_PEER_GONE,
+		struct qr_event event = {
+			.kind = QR_EVENT_PEER_GONE,
 			.random = (core->random ^ group->config.group) * 2654435761u,
 			.peer = node,
 		};
 
-		if (group->phase == DP_PHASE_RUNNING && group->raft.leader == node)
+		if (group->phase == DP_PHASE_RUNNING && group->status->leader == node)
 			dp_group_step(core, group, &event);
 	}
 }
@@ -38,9 +38,9 @@ void dp_gone_suspect(struct dp_core *core, const struct dp_group *group)
 {
 	struct dp_peer *leader;
 
-	if (group->phase != DP_PHASE_RUNNING || group->raft.role != RAFT_FOLLOWER)
+	if (group->phase != DP_PHASE_RUNNING || group->status->role != QR_ROLE_FOLLOWER)
 		return;
-	leader = dp_core_find_peer(core, group->raft.leader);
+	leader = dp_core_find_peer(core, group->status->leader);
 	if (leader != NULL && leader->watches && core->now_ns - leader->told_ns >= SOUND_NS)
 		core->suspects |= qr_nodes_of(leader->config.node);
 }

@@ -26,23 +26,14 @@
 
 /* ---- carrying out what consensus wants ---- */
 
-void dp_group_cut_tables(struct dp_group *group, qr_index to)
-{
-	dp_retain_cut(group, to);
-	dp_format_cut(group, to);
-	dp_close_cut(group, to);
-}
-
 static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to,
 		       uint64_t generation)
 {
-	QR_ASSERT(to >= group->applied);
 	if (store_entry_is_open(group->log))
 		store_entry_drop(group->log);
 	store_truncate(group->log, to, generation);
-	dp_sessions_truncate(group->sessions, to);
+	dp_partition_truncate(group->partition, to);
 	dp_reader_cut(core, group, to);
-	dp_group_cut_tables(group, to);
 	dp_follow_reset(group);
 }
 
@@ -50,7 +41,7 @@ static void role_changed(struct dp_core *core, struct dp_group *group)
 {
 	bool laying_out = store_entry_is_open(group->log);
 
-	if (group->raft.role == RAFT_LEADER) {
+	if (group->status->role == QR_ROLE_LEADER) {
 		group->elections++;
 		group->tenure_ns = core->now_ns;
 		for (uint32_t p = 0; p < core->peer_count; p++)
@@ -60,7 +51,7 @@ static void role_changed(struct dp_core *core, struct dp_group *group)
 	if (laying_out) {
 		/* Its chunks entered the appended view when they came; nobody was told. */
 		store_entry_drop(group->log);
-		dp_sessions_truncate(group->sessions, store_log_last(group->log));
+		dp_partition_truncate(group->partition, store_log_last(group->log));
 	}
 	group->wants_noop = false;
 	group->wants_leave = false;
@@ -76,7 +67,7 @@ static void role_changed(struct dp_core *core, struct dp_group *group)
 
 static void carry_out(struct dp_core *core, struct dp_group *group)
 {
-	struct raft_effects *effects = &core->effects;
+	struct qr_effects *effects = &core->effects;
 
 	if (effects->truncated)
 		cut_suffix(core, group, effects->truncate_to, effects->generation);
@@ -89,10 +80,9 @@ static void carry_out(struct dp_core *core, struct dp_group *group)
 			    effects->generation);
 	}
 	for (uint32_t m = 0; m < effects->message_count; m++) {
-		const struct raft_message *message = &effects->messages[m];
+		const struct qr_message *message = &effects->messages[m];
 
-		if (message->kind == RAFT_MESSAGE_APPEND ||
-		    message->kind == RAFT_MESSAGE_SNAPSHOT) {
+		if (message->kind == QR_MESSAGE_APPEND || message->kind == QR_MESSAGE_SNAPSHOT) {
 			dp_replicate_message(core, group, message);
 		} else {
 			dp_mail_post(core, group, message);
@@ -110,30 +100,31 @@ static void carry_out(struct dp_core *core, struct dp_group *group)
 		dp_install_wanted(core, group, effects);
 }
 
-void dp_group_step(struct dp_core *core, struct dp_group *group, struct raft_event *event)
+void dp_group_step(struct dp_core *core, struct dp_group *group, struct qr_event *event)
 {
 	if (group->rests)
 		dp_rest_interrupt(core, group, event);
 	dp_group_step_at(core, group, event, core->now_ns);
 }
 
-void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct raft_event *event,
+void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct qr_event *event,
 		      qr_ns now_ns)
 {
 	event->now_ns = now_ns;
-	raft_step(&group->raft, event, &core->effects);
+	qr_replica_step(group->replica, event, &core->effects);
 	carry_out(core, group);
-	QR_ASSERT(group->raft.last == store_log_last(group->log));
-	QR_ASSERT(group->applied <= group->raft.commit);
+	QR_ASSERT(group->status->last == store_log_last(group->log));
+	QR_ASSERT(group->partition->last == group->status->last);
+	QR_ASSERT(group->partition->applied <= group->status->commit);
 	dp_group_touch(group);
 }
 
 /* ---- what became durable ---- */
 
 static void tell_durable(struct dp_core *core, struct dp_group *group,
-			 const struct raft_position *durable)
+			 const struct qr_position *durable)
 {
-	struct raft_event event = {.kind = RAFT_EVENT_ENTRIES_DURABLE, .position = *durable};
+	struct qr_event event = {.kind = QR_EVENT_ENTRIES_DURABLE, .position = *durable};
 
 	for (qr_index i = group->durable_told.index + 1; i <= durable->index; i++) {
 		qr_ns closed_ns = group->times[i % DP_TIMES].closed_ns;
@@ -149,19 +140,18 @@ static void tell_durable(struct dp_core *core, struct dp_group *group,
 
 void dp_group_sync(struct dp_core *core, struct dp_group *group)
 {
-	struct raft_position durable = store_log_durable(group->log);
+	struct qr_position durable = store_log_durable(group->log);
 	uint64_t state = store_log_state_durable(group->log);
 
 	if (store_log_condition(group->log) == QR_POISONED && !group->failed_told) {
-		struct raft_event event = {.kind = RAFT_EVENT_STORAGE_FAILED};
+		struct qr_event event = {.kind = QR_EVENT_STORAGE_FAILED};
 
 		group->failed_told = true;
 		dp_group_step(core, group, &event);
 		return;
 	}
 	if (state != group->state_told) {
-		struct raft_event event = {.kind = RAFT_EVENT_STATE_DURABLE,
-					   .state_generation = state};
+		struct qr_event event = {.kind = QR_EVENT_STATE_DURABLE, .state_generation = state};
 
 		group->state_told = state;
 		dp_group_step(core, group, &event);
@@ -209,8 +199,8 @@ static bool store_hangs(const struct dp_core *core, struct dp_group *group)
 /** A group that commits nothing for long may need a follower that waits for a sound snapshot. */
 static void unblock(struct dp_group *group)
 {
-	qr_index awaited = dp_group_is_leader(group) && group->raft.commit < group->raft.last
-				   ? group->raft.commit + 1
+	qr_index awaited = dp_group_is_leader(group) && group->status->commit < group->status->last
+				   ? group->status->commit + 1
 				   : 0;
 
 	group->stuck_retries =
@@ -222,7 +212,7 @@ static void unblock(struct dp_group *group)
 
 void dp_group_tick(struct dp_core *core, struct dp_group *group)
 {
-	struct raft_event event = {.kind = RAFT_EVENT_TICK, .random = core->random};
+	struct qr_event event = {.kind = QR_EVENT_TICK, .random = core->random};
 
 	if (core->now_ns >= group->retry_ns) {
 		group->retry_ns =
@@ -238,9 +228,19 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	/* The groups of a core share the turn's random bits; their numbers keep them apart. */
 	event.random ^= group->config.group * 2654435761u;
 	event.store_hangs = store_hangs(core, group);
-	if (raft_next_deadline(&group->raft) <= core->now_ns)
+	if (qr_replica_next_deadline(group->replica) <= core->now_ns)
 		dp_group_step(core, group, &event);
 	dp_room_seek(core, group);
+}
+
+struct qr_span dp_group_payload(const struct dp_group *group, qr_index index)
+{
+	struct store_location at;
+	struct qr_span bytes;
+	enum qr_error error = store_window_entry(group->log, index, &at, &bytes);
+
+	QR_ASSERT(error == QR_OK);
+	return dp_payload_of(bytes);
 }
 
 qr_index dp_group_readable(const struct dp_group *group)
@@ -248,21 +248,10 @@ qr_index dp_group_readable(const struct dp_group *group)
 	qr_index verified = store_log_durable(group->log).index;
 
 	if (group->phase == DP_PHASE_RUNNING)
-		return group->applied;
+		return group->partition->applied;
 	if (!group->mends)
 		return 0;
 	return verified < group->commit_hint ? verified : group->commit_hint;
-}
-
-qr_term dp_group_term(const struct dp_group *group, qr_index index)
-{
-	uint32_t run = group->run_count;
-
-	if (!group->mends)
-		return raft_term_at(&group->raft, index);
-	while (run > 0 && group->runs[run - 1].first > index)
-		run--;
-	return run == 0 || index > store_log_last(group->log) ? 0 : group->runs[run - 1].term;
 }
 
 /*
@@ -278,7 +267,7 @@ void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term ter
 	QR_ASSERT(group->mends);
 	if (index > last)
 		index = last;
-	if (index > group->commit_hint && dp_group_term(group, index) == term)
+	if (index > group->commit_hint && dp_partition_term(group->partition, index) == term)
 		group->commit_hint = index;
 }
 
@@ -291,7 +280,7 @@ enum qr_error dp_group_refusal(const struct dp_group *group)
 		return QR_CORRUPT;
 	if (group->phase != DP_PHASE_RUNNING)
 		return QR_BUSY;
-	return dp_group_is_closed(group) ? QR_UNKNOWN_GROUP : QR_OK;
+	return dp_partition_is_closed(group->partition) ? QR_UNKNOWN_GROUP : QR_OK;
 }
 
 enum qr_error dp_group_condition(const struct dp_group *group)
@@ -302,7 +291,7 @@ enum qr_error dp_group_condition(const struct dp_group *group)
 		return group->phase == DP_PHASE_LOST ? QR_CORRUPT : dp_group_refusal(group);
 	condition = store_log_condition(group->log);
 	/* The next entry is refused for ever: its leader is configured with more sessions. */
-	if (condition == QR_OK && dp_sessions_crowded(group->sessions) > group->raft.last)
+	if (condition == QR_OK && dp_sessions_crowded(group->sessions) > group->status->last)
 		return QR_CONFIG;
 	return condition;
 }
@@ -326,9 +315,7 @@ void dp_group_set_floor(struct dp_group *group)
 	/* What is in front of the snapshot may be there, but whoever lacks it needs a snapshot. */
 	if (given != NULL && origin.index != 0)
 		origin = given->base;
-	if (origin.index > group->raft.floor ||
-	    (origin.index == group->raft.floor && origin.term != group->raft.floor_term))
-		raft_set_floor(&group->raft, origin.index, origin.term);
+	qr_replica_set_floor(group->replica, origin.index, origin.term);
 }
 
 /* ---- the log is another one ---- */
@@ -346,7 +333,7 @@ static void set_mends(struct dp_core *core, struct dp_group *group, bool mends)
 
 void dp_group_silence(struct dp_core *core, struct dp_group *group)
 {
-	QR_ASSERT(group->phase == DP_PHASE_RUNNING && group->raft.role != RAFT_LEADER);
+	QR_ASSERT(group->phase == DP_PHASE_RUNNING && group->status->role != QR_ROLE_LEADER);
 	dp_rest_end(core, group);
 	group->phase = DP_PHASE_SILENT;
 	group->ack_due = false;
@@ -365,16 +352,11 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 	set_mends(core, group, false);
 	dp_reader_forget(core, group);
 	group->segments = store_log_restart(group->log);
-	dp_sessions_clear(group->sessions);
+	dp_partition_clear(group->partition);
 	group->phase = DP_PHASE_NEW;
 	group->failed_told = false;
 	group->lost_index = 0;
-	group->run_count = 0;
 	group->commit_hint = 0;
-	group->membership = group->previous = (struct raft_membership){0};
-	dp_group_cut_tables(group, 0);
-	group->applied = 0;
-	group->committed_end = 0;
 	group->stream_from = 0;
 	group->stream_term = 0;
 	group->acked_index = 0;
@@ -387,54 +369,20 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 
 /* ---- recovery ---- */
 
-static void note_term(struct dp_group *group, const struct store_entry *entry)
-{
-	if (group->run_count != 0 && group->runs[group->run_count - 1].term == entry->term)
-		return;
-	if (group->run_count == RAFT_TERM_RUNS_MAX) {
-		group->run_count--;
-		memmove(&group->runs[0], &group->runs[1],
-			group->run_count * sizeof(group->runs[0]));
-	}
-	group->runs[group->run_count++] =
-		(struct raft_term_run){.first = entry->index, .term = entry->term};
-}
-
-/**
- * Errors: QR_CORRUPT  every checksum holds, and no leader wrote it;
- *         QR_CONFIG   one did that is configured with more sessions.
- */
-static enum qr_error take_recovered(struct dp_group *group,
-				    const struct store_recovered_entry *found)
-{
-	note_term(group, &found->entry);
-	if (found->entry.kind == RAFT_ENTRY_CONFIGURATION &&
-	    !dp_membership_recover(group, found->entry.index, found->payload))
-		return QR_CORRUPT;
-	if (!dp_follow_apply_appended(group, &found->entry, found->payload)) {
-		return dp_sessions_crowded(group->sessions) == found->entry.index ? QR_CONFIG
-										  : QR_CORRUPT;
-	}
-	/* A leader closed this entry knowing that much committed: true for ever. */
-	if (found->entry.commit > group->commit_hint)
-		group->commit_hint = found->entry.commit;
-	return QR_OK;
-}
-
 /** The slots know sets of nodes; only consensus knows which of them are a configuration. */
 static bool has_configuration(const struct dp_group *group)
 {
-	const struct raft_configuration *configuration = &group->membership.configuration;
+	const struct qr_configuration *configuration = &group->partition->membership.configuration;
 
-	return raft_configuration_is_valid(configuration) ||
-	       raft_configuration_is_waiting(configuration);
+	return qr_configuration_is_valid(configuration) ||
+	       qr_configuration_is_waiting(configuration);
 }
 
 static void start_running(struct dp_core *core, struct dp_group *group)
 {
 	const struct dp_core_config *own = &core->config;
 	const struct store_slot *slot = store_log_slot(group->log);
-	struct raft_parameters parameters = {
+	struct qr_replica_parameters parameters = {
 		.self = own->node,
 		.election_timeout_ns = own->election_timeout_ns,
 		.heartbeat_interval_ns = own->heartbeat_interval_ns,
@@ -449,22 +397,22 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 	qr_index last = store_log_last(group->log);
 	qr_index known =
 		slot->settled.index > group->commit_hint ? slot->settled.index : group->commit_hint;
-	struct raft_recovered recovered = {
-		.membership = group->membership,
-		.previous = group->previous,
+	struct qr_recovered recovered = {
+		.membership = group->partition->membership,
+		.previous = group->partition->previous,
 		.state = slot->state,
 		.last = last,
 		.commit = known < last ? known : last,
 	};
 
-	raft_init(&group->raft, &parameters, &recovered, group->runs, group->run_count,
-		  core->now_ns);
+	qr_replica_start(group->replica, &parameters, &recovered, group->partition->terms,
+			 core->now_ns);
 	group->phase = DP_PHASE_RUNNING;
 	set_mends(core, group, false);
 	dp_apply_prefix(core, group, slot->settled.index, slot->settled.offset);
-	if (recovered.commit > group->applied)
+	if (recovered.commit > group->partition->applied)
 		dp_apply_unseen(core, group, recovered.commit);
-	store_release(group->log, group->applied);
+	store_release(group->log, group->partition->applied);
 	group->durable_told = store_log_durable(group->log);
 	group->state_told = store_log_state_durable(group->log);
 	dp_group_set_floor(group);
@@ -518,11 +466,14 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 	enum qr_error error = dp_snapshot_restore(core, group);
 
 	if (error == QR_OK)
-		dp_membership_begin(group);
+		dp_partition_found(group->partition, &store_log_slot(group->log)->configuration);
 	for (uint32_t n = 0; n < RECOVERED_PER_TURN && error == QR_OK; n++) {
 		error = store_recover_next(group->log, &found);
 		if (error == QR_OK)
-			error = take_recovered(group, &found);
+			error = dp_partition_append(group->partition, &found.entry, found.payload);
+		/* What the entry's leader knew to be committed stays committed. */
+		if (error == QR_OK && found.entry.commit > group->commit_hint)
+			group->commit_hint = found.entry.commit;
 	}
 	if (error == QR_BUSY) {
 		mend(core, group);

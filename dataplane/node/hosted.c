@@ -106,15 +106,10 @@ static void prepare(const struct dp_core *core, struct dp_group *group)
 /** Everything but its memory is as in a place that nobody ever had. */
 static void clear(struct dp_core *core, struct dp_group *group)
 {
-	struct store_log *log = group->log;
-	struct dp_sessions *sessions = group->sessions;
-	struct dp_assembly *assembly = group->assembly;
-
 	dp_window_release(core, group);
-	memset(group, 0, sizeof(*group));
-	group->log = log;
-	group->sessions = sessions;
-	group->assembly = assembly;
+	qr_replica_clear(group->replica);
+	dp_partition_clear(group->partition);
+	memset(&group->config, 0, sizeof(*group) - offsetof(struct dp_group, config));
 	prepare(core, group);
 }
 
@@ -136,7 +131,6 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 	group->segments = partition->segments;
 	group->doubted = partition->doubted;
 	store_log_assign(group->log, &parameters);
-	dp_sessions_clear(group->sessions);
 	dp_assembly_reset(group->assembly, 0, 1);
 	/* A pass that runs began before there was anything here. */
 	group->scrubbed = (struct dp_scrub_group){

@@ -33,22 +33,22 @@ static void begin(struct dp_core *core, struct dp_group *group, qr_node peer, qr
 }
 
 void dp_install_wanted(struct dp_core *core, struct dp_group *group,
-		       const struct raft_effects *effects)
+		       const struct qr_effects *effects)
 {
 	struct dp_install *install = &core->install;
 	bool same = install->group == group && install->index == effects->snapshot_index &&
-		    install->pull.peer == group->raft.leader;
+		    install->pull.peer == group->status->leader;
 
-	QR_ASSERT(group->raft.leader != 0);
+	QR_ASSERT(group->status->leader != 0);
 	if (same || (install->group != NULL && install->group != group))
 		return;
 	/* What was committed here may be the only copy of what is right: that is not for us to say.
 	 */
-	if (dp_digest_differs_from(core, group, group->raft.leader))
+	if (dp_digest_differs_from(core, group, group->status->leader))
 		return;
 	if (install->group == NULL && !dp_snapshot_claim(core, group))
 		return; /* the leader says it again */
-	begin(core, group, group->raft.leader, effects->snapshot_index);
+	begin(core, group, group->status->leader, effects->snapshot_index);
 }
 
 void dp_install_instead(struct dp_core *core, struct dp_group *group, qr_node peer, qr_index index)
@@ -106,8 +106,8 @@ static void pump_fetch(struct dp_core *core)
 
 	/* Another leader has another log; and what was meant may have come by itself. */
 	bool wanted = group->mends || (group->phase == DP_PHASE_RUNNING &&
-				       group->raft.leader == install->pull.peer &&
-				       group->raft.commit < install->index);
+				       group->status->leader == install->pull.peer &&
+				       group->status->commit < install->index);
 
 	if (!wanted || install->pull.asks == ASKS_MAX) {
 		end(core);

@@ -41,16 +41,16 @@ static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *grou
 	reply->chunk.owner = chunk->owner;
 	reply->chunk.sequence = chunk->sequence;
 	reply->chunk.status = status;
-	reply->chunk.leader = status == QR_NOT_LEADER && group->raft.leader != core->config.node
-				      ? group->raft.leader
+	reply->chunk.leader = status == QR_NOT_LEADER && group->status->leader != core->config.node
+				      ? group->status->leader
 				      : 0;
 	reply->chunk.retry_us = status == QR_BUSY	 ? DP_BUSY_RETRY_US
 				: status == QR_EXPIRED	 ? quiet_us(core, group)
 				: status == QR_TOO_LARGE ? core->config.record_max_bytes
 							 : 0;
 	if (status == QR_UNSUPPORTED) {
-		reply->chunk.leader = group->format.obstacle.node;
-		reply->chunk.retry_us = group->format.obstacle.is_unreachable;
+		reply->chunk.leader = group->gate.obstacle.node;
+		reply->chunk.retry_us = group->gate.obstacle.is_unreachable;
 	}
 	reply->chunk.expected =
 		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
@@ -60,51 +60,7 @@ static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *grou
 
 /* ---- checks ---- */
 
-/** Errors: QR_AGAIN  there is nothing to do or to say now; QR_GAP  it is early; refusals. */
-static enum qr_error check_session(struct dp_core *core, struct dp_group *group,
-				   const struct wire_chunk *chunk, struct dp_address from)
-{
-	uint32_t row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
-	enum dp_session_verdict verdict;
-	struct wire_answer answer;
-
-	if (row == DP_SESSION_NONE) {
-		/*
-		 * A leader that was deposed and does not know it never saw the session open: it may
-		 * have given the number to another client, but in an entry that is not committed.
-		 */
-		bool gone = chunk->session >> STORE_SESSION_NUMBER_BITS <= group->applied;
-
-		return gone ? QR_EXPIRED : QR_NOT_LEADER;
-	}
-	if (dp_sessions_has_left(group->sessions, row))
-		return QR_AGAIN; /* its end is on the way */
-	verdict = dp_sessions_check(group->sessions, row, chunk, &answer);
-	dp_sessions_note_heard(group->sessions, row, core->now_ns);
-	/* A copy of the client, or a late datagram, does not get what the client waits for. */
-	if (verdict != DP_SESSION_FORGOTTEN)
-		dp_sessions_set_address(group->sessions, row, from);
-	switch (verdict) {
-	case DP_SESSION_APPEND:
-		return QR_OK;
-	case DP_SESSION_ANSWERED:
-		dp_sessions_answer_again(group->sessions, row, &answer);
-		dp_group_touch(group);
-		return QR_AGAIN;
-	case DP_SESSION_PENDING:
-	case DP_SESSION_EXPIRING:
-		return QR_AGAIN; /* the commit decides */
-	case DP_SESSION_FULL:
-		return QR_BUSY;
-	case DP_SESSION_GAP:
-		return QR_GAP;
-	case DP_SESSION_FORGOTTEN:
-		break;
-	}
-	return QR_STALE;
-}
-
-/** Everything but the body. QR_OK: the chunk is next in its session. Errors: as check_session. */
+/** Check all but the body. QR_OK: the chunk is next. Errors: as dp_partition_check_chunk. */
 static enum qr_error check(struct dp_core *core, struct dp_group *group,
 			   const struct wire_chunk *chunk, struct dp_address from)
 {
@@ -113,7 +69,9 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 	if (error == QR_OK && chunk->total_bytes > dp_chunk_max_bytes(&core->config))
 		error = QR_TOO_LARGE;
 	if (error == QR_OK)
-		error = check_session(core, group, chunk, from);
+		error = dp_partition_check_chunk(group->partition, chunk, from, core->now_ns);
+	if (error == QR_AGAIN && dp_sessions_has_reply(group->sessions))
+		dp_group_touch(group);
 	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
 		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
 	return error;
@@ -125,9 +83,10 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_part *part)
 {
 	const struct wire_chunk *chunk = &part->chunk;
-	enum qr_error error = dp_guard_reaches(core, &part->from) && !dp_group_is_closed(group)
-				      ? check(core, group, chunk, part->from)
-				      : QR_AGAIN;
+	enum qr_error error =
+		dp_guard_reaches(core, &part->from) && !dp_partition_is_closed(group->partition)
+			? check(core, group, chunk, part->from)
+			: QR_AGAIN;
 
 	if (error == QR_OK && !part->is_waiting)
 		error = dp_append_check(core, chunk, part->body);

@@ -132,9 +132,9 @@ void dp_gone_turn(struct dp_core *core);
 
 /* ---- group.c ---- */
 
-void dp_group_step(struct dp_core *core, struct dp_group *group, struct raft_event *event);
+void dp_group_step(struct dp_core *core, struct dp_group *group, struct qr_event *event);
 /** The same, for what happened at `now_ns`, and without waking it. */
-void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct raft_event *event,
+void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct qr_event *event,
 		      qr_ns now_ns);
 /** Continue recovery. */
 void dp_group_recover(struct dp_core *core, struct dp_group *group);
@@ -143,21 +143,21 @@ void dp_group_sync(struct dp_core *core, struct dp_group *group);
 void dp_group_tick(struct dp_core *core, struct dp_group *group);
 static inline bool dp_group_is_leader(const struct dp_group *group)
 {
-	return group->phase == DP_PHASE_RUNNING && group->raft.role == RAFT_LEADER;
-}
-/** The entry that closes the log is committed: clients receive QR_UNKNOWN_GROUP. */
-static inline bool dp_group_is_closed(const struct dp_group *group)
-{
-	return group->close_index != 0 && group->close_index <= group->applied;
+	return group->phase == DP_PHASE_RUNNING && group->status->role == QR_ROLE_LEADER;
 }
 static inline bool dp_group_hears_a_leader(const struct dp_core *core, const struct dp_group *group)
 {
-	return group->rests || raft_hears_a_leader(&group->raft, core->now_ns);
+	return group->rests || qr_replica_hears_a_leader(group->replica, core->now_ns);
 }
+static inline struct qr_span dp_payload_of(struct qr_span entry)
+{
+	return (struct qr_span){entry.data + STORE_ENTRY_HEADER_BYTES,
+				entry.size_bytes - STORE_ENTRY_HEADER_BYTES};
+}
+/** The payload of an entry that has just entered the window. */
+struct qr_span dp_group_payload(const struct dp_group *group, qr_index index);
 /** The newest entry that is known to be committed and can be read from the disk. */
 qr_index dp_group_readable(const struct dp_group *group);
-/** Of an entry that is here; 0: not known. Also while the group waits for one at its start. */
-qr_term dp_group_term(const struct dp_group *group, qr_index index);
 /** A group that waits at its start learns that an entry is committed, here or elsewhere. */
 void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term term);
 /** Why a group cannot serve now; QR_OK if it can. */
@@ -167,8 +167,6 @@ enum qr_error dp_group_condition(const struct dp_group *group);
 /** The same, for what only a leader does: NOT_LEADER as well. */
 enum qr_error dp_group_leader_refusal(const struct dp_group *group);
 
-/** Entries above `to` were cut off: undo what they did to the tables other than the sessions. */
-void dp_group_cut_tables(struct dp_group *group, qr_index to);
 /** Tell consensus where the log begins. */
 void dp_group_set_floor(struct dp_group *group);
 /** It serves and promises nothing from here on, until it has recovered. */
@@ -189,12 +187,6 @@ void dp_apply_unseen(struct dp_core *core, struct dp_group *group, qr_index comm
 
 /** A leader, now and then: should the log begin later? */
 void dp_retain_tick(struct dp_core *core, struct dp_group *group);
-/** An entry of the log says so. @return false: no leader writes such a one. */
-bool dp_retain_append(struct dp_group *group, qr_index index, struct qr_span payload);
-/** Entries up to `commit` are committed. */
-void dp_retain_commit(struct dp_group *group, qr_index commit);
-/** Entries above `to` were cut off. */
-void dp_retain_cut(struct dp_group *group, qr_index to);
 
 /* ---- close.c ---- */
 
@@ -204,12 +196,6 @@ void dp_retain_cut(struct dp_group *group, qr_index to);
  *         dp_group_leader_refusal, dp_format_refusal and store_entry_open.
  */
 QR_MUST_USE enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group);
-/** Any entry enters the appended view. @return false: no leader writes it at this place. */
-QR_MUST_USE bool dp_close_append(struct dp_group *group, const struct store_entry *entry);
-void dp_close_cut(struct dp_group *group, qr_index to);
-void dp_close_save(const struct dp_group *group, qr_index index, struct qr_writer *writer);
-QR_MUST_USE bool dp_close_restore(struct dp_group *group, const struct store_prefix *base,
-				  struct qr_reader *reader);
 
 /* ---- window.c ---- */
 
@@ -231,22 +217,9 @@ void dp_windows_turn(struct dp_core *core);
 
 /* ---- membership.c ---- */
 
-/** @return false: no configuration that a leader would propose. */
-QR_MUST_USE bool dp_membership_read(struct qr_span payload,
-				    struct raft_configuration *ret_configuration);
-/** A start: in front of the entries that are read is what a snapshot said, or else the slots. */
-void dp_membership_begin(struct dp_group *group);
-/** A start: the entry at `index` says another one. @return false: no leader writes such a one. */
-QR_MUST_USE bool dp_membership_recover(struct dp_group *group, qr_index index,
-				       struct qr_span payload);
-/** Whether the configuration in force after `index` is still known. */
-bool dp_membership_can_save(const struct dp_group *group, qr_index index);
-void dp_membership_save(const struct dp_group *group, qr_index index, struct qr_writer *writer);
 /** A client's question or request; answered at once. */
 void dp_membership_request(struct dp_core *core, struct dp_group *group,
 			   const struct wire_members *request, struct dp_address from);
-bool dp_membership_restore(struct dp_group *group, const struct store_prefix *base,
-			   struct qr_reader *reader);
 
 /* ---- intake.c ---- */
 
@@ -272,7 +245,7 @@ void dp_receipts_flush(struct dp_core *core);
 /* ---- replicate.c ---- */
 
 void dp_replicate_message(struct dp_core *core, struct dp_group *group,
-			  const struct raft_message *message);
+			  const struct qr_message *message);
 void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_peer *peer,
 		      const struct wire_ack *ack);
 /** Send what the streams of this group have, while there are buffers. @return whether more is left.
@@ -285,13 +258,16 @@ void dp_replicate_stop(struct dp_core *core, struct dp_group *group);
 void dp_replicate_members(struct dp_core *core, struct dp_group *group);
 /** The peer at this position has left. */
 void dp_replicate_forget(struct dp_core *core, struct dp_group *group, uint32_t peer);
+/** True if the follower has received or been offered something within retention_hold_ns. */
+bool dp_replicate_advances(const struct dp_core *core, struct dp_link *link,
+			   const struct qr_follower *follower);
 qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *group);
 
 /* ---- room.c ---- */
 
 /** A consensus message of `peer`: it says whether its disk has room. */
 void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
-		   const struct raft_message *message);
+		   const struct qr_message *message);
 /** Not so many members have said that they are full that nothing more can be committed. */
 bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group);
 /** True if the leader's entry `index` has long been uncommitted because a quorum is full. */
@@ -311,19 +287,13 @@ void dp_follow_ask(struct dp_group *group);
 bool dp_follow_ack_is_due(const struct dp_core *core, const struct dp_group *group);
 void dp_follow_put_ack(struct dp_core *core, struct dp_group *group, struct qr_writer *writer);
 void dp_follow_reset(struct dp_group *group);
-/**
- * The chunks of an entry enter the appended view of the sessions.
- * @return false: no leader writes such an entry. A part of it may have entered: take that back.
- */
-QR_MUST_USE bool dp_follow_apply_appended(struct dp_group *group, const struct store_entry *entry,
-					  struct qr_span payload);
 
 /* ---- mail.c ---- */
 
 /** @param places  how many groups there can be at a time. */
 void dp_mail_create(struct dp_core *core, struct qr_arena *arena,
 		    const struct dp_core_config *config);
-void dp_mail_post(struct dp_core *core, struct dp_group *group, const struct raft_message *message);
+void dp_mail_post(struct dp_core *core, struct dp_group *group, const struct qr_message *message);
 /** Messages that waited for the disk may leave now. */
 void dp_mail_release(struct dp_core *core, struct dp_group *group);
 /** Pack what is ready, and ACKs, into datagrams. */
@@ -341,7 +311,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 bool dp_read_is_current(const struct dp_core *core, const struct dp_group *group);
 void dp_read_tail(struct dp_core *core, struct dp_group *group, uint64_t request,
 		  struct dp_address from);
-void dp_read_tail_done(struct dp_core *core, const struct raft_read_done *done);
+void dp_read_tail_done(struct dp_core *core, const struct qr_read_done *done);
 void dp_read_tail_applied(struct dp_core *core, struct dp_group *group);
 void dp_read_pump(struct dp_core *core);
 /** Requests of clients that are being served end with BUSY. */

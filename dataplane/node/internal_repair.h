@@ -11,13 +11,13 @@
 
 /** A peer's message for a group that has lost its hard state. */
 void dp_forget_heard(struct dp_core *core, struct dp_group *group,
-		     const struct raft_message *message);
+		     const struct qr_message *message);
 
 /* ---- install.c ---- */
 
 /** Consensus says that the leader's log begins behind what this one has. */
 void dp_install_wanted(struct dp_core *core, struct dp_group *group,
-		       const struct raft_effects *effects);
+		       const struct qr_effects *effects);
 /** A group that recovers misses an entry which `peer` does not keep any more, but a snapshot. */
 void dp_install_instead(struct dp_core *core, struct dp_group *group, qr_node peer, qr_index index);
 void dp_install_fetched(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,

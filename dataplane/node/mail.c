@@ -11,10 +11,10 @@
  */
 #include "dataplane/node/internal.h"
 
-#define RAFT_MESSAGE_ROOM 160 /* a RAFT message and its header fit */
+#define MESSAGE_ROOM 160 /* a RAFT message and its header fit */
 #define ACK_ROOM 320
 
-_Static_assert(WIRE_DATAGRAM_MIN >= WIRE_HEADER_BYTES + RAFT_MESSAGE_ROOM + ACK_ROOM,
+_Static_assert(WIRE_DATAGRAM_MIN >= WIRE_HEADER_BYTES + MESSAGE_ROOM + ACK_ROOM,
 	       "the smallest datagram takes a message and an acknowledgement");
 
 void dp_mail_create(struct dp_core *core, struct qr_arena *arena,
@@ -32,9 +32,9 @@ void dp_mail_create(struct dp_core *core, struct qr_arena *arena,
 		core->mail_max = mail_max;
 }
 
-static bool may_leave(const struct dp_group *group, const struct raft_message *message)
+static bool may_leave(const struct dp_group *group, const struct qr_message *message)
 {
-	struct raft_position durable = store_log_durable(group->log);
+	struct qr_position durable = store_log_durable(group->log);
 
 	if (message->requires.state_generation > store_log_state_durable(group->log))
 		return false;
@@ -45,14 +45,14 @@ static bool may_leave(const struct dp_group *group, const struct raft_message *m
 }
 
 /** A position of a generation that was cut off can never become durable. */
-static bool is_void(const struct dp_group *group, const struct raft_message *message)
+static bool is_void(const struct dp_group *group, const struct qr_message *message)
 {
 	return message->requires.position.index != 0 &&
 	       message->requires.position.generation < store_log_durable(group->log).generation;
 }
 
 static void put_in_box(struct dp_core *core, const struct dp_group *group,
-		       const struct raft_message *message)
+		       const struct qr_message *message)
 {
 	struct dp_peer *peer = dp_core_find_peer(core, message->to);
 	struct dp_mail *mail;
@@ -65,9 +65,9 @@ static void put_in_box(struct dp_core *core, const struct dp_group *group,
 	mail->message.rests = dp_rest_says(group, message);
 }
 
-void dp_mail_post(struct dp_core *core, struct dp_group *group, const struct raft_message *message)
+void dp_mail_post(struct dp_core *core, struct dp_group *group, const struct qr_message *message)
 {
-	QR_ASSERT(message->kind != RAFT_MESSAGE_APPEND || message->last == message->index);
+	QR_ASSERT(message->kind != QR_MESSAGE_APPEND || message->last == message->index);
 	if (may_leave(group, message)) {
 		put_in_box(core, group, message);
 	} else if (group->held_count < DP_HELD_MAX) {
@@ -80,7 +80,7 @@ void dp_mail_release(struct dp_core *core, struct dp_group *group)
 	uint32_t kept = 0;
 
 	for (uint32_t h = 0; h < group->held_count; h++) {
-		const struct raft_message *message = &group->held[h];
+		const struct qr_message *message = &group->held[h];
 
 		if (may_leave(group, message)) {
 			put_in_box(core, group, message);
@@ -110,7 +110,7 @@ void dp_mail_forget(struct dp_core *core, struct dp_group *group)
 static void pack(struct dp_core *core, struct dp_peer *peer, uint32_t *next, uint32_t *next_group,
 		 struct qr_writer *writer)
 {
-	while (*next < peer->mail_count && qr_writer_left(writer) >= RAFT_MESSAGE_ROOM) {
+	while (*next < peer->mail_count && qr_writer_left(writer) >= MESSAGE_ROOM) {
 		struct dp_mail *mail = &peer->mail[(*next)++];
 
 		dp_formats_announce(core, &mail->message);

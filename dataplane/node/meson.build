@@ -2,7 +2,6 @@
 
 qr_node_sources = files(
   'admit.c',
-  'answers.c',
   'append.c',
   'apply.c',
   'callers.c',
@@ -42,10 +41,7 @@ qr_node_sources = files(
   'rest.c',
   'retain.c',
   'room.c',
-  'row_map.c',
   'scrub.c',
-  'sessions.c',
-  'sessions_image.c',
   'slice.c',
   'snapshot.c',
   'status.c',

@@ -3,7 +3,7 @@
 #define DP_NODE_PARTS_H
 
 #include "consensus/base/arena.h"
-#include "dataplane/node/address.h"
+#include "dataplane/transport/address.h"
 
 #define DP_PARTS_MAX 1024
 #define DP_ISLANDS_MAX 32		    /* runs of pieces that do not touch yet */

@@ -16,8 +16,8 @@ static void tell_committed(const struct dp_group *group, struct wire_fetch *fetc
 {
 	const struct store_prefix *settled = &store_log_slot(group->log)->settled;
 	bool runs = group->phase == DP_PHASE_RUNNING;
-	qr_index index = runs ? group->raft.commit : settled->index;
-	qr_term term = runs ? raft_term_at(&group->raft, index) : settled->term;
+	qr_index index = runs ? group->status->commit : settled->index;
+	qr_term term = runs ? dp_partition_term(group->partition, index) : settled->term;
 
 	fetch->committed_index = term == 0 ? 0 : index;
 	fetch->committed_term = term;

@@ -104,9 +104,10 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_sli
 	read->left_bytes -= slice->bytes < read->left_bytes ? slice->bytes : read->left_bytes;
 	slice->records.request = read->request;
 	slice->records.slice = read->slice++;
-	slice->records.committed = group->committed_end;
-	slice->records.last = read->piece_offset == 0 &&
-			      (read->left_bytes == 0 || read->next >= group->committed_end);
+	slice->records.committed = group->partition->committed_end;
+	slice->records.last =
+		read->piece_offset == 0 &&
+		(read->left_bytes == 0 || read->next >= group->partition->committed_end);
 	slice->records.bulk.size_bytes = slice->bytes;
 	wire_put_records(writer, group->config.group, &slice->records);
 	bulk = qr_write_room(writer, slice->bytes);
@@ -149,8 +150,8 @@ static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_err
 		.status = status,
 		.last = true,
 		.offset = status == QR_OUT_OF_RANGE ? store_log_start(group->log).offset
-						    : group->committed_end,
-		.committed = group->committed_end,
+						    : group->partition->committed_end,
+		.committed = group->partition->committed_end,
 	};
 }
 
@@ -160,10 +161,10 @@ static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_err
  */
 static bool is_left_behind(const struct dp_core *core, const struct dp_group *group)
 {
-	const struct raft_configuration *configuration = &group->raft.configuration;
+	const struct qr_configuration *configuration = &group->status->configuration;
 	qr_nodes staying = configuration->voters | configuration->learners;
 
-	return raft_configuration_is_waiting(configuration) ||
+	return qr_configuration_is_waiting(configuration) ||
 	       (!qr_nodes_has(staying, core->config.node) && !dp_group_hears_a_leader(core, group));
 }
 
@@ -202,7 +203,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	struct dp_slice slice;
 	enum qr_error error;
 
-	if (read->next >= read->group->committed_end) {
+	if (read->next >= read->group->partition->committed_end) {
 		error = tell_end(core, read);
 		if (error == QR_AGAIN)
 			return QR_AGAIN;
@@ -251,7 +252,7 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 	}
 	if (!read->used)
 		return UINT64_MAX;
-	if (error == QR_AGAIN && read->next >= read->group->committed_end)
+	if (error == QR_AGAIN && read->next >= read->group->partition->committed_end)
 		return read->until_ns;
 	return core->now_ns;
 }
@@ -297,7 +298,7 @@ static struct dp_read *make_room(struct dp_core *core, uint64_t subject)
 
 static bool is_held(const struct dp_core *core, const struct dp_read *read)
 {
-	return read->next >= read->group->committed_end && core->now_ns < read->until_ns;
+	return read->next >= read->group->partition->committed_end && core->now_ns < read->until_ns;
 }
 
 /** All places are taken. Park the subject's held read that ends first; NULL: it has none. */
@@ -452,7 +453,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.until_ns = core->now_ns + (qr_ns)request->wait_ms * 1000000u,
 	};
 
-	if (error != QR_OK || request->offset > group->committed_end ||
+	if (error != QR_OK || request->offset > group->partition->committed_end ||
 	    request->offset < store_log_start(group->log).offset) {
 		refuse(core, &wanted, error != QR_OK ? error : QR_OUT_OF_RANGE);
 		return;

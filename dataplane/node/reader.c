@@ -130,7 +130,7 @@ void dp_reader_forget(struct dp_core *core, const struct dp_group *group)
  */
 static bool is_of_its_term(const struct dp_reader *reader)
 {
-	qr_term term = dp_group_term(reader->group, reader->location.index);
+	qr_term term = dp_partition_term(reader->group->partition, reader->location.index);
 
 	return term == 0 || reader->location.term == term;
 }

@@ -23,8 +23,8 @@ static bool may_hear(const struct dp_group *group, enum wire_type type)
 static void receive_fetch(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 			  const struct wire_fetch *fetch)
 {
-	struct raft_event event = {
-		.kind = RAFT_EVENT_COMMITTED,
+	struct qr_event event = {
+		.kind = QR_EVENT_COMMITTED,
 		.position = {.index = fetch->committed_index, .term = fetch->committed_term},
 	};
 
@@ -58,28 +58,29 @@ static enum qr_error receive_repair(struct dp_core *core, struct dp_group *group
 	return error;
 }
 
-static enum qr_error receive_raft(struct dp_core *core, struct dp_group *group,
-				  const struct dp_peer *peer, const struct wire_message *message)
+static enum qr_error receive_consensus(struct dp_core *core, struct dp_group *group,
+				       const struct dp_peer *peer,
+				       const struct wire_message *message)
 {
-	struct raft_message raft;
-	struct raft_event event = {.kind = RAFT_EVENT_MESSAGE, .message = &raft};
-	enum qr_error error = wire_get_raft(message, &raft);
+	struct qr_message received;
+	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &received};
+	enum qr_error error = wire_get_raft(message, &received);
 
 	if (error != QR_OK)
 		return error;
-	raft.from = peer->config.node;
-	raft.to = core->config.node;
-	dp_formats_hear(core, &raft);
+	received.from = peer->config.node;
+	received.to = core->config.node;
+	dp_formats_hear(core, &received);
 	if (group->phase == DP_PHASE_LOST) {
-		dp_forget_heard(core, group, &raft);
+		dp_forget_heard(core, group, &received);
 		return QR_OK;
 	}
-	dp_room_heard(core, group, peer, &raft);
-	dp_rest_hear(core, group, &raft);
+	dp_room_heard(core, group, peer, &received);
+	dp_rest_hear(core, group, &received);
 	dp_group_step(core, group, &event);
-	if (raft.kind == RAFT_MESSAGE_PRE_VOTE && raft.hint_index != 0)
+	if (qr_message_suspects_leader(&received))
 		dp_gone_suspect(core, group);
-	if (raft.kind == RAFT_MESSAGE_APPEND)
+	if (received.kind == QR_MESSAGE_APPEND)
 		dp_follow_probed(group, peer->config.node);
 	return QR_OK;
 }
@@ -114,7 +115,7 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 		if (error == QR_OK)
 			dp_replicate_ack(core, group, peer, &ack);
 	} else if (message->type == WIRE_RAFT) {
-		error = receive_raft(core, group, peer, message);
+		error = receive_consensus(core, group, peer, message);
 	}
 	if (error != QR_OK)
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
@@ -226,7 +227,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 		error = decline_absent(core, NULL, message, from);
 	} else if (!dp_callers_permit(core, &from, message, group->config.name)) {
 		error = dp_reply_decline(core, message, QR_DENIED, from);
-	} else if (dp_group_is_closed(group) && message->type != WIRE_MEMBERS) {
+	} else if (dp_partition_is_closed(group->partition) && message->type != WIRE_MEMBERS) {
 		error = decline_absent(core, group, message, from);
 	} else {
 		error = receive_group_request(core, group, message, is_repeated, from);

@@ -54,7 +54,7 @@ bool dp_repair_ask(struct dp_core *core, struct dp_group *group,
 	struct dp_repair *repair = &core->repair;
 	qr_index index = missing->before.index + 1;
 
-	if (core->peer_count == 0 || (!group->mends && index > group->applied) ||
+	if (core->peer_count == 0 || (!group->mends && index > group->partition->applied) ||
 	    dp_repair_is_hopeless(core, group, index))
 		return false;
 	group->waits_for_repair = repair->group != NULL;
@@ -106,9 +106,7 @@ static void give_up(struct dp_core *core)
 /** Who may have it for certain. */
 static qr_nodes members_of(const struct dp_group *group)
 {
-	return raft_configuration_members(group->phase == DP_PHASE_RUNNING
-						  ? &group->raft.configuration
-						  : &group->membership.configuration);
+	return qr_configuration_members(&group->partition->membership.configuration);
 }
 
 /** The asked peer did not say whether it has the entry: of who is no member, nobody expects it. */
@@ -135,12 +133,12 @@ static qr_nodes heard_lately(const struct dp_core *core)
  */
 static qr_node next_peer(const struct dp_core *core, const struct dp_repair *repair)
 {
-	const struct raft_group *raft = &repair->group->raft;
+	qr_node leader = repair->group->status->leader;
 	qr_nodes left =
 		repair->group->config.replicas & ~repair->asked & ~qr_nodes_of(core->config.node);
 
-	if (raft->leader != 0 && qr_nodes_has(left, raft->leader))
-		return raft->leader;
+	if (leader != 0 && qr_nodes_has(left, leader))
+		return leader;
 	if ((left & members_of(repair->group)) != 0)
 		left &= members_of(repair->group);
 	if ((left & heard_lately(core)) != 0)
@@ -162,7 +160,7 @@ static void ask_another(struct dp_core *core)
 
 static bool can_repair(const struct dp_group *group)
 {
-	return group->mends || (group->phase == DP_PHASE_RUNNING && !group->raft.failed);
+	return group->mends || (group->phase == DP_PHASE_RUNNING && !group->status->failed);
 }
 
 static void pump_repair(struct dp_core *core)
@@ -205,7 +203,8 @@ static void pump_repair(struct dp_core *core)
 static void take_entry(struct dp_core *core)
 {
 	struct dp_repair *repair = &core->repair;
-	qr_term term = dp_group_term(repair->group, repair->missing.before.index + 1);
+	qr_term term =
+		dp_partition_term(repair->group->partition, repair->missing.before.index + 1);
 	uint32_t size_bytes = repair->pull.size_bytes;
 	struct store_entry entry;
 	enum qr_error error = size_bytes < STORE_ENTRY_HEADER_BYTES

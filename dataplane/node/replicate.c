@@ -33,7 +33,7 @@ static void end_filling(struct dp_link *link)
 }
 
 void dp_replicate_message(struct dp_core *core, struct dp_group *group,
-			  const struct raft_message *message)
+			  const struct qr_message *message)
 {
 	struct dp_peer *peer = dp_core_find_peer(core, message->to);
 	struct dp_link *link;
@@ -41,7 +41,7 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 	if (peer == NULL)
 		return;
 	link = &group->links[dp_core_peer_position(core, peer)];
-	if (message->kind == RAFT_MESSAGE_SNAPSHOT || message->last == message->index) {
+	if (message->kind == QR_MESSAGE_SNAPSHOT || message->last == message->index) {
 		/* A probe: until it is answered, nobody knows where the stream should start. */
 		if (link->stream.active)
 			dp_stream_stop(&link->stream);
@@ -60,7 +60,7 @@ void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_pe
 {
 	struct dp_link *link = &group->links[dp_core_peer_position(core, peer)];
 
-	if (group->raft.role != RAFT_LEADER || ack->term != group->raft.state.term) {
+	if (group->status->role != QR_ROLE_LEADER || ack->term != group->status->term) {
 		dp_core_drop(core, WIRE_DROP_STALE);
 		return;
 	}
@@ -96,9 +96,21 @@ void dp_replicate_forget(struct dp_core *core, struct dp_group *group, uint32_t 
 void dp_replicate_members(struct dp_core *core, struct dp_group *group)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		if (raft_progress_of(&group->raft, core->peers[p].config.node) == NULL)
+		if (!qr_replica_follower(group->replica, core->peers[p].config.node).is_member)
 			stop_link(&group->links[p]);
 	}
+}
+
+bool dp_replicate_advances(const struct dp_core *core, struct dp_link *link,
+			   const struct qr_follower *follower)
+{
+	qr_index to = follower->match > follower->offered ? follower->match : follower->offered;
+
+	if (to != link->moved_to || link->moved_ns == 0) {
+		link->moved_to = to;
+		link->moved_ns = core->now_ns;
+	}
+	return core->now_ns - link->moved_ns < core->config.retention_hold_ns;
 }
 
 /* ---- the pace of filling ---- */
@@ -106,7 +118,7 @@ void dp_replicate_members(struct dp_core *core, struct dp_group *group)
 /** Nothing is being committed that should be: it may be the follower that is missing for it. */
 static bool is_needed(const struct dp_core *core, const struct dp_group *group)
 {
-	return group->raft.commit < group->raft.last &&
+	return group->status->commit < group->status->last &&
 	       core->now_ns - group->committed_ns > core->config.heartbeat_interval_ns;
 }
 
@@ -114,7 +126,7 @@ static bool is_paced(const struct dp_core *core, const struct dp_group *group,
 		     const struct dp_link *link)
 {
 	return link->reader != NULL && link->grown_bytes == 0 && core->now_ns < core->fill_at_ns &&
-	       link->stream.received < group->raft.commit && !is_needed(core, group);
+	       link->stream.received < group->status->commit && !is_needed(core, group);
 }
 
 static void fill_sent(struct dp_core *core, struct dp_link *link, uint64_t bytes)
@@ -231,12 +243,12 @@ static struct wire_fragment describe(const struct dp_core *core, const struct dp
 				     const struct store_location *at)
 {
 	return (struct wire_fragment){
-		.term = group->raft.state.term,
+		.term = group->status->term,
 		.index = at->index,
 		.entry_term = at->term,
-		.prev_term = raft_term_at(&group->raft, at->index - 1),
+		.prev_term = dp_partition_term(group->partition, at->index - 1),
 		.block = at->block,
-		.commit = group->raft.commit,
+		.commit = group->status->commit,
 		.entry_bytes = at->bytes,
 		.sent_ns = core->now_ns,
 	};

@@ -15,7 +15,7 @@
 #define DP_PARKED_PER_GROUP 8 /* more that are held, on average */
 #define DP_WAITERS_MAX 1024   /* clients that wait for many groups */
 #define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
-#define DP_TAILS_MAX RAFT_READS_MAX
+#define DP_TAILS_MAX QR_READS_MAX
 #define DP_SENDERS_MAX 1024	/* clients whose numbered datagrams are remembered */
 #define DP_ANSWERS_PER_REPLY 46 /* fit a frame of 1,280 bytes */
 

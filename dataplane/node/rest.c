@@ -40,12 +40,12 @@ static uint64_t mix(uint64_t x)
 
 static uint64_t number_of(const struct dp_group *group)
 {
-	return mix(mix(group->config.group) + group->raft.state.term);
+	return mix(mix(group->config.group) + group->status->term);
 }
 
 static bool follows(const struct dp_group *group, qr_node leader)
 {
-	return group->rests && group->raft.leader == leader && !dp_group_is_leader(group);
+	return group->rests && group->status->leader == leader && !dp_group_is_leader(group);
 }
 
 /** Add a group's share to the sums of the nodes that it rests with, or take it away. */
@@ -66,7 +66,7 @@ static void recount(struct dp_core *core, struct dp_group *group)
 	*share = (struct dp_rest_share){
 		.number = number_of(group),
 		.led = group->resting,
-		.followed = follows(group, group->raft.leader) ? group->raft.leader : 0,
+		.followed = follows(group, group->status->leader) ? group->status->leader : 0,
 	};
 	add_share(core, share, share->number);
 	*group->marks &= (uint8_t)~DP_MARK_RESTS;
@@ -75,42 +75,15 @@ static void recount(struct dp_core *core, struct dp_group *group)
 
 /* ---- waking ---- */
 
-/** To consensus: a message of the peer that says nothing new, and came when it was last heard. */
-static void repeat(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
-		   struct raft_message *message)
+/** Give consensus the omitted heartbeats or replies, as of the time when each peer was heard. */
+static void repeat_heartbeats(struct dp_core *core, struct dp_group *group)
 {
-	struct raft_event event = {.kind = RAFT_EVENT_MESSAGE, .message = message};
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		struct qr_message message;
+		struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &message};
 
-	message->from = peer->config.node;
-	message->to = core->config.node;
-	message->term = group->raft.state.term;
-	dp_group_step_at(core, group, &event, peer->heard_ns);
-}
-
-static void repeat_heartbeat(struct dp_core *core, struct dp_group *group)
-{
-	const struct dp_peer *leader = dp_core_find_peer(core, group->raft.leader);
-	struct raft_message heartbeat = {.kind = RAFT_MESSAGE_HEARTBEAT,
-					 .commit = group->raft.commit,
-					 .round = group->raft.round};
-
-	if (leader != NULL)
-		repeat(core, group, leader, &heartbeat);
-}
-
-static void repeat_replies(struct dp_core *core, struct dp_group *group)
-{
-	for (uint32_t p = 0; p < core->peer_count && dp_group_is_leader(group); p++) {
-		const struct dp_peer *peer = &core->peers[p];
-		const struct raft_progress *progress =
-			raft_progress_of(&group->raft, peer->config.node);
-		struct raft_message reply = {.kind = RAFT_MESSAGE_HEARTBEAT_REPLY};
-
-		if (progress == NULL)
-			continue;
-		reply.index = progress->match;
-		reply.round = progress->round;
-		repeat(core, group, peer, &reply);
+		if (qr_replica_repeat(group->replica, core->peers[p].config.node, &message))
+			dp_group_step_at(core, group, &event, core->peers[p].heard_ns);
 	}
 }
 
@@ -134,22 +107,18 @@ void dp_rest_wake(struct dp_core *core, struct dp_group *group)
 	QR_ASSERT(group->phase == DP_PHASE_RUNNING);
 	if (group->retry_ns > core->now_ns + DP_RETRY_NS)
 		group->retry_ns = core->now_ns;
-	if (dp_group_is_leader(group)) {
-		repeat_replies(core, group);
-	} else {
-		repeat_heartbeat(core, group);
-	}
+	repeat_heartbeats(core, group);
 	dp_group_touch(group);
 }
 
 /** What keeps a group at rest: that it does, said by who rests with it. */
-static bool is_restful(const struct dp_group *group, const struct raft_event *event)
+static bool is_restful(const struct dp_group *group, const struct qr_event *event)
 {
-	return event->kind == RAFT_EVENT_MESSAGE && event->message->rests &&
-	       event->message->term == group->raft.state.term;
+	return event->kind == QR_EVENT_MESSAGE && event->message->rests &&
+	       event->message->term == group->status->term;
 }
 
-void dp_rest_interrupt(struct dp_core *core, struct dp_group *group, const struct raft_event *event)
+void dp_rest_interrupt(struct dp_core *core, struct dp_group *group, const struct qr_event *event)
 {
 	if (!is_restful(group, event))
 		dp_rest_wake(core, group);
@@ -173,10 +142,10 @@ static void wake_all(struct dp_core *core, const struct dp_peer *peer)
 
 static bool is_caught_up(const struct dp_group *group)
 {
-	const struct raft_group *raft = &group->raft;
+	const struct qr_replica_status *status = group->status;
 
-	return raft->commit == raft->last && raft->durable.index == raft->last &&
-	       group->applied == raft->last && group->held_count == 0 &&
+	return status->commit == status->last && status->durable == status->last &&
+	       group->partition->applied == status->last && group->held_count == 0 &&
 	       store_log_condition(group->log) == QR_OK;
 }
 
@@ -192,34 +161,26 @@ static qr_ns quiet_ns(const struct dp_core *core)
 /** All that the leader's group consists of has been done, a while ago. */
 static bool is_quiet(const struct dp_core *core, const struct dp_group *group)
 {
-	const struct raft_group *raft = &group->raft;
+	const struct qr_replica_status *status = group->status;
 	qr_ns since_ns =
 		group->committed_ns > group->tenure_ns ? group->committed_ns : group->tenure_ns;
 
 	return core->now_ns - since_ns >= quiet_ns(core) && !core->stopping &&
-	       is_caught_up(group) && raft->commit >= raft->term_start && raft->read_count == 0 &&
-	       raft->transfer_to == 0 && !raft_configuration_is_joint(&raft->configuration) &&
-	       !group->wants_noop && !group->wants_leave && !group->wants_expiries &&
-	       !store_entry_is_open(group->log) && dp_replicate_deadline(core, group) == UINT64_MAX;
+	       is_caught_up(group) && status->commit >= status->term_start &&
+	       status->pending_reads == 0 && status->transfer_to == 0 &&
+	       !qr_configuration_is_joint(&status->configuration) && !group->wants_noop &&
+	       !group->wants_leave && !group->wants_expiries && !store_entry_is_open(group->log) &&
+	       dp_replicate_deadline(core, group) == UINT64_MAX;
 }
 
-/** The members that follow. @return false: one of them could not rest. */
-static bool find_followers(struct dp_core *core, const struct dp_group *group,
-			   qr_nodes *ret_followers)
+/** True if the leader's follower has everything, and its node exchanges WATCH messages. */
+static bool can_rest(struct dp_core *core, const struct dp_group *group, qr_node node)
 {
-	const struct raft_group *raft = &group->raft;
+	struct qr_follower follower = qr_replica_follower(group->replica, node);
+	const struct dp_peer *peer = dp_core_find_peer(core, node);
 
-	*ret_followers = 0;
-	for (uint32_t i = 0; i < raft->progress_count; i++) {
-		const struct raft_progress *progress = &raft->progress[i];
-		const struct dp_peer *peer = dp_core_find_peer(core, progress->node);
-
-		if (peer == NULL || !peer->watches || peer->is_silent || progress->amnesia ||
-		    progress->state != RAFT_REPLICATE || progress->match != raft->last)
-			return false;
-		*ret_followers |= qr_nodes_of(progress->node);
-	}
-	return true;
+	return peer != NULL && peer->watches && !peer->is_silent && !follower.amnesia &&
+	       follower.is_replicating && follower.match == group->status->last;
 }
 
 static void begin(struct dp_core *core, struct dp_group *group)
@@ -240,11 +201,16 @@ qr_ns dp_rest_next_look(const struct dp_core *core, const struct dp_group *group
 
 void dp_rest_consider(struct dp_core *core, struct dp_group *group)
 {
-	qr_nodes followers;
+	qr_nodes followers = qr_configuration_members(&group->status->configuration) &
+			     ~qr_nodes_of(core->config.node);
+	bool may_rest;
 
 	if (!dp_group_is_leader(group) || group->rests)
 		return;
-	if (!is_quiet(core, group) || !find_followers(core, group, &followers)) {
+	may_rest = is_quiet(core, group);
+	for (qr_nodes left = followers; left != 0 && may_rest;)
+		may_rest = can_rest(core, group, qr_nodes_take(&left));
+	if (!may_rest) {
 		dp_rest_end(core, group);
 		return;
 	}
@@ -253,32 +219,33 @@ void dp_rest_consider(struct dp_core *core, struct dp_group *group)
 		begin(core, group);
 }
 
-bool dp_rest_says(const struct dp_group *group, const struct raft_message *message)
+bool dp_rest_says(const struct dp_group *group, const struct qr_message *message)
 {
-	return message->kind == RAFT_MESSAGE_HEARTBEAT
+	return message->kind == QR_MESSAGE_HEARTBEAT
 		       ? group->may_rest
-		       : message->kind == RAFT_MESSAGE_HEARTBEAT_REPLY && group->rests;
+		       : message->kind == QR_MESSAGE_HEARTBEAT_REPLY && group->rests;
 }
 
 /** A heartbeat that tells nothing new: the reply to it says whether the group rests now. */
-static bool can_follow(const struct dp_group *group, const struct raft_message *heartbeat)
+static bool can_follow(const struct dp_group *group, const struct qr_message *heartbeat)
 {
-	return group->raft.role == RAFT_FOLLOWER && group->raft.leader == heartbeat->from &&
-	       group->raft.state.term == heartbeat->term && !group->raft.state.amnesia &&
-	       is_caught_up(group) && heartbeat->commit == group->raft.last && !group->ack_due &&
+	return group->status->role == QR_ROLE_FOLLOWER &&
+	       group->status->leader == heartbeat->from && group->status->term == heartbeat->term &&
+	       !group->status->amnesia && is_caught_up(group) &&
+	       heartbeat->commit == group->status->last && !group->ack_due &&
 	       dp_assembly_is_empty(group->assembly);
 }
 
-void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct raft_message *message)
+void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_message *message)
 {
 	qr_nodes from = qr_nodes_of(message->from);
 	qr_nodes resting = group->resting;
 
-	if (message->kind == RAFT_MESSAGE_HEARTBEAT) {
+	if (message->kind == QR_MESSAGE_HEARTBEAT) {
 		if (message->rests && !group->rests && can_follow(group, message))
 			begin(core, group);
-	} else if (message->kind == RAFT_MESSAGE_HEARTBEAT_REPLY && dp_group_is_leader(group) &&
-		   message->term == group->raft.state.term) {
+	} else if (message->kind == QR_MESSAGE_HEARTBEAT_REPLY && dp_group_is_leader(group) &&
+		   message->term == group->status->term) {
 		group->resting =
 			message->rests && group->may_rest ? resting | from : resting & ~from;
 		if (group->resting != resting)

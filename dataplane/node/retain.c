@@ -17,19 +17,6 @@
 
 #define HELD_STEPS_MIN 2 /* a follower may always delay this many deletions */
 
-/** It got something since it was last looked at, or has been told where to begin. */
-static bool moves(const struct dp_core *core, struct dp_link *link,
-		  const struct raft_progress *progress)
-{
-	qr_index to = progress->match > progress->offered ? progress->match : progress->offered;
-
-	if (to != link->moved_to || link->moved_ns == 0) {
-		link->moved_to = to;
-		link->moved_ns = core->now_ns;
-	}
-	return core->now_ns - link->moved_ns < core->config.retention_hold_ns;
-}
-
 /** True if the log may still keep the entries before `start` for a follower. */
 static bool may_hold(const struct dp_core *core, const struct dp_group *group,
 		     const struct store_start *start)
@@ -52,11 +39,11 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
 	bool needed = false;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		const struct raft_progress *progress =
-			raft_progress_of(&group->raft, core->peers[p].config.node);
+		struct qr_follower follower =
+			qr_replica_follower(group->replica, core->peers[p].config.node);
 
-		if (progress != NULL && progress->match < start->before &&
-		    moves(core, &group->links[p], progress)) {
+		if (follower.is_member && follower.match < start->before &&
+		    dp_replicate_advances(core, &group->links[p], &follower)) {
 			group->links[p].lags_retention = true;
 			needed = true;
 		}
@@ -86,47 +73,11 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	struct store_start start;
 
 	/* What earlier leaders said of it is known, and so is what became of the latest of ours. */
-	if (!dp_group_is_leader(group) || !raft_can_propose(&group->raft) ||
-	    group->applied < group->raft.term_start || group->applied < group->trim_index ||
-	    !is_wanted(core, group, &start) || is_held(core, group, &start))
+	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
+	    group->partition->applied < group->status->term_start ||
+	    group->partition->applied < group->trim_index || !is_wanted(core, group, &start) ||
+	    is_held(core, group, &start))
 		return;
 	if (dp_append_trim(core, group, &start) == QR_OK)
-		group->trim_index = group->raft.last;
-}
-
-/* ---- what the log says ---- */
-
-bool dp_retain_append(struct dp_group *group, qr_index index, struct qr_span payload)
-{
-	struct dp_trim *oldest = &group->trims[0];
-	struct store_start start;
-
-	if (store_trim_decode(payload, &start) != QR_OK)
-		return false;
-	for (uint32_t t = 1; t < DP_TRIMS_MAX; t++) {
-		if (group->trims[t].index < oldest->index)
-			oldest = &group->trims[t];
-	}
-	*oldest = (struct dp_trim){.index = index, .start = start};
-	return true;
-}
-
-void dp_retain_commit(struct dp_group *group, qr_index commit)
-{
-	for (uint32_t t = 0; t < DP_TRIMS_MAX; t++) {
-		struct dp_trim *trim = &group->trims[t];
-
-		if (trim->index == 0 || trim->index > commit)
-			continue;
-		(void)store_trim(group->log, &trim->start); /* the latest of them counts */
-		trim->index = 0;
-	}
-}
-
-void dp_retain_cut(struct dp_group *group, qr_index to)
-{
-	for (uint32_t t = 0; t < DP_TRIMS_MAX; t++) {
-		if (group->trims[t].index > to)
-			group->trims[t].index = 0;
-	}
+		group->trim_index = group->status->last;
 }

@@ -37,7 +37,7 @@
 #define STRANDED_RETRIES 2u /* of DP_RETRY_NS each, without a commit */
 
 void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
-		   const struct raft_message *message)
+		   const struct qr_message *message)
 {
 	struct dp_link *link = &group->links[dp_core_peer_position(core, peer)];
 
@@ -50,17 +50,15 @@ static bool is_recent(const struct dp_core *core, qr_ns at_ns)
 	return at_ns != 0 && core->now_ns - at_ns < core->config.election_timeout_ns;
 }
 
-/** What it has decides something: it has not lost what it promised (raft.h). */
+/** A follower that has lost its hard state counts in no quorum. */
 static bool counts(const struct dp_group *group, qr_node node)
 {
-	const struct raft_progress *progress = raft_progress_of(&group->raft, node);
-
-	return progress == NULL || !progress->amnesia;
+	return !qr_replica_follower(group->replica, node).amnesia;
 }
 
 bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_nodes nodes = raft_configuration_members(&group->raft.configuration);
+	qr_nodes nodes = qr_configuration_members(&group->status->configuration);
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		qr_node node = core->peers[p].config.node;
@@ -68,7 +66,7 @@ bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group)
 		if (is_recent(core, group->links[p].full_ns) || !counts(group, node))
 			nodes &= ~qr_nodes_of(node);
 	}
-	return raft_configuration_has_quorum(&group->raft.configuration, nodes);
+	return qr_configuration_has_quorum(&group->status->configuration, nodes);
 }
 
 /** This node can do its work, or it is too early to say that it cannot. */
@@ -96,11 +94,11 @@ static qr_node find_target(const struct dp_core *core, const struct dp_group *gr
 	for (uint32_t n = 0; n < core->peer_count; n++) {
 		/* Another one is first in each turn: not always the one that did not make it. */
 		qr_node node = core->peers[(core->turn + n) % core->peer_count].config.node;
-		const struct raft_progress *progress = raft_progress_of(&group->raft, node);
+		struct qr_follower follower = qr_replica_follower(group->replica, node);
 
-		if (qr_nodes_has(nodes, node) && progress != NULL &&
-		    progress->match == group->raft.last &&
-		    qr_nodes_has(group->raft.configuration.voters, node))
+		if (qr_nodes_has(nodes, node) && follower.is_member &&
+		    follower.match == group->status->last &&
+		    qr_nodes_has(group->status->configuration.voters, node))
 			return node;
 	}
 	return 0;
@@ -108,10 +106,10 @@ static qr_node find_target(const struct dp_core *core, const struct dp_group *gr
 
 static void hand_over(struct dp_core *core, struct dp_group *group)
 {
-	struct raft_event event = {.kind = RAFT_EVENT_TRANSFER};
+	struct qr_event event = {.kind = QR_EVENT_TRANSFER};
 	qr_nodes nodes = nodes_with_room(core, group);
 
-	if (!raft_configuration_has_quorum(&group->raft.configuration, nodes))
+	if (!qr_configuration_has_quorum(&group->status->configuration, nodes))
 		return;
 	event.peer = find_target(core, group, nodes);
 	if (event.peer == 0)
@@ -123,7 +121,7 @@ static void hand_over(struct dp_core *core, struct dp_group *group)
 
 bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index)
 {
-	return group->raft.commit < index && group->stuck_retries >= STRANDED_RETRIES &&
+	return group->status->commit < index && group->stuck_retries >= STRANDED_RETRIES &&
 	       !dp_room_in_quorum(core, group);
 }
 
@@ -132,7 +130,7 @@ static void abstain(struct dp_core *core, struct dp_group *group)
 {
 	qr_ns attempt_ns =
 		(STRANDED_RETRIES + 1) * (qr_ns)DP_RETRY_NS + 2 * core->config.election_timeout_ns;
-	struct raft_event event = {.kind = RAFT_EVENT_ABSTAIN, .until_ns = core->now_ns};
+	struct qr_event event = {.kind = QR_EVENT_ABSTAIN, .until_ns = core->now_ns};
 	qr_nodes others = 0;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
@@ -145,7 +143,7 @@ static void abstain(struct dp_core *core, struct dp_group *group)
 		others |= qr_nodes_of(node);
 		event.until_ns += attempt_ns; /* each of them may hold stranded records too */
 	}
-	if (raft_configuration_has_quorum(&group->raft.configuration, others))
+	if (qr_configuration_has_quorum(&group->status->configuration, others))
 		dp_group_step(core, group, &event);
 }
 
@@ -153,9 +151,9 @@ void dp_room_seek(struct dp_core *core, struct dp_group *group)
 {
 	if (!dp_group_is_leader(group) || core->stopping)
 		return;
-	if (dp_room_is_stranded(core, group, group->raft.term_start) ||
+	if (dp_room_is_stranded(core, group, group->status->term_start) ||
 	    dp_room_is_stranded(core, group, group->trim_index) ||
-	    dp_room_is_stranded(core, group, group->close_index)) {
+	    dp_room_is_stranded(core, group, group->partition->close_index)) {
 		abstain(core, group);
 	} else if (!may_keep(core, group)) {
 		hand_over(core, group);

@@ -114,10 +114,10 @@ static void set_goal(struct dp_group *group)
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
 	qr_block end;
 
-	if (store_log_block_after(group->log, group->applied, &end) != QR_OK)
+	if (store_log_block_after(group->log, group->partition->applied, &end) != QR_OK)
 		end = store_log_tail(group->log);
 	scrubbed->begun = true;
-	scrubbed->goal = group->applied;
+	scrubbed->goal = group->partition->applied;
 	scrubbed->first = store_log_origin(group->log).block;
 	if (end > scrubbed->first)
 		scrubbed->total_bytes = (end - scrubbed->first) * QR_BLOCK_BYTES;
@@ -143,7 +143,7 @@ static void finish_group(struct dp_core *core, struct dp_group *group, enum dp_s
 	} else if (group->phase != DP_PHASE_RUNNING) {
 		scrubbed->reason = dp_group_condition(group);
 	} else {
-		scrubbed->reason = group->raft.failed ? QR_POISONED : QR_TIMED_OUT;
+		scrubbed->reason = group->status->failed ? QR_POISONED : QR_TIMED_OUT;
 	}
 	core->scrub.left--;
 	core->scrub.unready = 0;
@@ -176,9 +176,9 @@ static bool visit(struct dp_core *core, struct dp_group *group)
 	if (group->phase == DP_PHASE_RUNNING && scrub->index > scrubbed->goal) {
 		finish_group(core, group, DP_SCRUB_DONE);
 	} else if (late || group->phase == DP_PHASE_LOST || group->phase == DP_PHASE_DAMAGED ||
-		   group->raft.failed) {
+		   group->status->failed) {
 		finish_group(core, group, DP_SCRUB_LEFT_OUT);
-	} else if (group->phase != DP_PHASE_RUNNING || scrub->index > group->applied) {
+	} else if (group->phase != DP_PHASE_RUNNING || scrub->index > group->partition->applied) {
 		put_off(core);
 	} else {
 		return true;
@@ -330,8 +330,9 @@ static bool begin_reading(struct dp_core *core, struct dp_group *group)
 
 static qr_index last_to_read(const struct dp_scrub *scrub, const struct dp_group *group)
 {
-	return scrub->asked_runs && group->scrubbed.goal < group->applied ? group->scrubbed.goal
-									  : group->applied;
+	return scrub->asked_runs && group->scrubbed.goal < group->partition->applied
+		       ? group->scrubbed.goal
+		       : group->partition->applied;
 }
 
 /**
@@ -441,7 +442,7 @@ void dp_scrub_pump(struct dp_core *core)
 	if (scrub->asked_runs) {
 		if (visit(core, group))
 			read_on(core, group);
-	} else if (group->phase == DP_PHASE_RUNNING && !group->raft.failed) {
+	} else if (group->phase == DP_PHASE_RUNNING && !group->status->failed) {
 		read_on(core, group);
 	} else {
 		next_group(core);

@@ -16,7 +16,7 @@
 #include "dataplane/node/recent.h"
 #include "dataplane/node/repair.h"
 #include "dataplane/node/requests.h"
-#include "dataplane/node/sessions.h"
+#include "dataplane/partition/state.h"
 #include "dataplane/transport/assembly.h"
 #include "dataplane/transport/replay.h"
 #include "dataplane/transport/stream.h"
@@ -24,10 +24,9 @@
 
 #include <sys/queue.h>
 
-#define DP_TIMES 4096	 /* entries whose stage times are kept; a power of two */
-#define DP_HELD_MAX 64	 /* messages of a group that wait for the disk */
-#define DP_MAIL_MIN 256u /* messages to one peer that can wait for a datagram */
-#define DP_TRIMS_MAX 4	 /* there is one a second at most, and the slots are as old at most */
+#define DP_TIMES 4096		/* entries whose stage times are kept; a power of two */
+#define DP_HELD_MAX 64		/* messages of a group that wait for the disk */
+#define DP_MAIL_MIN 256u	/* messages to one peer that can wait for a datagram */
 #define DP_RETRY_NS 1000000000u /* how often the store is asked to look after itself */
 #define DP_BACKLOG_TURNS 16u
 #define DP_BUSY_RETRY_US 200u
@@ -74,12 +73,6 @@ struct dp_window_queue {
 	struct dp_window *draining; /* its holder must give it up; NULL: none */
 };
 
-/** An entry that says where the log begins. */
-struct dp_trim {
-	qr_index index; /* 0: none */
-	struct store_start start;
-};
-
 /** A group's view of one peer. */
 struct dp_link {
 	struct dp_stream stream;
@@ -114,12 +107,17 @@ struct dp_rest_share {
 };
 
 struct dp_group {
-	struct dp_group_config config;
-	uint32_t inflight; /* disk operations */
 	struct store_log *log;
-	struct dp_window *window; /* NULL: it has none */
-	struct dp_sessions *sessions;
+	struct qr_replica *replica;
+	const struct qr_replica_status *status; /* the replica's */
+	struct dp_partition_state *partition;
+	struct dp_sessions *sessions; /* the partition's */
 	struct dp_assembly *assembly;
+
+	/* The fields from here on are cleared when the place becomes vacant. */
+	struct dp_group_config config;
+	uint32_t inflight;	  /* disk operations */
+	struct dp_window *window; /* NULL: it has none */
 	enum dp_phase phase;
 	enum qr_error damage;
 	struct store_extent segments; /* at the start */
@@ -130,7 +128,6 @@ struct dp_group {
 	bool rests;		      /* nobody ticks it: rest.c */
 	struct dp_rest_share rest_share;
 
-	struct raft_group raft;
 	bool waits_for_repair; /* of another group's entry, before one of its own */
 	qr_index lost_index;   /* no member had it */
 	qr_ns lost_until_ns;   /* it is not asked for again before, */
@@ -146,26 +143,17 @@ struct dp_group {
 	qr_ns window_refused_ns;
 
 	/* recovery */
-	bool mends;	    /* it waits for an entry that its disk has lost, */
-	bool asked;	    /* which was asked for since its place was looked at */
-	bool unfit;	    /* what the others have does not follow what is here */
-	uint32_t run_count; /* in `runs`, which holds the newest */
-	struct raft_term_run runs[RAFT_TERM_RUNS_MAX];
-	qr_index commit_hint;		    /* what is here up to this one is committed */
-	struct raft_membership membership;  /* the latest that was read, */
-	struct raft_membership previous;    /* and the one before it */
-	struct dp_trim trims[DP_TRIMS_MAX]; /* that were read, and not yet known to be committed */
-	struct dp_claim claim;		    /* without hard state */
+	bool mends;	       /* it waits for an entry that its disk has lost, */
+	bool asked;	       /* which was asked for since its place was looked at */
+	bool unfit;	       /* what the others have does not follow what is here */
+	qr_index commit_hint;  /* what is here up to this one is committed */
+	struct dp_claim claim; /* without hard state */
 
-	struct dp_log_format format;
-	qr_index close_index; /* of the entry that closes the log, committed or not; 0: none */
+	struct dp_format_gate gate;
 
-	qr_index applied;
-	uint64_t applied_time_ns; /* when that entry was closed; 0: not known */
-	qr_offset committed_end;  /* one past the last committed record */
-	qr_ns committed_ns;	  /* when the commit last moved */
-	uint32_t parked_count;	  /* of reads */
-	struct raft_position durable_told;
+	qr_ns committed_ns;    /* when the commit last moved */
+	uint32_t parked_count; /* of reads */
+	struct qr_position durable_told;
 	uint64_t state_told;
 
 	/* leader */
@@ -199,8 +187,8 @@ struct dp_group {
 	qr_block acked_credit;
 	uint32_t largest_entry_blocks; /* that a leader has sent */
 
-	struct dp_link links[DP_PEERS_MAX];    /* by the core's peer position */
-	struct raft_message held[DP_HELD_MAX]; /* they wait for the disk */
+	struct dp_link links[DP_PEERS_MAX];  /* by the core's peer position */
+	struct qr_message held[DP_HELD_MAX]; /* they wait for the disk */
 	uint32_t held_count;
 	struct dp_times times[DP_TIMES];
 };
@@ -208,7 +196,7 @@ struct dp_group {
 /** A message that is ready to leave. */
 struct dp_mail {
 	qr_group group;
-	struct raft_message message;
+	struct qr_message message;
 };
 
 struct dp_peer {
@@ -307,7 +295,7 @@ struct dp_core {
 	uint32_t recovering; /* groups not yet running or damaged */
 	enum dp_doubt doubt; /* as published, in the turn before (founding.c) */
 	uint32_t mending;    /* those of them that wait for an entry from a peer */
-	struct raft_effects effects;
+	struct qr_effects effects;
 
 	uint32_t peer_count;
 	struct dp_peer peers[DP_PEERS_MAX];

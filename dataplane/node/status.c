@@ -27,7 +27,7 @@ static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *gro
 	qr_block tail = store_log_tail(group->log);
 	qr_block at;
 
-	if (match >= group->raft.last)
+	if (match >= group->status->last)
 		return 0;
 	if (match == 0 && link->credit == 0)
 		return WIRE_LAG_UNKNOWN; /* it has not answered since this node leads */
@@ -45,22 +45,20 @@ static void describe_peers(const struct dp_core *core, const struct dp_group *gr
 	for (uint32_t p = 0; p < core->peer_count && status->peer_count < WIRE_STATUS_PEERS; p++) {
 		const struct dp_peer *peer = &core->peers[p];
 		struct wire_status_peer *out = &status->peers[status->peer_count];
-		const struct raft_progress *progress;
+		struct qr_follower follower =
+			qr_replica_follower(group->replica, peer->config.node);
 
 		if (!qr_nodes_has(group->config.replicas, peer->config.node))
 			continue;
-		progress = group->raft.role == RAFT_LEADER
-				   ? raft_progress_of(&group->raft, peer->config.node)
-				   : NULL;
 		*out = (struct wire_status_peer){
 			.node = peer->config.node,
-			.match = progress == NULL ? 0 : progress->match,
+			.match = follower.match,
 			.connected =
 				peer->heard_ns != 0 && core->now_ns - peer->heard_ns <
 							       2 * core->config.election_timeout_ns,
 		};
-		if (progress != NULL)
-			out->lag_bytes = lag_bytes(core, group, &group->links[p], progress->match);
+		if (follower.is_member)
+			out->lag_bytes = lag_bytes(core, group, &group->links[p], follower.match);
 		if (out->lag_bytes == WIRE_LAG_UNKNOWN)
 			out->lag_bytes = log_bytes(core, group); /* at most */
 		status->peer_count++;
@@ -118,18 +116,18 @@ enum qr_error dp_core_describe_group(const struct dp_core *core, uint32_t positi
 	if (group->phase != DP_PHASE_RUNNING)
 		return QR_OK;
 	ret_status->role =
-		group->raft.state.amnesia ? WIRE_ROLE_NON_VOTER : (uint8_t)group->raft.role;
-	ret_status->leader = group->raft.leader;
-	ret_status->term = group->raft.state.term;
-	ret_status->last = group->raft.last;
-	ret_status->durable = group->raft.durable.index;
-	ret_status->commit = group->raft.commit;
+		group->status->amnesia ? WIRE_ROLE_NON_VOTER : (uint8_t)group->status->role;
+	ret_status->leader = group->status->leader;
+	ret_status->term = group->status->term;
+	ret_status->last = group->status->last;
+	ret_status->durable = group->status->durable;
+	ret_status->commit = group->status->commit;
 	ret_status->start = store_log_start(group->log).offset;
-	ret_status->end = group->committed_end;
+	ret_status->end = group->partition->committed_end;
 	ret_status->log_bytes = log_bytes(core, group);
 	ret_status->sessions = dp_sessions_count(group->sessions);
 	ret_status->elections = group->elections;
-	ret_status->configuration = group->raft.configuration;
+	ret_status->configuration = group->status->configuration;
 	describe_peers(core, group, ret_status);
 	return QR_OK;
 }
@@ -165,31 +163,25 @@ static bool owes_for_long(const struct dp_core *core, const struct dp_group *gro
 {
 	qr_ns closed_ns = group->times[(match + 1) % DP_TIMES].closed_ns;
 
-	if (match >= group->raft.last)
+	if (match >= group->status->last)
 		return false;
-	return group->raft.last - match >= DP_TIMES || closed_ns == 0 ||
+	return group->status->last - match >= DP_TIMES || closed_ns == 0 ||
 	       core->now_ns - closed_ns >= core->config.retention_hold_ns;
 }
 
 /** It answers, and has everything or comes nearer to it: as long a patience as retain.c has. */
 static bool follows(const struct dp_core *core, struct dp_group *group, uint32_t peer,
-		    const struct raft_progress *progress)
+		    const struct qr_follower *follower)
 {
-	struct dp_link *link = &group->links[peer];
-	qr_ns heard_ns = group->rests ? core->peers[peer].heard_ns : progress->heard_ns;
+	qr_ns heard_ns = group->rests ? core->peers[peer].heard_ns : follower->heard_ns;
 	qr_ns silence_ns = 2 * core->config.election_timeout_ns;
-	qr_index to = progress->match > progress->offered ? progress->match : progress->offered;
 
 	if (silence_ns < SILENCE_NS)
 		silence_ns = SILENCE_NS;
 	if (core->now_ns - heard_ns >= silence_ns)
 		return false;
-	if (to != link->moved_to || link->moved_ns == 0) {
-		link->moved_to = to;
-		link->moved_ns = core->now_ns;
-	}
-	return !owes_for_long(core, group, progress->match) ||
-	       core->now_ns - link->moved_ns < core->config.retention_hold_ns;
+	return dp_replicate_advances(core, &group->links[peer], follower) ||
+	       !owes_for_long(core, group, follower->match);
 }
 
 static void judge_peers(const struct dp_core *core, struct dp_group *group,
@@ -197,16 +189,16 @@ static void judge_peers(const struct dp_core *core, struct dp_group *group,
 {
 	for (uint32_t p = 0; p < core->peer_count && health->peer_count < WIRE_HEALTH_PEERS; p++) {
 		qr_node node = core->peers[p].config.node;
-		const struct raft_progress *progress = raft_progress_of(&group->raft, node);
+		struct qr_follower follower = qr_replica_follower(group->replica, node);
 		struct dp_link *link = &group->links[p];
 		struct wire_health_peer *peer = &health->peers[health->peer_count];
 
-		if (progress == NULL)
+		if (!follower.is_member)
 			continue;
 		*peer = (struct wire_health_peer){
 			.node = node,
-			.follows = follows(core, group, p, progress),
-			.lag_bytes = lag_bytes(core, group, link, progress->match),
+			.follows = follows(core, group, p, &follower),
+			.lag_bytes = lag_bytes(core, group, link, follower.match),
 		};
 		/* A restart from a later snapshot does not clear the mark; catching up does. */
 		if (peer->lag_bytes < log_bytes(core, group) / 4)
@@ -216,15 +208,12 @@ static void judge_peers(const struct dp_core *core, struct dp_group *group,
 	}
 }
 
-/** Who has lost his hard state counts again once all of these have answered (raft/recall.c). */
+/** A replica that has lost its hard state counts again once all of these have answered. */
 static qr_nodes unheard_voters(const struct dp_core *core, const struct dp_group *group)
 {
-	const struct raft_configuration *configuration = &group->raft.configuration;
-
 	if (group->phase == DP_PHASE_LOST)
 		return group->config.replicas & ~qr_nodes_of(core->config.node);
-	return (configuration->voters | configuration->voters_outgoing) & ~group->raft.recalled &
-	       ~qr_nodes_of(core->config.node);
+	return qr_replica_origin(group->replica).unheard;
 }
 
 /** A log that no other node has learns from the others whether it is new: whom those ask. */
@@ -250,7 +239,7 @@ static void judge_group(struct dp_core *core, uint32_t position,
 
 	*ret_health = (struct wire_health_group){.group = group->config.group};
 	if (group->phase == DP_PHASE_LOST ||
-	    (group->phase == DP_PHASE_RUNNING && group->raft.state.amnesia)) {
+	    (group->phase == DP_PHASE_RUNNING && group->status->amnesia)) {
 		ret_health->stage = WIRE_HEALTH_LOST;
 		ret_health->waits_for = unheard_voters(core, group);
 	} else if (group->phase == DP_PHASE_DOUBTED) {
@@ -401,8 +390,9 @@ void dp_status_describe(struct dp_core *core, const struct wire_describe *reques
 		to->partition = from->partition;
 		to->replicas = from->replicas;
 		to->durability = (uint8_t)from->settings.durability;
-		to->leader =
-			group != NULL && group->phase == DP_PHASE_RUNNING ? group->raft.leader : 0;
+		to->leader = group != NULL && group->phase == DP_PHASE_RUNNING
+				     ? group->status->leader
+				     : 0;
 		memcpy(to->name, from->name, sizeof(to->name));
 	}
 	ret_description->node_count =

@@ -4,7 +4,7 @@
  */
 #include "dataplane/node/internal.h"
 
-_Static_assert(DP_TAILS_MAX <= RAFT_READS_MAX, "consensus takes all tails of one group");
+_Static_assert(DP_TAILS_MAX <= QR_READS_MAX, "consensus takes all tails of one group");
 
 static void tail_reply(struct dp_core *core, const struct dp_group *group, uint64_t request,
 		       enum qr_error status, struct dp_address to)
@@ -16,22 +16,22 @@ static void tail_reply(struct dp_core *core, const struct dp_group *group, uint6
 	reply->tail = (struct wire_tail_reply){
 		.request = request,
 		.status = status,
-		.leader = status == QR_NOT_LEADER ? group->raft.leader : 0,
+		.leader = status == QR_NOT_LEADER ? group->status->leader : 0,
 		.start = status == QR_OK ? store_log_start(group->log).offset : 0,
-		.end = group->committed_end,
+		.end = group->partition->committed_end,
 	};
 }
 
 void dp_read_tail(struct dp_core *core, struct dp_group *group, uint64_t request,
 		  struct dp_address from)
 {
-	struct raft_event event = {.kind = RAFT_EVENT_READ};
+	struct qr_event event = {.kind = QR_EVENT_READ};
 	struct dp_tail *tail = NULL;
 	enum qr_error error = dp_group_leader_refusal(group);
 
 	for (uint32_t t = 0; t < DP_TAILS_MAX && tail == NULL; t++)
 		tail = core->tails[t].used ? NULL : &core->tails[t];
-	if (error == QR_OK && dp_room_is_stranded(core, group, group->raft.term_start))
+	if (error == QR_OK && dp_room_is_stranded(core, group, group->status->term_start))
 		error = QR_NO_SPACE;
 	if (error == QR_OK && tail == NULL)
 		error = QR_BUSY;
@@ -60,7 +60,7 @@ void dp_read_tail_end(struct dp_core *core, const struct dp_group *group)
 	}
 }
 
-void dp_read_tail_done(struct dp_core *core, const struct raft_read_done *done)
+void dp_read_tail_done(struct dp_core *core, const struct qr_read_done *done)
 {
 	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
 		struct dp_tail *tail = &core->tails[t];
@@ -85,7 +85,7 @@ void dp_read_tail_applied(struct dp_core *core, struct dp_group *group)
 		struct dp_tail *tail = &core->tails[t];
 
 		if (!tail->used || !tail->ready || tail->group != group ||
-		    tail->index > group->applied)
+		    tail->index > group->partition->applied)
 			continue;
 		tail->used = false;
 		tail_reply(core, group, tail->request, QR_OK, tail->to);

@@ -100,7 +100,8 @@ static struct dp_group *find_idle(struct dp_core *core, qr_group number, qr_offs
 
 	if (group == NULL || !dp_callers_permit(core, from, &read, group->config.name))
 		return NULL;
-	return group->committed_end == offset && dp_read_is_current(core, group) ? group : NULL;
+	return group->partition->committed_end == offset && dp_read_is_current(core, group) ? group
+											    : NULL;
 }
 
 enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *message,

@@ -76,8 +76,8 @@ static bool awaits_quorum(const struct dp_core *core, const struct dp_window *wi
 		return false;
 	if (window->is_new && is_kept(core, window))
 		return true;
-	return !group->wants_noop && group->raft.commit < group->raft.last &&
-	       core->now_ns - group->times[group->raft.last % DP_TIMES].closed_ns < PATIENCE_NS;
+	return !group->wants_noop && group->status->commit < group->status->last &&
+	       core->now_ns - group->times[group->status->last % DP_TIMES].closed_ns < PATIENCE_NS;
 }
 
 static bool is_long_unused(const struct dp_core *core, const struct dp_window *window)
@@ -111,7 +111,7 @@ static uint32_t worth(const struct dp_core *core, const struct dp_window *window
 			       ? UINT32_MAX
 			       : 3;
 	}
-	return group->applied == group->raft.last ? 1 : 2;
+	return group->partition->applied == group->status->last ? 1 : 2;
 }
 
 static struct dp_window *find_window(const struct dp_core *core, const struct dp_group *group)
@@ -257,7 +257,8 @@ bool dp_window_has_room(const struct dp_core *core, const struct dp_group *group
 	struct qr_span bytes;
 
 	if (group->window == NULL && dp_group_is_leader(group) &&
-	    store_window_entry(group->log, group->raft.commit + 1, &uncommitted, &bytes) == QR_OK &&
+	    store_window_entry(group->log, group->status->commit + 1, &uncommitted, &bytes) ==
+		    QR_OK &&
 	    end > uncommitted.block + core->config.small_blocks)
 		return false;
 	return end <= store_window_room(group->log);

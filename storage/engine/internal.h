@@ -115,7 +115,7 @@ void store_index_restore(struct store_log *log, const struct store_snapshot *sna
 
 struct store_open {
 	bool active;
-	enum raft_entry_kind kind;
+	enum qr_entry_kind kind;
 	qr_term term;
 	qr_block block;
 	uint32_t used_bytes; /* of the payload */
@@ -202,7 +202,7 @@ unsigned store_segments_poll(struct store_log *log, struct store_op *ret_op);
 /** So many blocks at the end of what is ready are kept for entries without data. */
 uint32_t store_segments_reserve(const struct store_log *log);
 /** True for the entries that a leader needs to work at all, or to free space. */
-bool store_segments_reserve_takes(enum raft_entry_kind kind);
+bool store_segments_reserve_takes(enum qr_entry_kind kind);
 /** Further ready blocks that only urgent entries may use. */
 uint32_t store_segments_urgent(const struct store_log *log);
 /** @param is_new  as the op's tag says: a segment came to be, or more of one is ready. */

@@ -31,7 +31,7 @@ static uint32_t kept_back(const struct store_log *log, bool is_urgent)
  * stay within a window of the committed entries, also after a restart has emptied the window.
  * Otherwise the next leader's no-op could lie beyond the limit of a follower that did not restart.
  */
-static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind, bool is_urgent)
+static qr_block limit_for(const struct store_log *log, enum qr_entry_kind kind, bool is_urgent)
 {
 	qr_block limit = store_log_limit(log);
 	qr_block ready = log->segments.ready;
@@ -46,7 +46,7 @@ static qr_block limit_for(const struct store_log *log, enum raft_entry_kind kind
 	return limit < ready - reserve ? limit : ready - reserve;
 }
 
-static enum qr_error open_entry(struct store_log *log, qr_term term, enum raft_entry_kind kind,
+static enum qr_error open_entry(struct store_log *log, qr_term term, enum qr_entry_kind kind,
 				uint32_t room_bytes, bool is_urgent)
 {
 	uint64_t bytes = (uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes;
@@ -76,14 +76,14 @@ static enum qr_error open_entry(struct store_log *log, qr_term term, enum raft_e
 	return QR_OK;
 }
 
-enum qr_error store_entry_open(struct store_log *log, qr_term term, enum raft_entry_kind kind,
+enum qr_error store_entry_open(struct store_log *log, qr_term term, enum qr_entry_kind kind,
 			       uint32_t room_bytes)
 {
 	return open_entry(log, term, kind, room_bytes, false);
 }
 
-enum qr_error store_entry_open_urgent(struct store_log *log, qr_term term,
-				      enum raft_entry_kind kind, uint32_t room_bytes)
+enum qr_error store_entry_open_urgent(struct store_log *log, qr_term term, enum qr_entry_kind kind,
+				      uint32_t room_bytes)
 {
 	return open_entry(log, term, kind, room_bytes, true);
 }

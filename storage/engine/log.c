@@ -292,14 +292,14 @@ qr_block store_log_limit_overdrawn(const struct store_log *log)
 
 /* ---- queries ---- */
 
-struct raft_position store_log_durable(const struct store_log *log)
+struct qr_position store_log_durable(const struct store_log *log)
 {
 	const struct store_writes *writes = &log->writes;
 	struct store_prefix prefix = writes->flushed;
 
 	if (log->parameters.lazy && log->condition != QR_POISONED)
 		prefix = store_index_prefix(log, writes->queued);
-	return (struct raft_position){
+	return (struct qr_position){
 		.index = prefix.index, .term = prefix.term, .generation = log->generation};
 }
 

@@ -47,7 +47,7 @@ struct store_log_parameters {
 	qr_node node;
 	qr_group group;
 	struct store_geometry geometry;
-	struct raft_configuration configuration; /* for a new group */
+	struct qr_configuration configuration; /* for a new group */
 	uint32_t window_blocks; /* whole strides, two at least; never less than in an earlier run */
 	uint32_t small_blocks;	/* of the small window, which serves while none is lent; 0: none */
 	uint32_t write_depth;	/* writes in flight, 1..STORE_WRITES_MAX */
@@ -64,7 +64,7 @@ struct store_log_parameters {
 	bool erases;		   /* a reused file never keeps its old content */
 	/* Without slots the log is filled anew, and begins with these members; none: there is
 	 * nobody else, and it is damage. */
-	struct raft_configuration anew;
+	struct qr_configuration anew;
 };
 
 /**
@@ -153,10 +153,10 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
  *         QR_TOO_LARGE  more than a stride; QR_POISONED, QR_CORRUPT.
  */
 QR_MUST_USE enum qr_error store_entry_open(struct store_log *log, qr_term term,
-					   enum raft_entry_kind kind, uint32_t room_bytes);
+					   enum qr_entry_kind kind, uint32_t room_bytes);
 /** As store_entry_open, but the entry may use the `urgent_blocks`, also on a full disk. */
 QR_MUST_USE enum qr_error store_entry_open_urgent(struct store_log *log, qr_term term,
-						  enum raft_entry_kind kind, uint32_t room_bytes);
+						  enum qr_entry_kind kind, uint32_t room_bytes);
 bool store_entry_is_open(const struct store_log *log);
 /** Payload bytes that the open entry could still take: up to its stride's end and the limit. */
 uint32_t store_entry_room(const struct store_log *log);
@@ -218,7 +218,7 @@ void store_release(struct store_log *log, qr_index index);
  * Write (term, vote); at most one in flight, a newer one replaces one that waits. Entries that are
  * not on their way to the disk yet wait for it.
  */
-void store_save_state(struct store_log *log, const struct raft_hard_state *state);
+void store_save_state(struct store_log *log, const struct qr_hard_state *state);
 
 /** Ops to start now, at most `max`; they are in flight from here on. */
 unsigned store_log_poll(struct store_log *log, struct store_op *ops, unsigned max);
@@ -235,7 +235,7 @@ void store_log_retry(struct store_log *log);
  * The contiguous durable prefix, under the generation in force: that of the latest store_truncate
  * or store_write; 1 right after recovery, as consensus counts.
  */
-struct raft_position store_log_durable(const struct store_log *log);
+struct qr_position store_log_durable(const struct store_log *log);
 /** What the slots said; valid once recovery has given its first entry or its end. */
 const struct store_slot *store_log_slot(const struct store_log *log);
 /** The generation of the newest hard state on stable media. */
@@ -323,7 +323,7 @@ struct store_location {
 	uint32_t bytes; /* header and payload */
 	qr_offset first_offset;
 	uint32_t record_count;
-	enum raft_entry_kind kind;
+	enum qr_entry_kind kind;
 };
 
 /**

@@ -12,8 +12,8 @@
  * or on all. Who waits to be told, or was restored for a node that joined later, says nothing of
  * it.
  */
-static bool began_otherwise(const struct raft_configuration *slot,
-			    const struct raft_configuration *parameters)
+static bool began_otherwise(const struct qr_configuration *slot,
+			    const struct qr_configuration *parameters)
 {
 	return slot->voters != 0 && parameters->voters != 0 &&
 	       (slot->voters != parameters->voters ||

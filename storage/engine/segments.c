@@ -103,10 +103,10 @@ uint32_t store_segments_reserve(const struct store_log *log)
 	return blocks < log->stride_blocks ? blocks : log->stride_blocks;
 }
 
-bool store_segments_reserve_takes(enum raft_entry_kind kind)
+bool store_segments_reserve_takes(enum qr_entry_kind kind)
 {
-	return kind == RAFT_ENTRY_NOOP || kind == RAFT_ENTRY_CONFIGURATION ||
-	       kind == RAFT_ENTRY_TRIM || kind == RAFT_ENTRY_CLOSE;
+	return kind == QR_ENTRY_NOOP || kind == QR_ENTRY_CONFIGURATION || kind == QR_ENTRY_TRIM ||
+	       kind == QR_ENTRY_CLOSE;
 }
 
 uint32_t store_segments_urgent(const struct store_log *log)

@@ -78,7 +78,7 @@ bool store_slots_is_state_durable(const struct store_log *log)
 	return log->slots.current.state.generation == log->slots.durable_generation;
 }
 
-void store_save_state(struct store_log *log, const struct raft_hard_state *state)
+void store_save_state(struct store_log *log, const struct qr_hard_state *state)
 {
 	struct store_slots *slots = &log->slots;
 
@@ -90,7 +90,7 @@ void store_save_state(struct store_log *log, const struct raft_hard_state *state
 
 void store_slots_enter_term(struct store_log *log, qr_term term)
 {
-	struct raft_hard_state *state = &log->slots.current.state;
+	struct qr_hard_state *state = &log->slots.current.state;
 
 	QR_ASSERT(log->condition == QR_AGAIN);
 	if (term <= state->term)

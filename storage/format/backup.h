@@ -35,7 +35,7 @@ struct store_backup_group {
 	uint64_t cluster;
 	qr_group group;
 	struct store_geometry geometry;
-	struct raft_configuration configuration;
+	struct qr_configuration configuration;
 	qr_term term; /* the highest that the node knew: above every entry's, or the same */
 	struct store_start start;
 	uint64_t first_segment;	    /* the entries begin with its first block */

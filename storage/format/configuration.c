@@ -12,7 +12,7 @@
 _Static_assert(LEARNERS_AT + 8 == STORE_CONFIGURATION_BYTES, "nothing between the fields");
 
 void store_configuration_encode(uint8_t bytes[STORE_CONFIGURATION_BYTES],
-				const struct raft_configuration *configuration)
+				const struct qr_configuration *configuration)
 {
 	store_put_u64(bytes + VOTERS_AT, configuration->voters);
 	store_put_u64(bytes + VOTERS_OUTGOING_AT, configuration->voters_outgoing);
@@ -20,7 +20,7 @@ void store_configuration_encode(uint8_t bytes[STORE_CONFIGURATION_BYTES],
 }
 
 enum qr_error store_configuration_decode(struct qr_span payload,
-					 struct raft_configuration *ret_configuration)
+					 struct qr_configuration *ret_configuration)
 {
 	struct qr_reader reader = qr_reader_over(payload.data, payload.size_bytes);
 

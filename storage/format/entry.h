@@ -13,9 +13,10 @@
 #define QR_STORE_FORMAT_ENTRY_H
 
 #include "consensus/base/codec.h"
+#include "consensus/base/configuration.h"
+#include "consensus/base/entry.h"
 #include "consensus/base/error.h"
 #include "consensus/base/types.h"
-#include "consensus/raft/raft.h"
 #include "storage/format/version.h"
 
 #define STORE_ENTRY_MAGIC 0x31455251u /* "QRE1" */
@@ -27,7 +28,7 @@ struct store_hash {
 };
 
 struct store_entry {
-	enum raft_entry_kind kind;
+	enum qr_entry_kind kind;
 	uint64_t cluster;
 	qr_group group;
 	qr_index index;
@@ -170,11 +171,11 @@ QR_MUST_USE enum qr_error store_trim_decode(struct qr_span payload, struct store
 #define STORE_CONFIGURATION_BYTES 24
 
 void store_configuration_encode(uint8_t bytes[STORE_CONFIGURATION_BYTES],
-				const struct raft_configuration *configuration);
+				const struct qr_configuration *configuration);
 /** Errors: QR_MALFORMED  another length. Whether these sets are a configuration is for consensus.
  */
 QR_MUST_USE enum qr_error store_configuration_decode(struct qr_span payload,
-						     struct raft_configuration *ret_configuration);
+						     struct qr_configuration *ret_configuration);
 
 /* ---- session entries: a sequence of these ---- */
 

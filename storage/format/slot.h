@@ -5,15 +5,16 @@
  * rest both hold the same: one damaged slot loses nothing. Losing both means that this replica has
  * forgotten how it voted (state.amnesia). The byte table is docs/formats/log.md.
  *
- * Not ordered by raft_hard_state.generation: generations may be skipped (a newer state replaces one
+ * Not ordered by qr_hard_state.generation: generations may be skipped (a newer state replaces one
  * that waits), and 5 and 7 would go to the same slot, the second over the only good copy.
  */
 #ifndef QR_STORE_FORMAT_SLOT_H
 #define QR_STORE_FORMAT_SLOT_H
 
+#include "consensus/base/configuration.h"
+#include "consensus/base/entry.h"
 #include "consensus/base/error.h"
 #include "consensus/base/types.h"
-#include "consensus/raft/raft.h"
 #include "storage/format/entry.h"
 
 #define STORE_SLOT_MAGIC 0x31535251u /* "QRS1" */
@@ -52,8 +53,8 @@ struct store_slot {
 	qr_group group;
 	bool lazy; /* written under durability = memory: any of it may be missing after a crash */
 	struct store_geometry geometry;
-	struct raft_hard_state state;
-	struct raft_configuration configuration;
+	struct qr_hard_state state;
+	struct qr_configuration configuration;
 	/*
 	 * Both durable here and committed when the slot was written. It never moves back: damage
 	 * at or below it is never a torn tail.

@@ -7,12 +7,12 @@
 #ifndef QR_STORE_FORMAT_VERSION_H
 #define QR_STORE_FORMAT_VERSION_H
 
-#include "consensus/raft/message.h"
+#include "consensus/base/entry.h"
 
 /* The version of the files that are not part of a log. */
 #define STORE_FORMAT_VERSION 1
 
-#define STORE_KIND(name) (1u << RAFT_ENTRY_##name)
+#define STORE_KIND(name) (1u << QR_ENTRY_##name)
 
 /* One row for each version, from 1: its name, and the kinds of entries that can carry it. */
 #define STORE_FORMATS(X)                                                                           \

@@ -4,7 +4,7 @@
  */
 #include "storage/tool/choice.h"
 
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,9 +14,9 @@
 /** The backup that is being read. */
 struct reading {
 	uint32_t backup;
-	struct store_backup_group group;	 /* the one under way */
-	struct raft_configuration configuration; /* the latest that came of it */
-	uint64_t session;			 /* likewise: see note_changes */
+	struct store_backup_group group;       /* the one under way */
+	struct qr_configuration configuration; /* the latest that came of it */
+	uint64_t session;		       /* likewise: see note_changes */
 };
 
 /** Where the group is, or belongs. */
@@ -106,7 +106,7 @@ static void note_snapshot(struct reading *reading, const struct store_snapshot *
 {
 	const uint8_t *state = bytes + STORE_SNAPSHOT_HEADER_BYTES;
 	const uint8_t *end = state + snapshot->state_bytes;
-	struct raft_configuration found;
+	struct qr_configuration found;
 
 	if (snapshot->base.index != reading->group.before.index)
 		return;
@@ -115,7 +115,7 @@ static void note_snapshot(struct reading *reading, const struct store_snapshot *
 	    store_configuration_decode(
 		    (struct qr_span){end - STORE_CONFIGURATION_BYTES, STORE_CONFIGURATION_BYTES},
 		    &found) == QR_OK &&
-	    raft_configuration_is_valid(&found))
+	    qr_configuration_is_valid(&found))
 		reading->configuration = found;
 }
 
@@ -123,12 +123,12 @@ static void note_entry(struct reading *reading, const struct store_entry *entry,
 		       const uint8_t *bytes)
 {
 	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
-	struct raft_configuration found;
+	struct qr_configuration found;
 
-	if (entry->kind == RAFT_ENTRY_CONFIGURATION &&
+	if (entry->kind == QR_ENTRY_CONFIGURATION &&
 	    store_configuration_decode(payload, &found) == QR_OK)
 		reading->configuration = found;
-	if (entry->kind == RAFT_ENTRY_SESSION)
+	if (entry->kind == QR_ENTRY_SESSION)
 		note_changes(reading, payload);
 }
 

@@ -17,7 +17,7 @@ struct tool_chosen {
 	qr_nodes nodes;		/* nothing that one of these had is missing */
 	qr_index settled;	/* committed for certain up to here, as one of them knows, */
 	uint64_t settled_chain; /* and this is the digest of that entry */
-	struct raft_configuration configuration; /* who belonged to it at its end */
+	struct qr_configuration configuration; /* who belonged to it at its end */
 	uint64_t session; /* one of its producers' at its end; 0: there is room for another one */
 };
 

@@ -13,8 +13,8 @@
 #include "storage/tool/decree.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/configuration.h"
 #include "consensus/base/crc.h"
-#include "consensus/raft/configuration.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -34,7 +34,7 @@ struct appending {
 
 static qr_nodes voters_of(const struct tool_decree *decree, const struct tool_chosen *chosen)
 {
-	qr_nodes left = decree->nodes & raft_configuration_members(&chosen->configuration);
+	qr_nodes left = decree->nodes & qr_configuration_members(&chosen->configuration);
 
 	return left != 0 ? left : decree->nodes;
 }
@@ -49,7 +49,7 @@ static qr_block next_block(const struct appending *appending)
 }
 
 /** @param payload  of at most PAYLOAD_MAX. */
-static enum qr_error append(const struct appending *appending, enum raft_entry_kind kind,
+static enum qr_error append(const struct appending *appending, enum qr_entry_kind kind,
 			    struct qr_span payload, uint32_t record_count)
 {
 	struct tool_restored *restored = appending->restored;
@@ -89,12 +89,12 @@ static enum qr_error append(const struct appending *appending, enum raft_entry_k
 
 static enum qr_error append_voters(const struct appending *appending, qr_nodes voters)
 {
-	const struct raft_configuration configuration = {.voters = voters};
+	const struct qr_configuration configuration = {.voters = voters};
 	uint8_t payload[STORE_CONFIGURATION_BYTES];
 
 	store_configuration_encode(payload, &configuration);
-	return append(appending, RAFT_ENTRY_CONFIGURATION,
-		      (struct qr_span){payload, sizeof(payload)}, 0);
+	return append(appending, QR_ENTRY_CONFIGURATION, (struct qr_span){payload, sizeof(payload)},
+		      0);
 }
 
 /* ---- records of the control log ---- */
@@ -126,7 +126,7 @@ static enum qr_error append_session(const struct appending *appending, uint64_t 
 	store_session_change_encode(payload + size_bytes, &open);
 	size_bytes += STORE_SESSION_CHANGE_BYTES;
 	*ret_session = open.session;
-	return append(appending, RAFT_ENTRY_SESSION, (struct qr_span){payload, size_bytes}, 0);
+	return append(appending, QR_ENTRY_SESSION, (struct qr_span){payload, size_bytes}, 0);
 }
 
 static void print_nodes(char text[NODES_TEXT_BYTES], qr_nodes nodes, const char *between)
@@ -163,7 +163,7 @@ static enum qr_error append_hosts(const struct appending *appending, qr_nodes ho
 	chunk.body_bytes = (uint32_t)sizeof(length) + length;
 	chunk.crc = qr_crc32c(0, body, chunk.body_bytes);
 	store_chunk_encode(payload, &chunk);
-	return append(appending, RAFT_ENTRY_DATA,
+	return append(appending, QR_ENTRY_DATA,
 		      (struct qr_span){payload, store_chunk_bytes(chunk.body_bytes)}, 1);
 }
 
@@ -203,7 +203,7 @@ enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_re
 void tool_decree_print(const struct tool_decree *decree, qr_group group)
 {
 	const struct tool_chosen *chosen = tool_choice_find(decree->choice, group);
-	const struct raft_configuration *before = &chosen->configuration;
+	const struct qr_configuration *before = &chosen->configuration;
 	qr_nodes missing = (before->voters | before->voters_outgoing) & ~chosen->nodes;
 	char text[NODES_TEXT_BYTES];
 
@@ -220,7 +220,7 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group)
 	print_nodes(text, voters_of(decree, chosen), " ");
 	(void)printf("group %u: WITHOUT A VOTE, ITS VOTERS ARE NOW %s; ", group, text);
 	print_nodes(text, missing, " ");
-	if (raft_configuration_has_quorum(before, chosen->nodes)) {
+	if (qr_configuration_has_quorum(before, chosen->nodes)) {
 		(void)printf("a majority of the previous voters is here: nothing acknowledged is "
 			     "lost\n");
 	} else if (chosen->nodes == 0) {

@@ -5,20 +5,20 @@
 
 #include "consensus/wire/client.h"
 
-static const char *kind_name(enum raft_entry_kind kind)
+static const char *kind_name(enum qr_entry_kind kind)
 {
 	switch (kind) {
-	case RAFT_ENTRY_DATA:
+	case QR_ENTRY_DATA:
 		return "data";
-	case RAFT_ENTRY_NOOP:
+	case QR_ENTRY_NOOP:
 		return "noop";
-	case RAFT_ENTRY_CONFIGURATION:
+	case QR_ENTRY_CONFIGURATION:
 		return "configuration";
-	case RAFT_ENTRY_SESSION:
+	case QR_ENTRY_SESSION:
 		return "session";
-	case RAFT_ENTRY_TRIM:
+	case QR_ENTRY_TRIM:
 		return "trim";
-	case RAFT_ENTRY_CLOSE:
+	case QR_ENTRY_CLOSE:
 		return "close";
 	default:
 		return "unknown";
@@ -35,8 +35,7 @@ static bool has_attributes(const struct store_entry *entry, struct qr_span bytes
 
 	if (!store_entry_is_hashed(entry))
 		return entry->format == STORE_FORMAT_ATTRIBUTED;
-	while (entry->kind == RAFT_ENTRY_DATA &&
-	       store_chunk_next(&payload, &chunk, &body) == QR_OK) {
+	while (entry->kind == QR_ENTRY_DATA && store_chunk_next(&payload, &chunk, &body) == QR_OK) {
 		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED)
 			return true;
 	}

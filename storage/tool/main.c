@@ -114,8 +114,8 @@ static qr_nodes parse_nodes(char *text, struct argp_state *state)
 
 	while ((word = strsep(&text, ",")) != NULL)
 		nodes |= qr_nodes_of(parse_node(word, state));
-	if (qr_nodes_count(nodes) > RAFT_VOTERS_MAX)
-		argp_error(state, "at most %d nodes vote", RAFT_VOTERS_MAX);
+	if (qr_nodes_count(nodes) > QR_VOTERS_MAX)
+		argp_error(state, "at most %d nodes vote", QR_VOTERS_MAX);
 	return nodes;
 }
 

@@ -17,7 +17,7 @@
 #include "storage/tool/restore.h"
 
 #include "consensus/base/assert.h"
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -303,13 +303,13 @@ static enum qr_error adopt_snapshots(struct tool_restored *restored)
  * What the group began with, if the node was there then. Else it waits, as one that joined later:
  * its log, or the snapshot where that begins, says whether it is a member.
  */
-static struct raft_configuration first_configuration(const struct tool_restored *restored)
+static struct qr_configuration first_configuration(const struct tool_restored *restored)
 {
-	const struct raft_configuration *first = &restored->group.configuration;
+	const struct qr_configuration *first = &restored->group.configuration;
 
-	if (first->voters != 0 && qr_nodes_has(raft_configuration_members(first), restored->node))
+	if (first->voters != 0 && qr_nodes_has(qr_configuration_members(first), restored->node))
 		return *first;
-	return (struct raft_configuration){.learners = qr_nodes_of(restored->node)};
+	return (struct qr_configuration){.learners = qr_nodes_of(restored->node)};
 }
 
 /** Both slots alike, as they are at rest. */

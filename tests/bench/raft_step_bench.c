@@ -18,7 +18,7 @@
 
 struct bench {
 	struct raft_group group;
-	struct raft_effects effects;
+	struct qr_effects effects;
 	qr_ns now_ns;
 	uint64_t seen; /* keeps the compiler from dropping what nobody reads */
 };
@@ -32,7 +32,7 @@ static double clock_ns(void)
 	return (double)time.tv_sec * 1e9 + (double)time.tv_nsec;
 }
 
-static void step(struct bench *bench, struct raft_event event)
+static void step(struct bench *bench, struct qr_event event)
 {
 	event.now_ns = bench->now_ns;
 	raft_step(&bench->group, &event, &bench->effects);
@@ -41,10 +41,10 @@ static void step(struct bench *bench, struct raft_event event)
 	bench->seen += bench->effects.commit;
 }
 
-static void receive(struct bench *bench, enum raft_message_kind kind, qr_node from, qr_term term,
+static void receive(struct bench *bench, enum qr_message_kind kind, qr_node from, qr_term term,
 		    qr_index index)
 {
-	struct raft_message message = {
+	struct qr_message message = {
 		.kind = kind,
 		.from = from,
 		.to = 1,
@@ -53,50 +53,50 @@ static void receive(struct bench *bench, enum raft_message_kind kind, qr_node fr
 		.hint_index = index,
 	};
 
-	step(bench, (struct raft_event){.kind = RAFT_EVENT_MESSAGE, .message = &message});
+	step(bench, (struct qr_event){.kind = QR_EVENT_MESSAGE, .message = &message});
 }
 
-static void propose(struct bench *bench, enum raft_entry_kind kind)
+static void propose(struct bench *bench, enum qr_entry_kind kind)
 {
-	step(bench, (struct raft_event){.kind = RAFT_EVENT_PROPOSE, .propose = {.kind = kind}});
+	step(bench, (struct qr_event){.kind = QR_EVENT_PROPOSE, .propose = {.kind = kind}});
 }
 
 static void durable_everywhere(struct bench *bench, qr_index index)
 {
 	qr_term term = bench->group.state.term;
 
-	step(bench, (struct raft_event){.kind = RAFT_EVENT_ENTRIES_DURABLE,
-					.position = {index, term, bench->group.generation}});
-	receive(bench, RAFT_MESSAGE_APPEND_REPLY, 2, term, index);
-	receive(bench, RAFT_MESSAGE_APPEND_REPLY, 3, term, index);
+	step(bench, (struct qr_event){.kind = QR_EVENT_ENTRIES_DURABLE,
+				      .position = {index, term, bench->group.generation}});
+	receive(bench, QR_MESSAGE_APPEND_REPLY, 2, term, index);
+	receive(bench, QR_MESSAGE_APPEND_REPLY, 3, term, index);
 }
 
 /* A leader on a recovered log of `length` entries that ELECTIONS elections left. */
 static void lead(struct bench *bench, qr_index length)
 {
-	static struct raft_term_run runs[ELECTIONS];
-	const struct raft_parameters parameters = {
+	static struct qr_term_run runs[ELECTIONS];
+	const struct qr_replica_parameters parameters = {
 		.self = 1,
 		.election_timeout_ns = 150000000,
 		.heartbeat_interval_ns = 15000000,
 		.priority = 100,
 	};
-	const struct raft_recovered recovered = {
+	const struct qr_recovered recovered = {
 		.membership.configuration.voters = qr_nodes_of(1) | qr_nodes_of(2) | qr_nodes_of(3),
 		.state = {.term = ELECTIONS, .generation = 1},
 		.last = length,
 	};
 
 	for (uint32_t i = 0; i < ELECTIONS; i++)
-		runs[i] = (struct raft_term_run){1 + i * (length / ELECTIONS), i + 1};
+		runs[i] = (struct qr_term_run){1 + i * (length / ELECTIONS), i + 1};
 	raft_init(&bench->group, &parameters, &recovered, runs, ELECTIONS, 1);
 	bench->now_ns = bench->group.election_at_ns;
-	step(bench, (struct raft_event){.kind = RAFT_EVENT_TICK});
-	receive(bench, RAFT_MESSAGE_PRE_VOTE_REPLY, 2, ELECTIONS + 1, 0);
-	receive(bench, RAFT_MESSAGE_VOTE_REPLY, 2, ELECTIONS + 1, 0);
-	step(bench, (struct raft_event){.kind = RAFT_EVENT_STATE_DURABLE,
-					.state_generation = bench->group.state.generation});
-	propose(bench, RAFT_ENTRY_NOOP);
+	step(bench, (struct qr_event){.kind = QR_EVENT_TICK});
+	receive(bench, QR_MESSAGE_PRE_VOTE_REPLY, 2, ELECTIONS + 1, 0);
+	receive(bench, QR_MESSAGE_VOTE_REPLY, 2, ELECTIONS + 1, 0);
+	step(bench, (struct qr_event){.kind = QR_EVENT_STATE_DURABLE,
+				      .state_generation = bench->group.state.generation});
+	propose(bench, QR_ENTRY_NOOP);
 	durable_everywhere(bench, length);
 	durable_everywhere(bench, length + 1);
 }
@@ -106,7 +106,7 @@ static double measure(struct bench *bench)
 	double before = clock_ns();
 
 	for (uint32_t i = 0; i < ENTRIES; i++) {
-		propose(bench, RAFT_ENTRY_DATA);
+		propose(bench, QR_ENTRY_DATA);
 		if (i >= IN_FLIGHT)
 			durable_everywhere(bench, bench->group.last - IN_FLIGHT);
 	}

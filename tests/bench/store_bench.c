@@ -94,7 +94,7 @@ static void append_pure(struct store_log *log, uint32_t payload_bytes, bool fill
 	qr_index last;
 	uint8_t *at;
 
-	while (store_entry_open(log, 1, RAFT_ENTRY_DATA, payload_bytes) != QR_OK) {
+	while (store_entry_open(log, 1, QR_ENTRY_DATA, payload_bytes) != QR_OK) {
 		serve(log);
 		store_release(log, store_log_durable(log).index);
 	}

@@ -4,7 +4,7 @@
  * commit, reply), for one session and for many. Prints the best of several rounds. Judges nothing.
  */
 #include "consensus/base/prng.h"
-#include "dataplane/node/sessions.h"
+#include "dataplane/partition/sessions.h"
 #include "dataplane/transport/assembly.h"
 #include "dataplane/transport/stream.h"
 

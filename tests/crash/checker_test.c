@@ -682,7 +682,7 @@ static void an_invented_record_is_found(void **state)
 	entry.payload_crc = 0;
 	entry.blocks = 1;
 	entry.record_count = 0;
-	entry.kind = RAFT_ENTRY_NOOP;
+	entry.kind = QR_ENTRY_NOOP;
 	entry.time_ns++;
 	memset(bytes, 0, (size_t)version->entry.blocks * QR_BLOCK_BYTES);
 	store_entry_encode(bytes, &entry);

@@ -454,7 +454,8 @@ qr_node cluster_leader(const struct cluster *cluster, qr_group group)
 	for (qr_node node = 1; node <= TAPE_NODES; node++) {
 		struct wire_status_group status = cluster_status(cluster, node, group);
 
-		if (cluster->nodes[node].up && status.role == RAFT_LEADER && status.term > term) {
+		if (cluster->nodes[node].up && status.role == QR_ROLE_LEADER &&
+		    status.term > term) {
 			leader = node;
 			term = status.term;
 		}

@@ -72,8 +72,8 @@ static bool check_slot(struct judge *judge, qr_node node, qr_group group,
 		       const struct revived *revived)
 {
 	const struct truth_log *log = &judge->truth->groups[group].logs[node];
-	const struct raft_hard_state *now = &revived->slot.state;
-	const struct raft_hard_state *then = &log->slot.state;
+	const struct qr_hard_state *now = &revived->slot.state;
+	const struct qr_hard_state *then = &log->slot.state;
 
 	if (!revived->has_slot)
 		return complain(judge, "node %u group %u: no slot", node, group);

@@ -31,24 +31,24 @@ static void put_term(struct cluster_node *self, qr_node node, qr_group group, qr
 static void take_raft(struct cluster_node *self, qr_node node, qr_node to,
 		      const struct wire_message *message)
 {
-	struct raft_message raft;
+	struct qr_message raft;
 	struct tape_said said = {.group = message->group};
 
 	if (wire_get_raft(message, &raft) != QR_OK)
 		return;
 	said.term = raft.term;
-	if (raft.kind == RAFT_MESSAGE_PRE_VOTE ||
-	    (raft.kind == RAFT_MESSAGE_PRE_VOTE_REPLY && !raft.reject))
+	if (raft.kind == QR_MESSAGE_PRE_VOTE ||
+	    (raft.kind == QR_MESSAGE_PRE_VOTE_REPLY && !raft.reject))
 		return;
 	put_term(self, node, message->group, raft.term);
-	if (raft.kind == RAFT_MESSAGE_VOTE) {
+	if (raft.kind == QR_MESSAGE_VOTE) {
 		said.kind = TAPE_SAID_VOTE;
 		said.vote = node;
-	} else if (raft.kind == RAFT_MESSAGE_VOTE_REPLY && !raft.reject) {
+	} else if (raft.kind == QR_MESSAGE_VOTE_REPLY && !raft.reject) {
 		said.kind = TAPE_SAID_VOTE;
 		said.vote = to;
-	} else if ((raft.kind == RAFT_MESSAGE_APPEND_REPLY && !raft.reject) ||
-		   raft.kind == RAFT_MESSAGE_HEARTBEAT_REPLY) {
+	} else if ((raft.kind == QR_MESSAGE_APPEND_REPLY && !raft.reject) ||
+		   raft.kind == QR_MESSAGE_HEARTBEAT_REPLY) {
 		said.kind = TAPE_SAID_DURABLE;
 		said.index = raft.index;
 	}

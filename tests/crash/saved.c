@@ -13,7 +13,7 @@
 #include "tests/crash/saved.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/node/sessions_table.h"
+#include "dataplane/partition/sessions_table.h"
 #include "tests/crash/cluster.h"
 
 #include <stdlib.h>
@@ -26,7 +26,7 @@
 
 size_t saved_bytes_max(void)
 {
-	return sizeof(uint32_t) + (size_t)RAFT_TERM_RUNS_MAX * RUN_BYTES +
+	return sizeof(uint32_t) + (size_t)QR_TERM_RUNS_MAX * RUN_BYTES +
 	       dp_sessions_image_bytes(CLUSTER_SESSIONS_MAX);
 }
 
@@ -119,9 +119,8 @@ static bool replay(struct dp_sessions *table, const struct truth *truth, const u
 		struct qr_reader payload = qr_reader_over(version->bytes + STORE_ENTRY_HEADER_BYTES,
 							  entry->payload_bytes);
 
-		if ((entry->kind == RAFT_ENTRY_SESSION && !apply_changes(table, place, &payload)) ||
-		    (entry->kind == RAFT_ENTRY_DATA &&
-		     !apply_chunks(table, entry, place, &payload)))
+		if ((entry->kind == QR_ENTRY_SESSION && !apply_changes(table, place, &payload)) ||
+		    (entry->kind == QR_ENTRY_DATA && !apply_chunks(table, entry, place, &payload)))
 			return false;
 	}
 	dp_sessions_commit_upto(table, base);

@@ -5,7 +5,7 @@
 #ifndef QR_TESTS_CRASH_SAVED_H
 #define QR_TESTS_CRASH_SAVED_H
 
-#include "dataplane/node/sessions.h"
+#include "dataplane/partition/sessions.h"
 #include "storage/engine/recover.h"
 #include "tests/crash/truth.h"
 

@@ -234,7 +234,7 @@ static bool learn_write(struct truth *truth, qr_node node, const struct truth_ro
 	return true;
 }
 
-bool truth_asked(const struct truth_log *log, const struct raft_hard_state *state)
+bool truth_asked(const struct truth_log *log, const struct qr_hard_state *state)
 {
 	for (uint32_t i = log->asked_count; i > 0; i--) {
 		if (log->asked[i - 1].term == state->term && log->asked[i - 1].vote == state->vote)
@@ -595,7 +595,7 @@ static void cut(struct truth *truth, qr_node node, uint64_t seed)
 static void take_said(struct truth *truth, qr_node node, const struct tape_said *said)
 {
 	const struct truth_log *log;
-	const struct raft_hard_state *state;
+	const struct qr_hard_state *state;
 	bool kept = true;
 
 	if (said->group == 0 || said->group > truth->round.group_count)

@@ -61,7 +61,7 @@ struct truth_log {
 	uint32_t named; /* the version of its base, once a slot that names it began to be written */
 	struct store_snapshot files[STORE_SNAPSHOTS]; /* what each holds for good; serial 0: none */
 	uint32_t asked_count; /* (term, vote) that slots were written with */
-	struct raft_hard_state asked[TRUTH_STATES_MAX];
+	struct qr_hard_state asked[TRUTH_STATES_MAX];
 };
 
 /** A group in the cluster. */
@@ -136,7 +136,7 @@ static inline const struct truth_version *truth_version(const struct truth *trut
 /** Whether the log that ends with `version` begins with the one that ends with `ancestor`. */
 bool truth_descends(const struct truth *truth, uint32_t version, uint32_t ancestor);
 /** Whether a slot with this (term, vote) was ever handed to the disk. */
-bool truth_asked(const struct truth_log *log, const struct raft_hard_state *state);
+bool truth_asked(const struct truth_log *log, const struct qr_hard_state *state);
 /** Whether the log up to `version` is what a snapshot stands for that is taking the log's place. */
 static inline bool truth_is_named(const struct truth_log *log, uint32_t version)
 {

@@ -276,10 +276,10 @@ uint32_t truth_learn(struct truth *truth, qr_group group, qr_block block, struct
 	version.entry.group = group;
 	if (!verify(truth, &version, bytes))
 		return TRUTH_NONE;
-	if (version.entry.kind == RAFT_ENTRY_DATA && !take_records(truth, &version))
+	if (version.entry.kind == QR_ENTRY_DATA && !take_records(truth, &version))
 		return TRUTH_NONE;
 	known = add(truth, &version);
-	if (version.entry.kind == RAFT_ENTRY_TRIM) {
+	if (version.entry.kind == QR_ENTRY_TRIM) {
 		QR_ASSERT(truth->groups[group].trim_count < TRUTH_TRIMS_MAX);
 		truth->groups[group].trims[truth->groups[group].trim_count++] = known;
 	}

@@ -146,10 +146,10 @@ static void check_checkpoints(const struct store_log *log, const uint8_t *bytes)
 
 static void check_runs(const struct store_prefix *base)
 {
-	const struct raft_term_run *runs = group()->runs;
-	uint32_t count = group()->run_count;
+	const struct qr_term_run *runs = group()->partition->terms->runs;
+	uint32_t count = group()->partition->terms->count;
 
-	QR_ASSERT(count <= RAFT_TERM_RUNS_MAX && runs[count - 1].term == base->term);
+	QR_ASSERT(count <= QR_TERM_RUNS_MAX && runs[count - 1].term == base->term);
 	QR_ASSERT(runs[0].first > 0 && runs[count - 1].first <= base->index);
 	for (uint32_t r = 1; r < count; r++)
 		QR_ASSERT(runs[r].first > runs[r - 1].first && runs[r].term > runs[r - 1].term);
@@ -240,11 +240,10 @@ static size_t check_sessions(const struct store_prefix *base, struct qr_span fro
 
 static void check_membership(const struct store_prefix *base)
 {
-	const struct raft_membership *membership = &group()->membership;
+	const struct qr_membership *membership = &group()->partition->membership;
 
 	QR_ASSERT(membership->index <= base->index);
-	QR_ASSERT(membership->index == 0 ||
-		  raft_configuration_is_valid(&membership->configuration));
+	QR_ASSERT(membership->index == 0 || qr_configuration_is_valid(&membership->configuration));
 }
 
 /** The group has its state, and nothing yet of the log behind it. */
@@ -253,7 +252,7 @@ static void check_restored(void)
 	const struct store_log *log = group()->log;
 	const struct store_snapshot *chosen = store_snapshot_newest(log);
 	const uint8_t *state = rig->core->snapshot_buffer.data + STORE_SNAPSHOT_STATE_AT;
-	size_t runs_bytes = sizeof(uint32_t) + (size_t)group()->run_count * RUN_BYTES;
+	size_t runs_bytes = sizeof(uint32_t) + (size_t)group()->partition->terms->count * RUN_BYTES;
 	size_t left_bytes;
 	struct store_slot slot;
 	enum qr_error error = store_slot_choose(rig->disks[0].slots, &slot);
@@ -278,7 +277,7 @@ static void check_restored(void)
 static bool is_restored(void)
 {
 	return group()->phase == DP_PHASE_RECOVERING && group()->log->index.base.index != 0 &&
-	       group()->run_count != 0;
+	       group()->partition->terms->count != 0;
 }
 
 /** It has not begun with anything yet, nor been refused, nor does it wait for the others. */
@@ -342,7 +341,7 @@ static void begin_segment(void)
 
 static void use(void)
 {
-	qr_index last = group()->raft.last;
+	qr_index last = group()->status->last;
 	uint32_t row = dp_sessions_oldest(group()->sessions);
 	const struct store_snapshot *newest;
 	qr_index base;
@@ -351,19 +350,19 @@ static void use(void)
 	if (row != DP_SESSION_NONE)
 		forge.opened[0] = dp_sessions_id(group()->sessions, row);
 	read_records(0);
-	read_records(group()->committed_end / 2);
+	read_records(group()->partition->committed_end / 2);
 	for (unsigned e = 0; e < NEW_ENTRIES; e++) {
 		send(IMAGE_CHUNK); /* the session may have had its last one */
 		send(IMAGE_NOTHING);
 	}
-	QR_ASSERT(group()->raft.last >= last + NEW_ENTRIES);
+	QR_ASSERT(group()->status->last >= last + NEW_ENTRIES);
 	begin_segment();
 	image_log_wait(rig);
-	last = group()->raft.last;
+	last = group()->status->last;
 	newest = store_snapshot_newest(group()->log);
 	base = newest == NULL ? 0 : newest->base.index; /* none: there was no space for more */
 	start();
-	QR_ASSERT(group()->phase == DP_PHASE_RUNNING && group()->raft.last == last);
+	QR_ASSERT(group()->phase == DP_PHASE_RUNNING && group()->status->last == last);
 	QR_ASSERT(group()->log->index.base.index == base);
 }
 

@@ -25,10 +25,10 @@ void image_log_wait(struct rig *rig)
 static void beat(struct rig *rig, bool next_term)
 {
 	const struct dp_group *group = rig_group(rig, 0);
-	const struct raft_message message = {
-		.kind = RAFT_MESSAGE_HEARTBEAT,
-		.term = group->raft.state.term + next_term,
-		.commit = group->raft.last,
+	const struct qr_message message = {
+		.kind = QR_MESSAGE_HEARTBEAT,
+		.term = group->status->term + next_term,
+		.commit = group->status->last,
 	};
 
 	peer_send(rig, LEADER, group->config.group, &message);
@@ -118,7 +118,7 @@ struct rig *image_log_prepare(void *memory, enum image_log log, struct forge *fo
 	image_log_wait(rig);
 	group = rig_group(rig, 0);
 	QR_ASSERT(group->phase == DP_PHASE_RUNNING && rig->pending_count == 0);
-	QR_ASSERT(group->raft.commit == group->raft.last);
+	QR_ASSERT(group->status->commit == group->status->last);
 	QR_ASSERT(image_log_files(rig) >= IMAGE_FILES && image_log_files(rig) < STORE_SNAPSHOTS);
 	return rig;
 }

@@ -5,28 +5,28 @@
 #ifndef QR_TESTS_FUZZ_MEMBERS_H
 #define QR_TESTS_FUZZ_MEMBERS_H
 
-#include "consensus/raft/message.h"
+#include "consensus/contract/message.h"
 
 #define MEMBERS_MAX 4200 /* configurations in one log */
 
 struct members {
 	uint32_t count;
 	bool cut; /* the latest was cut off: the one that is now was committed before that came */
-	struct raft_membership all[MEMBERS_MAX]; /* by index; the first one is in no entry */
+	struct qr_membership all[MEMBERS_MAX]; /* by index; the first one is in no entry */
 };
 
-void members_init(struct members *members, const struct raft_configuration *first);
+void members_init(struct members *members, const struct qr_configuration *first);
 void members_append(struct members *members, qr_index index,
-		    const struct raft_configuration *configuration);
+		    const struct qr_configuration *configuration);
 /** The log ends at `last` now. */
 void members_truncate(struct members *members, qr_index last);
 /** The same by a crash: what the log holds is read anew. */
 void members_crash(struct members *members, qr_index last);
 
 /** The latest, whether committed or not (Raft §6). */
-const struct raft_membership *members_in_force(const struct members *members);
+const struct qr_membership *members_in_force(const struct members *members);
 /** The one before the latest; the same if there is none. */
-const struct raft_membership *members_before(const struct members *members);
+const struct qr_membership *members_before(const struct members *members);
 
 /** All that receive entries. */
 qr_nodes members_everybody(const struct members *members);
@@ -38,8 +38,8 @@ bool members_have_quorum(const struct members *members, qr_nodes nodes);
 bool members_may_stand(const struct members *members, qr_index commit, qr_node self);
 
 /** Whether an entry may hold this. */
-bool members_are_valid(const struct raft_configuration *configuration);
+bool members_are_valid(const struct qr_configuration *configuration);
 /** Whether any quorum of the one has a node in common with any quorum of the other, by form. */
-bool members_may_follow(const struct raft_configuration *from, const struct raft_configuration *to);
+bool members_may_follow(const struct qr_configuration *from, const struct qr_configuration *to);
 
 #endif

@@ -39,10 +39,10 @@ void rig_check(const struct rig *rig)
 		check_start(rig, group);
 		if (group->phase != DP_PHASE_RUNNING)
 			continue;
-		raft_invariants_check(&group->raft);
-		QR_ASSERT(group->raft.last == store_log_last(group->log));
-		QR_ASSERT(group->applied <= group->raft.commit);
-		QR_ASSERT(group->committed_end <= store_log_end(group->log));
+		raft_invariants_check(&group->replica->raft);
+		QR_ASSERT(group->status->last == store_log_last(group->log));
+		QR_ASSERT(group->partition->applied <= group->status->commit);
+		QR_ASSERT(group->partition->committed_end <= store_log_end(group->log));
 		QR_ASSERT(group->held_count <= DP_HELD_MAX);
 		QR_ASSERT(dp_sessions_count(group->sessions) <= RIG_SESSIONS);
 	}
@@ -96,16 +96,16 @@ static void expect_on_disk(struct rig *rig, const struct dp_group *group, qr_ind
 	}
 }
 
-static void check_vote(const struct rig *rig, qr_group group, const struct raft_message *message,
+static void check_vote(const struct rig *rig, qr_group group, const struct qr_message *message,
 		       qr_node to)
 {
 	struct store_slot slot;
 	enum qr_error error = store_slot_choose(rig->disks[group - 1].slots, &slot);
 
 	QR_ASSERT(error == QR_OK);
-	if (message->kind == RAFT_MESSAGE_VOTE_REPLY && !message->reject)
+	if (message->kind == QR_MESSAGE_VOTE_REPLY && !message->reject)
 		QR_ASSERT(slot.state.term > message->term || slot.state.vote == to);
-	if (message->kind != RAFT_MESSAGE_PRE_VOTE && message->kind != RAFT_MESSAGE_PRE_VOTE_REPLY)
+	if (message->kind != QR_MESSAGE_PRE_VOTE && message->kind != QR_MESSAGE_PRE_VOTE_REPLY)
 		QR_ASSERT(slot.state.term >= message->term);
 }
 
@@ -123,8 +123,8 @@ static void check_raft(struct rig *rig, const struct wire_message *message, qr_n
 	check_vote(rig, message->group, &sent->message, to);
 	if (group->config.settings.durability == WIRE_DURABLE_MEMORY || sent->message.reject)
 		return;
-	if (sent->message.kind == RAFT_MESSAGE_APPEND_REPLY ||
-	    sent->message.kind == RAFT_MESSAGE_HEARTBEAT_REPLY)
+	if (sent->message.kind == QR_MESSAGE_APPEND_REPLY ||
+	    sent->message.kind == QR_MESSAGE_HEARTBEAT_REPLY)
 		expect_on_disk(rig, group, sent->message.index);
 }
 
@@ -135,8 +135,9 @@ static void check_fragment(const struct rig *rig, const struct wire_message *mes
 	enum qr_error error = wire_get_fragment(message, &fragment);
 
 	QR_ASSERT(error == QR_OK && group != NULL);
-	QR_ASSERT(group->raft.role == RAFT_LEADER && fragment.term == group->raft.state.term);
-	QR_ASSERT(fragment.index <= group->raft.last && fragment.commit <= group->raft.commit);
+	QR_ASSERT(group->status->role == QR_ROLE_LEADER && fragment.term == group->status->term);
+	QR_ASSERT(fragment.index <= group->status->last &&
+		  fragment.commit <= group->status->commit);
 }
 
 static void check_ack(const struct rig *rig, const struct wire_message *message)
@@ -146,7 +147,7 @@ static void check_ack(const struct rig *rig, const struct wire_message *message)
 	enum qr_error error = wire_get_ack(message, &ack);
 
 	QR_ASSERT(error == QR_OK && group != NULL);
-	QR_ASSERT(ack.received <= group->raft.last);
+	QR_ASSERT(ack.received <= group->status->last);
 	QR_ASSERT(ack.credit <= store_log_limit(group->log));
 }
 
@@ -186,7 +187,7 @@ static void check_chunk_reply(struct rig *rig, const struct wire_message *messag
 					      .count = answer->count,
 					      .offset = answer->offset};
 
-		QR_ASSERT(answer->offset + answer->count <= group->committed_end);
+		QR_ASSERT(answer->offset + answer->count <= group->partition->committed_end);
 		remember_answer(rig, &told);
 	}
 }
@@ -217,7 +218,7 @@ static void check_records(const struct rig *rig, const struct wire_message *mess
 	}
 	if (records.count != 0)
 		QR_ASSERT(records.offset >= store_log_start(group->log).offset);
-	QR_ASSERT(records.committed <= group->committed_end);
+	QR_ASSERT(records.committed <= group->partition->committed_end);
 	QR_ASSERT(records.offset + records.count <= records.committed);
 	if (records.piece_total != 0 || records.kind == WIRE_CHUNK_OPAQUE)
 		return;
@@ -274,17 +275,18 @@ static void check_fetch(struct rig *rig, const struct wire_message *message, qr_
 
 	QR_ASSERT(error == QR_OK && group != NULL);
 	QR_ASSERT(fetch.committed_index <= (group->phase == DP_PHASE_RUNNING
-						    ? group->raft.commit
+						    ? group->status->commit
 						    : store_log_slot(group->log)->settled.index));
 	*(fetch.block == WIRE_FETCH_SNAPSHOT ? &rig->asked
 					     : &rig->asked_entry) = (struct rig_asked){
 		.group = message->group, .of = to, .index = fetch.index, .offset = fetch.offset};
 	if (fetch.block == WIRE_FETCH_SNAPSHOT) {
-		QR_ASSERT(group->mends ||
-			  (group->phase == DP_PHASE_RUNNING && fetch.index > group->raft.commit));
+		QR_ASSERT(group->mends || (group->phase == DP_PHASE_RUNNING &&
+					   fetch.index > group->status->commit));
 		return;
 	}
-	QR_ASSERT(fetch.index <= (group->mends ? store_log_last(group->log) + 1 : group->applied));
+	QR_ASSERT(fetch.index <=
+		  (group->mends ? store_log_last(group->log) + 1 : group->partition->applied));
 }
 
 /** And it gives nothing else. */
@@ -331,7 +333,7 @@ static bool check_watch(const struct rig *rig, qr_node to, const struct qr_reade
 
 		if (qr_nodes_has(group->resting, to))
 			sums.led += group->rest_share.number;
-		if (group->rests && group->raft.leader == to)
+		if (group->rests && group->status->leader == to)
 			sums.followed += group->rest_share.number;
 	}
 	QR_ASSERT(sums.led == rig->core->rest_sums[to].led);
@@ -351,7 +353,7 @@ static bool check_digests(const struct rig *rig, struct qr_reader *messages)
 		const struct dp_group *group = dp_core_find_group(rig->core, number);
 
 		QR_ASSERT(group != NULL && group->phase == DP_PHASE_RUNNING);
-		QR_ASSERT(digest.index <= group->applied);
+		QR_ASSERT(digest.index <= group->partition->applied);
 		count++;
 	}
 	QR_ASSERT(error == QR_AGAIN && (count == 0 || qr_reader_left(messages) == 0));
@@ -374,7 +376,8 @@ bool rig_check_datagram(struct rig *rig, const struct dp_tx *tx)
 		return false;
 	if (wire_get_deleted(&messages, &message.group) == QR_OK) {
 		QR_ASSERT(tx->peer == 0);
-		QR_ASSERT(dp_group_is_closed(dp_core_find_group(rig->core, message.group)));
+		QR_ASSERT(dp_partition_is_closed(
+			dp_core_find_group(rig->core, message.group)->partition));
 		return true;
 	}
 	while ((error = wire_next(&messages, &message)) == QR_OK) {

@@ -152,7 +152,7 @@ static qr_nodes some_nodes(uint8_t byte)
 /** What a leader writes when members change; or more of them than anybody has, joint or not. */
 static void put_configuration(struct payload *payload, const uint8_t bytes[8])
 {
-	const struct raft_configuration configuration = {
+	const struct qr_configuration configuration = {
 		.voters = some_nodes(bytes[5]),
 		.voters_outgoing = bytes[6] < 128 ? 0 : some_nodes(bytes[6]),
 		.learners = some_nodes(bytes[3]) & ~some_nodes(bytes[5]),
@@ -175,16 +175,16 @@ static uint32_t fill_payload(struct forge *forge, const struct dp_group *group,
 	switch (bytes[1] % 8) {
 	case 4:
 	case 5:
-		entry->header.kind = RAFT_ENTRY_SESSION;
+		entry->header.kind = QR_ENTRY_SESSION;
 		put_change(forge, &payload, entry->header.index, bytes);
 		break;
 	case 6:
 		if (bytes[4] % 4 >= FORGE_TRIM) {
-			entry->header.kind = RAFT_ENTRY_TRIM;
+			entry->header.kind = QR_ENTRY_TRIM;
 			put_trim(group, &payload, bytes);
 			break;
 		}
-		entry->header.kind = bytes[4] % 2 == 0 ? RAFT_ENTRY_NOOP : RAFT_ENTRY_CONFIGURATION;
+		entry->header.kind = bytes[4] % 2 == 0 ? QR_ENTRY_NOOP : QR_ENTRY_CONFIGURATION;
 		if (bytes[4] % 2 == 0) {
 			qr_write_zeros(&payload.writer, bytes[5] >= 128 ? bytes[6] : 0u);
 		} else {
@@ -192,7 +192,7 @@ static uint32_t fill_payload(struct forge *forge, const struct dp_group *group,
 		}
 		break;
 	default:
-		entry->header.kind = RAFT_ENTRY_DATA;
+		entry->header.kind = QR_ENTRY_DATA;
 		entry->header.format =
 			bytes[7] % 4 == 1 ? STORE_FORMAT_ATTRIBUTED : STORE_FORMAT_FIRST;
 		for (unsigned c = 0; c < 1u + bytes[1] % 8; c++) {
@@ -245,7 +245,7 @@ struct forge_entry *forge_next(struct forge *forge, uint8_t which, const uint8_t
 	struct dp_group *group = rig_group(forge->rig, which);
 	struct forge_tail *tail = &forge->tails[which % RIG_GROUPS];
 	struct forge_entry *entry = &forge->entries[forge->count++ % FORGE_ENTRIES];
-	qr_term term = group->phase == DP_PHASE_RUNNING ? group->raft.state.term : 1;
+	qr_term term = group->phase == DP_PHASE_RUNNING ? group->status->term : 1;
 	struct store_entry *header = &entry->header;
 
 	if (!tail->known)
@@ -292,7 +292,7 @@ struct wire_fragment forge_fragment(const struct forge *forge, const struct forg
 	const struct dp_group *group = dp_core_find_group(forge->rig->core, entry->group);
 
 	return (struct wire_fragment){
-		.term = group->raft.state.term != 0 ? group->raft.state.term : 1,
+		.term = group->status->term != 0 ? group->status->term : 1,
 		.index = entry->header.index,
 		.entry_term = entry->header.term,
 		.prev_term = entry->prev_term,

@@ -9,7 +9,7 @@
  */
 #include "consensus/base/crc.h"
 #include "consensus/wire/wait.h"
-#include "dataplane/node/sessions_table.h"
+#include "dataplane/partition/sessions_table.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/image.h"
 #include "tests/fuzz/node_forge.h"
@@ -48,9 +48,9 @@ static struct qr_writer begin_datagram(void)
 static void step_raft(const uint8_t *bytes)
 {
 	const struct dp_group *group = rig_group(play.rig, bytes[2] / 64);
-	const struct raft_group *raft = &group->raft;
-	struct raft_message message = {
-		.kind = (enum raft_message_kind)(bytes[1] % RAFT_MESSAGE_MAX + 1),
+	const struct raft_group *raft = &group->replica->raft;
+	struct qr_message message = {
+		.kind = (enum qr_message_kind)(bytes[1] % QR_MESSAGE_MAX + 1),
 		.reject = (bytes[1] & 64) != 0,
 		.transfer = (bytes[1] & 128) != 0,
 		.full = (bytes[1] & 32) != 0,
@@ -69,7 +69,7 @@ static void step_raft(const uint8_t *bytes)
 	message.hint_term = fuzz_near(message.log_term, bytes[9]);
 	message.round = fuzz_near(raft->round, bytes[10]);
 	message.last = message.index;
-	if (message.kind == RAFT_MESSAGE_SNAPSHOT && message.log_term == 0)
+	if (message.kind == QR_MESSAGE_SNAPSHOT && message.log_term == 0)
 		message.log_term = message.term; /* of what the node does not have */
 	peer_send(play.rig, peer_of(bytes[2]), group->config.group, &message);
 }
@@ -85,7 +85,8 @@ static void step_answer(const uint8_t *bytes)
 		if (play.rig->sent_count <= age)
 			break;
 		group = rig_group(play.rig, (uint8_t)(sent->group - 1));
-		peer_reply(play.rig, age, bytes[2] >= 224, fuzz_near(group->raft.last, bytes[3]));
+		peer_reply(play.rig, age, bytes[2] >= 224,
+			   fuzz_near(group->status->last, bytes[3]));
 	}
 }
 
@@ -161,9 +162,8 @@ static void step_ack(const uint8_t *bytes)
 
 	if (group->phase != DP_PHASE_RUNNING)
 		return;
-	ack.term = bytes[4] < 224 ? group->raft.state.term
-				  : fuzz_near(group->raft.state.term, bytes[5]);
-	ack.received = fuzz_near(group->raft.last, bytes[6]);
+	ack.term = bytes[4] < 224 ? group->status->term : fuzz_near(group->status->term, bytes[5]);
+	ack.received = fuzz_near(group->status->last, bytes[6]);
 	ack.received_bytes =
 		bytes[7] < 128 ? 0 : (uint32_t)fuzz_near((uint64_t)bytes[8] * 16, bytes[7]);
 	ack.credit = bytes[9] < 200 ? store_log_tail(group->log) + bytes[9] / 8
@@ -185,11 +185,11 @@ static void step_ack(const uint8_t *bytes)
 static void step_offer(const uint8_t *bytes)
 {
 	const struct dp_group *group = rig_group(play.rig, bytes[2] / 64);
-	const struct raft_message message = {
-		.kind = RAFT_MESSAGE_SNAPSHOT,
-		.term = fuzz_near(group->raft.state.term, bytes[3]),
-		.index = fuzz_near(group->raft.last + 5, bytes[4]),
-		.log_term = fuzz_near(group->raft.state.term, bytes[5]),
+	const struct qr_message message = {
+		.kind = QR_MESSAGE_SNAPSHOT,
+		.term = fuzz_near(group->status->term, bytes[3]),
+		.index = fuzz_near(group->status->last + 5, bytes[4]),
+		.log_term = fuzz_near(group->status->term, bytes[5]),
 	};
 
 	if (group->phase == DP_PHASE_RUNNING)
@@ -242,9 +242,9 @@ static struct store_snapshot given_header(const struct dp_group *group, const ui
 		.geometry = {.segment_blocks = RIG_SEGMENT_BLOCKS << (bytes[3] == 3),
 			     .stride_blocks = RIG_STRIDE_BLOCKS},
 		.base = {.index = fuzz_near(index, bytes[4]),
-			 .term = fuzz_near(group->raft.state.term, bytes[5]),
+			 .term = fuzz_near(group->status->term, bytes[5]),
 			 .block = fuzz_near(segment * RIG_SEGMENT_BLOCKS, bytes[6]),
-			 .offset = fuzz_near(group->committed_end, bytes[7]),
+			 .offset = fuzz_near(group->partition->committed_end, bytes[7]),
 			 .chain = bytes[8]},
 		.checkpoint_count = bytes[9] % 16 == 15,
 		.spacing_blocks = 64,
@@ -316,8 +316,8 @@ static void step_fetch(const uint8_t *bytes)
 		.block = entry ? store_log_tail(group->log) * bytes[4] / 256 : WIRE_FETCH_SNAPSHOT,
 		.offset = bytes[5] < 200 ? bytes[5] % 4u * 2048u : (uint32_t)fuzz_near(0, bytes[5]),
 		.size_bytes = bytes[6] < 200 ? DP_FETCH_BYTES : (uint32_t)fuzz_near(0, bytes[6]),
-		.committed_index = bytes[7] < 64 ? 0 : 1 + group->raft.commit,
-		.committed_term = bytes[7] < 64 ? 0 : fuzz_near(group->raft.state.term, bytes[7]),
+		.committed_index = bytes[7] < 64 ? 0 : 1 + group->status->commit,
+		.committed_term = bytes[7] < 64 ? 0 : fuzz_near(group->status->term, bytes[7]),
 	};
 	struct qr_writer writer = begin_datagram();
 
@@ -388,7 +388,7 @@ static void put_members(struct qr_writer *writer, const struct dp_group *group,
 		.request = bytes[3],
 		.op = bytes[4] >= 240 ? WIRE_MEMBERS_CLOSE : (enum wire_members_op)(bytes[4] % 3),
 		.to = bytes[5] % 5,
-		.known = fuzz_near(group->raft.configuration_index, bytes[6]),
+		.known = fuzz_near(group->status->configuration_index, bytes[6]),
 		.voters = bytes[7] < 240 ? bytes[7] & 0xeu : bytes[7],
 		.learners = bytes[8] & 0xeu & ~(qr_nodes)bytes[7],
 	};
@@ -402,17 +402,17 @@ static void step_ask(const uint8_t *bytes)
 	const struct wire_read read = {
 		.request = bytes[3] % 8 | (bytes[3] >= 192 ? WIRE_REQUEST_SMALL : 0) |
 			   (bytes[3] % 64 >= 48 ? WIRE_REQUEST_PACED : 0),
-		.offset = bytes[4] < 128 ? bytes[4] * group->committed_end / 128
-					 : fuzz_near(group->committed_end, bytes[4]),
+		.offset = bytes[4] < 128 ? bytes[4] * group->partition->committed_end / 128
+					 : fuzz_near(group->partition->committed_end, bytes[4]),
 		.max_bytes = (uint32_t)fuzz_near((uint64_t)bytes[5] * 64, bytes[6]),
 		.wait_ms = bytes[7] < 128 ? 0 : (uint32_t)fuzz_near(5, bytes[7]),
 		.attributes = (bytes[3] & 8) != 0,
 	};
 	const struct wire_tail tail = {.request = bytes[3]};
-	const struct wire_wait wait = {
-		1,
-		bytes[3] % 3,
-		{{group->config.group, group->committed_end}, {bytes[5] % 4, read.offset}}};
+	const struct wire_wait wait = {1,
+				       bytes[3] % 3,
+				       {{group->config.group, group->partition->committed_end},
+					{bytes[5] % 4, read.offset}}};
 	const struct wire_describe describe = {.request = 1,
 					       .first = (uint32_t)fuzz_near(0, bytes[4])};
 	const struct wire_status status = {.request = 1, .first = (uint32_t)fuzz_near(0, bytes[4])};
@@ -639,7 +639,7 @@ static void one_step(const uint8_t *bytes)
 /** Entries of node 1, until there are so many: an opening, then chunks. */
 static void follow(unsigned entries)
 {
-	for (qr_index e = rig_group(play.rig, 0)->raft.last; e < entries; e++) {
+	for (qr_index e = rig_group(play.rig, 0)->status->last; e < entries; e++) {
 		for (uint8_t g = 0; g < RIG_GROUPS; g++) {
 			const uint8_t step[STEP_BYTES] = {
 				[2] = e == 0 ? 4 : 0,
@@ -652,7 +652,7 @@ static void follow(unsigned entries)
 			rig_drain(play.rig);
 		}
 	}
-	QR_ASSERT(rig_group(play.rig, 0)->raft.last == entries);
+	QR_ASSERT(rig_group(play.rig, 0)->status->last == entries);
 }
 
 static void use(unsigned chunks)
@@ -671,7 +671,7 @@ static void use(unsigned chunks)
 			peer_agree(play.rig);
 		}
 	}
-	QR_ASSERT(rig_group(play.rig, 0)->committed_end != 0);
+	QR_ASSERT(rig_group(play.rig, 0)->partition->committed_end != 0);
 }
 
 /** A second passes, and with it the store looks after itself. */

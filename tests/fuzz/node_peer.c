@@ -1,6 +1,6 @@
 #include "tests/fuzz/node_peer.h"
 
-void peer_send(struct rig *rig, qr_node from, qr_group group, const struct raft_message *message)
+void peer_send(struct rig *rig, qr_node from, qr_group group, const struct qr_message *message)
 {
 	uint8_t datagram[WIRE_DATAGRAM_MIN];
 	struct qr_writer writer = qr_writer_over(datagram, sizeof(datagram));
@@ -35,14 +35,14 @@ void peer_reply(struct rig *rig, uint32_t age, bool reject, qr_index index)
 {
 	uint32_t kept = rig->sent_count < RIG_SENT_MAX ? rig->sent_count : RIG_SENT_MAX;
 	const struct rig_sent *sent;
-	const struct raft_message *asked;
-	struct raft_message reply;
+	const struct qr_message *asked;
+	struct qr_message reply;
 
 	if (age >= kept)
 		return;
 	sent = &rig->sent[(rig->sent_count - 1 - age) % RIG_SENT_MAX];
 	asked = &sent->message;
-	reply = (struct raft_message){
+	reply = (struct qr_message){
 		.kind = asked->kind + 1,
 		.term = asked->term,
 		.reject = reject,
@@ -52,13 +52,13 @@ void peer_reply(struct rig *rig, uint32_t age, bool reject, qr_index index)
 		.round = asked->round,
 		.rests = asked->rests,
 	};
-	if (asked->kind == RAFT_MESSAGE_HEARTBEAT) { /* the announcement of formats.c */
+	if (asked->kind == QR_MESSAGE_HEARTBEAT) { /* the announcement of formats.c */
 		reply.hint_term = 0;
 		reply.log_term = STORE_FORMAT_NEWEST;
 		reply.last = reply.next_term = qr_nodes_of(asked->to);
 	}
-	if (asked->kind == RAFT_MESSAGE_PRE_VOTE || asked->kind == RAFT_MESSAGE_VOTE ||
-	    asked->kind == RAFT_MESSAGE_APPEND || asked->kind == RAFT_MESSAGE_HEARTBEAT)
+	if (asked->kind == QR_MESSAGE_PRE_VOTE || asked->kind == QR_MESSAGE_VOTE ||
+	    asked->kind == QR_MESSAGE_APPEND || asked->kind == QR_MESSAGE_HEARTBEAT)
 		peer_send(rig, asked->to, sent->group, &reply);
 }
 
@@ -72,8 +72,9 @@ void peer_agree(struct rig *rig)
 				&rig->sent[(rig->sent_count - 1 - age) % RIG_SENT_MAX];
 
 			if (rig->sent_count > age) {
-				peer_reply(rig, age, false,
-					   rig_group(rig, (uint8_t)(sent->group - 1))->raft.last);
+				peer_reply(
+					rig, age, false,
+					rig_group(rig, (uint8_t)(sent->group - 1))->status->last);
 			}
 		}
 		rig_drain(rig);
@@ -85,7 +86,7 @@ static bool leads(struct rig *rig)
 	bool all = true;
 
 	for (uint8_t g = 0; g < RIG_GROUPS; g++)
-		all = all && rig_group(rig, g)->raft.role == RAFT_LEADER;
+		all = all && rig_group(rig, g)->status->role == QR_ROLE_LEADER;
 	return all;
 }
 

@@ -7,7 +7,7 @@
 #include "tests/fuzz/node_rig.h"
 
 /** A consensus message from a peer to the node. */
-void peer_send(struct rig *rig, qr_node from, qr_group group, const struct raft_message *message);
+void peer_send(struct rig *rig, qr_node from, qr_group group, const struct qr_message *message);
 /** A peer says what its clock does. */
 void peer_watch(struct rig *rig, qr_node from, const struct wire_watch *watch);
 void peer_tell_time(struct rig *rig, qr_node from, uint64_t time_ns);

@@ -8,6 +8,7 @@
 #ifndef QR_TESTS_FUZZ_NODE_RIG_H
 #define QR_TESTS_FUZZ_NODE_RIG_H
 
+#include "consensus/raft/raft.h"
 #include "dataplane/node/internal.h"
 #include "storage/format/snapshot.h"
 #include "tests/fuzz/snapshot.h"
@@ -49,7 +50,7 @@ struct rig_disk {
 /** A consensus message that left. */
 struct rig_sent {
 	qr_group group;
-	struct raft_message message;
+	struct qr_message message;
 };
 
 /** A piece of a snapshot, or of an entry, that it asked a peer for. */

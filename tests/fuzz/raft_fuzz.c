@@ -25,15 +25,15 @@
 struct life {
 	struct raft_group group;
 	struct raft_group before;
-	struct raft_effects effects;
+	struct qr_effects effects;
 	struct oracle oracle;
 	uint32_t sent_count; /* messages of the last step that sent any */
-	struct raft_message sent[RAFT_MESSAGES_MAX];
-	struct raft_entry entries[ENTRIES_MAX];
-	struct raft_configuration configurations[ENTRIES_MAX]; /* of the entries */
+	struct qr_message sent[QR_MESSAGES_MAX];
+	struct qr_entry entries[ENTRIES_MAX];
+	struct qr_configuration configurations[ENTRIES_MAX]; /* of the entries */
 	bool lingers; /* a joint configuration is left only when a step proposes a change */
-	struct raft_parameters parameters;
-	struct raft_term_run runs[ORACLE_LOG_MAX];
+	struct qr_replica_parameters parameters;
+	struct qr_term_run runs[ORACLE_LOG_MAX];
 	uint64_t steps;
 	uint64_t context; /* of the newest read */
 	qr_ns now_ns;
@@ -41,7 +41,7 @@ struct life {
 
 static struct life life;
 
-static const struct raft_configuration configurations[] = {
+static const struct qr_configuration configurations[] = {
 	{.voters = NODES(1, 2, 3)},
 	{.voters = NODES(1, 2, 3), .learners = NODE(4)},
 	{.voters = NODES(1, 2, 3), .voters_outgoing = NODES(1, 4, 5)},
@@ -59,7 +59,7 @@ static const struct raft_configuration configurations[] = {
 #define CONFIGURATIONS (sizeof(configurations) / sizeof(configurations[0]))
 
 /* What no entry may hold. */
-static const struct raft_configuration impossible[] = {
+static const struct qr_configuration impossible[] = {
 	{.learners = NODE(1)},
 	{.voters = NODES(1, 2, 3), .learners = NODE(3)},
 	{.voters_outgoing = NODES(1, 2, 3)},
@@ -101,7 +101,7 @@ static void copy_before(void)
 	}
 }
 
-static void step_once(struct raft_event event)
+static void step_once(struct qr_event event)
 {
 	event.now_ns = life.now_ns;
 	copy_before();
@@ -117,27 +117,27 @@ static void step_once(struct raft_event event)
 	}
 }
 
-static void propose_configuration(const struct raft_configuration *configuration)
+static void propose_configuration(const struct qr_configuration *configuration)
 {
-	step_once((struct raft_event){
-		.kind = RAFT_EVENT_PROPOSE,
-		.propose = {.kind = RAFT_ENTRY_CONFIGURATION, .configuration = configuration},
+	step_once((struct qr_event){
+		.kind = QR_EVENT_PROPOSE,
+		.propose = {.kind = QR_ENTRY_CONFIGURATION, .configuration = configuration},
 	});
 }
 
 static void leave_joint(void)
 {
-	struct raft_configuration left = raft_configuration_left(&life.group.configuration);
+	struct qr_configuration left = qr_configuration_left(&life.group.configuration);
 
 	propose_configuration(&left);
 }
 
-static void step(struct raft_event event)
+static void step(struct qr_event event)
 {
 	step_once(event);
 	if (life.effects.wants_noop) {
-		step_once((struct raft_event){.kind = RAFT_EVENT_PROPOSE,
-					      .propose = {.kind = RAFT_ENTRY_NOOP}});
+		step_once((struct qr_event){.kind = QR_EVENT_PROPOSE,
+					    .propose = {.kind = QR_ENTRY_NOOP}});
 	}
 	if (life.effects.wants_leave && !life.lingers)
 		leave_joint();
@@ -150,16 +150,16 @@ static void step_tick(const uint8_t *bytes)
 
 	/* A heartbeat interval is 10 units, an election timeout 100. */
 	life.now_ns += (qr_ns)bytes[1] << (bytes[2] % 8 == 7 ? 24 : 20);
-	step((struct raft_event){
-		.kind = RAFT_EVENT_TICK, .random = random, .store_hangs = bytes[3] % 16 == 15});
+	step((struct qr_event){
+		.kind = QR_EVENT_TICK, .random = random, .store_hangs = bytes[3] % 16 == 15});
 }
 
 static void step_state_durable(const uint8_t *bytes)
 {
 	uint64_t newest = life.group.state.generation;
 
-	step((struct raft_event){
-		.kind = RAFT_EVENT_STATE_DURABLE,
+	step((struct qr_event){
+		.kind = QR_EVENT_STATE_DURABLE,
 		.state_generation = bytes[1] < 128 ? newest : value_near(newest, bytes[2]),
 	});
 }
@@ -173,8 +173,8 @@ static void step_durable(const uint8_t *bytes)
 	/* The store writes no entry before the hard state that it needs. */
 	while (known && oracle->terms[index] > oracle->states[oracle->state_durable].term)
 		index--;
-	step((struct raft_event){
-		.kind = RAFT_EVENT_ENTRIES_DURABLE,
+	step((struct qr_event){
+		.kind = QR_EVENT_ENTRIES_DURABLE,
 		.position =
 			{
 				.index = index,
@@ -190,14 +190,14 @@ static void step_durable(const uint8_t *bytes)
 /** A change: of one node, or to any voters and learners. */
 static void step_change(const uint8_t *bytes)
 {
-	const struct raft_configuration *from = &life.group.configuration;
-	struct raft_configuration next;
+	const struct qr_configuration *from = &life.group.configuration;
+	struct qr_configuration next;
 	qr_nodes voters = from->voters ^ NODE(bytes[3] % 8);
 	qr_nodes learners = from->learners ^ NODE(bytes[4] % 8);
 
 	if (!raft_can_change(&life.group))
 		return;
-	if (raft_configuration_is_joint(from)) {
+	if (qr_configuration_is_joint(from)) {
 		leave_joint();
 		return;
 	}
@@ -207,7 +207,7 @@ static void step_change(const uint8_t *bytes)
 	}
 	if (bytes[1] < 128)
 		learners &= ~(voters | from->voters | NODE(0));
-	if (raft_configuration_towards(from, voters & ~NODE(0), learners, &next))
+	if (qr_configuration_towards(from, voters & ~NODE(0), learners, &next))
 		propose_configuration(&next);
 }
 
@@ -220,8 +220,8 @@ static void step_propose(const uint8_t *bytes)
 	if (!raft_can_propose(&life.group))
 		return;
 	for (unsigned i = bytes[2] % 16 + 1u; i > 0 && oracle_has_room(&life.oracle); i--) {
-		step((struct raft_event){.kind = RAFT_EVENT_PROPOSE,
-					 .propose = {.kind = RAFT_ENTRY_DATA}});
+		step((struct qr_event){.kind = QR_EVENT_PROPOSE,
+				       .propose = {.kind = QR_ENTRY_DATA}});
 	}
 }
 
@@ -230,11 +230,11 @@ static void step_propose(const uint8_t *bytes)
 /** What a leader of another term has appended: known or of the group's own, rarely impossible. */
 static void fill_configuration(unsigned at, uint8_t byte)
 {
-	struct raft_configuration *configuration = &life.configurations[at];
-	struct raft_entry *entry = &life.entries[at];
+	struct qr_configuration *configuration = &life.configurations[at];
+	struct qr_entry *entry = &life.entries[at];
 
 	*configuration = life.group.configuration;
-	entry->kind = RAFT_ENTRY_CONFIGURATION;
+	entry->kind = QR_ENTRY_CONFIGURATION;
 	entry->configuration = configuration;
 	if (byte < 64) {
 		*configuration = configurations[(byte + at) % CONFIGURATIONS];
@@ -273,17 +273,17 @@ static void fill_configurations(unsigned count, const uint8_t *bytes)
 	}
 }
 
-static void fill_entries(struct raft_message *message, const uint8_t *bytes)
+static void fill_entries(struct qr_message *message, const uint8_t *bytes)
 {
 	uint8_t count = bytes[11] % (ENTRIES_MAX + 1);
 	qr_term term = message->log_term;
 
 	for (uint8_t i = 0; i < count; i++) {
 		term += (bytes[10] >> i & 1) != 0 || term == 0;
-		life.entries[i] = (struct raft_entry){
+		life.entries[i] = (struct qr_entry){
 			.index = message->index + 1 + i + (bytes[9] == 255),
 			.term = bytes[9] == 254 && i == 1 ? term - 2 : term,
-			.kind = RAFT_ENTRY_DATA,
+			.kind = QR_ENTRY_DATA,
 		};
 	}
 	fill_configurations(count, bytes);
@@ -297,8 +297,8 @@ static void step_message(const uint8_t *bytes)
 {
 	const struct raft_group *group = &life.group;
 	const qr_term *terms = life.oracle.terms;
-	struct raft_message message = {
-		.kind = (enum raft_message_kind)(bytes[1] % RAFT_MESSAGE_MAX + 1),
+	struct qr_message message = {
+		.kind = (enum qr_message_kind)(bytes[1] % QR_MESSAGE_MAX + 1),
 		.from = (qr_node)(bytes[2] % 16 < 12 ? 2 + bytes[2] % 4 : bytes[2] / 16 * 4),
 		.to = bytes[2] == 255 ? 2 : SELF,
 		.reject = (bytes[1] & 64) != 0,
@@ -316,16 +316,16 @@ static void step_message(const uint8_t *bytes)
 	message.hint_term = value_near(message.log_term, bytes[9]);
 	message.round = value_near(group->round, bytes[10]);
 	message.last = message.index;
-	if (message.kind == RAFT_MESSAGE_APPEND)
+	if (message.kind == QR_MESSAGE_APPEND)
 		fill_entries(&message, bytes);
-	step((struct raft_event){.kind = RAFT_EVENT_MESSAGE, .message = &message});
+	step((struct qr_event){.kind = QR_EVENT_MESSAGE, .message = &message});
 }
 
 /** What a correct peer would reply to a message, a little later or with other numbers. */
 static void step_answer(const uint8_t *bytes)
 {
-	const struct raft_message *asked;
-	struct raft_message message = {.to = SELF};
+	const struct qr_message *asked;
+	struct qr_message message = {.to = SELF};
 
 	if (life.sent_count == 0)
 		return;
@@ -334,34 +334,34 @@ static void step_answer(const uint8_t *bytes)
 	message.term = asked->term;
 	message.reject = bytes[2] >= 224;
 	message.amnesia = bytes[8] >= 240;
-	message.round = asked->kind == RAFT_MESSAGE_HEARTBEAT ? asked->round : life.group.round;
+	message.round = asked->kind == QR_MESSAGE_HEARTBEAT ? asked->round : life.group.round;
 	message.index = bytes[3] < 160 ? life.group.last : value_near(asked->last, bytes[4]);
 	message.hint_index = bytes[5] < 160 ? message.index : value_near(message.index, bytes[6]);
 	message.hint_term = value_near(asked->log_term, bytes[7]);
 	switch (asked->kind) {
-	case RAFT_MESSAGE_PRE_VOTE:
-	case RAFT_MESSAGE_VOTE:
+	case QR_MESSAGE_PRE_VOTE:
+	case QR_MESSAGE_VOTE:
 		message.kind = asked->kind + 1;
 		break;
-	case RAFT_MESSAGE_APPEND:
-		message.kind = RAFT_MESSAGE_APPEND_REPLY;
+	case QR_MESSAGE_APPEND:
+		message.kind = QR_MESSAGE_APPEND_REPLY;
 		if (message.reject)
 			message.index = asked->index;
 		break;
-	case RAFT_MESSAGE_HEARTBEAT:
-		message.kind = RAFT_MESSAGE_HEARTBEAT_REPLY;
+	case QR_MESSAGE_HEARTBEAT:
+		message.kind = QR_MESSAGE_HEARTBEAT_REPLY;
 		break;
-	case RAFT_MESSAGE_PRE_VOTE_REPLY:
-	case RAFT_MESSAGE_VOTE_REPLY:
-	case RAFT_MESSAGE_APPEND_REPLY:
-	case RAFT_MESSAGE_HEARTBEAT_REPLY:
-	case RAFT_MESSAGE_TIMEOUT_NOW:
-	case RAFT_MESSAGE_SNAPSHOT:
-	case RAFT_MESSAGE_RECALL:
-	case RAFT_MESSAGE_RECALL_REPLY:
+	case QR_MESSAGE_PRE_VOTE_REPLY:
+	case QR_MESSAGE_VOTE_REPLY:
+	case QR_MESSAGE_APPEND_REPLY:
+	case QR_MESSAGE_HEARTBEAT_REPLY:
+	case QR_MESSAGE_TIMEOUT_NOW:
+	case QR_MESSAGE_SNAPSHOT:
+	case QR_MESSAGE_RECALL:
+	case QR_MESSAGE_RECALL_REPLY:
 		return;
 	}
-	step((struct raft_event){.kind = RAFT_EVENT_MESSAGE, .message = &message});
+	step((struct qr_event){.kind = QR_EVENT_MESSAGE, .message = &message});
 }
 
 /** A member knows that some entry is committed; mostly one that is here. */
@@ -371,8 +371,8 @@ static void step_committed(const uint8_t *bytes)
 	qr_index index = value_near(life.group.commit + 1, bytes[2]);
 	qr_term term = oracle->terms[index <= oracle->last ? index : 0];
 
-	step((struct raft_event){
-		.kind = RAFT_EVENT_COMMITTED,
+	step((struct qr_event){
+		.kind = QR_EVENT_COMMITTED,
 		.position = {.index = index, .term = value_near(term, bytes[3])},
 	});
 }
@@ -390,14 +390,14 @@ static void step_floor(const uint8_t *bytes)
 /* ---- lives ---- */
 
 /** Start from what the medium holds. */
-static void begin_life(struct raft_recovered *recovered)
+static void begin_life(struct qr_recovered *recovered)
 {
 	const qr_term *terms = life.oracle.terms;
 	uint32_t count = 0;
 
 	for (qr_index index = 1; index <= recovered->last; index++) {
 		if (terms[index] != terms[index - 1] || index == 1)
-			life.runs[count++] = (struct raft_term_run){index, terms[index]};
+			life.runs[count++] = (struct qr_term_run){index, terms[index]};
 	}
 	raft_init(&life.group, &life.parameters, recovered, life.runs, count, life.now_ns);
 	raft_invariants_check(&life.group);
@@ -407,7 +407,7 @@ static void begin_life(struct raft_recovered *recovered)
 static void step_crash(const uint8_t *bytes)
 {
 	const struct raft_group *group = &life.group;
-	struct raft_recovered recovered;
+	struct qr_recovered recovered;
 	qr_index commit = group->commit;
 
 	oracle_crash(&life.oracle, value_near(group->last, bytes[2]),
@@ -436,27 +436,25 @@ static void live(const uint8_t *bytes)
 		break;
 	case 5:
 		for (unsigned i = bytes[1] % 70 + 1u; i > 0; i--) {
-			step((struct raft_event){.kind = RAFT_EVENT_READ,
-						 .context = ++life.context});
+			step((struct qr_event){.kind = QR_EVENT_READ, .context = ++life.context});
 		}
 		break;
 	case 6:
 		if (bytes[1] == UINT8_MAX) {
-			step((struct raft_event){.kind = RAFT_EVENT_ABSTAIN,
-						 .until_ns =
-							 life.now_ns + ((qr_ns)bytes[2] << 20)});
+			step((struct qr_event){.kind = QR_EVENT_ABSTAIN,
+					       .until_ns = life.now_ns + ((qr_ns)bytes[2] << 20)});
 			break;
 		}
-		step((struct raft_event){.kind = bytes[1] < 128 ? RAFT_EVENT_TRANSFER
-								: RAFT_EVENT_PEER_GONE,
-					 .random = bytes[2],
-					 .peer = bytes[1] % 8});
+		step((struct qr_event){.kind = bytes[1] < 128 ? QR_EVENT_TRANSFER
+							      : QR_EVENT_PEER_GONE,
+				       .random = bytes[2],
+				       .peer = bytes[1] % 8});
 		break;
 	case 7:
 		if (bytes[1] >= 128) {
 			step_floor(bytes);
 		} else if (bytes[1] < 32) {
-			step((struct raft_event){.kind = RAFT_EVENT_STORAGE_FAILED});
+			step((struct qr_event){.kind = QR_EVENT_STORAGE_FAILED});
 		} else if (bytes[1] < 64) {
 			step_committed(bytes);
 		} else {
@@ -476,11 +474,11 @@ static void live(const uint8_t *bytes)
 
 /** The log and the configurations that the first life finds. */
 static void begin_log(const uint8_t circumstances[CIRCUMSTANCES_BYTES],
-		      const struct raft_hard_state *state)
+		      const struct qr_hard_state *state)
 {
 	static const qr_term some[] = {1, 1, 1, 3, 3, 4, 4, 4};
-	const struct raft_configuration *first = &configurations[circumstances[0] % CONFIGURATIONS];
-	const struct raft_configuration *second = NULL;
+	const struct qr_configuration *first = &configurations[circumstances[0] % CONFIGURATIONS];
+	const struct qr_configuration *second = NULL;
 
 	if (circumstances[0] / 16 == 13) {
 		second = &configurations[circumstances[3] % CONFIGURATIONS];
@@ -490,7 +488,7 @@ static void begin_log(const uint8_t circumstances[CIRCUMSTANCES_BYTES],
 	oracle_init(&life.oracle, first, SELF, state);
 	if (circumstances[1] % 8 == 1) {
 		/* More elections than are remembered: the oldest entries have unknown terms. */
-		for (qr_term term = 1; term <= RAFT_TERM_RUNS_MAX + 76; term++)
+		for (qr_term term = 1; term <= QR_TERM_RUNS_MAX + 76; term++)
 			oracle_add(&life.oracle, term, NULL);
 	} else if (circumstances[1] % 8 > 2) {
 		for (unsigned i = 0; i < sizeof(some) / sizeof(some[0]); i++)
@@ -500,10 +498,10 @@ static void begin_log(const uint8_t circumstances[CIRCUMSTANCES_BYTES],
 
 static void begin(const uint8_t circumstances[CIRCUMSTANCES_BYTES])
 {
-	struct raft_hard_state state = {.term = 4, .generation = 1};
-	struct raft_recovered recovered;
+	struct qr_hard_state state = {.term = 4, .generation = 1};
+	struct qr_recovered recovered;
 
-	life.parameters = (struct raft_parameters){
+	life.parameters = (struct qr_replica_parameters){
 		.self = SELF,
 		.election_timeout_ns = 100u << 20,
 		.heartbeat_interval_ns = 10u << 20,
@@ -516,7 +514,7 @@ static void begin(const uint8_t circumstances[CIRCUMSTANCES_BYTES])
 	if (circumstances[1] % 8 == 0) {
 		state.term = 0;
 	} else if (circumstances[1] % 8 == 1) {
-		state.term = RAFT_TERM_RUNS_MAX + 76;
+		state.term = QR_TERM_RUNS_MAX + 76;
 	}
 	begin_log(circumstances, &state);
 	oracle_crash(&life.oracle, life.oracle.last, state.generation, &recovered);

@@ -28,8 +28,8 @@ static qr_nodes holders(const struct oracle *oracle, qr_index index)
 
 /* ---- lives ---- */
 
-void oracle_init(struct oracle *oracle, const struct raft_configuration *configuration,
-		 qr_node self, const struct raft_hard_state *state)
+void oracle_init(struct oracle *oracle, const struct qr_configuration *configuration, qr_node self,
+		 const struct qr_hard_state *state)
 {
 	memset(oracle, 0, offsetof(struct oracle, terms));
 	oracle->terms[0] = 0;
@@ -44,7 +44,7 @@ void oracle_init(struct oracle *oracle, const struct raft_configuration *configu
 		(struct oracle_state){.term = state->term, .vote = state->vote};
 }
 
-void oracle_add(struct oracle *oracle, qr_term term, const struct raft_configuration *configuration)
+void oracle_add(struct oracle *oracle, qr_term term, const struct qr_configuration *configuration)
 {
 	oracle->terms[++oracle->last] = term;
 	oracle->durable = oracle->last;
@@ -53,7 +53,7 @@ void oracle_add(struct oracle *oracle, qr_term term, const struct raft_configura
 }
 
 void oracle_crash(struct oracle *oracle, qr_index last, uint64_t generation,
-		  struct raft_recovered *ret_recovered)
+		  struct qr_recovered *ret_recovered)
 {
 	const struct oracle_state *state;
 
@@ -77,7 +77,7 @@ void oracle_crash(struct oracle *oracle, qr_index last, uint64_t generation,
 	oracle->state_durable = generation;
 	oracle->granted = 0;
 	oracle->read_count = 0;
-	*ret_recovered = (struct raft_recovered){
+	*ret_recovered = (struct qr_recovered){
 		.membership = *members_in_force(&oracle->members),
 		.previous = *members_before(&oracle->members),
 		.state = {.term = state->term, .vote = state->vote, .generation = generation},
@@ -115,7 +115,7 @@ static void vote_leaves(struct oracle *oracle, const struct oracle_state *state)
 
 /* ---- what the event says ---- */
 
-static bool is_heard(const struct oracle *oracle, const struct raft_message *message)
+static bool is_heard(const struct oracle *oracle, const struct qr_message *message)
 {
 	return message->to == oracle->self && message->from != oracle->self &&
 	       message->from <= QR_NODE_MAX &&
@@ -123,11 +123,11 @@ static bool is_heard(const struct oracle *oracle, const struct raft_message *mes
 }
 
 static void note_vote_reply(struct oracle *oracle, const struct raft_group *before,
-			    const struct raft_message *message)
+			    const struct qr_message *message)
 {
-	bool pre = message->kind == RAFT_MESSAGE_PRE_VOTE_REPLY;
+	bool pre = message->kind == QR_MESSAGE_PRE_VOTE_REPLY;
 
-	if (message->reject || before->role != (pre ? RAFT_PRE_CANDIDATE : RAFT_CANDIDATE) ||
+	if (message->reject || before->role != (pre ? QR_ROLE_PRE_CANDIDATE : QR_ROLE_CANDIDATE) ||
 	    message->term != before->state.term + pre)
 		return;
 	oracle->granted |= qr_nodes_of(message->from);
@@ -142,9 +142,9 @@ static void forget(struct oracle *oracle, qr_node node)
 
 /** Each loss has another round. */
 static void note_recall(struct oracle *oracle, const struct raft_group *before,
-			const struct raft_message *message)
+			const struct qr_message *message)
 {
-	if (before->role != RAFT_LEADER || oracle->recalled[message->from] == message->round ||
+	if (before->role != QR_ROLE_LEADER || oracle->recalled[message->from] == message->round ||
 	    message->term > (qr_term)1 << 62) /* which is no term */
 		return;
 	oracle->recalled[message->from] = message->round;
@@ -152,12 +152,12 @@ static void note_recall(struct oracle *oracle, const struct raft_group *before,
 }
 
 static void note_progress(struct oracle *oracle, const struct raft_group *before,
-			  const struct raft_message *message)
+			  const struct qr_message *message)
 {
-	bool append = message->kind == RAFT_MESSAGE_APPEND_REPLY;
+	bool append = message->kind == QR_MESSAGE_APPEND_REPLY;
 	qr_index matched = append ? message->hint_index : message->index;
 
-	if (before->role != RAFT_LEADER || message->term != before->state.term ||
+	if (before->role != QR_ROLE_LEADER || message->term != before->state.term ||
 	    message->index > oracle->last)
 		return;
 	if (append && message->reject ? message->hint_index > message->index
@@ -180,21 +180,19 @@ static void note_progress(struct oracle *oracle, const struct raft_group *before
 }
 
 static void note_message(struct oracle *oracle, const struct raft_group *before,
-			 const struct raft_message *message)
+			 const struct qr_message *message)
 {
 	if (!is_heard(oracle, message))
 		return;
-	if (message->kind == RAFT_MESSAGE_VOTE_REPLY ||
-	    message->kind == RAFT_MESSAGE_PRE_VOTE_REPLY)
+	if (message->kind == QR_MESSAGE_VOTE_REPLY || message->kind == QR_MESSAGE_PRE_VOTE_REPLY)
 		note_vote_reply(oracle, before, message);
-	if (message->kind == RAFT_MESSAGE_APPEND_REPLY ||
-	    message->kind == RAFT_MESSAGE_HEARTBEAT_REPLY)
+	if (message->kind == QR_MESSAGE_APPEND_REPLY || message->kind == QR_MESSAGE_HEARTBEAT_REPLY)
 		note_progress(oracle, before, message);
-	if (message->kind == RAFT_MESSAGE_RECALL)
+	if (message->kind == QR_MESSAGE_RECALL)
 		note_recall(oracle, before, message);
 }
 
-static void note_durable(struct oracle *oracle, const struct raft_position *position)
+static void note_durable(struct oracle *oracle, const struct qr_position *position)
 {
 	if (position->generation != oracle->generation || position->index > oracle->last ||
 	    position->term != oracle->terms[position->index])
@@ -218,33 +216,33 @@ static void note_state_durable(struct oracle *oracle, uint64_t generation)
 }
 
 static void note_event(struct oracle *oracle, const struct raft_group *before,
-		       const struct raft_event *event)
+		       const struct qr_event *event)
 {
 	oracle->counted = false;
 	switch (event->kind) {
-	case RAFT_EVENT_MESSAGE:
+	case QR_EVENT_MESSAGE:
 		note_message(oracle, before, event->message);
 		break;
-	case RAFT_EVENT_ENTRIES_DURABLE:
+	case QR_EVENT_ENTRIES_DURABLE:
 		note_durable(oracle, &event->position);
 		break;
-	case RAFT_EVENT_STATE_DURABLE:
+	case QR_EVENT_STATE_DURABLE:
 		note_state_durable(oracle, event->state_generation);
 		break;
-	case RAFT_EVENT_READ:
+	case QR_EVENT_READ:
 		oracle->reads[oracle->read_count++] = (struct oracle_read){
 			.context = event->context,
 			.round = before->round + 1,
 			.commit = before->commit,
 		};
 		break;
-	case RAFT_EVENT_TICK:
-	case RAFT_EVENT_PROPOSE:
-	case RAFT_EVENT_COMMITTED:
-	case RAFT_EVENT_TRANSFER:
-	case RAFT_EVENT_STORAGE_FAILED:
-	case RAFT_EVENT_PEER_GONE:
-	case RAFT_EVENT_ABSTAIN:
+	case QR_EVENT_TICK:
+	case QR_EVENT_PROPOSE:
+	case QR_EVENT_COMMITTED:
+	case QR_EVENT_TRANSFER:
+	case QR_EVENT_STORAGE_FAILED:
+	case QR_EVENT_PEER_GONE:
+	case QR_EVENT_ABSTAIN:
 		break;
 	}
 }
@@ -252,7 +250,7 @@ static void note_event(struct oracle *oracle, const struct raft_group *before,
 /* ---- the medium ---- */
 
 static void judge_state(struct oracle *oracle, const struct raft_group *after,
-			const struct raft_effects *effects)
+			const struct qr_effects *effects)
 {
 	uint64_t generation = after->state.generation;
 
@@ -273,14 +271,14 @@ static void judge_state(struct oracle *oracle, const struct raft_group *after,
 }
 
 /* A leader's own: one step of a change, and the one before is committed (thesis §4.1, §4.3). */
-static void append_proposal(struct oracle *oracle, const struct raft_event *event,
+static void append_proposal(struct oracle *oracle, const struct qr_event *event,
 			    const struct raft_group *after)
 {
-	const struct raft_membership *force = members_in_force(&oracle->members);
+	const struct qr_membership *force = members_in_force(&oracle->members);
 	qr_index index = ++oracle->last;
 
 	oracle->terms[index] = after->state.term;
-	if (event->propose.kind != RAFT_ENTRY_CONFIGURATION)
+	if (event->propose.kind != QR_ENTRY_CONFIGURATION)
 		return;
 	QR_ASSERT(force->index <= after->commit);
 	QR_ASSERT(oracle->terms[after->commit] == after->state.term);
@@ -288,31 +286,31 @@ static void append_proposal(struct oracle *oracle, const struct raft_event *even
 	members_append(&oracle->members, index, event->propose.configuration);
 }
 
-static void append(struct oracle *oracle, const struct raft_event *event,
+static void append(struct oracle *oracle, const struct qr_event *event,
 		   const struct raft_group *after)
 {
-	const struct raft_message *message = event->message;
-	const struct raft_entry *entry;
+	const struct qr_message *message = event->message;
+	const struct qr_entry *entry;
 	qr_index index;
 
-	if (event->kind == RAFT_EVENT_PROPOSE) {
+	if (event->kind == QR_EVENT_PROPOSE) {
 		append_proposal(oracle, event, after);
 		return;
 	}
 	index = ++oracle->last;
-	QR_ASSERT(event->kind == RAFT_EVENT_MESSAGE && message->kind == RAFT_MESSAGE_APPEND);
+	QR_ASSERT(event->kind == QR_EVENT_MESSAGE && message->kind == QR_MESSAGE_APPEND);
 	QR_ASSERT(index > message->index && index <= message->last);
 	entry = &message->entries[index - message->index - 1];
 	oracle->terms[index] = entry->term;
-	if (entry->kind == RAFT_ENTRY_CONFIGURATION) {
+	if (entry->kind == QR_ENTRY_CONFIGURATION) {
 		QR_ASSERT(entry->configuration != NULL && members_are_valid(entry->configuration));
 		members_append(&oracle->members, index, entry->configuration);
 	}
 }
 
 static void judge_log(struct oracle *oracle, const struct raft_group *before,
-		      const struct raft_event *event, const struct raft_group *after,
-		      const struct raft_effects *effects)
+		      const struct qr_event *event, const struct raft_group *after,
+		      const struct qr_effects *effects)
 {
 	QR_ASSERT(effects->truncated == (after->generation != before->generation));
 	if (effects->truncated) {
@@ -373,11 +371,11 @@ static void judge_followers(const struct oracle *oracle, const struct raft_group
  * configuration is left, and a leader that is no voter of what came of it hands over.
  */
 static void judge_change(const struct oracle *oracle, const struct raft_group *after,
-			 const struct raft_effects *effects)
+			 const struct qr_effects *effects)
 {
-	const struct raft_membership *force = members_in_force(&oracle->members);
+	const struct qr_membership *force = members_in_force(&oracle->members);
 	bool joint = force->configuration.voters_outgoing != 0;
-	bool settled = after->role == RAFT_LEADER && force->index <= after->commit &&
+	bool settled = after->role == QR_ROLE_LEADER && force->index <= after->commit &&
 		       oracle->terms[after->commit] == after->state.term;
 
 	QR_ASSERT(raft_can_change(after) == (settled && after->transfer_to == 0));
@@ -389,15 +387,15 @@ static void judge_change(const struct oracle *oracle, const struct raft_group *a
 }
 
 static void judge_membership(struct oracle *oracle, const struct raft_group *after,
-			     const struct raft_effects *effects)
+			     const struct qr_effects *effects)
 {
-	const struct raft_membership *force = members_in_force(&oracle->members);
+	const struct qr_membership *force = members_in_force(&oracle->members);
 
 	QR_ASSERT(after->configuration_index == force->index);
 	QR_ASSERT(after->configuration.voters == force->configuration.voters);
 	QR_ASSERT(after->configuration.voters_outgoing == force->configuration.voters_outgoing);
 	QR_ASSERT(after->configuration.learners == force->configuration.learners);
-	if (after->role == RAFT_LEADER)
+	if (after->role == QR_ROLE_LEADER)
 		judge_followers(oracle, after);
 	judge_change(oracle, after, effects);
 }
@@ -406,12 +404,12 @@ static void judge_membership(struct oracle *oracle, const struct raft_group *aft
 
 /* Who may stand does when its time has come, and nobody else. */
 static void judge_standing(const struct oracle *oracle, const struct raft_group *before,
-			   const struct raft_event *event, const struct raft_group *after)
+			   const struct qr_event *event, const struct raft_group *after)
 {
-	bool stands = after->role == RAFT_PRE_CANDIDATE || after->role == RAFT_CANDIDATE;
+	bool stands = after->role == QR_ROLE_PRE_CANDIDATE || after->role == QR_ROLE_CANDIDATE;
 	bool may = members_may_stand(&oracle->members, after->commit, oracle->self) &&
 		   !after->state.amnesia && after->now_ns >= after->abstains_until_ns;
-	bool timed_out = event->kind == RAFT_EVENT_TICK && before->role != RAFT_LEADER &&
+	bool timed_out = event->kind == QR_EVENT_TICK && before->role != QR_ROLE_LEADER &&
 			 after->now_ns >= before->election_at_ns;
 
 	QR_ASSERT(may || !stands);
@@ -422,23 +420,23 @@ static void judge_standing(const struct oracle *oracle, const struct raft_group 
 
 /* Who stands asks all voters of both halves. */
 static void judge_asked(const struct oracle *oracle, const struct raft_group *before,
-			const struct raft_group *after, const struct raft_effects *effects)
+			const struct raft_group *after, const struct qr_effects *effects)
 {
-	bool pre = after->role == RAFT_PRE_CANDIDATE;
+	bool pre = after->role == QR_ROLE_PRE_CANDIDATE;
 	qr_nodes nodes = qr_nodes_of(oracle->self);
 
-	if ((!pre && after->role != RAFT_CANDIDATE) ||
+	if ((!pre && after->role != QR_ROLE_CANDIDATE) ||
 	    (after->role == before->role && after->state.term == before->state.term))
 		return;
 	for (uint32_t i = 0; i < effects->message_count; i++) {
-		if (effects->messages[i].kind == (pre ? RAFT_MESSAGE_PRE_VOTE : RAFT_MESSAGE_VOTE))
+		if (effects->messages[i].kind == (pre ? QR_MESSAGE_PRE_VOTE : QR_MESSAGE_VOTE))
 			nodes |= qr_nodes_of(effects->messages[i].to);
 	}
 	QR_ASSERT((members_voters(&oracle->members) & ~nodes) == 0);
 }
 
 static void judge_election(struct oracle *oracle, const struct raft_group *before,
-			   const struct raft_event *event, const struct raft_group *after)
+			   const struct qr_event *event, const struct raft_group *after)
 {
 	const struct oracle_state *stable = &oracle->states[oracle->state_durable];
 	qr_nodes self = qr_nodes_of(oracle->self);
@@ -446,13 +444,13 @@ static void judge_election(struct oracle *oracle, const struct raft_group *befor
 
 	if (after->role == before->role && after->state.term == before->state.term)
 		return;
-	if (after->role == RAFT_CANDIDATE && event->kind == RAFT_EVENT_MESSAGE &&
-	    event->message->kind == RAFT_MESSAGE_TIMEOUT_NOW) {
+	if (after->role == QR_ROLE_CANDIDATE && event->kind == QR_EVENT_MESSAGE &&
+	    event->message->kind == QR_MESSAGE_TIMEOUT_NOW) {
 		QR_ASSERT(event->message->from == before->leader && before->leader != 0);
-	} else if (after->role == RAFT_CANDIDATE) {
+	} else if (after->role == QR_ROLE_CANDIDATE) {
 		QR_ASSERT(members_have_quorum(&oracle->members, oracle->granted | self));
 	}
-	if (after->role == RAFT_LEADER) {
+	if (after->role == QR_ROLE_LEADER) {
 		QR_ASSERT(stable->term == after->state.term && stable->vote == oracle->self);
 		QR_ASSERT(members_have_quorum(&oracle->members, oracle->granted | self));
 		/* A term is led in one life only: no (index, term) is ever used twice. */
@@ -497,18 +495,18 @@ static void judge_leader_commit(const struct oracle *oracle, const struct raft_g
 		QR_ASSERT(after->progress[i].match == oracle->acked[after->progress[i].node]);
 }
 
-static bool is_from_leader(const struct raft_event *event, const struct raft_group *after)
+static bool is_from_leader(const struct qr_event *event, const struct raft_group *after)
 {
-	return event->kind == RAFT_EVENT_MESSAGE && event->message->term == after->state.term &&
+	return event->kind == QR_EVENT_MESSAGE && event->message->term == after->state.term &&
 	       event->message->from == after->leader &&
-	       (event->message->kind == RAFT_MESSAGE_APPEND ||
-		event->message->kind == RAFT_MESSAGE_SNAPSHOT ||
-		event->message->kind == RAFT_MESSAGE_HEARTBEAT);
+	       (event->message->kind == QR_MESSAGE_APPEND ||
+		event->message->kind == QR_MESSAGE_SNAPSHOT ||
+		event->message->kind == QR_MESSAGE_HEARTBEAT);
 }
 
 /* Log Matching (Raft §5.3): exactly if the very entry is here. */
 static void judge_told(const struct oracle *oracle, const struct raft_group *before,
-		       const struct raft_position *told, const struct raft_group *after)
+		       const struct qr_position *told, const struct raft_group *after)
 {
 	qr_index commit = before->commit;
 
@@ -520,35 +518,35 @@ static void judge_told(const struct oracle *oracle, const struct raft_group *bef
 }
 
 /* A follower learns of the match and of the commit from its leader, and no more than it says. */
-static void judge_follower(const struct raft_group *before, const struct raft_event *event,
+static void judge_follower(const struct raft_group *before, const struct qr_event *event,
 			   const struct raft_group *after)
 {
-	const struct raft_message *message = event->message;
+	const struct qr_message *message = event->message;
 	qr_index floor = after->state.term == before->state.term ? before->matched : before->commit;
 
 	if (after->commit != before->commit)
 		QR_ASSERT(is_from_leader(event, after) && after->commit <= message->commit);
 	if (after->matched > floor) {
 		QR_ASSERT(is_from_leader(event, after));
-		QR_ASSERT(message->kind == RAFT_MESSAGE_APPEND ||
-			  message->kind == RAFT_MESSAGE_SNAPSHOT);
+		QR_ASSERT(message->kind == QR_MESSAGE_APPEND ||
+			  message->kind == QR_MESSAGE_SNAPSHOT);
 		QR_ASSERT(after->matched <=
-			  (message->kind == RAFT_MESSAGE_APPEND ? message->last : message->index));
+			  (message->kind == QR_MESSAGE_APPEND ? message->last : message->index));
 	}
 }
 
 static void judge_commit(const struct oracle *oracle, const struct raft_group *before,
-			 const struct raft_event *event, const struct raft_group *after,
-			 const struct raft_effects *effects)
+			 const struct qr_event *event, const struct raft_group *after,
+			 const struct qr_effects *effects)
 {
 	QR_ASSERT(effects->commit_moved == (after->commit != before->commit));
 	if (effects->commit_moved)
 		QR_ASSERT(effects->commit == after->commit && after->commit <= oracle->last);
-	if (before->role == RAFT_LEADER && after->role == RAFT_LEADER) {
+	if (before->role == QR_ROLE_LEADER && after->role == QR_ROLE_LEADER) {
 		judge_leader_commit(oracle, before, after);
-	} else if (after->role == RAFT_LEADER) {
+	} else if (after->role == QR_ROLE_LEADER) {
 		QR_ASSERT(after->commit == before->commit);
-	} else if (event->kind == RAFT_EVENT_COMMITTED) {
+	} else if (event->kind == QR_EVENT_COMMITTED) {
 		judge_told(oracle, before, &event->position, after);
 	} else {
 		judge_follower(before, event, after);
@@ -559,7 +557,7 @@ static void judge_commit(const struct oracle *oracle, const struct raft_group *b
 
 /* Thesis §6.4: confirmed by a quorum in a round that began after the read came. */
 static void judge_read(const struct oracle *oracle, const struct oracle_read *read,
-		       const struct raft_group *after, const struct raft_read_done *done)
+		       const struct raft_group *after, const struct qr_read_done *done)
 {
 	qr_nodes nodes = qr_nodes_of(oracle->self);
 
@@ -569,17 +567,17 @@ static void judge_read(const struct oracle *oracle, const struct oracle_read *re
 		if (oracle->answered[node] >= read->round)
 			nodes |= qr_nodes_of((qr_node)node);
 	}
-	QR_ASSERT(after->role == RAFT_LEADER);
+	QR_ASSERT(after->role == QR_ROLE_LEADER);
 	QR_ASSERT(members_have_quorum(&oracle->members, nodes));
 	QR_ASSERT(done->index >= read->commit);
 	QR_ASSERT(after->commit >= after->term_start);
 }
 
 static void judge_reads(struct oracle *oracle, const struct raft_group *after,
-			const struct raft_effects *effects)
+			const struct qr_effects *effects)
 {
 	for (uint32_t i = 0; i < effects->read_count; i++) {
-		const struct raft_read_done *done = &effects->reads[i];
+		const struct qr_read_done *done = &effects->reads[i];
 		uint32_t at = 0;
 
 		while (at < oracle->read_count && oracle->reads[at].context != done->context)
@@ -594,45 +592,45 @@ static void judge_reads(struct oracle *oracle, const struct raft_group *after,
 /* ---- messages ---- */
 
 static void judge_replication(const struct oracle *oracle, const struct raft_group *after,
-			      const struct raft_message *message)
+			      const struct qr_message *message)
 {
 	/* Where the log begins; and nothing is sent that is not in it. */
-	if (message->kind == RAFT_MESSAGE_SNAPSHOT) {
+	if (message->kind == QR_MESSAGE_SNAPSHOT) {
 		QR_ASSERT(message->index == after->floor && message->index <= after->commit);
 		QR_ASSERT(message->log_term == after->floor_term && message->log_term != 0);
 		QR_ASSERT(oracle->acked[message->to] < after->floor);
 	}
-	if (message->kind == RAFT_MESSAGE_APPEND) {
+	if (message->kind == QR_MESSAGE_APPEND) {
 		QR_ASSERT(message->last == message->index || message->index >= after->floor);
 		QR_ASSERT(message->index <= message->last && message->last <= oracle->last);
 		QR_ASSERT(message->log_term == raft_term_at(after, message->index));
 		QR_ASSERT(message->commit <= after->commit);
 		QR_ASSERT(message->last == message->index || message->last == oracle->last);
-	} else if (message->kind == RAFT_MESSAGE_HEARTBEAT) {
+	} else if (message->kind == QR_MESSAGE_HEARTBEAT) {
 		QR_ASSERT(message->commit <= after->commit);
 		QR_ASSERT(message->commit <= oracle->acked[message->to]);
-	} else if (message->kind == RAFT_MESSAGE_TIMEOUT_NOW) {
+	} else if (message->kind == QR_MESSAGE_TIMEOUT_NOW) {
 		QR_ASSERT(oracle->acked[message->to] == oracle->last);
 	}
 }
 
 /** What a replica says that it has must be on its medium when it says so. */
 static void judge_acknowledgement(const struct oracle *oracle, const struct raft_group *after,
-				  const struct raft_message *message)
+				  const struct qr_message *message)
 {
-	const struct raft_position *position = &message->requires.position;
+	const struct qr_position *position = &message->requires.position;
 
 	QR_ASSERT(message->index == position->index);
 	QR_ASSERT(message->index <= oracle->durable && message->index <= after->matched);
 	QR_ASSERT(message->index == 0 || position->generation == oracle->generation);
-	if (message->kind == RAFT_MESSAGE_APPEND_REPLY) {
+	if (message->kind == QR_MESSAGE_APPEND_REPLY) {
 		QR_ASSERT(message->hint_index >= message->index);
 		QR_ASSERT(message->hint_index <= oracle->last);
 	}
 }
 
 /** Term and vote on which a message depends: it names a generation that has them. */
-static void judge_requirement(struct oracle *oracle, const struct raft_message *message)
+static void judge_requirement(struct oracle *oracle, const struct qr_message *message)
 {
 	uint64_t generation = message->requires.state_generation;
 	struct oracle_state *state = &oracle->states[generation];
@@ -640,36 +638,36 @@ static void judge_requirement(struct oracle *oracle, const struct raft_message *
 
 	QR_ASSERT(generation != 0 && generation <= oracle->state_newest);
 	switch (message->kind) {
-	case RAFT_MESSAGE_PRE_VOTE:
+	case QR_MESSAGE_PRE_VOTE:
 		QR_ASSERT(message->term == state->term + 1);
 		break;
-	case RAFT_MESSAGE_PRE_VOTE_REPLY:
+	case QR_MESSAGE_PRE_VOTE_REPLY:
 		QR_ASSERT(message->reject ? message->term == state->term
 					  : message->term > state->term);
 		break;
-	case RAFT_MESSAGE_VOTE:
-	case RAFT_MESSAGE_VOTE_REPLY:
+	case QR_MESSAGE_VOTE:
+	case QR_MESSAGE_VOTE_REPLY:
 		QR_ASSERT(message->term == state->term);
 		if (message->reject)
 			break;
 		QR_ASSERT(state->vote ==
-			  (message->kind == RAFT_MESSAGE_VOTE ? oracle->self : message->to));
+			  (message->kind == QR_MESSAGE_VOTE ? oracle->self : message->to));
 		state->told = true;
 		if (stable)
 			vote_leaves(oracle, state);
 		break;
-	case RAFT_MESSAGE_APPEND_REPLY:
-	case RAFT_MESSAGE_HEARTBEAT_REPLY:
+	case QR_MESSAGE_APPEND_REPLY:
+	case QR_MESSAGE_HEARTBEAT_REPLY:
 		QR_ASSERT(message->term == state->term);
 		break;
-	case RAFT_MESSAGE_RECALL:
-	case RAFT_MESSAGE_RECALL_REPLY:
+	case QR_MESSAGE_RECALL:
+	case QR_MESSAGE_RECALL_REPLY:
 		QR_ASSERT(message->term == state->term);
 		break;
-	case RAFT_MESSAGE_APPEND:
-	case RAFT_MESSAGE_HEARTBEAT:
-	case RAFT_MESSAGE_TIMEOUT_NOW:
-	case RAFT_MESSAGE_SNAPSHOT:
+	case QR_MESSAGE_APPEND:
+	case QR_MESSAGE_HEARTBEAT:
+	case QR_MESSAGE_TIMEOUT_NOW:
+	case QR_MESSAGE_SNAPSHOT:
 		QR_ASSERT(message->term == state->term);
 		QR_ASSERT(stable && state->vote == oracle->self);
 		break;
@@ -677,13 +675,13 @@ static void judge_requirement(struct oracle *oracle, const struct raft_message *
 }
 
 /** Raft §7: only a follower of the one who says so wants what it has not, nor has committed. */
-static void judge_snapshot(const struct raft_event *event, const struct raft_group *after,
-			   const struct raft_effects *effects)
+static void judge_snapshot(const struct qr_event *event, const struct raft_group *after,
+			   const struct qr_effects *effects)
 {
 	if (!effects->wants_snapshot)
 		return;
-	QR_ASSERT(after->role == RAFT_FOLLOWER && is_from_leader(event, after));
-	QR_ASSERT(event->message->kind == RAFT_MESSAGE_SNAPSHOT);
+	QR_ASSERT(after->role == QR_ROLE_FOLLOWER && is_from_leader(event, after));
+	QR_ASSERT(event->message->kind == QR_MESSAGE_SNAPSHOT);
 	QR_ASSERT(effects->snapshot_index == event->message->index &&
 		  effects->snapshot_term == event->message->log_term);
 	QR_ASSERT(effects->snapshot_index > after->commit &&
@@ -692,45 +690,45 @@ static void judge_snapshot(const struct raft_event *event, const struct raft_gro
 }
 
 /* An answer goes to who asked, member or not; all else to those whom the configuration names. */
-static bool may_be_told(const struct oracle *oracle, const struct raft_event *event,
-			const struct raft_group *after, const struct raft_message *message)
+static bool may_be_told(const struct oracle *oracle, const struct qr_event *event,
+			const struct raft_group *after, const struct qr_message *message)
 {
-	const struct raft_configuration *before = &members_before(&oracle->members)->configuration;
+	const struct qr_configuration *before = &members_before(&oracle->members)->configuration;
 
 	switch (message->kind) {
-	case RAFT_MESSAGE_PRE_VOTE:
-	case RAFT_MESSAGE_VOTE:
+	case QR_MESSAGE_PRE_VOTE:
+	case QR_MESSAGE_VOTE:
 		return qr_nodes_has(members_voters(&oracle->members), message->to);
-	case RAFT_MESSAGE_RECALL:
+	case QR_MESSAGE_RECALL:
 		/* While the latest is not committed, also those of the one before it. */
 		return qr_nodes_has(members_voters(&oracle->members) | before->voters |
 					    before->voters_outgoing,
 				    message->to);
-	case RAFT_MESSAGE_APPEND:
-	case RAFT_MESSAGE_HEARTBEAT:
-	case RAFT_MESSAGE_SNAPSHOT:
+	case QR_MESSAGE_APPEND:
+	case QR_MESSAGE_HEARTBEAT:
+	case QR_MESSAGE_SNAPSHOT:
 		return qr_nodes_has(members_everybody(&oracle->members), message->to);
-	case RAFT_MESSAGE_TIMEOUT_NOW:
+	case QR_MESSAGE_TIMEOUT_NOW:
 		return qr_nodes_has(members_in_force(&oracle->members)->configuration.voters,
 				    message->to);
-	case RAFT_MESSAGE_PRE_VOTE_REPLY:
-	case RAFT_MESSAGE_VOTE_REPLY:
-	case RAFT_MESSAGE_APPEND_REPLY:
-	case RAFT_MESSAGE_HEARTBEAT_REPLY:
-	case RAFT_MESSAGE_RECALL_REPLY:
+	case QR_MESSAGE_PRE_VOTE_REPLY:
+	case QR_MESSAGE_VOTE_REPLY:
+	case QR_MESSAGE_APPEND_REPLY:
+	case QR_MESSAGE_HEARTBEAT_REPLY:
+	case QR_MESSAGE_RECALL_REPLY:
 		break;
 	}
 	return message->to ==
-	       (event->kind == RAFT_EVENT_MESSAGE ? event->message->from : after->leader);
+	       (event->kind == QR_EVENT_MESSAGE ? event->message->from : after->leader);
 }
 
-static void judge_messages(struct oracle *oracle, const struct raft_event *event,
-			   const struct raft_group *after, const struct raft_effects *effects)
+static void judge_messages(struct oracle *oracle, const struct qr_event *event,
+			   const struct raft_group *after, const struct qr_effects *effects)
 {
 	for (uint32_t i = 0; i < effects->message_count; i++) {
-		const struct raft_message *message = &effects->messages[i];
-		bool replies = message->kind == RAFT_MESSAGE_APPEND_REPLY ||
-			       message->kind == RAFT_MESSAGE_HEARTBEAT_REPLY;
+		const struct qr_message *message = &effects->messages[i];
+		bool replies = message->kind == QR_MESSAGE_APPEND_REPLY ||
+			       message->kind == QR_MESSAGE_HEARTBEAT_REPLY;
 
 		QR_ASSERT(message->from == oracle->self && message->to != oracle->self);
 		QR_ASSERT(may_be_told(oracle, event, after, message));
@@ -742,20 +740,20 @@ static void judge_messages(struct oracle *oracle, const struct raft_event *event
 }
 
 void oracle_judge(struct oracle *oracle, const struct raft_group *before,
-		  const struct raft_event *event, const struct raft_group *after,
-		  const struct raft_effects *effects)
+		  const struct qr_event *event, const struct raft_group *after,
+		  const struct qr_effects *effects)
 {
 	if (before->failed) {
 		/* As good as dead to the others. */
 		QR_ASSERT(effects->message_count == 0 && !effects->save_state);
 		QR_ASSERT(!effects->appended && !effects->truncated && !effects->commit_moved);
-		QR_ASSERT(effects->read_count == (event->kind == RAFT_EVENT_READ));
+		QR_ASSERT(effects->read_count == (event->kind == QR_EVENT_READ));
 		return;
 	}
 	note_event(oracle, before, event);
 	judge_state(oracle, after, effects);
 	judge_log(oracle, before, event, after, effects);
-	if (effects->appended && after->role == RAFT_LEADER)
+	if (effects->appended && after->role == QR_ROLE_LEADER)
 		forget_strangers(oracle);
 	judge_standing(oracle, before, event, after);
 	judge_asked(oracle, before, after, effects);
@@ -766,7 +764,7 @@ void oracle_judge(struct oracle *oracle, const struct raft_group *before,
 	judge_messages(oracle, event, after, effects);
 	judge_snapshot(event, after, effects);
 	QR_ASSERT(effects->wants_noop ==
-		  (after->role == RAFT_LEADER && before->role != RAFT_LEADER));
+		  (after->role == QR_ROLE_LEADER && before->role != QR_ROLE_LEADER));
 }
 
 FUZZ_UNSEEN_END

@@ -60,20 +60,19 @@ struct oracle {
 	uint64_t recalled[QR_NODE_MAX + 1]; /* the round of the newest RECALL */
 	bool counted;			    /* since this step more is known of who has what */
 	uint32_t read_count;
-	struct oracle_read reads[RAFT_READS_MAX + 1];
+	struct oracle_read reads[QR_READS_MAX + 1];
 
 	struct members members; /* on the medium, with the log */
 };
 
 /** The first life of a replica. */
-void oracle_init(struct oracle *oracle, const struct raft_configuration *configuration,
-		 qr_node self, const struct raft_hard_state *state);
+void oracle_init(struct oracle *oracle, const struct qr_configuration *configuration, qr_node self,
+		 const struct qr_hard_state *state);
 /** An entry that the first life starts with, after all those before it; NULL: no configuration. */
-void oracle_add(struct oracle *oracle, qr_term term,
-		const struct raft_configuration *configuration);
+void oracle_add(struct oracle *oracle, qr_term term, const struct qr_configuration *configuration);
 /** A crash: all that is stable stays, and of the rest what is asked for, as far as it can be. */
 void oracle_crash(struct oracle *oracle, qr_index last, uint64_t generation,
-		  struct raft_recovered *ret_recovered);
+		  struct qr_recovered *ret_recovered);
 /** Whether there is room for one more step. */
 bool oracle_has_room(const struct oracle *oracle);
 
@@ -82,7 +81,7 @@ bool oracle_has_room(const struct oracle *oracle);
  * @param before  the group as it was.
  */
 void oracle_judge(struct oracle *oracle, const struct raft_group *before,
-		  const struct raft_event *event, const struct raft_group *after,
-		  const struct raft_effects *effects);
+		  const struct qr_event *event, const struct raft_group *after,
+		  const struct qr_effects *effects);
 
 #endif

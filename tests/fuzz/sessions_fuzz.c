@@ -7,7 +7,7 @@
  * The first byte is the capacity; then come steps of six bytes.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/node/sessions.h"
+#include "dataplane/partition/sessions.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

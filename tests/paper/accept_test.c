@@ -3,15 +3,15 @@
 
 static struct rig rig;
 
-static const struct raft_message *reply(void)
+static const struct qr_message *reply(void)
 {
-	return rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2);
+	return rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2);
 }
 
 static void heartbeat(qr_node from, qr_term term, qr_index commit, uint64_t round)
 {
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_HEARTBEAT,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_HEARTBEAT,
 				  .from = from,
 				  .term = term,
 				  .commit = commit,
@@ -73,8 +73,8 @@ static void f2_conflicting_entries_go_before_the_bytes_that_replace_them_come(vo
 {
 	(void)state;
 	rig_start(&rig, 3, 4, "112233");
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_APPEND,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_APPEND,
 				  .from = 2,
 				  .term = 4,
 				  .index = 2,
@@ -168,7 +168,7 @@ static void f3_a_new_term_forgets_what_matched(void **state)
 	assert_int_equal(reply()->index, 5);
 	heartbeat(3, 5, 5, 1);
 	assert_int_equal(rig.group.commit, 3);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 3)->index, 3);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 3)->index, 3);
 }
 
 /* Leader Completeness: below the commit index every leader has the same entries. */
@@ -200,11 +200,11 @@ static void s6_4_a_heartbeat_reply_repeats_the_newest_round(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	heartbeat(2, 4, 0, 7);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 2)->round, 7);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 2)->round, 7);
 	heartbeat(2, 4, 0, 6);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 2)->round, 7);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 2)->round, 7);
 	heartbeat(3, 5, 0, 1);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 3)->round, 1);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 3)->round, 1);
 }
 
 /* "At most one leader per term": a second one is no correct peer. */
@@ -222,9 +222,9 @@ static void f3_a_second_leader_of_a_term_is_ignored_and_counted(void **state)
 
 static void malformed_appends_are_ignored_and_counted(void **state)
 {
-	static struct raft_entry entry = {.index = 3, .term = 4};
-	struct raft_message good = {
-		.kind = RAFT_MESSAGE_APPEND,
+	static struct qr_entry entry = {.index = 3, .term = 4};
+	struct qr_message good = {
+		.kind = QR_MESSAGE_APPEND,
 		.from = 2,
 		.term = 4,
 		.index = 2,
@@ -232,8 +232,8 @@ static void malformed_appends_are_ignored_and_counted(void **state)
 		.last = 3,
 		.entries = &entry,
 	};
-	struct raft_message bad[7];
-	static struct raft_entry entries[7];
+	struct qr_message bad[7];
+	static struct qr_entry entries[7];
 
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
@@ -247,7 +247,7 @@ static void malformed_appends_are_ignored_and_counted(void **state)
 	bad[2].log_term = 5;
 	entries[3].index = 4;
 	entries[4].term = 5;
-	entries[5].kind = RAFT_ENTRY_CONFIGURATION; /* and has none */
+	entries[5].kind = QR_ENTRY_CONFIGURATION; /* and has none */
 	bad[6].next_term = 9;
 	for (unsigned i = 0; i < 7; i++) {
 		rig_receive(&rig, bad[i]);
@@ -276,21 +276,20 @@ static void appends_that_contradict_what_is_matched_are_ignored_and_counted(void
 
 /*
  * A log of more elections than are remembered. What is forgotten matches nothing and is never cut
- * off on a guess: it may have been acknowledged. raft.h, RAFT_TERM_RUNS_MAX.
+ * off on a guess: it may have been acknowledged. raft.h, QR_TERM_RUNS_MAX.
  */
 static void forgotten_terms_match_nothing_and_are_never_cut_off(void **state)
 {
-	static struct raft_term_run runs[RAFT_TERM_RUNS_MAX + 10];
-	const uint32_t count = RAFT_TERM_RUNS_MAX + 10;
-	struct raft_recovered recovered = {.state = {.term = count, .generation = 1},
-					   .last = count};
+	static struct qr_term_run runs[QR_TERM_RUNS_MAX + 10];
+	const uint32_t count = QR_TERM_RUNS_MAX + 10;
+	struct qr_recovered recovered = {.state = {.term = count, .generation = 1}, .last = count};
 
 	(void)state;
 	rig_start(&rig, 3, 4, "");
 	recovered.membership.configuration = rig.configuration;
 	recovered.previous = recovered.membership;
 	for (uint32_t i = 0; i < count; i++)
-		runs[i] = (struct raft_term_run){i + 1, i + 1};
+		runs[i] = (struct qr_term_run){i + 1, i + 1};
 	raft_init(&rig.group, &rig.parameters, &recovered, runs, count, 1);
 	assert_int_equal(raft_term_at(&rig.group, 10), 0);
 	assert_int_equal(raft_term_at(&rig.group, 11), 11);

@@ -100,8 +100,8 @@ static void s5_3_what_is_only_in_memory_is_not_counted(void **state)
 	(void)state;
 	lead(3);
 	rig_durable(&rig, 4);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_APPEND_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_APPEND_REPLY,
 				  .from = 2,
 				  .term = 5,
 				  .index = 3,
@@ -137,19 +137,18 @@ static void t4_3_a_joint_configuration_commits_on_both_majorities(void **state)
 	rig_restart(&rig, rig.group.state, "114", 0);
 	rig_time_out(&rig);
 	for (qr_node node = 2; node <= 4; node++) {
-		rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_PRE_VOTE_REPLY,
-							.from = node,
-							.term = 5});
+		rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY,
+						      .from = node,
+						      .term = 5});
 	}
 	rig_state_durable(&rig);
 	for (qr_node node = 2; node <= 4; node++) {
-		rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY,
-							.from = node,
-							.term = 5});
+		rig_receive(&rig, (struct qr_message){
+					  .kind = QR_MESSAGE_VOTE_REPLY, .from = node, .term = 5});
 	}
-	rig_step(&rig, (struct raft_event){
-			       .kind = RAFT_EVENT_PROPOSE,
-			       .propose = {.kind = RAFT_ENTRY_NOOP},
+	rig_step(&rig, (struct qr_event){
+			       .kind = QR_EVENT_PROPOSE,
+			       .propose = {.kind = QR_ENTRY_NOOP},
 		       });
 	rig_durable(&rig, 4);
 	rig_acknowledge(&rig, 2, 4);
@@ -166,12 +165,13 @@ static void elect_among(struct cluster *cluster, qr_node node, qr_nodes voters)
 		if (other != node && !qr_nodes_has(voters, other))
 			cluster_isolate(cluster, other);
 	}
-	for (unsigned attempt = 0; cluster_group(cluster, node)->role != RAFT_LEADER; attempt++) {
+	for (unsigned attempt = 0; cluster_group(cluster, node)->role != QR_ROLE_LEADER;
+	     attempt++) {
 		assert_true(attempt < 3);
 		cluster->now_ns += 3ull * CLUSTER_ELECTION_NS;
 		cluster_tick(cluster, node);
 		while (cluster->packet_count > 0 &&
-		       cluster_group(cluster, node)->role != RAFT_LEADER)
+		       cluster_group(cluster, node)->role != QR_ROLE_LEADER)
 			cluster_deliver_one(cluster, 0, false, false);
 	}
 	cluster_drop_all(cluster);
@@ -185,11 +185,11 @@ static void replicate_up_to(struct cluster *cluster, qr_node leader, qr_nodes no
 		cluster->now_ns += CLUSTER_HEARTBEAT_NS;
 		cluster_tick(cluster, leader);
 		while (cluster->packet_count > 0) {
-			const struct raft_message *message = &cluster->packets[0].message;
+			const struct qr_message *message = &cluster->packets[0].message;
 			/* The entry that would arrive first, or the one that a probe asks for. */
 			qr_index first = message->index + (message->last > message->index);
 
-			if ((message->kind == RAFT_MESSAGE_APPEND && first > last) ||
+			if ((message->kind == QR_MESSAGE_APPEND && first > last) ||
 			    !qr_nodes_has(nodes, message->from) ||
 			    !qr_nodes_has(nodes, message->to)) {
 				cluster_drop_one(cluster, 0);
@@ -281,7 +281,7 @@ static void f8_with_an_entry_of_the_current_term_the_old_one_is_safe(void **stat
  */
 static void s5_3_who_has_an_entry_that_another_knows_to_be_committed_knows_it_too(void **state)
 {
-	const struct raft_event told = {.kind = RAFT_EVENT_COMMITTED, .position = {3, 2, 0}};
+	const struct qr_event told = {.kind = QR_EVENT_COMMITTED, .position = {3, 2, 0}};
 
 	(void)state;
 	rig_start(&rig, 3, 4, "1122");
@@ -296,18 +296,18 @@ static void s5_3_who_has_an_entry_that_another_knows_to_be_committed_knows_it_to
 	assert_int_equal(rig.group.commit, 3);
 	rig_step(&rig, told);
 	assert_false(rig.effects.commit_moved);
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 }
 
 static void s5_3_another_entry_with_that_index_says_nothing(void **state)
 {
-	const struct raft_position others[] = {{3, 1, 0}, {3, 3, 0}, {5, 2, 0}, {0, 0, 0}};
+	const struct qr_position others[] = {{3, 1, 0}, {3, 3, 0}, {5, 2, 0}, {0, 0, 0}};
 
 	(void)state;
 	rig_start(&rig, 3, 4, "1122");
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
 		rig_step(&rig,
-			 (struct raft_event){.kind = RAFT_EVENT_COMMITTED, .position = others[i]});
+			 (struct qr_event){.kind = QR_EVENT_COMMITTED, .position = others[i]});
 		assert_int_equal(rig.group.commit, 0);
 		assert_int_equal(rig.group.matched, 0);
 	}
@@ -318,7 +318,7 @@ static void f2_a_leader_is_not_told_what_is_committed(void **state)
 {
 	(void)state;
 	lead(3);
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_COMMITTED, .position = {2, 1, 0}});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_COMMITTED, .position = {2, 1, 0}});
 	assert_int_equal(rig.group.commit, 0);
 }
 

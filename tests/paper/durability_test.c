@@ -7,10 +7,10 @@
 
 static struct rig rig;
 
-static struct raft_message vote_request(qr_node from, qr_term term)
+static struct qr_message vote_request(qr_node from, qr_term term)
 {
-	return (struct raft_message){
-		.kind = RAFT_MESSAGE_VOTE,
+	return (struct qr_message){
+		.kind = QR_MESSAGE_VOTE,
 		.from = from,
 		.term = term,
 		.index = 9,
@@ -21,13 +21,13 @@ static struct raft_message vote_request(qr_node from, qr_term term)
 /* "Persistent state on all servers: updated on stable storage before responding to RPCs" */
 static void f2_a_vote_leaves_only_once_it_is_durable(void **state)
 {
-	const struct raft_message *reply;
+	const struct qr_message *reply;
 
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_tick_after(&rig, RIG_ELECTION_NS);
 	rig_receive(&rig, vote_request(2, 5));
-	reply = rig_sent(&rig, RAFT_MESSAGE_VOTE_REPLY, 2);
+	reply = rig_sent(&rig, QR_MESSAGE_VOTE_REPLY, 2);
 	assert_true(rig.effects.save_state);
 	assert_int_equal(rig.effects.state.vote, 2);
 	assert_int_equal(reply->requires.state_generation, rig.effects.state.generation);
@@ -39,9 +39,9 @@ static void f2_a_request_for_votes_leaves_only_once_the_own_vote_is_durable(void
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_time_out(&rig);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_VOTE, 2)->requires.state_generation,
+	rig_receive(&rig,
+		    (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_VOTE, 2)->requires.state_generation,
 			 rig.effects.state.generation);
 }
 
@@ -51,13 +51,12 @@ static void f2_the_own_vote_counts_only_once_it_is_durable(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_time_out(&rig);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
 	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+		    (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 	rig_state_durable(&rig);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 }
 
 /* Answers to requests that cannot have left yet elect nobody, however many they are. */
@@ -66,16 +65,15 @@ static void f2_no_quorum_makes_a_leader_before_its_term_is_durable(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_time_out(&rig);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
+	rig_receive(&rig,
+		    (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
 	for (qr_node node = 2; node <= 3; node++) {
-		rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY,
-							.from = node,
-							.term = 5});
+		rig_receive(&rig, (struct qr_message){
+					  .kind = QR_MESSAGE_VOTE_REPLY, .from = node, .term = 5});
 	}
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 	rig_state_durable(&rig);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 }
 
 static void f2_an_older_state_on_the_disk_is_not_the_newest_vote(void **state)
@@ -83,12 +81,12 @@ static void f2_an_older_state_on_the_disk_is_not_the_newest_vote(void **state)
 	(void)state;
 	rig_start(&rig, 1, 4, "11");
 	rig_time_out(&rig);
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_STATE_DURABLE,
-					   .state_generation = rig.group.state.generation - 1});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_STATE_DURABLE,
-					   .state_generation = rig.group.state.generation + 1});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_STATE_DURABLE,
+					 .state_generation = rig.group.state.generation - 1});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_STATE_DURABLE,
+					 .state_generation = rig.group.state.generation + 1});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 }
 
 /* Every answer in a term names the generation that holds the term. */
@@ -96,34 +94,33 @@ static void f2_a_new_term_is_saved_and_answers_wait_for_it(void **state)
 {
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT, .from = 2, .term = 7});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT, .from = 2, .term = 7});
 	assert_int_equal(rig.effects.state.term, 7);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 2)->requires.state_generation,
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 2)->requires.state_generation,
 			 rig.effects.state.generation);
 	rig_append(&rig, 2, 7, 2, 1, "", 0);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->requires.state_generation,
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->requires.state_generation,
 			 rig.group.state.generation);
 }
 
 /* "A follower must write entries to stable storage before it acknowledges them" (thesis §3.8) */
 static void t3_8_entries_are_acknowledged_only_once_they_are_durable(void **state)
 {
-	const struct raft_message *reply;
+	const struct qr_message *reply;
 
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "4444", 0);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND_REPLY), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_APPEND_REPLY), 0);
 	rig_durable(&rig, 4);
-	reply = rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2);
+	reply = rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2);
 	assert_int_equal(reply->index, 4);
 	assert_int_equal(reply->hint_index, 6);
 	assert_int_equal(reply->requires.position.index, 4);
 	assert_int_equal(reply->requires.position.term, 4);
 	assert_int_equal(reply->requires.position.generation, rig.group.generation);
 	rig_durable(&rig, 6);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->index, 6);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->index, 6);
 }
 
 /* What is durable but was not matched with this leader may be another leader's: no word of it. */
@@ -132,10 +129,9 @@ static void t3_8_durable_but_unmatched_entries_are_not_acknowledged(void **state
 	(void)state;
 	rig_start(&rig, 3, 4, "113333");
 	rig_append(&rig, 2, 4, 2, 1, "", 0);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->index, 2);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 2)->index, 2);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->index, 2);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 2)->index, 2);
 }
 
 /* The disk finishes for an older leader what the new one has not matched. */
@@ -144,8 +140,7 @@ static void t3_8_a_completion_is_not_told_to_another_leader(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "44", 0);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT, .from = 3, .term = 5});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT, .from = 3, .term = 5});
 	rig_durable(&rig, 4);
 	assert_int_equal(rig.group.durable.index, 4);
 	assert_int_equal(rig.effects.message_count, 0);
@@ -158,23 +153,23 @@ static void t3_8_a_completion_is_not_told_to_another_leader(void **state)
  */
 static void a_late_completion_never_vouches_for_what_replaced_it(void **state)
 {
-	struct raft_position late;
+	struct qr_position late;
 
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "4", 0);
-	late = (struct raft_position){3, 4, rig.effects.generation};
+	late = (struct qr_position){3, 4, rig.effects.generation};
 	rig_append(&rig, 3, 5, 2, 1, "5", 0);
 	rig_expect_log(&rig, "115");
 	rig_append(&rig, 2, 6, 2, 1, "46", 0);
 	rig_expect_log(&rig, "1146");
 	assert_int_equal(raft_term_at(&rig.group, 3), late.term);
 
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_ENTRIES_DURABLE, .position = late});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_ENTRIES_DURABLE, .position = late});
 	assert_int_equal(rig.group.durable.index, 2);
 	assert_int_equal(rig.effects.message_count, 0);
 	rig_durable(&rig, 4);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->index, 4);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->index, 4);
 }
 
 static void a_completion_of_another_term_or_beyond_the_log_does_not_count(void **state)
@@ -182,12 +177,12 @@ static void a_completion_of_another_term_or_beyond_the_log_does_not_count(void *
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "44", 0);
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_ENTRIES_DURABLE,
-					   .position = {4, 3, rig.group.generation}});
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_ENTRIES_DURABLE,
-					   .position = {5, 4, rig.group.generation}});
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_ENTRIES_DURABLE,
-					   .position = {4, 4, rig.group.generation + 1}});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_ENTRIES_DURABLE,
+					 .position = {4, 3, rig.group.generation}});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_ENTRIES_DURABLE,
+					 .position = {5, 4, rig.group.generation}});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_ENTRIES_DURABLE,
+					 .position = {4, 4, rig.group.generation + 1}});
 	assert_int_equal(rig.group.durable.index, 2);
 }
 
@@ -201,7 +196,7 @@ static void a_cut_keeps_the_durable_prefix(void **state)
 	assert_int_equal(rig.group.durable.term, 2);
 	assert_int_equal(rig.group.durable.generation, 2);
 	rig_append(&rig, 2, 4, 4, 2, "4", 0);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->index, 4);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->index, 4);
 }
 
 /* "The server recovers its log, term and vote" (thesis §3.8): it goes on where the disk was. */
@@ -209,14 +204,14 @@ static void t3_8_a_restart_resumes_from_what_the_disk_has(void **state)
 {
 	(void)state;
 	rig_start(&rig, 3, 4, "");
-	rig_restart(&rig, (struct raft_hard_state){.term = 7, .vote = 3, .generation = 12}, "11355",
+	rig_restart(&rig, (struct qr_hard_state){.term = 7, .vote = 3, .generation = 12}, "11355",
 		    3);
 	rig_expect_log(&rig, "11355");
 	assert_int_equal(rig.group.durable.index, 5);
 	assert_int_equal(rig.group.commit, 3);
 	assert_int_equal(rig.group.state_durable_generation, 12);
 	rig_time_out(&rig);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE, 2)->log_term, 5);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_PRE_VOTE, 2)->log_term, 5);
 }
 
 /* A poisoned store: step down at once, and never a word again. */
@@ -225,9 +220,9 @@ static void a_failed_store_ends_leadership_at_once(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_READ, .context = 77});
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_STORAGE_FAILED});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_READ, .context = 77});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_STORAGE_FAILED});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_true(rig.effects.role_changed);
 	assert_int_equal(rig.effects.read_count, 1);
 	assert_true(rig.effects.reads[0].failed);
@@ -239,14 +234,14 @@ static void a_failed_store_neither_votes_nor_acknowledges_nor_stands(void **stat
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "4", 0);
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_STORAGE_FAILED});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_STORAGE_FAILED});
 	rig_durable(&rig, 3);
 	assert_int_equal(rig.effects.message_count, 0);
 	rig_append(&rig, 2, 4, 3, 4, "4", 0);
 	assert_int_equal(rig.effects.message_count, 0);
 	assert_false(rig.effects.appended);
 	rig_tick_after(&rig, 9ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	rig_receive(&rig, vote_request(3, 9));
 	assert_int_equal(rig.effects.message_count, 0);
 	assert_false(rig.effects.save_state);
@@ -260,12 +255,12 @@ static void hashicorp_503_a_leader_whose_disk_hangs_steps_down(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
 	for (unsigned i = 1; i <= 10; i++) {
-		assert_int_equal(rig.group.role, RAFT_LEADER);
+		assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 		rig_tick_after(&rig, RIG_ELECTION_NS / 10);
 		rig_acknowledge(&rig, 2, 2);
 		rig_acknowledge(&rig, 3, 2);
 	}
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 }
 
 static void hashicorp_503_a_slow_disk_that_moves_keeps_the_leader(void **state)
@@ -279,7 +274,7 @@ static void hashicorp_503_a_slow_disk_that_moves_keeps_the_leader(void **state)
 		rig_tick_after(&rig, RIG_ELECTION_NS / 2);
 		rig_acknowledge(&rig, 2, 2);
 		rig_durable(&rig, index);
-		assert_int_equal(rig.group.role, RAFT_LEADER);
+		assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	}
 }
 
@@ -289,10 +284,10 @@ static void hashicorp_503_a_server_whose_disk_hangs_does_not_stand(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "4", 0);
 	rig_run_for(&rig, 5ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	rig_durable(&rig, 3);
 	rig_run_for(&rig, 3ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 }
 
 /* The disk begins to hang between sounding out and standing. */
@@ -304,11 +299,11 @@ static void a_disk_that_hangs_meanwhile_withdraws_the_candidacy(void **state)
 	rig_tick_after(&rig, RIG_ELECTION_NS - 1);
 	rig.group.election_at_ns = rig.group.now_ns;
 	rig_tick_after(&rig, 0);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 	rig_tick_after(&rig, 2);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	rig_receive(&rig,
+		    (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 4);
 }
 

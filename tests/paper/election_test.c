@@ -3,11 +3,10 @@
 
 static struct rig rig;
 
-static struct raft_message vote_request(qr_node from, qr_term term, qr_index index,
-					qr_term log_term)
+static struct qr_message vote_request(qr_node from, qr_term term, qr_index index, qr_term log_term)
 {
-	return (struct raft_message){
-		.kind = RAFT_MESSAGE_VOTE,
+	return (struct qr_message){
+		.kind = QR_MESSAGE_VOTE,
 		.from = from,
 		.term = term,
 		.index = index,
@@ -15,12 +14,12 @@ static struct raft_message vote_request(qr_node from, qr_term term, qr_index ind
 	};
 }
 
-static struct raft_message pre_vote_request(qr_node from, qr_term term, qr_index index,
-					    qr_term log_term)
+static struct qr_message pre_vote_request(qr_node from, qr_term term, qr_index index,
+					  qr_term log_term)
 {
-	struct raft_message message = vote_request(from, term, index, log_term);
+	struct qr_message message = vote_request(from, term, index, log_term);
 
-	message.kind = RAFT_MESSAGE_PRE_VOTE;
+	message.kind = QR_MESSAGE_PRE_VOTE;
 	return message;
 }
 
@@ -33,7 +32,7 @@ static void start_out_of_lease(qr_node voters, qr_term term, const char *log)
 
 static void expect_vote(bool granted, qr_node to)
 {
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_VOTE_REPLY, to)->reject, !granted);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_VOTE_REPLY, to)->reject, !granted);
 }
 
 /* "When servers start up, they begin as followers" (§5.2) */
@@ -41,7 +40,7 @@ static void s5_2_a_server_starts_as_a_follower(void **state)
 {
 	(void)state;
 	rig_start(&rig, 3, 4, "1134");
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.leader, 0);
 	assert_int_equal(rig.group.state.term, 4);
 	assert_int_equal(rig.group.last, 4);
@@ -54,7 +53,7 @@ static void s5_1_a_stale_vote_request_is_refused_with_the_current_term(void **st
 	start_out_of_lease(3, 4, "11");
 	rig_receive(&rig, vote_request(2, 3, 9, 3));
 	expect_vote(false, 2);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_VOTE_REPLY, 2)->term, 4);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_VOTE_REPLY, 2)->term, 4);
 	assert_int_equal(rig.group.state.vote, 0);
 }
 
@@ -63,22 +62,21 @@ static void s5_1_a_stale_append_is_refused_with_the_current_term(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 3, 2, 1, "3", 0);
-	assert_true(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->reject);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->term, 4);
+	assert_true(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->reject);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->term, 4);
 	assert_int_equal(rig.group.leader, 0);
 	rig_expect_log(&rig, "11");
 }
 
 static void s5_1_a_stale_heartbeat_is_answered_with_the_current_term(void **state)
 {
-	const struct raft_message *reply;
+	const struct qr_message *reply;
 
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
-	rig_receive(&rig,
-		    (struct raft_message){
-			    .kind = RAFT_MESSAGE_HEARTBEAT, .from = 2, .term = 3, .round = 8});
-	reply = rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 2);
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_HEARTBEAT, .from = 2, .term = 3, .round = 8});
+	reply = rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 2);
 	assert_int_equal(reply->term, 4);
 	assert_int_equal(reply->round, 0);
 	assert_int_equal(reply->index, 0);
@@ -93,8 +91,8 @@ static void s5_1_a_newer_term_makes_a_leader_a_follower(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
 	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_APPEND_REPLY, .from = 2, .term = 9});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+		    (struct qr_message){.kind = QR_MESSAGE_APPEND_REPLY, .from = 2, .term = 9});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 9);
 	assert_int_equal(rig.group.state.vote, 0);
 	assert_true(rig.effects.save_state);
@@ -107,9 +105,9 @@ static void s5_1_a_newer_term_makes_a_candidate_a_follower(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_stand(&rig);
 	rig_receive(&rig,
-		    (struct raft_message){
-			    .kind = RAFT_MESSAGE_VOTE_REPLY, .from = 2, .term = 6, .reject = true});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+		    (struct qr_message){
+			    .kind = QR_MESSAGE_VOTE_REPLY, .from = 2, .term = 6, .reject = true});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 6);
 }
 
@@ -120,10 +118,10 @@ static void s5_2_a_heartbeat_restarts_the_election_timeout(void **state)
 	rig_start(&rig, 3, 4, "11");
 	for (unsigned i = 0; i < 40; i++) {
 		rig_tick_after(&rig, RIG_ELECTION_NS / 2);
-		rig_receive(&rig, (struct raft_message){
-					  .kind = RAFT_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
+		rig_receive(&rig, (struct qr_message){
+					  .kind = QR_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
 	}
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.leader, 2);
 	assert_int_equal(rig.group.state.term, 4);
 }
@@ -134,30 +132,30 @@ static void s5_2_a_follower_that_hears_nobody_begins_an_election(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_tick_after(&rig, RIG_ELECTION_NS - 1);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	rig_tick_after(&rig, RIG_ELECTION_NS + 1);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_PRE_VOTE), 2);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_PRE_VOTE), 2);
 }
 
 /* "Follower increments its current term ... votes for itself and issues RequestVote" (§5.2) */
 static void s5_2_a_candidate_raises_its_term_votes_for_itself_and_asks_all(void **state)
 {
-	const struct raft_message *request;
+	const struct qr_message *request;
 
 	(void)state;
 	rig_start(&rig, 5, 4, "1134");
 	rig_time_out(&rig);
 	for (qr_node node = 2; node <= 3; node++) {
-		rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_PRE_VOTE_REPLY,
-							.from = node,
-							.term = 5});
+		rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY,
+						      .from = node,
+						      .term = 5});
 	}
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 	assert_int_equal(rig.effects.state.term, 5);
 	assert_int_equal(rig.effects.state.vote, 1);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_VOTE), 4);
-	request = rig_sent(&rig, RAFT_MESSAGE_VOTE, 5);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_VOTE), 4);
+	request = rig_sent(&rig, QR_MESSAGE_VOTE, 5);
 	assert_int_equal(request->term, 5);
 	assert_int_equal(request->index, 4);
 	assert_int_equal(request->log_term, 4);
@@ -170,12 +168,10 @@ static void s5_2_a_majority_of_votes_makes_a_leader(void **state)
 	(void)state;
 	rig_start(&rig, 5, 4, "11");
 	rig_stand(&rig);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY, .from = 3, .term = 5});
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY, .from = 3, .term = 5});
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	assert_int_equal(rig.group.leader, 1);
 	assert_true(rig.effects.role_changed);
 }
@@ -186,10 +182,10 @@ static void s5_2_one_voter_counts_once(void **state)
 	rig_start(&rig, 5, 4, "11");
 	rig_stand(&rig);
 	for (unsigned i = 0; i < 5; i++) {
-		rig_receive(&rig, (struct raft_message){
-					  .kind = RAFT_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
+		rig_receive(&rig, (struct qr_message){
+					  .kind = QR_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
 	}
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 }
 
 static void s5_2_votes_of_another_term_do_not_count(void **state)
@@ -197,12 +193,11 @@ static void s5_2_votes_of_another_term_do_not_count(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_stand(&rig);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY, .from = 2, .term = 4});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY, .from = 2, .term = 4});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_PRE_VOTE_REPLY, .from = 3, .term = 5});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+		    (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY, .from = 3, .term = 5});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 }
 
 /* Two other terms, once: a vote of an older election must not elect in a newer one. */
@@ -211,13 +206,11 @@ static void s5_2_votes_are_forgotten_between_elections(void **state)
 	(void)state;
 	rig_start(&rig, 5, 4, "11");
 	rig_stand(&rig);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY, .from = 2, .term = 5});
 	rig_stand(&rig);
 	assert_int_equal(rig.group.state.term, 6);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY, .from = 3, .term = 6});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY, .from = 3, .term = 6});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 }
 
 /* "Each server will vote for at most one candidate in a given term, first-come-first-served" */
@@ -280,7 +273,7 @@ static void s5_2_a_candidate_yields_to_a_leader_of_its_term(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_stand(&rig);
 	rig_append(&rig, 3, 5, 2, 1, "", 0);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.leader, 3);
 	assert_int_equal(rig.group.state.vote, 1);
 }
@@ -292,8 +285,8 @@ static void s5_2_a_candidate_does_not_yield_to_an_older_leader(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_stand(&rig);
 	rig_append(&rig, 3, 4, 2, 1, "", 0);
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 3)->term, 5);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 3)->term, 5);
 }
 
 /* "Each candidate will time out and start a new election" (§5.2) */
@@ -303,9 +296,9 @@ static void s5_2_a_split_vote_ends_by_a_new_election(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_stand(&rig);
 	rig_time_out(&rig);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 	assert_int_equal(rig.group.state.term, 5);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE, 2)->term, 6);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_PRE_VOTE, 2)->term, 6);
 }
 
 /* A candidate that a majority has refused need not wait for its timeout. */
@@ -315,12 +308,12 @@ static void s5_2_a_refused_candidate_is_a_follower_again(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_stand(&rig);
 	for (qr_node node = 2; node <= 3; node++) {
-		rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY,
-							.from = node,
-							.term = 5,
-							.reject = true});
+		rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY,
+						      .from = node,
+						      .term = 5,
+						      .reject = true});
 	}
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 5);
 	assert_int_equal(rig.group.state.vote, 1);
 }
@@ -336,10 +329,10 @@ static void s5_2_election_timeouts_spread_over_one_timeout(void **state)
 	for (uint64_t bits = 0; bits < 4096; bits++) {
 		qr_ns wait;
 
-		rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_TICK,
-						   .random = (uint32_t)(bits << 20)});
-		rig_receive(&rig, (struct raft_message){
-					  .kind = RAFT_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
+		rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TICK,
+						 .random = (uint32_t)(bits << 20)});
+		rig_receive(&rig, (struct qr_message){
+					  .kind = QR_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
 		wait = rig.group.election_at_ns - rig.group.now_ns;
 		lowest = wait < lowest ? wait : lowest;
 		highest = wait > highest ? wait : highest;
@@ -354,10 +347,9 @@ static void s5_2_a_new_leader_makes_itself_known_at_once(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_stand(&rig);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_VOTE_REPLY, .from = 3, .term = 5});
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND), 2);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND, 2)->term, 5);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE_REPLY, .from = 3, .term = 5});
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_APPEND), 2);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND, 2)->term, 5);
 }
 
 static void s5_2_the_only_voter_elects_itself(void **state)
@@ -365,9 +357,9 @@ static void s5_2_the_only_voter_elects_itself(void **state)
 	(void)state;
 	rig_start(&rig, 1, 4, "11");
 	rig_time_out(&rig);
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 	rig_state_durable(&rig);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	assert_true(rig.effects.wants_noop);
 }
 
@@ -415,7 +407,7 @@ static void t9_6_sounding_out_raises_no_term(void **state)
 	rig_start(&rig, 3, 4, "11");
 	for (unsigned i = 0; i < 10; i++) {
 		rig_time_out(&rig);
-		assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+		assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 		assert_false(rig.effects.save_state);
 	}
 	assert_int_equal(rig.group.state.term, 4);
@@ -423,18 +415,18 @@ static void t9_6_sounding_out_raises_no_term(void **state)
 
 static void t9_6_a_pre_vote_changes_nothing_in_the_voter(void **state)
 {
-	const struct raft_message *reply;
+	const struct qr_message *reply;
 
 	(void)state;
 	start_out_of_lease(3, 4, "11");
 	rig_receive(&rig, pre_vote_request(2, 5, 2, 1));
-	reply = rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE_REPLY, 2);
+	reply = rig_sent(&rig, QR_MESSAGE_PRE_VOTE_REPLY, 2);
 	assert_false(reply->reject);
 	assert_int_equal(reply->term, 5);
 	assert_false(rig.effects.save_state);
 	assert_int_equal(rig.group.state.term, 4);
 	rig_receive(&rig, pre_vote_request(3, 5, 2, 1));
-	assert_false(rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE_REPLY, 3)->reject);
+	assert_false(rig_sent(&rig, QR_MESSAGE_PRE_VOTE_REPLY, 3)->reject);
 }
 
 static void t9_6_a_pre_vote_is_refused_to_an_outdated_log(void **state)
@@ -442,7 +434,7 @@ static void t9_6_a_pre_vote_is_refused_to_an_outdated_log(void **state)
 	(void)state;
 	start_out_of_lease(3, 4, "1133");
 	rig_receive(&rig, pre_vote_request(2, 5, 9, 2));
-	assert_true(rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE_REPLY, 2)->reject);
+	assert_true(rig_sent(&rig, QR_MESSAGE_PRE_VOTE_REPLY, 2)->reject);
 }
 
 static void t9_6_a_pre_vote_for_a_term_that_has_begun_is_refused_with_it(void **state)
@@ -450,8 +442,8 @@ static void t9_6_a_pre_vote_for_a_term_that_has_begun_is_refused_with_it(void **
 	(void)state;
 	start_out_of_lease(3, 4, "11");
 	rig_receive(&rig, pre_vote_request(2, 4, 2, 1));
-	assert_true(rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE_REPLY, 2)->reject);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE_REPLY, 2)->term, 4);
+	assert_true(rig_sent(&rig, QR_MESSAGE_PRE_VOTE_REPLY, 2)->reject);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_PRE_VOTE_REPLY, 2)->term, 4);
 }
 
 static void t9_6_a_pre_candidate_learns_a_newer_term_from_a_refusal(void **state)
@@ -459,11 +451,11 @@ static void t9_6_a_pre_candidate_learns_a_newer_term_from_a_refusal(void **state
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_time_out(&rig);
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_PRE_VOTE_REPLY,
-						.from = 2,
-						.term = 8,
-						.reject = true});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY,
+					      .from = 2,
+					      .term = 8,
+					      .reject = true});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 8);
 }
 
@@ -472,9 +464,9 @@ static void t9_6_a_late_grant_raises_no_term(void **state)
 {
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 9});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	rig_receive(&rig,
+		    (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 9});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 4);
 }
 
@@ -483,10 +475,10 @@ static void t9_6_a_pre_candidate_still_votes_for_another(void **state)
 	(void)state;
 	start_out_of_lease(3, 4, "11");
 	rig_time_out(&rig);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 	rig_receive(&rig, vote_request(2, 4, 2, 1));
 	expect_vote(true, 2);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 }
 
 /* "If a server receives a RequestVote request within the minimum election timeout of hearing from a
@@ -495,8 +487,7 @@ static void t4_2_3_a_server_with_a_leader_does_not_hear_candidates(void **state)
 {
 	(void)state;
 	start_out_of_lease(3, 4, "11");
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
 	rig_tick_after(&rig, RIG_ELECTION_NS - 1);
 	rig_receive(&rig, vote_request(3, 9, 8, 4));
 	rig_receive(&rig, pre_vote_request(3, 9, 8, 4));
@@ -513,7 +504,7 @@ static void t4_2_3_a_leader_does_not_hear_candidates(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
 	rig_receive(&rig, vote_request(3, 9, 8, 5));
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	assert_int_equal(rig.group.state.term, 5);
 }
 
@@ -540,9 +531,9 @@ static void t4_2_1_a_learner_does_not_stand_and_votes_when_asked(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig.configuration.voters = qr_nodes_of(2) | qr_nodes_of(3) | qr_nodes_of(4);
 	rig.configuration.learners = qr_nodes_of(1);
-	rig_restart(&rig, (struct raft_hard_state){.term = 4, .generation = 1}, "11", 0);
+	rig_restart(&rig, (struct qr_hard_state){.term = 4, .generation = 1}, "11", 0);
 	rig_run_for(&rig, 10ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	rig_receive(&rig, vote_request(2, 9, 8, 4));
 	expect_vote(true, 2);
 }
@@ -554,13 +545,14 @@ static void t4_3_a_joint_candidate_needs_both_majorities(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig.configuration.voters = qr_nodes_of(1) | qr_nodes_of(2) | qr_nodes_of(3);
 	rig.configuration.voters_outgoing = qr_nodes_of(1) | qr_nodes_of(4) | qr_nodes_of(5);
-	rig_restart(&rig, (struct raft_hard_state){.term = 4, .generation = 1}, "11", 0);
+	rig_restart(&rig, (struct qr_hard_state){.term = 4, .generation = 1}, "11", 0);
 	rig_time_out(&rig);
 	for (qr_node node = 2; node <= 5; node++) {
-		assert_int_equal(rig.group.role, node <= 4 ? RAFT_PRE_CANDIDATE : RAFT_CANDIDATE);
-		rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_PRE_VOTE_REPLY,
-							.from = node,
-							.term = 5});
+		assert_int_equal(rig.group.role,
+				 node <= 4 ? QR_ROLE_PRE_CANDIDATE : QR_ROLE_CANDIDATE);
+		rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_PRE_VOTE_REPLY,
+						      .from = node,
+						      .term = 5});
 	}
 }
 
@@ -570,9 +562,8 @@ static void priority_makes_a_server_wait_longer(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig.parameters.priority = 20;
-	rig_restart(&rig, (struct raft_hard_state){.term = 4, .generation = 1}, "11", 0);
-	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
+	rig_restart(&rig, (struct qr_hard_state){.term = 4, .generation = 1}, "11", 0);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT, .from = 2, .term = 4});
 	assert_true(rig.group.election_at_ns - rig.group.now_ns >=
 		    RIG_ELECTION_NS + RIG_ELECTION_NS / 100 * 80);
 }
@@ -580,7 +571,7 @@ static void priority_makes_a_server_wait_longer(void **state)
 /* A message of no node, or for another one, changes nothing, and is counted. */
 static void strangers_are_ignored_and_counted(void **state)
 {
-	struct raft_message foreign = vote_request(2, 9, 8, 8);
+	struct qr_message foreign = vote_request(2, 9, 8, 8);
 
 	(void)state;
 	start_out_of_lease(3, 4, "11");

@@ -224,7 +224,7 @@ static void a_leader_that_false_hints_replaced_serves_no_read(void **state)
 	assert_int_not_equal(cluster_leader(cluster), 1);
 	(void)cluster_propose(cluster, cluster_leader(cluster), 7);
 	cluster_deliver(cluster);
-	assert_int_equal(cluster_group(cluster, 1)->role, RAFT_LEADER);
+	assert_int_equal(cluster_group(cluster, 1)->role, QR_ROLE_LEADER);
 	cluster_heal(cluster);
 	cluster_read(cluster, 1, 0);
 	cluster_deliver(cluster);

@@ -23,10 +23,10 @@ static void t6_2_a_leader_without_a_quorum_steps_down(void **state)
 	for (unsigned i = 0; i < 9; i++) {
 		rig_tick_after(&rig, RIG_ELECTION_NS / 10);
 		rig_acknowledge(&rig, 2, 2);
-		assert_int_equal(rig.group.role, RAFT_LEADER);
+		assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	}
 	rig_tick_after(&rig, RIG_ELECTION_NS / 10);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.leader, 0);
 	assert_int_equal(rig.group.state.term, 5);
 }
@@ -41,7 +41,7 @@ static void t6_2_a_leader_with_a_quorum_stays(void **state)
 		rig_tick_after(&rig, RIG_ELECTION_NS / 4);
 		rig_acknowledge(&rig, 2, 2);
 		rig_acknowledge(&rig, 5, 2);
-		assert_int_equal(rig.group.role, RAFT_LEADER);
+		assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	}
 }
 
@@ -52,9 +52,9 @@ static void t6_2_a_leader_that_slept_gives_the_others_a_chance(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
 	rig_tick_after(&rig, 5ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	rig_run_for(&rig, RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 }
 
 static void t6_2_the_only_voter_needs_nobody(void **state)
@@ -64,7 +64,7 @@ static void t6_2_the_only_voter_needs_nobody(void **state)
 	rig_lead(&rig);
 	rig_durable(&rig, 3);
 	rig_run_for(&rig, 20ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 }
 
 /* "A server that is partitioned ... cannot raise its term" and disturbs nobody when it is back. */
@@ -175,7 +175,7 @@ static void s5_2_a_minority_decides_nothing_and_a_majority_goes_on(void **state)
 	cluster_propose(cluster, 1, 7);
 	cluster_live_for(cluster, 5ull * CLUSTER_ELECTION_NS);
 	assert_int_equal(cluster_group(cluster, 1)->commit, before);
-	assert_int_not_equal(cluster_group(cluster, 1)->role, RAFT_LEADER);
+	assert_int_not_equal(cluster_group(cluster, 1)->role, QR_ROLE_LEADER);
 	assert_true(cluster_leader(cluster) >= 3);
 	cluster_propose(cluster, cluster_leader(cluster), 8);
 	cluster_heal(cluster);
@@ -302,8 +302,7 @@ static struct cluster *create_ordered(uint32_t rotation)
 {
 	struct cluster *cluster = cluster_create(3, rotation + 1);
 
-	cluster->parameters.order =
-		(struct raft_election_order){.equal = 0xe, .rotation = rotation};
+	cluster->parameters.order = (struct qr_election_order){.equal = 0xe, .rotation = rotation};
 	for (qr_node node = 1; node <= 3; node++)
 		cluster_crash(cluster, node, 0);
 	return cluster;
@@ -375,30 +374,30 @@ static void ticks_at_the_deadlines_alone_are_enough(void **state)
 {
 	(void)state;
 	rig_start(&rig, 1, 4, "11");
-	for (unsigned i = 0; i < 10 && rig.group.role != RAFT_LEADER; i++) {
-		rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_TICK,
-						   .now_ns = raft_next_deadline(&rig.group)});
+	for (unsigned i = 0; i < 10 && rig.group.role != QR_ROLE_LEADER; i++) {
+		rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TICK,
+						 .now_ns = raft_next_deadline(&rig.group)});
 		if (rig.effects.save_state)
 			rig_state_durable(&rig);
 	}
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	assert_int_equal(raft_next_deadline(&rig.group), rig.group.now_ns + RIG_HEARTBEAT_NS);
 }
 
 /* Whatever it is that the disk does not do; a process that was stopped judges by nothing old. */
 static void a_leader_whose_store_hangs_steps_down_unless_it_was_paused(void **state)
 {
-	struct raft_event hangs = {.kind = RAFT_EVENT_TICK, .store_hangs = true};
+	struct qr_event hangs = {.kind = QR_EVENT_TICK, .store_hangs = true};
 
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
 	hangs.now_ns = rig.group.now_ns + RIG_ELECTION_NS;
 	rig_step(&rig, hangs);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	hangs.now_ns = rig.group.now_ns + RIG_HEARTBEAT_NS;
 	rig_step(&rig, hangs);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 }
 
 static void abstain_for(qr_ns for_ns)
@@ -406,10 +405,10 @@ static void abstain_for(qr_ns for_ns)
 	rig_start(&rig, 3, 4, "11");
 	rig_lead(&rig);
 	rig_durable(&rig, 3);
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_ABSTAIN,
-					   .now_ns = rig.group.now_ns,
-					   .until_ns = rig.group.now_ns + for_ns});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_ABSTAIN,
+					 .now_ns = rig.group.now_ns,
+					 .until_ns = rig.group.now_ns + for_ns});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 }
 
 static void a_leader_that_abstains_stands_only_when_its_time_is_over(void **state)
@@ -417,9 +416,9 @@ static void a_leader_that_abstains_stands_only_when_its_time_is_over(void **stat
 	(void)state;
 	abstain_for(10ull * RIG_ELECTION_NS);
 	rig_run_for(&rig, 9ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	rig_run_for(&rig, 4ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 }
 
 static void a_replica_whose_log_was_cut_abstains_no_longer(void **state)
@@ -431,7 +430,7 @@ static void a_replica_whose_log_was_cut_abstains_no_longer(void **state)
 	rig_state_durable(&rig);
 	rig_durable(&rig, 3);
 	rig_run_for(&rig, 3ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 }
 
 /* The clock of the events is the only one, and it does not run backwards here. */
@@ -443,7 +442,7 @@ static void time_that_runs_backwards_counts_as_standing_still(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
 	now = rig.group.now_ns;
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_TICK, .now_ns = now - 5000});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TICK, .now_ns = now - 5000});
 	assert_int_equal(rig.group.now_ns, now);
 }
 

@@ -7,28 +7,28 @@
 
 static struct rig rig;
 
-static void propose(struct raft_configuration configuration)
+static void propose(struct qr_configuration configuration)
 {
 	assert_true(raft_can_change(&rig.group));
-	rig_step(&rig, (struct raft_event){
-			       .kind = RAFT_EVENT_PROPOSE,
-			       .propose = {RAFT_ENTRY_CONFIGURATION, &configuration},
+	rig_step(&rig, (struct qr_event){
+			       .kind = QR_EVENT_PROPOSE,
+			       .propose = {QR_ENTRY_CONFIGURATION, &configuration},
 		       });
 }
 
 static void change(const char *voters, const char *learners)
 {
-	struct raft_configuration next;
+	struct qr_configuration next;
 
-	assert_true(raft_configuration_towards(&rig.group.configuration, nodes(voters),
-					       nodes(learners), &next));
+	assert_true(qr_configuration_towards(&rig.group.configuration, nodes(voters),
+					     nodes(learners), &next));
 	propose(next);
 }
 
 static void leave(void)
 {
 	assert_true(rig.effects.wants_leave);
-	propose(raft_configuration_left(&rig.group.configuration));
+	propose(qr_configuration_left(&rig.group.configuration));
 }
 
 /* All of these have everything; node 1 too. */
@@ -61,16 +61,16 @@ static void lead_towards(const char *voters)
 
 /* NOLINTNEXTLINE(readability-function-size): the arguments of AppendEntries, as in figure 2 */
 static void append(qr_node from, qr_term term, qr_index prev, qr_term prev_term,
-		   const struct raft_configuration *configuration, qr_index commit)
+		   const struct qr_configuration *configuration, qr_index commit)
 {
-	rig.entries[0] = (struct raft_entry){
+	rig.entries[0] = (struct qr_entry){
 		.index = prev + 1,
 		.term = term,
-		.kind = RAFT_ENTRY_CONFIGURATION,
+		.kind = QR_ENTRY_CONFIGURATION,
 		.configuration = configuration,
 	};
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_APPEND,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_APPEND,
 				  .from = from,
 				  .term = term,
 				  .index = prev,
@@ -83,7 +83,7 @@ static void append(qr_node from, qr_term term, qr_index prev, qr_term prev_term,
 }
 
 /* A follower in term 4 with the log "114", the last of which is this configuration. */
-static void follow_with(struct raft_configuration configuration, qr_index commit)
+static void follow_with(struct qr_configuration configuration, qr_index commit)
 {
 	rig_start(&rig, 3, 4, "11");
 	append(2, 4, 2, 1, &configuration, commit);
@@ -91,20 +91,20 @@ static void follow_with(struct raft_configuration configuration, qr_index commit
 	rig_durable(&rig, 3);
 }
 
-static void vote(enum raft_message_kind kind, qr_node from, bool reject)
+static void vote(enum qr_message_kind kind, qr_node from, bool reject)
 {
 	qr_term term = rig.group.state.term;
 
-	if (kind == RAFT_MESSAGE_PRE_VOTE_REPLY && !reject)
+	if (kind == QR_MESSAGE_PRE_VOTE_REPLY && !reject)
 		term++;
-	rig_receive(&rig, (struct raft_message){
+	rig_receive(&rig, (struct qr_message){
 				  .kind = kind, .from = from, .term = term, .reject = reject});
 }
 
 static void answer_round(qr_node from)
 {
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_HEARTBEAT_REPLY,
 				  .from = from,
 				  .term = rig.group.state.term,
 				  .index = rig.group.last,
@@ -115,9 +115,9 @@ static void answer_round(qr_node from)
 /* Two election timeouts in which only these answer. */
 static void be_answered_by(const char *digits)
 {
-	for (unsigned i = 0; i < 20 && rig.group.role == RAFT_LEADER; i++) {
+	for (unsigned i = 0; i < 20 && rig.group.role == QR_ROLE_LEADER; i++) {
 		rig_tick_after(&rig, RIG_ELECTION_NS / 10);
-		for (const char *at = digits; *at != '\0' && rig.group.role == RAFT_LEADER; at++)
+		for (const char *at = digits; *at != '\0' && rig.group.role == QR_ROLE_LEADER; at++)
 			answer_round((qr_node)(*at - '0'));
 	}
 }
@@ -132,11 +132,11 @@ static void s6_a_leader_uses_a_configuration_as_soon_as_it_appends_it(void **sta
 	assert_int_equal(rig.group.configuration.voters, nodes("1234"));
 	assert_int_equal(rig.group.configuration.voters_outgoing, nodes("123"));
 	/* "adds new servers": they hear of it at once. */
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND, 4)->index, 5);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND, 5)->index, 5);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND, 2)->last, 5);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND, 4)->index, 5);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND, 5)->index, 5);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND, 2)->last, 5);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 4);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 4);
 }
 
 static void s6_a_follower_uses_a_configuration_as_soon_as_it_appends_it(void **state)
@@ -146,8 +146,8 @@ static void s6_a_follower_uses_a_configuration_as_soon_as_it_appends_it(void **s
 	assert_int_equal(rig.group.commit, 0);
 	assert_int_equal(rig.group.configuration_index, 3);
 	rig_time_out(&rig);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_PRE_VOTE), 4);
-	assert_true(rig_has_sent(&rig, RAFT_MESSAGE_PRE_VOTE, 5));
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_PRE_VOTE), 4);
+	assert_true(rig_has_sent(&rig, QR_MESSAGE_PRE_VOTE, 5));
 }
 
 /* Who is removed is sent nothing from then on; what it has is of no account. */
@@ -155,8 +155,8 @@ static void s6_a_removed_server_is_sent_nothing(void **state)
 {
 	(void)state;
 	lead_towards("12");
-	assert_true(rig_has_sent(&rig, RAFT_MESSAGE_APPEND, 2));
-	assert_false(rig_has_sent(&rig, RAFT_MESSAGE_APPEND, 3));
+	assert_true(rig_has_sent(&rig, QR_MESSAGE_APPEND, 2));
+	assert_false(rig_has_sent(&rig, QR_MESSAGE_APPEND, 3));
 	rig_durable(&rig, 6);
 	rig_acknowledge(&rig, 3, 6);
 	assert_int_equal(rig.group.ignored, 1);
@@ -164,7 +164,7 @@ static void s6_a_removed_server_is_sent_nothing(void **state)
 	rig_acknowledge(&rig, 2, 6);
 	assert_int_equal(rig.group.commit, 6);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 1);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 1);
 }
 
 /* "a server must be prepared to fall back to the previous configuration in its log" (t4.1) */
@@ -178,14 +178,14 @@ static void t4_1_a_configuration_that_is_cut_off_is_taken_back(void **state)
 	assert_int_equal(rig.group.configuration_index, 0);
 	rig_durable(&rig, 3);
 	rig_time_out(&rig);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_PRE_VOTE), 2);
-	assert_false(rig_has_sent(&rig, RAFT_MESSAGE_PRE_VOTE, 4));
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_PRE_VOTE), 2);
+	assert_false(rig_has_sent(&rig, QR_MESSAGE_PRE_VOTE, 4));
 }
 
 /* Only what lies above the cut: the one before it stays, wherever it is. */
 static void t4_1_what_was_before_comes_back(void **state)
 {
-	struct raft_configuration final = plain("145");
+	struct qr_configuration final = plain("145");
 
 	(void)state;
 	follow_with(joint("123", "145"), 3);
@@ -201,8 +201,8 @@ static void t4_1_what_was_before_comes_back(void **state)
 
 static void t4_1_each_time_it_is_the_one_before(void **state)
 {
-	struct raft_configuration final = plain("145");
-	struct raft_configuration more = {nodes("145"), 0, nodes("6")};
+	struct qr_configuration final = plain("145");
+	struct qr_configuration more = {nodes("145"), 0, nodes("6")};
 
 	(void)state;
 	follow_with(joint("123", "145"), 3);
@@ -243,18 +243,18 @@ static void joint_election(qr_node half, qr_node rest, qr_node other)
 {
 	follow_with(joint("123", "145"), 0);
 	rig_time_out(&rig);
-	vote(RAFT_MESSAGE_PRE_VOTE_REPLY, half, false);
-	vote(RAFT_MESSAGE_PRE_VOTE_REPLY, rest, false);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
-	vote(RAFT_MESSAGE_PRE_VOTE_REPLY, other, false);
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_VOTE), 4);
+	vote(QR_MESSAGE_PRE_VOTE_REPLY, half, false);
+	vote(QR_MESSAGE_PRE_VOTE_REPLY, rest, false);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
+	vote(QR_MESSAGE_PRE_VOTE_REPLY, other, false);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_VOTE), 4);
 	rig_state_durable(&rig);
-	vote(RAFT_MESSAGE_VOTE_REPLY, half, false);
-	vote(RAFT_MESSAGE_VOTE_REPLY, rest, false);
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
-	vote(RAFT_MESSAGE_VOTE_REPLY, other, false);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	vote(QR_MESSAGE_VOTE_REPLY, half, false);
+	vote(QR_MESSAGE_VOTE_REPLY, rest, false);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
+	vote(QR_MESSAGE_VOTE_REPLY, other, false);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 }
 
 static void s6_a_joint_election_needs_the_new_majority(void **state)
@@ -278,11 +278,11 @@ static void s6_either_half_can_refuse(void **state)
 	for (unsigned i = 0; i < 2; i++) {
 		follow_with(joint("123", "145"), 0);
 		rig_time_out(&rig);
-		vote(RAFT_MESSAGE_PRE_VOTE_REPLY, halves[1 - i][0], false);
-		vote(RAFT_MESSAGE_PRE_VOTE_REPLY, halves[i][0], true);
-		assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
-		vote(RAFT_MESSAGE_PRE_VOTE_REPLY, halves[i][1], true);
-		assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+		vote(QR_MESSAGE_PRE_VOTE_REPLY, halves[1 - i][0], false);
+		vote(QR_MESSAGE_PRE_VOTE_REPLY, halves[i][0], true);
+		assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
+		vote(QR_MESSAGE_PRE_VOTE_REPLY, halves[i][1], true);
+		assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	}
 }
 
@@ -292,19 +292,19 @@ static void t4_2_1_a_learner_is_not_counted(void **state)
 	(void)state;
 	lead();
 	change("123", "45");
-	expect(&rig.group, (struct raft_configuration){nodes("123"), 0, nodes("45")});
+	expect(&rig.group, (struct qr_configuration){nodes("123"), 0, nodes("45")});
 	acknowledge_all("45");
 	assert_int_equal(rig.group.commit, 4);
 	rig_acknowledge(&rig, 2, 5);
 	assert_int_equal(rig.group.commit, 5);
 	assert_false(rig.effects.wants_leave);
 	be_answered_by("45");
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	rig_time_out(&rig);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_PRE_VOTE), 2);
-	vote(RAFT_MESSAGE_PRE_VOTE_REPLY, 4, false);
-	vote(RAFT_MESSAGE_PRE_VOTE_REPLY, 5, false);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_PRE_VOTE), 2);
+	vote(QR_MESSAGE_PRE_VOTE_REPLY, 4, false);
+	vote(QR_MESSAGE_PRE_VOTE_REPLY, 5, false);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 }
 
 /* The erratum of 2015: else a change that a quorum never saw is committed by one that never saw
@@ -349,7 +349,7 @@ static void t4_1_no_change_while_leadership_is_handed_over(void **state)
 {
 	(void)state;
 	lead();
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_TRANSFER, .peer = 2});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TRANSFER, .peer = 2});
 	assert_false(raft_can_change(&rig.group));
 }
 
@@ -366,7 +366,7 @@ static void s6_a_leader_leaves_a_joint_configuration_by_itself(void **state)
 	rig_tick_after(&rig, 1); /* until it is done */
 	leave();
 	assert_false(rig.effects.wants_leave);
-	expect(&rig.group, (struct raft_configuration){nodes("124"), 0, nodes("5")});
+	expect(&rig.group, (struct qr_configuration){nodes("124"), 0, nodes("5")});
 	/* "the configuration is then committed under the rules of Cnew" */
 	rig_durable(&rig, 6);
 	assert_int_equal(rig.group.commit, 5);
@@ -374,7 +374,7 @@ static void s6_a_leader_leaves_a_joint_configuration_by_itself(void **state)
 	assert_int_equal(rig.group.commit, 6);
 	rig_tick_after(&rig, 1);
 	assert_false(rig.effects.wants_leave);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 }
 
 /* A new leader, too, first commits an entry of its own term. */
@@ -399,13 +399,13 @@ static void t4_2_2_a_leader_that_removes_itself_does_not_count_itself(void **sta
 	lead_towards("23");
 	acknowledge_all("2");
 	assert_int_equal(rig.group.commit, 5);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	/* It leads on until then, and hands nothing over. */
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 2);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 2);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_TIMEOUT_NOW), 0);
 	rig_propose(&rig);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_APPEND, 3)->last, 7);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_APPEND, 3)->last, 7);
 	rig_acknowledge(&rig, 3, 6);
 	assert_int_equal(rig.group.commit, 6);
 }
@@ -415,12 +415,12 @@ static void t4_2_2_a_leader_that_removes_itself_does_not_hear_itself(void **stat
 {
 	(void)state;
 	lead_towards("23");
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_READ, .context = 5});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_READ, .context = 5});
 	answer_round(2);
 	assert_int_equal(rig.effects.read_count, 0);
 	rig_durable(&rig, 6);
 	be_answered_by("2");
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 }
 
 /* "the leader transition occurs when Cnew is committed" (§6) */
@@ -429,22 +429,22 @@ static void t4_2_2_then_it_hands_over(void **state)
 	(void)state;
 	lead_towards("23");
 	acknowledge_all("2");
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_TIMEOUT_NOW), 0);
 	rig_acknowledge(&rig, 3, 6);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 1);
-	rig_sent(&rig, RAFT_MESSAGE_TIMEOUT_NOW, rig.group.transfer_to);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_TIMEOUT_NOW), 1);
+	rig_sent(&rig, QR_MESSAGE_TIMEOUT_NOW, rig.group.transfer_to);
 	assert_false(raft_can_propose(&rig.group));
 	assert_false(raft_can_change(&rig.group));
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_VOTE,
-						.from = 3,
-						.term = 6,
-						.index = 6,
-						.log_term = 5,
-						.transfer = true});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
-	assert_false(rig_sent(&rig, RAFT_MESSAGE_VOTE_REPLY, 3)->reject);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE,
+					      .from = 3,
+					      .term = 6,
+					      .index = 6,
+					      .log_term = 5,
+					      .transfer = true});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
+	assert_false(rig_sent(&rig, QR_MESSAGE_VOTE_REPLY, 3)->reject);
 	rig_run_for(&rig, 10ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 6);
 }
 
@@ -457,10 +457,10 @@ static void t3_10_only_who_stays_can_be_the_target(void **state)
 	rig_durable(&rig, 5);
 	rig_acknowledge(&rig, 2, 5);
 	for (qr_node peer = 2; peer <= 3; peer++) {
-		rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_TRANSFER, .peer = peer});
+		rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TRANSFER, .peer = peer});
 		assert_int_equal(rig.group.transfer_to, 0);
 	}
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_TRANSFER});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TRANSFER});
 	assert_int_equal(rig.group.transfer_to, 4);
 }
 
@@ -474,37 +474,37 @@ static void t4_2_2_it_steps_down_if_nobody_takes_over(void **state)
 		rig_tick_after(&rig, RIG_ELECTION_NS / 10);
 		answer_round(2);
 		answer_round(3);
-		assert_int_equal(rig.group.role, RAFT_LEADER);
+		assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	}
 	rig_tick_after(&rig, RIG_ELECTION_NS / 10);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 5);
 }
 
 /* It does not count its own vote either. */
 static void t4_2_2_a_removed_server_needs_a_majority_of_the_others(void **state)
 {
-	struct raft_configuration final = plain("23");
+	struct qr_configuration final = plain("23");
 
 	(void)state;
 	follow_with(joint("123", "23"), 3);
 	append(2, 4, 3, 4, &final, 3);
 	rig_durable(&rig, 4);
 	rig_time_out(&rig);
-	vote(RAFT_MESSAGE_PRE_VOTE_REPLY, 2, false);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
-	vote(RAFT_MESSAGE_PRE_VOTE_REPLY, 3, false);
+	vote(QR_MESSAGE_PRE_VOTE_REPLY, 2, false);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
+	vote(QR_MESSAGE_PRE_VOTE_REPLY, 3, false);
 	rig_state_durable(&rig);
-	vote(RAFT_MESSAGE_VOTE_REPLY, 2, false);
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
-	vote(RAFT_MESSAGE_VOTE_REPLY, 3, false);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	vote(QR_MESSAGE_VOTE_REPLY, 2, false);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
+	vote(QR_MESSAGE_VOTE_REPLY, 3, false);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 }
 
 /* Once it is committed nobody needs it. */
 static void t4_2_2_a_candidate_that_was_removed_gives_up(void **state)
 {
-	struct raft_configuration final = plain("23");
+	struct qr_configuration final = plain("23");
 
 	(void)state;
 	for (unsigned stands = 0; stands < 2; stands++) {
@@ -512,20 +512,20 @@ static void t4_2_2_a_candidate_that_was_removed_gives_up(void **state)
 		append(2, 4, 3, 4, &final, 3);
 		rig_durable(&rig, 4);
 		rig_time_out(&rig);
-		assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+		assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 		if (stands > 0) {
-			vote(RAFT_MESSAGE_PRE_VOTE_REPLY, 2, false);
-			vote(RAFT_MESSAGE_PRE_VOTE_REPLY, 3, false);
-			assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+			vote(QR_MESSAGE_PRE_VOTE_REPLY, 2, false);
+			vote(QR_MESSAGE_PRE_VOTE_REPLY, 3, false);
+			assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 		}
-		rig_step(&rig, (struct raft_event){
-				       .kind = RAFT_EVENT_COMMITTED,
+		rig_step(&rig, (struct qr_event){
+				       .kind = QR_EVENT_COMMITTED,
 				       .position = {4, 4, 0},
 			       });
 		assert_int_equal(rig.group.commit, 4);
-		assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+		assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 		rig_time_out(&rig);
-		assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+		assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 		assert_int_equal(rig.effects.message_count, 0);
 	}
 }
@@ -545,19 +545,19 @@ static void t4_2_1_a_node_that_waits_never_stands_and_votes(void **state)
 {
 	(void)state;
 	rig_start(&rig, 3, 4, "");
-	rig.configuration = (struct raft_configuration){.learners = nodes("1")};
-	rig_restart(&rig, (struct raft_hard_state){.term = 4, .generation = 1}, "", 0);
+	rig.configuration = (struct qr_configuration){.learners = nodes("1")};
+	rig_restart(&rig, (struct qr_hard_state){.term = 4, .generation = 1}, "", 0);
 	rig_run_for(&rig, 10ull * RIG_ELECTION_NS);
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 4);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_VOTE,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_VOTE,
 				  .from = 2,
 				  .term = 5,
 				  .index = 3,
 				  .log_term = 4,
 			  });
-	assert_false(rig_sent(&rig, RAFT_MESSAGE_VOTE_REPLY, 2)->reject);
+	assert_false(rig_sent(&rig, QR_MESSAGE_VOTE_REPLY, 2)->reject);
 	assert_int_equal(rig.group.state.vote, 2);
 }
 
@@ -570,8 +570,8 @@ static void s6_a_joint_read_needs_both_majorities(void **state)
 	for (unsigned i = 0; i < 2; i++) {
 		lead();
 		change("145", "");
-		rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_READ, .context = 5});
-		assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 4);
+		rig_step(&rig, (struct qr_event){.kind = QR_EVENT_READ, .context = 5});
+		assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 4);
 		answer_round(orders[i][0]);
 		assert_int_equal(rig.effects.read_count, 0);
 		answer_round(orders[i][1]);
@@ -587,11 +587,11 @@ static void s6_a_joint_leader_must_hear_both_majorities(void **state)
 {
 	static const struct {
 		const char *heard;
-		enum raft_role role;
+		enum qr_role role;
 	} cases[] = {
-		{"23", RAFT_FOLLOWER},
-		{"45", RAFT_FOLLOWER},
-		{"24", RAFT_LEADER},
+		{"23", QR_ROLE_FOLLOWER},
+		{"45", QR_ROLE_FOLLOWER},
+		{"24", QR_ROLE_LEADER},
 	};
 
 	(void)state;
@@ -607,7 +607,7 @@ static void s6_a_joint_leader_must_hear_both_majorities(void **state)
 /* Bad bytes from a peer are dropped and counted. */
 static void s6_a_malformed_configuration_is_ignored(void **state)
 {
-	static const struct raft_configuration bad[] = {
+	static const struct qr_configuration bad[] = {
 		{0},
 		{.learners = 1 << 2},
 		{.voters_outgoing = 1 << 2},
@@ -637,7 +637,7 @@ static void s6_a_malformed_configuration_is_ignored(void **state)
 /* No correct peer cuts off what was committed: of configurations, all but the latest. */
 static void t4_1_only_the_latest_configuration_can_be_cut_off(void **state)
 {
-	struct raft_configuration final = plain("145");
+	struct qr_configuration final = plain("145");
 
 	(void)state;
 	follow_with(joint("123", "145"), 0);

@@ -6,13 +6,13 @@ static struct rig rig;
 
 static void ask(uint64_t context)
 {
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_READ, .context = context});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_READ, .context = context});
 }
 
 static void confirm(qr_node from, uint64_t round)
 {
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_HEARTBEAT_REPLY,
 				  .from = from,
 				  .term = rig.group.state.term,
 				  .round = round,
@@ -48,7 +48,7 @@ static void t6_4_a_read_waits_for_a_round_of_a_majority(void **state)
 	lead(5);
 	ask(7);
 	assert_int_equal(rig.effects.read_count, 0);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 4);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 4);
 	confirm(2, 1);
 	assert_int_equal(rig.effects.read_count, 0);
 	confirm(3, 1);
@@ -80,11 +80,11 @@ static void t6_4_an_older_round_confirms_nothing(void **state)
 	(void)state;
 	lead(3);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT, 2)->round, 1);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT, 2)->round, 1);
 	ask(7);
 	confirm(2, 1);
 	assert_int_equal(rig.effects.read_count, 0);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT, 2)->round, 2);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT, 2)->round, 2);
 	confirm(2, 2);
 	assert_int_equal(rig.effects.read_count, 1);
 }
@@ -115,7 +115,7 @@ static void t6_4_reads_that_come_during_a_round_share_the_next_one(void **state)
 	}
 	confirm(2, 1);
 	assert_int_equal(rig.effects.read_count, 1);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT, 3)->round, 2);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT, 3)->round, 2);
 	confirm(3, 2);
 	assert_int_equal(rig.effects.read_count, 9);
 	for (uint32_t i = 0; i < 9; i++)
@@ -128,7 +128,7 @@ static void t6_4_a_lost_round_is_made_up_by_the_next_heartbeat(void **state)
 	lead(3);
 	ask(7);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT, 2)->round, 2);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT, 2)->round, 2);
 	confirm(2, 2);
 	assert_int_equal(rig.effects.read_count, 1);
 }
@@ -138,8 +138,8 @@ static void t6_4_acknowledgements_of_entries_confirm_too(void **state)
 	(void)state;
 	lead(3);
 	ask(7);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_APPEND_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_APPEND_REPLY,
 				  .from = 2,
 				  .term = 5,
 				  .index = 4,
@@ -184,9 +184,9 @@ static void t6_4_lost_leadership_fails_all_that_wait(void **state)
 	lead(3);
 	ask(1);
 	ask(2);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_HEARTBEAT_REPLY, .from = 2, .term = 9});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+	rig_receive(&rig,
+		    (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT_REPLY, .from = 2, .term = 9});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.effects.read_count, 2);
 	assert_true(rig.effects.reads[0].failed);
 	assert_true(rig.effects.reads[1].failed);
@@ -196,7 +196,7 @@ static void t6_4_too_many_reads_are_refused_not_queued(void **state)
 {
 	(void)state;
 	lead(3);
-	for (uint64_t context = 0; context < RAFT_READS_MAX; context++) {
+	for (uint64_t context = 0; context < QR_READS_MAX; context++) {
 		ask(context);
 		assert_int_equal(rig.effects.read_count, 0);
 	}
@@ -241,7 +241,7 @@ static void etcd_20418_a_leader_that_slept_serves_nothing_stale(void **state)
 	cluster_tick(cluster, 1);
 	cluster_deliver_one(cluster, 0, false, false);
 	cluster_deliver_one(cluster, 0, false, false);
-	assert_int_equal(cluster_under_way(cluster, RAFT_MESSAGE_HEARTBEAT_REPLY, 0, 1), 2);
+	assert_int_equal(cluster_under_way(cluster, QR_MESSAGE_HEARTBEAT_REPLY, 0, 1), 2);
 
 	/* Meanwhile 2 is elected by 3, and decides. */
 	cluster->now_ns += 3ull * CLUSTER_ELECTION_NS;
@@ -266,7 +266,7 @@ static void etcd_20418_a_leader_that_slept_serves_nothing_stale(void **state)
 	assert_true(cluster->decided_count > cluster_group(cluster, 1)->commit);
 
 	/* The sleeper wakes: the read first, then its old mail. */
-	assert_int_equal(cluster_group(cluster, 1)->role, RAFT_LEADER);
+	assert_int_equal(cluster_group(cluster, 1)->role, QR_ROLE_LEADER);
 	cluster_read(cluster, 1, 5);
 	cluster_deliver(cluster);
 	cluster_live_for(cluster, CLUSTER_ELECTION_NS);

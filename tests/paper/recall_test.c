@@ -54,7 +54,7 @@ static void it_elects_nobody(void **state)
 	cluster_isolate(cluster, 2);
 	cluster_live_for(cluster, 20ull * CLUSTER_ELECTION_NS);
 	assert_int_equal(cluster_leader(cluster), 0);
-	assert_int_equal(cluster_group(cluster, 3)->role, RAFT_FOLLOWER);
+	assert_int_equal(cluster_group(cluster, 3)->role, QR_ROLE_FOLLOWER);
 	end(cluster);
 }
 
@@ -97,10 +97,10 @@ static void it_waits_for_the_last_of_the_others(void **state)
 }
 
 /** Nothing of these kinds arrives. */
-static void drop_all_of(struct cluster *cluster, qr_node from, enum raft_message_kind kind)
+static void drop_all_of(struct cluster *cluster, qr_node from, enum qr_message_kind kind)
 {
 	for (uint32_t i = cluster->packet_count; i > 0; i--) {
-		const struct raft_message *message = &cluster->packets[i - 1].message;
+		const struct qr_message *message = &cluster->packets[i - 1].message;
 
 		if (message->from == from && message->kind == kind)
 			cluster_drop_one(cluster, i - 1);
@@ -113,7 +113,7 @@ static void fill_unasked(struct cluster *cluster, qr_index until)
 	while (cluster_group(cluster, 3)->commit < until) {
 		if (cluster->packet_count == 0)
 			cluster_run_for(cluster, CLUSTER_HEARTBEAT_NS);
-		drop_all_of(cluster, 3, RAFT_MESSAGE_RECALL);
+		drop_all_of(cluster, 3, QR_MESSAGE_RECALL);
 		if (cluster->packet_count > 0)
 			cluster_deliver_one(cluster, 0, false, false);
 	}
@@ -158,19 +158,19 @@ static void what_it_helped_to_decide_before_is_waited_for(void **state)
 static void a_grant_to_an_earlier_life_elects_nobody(void **state)
 {
 	static struct rig rig;
-	struct raft_message grant = {.kind = RAFT_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5};
+	struct qr_message grant = {.kind = QR_MESSAGE_PRE_VOTE_REPLY, .from = 2, .term = 5};
 
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig.group.state.life = 7;
-	while (rig.group.role != RAFT_PRE_CANDIDATE)
+	while (rig.group.role != QR_ROLE_PRE_CANDIDATE)
 		rig_tick_after(&rig, RIG_ELECTION_NS);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_PRE_VOTE, 2)->round, 7);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_PRE_VOTE, 2)->round, 7);
 	rig_receive(&rig, grant);
-	assert_int_equal(rig.group.role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_PRE_CANDIDATE);
 	grant.round = 7;
 	rig_receive(&rig, grant);
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 }
 
 /*
@@ -260,7 +260,7 @@ static void what_it_decided_as_a_later_voter_is_not_undone(void **state)
 	cluster->now_ns += 2ull * CLUSTER_ELECTION_NS;
 	cluster_time_out(cluster, 6);
 	cluster_deliver(cluster);
-	assert_int_not_equal(cluster_group(cluster, 6)->role, RAFT_LEADER);
+	assert_int_not_equal(cluster_group(cluster, 6)->role, QR_ROLE_LEADER);
 	end(cluster);
 }
 
@@ -268,8 +268,8 @@ static struct rig rig;
 
 static void tell(qr_node from)
 {
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_RECALL_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_RECALL_REPLY,
 				  .from = from,
 				  .term = 4,
 				  .index = rig.group.last,
@@ -284,25 +284,25 @@ static void tell(qr_node from)
  */
 static void be_filled_amid_a_change(qr_index last)
 {
-	static const struct raft_configuration all = {.voters = 1 << 1 | 1 << 2 | 1 << 3 | 1 << 4};
-	static const struct raft_configuration final = {.voters = 1 << 1 | 1 << 2 | 1 << 3};
-	const struct raft_configuration joint = {final.voters, all.voters, 0};
+	static const struct qr_configuration all = {.voters = 1 << 1 | 1 << 2 | 1 << 3 | 1 << 4};
+	static const struct qr_configuration final = {.voters = 1 << 1 | 1 << 2 | 1 << 3};
+	const struct qr_configuration joint = {final.voters, all.voters, 0};
 
 	rig_start(&rig, 4, 4, "");
-	rig_restart(&rig, (struct raft_hard_state){.amnesia = true}, "", 0);
+	rig_restart(&rig, (struct qr_hard_state){.amnesia = true}, "", 0);
 	for (qr_index index = 1; index <= 3; index++) {
-		rig.entries[index - 1] = (struct raft_entry){
+		rig.entries[index - 1] = (struct qr_entry){
 			.index = index,
 			.term = 4,
-			.kind = RAFT_ENTRY_NOOP,
+			.kind = QR_ENTRY_NOOP,
 		};
 	}
-	rig.entries[1].kind = RAFT_ENTRY_CONFIGURATION;
+	rig.entries[1].kind = QR_ENTRY_CONFIGURATION;
 	rig.entries[1].configuration = &joint;
-	rig.entries[2].kind = RAFT_ENTRY_CONFIGURATION;
+	rig.entries[2].kind = QR_ENTRY_CONFIGURATION;
 	rig.entries[2].configuration = &final;
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_APPEND,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_APPEND,
 				  .from = 2,
 				  .term = 4,
 				  .last = last,
@@ -313,7 +313,7 @@ static void be_filled_amid_a_change(qr_index last)
 	rig_durable(&rig, last);
 	rig_state_durable(&rig);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_RECALL), 3);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_RECALL), 3);
 	tell(2);
 	tell(3);
 }
@@ -344,8 +344,8 @@ static void it_does_not_wait_for_whom_a_committed_change_removed(void **state)
 	(void)state;
 	be_filled_amid_a_change(3);
 	assert_true(rig.group.state.amnesia);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_HEARTBEAT,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_HEARTBEAT,
 				  .from = 2,
 				  .term = 4,
 				  .commit = 3,

@@ -20,7 +20,7 @@ static void live(struct cluster *cluster, unsigned timeouts)
 static void deliver_from(struct cluster *cluster, qr_node from, qr_node to)
 {
 	for (uint32_t i = 0; i < cluster->packet_count;) {
-		const struct raft_message *message = &cluster->packets[i].message;
+		const struct qr_message *message = &cluster->packets[i].message;
 
 		if (message->from == from && message->to == to) {
 			cluster_deliver_one(cluster, i, false, false);
@@ -49,7 +49,7 @@ static void expect_progress(struct cluster *cluster)
 	assert_true(cluster->decided_count > before);
 }
 
-static void expect_settled(struct cluster *cluster, struct raft_configuration configuration)
+static void expect_settled(struct cluster *cluster, struct qr_configuration configuration)
 {
 	const struct raft_group *leader = cluster_group(cluster, cluster_leader(cluster));
 
@@ -155,7 +155,7 @@ static void t4_2_2_the_others_go_on_without_it(void **state)
 	assert_true(cluster_change(cluster, 1, nodes("23"), 0));
 	cluster_live_for(cluster, 4ull * CLUSTER_HEARTBEAT_NS); /* no timeout passes */
 	expect_settled(cluster, plain("23"));
-	assert_int_equal(cluster_group(cluster, 1)->role, RAFT_FOLLOWER);
+	assert_int_equal(cluster_group(cluster, 1)->role, QR_ROLE_FOLLOWER);
 	live(cluster, 20);
 	assert_int_equal(cluster_group(cluster, cluster_leader(cluster))->state.term, term + 1);
 	expect_progress(cluster);
@@ -175,8 +175,8 @@ static void t4_2_2_a_removed_server_stands_while_it_may_be_needed(void **state)
 	cluster_elect(cluster, 2);
 	live(cluster, 1);
 	assert_true(cluster_change(cluster, 2, nodes("1"), 0));
-	while (!raft_configuration_equal(&cluster_group(cluster, 1)->configuration,
-					 &leader->configuration)) {
+	while (!qr_configuration_equal(&cluster_group(cluster, 1)->configuration,
+				       &leader->configuration)) {
 		assert_true(cluster->packet_count > 0);
 		cluster_deliver_one(cluster, 0, false, false);
 	}
@@ -184,7 +184,7 @@ static void t4_2_2_a_removed_server_stands_while_it_may_be_needed(void **state)
 	live(cluster, 3);
 	expect(leader, plain("1"));
 	assert_true(leader->commit < leader->configuration_index);
-	assert_int_equal(leader->role, RAFT_PRE_CANDIDATE);
+	assert_int_equal(leader->role, QR_ROLE_PRE_CANDIDATE);
 	expect(cluster_group(cluster, 1), joint("12", "1"));
 	cluster_heal(cluster);
 	live(cluster, 10);
@@ -340,7 +340,7 @@ static void s6_a_restarted_server_takes_a_lost_change_back(void **state)
 	live(cluster, 5);
 	cluster_heal(cluster);
 	live(cluster, 5);
-	expect(cluster_group(cluster, 1), (struct raft_configuration){nodes("123"), 0, nodes("4")});
+	expect(cluster_group(cluster, 1), (struct qr_configuration){nodes("123"), 0, nodes("4")});
 	assert_true(cluster_has_converged(cluster));
 	end(cluster);
 }

@@ -6,15 +6,15 @@
 static struct rig rig;
 static struct rig other;
 
-static const struct raft_message *append_to(qr_node node)
+static const struct qr_message *append_to(qr_node node)
 {
-	return rig_sent(&rig, RAFT_MESSAGE_APPEND, node);
+	return rig_sent(&rig, QR_MESSAGE_APPEND, node);
 }
 
 static void refuse(qr_node from, qr_index refused, qr_index hint_index, qr_term hint_term)
 {
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_APPEND_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_APPEND_REPLY,
 				  .from = from,
 				  .term = rig.group.state.term,
 				  .reject = true,
@@ -96,7 +96,7 @@ static void f3_a_leader_takes_no_append_of_its_own_term(void **state)
 	lead_with_a_follower();
 	rig_append(&rig, 3, 5, 1, 1, "2", 0);
 	rig_expect_log(&rig, "1145");
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	assert_int_equal(rig.group.ignored, 1);
 }
 
@@ -167,13 +167,13 @@ static unsigned probe_until_they_meet(void)
 	unsigned probes = 0;
 
 	while (raft_progress_of(&rig.group, 2)->state == RAFT_PROBE) {
-		struct raft_message probe = *append_to(2);
-		struct raft_message reply;
+		struct qr_message probe = *append_to(2);
+		struct qr_message reply;
 
 		probe.to = 1;
 		probe.from = 2;
 		rig_receive(&other, probe);
-		reply = *rig_sent(&other, RAFT_MESSAGE_APPEND_REPLY, 2);
+		reply = *rig_sent(&other, QR_MESSAGE_APPEND_REPLY, 2);
 		reply.to = 1;
 		reply.from = 2;
 		rig_receive(&rig, reply);
@@ -204,8 +204,8 @@ static void f7_a_leader_meets_every_follower_of_figure_7(void **state)
 		rig_start(&rig, 3, 7, "1114455666");
 		rig_start(&other, 3, 7, followers[i].log);
 		rig_stand(&rig);
-		rig_receive(&rig, (struct raft_message){
-					  .kind = RAFT_MESSAGE_VOTE_REPLY, .from = 3, .term = 8});
+		rig_receive(&rig, (struct qr_message){
+					  .kind = QR_MESSAGE_VOTE_REPLY, .from = 3, .term = 8});
 		assert_int_equal(probe_until_they_meet(), followers[i].probes);
 		assert_int_equal(other.group.matched, followers[i].meet);
 	}
@@ -218,9 +218,9 @@ static void s5_3_a_lost_probe_is_repeated_but_not_hurried(void **state)
 	rig_start(&rig, 3, 4, "114");
 	rig_lead(&rig);
 	rig_propose(&rig);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_APPEND), 0);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS / 2);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_APPEND), 0);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS / 2);
 	assert_int_equal(append_to(2)->index, 3);
 	assert_int_equal(append_to(2)->last, 3);
@@ -232,8 +232,8 @@ static void a_probe_need_not_wait_for_the_followers_disk(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "114");
 	rig_lead(&rig);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_APPEND_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_APPEND_REPLY,
 				  .from = 2,
 				  .term = 5,
 				  .index = 1,
@@ -263,8 +263,8 @@ static void a_heartbeat_reply_mends_a_lost_acknowledgement(void **state)
 	lead_with_a_follower();
 	for (unsigned i = 0; i < 65; i++)
 		rig_propose(&rig);
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
+	rig_receive(&rig, (struct qr_message){
+				  .kind = QR_MESSAGE_HEARTBEAT_REPLY,
 				  .from = 2,
 				  .term = 5,
 				  .index = 68,
@@ -289,11 +289,11 @@ static void f2_heartbeats_go_to_everybody_each_interval(void **state)
 	(void)state;
 	lead_with_a_follower();
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 2);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 2);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS / 2);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 0);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS / 2);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_HEARTBEAT), 2);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_HEARTBEAT), 2);
 }
 
 static void f2_a_heartbeat_never_commits_beyond_what_its_receiver_has(void **state)
@@ -302,8 +302,8 @@ static void f2_a_heartbeat_never_commits_beyond_what_its_receiver_has(void **sta
 	lead_with_a_follower();
 	assert_int_equal(rig.group.commit, 4);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT, 2)->commit, 4);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT, 3)->commit, 0);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT, 2)->commit, 4);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_HEARTBEAT, 3)->commit, 0);
 }
 
 /* Learners receive the log like everybody else (thesis §4.2.1). */
@@ -327,10 +327,9 @@ static void implausible_acknowledgements_are_ignored(void **state)
 	rig_acknowledge(&rig, 2, UINT64_MAX);
 	refuse(2, UINT64_MAX, 2, 1);
 	refuse(2, 3, 9, 1);
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
-						.from = 2,
-						.term = 5,
-						.index = 77});
+	rig_receive(&rig,
+		    (struct qr_message){
+			    .kind = QR_MESSAGE_HEARTBEAT_REPLY, .from = 2, .term = 5, .index = 77});
 	assert_int_equal(rig.group.ignored, 5);
 	assert_int_equal(raft_progress_of(&rig.group, 2)->match, 4);
 	assert_int_equal(raft_progress_of(&rig.group, 2)->next, 5);
@@ -344,7 +343,7 @@ static void a_pipe_that_stands_still_is_questioned(void **state)
 	rig_propose(&rig);
 	for (unsigned i = 0; i < 10; i++) {
 		rig_tick_after(&rig, RIG_HEARTBEAT_NS - 1);
-		assert_false(rig_has_sent(&rig, RAFT_MESSAGE_APPEND, 2));
+		assert_false(rig_has_sent(&rig, QR_MESSAGE_APPEND, 2));
 		rig_acknowledge(&rig, 3, 3);
 		rig_acknowledge(&rig, 2, 4);
 		rig_durable(&rig, 5);
@@ -361,8 +360,8 @@ static void a_restarted_follower_is_reminded_of_what_it_has(void **state)
 {
 	(void)state;
 	lead_with_a_follower();
-	rig_receive(&rig, (struct raft_message){
-				  .kind = RAFT_MESSAGE_HEARTBEAT_REPLY, .from = 2, .term = 5});
+	rig_receive(&rig,
+		    (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT_REPLY, .from = 2, .term = 5});
 	assert_int_equal(append_to(2)->index, 4);
 	assert_int_equal(append_to(2)->last, 4);
 	assert_int_equal(append_to(2)->commit, 4);

@@ -5,25 +5,25 @@ static struct rig rig;
 
 static void offer(qr_term term, qr_index index, qr_term index_term)
 {
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_SNAPSHOT,
-						.from = 2,
-						.to = 1,
-						.term = term,
-						.index = index,
-						.log_term = index_term});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_SNAPSHOT,
+					      .from = 2,
+					      .to = 1,
+					      .term = term,
+					      .index = index,
+					      .log_term = index_term});
 }
 
 /* Node 3 refuses the leader's first probe: it has only entry 1. */
 static void lacks_all_but_the_first(void)
 {
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_APPEND_REPLY,
-						.from = 3,
-						.to = 1,
-						.term = 5,
-						.reject = true,
-						.index = 4,
-						.hint_index = 1,
-						.hint_term = 1});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_APPEND_REPLY,
+					      .from = 3,
+					      .to = 1,
+					      .term = 5,
+					      .reject = true,
+					      .index = 4,
+					      .hint_index = 1,
+					      .hint_term = 1});
 }
 
 /* A leader of term 5 with the log "11445", all of it committed, which begins behind entry 3. */
@@ -40,26 +40,26 @@ static void lead(void)
 /* "The leader must occasionally send snapshots to followers that lag behind" */
 static void s7_a_follower_that_lags_behind_the_log_is_offered_the_snapshot(void **state)
 {
-	const struct raft_message *sent;
+	const struct qr_message *sent;
 
 	(void)state;
 	lead();
 	lacks_all_but_the_first();
-	sent = rig_sent(&rig, RAFT_MESSAGE_SNAPSHOT, 3);
+	sent = rig_sent(&rig, QR_MESSAGE_SNAPSHOT, 3);
 	assert_true(sent->index == 3 && sent->log_term == 4 && sent->term == 5);
-	assert_false(rig_has_sent(&rig, RAFT_MESSAGE_APPEND, 3));
+	assert_false(rig_has_sent(&rig, QR_MESSAGE_APPEND, 3));
 	/* It says again and again that it has entry 1, and gets nothing that is not there. */
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
-						.from = 3,
-						.to = 1,
-						.term = 5,
-						.index = 1});
-	assert_false(rig_has_sent(&rig, RAFT_MESSAGE_APPEND, 3));
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT_REPLY,
+					      .from = 3,
+					      .to = 1,
+					      .term = 5,
+					      .index = 1});
+	assert_false(rig_has_sent(&rig, QR_MESSAGE_APPEND, 3));
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	rig_sent(&rig, RAFT_MESSAGE_SNAPSHOT, 3);
+	rig_sent(&rig, QR_MESSAGE_SNAPSHOT, 3);
 	/* Then it has the snapshot. */
 	rig_acknowledge(&rig, 3, 3);
-	sent = rig_sent(&rig, RAFT_MESSAGE_APPEND, 3);
+	sent = rig_sent(&rig, QR_MESSAGE_APPEND, 3);
 	assert_true(sent->index == 3 && sent->last == 5);
 }
 
@@ -76,7 +76,7 @@ static void s7_what_is_in_flight_when_it_is_given_up_is_offered_as_a_snapshot(vo
 	raft_set_floor(&rig.group, 3, 4);
 	assert_true(raft_progress_of(&rig.group, 3)->state == RAFT_PROBE);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	rig_sent(&rig, RAFT_MESSAGE_SNAPSHOT, 3);
+	rig_sent(&rig, QR_MESSAGE_SNAPSHOT, 3);
 	/* They arrived after all. */
 	rig_acknowledge(&rig, 3, 5);
 	assert_true(raft_progress_of(&rig.group, 3)->state == RAFT_REPLICATE);
@@ -108,14 +108,14 @@ static void f13_another_log_wants_the_snapshot(void **state)
  * entries following it and reply" (rule 6). */
 static void f13_a_log_that_has_the_entry_is_retained(void **state)
 {
-	const struct raft_message *reply;
+	const struct qr_message *reply;
 
 	(void)state;
 	rig_start(&rig, 3, 5, "11445");
 	offer(5, 4, 4);
 	assert_false(rig.effects.wants_snapshot);
 	rig_expect_log(&rig, "11445");
-	reply = rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2);
+	reply = rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2);
 	assert_true(!reply->reject && reply->hint_index == 4);
 }
 
@@ -141,7 +141,7 @@ static void f13_an_older_leader_is_told(void **state)
 	rig_start(&rig, 3, 7, "11");
 	offer(5, 4, 4);
 	assert_false(rig.effects.wants_snapshot);
-	assert_true(rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2)->reject);
+	assert_true(rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2)->reject);
 	offer(7, 4, 8); /* of a term that nobody was in */
 	assert_false(rig.effects.wants_snapshot);
 	offer(7, 0, 0);

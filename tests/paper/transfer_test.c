@@ -6,7 +6,7 @@ static struct rig rig;
 
 static void ask(qr_node peer)
 {
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_TRANSFER, .peer = peer});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_TRANSFER, .peer = peer});
 }
 
 /* A leader of term 5 with the log "1145"; node 2 has all of it. */
@@ -24,8 +24,8 @@ static void t3_10_a_target_that_is_caught_up_is_told_at_once(void **state)
 	(void)state;
 	lead();
 	ask(2);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 1);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_TIMEOUT_NOW, 2)->term, 5);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_TIMEOUT_NOW), 1);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_TIMEOUT_NOW, 2)->term, 5);
 }
 
 /* "The prior leader fully updates the target server's log" first */
@@ -35,9 +35,9 @@ static void t3_10_a_target_that_is_behind_catches_up_first(void **state)
 	lead();
 	rig_propose(&rig);
 	ask(2);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_TIMEOUT_NOW), 0);
 	rig_acknowledge(&rig, 2, 5);
-	rig_sent(&rig, RAFT_MESSAGE_TIMEOUT_NOW, 2);
+	rig_sent(&rig, QR_MESSAGE_TIMEOUT_NOW, 2);
 }
 
 /* "The prior leader stops accepting new client requests" */
@@ -62,10 +62,10 @@ static void t3_10_it_ends_after_an_election_timeout(void **state)
 		assert_false(raft_can_propose(&rig.group));
 	}
 	rig_tick_after(&rig, RIG_ELECTION_NS / 10);
-	assert_int_equal(rig.group.role, RAFT_LEADER);
+	assert_int_equal(rig.group.role, QR_ROLE_LEADER);
 	assert_true(raft_can_propose(&rig.group));
 	rig_acknowledge(&rig, 3, 4);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_TIMEOUT_NOW), 0);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_TIMEOUT_NOW), 0);
 }
 
 static void t3_10_a_lost_timeout_now_is_repeated(void **state)
@@ -74,7 +74,7 @@ static void t3_10_a_lost_timeout_now_is_repeated(void **state)
 	lead();
 	ask(2);
 	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
-	rig_sent(&rig, RAFT_MESSAGE_TIMEOUT_NOW, 2);
+	rig_sent(&rig, QR_MESSAGE_TIMEOUT_NOW, 2);
 }
 
 static void t3_10_without_a_name_the_most_advanced_voter_is_chosen(void **state)
@@ -90,7 +90,7 @@ static void t3_10_without_a_name_the_most_advanced_voter_is_chosen(void **state)
 	rig_acknowledge(&rig, 3, 4);
 	ask(0);
 	assert_int_equal(rig.group.transfer_to, 3);
-	rig_sent(&rig, RAFT_MESSAGE_TIMEOUT_NOW, 3);
+	rig_sent(&rig, QR_MESSAGE_TIMEOUT_NOW, 3);
 }
 
 static void t3_10_only_another_voter_can_be_the_target(void **state)
@@ -116,11 +116,11 @@ static void t3_10_timeout_now_begins_an_election_without_sounding_out(void **sta
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "", 0);
 	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_TIMEOUT_NOW, .from = 2, .term = 4});
-	assert_int_equal(rig.group.role, RAFT_CANDIDATE);
+		    (struct qr_message){.kind = QR_MESSAGE_TIMEOUT_NOW, .from = 2, .term = 4});
+	assert_int_equal(rig.group.role, QR_ROLE_CANDIDATE);
 	assert_int_equal(rig.group.state.term, 5);
-	assert_true(rig_sent(&rig, RAFT_MESSAGE_VOTE, 2)->transfer);
-	assert_int_equal(rig_sent(&rig, RAFT_MESSAGE_VOTE, 3)->requires.state_generation,
+	assert_true(rig_sent(&rig, QR_MESSAGE_VOTE, 2)->transfer);
+	assert_int_equal(rig_sent(&rig, QR_MESSAGE_VOTE, 3)->requires.state_generation,
 			 rig.effects.state.generation);
 }
 
@@ -130,10 +130,10 @@ static void t3_10_only_the_leader_can_say_timeout_now(void **state)
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "", 0);
 	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_TIMEOUT_NOW, .from = 3, .term = 4});
+		    (struct qr_message){.kind = QR_MESSAGE_TIMEOUT_NOW, .from = 3, .term = 4});
 	rig_receive(&rig,
-		    (struct raft_message){.kind = RAFT_MESSAGE_TIMEOUT_NOW, .from = 2, .term = 3});
-	assert_int_equal(rig.group.role, RAFT_FOLLOWER);
+		    (struct qr_message){.kind = QR_MESSAGE_TIMEOUT_NOW, .from = 2, .term = 3});
+	assert_int_equal(rig.group.role, QR_ROLE_FOLLOWER);
 	assert_int_equal(rig.group.state.term, 4);
 }
 
@@ -143,13 +143,13 @@ static void t4_2_3_a_transfer_gets_past_leader_stickiness(void **state)
 	(void)state;
 	rig_start(&rig, 3, 4, "11");
 	rig_append(&rig, 2, 4, 2, 1, "", 0);
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_VOTE,
-						.from = 3,
-						.term = 5,
-						.index = 2,
-						.log_term = 1,
-						.transfer = true});
-	assert_false(rig_sent(&rig, RAFT_MESSAGE_VOTE_REPLY, 3)->reject);
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_VOTE,
+					      .from = 3,
+					      .term = 5,
+					      .index = 2,
+					      .log_term = 1,
+					      .transfer = true});
+	assert_false(rig_sent(&rig, QR_MESSAGE_VOTE_REPLY, 3)->reject);
 	assert_int_equal(rig.group.state.term, 5);
 }
 
@@ -164,7 +164,7 @@ static void t3_10_leadership_moves_and_nothing_is_lost(void **state)
 	cluster_transfer(cluster, 1, 3);
 	cluster_deliver(cluster);
 	assert_int_equal(cluster_leader(cluster), 3);
-	assert_int_equal(cluster_group(cluster, 1)->role, RAFT_FOLLOWER);
+	assert_int_equal(cluster_group(cluster, 1)->role, QR_ROLE_FOLLOWER);
 	cluster_live_for(cluster, CLUSTER_ELECTION_NS);
 	assert_int_equal(cluster_leader(cluster), 3);
 	assert_true(cluster_group(cluster, 3)->commit > index);

@@ -64,45 +64,45 @@ static qr_node node_at(const struct story *story, unsigned position)
 	return (qr_node)node;
 }
 
-static const char *kind_name(enum raft_message_kind kind)
+static const char *kind_name(enum qr_message_kind kind)
 {
 	static const char *const names[] = {
-		[RAFT_MESSAGE_PRE_VOTE] = "pre-vote?",
-		[RAFT_MESSAGE_PRE_VOTE_REPLY] = "pre-vote",
-		[RAFT_MESSAGE_VOTE] = "vote?",
-		[RAFT_MESSAGE_VOTE_REPLY] = "vote",
-		[RAFT_MESSAGE_APPEND] = "append",
-		[RAFT_MESSAGE_APPEND_REPLY] = "append-reply",
-		[RAFT_MESSAGE_HEARTBEAT] = "heartbeat",
-		[RAFT_MESSAGE_HEARTBEAT_REPLY] = "heartbeat-reply",
-		[RAFT_MESSAGE_TIMEOUT_NOW] = "timeout-now",
-		[RAFT_MESSAGE_SNAPSHOT] = "snapshot",
-		[RAFT_MESSAGE_RECALL] = "recall?",
-		[RAFT_MESSAGE_RECALL_REPLY] = "recall",
+		[QR_MESSAGE_PRE_VOTE] = "pre-vote?",
+		[QR_MESSAGE_PRE_VOTE_REPLY] = "pre-vote",
+		[QR_MESSAGE_VOTE] = "vote?",
+		[QR_MESSAGE_VOTE_REPLY] = "vote",
+		[QR_MESSAGE_APPEND] = "append",
+		[QR_MESSAGE_APPEND_REPLY] = "append-reply",
+		[QR_MESSAGE_HEARTBEAT] = "heartbeat",
+		[QR_MESSAGE_HEARTBEAT_REPLY] = "heartbeat-reply",
+		[QR_MESSAGE_TIMEOUT_NOW] = "timeout-now",
+		[QR_MESSAGE_SNAPSHOT] = "snapshot",
+		[QR_MESSAGE_RECALL] = "recall?",
+		[QR_MESSAGE_RECALL_REPLY] = "recall",
 	};
 
 	return names[kind];
 }
 
-static void say_details(FILE *out, const struct raft_message *message)
+static void say_details(FILE *out, const struct qr_message *message)
 {
 	switch (message->kind) {
-	case RAFT_MESSAGE_PRE_VOTE:
-	case RAFT_MESSAGE_VOTE:
+	case QR_MESSAGE_PRE_VOTE:
+	case QR_MESSAGE_VOTE:
 		fprintf(out, " last %ju/%ju%s", message->index, message->log_term,
 			message->transfer ? " transfer" : "");
 		break;
-	case RAFT_MESSAGE_PRE_VOTE_REPLY:
-	case RAFT_MESSAGE_VOTE_REPLY:
+	case QR_MESSAGE_PRE_VOTE_REPLY:
+	case QR_MESSAGE_VOTE_REPLY:
 		fputs(message->reject ? " no" : " yes", out);
 		break;
-	case RAFT_MESSAGE_APPEND:
+	case QR_MESSAGE_APPEND:
 		fprintf(out, " after %ju/%ju", message->index, message->log_term);
 		if (message->last > message->index)
 			fprintf(out, " entries %ju..%ju", message->index + 1, message->last);
 		fprintf(out, " commit %ju", message->commit);
 		break;
-	case RAFT_MESSAGE_APPEND_REPLY:
+	case QR_MESSAGE_APPEND_REPLY:
 		if (message->reject) {
 			fprintf(out, " no %ju, try %ju/%ju", message->index, message->hint_index,
 				message->hint_term);
@@ -111,25 +111,25 @@ static void say_details(FILE *out, const struct raft_message *message)
 				message->hint_index);
 		}
 		break;
-	case RAFT_MESSAGE_HEARTBEAT:
+	case QR_MESSAGE_HEARTBEAT:
 		fprintf(out, " commit %ju round %ju", message->commit, message->round);
 		break;
-	case RAFT_MESSAGE_HEARTBEAT_REPLY:
+	case QR_MESSAGE_HEARTBEAT_REPLY:
 		fprintf(out, " durable %ju round %ju", message->index, message->round);
 		break;
-	case RAFT_MESSAGE_SNAPSHOT:
+	case QR_MESSAGE_SNAPSHOT:
 		fprintf(out, " index %ju term %ju", message->index, message->log_term);
 		break;
-	case RAFT_MESSAGE_RECALL_REPLY:
+	case QR_MESSAGE_RECALL_REPLY:
 		fprintf(out, " last %ju", message->index);
 		break;
-	case RAFT_MESSAGE_RECALL:
-	case RAFT_MESSAGE_TIMEOUT_NOW:
+	case QR_MESSAGE_RECALL:
+	case QR_MESSAGE_TIMEOUT_NOW:
 		break;
 	}
 }
 
-static void say_message(FILE *out, const struct raft_message *message)
+static void say_message(FILE *out, const struct qr_message *message)
 {
 	fprintf(out, "%u -> %u %s term %ju", message->from, message->to, kind_name(message->kind),
 		message->term);
@@ -159,7 +159,7 @@ static void do_deliver(struct story *story)
 	uint64_t count = number(story, 1, 1000);
 
 	for (; count > 0 && story->cluster->packet_count > 0; count--) {
-		const struct raft_message *message = &story->cluster->packets[0].message;
+		const struct qr_message *message = &story->cluster->packets[0].message;
 
 		say_message(story->out, message);
 		if (!story->cluster->nodes[message->to].up)

@@ -1,8 +1,8 @@
 /*
  * What lies on the media: after a recovery, and in the calm, on every replica, up to the last byte.
  */
-#include "dataplane/node/sessions_table.h"
 #include "dataplane/node/state.h"
+#include "dataplane/partition/sessions_table.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/world.h"
@@ -96,8 +96,8 @@ static bool will_give(struct sim_world *world, qr_node node, qr_node other, qr_g
 	const struct dp_group *asked = sim_node_group(&world->nodes[other], group);
 
 	return asked != NULL &&
-	       (index <= asked->applied ||
-		qr_nodes_has(raft_configuration_members(&asks->raft.configuration), other));
+	       (index <= asked->partition->applied ||
+		qr_nodes_has(qr_configuration_members(&asks->status->configuration), other));
 }
 
 /** Another node has it whole, and will be asked for it. */
@@ -125,7 +125,8 @@ bool sim_oracle_is_repairable(struct sim_world *world, qr_node node, const struc
 
 	if (world->plan->scrub_bytes_per_second == 0 || group == NULL || !sim_place_is_log(place))
 		return false;
-	for (qr_index i = log->start.before + 1; i <= log->count && i <= group->applied; i++) {
+	for (qr_index i = log->start.before + 1; i <= log->count && i <= group->partition->applied;
+	     i++) {
 		const struct sim_entry *entry = &log->entries[i - 1];
 
 		if (block >= entry->block && block < entry->block + entry->blocks) {

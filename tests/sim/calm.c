@@ -21,8 +21,9 @@ static bool all_lead(const struct sim_world *world)
 		if (leader == 0)
 			return false;
 		leading = sim_node_group(&world->nodes[leader], group);
-		if (leading->raft.state.term != sim_oracle_term(world, group) ||
-		    raft_term_at(&leading->raft, leading->raft.commit) != leading->raft.state.term)
+		if (leading->status->term != sim_oracle_term(world, group) ||
+		    raft_term_at(&leading->replica->raft, leading->status->commit) !=
+			    leading->status->term)
 			return false;
 	}
 	return true;
@@ -34,7 +35,7 @@ static bool runs(const struct sim_world *world, qr_node node, qr_group group)
 	const struct dp_group *running = sim_node_group(&world->nodes[node], group);
 	bool is_full = world->nodes[node].disk.full_until_ns > world->now_ns;
 
-	return running != NULL && (world->away != 0 || is_full || !running->raft.state.amnesia);
+	return running != NULL && (world->away != 0 || is_full || !running->status->amnesia);
 }
 
 static bool all_run(const struct sim_world *world)
@@ -67,7 +68,7 @@ static bool has_committed_all(const struct sim_world *world)
 	const struct dp_group *leader =
 		sim_node_group(&world->nodes[world->net.fragments_lost_of], 1);
 
-	return leader->raft.commit == leader->raft.last;
+	return leader->status->commit == leader->status->last;
 }
 
 static void wait_for(struct sim_world *world, bool (*holds)(const struct sim_world *),

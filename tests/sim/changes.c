@@ -9,8 +9,7 @@
 #include <inttypes.h>
 
 /** A joint configuration is left for its incoming half, and only entered from one that is not. */
-static bool may_follow(const struct raft_configuration *before,
-		       const struct raft_configuration *next)
+static bool may_follow(const struct qr_configuration *before, const struct qr_configuration *next)
 {
 	if (before->voters_outgoing != 0) {
 		return next->voters_outgoing == 0 && next->voters == before->voters &&
@@ -19,16 +18,16 @@ static bool may_follow(const struct raft_configuration *before,
 	return next->voters_outgoing == (next->voters == before->voters ? 0 : before->voters);
 }
 
-static void count_members(struct sim_changes *changes, const struct raft_configuration *before,
-			  const struct raft_configuration *next, qr_node leader)
+static void count_members(struct sim_changes *changes, const struct qr_configuration *before,
+			  const struct qr_configuration *next, qr_node leader)
 {
-	qr_nodes were = raft_configuration_members(before);
+	qr_nodes were = qr_configuration_members(before);
 	qr_nodes promoted = next->voters & before->learners;
 
 	changes->learners_added += qr_nodes_count(next->learners & ~were);
 	changes->voters_promoted += qr_nodes_count(promoted);
 	changes->voters_added += qr_nodes_count(next->voters & ~were);
-	changes->removed += qr_nodes_count(were & ~raft_configuration_members(next));
+	changes->removed += qr_nodes_count(were & ~qr_configuration_members(next));
 	changes->leaders_removed += next->voters_outgoing == 0 && before->voters_outgoing != 0 &&
 				    !qr_nodes_has(next->voters, leader);
 }
@@ -38,13 +37,13 @@ void sim_changes_add(struct sim_world *world, qr_group group, qr_term term,
 {
 	struct sim_changes *changes = &world->count.changes;
 	struct sim_log *log = &world->oracle.logs[group];
-	struct raft_configuration *before = &log->configuration;
-	struct raft_configuration next = {0};
+	struct qr_configuration *before = &log->configuration;
+	struct qr_configuration next = {0};
 	struct qr_span bytes = {payload.at, qr_reader_left(&payload)};
 
 	/* It led for more than a turn: it had committed an entry of its term before this one. */
 	QR_ASSERT(term < log->term_room && log->leaders[term] != 0);
-	if (raft_configuration_members(before) == 0)
+	if (qr_configuration_members(before) == 0)
 		*before = sim_logs_founders(world, group);
 	if (store_configuration_decode(bytes, &next) != QR_OK || !may_follow(before, &next)) {
 		sim_fail(world, 16,

@@ -224,7 +224,7 @@ static bool is_majority(qr_nodes having, qr_nodes of)
 	return 2 * qr_nodes_count(having & of) > qr_nodes_count(of);
 }
 
-bool sim_is_quorum(const struct raft_configuration *configuration, qr_nodes nodes)
+bool sim_is_quorum(const struct qr_configuration *configuration, qr_nodes nodes)
 {
 	return is_majority(nodes, configuration->voters) &&
 	       (configuration->voters_outgoing == 0 ||
@@ -257,12 +257,13 @@ static bool has_it(struct sim_world *world, qr_node node, qr_group group, qr_ind
 static void check_quorum(struct sim_world *world, qr_node leader, qr_group group,
 			 const struct sim_entry *entry)
 {
-	const struct raft_group *raft = &sim_node_group(&world->nodes[leader], group)->raft;
+	const struct raft_group *raft =
+		&sim_node_group(&world->nodes[leader], group)->replica->raft;
 	qr_index index = world->oracle.logs[group].count + 1;
 	/* The latest of its log was proposed when the one before it was committed. */
-	const struct raft_configuration *configuration = index <= raft->previous.index
-								 ? &raft->previous.configuration
-								 : &raft->configuration;
+	const struct qr_configuration *configuration = index <= raft->previous.index
+							       ? &raft->previous.configuration
+							       : &raft->configuration;
 	qr_nodes having = 0;
 
 	for (qr_node node = 1; node <= world->plan->node_count; node++) {
@@ -328,13 +329,13 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 			 (unsigned long)log->count + 1, (unsigned long)log->record_count);
 	}
 	payload = qr_reader_over(bytes + STORE_ENTRY_HEADER_BYTES, decoded.payload_bytes);
-	if (decoded.kind == RAFT_ENTRY_SESSION)
+	if (decoded.kind == QR_ENTRY_SESSION)
 		add_session_changes(world, log, payload);
-	if (decoded.kind == RAFT_ENTRY_TRIM)
+	if (decoded.kind == QR_ENTRY_TRIM)
 		add_trim(world, log, payload);
-	if (decoded.kind == RAFT_ENTRY_CONFIGURATION)
+	if (decoded.kind == QR_ENTRY_CONFIGURATION)
 		sim_changes_add(world, group, decoded.term, payload);
-	if (decoded.kind == RAFT_ENTRY_DATA)
+	if (decoded.kind == QR_ENTRY_DATA)
 		add_chunks(world, log, group, payload);
 	if (log->record_count != decoded.first_offset + decoded.record_count) {
 		sim_fail(world, 5, "entry %lu says %u records and has %lu",
@@ -343,7 +344,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	}
 	entry->term = decoded.term;
 	entry->time_ns = decoded.time_ns;
-	entry->committed_in = sim_node_group(&world->nodes[node], group)->raft.state.term;
+	entry->committed_in = sim_node_group(&world->nodes[node], group)->status->term;
 	entry->first_offset = decoded.first_offset;
 	entry->record_count = decoded.record_count;
 	if (log->count == log->entry_room) {

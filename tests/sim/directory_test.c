@@ -12,7 +12,7 @@ static void stop(struct story *story, qr_node node, qr_ns for_ns)
 
 static const struct raft_group *raft_of(const struct story *story, qr_node node)
 {
-	return &story_group(story, node)->raft;
+	return &story_group(story, node)->replica->raft;
 }
 
 static bool counts(const struct story *story, qr_node node)

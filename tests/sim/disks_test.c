@@ -80,8 +80,8 @@ static void remember_suffix(const struct dp_group *group, struct suffix *ret_suf
 {
 	struct suffix *suffix = ret_suffix;
 
-	*suffix = (struct suffix){.first = group->raft.commit + 1};
-	for (qr_index i = suffix->first; i <= group->raft.last; i++) {
+	*suffix = (struct suffix){.first = group->status->commit + 1};
+	for (qr_index i = suffix->first; i <= group->status->last; i++) {
 		const struct store_index_entry *at = store_index_at(group->log, i);
 
 		assert_non_null(at);
@@ -123,7 +123,7 @@ static void fail_the_leaders_write(uint64_t seed, qr_node nodes)
 
 	story_begin(story);
 	old = story_leader(story);
-	term = story_group(story, old)->raft.state.term;
+	term = story_group(story, old)->status->term;
 	story->world.nodes[old].operator_comes = true; /* when the story says so */
 	STORY_AWAIT_IN(story, 20000, STORY_SECOND, writes_entries(story_group(story, old)));
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_WRITE_ERROR, .a = old},
@@ -134,7 +134,7 @@ static void fail_the_leaders_write(uint64_t seed, qr_node nodes)
 	assert_true(suffix.count > 0);
 	/* At once, and not only because nothing is written any more. */
 	STORY_AWAIT_IN(story, STORY_STEP_NS, STORY_ELECTION_NS / 4,
-		       story_group(story, old)->raft.role != RAFT_LEADER);
+		       story_group(story, old)->status->role != QR_ROLE_LEADER);
 	if (nodes > 1) {
 		story_run_acked(story, 300);
 		assert_int_not_equal(story_leader(story), old);
@@ -205,15 +205,15 @@ static void a_leader_whose_disk_hangs_steps_down(void **state)
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_DISK_STUCK, .a = old},
 			  hangs_ns);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 2 * STORY_ELECTION_NS,
-		       story_group(story, old)->raft.role != RAFT_LEADER);
+		       story_group(story, old)->status->role != QR_ROLE_LEADER);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 10 * STORY_ELECTION_NS,
 		       sim_oracle_leader(&story->world, 1) != 0);
 	story_run_acked(story, 500);
 	/* It hears of everything, and does not stand in the way. */
 	story_run(story, 20 * STORY_ELECTION_NS);
 	assert_int_not_equal(story_leader(story), old);
-	assert_true(story_group(story, old)->raft.last >
-		    story_group(story, old)->raft.durable.index);
+	assert_true(story_group(story, old)->status->last >
+		    story_group(story, old)->status->durable);
 	assert_true(story->world.now_ns < until_ns);
 	STORY_AWAIT(story,
 		    story->world.now_ns > until_ns && sim_oracle_is_converged(&story->world));
@@ -236,7 +236,7 @@ static void a_full_leader_whose_disk_hangs_steps_down(void **state)
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_DISK_STUCK, .a = old},
 			  STORY_FOR_EVER);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 6 * STORY_ELECTION_NS,
-		       story_group(story, old)->raft.role != RAFT_LEADER);
+		       story_group(story, old)->status->role != QR_ROLE_LEADER);
 	story_fill_disks(story, qr_nodes_of(old));
 	story_run_acked(story, 500);
 	assert_int_not_equal(story_leader(story), old);
@@ -265,9 +265,9 @@ static void a_leader_that_cannot_read_for_a_follower_steps_down(void **state)
 			  STORY_FOR_EVER);
 	sim_fault_end(&story->world, isolated);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 6 * STORY_ELECTION_NS,
-		       story_group(story, old)->raft.role != RAFT_LEADER);
-	STORY_AWAIT(story,
-		    story_group(story, lags)->raft.last >= story_group(story, old)->raft.commit);
+		       story_group(story, old)->status->role != QR_ROLE_LEADER);
+	STORY_AWAIT(story, story_group(story, lags)->status->last >=
+				   story_group(story, old)->status->commit);
 	story->world.quiet = false;
 	story_end(story);
 }
@@ -315,8 +315,8 @@ static void a_slow_follower_leaves_the_commit_path(void **state)
 	/* At the pace of the clients: 500 a second. */
 	assert_true(story->world.now_ns - began_ns < 4 * STORY_SECOND);
 	assert_int_equal(story_leader(story), leader);
-	assert_true(story_group(story, slow)->raft.durable.index <
-		    story_group(story, leader)->raft.commit);
+	assert_true(story_group(story, slow)->status->durable <
+		    story_group(story, leader)->status->commit);
 	story_end(story);
 }
 

@@ -264,11 +264,11 @@ static void a_log_that_differs_is_not_replaced(void **state)
 	struct sim_world *world = &mixture.right->world;
 	struct dp_core *core = world->nodes[STRANGER].core;
 	struct dp_group *group = &core->groups[0];
-	const struct raft_effects effects = {.snapshot_index = group->raft.last + 1000};
+	const struct qr_effects effects = {.snapshot_index = group->status->last + 1000};
 
 	(void)state;
 	await(world, qr_nodes_of(STRANGER), mixture.parts);
-	for (unsigned turns = 0; group->raft.leader == 0; turns++) {
+	for (unsigned turns = 0; group->status->leader == 0; turns++) {
 		assert_true(turns < 30000);
 		go_on(world);
 	}

@@ -389,7 +389,7 @@ static void check_times(struct sim_world *world, qr_node id, qr_group number)
 	struct store_location at;
 	struct qr_span bytes;
 
-	while (group != NULL && past.logs[number].index < group->applied) {
+	while (group != NULL && past.logs[number].index < group->partition->applied) {
 		qr_index index = ++past.logs[number].index;
 		uint64_t time_ns;
 
@@ -423,7 +423,7 @@ static void check_clocks(struct sim_world *world, qr_node id)
 	for (qr_group group = 0; sim_groups_next(world->nodes[id].keeper.hosts, &group);) {
 		const struct dp_group *running = sim_node_group(&world->nodes[id], group);
 
-		if (running != NULL && sim_is_quorum(&running->raft.configuration, jumped))
+		if (running != NULL && sim_is_quorum(&running->status->configuration, jumped))
 			past.logs[group].excused = true;
 		check_times(world, id, group);
 		if (past.logs[group].start != world->oracle.logs[group].start.offset)

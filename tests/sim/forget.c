@@ -38,10 +38,10 @@ static void note_acknowledged(struct sim_world *world, qr_node node, qr_group gr
 	for (qr_node id = 1; id <= world->plan->node_count; id++) {
 		const struct dp_group *other = sim_node_group(&world->nodes[id], group);
 		const struct raft_progress *progress =
-			other == NULL ? NULL : raft_progress_of(&other->raft, node);
+			other == NULL ? NULL : raft_progress_of(&other->replica->raft, node);
 
 		if (id == node && other != NULL)
-			*lost = other->raft.durable.index;
+			*lost = other->status->durable;
 		if (progress != NULL && progress->match > *lost)
 			*lost = progress->match;
 	}
@@ -188,7 +188,7 @@ static bool is_founded(struct sim_world *world, qr_node node, qr_group group)
 
 static bool may_forget(struct sim_world *world, qr_node id, qr_group group)
 {
-	const struct raft_configuration *configuration = &world->plan->configuration;
+	const struct qr_configuration *configuration = &world->plan->configuration;
 
 	for (qr_node node = 1; node <= world->plan->node_count; node++) {
 		if (node != id &&

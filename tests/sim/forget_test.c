@@ -24,7 +24,7 @@ static void forget(struct story *story, qr_node node, qr_ns after_ns)
 static bool counts(const struct story *story, qr_node node)
 {
 	return sim_node_group(&story->world.nodes[node], 1) != NULL &&
-	       !story_group(story, node)->raft.state.amnesia;
+	       !story_group(story, node)->status->amnesia;
 }
 
 /** It is not only there: without it there is no quorum. */
@@ -47,7 +47,7 @@ static void a_node_without_hard_state_is_filled_and_counts_again(void **state)
 		forget(story, lost, STORY_SECOND);
 		STORY_AWAIT(story, story->world.nodes[lost].up);
 		STORY_AWAIT(story, sim_node_group(&story->world.nodes[lost], 1) != NULL);
-		assert_true(story_group(story, lost)->raft.state.amnesia);
+		assert_true(story_group(story, lost)->status->amnesia);
 		STORY_AWAIT(story, counts(story, lost));
 		if (seed % 3 != 0) /* it did not lead: the others went on */
 			assert_true(story->world.count.acked > acked + 300);
@@ -72,7 +72,7 @@ static void a_node_without_a_beginning_is_filled_and_counts_again(void **state)
 	sim_forget_snapshots(&story->world, lost, 1);
 	STORY_AWAIT(story, story->world.nodes[lost].up);
 	STORY_AWAIT(story, sim_node_group(&story->world.nodes[lost], 1) != NULL);
-	assert_true(story_group(story, lost)->raft.state.amnesia);
+	assert_true(story_group(story, lost)->status->amnesia);
 	STORY_AWAIT(story, counts(story, lost));
 	expect_needed(story, lost);
 	story_end(story);
@@ -86,13 +86,13 @@ static bool leads(const struct story *story, qr_node *ret_leader)
 	*ret_leader = sim_oracle_leader(&story->world, 1);
 	if (*ret_leader == 0)
 		return false;
-	raft = &story_group(story, *ret_leader)->raft;
+	raft = &story_group(story, *ret_leader)->replica->raft;
 	return raft_term_at(raft, raft->commit) == raft->state.term;
 }
 
 /**
  * Found by quorate-sim, when members changed all the time: a leader knows the terms of the newest
- * RAFT_TERM_RUNS_MAX elections only. What is older was sent for ever, and never taken.
+ * QR_TERM_RUNS_MAX elections only. What is older was sent for ever, and never taken.
  */
 static void it_is_filled_from_before_the_terms_that_are_known(void **state)
 {
@@ -101,7 +101,7 @@ static void it_is_filled_from_before_the_terms_that_are_known(void **state)
 	qr_node lost;
 
 	(void)state;
-	while (raft_term_at(&story_group(story, leader)->raft, 1) != 0) {
+	while (raft_term_at(&story_group(story, leader)->replica->raft, 1) != 0) {
 		qr_node old = leader;
 
 		STORY_AWAIT(story, sim_node_crash(&story->world, old, false,
@@ -112,7 +112,7 @@ static void it_is_filled_from_before_the_terms_that_are_known(void **state)
 	lost = story_next(story, leader, 1);
 	forget(story, lost, STORY_SECOND);
 	STORY_AWAIT(story, sim_node_group(&story->world.nodes[lost], 1) != NULL &&
-				   story_group(story, lost)->raft.last > 100);
+				   story_group(story, lost)->status->last > 100);
 	assert_false(counts(story, lost)); /* and the next leader goes on from there */
 	assert_true(sim_node_crash(&story->world, leader, false,
 				   story->world.now_ns + 2 * STORY_ELECTION_NS));
@@ -133,7 +133,7 @@ static void it_does_not_count_before_all_others_were_heard(void **state)
 	forget(story, lost, STORY_SECOND);
 	story_run_acked(story, 3000);
 	assert_false(counts(story, lost));
-	assert_true(story_group(story, lost)->raft.commit > 0); /* it is filled, and read from */
+	assert_true(story_group(story, lost)->status->commit > 0); /* it is filled, and read from */
 	story_heal(story, cut);
 	STORY_AWAIT(story, counts(story, lost));
 	story_end(story);
@@ -142,10 +142,10 @@ static void it_does_not_count_before_all_others_were_heard(void **state)
 /** Everybody has the last entry, and `node` does not know yet that it is committed. */
 static bool only_lacks_the_commit(const struct story *story, qr_node leader, qr_node node)
 {
-	const struct raft_group *raft = &story_group(story, node)->raft;
+	const struct raft_group *raft = &story_group(story, node)->replica->raft;
 
 	return raft->commit < raft->last && raft->durable.index == raft->last &&
-	       raft->last == story_group(story, leader)->raft.last &&
+	       raft->last == story_group(story, leader)->status->last &&
 	       store_log_end(story_group(story, leader)->log) == story->world.count.appended;
 }
 
@@ -175,11 +175,11 @@ static void who_asks_for_an_entry_says_that_it_is_committed(void **state)
 			       only_lacks_the_commit(story, leader, has));
 		cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = has},
 				  STORY_FOR_EVER);
-		last = story_group(story, has)->raft.last;
+		last = story_group(story, has)->status->last;
 		slot = store_log_slot(story_group(story, leader)->log);
 		STORY_AWAIT(story, slot->settled.index >= last);
 		assert_int_equal(slot->settled.index, last);
-		assert_true(story_group(story, has)->raft.commit < last);
+		assert_true(story_group(story, has)->status->commit < last);
 
 		block = slot->settled.block - 1;
 		forget(story, story_next(story, leader, 2 - seed % 2), STORY_SECOND);
@@ -220,7 +220,7 @@ static void a_crash_while_it_is_filled_forgets_nothing_more(void **state)
 static void reduce_to(struct story *story, qr_node node)
 {
 	struct dp_change change = {.voters = qr_nodes_of(node)};
-	const struct raft_group *raft = &story_group(story, node)->raft;
+	const struct raft_group *raft = &story_group(story, node)->replica->raft;
 
 	while (raft->configuration.voters != change.voters ||
 	       raft->configuration_index > raft->commit) {

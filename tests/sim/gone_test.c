@@ -81,7 +81,8 @@ static void a_leader_that_stops_names_its_successor_before_it_ends(void **state)
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_STOP, .a = old, .amount = 1},
 			  STORY_SECOND);
 	STORY_AWAIT_IN(story, STORY_MS / 10, AT_ONCE_NS,
-		       is_led_by_others(story, old) && story_group(story, old)->raft.leader != 0);
+		       is_led_by_others(story, old) &&
+			       story_group(story, old)->status->leader != 0);
 	assert_true(sim_client_append(&story->world, 1, 1));
 	STORY_AWAIT_IN(story, STORY_MS / 10, 9 * STORY_MS, sim_client_is_idle(&story->world, 1));
 	STORY_AWAIT_IN(story, STORY_MS, AT_ONCE_NS, !story->world.nodes[old].up);
@@ -125,7 +126,7 @@ static void groups_that_rest_elect_at_once_too(void **state)
 
 static qr_term term_of_leader(const struct story *story)
 {
-	return story_group(story, story_leader(story))->raft.state.term;
+	return story_group(story, story_leader(story))->status->term;
 }
 
 /** The leader's machine vanishes without a hint. @return how long the next append takes. */
@@ -188,7 +189,7 @@ static void forged_hints_at_one_node_and_a_client_depose_nobody(void **state)
 	story_begin(story);
 	cut.a = story_leader(story);
 	cut.b = story_next(story, cut.a, 2);
-	term = story_group(story, cut.a)->raft.state.term;
+	term = story_group(story, cut.a)->status->term;
 	(void)story_fault(story, cut, STORY_FOR_EVER);
 	acked = story->world.count.acked;
 	for (unsigned round = 0; round < 1000; round++) {
@@ -197,7 +198,7 @@ static void forged_hints_at_one_node_and_a_client_depose_nobody(void **state)
 		story_run(story, 5 * STORY_MS);
 	}
 	assert_int_equal(story_leader(story), cut.a);
-	assert_int_equal(story_group(story, cut.a)->raft.state.term, term);
+	assert_int_equal(story_group(story, cut.a)->status->term, term);
 	assert_true(story->world.count.acked - acked >
 		    (uint64_t)2 * story->plan.appends_per_second);
 	story_end(story);

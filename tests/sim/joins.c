@@ -13,7 +13,7 @@ static qr_nodes newcomers(const struct sim_world *world)
 {
 	qr_nodes all = ((qr_nodes)2 << world->plan->node_count) - 2;
 
-	return all & ~raft_configuration_members(&world->plan->configuration);
+	return all & ~qr_configuration_members(&world->plan->configuration);
 }
 
 static qr_nodes known_to(const struct sim_world *world, qr_node id)

@@ -23,12 +23,12 @@ static void a_leader_without_a_quorum_acks_nothing_and_steps_down(void **state)
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1u << old},
 			  STORY_FOR_EVER);
 	story_run(story, STORY_MS); /* replies on their way still count */
-	commit = story_group(story, old)->raft.commit;
+	commit = story_group(story, old)->status->commit;
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 3 * STORY_ELECTION_NS,
-		       story_group(story, old)->raft.role != RAFT_LEADER);
-	assert_true(story_group(story, old)->raft.last > commit); /* it took appends */
+		       story_group(story, old)->status->role != QR_ROLE_LEADER);
+	assert_true(story_group(story, old)->status->last > commit); /* it took appends */
 	story_run_acked(story, 500);
-	assert_int_equal(story_group(story, old)->raft.commit, commit);
+	assert_int_equal(story_group(story, old)->status->commit, commit);
 	story_end(story);
 }
 
@@ -109,10 +109,10 @@ static void a_paused_leader_serves_nothing_stale(void **state)
 				 QR_OK);
 		sim_client_wake(&story->world, 1, story->world.now_ns);
 		story_run(story, STORY_MS); /* it has come, and waits */
-		assert_int_equal(story_group(story, question.node)->raft.role, RAFT_LEADER);
+		assert_int_equal(story_group(story, question.node)->status->role, QR_ROLE_LEADER);
 		story_resume(story, question.node);
 		story_run(story, 10 * STORY_MS);
-		assert_int_equal(story_group(story, question.node)->raft.role, RAFT_LEADER);
+		assert_int_equal(story_group(story, question.node)->status->role, QR_ROLE_LEADER);
 		assert_int_equal(asked.answers, 0);
 		story_heal(story, split);
 		STORY_AWAIT(story, asked.answers == 1);
@@ -173,7 +173,7 @@ static void a_paused_leader_does_not_expire_sessions_it_never_saw(void **state)
 	sim_client_end(&story->world, 1); /* the next one opens a session of its own */
 	STORY_AWAIT(story, log->session_count > sessions);
 	story_deliver(story, old, chunk_of(&log->sessions[sessions], buffer, sizeof(buffer)), 0);
-	assert_int_equal(story_group(story, old)->raft.role, RAFT_LEADER);
+	assert_int_equal(story_group(story, old)->status->role, QR_ROLE_LEADER);
 	assert_int_equal(latest_refusal(story, old), QR_NOT_LEADER);
 	story_resume(story, old);
 	story_run_acked(story, 300);
@@ -184,9 +184,9 @@ static void a_paused_leader_does_not_expire_sessions_it_never_saw(void **state)
 
 static bool stands(const struct story *story, qr_node node, qr_term term)
 {
-	const struct raft_group *raft = &story_group(story, node)->raft;
+	const struct raft_group *raft = &story_group(story, node)->replica->raft;
 
-	return raft->role == RAFT_CANDIDATE && raft->state.term == term;
+	return raft->role == QR_ROLE_CANDIDATE && raft->state.term == term;
 }
 
 static bool is_ahead_of(const struct story *story, qr_node node, qr_node other)
@@ -196,8 +196,8 @@ static bool is_ahead_of(const struct story *story, qr_node node, qr_node other)
 	qr_ns other_ns = sim_node_clock(world, &world->nodes[other]);
 	qr_ns margin_ns = 20 * STORY_MS;
 
-	return story_group(story, node)->raft.election_at_ns - node_ns + margin_ns <
-	       story_group(story, other)->raft.election_at_ns - other_ns;
+	return story_group(story, node)->replica->raft.election_at_ns - node_ns + margin_ns <
+	       story_group(story, other)->replica->raft.election_at_ns - other_ns;
 }
 
 /** Let the node stand, with the other one's consent; cut off before it has asked for its vote. */
@@ -223,7 +223,7 @@ static void a_shorter_log_in_a_newer_term_does_not_lock_both_out(void **state)
 	(void)state;
 	story_begin(story);
 	old = story_leader(story);
-	term = story_group(story, old)->raft.state.term;
+	term = story_group(story, old)->status->term;
 	newer = story_next(story, old, 1);
 	third = story_next(story, old, 2);
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_PAUSE, .a = old},
@@ -240,15 +240,16 @@ static void a_shorter_log_in_a_newer_term_does_not_lock_both_out(void **state)
 	story_resume(story, old);
 	story_run_acked(story, 300);
 	assert_int_equal(story_leader(story), old);
-	assert_int_equal(story_group(story, old)->raft.state.term, term);
-	assert_int_equal(story_group(story, newer)->raft.state.term, term + 2);
-	assert_true(story_group(story, old)->raft.last > story_group(story, newer)->raft.last);
+	assert_int_equal(story_group(story, old)->status->term, term);
+	assert_int_equal(story_group(story, newer)->status->term, term + 2);
+	assert_true(story_group(story, old)->status->last >
+		    story_group(story, newer)->status->last);
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_KILL, .a = third},
 			  STORY_FOR_EVER);
 	story_heal(story, isolation);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 10 * STORY_ELECTION_NS,
 		       sim_oracle_leader(&story->world, 1) != 0 &&
-			       story_group(story, old)->raft.state.term > term + 2);
+			       story_group(story, old)->status->term > term + 2);
 	story_run_acked(story, 300);
 	assert_false(story->world.nodes[third].up);
 	story_end(story);
@@ -288,14 +289,14 @@ static void a_window_full_of_uncommitted_entries_does_not_end_it(void **state)
 	}
 	STORY_AWAIT_IN(story, STORY_MS, STORY_ELECTION_NS,
 		       is_full(story, leader) && is_full(story, other));
-	commit = story_group(story, leader)->raft.commit;
-	STORY_AWAIT(story, story_group(story, leader)->raft.role != RAFT_LEADER);
-	assert_int_equal(story_group(story, leader)->raft.commit, commit);
+	commit = story_group(story, leader)->status->commit;
+	STORY_AWAIT(story, story_group(story, leader)->status->role != QR_ROLE_LEADER);
+	assert_int_equal(story_group(story, leader)->status->commit, commit);
 	/* With a third one there is a quorum, of both full windows and that one. */
 	sim_node_start(&story->world, story_next(story, leader, 2));
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 10 * STORY_ELECTION_NS,
-		       story_group(story, leader)->raft.commit > commit &&
-			       story_group(story, other)->raft.commit > commit);
+		       story_group(story, leader)->status->commit > commit &&
+			       story_group(story, other)->status->commit > commit);
 	story_run_acked(story, 500);
 	story_end(story);
 }

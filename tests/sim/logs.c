@@ -52,11 +52,11 @@ void sim_logs_init(struct sim_world *world)
 	}
 }
 
-struct raft_configuration sim_logs_founders(const struct sim_world *world, qr_group group)
+struct qr_configuration sim_logs_founders(const struct sim_world *world, qr_group group)
 {
 	if (group <= world->plan->group_count)
 		return world->plan->configuration;
-	return (struct raft_configuration){.voters = world->plan->configuration.voters};
+	return (struct qr_configuration){.voters = world->plan->configuration.voters};
 }
 
 static void look_within(struct sim_world *world, struct sim_node *node, qr_ns within_ns)
@@ -178,22 +178,22 @@ bool sim_logs_are_settled(const struct sim_world *world)
 /* ---- rosters ---- */
 
 /** Who is no member waits for a leader to say that it is one. */
-static struct raft_configuration first_configuration(const struct sim_world *world, qr_node node,
-						     qr_group group)
+static struct qr_configuration first_configuration(const struct sim_world *world, qr_node node,
+						   qr_group group)
 {
-	struct raft_configuration founders = sim_logs_founders(world, group);
+	struct qr_configuration founders = sim_logs_founders(world, group);
 
-	if (qr_nodes_has(raft_configuration_members(&founders), node))
+	if (qr_nodes_has(qr_configuration_members(&founders), node))
 		return founders;
-	return (struct raft_configuration){.learners = qr_nodes_of(node)};
+	return (struct qr_configuration){.learners = qr_nodes_of(node)};
 }
 
-static struct raft_election_order election_order(const struct sim_plan *plan, qr_node node,
-						 qr_group group)
+static struct qr_election_order election_order(const struct sim_plan *plan, qr_node node,
+					       qr_group group)
 {
 	if (!plan->ordered_elections)
-		return (struct raft_election_order){0};
-	return (struct raft_election_order){
+		return (struct qr_election_order){0};
+	return (struct qr_election_order){
 		.higher = plan->priorities ? qr_nodes_of(node) - 1 : 0,
 		.equal = plan->priorities ? qr_nodes_of(node) : ~(qr_nodes)0,
 		.rotation = group,

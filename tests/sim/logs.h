@@ -79,7 +79,7 @@ qr_group sim_groups_any(struct sim_world *world, sim_groups groups);
 
 void sim_logs_init(struct sim_world *world);
 /** The members that a log begins with. */
-struct raft_configuration sim_logs_founders(const struct sim_world *world, qr_group group);
+struct qr_configuration sim_logs_founders(const struct sim_world *world, qr_group group);
 /** The fault begins. @return whether a log was made. */
 bool sim_logs_make(struct sim_world *world, const struct sim_fault *fault);
 /** It ends: its log is deleted, if it is still there; with plan.closes_logs after a while. */

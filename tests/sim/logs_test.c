@@ -182,7 +182,7 @@ static void no_stale_node_acknowledges_after_a_confirmed_deletion(void **state)
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_POWER_ALL}, 10 * STORY_MS);
 	story_run(story, 4 * STORY_SECOND);
 	for (qr_node node = 1; node <= 3; node++)
-		assert_true(dp_group_is_closed(replica(story, node)));
+		assert_true(dp_partition_is_closed(replica(story, node)->partition));
 	announce(world);
 	(void)make(story);
 	story_end(story);
@@ -200,7 +200,7 @@ static void a_close_entry_that_is_cut_off_closes_nothing(void **state)
 
 	(void)state;
 	story_heal(story, fault);
-	STORY_AWAIT(story, replica(story, leader)->close_index != 0);
+	STORY_AWAIT(story, replica(story, leader)->partition->close_index != 0);
 	story_run(story, STORY_STEP_NS);
 	world->logs.doomed = 0; /* the daemon dies */
 	story_run(story, 3 * STORY_SECOND);
@@ -211,7 +211,8 @@ static void a_close_entry_that_is_cut_off_closes_nothing(void **state)
 	/* Only the old leader is asked again. */
 	assert_int_equal(dp_close_request(world->nodes[leader].core, replica(story, leader)),
 			 QR_NOT_LEADER);
-	assert_int_equal(dp_format_at(replica(story, leader), UINT64_MAX), STORE_FORMAT_FIRST);
+	assert_int_equal(dp_partition_format(replica(story, leader)->partition, UINT64_MAX),
+			 STORE_FORMAT_FIRST);
 	announce(world);
 	story_end(story);
 }
@@ -250,7 +251,7 @@ static bool close_with_full_followers(uint64_t seed)
 	leader = sim_oracle_leader(world, MADE);
 	story_fill_disks(story, 0xe & ~qr_nodes_of(leader));
 	story_run(story, 3 * STORY_SECOND);
-	is_stranded = replica(story, leader)->raft.commit < replica(story, leader)->raft.last;
+	is_stranded = replica(story, leader)->status->commit < replica(story, leader)->status->last;
 	story_heal(story, fault);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 10 * STORY_SECOND, world->count.logs.confirmed == 1);
 	story_fill_disks(story, 0);
@@ -277,7 +278,7 @@ static void a_node_leaves_for_good(void **state)
 	struct sim_world *world = &story->world;
 
 	(void)state;
-	story->plan.configuration = (struct raft_configuration){.voters = 0xe, .learners = 0x10};
+	story->plan.configuration = (struct qr_configuration){.voters = 0xe, .learners = 0x10};
 	story->plan.restless = true;
 	story_begin(story);
 	assert_int_equal(dp_core_change_members(world->nodes[story_leader(story)].core, 1,

@@ -103,7 +103,8 @@ bool sim_members_change(struct sim_world *world, uint32_t number)
 	}
 	/* Other faults may be left out, and it chooses the same. */
 	qr_prng_init(&prng, fault->amount ^ world->now_ns);
-	change = choose(world, group, &sim_node_group(&world->nodes[leader], group)->raft, &prng);
+	change = choose(world, group, &sim_node_group(&world->nodes[leader], group)->replica->raft,
+			&prng);
 	return qr_nodes_count(change.voters) >= voters_min &&
 	       ask(world, leader, group, &change) == QR_OK;
 }
@@ -127,8 +128,8 @@ static bool drain(struct sim_world *world, qr_group group)
 
 	if (!can_be_asked(world, leader))
 		return false;
-	raft = &sim_node_group(&world->nodes[leader], group)->raft;
-	if ((raft_configuration_members(&raft->configuration) & world->leaving) == 0) {
+	raft = &sim_node_group(&world->nodes[leader], group)->replica->raft;
+	if ((qr_configuration_members(&raft->configuration) & world->leaving) == 0) {
 		return raft_can_change(raft) && is_newest_term(world, group, raft->state.term);
 	}
 	change = (struct dp_change){.known = raft->configuration_index,
@@ -168,10 +169,10 @@ static bool restore(struct sim_world *world, qr_group group)
 	change.learners = sim_all_nodes(world) & ~change.voters;
 	if (!can_be_asked(world, leader))
 		return false;
-	raft = &sim_node_group(&world->nodes[leader], group)->raft;
+	raft = &sim_node_group(&world->nodes[leader], group)->replica->raft;
 	if (raft->configuration.voters == change.voters &&
 	    raft->configuration.learners == change.learners) {
-		return !raft_configuration_is_joint(&raft->configuration) &&
+		return !qr_configuration_is_joint(&raft->configuration) &&
 		       raft->configuration_index <= raft->commit;
 	}
 	/* A voter that is to learn is removed first. */

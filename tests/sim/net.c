@@ -267,7 +267,7 @@ static uint32_t stranger(struct sim_world *world, qr_node node, uint8_t *data)
 		.incarnation = 77,
 		.counter = 1,
 	};
-	struct raft_message vote = {.kind = RAFT_MESSAGE_VOTE, .term = 1000, .index = 1000};
+	struct qr_message vote = {.kind = QR_MESSAGE_VOTE, .term = 1000, .index = 1000};
 	struct qr_writer writer = qr_writer_over(data, SIM_DATAGRAM_MAX);
 
 	vote.log_term = 999;

@@ -3,7 +3,7 @@
  * nothing acknowledged is lost, and everything else that must hold, is checked by the oracle
  * throughout.
  */
-#include "dataplane/node/sessions_table.h"
+#include "dataplane/partition/sessions_table.h"
 #include "tests/sim/story.h"
 
 #include <string.h>
@@ -63,7 +63,7 @@ static void a_follower_far_behind_is_filled_from_the_segments(void **state)
 	story_begin(story);
 	leader = story_leader(story);
 	follower = story_next(story, leader, 1);
-	last = story_group(story, follower)->raft.last;
+	last = story_group(story, follower)->status->last;
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_POWER, .a = follower},
 			  STORY_FOR_EVER);
 	STORY_AWAIT(story, store_log_tail(story_group(story, leader)->log) > 4 * window);
@@ -347,8 +347,8 @@ static void a_crowd_leaves_snapshots_that_fit_the_log(void **state)
 	}
 	open_uncommitted(story, leader, nonce, room + DP_SESSIONS_EXPIRING_MAX);
 	nonce += room + DP_SESSIONS_EXPIRING_MAX;
-	last = story_group(story, leader)->raft.last;
-	while (story_group(story, leader)->applied < last) {
+	last = story_group(story, leader)->status->last;
+	while (story_group(story, leader)->partition->applied < last) {
 		struct qr_span open = open_of(nonce++, buffer);
 
 		sim_net_send(&story->world, (uint8_t)(story->plan.node_count + 1), leader,
@@ -427,11 +427,11 @@ static void a_follower_is_sent_no_more_at_once_than_it_allows(void **state)
 	STORY_AWAIT(story,
 		    store_log_tail(leading->log) > store_log_tail(following->log) + 8 * allowed);
 	story_heal(story, cut);
-	for (uint32_t steps = 0; following->raft.last < leading->raft.last; steps++) {
+	for (uint32_t steps = 0; following->status->last < leading->status->last; steps++) {
 		assert_true(steps < 100000);
 		story_run(story, story->plan.turn_ns);
 		/* An entry takes a block at least. One more may be the timer's. */
-		assert_true(stream->cursor.index - 1 <= following->raft.last + allowed + 1);
+		assert_true(stream->cursor.index - 1 <= following->status->last + allowed + 1);
 	}
 	story_end(story);
 }

@@ -14,7 +14,7 @@
 /** What was seen of a group at the end of the latest turn, to compare the next one with. */
 struct sim_seen {
 	bool running;
-	enum raft_role role;
+	enum qr_role role;
 	qr_term term;
 	qr_node vote;
 	qr_index commit;

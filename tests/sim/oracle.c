@@ -37,7 +37,7 @@ static qr_nodes granters(struct sim_world *world, qr_node node, qr_group number,
 	qr_nodes nodes = 0;
 
 	for (qr_node id = 1; id <= world->plan->node_count; id++) {
-		struct raft_hard_state state = sim_promised_state(world, id, number);
+		struct qr_hard_state state = sim_promised_state(world, id, number);
 
 		/* Or it was lost since: the vote was stable when it was given. */
 		if (state.term > term || (state.term == term && state.vote == node) ||
@@ -48,15 +48,15 @@ static qr_nodes granters(struct sim_world *world, qr_node node, qr_group number,
 }
 
 /** Said here once more: what consensus takes for a voter is what is judged. */
-static bool is_voter(const struct raft_configuration *configuration, qr_node node)
+static bool is_voter(const struct qr_configuration *configuration, qr_node node)
 {
 	return qr_nodes_has(configuration->voters | configuration->voters_outgoing, node);
 }
 
 static void check_mandate(struct sim_world *world, qr_node node, qr_group number, qr_term term)
 {
-	const struct raft_group *raft = &sim_node_group(&world->nodes[node], number)->raft;
-	const struct raft_configuration *configuration = &raft->configuration;
+	const struct raft_group *raft = &sim_node_group(&world->nodes[node], number)->replica->raft;
+	const struct qr_configuration *configuration = &raft->configuration;
 	qr_nodes voted = granters(world, node, number, term);
 
 	if (!is_voter(configuration, node) && !is_voter(&raft->previous.configuration, node)) {
@@ -87,14 +87,14 @@ static void check_complete(struct sim_world *world, qr_node node, qr_group numbe
 			   const struct dp_group *group)
 {
 	const struct sim_log *log = &world->oracle.logs[number];
-	qr_term term = group->raft.state.term;
+	qr_term term = group->status->term;
 	qr_index count = log->count;
 	const struct store_index_entry *last;
 
 	while (count > 0 && log->entries[count - 1].committed_in >= term)
 		count--;
 	last = count == 0 ? NULL : store_index_at(group->log, count);
-	if (group->raft.last < count ||
+	if (group->status->last < count ||
 	    (last != NULL && last->digest != log->entries[count - 1].digest)) {
 		sim_fail(world, 4, "node %u leads group %u in term %lu without committed entry %lu",
 			 node, number, (unsigned long)term, (unsigned long)count);
@@ -105,7 +105,7 @@ static void check_election(struct sim_world *world, qr_node node, qr_group numbe
 			   const struct dp_group *group)
 {
 	struct sim_log *log = &world->oracle.logs[number];
-	qr_term term = group->raft.state.term;
+	qr_term term = group->status->term;
 
 	make_room_for_term(log, term);
 	check_mandate(world, node, number, term);
@@ -121,9 +121,9 @@ static void check_election(struct sim_world *world, qr_node node, qr_group numbe
 
 /** What the media promised before the start is what the node goes on with. */
 static void check_start(struct sim_world *world, qr_node node, qr_group number,
-			const struct raft_hard_state *state)
+			const struct qr_hard_state *state)
 {
-	struct raft_hard_state promised = sim_promised_state(world, node, number);
+	struct qr_hard_state promised = sim_promised_state(world, node, number);
 
 	if (state->term < promised.term ||
 	    (state->term == promised.term && state->vote != promised.vote)) {
@@ -151,7 +151,7 @@ static void check_against_seen(struct sim_world *world, qr_node node, qr_group n
 		sim_fail(world, 7, "the commit index of node %u went from %lu back to %lu", node,
 			 (unsigned long)seen->commit, (unsigned long)raft->commit);
 	}
-	if (raft->role == RAFT_LEADER && seen->role == RAFT_LEADER &&
+	if (raft->role == QR_ROLE_LEADER && seen->role == QR_ROLE_LEADER &&
 	    raft->state.term == seen->term && raft->last < seen->last) {
 		sim_fail(world, 2, "node %u leads and its log went from entry %lu back to %lu",
 			 node, (unsigned long)seen->last, (unsigned long)raft->last);
@@ -171,7 +171,7 @@ static bool was_told_before_it_led(const struct sim_world *world, qr_node node, 
 				   const struct raft_group *raft)
 {
 	const struct sim_seen *seen = &world->nodes[node].seen[number];
-	bool has_led = seen->role == RAFT_LEADER && seen->term == raft->state.term;
+	bool has_led = seen->role == QR_ROLE_LEADER && seen->term == raft->state.term;
 
 	return !has_led && raft->commit <= world->oracle.logs[number].count;
 }
@@ -179,13 +179,13 @@ static bool was_told_before_it_led(const struct sim_world *world, qr_node node, 
 static void check_commit(struct sim_world *world, qr_node node, qr_group number,
 			 const struct dp_group *group)
 {
-	const struct raft_group *raft = &group->raft;
+	const struct raft_group *raft = &group->replica->raft;
 
-	if (group->applied > raft->commit) {
+	if (group->partition->applied > raft->commit) {
 		sim_fail(world, 7, "node %u applied entry %lu, committed is %lu", node,
-			 (unsigned long)group->applied, (unsigned long)raft->commit);
+			 (unsigned long)group->partition->applied, (unsigned long)raft->commit);
 	}
-	if (raft->role == RAFT_LEADER && raft_term_at(raft, raft->commit) != raft->state.term &&
+	if (raft->role == QR_ROLE_LEADER && raft_term_at(raft, raft->commit) != raft->state.term &&
 	    !was_told_before_it_led(world, node, number, raft)) {
 		sim_fail(world, 6,
 			 "node %u leads in term %lu and commits entry %lu of term %lu by counting",
@@ -205,12 +205,12 @@ static void check_held(struct sim_world *world, qr_node node, qr_group number,
 	const struct store_index_entry *at;
 
 	at = seen->held == 0 ? NULL : store_index_at(group->log, seen->held);
-	if (group->raft.last < seen->held ||
+	if (group->status->last < seen->held ||
 	    (at != NULL && at->digest != log->entries[seen->held - 1].digest)) {
 		sim_fail(world, 8, "node %u cuts committed entry %lu of group %u off", node,
 			 (unsigned long)seen->held, number);
 	}
-	while (seen->held < log->count && seen->held < group->raft.last) {
+	while (seen->held < log->count && seen->held < group->status->last) {
 		at = store_index_at(group->log, seen->held + 1);
 		if (at != NULL && at->digest != log->entries[seen->held].digest)
 			break;
@@ -237,7 +237,7 @@ static void look_at_group(struct sim_world *world, qr_node node, qr_group number
 			  const struct dp_group *group)
 {
 	struct sim_seen *seen = &world->nodes[node].seen[number];
-	const struct raft_group *raft = &group->raft;
+	const struct raft_group *raft = &group->replica->raft;
 
 	raft_invariants_check(raft);
 	if (!seen->running) {
@@ -250,7 +250,7 @@ static void look_at_group(struct sim_world *world, qr_node node, qr_group number
 	check_against_seen(world, node, number, raft);
 	if (raft->role != seen->role || raft->state.term != seen->term) {
 		sim_trace(world, SIM_TRACE_ROLE, node, number, raft->role, raft->state.term);
-		if (raft->role == RAFT_LEADER)
+		if (raft->role == QR_ROLE_LEADER)
 			check_election(world, node, number, group);
 	}
 	if (raft->commit != seen->commit)
@@ -331,9 +331,8 @@ qr_term sim_oracle_term(const struct sim_world *world, qr_group number)
 	for (qr_node id = 1; id <= world->plan->node_count; id++) {
 		const struct dp_group *group = sim_node_group(&world->nodes[id], number);
 
-		if (group != NULL && !qr_nodes_has(world->away, id) &&
-		    group->raft.state.term > term)
-			term = group->raft.state.term;
+		if (group != NULL && !qr_nodes_has(world->away, id) && group->status->term > term)
+			term = group->status->term;
 	}
 	return term;
 }
@@ -347,9 +346,9 @@ qr_node sim_oracle_leader(const struct sim_world *world, qr_group number)
 		const struct dp_group *group = sim_node_group(&world->nodes[id], number);
 
 		if (group != NULL && !qr_nodes_has(world->away, id) &&
-		    group->raft.role == RAFT_LEADER && group->raft.state.term > term) {
+		    group->status->role == QR_ROLE_LEADER && group->status->term > term) {
 			leader = id;
-			term = group->raft.state.term;
+			term = group->status->term;
 		}
 	}
 	return leader;
@@ -367,9 +366,9 @@ bool sim_oracle_is_converged(const struct sim_world *world)
 		for (qr_node id = 1; id <= world->node_count; id++) {
 			const struct dp_group *group = sim_node_group(&world->nodes[id], number);
 
-			if (group == NULL || group->raft.last != leading->raft.last ||
-			    group->raft.commit != leading->raft.last ||
-			    group->raft.durable.index != leading->raft.last)
+			if (group == NULL || group->status->last != leading->status->last ||
+			    group->status->commit != leading->status->last ||
+			    group->status->durable != leading->status->last)
 				return false;
 		}
 	}

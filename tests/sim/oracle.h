@@ -68,8 +68,8 @@ struct sim_log {
 	uint32_t session_count;
 	uint32_t session_room;
 	struct sim_session *sessions;
-	struct store_start start;		 /* as agreed in the log */
-	struct raft_configuration configuration; /* the latest */
+	struct store_start start;	       /* as agreed in the log */
+	struct qr_configuration configuration; /* the latest */
 	qr_offset acked_end;   /* one past the last record that somebody was told is durable */
 	bool is_deleted;       /* its deletion was confirmed, */
 	qr_offset deleted_end; /* when it had so many records */
@@ -146,14 +146,14 @@ void sim_history_check(struct sim_world *world);
 /* ---- between the oracle's files ---- */
 
 /** (term, vote) as the device promised it. */
-struct raft_hard_state sim_promised_state(struct sim_world *world, qr_node node, qr_group group);
+struct qr_hard_state sim_promised_state(struct sim_world *world, qr_node node, qr_group group);
 /** NULL: the committed log opens no such session. */
 struct sim_session *sim_find_session(const struct sim_log *log, uint64_t session);
 /** Records that the node gives to somebody are committed there. */
 void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
 		      const struct wire_records *records);
 /** The nodes are a majority of each of the configuration's halves. */
-bool sim_is_quorum(const struct raft_configuration *configuration, qr_nodes nodes);
+bool sim_is_quorum(const struct qr_configuration *configuration, qr_nodes nodes);
 /** Node `node` says that everything up to `commit` is committed. */
 void sim_committed(struct sim_world *world, qr_node node, qr_group number, qr_index commit);
 /**

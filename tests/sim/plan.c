@@ -54,7 +54,7 @@ static void choose_members(struct sim_plan *plan, struct qr_prng *prng)
 
 	plan->node_count = counts[qr_prng_below(prng, sizeof(counts) / sizeof(counts[0]))];
 	all = ((qr_nodes)1 << (plan->node_count + 1)) - 2;
-	plan->configuration = (struct raft_configuration){.voters = all};
+	plan->configuration = (struct qr_configuration){.voters = all};
 	if (plan->node_count < 4 || !one_in(prng, 3))
 		return;
 	if (one_in(prng, 2)) { /* the last one or two learn */

@@ -91,8 +91,8 @@ struct sim_plan {
 	qr_node node_count;
 	uint32_t group_count;  /* logs that are there from the beginning, and stay */
 	uint32_t spare_places; /* of a node, for logs that are made later */
-	struct raft_configuration configuration; /* of every group, at first */
-	bool restless;				 /* members change */
+	struct qr_configuration configuration; /* of every group, at first */
+	bool restless;			       /* members change */
 	qr_ns change_pause_ns; /* the next change is asked for so soon; 0: by another fault */
 	bool few_voters;       /* changes may leave one voter, and so nobody forgets its slots */
 	qr_ns election_timeout_ns;

@@ -2,11 +2,11 @@
 #include "tests/sim/points.h"
 
 #include "consensus/base/assert.h"
-#include "consensus/raft/message.h"
+#include "consensus/contract/message.h"
 #include "consensus/wire/wire.h"
 
-_Static_assert((int)SIM_EFFECT_PRE_VOTE + 1 == (int)RAFT_MESSAGE_PRE_VOTE &&
-		       (int)SIM_EFFECT_RECALL_REPLY + 1 == (int)RAFT_MESSAGE_RECALL_REPLY,
+_Static_assert((int)SIM_EFFECT_PRE_VOTE + 1 == (int)QR_MESSAGE_PRE_VOTE &&
+		       (int)SIM_EFFECT_RECALL_REPLY + 1 == (int)QR_MESSAGE_RECALL_REPLY,
 	       "effects begin with consensus' messages, in their order");
 
 const char *sim_effect_name(enum sim_effect effect)
@@ -63,7 +63,7 @@ enum sim_effect sim_effect_of_datagram(struct qr_span datagram)
 
 	switch (type) {
 	case WIRE_RAFT:
-		return (enum sim_effect)(kind - RAFT_MESSAGE_PRE_VOTE);
+		return (enum sim_effect)(kind - QR_MESSAGE_PRE_VOTE);
 	case WIRE_FRAGMENT:
 		return SIM_EFFECT_FRAGMENT;
 	case WIRE_ACK:

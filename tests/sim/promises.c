@@ -18,7 +18,7 @@ static enum qr_error promised_slot(struct sim_world *world, qr_node node, struct
 				 ret_slot);
 }
 
-struct raft_hard_state sim_promised_state(struct sim_world *world, qr_node node, qr_group group)
+struct qr_hard_state sim_promised_state(struct sim_world *world, qr_node node, qr_group group)
 {
 	struct store_slot chosen = {0};
 
@@ -49,15 +49,15 @@ void sim_oracle_slot(struct sim_world *world, qr_node node, qr_group group, uint
 }
 
 static void check_state_is_stable(struct sim_world *world, qr_node node, qr_group group,
-				  const struct raft_message *message)
+				  const struct qr_message *message)
 {
 	struct sim_seen *seen = &world->nodes[node].seen[group];
-	bool vote = message->kind == RAFT_MESSAGE_VOTE_REPLY && !message->reject;
+	bool vote = message->kind == QR_MESSAGE_VOTE_REPLY && !message->reject;
 	qr_term term = message->term;
-	struct raft_hard_state state;
+	struct qr_hard_state state;
 
 	/* Asks about the term above its own, and so does the grant. */
-	if (message->kind == RAFT_MESSAGE_PRE_VOTE || message->kind == RAFT_MESSAGE_PRE_VOTE_REPLY)
+	if (message->kind == QR_MESSAGE_PRE_VOTE || message->kind == QR_MESSAGE_PRE_VOTE_REPLY)
 		return;
 	if (!vote && term <= seen->stable_term)
 		return;
@@ -85,7 +85,7 @@ static void check_log_is_stable(struct sim_world *world, qr_node node, qr_group 
 	if (seen->checked != 0 && (at == NULL || at->digest != seen->checked_digest))
 		seen->checked = 0;
 	if (seen->checked == 0)
-		seen->checked = sim_node_group(&world->nodes[node], group)->raft.commit;
+		seen->checked = sim_node_group(&world->nodes[node], group)->status->commit;
 	if (index > log->last.index) {
 		sim_fail(world, 8, "node %u acknowledges entry %lu, its log ends at %lu", node,
 			 (unsigned long)index, (unsigned long)log->last.index);
@@ -120,12 +120,12 @@ static void check_ack(struct sim_world *world, qr_node node, qr_node to, qr_grou
 	const struct store_index_entry *here;
 	const struct store_index_entry *there;
 
-	if (leader == NULL || leader->raft.role != RAFT_LEADER ||
-	    leader->raft.state.term != ack->term || follower->raft.state.term != ack->term)
+	if (leader == NULL || leader->status->role != QR_ROLE_LEADER ||
+	    leader->status->term != ack->term || follower->status->term != ack->term)
 		return;
 	here = store_index_at(follower->log, ack->received);
 	there = store_index_at(leader->log, ack->received);
-	if (ack->received > leader->raft.last ||
+	if (ack->received > leader->status->last ||
 	    (here != NULL && there != NULL && here->digest != there->digest)) {
 		sim_fail(world, 3,
 			 "node %u tells its leader %u that it has entry %lu of group %u, and has "
@@ -135,14 +135,13 @@ static void check_ack(struct sim_world *world, qr_node node, qr_node to, qr_grou
 }
 
 static void check_raft(struct sim_world *world, qr_node node, qr_group group,
-		       const struct raft_message *raft)
+		       const struct qr_message *raft)
 {
 	check_state_is_stable(world, node, group, raft);
 	/* Written in this turn, before a newer leader was heard in it: it was so. */
-	if (raft->term < sim_node_group(&world->nodes[node], group)->raft.state.term)
+	if (raft->term < sim_node_group(&world->nodes[node], group)->status->term)
 		return;
-	if ((raft->kind == RAFT_MESSAGE_APPEND_REPLY ||
-	     raft->kind == RAFT_MESSAGE_HEARTBEAT_REPLY) &&
+	if ((raft->kind == QR_MESSAGE_APPEND_REPLY || raft->kind == QR_MESSAGE_HEARTBEAT_REPLY) &&
 	    !raft->reject && raft->index != 0)
 		check_log_is_stable(world, node, group, raft->index);
 }
@@ -168,7 +167,7 @@ void sim_oracle_sent(struct sim_world *world, qr_node node, struct qr_span datag
 	while (wire_next_digest(&messages, &group, &digest) == QR_OK)
 		check_hosted(world, node, group);
 	while (wire_next(&messages, &message) == QR_OK) {
-		struct raft_message raft;
+		struct qr_message raft;
 		struct wire_ack ack;
 
 		check_hosted(world, node, message.group);

@@ -313,9 +313,9 @@ static void mend(struct run *run)
 /* A change that was begun has ended, and who was removed leads no more. */
 static bool is_settled(const struct raft_group *leader)
 {
-	const struct raft_configuration *configuration = &leader->configuration;
+	const struct qr_configuration *configuration = &leader->configuration;
 
-	if (!raft_configuration_is_joint(configuration) &&
+	if (!qr_configuration_is_joint(configuration) &&
 	    qr_nodes_has(configuration->voters, leader->parameters.self))
 		return true;
 	print_error("the change has not ended\n");

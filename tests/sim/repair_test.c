@@ -117,8 +117,8 @@ static void a_leader_repairs_what_it_needs_for_a_follower(void **state)
 		(void)rot_flip(story, leader, block);
 	assert_true(rot_count(story, leader) > 10);
 	story_heal(story, isolated);
-	STORY_AWAIT(story, story_group(story, lags)->raft.last + 5 >=
-				   story_group(story, leader)->raft.commit);
+	STORY_AWAIT(story, story_group(story, lags)->status->last + 5 >=
+				   story_group(story, leader)->status->commit);
 	assert_true(story->world.count.repairs > 0);
 	assert_int_equal(story_leader(story), leader);
 	story_end(story);
@@ -156,13 +156,13 @@ static void a_leader_that_lacks_an_entry_waits_for_who_has_it(void **state)
 	isolated = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = has},
 			       STORY_FOR_EVER);
 	STORY_AWAIT(story, story_group(story, leader)->lost_index ==
-				   story_group(story, lags)->raft.last + 1);
+				   story_group(story, lags)->status->last + 1);
 	lost = story_group(story, leader)->lost_index;
 	story_run(story, 20 * STORY_ELECTION_NS);
-	assert_int_equal(story_group(story, lags)->raft.last, lost - 1);
+	assert_int_equal(story_group(story, lags)->status->last, lost - 1);
 	story_heal(story, isolated);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 2 * STORY_SECOND,
-		       story_group(story, lags)->raft.last > lost);
+		       story_group(story, lags)->status->last > lost);
 	assert_int_equal(story_leader(story), leader);
 	assert_int_equal(sim_oracle_term(&story->world, 1), term);
 	story->world.quiet = false;
@@ -356,7 +356,7 @@ static qr_block first_alone(const struct story *story, qr_node node)
 	qr_block block = 0;
 
 	for (qr_node steps = 1; steps < story->plan.node_count; steps++) {
-		qr_index has = story_group(story, story_next(story, node, steps))->raft.last;
+		qr_index has = story_group(story, story_next(story, node, steps))->status->last;
 
 		last = has > last ? has : last;
 	}

@@ -182,7 +182,7 @@ static void print_group(const struct dp_group *group)
 		printf("  not opened\n");
 		return;
 	}
-	raft = &group->raft;
+	raft = &group->replica->raft;
 	if (group->phase != DP_PHASE_RUNNING) {
 		printf("  %s %s\n", group->phase == DP_PHASE_DAMAGED ? "refused" : "recovering",
 		       qr_error_name(group->damage));

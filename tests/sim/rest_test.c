@@ -43,7 +43,7 @@ static uint64_t terms(const struct story *story)
 	for (qr_group group = 1; group <= GROUPS; group++) {
 		const struct dp_group *here = sim_node_group(&story->world.nodes[1], group);
 
-		sum += here->raft.state.term;
+		sum += here->status->term;
 	}
 	return sum;
 }
@@ -132,7 +132,7 @@ static void a_leader_that_nobody_hears_steps_down_at_rest(void **state)
 
 	(void)state;
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 4 * STORY_ELECTION_NS,
-		       story_group(story, old)->raft.role != RAFT_LEADER);
+		       story_group(story, old)->status->role != QR_ROLE_LEADER);
 	STORY_AWAIT(story, is_led_by_others(story, old));
 	story_heal(story, split);
 	STORY_AWAIT(story, all_rest(story));
@@ -184,10 +184,10 @@ static void who_rests_by_mistake_is_woken(void **state)
 
 	(void)state;
 	dp_rest_end(story->world.nodes[leader].core, group);
-	group->raft.heartbeat_at_ns = UINT64_MAX / 2; /* nor does it send any */
+	group->replica->raft.heartbeat_at_ns = UINT64_MAX / 2; /* nor does it send any */
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 2 * STORY_ELECTION_NS,
 		       !story_group(story, story_next(story, leader, 1))->rests);
-	group->raft.heartbeat_at_ns = 0;
+	group->replica->raft.heartbeat_at_ns = 0;
 	STORY_AWAIT(story, all_rest(story));
 	end(story);
 }

@@ -49,7 +49,7 @@ static bool all_others_lack(const struct story *story, qr_node away, qr_index in
 /** Until nobody has the next entry that the node lacks, and some time longer. */
 static void run_until_it_is_lost(struct story *story, qr_node away)
 {
-	qr_index last = story_group(story, away)->raft.last;
+	qr_index last = story_group(story, away)->status->last;
 
 	run_until_gone(story, log_of(story)->record_count);
 	STORY_AWAIT_IN(story, STORY_STEP_NS, 300 * STORY_SECOND,
@@ -181,13 +181,13 @@ static void a_node_that_was_away_too_long_begins_with_a_snapshot(void **state)
 	(void)state;
 	story_run_acked(story, 300);
 	cut = fall_behind(story, away);
-	assert_true(story_group(story, away)->raft.last < log_of(story)->start.before);
+	assert_true(story_group(story, away)->status->last < log_of(story)->start.before);
 	assert_int_equal(story->world.count.installs, 0);
 	story_heal(story, cut);
 	STORY_AWAIT(story, story->world.count.installs > 0);
 	STORY_AWAIT(story,
 		    sim_node_group(&story->world.nodes[away], 1) != NULL &&
-			    story_group(story, away)->raft.commit + 50 > log_of(story)->count);
+			    story_group(story, away)->status->commit + 50 > log_of(story)->count);
 	story_run_acked(story, 300);
 	story_end(story);
 }
@@ -274,7 +274,7 @@ static void a_new_leader_does_not_repeat_the_trim_of_the_old_one(void **state)
 	old = story_leader(story);
 	group = story_group(story, old);
 	STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
-		       group->trim_index > group->raft.commit);
+		       group->trim_index > group->status->commit);
 	world->quiet = true;
 	for (qr_node step = 1; step <= 2; step++)
 		world->net.cut[story_next(story, old, step)][old] = true;
@@ -380,7 +380,7 @@ static void a_log_stays_until_the_snapshot_is_there(void **state)
 		struct sim_node *node = &story->world.nodes[away];
 		const struct dp_group *group = story_group(story, away);
 		uint32_t cut = fall_behind(story, away);
-		qr_index last = group->raft.last;
+		qr_index last = group->status->last;
 
 		begin_to_fill(story, away, cut);
 		STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
@@ -388,11 +388,11 @@ static void a_log_stays_until_the_snapshot_is_there(void **state)
 		node->disk.lose_writes = 1;
 		STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
 			       group->phase == DP_PHASE_RUNNING);
-		assert_int_equal(group->raft.last, last);
+		assert_int_equal(group->status->last, last);
 		assert_int_equal(story->world.count.installs, 0);
 		STORY_AWAIT(story,
 			    story->world.count.installs > 0 && group->phase == DP_PHASE_RUNNING);
-		assert_false(group->raft.state.amnesia);
+		assert_false(group->status->amnesia);
 		story_run_acked(story, 100);
 		story_end(story);
 	}
@@ -467,13 +467,13 @@ static void a_loser_that_goes_further_than_the_floor_is_filled(void **state)
 		cut = story_fault(story,
 				  (struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1u << away},
 				  STORY_FOR_EVER);
-		STORY_AWAIT(story, story_group(story, away)->raft.role != RAFT_LEADER);
+		STORY_AWAIT(story, story_group(story, away)->status->role != QR_ROLE_LEADER);
 		story->world.quiet = true;
 		story_run(story, 10 * STORY_SECOND);
 		story_heal(story, cut);
-		STORY_AWAIT(story,
-			    sim_node_group(&story->world.nodes[away], 1) != NULL &&
-				    story_group(story, away)->raft.commit == log_of(story)->count);
+		STORY_AWAIT(story, sim_node_group(&story->world.nodes[away], 1) != NULL &&
+					   story_group(story, away)->status->commit ==
+						   log_of(story)->count);
 		story->world.quiet = false;
 		story_end(story);
 	}
@@ -498,7 +498,7 @@ static void a_leader_of_full_followers_takes_nothing(void **state)
 		story_run_acked(story, 20 * seed);
 		story_fill_disks(story, ALL_OF_3 & ~qr_nodes_of(story_leader(story)));
 		story_run(story, 20 * STORY_SECOND);
-		raft = &story_group(story, story_leader(story))->raft;
+		raft = &story_group(story, story_leader(story))->replica->raft;
 		assert_true(raft->commit == raft->last);
 		acked = story->world.count.acked;
 		story_run(story, 10 * STORY_SECOND);
@@ -539,8 +539,8 @@ static uint64_t sent_bytes(const struct story *story)
 
 static bool has_all(const struct story *story, qr_node node)
 {
-	return story_group(story, node)->raft.durable.index ==
-	       story_group(story, story_leader(story))->raft.last;
+	return story_group(story, node)->status->durable ==
+	       story_group(story, story_leader(story))->status->last;
 }
 
 /* Not all at once, and not slower either. */

@@ -258,7 +258,7 @@ static void a_log_may_be_trimmed_while_it_is_read(void **state)
 /** Nobody has what the node lacks any more. */
 static bool is_lost(const struct story *story, qr_node away)
 {
-	qr_index last = story_group(story, away)->raft.last;
+	qr_index last = story_group(story, away)->status->last;
 
 	for (qr_node node = 1; node <= 3; node++) {
 		if (node != away &&

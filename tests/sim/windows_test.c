@@ -21,7 +21,8 @@ static qr_node leader_of(const struct story *story, qr_group group)
 	for (qr_node node = 1; node <= story->plan.node_count; node++) {
 		const struct dp_group *at = sim_node_group(&story->world.nodes[node], group);
 
-		if (at != NULL && at->raft.role == RAFT_LEADER && at->raft.commit == at->raft.last)
+		if (at != NULL && at->status->role == QR_ROLE_LEADER &&
+		    at->status->commit == at->status->last)
 			return node;
 	}
 	return 0;
@@ -178,10 +179,10 @@ static void followers_that_are_filled_at_a_pace_hold_no_commit_up(void **state)
 	story->plan.group_count = GROUPS;
 	story->plan.windows = 1;
 	story->plan.fill_bytes_per_second = 16 << 10;
-	story->plan.configuration = (struct raft_configuration){.voters = 0x6, .learners = 0x38};
+	story->plan.configuration = (struct qr_configuration){.voters = 0x6, .learners = 0x38};
 	story_begin(story);
 	for (qr_group group = 1; group <= GROUPS; group++) {
-		struct raft_event transfer = {.kind = RAFT_EVENT_TRANSFER, .peer = 1};
+		struct qr_event transfer = {.kind = QR_EVENT_TRANSFER, .peer = 1};
 		struct sim_node *other = &story->world.nodes[2];
 
 		STORY_AWAIT(story, leader_of(story, group) != 0);

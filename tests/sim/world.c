@@ -65,7 +65,7 @@ void sim_trace_print(const struct sim_world *world, const struct sim_step *step)
 		       step->a, sim_fault_name((enum sim_fault_kind)step->b), step->host, step->c);
 	} else if (step->kind == SIM_TRACE_ROLE) {
 		printf("%12.3f  %-7s node %u group %" PRIu64 " %s term %" PRIu64 "\n", at_ms, word,
-		       step->host, step->a, raft_role_name((enum raft_role)step->b), step->c);
+		       step->host, step->a, raft_role_name((enum qr_role)step->b), step->c);
 	} else {
 		printf("%12.3f  %-7s host %u  %#" PRIx64 " %" PRIu64 " %" PRIu64 "\n", at_ms, word,
 		       step->host, step->a, step->b, step->c);

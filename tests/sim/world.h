@@ -9,6 +9,7 @@
 #ifndef QR_TEST_SIM_WORLD_H
 #define QR_TEST_SIM_WORLD_H
 
+#include "consensus/raft/raft.h"
 #include "tests/sim/client.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/net.h"

@@ -32,9 +32,9 @@ static const struct ctl_replica *best_replica(const struct ctl_cluster *cluster,
 static qr_nodes members_of(const struct ctl_cluster *cluster,
 			   const struct wire_partition *partition)
 {
-	const struct raft_configuration *members = ctl_cluster_members(cluster, partition->group);
+	const struct qr_configuration *members = ctl_cluster_members(cluster, partition->group);
 
-	return members == NULL ? partition->replicas : raft_configuration_members(members);
+	return members == NULL ? partition->replicas : qr_configuration_members(members);
 }
 
 static const char *durability_text(const struct wire_partition *partition)

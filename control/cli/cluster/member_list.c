@@ -101,7 +101,7 @@ static enum ctl_exit remark(const struct ctl_cluster *cluster, const struct ctl_
 			     name, view->source, (unsigned long long)view->members.index);
 		result = CTL_EXIT_UNHEALTHY;
 	} else if (!view->members.committed ||
-		   raft_configuration_is_joint(&view->members.configuration)) {
+		   qr_configuration_is_joint(&view->members.configuration)) {
 		ctl_complain("%s: a change is under way: list again", name);
 	}
 	free(name);

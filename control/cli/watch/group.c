@@ -51,16 +51,16 @@ static const char *state_of(const struct ctl_cluster *cluster, qr_group group, q
 
 static json_t *group_row(const struct ctl_cluster *cluster, qr_group group)
 {
-	static const struct raft_configuration unknown;
+	static const struct qr_configuration unknown;
 	const struct wire_partition *partition = ctl_cluster_partition(cluster, group);
-	const struct raft_configuration *members = ctl_cluster_members(cluster, group);
+	const struct qr_configuration *members = ctl_cluster_members(cluster, group);
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 	qr_nodes all;
 	uint64_t most = 0;
 	json_t *row;
 
 	members = members != NULL ? members : &unknown;
-	all = raft_configuration_members(members);
+	all = qr_configuration_members(members);
 	for (uint32_t i = 0; leader != NULL && i < leader->group.peer_count; i++) {
 		if (leader->group.peers[i].lag_bytes > most)
 			most = leader->group.peers[i].lag_bytes;

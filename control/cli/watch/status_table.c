@@ -129,7 +129,7 @@ static void print_nodes(const struct ctl_cluster *cluster, FILE *stream, unsigne
 static bool is_followed(qr_node node, const struct ctl_replica *leader)
 {
 	return node != leader->node &&
-	       qr_nodes_has(raft_configuration_members(&leader->group.configuration), node);
+	       qr_nodes_has(qr_configuration_members(&leader->group.configuration), node);
 }
 
 /* A replica; NULL: of a member that does not answer, and that its leader knows of. */
@@ -174,7 +174,7 @@ static qr_nodes away_of(const struct ctl_cluster *cluster, const struct ctl_repl
 
 	if (leader == NULL)
 		return 0;
-	away = raft_configuration_members(&leader->group.configuration);
+	away = qr_configuration_members(&leader->group.configuration);
 	CTL_FOR_REPLICAS (replica, cluster, leader->group.group)
 		away &= ~qr_nodes_of(replica->node);
 	return away;

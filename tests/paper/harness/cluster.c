@@ -16,7 +16,7 @@ static struct cluster *create(qr_node voter_count, qr_node learner_count, uint64
 	assert_non_null(cluster->nodes);
 	cluster->node_count = node_count;
 	cluster->now_ns = 1000000000;
-	cluster->parameters = (struct raft_parameters){
+	cluster->parameters = (struct qr_replica_parameters){
 		.election_timeout_ns = CLUSTER_ELECTION_NS,
 		.heartbeat_interval_ns = CLUSTER_HEARTBEAT_NS,
 		.priority = 100,
@@ -30,11 +30,11 @@ static struct cluster *create(qr_node voter_count, qr_node learner_count, uint64
 		}
 	}
 	for (qr_node node = 1; node <= node_count; node++) {
-		struct raft_configuration *first = &cluster->nodes[node].first;
+		struct qr_configuration *first = &cluster->nodes[node].first;
 
 		*first = cluster->configuration;
 		if (wait && node > voter_count)
-			*first = (struct raft_configuration){.learners = qr_nodes_of(node)};
+			*first = (struct qr_configuration){.learners = qr_nodes_of(node)};
 		cluster_restart(cluster, node);
 	}
 	return cluster;
@@ -108,29 +108,28 @@ static struct cluster_packet take_packet(struct cluster *cluster, uint32_t posit
 	return packet;
 }
 
-static void receive(struct cluster *cluster, const struct raft_message *message,
+static void receive(struct cluster *cluster, const struct qr_message *message,
 		    const struct cluster_entry *content)
 {
-	static struct raft_entry entries[CLUSTER_LOG_MAX];
-	struct raft_message incoming = *message;
-	size_t count = message->kind == RAFT_MESSAGE_APPEND ? message->last - message->index : 0;
+	static struct qr_entry entries[CLUSTER_LOG_MAX];
+	struct qr_message incoming = *message;
+	size_t count = message->kind == QR_MESSAGE_APPEND ? message->last - message->index : 0;
 
 	for (size_t i = 0; i < count; i++) {
 		entries[i] = content[i].entry;
-		if (content[i].entry.kind == RAFT_ENTRY_CONFIGURATION)
+		if (content[i].entry.kind == QR_ENTRY_CONFIGURATION)
 			entries[i].configuration = &content[i].configuration;
 	}
 	incoming.entries = count > 0 ? entries : NULL;
 	memset(&incoming.requires, 0, sizeof(incoming.requires));
 	cluster_step(cluster, message->to,
-		     (struct raft_event){.kind = RAFT_EVENT_MESSAGE, .message = &incoming},
-		     content);
+		     (struct qr_event){.kind = QR_EVENT_MESSAGE, .message = &incoming}, content);
 }
 
 /* As a real node does it: the position comes first, then the entries one by one. */
 static void receive_split(struct cluster *cluster, const struct cluster_packet *packet)
 {
-	struct raft_message piece = packet->message;
+	struct qr_message piece = packet->message;
 
 	piece.last = piece.index;
 	receive(cluster, &piece, NULL);
@@ -177,7 +176,7 @@ static void send_rest(struct cluster *cluster, const struct cluster_packet *piec
 void cluster_deliver_one(struct cluster *cluster, uint32_t position, bool keep, bool split)
 {
 	struct cluster_packet packet;
-	struct raft_message *message = &packet.message;
+	struct qr_message *message = &packet.message;
 	qr_index last;
 
 	assert_true(position < cluster->packet_count);
@@ -187,7 +186,7 @@ void cluster_deliver_one(struct cluster *cluster, uint32_t position, bool keep, 
 	    last - message->index > cluster->piece_entries)
 		message->last = message->index + cluster->piece_entries;
 	if (is_admitted(cluster, &packet)) {
-		if (split && message->kind == RAFT_MESSAGE_APPEND) {
+		if (split && message->kind == QR_MESSAGE_APPEND) {
 			receive_split(cluster, &packet);
 		} else {
 			receive(cluster, message, packet.entries);
@@ -219,13 +218,13 @@ void cluster_deliver(struct cluster *cluster)
 	}
 }
 
-unsigned cluster_under_way(const struct cluster *cluster, enum raft_message_kind kind, qr_node from,
+unsigned cluster_under_way(const struct cluster *cluster, enum qr_message_kind kind, qr_node from,
 			   qr_node to)
 {
 	unsigned count = 0;
 
 	for (uint32_t i = 0; i < cluster->packet_count; i++) {
-		const struct raft_message *message = &cluster->packets[i].message;
+		const struct qr_message *message = &cluster->packets[i].message;
 
 		count += message->kind == kind && (from == 0 || message->from == from) &&
 			 (to == 0 || message->to == to);
@@ -249,12 +248,12 @@ void cluster_heal(struct cluster *cluster)
 /* steps */
 
 static struct cluster_packet packet_of(const struct cluster_node *node,
-				       const struct raft_message *message)
+				       const struct qr_message *message)
 {
 	struct cluster_packet packet = {.message = *message};
 	size_t size;
 
-	if (message->kind != RAFT_MESSAGE_APPEND || message->last == message->index)
+	if (message->kind != QR_MESSAGE_APPEND || message->last == message->index)
 		return packet;
 	size = (message->last - message->index) * sizeof(struct cluster_entry);
 	packet.entries = malloc(size);
@@ -266,7 +265,7 @@ static struct cluster_packet packet_of(const struct cluster_node *node,
 static void emit_messages(struct cluster *cluster, struct cluster_node *self)
 {
 	for (uint32_t i = 0; i < cluster->effects.message_count; i++) {
-		const struct raft_message *message = &cluster->effects.messages[i];
+		const struct qr_message *message = &cluster->effects.messages[i];
 
 		if (cluster_store_satisfies(self, message)) {
 			cluster_send(cluster, packet_of(self, message));
@@ -295,10 +294,10 @@ static void release_held(struct cluster *cluster, struct cluster_node *self)
 }
 
 /* Where the group's new entries come from: those of the message, or what was proposed. */
-static void take_entries(struct cluster *cluster, qr_node node, const struct raft_event *event,
+static void take_entries(struct cluster *cluster, qr_node node, const struct qr_event *event,
 			 const struct cluster_entry *content)
 {
-	const struct raft_effects *effects = &cluster->effects;
+	const struct qr_effects *effects = &cluster->effects;
 	struct cluster_node *self = &cluster->nodes[node];
 
 	assert_true(effects->write_last <= CLUSTER_LOG_MAX);
@@ -306,7 +305,7 @@ static void take_entries(struct cluster *cluster, qr_node node, const struct raf
 	for (qr_index index = effects->write_first; index <= effects->write_last; index++) {
 		struct cluster_entry *entry = &self->log[index];
 
-		if (event->kind == RAFT_EVENT_MESSAGE) {
+		if (event->kind == QR_EVENT_MESSAGE) {
 			*entry = content[index - event->message->index - 1];
 		} else {
 			*entry = *content;
@@ -322,11 +321,11 @@ static void take_entries(struct cluster *cluster, qr_node node, const struct raf
 }
 
 /* One step, its effects carried out in the order that raft.h prescribes, and judged. */
-static void step_once(struct cluster *cluster, qr_node node, const struct raft_event *event,
+static void step_once(struct cluster *cluster, qr_node node, const struct qr_event *event,
 		      const struct cluster_entry *content)
 {
 	struct cluster_node *self = &cluster->nodes[node];
-	struct raft_effects *effects = &cluster->effects;
+	struct qr_effects *effects = &cluster->effects;
 
 	cluster->before = self->raft;
 	raft_step(&self->raft, event, effects);
@@ -354,8 +353,8 @@ static void step_once(struct cluster *cluster, qr_node node, const struct raft_e
 static void propose_content(struct cluster *cluster, qr_node node,
 			    const struct cluster_entry *content)
 {
-	struct raft_event event = {
-		.kind = RAFT_EVENT_PROPOSE,
+	struct qr_event event = {
+		.kind = QR_EVENT_PROPOSE,
 		.now_ns = cluster->now_ns,
 		.propose = {.kind = content->entry.kind, .configuration = &content->configuration},
 	};
@@ -363,8 +362,7 @@ static void propose_content(struct cluster *cluster, qr_node node,
 	step_once(cluster, node, &event, content);
 }
 
-static void propose(struct cluster *cluster, qr_node node, enum raft_entry_kind kind,
-		    uint64_t value)
+static void propose(struct cluster *cluster, qr_node node, enum qr_entry_kind kind, uint64_t value)
 {
 	const struct cluster_entry content = {
 		.entry = {.kind = kind},
@@ -375,10 +373,10 @@ static void propose(struct cluster *cluster, qr_node node, enum raft_entry_kind 
 }
 
 static void propose_value(struct cluster *cluster, qr_node node,
-			  const struct raft_configuration *configuration, uint64_t value)
+			  const struct qr_configuration *configuration, uint64_t value)
 {
 	const struct cluster_entry content = {
-		.entry = {.kind = RAFT_ENTRY_CONFIGURATION},
+		.entry = {.kind = QR_ENTRY_CONFIGURATION},
 		.configuration = *configuration,
 		.value = value,
 	};
@@ -387,7 +385,7 @@ static void propose_value(struct cluster *cluster, qr_node node,
 }
 
 static void propose_configuration(struct cluster *cluster, qr_node node,
-				  const struct raft_configuration *configuration)
+				  const struct qr_configuration *configuration)
 {
 	propose_value(cluster, node, configuration,
 		      configuration->voters << 32 ^ configuration->voters_outgoing << 16 ^
@@ -395,7 +393,7 @@ static void propose_configuration(struct cluster *cluster, qr_node node,
 }
 
 void cluster_propose_configuration(struct cluster *cluster, qr_node node,
-				   const struct raft_configuration *configuration, uint64_t value)
+				   const struct qr_configuration *configuration, uint64_t value)
 {
 	assert_true(raft_can_change(cluster_group(cluster, node)));
 	propose_value(cluster, node, configuration, value);
@@ -405,10 +403,10 @@ void cluster_propose_configuration(struct cluster *cluster, qr_node node,
 bool cluster_change(struct cluster *cluster, qr_node node, qr_nodes voters, qr_nodes learners)
 {
 	struct raft_group *group = cluster_group(cluster, node);
-	struct raft_configuration next;
+	struct qr_configuration next;
 
 	assert_true(raft_can_change(group));
-	if (!raft_configuration_towards(&group->configuration, voters, learners, &next))
+	if (!qr_configuration_towards(&group->configuration, voters, learners, &next))
 		return false;
 	propose_configuration(cluster, node, &next);
 	cluster_settle(cluster, node);
@@ -416,16 +414,16 @@ bool cluster_change(struct cluster *cluster, qr_node node, qr_nodes voters, qr_n
 }
 
 /* A step, and with it the no-op of a new leader, or the end of a joint configuration. */
-void cluster_step(struct cluster *cluster, qr_node node, struct raft_event event,
+void cluster_step(struct cluster *cluster, qr_node node, struct qr_event event,
 		  const struct cluster_entry *content)
 {
 	event.now_ns = cluster->now_ns;
 	step_once(cluster, node, &event, content);
 	if (cluster->effects.wants_noop)
-		propose(cluster, node, RAFT_ENTRY_NOOP, 0);
+		propose(cluster, node, QR_ENTRY_NOOP, 0);
 	if (cluster->effects.wants_leave && !cluster->lingers) {
-		struct raft_configuration left =
-			raft_configuration_left(&cluster_group(cluster, node)->configuration);
+		struct qr_configuration left =
+			qr_configuration_left(&cluster_group(cluster, node)->configuration);
 
 		propose_configuration(cluster, node, &left);
 	}
@@ -440,7 +438,7 @@ void cluster_settle(struct cluster *cluster, qr_node node)
 		cluster_flush_all(cluster, node);
 }
 
-static void drive(struct cluster *cluster, qr_node node, struct raft_event event)
+static void drive(struct cluster *cluster, qr_node node, struct qr_event event)
 {
 	assert_true(cluster->nodes[node].up);
 	cluster_step(cluster, node, event, NULL);
@@ -449,7 +447,7 @@ static void drive(struct cluster *cluster, qr_node node, struct raft_event event
 
 void cluster_tick_with(struct cluster *cluster, qr_node node, uint32_t random)
 {
-	drive(cluster, node, (struct raft_event){.kind = RAFT_EVENT_TICK, .random = random});
+	drive(cluster, node, (struct qr_event){.kind = QR_EVENT_TICK, .random = random});
 }
 
 void cluster_tick(struct cluster *cluster, qr_node node)
@@ -495,7 +493,7 @@ void cluster_elect(struct cluster *cluster, qr_node node)
 {
 	cluster_time_out(cluster, node);
 	cluster_deliver(cluster);
-	assert_int_equal(cluster_group(cluster, node)->role, RAFT_LEADER);
+	assert_int_equal(cluster_group(cluster, node)->role, QR_ROLE_LEADER);
 }
 
 /* The leader of the highest term. */
@@ -506,7 +504,7 @@ qr_node cluster_leader(const struct cluster *cluster)
 	for (qr_node node = 1; node <= cluster->node_count; node++) {
 		const struct raft_group *group = &cluster->nodes[node].raft;
 
-		if (!cluster->nodes[node].up || group->role != RAFT_LEADER)
+		if (!cluster->nodes[node].up || group->role != QR_ROLE_LEADER)
 			continue;
 		if (leader == 0 || group->state.term > cluster->nodes[leader].raft.state.term)
 			leader = node;
@@ -519,7 +517,7 @@ qr_index cluster_propose(struct cluster *cluster, qr_node node, uint64_t value)
 	qr_index index = cluster->nodes[node].raft.last + 1;
 
 	assert_true(raft_can_propose(&cluster->nodes[node].raft));
-	propose(cluster, node, RAFT_ENTRY_DATA, value);
+	propose(cluster, node, QR_ENTRY_DATA, value);
 	cluster_settle(cluster, node);
 	return index;
 }
@@ -528,26 +526,26 @@ void cluster_read(struct cluster *cluster, qr_node node, uint64_t context)
 {
 	assert_true(context < CLUSTER_READS_MAX);
 	cluster->read_floor[context] = cluster->decided_count;
-	drive(cluster, node, (struct raft_event){.kind = RAFT_EVENT_READ, .context = context});
+	drive(cluster, node, (struct qr_event){.kind = QR_EVENT_READ, .context = context});
 }
 
 void cluster_transfer(struct cluster *cluster, qr_node node, qr_node to)
 {
-	drive(cluster, node, (struct raft_event){.kind = RAFT_EVENT_TRANSFER, .peer = to});
+	drive(cluster, node, (struct qr_event){.kind = QR_EVENT_TRANSFER, .peer = to});
 }
 
 void cluster_hint(struct cluster *cluster, qr_node node, qr_node peer)
 {
 	drive(cluster, node,
-	      (struct raft_event){.kind = RAFT_EVENT_PEER_GONE,
-				  .random = (uint32_t)qr_prng_next(&cluster->prng),
-				  .peer = peer});
+	      (struct qr_event){.kind = QR_EVENT_PEER_GONE,
+				.random = (uint32_t)qr_prng_next(&cluster->prng),
+				.peer = peer});
 }
 
 void cluster_fail_storage(struct cluster *cluster, qr_node node)
 {
 	cluster->nodes[node].disk_waits = true;
-	drive(cluster, node, (struct raft_event){.kind = RAFT_EVENT_STORAGE_FAILED});
+	drive(cluster, node, (struct qr_event){.kind = QR_EVENT_STORAGE_FAILED});
 }
 
 bool cluster_has_converged(const struct cluster *cluster)
@@ -557,7 +555,7 @@ bool cluster_has_converged(const struct cluster *cluster)
 	qr_nodes members = ~(qr_nodes)0;
 
 	if (leader != 0)
-		members = raft_configuration_members(&cluster->nodes[leader].raft.configuration);
+		members = qr_configuration_members(&cluster->nodes[leader].raft.configuration);
 
 	for (qr_node node = 1; node <= cluster->node_count; node++) {
 		const struct cluster_node *self = &cluster->nodes[node];

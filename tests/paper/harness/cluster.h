@@ -35,21 +35,21 @@
 
 /** An entry with something in it: `chain` stands for it and everything before it. */
 struct cluster_entry {
-	struct raft_entry entry;
-	struct raft_configuration configuration; /* of a change; the entry's pointer is not kept */
+	struct qr_entry entry;
+	struct qr_configuration configuration; /* of a change; the entry's pointer is not kept */
 	uint64_t value;
 	uint64_t chain;
 };
 
 struct cluster_packet {
-	struct raft_message message;
+	struct qr_message message;
 	struct cluster_entry *entries; /* of the heap; APPEND with a range only */
 	uint32_t life;		       /* of the sender */
 };
 
 struct cluster_write {
 	bool is_state;
-	struct raft_hard_state state;
+	struct qr_hard_state state;
 	qr_index first, last;
 	qr_index valid_last; /* entries above it have been cut off since */
 	uint64_t generation;
@@ -60,15 +60,15 @@ struct cluster_write {
 struct cluster_node {
 	struct raft_group raft;
 	bool up;
-	bool disk_waits;		 /* writes finish only by cluster_flush */
-	bool keeps_commit;		 /* a restart knows what was durable and committed before */
-	struct raft_configuration first; /* what it takes for the group's first configuration */
+	bool disk_waits;	       /* writes finish only by cluster_flush */
+	bool keeps_commit;	       /* a restart knows what was durable and committed before */
+	struct qr_configuration first; /* what it takes for the group's first configuration */
 
 	struct cluster_entry log[CLUSTER_LOG_MAX + 1];
 
 	/* the store: what is on the disk, and what is under way */
 	struct cluster_entry disk[CLUSTER_LOG_MAX + 1];
-	struct raft_hard_state disk_state;
+	struct qr_hard_state disk_state;
 	qr_index durable;
 	uint32_t write_count;
 	struct cluster_write writes[CLUSTER_WRITES_MAX];
@@ -77,7 +77,7 @@ struct cluster_node {
 	struct cluster_packet held[CLUSTER_HELD_MAX];
 
 	uint32_t read_count; /* answers so far, and the newest one */
-	struct raft_read_done read;
+	struct qr_read_done read;
 	qr_node voted[CLUSTER_TERM_MAX];       /* what others have been told */
 	bool emptied;			       /* it lost its disk, and nobody has told it */
 	uint32_t life;			       /* how often it lost its disk */
@@ -85,12 +85,12 @@ struct cluster_node {
 };
 
 struct cluster {
-	struct raft_configuration configuration; /* the first one */
-	bool asks;				 /* who has nothing asks the others first */
-	bool vouched;				 /* an operator says that the cluster is new */
+	struct qr_configuration configuration; /* the first one */
+	bool asks;			       /* who has nothing asks the others first */
+	bool vouched;			       /* an operator says that the cluster is new */
 	bool lingers; /* a joint configuration is left only by cluster_propose_configuration */
 	uint32_t piece_entries; /* of a range, so many arrive at a time; 0: all */
-	struct raft_parameters parameters;
+	struct qr_replica_parameters parameters;
 	qr_node node_count;
 	qr_ns now_ns;
 	struct qr_prng prng;
@@ -108,7 +108,7 @@ struct cluster {
 	qr_index read_floor[CLUSTER_READS_MAX]; /* by context: decided when it was asked for */
 
 	struct raft_group before;
-	struct raft_effects effects;
+	struct qr_effects effects;
 	char trouble[256]; /* what went wrong first; checked by cluster_is_sound */
 };
 
@@ -134,7 +134,7 @@ void cluster_deliver_one(struct cluster *cluster, uint32_t position, bool keep, 
 void cluster_drop_one(struct cluster *cluster, uint32_t position);
 void cluster_drop_all(struct cluster *cluster);
 /** How many packets of this kind are under way from and to (0: anybody). */
-unsigned cluster_under_way(const struct cluster *cluster, enum raft_message_kind kind, qr_node from,
+unsigned cluster_under_way(const struct cluster *cluster, enum qr_message_kind kind, qr_node from,
 			   qr_node to);
 
 /** Both directions. */
@@ -153,10 +153,10 @@ qr_index cluster_propose(struct cluster *cluster, qr_node node, uint64_t value);
 bool cluster_change(struct cluster *cluster, qr_node node, qr_nodes voters, qr_nodes learners);
 /** The same with any configuration that may be proposed now, in an entry of this value. */
 void cluster_propose_configuration(struct cluster *cluster, qr_node node,
-				   const struct raft_configuration *configuration, uint64_t value);
+				   const struct qr_configuration *configuration, uint64_t value);
 /** The newest configuration in the first `last` entries of `log`, or the first one. */
-struct raft_membership cluster_membership(const struct cluster_node *node,
-					  const struct cluster_entry *log, qr_index last);
+struct qr_membership cluster_membership(const struct cluster_node *node,
+					const struct cluster_entry *log, qr_index last);
 /** `context` is below CLUSTER_READS_MAX and used once. */
 void cluster_read(struct cluster *cluster, qr_node node, uint64_t context);
 void cluster_transfer(struct cluster *cluster, qr_node node, qr_node to);

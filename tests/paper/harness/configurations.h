@@ -15,20 +15,20 @@ static inline qr_nodes nodes(const char *digits)
 	return set;
 }
 
-static inline struct raft_configuration plain(const char *voters)
+static inline struct qr_configuration plain(const char *voters)
 {
-	return (struct raft_configuration){.voters = nodes(voters)};
+	return (struct qr_configuration){.voters = nodes(voters)};
 }
 
-static inline struct raft_configuration joint(const char *outgoing, const char *voters)
+static inline struct qr_configuration joint(const char *outgoing, const char *voters)
 {
-	return (struct raft_configuration){
+	return (struct qr_configuration){
 		.voters = nodes(voters),
 		.voters_outgoing = nodes(outgoing),
 	};
 }
 
-static inline void expect(const struct raft_group *group, struct raft_configuration configuration)
+static inline void expect(const struct raft_group *group, struct qr_configuration configuration)
 {
 	assert_int_equal(group->configuration.voters, configuration.voters);
 	assert_int_equal(group->configuration.voters_outgoing, configuration.voters_outgoing);

@@ -48,7 +48,7 @@ void cluster_judge_role(struct cluster *cluster, qr_node node)
 	qr_term term = self->raft.state.term;
 
 	assert_true(term < CLUSTER_TERM_MAX);
-	if (self->raft.role != RAFT_LEADER)
+	if (self->raft.role != QR_ROLE_LEADER)
 		return;
 	if (cluster->leader_of[term] != 0 && cluster->leader_of[term] != node) {
 		cluster_trouble(cluster, "election safety: %u and %u lead term %ju",
@@ -84,7 +84,7 @@ static void judge_durability(struct cluster *cluster, qr_node leader,
 			     const struct cluster_entry *entry)
 {
 	const struct cluster_node *self = &cluster->nodes[leader];
-	struct raft_membership force = cluster_membership(self, self->log, self->raft.last);
+	struct qr_membership force = cluster_membership(self, self->log, self->raft.last);
 	qr_nodes holders = 0;
 
 	for (qr_node node = 1; node <= cluster->node_count; node++) {
@@ -96,7 +96,7 @@ static void judge_durability(struct cluster *cluster, qr_node leader,
 			    : same(&other->disk[index], entry))
 			holders |= qr_nodes_of(node);
 	}
-	if (!raft_configuration_has_quorum(&force.configuration, holders)) {
+	if (!qr_configuration_has_quorum(&force.configuration, holders)) {
 		cluster_trouble(cluster, "durability: index %ju is decided but not on a quorum",
 				(uintmax_t)entry->entry.index);
 	}
@@ -116,7 +116,7 @@ void cluster_judge_commit(struct cluster *cluster, qr_node node, qr_index from, 
 			}
 			continue;
 		}
-		if (self->raft.role != RAFT_LEADER) {
+		if (self->raft.role != QR_ROLE_LEADER) {
 			cluster_trouble(cluster, "node %u committed %ju before any leader", node,
 					(uintmax_t)index);
 		}
@@ -144,7 +144,7 @@ static void judge_vote(struct cluster *cluster, qr_node node, qr_term term, qr_n
 }
 
 /* A linearizable read sees everything that was decided anywhere before it was asked for. */
-void cluster_judge_read(struct cluster *cluster, qr_node node, const struct raft_read_done *read)
+void cluster_judge_read(struct cluster *cluster, qr_node node, const struct qr_read_done *read)
 {
 	assert_true(read->context < CLUSTER_READS_MAX);
 	if (!read->failed && read->index < cluster->read_floor[read->context]) {
@@ -155,16 +155,16 @@ void cluster_judge_read(struct cluster *cluster, qr_node node, const struct raft
 }
 
 /* A promise that leaves a node must already be kept by its disk. */
-void cluster_judge_departure(struct cluster *cluster, const struct raft_message *message)
+void cluster_judge_departure(struct cluster *cluster, const struct qr_message *message)
 {
 	const struct cluster_node *self = &cluster->nodes[message->from];
 
-	if (message->kind == RAFT_MESSAGE_VOTE)
+	if (message->kind == QR_MESSAGE_VOTE)
 		judge_vote(cluster, message->from, message->term, message->from);
-	if (message->kind == RAFT_MESSAGE_VOTE_REPLY && !message->reject)
+	if (message->kind == QR_MESSAGE_VOTE_REPLY && !message->reject)
 		judge_vote(cluster, message->from, message->term, message->to);
-	if ((message->kind == RAFT_MESSAGE_APPEND_REPLY && !message->reject) ||
-	    message->kind == RAFT_MESSAGE_HEARTBEAT_REPLY) {
+	if ((message->kind == QR_MESSAGE_APPEND_REPLY && !message->reject) ||
+	    message->kind == QR_MESSAGE_HEARTBEAT_REPLY) {
 		qr_index index = message->index;
 
 		if (index > 0 &&

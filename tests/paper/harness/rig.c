@@ -8,11 +8,11 @@ static qr_term term_of(char digit)
 	return (qr_term)(digit - '0');
 }
 
-void rig_restart(struct rig *rig, struct raft_hard_state state, const char *log, qr_index commit)
+void rig_restart(struct rig *rig, struct qr_hard_state state, const char *log, qr_index commit)
 {
-	struct raft_term_run runs[64];
+	struct qr_term_run runs[64];
 	uint32_t run_count = 0;
-	struct raft_recovered recovered = {
+	struct qr_recovered recovered = {
 		.membership.configuration = rig->configuration,
 		.previous.configuration = rig->configuration,
 		.state = state,
@@ -22,7 +22,7 @@ void rig_restart(struct rig *rig, struct raft_hard_state state, const char *log,
 
 	for (size_t i = 0; log[i] != '\0'; i++) {
 		if (i == 0 || log[i] != log[i - 1])
-			runs[run_count++] = (struct raft_term_run){i + 1, term_of(log[i])};
+			runs[run_count++] = (struct qr_term_run){i + 1, term_of(log[i])};
 	}
 	raft_init(&rig->group, &rig->parameters, &recovered, runs, run_count,
 		  rig->group.now_ns + 1000);
@@ -32,7 +32,7 @@ void rig_restart(struct rig *rig, struct raft_hard_state state, const char *log,
 void rig_start(struct rig *rig, qr_node voters, qr_term term, const char *log)
 {
 	memset(rig, 0, sizeof(*rig));
-	rig->parameters = (struct raft_parameters){
+	rig->parameters = (struct qr_replica_parameters){
 		.self = 1,
 		.election_timeout_ns = RIG_ELECTION_NS,
 		.heartbeat_interval_ns = RIG_HEARTBEAT_NS,
@@ -40,10 +40,10 @@ void rig_start(struct rig *rig, qr_node voters, qr_term term, const char *log)
 	};
 	for (qr_node node = 1; node <= voters; node++)
 		rig->configuration.voters |= qr_nodes_of(node);
-	rig_restart(rig, (struct raft_hard_state){.term = term, .generation = 1}, log, 0);
+	rig_restart(rig, (struct qr_hard_state){.term = term, .generation = 1}, log, 0);
 }
 
-void rig_step(struct rig *rig, struct raft_event event)
+void rig_step(struct rig *rig, struct qr_event event)
 {
 	if (event.now_ns == 0)
 		event.now_ns = rig->group.now_ns;
@@ -53,16 +53,16 @@ void rig_step(struct rig *rig, struct raft_event event)
 	raft_invariants_check_step(&rig->before, &rig->group);
 }
 
-void rig_receive(struct rig *rig, struct raft_message message)
+void rig_receive(struct rig *rig, struct qr_message message)
 {
 	message.to = message.to == 0 ? 1 : message.to;
-	rig_step(rig, (struct raft_event){.kind = RAFT_EVENT_MESSAGE, .message = &message});
+	rig_step(rig, (struct qr_event){.kind = QR_EVENT_MESSAGE, .message = &message});
 }
 
 void rig_tick_after(struct rig *rig, qr_ns elapsed_ns)
 {
-	rig_step(rig, (struct raft_event){
-			      .kind = RAFT_EVENT_TICK,
+	rig_step(rig, (struct qr_event){
+			      .kind = QR_EVENT_TICK,
 			      .now_ns = rig->group.now_ns + elapsed_ns,
 		      });
 }
@@ -76,16 +76,16 @@ void rig_run_for(struct rig *rig, qr_ns elapsed_ns)
 
 void rig_propose(struct rig *rig)
 {
-	rig_step(rig, (struct raft_event){
-			      .kind = RAFT_EVENT_PROPOSE,
-			      .propose = {.kind = RAFT_ENTRY_DATA},
+	rig_step(rig, (struct qr_event){
+			      .kind = QR_EVENT_PROPOSE,
+			      .propose = {.kind = QR_ENTRY_DATA},
 		      });
 }
 
 void rig_durable(struct rig *rig, qr_index index)
 {
-	rig_step(rig, (struct raft_event){
-			      .kind = RAFT_EVENT_ENTRIES_DURABLE,
+	rig_step(rig, (struct qr_event){
+			      .kind = QR_EVENT_ENTRIES_DURABLE,
 			      .position = {index, raft_term_at(&rig->group, index),
 					   rig->group.generation},
 		      });
@@ -93,8 +93,8 @@ void rig_durable(struct rig *rig, qr_index index)
 
 void rig_state_durable(struct rig *rig)
 {
-	rig_step(rig, (struct raft_event){
-			      .kind = RAFT_EVENT_STATE_DURABLE,
+	rig_step(rig, (struct qr_event){
+			      .kind = QR_EVENT_STATE_DURABLE,
 			      .state_generation = rig->group.state.generation,
 		      });
 }
@@ -106,14 +106,14 @@ void rig_append(struct rig *rig, qr_node from, qr_term term, qr_index prev, qr_t
 	size_t count = strlen(entries);
 
 	for (size_t i = 0; i < count; i++) {
-		rig->entries[i] = (struct raft_entry){
+		rig->entries[i] = (struct qr_entry){
 			.index = prev + 1 + i,
 			.term = term_of(entries[i]),
-			.kind = RAFT_ENTRY_DATA,
+			.kind = QR_ENTRY_DATA,
 		};
 	}
-	rig_receive(rig, (struct raft_message){
-				 .kind = RAFT_MESSAGE_APPEND,
+	rig_receive(rig, (struct qr_message){
+				 .kind = QR_MESSAGE_APPEND,
 				 .from = from,
 				 .term = term,
 				 .index = prev,
@@ -127,44 +127,44 @@ void rig_append(struct rig *rig, qr_node from, qr_term term, qr_index prev, qr_t
 
 void rig_time_out(struct rig *rig)
 {
-	rig_step(rig, (struct raft_event){
-			      .kind = RAFT_EVENT_TICK,
+	rig_step(rig, (struct qr_event){
+			      .kind = QR_EVENT_TICK,
 			      .now_ns = rig->group.election_at_ns,
 		      });
 }
 
-static void grant(struct rig *rig, enum raft_message_kind kind, qr_term term)
+static void grant(struct rig *rig, enum qr_message_kind kind, qr_term term)
 {
 	qr_node last = (qr_node)(1 + qr_nodes_count(rig->configuration.voters) / 2);
 
 	for (qr_node node = 2; node <= last; node++)
-		rig_receive(rig, (struct raft_message){.kind = kind, .from = node, .term = term});
+		rig_receive(rig, (struct qr_message){.kind = kind, .from = node, .term = term});
 }
 
 void rig_stand(struct rig *rig)
 {
 	rig_time_out(rig);
-	grant(rig, RAFT_MESSAGE_PRE_VOTE_REPLY, rig->group.state.term + 1);
-	assert_int_equal(rig->group.role, RAFT_CANDIDATE);
+	grant(rig, QR_MESSAGE_PRE_VOTE_REPLY, rig->group.state.term + 1);
+	assert_int_equal(rig->group.role, QR_ROLE_CANDIDATE);
 	rig_state_durable(rig);
 }
 
 void rig_lead(struct rig *rig)
 {
 	rig_stand(rig);
-	grant(rig, RAFT_MESSAGE_VOTE_REPLY, rig->group.state.term);
-	assert_int_equal(rig->group.role, RAFT_LEADER);
+	grant(rig, QR_MESSAGE_VOTE_REPLY, rig->group.state.term);
+	assert_int_equal(rig->group.role, QR_ROLE_LEADER);
 	assert_true(rig->effects.wants_noop || qr_nodes_count(rig->configuration.voters) == 1);
-	rig_step(rig, (struct raft_event){
-			      .kind = RAFT_EVENT_PROPOSE,
-			      .propose = {.kind = RAFT_ENTRY_NOOP},
+	rig_step(rig, (struct qr_event){
+			      .kind = QR_EVENT_PROPOSE,
+			      .propose = {.kind = QR_ENTRY_NOOP},
 		      });
 }
 
 void rig_acknowledge(struct rig *rig, qr_node from, qr_index index)
 {
-	rig_receive(rig, (struct raft_message){
-				 .kind = RAFT_MESSAGE_APPEND_REPLY,
+	rig_receive(rig, (struct qr_message){
+				 .kind = QR_MESSAGE_APPEND_REPLY,
 				 .from = from,
 				 .term = rig->group.state.term,
 				 .index = index,
@@ -172,7 +172,7 @@ void rig_acknowledge(struct rig *rig, qr_node from, qr_index index)
 			 });
 }
 
-unsigned rig_count(const struct rig *rig, enum raft_message_kind kind)
+unsigned rig_count(const struct rig *rig, enum qr_message_kind kind)
 {
 	unsigned count = 0;
 
@@ -181,7 +181,7 @@ unsigned rig_count(const struct rig *rig, enum raft_message_kind kind)
 	return count;
 }
 
-bool rig_has_sent(const struct rig *rig, enum raft_message_kind kind, qr_node to)
+bool rig_has_sent(const struct rig *rig, enum qr_message_kind kind, qr_node to)
 {
 	for (uint32_t i = 0; i < rig->effects.message_count; i++) {
 		if (rig->effects.messages[i].kind == kind && rig->effects.messages[i].to == to)
@@ -190,12 +190,12 @@ bool rig_has_sent(const struct rig *rig, enum raft_message_kind kind, qr_node to
 	return false;
 }
 
-const struct raft_message *rig_sent(const struct rig *rig, enum raft_message_kind kind, qr_node to)
+const struct qr_message *rig_sent(const struct rig *rig, enum qr_message_kind kind, qr_node to)
 {
-	const struct raft_message *found = NULL;
+	const struct qr_message *found = NULL;
 
 	for (uint32_t i = 0; i < rig->effects.message_count; i++) {
-		const struct raft_message *message = &rig->effects.messages[i];
+		const struct qr_message *message = &rig->effects.messages[i];
 
 		if (message->kind != kind || message->to != to)
 			continue;

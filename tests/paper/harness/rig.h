@@ -15,21 +15,21 @@
 #define RIG_HEARTBEAT_NS 10000000u
 
 struct rig {
-	struct raft_parameters parameters;
-	struct raft_configuration configuration;
+	struct qr_replica_parameters parameters;
+	struct qr_configuration configuration;
 	struct raft_group group;
 	struct raft_group before;
-	struct raft_effects effects; /* of the newest step */
-	struct raft_entry entries[256];
+	struct qr_effects effects; /* of the newest step */
+	struct qr_entry entries[256];
 };
 
 /** Voters 1..`voters`; node 1 starts in `term`, having voted for nobody, with this durable log. */
 void rig_start(struct rig *rig, qr_node voters, qr_term term, const char *log);
 /** The same with the parameters and the configuration that were set in the rig before. */
-void rig_restart(struct rig *rig, struct raft_hard_state state, const char *log, qr_index commit);
+void rig_restart(struct rig *rig, struct qr_hard_state state, const char *log, qr_index commit);
 
-void rig_step(struct rig *rig, struct raft_event event);
-void rig_receive(struct rig *rig, struct raft_message message);
+void rig_step(struct rig *rig, struct qr_event event);
+void rig_receive(struct rig *rig, struct qr_message message);
 /** Time passes, then a tick. */
 void rig_tick_after(struct rig *rig, qr_ns elapsed_ns);
 /** Ticks until nothing is left of the time, every half heartbeat. */
@@ -55,10 +55,10 @@ void rig_lead(struct rig *rig);
 void rig_acknowledge(struct rig *rig, qr_node from, qr_index index);
 
 /** How many messages of this kind the newest step sent (to anybody; to `to`). */
-unsigned rig_count(const struct rig *rig, enum raft_message_kind kind);
-bool rig_has_sent(const struct rig *rig, enum raft_message_kind kind, qr_node to);
+unsigned rig_count(const struct rig *rig, enum qr_message_kind kind);
+bool rig_has_sent(const struct rig *rig, enum qr_message_kind kind, qr_node to);
 /** The one message of this kind to `to`; fails the test if there is none. */
-const struct raft_message *rig_sent(const struct rig *rig, enum raft_message_kind kind, qr_node to);
+const struct qr_message *rig_sent(const struct rig *rig, enum qr_message_kind kind, qr_node to);
 /** Fails unless the group's log has exactly these terms. */
 void rig_expect_log(const struct rig *rig, const char *log);
 

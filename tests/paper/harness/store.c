@@ -36,7 +36,7 @@ static struct cluster_write *new_write(struct cluster_node *node)
 	return &node->writes[node->write_count++];
 }
 
-void cluster_store_write_state(struct cluster_node *node, const struct raft_hard_state *state)
+void cluster_store_write_state(struct cluster_node *node, const struct qr_hard_state *state)
 {
 	*new_write(node) = (struct cluster_write){.is_state = true, .state = *state};
 }
@@ -79,11 +79,11 @@ static void forget_write(struct cluster_node *node)
 	memmove(&node->writes[0], &node->writes[1], node->write_count * sizeof(node->writes[0]));
 }
 
-static void tell_durable(struct cluster *cluster, qr_node node, struct raft_position position)
+static void tell_durable(struct cluster *cluster, qr_node node, struct qr_position position)
 {
 	cluster_step(cluster, node,
-		     (struct raft_event){
-			     .kind = RAFT_EVENT_ENTRIES_DURABLE,
+		     (struct qr_event){
+			     .kind = QR_EVENT_ENTRIES_DURABLE,
 			     .position = position,
 		     },
 		     NULL);
@@ -98,20 +98,20 @@ static void finish_oldest(struct cluster *cluster, qr_node node)
 	forget_write(self);
 	if (write.is_state) {
 		cluster_step(cluster, node,
-			     (struct raft_event){
-				     .kind = RAFT_EVENT_STATE_DURABLE,
+			     (struct qr_event){
+				     .kind = QR_EVENT_STATE_DURABLE,
 				     .state_generation = write.state.generation,
 			     },
 			     NULL);
 		return;
 	}
 	tell_durable(cluster, node,
-		     (struct raft_position){write.last, write.last_term, write.generation});
+		     (struct qr_position){write.last, write.last_term, write.generation});
 	if (write.generation != self->raft.generation && self->durable > 0) {
 		tell_durable(cluster, node,
-			     (struct raft_position){self->durable,
-						    self->log[self->durable].entry.term,
-						    self->raft.generation});
+			     (struct qr_position){self->durable,
+						  self->log[self->durable].entry.term,
+						  self->raft.generation});
 	}
 }
 
@@ -130,7 +130,7 @@ void cluster_flush_all(struct cluster *cluster, qr_node node)
 		cluster_flush(cluster, node, 1);
 }
 
-bool cluster_store_satisfies(const struct cluster_node *node, const struct raft_message *message)
+bool cluster_store_satisfies(const struct cluster_node *node, const struct qr_message *message)
 {
 	if (message->requires.state_generation > node->disk_state.generation)
 		return false;
@@ -140,7 +140,7 @@ bool cluster_store_satisfies(const struct cluster_node *node, const struct raft_
 	       message->requires.position.index <= node->durable;
 }
 
-bool cluster_store_is_outdated(const struct cluster_node *node, const struct raft_message *message)
+bool cluster_store_is_outdated(const struct cluster_node *node, const struct qr_message *message)
 {
 	return message->requires.position.index != 0 &&
 	       message->requires.position.generation < node->raft.generation;
@@ -181,7 +181,7 @@ qr_index cluster_stored_last(const struct cluster *cluster, qr_node node)
 }
 
 /* The log becomes what is on the disk, and nothing else remains there. */
-static void recover_log(struct cluster_node *node, qr_index last, struct raft_term_run *runs,
+static void recover_log(struct cluster_node *node, qr_index last, struct qr_term_run *runs,
 			uint32_t *ret_run_count)
 {
 	uint32_t run_count = 0;
@@ -190,26 +190,26 @@ static void recover_log(struct cluster_node *node, qr_index last, struct raft_te
 		qr_term term = node->disk[index].entry.term;
 
 		if (run_count == 0 || runs[run_count - 1].term != term)
-			runs[run_count++] = (struct raft_term_run){index, term};
+			runs[run_count++] = (struct qr_term_run){index, term};
 	}
 	memset(&node->disk[last + 1], 0, (CLUSTER_LOG_MAX - last) * sizeof(node->disk[0]));
 	memcpy(node->log, node->disk, sizeof(node->log));
 	*ret_run_count = run_count;
 }
 
-struct raft_membership cluster_membership(const struct cluster_node *node,
-					  const struct cluster_entry *log, qr_index last)
+struct qr_membership cluster_membership(const struct cluster_node *node,
+					const struct cluster_entry *log, qr_index last)
 {
-	while (last > 0 && log[last].entry.kind != RAFT_ENTRY_CONFIGURATION)
+	while (last > 0 && log[last].entry.kind != QR_ENTRY_CONFIGURATION)
 		last--;
-	return (struct raft_membership){
+	return (struct qr_membership){
 		.index = last,
 		.configuration = last == 0 ? node->first : log[last].configuration,
 	};
 }
 
 /* The newest and the one before it. */
-static void recover_membership(const struct cluster_node *node, struct raft_recovered *recovered)
+static void recover_membership(const struct cluster_node *node, struct qr_recovered *recovered)
 {
 	recovered->membership = cluster_membership(node, node->log, recovered->last);
 	recovered->previous = recovered->membership;
@@ -221,10 +221,10 @@ static void recover_membership(const struct cluster_node *node, struct raft_reco
 
 void cluster_restart(struct cluster *cluster, qr_node node)
 {
-	static struct raft_term_run runs[CLUSTER_LOG_MAX];
+	static struct qr_term_run runs[CLUSTER_LOG_MAX];
 	struct cluster_node *self = &cluster->nodes[node];
-	struct raft_parameters parameters = cluster->parameters;
-	struct raft_recovered recovered = {
+	struct qr_replica_parameters parameters = cluster->parameters;
+	struct qr_recovered recovered = {
 		.state = self->disk_state,
 	};
 	qr_index durable = self->durable;
@@ -270,7 +270,7 @@ void cluster_empty(struct cluster *cluster, qr_node node)
 	struct cluster_node *self = &cluster->nodes[node];
 
 	cluster_forget(cluster, node);
-	self->disk_state = (struct raft_hard_state){0};
+	self->disk_state = (struct qr_hard_state){0};
 	self->emptied = true;
 }
 
@@ -284,7 +284,7 @@ void cluster_forget(struct cluster *cluster, qr_node node)
 	struct cluster_node *self = &cluster->nodes[node];
 
 	lose_disk(self, 0);
-	self->disk_state = (struct raft_hard_state){.amnesia = true};
+	self->disk_state = (struct qr_hard_state){.amnesia = true};
 	/* A candidate that has forgotten its candidacy stands for nothing: nobody leads by that
 	 * vote. */
 	for (qr_term term = 0; term < CLUSTER_TERM_MAX; term++) {
@@ -302,7 +302,7 @@ void cluster_preload(struct cluster *cluster, qr_node node, qr_index last)
 	assert_int_equal(self->durable, 0);
 	for (qr_index index = 1; index <= last; index++) {
 		struct cluster_entry entry = {
-			.entry = {.index = index, .term = 1, .kind = RAFT_ENTRY_DATA},
+			.entry = {.index = index, .term = 1, .kind = QR_ENTRY_DATA},
 			.chain = cluster_chain(self->disk[index - 1].chain, 1, 0),
 		};
 

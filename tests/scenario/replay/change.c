@@ -121,7 +121,7 @@ static void write_nodes(FILE *out, const char *label, qr_nodes nodes)
 }
 
 void world_write_configuration(char *text, size_t size,
-			       const struct raft_configuration *configuration, bool auto_leave)
+			       const struct qr_configuration *configuration, bool auto_leave)
 {
 	FILE *out = fmemopen(text, size, "w");
 
@@ -153,16 +153,16 @@ static bool is_joint_there(enum world_kind kind)
 void world_describe(const struct world *world, qr_node node, char *text, size_t size)
 {
 	const struct cluster_node *self = &world->cluster->nodes[node];
-	struct raft_membership decided = cluster_membership(self, self->log, self->raft.commit);
-	struct raft_configuration *configuration = &decided.configuration;
+	struct qr_membership decided = cluster_membership(self, self->log, self->raft.commit);
+	struct qr_configuration *configuration = &decided.configuration;
 	enum world_kind kind = kind_at(world, node, decided.index);
 
 	if (!is_joint_there(kind)) {
 		configuration->voters_outgoing = 0;
-	} else if (!raft_configuration_is_joint(configuration)) {
+	} else if (!qr_configuration_is_joint(configuration)) {
 		configuration->voters_outgoing = configuration->voters;
 	}
-	if (raft_configuration_is_waiting(configuration))
+	if (qr_configuration_is_waiting(configuration))
 		configuration->learners = 0;
 	world_write_configuration(text, size, configuration, kind == WORLD_AUTO);
 }
@@ -189,8 +189,8 @@ enum world_kind world_change_kind(const char *operations, bool first_version,
 }
 
 /* What the core makes of the entry, `EntryConfChangeV2 v1 l2 r3`; false: it cannot. */
-static bool make(struct world *world, const struct raft_configuration *from, const char *text,
-		 struct raft_configuration *next)
+static bool make(struct world *world, const struct qr_configuration *from, const char *text,
+		 struct qr_configuration *next)
 {
 	qr_nodes voters = from->voters;
 	qr_nodes learners = from->learners;
@@ -202,7 +202,7 @@ static bool make(struct world *world, const struct raft_configuration *from, con
 		return false;
 	} else if ((learners & from->voters) != 0) {
 		world->beyond = "a voter that becomes a learner: it has to be removed before";
-	} else if (!raft_configuration_towards(from, voters, learners, next)) {
+	} else if (!qr_configuration_towards(from, voters, learners, next)) {
 		world->beyond = "a configuration that the core cannot hold";
 	}
 	return world->beyond == NULL;
@@ -210,18 +210,17 @@ static bool make(struct world *world, const struct raft_configuration *from, con
 
 static void leave(struct world *world, qr_node node, uint64_t value)
 {
-	struct raft_configuration next = world_group_of(world, node)->configuration;
+	struct qr_configuration next = world_group_of(world, node)->configuration;
 
-	if (raft_configuration_is_joint(&next))
-		next = raft_configuration_left(&next);
+	if (qr_configuration_is_joint(&next))
+		next = qr_configuration_left(&next);
 	cluster_propose_configuration(world->cluster, node, &next, value);
 }
 
 /* Of the only voter everything that it wrote is decided, and nobody waits for it. */
 static void finish_alone(struct world *world, qr_node node)
 {
-	const struct raft_configuration *configuration =
-		&world_group_of(world, node)->configuration;
+	const struct qr_configuration *configuration = &world_group_of(world, node)->configuration;
 	const struct cluster_node *self = &world->cluster->nodes[node];
 
 	if (configuration->voters != qr_nodes_of(node) || configuration->voters_outgoing != 0)
@@ -237,7 +236,7 @@ bool world_change(struct world *world, qr_node node, uint64_t value)
 	const struct world_content *content = &world->contents[value];
 	bool leaves = content->kind == WORLD_LEAVE;
 	bool joint;
-	struct raft_configuration next;
+	struct qr_configuration next;
 
 	finish_alone(world, node);
 	if (!raft_can_propose(group))
@@ -262,7 +261,7 @@ bool world_has_to_leave(const struct world *world, qr_node node)
 	enum world_kind kind = kind_at(world, node, group->configuration_index);
 
 	return raft_can_change(group) && kind != WORLD_EXPLICIT &&
-	       (kind == WORLD_AUTO || raft_configuration_is_joint(&group->configuration));
+	       (kind == WORLD_AUTO || qr_configuration_is_joint(&group->configuration));
 }
 
 void world_leave(struct world *world, qr_node node)

@@ -1,6 +1,6 @@
 /*
  * How a configuration follows from the one before it: etcd's package confchange, asked of
- * consensus/raft/configuration.h.
+ * consensus/base/configuration.h.
  *
  * etcd has changes that are simple and changes that are joint. Here every change of voters is
  * joint, and a simple one is entered and left at once. A voter that is to learn is removed first,
@@ -29,13 +29,13 @@ bool changer_knows(const char *command)
 /* NULL, or why not, in etcd's words where it has any. */
 static const char *leave(struct changer *changer)
 {
-	struct raft_configuration left;
+	struct qr_configuration left;
 
-	if (!raft_configuration_is_joint(&changer->configuration))
+	if (!qr_configuration_is_joint(&changer->configuration))
 		return "can't leave a non-joint config";
-	left = raft_configuration_left(&changer->configuration);
-	if (!raft_configuration_towards(&left, left.voters, left.learners | changer->demoted,
-					&changer->configuration))
+	left = qr_configuration_left(&changer->configuration);
+	if (!qr_configuration_towards(&left, left.voters, left.learners | changer->demoted,
+				      &changer->configuration))
 		return "more members than the core holds";
 	changer->demoted = 0;
 	return NULL;
@@ -43,19 +43,19 @@ static const char *leave(struct changer *changer)
 
 static const char *enter(struct changer *changer, const char *operations, bool simple)
 {
-	const struct raft_configuration from = changer->configuration;
+	const struct qr_configuration from = changer->configuration;
 	qr_nodes voters = from.voters;
 	qr_nodes learners = from.learners;
 
-	if (raft_configuration_is_joint(&from)) {
+	if (qr_configuration_is_joint(&from)) {
 		return simple ? "can't apply simple config change in joint config"
 			      : "config is already joint";
 	}
 	if (!operations_apply(operations, &voters, &learners))
 		return "no such node";
 	changer->demoted = learners & from.voters;
-	if (raft_configuration_towards(&from, voters, learners & ~from.voters,
-				       &changer->configuration))
+	if (qr_configuration_towards(&from, voters, learners & ~from.voters,
+				     &changer->configuration))
 		return NULL;
 	if (voters != 0)
 		return "more members than the core holds";
@@ -70,15 +70,15 @@ static const char *carry_out(struct changer *changer, const struct script_direct
 	if (strcmp(directive->command, "leave-joint") == 0)
 		return leave(changer);
 	refusal = enter(changer, directive->input, simple);
-	if (refusal == NULL && simple && raft_configuration_is_joint(&changer->configuration))
+	if (refusal == NULL && simple && qr_configuration_is_joint(&changer->configuration))
 		return leave(changer);
 	return refusal;
 }
 
 /* etcd's table has a line for every member: "2: StateProbe match=0 next=1 learner". */
-static struct raft_configuration members_there(const char *table)
+static struct qr_configuration members_there(const char *table)
 {
-	struct raft_configuration members = {0};
+	struct qr_configuration members = {0};
 	char *copy = strdup(table);
 	char *rest = copy;
 	char *line;
@@ -105,8 +105,8 @@ static struct raft_configuration members_there(const char *table)
 static void judge_members(const struct changer *changer, struct tally *tally,
 			  const struct script_directive *directive, const char *table)
 {
-	const struct raft_configuration *configuration = &changer->configuration;
-	struct raft_configuration members = members_there(table);
+	const struct qr_configuration *configuration = &changer->configuration;
+	struct qr_configuration members = members_there(table);
 	char there[TEXT_MAX];
 	char here[TEXT_MAX];
 

@@ -4,12 +4,12 @@
 #ifndef QR_TESTS_REPLAY_CHANGER_H
 #define QR_TESTS_REPLAY_CHANGER_H
 
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 #include "tests/scenario/replay/tally.h"
 
 /** A file begins without any member. */
 struct changer {
-	struct raft_configuration configuration;
+	struct qr_configuration configuration;
 	qr_nodes demoted; /* learners as soon as the joint configuration is left */
 };
 

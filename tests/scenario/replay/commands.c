@@ -69,7 +69,7 @@ static bool is_true(const char *value)
 /* add-nodes */
 
 struct beginning {
-	struct raft_configuration configuration;
+	struct qr_configuration configuration;
 	bool given; /* it begins with something */
 	uint64_t last;
 };
@@ -131,7 +131,7 @@ static void take_option(struct interaction *self, const struct script_argument *
 			struct beginning *beginning)
 {
 	const char *value = argument->value_count > 0 ? argument->values[0] : "";
-	struct raft_configuration *configuration = &beginning->configuration;
+	struct qr_configuration *configuration = &beginning->configuration;
 	bool good = true;
 
 	if (strcmp(argument->key, "voters") == 0) {
@@ -155,7 +155,7 @@ static void take_option(struct interaction *self, const struct script_argument *
 /* What the nodes of this directive begin with. False: they cannot. */
 static bool configure(struct interaction *self, const struct beginning *beginning)
 {
-	const struct raft_configuration *configuration = &beginning->configuration;
+	const struct qr_configuration *configuration = &beginning->configuration;
 	char text[KNOWN_CONFIGURATION_MAX] = "";
 
 	if (!beginning->given)
@@ -282,7 +282,7 @@ static void do_forget_leader(struct interaction *self)
 	if (!take_subject(self, &node))
 		return;
 	group = world_group(self->world, node);
-	if (group->role == RAFT_FOLLOWER && group->leader != 0) {
+	if (group->role == QR_ROLE_FOLLOWER && group->leader != 0) {
 		interaction_end_comparison(self, INTERACTION_FORGET,
 					   "node %u is to forget its leader", node);
 	}

@@ -38,7 +38,7 @@ static uint64_t number_here(const struct compare *compare, qr_node node, enum kn
 	case KNOWN_ROLE:
 		return group->role;
 	case KNOWN_VOTER:
-		return raft_configuration_is_voter(&group->configuration, node);
+		return qr_configuration_is_voter(&group->configuration, node);
 	case KNOWN_TERM:
 		return world_term(group->state.term);
 	case KNOWN_VOTE:
@@ -60,7 +60,7 @@ static uint64_t number_here(const struct compare *compare, qr_node node, enum kn
 static void say_number(char text[VALUE_MAX], enum known_number number, uint64_t value)
 {
 	if (number == KNOWN_ROLE) {
-		(void)snprintf(text, VALUE_MAX, "%s", raft_role_name((enum raft_role)value));
+		(void)snprintf(text, VALUE_MAX, "%s", raft_role_name((enum qr_role)value));
 	} else if (number == KNOWN_VOTER) {
 		(void)snprintf(text, VALUE_MAX, "%s", value != 0 ? "yes" : "no");
 	} else {
@@ -195,7 +195,7 @@ static bool progress_here(const struct compare *compare, qr_node node, qr_node f
 	if (!has_started(compare, node))
 		return false;
 	group = world_group(compare->world, node);
-	if (group->role != RAFT_LEADER)
+	if (group->role != QR_ROLE_LEADER)
 		return false;
 	if (node == follower) {
 		match = world_index(compare->world, node, group->durable.index, false);

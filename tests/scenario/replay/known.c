@@ -27,12 +27,12 @@ struct reader {
 
 static const struct {
 	const char *name;
-	enum raft_role role;
+	enum qr_role role;
 } roles[] = {
-	{"StateFollower", RAFT_FOLLOWER},
-	{"StatePreCandidate", RAFT_PRE_CANDIDATE},
-	{"StateCandidate", RAFT_CANDIDATE},
-	{"StateLeader", RAFT_LEADER},
+	{"StateFollower", QR_ROLE_FOLLOWER},
+	{"StatePreCandidate", QR_ROLE_PRE_CANDIDATE},
+	{"StateCandidate", QR_ROLE_CANDIDATE},
+	{"StateLeader", QR_ROLE_LEADER},
 };
 
 const char *known_number_name(enum known_number number)
@@ -109,7 +109,7 @@ static bool find_number(const char *line, const char *label, uint64_t *ret_numbe
 	return take_number(&found, ret_number);
 }
 
-static bool take_role(const char **at, enum raft_role *ret_role)
+static bool take_role(const char **at, enum qr_role *ret_role)
 {
 	for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++) {
 		if (skip(at, roles[i].name)) {
@@ -209,7 +209,7 @@ static void read_start(struct known *known, const char *line)
 	state(known, node, KNOWN_VOTE, 0);
 }
 
-static void read_role(struct known *known, qr_node node, enum raft_role role, const char *rest)
+static void read_role(struct known *known, qr_node node, enum qr_role role, const char *rest)
 {
 	uint64_t term;
 
@@ -218,9 +218,9 @@ static void read_role(struct known *known, qr_node node, enum raft_role role, co
 	state(known, node, KNOWN_ROLE, role);
 	state_term(known, node, term);
 	doubt(known, node, KNOWN_LEADER);
-	if (role == RAFT_LEADER)
+	if (role == QR_ROLE_LEADER)
 		state(known, node, KNOWN_LEADER, node);
-	if (role == RAFT_CANDIDATE) {
+	if (role == QR_ROLE_CANDIDATE) {
 		state(known, node, KNOWN_VOTE, node);
 		state(known, node, KNOWN_LEADER, 0);
 	}
@@ -260,13 +260,13 @@ static void read_notice(struct known *known, const char *line)
 	if (!take_node(&line, &node) || !skip(&line, " "))
 		return;
 	if (skip(&line, "became follower")) {
-		read_role(known, node, RAFT_FOLLOWER, line);
+		read_role(known, node, QR_ROLE_FOLLOWER, line);
 	} else if (skip(&line, "became pre-candidate")) {
-		read_role(known, node, RAFT_PRE_CANDIDATE, line);
+		read_role(known, node, QR_ROLE_PRE_CANDIDATE, line);
 	} else if (skip(&line, "became candidate")) {
-		read_role(known, node, RAFT_CANDIDATE, line);
+		read_role(known, node, QR_ROLE_CANDIDATE, line);
 	} else if (skip(&line, "became leader")) {
-		read_role(known, node, RAFT_LEADER, line);
+		read_role(known, node, QR_ROLE_LEADER, line);
 	} else if (skip(&line, "switched to configuration ")) {
 		(void)snprintf(known->nodes[node].configuration, KNOWN_CONFIGURATION_MAX, "%s",
 			       line);
@@ -283,7 +283,7 @@ static void read_notice(struct known *known, const char *line)
 /* Lead:1 State:StateLeader */
 static void read_soft_state(const struct reader *reader, const char *line)
 {
-	enum raft_role role;
+	enum qr_role role;
 	uint64_t leader;
 
 	if (!take_number(&line, &leader) || !skip(&line, " State:") || !take_role(&line, &role))
@@ -310,7 +310,7 @@ static void read_hard_state(const struct reader *reader, const char *line)
 /* 1: StateLeader (Voter) Term:1 Lead:1 */
 static void read_state_line(struct known *known, qr_node node, const char *line)
 {
-	enum raft_role role;
+	enum qr_role role;
 	uint64_t number;
 
 	if (!take_role(&line, &role))

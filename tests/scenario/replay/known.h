@@ -25,7 +25,7 @@
 #include "consensus/base/types.h"
 
 enum known_number {
-	KNOWN_ROLE, /* enum raft_role */
+	KNOWN_ROLE, /* enum qr_role */
 	KNOWN_VOTER,
 	KNOWN_TERM,
 	KNOWN_VOTE,

@@ -33,10 +33,9 @@ void world_packets_depart(struct world *world, qr_node node, bool only_replies)
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < outbox->count; i++) {
-		enum raft_message_kind kind = outbox->packets[i].packet.message.kind;
-		bool reply = kind == RAFT_MESSAGE_PRE_VOTE_REPLY ||
-			     kind == RAFT_MESSAGE_VOTE_REPLY || kind == RAFT_MESSAGE_APPEND_REPLY ||
-			     kind == RAFT_MESSAGE_HEARTBEAT_REPLY;
+		enum qr_message_kind kind = outbox->packets[i].packet.message.kind;
+		bool reply = kind == QR_MESSAGE_PRE_VOTE_REPLY || kind == QR_MESSAGE_VOTE_REPLY ||
+			     kind == QR_MESSAGE_APPEND_REPLY || kind == QR_MESSAGE_HEARTBEAT_REPLY;
 
 		if (only_replies && !reply) {
 			outbox->packets[kept++] = outbox->packets[i];
@@ -49,17 +48,17 @@ void world_packets_depart(struct world *world, qr_node node, bool only_replies)
 
 static const struct {
 	const char *name;
-	enum raft_message_kind kind;
+	enum qr_message_kind kind;
 } types[] = {
-	{"MsgPreVote", RAFT_MESSAGE_PRE_VOTE},
-	{"MsgPreVoteResp", RAFT_MESSAGE_PRE_VOTE_REPLY},
-	{"MsgVote", RAFT_MESSAGE_VOTE},
-	{"MsgVoteResp", RAFT_MESSAGE_VOTE_REPLY},
-	{"MsgApp", RAFT_MESSAGE_APPEND},
-	{"MsgAppResp", RAFT_MESSAGE_APPEND_REPLY},
-	{"MsgHeartbeat", RAFT_MESSAGE_HEARTBEAT},
-	{"MsgHeartbeatResp", RAFT_MESSAGE_HEARTBEAT_REPLY},
-	{"MsgTimeoutNow", RAFT_MESSAGE_TIMEOUT_NOW},
+	{"MsgPreVote", QR_MESSAGE_PRE_VOTE},
+	{"MsgPreVoteResp", QR_MESSAGE_PRE_VOTE_REPLY},
+	{"MsgVote", QR_MESSAGE_VOTE},
+	{"MsgVoteResp", QR_MESSAGE_VOTE_REPLY},
+	{"MsgApp", QR_MESSAGE_APPEND},
+	{"MsgAppResp", QR_MESSAGE_APPEND_REPLY},
+	{"MsgHeartbeat", QR_MESSAGE_HEARTBEAT},
+	{"MsgHeartbeatResp", QR_MESSAGE_HEARTBEAT_REPLY},
+	{"MsgTimeoutNow", QR_MESSAGE_TIMEOUT_NOW},
 };
 
 static const char *type_of(const struct world_packet *packet)

@@ -1,7 +1,7 @@
 /*
  * Quorums as text.
  *
- * The verdict is the core's alone: raft_configuration_committed, _has_quorum and _has_blocked. The
+ * The verdict is the core's alone: qr_configuration_committed, _has_quorum and _has_blocked. The
  * drawing above it shows the input and takes nothing from the core.
  *
  * Voters get node numbers in the order of their ids, so that any ids do. An empty half is asked as
@@ -17,7 +17,7 @@
 #include "tests/scenario/replay/quorum.h"
 
 #include "consensus/base/assert.h"
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -150,29 +150,29 @@ static const char *read_question(const struct script_directive *directive,
 }
 
 /* A configuration that stands for the two halves; see the top of this file. */
-static struct raft_configuration configuration_of(qr_nodes first, qr_nodes second)
+static struct qr_configuration configuration_of(qr_nodes first, qr_nodes second)
 {
 	if (first == 0 && second == 0)
 		first = qr_nodes_of(SPARE);
 	if (first == 0)
-		return (struct raft_configuration){.voters = second};
-	return (struct raft_configuration){.voters = first, .voters_outgoing = second};
+		return (struct qr_configuration){.voters = second};
+	return (struct qr_configuration){.voters = first, .voters_outgoing = second};
 }
 
 static qr_index committed(qr_nodes first, qr_nodes second, const uint64_t *reached)
 {
-	struct raft_configuration configuration = configuration_of(first, second);
+	struct qr_configuration configuration = configuration_of(first, second);
 	qr_index all[QR_NODE_MAX + 1];
 
 	for (unsigned node = 0; node <= QR_NODE_MAX; node++)
 		all[node] = node == SPARE ? UINT64_MAX : reached[node];
-	return raft_configuration_committed(&configuration, all);
+	return qr_configuration_committed(&configuration, all);
 }
 
 /* The highest index that those who have reached it would have voted for. */
 static qr_index committed_by_votes(qr_nodes first, qr_nodes second, const uint64_t *reached)
 {
-	struct raft_configuration configuration = configuration_of(first, second);
+	struct qr_configuration configuration = configuration_of(first, second);
 	qr_index best = (first | second) == 0 ? UINT64_MAX : 0;
 
 	for (unsigned node = 1; node < SPARE; node++) {
@@ -182,7 +182,7 @@ static qr_index committed_by_votes(qr_nodes first, qr_nodes second, const uint64
 			if (reached[other] >= reached[node])
 				yes |= qr_nodes_of(other);
 		}
-		if (reached[node] > best && raft_configuration_has_quorum(&configuration, yes))
+		if (reached[node] > best && qr_configuration_has_quorum(&configuration, yes))
 			best = reached[node];
 	}
 	return best;
@@ -276,7 +276,7 @@ static const char *answer_committed(FILE *out, const struct question *question,
 	const uint64_t *reached = question->value_of;
 	qr_index index;
 
-	if (qr_nodes_count(first) > RAFT_VOTERS_MAX || qr_nodes_count(second) > RAFT_VOTERS_MAX)
+	if (qr_nodes_count(first) > QR_VOTERS_MAX || qr_nodes_count(second) > QR_VOTERS_MAX)
 		return "more voters in a half than a configuration holds";
 	index = committed(first, second, reached);
 	draw(out, question, drawing);
@@ -292,7 +292,7 @@ static const char *answer_committed(FILE *out, const struct question *question,
 
 static const char *vote_result(const struct question *question, qr_nodes first, qr_nodes second)
 {
-	struct raft_configuration configuration = configuration_of(first, second);
+	struct qr_configuration configuration = configuration_of(first, second);
 	qr_nodes yes = qr_nodes_of(SPARE);
 	qr_nodes no = 0;
 
@@ -302,9 +302,9 @@ static const char *vote_result(const struct question *question, qr_nodes first, 
 		if (question->value_of[node] == VOTE_NO)
 			no |= qr_nodes_of(node);
 	}
-	if (raft_configuration_has_quorum(&configuration, yes))
+	if (qr_configuration_has_quorum(&configuration, yes))
 		return "VoteWon";
-	return raft_configuration_has_blocked(&configuration, no) ? "VoteLost" : "VotePending";
+	return qr_configuration_has_blocked(&configuration, no) ? "VoteLost" : "VotePending";
 }
 
 static void answer_vote(FILE *out, const struct question *question)

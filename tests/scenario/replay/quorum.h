@@ -1,5 +1,5 @@
 /*
- * The directives of etcd's quorum tests, answered by consensus/raft/configuration.h.
+ * The directives of etcd's quorum tests, answered by consensus/base/configuration.h.
  *
  *     committed cfg=(1,2,3) cfgj=(3,4,5) idx=(100,_,90,_,_)
  *     vote cfg=(1,2,3) votes=(y,n,_)

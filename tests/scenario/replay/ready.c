@@ -11,7 +11,7 @@ static bool has_to_announce(const struct world *world, qr_node node)
 	const struct world_node *self = &world->nodes[node];
 	const struct raft_group *group = world_group_of(world, node);
 
-	if (group->role != RAFT_LEADER || world->overflow != NULL)
+	if (group->role != QR_ROLE_LEADER || world->overflow != NULL)
 		return false;
 	for (uint32_t i = 0; i < group->progress_count; i++) {
 		const struct raft_progress *progress = &group->progress[i];

@@ -88,10 +88,10 @@ void world_destroy(struct world *world)
 	free(world);
 }
 
-bool world_configure(struct world *world, const struct raft_configuration *configuration)
+bool world_configure(struct world *world, const struct qr_configuration *configuration)
 {
-	if (!raft_configuration_is_valid(configuration) ||
-	    !world_has_room(raft_configuration_members(configuration)))
+	if (!qr_configuration_is_valid(configuration) ||
+	    !world_has_room(qr_configuration_members(configuration)))
 		return false;
 	world->cluster->configuration = *configuration;
 	for (qr_node node = world->node_count + 1; node <= world->cluster->node_count; node++)
@@ -161,11 +161,11 @@ bool world_begin(struct world *world, qr_node node)
 }
 
 /* What a leader's message tells its receiver of the commit index. */
-static void note_told(struct world *world, const struct raft_message *message)
+static void note_told(struct world *world, const struct qr_message *message)
 {
 	struct world_node *self = &world->nodes[message->from];
 
-	if (message->kind != RAFT_MESSAGE_APPEND && message->kind != RAFT_MESSAGE_HEARTBEAT)
+	if (message->kind != QR_MESSAGE_APPEND && message->kind != QR_MESSAGE_HEARTBEAT)
 		return;
 	if (self->told_term != message->term) {
 		memset(self->told, 0, sizeof(self->told));
@@ -175,9 +175,9 @@ static void note_told(struct world *world, const struct raft_message *message)
 		self->told[message->to] = message->commit;
 }
 
-static bool is_pre_vote(const struct raft_message *message)
+static bool is_pre_vote(const struct qr_message *message)
 {
-	return message->kind == RAFT_MESSAGE_PRE_VOTE;
+	return message->kind == QR_MESSAGE_PRE_VOTE;
 }
 
 /* Move what a step of `node` sent into its outbox, as the options want it. */
@@ -185,16 +185,16 @@ static void collect(struct world *world, qr_node node, bool announces)
 {
 	for (uint32_t i = 0; i < world->cluster->packet_count; i++) {
 		struct world_packet packet = {.packet = world->cluster->packets[i]};
-		struct raft_message *message = &packet.packet.message;
+		struct qr_message *message = &packet.packet.message;
 
 		QR_ASSERT(message->from == node);
 		if (is_pre_vote(message) && !world->options.prevote) {
 			free(packet.packet.entries);
 			continue;
 		}
-		if (is_pre_vote(message) || message->kind == RAFT_MESSAGE_VOTE)
+		if (is_pre_vote(message) || message->kind == QR_MESSAGE_VOTE)
 			message->transfer |= !world->options.checkquorum;
-		packet.announces = announces && message->kind == RAFT_MESSAGE_HEARTBEAT;
+		packet.announces = announces && message->kind == QR_MESSAGE_HEARTBEAT;
 		note_told(world, message);
 		world_packets_add(&world->nodes[node].outbox, packet);
 	}
@@ -215,9 +215,9 @@ static void grant_pre_votes(struct world *world, qr_node node)
 	qr_nodes voters = group->configuration.voters | group->configuration.voters_outgoing;
 
 	voters &= ~qr_nodes_of(node);
-	while (voters != 0 && group->role == RAFT_PRE_CANDIDATE && world_begin(world, node)) {
+	while (voters != 0 && group->role == QR_ROLE_PRE_CANDIDATE && world_begin(world, node)) {
 		world_receive(world, (struct cluster_packet){
-					     .message = {.kind = RAFT_MESSAGE_PRE_VOTE_REPLY,
+					     .message = {.kind = QR_MESSAGE_PRE_VOTE_REPLY,
 							 .from = qr_nodes_take(&voters),
 							 .to = node,
 							 .term = group->state.term + 1},
@@ -230,7 +230,7 @@ static void grant_pre_votes(struct world *world, qr_node node)
 void world_end(struct world *world, qr_node node)
 {
 	collect(world, node, false);
-	if (!world->options.prevote && world_group_of(world, node)->role == RAFT_PRE_CANDIDATE)
+	if (!world->options.prevote && world_group_of(world, node)->role == QR_ROLE_PRE_CANDIDATE)
 		grant_pre_votes(world, node);
 	if (world_has_to_leave(world, node) && world_begin(world, node)) {
 		world_leave(world, node);
@@ -289,9 +289,9 @@ const char *world_add_node(struct world *world, qr_index last)
 	if (last > world->preloaded)
 		world->preloaded = last;
 	if (!world->configured ||
-	    !qr_nodes_has(raft_configuration_members(&cluster->configuration), node)) {
+	    !qr_nodes_has(qr_configuration_members(&cluster->configuration), node)) {
 		cluster->nodes[node].first =
-			(struct raft_configuration){.learners = qr_nodes_of(node)};
+			(struct qr_configuration){.learners = qr_nodes_of(node)};
 	}
 	cluster_preload(cluster, node, last);
 	cluster_restart(cluster, node);
@@ -313,7 +313,7 @@ void world_announce(struct world *world, qr_node node, qr_ns at_ns)
 
 void world_campaign(struct world *world, qr_node node)
 {
-	if (world_group_of(world, node)->role == RAFT_LEADER)
+	if (world_group_of(world, node)->role == QR_ROLE_LEADER)
 		return;
 	advance_clock(world, node, world_group_of(world, node)->election_at_ns);
 	tick_now(world, node, false);
@@ -321,7 +321,7 @@ void world_campaign(struct world *world, qr_node node)
 
 void world_tick(struct world *world, qr_node node)
 {
-	bool leads = world_group_of(world, node)->role == RAFT_LEADER;
+	bool leads = world_group_of(world, node)->role == QR_ROLE_LEADER;
 	qr_ns step_ns = leads && !world->options.checkquorum ? HEARTBEAT_NS : TICK_NS;
 
 	world->nodes[node].clock_ns += step_ns;
@@ -334,7 +334,7 @@ void world_tick(struct world *world, qr_node node)
 static void forward(struct world *world, qr_node node, struct world_packet packet)
 {
 	packet.packet.message =
-		(struct raft_message){.from = node, .to = world_group_of(world, node)->leader};
+		(struct qr_message){.from = node, .to = world_group_of(world, node)->leader};
 	world_packets_add(&world->nodes[node].outbox, packet);
 }
 
@@ -344,7 +344,7 @@ void world_transfer(struct world *world, qr_node node, qr_node to)
 
 	if (!world_begin(world, node))
 		return;
-	if (group->role == RAFT_FOLLOWER && group->leader != 0) {
+	if (group->role == QR_ROLE_FOLLOWER && group->leader != 0) {
 		forward(world, node, (struct world_packet){.transfer = to});
 		return;
 	}
@@ -359,7 +359,7 @@ bool world_propose_value(struct world *world, qr_node node, uint64_t value)
 
 	if (!world_begin(world, node))
 		return false;
-	if (group->role == RAFT_FOLLOWER && group->leader != 0) {
+	if (group->role == QR_ROLE_FOLLOWER && group->leader != 0) {
 		forward(world, node, (struct world_packet){.proposal = value});
 		return true;
 	}

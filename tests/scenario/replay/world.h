@@ -23,7 +23,7 @@ struct world_options {
 struct world *world_create(void);
 void world_destroy(struct world *world);
 /** A configuration for nodes to come. False: it is none that the core can hold. */
-bool world_configure(struct world *world, const struct raft_configuration *configuration);
+bool world_configure(struct world *world, const struct qr_configuration *configuration);
 void world_set_options(struct world *world, const struct world_options *options);
 
 /**
@@ -88,7 +88,7 @@ qr_index world_stored_last(const struct world *world, qr_node node);
 /** The latest configuration that is decided: voters=(1 2 3)&&(1) learners=(4) autoleave */
 void world_describe(const struct world *world, qr_node node, char *text, size_t size);
 void world_write_configuration(char *text, size_t size,
-			       const struct raft_configuration *configuration, bool auto_leave);
+			       const struct qr_configuration *configuration, bool auto_leave);
 
 /** The judge's complaint: a property of Raft was violated. NULL: none. */
 const char *world_trouble(const struct world *world);

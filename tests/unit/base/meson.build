@@ -3,6 +3,7 @@ unit_tests += {
   'base/assert': {'deps': [qr_base_dep]},
   'base/burst': {'deps': [qr_base_dep]},
   'base/codec': {'deps': [qr_base_dep]},
+  'base/configuration': {'deps': [qr_base_dep]},
   'base/crc': {'deps': [qr_base_dep]},
   'base/error': {'deps': [qr_base_dep]},
   'base/histogram': {'deps': [qr_base_dep]},

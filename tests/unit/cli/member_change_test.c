@@ -48,7 +48,7 @@ static int set_up(void **state)
 	leader.members.match = 100;
 	other.node = 2;
 	other.members.leader = &leader.members.own_leader;
-	other.members.state.configuration = (struct raft_configuration){.learners = TWO};
+	other.members.state.configuration = (struct qr_configuration){.learners = TWO};
 	cluster = ctl_cluster_create();
 	strcpy(cluster->name, "demo");
 	add_node(&leader, 1);
@@ -140,9 +140,9 @@ static void expect_said(const char *part)
 
 static void expect_configuration(qr_nodes voters, qr_nodes learners)
 {
-	const struct raft_configuration wanted = {.voters = voters, .learners = learners};
+	const struct qr_configuration wanted = {.voters = voters, .learners = learners};
 
-	assert_true(raft_configuration_equal(&leader.members.state.configuration, &wanted));
+	assert_true(qr_configuration_equal(&leader.members.state.configuration, &wanted));
 	assert_true(leader.members.state.committed);
 }
 
@@ -234,7 +234,7 @@ static void it_is_computed_anew_when_others_change_something(void **state)
 	arguments.change.learner = true;
 	leader.members.refusals = 1;
 	leader.members.refusal = QR_STALE;
-	leader.members.intrusion = (struct raft_configuration){.voters = ONE, .learners = THREE};
+	leader.members.intrusion = (struct qr_configuration){.voters = ONE, .learners = THREE};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_OK);
 	expect_configuration(ONE, TWO | THREE);
 }
@@ -552,7 +552,7 @@ static void what_others_made_impossible_is_told(void **state)
 	leader.members.state.configuration.learners = TWO;
 	leader.members.refusals = 1;
 	leader.members.refusal = QR_STALE;
-	leader.members.intrusion = (struct raft_configuration){.voters = ONE};
+	leader.members.intrusion = (struct qr_configuration){.voters = ONE};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("another request has changed the members meanwhile: from voters 1, learners 2, "
 		    "to voters 1, learners none (entry 8)");
@@ -567,7 +567,7 @@ static void a_conflict_is_told_from_what_was_seen_last(void **state)
 	leader.members.refusals = 1;
 	leader.members.refusal = QR_STALE;
 	leader.members.favours = 1;
-	leader.members.intrusion = (struct raft_configuration){.voters = ONE};
+	leader.members.intrusion = (struct qr_configuration){.voters = ONE};
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said("from voters 1, learners 2, to voters 1, learners none");
 }
@@ -641,11 +641,11 @@ static void the_leader_is_believed(void **state)
 {
 	(void)state;
 	other.members.state.index = 9; /* what it says of itself is not listened to */
-	other.members.state.configuration = (struct raft_configuration){.voters = TWO};
+	other.members.state.configuration = (struct qr_configuration){.voters = TWO};
 	leader.members.peers = TWO | THREE;
 	leader.members.deaf = THREE;
 	leader.members.state.configuration =
-		(struct raft_configuration){.voters = ONE, .learners = TWO};
+		(struct qr_configuration){.voters = ONE, .learners = TWO};
 	assert_int_equal(run(ctl_member_show), CTL_EXIT_OK);
 	expect_said("voter, leads");
 	expect_said("learner");
@@ -657,7 +657,7 @@ static void without_a_leader_the_latest_is_believed(void **state)
 {
 	(void)state;
 	other.members.state.index = 9;
-	other.members.state.configuration = (struct raft_configuration){.voters = TWO};
+	other.members.state.configuration = (struct qr_configuration){.voters = TWO};
 	atomic_store(&leader.members.own_leader, 0);
 	options.json = true;
 	assert_int_equal(run(ctl_member_show), CTL_EXIT_UNHEALTHY);

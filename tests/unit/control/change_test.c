@@ -35,7 +35,7 @@ static int set_up(void **state)
 	leader.members.peers = TWO;
 	other.node = 2;
 	other.members.leader = &leader.members.own_leader;
-	other.members.state.configuration = (struct raft_configuration){.learners = TWO};
+	other.members.state.configuration = (struct qr_configuration){.learners = TWO};
 	cluster = ctl_cluster_create();
 	strcpy(cluster->name, "demo");
 	add_node(&leader, 1);

@@ -33,7 +33,7 @@ struct end {
 	unsigned changes;
 	unsigned transfers;
 	uint32_t group_count;
-	struct raft_configuration members[STAGE_GROUPS];
+	struct qr_configuration members[STAGE_GROUPS];
 	qr_nodes hosts[STAGE_GROUPS];
 };
 
@@ -97,7 +97,7 @@ static void expect_same(const struct end *end, const struct end *wanted, unsigne
 	}
 	assert_int_equal(end->group_count, wanted->group_count);
 	for (uint32_t i = 0; i < end->group_count; i++) {
-		if (!raft_configuration_equal(&end->members[i], &wanted->members[i])) {
+		if (!qr_configuration_equal(&end->members[i], &wanted->members[i])) {
 			fail_msg("after deaths at %u and %u voters of group %u are %llx, not %llx",
 				 first, second, i, (unsigned long long)end->members[i].voters,
 				 (unsigned long long)wanted->members[i].voters);

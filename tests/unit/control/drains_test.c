@@ -76,7 +76,7 @@ static void who_is_brought_in_while_it_is_drained_goes_again(void **state)
 		stage.idle = 0;
 		(void)expect(change, CTL_OPERATION_DONE, "");
 		(void)expect(id, CTL_OPERATION_DONE, "is a member of nothing");
-		assert_false(qr_nodes_has(raft_configuration_members(&made->now), 4));
+		assert_false(qr_nodes_has(qr_configuration_members(&made->now), 4));
 		for (unsigned i = 0; i < 3; i++)
 			stage_look(); /* hosts are mended after two */
 		assert_false(qr_nodes_has(made->partition.replicas, 4));
@@ -100,7 +100,7 @@ static void who_comes_in_by_a_change_that_failed_goes_again(void **state)
 		stage.lost_answers = 1;
 		failed += stage_finish(change, LATE)->state == CTL_OPERATION_FAILED;
 		(void)expect(id, CTL_OPERATION_DONE, "is a member of nothing");
-		assert_false(qr_nodes_has(raft_configuration_members(&made->now), 4));
+		assert_false(qr_nodes_has(qr_configuration_members(&made->now), 4));
 		tear_down(state);
 		set_up(state);
 	}
@@ -264,7 +264,7 @@ static unsigned count_moving(uint64_t *ret_bytes)
 	*ret_bytes = 0;
 	for (uint32_t i = 0; i < stage.group_count; i++) {
 		const struct stage_group *group = &stage.groups[i];
-		qr_nodes members = raft_configuration_members(&group->now);
+		qr_nodes members = qr_configuration_members(&group->now);
 
 		if ((members & 0x30) != 0 && qr_nodes_has(members, 3)) {
 			count++;

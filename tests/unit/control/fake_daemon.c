@@ -240,19 +240,19 @@ void ctl_catalog_look(struct ctl_catalog *catalog, struct ctl_ledger_health *ret
 /* ---- the watch ---- */
 
 static void add_replicas(struct ctl_cluster *cluster, qr_group group,
-			 const struct raft_configuration *members, qr_nodes up)
+			 const struct qr_configuration *members, qr_nodes up)
 {
 	qr_nodes voters = members->voters & up;
 	qr_nodes left = up;
 	qr_node leader = 0;
 
-	if (raft_configuration_has_quorum(members, up))
+	if (qr_configuration_has_quorum(members, up))
 		leader = qr_nodes_take(&voters);
 	while (left != 0) {
 		qr_node node = qr_nodes_take(&left);
 		struct ctl_replica *replica;
 
-		if (!qr_nodes_has(raft_configuration_members(members), node))
+		if (!qr_nodes_has(qr_configuration_members(members), node))
 			continue;
 		cluster->replicas = ctl_heap_resize(cluster->replicas, cluster->replica_count + 1,
 						    sizeof(*cluster->replicas));
@@ -329,7 +329,7 @@ static uint32_t list(const struct ctl_watch *watch, const struct ctl_state *stat
 static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 {
 	struct seen *seen = ctl_heap_take((size_t)2 * CTL_STATE_GROUPS_MAX, sizeof(*seen));
-	const struct raft_configuration control = {.voters = 0x0e};
+	const struct qr_configuration control = {.voters = 0x0e};
 	struct ctl_cluster *cluster = picture->cluster;
 	qr_nodes up = 0x1e & ~atomic_load(&watch->away);
 	uint32_t count = list(watch, ctl_ledger_lock(watch->ledger), seen);
@@ -351,7 +351,7 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 	picture->members.views = ctl_heap_take(count, sizeof(struct ctl_member_view));
 	picture->members.count = count;
 	for (uint32_t i = 0; i < count; i++) {
-		const struct raft_configuration members = {.voters = seen[i].group.founders};
+		const struct qr_configuration members = {.voters = seen[i].group.founders};
 
 		add_partition(cluster, seen[i].name, seen[i].number, &seen[i].group);
 		add_replicas(cluster, seen[i].group.group, &members, up);

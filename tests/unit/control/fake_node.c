@@ -87,7 +87,7 @@ static void fill_group(const struct fake_node *fake, struct wire_status_group *g
 	group->leader = leader;
 	group->term = 2u + leader;
 	group->configuration = fake->members.state.configuration;
-	if (raft_configuration_members(&group->configuration) == 0)
+	if (qr_configuration_members(&group->configuration) == 0)
 		group->configuration.voters = qr_nodes_of(leader);
 	if (leader == fake->node)
 		group->role = ROLE_LEADER;
@@ -134,7 +134,7 @@ static void move_on(struct fake_members *members)
 {
 	struct wire_members_reply *state = &members->state;
 
-	if (state->committed && !raft_configuration_is_joint(&state->configuration))
+	if (state->committed && !qr_configuration_is_joint(&state->configuration))
 		return;
 	if (members->left > 0 && --members->left > 0)
 		return;
@@ -142,7 +142,7 @@ static void move_on(struct fake_members *members)
 	if (!state->committed) {
 		state->committed = true;
 	} else {
-		state->configuration = raft_configuration_left(&state->configuration);
+		state->configuration = qr_configuration_left(&state->configuration);
 		state->index++;
 		state->committed = false;
 	}
@@ -151,7 +151,7 @@ static void move_on(struct fake_members *members)
 static enum qr_error take_change(struct fake_members *members, const struct wire_members *change)
 {
 	struct wire_members_reply *state = &members->state;
-	struct raft_configuration next;
+	struct qr_configuration next;
 
 	if (members->favours > 0) {
 		members->favours--;
@@ -166,10 +166,10 @@ static enum qr_error take_change(struct fake_members *members, const struct wire
 	}
 	if (change->known != state->index)
 		return QR_STALE;
-	if (!state->committed || raft_configuration_is_joint(&state->configuration))
+	if (!state->committed || qr_configuration_is_joint(&state->configuration))
 		return QR_BUSY;
-	if (!raft_configuration_towards(&state->configuration, change->voters, change->learners,
-					&next))
+	if (!qr_configuration_towards(&state->configuration, change->voters, change->learners,
+				      &next))
 		return QR_CONFIG;
 	state->configuration = next;
 	state->index++;

@@ -32,7 +32,7 @@ struct fake_members {
 	unsigned favours;      /* CHANGEs that are taken first; */
 	unsigned refusals;     /* then those that are refused, */
 	enum qr_error refusal; /* with this */
-	struct raft_configuration
+	struct qr_configuration
 		intrusion;   /* what somebody else makes of it with the first refusal */
 	atomic_uint changes; /* taken */
 	struct wire_members_reply state;

@@ -1,4 +1,4 @@
-#include "consensus/raft/raft.h"
+#include "consensus/contract/replica.h"
 #include "control/base/terminal.h"
 #include "control/cli/watch/status_table.h"
 #include "control/cluster/health.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert((int)CTL_ROLE_LEADER == (int)RAFT_LEADER,
+_Static_assert((int)CTL_ROLE_LEADER == (int)QR_ROLE_LEADER,
 	       "roles on the wire are those of consensus");
 
 #define NODES 3
@@ -53,7 +53,7 @@ static int set_up(void **state)
 		replicas[node - 1] = (struct ctl_replica){
 			.node = node,
 			.group = {.group = 1,
-				  .role = node == 2 ? RAFT_LEADER : RAFT_FOLLOWER,
+				  .role = node == 2 ? QR_ROLE_LEADER : QR_ROLE_FOLLOWER,
 				  .leader = 2,
 				  .term = 5,
 				  .commit = 1234567,
@@ -216,7 +216,7 @@ static void judge_follower(uint32_t at, bool follows, uint64_t lag_bytes)
 static void a_replica_that_hears_no_leader_is_named(void **state)
 {
 	(void)state;
-	replicas[2].group.role = RAFT_PRE_CANDIDATE;
+	replicas[2].group.role = QR_ROLE_PRE_CANDIDATE;
 	replicas[2].group.leader = 0;
 	expect_problem("events/0 on node 3 does not follow node 2"); /* of an earlier version */
 	judge_follower(1, false, 0);
@@ -298,7 +298,7 @@ static void a_log_that_waits_for_founders_says_for_whom(void **state)
 {
 	(void)state;
 	for (uint32_t i = 0; i < NODES; i++) {
-		replicas[i].group.role = RAFT_FOLLOWER;
+		replicas[i].group.role = QR_ROLE_FOLLOWER;
 		replicas[i].group.leader = 0;
 		replicas[i].has_health = true;
 		replicas[i].health.stage = WIRE_HEALTH_FOUNDING;
@@ -319,7 +319,7 @@ static void a_log_of_one_node_waits_for_whom_its_other_logs_wait(void **state)
 	for (uint32_t i = 0; i < 2; i++) {
 		replicas[i].node = 1;
 		replicas[i].group.group = i + 1;
-		replicas[i].group.role = RAFT_FOLLOWER;
+		replicas[i].group.role = QR_ROLE_FOLLOWER;
 		replicas[i].group.leader = 0;
 		replicas[i].has_health = true;
 		replicas[i].health.stage = WIRE_HEALTH_FOUNDING;
@@ -422,7 +422,7 @@ static void voters_that_have_lost_their_data_are_not_enough(void **state)
 	(void)state;
 	for (uint32_t i = 0; i < 3; i++) {
 		replicas[i].group.leader = 0;
-		replicas[i].group.role = i == 0 ? RAFT_FOLLOWER : WIRE_ROLE_NON_VOTER;
+		replicas[i].group.role = i == 0 ? QR_ROLE_FOLLOWER : WIRE_ROLE_NON_VOTER;
 	}
 	expect_problem("1 of its 3 voters answer, 2 are needed; the others have lost their data");
 }
@@ -449,7 +449,7 @@ static void a_log_without_hard_state_that_is_kept_is_not_given_up(void **state)
 static void of_two_that_claim_to_lead_the_later_term_counts(void **state)
 {
 	(void)state;
-	replicas[0].group.role = RAFT_LEADER;
+	replicas[0].group.role = QR_ROLE_LEADER;
 	replicas[0].group.leader = 1;
 	replicas[0].group.term = 4;
 	assert_ptr_equal(ctl_cluster_leader(&cluster, 1), &replicas[1]);
@@ -568,9 +568,9 @@ static void a_brief_status_leaves_out_only_what_is_well(void **state)
 	replicas[2].health.diverged = qr_nodes_of(3);
 	assert_int_equal(replicas_in_brief(), NODES);
 	replicas[2].health.diverged = 0;
-	replicas[1].group.configuration = (struct raft_configuration){.voters = 6, .learners = 8};
+	replicas[1].group.configuration = (struct qr_configuration){.voters = 6, .learners = 8};
 	assert_int_equal(replicas_in_brief(), NODES);
-	replicas[1].group.configuration = (struct raft_configuration){.voters = 0xe};
+	replicas[1].group.configuration = (struct qr_configuration){.voters = 0xe};
 	cluster.replica_count = NODES - 1;
 	assert_int_equal(replicas_in_brief(), NODES - 1);
 }

@@ -391,7 +391,7 @@ static void cancelled_at_any_step_it_leaves_nobody_without_a_reason(void **state
 		(void)stage_finish(id, LATE);
 		assert_true(made->committed);
 		assert_int_equal(made->now.voters_outgoing, 0);
-		expect_hosts(made, raft_configuration_members(&made->now));
+		expect_hosts(made, qr_configuration_members(&made->now));
 		tear_down(state);
 		set_up(state);
 	}

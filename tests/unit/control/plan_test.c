@@ -5,7 +5,7 @@
 
 #define SECOND 1000000000ull
 
-static const struct raft_configuration three = {.voters = 0xe};
+static const struct qr_configuration three = {.voters = 0xe};
 static const struct ctl_member_past begun = {.begun = true};
 static const struct ctl_member_past fresh = {0};
 
@@ -22,16 +22,16 @@ static struct ctl_change replacement(qr_node old, qr_nodes new)
 static void expect_change(const struct ctl_member_step *step, qr_nodes voters, qr_nodes outgoing,
 			  qr_nodes learners)
 {
-	const struct raft_configuration next = {voters, outgoing, learners};
+	const struct qr_configuration next = {voters, outgoing, learners};
 
 	assert_int_equal(step->problem, CTL_MEMBER_FINE);
 	assert_int_equal(step->action, CTL_MEMBER_CHANGE);
-	assert_true(raft_configuration_equal(&step->next, &next));
+	assert_true(qr_configuration_equal(&step->next, &next));
 	assert_int_equal(step->target.voters, voters);
 	assert_int_equal(step->target.learners, learners);
 }
 
-static void expect_problem(const struct ctl_change *goal, struct raft_configuration now,
+static void expect_problem(const struct ctl_change *goal, struct qr_configuration now,
 			   enum ctl_member_problem problem, qr_nodes nodes)
 {
 	struct ctl_member_plan plan;
@@ -76,7 +76,7 @@ static void a_learner_stays_one_if_asked_to(void **state)
 static void an_interrupted_addition_goes_on(void **state)
 {
 	const struct ctl_change goal = goal_of(CTL_CHANGE_ADD, 0x30);
-	struct raft_configuration now = {.voters = 0xe, .learners = 0x10};
+	struct qr_configuration now = {.voters = 0xe, .learners = 0x10};
 	struct ctl_member_plan plan;
 
 	(void)state;
@@ -84,7 +84,7 @@ static void an_interrupted_addition_goes_on(void **state)
 	assert_int_equal(plan.step_count, 3);
 	expect_change(&plan.steps[0], 0xe, 0, 0x30);
 	assert_int_equal(plan.steps[1].nodes, 0x30);
-	now = (struct raft_configuration){.voters = 0x1e, .learners = 0x20};
+	now = (struct qr_configuration){.voters = 0x1e, .learners = 0x20};
 	ctl_member_plan_make(&goal, &now, false, &plan); /* 4 votes already */
 	assert_int_equal(plan.step_count, 2);
 	assert_int_equal(plan.steps[0].nodes, 0x20);
@@ -94,7 +94,7 @@ static void an_interrupted_addition_goes_on(void **state)
 static void learners_are_promoted_by_hand(void **state)
 {
 	const struct ctl_change goal = goal_of(CTL_CHANGE_PROMOTE, 0x30);
-	const struct raft_configuration now = {.voters = 0xe, .learners = 0x70};
+	const struct qr_configuration now = {.voters = 0xe, .learners = 0x70};
 	struct ctl_member_plan plan;
 
 	(void)state;
@@ -106,8 +106,8 @@ static void learners_are_promoted_by_hand(void **state)
 static void voters_and_learners_go(void **state)
 {
 	const struct ctl_change goal = goal_of(CTL_CHANGE_REMOVE, 0x18);
-	const struct raft_configuration now = {.voters = 0xe, .learners = 0x30};
-	const struct raft_configuration later = {.voters = 0xe, .learners = 0x10};
+	const struct qr_configuration now = {.voters = 0xe, .learners = 0x30};
+	const struct qr_configuration later = {.voters = 0xe, .learners = 0x10};
 	struct ctl_member_plan plan;
 
 	(void)state;
@@ -180,7 +180,7 @@ static void who_was_a_member_before_comes_after_an_old_one_that_failed(void **st
 static void the_only_voter_can_be_replaced(void **state)
 {
 	const struct ctl_change goal = replacement(1, 0x4);
-	const struct raft_configuration one = {.voters = 0x2};
+	const struct qr_configuration one = {.voters = 0x2};
 	struct ctl_member_plan plan;
 
 	(void)state;
@@ -200,7 +200,7 @@ static void what_makes_no_sense_is_named(void **state)
 	const struct ctl_change remove_all = goal_of(CTL_CHANGE_REMOVE, 0xe);
 	const struct ctl_change replace_stranger = replacement(4, 0x20);
 	const struct ctl_change replace_learner = replacement(4, 0x20);
-	const struct raft_configuration learning = {.voters = 0xe, .learners = 0x10};
+	const struct qr_configuration learning = {.voters = 0xe, .learners = 0x10};
 
 	(void)state;
 	learn.learner = true;
@@ -218,7 +218,7 @@ static void what_makes_no_sense_is_named(void **state)
 static void a_replacement_is_reached_when_both_are_where_they_shall_be(void **state)
 {
 	const struct ctl_change goal = replacement(4, 0x8);
-	const struct raft_configuration learning = {.voters = 0x6, .learners = 0x8};
+	const struct qr_configuration learning = {.voters = 0x6, .learners = 0x8};
 	struct ctl_member_plan plan;
 
 	(void)state;
@@ -233,7 +233,7 @@ static void a_replacement_is_reached_when_both_are_where_they_shall_be(void **st
 static void a_replacement_goes_on_with_the_old_one(void **state)
 {
 	const struct ctl_change goal = replacement(3, 0x4);
-	const struct raft_configuration learning = {.voters = 0x6, .learners = 0x8};
+	const struct qr_configuration learning = {.voters = 0x6, .learners = 0x8};
 	struct ctl_member_plan plan;
 
 	(void)state;
@@ -247,8 +247,8 @@ static void there_are_bounds(void **state)
 	const struct ctl_change voter = goal_of(CTL_CHANGE_ADD, 0x100);
 	const struct ctl_change learner = {
 		.verb = CTL_CHANGE_ADD, .nodes = 1u << 17, .learner = true};
-	const struct raft_configuration seven = {.voters = 0xfe};
-	const struct raft_configuration sixteen = {.voters = 0xfe, .learners = 0x1ff00};
+	const struct qr_configuration seven = {.voters = 0xfe};
+	const struct qr_configuration sixteen = {.voters = 0xfe, .learners = 0x1ff00};
 
 	(void)state;
 	expect_problem(&voter, seven, CTL_MEMBER_TOO_MANY_VOTERS, 0x100);
@@ -258,7 +258,7 @@ static void there_are_bounds(void **state)
 static void an_eighth_voter_can_replace_one_of_seven(void **state)
 {
 	const struct ctl_change goal = replacement(7, 0x100);
-	const struct raft_configuration seven = {.voters = 0xfe};
+	const struct qr_configuration seven = {.voters = 0xfe};
 	struct ctl_member_plan plan;
 
 	(void)state;
@@ -317,8 +317,8 @@ static void a_change_that_never_was_committed_is_asked_for_again(void **state)
 static void what_somebody_else_has_done_need_not_be_done(void **state)
 {
 	const struct ctl_change goal = replacement(3, 0x10);
-	const struct raft_configuration promoted = {.voters = 0x1e};
-	const struct raft_configuration removed = {.voters = 0x6, .learners = 0x10};
+	const struct qr_configuration promoted = {.voters = 0x1e};
+	const struct qr_configuration removed = {.voters = 0x6, .learners = 0x10};
 	const struct ctl_member_past of_three = {.begun = true, .voters = 3};
 	struct ctl_member_step step = ctl_member_plan_next(&goal, &begun, &promoted);
 
@@ -335,7 +335,7 @@ static void who_has_a_successor_is_not_replaced_again(void **state)
 	const struct ctl_change goal = replacement(3, 0x10);
 	const struct ctl_member_past of_three = {.begun = true, .voters = 3};
 	const struct ctl_member_past of_four = {.begun = true, .voters = 4};
-	const struct raft_configuration replaced = {.voters = 0x26, .learners = 0x10};
+	const struct qr_configuration replaced = {.voters = 0x26, .learners = 0x10};
 	struct ctl_member_step step = ctl_member_plan_next(&goal, &of_three, &replaced);
 
 	(void)state;
@@ -350,7 +350,7 @@ static void who_has_a_successor_is_not_replaced_again(void **state)
 
 static void failures_that_stop_a_group_are_counted(void **state)
 {
-	const struct raft_configuration joint = {.voters = 0x1e, .voters_outgoing = 0xe};
+	const struct qr_configuration joint = {.voters = 0x1e, .voters_outgoing = 0xe};
 	struct ctl_member_majority majorities[2];
 
 	(void)state;
@@ -369,7 +369,7 @@ static void failures_that_stop_a_group_are_counted(void **state)
 	assert_int_equal(majorities[1].spare, 0);
 }
 
-static struct ctl_member_risk risk_of(const struct ctl_change *goal, struct raft_configuration now,
+static struct ctl_member_risk risk_of(const struct ctl_change *goal, struct qr_configuration now,
 				      unsigned number, qr_nodes up)
 {
 	struct ctl_member_plan plan;
@@ -383,7 +383,7 @@ static void a_change_that_would_stop_the_group_is_a_risk(void **state)
 {
 	const struct ctl_change remove = goal_of(CTL_CHANGE_REMOVE, 0x2);
 	const struct ctl_change replace = replacement(3, 0x10);
-	const struct raft_configuration four = {.voters = 0x1e};
+	const struct qr_configuration four = {.voters = 0x1e};
 
 	(void)state;
 	assert_true(risk_of(&remove, three, 0, 0x6).no_quorum); /* 3 is dead; 2,3 would be left */
@@ -399,7 +399,7 @@ static void who_comes_has_to_answer_and_who_goes_has_not(void **state)
 	const struct ctl_change add = goal_of(CTL_CHANGE_ADD, 0x30);
 	const struct ctl_change promote = goal_of(CTL_CHANGE_PROMOTE, 0x10);
 	const struct ctl_change remove = goal_of(CTL_CHANGE_REMOVE, 0x8);
-	const struct raft_configuration learning = {.voters = 0xe, .learners = 0x10};
+	const struct qr_configuration learning = {.voters = 0xe, .learners = 0x10};
 
 	(void)state;
 	assert_int_equal(risk_of(&add, three, 0, 0x1e).away, 0x20);

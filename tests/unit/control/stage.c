@@ -148,10 +148,10 @@ static void elect(struct stage_group *group)
 	qr_nodes voters = group->now.voters | group->now.voters_outgoing;
 	qr_nodes able = voters & live(group) & ~group->amnesia;
 
-	if (qr_nodes_has(able, group->leader) && raft_configuration_has_quorum(&group->now, able))
+	if (qr_nodes_has(able, group->leader) && qr_configuration_has_quorum(&group->now, able))
 		return;
 	group->leader = 0;
-	if (!raft_configuration_has_quorum(&group->now, able))
+	if (!qr_configuration_has_quorum(&group->now, able))
 		return;
 	for (qr_node node = 1; group->leader == 0; node++) {
 		if (qr_nodes_has(able, node) && group->match[node] + PACE >= group->last)
@@ -165,7 +165,7 @@ static void elect(struct stage_group *group)
 /* What it has acknowledged counts, so it can be given up only by those that are no members. */
 static void replicate(struct stage_group *group)
 {
-	qr_nodes members = raft_configuration_members(&group->now) & live(group);
+	qr_nodes members = qr_configuration_members(&group->now) & live(group);
 	qr_nodes voters = group->now.voters | group->now.voters_outgoing;
 
 	if (group->leader == 0)
@@ -183,8 +183,8 @@ static void replicate(struct stage_group *group)
 	}
 	if (!group->committed) {
 		group->committed = true;
-	} else if (raft_configuration_is_joint(&group->now)) {
-		group->now = raft_configuration_left(&group->now);
+	} else if (qr_configuration_is_joint(&group->now)) {
+		group->now = qr_configuration_left(&group->now);
 		group->index++;
 		group->committed = false;
 	}
@@ -199,7 +199,7 @@ static void keep(struct stage_group *group, qr_nodes hosts)
 
 	group->partition.replicas = hosts;
 	/* nobody gives up the replica of a member */
-	QR_ASSERT((go & raft_configuration_members(&group->now)) == 0);
+	QR_ASSERT((go & qr_configuration_members(&group->now)) == 0);
 	group->left |= go;
 	group->amnesia |= come & group->left;
 	group->hosting = (group->hosting & ~go) | come;
@@ -262,17 +262,17 @@ void stage_pass(void)
 
 static enum qr_error change(struct stage_group *group, const struct wire_members *members)
 {
-	struct raft_configuration next;
+	struct qr_configuration next;
 
 	if (group->now.voters == members->voters && group->now.learners == members->learners)
 		return QR_OK;
 	if (members->known != group->index)
 		return QR_STALE;
-	if (!group->committed || raft_configuration_is_joint(&group->now))
+	if (!group->committed || qr_configuration_is_joint(&group->now))
 		return QR_BUSY;
 	if (((members->voters | members->learners) & ~group->partition.replicas) != 0)
 		return QR_NOT_FOUND;
-	if (!raft_configuration_towards(&group->now, members->voters, members->learners, &next))
+	if (!qr_configuration_towards(&group->now, members->voters, members->learners, &next))
 		return QR_CONFIG;
 	group->now = next;
 	group->index++;

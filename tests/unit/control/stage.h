@@ -25,7 +25,7 @@ struct stage_group {
 	qr_nodes left;	  /* had a replica, and gave it up */
 	qr_nodes damaged; /* their replicas are not well, and count for nothing */
 	qr_nodes amnesia; /* have no vote until all voters have answered */
-	struct raft_configuration now;
+	struct qr_configuration now;
 	qr_index index; /* of the entry that brought it */
 	bool committed;
 	qr_node leader; /* 0: none */

@@ -125,7 +125,7 @@ static void an_entry_never_holds_more_records_than_it_can_count(void **state)
 	send_batch(session, mine, 0, UINT32_MAX - 1);
 	send_batch(session, mine, UINT32_MAX - 1, 3); /* in the same burst */
 	peer_agree(rig);
-	assert_int_equal(group()->committed_end, (uint64_t)UINT32_MAX + 2);
+	assert_int_equal(group()->partition->committed_end, (uint64_t)UINT32_MAX + 2);
 	assert_int_equal(rig->told_count, 2);
 	assert_int_equal(rig->told[1].offset, UINT32_MAX - 1);
 }
@@ -149,7 +149,7 @@ static void a_client_with_anothers_number_is_told_that_its_session_is_gone(void 
 	expect_refusal(session, another, QR_EXPIRED);
 	peer_agree(rig);
 	assert_int_equal(rig->told_count, 1);
-	assert_int_equal(group()->committed_end, 1);
+	assert_int_equal(group()->partition->committed_end, 1);
 	expect_answers_here(session);
 
 	send_batch(session, mine, 1, 1);

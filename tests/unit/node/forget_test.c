@@ -32,15 +32,15 @@ static int set_up(void **state)
 	return 0;
 }
 
-static void hear_once(enum raft_message_kind kind, qr_node from, qr_term term)
+static void hear_once(enum qr_message_kind kind, qr_node from, qr_term term)
 {
-	const struct raft_message message = {.kind = kind, .term = term};
+	const struct qr_message message = {.kind = kind, .term = term};
 
 	peer_send(rig, from, GROUP, &message);
 	rig_drain(rig);
 }
 
-static void hear(enum raft_message_kind kind, qr_node from, qr_ns for_ns)
+static void hear(enum qr_message_kind kind, qr_node from, qr_ns for_ns)
 {
 	qr_ns end_ns = rig->now_ns + for_ns;
 
@@ -61,19 +61,19 @@ static void who_leads_on_has_the_log(void **state)
 {
 	(void)state;
 	expect_kept();
-	hear(RAFT_MESSAGE_HEARTBEAT, LEADER, 2 * (qr_ns)RIG_TIMEOUT_NS);
+	hear(QR_MESSAGE_HEARTBEAT, LEADER, 2 * (qr_ns)RIG_TIMEOUT_NS);
 	expect_kept(); /* it may have been replaced, and not know it yet */
-	hear(RAFT_MESSAGE_HEARTBEAT, LEADER, 2 * (qr_ns)RIG_TIMEOUT_NS);
+	hear(QR_MESSAGE_HEARTBEAT, LEADER, 2 * (qr_ns)RIG_TIMEOUT_NS);
 	assert_int_equal(group()->phase, DP_PHASE_RUNNING);
-	assert_true(group()->raft.state.amnesia);
-	assert_int_equal(group()->raft.last, 0);
+	assert_true(group()->status->amnesia);
+	assert_int_equal(group()->status->last, 0);
 }
 
 static void who_stands_does_not_lead(void **state)
 {
 	(void)state;
-	hear(RAFT_MESSAGE_PRE_VOTE, LEADER, 10 * (qr_ns)RIG_TIMEOUT_NS);
-	hear(RAFT_MESSAGE_VOTE, LEADER, 10 * (qr_ns)RIG_TIMEOUT_NS);
+	hear(QR_MESSAGE_PRE_VOTE, LEADER, 10 * (qr_ns)RIG_TIMEOUT_NS);
+	hear(QR_MESSAGE_VOTE, LEADER, 10 * (qr_ns)RIG_TIMEOUT_NS);
 	expect_kept();
 }
 
@@ -82,7 +82,7 @@ static void a_leader_that_falls_silent_is_none(void **state)
 {
 	(void)state;
 	for (unsigned i = 0; i < 10; i++) {
-		hear_once(RAFT_MESSAGE_APPEND, LEADER, TERM);
+		hear_once(QR_MESSAGE_APPEND, LEADER, TERM);
 		rig->now_ns += RIG_TIMEOUT_NS;
 	}
 	expect_kept();
@@ -92,7 +92,7 @@ static void two_that_say_they_lead_do_not_add_up(void **state)
 {
 	(void)state;
 	for (unsigned i = 0; i < 40; i++) {
-		hear_once(RAFT_MESSAGE_APPEND, i % 2 == 0 ? LEADER : OTHER, TERM);
+		hear_once(QR_MESSAGE_APPEND, i % 2 == 0 ? LEADER : OTHER, TERM);
 		rig->now_ns += BEAT_NS;
 	}
 	expect_kept();
@@ -103,7 +103,7 @@ static void each_term_counts_for_itself(void **state)
 {
 	(void)state;
 	for (unsigned i = 0; i < 40; i++) {
-		hear_once(RAFT_MESSAGE_APPEND, LEADER, TERM + i);
+		hear_once(QR_MESSAGE_APPEND, LEADER, TERM + i);
 		rig->now_ns += BEAT_NS;
 	}
 	expect_kept();

@@ -79,9 +79,9 @@ static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
 /** A heartbeat's reply from an older release, which knows these nodes to support format 2. */
 static void say(qr_node from, qr_nodes understanding)
 {
-	const struct raft_message reply = {.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
-					   .term = group()->raft.state.term,
-					   .next_term = understanding};
+	const struct qr_message reply = {.kind = QR_MESSAGE_HEARTBEAT_REPLY,
+					 .term = group()->status->term,
+					 .next_term = understanding};
 
 	peer_send(rig, from, group()->config.group, &reply);
 }
@@ -103,7 +103,7 @@ static void an_old_member_prevents_attributes_until_it_is_upgraded(void **state)
 	assert_int_equal(slot_version(0), STORE_FORMAT_FIRST);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 	peer_agree(rig);
-	assert_int_equal(group()->committed_end, 2);
+	assert_int_equal(group()->partition->committed_end, 2);
 	assert_int_equal(slot_version(0), STORE_FORMAT_ATTRIBUTED);
 	assert_int_equal(slot_version(1), STORE_FORMAT_FIRST);
 }
@@ -113,7 +113,7 @@ static void wait_in_vain(void)
 {
 	qr_ns long_ago_ns = rig->core->now_ns - DP_FORMAT_PATIENCE_NS - RIG_TIMEOUT_NS;
 
-	group()->format.awaited_ns = group()->tenure_ns = long_ago_ns;
+	group()->gate.awaited_ns = group()->tenure_ns = long_ago_ns;
 	dp_core_find_peer(rig->core, 3)->met_ns = long_ago_ns;
 }
 
@@ -196,16 +196,16 @@ static void a_member_of_format_2_prevents_closing_but_not_attributes(void **stat
 	(void)state;
 	say(3, 0xe);
 	assert_int_equal(close_log(), QR_UNSUPPORTED);
-	assert_true(group()->format.obstacle.node == 3 && !group()->format.obstacle.is_unreachable);
+	assert_true(group()->gate.obstacle.node == 3 && !group()->gate.obstacle.is_unreachable);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 }
 
 static void a_future_release_supports_all_formats_of_this_one(void **state)
 {
-	const struct raft_message reply = {.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
-					   .term = group()->raft.state.term,
-					   .log_term = STORE_FORMAT_NEWEST + 1,
-					   .last = 0xa};
+	const struct qr_message reply = {.kind = QR_MESSAGE_HEARTBEAT_REPLY,
+					 .term = group()->status->term,
+					 .log_term = STORE_FORMAT_NEWEST + 1,
+					 .last = 0xa};
 
 	(void)state;
 	dp_formats_forget(rig->core, 3);
@@ -224,7 +224,7 @@ static void a_node_that_is_too_old_becomes_no_learner(void **state)
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 	peer_agree(rig);
 	say(3, 0);
-	change = (struct dp_change){group()->raft.configuration_index, 0x6, 0x8};
+	change = (struct dp_change){group()->status->configuration_index, 0x6, 0x8};
 	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_UNSUPPORTED);
 	dp_formats_forget(rig->core, 3); /* so the leader finds out only afterwards */
 	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_OK);
@@ -239,12 +239,12 @@ static void a_trim_switches_the_log_only_if_all_members_support_hashes(void **st
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
 	dp_formats_forget(rig->core, 3);
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
-	assert_int_equal(group()->format.awaited, 0);
+	assert_int_equal(group()->gate.awaited, 0);
 	peer_send(rig, 3, group()->config.group,
-		  &(struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT_REPLY,
-					 .term = group()->raft.state.term,
-					 .log_term = STORE_FORMAT_NEWEST,
-					 .last = 0xe});
+		  &(struct qr_message){.kind = QR_MESSAGE_HEARTBEAT_REPLY,
+				       .term = group()->status->term,
+				       .log_term = STORE_FORMAT_NEWEST,
+				       .last = 0xe});
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_HASHED);
 	rig->core->config.erase_expired = true;
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
@@ -263,7 +263,7 @@ static void a_log_is_closed_once_its_close_entry_is_committed(void **state)
 	peer_agree(rig);
 	assert_int_equal(close_log(), QR_OK);
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_UNKNOWN_GROUP);
-	assert_int_equal(group()->committed_end, 1);
+	assert_int_equal(group()->partition->committed_end, 1);
 	assert_int_equal(slot_version(0), STORE_FORMAT_CLOSABLE);
 	assert_int_equal(slot_version(1), STORE_FORMAT_FIRST);
 }
@@ -275,7 +275,7 @@ static void a_closed_log_stays_closed_after_a_start_from_a_snapshot(void **state
 	assert_int_equal(close_log(), QR_BUSY);
 	peer_agree(rig);
 	for (unsigned n = 0; n < RIG_SEGMENT_BLOCKS; n++) {
-		const struct dp_change change = {group()->raft.configuration_index, 0x6,
+		const struct dp_change change = {group()->status->configuration_index, 0x6,
 						 n % 2 == 0 ? 0 : 0x8};
 
 		assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_OK);
@@ -284,8 +284,10 @@ static void a_closed_log_stays_closed_after_a_start_from_a_snapshot(void **state
 	rig_restart(rig, &snapshot, 0);
 	rig_drain(rig);
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_UNKNOWN_GROUP);
-	assert_true(group()->format.switched[STORE_FORMAT_CLOSABLE] > group()->close_index);
-	assert_int_equal(group()->log->hashed_from, group()->format.switched[STORE_FORMAT_HASHED]);
+	assert_true(group()->partition->switched[STORE_FORMAT_CLOSABLE] >
+		    group()->partition->close_index);
+	assert_int_equal(group()->log->hashed_from,
+			 group()->partition->switched[STORE_FORMAT_HASHED]);
 }
 
 static void the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed(void **state)

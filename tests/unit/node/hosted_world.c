@@ -81,7 +81,7 @@ static void publish(struct world *world, struct world_node *node)
 		made[l] = (struct dp_partition){.config = log->config};
 		if (!qr_nodes_has(log->founders, node->node)) {
 			made[l].config.configuration =
-				(struct raft_configuration){.learners = qr_nodes_of(node->node)};
+				(struct qr_configuration){.learners = qr_nodes_of(node->node)};
 		}
 		made[l].here = replica != NULL && !replica->closing;
 		if (made[l].here)

@@ -78,13 +78,13 @@ static void expect_refused(const struct forge_entry *entry, qr_index last)
 	uint64_t before = malformed();
 
 	send(entry);
-	assert_int_equal(group()->raft.last, last);
+	assert_int_equal(group()->status->last, last);
 	assert_int_equal(store_log_last(group()->log), last);
 	assert_true(malformed() > before);
 
 	forge_rebase(&forge, GROUP, 0);
 	send(make((const uint8_t[8]){0, 6}));
-	assert_int_equal(group()->raft.last, last + 1);
+	assert_int_equal(group()->status->last, last + 1);
 	assert_int_equal(store_log_durable(group()->log).index, last + 1);
 }
 
@@ -92,7 +92,7 @@ static void a_chunk_of_an_unknown_session_is_refused(void **state)
 {
 	(void)state;
 	send(make(OPENING));
-	assert_int_equal(group()->raft.last, 1);
+	assert_int_equal(group()->status->last, 1);
 	expect_refused(make(UNKNOWN_CHUNK), 1);
 }
 
@@ -150,7 +150,7 @@ static void the_sound_half_of_a_refused_entry_is_taken_back(void **state)
 					      dp_sessions_find(group()->sessions, forge.opened[0])),
 			 0);
 	send(make(CHUNK));
-	assert_int_equal(group()->raft.last, 3);
+	assert_int_equal(group()->status->last, 3);
 }
 
 /*
@@ -166,10 +166,10 @@ static void a_leader_that_overruns_a_sessions_window_is_refused(void **state)
 	send(make(OPENING));
 	for (unsigned e = 0; e < WIRE_WINDOW_CHUNKS / 8; e++)
 		send_with(make((const uint8_t[8]){1, 7, 0, 0, 1, 0}), 1); /* eight chunks */
-	assert_int_equal(group()->raft.last, 9);
-	assert_int_equal(group()->raft.commit, 1);
+	assert_int_equal(group()->status->last, 9);
+	assert_int_equal(group()->status->commit, 1);
 	send_with(make((const uint8_t[8]){1, 0, 0, 0, 1, 0}), 1);
-	assert_int_equal(group()->raft.last, 9);
+	assert_int_equal(group()->status->last, 9);
 	assert_true(malformed() > 0);
 
 	/* With a header that says that the first of them are committed it is in order, and they
@@ -179,8 +179,8 @@ static void a_leader_that_overruns_a_sessions_window_is_refused(void **state)
 	entry->header.commit = 2;
 	seal(entry);
 	send_with(entry, 1);
-	assert_int_equal(group()->raft.last, 10);
-	assert_int_equal(group()->raft.commit, 2);
+	assert_int_equal(group()->status->last, 10);
+	assert_int_equal(group()->status->commit, 2);
 }
 
 static void an_entry_on_the_disk_that_no_leader_wrote_is_damage(void **state)
@@ -245,13 +245,13 @@ static void a_log_whose_entries_never_told_of_the_commit_opens(void **state)
 	settled = store_log_slot(group()->log)->settled.index;
 	assert_true(settled >= 5);
 	send_silent(60); /* more than the index holds one by one */
-	assert_int_equal(group()->raft.commit, 66);
+	assert_int_equal(group()->status->commit, 66);
 	assert_int_equal(store_log_slot(group()->log)->settled.index, settled);
 	rig_restart(rig, &snapshot, 0xff);
 	rig_drain(rig);
 	assert_int_equal(group()->phase, DP_PHASE_RUNNING);
-	assert_int_equal(group()->raft.last, 66);
-	assert_int_equal(group()->applied, settled);
+	assert_int_equal(group()->status->last, 66);
+	assert_int_equal(group()->partition->applied, settled);
 }
 
 /* ---- what readers are told of records that no client could have sent ---- */
@@ -299,7 +299,7 @@ static void records_that_overrun_their_chunk_are_damage_to_a_reader(void **state
 	entry->bytes[STORE_ENTRY_HEADER_BYTES + STORE_CHUNK_HEADER_BYTES + 1] ^= 0xff;
 	seal(entry);
 	send(entry);
-	assert_int_equal(group()->committed_end, 2);
+	assert_int_equal(group()->partition->committed_end, 2);
 	ask(0);
 	assert_int_equal(answer_of_read(), QR_CORRUPT);
 	ask(2);

@@ -52,8 +52,8 @@ static size_t make_file(uint8_t file[2 * QR_BLOCK_BYTES])
 
 static void offer(void)
 {
-	const struct raft_message message = {
-		.kind = RAFT_MESSAGE_SNAPSHOT, .term = TERM, .index = BASE, .log_term = TERM};
+	const struct qr_message message = {
+		.kind = QR_MESSAGE_SNAPSHOT, .term = TERM, .index = BASE, .log_term = TERM};
 
 	peer_send(rig, LEADER, GROUP, &message);
 	rig_drain(rig);
@@ -99,8 +99,8 @@ static void a_snapshot_takes_the_place_of_the_log(void **state)
 	give();
 	rig_drain(rig);
 	assert_int_equal(rig_group(rig, GROUP - 1)->phase, DP_PHASE_RUNNING);
-	assert_int_equal(rig_group(rig, GROUP - 1)->raft.commit, BASE);
-	assert_int_equal(rig_group(rig, GROUP - 1)->committed_end, 7);
+	assert_int_equal(rig_group(rig, GROUP - 1)->status->commit, BASE);
+	assert_int_equal(rig_group(rig, GROUP - 1)->partition->committed_end, 7);
 }
 
 /*

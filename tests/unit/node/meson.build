@@ -25,10 +25,6 @@ unit_tests += {
   'node/parts': {'deps': [qr_node_dep]},
   'node/recent': {'deps': [qr_node_dep]},
   'node/hosted': {'deps': [qr_node_dep], 'sources': files('hosted_world.c', '../storage/disk.c')},
-  'node/sessions': {'deps': [qr_node_dep]},
-  'node/sessions_image': {'deps': [qr_node_dep]},
-  'node/sessions_model': {'deps': [qr_node_dep]},
-  'node/row_map': {'deps': [qr_node_dep]},
   'node/wait': {'deps': [qr_node_dep], 'sources': node_rig},
   'node/pull': {'deps': [qr_node_dep]},
 }

@@ -112,7 +112,7 @@ static void propose(uint8_t which, uint32_t size_bytes)
 	struct wire_chunk chunk = {
 		.session = sessions[which],
 		.owner = wire_session_owner(nonce),
-		.sequence = group->committed_end,
+		.sequence = group->partition->committed_end,
 		.count = 1,
 		.total_bytes = size_bytes + 4,
 		.bulk = {body, size_bytes + 4},
@@ -130,13 +130,13 @@ static void propose(uint8_t which, uint32_t size_bytes)
 static void acknowledge(uint8_t which)
 {
 	const struct dp_group *group = rig_group(rig, which);
-	const struct raft_message reply = {.kind = RAFT_MESSAGE_APPEND_REPLY,
-					   .term = group->raft.state.term,
-					   .index = group->raft.last,
-					   .hint_index = group->raft.last};
+	const struct qr_message reply = {.kind = QR_MESSAGE_APPEND_REPLY,
+					 .term = group->status->term,
+					 .index = group->status->last,
+					 .hint_index = group->status->last};
 
 	peer_send(rig, 1, group->config.group, &reply);
-	assert_int_equal(group->committed_end, store_log_end(group->log));
+	assert_int_equal(group->partition->committed_end, store_log_end(group->log));
 }
 
 static void commit(uint8_t which, uint32_t size_bytes)

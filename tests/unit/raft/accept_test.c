@@ -12,11 +12,11 @@ static struct rig leader;
 
 static void snapshot(qr_term term, qr_index index, qr_term log_term)
 {
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_SNAPSHOT,
-						.from = 2,
-						.term = term,
-						.index = index,
-						.log_term = log_term});
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_SNAPSHOT,
+					      .from = 2,
+					      .term = term,
+					      .index = index,
+					      .log_term = log_term});
 }
 
 /*
@@ -27,7 +27,7 @@ static void entries_of_a_replaced_leader_do_not_follow_what_is_committed(void **
 {
 	(void)state;
 	rig_start(&rig, 5, 3, "12");
-	rig_step(&rig, (struct raft_event){.kind = RAFT_EVENT_COMMITTED, .position = {2, 2, 0}});
+	rig_step(&rig, (struct qr_event){.kind = QR_EVENT_COMMITTED, .position = {2, 2, 0}});
 	assert_int_equal(rig.group.commit, 2);
 	rig_append(&rig, 2, 3, 1, 1, "33", 0);
 	rig_expect_log(&rig, "12");
@@ -53,23 +53,23 @@ static void a_log_of_another_history_is_not_continued(void **state)
 	rig_expect_log(&rig, "1122");
 	/* A snapshot that ends with an entry of this log is one of it. */
 	snapshot(5, 3, 2);
-	assert_int_equal(rig_count(&rig, RAFT_MESSAGE_APPEND_REPLY), 1);
+	assert_int_equal(rig_count(&rig, QR_MESSAGE_APPEND_REPLY), 1);
 	assert_false(rig.effects.wants_snapshot);
 }
 
 static qr_index heartbeat(qr_term term, qr_index commit)
 {
-	rig_receive(&rig, (struct raft_message){.kind = RAFT_MESSAGE_HEARTBEAT,
-						.from = 2,
-						.term = term,
-						.commit = commit,
-						.round = 1});
-	return rig_sent(&rig, RAFT_MESSAGE_HEARTBEAT_REPLY, 2)->index;
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_HEARTBEAT,
+					      .from = 2,
+					      .term = term,
+					      .commit = commit,
+					      .round = 1});
+	return rig_sent(&rig, QR_MESSAGE_HEARTBEAT_REPLY, 2)->index;
 }
 
 static qr_index acknowledged(void)
 {
-	const struct raft_message *reply = rig_sent(&rig, RAFT_MESSAGE_APPEND_REPLY, 2);
+	const struct qr_message *reply = rig_sent(&rig, QR_MESSAGE_APPEND_REPLY, 2);
 
 	assert_false(reply->reject);
 	assert_int_equal(reply->index, reply->hint_index);
@@ -94,15 +94,15 @@ static void only_what_the_leader_has_shown_is_acknowledged(void **state)
 }
 
 /** Both are node 1 on their own bench, and node 2 to the other one. */
-static void pass(struct raft_message message, const struct rig *from, struct rig *to)
+static void pass(struct qr_message message, const struct rig *from, struct rig *to)
 {
-	static struct raft_entry entries[8];
+	static struct qr_entry entries[8];
 
 	for (qr_index index = message.index + 1; index <= message.last; index++) {
-		entries[index - message.index - 1] = (struct raft_entry){
+		entries[index - message.index - 1] = (struct qr_entry){
 			.index = index,
 			.term = raft_term_at(&from->group, index),
-			.kind = RAFT_ENTRY_DATA,
+			.kind = QR_ENTRY_DATA,
 		};
 	}
 	message.entries = message.last > message.index ? entries : NULL;
@@ -114,7 +114,7 @@ static void pass(struct raft_message message, const struct rig *from, struct rig
 /** What the leader has just sent, and the answers; the third voter is away. */
 static void exchange(void)
 {
-	const struct raft_effects sent = leader.effects;
+	const struct qr_effects sent = leader.effects;
 
 	for (uint32_t i = 0; i < sent.message_count; i++) {
 		if (sent.messages[i].to != 2)

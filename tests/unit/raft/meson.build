@@ -1,5 +1,4 @@
 unit_tests += {
   'raft/accept': {'deps': [qr_raft_dep], 'sources': files('../../paper/harness/rig.c')},
-  'raft/configuration': {'deps': [qr_raft_dep]},
   'raft/terms': {'deps': [qr_raft_dep]},
 }

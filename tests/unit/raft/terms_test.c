@@ -80,12 +80,12 @@ static void test_a_full_ring_forgets_the_oldest_run(void **state)
 {
 	(void)state;
 	start();
-	for (qr_term term = 1; term <= RAFT_TERM_RUNS_MAX; term++) {
+	for (qr_term term = 1; term <= QR_TERM_RUNS_MAX; term++) {
 		append(term);
 		append(term);
 	}
 	assert_int_equal(raft_term_at(&group, 1), 1);
-	append(RAFT_TERM_RUNS_MAX + 1);
+	append(QR_TERM_RUNS_MAX + 1);
 	assert_int_equal(raft_term_at(&group, 1), 0);
 	assert_int_equal(raft_term_at(&group, 2), 0);
 	assert_int_equal(raft_term_at(&group, 3), 2);
@@ -94,17 +94,17 @@ static void test_a_full_ring_forgets_the_oldest_run(void **state)
 
 static void test_recovery_keeps_the_newest_runs(void **state)
 {
-	static struct raft_term_run runs[RAFT_TERM_RUNS_MAX * 2];
+	static struct qr_term_run runs[QR_TERM_RUNS_MAX * 2];
 
 	(void)state;
 	start();
-	for (uint32_t i = 0; i < RAFT_TERM_RUNS_MAX * 2; i++) {
-		runs[i] = (struct raft_term_run){i + 1, i + 1};
+	for (uint32_t i = 0; i < QR_TERM_RUNS_MAX * 2; i++) {
+		runs[i] = (struct qr_term_run){i + 1, i + 1};
 		terms[i + 1] = i + 1;
 	}
-	group.last = 2ull * RAFT_TERM_RUNS_MAX;
-	raft_terms_init(&group, runs, RAFT_TERM_RUNS_MAX * 2);
-	assert_int_equal(known_from(), RAFT_TERM_RUNS_MAX + 1);
+	group.last = 2ull * QR_TERM_RUNS_MAX;
+	raft_terms_init(&group, runs, QR_TERM_RUNS_MAX * 2);
+	assert_int_equal(known_from(), QR_TERM_RUNS_MAX + 1);
 	expect_as_in_the_array();
 }
 

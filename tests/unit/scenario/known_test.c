@@ -63,20 +63,20 @@ static void roles_come_with_what_is_certain(void **state)
 {
 	(void)state;
 	known_read(&known, "campaign", 1, "INFO 1 became candidate at term 2\n");
-	expect_number(1, KNOWN_ROLE, RAFT_CANDIDATE);
+	expect_number(1, KNOWN_ROLE, QR_ROLE_CANDIDATE);
 	expect_number(1, KNOWN_VOTE, 1);
 	expect_number(1, KNOWN_LEADER, 0);
 	known_read(&known, "stabilize", 0, "  INFO 1 became leader at term 2\n");
-	expect_number(1, KNOWN_ROLE, RAFT_LEADER);
+	expect_number(1, KNOWN_ROLE, QR_ROLE_LEADER);
 	expect_number(1, KNOWN_LEADER, 1);
 	expect_number(1, KNOWN_VOTE, 1);
 	known_read(&known, "deliver-msgs", 0, "INFO 1 became follower at term 3\n");
-	expect_number(1, KNOWN_ROLE, RAFT_FOLLOWER);
+	expect_number(1, KNOWN_ROLE, QR_ROLE_FOLLOWER);
 	expect_number(1, KNOWN_TERM, 3);
 	expect_unknown(1, KNOWN_LEADER);
 	expect_unknown(1, KNOWN_VOTE);
 	known_read(&known, "campaign", 1, "INFO 1 became pre-candidate at term 3\n");
-	expect_number(1, KNOWN_ROLE, RAFT_PRE_CANDIDATE);
+	expect_number(1, KNOWN_ROLE, QR_ROLE_PRE_CANDIDATE);
 }
 
 static void a_vote_is_one_that_was_cast(void **state)
@@ -107,7 +107,7 @@ static void a_ready_is_of_its_heading_or_of_the_named_node(void **state)
 		   "  HardState Term:3 Commit:8\n"
 		   "> 3 handling Ready\n"
 		   "  HardState Term:3 Vote:1 Commit:7\n");
-	expect_number(1, KNOWN_ROLE, RAFT_LEADER);
+	expect_number(1, KNOWN_ROLE, QR_ROLE_LEADER);
 	expect_number(1, KNOWN_TERM, 3);
 	expect_number(1, KNOWN_VOTE, 0);
 	expect_number(1, KNOWN_COMMIT, 8);
@@ -176,7 +176,7 @@ static void state_and_progress_lines(void **state)
 	known_read(&known, "raft-state", 0,
 		   "1: StateLeader (Voter) Term:2 Lead:1\n"
 		   "2: StateFollower (Non-Voter) Term:2 Lead:1\n");
-	expect_number(1, KNOWN_ROLE, RAFT_LEADER);
+	expect_number(1, KNOWN_ROLE, QR_ROLE_LEADER);
 	expect_number(1, KNOWN_VOTER, 1);
 	expect_number(2, KNOWN_VOTER, 0);
 	expect_number(2, KNOWN_TERM, 2);

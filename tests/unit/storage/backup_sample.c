@@ -81,7 +81,7 @@ void sample_entry(struct backup_sample *sample, uint32_t payload_bytes)
 {
 	struct store_prefix *last = &sample->end.last;
 	struct store_entry entry = {
-		.kind = RAFT_ENTRY_DATA,
+		.kind = QR_ENTRY_DATA,
 		.cluster = SAMPLE_CLUSTER,
 		.group = sample->group.group,
 		.index = last->index + 1,

@@ -13,7 +13,7 @@
  */
 static inline void forge_headers(uint8_t *record, size_t from, size_t size_bytes)
 {
-	const struct store_entry entry = {.kind = RAFT_ENTRY_NOOP,
+	const struct store_entry entry = {.kind = QR_ENTRY_NOOP,
 					  .index = UINT32_MAX,
 					  .term = 1,
 					  .block = UINT32_MAX,

@@ -198,7 +198,7 @@ static void write_slot(struct rig *rig)
 /** The term is on stable media, in both slots, before there is an entry of it. */
 static void save_term(struct rig *rig)
 {
-	struct raft_hard_state state = store_log_slot(rig->log)->state;
+	struct qr_hard_state state = store_log_slot(rig->log)->state;
 
 	if (state.term >= rig->term)
 		return;
@@ -215,7 +215,7 @@ enum qr_error rig_lay(struct rig *rig, uint32_t payload_bytes)
 	struct store_location location;
 	struct qr_span bytes;
 	uint8_t *at;
-	enum qr_error error = store_entry_open(rig->log, rig->term, RAFT_ENTRY_DATA, payload_bytes);
+	enum qr_error error = store_entry_open(rig->log, rig->term, QR_ENTRY_DATA, payload_bytes);
 
 	if (error != QR_OK)
 		return error;

@@ -8,8 +8,8 @@ static void consensus_messages_come_back(void **state)
 {
 	(void)state;
 	for (unsigned i = 0; i < ONE_ROUNDS; i++) {
-		struct raft_message put;
-		struct raft_message got;
+		struct qr_message put;
+		struct qr_message got;
 
 		sample_raft(&prng, &put);
 		wire_put_raft(one_begin(&one), 7, &put);
@@ -36,8 +36,8 @@ static void consensus_messages_come_back(void **state)
 
 static void what_must_be_durable_does_not_travel(void **state)
 {
-	struct raft_message put = {.kind = RAFT_MESSAGE_VOTE, .term = 3};
-	struct raft_message got;
+	struct qr_message put = {.kind = QR_MESSAGE_VOTE, .term = 3};
+	struct qr_message got;
 
 	(void)state;
 	put.requires.state_generation = 9;
@@ -50,13 +50,13 @@ static void what_must_be_durable_does_not_travel(void **state)
 
 static void consensus_messages_of_unknown_kinds_are_malformed(void **state)
 {
-	struct raft_message put = {.kind = RAFT_MESSAGE_VOTE};
-	struct raft_message got;
+	struct qr_message put = {.kind = QR_MESSAGE_VOTE};
+	struct qr_message got;
 	static const struct {
 		size_t at;
 		uint8_t value;
 	} cases[] = {
-		{0, 0}, {0, RAFT_MESSAGE_MAX + 1}, {1, 2}, {2, 2}, {3, 2}, {4, 2}, {5, 2}, {6, 1},
+		{0, 0}, {0, QR_MESSAGE_MAX + 1}, {1, 2}, {2, 2}, {3, 2}, {4, 2}, {5, 2}, {6, 1},
 		{7, 1}};
 
 	(void)state;
@@ -70,8 +70,8 @@ static void consensus_messages_of_unknown_kinds_are_malformed(void **state)
 
 static void an_append_with_a_negative_range_is_malformed(void **state)
 {
-	struct raft_message put = {.kind = RAFT_MESSAGE_APPEND, .index = 5, .last = 4};
-	struct raft_message got;
+	struct qr_message put = {.kind = QR_MESSAGE_APPEND, .index = 5, .last = 4};
+	struct qr_message got;
 
 	(void)state;
 	wire_put_raft(one_begin(&one), 1, &put);

@@ -50,10 +50,10 @@ static enum qr_error any_error(struct qr_prng *prng)
 	return status == QR_AGAIN ? QR_BUSY : status; /* no answer says AGAIN */
 }
 
-void sample_raft(struct qr_prng *prng, struct raft_message *ret_message)
+void sample_raft(struct qr_prng *prng, struct qr_message *ret_message)
 {
-	*ret_message = (struct raft_message){
-		.kind = (enum raft_message_kind)(1 + up_to(prng, RAFT_MESSAGE_MAX - 1)),
+	*ret_message = (struct qr_message){
+		.kind = (enum qr_message_kind)(1 + up_to(prng, QR_MESSAGE_MAX - 1)),
 		.term = any(prng),
 		.index = any(prng) / 2,
 		.log_term = any(prng),
@@ -338,7 +338,7 @@ static void sample_group(struct qr_prng *prng, struct wire_status_group *ret_gro
 {
 	*ret_group = (struct wire_status_group){
 		.group = any32(prng),
-		.role = (uint8_t)up_to(prng, RAFT_LEADER),
+		.role = (uint8_t)up_to(prng, QR_ROLE_LEADER),
 		.leader = any_node(prng),
 		.condition = (uint8_t)any_error(prng),
 		.durability = (uint8_t)up_to(prng, WIRE_DURABLE_MEMORY),
@@ -402,7 +402,7 @@ void sample_status_reply(struct qr_prng *prng, struct wire_status_reply *ret_rep
 
 /* Decoded forms of every type, so that one function can put any of them. */
 union anything {
-	struct raft_message raft;
+	struct qr_message raft;
 	struct wire_fragment fragment;
 	struct wire_ack ack;
 	struct wire_describe describe;

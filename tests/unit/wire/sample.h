@@ -3,7 +3,7 @@
 #define QR_TESTS_UNIT_WIRE_SAMPLE_H
 
 #include "consensus/base/prng.h"
-#include "consensus/raft/raft.h"
+#include "consensus/contract/replica.h"
 #include "consensus/wire/client.h"
 
 #define SAMPLE_BULK_MAX 300
@@ -12,7 +12,7 @@
 extern const enum wire_type sample_types[];
 #define SAMPLE_TYPES 23
 
-void sample_raft(struct qr_prng *prng, struct raft_message *ret_message);
+void sample_raft(struct qr_prng *prng, struct qr_message *ret_message);
 void sample_fragment(struct qr_prng *prng, struct wire_fragment *ret_fragment);
 void sample_ack(struct qr_prng *prng, struct wire_ack *ret_ack);
 void sample_description(struct qr_prng *prng, struct wire_description *ret_description);

@@ -39,7 +39,7 @@ static uint32_t random_size(void)
 
 static void note_durable(void)
 {
-	struct raft_position durable = store_log_durable(rig.log);
+	struct qr_position durable = store_log_durable(rig.log);
 
 	if (durable.generation == rig.generation && durable.index > truth.durable)
 		truth.durable = durable.index;
@@ -60,7 +60,7 @@ static void lay_some(void)
 
 static void save_state(void)
 {
-	const struct raft_hard_state state = {
+	const struct qr_hard_state state = {
 		.term = rig.term, .vote = 1, .generation = ++truth.state_generation};
 
 	truth.state_term = rig.term;

@@ -60,12 +60,12 @@ static void an_entry_without_records_hides_nothing(void **state)
 
 	(void)state;
 	for (unsigned i = 0; i < 3; i++) {
-		assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_NOOP, 0), QR_OK);
+		assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_NOOP, 0), QR_OK);
 		entry = store_entry_close(rig.log, 0, 0, 0);
 		store_write(rig.log, entry.index, entry.index, 1);
 	}
 	assert_int_equal(rig_append(&rig, 2500), QR_OK);
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_NOOP, 0), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_NOOP, 0), QR_OK);
 	(void)store_entry_close(rig.log, 0, 0, 0);
 	for (qr_offset offset = 0; offset < 3; offset++) {
 		assert_int_equal(store_window_find(rig.log, offset, &location, &bytes), QR_OK);

@@ -77,7 +77,7 @@ static void an_open_entry_is_full_when_more_is_kept_back(void **state)
 	qr_block ready = rig.log->segments.ready;
 
 	(void)state;
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_DATA, 10), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 10), QR_OK);
 	memset(store_entry_take(rig.log, 10), 1, 10);
 	rig.log->segments.ready = store_segments_reserve(rig.log);
 	assert_int_equal(store_entry_room(rig.log), 0);
@@ -90,7 +90,7 @@ static void room_ends_with_the_stride(void **state)
 {
 	(void)state;
 	assert_int_equal(rig_append(&rig, BLOCK_PAYLOAD), QR_OK);
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_DATA, 10), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 10), QR_OK);
 	assert_true(store_entry_is_open(rig.log));
 	assert_int_equal(store_entry_room(rig.log), 7 * QR_BLOCK_BYTES - STORE_ENTRY_HEADER_BYTES);
 	memset(store_entry_take(rig.log, 1000), 1, 1000);
@@ -107,7 +107,7 @@ static void room_ends_with_the_stride(void **state)
 static void more_than_a_stride_is_refused(void **state)
 {
 	(void)state;
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_DATA, 8 * QR_BLOCK_BYTES),
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 8 * QR_BLOCK_BYTES),
 			 QR_TOO_LARGE);
 }
 
@@ -117,7 +117,7 @@ static void what_was_taken_back_is_padding(void **state)
 	struct qr_span bytes;
 
 	(void)state;
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_DATA, 10), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 10), QR_OK);
 	memset(store_entry_take(rig.log, 3000), 0xff, 3000);
 	store_entry_untake(rig.log, 2000);
 	(void)store_entry_close(rig.log, 1, 0, 0);
@@ -165,7 +165,7 @@ static void the_window_refuses_when_it_is_full(void **state)
 }
 
 /** An entry without payload, laid out and durable. QR_OK or the refusal. */
-static enum qr_error lay_empty(enum raft_entry_kind kind)
+static enum qr_error lay_empty(enum qr_entry_kind kind)
 {
 	enum qr_error error = store_entry_open(rig.log, rig.term, kind, 0);
 
@@ -186,18 +186,18 @@ static void a_full_window_still_takes_half_a_window_of_noops(void **state)
 	(void)state;
 	assert_int_equal(rig_append(&rig, 0), QR_OK); /* and its term becomes durable */
 	rig_drain(&rig);
-	while (lay_empty(RAFT_ENTRY_DATA) == QR_OK)
+	while (lay_empty(QR_ENTRY_DATA) == QR_OK)
 		assert_true(store_log_last(rig.log) <= 64);
 	last = store_log_last(rig.log);
 	assert_int_equal(store_log_tail(rig.log), 64);
 	assert_int_equal(store_log_durable(rig.log).index, last);
-	assert_int_equal(lay_empty(RAFT_ENTRY_SESSION), QR_BUSY);
-	assert_int_equal(lay_empty(RAFT_ENTRY_CONFIGURATION), QR_OK);
-	while (lay_empty(RAFT_ENTRY_NOOP) == QR_OK)
+	assert_int_equal(lay_empty(QR_ENTRY_SESSION), QR_BUSY);
+	assert_int_equal(lay_empty(QR_ENTRY_CONFIGURATION), QR_OK);
+	while (lay_empty(QR_ENTRY_NOOP) == QR_OK)
 		assert_true(++noops < 64);
 	assert_int_equal(noops, 64 / 2 - 1);
-	assert_int_equal(lay_empty(RAFT_ENTRY_NOOP), QR_BUSY);
-	assert_int_equal(lay_empty(RAFT_ENTRY_DATA), QR_BUSY);
+	assert_int_equal(lay_empty(QR_ENTRY_NOOP), QR_BUSY);
+	assert_int_equal(lay_empty(QR_ENTRY_DATA), QR_BUSY);
 	/* They went over the oldest, which the disk has. */
 	rig_crash_and_open(&rig);
 	assert_int_equal(rig.recovered, QR_NOT_FOUND);
@@ -210,14 +210,14 @@ static void a_restart_makes_no_room_for_more_uncommitted_records(void **state)
 	(void)state;
 	assert_int_equal(rig_append(&rig, 0), QR_OK); /* and its term becomes durable */
 	rig_drain(&rig);
-	while (lay_empty(RAFT_ENTRY_DATA) == QR_OK)
+	while (lay_empty(QR_ENTRY_DATA) == QR_OK)
 		assert_true(store_log_last(rig.log) <= 64);
 	rig_crash_and_open(&rig);
 	rig_drain(&rig);
-	assert_int_equal(lay_empty(RAFT_ENTRY_NOOP), QR_OK);
-	assert_int_equal(lay_empty(RAFT_ENTRY_DATA), QR_BUSY);
+	assert_int_equal(lay_empty(QR_ENTRY_NOOP), QR_OK);
+	assert_int_equal(lay_empty(QR_ENTRY_DATA), QR_BUSY);
 	store_release(rig.log, store_log_last(rig.log));
-	assert_int_equal(lay_empty(RAFT_ENTRY_DATA), QR_OK);
+	assert_int_equal(lay_empty(QR_ENTRY_DATA), QR_OK);
 }
 
 /* What is not durable has no other copy. */
@@ -230,9 +230,9 @@ static void noops_never_go_over_what_is_not_durable(void **state)
 	}
 	assert_int_equal(store_log_tail(rig.log), 64);
 	assert_int_equal(store_log_durable(rig.log).index, 0);
-	assert_int_equal(store_entry_open(rig.log, rig.term, RAFT_ENTRY_NOOP, 0), QR_BUSY);
+	assert_int_equal(store_entry_open(rig.log, rig.term, QR_ENTRY_NOOP, 0), QR_BUSY);
 	rig_drain(&rig);
-	assert_int_equal(store_entry_open(rig.log, rig.term, RAFT_ENTRY_NOOP, 0), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, rig.term, QR_ENTRY_NOOP, 0), QR_OK);
 }
 
 int main(void)

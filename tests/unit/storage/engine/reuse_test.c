@@ -192,7 +192,7 @@ static void without_hashes_a_torn_payload_is_zeroed(void **state)
 
 static void after_the_switch_an_entry_without_a_hash_is_refused(void **state)
 {
-	struct store_entry entry = {.kind = RAFT_ENTRY_NOOP,
+	struct store_entry entry = {.kind = QR_ENTRY_NOOP,
 				    .cluster = RIG_CLUSTER,
 				    .group = RIG_GROUP,
 				    .term = 1,
@@ -258,7 +258,7 @@ enum forgery { SUCCESSOR, FOREIGN, NEWER_VERSION, FORGERIES };
 static void forge(enum forgery forgery, const struct store_prefix *before)
 {
 	struct store_entry entry = {
-		.kind = RAFT_ENTRY_NOOP,
+		.kind = QR_ENTRY_NOOP,
 		.cluster = RIG_CLUSTER,
 		.group = forgery == FOREIGN ? RIG_GROUP + 1 : RIG_GROUP,
 		.index = before->index + 1,

@@ -64,7 +64,7 @@ static void a_full_disk_refuses_data_and_keeps_the_rest(void **state)
 	assert_int_equal(store_log_condition(rig.log), QR_NO_SPACE);
 	/* Most of the last ready segment is left for what a new leader needs. */
 	assert_true(store_log_limit(rig.log) - store_log_tail(rig.log) >= 16);
-	assert_int_equal(store_entry_open(rig.log, 2, RAFT_ENTRY_NOOP, 0), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 2, QR_ENTRY_NOOP, 0), QR_OK);
 	write_open_entry();
 	/* Nothing is tried again by itself. */
 	assert_int_equal(rig_poll(&rig), 0);
@@ -100,7 +100,7 @@ static void data_never_takes_the_last_stride(void **state)
 	assert_int_equal(store_log_condition(rig.log), QR_NO_SPACE);
 	assert_int_equal(store_log_limit(rig.log) - store_log_tail(rig.log),
 			 rig.parameters.geometry.stride_blocks);
-	assert_int_equal(store_entry_open(rig.log, 2, RAFT_ENTRY_TRIM, 100), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 2, QR_ENTRY_TRIM, 100), QR_OK);
 	(void)store_entry_take(rig.log, 100);
 	write_open_entry();
 }
@@ -256,7 +256,7 @@ static void a_full_disk_leaves_a_little_to_a_small_log(void **state)
 	assert_int_equal(store_log_condition(rig.log), QR_NO_SPACE);
 	assert_true(store_log_tail(rig.log) > 0);
 	assert_true(store_log_limit(rig.log) - store_log_tail(rig.log) >= READY_BLOCKS / 2);
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_NOOP, 0), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_NOOP, 0), QR_OK);
 	write_open_entry();
 	rig.disk.blocks_limit = 0;
 	store_log_retry(rig.log);
@@ -276,7 +276,7 @@ static void a_start_on_a_full_disk_finds_the_space_that_has_no_zeros(void **stat
 	rig_drain(&rig);
 	assert_int_equal(store_log_condition(rig.log), QR_NO_SPACE);
 	assert_int_equal(store_log_limit(rig.log), READY_BLOCKS);
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_NOOP, 0), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_NOOP, 0), QR_OK);
 	write_open_entry();
 	assert_int_equal(rig_poll(&rig), 0);
 }
@@ -305,12 +305,12 @@ static void urgent_entries_find_room_whatever_came_before(void **state)
 		}
 		assert_int_equal(error, QR_NO_SPACE);
 		for (unsigned i = 0; i < URGENT_BLOCKS; i++) {
-			assert_int_equal(store_entry_open_urgent(rig.log, 1, RAFT_ENTRY_DATA, 0),
+			assert_int_equal(store_entry_open_urgent(rig.log, 1, QR_ENTRY_DATA, 0),
 					 QR_OK);
 			write_open_entry();
 		}
-		assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_DATA, 0), QR_NO_SPACE);
-		assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_NOOP, 0), QR_OK);
+		assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 0), QR_NO_SPACE);
+		assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_NOOP, 0), QR_OK);
 		rig_fini(&rig);
 	}
 }

@@ -27,14 +27,14 @@ static int tear_down(void **state)
 
 static void save(qr_term term, qr_node vote, uint64_t generation)
 {
-	const struct raft_hard_state state = {.term = term, .vote = vote, .generation = generation};
+	const struct qr_hard_state state = {.term = term, .vote = vote, .generation = generation};
 
 	store_save_state(rig.log, &state);
 }
 
 static void expect_state(qr_term term, qr_node vote, uint64_t generation)
 {
-	const struct raft_hard_state *state = &store_log_slot(rig.log)->state;
+	const struct qr_hard_state *state = &store_log_slot(rig.log)->state;
 
 	assert_int_equal(state->term, term);
 	assert_int_equal(state->vote, vote);

@@ -79,7 +79,7 @@ static void it_stays_until_all_is_durable(void **state)
 {
 	(void)state;
 	assert_true(store_window_is_idle(rig.log));
-	assert_int_equal(store_entry_open(rig.log, 1, RAFT_ENTRY_DATA, 100), QR_OK);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 100), QR_OK);
 	assert_false(store_window_is_idle(rig.log));
 	store_entry_drop(rig.log);
 	assert_true(store_window_is_idle(rig.log));

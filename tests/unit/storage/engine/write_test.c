@@ -135,7 +135,7 @@ static void nothing_is_written_out_of_reach(void **state)
 /** CORRECTNESS 13: the late completion of an overwritten suffix never counts for the new one. */
 static void a_late_completion_does_not_count(void **state)
 {
-	struct raft_position durable;
+	struct qr_position durable;
 
 	(void)state;
 	append(2, 100);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static const struct raft_configuration sample = {
+static const struct qr_configuration sample = {
 	.voters = 0x0102030405060708u,
 	.voters_outgoing = 0x1112131415161718u,
 	.learners = 0x2122232425262728u,
@@ -13,7 +13,7 @@ static const struct raft_configuration sample = {
 static void what_was_encoded_is_decoded(void **state)
 {
 	uint8_t bytes[STORE_CONFIGURATION_BYTES];
-	struct raft_configuration got;
+	struct qr_configuration got;
 
 	(void)state;
 	store_configuration_encode(bytes, &sample);
@@ -38,7 +38,7 @@ static void the_fields_are_where_the_format_has_them(void **state)
 static void another_length_is_malformed(void **state)
 {
 	uint8_t bytes[STORE_CONFIGURATION_BYTES + 1] = {0};
-	struct raft_configuration got;
+	struct qr_configuration got;
 
 	(void)state;
 	for (size_t size = 0; size <= sizeof(bytes); size++) {

@@ -19,7 +19,7 @@ static int set_up(void **state)
 	for (unsigned i = 0; i < 5000; i++)
 		bytes[STORE_ENTRY_HEADER_BYTES + i] = (uint8_t)(i * 31 + 1);
 	sample = (struct store_entry){
-		.kind = RAFT_ENTRY_DATA,
+		.kind = QR_ENTRY_DATA,
 		.cluster = 0x0102030405060708u,
 		.group = 0x11121314,
 		.index = 0x2122232425262728u,
@@ -204,11 +204,11 @@ static void a_sound_checksum_does_not_save_nonsense(void **state)
 
 	(void)state;
 	bytes[4] = STORE_FORMAT_ATTRIBUTED;
-	bytes[6] = RAFT_ENTRY_DATA;
+	bytes[6] = QR_ENTRY_DATA;
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_OK);
 	assert_int_equal(entry.format, STORE_FORMAT_ATTRIBUTED);
-	bytes[6] = RAFT_ENTRY_CLOSE;
+	bytes[6] = QR_ENTRY_CLOSE;
 	for (unsigned format = STORE_FORMAT_FIRST; format <= STORE_FORMAT_CLOSABLE; format++) {
 		bytes[4] = (uint8_t)format;
 		mend(bytes);
@@ -216,15 +216,15 @@ static void a_sound_checksum_does_not_save_nonsense(void **state)
 				 format == STORE_FORMAT_CLOSABLE);
 	}
 	bytes[4] = STORE_FORMAT_ATTRIBUTED;
-	bytes[6] = RAFT_ENTRY_NOOP; /* only data entries have that version */
+	bytes[6] = QR_ENTRY_NOOP; /* only data entries have that version */
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_VERSION);
 	bytes[4] = STORE_FORMAT_END;
-	bytes[6] = RAFT_ENTRY_DATA;
+	bytes[6] = QR_ENTRY_DATA;
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_VERSION);
 	bytes[4] = 1;
-	bytes[6] = RAFT_ENTRY_KIND_MAX + 1; /* kind */
+	bytes[6] = QR_ENTRY_KIND_MAX + 1; /* kind */
 	mend(bytes);
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_MALFORMED);
 	bytes[6] = 1;

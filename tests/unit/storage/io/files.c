@@ -162,7 +162,7 @@ static qr_term term_of(const struct files_log *files)
 /** Entries are written once their term is on stable media. */
 static void save_term(struct files_log *files)
 {
-	struct raft_hard_state state = store_log_slot(files->log)->state;
+	struct qr_hard_state state = store_log_slot(files->log)->state;
 
 	if (state.term >= term_of(files))
 		return;
@@ -180,7 +180,7 @@ enum qr_error files_append_saying(struct files_log *files, uint32_t payload_byte
 				  qr_index commit)
 {
 	enum qr_error error =
-		store_entry_open(files->log, term_of(files), RAFT_ENTRY_DATA, payload_bytes);
+		store_entry_open(files->log, term_of(files), QR_ENTRY_DATA, payload_bytes);
 	qr_index last;
 
 	if (error != QR_OK)

@@ -127,7 +127,7 @@ static void written_entries_are_there_after_a_restart(void **state)
 
 static void hard_state_is_there_after_a_restart(void **state)
 {
-	struct raft_hard_state hard = {.term = 9, .vote = 2, .generation = 4};
+	struct qr_hard_state hard = {.term = 9, .vote = 2, .generation = 4};
 
 	(void)state;
 	open_log();

@@ -600,7 +600,7 @@ static void a_log_that_is_only_a_snapshot_is_sound(void **state)
 /** Its replica has voted, or was emptied: the group is known, and no entry of it is left. */
 static void a_log_of_which_nothing_is_left_is_told(void **state)
 {
-	struct raft_hard_state voted;
+	struct qr_hard_state voted;
 	struct store_problem problem;
 	struct files_log files;
 

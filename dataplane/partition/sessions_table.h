@@ -18,11 +18,11 @@
  * replays a log whose commit index is not known yet), the older ones are in truth committed: a
  * leader never has more than WIRE_WINDOW_CHUNKS uncommitted, so a truncation never reaches them.
  */
-#ifndef DP_NODE_SESSIONS_TABLE_H
-#define DP_NODE_SESSIONS_TABLE_H
+#ifndef DP_PARTITION_SESSIONS_TABLE_H
+#define DP_PARTITION_SESSIONS_TABLE_H
 
-#include "dataplane/node/row_map.h"
-#include "dataplane/node/sessions.h"
+#include "dataplane/partition/row_map.h"
+#include "dataplane/partition/sessions.h"
 
 #define DP_SESSION_RING WIRE_WINDOW_CHUNKS
 

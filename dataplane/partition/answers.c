@@ -5,7 +5,7 @@
  * queue, once; so many answers become one reply, and what is queued is bounded by the table. When
  * the ring moves over a due answer it is dropped: a client that sends a chunk 64 later has it.
  */
-#include "dataplane/node/sessions_table.h"
+#include "dataplane/partition/sessions_table.h"
 
 #include "consensus/base/assert.h"
 

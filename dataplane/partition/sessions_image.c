@@ -9,7 +9,7 @@
  * The bytes carry a checksum of the store's. They are judged all the same: what no table can be is
  * refused. The byte table is docs/formats/snapshot.md.
  */
-#include "dataplane/node/sessions_table.h"
+#include "dataplane/partition/sessions_table.h"
 
 #include "consensus/base/assert.h"
 

@@ -8,7 +8,7 @@
  */
 #include "consensus/base/assert.h"
 #include "consensus/base/prng.h"
-#include "tests/unit/node/table.h"
+#include "tests/unit/partition/table.h"
 
 #include <string.h>
 

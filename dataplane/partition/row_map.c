@@ -2,7 +2,7 @@
  * Invariants: at most half of the cells are taken, so every probe ends; between a pair's home cell
  * (hash & mask) and the cell where it is, no cell is empty.
  */
-#include "dataplane/node/row_map.h"
+#include "dataplane/partition/row_map.h"
 
 #include "consensus/base/assert.h"
 

@@ -1,5 +1,5 @@
 /* The producer table as bytes: what comes back, and bytes that no table ever was. */
-#include "tests/unit/node/table.h"
+#include "tests/unit/partition/table.h"
 
 #include <string.h>
 

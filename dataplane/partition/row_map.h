@@ -7,8 +7,8 @@
  *
  * Pure; memory from the arena at init.
  */
-#ifndef DP_NODE_ROW_MAP_H
-#define DP_NODE_ROW_MAP_H
+#ifndef DP_PARTITION_ROW_MAP_H
+#define DP_PARTITION_ROW_MAP_H
 
 #include "consensus/base/arena.h"
 

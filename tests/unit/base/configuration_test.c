@@ -1,5 +1,5 @@
 /* Quorums against a brute force that knows nothing of sorting or masks. */
-#include "consensus/raft/configuration.h"
+#include "consensus/base/configuration.h"
 #include "tests/unit/unit.h"
 
 static qr_nodes first_nodes(qr_node count)
@@ -22,7 +22,7 @@ static bool brute_majority(qr_nodes voters, qr_nodes nodes)
 	return balance > 0;
 }
 
-static bool brute_quorum(const struct raft_configuration *configuration, qr_nodes nodes)
+static bool brute_quorum(const struct qr_configuration *configuration, qr_nodes nodes)
 {
 	return brute_majority(configuration->voters, nodes) &&
 	       (configuration->voters_outgoing == 0 ||
@@ -30,7 +30,7 @@ static bool brute_quorum(const struct raft_configuration *configuration, qr_node
 }
 
 /* Whether some set of nodes, none of which said no, could still be a quorum. */
-static bool brute_blocked(const struct raft_configuration *configuration, qr_nodes refused)
+static bool brute_blocked(const struct qr_configuration *configuration, qr_nodes refused)
 {
 	for (qr_nodes nodes = 0; nodes < 1u << 8; nodes += 2) {
 		if ((nodes & refused) == 0 && brute_quorum(configuration, nodes))
@@ -45,15 +45,14 @@ static void test_quorums_agree_with_brute_force(void **state)
 	(void)state;
 	for (qr_nodes voters = 2; voters < 1u << 8; voters += 2) {
 		for (qr_nodes outgoing = 0; outgoing < 1u << 8; outgoing += 2) {
-			struct raft_configuration configuration = {
+			struct qr_configuration configuration = {
 				.voters = voters,
 				.voters_outgoing = outgoing,
 			};
 
 			for (qr_nodes nodes = 0; nodes < 1u << 8; nodes += 2) {
-				assert_int_equal(
-					raft_configuration_has_quorum(&configuration, nodes),
-					brute_quorum(&configuration, nodes));
+				assert_int_equal(qr_configuration_has_quorum(&configuration, nodes),
+						 brute_quorum(&configuration, nodes));
 			}
 		}
 	}
@@ -64,14 +63,14 @@ static void test_blocked_agrees_with_brute_force(void **state)
 	(void)state;
 	for (qr_nodes voters = 2; voters < 1u << 6; voters += 2) {
 		for (qr_nodes outgoing = 0; outgoing < 1u << 6; outgoing += 2) {
-			struct raft_configuration configuration = {
+			struct qr_configuration configuration = {
 				.voters = voters,
 				.voters_outgoing = outgoing,
 			};
 
 			for (qr_nodes nodes = 0; nodes < 1u << 6; nodes += 2) {
 				assert_int_equal(
-					raft_configuration_has_blocked(&configuration, nodes),
+					qr_configuration_has_blocked(&configuration, nodes),
 					brute_blocked(&configuration, nodes));
 			}
 		}
@@ -79,7 +78,7 @@ static void test_blocked_agrees_with_brute_force(void **state)
 }
 
 /* The highest index such that those who reached it are a quorum. */
-static qr_index brute_committed(const struct raft_configuration *configuration,
+static qr_index brute_committed(const struct qr_configuration *configuration,
 				const qr_index *reached)
 {
 	qr_index index;
@@ -108,18 +107,18 @@ static void test_committed_agrees_with_brute_force(void **state)
 			cases *= 4;
 		for (unsigned number = 0; number < cases; number++) {
 			qr_index reached[QR_NODE_MAX + 1] = {0};
-			struct raft_configuration configuration = {.voters = first_nodes(count)};
+			struct qr_configuration configuration = {.voters = first_nodes(count)};
 			unsigned digits = number;
 
 			for (qr_node node = 1; node <= count; node++, digits /= 4)
 				reached[node] = digits % 4;
 			reached[6] = 2;
 			reached[7] = 3;
-			assert_int_equal(raft_configuration_committed(&configuration, reached),
+			assert_int_equal(qr_configuration_committed(&configuration, reached),
 					 brute_committed(&configuration, reached));
 			configuration.voters_outgoing =
 				qr_nodes_of(1) | qr_nodes_of(6) | qr_nodes_of(7);
-			assert_int_equal(raft_configuration_committed(&configuration, reached),
+			assert_int_equal(qr_configuration_committed(&configuration, reached),
 					 brute_committed(&configuration, reached));
 		}
 	}
@@ -128,35 +127,35 @@ static void test_committed_agrees_with_brute_force(void **state)
 static void test_seven_voters_commit_what_four_have(void **state)
 {
 	qr_index reached[QR_NODE_MAX + 1] = {0};
-	struct raft_configuration configuration = {.voters = first_nodes(7)};
+	struct qr_configuration configuration = {.voters = first_nodes(7)};
 
 	(void)state;
 	for (qr_node node = 1; node <= 7; node++)
 		reached[node] = 10ull * node;
-	assert_int_equal(raft_configuration_committed(&configuration, reached), 40);
+	assert_int_equal(qr_configuration_committed(&configuration, reached), 40);
 }
 
 static void test_members_are_all_that_receive(void **state)
 {
-	struct raft_configuration configuration = {
+	struct qr_configuration configuration = {
 		.voters = qr_nodes_of(1),
 		.voters_outgoing = qr_nodes_of(2),
 		.learners = qr_nodes_of(63),
 	};
 
 	(void)state;
-	assert_int_equal(raft_configuration_members(&configuration),
+	assert_int_equal(qr_configuration_members(&configuration),
 			 qr_nodes_of(1) | qr_nodes_of(2) | qr_nodes_of(63));
-	assert_true(raft_configuration_is_voter(&configuration, 1));
-	assert_true(raft_configuration_is_voter(&configuration, 2));
-	assert_false(raft_configuration_is_voter(&configuration, 63));
-	assert_false(raft_configuration_is_voter(&configuration, 3));
+	assert_true(qr_configuration_is_voter(&configuration, 1));
+	assert_true(qr_configuration_is_voter(&configuration, 2));
+	assert_false(qr_configuration_is_voter(&configuration, 63));
+	assert_false(qr_configuration_is_voter(&configuration, 3));
 }
 
 static void test_only_sane_configurations_are_valid(void **state)
 {
 	const struct {
-		struct raft_configuration configuration;
+		struct qr_configuration configuration;
 		bool valid;
 	} cases[] = {
 		{{.voters = first_nodes(1)}, true},
@@ -175,14 +174,14 @@ static void test_only_sane_configurations_are_valid(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		assert_int_equal(raft_configuration_is_valid(&cases[i].configuration),
+		assert_int_equal(qr_configuration_is_valid(&cases[i].configuration),
 				 cases[i].valid);
 	}
 }
 
-static struct raft_configuration plain(qr_nodes voters, qr_nodes learners)
+static struct qr_configuration plain(qr_nodes voters, qr_nodes learners)
 {
-	return (struct raft_configuration){.voters = voters, .learners = learners};
+	return (struct qr_configuration){.voters = voters, .learners = learners};
 }
 
 /* Every pair of sets of four nodes: joint wherever the voters differ, and back out of it. */
@@ -191,18 +190,18 @@ static void test_a_change_goes_through_both_and_ends_at_its_target(void **state)
 	(void)state;
 	for (qr_nodes from = 2; from < 1u << 5; from += 2) {
 		for (qr_nodes to = 2; to < 1u << 5; to += 2) {
-			struct raft_configuration before = plain(from, qr_nodes_of(9));
-			struct raft_configuration target = plain(to, qr_nodes_of(8));
-			struct raft_configuration next;
+			struct qr_configuration before = plain(from, qr_nodes_of(9));
+			struct qr_configuration target = plain(to, qr_nodes_of(8));
+			struct qr_configuration next;
 
-			assert_true(raft_configuration_towards(&before, to, qr_nodes_of(8), &next));
-			assert_true(raft_configuration_is_valid(&next));
-			assert_int_equal(raft_configuration_is_joint(&next), from != to);
+			assert_true(qr_configuration_towards(&before, to, qr_nodes_of(8), &next));
+			assert_true(qr_configuration_is_valid(&next));
+			assert_int_equal(qr_configuration_is_joint(&next), from != to);
 			if (from != to) {
 				assert_int_equal(next.voters_outgoing, from);
-				next = raft_configuration_left(&next);
+				next = qr_configuration_left(&next);
 			}
-			assert_true(raft_configuration_equal(&next, &target));
+			assert_true(qr_configuration_equal(&next, &target));
 		}
 	}
 }
@@ -230,43 +229,43 @@ static void test_only_sane_targets_can_be_reached(void **state)
 		{qr_nodes_of(17), first_nodes(15) & ~first_nodes(3), true},
 		{qr_nodes_of(17), first_nodes(16) & ~first_nodes(3), false},
 	};
-	struct raft_configuration from = plain(first_nodes(3), qr_nodes_of(4));
-	struct raft_configuration next;
+	struct qr_configuration from = plain(first_nodes(3), qr_nodes_of(4));
+	struct qr_configuration next;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		assert_int_equal(raft_configuration_towards(&from, cases[i].voters,
-							    cases[i].learners, &next),
-				 cases[i].valid);
+		assert_int_equal(
+			qr_configuration_towards(&from, cases[i].voters, cases[i].learners, &next),
+			cases[i].valid);
 	}
 }
 
 static void test_equal_looks_at_every_set(void **state)
 {
-	const struct raft_configuration one = {
+	const struct qr_configuration one = {
 		.voters = first_nodes(3),
 		.voters_outgoing = first_nodes(4),
 		.learners = qr_nodes_of(9),
 	};
-	struct raft_configuration other = one;
+	struct qr_configuration other = one;
 
 	(void)state;
-	assert_true(raft_configuration_equal(&one, &other));
+	assert_true(qr_configuration_equal(&one, &other));
 	other.voters = first_nodes(2);
-	assert_false(raft_configuration_equal(&one, &other));
+	assert_false(qr_configuration_equal(&one, &other));
 	other = one;
 	other.voters_outgoing = 0;
-	assert_false(raft_configuration_equal(&one, &other));
+	assert_false(qr_configuration_equal(&one, &other));
 	other = one;
 	other.learners = 0;
-	assert_false(raft_configuration_equal(&one, &other));
+	assert_false(qr_configuration_equal(&one, &other));
 }
 
 /* One that waits is a learner and knows nobody; nothing comes of what it agrees to. */
 static void test_who_waits_is_alone_and_no_voter(void **state)
 {
 	const struct {
-		struct raft_configuration configuration;
+		struct qr_configuration configuration;
 		bool waiting;
 	} cases[] = {
 		{{.learners = qr_nodes_of(5)}, true},
@@ -281,14 +280,14 @@ static void test_who_waits_is_alone_and_no_voter(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		const struct raft_configuration *configuration = &cases[i].configuration;
+		const struct qr_configuration *configuration = &cases[i].configuration;
 
-		assert_int_equal(raft_configuration_is_waiting(configuration), cases[i].waiting);
+		assert_int_equal(qr_configuration_is_waiting(configuration), cases[i].waiting);
 		if (!cases[i].waiting)
 			continue;
-		assert_false(raft_configuration_is_valid(configuration));
-		assert_false(raft_configuration_has_quorum(configuration, ~(qr_nodes)1));
-		assert_true(raft_configuration_has_blocked(configuration, 0));
+		assert_false(qr_configuration_is_valid(configuration));
+		assert_false(qr_configuration_has_quorum(configuration, ~(qr_nodes)1));
+		assert_true(qr_configuration_has_blocked(configuration, 0));
 	}
 }
 

@@ -15,7 +15,7 @@
  * A crash forgets the table; recovery builds it again from a snapshot (sessions_image.c) and the
  * log behind it.
  */
-#include "dataplane/node/sessions_table.h"
+#include "dataplane/partition/sessions_table.h"
 
 #include "consensus/base/assert.h"
 

@@ -2,7 +2,7 @@
 #ifndef QR_TESTS_UNIT_NODE_TABLE_H
 #define QR_TESTS_UNIT_NODE_TABLE_H
 
-#include "dataplane/node/sessions.h"
+#include "dataplane/partition/sessions.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

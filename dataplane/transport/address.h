@@ -1,8 +1,8 @@
 /*
  * Where a node's datagrams come from and go to, and what its clients are told of that.
  */
-#ifndef DP_NODE_ADDRESS_H
-#define DP_NODE_ADDRESS_H
+#ifndef DP_TRANSPORT_ADDRESS_H
+#define DP_TRANSPORT_ADDRESS_H
 
 #include "consensus/base/ip.h"
 #include "consensus/wire/client.h"

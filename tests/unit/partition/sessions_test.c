@@ -1,7 +1,7 @@
 /* Stories of the producer table. */
-#include "dataplane/node/sessions.h"
+#include "dataplane/partition/sessions.h"
 
-#include "tests/unit/node/table.h"
+#include "tests/unit/partition/table.h"
 
 #define CAPACITY 4
 #define WINDOW ((uint64_t)WIRE_WINDOW_CHUNKS)

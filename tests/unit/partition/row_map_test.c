@@ -1,4 +1,4 @@
-#include "dataplane/node/row_map.h"
+#include "dataplane/partition/row_map.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

@@ -16,12 +16,12 @@
  * Pure; memory from the arena at create. Lookup is O(1) by session id (open addressing) and by
  * nonce.
  */
-#ifndef DP_NODE_SESSIONS_H
-#define DP_NODE_SESSIONS_H
+#ifndef DP_PARTITION_SESSIONS_H
+#define DP_PARTITION_SESSIONS_H
 
 #include "consensus/base/arena.h"
 #include "consensus/wire/client.h"
-#include "dataplane/node/core.h"
+#include "dataplane/transport/address.h"
 #include "storage/format/entry.h"
 #include "storage/format/slot.h"
 

@@ -1,0 +1,50 @@
+/* What consensus and storage both know about a log: entry kinds, terms and the hard state. */
+#ifndef QR_BASE_ENTRY_H
+#define QR_BASE_ENTRY_H
+
+#include "consensus/base/types.h"
+
+enum qr_entry_kind {
+	QR_ENTRY_DATA = 1,
+	QR_ENTRY_NOOP = 2, /* a new leader's first entry (Raft §8) */
+	QR_ENTRY_CONFIGURATION = 3,
+	QR_ENTRY_SESSION = 4,
+	QR_ENTRY_TRIM = 5,  /* the log begins at a later segment */
+	QR_ENTRY_CLOSE = 6, /* the log is being deleted, and takes no more records */
+};
+#define QR_ENTRY_KIND_MAX QR_ENTRY_CLOSE
+
+/** The state that a replica keeps on stable media beside its log. */
+struct qr_hard_state {
+	qr_term term;
+	qr_node vote;
+	bool amnesia;	     /* the replica has lost an earlier hard state, and its log with it */
+	uint64_t life;	     /* identifies the replica since its latest loss; 0: there was none */
+	uint64_t generation; /* grows with every change of the other fields */
+};
+
+/**
+ * A position in this replica's own log. `generation` grows whenever a suffix is truncated, so a
+ * late completion for an overwritten entry does not count, even if index and term match again.
+ */
+struct qr_position {
+	qr_index index;
+	qr_term term;
+	uint64_t generation;
+};
+
+#define QR_TERM_RUNS_MAX 1024
+
+/** The entries from `first` to the start of the next run have this term. */
+struct qr_term_run {
+	qr_index first;
+	qr_term term;
+};
+
+/** The terms of a log's entries, oldest first. Older runs than these are forgotten. */
+struct qr_terms {
+	uint32_t count;
+	struct qr_term_run runs[QR_TERM_RUNS_MAX];
+};
+
+#endif

@@ -1,0 +1,110 @@
+/*
+ * The messages that replicas exchange. Replication (APPEND, HEARTBEAT, SNAPSHOT and their replies)
+ * is common to all engines, and a node may look at those kinds. The other kinds belong to the
+ * engine's elections: a node only carries them.
+ */
+#ifndef QR_CONTRACT_MESSAGE_H
+#define QR_CONTRACT_MESSAGE_H
+
+#include "consensus/base/configuration.h"
+#include "consensus/base/entry.h"
+
+/** What consensus sees of an entry. */
+struct qr_entry {
+	qr_index index;
+	qr_term term;
+	enum qr_entry_kind kind;
+	const struct qr_configuration *configuration; /* CONFIGURATION: borrowed; else NULL */
+};
+
+enum qr_message_kind {
+	QR_MESSAGE_PRE_VOTE = 1, /* thesis §9.6 */
+	QR_MESSAGE_PRE_VOTE_REPLY,
+	QR_MESSAGE_VOTE, /* Raft §5.2 */
+	QR_MESSAGE_VOTE_REPLY,
+	QR_MESSAGE_APPEND, /* Raft §5.3 */
+	QR_MESSAGE_APPEND_REPLY,
+	QR_MESSAGE_HEARTBEAT, /* leadership and commit without log matching */
+	QR_MESSAGE_HEARTBEAT_REPLY,
+	QR_MESSAGE_TIMEOUT_NOW, /* thesis §3.10 */
+	QR_MESSAGE_SNAPSHOT,	/* Raft §7: what the receiver lacks is not in the log any more */
+	QR_MESSAGE_RECALL,	/* recall.c: the sender has forgotten what it promised */
+	QR_MESSAGE_RECALL_REPLY,
+};
+#define QR_MESSAGE_MAX QR_MESSAGE_RECALL_REPLY
+
+/*
+ * One flat message for every kind; fields that a kind does not use are 0.
+ *
+ *   kind              index, log_term            other
+ *   PRE_VOTE, VOTE    candidate's last entry     transfer: the leader asked for this election;
+ *                                                round: its life; hint_term: what `to` is
+ *   *_VOTE_REPLY      -                          reject; round, of the request
+ *   APPEND            the entry before (prev)    commit, next_term, last; hint_term: what `to` is,
+ *                                                where no entry follows
+ *   APPEND_REPLY      matched and durable index  hint_index: matched index; round
+ *     with reject     the refused prev index     hint_index, hint_term: where to look next; round
+ *   HEARTBEAT         -                          commit (never beyond what `to` matched), round;
+ *                                                hint_index: what `to` has acknowledged;
+ *                                                hint_term: what `to` is
+ *   HEARTBEAT_REPLY   matched and durable index  round
+ *   TIMEOUT_NOW       -                          -
+ *   SNAPSHOT          the last entry of it       -
+ *   RECALL            -                          round: a nonce that the reply repeats
+ *   RECALL_REPLY      the last entry             round
+ *     of a replica that has nothing              hint_index, hint_term: how far it is (found.c)
+ *
+ * The four kinds of an election also carry hint_index: the leader that the sender takes for gone,
+ * and commit: its rank among those that do (gone.c); both 0 without such a hint.
+ *
+ * "What `to` is" says whether the receiver has a vote. `term` is the sender's, except that PRE_VOTE
+ * and its grant carry the term of the election, one above the asker's own. An entry is *matched*
+ * if the leader of `term` has shown in `term` that it has the same entry. A follower acknowledges
+ * only what is matched and durable (`index`). A success also says how far the log matches, durable
+ * or not (`hint_index` >= `index`), so a probing leader need not wait for the follower's disk.
+ *
+ * APPEND going out names a range of entries: `index`+1 .. `last`; empty when last == index (a
+ * probe). The transport carries their bytes. APPEND coming in has the same range, whole and
+ * checksummed, in `entries` (borrowed until the step returns). `next_term` is the term of the
+ * leader's entry at index+1, 0 if it has none: a receiver whose own entry there has another term
+ * drops its suffix (figure 2, AppendEntries rule 3) before the bytes that replace it arrive.
+ */
+struct qr_message {
+	enum qr_message_kind kind;
+	qr_node from;
+	qr_node to;
+	qr_term term;
+	qr_index index;
+	qr_term log_term;
+	qr_index commit;
+	qr_term next_term;
+	qr_index last;
+	const struct qr_entry *entries; /* incoming APPEND: last - index of them */
+	bool reject;
+	bool transfer;
+	bool amnesia; /* the sender has lost its hard state, and counts in no quorum */
+	/* Not set and not read by consensus: */
+	bool full;	     /* the sender's disk has no room */
+	bool rests;	     /* a heartbeat or its reply: the group may rest */
+	qr_index hint_index; /* reject: where to look next (Raft §5.3 end); success: matched */
+	qr_term hint_term;
+	uint64_t round; /* numbers leadership confirmations: ReadIndex (thesis §6.4), CheckQuorum */
+
+	/*
+	 * Outgoing only: what must be durable here before this may leave. Satisfied when the
+	 * durable hard state has at least this generation, and the log is durable to at least
+	 * position.index in position.generation. A message that waits may also be dropped.
+	 */
+	struct {
+		uint64_t state_generation;   /* qr_hard_state.generation; 0: nothing */
+		struct qr_position position; /* index 0: nothing */
+	} requires;
+};
+
+/** True if the sender starts an election because its leader's process seems to have ended. */
+static inline bool qr_message_suspects_leader(const struct qr_message *message)
+{
+	return message->kind == QR_MESSAGE_PRE_VOTE && message->hint_index != 0;
+}
+
+#endif

@@ -1,0 +1,106 @@
+/* One step of consensus: an event goes in, and effects come out. */
+#ifndef QR_CONTRACT_STEP_H
+#define QR_CONTRACT_STEP_H
+
+#include "consensus/contract/message.h"
+
+#define QR_READS_MAX 64	   /* linearizable reads waiting for their round */
+#define QR_MESSAGES_MAX 64 /* messages that one step can emit */
+
+enum qr_event_kind {
+	QR_EVENT_TICK,	  /* time passed: at least every heartbeat interval / 2 */
+	QR_EVENT_MESSAGE, /* `message` from a peer; bounds already checked by wire */
+	QR_EVENT_PROPOSE, /* leader: the entry at last+1 has been laid out */
+	/*
+	 * `position`: all entries up to it are on stable media. Counts only if its generation is
+	 * the group's and its term is that of the entry there: after a truncation the caller
+	 * announces its durable prefix once more, in the new generation.
+	 */
+	QR_EVENT_ENTRIES_DURABLE,
+	QR_EVENT_STATE_DURABLE,	 /* `state_generation` is on stable media */
+	QR_EVENT_COMMITTED,	 /* a member says that the entry at `position` is committed */
+	QR_EVENT_READ,		 /* `context` wants the commit index, linearizable */
+	QR_EVENT_TRANSFER,	 /* leader: hand over to `peer` (0: the best caught-up voter) */
+	QR_EVENT_STORAGE_FAILED, /* the store is poisoned: step down, never ack again */
+	QR_EVENT_PEER_GONE,	 /* the process of `peer` seems to have ended; may be false */
+	/*
+	 * Leader: step down, and stand in no election before `until_ns`, or until another leader
+	 * cuts this log. So a replica with a shorter log can win.
+	 */
+	QR_EVENT_ABSTAIN,
+};
+
+struct qr_event {
+	enum qr_event_kind kind;
+	qr_ns now_ns;
+	uint32_t random;  /* TICK, PEER_GONE: fresh uniform bits, which spread elections */
+	bool store_hangs; /* TICK: the store has owed something for an election timeout */
+	union {
+		const struct qr_message *message;
+		struct {
+			enum qr_entry_kind kind;
+			const struct qr_configuration *configuration; /* CONFIGURATION only */
+		} propose;
+		struct qr_position position;
+		uint64_t state_generation;
+		uint64_t context;
+		qr_node peer;
+		qr_ns until_ns;
+	};
+};
+
+struct qr_read_done {
+	uint64_t context;
+	qr_index index; /* serve the read once applied reaches this */
+	bool failed;	/* leadership was lost: ask elsewhere */
+};
+
+/*
+ * The effects of one step, which clears them first. The caller carries them out in this order:
+ * truncate the suffix, write the state and the entries, then send the messages. The caller holds a
+ * message until everything that it `requires` is durable.
+ */
+struct qr_effects {
+	bool save_state; /* write `state`, then tell QR_EVENT_STATE_DURABLE */
+	struct qr_hard_state state;
+
+	bool truncated;	      /* entries above `truncate_to` no longer exist */
+	qr_index truncate_to; /* never below the commit index */
+	bool appended;	      /* entries write_first..write_last are accepted: write them as */
+	qr_index write_first; /* `generation`, then tell QR_EVENT_ENTRIES_DURABLE */
+	qr_index write_last;
+	uint64_t generation;
+
+	/*
+	 * The leader's log begins behind entry `snapshot_index`, which this one does not have: get
+	 * that snapshot from the leader, replace the log with it, and start the replica again. The
+	 * caller may ignore this effect, because the leader repeats its offer.
+	 */
+	bool wants_snapshot;
+	qr_index snapshot_index;
+	qr_term snapshot_term;
+
+	bool commit_moved;
+	qr_index commit;
+	bool role_changed; /* the role, the leader or the failed flag has changed */
+
+	/*
+	 * A new leader: it needs a no-op entry in its term. The caller lays it out and proposes it
+	 * (QR_EVENT_PROPOSE, QR_ENTRY_NOOP) before any other.
+	 */
+	bool wants_noop;
+
+	/*
+	 * A leader: the joint configuration is committed, and the time has come to leave it. The
+	 * caller lays out qr_configuration_left and proposes it (QR_ENTRY_CONFIGURATION). Every
+	 * step repeats this effect until then.
+	 */
+	bool wants_leave;
+
+	uint32_t message_count;
+	struct qr_message messages[QR_MESSAGES_MAX];
+	uint32_t read_count;
+	struct qr_read_done reads[QR_READS_MAX];
+};
+
+#endif

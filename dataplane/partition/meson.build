@@ -1,0 +1,15 @@
+# The replicated state of one partition. Pure.
+
+qr_partition_sources = files(
+  'answers.c',
+  'closure.c',
+  'format.c',
+  'members.c',
+  'partition.c',
+  'row_map.c',
+  'sessions.c',
+  'sessions_image.c',
+  'sessions_log.c',
+  'terms.c',
+  'trims.c',
+)

@@ -1,0 +1,148 @@
+/* The producer table (sessions.h) in the partition's life cycle: what entries do to it. */
+#include "dataplane/partition/table.h"
+
+enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
+				       const struct wire_chunk *chunk, struct dp_address from,
+				       qr_ns now_ns)
+{
+	struct dp_sessions *sessions = state->sessions;
+	uint32_t row = dp_sessions_find_owned(sessions, chunk->session, chunk->owner);
+	enum dp_session_verdict verdict;
+	struct wire_answer answer;
+
+	if (row == DP_SESSION_NONE) {
+		/* A leader that does not know that it was deposed never saw the session open. */
+		bool gone = chunk->session >> STORE_SESSION_NUMBER_BITS <= state->applied;
+
+		return gone ? QR_EXPIRED : QR_NOT_LEADER;
+	}
+	if (dp_sessions_has_left(sessions, row))
+		return QR_AGAIN; /* the session's expiry is on its way */
+	verdict = dp_sessions_check(sessions, row, chunk, &answer);
+	dp_sessions_note_heard(sessions, row, now_ns);
+	/* A clone of the client, or a late datagram, must not divert the client's answers. */
+	if (verdict != DP_SESSION_FORGOTTEN)
+		dp_sessions_set_address(sessions, row, from);
+	switch (verdict) {
+	case DP_SESSION_APPEND:
+		return QR_OK;
+	case DP_SESSION_ANSWERED:
+		dp_sessions_answer_again(sessions, row, &answer);
+		return QR_AGAIN;
+	case DP_SESSION_PENDING:
+	case DP_SESSION_EXPIRING:
+		return QR_AGAIN; /* the commit decides */
+	case DP_SESSION_FULL:
+		return QR_BUSY;
+	case DP_SESSION_GAP:
+		return QR_GAP;
+	case DP_SESSION_FORGOTTEN:
+		break;
+	}
+	return QR_STALE;
+}
+
+static struct dp_session_entry place_of(const struct store_entry *entry)
+{
+	return (struct dp_session_entry){.index = entry->index, .commit = entry->commit};
+}
+
+static bool append_changes(struct dp_sessions *sessions, const struct store_entry *entry,
+			   struct qr_reader *reader)
+{
+	struct store_session_change change;
+	enum qr_error error;
+
+	while ((error = store_session_change_next(reader, &change)) == QR_OK) {
+		/* A session's id contains the index of its opening, which keeps ids unique. */
+		if (change.op == STORE_SESSION_OPEN &&
+		    change.session >> STORE_SESSION_NUMBER_BITS != entry->index)
+			return false;
+		if (!dp_sessions_apply_change(sessions, place_of(entry), &change))
+			return false;
+	}
+	return error == QR_AGAIN;
+}
+
+static bool append_chunks(struct dp_sessions *sessions, const struct store_entry *entry,
+			  struct qr_reader *reader)
+{
+	uint64_t records = 0;
+	struct store_chunk chunk;
+	struct qr_span body;
+	enum qr_error error;
+
+	while ((error = store_chunk_next(reader, &chunk, &body)) == QR_OK) {
+		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && entry->format < STORE_FORMAT_ATTRIBUTED)
+			return false; /* release 0.1.0 would take this entry */
+		if (!dp_sessions_apply_chunk(sessions, place_of(entry), &chunk,
+					     entry->first_offset + records))
+			return false;
+		records += chunk.count;
+	}
+	return error == QR_AGAIN && records == entry->record_count;
+}
+
+static bool append(struct dp_partition_state *state, const struct store_entry *entry,
+		   struct qr_span payload)
+{
+	struct qr_reader reader = qr_reader_over(payload.data, payload.size_bytes);
+
+	if (entry->kind == QR_ENTRY_SESSION)
+		return append_changes(state->sessions, entry, &reader);
+	return entry->kind != QR_ENTRY_DATA || append_chunks(state->sessions, entry, &reader);
+}
+
+static void undo(struct dp_partition_state *state, qr_index to)
+{
+	dp_sessions_truncate(state->sessions, to);
+}
+
+/** Walking a payload touches only the sessions in it. Without one, all sessions are visited. */
+static void commit_entries(struct dp_partition_state *state, const struct dp_commit *commit)
+{
+	struct qr_reader reader = qr_reader_over(commit->payload.data, commit->payload.size_bytes);
+	qr_offset offset = state->committed_end;
+	struct store_session_change change;
+	struct store_chunk chunk;
+	struct qr_span body;
+
+	if (commit->kind == 0) {
+		state->committed_chunks += dp_sessions_commit_upto(state->sessions, commit->index);
+	} else if (commit->kind == QR_ENTRY_SESSION) {
+		while (store_session_change_next(&reader, &change) == QR_OK)
+			dp_sessions_commit_change(state->sessions, &change);
+	} else if (commit->kind == QR_ENTRY_DATA) {
+		while (store_chunk_next(&reader, &chunk, &body) == QR_OK) {
+			dp_sessions_commit_chunk(state->sessions, &chunk, offset);
+			offset += chunk.count;
+			state->committed_chunks++;
+		}
+	}
+}
+
+static bool can_save(const struct dp_partition_state *state)
+{
+	return dp_sessions_can_save(state->sessions, state->applied);
+}
+
+static void save(const struct dp_partition_state *state, struct qr_writer *writer)
+{
+	dp_sessions_save(state->sessions, state->applied, writer);
+}
+
+static bool restore(struct dp_partition_state *state, const struct store_prefix *base,
+		    struct qr_reader *reader)
+{
+	return dp_sessions_restore(state->sessions, base, reader);
+}
+
+const struct dp_table dp_sessions_table = {
+	.is_staged = true,
+	.append = append,
+	.truncate = undo,
+	.commit = commit_entries,
+	.can_save = can_save,
+	.save = save,
+	.restore = restore,
+};

@@ -1,0 +1,8 @@
+# The replicated state of a partition, without a node.
+
+unit_tests += {
+  'partition/row_map': {'deps': [qr_partition_dep]},
+  'partition/sessions': {'deps': [qr_partition_dep]},
+  'partition/sessions_image': {'deps': [qr_partition_dep]},
+  'partition/sessions_model': {'deps': [qr_partition_dep]},
+}
