@@ -188,6 +188,33 @@ enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chu
 	return QR_OK;
 }
 
+/* On the wire, all details of a refusal share one number and one node. */
+#define BUSY_HELD UINT32_MAX
+
+static uint32_t pack_refusal(enum qr_error status, const struct wire_refusal *refusal)
+{
+	if (status == QR_UNSUPPORTED)
+		return refusal->obstacle.is_unreachable;
+	if (status == QR_TOO_LARGE)
+		return refusal->record_max_bytes;
+	if (status == QR_EXPIRED)
+		return refusal->quiet_us;
+	return refusal->is_held ? BUSY_HELD : refusal->retry_us;
+}
+
+static struct wire_refusal unpack_refusal(enum qr_error status, uint32_t number, qr_node node)
+{
+	if (status == QR_UNSUPPORTED)
+		return (struct wire_refusal){.obstacle = {node, number != 0}};
+	if (status == QR_TOO_LARGE)
+		return (struct wire_refusal){.leader = node, .record_max_bytes = number};
+	if (status == QR_EXPIRED)
+		return (struct wire_refusal){.leader = node, .quiet_us = number};
+	if (status == QR_BUSY && number == BUSY_HELD)
+		return (struct wire_refusal){.leader = node, .is_held = true};
+	return (struct wire_refusal){.leader = node, .retry_us = number};
+}
+
 void wire_put_chunk_reply(struct qr_writer *writer, qr_group group,
 			  const struct wire_chunk_reply *reply)
 {
@@ -198,9 +225,10 @@ void wire_put_chunk_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u64(writer, reply->session);
 	qr_write_u64(writer, reply->sequence);
 	qr_write_u64(writer, reply->expected);
-	qr_write_u32(writer, reply->retry_us);
+	qr_write_u32(writer, pack_refusal(reply->status, &reply->refusal));
 	qr_write_u8(writer, (uint8_t)reply->status);
-	qr_write_u8(writer, reply->leader);
+	qr_write_u8(writer, reply->status == QR_UNSUPPORTED ? reply->refusal.obstacle.node
+							    : reply->refusal.leader);
 	qr_write_u8(writer, (uint8_t)reply->answer_count);
 	qr_write_u8(writer, 0);
 	qr_write_u32(writer, reply->owner);
@@ -218,15 +246,17 @@ enum qr_error wire_get_chunk_reply(const struct wire_message *message,
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_chunk_reply reply;
+	uint32_t number;
 
 	QR_ASSERT(message->type == WIRE_CHUNK_REPLY);
 
 	reply.session = qr_read_u64(&reader);
 	reply.sequence = qr_read_u64(&reader);
 	reply.expected = qr_read_u64(&reader);
-	reply.retry_us = qr_read_u32(&reader);
+	number = qr_read_u32(&reader);
 	reply.status = wire_read_status(&reader);
-	reply.leader = wire_read_node(&reader);
+	reply.refusal = unpack_refusal(reply.status, number, wire_read_node(&reader));
+	wire_require(&reader, reply.status != QR_UNSUPPORTED || number <= 1);
 	reply.answer_count = wire_read_at_most(&reader, WIRE_ANSWERS_MAX);
 	wire_read_zeros(&reader, 1);
 	reply.owner = qr_read_u32(&reader);

@@ -200,7 +200,6 @@ QR_MUST_USE enum qr_error wire_get_chunk(const struct wire_message *message,
 #define WIRE_ANSWERS_MAX WIRE_WINDOW_CHUNKS
 #define WIRE_CHUNK_REPLY_BYTES 36 /* without the answers */
 #define WIRE_ANSWER_BYTES 24
-#define WIRE_BUSY_HELD UINT32_MAX
 #define WIRE_ANSWERS_FIT_MIN 48 /* answers that fit a datagram of WIRE_DATAGRAM_MIN */
 
 /**
@@ -221,29 +220,30 @@ struct wire_obstacle {
 	bool is_unreachable; /* and its release is not known; false: it runs release 0.1.0 */
 };
 
+/** The details of a refused chunk. Only those of its status travel; the others arrive as 0. */
+struct wire_refusal {
+	qr_node leader;	   /* NOT_LEADER, also from a node that has not read its log; 0: unknown */
+	uint32_t retry_us; /* BUSY: do not send the chunk again earlier */
+	bool is_held;	   /* BUSY, to a query: the leader holds the chunk until the log has room */
+	/* EXPIRED: what the client first sent within this time is not in the log, and can be sent
+	 * again in another session. 0: nothing is known. */
+	uint32_t quiet_us;
+	/* TOO_LARGE. Release 0.1.0 sends 0, and takes every chunk with attributes for too large. */
+	uint32_t record_max_bytes;
+	struct wire_obstacle obstacle; /* UNSUPPORTED */
+};
+
 /*
  * CHUNK_REPLY: OK carries answers, to a retry also those of all later chunks that are committed.
- * Any other status speaks of the chunk at `sequence`: NOT_LEADER (leader; also said by a node that
- * has not read its log yet), BUSY (retry_us), GAP (expected: send again from there), EXPIRED,
- * TOO_LARGE, NO_SPACE, CHECKSUM, MALFORMED, UNKNOWN_GROUP, UNSUPPORTED (attributes).
- *
- * To a query, GAP at the expected sequence says that the leader lacks some of the chunk, and BUSY
- * with WIRE_BUSY_HELD in retry_us says that the leader holds all of it until the log has room.
- *
- * UNSUPPORTED has a wire_obstacle: its node in `leader`, and is_unreachable in retry_us.
- *
- * TOO_LARGE has the node's largest record in retry_us. A node of release 0.1.0 sends 0 there, and
- * takes every chunk with attributes for too large.
- *
- * EXPIRED has the time in retry_us for which the leader can tell: what its client sent first within
- * it is not in the log, and can be sent again in another session. 0: nothing is known of it.
+ * Any other status refuses the chunk at `sequence`: NOT_LEADER, BUSY, GAP (send again from
+ * `expected`), EXPIRED, TOO_LARGE, NO_SPACE, CHECKSUM, MALFORMED, UNKNOWN_GROUP, UNSUPPORTED.
+ * To a query, GAP at the expected sequence says that the leader lacks some of the chunk.
  */
 struct wire_chunk_reply {
 	uint64_t session;
 	uint32_t owner; /* of the session, or as the refused chunk said */
 	enum qr_error status;
-	qr_node leader;
-	uint32_t retry_us;
+	struct wire_refusal refusal;
 	uint64_t sequence;
 	uint64_t expected; /* the next sequence that the leader would append */
 	uint32_t answer_count;

@@ -246,7 +246,7 @@ static void hold(struct dp_producer *producer, const struct wire_chunk_reply *re
 	if (number > producer->next || number == producer->closed)
 		return; /* one before it was refused already */
 	dp_producer_rewind(producer, number, false);
-	dp_route_later(producer->client, &producer->route, reply->status, reply->retry_us,
+	dp_route_later(producer->client, &producer->route, reply->status, reply->refusal.retry_us,
 		       now_of(producer));
 	producer->route.confirmed = false; /* a probe first: not a window of refusals each time */
 	restart_timer(producer);
@@ -284,15 +284,7 @@ static bool is_unsupported(const struct dp_chunk *chunk, const struct wire_chunk
 {
 	return chunk->kind == WIRE_CHUNK_ATTRIBUTED &&
 	       (reply->status == QR_UNSUPPORTED ||
-		(reply->status == QR_TOO_LARGE && reply->retry_us == 0));
-}
-
-static struct wire_obstacle obstacle_of(qr_node from, const struct wire_chunk_reply *reply)
-{
-	return (struct wire_obstacle){
-		.node = reply->status == QR_UNSUPPORTED ? reply->leader : from,
-		.is_unreachable = reply->retry_us != 0,
-	};
+		(reply->status == QR_TOO_LARGE && reply->refusal.record_max_bytes == 0));
 }
 
 /**
@@ -316,15 +308,18 @@ static void refused(struct dp_producer *producer, qr_node from,
 	if (number >= producer->closed)
 		return; /* of a copy that was answered meanwhile */
 	if (is_unsupported(dp_producer_chunk(producer, number), reply)) {
-		producer->obstacle = obstacle_of(from, reply);
+		producer->obstacle = reply->status == QR_UNSUPPORTED
+					     ? reply->refusal.obstacle
+					     : (struct wire_obstacle){.node = from};
 		stop_before(producer, number);
-	} else if (reply->status == QR_EXPIRED && is_not_in_log(producer, reply->retry_us)) {
+	} else if (reply->status == QR_EXPIRED &&
+		   is_not_in_log(producer, reply->refusal.quiet_us)) {
 		open_anew(producer);
 	} else if (reply->status == QR_NOT_LEADER) {
-		if (dp_route_not_leader(client, &producer->route, from, reply->leader,
+		if (dp_route_not_leader(client, &producer->route, from, reply->refusal.leader,
 					now_of(producer)))
 			dp_producer_rewind(producer, producer->first, false);
-	} else if (reply->status == QR_BUSY && reply->retry_us == WIRE_BUSY_HELD) {
+	} else if (reply->refusal.is_held) {
 		client->stats.busy++;
 		producer->route.trouble = QR_BUSY;
 		producer->held_ns = now_of(producer);

@@ -26,6 +26,20 @@ static uint32_t quiet_us(const struct dp_core *core, const struct dp_group *grou
 	return (uint32_t)(tenure_us < most_us ? tenure_us : most_us);
 }
 
+static struct wire_refusal explain(const struct dp_core *core, const struct dp_group *group,
+				   enum qr_error status)
+{
+	if (status == QR_NOT_LEADER && group->status->leader != core->config.node)
+		return (struct wire_refusal){.leader = group->status->leader};
+	if (status == QR_EXPIRED)
+		return (struct wire_refusal){.quiet_us = quiet_us(core, group)};
+	if (status == QR_TOO_LARGE)
+		return (struct wire_refusal){.record_max_bytes = core->config.record_max_bytes};
+	if (status == QR_UNSUPPORTED)
+		return (struct wire_refusal){.obstacle = group->gate.obstacle};
+	return (struct wire_refusal){.retry_us = status == QR_BUSY ? DP_BUSY_RETRY_US : 0};
+}
+
 /** @return the posted reply; NULL if too many wait. */
 static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *group,
 			       const struct wire_chunk *chunk, enum qr_error status,
@@ -41,17 +55,7 @@ static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *grou
 	reply->chunk.owner = chunk->owner;
 	reply->chunk.sequence = chunk->sequence;
 	reply->chunk.status = status;
-	reply->chunk.leader = status == QR_NOT_LEADER && group->status->leader != core->config.node
-				      ? group->status->leader
-				      : 0;
-	reply->chunk.retry_us = status == QR_BUSY	 ? DP_BUSY_RETRY_US
-				: status == QR_EXPIRED	 ? quiet_us(core, group)
-				: status == QR_TOO_LARGE ? core->config.record_max_bytes
-							 : 0;
-	if (status == QR_UNSUPPORTED) {
-		reply->chunk.leader = group->gate.obstacle.node;
-		reply->chunk.retry_us = group->gate.obstacle.is_unreachable;
-	}
+	reply->chunk.refusal = explain(core, group, status);
 	reply->chunk.expected =
 		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
 	core->stats.busy_replies += status == QR_BUSY;
@@ -185,7 +189,7 @@ static enum qr_error answer_query(struct dp_core *core, const struct dp_group *g
 	part->heard_ns = core->now_ns;
 	reply = refuse(core, group, &part->chunk, QR_BUSY, from);
 	if (reply != NULL)
-		reply->chunk.retry_us = WIRE_BUSY_HELD;
+		reply->chunk.refusal = (struct wire_refusal){.is_held = true};
 	return QR_OK;
 }
 

@@ -112,8 +112,7 @@ static void put_chunk_reply(struct qr_writer *writer, const struct dp_reply *rep
 	chunk.session = reply->chunk.session;
 	chunk.owner = reply->chunk.owner;
 	chunk.status = reply->chunk.status;
-	chunk.leader = reply->chunk.leader;
-	chunk.retry_us = reply->chunk.retry_us;
+	chunk.refusal = reply->chunk.refusal;
 	chunk.sequence = reply->chunk.sequence;
 	chunk.expected = reply->chunk.expected;
 	chunk.answer_count = 0;

@@ -52,8 +52,7 @@ struct dp_reply {
 			uint64_t session;
 			uint32_t owner;
 			enum qr_error status;
-			qr_node leader;
-			uint32_t retry_us;
+			struct wire_refusal refusal;
 			uint64_t sequence;
 			uint64_t expected;
 		} chunk;

@@ -273,8 +273,7 @@ bool dp_sessions_next_reply(struct dp_sessions *sessions, uint32_t max,
 	ret_reply->session = session->id;
 	ret_reply->owner = session->owner;
 	ret_reply->status = QR_OK;
-	ret_reply->leader = 0;
-	ret_reply->retry_us = 0;
+	ret_reply->refusal = (struct wire_refusal){0};
 	ret_reply->sequence = 0;
 	ret_reply->expected = session->next_appended;
 	ret_reply->answer_count = 0;

@@ -300,8 +300,11 @@ static void step_chunk_reply(const uint8_t *bytes)
 		.session = producer->session + (bytes[2] == 255),
 		.owner = wire_session_owner(producer->nonce) + (bytes[2] == 254),
 		.status = status_of(bytes[8]),
-		.leader = bytes[9] % 5,
-		.retry_us = bytes[10] * 100u,
+		.refusal = {.leader = bytes[9] % 5,
+			    .retry_us = bytes[10] * 100u,
+			    .quiet_us = bytes[10] * 100u,
+			    .record_max_bytes = bytes[10] * 100u,
+			    .obstacle = {bytes[9] % 5, bytes[10] != 0}},
 		.sequence = fuzz_near(producer->completed_sequence, bytes[11]),
 		.expected = fuzz_near(bytes[12] < 128 ? producer->completed_sequence
 						      : producer->next_sequence,

@@ -129,10 +129,9 @@ static void refuse(struct fake *fake, qr_node node, const struct wire_chunk *chu
 		.session = chunk->session,
 		.owner = chunk->owner,
 		.status = status,
-		.leader = status == QR_NOT_LEADER ? fake->hint : 0,
-		.retry_us = status == QR_BUSY	   ? 300
-			    : status == QR_EXPIRED ? fake->quiet_us
-						   : 0,
+		.refusal = {.leader = status == QR_NOT_LEADER ? fake->hint : 0,
+			    .retry_us = status == QR_BUSY ? 300 : 0,
+			    .quiet_us = fake->quiet_us},
 		.sequence = chunk->sequence,
 		.expected = session != NULL ? session->expected : 0,
 	};

@@ -68,8 +68,7 @@ static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
 	rig_send(rig, 0, &writer);
 	if (rig->core->reply_count != 0) {
 		status = rig->core->replies[rig->core->reply_head].chunk.status;
-		named.node = rig->core->replies[rig->core->reply_head].chunk.leader;
-		named.is_unreachable = rig->core->replies[rig->core->reply_head].chunk.retry_us;
+		named = rig->core->replies[rig->core->reply_head].chunk.refusal.obstacle;
 		rig_drain(rig);
 	}
 	assert_true(store_entry_is_open(group()->log) == (status == QR_OK));

@@ -194,8 +194,13 @@ static void chunk_replies_come_back(void **state)
 		SAME(put, got, session);
 		SAME(put, got, owner);
 		SAME(put, got, status);
-		SAME(put, got, leader);
-		SAME(put, got, retry_us);
+		SAME(put, got, refusal.leader);
+		SAME(put, got, refusal.retry_us);
+		SAME(put, got, refusal.is_held);
+		SAME(put, got, refusal.quiet_us);
+		SAME(put, got, refusal.record_max_bytes);
+		SAME(put, got, refusal.obstacle.node);
+		SAME(put, got, refusal.obstacle.is_unreachable);
 		SAME(put, got, sequence);
 		SAME(put, got, expected);
 		SAME(put, got, answer_count);
@@ -205,6 +210,34 @@ static void chunk_replies_come_back(void **state)
 			SAME(put, got, answers[j].crc);
 			SAME(put, got, answers[j].offset);
 		}
+	}
+}
+
+static void refusals_keep_their_released_bytes(void **state)
+{
+	static const struct {
+		enum qr_error status;
+		struct wire_refusal refusal;
+		uint8_t number[4];
+		qr_node node;
+	} rows[] = {
+		{QR_NOT_LEADER, {.leader = 3}, {0}, 3},
+		{QR_BUSY, {.retry_us = 200}, {200}, 0},
+		{QR_BUSY, {.is_held = true}, {255, 255, 255, 255}, 0},
+		{QR_EXPIRED, {.quiet_us = 513}, {1, 2}, 0},
+		{QR_TOO_LARGE, {.record_max_bytes = 1 << 20}, {0, 0, 16}, 0},
+		{QR_UNSUPPORTED, {.obstacle = {2, true}}, {1}, 2},
+	};
+
+	(void)state;
+	for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++) {
+		const struct wire_chunk_reply put = {.status = rows[r].status,
+						     .refusal = rows[r].refusal};
+
+		wire_put_chunk_reply(one_begin(&one), 5, &put);
+		(void)one_end(&one);
+		assert_memory_equal(one_body(&one, 24), rows[r].number, 4);
+		assert_int_equal(*one_body(&one, 29), rows[r].node);
 	}
 }
 
@@ -260,6 +293,7 @@ int main(void)
 		cmocka_unit_test(a_chunk_without_a_number_has_no_flags_and_no_serial),
 		cmocka_unit_test(a_receipt_names_exactly_what_has_arrived),
 		cmocka_unit_test(chunk_replies_come_back),
+		cmocka_unit_test(refusals_keep_their_released_bytes),
 		cmocka_unit_test(impossible_chunk_replies_are_malformed),
 		cmocka_unit_test(what_fits_the_smallest_datagram_does),
 	};

@@ -209,18 +209,32 @@ void sample_chunk(struct qr_prng *prng, struct wire_chunk *ret_chunk)
 	ret_chunk->serial = (uint16_t)any(prng);
 }
 
+static struct wire_refusal any_refusal(struct qr_prng *prng, enum qr_error status)
+{
+	qr_node node = any_node(prng);
+
+	if (status == QR_UNSUPPORTED)
+		return (struct wire_refusal){.obstacle = {node, up_to(prng, 1) != 0}};
+	if (status == QR_TOO_LARGE)
+		return (struct wire_refusal){.record_max_bytes = any32(prng)};
+	if (status == QR_EXPIRED)
+		return (struct wire_refusal){.quiet_us = any32(prng)};
+	if (status == QR_BUSY && up_to(prng, 1) != 0)
+		return (struct wire_refusal){.is_held = true};
+	return (struct wire_refusal){.leader = node, .retry_us = any32(prng) / 2};
+}
+
 void sample_chunk_reply(struct qr_prng *prng, struct wire_chunk_reply *ret_reply)
 {
 	*ret_reply = (struct wire_chunk_reply){
 		.session = any(prng),
 		.owner = any32(prng),
 		.status = any_error(prng),
-		.leader = any_node(prng),
-		.retry_us = any32(prng),
 		.sequence = any(prng),
 		.expected = any(prng),
 		.answer_count = up_to(prng, WIRE_ANSWERS_MAX),
 	};
+	ret_reply->refusal = any_refusal(prng, ret_reply->status);
 	for (uint32_t i = 0; i < ret_reply->answer_count; i++) {
 		ret_reply->answers[i] = (struct wire_answer){
 			.sequence = any(prng) / 2,
