@@ -8,7 +8,7 @@
 
 #include "consensus/wire/wire.h"
 
-/* ---- LAYOUT: between peers (dataplane/node/layout.c) ---- */
+/* ---- LAYOUT: between peers (dataplane/node/cluster/layout.c) ---- */
 
 #define WIRE_LAYOUT 9
 #define WIRE_LAYOUT_BYTES 24 /* fixed fields in front of the bulk */

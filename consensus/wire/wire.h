@@ -290,7 +290,7 @@ QR_MUST_USE enum qr_error wire_get_clock(const struct qr_reader *messages,
 
 /*
  * WATCH: the sender is there, which stands for the heartbeats of all groups that rest between the
- * two (dataplane/node/rest.c). It travels alone, like CLOCK.
+ * two (dataplane/node/group/rest.c). It travels alone, like CLOCK.
  */
 #define WIRE_WATCH 8 /* the type: wire_get_watch reads it, wire_next does not know it */
 

@@ -1,6 +1,6 @@
 /*
- * Closing the partitions of a log before it is deleted (dataplane/node/close.c). Closing cannot be
- * undone, so a caller first checks all partitions, and then closes those that are ready.
+ * Closing the partitions of a log before it is deleted (dataplane/node/leader/close.c). Closing
+ * cannot be undone, so a caller first checks all partitions, and then closes those that are ready.
  */
 #ifndef CTL_MEMBERSHIP_CLOSE_H
 #define CTL_MEMBERSHIP_CLOSE_H

@@ -1,7 +1,7 @@
 /*
  * The layout of a hosted node: its lists of logs and nodes, under a version. A control daemon
  * assigns the version once the lists match the control state. Other nodes fetch the layout
- * (dataplane/node/layout.c), and clients prefer the description with the highest version.
+ * (dataplane/node/cluster/layout.c), and clients prefer the description with the highest version.
  *
  * Threads: the main thread.
  */

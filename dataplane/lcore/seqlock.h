@@ -8,7 +8,7 @@
 #ifndef DP_LCORE_SEQLOCK_H
 #define DP_LCORE_SEQLOCK_H
 
-#include "dataplane/node/founding.h"
+#include "dataplane/node/repair/founding.h"
 
 /** A group. */
 struct dp_group_view {

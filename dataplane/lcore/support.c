@@ -1,13 +1,13 @@
 /*
  * A node's memory of the log formats that the other nodes support. The cores learn them from
- * heartbeats (dataplane/node/formats.c). The main thread merges what they have learned, stores it
- * in the data directory and publishes it to all cores.
+ * heartbeats (dataplane/node/cluster/support.c). The main thread merges what they have learned,
+ * stores it in the data directory and publishes it to all cores.
  *
  * A crash loses at most what was learned in the last second. A failed write is repeated.
  */
 #include "dataplane/lcore/support.h"
 
-#include "dataplane/node/formats.h"
+#include "dataplane/node/cluster/support.h"
 #include "storage/io/support.h"
 
 #include <string.h>

@@ -2,10 +2,12 @@
  * A core and its groups, in the memory of an arena: all that it will ever have, measured by the
  * same steps that take it.
  */
-#include "dataplane/node/internal.h"
-#include "dataplane/node/reader.h"
-
 #include "consensus/wire/control.h"
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/hosted.h"
+#include "dataplane/node/repair/repairs.h"
+#include "dataplane/node/replication/replication.h"
 
 struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *own,
 						   const struct dp_group_config *config)

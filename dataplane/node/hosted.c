@@ -13,12 +13,14 @@
  * Owns no file: the folder of a group is made before the roster names it, and goes after the core
  * has settled. A crash forgets all this; the next start is handed the roster again.
  */
-#include "dataplane/node/append.h"
-#include "dataplane/node/internal.h"
-#include "dataplane/node/reader.h"
+#include "dataplane/node/hosted.h"
 
 #include "consensus/base/search.h"
-
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+#include "dataplane/node/repair/repairs.h"
+#include "dataplane/node/replication/replication.h"
 #include "storage/engine/snapshot.h"
 
 void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
@@ -33,42 +35,10 @@ void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
 
 /* ---- where they are ---- */
 
-/** The first place of a group that is not below `group`. */
-static uint32_t find_place(const struct dp_hosted *hosted, qr_group group)
-{
-	return QR_SEARCH(hosted->places, hosted->count, group, group);
-}
-
-struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group)
-{
-	const struct dp_hosted *hosted = &core->hosted;
-	uint32_t at = find_place(hosted, group);
-
-	if (at == hosted->count || hosted->places[at].group != group)
-		return NULL;
-	return &core->groups[hosted->places[at].position];
-}
-
-uint32_t dp_hosted_page(const struct dp_core *core, uint32_t first, uint32_t *ret_positions,
-			uint32_t max)
-{
-	const struct dp_hosted *hosted = &core->hosted;
-	uint32_t passed = hosted->closing == 0 ? first : 0;
-	uint32_t count = 0;
-
-	for (uint32_t at = passed; at < hosted->count && count < max; at++) {
-		uint32_t position = hosted->places[at].position;
-
-		if (dp_group_is_here(&core->groups[position]) && passed++ >= first)
-			ret_positions[count++] = position;
-	}
-	return count;
-}
-
 static void remember(struct dp_core *core, qr_group group, uint32_t position)
 {
 	struct dp_hosted *hosted = &core->hosted;
-	uint32_t at = find_place(hosted, group);
+	uint32_t at = QR_SEARCH(hosted->places, hosted->count, group, group);
 
 	QR_ASSERT(hosted->count < core->config.places);
 	memmove(&hosted->places[at + 1], &hosted->places[at],
@@ -80,7 +50,7 @@ static void remember(struct dp_core *core, qr_group group, uint32_t position)
 static void forget(struct dp_core *core, qr_group group)
 {
 	struct dp_hosted *hosted = &core->hosted;
-	uint32_t at = find_place(hosted, group);
+	uint32_t at = QR_SEARCH(hosted->places, hosted->count, group, group);
 
 	QR_ASSERT(at < hosted->count && hosted->places[at].group == group);
 	hosted->count--;
@@ -151,7 +121,7 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 static void leave_shared(struct dp_core *core, struct dp_group *group)
 {
 	dp_read_end(core, group);
-	dp_read_tail_end(core, group);
+	dp_tail_end(core, group);
 	dp_fetch_forget(core, group);
 	if (core->repair.group == group)
 		core->repair.group = NULL;

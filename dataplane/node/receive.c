@@ -3,11 +3,13 @@
  * its group, and is taken; decisions wait for dp_core_poll. Whatever is wrong is dropped and
  * counted.
  */
-#include "dataplane/node/append.h"
-#include "dataplane/node/internal.h"
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/cluster/peers.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
 #include "dataplane/node/probe.h"
-#include "dataplane/node/reader.h"
-#include "dataplane/node/wait.h"
+#include "dataplane/node/repair/repairs.h"
+#include "dataplane/node/replication/replication.h"
 
 /**
  * A group that waits for an entry at its start asks for it, and is asked for others; one without
@@ -81,7 +83,7 @@ static enum qr_error receive_consensus(struct dp_core *core, struct dp_group *gr
 	if (qr_message_suspects_leader(&received))
 		dp_gone_suspect(core, group);
 	if (received.kind == QR_MESSAGE_APPEND)
-		dp_follow_probed(group, peer->config.node);
+		dp_ack_probed(group, peer->config.node);
 	return QR_OK;
 }
 
@@ -106,7 +108,7 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 		struct wire_fragment fragment;
 
 		error = wire_get_fragment(message, &fragment);
-		if (error == QR_OK && !group->resigns)
+		if (error == QR_OK && !group->leader.resigns)
 			dp_follow_fragment(core, group, peer, &fragment);
 	} else if (message->type == WIRE_ACK) {
 		struct wire_ack ack;
@@ -140,7 +142,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 
 		error = wire_get_session_open(message, &open);
 		if (error == QR_OK)
-			dp_append_session(core, group, &open, from);
+			dp_producers_open(core, group, &open, from);
 	} else if (message->type == WIRE_READ) {
 		struct wire_read read;
 
@@ -153,7 +155,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 
 		error = wire_get_tail(message, &tail);
 		if (error == QR_OK)
-			dp_read_tail(core, group, tail.request, from);
+			dp_tail_request(core, group, tail.request, from);
 	} else if (message->type == WIRE_MEMBERS) {
 		struct wire_members members;
 

@@ -1,21 +1,21 @@
 /*
- * What a replication core holds. One struct per noun; the functions are in internal.h.
+ * What a replication core holds. Each folder has a header with its functions.
  *
  * Every group that has something to do in this turn is `dirty`; a turn visits those only.
  */
 #ifndef DP_NODE_STATE_H
 #define DP_NODE_STATE_H
 
-#include "dataplane/node/clock.h"
+#include "dataplane/node/clients/requests.h"
+#include "dataplane/node/cluster/clock.h"
+#include "dataplane/node/cluster/layout.h"
+#include "dataplane/node/cluster/support.h"
 #include "dataplane/node/core.h"
-#include "dataplane/node/digest.h"
-#include "dataplane/node/forecast.h"
-#include "dataplane/node/formats.h"
-#include "dataplane/node/guard.h"
-#include "dataplane/node/layout.h"
-#include "dataplane/node/recent.h"
-#include "dataplane/node/repair.h"
-#include "dataplane/node/requests.h"
+#include "dataplane/node/edge/guard.h"
+#include "dataplane/node/repair/digest.h"
+#include "dataplane/node/repair/transfers.h"
+#include "dataplane/node/status/forecast.h"
+#include "dataplane/node/status/recent.h"
 #include "dataplane/partition/state.h"
 #include "dataplane/transport/assembly.h"
 #include "dataplane/transport/replay.h"
@@ -106,6 +106,58 @@ struct dp_rest_share {
 	qr_node followed; /* 0: none */
 };
 
+/** A leader's wait for the members of one log. */
+struct dp_format_gate {
+	qr_nodes awaited;	       /* members whose announcement the leader waits for */
+	qr_ns awaited_ns;	       /* when that wait began */
+	struct wire_obstacle obstacle; /* the cause of the latest QR_UNSUPPORTED */
+};
+
+/** What a group needs while it leads. */
+struct dp_leader {
+	bool resigns; /* it led when the core was told to stop, and takes no more entries */
+	bool wants_noop;
+	bool wants_leave;
+	bool wants_close;
+	bool wants_expiries;	       /* of sessions whose clients have left */
+	qr_ns tenure_ns;	       /* since when it leads, or tried to hand over */
+	uint32_t open_records;	       /* in the open entry */
+	qr_ns opened_ns;	       /* of that entry */
+	qr_index awaited_index;	       /* the first uncommitted entry; 0: none */
+	uint32_t stuck_retries;	       /* consecutive retries that found the same awaited_index */
+	qr_index trim_index;	       /* of this leader's latest trim entry */
+	qr_offset needed_offset;       /* a checkpoint replaces the control log's earlier records */
+	uint64_t last_time_ns;	       /* the append time of the last entry; 0: unknown */
+	struct dp_reader *time_reader; /* reads that time from the disk; NULL: no read is pending */
+	struct dp_format_gate gate;
+};
+
+/** What a group needs while it follows: the leader's stream, and the next ACK. */
+struct dp_follower {
+	qr_node stream_from;
+	qr_term stream_term;
+	bool ack_due;
+	bool ack_now;
+	bool asks; /* the ACK names the next entry as missing */
+	qr_ns ack_at_ns;
+	uint64_t echo_ns;
+	qr_index acked_index;
+	qr_block acked_credit;
+	uint32_t largest_entry_blocks; /* that a leader has sent */
+};
+
+/** What a group's disk has lost, and how far the repair has got. */
+struct dp_loss {
+	bool waits_for_repair; /* another group's entry is being repaired first */
+	qr_index lost_index;   /* the entry that no member had */
+	qr_ns lost_until_ns;   /* when to ask for that entry again */
+	qr_ns lost_for_ns;     /* the pause before that, which doubles each time */
+	bool lost_unheard;     /* a member did not say whether it has the entry */
+	bool asked;	       /* recovery has asked for the entry since it last read its place */
+	bool unfit;	       /* the entry that a peer gave does not follow this log */
+	struct dp_claim claim; /* while the hard state is lost */
+};
+
 struct dp_group {
 	struct store_log *log;
 	struct qr_replica *replica;
@@ -116,76 +168,45 @@ struct dp_group {
 
 	/* The fields from here on are cleared when the place becomes vacant. */
 	struct dp_group_config config;
-	uint32_t inflight;	  /* disk operations */
-	struct dp_window *window; /* NULL: it has none */
 	enum dp_phase phase;
-	enum qr_error damage;
-	struct store_extent segments; /* at the start */
-	bool doubted;		      /* dp_partition */
-	uint8_t *marks;		      /* marks.h */
-	qr_ns *deadline_ns;	      /* raft's, and the transport's */
-	bool failed_told;	      /* consensus knows that the store is poisoned */
-	bool rests;		      /* nobody ticks it: rest.c */
-	struct dp_rest_share rest_share;
-
-	bool waits_for_repair; /* of another group's entry, before one of its own */
-	qr_index lost_index;   /* no member had it */
-	qr_ns lost_until_ns;   /* it is not asked for again before, */
-	qr_ns lost_for_ns;     /* so long: twice as long each time */
-	bool lost_unheard;     /* a member did not say whether it has it */
-	struct dp_scrub_group scrubbed;
-	bool starved;  /* since the last tick it found no window or no reader */
-	uint64_t owed; /* by the disk: a number, and since when it is this */
-	qr_ns owed_since_ns;
+	uint8_t *marks;	    /* marks.h */
+	qr_ns *deadline_ns; /* of consensus and of the transport */
+	qr_ns retry_ns;	    /* when the group next looks after its log */
+	qr_ns committed_ns; /* when the commit index last moved */
 	uint64_t elections;
-	struct dp_window_waiters *window_waiters; /* where it waits for a window; NULL: nowhere */
+	uint32_t parked_count; /* of reads */
+	struct dp_leader leader;
+	struct dp_follower follower;
+
+	/* the disk, and what consensus has been told about it */
+	uint32_t inflight; /* operations */
+	struct qr_position durable_told;
+	uint64_t state_told;
+	bool failed_told;
+	bool starved;  /* the group found no window or no reader since its last tick */
+	uint64_t owed; /* changes whenever the disk makes progress; 0: the disk owes nothing */
+	qr_ns owed_since_ns;
+
+	/* window.c */
+	struct dp_window *window;		  /* NULL: the group has none */
+	struct dp_window_waiters *window_waiters; /* the queue that it waits in; NULL: none */
 	TAILQ_ENTRY(dp_group) window_link;
 	qr_ns window_refused_ns;
 
-	/* recovery */
-	bool mends;	       /* it waits for an entry that its disk has lost, */
-	bool asked;	       /* which was asked for since its place was looked at */
-	bool unfit;	       /* what the others have does not follow what is here */
-	qr_index commit_hint;  /* what is here up to this one is committed */
-	struct dp_claim claim; /* without hard state */
+	/* rest.c */
+	bool rests;	  /* the group gets no ticks */
+	bool may_rest;	  /* the leader's heartbeats say so */
+	qr_nodes resting; /* followers that have said that they rest */
+	struct dp_rest_share rest_share;
 
-	struct dp_format_gate gate;
-
-	qr_ns committed_ns;    /* when the commit last moved */
-	uint32_t parked_count; /* of reads */
-	struct qr_position durable_told;
-	uint64_t state_told;
-
-	/* leader */
-	bool resigns; /* it led when the core was told to stop, and takes no more entries */
-	bool wants_noop;
-	bool wants_leave;
-	bool wants_close;
-	bool wants_expiries;   /* of sessions whose clients have left */
-	qr_ns tenure_ns;       /* since when it leads, or tried to hand that over */
-	uint32_t open_records; /* in the open entry */
-	qr_ns opened_ns;
-	qr_ns retry_ns;		       /* of store_log_retry */
-	qr_index awaited_index;	       /* the leader's first uncommitted entry; 0: none */
-	uint32_t stuck_retries;	       /* in a row that found the same one */
-	bool may_rest;		       /* its heartbeats say so: rest.c */
-	qr_nodes resting;	       /* followers that have said that they do */
-	qr_index trim_index;	       /* of the latest trim entry of this leader */
-	qr_offset needed_offset;       /* a checkpoint replaces the control log's earlier records */
-	uint64_t last_time_ns;	       /* when the last entry was closed; 0: not known */
-	struct dp_reader *time_reader; /* that looks for it; NULL */
-
-	/* follower */
-	qr_node stream_from; /* whose fragments these are */
-	qr_term stream_term;
-	bool ack_due;
-	bool ack_now;
-	bool asks; /* the ACK names the next entry as missing */
-	qr_ns ack_at_ns;
-	uint64_t echo_ns;
-	qr_index acked_index;
-	qr_block acked_credit;
-	uint32_t largest_entry_blocks; /* that a leader has sent */
+	/* recovery and repair */
+	struct store_extent segments; /* at the start */
+	bool doubted;		      /* as in struct dp_partition */
+	bool mends;		      /* recovery waits for an entry that the disk has lost */
+	qr_index commit_hint;	      /* recovered entries up to here are committed */
+	enum qr_error damage;	      /* why recovery gave up */
+	struct dp_loss loss;
+	struct dp_scrub_group scrubbed;
 
 	struct dp_link links[DP_PEERS_MAX];  /* by the core's peer position */
 	struct qr_message held[DP_HELD_MAX]; /* they wait for the disk */

@@ -117,7 +117,8 @@ def test_job(stage: str, name: str, test: Test, build: Build, after: Job | None)
 
 def check_jobs(choice: Choice, build: Build, built: Job) -> list[Job]:
   jobs = [Job("checks", name, [f"scripts/check-{name}"], background=True) for name in CHECKS]
-  jobs.append(Job("checks", "purity", ["scripts/check-purity", build.directory], background=True, after=built))
+  for name in ("purity", "circles"):
+    jobs.append(Job("checks", name, [f"scripts/check-{name}", build.directory], background=True, after=built))
   if choice.tidy:
     jobs.append(Job("clang-tidy", "tidy", ["scripts/check-tidy", build.directory], Lane.BUILD, background=True, after=built, env=COMPILING))
   return [job for job in jobs if choice.wants("checks", job.name)]

@@ -3,7 +3,7 @@
  * one before. So equal digests at one committed index mean equal logs up to there, and different
  * ones mean that some entry up to there is another one; halving the range in between finds it.
  *
- * Pure: knows digests only; who fetches them is the node's business (dataplane/node/digest.h).
+ * Pure: knows digests only; the node fetches them (dataplane/node/repair/digest.h).
  */
 #ifndef QR_STORE_ENGINE_COMPARE_H
 #define QR_STORE_ENGINE_COMPARE_H

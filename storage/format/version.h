@@ -2,7 +2,7 @@
  * The versions of the log format. An entry carries the oldest version that can express it, so a
  * log stays readable by older releases until it uses a newer feature. From version 3 on, no entry
  * has a lower version than its predecessor. The slots carry the highest version that the replica
- * has stored. dataplane/node/formats.c decides when a log may switch.
+ * has stored. dataplane/node/leader/formats.c decides when a log may switch.
  */
 #ifndef QR_STORE_FORMAT_VERSION_H
 #define QR_STORE_FORMAT_VERSION_H

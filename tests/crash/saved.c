@@ -1,7 +1,7 @@
 /*
  * Judging the state of a snapshot.
  *
- * It is read as a node reads it (dataplane/node/snapshot.c), and must be:
+ * It is read as a node reads it (dataplane/node/group/snapshot.c), and must be:
  *   - the terms of the entries up to the base, run by run;
  *   - a producer table, and that one which the entries give when they are applied one after the
  *     other: the same sessions, opened by the same entries for the same clients, each with the same

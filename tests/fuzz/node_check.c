@@ -4,6 +4,7 @@
  */
 #include "consensus/wire/layout.h"
 #include "consensus/wire/wait.h"
+#include "dataplane/node/group/life.h"
 #include "storage/engine/internal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/node_rig.h"

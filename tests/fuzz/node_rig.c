@@ -2,6 +2,7 @@
 #include "tests/fuzz/node_rig.h"
 
 #include "consensus/base/crc.h"
+#include "dataplane/node/hosted.h"
 
 #include <stdio.h>
 #include <stdlib.h>

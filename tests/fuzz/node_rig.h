@@ -9,7 +9,7 @@
 #define QR_TESTS_FUZZ_NODE_RIG_H
 
 #include "consensus/raft/raft.h"
-#include "dataplane/node/internal.h"
+#include "dataplane/node/lookup.h"
 #include "storage/format/snapshot.h"
 #include "tests/fuzz/snapshot.h"
 

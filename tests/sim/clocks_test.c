@@ -2,7 +2,7 @@
  * Clocks that disagree for days, and logs that give up what is old. That no record goes before its
  * time, and that the times of a log never go back, is checked after every turn (faults.c).
  */
-#include "dataplane/node/clock.h"
+#include "dataplane/node/cluster/clock.h"
 #include "tests/sim/story.h"
 
 #define HOUR_NS ((int64_t)3600 * 1000000000)

@@ -2,7 +2,7 @@
  * What the store may ask of a disk, seen when it asks: a device carries out what is under way in
  * any order, and a crash leaves any part of it.
  */
-#include "dataplane/node/internal.h"
+#include "dataplane/node/lookup.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/world.h"

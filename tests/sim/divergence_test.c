@@ -5,7 +5,7 @@
  * Such a start breaks what the oracle stands for, so it does not watch: two stories make the
  * histories, and then the nodes of the first go on by themselves, without clients.
  */
-#include "dataplane/node/internal.h"
+#include "dataplane/node/repair/repairs.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rot.h"
 

@@ -7,7 +7,7 @@
  * jumped.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/node/internal.h"
+#include "dataplane/node/lookup.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/world.h"

@@ -17,7 +17,7 @@
 #include "tests/sim/logs.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/node/internal.h"
+#include "dataplane/node/leader/leader.h"
 #include "tests/sim/world.h"
 
 #define SOON_NS ((qr_ns)20000000)

@@ -1,7 +1,6 @@
 /* A log is deleted in the middle of something, and the next one takes its place and its window. */
+#include "dataplane/node/leader/leader.h"
 #include "tests/sim/story.h"
-
-#include "dataplane/node/internal.h"
 
 #define MADE 2 /* the number of the first log that is made */
 

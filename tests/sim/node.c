@@ -8,7 +8,7 @@
 #include "tests/sim/node.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/node/internal.h"
+#include "dataplane/node/lookup.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 

@@ -4,7 +4,7 @@
  */
 #include "tests/sim/oracle.h"
 
-#include "dataplane/node/internal.h"
+#include "dataplane/node/lookup.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"

@@ -2,7 +2,7 @@
  * Disks that forget what they had: entries come back from the other nodes, while the group serves.
  * What is written in place of a lost entry is compared with the committed log by the simulator.
  */
-#include "dataplane/node/reader.h"
+#include "dataplane/node/group/life.h"
 #include "tests/sim/rot.h"
 
 #define MIB (1u << 20)
@@ -155,9 +155,9 @@ static void a_leader_that_lacks_an_entry_waits_for_who_has_it(void **state)
 	story_heal(story, isolated);
 	isolated = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = has},
 			       STORY_FOR_EVER);
-	STORY_AWAIT(story, story_group(story, leader)->lost_index ==
+	STORY_AWAIT(story, story_group(story, leader)->loss.lost_index ==
 				   story_group(story, lags)->status->last + 1);
-	lost = story_group(story, leader)->lost_index;
+	lost = story_group(story, leader)->loss.lost_index;
 	story_run(story, 20 * STORY_ELECTION_NS);
 	assert_int_equal(story_group(story, lags)->status->last, lost - 1);
 	story_heal(story, isolated);

@@ -1,7 +1,7 @@
 /* Tables of counts. Owns nothing. */
 #include "tests/sim/report.h"
 
-#include "dataplane/node/internal.h"
+#include "dataplane/node/lookup.h"
 
 #include <inttypes.h>
 #include <stdio.h>

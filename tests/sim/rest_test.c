@@ -2,7 +2,7 @@
  * Groups in which nothing happens rest: nobody sends their heartbeats. What a client or an operator
  * sees is the same as without.
  */
-#include "dataplane/node/rest.h"
+#include "dataplane/node/group/life.h"
 #include "tests/sim/story.h"
 
 #define GROUPS 3

@@ -1,7 +1,7 @@
 /*
  * Logs that give up what is old, and nodes that were away meanwhile.
  */
-#include "dataplane/node/internal.h"
+#include "dataplane/node/status/status.h"
 #include "tests/sim/story.h"
 
 #include <string.h>
@@ -274,7 +274,7 @@ static void a_new_leader_does_not_repeat_the_trim_of_the_old_one(void **state)
 	old = story_leader(story);
 	group = story_group(story, old);
 	STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
-		       group->trim_index > group->status->commit);
+		       group->leader.trim_index > group->status->commit);
 	world->quiet = true;
 	for (qr_node step = 1; step <= 2; step++)
 		world->net.cut[story_next(story, old, step)][old] = true;

@@ -2,7 +2,7 @@
  * Nodes with fewer log windows than logs: they take them from each other all the time, and every
  * log goes on.
  */
-#include "dataplane/node/internal.h"
+#include "dataplane/node/group/life.h"
 #include "tests/sim/story.h"
 
 #define GROUPS 3

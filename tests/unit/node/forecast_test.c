@@ -1,5 +1,5 @@
 /* When a disk will be full. */
-#include "dataplane/node/forecast.h"
+#include "dataplane/node/status/forecast.h"
 
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"

@@ -1,4 +1,5 @@
 /* A node whose slots are damaged keeps its log until somebody else is known to lead the group. */
+#include "dataplane/node/group/life.h"
 #include "tests/fuzz/node_peer.h"
 #include "tests/unit/unit.h"
 

@@ -1,4 +1,5 @@
 /* When a leader switches a log's format, how it closes a log, and how it holds many reads. */
+#include "dataplane/node/leader/leader.h"
 #include "tests/fuzz/node_peer.h"
 #include "tests/unit/unit.h"
 
@@ -112,7 +113,7 @@ static void wait_in_vain(void)
 {
 	qr_ns long_ago_ns = rig->core->now_ns - DP_FORMAT_PATIENCE_NS - RIG_TIMEOUT_NS;
 
-	group()->gate.awaited_ns = group()->tenure_ns = long_ago_ns;
+	group()->leader.gate.awaited_ns = group()->leader.tenure_ns = long_ago_ns;
 	dp_core_find_peer(rig->core, 3)->met_ns = long_ago_ns;
 }
 
@@ -124,7 +125,7 @@ static void an_unknown_member_has_time_to_answer(void **state)
 	wait_in_vain(); /* no chunk has waited yet */
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
 	wait_in_vain();
-	group()->tenure_ns = rig->core->now_ns; /* an election */
+	group()->leader.tenure_ns = rig->core->now_ns; /* an election */
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
 	wait_in_vain();
 	rig->senders[3].incarnation++; /* a start */
@@ -195,7 +196,8 @@ static void a_member_of_format_2_prevents_closing_but_not_attributes(void **stat
 	(void)state;
 	say(3, 0xe);
 	assert_int_equal(close_log(), QR_UNSUPPORTED);
-	assert_true(group()->gate.obstacle.node == 3 && !group()->gate.obstacle.is_unreachable);
+	assert_true(group()->leader.gate.obstacle.node == 3 &&
+		    !group()->leader.gate.obstacle.is_unreachable);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 }
 
@@ -238,7 +240,7 @@ static void a_trim_switches_the_log_only_if_all_members_support_hashes(void **st
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
 	dp_formats_forget(rig->core, 3);
 	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
-	assert_int_equal(group()->gate.awaited, 0);
+	assert_int_equal(group()->leader.gate.awaited, 0);
 	peer_send(rig, 3, group()->config.group,
 		  &(struct qr_message){.kind = QR_MESSAGE_HEARTBEAT_REPLY,
 				       .term = group()->status->term,

@@ -1,5 +1,6 @@
 /* The only replica of a log does not begin in a directory that may have lost it. */
-#include "dataplane/node/founding.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/founding.h"
 
 #include "tests/fuzz/node_rig.h"
 #include "tests/unit/unit.h"

@@ -1,6 +1,6 @@
 /* Groups that come and go in cores that run: whatever is in flight, and whoever crashes meanwhile.
  */
-#include "dataplane/node/internal.h"
+#include "dataplane/node/status/status.h"
 #include "tests/unit/node/hosted_world.h"
 #include "tests/unit/unit.h"
 

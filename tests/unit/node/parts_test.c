@@ -1,6 +1,6 @@
 /* The pool of held chunks, against a model of what it was given. */
 #include "consensus/base/prng.h"
-#include "dataplane/node/parts.h"
+#include "dataplane/node/clients/parts.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* Pieces of what is pulled come in any order, more than once, and in part. */
-#include "dataplane/node/internal.h"
 
 #include "consensus/base/prng.h"
+#include "dataplane/node/lookup.h"
 #include "tests/unit/unit.h"
 
 #include <string.h>

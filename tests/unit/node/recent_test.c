@@ -1,5 +1,5 @@
 /* What a status says of the stages of an append is how they are now. */
-#include "dataplane/node/recent.h"
+#include "dataplane/node/status/recent.h"
 
 #include "tests/unit/unit.h"
 

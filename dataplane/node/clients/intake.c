@@ -1,0 +1,241 @@
+/*
+ * What a leader does with an arriving CHUNK: append it, hold it in the pool of parts, or refuse it.
+ *
+ * A session's chunks enter the log in order. The usual chunk is whole and next, and goes straight
+ * into the open entry. A numbered chunk is also held if it comes early or finds the log's window
+ * full, because its client obeys the credit in its receipts. Other clients get GAP or BUSY.
+ *
+ * Holding promises nothing. A held chunk passes all checks again when it is appended, as if the
+ * network had delayed it, and the leader may drop it at any time. Its client finds that out with a
+ * query about its oldest unanswered chunk.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+#define RETRIES_AT_ONCE 64
+#define RETRY_NS ((qr_ns)DP_BUSY_RETRY_US * 1000)
+
+/* ---- refusals ---- */
+
+/** For how long now no session has expired within WIRE_SESSION_QUIET_MS of a chunk. */
+static uint32_t quiet_us(const struct dp_core *core, const struct dp_group *group)
+{
+	const qr_ns most_us = (qr_ns)WIRE_SESSION_QUIET_MS * 1000u;
+	qr_ns tenure_us = (core->now_ns - group->leader.tenure_ns) / 1000u;
+
+	return (uint32_t)(tenure_us < most_us ? tenure_us : most_us);
+}
+
+static struct wire_refusal explain(const struct dp_core *core, const struct dp_group *group,
+				   enum qr_error status)
+{
+	if (status == QR_NOT_LEADER && group->status->leader != core->config.node)
+		return (struct wire_refusal){.leader = group->status->leader};
+	if (status == QR_EXPIRED)
+		return (struct wire_refusal){.quiet_us = quiet_us(core, group)};
+	if (status == QR_TOO_LARGE)
+		return (struct wire_refusal){.record_max_bytes = core->config.record_max_bytes};
+	if (status == QR_UNSUPPORTED)
+		return (struct wire_refusal){.obstacle = group->leader.gate.obstacle};
+	return (struct wire_refusal){.retry_us = status == QR_BUSY ? DP_BUSY_RETRY_US : 0};
+}
+
+/** @return the posted reply; NULL if too many wait. */
+static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *group,
+			       const struct wire_chunk *chunk, enum qr_error status,
+			       struct dp_address to)
+{
+	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_CHUNK, group->config.group, to);
+	uint32_t row;
+
+	if (reply == NULL)
+		return NULL;
+	row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
+	reply->chunk.session = chunk->session;
+	reply->chunk.owner = chunk->owner;
+	reply->chunk.sequence = chunk->sequence;
+	reply->chunk.status = status;
+	reply->chunk.refusal = explain(core, group, status);
+	reply->chunk.expected =
+		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
+	core->stats.busy_replies += status == QR_BUSY;
+	return reply;
+}
+
+/* ---- checks ---- */
+
+/** Check all but the body. QR_OK: the chunk is next. Errors: as dp_partition_check_chunk. */
+static enum qr_error check(struct dp_core *core, struct dp_group *group,
+			   const struct wire_chunk *chunk, struct dp_address from)
+{
+	/* Only the whole body shows whether a chunk of the control log is urgent (chunks.c). */
+	enum qr_error error = dp_append_refusal(core, group, dp_group_is_control(group));
+
+	if (error == QR_OK && chunk->total_bytes > dp_chunk_max_bytes(&core->config))
+		error = QR_TOO_LARGE;
+	if (error == QR_OK)
+		error = dp_partition_check_chunk(group->partition, chunk, from, core->now_ns);
+	if (error == QR_AGAIN && dp_sessions_has_reply(group->sessions))
+		dp_group_touch(group);
+	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
+		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
+	return error;
+}
+
+/* ---- held chunks ---- */
+
+/** Append a whole part that is next in its session. Returns false if it waits or was refused. */
+static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_part *part)
+{
+	const struct wire_chunk *chunk = &part->chunk;
+	enum qr_error error =
+		dp_guard_reaches(core, &part->from) && !dp_partition_is_closed(group->partition)
+			? check(core, group, chunk, part->from)
+			: QR_AGAIN;
+
+	if (error == QR_OK && !part->is_waiting)
+		error = dp_chunks_check(core, chunk, part->body);
+	if (error == QR_OK) {
+		error = dp_chunks_append(core, group, chunk, part->body);
+		if (error == QR_BUSY && chunk->is_numbered &&
+		    (part->is_waiting || dp_parts_may_wait(&core->parts, part))) {
+			core->stats.busy_replies += !part->is_waiting; /* as a sign of overload */
+			part->is_waiting = true;
+			if (core->parts.retry_at_ns == 0)
+				core->parts.retry_at_ns = core->now_ns + RETRY_NS;
+			return false;
+		}
+	}
+	if (error != QR_OK && error != QR_AGAIN)
+		(void)refuse(core, group, chunk, error, part->from);
+	dp_parts_release(&core->parts, part);
+	return error == QR_OK;
+}
+
+static struct dp_part *part_after(const struct dp_core *core, const struct dp_group *group,
+				  const struct wire_chunk *chunk)
+{
+	return dp_parts_find(&core->parts, group->config.group, chunk->session,
+			     chunk->sequence + chunk->count);
+}
+
+/** Append the session's next part, which may be NULL, and all whole ones that follow it. */
+static void drain(struct dp_core *core, struct dp_group *group, struct dp_part *part)
+{
+	while (part != NULL && dp_part_is_whole(part)) {
+		const struct wire_chunk chunk = part->chunk;
+
+		part = append_part(core, group, part) ? part_after(core, group, &chunk) : NULL;
+	}
+}
+
+/** Errors: QR_BUSY  the pool is full; QR_NOT_FOUND  the piece was dropped, and counts as lost. */
+static enum qr_error hold(struct dp_core *core, struct dp_group *group,
+			  const struct wire_chunk *piece, struct dp_address from, bool is_early)
+{
+	struct dp_part *part;
+
+	dp_parts_expire(&core->parts, core->now_ns);
+	part = dp_parts_claim(&core->parts, group->config.group, piece, is_early);
+	if (part == NULL)
+		return QR_BUSY;
+	part->chunk.is_numbered = piece->is_numbered;
+	part->from = from;
+	part->heard_ns = core->now_ns;
+	if (!dp_part_add(part, piece))
+		return QR_NOT_FOUND;
+	if (!is_early)
+		drain(core, group, part);
+	return QR_OK;
+}
+
+void dp_intake_turn(struct dp_core *core)
+{
+	struct dp_parts *parts = &core->parts;
+	uint32_t retries = 0;
+
+	if (parts->retry_at_ns == 0 || core->now_ns < parts->retry_at_ns)
+		return;
+	dp_parts_expire(parts, core->now_ns);
+	for (uint32_t left = parts->count; left != 0 && parts->count != 0; left--) {
+		const struct dp_part_key *key = &parts->keys[parts->retry_cursor++ % parts->count];
+		struct dp_group *group;
+
+		if (!key->part->is_waiting)
+			continue;
+		group = dp_core_find_group(core, key->group);
+		if (group != NULL) {
+			drain(core, group, key->part);
+		} else {
+			dp_parts_release(parts, key->part);
+		}
+		if (++retries == RETRIES_AT_ONCE)
+			break;
+	}
+	parts->retry_cursor++; /* another part is first in the next round */
+	parts->retry_at_ns = retries != 0 ? core->now_ns + RETRY_NS : 0;
+}
+
+/* ---- arrivals ---- */
+
+/** A query for the session's next chunk. Errors: QR_GAP  the client must send the chunk again. */
+static enum qr_error answer_query(struct dp_core *core, const struct dp_group *group,
+				  struct dp_part *part, struct dp_address from)
+{
+	struct dp_reply *reply;
+
+	if (part == NULL || !part->is_waiting)
+		return QR_GAP;
+	part->from = from;
+	part->heard_ns = core->now_ns;
+	reply = refuse(core, group, &part->chunk, QR_BUSY, from);
+	if (reply != NULL)
+		reply->chunk.refusal = (struct wire_refusal){.is_held = true};
+	return QR_OK;
+}
+
+/** A piece of the session's next chunk. Errors: refusals, and those of hold. */
+static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
+			       const struct wire_chunk *chunk, struct dp_address from)
+{
+	struct dp_part *part =
+		dp_parts_find(&core->parts, group->config.group, chunk->session, chunk->sequence);
+	bool is_whole = chunk->bulk.size_bytes == chunk->total_bytes;
+	enum qr_error error;
+
+	if (chunk->is_query && (!is_whole || (part != NULL && part->is_waiting)))
+		return answer_query(core, group, part, from);
+	if (part != NULL || !is_whole)
+		return hold(core, group, chunk, from, false);
+	error = dp_chunks_check(core, chunk, chunk->bulk.data);
+	if (error == QR_OK)
+		error = dp_chunks_append(core, group, chunk, chunk->bulk.data);
+	if (error == QR_OK)
+		drain(core, group, part_after(core, group, chunk));
+	return error == QR_BUSY && chunk->is_numbered ? hold(core, group, chunk, from, false)
+						      : error;
+}
+
+void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
+		     struct dp_address from)
+{
+	enum qr_error error;
+
+	if (chunk->count == 0) {
+		dp_producers_end(group, chunk);
+		return;
+	}
+	error = check(core, group, chunk, from);
+	if (error == QR_OK) {
+		error = take_next(core, group, chunk, from);
+	} else if (error == QR_GAP && chunk->is_numbered && !chunk->is_query) {
+		error = hold(core, group, chunk, from, true);
+	}
+	if (error == QR_NOT_FOUND)
+		return;
+	if (chunk->is_numbered)
+		dp_receipts_note(core, chunk->serial, chunk->wants_receipt, from);
+	if (error != QR_OK && error != QR_AGAIN)
+		(void)refuse(core, group, chunk, error, from);
+}

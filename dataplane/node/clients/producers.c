@@ -1,0 +1,163 @@
+/* The leader opens the sessions of producers and expires them, with entries of the log. */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+#define EXPIRED_AT_ONCE 16 /* sessions whose clients have left, in one entry */
+
+static void put_change(struct dp_core *core, struct dp_group *group,
+		       const struct store_session_change *change)
+{
+	bool belongs;
+
+	store_session_change_encode(store_entry_take(group->log, STORE_SESSION_CHANGE_BYTES),
+				    change);
+	belongs = dp_sessions_apply_change(group->sessions, dp_append_place(group), change);
+	QR_ASSERT(belongs);
+	if (change->op == STORE_SESSION_OPEN) {
+		dp_sessions_note_heard(group->sessions,
+				       dp_sessions_find(group->sessions, change->session),
+				       core->now_ns);
+	}
+}
+
+/** The leader before this one may have heard its client just now. */
+static bool may_be_in_use(const struct dp_core *core, const struct dp_group *group, uint32_t row)
+{
+	return core->now_ns - group->leader.tenure_ns < WIRE_SESSION_QUIET_MS * 1000000ull &&
+	       dp_sessions_expected(group->sessions, row) != 0 &&
+	       !dp_sessions_has_left(group->sessions, row);
+}
+
+/**
+ * The session that must go for a new one.
+ * Errors: QR_BUSY  expiries are to be committed first, or all clients have been heard just now.
+ */
+static enum qr_error find_victim(const struct dp_core *core, const struct dp_group *group,
+				 uint64_t *ret_session)
+{
+	uint32_t quiet;
+
+	*ret_session = 0;
+	if (!dp_sessions_is_full(group->sessions))
+		return QR_OK;
+	quiet = dp_sessions_quiet(group->sessions, core->now_ns);
+	if (quiet == DP_SESSION_NONE || may_be_in_use(core, group, quiet) ||
+	    dp_sessions_expiring(group->sessions) >= DP_SESSIONS_EXPIRING_MAX)
+		return QR_BUSY;
+	*ret_session = dp_sessions_id(group->sessions, quiet);
+	return QR_OK;
+}
+
+/** An entry that opens the session, and expires another one when the table is full. */
+static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
+				 const uint64_t nonce[2])
+{
+	struct store_session_change open = {.op = STORE_SESSION_OPEN,
+					    .nonce = {nonce[0], nonce[1]}};
+	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
+	enum qr_error error = find_victim(core, group, &expire.session);
+
+	if (error != QR_OK)
+		return error;
+	dp_append_close(core, group);
+	error = dp_append_open(core, group, QR_ENTRY_SESSION, 2 * STORE_SESSION_CHANGE_BYTES,
+			       dp_group_is_control(group));
+	if (error != QR_OK)
+		return error;
+	if (expire.session != 0)
+		put_change(core, group, &expire);
+	open.session = store_entry_index(group->log) << STORE_SESSION_NUMBER_BITS;
+	put_change(core, group, &open);
+	dp_append_propose(core, group);
+	return QR_OK;
+}
+
+/** A session whose client has left; or DP_SESSION_NONE. */
+static uint32_t find_left(const struct dp_group *group)
+{
+	uint32_t first = dp_sessions_oldest(group->sessions);
+
+	return first != DP_SESSION_NONE && dp_sessions_has_left(group->sessions, first)
+		       ? first
+		       : DP_SESSION_NONE;
+}
+
+void dp_producers_expire(struct dp_core *core, struct dp_group *group)
+{
+	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
+	uint32_t row;
+
+	if (group->partition->close_index != 0) {
+		group->leader.wants_expiries = false;
+		return;
+	}
+	/* First what is cheap: a full disk may refuse them for hours, in each turn. */
+	if (dp_append_refusal(core, group, false) != QR_OK ||
+	    dp_sessions_expiring(group->sessions) + EXPIRED_AT_ONCE > DP_SESSIONS_EXPIRING_MAX)
+		return;
+	row = find_left(group);
+	group->leader.wants_expiries = row != DP_SESSION_NONE;
+	if (row == DP_SESSION_NONE)
+		return;
+	dp_append_close(core, group);
+	if (dp_append_open(core, group, QR_ENTRY_SESSION,
+			   EXPIRED_AT_ONCE * STORE_SESSION_CHANGE_BYTES, false) != QR_OK)
+		return;
+	for (uint32_t e = 0; e < EXPIRED_AT_ONCE && row != DP_SESSION_NONE; e++) {
+		expire.session = dp_sessions_id(group->sessions, row);
+		put_change(core, group, &expire);
+		row = find_left(group);
+	}
+	group->leader.wants_expiries = row != DP_SESSION_NONE;
+	dp_append_propose(core, group);
+}
+
+/**
+ * A client says that nothing comes after this sequence. It does not wait for an answer. What it has
+ * not got an answer for may be in the log or not, as it knows; a late copy of it is refused from
+ * now on.
+ */
+void dp_producers_end(struct dp_group *group, const struct wire_chunk *chunk)
+{
+	uint32_t row = dp_sessions_find_owned(group->sessions, chunk->session, chunk->owner);
+
+	if (!dp_group_is_leader(group) || row == DP_SESSION_NONE ||
+	    chunk->sequence < dp_sessions_expected(group->sessions, row))
+		return;
+	dp_sessions_note_left(group->sessions, row);
+	group->leader.wants_expiries = true;
+	dp_group_touch(group);
+}
+
+void dp_producers_open(struct dp_core *core, struct dp_group *group,
+		       const struct wire_session_open *open, struct dp_address from)
+{
+	/* An urgent record of the control log may need a new session. */
+	enum qr_error error = dp_append_refusal(core, group, dp_group_is_control(group));
+	struct dp_open *waiting;
+	uint32_t row;
+
+	/* Tickets come with the channel; one in this message has always been refused. */
+	if (error == QR_OK && open->ticket.size_bytes != 0)
+		error = QR_DENIED;
+	if (error != QR_OK) {
+		dp_opens_reply(core, group, open->nonce, error, from);
+		return;
+	}
+	row = dp_sessions_find_nonce(group->sessions, open->nonce);
+	if (row != DP_SESSION_NONE && dp_sessions_is_open_committed(group->sessions, row)) {
+		dp_sessions_note_heard(group->sessions, row, core->now_ns);
+		dp_opens_reply(core, group, open->nonce, QR_OK, from);
+		return;
+	}
+	waiting = dp_opens_remember(core, group, open->nonce, from);
+	if (row != DP_SESSION_NONE)
+		return; /* in the log: the answer comes with the commit */
+	error = append_open(core, group, open->nonce);
+	if (error == QR_OK)
+		return;
+	dp_opens_reply(core, group, open->nonce, error, from);
+	if (waiting != NULL)
+		waiting->used = false;
+}

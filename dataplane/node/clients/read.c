@@ -1,0 +1,472 @@
+/*
+ * Records for clients, from the log window when recent, else through a cold reader.
+ *
+ * What is served is committed: never beyond `applied`. A request is served in slices, each a
+ * datagram, with the buffers that the turn has left, and no more of them than a turn may be made
+ * longer by; so readers never hold up appends. At the end of the log a request may be held until
+ * something is committed or its time is over.
+ *
+ * A reader that a request gives back keeps its place: the next request of a client that streams
+ * usually continues there.
+ *
+ * A client that follows a log holds one request for each partition, often more than there are
+ * places. A held request therefore yields its place to a new one and is parked, where a turn does
+ * not look at it until its group commits or its time is over.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/clients/slice.h"
+#include "dataplane/node/edge/send.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/repairs.h"
+
+#define PARKED_LATE_NS 1000000u /* parked reads end so much later, several at one look */
+
+/* ---- finding the entry ---- */
+
+static void release_reader(struct dp_read *read)
+{
+	if (read->reader != NULL)
+		dp_reader_release(read->reader);
+	read->reader = NULL;
+}
+
+static bool holds(const struct store_location *at, qr_offset offset)
+{
+	return offset >= at->first_offset && offset < at->first_offset + at->record_count;
+}
+
+static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
+			       struct store_location *ret_at, struct qr_span *ret_bytes)
+{
+	enum qr_error error = QR_OK;
+
+	if (dp_damage_is_repairing(core, read->group)) {
+		release_reader(read);
+		return QR_AGAIN;
+	}
+	if (read->reader == NULL)
+		read->reader = dp_reader_acquire_for(core, read);
+	if (read->reader == NULL)
+		return QR_AGAIN;
+	while (error == QR_OK &&
+	       !(read->reader->has_entry && holds(&read->reader->location, read->next)))
+		error = dp_reader_next(core, read->reader);
+	if (error == QR_BUSY) {
+		release_reader(read);
+		return QR_AGAIN;
+	}
+	if (error != QR_OK)
+		return error;
+	*ret_at = read->reader->location;
+	*ret_bytes = read->reader->bytes;
+	return QR_OK;
+}
+
+static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
+				struct store_location *ret_at, struct qr_span *ret_bytes)
+{
+	if (store_window_find(read->group->log, read->next, ret_at, ret_bytes) == QR_OK) {
+		if (read->group->window != NULL)
+			read->group->window->used_ns = core->now_ns;
+		release_reader(read);
+		return QR_OK;
+	}
+	return find_cold(core, read, ret_at, ret_bytes);
+}
+
+/* ---- a slice ---- */
+
+/** An empty slice whose bulk lies in the datagram, after the room for its fixed fields. */
+static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_writer *writer,
+				   struct qr_span entry)
+{
+	uint32_t fixed_bytes = WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES +
+			       (read->attributes ? WIRE_RECORDS_TIME_BYTES : 0);
+	uint32_t left_bytes = read->is_small ? WIRE_DATAGRAM_SMALL - WIRE_HEADER_BYTES
+					     : (uint32_t)qr_writer_left(writer);
+	uint32_t room = left_bytes - fixed_bytes;
+
+	return (struct dp_slice){
+		.records = {.offset = read->next,
+			    .has_time = read->attributes,
+			    .time_ns = read->attributes ? store_entry_time(entry.data) : 0},
+		.bulk = writer->at + fixed_bytes,
+		.room = room,
+		.limit = read->left_bytes < room ? read->left_bytes : room,
+	};
+}
+
+static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_slice *slice,
+		       struct dp_tx *tx, struct qr_writer *writer)
+{
+	const struct dp_group *group = read->group;
+	const uint8_t *bulk;
+
+	read->left_bytes -= slice->bytes < read->left_bytes ? slice->bytes : read->left_bytes;
+	slice->records.request = read->request;
+	slice->records.slice = read->slice++;
+	slice->records.committed = group->partition->committed_end;
+	slice->records.last =
+		read->piece_offset == 0 &&
+		(read->left_bytes == 0 || read->next >= group->partition->committed_end);
+	slice->records.bulk.size_bytes = slice->bytes;
+	wire_put_records(writer, group->config.group, &slice->records);
+	bulk = qr_write_room(writer, slice->bytes);
+	QR_ASSERT(bulk == slice->bulk);
+	dp_core_tx_finish(core, tx, writer);
+}
+
+/** Count a slice of a paced answer. Other reads may use the cold reader during a pause. */
+static void pace(const struct dp_core *core, struct dp_read *read, uint32_t size_bytes)
+{
+	if (read->burst_ns + read->pause_ns < core->now_ns)
+		read->burst_ns = core->now_ns; /* time that was lost is not made up */
+	read->burst_bytes += size_bytes;
+	if (read->burst_bytes < WIRE_READ_BURST_BYTES)
+		return;
+	read->burst_bytes = 0;
+	read->burst_ns += read->pause_ns;
+	if (read->burst_ns > core->now_ns)
+		release_reader(read);
+}
+
+static void finish(struct dp_core *core, struct dp_read *read)
+{
+	release_reader(read);
+	read->used = false;
+	core->read_count--;
+}
+
+static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_error status)
+{
+	const struct dp_group *group = read->group;
+	struct dp_reply *reply =
+		dp_reply_post(core, DP_REPLY_RECORDS, group->config.group, read->to);
+
+	if (reply == NULL)
+		return;
+	reply->records = (struct wire_records){
+		.request = read->request,
+		.has_time = read->attributes,
+		.status = status,
+		.last = true,
+		.offset = status == QR_OUT_OF_RANGE ? store_log_start(group->log).offset
+						    : group->partition->committed_end,
+		.committed = group->partition->committed_end,
+	};
+}
+
+/**
+ * It waits to be told that it belongs to the group, or was removed and hears nothing any more: the
+ * end of what it has is not the log's, and a reader would take it for that for ever.
+ */
+static bool is_left_behind(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct qr_configuration *configuration = &group->status->configuration;
+	qr_nodes staying = configuration->voters | configuration->learners;
+
+	return qr_configuration_is_waiting(configuration) ||
+	       (!qr_nodes_has(staying, core->config.node) && !dp_group_hears_a_leader(core, group));
+}
+
+bool dp_read_is_current(const struct dp_core *core, const struct dp_group *group)
+{
+	return dp_group_refusal(group) == QR_OK && !is_left_behind(core, group) &&
+	       dp_group_hears_a_leader(core, group);
+}
+
+/**
+ * What a request is told that has all there is here. Errors: QR_AGAIN  it is held.
+ *
+ * Who was away when it was removed does not know it: it hears of no leader, and that is all. So who
+ * has waited in vain at a replica without one is sent on; in an election that costs nothing.
+ */
+static enum qr_error tell_end(const struct dp_core *core, const struct dp_read *read)
+{
+	const struct dp_group *group = read->group;
+	bool runs = group->phase == DP_PHASE_RUNNING;
+
+	if (runs && is_left_behind(core, group))
+		return QR_BUSY;
+	if (core->now_ns < read->until_ns)
+		return QR_AGAIN;
+	return runs && read->waits && !dp_group_hears_a_leader(core, group) ? QR_NO_QUORUM : QR_OK;
+}
+
+/** One slice. Errors: QR_AGAIN  nothing now; QR_BUSY  no buffer is left; QR_NOT_FOUND  it is over.
+ */
+static enum qr_error serve(struct dp_core *core, struct dp_read *read)
+{
+	struct store_location at;
+	struct qr_span bytes;
+	struct qr_writer writer;
+	struct dp_tx *tx;
+	struct dp_slice slice;
+	enum qr_error error;
+
+	if (read->next >= read->group->partition->committed_end) {
+		error = tell_end(core, read);
+		if (error == QR_AGAIN)
+			return QR_AGAIN;
+		refuse(core, read, error);
+		return QR_NOT_FOUND;
+	}
+	error = find_entry(core, read, &at, &bytes);
+	if (error == QR_AGAIN)
+		return QR_AGAIN;
+	if (read->next < store_log_start(read->group->log).offset)
+		error = QR_OUT_OF_RANGE; /* given up meanwhile */
+	if (error != QR_OK) {
+		refuse(core, read, error == QR_NOT_FOUND ? QR_BUSY : error);
+		return QR_NOT_FOUND;
+	}
+	tx = dp_core_tx_begin_for(core, &read->to, &writer);
+	if (tx == NULL)
+		return QR_BUSY;
+	slice = begin_slice(read, &writer, bytes);
+	if (!read->time_only)
+		dp_slice_fill(&slice, read, at.first_offset, bytes);
+	if (slice.records.count == 0 && !read->time_only) {
+		/* The leader that took these records did not look at them. */
+		refuse(core, read, QR_CORRUPT);
+		return QR_NOT_FOUND;
+	}
+	send_slice(core, read, &slice, tx, &writer);
+	if (read->pause_ns != 0)
+		pace(core, read, slice.bytes);
+	return slice.records.last ? QR_NOT_FOUND : QR_OK;
+}
+
+/** Slices, up to `until_bytes` that were sent. @return when it wants the next turn. */
+static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until_bytes)
+{
+	enum qr_error error = QR_OK;
+
+	if (read->used && !dp_guard_reaches(core, &read->to))
+		finish(core, read);
+	while (read->used && error == QR_OK && core->stats.tx_bytes < until_bytes) {
+		if (core->now_ns < read->burst_ns)
+			return read->burst_ns;
+		error = serve(core, read);
+		if (error == QR_NOT_FOUND)
+			finish(core, read);
+	}
+	if (!read->used)
+		return UINT64_MAX;
+	if (error == QR_AGAIN && read->next >= read->group->partition->committed_end)
+		return read->until_ns;
+	return core->now_ns;
+}
+
+/* ---- places ---- */
+
+void dp_read_create(struct dp_core *core, struct qr_arena *arena,
+		    const struct dp_core_config *config)
+{
+	struct dp_read *reads = qr_arena_take(
+		arena, (size_t)config->places * DP_PARKED_PER_GROUP * sizeof(*reads), 64);
+
+	if (core != NULL)
+		core->parked.reads = reads;
+	dp_wait_create(core, arena, config);
+}
+
+static uint32_t count_reads(const struct dp_core *core, uint64_t subject)
+{
+	uint32_t count = 0;
+
+	for (uint32_t r = 0; r < DP_READS_MAX; r++)
+		count += core->reads[r].subject == subject;
+	return count;
+}
+
+/** All places are taken. A subject that has more than this one gives one up; NULL: none has. */
+static struct dp_read *make_room(struct dp_core *core, uint64_t subject)
+{
+	uint32_t own = count_reads(core, subject);
+
+	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
+		struct dp_read *read = &core->reads[r];
+
+		if (read->subject != subject && count_reads(core, read->subject) > own + 1) {
+			refuse(core, read, QR_BUSY);
+			finish(core, read);
+			return read;
+		}
+	}
+	return NULL;
+}
+
+static bool is_held(const struct dp_core *core, const struct dp_read *read)
+{
+	return read->next >= read->group->partition->committed_end && core->now_ns < read->until_ns;
+}
+
+/** All places are taken. Park the subject's held read that ends first; NULL: it has none. */
+static struct dp_read *park(struct dp_core *core, uint64_t subject)
+{
+	struct dp_parked *parked = &core->parked;
+	struct dp_read *oldest = NULL;
+
+	if (parked->count == core->config.places * DP_PARKED_PER_GROUP)
+		return NULL;
+	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
+		struct dp_read *read = &core->reads[r];
+
+		if (read->subject == subject && is_held(core, read) &&
+		    (oldest == NULL || read->until_ns < oldest->until_ns))
+			oldest = read;
+	}
+	if (oldest == NULL)
+		return NULL;
+	finish(core, oldest);
+	if (parked->count == 0 || oldest->until_ns < parked->look_at_ns)
+		parked->look_at_ns = oldest->until_ns;
+	parked->reads[parked->count++] = *oldest;
+	oldest->group->parked_count++;
+	return oldest;
+}
+
+static struct dp_read unpark(struct dp_core *core, uint32_t position)
+{
+	struct dp_parked *parked = &core->parked;
+	struct dp_read read = parked->reads[position];
+
+	parked->reads[position] = parked->reads[--parked->count];
+	read.group->parked_count--;
+	return read;
+}
+
+/** Give the read a place, or refuse it. */
+static void admit(struct dp_core *core, const struct dp_read *read)
+{
+	struct dp_read *place = NULL;
+
+	for (uint32_t r = 0; r < DP_READS_MAX && place == NULL; r++)
+		place = core->reads[r].used ? NULL : &core->reads[r];
+	if (place == NULL)
+		place = make_room(core, read->subject);
+	if (place == NULL)
+		place = park(core, read->subject);
+	if (place == NULL) {
+		refuse(core, read, QR_BUSY);
+		return;
+	}
+	*place = *read;
+	place->used = true;
+	core->read_count++;
+}
+
+/** Parked reads that have records or no time left get a place again, half of the places a turn. */
+static void wake_parked(struct dp_core *core)
+{
+	struct dp_parked *parked = &core->parked;
+	uint32_t woken = 0;
+
+	parked->look_at_ns = UINT64_MAX;
+	for (uint32_t p = parked->count; p-- > 0;) {
+		struct dp_read read;
+
+		if (is_held(core, &parked->reads[p])) {
+			if (parked->reads[p].until_ns + PARKED_LATE_NS < parked->look_at_ns)
+				parked->look_at_ns = parked->reads[p].until_ns + PARKED_LATE_NS;
+			continue;
+		}
+		if (woken++ == DP_READS_MAX / 2) {
+			parked->look_at_ns = core->now_ns;
+			return;
+		}
+		read = unpark(core, p);
+		admit(core, &read);
+	}
+}
+
+/* ---- from outside ---- */
+
+void dp_read_end(struct dp_core *core, const struct dp_group *group)
+{
+	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
+		struct dp_read *read = &core->reads[r];
+
+		if (!read->used || read->group != group)
+			continue;
+		refuse(core, read, QR_BUSY);
+		finish(core, read);
+	}
+	for (uint32_t p = core->parked.count; p-- > 0;) {
+		if (core->parked.reads[p].group == group) {
+			struct dp_read read = unpark(core, p);
+
+			refuse(core, &read, QR_BUSY);
+		}
+	}
+	dp_wait_forget(core, group);
+}
+
+void dp_read_pump(struct dp_core *core)
+{
+	uint64_t until_bytes = core->stats.tx_bytes + DP_READ_TURN_BYTES;
+	uint32_t first = core->read_cursor++;
+
+	if (core->parked.count != 0 && core->now_ns >= core->parked.look_at_ns)
+		wake_parked(core);
+	core->read_at_ns = core->parked.count != 0 ? core->parked.look_at_ns : UINT64_MAX;
+	dp_wait_pump(core);
+	if (core->waits.has_news)
+		core->read_at_ns = core->now_ns;
+	if (core->read_count == 0)
+		return;
+	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
+		uint32_t r = (first + n) % DP_READS_MAX;
+		qr_ns again_ns;
+
+		if (core->stats.tx_bytes >= until_bytes) {
+			core->read_cursor = r; /* the others are first in the next turn */
+			core->read_at_ns = core->now_ns;
+			return;
+		}
+		again_ns = pump_one(core, &core->reads[r], until_bytes);
+		if (again_ns < core->read_at_ns)
+			core->read_at_ns = again_ns;
+	}
+}
+
+void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
+		     struct dp_address from)
+{
+	enum qr_error error = dp_group_refusal(group);
+	const struct dp_read wanted = {
+		.group = group,
+		.to = from,
+		.subject = dp_callers_subject(core, &from),
+		.request = request->request & ~WIRE_REQUEST_FLAGS,
+		.pause_ns = (request->request & WIRE_REQUEST_PACED) != 0
+				    ? (request->max_bytes & WIRE_READ_PAUSE_MASK) *
+					      WIRE_READ_PAUSE_UNIT_NS
+				    : 0,
+		.is_small = (request->request & WIRE_REQUEST_SMALL) != 0,
+		.next = request->offset,
+		.left_bytes =
+			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
+		.attributes = request->attributes,
+		.time_only = request->attributes && request->max_bytes == 0,
+		.waits = request->wait_ms != 0,
+		.until_ns = core->now_ns + (qr_ns)request->wait_ms * 1000000u,
+	};
+
+	if (error != QR_OK || request->offset > group->partition->committed_end ||
+	    request->offset < store_log_start(group->log).offset) {
+		refuse(core, &wanted, error != QR_OK ? error : QR_OUT_OF_RANGE);
+		return;
+	}
+	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
+		struct dp_read *read = &core->reads[r];
+
+		if (read->used && read->request == wanted.request && read->group == group &&
+		    dp_address_is_same(&read->to, &from)) {
+			read->to = from; /* maybe by another channel */
+			return;		 /* a repeated request: it is being served */
+		}
+	}
+	admit(core, &wanted);
+}

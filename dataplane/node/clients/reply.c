@@ -1,0 +1,277 @@
+/*
+ * Small answers to clients: kept as values until a turn has a buffer for them. Too many at once are
+ * dropped: every request can be repeated.
+ */
+#include "consensus/wire/layout.h"
+#include "consensus/wire/wait.h"
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/send.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/probe.h"
+#include "dataplane/node/status/status.h"
+
+#define REFUSAL_PAUSE_NS 1000000u /* a thousand a second */
+#define IPV6_MTU_MIN 1280u
+
+_Static_assert(QR_IPV6_UDP_BYTES + WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES +
+			       WIRE_CHUNK_REPLY_BYTES + DP_ANSWERS_PER_REPLY * WIRE_ANSWER_BYTES <=
+		       IPV6_MTU_MIN,
+	       "every link carries a full reply");
+
+struct dp_reply *dp_reply_post(struct dp_core *core, enum dp_reply_kind kind, qr_group group,
+			       struct dp_address to)
+{
+	struct dp_reply *reply;
+
+	if (core->reply_count == DP_REPLIES_MAX)
+		return NULL;
+	reply = &core->replies[(core->reply_head + core->reply_count++) % DP_REPLIES_MAX];
+	reply->kind = kind;
+	reply->group = group;
+	reply->to = to;
+	return reply;
+}
+
+/** The rest of the place, which says no more than why not. */
+static void fill_decline(struct dp_reply *reply, uint64_t request, enum qr_error status)
+{
+	if (reply->kind == DP_REPLY_RECORDS) {
+		reply->records =
+			(struct wire_records){.request = request, .status = status, .last = true};
+	} else if (reply->kind == DP_REPLY_TAIL) {
+		reply->tail = (struct wire_tail_reply){.request = request, .status = status};
+	} else {
+		reply->members = (struct wire_members_reply){.request = request, .status = status};
+	}
+}
+
+static enum qr_error decline_producer(struct dp_core *core, const struct wire_message *message,
+				      enum qr_error status, struct dp_address to)
+{
+	struct wire_session_open open;
+	struct wire_chunk chunk;
+	struct dp_reply *reply;
+	enum qr_error error = message->type == WIRE_CHUNK ? wire_get_chunk(message, &chunk)
+							  : wire_get_session_open(message, &open);
+
+	if (error != QR_OK)
+		return error;
+	if (message->type == WIRE_CHUNK && chunk.count == 0)
+		return QR_OK; /* the client has left */
+	reply = dp_reply_post(core, message->type == WIRE_CHUNK ? DP_REPLY_CHUNK : DP_REPLY_SESSION,
+			      message->group, to);
+	if (reply == NULL)
+		return QR_OK;
+	if (message->type == WIRE_CHUNK) {
+		memset(&reply->chunk, 0, sizeof(reply->chunk));
+		reply->chunk.session = chunk.session;
+		reply->chunk.owner = chunk.owner;
+		reply->chunk.sequence = chunk.sequence;
+		reply->chunk.status = status;
+	} else {
+		reply->session = (struct wire_session_reply){
+			.nonce = {open.nonce[0], open.nonce[1]}, .status = status};
+	}
+	return QR_OK;
+}
+
+enum qr_error dp_reply_decline(struct dp_core *core, const struct wire_message *message,
+			       enum qr_error status, struct dp_address to)
+{
+	enum dp_reply_kind kind = DP_REPLY_RECORDS;
+	enum qr_error error = QR_MALFORMED;
+	struct wire_members members;
+	struct wire_read read;
+	struct wire_tail tail;
+	struct dp_reply *reply;
+	uint64_t request = 0;
+
+	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN)
+		return decline_producer(core, message, status, to);
+	if (message->type == WIRE_READ) {
+		error = wire_get_read(message, &read);
+		request = error == QR_OK ? read.request : 0;
+	} else if (message->type == WIRE_TAIL) {
+		kind = DP_REPLY_TAIL;
+		error = wire_get_tail(message, &tail);
+		request = error == QR_OK ? tail.request : 0;
+	} else if (message->type == WIRE_MEMBERS) {
+		kind = DP_REPLY_MEMBERS;
+		error = wire_get_members(message, &members);
+		request = error == QR_OK ? members.request : 0;
+	}
+	if (error != QR_OK)
+		return error;
+	reply = dp_reply_post(core, kind, message->group, to);
+	if (reply != NULL)
+		fill_decline(reply, request, status);
+	return QR_OK;
+}
+
+static void put_chunk_reply(struct qr_writer *writer, const struct dp_reply *reply)
+{
+	struct wire_chunk_reply chunk;
+
+	chunk.session = reply->chunk.session;
+	chunk.owner = reply->chunk.owner;
+	chunk.status = reply->chunk.status;
+	chunk.refusal = reply->chunk.refusal;
+	chunk.sequence = reply->chunk.sequence;
+	chunk.expected = reply->chunk.expected;
+	chunk.answer_count = 0;
+	wire_put_chunk_reply(writer, reply->group, &chunk);
+}
+
+static void put_status(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *reply)
+{
+	struct wire_status_reply status;
+
+	dp_status_fill(core, &reply->status, qr_writer_left(writer) - WIRE_MESSAGE_HEADER_BYTES,
+		       &status);
+	wire_put_status_reply(writer, &status);
+}
+
+static void put_description(struct dp_core *core, struct qr_writer *writer,
+			    const struct dp_reply *reply)
+{
+	struct wire_description description;
+
+	dp_status_describe(core, &reply->describe, reply->to.port, &description);
+	wire_put_description(writer, &description);
+	wire_put_addresses(writer, &description);
+}
+
+static void put_news(struct qr_writer *writer, const struct dp_wait_answer *answer)
+{
+	const struct wire_news news = {.request = answer->request,
+				       .declined = answer->declined,
+				       .is_full = answer->is_full};
+
+	wire_put_news(writer, &news);
+}
+
+static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *reply)
+{
+	switch (reply->kind) {
+	case DP_REPLY_SESSION:
+		wire_put_session_reply(writer, reply->group, &reply->session);
+		break;
+	case DP_REPLY_CHUNK:
+		put_chunk_reply(writer, reply);
+		break;
+	case DP_REPLY_TAIL:
+		wire_put_tail_reply(writer, reply->group, &reply->tail);
+		break;
+	case DP_REPLY_RECORDS:
+		wire_put_records(writer, reply->group, &reply->records);
+		break;
+	case DP_REPLY_DESCRIPTION:
+		put_description(core, writer, reply);
+		break;
+	case DP_REPLY_DELETED:
+		wire_put_deleted(writer, reply->group);
+		break;
+	case DP_REPLY_STATUS:
+		put_status(core, writer, reply);
+		break;
+	case DP_REPLY_MEMBERS:
+		wire_put_members_reply(writer, reply->group, &reply->members);
+		break;
+	case DP_REPLY_NEWS:
+		put_news(writer, &reply->news);
+		break;
+	}
+}
+
+static bool flush_one(struct dp_core *core)
+{
+	const struct dp_reply *reply = &core->replies[core->reply_head];
+	struct qr_writer writer;
+	struct dp_tx *tx = dp_core_tx_begin_for(core, &reply->to, &writer);
+
+	if (tx == NULL)
+		return false;
+	put(core, &writer, reply);
+	core->reply_head = (core->reply_head + 1) % DP_REPLIES_MAX;
+	core->reply_count--;
+	dp_core_tx_finish(core, tx, &writer);
+	return true;
+}
+
+/** Answers to appends: many chunks of a session share a datagram. */
+static bool flush_answers(struct dp_core *core, struct dp_group *group)
+{
+	struct wire_chunk_reply reply;
+	struct dp_address to;
+
+	while (dp_sessions_has_reply(group->sessions)) {
+		struct qr_writer writer;
+		struct dp_tx *tx = dp_core_tx_begin(core, &writer);
+
+		if (tx == NULL)
+			return false;
+		if (!dp_sessions_next_reply(group->sessions, DP_ANSWERS_PER_REPLY, &reply, &to))
+			break;
+		wire_put_chunk_reply(&writer, group->config.group, &reply);
+		tx->to = to;
+		dp_core_tx_finish(core, tx, &writer);
+		qr_histogram_record(&core->stats.stages[WIRE_STAGE_ACK],
+				    core->now_ns - group->committed_ns);
+		DP_PROBE_ACK(group->config.group, reply.answer_count,
+			     core->now_ns - group->committed_ns);
+	}
+	return true;
+}
+
+/*
+ * The answer is a bare header: never larger than the question, of which it has the numbers. Nobody
+ * answers it, so two nodes cannot be set on each other.
+ */
+void dp_reply_refuse(struct dp_core *core, struct qr_span datagram, struct dp_address from)
+{
+	struct dp_refusal *refusal = &core->refusal;
+	struct wire_header question;
+
+	if ((core->config.client_ports >> from.port & 1) == 0 || refusal->due ||
+	    core->now_ns < refusal->next_ns || !wire_may_be_question(datagram, &question))
+		return;
+	*refusal = (struct dp_refusal){
+		.due = true,
+		.to = from,
+		.incarnation = question.incarnation,
+		.counter = question.counter,
+		.next_ns = core->now_ns + REFUSAL_PAUSE_NS,
+	};
+}
+
+static void flush_refusal(struct dp_core *core)
+{
+	const struct wire_header header = {
+		.source = WIRE_FROM_CLIENT,
+		.from = core->config.node,
+		.cluster = core->config.cluster,
+		.incarnation = core->refusal.incarnation,
+		.counter = core->refusal.counter,
+	};
+	struct qr_writer writer;
+	struct dp_tx *tx = dp_core_tx_begin(core, &writer);
+
+	if (tx == NULL)
+		return;
+	tx->to = core->refusal.to;
+	dp_core_tx_take(core, tx, wire_finish(&writer, &header));
+	core->refusal.due = false;
+}
+
+void dp_reply_flush(struct dp_core *core)
+{
+	if (core->refusal.due)
+		flush_refusal(core);
+	DP_FOR_MARKED(core, g, DP_MARK_TOUCHED)
+	{
+		if (dp_group_is_leader(&core->groups[g]) && !flush_answers(core, &core->groups[g]))
+			return;
+	}
+	while (core->reply_count != 0 && flush_one(core))
+		continue;
+}

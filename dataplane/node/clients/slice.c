@@ -1,0 +1,172 @@
+/*
+ * Records of an entry, copied into a slice. A slice holds records of one kind and of one entry, so
+ * it has one append time.
+ *
+ * A read that did not ask for attributes gets the values alone, as plain records. A value is always
+ * shorter than its stored record, so it fits every limit that the stored record fits.
+ *
+ * The leader checked every record, and the checksums have held since. A record that is malformed
+ * nevertheless ends the slice, and is never served.
+ */
+#include "dataplane/node/clients/slice.h"
+
+#include "consensus/base/assert.h"
+#include "consensus/wire/record.h"
+#include "storage/format/entry.h"
+
+#define LENGTH_BYTES WIRE_RECORD_PREFIX_BYTES
+
+static void add_bytes(struct dp_slice *slice, const void *data, uint32_t size_bytes)
+{
+	QR_ASSERT(size_bytes <= slice->room - slice->bytes);
+	memcpy(slice->bulk + slice->bytes, data, size_bytes);
+	slice->bytes += size_bytes;
+}
+
+static void add_length(struct dp_slice *slice, size_t size_bytes)
+{
+	uint32_t length = htole32((uint32_t)size_bytes);
+
+	add_bytes(slice, &length, LENGTH_BYTES);
+}
+
+/**
+ * The next part of what does not fit one datagram.
+ * @param prefix_bytes  LENGTH_BYTES for a record, whose length precedes `rest`; 0 for an opaque
+ *                      body.
+ */
+static void add_piece(struct dp_slice *slice, struct dp_read *read, uint32_t prefix_bytes,
+		      struct qr_span rest)
+{
+	uint32_t from = read->piece_offset == 0 ? 0 : read->piece_offset - prefix_bytes;
+	uint32_t size_bytes = (uint32_t)rest.size_bytes - from;
+
+	slice->records.piece_total = prefix_bytes + (uint32_t)rest.size_bytes;
+	slice->records.piece_offset = read->piece_offset;
+	if (read->piece_offset == 0 && prefix_bytes != 0)
+		add_length(slice, rest.size_bytes);
+	if (size_bytes > slice->room - slice->bytes)
+		size_bytes = slice->room - slice->bytes;
+	add_bytes(slice, rest.data + from, size_bytes);
+	read->piece_offset += slice->bytes;
+	if (read->piece_offset == slice->records.piece_total)
+		read->piece_offset = 0;
+}
+
+/**
+ * Count a record that follows `bytes` others in the slice.
+ * @return false: the slice is full, perhaps with a piece of this record.
+ */
+static inline bool take(struct dp_slice *slice, struct dp_read *read, size_t bytes,
+			struct qr_span record)
+{
+	size_t size_bytes = LENGTH_BYTES + record.size_bytes;
+
+	if (slice->records.count == 0 && (size_bytes > slice->room || read->piece_offset != 0)) {
+		slice->records.count = 1;
+		add_piece(slice, read, LENGTH_BYTES, record);
+		read->next += read->piece_offset == 0;
+		slice->full = true;
+		return false;
+	}
+	if (slice->records.count != 0 && bytes + size_bytes > slice->limit) {
+		slice->full = true;
+		return false;
+	}
+	slice->records.count++;
+	read->next++;
+	return true;
+}
+
+/** Records as they are stored, as many as fit. */
+static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_reader reader)
+{
+	const uint8_t *from = reader.at;
+	size_t bytes = 0;
+
+	while (qr_reader_left(&reader) != 0) {
+		struct qr_span record = {.size_bytes = qr_read_u32(&reader)};
+
+		record.data = qr_read_bytes(&reader, record.size_bytes);
+		if (record.data == NULL || !take(slice, read, slice->bytes + bytes, record))
+			break;
+		bytes += LENGTH_BYTES + record.size_bytes;
+	}
+	add_bytes(slice, from, (uint32_t)bytes);
+}
+
+/** The values of records with attributes, as many as fit. */
+static void add_values(struct dp_slice *slice, struct dp_read *read, struct qr_reader reader)
+{
+	struct wire_record record;
+
+	while (wire_record_next(&reader, true, &record) == QR_OK &&
+	       take(slice, read, slice->bytes, record.value)) {
+		add_length(slice, record.value.size_bytes);
+		add_bytes(slice, record.value.data, (uint32_t)record.value.size_bytes);
+	}
+}
+
+static void add_native(struct dp_slice *slice, struct dp_read *read,
+		       const struct store_chunk *chunk, struct qr_span body, qr_offset first)
+{
+	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+
+	for (qr_offset skipped = first; skipped < read->next && !reader.failed; skipped++)
+		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
+	if (chunk->kind == slice->records.kind) {
+		add_records(slice, read, reader);
+	} else {
+		add_values(slice, read, reader);
+	}
+	if (read->next != first + chunk->count)
+		slice->full = true; /* no later chunk may take the place of the rest */
+}
+
+static void add_opaque(struct dp_slice *slice, struct dp_read *read,
+		       const struct store_chunk *chunk, struct qr_span body, qr_offset first)
+{
+	slice->records.offset = first;
+	slice->records.count = chunk->count;
+	if (body.size_bytes > slice->room || read->piece_offset != 0) {
+		add_piece(slice, read, 0, body);
+	} else {
+		add_bytes(slice, body.data, (uint32_t)body.size_bytes);
+	}
+	slice->full = true;
+	if (read->piece_offset == 0)
+		read->next = first + chunk->count;
+}
+
+/** The kind in which this read gets a chunk. */
+static enum wire_chunk_kind kind_for(const struct dp_read *read, const struct store_chunk *chunk)
+{
+	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
+		return read->attributes ? WIRE_CHUNK_ATTRIBUTED : WIRE_CHUNK_RECORDS;
+	return chunk->kind == WIRE_CHUNK_RECORDS ? WIRE_CHUNK_RECORDS : WIRE_CHUNK_OPAQUE;
+}
+
+void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first,
+		   struct qr_span entry)
+{
+	struct qr_reader payload = qr_reader_over(entry.data + STORE_ENTRY_HEADER_BYTES,
+						  entry.size_bytes - STORE_ENTRY_HEADER_BYTES);
+	struct store_chunk chunk;
+	struct qr_span body;
+
+	for (; !slice->full && store_chunk_next(&payload, &chunk, &body) == QR_OK;
+	     first += chunk.count) {
+		enum wire_chunk_kind kind = kind_for(read, &chunk);
+
+		if (read->next >= first + chunk.count)
+			continue;
+		if (slice->records.count != 0 && kind != slice->records.kind)
+			return;
+		slice->records.kind = kind;
+		if (kind == WIRE_CHUNK_OPAQUE) {
+			add_opaque(slice, read, &chunk, body, first);
+		} else {
+			add_native(slice, read, &chunk, body, first);
+		}
+	}
+}

@@ -1,0 +1,23 @@
+/* One datagram of the answer to a read, filled from one entry: slice.c. */
+#ifndef DP_NODE_CLIENTS_SLICE_H
+#define DP_NODE_CLIENTS_SLICE_H
+
+#include "dataplane/node/clients/requests.h"
+
+struct dp_slice {
+	struct wire_records records;
+	uint8_t *bulk;	/* in the datagram */
+	uint32_t bytes; /* of the bulk so far */
+	uint32_t room;
+	uint32_t limit; /* of bytes, once there is one record */
+	bool full;
+};
+
+/**
+ * Copy records from read->next on, and advance the read.
+ * @param first  the offset of the entry's first record.
+ */
+void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first,
+		   struct qr_span entry);
+
+#endif

@@ -1,0 +1,95 @@
+/*
+ * Where a log ends, linearizably: a client that asks is answered once consensus has confirmed that
+ * this leader still leads, and what was committed when it asked is applied here (Raft thesis §6.4).
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+_Static_assert(DP_TAILS_MAX <= QR_READS_MAX, "consensus takes all tails of one group");
+
+static void tail_reply(struct dp_core *core, const struct dp_group *group, uint64_t request,
+		       enum qr_error status, struct dp_address to)
+{
+	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_TAIL, group->config.group, to);
+
+	if (reply == NULL)
+		return;
+	reply->tail = (struct wire_tail_reply){
+		.request = request,
+		.status = status,
+		.leader = status == QR_NOT_LEADER ? group->status->leader : 0,
+		.start = status == QR_OK ? store_log_start(group->log).offset : 0,
+		.end = group->partition->committed_end,
+	};
+}
+
+void dp_tail_request(struct dp_core *core, struct dp_group *group, uint64_t request,
+		     struct dp_address from)
+{
+	struct qr_event event = {.kind = QR_EVENT_READ};
+	struct dp_tail *tail = NULL;
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	for (uint32_t t = 0; t < DP_TAILS_MAX && tail == NULL; t++)
+		tail = core->tails[t].used ? NULL : &core->tails[t];
+	if (error == QR_OK && dp_room_is_stranded(core, group, group->status->term_start))
+		error = QR_NO_SPACE;
+	if (error == QR_OK && tail == NULL)
+		error = QR_BUSY;
+	if (error != QR_OK) {
+		tail_reply(core, group, request, error, from);
+		return;
+	}
+	*tail = (struct dp_tail){.used = true,
+				 .group = group,
+				 .to = from,
+				 .request = request,
+				 .context = ++core->tail_context};
+	event.context = tail->context;
+	dp_group_step(core, group, &event);
+}
+
+void dp_tail_end(struct dp_core *core, const struct dp_group *group)
+{
+	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
+		struct dp_tail *tail = &core->tails[t];
+
+		if (!tail->used || tail->group != group)
+			continue;
+		tail->used = false;
+		tail_reply(core, group, tail->request, QR_UNKNOWN_GROUP, tail->to);
+	}
+}
+
+void dp_tail_done(struct dp_core *core, const struct qr_read_done *done)
+{
+	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
+		struct dp_tail *tail = &core->tails[t];
+
+		if (!tail->used || tail->context != done->context)
+			continue;
+		if (done->failed) {
+			tail->used = false;
+			tail_reply(core, tail->group, tail->request, QR_NOT_LEADER, tail->to);
+			return;
+		}
+		tail->ready = true;
+		tail->index = done->index;
+		dp_tail_applied(core, tail->group);
+		return;
+	}
+}
+
+void dp_tail_applied(struct dp_core *core, struct dp_group *group)
+{
+	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
+		struct dp_tail *tail = &core->tails[t];
+
+		if (!tail->used || !tail->ready || tail->group != group ||
+		    tail->index > group->partition->applied)
+			continue;
+		tail->used = false;
+		tail_reply(core, group, tail->request, QR_OK, tail->to);
+	}
+}

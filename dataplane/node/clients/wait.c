@@ -1,0 +1,191 @@
+/*
+ * Clients that wait for new records in many groups. Owns the table of waiters, and for each group
+ * the set of its waiters, so the memory does not depend on how many groups a client names.
+ *
+ * A client waits in a group only while it has all of the group's committed records. The next record
+ * therefore concerns every waiter of the group, and no offset is stored. A waiter is told once, and
+ * then leaves the group's set.
+ *
+ * The core judges a replica only when a WAIT arrives. Clients repeat their WAITs, which also
+ * repairs lost datagrams and a crash. Nothing here wakes a resting group or needs a timer.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/edge/send.h"
+
+#define WORD_BITS 64u
+#define NO_WAITER DP_WAITERS_MAX
+
+/* ---- sets of waiters ---- */
+
+static uint64_t bit_of(uint32_t waiter)
+{
+	return (uint64_t)1 << waiter % WORD_BITS;
+}
+
+static struct dp_waiter_set *set_of(struct dp_core *core, const struct dp_group *group)
+{
+	return &core->waits.sets[group - core->groups];
+}
+
+/** The lowest member, or NO_WAITER. */
+static uint32_t first_of(const struct dp_waits *waits, const struct dp_waiter_set *set)
+{
+	for (uint32_t word = 0; word * WORD_BITS < waits->waiter_end; word++) {
+		if (set->words[word] != 0)
+			return word * WORD_BITS + (uint32_t)__builtin_ctzll(set->words[word]);
+	}
+	return NO_WAITER;
+}
+
+/** Remove a waiter. @return whether it was a member. */
+static bool take(struct dp_waiter_set *set, uint32_t waiter)
+{
+	uint64_t *word = &set->words[waiter / WORD_BITS];
+
+	if ((*word & bit_of(waiter)) == 0)
+		return false;
+	*word &= ~bit_of(waiter);
+	return true;
+}
+
+/* ---- waiters ---- */
+
+void dp_wait_create(struct dp_core *core, struct qr_arena *arena,
+		    const struct dp_core_config *config)
+{
+	struct dp_waiter *waiters = qr_arena_take(arena, DP_WAITERS_MAX * sizeof(*waiters), 64);
+	struct dp_waiter_set *sets = qr_arena_take(arena, config->places * sizeof(*sets), 64);
+
+	if (core != NULL)
+		core->waits = (struct dp_waits){.waiters = waiters, .sets = sets};
+}
+
+/**
+ * Find or add the waiter of a client, and extend its time. A new channel is a new waiter, because
+ * its ticket may have fewer rights. @return NO_WAITER if the table is full.
+ */
+static uint32_t renew_waiter(struct dp_core *core, const struct dp_address *from)
+{
+	struct dp_waits *waits = &core->waits;
+	const struct dp_waiter renewed = {*from, core->now_ns + (qr_ns)WIRE_WAIT_MS * 1000000u};
+	uint32_t vacant = waits->waiter_end;
+
+	for (uint32_t w = waits->waiter_end; w-- > 0;) {
+		struct dp_waiter *waiter = &waits->waiters[w];
+
+		if (waiter->until_ns <= core->now_ns) {
+			vacant = w;
+		} else if (dp_address_is_same(&waiter->to, from) &&
+			   waiter->to.channel == from->channel) {
+			*waiter = renewed;
+			return w;
+		}
+	}
+	if (vacant == DP_WAITERS_MAX)
+		return NO_WAITER;
+	for (uint32_t g = 0; g < core->group_count && vacant < waits->waiter_end; g++)
+		(void)take(&waits->sets[g], vacant);
+	waits->waiter_end += vacant == waits->waiter_end;
+	waits->waiters[vacant] = renewed;
+	return vacant;
+}
+
+/** The group, if the client may read it and has all that this replica can vouch for; else NULL. */
+static struct dp_group *find_idle(struct dp_core *core, qr_group number, qr_offset offset,
+				  const struct dp_address *from)
+{
+	const struct wire_message read = {.type = WIRE_READ, .group = number};
+	struct dp_group *group = dp_core_find_group(core, number);
+
+	if (group == NULL || !dp_callers_permit(core, from, &read, group->config.name))
+		return NULL;
+	return group->partition->committed_end == offset && dp_read_is_current(core, group) ? group
+											    : NULL;
+}
+
+enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *message,
+			      struct dp_address from)
+{
+	struct wire_wait wait;
+	enum qr_error error = wire_get_wait(message, &wait);
+	struct dp_reply *reply =
+		error == QR_OK ? dp_reply_post(core, DP_REPLY_NEWS, 0, from) : NULL;
+	uint32_t waiter = NO_WAITER;
+
+	if (reply == NULL)
+		return error;
+	reply->news = (struct dp_wait_answer){.request = wait.request};
+	for (uint32_t i = 0; i < wait.count && !reply->news.is_full; i++) {
+		struct dp_group *group =
+			find_idle(core, wait.groups[i].group, wait.groups[i].offset, &from);
+
+		if (group == NULL) {
+			reply->news.declined |= (uint64_t)1 << i;
+			continue;
+		}
+		if (waiter == NO_WAITER) /* a client without rights takes no place */
+			waiter = renew_waiter(core, &from);
+		reply->news.is_full = waiter == NO_WAITER;
+		if (waiter != NO_WAITER)
+			set_of(core, group)->words[waiter / WORD_BITS] |= bit_of(waiter);
+	}
+	return QR_OK;
+}
+
+/* ---- news ---- */
+
+void dp_wait_committed(struct dp_core *core, struct dp_group *group)
+{
+	if (first_of(&core->waits, set_of(core, group)) == NO_WAITER)
+		return;
+	*group->marks |= DP_MARK_NEWS;
+	core->waits.has_news = true;
+}
+
+void dp_wait_forget(struct dp_core *core, const struct dp_group *group)
+{
+	if (first_of(&core->waits, set_of(core, group)) != NO_WAITER)
+		*set_of(core, group) = (struct dp_waiter_set){0};
+}
+
+/** Send a waiter its news of the groups from `first` on. @return false: no buffer is left. */
+static bool tell(struct dp_core *core, uint32_t waiter, uint32_t first)
+{
+	struct dp_waits *waits = &core->waits;
+	struct wire_news news = {0};
+	struct qr_writer writer;
+	struct dp_tx *tx = dp_core_tx_begin_for(core, &waits->waiters[waiter].to, &writer);
+
+	if (tx == NULL)
+		return false;
+	for (uint32_t g = first; g < core->group_count && news.count < WIRE_WAIT_GROUPS;
+	     g = dp_next_marked(core, g + 1, DP_MARK_NEWS)) {
+		if (take(&waits->sets[g], waiter))
+			news.groups[news.count++] = core->groups[g].config.group;
+	}
+	QR_ASSERT(news.count != 0);
+	if (core->now_ns < waits->waiters[waiter].until_ns) {
+		wire_put_news(&writer, &news);
+		dp_core_tx_finish(core, tx, &writer);
+	}
+	return true;
+}
+
+void dp_wait_pump(struct dp_core *core)
+{
+	struct dp_waits *waits = &core->waits;
+
+	if (!waits->has_news)
+		return;
+	DP_FOR_MARKED(core, g, DP_MARK_NEWS)
+	{
+		uint32_t waiter;
+
+		while ((waiter = first_of(waits, &waits->sets[g])) != NO_WAITER) {
+			if (!tell(core, waiter, g))
+				return;
+		}
+		core->marks[g] &= (uint8_t)~DP_MARK_NEWS;
+	}
+	waits->has_news = false;
+}

@@ -1,0 +1,334 @@
+/*
+ * The agreed time: which clocks agree, what follows from it, and the datagrams that carry them.
+ *
+ * Invariants
+ *   - One clock alone moves the agreed time by DP_CLOCK_LIMIT_NS at most, unless there are no
+ *     peers.
+ *   - Records are given up for their age only while a quorum of their group's voters agrees on the
+ *     time, and then by the earliest of the clocks that agree.
+ *   - When all clocks leap forward together, what was stamped before is not older for it: its age
+ *     is what the monotonic clock has measured.
+ *
+ * A crash forgets it all. A node that starts asks nobody to wait: it gives up nothing for its age
+ * until it has followed the agreed time for an hour, so a clock that is set soon after the start of
+ * the machine does no harm.
+ */
+#include "dataplane/node/cluster/clock.h"
+
+#include "dataplane/node/edge/send.h"
+
+#define SECOND_NS ((qr_ns)1000000000)
+#define KEPT_NS (86400 * SECOND_NS)	 /* a clock that is not heard goes on so long */
+#define SETTLED_NS (3600 * SECOND_NS)	 /* from the first agreement on; or the retention time */
+#define BORN_NS (1577836800 * SECOND_NS) /* 2020: a clock that says less has not been set, */
+#define GONE_NS (4102444800 * SECOND_NS) /* 2100: nor has one that says more */
+
+struct reading {
+	uint64_t ahead_ns;
+	qr_node node;
+};
+
+/** Signed, however far apart they are. */
+static int64_t less(uint64_t a_ns, uint64_t b_ns)
+{
+	return (int64_t)(a_ns - b_ns);
+}
+
+static bool is_near(uint64_t a_ns, uint64_t b_ns)
+{
+	return a_ns - b_ns <= DP_CLOCK_LIMIT_NS || b_ns - a_ns <= DP_CLOCK_LIMIT_NS;
+}
+
+/* ---- comparing ---- */
+
+static void insert(struct reading *readings, uint32_t count, uint64_t ahead_ns, qr_node node)
+{
+	uint32_t at = count;
+
+	for (; at > 0 && less(ahead_ns, readings[at - 1].ahead_ns) < 0; at--)
+		readings[at] = readings[at - 1];
+	readings[at] = (struct reading){.ahead_ns = ahead_ns, .node = node};
+}
+
+/** The clocks that are known, the earliest first. @return how many there are. */
+static uint32_t gather(const struct dp_core *core, struct reading readings[DP_PEERS_MAX + 1])
+{
+	uint32_t count = 0;
+
+	if (core->wall_ns != 0)
+		insert(readings, count++, core->wall_ns - core->wall_at_ns, core->config.node);
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		const struct dp_clock_reading *reading = &core->clock.readings[p];
+
+		if (reading->heard_ns != 0 && core->now_ns - reading->heard_ns < KEPT_NS) {
+			insert(readings, count++, reading->ahead_ns, core->peers[p].config.node);
+		}
+	}
+	return count;
+}
+
+static uint32_t count_near(const struct reading *readings, uint32_t first, uint32_t count)
+{
+	uint32_t next = first + 1;
+
+	while (next < count &&
+	       readings[next].ahead_ns - readings[first].ahead_ns <= DP_CLOCK_LIMIT_NS)
+		next++;
+	return next - first;
+}
+
+static void note_leap(struct dp_core *core, uint64_t middle_ns)
+{
+	struct dp_clock *clock = &core->clock;
+	int64_t leap_ns = less(middle_ns, clock->middle_ns);
+
+	if (is_near(middle_ns, clock->middle_ns))
+		return;
+	if (leap_ns < 0) {
+		uint64_t back_ns = clock->middle_ns - middle_ns;
+
+		clock->leap_ns -= back_ns < clock->leap_ns ? back_ns : clock->leap_ns;
+		return;
+	}
+	if ((uint64_t)leap_ns > clock->leap_ns)
+		clock->leap_ns = (uint64_t)leap_ns;
+	clock->leapt_to_ns = middle_ns + core->now_ns;
+}
+
+static void adopt(struct dp_core *core, const struct reading *readings, uint32_t count)
+{
+	struct dp_clock *clock = &core->clock;
+	uint64_t middle_ns = readings[(count - 1) / 2].ahead_ns;
+
+	if (clock->known) {
+		note_leap(core, middle_ns);
+	} else {
+		clock->since_ns = core->now_ns;
+	}
+	clock->known = true;
+	clock->earliest_ns = readings[0].ahead_ns;
+	clock->middle_ns = middle_ns;
+	clock->latest_ns = readings[count - 1].ahead_ns;
+	for (uint32_t r = 0; r < count; r++)
+		clock->agreeing |= qr_nodes_of(readings[r].node);
+}
+
+static void compare(struct dp_core *core)
+{
+	struct reading readings[DP_PEERS_MAX + 1];
+	uint32_t count = gather(core, readings);
+	uint32_t first = 0;
+	uint32_t most = 0;
+
+	core->clock.heard = 0;
+	core->clock.agreeing = 0;
+	for (uint32_t r = 0; r < count; r++) {
+		uint32_t near = count_near(readings, r, count);
+
+		core->clock.heard |= qr_nodes_of(readings[r].node);
+		if (near > most) {
+			most = near;
+			first = r;
+		}
+	}
+	if (2 * most > count && (most > 1 || core->config.nodes.peer_count == 0))
+		adopt(core, &readings[first], most);
+}
+
+/* ---- datagrams ---- */
+
+static bool is_set(uint64_t time_ns)
+{
+	return time_ns >= BORN_NS && time_ns < GONE_NS;
+}
+
+/** @return false: this turn has no more buffers. */
+static bool tell(struct dp_core *core, const struct dp_peer *peer)
+{
+	const struct wire_clock clock = {
+		.time_ns = dp_core_wall_clock(core),
+		.agreed_ns = core->clock.known ? core->clock.middle_ns + core->now_ns : 0,
+		.heard = peer->incarnation,
+	};
+	struct qr_writer writer;
+	struct dp_tx *tx;
+
+	if (dp_core_link_is_down(core, peer->config.node))
+		return true;
+	tx = dp_core_tx_begin_to(core, peer, &writer);
+	if (tx == NULL)
+		return false;
+	wire_put_clock(&writer, &clock);
+	dp_core_tx_finish(core, tx, &writer);
+	return true;
+}
+
+static void tell_those_owed(struct dp_core *core)
+{
+	struct dp_clock *clock = &core->clock;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		const struct dp_peer *peer = &core->peers[p];
+
+		if (qr_nodes_has(clock->owed, peer->config.node) && tell(core, peer)) {
+			clock->owed &= ~qr_nodes_of(peer->config.node);
+			clock->told |= qr_nodes_of(peer->config.node);
+		}
+	}
+}
+
+/** Who was never told is told as soon as it is heard; then one a second, and each node another. */
+static void choose_peers(struct dp_core *core)
+{
+	struct dp_clock *clock = &core->clock;
+	bool next = core->now_ns >= clock->next_at_ns;
+
+	if (next) {
+		clock->next_at_ns = core->now_ns + SECOND_NS;
+		clock->next++;
+	}
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		const struct dp_peer *peer = &core->peers[p];
+		bool has_turn = next && (clock->next + core->config.node) % core->peer_count == p;
+
+		if (peer->heard_ns != 0 &&
+		    (has_turn || !qr_nodes_has(clock->told, peer->config.node)))
+			clock->owed |= qr_nodes_of(peer->config.node);
+	}
+}
+
+void dp_clock_pump(struct dp_core *core)
+{
+	struct dp_clock *clock = &core->clock;
+
+	if ((core->now_ns < clock->look_at_ns && clock->owed == 0) || core->wall_ns == 0)
+		return;
+	if (core->now_ns >= clock->look_at_ns) {
+		compare(core);
+		choose_peers(core);
+		clock->look_at_ns = core->now_ns +
+				    (clock->known ? SECOND_NS : core->config.heartbeat_interval_ns);
+	}
+	if (is_set(core->wall_ns))
+		tell_those_owed(core);
+}
+
+bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
+		      const struct qr_reader *messages)
+{
+	struct dp_clock *clock = &core->clock;
+	struct dp_clock_reading *reading = &clock->readings[dp_core_peer_position(core, peer)];
+	struct wire_clock told;
+	enum qr_error error = wire_get_clock(messages, &told);
+
+	if (error == QR_NOT_FOUND)
+		return false;
+	if (error != QR_OK) {
+		dp_core_drop(core, WIRE_DROP_MALFORMED);
+		return true;
+	}
+	/* Once from each: of two nodes with one number, the one that was started last is heard. */
+	if (reading->heard_ns == 0 && told.heard > core->heard)
+		core->heard = told.heard;
+	if (reading->heard_ns == 0 || reading->incarnation != peer->incarnation)
+		clock->owed |= qr_nodes_of(peer->config.node); /* it has just started */
+	*reading = (struct dp_clock_reading){
+		.heard_ns = core->now_ns,
+		.ahead_ns = told.time_ns - core->now_ns,
+		.incarnation = peer->incarnation,
+	};
+	if (!clock->known && told.agreed_ns != 0) {
+		clock->known = true;
+		clock->since_ns = core->now_ns;
+		clock->earliest_ns = clock->middle_ns = clock->latest_ns =
+			told.agreed_ns - core->now_ns;
+	}
+	compare(core);
+	return true;
+}
+
+/* ---- what follows from it ---- */
+
+uint64_t dp_clock_time(const struct dp_core *core)
+{
+	return core->clock.known ? core->clock.middle_ns + core->now_ns : dp_core_wall_clock(core);
+}
+
+/**
+ * The latest plausible clock counts: records that are stamped too late are kept longer, but records
+ * that are stamped too early would be deleted before their time. The node's wall clock is read
+ * anew, because the monotonic clock may have stood still since the last comparison.
+ */
+uint64_t dp_clock_stamp(const struct dp_core *core)
+{
+	struct reading readings[DP_PEERS_MAX + 1];
+	uint64_t wall_ns = dp_core_wall_clock(core);
+	uint64_t latest_ns = core->clock.latest_ns + core->now_ns;
+	uint32_t count;
+
+	if (core->clock.known && wall_ns > latest_ns && is_near(wall_ns, dp_clock_time(core)))
+		return wall_ns;
+	if (core->clock.known)
+		return latest_ns;
+	count = gather(core, readings);
+	return count == 0 ? 0 : readings[count - 1].ahead_ns + core->now_ns;
+}
+
+static bool has_quorum(const struct dp_group *group, qr_nodes nodes)
+{
+	return qr_configuration_has_quorum(&group->status->configuration, nodes);
+}
+
+uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct dp_clock *clock = &core->clock;
+	qr_ns retention_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS;
+	qr_ns settled_ns = retention_ns < SETTLED_NS ? retention_ns : SETTLED_NS;
+	uint64_t time_ns = clock->earliest_ns + core->now_ns;
+	uint64_t limit_ns;
+
+	if (retention_ns == 0 || !has_quorum(group, clock->agreeing) || time_ns <= retention_ns ||
+	    core->now_ns - clock->since_ns < settled_ns)
+		return 0;
+	limit_ns = time_ns - retention_ns;
+	if (limit_ns >= clock->leapt_to_ns)
+		return limit_ns;
+	return limit_ns > clock->leap_ns ? limit_ns - clock->leap_ns : 0;
+}
+
+static bool is_paused(const struct dp_core *core)
+{
+	if (core->clock.agreeing == core->clock.heard)
+		return false;
+	for (uint32_t g = 0; g < core->group_count; g++) {
+		const struct dp_group *group = &core->groups[g];
+
+		if (group->phase == DP_PHASE_RUNNING &&
+		    group->config.settings.retention_age_ms != 0 &&
+		    has_quorum(group, core->clock.heard) &&
+		    !has_quorum(group, core->clock.agreeing))
+			return true;
+	}
+	return false;
+}
+
+void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view)
+{
+	const struct dp_clock *clock = &core->clock;
+	struct reading readings[DP_PEERS_MAX + 1];
+	uint32_t count = gather(core, readings);
+
+	*ret_view = (struct dp_clock_view){
+		.known = clock->known,
+		.agreed = 2 * qr_nodes_count(clock->agreeing) > core->config.nodes.peer_count + 1,
+		.paused = is_paused(core),
+		.heard = clock->heard,
+	};
+	if (clock->known && core->wall_ns != 0)
+		ret_view->offset_ns = less(core->wall_ns - core->wall_at_ns, clock->middle_ns);
+	for (uint32_t r = 0; r < count; r++) {
+		/* Where nobody ever agreed, it is not known whose clock is wrong. */
+		if (clock->known ? !is_near(readings[r].ahead_ns, clock->middle_ns) : count > 1)
+			ret_view->off |= qr_nodes_of(readings[r].node);
+	}
+}

@@ -1,0 +1,65 @@
+/* A node fetches the layout from a peer that has a newer one: layout.c. */
+#ifndef DP_NODE_CLUSTER_LAYOUT_H
+#define DP_NODE_CLUSTER_LAYOUT_H
+
+#include "consensus/base/codec.h"
+
+struct dp_core;
+struct dp_peer;
+
+/** The logs and nodes of the cluster, as a text that only the main thread understands. */
+struct dp_layout {
+	uint64_t version; /* a higher one is newer; 0: the node has none yet */
+	uint32_t crc;	  /* CRC32C of the text */
+	struct qr_span text;
+	/* Core 0 writes a peer's text here, while `released` equals its count of fetched texts. */
+	uint8_t *inbox;
+	uint32_t inbox_bytes;
+	uint64_t released;
+};
+
+/** The text in the inbox. */
+struct dp_layout_fetched {
+	uint64_t count; /* of the texts that have arrived whole since the start */
+	qr_node source;
+	uint64_t version;
+	uint32_t size_bytes;
+};
+
+const struct dp_layout_fetched *dp_core_layout_fetched(const struct dp_core *core);
+
+/* ---- inside the core ---- */
+
+struct dp_layout_peer {
+	uint32_t incarnation; /* that the other fields are about */
+	uint64_t version;
+	bool understands; /* the peer has sent a LAYOUT */
+	bool awaits_answer;
+	bool awaits_text; /* from `offset` on */
+	uint32_t offset;
+	qr_ns offer_at_ns;
+	qr_ns offer_pause_ns;
+};
+
+struct dp_layout_exchange {
+	struct dp_layout_peer peers[QR_NODE_MAX + 1]; /* by node number */
+	uint64_t offered;			      /* the version that the offers are for */
+	qr_ns look_at_ns;
+
+	/* the running fetch */
+	qr_node source; /* 0: none runs */
+	uint32_t crc;
+	uint32_t received_bytes;
+	uint32_t unanswered;
+	qr_ns fetch_at_ns;
+
+	struct dp_layout_fetched fetched;
+	qr_ns fetched_ns;
+};
+
+void dp_layout_pump(struct dp_core *core);
+/** @return whether the datagram was a LAYOUT. */
+bool dp_layout_receive(struct dp_core *core, const struct dp_peer *peer,
+		       const struct qr_reader *messages);
+
+#endif

@@ -1,0 +1,82 @@
+/*
+ * Nodes that come, move and go while the core runs. What is published of them takes the place of
+ * what was configured. A node keeps its position among the peers as long as it is there; one that
+ * comes takes a position that was left, or the next one.
+ *
+ * Whoever publishes them sees to it that a node that goes hosts nothing any more: what a group knew
+ * of it is forgotten here.
+ *
+ * A crash loses memory only: the next start is told all nodes.
+ */
+#include "dataplane/node/cluster/peers.h"
+
+#include "dataplane/node/repair/repairs.h"
+#include "dataplane/node/replication/replication.h"
+
+static const struct dp_peer_config *find_config(const struct dp_nodes *nodes, qr_node node)
+{
+	for (uint32_t p = 0; p < nodes->peer_count; p++) {
+		if (nodes->peers[p].node == node)
+			return &nodes->peers[p];
+	}
+	return NULL;
+}
+
+static void leave(struct dp_core *core, uint32_t position)
+{
+	struct dp_peer *peer = &core->peers[position];
+	struct dp_mail *mail = peer->mail;
+
+	dp_fetch_forget_peer(core, position);
+	dp_digest_forget_peer(core, position);
+	dp_formats_forget(core, peer->config.node);
+	for (uint32_t g = 0; g < core->group_count; g++)
+		dp_replicate_forget(core, &core->groups[g], position);
+	core->clock.readings[position] = (struct dp_clock_reading){0};
+	core->clock.told &= ~qr_nodes_of(peer->config.node);
+	core->clock.owed &= ~qr_nodes_of(peer->config.node);
+	*peer = (struct dp_peer){.mail = mail};
+}
+
+static struct dp_peer *take_position(struct dp_core *core)
+{
+	uint32_t position = 0;
+
+	while (position < core->peer_count && core->peers[position].config.node != 0)
+		position++;
+	QR_ASSERT(position < DP_PEERS_MAX);
+	if (position == core->peer_count)
+		core->peer_count++;
+	return &core->peers[position];
+}
+
+qr_nodes dp_core_peers(const struct dp_core *core)
+{
+	qr_nodes peers = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (core->peers[p].config.node != 0)
+			peers |= qr_nodes_of(core->peers[p].config.node);
+	}
+	return peers;
+}
+
+void dp_peers_follow(struct dp_core *core)
+{
+	const struct dp_nodes *nodes = core->published->nodes;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		qr_node node = core->peers[p].config.node;
+
+		if (node != 0 && find_config(nodes, node) == NULL)
+			leave(core, p);
+	}
+	for (uint32_t p = 0; p < nodes->peer_count; p++) {
+		struct dp_peer *peer = dp_core_find_peer(core, nodes->peers[p].node);
+
+		if (peer == NULL)
+			peer = take_position(core);
+		peer->config = nodes->peers[p];
+	}
+	core->config.nodes = *nodes;
+}

@@ -1,0 +1,146 @@
+/*
+ * Whether a datagram is let in, and whose it is. A sealed one is decrypted last: after its length
+ * and header, its cluster and sender, and the replay window. Nothing is remembered of a datagram
+ * before it has passed all checks.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+
+/** Whether a peer may send by this port, and from there. */
+static bool is_its_way(const struct dp_core *core, const struct dp_peer *peer,
+		       const struct dp_address *from)
+{
+	const struct dp_peer_config *config = &peer->config;
+
+	if ((core->config.client_ports >> from->port & 1) == 0)
+		return true;
+	return config->udp != 0 && qr_ip_is_same(config->ip, from->ip) &&
+	       from->udp >= config->udp && from->udp - config->udp < config->cores;
+}
+
+/** The peer that a datagram claims to be from, if it can be; NULL: dropped and counted. */
+static struct dp_peer *find_sender(struct dp_core *core, const struct wire_header *header,
+				   const struct dp_address *from, bool is_sealed)
+{
+	struct dp_peer *peer = dp_core_find_peer(core, header->from);
+
+	if (peer == NULL || header->to != core->config.node || !is_its_way(core, peer, from)) {
+		dp_core_drop(core, WIRE_DROP_NOT_PEER);
+		return NULL;
+	}
+	if (dp_core_link_is_down(core, header->from))
+		return NULL;
+	if (!dp_replay_is_fresh(is_sealed ? &peer->sealed : &peer->replay, header->incarnation,
+				header->counter)) {
+		dp_core_drop(core, WIRE_DROP_REPLAYED);
+		return NULL;
+	}
+	return peer;
+}
+
+static void hear(struct dp_core *core, struct dp_peer *peer, const struct wire_header *header)
+{
+	(void)dp_replay_check(&peer->replay, header->incarnation, header->counter);
+	if (peer->incarnation != header->incarnation) {
+		dp_rest_restarted(core, peer);
+		peer->met_ns = core->now_ns;
+		if (peer->incarnation != 0)
+			dp_formats_forget(core, peer->config.node);
+	}
+	peer->incarnation = header->incarnation;
+	peer->heard_ns = core->now_ns;
+	peer->is_gone = false;
+}
+
+static bool is_for_us(struct dp_core *core, const struct wire_header *header,
+		      struct qr_span datagram, const struct dp_address *from)
+{
+	if (header->cluster == core->config.cluster &&
+	    (header->to == 0 || header->to == core->config.node))
+		return true;
+	dp_core_drop(core, WIRE_DROP_FOREIGN);
+	if (header->cluster != core->config.cluster)
+		dp_reply_refuse(core, datagram, *from);
+	return false;
+}
+
+static enum wire_drop drop_reason(enum qr_error error)
+{
+	if (error == QR_CHECKSUM)
+		return WIRE_DROP_CHECKSUM;
+	return error == QR_VERSION ? WIRE_DROP_VERSION : WIRE_DROP_MALFORMED;
+}
+
+static bool admit_open(struct dp_core *core, struct qr_span datagram, const struct dp_address *from,
+		       struct dp_peer **ret_peer, struct qr_reader *ret_messages)
+{
+	struct seal_header header = {0};
+	enum qr_error error = wire_open(datagram, &header.wire, ret_messages);
+
+	if (error != QR_OK) {
+		dp_core_drop(core, drop_reason(error));
+		if (error == QR_VERSION)
+			dp_reply_refuse(core, datagram, *from);
+		return false;
+	}
+	if (!is_for_us(core, &header.wire, datagram, from))
+		return false;
+	if (core->guard.security.policy.mode == SEAL_MODE_REQUIRED) {
+		dp_denials_note(core, DP_DENIAL_OPEN, from, NULL, 0);
+		dp_greetings_refuse(core, &header, from, SEAL_REFUSED_OPEN);
+		return false;
+	}
+	if (header.wire.source == WIRE_FROM_CLIENT)
+		return true;
+	*ret_peer = find_sender(core, &header.wire, from, false);
+	if (*ret_peer != NULL)
+		hear(core, *ret_peer, &header.wire);
+	return *ret_peer != NULL;
+}
+
+static bool admit_sealed(struct dp_core *core, struct qr_span datagram, struct dp_address *from,
+			 struct dp_peer **ret_peer)
+{
+	struct seal_header header;
+
+	if (seal_header_read(datagram, &header) != QR_OK) {
+		dp_core_drop(core, WIRE_DROP_MALFORMED);
+		return false;
+	}
+	if (!is_for_us(core, &header.wire, datagram, from))
+		return false;
+	if (header.kind == SEAL_LINK) {
+		*ret_peer = find_sender(core, &header.wire, from, true);
+		if (*ret_peer == NULL ||
+		    !dp_guard_open_link(core, *ret_peer, &header, datagram, from))
+			return false;
+		(void)dp_replay_check(&(*ret_peer)->sealed, header.wire.incarnation,
+				      header.wire.counter);
+		hear(core, *ret_peer, &header.wire);
+		return true;
+	}
+	if (header.wire.from != 0) { /* what a node says to clients */
+		dp_core_drop(core, WIRE_DROP_NOT_PEER);
+		return false;
+	}
+	if (header.kind == SEAL_CHANNEL)
+		return dp_callers_open(core, &header, datagram, from);
+	dp_callers_hello(core, &header, datagram, from);
+	return false;
+}
+
+bool dp_admit(struct dp_core *core, struct qr_span datagram, struct dp_address *from,
+	      struct dp_peer **ret_peer, struct qr_reader *ret_messages)
+{
+	dp_guard_follow(core);
+	from->channel = 0;
+	*ret_peer = NULL;
+	/* To a node without keys it is a version that it does not speak. */
+	if (core->guard.security.ring.count == 0 || !seal_is_envelope(datagram))
+		return admit_open(core, datagram, from, ret_peer, ret_messages);
+	if (!admit_sealed(core, datagram, from, ret_peer))
+		return false;
+	*ret_messages =
+		qr_reader_over(core->guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
+	return true;
+}

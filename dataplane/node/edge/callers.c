@@ -1,0 +1,253 @@
+/*
+ * The channels of clients: a cache of tickets that were verified once, with the keys that follow
+ * from them. A channel that is forgotten costs its client a round trip and nothing else, since
+ * sessions do not hang on it.
+ *
+ * The table has sets of eight, chosen by the client's random bits, and in a set the channel that
+ * was silent for longest makes room. A HELLO that was recorded and comes again, from however many
+ * addresses, takes one more place and no other, and never that of the first.
+ *
+ * A crash loses all channels.
+ */
+#include "dataplane/node/lookup.h"
+
+#define POSITION_BITS 16
+#define POSITION_MASK ((1u << POSITION_BITS) - 1)
+#define NS_PER_MS 1000000u
+
+/* ---- tickets ---- */
+
+static enum seal_refusal judge(const struct dp_security *security, const struct seal_guest *guest)
+{
+	if (seal_keyring_find(&security->ring, guest->key) == NULL)
+		return SEAL_REFUSED_KEY;
+	return seal_policy_voids(&security->policy, &guest->ticket) ? SEAL_REFUSED_REVOKED
+								    : SEAL_REFUSED_NOT;
+}
+
+/** By the time that the nodes agree on: this node's own clock may be wrong. */
+static bool has_expired(const struct dp_core *core, const struct seal_ticket *ticket)
+{
+	return dp_clock_time(core) / NS_PER_MS >= ticket->expires_ms;
+}
+
+/** Why a channel has ended; it never begins again. */
+static enum seal_refusal refusal_of(const struct dp_core *core, struct dp_caller *channel)
+{
+	const struct dp_security *security = &core->guard.security;
+
+	if (channel->refusal == SEAL_REFUSED_NOT && channel->judged != security->version) {
+		channel->judged = security->version;
+		channel->refusal = judge(security, &channel->guest);
+	}
+	if (channel->refusal == SEAL_REFUSED_NOT && has_expired(core, &channel->guest.ticket))
+		channel->refusal = SEAL_REFUSED_EXPIRED;
+	return channel->refusal;
+}
+
+static void turn_away(struct dp_core *core, const struct seal_header *header,
+		      const struct dp_address *from, const struct seal_ticket *ticket,
+		      enum seal_refusal refusal)
+{
+	enum dp_denial_kind kind =
+		refusal == SEAL_REFUSED_EXPIRED ? DP_DENIAL_EXPIRED : DP_DENIAL_REVOKED;
+
+	dp_denials_note(core, ticket != NULL ? kind : DP_DENIAL_FORGED, from, ticket, 0);
+	dp_greetings_refuse(core, header, from, refusal);
+}
+
+/* ---- the handshake ---- */
+
+static bool is_repeated(const struct dp_caller *channel, const struct seal_guest *guest,
+			const struct dp_address *from)
+{
+	return dp_address_is_same(&channel->address, from) &&
+	       memcmp(channel->guest.handshake.client_random, guest->handshake.client_random,
+		      SEAL_RANDOM_BYTES) == 0;
+}
+
+static void begin(struct dp_core *core, uint32_t position, const struct seal_guest *guest,
+		  const struct dp_address *from)
+{
+	struct dp_guard *guard = &core->guard;
+	struct dp_caller *channel = &guard->channels[position];
+	struct seal_handshake *handshake = &channel->guest.handshake;
+	struct seal_secret drawn = dp_guard_draw(core, "channel", ++guard->channels_made);
+	uint64_t number;
+
+	memcpy(&number, drawn.bytes + SEAL_RANDOM_BYTES, sizeof(number));
+	number = (number | 1) << POSITION_BITS | position; /* its low half is never 0 */
+	*channel = (struct dp_caller){.address = *from,
+				      .judged = guard->security.version,
+				      .subject = seal_subject_hash(guest->ticket.subject),
+				      .guest = *guest};
+	channel->address.channel = (uint32_t)number;
+	handshake->node = core->config.node;
+	handshake->channel = number;
+	memcpy(handshake->node_random, drawn.bytes, SEAL_RANDOM_BYTES);
+	seal_handshake_finish(handshake, &guest->session, &channel->in, &channel->out);
+	guard->places[position] = (struct dp_caller_place){
+		.number = number, .mark = seal_handshake_mark(handshake), .heard = ++guard->heard};
+	core->stats.channels_opened++;
+}
+
+/** The channel that this HELLO made before, or a new one. */
+static struct dp_caller *take_in(struct dp_core *core, const struct seal_guest *guest,
+				 const struct dp_address *from)
+{
+	struct dp_guard *guard = &core->guard;
+	uint32_t mark = seal_handshake_mark(&guest->handshake);
+	uint32_t first = mark % (guard->channel_count / DP_CALLER_WAYS) * DP_CALLER_WAYS;
+	uint32_t oldest = first;    /* a free place was never heard of */
+	uint32_t copy = UINT32_MAX; /* the newest of this HELLO that nobody has used */
+	uint32_t copies = 0;
+
+	for (uint32_t p = first; p < first + DP_CALLER_WAYS; p++) {
+		const struct dp_caller_place *place = &guard->places[p];
+		bool is_copy = place->number != 0 && place->mark == mark;
+
+		if (is_copy && is_repeated(&guard->channels[p], guest, from))
+			return &guard->channels[p];
+		copies += is_copy;
+		if (is_copy && !place->is_used &&
+		    (copy == UINT32_MAX || place->heard > guard->places[copy].heard))
+			copy = p;
+		if (place->heard < guard->places[oldest].heard)
+			oldest = p;
+	}
+	if (copies < 2 || copy == UINT32_MAX)
+		copy = oldest;
+	begin(core, copy, guest, from);
+	return &guard->channels[copy];
+}
+
+void dp_callers_hello(struct dp_core *core, const struct seal_header *header,
+		      struct qr_span datagram, const struct dp_address *from)
+{
+	enum seal_refusal refusal;
+	struct seal_guest guest;
+
+	if (core->wall_ns == 0)
+		return; /* its first turn: no expiry can be judged yet */
+	if (seal_hello_read(&core->guard.security.ring, datagram, &guest) != QR_OK) {
+		turn_away(core, header, from, NULL, SEAL_REFUSED_KEY);
+		return;
+	}
+	refusal = has_expired(core, &guest.ticket) ? SEAL_REFUSED_EXPIRED
+						   : judge(&core->guard.security, &guest);
+	if (refusal == SEAL_REFUSED_NOT) {
+		dp_greetings_welcome(core, take_in(core, &guest, from));
+	} else {
+		turn_away(core, header, from, &guest.ticket, refusal);
+	}
+	seal_wipe(&guest.session, sizeof(guest.session));
+}
+
+/* ---- datagrams ---- */
+
+/** @param number  its low half is enough: with the address it names one client. */
+static struct dp_caller *look_up(struct dp_guard *guard, uint32_t number,
+				 const struct dp_address *address)
+{
+	uint32_t position = number & POSITION_MASK;
+
+	if (position >= guard->channel_count || number == 0 ||
+	    (uint32_t)guard->places[position].number != number ||
+	    !dp_address_is_same(&guard->channels[position].address, address))
+		return NULL;
+	return &guard->channels[position];
+}
+
+bool dp_callers_open(struct dp_core *core, const struct seal_header *header,
+		     struct qr_span datagram, struct dp_address *from)
+{
+	struct dp_caller *channel = look_up(&core->guard, (uint32_t)header->flow, from);
+	struct dp_caller_place *place;
+
+	if (channel == NULL || channel->guest.handshake.channel != header->flow) {
+		core->stats.channels_unknown++;
+		dp_greetings_refuse(core, header, from, SEAL_REFUSED_CHANNEL);
+		return false;
+	}
+	if (!dp_replay_is_fresh(&channel->replay, 1, header->wire.counter)) {
+		dp_core_drop(core, WIRE_DROP_REPLAYED);
+		return false;
+	}
+	if (!seal_open(&channel->in, datagram, core->guard.messages)) {
+		dp_denials_note(core, DP_DENIAL_FORGED, from, NULL, 0);
+		return false;
+	}
+	(void)dp_replay_check(&channel->replay, 1, header->wire.counter);
+	from->channel = channel->address.channel;
+	if (refusal_of(core, channel) != SEAL_REFUSED_NOT) {
+		turn_away(core, header, from, &channel->guest.ticket, channel->refusal);
+		return false;
+	}
+	place = &core->guard.places[header->flow & POSITION_MASK];
+	place->is_used = true;
+	place->heard = ++core->guard.heard;
+	return true;
+}
+
+struct dp_caller *dp_callers_find(struct dp_core *core, const struct dp_address *address)
+{
+	struct dp_caller *channel = look_up(&core->guard, address->channel, address);
+
+	return channel != NULL && refusal_of(core, channel) == SEAL_REFUSED_NOT ? channel : NULL;
+}
+
+uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address *from)
+{
+	return from->channel != 0 ? core->guard.channels[from->channel & POSITION_MASK].subject : 0;
+}
+
+/* ---- rights ---- */
+
+static bool only_asks(const struct wire_message *message)
+{
+	struct wire_members members;
+
+	return message->type == WIRE_TAIL ||
+	       (message->type == WIRE_MEMBERS && wire_get_members(message, &members) == QR_OK &&
+		members.op == WIRE_MEMBERS_TELL);
+}
+
+/** What is not named here needs the most. @param ret_lacks  for the audit, if it is not. */
+static bool is_permitted(const struct seal_ticket *ticket, const struct wire_message *message,
+			 const char *log, enum dp_denial_kind *ret_lacks)
+{
+	unsigned rights = log != NULL ? seal_ticket_rights(ticket, log) : 0;
+
+	if (log == NULL) {
+		*ret_lacks = DP_DENIAL_MONITOR;
+		return message->type == WIRE_DESCRIBE || ticket->monitors;
+	}
+	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN) {
+		*ret_lacks = DP_DENIAL_APPEND;
+		return (rights & SEAL_APPEND) != 0;
+	}
+	*ret_lacks = DP_DENIAL_READ;
+	if (message->type == WIRE_READ)
+		return (rights & SEAL_READ) != 0;
+	if (only_asks(message))
+		return rights != 0 || ticket->monitors;
+	*ret_lacks = DP_DENIAL_ADMIN;
+	return (rights & SEAL_ADMIN) != 0;
+}
+
+bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
+		       const struct wire_message *message, const char *log)
+{
+	const struct seal_ticket *ticket;
+	enum dp_denial_kind lacks;
+
+	if (from->channel == 0) {
+		QR_ASSERT(core->guard.security.policy.mode != SEAL_MODE_REQUIRED);
+		return true;
+	}
+	ticket = &core->guard.channels[from->channel & POSITION_MASK].guest.ticket;
+	if (is_permitted(ticket, message, log, &lacks))
+		return true;
+	dp_denials_note(core, lacks, from, ticket, log != NULL ? message->group : 0);
+	return false;
+}

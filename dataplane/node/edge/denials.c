@@ -1,0 +1,65 @@
+/*
+ * Who was turned away. Everything is counted; a few denials wait for the audit. Those outside a
+ * channel, which anybody can cause, take half of the places at most, so that a flood does not hide
+ * what a known subject tried.
+ *
+ * A crash loses what waits.
+ */
+#include "dataplane/node/lookup.h"
+
+static void count(struct dp_stats *stats, enum dp_denial_kind kind)
+{
+	if (kind == DP_DENIAL_OPEN) {
+		stats->refused_open++;
+	} else if (kind == DP_DENIAL_FORGED) {
+		stats->refused_forged++;
+	} else if (kind == DP_DENIAL_EXPIRED || kind == DP_DENIAL_REVOKED) {
+		stats->refused_tickets++;
+	} else {
+		stats->refused_requests++;
+	}
+}
+
+static bool is_alike(const struct dp_denial *a, const struct dp_denial *b)
+{
+	return a->kind == b->kind && a->group == b->group && qr_ip_is_same(a->ip, b->ip) &&
+	       memcmp(a->subject, b->subject, sizeof(a->subject)) == 0;
+}
+
+void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
+		     const struct seal_ticket *ticket, qr_group group)
+{
+	struct dp_guard *guard = &core->guard;
+	struct dp_denial denial = {
+		.kind = kind,
+		.count = 1,
+		.time_ms = dp_core_wall_clock(core) / 1000000u,
+		.ip = from->ip,
+		.group = group,
+	};
+
+	count(&core->stats, kind);
+	if (ticket != NULL)
+		memcpy(denial.subject, ticket->subject, sizeof(denial.subject));
+	for (uint32_t d = 0; d < guard->denial_count; d++) {
+		if (is_alike(&guard->denials[d], &denial)) {
+			guard->denials[d].count += guard->denials[d].count != UINT32_MAX;
+			return;
+		}
+	}
+	if (guard->denial_count < (from->channel != 0 ? DP_DENIALS_MAX : DP_DENIALS_MAX / 2))
+		guard->denials[guard->denial_count++] = denial;
+}
+
+bool dp_core_take_denial(struct dp_core *core, struct dp_denial *ret_denial)
+{
+	struct dp_guard *guard = &core->guard;
+
+	if (guard->denial_count == 0)
+		return false;
+	*ret_denial = guard->denials[0];
+	guard->denial_count--;
+	memmove(&guard->denials[0], &guard->denials[1],
+		guard->denial_count * sizeof(guard->denials[0]));
+	return true;
+}

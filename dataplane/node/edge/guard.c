@@ -1,0 +1,161 @@
+/*
+ * The keys and the policy that a core goes by, and the sealing of what it sends.
+ *
+ * The secrets of its links follow from bits that were drawn at this start, and its counter only
+ * rises: whatever a crash or a restored disk does to the incarnation, no nonce comes twice.
+ */
+#include "dataplane/node/lookup.h"
+
+#define CHANNELS_MAX (1u << 16) /* the position is the low half of dp_address.channel */
+
+struct seal_secret dp_guard_draw(const struct dp_core *core, const char *purpose, uint64_t number)
+{
+	return seal_derive(&core->config.entropy, purpose,
+			   (struct qr_span){(const uint8_t *)&number, sizeof(number)});
+}
+
+static void adopt(struct dp_core *core, const struct dp_security *security)
+{
+	static const struct seal_secret none;
+
+	QR_ASSERT(security->ring.count != 0 || security->policy.mode == SEAL_MODE_OFF);
+	QR_ASSERT(security->ring.count == 0 ||
+		  memcmp(&core->config.entropy, &none, sizeof(none)) != 0);
+	core->guard.security = *security;
+}
+
+void dp_guard_create(struct dp_core *core, struct qr_arena *arena,
+		     const struct dp_core_config *config)
+{
+	struct qr_arena *sparse = config->sparse != NULL ? config->sparse : arena;
+	uint32_t count = config->channels > DP_CALLER_WAYS ? config->channels : DP_CALLER_WAYS;
+	uint8_t *messages = qr_arena_take(sparse, WIRE_DATAGRAM_MAX, 64);
+	struct dp_caller_place *places = qr_arena_take(sparse, count * sizeof(*places), 64);
+	struct dp_caller *channels = qr_arena_take(sparse, count * sizeof(*channels), 64);
+	struct seal_secret drawn;
+
+	QR_ASSERT(count <= CHANNELS_MAX);
+	if (core == NULL)
+		return;
+	core->guard.messages = messages;
+	core->guard.channel_count = count;
+	core->guard.places = places;
+	core->guard.channels = channels;
+	drawn = dp_guard_draw(core, "links", 0);
+	memcpy(&core->guard.flow, drawn.bytes, sizeof(core->guard.flow));
+	if (config->security != NULL)
+		adopt(core, config->security);
+	core->config.security = NULL;
+}
+
+void dp_guard_follow(struct dp_core *core)
+{
+	const struct dp_security *security =
+		core->published != NULL ? core->published->security : NULL;
+
+	if (security != NULL && security->version != core->guard.security.version)
+		adopt(core, security);
+}
+
+/* ---- links ---- */
+
+static bool is_flow_of(const struct dp_link_flow *link, const struct seal_header *header)
+{
+	const struct seal_header *of = &link->of;
+
+	return of->key == header->key && of->flow == header->flow &&
+	       of->wire.incarnation == header->wire.incarnation &&
+	       of->wire.from == header->wire.from && of->wire.to == header->wire.to;
+}
+
+/** The first of a peer's start, or under another key: only a genuine one changes the link. */
+static bool open_anew(struct dp_core *core, struct dp_link_flow *link, const struct seal_key *key,
+		      const struct seal_header *header, struct qr_span datagram)
+{
+	struct dp_link_flow tried = {.of = *header};
+	bool is_genuine;
+
+	seal_flow_of_link(&tried.flow, key, header, core->config.core);
+	is_genuine = seal_open(&tried.flow, datagram, core->guard.messages);
+	if (is_genuine)
+		*link = tried;
+	seal_wipe(&tried, sizeof(tried));
+	return is_genuine;
+}
+
+bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *peer,
+			const struct seal_header *header, struct qr_span datagram,
+			const struct dp_address *from)
+{
+	struct dp_link_flow *link = &core->guard.from_peers[dp_core_peer_position(core, peer)];
+	const struct seal_key *key = seal_keyring_find(&core->guard.security.ring, header->key);
+
+	if (key != NULL &&
+	    (is_flow_of(link, header) ? seal_open(&link->flow, datagram, core->guard.messages)
+				      : open_anew(core, link, key, header, datagram)))
+		return true;
+	dp_denials_note(core, DP_DENIAL_FORGED, from, NULL, 0);
+	return false;
+}
+
+static size_t close_link(struct dp_core *core, const struct wire_header *wire,
+			 struct qr_writer *writer)
+{
+	const struct dp_peer *peer = dp_core_find_peer(core, wire->to);
+	const struct seal_key *key = &core->guard.security.ring.keys[0];
+	struct seal_header header = {
+		.wire = *wire, .kind = SEAL_LINK, .key = key->id, .flow = core->guard.flow};
+	struct dp_link_flow *link;
+
+	QR_ASSERT(peer != NULL);
+	link = &core->guard.to_peers[dp_core_peer_position(core, peer)];
+	if (!is_flow_of(link, &header)) {
+		link->of = header;
+		seal_flow_of_link(&link->flow, key, &header, core->config.core);
+	}
+	seal_close(&link->flow, &header, writer->start, qr_writer_size(writer));
+	return qr_writer_size(writer);
+}
+
+/* ---- sending ---- */
+
+static size_t close_channel(struct dp_caller *channel, const struct wire_header *wire,
+			    struct qr_writer *writer)
+{
+	struct seal_header header = {
+		.wire = *wire, .kind = SEAL_CHANNEL, .flow = channel->guest.handshake.channel};
+
+	header.wire.counter = ++channel->counter;
+	seal_close(&channel->out, &header, writer->start, qr_writer_size(writer));
+	return qr_writer_size(writer);
+}
+
+bool dp_guard_reaches(struct dp_core *core, const struct dp_address *to)
+{
+	return to->channel != 0 ? dp_callers_find(core, to) != NULL
+				: core->guard.security.policy.mode != SEAL_MODE_REQUIRED;
+}
+
+size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_writer *writer)
+{
+	struct wire_header header = {
+		.source = tx->peer != 0 ? WIRE_FROM_PEER : WIRE_FROM_CLIENT,
+		.from = core->config.node,
+		.to = tx->peer,
+		.cluster = core->config.cluster,
+		.incarnation = core->incarnation,
+		.counter = ++core->counter,
+	};
+
+	QR_ASSERT(!writer->failed);
+	if (tx->peer != 0 && core->guard.security.policy.mode != SEAL_MODE_OFF)
+		return close_link(core, &header, writer);
+	if (tx->peer == 0 && tx->to.channel != 0) {
+		struct dp_caller *channel = dp_callers_find(core, &tx->to);
+
+		return channel != NULL ? close_channel(channel, &header, writer) : 0;
+	}
+	if (core->guard.security.policy.mode == SEAL_MODE_REQUIRED)
+		return 0;
+	return wire_finish(writer, &header);
+}

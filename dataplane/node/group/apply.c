@@ -1,0 +1,95 @@
+/*
+ * Committed entries enter the partition's state, and the clients that wait for them are answered.
+ * Each entry is applied once, in order: with its payload if the window still holds it, else unseen.
+ *
+ * A crash forgets the state; recovery rebuilds it from a snapshot and the log.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/probe.h"
+
+static void apply(struct dp_core *core, struct dp_group *group, const struct dp_commit *commit)
+{
+	struct dp_partition_state *partition = group->partition;
+	uint64_t records = commit->end - partition->committed_end;
+	uint64_t chunks_before = partition->committed_chunks;
+	struct store_start start;
+
+	dp_partition_commit(partition, commit);
+	if (dp_group_is_leader(group)) {
+		core->stats.acked_records += records;
+		core->stats.acked_chunks += partition->committed_chunks - chunks_before;
+	}
+	if (commit->kind == QR_ENTRY_DATA)
+		return;
+	dp_opens_committed(core, group);
+	while (dp_partition_take_trim(partition, &start))
+		(void)store_trim(group->log, &start); /* the store keeps the latest start */
+}
+
+/** Apply the next entry from the window. Returns false if only the disk has it. */
+static bool apply_next(struct dp_core *core, struct dp_group *group)
+{
+	struct dp_commit commit = {.index = group->partition->applied + 1};
+	struct store_location at;
+	struct qr_span bytes;
+
+	if (store_window_entry(group->log, commit.index, &at, &bytes) != QR_OK)
+		return false;
+	commit.end = at.first_offset + at.record_count;
+	commit.time_ns = store_entry_time(bytes.data);
+	commit.kind = at.kind;
+	commit.payload = dp_payload_of(bytes);
+	apply(core, group, &commit);
+	return true;
+}
+
+void dp_apply_prefix(struct dp_core *core, struct dp_group *group, qr_index index, qr_offset end)
+{
+	const struct dp_commit commit = {
+		.index = index, .end = end, .time_ns = store_log_time(group->log, index)};
+
+	apply(core, group, &commit);
+}
+
+/** If the log's index has forgotten where the entry's records end, a later commit covers them. */
+void dp_apply_unseen(struct dp_core *core, struct dp_group *group, qr_index commit)
+{
+	qr_offset end;
+
+	if (store_log_offset_after(group->log, commit, &end) == QR_OK)
+		dp_apply_prefix(core, group, commit, end);
+}
+
+static void note_quorum(struct dp_core *core, const struct dp_group *group, qr_index index)
+{
+	qr_ns closed_ns = group->times[index % DP_TIMES].closed_ns;
+
+	if (group->status->role != QR_ROLE_LEADER || closed_ns == 0)
+		return;
+	qr_histogram_record(&core->stats.stages[WIRE_STAGE_QUORUM], core->now_ns - closed_ns);
+	DP_PROBE_QUORUM(group->config.group, index, core->now_ns - closed_ns);
+}
+
+void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index commit)
+{
+	qr_offset end_before = group->partition->committed_end;
+
+	group->committed_ns = core->now_ns;
+	while (group->partition->applied < commit) {
+		dp_snapshot_offer(core, group);
+		if (!apply_next(core, group)) {
+			dp_apply_unseen(core, group, commit);
+			break;
+		}
+		note_quorum(core, group, group->partition->applied);
+	}
+	store_release(group->log, group->partition->applied);
+	dp_tail_applied(core, group);
+	if (dp_partition_is_closed(group->partition))
+		dp_read_end(core, group); /* waiting readers ask again, and learn of the deletion */
+	if (group->parked_count != 0)
+		core->parked.look_at_ns = 0;
+	if (group->partition->committed_end != end_before)
+		dp_wait_committed(core, group);
+}

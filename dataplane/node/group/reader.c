@@ -1,0 +1,217 @@
+/*
+ * Cold readers: see reader.h. One belongs to whoever took it until it is given back, and keeps its
+ * place then: whoever wants to go on there finds it. A crash forgets them all.
+ */
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/repairs.h"
+
+void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
+		      const struct dp_core_config *config)
+{
+	struct dp_reader *readers =
+		qr_arena_take(arena, config->readers * sizeof(*readers), sizeof(void *));
+	uint32_t blocks = config->geometry.stride_blocks;
+
+	for (uint32_t r = 0; r < config->readers; r++) {
+		struct store_reader *reader = store_reader_create(arena, blocks);
+
+		if (readers != NULL)
+			readers[r].reader = reader;
+	}
+	if (core != NULL) {
+		core->readers = readers;
+		core->reader_count = config->readers;
+	}
+}
+
+uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_reader *reader)
+{
+	return (uint64_t)(reader - core->readers);
+}
+
+bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_reader **ret_reader)
+{
+	if ((tag & STORE_TAG_LOG) != 0)
+		return false;
+	QR_ASSERT(tag < core->reader_count);
+	*ret_reader = &core->readers[tag];
+	return true;
+}
+
+static void take(struct dp_core *core, struct dp_reader *reader)
+{
+	reader->busy = true;
+	reader->used_turn = core->turn;
+	reader->used_ns = core->now_ns;
+}
+
+/** The one that nobody holds for the longest time; NULL: all are held. */
+static struct dp_reader *oldest_free(struct dp_core *core)
+{
+	struct dp_reader *oldest = NULL;
+
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		struct dp_reader *reader = &core->readers[r];
+
+		if (!reader->busy && (oldest == NULL || reader->used_turn < oldest->used_turn))
+			oldest = reader;
+	}
+	return oldest;
+}
+
+struct dp_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group)
+{
+	struct dp_reader *oldest = oldest_free(core);
+
+	if (oldest == NULL)
+		return NULL;
+	store_reader_stop(oldest->reader);
+	oldest->has_entry = false;
+	oldest->keeps_ns = 0;
+	if (!store_reader_is_idle(oldest->reader))
+		return NULL; /* it read ahead: when that has come back */
+	oldest->group = group;
+	take(core, oldest);
+	return oldest;
+}
+
+struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group, qr_index index)
+{
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		struct dp_reader *reader = &core->readers[r];
+
+		if (!reader->busy && reader->group == group && reader->has_entry &&
+		    reader->location.index == index) {
+			take(core, reader);
+			return reader;
+		}
+	}
+	return NULL;
+}
+
+void dp_reader_release(struct dp_reader *reader)
+{
+	QR_ASSERT(reader->busy);
+	reader->busy = false;
+	if (!reader->has_entry)
+		store_reader_stop(reader->reader);
+}
+
+void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index to)
+{
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		struct dp_reader *reader = &core->readers[r];
+
+		if (reader->group != group || !reader->has_entry || reader->location.index <= to)
+			continue;
+		reader->has_entry = false;
+		if (!reader->busy)
+			store_reader_stop(reader->reader);
+	}
+}
+
+void dp_reader_forget(struct dp_core *core, const struct dp_group *group)
+{
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		struct dp_reader *reader = &core->readers[r];
+
+		if (reader->group != group || reader->busy)
+			continue;
+		reader->has_entry = false;
+		store_reader_stop(reader->reader);
+	}
+}
+
+/**
+ * Index and term name one entry for ever (log matching), and the terms are in memory. So an entry
+ * that was cut off, and whose place took neither the zeros nor what replaced it, is told here: on
+ * the disk it is a sound successor of the entry before.
+ */
+static bool is_of_its_term(const struct dp_reader *reader)
+{
+	qr_term term = dp_partition_term(reader->group->partition, reader->location.index);
+
+	return term == 0 || reader->location.term == term;
+}
+
+enum qr_error dp_reader_peek(struct dp_reader *reader)
+{
+	enum qr_error error = store_reader_next(reader->reader, &reader->location, &reader->bytes);
+
+	reader->is_stale = error == QR_OK && !is_of_its_term(reader);
+	reader->has_entry = error == QR_OK && !reader->is_stale;
+	return reader->is_stale ? QR_CORRUPT : error;
+}
+
+/** What the reader did not get, or in whose place it found another one. */
+static struct store_missing missing_of(const struct dp_reader *reader)
+{
+	const struct store_location *at = &reader->location;
+
+	if (!reader->is_stale)
+		return store_reader_missing(reader->reader);
+	return (struct store_missing){.before = {.index = at->index - 1, .block = at->block},
+				      .placed = true};
+}
+
+enum qr_error dp_reader_next(struct dp_core *core, struct dp_reader *reader)
+{
+	enum qr_error error = dp_reader_peek(reader);
+	struct store_missing missing;
+
+	if (error != QR_CORRUPT && error != QR_IO)
+		return error;
+	missing = missing_of(reader);
+	return dp_damage_report(core, reader->group, &missing) ? QR_BUSY : error;
+}
+
+uint32_t dp_reader_count_free(const struct dp_core *core)
+{
+	uint32_t count = 0;
+
+	for (uint32_t r = 0; r < core->reader_count; r++)
+		count += !core->readers[r].busy;
+	return count;
+}
+
+static bool stands_at(const struct dp_reader *reader, const struct dp_group *group,
+		      qr_offset offset)
+{
+	return reader->group == group && reader->has_entry &&
+	       offset >= reader->location.first_offset &&
+	       offset <= reader->location.first_offset + reader->location.record_count;
+}
+
+/**
+ * A client that streams gives its reader back after each request. When there are more of them than
+ * readers, the oldest one is always the one that is wanted next, and each request would begin anew:
+ * so each keeps its reader for a while.
+ */
+static bool is_kept(const struct dp_core *core, const struct dp_reader *reader)
+{
+	return reader->has_entry && core->now_ns < reader->keeps_ns &&
+	       core->now_ns - reader->used_ns < DP_READER_IDLE_NS;
+}
+
+struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read)
+{
+	struct dp_reader *reader;
+
+	for (uint32_t r = 0; r < core->reader_count; r++) {
+		reader = &core->readers[r];
+		if (!reader->busy && stands_at(reader, read->group, read->next)) {
+			take(core, reader);
+			return reader;
+		}
+	}
+	reader = oldest_free(core);
+	if (reader == NULL || is_kept(core, reader))
+		return NULL;
+	reader = dp_reader_acquire(core, read->group);
+	if (reader != NULL) {
+		reader->keeps_ns = core->now_ns + DP_READER_KEEP_NS;
+		store_reader_start_offset(reader->reader, read->group->log, read->next,
+					  dp_reader_tag(core, reader));
+	}
+	return reader;
+}

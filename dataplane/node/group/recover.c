@@ -1,0 +1,180 @@
+/*
+ * A group starts from what the store has made durable. Recovery restores the partition's state from
+ * the newest snapshot, appends the entries after it, and starts consensus as a follower. A group
+ * whose log is replaced falls silent, and then recovers in the same way.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/repairs.h"
+#include "dataplane/node/replication/replication.h"
+
+#define RECOVERED_PER_TURN 64
+
+/* ---- the log is another one ---- */
+
+static void set_mends(struct dp_core *core, struct dp_group *group, bool mends)
+{
+	if (mends && !group->mends) {
+		core->mending++;
+	} else if (!mends && group->mends) {
+		core->mending--;
+	}
+	group->mends = mends;
+	group->loss.asked = group->loss.asked && mends;
+}
+
+void dp_group_silence(struct dp_core *core, struct dp_group *group)
+{
+	QR_ASSERT(group->phase == DP_PHASE_RUNNING && group->status->role != QR_ROLE_LEADER);
+	dp_rest_end(core, group);
+	group->phase = DP_PHASE_SILENT;
+	group->follower.ack_due = false;
+	dp_mail_forget(core, group);
+	dp_read_end(core, group);
+	dp_fetch_forget(core, group);
+	dp_scrub_leave(core, group);
+	dp_replicate_stop(core, group);
+	dp_reader_forget(core, group);
+}
+
+void dp_group_restart(struct dp_core *core, struct dp_group *group)
+{
+	if (group->phase != DP_PHASE_RECOVERING)
+		core->recovering++;
+	set_mends(core, group, false);
+	dp_reader_forget(core, group);
+	group->segments = store_log_restart(group->log);
+	dp_partition_clear(group->partition);
+	group->phase = DP_PHASE_NEW;
+	group->failed_told = false;
+	group->loss.lost_index = 0;
+	group->commit_hint = 0;
+	group->follower.stream_from = 0;
+	group->follower.stream_term = 0;
+	group->follower.acked_index = 0;
+	group->follower.acked_credit = 0;
+	*group->deadline_ns = UINT64_MAX;
+	group->loss.unfit = false;
+	memset(group->times, 0, sizeof(group->times));
+	dp_group_touch(group);
+}
+
+/* ---- recovery ---- */
+
+/** The slots know sets of nodes; only consensus knows which of them are a configuration. */
+static bool has_configuration(const struct dp_group *group)
+{
+	const struct qr_configuration *configuration = &group->partition->membership.configuration;
+
+	return qr_configuration_is_valid(configuration) ||
+	       qr_configuration_is_waiting(configuration);
+}
+
+static void start_running(struct dp_core *core, struct dp_group *group)
+{
+	const struct dp_core_config *own = &core->config;
+	const struct store_slot *slot = store_log_slot(group->log);
+	struct qr_replica_parameters parameters = {
+		.self = own->node,
+		.election_timeout_ns = own->election_timeout_ns,
+		.heartbeat_interval_ns = own->heartbeat_interval_ns,
+		.priority = group->config.priority,
+		.order = group->config.order,
+		.witnesses = own->unproven && (core->published == NULL || !core->published->proven)
+				     ? group->config.replicas & ~qr_nodes_of(own->node)
+				     : 0,
+		.vouched = own->vouched,
+		.lazy = group->config.settings.durability == WIRE_DURABLE_MEMORY,
+	};
+	qr_index last = store_log_last(group->log);
+	qr_index known =
+		slot->settled.index > group->commit_hint ? slot->settled.index : group->commit_hint;
+	struct qr_recovered recovered = {
+		.membership = group->partition->membership,
+		.previous = group->partition->previous,
+		.state = slot->state,
+		.last = last,
+		.commit = known < last ? known : last,
+	};
+
+	qr_replica_start(group->replica, &parameters, &recovered, group->partition->terms,
+			 core->now_ns);
+	group->phase = DP_PHASE_RUNNING;
+	set_mends(core, group, false);
+	dp_apply_prefix(core, group, slot->settled.index, slot->settled.offset);
+	if (recovered.commit > group->partition->applied)
+		dp_apply_unseen(core, group, recovered.commit);
+	store_release(group->log, group->partition->applied);
+	group->durable_told = store_log_durable(group->log);
+	group->state_told = store_log_state_durable(group->log);
+	dp_group_set_floor(group);
+	core->recovering--;
+}
+
+static void refuse(struct dp_core *core, struct dp_group *group, enum qr_error damage)
+{
+	group->phase = store_log_has_lost_slots(group->log) ? DP_PHASE_LOST : DP_PHASE_DAMAGED;
+	group->damage = damage;
+	store_recover_give_up(group->log);
+	set_mends(core, group, false);
+	dp_snapshot_release(core, group);
+	core->recovering--;
+}
+
+/**
+ * An entry is missing that was durable here: it is asked of the others, and then its place is
+ * looked at again, also if nobody had it: perhaps the disk can read it by now. Above the settled
+ * prefix they give it once it is committed; until then this replica does not vote.
+ */
+static void mend(struct dp_core *core, struct dp_group *group)
+{
+	const struct store_prefix *settled = &store_log_slot(group->log)->settled;
+	struct store_missing missing = store_recover_missing(group->log);
+
+	set_mends(core, group, true);
+	dp_group_note_committed(group, settled->index, settled->term);
+	*group->deadline_ns = UINT64_MAX;
+	if (dp_damage_is_repairing(core, group) || core->install.group == group)
+		return;
+	if (group->loss.unfit && missing.before.index < settled->index) {
+		/* the entries in front of it are not those that were committed */
+		refuse(core, group, QR_CORRUPT);
+	} else if (group->loss.asked) {
+		group->loss.asked = !dp_window_claim(core, group, UINT64_MAX) ||
+				    !store_recover_again(group->log);
+		*group->deadline_ns = core->now_ns;
+	} else {
+		group->loss.asked = dp_damage_report(core, group, &missing);
+		if (!group->loss.asked)
+			*group->deadline_ns = group->loss.lost_until_ns;
+	}
+	if (*group->deadline_ns < core->deadline_ns)
+		core->deadline_ns = *group->deadline_ns;
+}
+
+void dp_group_recover(struct dp_core *core, struct dp_group *group)
+{
+	struct store_recovered_entry found;
+	enum qr_error error = dp_snapshot_restore(core, group);
+
+	if (error == QR_OK)
+		dp_partition_found(group->partition, &store_log_slot(group->log)->configuration);
+	for (uint32_t n = 0; n < RECOVERED_PER_TURN && error == QR_OK; n++) {
+		error = store_recover_next(group->log, &found);
+		if (error == QR_OK)
+			error = dp_partition_append(group->partition, &found.entry, found.payload);
+		/* What the entry's leader knew to be committed stays committed. */
+		if (error == QR_OK && found.entry.commit > group->commit_hint)
+			group->commit_hint = found.entry.commit;
+	}
+	if (error == QR_BUSY) {
+		mend(core, group);
+	} else if (error == QR_NOT_FOUND && !has_configuration(group)) {
+		refuse(core, group, QR_CORRUPT);
+	} else if (error == QR_NOT_FOUND) {
+		start_running(core, group);
+	} else if (error != QR_OK && error != QR_AGAIN) {
+		refuse(core, group, error);
+	}
+	dp_group_touch(group);
+}

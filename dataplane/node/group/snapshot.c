@@ -1,0 +1,91 @@
+/*
+ * What a group is after a prefix of its log, on its way to the disk and back: the terms of its
+ * entries, its producer table, and who belongs to it. With it a start reads the log from there on.
+ * The byte table is docs/formats/snapshot.md.
+ *
+ * The state is copied in one turn, so that it is that of one index; the store then writes it at its
+ * leisure. It takes about a millisecond for 4,096 sessions that are all in use, microseconds for
+ * tens. All groups of a core share the buffer.
+ *
+ * Invariant: what is saved is committed, and the state after the last entry in front of a segment:
+ * it is taken between two entries, before the one that begins the segment is applied.
+ *
+ * A crash loses the snapshot that was being written, never the one before.
+ */
+#include "dataplane/node/group/life.h"
+
+void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,
+			const struct dp_core_config *config)
+{
+	size_t size_bytes = store_snapshot_bytes(config->checkpoints_max,
+						 dp_partition_image_bytes(config->sessions_max));
+	uint8_t *data = qr_arena_take(arena, size_bytes, QR_BLOCK_BYTES);
+
+	if (core != NULL)
+		core->snapshot_buffer = (struct store_snapshot_buffer){data, size_bytes};
+}
+
+/* ---- who has the buffer ---- */
+
+bool dp_snapshot_claim(struct dp_core *core, struct dp_group *group)
+{
+	const struct dp_group *user = core->snapshot_user;
+
+	if (core->install.group != NULL)
+		return false;
+	/* One that recovers gives it back itself; one that runs, when the store has written it; one
+	 * that closes, when nothing is in flight. */
+	if (user != NULL && (user->phase == DP_PHASE_RECOVERING ||
+			     user->phase == DP_PHASE_CLOSING || store_snapshot_is_busy(user->log)))
+		return false;
+	core->snapshot_user = group;
+	return true;
+}
+
+void dp_snapshot_release(struct dp_core *core, struct dp_group *group)
+{
+	if (core->snapshot_user == group)
+		core->snapshot_user = NULL;
+}
+
+/* ---- saving ---- */
+
+void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
+{
+	struct store_snapshot_buffer buffer = core->snapshot_buffer;
+	struct qr_writer writer;
+
+	if (!store_snapshot_is_due(group->log, group->partition->applied) ||
+	    !dp_partition_can_save(group->partition) || !dp_snapshot_claim(core, group))
+		return;
+	writer = qr_writer_over(buffer.data + STORE_SNAPSHOT_STATE_AT,
+				dp_partition_image_bytes(core->config.sessions_max));
+	dp_partition_save(group->partition, &writer);
+	QR_ASSERT(!writer.failed);
+	store_snapshot_take(group->log, group->partition->applied,
+			    group->partition->applied_time_ns, buffer, qr_writer_size(&writer));
+}
+
+/* ---- restoring ---- */
+
+enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group)
+{
+	struct store_recovered_state found;
+	enum qr_error error;
+
+	if (core->snapshot_user != group || core->install.group == group)
+		return QR_OK; /* done before */
+	error = store_recover_state(group->log, &found);
+	if (error == QR_AGAIN)
+		return QR_AGAIN;
+	dp_snapshot_release(core, group);
+	if (error != QR_OK)
+		return error == QR_NOT_FOUND ? QR_OK : error;
+	error = dp_partition_restore(group->partition, &found.base, found.state);
+	if (error != QR_OK)
+		return error;
+	if (dp_partition_format(group->partition, found.base.index) >= STORE_FORMAT_HASHED)
+		store_require_hash(group->log, found.base.index);
+	group->commit_hint = found.base.index;
+	return QR_OK;
+}

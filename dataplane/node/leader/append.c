@@ -1,0 +1,225 @@
+/*
+ * The leader lays out entries at the tail of the log window, and proposes them.
+ *
+ * An entry of records stays open until it is full, or until the burst is drained and the disk can
+ * take another write (turn.c). There is no timer: a lone record leaves at once, and under load the
+ * batch is what arrived during the last write.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+#include "dataplane/node/probe.h"
+#include "dataplane/node/replication/replication.h"
+
+enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_group *group,
+				bool is_urgent)
+{
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	if (error != QR_OK)
+		return error;
+	if (core->stopping || group->leader.wants_noop || !qr_replica_can_propose(group->replica))
+		return QR_BUSY;
+	if (group->partition->close_index != 0)
+		return QR_BUSY; /* until the close entry is committed or cut off */
+	return is_urgent || dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
+}
+
+static void stop_reading_time(struct dp_group *group)
+{
+	if (group->leader.time_reader != NULL)
+		dp_reader_release(group->leader.time_reader);
+	group->leader.time_reader = NULL;
+}
+
+/** Of the last entry, from the disk. @return false: it has not come yet. */
+static bool read_last_time(struct dp_core *core, struct dp_group *group)
+{
+	bool waits = core->now_ns - group->leader.tenure_ns < core->config.election_timeout_ns;
+	enum qr_error error = QR_AGAIN;
+
+	if (group->leader.time_reader == NULL) {
+		group->leader.time_reader = dp_reader_acquire(core, group);
+		if (group->leader.time_reader != NULL) {
+			store_reader_start_index(group->leader.time_reader->reader, group->log,
+						 store_log_last(group->log),
+						 dp_reader_tag(core, group->leader.time_reader));
+		}
+	}
+	if (group->leader.time_reader != NULL)
+		error = dp_reader_peek(group->leader.time_reader);
+	if (error == QR_AGAIN && waits)
+		return false;
+	if (error == QR_OK)
+		group->leader.last_time_ns =
+			store_entry_time(group->leader.time_reader->bytes.data);
+	stop_reading_time(group);
+	return error == QR_OK || !waits; /* a device that fails once may answer the next time */
+}
+
+/**
+ * A new leader learns when the last entry was closed, as its own must not be older. After a start
+ * only the disk may know. @return false: later.
+ */
+static bool learn_last_time(struct dp_core *core, struct dp_group *group)
+{
+	qr_index last = store_log_last(group->log);
+
+	group->leader.last_time_ns = store_log_time(group->log, last);
+	if (group->leader.last_time_ns == 0 && group->partition->applied == last)
+		group->leader.last_time_ns = group->partition->applied_time_ns;
+	return last == 0 || group->leader.last_time_ns != 0 || read_last_time(core, group);
+}
+
+/** The agreed time, and never before that of the entry in front: also of another leader's. */
+static uint64_t stamp(const struct dp_core *core, struct dp_group *group)
+{
+	uint64_t time_ns = dp_clock_stamp(core);
+
+	if (time_ns > group->leader.last_time_ns)
+		group->leader.last_time_ns = time_ns;
+	return group->leader.last_time_ns;
+}
+
+void dp_append_propose(struct dp_core *core, struct dp_group *group)
+{
+	uint32_t records = group->leader.open_records;
+	struct store_entry entry =
+		store_entry_close(group->log, records, group->status->commit, stamp(core, group));
+	struct dp_times *times = &group->times[entry.index % DP_TIMES];
+	struct qr_event event = {.kind = QR_EVENT_PROPOSE, .propose.kind = entry.kind};
+
+	QR_ASSERT(entry.index == group->status->last + 1);
+	dp_partition_append_own(group->partition, &entry, dp_group_payload(group, entry.index));
+	if (entry.kind == QR_ENTRY_CONFIGURATION)
+		event.propose.configuration = &group->partition->membership.configuration;
+	times->opened_ns = group->leader.opened_ns;
+	times->closed_ns = core->now_ns;
+	group->leader.open_records = 0;
+	core->stats.entries_closed++;
+	dp_replicate_grew(core, group, STORE_ENTRY_HEADER_BYTES + entry.payload_bytes);
+	if (entry.kind == QR_ENTRY_DATA) {
+		qr_histogram_record(&core->stats.stages[WIRE_STAGE_BATCH],
+				    core->now_ns - group->leader.opened_ns);
+		DP_PROBE_BATCH(entry.group, entry.index, records,
+			       core->now_ns - group->leader.opened_ns);
+	}
+	dp_group_step(core, group, &event);
+}
+
+void dp_append_close(struct dp_core *core, struct dp_group *group)
+{
+	if (!store_entry_is_open(group->log))
+		return;
+	if (qr_replica_can_propose(group->replica)) {
+		dp_append_propose(core, group);
+		return;
+	}
+	/* Leadership is being handed over: the clients ask the next leader. */
+	store_entry_drop(group->log);
+	group->leader.open_records = 0;
+	dp_partition_truncate(group->partition, store_log_last(group->log));
+}
+
+enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group, enum qr_entry_kind kind,
+			     uint32_t room_bytes, bool is_urgent)
+{
+	qr_term term = group->status->term;
+	qr_block blocks = qr_blocks_for((uint64_t)STORE_ENTRY_HEADER_BYTES + room_bytes);
+	enum qr_error error = QR_BUSY;
+
+	dp_rest_wake(core, group);
+	/* The entry may have to skip the rest of a stride, which is then shorter than the entry. */
+	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1)) {
+		error = is_urgent ? store_entry_open_urgent(group->log, term, kind, room_bytes)
+				  : store_entry_open(group->log, term, kind, room_bytes);
+	}
+	group->leader.opened_ns = core->now_ns;
+	group->leader.open_records = 0;
+	return error;
+}
+
+static enum qr_error open_entry(struct dp_core *core, struct dp_group *group,
+				enum qr_entry_kind kind, uint32_t room_bytes)
+{
+	dp_append_close(core, group);
+	return dp_append_open(core, group, kind, room_bytes, false);
+}
+
+void dp_append_noop(struct dp_core *core, struct dp_group *group)
+{
+	QR_ASSERT(group->status->role == QR_ROLE_LEADER);
+	if (!learn_last_time(core, group))
+		return;
+	if (open_entry(core, group, QR_ENTRY_NOOP, 0) != QR_OK)
+		return; /* the window is full of what the last leader left: next turn */
+	group->leader.wants_noop = false;
+	dp_append_propose(core, group);
+}
+
+enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
+			     const struct store_start *start)
+{
+	enum qr_error error = open_entry(core, group, QR_ENTRY_TRIM, STORE_TRIM_BYTES);
+
+	if (error != QR_OK)
+		return error;
+	store_trim_encode(store_entry_take(group->log, STORE_TRIM_BYTES), start);
+	store_entry_raise_format(group->log, dp_format_of_trim(core, group));
+	dp_append_propose(core, group);
+	return QR_OK;
+}
+
+enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group)
+{
+	enum qr_error error = open_entry(core, group, QR_ENTRY_CLOSE, 0);
+
+	if (error != QR_OK)
+		return error;
+	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
+	dp_append_propose(core, group);
+	return QR_OK;
+}
+
+enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *group,
+				      const struct qr_configuration *configuration)
+{
+	enum qr_error error;
+
+	dp_append_close(core, group);
+	if (!qr_replica_can_change(group->replica))
+		return QR_BUSY;
+	error = open_entry(core, group, QR_ENTRY_CONFIGURATION, STORE_CONFIGURATION_BYTES);
+	if (error != QR_OK)
+		return error;
+	store_configuration_encode(store_entry_take(group->log, STORE_CONFIGURATION_BYTES),
+				   configuration);
+	dp_append_propose(core, group);
+	if (dp_group_is_leader(group))
+		dp_replicate_members(core, group);
+	return QR_OK;
+}
+
+void dp_append_leave(struct dp_core *core, struct dp_group *group)
+{
+	const struct qr_configuration *joint = &group->status->configuration;
+	struct qr_configuration left;
+
+	if (!qr_replica_can_change(group->replica) || !qr_configuration_is_joint(joint)) {
+		group->leader.wants_leave = false; /* consensus says so again */
+		return;
+	}
+	left = qr_configuration_left(joint);
+	if (dp_append_configuration(core, group, &left) == QR_OK)
+		group->leader.wants_leave = false; /* else the window is full: next turn */
+}
+
+void dp_append_lost(struct dp_core *core, struct dp_group *group)
+{
+	stop_reading_time(group);
+	group->leader.last_time_ns = 0;
+	group->leader.open_records = 0;
+	dp_sessions_drop_replies(group->sessions);
+	dp_parts_forget(&core->parts, group->config.group);
+	dp_opens_end(core, group);
+}

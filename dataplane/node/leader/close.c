@@ -1,0 +1,46 @@
+/*
+ * The leader closes a log, which is how a deletion takes effect in the log itself
+ * (dataplane/partition/closure.c).
+ *
+ * Until the commit, appends receive BUSY, because the next leader may cut the entry off. Afterwards
+ * clients receive UNKNOWN_GROUP, as they will when the replica is gone.
+ *
+ * A crash loses nothing: recovery finds the entry in the log, or its index in a snapshot.
+ */
+#include "consensus/wire/known.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+_Static_assert(WIRE_CLOSE_FORMAT == STORE_FORMAT_CLOSABLE, "daemons check for this format");
+
+/** The control log, the daemons' logs ('_') and configured logs are never deleted. */
+static bool is_permanent(const struct dp_core *core, const struct dp_group *group)
+{
+	return group->config.group < core->config.made_first || group->config.name[0] == '_';
+}
+
+enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)
+{
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	group->leader.wants_close = false;
+	if (is_permanent(core, group))
+		return QR_DENIED;
+	if (dp_partition_is_closed(group->partition))
+		return QR_OK;
+	if (error != QR_OK)
+		return error;
+	if (group->partition->close_index != 0 || core->stopping || group->leader.wants_noop ||
+	    !qr_replica_can_propose(group->replica))
+		return QR_BUSY;
+	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
+	if (error != QR_OK)
+		return error;
+	error = dp_append_closure(core, group);
+	if (error != QR_BUSY)
+		return error == QR_OK ? QR_BUSY : error;
+	/* Thousands of partitions share a few windows: each takes the next one that is free. */
+	group->leader.wants_close = true;
+	dp_group_touch(group);
+	return QR_BUSY;
+}

@@ -1,0 +1,109 @@
+/*
+ * The gate for log formats: when a log may switch to a newer one.
+ *
+ * A node refuses an entry of a format that it does not know, so it cannot misread one, but it falls
+ * behind until it is upgraded. A leader therefore writes a log's first entry of a newer format only
+ * when it knows that all members support it. That entry is the switch: from then on an unreachable
+ * member delays nothing. A cut suffix takes its switch back, and snapshots keep it.
+ */
+#include "consensus/wire/control.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+static qr_nodes running(const struct dp_core *core)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (core->peers[p].heard_ns != 0 && !core->peers[p].is_silent)
+			nodes |= qr_nodes_of(core->peers[p].config.node);
+	}
+	return nodes;
+}
+
+/**
+ * Whether the leader has waited long enough for this member. Other signs of life do not extend the
+ * wait: a node with a stuck disk sends those for ever, and answers no heartbeat.
+ */
+static bool is_overdue(struct dp_core *core, const struct dp_group *group, qr_node node)
+{
+	const struct dp_peer *peer = dp_core_find_peer(core, node);
+	qr_ns patience_ns = core->config.election_timeout_ns + DP_FORMAT_PATIENCE_NS;
+
+	return core->now_ns - group->leader.gate.awaited_ns >= patience_ns &&
+	       core->now_ns - group->leader.tenure_ns >= patience_ns &&
+	       (peer == NULL || core->now_ns - peer->met_ns >= patience_ns);
+}
+
+/** Snapshots of format 2 are those of format 1, so only the slots remember that switch. */
+static bool has_switched(const struct dp_group *group, enum store_format format)
+{
+	return group->partition->switched[format] != 0 ||
+	       (format == STORE_FORMAT_ATTRIBUTED && store_log_slot(group->log)->format >= format);
+}
+
+enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
+				enum store_format format)
+{
+	struct dp_format_gate *gate = &group->leader.gate;
+	qr_nodes members = qr_configuration_members(&group->status->configuration);
+	enum qr_error error = QR_OK;
+	qr_nodes awaited;
+	qr_nodes missing;
+	qr_nodes old;
+
+	if (format == STORE_FORMAT_FIRST || has_switched(group, format))
+		return QR_OK;
+	missing = members & ~dp_formats_supporting(core, format);
+	old = missing & core->formats.heard;
+	if (old != 0) {
+		gate->obstacle = (struct wire_obstacle){.node = qr_nodes_take(&old)};
+		return QR_UNSUPPORTED;
+	}
+	awaited = missing | (members & running(core) & ~core->formats.heard);
+	if ((awaited & ~gate->awaited) != 0)
+		gate->awaited_ns = core->now_ns;
+	gate->awaited = awaited;
+	if (awaited != 0)
+		dp_rest_wake(core, group); /* a group that rests sends no heartbeats */
+	while (awaited != 0) {
+		qr_node node = qr_nodes_take(&awaited);
+
+		if (!is_overdue(core, group, node)) {
+			error = QR_BUSY;
+		} else if (qr_nodes_has(missing, node)) {
+			gate->obstacle =
+				(struct wire_obstacle){.node = node, .is_unreachable = true};
+			return QR_UNSUPPORTED;
+		}
+	}
+	return error;
+}
+
+/*
+ * A log needs payload hashes once it reuses files (storage/engine/reuse.c). If the gate is closed,
+ * the next trim entry tries again. The daemons' logs ('_') are small and never switch, so that a
+ * cluster does not lose its way back to an older release by merely running.
+ */
+enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group)
+{
+	qr_nodes members = qr_configuration_members(&group->status->configuration);
+
+	if (core->config.erase_expired || group->config.group == WIRE_CONTROL_GROUP ||
+	    group->config.name[0] == '_')
+		return STORE_FORMAT_FIRST;
+	/* Asking the gate about an unknown member would restart the wait of a client's append. */
+	if ((members & ~dp_formats_supporting(core, STORE_FORMAT_HASHED)) != 0 ||
+	    dp_format_refusal(core, group, STORE_FORMAT_HASHED) != QR_OK)
+		return STORE_FORMAT_FIRST;
+	return STORE_FORMAT_HASHED;
+}
+
+/* The slots decide, because the snapshots that this replica sends carry their format. */
+bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes)
+{
+	enum store_format format = store_log_slot(group->log)->format;
+
+	return format > STORE_FORMAT_FIRST &&
+	       (nodes & core->formats.heard & ~dp_formats_supporting(core, format)) != 0;
+}

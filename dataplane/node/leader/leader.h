@@ -1,0 +1,91 @@
+/* What only a leader does: it appends entries, and decides which ones the log needs. */
+#ifndef DP_NODE_LEADER_LEADER_H
+#define DP_NODE_LEADER_LEADER_H
+
+#include "dataplane/node/lookup.h"
+
+/* ---- append.c ---- */
+
+/**
+ * Why the group takes no entry now; QR_OK if it does.
+ * @param is_urgent  the entry may use the reserve, which full followers have too.
+ */
+enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_group *group,
+				bool is_urgent);
+/** Open an entry with room for `room_bytes`. Errors: QR_BUSY, QR_NO_SPACE, QR_POISONED. */
+QR_MUST_USE enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group,
+					 enum qr_entry_kind kind, uint32_t room_bytes,
+					 bool is_urgent);
+/** The open entry, as it would be if it were closed now. */
+static inline struct dp_session_entry dp_append_place(const struct dp_group *group)
+{
+	return (struct dp_session_entry){store_entry_index(group->log), group->status->commit};
+}
+/** Close the open entry, and propose it. */
+void dp_append_propose(struct dp_core *core, struct dp_group *group);
+/** The same if an entry is open. A leader that is handing over drops the entry instead. */
+void dp_append_close(struct dp_core *core, struct dp_group *group);
+/** Append a new leader's no-op: now, or else in a later turn. */
+void dp_append_noop(struct dp_core *core, struct dp_group *group);
+/** Leave the joint configuration: now, or else in a later turn. */
+void dp_append_leave(struct dp_core *core, struct dp_group *group);
+/* Append one entry of that kind. Errors: as dp_append_open. */
+QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *group,
+						  const struct qr_configuration *configuration);
+QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
+					 const struct store_start *start);
+QR_MUST_USE enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group);
+/** Leadership is lost: the clients that wait are told to look elsewhere. */
+void dp_append_lost(struct dp_core *core, struct dp_group *group);
+
+/* ---- membership.c ---- */
+
+/** A client's question or request; answered at once. */
+void dp_membership_request(struct dp_core *core, struct dp_group *group,
+			   const struct wire_members *request, struct dp_address from);
+
+/* ---- retain.c ---- */
+
+/** A leader, now and then: should the log begin later? */
+void dp_retain_tick(struct dp_core *core, struct dp_group *group);
+
+/* ---- close.c ---- */
+
+/**
+ * Close the log. QR_OK: the close entry is committed.
+ * Errors: QR_BUSY  not yet: ask again; QR_DENIED  this log is never deleted; those of
+ *         dp_group_leader_refusal, dp_format_refusal and store_entry_open.
+ */
+QR_MUST_USE enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group);
+
+/* ---- formats.c ---- */
+
+/* A member has an election timeout and this long for its first answer. */
+#define DP_FORMAT_PATIENCE_NS ((qr_ns)2000000000)
+
+/**
+ * Whether the leader may append an entry of this format.
+ * Errors: QR_BUSY         a member has not answered yet;
+ *         QR_UNSUPPORTED  a member runs an older release; or its release is not known, and it has
+ *                         not answered in time. group->leader.gate.obstacle names the member.
+ */
+QR_MUST_USE enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
+					    enum store_format format);
+/** The format of the leader's next trim entry, which may switch the log. It never waits. */
+enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group);
+/** Whether one of the nodes has announced that it is too old to store the group's log. */
+bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes);
+
+/* ---- room.c ---- */
+
+/** A consensus message of `peer`: it says whether its disk has room. */
+void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
+		   const struct qr_message *message);
+/** Not so many members have said that they are full that nothing more can be committed. */
+bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group);
+/** True if the leader's entry `index` has long been uncommitted because a quorum is full. */
+bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index);
+/** Hand leadership over if another node can do what this one cannot. Called at every tick. */
+void dp_room_seek(struct dp_core *core, struct dp_group *group);
+
+#endif

@@ -1,0 +1,124 @@
+/* Operators' requests about a group: show or change its members, transfer leadership, close it. */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+static bool is_reached(const struct dp_group *group, const struct dp_change *change)
+{
+	const struct qr_configuration *now = &group->status->configuration;
+
+	return now->voters == change->voters && now->learners == change->learners;
+}
+
+/** The new voters and the new learners. */
+static qr_nodes added_by(const struct dp_group *group, const struct dp_change *change)
+{
+	const struct qr_configuration *now = &group->status->configuration;
+
+	return (change->voters & ~now->voters) | (change->learners & ~now->learners);
+}
+
+enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
+				     const struct dp_change *change)
+{
+	struct dp_group *group = dp_core_find_group(core, number);
+	struct qr_configuration next;
+	enum qr_error error;
+
+	if (group == NULL)
+		return QR_UNKNOWN_GROUP;
+	error = dp_group_leader_refusal(group);
+	if (error != QR_OK)
+		return error;
+	/* It was asked again, or is on its way. A learner may have turned out to be too old. */
+	if (is_reached(group, change))
+		return dp_format_excludes(core, group, change->learners) ? QR_UNSUPPORTED : QR_OK;
+	if (change->known != group->status->configuration_index)
+		return QR_STALE;
+	if (core->stopping || group->leader.wants_noop || !qr_replica_can_change(group->replica))
+		return QR_BUSY;
+	if (((change->voters | change->learners) & ~group->config.replicas) != 0)
+		return QR_NOT_FOUND;
+	if (dp_format_excludes(core, group, added_by(group, change)))
+		return QR_UNSUPPORTED;
+	if (qr_configuration_is_joint(&group->status->configuration))
+		return QR_BUSY;
+	if (!qr_configuration_towards(&group->status->configuration, change->voters,
+				      change->learners, &next))
+		return QR_CONFIG;
+	return dp_append_configuration(core, group, &next);
+}
+
+/** @param to  0: the voter that has most. */
+static enum qr_error transfer(struct dp_core *core, struct dp_group *group, qr_node to)
+{
+	struct qr_event event = {.kind = QR_EVENT_TRANSFER, .peer = to};
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	if (error != QR_OK)
+		return error;
+	if (to == core->config.node || group->status->transfer_to != 0)
+		return to == core->config.node || to == group->status->transfer_to ? QR_OK
+										   : QR_BUSY;
+	dp_append_close(core, group);
+	dp_group_step(core, group, &event);
+	return group->status->transfer_to != 0 ? QR_OK : QR_NOT_FOUND;
+}
+
+/** Whether the leader could write an entry of this format now. */
+static enum qr_error check_format(struct dp_core *core, struct dp_group *group, uint64_t format)
+{
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	if (error != QR_OK)
+		return error;
+	return format > STORE_FORMAT_NEWEST
+		       ? QR_VERSION
+		       : dp_format_refusal(core, group, (enum store_format)format);
+}
+
+static enum qr_error carry_out(struct dp_core *core, struct dp_group *group,
+			       const struct wire_members *request)
+{
+	const struct dp_change change = {request->known, request->voters, request->learners};
+
+	switch (request->op) {
+	case WIRE_MEMBERS_TELL:
+		if (request->known != 0)
+			return check_format(core, group, request->known);
+		return dp_partition_is_closed(group->partition) ? QR_OK : dp_group_refusal(group);
+	case WIRE_MEMBERS_CHANGE:
+		return dp_core_change_members(core, group->config.group, &change);
+	case WIRE_MEMBERS_TRANSFER:
+		return transfer(core, group, request->to);
+	case WIRE_MEMBERS_CLOSE:
+		return dp_close_request(core, group);
+	}
+	return QR_MALFORMED;
+}
+
+void dp_membership_request(struct dp_core *core, struct dp_group *group,
+			   const struct wire_members *request, struct dp_address from)
+{
+	enum qr_error status = carry_out(core, group, request);
+	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_MEMBERS, group->config.group, from);
+
+	if (reply == NULL)
+		return;
+	reply->members = (struct wire_members_reply){.request = request->request, .status = status};
+	/* Released clients refuse a reply with these fields, and never ask in this way. */
+	if (request->op == WIRE_MEMBERS_CLOSE ||
+	    (request->op == WIRE_MEMBERS_TELL && request->known != 0)) {
+		reply->members.format = STORE_FORMAT_NEWEST;
+		if (status == QR_UNSUPPORTED) {
+			reply->members.obstacle = group->leader.gate.obstacle.node;
+			reply->members.is_unreachable = group->leader.gate.obstacle.is_unreachable;
+		}
+	}
+	if (group->phase != DP_PHASE_RUNNING)
+		return;
+	reply->members.leader = group->status->leader;
+	reply->members.committed = group->status->configuration_index <= group->status->commit;
+	reply->members.index = group->status->configuration_index;
+	reply->members.configuration = group->status->configuration;
+}

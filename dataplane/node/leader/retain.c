@@ -1,0 +1,84 @@
+/*
+ * Retention: the leader says where the log shall begin, in an entry like any other, and every
+ * replica follows when that is committed. So they all begin at the same record, whoever leads.
+ *
+ * What lies further back than retention_bytes, or is older than the retention age by the time that
+ * the nodes agree on (clock.h), may go. A log begins at a segment in front of which there is a
+ * snapshot, so a little more is kept than asked.
+ *
+ * The control log has no retention. Its records may go once a checkpoint replaces them.
+ *
+ * The leader delays a deletion for a follower that still needs the entries and makes progress.
+ * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
+ * the log has doubled, or when disks are full, so a slow follower cannot fill the other disks.
+ */
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+#include "dataplane/node/replication/replication.h"
+
+#define HELD_STEPS_MIN 2 /* a follower may always delay this many deletions */
+
+/** True if the log may still keep the entries before `start` for a follower. */
+static bool may_hold(const struct dp_core *core, const struct dp_group *group,
+		     const struct store_start *start)
+{
+	uint64_t segment_blocks = core->config.geometry.segment_blocks;
+	uint64_t held_blocks =
+		(start->segment - store_log_start(group->log).segment) * segment_blocks;
+	uint64_t kept_blocks = store_log_tail(group->log) - start->segment * segment_blocks;
+	uint64_t step_blocks = core->config.snapshot_blocks + segment_blocks;
+
+	if (store_log_condition(group->log) == QR_NO_SPACE || !dp_room_in_quorum(core, group))
+		return false;
+	return held_blocks <= kept_blocks || held_blocks <= HELD_STEPS_MIN * step_blocks;
+}
+
+/** True if the deletion waits for a follower that needs entries before `start`. */
+static bool is_held(const struct dp_core *core, struct dp_group *group,
+		    const struct store_start *start)
+{
+	bool needed = false;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		struct qr_follower follower =
+			qr_replica_follower(group->replica, core->peers[p].config.node);
+
+		if (follower.is_member && follower.match < start->before &&
+		    dp_replicate_advances(core, &group->links[p], &follower)) {
+			group->links[p].lags_retention = true;
+			needed = true;
+		}
+	}
+	return needed && may_hold(core, group, start);
+}
+
+static bool is_wanted(const struct dp_core *core, const struct dp_group *group,
+		      struct store_start *ret_start)
+{
+	struct store_retention far = {.keep_blocks = group->config.settings.retention_bytes /
+						     QR_BLOCK_BYTES,
+				      .before_offset = group->leader.needed_offset};
+	struct store_retention old = {.before_ns = dp_clock_age_limit(core, group)};
+	struct store_start start;
+	bool wanted = store_trim_wanted(group->log, &far, ret_start);
+
+	if (old.before_ns == 0 || !store_trim_wanted(group->log, &old, &start) ||
+	    (wanted && start.segment <= ret_start->segment))
+		return wanted;
+	*ret_start = start;
+	return true;
+}
+
+void dp_retain_tick(struct dp_core *core, struct dp_group *group)
+{
+	struct store_start start;
+
+	/* What earlier leaders said of it is known, and so is what became of the latest of ours. */
+	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
+	    group->partition->applied < group->status->term_start ||
+	    group->partition->applied < group->leader.trim_index ||
+	    !is_wanted(core, group, &start) || is_held(core, group, &start))
+		return;
+	if (dp_append_trim(core, group, &start) == QR_OK)
+		group->leader.trim_index = group->status->last;
+}

@@ -1,0 +1,104 @@
+/* Finding a core's groups and peers, and other questions that every part of the core asks. */
+#include "dataplane/node/lookup.h"
+
+#include "consensus/base/search.h"
+
+struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group)
+{
+	const struct dp_hosted *hosted = &core->hosted;
+	uint32_t at = QR_SEARCH(hosted->places, hosted->count, group, group);
+
+	if (at == hosted->count || hosted->places[at].group != group)
+		return NULL;
+	return &core->groups[hosted->places[at].position];
+}
+
+uint32_t dp_hosted_page(const struct dp_core *core, uint32_t first, uint32_t *ret_positions,
+			uint32_t max)
+{
+	const struct dp_hosted *hosted = &core->hosted;
+	uint32_t passed = hosted->closing == 0 ? first : 0;
+	uint32_t count = 0;
+
+	for (uint32_t at = passed; at < hosted->count && count < max; at++) {
+		uint32_t position = hosted->places[at].position;
+
+		if (dp_group_is_here(&core->groups[position]) && passed++ >= first)
+			ret_positions[count++] = position;
+	}
+	return count;
+}
+
+struct dp_group *dp_core_find_group(struct dp_core *core, qr_group group)
+{
+	struct dp_group *found = dp_hosted_find(core, group);
+
+	return found != NULL && dp_group_is_here(found) ? found : NULL;
+}
+
+struct dp_peer *dp_core_find_peer(struct dp_core *core, qr_node node)
+{
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (core->peers[p].config.node == node && node != 0)
+			return &core->peers[p];
+	}
+	return NULL;
+}
+
+uint32_t dp_core_place_count(const struct dp_core *core)
+{
+	return core->config.places;
+}
+
+uint32_t dp_core_places_taken(const struct dp_core *core)
+{
+	return core->group_count;
+}
+
+bool dp_core_is_vacant(const struct dp_core *core, uint32_t position)
+{
+	return position >= core->group_count || !dp_group_is_here(&core->groups[position]);
+}
+
+uint32_t dp_core_buffers(const struct dp_core *core, struct qr_span *spans, uint32_t max)
+{
+	uint32_t count = 0;
+
+	for (uint32_t r = 0; r < core->reader_count && count < max; r++)
+		spans[count++] = store_reader_buffer(core->readers[r].reader);
+	if (count < max) {
+		spans[count++] = (struct qr_span){core->snapshot_buffer.data,
+						  core->snapshot_buffer.size_bytes};
+	}
+	if (count < max) {
+		spans[count++] =
+			(struct qr_span){core->piece.buffer.data, core->piece.buffer.size_bytes};
+	}
+	return count;
+}
+
+struct dp_stats *dp_core_stats(struct dp_core *core)
+{
+	return &core->stats;
+}
+
+uint32_t dp_core_heard(const struct dp_core *core)
+{
+	return core->heard;
+}
+
+void dp_core_drop(struct dp_core *core, enum wire_drop drop)
+{
+	core->stats.drops[drop]++;
+}
+
+uint64_t dp_core_wall_clock(const struct dp_core *core)
+{
+	return core->wall_ns == 0 ? 0 : core->wall_ns + (core->now_ns - core->wall_at_ns);
+}
+
+bool dp_core_link_is_down(const struct dp_core *core, qr_node node)
+{
+	return node == 0 ||
+	       (core->published != NULL && qr_nodes_has(core->published->links_down, node));
+}

@@ -1,0 +1,338 @@
+/*
+ * Entries for peers whose disks have lost them, and snapshots for those that lack what the log does
+ * not have any more. Of entries: committed ones only, which are the same everywhere, from the log
+ * window or through a cold reader, which verifies them. Answers go out with what buffers a turn has
+ * left; a request that cannot be served is refused at once, so that the peer asks another one.
+ *
+ * Damage that is met here is not repaired on a peer's word of where an entry lies: this node's own
+ * reads find it.
+ *
+ * Nothing is remembered for long: a peer that needs more asks again, and its newer request takes
+ * the place of the older one.
+ */
+#include "dataplane/node/edge/send.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/repairs.h"
+
+#define LACKS_NS_MAX ((qr_ns)10000000000) /* who still lacks an entry asks again before */
+
+static void release_reader(struct dp_fetch *fetch)
+{
+	if (fetch->reader != NULL)
+		dp_reader_release(fetch->reader);
+	fetch->reader = NULL;
+}
+
+static void finish(struct dp_fetch *fetch)
+{
+	release_reader(fetch);
+	*fetch = (struct dp_fetch){0};
+}
+
+/** It lacks the entry as well, or it has read the same one, and what is in front of both. */
+static bool has_no_other(const struct dp_core *core, const struct dp_group *group,
+			 const struct dp_link *link, qr_index index)
+{
+	if (link->lacks < index || core->now_ns - link->lacks_ns >= LACKS_NS_MAX)
+		return false; /* it did not come so far, or does not wait any more */
+	return link->lacks == index ||
+	       store_log_has_chain(group->log, link->lacks - 1, link->chain);
+}
+
+/**
+ * A start has read an entry, and does not know whether it is the one that was committed there
+ * (dp_group_note_committed). When no other replica has another one, it is.
+ */
+static void consider_unsure(const struct dp_core *core, struct dp_group *group, qr_index index)
+{
+	qr_nodes others = group->config.replicas & ~qr_nodes_of(core->config.node);
+
+	if (!group->mends || index <= group->commit_hint ||
+	    index > store_log_durable(group->log).index ||
+	    index > store_log_slot(group->log)->settled.index)
+		return;
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (has_no_other(core, group, &group->links[p], index))
+			others &= ~qr_nodes_of(core->peers[p].config.node);
+	}
+	if (others == 0)
+		group->commit_hint = index;
+}
+
+void dp_fetch_request(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
+		      const struct wire_fetch *request)
+{
+	uint32_t position = dp_core_peer_position(core, peer);
+	struct dp_fetch *fetch = &core->fetches[position];
+
+	if (request->block != WIRE_FETCH_SNAPSHOT) {
+		/* It has come further than this one, and has by now what it did not have before. */
+		if (group->mends && group->links[position].lacks <= group->loss.lost_index &&
+		    request->index > group->loss.lost_index)
+			group->loss.lost_until_ns = core->now_ns;
+		group->links[position].lacks = request->index;
+		group->links[position].chain = request->chain;
+		group->links[position].lacks_ns = core->now_ns;
+		consider_unsure(core, group, request->index);
+	}
+	/* Asked again before the disk has answered: that goes on. */
+	if (fetch->group != group || fetch->index != request->index)
+		release_reader(fetch);
+	*fetch = (struct dp_fetch){
+		.group = group,
+		.index = request->index,
+		.block = request->block,
+		.offset = request->offset,
+		.left_bytes =
+			request->size_bytes < DP_FETCH_BYTES ? request->size_bytes : DP_FETCH_BYTES,
+		.reader = fetch->reader,
+		.is_elsewhere = fetch->group == group && fetch->index == request->index &&
+				fetch->is_elsewhere,
+	};
+}
+
+/** At the place that the peer named, so that no damage in front of it matters. */
+static void start_reader(struct dp_core *core, struct dp_fetch *fetch)
+{
+	const struct store_missing wanted = {
+		.before = {.index = fetch->index - 1, .block = fetch->block}};
+	struct dp_reader *reader = fetch->reader;
+	uint64_t tag = dp_reader_tag(core, reader);
+
+	if (fetch->is_elsewhere) {
+		store_reader_start_index(reader->reader, fetch->group->log, fetch->index, tag);
+	} else {
+		store_reader_start_at(reader->reader, fetch->group->log, &wanted, tag);
+	}
+}
+
+/** Have a reader stand at the entry. Errors: as find(). */
+static enum qr_error read_entry(struct dp_core *core, struct dp_fetch *fetch)
+{
+	enum qr_error error = QR_OK;
+
+	if (fetch->reader == NULL)
+		fetch->reader = dp_reader_acquire_at(core, fetch->group, fetch->index);
+	if (fetch->reader == NULL) {
+		fetch->reader = dp_reader_acquire(core, fetch->group);
+		if (fetch->reader == NULL)
+			return QR_AGAIN;
+		start_reader(core, fetch);
+	}
+	while (error == QR_OK &&
+	       (!fetch->reader->has_entry || fetch->reader->location.index < fetch->index))
+		error = dp_reader_peek(fetch->reader);
+	return error;
+}
+
+/** Errors: QR_AGAIN  the disk, or no reader is free; others: it cannot be given. */
+static enum qr_error find(struct dp_core *core, struct dp_fetch *fetch,
+			  struct store_location *ret_at, struct qr_span *ret_bytes)
+{
+	struct dp_group *group = fetch->group;
+	enum qr_error error;
+
+	if (fetch->index > dp_group_readable(group) ||
+	    fetch->index <= store_log_origin(group->log).index)
+		return QR_OUT_OF_RANGE;
+	/* The window of one that recovers holds what is being read. */
+	if (group->phase == DP_PHASE_RUNNING &&
+	    store_window_entry(group->log, fetch->index, ret_at, ret_bytes) == QR_OK)
+		return QR_OK;
+	error = read_entry(core, fetch);
+	if (error == QR_CORRUPT && !fetch->is_elsewhere && group->phase == DP_PHASE_RUNNING) {
+		fetch->is_elsewhere = true;
+		release_reader(fetch);
+		error = read_entry(core, fetch); /* now: nothing else would wake the core for it */
+	}
+	if (error != QR_OK)
+		return error;
+	QR_ASSERT(fetch->reader->location.index == fetch->index);
+	*ret_at = fetch->reader->location;
+	*ret_bytes = fetch->reader->bytes;
+	return QR_OK;
+}
+
+/* ---- snapshots ---- */
+
+void dp_fetch_create(struct dp_core *core, struct qr_arena *arena)
+{
+	uint8_t *data = qr_arena_take(arena, DP_FETCH_BYTES, QR_BLOCK_BYTES);
+
+	if (core != NULL)
+		core->piece.buffer = (struct store_snapshot_buffer){data, DP_FETCH_BYTES};
+}
+
+void dp_fetch_forget(struct dp_core *core, const struct dp_group *group)
+{
+	dp_digest_forget(core, &core->groups[group - core->groups]);
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (core->fetches[p].group == group)
+			finish(&core->fetches[p]);
+	}
+	if (core->piece.group == group)
+		core->piece.index = 0;
+}
+
+/** Whether the disk still reads into the buffer, for whomever. */
+static bool is_being_read(const struct dp_piece *piece)
+{
+	if (!piece->reading)
+		return false;
+	/* One that closes takes no completions: its place is free when nothing is in flight. */
+	return piece->group->phase == DP_PHASE_CLOSING ||
+	       (piece->group->phase != DP_PHASE_VACANT && store_give_is_busy(piece->group->log));
+}
+
+/** Have the piece read that begins with the block of `offset`, or see what became of that. */
+static enum qr_error read_piece(struct dp_core *core, const struct dp_fetch *fetch)
+{
+	struct dp_piece *piece = &core->piece;
+	uint32_t at_bytes = fetch->offset / QR_BLOCK_BYTES * QR_BLOCK_BYTES;
+	enum qr_error error;
+
+	if (is_being_read(piece))
+		return QR_AGAIN;
+	if (piece->reading) {
+		piece->reading = false;
+		if (piece->index == 0)
+			return QR_OK; /* its group was closed, or has another log */
+		error = store_give_end(piece->group->log, &piece->size_bytes, &piece->file_bytes);
+		if (error != QR_OK)
+			piece->index = 0;
+		return error == QR_OK || piece->group != fetch->group ? QR_OK : error;
+	}
+	if (store_give_is_busy(fetch->group->log))
+		return QR_AGAIN;
+	error = store_give_begin(fetch->group->log, fetch->index, at_bytes, piece->buffer);
+	if (error != QR_OK)
+		return error;
+	piece->group = fetch->group;
+	piece->index = fetch->index;
+	piece->at_bytes = at_bytes;
+	piece->reading = true;
+	return QR_AGAIN;
+}
+
+static bool piece_holds(const struct dp_piece *piece, const struct dp_fetch *fetch)
+{
+	return !piece->reading && piece->group == fetch->group && piece->index == fetch->index &&
+	       fetch->offset >= piece->at_bytes &&
+	       fetch->offset - piece->at_bytes < piece->size_bytes;
+}
+
+/** Errors: QR_AGAIN  the disk; others: it cannot be given. */
+static enum qr_error find_piece(struct dp_core *core, const struct dp_fetch *fetch,
+				struct wire_fetched *fetched)
+{
+	const struct dp_piece *piece = &core->piece;
+	uint32_t skip_bytes;
+	uint32_t left_bytes;
+
+	fetched->block = WIRE_FETCH_SNAPSHOT; /* also of a refusal: it says what was refused */
+	if (fetch->group->phase != DP_PHASE_RUNNING)
+		return QR_BUSY;
+	while (!piece_holds(piece, fetch)) {
+		enum qr_error error = read_piece(core, fetch);
+
+		if (error != QR_OK)
+			return error;
+	}
+	skip_bytes = fetch->offset - piece->at_bytes;
+	left_bytes = piece->size_bytes - skip_bytes;
+	fetched->entry_bytes = piece->file_bytes;
+	fetched->offset = fetch->offset;
+	fetched->bulk =
+		(struct qr_span){piece->buffer.data + skip_bytes,
+				 left_bytes < fetch->left_bytes ? left_bytes : fetch->left_bytes};
+	return QR_OK;
+}
+
+/* ---- answers ---- */
+
+static enum qr_error find_part(struct dp_core *core, struct dp_fetch *fetch,
+			       struct wire_fetched *fetched)
+{
+	struct store_location at;
+	struct qr_span bytes;
+	enum qr_error error = find(core, fetch, &at, &bytes);
+	uint32_t left_bytes;
+
+	if (error == QR_OK && fetch->offset >= at.bytes)
+		error = QR_OUT_OF_RANGE;
+	if (error == QR_OUT_OF_RANGE && fetch->index <= fetch->group->status->floor)
+		fetched->block = fetch->group->status->floor;
+	if (error != QR_OK)
+		return error;
+	left_bytes = at.bytes - fetch->offset;
+	fetched->block = at.block;
+	fetched->entry_bytes = at.bytes;
+	fetched->offset = fetch->offset;
+	fetched->bulk =
+		(struct qr_span){bytes.data + fetch->offset,
+				 left_bytes < fetch->left_bytes ? left_bytes : fetch->left_bytes};
+	return QR_OK;
+}
+
+/** One datagram. Errors: QR_BUSY  no buffer is left. */
+static enum qr_error answer(struct dp_core *core, const struct dp_peer *peer,
+			    const struct dp_fetch *fetch, struct wire_fetched *fetched)
+{
+	struct qr_writer writer;
+	struct dp_tx *tx = dp_core_tx_begin_to(core, peer, &writer);
+	size_t room;
+
+	if (tx == NULL)
+		return QR_BUSY;
+	room = qr_writer_left(&writer) - WIRE_MESSAGE_HEADER_BYTES - WIRE_FETCHED_BYTES;
+	if (fetched->bulk.size_bytes > room)
+		fetched->bulk.size_bytes = room;
+	wire_put_fetched(&writer, fetch->group->config.group, fetched);
+	qr_write_bytes(&writer, fetched->bulk.data, fetched->bulk.size_bytes);
+	dp_core_tx_finish(core, tx, &writer);
+	return QR_OK;
+}
+
+/** Errors: QR_AGAIN  waiting; QR_BUSY  no buffer is left; QR_NOT_FOUND  it is over. */
+static enum qr_error serve(struct dp_core *core, const struct dp_peer *peer, struct dp_fetch *fetch)
+{
+	struct wire_fetched fetched = {.index = fetch->index};
+	enum qr_error error = fetch->block == WIRE_FETCH_SNAPSHOT
+				      ? find_piece(core, fetch, &fetched)
+				      : find_part(core, fetch, &fetched);
+
+	if (error == QR_AGAIN)
+		return QR_AGAIN;
+	fetched.status = error;
+	if (answer(core, peer, fetch, &fetched) != QR_OK)
+		return QR_BUSY;
+	fetch->offset += (uint32_t)fetched.bulk.size_bytes;
+	fetch->left_bytes -= (uint32_t)fetched.bulk.size_bytes;
+	return error != QR_OK || fetch->left_bytes == 0 || fetch->offset == fetched.entry_bytes
+		       ? QR_NOT_FOUND
+		       : QR_OK;
+}
+
+void dp_fetch_forget_peer(struct dp_core *core, uint32_t peer)
+{
+	if (core->fetches[peer].group != NULL)
+		finish(&core->fetches[peer]);
+}
+
+void dp_fetch_pump(struct dp_core *core)
+{
+	core->fetching = false;
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		struct dp_fetch *fetch = &core->fetches[p];
+		enum qr_error error = QR_OK;
+
+		if (fetch->group != NULL && dp_core_link_is_down(core, core->peers[p].config.node))
+			finish(fetch);
+		while (fetch->group != NULL && error == QR_OK) {
+			error = serve(core, &core->peers[p], fetch);
+			if (error == QR_NOT_FOUND)
+				finish(fetch);
+		}
+		core->fetching = core->fetching || fetch->group != NULL;
+	}
+}

@@ -1,0 +1,81 @@
+/*
+ * What a group shows of the directory that it is in. Consensus decides whether a replica that began
+ * with nothing is new (consensus/raft/found.c); here that is told to whoever keeps the directory.
+ *
+ * The only replica of a log has nobody to ask. It does not begin before the others have shown what
+ * became of the directory. Nor does one that this node founded alone, for nodes on standby have
+ * nothing either; but it begins before the other, since they may have become members.
+ */
+#include "dataplane/node/repair/founding.h"
+
+#include "dataplane/node/repair/repairs.h"
+
+static qr_nodes founders(const struct dp_group *group)
+{
+	const struct qr_configuration *first = &group->config.configuration;
+
+	return qr_configuration_members(first) == 0 ? group->config.replicas : first->voters;
+}
+
+static bool is_founder(const struct dp_core *core, const struct dp_group *group)
+{
+	return qr_nodes_has(founders(group), core->config.node) &&
+	       qr_nodes_count(founders(group)) > 1;
+}
+
+bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_nodes nodes = core->doubt == DP_DOUBT_FOUNDER ? founders(group) : group->config.replicas;
+
+	return core->doubt != DP_DOUBT_NONE && core->peer_count != 0 && group->doubted &&
+	       nodes == qr_nodes_of(core->config.node);
+}
+
+void dp_founding_turn(struct dp_core *core)
+{
+	enum dp_doubt doubt = core->published != NULL ? core->published->doubt : DP_DOUBT_NONE;
+
+	if (doubt == core->doubt)
+		return;
+	core->doubt = doubt;
+	for (uint32_t g = 0; g < core->group_count; g++) {
+		struct dp_group *group = &core->groups[g];
+
+		if (group->phase == DP_PHASE_NEW && dp_founding_waits(core, group)) {
+			group->phase = DP_PHASE_DOUBTED;
+			core->recovering--;
+		} else if (group->phase == DP_PHASE_DOUBTED && !dp_founding_waits(core, group)) {
+			group->phase = DP_PHASE_NEW;
+			core->recovering++;
+			dp_group_touch(group);
+		}
+	}
+}
+
+enum qr_error dp_core_group_founding(const struct dp_core *core, uint32_t position,
+				     struct dp_founding *ret_founding)
+{
+	const struct dp_group *group;
+	struct qr_origin origin;
+
+	if (dp_core_is_vacant(core, position))
+		return QR_NOT_FOUND;
+	group = &core->groups[position];
+	*ret_founding = (struct dp_founding){.proof = DP_PROOF_OPEN};
+	if (group->phase == DP_PHASE_LOST)
+		ret_founding->proof = DP_PROOF_LOST;
+	if (group->phase == DP_PHASE_DOUBTED)
+		ret_founding->proof = DP_PROOF_ALONE;
+	if (group->phase != DP_PHASE_RUNNING)
+		return QR_OK;
+	origin = qr_replica_origin(group->replica);
+	ret_founding->awaits = origin.awaits;
+	if (origin.has_lost) {
+		ret_founding->proof = DP_PROOF_LOST;
+	} else if (origin.is_new) {
+		ret_founding->proof = DP_PROOF_NEW;
+	} else if (!origin.is_founding || !is_founder(core, group)) {
+		ret_founding->proof = DP_PROOF_NONE;
+	}
+	return QR_OK;
+}

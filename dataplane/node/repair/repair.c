@@ -1,0 +1,237 @@
+/*
+ * Entries that this node's disk has lost come back from a peer, while the group goes on.
+ *
+ * Whoever reads from the disk and does not get an entry says so here: a client's read, a stream to
+ * a follower, an answer to a peer, and the scrub (scrub.c). One entry of a core is repaired at a
+ * time: its bytes are asked of one member after the other, verified as if they had been read, and
+ * written to their place. Readers that need it wait meanwhile; if nobody has it, they are told so,
+ * and it is tried again later.
+ *
+ * Only committed entries are asked for, and peers give nothing else: they are the same everywhere.
+ * A group that misses one at its start, which was durable here, asks for it in the same way, and
+ * gives others what it has verified so far and knows to be committed.
+ *
+ * Consensus knows nothing of it. A crash at any line leaves the damage as it was, or the entry
+ * torn, and it is found again.
+ */
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/repairs.h"
+
+#define ASKS_MAX 4		 /* of one peer, without an answer */
+#define LATER_NS_MAX 1000000000u /* nobody has it: the longest time until it is tried again */
+
+static size_t entry_bytes_max(const struct dp_core_config *config)
+{
+	size_t bytes = (size_t)config->entry_max_bytes + config->record_max_bytes + 8192;
+	size_t most = (size_t)config->geometry.stride_blocks * QR_BLOCK_BYTES;
+
+	bytes = (bytes + QR_BLOCK_BYTES - 1) / QR_BLOCK_BYTES * QR_BLOCK_BYTES;
+	return bytes < most ? bytes : most;
+}
+
+void dp_repair_create(struct dp_core *core, struct qr_arena *arena,
+		      const struct dp_core_config *config)
+{
+	uint8_t *bytes = qr_arena_take(arena, entry_bytes_max(config), QR_BLOCK_BYTES);
+
+	if (core == NULL)
+		return;
+	core->repair.bytes = bytes;
+	core->repair.bytes_max = (uint32_t)entry_bytes_max(config);
+	core->scrub.at_ns = core->now_ns;
+}
+
+/* ---- asking ---- */
+
+static void end(struct dp_repair *repair)
+{
+	repair->group = NULL;
+}
+
+static void give_up(struct dp_core *core)
+{
+	struct dp_repair *repair = &core->repair;
+	struct dp_group *group = repair->group;
+	qr_index index = repair->missing.before.index + 1;
+
+	group->loss.unfit = repair->unfit;
+	group->loss.lost_unheard = repair->unheard;
+	if (group->loss.lost_index != index) {
+		group->loss.lost_index = index;
+		core->stats.lost_entries++;
+		group->loss.lost_for_ns = DP_PATIENCE_TIMES * core->config.retransmit_min_ns;
+	} else if (group->loss.lost_for_ns < LATER_NS_MAX) {
+		group->loss.lost_for_ns *= 2; /* others start at the same time, and get further */
+	}
+	group->loss.lost_until_ns = core->now_ns + group->loss.lost_for_ns;
+	end(repair);
+}
+
+/** Who may have it for certain. */
+static qr_nodes members_of(const struct dp_group *group)
+{
+	return qr_configuration_members(&group->partition->membership.configuration);
+}
+
+/** The asked peer did not say whether it has the entry: of who is no member, nobody expects it. */
+static void note_unheard(struct dp_repair *repair)
+{
+	if (qr_nodes_has(members_of(repair->group), repair->pull.peer))
+		repair->unheard = true;
+}
+
+static qr_nodes heard_lately(const struct dp_core *core)
+{
+	qr_nodes heard = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (core->now_ns - core->peers[p].heard_ns < core->config.election_timeout_ns)
+			heard |= qr_nodes_of(core->peers[p].config.node);
+	}
+	return heard;
+}
+
+/**
+ * The next replica to ask; 0: all were asked. The leader comes first, then the members. Silent
+ * nodes come last among those, because each one costs several timeouts.
+ */
+static qr_node next_peer(const struct dp_core *core, const struct dp_repair *repair)
+{
+	qr_node leader = repair->group->status->leader;
+	qr_nodes left =
+		repair->group->config.replicas & ~repair->asked & ~qr_nodes_of(core->config.node);
+
+	if (leader != 0 && qr_nodes_has(left, leader))
+		return leader;
+	if ((left & members_of(repair->group)) != 0)
+		left &= members_of(repair->group);
+	if ((left & heard_lately(core)) != 0)
+		left &= heard_lately(core);
+	return left == 0 ? 0 : qr_nodes_take(&left);
+}
+
+static void ask_another(struct dp_core *core)
+{
+	struct dp_repair *repair = &core->repair;
+
+	dp_pull_begin(core, &repair->pull, next_peer(core, repair));
+	if (repair->pull.peer == 0) {
+		give_up(core);
+	} else {
+		repair->asked |= qr_nodes_of(repair->pull.peer);
+	}
+}
+
+static bool can_repair(const struct dp_group *group)
+{
+	return group->mends || (group->phase == DP_PHASE_RUNNING && !group->status->failed);
+}
+
+static void pump_repair(struct dp_core *core)
+{
+	struct dp_repair *repair = &core->repair;
+	const struct wire_fetch fetch = {
+		.index = repair->missing.before.index + 1,
+		.block = repair->missing.before.block,
+		.chain = repair->missing.linked ? repair->missing.before.chain : 0,
+	};
+
+	if (repair->group == NULL)
+		return;
+	if (!can_repair(repair->group)) {
+		if (!store_repair_is_busy(repair->group->log))
+			end(repair);
+		return;
+	}
+	if (repair->writing) {
+		if (!store_repair_is_busy(repair->group->log)) {
+			core->stats.repaired_entries++;
+			dp_reader_forget(core, repair->group);
+			end(repair);
+		}
+		return;
+	}
+	while (repair->group != NULL && core->now_ns >= repair->pull.at_ns) {
+		if (repair->pull.peer == 0 || repair->pull.asks == ASKS_MAX) {
+			note_unheard(repair);
+			ask_another(core);
+		} else if (!dp_pull_ask(core, &repair->pull, repair->group, fetch)) {
+			return;
+		}
+	}
+}
+
+/* ---- answers ---- */
+
+/** The entry is whole, as far as can be told: written if it is the one. */
+static void take_entry(struct dp_core *core)
+{
+	struct dp_repair *repair = &core->repair;
+	qr_term term =
+		dp_partition_term(repair->group->partition, repair->missing.before.index + 1);
+	uint32_t size_bytes = repair->pull.size_bytes;
+	struct store_entry entry;
+	enum qr_error error = size_bytes < STORE_ENTRY_HEADER_BYTES
+				      ? QR_MALFORMED
+				      : store_entry_decode(repair->bytes, &entry);
+	bool is_sound = error == QR_OK;
+
+	if (error == QR_OK && term != 0 && entry.term != term)
+		error = QR_STALE;
+	if (error == QR_OK) {
+		error = store_repair_write(repair->group->log, &repair->missing, repair->pull.block,
+					   repair->bytes, size_bytes);
+	}
+	repair->writing = error == QR_OK;
+	if (error != QR_OK && is_sound && repair->group->mends &&
+	    store_recover_refute(repair->group->log, &entry)) {
+		end(repair); /* its place is looked at again */
+	} else if (error != QR_OK) {
+		dp_core_drop(core, WIRE_DROP_STALE);
+		repair->unfit = true;
+		ask_another(core);
+	}
+}
+
+void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
+		       const struct wire_fetched *fetched)
+{
+	struct dp_repair *repair = &core->repair;
+	enum qr_error error = fetched->status;
+
+	if (repair->group != group || repair->writing || repair->pull.peer != peer->config.node ||
+	    fetched->index != repair->missing.before.index + 1)
+		return; /* late */
+	if (error == QR_OUT_OF_RANGE && fetched->block >= fetched->index)
+		dp_install_instead(core, group, peer->config.node, fetched->block);
+	if (error == QR_OK) {
+		error = dp_pull_take(core, &repair->pull, fetched, repair->bytes,
+				     repair->bytes_max);
+	}
+	if (error == QR_OK) {
+		take_entry(core);
+	} else if (error != QR_AGAIN) {
+		/* It does not know yet that the entry is committed. */
+		if (error == QR_OUT_OF_RANGE)
+			note_unheard(repair);
+		ask_another(core);
+	}
+}
+
+void dp_repair_pump(struct dp_core *core)
+{
+	if (core->repair.group != NULL)
+		dp_group_touch(core->repair.group); /* it writes on its own account */
+	pump_repair(core);
+	dp_scrub_pump(core);
+}
+
+qr_ns dp_repair_deadline(const struct dp_core *core)
+{
+	const struct dp_repair *repair = &core->repair;
+	qr_ns deadline_ns = dp_scrub_deadline(core);
+
+	if (repair->group != NULL && !repair->writing && repair->pull.at_ns < deadline_ns)
+		deadline_ns = repair->pull.at_ns;
+	return deadline_ns;
+}

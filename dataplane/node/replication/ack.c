@@ -1,0 +1,88 @@
+/* A follower's acknowledgements: what it has received, what it lacks, and the leader's credit. */
+#include "dataplane/node/replication/replication.h"
+
+void dp_follow_reset(struct dp_group *group)
+{
+	group->follower.stream_term = group->status->term;
+	dp_assembly_reset(group->assembly, group->status->term, store_log_last(group->log) + 1);
+}
+
+void dp_ack_probed(struct dp_group *group, qr_node from)
+{
+	if (group->status->leader != from)
+		return;
+	group->follower.stream_from = from;
+	group->follower.ack_due = true;
+	group->follower.ack_now = true;
+}
+
+/**
+ * The block up to which the leader may send: what the window has room for, and no more at once than
+ * rings and sockets hold. That is at least two of the largest entries, so that one always fits
+ * behind the gap at the end of a stride. The leader's timer sends a piece of any larger entry.
+ */
+static qr_block credit_of(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_block blocks = qr_blocks_for(core->config.inflight_bytes);
+	qr_block limit = store_place_limit(group->log);
+	qr_block credit;
+
+	if (blocks < 2 * (qr_block)group->follower.largest_entry_blocks)
+		blocks = 2 * (qr_block)group->follower.largest_entry_blocks;
+	credit = store_log_tail(group->log) + blocks;
+	return credit < limit ? credit : limit;
+}
+
+/** Of what the leader may send by now it knows less than half: it may wait for that. */
+static bool credit_grew(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_block tail = store_log_tail(group->log);
+	qr_block credit = credit_of(core, group);
+
+	return credit > tail && group->follower.acked_credit < tail + (credit - tail) / 2;
+}
+
+void dp_ack_ask(struct dp_group *group)
+{
+	if (group->phase != DP_PHASE_RUNNING || group->status->role == QR_ROLE_LEADER ||
+	    group->follower.stream_from == 0)
+		return; /* no ACK would leave, and it would be due for ever */
+	dp_group_touch(group);
+	group->follower.ack_due = true;
+	group->follower.ack_now = true;
+	group->follower.asks = true;
+}
+
+bool dp_ack_is_due(const struct dp_core *core, const struct dp_group *group)
+{
+	if (group->phase != DP_PHASE_RUNNING || group->status->role == QR_ROLE_LEADER)
+		return false;
+	if (!group->follower.ack_due)
+		return credit_grew(core, group);
+	return group->follower.ack_now || core->now_ns >= group->follower.ack_at_ns ||
+	       store_log_durable(group->log).index != group->follower.acked_index;
+}
+
+void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *writer)
+{
+	struct wire_ack ack = {
+		.term = group->status->term,
+		.received = group->status->matched,
+		.credit = credit_of(core, group),
+		.echo_ns = group->follower.echo_ns,
+	};
+
+	/* What the log holds beyond the match may yet turn out to be another leader's. */
+	if (group->follower.stream_term == group->status->term &&
+	    group->status->matched == group->status->last)
+		dp_assembly_report(group->assembly, &ack);
+	if (group->follower.asks && ack.missing_count == 0)
+		ack.missing[ack.missing_count++] = (struct wire_missing){ack.received + 1, 0, 0};
+	group->follower.asks = false;
+	wire_put_ack(writer, group->config.group, &ack);
+	group->follower.acked_index = store_log_durable(group->log).index;
+	group->follower.acked_credit = ack.credit;
+	group->follower.ack_due = false;
+	group->follower.ack_now = false;
+	group->follower.echo_ns = 0;
+}

@@ -1,0 +1,252 @@
+/*
+ * A follower's side of replication: fragments become entries.
+ *
+ * A fragment is self-contained, so each is judged alone:
+ *   1. its term against ours: an older leader is told, a newer one is followed (by stepping
+ *      consensus with an empty APPEND made of the fragment's own header);
+ *   2. an entry that we have: consensus learns that it matches; one that conflicts: consensus cuts
+ *      the suffix, before any byte of the replacement is placed;
+ *   3. else its bytes go to their final position in the log window, if that is within the limit.
+ * When the next entry is whole and validates, it is accepted and given to consensus.
+ *
+ * Invariant: the assembly's next entry is the log's last + 1, in the term of consensus. So what is
+ * placed never touches an accepted entry, and what an older leader sent is forgotten with its term.
+ */
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/replication/replication.h"
+
+#define ACK_DELAY_DIVISOR 4 /* of the retransmission floor: an ACK alone may wait that long */
+
+/* ---- stepping consensus ---- */
+
+/** What the fragment's header says of the log before its entry, without the entry. */
+static void step_header(struct dp_core *core, struct dp_group *group, qr_node from,
+			const struct wire_fragment *fragment)
+{
+	struct qr_message message = {
+		.kind = QR_MESSAGE_APPEND,
+		.from = from,
+		.to = core->config.node,
+		.term = fragment->term,
+		.index = fragment->index - 1,
+		.log_term = fragment->prev_term,
+		.last = fragment->index - 1,
+		.next_term = fragment->entry_term,
+		.commit = fragment->commit,
+	};
+	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &message};
+
+	dp_group_step(core, group, &event);
+}
+
+static void step_entry(struct dp_core *core, struct dp_group *group,
+		       const struct wire_fragment *fragment, qr_term prev_term,
+		       const struct qr_entry *entry)
+{
+	struct qr_message message = {
+		.kind = QR_MESSAGE_APPEND,
+		.from = group->follower.stream_from,
+		.to = core->config.node,
+		.term = fragment->term,
+		.index = entry->index - 1,
+		.log_term = prev_term,
+		.last = entry->index,
+		.next_term = entry->term,
+		.entries = entry,
+		.commit = fragment->commit,
+	};
+	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &message};
+
+	dp_group_step(core, group, &event);
+}
+
+/* ---- entries that are whole ---- */
+
+/** What a peer sent contradicts itself: forget it. */
+static void refuse_entry(struct dp_core *core, struct dp_group *group)
+{
+	dp_core_drop(core, WIRE_DROP_MALFORMED);
+	dp_follow_reset(group);
+}
+
+/** The same of an entry that is in the log's index already, and in the sessions in part. */
+static void take_back_entry(struct dp_core *core, struct dp_group *group)
+{
+	store_truncate(group->log, group->status->last, group->status->generation);
+	dp_partition_truncate(group->partition, group->status->last);
+	refuse_entry(core, group);
+}
+
+/**
+ * The entry is in the log's index: consensus takes it, or it goes again. Its checksums and its
+ * place hold, and that is all they say: what it does to the sessions is judged here.
+ */
+static bool take_entry(struct dp_core *core, struct dp_group *group,
+		       const struct wire_fragment *fragment, qr_term prev_term,
+		       const struct store_entry *entry)
+{
+	struct qr_entry light = {.index = entry->index, .term = entry->term, .kind = entry->kind};
+	struct dp_times *times = &group->times[entry->index % DP_TIMES];
+	struct wire_fragment heard = *fragment;
+
+	if (dp_partition_append(group->partition, entry, dp_group_payload(group, entry->index)) !=
+	    QR_OK)
+		return false;
+	if (entry->kind == QR_ENTRY_CONFIGURATION)
+		light.configuration = &group->partition->membership.configuration;
+	times->opened_ns = times->closed_ns = core->now_ns;
+	dp_assembly_pop(group->assembly);
+	/* What the entry's own leader knew is true for ever, and the sessions rely on it. */
+	if (heard.commit < entry->commit)
+		heard.commit = entry->commit;
+	step_entry(core, group, &heard, prev_term, &light);
+	QR_ASSERT(group->status->last >= entry->index);
+	return true;
+}
+
+/**
+ * Whether the next entry is a successor of what we have, whose last entry has this term. A leader
+ * says 0 when it has forgotten that of the entry before (QR_TERM_RUNS_MAX): then only what is
+ * known to be the leader's log is continued.
+ */
+static bool is_successor(const struct dp_group *group, const struct dp_assembled *head,
+			 qr_term prev_term)
+{
+	return head->prev_term == prev_term ||
+	       (head->prev_term == 0 && group->status->matched == group->status->last);
+}
+
+static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
+				 const struct wire_fragment *fragment)
+{
+	struct dp_assembled head;
+
+	while (dp_assembly_head(group->assembly, &head) == QR_OK) {
+		qr_term prev_term = dp_partition_term(group->partition, group->status->last);
+		struct store_entry entry;
+		enum qr_error error;
+
+		QR_ASSERT(head.index == group->status->last + 1);
+		if (!is_successor(group, &head, prev_term)) {
+			/* Not a successor of what we have: the leader looks for the match again. */
+			step_header(core, group, group->follower.stream_from, fragment);
+			dp_follow_reset(group);
+			return;
+		}
+		if (head.entry_term < prev_term || head.entry_term > group->status->term) {
+			refuse_entry(core, group); /* no log has that */
+			return;
+		}
+		error = store_accept(group->log, head.block, head.entry_bytes, &entry);
+		if (error == QR_BUSY)
+			return;
+		if (error != QR_OK) {
+			dp_core_drop(core,
+				     error == QR_NO_SPACE ? WIRE_DROP_NO_ROOM : WIRE_DROP_CHECKSUM);
+			dp_assembly_spoil(group->assembly);
+			return;
+		}
+		QR_ASSERT(entry.index == head.index);
+		/* Else the fragments spoke of another entry, or no leader writes such a one. */
+		if (entry.term != head.entry_term ||
+		    !take_entry(core, group, fragment, prev_term, &entry)) {
+			take_back_entry(core, group);
+			return;
+		}
+	}
+}
+
+/* ---- a fragment ---- */
+
+/** Whether the fragment is of the leader that we follow, after consensus has heard of it. */
+static bool follow_sender(struct dp_core *core, struct dp_group *group, qr_node from,
+			  const struct wire_fragment *fragment)
+{
+	if (fragment->term != group->status->term || group->status->leader != from)
+		step_header(core, group, from, fragment);
+	if (fragment->term != group->status->term || group->status->leader != from)
+		return false;
+	group->follower.stream_from = from;
+	if (group->follower.stream_term != group->status->term)
+		dp_follow_reset(group);
+	return true;
+}
+
+static bool has_entry(struct dp_core *core, struct dp_group *group,
+		      const struct wire_fragment *fragment)
+{
+	struct qr_entry known = {
+		.index = fragment->index, .term = fragment->entry_term, .kind = QR_ENTRY_DATA};
+
+	if (fragment->index > group->status->last)
+		return false;
+	if (dp_partition_term(group->partition, fragment->index) != fragment->entry_term) {
+		step_header(core, group, group->follower.stream_from, fragment);
+		return fragment->index <= group->status->last;
+	}
+	if (fragment->index > group->status->matched)
+		step_entry(core, group, fragment, fragment->prev_term, &known);
+	return true;
+}
+
+static void place(struct dp_core *core, struct dp_group *group,
+		  const struct wire_fragment *fragment)
+{
+	uint32_t blocks = qr_blocks_for(fragment->entry_bytes);
+	qr_block end = fragment->block + blocks;
+	enum qr_error error;
+
+	if (blocks > group->follower.largest_entry_blocks &&
+	    blocks <= core->config.geometry.stride_blocks)
+		group->follower.largest_entry_blocks = blocks;
+	store_place_ask(group->log, end);
+	if (end > store_log_limit_overdrawn(group->log)) {
+		dp_core_drop(core, WIRE_DROP_NO_ROOM);
+		return;
+	}
+	if (!dp_window_claim(core, group, end)) {
+		dp_core_drop(core, WIRE_DROP_NO_ROOM);
+		return;
+	}
+	error = dp_assembly_add(group->assembly, fragment);
+	if (error == QR_OK) {
+		error = store_place(group->log, fragment->block, fragment->offset, fragment->bulk);
+		if (error != QR_OK) /* contradicts the layout: forget it all, it comes again */
+			dp_follow_reset(group);
+	}
+	if (error == QR_BUSY) {
+		dp_core_drop(core, WIRE_DROP_NO_ROOM);
+	} else if (error != QR_OK && error != QR_STALE) {
+		dp_core_drop(core, WIRE_DROP_MALFORMED);
+	}
+}
+
+void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_peer *peer,
+			const struct wire_fragment *fragment)
+{
+	if (group->status->failed)
+		return; /* the store is poisoned: consensus takes nothing either */
+	dp_rest_wake(core, group);
+	if (fragment->index == 0 || fragment->term < group->status->term) {
+		dp_core_drop(core, WIRE_DROP_STALE);
+		if (fragment->index != 0)
+			step_header(core, group, peer->config.node, fragment);
+		return;
+	}
+	if (!follow_sender(core, group, peer->config.node, fragment)) {
+		dp_core_drop(core, WIRE_DROP_STALE);
+		return;
+	}
+	if (!group->follower.ack_due) {
+		group->follower.ack_at_ns =
+			core->now_ns + core->config.retransmit_min_ns / ACK_DELAY_DIVISOR;
+	}
+	group->follower.ack_due = true;
+	group->follower.echo_ns = fragment->sent_ns;
+	if (!has_entry(core, group, fragment)) {
+		place(core, group, fragment);
+		accept_whole_entries(core, group, fragment);
+	}
+	group->follower.ack_now = group->follower.ack_now || dp_assembly_has_hole(group->assembly);
+	dp_group_touch(group);
+}

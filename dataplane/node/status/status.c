@@ -1,0 +1,406 @@
+/*
+ * What a core knows of itself: answers to STATUS and DESCRIBE, and telemetry.
+ */
+#include "dataplane/node/status/status.h"
+
+#include "dataplane/node/edge/send.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/repair/founding.h"
+#include "dataplane/node/replication/replication.h"
+
+#define SILENCE_NS 1000000000u /* a member that says nothing for so long does not follow */
+
+/** Log space from where the log begins; its tail may still be in front of that segment. */
+static uint64_t log_bytes(const struct dp_core *core, const struct dp_group *group)
+{
+	qr_block first = store_log_start(group->log).segment * core->config.geometry.segment_blocks;
+	qr_block tail = store_log_tail(group->log);
+
+	return tail > first ? (tail - first) * QR_BLOCK_BYTES : 0;
+}
+
+/**
+ * Log space behind `match`, which a follower lacks. Where the index knows the newest entries only,
+ * the follower's credit tells, a window above what it has.
+ */
+static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *group,
+			  const struct dp_link *link, qr_index match)
+{
+	uint64_t whole_bytes = log_bytes(core, group);
+	uint64_t window_blocks = core->config.window_blocks;
+	qr_block tail = store_log_tail(group->log);
+	qr_block at;
+
+	if (match >= group->status->last)
+		return 0;
+	if (match == 0 && link->credit == 0)
+		return WIRE_LAG_UNKNOWN; /* it has not answered since this node leads */
+	if (store_log_block_after(group->log, match, &at) != QR_OK)
+		at = link->credit > window_blocks ? link->credit - window_blocks : 0;
+	if (at >= tail)
+		return 0;
+	return (tail - at) * QR_BLOCK_BYTES < whole_bytes ? (tail - at) * QR_BLOCK_BYTES
+							  : whole_bytes;
+}
+
+static void describe_peers(const struct dp_core *core, const struct dp_group *group,
+			   struct wire_status_group *status)
+{
+	for (uint32_t p = 0; p < core->peer_count && status->peer_count < WIRE_STATUS_PEERS; p++) {
+		const struct dp_peer *peer = &core->peers[p];
+		struct wire_status_peer *out = &status->peers[status->peer_count];
+		struct qr_follower follower =
+			qr_replica_follower(group->replica, peer->config.node);
+
+		if (!qr_nodes_has(group->config.replicas, peer->config.node))
+			continue;
+		*out = (struct wire_status_peer){
+			.node = peer->config.node,
+			.match = follower.match,
+			.connected =
+				peer->heard_ns != 0 && core->now_ns - peer->heard_ns <
+							       2 * core->config.election_timeout_ns,
+		};
+		if (follower.is_member)
+			out->lag_bytes = lag_bytes(core, group, &group->links[p], follower.match);
+		if (out->lag_bytes == WIRE_LAG_UNKNOWN)
+			out->lag_bytes = log_bytes(core, group); /* at most */
+		status->peer_count++;
+	}
+}
+
+uint64_t dp_core_dropped_segments(const struct dp_core *core)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t g = 0; g < core->group_count; g++)
+		sum += store_log_counters(core->groups[g].log).dropped;
+	return sum;
+}
+
+enum qr_error dp_core_group_use(const struct dp_core *core, uint32_t position,
+				struct dp_group_use *ret_use)
+{
+	const struct dp_group *group;
+	uint64_t free_blocks;
+
+	if (dp_core_is_vacant(core, position))
+		return QR_NOT_FOUND;
+	group = &core->groups[position];
+	*ret_use = (struct dp_group_use){.group = group->config.group};
+	if (group->phase != DP_PHASE_RUNNING)
+		return QR_OK;
+	ret_use->window_bytes = (uint64_t)core->config.window_blocks * QR_BLOCK_BYTES;
+	ret_use->used_bytes = ret_use->window_bytes;
+	if (store_log_window_limit(group->log) > store_log_tail(group->log)) {
+		free_blocks = store_log_window_limit(group->log) - store_log_tail(group->log);
+		ret_use->used_bytes -= free_blocks * QR_BLOCK_BYTES < ret_use->window_bytes
+					       ? free_blocks * QR_BLOCK_BYTES
+					       : ret_use->window_bytes;
+	}
+	ret_use->ready_segments = store_log_ready_segments(group->log);
+	return QR_OK;
+}
+
+enum qr_error dp_core_describe_group(const struct dp_core *core, uint32_t position,
+				     struct wire_status_group *ret_status)
+{
+	const struct dp_group *group;
+
+	if (dp_core_is_vacant(core, position))
+		return QR_NOT_FOUND;
+	group = &core->groups[position];
+	*ret_status = (struct wire_status_group){
+		.group = group->config.group,
+		.durability = (uint8_t)group->config.settings.durability,
+		.condition = (uint8_t)dp_group_condition(group),
+	};
+	if (group->phase == DP_PHASE_LOST)
+		ret_status->role = WIRE_ROLE_NON_VOTER;
+	if (group->phase != DP_PHASE_RUNNING)
+		return QR_OK;
+	ret_status->role =
+		group->status->amnesia ? WIRE_ROLE_NON_VOTER : (uint8_t)group->status->role;
+	ret_status->leader = group->status->leader;
+	ret_status->term = group->status->term;
+	ret_status->last = group->status->last;
+	ret_status->durable = group->status->durable;
+	ret_status->commit = group->status->commit;
+	ret_status->start = store_log_start(group->log).offset;
+	ret_status->end = group->partition->committed_end;
+	ret_status->log_bytes = log_bytes(core, group);
+	ret_status->sessions = dp_sessions_count(group->sessions);
+	ret_status->elections = group->elections;
+	ret_status->configuration = group->status->configuration;
+	describe_peers(core, group, ret_status);
+	return QR_OK;
+}
+
+/** As many of the groups that are here as fit, from the `first` of them on. */
+static void fill_groups(const struct dp_core *core, uint32_t first, size_t room_bytes,
+			struct wire_status_reply *reply)
+{
+	size_t used_bytes = WIRE_STATUS_REPLY_BYTES;
+	uint32_t positions[WIRE_STATUS_GROUPS];
+	uint32_t count = dp_hosted_page(core, first, positions, WIRE_STATUS_GROUPS);
+
+	for (uint32_t i = 0; i < count; i++) {
+		struct wire_status_group *group = &reply->groups[i];
+		enum qr_error error = dp_core_describe_group(core, positions[i], group);
+
+		QR_ASSERT(error == QR_OK);
+		used_bytes += WIRE_STATUS_GROUP_BYTES +
+			      (size_t)group->peer_count * WIRE_STATUS_PEER_BYTES;
+		if (used_bytes > room_bytes)
+			break;
+		reply->group_count++;
+	}
+}
+
+/* ---- health ---- */
+
+/**
+ * Whether the entry that a member needs next has been there for long. What was read at the start is
+ * older than that.
+ */
+static bool owes_for_long(const struct dp_core *core, const struct dp_group *group, qr_index match)
+{
+	qr_ns closed_ns = group->times[(match + 1) % DP_TIMES].closed_ns;
+
+	if (match >= group->status->last)
+		return false;
+	return group->status->last - match >= DP_TIMES || closed_ns == 0 ||
+	       core->now_ns - closed_ns >= core->config.retention_hold_ns;
+}
+
+/** It answers, and has everything or comes nearer to it: as long a patience as retain.c has. */
+static bool follows(const struct dp_core *core, struct dp_group *group, uint32_t peer,
+		    const struct qr_follower *follower)
+{
+	qr_ns heard_ns = group->rests ? core->peers[peer].heard_ns : follower->heard_ns;
+	qr_ns silence_ns = 2 * core->config.election_timeout_ns;
+
+	if (silence_ns < SILENCE_NS)
+		silence_ns = SILENCE_NS;
+	if (core->now_ns - heard_ns >= silence_ns)
+		return false;
+	return dp_replicate_advances(core, &group->links[peer], follower) ||
+	       !owes_for_long(core, group, follower->match);
+}
+
+static void judge_peers(const struct dp_core *core, struct dp_group *group,
+			struct wire_health_group *health)
+{
+	for (uint32_t p = 0; p < core->peer_count && health->peer_count < WIRE_HEALTH_PEERS; p++) {
+		qr_node node = core->peers[p].config.node;
+		struct qr_follower follower = qr_replica_follower(group->replica, node);
+		struct dp_link *link = &group->links[p];
+		struct wire_health_peer *peer = &health->peers[health->peer_count];
+
+		if (!follower.is_member)
+			continue;
+		*peer = (struct wire_health_peer){
+			.node = node,
+			.follows = follows(core, group, p, &follower),
+			.lag_bytes = lag_bytes(core, group, link, follower.match),
+		};
+		/* A restart from a later snapshot does not clear the mark; catching up does. */
+		if (peer->lag_bytes < log_bytes(core, group) / 4)
+			link->lags_retention = false;
+		peer->lags_retention = peer->follows && link->lags_retention;
+		health->peer_count++;
+	}
+}
+
+/** A replica that has lost its hard state counts again once all of these have answered. */
+static qr_nodes unheard_voters(const struct dp_core *core, const struct dp_group *group)
+{
+	if (group->phase == DP_PHASE_LOST)
+		return group->config.replicas & ~qr_nodes_of(core->config.node);
+	return qr_replica_origin(group->replica).unheard;
+}
+
+/** A log that no other node has learns from the others whether it is new: whom those ask. */
+static qr_nodes awaited_by_all(const struct dp_core *core)
+{
+	qr_nodes awaited = 0;
+
+	for (uint32_t position = 0; position < core->group_count; position++) {
+		struct dp_founding founding;
+
+		if (dp_core_group_founding(core, position, &founding) == QR_OK)
+			awaited |= founding.awaits;
+	}
+	return awaited;
+}
+
+static void judge_group(struct dp_core *core, uint32_t position,
+			struct wire_health_group *ret_health)
+{
+	struct dp_group *group = &core->groups[position];
+	struct dp_divergence divergence;
+	struct dp_founding founding;
+
+	*ret_health = (struct wire_health_group){.group = group->config.group};
+	if (group->phase == DP_PHASE_LOST ||
+	    (group->phase == DP_PHASE_RUNNING && group->status->amnesia)) {
+		ret_health->stage = WIRE_HEALTH_LOST;
+		ret_health->waits_for = unheard_voters(core, group);
+	} else if (group->phase == DP_PHASE_DOUBTED) {
+		ret_health->stage = WIRE_HEALTH_FOUNDING;
+		ret_health->waits_for = awaited_by_all(core);
+	} else if (dp_core_group_founding(core, position, &founding) == QR_OK &&
+		   founding.awaits != 0) {
+		ret_health->stage = WIRE_HEALTH_FOUNDING;
+		ret_health->waits_for = founding.awaits;
+	}
+	if (dp_core_divergence(core, position, &divergence) == QR_OK && divergence.nodes != 0) {
+		ret_health->diverged = divergence.nodes;
+		ret_health->differs_index = divergence.index;
+		ret_health->differs_offset = divergence.offset;
+	}
+	if (dp_group_is_leader(group))
+		judge_peers(core, group, ret_health);
+}
+
+/** As many of the groups that are here as fit, from the `first` of them on. */
+static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
+			struct wire_status_reply *reply)
+{
+	const struct dp_security *security = &core->guard.security;
+	struct wire_health *health = &reply->health;
+	size_t used_bytes = WIRE_HEALTH_REPLY_BYTES + WIRE_HEALTH_SPACE_BYTES;
+	uint32_t positions[WIRE_HEALTH_GROUPS];
+	uint32_t count =
+		dp_hosted_page(core, first & ~WIRE_HEALTH_SPACE, positions, WIRE_HEALTH_GROUPS);
+	struct dp_clock_view clock;
+
+	reply->is_health = true;
+	dp_clock_view(core, &clock);
+	health->clock_offset_known = clock.known;
+	health->clock_offset_ns = clock.offset_ns;
+	health->deletion_paused = clock.paused;
+	health->wall_ns = dp_core_wall_clock(core);
+	health->mode = (uint8_t)security->policy.mode;
+	health->key_count = (uint8_t)security->ring.count;
+	health->key = security->ring.count != 0 ? security->ring.keys[0].id : 0;
+	health->key_sum = seal_keyring_sum(&security->ring);
+	health->certificate_expiry_s = security->certificate_expiry_s;
+	health->disk_total_bytes = core->disk_total_bytes;
+	health->disk_free_bytes = core->disk_free_bytes;
+	health->has_space_fields = (first & WIRE_HEALTH_SPACE) != 0;
+	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, core->disk_free_bytes);
+	for (uint32_t i = 0; i < count; i++) {
+		struct wire_health_group *group = &health->groups[i];
+
+		judge_group(core, positions[i], group);
+		used_bytes += WIRE_HEALTH_GROUP_BYTES +
+			      (size_t)group->peer_count * WIRE_HEALTH_PEER_BYTES;
+		if (used_bytes > room_bytes)
+			break;
+		health->group_count++;
+	}
+}
+
+void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_bytes)
+{
+	core->disk_total_bytes = total_bytes;
+	core->disk_free_bytes = free_bytes;
+	dp_forecast_note(&core->forecast, core->now_ns, free_bytes);
+}
+
+/* ---- answers ---- */
+
+static void fill_counters(const struct dp_core *core, struct wire_status_reply *ret_reply)
+{
+	const struct dp_stats *stats = &core->stats;
+
+	ret_reply->uptime_ns = core->now_ns - core->started_ns;
+	ret_reply->rx_datagrams = stats->rx_datagrams;
+	ret_reply->tx_datagrams = stats->tx_datagrams;
+	ret_reply->rx_bytes = stats->rx_bytes;
+	ret_reply->tx_bytes = stats->tx_bytes;
+	ret_reply->acked_records = stats->acked_records;
+	ret_reply->busy_replies = stats->busy_replies;
+	ret_reply->polls = stats->polls;
+	ret_reply->polls_empty = stats->polls_empty;
+	ret_reply->retransmits = stats->retransmits;
+	ret_reply->damaged_entries = stats->damaged_entries;
+	ret_reply->repaired_entries = stats->repaired_entries;
+	ret_reply->scrubbed_bytes = stats->scrubbed_bytes;
+	memcpy(ret_reply->drops, stats->drops, sizeof(ret_reply->drops));
+}
+
+static void fill_stages(const struct dp_core *core, struct wire_status_reply *ret_reply)
+{
+	const struct dp_stats *stats = &core->stats;
+
+	for (uint32_t s = 0; s < WIRE_STAGES; s++) {
+		struct qr_histogram samples;
+
+		dp_recent_samples(&core->recent, stats, s, &samples);
+		ret_reply->stages[s].count = stats->stages[s].count;
+		ret_reply->stages[s].p50_ns = qr_histogram_quantile(&samples, 0.5);
+		ret_reply->stages[s].p99_ns = qr_histogram_quantile(&samples, 0.99);
+	}
+}
+
+void dp_status_fill(struct dp_core *core, const struct wire_status *request, size_t room_bytes,
+		    struct wire_status_reply *ret_reply)
+{
+	memset(ret_reply, 0, sizeof(*ret_reply));
+	ret_reply->request = request->request;
+	ret_reply->node = core->config.node;
+	ret_reply->core = core->config.core;
+	ret_reply->cores = core->config.cores;
+	ret_reply->direct_io = core->config.direct_io;
+	ret_reply->first = request->first;
+	ret_reply->total = core->hosted.count - core->hosted.closing;
+	if (request->first >= WIRE_HEALTH_FIRST) {
+		fill_health(core, request->first - WIRE_HEALTH_FIRST, room_bytes, ret_reply);
+		return;
+	}
+	fill_counters(core, ret_reply);
+	fill_groups(core, request->first, room_bytes, ret_reply);
+	/* Quantiles cost more than the groups of a page, and there may be hundreds of pages. */
+	if (request->first == 0 || request->first + ret_reply->group_count >= ret_reply->total)
+		fill_stages(core, ret_reply);
+}
+
+void dp_status_describe(struct dp_core *core, const struct wire_describe *request, uint8_t port,
+			struct wire_description *ret_description)
+{
+	const struct dp_entrance *entrance = dp_core_entrance(core, port);
+	const struct dp_nodes *nodes = &core->config.nodes;
+	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
+
+	memset(ret_description, 0, sizeof(*ret_description));
+	ret_description->request = request->request;
+	ret_description->total = roster != NULL ? roster->count : 0;
+	ret_description->first = request->first;
+	ret_description->digest = roster != NULL ? roster->digest : 0;
+	if (roster != NULL && core->published->layout != NULL)
+		ret_description->version = core->published->layout->version;
+	for (uint32_t p = request->first;
+	     p < ret_description->total &&
+	     ret_description->partition_count < WIRE_DESCRIPTION_PARTITIONS;
+	     p++) {
+		const struct dp_group_config *from = &roster->partitions[p].config;
+		const struct dp_group *group = dp_core_find_group(core, from->group);
+		struct wire_partition *to =
+			&ret_description->partitions[ret_description->partition_count++];
+
+		to->group = from->group;
+		to->partition = from->partition;
+		to->replicas = from->replicas;
+		to->durability = (uint8_t)from->settings.durability;
+		to->leader = group != NULL && group->phase == DP_PHASE_RUNNING
+				     ? group->status->leader
+				     : 0;
+		memcpy(to->name, from->name, sizeof(to->name));
+	}
+	ret_description->node_count =
+		nodes->count < WIRE_DESCRIPTION_NODES ? nodes->count : WIRE_DESCRIPTION_NODES;
+	memcpy(ret_description->nodes, nodes->endpoints[entrance - core->config.entrances],
+	       ret_description->node_count * sizeof(ret_description->nodes[0]));
+}

@@ -1,0 +1,13 @@
+/* Answers to STATUS and DESCRIBE. */
+#ifndef DP_NODE_STATUS_STATUS_H
+#define DP_NODE_STATUS_STATUS_H
+
+#include "dataplane/node/lookup.h"
+
+/** @param room_bytes  that the reply's body may take: decides how many groups it holds. */
+void dp_status_fill(struct dp_core *core, const struct wire_status *request, size_t room_bytes,
+		    struct wire_status_reply *ret_reply);
+void dp_status_describe(struct dp_core *core, const struct wire_describe *request, uint8_t port,
+			struct wire_description *ret_description);
+
+#endif

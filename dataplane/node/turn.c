@@ -1,0 +1,349 @@
+/*
+ * The order of a turn, and who gets which message.
+ *
+ * Everything that arrives is taken first (dp_core_receive, dp_core_complete), then dp_core_poll
+ * decides: recovery, durable notices, timers, closing of open entries, then datagrams: consensus
+ * and acknowledgements first, since others wait for them; client answers; entries; records for
+ * readers. So one burst of appends becomes one entry, and what could be decided leaves in the same
+ * turn.
+ *
+ * A crash at any line loses memory only. What may leave a node depends on what the disk has
+ * confirmed: that rule is kept by group.c and mail.c, not by the order here.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/cluster/peers.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/hosted.h"
+#include "dataplane/node/leader/leader.h"
+#include "dataplane/node/repair/repairs.h"
+#include "dataplane/node/replication/replication.h"
+
+#define QUIET_ASKED 8u	  /* groups at a time, */
+#define QUIET_NS 1000000u /* as often */
+
+/* ---- a turn ---- */
+
+static void visit_group(struct dp_core *core, struct dp_group *group)
+{
+	if (group->phase == DP_PHASE_NEW &&
+	    (group->segments.has_no_snapshot || dp_snapshot_claim(core, group)) &&
+	    dp_window_claim(core, group, UINT64_MAX)) {
+		store_recover_begin(group->log, group->segments, &core->snapshot_buffer);
+		group->phase = DP_PHASE_RECOVERING;
+	}
+	if (group->phase == DP_PHASE_RECOVERING)
+		dp_group_recover(core, group);
+	if (group->phase != DP_PHASE_RUNNING)
+		return;
+	dp_group_sync(core, group);
+	if (group->leader.wants_noop)
+		dp_append_noop(core, group);
+	if (group->leader.wants_leave)
+		dp_append_leave(core, group);
+	if (group->leader.wants_close)
+		(void)!dp_close_request(core, group); /* the client asks again for the result */
+	if (group->leader.wants_expiries)
+		dp_producers_expire(core, group);
+	if (store_entry_is_open(group->log) && store_log_can_write(group->log))
+		dp_append_close(core, group);
+	/* A log that is not waiting for the disk (durability = memory) is durable by now. */
+	dp_group_sync(core, group);
+}
+
+static void run_timers(struct dp_core *core)
+{
+	qr_ns earliest = UINT64_MAX;
+
+	if (core->now_ns < core->deadline_ns)
+		return;
+	for (uint32_t g = 0; g < core->group_count; g++) {
+		struct dp_group *group = &core->groups[g];
+
+		if (core->deadlines_ns[g] <= core->now_ns) {
+			if (group->phase != DP_PHASE_RUNNING)
+				continue; /* what it had to do is over */
+			dp_group_tick(core, group);
+			dp_group_touch(group);
+		}
+		if (core->deadlines_ns[g] < earliest)
+			earliest = core->deadlines_ns[g];
+	}
+	core->deadline_ns = earliest;
+}
+
+/** What a group sends, and when it wants to be visited again. */
+static void send_group(struct dp_core *core, struct dp_group *group)
+{
+	qr_ns deadline_ns;
+
+	*group->marks &= (uint8_t)~DP_MARK_TOUCHED;
+	if (dp_replicate_pump(core, group) || group->leader.wants_noop ||
+	    group->leader.wants_leave || group->leader.wants_close ||
+	    group->leader.wants_expiries || store_entry_is_open(group->log) ||
+	    (dp_group_is_leader(group) && dp_sessions_has_reply(group->sessions)))
+		dp_group_touch(group);
+	/* Heartbeats keep postponing a follower's election timer, so retry_ns counts too. */
+	deadline_ns = dp_earlier(dp_replicate_deadline(core, group), group->retry_ns);
+	if (!group->rests)
+		deadline_ns = dp_earlier(deadline_ns, qr_replica_next_deadline(group->replica));
+	if (group->follower.ack_due && group->status->role != QR_ROLE_LEADER)
+		deadline_ns = dp_earlier(deadline_ns, group->follower.ack_at_ns);
+	*group->deadline_ns = deadline_ns;
+	core->deadline_ns = dp_earlier(core->deadline_ns, deadline_ns);
+}
+
+static void visit_groups(struct dp_core *core)
+{
+	DP_FOR_MARKED(core, g, DP_MARK_TOUCHED)
+	{
+		visit_group(core, &core->groups[g]);
+		core->marks[g] |= DP_MARK_DISK;
+	}
+}
+
+static void send_groups_in(struct dp_core *core, uint32_t first, uint32_t end)
+{
+	for (uint32_t g = dp_next_marked(core, first, DP_MARK_TOUCHED); g < end;
+	     g = dp_next_marked(core, g + 1, DP_MARK_TOUCHED)) {
+		struct dp_group *group = &core->groups[g];
+
+		if (group->phase == DP_PHASE_RUNNING) {
+			send_group(core, group);
+		} else if (group->phase > DP_PHASE_RECOVERING) {
+			core->marks[g] &= (uint8_t)~DP_MARK_TOUCHED;
+		}
+	}
+}
+
+/** Another one is first in each turn: they share the buffers, and the pace of filling. */
+static void send_groups(struct dp_core *core)
+{
+	uint32_t first = core->group_count != 0 ? (uint32_t)(core->turn % core->group_count) : 0;
+
+	send_groups_in(core, first, core->group_count);
+	send_groups_in(core, 0, first);
+}
+
+unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct dp_tx *tx,
+		      unsigned max)
+{
+	core->now_ns = turn->now_ns;
+	core->random = turn->random;
+	core->published = turn->published;
+	core->tx = tx;
+	core->tx_max = max;
+	core->tx_used = 0;
+	core->turn++;
+
+	if (core->published != NULL && core->published->incarnation > core->incarnation)
+		core->incarnation = core->published->incarnation;
+	dp_guard_follow(core);
+	if (dp_peers_are_due(core))
+		dp_peers_follow(core);
+	dp_founding_turn(core);
+	if (dp_hosted_is_due(core))
+		dp_hosted_follow(core);
+	dp_windows_turn(core);
+	dp_intake_turn(core);
+	dp_rest_turn(core);
+	run_timers(core);
+	dp_recent_turn(&core->recent, &core->stats, core->now_ns);
+	visit_groups(core);
+	dp_mail_flush(core);
+	dp_greetings_flush(core);
+	dp_gone_turn(core);
+	dp_receipts_flush(core); /* before the refusals, which a client judges by them */
+	dp_reply_flush(core);
+	send_groups(core);
+	dp_fetch_pump(core);
+	dp_read_pump(core);
+	dp_repair_pump(core);
+	dp_install_pump(core);
+	dp_digest_pump(core);
+	dp_clock_pump(core);
+	dp_layout_pump(core);
+	core->polled_ns = turn->now_ns;
+	return core->tx_used;
+}
+
+/**
+ * Cold reads, as long as they are few: what they have in flight, an append's write waits behind.
+ * The readers take turns.
+ */
+static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigned max)
+{
+	uint32_t first = core->reader_cursor;
+	uint32_t inflight = 0;
+	unsigned count = 0;
+
+	for (uint32_t r = 0; r < core->reader_count; r++)
+		inflight += store_reader_inflight(core->readers[r].reader);
+	for (uint32_t n = 0; n < core->reader_count && count < max; n++) {
+		uint32_t r = (first + n) % core->reader_count;
+		struct store_reader *reader = core->readers[r].reader;
+		uint32_t wanted = store_reader_wanted(reader);
+		unsigned taken;
+
+		if (wanted == 0)
+			continue;
+		if (inflight != 0 && inflight + wanted > STORE_READ_BLOCKS_MAX)
+			break; /* it is the next one */
+		inflight += wanted;
+		taken = store_reader_poll(reader, &ops[count]);
+		core->readers[r].group->inflight += taken;
+		count += taken;
+		core->reader_cursor = (r + 1) % core->reader_count;
+	}
+	return count;
+}
+
+/** What a group wants of the disk. */
+static unsigned poll_group(const struct dp_core *core, struct dp_group *group, struct store_op *ops,
+			   unsigned max)
+{
+	unsigned taken;
+
+	*group->marks &= (uint8_t)~DP_MARK_DISK;
+	if (group->phase == DP_PHASE_NEW || group->phase == DP_PHASE_DOUBTED ||
+	    !dp_group_is_here(group))
+		return 0;
+	store_log_set_core_backlog(group->log, core->backlog / DP_BACKLOG_TURNS);
+	taken = store_log_poll(group->log, ops, max);
+	group->inflight += taken;
+	if (group->inflight != 0)
+		*group->marks |= DP_MARK_DISK;
+	return taken;
+}
+
+/**
+ * Those that nothing has happened to may want to do something in the background, and are asked by
+ * turns: each costs several cache lines. One that rests is asked when it looks after itself.
+ */
+static void mark_quiet(struct dp_core *core)
+{
+	if (core->group_count > QUIET_ASKED && core->now_ns < core->quiet_at_ns)
+		return;
+	core->quiet_at_ns = core->now_ns + QUIET_NS;
+	if (core->quiet_first >= core->group_count)
+		core->quiet_first = 0;
+	for (uint32_t n = 0; n < QUIET_ASKED && core->quiet_first < core->group_count; n++) {
+		uint8_t *marks = &core->marks[core->quiet_first++];
+
+		if ((*marks & DP_MARK_RESTS) == 0)
+			*marks |= DP_MARK_DISK;
+	}
+}
+
+/** Add what waits for the disk now to the average. Groups with ops in flight keep their mark. */
+static void note_backlog(struct dp_core *core)
+{
+	core->backlog -= core->backlog / DP_BACKLOG_TURNS;
+	DP_FOR_MARKED(core, g, DP_MARK_DISK)
+	{
+		if (core->groups[g].phase == DP_PHASE_RUNNING)
+			core->backlog += store_log_backlog(core->groups[g].log);
+	}
+}
+
+unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned max)
+{
+	unsigned count = 0;
+
+	mark_quiet(core);
+	for (uint32_t g = dp_next_marked(core, 0, DP_MARK_DISK);
+	     g < core->group_count && count < max; g = dp_next_marked(core, g + 1, DP_MARK_DISK))
+		count += poll_group(core, &core->groups[g], &ops[count], max - count);
+	if (count != 0)
+		note_backlog(core);
+	count += poll_readers(core, ops + count, max - count);
+	if (core->inflight == 0)
+		core->answered_ns = core->now_ns; /* it owed nothing */
+	core->inflight += count;
+	return count;
+}
+
+qr_ns dp_core_next_deadline(const struct dp_core *core)
+{
+	qr_ns deadline_ns = dp_earlier(core->deadline_ns, core->read_at_ns);
+
+	if (core->recovering > core->mending || core->reply_count != 0 ||
+	    core->receipts.due_count != 0 || core->guard.greeting_count != 0)
+		return core->now_ns;
+	if (core->fetching)
+		deadline_ns =
+			dp_earlier(deadline_ns, core->now_ns + core->config.retransmit_min_ns);
+	if (core->peer_count != 0)
+		deadline_ns = dp_earlier(deadline_ns, core->rest_at_ns);
+	if (core->now_ns < core->linger_until_ns)
+		deadline_ns = dp_earlier(deadline_ns, core->linger_until_ns);
+	if (core->parts.retry_at_ns != 0)
+		deadline_ns = dp_earlier(deadline_ns, core->parts.retry_at_ns);
+	deadline_ns = dp_earlier(deadline_ns, dp_repair_deadline(core));
+	return dp_earlier(deadline_ns, dp_install_deadline(core));
+}
+
+void dp_core_wake(struct dp_core *core, qr_ns now_ns)
+{
+	core->polled_ns = now_ns;
+}
+
+void dp_core_set_wall_clock(struct dp_core *core, uint64_t time_ns, qr_ns now_ns)
+{
+	core->wall_ns = time_ns;
+	core->wall_at_ns = now_ns;
+}
+
+/* ---- stopping ---- */
+
+void dp_core_stop(struct dp_core *core)
+{
+	if (core->stopping)
+		return;
+	core->stopping = true;
+	core->stop_at_ns = core->now_ns + 2 * core->config.election_timeout_ns;
+	for (uint32_t g = 0; g < core->group_count; g++) {
+		struct dp_group *group = &core->groups[g];
+		struct qr_event event = {.kind = QR_EVENT_TRANSFER, .peer = 0};
+
+		if (dp_group_is_leader(group)) {
+			group->leader.resigns = true;
+			dp_append_close(core, group);
+			dp_group_step(core, group, &event);
+		}
+	}
+}
+
+bool dp_core_is_stopped(const struct dp_core *core)
+{
+	bool leading = core->now_ns < core->linger_until_ns;
+	bool writing = false;
+
+	for (uint32_t g = 0; g < core->group_count; g++) {
+		const struct dp_group *group = &core->groups[g];
+
+		if (group->phase != DP_PHASE_RUNNING)
+			continue;
+		leading = leading || group->status->role == QR_ROLE_LEADER;
+		writing = writing || (store_log_condition(group->log) == QR_OK &&
+				      store_log_pending(group->log) != 0);
+	}
+	return core->stopping && !writing && (!leading || core->now_ns >= core->stop_at_ns);
+}
+
+bool dp_core_is_recovered(const struct dp_core *core)
+{
+	return core->recovering == 0 && core->hosted.version != 0;
+}
+
+uint32_t dp_core_ready_segments(const struct dp_core *core)
+{
+	uint32_t fewest = UINT32_MAX;
+
+	for (uint32_t g = 0; g < core->group_count; g++) {
+		uint32_t ready = store_log_ready_segments(core->groups[g].log);
+
+		if (dp_group_is_here(&core->groups[g]) && ready < fewest)
+			fewest = ready;
+	}
+	return fewest;
+}
