@@ -5,4 +5,6 @@ unit_tests += {
   'partition/sessions': {'deps': [qr_partition_dep]},
   'partition/sessions_image': {'deps': [qr_partition_dep]},
   'partition/sessions_model': {'deps': [qr_partition_dep]},
+  'partition/state': {'deps': [qr_partition_dep]},
+  'partition/state_model': {'deps': [qr_partition_dep]},
 }

@@ -1,6 +1,6 @@
 /* A producer table in memory of its own, and short words for what goes into it. */
-#ifndef QR_TESTS_UNIT_NODE_TABLE_H
-#define QR_TESTS_UNIT_NODE_TABLE_H
+#ifndef QR_TESTS_UNIT_PARTITION_TABLE_H
+#define QR_TESTS_UNIT_PARTITION_TABLE_H
 
 #include "dataplane/partition/sessions.h"
 #include "tests/unit/unit.h"

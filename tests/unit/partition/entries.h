@@ -1,0 +1,86 @@
+/* A partition's state in memory of its own, and entries of each kind for it. */
+#ifndef QR_TESTS_UNIT_PARTITION_ENTRIES_H
+#define QR_TESTS_UNIT_PARTITION_ENTRIES_H
+
+#include "dataplane/partition/state.h"
+#include "tests/unit/unit.h"
+
+#include <stdlib.h>
+
+#define VOTERS(set) ((struct qr_configuration){.voters = (set)})
+#define FOUNDERS 0xeu
+
+/** An entry with one chunk, session change, trim or configuration. */
+struct entry {
+	struct store_entry header;
+	uint8_t payload[STORE_CHUNK_HEADER_BYTES];
+	uint64_t value; /* the session, the first segment, or the voters */
+};
+
+/** Freed with free(). */
+static inline struct dp_partition_state *state_create(uint32_t sessions_max)
+{
+	struct qr_arena arena;
+	size_t size_bytes;
+	void *memory;
+
+	qr_arena_init(&arena, NULL, 0);
+	assert_null(dp_partition_create(&arena, sessions_max));
+	size_bytes = (arena.used_bytes + 63) / 64 * 64;
+	memory = aligned_alloc(64, size_bytes);
+	assert_non_null(memory);
+	qr_arena_init(&arena, memory, size_bytes);
+	return dp_partition_create(&arena, sessions_max);
+}
+
+/** An entry of any kind but DATA. A session entry opens the session of its index. */
+static inline struct entry entry_of(qr_index index, enum qr_entry_kind kind, uint64_t value)
+{
+	struct entry entry = {
+		.header = {.kind = kind, .index = index, .term = 1, .format = STORE_FORMAT_FIRST},
+		.value = value,
+	};
+
+	if (kind == QR_ENTRY_SESSION) {
+		const struct store_session_change open = {
+			STORE_SESSION_OPEN, index << STORE_SESSION_NUMBER_BITS, {0, index}};
+
+		entry.value = open.session;
+		store_session_change_encode(entry.payload, &open);
+		entry.header.payload_bytes = STORE_SESSION_CHANGE_BYTES;
+	} else if (kind == QR_ENTRY_TRIM) {
+		store_trim_encode(entry.payload, &(struct store_start){.segment = value});
+		entry.header.payload_bytes = STORE_TRIM_BYTES;
+	} else if (kind == QR_ENTRY_CONFIGURATION) {
+		store_configuration_encode(entry.payload, &VOTERS(value));
+		entry.header.payload_bytes = STORE_CONFIGURATION_BYTES;
+	} else if (kind == QR_ENTRY_CLOSE) {
+		entry.header.format = STORE_FORMAT_CLOSABLE;
+	}
+	return entry;
+}
+
+/** An entry with one chunk of one record. */
+static inline struct entry entry_of_record(qr_index index, uint64_t session, uint64_t sequence)
+{
+	struct entry entry = entry_of(index, QR_ENTRY_DATA, session);
+	const struct store_chunk chunk = {
+		.session = session, .sequence = sequence, .count = 1, .kind = WIRE_CHUNK_RECORDS};
+
+	store_chunk_encode(entry.payload, &chunk);
+	entry.header.payload_bytes = STORE_CHUNK_HEADER_BYTES;
+	entry.header.record_count = 1;
+	return entry;
+}
+
+static inline struct qr_span entry_payload(const struct entry *entry)
+{
+	return (struct qr_span){entry->payload, entry->header.payload_bytes};
+}
+
+static inline enum qr_error state_append(struct dp_partition_state *state, struct entry entry)
+{
+	return dp_partition_append(state, &entry.header, entry_payload(&entry));
+}
+
+#endif
