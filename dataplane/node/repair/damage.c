@@ -1,4 +1,4 @@
-/* Readers report here the entries that the disk has lost; repair.c fetches them in a later turn. */
+/* Readers report entries that the disk has lost here; repair.c fetches them in a later turn. */
 #include "dataplane/node/repair/repairs.h"
 
 bool dp_damage_is_hopeless(const struct dp_core *core, const struct dp_group *group, qr_index index)

@@ -1,27 +1,27 @@
 /*
  * Replicas compare digests of their logs (digest.h).
  *
- * No difference is told before the peer has confirmed it, in its present life and of its committed
- * log, so that nothing late or half known raises an alarm. A replica that is behind cannot compare,
- * and says where its log ends: whoever is ahead can. What memory does not have any more is read
- * from the disk, if the peer has not moved on by then.
+ * A difference is reported only after the peer's current incarnation has confirmed it for its
+ * committed log, so that a late message raises no alarm. A replica that is behind cannot compare;
+ * it announces the end of its log, and the replica that is ahead compares. A digest that has left
+ * memory is read from the disk, unless the peer announces a newer one first.
  *
- * A crash forgets all of it: it is found again.
+ * A crash forgets all comparisons, and later rounds find the differences again.
  */
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 
-#define DIGEST_GROUPS 32u	/* that share a datagram */
-#define DIGEST_DATAGRAMS 8u	/* to a peer in one turn */
-#define DIGEST_LOOKS 256u	/* at groups in one turn */
-#define DIGEST_ASKS 3u		/* without an answer */
-#define DIGEST_UNHEARD_ROUNDS 4 /* so long a replica is waited for that may decide who differs */
-#define DIGEST_OLD_ROUNDS 2	/* then what is heard of an entry is compared, if need be on disk */
+#define GROUPS_PER_DATAGRAM 32u
+#define DATAGRAMS_PER_TURN 8u  /* for each peer */
+#define GROUPS_PER_SEARCH 256u /* examined for a difference in one turn */
+#define UNANSWERED_MAX 3u
+#define UNHEARD_ROUNDS 4 /* the wait for a replica that may decide who has diverged */
+#define OLD_ROUNDS 2	 /* an announcement of this age is worth a disk read */
 
-_Static_assert(WIRE_DATAGRAM_MIN >= WIRE_HEADER_BYTES + DIGEST_GROUPS * WIRE_DIGEST_BYTES,
+_Static_assert(WIRE_DATAGRAM_MIN >= WIRE_HEADER_BYTES + GROUPS_PER_DATAGRAM * WIRE_DIGEST_BYTES,
 	       "the smallest datagram takes the digests of so many groups");
 
-/* ---- this node's own ---- */
+/* ---- this node's digests ---- */
 
 static struct dp_compared *compared_with(struct dp_group *group, uint32_t peer)
 {
@@ -40,7 +40,7 @@ static void end_lookup(struct dp_lookup *lookup)
 	*lookup = (struct dp_lookup){0};
 }
 
-/** Have a reader stand at the entry. Errors: QR_AGAIN; those of dp_reader_peek. */
+/** Read the entry's digest from the disk. Errors: QR_AGAIN; those of dp_reader_peek. */
 static enum qr_error read_prefix(struct dp_core *core, struct dp_lookup *lookup,
 				 struct store_prefix *ret_prefix)
 {
@@ -48,7 +48,7 @@ static enum qr_error read_prefix(struct dp_core *core, struct dp_lookup *lookup,
 	enum qr_error error;
 
 	if (reader == NULL) {
-		/* The last one is left to others. */
+		/* Leave the last free reader to others. */
 		if (dp_reader_count_free(core) >= 2)
 			reader = lookup->reader = dp_reader_acquire(core, lookup->group);
 		if (reader == NULL)
@@ -56,7 +56,7 @@ static enum qr_error read_prefix(struct dp_core *core, struct dp_lookup *lookup,
 		store_reader_start_index(reader->reader, lookup->group->log, lookup->index,
 					 dp_reader_tag(core, reader));
 	}
-	/* It stands there already if there was no buffer to tell it with. */
+	/* The reader already has the entry if the previous attempt found no transmit buffer. */
 	error = reader->has_entry ? QR_OK : dp_reader_peek(reader);
 	if (error == QR_OK && reader->location.index != lookup->index)
 		error = QR_STALE;
@@ -71,8 +71,8 @@ static enum qr_error read_prefix(struct dp_core *core, struct dp_lookup *lookup,
 }
 
 /**
- * What this log is up to a committed entry: index, offset and chain. Errors: QR_AGAIN  the disk;
- * QR_OUT_OF_RANGE  it begins behind the entry; others: not now.
+ * Get the index, offset and digest of a committed entry. Errors: QR_AGAIN  a read is pending;
+ * QR_OUT_OF_RANGE  the entry was trimmed; others: try again later.
  */
 static enum qr_error look_up(struct dp_core *core, struct dp_lookup *lookup,
 			     struct store_prefix *ret_prefix)
@@ -90,7 +90,7 @@ static enum qr_error look_up(struct dp_core *core, struct dp_lookup *lookup,
 
 /* ---- comparing ---- */
 
-/** @return whether the logs are the same up to there. */
+/** Returns true if both logs are the same up to `own`. */
 static bool compare(struct dp_core *core, struct dp_compared *compared,
 		    const struct store_prefix *own, uint64_t chain)
 {
@@ -107,9 +107,9 @@ static bool compare(struct dp_core *core, struct dp_compared *compared,
 	return same;
 }
 
-/** A peer says where its log ends. */
-static void take_told(struct dp_core *core, struct dp_group *group, struct dp_compared *compared,
-		      const struct wire_digest *digest)
+/** A peer announces the end of its committed log. */
+static void take_announcement(struct dp_core *core, struct dp_group *group,
+			      struct dp_compared *compared, const struct wire_digest *digest)
 {
 	struct store_prefix own;
 
@@ -125,7 +125,7 @@ static void take_told(struct dp_core *core, struct dp_group *group, struct dp_co
 	}
 }
 
-/** The peer that is being asked answers. */
+/** The peer has answered this node's question. */
 static void take_answer(struct dp_core *core, struct dp_compared *compared,
 			const struct wire_digest *digest)
 {
@@ -135,7 +135,7 @@ static void take_answer(struct dp_core *core, struct dp_compared *compared,
 	digests->asks = 0;
 	if (digest->kind == WIRE_DIGEST_GONE && digest->index == compared->with.other) {
 		compared->checked = compared->differs;
-		if (!compared->differs) /* if it is so, what is heard next says it again */
+		if (!compared->differs) /* a real difference shows in the next announcement */
 			compared->with = (struct store_comparison){0};
 	} else if (digest->kind == WIRE_DIGEST_GONE) {
 		store_compare_skip(&compared->with, digest->index);
@@ -148,9 +148,8 @@ static void take_answer(struct dp_core *core, struct dp_compared *compared,
 	end_lookup(&digests->own);
 }
 
-/** Another life of the peer: it may have another log. That it differed is told until it does not.
- */
-static void renew(struct dp_compared *compared, uint32_t incarnation)
+/** A restarted peer may have another log. A known difference is reported until the logs match. */
+static void note_peer_restart(struct dp_compared *compared, uint32_t incarnation)
 {
 	compared->incarnation = incarnation;
 	compared->with = (struct store_comparison){.other = compared->with.other};
@@ -172,12 +171,12 @@ void dp_digest_receive(struct dp_core *core, const struct dp_peer *peer, qr_grou
 		return;
 	}
 	if (group->phase != DP_PHASE_RUNNING)
-		return; /* it will tell where its log ends */
+		return; /* this replica announces its own log once it runs */
 	compared = compared_with(group, position);
 	if (compared->incarnation != peer->incarnation)
-		renew(compared, peer->incarnation);
+		note_peer_restart(compared, peer->incarnation);
 	if (digest->kind == WIRE_DIGEST_TOLD) {
-		take_told(core, group, compared, digest);
+		take_announcement(core, group, compared, digest);
 	} else if (digest->kind == WIRE_DIGEST_ASKED) {
 		end_lookup(&digests->questions[position].own);
 		digests->questions[position].own =
@@ -191,7 +190,7 @@ void dp_digest_receive(struct dp_core *core, const struct dp_peer *peer, qr_grou
 
 /* ---- sending ---- */
 
-/** @return false: no buffer is left. */
+/** Returns false if no transmit buffer is left. */
 static bool send_digest(struct dp_core *core, uint32_t peer, const struct dp_group *group,
 			const struct wire_digest *digest)
 {
@@ -235,20 +234,29 @@ static void answer_questions(struct dp_core *core)
 	}
 }
 
+static bool any_peer_differs(const struct dp_core *core, const struct dp_group *group)
+{
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		if (group->links[p].compared.differs)
+			return true;
+	}
+	return false;
+}
+
 /**
- * The log has moved since, or a datagram may have been lost. Where some replica differs, the others
- * need to know that they do not.
+ * An announcement goes out twice, in case a datagram is lost. While any replica differs, it is
+ * repeated, because the other replicas need to know that they agree.
  */
-static bool is_to_be_told(const struct dp_core *core, const struct dp_group *group,
-			  const struct dp_compared *compared)
+static bool needs_announcement(const struct dp_core *core, const struct dp_group *group,
+			       const struct dp_compared *compared)
 {
 	return group->partition->applied != 0 &&
 	       (compared->told != group->partition->applied || compared->told_times < 2 ||
-		compared->owed || dp_digest_differs(core, group));
+		compared->owed || any_peer_differs(core, group));
 }
 
-/** Tell a peer where the logs of some groups end. */
-static void tell_peer(struct dp_core *core, uint32_t peer, uint32_t first, uint32_t end)
+/** Announce the ends of the logs at positions `first` to `end` - 1. */
+static void announce_to(struct dp_core *core, uint32_t peer, uint32_t first, uint32_t end)
 {
 	qr_node node = core->peers[peer].config.node;
 	struct dp_tx *tx = NULL;
@@ -261,7 +269,7 @@ static void tell_peer(struct dp_core *core, uint32_t peer, uint32_t first, uint3
 
 		if (group->phase != DP_PHASE_RUNNING ||
 		    !qr_nodes_has(group->config.replicas, node) ||
-		    !is_to_be_told(core, group, compared) ||
+		    !needs_announcement(core, group, compared) ||
 		    !store_log_prefix(group->log, group->partition->applied, &own))
 			continue;
 		if (tx == NULL)
@@ -279,11 +287,11 @@ static void tell_peer(struct dp_core *core, uint32_t peer, uint32_t first, uint3
 		dp_core_tx_finish(core, tx, &writer);
 }
 
-/** What was heard of an entry that only the disk has: a peer that moves on says more soon. */
+/** An announcement that needs a disk read waits, because an active peer soon sends a newer one. */
 static bool is_old(const struct dp_core *core, const struct dp_compared *compared)
 {
 	return compared->heard.index != 0 &&
-	       core->now_ns - compared->heard_ns >= DIGEST_OLD_ROUNDS * round_ns(core);
+	       core->now_ns - compared->heard_ns >= OLD_ROUNDS * round_ns(core);
 }
 
 /** The entry whose digests are to be compared next; 0: none. */
@@ -296,12 +304,12 @@ static qr_index next_to_ask(const struct dp_core *core, const struct dp_compared
 	return compared->checked ? store_compare_next(&compared->with) : compared->with.other;
 }
 
-static void tell(struct dp_core *core)
+static void announce(struct dp_core *core)
 {
 	struct dp_digests *digests = &core->digests;
 
-	for (uint32_t n = 0; n < DIGEST_DATAGRAMS && digests->position < core->group_count; n++) {
-		uint32_t end = digests->position + DIGEST_GROUPS;
+	for (uint32_t n = 0; n < DATAGRAMS_PER_TURN && digests->position < core->group_count; n++) {
+		uint32_t end = digests->position + GROUPS_PER_DATAGRAM;
 
 		if (core->tx_max - core->tx_used < core->peer_count)
 			return;
@@ -309,7 +317,7 @@ static void tell(struct dp_core *core)
 			end = core->group_count;
 		for (uint32_t p = 0; p < core->peer_count; p++) {
 			if (!dp_core_link_is_down(core, core->peers[p].config.node))
-				tell_peer(core, p, digests->position, end);
+				announce_to(core, p, digests->position, end);
 			for (uint32_t g = digests->position; g < end && !digests->unsettled; g++) {
 				digests->unsettled =
 					next_to_ask(core, compared_with(&core->groups[g], p)) != 0;
@@ -323,14 +331,14 @@ static void tell(struct dp_core *core)
 	}
 }
 
-/* ---- a difference ---- */
+/* ---- investigating a difference ---- */
 
-/** Find one that is not settled, looking at some groups. @return false: not yet. */
+/** Search some groups for an unsettled difference. Returns false if this turn found none. */
 static bool find_difference(struct dp_core *core)
 {
 	struct dp_digests *digests = &core->digests;
 
-	for (uint32_t n = 0; n < DIGEST_LOOKS && digests->unsettled; n++) {
+	for (uint32_t n = 0; n < GROUPS_PER_SEARCH && digests->unsettled; n++) {
 		struct dp_group *group;
 
 		if (digests->cursor >= core->group_count)
@@ -356,15 +364,15 @@ static bool find_difference(struct dp_core *core)
 	return false;
 }
 
-/** Nothing more can be found out now. */
-static void put_off(struct dp_core *core, struct dp_compared *compared)
+/** Give up on this comparison until the next round. */
+static void postpone(struct dp_core *core, struct dp_compared *compared)
 {
 	compared->asked_until_ns = core->now_ns + round_ns(core);
 	compared->heard.index = 0;
 	end_lookup(&core->digests.own);
 }
 
-/** This node's own digest is known: that of the peer is too, or is asked for. */
+/** This node's digest is known. Compare it with the peer's announcement, or ask the peer. */
 static void ask(struct dp_core *core, struct dp_compared *compared)
 {
 	struct dp_digests *digests = &core->digests;
@@ -376,8 +384,8 @@ static void ask(struct dp_core *core, struct dp_compared *compared)
 		(void)compare(core, compared, &digests->prefix, compared->heard.chain);
 		compared->heard.index = 0;
 		end_lookup(&digests->own);
-	} else if (digests->asks == DIGEST_ASKS) {
-		put_off(core, compared);
+	} else if (digests->asks == UNANSWERED_MAX) {
+		postpone(core, compared);
 	} else if (send_digest(core, digests->peer, digests->own.group, &question)) {
 		digests->asked = true;
 		digests->asks++;
@@ -385,7 +393,7 @@ static void ask(struct dp_core *core, struct dp_compared *compared)
 	}
 }
 
-static void look_into(struct dp_core *core)
+static void investigate(struct dp_core *core)
 {
 	struct dp_digests *digests = &core->digests;
 	struct dp_compared *compared;
@@ -403,7 +411,7 @@ static void look_into(struct dp_core *core)
 		store_compare_skip(&compared->with, digests->own.index);
 		end_lookup(&digests->own);
 	} else if (error != QR_AGAIN) {
-		put_off(core, compared);
+		postpone(core, compared);
 	}
 }
 
@@ -413,11 +421,11 @@ void dp_digest_pump(struct dp_core *core)
 		return;
 	answer_questions(core);
 	if (core->digests.unsettled || core->digests.own.group != NULL)
-		look_into(core);
-	if (core->digests.at_ns == 0) /* groups that start have nothing to tell yet */
+		investigate(core);
+	if (core->digests.at_ns == 0) /* starting groups have nothing to announce yet */
 		core->digests.at_ns = core->now_ns + round_ns(core);
 	if (core->now_ns >= core->digests.at_ns)
-		tell(core);
+		announce(core);
 }
 
 void dp_digest_forget(struct dp_core *core, struct dp_group *group)
@@ -439,20 +447,10 @@ void dp_digest_forget_peer(struct dp_core *core, uint32_t peer)
 
 	if (digests->own.group != NULL && digests->peer == peer)
 		end_lookup(&digests->own);
-	if (digests->questions[peer].own.group != NULL)
-		end_lookup(&digests->questions[peer].own);
+	end_lookup(&digests->questions[peer].own);
 }
 
-/* ---- what is told ---- */
-
-bool dp_digest_differs(const struct dp_core *core, const struct dp_group *group)
-{
-	for (uint32_t p = 0; p < core->peer_count; p++) {
-		if (group->links[p].compared.differs)
-			return true;
-	}
-	return false;
-}
+/* ---- status ---- */
 
 bool dp_digest_differs_from(struct dp_core *core, const struct dp_group *group, qr_node node)
 {
@@ -462,14 +460,14 @@ bool dp_digest_differs_from(struct dp_core *core, const struct dp_group *group, 
 }
 
 /**
- * Those whose log is not that of the majority. Until all others were compared it may not be known
- * who that is: nobody is named meanwhile, unless they are away.
+ * The replicas whose log differs from the majority's. While comparisons are missing, the majority
+ * may be unknown. Then no replica is named until UNHEARD_ROUNDS have passed.
  */
-static qr_nodes name_diverged(const struct dp_core *core, const struct dp_group *group,
-			      qr_ns since_ns, qr_nodes differ, qr_nodes agree)
+static qr_nodes diverged_nodes(const struct dp_core *core, const struct dp_group *group,
+			       qr_ns since_ns, qr_nodes differ, qr_nodes agree)
 {
 	qr_nodes members = qr_configuration_members(&group->status->configuration);
-	bool is_early = core->now_ns - since_ns < DIGEST_UNHEARD_ROUNDS * round_ns(core);
+	bool is_early = core->now_ns - since_ns < UNHEARD_ROUNDS * round_ns(core);
 
 	if (2 * qr_nodes_count(agree) > qr_nodes_count(members))
 		return differ;
@@ -509,7 +507,7 @@ enum qr_error dp_core_divergence(const struct dp_core *core, uint32_t position,
 	if (first == NULL)
 		return QR_OK;
 	divergence = (struct dp_divergence){
-		.nodes = name_diverged(core, group, first->differs_ns, differ, agree),
+		.nodes = diverged_nodes(core, group, first->differs_ns, differ, agree),
 		.index = first->with.other,
 		.offset = store_log_origin(group->log).offset,
 		.exact = store_compare_is_exact(&first->with),

@@ -1,20 +1,19 @@
 /*
- * Entries for peers whose disks have lost them, and snapshots for those that lack what the log does
- * not have any more. Of entries: committed ones only, which are the same everywhere, from the log
- * window or through a cold reader, which verifies them. Answers go out with what buffers a turn has
- * left; a request that cannot be served is refused at once, so that the peer asks another one.
+ * Serves entries to peers whose disks have lost them, and snapshots to peers that need deleted
+ * entries. Only committed entries are served, which are the same on all replicas. They come from
+ * the log window, or from a cold reader, which verifies them. Answers use the transmit buffers that
+ * a turn has left. A request that cannot be served is refused at once, so the peer asks elsewhere.
  *
- * Damage that is met here is not repaired on a peer's word of where an entry lies: this node's own
- * reads find it.
+ * Damage found here starts no repair, because the entry's position is only the peer's claim. This
+ * node's own reads find real damage.
  *
- * Nothing is remembered for long: a peer that needs more asks again, and its newer request takes
- * the place of the older one.
+ * Each peer has one request at a time: a newer request replaces the older one.
  */
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
-#define LACKS_NS_MAX ((qr_ns)10000000000) /* who still lacks an entry asks again before */
+#define LACKS_VALID_NS ((qr_ns)10000000000) /* a peer that lacks an entry asks again sooner */
 
 static void release_reader(struct dp_fetch *fetch)
 {
@@ -23,27 +22,27 @@ static void release_reader(struct dp_fetch *fetch)
 	fetch->reader = NULL;
 }
 
-static void finish(struct dp_fetch *fetch)
+static void end_fetch(struct dp_fetch *fetch)
 {
 	release_reader(fetch);
 	*fetch = (struct dp_fetch){0};
 }
 
-/** It lacks the entry as well, or it has read the same one, and what is in front of both. */
-static bool has_no_other(const struct dp_core *core, const struct dp_group *group,
-			 const struct dp_link *link, qr_index index)
+/** True if the peer lacks the entry too, or has read the same entry with the same history. */
+static bool has_no_rival_entry(const struct dp_core *core, const struct dp_group *group,
+			       const struct dp_link *link, qr_index index)
 {
-	if (link->lacks < index || core->now_ns - link->lacks_ns >= LACKS_NS_MAX)
-		return false; /* it did not come so far, or does not wait any more */
+	if (link->lacks < index || core->now_ns - link->lacks_ns >= LACKS_VALID_NS)
+		return false; /* the peer has not got that far, or no longer waits */
 	return link->lacks == index ||
 	       store_log_has_chain(group->log, link->lacks - 1, link->chain);
 }
 
 /**
- * A start has read an entry, and does not know whether it is the one that was committed there
- * (dp_group_note_committed). When no other replica has another one, it is.
+ * Recovery has read an entry, but does not know whether it is the one that was committed at that
+ * index (dp_group_note_committed). If no other replica has a different entry there, it is.
  */
-static void consider_unsure(const struct dp_core *core, struct dp_group *group, qr_index index)
+static void infer_commit(const struct dp_core *core, struct dp_group *group, qr_index index)
 {
 	qr_nodes others = group->config.replicas & ~qr_nodes_of(core->config.node);
 
@@ -52,7 +51,7 @@ static void consider_unsure(const struct dp_core *core, struct dp_group *group, 
 	    index > store_log_slot(group->log)->settled.index)
 		return;
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		if (has_no_other(core, group, &group->links[p], index))
+		if (has_no_rival_entry(core, group, &group->links[p], index))
 			others &= ~qr_nodes_of(core->peers[p].config.node);
 	}
 	if (others == 0)
@@ -66,16 +65,16 @@ void dp_fetch_request(struct dp_core *core, struct dp_group *group, const struct
 	struct dp_fetch *fetch = &core->fetches[position];
 
 	if (request->block != WIRE_FETCH_SNAPSHOT) {
-		/* It has come further than this one, and has by now what it did not have before. */
+		/* The peer's recovery has passed the entry that this node lacks: ask again now. */
 		if (group->mends && group->links[position].lacks <= group->loss.lost_index &&
 		    request->index > group->loss.lost_index)
 			group->loss.lost_until_ns = core->now_ns;
 		group->links[position].lacks = request->index;
 		group->links[position].chain = request->chain;
 		group->links[position].lacks_ns = core->now_ns;
-		consider_unsure(core, group, request->index);
+		infer_commit(core, group, request->index);
 	}
-	/* Asked again before the disk has answered: that goes on. */
+	/* A repeated request keeps its reader, whose disk read may still be pending. */
 	if (fetch->group != group || fetch->index != request->index)
 		release_reader(fetch);
 	*fetch = (struct dp_fetch){
@@ -91,7 +90,7 @@ void dp_fetch_request(struct dp_core *core, struct dp_group *group, const struct
 	};
 }
 
-/** At the place that the peer named, so that no damage in front of it matters. */
+/** Start at the block that the peer named, so that damage before that block does not matter. */
 static void start_reader(struct dp_core *core, struct dp_fetch *fetch)
 {
 	const struct store_missing wanted = {
@@ -106,7 +105,7 @@ static void start_reader(struct dp_core *core, struct dp_fetch *fetch)
 	}
 }
 
-/** Have a reader stand at the entry. Errors: as find(). */
+/** Advance a reader to the entry. Errors: as find_entry. */
 static enum qr_error read_entry(struct dp_core *core, struct dp_fetch *fetch)
 {
 	enum qr_error error = QR_OK;
@@ -125,9 +124,9 @@ static enum qr_error read_entry(struct dp_core *core, struct dp_fetch *fetch)
 	return error;
 }
 
-/** Errors: QR_AGAIN  the disk, or no reader is free; others: it cannot be given. */
-static enum qr_error find(struct dp_core *core, struct dp_fetch *fetch,
-			  struct store_location *ret_at, struct qr_span *ret_bytes)
+/** Errors: QR_AGAIN  a read is pending, or no reader is free; others: refuse the request. */
+static enum qr_error find_entry(struct dp_core *core, struct dp_fetch *fetch,
+				struct store_location *ret_at, struct qr_span *ret_bytes)
 {
 	struct dp_group *group = fetch->group;
 	enum qr_error error;
@@ -135,7 +134,7 @@ static enum qr_error find(struct dp_core *core, struct dp_fetch *fetch,
 	if (fetch->index > dp_group_readable(group) ||
 	    fetch->index <= store_log_origin(group->log).index)
 		return QR_OUT_OF_RANGE;
-	/* The window of one that recovers holds what is being read. */
+	/* During recovery, the window is the buffer for reading the log. */
 	if (group->phase == DP_PHASE_RUNNING &&
 	    store_window_entry(group->log, fetch->index, ret_at, ret_bytes) == QR_OK)
 		return QR_OK;
@@ -143,7 +142,7 @@ static enum qr_error find(struct dp_core *core, struct dp_fetch *fetch,
 	if (error == QR_CORRUPT && !fetch->is_elsewhere && group->phase == DP_PHASE_RUNNING) {
 		fetch->is_elsewhere = true;
 		release_reader(fetch);
-		error = read_entry(core, fetch); /* now: nothing else would wake the core for it */
+		error = read_entry(core, fetch); /* now, since nothing else would wake the core */
 	}
 	if (error != QR_OK)
 		return error;
@@ -163,28 +162,28 @@ void dp_fetch_create(struct dp_core *core, struct qr_arena *arena)
 		core->piece.buffer = (struct store_snapshot_buffer){data, DP_FETCH_BYTES};
 }
 
-void dp_fetch_forget(struct dp_core *core, const struct dp_group *group)
+void dp_fetch_forget(struct dp_core *core, struct dp_group *group)
 {
-	dp_digest_forget(core, &core->groups[group - core->groups]);
+	dp_digest_forget(core, group);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		if (core->fetches[p].group == group)
-			finish(&core->fetches[p]);
+			end_fetch(&core->fetches[p]);
 	}
 	if (core->piece.group == group)
 		core->piece.index = 0;
 }
 
-/** Whether the disk still reads into the buffer, for whomever. */
+/** True while a disk read into the buffer is in flight, for any group. */
 static bool is_being_read(const struct dp_piece *piece)
 {
 	if (!piece->reading)
 		return false;
-	/* One that closes takes no completions: its place is free when nothing is in flight. */
+	/* A closing group handles no completions. It becomes vacant once nothing is in flight. */
 	return piece->group->phase == DP_PHASE_CLOSING ||
 	       (piece->group->phase != DP_PHASE_VACANT && store_give_is_busy(piece->group->log));
 }
 
-/** Have the piece read that begins with the block of `offset`, or see what became of that. */
+/** Start to read the piece at the block of `fetch->offset`, or collect the previous read. */
 static enum qr_error read_piece(struct dp_core *core, const struct dp_fetch *fetch)
 {
 	struct dp_piece *piece = &core->piece;
@@ -196,7 +195,7 @@ static enum qr_error read_piece(struct dp_core *core, const struct dp_fetch *fet
 	if (piece->reading) {
 		piece->reading = false;
 		if (piece->index == 0)
-			return QR_OK; /* its group was closed, or has another log */
+			return QR_OK; /* the piece's group was closed, or its log replaced */
 		error = store_give_end(piece->group->log, &piece->size_bytes, &piece->file_bytes);
 		if (error != QR_OK)
 			piece->index = 0;
@@ -221,15 +220,14 @@ static bool piece_holds(const struct dp_piece *piece, const struct dp_fetch *fet
 	       fetch->offset - piece->at_bytes < piece->size_bytes;
 }
 
-/** Errors: QR_AGAIN  the disk; others: it cannot be given. */
-static enum qr_error find_piece(struct dp_core *core, const struct dp_fetch *fetch,
-				struct wire_fetched *fetched)
+/** Errors: QR_AGAIN  a read is pending; others: refuse the request. */
+static enum qr_error find_snapshot_part(struct dp_core *core, const struct dp_fetch *fetch,
+					struct wire_fetched *fetched)
 {
 	const struct dp_piece *piece = &core->piece;
 	uint32_t skip_bytes;
-	uint32_t left_bytes;
 
-	fetched->block = WIRE_FETCH_SNAPSHOT; /* also of a refusal: it says what was refused */
+	fetched->block = WIRE_FETCH_SNAPSHOT; /* a refusal, too, must say what it refuses */
 	if (fetch->group->phase != DP_PHASE_RUNNING)
 		return QR_BUSY;
 	while (!piece_holds(piece, fetch)) {
@@ -239,24 +237,21 @@ static enum qr_error find_piece(struct dp_core *core, const struct dp_fetch *fet
 			return error;
 	}
 	skip_bytes = fetch->offset - piece->at_bytes;
-	left_bytes = piece->size_bytes - skip_bytes;
 	fetched->entry_bytes = piece->file_bytes;
 	fetched->offset = fetch->offset;
 	fetched->bulk =
-		(struct qr_span){piece->buffer.data + skip_bytes,
-				 left_bytes < fetch->left_bytes ? left_bytes : fetch->left_bytes};
+		(struct qr_span){piece->buffer.data + skip_bytes, piece->size_bytes - skip_bytes};
 	return QR_OK;
 }
 
 /* ---- answers ---- */
 
-static enum qr_error find_part(struct dp_core *core, struct dp_fetch *fetch,
-			       struct wire_fetched *fetched)
+static enum qr_error find_entry_part(struct dp_core *core, struct dp_fetch *fetch,
+				     struct wire_fetched *fetched)
 {
 	struct store_location at;
 	struct qr_span bytes;
-	enum qr_error error = find(core, fetch, &at, &bytes);
-	uint32_t left_bytes;
+	enum qr_error error = find_entry(core, fetch, &at, &bytes);
 
 	if (error == QR_OK && fetch->offset >= at.bytes)
 		error = QR_OUT_OF_RANGE;
@@ -264,19 +259,16 @@ static enum qr_error find_part(struct dp_core *core, struct dp_fetch *fetch,
 		fetched->block = fetch->group->status->floor;
 	if (error != QR_OK)
 		return error;
-	left_bytes = at.bytes - fetch->offset;
 	fetched->block = at.block;
 	fetched->entry_bytes = at.bytes;
 	fetched->offset = fetch->offset;
-	fetched->bulk =
-		(struct qr_span){bytes.data + fetch->offset,
-				 left_bytes < fetch->left_bytes ? left_bytes : fetch->left_bytes};
+	fetched->bulk = (struct qr_span){bytes.data + fetch->offset, at.bytes - fetch->offset};
 	return QR_OK;
 }
 
-/** One datagram. Errors: QR_BUSY  no buffer is left. */
-static enum qr_error answer(struct dp_core *core, const struct dp_peer *peer,
-			    const struct dp_fetch *fetch, struct wire_fetched *fetched)
+/** Send one datagram. Errors: QR_BUSY  no transmit buffer is left. */
+static enum qr_error send_answer(struct dp_core *core, const struct dp_peer *peer,
+				 const struct dp_fetch *fetch, struct wire_fetched *fetched)
 {
 	struct qr_writer writer;
 	struct dp_tx *tx = dp_core_tx_begin_to(core, peer, &writer);
@@ -285,6 +277,8 @@ static enum qr_error answer(struct dp_core *core, const struct dp_peer *peer,
 	if (tx == NULL)
 		return QR_BUSY;
 	room = qr_writer_left(&writer) - WIRE_MESSAGE_HEADER_BYTES - WIRE_FETCHED_BYTES;
+	if (room > fetch->left_bytes)
+		room = fetch->left_bytes;
 	if (fetched->bulk.size_bytes > room)
 		fetched->bulk.size_bytes = room;
 	wire_put_fetched(&writer, fetch->group->config.group, fetched);
@@ -293,18 +287,18 @@ static enum qr_error answer(struct dp_core *core, const struct dp_peer *peer,
 	return QR_OK;
 }
 
-/** Errors: QR_AGAIN  waiting; QR_BUSY  no buffer is left; QR_NOT_FOUND  it is over. */
+/** Errors: QR_AGAIN  waiting to read; QR_BUSY  no transmit buffer; QR_NOT_FOUND  finished. */
 static enum qr_error serve(struct dp_core *core, const struct dp_peer *peer, struct dp_fetch *fetch)
 {
 	struct wire_fetched fetched = {.index = fetch->index};
 	enum qr_error error = fetch->block == WIRE_FETCH_SNAPSHOT
-				      ? find_piece(core, fetch, &fetched)
-				      : find_part(core, fetch, &fetched);
+				      ? find_snapshot_part(core, fetch, &fetched)
+				      : find_entry_part(core, fetch, &fetched);
 
 	if (error == QR_AGAIN)
 		return QR_AGAIN;
 	fetched.status = error;
-	if (answer(core, peer, fetch, &fetched) != QR_OK)
+	if (send_answer(core, peer, fetch, &fetched) != QR_OK)
 		return QR_BUSY;
 	fetch->offset += (uint32_t)fetched.bulk.size_bytes;
 	fetch->left_bytes -= (uint32_t)fetched.bulk.size_bytes;
@@ -315,8 +309,7 @@ static enum qr_error serve(struct dp_core *core, const struct dp_peer *peer, str
 
 void dp_fetch_forget_peer(struct dp_core *core, uint32_t peer)
 {
-	if (core->fetches[peer].group != NULL)
-		finish(&core->fetches[peer]);
+	end_fetch(&core->fetches[peer]);
 }
 
 void dp_fetch_pump(struct dp_core *core)
@@ -327,11 +320,11 @@ void dp_fetch_pump(struct dp_core *core)
 		enum qr_error error = QR_OK;
 
 		if (fetch->group != NULL && dp_core_link_is_down(core, core->peers[p].config.node))
-			finish(fetch);
+			end_fetch(fetch);
 		while (fetch->group != NULL && error == QR_OK) {
 			error = serve(core, &core->peers[p], fetch);
 			if (error == QR_NOT_FOUND)
-				finish(fetch);
+				end_fetch(fetch);
 		}
 		core->fetching = core->fetching || fetch->group != NULL;
 	}

@@ -1,10 +1,10 @@
 /*
- * What a group shows of the directory that it is in. Consensus decides whether a replica that began
- * with nothing is new (consensus/raft/found.c); here that is told to whoever keeps the directory.
+ * Tells whether an empty data directory is new or has lost its contents. Consensus decides that for
+ * each replica that started empty (consensus/raft/found.c), and this file reports the result.
  *
- * The only replica of a log has nobody to ask. It does not begin before the others have shown what
- * became of the directory. Nor does one that this node founded alone, for nodes on standby have
- * nothing either; but it begins before the other, since they may have become members.
+ * A log's only replica has nobody to ask, so it waits until the other groups have decided about the
+ * directory. A log whose only founder is this node waits too, because nodes on standby are also
+ * empty. That log starts before the first kind, since those nodes may have become members.
  */
 #include "dataplane/node/repair/founding.h"
 

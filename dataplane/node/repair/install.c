@@ -1,25 +1,25 @@
 /*
- * A follower that lacks what its leader's log does not have any more: it fetches the snapshot where
- * that log begins, puts it in the place of its own, and recovers from it like after a crash. Then
- * the ordinary stream brings the rest.
+ * Installs a snapshot on a follower that needs entries which its leader has deleted. The follower
+ * fetches the snapshot at the start of the leader's log, replaces its own log with it, and recovers
+ * as after a crash. Ordinary replication then brings the remaining entries.
  *
- * The same for a group that recovers, and misses an entry that nobody keeps any more.
+ * A recovering group does the same if it misses an entry that its peers have deleted.
  *
- * It asks, piece by piece, with one piece on its way; what is lost is asked for again. It stays a
- * follower meanwhile, with all that is due to it. From the moment that the snapshot is written the
- * group is silent, until recovery has ended: nothing is promised of what is about to go.
+ * During the transfer (pull.c) the replica remains an ordinary follower. From the start of the
+ * snapshot's write until the end of recovery it sends nothing, so that it makes no promise about
+ * the log that it is discarding.
  *
- * A leader that begins elsewhere by then says so, and the fetch begins anew. A crash at any line
- * leaves the log that was, or the snapshot in its place (storage/engine/install.c).
+ * If the start of the leader's log moves, the leader says so, and the transfer restarts. A crash at
+ * any line leaves either the old log or the snapshot (storage/engine/install.c).
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
-#define ASKS_MAX 16 /* without an answer: the leader's disk has to be asked */
+#define UNANSWERED_MAX 16 /* generous, because the leader has to read its disk */
 
 /* ---- fetching ---- */
 
-static void end(struct dp_core *core)
+static void end_install(struct dp_core *core)
 {
 	struct dp_install *install = &core->install;
 
@@ -27,7 +27,8 @@ static void end(struct dp_core *core)
 	*install = (struct dp_install){0};
 }
 
-static void begin(struct dp_core *core, struct dp_group *group, qr_node peer, qr_index index)
+static void begin_install(struct dp_core *core, struct dp_group *group, qr_node peer,
+			  qr_index index)
 {
 	core->install = (struct dp_install){.group = group, .index = index};
 	dp_pull_begin(core, &core->install.pull, peer);
@@ -43,24 +44,23 @@ void dp_install_wanted(struct dp_core *core, struct dp_group *group,
 	QR_ASSERT(group->status->leader != 0);
 	if (same || (install->group != NULL && install->group != group))
 		return;
-	/* What was committed here may be the only copy of what is right: that is not for us to say.
-	 */
+	/* If the logs differ, this one may be the only correct copy. An operator must decide. */
 	if (dp_digest_differs_from(core, group, group->status->leader))
 		return;
 	if (install->group == NULL && !dp_snapshot_claim(core, group))
-		return; /* the leader says it again */
-	begin(core, group, group->status->leader, effects->snapshot_index);
+		return; /* the leader repeats its offer */
+	begin_install(core, group, group->status->leader, effects->snapshot_index);
 }
 
 void dp_install_instead(struct dp_core *core, struct dp_group *group, qr_node peer, qr_index index)
 {
 	if (!group->mends || core->install.group != NULL || !dp_snapshot_claim(core, group))
 		return;
-	begin(core, group, peer, index);
+	begin_install(core, group, peer, index);
 }
 
-/** All of it is here. It is not on the disk before the group has fallen silent. */
-static void take_file(struct dp_core *core)
+/** The file is complete. The group falls silent before the write can reach the disk. */
+static void begin_writing(struct dp_core *core)
 {
 	struct dp_install *install = &core->install;
 	struct dp_group *group = install->group;
@@ -68,8 +68,8 @@ static void take_file(struct dp_core *core)
 		store_install_begin(group->log, core->snapshot_buffer, install->pull.size_bytes);
 
 	if (error != QR_OK) {
-		dp_core_drop(core, WIRE_DROP_STALE); /* also damaged where it came from */
-		end(core);
+		dp_core_drop(core, WIRE_DROP_STALE); /* or the sender's copy is damaged */
+		end_install(core);
 		return;
 	}
 	install->writing = true;
@@ -85,19 +85,19 @@ void dp_install_fetched(struct dp_core *core, struct dp_group *group, const stru
 
 	if (install->group != group || install->writing ||
 	    install->pull.peer != peer->config.node || install->index != fetched->index)
-		return; /* late */
+		return; /* the answer to an earlier request */
 	if (error == QR_OK) {
 		error = dp_pull_take(core, &install->pull, fetched, core->snapshot_buffer.data,
 				     core->snapshot_buffer.size_bytes);
 	}
 	if (error == QR_OK) {
-		take_file(core);
+		begin_writing(core);
 	} else if (error != QR_AGAIN) {
-		end(core); /* refused, or another file by now */
+		end_install(core); /* the peer refused, or its file has changed */
 	}
 }
 
-/* ---- what is asked ---- */
+/* ---- the turn ---- */
 
 static void pump_fetch(struct dp_core *core)
 {
@@ -105,13 +105,13 @@ static void pump_fetch(struct dp_core *core)
 	const struct dp_group *group = install->group;
 	const struct wire_fetch fetch = {.index = install->index, .block = WIRE_FETCH_SNAPSHOT};
 
-	/* Another leader has another log; and what was meant may have come by itself. */
+	/* A new leader has a different log, and replication may have brought the entries. */
 	bool wanted = group->mends || (group->phase == DP_PHASE_RUNNING &&
 				       group->status->leader == install->pull.peer &&
 				       group->status->commit < install->index);
 
-	if (!wanted || install->pull.asks == ASKS_MAX) {
-		end(core);
+	if (!wanted || install->pull.asks == UNANSWERED_MAX) {
+		end_install(core);
 		return;
 	}
 	if (core->now_ns >= install->pull.at_ns)
@@ -128,20 +128,20 @@ static void pump_writing(struct dp_core *core)
 		return;
 	if (error == QR_OK) {
 		core->stats.installs++;
-		dp_group_restart(core, group); /* it keeps the buffer, for its state */
+		dp_group_restart(core, group); /* recovery keeps the buffer, for the state */
 		*install = (struct dp_install){0};
 		return;
 	}
 	if (group->phase == DP_PHASE_SILENT)
-		group->phase = DP_PHASE_RUNNING; /* with the log that it had */
-	end(core);
+		group->phase = DP_PHASE_RUNNING; /* with its old log */
+	end_install(core);
 }
 
 void dp_install_pump(struct dp_core *core)
 {
 	if (core->install.group == NULL)
 		return;
-	dp_group_touch(core->install.group); /* it writes on its own account */
+	dp_group_touch(core->install.group); /* so that the turn submits the group's writes */
 	if (core->install.writing) {
 		pump_writing(core);
 	} else {

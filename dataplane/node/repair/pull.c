@@ -1,8 +1,7 @@
 /*
- * Bytes that a peer has and this node lacks, an entry or a snapshot's file, piece by piece: one
- * piece is on its way, and what is lost of it is asked for again. Its datagrams are taken in any
- * order: on a link that reorders them, taking only the next one would hardly get on. What the bytes
- * are worth is for the caller to say, once all of them are here.
+ * Fetches an entry or a snapshot file from a peer. One piece is in flight at a time, and lost bytes
+ * are requested again. A piece's datagrams are accepted in any order; otherwise a link that
+ * reorders them would make almost no progress. The caller verifies the complete bytes.
  */
 #include "dataplane/node/edge/send.h"
 
@@ -11,8 +10,8 @@ void dp_pull_begin(const struct dp_core *core, struct dp_pull *pull, qr_node pee
 	*pull = (struct dp_pull){.peer = peer, .at_ns = core->now_ns};
 }
 
-/** The newest entry that is known to be committed: who has it may not know. */
-static void tell_committed(const struct dp_group *group, struct wire_fetch *fetch)
+/** Name the newest committed entry, because a peer that has it may not know of its commit. */
+static void add_commit_point(const struct dp_group *group, struct wire_fetch *fetch)
 {
 	const struct store_prefix *settled = &store_log_slot(group->log)->settled;
 	bool runs = group->phase == DP_PHASE_RUNNING;
@@ -32,7 +31,7 @@ bool dp_pull_ask(struct dp_core *core, struct dp_pull *pull, const struct dp_gro
 
 	fetch.offset = pull->received_bytes;
 	fetch.size_bytes = DP_FETCH_BYTES;
-	tell_committed(group, &fetch);
+	add_commit_point(group, &fetch);
 	if (peer != NULL && !dp_core_link_is_down(core, pull->peer)) {
 		tx = dp_core_tx_begin_to(core, peer, &writer);
 		if (tx == NULL)
@@ -46,8 +45,8 @@ bool dp_pull_ask(struct dp_core *core, struct dp_pull *pull, const struct dp_gro
 	return true;
 }
 
-/** What came early joins what is here without a hole. */
-static void join_early(struct dp_pull *pull)
+/** Extend the received prefix by the early ranges that now touch it. */
+static void merge_early_ranges(struct dp_pull *pull)
 {
 	uint32_t at = 0;
 
@@ -65,8 +64,8 @@ static void join_early(struct dp_pull *pull)
 	}
 }
 
-/** Bytes behind a hole are here. @return false: it is one hole more than can be remembered. */
-static bool note_early(struct dp_pull *pull, uint32_t from, uint32_t to)
+/** Remember a range that arrived after a gap. Returns false if the table of ranges is full. */
+static bool add_early_range(struct dp_pull *pull, uint32_t from, uint32_t to)
 {
 	for (uint32_t i = 0; i < pull->early_count; i++) {
 		struct dp_early *early = &pull->early[i];
@@ -83,12 +82,12 @@ static bool note_early(struct dp_pull *pull, uint32_t from, uint32_t to)
 	return true;
 }
 
-static bool note(struct dp_pull *pull, uint32_t from, uint32_t to)
+static bool add_range(struct dp_pull *pull, uint32_t from, uint32_t to)
 {
 	if (from > pull->received_bytes)
-		return note_early(pull, from, to);
+		return add_early_range(pull, from, to);
 	pull->received_bytes = to;
-	join_early(pull);
+	merge_early_ranges(pull);
 	return true;
 }
 
@@ -104,13 +103,13 @@ enum qr_error dp_pull_take(const struct dp_core *core, struct dp_pull *pull,
 	if (fetched->entry_bytes != pull->size_bytes || fetched->block != pull->block ||
 	    fetched->entry_bytes > memory_bytes)
 		return QR_STALE;
-	if (end <= pull->received_bytes || !note(pull, fetched->offset, end))
-		return QR_AGAIN; /* doubled; or it is asked for again */
+	if (end <= pull->received_bytes || !add_range(pull, fetched->offset, end))
+		return QR_AGAIN; /* a duplicate, or a range that will be requested again */
 	memcpy(memory + fetched->offset, fetched->bulk.data, fetched->bulk.size_bytes);
 	pull->asks = 0;
 	if (pull->received_bytes == pull->size_bytes)
 		return QR_OK;
 	if (pull->received_bytes >= pull->until_bytes)
-		pull->at_ns = core->now_ns; /* the next piece */
+		pull->at_ns = core->now_ns; /* request the next piece now */
 	return QR_AGAIN;
 }

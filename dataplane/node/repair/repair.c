@@ -1,24 +1,23 @@
 /*
- * Entries that this node's disk has lost come back from a peer, while the group goes on.
+ * Fetches entries that this node's disk has lost from a peer, while the group keeps running.
  *
- * Whoever reads from the disk and does not get an entry says so here: a client's read, a stream to
- * a follower, an answer to a peer, and the scrub (scrub.c). One entry of a core is repaired at a
- * time: its bytes are asked of one member after the other, verified as if they had been read, and
- * written to their place. Readers that need it wait meanwhile; if nobody has it, they are told so,
- * and it is tried again later.
+ * Every reader of the disk reports a lost entry to damage.c: a client's read, a stream to a
+ * follower, an answer to a peer, and the scrub. A core repairs one entry at a time. It asks one
+ * member after another, verifies the bytes as it would after a read, and writes them in place.
+ * Readers of the entry wait meanwhile. If no peer has it, they fail, and a later read tries again.
  *
- * Only committed entries are asked for, and peers give nothing else: they are the same everywhere.
- * A group that misses one at its start, which was durable here, asks for it in the same way, and
- * gives others what it has verified so far and knows to be committed.
+ * Peers supply only committed entries, which are the same on all replicas. A recovering group that
+ * misses a once durable entry requests it in the same way. Meanwhile it supplies others with the
+ * entries that it has verified and knows to be committed.
  *
- * Consensus knows nothing of it. A crash at any line leaves the damage as it was, or the entry
- * torn, and it is found again.
+ * Consensus takes no part. A crash at any line leaves the old damage or a torn entry, and the next
+ * read finds either.
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
-#define ASKS_MAX 4		 /* of one peer, without an answer */
-#define LATER_NS_MAX 1000000000u /* nobody has it: the longest time until it is tried again */
+#define UNANSWERED_MAX 4	   /* requests to one peer */
+#define BACKOFF_MAX_NS 1000000000u /* the pause stops doubling here, if no peer has the entry */
 
 static size_t entry_bytes_max(const struct dp_core_config *config)
 {
@@ -43,7 +42,7 @@ void dp_repair_create(struct dp_core *core, struct qr_arena *arena,
 
 /* ---- asking ---- */
 
-static void end(struct dp_repair *repair)
+static void end_repair(struct dp_repair *repair)
 {
 	repair->group = NULL;
 }
@@ -60,27 +59,26 @@ static void give_up(struct dp_core *core)
 		group->loss.lost_index = index;
 		core->stats.lost_entries++;
 		group->loss.lost_for_ns = DP_PATIENCE_TIMES * core->config.retransmit_min_ns;
-	} else if (group->loss.lost_for_ns < LATER_NS_MAX) {
-		group->loss.lost_for_ns *= 2; /* others start at the same time, and get further */
+	} else if (group->loss.lost_for_ns < BACKOFF_MAX_NS) {
+		group->loss.lost_for_ns *= 2; /* peers may be recovering too, and get further */
 	}
 	group->loss.lost_until_ns = core->now_ns + group->loss.lost_for_ns;
-	end(repair);
+	end_repair(repair);
 }
 
-/** Who may have it for certain. */
 static qr_nodes members_of(const struct dp_group *group)
 {
 	return qr_configuration_members(&group->partition->membership.configuration);
 }
 
-/** The asked peer did not say whether it has the entry: of who is no member, nobody expects it. */
+/** The peer did not say whether it has the entry. That matters only if it is a member. */
 static void note_unheard(struct dp_repair *repair)
 {
 	if (qr_nodes_has(members_of(repair->group), repair->pull.peer))
 		repair->unheard = true;
 }
 
-static qr_nodes heard_lately(const struct dp_core *core)
+static qr_nodes recently_heard(const struct dp_core *core)
 {
 	qr_nodes heard = 0;
 
@@ -105,8 +103,8 @@ static qr_node next_peer(const struct dp_core *core, const struct dp_repair *rep
 		return leader;
 	if ((left & members_of(repair->group)) != 0)
 		left &= members_of(repair->group);
-	if ((left & heard_lately(core)) != 0)
-		left &= heard_lately(core);
+	if ((left & recently_heard(core)) != 0)
+		left &= recently_heard(core);
 	return left == 0 ? 0 : qr_nodes_take(&left);
 }
 
@@ -140,19 +138,19 @@ static void pump_repair(struct dp_core *core)
 		return;
 	if (!can_repair(repair->group)) {
 		if (!store_repair_is_busy(repair->group->log))
-			end(repair);
+			end_repair(repair);
 		return;
 	}
 	if (repair->writing) {
 		if (!store_repair_is_busy(repair->group->log)) {
 			core->stats.repaired_entries++;
 			dp_reader_forget(core, repair->group);
-			end(repair);
+			end_repair(repair);
 		}
 		return;
 	}
 	while (repair->group != NULL && core->now_ns >= repair->pull.at_ns) {
-		if (repair->pull.peer == 0 || repair->pull.asks == ASKS_MAX) {
+		if (repair->pull.peer == 0 || repair->pull.asks == UNANSWERED_MAX) {
 			note_unheard(repair);
 			ask_another(core);
 		} else if (!dp_pull_ask(core, &repair->pull, repair->group, fetch)) {
@@ -163,8 +161,8 @@ static void pump_repair(struct dp_core *core)
 
 /* ---- answers ---- */
 
-/** The entry is whole, as far as can be told: written if it is the one. */
-static void take_entry(struct dp_core *core)
+/** All bytes have arrived. Write them if they are the missing entry, or else ask another peer. */
+static void verify_and_write(struct dp_core *core)
 {
 	struct dp_repair *repair = &core->repair;
 	qr_term term =
@@ -174,7 +172,7 @@ static void take_entry(struct dp_core *core)
 	enum qr_error error = size_bytes < STORE_ENTRY_HEADER_BYTES
 				      ? QR_MALFORMED
 				      : store_entry_decode(repair->bytes, &entry);
-	bool is_sound = error == QR_OK;
+	bool is_decoded = error == QR_OK;
 
 	if (error == QR_OK && term != 0 && entry.term != term)
 		error = QR_STALE;
@@ -183,9 +181,9 @@ static void take_entry(struct dp_core *core)
 					   repair->bytes, size_bytes);
 	}
 	repair->writing = error == QR_OK;
-	if (error != QR_OK && is_sound && repair->group->mends &&
+	if (error != QR_OK && is_decoded && repair->group->mends &&
 	    store_recover_refute(repair->group->log, &entry)) {
-		end(repair); /* its place is looked at again */
+		end_repair(repair); /* recovery reads that position again */
 	} else if (error != QR_OK) {
 		dp_core_drop(core, WIRE_DROP_STALE);
 		repair->unfit = true;
@@ -201,7 +199,7 @@ void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struc
 
 	if (repair->group != group || repair->writing || repair->pull.peer != peer->config.node ||
 	    fetched->index != repair->missing.before.index + 1)
-		return; /* late */
+		return; /* the answer to an earlier request */
 	if (error == QR_OUT_OF_RANGE && fetched->block >= fetched->index)
 		dp_install_instead(core, group, peer->config.node, fetched->block);
 	if (error == QR_OK) {
@@ -209,9 +207,9 @@ void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struc
 				     repair->bytes_max);
 	}
 	if (error == QR_OK) {
-		take_entry(core);
+		verify_and_write(core);
 	} else if (error != QR_AGAIN) {
-		/* It does not know yet that the entry is committed. */
+		/* The peer may not know yet that the entry is committed. */
 		if (error == QR_OUT_OF_RANGE)
 			note_unheard(repair);
 		ask_another(core);
@@ -221,7 +219,7 @@ void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struc
 void dp_repair_pump(struct dp_core *core)
 {
 	if (core->repair.group != NULL)
-		dp_group_touch(core->repair.group); /* it writes on its own account */
+		dp_group_touch(core->repair.group); /* so that the turn submits its writes */
 	pump_repair(core);
 	dp_scrub_pump(core);
 }
@@ -229,9 +227,7 @@ void dp_repair_pump(struct dp_core *core)
 qr_ns dp_repair_deadline(const struct dp_core *core)
 {
 	const struct dp_repair *repair = &core->repair;
-	qr_ns deadline_ns = dp_scrub_deadline(core);
+	bool is_fetching = repair->group != NULL && !repair->writing;
 
-	if (repair->group != NULL && !repair->writing && repair->pull.at_ns < deadline_ns)
-		deadline_ns = repair->pull.at_ns;
-	return deadline_ns;
+	return dp_earlier(dp_scrub_deadline(core), is_fetching ? repair->pull.at_ns : UINT64_MAX);
 }

@@ -1,4 +1,4 @@
-/* What a node does about disks that have lost something, its own and its peers'. */
+/* Repair of data that this node's disk, or a peer's, has lost. */
 #ifndef DP_NODE_REPAIR_REPAIRS_H
 #define DP_NODE_REPAIR_REPAIRS_H
 
@@ -6,12 +6,12 @@
 
 /* ---- damage.c ---- */
 
-/** @return whether it will be tried; else nobody can help, or not now. */
+/** Report a lost entry. Returns false if no peer can supply it, at least for now. */
 bool dp_damage_report(struct dp_core *core, struct dp_group *group,
 		      const struct store_missing *missing);
-/** An entry of this group is being repaired: its readers wait. */
+/** True if an entry of this group is being repaired, or waits for that. Its readers must wait. */
 bool dp_damage_is_repairing(const struct dp_core *core, const struct dp_group *group);
-/** All members were asked for the entry a short while ago, and none had it. */
+/** True if all members were asked for the entry recently, and none had it. */
 bool dp_damage_is_hopeless(const struct dp_core *core, const struct dp_group *group,
 			   qr_index index);
 
@@ -21,7 +21,7 @@ void dp_repair_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config);
 void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 		       const struct wire_fetched *fetched);
-/** Ask, write, scrub: with the buffers that the turn has left. */
+/** Advance the repair and the scrub, with the transmit buffers that the turn has left. */
 void dp_repair_pump(struct dp_core *core);
 qr_ns dp_repair_deadline(const struct dp_core *core);
 
@@ -30,18 +30,18 @@ qr_ns dp_repair_deadline(const struct dp_core *core);
 void dp_fetch_request(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 		      const struct wire_fetch *request);
 void dp_fetch_pump(struct dp_core *core);
-/** The peer at this position has left. */
+/** Drop the request of the peer at this position, which has left the cluster. */
 void dp_fetch_forget_peer(struct dp_core *core, uint32_t peer);
 void dp_fetch_create(struct dp_core *core, struct qr_arena *arena);
-/** The group serves nothing for now. */
-void dp_fetch_forget(struct dp_core *core, const struct dp_group *group);
+/** Drop the peers' requests and the digest comparisons of a group that stops serving. */
+void dp_fetch_forget(struct dp_core *core, struct dp_group *group);
 
 /* ---- install.c ---- */
 
-/** Consensus says that the leader's log begins behind what this one has. */
+/** Consensus reports that the leader's log starts after the end of this replica's log. */
 void dp_install_wanted(struct dp_core *core, struct dp_group *group,
 		       const struct qr_effects *effects);
-/** A group that recovers misses an entry which `peer` does not keep any more, but a snapshot. */
+/** A recovering group misses an entry that `peer` has deleted: fetch its snapshot at `index`. */
 void dp_install_instead(struct dp_core *core, struct dp_group *group, qr_node peer, qr_index index);
 void dp_install_fetched(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 			const struct wire_fetched *fetched);
@@ -50,24 +50,24 @@ qr_ns dp_install_deadline(const struct dp_core *core);
 
 /* ---- scrub.c ---- */
 
-/** The scrub does not read the group's log any more. */
+/** Stop reading the group's log. */
 void dp_scrub_leave(struct dp_core *core, const struct dp_group *group);
-/** There is nothing to be read any more: a pass has done with it. */
+/** The group is being removed: a running pass counts it as done. */
 void dp_scrub_forget(struct dp_core *core, struct dp_group *group);
 void dp_scrub_pump(struct dp_core *core);
 qr_ns dp_scrub_deadline(const struct dp_core *core);
 
 /* ---- forget.c ---- */
 
-/** A peer's message for a group that has lost its hard state. */
+/** Handle a peer's message for a group that has lost its hard state. */
 void dp_forget_heard(struct dp_core *core, struct dp_group *group,
 		     const struct qr_message *message);
 
 /* ---- founding.c ---- */
 
-/** Groups that wait for what is published of the directory begin to, and end it. */
+/** Hold back or release empty groups when the published enum dp_doubt changes. */
 void dp_founding_turn(struct dp_core *core);
-/** Whether a group that is there is one of them. */
+/** True if the group must wait until it is known whether the directory has lost data. */
 bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group);
 
 #endif

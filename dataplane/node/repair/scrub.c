@@ -1,27 +1,26 @@
 /*
- * The scrub reads every log from its beginning to its end, so that what rots is found while
- * somebody still has it. What it cannot read is repaired like for any other reader: repair.c.
+ * The scrub reads every log from start to end, to find decayed entries while a peer still has them.
+ * An unreadable entry is repaired as for any other reader (repair.c).
  *
- * In the background it reads `scrub_bytes_per_second`, for ever, with a pause between passes.
- * Somebody may ask for a pass (dp_published.scrub): it takes the place of that one, begins at once,
- * and counts by group what it reads, finds, and sees repaired.
+ * Background passes read `scrub_bytes_per_second`, with a pause between them. An on-demand pass
+ * (dp_published.scrub) replaces the background pass, begins at once, and counts for each group the
+ * entries that it reads, finds damaged, and sees repaired.
  *
- * A pass ends. Each group has a goal, which is what it had applied when the pass began: it is
- * committed, so it may be given up by a trim or be replaced by a snapshot, both of which bring the
- * goal nearer, but it does not go back. A group that does not serve is put behind the others, and
- * left out when it does not come back for UNREADY_NS in which no other one is read either. An entry
- * is lost when every member says twice that it does not have it; for one that says nothing, because
- * it is just being started, a pass waits for UNHEARD_NS in all.
+ * An on-demand pass always ends. A group's goal is its applied index when the pass began. Those
+ * entries are committed, so they are never truncated; a trim or a snapshot only shortens the way. A
+ * group that does not serve moves behind the others, and is left out after UNREADY_NS in which no
+ * group could be read. An entry is lost when every member has said twice that it lacks the entry. A
+ * silent member may be starting, so a pass waits for such members, for UNHEARD_NS in total.
  *
- * Owns one reader while it reads. A crash forgets the pass; nothing of it is on the disk.
+ * The scrub holds one reader while it reads. It stores nothing, so a crash forgets the pass.
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
-#define PIECE_BYTES (256u << 10) /* in one turn, */
-#define PIECES_A_SECOND 16	 /* or less, for a rate that is low */
-#define GROUPS_A_PAUSE 256	 /* however small a log is, it takes a read of the disk */
-#define TRIES 2
+#define PIECE_BYTES (256u << 10) /* the most that one turn reads */
+#define PIECES_PER_SECOND 16	 /* a low rate makes the pieces smaller */
+#define GROUPS_PER_PAUSE 256	 /* the pause grows with the groups: each costs a disk read */
+#define REPAIR_TRIES 2
 #define UNREADY_NS 10000000000u
 #define UNHEARD_NS 5000000000u
 
@@ -30,16 +29,15 @@ static qr_ns patience_ns(const struct dp_core *core)
 	return DP_PATIENCE_TIMES * core->config.retransmit_min_ns;
 }
 
-/** Between two passes. */
-static qr_ns rest_ns(const struct dp_core *core)
+static qr_ns pass_pause_ns(const struct dp_core *core)
 {
-	return core->config.scrub_pause_ns * (1 + core->hosted.count / GROUPS_A_PAUSE);
+	return core->config.scrub_pause_ns * (1 + core->hosted.count / GROUPS_PER_PAUSE);
 }
 
-static bool is_on(const struct dp_core *core)
+static bool is_enabled(const struct dp_core *core)
 {
 	return core->group_count != 0 &&
-	       (core->scrub.asked_runs || core->config.scrub_bytes_per_second != 0);
+	       (core->scrub.on_demand || core->config.scrub_bytes_per_second != 0);
 }
 
 static void stop_reading(struct dp_scrub *scrub)
@@ -49,12 +47,12 @@ static void stop_reading(struct dp_scrub *scrub)
 	scrub->reader = NULL;
 }
 
-/** At the group that `position` names. */
-static void enter(struct dp_core *core)
+/** Prepare to read the group at `scrub->position`. */
+static void enter_group(struct dp_core *core)
 {
 	struct dp_scrub *scrub = &core->scrub;
 
-	scrub->index = scrub->asked_runs ? core->groups[scrub->position].scrubbed.next : 1;
+	scrub->index = scrub->on_demand ? core->groups[scrub->position].scrubbed.next : 1;
 	scrub->damaged_index = 0;
 	scrub->resumes = false;
 }
@@ -63,19 +61,19 @@ static void begin_background(struct dp_core *core, qr_ns pause_ns)
 {
 	core->scrub.position = 0;
 	core->scrub.at_ns = core->now_ns + pause_ns;
-	enter(core);
+	enter_group(core);
 }
 
-/* ---- a pass that was asked for ---- */
+/* ---- on-demand passes ---- */
 
 static void next_group(struct dp_core *core);
 
 static void end_pass(struct dp_core *core)
 {
-	core->scrub.asked_runs = false;
+	core->scrub.on_demand = false;
 	core->stats.scrub_passes++;
 	if (core->group_count != 0)
-		begin_background(core, rest_ns(core));
+		begin_background(core, pass_pause_ns(core));
 }
 
 static void begin_pass(struct dp_core *core)
@@ -84,7 +82,7 @@ static void begin_pass(struct dp_core *core)
 
 	stop_reading(scrub);
 	scrub->asked = core->published->scrub;
-	scrub->asked_runs = true;
+	scrub->on_demand = true;
 	scrub->left = 0;
 	scrub->unready = 0;
 	scrub->unready_until_ns = 0;
@@ -108,7 +106,7 @@ static void begin_pass(struct dp_core *core)
 		next_group(core);
 }
 
-/** Of a group that runs. */
+/** The group must be running. */
 static void set_goal(struct dp_group *group)
 {
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
@@ -136,7 +134,7 @@ static void finish_group(struct dp_core *core, struct dp_group *group, enum dp_s
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
 
 	if (core->scrub.damaged_index != 0)
-		scrubbed->damaged--; /* what became of it is not known */
+		scrubbed->damaged--; /* the outcome of the repair is unknown */
 	scrubbed->state = state;
 	if (state == DP_SCRUB_DONE) {
 		scrubbed->passed_bytes = scrubbed->total_bytes;
@@ -150,8 +148,8 @@ static void finish_group(struct dp_core *core, struct dp_group *group, enum dp_s
 	next_group(core);
 }
 
-/** It cannot be read now: others are, meanwhile. */
-static void put_off(struct dp_core *core)
+/** The current group cannot be read now, so the pass turns to the others. */
+static void defer_group(struct dp_core *core)
 {
 	struct dp_scrub *scrub = &core->scrub;
 
@@ -164,8 +162,8 @@ static void put_off(struct dp_core *core)
 	next_group(core);
 }
 
-/** @return whether the group's next entry can be read. */
-static bool visit(struct dp_core *core, struct dp_group *group)
+/** Returns true if the group's next entry can be read. Otherwise finishes or defers the group. */
+static bool prepare_group(struct dp_core *core, struct dp_group *group)
 {
 	struct dp_scrub *scrub = &core->scrub;
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
@@ -179,17 +177,17 @@ static bool visit(struct dp_core *core, struct dp_group *group)
 		   group->status->failed) {
 		finish_group(core, group, DP_SCRUB_LEFT_OUT);
 	} else if (group->phase != DP_PHASE_RUNNING || scrub->index > group->partition->applied) {
-		put_off(core);
+		defer_group(core);
 	} else {
 		return true;
 	}
 	return false;
 }
 
-/* ---- what it finds ---- */
+/* ---- results ---- */
 
-static void found_sound(struct dp_scrub *scrub, struct dp_group *group,
-			const struct store_location *at)
+static void count_intact(struct dp_scrub *scrub, struct dp_group *group,
+			 const struct store_location *at)
 {
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
 	qr_block end = at->block + at->blocks;
@@ -197,7 +195,7 @@ static void found_sound(struct dp_scrub *scrub, struct dp_group *group,
 	if (scrub->damaged_index == at->index) {
 		scrubbed->repaired++;
 	} else if (scrub->damaged_index != 0) {
-		scrubbed->damaged--; /* the log begins behind it by now */
+		scrubbed->damaged--; /* the damaged entry was trimmed meanwhile */
 	}
 	scrub->damaged_index = 0;
 	scrub->unready_until_ns = 0;
@@ -207,26 +205,26 @@ static void found_sound(struct dp_scrub *scrub, struct dp_group *group,
 		scrubbed->passed_bytes = (end - scrubbed->first) * QR_BLOCK_BYTES;
 }
 
-static void found_damage(struct dp_scrub *scrub, struct dp_group *group)
+static void count_damage(struct dp_scrub *scrub, struct dp_group *group)
 {
-	if (!scrub->asked_runs || scrub->damaged_index == scrub->index)
+	if (!scrub->on_demand || scrub->damaged_index == scrub->index)
 		return;
 	scrub->damaged_index = scrub->index;
 	scrub->tries = 0;
 	group->scrubbed.damaged++;
 }
 
-/** Whether to ask the members again for an entry that none of them gave. */
-static bool is_tried_again(struct dp_core *core, const struct dp_group *group)
+/** No member supplied the entry. Returns true if another attempt was scheduled. */
+static bool schedule_retry(struct dp_core *core, const struct dp_group *group)
 {
 	struct dp_scrub *scrub = &core->scrub;
 	bool unheard = group->loss.lost_index == scrub->index && group->loss.lost_unheard;
 
-	if (!scrub->asked_runs || core->peer_count == 0)
+	if (!scrub->on_demand || core->peer_count == 0)
 		return false;
 	if (unheard && scrub->unheard_until_ns == 0)
 		scrub->unheard_until_ns = core->now_ns + UNHEARD_NS;
-	if (++scrub->tries >= TRIES && !(unheard && core->now_ns < scrub->unheard_until_ns))
+	if (++scrub->tries >= REPAIR_TRIES && !(unheard && core->now_ns < scrub->unheard_until_ns))
 		return false;
 	scrub->at_ns =
 		group->loss.lost_index == scrub->index && group->loss.lost_until_ns > core->now_ns
@@ -235,12 +233,12 @@ static bool is_tried_again(struct dp_core *core, const struct dp_group *group)
 	return true;
 }
 
-/** The entry is passed over: `next` is the next one that can be found. */
+/** Skip the current entry. `next` is the next one whose position is known. */
 static void skip(struct dp_scrub *scrub, struct dp_group *group, qr_index next, bool lost)
 {
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
 
-	if (scrub->asked_runs && lost) {
+	if (scrub->on_demand && lost) {
 		if (scrubbed->lost < DP_SCRUB_LOST_MAX) {
 			scrubbed->first_lost[scrubbed->lost] = (struct dp_scrub_lost){
 				.index = scrub->index,
@@ -249,29 +247,29 @@ static void skip(struct dp_scrub *scrub, struct dp_group *group, qr_index next, 
 		scrubbed->lost++;
 		scrubbed->unheard = scrubbed->unheard || group->loss.lost_unheard;
 	} else if (scrub->damaged_index == scrub->index) {
-		scrubbed->damaged--; /* given up with the damage */
+		scrubbed->damaged--; /* the damaged entry was trimmed */
 	}
 	scrub->damaged_index = 0;
 	scrub->index = next;
-	if (scrub->asked_runs)
+	if (scrub->on_demand)
 		scrubbed->next = next;
 }
 
-static void pass_over(struct dp_core *core, struct dp_group *group, enum qr_error error)
+static void handle_unreadable(struct dp_core *core, struct dp_group *group, enum qr_error error)
 {
 	struct dp_scrub *scrub = &core->scrub;
 	qr_index origin = store_log_origin(group->log).index;
 
 	scrub->resumes = false;
-	if (error == QR_OUT_OF_RANGE) { /* a trim */
+	if (error == QR_OUT_OF_RANGE) { /* the entry was trimmed */
 		if (scrub->index <= origin)
 			skip(scrub, group, origin + 1, false);
 		return;
 	}
-	found_damage(scrub, group);
-	/* As far as that goes, what is behind it is looked at. */
-	if (!is_tried_again(core, group)) {
-		/* It is still here, but all have agreed to begin behind it. */
+	count_damage(scrub, group);
+	/* Once the retries are used up, check the entries after the damage. */
+	if (!schedule_retry(core, group)) {
+		/* An entry before the log's agreed start only awaits deletion, and is no loss. */
 		bool lost = scrub->index > store_log_start(group->log).before;
 
 		skip(scrub, group, store_log_next_start(group->log, scrub->index), lost);
@@ -286,7 +284,7 @@ static void next_group(struct dp_core *core)
 	bool last;
 
 	stop_reading(scrub);
-	if (scrub->asked_runs && scrub->left == 0) {
+	if (scrub->on_demand && scrub->left == 0) {
 		end_pass(core);
 		return;
 	}
@@ -294,26 +292,26 @@ static void next_group(struct dp_core *core)
 		last = ++scrub->position >= core->group_count;
 		if (last)
 			scrub->position = 0;
-	} while (scrub->asked_runs &&
+	} while (scrub->on_demand &&
 		 core->groups[scrub->position].scrubbed.state != DP_SCRUB_WAITS);
-	if (!scrub->asked_runs) {
+	if (!scrub->on_demand) {
 		scrub->at_ns = core->now_ns;
-		if (last && core->recovering > 0) { /* and was left out */
+		if (last && core->recovering > 0) { /* the pass has missed the recovering groups */
 			scrub->at_ns += patience_ns(core);
 		} else if (last) {
-			scrub->at_ns += rest_ns(core);
+			scrub->at_ns += pass_pause_ns(core);
 			core->stats.scrub_passes++;
 		}
 	}
-	enter(core);
+	enter_group(core);
 }
 
-/** @return false: no reader is free. */
+/** Returns false if no reader is free. */
 static bool begin_reading(struct dp_core *core, struct dp_group *group)
 {
 	struct dp_scrub *scrub = &core->scrub;
 
-	/* The last one is left to others. */
+	/* Leave the last free reader to others. */
 	if (dp_reader_count_free(core) >= 2)
 		scrub->reader = dp_reader_acquire(core, group);
 	if (scrub->reader == NULL)
@@ -331,22 +329,23 @@ static bool begin_reading(struct dp_core *core, struct dp_group *group)
 
 static qr_index last_to_read(const struct dp_scrub *scrub, const struct dp_group *group)
 {
-	return scrub->asked_runs && group->scrubbed.goal < group->partition->applied
+	return scrub->on_demand && group->scrubbed.goal < group->partition->applied
 		       ? group->scrubbed.goal
 		       : group->partition->applied;
 }
 
 /**
- * Read on. Errors: QR_AGAIN  waiting for the disk; QR_NOT_FOUND  the log's end; QR_BUSY  no reader
- * is free, or what was found is being repaired; else damage that nobody can mend.
+ * Errors: QR_AGAIN  a read is pending; QR_NOT_FOUND  the end of the log; QR_BUSY  no reader is
+ *         free, or the entry is being repaired; others: damage that no peer can repair.
  */
 static enum qr_error read_piece(struct dp_core *core, struct dp_group *group)
 {
 	struct dp_scrub *scrub = &core->scrub;
-	uint64_t rate = scrub->asked_runs ? scrub->asked.bytes_per_second
-					  : core->config.scrub_bytes_per_second;
-	uint64_t piece = rate != 0 && rate / PIECES_A_SECOND < PIECE_BYTES ? rate / PIECES_A_SECOND
-									   : PIECE_BYTES;
+	uint64_t rate = scrub->on_demand ? scrub->asked.bytes_per_second
+					 : core->config.scrub_bytes_per_second;
+	uint64_t piece = rate != 0 && rate / PIECES_PER_SECOND < PIECE_BYTES
+				 ? rate / PIECES_PER_SECOND
+				 : PIECE_BYTES;
 	uint64_t bytes = 0;
 
 	if (scrub->reader == NULL && !begin_reading(core, group))
@@ -359,8 +358,8 @@ static enum qr_error read_piece(struct dp_core *core, struct dp_group *group)
 			error = dp_reader_next(core, scrub->reader);
 		if (error != QR_OK)
 			return error;
-		if (scrub->asked_runs)
-			found_sound(scrub, group, at);
+		if (scrub->on_demand)
+			count_intact(scrub, group, at);
 		scrub->index = at->index + 1;
 		bytes += (uint64_t)at->blocks * QR_BLOCK_BYTES;
 		core->stats.scrubbed_bytes += (uint64_t)at->blocks * QR_BLOCK_BYTES;
@@ -371,7 +370,7 @@ static enum qr_error read_piece(struct dp_core *core, struct dp_group *group)
 	return QR_OK;
 }
 
-static void read_on(struct dp_core *core, struct dp_group *group)
+static void scrub_group(struct dp_core *core, struct dp_group *group)
 {
 	struct dp_scrub *scrub = &core->scrub;
 	enum qr_error error = read_piece(core, group);
@@ -380,20 +379,20 @@ static void read_on(struct dp_core *core, struct dp_group *group)
 	if (error == QR_OK || error == QR_AGAIN)
 		return;
 	stop_reading(scrub);
-	if (error == QR_NOT_FOUND && !scrub->asked_runs) {
+	if (error == QR_NOT_FOUND && !scrub->on_demand) {
 		next_group(core);
 	} else if (error == QR_NOT_FOUND) {
-		if (visit(core, group))
-			put_off(core); /* the disk does not have it yet: durability = memory */
+		if (prepare_group(core, group))
+			defer_group(core); /* with durability = memory, the disk may lag */
 	} else if (error == QR_BUSY && core->repair.group == group) {
-		found_damage(scrub, group);
+		count_damage(scrub, group);
 		scrub->resumes = true;
 		scrub->from = core->repair.missing;
 		scrub->waits = true;
 	} else if (error == QR_BUSY) {
 		scrub->at_ns = core->now_ns + core->config.retransmit_min_ns;
 	} else {
-		pass_over(core, group, error);
+		handle_unreadable(core, group, error);
 	}
 }
 
@@ -405,9 +404,9 @@ void dp_scrub_leave(struct dp_core *core, const struct dp_group *group)
 		return;
 	stop_reading(scrub);
 	scrub->waits = false;
-	if (scrub->asked_runs && scrub->damaged_index != 0)
-		core->groups[scrub->position].scrubbed.damaged--; /* found again, if it stays */
-	enter(core);
+	if (scrub->on_demand && scrub->damaged_index != 0)
+		core->groups[scrub->position].scrubbed.damaged--; /* a later read counts it again */
+	enter_group(core);
 }
 
 void dp_scrub_forget(struct dp_core *core, struct dp_group *group)
@@ -416,7 +415,7 @@ void dp_scrub_forget(struct dp_core *core, struct dp_group *group)
 	bool is_read = &core->groups[scrub->position] == group;
 
 	dp_scrub_leave(core, group);
-	if (!scrub->asked_runs || group->scrubbed.state != DP_SCRUB_WAITS)
+	if (!scrub->on_demand || group->scrubbed.state != DP_SCRUB_WAITS)
 		return;
 	group->scrubbed.state = DP_SCRUB_DONE;
 	scrub->left--;
@@ -434,17 +433,17 @@ void dp_scrub_pump(struct dp_core *core)
 		begin_pass(core);
 		set_goals(core);
 	}
-	if (!is_on(core) || core->now_ns < scrub->at_ns)
+	if (!is_enabled(core) || core->now_ns < scrub->at_ns)
 		return;
 	scrub->waits = core->repair.group != NULL;
 	if (scrub->waits)
 		return;
 	group = &core->groups[scrub->position];
-	if (scrub->asked_runs) {
-		if (visit(core, group))
-			read_on(core, group);
+	if (scrub->on_demand) {
+		if (prepare_group(core, group))
+			scrub_group(core, group);
 	} else if (group->phase == DP_PHASE_RUNNING && !group->status->failed) {
-		read_on(core, group);
+		scrub_group(core, group);
 	} else {
 		next_group(core);
 	}
@@ -452,14 +451,14 @@ void dp_scrub_pump(struct dp_core *core)
 
 qr_ns dp_scrub_deadline(const struct dp_core *core)
 {
-	return is_on(core) && !core->scrub.waits ? core->scrub.at_ns : UINT64_MAX;
+	return is_enabled(core) && !core->scrub.waits ? core->scrub.at_ns : UINT64_MAX;
 }
 
-/* ---- for others ---- */
+/* ---- status ---- */
 
 uint64_t dp_core_scrub_ended(const struct dp_core *core)
 {
-	return core->scrub.asked_runs ? 0 : core->scrub.asked.pass;
+	return core->scrub.on_demand ? 0 : core->scrub.asked.pass;
 }
 
 uint32_t dp_core_scrub_position(const struct dp_core *core)
