@@ -1,35 +1,35 @@
 /*
- * The agreed time: which clocks agree, what follows from it, and the datagrams that carry them.
+ * Computes the agreed time (clock.h), and exchanges clock readings with the peers.
  *
  * Invariants
- *   - One clock alone moves the agreed time by DP_CLOCK_LIMIT_NS at most, unless there are no
+ *   - One clock alone moves the agreed time by at most DP_CLOCK_LIMIT_NS, unless there are no
  *     peers.
- *   - Records are given up for their age only while a quorum of their group's voters agrees on the
- *     time, and then by the earliest of the clocks that agree.
- *   - When all clocks leap forward together, what was stamped before is not older for it: its age
- *     is what the monotonic clock has measured.
+ *   - Records expire by age only while a quorum of their group's voters agrees on the time, and
+ *     then by the earliest of the clocks that agree.
+ *   - If all clocks jump forward together, earlier records do not become older: their age is what
+ *     the monotonic clock has measured.
  *
- * A crash forgets it all. A node that starts asks nobody to wait: it gives up nothing for its age
- * until it has followed the agreed time for an hour, so a clock that is set soon after the start of
- * the machine does no harm.
+ * A crash forgets all readings. A starting node delays nothing else, but expires no record by age
+ * until it has followed the agreed time for an hour. So a clock that is set soon after the machine
+ * boots does no harm.
  */
 #include "dataplane/node/cluster/clock.h"
 
 #include "dataplane/node/edge/send.h"
 
 #define SECOND_NS ((qr_ns)1000000000)
-#define KEPT_NS (86400 * SECOND_NS)	 /* a clock that is not heard goes on so long */
-#define SETTLED_NS (3600 * SECOND_NS)	 /* from the first agreement on; or the retention time */
-#define BORN_NS (1577836800 * SECOND_NS) /* 2020: a clock that says less has not been set, */
-#define GONE_NS (4102444800 * SECOND_NS) /* 2100: nor has one that says more */
+#define READING_VALID_NS (86400 * SECOND_NS)	  /* a silent peer's reading lasts this long */
+#define SETTLED_NS (3600 * SECOND_NS)		  /* longest wait before records expire */
+#define PLAUSIBLE_MIN_NS (1577836800 * SECOND_NS) /* the year 2020 */
+#define PLAUSIBLE_MAX_NS (4102444800 * SECOND_NS) /* the year 2100 */
 
 struct reading {
 	uint64_t ahead_ns;
 	qr_node node;
 };
 
-/** Signed, however far apart they are. */
-static int64_t less(uint64_t a_ns, uint64_t b_ns)
+/** The signed difference, which is correct even if the values have wrapped. */
+static int64_t difference_ns(uint64_t a_ns, uint64_t b_ns)
 {
 	return (int64_t)(a_ns - b_ns);
 }
@@ -45,13 +45,14 @@ static void insert(struct reading *readings, uint32_t count, uint64_t ahead_ns, 
 {
 	uint32_t at = count;
 
-	for (; at > 0 && less(ahead_ns, readings[at - 1].ahead_ns) < 0; at--)
+	for (; at > 0 && difference_ns(ahead_ns, readings[at - 1].ahead_ns) < 0; at--)
 		readings[at] = readings[at - 1];
 	readings[at] = (struct reading){.ahead_ns = ahead_ns, .node = node};
 }
 
-/** The clocks that are known, the earliest first. @return how many there are. */
-static uint32_t gather(const struct dp_core *core, struct reading readings[DP_PEERS_MAX + 1])
+/** Collect the known clocks, the earliest first. Returns their number. */
+static uint32_t sorted_readings(const struct dp_core *core,
+				struct reading readings[DP_PEERS_MAX + 1])
 {
 	uint32_t count = 0;
 
@@ -60,9 +61,8 @@ static uint32_t gather(const struct dp_core *core, struct reading readings[DP_PE
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		const struct dp_clock_reading *reading = &core->clock.readings[p];
 
-		if (reading->heard_ns != 0 && core->now_ns - reading->heard_ns < KEPT_NS) {
+		if (reading->heard_ns != 0 && core->now_ns - reading->heard_ns < READING_VALID_NS)
 			insert(readings, count++, reading->ahead_ns, core->peers[p].config.node);
-		}
 	}
 	return count;
 }
@@ -80,7 +80,7 @@ static uint32_t count_near(const struct reading *readings, uint32_t first, uint3
 static void note_leap(struct dp_core *core, uint64_t middle_ns)
 {
 	struct dp_clock *clock = &core->clock;
-	int64_t leap_ns = less(middle_ns, clock->middle_ns);
+	int64_t leap_ns = difference_ns(middle_ns, clock->middle_ns);
 
 	if (is_near(middle_ns, clock->middle_ns))
 		return;
@@ -113,10 +113,10 @@ static void adopt(struct dp_core *core, const struct reading *readings, uint32_t
 		clock->agreeing |= qr_nodes_of(readings[r].node);
 }
 
-static void compare(struct dp_core *core)
+static void compare_clocks(struct dp_core *core)
 {
 	struct reading readings[DP_PEERS_MAX + 1];
-	uint32_t count = gather(core, readings);
+	uint32_t count = sorted_readings(core, readings);
 	uint32_t first = 0;
 	uint32_t most = 0;
 
@@ -137,13 +137,13 @@ static void compare(struct dp_core *core)
 
 /* ---- datagrams ---- */
 
-static bool is_set(uint64_t time_ns)
+static bool is_plausible(uint64_t time_ns)
 {
-	return time_ns >= BORN_NS && time_ns < GONE_NS;
+	return time_ns >= PLAUSIBLE_MIN_NS && time_ns < PLAUSIBLE_MAX_NS;
 }
 
-/** @return false: this turn has no more buffers. */
-static bool tell(struct dp_core *core, const struct dp_peer *peer)
+/** Returns false if no transmit buffer is left. */
+static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 {
 	const struct wire_clock clock = {
 		.time_ns = dp_core_wall_clock(core),
@@ -163,21 +163,24 @@ static bool tell(struct dp_core *core, const struct dp_peer *peer)
 	return true;
 }
 
-static void tell_those_owed(struct dp_core *core)
+static void send_owed_clocks(struct dp_core *core)
 {
 	struct dp_clock *clock = &core->clock;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		const struct dp_peer *peer = &core->peers[p];
 
-		if (qr_nodes_has(clock->owed, peer->config.node) && tell(core, peer)) {
+		if (qr_nodes_has(clock->owed, peer->config.node) && send_clock(core, peer)) {
 			clock->owed &= ~qr_nodes_of(peer->config.node);
 			clock->told |= qr_nodes_of(peer->config.node);
 		}
 	}
 }
 
-/** Who was never told is told as soon as it is heard; then one a second, and each node another. */
+/**
+ * A peer gets its first reading as soon as it is heard. After that the peers take turns, one a
+ * second, and each node starts with a different peer.
+ */
 static void choose_peers(struct dp_core *core)
 {
 	struct dp_clock *clock = &core->clock;
@@ -204,13 +207,13 @@ void dp_clock_pump(struct dp_core *core)
 	if ((core->now_ns < clock->look_at_ns && clock->owed == 0) || core->wall_ns == 0)
 		return;
 	if (core->now_ns >= clock->look_at_ns) {
-		compare(core);
+		compare_clocks(core);
 		choose_peers(core);
 		clock->look_at_ns = core->now_ns +
 				    (clock->known ? SECOND_NS : core->config.heartbeat_interval_ns);
 	}
-	if (is_set(core->wall_ns))
-		tell_those_owed(core);
+	if (is_plausible(core->wall_ns))
+		send_owed_clocks(core);
 }
 
 bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
@@ -227,11 +230,11 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
 		return true;
 	}
-	/* Once from each: of two nodes with one number, the one that was started last is heard. */
+	/* Later readings may name a second node with this number, if that one started later. */
 	if (reading->heard_ns == 0 && told.heard > core->heard)
 		core->heard = told.heard;
 	if (reading->heard_ns == 0 || reading->incarnation != peer->incarnation)
-		clock->owed |= qr_nodes_of(peer->config.node); /* it has just started */
+		clock->owed |= qr_nodes_of(peer->config.node); /* the peer has just started */
 	*reading = (struct dp_clock_reading){
 		.heard_ns = core->now_ns,
 		.ahead_ns = told.time_ns - core->now_ns,
@@ -243,11 +246,11 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 		clock->earliest_ns = clock->middle_ns = clock->latest_ns =
 			told.agreed_ns - core->now_ns;
 	}
-	compare(core);
+	compare_clocks(core);
 	return true;
 }
 
-/* ---- what follows from it ---- */
+/* ---- timestamps and retention ---- */
 
 uint64_t dp_clock_time(const struct dp_core *core)
 {
@@ -270,7 +273,7 @@ uint64_t dp_clock_stamp(const struct dp_core *core)
 		return wall_ns;
 	if (core->clock.known)
 		return latest_ns;
-	count = gather(core, readings);
+	count = sorted_readings(core, readings);
 	return count == 0 ? 0 : readings[count - 1].ahead_ns + core->now_ns;
 }
 
@@ -296,7 +299,7 @@ uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *g
 	return limit_ns > clock->leap_ns ? limit_ns - clock->leap_ns : 0;
 }
 
-static bool is_paused(const struct dp_core *core)
+static bool is_retention_paused(const struct dp_core *core)
 {
 	if (core->clock.agreeing == core->clock.heard)
 		return false;
@@ -316,16 +319,17 @@ void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view)
 {
 	const struct dp_clock *clock = &core->clock;
 	struct reading readings[DP_PEERS_MAX + 1];
-	uint32_t count = gather(core, readings);
+	uint32_t count = sorted_readings(core, readings);
 
 	*ret_view = (struct dp_clock_view){
 		.known = clock->known,
 		.agreed = 2 * qr_nodes_count(clock->agreeing) > core->config.nodes.peer_count + 1,
-		.paused = is_paused(core),
+		.paused = is_retention_paused(core),
 		.heard = clock->heard,
 	};
 	if (clock->known && core->wall_ns != 0)
-		ret_view->offset_ns = less(core->wall_ns - core->wall_at_ns, clock->middle_ns);
+		ret_view->offset_ns =
+			difference_ns(core->wall_ns - core->wall_at_ns, clock->middle_ns);
 	for (uint32_t r = 0; r < count; r++) {
 		/* Where nobody ever agreed, it is not known whose clock is wrong. */
 		if (clock->known ? !is_near(readings[r].ahead_ns, clock->middle_ns) : count > 1)

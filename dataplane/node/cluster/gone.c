@@ -1,18 +1,18 @@
 /*
- * Peers whose process seems to be gone: a link has closed, or a kernel says that nobody has the
- * port. The groups that follow such a peer are told, also those that rest; what comes of it is for
- * consensus to decide (consensus/raft/gone.c).
+ * Handles hints that a peer's process has ended: a link has closed, or a kernel reports the port as
+ * unreachable. Every group that follows the peer gets the hint, even a resting one, and consensus
+ * decides what to do (consensus/raft/gone.c).
  *
- * A kernel says so only in answer to a datagram, and a follower speaks only when it is spoken to.
- * So it sends its leader one when others act as if there were none: a client that asks here, or a
- * replica that asks for a vote.
+ * A kernel reports that only in answer to a datagram, and a follower normally only replies. So a
+ * follower probes its leader when others act as if there were no leader: when a client sends its
+ * request to the follower, or a replica asks for a vote.
  *
  * A crash loses memory only.
  */
 #include "dataplane/node/cluster/peers.h"
 #include "dataplane/node/group/life.h"
 
-#define SOUND_NS 1000000u /* between two such datagrams to a peer */
+#define PROBE_INTERVAL_NS 1000000u /* the least time between two probes of a peer */
 
 void dp_core_peer_gone(struct dp_core *core, qr_node node, qr_ns now_ns)
 {
@@ -42,7 +42,8 @@ void dp_gone_suspect(struct dp_core *core, const struct dp_group *group)
 	if (group->phase != DP_PHASE_RUNNING || group->status->role != QR_ROLE_FOLLOWER)
 		return;
 	leader = dp_core_find_peer(core, group->status->leader);
-	if (leader != NULL && leader->watches && core->now_ns - leader->told_ns >= SOUND_NS)
+	if (leader != NULL && leader->watches &&
+	    core->now_ns - leader->told_ns >= PROBE_INTERVAL_NS)
 		core->suspects |= qr_nodes_of(leader->config.node);
 }
 

@@ -13,7 +13,7 @@
 #include "dataplane/node/edge/send.h"
 
 #define MS ((qr_ns)1000000)
-#define LOOK_NS (20 * MS)
+#define POLL_NS (20 * MS)
 #define HEAD_START_NS (100 * MS) /* for the node's own daemon, which makes a fetch needless */
 #define RESEND_NS (50 * MS)
 #define RESENDS_MAX 20
@@ -178,7 +178,7 @@ void dp_layout_pump(struct dp_core *core)
 
 	if (own == NULL || core->now_ns < core->layout.look_at_ns)
 		return;
-	core->layout.look_at_ns = core->now_ns + LOOK_NS;
+	core->layout.look_at_ns = core->now_ns + POLL_NS;
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		if (core->peers[p].config.node != 0)
 			serve(core, &core->peers[p]);

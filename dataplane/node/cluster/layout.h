@@ -31,7 +31,7 @@ const struct dp_layout_fetched *dp_core_layout_fetched(const struct dp_core *cor
 /* ---- inside the core ---- */
 
 struct dp_layout_peer {
-	uint32_t incarnation; /* that the other fields are about */
+	uint32_t incarnation; /* of the peer; the other fields are reset when it changes */
 	uint64_t version;
 	bool understands; /* the peer has sent a LAYOUT */
 	bool awaits_answer;
@@ -47,7 +47,7 @@ struct dp_layout_exchange {
 	qr_ns look_at_ns;
 
 	/* the running fetch */
-	qr_node source; /* 0: none runs */
+	qr_node source; /* 0: no fetch is running */
 	uint32_t crc;
 	uint32_t received_bytes;
 	uint32_t unanswered;
@@ -58,7 +58,7 @@ struct dp_layout_exchange {
 };
 
 void dp_layout_pump(struct dp_core *core);
-/** @return whether the datagram was a LAYOUT. */
+/** Returns false if the datagram is not a LAYOUT message. */
 bool dp_layout_receive(struct dp_core *core, const struct dp_peer *peer,
 		       const struct qr_reader *messages);
 

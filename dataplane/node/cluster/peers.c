@@ -1,12 +1,12 @@
 /*
- * Nodes that come, move and go while the core runs. What is published of them takes the place of
- * what was configured. A node keeps its position among the peers as long as it is there; one that
- * comes takes a position that was left, or the next one.
+ * Adds, updates and removes peers while the core runs. The published list of nodes replaces the
+ * configured one. A peer keeps its position in the array until it leaves. A new peer takes the
+ * first free position.
  *
- * Whoever publishes them sees to it that a node that goes hosts nothing any more: what a group knew
- * of it is forgotten here.
+ * The publisher ensures that a node hosts no replica when it leaves, because the groups forget
+ * their state for that node here.
  *
- * A crash loses memory only: the next start is told all nodes.
+ * A crash loses memory only: the next start receives the whole list.
  */
 #include "dataplane/node/cluster/peers.h"
 
@@ -22,7 +22,7 @@ static const struct dp_peer_config *find_config(const struct dp_nodes *nodes, qr
 	return NULL;
 }
 
-static void leave(struct dp_core *core, uint32_t position)
+static void remove_peer(struct dp_core *core, uint32_t position)
 {
 	struct dp_peer *peer = &core->peers[position];
 	struct dp_mail *mail = peer->mail;
@@ -69,7 +69,7 @@ void dp_peers_follow(struct dp_core *core)
 		qr_node node = core->peers[p].config.node;
 
 		if (node != 0 && find_config(nodes, node) == NULL)
-			leave(core, p);
+			remove_peer(core, p);
 	}
 	for (uint32_t p = 0; p < nodes->peer_count; p++) {
 		struct dp_peer *peer = dp_core_find_peer(core, nodes->peers[p].node);

@@ -1,4 +1,4 @@
-/* A core's peers: nodes that come, go and fail. */
+/* Changes to a core's peers: nodes that join, leave or fail. */
 #ifndef DP_NODE_CLUSTER_PEERS_H
 #define DP_NODE_CLUSTER_PEERS_H
 
@@ -7,7 +7,7 @@
 /* ---- peers.c ---- */
 
 void dp_peers_follow(struct dp_core *core);
-/** Whether there is something to follow. */
+/** True if the published list of nodes has changed, so that dp_peers_follow must run. */
 static inline bool dp_peers_are_due(const struct dp_core *core)
 {
 	return core->published != NULL && core->published->nodes != NULL &&
@@ -16,7 +16,7 @@ static inline bool dp_peers_are_due(const struct dp_core *core)
 
 /* ---- gone.c ---- */
 
-/** A client or a peer has asked this replica as if there were no leader. */
+/** A client or a peer acts as if the group had no leader: probe the leader in this turn. */
 void dp_gone_suspect(struct dp_core *core, const struct dp_group *group);
 void dp_gone_turn(struct dp_core *core);
 

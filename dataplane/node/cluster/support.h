@@ -10,7 +10,7 @@ struct dp_formats {
 	qr_nodes heard; /* nodes that have announced their own format since their last start */
 };
 
-/** Any thread. A result that mixes two moments is corrected by the next call. */
+/** Safe on any thread. The copy is not atomic as a whole, but the next call corrects it. */
 struct dp_formats dp_core_formats(const struct dp_core *core);
 
 /** The nodes that are known to support `format`, this one included. */
