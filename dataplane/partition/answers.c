@@ -1,9 +1,10 @@
 /*
- * What sessions are told: the leader's check, the committed view, and the answers that are due.
+ * Answers to producers: the leader's check of a chunk, the committed view, and the due answers.
  *
- * A due answer is one bit: the ring position of its chunk. A session with bits set is in the due
- * queue, once; so many answers become one reply, and what is queued is bounded by the table. When
- * the ring moves over a due answer it is dropped: a client that sends a chunk 64 later has it.
+ * A due answer is one bit, at its chunk's ring position. A session with bits set is in the due
+ * queue once, so many answers share a reply, and the table bounds the queue. When the ring
+ * overwrites a due answer, the answer is dropped: a client that is 64 chunks further has it
+ * already.
  */
 #include "dataplane/partition/sessions_table.h"
 
@@ -16,7 +17,7 @@ static uint32_t find_chunk(const struct dp_sessions *sessions, uint32_t row, uin
 {
 	const struct dp_session *session = &sessions->sessions[row];
 	const struct dp_session_chunk *ring = dp_session_ring(sessions, row);
-	uint32_t low = 0; /* ages: sequences fall as they grow */
+	uint32_t low = 0; /* search by age: a higher age has a lower sequence */
 	uint32_t high = session->kept;
 
 	while (low < high) {
@@ -37,9 +38,9 @@ static uint32_t find_chunk(const struct dp_sessions *sessions, uint32_t row, uin
 	return DP_SESSION_RING;
 }
 
-static enum dp_session_verdict check_old(const struct dp_sessions *sessions, uint32_t row,
-					 const struct wire_chunk *chunk,
-					 struct wire_answer *ret_answer)
+static enum dp_session_verdict check_duplicate(const struct dp_sessions *sessions, uint32_t row,
+					       const struct wire_chunk *chunk,
+					       struct wire_answer *ret_answer)
 {
 	uint32_t position = find_chunk(sessions, row, chunk->sequence);
 	const struct dp_session_chunk *kept;
@@ -69,7 +70,7 @@ enum dp_session_verdict dp_sessions_check(const struct dp_sessions *sessions, ui
 
 	QR_ASSERT(row < sessions->taken && session->phase != DP_SESSION_FREE);
 	if (sequence < session->next_appended)
-		return check_old(sessions, row, chunk, ret_answer);
+		return check_duplicate(sessions, row, chunk, ret_answer);
 	if (session->phase == DP_SESSION_ENDING)
 		return DP_SESSION_EXPIRING;
 	if (sequence > session->next_appended)
@@ -111,7 +112,7 @@ static void dequeue(struct dp_sessions *sessions, uint32_t row)
 	}
 }
 
-static void answer_is_due(struct dp_sessions *sessions, uint32_t row, uint32_t position)
+static void queue_answer(struct dp_sessions *sessions, uint32_t row, uint32_t position)
 {
 	struct dp_session *session = &sessions->sessions[row];
 
@@ -150,10 +151,10 @@ void dp_sessions_commit_chunk(struct dp_sessions *sessions, const struct store_c
 	uint32_t age;
 
 	if (row == DP_SESSION_NONE)
-		return; /* expired since, and its row was taken: nobody waits */
+		return; /* the session has expired, and its row was reused */
 	session = &sessions->sessions[row];
 	if (chunk->sequence < session->next_committed)
-		return; /* dp_sessions_commit_upto could tell already */
+		return; /* dp_sessions_commit_upto has covered this chunk */
 	QR_ASSERT(chunk->sequence == session->next_committed);
 	QR_ASSERT(session->uncommitted > 0);
 
@@ -164,13 +165,12 @@ void dp_sessions_commit_chunk(struct dp_sessions *sessions, const struct store_c
 	position = dp_session_position(session, age);
 	kept = dp_session_ring(sessions, row) + position;
 	QR_ASSERT(kept->sequence == chunk->sequence && kept->offset == offset);
-	answer_is_due(sessions, row, position);
+	queue_answer(sessions, row, position);
 }
 
 /**
- * Chunks of a row's session up to entry `index`. Those that the ring lost may lie behind it, but
- * are committed as well, known or not: see sessions_table.h.
- * @return how many.
+ * Commit the session's chunks up to entry `index`, and return their number. Chunks that have left
+ * the ring may be in later entries, but are committed in any case: see sessions_table.h.
  */
 static uint32_t commit_chunks_upto(struct dp_sessions *sessions, uint32_t row, qr_index index)
 {
@@ -186,7 +186,7 @@ static uint32_t commit_chunks_upto(struct dp_sessions *sessions, uint32_t row, q
 			break;
 		session->uncommitted--;
 		if (age < session->kept && session->heard)
-			answer_is_due(sessions, row, position);
+			queue_answer(sessions, row, position);
 	}
 	session->next_committed =
 		session->uncommitted == 0
@@ -222,7 +222,7 @@ void dp_sessions_answer_again(struct dp_sessions *sessions, uint32_t row,
 		return;
 	newer = (session->newest - position) % DP_SESSION_RING;
 	for (uint32_t count = newer + 1; count > session->uncommitted; count--)
-		answer_is_due(sessions, row, dp_session_position(session, count - 1));
+		queue_answer(sessions, row, dp_session_position(session, count - 1));
 }
 
 /* ---- replies ---- */
@@ -232,22 +232,21 @@ bool dp_sessions_has_reply(const struct dp_sessions *sessions)
 	return sessions->due_first != DP_SESSION_NONE;
 }
 
-/** Oldest first, as many as fit. */
+/** Move up to `max` due answers into the reply, oldest first. */
 static void take_answers(struct dp_sessions *sessions, uint32_t row, uint32_t max,
 			 struct wire_chunk_reply *reply)
 {
 	struct dp_session *session = &sessions->sessions[row];
 	const struct dp_session_chunk *ring = dp_session_ring(sessions, row);
-	/* Turned so that the oldest position of the ring, right after the newest, is bit 0. */
+	/* Rotate the bits so that the ring's oldest position, right after the newest, is bit 0. */
 	uint32_t oldest = (session->newest + 1u) % DP_SESSION_RING;
-	uint64_t turned = session->due >> oldest | session->due << (DP_SESSION_RING - oldest) % 64;
+	uint64_t rotated = session->due >> oldest | session->due << (DP_SESSION_RING - oldest) % 64;
 
-	while (turned != 0 && reply->answer_count < max) {
-		uint32_t age_order = (uint32_t)__builtin_ctzll(turned);
-		const struct dp_session_chunk *chunk =
-			&ring[(oldest + age_order) % DP_SESSION_RING];
+	while (rotated != 0 && reply->answer_count < max) {
+		uint32_t distance = (uint32_t)__builtin_ctzll(rotated);
+		const struct dp_session_chunk *chunk = &ring[(oldest + distance) % DP_SESSION_RING];
 
-		turned &= turned - 1;
+		rotated &= rotated - 1;
 		reply->answers[reply->answer_count++] = (struct wire_answer){
 			.sequence = chunk->sequence,
 			.count = chunk->count,
@@ -255,7 +254,7 @@ static void take_answers(struct dp_sessions *sessions, uint32_t row, uint32_t ma
 			.offset = chunk->offset,
 		};
 	}
-	session->due = turned << oldest | turned >> (DP_SESSION_RING - oldest) % 64;
+	session->due = rotated << oldest | rotated >> (DP_SESSION_RING - oldest) % 64;
 }
 
 bool dp_sessions_next_reply(struct dp_sessions *sessions, uint32_t max,

@@ -1,6 +1,6 @@
 /*
- * Invariants: at most half of the cells are taken, so every probe ends; between a pair's home cell
- * (hash & mask) and the cell where it is, no cell is empty.
+ * Invariants: at most half of the cells are taken, so every probe ends; no cell is empty between a
+ * row's home cell (hash & mask) and the cell that holds the row.
  */
 #include "dataplane/partition/row_map.h"
 
@@ -53,7 +53,7 @@ void dp_row_map_remove(struct dp_row_map *map, uint32_t hash, uint32_t row)
 		if (map->cells[at].place == 0)
 			break;
 		home = map->cells[at].hash & map->mask;
-		/* It may move to the hole unless its home lies behind the hole. */
+		/* The cell may move into the hole, unless its home comes after the hole. */
 		if (((at - home) & map->mask) >= ((at - hole) & map->mask)) {
 			map->cells[hole] = map->cells[at];
 			hole = at;

@@ -1,7 +1,7 @@
 /*
- * Open addressing from a hash to rows of a table that the user keeps: the keys stay there, and the
- * user compares them. Linear probing at half load at most; deletion shifts back what follows, so
- * there are no tombstones and a probe never grows with the table's history.
+ * A hash index with open addressing over the rows of the caller's table. The keys stay in that
+ * table, and the caller compares them. Probing is linear, at half load or less. Deletion shifts
+ * later cells back, so there are no tombstones, and probes do not grow longer over time.
  *
  * Several rows may have the same hash, and even the same key: removal names the row.
  *
@@ -16,23 +16,23 @@
 
 struct dp_row_cell {
 	uint32_t hash;
-	uint32_t place; /* the row + 1; 0: empty, as memory is that nobody has used */
+	uint32_t place; /* the row + 1, so that zeroed memory is empty */
 };
 
 struct dp_row_map {
 	uint32_t mask;
-	bool used; /* since it was empty */
+	bool used; /* a row was inserted since the last clear */
 	struct dp_row_cell *cells;
 };
 
-/** For at most `rows` rows. Only the arena's count moves while it measures. */
+/** Make room for `rows` rows. While the arena measures, this only counts the bytes. */
 void dp_row_map_init(struct dp_row_map *map, struct qr_arena *arena, uint32_t rows);
 void dp_row_map_clear(struct dp_row_map *map);
 void dp_row_map_insert(struct dp_row_map *map, uint32_t hash, uint32_t row);
-/** The pair must be there. */
+/** The row must be in the map, under this hash. */
 void dp_row_map_remove(struct dp_row_map *map, uint32_t hash, uint32_t row);
 
-/** Mix a key's bits (the finalizer of splitmix64): ids that follow each other spread. */
+/** Mix a key's bits (the finalizer of splitmix64), so that consecutive ids spread out. */
 static inline uint32_t dp_row_hash(uint64_t key)
 {
 	key = (key ^ key >> 30) * 0xbf58476d1ce4e5b9u;
@@ -42,7 +42,7 @@ static inline uint32_t dp_row_hash(uint64_t key)
 
 /**
  * The next row with this hash, DP_ROW_NONE after the last.
- * @param probe  starts as the hash; where to go on.
+ * @param probe  the cursor; set it to the hash before the first call.
  */
 static inline uint32_t dp_row_map_next(const struct dp_row_map *map, uint32_t hash, uint32_t *probe)
 {

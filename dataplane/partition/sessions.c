@@ -1,28 +1,28 @@
 /*
- * Who is known: opening, expiring, and the appended view with its way back.
+ * The sessions of the producer table: opening, expiry, and the appended view with its truncation.
  *
  * Invariants, with the phases of sessions_table.h:
- *   - LIVE is a function of the log alone: every replica with the same log has the same sessions.
- *     ENDING depends also on how much this replica knows to be committed; so it never decides
- *     whether an opening of the log is taken.
- *   - There are capacity + DP_SESSIONS_EXPIRING_MAX rows. A leader opens only when one is free by
- *     its own knowledge. A replica that knows less of the commit may have none left when it applies
- *     that opening; then it has more ENDING sessions than the leader had, and the oldest of them
- *     was committed for the leader already: its row can be taken. Until this replica has walked
- *     the log up to that expiry, it has no whole table of any entry to save.
- *   - Likewise chunks: see the ring in sessions_table.h.
+ *   - The LIVE sessions are a function of the log alone, and so the same on every replica. The
+ *     ENDING ones also depend on the commit index that this replica knows, so they never decide
+ *     whether an opening in the log is accepted.
+ *   - There are capacity + DP_SESSIONS_EXPIRING_MAX rows, and a leader opens a session only if it
+ *     has a free one. A replica whose commit index lags may have none when it applies that opening.
+ *     It then has more ENDING sessions than the leader had, so the leader had committed the oldest
+ *     expiry, whose row can be reused. The replica cannot save the table until it has applied the
+ *     log up to that expiry.
+ *   - The same holds for chunks: see the ring in sessions_table.h.
  *
- * A crash forgets the table; recovery builds it again from a snapshot (sessions_image.c) and the
- * log behind it.
+ * A crash forgets the table. Recovery rebuilds it from a snapshot (sessions_image.c) and the
+ * entries that follow.
  */
 #include "dataplane/partition/sessions_table.h"
 
 #include "consensus/base/assert.h"
 
 #define CACHE_LINE_BYTES 64
-#define FIRST_CHUNK_MS 20u /* after the opening a client has so long */
-#define LEFT 0
-#define HAS_CHUNKS ((uint64_t)1 << 63) /* above every index */
+#define FIRST_CHUNK_MS 20u /* a new session has this long to send its first chunk */
+#define ORDER_LEFT 0
+#define ORDER_HAS_CHUNKS ((uint64_t)1 << 63) /* above every index */
 
 static uint32_t hash_nonce(const uint64_t nonce[2])
 {
@@ -35,18 +35,18 @@ static bool has_session(const struct dp_sessions *sessions, uint32_t row)
 }
 
 /**
- * Who expires first, for a LIVE session: sessions whose client has left, then those without a
- * chunk by their opening, then the others by their last chunk.
+ * The sort key of a LIVE session; the lowest expires first. Sessions whose client has left come
+ * first, then those without a chunk by their opening, then the others by their last chunk.
  */
-static uint64_t order_of(const struct dp_sessions *sessions, uint32_t row)
+static uint64_t expiry_order(const struct dp_sessions *sessions, uint32_t row)
 {
 	const struct dp_session *session = &sessions->sessions[row];
 
 	if (sessions->lives[row].left)
-		return LEFT;
+		return ORDER_LEFT;
 	if (session->next_appended == 0)
 		return sessions->lives[row].opened;
-	return HAS_CHUNKS |
+	return ORDER_HAS_CHUNKS |
 	       (session->kept != 0 ? dp_session_ring(sessions, row)[session->newest].index
 				   : sessions->lives[row].opened);
 }
@@ -188,7 +188,7 @@ static uint32_t milliseconds(qr_ns now_ns)
 	return (uint32_t)(now_ns / 1000000u);
 }
 
-/** Of a LIVE session. */
+/** True if the client of a LIVE session has left, or has been silent for long enough. */
 static bool is_quiet(const struct dp_sessions *sessions, uint32_t row, qr_ns now_ns)
 {
 	const struct dp_session *session = &sessions->sessions[row];
@@ -205,8 +205,8 @@ uint32_t dp_sessions_quiet(const struct dp_sessions *sessions, qr_ns now_ns)
 
 	if (oldest == DP_SESSION_NONE || is_quiet(sessions, oldest, now_ns))
 		return oldest;
-	/* A new session gets its first chunk soon, or else it is the one to go. */
-	if (sessions->order[oldest] < HAS_CHUNKS)
+	/* Wait for a new session: it either sends its first chunk soon, or expires first. */
+	if (sessions->order[oldest] < ORDER_HAS_CHUNKS)
 		return DP_SESSION_NONE;
 	for (uint32_t row = 0; row < sessions->taken; row++) {
 		if (sessions->order[row] < lowest && is_quiet(sessions, row, now_ns)) {
@@ -228,7 +228,7 @@ void dp_sessions_note_left(struct dp_sessions *sessions, uint32_t row)
 	QR_ASSERT(has_session(sessions, row));
 	sessions->lives[row].left = true;
 	if (sessions->sessions[row].phase == DP_SESSION_LIVE)
-		sessions->order[row] = order_of(sessions, row);
+		sessions->order[row] = expiry_order(sessions, row);
 }
 
 bool dp_sessions_has_left(const struct dp_sessions *sessions, uint32_t row)
@@ -273,7 +273,7 @@ static void free_row(struct dp_sessions *sessions, uint32_t row)
 	sessions->free_rows[sessions->free_count++] = row;
 }
 
-/** LIVE no longer: neither counted, nor found by nonce, nor in the order of expiry. */
+/** Remove a LIVE session from the count, the index by nonce, and the order of expiry. */
 static void leave_live(struct dp_sessions *sessions, uint32_t row)
 {
 	QR_ASSERT(sessions->sessions[row].phase == DP_SESSION_LIVE && sessions->live > 0);
@@ -287,11 +287,11 @@ void dp_session_enter_live(struct dp_sessions *sessions, uint32_t row)
 	QR_ASSERT(sessions->live < sessions->rows);
 	dp_row_map_insert(&sessions->by_nonce, hash_nonce(sessions->lives[row].nonce), row);
 	sessions->sessions[row].phase = DP_SESSION_LIVE;
-	sessions->order[row] = order_of(sessions, row);
+	sessions->order[row] = expiry_order(sessions, row);
 	sessions->live++;
 }
 
-/** The session that expired first ends for good. */
+/** Free the row of the oldest ENDING session. */
 static void end_first_expiring(struct dp_sessions *sessions)
 {
 	QR_ASSERT(sessions->expiring_count > 0);
@@ -318,7 +318,7 @@ static bool apply_open(struct dp_sessions *sessions, struct dp_session_entry ent
 		if (first->expired > entry.commit)
 			return false;
 		sessions->ended = first->expired;
-		end_first_expiring(sessions); /* committed for the leader: see the top */
+		end_first_expiring(sessions); /* the leader had committed it: see the invariants */
 	}
 
 	row = dp_session_take_row(sessions);
@@ -379,7 +379,7 @@ void dp_sessions_commit_change(struct dp_sessions *sessions,
 	uint32_t row = dp_sessions_find(sessions, change->session);
 
 	if (row == DP_SESSION_NONE)
-		return; /* its row was taken meanwhile: see the top */
+		return; /* the session's row was reused: see the invariants */
 	if (change->op == STORE_SESSION_OPEN) {
 		sessions->lives[row].open_committed = true;
 		return;
@@ -407,7 +407,7 @@ bool dp_sessions_apply_chunk(struct dp_sessions *sessions, struct dp_session_ent
 		return false;
 	newest = (uint8_t)((session->newest + 1u) % DP_SESSION_RING);
 	place = &dp_session_ring(sessions, row)[newest];
-	/* What the ring loses was committed for the leader: a truncation cannot want it back. */
+	/* The leader must have committed the overwritten chunk, so no truncation needs it. */
 	if (session->kept == DP_SESSION_RING && place->index > entry.commit)
 		return false;
 
@@ -424,12 +424,12 @@ bool dp_sessions_apply_chunk(struct dp_sessions *sessions, struct dp_session_ent
 	};
 	session->next_appended += chunk->count;
 	session->uncommitted++;
-	if (sessions->order[row] != LEFT)
-		sessions->order[row] = HAS_CHUNKS | entry.index;
+	if (sessions->order[row] != ORDER_LEFT)
+		sessions->order[row] = ORDER_HAS_CHUNKS | entry.index;
 	return true;
 }
 
-/** The newest chunks go as far as they are above `to`. */
+/** Remove the session's chunks in entries above `to`. */
 static void truncate_chunks(struct dp_sessions *sessions, uint32_t row, qr_index to)
 {
 	struct dp_session *session = &sessions->sessions[row];
@@ -467,6 +467,6 @@ void dp_sessions_truncate(struct dp_sessions *sessions, qr_index to)
 		}
 		truncate_chunks(sessions, row, to);
 		if (sessions->sessions[row].phase == DP_SESSION_LIVE)
-			sessions->order[row] = order_of(sessions, row);
+			sessions->order[row] = expiry_order(sessions, row);
 	}
 }

@@ -1,13 +1,13 @@
 /*
- * The producer table as bytes, for snapshots: the committed view at one index, and nothing of what
- * follows it. So two replicas that have applied the same entries know the same sessions.
+ * The producer table as bytes, for snapshots: the committed view at one index, without any later
+ * entry. So two replicas that have applied the same entries know the same sessions.
  *
- * A restored session keeps the answers of the chunks that its ring had of the committed ones; those
- * that were not committed took their places, and they come again, or others in their stead, with
- * the entries behind the snapshot. A client never waits for an answer that is older.
+ * A restored session has the answers of the committed chunks that were still in its ring.
+ * Uncommitted chunks had displaced the older ones. Those chunks, or their replacements, return with
+ * the entries after the snapshot, and a client never waits for an older answer.
  *
- * The bytes carry a checksum of the store's. They are judged all the same: what no table can be is
- * refused. The byte table is docs/formats/snapshot.md.
+ * The store checksums the bytes, but restoring still refuses anything that no valid table contains.
+ * docs/formats/snapshot.md gives the layout.
  */
 #include "dataplane/partition/sessions_table.h"
 
@@ -37,7 +37,7 @@ static uint32_t count_above(const struct dp_sessions *sessions, uint32_t row, qr
 	return count;
 }
 
-static bool is_in(const struct dp_sessions *sessions, uint32_t row, qr_index index)
+static bool exists_at(const struct dp_sessions *sessions, uint32_t row, qr_index index)
 {
 	return sessions->sessions[row].phase != DP_SESSION_FREE &&
 	       sessions->lives[row].opened <= index;
@@ -78,10 +78,10 @@ void dp_sessions_save(const struct dp_sessions *sessions, qr_index index, struct
 
 	QR_ASSERT(dp_sessions_can_save(sessions, index));
 	for (uint32_t row = 0; row < sessions->taken; row++)
-		count += is_in(sessions, row, index);
+		count += exists_at(sessions, row, index);
 	qr_write_u32(writer, count);
 	for (uint32_t row = 0; row < sessions->taken; row++) {
-		if (is_in(sessions, row, index))
+		if (exists_at(sessions, row, index))
 			save_session(sessions, row, index, writer);
 	}
 }
@@ -89,8 +89,8 @@ void dp_sessions_save(const struct dp_sessions *sessions, qr_index index, struct
 /* ---- restoring ---- */
 
 /**
- * Behind the entry that opened the session; sequences without a gap up to the session's next,
- * records in the order of the log.
+ * The chunks must follow the entry that opened the session, and be in log order. Their sequences
+ * must run without a gap up to the session's next sequence.
  */
 static bool restore_chunks(struct dp_session *session, struct dp_session_chunk *ring,
 			   uint32_t count, const struct store_prefix *base,
@@ -143,7 +143,7 @@ static bool restore_session(struct dp_sessions *sessions, const struct store_pre
 	    life.opened > base->index || session.id >> STORE_SESSION_NUMBER_BITS != life.opened ||
 	    dp_sessions_find(sessions, session.id) != DP_SESSION_NONE)
 		return false;
-	row = dp_session_take_row(sessions); /* if it is of no use, the table is emptied */
+	row = dp_session_take_row(sessions); /* after a failure, the caller clears the table */
 	if (!restore_chunks(&session, dp_session_ring(sessions, row), count, base, reader))
 		return false;
 	sessions->sessions[row] = session;

@@ -1,6 +1,6 @@
 /*
- * The producer table's layout, shared by sessions.c (who is known), answers.c (what they are told)
- * and sessions_image.c (all of it as bytes); for nobody else.
+ * The producer table's layout, private to sessions.c (opening and expiry), answers.c (the answers
+ * to clients) and sessions_image.c (snapshots).
  *
  * A row is FREE, LIVE or ENDING:
  *
@@ -10,13 +10,13 @@
  *   ENDING    -- EXPIRE committed -->     FREE, taken from the queue's front
  *   LIVE      -- OPEN truncated -->       FREE
  *
- * LIVE and ENDING rows are in `by_id`, LIVE ones also in `by_nonce`. Their state is split by
- * heat: what a chunk touches (one cache line and one ring entry), and what only opening touches.
+ * LIVE and ENDING rows are in `by_id`, LIVE ones also in `by_nonce`. A row has a hot part, which a
+ * chunk touches (one cache line and one ring entry), and a cold part for opening and expiry.
  *
- * The ring of a session holds its newest chunks, `kept` of them, the newest at `newest`.
- * Uncommitted ones are the newest `uncommitted` of these; when there are more than fit (recovery
- * replays a log whose commit index is not known yet), the older ones are in truth committed: a
- * leader never has more than WIRE_WINDOW_CHUNKS uncommitted, so a truncation never reaches them.
+ * A session's ring holds its newest `kept` chunks, of which the newest `uncommitted` are not known
+ * to be committed. `uncommitted` can exceed the ring while recovery replays a log whose commit
+ * index is unknown. The chunks that left the ring are then in fact committed, because a leader
+ * never has more than WIRE_WINDOW_CHUNKS uncommitted. So a truncation never reaches them.
  */
 #ifndef DP_PARTITION_SESSIONS_TABLE_H
 #define DP_PARTITION_SESSIONS_TABLE_H
@@ -31,7 +31,7 @@ _Static_assert(DP_SESSION_NONE == DP_ROW_NONE, "one word for no row");
 
 enum dp_session_phase { DP_SESSION_FREE, DP_SESSION_LIVE, DP_SESSION_ENDING };
 
-/** What a chunk touches. */
+/** The hot part of a row. */
 struct dp_session {
 	uint64_t id;
 	uint64_t next_appended;	 /* sequence */
@@ -41,22 +41,22 @@ struct dp_session {
 	uint8_t newest;		 /* ring position of the newest chunk */
 	uint8_t kept;		 /* chunks in the ring */
 	uint8_t phase;		 /* enum dp_session_phase */
-	bool heard;		 /* its place in `addresses` is set */
+	bool heard;		 /* the row's entry in `addresses` is valid */
 	uint32_t due_next;	 /* in the due queue */
 	uint32_t due_previous;
 	uint32_t owner;	   /* wire_session_owner of the nonce */
-	uint32_t heard_ms; /* dp_sessions_note_heard: when; it wraps */
+	uint32_t heard_ms; /* the time of the last dp_sessions_note_heard; wraps */
 };
 
 _Static_assert(sizeof(struct dp_session) <= 64, "one cache line");
 
-/** What opening and expiring touch. */
+/** The cold part of a row. */
 struct dp_session_life {
 	uint64_t nonce[2];
-	qr_index opened;  /* entry */
-	qr_index expired; /* entry; ENDING only */
+	qr_index opened;  /* the entry that opened the session */
+	qr_index expired; /* the entry with its expiry; ENDING only */
 	bool open_committed;
-	bool left; /* its client said so */
+	bool left; /* the client has said that it leaves */
 };
 
 struct dp_session_chunk {
@@ -64,7 +64,7 @@ struct dp_session_chunk {
 	qr_offset offset;
 	qr_index index; /* of its entry */
 	uint32_t count;
-	uint32_t crc; /* of its body; 0: not known, since a snapshot does not say */
+	uint32_t crc; /* of its body; 0: unknown, because snapshots omit it */
 };
 
 _Static_assert(sizeof(struct dp_session_chunk) == 32, "never across two cache lines");
@@ -73,15 +73,15 @@ struct dp_sessions {
 	uint32_t capacity; /* LIVE sessions */
 	uint32_t rows;	   /* LIVE and ENDING */
 	uint32_t live;
-	uint32_t taken; /* rows below it were taken since it was empty; no other is looked at */
+	uint32_t taken; /* rows from here on are unused since the last clear, and never read */
 	uint32_t free_count;
 	qr_index crowded; /* see dp_sessions_crowded */
 	struct dp_session *sessions;
 	struct dp_session_chunk *rings; /* DP_SESSION_RING for each row */
 	struct dp_session_life *lives;
-	struct dp_address *addresses; /* where its client is */
-	uint64_t *order;	      /* who expires first: the lowest; UINT64_MAX unless LIVE */
-	uint32_t *free_rows;	      /* a stack of those below `taken` */
+	struct dp_address *addresses; /* of each session's client */
+	uint64_t *order;	      /* the lowest expires first; UINT64_MAX unless LIVE */
+	uint32_t *free_rows;	      /* a stack of the free rows below `taken` */
 	struct dp_row_map by_id;
 	struct dp_row_map by_nonce;
 
@@ -89,7 +89,7 @@ struct dp_sessions {
 	uint32_t *expiring;
 	uint32_t expiring_first;
 	uint32_t expiring_count;
-	qr_index ended; /* entry of the newest expiry that ended before its commit was known here */
+	qr_index ended; /* the newest expiry whose row was reused before its commit was known */
 
 	/* rows with answers due, oldest first */
 	uint32_t due_first;
@@ -107,7 +107,7 @@ static inline bool dp_session_has_free_row(const struct dp_sessions *sessions)
 	return sessions->free_count != 0 || sessions->taken < sessions->rows;
 }
 
-/** Low ones first: memory that was never needed is not touched. */
+/** Reuse freed rows first, so that memory that was never needed stays untouched. */
 static inline uint32_t dp_session_take_row(struct dp_sessions *sessions)
 {
 	return sessions->free_count != 0 ? sessions->free_rows[--sessions->free_count]
@@ -120,13 +120,13 @@ static inline uint32_t dp_session_position(const struct dp_session *session, uin
 	return (session->newest - age) % DP_SESSION_RING;
 }
 
-/** The ring moves over this position: no answer is due from it any more. */
+/** Drop the due answer at a ring position that is about to be overwritten. */
 void dp_session_forget_answer(struct dp_sessions *sessions, uint32_t row, uint32_t position);
-/** The session ends: no answer is due at all. */
+/** Drop all due answers of a session that ends. */
 void dp_session_forget_answers(struct dp_sessions *sessions, uint32_t row);
-/** The row's session, of which all else is set, counts from here on. */
+/** Make a session LIVE. The row's other fields must be set. */
 void dp_session_enter_live(struct dp_sessions *sessions, uint32_t row);
-/** Expiries of entries up to `index` are committed. */
+/** Free the sessions whose expiries are in the entries up to `index`, which are committed. */
 void dp_session_end_expired(struct dp_sessions *sessions, qr_index index);
 
 #endif
