@@ -1,19 +1,17 @@
-/*
- * Where a node's datagrams come from and go to, and what its clients are told of that.
- */
+/* The addresses of datagrams, and the ports through which clients reach a node. */
 #ifndef DP_TRANSPORT_ADDRESS_H
 #define DP_TRANSPORT_ADDRESS_H
 
 #include "consensus/base/ip.h"
 #include "consensus/wire/client.h"
 
-/** Where a datagram came from and an answer goes: meaningful to the ports only. */
+/** A datagram's source, and so the destination of its answer. Only the ports interpret it. */
 struct dp_address {
-	struct qr_ip ip; /* on in-process rings the endpoint's number as an IPv4 address */
-	uint16_t udp;	 /* host order */
-	uint8_t port;	 /* which port of the process */
-	uint8_t hop[6];	 /* Ethernet: the station that handed it to us, which takes the answer; 0 */
-	uint32_t channel; /* set by the core: what is sent there is sealed for it; 0: in the open */
+	struct qr_ip ip;  /* on in-process rings: the endpoint's number, as an IPv4 address */
+	uint16_t udp;	  /* host order */
+	uint8_t port;	  /* which port of the process */
+	uint8_t hop[6];	  /* the MAC address of the last hop, which gets the answer; else 0 */
+	uint32_t channel; /* set by the core: the channel that seals answers; 0: unsealed */
 };
 
 static inline bool dp_address_is_same(const struct dp_address *a, const struct dp_address *b)
@@ -21,10 +19,10 @@ static inline bool dp_address_is_same(const struct dp_address *a, const struct d
 	return qr_ip_is_same(a->ip, b->ip) && a->udp == b->udp && a->port == b->port;
 }
 
-/** A way that clients come by, and are told to go to every node. */
+/** A port for clients. A client that uses it is given the same kind of address for every node. */
 struct dp_entrance {
-	uint8_t port;	       /* dp_address.port of what comes by it */
-	uint32_t datagram_max; /* of answers there */
+	uint8_t port;	       /* the dp_address.port of datagrams that arrive here */
+	uint32_t datagram_max; /* the largest answer, in bytes */
 };
 
 #define DP_ENTRANCES_MAX 2 /* the host's kernel, and a card */
