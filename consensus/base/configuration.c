@@ -1,9 +1,9 @@
 /*
- * Every quorum of the project. A configuration is a value: sets of node numbers.
+ * The quorum rules. A configuration is a value: sets of node numbers.
  *
  * While a joint configuration is in force, agreement needs a majority of the voters and a majority
- * of the outgoing voters (Raft §6, thesis §4.3). Each function asks both halves, so that no caller
- * knows which case it is in. An empty half is no configuration, and never has a quorum.
+ * of the outgoing voters (Raft §6, thesis §4.3). Each function checks both halves, so callers need
+ * not tell the cases apart. A configuration without voters never has a quorum.
  */
 #include "consensus/base/configuration.h"
 
@@ -74,7 +74,7 @@ bool qr_configuration_has_blocked(const struct qr_configuration *configuration, 
 	return !qr_configuration_has_quorum(configuration, ~nodes);
 }
 
-/* The highest index that a majority of `voters` has reached: sorted down, the middle one. */
+/* The highest index that a majority of `voters` has reached: the median, in descending order. */
 static qr_index majority_reached(qr_nodes voters, const qr_index reached[QR_NODE_MAX + 1])
 {
 	qr_index sorted[QR_VOTERS_MAX];

@@ -1,6 +1,6 @@
 /*
- * Who counts. A configuration is a value: sets of nodes, no pointers. Every quorum in the project
- * is computed here, over the incoming and (while a joint configuration is in force) the outgoing
+ * A group's voters and learners, as a value without pointers. Every quorum in the project is
+ * computed here, over the incoming and (while a joint configuration is in force) the outgoing
  * voters, so that joint consensus changes no caller (Raft §6, thesis §4.3).
  */
 #ifndef QR_BASE_CONFIGURATION_H
@@ -14,16 +14,16 @@
 struct qr_configuration {
 	qr_nodes voters;
 	qr_nodes voters_outgoing; /* empty unless joint */
-	qr_nodes learners;	  /* receive, never count */
+	qr_nodes learners;	  /* receive entries, but count in no quorum */
 };
 
-/** A configuration and the entry that brought it: in force from there on. 0: the group's first. */
+/** A configuration, in force from the entry at `index` on. Index 0: the group's first one. */
 struct qr_membership {
 	qr_index index;
 	struct qr_configuration configuration;
 };
 
-/** All that receive entries. */
+/** All nodes that receive entries. */
 static inline qr_nodes qr_configuration_members(const struct qr_configuration *configuration)
 {
 	return configuration->voters | configuration->voters_outgoing | configuration->learners;
@@ -38,26 +38,26 @@ static inline bool qr_configuration_is_joint(const struct qr_configuration *conf
 
 bool qr_configuration_equal(const struct qr_configuration *a, const struct qr_configuration *b);
 
-/** 1..QR_VOTERS_MAX voters in each half, at most QR_MEMBERS_MAX members, learners apart. */
+/** Each half has 1..QR_VOTERS_MAX voters, no learner is a voter, and QR_MEMBERS_MAX holds. */
 bool qr_configuration_is_valid(const struct qr_configuration *configuration);
 
 /**
- * What a replica starts with that is to be told by a leader who belongs to its group: learners
- * only, itself. No quorum comes of it.
+ * True for the configuration of a replica on standby, which waits for a leader to name the members.
+ * It has no voters, and so no quorum. Its only learner is the replica itself.
  */
 bool qr_configuration_is_waiting(const struct qr_configuration *configuration);
 
 /**
- * The first step from `from` to these voters and learners: the joint configuration, or, where the
- * voters stay the same, the target itself (Raft §6, thesis §4.3; learners: §4.2.1).
+ * The first step from `from` to these voters and learners: the joint configuration, or the target
+ * itself if the voters stay the same (Raft §6, thesis §4.3; learners: §4.2.1).
  * @param from  not joint.
- * @return false  not valid, also where a voter would become a learner: it is removed first; *next
- *                is undefined then.
+ * @return false if that step is not valid; *next is then undefined. A voter cannot become a learner
+ * directly: remove it first.
  */
 bool qr_configuration_towards(const struct qr_configuration *from, qr_nodes voters,
 			      qr_nodes learners, struct qr_configuration *next);
 
-/** What follows a joint configuration: its incoming half. */
+/** The configuration that follows a joint one: its incoming half. */
 struct qr_configuration qr_configuration_left(const struct qr_configuration *joint);
 
 /** Whether `nodes` hold a majority of the voters, and of the outgoing voters when joint. */

@@ -28,7 +28,7 @@ enum qr_message_kind {
 	QR_MESSAGE_HEARTBEAT_REPLY,
 	QR_MESSAGE_TIMEOUT_NOW, /* thesis §3.10 */
 	QR_MESSAGE_SNAPSHOT,	/* Raft §7: what the receiver lacks is not in the log any more */
-	QR_MESSAGE_RECALL,	/* recall.c: the sender has forgotten what it promised */
+	QR_MESSAGE_RECALL,	/* the sender has lost its hard state (raft/recall.c) */
 	QR_MESSAGE_RECALL_REPLY,
 };
 #define QR_MESSAGE_MAX QR_MESSAGE_RECALL_REPLY
@@ -38,30 +38,30 @@ enum qr_message_kind {
  *
  *   kind              index, log_term            other
  *   PRE_VOTE, VOTE    candidate's last entry     transfer: the leader asked for this election;
- *                                                round: its life; hint_term: what `to` is
+ *                                                round: qr_hard_state.life; hint_term: standing
  *   *_VOTE_REPLY      -                          reject; round, of the request
- *   APPEND            the entry before (prev)    commit, next_term, last; hint_term: what `to` is,
- *                                                where no entry follows
+ *   APPEND            the entry before (prev)    commit, next_term, last; hint_term: standing,
+ *                                                if no entry follows
  *   APPEND_REPLY      matched and durable index  hint_index: matched index; round
  *     with reject     the refused prev index     hint_index, hint_term: where to look next; round
  *   HEARTBEAT         -                          commit (never beyond what `to` matched), round;
  *                                                hint_index: what `to` has acknowledged;
- *                                                hint_term: what `to` is
+ *                                                hint_term: standing
  *   HEARTBEAT_REPLY   matched and durable index  round
  *   TIMEOUT_NOW       -                          -
- *   SNAPSHOT          the last entry of it       -
+ *   SNAPSHOT          its last entry             -
  *   RECALL            -                          round: a nonce that the reply repeats
  *   RECALL_REPLY      the last entry             round
- *     of a replica that has nothing              hint_index, hint_term: how far it is (found.c)
+ *     from an empty replica                      hint_index: stage; hint_term: vouched (found.c)
  *
- * The four kinds of an election also carry hint_index: the leader that the sender takes for gone,
- * and commit: its rank among those that do (gone.c); both 0 without such a hint.
+ * The four kinds of an election also carry hint_index: the leader whose process the sender believes
+ * to have ended, and commit: the sender's rank among those that believe it (raft/gone.c); else 0.
  *
- * "What `to` is" says whether the receiver has a vote. `term` is the sender's, except that PRE_VOTE
- * and its grant carry the term of the election, one above the asker's own. An entry is *matched*
- * if the leader of `term` has shown in `term` that it has the same entry. A follower acknowledges
- * only what is matched and durable (`index`). A success also says how far the log matches, durable
- * or not (`hint_index` >= `index`), so a probing leader need not wait for the follower's disk.
+ * The *standing* says whether the receiver is a voter. `term` is the sender's, except that PRE_VOTE
+ * and its grant carry the term of the election, one above the candidate's. An entry is *matched* if
+ * the leader of `term` has shown in `term` that it has the same entry. A follower acknowledges only
+ * what is matched and durable (`index`). A success also says how far the log matches, durable or
+ * not (`hint_index` >= `index`), so a probing leader need not wait for the follower's disk.
  *
  * APPEND going out names a range of entries: `index`+1 .. `last`; empty when last == index (a
  * probe). The transport carries their bytes. APPEND coming in has the same range, whole and
@@ -83,7 +83,7 @@ struct qr_message {
 	bool reject;
 	bool transfer;
 	bool amnesia; /* the sender has lost its hard state, and counts in no quorum */
-	/* Not set and not read by consensus: */
+	/* Consensus neither sets nor reads `full` and `rests`. */
 	bool full;	     /* the sender's disk has no room */
 	bool rests;	     /* a heartbeat or its reply: the group may rest */
 	qr_index hint_index; /* reject: where to look next (Raft §5.3 end); success: matched */
@@ -91,9 +91,9 @@ struct qr_message {
 	uint64_t round; /* numbers leadership confirmations: ReadIndex (thesis §6.4), CheckQuorum */
 
 	/*
-	 * Outgoing only: what must be durable here before this may leave. Satisfied when the
-	 * durable hard state has at least this generation, and the log is durable to at least
-	 * position.index in position.generation. A message that waits may also be dropped.
+	 * Outgoing only: what must be durable before the message may be sent. The durable hard
+	 * state must have at least this generation, and the log must be durable to at least
+	 * position.index in position.generation. The node may also drop a message that waits.
 	 */
 	struct {
 		uint64_t state_generation;   /* qr_hard_state.generation; 0: nothing */

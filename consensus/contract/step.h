@@ -10,22 +10,22 @@
 enum qr_event_kind {
 	QR_EVENT_TICK,	  /* time passed: at least every heartbeat interval / 2 */
 	QR_EVENT_MESSAGE, /* `message` from a peer; bounds already checked by wire */
-	QR_EVENT_PROPOSE, /* leader: the entry at last+1 has been laid out */
+	QR_EVENT_PROPOSE, /* leader: the caller has built the entry at last+1 */
 	/*
-	 * `position`: all entries up to it are on stable media. Counts only if its generation is
-	 * the group's and its term is that of the entry there: after a truncation the caller
-	 * announces its durable prefix once more, in the new generation.
+	 * All entries up to `position` are on stable media. The event is ignored unless its
+	 * generation is the group's and its term is that of the entry there. So after a truncation
+	 * the caller announces its durable prefix again, in the new generation.
 	 */
 	QR_EVENT_ENTRIES_DURABLE,
 	QR_EVENT_STATE_DURABLE,	 /* `state_generation` is on stable media */
 	QR_EVENT_COMMITTED,	 /* a member says that the entry at `position` is committed */
-	QR_EVENT_READ,		 /* `context` wants the commit index, linearizable */
+	QR_EVENT_READ,		 /* a linearizable read, named `context`, needs the commit index */
 	QR_EVENT_TRANSFER,	 /* leader: hand over to `peer` (0: the best caught-up voter) */
 	QR_EVENT_STORAGE_FAILED, /* the store is poisoned: step down, never ack again */
 	QR_EVENT_PEER_GONE,	 /* the process of `peer` seems to have ended; may be false */
 	/*
-	 * Leader: step down, and stand in no election before `until_ns`, or until another leader
-	 * cuts this log. So a replica with a shorter log can win.
+	 * Leader: step down, and start no election before `until_ns`, or until another leader
+	 * truncates this log. That lets a replica with a shorter log win.
 	 */
 	QR_EVENT_ABSTAIN,
 };
@@ -34,7 +34,7 @@ struct qr_event {
 	enum qr_event_kind kind;
 	qr_ns now_ns;
 	uint32_t random;  /* TICK, PEER_GONE: fresh uniform bits, which spread elections */
-	bool store_hangs; /* TICK: the store has owed something for an election timeout */
+	bool store_hangs; /* TICK: the disk has been stuck for an election timeout */
 	union {
 		const struct qr_message *message;
 		struct {
@@ -72,8 +72,8 @@ struct qr_effects {
 	uint64_t generation;
 
 	/*
-	 * The leader's log begins behind entry `snapshot_index`, which this one does not have: get
-	 * that snapshot from the leader, replace the log with it, and start the replica again. The
+	 * The leader's log starts after entry `snapshot_index`, which this replica lacks. Get that
+	 * snapshot from the leader, replace the log with it, and start the replica again. The
 	 * caller may ignore this effect, because the leader repeats its offer.
 	 */
 	bool wants_snapshot;
@@ -85,15 +85,15 @@ struct qr_effects {
 	bool role_changed; /* the role, the leader or the failed flag has changed */
 
 	/*
-	 * A new leader: it needs a no-op entry in its term. The caller lays it out and proposes it
+	 * A new leader needs a no-op entry in its term. The caller builds and proposes that entry
 	 * (QR_EVENT_PROPOSE, QR_ENTRY_NOOP) before any other.
 	 */
 	bool wants_noop;
 
 	/*
-	 * A leader: the joint configuration is committed, and the time has come to leave it. The
-	 * caller lays out qr_configuration_left and proposes it (QR_ENTRY_CONFIGURATION). Every
-	 * step repeats this effect until then.
+	 * The joint configuration is committed, and the leader must leave it. The caller builds an
+	 * entry from qr_configuration_left and proposes it (QR_ENTRY_CONFIGURATION). Every step
+	 * repeats this effect until then.
 	 */
 	bool wants_leave;
 
