@@ -1,14 +1,14 @@
 /*
- * Whether a datagram is let in, and whose it is. A sealed one is decrypted last: after its length
- * and header, its cluster and sender, and the replay window. Nothing is remembered of a datagram
- * before it has passed all checks.
+ * Decides whether to accept a datagram, and identifies its sender. Decryption comes last, after the
+ * checks of length, header, cluster, sender and replay window. The core updates its state for the
+ * sender only after all checks have passed.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 
-/** Whether a peer may send by this port, and from there. */
-static bool is_its_way(const struct dp_core *core, const struct dp_peer *peer,
-		       const struct dp_address *from)
+/** On a port that clients can use, accept a peer's datagram only from the peer's own address. */
+static bool is_peer_address(const struct dp_core *core, const struct dp_peer *peer,
+			    const struct dp_address *from)
 {
 	const struct dp_peer_config *config = &peer->config;
 
@@ -18,13 +18,13 @@ static bool is_its_way(const struct dp_core *core, const struct dp_peer *peer,
 	       from->udp >= config->udp && from->udp - config->udp < config->cores;
 }
 
-/** The peer that a datagram claims to be from, if it can be; NULL: dropped and counted. */
+/** The peer that the header names, if that is plausible. NULL: the datagram is dropped. */
 static struct dp_peer *find_sender(struct dp_core *core, const struct wire_header *header,
 				   const struct dp_address *from, bool is_sealed)
 {
 	struct dp_peer *peer = dp_core_find_peer(core, header->from);
 
-	if (peer == NULL || header->to != core->config.node || !is_its_way(core, peer, from)) {
+	if (peer == NULL || header->to != core->config.node || !is_peer_address(core, peer, from)) {
 		dp_core_drop(core, WIRE_DROP_NOT_PEER);
 		return NULL;
 	}
@@ -38,7 +38,7 @@ static struct dp_peer *find_sender(struct dp_core *core, const struct wire_heade
 	return peer;
 }
 
-static void hear(struct dp_core *core, struct dp_peer *peer, const struct wire_header *header)
+static void note_heard(struct dp_core *core, struct dp_peer *peer, const struct wire_header *header)
 {
 	(void)dp_replay_check(&peer->replay, header->incarnation, header->counter);
 	if (peer->incarnation != header->incarnation) {
@@ -71,8 +71,9 @@ static enum wire_drop drop_reason(enum qr_error error)
 	return error == QR_VERSION ? WIRE_DROP_VERSION : WIRE_DROP_MALFORMED;
 }
 
-static bool admit_open(struct dp_core *core, struct qr_span datagram, const struct dp_address *from,
-		       struct dp_peer **ret_peer, struct qr_reader *ret_messages)
+static bool admit_unsealed(struct dp_core *core, struct qr_span datagram,
+			   const struct dp_address *from, struct dp_peer **ret_peer,
+			   struct qr_reader *ret_messages)
 {
 	struct seal_header header = {0};
 	enum qr_error error = wire_open(datagram, &header.wire, ret_messages);
@@ -94,7 +95,7 @@ static bool admit_open(struct dp_core *core, struct qr_span datagram, const stru
 		return true;
 	*ret_peer = find_sender(core, &header.wire, from, false);
 	if (*ret_peer != NULL)
-		hear(core, *ret_peer, &header.wire);
+		note_heard(core, *ret_peer, &header.wire);
 	return *ret_peer != NULL;
 }
 
@@ -116,10 +117,10 @@ static bool admit_sealed(struct dp_core *core, struct qr_span datagram, struct d
 			return false;
 		(void)dp_replay_check(&(*ret_peer)->sealed, header.wire.incarnation,
 				      header.wire.counter);
-		hear(core, *ret_peer, &header.wire);
+		note_heard(core, *ret_peer, &header.wire);
 		return true;
 	}
-	if (header.wire.from != 0) { /* what a node says to clients */
+	if (header.wire.from != 0) { /* a node's reply to a client */
 		dp_core_drop(core, WIRE_DROP_NOT_PEER);
 		return false;
 	}
@@ -135,9 +136,9 @@ bool dp_admit(struct dp_core *core, struct qr_span datagram, struct dp_address *
 	dp_guard_follow(core);
 	from->channel = 0;
 	*ret_peer = NULL;
-	/* To a node without keys it is a version that it does not speak. */
+	/* A node without keys treats a sealed datagram as an unknown protocol version. */
 	if (core->guard.security.ring.count == 0 || !seal_is_envelope(datagram))
-		return admit_open(core, datagram, from, ret_peer, ret_messages);
+		return admit_unsealed(core, datagram, from, ret_peer, ret_messages);
 	if (!admit_sealed(core, datagram, from, ret_peer))
 		return false;
 	*ret_messages =

@@ -1,13 +1,11 @@
 /*
- * The channels of clients: a cache of tickets that were verified once, with the keys that follow
- * from them. A channel that is forgotten costs its client a round trip and nothing else, since
- * sessions do not hang on it.
+ * The channels of clients: a cache of verified tickets, with the keys derived from them. Losing a
+ * channel costs its client only a round trip, because sessions do not depend on channels. A crash
+ * loses all channels.
  *
- * The table has sets of eight, chosen by the client's random bits, and in a set the channel that
- * was silent for longest makes room. A HELLO that was recorded and comes again, from however many
- * addresses, takes one more place and no other, and never that of the first.
- *
- * A crash loses all channels.
+ * The cache is 8-way set-associative, indexed by the client's random bits, and evicts the least
+ * recently used channel of a set. A replayed HELLO, from any number of addresses, takes only one
+ * extra slot, and never evicts the original channel.
  */
 #include "dataplane/node/lookup.h"
 
@@ -17,7 +15,8 @@
 
 /* ---- tickets ---- */
 
-static enum seal_refusal judge(const struct dp_security *security, const struct seal_guest *guest)
+static enum seal_refusal check_ticket(const struct dp_security *security,
+				      const struct seal_guest *guest)
 {
 	if (seal_keyring_find(&security->ring, guest->key) == NULL)
 		return SEAL_REFUSED_KEY;
@@ -25,29 +24,29 @@ static enum seal_refusal judge(const struct dp_security *security, const struct 
 								    : SEAL_REFUSED_NOT;
 }
 
-/** By the time that the nodes agree on: this node's own clock may be wrong. */
+/** Uses the time that the nodes agree on, because this node's own clock may be wrong. */
 static bool has_expired(const struct dp_core *core, const struct seal_ticket *ticket)
 {
 	return dp_clock_time(core) / NS_PER_MS >= ticket->expires_ms;
 }
 
-/** Why a channel has ended; it never begins again. */
+/** Why the channel has ended, or SEAL_REFUSED_NOT. A channel that has ended stays ended. */
 static enum seal_refusal refusal_of(const struct dp_core *core, struct dp_caller *channel)
 {
 	const struct dp_security *security = &core->guard.security;
 
-	if (channel->refusal == SEAL_REFUSED_NOT && channel->judged != security->version) {
-		channel->judged = security->version;
-		channel->refusal = judge(security, &channel->guest);
+	if (channel->refusal == SEAL_REFUSED_NOT && channel->checked_version != security->version) {
+		channel->checked_version = security->version;
+		channel->refusal = check_ticket(security, &channel->guest);
 	}
 	if (channel->refusal == SEAL_REFUSED_NOT && has_expired(core, &channel->guest.ticket))
 		channel->refusal = SEAL_REFUSED_EXPIRED;
 	return channel->refusal;
 }
 
-static void turn_away(struct dp_core *core, const struct seal_header *header,
-		      const struct dp_address *from, const struct seal_ticket *ticket,
-		      enum seal_refusal refusal)
+static void deny(struct dp_core *core, const struct seal_header *header,
+		 const struct dp_address *from, const struct seal_ticket *ticket,
+		 enum seal_refusal refusal)
 {
 	enum dp_denial_kind kind =
 		refusal == SEAL_REFUSED_EXPIRED ? DP_DENIAL_EXPIRED : DP_DENIAL_REVOKED;
@@ -66,19 +65,19 @@ static bool is_repeated(const struct dp_caller *channel, const struct seal_guest
 		      SEAL_RANDOM_BYTES) == 0;
 }
 
-static void begin(struct dp_core *core, uint32_t position, const struct seal_guest *guest,
-		  const struct dp_address *from)
+static void create_channel(struct dp_core *core, uint32_t position, const struct seal_guest *guest,
+			   const struct dp_address *from)
 {
 	struct dp_guard *guard = &core->guard;
 	struct dp_caller *channel = &guard->channels[position];
 	struct seal_handshake *handshake = &channel->guest.handshake;
-	struct seal_secret drawn = dp_guard_draw(core, "channel", ++guard->channels_made);
+	struct seal_secret drawn = dp_guard_draw(core, "channel", ++guard->channels_created);
 	uint64_t number;
 
 	memcpy(&number, drawn.bytes + SEAL_RANDOM_BYTES, sizeof(number));
-	number = (number | 1) << POSITION_BITS | position; /* its low half is never 0 */
+	number = (number | 1) << POSITION_BITS | position; /* the low 32 bits are never 0 */
 	*channel = (struct dp_caller){.address = *from,
-				      .judged = guard->security.version,
+				      .checked_version = guard->security.version,
 				      .subject = seal_subject_hash(guest->ticket.subject),
 				      .guest = *guest};
 	channel->address.channel = (uint32_t)number;
@@ -86,20 +85,22 @@ static void begin(struct dp_core *core, uint32_t position, const struct seal_gue
 	handshake->channel = number;
 	memcpy(handshake->node_random, drawn.bytes, SEAL_RANDOM_BYTES);
 	seal_handshake_finish(handshake, &guest->session, &channel->in, &channel->out);
-	guard->places[position] = (struct dp_caller_place){
-		.number = number, .mark = seal_handshake_mark(handshake), .heard = ++guard->heard};
+	guard->places[position] = (struct dp_caller_place){.number = number,
+							   .mark = seal_handshake_mark(handshake),
+							   .use_tick = ++guard->use_tick};
 	core->stats.channels_opened++;
 }
 
-/** The channel that this HELLO made before, or a new one. */
-static struct dp_caller *take_in(struct dp_core *core, const struct seal_guest *guest,
-				 const struct dp_address *from)
+/** Returns the channel that an earlier copy of this HELLO created, or else a new channel. */
+static struct dp_caller *find_or_create_channel(struct dp_core *core,
+						const struct seal_guest *guest,
+						const struct dp_address *from)
 {
 	struct dp_guard *guard = &core->guard;
 	uint32_t mark = seal_handshake_mark(&guest->handshake);
 	uint32_t first = mark % (guard->channel_count / DP_CALLER_WAYS) * DP_CALLER_WAYS;
-	uint32_t oldest = first;    /* a free place was never heard of */
-	uint32_t copy = UINT32_MAX; /* the newest of this HELLO that nobody has used */
+	uint32_t oldest = first;    /* a free slot has use_tick 0 */
+	uint32_t copy = UINT32_MAX; /* the newest unused channel that this HELLO created */
 	uint32_t copies = 0;
 
 	for (uint32_t p = first; p < first + DP_CALLER_WAYS; p++) {
@@ -110,14 +111,14 @@ static struct dp_caller *take_in(struct dp_core *core, const struct seal_guest *
 			return &guard->channels[p];
 		copies += is_copy;
 		if (is_copy && !place->is_used &&
-		    (copy == UINT32_MAX || place->heard > guard->places[copy].heard))
+		    (copy == UINT32_MAX || place->use_tick > guard->places[copy].use_tick))
 			copy = p;
-		if (place->heard < guard->places[oldest].heard)
+		if (place->use_tick < guard->places[oldest].use_tick)
 			oldest = p;
 	}
 	if (copies < 2 || copy == UINT32_MAX)
 		copy = oldest;
-	begin(core, copy, guest, from);
+	create_channel(core, copy, guest, from);
 	return &guard->channels[copy];
 }
 
@@ -128,24 +129,24 @@ void dp_callers_hello(struct dp_core *core, const struct seal_header *header,
 	struct seal_guest guest;
 
 	if (core->wall_ns == 0)
-		return; /* its first turn: no expiry can be judged yet */
+		return; /* the time is not known yet, so expiry cannot be checked */
 	if (seal_hello_read(&core->guard.security.ring, datagram, &guest) != QR_OK) {
-		turn_away(core, header, from, NULL, SEAL_REFUSED_KEY);
+		deny(core, header, from, NULL, SEAL_REFUSED_KEY);
 		return;
 	}
 	refusal = has_expired(core, &guest.ticket) ? SEAL_REFUSED_EXPIRED
-						   : judge(&core->guard.security, &guest);
+						   : check_ticket(&core->guard.security, &guest);
 	if (refusal == SEAL_REFUSED_NOT) {
-		dp_greetings_welcome(core, take_in(core, &guest, from));
+		dp_greetings_welcome(core, find_or_create_channel(core, &guest, from));
 	} else {
-		turn_away(core, header, from, &guest.ticket, refusal);
+		deny(core, header, from, &guest.ticket, refusal);
 	}
 	seal_wipe(&guest.session, sizeof(guest.session));
 }
 
 /* ---- datagrams ---- */
 
-/** @param number  its low half is enough: with the address it names one client. */
+/** @param number  the low 32 bits of the channel's number; with the address, they are unique. */
 static struct dp_caller *look_up(struct dp_guard *guard, uint32_t number,
 				 const struct dp_address *address)
 {
@@ -180,12 +181,12 @@ bool dp_callers_open(struct dp_core *core, const struct seal_header *header,
 	(void)dp_replay_check(&channel->replay, 1, header->wire.counter);
 	from->channel = channel->address.channel;
 	if (refusal_of(core, channel) != SEAL_REFUSED_NOT) {
-		turn_away(core, header, from, &channel->guest.ticket, channel->refusal);
+		deny(core, header, from, &channel->guest.ticket, channel->refusal);
 		return false;
 	}
 	place = &core->guard.places[header->flow & POSITION_MASK];
 	place->is_used = true;
-	place->heard = ++core->guard.heard;
+	place->use_tick = ++core->guard.use_tick;
 	return true;
 }
 
@@ -203,7 +204,7 @@ uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address 
 
 /* ---- rights ---- */
 
-static bool only_asks(const struct wire_message *message)
+static bool is_metadata_query(const struct wire_message *message)
 {
 	struct wire_members members;
 
@@ -212,26 +213,26 @@ static bool only_asks(const struct wire_message *message)
 		members.op == WIRE_MEMBERS_TELL);
 }
 
-/** What is not named here needs the most. @param ret_lacks  for the audit, if it is not. */
+/** Unlisted message types need the admin right. `ret_denial` names the missing right. */
 static bool is_permitted(const struct seal_ticket *ticket, const struct wire_message *message,
-			 const char *log, enum dp_denial_kind *ret_lacks)
+			 const char *log, enum dp_denial_kind *ret_denial)
 {
 	unsigned rights = log != NULL ? seal_ticket_rights(ticket, log) : 0;
 
 	if (log == NULL) {
-		*ret_lacks = DP_DENIAL_MONITOR;
+		*ret_denial = DP_DENIAL_MONITOR;
 		return message->type == WIRE_DESCRIBE || ticket->monitors;
 	}
 	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN) {
-		*ret_lacks = DP_DENIAL_APPEND;
+		*ret_denial = DP_DENIAL_APPEND;
 		return (rights & SEAL_APPEND) != 0;
 	}
-	*ret_lacks = DP_DENIAL_READ;
+	*ret_denial = DP_DENIAL_READ;
 	if (message->type == WIRE_READ)
 		return (rights & SEAL_READ) != 0;
-	if (only_asks(message))
+	if (is_metadata_query(message))
 		return rights != 0 || ticket->monitors;
-	*ret_lacks = DP_DENIAL_ADMIN;
+	*ret_denial = DP_DENIAL_ADMIN;
 	return (rights & SEAL_ADMIN) != 0;
 }
 
@@ -239,15 +240,15 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 		       const struct wire_message *message, const char *log)
 {
 	const struct seal_ticket *ticket;
-	enum dp_denial_kind lacks;
+	enum dp_denial_kind denial;
 
 	if (from->channel == 0) {
 		QR_ASSERT(core->guard.security.policy.mode != SEAL_MODE_REQUIRED);
 		return true;
 	}
 	ticket = &core->guard.channels[from->channel & POSITION_MASK].guest.ticket;
-	if (is_permitted(ticket, message, log, &lacks))
+	if (is_permitted(ticket, message, log, &denial))
 		return true;
-	dp_denials_note(core, lacks, from, ticket, log != NULL ? message->group : 0);
+	dp_denials_note(core, denial, from, ticket, log != NULL ? message->group : 0);
 	return false;
 }

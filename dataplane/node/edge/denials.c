@@ -1,13 +1,11 @@
 /*
- * Who was turned away. Everything is counted; a few denials wait for the audit. Those outside a
- * channel, which anybody can cause, take half of the places at most, so that a flood does not hide
- * what a known subject tried.
- *
- * A crash loses what waits.
+ * Counts every denied datagram or request, and queues a few denials for the audit log. Anybody can
+ * cause a denial outside a channel, so those fill at most half of the queue, and a flood cannot
+ * hide what an authenticated client tried. A crash loses the queue.
  */
 #include "dataplane/node/lookup.h"
 
-static void count(struct dp_stats *stats, enum dp_denial_kind kind)
+static void count_denial(struct dp_stats *stats, enum dp_denial_kind kind)
 {
 	if (kind == DP_DENIAL_OPEN) {
 		stats->refused_open++;
@@ -38,7 +36,7 @@ void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struc
 		.group = group,
 	};
 
-	count(&core->stats, kind);
+	count_denial(&core->stats, kind);
 	if (ticket != NULL)
 		memcpy(denial.subject, ticket->subject, sizeof(denial.subject));
 	for (uint32_t d = 0; d < guard->denial_count; d++) {

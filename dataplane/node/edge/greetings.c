@@ -1,14 +1,14 @@
 /*
- * What a core says to clients outside a channel. None of it is larger than what caused it, and none
- * of it is ever answered, so a stranger can neither amplify with a node nor set two on each other.
- * Refusals take a quarter of the places at most: a flood leaves room for those who belong.
+ * Queues and sends WELCOME and REFUSAL, the datagrams that clients get outside a channel. Neither
+ * is larger than its request or ever answered, so an attacker can neither amplify traffic nor start
+ * a loop between nodes. Refusals fill at most a quarter of the queue, to leave room for WELCOMEs.
  */
 #include "dataplane/node/edge/send.h"
 
 #define REFUSALS_MAX (DP_GREETINGS_MAX / 4)
-#define TURN_MAX 16u /* of a turn's buffers: the others are for entries and answers */
+#define GREETINGS_PER_TURN 16u /* leaves the turn's other buffers for entries and replies */
 
-static uint8_t *post(struct dp_guard *guard, const struct dp_address *to, uint32_t size_bytes)
+static uint8_t *enqueue(struct dp_guard *guard, const struct dp_address *to, uint32_t size_bytes)
 {
 	struct dp_greeting *greeting = &guard->greetings[guard->greeting_count++];
 
@@ -17,37 +17,37 @@ static uint8_t *post(struct dp_guard *guard, const struct dp_address *to, uint32
 	return greeting->bytes;
 }
 
-void dp_greetings_refuse(struct dp_core *core, const struct seal_header *question,
+void dp_greetings_refuse(struct dp_core *core, const struct seal_header *request,
 			 const struct dp_address *from, enum seal_refusal refusal)
 {
 	const struct seal_header header = {
 		.wire = {.source = WIRE_FROM_CLIENT,
 			 .from = core->config.node,
 			 .cluster = core->config.cluster,
-			 .incarnation = question->wire.incarnation,
-			 .counter = question->wire.counter},
+			 .incarnation = request->wire.incarnation,
+			 .counter = request->wire.counter},
 		.kind = SEAL_REFUSAL,
 		.refusal = refusal,
-		.flow = question->flow,
+		.flow = request->flow,
 	};
 
-	if (question->wire.from == 0 && core->guard.greeting_count < REFUSALS_MAX)
-		seal_refusal_write(&header, post(&core->guard, from, WIRE_HEADER_BYTES));
+	if (request->wire.from == 0 && core->guard.greeting_count < REFUSALS_MAX)
+		seal_refusal_write(&header, enqueue(&core->guard, from, WIRE_HEADER_BYTES));
 }
 
 void dp_greetings_welcome(struct dp_core *core, const struct dp_caller *channel)
 {
 	if (core->guard.greeting_count == DP_GREETINGS_MAX)
-		return; /* the client says HELLO again */
+		return; /* the client repeats its HELLO */
 	seal_welcome_write(&channel->guest.handshake, &channel->guest.session,
-			   post(&core->guard, &channel->address, SEAL_WELCOME_BYTES));
+			   enqueue(&core->guard, &channel->address, SEAL_WELCOME_BYTES));
 }
 
 void dp_greetings_flush(struct dp_core *core)
 {
 	struct dp_guard *guard = &core->guard;
 
-	for (unsigned n = 0; n < TURN_MAX && guard->greeting_count != 0; n++) {
+	for (unsigned n = 0; n < GREETINGS_PER_TURN && guard->greeting_count != 0; n++) {
 		const struct dp_greeting *greeting = &guard->greetings[guard->greeting_count - 1];
 		struct qr_writer writer;
 		struct dp_tx *tx = dp_core_tx_begin(core, &writer);

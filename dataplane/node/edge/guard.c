@@ -1,12 +1,12 @@
 /*
- * The keys and the policy that a core goes by, and the sealing of what it sends.
+ * A core's keys and security policy, its sealed links to peers, and the sealing of what it sends.
  *
- * The secrets of its links follow from bits that were drawn at this start, and its counter only
- * rises: whatever a crash or a restored disk does to the incarnation, no nonce comes twice.
+ * The secrets of the links derive from entropy drawn at this start, and the counter only rises. So
+ * no nonce repeats, even if a crash or a restored disk makes the node reuse an incarnation.
  */
 #include "dataplane/node/lookup.h"
 
-#define CHANNELS_MAX (1u << 16) /* the position is the low half of dp_address.channel */
+#define CHANNELS_MAX (1u << 16) /* a channel's position is the low 16 bits of dp_address.channel */
 
 struct seal_secret dp_guard_draw(const struct dp_core *core, const char *purpose, uint64_t number)
 {
@@ -61,26 +61,27 @@ void dp_guard_follow(struct dp_core *core)
 
 static bool is_flow_of(const struct dp_link_flow *link, const struct seal_header *header)
 {
-	const struct seal_header *of = &link->of;
+	const struct seal_header *known = &link->header;
 
-	return of->key == header->key && of->flow == header->flow &&
-	       of->wire.incarnation == header->wire.incarnation &&
-	       of->wire.from == header->wire.from && of->wire.to == header->wire.to;
+	return known->key == header->key && known->flow == header->flow &&
+	       known->wire.incarnation == header->wire.incarnation &&
+	       known->wire.from == header->wire.from && known->wire.to == header->wire.to;
 }
 
-/** The first of a peer's start, or under another key: only a genuine one changes the link. */
-static bool open_anew(struct dp_core *core, struct dp_link_flow *link, const struct seal_key *key,
-		      const struct seal_header *header, struct qr_span datagram)
+/** Decrypt a datagram after a peer's restart or key change. A forgery leaves the link unchanged. */
+static bool open_new_flow(struct dp_core *core, struct dp_link_flow *link,
+			  const struct seal_key *key, const struct seal_header *header,
+			  struct qr_span datagram)
 {
-	struct dp_link_flow tried = {.of = *header};
-	bool is_genuine;
+	struct dp_link_flow candidate = {.header = *header};
+	bool is_authentic;
 
-	seal_flow_of_link(&tried.flow, key, header, core->config.core);
-	is_genuine = seal_open(&tried.flow, datagram, core->guard.messages);
-	if (is_genuine)
-		*link = tried;
-	seal_wipe(&tried, sizeof(tried));
-	return is_genuine;
+	seal_flow_of_link(&candidate.flow, key, header, core->config.core);
+	is_authentic = seal_open(&candidate.flow, datagram, core->guard.messages);
+	if (is_authentic)
+		*link = candidate;
+	seal_wipe(&candidate, sizeof(candidate));
+	return is_authentic;
 }
 
 bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *peer,
@@ -92,14 +93,14 @@ bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *peer,
 
 	if (key != NULL &&
 	    (is_flow_of(link, header) ? seal_open(&link->flow, datagram, core->guard.messages)
-				      : open_anew(core, link, key, header, datagram)))
+				      : open_new_flow(core, link, key, header, datagram)))
 		return true;
 	dp_denials_note(core, DP_DENIAL_FORGED, from, NULL, 0);
 	return false;
 }
 
-static size_t close_link(struct dp_core *core, const struct wire_header *wire,
-			 struct qr_writer *writer)
+static size_t encrypt_for_peer(struct dp_core *core, const struct wire_header *wire,
+			       struct qr_writer *writer)
 {
 	const struct dp_peer *peer = dp_core_find_peer(core, wire->to);
 	const struct seal_key *key = &core->guard.security.ring.keys[0];
@@ -110,7 +111,7 @@ static size_t close_link(struct dp_core *core, const struct wire_header *wire,
 	QR_ASSERT(peer != NULL);
 	link = &core->guard.to_peers[dp_core_peer_position(core, peer)];
 	if (!is_flow_of(link, &header)) {
-		link->of = header;
+		link->header = header;
 		seal_flow_of_link(&link->flow, key, &header, core->config.core);
 	}
 	seal_close(&link->flow, &header, writer->start, qr_writer_size(writer));
@@ -119,8 +120,8 @@ static size_t close_link(struct dp_core *core, const struct wire_header *wire,
 
 /* ---- sending ---- */
 
-static size_t close_channel(struct dp_caller *channel, const struct wire_header *wire,
-			    struct qr_writer *writer)
+static size_t encrypt_for_client(struct dp_caller *channel, const struct wire_header *wire,
+				 struct qr_writer *writer)
 {
 	struct seal_header header = {
 		.wire = *wire, .kind = SEAL_CHANNEL, .flow = channel->guest.handshake.channel};
@@ -149,11 +150,11 @@ size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_w
 
 	QR_ASSERT(!writer->failed);
 	if (tx->peer != 0 && core->guard.security.policy.mode != SEAL_MODE_OFF)
-		return close_link(core, &header, writer);
+		return encrypt_for_peer(core, &header, writer);
 	if (tx->peer == 0 && tx->to.channel != 0) {
 		struct dp_caller *channel = dp_callers_find(core, &tx->to);
 
-		return channel != NULL ? close_channel(channel, &header, writer) : 0;
+		return channel != NULL ? encrypt_for_client(channel, &header, writer) : 0;
 	}
 	if (core->guard.security.policy.mode == SEAL_MODE_REQUIRED)
 		return 0;

@@ -1,13 +1,7 @@
 /*
- * The edge of a replication core: what leaves is sealed, what comes is opened, and what a client
- * asks is held against its ticket. The rest of the core sees messages, and of a channel only its
- * number in the client's address.
- *
- *   admit.c      whether a datagram is let in
- *   guard.c      keys and policy, the links to peers, what is sent
- *   callers.c    clients with tickets
- *   greetings.c  WELCOME and REFUSAL on their way out
- *   denials.c    who was turned away: counters and the audit
+ * The edge of a replication core. It seals outgoing datagrams, opens incoming ones, and checks each
+ * client's request against its ticket. The rest of the core sees only plain messages, and knows a
+ * channel only by the number in the client's address.
  */
 #ifndef DP_NODE_EDGE_GUARD_H
 #define DP_NODE_EDGE_GUARD_H
@@ -16,31 +10,31 @@
 #include "dataplane/node/core.h"
 #include "dataplane/transport/replay.h"
 
-#define DP_CALLER_WAYS 8u /* channels of a set */
+#define DP_CALLER_WAYS 8u /* the associativity of the channel cache */
 #define DP_DENIALS_MAX 16
 #define DP_GREETINGS_MAX 64
 
-/** One direction of the link with a peer, and what its secret follows from. */
+/** One direction of the sealed link with a peer. */
 struct dp_link_flow {
-	struct seal_header of; /* key 0: none yet */
+	struct seal_header header; /* from which the secret was derived; key 0: no secret yet */
 	struct seal_flow flow;
 };
 
-/** What is looked at to find a channel, or a place for one. */
+/** The part of a channel that a cache lookup reads. */
 struct dp_caller_place {
-	uint64_t number; /* 0: free */
-	uint32_t mark;	 /* of its handshake */
-	bool is_used;	 /* the client has shown that it got the WELCOME */
-	uint64_t heard;	 /* when, by the count in dp_guard */
+	uint64_t number;   /* 0: free */
+	uint32_t mark;	   /* seal_handshake_mark: the first random bits of the HELLO */
+	bool is_used;	   /* the client has shown that it got the WELCOME */
+	uint64_t use_tick; /* dp_guard.use_tick at the last use */
 };
 
 /** The node's end of a channel. */
 struct dp_caller {
 	struct dp_address address;
 	uint64_t subject;	   /* seal_subject_hash */
-	uint64_t judged;	   /* the version of the security that `refusal` follows from */
-	enum seal_refusal refusal; /* why it has ended */
-	uint64_t counter;	   /* of what is sent */
+	uint64_t checked_version;  /* the dp_security.version that `refusal` reflects */
+	enum seal_refusal refusal; /* why the channel has ended */
+	uint64_t counter;	   /* of outgoing datagrams */
 	struct dp_replay replay;
 	struct seal_guest guest;
 	struct seal_flow in;
@@ -56,14 +50,14 @@ struct dp_greeting {
 
 struct dp_guard {
 	struct dp_security security;
-	uint64_t flow;				      /* of this start's links */
-	uint8_t *messages;			      /* of the datagram that was opened last */
-	struct dp_link_flow from_peers[DP_PEERS_MAX]; /* by position */
+	uint64_t flow;	   /* random at each start; salts the secrets of the links */
+	uint8_t *messages; /* the plaintext of the last datagram opened */
+	struct dp_link_flow from_peers[DP_PEERS_MAX]; /* by peer position */
 	struct dp_link_flow to_peers[DP_PEERS_MAX];
 
 	uint32_t channel_count;
-	uint64_t channels_made;
-	uint64_t heard; /* HELLOs and datagrams of channels */
+	uint64_t channels_created;
+	uint64_t use_tick; /* counts HELLOs and datagrams of channels, for LRU eviction */
 	struct dp_caller_place *places;
 	struct dp_caller *channels;
 
@@ -75,63 +69,63 @@ struct dp_guard {
 
 struct dp_peer;
 
-/* ---- admit.c ---- */
+/* ---- admit.c: accepting or dropping a datagram ---- */
 
 /**
- * @param from          gets the number of the client's channel, if it has one.
- * @param ret_peer      NULL: it is a client's.
+ * @param from          receives the number of the client's channel, if there is one.
+ * @param ret_peer      NULL if a client sent the datagram.
  * @param ret_messages  valid until the next datagram.
- * @return false: it was dropped and counted, or it was a handshake.
+ * @return false if the datagram was dropped, or was a handshake.
  */
 QR_MUST_USE bool dp_admit(struct dp_core *core, struct qr_span datagram, struct dp_address *from,
 			  struct dp_peer **ret_peer, struct qr_reader *ret_messages);
 
-/* ---- guard.c ---- */
+/* ---- guard.c: keys, policy, the links to peers, and sealing ---- */
 
-/** `core` is NULL while the arena measures. */
+/** `core` is NULL while the arena only measures the memory needed. */
 void dp_guard_create(struct dp_core *core, struct qr_arena *arena,
 		     const struct dp_core_config *config);
-/** Take what is published: before a datagram is judged, and before one is sent. */
+/** Adopt newly published keys and policy. Call this before checking or sending datagrams. */
 void dp_guard_follow(struct dp_core *core);
-/** Bits that nobody can predict, others for each purpose and number. */
+/** Derive unpredictable bits, which differ for each purpose and number. */
 struct seal_secret dp_guard_draw(const struct dp_core *core, const char *purpose, uint64_t number);
-/** A peer's datagram that the replay window would take. False: dropped and counted. */
+/** Decrypt a peer's datagram that passed the replay check. False: it was dropped and counted. */
 QR_MUST_USE bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *peer,
 				    const struct seal_header *header, struct qr_span datagram,
 				    const struct dp_address *from);
 /**
- * Finish a datagram: sealed, or in the open where that is allowed.
- * @return its size; 0: it must not leave, since its client has no right to it any more.
+ * Write a datagram's header, and seal the datagram unless plaintext is allowed.
+ * @return its size, or 0 if it must not be sent because the client has lost its access.
  */
 size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_writer *writer);
 /** Whether anything may be sent to this client now. */
 bool dp_guard_reaches(struct dp_core *core, const struct dp_address *to);
 
-/* ---- callers.c ---- */
+/* ---- callers.c: the channels and rights of clients ---- */
 
 void dp_callers_hello(struct dp_core *core, const struct seal_header *header,
 		      struct qr_span datagram, const struct dp_address *from);
-/** @param from  gets the channel's number. @return false: dropped and counted. */
+/** Decrypt a client's datagram, and set from->channel. False: it was dropped and counted. */
 QR_MUST_USE bool dp_callers_open(struct dp_core *core, const struct seal_header *header,
 				 struct qr_span datagram, struct dp_address *from);
-/** The channel in an address; NULL: there is none, or it has ended. */
+/** The channel that an address names. Returns NULL if there is none, or if it has ended. */
 struct dp_caller *dp_callers_find(struct dp_core *core, const struct dp_address *address);
-/** A number for the subject of the datagram that is being received; 0 in the open. */
+/** A hash of the client's identity, for the datagram being received; 0 if that is not sealed. */
 uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address *from);
-/** Whether a client may ask this. If not, that has been counted. @param log  NULL: of the node. */
+/** Check the client's rights, and record a denial. `log` is NULL for a request about the node. */
 QR_MUST_USE bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 				   const struct wire_message *message, const char *log);
 
-/* ---- denials.c ---- */
+/* ---- denials.c: counters and the audit log ---- */
 
-/** Count it, and keep it for the audit. @param ticket  NULL: nobody knows who it was. */
+/** Count a denial, and queue it for the audit log. `ticket` is NULL if the sender is unknown. */
 void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
 		     const struct seal_ticket *ticket, qr_group group);
 
-/* ---- greetings.c ---- */
+/* ---- greetings.c: sending WELCOME and REFUSAL ---- */
 
-/** Tell a client why its datagram was not taken. */
-void dp_greetings_refuse(struct dp_core *core, const struct seal_header *question,
+/** Tell a client why its datagram was refused. */
+void dp_greetings_refuse(struct dp_core *core, const struct seal_header *request,
 			 const struct dp_address *from, enum seal_refusal refusal);
 void dp_greetings_welcome(struct dp_core *core, const struct dp_caller *channel);
 void dp_greetings_flush(struct dp_core *core);

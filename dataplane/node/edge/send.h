@@ -4,19 +4,19 @@
 
 #include "dataplane/node/lookup.h"
 
-/** A buffer for a datagram: begun; NULL when this turn has no more. */
+/** Begin a datagram in the turn's next buffer. Returns NULL if no buffer is left. */
 struct dp_tx *dp_core_tx_begin(struct dp_core *core, struct qr_writer *writer);
-/** The way that clients come by who come by this port. */
+/** The entrance (the host's kernel, or a card) of the clients that arrive on this port. */
 const struct dp_entrance *dp_core_entrance(const struct dp_core *core, uint8_t port);
-/** A buffer for a datagram to a client: no larger than what its way carries. */
+/** Begin a datagram to a client, limited to the datagram size of the client's entrance. */
 struct dp_tx *dp_core_tx_begin_for(struct dp_core *core, const struct dp_address *to,
 				   struct qr_writer *writer);
-/** The same for a peer: no larger than what it takes. */
+/** Begin a datagram to a peer, limited to the size that the peer accepts. */
 struct dp_tx *dp_core_tx_begin_to(struct dp_core *core, const struct dp_peer *peer,
 				  struct qr_writer *writer);
-/** Finish it to a peer (peer != 0) or an address; the buffer counts as used, if it may leave. */
+/** Finish and queue a datagram. If dp_guard_finish forbids sending it, the buffer stays free. */
 void dp_core_tx_finish(struct dp_core *core, struct dp_tx *tx, struct qr_writer *writer);
-/** A datagram that is whole as it is. */
+/** Queue a datagram that is already complete, including its header. */
 void dp_core_tx_take(struct dp_core *core, struct dp_tx *tx, size_t size_bytes);
 
 #endif
