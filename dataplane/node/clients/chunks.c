@@ -2,8 +2,8 @@
  * The leader checks a chunk that intake.c has admitted, and copies it into the open entry. A
  * client's bytes are never trusted: every length is checked against what has arrived.
  *
- * The chunk enters the appended view of the sessions at once. If the leader drops the open entry,
- * it takes that view back; no client has had an answer by then.
+ * The session table records the chunk at once, before the commit. If the leader drops the open
+ * entry, it undoes that change; no client has had an answer by then.
  */
 #include "consensus/base/crc.h"
 #include "consensus/wire/record.h"
@@ -11,7 +11,7 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-/** Native records: as many as were announced, each within its bounds, nothing behind them. */
+/** Check that the body holds exactly `count` records within the size limit, unless it is opaque. */
 static enum qr_error check_records(const struct dp_core *core, const struct wire_chunk *chunk,
 				   const uint8_t *body)
 {
@@ -30,7 +30,7 @@ static enum qr_error check_records(const struct dp_core *core, const struct wire
 	return qr_reader_left(&reader) == 0 ? QR_OK : QR_MALFORMED;
 }
 
-/** The attributes of records that check_records has accepted. */
+/** Check the attributes of records that check_records has accepted. */
 static enum qr_error check_attributes(const struct wire_chunk *chunk, const uint8_t *body)
 {
 	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
@@ -56,9 +56,9 @@ enum qr_error dp_chunks_check(const struct dp_core *core, const struct wire_chun
 	return error;
 }
 
-/** Make sure that the open entry has room for a chunk, its bytes and the count of its records. */
-static enum qr_error make_room(struct dp_core *core, struct dp_group *group,
-			       const struct wire_chunk *chunk, bool is_urgent)
+/** Open a new entry, unless the open one has room for the chunk's bytes and its record count. */
+static enum qr_error ensure_entry_room(struct dp_core *core, struct dp_group *group,
+				       const struct wire_chunk *chunk, bool is_urgent)
 {
 	uint32_t need_bytes = store_chunk_bytes(chunk->total_bytes);
 
@@ -79,8 +79,8 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group,
 
 static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, const uint8_t *body)
 {
-	uint32_t whole_bytes = store_chunk_bytes(chunk->total_bytes);
-	uint8_t *to = store_entry_take(group->log, whole_bytes);
+	uint32_t padded_bytes = store_chunk_bytes(chunk->total_bytes);
+	uint8_t *to = store_entry_take(group->log, padded_bytes);
 	struct store_chunk stored = {
 		.session = chunk->session,
 		.sequence = chunk->sequence,
@@ -92,29 +92,30 @@ static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, c
 	};
 	qr_offset offset = store_log_end(group->log) + group->leader.open_records;
 	uint32_t used_bytes = STORE_CHUNK_HEADER_BYTES + chunk->total_bytes;
-	bool belongs;
+	bool is_valid;
 
 	store_chunk_encode(to, &stored);
 	memcpy(to + STORE_CHUNK_HEADER_BYTES, body, chunk->total_bytes);
-	memset(to + used_bytes, 0, whole_bytes - used_bytes);
+	memset(to + used_bytes, 0, padded_bytes - used_bytes);
 	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
 		store_entry_raise_format(group->log, STORE_FORMAT_ATTRIBUTED);
-	belongs = dp_sessions_apply_chunk(group->sessions, dp_append_place(group), &stored, offset);
-	QR_ASSERT(belongs);
+	is_valid =
+		dp_sessions_apply_chunk(group->sessions, dp_append_place(group), &stored, offset);
+	QR_ASSERT(is_valid);
 	group->leader.open_records += chunk->count;
 }
 
 static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body, bool is_urgent)
 {
-	enum qr_error error = make_room(core, group, chunk, is_urgent);
+	enum qr_error error = ensure_entry_room(core, group, chunk, is_urgent);
 
 	if (error == QR_OK)
 		copy_chunk(group, chunk, body);
 	return error;
 }
 
-/** The first record of a checked chunk. Daemons write no other kind, so those give no bytes. */
+/** A checked chunk's first record. Empty unless the records are plain, as daemons write them. */
 static struct qr_span first_record(const struct wire_chunk *chunk, const uint8_t *body)
 {
 	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
@@ -123,7 +124,7 @@ static struct qr_span first_record(const struct wire_chunk *chunk, const uint8_t
 	return (struct qr_span){qr_read_bytes(&reader, size_bytes), size_bytes};
 }
 
-/** As add_chunk, and obey the prefix of the chunk's first record (consensus/wire/control.h). */
+/** As add_chunk, and act on the prefix of the chunk's first record (consensus/wire/control.h). */
 static enum qr_error add_control_chunk(struct dp_core *core, struct dp_group *group,
 				       const struct wire_chunk *chunk, const uint8_t *body)
 {
@@ -136,9 +137,9 @@ static enum qr_error add_control_chunk(struct dp_core *core, struct dp_group *gr
 		error = add_chunk(core, group, chunk, body, is_urgent);
 	if (error != QR_OK)
 		return error;
-	if (is_urgent) /* no ordinary chunk may follow it into the reserve */
+	if (is_urgent) /* no ordinary chunk may share an entry that uses the disk's reserve */
 		dp_append_close(core, group);
-	/* The base is committed already. A daemon rereads the last record of its state. */
+	/* The base checkpoint is committed. Keep the last record it covers: daemons reread it. */
 	if (wire_piece_parse(record.data, record.size_bytes, &piece) && piece.is_last &&
 	    piece.base.next > 0 && piece.at.next <= store_log_end(group->log))
 		group->leader.needed_offset = piece.base.next - 1;

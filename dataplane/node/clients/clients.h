@@ -1,4 +1,4 @@
-/* Clients' requests, and their answers. */
+/* Serving clients: appends, sessions, reads, and the replies to them. */
 #ifndef DP_NODE_CLIENTS_CLIENTS_H
 #define DP_NODE_CLIENTS_CLIENTS_H
 
@@ -7,7 +7,7 @@
 
 /* ---- intake.c ---- */
 
-/** The largest body of a chunk: a full entry, or one largest record with its length. */
+/** The size limit of a chunk's body: a full entry, or the largest record with its length. */
 static inline uint32_t dp_chunk_max_bytes(const struct dp_core_config *config)
 {
 	return (config->entry_max_bytes > config->record_max_bytes ? config->entry_max_bytes
@@ -16,7 +16,7 @@ static inline uint32_t dp_chunk_max_bytes(const struct dp_core_config *config)
 }
 void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
 		     struct dp_address from);
-/** Try again to append the chunks that wait for room. */
+/** Retry the held chunks that wait for room in their log. */
 void dp_intake_turn(struct dp_core *core);
 
 /* ---- chunks.c ---- */
@@ -32,26 +32,26 @@ QR_MUST_USE enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group
 
 void dp_producers_open(struct dp_core *core, struct dp_group *group,
 		       const struct wire_session_open *open, struct dp_address from);
-/** Take the chunk without records that ends a session. */
+/** Handle the empty chunk with which a producer ends its session. No reply is sent. */
 void dp_producers_end(struct dp_group *group, const struct wire_chunk *chunk);
-/** Expire the sessions whose clients have left: now, or else in a later turn. */
+/** Expire the sessions whose clients have left. A later turn retries if the log has no room. */
 void dp_producers_expire(struct dp_core *core, struct dp_group *group);
 
 /* ---- opens.c ---- */
 
 void dp_opens_reply(struct dp_core *core, const struct dp_group *group, const uint64_t nonce[2],
 		    enum qr_error status, struct dp_address to);
-/** Returns NULL if too many clients wait; this one asks again, and finds its session. */
+/** Returns NULL if the table is full. The client then retries, and finds its session open. */
 struct dp_open *dp_opens_remember(struct dp_core *core, struct dp_group *group,
 				  const uint64_t nonce[2], struct dp_address from);
-/** Answer the clients whose sessions are committed by now. */
+/** Answer the clients whose sessions are now committed. */
 void dp_opens_committed(struct dp_core *core, struct dp_group *group);
-/** Tell the group's waiting clients that this node does not lead. */
+/** Tell the group's waiting clients that this node is no longer the leader. */
 void dp_opens_end(struct dp_core *core, const struct dp_group *group);
 
 /* ---- receipts.c ---- */
 
-/** A numbered datagram has arrived. */
+/** Record that a client's datagram with this serial number has arrived. */
 void dp_receipts_note(struct dp_core *core, uint16_t serial, bool wants_receipt,
 		      struct dp_address from);
 void dp_receipts_flush(struct dp_core *core);
@@ -62,10 +62,10 @@ void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 		    const struct dp_core_config *config);
 void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
 		     struct dp_address from);
-/** True if this replica serves the group, is a member, and hears a leader. Does not wake it. */
+/** True if this replica is running, is a member, and hears a leader. Does not wake the group. */
 bool dp_read_is_current(const struct dp_core *core, const struct dp_group *group);
 void dp_read_pump(struct dp_core *core);
-/** Requests of clients that are being served end with BUSY. */
+/** End the group's reads with QR_BUSY, and forget the clients that wait for its records. */
 void dp_read_end(struct dp_core *core, const struct dp_group *group);
 
 /* ---- tail.c ---- */
@@ -74,32 +74,32 @@ void dp_tail_request(struct dp_core *core, struct dp_group *group, uint64_t requ
 		     struct dp_address from);
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done);
 void dp_tail_applied(struct dp_core *core, struct dp_group *group);
-/** The group goes: those that ask for its end are told so. */
+/** The group is being removed: fail its pending TAIL requests with QR_UNKNOWN_GROUP. */
 void dp_tail_end(struct dp_core *core, const struct dp_group *group);
 
 /* ---- wait.c ---- */
 
-/** `core` is NULL while the arena measures. */
+/** `core` is NULL while the arena only measures the memory needed. */
 void dp_wait_create(struct dp_core *core, struct qr_arena *arena,
 		    const struct dp_core_config *config);
 /** Answer a WAIT. This checks the client's right to each group. Errors: QR_MALFORMED. */
 QR_MUST_USE enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *message,
 					  struct dp_address from);
-/** The group has new committed records. */
+/** Call this when the group has committed new records. */
 void dp_wait_committed(struct dp_core *core, struct dp_group *group);
 /** The group stops serving. Its waiters learn that from the answer to their next WAIT. */
 void dp_wait_forget(struct dp_core *core, const struct dp_group *group);
-/** Send news while the turn has buffers. core->waits.has_news stays true if some are left. */
+/** Notify waiters while the turn has buffers. core->waits.has_news stays true if any are left. */
 void dp_wait_pump(struct dp_core *core);
 
 /* ---- reply.c ---- */
 
-/** Tell a client of another version or cluster that it is wrong here, if it is a client. */
+/** Tell a client that it uses another protocol version or cluster. Other senders get nothing. */
 void dp_reply_refuse(struct dp_core *core, struct qr_span datagram, struct dp_address from);
-/** A place for a small answer; NULL: too many wait, the client will ask again. */
+/** Queue a reply for the caller to fill in. NULL: the queue is full, and the client retries. */
 struct dp_reply *dp_reply_post(struct dp_core *core, enum dp_reply_kind kind, qr_group group,
 			       struct dp_address to);
-/** Answer a request for a group with no more than a status. Errors: as reading the message. */
+/** Answer a request for a group with only a status. Errors: those of decoding the message. */
 QR_MUST_USE enum qr_error dp_reply_decline(struct dp_core *core, const struct wire_message *message,
 					   enum qr_error status, struct dp_address to);
 void dp_reply_flush(struct dp_core *core);

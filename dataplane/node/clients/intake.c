@@ -1,34 +1,35 @@
 /*
- * What a leader does with an arriving CHUNK: append it, hold it in the pool of parts, or refuse it.
+ * The leader appends an arriving CHUNK, holds it in the pool (parts.c), or refuses it.
  *
- * A session's chunks enter the log in order. The usual chunk is whole and next, and goes straight
- * into the open entry. A numbered chunk is also held if it comes early or finds the log's window
- * full, because its client obeys the credit in its receipts. Other clients get GAP or BUSY.
+ * A session's chunks enter the log in order. The usual chunk is complete and next in sequence, and
+ * goes straight into the open entry. If its datagrams have serial numbers, a chunk is also held
+ * when it is early or the log window is full, because its client obeys the credit in its receipts.
+ * Other clients get GAP or BUSY.
  *
  * Holding promises nothing. A held chunk passes all checks again when it is appended, as if the
- * network had delayed it, and the leader may drop it at any time. Its client finds that out with a
+ * network had delayed it, and the leader may drop it at any time. The client detects a drop with a
  * query about its oldest unanswered chunk.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define RETRIES_AT_ONCE 64
+#define RETRIES_PER_TURN 64
 #define RETRY_NS ((qr_ns)DP_BUSY_RETRY_US * 1000)
 
 /* ---- refusals ---- */
 
-/** For how long now no session has expired within WIRE_SESSION_QUIET_MS of a chunk. */
+/** The recent period in which no session expired within WIRE_SESSION_QUIET_MS of its last chunk. */
 static uint32_t quiet_us(const struct dp_core *core, const struct dp_group *group)
 {
-	const qr_ns most_us = (qr_ns)WIRE_SESSION_QUIET_MS * 1000u;
+	const qr_ns max_us = (qr_ns)WIRE_SESSION_QUIET_MS * 1000u;
 	qr_ns tenure_us = (core->now_ns - group->leader.tenure_ns) / 1000u;
 
-	return (uint32_t)(tenure_us < most_us ? tenure_us : most_us);
+	return (uint32_t)(tenure_us < max_us ? tenure_us : max_us);
 }
 
-static struct wire_refusal explain(const struct dp_core *core, const struct dp_group *group,
-				   enum qr_error status)
+static struct wire_refusal refusal_details(const struct dp_core *core, const struct dp_group *group,
+					   enum qr_error status)
 {
 	if (status == QR_NOT_LEADER && group->status->leader != core->config.node)
 		return (struct wire_refusal){.leader = group->status->leader};
@@ -41,7 +42,7 @@ static struct wire_refusal explain(const struct dp_core *core, const struct dp_g
 	return (struct wire_refusal){.retry_us = status == QR_BUSY ? DP_BUSY_RETRY_US : 0};
 }
 
-/** @return the posted reply; NULL if too many wait. */
+/** Returns the queued reply, or NULL if the queue is full. */
 static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *group,
 			       const struct wire_chunk *chunk, enum qr_error status,
 			       struct dp_address to)
@@ -56,7 +57,7 @@ static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *grou
 	reply->chunk.owner = chunk->owner;
 	reply->chunk.sequence = chunk->sequence;
 	reply->chunk.status = status;
-	reply->chunk.refusal = explain(core, group, status);
+	reply->chunk.refusal = refusal_details(core, group, status);
 	reply->chunk.expected =
 		row == DP_SESSION_NONE ? 0 : dp_sessions_expected(group->sessions, row);
 	core->stats.busy_replies += status == QR_BUSY;
@@ -85,7 +86,7 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 
 /* ---- held chunks ---- */
 
-/** Append a whole part that is next in its session. Returns false if it waits or was refused. */
+/** Append a complete part that is next in its session. Returns false if it waits or was dropped. */
 static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_part *part)
 {
 	const struct wire_chunk *chunk = &part->chunk;
@@ -100,7 +101,7 @@ static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_
 		error = dp_chunks_append(core, group, chunk, part->body);
 		if (error == QR_BUSY && chunk->is_numbered &&
 		    (part->is_waiting || dp_parts_may_wait(&core->parts, part))) {
-			core->stats.busy_replies += !part->is_waiting; /* as a sign of overload */
+			core->stats.busy_replies += !part->is_waiting; /* counts as overload */
 			part->is_waiting = true;
 			if (core->parts.retry_at_ns == 0)
 				core->parts.retry_at_ns = core->now_ns + RETRY_NS;
@@ -120,7 +121,7 @@ static struct dp_part *part_after(const struct dp_core *core, const struct dp_gr
 			     chunk->sequence + chunk->count);
 }
 
-/** Append the session's next part, which may be NULL, and all whole ones that follow it. */
+/** Append the session's next part, which may be NULL, and all complete parts that follow it. */
 static void drain(struct dp_core *core, struct dp_group *group, struct dp_part *part)
 {
 	while (part != NULL && dp_part_is_whole(part)) {
@@ -130,7 +131,7 @@ static void drain(struct dp_core *core, struct dp_group *group, struct dp_part *
 	}
 }
 
-/** Errors: QR_BUSY  the pool is full; QR_NOT_FOUND  the piece was dropped, and counts as lost. */
+/** Add a piece to the pool. Errors: QR_BUSY  no room; QR_NOT_FOUND  dropped, as if it was lost. */
 static enum qr_error hold(struct dp_core *core, struct dp_group *group,
 			  const struct wire_chunk *piece, struct dp_address from, bool is_early)
 {
@@ -170,7 +171,7 @@ void dp_intake_turn(struct dp_core *core)
 		} else {
 			dp_parts_release(parts, key->part);
 		}
-		if (++retries == RETRIES_AT_ONCE)
+		if (++retries == RETRIES_PER_TURN)
 			break;
 	}
 	parts->retry_cursor++; /* another part is first in the next round */
@@ -179,7 +180,7 @@ void dp_intake_turn(struct dp_core *core)
 
 /* ---- arrivals ---- */
 
-/** A query for the session's next chunk. Errors: QR_GAP  the client must send the chunk again. */
+/** Answer a query about the session's next chunk. Errors: QR_GAP  the client must resend it. */
 static enum qr_error answer_query(struct dp_core *core, const struct dp_group *group,
 				  struct dp_part *part, struct dp_address from)
 {
@@ -195,7 +196,7 @@ static enum qr_error answer_query(struct dp_core *core, const struct dp_group *g
 	return QR_OK;
 }
 
-/** A piece of the session's next chunk. Errors: refusals, and those of hold. */
+/** Append or hold a piece of the session's next chunk. Errors: refusals, and those of hold. */
 static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, struct dp_address from)
 {

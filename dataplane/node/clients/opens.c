@@ -25,24 +25,24 @@ void dp_opens_reply(struct dp_core *core, const struct dp_group *group, const ui
 struct dp_open *dp_opens_remember(struct dp_core *core, struct dp_group *group,
 				  const uint64_t nonce[2], struct dp_address from)
 {
-	struct dp_open *free = NULL;
+	struct dp_open *vacant = NULL;
 
 	for (uint32_t o = 0; o < DP_OPENS_MAX; o++) {
 		struct dp_open *open = &core->opens[o];
 
 		if (!open->used) {
-			free = free == NULL ? open : free;
+			vacant = vacant == NULL ? open : vacant;
 		} else if (open->group == group && open->nonce[0] == nonce[0] &&
 			   open->nonce[1] == nonce[1]) {
 			open->to = from;
 			return open;
 		}
 	}
-	if (free != NULL) {
-		*free = (struct dp_open){
+	if (vacant != NULL) {
+		*vacant = (struct dp_open){
 			.used = true, .group = group, .to = from, .nonce = {nonce[0], nonce[1]}};
 	}
-	return free;
+	return vacant;
 }
 
 void dp_opens_committed(struct dp_core *core, struct dp_group *group)

@@ -1,19 +1,18 @@
 /*
- * A pool for chunks that cannot be appended on arrival: those of several datagrams, those that
- * overtook an earlier one, and those that wait for room in their log.
+ * A pool for chunks that cannot be appended on arrival: those that span several datagrams, those
+ * that overtook an earlier chunk, and those that wait for room in their log. A held chunk is a
+ * "part", and the bytes of one datagram are a "piece". Pieces arrive in any order.
  *
  * A chunk gets room for its whole body with its first piece, and keeps it while its client sends
  * anything about it. So chunks never evict each other, and each one that is admitted can complete.
  * Early and waiting chunks stay out of the last quarter of the pool. That leaves room for the
- * chunks that can be appended as soon as they are whole.
- *
- * Pieces arrive in any order. A chunk records them as a sorted list of islands.
+ * chunks that can be appended as soon as they are complete.
  */
 #include "dataplane/node/clients/parts.h"
 
 #include "consensus/base/assert.h"
 
-#define LARGEST_CHUNKS 8 /* that fit the pool */
+#define POOL_CHUNKS 8 /* the pool holds this many chunks of the maximum size */
 #define ALIGN_BYTES 64u
 
 static size_t room_for(uint64_t body_bytes)
@@ -23,7 +22,7 @@ static size_t room_for(uint64_t body_bytes)
 
 void dp_parts_create(struct dp_parts *parts, struct qr_arena *arena, uint32_t body_max_bytes)
 {
-	size_t size_bytes = LARGEST_CHUNKS * room_for(body_max_bytes);
+	size_t size_bytes = POOL_CHUNKS * room_for(body_max_bytes);
 	uint8_t *pool = qr_arena_take(arena, size_bytes, ALIGN_BYTES);
 
 	if (parts != NULL) {
@@ -74,7 +73,7 @@ void dp_parts_expire(struct dp_parts *parts, qr_ns now_ns)
 	}
 }
 
-/** The first gap that fits, or NULL. */
+/** Allocate a part in the first gap that is large enough. Returns NULL if there is none. */
 static struct dp_part *allocate(struct dp_parts *parts, qr_group group,
 				const struct wire_chunk *chunk, bool is_early)
 {
@@ -102,8 +101,7 @@ static struct dp_part *allocate(struct dp_parts *parts, qr_group group,
 	return parts->keys[p].part;
 }
 
-/** The bytes from the start of the pool to the end of the part. */
-static size_t reach_of(const struct dp_parts *parts, const struct dp_part *part)
+static size_t end_offset(const struct dp_parts *parts, const struct dp_part *part)
 {
 	return (size_t)((const uint8_t *)part - parts->pool) + room_for(part->chunk.total_bytes);
 }
@@ -111,16 +109,16 @@ static size_t reach_of(const struct dp_parts *parts, const struct dp_part *part)
 bool dp_parts_may_wait(const struct dp_parts *parts, const struct dp_part *part)
 {
 	return parts->count <= DP_PARTS_MAX / 8 * 7 &&
-	       reach_of(parts, part) <= parts->pool_bytes / 4 * 3;
+	       end_offset(parts, part) <= parts->pool_bytes / 4 * 3;
 }
 
 bool dp_parts_is_half_empty(const struct dp_parts *parts)
 {
 	return parts->count == 0 ||
-	       reach_of(parts, parts->keys[parts->count - 1].part) <= parts->pool_bytes / 2;
+	       end_offset(parts, parts->keys[parts->count - 1].part) <= parts->pool_bytes / 2;
 }
 
-static bool is_same(const struct wire_chunk *chunk, const struct wire_chunk *other)
+static bool is_same_chunk(const struct wire_chunk *chunk, const struct wire_chunk *other)
 {
 	return chunk->owner == other->owner && chunk->count == other->count &&
 	       chunk->crc == other->crc && chunk->total_bytes == other->total_bytes &&
@@ -132,34 +130,34 @@ struct dp_part *dp_parts_claim(struct dp_parts *parts, qr_group group,
 {
 	struct dp_part *part = dp_parts_find(parts, group, chunk->session, chunk->sequence);
 
-	if (part != NULL && is_same(&part->chunk, chunk))
+	if (part != NULL && is_same_chunk(&part->chunk, chunk))
 		return part;
 	if (part != NULL)
 		dp_parts_release(parts, part);
 	return allocate(parts, group, chunk, is_early);
 }
 
-/** Add [from, until) to the islands. Returns false if that would be one too many. */
-static bool add_island(struct dp_part *part, uint32_t from, uint32_t until)
+/** Merge [from, until) into the received ranges. Returns false if they would be too many. */
+static bool add_range(struct dp_part *part, uint32_t from, uint32_t until)
 {
 	uint32_t first = 0;
 	uint32_t last;
 
-	while (first < part->island_count && part->islands[first].until < from)
+	while (first < part->range_count && part->ranges[first].until < from)
 		first++;
 	last = first;
-	while (last < part->island_count && part->islands[last].from <= until) {
-		from = part->islands[last].from < from ? part->islands[last].from : from;
-		until = part->islands[last].until > until ? part->islands[last].until : until;
+	while (last < part->range_count && part->ranges[last].from <= until) {
+		from = part->ranges[last].from < from ? part->ranges[last].from : from;
+		until = part->ranges[last].until > until ? part->ranges[last].until : until;
 		last++;
 	}
-	if (first == last && part->island_count == DP_ISLANDS_MAX)
+	if (first == last && part->range_count == DP_PART_RANGES_MAX)
 		return false;
-	memmove(&part->islands[first + 1], &part->islands[last],
-		(part->island_count - last) * sizeof(part->islands[0]));
-	part->island_count = part->island_count - (last - first) + 1;
-	part->islands[first].from = from;
-	part->islands[first].until = until;
+	memmove(&part->ranges[first + 1], &part->ranges[last],
+		(part->range_count - last) * sizeof(part->ranges[0]));
+	part->range_count = part->range_count - (last - first) + 1;
+	part->ranges[first].from = from;
+	part->ranges[first].until = until;
 	return true;
 }
 
@@ -170,7 +168,7 @@ bool dp_part_add(struct dp_part *part, const struct wire_chunk *piece)
 	QR_ASSERT(piece->offset + (uint64_t)size_bytes <= part->chunk.total_bytes);
 	if (dp_part_is_whole(part))
 		return true; /* the body may have been checked, and must not change */
-	if (!add_island(part, piece->offset, piece->offset + size_bytes))
+	if (!add_range(part, piece->offset, piece->offset + size_bytes))
 		return false;
 	memcpy(part->body + piece->offset, piece->bulk.data, size_bytes);
 	return true;

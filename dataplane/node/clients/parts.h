@@ -6,24 +6,24 @@
 #include "dataplane/transport/address.h"
 
 #define DP_PARTS_MAX 1024
-#define DP_ISLANDS_MAX 32		    /* runs of pieces that do not touch yet */
+#define DP_PART_RANGES_MAX 32		    /* separate byte ranges received of one chunk */
 #define DP_PART_LIFE_NS ((qr_ns)2000000000) /* after the last datagram about the chunk */
 
 /** A chunk in the pool. */
 struct dp_part {
-	struct wire_chunk chunk; /* its bulk is not valid */
+	struct wire_chunk chunk; /* the header only: `bulk` is not valid */
 	struct dp_address from;
 	qr_ns heard_ns;
-	bool is_waiting; /* whole, checked and next in its session, but the log has no room */
-	uint32_t island_count;
+	bool is_waiting; /* complete, checked and next in its session, but the log has no room */
+	uint32_t range_count;
 	struct {
 		uint32_t from;
 		uint32_t until;
-	} islands[DP_ISLANDS_MAX];
+	} ranges[DP_PART_RANGES_MAX]; /* the bytes received so far, sorted */
 	uint8_t body[];
 };
 
-/** Keys lie apart from the parts, so that a search reads few cache lines. */
+/** Keys are stored apart from the parts, so that a search reads few cache lines. */
 struct dp_part_key {
 	uint64_t session;
 	uint64_t sequence;
@@ -36,13 +36,13 @@ struct dp_parts {
 	uint8_t *pool;
 	size_t pool_bytes;
 	qr_ns expire_at_ns;
-	qr_ns retry_at_ns; /* of the waiting parts; 0: none waits */
+	qr_ns retry_at_ns; /* when to retry the waiting parts; 0: none waits */
 	uint32_t retry_cursor;
 	uint32_t count;
-	struct dp_part_key keys[DP_PARTS_MAX]; /* ascending by address */
+	struct dp_part_key keys[DP_PARTS_MAX]; /* sorted by the address of the part */
 };
 
-/** `parts` is NULL while the arena measures. */
+/** `parts` is NULL while the arena only measures the memory needed. */
 void dp_parts_create(struct dp_parts *parts, struct qr_arena *arena, uint32_t body_max_bytes);
 struct dp_part *dp_parts_find(const struct dp_parts *parts, qr_group group, uint64_t session,
 			      uint64_t sequence);
@@ -53,7 +53,7 @@ struct dp_part *dp_parts_find(const struct dp_parts *parts, qr_group group, uint
  */
 struct dp_part *dp_parts_claim(struct dp_parts *parts, qr_group group,
 			       const struct wire_chunk *chunk, bool is_early);
-/** False if the part takes room that must be free again soon. */
+/** False if the part uses room that is reserved for chunks that can be appended at once. */
 bool dp_parts_may_wait(const struct dp_parts *parts, const struct dp_part *part);
 bool dp_parts_is_half_empty(const struct dp_parts *parts);
 void dp_parts_release(struct dp_parts *parts, const struct dp_part *part);
@@ -67,8 +67,8 @@ bool dp_part_add(struct dp_part *part, const struct wire_chunk *piece);
 
 static inline bool dp_part_is_whole(const struct dp_part *part)
 {
-	return part->island_count == 1 && part->islands[0].from == 0 &&
-	       part->islands[0].until == part->chunk.total_bytes;
+	return part->range_count == 1 && part->ranges[0].from == 0 &&
+	       part->ranges[0].until == part->chunk.total_bytes;
 }
 
 #endif

@@ -1,19 +1,19 @@
-/* The leader opens the sessions of producers and expires them, with entries of the log. */
+/* The leader opens and expires the sessions of producers, by appending session entries. */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define EXPIRED_AT_ONCE 16 /* sessions whose clients have left, in one entry */
+#define EXPIRIES_PER_ENTRY 16 /* the most sessions that one entry expires */
 
 static void put_change(struct dp_core *core, struct dp_group *group,
 		       const struct store_session_change *change)
 {
-	bool belongs;
+	bool is_valid;
 
 	store_session_change_encode(store_entry_take(group->log, STORE_SESSION_CHANGE_BYTES),
 				    change);
-	belongs = dp_sessions_apply_change(group->sessions, dp_append_place(group), change);
-	QR_ASSERT(belongs);
+	is_valid = dp_sessions_apply_change(group->sessions, dp_append_place(group), change);
+	QR_ASSERT(is_valid);
 	if (change->op == STORE_SESSION_OPEN) {
 		dp_sessions_note_heard(group->sessions,
 				       dp_sessions_find(group->sessions, change->session),
@@ -21,7 +21,7 @@ static void put_change(struct dp_core *core, struct dp_group *group,
 	}
 }
 
-/** The leader before this one may have heard its client just now. */
+/** True if the previous leader may have heard from the session's client very recently. */
 static bool may_be_in_use(const struct dp_core *core, const struct dp_group *group, uint32_t row)
 {
 	return core->now_ns - group->leader.tenure_ns < WIRE_SESSION_QUIET_MS * 1000000ull &&
@@ -30,8 +30,8 @@ static bool may_be_in_use(const struct dp_core *core, const struct dp_group *gro
 }
 
 /**
- * The session that must go for a new one.
- * Errors: QR_BUSY  expiries are to be committed first, or all clients have been heard just now.
+ * Choose the session to expire to make room for a new one; 0 if the table has room.
+ * Errors: QR_BUSY  earlier expiries must commit first, or all clients were active very recently.
  */
 static enum qr_error find_victim(const struct dp_core *core, const struct dp_group *group,
 				 uint64_t *ret_session)
@@ -49,7 +49,7 @@ static enum qr_error find_victim(const struct dp_core *core, const struct dp_gro
 	return QR_OK;
 }
 
-/** An entry that opens the session, and expires another one when the table is full. */
+/** Propose an entry that opens the session, and that expires another one if the table is full. */
 static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 				 const uint64_t nonce[2])
 {
@@ -73,8 +73,8 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	return QR_OK;
 }
 
-/** A session whose client has left; or DP_SESSION_NONE. */
-static uint32_t find_left(const struct dp_group *group)
+/** The row of a session whose client has left, or DP_SESSION_NONE. */
+static uint32_t find_abandoned(const struct dp_group *group)
 {
 	uint32_t first = dp_sessions_oldest(group->sessions);
 
@@ -92,31 +92,30 @@ void dp_producers_expire(struct dp_core *core, struct dp_group *group)
 		group->leader.wants_expiries = false;
 		return;
 	}
-	/* First what is cheap: a full disk may refuse them for hours, in each turn. */
+	/* Do the cheap checks first: with a full disk, this runs in every turn for hours. */
 	if (dp_append_refusal(core, group, false) != QR_OK ||
-	    dp_sessions_expiring(group->sessions) + EXPIRED_AT_ONCE > DP_SESSIONS_EXPIRING_MAX)
+	    dp_sessions_expiring(group->sessions) + EXPIRIES_PER_ENTRY > DP_SESSIONS_EXPIRING_MAX)
 		return;
-	row = find_left(group);
+	row = find_abandoned(group);
 	group->leader.wants_expiries = row != DP_SESSION_NONE;
 	if (row == DP_SESSION_NONE)
 		return;
 	dp_append_close(core, group);
 	if (dp_append_open(core, group, QR_ENTRY_SESSION,
-			   EXPIRED_AT_ONCE * STORE_SESSION_CHANGE_BYTES, false) != QR_OK)
+			   EXPIRIES_PER_ENTRY * STORE_SESSION_CHANGE_BYTES, false) != QR_OK)
 		return;
-	for (uint32_t e = 0; e < EXPIRED_AT_ONCE && row != DP_SESSION_NONE; e++) {
+	for (uint32_t e = 0; e < EXPIRIES_PER_ENTRY && row != DP_SESSION_NONE; e++) {
 		expire.session = dp_sessions_id(group->sessions, row);
 		put_change(core, group, &expire);
-		row = find_left(group);
+		row = find_abandoned(group);
 	}
 	group->leader.wants_expiries = row != DP_SESSION_NONE;
 	dp_append_propose(core, group);
 }
 
 /**
- * A client says that nothing comes after this sequence. It does not wait for an answer. What it has
- * not got an answer for may be in the log or not, as it knows; a late copy of it is refused from
- * now on.
+ * The client knows that its unanswered chunks may or may not be in the log. From now on, the leader
+ * appends no late copy of them.
  */
 void dp_producers_end(struct dp_group *group, const struct wire_chunk *chunk)
 {
@@ -138,7 +137,7 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 	struct dp_open *waiting;
 	uint32_t row;
 
-	/* Tickets come with the channel; one in this message has always been refused. */
+	/* A ticket belongs in the channel's handshake. No release has accepted one here. */
 	if (error == QR_OK && open->ticket.size_bytes != 0)
 		error = QR_DENIED;
 	if (error != QR_OK) {
@@ -153,7 +152,7 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 	}
 	waiting = dp_opens_remember(core, group, open->nonce, from);
 	if (row != DP_SESSION_NONE)
-		return; /* in the log: the answer comes with the commit */
+		return; /* already in the log: the commit triggers the answer */
 	error = append_open(core, group, open->nonce);
 	if (error == QR_OK)
 		return;

@@ -1,17 +1,16 @@
 /*
- * Records for clients, from the log window when recent, else through a cold reader.
+ * Serves READ requests: from the log window for recent records, otherwise from the disk through a
+ * cold reader. Only committed records are served.
  *
- * What is served is committed: never beyond `applied`. A request is served in slices, each a
- * datagram, with the buffers that the turn has left, and no more of them than a turn may be made
- * longer by; so readers never hold up appends. At the end of the log a request may be held until
- * something is committed or its time is over.
+ * The reply is a series of slices, one in each datagram. Reads use the buffers that the turn has
+ * left, up to DP_READ_TURN_BYTES, so they never hold up appends. At the end of the log, a read may
+ * be held until a record is committed or its wait ends.
  *
- * A reader that a request gives back keeps its place: the next request of a client that streams
- * usually continues there.
+ * A released cold reader keeps its position, because a streaming client usually continues there.
  *
- * A client that follows a log holds one request for each partition, often more than there are
- * places. A held request therefore yields its place to a new one and is parked, where a turn does
- * not look at it until its group commits or its time is over.
+ * A client that follows a log has one held read for each partition, often more than core->reads has
+ * slots. A held read therefore yields its slot to a new read and is parked. Turns ignore a parked
+ * read until its group commits or its wait ends.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/clients/slice.h"
@@ -19,7 +18,7 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
-#define PARKED_LATE_NS 1000000u /* parked reads end so much later, several at one look */
+#define PARKED_SLACK_NS 1000000u /* parked reads time out up to this late, in batches */
 
 /* ---- finding the entry ---- */
 
@@ -30,7 +29,7 @@ static void release_reader(struct dp_read *read)
 	read->reader = NULL;
 }
 
-static bool holds(const struct store_location *at, qr_offset offset)
+static bool has_offset(const struct store_location *at, qr_offset offset)
 {
 	return offset >= at->first_offset && offset < at->first_offset + at->record_count;
 }
@@ -49,7 +48,7 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
 	if (read->reader == NULL)
 		return QR_AGAIN;
 	while (error == QR_OK &&
-	       !(read->reader->has_entry && holds(&read->reader->location, read->next)))
+	       !(read->reader->has_entry && has_offset(&read->reader->location, read->next)))
 		error = dp_reader_next(core, read->reader);
 	if (error == QR_BUSY) {
 		release_reader(read);
@@ -76,7 +75,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
 
 /* ---- a slice ---- */
 
-/** An empty slice whose bulk lies in the datagram, after the room for its fixed fields. */
+/** Begin an empty slice. Its records go straight into the datagram, after the fixed fields. */
 static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_writer *writer,
 				   struct qr_span entry)
 {
@@ -116,11 +115,11 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_sli
 	dp_core_tx_finish(core, tx, writer);
 }
 
-/** Count a slice of a paced answer. Other reads may use the cold reader during a pause. */
+/** Account for a slice of a paced reply. Other reads may use the cold reader during a pause. */
 static void pace(const struct dp_core *core, struct dp_read *read, uint32_t size_bytes)
 {
 	if (read->burst_ns + read->pause_ns < core->now_ns)
-		read->burst_ns = core->now_ns; /* time that was lost is not made up */
+		read->burst_ns = core->now_ns; /* do not catch up on lost time */
 	read->burst_bytes += size_bytes;
 	if (read->burst_bytes < WIRE_READ_BURST_BYTES)
 		return;
@@ -157,10 +156,10 @@ static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_err
 }
 
 /**
- * It waits to be told that it belongs to the group, or was removed and hears nothing any more: the
- * end of what it has is not the log's, and a reader would take it for that for ever.
+ * True if this replica is not a member yet, or was removed and no longer hears a leader. Its copy
+ * of the log does not grow, so a consumer would mistake its end for the real end for ever.
  */
-static bool is_left_behind(const struct dp_core *core, const struct dp_group *group)
+static bool is_outside_group(const struct dp_core *core, const struct dp_group *group)
 {
 	const struct qr_configuration *configuration = &group->status->configuration;
 	qr_nodes staying = configuration->voters | configuration->learners;
@@ -171,30 +170,31 @@ static bool is_left_behind(const struct dp_core *core, const struct dp_group *gr
 
 bool dp_read_is_current(const struct dp_core *core, const struct dp_group *group)
 {
-	return dp_group_refusal(group) == QR_OK && !is_left_behind(core, group) &&
+	return dp_group_refusal(group) == QR_OK && !is_outside_group(core, group) &&
 	       dp_group_hears_a_leader(core, group);
 }
 
 /**
- * What a request is told that has all there is here. Errors: QR_AGAIN  it is held.
+ * The status for a read at the end of this replica's log. Errors: QR_AGAIN  hold the read.
  *
- * Who was away when it was removed does not know it: it hears of no leader, and that is all. So who
- * has waited in vain at a replica without one is sent on; in an election that costs nothing.
+ * A replica that was down when it was removed does not know that; it only hears no leader. So a
+ * client that waited in vain at a leaderless replica is sent to another node. During an ordinary
+ * election, that does no harm.
  */
-static enum qr_error tell_end(const struct dp_core *core, const struct dp_read *read)
+static enum qr_error status_at_end(const struct dp_core *core, const struct dp_read *read)
 {
 	const struct dp_group *group = read->group;
-	bool runs = group->phase == DP_PHASE_RUNNING;
+	bool is_running = group->phase == DP_PHASE_RUNNING;
 
-	if (runs && is_left_behind(core, group))
+	if (is_running && is_outside_group(core, group))
 		return QR_BUSY;
 	if (core->now_ns < read->until_ns)
 		return QR_AGAIN;
-	return runs && read->waits && !dp_group_hears_a_leader(core, group) ? QR_NO_QUORUM : QR_OK;
+	return is_running && read->waits && !dp_group_hears_a_leader(core, group) ? QR_NO_QUORUM
+										  : QR_OK;
 }
 
-/** One slice. Errors: QR_AGAIN  nothing now; QR_BUSY  no buffer is left; QR_NOT_FOUND  it is over.
- */
+/** Send a slice. Errors: QR_AGAIN  not yet; QR_BUSY  no buffer; QR_NOT_FOUND  the read is over. */
 static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 {
 	struct store_location at;
@@ -205,7 +205,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	enum qr_error error;
 
 	if (read->next >= read->group->partition->committed_end) {
-		error = tell_end(core, read);
+		error = status_at_end(core, read);
 		if (error == QR_AGAIN)
 			return QR_AGAIN;
 		refuse(core, read, error);
@@ -215,7 +215,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	if (error == QR_AGAIN)
 		return QR_AGAIN;
 	if (read->next < store_log_start(read->group->log).offset)
-		error = QR_OUT_OF_RANGE; /* given up meanwhile */
+		error = QR_OUT_OF_RANGE; /* retention has deleted the record meanwhile */
 	if (error != QR_OK) {
 		refuse(core, read, error == QR_NOT_FOUND ? QR_BUSY : error);
 		return QR_NOT_FOUND;
@@ -227,7 +227,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	if (!read->time_only)
 		dp_slice_fill(&slice, read, at.first_offset, bytes);
 	if (slice.records.count == 0 && !read->time_only) {
-		/* The leader that took these records did not look at them. */
+		/* The record is malformed: the leader that appended it did not check it. */
 		refuse(core, read, QR_CORRUPT);
 		return QR_NOT_FOUND;
 	}
@@ -237,7 +237,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	return slice.records.last ? QR_NOT_FOUND : QR_OK;
 }
 
-/** Slices, up to `until_bytes` that were sent. @return when it wants the next turn. */
+/** Send slices until stats.tx_bytes reaches `until_bytes`. Returns when the read is next due. */
 static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until_bytes)
 {
 	enum qr_error error = QR_OK;
@@ -258,7 +258,7 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 	return core->now_ns;
 }
 
-/* ---- places ---- */
+/* ---- slots ---- */
 
 void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 		    const struct dp_core_config *config)
@@ -280,8 +280,8 @@ static uint32_t count_reads(const struct dp_core *core, uint64_t subject)
 	return count;
 }
 
-/** All places are taken. A subject that has more than this one gives one up; NULL: none has. */
-static struct dp_read *make_room(struct dp_core *core, uint64_t subject)
+/** Free a slot of a client identity that has at least two more than `subject`. NULL: none has. */
+static struct dp_read *evict_for_fairness(struct dp_core *core, uint64_t subject)
 {
 	uint32_t own = count_reads(core, subject);
 
@@ -302,7 +302,7 @@ static bool is_held(const struct dp_core *core, const struct dp_read *read)
 	return read->next >= read->group->partition->committed_end && core->now_ns < read->until_ns;
 }
 
-/** All places are taken. Park the subject's held read that ends first; NULL: it has none. */
+/** Free a slot by parking the subject's held read that times out first. NULL: there is none. */
 static struct dp_read *park(struct dp_core *core, uint64_t subject)
 {
 	struct dp_parked *parked = &core->parked;
@@ -337,27 +337,27 @@ static struct dp_read unpark(struct dp_core *core, uint32_t position)
 	return read;
 }
 
-/** Give the read a place, or refuse it. */
+/** Give the read a slot, or refuse it. */
 static void admit(struct dp_core *core, const struct dp_read *read)
 {
-	struct dp_read *place = NULL;
+	struct dp_read *slot = NULL;
 
-	for (uint32_t r = 0; r < DP_READS_MAX && place == NULL; r++)
-		place = core->reads[r].used ? NULL : &core->reads[r];
-	if (place == NULL)
-		place = make_room(core, read->subject);
-	if (place == NULL)
-		place = park(core, read->subject);
-	if (place == NULL) {
+	for (uint32_t r = 0; r < DP_READS_MAX && slot == NULL; r++)
+		slot = core->reads[r].used ? NULL : &core->reads[r];
+	if (slot == NULL)
+		slot = evict_for_fairness(core, read->subject);
+	if (slot == NULL)
+		slot = park(core, read->subject);
+	if (slot == NULL) {
 		refuse(core, read, QR_BUSY);
 		return;
 	}
-	*place = *read;
-	place->used = true;
+	*slot = *read;
+	slot->used = true;
 	core->read_count++;
 }
 
-/** Parked reads that have records or no time left get a place again, half of the places a turn. */
+/** Readmit parked reads that have new records or timed out: at most half of the slots a turn. */
 static void wake_parked(struct dp_core *core)
 {
 	struct dp_parked *parked = &core->parked;
@@ -368,8 +368,8 @@ static void wake_parked(struct dp_core *core)
 		struct dp_read read;
 
 		if (is_held(core, &parked->reads[p])) {
-			if (parked->reads[p].until_ns + PARKED_LATE_NS < parked->look_at_ns)
-				parked->look_at_ns = parked->reads[p].until_ns + PARKED_LATE_NS;
+			parked->look_at_ns = dp_earlier(
+				parked->look_at_ns, parked->reads[p].until_ns + PARKED_SLACK_NS);
 			continue;
 		}
 		if (woken++ == DP_READS_MAX / 2) {
@@ -381,7 +381,7 @@ static void wake_parked(struct dp_core *core)
 	}
 }
 
-/* ---- from outside ---- */
+/* ---- entry points ---- */
 
 void dp_read_end(struct dp_core *core, const struct dp_group *group)
 {
@@ -418,16 +418,15 @@ void dp_read_pump(struct dp_core *core)
 		return;
 	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
 		uint32_t r = (first + n) % DP_READS_MAX;
-		qr_ns again_ns;
+		qr_ns due_ns;
 
 		if (core->stats.tx_bytes >= until_bytes) {
-			core->read_cursor = r; /* the others are first in the next turn */
+			core->read_cursor = r; /* the remaining reads go first in the next turn */
 			core->read_at_ns = core->now_ns;
 			return;
 		}
-		again_ns = pump_one(core, &core->reads[r], until_bytes);
-		if (again_ns < core->read_at_ns)
-			core->read_at_ns = again_ns;
+		due_ns = pump_one(core, &core->reads[r], until_bytes);
+		core->read_at_ns = dp_earlier(core->read_at_ns, due_ns);
 	}
 }
 
@@ -464,8 +463,8 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 
 		if (read->used && read->request == wanted.request && read->group == group &&
 		    dp_address_is_same(&read->to, &from)) {
-			read->to = from; /* maybe by another channel */
-			return;		 /* a repeated request: it is being served */
+			read->to = from; /* the channel may have changed */
+			return;		 /* a duplicate of a read in progress */
 		}
 	}
 	admit(core, &wanted);

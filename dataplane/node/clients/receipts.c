@@ -1,21 +1,23 @@
 /*
- * Which numbered datagrams of each client have arrived, and the receipts that say so.
+ * Flow control for clients. A receipt tells a client which of its numbered datagrams have arrived,
+ * and how many bytes it may have in flight (its credit).
  *
- * The table is a cache. A client that loses its row sees some datagrams as lost and repeats them.
- * A client gets at most one receipt in a turn, and only if it asked or its serials have a hole.
+ * The table is a cache. A client that loses its row sees some datagrams as lost and repeats them. A
+ * client gets at most one receipt in a turn, and only if it asked or its serials have a gap.
  *
- * The clients that asked for receipts lately share half of the pool of parts as their credit, so
- * the pool normally has room for everything that they send.
+ * The clients that got receipts recently share half of the pool of held chunks (parts.c) as their
+ * credit, so the pool normally has room for everything that they send.
  */
 #include "consensus/base/crc.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/send.h"
 
-#define WAYS 4 /* rows in which a client may lie */
+#define WAYS 4 /* the associativity of the cache */
 #define PERIOD_NS 250000000u
-#define ROOMY_SHARES 4
+#define SHARES_MAX_IF_HALF_EMPTY 4
 
-static struct dp_sender *find_row(struct dp_receipts *receipts, const struct dp_address *from)
+static struct dp_sender *find_or_add_sender(struct dp_receipts *receipts,
+					    const struct dp_address *from)
 {
 	uint32_t hash = qr_crc32c(from->udp, &from->ip, sizeof(from->ip));
 	struct dp_sender *oldest = NULL;
@@ -50,7 +52,7 @@ void dp_receipts_note(struct dp_core *core, uint16_t serial, bool wants_receipt,
 		      struct dp_address from)
 {
 	struct dp_receipts *receipts = &core->receipts;
-	struct dp_sender *sender = find_row(receipts, &from);
+	struct dp_sender *sender = find_or_add_sender(receipts, &from);
 	bool is_in_order = wire_serial_distance(serial, sender->receipt.highest) == 1;
 
 	wire_receipt_add(&sender->receipt, serial);
@@ -62,7 +64,7 @@ void dp_receipts_note(struct dp_core *core, uint16_t serial, bool wants_receipt,
 	receipts->due[receipts->due_count++] = (uint16_t)(sender - receipts->senders);
 }
 
-/** Many active clients are mostly light ones, so shares stay large while the pool has room. */
+/** Among many active clients most send little, so credits stay large while the pool has room. */
 static uint32_t credit_of(const struct dp_core *core)
 {
 	const struct dp_receipts *receipts = &core->receipts;
@@ -71,8 +73,8 @@ static uint32_t credit_of(const struct dp_core *core)
 	uint64_t bytes;
 
 	QR_ASSERT(shares != 0);
-	if (shares > ROOMY_SHARES && dp_parts_is_half_empty(&core->parts))
-		shares = ROOMY_SHARES;
+	if (shares > SHARES_MAX_IF_HALF_EMPTY && dp_parts_is_half_empty(&core->parts))
+		shares = SHARES_MAX_IF_HALF_EMPTY;
 	bytes = core->parts.pool_bytes / 2 / shares;
 	return bytes < UINT32_MAX ? (uint32_t)bytes + 1 : UINT32_MAX;
 }

@@ -1,16 +1,15 @@
 /*
- * Small answers to clients: kept as values until a turn has a buffer for them. Too many at once are
- * dropped: every request can be repeated.
+ * Short replies to clients wait in a queue, as structs, until a turn has a buffer for them. A full
+ * queue drops new replies, which is safe because clients can repeat every request.
  */
 #include "consensus/wire/layout.h"
-#include "consensus/wire/wait.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/probe.h"
 #include "dataplane/node/status/status.h"
 
-#define REFUSAL_PAUSE_NS 1000000u /* a thousand a second */
+#define REFUSAL_PAUSE_NS 1000000u /* at most 1,000 refusals a second */
 #define IPV6_MTU_MIN 1280u
 
 _Static_assert(QR_IPV6_UDP_BYTES + WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES +
@@ -32,7 +31,7 @@ struct dp_reply *dp_reply_post(struct dp_core *core, enum dp_reply_kind kind, qr
 	return reply;
 }
 
-/** The rest of the place, which says no more than why not. */
+/** Fill in a reply that carries only the request's id and an error. */
 static void fill_decline(struct dp_reply *reply, uint64_t request, enum qr_error status)
 {
 	if (reply->kind == DP_REPLY_RECORDS) {
@@ -57,7 +56,7 @@ static enum qr_error decline_producer(struct dp_core *core, const struct wire_me
 	if (error != QR_OK)
 		return error;
 	if (message->type == WIRE_CHUNK && chunk.count == 0)
-		return QR_OK; /* the client has left */
+		return QR_OK; /* the end of a session gets no reply */
 	reply = dp_reply_post(core, message->type == WIRE_CHUNK ? DP_REPLY_CHUNK : DP_REPLY_SESSION,
 			      message->group, to);
 	if (reply == NULL)
@@ -198,8 +197,8 @@ static bool flush_one(struct dp_core *core)
 	return true;
 }
 
-/** Answers to appends: many chunks of a session share a datagram. */
-static bool flush_answers(struct dp_core *core, struct dp_group *group)
+/** Acknowledge committed chunks, many of a session in one datagram. False: no buffer is left. */
+static bool flush_acks(struct dp_core *core, struct dp_group *group)
 {
 	struct wire_chunk_reply reply;
 	struct dp_address to;
@@ -224,22 +223,22 @@ static bool flush_answers(struct dp_core *core, struct dp_group *group)
 }
 
 /*
- * The answer is a bare header: never larger than the question, of which it has the numbers. Nobody
- * answers it, so two nodes cannot be set on each other.
+ * The reply is a bare header with the request's incarnation and counter, so it cannot amplify
+ * traffic. Nothing answers a bare header, so a forged address cannot start a loop between nodes.
  */
 void dp_reply_refuse(struct dp_core *core, struct qr_span datagram, struct dp_address from)
 {
 	struct dp_refusal *refusal = &core->refusal;
-	struct wire_header question;
+	struct wire_header request;
 
 	if ((core->config.client_ports >> from.port & 1) == 0 || refusal->due ||
-	    core->now_ns < refusal->next_ns || !wire_may_be_question(datagram, &question))
+	    core->now_ns < refusal->next_ns || !wire_may_be_question(datagram, &request))
 		return;
 	*refusal = (struct dp_refusal){
 		.due = true,
 		.to = from,
-		.incarnation = question.incarnation,
-		.counter = question.counter,
+		.incarnation = request.incarnation,
+		.counter = request.counter,
 		.next_ns = core->now_ns + REFUSAL_PAUSE_NS,
 	};
 }
@@ -269,7 +268,7 @@ void dp_reply_flush(struct dp_core *core)
 		flush_refusal(core);
 	DP_FOR_MARKED(core, g, DP_MARK_TOUCHED)
 	{
-		if (dp_group_is_leader(&core->groups[g]) && !flush_answers(core, &core->groups[g]))
+		if (dp_group_is_leader(&core->groups[g]) && !flush_acks(core, &core->groups[g]))
 			return;
 	}
 	while (core->reply_count != 0 && flush_one(core))

@@ -1,7 +1,6 @@
 /*
- * What a replication core holds for clients: answers that wait for a datagram, reads that are being
- * served, sessions and tails that wait for a commit, receipts. All of
- * it is bounded; who finds no place is told to come again.
+ * The state that a replication core keeps for clients: queued replies, reads in progress, requests
+ * that wait for a commit, and receipts. Every table is bounded; clients retry when one is full.
  */
 #ifndef DP_NODE_CLIENTS_REQUESTS_H
 #define DP_NODE_CLIENTS_REQUESTS_H
@@ -10,14 +9,14 @@
 #include "dataplane/node/clients/parts.h"
 #include "dataplane/node/core.h"
 
-#define DP_REPLIES_MAX 256    /* small answers that wait for a datagram */
-#define DP_READS_MAX 64	      /* client reads being served or held */
-#define DP_PARKED_PER_GROUP 8 /* more that are held, on average */
-#define DP_WAITERS_MAX 1024   /* clients that wait for many groups */
+#define DP_REPLIES_MAX 256    /* queued replies that wait for a buffer */
+#define DP_READS_MAX 64	      /* reads being served, or held at the end of a log */
+#define DP_PARKED_PER_GROUP 8 /* further held reads, on average for each group */
+#define DP_WAITERS_MAX 1024   /* clients that wait for records in many groups */
 #define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
 #define DP_TAILS_MAX QR_READS_MAX
 #define DP_SENDERS_MAX 1024	/* clients whose numbered datagrams are remembered */
-#define DP_ANSWERS_PER_REPLY 46 /* fit a frame of 1,280 bytes */
+#define DP_ANSWERS_PER_REPLY 46 /* so many fit a frame of 1,280 bytes */
 
 struct dp_group;
 struct dp_reader;
@@ -26,7 +25,7 @@ enum dp_reply_kind {
 	DP_REPLY_SESSION,
 	DP_REPLY_CHUNK,
 	DP_REPLY_TAIL,
-	DP_REPLY_RECORDS, /* an error or an empty end */
+	DP_REPLY_RECORDS, /* an error, or the end of the log */
 	DP_REPLY_DESCRIPTION,
 	DP_REPLY_DELETED,
 	DP_REPLY_STATUS,
@@ -41,7 +40,7 @@ struct dp_wait_answer {
 	bool is_full;
 };
 
-/** A small answer, turned into a datagram when there is a buffer. */
+/** A queued reply. reply.c encodes it when a buffer is free. */
 struct dp_reply {
 	enum dp_reply_kind kind;
 	qr_group group;
@@ -65,7 +64,7 @@ struct dp_reply {
 	};
 };
 
-/** A client's read, until its last slice has left. */
+/** A client's read. The reply is a series of slices, one in each datagram. */
 struct dp_read {
 	bool used;
 	struct dp_group *group;
@@ -75,28 +74,28 @@ struct dp_read {
 	qr_offset next;
 	uint32_t left_bytes;
 	uint32_t slice;
-	uint32_t piece_offset; /* of a record that is larger than a datagram */
-	bool attributes;       /* and append times are wanted, */
-	bool time_only;	       /* or one time and no records */
+	uint32_t piece_offset; /* within a record that is larger than a datagram */
+	bool attributes;       /* the client wants attributes and append times */
+	bool time_only;	       /* the client wants one append time and no records */
 	bool is_small;	       /* WIRE_REQUEST_SMALL */
-	bool waits;	       /* for records that are not there yet, */
-	qr_ns until_ns;	       /* held at the end of the log until then */
-	uint32_t pause_ns;     /* between the beginnings of two bursts: WIRE_REQUEST_PACED */
-	uint32_t burst_bytes;  /* sent of the current burst */
+	bool waits;	       /* the client asked to wait for new records */
+	qr_ns until_ns;	       /* when that wait ends */
+	uint32_t pause_ns;     /* from the start of one burst to the next: WIRE_REQUEST_PACED */
+	uint32_t burst_bytes;  /* sent so far in the current burst */
 	qr_ns burst_ns;	       /* when the current burst may begin */
 	struct dp_reader *reader;
 };
 
-/** Held reads that have yielded their place to newer ones: read.c. */
+/** Held reads that gave their slot in dp_core.reads to newer ones: read.c. */
 struct dp_parked {
 	struct dp_read *reads; /* DP_PARKED_PER_GROUP for each group that the core has room for */
 	uint32_t count;
-	qr_ns look_at_ns; /* when one of them may be due */
+	qr_ns look_at_ns; /* when to check whether a parked read is due */
 };
 
 struct dp_waiter {
 	struct dp_address to;
-	qr_ns until_ns; /* from then on its place is vacant */
+	qr_ns until_ns; /* the slot is free from this time on */
 };
 
 /** A bit for each waiter. */
@@ -107,11 +106,12 @@ struct dp_waiter_set {
 /** Clients that wait for many groups: wait.c. */
 struct dp_waits {
 	struct dp_waiter *waiters;
-	uint32_t waiter_end;	    /* no place from here on was ever taken */
+	uint32_t waiter_end;	    /* slots from this index on were never used */
 	struct dp_waiter_set *sets; /* by the position of the group */
 	bool has_news;		    /* a group may have DP_MARK_NEWS */
 };
 
+/** A SESSION_OPEN that waits for its commit: opens.c. */
 struct dp_open {
 	bool used;
 	struct dp_group *group;
@@ -119,13 +119,14 @@ struct dp_open {
 	uint64_t nonce[2];
 };
 
+/** A pending request for the end of a log: tail.c. */
 struct dp_tail {
 	bool used;
 	struct dp_group *group;
 	struct dp_address to;
 	uint64_t request;
-	uint64_t context; /* names it in consensus' read rounds */
-	bool ready;	  /* the round is done: answer once `index` is applied */
+	uint64_t context; /* identifies the request to consensus */
+	bool ready;	  /* leadership is confirmed: answer once `index` is applied */
 	qr_index index;
 };
 
@@ -134,15 +135,15 @@ struct dp_sender {
 	struct dp_address address;
 	struct wire_receipt receipt;
 	qr_ns heard_ns;
-	uint64_t period; /* in which it last got a receipt */
+	uint64_t period; /* in which the client last got a receipt */
 	bool is_due;	 /* the row is in dp_receipts.due */
 };
 
-/** receipts.c */
+/** The state of flow control for all clients: receipts.c. */
 struct dp_receipts {
 	uint64_t period;
-	uint32_t active;	/* senders that got a receipt in this period, */
-	uint32_t active_before; /* and in the one before */
+	uint32_t active;	/* senders that got a receipt in this period */
+	uint32_t active_before; /* the same for the previous period */
 	uint32_t due_count;
 	uint16_t due[DP_SENDERS_MAX];
 	struct dp_sender senders[DP_SENDERS_MAX];

@@ -1,12 +1,12 @@
 /*
- * Records of an entry, copied into a slice. A slice holds records of one kind and of one entry, so
- * it has one append time.
+ * Copies records of an entry into a slice, which is one datagram of the reply to a read. A slice
+ * holds records of one kind and of one entry, so it has one append time.
  *
  * A read that did not ask for attributes gets the values alone, as plain records. A value is always
  * shorter than its stored record, so it fits every limit that the stored record fits.
  *
- * The leader checked every record, and the checksums have held since. A record that is malformed
- * nevertheless ends the slice, and is never served.
+ * The leader checked every record, and checksums have protected it since. A record that is
+ * malformed anyway ends the slice, and is never served.
  */
 #include "dataplane/node/clients/slice.h"
 
@@ -31,9 +31,8 @@ static void add_length(struct dp_slice *slice, size_t size_bytes)
 }
 
 /**
- * The next part of what does not fit one datagram.
- * @param prefix_bytes  LENGTH_BYTES for a record, whose length precedes `rest`; 0 for an opaque
- *                      body.
+ * Add the next piece of a record or an opaque body that is larger than a datagram.
+ * @param prefix_bytes  LENGTH_BYTES for a record, whose length precedes `rest`; otherwise 0.
  */
 static void add_piece(struct dp_slice *slice, struct dp_read *read, uint32_t prefix_bytes,
 		      struct qr_span rest)
@@ -54,11 +53,11 @@ static void add_piece(struct dp_slice *slice, struct dp_read *read, uint32_t pre
 }
 
 /**
- * Count a record that follows `bytes` others in the slice.
- * @return false: the slice is full, perhaps with a piece of this record.
+ * Count a record that the caller will copy into the slice at offset `bytes`.
+ * @return false if the slice is full. A record larger than a slice has then had one piece copied.
  */
-static inline bool take(struct dp_slice *slice, struct dp_read *read, size_t bytes,
-			struct qr_span record)
+static inline bool count_record(struct dp_slice *slice, struct dp_read *read, size_t bytes,
+				struct qr_span record)
 {
 	size_t size_bytes = LENGTH_BYTES + record.size_bytes;
 
@@ -78,7 +77,7 @@ static inline bool take(struct dp_slice *slice, struct dp_read *read, size_t byt
 	return true;
 }
 
-/** Records as they are stored, as many as fit. */
+/** Copy as many records as fit, unchanged. */
 static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_reader reader)
 {
 	const uint8_t *from = reader.at;
@@ -88,27 +87,27 @@ static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_
 		struct qr_span record = {.size_bytes = qr_read_u32(&reader)};
 
 		record.data = qr_read_bytes(&reader, record.size_bytes);
-		if (record.data == NULL || !take(slice, read, slice->bytes + bytes, record))
+		if (record.data == NULL || !count_record(slice, read, slice->bytes + bytes, record))
 			break;
 		bytes += LENGTH_BYTES + record.size_bytes;
 	}
 	add_bytes(slice, from, (uint32_t)bytes);
 }
 
-/** The values of records with attributes, as many as fit. */
+/** Copy as many records as fit, without their attributes. */
 static void add_values(struct dp_slice *slice, struct dp_read *read, struct qr_reader reader)
 {
 	struct wire_record record;
 
 	while (wire_record_next(&reader, true, &record) == QR_OK &&
-	       take(slice, read, slice->bytes, record.value)) {
+	       count_record(slice, read, slice->bytes, record.value)) {
 		add_length(slice, record.value.size_bytes);
 		add_bytes(slice, record.value.data, (uint32_t)record.value.size_bytes);
 	}
 }
 
-static void add_native(struct dp_slice *slice, struct dp_read *read,
-		       const struct store_chunk *chunk, struct qr_span body, qr_offset first)
+static void add_chunk(struct dp_slice *slice, struct dp_read *read, const struct store_chunk *chunk,
+		      struct qr_span body, qr_offset first)
 {
 	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
 
@@ -120,7 +119,7 @@ static void add_native(struct dp_slice *slice, struct dp_read *read,
 		add_values(slice, read, reader);
 	}
 	if (read->next != first + chunk->count)
-		slice->full = true; /* no later chunk may take the place of the rest */
+		slice->full = true; /* a later chunk must not skip the rest of this one */
 }
 
 static void add_opaque(struct dp_slice *slice, struct dp_read *read,
@@ -138,7 +137,7 @@ static void add_opaque(struct dp_slice *slice, struct dp_read *read,
 		read->next = first + chunk->count;
 }
 
-/** The kind in which this read gets a chunk. */
+/** The kind of records that this read receives from the chunk. */
 static enum wire_chunk_kind kind_for(const struct dp_read *read, const struct store_chunk *chunk)
 {
 	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
@@ -166,7 +165,7 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 		if (kind == WIRE_CHUNK_OPAQUE) {
 			add_opaque(slice, read, &chunk, body, first);
 		} else {
-			add_native(slice, read, &chunk, body, first);
+			add_chunk(slice, read, &chunk, body, first);
 		}
 	}
 }

@@ -1,4 +1,4 @@
-/* One datagram of the answer to a read, filled from one entry: slice.c. */
+/* One datagram of the reply to a read, filled from one entry: slice.c. */
 #ifndef DP_NODE_CLIENTS_SLICE_H
 #define DP_NODE_CLIENTS_SLICE_H
 
@@ -6,10 +6,10 @@
 
 struct dp_slice {
 	struct wire_records records;
-	uint8_t *bulk;	/* in the datagram */
-	uint32_t bytes; /* of the bulk so far */
-	uint32_t room;
-	uint32_t limit; /* of bytes, once there is one record */
+	uint8_t *bulk;	/* where the records go in the datagram */
+	uint32_t bytes; /* written to `bulk` so far */
+	uint32_t room;	/* the capacity of `bulk` */
+	uint32_t limit; /* the client's limit on `bytes`; the first record may exceed it */
 	bool full;
 };
 

@@ -1,6 +1,6 @@
 /*
- * Where a log ends, linearizably: a client that asks is answered once consensus has confirmed that
- * this leader still leads, and what was committed when it asked is applied here (Raft thesis §6.4).
+ * Answers TAIL, a linearizable read of where a log ends (ReadIndex, Raft thesis §6.4). The leader
+ * confirms that it still leads, and first applies all that was committed when the request arrived.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"

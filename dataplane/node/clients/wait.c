@@ -1,13 +1,13 @@
 /*
- * Clients that wait for new records in many groups. Owns the table of waiters, and for each group
- * the set of its waiters, so the memory does not depend on how many groups a client names.
+ * Clients that wait for new records in many groups. This file owns the table of waiters and a bit
+ * set of waiters for each group, so the memory does not depend on how many groups a client names.
  *
  * A client waits in a group only while it has all of the group's committed records. The next record
- * therefore concerns every waiter of the group, and no offset is stored. A waiter is told once, and
- * then leaves the group's set.
+ * therefore concerns every waiter of the group, and no offset is stored. A waiter is notified once,
+ * and then leaves the group's set.
  *
- * The core judges a replica only when a WAIT arrives. Clients repeat their WAITs, which also
- * repairs lost datagrams and a crash. Nothing here wakes a resting group or needs a timer.
+ * The core checks that a replica is current only when a WAIT arrives. Clients repeat their WAITs,
+ * which also covers lost datagrams and a crash. Nothing here wakes a resting group or uses a timer.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/send.h"
@@ -27,7 +27,7 @@ static struct dp_waiter_set *set_of(struct dp_core *core, const struct dp_group 
 	return &core->waits.sets[group - core->groups];
 }
 
-/** The lowest member, or NO_WAITER. */
+/** The lowest waiter in the set, or NO_WAITER. */
 static uint32_t first_of(const struct dp_waits *waits, const struct dp_waiter_set *set)
 {
 	for (uint32_t word = 0; word * WORD_BITS < waits->waiter_end; word++) {
@@ -37,8 +37,8 @@ static uint32_t first_of(const struct dp_waits *waits, const struct dp_waiter_se
 	return NO_WAITER;
 }
 
-/** Remove a waiter. @return whether it was a member. */
-static bool take(struct dp_waiter_set *set, uint32_t waiter)
+/** Returns false if the waiter was not in the set. */
+static bool remove_waiter(struct dp_waiter_set *set, uint32_t waiter)
 {
 	uint64_t *word = &set->words[waiter / WORD_BITS];
 
@@ -61,8 +61,8 @@ void dp_wait_create(struct dp_core *core, struct qr_arena *arena,
 }
 
 /**
- * Find or add the waiter of a client, and extend its time. A new channel is a new waiter, because
- * its ticket may have fewer rights. @return NO_WAITER if the table is full.
+ * Find or add a client's waiter, and extend its lifetime. A new channel is a new waiter, because
+ * its ticket may have fewer rights. Returns NO_WAITER if the table is full.
  */
 static uint32_t renew_waiter(struct dp_core *core, const struct dp_address *from)
 {
@@ -84,15 +84,15 @@ static uint32_t renew_waiter(struct dp_core *core, const struct dp_address *from
 	if (vacant == DP_WAITERS_MAX)
 		return NO_WAITER;
 	for (uint32_t g = 0; g < core->group_count && vacant < waits->waiter_end; g++)
-		(void)take(&waits->sets[g], vacant);
+		(void)remove_waiter(&waits->sets[g], vacant);
 	waits->waiter_end += vacant == waits->waiter_end;
 	waits->waiters[vacant] = renewed;
 	return vacant;
 }
 
-/** The group, if the client may read it and has all that this replica can vouch for; else NULL. */
-static struct dp_group *find_idle(struct dp_core *core, qr_group number, qr_offset offset,
-				  const struct dp_address *from)
+/** The group, if the client may read it, is at its end, and this replica is current; else NULL. */
+static struct dp_group *find_waitable(struct dp_core *core, qr_group number, qr_offset offset,
+				      const struct dp_address *from)
 {
 	const struct wire_message read = {.type = WIRE_READ, .group = number};
 	struct dp_group *group = dp_core_find_group(core, number);
@@ -117,13 +117,13 @@ enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *m
 	reply->news = (struct dp_wait_answer){.request = wait.request};
 	for (uint32_t i = 0; i < wait.count && !reply->news.is_full; i++) {
 		struct dp_group *group =
-			find_idle(core, wait.groups[i].group, wait.groups[i].offset, &from);
+			find_waitable(core, wait.groups[i].group, wait.groups[i].offset, &from);
 
 		if (group == NULL) {
 			reply->news.declined |= (uint64_t)1 << i;
 			continue;
 		}
-		if (waiter == NO_WAITER) /* a client without rights takes no place */
+		if (waiter == NO_WAITER) /* a client without rights takes no slot */
 			waiter = renew_waiter(core, &from);
 		reply->news.is_full = waiter == NO_WAITER;
 		if (waiter != NO_WAITER)
@@ -148,8 +148,8 @@ void dp_wait_forget(struct dp_core *core, const struct dp_group *group)
 		*set_of(core, group) = (struct dp_waiter_set){0};
 }
 
-/** Send a waiter its news of the groups from `first` on. @return false: no buffer is left. */
-static bool tell(struct dp_core *core, uint32_t waiter, uint32_t first)
+/** Tell a waiter which groups from position `first` on have new records. False: no free buffer. */
+static bool notify(struct dp_core *core, uint32_t waiter, uint32_t first)
 {
 	struct dp_waits *waits = &core->waits;
 	struct wire_news news = {0};
@@ -160,7 +160,7 @@ static bool tell(struct dp_core *core, uint32_t waiter, uint32_t first)
 		return false;
 	for (uint32_t g = first; g < core->group_count && news.count < WIRE_WAIT_GROUPS;
 	     g = dp_next_marked(core, g + 1, DP_MARK_NEWS)) {
-		if (take(&waits->sets[g], waiter))
+		if (remove_waiter(&waits->sets[g], waiter))
 			news.groups[news.count++] = core->groups[g].config.group;
 	}
 	QR_ASSERT(news.count != 0);
@@ -182,7 +182,7 @@ void dp_wait_pump(struct dp_core *core)
 		uint32_t waiter;
 
 		while ((waiter = first_of(waits, &waits->sets[g])) != NO_WAITER) {
-			if (!tell(core, waiter, g))
+			if (!notify(core, waiter, g))
 				return;
 		}
 		core->marks[g] &= (uint8_t)~DP_MARK_NEWS;
