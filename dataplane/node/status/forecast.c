@@ -6,7 +6,7 @@
 #include "dataplane/node/status/forecast.h"
 
 #define NS_PER_S 1000000000u
-#define HALF_MIN 2 /* periods */
+#define HALF_PERIODS_MIN 2 /* the fewest sampling periods in each half */
 
 static const struct dp_disk_sample *sample_before(const struct dp_forecast *forecast,
 						  uint64_t periods)
@@ -38,7 +38,7 @@ uint64_t dp_forecast_full_in_s(const struct dp_forecast *forecast, uint64_t free
 	uint64_t older;
 	uint64_t newer;
 
-	if (kept <= (uint64_t)2 * HALF_MIN)
+	if (kept <= (uint64_t)2 * HALF_PERIODS_MIN)
 		return 0;
 	half = (kept - 1) / 2;
 	older = bytes_per_second(sample_before(forecast, 2 * half), sample_before(forecast, half));

@@ -7,9 +7,9 @@
 #define DP_FORECAST_SAMPLES 31
 #define DP_FORECAST_PERIOD_NS ((qr_ns)30 * 1000000000)
 
-/** Starts as zeros. */
+/** Zeroed memory is a valid initial state. */
 struct dp_forecast {
-	uint64_t count; /* of all samples; the ring has the newest ones */
+	uint64_t count; /* samples taken so far; the ring keeps the newest */
 	struct dp_disk_sample {
 		qr_ns at_ns;
 		uint64_t free_bytes;

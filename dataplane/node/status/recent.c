@@ -1,8 +1,7 @@
 /*
- * Of each stage two copies are kept, the newer one taken when there was something new and the other
- * one was old enough. What the histogram has more than the older copy is what came lately: never
- * nothing, once there was anything. A copy of 5 KiB a second is what it costs; recording costs
- * nothing more.
+ * Keeps two copies of each stage's histogram. At intervals, the older copy is replaced if there are
+ * new samples. The histogram minus the older copy gives the recent samples, and is never empty
+ * after the first sample. This costs one copy of 5 KiB a second, and nothing when recording.
  */
 #include "dataplane/node/status/recent.h"
 
@@ -10,13 +9,13 @@
 
 void dp_recent_turn(struct dp_recent *recent, const struct dp_stats *stats, qr_ns now_ns)
 {
-	const struct qr_histogram *now = &stats->stages[recent->stage];
+	const struct qr_histogram *current = &stats->stages[recent->stage];
 	uint32_t older = recent->stages[recent->stage].older;
 
 	if (now_ns < recent->next_ns)
 		return;
-	if (now->count != recent->stages[recent->stage].before[older ^ 1].count) {
-		recent->stages[recent->stage].before[older] = *now;
+	if (current->count != recent->stages[recent->stage].copies[older ^ 1].count) {
+		recent->stages[recent->stage].copies[older] = *current;
 		recent->stages[recent->stage].older = older ^ 1;
 	}
 	recent->stage = (recent->stage + 1) % DP_STAGES;
@@ -29,5 +28,5 @@ void dp_recent_samples(const struct dp_recent *recent, const struct dp_stats *st
 	QR_ASSERT(stage < DP_STAGES);
 	*ret_samples = stats->stages[stage];
 	qr_histogram_subtract(ret_samples,
-			      &recent->stages[stage].before[recent->stages[stage].older]);
+			      &recent->stages[stage].copies[recent->stages[stage].older]);
 }

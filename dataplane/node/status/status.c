@@ -1,6 +1,4 @@
-/*
- * What a core knows of itself: answers to STATUS and DESCRIBE, and telemetry.
- */
+/* A core's reports about itself: replies to STATUS and DESCRIBE, and telemetry. */
 #include "dataplane/node/status/status.h"
 
 #include "dataplane/node/edge/send.h"
@@ -8,9 +6,10 @@
 #include "dataplane/node/repair/founding.h"
 #include "dataplane/node/replication/replication.h"
 
-#define SILENCE_NS 1000000000u /* a member that says nothing for so long does not follow */
+#define SILENCE_MIN_NS                                                                             \
+	1000000000u /* the least silence after which a member counts as not following */
 
-/** Log space from where the log begins; its tail may still be in front of that segment. */
+/** The bytes from the log's first segment to its tail; 0 if the tail is before that segment. */
 static uint64_t log_bytes(const struct dp_core *core, const struct dp_group *group)
 {
 	qr_block first = store_log_start(group->log).segment * core->config.geometry.segment_blocks;
@@ -20,13 +19,13 @@ static uint64_t log_bytes(const struct dp_core *core, const struct dp_group *gro
 }
 
 /**
- * Log space behind `match`, which a follower lacks. Where the index knows the newest entries only,
- * the follower's credit tells, a window above what it has.
+ * The bytes of log after entry `match`, which a follower lacks. If the index no longer has that
+ * entry, estimate its position from the follower's credit, which is one window ahead of it.
  */
 static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *group,
 			  const struct dp_link *link, qr_index match)
 {
-	uint64_t whole_bytes = log_bytes(core, group);
+	uint64_t total_bytes = log_bytes(core, group);
 	uint64_t window_blocks = core->config.window_blocks;
 	qr_block tail = store_log_tail(group->log);
 	qr_block at;
@@ -34,13 +33,13 @@ static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *gro
 	if (match >= group->status->last)
 		return 0;
 	if (match == 0 && link->credit == 0)
-		return WIRE_LAG_UNKNOWN; /* it has not answered since this node leads */
+		return WIRE_LAG_UNKNOWN; /* the follower has not answered this leader yet */
 	if (store_log_block_after(group->log, match, &at) != QR_OK)
 		at = link->credit > window_blocks ? link->credit - window_blocks : 0;
 	if (at >= tail)
 		return 0;
-	return (tail - at) * QR_BLOCK_BYTES < whole_bytes ? (tail - at) * QR_BLOCK_BYTES
-							  : whole_bytes;
+	return (tail - at) * QR_BLOCK_BYTES < total_bytes ? (tail - at) * QR_BLOCK_BYTES
+							  : total_bytes;
 }
 
 static void describe_peers(const struct dp_core *core, const struct dp_group *group,
@@ -64,7 +63,7 @@ static void describe_peers(const struct dp_core *core, const struct dp_group *gr
 		if (follower.is_member)
 			out->lag_bytes = lag_bytes(core, group, &group->links[p], follower.match);
 		if (out->lag_bytes == WIRE_LAG_UNKNOWN)
-			out->lag_bytes = log_bytes(core, group); /* at most */
+			out->lag_bytes = log_bytes(core, group); /* an upper bound */
 		status->peer_count++;
 	}
 }
@@ -136,7 +135,7 @@ enum qr_error dp_core_describe_group(const struct dp_core *core, uint32_t positi
 	return QR_OK;
 }
 
-/** As many of the groups that are here as fit, from the `first` of them on. */
+/** Describe as many hosted groups as fit, starting with the one at index `first`. */
 static void fill_groups(const struct dp_core *core, uint32_t first, size_t room_bytes,
 			struct wire_status_reply *reply)
 {
@@ -159,11 +158,8 @@ static void fill_groups(const struct dp_core *core, uint32_t first, size_t room_
 
 /* ---- health ---- */
 
-/**
- * Whether the entry that a member needs next has been there for long. What was read at the start is
- * older than that.
- */
-static bool owes_for_long(const struct dp_core *core, const struct dp_group *group, qr_index match)
+/** True if the member's next entry is older than retention_hold_ns, or than this process. */
+static bool is_overdue(const struct dp_core *core, const struct dp_group *group, qr_index match)
 {
 	qr_ns closed_ns = group->times[(match + 1) % DP_TIMES].closed_ns;
 
@@ -173,23 +169,23 @@ static bool owes_for_long(const struct dp_core *core, const struct dp_group *gro
 	       core->now_ns - closed_ns >= core->config.retention_hold_ns;
 }
 
-/** It answers, and has everything or comes nearer to it: as long a patience as retain.c has. */
-static bool follows(const struct dp_core *core, struct dp_group *group, uint32_t peer,
-		    const struct qr_follower *follower)
+/** True if the member answers, and is up to date or catching up. Retention waits equally long. */
+static bool is_following(const struct dp_core *core, struct dp_group *group, uint32_t peer,
+			 const struct qr_follower *follower)
 {
 	qr_ns heard_ns = group->rests ? core->peers[peer].heard_ns : follower->heard_ns;
 	qr_ns silence_ns = 2 * core->config.election_timeout_ns;
 
-	if (silence_ns < SILENCE_NS)
-		silence_ns = SILENCE_NS;
+	if (silence_ns < SILENCE_MIN_NS)
+		silence_ns = SILENCE_MIN_NS;
 	if (core->now_ns - heard_ns >= silence_ns)
 		return false;
 	return dp_replicate_advances(core, &group->links[peer], follower) ||
-	       !owes_for_long(core, group, follower->match);
+	       !is_overdue(core, group, follower->match);
 }
 
-static void judge_peers(const struct dp_core *core, struct dp_group *group,
-			struct wire_health_group *health)
+static void fill_peer_health(const struct dp_core *core, struct dp_group *group,
+			     struct wire_health_group *health)
 {
 	for (uint32_t p = 0; p < core->peer_count && health->peer_count < WIRE_HEALTH_PEERS; p++) {
 		qr_node node = core->peers[p].config.node;
@@ -201,10 +197,10 @@ static void judge_peers(const struct dp_core *core, struct dp_group *group,
 			continue;
 		*peer = (struct wire_health_peer){
 			.node = node,
-			.follows = follows(core, group, p, &follower),
+			.follows = is_following(core, group, p, &follower),
 			.lag_bytes = lag_bytes(core, group, link, follower.match),
 		};
-		/* A restart from a later snapshot does not clear the mark; catching up does. */
+		/* Installing a later snapshot does not clear the flag; catching up does. */
 		if (peer->lag_bytes < log_bytes(core, group) / 4)
 			link->lags_retention = false;
 		peer->lags_retention = peer->follows && link->lags_retention;
@@ -212,7 +208,7 @@ static void judge_peers(const struct dp_core *core, struct dp_group *group,
 	}
 }
 
-/** A replica that has lost its hard state counts again once all of these have answered. */
+/** The voters that must answer before a replica that lost its hard state may vote again. */
 static qr_nodes unheard_voters(const struct dp_core *core, const struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_LOST)
@@ -220,8 +216,8 @@ static qr_nodes unheard_voters(const struct dp_core *core, const struct dp_group
 	return qr_replica_origin(group->replica).unheard;
 }
 
-/** A log that no other node has learns from the others whether it is new: whom those ask. */
-static qr_nodes awaited_by_all(const struct dp_core *core)
+/** The founders that any group awaits. A log's only replica learns from them whether it is new. */
+static qr_nodes awaited_by_any_group(const struct dp_core *core)
 {
 	qr_nodes awaited = 0;
 
@@ -234,8 +230,8 @@ static qr_nodes awaited_by_all(const struct dp_core *core)
 	return awaited;
 }
 
-static void judge_group(struct dp_core *core, uint32_t position,
-			struct wire_health_group *ret_health)
+static void fill_group_health(struct dp_core *core, uint32_t position,
+			      struct wire_health_group *ret_health)
 {
 	struct dp_group *group = &core->groups[position];
 	struct dp_divergence divergence;
@@ -248,7 +244,7 @@ static void judge_group(struct dp_core *core, uint32_t position,
 		ret_health->waits_for = unheard_voters(core, group);
 	} else if (group->phase == DP_PHASE_DOUBTED) {
 		ret_health->stage = WIRE_HEALTH_FOUNDING;
-		ret_health->waits_for = awaited_by_all(core);
+		ret_health->waits_for = awaited_by_any_group(core);
 	} else if (dp_core_group_founding(core, position, &founding) == QR_OK &&
 		   founding.awaits != 0) {
 		ret_health->stage = WIRE_HEALTH_FOUNDING;
@@ -260,10 +256,10 @@ static void judge_group(struct dp_core *core, uint32_t position,
 		ret_health->differs_offset = divergence.offset;
 	}
 	if (dp_group_is_leader(group))
-		judge_peers(core, group, ret_health);
+		fill_peer_health(core, group, ret_health);
 }
 
-/** As many of the groups that are here as fit, from the `first` of them on. */
+/** Report the node's health, and that of as many hosted groups as fit, from index `first` on. */
 static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 			struct wire_status_reply *reply)
 {
@@ -293,7 +289,7 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	for (uint32_t i = 0; i < count; i++) {
 		struct wire_health_group *group = &health->groups[i];
 
-		judge_group(core, positions[i], group);
+		fill_group_health(core, positions[i], group);
 		used_bytes += WIRE_HEALTH_GROUP_BYTES +
 			      (size_t)group->peer_count * WIRE_HEALTH_PEER_BYTES;
 		if (used_bytes > room_bytes)
@@ -362,7 +358,7 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 	}
 	fill_counters(core, ret_reply);
 	fill_groups(core, request->first, room_bytes, ret_reply);
-	/* Quantiles cost more than the groups of a page, and there may be hundreds of pages. */
+	/* Quantiles are costly, so only the first and last of maybe hundreds of pages get them. */
 	if (request->first == 0 || request->first + ret_reply->group_count >= ret_reply->total)
 		fill_stages(core, ret_reply);
 }

@@ -4,7 +4,7 @@
 
 #include "dataplane/node/lookup.h"
 
-/** @param room_bytes  that the reply's body may take: decides how many groups it holds. */
+/** @param room_bytes  the space for the reply's body, which limits the number of groups in it. */
 void dp_status_fill(struct dp_core *core, const struct wire_status *request, size_t room_bytes,
 		    struct wire_status_reply *ret_reply);
 void dp_status_describe(struct dp_core *core, const struct wire_describe *request, uint8_t port,
