@@ -1,8 +1,9 @@
 /*
  * Committed entries enter the partition's state, and the clients that wait for them are answered.
- * Each entry is applied once, in order: with its payload if the window still holds it, else unseen.
+ * Each entry is applied once, in order: with its payload if the window still holds it, else
+ * without.
  *
- * A crash forgets the state; recovery rebuilds it from a snapshot and the log.
+ * A crash loses the state; recovery rebuilds it from a snapshot and the log.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
@@ -61,7 +62,8 @@ void dp_apply_unseen(struct dp_core *core, struct dp_group *group, qr_index comm
 		dp_apply_prefix(core, group, commit, end);
 }
 
-static void note_quorum(struct dp_core *core, const struct dp_group *group, qr_index index)
+static void record_quorum_latency(struct dp_core *core, const struct dp_group *group,
+				  qr_index index)
 {
 	qr_ns closed_ns = group->times[index % DP_TIMES].closed_ns;
 
@@ -82,7 +84,7 @@ void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index c
 			dp_apply_unseen(core, group, commit);
 			break;
 		}
-		note_quorum(core, group, group->partition->applied);
+		record_quorum_latency(core, group, group->partition->applied);
 	}
 	store_release(group->log, group->partition->applied);
 	dp_tail_applied(core, group);

@@ -1,4 +1,4 @@
-/* Questions about one group: what it has, and whether it can serve. */
+/* Queries about one group: which entries it has, and whether it can serve. */
 #include "dataplane/node/group/life.h"
 
 struct qr_span dp_group_payload(const struct dp_group *group, qr_index index)
@@ -23,10 +23,10 @@ qr_index dp_group_readable(const struct dp_group *group)
 }
 
 /*
- * That an entry lies below the settled prefix does not make it one of the committed: where the disk
- * has lost writes, what was cut off there and replaced may be left, and follow what is in front.
- * But a term's leader only appends: if the last entry here is of the term of a later one that is
- * committed, it was in the same log, and is committed with all before it.
+ * An entry inside the settled (known committed) prefix may itself be uncommitted: if the disk lost
+ * writes, a truncated entry may survive there and still chain to its predecessor. But a leader only
+ * appends. So if our last entry has the term of a later, committed entry, both were in the same
+ * leader's log, and ours is committed with all entries before it.
  */
 void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term term)
 {
@@ -43,7 +43,7 @@ enum qr_error dp_group_refusal(const struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_DAMAGED)
 		return group->damage;
-	/* It starts, and misses an entry that none of the others had so far. */
+	/* Recovery lacks an entry that no other member could supply so far. */
 	if (group->mends && group->loss.lost_index == store_log_last(group->log) + 1)
 		return QR_CORRUPT;
 	if (group->phase != DP_PHASE_RUNNING)
@@ -58,15 +58,15 @@ enum qr_error dp_group_condition(const struct dp_group *group)
 	if (group->phase != DP_PHASE_RUNNING)
 		return group->phase == DP_PHASE_LOST ? QR_CORRUPT : dp_group_refusal(group);
 	condition = store_log_condition(group->log);
-	/* The next entry is refused for ever: its leader is configured with more sessions. */
+	/* The next entry can never be accepted: its leader is configured with more sessions. */
 	if (condition == QR_OK && dp_sessions_crowded(group->sessions) > group->status->last)
 		return QR_CONFIG;
 	return condition;
 }
 
 /*
- * Not BUSY while it recovers: that is for who will serve soon, and a client waits for it; a disk
- * that does not answer keeps a node here for ever, and who leads is somebody else.
+ * A recovering group answers NOT_LEADER. BUSY would make the client wait for this node, which a
+ * hung disk can keep in recovery for ever while another node leads.
  */
 enum qr_error dp_group_leader_refusal(const struct dp_group *group)
 {
@@ -77,11 +77,11 @@ enum qr_error dp_group_leader_refusal(const struct dp_group *group)
 
 void dp_group_set_floor(struct dp_group *group)
 {
-	const struct store_snapshot *given = store_snapshot_to_give(group->log);
+	const struct store_snapshot *snapshot = store_snapshot_to_give(group->log);
 	struct store_prefix origin = store_log_origin(group->log);
 
-	/* What is in front of the snapshot may be there, but whoever lacks it needs a snapshot. */
-	if (given != NULL && origin.index != 0)
-		origin = given->base;
+	/* Earlier entries may still exist, but a follower that lacks them gets the snapshot. */
+	if (snapshot != NULL && origin.index != 0)
+		origin = snapshot->base;
 	qr_replica_set_floor(group->replica, origin.index, origin.term);
 }

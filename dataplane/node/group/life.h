@@ -28,13 +28,13 @@ static inline struct qr_span dp_payload_of(struct qr_span entry)
 struct qr_span dp_group_payload(const struct dp_group *group, qr_index index);
 /** The newest entry that is known to be committed and can be read from the disk. */
 qr_index dp_group_readable(const struct dp_group *group);
-/** A group that waits at its start learns that an entry is committed, here or elsewhere. */
+/** Tell a recovering group that lacks an entry that (index, term) is committed. */
 void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term term);
 /** Why a group cannot serve now; QR_OK if it can. */
 enum qr_error dp_group_refusal(const struct dp_group *group);
-/** What is wrong with it, for who looks after it. */
+/** The group's fault as operators see it, including faults of its store; QR_OK if none. */
 enum qr_error dp_group_condition(const struct dp_group *group);
-/** The same, for what only a leader does: NOT_LEADER as well. */
+/** Why the group cannot act as a leader: QR_NOT_LEADER, or its damage; QR_OK if it can. */
 enum qr_error dp_group_leader_refusal(const struct dp_group *group);
 
 /** Tell consensus where the log begins. */
@@ -44,18 +44,18 @@ void dp_group_set_floor(struct dp_group *group);
 
 /** Continue recovery. */
 void dp_group_recover(struct dp_core *core, struct dp_group *group);
-/** It serves and promises nothing from here on, until it has recovered. */
+/** Stop serving clients and peers until the group has recovered again. */
 void dp_group_silence(struct dp_core *core, struct dp_group *group);
-/** Its log is another one by now: forget what was known of it, and recover. */
+/** The group's log was replaced: discard the state derived from it, and recover again. */
 void dp_group_restart(struct dp_core *core, struct dp_group *group);
 
 /* ---- step.c ---- */
 
 void dp_group_step(struct dp_core *core, struct dp_group *group, struct qr_event *event);
-/** The same, for what happened at `now_ns`, and without waking it. */
+/** Step consensus with an event that happened at `now_ns`, without waking a resting group. */
 void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct qr_event *event,
 		      qr_ns now_ns);
-/** Tell consensus what the store has made durable since. */
+/** Tell consensus what the store has made durable since the last call. */
 void dp_group_sync(struct dp_core *core, struct dp_group *group);
 
 /* ---- tick.c ---- */
@@ -64,68 +64,68 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group);
 
 /* ---- apply.c ---- */
 
-/** Entries up to `commit` are committed: they are walked, as far as the window has them. */
+/** Apply the entries up to `commit`, with their payloads as far as the window holds them. */
 void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index commit);
-/** Entries up to `commit`, which end before record `end`, are committed; nobody walks them. */
+/** Apply the entries up to `commit` without their payloads. Their records end before `end`. */
 void dp_apply_prefix(struct dp_core *core, struct dp_group *group, qr_index commit, qr_offset end);
-/** The same, where the index knows their end; else a later commit does it. */
+/** The same, if the log's index knows that offset. Otherwise a later commit applies them. */
 void dp_apply_unseen(struct dp_core *core, struct dp_group *group, qr_index commit);
 
 /* ---- snapshot.c ---- */
 
 void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,
 			const struct dp_core_config *config);
-/** Lend the buffer to a group that is about to recover. @return false: another one has it. */
+/** Lend the core's snapshot buffer to the group. Returns false if the buffer is in use. */
 bool dp_snapshot_claim(struct dp_core *core, struct dp_group *group);
-/** The group gives it back, if it has it. */
+/** Return the buffer, if the group holds it. */
 void dp_snapshot_release(struct dp_core *core, struct dp_group *group);
 /**
- * What the group was when its newest snapshot was taken.
- * Errors: QR_AGAIN; QR_CORRUPT  no snapshot of ours; QR_CONFIG  it has more sessions than there is
- *         room for; those of store_recover_state.
+ * Restore the partition's state from the newest snapshot, if there is one.
+ * Errors: QR_AGAIN  the read is pending; QR_CORRUPT  the snapshot is invalid; QR_CONFIG  it has
+ *         more sessions than fit; those of store_recover_state.
  */
 enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group);
-/** Take a snapshot of a running group, if one is due. Called about once a second. */
+/** Take a snapshot of a running group, if one is due. Called before each entry is applied. */
 void dp_snapshot_offer(struct dp_core *core, struct dp_group *group);
 
 /* ---- rest.c ---- */
 
-/** It is no member of those that rest any more, and nothing is made up for it. */
+/** End the group's rest without replaying the omitted heartbeats. */
 void dp_rest_end(struct dp_core *core, struct dp_group *group);
-/** Something is going to happen to its log. */
+/** End the group's rest, and replay the omitted heartbeats. Call before changing its log. */
 void dp_rest_wake(struct dp_core *core, struct dp_group *group);
-/** An event comes to a group that rests. */
+/** Wake a resting group, unless the event only confirms the rest. */
 void dp_rest_interrupt(struct dp_core *core, struct dp_group *group, const struct qr_event *event);
-/** At a tick: may it rest, and does it now? */
+/** At a leader's tick: decide whether to offer rest to the followers, and whether to rest. */
 void dp_rest_consider(struct dp_core *core, struct dp_group *group);
-/** When a group that rests is to be looked at. */
+/** The time of a resting group's next housekeeping. */
 qr_ns dp_rest_next_look(const struct dp_core *core, const struct dp_group *group);
-/** A message of a peer, before consensus takes it. */
+/** Note what a peer's message says about resting. Call before consensus takes the message. */
 void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_message *message);
-/** One WATCH, now. */
+/** Send the peer one WATCH now. */
 void dp_rest_tell(struct dp_core *core, struct dp_peer *peer);
-/** Tell the peers that this node is there, and notice those that are not. */
+/** Send the WATCH messages that are due, and wake the groups that rest with a silent peer. */
 void dp_rest_turn(struct dp_core *core);
 void dp_rest_restarted(struct dp_core *core, struct dp_peer *peer);
-/** @return false: the datagram says something else. */
+/** Handle a WATCH. Returns false if the datagram is not one. */
 bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr_reader *messages);
 
 /* ---- window.c ---- */
 
-/** `core` is NULL while the arena measures; so for the other parts that take an arena. */
+/** `core` is NULL while the arena only measures, as in every function that takes an arena. */
 void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
 		       const struct dp_core_config *config);
 /**
- * Something is going to be written to the group's log, or recovered.
- * @param end  of the entry that needs memory; UINT64_MAX: the small window will not do.
- * @return false: all windows are in use; later.
+ * Get window memory before writing to the group's log, or recovering it.
+ * @param end  the block at which the entry ends; UINT64_MAX: the small window is not enough.
+ * @return false if no window is available: try again later.
  */
 bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end);
 /** True if the group's memory reaches `end`. A leader's uncommitted entries stay in that memory. */
 bool dp_window_has_room(const struct dp_core *core, const struct dp_group *group, qr_block end);
-/** It is idle, or the group ends. */
+/** Take the group's window back, and remove the group from the queue. The window must be idle. */
 void dp_window_release(struct dp_core *core, struct dp_group *group);
-/** Who has waited for one gets it. */
+/** Lend a window to a waiting group, or choose a window to drain. */
 void dp_windows_turn(struct dp_core *core);
 
 /* ---- reader.c ---- */
@@ -133,28 +133,27 @@ void dp_windows_turn(struct dp_core *core);
 void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config);
 struct dp_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group);
-/** For a client's read: one that stands there already, or a fresh start; NULL: none is free. */
+/** A reader for a client: one at the read's offset, or a restarted one; NULL if none is free. */
 struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read);
-/** One that was given back where it stands at this entry; NULL: none does. */
+/** A free reader that is already positioned at this entry; NULL if there is none. */
 struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
 				       qr_index index);
 void dp_reader_release(struct dp_reader *reader);
-/** What was given back begins anew: it may hold what has been repaired since. */
+/** Reset the group's free readers: their buffers may hold bytes that were repaired since. */
 void dp_reader_forget(struct dp_core *core, const struct dp_group *group);
 /**
- * Entries above `to` no longer exist. A stream of a past leader may have left a reader that stands
- * at one, and a client's read would take it over.
+ * Invalidate the readers at entries above `to`, which were truncated. A stream from an earlier
+ * leadership may have left such a reader, and a client's read would reuse it.
  */
 void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index to);
 /**
- * Move to the next entry; QR_OK: location and bytes are set.
- * Errors: QR_BUSY  it is damaged and being repaired: give the reader back, and begin anew when
- *         dp_damage_is_repairing says no more; others as store_reader_next.
+ * Move to the next entry. On QR_OK, `location` and `bytes` are set.
+ * Errors: QR_BUSY  the entry is damaged and being repaired: release the reader, and start again
+ *         when dp_damage_is_repairing returns false; others as store_reader_next.
  */
 enum qr_error dp_reader_next(struct dp_core *core, struct dp_reader *reader);
 /** The same without a repair: damage is QR_CORRUPT. */
 enum qr_error dp_reader_peek(struct dp_reader *reader);
-/** How many nobody holds. */
 uint32_t dp_reader_count_free(const struct dp_core *core);
 uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_reader *reader);
 bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_reader **ret_reader);

@@ -1,6 +1,6 @@
 /*
- * Cold readers: see reader.h. One belongs to whoever took it until it is given back, and keeps its
- * place then: whoever wants to go on there finds it. A crash forgets them all.
+ * The pool of cold readers, which read entries from the segments (storage/engine/reader.h). A
+ * released reader keeps its position, so that the next user can continue there. Nothing is durable.
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
@@ -45,7 +45,7 @@ static void take(struct dp_core *core, struct dp_reader *reader)
 	reader->used_ns = core->now_ns;
 }
 
-/** The one that nobody holds for the longest time; NULL: all are held. */
+/** The least recently used free reader; NULL if all are busy. */
 static struct dp_reader *oldest_free(struct dp_core *core)
 {
 	struct dp_reader *oldest = NULL;
@@ -69,7 +69,7 @@ struct dp_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group
 	oldest->has_entry = false;
 	oldest->keeps_ns = 0;
 	if (!store_reader_is_idle(oldest->reader))
-		return NULL; /* it read ahead: when that has come back */
+		return NULL; /* try again when its read-ahead has completed */
 	oldest->group = group;
 	take(core, oldest);
 	return oldest;
@@ -123,11 +123,11 @@ void dp_reader_forget(struct dp_core *core, const struct dp_group *group)
 }
 
 /**
- * Index and term name one entry for ever (log matching), and the terms are in memory. So an entry
- * that was cut off, and whose place took neither the zeros nor what replaced it, is told here: on
- * the disk it is a sound successor of the entry before.
+ * Index and term identify an entry (log matching), and the terms are in memory. That exposes a
+ * truncated entry that survived because the disk lost both its zeroing and its replacement. On the
+ * disk, such an entry looks like a valid successor of the entry before.
  */
-static bool is_of_its_term(const struct dp_reader *reader)
+static bool has_expected_term(const struct dp_reader *reader)
 {
 	qr_term term = dp_partition_term(reader->group->partition, reader->location.index);
 
@@ -138,13 +138,13 @@ enum qr_error dp_reader_peek(struct dp_reader *reader)
 {
 	enum qr_error error = store_reader_next(reader->reader, &reader->location, &reader->bytes);
 
-	reader->is_stale = error == QR_OK && !is_of_its_term(reader);
+	reader->is_stale = error == QR_OK && !has_expected_term(reader);
 	reader->has_entry = error == QR_OK && !reader->is_stale;
 	return reader->is_stale ? QR_CORRUPT : error;
 }
 
-/** What the reader did not get, or in whose place it found another one. */
-static struct store_missing missing_of(const struct dp_reader *reader)
+/** The entry that the reader could not read, or in whose place it found a truncated one. */
+static struct store_missing missing_entry(const struct dp_reader *reader)
 {
 	const struct store_location *at = &reader->location;
 
@@ -161,7 +161,7 @@ enum qr_error dp_reader_next(struct dp_core *core, struct dp_reader *reader)
 
 	if (error != QR_CORRUPT && error != QR_IO)
 		return error;
-	missing = missing_of(reader);
+	missing = missing_entry(reader);
 	return dp_damage_report(core, reader->group, &missing) ? QR_BUSY : error;
 }
 
@@ -174,8 +174,8 @@ uint32_t dp_reader_count_free(const struct dp_core *core)
 	return count;
 }
 
-static bool stands_at(const struct dp_reader *reader, const struct dp_group *group,
-		      qr_offset offset)
+static bool is_at_offset(const struct dp_reader *reader, const struct dp_group *group,
+			 qr_offset offset)
 {
 	return reader->group == group && reader->has_entry &&
 	       offset >= reader->location.first_offset &&
@@ -183,11 +183,11 @@ static bool stands_at(const struct dp_reader *reader, const struct dp_group *gro
 }
 
 /**
- * A client that streams gives its reader back after each request. When there are more of them than
- * readers, the oldest one is always the one that is wanted next, and each request would begin anew:
- * so each keeps its reader for a while.
+ * A streaming client releases its reader after each request. With more such clients than readers,
+ * LRU would always evict the reader that is needed next, and every request would seek again. So a
+ * reader stays reserved for a while.
  */
-static bool is_kept(const struct dp_core *core, const struct dp_reader *reader)
+static bool is_reserved(const struct dp_core *core, const struct dp_reader *reader)
 {
 	return reader->has_entry && core->now_ns < reader->keeps_ns &&
 	       core->now_ns - reader->used_ns < DP_READER_IDLE_NS;
@@ -199,13 +199,13 @@ struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_re
 
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		reader = &core->readers[r];
-		if (!reader->busy && stands_at(reader, read->group, read->next)) {
+		if (!reader->busy && is_at_offset(reader, read->group, read->next)) {
 			take(core, reader);
 			return reader;
 		}
 	}
 	reader = oldest_free(core);
-	if (reader == NULL || is_kept(core, reader))
+	if (reader == NULL || is_reserved(core, reader))
 		return NULL;
 	reader = dp_reader_acquire(core, read->group);
 	if (reader != NULL) {

@@ -10,7 +10,7 @@
 
 #define RECOVERED_PER_TURN 64
 
-/* ---- the log is another one ---- */
+/* ---- replacing the log ---- */
 
 static void set_mends(struct dp_core *core, struct dp_group *group, bool mends)
 {
@@ -61,7 +61,7 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 
 /* ---- recovery ---- */
 
-/** The slots know sets of nodes; only consensus knows which of them are a configuration. */
+/** The slots store sets of nodes unchecked; consensus decides whether those are valid. */
 static bool has_configuration(const struct dp_group *group)
 {
 	const struct qr_configuration *configuration = &group->partition->membership.configuration;
@@ -72,29 +72,30 @@ static bool has_configuration(const struct dp_group *group)
 
 static void start_running(struct dp_core *core, struct dp_group *group)
 {
-	const struct dp_core_config *own = &core->config;
+	const struct dp_core_config *config = &core->config;
 	const struct store_slot *slot = store_log_slot(group->log);
 	struct qr_replica_parameters parameters = {
-		.self = own->node,
-		.election_timeout_ns = own->election_timeout_ns,
-		.heartbeat_interval_ns = own->heartbeat_interval_ns,
+		.self = config->node,
+		.election_timeout_ns = config->election_timeout_ns,
+		.heartbeat_interval_ns = config->heartbeat_interval_ns,
 		.priority = group->config.priority,
 		.order = group->config.order,
-		.witnesses = own->unproven && (core->published == NULL || !core->published->proven)
-				     ? group->config.replicas & ~qr_nodes_of(own->node)
-				     : 0,
-		.vouched = own->vouched,
+		.witnesses =
+			config->unproven && (core->published == NULL || !core->published->proven)
+				? group->config.replicas & ~qr_nodes_of(config->node)
+				: 0,
+		.vouched = config->vouched,
 		.lazy = group->config.settings.durability == WIRE_DURABLE_MEMORY,
 	};
 	qr_index last = store_log_last(group->log);
-	qr_index known =
+	qr_index known_commit =
 		slot->settled.index > group->commit_hint ? slot->settled.index : group->commit_hint;
 	struct qr_recovered recovered = {
 		.membership = group->partition->membership,
 		.previous = group->partition->previous,
 		.state = slot->state,
 		.last = last,
-		.commit = known < last ? known : last,
+		.commit = known_commit < last ? known_commit : last,
 	};
 
 	qr_replica_start(group->replica, &parameters, &recovered, group->partition->terms,
@@ -111,7 +112,7 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 	core->recovering--;
 }
 
-static void refuse(struct dp_core *core, struct dp_group *group, enum qr_error damage)
+static void fail_recovery(struct dp_core *core, struct dp_group *group, enum qr_error damage)
 {
 	group->phase = store_log_has_lost_slots(group->log) ? DP_PHASE_LOST : DP_PHASE_DAMAGED;
 	group->damage = damage;
@@ -122,11 +123,11 @@ static void refuse(struct dp_core *core, struct dp_group *group, enum qr_error d
 }
 
 /**
- * An entry is missing that was durable here: it is asked of the others, and then its place is
- * looked at again, also if nobody had it: perhaps the disk can read it by now. Above the settled
- * prefix they give it once it is committed; until then this replica does not vote.
+ * An entry that was durable here is missing. Fetch it from the other members, and then reread its
+ * blocks even if no member had it, because the disk may succeed this time. Members supply an entry
+ * above the settled prefix only once it is committed; until then this replica does not vote.
  */
-static void mend(struct dp_core *core, struct dp_group *group)
+static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 {
 	const struct store_prefix *settled = &store_log_slot(group->log)->settled;
 	struct store_missing missing = store_recover_missing(group->log);
@@ -137,8 +138,8 @@ static void mend(struct dp_core *core, struct dp_group *group)
 	if (dp_damage_is_repairing(core, group) || core->install.group == group)
 		return;
 	if (group->loss.unfit && missing.before.index < settled->index) {
-		/* the entries in front of it are not those that were committed */
-		refuse(core, group, QR_CORRUPT);
+		/* The entries before the missing one are not the committed ones. */
+		fail_recovery(core, group, QR_CORRUPT);
 	} else if (group->loss.asked) {
 		group->loss.asked = !dp_window_claim(core, group, UINT64_MAX) ||
 				    !store_recover_again(group->log);
@@ -148,8 +149,7 @@ static void mend(struct dp_core *core, struct dp_group *group)
 		if (!group->loss.asked)
 			*group->deadline_ns = group->loss.lost_until_ns;
 	}
-	if (*group->deadline_ns < core->deadline_ns)
-		core->deadline_ns = *group->deadline_ns;
+	core->deadline_ns = dp_earlier(core->deadline_ns, *group->deadline_ns);
 }
 
 void dp_group_recover(struct dp_core *core, struct dp_group *group)
@@ -168,13 +168,13 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 			group->commit_hint = found.entry.commit;
 	}
 	if (error == QR_BUSY) {
-		mend(core, group);
+		repair_missing_entry(core, group);
 	} else if (error == QR_NOT_FOUND && !has_configuration(group)) {
-		refuse(core, group, QR_CORRUPT);
+		fail_recovery(core, group, QR_CORRUPT);
 	} else if (error == QR_NOT_FOUND) {
 		start_running(core, group);
 	} else if (error != QR_OK && error != QR_AGAIN) {
-		refuse(core, group, error);
+		fail_recovery(core, group, error);
 	}
 	dp_group_touch(group);
 }

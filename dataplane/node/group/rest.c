@@ -1,36 +1,35 @@
 /*
- * Groups that rest: nothing happens in them, so nobody ticks them, and their heartbeats are left
- * out. What a node costs then depends on what it does, not on how many logs it hosts.
+ * An idle group rests: it gets no ticks and sends no heartbeats. A node's cost then depends on its
+ * load, not on how many logs it hosts.
  *
- * A leader in whose group nothing has happened for a while, and whose members have everything, says
- * in its heartbeats that the group may rest; a follower that agrees rests, and says so in its
- * reply. When all have, the leader rests as well. From then on the two nodes only tell each other
- * that they are there: one WATCH for all groups, as often as a heartbeat.
+ * When a group has been idle for a while and all members have every entry, the leader's heartbeats
+ * offer rest. A follower that agrees rests, and says so in its reply. When all followers rest, so
+ * does the leader. Two nodes then exchange one WATCH per heartbeat interval for all their groups.
  *
- * Consensus knows nothing of it. Whatever happens to a group that rests wakes it first: the
- * heartbeat or the replies that it would have got are made up for it, as of the time when the other
- * node was last heard. They say only what the last real ones said, so to consensus they are copies
- * that come late, which a network may bring at any time. Its timers then stand where they would be.
- * A follower that wakes answers that heartbeat, and so wakes its leader, which wakes the others.
+ * Consensus does not know about rest. Any event first wakes the group, which replays the omitted
+ * heartbeat or replies, dated when the peer was last heard. These repeat the last real messages, so
+ * to consensus they are late duplicates, which a network may deliver at any time. The timers then
+ * stand where real heartbeats would have left them. A follower that wakes answers the replayed
+ * heartbeat, and so wakes its leader, which wakes the other followers.
  *
- * A node that is not heard for nearly an election timeout, or that has started again, wakes all
- * groups that rest with it. Each WATCH sums up which groups its sender believes to rest with the
- * receiver; where they differ for long, something was lost, and those groups wake, too.
+ * If a peer restarts, or is silent for nearly an election timeout, all groups that rest with it
+ * wake. Each WATCH carries checksums of the groups that its sender believes to rest with the
+ * receiver. If the checksums keep differing, a message was lost, and those groups wake too.
  *
- * A crash loses memory only: nobody rests after a start.
+ * A crash loses memory only: no group rests after a start.
  */
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/replication/replication.h"
 
-#define QUIET_HEARTBEATS 10			 /* nothing has happened for so long */
-#define LOOK_NS ((qr_ns)4 * 1000000000)		 /* one that rests looks after itself as often, */
-#define LOOKS 16				 /* not all at the same time */
-#define GROUPS_A_LOOK 512			 /* with more, less often */
-#define DIFFERENCES_MAX 3			 /* more are no datagrams under way */
-#define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* to a node that has never sent one */
+#define IDLE_HEARTBEATS 10			 /* idle heartbeats before a group may rest */
+#define HOUSEKEEPING_NS ((qr_ns)4 * 1000000000)	 /* the period of housekeeping at rest */
+#define HOUSEKEEPING_PHASES 16			 /* groups are spread over the period */
+#define GROUPS_PER_PERIOD 512			 /* each such batch lengthens the period */
+#define DIFFERENCES_MAX 3			 /* checksum mismatches in a row to tolerate */
+#define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* between WATCHes to a peer that sends none */
 
-/* ---- the sums ---- */
+/* ---- the checksums ---- */
 
 static uint64_t mix(uint64_t x)
 {
@@ -39,17 +38,17 @@ static uint64_t mix(uint64_t x)
 	return x ^ (x >> 31);
 }
 
-static uint64_t number_of(const struct dp_group *group)
+static uint64_t rest_hash(const struct dp_group *group)
 {
 	return mix(mix(group->config.group) + group->status->term);
 }
 
-static bool follows(const struct dp_group *group, qr_node leader)
+static bool rests_under(const struct dp_group *group, qr_node leader)
 {
 	return group->rests && group->status->leader == leader && !dp_group_is_leader(group);
 }
 
-/** Add a group's share to the sums of the nodes that it rests with, or take it away. */
+/** Add `number` to the checksums of the nodes that a group rests with. A negated one subtracts. */
 static void add_share(struct dp_core *core, const struct dp_rest_share *share, uint64_t number)
 {
 	for (qr_nodes led = share->led; led != 0;)
@@ -58,16 +57,16 @@ static void add_share(struct dp_core *core, const struct dp_rest_share *share, u
 		core->rest_sums[share->followed].followed += number;
 }
 
-/** After each change of who rests. */
-static void recount(struct dp_core *core, struct dp_group *group)
+/** Call after each change of group->rests or group->resting. */
+static void update_checksums(struct dp_core *core, struct dp_group *group)
 {
 	struct dp_rest_share *share = &group->rest_share;
 
 	add_share(core, share, 0 - share->number);
 	*share = (struct dp_rest_share){
-		.number = number_of(group),
+		.number = rest_hash(group),
 		.led = group->resting,
-		.followed = follows(group, group->status->leader) ? group->status->leader : 0,
+		.followed = rests_under(group, group->status->leader) ? group->status->leader : 0,
 	};
 	add_share(core, share, share->number);
 	*group->marks &= (uint8_t)~DP_MARK_RESTS;
@@ -95,7 +94,7 @@ void dp_rest_end(struct dp_core *core, struct dp_group *group)
 		return;
 	group->rests = false;
 	group->resting = 0;
-	recount(core, group);
+	update_checksums(core, group);
 }
 
 void dp_rest_wake(struct dp_core *core, struct dp_group *group)
@@ -112,8 +111,8 @@ void dp_rest_wake(struct dp_core *core, struct dp_group *group)
 	dp_group_touch(group);
 }
 
-/** What keeps a group at rest: that it does, said by who rests with it. */
-static bool is_restful(const struct dp_group *group, const struct qr_event *event)
+/** True for a message of the current term whose sender offers or confirms rest. */
+static bool confirms_rest(const struct dp_group *group, const struct qr_event *event)
 {
 	return event->kind == QR_EVENT_MESSAGE && event->message->rests &&
 	       event->message->term == group->status->term;
@@ -121,7 +120,7 @@ static bool is_restful(const struct dp_group *group, const struct qr_event *even
 
 void dp_rest_interrupt(struct dp_core *core, struct dp_group *group, const struct qr_event *event)
 {
-	if (!is_restful(group, event))
+	if (!confirms_rest(group, event))
 		dp_rest_wake(core, group);
 }
 
@@ -132,7 +131,7 @@ static void wake_all(struct dp_core *core, const struct dp_peer *peer)
 
 		if (group->phase == DP_PHASE_RUNNING &&
 		    (qr_nodes_has(group->resting, peer->config.node) ||
-		     follows(group, peer->config.node))) {
+		     rests_under(group, peer->config.node))) {
 			core->stats.rests_broken++;
 			dp_rest_wake(core, group);
 		}
@@ -151,22 +150,22 @@ static bool is_caught_up(const struct dp_group *group)
 }
 
 /** On a crowded core, the heartbeats between rare entries would cost more than the entries. */
-static qr_ns quiet_ns(const struct dp_core *core)
+static qr_ns idle_threshold_ns(const struct dp_core *core)
 {
 	bool is_crowded = core->config.crowded_groups != 0 &&
 			  core->hosted.count >= core->config.crowded_groups;
 
-	return (is_crowded ? 1 : QUIET_HEARTBEATS) * core->config.heartbeat_interval_ns;
+	return (is_crowded ? 1 : IDLE_HEARTBEATS) * core->config.heartbeat_interval_ns;
 }
 
-/** All that the leader's group consists of has been done, a while ago. */
-static bool is_quiet(const struct dp_core *core, const struct dp_group *group)
+/** True if the leader has nothing pending, and its last commit and its election are a while ago. */
+static bool is_idle(const struct dp_core *core, const struct dp_group *group)
 {
 	const struct qr_replica_status *status = group->status;
 	qr_ns since_ns = group->committed_ns > group->leader.tenure_ns ? group->committed_ns
 								       : group->leader.tenure_ns;
 
-	return core->now_ns - since_ns >= quiet_ns(core) && !core->stopping &&
+	return core->now_ns - since_ns >= idle_threshold_ns(core) && !core->stopping &&
 	       is_caught_up(group) && status->commit >= status->term_start &&
 	       status->pending_reads == 0 && status->transfer_to == 0 &&
 	       !qr_configuration_is_joint(&status->configuration) && !group->leader.wants_noop &&
@@ -184,20 +183,21 @@ static bool can_rest(struct dp_core *core, const struct dp_group *group, qr_node
 	       follower.is_replicating && follower.match == group->status->last;
 }
 
-static void begin(struct dp_core *core, struct dp_group *group)
+static void begin_rest(struct dp_core *core, struct dp_group *group)
 {
 	group->rests = true;
 	core->stats.rests++;
-	recount(core, group);
+	update_checksums(core, group);
 	dp_group_touch(group);
 }
 
 qr_ns dp_rest_next_look(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_ns look_ns = LOOK_NS * (1 + core->hosted.count / GROUPS_A_LOOK);
-	qr_ns shift_ns = group->config.group % LOOKS * (look_ns / LOOKS);
+	qr_ns period_ns = HOUSEKEEPING_NS * (1 + core->hosted.count / GROUPS_PER_PERIOD);
+	qr_ns shift_ns =
+		group->config.group % HOUSEKEEPING_PHASES * (period_ns / HOUSEKEEPING_PHASES);
 
-	return (core->now_ns / look_ns + 1) * look_ns + shift_ns;
+	return (core->now_ns / period_ns + 1) * period_ns + shift_ns;
 }
 
 void dp_rest_consider(struct dp_core *core, struct dp_group *group)
@@ -208,7 +208,7 @@ void dp_rest_consider(struct dp_core *core, struct dp_group *group)
 
 	if (!dp_group_is_leader(group) || group->rests)
 		return;
-	may_rest = is_quiet(core, group);
+	may_rest = is_idle(core, group);
 	for (qr_nodes left = followers; left != 0 && may_rest;)
 		may_rest = can_rest(core, group, qr_nodes_take(&left));
 	if (!may_rest) {
@@ -217,11 +217,11 @@ void dp_rest_consider(struct dp_core *core, struct dp_group *group)
 	}
 	group->may_rest = true;
 	if ((followers & ~group->resting) == 0)
-		begin(core, group);
+		begin_rest(core, group);
 }
 
-/** A heartbeat that tells nothing new: the reply to it says whether the group rests now. */
-static bool can_follow(const struct dp_group *group, const struct qr_message *heartbeat)
+/** True if the heartbeat tells this follower nothing new. The reply then reports that it rests. */
+static bool follower_may_rest(const struct dp_group *group, const struct qr_message *heartbeat)
 {
 	return group->status->role == QR_ROLE_FOLLOWER &&
 	       group->status->leader == heartbeat->from && group->status->term == heartbeat->term &&
@@ -236,14 +236,14 @@ void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_
 	qr_nodes resting = group->resting;
 
 	if (message->kind == QR_MESSAGE_HEARTBEAT) {
-		if (message->rests && !group->rests && can_follow(group, message))
-			begin(core, group);
+		if (message->rests && !group->rests && follower_may_rest(group, message))
+			begin_rest(core, group);
 	} else if (message->kind == QR_MESSAGE_HEARTBEAT_REPLY && dp_group_is_leader(group) &&
 		   message->term == group->status->term) {
 		group->resting =
 			message->rests && group->may_rest ? resting | from : resting & ~from;
 		if (group->resting != resting)
-			recount(core, group);
+			update_checksums(core, group);
 	}
 }
 
@@ -264,7 +264,7 @@ void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 	peer->told_ns = core->now_ns;
 }
 
-/** Nearly an election timeout: who wakes then has its timers in front of it. */
+/** The limit is just under an election timeout, so that groups wake before their timers expire. */
 static bool is_silent(const struct dp_core *core, const struct dp_peer *peer)
 {
 	return core->now_ns - peer->heard_ns >=
@@ -311,14 +311,14 @@ bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
 		return true;
 	}
-	/* Nodes fall into step, so that each wakes once for all of them. */
+	/* Align the nodes' WATCH timers, so that an idle node wakes once for all its peers. */
 	if (core->rest_at_ns < core->now_ns + core->config.heartbeat_interval_ns / 2)
 		core->rest_at_ns = core->now_ns;
 	peer->watches = true;
 	if (watch.led == own->followed && watch.followed == own->led) {
 		peer->differences = 0;
 	} else if (core->now_ns - peer->differed_ns >= core->config.heartbeat_interval_ns / 2) {
-		peer->differences++; /* not for each of a row of probes (gone.c) */
+		peer->differences++; /* a burst of probes (gone.c) counts once */
 		peer->differed_ns = core->now_ns;
 	}
 	if (peer->differences > DIFFERENCES_MAX) {

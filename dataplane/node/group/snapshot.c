@@ -1,14 +1,13 @@
 /*
- * What a group is after a prefix of its log, on its way to the disk and back: the terms of its
- * entries, its producer table, and who belongs to it. With it a start reads the log from there on.
- * The byte table is docs/formats/snapshot.md.
+ * Saves and restores a partition's state (dataplane/partition) after a prefix of its log, so that
+ * recovery reads only the entries that follow. The format is in docs/formats/snapshot.md.
  *
- * The state is copied in one turn, so that it is that of one index; the store then writes it at its
- * leisure. It takes about a millisecond for 4,096 sessions that are all in use, microseconds for
- * tens. All groups of a core share the buffer.
+ * The state is copied within one turn, so it belongs to one index; the store writes the copy in the
+ * background. Copying takes about a millisecond for 4,096 active sessions, and microseconds for
+ * tens. All groups of a core share one buffer.
  *
- * Invariant: what is saved is committed, and the state after the last entry in front of a segment:
- * it is taken between two entries, before the one that begins the segment is applied.
+ * Invariant: a snapshot holds the committed state after the last entry before a segment. It is
+ * taken just before the segment's first entry is applied.
  *
  * A crash loses the snapshot that was being written, never the one before.
  */
@@ -25,7 +24,7 @@ void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,
 		core->snapshot_buffer = (struct store_snapshot_buffer){data, size_bytes};
 }
 
-/* ---- who has the buffer ---- */
+/* ---- the shared buffer ---- */
 
 bool dp_snapshot_claim(struct dp_core *core, struct dp_group *group)
 {
@@ -33,8 +32,8 @@ bool dp_snapshot_claim(struct dp_core *core, struct dp_group *group)
 
 	if (core->install.group != NULL)
 		return false;
-	/* One that recovers gives it back itself; one that runs, when the store has written it; one
-	 * that closes, when nothing is in flight. */
+	/* A recovering group releases the buffer itself. A running group holds it until the store
+	 * has written the snapshot, and a closing group until nothing is in flight. */
 	if (user != NULL && (user->phase == DP_PHASE_RECOVERING ||
 			     user->phase == DP_PHASE_CLOSING || store_snapshot_is_busy(user->log)))
 		return false;
@@ -74,7 +73,7 @@ enum qr_error dp_snapshot_restore(struct dp_core *core, struct dp_group *group)
 	enum qr_error error;
 
 	if (core->snapshot_user != group || core->install.group == group)
-		return QR_OK; /* done before */
+		return QR_OK; /* an earlier call restored the snapshot */
 	error = store_recover_state(group->log, &found);
 	if (error == QR_AGAIN)
 		return QR_AGAIN;

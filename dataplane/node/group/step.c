@@ -28,17 +28,15 @@ static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to
 
 static void role_changed(struct dp_core *core, struct dp_group *group)
 {
-	bool laying_out = store_entry_is_open(group->log);
-
 	if (group->status->role == QR_ROLE_LEADER) {
 		group->elections++;
 		group->leader.tenure_ns = core->now_ns;
 		for (uint32_t p = 0; p < core->peer_count; p++)
-			group->links[p].moved_ns = 0; /* it is looked at anew */
+			group->links[p].moved_ns = 0; /* see dp_replicate_advances */
 		return;
 	}
-	if (laying_out) {
-		/* Its chunks entered the appended view when they came; nobody was told. */
+	if (store_entry_is_open(group->log)) {
+		/* The open entry's chunks are in the appended view, but none was acknowledged. */
 		store_entry_drop(group->log);
 		dp_partition_truncate(group->partition, store_log_last(group->log));
 	}
@@ -49,12 +47,12 @@ static void role_changed(struct dp_core *core, struct dp_group *group)
 	dp_rest_end(core, group);
 	dp_replicate_stop(core, group);
 	dp_append_lost(core, group);
-	/* A process that ends is silent for a while, and clients would wait for their timers. */
+	/* Stay to redirect clients, which would otherwise wait for their timeouts. */
 	if (group->leader.resigns)
 		core->linger_until_ns = core->now_ns + DP_LINGER_NS;
 }
 
-static void carry_out(struct dp_core *core, struct dp_group *group)
+static void apply_effects(struct dp_core *core, struct dp_group *group)
 {
 	struct qr_effects *effects = &core->effects;
 
@@ -101,7 +99,7 @@ void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct qr_ev
 {
 	event->now_ns = now_ns;
 	qr_replica_step(group->replica, event, &core->effects);
-	carry_out(core, group);
+	apply_effects(core, group);
 	QR_ASSERT(group->status->last == store_log_last(group->log));
 	QR_ASSERT(group->partition->last == group->status->last);
 	QR_ASSERT(group->partition->applied <= group->status->commit);

@@ -1,11 +1,11 @@
-/* A group's timer: consensus ticks, and about once a second the group looks after its log. */
+/* A group's timer: the ticks of consensus, and the log's housekeeping about once a second. */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
 #define STUCK_RETRIES 10 /* of DP_RETRY_NS each */
 
-/** What the group waits for: writes, and reads for followers that lag behind the window. */
-static uint64_t count_owed(const struct dp_core *core, const struct dp_group *group)
+/** A number that changes whenever a pending write or catch-up read progresses; 0 if idle. */
+static uint64_t disk_progress(const struct dp_core *core, const struct dp_group *group)
 {
 	uint64_t owed = store_log_owed(group->log);
 
@@ -17,12 +17,12 @@ static uint64_t count_owed(const struct dp_core *core, const struct dp_group *gr
 }
 
 /**
- * The disk owes the same as it did an election timeout ago; or it has answered nobody for so long,
- * and others have what the group needs until it does.
+ * True if the group's disk operations made no progress for an election timeout. Also true if the
+ * group waits for a window or a reader, and the disk has completed nothing at all for that long.
  */
 static bool store_hangs(const struct dp_core *core, struct dp_group *group)
 {
-	uint64_t owed = count_owed(core, group);
+	uint64_t owed = disk_progress(core, group);
 	bool starved = group->starved;
 
 	group->starved = false;
@@ -36,8 +36,8 @@ static bool store_hangs(const struct dp_core *core, struct dp_group *group)
 	return owed != 0 && core->now_ns - group->owed_since_ns >= core->config.election_timeout_ns;
 }
 
-/** A group that commits nothing for long may need a follower that waits for a sound snapshot. */
-static void unblock(struct dp_group *group)
+/** Count stalled commits. A long stall may mean that a follower needs an undamaged snapshot. */
+static void check_stalled_commit(struct dp_group *group)
 {
 	qr_index awaited = dp_group_is_leader(group) && group->status->commit < group->status->last
 				   ? group->status->commit + 1
@@ -59,14 +59,14 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 		group->retry_ns =
 			group->rests ? dp_rest_next_look(core, group) : core->now_ns + DP_RETRY_NS;
 		store_log_retry(group->log);
-		unblock(group);
+		check_stalled_commit(group);
 		dp_group_set_floor(group);
 		dp_retain_tick(core, group);
 	}
 	dp_rest_consider(core, group);
 	if (group->rests)
 		return;
-	/* The groups of a core share the turn's random bits; their numbers keep them apart. */
+	/* All groups share the turn's random bits, so mix in the group's number. */
 	event.random ^= group->config.group * 2654435761u;
 	event.store_hangs = store_hangs(core, group);
 	if (qr_replica_next_deadline(group->replica) <= core->now_ns)

@@ -1,10 +1,9 @@
 /*
- * The log windows of a core, and which groups have them.
+ * The log windows of a core: large ring buffers that its groups borrow.
  *
- * A group takes one when it has something to write or to recover, and keeps it until another one
- * needs it: then the one goes that was used longest ago, of those that are idle. A follower's
- * window becomes idle by its own disk. What a leader has sent half of an entry of is given up after
- * a while, and comes again.
+ * A group takes a window to write or to recover, and keeps it until another group needs one. Then
+ * the least recently used idle window changes hands. A follower's window becomes idle through its
+ * own disk alone. A partly received entry is discarded after a while, and the leader resends it.
  *
  * A leader keeps its window until its last entry is committed, or is PATIENCE_NS old. Otherwise the
  * commit would wait for a cold reader and a busy disk, and lose against the other groups each time.
@@ -14,25 +13,25 @@
  * A group whose entries fit into its own small window takes only a window that has long been
  * unused. So many groups with little load neither wait for windows nor take them from each other.
  *
- * Groups that find none wait in a queue. Meanwhile, whoever has had one for the longest time gives
- * it up: after its first write, its next entries wait until the window can go. A follower that gets
- * one asks for what it had to refuse, because its leader's patience grows each time.
+ * Groups that find no window wait in a queue. Meanwhile the oldest loan is drained: after the
+ * holder's first write, its next entries wait until the window is released. A follower that gets a
+ * window asks for the entries that it had to drop, because its leader's retransmissions back off.
  *
- * As long as there are as many as groups that write, nobody ever loses one. Whoever lost it gets
- * what it still needs from the disk.
+ * With as many windows as writing groups, no such group loses its window. A group that has lost its
+ * window reads what it still needs from the disk.
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/replication/replication.h"
 
 #define WINDOW_ALIGN_BYTES ((size_t)2 << 20)
-#define PATIENCE_NS ((qr_ns)1000000000)	 /* with a quorum, and with a waiter that asks no more */
-#define IDLE_NS ((qr_ns)60 * 1000000000) /* nobody wrote or read there for so long */
+#define PATIENCE_NS ((qr_ns)1000000000)	 /* the wait for a quorum, or for a waiter to ask again */
+#define IDLE_NS ((qr_ns)60 * 1000000000) /* an unused window's memory is then freed */
 
 void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
 		       const struct dp_core_config *config)
 {
-	bool is_short = config->windows != 0 && config->windows < config->places;
-	uint32_t count = is_short ? config->windows : config->places;
+	bool is_limited = config->windows != 0 && config->windows < config->places;
+	uint32_t count = is_limited ? config->windows : config->places;
 	size_t size_bytes = (size_t)config->window_blocks * QR_BLOCK_BYTES;
 	struct dp_window *windows =
 		qr_arena_take(arena, count * sizeof(*windows), _Alignof(struct dp_window));
@@ -51,21 +50,25 @@ void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
 	}
 }
 
-/* ---- who loses one ---- */
+/* ---- choosing a window to take ---- */
 
 static bool is_receiving(const struct dp_group *group)
 {
 	return !dp_assembly_is_empty(group->assembly) && !dp_group_is_leader(group);
 }
 
-/** The group got it, and has not got any further since: it would never, if it lost it now. */
-static bool is_kept(const struct dp_core *core, const struct dp_window *window)
+static bool is_recently_used(const struct dp_core *core, const struct dp_window *window)
+{
+	return core->now_ns - window->used_ns < core->config.election_timeout_ns;
+}
+
+/** True if the holder has appended nothing since the loan began: eviction now would starve it. */
+static bool is_protected(const struct dp_core *core, const struct dp_window *window)
 {
 	const struct dp_group *group = window->group;
 
 	return group != NULL && group->phase == DP_PHASE_RUNNING &&
-	       core->now_ns - window->used_ns < core->config.election_timeout_ns &&
-	       store_log_last(group->log) == window->last &&
+	       is_recently_used(core, window) && store_log_last(group->log) == window->last &&
 	       (window->is_new || is_receiving(group));
 }
 
@@ -75,7 +78,7 @@ static bool awaits_quorum(const struct dp_core *core, const struct dp_window *wi
 
 	if (group == NULL || !dp_group_is_leader(group))
 		return false;
-	if (window->is_new && is_kept(core, window))
+	if (window->is_new && is_protected(core, window))
 		return true;
 	return !group->leader.wants_noop && group->status->commit < group->status->last &&
 	       core->now_ns - group->times[group->status->last % DP_TIMES].closed_ns < PATIENCE_NS;
@@ -83,8 +86,7 @@ static bool awaits_quorum(const struct dp_core *core, const struct dp_window *wi
 
 static bool is_long_unused(const struct dp_core *core, const struct dp_window *window)
 {
-	return window->used_ns == 0 ||
-	       core->now_ns - window->used_ns >= core->config.election_timeout_ns;
+	return window->used_ns == 0 || !is_recently_used(core, window);
 }
 
 static uint32_t count_awaiting_quorum(const struct dp_core *core)
@@ -96,44 +98,47 @@ static uint32_t count_awaiting_quorum(const struct dp_core *core)
 	return count;
 }
 
-/** How much is lost with it: the less the better. UINT32_MAX: it cannot be taken. */
-static uint32_t worth(const struct dp_core *core, const struct dp_window *window)
+/** True if `awaiting` windows that await a quorum are so many that leaders get no more. */
+static bool reaches_leader_cap(const struct dp_core *core, uint32_t awaiting)
+{
+	return 2 * awaiting >= core->window_count;
+}
+
+/** What the holder loses with this window; lower is better. UINT32_MAX: it cannot be taken. */
+static uint32_t eviction_cost(const struct dp_core *core, const struct dp_window *window)
 {
 	const struct dp_group *group = window->group;
 
 	if (group == NULL)
 		return 0;
-	if (!store_window_is_idle(group->log) || is_kept(core, window))
+	if (!store_window_is_idle(group->log) || is_protected(core, window))
 		return UINT32_MAX;
 	if (group->phase != DP_PHASE_RUNNING)
 		return 1;
-	if (is_receiving(group)) {
-		return core->now_ns - window->used_ns < core->config.election_timeout_ns
-			       ? UINT32_MAX
-			       : 3;
-	}
+	if (is_receiving(group))
+		return is_recently_used(core, window) ? UINT32_MAX : 3;
 	return group->partition->applied == group->status->last ? 1 : 2;
 }
 
 static struct dp_window *find_window(const struct dp_core *core, const struct dp_group *group)
 {
 	uint32_t leaders = count_awaiting_quorum(core);
-	bool is_capped = dp_group_is_leader(group) && 2 * leaders >= core->window_count;
+	bool is_capped = dp_group_is_leader(group) && reaches_leader_cap(core, leaders);
 	bool spares_leaders = is_capped || leaders < core->window_count;
 	struct dp_window *found = NULL;
 	uint32_t least = UINT32_MAX;
 
 	for (uint32_t w = 0; w < core->window_count; w++) {
 		struct dp_window *window = &core->windows[w];
-		uint32_t its;
+		uint32_t cost;
 
 		if ((spares_leaders && awaits_quorum(core, window)) ||
 		    (is_capped && !is_long_unused(core, window)))
 			continue;
-		its = worth(core, window);
-		if (its < least ||
-		    (its == least && found != NULL && window->used_ns < found->used_ns)) {
-			least = its;
+		cost = eviction_cost(core, window);
+		if (cost < least ||
+		    (cost == least && found != NULL && window->used_ns < found->used_ns)) {
+			least = cost;
 			found = window;
 		}
 	}
@@ -141,7 +146,7 @@ static struct dp_window *find_window(const struct dp_core *core, const struct dp
 }
 
 /** The window with the oldest loan. With `of_leaders`, only windows that await a quorum count. */
-static struct dp_window *oldest(const struct dp_core *core, bool of_leaders)
+static struct dp_window *oldest_loan(const struct dp_core *core, bool of_leaders)
 {
 	struct dp_window *found = NULL;
 
@@ -200,8 +205,8 @@ static struct dp_group *first_waiter(struct dp_core *core, struct dp_window_wait
 
 /* ---- taking and giving ---- */
 
-/** The parts of entries that a follower has placed do not move to another window. */
-static void forget_placed(struct dp_group *group)
+/** Discard a follower's partly received entries, which cannot move to another window. */
+static void drop_partial_entries(struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_RUNNING && !dp_assembly_is_empty(group->assembly))
 		dp_follow_reset(group);
@@ -212,7 +217,7 @@ static void lend(struct dp_core *core, struct dp_window *window, struct dp_group
 	leave_queue(core, group);
 	if (window->group != NULL)
 		dp_window_release(core, window->group);
-	forget_placed(group);
+	drop_partial_entries(group);
 	window->group = group;
 	window->is_filled = true;
 	window->lent_ns = window->used_ns = core->now_ns;
@@ -231,15 +236,15 @@ void dp_window_release(struct dp_core *core, struct dp_group *group)
 	if (core->window_queue.draining == window)
 		core->window_queue.draining = NULL;
 	(void)store_window_take(group->log);
-	forget_placed(group);
+	drop_partial_entries(group);
 	window->group = NULL;
 	group->window = NULL;
 }
 
-/** A turn lasts until the holder's first write is durable, so that it takes a batch of entries. */
-static bool has_had_its_turn(const struct dp_core *core, const struct dp_window *window)
+/** A loan lasts until the holder's first write is durable, so that it serves a batch of entries. */
+static bool loan_may_end(const struct dp_core *core, const struct dp_window *window)
 {
-	return !is_kept(core, window) &&
+	return !is_protected(core, window) &&
 	       (window->group->phase != DP_PHASE_RUNNING ||
 		store_log_durable(window->group->log).index > window->last);
 }
@@ -280,7 +285,7 @@ bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end)
 			join_queue(core, group);
 		}
 	}
-	if (window == NULL || (window == queue->draining && has_had_its_turn(core, window))) {
+	if (window == NULL || (window == queue->draining && loan_may_end(core, window))) {
 		group->starved = true;
 		return false;
 	}
@@ -295,7 +300,7 @@ struct qr_span dp_core_take_idle(struct dp_core *core)
 		struct dp_window *window = &core->windows[w];
 
 		if (!window->is_filled || core->now_ns - window->used_ns < IDLE_NS ||
-		    worth(core, window) == UINT32_MAX)
+		    eviction_cost(core, window) == UINT32_MAX)
 			continue;
 		if (window->group != NULL)
 			dp_window_release(core, window->group);
@@ -306,8 +311,8 @@ struct qr_span dp_core_take_idle(struct dp_core *core)
 	return (struct qr_span){0};
 }
 
-/** Lend a window to a group of the queue, if there is one for it. */
-static bool serve(struct dp_core *core, struct dp_group *group)
+/** Lend a window to a waiting group. Returns false if `group` is NULL or no window is available. */
+static bool lend_to_waiter(struct dp_core *core, struct dp_group *group)
 {
 	struct dp_window *window = group != NULL ? find_window(core, group) : NULL;
 
@@ -329,12 +334,12 @@ void dp_windows_turn(struct dp_core *core)
 
 	if (is_queue_empty(queue))
 		return;
-	if (draining != NULL && !is_kept(core, draining) && !awaits_quorum(core, draining) &&
+	if (draining != NULL && !is_protected(core, draining) && !awaits_quorum(core, draining) &&
 	    store_window_is_idle(draining->group->log))
 		dp_window_release(core, draining->group);
-	if (serve(core, is_odd ? leader : other) || serve(core, is_odd ? other : leader) ||
-	    queue->draining != NULL)
+	if (lend_to_waiter(core, is_odd ? leader : other) ||
+	    lend_to_waiter(core, is_odd ? other : leader) || queue->draining != NULL)
 		return;
-	queue->draining = oldest(core, 2 * count_awaiting_quorum(core) >= core->window_count &&
-					       other == NULL);
+	queue->draining = oldest_loan(core, reaches_leader_cap(core, count_awaiting_quorum(core)) &&
+						    other == NULL);
 }
