@@ -32,34 +32,34 @@ static void stop_reading_time(struct dp_group *group)
 	group->leader.time_reader = NULL;
 }
 
-/** Of the last entry, from the disk. @return false: it has not come yet. */
+/** Read the last entry's append time from the disk. Returns false while the read is pending. */
 static bool read_last_time(struct dp_core *core, struct dp_group *group)
 {
-	bool waits = core->now_ns - group->leader.tenure_ns < core->config.election_timeout_ns;
+	struct dp_leader *leader = &group->leader;
+	bool may_wait = core->now_ns - leader->tenure_ns < core->config.election_timeout_ns;
 	enum qr_error error = QR_AGAIN;
 
-	if (group->leader.time_reader == NULL) {
-		group->leader.time_reader = dp_reader_acquire(core, group);
-		if (group->leader.time_reader != NULL) {
-			store_reader_start_index(group->leader.time_reader->reader, group->log,
+	if (leader->time_reader == NULL) {
+		leader->time_reader = dp_reader_acquire(core, group);
+		if (leader->time_reader != NULL) {
+			store_reader_start_index(leader->time_reader->reader, group->log,
 						 store_log_last(group->log),
-						 dp_reader_tag(core, group->leader.time_reader));
+						 dp_reader_tag(core, leader->time_reader));
 		}
 	}
-	if (group->leader.time_reader != NULL)
-		error = dp_reader_peek(group->leader.time_reader);
-	if (error == QR_AGAIN && waits)
+	if (leader->time_reader != NULL)
+		error = dp_reader_peek(leader->time_reader);
+	if (error == QR_AGAIN && may_wait)
 		return false;
 	if (error == QR_OK)
-		group->leader.last_time_ns =
-			store_entry_time(group->leader.time_reader->bytes.data);
+		leader->last_time_ns = store_entry_time(leader->time_reader->bytes.data);
 	stop_reading_time(group);
-	return error == QR_OK || !waits; /* a device that fails once may answer the next time */
+	return error == QR_OK || !may_wait; /* a device that fails once may answer the next time */
 }
 
 /**
- * A new leader learns when the last entry was closed, as its own must not be older. After a start
- * only the disk may know. @return false: later.
+ * A new leader learns the last entry's append time, because its own entries must not be older.
+ * After a restart, only the disk may have that time. Returns false if the caller must try again.
  */
 static bool learn_last_time(struct dp_core *core, struct dp_group *group)
 {
@@ -71,8 +71,8 @@ static bool learn_last_time(struct dp_core *core, struct dp_group *group)
 	return last == 0 || group->leader.last_time_ns != 0 || read_last_time(core, group);
 }
 
-/** The agreed time, and never before that of the entry in front: also of another leader's. */
-static uint64_t stamp(const struct dp_core *core, struct dp_group *group)
+/** The next entry's append time: the agreed time, but never before that of the previous entry. */
+static uint64_t next_append_time(const struct dp_core *core, struct dp_group *group)
 {
 	uint64_t time_ns = dp_clock_stamp(core);
 
@@ -84,8 +84,8 @@ static uint64_t stamp(const struct dp_core *core, struct dp_group *group)
 void dp_append_propose(struct dp_core *core, struct dp_group *group)
 {
 	uint32_t records = group->leader.open_records;
-	struct store_entry entry =
-		store_entry_close(group->log, records, group->status->commit, stamp(core, group));
+	struct store_entry entry = store_entry_close(group->log, records, group->status->commit,
+						     next_append_time(core, group));
 	struct dp_times *times = &group->times[entry.index % DP_TIMES];
 	struct qr_event event = {.kind = QR_EVENT_PROPOSE, .propose.kind = entry.kind};
 
@@ -152,7 +152,7 @@ void dp_append_noop(struct dp_core *core, struct dp_group *group)
 	if (!learn_last_time(core, group))
 		return;
 	if (open_entry(core, group, QR_ENTRY_NOOP, 0) != QR_OK)
-		return; /* the window is full of what the last leader left: next turn */
+		return; /* the last leader's entries fill the window: try again next turn */
 	group->leader.wants_noop = false;
 	dp_append_propose(core, group);
 }
@@ -206,12 +206,12 @@ void dp_append_leave(struct dp_core *core, struct dp_group *group)
 	struct qr_configuration left;
 
 	if (!qr_replica_can_change(group->replica) || !qr_configuration_is_joint(joint)) {
-		group->leader.wants_leave = false; /* consensus says so again */
+		group->leader.wants_leave = false; /* consensus will ask again */
 		return;
 	}
 	left = qr_configuration_left(joint);
 	if (dp_append_configuration(core, group, &left) == QR_OK)
-		group->leader.wants_leave = false; /* else the window is full: next turn */
+		group->leader.wants_leave = false; /* otherwise try again next turn */
 }
 
 void dp_append_lost(struct dp_core *core, struct dp_group *group)

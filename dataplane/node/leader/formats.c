@@ -6,11 +6,10 @@
  * when it knows that all members support it. That entry is the switch: from then on an unreachable
  * member delays nothing. A cut suffix takes its switch back, and snapshots keep it.
  */
-#include "consensus/wire/control.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-static qr_nodes running(const struct dp_core *core)
+static qr_nodes live_peers(const struct dp_core *core)
 {
 	qr_nodes nodes = 0;
 
@@ -50,17 +49,17 @@ enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 	enum qr_error error = QR_OK;
 	qr_nodes awaited;
 	qr_nodes missing;
-	qr_nodes old;
+	qr_nodes outdated;
 
 	if (format == STORE_FORMAT_FIRST || has_switched(group, format))
 		return QR_OK;
 	missing = members & ~dp_formats_supporting(core, format);
-	old = missing & core->formats.heard;
-	if (old != 0) {
-		gate->obstacle = (struct wire_obstacle){.node = qr_nodes_take(&old)};
+	outdated = missing & core->formats.heard;
+	if (outdated != 0) {
+		gate->obstacle = (struct wire_obstacle){.node = qr_nodes_take(&outdated)};
 		return QR_UNSUPPORTED;
 	}
-	awaited = missing | (members & running(core) & ~core->formats.heard);
+	awaited = missing | (members & live_peers(core) & ~core->formats.heard);
 	if ((awaited & ~gate->awaited) != 0)
 		gate->awaited_ns = core->now_ns;
 	gate->awaited = awaited;
@@ -89,7 +88,7 @@ enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group
 {
 	qr_nodes members = qr_configuration_members(&group->status->configuration);
 
-	if (core->config.erase_expired || group->config.group == WIRE_CONTROL_GROUP ||
+	if (core->config.erase_expired || dp_group_is_control(group) ||
 	    group->config.name[0] == '_')
 		return STORE_FORMAT_FIRST;
 	/* Asking the gate about an unknown member would restart the wait of a client's append. */

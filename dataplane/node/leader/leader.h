@@ -7,8 +7,8 @@
 /* ---- append.c ---- */
 
 /**
- * Why the group takes no entry now; QR_OK if it does.
- * @param is_urgent  the entry may use the reserve, which full followers have too.
+ * Why the group accepts no entry now; QR_OK if it does.
+ * @param is_urgent  the entry may use the disk's reserve, which full followers have too.
  */
 enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_group *group,
 				bool is_urgent);
@@ -16,7 +16,7 @@ enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_grou
 QR_MUST_USE enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group,
 					 enum qr_entry_kind kind, uint32_t room_bytes,
 					 bool is_urgent);
-/** The open entry, as it would be if it were closed now. */
+/** The index and the commit index that the open entry would carry if it were closed now. */
 static inline struct dp_session_entry dp_append_place(const struct dp_group *group)
 {
 	return (struct dp_session_entry){store_entry_index(group->log), group->status->commit};
@@ -35,18 +35,18 @@ QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct d
 QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 					 const struct store_start *start);
 QR_MUST_USE enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group);
-/** Leadership is lost: the clients that wait are told to look elsewhere. */
+/** Leadership is lost: drop the pending requests, and send waiting clients to the next leader. */
 void dp_append_lost(struct dp_core *core, struct dp_group *group);
 
 /* ---- membership.c ---- */
 
-/** A client's question or request; answered at once. */
+/** Handle a MEMBERS request, and answer it at once. */
 void dp_membership_request(struct dp_core *core, struct dp_group *group,
 			   const struct wire_members *request, struct dp_address from);
 
 /* ---- retain.c ---- */
 
-/** A leader, now and then: should the log begin later? */
+/** Append a trim entry if this replica leads and retention asks for one. Part of housekeeping. */
 void dp_retain_tick(struct dp_core *core, struct dp_group *group);
 
 /* ---- close.c ---- */
@@ -78,14 +78,14 @@ bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group
 
 /* ---- room.c ---- */
 
-/** A consensus message of `peer`: it says whether its disk has room. */
+/** Note whether the peer's disk is full, which every consensus message reports. */
 void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 		   const struct qr_message *message);
-/** Not so many members have said that they are full that nothing more can be committed. */
+/** True if the members that have not recently reported a full disk form a quorum. */
 bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group);
 /** True if the leader's entry `index` has long been uncommitted because a quorum is full. */
 bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index);
-/** Hand leadership over if another node can do what this one cannot. Called at every tick. */
+/** Transfer leadership, or step down, if full disks block this leader. Called at every tick. */
 void dp_room_seek(struct dp_core *core, struct dp_group *group);
 
 #endif

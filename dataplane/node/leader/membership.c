@@ -3,19 +3,19 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-static bool is_reached(const struct dp_group *group, const struct dp_change *change)
+static bool is_current(const struct dp_group *group, const struct dp_change *change)
 {
-	const struct qr_configuration *now = &group->status->configuration;
+	const struct qr_configuration *current = &group->status->configuration;
 
-	return now->voters == change->voters && now->learners == change->learners;
+	return current->voters == change->voters && current->learners == change->learners;
 }
 
 /** The new voters and the new learners. */
 static qr_nodes added_by(const struct dp_group *group, const struct dp_change *change)
 {
-	const struct qr_configuration *now = &group->status->configuration;
+	const struct qr_configuration *current = &group->status->configuration;
 
-	return (change->voters & ~now->voters) | (change->learners & ~now->learners);
+	return (change->voters & ~current->voters) | (change->learners & ~current->learners);
 }
 
 enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
@@ -30,8 +30,8 @@ enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
 	error = dp_group_leader_refusal(group);
 	if (error != QR_OK)
 		return error;
-	/* It was asked again, or is on its way. A learner may have turned out to be too old. */
-	if (is_reached(group, change))
+	/* The change was requested before. A learner may have turned out to be too old. */
+	if (is_current(group, change))
 		return dp_format_excludes(core, group, change->learners) ? QR_UNSUPPORTED : QR_OK;
 	if (change->known != group->status->configuration_index)
 		return QR_STALE;
@@ -49,7 +49,7 @@ enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
 	return dp_append_configuration(core, group, &next);
 }
 
-/** @param to  0: the voter that has most. */
+/** Transfer leadership. If `to` is 0, consensus picks the voter with the longest log. */
 static enum qr_error transfer(struct dp_core *core, struct dp_group *group, qr_node to)
 {
 	struct qr_event event = {.kind = QR_EVENT_TRANSFER, .peer = to};
@@ -77,8 +77,8 @@ static enum qr_error check_format(struct dp_core *core, struct dp_group *group, 
 		       : dp_format_refusal(core, group, (enum store_format)format);
 }
 
-static enum qr_error carry_out(struct dp_core *core, struct dp_group *group,
-			       const struct wire_members *request)
+static enum qr_error execute_request(struct dp_core *core, struct dp_group *group,
+				     const struct wire_members *request)
 {
 	const struct dp_change change = {request->known, request->voters, request->learners};
 
@@ -100,13 +100,13 @@ static enum qr_error carry_out(struct dp_core *core, struct dp_group *group,
 void dp_membership_request(struct dp_core *core, struct dp_group *group,
 			   const struct wire_members *request, struct dp_address from)
 {
-	enum qr_error status = carry_out(core, group, request);
+	enum qr_error status = execute_request(core, group, request);
 	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_MEMBERS, group->config.group, from);
 
 	if (reply == NULL)
 		return;
 	reply->members = (struct wire_members_reply){.request = request->request, .status = status};
-	/* Released clients refuse a reply with these fields, and never ask in this way. */
+	/* Clients of older releases reject these fields, but never send these two requests. */
 	if (request->op == WIRE_MEMBERS_CLOSE ||
 	    (request->op == WIRE_MEMBERS_TELL && request->known != 0)) {
 		reply->members.format = STORE_FORMAT_NEWEST;

@@ -1,10 +1,10 @@
 /*
- * Retention: the leader says where the log shall begin, in an entry like any other, and every
- * replica follows when that is committed. So they all begin at the same record, whoever leads.
+ * Retention: the leader appends a trim entry that names the log's new start, and every replica
+ * applies it once it is committed. So all replicas begin at the same record, whichever one leads.
  *
- * What lies further back than retention_bytes, or is older than the retention age by the time that
- * the nodes agree on (clock.h), may go. A log begins at a segment in front of which there is a
- * snapshot, so a little more is kept than asked.
+ * Records may be deleted if they lie more than retention_bytes back, or are older than the
+ * retention age by the nodes' agreed time (cluster/clock.h). A log can begin only at a segment that
+ * follows a snapshot, so a little more is kept than was asked for.
  *
  * The control log has no retention. Its records may go once a checkpoint replaces them.
  *
@@ -52,17 +52,17 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
 	return needed && may_hold(core, group, start);
 }
 
-static bool is_wanted(const struct dp_core *core, const struct dp_group *group,
-		      struct store_start *ret_start)
+static bool find_new_start(const struct dp_core *core, const struct dp_group *group,
+			   struct store_start *ret_start)
 {
-	struct store_retention far = {.keep_blocks = group->config.settings.retention_bytes /
-						     QR_BLOCK_BYTES,
-				      .before_offset = group->leader.needed_offset};
-	struct store_retention old = {.before_ns = dp_clock_age_limit(core, group)};
+	struct store_retention by_size = {.keep_blocks = group->config.settings.retention_bytes /
+							 QR_BLOCK_BYTES,
+					  .before_offset = group->leader.needed_offset};
+	struct store_retention by_age = {.before_ns = dp_clock_age_limit(core, group)};
 	struct store_start start;
-	bool wanted = store_trim_wanted(group->log, &far, ret_start);
+	bool wanted = store_trim_wanted(group->log, &by_size, ret_start);
 
-	if (old.before_ns == 0 || !store_trim_wanted(group->log, &old, &start) ||
+	if (by_age.before_ns == 0 || !store_trim_wanted(group->log, &by_age, &start) ||
 	    (wanted && start.segment <= ret_start->segment))
 		return wanted;
 	*ret_start = start;
@@ -73,11 +73,11 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 {
 	struct store_start start;
 
-	/* What earlier leaders said of it is known, and so is what became of the latest of ours. */
+	/* Wait until the trims of earlier leaders, and this leader's latest trim, are applied. */
 	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
 	    group->partition->applied < group->status->term_start ||
 	    group->partition->applied < group->leader.trim_index ||
-	    !is_wanted(core, group, &start) || is_held(core, group, &start))
+	    !find_new_start(core, group, &start) || is_held(core, group, &start))
 		return;
 	if (dp_append_trim(core, group, &start) == QR_OK)
 		group->leader.trim_index = group->status->last;

@@ -1,40 +1,38 @@
 /*
- * Whose disk is full, and what a leader makes of it: it hands over to a node that has room, and
- * takes no records when no quorum has any.
+ * How a leader reacts to full disks: it hands over to a node that has room, and accepts no records
+ * when no quorum has room.
  *
- * Such a leader refuses appends and does everything else, so neither its followers nor consensus
- * find anything wrong with it, and the group would take nothing more while the others could. Every
- * consensus message says whether its sender's disk is full; who lately said that it is not has
- * room. The credit of an ACK does not tell: it is bounded by the window as well, and nothing
- * acknowledges while nothing is appended.
+ * A full leader refuses appends but otherwise works, so neither its followers nor consensus would
+ * replace it, although they could accept records. Every consensus message therefore says whether
+ * its sender's disk is full; a peer has room if it said so recently. An ACK's credit cannot tell:
+ * the window bounds it too, and no ACKs flow while nothing is appended.
  *
  * The rules
- *   - A quorum of the voters must have room, not just the target. A full follower takes only what
- *     its ready segments hold: a leader that needs it commits nothing soon, keeps the clients
- *     waiting that this one tells "no space", and leaves no room for the next leader's no-op.
- *   - When it is the followers that are full, "no space" is the truth as well: what they have no
- *     room for is never committed, and behind it neither is the entry that would make room
- *     (retain.c).
- *   - The target has our whole log on stable media, so it can be told at once.
- *   - A leadership lasts a while, and as long again after each attempt. So nodes whose disks fill
- *     and empty in turns do not pass it around, and what does not work is not tried without end.
+ *   - A quorum of the voters must have room, not just the target. A full follower accepts only what
+ *     its preallocated segments hold. A leader that depends on it soon commits nothing, stalls the
+ *     clients that this leader tells "no space", and leaves no room for the next leader's no-op.
+ *   - If the followers are full, the answer is "no space" too. An entry that they cannot store is
+ *     never committed, and neither is the trim entry behind it that would free space (retain.c).
+ *   - The target has our whole log on stable media, so it can start its election at once.
+ *   - A leader waits a minimum time after its election, and after each attempt. So leadership does
+ *     not bounce between nodes whose disks fill and empty, and failing attempts are spaced out.
  *
  * A leader may have written records before it hears that its followers are full. Those records are
  * stranded: no quorum can store them, so nothing behind them commits. If the leader's no-op, a trim
  * or a close entry lies there, the leader abstains. The followers then elect one of themselves, who
  * cuts the stranded records off. They keep a few blocks free for that leader's entries (place.c).
  *
- * Entries that this leader's disk has lost are no reason. All members were asked for them before
- * they count as lost (repair.c), and a member gives what it is asked for from the very window and
- * segments that it would read as a leader: a target that is heard, as it must be, either has given
- * the entry or lacks it as well. Who could not be asked is asked again a second or so later.
+ * Entries that the leader's disk has lost cause no handover. An entry counts as lost only after all
+ * members were asked for it (repair/repair.c), and a member answers from the same window and
+ * segments that it would read as a leader. So a reachable target has either supplied the entry or
+ * lacks it too. A member that was unreachable is asked again about a second later.
  *
  * A crash at any line loses memory only: the election that follows is an ordinary one.
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define TENURE_TIMES 4	    /* of the election timeout: so long a leadership lasts at least */
+#define TENURE_TIMEOUTS 4   /* the minimum tenure, in election timeouts */
 #define STRANDED_RETRIES 2u /* of DP_RETRY_NS each, without a commit */
 
 void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
@@ -52,7 +50,7 @@ static bool is_recent(const struct dp_core *core, qr_ns at_ns)
 }
 
 /** A follower that has lost its hard state counts in no quorum. */
-static bool counts(const struct dp_group *group, qr_node node)
+static bool counts_in_quorum(const struct dp_group *group, qr_node node)
 {
 	return !qr_replica_follower(group->replica, node).amnesia;
 }
@@ -64,18 +62,18 @@ bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group)
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		qr_node node = core->peers[p].config.node;
 
-		if (is_recent(core, group->links[p].full_ns) || !counts(group, node))
+		if (is_recent(core, group->links[p].full_ns) || !counts_in_quorum(group, node))
 			nodes &= ~qr_nodes_of(node);
 	}
 	return qr_configuration_has_quorum(&group->status->configuration, nodes);
 }
 
-/** This node can do its work, or it is too early to say that it cannot. */
-static bool may_keep(const struct dp_core *core, const struct dp_group *group)
+/** True if this leader has space, or has led too briefly to hand over. */
+static bool may_keep_leading(const struct dp_core *core, const struct dp_group *group)
 {
 	return store_log_condition(group->log) != QR_NO_SPACE || store_entry_is_open(group->log) ||
 	       core->now_ns - group->leader.tenure_ns <
-		       TENURE_TIMES * core->config.election_timeout_ns;
+		       TENURE_TIMEOUTS * core->config.election_timeout_ns;
 }
 
 static qr_nodes nodes_with_room(const struct dp_core *core, const struct dp_group *group)
@@ -84,17 +82,17 @@ static qr_nodes nodes_with_room(const struct dp_core *core, const struct dp_grou
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		if (is_recent(core, group->links[p].room_ns) &&
-		    counts(group, core->peers[p].config.node))
+		    counts_in_quorum(group, core->peers[p].config.node))
 			nodes |= qr_nodes_of(core->peers[p].config.node);
 	}
 	return nodes;
 }
 
-/** A voter of them that has the whole log; 0: none does. */
+/** A voter among `nodes` that has the whole log; 0 if there is none. */
 static qr_node find_target(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes)
 {
 	for (uint32_t n = 0; n < core->peer_count; n++) {
-		/* Another one is first in each turn: not always the one that did not make it. */
+		/* Rotate the first candidate, so that a failed target is not always chosen. */
 		qr_node node = core->peers[(core->turn + n) % core->peer_count].config.node;
 		struct qr_follower follower = qr_replica_follower(group->replica, node);
 
@@ -140,7 +138,7 @@ static void abstain(struct dp_core *core, struct dp_group *group)
 		bool is_heard = is_recent(core, link->room_ns) || is_recent(core, link->full_ns);
 		qr_node node = core->peers[p].config.node;
 
-		if (!is_heard || !counts(group, node))
+		if (!is_heard || !counts_in_quorum(group, node))
 			continue;
 		others |= qr_nodes_of(node);
 		event.until_ns += attempt_ns; /* each of them may hold stranded records too */
@@ -157,7 +155,7 @@ void dp_room_seek(struct dp_core *core, struct dp_group *group)
 	    dp_room_is_stranded(core, group, group->leader.trim_index) ||
 	    dp_room_is_stranded(core, group, group->partition->close_index)) {
 		abstain(core, group);
-	} else if (!may_keep(core, group)) {
+	} else if (!may_keep_leading(core, group)) {
 		hand_over(core, group);
 	}
 }
