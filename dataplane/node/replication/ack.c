@@ -33,7 +33,7 @@ static qr_block credit_of(const struct dp_core *core, const struct dp_group *gro
 	return credit < limit ? credit : limit;
 }
 
-/** Of what the leader may send by now it knows less than half: it may wait for that. */
+/** True if the leader knows less than half of the current credit, and so may be stalled. */
 static bool credit_grew(const struct dp_core *core, const struct dp_group *group)
 {
 	qr_block tail = store_log_tail(group->log);
@@ -46,7 +46,7 @@ void dp_ack_ask(struct dp_group *group)
 {
 	if (group->phase != DP_PHASE_RUNNING || group->status->role == QR_ROLE_LEADER ||
 	    group->follower.stream_from == 0)
-		return; /* no ACK would leave, and it would be due for ever */
+		return; /* no ACK could leave, so it would stay due for ever */
 	dp_group_touch(group);
 	group->follower.ack_due = true;
 	group->follower.ack_now = true;
@@ -72,7 +72,7 @@ void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *
 		.echo_ns = group->follower.echo_ns,
 	};
 
-	/* What the log holds beyond the match may yet turn out to be another leader's. */
+	/* Entries beyond the match index may be another leader's, so report nothing past them. */
 	if (group->follower.stream_term == group->status->term &&
 	    group->status->matched == group->status->last)
 		dp_assembly_report(group->assembly, &ack);

@@ -1,25 +1,25 @@
 /*
  * A follower's side of replication: fragments become entries.
  *
- * A fragment is self-contained, so each is judged alone:
- *   1. its term against ours: an older leader is told, a newer one is followed (by stepping
- *      consensus with an empty APPEND made of the fragment's own header);
- *   2. an entry that we have: consensus learns that it matches; one that conflicts: consensus cuts
- *      the suffix, before any byte of the replacement is placed;
- *   3. else its bytes go to their final position in the log window, if that is within the limit.
- * When the next entry is whole and validates, it is accepted and given to consensus.
+ * A fragment is self-contained, so each is checked alone:
+ *   1. If its term or leader differs from ours, consensus gets an empty APPEND built from the
+ *      fragment's header. Consensus then rejects an older leader, or follows a newer one.
+ *   2. If we have its entry, consensus learns of the match. If the entry conflicts, consensus
+ *      truncates the suffix before any byte of the replacement is placed.
+ *   3. Otherwise its bytes go to their final position in the log window, if there is room.
+ * When the next entry is complete and valid, the log accepts it and consensus gets it.
  *
- * Invariant: the assembly's next entry is the log's last + 1, in the term of consensus. So what is
- * placed never touches an accepted entry, and what an older leader sent is forgotten with its term.
+ * Invariant: the assembly expects the entry after the log's last, in the current term. So placed
+ * bytes never overwrite an accepted entry, and a new term discards an older leader's fragments.
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/replication/replication.h"
 
-#define ACK_DELAY_DIVISOR 4 /* of the retransmission floor: an ACK alone may wait that long */
+#define ACK_DELAY_DIVISOR 4 /* an ACK may be delayed by retransmit_min_ns / this */
 
 /* ---- stepping consensus ---- */
 
-/** What the fragment's header says of the log before its entry, without the entry. */
+/** Step consensus with an empty APPEND: the fragment's previous index and term, and no entry. */
 static void step_header(struct dp_core *core, struct dp_group *group, qr_node from,
 			const struct wire_fragment *fragment)
 {
@@ -60,17 +60,17 @@ static void step_entry(struct dp_core *core, struct dp_group *group,
 	dp_group_step(core, group, &event);
 }
 
-/* ---- entries that are whole ---- */
+/* ---- complete entries ---- */
 
-/** What a peer sent contradicts itself: forget it. */
+/** The leader's data contradicts itself: count a drop, and discard the partly received entries. */
 static void refuse_entry(struct dp_core *core, struct dp_group *group)
 {
 	dp_core_drop(core, WIRE_DROP_MALFORMED);
 	dp_follow_reset(group);
 }
 
-/** The same of an entry that is in the log's index already, and in the sessions in part. */
-static void take_back_entry(struct dp_core *core, struct dp_group *group)
+/** Refuse an entry that is already in the log's index, and perhaps partly in the partition. */
+static void undo_entry(struct dp_core *core, struct dp_group *group)
 {
 	store_truncate(group->log, group->status->last, group->status->generation);
 	dp_partition_truncate(group->partition, group->status->last);
@@ -78,36 +78,36 @@ static void take_back_entry(struct dp_core *core, struct dp_group *group)
 }
 
 /**
- * The entry is in the log's index: consensus takes it, or it goes again. Its checksums and its
- * place hold, and that is all they say: what it does to the sessions is judged here.
+ * Pass an entry in the log's index to the partition's state and to consensus. The store checked
+ * only its checksums and position. Returns false if its content is invalid: the caller removes it.
  */
 static bool take_entry(struct dp_core *core, struct dp_group *group,
 		       const struct wire_fragment *fragment, qr_term prev_term,
 		       const struct store_entry *entry)
 {
-	struct qr_entry light = {.index = entry->index, .term = entry->term, .kind = entry->kind};
+	struct qr_entry summary = {.index = entry->index, .term = entry->term, .kind = entry->kind};
 	struct dp_times *times = &group->times[entry->index % DP_TIMES];
-	struct wire_fragment heard = *fragment;
+	struct wire_fragment header = *fragment;
 
 	if (dp_partition_append(group->partition, entry, dp_group_payload(group, entry->index)) !=
 	    QR_OK)
 		return false;
 	if (entry->kind == QR_ENTRY_CONFIGURATION)
-		light.configuration = &group->partition->membership.configuration;
+		summary.configuration = &group->partition->membership.configuration;
 	times->opened_ns = times->closed_ns = core->now_ns;
 	dp_assembly_pop(group->assembly);
-	/* What the entry's own leader knew is true for ever, and the sessions rely on it. */
-	if (heard.commit < entry->commit)
-		heard.commit = entry->commit;
-	step_entry(core, group, &heard, prev_term, &light);
+	/* The commit index in the entry stays true for ever, and the sessions rely on it. */
+	if (header.commit < entry->commit)
+		header.commit = entry->commit;
+	step_entry(core, group, &header, prev_term, &summary);
 	QR_ASSERT(group->status->last >= entry->index);
 	return true;
 }
 
 /**
- * Whether the next entry is a successor of what we have, whose last entry has this term. A leader
- * says 0 when it has forgotten that of the entry before (QR_TERM_RUNS_MAX): then only what is
- * known to be the leader's log is continued.
+ * True if the assembled entry follows our last entry, whose term is `prev_term`. A leader sends 0
+ * when it has forgotten the previous entry's term (QR_TERM_RUNS_MAX). Such an entry is accepted
+ * only if our whole log is known to match the leader's.
  */
 static bool is_successor(const struct dp_group *group, const struct dp_assembled *head,
 			 qr_term prev_term)
@@ -116,8 +116,8 @@ static bool is_successor(const struct dp_group *group, const struct dp_assembled
 	       (head->prev_term == 0 && group->status->matched == group->status->last);
 }
 
-static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
-				 const struct wire_fragment *fragment)
+static void accept_complete_entries(struct dp_core *core, struct dp_group *group,
+				    const struct wire_fragment *fragment)
 {
 	struct dp_assembled head;
 
@@ -128,13 +128,13 @@ static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
 
 		QR_ASSERT(head.index == group->status->last + 1);
 		if (!is_successor(group, &head, prev_term)) {
-			/* Not a successor of what we have: the leader looks for the match again. */
+			/* The logs diverge: make the leader search for the match again. */
 			step_header(core, group, group->follower.stream_from, fragment);
 			dp_follow_reset(group);
 			return;
 		}
 		if (head.entry_term < prev_term || head.entry_term > group->status->term) {
-			refuse_entry(core, group); /* no log has that */
+			refuse_entry(core, group); /* no valid log has such a term here */
 			return;
 		}
 		error = store_accept(group->log, head.block, head.entry_bytes, &entry);
@@ -147,10 +147,10 @@ static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
 			return;
 		}
 		QR_ASSERT(entry.index == head.index);
-		/* Else the fragments spoke of another entry, or no leader writes such a one. */
+		/* Undo an entry that differs from its fragments' headers, or that is invalid. */
 		if (entry.term != head.entry_term ||
 		    !take_entry(core, group, fragment, prev_term, &entry)) {
-			take_back_entry(core, group);
+			undo_entry(core, group);
 			return;
 		}
 	}
@@ -158,7 +158,7 @@ static void accept_whole_entries(struct dp_core *core, struct dp_group *group,
 
 /* ---- a fragment ---- */
 
-/** Whether the fragment is of the leader that we follow, after consensus has heard of it. */
+/** Let consensus see a new term or leader. Returns true if the sender is then our leader. */
 static bool follow_sender(struct dp_core *core, struct dp_group *group, qr_node from,
 			  const struct wire_fragment *fragment)
 {
@@ -189,8 +189,8 @@ static bool has_entry(struct dp_core *core, struct dp_group *group,
 	return true;
 }
 
-static void place(struct dp_core *core, struct dp_group *group,
-		  const struct wire_fragment *fragment)
+static void place_fragment(struct dp_core *core, struct dp_group *group,
+			   const struct wire_fragment *fragment)
 {
 	uint32_t blocks = qr_blocks_for(fragment->entry_bytes);
 	qr_block end = fragment->block + blocks;
@@ -200,18 +200,14 @@ static void place(struct dp_core *core, struct dp_group *group,
 	    blocks <= core->config.geometry.stride_blocks)
 		group->follower.largest_entry_blocks = blocks;
 	store_place_ask(group->log, end);
-	if (end > store_log_limit_overdrawn(group->log)) {
-		dp_core_drop(core, WIRE_DROP_NO_ROOM);
-		return;
-	}
-	if (!dp_window_claim(core, group, end)) {
+	if (end > store_log_limit_overdrawn(group->log) || !dp_window_claim(core, group, end)) {
 		dp_core_drop(core, WIRE_DROP_NO_ROOM);
 		return;
 	}
 	error = dp_assembly_add(group->assembly, fragment);
 	if (error == QR_OK) {
 		error = store_place(group->log, fragment->block, fragment->offset, fragment->bulk);
-		if (error != QR_OK) /* contradicts the layout: forget it all, it comes again */
+		if (error != QR_OK) /* the position is impossible; the leader will resend */
 			dp_follow_reset(group);
 	}
 	if (error == QR_BUSY) {
@@ -244,8 +240,8 @@ void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_
 	group->follower.ack_due = true;
 	group->follower.echo_ns = fragment->sent_ns;
 	if (!has_entry(core, group, fragment)) {
-		place(core, group, fragment);
-		accept_whole_entries(core, group, fragment);
+		place_fragment(core, group, fragment);
+		accept_complete_entries(core, group, fragment);
 	}
 	group->follower.ack_now = group->follower.ack_now || dp_assembly_has_hole(group->assembly);
 	dp_group_touch(group);

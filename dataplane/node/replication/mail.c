@@ -1,13 +1,13 @@
 /*
- * Consensus messages on their way out.
+ * Outgoing consensus messages.
  *
- * The one rule: a message leaves only when what it names (hard state generation, log position) is
- * on stable media here. What must wait is held in the group, and looked at again whenever the store
- * has made something durable. Everything ready for one peer, of all groups, is packed into as few
- * datagrams as a turn allows: so heartbeats of many groups coalesce.
+ * A message leaves only when the hard state generation and the log position that it requires are on
+ * stable media here. Until then its group holds it, and checks again whenever the store has made
+ * something durable. The ready messages of all groups for one peer are packed into as few datagrams
+ * as a turn allows, so the heartbeats of many groups coalesce.
  *
- * All queues are bounded; a full one drops. Consensus lives with lost messages, but not with losing
- * the same groups' each time: when all timers are due in one turn, there is room for all.
+ * All queues are bounded, and a full queue drops. Consensus tolerates loss, but not if the same
+ * groups lose every time. So an outbox has room for all groups, even if all timers fire together.
  */
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/replication/replication.h"
@@ -45,15 +45,15 @@ static bool may_leave(const struct dp_group *group, const struct qr_message *mes
 	       message->requires.position.index <= durable.index;
 }
 
-/** A position of a generation that was cut off can never become durable. */
-static bool is_void(const struct dp_group *group, const struct qr_message *message)
+/** True if the message requires a position from before a truncation: it can never leave. */
+static bool is_obsolete(const struct dp_group *group, const struct qr_message *message)
 {
 	return message->requires.position.index != 0 &&
 	       message->requires.position.generation < store_log_durable(group->log).generation;
 }
 
-static void put_in_box(struct dp_core *core, const struct dp_group *group,
-		       const struct qr_message *message)
+static void enqueue(struct dp_core *core, const struct dp_group *group,
+		    const struct qr_message *message)
 {
 	struct dp_peer *peer = dp_core_find_peer(core, message->to);
 	struct dp_mail *mail;
@@ -72,7 +72,7 @@ void dp_mail_post(struct dp_core *core, struct dp_group *group, const struct qr_
 {
 	QR_ASSERT(message->kind != QR_MESSAGE_APPEND || message->last == message->index);
 	if (may_leave(group, message)) {
-		put_in_box(core, group, message);
+		enqueue(core, group, message);
 	} else if (group->held_count < DP_HELD_MAX) {
 		group->held[group->held_count++] = *message;
 	}
@@ -86,8 +86,8 @@ void dp_mail_release(struct dp_core *core, struct dp_group *group)
 		const struct qr_message *message = &group->held[h];
 
 		if (may_leave(group, message)) {
-			put_in_box(core, group, message);
-		} else if (!is_void(group, message)) {
+			enqueue(core, group, message);
+		} else if (!is_obsolete(group, message)) {
 			group->held[kept++] = group->held[h];
 		}
 	}
@@ -109,7 +109,7 @@ void dp_mail_forget(struct dp_core *core, struct dp_group *group)
 	}
 }
 
-/** Fill one datagram with what fits of a peer's mail from `*next` on, and ACKs of groups. */
+/** Fill one datagram with the peer's messages from `*next` on, then ACKs from `*next_group` on. */
 static void pack(struct dp_core *core, struct dp_peer *peer, uint32_t *next, uint32_t *next_group,
 		 struct qr_writer *writer)
 {
@@ -144,13 +144,12 @@ static void flush_peer(struct dp_core *core, struct dp_peer *peer)
 {
 	uint32_t next = 0;
 	uint32_t next_group = dp_next_marked(core, 0, DP_MARK_TOUCHED);
-	bool acks = has_ack_due(core, peer);
 
 	if (dp_core_link_is_down(core, peer->config.node)) {
 		peer->mail_count = 0;
 		return;
 	}
-	if (!acks)
+	if (!has_ack_due(core, peer))
 		next_group = core->group_count;
 	while (next < peer->mail_count || next_group < core->group_count) {
 		struct qr_writer writer;

@@ -1,23 +1,22 @@
 /*
- * The leader's streams become fragments.
+ * The leader's side of replication: entries become fragments.
  *
- * Consensus says which entries a follower shall get; the stream says which bytes go next; here they
- * are found, in the log window or, for a follower that lags behind it, by a cold reader, and copied
- * once into the datagram. Nothing is queued: what has no buffer or no credit stays in the stream.
+ * Consensus decides which entries a follower gets, and the stream decides which bytes go next. This
+ * file finds those bytes in the log window, or through a cold reader for a lagging follower, and
+ * copies them once into the datagram. Bytes without a buffer or credit stay pending in the stream.
  *
- * What comes from the segments has a pace, so that a replica that is being filled does not take the
- * disk, the links and the cores from the appends. It is on top of what the log grows by meanwhile:
- * however slow the pace, and however many appends there are, the follower gets nearer. Bytes that
- * are sent again bring it no nearer, so they use up neither. When the group waits for it, there is
- * nothing to spare, and no pace. Uncommitted entries have none either: they come from the segments
- * when the group has given its window to another one.
+ * Catch-up from the segments ("filling") is rate-limited ("paced"), so that it does not take the
+ * disk, the links and the cores from the appends. The log's growth meanwhile is allowed on top of
+ * the limit, so the follower gains ground at any append rate. Retransmissions gain none, so they
+ * count against neither allowance. The limit does not apply while commits may be waiting for the
+ * follower, nor to uncommitted entries, which come from the segments if the group lost its window.
  */
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
-#define FILL_BURST_NS 2000000 /* what was not used of the pace for so long may be caught up */
+#define FILL_BURST_NS 2000000 /* unused allowance accumulates for at most this long */
 
 static void release_reader(struct dp_link *link)
 {
@@ -34,6 +33,13 @@ static void end_filling(struct dp_link *link)
 	link->grown_bytes = 0;
 }
 
+static void stop_stream(struct dp_link *link)
+{
+	if (link->stream.active)
+		dp_stream_stop(&link->stream);
+	end_filling(link);
+}
+
 void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 			  const struct qr_message *message)
 {
@@ -44,10 +50,8 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 		return;
 	link = &group->links[dp_core_peer_position(core, peer)];
 	if (message->kind == QR_MESSAGE_SNAPSHOT || message->last == message->index) {
-		/* A probe: until it is answered, nobody knows where the stream should start. */
-		if (link->stream.active)
-			dp_stream_stop(&link->stream);
-		end_filling(link);
+		/* This is a probe. The stream's start is unknown until the follower answers. */
+		stop_stream(link);
 		dp_mail_post(core, group, message);
 		return;
 	}
@@ -74,10 +78,8 @@ void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_pe
 
 static void stop_link(struct dp_link *link)
 {
-	if (link->stream.active)
-		dp_stream_stop(&link->stream);
+	stop_stream(link);
 	link->credit = 0;
-	end_filling(link);
 }
 
 void dp_replicate_stop(struct dp_core *core, struct dp_group *group)
@@ -117,8 +119,8 @@ bool dp_replicate_advances(const struct dp_core *core, struct dp_link *link,
 
 /* ---- the pace of filling ---- */
 
-/** Nothing is being committed that should be: it may be the follower that is missing for it. */
-static bool is_needed(const struct dp_core *core, const struct dp_group *group)
+/** True if commits have stalled, perhaps because a lagging follower is needed for the quorum. */
+static bool is_commit_stalled(const struct dp_core *core, const struct dp_group *group)
 {
 	return group->status->commit < group->status->last &&
 	       core->now_ns - group->committed_ns > core->config.heartbeat_interval_ns;
@@ -128,10 +130,10 @@ static bool is_paced(const struct dp_core *core, const struct dp_group *group,
 		     const struct dp_link *link)
 {
 	return link->reader != NULL && link->grown_bytes == 0 && core->now_ns < core->fill_at_ns &&
-	       link->stream.received < group->status->commit && !is_needed(core, group);
+	       link->stream.received < group->status->commit && !is_commit_stalled(core, group);
 }
 
-static void fill_sent(struct dp_core *core, struct dp_link *link, uint64_t bytes)
+static void charge_fill(struct dp_core *core, struct dp_link *link, uint64_t bytes)
 {
 	uint64_t grown_bytes = bytes < link->grown_bytes ? bytes : link->grown_bytes;
 
@@ -140,7 +142,7 @@ static void fill_sent(struct dp_core *core, struct dp_link *link, uint64_t bytes
 		return;
 	link->grown_bytes -= grown_bytes;
 	if (core->now_ns < core->fill_at_ns)
-		return; /* it goes without a pace, and is no debt of those that have one */
+		return; /* these bytes were exempt, and must not delay the paced followers */
 	if (core->fill_at_ns + FILL_BURST_NS < core->now_ns)
 		core->fill_at_ns = core->now_ns - FILL_BURST_NS;
 	core->fill_at_ns +=
@@ -149,7 +151,7 @@ static void fill_sent(struct dp_core *core, struct dp_link *link, uint64_t bytes
 
 void dp_replicate_grew(const struct dp_core *core, struct dp_group *group, uint64_t bytes)
 {
-	/* The stream to a follower that does not answer ends, so it saves up little. */
+	/* A silent follower's stream ends, so it cannot save up a large allowance. */
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		if (group->links[p].is_filling)
 			group->links[p].grown_bytes += bytes;
@@ -164,7 +166,7 @@ struct found {
 	struct qr_span bytes;
 };
 
-/** A follower that is filled at a pace keeps its reader long: no commit may wait for that. */
+/** Take a reader from a paced follower, which holds it for long. No commit may wait for that. */
 static bool free_a_paced_reader(struct dp_core *core)
 {
 	for (uint32_t r = 0; r < core->reader_count; r++) {
@@ -173,7 +175,7 @@ static bool free_a_paced_reader(struct dp_core *core)
 		for (uint32_t p = 0; holder != NULL && p < core->peer_count; p++) {
 			struct dp_link *link = &holder->links[p];
 
-			if (link->reader == &core->readers[r] && !is_needed(core, holder)) {
+			if (link->reader == &core->readers[r] && !is_commit_stalled(core, holder)) {
 				release_reader(link);
 				return true;
 			}
@@ -182,7 +184,7 @@ static bool free_a_paced_reader(struct dp_core *core)
 	return false;
 }
 
-/** One that stands there already, as it does for several followers, or a fresh start; or NULL. */
+/** A reader at `index`, perhaps left by another follower, or a restarted one; NULL if none. */
 static struct dp_reader *take_reader(struct dp_core *core, struct dp_group *group, qr_index index)
 {
 	struct dp_reader *reader = dp_reader_acquire_at(core, group, index);
@@ -190,7 +192,7 @@ static struct dp_reader *take_reader(struct dp_core *core, struct dp_group *grou
 	if (reader != NULL)
 		return reader;
 	reader = dp_reader_acquire(core, group);
-	if (reader == NULL && dp_reader_count_free(core) == 0 && is_needed(core, group) &&
+	if (reader == NULL && dp_reader_count_free(core) == 0 && is_commit_stalled(core, group) &&
 	    free_a_paced_reader(core))
 		reader = dp_reader_acquire(core, group);
 	if (reader != NULL) {
@@ -200,7 +202,7 @@ static struct dp_reader *take_reader(struct dp_core *core, struct dp_group *grou
 	return reader;
 }
 
-/** The entry from the segments. Errors: QR_AGAIN (the disk, or no reader is free). */
+/** Read the entry from the segments. Errors: QR_AGAIN  waiting for the disk, a reader or repair. */
 static enum qr_error find_cold(struct dp_core *core, struct dp_group *group, struct dp_link *link,
 			       qr_index index, struct found *ret_found)
 {
@@ -223,7 +225,7 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_group *group, str
 		*ret_found = (struct found){.at = reader->location, .bytes = reader->bytes};
 		return QR_OK;
 	}
-	/* Waiting for the disk; or behind what is wanted again: start over next turn. */
+	/* Keep the reader only while it waits for the disk. Otherwise start over next turn. */
 	if (error != QR_AGAIN)
 		release_reader(link);
 	return QR_AGAIN;
@@ -240,9 +242,10 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_group *group, st
 	return find_cold(core, group, link, index, ret_found);
 }
 
-/** What a fragment of this entry says, bytes apart. */
-static struct wire_fragment describe(const struct dp_core *core, const struct dp_group *group,
-				     const struct store_location *at)
+/** The header fields of this entry's fragments. */
+static struct wire_fragment fragment_header(const struct dp_core *core,
+					    const struct dp_group *group,
+					    const struct store_location *at)
 {
 	return (struct wire_fragment){
 		.term = group->status->term,
@@ -256,7 +259,7 @@ static struct wire_fragment describe(const struct dp_core *core, const struct dp
 	};
 }
 
-/** One fragment into one buffer. Errors: QR_BUSY  no buffer is left. */
+/** Send one fragment, shortened to fit a datagram. Errors: QR_BUSY  no buffer is left. */
 static enum qr_error put_fragment(struct dp_core *core, const struct dp_group *group,
 				  const struct dp_peer *peer, struct wire_fragment *fragment)
 {
@@ -275,7 +278,7 @@ static enum qr_error put_fragment(struct dp_core *core, const struct dp_group *g
 	return QR_OK;
 }
 
-/** Send one piece. Errors: QR_AGAIN  nothing to send now; QR_BUSY  no buffer is left. */
+/** Send the next fragment. Errors: QR_AGAIN  nothing to send now; QR_BUSY  no buffer is left. */
 static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 			       const struct dp_peer *peer, struct dp_link *link)
 {
@@ -287,7 +290,7 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 	if (is_paced(core, group, link))
 		return QR_AGAIN;
 	if (dp_stream_next(&link->stream, core->now_ns, &want) != QR_OK) {
-		/* There are fewer readers than groups with followers. */
+		/* Release an idle reader: there are fewer readers than followers. */
 		if (dp_stream_is_quiet(&link->stream))
 			release_reader(link);
 		return QR_AGAIN;
@@ -297,14 +300,14 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 	if (!want.probe && found.at.block + found.at.blocks > link->stream.credit)
 		return QR_AGAIN; /* the next ACK brings credit */
 	until = want.until == 0 || want.until > found.at.bytes ? found.at.bytes : want.until;
-	fragment = describe(core, group, &found.at);
+	fragment = fragment_header(core, group, &found.at);
 	if (want.from < until) {
 		fragment.offset = want.from;
 		fragment.bulk = (struct qr_span){found.bytes.data + want.from, until - want.from};
 		if (put_fragment(core, group, peer, &fragment) != QR_OK)
 			return QR_BUSY;
 		if (link->reader != NULL && !want.again)
-			fill_sent(core, link, fragment.bulk.size_bytes);
+			charge_fill(core, link, fragment.bulk.size_bytes);
 	} /* else the ACK claimed more bytes than the entry has */
 	dp_stream_sent(&link->stream, &want, (uint32_t)fragment.bulk.size_bytes, found.at.bytes,
 		       core->now_ns);
@@ -319,7 +322,7 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 	if (!dp_group_is_leader(group))
 		return false;
 	for (uint32_t n = 0; n < core->peer_count; n++) {
-		/* Another peer is first in each turn: buffers are few, and they share them. */
+		/* Rotate the first peer, so that the peers share the few buffers fairly. */
 		uint32_t p = (uint32_t)((core->turn + n) % core->peer_count);
 		struct dp_peer *peer = &core->peers[p];
 		struct dp_link *link = &group->links[p];
@@ -348,8 +351,7 @@ qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *g
 
 		if (is_paced(core, group, link))
 			deadline = core->fill_at_ns;
-		if (deadline < earliest)
-			earliest = deadline;
+		earliest = dp_earlier(earliest, deadline);
 	}
 	return earliest;
 }

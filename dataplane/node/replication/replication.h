@@ -10,13 +10,12 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 			  const struct qr_message *message);
 void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_peer *peer,
 		      const struct wire_ack *ack);
-/** Send what the streams of this group have, while there are buffers. @return whether more is left.
- */
+/** Send the group's pending fragments while buffers last. Returns true if more remain. */
 bool dp_replicate_pump(struct dp_core *core, struct dp_group *group);
-/** The leader's log is longer by so much: so much more may go to those that lag. */
+/** The leader's log grew by `bytes`: lagging followers may get that much beyond the rate limit. */
 void dp_replicate_grew(const struct dp_core *core, struct dp_group *group, uint64_t bytes);
 void dp_replicate_stop(struct dp_core *core, struct dp_group *group);
-/** The leader's configuration is another one: nothing more goes to who is no member any more. */
+/** The configuration has changed: stop the streams to nodes that are no longer members. */
 void dp_replicate_members(struct dp_core *core, struct dp_group *group);
 /** The peer at this position has left. */
 void dp_replicate_forget(struct dp_core *core, struct dp_group *group, uint32_t peer);
@@ -32,26 +31,26 @@ void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_
 
 /* ---- ack.c ---- */
 
-/** Consensus has taken a probe of `from`: if that leads, the answer tells it our credit. */
+/** Consensus has handled a probe. If `from` is the leader, send it our credit in an ACK. */
 void dp_ack_probed(struct dp_group *group, qr_node from);
-/** There was no room for the next entry, and now there is: its leader is told so. */
+/** The follower had no room for the next entry and now has: ask the leader to resend it. */
 void dp_ack_ask(struct dp_group *group);
-/** The ACK that is due, if it is due now. */
+/** True if an ACK should leave in this turn. */
 bool dp_ack_is_due(const struct dp_core *core, const struct dp_group *group);
 void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *writer);
+/** Discard partly received entries, and expect the entry after the log's last. */
 void dp_follow_reset(struct dp_group *group);
 
 /* ---- mail.c ---- */
 
-/** @param places  how many groups there can be at a time. */
 void dp_mail_create(struct dp_core *core, struct qr_arena *arena,
 		    const struct dp_core_config *config);
 void dp_mail_post(struct dp_core *core, struct dp_group *group, const struct qr_message *message);
-/** Messages that waited for the disk may leave now. */
+/** Queue the held messages whose prerequisites have become durable. */
 void dp_mail_release(struct dp_core *core, struct dp_group *group);
-/** Pack what is ready, and ACKs, into datagrams. */
+/** Pack the queued messages and the due ACKs into datagrams. */
 void dp_mail_flush(struct dp_core *core);
-/** What has not left yet does not leave any more. */
+/** Drop the group's held and queued messages. */
 void dp_mail_forget(struct dp_core *core, struct dp_group *group);
 
 #endif
