@@ -1,6 +1,6 @@
 /*
- * A core and its groups, in the memory of an arena: all that it will ever have, measured by the
- * same steps that take it.
+ * Builds a core and its groups in an arena, with all the memory that they will ever have. The same
+ * code first runs on an empty arena to measure that memory.
  */
 #include "consensus/wire/control.h"
 #include "dataplane/node/clients/clients.h"
@@ -9,55 +9,55 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
-struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *own,
+struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *core_config,
 						   const struct dp_group_config *config)
 {
 	struct store_log_parameters parameters = {
-		.cluster = own->cluster,
-		.node = own->node,
+		.cluster = core_config->cluster,
+		.node = core_config->node,
 		.group = config->group,
-		.geometry = own->geometry,
+		.geometry = core_config->geometry,
 		.configuration = config->configuration,
-		.window_blocks = own->window_blocks,
-		.small_blocks = own->small_blocks,
-		.write_depth = own->write_depth,
-		.write_max_blocks = own->write_max_blocks,
-		.segments_ahead = own->segments_ahead,
-		.ready_blocks = own->ready_blocks,
-		.urgent_blocks = config->group == WIRE_CONTROL_GROUP ? own->urgent_blocks : 0,
-		.checkpoints_max = own->checkpoints_max,
-		.snapshot_blocks = own->snapshot_blocks,
+		.window_blocks = core_config->window_blocks,
+		.small_blocks = core_config->small_blocks,
+		.write_depth = core_config->write_depth,
+		.write_max_blocks = core_config->write_max_blocks,
+		.segments_ahead = core_config->segments_ahead,
+		.ready_blocks = core_config->ready_blocks,
+		.urgent_blocks =
+			config->group == WIRE_CONTROL_GROUP ? core_config->urgent_blocks : 0,
+		.checkpoints_max = core_config->checkpoints_max,
+		.snapshot_blocks = core_config->snapshot_blocks,
 		.lazy = config->settings.durability == WIRE_DURABLE_MEMORY,
-		.mends = own->nodes.peer_count != 0,
+		.mends = core_config->nodes.peer_count != 0,
 		.borrows = true,
-		.erases = own->erase_expired,
+		.erases = core_config->erase_expired,
 	};
-	qr_nodes others = ~qr_nodes_of(own->node);
+	qr_nodes others = ~qr_nodes_of(core_config->node);
 
 	if (qr_configuration_members(&config->configuration) == 0)
 		parameters.configuration.voters = config->replicas;
 	if ((config->replicas & others) == 0)
 		return parameters;
-	/*
-	 * Who has lost its hard state begins anew as one of the founders. One without whom they had
-	 * no quorum waits to be told who belongs to the group now: by the founders alone it would
-	 * lead, with nothing.
-	 */
+	/* A replica that lost its hard state restarts with the founders' configuration. But if the
+	 * other founders have no quorum without it, it waits to be told the current members.
+	 * Otherwise it could lead under the founders' configuration with an empty log. */
 	parameters.anew = qr_configuration_has_quorum(&parameters.configuration, others)
 				  ? parameters.configuration
 				  : (struct qr_configuration){.learners = ~others};
 	return parameters;
 }
 
-/** All the memory that a group needs; `group` is NULL while the arena measures. */
+/** Allocate all the memory that a group needs. `group` is NULL while the arena only measures. */
 static void create_place(struct dp_group *group, struct qr_arena *arena,
-			 const struct dp_core_config *own)
+			 const struct dp_core_config *core_config)
 {
-	static const struct dp_group_config nobody;
-	struct store_log_parameters parameters = dp_core_log_parameters(own, &nobody);
+	static const struct dp_group_config no_group;
+	struct store_log_parameters parameters = dp_core_log_parameters(core_config, &no_group);
 	struct store_log *log = store_log_create(arena, &parameters);
 	struct qr_replica *replica = qr_replica_create(arena);
-	struct dp_partition_state *partition = dp_partition_create(arena, own->sessions_max);
+	struct dp_partition_state *partition =
+		dp_partition_create(arena, core_config->sessions_max);
 	struct dp_assembly *assembly = dp_assembly_create(arena);
 
 	if (group == NULL)

@@ -1,17 +1,17 @@
 /*
- * Which groups are here. They come and go while the core runs. A place is address space for all
- * that a group may need, and memory only as far as one has used it. The roster says which groups
- * are to be here; the core follows it, once a version, at the beginning of a turn.
+ * The groups that a core hosts, which come and go while it runs. Each occupies a place: address
+ * space for all that a group may need, backed by memory only where used. The roster lists the
+ * groups to host; the core applies each new version at the beginning of a turn.
  *
  *   vacant -> new -> recovering -> running -> closing -> vacant
  *
- * A group that is not here any more stops at once: it answers nobody, and nothing more of it leaves
- * or goes to the disk. Its place is free when the disk has given back everything that was in
- * flight, since that memory is the next group's. A number comes once: whoever publishes rosters
- * sees to that, and to it that there is a place (dataplane/lcore/roster.c).
+ * A group that leaves the roster stops at once: it answers nobody, sends nothing and starts no disk
+ * operation. Its place is free once the operations in flight have completed, because the next group
+ * reuses their memory. The roster's publisher (dataplane/lcore/roster.c) ensures that no group
+ * number is reused, and that a place is free.
  *
- * Owns no file: the folder of a group is made before the roster names it, and goes after the core
- * has settled. A crash forgets all this; the next start is handed the roster again.
+ * This file owns no files: a group's folder is created before the roster names it, and removed
+ * after the core has settled. A crash loses this state; the next start gets the roster again.
  */
 #include "dataplane/node/hosted.h"
 
@@ -21,7 +21,6 @@
 #include "dataplane/node/leader/leader.h"
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
-#include "storage/engine/snapshot.h"
 
 void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config)
@@ -33,9 +32,9 @@ void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
 		core->hosted.places = places;
 }
 
-/* ---- where they are ---- */
+/* ---- the sorted index of groups ---- */
 
-static void remember(struct dp_core *core, qr_group group, uint32_t position)
+static void index_insert(struct dp_core *core, qr_group group, uint32_t position)
 {
 	struct dp_hosted *hosted = &core->hosted;
 	uint32_t at = QR_SEARCH(hosted->places, hosted->count, group, group);
@@ -47,7 +46,7 @@ static void remember(struct dp_core *core, qr_group group, uint32_t position)
 	hosted->count++;
 }
 
-static void forget(struct dp_core *core, qr_group group)
+static void index_remove(struct dp_core *core, qr_group group)
 {
 	struct dp_hosted *hosted = &core->hosted;
 	uint32_t at = QR_SEARCH(hosted->places, hosted->count, group, group);
@@ -58,13 +57,13 @@ static void forget(struct dp_core *core, qr_group group)
 		(hosted->count - at) * sizeof(hosted->places[0]));
 }
 
-/* ---- coming ---- */
+/* ---- opening ---- */
 
-/** Also for peers that are still to come. */
-static void prepare(const struct dp_core *core, struct dp_group *group)
+/** Initialize a vacant place, including the links of peers that may join later. */
+static void init_place(const struct dp_core *core, struct dp_group *group)
 {
 	group->phase = DP_PHASE_VACANT;
-	group->scrubbed.state = DP_SCRUB_DONE; /* no pass that runs waits for an empty place */
+	group->scrubbed.state = DP_SCRUB_DONE; /* a scrub must not wait for a vacant place */
 	group->marks = &core->marks[group - core->groups];
 	group->deadline_ns = &core->deadlines_ns[group - core->groups];
 	*group->marks = 0;
@@ -73,14 +72,14 @@ static void prepare(const struct dp_core *core, struct dp_group *group)
 		dp_stream_init(&group->links[p].stream, core->config.retransmit_min_ns);
 }
 
-/** Everything but its memory is as in a place that nobody ever had. */
-static void clear(struct dp_core *core, struct dp_group *group)
+/** Reset a place to its initial state, but keep its allocations. */
+static void clear_place(struct dp_core *core, struct dp_group *group)
 {
 	dp_window_release(core, group);
 	qr_replica_clear(group->replica);
 	dp_partition_clear(group->partition);
 	memset(&group->config, 0, sizeof(*group) - offsetof(struct dp_group, config));
-	prepare(core, group);
+	init_place(core, group);
 }
 
 static void open_group(struct dp_core *core, const struct dp_partition *partition)
@@ -96,13 +95,13 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 	group = &core->groups[position];
 	if (group->log == NULL)
 		dp_place_build(core, position);
-	prepare(core, group);
+	init_place(core, group);
 	group->config = partition->config;
 	group->segments = partition->segments;
 	group->doubted = partition->doubted;
 	store_log_assign(group->log, &parameters);
 	dp_assembly_reset(group->assembly, 0, 1);
-	/* A pass that runs began before there was anything here. */
+	/* A scrub pass in progress began before this group existed, and skips it. */
 	group->scrubbed = (struct dp_scrub_group){
 		.pass = core->scrub.asked.pass,
 		.state = core->scrub.asked.pass != 0 ? DP_SCRUB_DONE : DP_SCRUB_WAITS,
@@ -111,13 +110,13 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 	core->recovering += group->phase == DP_PHASE_NEW;
 	if (position == core->group_count)
 		core->group_count++;
-	remember(core, partition->config.group, position);
+	index_insert(core, partition->config.group, position);
 	dp_group_touch(group);
 }
 
-/* ---- going ---- */
+/* ---- closing ---- */
 
-/** Of the parts of the core that serve one group at a time. */
+/** Detach the group from the parts of the core that all groups share. */
 static void leave_shared(struct dp_core *core, struct dp_group *group)
 {
 	dp_read_end(core, group);
@@ -125,7 +124,7 @@ static void leave_shared(struct dp_core *core, struct dp_group *group)
 	dp_fetch_forget(core, group);
 	if (core->repair.group == group)
 		core->repair.group = NULL;
-	if (core->install.group == group) /* the buffer stays its own until the disk is done */
+	if (core->install.group == group) /* the group keeps the buffer until the disk is done */
 		core->install = (struct dp_install){0};
 	dp_scrub_forget(core, group);
 	dp_reader_forget(core, group);
@@ -156,12 +155,12 @@ static void vacate(struct dp_core *core, struct dp_group *group)
 			core->readers[r].group = NULL;
 	}
 	dp_snapshot_release(core, group);
-	forget(core, group->config.group);
-	clear(core, group);
+	index_remove(core, group->config.group);
+	clear_place(core, group);
 	core->hosted.closing--;
 }
 
-/* ---- following ---- */
+/* ---- applying the roster ---- */
 
 const struct dp_partition *dp_roster_partition(const struct dp_roster *roster, qr_group group)
 {
@@ -172,7 +171,7 @@ const struct dp_partition *dp_roster_partition(const struct dp_roster *roster, q
 	return &roster->partitions[at];
 }
 
-/** What can change of a group that stays: who may speak for it, and what is kept. */
+/** Update what may change while a group is hosted: its possible replicas, and its settings. */
 static void change_group(struct dp_group *group, const struct dp_partition *partition)
 {
 	QR_ASSERT(group->phase != DP_PHASE_CLOSING);
@@ -180,7 +179,7 @@ static void change_group(struct dp_group *group, const struct dp_partition *part
 	group->config.settings = partition->config.settings;
 }
 
-static void take_roster(struct dp_core *core, const struct dp_roster *roster)
+static void apply_roster(struct dp_core *core, const struct dp_roster *roster)
 {
 	for (uint32_t c = 0; c < core->hosted.count; c++) {
 		const struct dp_hosted_place *place = &core->hosted.places[c];
@@ -222,7 +221,7 @@ void dp_hosted_follow(struct dp_core *core)
 	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
 
 	if (roster != NULL && roster->version != core->hosted.version)
-		take_roster(core, roster);
+		apply_roster(core, roster);
 	if (core->hosted.closing != 0)
 		vacate_idle(core);
 }

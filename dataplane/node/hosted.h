@@ -1,4 +1,4 @@
-/* Groups come to a core and leave it. */
+/* Opening and closing the groups that a core hosts. */
 #ifndef DP_NODE_HOSTED_H
 #define DP_NODE_HOSTED_H
 
@@ -6,10 +6,10 @@
 
 /* ---- create.c ---- */
 
-/** The place at this position gets what a group needs: nobody was there before. */
+/** Allocate a group's structures at a position that has never been used. */
 void dp_place_build(struct dp_core *core, uint32_t position);
-/** What a group's log is, but for its configuration. */
-struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *own,
+/** The store's parameters for a group's log. */
+struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *core_config,
 						   const struct dp_group_config *config);
 
 /* ---- hosted.c ---- */
@@ -17,7 +17,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 void dp_hosted_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config);
 void dp_hosted_follow(struct dp_core *core);
-/** Whether there is something to follow. */
+/** True if dp_hosted_follow has work: a new roster, or groups that are closing. */
 static inline bool dp_hosted_is_due(const struct dp_core *core)
 {
 	return core->hosted.closing != 0 ||

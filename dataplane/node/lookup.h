@@ -5,7 +5,7 @@
 #include "consensus/base/assert.h"
 #include "dataplane/node/marks.h"
 
-/** NULL: it is not here, or closing. */
+/** NULL if the core does not host the group, or is closing it. */
 struct dp_group *dp_core_find_group(struct dp_core *core, qr_group group);
 struct dp_peer *dp_core_find_peer(struct dp_core *core, qr_node node);
 static inline uint32_t dp_core_peer_position(const struct dp_core *core, const struct dp_peer *peer)
@@ -13,18 +13,18 @@ static inline uint32_t dp_core_peer_position(const struct dp_core *core, const s
 	return (uint32_t)(peer - core->peers);
 }
 void dp_core_drop(struct dp_core *core, enum wire_drop drop);
-/** ns since 1970; 0: not known. */
+/** The wall clock in ns since 1970; 0 if it is unknown. */
 uint64_t dp_core_wall_clock(const struct dp_core *core);
 bool dp_core_link_is_down(const struct dp_core *core, qr_node node);
 
-/** It serves, or will, or says why not. */
+/** True if the group is hosted, even if it is recovering or damaged; false once it closes. */
 static inline bool dp_group_is_here(const struct dp_group *group)
 {
 	return group->phase < DP_PHASE_CLOSING;
 }
-/** Also one that is closing; NULL: it is not here. */
+/** Like dp_core_find_group, but also finds a closing group. */
 struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group);
-/** Positions of the groups that are here, ascending by group, from the `first` of them on. */
+/** List the positions of hosted groups by ascending group number, skipping the first `first`. */
 uint32_t dp_hosted_page(const struct dp_core *core, uint32_t first, uint32_t *ret_positions,
 			uint32_t max);
 

@@ -1,18 +1,18 @@
 /*
- * What a turn has to look at. A core may host thousands of groups of which few do something, and
- * each is many cache lines: so what concerns all of them is a byte and a deadline for each, side by
- * side.
+ * Flags that select the groups which a turn visits. A core may host thousands of mostly idle
+ * groups, each of many cache lines, so it scans dense arrays of one flag byte and one deadline
+ * each.
  */
 #ifndef DP_NODE_MARKS_H
 #define DP_NODE_MARKS_H
 
 #include "dataplane/node/state.h"
 
-#define DP_MARK_TOUCHED 1u /* something has happened to it, or is left to do */
-#define DP_MARK_DISK 2u	   /* it may want something of the disk, or has something in flight */
-#define DP_MARK_RESTS 4u   /* rest.c */
-#define DP_MARK_NEWS 8u	   /* its waiters have not all been told of new records: wait.c */
-#define DP_MARKS_LINE 64u  /* their number is a multiple of it */
+#define DP_MARK_TOUCHED 1u /* the group had an event, or has work left */
+#define DP_MARK_DISK 2u	   /* the group may have disk operations to start, or in flight */
+#define DP_MARK_RESTS 4u   /* the group rests: rest.c */
+#define DP_MARK_NEWS 8u	   /* some waiting clients have not heard of new records: wait.c */
+#define DP_MARKS_LINE 64u  /* the array's length is a multiple of this */
 
 static inline void dp_group_touch(struct dp_group *group)
 {
@@ -32,7 +32,7 @@ static inline bool dp_has_mark(const uint8_t *marks, uint32_t count, uint8_t mar
 	return (all & 0x0101010101010101u * mark) != 0;
 }
 
-/** The first position from `from` on whose group has the mark; group_count: none has. */
+/** The first position at or after `from` whose group has the mark; group_count if there is none. */
 static inline uint32_t dp_next_marked(const struct dp_core *core, uint32_t from, uint8_t mark)
 {
 	while (from < core->group_count) {
@@ -50,7 +50,7 @@ static inline uint32_t dp_next_marked(const struct dp_core *core, uint32_t from,
 	return core->group_count;
 }
 
-/** For each position whose group has the mark, in order; it may be taken away meanwhile. */
+/** Visit each position whose group has the mark, in order. The body may clear marks. */
 #define DP_FOR_MARKED(core, position, mark)                                                        \
 	for (uint32_t position = dp_next_marked((core), 0, (mark));                                \
 	     (position) < (core)->group_count;                                                     \

@@ -1,7 +1,6 @@
 /*
- * What arrives: datagrams of peers and clients, and completions of the disk. Each is checked, finds
- * its group, and is taken; decisions wait for dp_core_poll. Whatever is wrong is dropped and
- * counted.
+ * A core's input: datagrams from peers and clients, and disk completions. Each is checked and
+ * passed to its group; decisions wait for dp_core_poll. Invalid input is dropped and counted.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/cluster/peers.h"
@@ -12,10 +11,10 @@
 #include "dataplane/node/replication/replication.h"
 
 /**
- * A group that waits for an entry at its start asks for it, and is asked for others; one without
- * hard state waits for who leads.
+ * A recovering group that lacks an entry still sends and serves fetches. A group without hard state
+ * listens to consensus messages, to find the leader.
  */
-static bool may_hear(const struct dp_group *group, enum wire_type type)
+static bool accepts_message(const struct dp_group *group, enum wire_type type)
 {
 	return group->phase == DP_PHASE_RUNNING ||
 	       (group->phase == DP_PHASE_LOST && type == WIRE_RAFT) ||
@@ -93,11 +92,11 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 	struct dp_group *group = dp_core_find_group(core, message->group);
 	enum qr_error error = QR_MALFORMED;
 
-	if (group == NULL || !may_hear(group, message->type)) {
+	if (group == NULL || !accepts_message(group, message->type)) {
 		dp_core_drop(core, WIRE_DROP_UNKNOWN_GROUP);
 		return;
 	}
-	/* Not only of members: who leads may have made one of this replica, or be none any more. */
+	/* Accept non-members: a leader may have added this replica, or have removed itself. */
 	if (!qr_nodes_has(group->config.replicas, peer->config.node)) {
 		dp_core_drop(core, WIRE_DROP_NOT_PEER);
 		return;
@@ -204,13 +203,13 @@ static enum qr_error decline_absent(struct dp_core *core, const struct dp_group 
 	return error;
 }
 
-/** @param rest  what follows in the datagram. */
+/** `rest` is the part of the datagram after `message`. */
 static void receive_from_client(struct dp_core *core, const struct wire_message *message,
 				struct qr_reader *rest, struct dp_address from)
 {
 	bool is_repeated = message->type == WIRE_READ && wire_next_read_repeated(rest, message);
-	bool of_node = message->type == WIRE_DESCRIBE || message->type == WIRE_STATUS;
-	struct dp_group *group = of_node ? NULL : dp_core_find_group(core, message->group);
+	bool is_for_node = message->type == WIRE_DESCRIBE || message->type == WIRE_STATUS;
+	struct dp_group *group = is_for_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
 
 	if (message->type == WIRE_WAIT) {
@@ -221,7 +220,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 		error = wire_get_ping(message, &serial);
 		if (error == QR_OK)
 			dp_receipts_note(core, serial, true, from);
-	} else if (of_node) {
+	} else if (is_for_node) {
 		if (dp_callers_permit(core, &from, message, NULL))
 			error = receive_node_request(core, message, from);
 	} else if (group == NULL) {
@@ -303,7 +302,7 @@ void dp_core_complete(struct dp_core *core, const struct store_completion *compl
 		return;
 	}
 	if (!dp_group_is_here(group))
-		return; /* nobody asks any more */
+		return; /* the group is closing, and needs no result */
 	store_log_complete(group->log, completion, now_ns);
 	dp_group_touch(group);
 }

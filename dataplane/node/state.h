@@ -1,8 +1,4 @@
-/*
- * What a replication core holds. Each folder has a header with its functions.
- *
- * Every group that has something to do in this turn is `dirty`; a turn visits those only.
- */
+/* The state of a replication core. Each folder has a header with its functions. */
 #ifndef DP_NODE_STATE_H
 #define DP_NODE_STATE_H
 
@@ -24,74 +20,74 @@
 
 #include <sys/queue.h>
 
-#define DP_TIMES 4096		/* entries whose stage times are kept; a power of two */
+#define DP_TIMES 4096		/* entries whose timestamps are kept; a power of two */
 #define DP_HELD_MAX 64		/* messages of a group that wait for the disk */
-#define DP_MAIL_MIN 256u	/* messages to one peer that can wait for a datagram */
-#define DP_RETRY_NS 1000000000u /* how often the store is asked to look after itself */
+#define DP_MAIL_MIN 256u	/* the smallest capacity of a peer's outbox */
+#define DP_RETRY_NS 1000000000u /* the period of a group's housekeeping (tick.c) */
 #define DP_BACKLOG_TURNS 16u
 #define DP_BUSY_RETRY_US 200u
-#define DP_LINGER_NS 10000000u /* a leader that stops answers its clients for so long afterwards */
+#define DP_LINGER_NS 10000000u /* a stopping leader still redirects clients for this long */
 #define DP_READ_TURN_BYTES (128u << 10) /* of records for readers, in one turn */
-#define DP_READER_KEEP_NS 10000000u	/* a stream keeps its reader so long, */
-#define DP_READER_IDLE_NS 2000000u	/* unless it does not come back for so long */
+#define DP_READER_KEEP_NS 10000000u	/* a streaming client keeps its cold reader this long, */
+#define DP_READER_IDLE_NS 2000000u	/* unless the client pauses for this long */
 
 enum dp_phase {
 	DP_PHASE_NEW,
 	DP_PHASE_RECOVERING,
 	DP_PHASE_RUNNING,
-	DP_PHASE_SILENT,  /* a snapshot takes the place of its log */
-	DP_PHASE_DOUBTED, /* there is nothing, here or elsewhere: was there? (founding.c) */
-	DP_PHASE_LOST,	  /* so is its hard state: it waits for who leads (forget.c) */
-	DP_PHASE_DAMAGED, /* recovery refused: serves nothing, says why */
-	DP_PHASE_CLOSING, /* not here any more: waits for what the disk still has of it */
-	DP_PHASE_VACANT,  /* a place without a group */
+	DP_PHASE_SILENT,  /* a snapshot is replacing the group's log */
+	DP_PHASE_DOUBTED, /* the log is empty, and may have been lost (founding.c) */
+	DP_PHASE_LOST,	  /* the hard state is lost; waits for a leader (forget.c) */
+	DP_PHASE_DAMAGED, /* recovery failed; requests receive the error */
+	DP_PHASE_CLOSING, /* no longer hosted; waits for disk operations in flight */
+	DP_PHASE_VACANT,  /* a place in `groups` that holds no group */
 };
 
-/** When an entry passed its stages. */
+/** When an entry was opened and closed, for the latency histograms. */
 struct dp_times {
 	qr_ns opened_ns;
 	qr_ns closed_ns;
 };
 
-/** Memory for what is being written to a log: window.c. */
+/** A ring buffer for the newest part of a log, which the core lends to a group: window.c. */
 struct dp_window {
 	uint8_t *memory;
 	struct dp_group *group; /* NULL: free */
-	qr_index last;		/* of its log when it got the window */
-	bool is_filled;		/* with something since its memory was given back */
-	bool is_new;		/* it had waited, and has not used it since */
+	qr_index last;		/* the log's last index when the group got the window */
+	bool is_filled;		/* used since its memory was last returned to the system */
+	bool is_new;		/* lent to a group from the queue, which has not used it yet */
 	qr_ns lent_ns;
 	qr_ns used_ns;
 };
 
 TAILQ_HEAD(dp_window_waiters, dp_group);
 
-/** The groups that found no window, in the order in which they get one. */
+/** The groups that wait for a window, in the order in which they get one. */
 struct dp_window_queue {
 	struct dp_window_waiters leaders;
 	struct dp_window_waiters others;
-	struct dp_window *draining; /* its holder must give it up; NULL: none */
+	struct dp_window *draining; /* the window that its holder must give up; NULL: none */
 };
 
 /** A group's view of one peer. */
 struct dp_link {
 	struct dp_stream stream;
 	qr_block credit;	  /* from the newest ACK, also before a stream starts */
-	qr_ns room_ns;		  /* when it said that its disk has room; 0: it said otherwise */
-	qr_ns full_ns;		  /* when it said that it has none */
-	struct dp_reader *reader; /* a cold reader that fills a lagging follower; NULL */
+	qr_ns room_ns;		  /* when the peer last reported free space; 0: it is full */
+	qr_ns full_ns;		  /* when the peer last reported a full disk; 0: it has space */
+	struct dp_reader *reader; /* the cold reader for a lagging follower; NULL: none */
 	bool is_filling;	  /* the follower needs entries that only the disk has */
-	uint64_t grown_bytes;	  /* of the log meanwhile: they go without a pace */
-	qr_index moved_to;	  /* what it had, or was offered, when that last changed */
+	uint64_t grown_bytes;	  /* log growth during catch-up, exempt from the rate limit */
+	qr_index moved_to;	  /* the follower's match or offered index at moved_ns */
 	qr_ns moved_ns;
-	bool lags_retention; /* it was found to need entries that retention wants to delete */
-	qr_index lacks;	     /* the entry that it asked for last, */
-	uint64_t chain;	     /* what it has in front of that, */
-	qr_ns lacks_ns;	     /* and when it asked */
+	bool lags_retention; /* the follower needed entries that retention wants to delete */
+	qr_index lacks;	     /* the entry that the peer last asked to fetch, */
+	uint64_t chain;	     /* the peer's chain digest before that entry, */
+	qr_ns lacks_ns;	     /* and the time of the request */
 	struct dp_compared compared;
 };
 
-/** Somebody has said that it leads, and has not stopped saying so. */
+/** A node's uninterrupted claim to lead a group. */
 struct dp_claim {
 	qr_node leader; /* 0: nobody */
 	qr_term term;
@@ -99,14 +95,14 @@ struct dp_claim {
 	qr_ns heard_ns;
 };
 
-/** What a group adds to the sums of those that rest: rest.c. */
+/** What a group adds to the checksums of resting groups: rest.c. */
 struct dp_rest_share {
 	uint64_t number;
 	qr_nodes led;
 	qr_node followed; /* 0: none */
 };
 
-/** A leader's wait for the members of one log. */
+/** A leader's wait for the members to announce which log formats they support. */
 struct dp_format_gate {
 	qr_nodes awaited;	       /* members whose announcement the leader waits for */
 	qr_ns awaited_ns;	       /* when that wait began */
@@ -115,16 +111,16 @@ struct dp_format_gate {
 
 /** What a group needs while it leads. */
 struct dp_leader {
-	bool resigns; /* it led when the core was told to stop, and takes no more entries */
+	bool resigns; /* led when the core was told to stop; accepts no more entries */
 	bool wants_noop;
 	bool wants_leave;
 	bool wants_close;
 	bool wants_expiries;	       /* of sessions whose clients have left */
-	qr_ns tenure_ns;	       /* since when it leads, or tried to hand over */
+	qr_ns tenure_ns;	       /* time of the election, or of the last handover attempt */
 	uint32_t open_records;	       /* in the open entry */
 	qr_ns opened_ns;	       /* of that entry */
 	qr_index awaited_index;	       /* the first uncommitted entry; 0: none */
-	uint32_t stuck_retries;	       /* consecutive retries that found the same awaited_index */
+	uint32_t stuck_retries;	       /* housekeeping runs that found the same awaited_index */
 	qr_index trim_index;	       /* of this leader's latest trim entry */
 	qr_offset needed_offset;       /* a checkpoint replaces the control log's earlier records */
 	uint64_t last_time_ns;	       /* the append time of the last entry; 0: unknown */
@@ -143,7 +139,7 @@ struct dp_follower {
 	uint64_t echo_ns;
 	qr_index acked_index;
 	qr_block acked_credit;
-	uint32_t largest_entry_blocks; /* that a leader has sent */
+	uint32_t largest_entry_blocks; /* the largest that any leader has sent */
 };
 
 /** What a group's disk has lost, and how far the repair has got. */
@@ -153,8 +149,8 @@ struct dp_loss {
 	qr_ns lost_until_ns;   /* when to ask for that entry again */
 	qr_ns lost_for_ns;     /* the pause before that, which doubles each time */
 	bool lost_unheard;     /* a member did not say whether it has the entry */
-	bool asked;	       /* recovery has asked for the entry since it last read its place */
-	bool unfit;	       /* the entry that a peer gave does not follow this log */
+	bool asked;	       /* recovery requested the entry, and has not reread it yet */
+	bool unfit;	       /* the entry from a peer does not continue this log */
 	struct dp_claim claim; /* while the hard state is lost */
 };
 
@@ -171,7 +167,7 @@ struct dp_group {
 	enum dp_phase phase;
 	uint8_t *marks;	    /* marks.h */
 	qr_ns *deadline_ns; /* of consensus and of the transport */
-	qr_ns retry_ns;	    /* when the group next looks after its log */
+	qr_ns retry_ns;	    /* the next housekeeping (tick.c) */
 	qr_ns committed_ns; /* when the commit index last moved */
 	uint64_t elections;
 	uint32_t parked_count; /* of reads */
@@ -179,7 +175,7 @@ struct dp_group {
 	struct dp_follower follower;
 
 	/* the disk, and what consensus has been told about it */
-	uint32_t inflight; /* operations */
+	uint32_t inflight; /* disk operations */
 	struct qr_position durable_told;
 	uint64_t state_told;
 	bool failed_told;
@@ -200,16 +196,16 @@ struct dp_group {
 	struct dp_rest_share rest_share;
 
 	/* recovery and repair */
-	struct store_extent segments; /* at the start */
+	struct store_extent segments; /* the files that recovery begins with */
 	bool doubted;		      /* as in struct dp_partition */
 	bool mends;		      /* recovery waits for an entry that the disk has lost */
-	qr_index commit_hint;	      /* recovered entries up to here are committed */
+	qr_index commit_hint;	      /* recovered entries up to this index are committed */
 	enum qr_error damage;	      /* why recovery gave up */
 	struct dp_loss loss;
 	struct dp_scrub_group scrubbed;
 
 	struct dp_link links[DP_PEERS_MAX];  /* by the core's peer position */
-	struct qr_message held[DP_HELD_MAX]; /* they wait for the disk */
+	struct qr_message held[DP_HELD_MAX]; /* messages that wait for the disk */
 	uint32_t held_count;
 	struct dp_times times[DP_TIMES];
 };
@@ -221,58 +217,57 @@ struct dp_mail {
 };
 
 struct dp_peer {
-	struct dp_peer_config config; /* node 0: nobody is here */
+	struct dp_peer_config config; /* node 0: this position is unused */
 	struct dp_replay replay;
-	struct dp_replay sealed; /* which nothing that came in the open can move */
+	struct dp_replay sealed; /* for sealed datagrams; unsealed ones cannot advance it */
 	uint32_t incarnation;
 	qr_ns heard_ns;
 	qr_ns met_ns;	      /* when this incarnation was first heard */
-	bool watches;	      /* it has sent a WATCH since its start */
-	bool is_silent;	      /* for nearly an election timeout */
-	bool is_gone;	      /* a hint said so, and it was not heard since: gone.c */
-	qr_ns told_ns;	      /* when it last got a WATCH */
-	uint32_t differences; /* in a row, between its sums and ours */
+	bool watches;	      /* the peer has sent a WATCH since it started */
+	bool is_silent;	      /* not heard for nearly an election timeout */
+	bool is_gone;	      /* reported as ended, and not heard since: gone.c */
+	qr_ns told_ns;	      /* when this core last sent the peer a WATCH */
+	uint32_t differences; /* consecutive WATCHes whose checksums differed from ours */
 	qr_ns differed_ns;    /* when the last of them was counted */
 	uint32_t mail_count;
-	struct dp_mail *mail; /* mail_max of the core */
+	struct dp_mail *mail; /* the outbox; it has room for dp_core.mail_max messages */
 };
 
-/** A cold reader and who uses it. */
+/** A cold reader, which reads entries from the segments, and the group that used it last. */
 struct dp_reader {
 	struct store_reader *reader;
 	struct dp_group *group; /* NULL: never used */
 	bool busy;		/* a stream or a read holds it */
 	bool has_entry;
-	bool is_stale; /* `location` is an entry that was cut off */
+	bool is_stale; /* `location` is a truncated entry that is still on the disk */
 	struct store_location location;
 	struct qr_span bytes;
-	enum qr_error result; /* of the latest next */
 	uint64_t used_turn;
-	qr_ns used_ns;	/* when it was taken last */
-	qr_ns keeps_ns; /* until then it is not taken from a client that streams */
+	qr_ns used_ns;	/* when the reader was last acquired */
+	qr_ns keeps_ns; /* reserved for a streaming client until this time */
 };
 
-/** Where a group is. */
+/** A group's number, and its position in dp_core.groups. */
 struct dp_hosted_place {
 	qr_group group;
 	uint32_t position;
 };
 
-/** Which groups are here: hosted.c. */
+/** The groups that this core hosts: hosted.c. */
 struct dp_hosted {
-	uint64_t version; /* of the roster that was followed last; 0: none was */
+	uint64_t version; /* of the roster that was applied last; 0: none */
 	uint32_t closing;
 	uint32_t count;
 	struct dp_hosted_place *places; /* ascending by group; as many as the core has */
 };
 
-/** A client that this node cannot serve is told: reply.c. One at a time, and few a second. */
+/** A pending refusal for a client that this node cannot serve; one at a time: reply.c. */
 struct dp_refusal {
 	bool due;
 	struct dp_address to;
-	uint32_t incarnation; /* of the question */
+	uint32_t incarnation; /* of the refused request */
 	uint64_t counter;
-	qr_ns next_ns; /* none before */
+	qr_ns next_ns; /* the earliest time for the next refusal; a few a second */
 };
 
 struct dp_core {
@@ -280,7 +275,7 @@ struct dp_core {
 	struct dp_stats stats;
 	struct dp_recent recent;
 	qr_ns now_ns;
-	qr_ns polled_ns; /* the turn before */
+	qr_ns polled_ns; /* the time of the previous turn */
 	qr_ns started_ns;
 	uint64_t turn;
 	uint32_t random;
@@ -293,40 +288,39 @@ struct dp_core {
 	struct dp_formats formats;
 	struct dp_layout_exchange layout;
 	qr_ns rest_at_ns;			      /* the next WATCH */
-	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* of the groups that rest with each node */
+	struct wire_watch rest_sums[QR_NODE_MAX + 1]; /* checksums of resting groups, by node */
 	const struct dp_published *published;
 	bool stopping;
-	qr_ns stop_at_ns;      /* leadership is kept no longer than this */
-	qr_ns linger_until_ns; /* it has handed over, and tells clients to whom */
+	qr_ns stop_at_ns;      /* stopping waits for handovers until this time */
+	qr_ns linger_until_ns; /* after a handover, the core redirects clients until this time */
 
 	uint32_t incarnation;
-	uint32_t heard; /* the highest one of this node that a peer had heard when it first spoke */
+	uint32_t heard;	  /* this node's highest incarnation that a peer knew at first contact */
 	uint64_t counter; /* of outgoing datagrams */
 
-	uint32_t group_count; /* places that were ever taken: vacant ones among them */
+	uint32_t group_count; /* places that were ever used, including vacant ones */
 	struct dp_group *groups;
-	uint8_t *marks; /* by position, like */
+	uint8_t *marks; /* marks.h; indexed like `groups`, as are the next two */
 	qr_ns *deadlines_ns;
-	uint8_t *tables; /* memory for what each of them has, at the same positions */
+	uint8_t *tables; /* each group's log, replica, partition state and assembly */
 	struct dp_hosted hosted;
 	qr_ns deadline_ns; /* the earliest of the groups' */
-	qr_ns quiet_at_ns; /* when groups without a mark are asked again what they want of the disk
-			    */
+	qr_ns quiet_at_ns; /* when idle groups are next polled for disk work */
 	uint32_t quiet_first;
 	uint32_t recovering; /* groups not yet running or damaged */
-	enum dp_doubt doubt; /* as published, in the turn before (founding.c) */
-	uint32_t mending;    /* those of them that wait for an entry from a peer */
+	enum dp_doubt doubt; /* as published in the previous turn (founding.c) */
+	uint32_t mending;    /* recovering groups that wait for an entry from a peer */
 	struct qr_effects effects;
 
 	uint32_t peer_count;
 	struct dp_peer peers[DP_PEERS_MAX];
 	uint32_t mail_max;
-	qr_nodes suspects; /* leaders that get a datagram in this turn: gone.c */
+	qr_nodes suspects; /* leaders to probe in this turn: gone.c */
 
-	qr_ns fill_at_ns; /* when the next bytes may leave for a replica that lags */
+	qr_ns fill_at_ns; /* when the catch-up rate limit next allows a send */
 
 	uint32_t inflight; /* disk operations of all groups, */
-	qr_ns answered_ns; /* and when the disk last ended one */
+	qr_ns answered_ns; /* and when the disk last completed one */
 	uint64_t backlog; /* DP_BACKLOG_TURNS times the blocks that wait for the disk, on average */
 
 	uint32_t window_count;
@@ -338,7 +332,7 @@ struct dp_core {
 	uint32_t reader_cursor; /* the first to read from the disk: round robin */
 
 	struct dp_fetch fetches[DP_PEERS_MAX]; /* by peer position */
-	bool fetching;			       /* one of them waits */
+	bool fetching;			       /* at least one fetch is pending */
 	struct dp_piece piece;
 	struct dp_repair repair;
 	struct dp_install install;
@@ -355,7 +349,7 @@ struct dp_core {
 	struct dp_guard guard;
 	uint32_t read_count;
 	uint32_t read_cursor; /* round robin */
-	qr_ns read_at_ns;     /* when the reads want the next turn; UINT64_MAX: none waits */
+	qr_ns read_at_ns;     /* when the reads next need a turn; UINT64_MAX: none waits */
 	struct dp_read reads[DP_READS_MAX];
 	struct dp_parked parked;
 	struct dp_waits waits;

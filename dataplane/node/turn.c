@@ -1,14 +1,13 @@
 /*
- * The order of a turn, and who gets which message.
+ * One turn of a core's poll loop, and stopping the core.
  *
- * Everything that arrives is taken first (dp_core_receive, dp_core_complete), then dp_core_poll
- * decides: recovery, durable notices, timers, closing of open entries, then datagrams: consensus
- * and acknowledgements first, since others wait for them; client answers; entries; records for
- * readers. So one burst of appends becomes one entry, and what could be decided leaves in the same
- * turn.
+ * All input is taken first (receive.c). dp_core_poll then runs timers, recovery and durability
+ * notices, and closes open entries. Then it sends: consensus messages and ACKs first, because other
+ * nodes wait for them; then answers to clients, entries, and records for readers. So one burst of
+ * appends becomes one entry, and whatever could be decided leaves in the same turn.
  *
- * A crash at any line loses memory only. What may leave a node depends on what the disk has
- * confirmed: that rule is kept by group.c and mail.c, not by the order here.
+ * A crash at any line loses memory only. A message may leave only after the disk has confirmed what
+ * it depends on; group/step.c and replication/mail.c enforce that, not the order here.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/cluster/peers.h"
@@ -18,8 +17,8 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
-#define QUIET_ASKED 8u	  /* groups at a time, */
-#define QUIET_NS 1000000u /* as often */
+#define IDLE_BATCH 8u	      /* idle groups that are polled for disk work at a time */
+#define IDLE_POLL_NS 1000000u /* the period of that polling */
 
 /* ---- a turn ---- */
 
@@ -46,7 +45,7 @@ static void visit_group(struct dp_core *core, struct dp_group *group)
 		dp_producers_expire(core, group);
 	if (store_entry_is_open(group->log) && store_log_can_write(group->log))
 		dp_append_close(core, group);
-	/* A log that is not waiting for the disk (durability = memory) is durable by now. */
+	/* With durability = memory, the entry that was just closed already counts as durable. */
 	dp_group_sync(core, group);
 }
 
@@ -61,17 +60,16 @@ static void run_timers(struct dp_core *core)
 
 		if (core->deadlines_ns[g] <= core->now_ns) {
 			if (group->phase != DP_PHASE_RUNNING)
-				continue; /* what it had to do is over */
+				continue; /* only running groups have timers */
 			dp_group_tick(core, group);
 			dp_group_touch(group);
 		}
-		if (core->deadlines_ns[g] < earliest)
-			earliest = core->deadlines_ns[g];
+		earliest = dp_earlier(earliest, core->deadlines_ns[g]);
 	}
 	core->deadline_ns = earliest;
 }
 
-/** What a group sends, and when it wants to be visited again. */
+/** Send the group's fragments, and set the deadline for its next visit. */
 static void send_group(struct dp_core *core, struct dp_group *group)
 {
 	qr_ns deadline_ns;
@@ -115,7 +113,7 @@ static void send_groups_in(struct dp_core *core, uint32_t first, uint32_t end)
 	}
 }
 
-/** Another one is first in each turn: they share the buffers, and the pace of filling. */
+/** Rotate the first group, so that the groups share the buffers and the catch-up rate fairly. */
 static void send_groups(struct dp_core *core)
 {
 	uint32_t first = core->group_count != 0 ? (uint32_t)(core->turn % core->group_count) : 0;
@@ -152,7 +150,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_mail_flush(core);
 	dp_greetings_flush(core);
 	dp_gone_turn(core);
-	dp_receipts_flush(core); /* before the refusals, which a client judges by them */
+	dp_receipts_flush(core); /* before the refusals, which clients interpret by the receipts */
 	dp_reply_flush(core);
 	send_groups(core);
 	dp_fetch_pump(core);
@@ -167,8 +165,8 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 }
 
 /**
- * Cold reads, as long as they are few: what they have in flight, an append's write waits behind.
- * The readers take turns.
+ * Start cold reads in round robin, but only a few, because an append's write queues behind the
+ * reads in flight.
  */
 static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigned max)
 {
@@ -187,7 +185,7 @@ static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigne
 		if (wanted == 0)
 			continue;
 		if (inflight != 0 && inflight + wanted > STORE_READ_BLOCKS_MAX)
-			break; /* it is the next one */
+			break; /* this reader goes first next time */
 		inflight += wanted;
 		taken = store_reader_poll(reader, &ops[count]);
 		core->readers[r].group->inflight += taken;
@@ -197,7 +195,7 @@ static unsigned poll_readers(struct dp_core *core, struct store_op *ops, unsigne
 	return count;
 }
 
-/** What a group wants of the disk. */
+/** Collect the disk operations that a group wants to start. */
 static unsigned poll_group(const struct dp_core *core, struct dp_group *group, struct store_op *ops,
 			   unsigned max)
 {
@@ -216,17 +214,17 @@ static unsigned poll_group(const struct dp_core *core, struct dp_group *group, s
 }
 
 /**
- * Those that nothing has happened to may want to do something in the background, and are asked by
- * turns: each costs several cache lines. One that rests is asked when it looks after itself.
+ * Idle groups may have background disk work. Poll a few at a time, because each costs several cache
+ * lines. A resting group is polled only at its housekeeping.
  */
-static void mark_quiet(struct dp_core *core)
+static void mark_idle_groups(struct dp_core *core)
 {
-	if (core->group_count > QUIET_ASKED && core->now_ns < core->quiet_at_ns)
+	if (core->group_count > IDLE_BATCH && core->now_ns < core->quiet_at_ns)
 		return;
-	core->quiet_at_ns = core->now_ns + QUIET_NS;
+	core->quiet_at_ns = core->now_ns + IDLE_POLL_NS;
 	if (core->quiet_first >= core->group_count)
 		core->quiet_first = 0;
-	for (uint32_t n = 0; n < QUIET_ASKED && core->quiet_first < core->group_count; n++) {
+	for (uint32_t n = 0; n < IDLE_BATCH && core->quiet_first < core->group_count; n++) {
 		uint8_t *marks = &core->marks[core->quiet_first++];
 
 		if ((*marks & DP_MARK_RESTS) == 0)
@@ -249,7 +247,7 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 {
 	unsigned count = 0;
 
-	mark_quiet(core);
+	mark_idle_groups(core);
 	for (uint32_t g = dp_next_marked(core, 0, DP_MARK_DISK);
 	     g < core->group_count && count < max; g = dp_next_marked(core, g + 1, DP_MARK_DISK))
 		count += poll_group(core, &core->groups[g], &ops[count], max - count);
@@ -257,7 +255,7 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 		note_backlog(core);
 	count += poll_readers(core, ops + count, max - count);
 	if (core->inflight == 0)
-		core->answered_ns = core->now_ns; /* it owed nothing */
+		core->answered_ns = core->now_ns; /* the disk was idle, not hanging */
 	core->inflight += count;
 	return count;
 }
