@@ -134,15 +134,15 @@ static void close_group(struct dp_core *core, struct dp_group *group)
 {
 	if (group->phase <= DP_PHASE_RECOVERING)
 		core->recovering--;
-	if (group->mends)
-		core->mending--;
+	if (group->awaits_repair)
+		core->awaiting_repair--;
 	dp_rest_end(core, group);
 	dp_mail_forget(core, group);
 	dp_append_lost(core, group);
 	dp_replicate_stop(core, group);
 	leave_shared(core, group);
 	group->phase = DP_PHASE_CLOSING;
-	group->mends = false;
+	group->awaits_repair = false;
 	*group->marks = 0;
 	*group->deadline_ns = UINT64_MAX;
 	core->hosted.closing++;

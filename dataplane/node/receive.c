@@ -18,7 +18,7 @@ static bool accepts_message(const struct dp_group *group, enum wire_type type)
 {
 	return group->phase == DP_PHASE_RUNNING ||
 	       (group->phase == DP_PHASE_LOST && type == WIRE_RAFT) ||
-	       (group->mends && (type == WIRE_FETCH || type == WIRE_FETCHED));
+	       (group->awaits_repair && (type == WIRE_FETCH || type == WIRE_FETCHED));
 }
 
 static void receive_fetch(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,

@@ -20,10 +20,10 @@
 
 #include <sys/queue.h>
 
-#define DP_TIMES 4096		/* entries whose timestamps are kept; a power of two */
-#define DP_HELD_MAX 64		/* messages of a group that wait for the disk */
-#define DP_MAIL_MIN 256u	/* the smallest capacity of a peer's outbox */
-#define DP_RETRY_NS 1000000000u /* the period of a group's housekeeping (tick.c) */
+#define DP_TIMES 4096		 /* entries whose timestamps are kept; a power of two */
+#define DP_HELD_MAX 64		 /* messages of a group that wait for the disk */
+#define DP_MAIL_MIN 256u	 /* the smallest capacity of a peer's outbox */
+#define DP_UPKEEP_NS 1000000000u /* the period of a group's housekeeping (tick.c) */
 #define DP_BACKLOG_TURNS 16u
 #define DP_BUSY_RETRY_US 200u
 #define DP_LINGER_NS 10000000u /* a stopping leader still redirects clients for this long */
@@ -41,12 +41,6 @@ enum dp_phase {
 	DP_PHASE_DAMAGED, /* recovery failed; requests receive the error */
 	DP_PHASE_CLOSING, /* no longer hosted; waits for disk operations in flight */
 	DP_PHASE_VACANT,  /* a place in `groups` that holds no group */
-};
-
-/** When an entry was opened and closed, for the latency histograms. */
-struct dp_times {
-	qr_ns opened_ns;
-	qr_ns closed_ns;
 };
 
 /** A ring buffer for the newest part of a log, which the core lends to a group: window.c. */
@@ -167,7 +161,7 @@ struct dp_group {
 	enum dp_phase phase;
 	uint8_t *marks;	    /* marks.h */
 	qr_ns *deadline_ns; /* of consensus and of the transport */
-	qr_ns retry_ns;	    /* the next housekeeping (tick.c) */
+	qr_ns upkeep_ns;    /* the next housekeeping (tick.c) */
 	qr_ns committed_ns; /* when the commit index last moved */
 	uint64_t elections;
 	uint32_t parked_count; /* of reads */
@@ -198,7 +192,7 @@ struct dp_group {
 	/* recovery and repair */
 	struct store_extent segments; /* the files that recovery begins with */
 	bool doubted;		      /* as in struct dp_partition */
-	bool mends;		      /* recovery waits for an entry that the disk has lost */
+	bool awaits_repair;	      /* recovery waits for an entry that the disk has lost */
 	qr_index commit_hint;	      /* recovered entries up to this index are committed */
 	enum qr_error damage;	      /* why recovery gave up */
 	struct dp_loss loss;
@@ -207,7 +201,7 @@ struct dp_group {
 	struct dp_link links[DP_PEERS_MAX];  /* by the core's peer position */
 	struct qr_message held[DP_HELD_MAX]; /* messages that wait for the disk */
 	uint32_t held_count;
-	struct dp_times times[DP_TIMES];
+	qr_ns closed_ns[DP_TIMES]; /* by index: when the entry was closed or received; 0: unknown */
 };
 
 /** A message that is ready to leave. */
@@ -307,9 +301,9 @@ struct dp_core {
 	qr_ns deadline_ns; /* the earliest of the groups' */
 	qr_ns quiet_at_ns; /* when idle groups are next polled for disk work */
 	uint32_t quiet_first;
-	uint32_t recovering; /* groups not yet running or damaged */
-	enum dp_doubt doubt; /* as published in the previous turn (founding.c) */
-	uint32_t mending;    /* recovering groups that wait for an entry from a peer */
+	uint32_t recovering;	  /* groups not yet running or damaged */
+	enum dp_doubt doubt;	  /* as published in the previous turn (founding.c) */
+	uint32_t awaiting_repair; /* recovering groups that wait for an entry from a peer */
 	struct qr_effects effects;
 
 	uint32_t peer_count;

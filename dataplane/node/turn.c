@@ -44,7 +44,7 @@ static void visit_group(struct dp_core *core, struct dp_group *group)
 	if (group->leader.wants_expiries)
 		dp_producers_expire(core, group);
 	if (store_entry_is_open(group->log) && store_log_can_write(group->log))
-		dp_append_close(core, group);
+		dp_append_flush(core, group);
 	/* With durability = memory, the entry that was just closed already counts as durable. */
 	dp_group_sync(core, group);
 }
@@ -80,8 +80,8 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 	    group->leader.wants_expiries || store_entry_is_open(group->log) ||
 	    (dp_group_is_leader(group) && dp_sessions_has_reply(group->sessions)))
 		dp_group_touch(group);
-	/* Heartbeats keep postponing a follower's election timer, so retry_ns counts too. */
-	deadline_ns = dp_earlier(dp_replicate_deadline(core, group), group->retry_ns);
+	/* Heartbeats keep postponing a follower's election timer, so upkeep_ns counts too. */
+	deadline_ns = dp_earlier(dp_replicate_deadline(core, group), group->upkeep_ns);
 	if (!group->rests)
 		deadline_ns = dp_earlier(deadline_ns, qr_replica_next_deadline(group->replica));
 	if (group->follower.ack_due && group->status->role != QR_ROLE_LEADER)
@@ -264,7 +264,7 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 {
 	qr_ns deadline_ns = dp_earlier(core->deadline_ns, core->read_at_ns);
 
-	if (core->recovering > core->mending || core->reply_count != 0 ||
+	if (core->recovering > core->awaiting_repair || core->reply_count != 0 ||
 	    core->receipts.due_count != 0 || core->guard.greeting_count != 0)
 		return core->now_ns;
 	if (core->fetching)
@@ -305,7 +305,7 @@ void dp_core_stop(struct dp_core *core)
 
 		if (dp_group_is_leader(group)) {
 			group->leader.resigns = true;
-			dp_append_close(core, group);
+			dp_append_flush(core, group);
 			dp_group_step(core, group, &event);
 		}
 	}

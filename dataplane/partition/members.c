@@ -6,7 +6,8 @@
  */
 #include "dataplane/partition/table.h"
 
-void dp_partition_found(struct dp_partition_state *state, const struct qr_configuration *first)
+void dp_partition_set_founders(struct dp_partition_state *state,
+			       const struct qr_configuration *first)
 {
 	if (qr_configuration_members(&state->membership.configuration) == 0)
 		state->membership.configuration = state->previous.configuration = *first;

@@ -97,7 +97,8 @@ QR_MUST_USE enum qr_error dp_partition_restore(struct dp_partition_state *state,
 					       struct qr_span image);
 
 /** Set the configuration that the log began with, unless a snapshot or an entry has given one. */
-void dp_partition_found(struct dp_partition_state *state, const struct qr_configuration *first);
+void dp_partition_set_founders(struct dp_partition_state *state,
+			       const struct qr_configuration *first);
 /** The term of the entry at `index`; 0 for index 0, beyond `last`, or too old to be known. */
 qr_term dp_partition_term(const struct dp_partition_state *state, qr_index index);
 /** The log's format after the entry at `index`. */

@@ -283,7 +283,7 @@ static bool is_restored(void)
 /** It has not begun with anything yet, nor been refused, nor does it wait for the others. */
 static bool is_starting(void)
 {
-	return group()->phase <= DP_PHASE_RECOVERING && !group()->mends;
+	return group()->phase <= DP_PHASE_RECOVERING && !group()->awaits_repair;
 }
 
 static void start(void)

@@ -17,7 +17,7 @@ void image_log_send(struct forge *forge, const uint8_t bytes[8])
 
 void image_log_wait(struct rig *rig)
 {
-	rig->now_ns += DP_RETRY_NS;
+	rig->now_ns += DP_UPKEEP_NS;
 	rig_drain(rig);
 }
 

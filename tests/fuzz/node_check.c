@@ -282,12 +282,12 @@ static void check_fetch(struct rig *rig, const struct wire_message *message, qr_
 					     : &rig->asked_entry) = (struct rig_asked){
 		.group = message->group, .of = to, .index = fetch.index, .offset = fetch.offset};
 	if (fetch.block == WIRE_FETCH_SNAPSHOT) {
-		QR_ASSERT(group->mends || (group->phase == DP_PHASE_RUNNING &&
-					   fetch.index > group->status->commit));
+		QR_ASSERT(group->awaits_repair || (group->phase == DP_PHASE_RUNNING &&
+						   fetch.index > group->status->commit));
 		return;
 	}
-	QR_ASSERT(fetch.index <=
-		  (group->mends ? store_log_last(group->log) + 1 : group->partition->applied));
+	QR_ASSERT(fetch.index <= (group->awaits_repair ? store_log_last(group->log) + 1
+						       : group->partition->applied));
 }
 
 /** And it gives nothing else. */

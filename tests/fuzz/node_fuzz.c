@@ -677,13 +677,13 @@ static void use(unsigned chunks)
 /** A second passes, and with it the store looks after itself. */
 static void wait_as_follower(void)
 {
-	play.rig->now_ns += DP_RETRY_NS;
+	play.rig->now_ns += DP_UPKEEP_NS;
 	rig_drain(play.rig);
 }
 
 static void wait_as_leader(void)
 {
-	qr_ns until_ns = play.rig->now_ns + DP_RETRY_NS;
+	qr_ns until_ns = play.rig->now_ns + DP_UPKEEP_NS;
 
 	while (play.rig->now_ns < until_ns)
 		peer_agree(play.rig);

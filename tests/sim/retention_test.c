@@ -286,7 +286,7 @@ static void a_new_leader_does_not_repeat_the_trim_of_the_old_one(void **state)
 	group = story_group(story, story_leader(story));
 	assert_int_equal(world->count.trims, 0);
 	for (unsigned step = 0; step < 100; step++) {
-		group->retry_ns = 0; /* check at every tick, not once a second */
+		group->upkeep_ns = 0; /* check at every tick, not once a second */
 		story_run(story, 10 * STORY_MS);
 	}
 	assert_true(world->count.trims > 0);

@@ -72,7 +72,7 @@ static enum qr_error ensure_entry_room(struct dp_core *core, struct dp_group *gr
 
 		if (fits)
 			return QR_OK;
-		dp_append_close(core, group);
+		dp_append_flush(core, group);
 	}
 	return dp_append_open(core, group, QR_ENTRY_DATA, need_bytes, is_urgent);
 }
@@ -138,7 +138,7 @@ static enum qr_error add_control_chunk(struct dp_core *core, struct dp_group *gr
 	if (error != QR_OK)
 		return error;
 	if (is_urgent) /* no ordinary chunk may share an entry that uses the disk's reserve */
-		dp_append_close(core, group);
+		dp_append_flush(core, group);
 	/* The base checkpoint is committed. Keep the last record it covers: daemons reread it. */
 	if (wire_piece_parse(record.data, record.size_bytes, &piece) && piece.is_last &&
 	    piece.base.next > 0 && piece.at.next <= store_log_end(group->log))

@@ -95,7 +95,7 @@ void dp_wait_pump(struct dp_core *core);
 /* ---- reply.c ---- */
 
 /** Tell a client that it uses another protocol version or cluster. Other senders get nothing. */
-void dp_reply_refuse(struct dp_core *core, struct qr_span datagram, struct dp_address from);
+void dp_reply_foreign(struct dp_core *core, struct qr_span datagram, struct dp_address from);
 /** Queue a reply for the caller to fill in. NULL: the queue is full, and the client retries. */
 struct dp_reply *dp_reply_post(struct dp_core *core, enum dp_reply_kind kind, qr_group group,
 			       struct dp_address to);

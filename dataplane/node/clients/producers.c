@@ -60,7 +60,7 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 
 	if (error != QR_OK)
 		return error;
-	dp_append_close(core, group);
+	dp_append_flush(core, group);
 	error = dp_append_open(core, group, QR_ENTRY_SESSION, 2 * STORE_SESSION_CHANGE_BYTES,
 			       dp_group_is_control(group));
 	if (error != QR_OK)
@@ -100,7 +100,7 @@ void dp_producers_expire(struct dp_core *core, struct dp_group *group)
 	group->leader.wants_expiries = row != DP_SESSION_NONE;
 	if (row == DP_SESSION_NONE)
 		return;
-	dp_append_close(core, group);
+	dp_append_flush(core, group);
 	if (dp_append_open(core, group, QR_ENTRY_SESSION,
 			   EXPIRIES_PER_ENTRY * STORE_SESSION_CHANGE_BYTES, false) != QR_OK)
 		return;

@@ -112,7 +112,7 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_sli
 	wire_put_records(writer, group->config.group, &slice->records);
 	bulk = qr_write_room(writer, slice->bytes);
 	QR_ASSERT(bulk == slice->bulk);
-	dp_core_tx_finish(core, tx, writer);
+	dp_send_finish(core, tx, writer);
 }
 
 /** Account for a slice of a paced reply. Other reads may use the cold reader during a pause. */
@@ -220,7 +220,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		refuse(core, read, error == QR_NOT_FOUND ? QR_BUSY : error);
 		return QR_NOT_FOUND;
 	}
-	tx = dp_core_tx_begin_for(core, &read->to, &writer);
+	tx = dp_send_begin_client(core, &read->to, &writer);
 	if (tx == NULL)
 		return QR_BUSY;
 	slice = begin_slice(read, &writer, bytes);

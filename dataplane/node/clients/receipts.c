@@ -87,7 +87,7 @@ void dp_receipts_flush(struct dp_core *core)
 		struct dp_sender *sender =
 			&receipts->senders[receipts->due[receipts->due_count - 1]];
 		struct qr_writer writer;
-		struct dp_tx *tx = dp_core_tx_begin_for(core, &sender->address, &writer);
+		struct dp_tx *tx = dp_send_begin_client(core, &sender->address, &writer);
 
 		if (tx == NULL)
 			return;
@@ -96,6 +96,6 @@ void dp_receipts_flush(struct dp_core *core)
 		sender->receipt.core = core->config.core;
 		sender->is_due = false;
 		wire_put_receipt(&writer, &sender->receipt);
-		dp_core_tx_finish(core, tx, &writer);
+		dp_send_finish(core, tx, &writer);
 	}
 }

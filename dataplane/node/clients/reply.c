@@ -186,14 +186,14 @@ static bool flush_one(struct dp_core *core)
 {
 	const struct dp_reply *reply = &core->replies[core->reply_head];
 	struct qr_writer writer;
-	struct dp_tx *tx = dp_core_tx_begin_for(core, &reply->to, &writer);
+	struct dp_tx *tx = dp_send_begin_client(core, &reply->to, &writer);
 
 	if (tx == NULL)
 		return false;
 	put(core, &writer, reply);
 	core->reply_head = (core->reply_head + 1) % DP_REPLIES_MAX;
 	core->reply_count--;
-	dp_core_tx_finish(core, tx, &writer);
+	dp_send_finish(core, tx, &writer);
 	return true;
 }
 
@@ -205,7 +205,7 @@ static bool flush_acks(struct dp_core *core, struct dp_group *group)
 
 	while (dp_sessions_has_reply(group->sessions)) {
 		struct qr_writer writer;
-		struct dp_tx *tx = dp_core_tx_begin(core, &writer);
+		struct dp_tx *tx = dp_send_begin(core, &writer);
 
 		if (tx == NULL)
 			return false;
@@ -213,7 +213,7 @@ static bool flush_acks(struct dp_core *core, struct dp_group *group)
 			break;
 		wire_put_chunk_reply(&writer, group->config.group, &reply);
 		tx->to = to;
-		dp_core_tx_finish(core, tx, &writer);
+		dp_send_finish(core, tx, &writer);
 		qr_histogram_record(&core->stats.stages[WIRE_STAGE_ACK],
 				    core->now_ns - group->committed_ns);
 		DP_PROBE_ACK(group->config.group, reply.answer_count,
@@ -226,7 +226,7 @@ static bool flush_acks(struct dp_core *core, struct dp_group *group)
  * The reply is a bare header with the request's incarnation and counter, so it cannot amplify
  * traffic. Nothing answers a bare header, so a forged address cannot start a loop between nodes.
  */
-void dp_reply_refuse(struct dp_core *core, struct qr_span datagram, struct dp_address from)
+void dp_reply_foreign(struct dp_core *core, struct qr_span datagram, struct dp_address from)
 {
 	struct dp_refusal *refusal = &core->refusal;
 	struct wire_header request;
@@ -253,12 +253,12 @@ static void flush_refusal(struct dp_core *core)
 		.counter = core->refusal.counter,
 	};
 	struct qr_writer writer;
-	struct dp_tx *tx = dp_core_tx_begin(core, &writer);
+	struct dp_tx *tx = dp_send_begin(core, &writer);
 
 	if (tx == NULL)
 		return;
 	tx->to = core->refusal.to;
-	dp_core_tx_take(core, tx, wire_finish(&writer, &header));
+	dp_send_raw(core, tx, wire_finish(&writer, &header));
 	core->refusal.due = false;
 }
 

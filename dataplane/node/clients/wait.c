@@ -154,7 +154,7 @@ static bool notify(struct dp_core *core, uint32_t waiter, uint32_t first)
 	struct dp_waits *waits = &core->waits;
 	struct wire_news news = {0};
 	struct qr_writer writer;
-	struct dp_tx *tx = dp_core_tx_begin_for(core, &waits->waiters[waiter].to, &writer);
+	struct dp_tx *tx = dp_send_begin_client(core, &waits->waiters[waiter].to, &writer);
 
 	if (tx == NULL)
 		return false;
@@ -166,7 +166,7 @@ static bool notify(struct dp_core *core, uint32_t waiter, uint32_t first)
 	QR_ASSERT(news.count != 0);
 	if (core->now_ns < waits->waiters[waiter].until_ns) {
 		wire_put_news(&writer, &news);
-		dp_core_tx_finish(core, tx, &writer);
+		dp_send_finish(core, tx, &writer);
 	}
 	return true;
 }

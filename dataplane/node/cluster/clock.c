@@ -155,11 +155,11 @@ static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 
 	if (dp_core_link_is_down(core, peer->config.node))
 		return true;
-	tx = dp_core_tx_begin_to(core, peer, &writer);
+	tx = dp_send_begin_peer(core, peer, &writer);
 	if (tx == NULL)
 		return false;
 	wire_put_clock(&writer, &clock);
-	dp_core_tx_finish(core, tx, &writer);
+	dp_send_finish(core, tx, &writer);
 	return true;
 }
 

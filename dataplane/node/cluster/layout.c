@@ -56,7 +56,7 @@ static void send_to(struct dp_core *core, const struct dp_peer *peer, enum wire_
 		.offset = offset,
 	};
 	struct qr_writer writer;
-	struct dp_tx *tx = dp_core_tx_begin_to(core, peer, &writer);
+	struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
 
 	if (tx == NULL || dp_core_link_is_down(core, peer->config.node))
 		return;
@@ -69,7 +69,7 @@ static void send_to(struct dp_core *core, const struct dp_peer *peer, enum wire_
 						left_bytes < room_bytes ? left_bytes : room_bytes};
 	}
 	wire_put_layout(&writer, &message);
-	dp_core_tx_finish(core, tx, &writer);
+	dp_send_finish(core, tx, &writer);
 }
 
 static void serve(struct dp_core *core, const struct dp_peer *peer)

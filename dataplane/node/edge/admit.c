@@ -60,7 +60,7 @@ static bool is_for_us(struct dp_core *core, const struct wire_header *header,
 		return true;
 	dp_core_drop(core, WIRE_DROP_FOREIGN);
 	if (header->cluster != core->config.cluster)
-		dp_reply_refuse(core, datagram, *from);
+		dp_reply_foreign(core, datagram, *from);
 	return false;
 }
 
@@ -81,7 +81,7 @@ static bool admit_unsealed(struct dp_core *core, struct qr_span datagram,
 	if (error != QR_OK) {
 		dp_core_drop(core, drop_reason(error));
 		if (error == QR_VERSION)
-			dp_reply_refuse(core, datagram, *from);
+			dp_reply_foreign(core, datagram, *from);
 		return false;
 	}
 	if (!is_for_us(core, &header.wire, datagram, from))

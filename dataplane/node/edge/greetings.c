@@ -50,14 +50,14 @@ void dp_greetings_flush(struct dp_core *core)
 	for (unsigned n = 0; n < GREETINGS_PER_TURN && guard->greeting_count != 0; n++) {
 		const struct dp_greeting *greeting = &guard->greetings[guard->greeting_count - 1];
 		struct qr_writer writer;
-		struct dp_tx *tx = dp_core_tx_begin(core, &writer);
+		struct dp_tx *tx = dp_send_begin(core, &writer);
 
 		if (tx == NULL)
 			return;
 		QR_ASSERT(tx->capacity_bytes >= greeting->size_bytes);
 		memcpy(tx->data, greeting->bytes, greeting->size_bytes);
 		tx->to = greeting->to;
-		dp_core_tx_take(core, tx, greeting->size_bytes);
+		dp_send_raw(core, tx, greeting->size_bytes);
 		guard->greeting_count--;
 	}
 }

@@ -1,7 +1,7 @@
 /* The buffers in which a turn builds its outgoing datagrams. */
 #include "dataplane/node/edge/send.h"
 
-struct dp_tx *dp_core_tx_begin(struct dp_core *core, struct qr_writer *writer)
+struct dp_tx *dp_send_begin(struct dp_core *core, struct qr_writer *writer)
 {
 	struct dp_tx *tx;
 
@@ -14,10 +14,10 @@ struct dp_tx *dp_core_tx_begin(struct dp_core *core, struct qr_writer *writer)
 	return tx;
 }
 
-struct dp_tx *dp_core_tx_begin_to(struct dp_core *core, const struct dp_peer *peer,
-				  struct qr_writer *writer)
+struct dp_tx *dp_send_begin_peer(struct dp_core *core, const struct dp_peer *peer,
+				 struct qr_writer *writer)
 {
-	struct dp_tx *tx = dp_core_tx_begin(core, writer);
+	struct dp_tx *tx = dp_send_begin(core, writer);
 
 	if (tx == NULL)
 		return NULL;
@@ -38,11 +38,11 @@ const struct dp_entrance *dp_core_entrance(const struct dp_core *core, uint8_t p
 	return &entrances[0];
 }
 
-struct dp_tx *dp_core_tx_begin_for(struct dp_core *core, const struct dp_address *to,
+struct dp_tx *dp_send_begin_client(struct dp_core *core, const struct dp_address *to,
 				   struct qr_writer *writer)
 {
 	uint32_t max_bytes = dp_core_entrance(core, to->port)->datagram_max;
-	struct dp_tx *tx = dp_core_tx_begin(core, writer);
+	struct dp_tx *tx = dp_send_begin(core, writer);
 
 	if (tx == NULL)
 		return NULL;
@@ -52,7 +52,7 @@ struct dp_tx *dp_core_tx_begin_for(struct dp_core *core, const struct dp_address
 	return tx;
 }
 
-void dp_core_tx_take(struct dp_core *core, struct dp_tx *tx, size_t size_bytes)
+void dp_send_raw(struct dp_core *core, struct dp_tx *tx, size_t size_bytes)
 {
 	QR_ASSERT(size_bytes >= WIRE_HEADER_BYTES);
 	tx->size_bytes = (uint32_t)size_bytes;
@@ -62,10 +62,10 @@ void dp_core_tx_take(struct dp_core *core, struct dp_tx *tx, size_t size_bytes)
 	core->tx_used++;
 }
 
-void dp_core_tx_finish(struct dp_core *core, struct dp_tx *tx, struct qr_writer *writer)
+void dp_send_finish(struct dp_core *core, struct dp_tx *tx, struct qr_writer *writer)
 {
 	size_t size_bytes = dp_guard_finish(core, tx, writer);
 
 	if (size_bytes != 0)
-		dp_core_tx_take(core, tx, size_bytes);
+		dp_send_raw(core, tx, size_bytes);
 }

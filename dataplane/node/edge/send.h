@@ -5,18 +5,18 @@
 #include "dataplane/node/lookup.h"
 
 /** Begin a datagram in the turn's next buffer. Returns NULL if no buffer is left. */
-struct dp_tx *dp_core_tx_begin(struct dp_core *core, struct qr_writer *writer);
+struct dp_tx *dp_send_begin(struct dp_core *core, struct qr_writer *writer);
 /** The entrance (the host's kernel, or a card) of the clients that arrive on this port. */
 const struct dp_entrance *dp_core_entrance(const struct dp_core *core, uint8_t port);
 /** Begin a datagram to a client, limited to the datagram size of the client's entrance. */
-struct dp_tx *dp_core_tx_begin_for(struct dp_core *core, const struct dp_address *to,
+struct dp_tx *dp_send_begin_client(struct dp_core *core, const struct dp_address *to,
 				   struct qr_writer *writer);
 /** Begin a datagram to a peer, limited to the size that the peer accepts. */
-struct dp_tx *dp_core_tx_begin_to(struct dp_core *core, const struct dp_peer *peer,
-				  struct qr_writer *writer);
+struct dp_tx *dp_send_begin_peer(struct dp_core *core, const struct dp_peer *peer,
+				 struct qr_writer *writer);
 /** Finish and queue a datagram. If dp_guard_finish forbids sending it, the buffer stays free. */
-void dp_core_tx_finish(struct dp_core *core, struct dp_tx *tx, struct qr_writer *writer);
+void dp_send_finish(struct dp_core *core, struct dp_tx *tx, struct qr_writer *writer);
 /** Queue a datagram that is already complete, including its header. */
-void dp_core_tx_take(struct dp_core *core, struct dp_tx *tx, size_t size_bytes);
+void dp_send_raw(struct dp_core *core, struct dp_tx *tx, size_t size_bytes);
 
 #endif

@@ -65,7 +65,7 @@ void dp_apply_unseen(struct dp_core *core, struct dp_group *group, qr_index comm
 static void record_quorum_latency(struct dp_core *core, const struct dp_group *group,
 				  qr_index index)
 {
-	qr_ns closed_ns = group->times[index % DP_TIMES].closed_ns;
+	qr_ns closed_ns = group->closed_ns[index % DP_TIMES];
 
 	if (group->status->role != QR_ROLE_LEADER || closed_ns == 0)
 		return;

@@ -17,7 +17,7 @@ qr_index dp_group_readable(const struct dp_group *group)
 
 	if (group->phase == DP_PHASE_RUNNING)
 		return group->partition->applied;
-	if (!group->mends)
+	if (!group->awaits_repair)
 		return 0;
 	return verified < group->commit_hint ? verified : group->commit_hint;
 }
@@ -32,7 +32,7 @@ void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term ter
 {
 	qr_index last = store_log_last(group->log);
 
-	QR_ASSERT(group->mends);
+	QR_ASSERT(group->awaits_repair);
 	if (index > last)
 		index = last;
 	if (index > group->commit_hint && dp_partition_term(group->partition, index) == term)
@@ -44,7 +44,7 @@ enum qr_error dp_group_refusal(const struct dp_group *group)
 	if (group->phase == DP_PHASE_DAMAGED)
 		return group->damage;
 	/* Recovery lacks an entry that no other member could supply so far. */
-	if (group->mends && group->loss.lost_index == store_log_last(group->log) + 1)
+	if (group->awaits_repair && group->loss.lost_index == store_log_last(group->log) + 1)
 		return QR_CORRUPT;
 	if (group->phase != DP_PHASE_RUNNING)
 		return QR_BUSY;

@@ -12,15 +12,15 @@
 
 /* ---- replacing the log ---- */
 
-static void set_mends(struct dp_core *core, struct dp_group *group, bool mends)
+static void set_awaits_repair(struct dp_core *core, struct dp_group *group, bool awaits_repair)
 {
-	if (mends && !group->mends) {
-		core->mending++;
-	} else if (!mends && group->mends) {
-		core->mending--;
+	if (awaits_repair && !group->awaits_repair) {
+		core->awaiting_repair++;
+	} else if (!awaits_repair && group->awaits_repair) {
+		core->awaiting_repair--;
 	}
-	group->mends = mends;
-	group->loss.asked = group->loss.asked && mends;
+	group->awaits_repair = awaits_repair;
+	group->loss.asked = group->loss.asked && awaits_repair;
 }
 
 void dp_group_silence(struct dp_core *core, struct dp_group *group)
@@ -41,7 +41,7 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 {
 	if (group->phase != DP_PHASE_RECOVERING)
 		core->recovering++;
-	set_mends(core, group, false);
+	set_awaits_repair(core, group, false);
 	dp_reader_forget(core, group);
 	group->segments = store_log_restart(group->log);
 	dp_partition_clear(group->partition);
@@ -55,7 +55,7 @@ void dp_group_restart(struct dp_core *core, struct dp_group *group)
 	group->follower.acked_credit = 0;
 	*group->deadline_ns = UINT64_MAX;
 	group->loss.unfit = false;
-	memset(group->times, 0, sizeof(group->times));
+	memset(group->closed_ns, 0, sizeof(group->closed_ns));
 	dp_group_touch(group);
 }
 
@@ -101,7 +101,7 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 	qr_replica_start(group->replica, &parameters, &recovered, group->partition->terms,
 			 core->now_ns);
 	group->phase = DP_PHASE_RUNNING;
-	set_mends(core, group, false);
+	set_awaits_repair(core, group, false);
 	dp_apply_prefix(core, group, slot->settled.index, slot->settled.offset);
 	if (recovered.commit > group->partition->applied)
 		dp_apply_unseen(core, group, recovered.commit);
@@ -117,7 +117,7 @@ static void fail_recovery(struct dp_core *core, struct dp_group *group, enum qr_
 	group->phase = store_log_has_lost_slots(group->log) ? DP_PHASE_LOST : DP_PHASE_DAMAGED;
 	group->damage = damage;
 	store_recover_give_up(group->log);
-	set_mends(core, group, false);
+	set_awaits_repair(core, group, false);
 	dp_snapshot_release(core, group);
 	core->recovering--;
 }
@@ -132,7 +132,7 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 	const struct store_prefix *settled = &store_log_slot(group->log)->settled;
 	struct store_missing missing = store_recover_missing(group->log);
 
-	set_mends(core, group, true);
+	set_awaits_repair(core, group, true);
 	dp_group_note_committed(group, settled->index, settled->term);
 	*group->deadline_ns = UINT64_MAX;
 	if (dp_damage_is_repairing(core, group) || core->install.group == group)
@@ -158,7 +158,8 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 	enum qr_error error = dp_snapshot_restore(core, group);
 
 	if (error == QR_OK)
-		dp_partition_found(group->partition, &store_log_slot(group->log)->configuration);
+		dp_partition_set_founders(group->partition,
+					  &store_log_slot(group->log)->configuration);
 	for (uint32_t n = 0; n < RECOVERED_PER_TURN && error == QR_OK; n++) {
 		error = store_recover_next(group->log, &found);
 		if (error == QR_OK)

@@ -105,8 +105,8 @@ void dp_rest_wake(struct dp_core *core, struct dp_group *group)
 	if (!rested)
 		return;
 	QR_ASSERT(group->phase == DP_PHASE_RUNNING);
-	if (group->retry_ns > core->now_ns + DP_RETRY_NS)
-		group->retry_ns = core->now_ns;
+	if (group->upkeep_ns > core->now_ns + DP_UPKEEP_NS)
+		group->upkeep_ns = core->now_ns;
 	repeat_heartbeats(core, group);
 	dp_group_touch(group);
 }
@@ -256,11 +256,11 @@ void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 
 	if (dp_core_link_is_down(core, peer->config.node))
 		return;
-	tx = dp_core_tx_begin_to(core, peer, &writer);
+	tx = dp_send_begin_peer(core, peer, &writer);
 	if (tx == NULL)
 		return;
 	wire_put_watch(&writer, &core->rest_sums[peer->config.node]);
-	dp_core_tx_finish(core, tx, &writer);
+	dp_send_finish(core, tx, &writer);
 	peer->told_ns = core->now_ns;
 }
 

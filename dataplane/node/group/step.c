@@ -23,7 +23,7 @@ static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to
 	store_truncate(group->log, to, generation);
 	dp_partition_truncate(group->partition, to);
 	dp_reader_cut(core, group, to);
-	dp_follow_reset(group);
+	dp_ack_reset_stream(group);
 }
 
 static void role_changed(struct dp_core *core, struct dp_group *group)
@@ -114,7 +114,7 @@ static void tell_durable(struct dp_core *core, struct dp_group *group,
 	struct qr_event event = {.kind = QR_EVENT_ENTRIES_DURABLE, .position = *durable};
 
 	for (qr_index i = group->durable_told.index + 1; i <= durable->index; i++) {
-		qr_ns closed_ns = group->times[i % DP_TIMES].closed_ns;
+		qr_ns closed_ns = group->closed_ns[i % DP_TIMES];
 
 		if (closed_ns == 0)
 			continue;

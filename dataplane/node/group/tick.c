@@ -2,7 +2,7 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-#define STUCK_RETRIES 10 /* of DP_RETRY_NS each */
+#define STUCK_RETRIES 10 /* of DP_UPKEEP_NS each */
 
 /** A number that changes whenever a pending write or catch-up read progresses; 0 if idle. */
 static uint64_t disk_progress(const struct dp_core *core, const struct dp_group *group)
@@ -55,9 +55,9 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 {
 	struct qr_event event = {.kind = QR_EVENT_TICK, .random = core->random};
 
-	if (core->now_ns >= group->retry_ns) {
-		group->retry_ns =
-			group->rests ? dp_rest_next_look(core, group) : core->now_ns + DP_RETRY_NS;
+	if (core->now_ns >= group->upkeep_ns) {
+		group->upkeep_ns =
+			group->rests ? dp_rest_next_look(core, group) : core->now_ns + DP_UPKEEP_NS;
 		store_log_retry(group->log);
 		check_stalled_commit(group);
 		dp_group_set_floor(group);
@@ -71,5 +71,5 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	event.store_hangs = store_hangs(core, group);
 	if (qr_replica_next_deadline(group->replica) <= core->now_ns)
 		dp_group_step(core, group, &event);
-	dp_room_seek(core, group);
+	dp_room_tick(core, group);
 }

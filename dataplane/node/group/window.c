@@ -81,7 +81,7 @@ static bool awaits_quorum(const struct dp_core *core, const struct dp_window *wi
 	if (window->is_new && is_protected(core, window))
 		return true;
 	return !group->leader.wants_noop && group->status->commit < group->status->last &&
-	       core->now_ns - group->times[group->status->last % DP_TIMES].closed_ns < PATIENCE_NS;
+	       core->now_ns - group->closed_ns[group->status->last % DP_TIMES] < PATIENCE_NS;
 }
 
 static bool is_long_unused(const struct dp_core *core, const struct dp_window *window)
@@ -209,7 +209,7 @@ static struct dp_group *first_waiter(struct dp_core *core, struct dp_window_wait
 static void drop_partial_entries(struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_RUNNING && !dp_assembly_is_empty(group->assembly))
-		dp_follow_reset(group);
+		dp_ack_reset_stream(group);
 }
 
 static void lend(struct dp_core *core, struct dp_window *window, struct dp_group *group)

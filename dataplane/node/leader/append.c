@@ -86,15 +86,13 @@ void dp_append_propose(struct dp_core *core, struct dp_group *group)
 	uint32_t records = group->leader.open_records;
 	struct store_entry entry = store_entry_close(group->log, records, group->status->commit,
 						     next_append_time(core, group));
-	struct dp_times *times = &group->times[entry.index % DP_TIMES];
 	struct qr_event event = {.kind = QR_EVENT_PROPOSE, .propose.kind = entry.kind};
 
 	QR_ASSERT(entry.index == group->status->last + 1);
 	dp_partition_append_own(group->partition, &entry, dp_group_payload(group, entry.index));
 	if (entry.kind == QR_ENTRY_CONFIGURATION)
 		event.propose.configuration = &group->partition->membership.configuration;
-	times->opened_ns = group->leader.opened_ns;
-	times->closed_ns = core->now_ns;
+	group->closed_ns[entry.index % DP_TIMES] = core->now_ns;
 	group->leader.open_records = 0;
 	core->stats.entries_closed++;
 	dp_replicate_grew(core, group, STORE_ENTRY_HEADER_BYTES + entry.payload_bytes);
@@ -107,7 +105,7 @@ void dp_append_propose(struct dp_core *core, struct dp_group *group)
 	dp_group_step(core, group, &event);
 }
 
-void dp_append_close(struct dp_core *core, struct dp_group *group)
+void dp_append_flush(struct dp_core *core, struct dp_group *group)
 {
 	if (!store_entry_is_open(group->log))
 		return;
@@ -142,7 +140,7 @@ enum qr_error dp_append_open(struct dp_core *core, struct dp_group *group, enum 
 static enum qr_error open_entry(struct dp_core *core, struct dp_group *group,
 				enum qr_entry_kind kind, uint32_t room_bytes)
 {
-	dp_append_close(core, group);
+	dp_append_flush(core, group);
 	return dp_append_open(core, group, kind, room_bytes, false);
 }
 
@@ -170,7 +168,7 @@ enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 	return QR_OK;
 }
 
-enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group)
+enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group)
 {
 	enum qr_error error = open_entry(core, group, QR_ENTRY_CLOSE, 0);
 
@@ -186,7 +184,7 @@ enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *gro
 {
 	enum qr_error error;
 
-	dp_append_close(core, group);
+	dp_append_flush(core, group);
 	if (!qr_replica_can_change(group->replica))
 		return QR_BUSY;
 	error = open_entry(core, group, QR_ENTRY_CONFIGURATION, STORE_CONFIGURATION_BYTES);

@@ -36,7 +36,7 @@ enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)
 	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
 	if (error != QR_OK)
 		return error;
-	error = dp_append_closure(core, group);
+	error = dp_append_close_log(core, group);
 	if (error != QR_BUSY)
 		return error == QR_OK ? QR_BUSY : error;
 	/* Thousands of partitions share a few windows: each takes the next one that is free. */

@@ -24,7 +24,7 @@ static inline struct dp_session_entry dp_append_place(const struct dp_group *gro
 /** Close the open entry, and propose it. */
 void dp_append_propose(struct dp_core *core, struct dp_group *group);
 /** The same if an entry is open. A leader that is handing over drops the entry instead. */
-void dp_append_close(struct dp_core *core, struct dp_group *group);
+void dp_append_flush(struct dp_core *core, struct dp_group *group);
 /** Append a new leader's no-op: now, or else in a later turn. */
 void dp_append_noop(struct dp_core *core, struct dp_group *group);
 /** Leave the joint configuration: now, or else in a later turn. */
@@ -34,7 +34,7 @@ QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct d
 						  const struct qr_configuration *configuration);
 QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 					 const struct store_start *start);
-QR_MUST_USE enum qr_error dp_append_closure(struct dp_core *core, struct dp_group *group);
+QR_MUST_USE enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group);
 /** Leadership is lost: drop the pending requests, and send waiting clients to the next leader. */
 void dp_append_lost(struct dp_core *core, struct dp_group *group);
 
@@ -86,6 +86,6 @@ bool dp_room_in_quorum(const struct dp_core *core, const struct dp_group *group)
 /** True if the leader's entry `index` has long been uncommitted because a quorum is full. */
 bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index);
 /** Transfer leadership, or step down, if full disks block this leader. Called at every tick. */
-void dp_room_seek(struct dp_core *core, struct dp_group *group);
+void dp_room_tick(struct dp_core *core, struct dp_group *group);
 
 #endif

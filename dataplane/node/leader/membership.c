@@ -60,7 +60,7 @@ static enum qr_error transfer(struct dp_core *core, struct dp_group *group, qr_n
 	if (to == core->config.node || group->status->transfer_to != 0)
 		return to == core->config.node || to == group->status->transfer_to ? QR_OK
 										   : QR_BUSY;
-	dp_append_close(core, group);
+	dp_append_flush(core, group);
 	dp_group_step(core, group, &event);
 	return group->status->transfer_to != 0 ? QR_OK : QR_NOT_FOUND;
 }

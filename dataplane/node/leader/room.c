@@ -33,7 +33,7 @@
 #include "dataplane/node/leader/leader.h"
 
 #define TENURE_TIMEOUTS 4   /* the minimum tenure, in election timeouts */
-#define STRANDED_RETRIES 2u /* of DP_RETRY_NS each, without a commit */
+#define STRANDED_RETRIES 2u /* of DP_UPKEEP_NS each, without a commit */
 
 void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 		   const struct qr_message *message)
@@ -129,7 +129,7 @@ bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *grou
 static void abstain(struct dp_core *core, struct dp_group *group)
 {
 	qr_ns attempt_ns =
-		(STRANDED_RETRIES + 1) * (qr_ns)DP_RETRY_NS + 2 * core->config.election_timeout_ns;
+		(STRANDED_RETRIES + 1) * (qr_ns)DP_UPKEEP_NS + 2 * core->config.election_timeout_ns;
 	struct qr_event event = {.kind = QR_EVENT_ABSTAIN, .until_ns = core->now_ns};
 	qr_nodes others = 0;
 
@@ -147,7 +147,7 @@ static void abstain(struct dp_core *core, struct dp_group *group)
 		dp_group_step(core, group, &event);
 }
 
-void dp_room_seek(struct dp_core *core, struct dp_group *group)
+void dp_room_tick(struct dp_core *core, struct dp_group *group)
 {
 	if (!dp_group_is_leader(group) || core->stopping)
 		return;

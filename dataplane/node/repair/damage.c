@@ -12,7 +12,7 @@ bool dp_damage_report(struct dp_core *core, struct dp_group *group,
 	struct dp_repair *repair = &core->repair;
 	qr_index index = missing->before.index + 1;
 
-	if (core->peer_count == 0 || (!group->mends && index > group->partition->applied) ||
+	if (core->peer_count == 0 || (!group->awaits_repair && index > group->partition->applied) ||
 	    dp_damage_is_hopeless(core, group, index))
 		return false;
 	group->loss.waits_for_repair = repair->group != NULL;

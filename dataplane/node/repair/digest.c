@@ -199,11 +199,11 @@ static bool send_digest(struct dp_core *core, uint32_t peer, const struct dp_gro
 
 	if (dp_core_link_is_down(core, core->peers[peer].config.node))
 		return true;
-	tx = dp_core_tx_begin_to(core, &core->peers[peer], &writer);
+	tx = dp_send_begin_peer(core, &core->peers[peer], &writer);
 	if (tx == NULL)
 		return false;
 	wire_put_digest(&writer, group->config.group, digest);
-	dp_core_tx_finish(core, tx, &writer);
+	dp_send_finish(core, tx, &writer);
 	return true;
 }
 
@@ -273,7 +273,7 @@ static void announce_to(struct dp_core *core, uint32_t peer, uint32_t first, uin
 		    !store_log_prefix(group->log, group->partition->applied, &own))
 			continue;
 		if (tx == NULL)
-			tx = dp_core_tx_begin_to(core, &core->peers[peer], &writer);
+			tx = dp_send_begin_peer(core, &core->peers[peer], &writer);
 		if (tx == NULL)
 			return;
 		wire_put_digest(&writer, group->config.group,
@@ -284,7 +284,7 @@ static void announce_to(struct dp_core *core, uint32_t peer, uint32_t first, uin
 		compared->owed = false;
 	}
 	if (tx != NULL)
-		dp_core_tx_finish(core, tx, &writer);
+		dp_send_finish(core, tx, &writer);
 }
 
 /** An announcement that needs a disk read waits, because an active peer soon sends a newer one. */

@@ -46,7 +46,7 @@ static void infer_commit(const struct dp_core *core, struct dp_group *group, qr_
 {
 	qr_nodes others = group->config.replicas & ~qr_nodes_of(core->config.node);
 
-	if (!group->mends || index <= group->commit_hint ||
+	if (!group->awaits_repair || index <= group->commit_hint ||
 	    index > store_log_durable(group->log).index ||
 	    index > store_log_slot(group->log)->settled.index)
 		return;
@@ -66,7 +66,8 @@ void dp_fetch_request(struct dp_core *core, struct dp_group *group, const struct
 
 	if (request->block != WIRE_FETCH_SNAPSHOT) {
 		/* The peer's recovery has passed the entry that this node lacks: ask again now. */
-		if (group->mends && group->links[position].lacks <= group->loss.lost_index &&
+		if (group->awaits_repair &&
+		    group->links[position].lacks <= group->loss.lost_index &&
 		    request->index > group->loss.lost_index)
 			group->loss.lost_until_ns = core->now_ns;
 		group->links[position].lacks = request->index;
@@ -271,7 +272,7 @@ static enum qr_error send_answer(struct dp_core *core, const struct dp_peer *pee
 				 const struct dp_fetch *fetch, struct wire_fetched *fetched)
 {
 	struct qr_writer writer;
-	struct dp_tx *tx = dp_core_tx_begin_to(core, peer, &writer);
+	struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
 	size_t room;
 
 	if (tx == NULL)
@@ -283,7 +284,7 @@ static enum qr_error send_answer(struct dp_core *core, const struct dp_peer *pee
 		fetched->bulk.size_bytes = room;
 	wire_put_fetched(&writer, fetch->group->config.group, fetched);
 	qr_write_bytes(&writer, fetched->bulk.data, fetched->bulk.size_bytes);
-	dp_core_tx_finish(core, tx, &writer);
+	dp_send_finish(core, tx, &writer);
 	return QR_OK;
 }
 

@@ -52,9 +52,10 @@ void dp_install_wanted(struct dp_core *core, struct dp_group *group,
 	begin_install(core, group, group->status->leader, effects->snapshot_index);
 }
 
-void dp_install_instead(struct dp_core *core, struct dp_group *group, qr_node peer, qr_index index)
+void dp_install_for_recovery(struct dp_core *core, struct dp_group *group, qr_node peer,
+			     qr_index index)
 {
-	if (!group->mends || core->install.group != NULL || !dp_snapshot_claim(core, group))
+	if (!group->awaits_repair || core->install.group != NULL || !dp_snapshot_claim(core, group))
 		return;
 	begin_install(core, group, peer, index);
 }
@@ -106,9 +107,9 @@ static void pump_fetch(struct dp_core *core)
 	const struct wire_fetch fetch = {.index = install->index, .block = WIRE_FETCH_SNAPSHOT};
 
 	/* A new leader has a different log, and replication may have brought the entries. */
-	bool wanted = group->mends || (group->phase == DP_PHASE_RUNNING &&
-				       group->status->leader == install->pull.peer &&
-				       group->status->commit < install->index);
+	bool wanted = group->awaits_repair || (group->phase == DP_PHASE_RUNNING &&
+					       group->status->leader == install->pull.peer &&
+					       group->status->commit < install->index);
 
 	if (!wanted || install->pull.asks == UNANSWERED_MAX) {
 		end_install(core);

@@ -33,11 +33,11 @@ bool dp_pull_ask(struct dp_core *core, struct dp_pull *pull, const struct dp_gro
 	fetch.size_bytes = DP_FETCH_BYTES;
 	add_commit_point(group, &fetch);
 	if (peer != NULL && !dp_core_link_is_down(core, pull->peer)) {
-		tx = dp_core_tx_begin_to(core, peer, &writer);
+		tx = dp_send_begin_peer(core, peer, &writer);
 		if (tx == NULL)
 			return false;
 		wire_put_fetch(&writer, group->config.group, &fetch);
-		dp_core_tx_finish(core, tx, &writer);
+		dp_send_finish(core, tx, &writer);
 	}
 	pull->asks++;
 	pull->until_bytes = pull->received_bytes + DP_FETCH_BYTES;

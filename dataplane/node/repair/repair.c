@@ -122,7 +122,7 @@ static void ask_another(struct dp_core *core)
 
 static bool can_repair(const struct dp_group *group)
 {
-	return group->mends || (group->phase == DP_PHASE_RUNNING && !group->status->failed);
+	return group->awaits_repair || (group->phase == DP_PHASE_RUNNING && !group->status->failed);
 }
 
 static void pump_repair(struct dp_core *core)
@@ -181,7 +181,7 @@ static void verify_and_write(struct dp_core *core)
 					   repair->bytes, size_bytes);
 	}
 	repair->writing = error == QR_OK;
-	if (error != QR_OK && is_decoded && repair->group->mends &&
+	if (error != QR_OK && is_decoded && repair->group->awaits_repair &&
 	    store_recover_refute(repair->group->log, &entry)) {
 		end_repair(repair); /* recovery reads that position again */
 	} else if (error != QR_OK) {
@@ -201,7 +201,7 @@ void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struc
 	    fetched->index != repair->missing.before.index + 1)
 		return; /* the answer to an earlier request */
 	if (error == QR_OUT_OF_RANGE && fetched->block >= fetched->index)
-		dp_install_instead(core, group, peer->config.node, fetched->block);
+		dp_install_for_recovery(core, group, peer->config.node, fetched->block);
 	if (error == QR_OK) {
 		error = dp_pull_take(core, &repair->pull, fetched, repair->bytes,
 				     repair->bytes_max);

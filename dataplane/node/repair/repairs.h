@@ -42,7 +42,8 @@ void dp_fetch_forget(struct dp_core *core, struct dp_group *group);
 void dp_install_wanted(struct dp_core *core, struct dp_group *group,
 		       const struct qr_effects *effects);
 /** A recovering group misses an entry that `peer` has deleted: fetch its snapshot at `index`. */
-void dp_install_instead(struct dp_core *core, struct dp_group *group, qr_node peer, qr_index index);
+void dp_install_for_recovery(struct dp_core *core, struct dp_group *group, qr_node peer,
+			     qr_index index);
 void dp_install_fetched(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 			const struct wire_fetched *fetched);
 void dp_install_pump(struct dp_core *core);

@@ -1,7 +1,7 @@
 /* A follower's acknowledgements: what it has received, what it lacks, and the leader's credit. */
 #include "dataplane/node/replication/replication.h"
 
-void dp_follow_reset(struct dp_group *group)
+void dp_ack_reset_stream(struct dp_group *group)
 {
 	group->follower.stream_term = group->status->term;
 	dp_assembly_reset(group->assembly, group->status->term, store_log_last(group->log) + 1);

@@ -66,7 +66,7 @@ static void step_entry(struct dp_core *core, struct dp_group *group,
 static void refuse_entry(struct dp_core *core, struct dp_group *group)
 {
 	dp_core_drop(core, WIRE_DROP_MALFORMED);
-	dp_follow_reset(group);
+	dp_ack_reset_stream(group);
 }
 
 /** Refuse an entry that is already in the log's index, and perhaps partly in the partition. */
@@ -86,7 +86,6 @@ static bool take_entry(struct dp_core *core, struct dp_group *group,
 		       const struct store_entry *entry)
 {
 	struct qr_entry summary = {.index = entry->index, .term = entry->term, .kind = entry->kind};
-	struct dp_times *times = &group->times[entry->index % DP_TIMES];
 	struct wire_fragment header = *fragment;
 
 	if (dp_partition_append(group->partition, entry, dp_group_payload(group, entry->index)) !=
@@ -94,7 +93,7 @@ static bool take_entry(struct dp_core *core, struct dp_group *group,
 		return false;
 	if (entry->kind == QR_ENTRY_CONFIGURATION)
 		summary.configuration = &group->partition->membership.configuration;
-	times->opened_ns = times->closed_ns = core->now_ns;
+	group->closed_ns[entry->index % DP_TIMES] = core->now_ns;
 	dp_assembly_pop(group->assembly);
 	/* The commit index in the entry stays true for ever, and the sessions rely on it. */
 	if (header.commit < entry->commit)
@@ -130,7 +129,7 @@ static void accept_complete_entries(struct dp_core *core, struct dp_group *group
 		if (!is_successor(group, &head, prev_term)) {
 			/* The logs diverge: make the leader search for the match again. */
 			step_header(core, group, group->follower.stream_from, fragment);
-			dp_follow_reset(group);
+			dp_ack_reset_stream(group);
 			return;
 		}
 		if (head.entry_term < prev_term || head.entry_term > group->status->term) {
@@ -168,7 +167,7 @@ static bool follow_sender(struct dp_core *core, struct dp_group *group, qr_node 
 		return false;
 	group->follower.stream_from = from;
 	if (group->follower.stream_term != group->status->term)
-		dp_follow_reset(group);
+		dp_ack_reset_stream(group);
 	return true;
 }
 
@@ -208,7 +207,7 @@ static void place_fragment(struct dp_core *core, struct dp_group *group,
 	if (error == QR_OK) {
 		error = store_place(group->log, fragment->block, fragment->offset, fragment->bulk);
 		if (error != QR_OK) /* the position is impossible; the leader will resend */
-			dp_follow_reset(group);
+			dp_ack_reset_stream(group);
 	}
 	if (error == QR_BUSY) {
 		dp_core_drop(core, WIRE_DROP_NO_ROOM);

@@ -153,14 +153,14 @@ static void flush_peer(struct dp_core *core, struct dp_peer *peer)
 		next_group = core->group_count;
 	while (next < peer->mail_count || next_group < core->group_count) {
 		struct qr_writer writer;
-		struct dp_tx *tx = dp_core_tx_begin_to(core, peer, &writer);
+		struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
 
 		if (tx == NULL)
 			break;
 		pack(core, peer, &next, &next_group, &writer);
 		if (qr_writer_size(&writer) == WIRE_HEADER_BYTES)
 			break;
-		dp_core_tx_finish(core, tx, &writer);
+		dp_send_finish(core, tx, &writer);
 	}
 	peer->mail_count -= next;
 	memmove(&peer->mail[0], &peer->mail[next], peer->mail_count * sizeof(peer->mail[0]));

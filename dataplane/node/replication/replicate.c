@@ -264,7 +264,7 @@ static enum qr_error put_fragment(struct dp_core *core, const struct dp_group *g
 				  const struct dp_peer *peer, struct wire_fragment *fragment)
 {
 	struct qr_writer writer;
-	struct dp_tx *tx = dp_core_tx_begin_to(core, peer, &writer);
+	struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
 	size_t room;
 
 	if (tx == NULL)
@@ -274,7 +274,7 @@ static enum qr_error put_fragment(struct dp_core *core, const struct dp_group *g
 		fragment->bulk.size_bytes = room;
 	wire_put_fragment(&writer, group->config.group, fragment);
 	qr_write_bytes(&writer, fragment->bulk.data, fragment->bulk.size_bytes);
-	dp_core_tx_finish(core, tx, &writer);
+	dp_send_finish(core, tx, &writer);
 	return QR_OK;
 }
 

@@ -39,7 +39,7 @@ void dp_ack_ask(struct dp_group *group);
 bool dp_ack_is_due(const struct dp_core *core, const struct dp_group *group);
 void dp_ack_put(struct dp_core *core, struct dp_group *group, struct qr_writer *writer);
 /** Discard partly received entries, and expect the entry after the log's last. */
-void dp_follow_reset(struct dp_group *group);
+void dp_ack_reset_stream(struct dp_group *group);
 
 /* ---- mail.c ---- */
 

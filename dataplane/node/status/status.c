@@ -161,7 +161,7 @@ static void fill_groups(const struct dp_core *core, uint32_t first, size_t room_
 /** True if the member's next entry is older than retention_hold_ns, or than this process. */
 static bool is_overdue(const struct dp_core *core, const struct dp_group *group, qr_index match)
 {
-	qr_ns closed_ns = group->times[(match + 1) % DP_TIMES].closed_ns;
+	qr_ns closed_ns = group->closed_ns[(match + 1) % DP_TIMES];
 
 	if (match >= group->status->last)
 		return false;

@@ -239,7 +239,7 @@ static void a_log_whose_entries_never_told_of_the_commit_opens(void **state)
 	(void)state;
 	group()->log->parameters.snapshot_blocks = 0; /* one has the slots note it, too */
 	send_silent(5);
-	rig->now_ns += 2 * (qr_ns)DP_RETRY_NS; /* the slots note how far it is settled */
+	rig->now_ns += 2 * (qr_ns)DP_UPKEEP_NS; /* the slots note how far it is settled */
 	rig_drain(rig);
 	send_silent(1);
 	settled = store_log_slot(group()->log)->settled.index;

@@ -156,7 +156,7 @@ static void restart(void)
 	dp_partition_clear(model.state);
 	if (model.base.index != 0)
 		assert_int_equal(dp_partition_restore(model.state, &model.base, image), QR_OK);
-	dp_partition_found(model.state, &VOTERS(FOUNDERS));
+	dp_partition_set_founders(model.state, &VOTERS(FOUNDERS));
 	for (qr_index index = model.base.index + 1; index <= model.last; index++)
 		assert_int_equal(state_append(model.state, model.log[index]), QR_OK);
 	apply(settled, false);

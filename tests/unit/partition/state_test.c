@@ -11,7 +11,7 @@ static int begin(void **state)
 {
 	(void)state;
 	partition = state_create(1);
-	dp_partition_found(partition, &VOTERS(FOUNDERS));
+	dp_partition_set_founders(partition, &VOTERS(FOUNDERS));
 	assert_int_equal(state_append(partition, entry_of(1, QR_ENTRY_SESSION, 0)), QR_OK);
 	assert_int_equal(state_append(partition, entry_of_record(2, SESSION, 0)), QR_OK);
 	return 0;
