@@ -1,9 +1,6 @@
 /*
  * One exchange by libcurl. Owns nothing. The address that a request names is the one that is asked:
  * no proxy of the environment, no redirection.
- *
- * An answer is collected up to its bound; a stream goes to its taker as it comes, but only when
- * the status says that it is one: what explains a refusal is collected.
  */
 #include "control/base/curl.h"
 #include "control/base/complain.h"
@@ -18,7 +15,6 @@
 
 #define ANSWER_MAX ((size_t)64 << 20)
 #define CONNECT_MS 1000L
-#define SILENCE_S 45L /* of a stream that sends a line every 15 s at least */
 
 struct exchange {
 	const struct ctl_curl_request *request;
@@ -27,18 +23,7 @@ struct exchange {
 	size_t room;
 	size_t max_bytes;
 	bool too_long;
-	bool enough; /* the taker said so */
 };
-
-static bool is_stream(const struct exchange *exchange)
-{
-	long status = 0;
-
-	return exchange->request->take != NULL &&
-	       ctl_curl.easy_getinfo(exchange->handle, CURLINFO_RESPONSE_CODE, &status) ==
-		       CURLE_OK &&
-	       status == 200;
-}
 
 static size_t take(char *bytes, size_t one, size_t size_bytes, void *context)
 {
@@ -46,11 +31,6 @@ static size_t take(char *bytes, size_t one, size_t size_bytes, void *context)
 	struct ctl_curl_answer *answer = exchange->answer;
 
 	(void)one; /* it is 1 */
-	if (is_stream(exchange)) {
-		exchange->enough =
-			!exchange->request->take(exchange->request->context, bytes, size_bytes);
-		return exchange->enough ? 0 : size_bytes;
-	}
 	exchange->too_long = answer->size_bytes + size_bytes > exchange->max_bytes;
 	if (exchange->too_long)
 		return 0;
@@ -64,49 +44,18 @@ static size_t take(char *bytes, size_t one, size_t size_bytes, void *context)
 	return size_bytes;
 }
 
-/* Called once a second at least: a wish to stop is heard in a silent stream, too. */
-static int look(void *context, curl_off_t total, curl_off_t now, curl_off_t up, curl_off_t all)
-{
-	const struct ctl_curl_request *request = context;
-
-	(void)total;
-	(void)now;
-	(void)up;
-	(void)all;
-	if (request->wait != NULL)
-		request->wait(request->waiter);
-	return request->is_stopped != NULL && request->is_stopped();
-}
-
 static struct curl_slist *headers_of(const struct ctl_curl_request *request)
 {
 	char *accept = ctl_heap_print("Accept: %s", request->accept != NULL ? request->accept
 									    : "application/json");
-	char *key = ctl_heap_print("Idempotency-Key: %s", request->key != NULL ? request->key : "");
 	char *cluster = ctl_heap_print("Quorate-Cluster: %s",
 				       request->cluster != NULL ? request->cluster : "");
-	char *prefer = ctl_heap_print("Prefer: wait=%u", request->prefer_wait_s); /* RFC 7240 */
 	struct curl_slist *headers = ctl_curl.slist_append(NULL, accept);
 
 	if (request->cluster != NULL && request->cluster[0] != '\0')
 		headers = ctl_curl.slist_append(headers, cluster);
-	if (request->key != NULL)
-		headers = ctl_curl.slist_append(headers, key);
-	if (request->prefer_wait_s != 0)
-		headers = ctl_curl.slist_append(headers, prefer);
-	if (request->body != NULL)
-		headers = ctl_curl.slist_append(headers, "Content-Type: application/json");
-	if (request->authorization != NULL) {
-		char *line = ctl_heap_print("Authorization: %s", request->authorization);
-
-		line[strcspn(line, "\r\n")] = '\0'; /* one header, whatever a file held */
-		headers = ctl_curl.slist_append(headers, line);
-		free(line);
-	}
 	free(accept);
-	free(key);
 	free(cluster);
-	free(prefer);
 	return headers;
 }
 
@@ -125,9 +74,6 @@ static void prepare(struct exchange *exchange, const struct curl_slist *headers)
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_USERAGENT, "quorate/" QUORATE_VERSION);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEDATA, exchange);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_NOPROGRESS, 0L);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, look);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_XFERINFODATA, request);
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS,
 				   request->connect_timeout != 0
 					   ? (long)(request->connect_timeout / 1000000)
@@ -135,28 +81,18 @@ static void prepare(struct exchange *exchange, const struct curl_slist *headers)
 	(void)ctl_curl.easy_setopt(handle, CURLOPT_TIMEOUT_MS, (long)(request->timeout / 1000000));
 	if (request->socket_path != NULL)
 		(void)ctl_curl.easy_setopt(handle, CURLOPT_UNIX_SOCKET_PATH, request->socket_path);
-	if (request->body != NULL)
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_POSTFIELDS, request->body);
 	if (request->form != NULL) /* which is the type that libcurl names by itself */
 		(void)ctl_curl.easy_setopt(handle, CURLOPT_POSTFIELDS, request->form);
-	if (request->timeout == 0) {
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, 1L);
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, SILENCE_S);
-	}
 	if (request->ca != NULL) { /* and nobody else: the system's directory is there by default */
 		(void)ctl_curl.easy_setopt(handle, CURLOPT_CAINFO, request->ca);
 		(void)ctl_curl.easy_setopt(handle, CURLOPT_CAPATH, NULL);
 	}
 }
 
-/* Why there was no answer; what a person can do about it where that is known. */
-static const char *problem_of(CURL *handle, CURLcode code)
+const char *ctl_curl_problem(int code, long verify_result)
 {
-	const char *date_problem;
-	long verify_result = 0;
+	const char *date_problem = qr_verify_result_date_problem(verify_result);
 
-	(void)ctl_curl.easy_getinfo(handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
-	date_problem = qr_verify_result_date_problem(verify_result);
 	if (code == CURLE_PEER_FAILED_VERIFICATION && date_problem != NULL)
 		return date_problem;
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
@@ -165,20 +101,19 @@ static const char *problem_of(CURL *handle, CURLcode code)
 		return "the file of --ca cannot be read, or holds no certificate in PEM";
 	if (code == CURLE_GOT_NOTHING)
 		return "it hung up: does it speak HTTPS?";
-	return ctl_curl.easy_strerror(code);
+	return ctl_curl_load() ? ctl_curl.easy_strerror((CURLcode)code) : "libcurl is missing";
 }
 
 static void judge(const struct exchange *exchange, CURLcode code)
 {
 	struct ctl_curl_answer *answer = exchange->answer;
 	long status = 0;
-	curl_off_t retry_after = 0;
+	long verify_result = 0;
 
 	(void)ctl_curl.easy_getinfo(exchange->handle, CURLINFO_RESPONSE_CODE, &status);
-	(void)ctl_curl.easy_getinfo(exchange->handle, CURLINFO_RETRY_AFTER, &retry_after);
-	if (code == CURLE_OK || exchange->enough) {
+	(void)ctl_curl.easy_getinfo(exchange->handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+	if (code == CURLE_OK) {
 		answer->status = (unsigned)status;
-		answer->retry_after_s = (unsigned)(retry_after < 3600 ? retry_after : 3600);
 		if (answer->text == NULL)
 			answer->text = ctl_heap_take(1, 1);
 		return;
@@ -191,7 +126,7 @@ static void judge(const struct exchange *exchange, CURLcode code)
 			       "its answer is longer than %zu bytes", exchange->max_bytes);
 	} else {
 		(void)snprintf(answer->problem, sizeof(answer->problem), "%s",
-			       problem_of(exchange->handle, code));
+			       ctl_curl_problem((int)code, verify_result));
 	}
 }
 

@@ -1,7 +1,7 @@
 # quorate: the command line. All but its main is an archive, for the tests.
 #
 #   here      the table of commands, and the options that all of them take
-#   api       asking control daemons, and what is shown to them
+#   api       requests to control daemons through libquorate's client, and the login file
 #   cluster   commands for logs, members, nodes and operations
 #   config    commands for the configuration and for contexts
 #   doctor    what this machine can do
@@ -20,14 +20,15 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'completion.c',
   'launch.c',
   'options.c',
+  'options_cluster.c',
+  'api/addresses.c',
   'api/api.c',
   'api/api_answer.c',
-  'api/api_ask.c',
   'api/api_feed.c',
-  'api/api_places.c',
+  'api/api_open.c',
   'api/api_relay.c',
+  'api/api_transfer.c',
   'api/credentials.c',
-  'api/proof.c',
   'api/provider.c',
   'cluster/admin.c',
   'cluster/link.c',

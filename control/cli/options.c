@@ -5,19 +5,15 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
-#include "control/cli/api/api.h"
 #include "control/cli/api/credentials.h"
-#include "control/cluster/access.h"
 
 #include "dataplane/config/quantity.h"
 #include "dataplane/config/text.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#define LOOK_TIMEOUT 1000000000ull
 #define LOCAL_CONFIG "./quorate.ini"
 #define TIME_MIN 1000000ull
 #define TIME_MAX (86400ull * 1000000000)
@@ -80,7 +76,7 @@ const struct ctl_usage_item ctl_options_watch_items[] = {
 
 const struct ctl_usage_item *const ctl_options_items = &ctl_options_watch_items[1];
 
-static const char *environment(const char *name)
+const char *ctl_options_environment(const char *name)
 {
 	const char *value = secure_getenv(name);
 
@@ -89,7 +85,7 @@ static const char *environment(const char *name)
 
 const char *ctl_options_ca(const struct ctl_options *options)
 {
-	return options->ca != NULL ? options->ca : environment("QUORATE_API_CA");
+	return options->ca != NULL ? options->ca : ctl_options_environment("QUORATE_API_CA");
 }
 
 /* What the line says goes first; a configuration does not mix with the endpoints of a context. */
@@ -103,7 +99,7 @@ static void take_context(struct ctl_options *options, const json_t *context, boo
 		{&options->target.config, true},
 		{&options->target.endpoints, true},
 		{&options->target.cluster, true},
-		{&options->api, is_named || environment("QUORATE_API") == NULL},
+		{&options->api, is_named || ctl_options_environment("QUORATE_API") == NULL},
 		{&options->ca, ctl_options_ca(options) == NULL},
 	};
 
@@ -166,7 +162,7 @@ static enum ctl_exit resolve_context(struct ctl_options *options, const char *na
 static char *find_reason(const struct ctl_options *options)
 {
 	const struct ctl_target_choice *target = &options->target;
-	const char *config = environment("QUORATE_CONFIG");
+	const char *config = ctl_options_environment("QUORATE_CONFIG");
 
 	if (target->config != NULL)
 		return ctl_heap_print("--config %s", target->config);
@@ -177,8 +173,8 @@ static char *find_reason(const struct ctl_options *options)
 	if (config != NULL)
 		return ctl_heap_print("QUORATE_CONFIG=%s", config);
 	config = dp_config_find();
-	if (config == NULL && environment("QUORATE_API") != NULL)
-		return ctl_heap_print("QUORATE_API=%s", environment("QUORATE_API"));
+	if (config == NULL && ctl_options_environment("QUORATE_API") != NULL)
+		return ctl_heap_print("QUORATE_API=%s", ctl_options_environment("QUORATE_API"));
 	if (config == NULL && ctl_credentials_named() != NULL)
 		return ctl_heap_print("the credentials in %s", ctl_credentials_named());
 	return ctl_heap_print("%s", config != NULL ? config : "nothing");
@@ -196,10 +192,10 @@ enum ctl_exit ctl_options_resolve(struct ctl_options *options)
 	if (options->chosen_by != NULL)
 		return CTL_EXIT_OK;
 	if (name == NULL && !said) { /* else half of another cluster would be asked */
-		name = environment("QUORATE_CONTEXT");
+		name = ctl_options_environment("QUORATE_CONTEXT");
 		variable = "QUORATE_CONTEXT=";
 	}
-	if (name != NULL || (!said && environment("QUORATE_CONFIG") == NULL))
+	if (name != NULL || (!said && ctl_options_environment("QUORATE_CONFIG") == NULL))
 		result = resolve_context(options, name, variable);
 	if (result != CTL_EXIT_OK)
 		return result;
@@ -213,7 +209,8 @@ enum ctl_exit ctl_options_resolve(struct ctl_options *options)
 void ctl_options_tell_place(const struct ctl_options *options, const char *what)
 {
 	const struct ctl_target_choice *target = &options->target;
-	const char *api = options->api != NULL ? options->api : environment("QUORATE_API");
+	const char *api =
+		options->api != NULL ? options->api : ctl_options_environment("QUORATE_API");
 	const char *cluster = target->cluster;
 	struct dp_config *config = NULL;
 	char *place;
@@ -234,211 +231,4 @@ void ctl_options_tell_place(const struct ctl_options *options, const char *what)
 	}
 	free(place);
 	free(config);
-}
-
-void ctl_options_fini(struct ctl_options *options)
-{
-	ctl_credentials_rest();
-	ctl_api_close(options->daemons);
-	options->daemons = NULL;
-	ctl_cluster_destroy(options->cluster);
-	options->cluster = NULL;
-	free(options->chosen_by);
-	options->chosen_by = NULL;
-	json_decref(options->found);
-	options->found = NULL;
-	ctl_contexts_fini(&options->contexts);
-}
-
-/* A daemon that the environment names goes behind a configuration that is there. */
-static bool names_daemon_only(const struct ctl_options *options)
-{
-	const struct ctl_target_choice *target = &options->target;
-
-	if (target->config != NULL || target->endpoints != NULL || target->cluster != NULL ||
-	    environment("QUORATE_CONFIG") != NULL)
-		return false;
-	return options->api != NULL ||
-	       ((environment("QUORATE_API") != NULL || ctl_credentials_named() != NULL) &&
-		ctl_target_config_path(target) == NULL);
-}
-
-/* A daemon opens its socket to all while the cluster has users with a uid. To free; NULL: none. */
-static char *find_shared_sockets(const struct dp_config *config)
-{
-	char *list = NULL;
-
-	for (uint32_t i = 0; i < config->node_count; i++) {
-		char *path = ctl_heap_print("%s/control-%u.sock", config->run_dir,
-					    config->nodes[i].node);
-		struct stat status;
-
-		if (stat(path, &status) == 0 && (status.st_mode & S_IWOTH) != 0)
-			ctl_heap_add(&list, "%s%s", list != NULL ? "," : "", path);
-		free(path);
-	}
-	return list;
-}
-
-/* On its Unix socket, a daemon knows the caller by uid. The library asks there as a last resort. */
-static void introduce_by_uid(struct ctl_options *options, const struct dp_config *config,
-			     const char *api)
-{
-	char *sockets = NULL;
-
-	if (config != NULL && access(config->security_key, R_OK) == 0)
-		return;
-	if (api != NULL && (api[0] == '/' || strncmp(api, "unix:", strlen("unix:")) == 0)) {
-		sockets = ctl_heap_print("%s", api);
-	} else if (api == NULL && config != NULL) {
-		sockets = find_shared_sockets(config);
-	}
-	options->is_local_user = sockets != NULL && ctl_access_set("api", sockets);
-	free(sockets);
-}
-
-/* Credentials that name daemons go to those alone; others go where the line says. */
-static void introduce(struct ctl_options *options, const struct ctl_target *target)
-{
-	const char *api = options->api != NULL ? options->api : environment("QUORATE_API");
-	struct dp_credentials credentials;
-
-	ctl_access_init(target, 0);
-	ctl_access_set_timeout(ctl_options_timeout(options, 0));
-	if (ctl_credentials_keep_fresh(target->cluster, &credentials)) {
-		if (credentials.api == NULL && api != NULL)
-			(void)ctl_access_set("api", api);
-		if (ctl_options_ca(options) != NULL)
-			(void)ctl_access_set("ca", ctl_options_ca(options));
-	} else {
-		introduce_by_uid(options, target->config, api);
-	}
-	dp_credentials_fini(&credentials);
-}
-
-enum ctl_exit ctl_options_target(struct ctl_options *options, struct ctl_target *ret_target)
-{
-	enum ctl_exit result = ctl_options_resolve(options);
-
-	if (result == CTL_EXIT_OK && names_daemon_only(options))
-		result = ctl_api_find_nodes(options);
-	options->target.timeout = ctl_options_timeout(options, 0);
-	if (result == CTL_EXIT_OK)
-		result = ctl_target_init(ret_target, &options->target);
-	if (result == CTL_EXIT_OK)
-		introduce(options, ret_target);
-	return result;
-}
-
-struct dp_config *ctl_options_config(struct ctl_options *options, bool needed,
-				     enum ctl_exit *ret_exit)
-{
-	*ret_exit = ctl_options_resolve(options);
-	if (*ret_exit != CTL_EXIT_OK)
-		return NULL;
-	if (needed && options->target.config == NULL && options->target.endpoints != NULL) {
-		ctl_complain("this works on the nodes of this machine, and needs their "
-			     "configuration: use --config FILE instead of endpoints");
-		*ret_exit = CTL_EXIT_USAGE;
-		return NULL;
-	}
-	return ctl_target_config(&options->target, needed, ret_exit);
-}
-
-/* ---- the cluster ---- */
-
-enum ctl_exit ctl_options_discover(struct ctl_options *options)
-{
-	struct ctl_target target;
-	enum ctl_exit result;
-
-	if (options->cluster != NULL)
-		return CTL_EXIT_OK;
-	result = ctl_options_target(options, &target);
-	if (result == CTL_EXIT_OK) {
-		options->cluster = ctl_cluster_create();
-		result = ctl_cluster_discover(options->cluster, &target,
-					      ctl_options_timeout(options, LOOK_TIMEOUT));
-		ctl_target_fini(&target);
-	}
-	if (result != CTL_EXIT_OK) {
-		ctl_cluster_destroy(options->cluster);
-		options->cluster = NULL;
-		options->watch = false; /* there is nothing to see */
-	}
-	return result;
-}
-
-/* The subject, to free, if a daemon says that it may not see the status; else NULL. */
-static char *find_barred_subject(struct ctl_options *options, bool may_be_local_user)
-{
-	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
-	char *subject = ctl_credentials_subject(options->cluster->name);
-	json_t *answer = NULL;
-	char *barred = NULL;
-
-	if ((subject != NULL || (may_be_local_user && options->is_local_user)) &&
-	    options->cluster->is_described) {
-		(void)ctl_api_call(options, &quietly, &answer,
-				   "/v1/can-i?verb=read&resource=nodes");
-	}
-	if (json_is_false(json_object_get(answer, "allowed")))
-		barred = ctl_heap_print("%s", ctl_json_word(answer, "subject"));
-	json_decref(answer);
-	free(subject);
-	return barred;
-}
-
-static bool complain_if_barred(struct ctl_options *options, bool may_be_local_user)
-{
-	char *subject = find_barred_subject(options, may_be_local_user);
-
-	options->is_barred = subject != NULL;
-	if (options->is_barred) {
-		ctl_complain("%s may not see the status of nodes and logs: this needs read on "
-			     "nodes; ask an admin for a role that grants it",
-			     subject);
-	}
-	free(subject);
-	return options->is_barred;
-}
-
-/* Not for a local user: in the mode `both`, nodes answer that user whatever its roles are. */
-bool ctl_options_is_barred(struct ctl_options *options)
-{
-	return complain_if_barred(options, false);
-}
-
-bool ctl_options_lacks_status(struct ctl_options *options)
-{
-	char *subject = find_barred_subject(options, true);
-	bool lacks = subject != NULL;
-
-	free(subject);
-	return lacks;
-}
-
-enum ctl_exit ctl_options_look(struct ctl_options *options)
-{
-	enum ctl_exit result = ctl_options_discover(options);
-
-	if (result == CTL_EXIT_OK) {
-		result = ctl_cluster_ask(options->cluster,
-					 ctl_options_timeout(options, LOOK_TIMEOUT));
-	}
-	if (result == CTL_EXIT_OK && ctl_cluster_is_silent(options->cluster) &&
-	    complain_if_barred(options, true))
-		result = CTL_EXIT_FAILED;
-	return result;
-}
-
-void ctl_options_tell_gaps(const struct ctl_cluster *cluster)
-{
-	if (ctl_cluster_is_silent(cluster)) {
-		ctl_complain("no node answers: logs that were created while the cluster ran are "
-			     "missing here; 'quorate status' says what to start");
-	} else if (!ctl_cluster_lists_all_logs(cluster)) {
-		ctl_complain("too few nodes answer: the newest logs may be missing here; 'quorate "
-			     "status' says what to start");
-	}
 }

@@ -48,9 +48,14 @@ ctl_usage_reader ctl_options_time;
 enum ctl_exit ctl_options_resolve(struct ctl_options *options);
 /** A message: `what`, the cluster, and what has chosen it. Nothing before it is resolved. */
 void ctl_options_tell_place(const struct ctl_options *options, const char *what);
-void ctl_options_fini(struct ctl_options *options);
+/** The value of a variable; NULL if it is unset or empty. */
+const char *ctl_options_environment(const char *name);
 /** --ca, QUORATE_API_CA or the context's; NULL: none. */
 const char *ctl_options_ca(const struct ctl_options *options);
+
+/* ---- options_cluster.c: these may ask daemons and nodes ---- */
+
+void ctl_options_fini(struct ctl_options *options);
 /**
  * Whom to talk to: ctl_target_init after ctl_options_resolve. If nothing but a control daemon was
  * named, it is asked.

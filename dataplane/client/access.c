@@ -167,11 +167,6 @@ enum qr_error dp_access_deny(struct dp_access *access, qr_ns now_ns)
 
 /* ---- a look ---- */
 
-static bool names_socket(const char *api)
-{
-	return api != NULL && (api[0] == '/' || strncmp(api, "unix:", strlen("unix:")) == 0);
-}
-
 /** The look has found neither credentials, nor the key, nor a node that gives a pass. */
 static enum qr_error fail_without_source(struct dp_access *access, qr_ns now_ns)
 {
@@ -214,8 +209,9 @@ static enum qr_error look(struct dp_access *access, qr_ns now_ns)
 		access->borrows_login = true;
 		return error;
 	}
-	return names_socket(access->found.api) ? dp_access_ask_daemons(access, now_ns)
-					       : fail_without_source(access, now_ns);
+	return access->found.api != NULL && dp_post_is_socket(access->found.api)
+		       ? dp_access_ask_daemons(access, now_ns)
+		       : fail_without_source(access, now_ns);
 }
 
 /** A login that the program never asked for has ended. The reason stays if nothing else serves. */

@@ -1,7 +1,7 @@
 /*
- * What a daemon is shown. Owns the token that a client's secret got. Files are read for each
- * request, since tokens and keys are replaced while a service runs. No secret crosses a network
- * without TLS, unless the setting insecure says so.
+ * The credentials that a daemon may see. Owns the token that a client's secret got. Files are read
+ * for each request, since tokens and keys are replaced while a program runs. No secret crosses a
+ * network without TLS, unless the setting insecure allows it.
  */
 #include "dataplane/client/daemons.h"
 
@@ -20,20 +20,56 @@
 #define TOKEN_LIFE_MAX_S 86400
 #define PASS_LIFE_MS 60000
 #define LOCAL_MS 200
+#define LOCAL_CLI_MS 1000 /* a command is more patient: it may have only one round */
+#define TOKEN_CLI_NS (5 * SECOND)
+#define SERVICE_DIRECTORY "/run/quorate" /* belongs to the user of the systemd units */
+
+static enum qr_error find_credentials(const struct dp_daemons *daemons, struct dp_attempt *attempt)
+{
+	const struct dp_identity *identity = &daemons->identity;
+	struct dp_reason *reason = &attempt->result.reason;
+
+	if (attempt->request != NULL && attempt->request->is_anonymous)
+		return dp_credentials_set(&attempt->credentials, "ca", identity->credentials.ca);
+	if (daemons->cli != NULL && identity->credentials_file != NULL &&
+	    daemons->cli->renew(identity->credentials_file, reason) != QR_OK)
+		return QR_CONFIG;
+	return dp_access_find_credentials(identity, "", false, &attempt->credentials, reason);
+}
 
 enum qr_error dp_daemons_place(const struct dp_daemons *daemons, struct dp_attempt *attempt)
 {
-	static char yes[] = "yes";
-	struct dp_credentials rules;
-	enum qr_error error = dp_access_find_credentials(&daemons->identity, "", false,
-							 &attempt->credentials, attempt->reason);
+	const struct dp_credentials *credentials = &attempt->credentials;
+	const char *address = attempt->daemon->address;
+	struct dp_reason *reason = &attempt->result.reason;
+	enum qr_error error = find_credentials(daemons, attempt);
 
 	if (error != QR_OK)
 		return error == QR_NO_MEMORY ? error : QR_CONFIG;
-	rules = attempt->credentials;
-	if (!dp_credentials_have_secret(&rules) && daemons->identity.key_file == NULL)
-		rules.insecure = yes; /* there is nothing to protect */
-	return dp_post_place(attempt->address, &rules, &attempt->place, attempt->reason);
+	/* The library refuses an unsafe address. A command omits its secret there instead. */
+	if (daemons->cli == NULL &&
+	    (dp_credentials_have_secret(credentials) || daemons->identity.key_file != NULL))
+		return dp_post_place(address, credentials, &attempt->place, reason);
+	return dp_post_parse(address, credentials->ca != NULL, &attempt->place, reason);
+}
+
+/** Tell the command line why a request goes without its secret. */
+static void withhold(const struct dp_daemons *daemons, struct dp_attempt *attempt)
+{
+	if (daemons->cli == NULL)
+		return;
+	attempt->is_key_withheld = attempt->place.is_private;
+	if (!attempt->place.is_private) {
+		(void)dp_reason_give(&daemons->cli->withheld, QR_OK,
+				     "credentials are not sent to %s unencrypted: use https (--ca "
+				     "FILE), or 'ssh -L' and --api http://localhost:PORT",
+				     attempt->place.url);
+	} else if (daemons->cli->withheld.text[0] == '\0') {
+		(void)dp_reason_give(&daemons->cli->withheld, QR_OK,
+				     "the key was not presented at %s: nothing listens there, or "
+				     "another user's process does",
+				     attempt->place.url);
+	}
 }
 
 static void show(struct dp_attempt *attempt, const char *token)
@@ -64,7 +100,7 @@ void dp_daemons_drop_token(struct dp_daemons *daemons)
 static enum qr_error take_token(struct dp_daemons *daemons, struct dp_attempt *attempt,
 				qr_ns since_ns)
 {
-	json_t *grant = dp_response_json(attempt->response);
+	json_t *grant = dp_response_json(&attempt->result.response);
 	const char *token = dp_json_text(grant, "access_token", "");
 	json_int_t life_s = dp_json.integer_value(dp_json.object_get(grant, "expires_in"));
 	bool is_token = token[0] != '\0' && strpbrk(token, "\r\n") == NULL && life_s > 0;
@@ -76,16 +112,17 @@ static enum qr_error take_token(struct dp_daemons *daemons, struct dp_attempt *a
 				      SECOND);
 	}
 	dp_json_free(grant);
-	dp_response_fini(attempt->response);
+	dp_response_fini(&attempt->result.response);
 	return is_token ? QR_OK
-			: dp_reason_give(attempt->reason, QR_CONFIG,
+			: dp_reason_give(&attempt->result.reason, QR_CONFIG,
 					 "the answer from %s is not a token: check the setting api",
-					 attempt->address);
+					 attempt->daemon->address);
 }
 
 static enum qr_error fetch_token(struct dp_daemons *daemons, struct dp_attempt *attempt)
 {
 	qr_ns now_ns = dp_udp_now();
+	qr_ns limit_ns = now_ns + (daemons->cli != NULL ? TOKEN_CLI_NS : DP_DAEMONS_PATIENCE);
 	struct dp_bytes path = {0};
 	struct dp_bytes form = {0};
 	struct dp_request request = {.method = "POST", .path = &path};
@@ -99,18 +136,20 @@ static enum qr_error fetch_token(struct dp_daemons *daemons, struct dp_attempt *
 	request.body = form.data;
 	request.body_bytes = form.size_bytes;
 	grant.request = &request;
-	if (attempt->request->patience_ns == 0 && now_ns + DP_DAEMONS_PATIENCE < grant.until_ns)
-		grant.until_ns = now_ns + DP_DAEMONS_PATIENCE;
-	error = path.is_short || form.is_short
-			? dp_reason_give(attempt->reason, QR_NO_MEMORY, "no memory for a token")
-			: dp_daemons_send(daemons, &grant);
+	if (attempt->request->patience_ns == 0 && limit_ns < grant.until_ns)
+		grant.until_ns = limit_ns;
+	error = path.is_short || form.is_short ? dp_reason_give(&grant.result.reason, QR_NO_MEMORY,
+								"no memory for a token")
+					       : dp_daemons_send(daemons, &grant);
 	dp_bytes_fini(&path);
 	dp_bytes_fini(&form);
+	attempt->result = grant.result;
+	attempt->result.was_sent = false;
 	if (error != QR_OK)
 		return error;
-	if (attempt->response->status == 200)
+	if (attempt->result.response.status == 200)
 		return take_token(daemons, attempt, now_ns);
-	error = dp_response_explain(attempt->response, attempt->reason);
+	error = dp_response_explain(&attempt->result.response, &attempt->result.reason);
 	return error == QR_CONFIG ? QR_DENIED : error;
 }
 
@@ -138,103 +177,122 @@ static enum qr_error show_client(struct dp_daemons *daemons, struct dp_attempt *
 	if (show_token(daemons, attempt, false))
 		return QR_OK;
 	error = fetch_token(daemons, attempt);
-	if (error == QR_OK || attempt->response->status < 429 ||
-	    !show_token(daemons, attempt, true))
+	if (error == QR_OK || attempt->result.response.status < 429 ||
+	    !show_token(daemons, attempt, true)) {
+		attempt->result.is_of_token = error != QR_OK;
 		return error;
-	dp_response_fini(attempt->response);
+	}
+	dp_response_fini(&attempt->result.response);
 	return QR_OK;
 }
 
 /* ---- the cluster's key ---- */
 
-/* Any user can take the port of a daemon that is down, and without TLS only the kernel can tell. */
-static bool may_see_key(const struct dp_attempt *attempt, const char *key_file)
+/**
+ * Whether a pass that proves the cluster's key may go to this daemon. Any user can take the port of
+ * a daemon that is down, and without TLS only the kernel can tell. The listener must therefore be
+ * a user that can read the key anyway.
+ */
+static bool may_see_key(const struct dp_daemons *daemons, const struct dp_attempt *attempt)
 {
-	const struct dp_credentials strict = {0};
-	const char *url = attempt->place.url;
-	struct dp_post_place place;
+	const char *key_file = daemons->identity.key_file;
+	const struct dp_post_place *place = &attempt->place;
 	struct stat owner = {0};
-	struct dp_reason unused;
 
-	if (attempt->place.socket_path != NULL || strncmp(url, "https:", strlen("https:")) == 0)
+	if (!place->is_private)
+		return key_file != NULL && dp_post_may_show(place, &attempt->credentials);
+	if (place->socket_path != NULL || strncmp(place->url, "https:", strlen("https:")) == 0)
 		return true;
-	if (dp_post_place(url, &strict, &place, &unused) != QR_OK) {
-		return key_file !=
-		       NULL; /* another machine; dp_daemons_place has found `insecure` */
-	}
-	(void)stat(key_file != NULL ? key_file : "/run/quorate", &owner);
-	return dp_listener_is_trusted((uint16_t)strtoul(strrchr(url, ':') + 1, NULL, 10),
-				      owner.st_uid);
+	if (key_file == NULL || stat(key_file, &owner) != 0)
+		(void)stat(SERVICE_DIRECTORY, &owner);
+	return dp_listener_is_trusted(place->port, owner.st_uid);
 }
 
-static void show_pass(struct dp_attempt *attempt, struct seal_pass *pass)
-{
-	char token[DP_POST_KEY_TOKEN_BYTES];
-
-	dp_post_key_token(pass, token);
-	show(attempt, token);
-	seal_wipe(token, sizeof(token));
-}
-
-static enum qr_error show_key(struct dp_attempt *attempt, const char *key_file)
+static enum qr_error pass_of_key(const char *key_file, struct seal_pass *ret_pass,
+				 struct dp_keys_problem *ret_problem)
 {
 	char subject[SEAL_SUBJECT_MAX + 1];
-	struct dp_keys_problem problem;
 	struct seal_ticket ticket;
 	struct seal_keyring ring;
-	struct seal_pass pass;
+	enum qr_error error = dp_keys_load(key_file, &ring, ret_problem);
 
-	if (!may_see_key(attempt, key_file)) {
-		return dp_reason_give(
-			attempt->reason, QR_TIMED_OUT,
-			"the library did not send the key to %s, where no daemon or another user "
-			"listens: start the daemon, or use its socket or https",
-			attempt->address);
+	if (error == QR_OK) {
+		(void)snprintf(subject, sizeof(subject), "uid:%u", geteuid());
+		ticket = seal_ticket_of_key(subject);
+		*ret_pass = dp_keys_pass(&ring, &ticket, PASS_LIFE_MS);
 	}
-	if (dp_keys_load(key_file, &ring, &problem) != QR_OK)
-		return dp_reason_give(attempt->reason, QR_CONFIG, "%s", problem.text);
-	(void)snprintf(subject, sizeof(subject), "uid:%u", geteuid());
-	ticket = seal_ticket_of_key(subject);
-	pass = dp_keys_pass(&ring, &ticket, PASS_LIFE_MS);
-	show_pass(attempt, &pass);
-	seal_wipe(&pass, sizeof(pass));
 	seal_wipe(&ring, sizeof(ring));
-	return QR_OK;
+	return error;
 }
 
-/* The address is HOST:PORT of the daemon beside a node. Where that gives no pass, none is shown. */
-static void show_local(struct dp_attempt *attempt)
+/* The daemon's URL is SCHEME://HOST:PORT, beside a node that may be on this machine. */
+static enum qr_error pass_of_node(const struct dp_daemons *daemons, struct dp_attempt *attempt,
+				  struct seal_pass *ret_pass)
 {
-	const char *colon = strrchr(attempt->address, ':');
-	int bracket = attempt->address[0] == '[';
-	uint16_t port = (uint16_t)(strtoul(colon + 1, NULL, 10) - WIRE_DAEMON_DISTANCE);
+	const char *start = strstr(attempt->place.url, "://") + strlen("://");
+	int bracket = start[0] == '[';
 	char host[INET6_ADDRSTRLEN];
-	struct seal_pass pass;
 	enum qr_error error;
 	struct qr_ip ip;
 
-	(void)snprintf(host, sizeof(host), "%.*s", (int)(colon - attempt->address) - 2 * bracket,
-		       attempt->address + bracket);
+	(void)snprintf(host, sizeof(host), "%.*s",
+		       (int)strcspn(start + bracket, bracket ? "]" : ":"), start + bracket);
 	if (!qr_ip_read(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, &ip))
-		return;
-	error = dp_keys_local_ask(ip, port, LOCAL_MS, &pass);
+		return QR_NOT_FOUND;
+	error = dp_keys_local_ask(ip, (uint16_t)(attempt->place.port - WIRE_DAEMON_DISTANCE),
+				  daemons->cli != NULL ? LOCAL_CLI_MS : LOCAL_MS, ret_pass);
 	attempt->is_local_node_down = error == QR_TIMED_OUT || error == QR_BUSY ||
 				      (error == QR_NOT_FOUND && dp_listener_is_local(ip));
-	if (error == QR_OK && may_see_key(attempt, NULL))
-		show_pass(attempt, &pass);
+	return error;
+}
+
+/* A program that names a key file needs that key. A command only tries its configuration's. */
+static enum qr_error show_key(const struct dp_daemons *daemons, struct dp_attempt *attempt)
+{
+	const char *key_file = attempt->daemon->gets_key ? daemons->identity.key_file : NULL;
+	bool needs_key = key_file != NULL && daemons->cli == NULL;
+	char token[DP_POST_KEY_TOKEN_BYTES];
+	struct dp_keys_problem problem;
+	struct seal_pass pass;
+	enum qr_error error =
+		key_file != NULL ? pass_of_key(key_file, &pass, &problem) : QR_NOT_FOUND;
+	bool is_allowed;
+
+	if (daemons->cli != NULL && error != QR_OK && error != QR_NOT_FOUND && error != QR_DENIED)
+		(void)dp_reason_give(&daemons->cli->withheld, QR_OK, "%s", problem.text);
+	if (error != QR_OK && !needs_key && daemons->are_beside_nodes)
+		error = pass_of_node(daemons, attempt, &pass);
+	is_allowed = (error == QR_OK || needs_key) && may_see_key(daemons, attempt);
+	if (error == QR_OK && is_allowed) {
+		dp_post_key_token(&pass, token);
+		show(attempt, token);
+	} else if (error == QR_OK) {
+		withhold(daemons, attempt);
+	}
+	seal_wipe(token, sizeof(token));
 	seal_wipe(&pass, sizeof(pass));
+	if (needs_key && !is_allowed) {
+		return dp_reason_give(
+			&attempt->result.reason, QR_TIMED_OUT,
+			"the library did not send the key to %s, where no daemon or another user "
+			"listens: start the daemon, or use its socket or https",
+			attempt->daemon->address);
+	}
+	if (needs_key && error != QR_OK)
+		return dp_reason_give(&attempt->result.reason, QR_CONFIG, "%s", problem.text);
+	return QR_OK;
 }
 
 enum qr_error dp_daemons_prove(struct dp_daemons *daemons, struct dp_attempt *attempt)
 {
-	if (attempt->credentials.token != NULL) {
+	if (!dp_credentials_have_secret(&attempt->credentials))
+		return show_key(daemons, attempt);
+	if (!dp_post_may_show(&attempt->place, &attempt->credentials)) {
+		withhold(daemons, attempt);
+	} else if (attempt->credentials.token != NULL) {
 		show(attempt, attempt->credentials.token);
-	} else if (attempt->credentials.client_secret != NULL) {
+	} else {
 		return show_client(daemons, attempt);
-	} else if (daemons->identity.key_file != NULL) {
-		return show_key(attempt, daemons->identity.key_file);
-	} else if (daemons->are_beside_nodes) {
-		show_local(attempt);
 	}
 	return QR_OK;
 }

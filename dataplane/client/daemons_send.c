@@ -1,16 +1,13 @@
 /*
- * One exchange by libcurl. Owns the idle handles, each with its connections. The address that is
- * named is the one that is asked: no proxy of the environment, no redirection.
+ * One exchange by libcurl. Owns the idle handles, each with its connections.
  */
 #include "dataplane/client/daemons.h"
 
 #include "consensus/base/verify_result.h"
 #include "dataplane/client/udp.h"
 
-#include <sys/socket.h>
-
 #define RESPONSE_MAX ((size_t)64 << 20)
-#define CONNECT_MS 1000L
+#define RETRY_AFTER_MAX_S 3600
 
 #define SET(option, value) (dp_curl.easy_setopt(handle, CURLOPT_##option, value) == CURLE_OK)
 
@@ -53,13 +50,13 @@ static size_t take_line(const char *line, size_t one, size_t size_bytes, void *r
 /* A daemon's refusal has room, however little the caller expects of an instance. */
 static size_t take_body(const char *bytes, size_t one, size_t size_bytes, void *context)
 {
-	const struct dp_attempt *attempt = context;
-	struct dp_bytes *body = &attempt->response->body;
+	struct dp_attempt *attempt = context;
+	struct dp_bytes *body = &attempt->result.response.body;
 	size_t total = body->size_bytes + size_bytes;
 
 	(void)one;
 	if (total > response_max(attempt->request) &&
-	    (total > RESPONSE_MAX || dp_response_is_of_instance(attempt->response)))
+	    (total > RESPONSE_MAX || dp_response_is_of_instance(&attempt->result.response)))
 		return 0;
 	return dp_bytes_add(body, bytes, size_bytes) ? size_bytes : 0;
 }
@@ -69,22 +66,14 @@ static size_t take_body(const char *bytes, size_t one, size_t size_bytes, void *
 static int allow_once(void *context, char *peer, char *own, int peer_port, int own_port)
 {
 	struct dp_attempt *attempt = context;
-	bool is_repetition = attempt->was_sent && attempt->request->is_unsafe;
+	bool is_repetition = attempt->result.was_sent && attempt->request->is_unsafe;
 
 	(void)peer;
 	(void)own;
 	(void)peer_port;
 	(void)own_port;
-	attempt->was_sent = true;
+	attempt->result.was_sent = true;
 	return is_repetition ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
-}
-
-/* A program that the process runs must not inherit a connection: a Unix socket is a credential. */
-static curl_socket_t open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
-{
-	(void)context;
-	(void)purpose;
-	return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
 static bool add_header(struct curl_slist **headers, const char *line)
@@ -124,6 +113,7 @@ static bool prepare(CURL *handle, struct dp_attempt *attempt)
 	const struct dp_request *request = attempt->request;
 	qr_ns now_ns = dp_udp_now();
 	qr_ns left_ns = attempt->until_ns > now_ns ? attempt->until_ns - now_ns : 0;
+	long timeout_ms = attempt->until_ns == UINT64_MAX ? 0 : (long)(left_ns / DP_DAEMONS_MS + 1);
 	struct dp_bytes url = {0};
 	bool is_set;
 
@@ -131,10 +121,6 @@ static bool prepare(CURL *handle, struct dp_attempt *attempt)
 	dp_bytes_add_text(&url, request->path->data);
 	is_set = !url.is_short && SET(URL, url.data);
 	dp_bytes_fini(&url);
-	if (attempt->credentials.ca != NULL) { /* the system's authorities count for nothing then */
-		is_set = is_set && SET(CAINFO, attempt->credentials.ca);
-		(void)SET(CAPATH, NULL);
-	}
 	if (request->body != NULL) {
 		is_set = is_set && SET(POSTFIELDSIZE_LARGE, (curl_off_t)request->body_bytes) &&
 			 SET(POSTFIELDS, request->body);
@@ -144,78 +130,83 @@ static bool prepare(CURL *handle, struct dp_attempt *attempt)
 	if (strcmp(request->method, "HEAD") == 0)
 		is_set = is_set && SET(NOBODY, 1L);
 	return is_set && SET(CUSTOMREQUEST, request->method) && SET(PATH_AS_IS, 1L) &&
-	       SET(UNIX_SOCKET_PATH, attempt->place.socket_path) && SET(PROXY, "") &&
-	       SET(NOSIGNAL, 1L) && SET(OPENSOCKETFUNCTION, open_socket) &&
-	       SET(CONNECTTIMEOUT_MS, CONNECT_MS) &&
-	       SET(TIMEOUT_MS, (long)(left_ns / DP_DAEMONS_MS + 1)) &&
-	       SET(HEADERFUNCTION, take_line) && SET(HEADERDATA, attempt->response) &&
-	       SET(WRITEFUNCTION, take_body) && SET(WRITEDATA, attempt);
+	       dp_post_prepare(handle, &attempt->place, attempt->credentials.ca) &&
+	       SET(TIMEOUT_MS, timeout_ms) && SET(HEADERFUNCTION, take_line) &&
+	       SET(HEADERDATA, &attempt->result.response) && SET(WRITEFUNCTION, take_body) &&
+	       SET(WRITEDATA, attempt);
 }
 
-static enum qr_error explain(const struct dp_attempt *attempt, CURLcode code, long verify_result)
+static enum qr_error explain(struct dp_attempt *attempt, CURLcode code)
 {
-	const struct quorate_response *response = attempt->response;
+	const struct quorate_response *response = &attempt->result.response;
 	const char *cause = code == CURLE_ABORTED_BY_CALLBACK ? "the connection was closed"
 							      : dp_curl.easy_strerror(code);
 	enum qr_error error = code == CURLE_OPERATION_TIMEDOUT ? QR_TIMED_OUT : QR_IO;
-	const char *date_problem = qr_verify_result_date_problem(verify_result);
+	const char *date_problem = qr_verify_result_date_problem(attempt->result.verify_result);
 
-	if (code == CURLE_OUT_OF_MEMORY || response->head.is_short || response->body.is_short)
-		return dp_reason_give(attempt->reason, QR_NO_MEMORY, "no memory for the exchange");
+	if (code == CURLE_OUT_OF_MEMORY || response->head.is_short || response->body.is_short) {
+		return dp_reason_give(&attempt->result.reason, QR_NO_MEMORY,
+				      "no memory for the exchange");
+	}
 	if (code == CURLE_WRITE_ERROR) {
-		return dp_reason_give(attempt->reason, QR_TOO_LARGE,
+		return dp_reason_give(&attempt->result.reason, QR_TOO_LARGE,
 				      "the response has more than %zu bytes: raise "
 				      "response_max_bytes, or ask for less",
 				      response_max(attempt->request));
 	}
 	if (code == CURLE_PEER_FAILED_VERIFICATION && date_problem != NULL) {
-		return dp_reason_give(attempt->reason, QR_CONFIG,
-				      "the library sent no request to %s: %s", attempt->address,
-				      date_problem);
+		return dp_reason_give(&attempt->result.reason, QR_CONFIG,
+				      "the library sent no request to %s: %s",
+				      attempt->daemon->address, date_problem);
 	}
 	if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
 	    code == CURLE_SSL_CONNECT_ERROR || code == CURLE_URL_MALFORMAT) {
 		return dp_reason_give(
-			attempt->reason, code == CURLE_SSL_CONNECT_ERROR ? QR_IO : QR_CONFIG,
+			&attempt->result.reason,
+			code == CURLE_SSL_CONNECT_ERROR ? QR_IO : QR_CONFIG,
 			"the library sent no request to %s: %s; check the settings api and ca",
-			attempt->address, cause);
+			attempt->daemon->address, cause);
 	}
 	if (dp_response_is_of_instance(response)) {
-		return dp_reason_give(attempt->reason, error,
+		return dp_reason_give(&attempt->result.reason, error,
 				      "the instance took the call, and its answer broke off (%s): "
 				      "'quorate service top' says whether it failed",
 				      cause);
 	}
-	if (attempt->was_sent && attempt->request->is_unsafe) {
-		return dp_reason_give(attempt->reason, error,
+	if (attempt->result.was_sent && attempt->request->is_unsafe) {
+		return dp_reason_give(&attempt->result.reason, error,
 				      "the call through %s broke off (%s): the instance may have "
 				      "acted on it, so find out before you repeat it",
-				      attempt->address, cause);
+				      attempt->daemon->address, cause);
 	}
-	return dp_reason_give(attempt->reason, error,
+	return dp_reason_give(&attempt->result.reason, error,
 			      "no control daemon answers; at %s: %s. Start one, or name one in the "
 			      "setting api",
-			      attempt->address, cause);
+			      attempt->daemon->address, cause);
 }
 
 enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *attempt)
 {
+	struct dp_daemons_result *result = &attempt->result;
 	CURL *handle = take_handle(daemons);
 	struct curl_slist *headers = NULL;
 	struct curl_slist *connect_to =
 		qr_ip_is_none(attempt->ip) ? NULL : dp_post_connect_to(attempt->ip);
 	CURLcode code = CURLE_OUT_OF_MEMORY;
 	long sent_bytes = 0;
-	long verify_result = 0;
+	curl_off_t retry_after_s = 0;
 	long status = 0;
 
 	if (handle != NULL && make_headers(daemons, attempt, &headers) &&
 	    SET(HTTPHEADER, headers) && SET(CONNECT_TO, connect_to) && prepare(handle, attempt)) {
-		code = dp_curl.easy_perform(handle);
+		code = daemons->cli != NULL ? daemons->cli->perform(handle, attempt)
+					    : dp_curl.easy_perform(handle);
 		/* It counts a first copy too, which libcurl sent on a connection that then died. */
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_REQUEST_SIZE, &sent_bytes);
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);
-		(void)dp_curl.easy_getinfo(handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+		(void)dp_curl.easy_getinfo(handle, CURLINFO_SSL_VERIFYRESULT,
+					   &result->verify_result);
+		(void)dp_curl.easy_getinfo(handle, CURLINFO_RETRY_AFTER, &retry_after_s);
 	}
 	if (handle != NULL)
 		give_handle_back(daemons, handle);
@@ -223,7 +214,11 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 		explicit_bzero(line->data, strlen(line->data));
 	dp_curl.slist_free_all(headers);
 	dp_curl.slist_free_all(connect_to);
-	attempt->was_sent = sent_bytes != 0;
-	attempt->response->status = code == CURLE_OK ? (int)status : 0;
-	return code == CURLE_OK ? QR_OK : explain(attempt, code, verify_result);
+	result->code = code;
+	result->was_sent = sent_bytes != 0;
+	result->response.status = code == CURLE_OK ? (int)status : 0;
+	result->retry_after_ns =
+		(qr_ns)(retry_after_s < RETRY_AFTER_MAX_S ? retry_after_s : RETRY_AFTER_MAX_S) *
+		1000 * DP_DAEMONS_MS;
+	return code == CURLE_OK ? QR_OK : explain(attempt, code);
 }

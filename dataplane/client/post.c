@@ -1,18 +1,17 @@
 /*
- * One request for a pass. The address that is named is the one that is asked: no proxy of the
- * environment, no redirection. A host name may stand for several daemons. libcurl would stay with
- * the first one that accepts a connection, so the request resolves the name itself, and tries each
- * address in turn. The certificate must still match the name.
+ * Addresses of daemons, and one request for a pass. A host name may stand for several daemons.
+ * libcurl would stay with the first one that accepts a connection, so the request resolves the name
+ * itself, and tries each address in turn. The certificate must still match the name.
  */
 #include "dataplane/client/post.h"
 
 #include "consensus/base/address.h"
 #include "consensus/base/verify_result.h"
 #include "dataplane/client/hostname.h"
-#include "dataplane/client/loaded.h"
 #include "dataplane/keys/keys.h"
 
 #include <stdlib.h>
+#include <sys/socket.h>
 
 #define CONNECT_MS 1000L
 #define WHOLE_MS 6000L /* a daemon may have to ask an external issuer for its keys */
@@ -62,47 +61,68 @@ static bool is_loopback(const char *authority)
 	return strcmp(host, "localhost") == 0 || (qr_ip_read(host, &ip) && qr_ip_is_loopback(ip));
 }
 
-enum qr_error dp_post_place(const char *address, const struct dp_credentials *credentials,
+static bool is_insecure(const struct dp_credentials *credentials)
+{
+	return credentials->insecure != NULL && strcmp(credentials->insecure, "yes") == 0;
+}
+
+bool dp_post_is_socket(const char *address)
+{
+	return address[0] == '/' || begins(address, "unix:");
+}
+
+enum qr_error dp_post_parse(const char *address, bool defaults_to_tls,
 			    struct dp_post_place *ret_place, struct dp_reason *ret_reason)
 {
-	bool is_insecure =
-		credentials->insecure != NULL && strcmp(credentials->insecure, "yes") == 0;
 	size_t length = strlen(address);
 	const char *mark = strstr(address, "://");
 	const char *host = mark != NULL ? mark + strlen("://") : address;
-	const char *scheme = "";
+	const char *colon = memrchr(host, ':', strcspn(host, "/"));
+	bool has_tls = mark != NULL ? begins(address, "https://") : defaults_to_tls;
 
-	if (address[0] == '/' || begins(address, "unix:")) {
+	if (dp_post_is_socket(address)) {
 		*ret_place = (struct dp_post_place){
-			"http://localhost", address + (address[0] == '/' ? 0 : strlen("unix:"))};
+			.url = "http://localhost",
+			.socket_path = address + (address[0] == '/' ? 0 : strlen("unix:")),
+			.is_private = true};
 		return QR_OK;
-	}
-	if (mark == NULL) {
-		scheme = credentials->ca == NULL && (is_insecure || is_loopback(address))
-				 ? "http://"
-				 : "https://";
 	}
 	if (strcspn(host, ":/") == 0 || length > DP_POST_ADDRESS_MAX ||
 	    strpbrk(address, "@?#\\") != NULL ||
-	    (scheme[0] == '\0' && !begins(address, "http://") && !begins(address, "https://"))) {
+	    (mark != NULL && !has_tls && !begins(address, "http://"))) {
 		return dp_reason_give(ret_reason, QR_CONFIG,
 				      "api: expected https://HOST:PORT, HOST:PORT or the path of a "
 				      "socket, of at most %u bytes",
 				      DP_POST_ADDRESS_MAX);
 	}
-	if (begins(address, "http://") && !is_insecure &&
-	    !is_loopback(address + strlen("http://"))) {
-		return dp_reason_give(
-			ret_reason, QR_CONFIG,
-			"credentials would travel to %s unencrypted: use https, or set "
-			"insecure = yes",
-			address);
-	}
-	length -= address[length - 1] == '/';
-	ret_place->socket_path = NULL;
-	(void)snprintf(ret_place->url, sizeof(ret_place->url), "%s%.*s", scheme, (int)length,
-		       address);
+	while (address[length - 1] == '/')
+		length--;
+	*ret_place = (struct dp_post_place){.is_private = has_tls || is_loopback(host)};
+	if (colon != NULL && strchr(colon, ']') == NULL)
+		ret_place->port = (uint16_t)strtoul(colon + 1, NULL, 10);
+	(void)snprintf(ret_place->url, sizeof(ret_place->url), "%s://%.*s",
+		       has_tls ? "https" : "http", (int)(address + length - host), host);
 	return QR_OK;
+}
+
+bool dp_post_may_show(const struct dp_post_place *place, const struct dp_credentials *credentials)
+{
+	return place->is_private || is_insecure(credentials);
+}
+
+enum qr_error dp_post_place(const char *address, const struct dp_credentials *credentials,
+			    struct dp_post_place *ret_place, struct dp_reason *ret_reason)
+{
+	bool defaults_to_tls =
+		credentials->ca != NULL || !(is_insecure(credentials) || is_loopback(address));
+	enum qr_error error = dp_post_parse(address, defaults_to_tls, ret_place, ret_reason);
+
+	if (error != QR_OK || dp_post_may_show(ret_place, credentials))
+		return error;
+	return dp_reason_give(ret_reason, QR_CONFIG,
+			      "credentials would travel to %s unencrypted: use https, or set "
+			      "insecure = yes",
+			      address);
 }
 
 bool dp_post_hostname(const struct dp_post_place *place, struct dp_hostname *ret_host)
@@ -170,15 +190,27 @@ static size_t take(const char *bytes, size_t one, size_t size_bytes, void *conte
 	return size_bytes;
 }
 
-#define SET(option, value) (dp_curl.easy_setopt(post->handle, CURLOPT_##option, value) == CURLE_OK)
+#define SET(option, value) (dp_curl.easy_setopt(handle, CURLOPT_##option, value) == CURLE_OK)
 
-static bool set_credentials(struct dp_post *post, const struct dp_credentials *credentials)
+/* A program that the process runs must not inherit a connection: a Unix socket is a credential. */
+static curl_socket_t open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
-	/* With `ca`, the system's authorities count for nothing. */
-	if (credentials->ca != NULL && !SET(CAINFO, credentials->ca))
-		return false;
-	if (credentials->ca != NULL)
-		(void)SET(CAPATH, NULL); /* a build without that option has no such directory */
+	(void)context;
+	(void)purpose;
+	return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+}
+
+bool dp_post_prepare(CURL *handle, const struct dp_post_place *place, const char *ca)
+{
+	if (ca != NULL) /* a build without this option has no such directory */
+		(void)SET(CAPATH, NULL);
+	return (ca == NULL || SET(CAINFO, ca)) && SET(UNIX_SOCKET_PATH, place->socket_path) &&
+	       SET(PROXY, "") && SET(NOSIGNAL, 1L) && SET(OPENSOCKETFUNCTION, open_socket) &&
+	       SET(CONNECTTIMEOUT_MS, CONNECT_MS);
+}
+
+static bool set_credentials(CURL *handle, const struct dp_credentials *credentials)
+{
 	if (credentials->token != NULL)
 		return SET(HTTPAUTH, CURLAUTH_BEARER) && SET(XOAUTH2_BEARER, credentials->token);
 	return credentials->client_secret == NULL ||
@@ -190,6 +222,7 @@ static bool set_request(struct dp_post *post, const struct dp_post_place *place,
 			const char *cluster, const char *logs)
 {
 	char text[sizeof(place->url) + LOGS_MAX + 32];
+	CURL *handle = post->handle;
 
 	post->headers = dp_curl.slist_append(NULL, "Content-Type: application/json");
 	(void)snprintf(text, sizeof(text), "Quorate-Cluster: %s", cluster);
@@ -198,11 +231,9 @@ static bool set_request(struct dp_post *post, const struct dp_post_place *place,
 		return false;
 	(void)snprintf(text, sizeof(text), "%s/v1/tickets%s%s", place->url,
 		       logs != NULL ? "?logs=" : "", logs != NULL ? logs : "");
-	return SET(URL, text) && SET(UNIX_SOCKET_PATH, place->socket_path) && SET(PROXY, "") &&
-	       SET(NOSIGNAL, 1L) && SET(POSTFIELDS, "") && SET(HTTPHEADER, post->headers) &&
-	       SET(CONNECTTIMEOUT_MS, CONNECT_MS) && SET(TIMEOUT_MS, WHOLE_MS) &&
-	       SET(USERAGENT, "libquorate/" QUORATE_VERSION) && SET(WRITEFUNCTION, take) &&
-	       SET(WRITEDATA, post);
+	return SET(URL, text) && SET(POSTFIELDS, "") && SET(HTTPHEADER, post->headers) &&
+	       SET(TIMEOUT_MS, WHOLE_MS) && SET(USERAGENT, "libquorate/" QUORATE_VERSION) &&
+	       SET(WRITEFUNCTION, take) && SET(WRITEDATA, post);
 }
 
 enum qr_error dp_post_create(const char *address, const char *cluster,
@@ -235,7 +266,9 @@ enum qr_error dp_post_create(const char *address, const char *cluster,
 		post->handle = dp_curl.easy_init();
 	}
 	if (post == NULL || post->multi == NULL || post->handle == NULL ||
-	    !set_request(post, &place, cluster, logs) || !set_credentials(post, credentials) ||
+	    !set_request(post, &place, cluster, logs) ||
+	    !dp_post_prepare(post->handle, &place, credentials->ca) ||
+	    !set_credentials(post->handle, credentials) ||
 	    (!dp_post_hostname(&place, &post->host) &&
 	     dp_curl.multi_add_handle(post->multi, post->handle) != CURLM_OK)) {
 		dp_post_destroy(post);
@@ -314,14 +347,15 @@ static enum qr_error poll_exchange(struct dp_post *post, struct seal_pass *ret_p
 static enum qr_error try_next_address(struct dp_post *post, struct dp_reason *ret_reason)
 {
 	uint32_t at = (post->first % post->host.count + post->tried++) % post->host.count;
+	CURL *handle = post->handle;
 
-	(void)dp_curl.multi_remove_handle(post->multi, post->handle);
+	(void)dp_curl.multi_remove_handle(post->multi, handle);
 	memset(post->answer, 0, sizeof(post->answer));
 	post->answer_bytes = 0;
 	dp_curl.slist_free_all(post->connect_to);
 	post->connect_to = dp_post_connect_to(post->host.addresses[at]);
 	if (post->connect_to == NULL || !SET(CONNECT_TO, post->connect_to) ||
-	    dp_curl.multi_add_handle(post->multi, post->handle) != CURLM_OK)
+	    dp_curl.multi_add_handle(post->multi, handle) != CURLM_OK)
 		return judge_failure(post, CURLE_OUT_OF_MEMORY, ret_reason);
 	return QR_AGAIN;
 }

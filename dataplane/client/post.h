@@ -8,29 +8,42 @@
 #include "consensus/seal/ticket.h"
 #include "dataplane/client/credentials.h"
 #include "dataplane/client/hostname.h"
+#include "dataplane/client/loaded.h"
 
 #define DP_POST_ADDRESS_MAX 256
 #define DP_POST_URL_BYTES (DP_POST_ADDRESS_MAX + sizeof("https://"))
 
 #define DP_POST_KEY_TOKEN_BYTES (sizeof("qk.") + 2 * (size_t)SEAL_PASS_MAX)
 
-struct curl_slist;
 struct dp_post;
 
 struct dp_post_place {
 	char url[DP_POST_URL_BYTES]; /* up to the route's path */
 	const char *socket_path;     /* NULL: TCP. Else a part of the address */
+	uint16_t port;		     /* 0: the address has none */
+	bool is_private;	     /* a Unix socket, the loopback interface, or TLS */
 };
 
+bool dp_post_is_socket(const char *address);
+/** Parse a URL, HOST:PORT, or the path of a Unix socket. No I/O. Errors: QR_CONFIG. */
+QR_MUST_USE enum qr_error dp_post_parse(const char *address, bool defaults_to_tls,
+					struct dp_post_place *ret_place,
+					struct dp_reason *ret_reason);
+/** Whether credentials may go there: the place is private, or they say `insecure = yes`. */
+bool dp_post_may_show(const struct dp_post_place *place, const struct dp_credentials *credentials);
 /**
- * Where an address leads: a URL, HOST:PORT, or the path of a Unix socket. HOST:PORT means TLS,
- * unless there is no `ca` and the host is this machine's loopback or `insecure` is set. No I/O.
- * Errors: QR_CONFIG  it is none, or credentials would cross a network in the open.
+ * Both, for a request with credentials. HOST:PORT means TLS, unless there is no `ca` and the host
+ * is this machine's loopback or `insecure` is set. Errors: QR_CONFIG.
  */
 QR_MUST_USE enum qr_error dp_post_place(const char *address,
 					const struct dp_credentials *credentials,
 					struct dp_post_place *ret_place,
 					struct dp_reason *ret_reason);
+/**
+ * Make a handle connect to that place itself: no proxy of the environment, no redirection.
+ * @param ca  if not NULL, it replaces the system's authorities. @return false: out of memory.
+ */
+bool dp_post_prepare(CURL *handle, const struct dp_post_place *place, const char *ca);
 /** Take the host name of a place. @return false, and zero `ret_host`: it needs no lookup. */
 bool dp_post_hostname(const struct dp_post_place *place, struct dp_hostname *ret_host);
 /** A value of CURLOPT_CONNECT_TO that leads any host to this address. NULL: out of memory. */

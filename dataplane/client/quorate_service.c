@@ -37,7 +37,15 @@ int quorate_services_open(const struct quorate_config *config,
 	services->process = getpid();
 	services->timeout_ns =
 		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * MS;
-	error = dp_daemons_init(&services->daemons, config, quorate_own_reason());
+	error = dp_daemons_init(&services->daemons,
+				&(struct dp_identity){.credentials = config->credentials,
+						      .credentials_file = config->credentials_file,
+						      .key_file = config->key_file},
+				config->cluster, quorate_own_reason());
+	if (error == QR_OK) {
+		error = dp_daemons_find(&services->daemons, config->endpoints,
+					quorate_own_reason());
+	}
 	if (error != QR_OK) {
 		quorate_services_close(services);
 		return (int)error;

@@ -1,25 +1,22 @@
 /*
- * Calls of the API. Owns the list of daemons and what is shown to them, from the first call on.
+ * Calls of the API that return one document.
  *
- * A change has the same Idempotency-Key everywhere: if a daemon was lost between the change and its
- * answer, the next one gives that answer.
+ * A change has the same Idempotency-Key at every daemon. If a daemon dies between the change and
+ * its answer, the next daemon gives that answer.
  */
 #include "control/cli/api/api.h"
 #include "control/base/clock.h"
-#include "control/base/complain.h"
+#include "control/base/curl.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
-#include "control/base/units.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/token/secret.h"
 
-#include "dataplane/client/credentials.h"
 #include "dataplane/keys/keys.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,172 +24,86 @@
 #define READ_TIMEOUT (5 * SECOND)
 #define CHANGE_TIMEOUT (30 * SECOND)
 #define TELL_AFTER (3 * SECOND)
-#define KEY_BYTES 16
+#define READY_TIMEOUT (2 * SECOND)
+#define ACCEPT "Accept: application/json"
 
-/* Addresses serve programs of other users and machines too; sockets are for want of them. */
-static char *private_places(const struct ctl_api_places *places, bool sockets)
+static const struct ctl_api_request plain_get;
+
+/* One call at all daemons, with one Idempotency-Key if it is a change. */
+static struct dp_daemons_result run(struct ctl_api *api, struct dp_request request, unsigned wait_s)
 {
-	char *list = NULL;
+	const char *headers[5] = {ACCEPT};
+	unsigned long long random[2];
+	size_t count = 1;
+	char prefer[32];
+	char key[64];
 
-	for (uint32_t i = 0; i < places->count; i++) {
-		const struct ctl_api_place *place = &places->all[i];
-
-		if ((place->socket_path != NULL) == sockets && ctl_api_place_is_private(place)) {
-			ctl_heap_add(&list, "%s%s", list != NULL ? "," : "",
-				     sockets ? place->socket_path : place->url);
-		}
-	}
-	return list;
+	dp_keys_random(random, sizeof(random));
+	(void)snprintf(key, sizeof(key), "Idempotency-Key: %016llx%016llx", random[0], random[1]);
+	(void)snprintf(prefer, sizeof(prefer), "Prefer: wait=%u", wait_s); /* RFC 7240 */
+	if (strcmp(request.method, "GET") != 0)
+		headers[count++] = key;
+	if (wait_s != 0)
+		headers[count++] = prefer;
+	if (request.body != NULL)
+		headers[count++] = "Content-Type: application/json";
+	request.headers = headers;
+	return dp_daemons_run(&api->daemons, &request);
 }
 
-/*
- * Where to log in is not asked in the open; nor at a socket, which knows no address for a browser.
- */
-static void keep_private(struct ctl_api_places *places)
+static enum ctl_exit call(struct ctl_options *options, const struct ctl_api_request *request,
+			  const struct dp_bytes *path, json_t **ret_answer)
 {
-	struct ctl_api_places kept = {0};
-	char *list = private_places(places, false);
-
-	if (list == NULL)
-		list = private_places(places, true);
-	if (list != NULL && ctl_api_places_add(&kept, list) == CTL_EXIT_OK)
-		(void)ctl_api_places_keep(places, &kept);
-	ctl_api_places_fini(&kept);
-	free(list);
-}
-
-enum ctl_exit ctl_api_open(struct ctl_options *options)
-{
-	struct ctl_api *api;
-	enum ctl_exit result;
-
-	if (options->daemons != NULL)
-		return CTL_EXIT_OK;
-	api = ctl_heap_take(1, sizeof(*api));
-	result = ctl_api_places_find(options, &api->places);
-	if (result == CTL_EXIT_OK && options->is_anonymous)
-		keep_private(&api->places);
-	if (result == CTL_EXIT_OK && !options->is_anonymous)
-		result = ctl_proof_init(&api->proof, options, &api->places);
-	if (result == CTL_EXIT_OK) {
-		options->daemons = api;
-	} else {
-		ctl_api_close(api);
-	}
-	return result;
-}
-
-void ctl_api_close(struct ctl_api *api)
-{
-	if (api == NULL)
-		return;
-	ctl_api_places_fini(&api->places);
-	ctl_proof_fini(&api->proof);
-	free(api);
-}
-
-bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentials *credentials)
-{
-	const struct ctl_api_places *places = &options->daemons->places;
-	char *ca = places->ca != NULL ? realpath(places->ca, NULL) : NULL;
-	char *list = private_places(places, false);
-	bool is_named;
-
-	if (list == NULL)
-		list = private_places(places, true);
-	is_named = list != NULL && dp_credentials_set(credentials, "api", list) == QR_OK &&
-		   dp_credentials_set(credentials, "ca", ca) == QR_OK;
-	if (!is_named) {
-		ctl_complain("credentials are not sent to another machine unencrypted: use https "
-			     "(--ca FILE), or 'ssh -L' and --api http://localhost:PORT");
-	}
-	free(list);
-	free(ca);
-	return is_named;
-}
-
-static void make_key(char key[2 * KEY_BYTES + 1])
-{
-	unsigned char bytes[KEY_BYTES];
-
-	dp_keys_random(bytes, sizeof(bytes));
-	for (size_t i = 0; i < KEY_BYTES; i++)
-		(void)snprintf(key + 2 * i, 3, "%02x", bytes[i]);
-}
-
-/* A change that gets no quorum takes until the end, and who hears nothing takes it for stuck. */
-static void tell_waiting(void *context)
-{
-	struct ctl_api_asking *asking = context;
-	qr_ns now = ctl_clock_now();
-
-	if (asking->tell_at == 0 || now < asking->tell_at || now >= asking->until)
-		return;
-	asking->tell_at = 0;
-	ctl_complain("waiting for an answer, for %s at most; 'quorate status' says what is wrong",
-		     ctl_units_span(asking->until - now).text);
-}
-
-static enum ctl_exit ask_for_answer(struct ctl_options *options,
-				    const struct ctl_api_request *request, const char *path,
-				    json_t **ret_answer)
-{
+	static const atomic_bool one_round;
 	const char *method = request->method != NULL ? request->method : "GET";
 	bool changes = strcmp(method, "GET") != 0;
-	char key[2 * KEY_BYTES + 1];
 	char *body = request->body != NULL ? json_dumps(request->body, JSON_COMPACT) : NULL;
-	qr_ns timeout =
-		request->timeout != 0
-			? request->timeout
-			: ctl_options_timeout(options, changes ? CHANGE_TIMEOUT : READ_TIMEOUT);
-	struct ctl_api_asking asking = {
-		.api = options->daemons,
-		.request = {.method = method,
-			    .body = body,
-			    .key = changes ? key : NULL,
-			    .prefer_wait_s = request->wait_s},
+	qr_ns timeout = ctl_options_timeout(options, changes ? CHANGE_TIMEOUT : READ_TIMEOUT);
+	struct ctl_api_transfer transfer = {0};
+	const struct dp_request sent = {
+		.method = method,
 		.path = path,
-		.verdict = CTL_API_ABSENT,
-		.until = ctl_clock_now() + timeout,
+		.body = body,
+		.body_bytes = body != NULL ? strlen(body) : 0,
+		.until_ns = ctl_clock_now() + (request->timeout != 0 ? request->timeout : timeout),
+		.is_anonymous = options->is_anonymous,
+		.is_stopped = request->quiet ? &one_round : NULL,
+		.context = &transfer,
 	};
-	enum ctl_exit result = request->quiet ? CTL_EXIT_UNHEALTHY : CTL_EXIT_FAILED;
-	bool asked;
+	struct dp_daemons_result result;
+	enum ctl_exit outcome;
 
-	if (changes && !request->quiet) {
-		asking.tell_at = ctl_clock_now() + request->wait_s * SECOND + TELL_AFTER;
-		asking.request.wait = tell_waiting;
-		asking.request.waiter = &asking;
+	if (changes && !request->quiet)
+		transfer.tell_at = ctl_clock_now() + request->wait_s * SECOND + TELL_AFTER;
+	result = run(options->daemons, sent, request->wait_s);
+	while (result.response.status == 409 &&
+	       ctl_clock_now() + 2 * CTL_API_PAUSE < request->conflict_until &&
+	       ctl_clock_now() + 2 * CTL_API_PAUSE < sent.until_ns &&
+	       !ctl_interrupt_wait_until(ctl_clock_now() + CTL_API_PAUSE)) {
+		dp_response_fini(&result.response);
+		result = run(options->daemons, sent, request->wait_s);
 	}
-	do {
-		make_key(key);
-		ctl_curl_answer_fini(&asking.best);
-		asking.verdict = CTL_API_ABSENT;
-		asked = ctl_api_ask(&asking, request->quiet);
-	} while (asked && asking.best.status == 409 &&
-		 ctl_clock_now() + 2 * CTL_API_PAUSE < request->conflict_until &&
-		 !ctl_interrupt_wait_until(ctl_clock_now() + CTL_API_PAUSE));
-	if (asked)
-		result = ctl_api_conclude(&asking, request, ret_answer);
-	ctl_curl_answer_fini(&asking.best);
+	outcome = ctl_api_conclude(options->daemons, request, &result,
+				   changes && strstr(path->data, "dry_run") == NULL, ret_answer);
+	dp_response_fini(&result.response);
 	ctl_secret_free(body);
-	return result;
+	return outcome;
 }
 
 enum ctl_exit ctl_api_call(struct ctl_options *options, const struct ctl_api_request *request,
 			   json_t **ret_answer, const char *path, ...)
 {
-	static const struct ctl_api_request look; /* a GET, by default */
 	enum ctl_exit result = ctl_api_open(options);
 	json_t *answer = NULL;
 	va_list arguments;
 	char *text;
 
-	request = request != NULL ? request : &look;
+	request = request != NULL ? request : &plain_get;
 	va_start(arguments, path);
 	text = ctl_heap_vprint(path, arguments);
 	va_end(arguments);
 	if (result == CTL_EXIT_OK)
-		result = ask_for_answer(options, request, text, &answer);
+		result = call(options, request, &(struct dp_bytes){.data = text}, &answer);
 	free(text);
 	if (request->shows && options->json && answer != NULL)
 		ctl_rows_print_json(answer, options);
@@ -208,72 +119,142 @@ void ctl_api_prefer_next(struct ctl_options *options)
 {
 	struct ctl_api *api = options->daemons;
 
-	if (api != NULL && api->places.count != 0)
-		api->latest = (api->latest + 1) % api->places.count;
+	if (api != NULL && api->daemons.count != 0)
+		api->daemons.current = (api->daemons.current + 1) % api->daemons.count;
 }
 
-/*
- * @return false: it cannot be asked, which has been told. `failed` keeps what explains a failure.
- */
-static bool gather_one(struct ctl_api_asking *failed, uint32_t number, qr_ns timeout,
-		       json_t *answers, json_t *silent)
+/* @param failure  keeps the result that best explains a failure. */
+static void gather_all(const struct ctl_options *options, const char *path, json_t *answers,
+		       json_t *silent, struct dp_daemons_result *failure)
 {
-	const struct ctl_api_place *place = &failed->api->places.all[number];
-	struct ctl_api_asking asking = {.api = failed->api,
-					.request = {.method = "GET"},
-					.path = failed->path,
-					.verdict = CTL_API_ABSENT,
-					.until = ctl_clock_now() + timeout};
-	bool asked = !ctl_interrupt_is_wanted() && ctl_api_ask_one(&asking, number, 0);
-	json_t *answer = asking.best.status == 200 ? json_loads(asking.best.text, 0, NULL) : NULL;
+	struct dp_daemons *daemons = &options->daemons->daemons;
 
-	if (asking.best.status == 0) {
-		ctl_json_append(silent,
-				ctl_json_string(place->socket_path != NULL ? place->socket_path
-									   : place->url));
+	for (uint32_t i = 0; i < daemons->count; i++) {
+		/* With one answer in hand, a daemon that hangs is not worth a long wait. */
+		qr_ns timeout = json_array_size(answers) != 0 ? SECOND : READ_TIMEOUT / 2;
+		const struct dp_request request = {
+			.method = "GET",
+			.path = &(struct dp_bytes){.data = (char *)path},
+			.headers = (const char *[]){ACCEPT, NULL},
+			.until_ns = ctl_clock_now() + ctl_options_timeout(options, timeout)};
+		struct dp_daemons_result result = dp_daemons_run_at(daemons, &request, i);
+		json_t *answer = result.error == QR_OK ? dp_response_json(&result.response) : NULL;
+
+		if (result.response.status == 0)
+			ctl_json_append(silent, ctl_json_string(daemons->all[i].address));
+		if (answer != NULL) {
+			ctl_json_append(answers, answer);
+			dp_response_fini(&result.response);
+		} else {
+			dp_daemons_keep(failure, &result);
+		}
 	}
-	if (answer != NULL) {
-		ctl_json_append(answers, answer);
-	} else if (asking.verdict <= failed->verdict) {
-		ctl_curl_answer_fini(&failed->best);
-		failed->best = asking.best;
-		failed->verdict = asking.verdict;
-		return asked;
-	}
-	ctl_curl_answer_fini(&asking.best);
-	return asked;
 }
 
 enum ctl_exit ctl_api_gather(struct ctl_options *options, const char *path, json_t **ret_answers,
 			     json_t **ret_silent)
 {
-	static const struct ctl_api_request look;
+	struct dp_daemons_result failure = {.verdict = DP_DAEMONS_ABSENT};
 	enum ctl_exit result = ctl_api_open(options);
-	struct ctl_api_asking failed = {
-		.api = options->daemons, .path = path, .verdict = CTL_API_ABSENT};
-	json_t *answers = json_array();
-	json_t *silent = json_array();
 	json_t *none = NULL;
+	json_t *answers;
+	json_t *silent;
 
-	for (uint32_t i = 0; result == CTL_EXIT_OK && i < failed.api->places.count; i++) {
-		/* With one answer in hand, a daemon that hangs is not worth a long wait. */
-		qr_ns timeout = json_array_size(answers) != 0 ? SECOND : READ_TIMEOUT / 2;
-
-		if (!gather_one(&failed, i, ctl_options_timeout(options, timeout), answers, silent))
-			result = CTL_EXIT_FAILED;
-	}
-	if (result == CTL_EXIT_OK && json_array_size(answers) == 0) {
-		(void)ctl_api_conclude(&failed, &look, &none);
-		result = CTL_EXIT_FAILED;
-	}
-	if (result == CTL_EXIT_OK) {
+	if (result != CTL_EXIT_OK)
+		return result;
+	answers = json_array();
+	silent = json_array();
+	gather_all(options, path, answers, silent, &failure);
+	if (json_array_size(answers) != 0 && !ctl_interrupt_is_wanted()) {
 		*ret_answers = json_incref(answers);
 		*ret_silent = json_incref(silent);
+	} else {
+		(void)ctl_api_conclude(options->daemons, &plain_get, &failure, false, &none);
+		result = CTL_EXIT_FAILED;
 	}
 	json_decref(answers);
 	json_decref(silent);
 	json_decref(none);
-	ctl_curl_answer_fini(&failed.best);
+	dp_response_fini(&failure.response);
+	return result;
+}
+
+char *ctl_api_ask_unready(struct ctl_options *options, qr_node node)
+{
+	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
+	struct ctl_curl_request request = {
+		.method = "GET", .accept = "text/plain", .timeout = READY_TIMEOUT};
+	struct ctl_curl_answer answer;
+	struct dp_post_place place;
+	struct dp_reason unused;
+	char *why = NULL;
+	char *url = NULL;
+	json_t *about;
+
+	(void)ctl_api_call(options, &quietly, &about, "/v1/nodes/%u", node);
+	request.ca = ctl_options_ca(options);
+	if (dp_post_parse(ctl_json_word(about, "control"), request.ca != NULL, &place, &unused) ==
+	    QR_OK)
+		request.url = url = ctl_heap_print("%s/readyz", place.url);
+	json_decref(about);
+	if (url != NULL && ctl_curl_ask(&request, &answer)) {
+		const char *line = answer.status != 0 ? strstr(answer.text, "[-]") : NULL;
+
+		if (line != NULL)
+			why = ctl_heap_print("%.*s", (int)strcspn(line + 3, "\n"), line + 3);
+		ctl_curl_answer_fini(&answer);
+	}
+	free(url);
+	return why;
+}
+
+/* "10.0.0.1:7000,10.0.0.2:7000"; NULL: the status lists no node. */
+static char *addresses_of(const json_t *nodes)
+{
+	char *list = NULL;
+	const json_t *node;
+	size_t i;
+
+	json_array_foreach(nodes, i, node)
+	{
+		const char *address = json_string_value(json_object_get(node, "address"));
+
+		if (address != NULL)
+			ctl_heap_add(&list, "%s%s", list != NULL ? "," : "", address);
+	}
+	return list;
+}
+
+enum ctl_exit ctl_api_find_nodes(struct ctl_options *options)
+{
+	const struct ctl_api_request request = {.may_lack = true};
+	json_t *status;
+	enum ctl_exit result = ctl_api_call(options, &request, &status, "/v1/whoami");
+	char *endpoints = NULL;
+
+	/* Not every subject may see the status, but older daemons have nothing else. */
+	if (ctl_json_word(status, "endpoints")[0] != '\0') {
+		endpoints = ctl_heap_print("%s", ctl_json_word(status, "endpoints"));
+	} else if (result == CTL_EXIT_OK) {
+		json_decref(status);
+		result = ctl_api_call(options, NULL, &status, "/v1/status");
+		endpoints = addresses_of(json_object_get(status, "nodes"));
+	}
+	if (result == CTL_EXIT_OK &&
+	    (endpoints == NULL || ctl_json_word(status, "cluster")[0] == '\0')) {
+		ctl_complain("the server there reports no cluster: is --api the address of a "
+			     "control daemon?");
+		result = CTL_EXIT_FAILED;
+	}
+	if (result == CTL_EXIT_OK) {
+		options->found =
+			json_pack("{s:O, s:s}", "cluster", json_object_get(status, "cluster"),
+				  "endpoints", endpoints);
+		options->target.cluster = ctl_json_word(options->found, "cluster");
+		options->target.endpoints = ctl_json_word(options->found, "endpoints");
+	}
+	free(endpoints);
+	json_decref(status);
 	return result;
 }
 

@@ -69,6 +69,9 @@ enum ctl_exit ctl_api_find_nodes(struct ctl_options *options);
  */
 bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentials *credentials);
 
+/** The credentials file for the options' daemons, to free; NULL: there is none. */
+enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_path);
+
 /** Takes a record of the control log, or of the audit. False: that was enough. */
 typedef bool (*ctl_api_taker)(void *context, const json_t *event);
 

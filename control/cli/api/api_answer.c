@@ -1,30 +1,31 @@
 /*
- * What came back from the daemons: a document for the command, or a message with cause and next
- * step. Owns nothing.
+ * Turns the result of a request into a document for the command, or into a message with cause and
+ * next step. Owns nothing.
  */
-#include "control/base/complain.h"
+#include "control/base/curl.h"
 #include "control/base/heap.h"
+#include "control/cli/api/addresses.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/api/credentials.h"
+#include "control/cli/terminal/interrupt.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 static void complain_of_absence(const struct ctl_api *api)
 {
-	char *places = ctl_api_places_text(&api->places);
+	char *places = ctl_addresses_join(api->addresses, ", ");
 
-	if (!api->places.planned) {
+	if (api->lacks_control_plane) {
 		ctl_complain("the cluster has no control plane, and this needs it: put '[control] "
 			     "nodes = 1,2,3' (the nodes that keep its log) into %s, restart the "
 			     "nodes, and run 'quorate-controld --node N' beside each",
-			     api->places.source);
+			     api->source);
 	} else {
 		ctl_complain(
 			"no control daemon answers at %s: start one with 'quorate-controld%s%s "
 			"--node 1', or name one with --api URL",
-			places, api->places.source[0] != '\0' ? " --config " : "",
-			api->places.source);
+			places, api->source[0] != '\0' ? " --config " : "", api->source);
 	}
 	free(places);
 }
@@ -82,15 +83,42 @@ static const char *next_of(const json_t *document)
 	return text_of(document, "next");
 }
 
-/* Cause and next step of a problem document, or of an answer that is none. */
-static void complain(const struct ctl_api_asking *asking, const json_t *document)
+static const char *cause_of(const struct dp_daemons_result *result)
 {
-	const struct ctl_curl_answer *answer = &asking->best;
+	if (result->error == QR_TOO_LARGE)
+		return "its answer is too long";
+	return result->code != CURLE_OK ? ctl_curl_problem(result->code, result->verify_result)
+					: result->reason.text;
+}
+
+/* The credentials were unusable, so no daemon received the request. */
+static void complain_of_credentials(const struct ctl_api *api,
+				    const struct dp_daemons_result *result)
+{
+	const char *file = api->daemons.identity.credentials_file;
+	struct dp_credentials credentials = {0};
+
+	if (!result->is_of_token) {
+		ctl_complain("%s", result->reason.text);
+	} else if (ctl_credentials_read(file, &credentials)) {
+		ctl_complain("client:%s gets no token: %s; its secret and its daemons are in %s",
+			     credentials.client_id != NULL ? credentials.client_id : "",
+			     cause_of(result), file);
+	}
+	dp_credentials_fini(&credentials);
+}
+
+/* Cause and next step of a problem document, or of a result without one. */
+static void complain(const struct ctl_api *api, const struct dp_daemons_result *result,
+		     bool is_change, const json_t *document)
+{
+	const char *file = api->daemons.identity.credentials_file;
 	const char *detail = text_of(document, "detail");
 	const char *next = next_of(document);
-	char *places = ctl_api_places_text(&asking->api->places);
+	char *places = ctl_addresses_join(api->addresses, ", ");
+	int status = result->response.status;
 
-	if (answer->status == 401 && asking->verdict == CTL_API_LATER) {
+	if (status == 401 && result->verdict == DP_DAEMONS_SILENT) {
 		ctl_complain("the node on this machine issues no ticket: check that it is running, "
 			     "or use credentials");
 	} else if (detail != NULL) {
@@ -101,56 +129,62 @@ static void complain(const struct ctl_api_asking *asking, const json_t *document
 		ctl_complain("%s", text);
 		free(text);
 		free(said);
-	} else if (answer->status != 0) {
-		ctl_complain("%s answered with HTTP status %u, and not as a control daemon does: "
+	} else if (status != 0) {
+		ctl_complain("%s answered with HTTP status %d, and not as a control daemon does: "
 			     "check --api, and any proxy in between",
-			     places, answer->status);
-	} else if (answer->untrusted) {
-		ctl_complain("no request was sent to %s: %s", places, answer->problem);
-	} else if (asking->request.key != NULL && strstr(asking->path, "dry_run") == NULL) {
+			     places, status);
+	} else if (result->verdict == DP_DAEMONS_ELSEWHERE) {
+		ctl_complain("no request was sent to %s: %s", places, cause_of(result));
+	} else if (is_change) {
 		ctl_complain(
 			"no answer from %s (%s): the request may still be carried out: 'quorate "
 			"events' shows it once it is, and 'quorate status' what is wrong",
-			places, answer->problem);
+			places, cause_of(result));
 	} else {
 		ctl_complain("no answer from %s (%s): check the control daemon at its page "
 			     "/readyz?verbose=1; it is safe to repeat the command",
-			     places, answer->problem);
+			     places, cause_of(result));
 	}
-	if (answer->status == 401 && asking->api->proof.file != NULL &&
-	    ctl_credentials_named() == NULL) {
-		ctl_complain("that was the login in %s: 'quorate logout' forgets it",
-			     asking->api->proof.file);
-	}
-	if ((answer->status == 401 || answer->status == 403) &&
-	    asking->api->proof.withheld.text[0] != '\0')
-		ctl_complain("%s", asking->api->proof.withheld.text);
+	if (status == 401 && file != NULL && ctl_credentials_named() == NULL)
+		ctl_complain("that was the login in %s: 'quorate logout' forgets it", file);
+	if ((status == 401 || status == 403) && api->cli.withheld.text[0] != '\0')
+		ctl_complain("%s", api->cli.withheld.text);
 	free(places);
 }
 
-enum ctl_exit ctl_api_conclude(const struct ctl_api_asking *asking,
-			       const struct ctl_api_request *request, json_t **ret_answer)
+enum ctl_exit ctl_api_conclude(const struct ctl_api *api, const struct ctl_api_request *request,
+			       const struct dp_daemons_result *result, bool is_change,
+			       json_t **ret_answer)
 {
-	const struct ctl_curl_answer *answer = &asking->best;
+	enum ctl_exit undecided = request->quiet ? CTL_EXIT_UNHEALTHY : CTL_EXIT_FAILED;
+	const struct quorate_response *response = &result->response;
+	bool is_decided = result->verdict == DP_DAEMONS_DECIDED;
+	bool is_unsent = response->status == 0 && result->code == CURLE_OK;
 	json_t *document;
 
-	if (request->quiet && asking->verdict != CTL_API_ANSWERED)
+	/* After a signal, only a change that may have taken effect is worth a message. */
+	if (!is_decided && ctl_interrupt_is_wanted() && !(is_change && result->was_sent))
+		return undecided;
+	if (result->verdict != DP_DAEMONS_ABSENT &&
+	    (is_unsent || (result->is_of_token && (is_decided || !request->quiet)))) {
+		complain_of_credentials(api, result);
+		return undecided;
+	}
+	if (request->quiet && !is_decided)
 		return CTL_EXIT_UNHEALTHY;
-	if (asking->verdict == CTL_API_ABSENT) {
-		complain_of_absence(asking->api);
+	if (result->verdict == DP_DAEMONS_ABSENT) {
+		complain_of_absence(api);
 		return CTL_EXIT_FAILED;
 	}
-	if (request->may_lack && answer->status == 404)
+	if (request->may_lack && response->status == 404)
 		return CTL_EXIT_OK;
-	document =
-		answer->text != NULL ? json_loadb(answer->text, answer->size_bytes, 0, NULL) : NULL;
-	if (answer->status >= 200 && answer->status < 300 &&
-	    (document != NULL || answer->size_bytes == 0)) {
+	document = dp_response_json(response);
+	if (response->status / 100 == 2 && (document != NULL || response->body.size_bytes == 0)) {
 		*ret_answer = document;
 		return CTL_EXIT_OK;
 	}
 	if (!request->mute)
-		complain(asking, document);
+		complain(api, result, is_change, document);
 	json_decref(document);
 	return CTL_EXIT_FAILED;
 }

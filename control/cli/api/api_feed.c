@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SILENCE_S 45L /* a daemon sends a line at least every 15 s */
+
 struct stream {
 	const struct ctl_api_feed *feed;
 	uint64_t next;	/* offset of the event that is expected */
@@ -22,6 +24,10 @@ struct stream {
 	bool has_begun;
 	bool has_moved; /* in this round of the daemons */
 	bool enough;
+
+	struct dp_bytes path; /* of the next request */
+	CURL *handle;
+	struct quorate_response *response;
 };
 
 static void drop_event(struct stream *stream)
@@ -66,11 +72,17 @@ static void take_line(struct stream *stream, const char *line, size_t size_bytes
 		end_event(stream);
 }
 
-static bool take_bytes(void *context, const char *bytes, size_t size_bytes)
+/* Only status 200 begins a stream. The body of any other answer explains a refusal. */
+static size_t take_bytes(const char *bytes, size_t one, size_t size_bytes, void *context)
 {
 	struct stream *stream = context;
+	long status = 0;
 	char *end;
 
+	(void)one; /* it is 1 */
+	(void)dp_curl.easy_getinfo(stream->handle, CURLINFO_RESPONSE_CODE, &status);
+	if (status != 200)
+		return ctl_api_add_refusal(stream->response, bytes, size_bytes);
 	stream->has_begun = stream->has_moved = true;
 	stream->line = ctl_heap_resize(stream->line, stream->line_bytes + size_bytes, 1);
 	memcpy(stream->line + stream->line_bytes, bytes, size_bytes);
@@ -82,10 +94,10 @@ static bool take_bytes(void *context, const char *bytes, size_t size_bytes)
 		stream->line_bytes -= line_bytes + 1;
 		memmove(stream->line, end + 1, stream->line_bytes);
 	}
-	return !stream->enough && !ctl_interrupt_is_wanted();
+	return stream->enough ? 0 : size_bytes;
 }
 
-static char *path_of(const struct stream *stream)
+static void set_path(struct stream *stream)
 {
 	const struct ctl_api_feed *feed = stream->feed;
 	char *path = ctl_heap_print("%s?%s", feed->path, feed->query != NULL ? feed->query : "");
@@ -97,60 +109,64 @@ static char *path_of(const struct stream *stream)
 	} else {
 		path[strlen(path) - 1] = '\0';
 	}
-	return path;
+	free(stream->path.data);
+	stream->path.data = path;
 }
 
-/* Each daemon is asked for what the one before it has not delivered. False: none can be asked. */
-static bool go_around(struct ctl_api_asking *asking, struct stream *stream)
+static void begin_transfer(void *context, CURL *handle, struct quorate_response *response)
 {
-	uint32_t count = asking->api->places.count;
-	uint32_t first = asking->api->latest;
-	bool asked = true;
+	struct stream *stream = context;
 
-	stream->has_moved = false;
-	for (uint32_t i = 0; asked && i < count && asking->verdict != CTL_API_ANSWERED; i++) {
-		char *path = path_of(stream);
-
-		asking->path = path;
-		stream->line_bytes = 0;
-		drop_event(stream);
-		asked = !ctl_interrupt_is_wanted() &&
-			ctl_api_ask_one(asking, (first + i) % count, 0);
-		asking->path = stream->feed->path;
-		free(path);
-	}
-	return asked && !ctl_interrupt_is_wanted();
+	stream->handle = handle;
+	stream->response = response;
+	(void)dp_curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_bytes);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_WRITEDATA, stream);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_LOW_SPEED_TIME, SILENCE_S);
 }
 
-/* From the daemons that answer, until the last has ended. False: it will not begin again. */
+/* The next daemon is asked for the events that this one has not delivered. */
+static CURLcode end_transfer(void *context, CURLcode code)
+{
+	struct stream *stream = context;
+
+	stream->line_bytes = 0;
+	drop_event(stream);
+	set_path(stream);
+	return stream->enough ? CURLE_OK : code;
+}
+
+/* One round of the daemons, until the last stream has ended. False: do not begin another. */
 static bool follow_all(struct ctl_api *api, struct stream *stream, enum ctl_exit *ret_exit)
 {
-	struct ctl_api_asking asking = {
-		.api = api,
-		.request = {.method = "GET",
-			    .accept = "text/event-stream",
-			    .take = take_bytes,
-			    .context = stream},
-		.verdict = CTL_API_ABSENT,
-	};
-	const struct ctl_api_request look = {0};
-	bool asked = go_around(&asking, stream);
-	/* After a stream that broke, the failures before it are old: another round decides. */
-	bool waits = asking.verdict != CTL_API_ANSWERED &&
-		     (stream->has_moved || (stream->feed->outlasts && stream->has_begun));
+	static const struct ctl_api_request plain_get;
+	static const atomic_bool one_round;
+	const struct dp_request request = {
+		.method = "GET",
+		.path = &stream->path,
+		.headers = (const char *[]){"Accept: text/event-stream", NULL},
+		.until_ns = UINT64_MAX,
+		.is_stopped = &one_round,
+		.context = &(struct ctl_api_transfer){
+			.begin = begin_transfer, .end = end_transfer, .context = stream}};
+	struct dp_daemons_result result;
 	json_t *answer = NULL;
+	bool waits;
 
+	stream->has_moved = false;
+	result = dp_daemons_run(&api->daemons, &request);
+	/* After a stream that broke, the failures before it are old: another round decides. */
+	waits = result.verdict != DP_DAEMONS_DECIDED &&
+		(stream->has_moved || (stream->feed->outlasts && stream->has_begun));
 	if (waits && !stream->has_moved && !ctl_interrupt_is_wanted()) {
 		ctl_complain("no control daemon serves the stream now: it continues without a gap "
 			     "when one does");
-	} else if (!waits && asked && asking.best.status != 200) {
-		*ret_exit = ctl_api_conclude(&asking, &look, &answer);
-	} else if (!waits && !asked && !ctl_interrupt_is_wanted()) {
-		*ret_exit = CTL_EXIT_FAILED;
+	} else if (!waits && !ctl_interrupt_is_wanted() && result.response.status != 200) {
+		*ret_exit = ctl_api_conclude(api, &plain_get, &result, false, &answer);
 	}
-	ctl_curl_answer_fini(&asking.best);
+	dp_response_fini(&result.response);
 	json_decref(answer);
-	return (asked || waits) && *ret_exit == CTL_EXIT_OK;
+	return *ret_exit == CTL_EXIT_OK;
 }
 
 enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_feed *feed)
@@ -158,12 +174,13 @@ enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_f
 	struct stream stream = {.feed = feed, .next = feed->from, .is_afresh = feed->begins_afresh};
 	enum ctl_exit result = ctl_api_open(options);
 
+	set_path(&stream);
 	while (result == CTL_EXIT_OK && !stream.enough && !ctl_interrupt_is_wanted() &&
 	       follow_all(options->daemons, &stream, &result)) {
 		if (ctl_interrupt_wait_until(ctl_clock_now() + CTL_API_PAUSE))
 			break;
 	}
-	drop_event(&stream);
+	free(stream.path.data);
 	free(stream.line);
 	return result;
 }

@@ -1,57 +1,51 @@
 /*
- * The API's client between its parts: api.c makes a call, api_ask.c carries it to whoever answers,
- * api_answer.c tells what came back, api_feed.c reads pages and streams, api_relay.c
- * carries a call of a service.
+ * The command line's layer over libquorate's client for control daemons. That client
+ * (dataplane/client/daemons.h) sends requests, fails over, and decides who may see a secret.
+ *
+ *   api_transfer.c  runs a transfer so that signals end it and bodies can stream
+ *   api_open.c      chooses the daemons and the credentials from the options
+ *   api_answer.c    turns a result into a document or a message
+ *   api.c, api_feed.c, api_relay.c  the three kinds of request
  */
 #ifndef CTL_CLI_API_INTERNAL_H
 #define CTL_CLI_API_INTERNAL_H
 
-#include "control/base/curl.h"
 #include "control/cli/api/api.h"
-#include "control/cli/api/api_places.h"
-#include "control/cli/api/proof.h"
+
+#include "dataplane/client/daemons.h"
 
 #define CTL_API_PAUSE 250000000ull /* before another attempt */
 
 struct ctl_api {
-	struct ctl_api_places places;
-	struct ctl_proof proof;
-	uint32_t latest; /* who answered last */
+	struct dp_daemons daemons;
+	struct dp_daemons_cli cli;
+	json_t *addresses;		 /* of `daemons`, as in addresses.h */
+	char source[DP_CONFIG_PATH_MAX]; /* the configuration that named them; or "" */
+	char cluster[WIRE_NAME_MAX + 1]; /* "": not known */
+	bool lacks_control_plane;	 /* according to that configuration */
 };
 
-/* From what decides to what says least: of several answers the first of these is told. */
-enum ctl_api_verdict {
-	CTL_API_ANSWERED,
-	CTL_API_LATER,
-	CTL_API_BROKEN,
-	CTL_API_ELSEWHERE,
-	CTL_API_ABSENT
+/** The context of a struct dp_request. A request without one is an ordinary transfer. */
+struct ctl_api_transfer {
+	qr_ns tell_at; /* when to report that the command is still waiting; 0: never */
+	/* Sets further options of libcurl; or NULL. */
+	void (*begin)(void *context, CURL *handle, struct quorate_response *response);
+	/* Runs after each transfer, and may change its result; or NULL. */
+	CURLcode (*end)(void *context, CURLcode code);
+	void *context;
+	bool is_paused; /* the upload waits until `fd` is readable */
+	int fd;
 };
 
-struct ctl_api_asking {
-	struct ctl_api *api;
-	struct ctl_curl_request request;
-	const char *path;
-	struct ctl_curl_answer best;  /* what a person is told if nobody does better */
-	enum ctl_api_verdict verdict; /* on `best` */
-	qr_ns until;		      /* 0: a stream, which ends when it is silent */
-	qr_ns pause;
-	qr_ns tell_at; /* that it waits; 0: not, or it has been told */
-};
-
-/** Find the daemons, once: `daemons` of the options. What is wrong has been told when not OK. */
+/** The hook `perform` of struct dp_daemons_cli. */
+CURLcode ctl_api_perform(CURL *handle, struct dp_attempt *attempt);
+/** For a write callback: keep a part of a daemon's refusal. Returns what the callback returns. */
+size_t ctl_api_add_refusal(struct quorate_response *response, const char *bytes, size_t size_bytes);
+/** Set `daemons` of the options, once. Prints a message if it fails. */
 enum ctl_exit ctl_api_open(struct ctl_options *options);
-/**
- * At the place of this number, while `left` others remain to be asked.
- * False: the request cannot be made at all, which has been told.
- */
-bool ctl_api_ask_one(struct ctl_api_asking *asking, uint32_t number, uint32_t left);
-/** Once around. False: likewise, or a signal came. */
-bool ctl_api_ask_once(struct ctl_api_asking *asking);
-/** Likewise; unless `once`, around again while there is time and that is worth it. */
-bool ctl_api_ask(struct ctl_api_asking *asking, bool once);
-/** What ctl_api_call returns for the best answer. `ret_answer` is set only to a good one. */
-enum ctl_exit ctl_api_conclude(const struct ctl_api_asking *asking,
-			       const struct ctl_api_request *request, json_t **ret_answer);
+/** What ctl_api_call returns for a result. Sets `ret_answer` only to a successful answer. */
+enum ctl_exit ctl_api_conclude(const struct ctl_api *api, const struct ctl_api_request *request,
+			       const struct dp_daemons_result *result, bool is_change,
+			       json_t **ret_answer);
 
 #endif

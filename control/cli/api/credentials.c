@@ -193,9 +193,22 @@ static bool freshen(const char *path, struct dp_credentials *credentials, bool i
 	return is_read;
 }
 
-bool ctl_credentials_read_fresh(const char *path, struct dp_credentials *ret_credentials)
+enum qr_error ctl_credentials_renew(const char *path, struct dp_reason *ret_reason)
 {
-	return ctl_credentials_read(path, ret_credentials) && freshen(path, ret_credentials, false);
+	struct dp_credentials credentials = {0};
+	enum qr_error error = dp_credentials_load(&credentials, path, ret_reason);
+
+	/* If the file has become unreadable meanwhile, the library's next read reports that. */
+	if (error == QR_OK && freshen(path, &credentials, false) &&
+	    !dp_credentials_have_secret(&credentials)) {
+		error = dp_reason_give(
+			ret_reason, QR_CONFIG,
+			"%s has neither a token nor client_id and client_secret: add "
+			"them, or run 'quorate login'",
+			path);
+	}
+	dp_credentials_fini(&credentials);
+	return error;
 }
 
 static struct {

@@ -6,8 +6,11 @@
 #include "control/base/curl.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/cli/api/addresses.h"
 #include "control/token/issuer.h"
 #include "control/token/secret.h"
+
+#include "dataplane/client/post.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -21,13 +24,6 @@ struct posting {
 	struct dp_reason *reason;
 	bool may_repeat; /* it does no harm twice */
 };
-
-bool ctl_provider_may_show(const struct dp_credentials *credentials,
-			   const struct ctl_api_place *place)
-{
-	return ctl_api_place_is_private(place) ||
-	       (credentials->insecure != NULL && strcmp(credentials->insecure, "yes") == 0);
-}
 
 /* @return false: it may go to another. */
 static bool post_to(struct posting *posting, const char *url)
@@ -52,20 +48,24 @@ static bool post_to(struct posting *posting, const char *url)
 static void post_to_daemons(struct posting *posting, const struct dp_credentials *credentials,
 			    const char *path)
 {
-	struct ctl_api_places places = {.ca = credentials->ca};
+	json_t *addresses = json_array();
 	bool is_done = false;
 
-	if (credentials->api != NULL)
-		(void)ctl_api_places_add(&places, credentials->api);
-	for (uint32_t i = 0; i < places.count && !is_done; i++) {
-		char *url = ctl_heap_print("%s%s", places.all[i].url, path);
+	(void)ctl_addresses_add_list(addresses, credentials->api, credentials->ca);
+	for (size_t i = 0; i < json_array_size(addresses) && !is_done; i++) {
+		struct dp_post_place place;
+		struct dp_reason unused;
+		char *url;
 
-		posting->request.socket_path = places.all[i].socket_path;
-		is_done =
-			ctl_provider_may_show(credentials, &places.all[i]) && post_to(posting, url);
+		if (dp_post_place(json_string_value(json_array_get(addresses, i)), credentials,
+				  &place, &unused) != QR_OK)
+			continue;
+		url = ctl_heap_print("%s%s", place.url, path);
+		posting->request.socket_path = place.socket_path;
+		is_done = post_to(posting, url);
 		free(url);
 	}
-	ctl_api_places_fini(&places);
+	json_decref(addresses);
 }
 
 /* The authority of the daemons may be that of an external provider too, or the system's may. */

@@ -6,8 +6,6 @@
 #ifndef CTL_CLI_PROVIDER_H
 #define CTL_CLI_PROVIDER_H
 
-#include "control/cli/api/api_places.h"
-
 #include "dataplane/client/credentials.h"
 
 enum ctl_provider_outcome {
@@ -16,9 +14,6 @@ enum ctl_provider_outcome {
 	CTL_PROVIDER_AWAY,    /* it may work later */
 };
 
-/** Whether they may travel there: nobody reads along, or they say `insecure = yes`. */
-bool ctl_provider_may_show(const struct dp_credentials *credentials,
-			   const struct ctl_api_place *place);
 /**
  * Exchange a grant. `token` and, if one comes, `refresh_token` are set.
  * @param form  without client_id, which the credentials have.

@@ -11,7 +11,6 @@
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/api/credentials.h"
-#include "control/cli/api/proof.h"
 #include "control/cli/api/provider.h"
 #include "control/cli/command.h"
 #include "control/cli/identity/redirect.h"
@@ -431,9 +430,8 @@ static enum ctl_exit forget(const char *path)
 
 static enum ctl_exit logout(struct ctl_arguments *arguments)
 {
-	struct ctl_api_places places;
-	enum ctl_exit result = ctl_api_places_find(arguments->options, &places);
-	char *path = result == CTL_EXIT_OK ? ctl_proof_find_file(&places) : NULL;
+	char *path;
+	enum ctl_exit result = ctl_api_find_credentials(arguments->options, &path);
 
 	if (path != NULL)
 		result = forget(path);
@@ -443,7 +441,6 @@ static enum ctl_exit logout(struct ctl_arguments *arguments)
 		puts(path != NULL ? "logged out" : "there is no login to this cluster");
 	}
 	free(path);
-	ctl_api_places_fini(&places);
 	return result;
 }
 

@@ -1,4 +1,5 @@
 #include "control/cli/api/api.h"
+#include "control/cli/api/api_relay.h"
 #include "control/cli/cluster/operation.h"
 #include "control/cli/command.h"
 
@@ -329,6 +330,89 @@ static void a_unix_socket_is_a_place_too(void **state)
 	assert_int_equal(rmdir(folder), 0);
 }
 
+#define ENDING                                                                                     \
+	"HTTP/1.1 503 Service Unavailable\r\n\r\n{\"type\": \"/ending\", \"detail\": \"ending\"}"
+
+static const char *const instance[] = {"HTTP/1.1 200 OK\r\nQuorate-Instance: a\r\n\r\nhello", NULL};
+
+static bool print_body(void *context, const char *bytes, size_t size_bytes)
+{
+	(void)context;
+	return fwrite(bytes, 1, size_bytes, stdout) == size_bytes && fflush(stdout) == 0;
+}
+
+static bool print_head(void *context, unsigned status, const char *head)
+{
+	return status == 200 && print_body(context, head, strlen(head));
+}
+
+/* The first daemon answers /livez, and then gives `answer` to the call. */
+static void relay(const char *method, int fd, const char *answer, enum ctl_exit expected)
+{
+	const char *const answers[] = {OK "{}", answer, NULL};
+	const struct ctl_api_relay call = {.method = method,
+					   .path = "/v1/services/s/call/",
+					   .fd = fd,
+					   .take_head = print_head,
+					   .take_body = print_body};
+	char list[64];
+	struct ctl_options options = {.api = list, .timeout = 20000000000};
+
+	serve(answers, instance);
+	(void)snprintf(list, sizeof(list), "127.0.0.1:%u,127.0.0.1:%u", first.port, second.port);
+	assert_int_equal(ctl_api_relay(&options, &call), expected);
+	ctl_options_fini(&options);
+	stop();
+	assert_int_equal(first.request_count, 2);
+	assert_int_equal(second.request_count, expected == CTL_EXIT_OK);
+}
+
+static void a_relayed_file_goes_whole_to_the_next_daemon(void **state)
+{
+	FILE *file = tmpfile();
+
+	(void)state;
+	assert_int_equal(pwrite(fileno(file), "tea", 3, 0), 3);
+	relay("POST", fileno(file), ENDING, CTL_EXIT_OK);
+	assert_string_equal(second.requests[0].body, "tea");
+	assert_string_equal(shown, "HTTP/1.1 200 OK\nQuorate-Instance: a\n\nhello");
+	assert_int_equal(lseek(fileno(file), 0, SEEK_SET), 0);
+	relay("PUT", fileno(file), "", CTL_EXIT_OK);
+	assert_string_equal(second.requests[0].body, "tea");
+	assert_string_equal(told(), "");
+	(void)fclose(file);
+}
+
+static void a_call_that_may_have_acted_is_not_repeated(void **state)
+{
+	(void)state;
+	relay("POST", -1, "", CTL_EXIT_FAILED);
+	assert_non_null(strstr(told(), "an instance may have acted"));
+}
+
+static void a_pipe_that_was_read_goes_to_no_other_daemon(void **state)
+{
+	static const char *const answers[] = {ENDING, ""};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		int ends[2];
+
+		assert_int_equal(pipe(ends), 0);
+		assert_int_equal(write(ends[1], "tea", 3), 3);
+		(void)close(ends[1]);
+		relay("PUT", ends[0], answers[i], CTL_EXIT_FAILED);
+		(void)close(ends[0]);
+	}
+}
+
+static void a_call_without_credentials_reports_the_daemons_refusal(void **state)
+{
+	(void)state;
+	relay("GET", -1, PROBLEM("401 Unauthorized", ""), CTL_EXIT_FAILED);
+	assert_non_null(strstr(told(), "the cause of 401 Unauthorized: the next step"));
+}
+
 struct seen {
 	unsigned count;
 	json_int_t offsets[8];
@@ -460,6 +544,10 @@ int main(void)
 		TEST(nobody_there_is_told_with_where),
 		TEST(a_quiet_request_is_told_only_when_it_is_refused),
 		TEST(a_unix_socket_is_a_place_too),
+		TEST(a_relayed_file_goes_whole_to_the_next_daemon),
+		TEST(a_call_that_may_have_acted_is_not_repeated),
+		TEST(a_pipe_that_was_read_goes_to_no_other_daemon),
+		TEST(a_call_without_credentials_reports_the_daemons_refusal),
 		TEST(events_go_on_elsewhere_behind_the_last_one),
 		TEST(events_are_shown_to_the_last_one),
 		TEST(how_an_operation_ended_is_the_exit_status),

@@ -54,6 +54,9 @@ static void read_request(int connection, struct fake_request *request)
 		body = strstr(text, "\r\n\r\n");
 		if (body == NULL)
 			continue;
+		if (strstr(text, "Transfer-Encoding: chunked") != NULL &&
+		    strstr(body, "\r\n0\r\n\r\n") == NULL)
+			continue;
 		length = strstr(text, "Content-Length: ");
 		wanted = (size_t)(body - text) + 4 +
 			 (length != NULL && length < body ? strtoul(length + 16, NULL, 10) : 0);

@@ -1,8 +1,7 @@
 /*
  * Which daemon is shown what. Nothing is sent: the addresses are those of RFC 5737.
  */
-#include "control/cli/api/proof.h"
-#include "control/token/secret.h"
+#include "control/cli/api/api_internal.h"
 
 #include "tests/unit/unit.h"
 
@@ -21,7 +20,7 @@
 /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
 
 static char folder[] = "/tmp/quorate-proof-XXXXXX";
-static struct dp_keys_problem withheld;
+static struct dp_reason withheld;
 
 static char here[32]; /* the daemon of this machine, */
 static int daemon_fd; /* which only listens */
@@ -63,7 +62,7 @@ static int set_up(void **state)
 	(void)umask(077);
 	if (mkdtemp(folder) == NULL || chdir(folder) != 0 || mkdir("quorate", 0700) != 0 ||
 	    mkdir("quorate/credentials", 0700) != 0 || unsetenv("QUORATE_CONFIG") != 0 ||
-	    unsetenv("QUORATE_CREDENTIALS") != 0)
+	    unsetenv("QUORATE_CONTEXT") != 0 || unsetenv("QUORATE_CREDENTIALS") != 0)
 		return -1;
 	listen_as(geteuid());
 	put("quorate.ini", "[cluster]\nname = c\n[control]\nnodes = 1\n[node 1]\ndata = /x\n"
@@ -90,22 +89,25 @@ static int forget(void **state)
 static void expect(const char *api, const char *header)
 {
 	struct ctl_options options = {.api = api};
-	struct ctl_api_places places = {0};
-	struct ctl_proof proof;
-	char *shown = NULL;
+	struct dp_attempt attempt = {0};
+	const char *shown;
 
-	assert_int_equal(ctl_api_places_add(&places, api), CTL_EXIT_OK);
-	if (ctl_proof_init(&proof, &options, &places) == CTL_EXIT_OK) {
-		assert_true(ctl_proof_show(&proof, &places.all[0], &shown));
-		assert_int_equal(shown != NULL, header != NULL);
-		assert_true(shown == NULL || (header[0] != '\0' && strstr(shown, header) == shown));
-	} else {
+	if (ctl_api_open(&options) != CTL_EXIT_OK) {
 		assert_true(header != NULL && header[0] == '\0');
+		ctl_options_fini(&options);
+		return;
 	}
-	withheld = proof.withheld;
-	ctl_secret_free(shown);
-	ctl_proof_fini(&proof);
-	ctl_api_places_fini(&places);
+	attempt.daemon = &options.daemons->daemons.all[0];
+	assert_int_equal(dp_daemons_place(&options.daemons->daemons, &attempt), QR_OK);
+	assert_int_equal(dp_daemons_prove(&options.daemons->daemons, &attempt), QR_OK);
+	shown = attempt.authorization.data;
+	assert_int_equal(shown != NULL, header != NULL);
+	assert_true(shown == NULL || (header[0] != '\0' &&
+				      strstr(shown, header) == shown + strlen("Authorization: ")));
+	withheld = options.daemons->cli.withheld;
+	dp_bytes_fini(&attempt.authorization);
+	dp_credentials_fini(&attempt.credentials);
+	ctl_options_fini(&options);
 }
 
 static void the_key_is_for_the_daemons_of_its_configuration(void **state)
@@ -166,18 +168,22 @@ static void a_file_that_was_named_is_for_its_daemons_or_for_none(void **state)
 
 static void a_file_without_a_ca_does_not_take_tls_away(void **state)
 {
-	struct ctl_options options = {.api = FAR};
-	struct ctl_api_places places = {.ca = "ca.pem"};
-	struct ctl_proof proof;
+	struct ctl_options options = {.api = FAR, .ca = "ca.pem"};
 
 	(void)state;
 	put(LOGIN, "api = " FAR "\ntoken = t\n");
-	assert_int_equal(ctl_api_places_add(&places, FAR), CTL_EXIT_OK);
-	assert_int_equal(ctl_proof_init(&proof, &options, &places), CTL_EXIT_OK);
-	assert_non_null(proof.file);
-	assert_string_equal(places.all[0].url, "https://" FAR);
-	ctl_proof_fini(&proof);
-	ctl_api_places_fini(&places);
+	assert_int_equal(ctl_api_open(&options), CTL_EXIT_OK);
+	assert_non_null(options.daemons->daemons.identity.credentials_file);
+	assert_string_equal(options.daemons->daemons.all[0].address, "https://" FAR);
+	ctl_options_fini(&options);
+}
+
+static void a_file_with_only_invalid_addresses_is_for_no_daemon(void **state)
+{
+	(void)state;
+	assert_int_equal(setenv("QUORATE_CREDENTIALS", LOGIN, 1), 0);
+	put(LOGIN, "api = http://2001:db8::1:7180\ntoken = t\n");
+	expect(here, "");
 }
 
 /* NOLINTEND(concurrency-mt-unsafe) */
@@ -189,6 +195,8 @@ int main(void)
 		cmocka_unit_test_teardown(the_key_is_not_shown_at_the_port_of_a_daemon_that_is_down,
 					  forget),
 		cmocka_unit_test_teardown(a_file_without_a_ca_does_not_take_tls_away, forget),
+		cmocka_unit_test_teardown(a_file_with_only_invalid_addresses_is_for_no_daemon,
+					  forget),
 		cmocka_unit_test_teardown(nothing_goes_to_another_machine_in_the_open, forget),
 		cmocka_unit_test_teardown(a_login_goes_before_the_key_at_its_own_daemons, forget),
 		cmocka_unit_test_teardown(a_file_that_was_named_is_for_its_daemons_or_for_none,

@@ -1,0 +1,346 @@
+/*
+ * Chooses the daemons of a command, and its credentials. Owns struct ctl_api. The daemons of this
+ * machine come first: their sockets are the shortest way, and permit changes. The credentials are
+ * the first of these that exists:
+ *
+ *   a credentials file    for the daemons that it names
+ *   the cluster's key     for the daemons of the configuration that names it
+ *   the local credential  of a node in --endpoints, for the daemon beside that node
+ *   none                  on a Unix socket, the kernel identifies the caller
+ */
+#include "control/base/heap.h"
+#include "control/base/units.h"
+#include "control/cli/api/addresses.h"
+#include "control/cli/api/api_internal.h"
+#include "control/cli/api/credentials.h"
+#include "control/cli/terminal/interrupt.h"
+
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- the daemons ---- */
+
+static void add_configured(json_t *addresses, const struct dp_config *config, const char *ca)
+{
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		char *path = ctl_heap_print("unix:%s/control-%u.sock", config->run_dir,
+					    config->nodes[i].node);
+
+		if (access(path + strlen("unix:"), F_OK) == 0)
+			(void)ctl_addresses_add(addresses, path, ca);
+		free(path);
+	}
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		const struct dp_node_config *node = &config->nodes[i];
+
+		if (node->control_port != 0) {
+			(void)ctl_addresses_add(
+				addresses,
+				ctl_units_address(node->control_ip, node->control_port).text, ca);
+		}
+	}
+}
+
+static void add_beside_nodes(json_t *addresses, const struct ctl_target *target, const char *ca)
+{
+	for (uint32_t i = 0; i < target->node_count; i++) {
+		uint16_t port = wire_daemon_port(target->nodes[i].port);
+
+		if (port != 0) {
+			(void)ctl_addresses_add(
+				addresses, ctl_units_address(target->nodes[i].ip, port).text, ca);
+		}
+	}
+}
+
+/** A new array of the daemons that a file names; empty if it is unreadable. `ca` overrides its. */
+static json_t *daemons_in(const char *path, const char *ca)
+{
+	struct dp_credentials credentials = {0};
+	json_t *named = json_array();
+	struct dp_reason unused;
+
+	if (path != NULL && dp_credentials_load(&credentials, path, &unused) == QR_OK) {
+		(void)ctl_addresses_add_list(named, credentials.api,
+					     ca != NULL ? ca : credentials.ca);
+	}
+	dp_credentials_fini(&credentials);
+	return named;
+}
+
+/** @param ret_are_beside_nodes  the addresses follow from --endpoints. */
+static enum ctl_exit find_daemons(struct ctl_options *options, struct ctl_api *api,
+				  bool *ret_are_beside_nodes)
+{
+	enum ctl_exit result = ctl_options_resolve(options);
+	const char *list = options->api != NULL ? options->api : secure_getenv("QUORATE_API");
+	const char *ca = ctl_options_ca(options);
+	struct ctl_target target;
+	bool are_named;
+
+	*ret_are_beside_nodes = false;
+	if (result != CTL_EXIT_OK)
+		return result;
+	if (list != NULL && list[0] != '\0') {
+		api->addresses = json_array();
+		return ctl_addresses_add_list(api->addresses, list, ca) ? CTL_EXIT_OK
+									: CTL_EXIT_USAGE;
+	}
+	api->addresses = daemons_in(ctl_credentials_named(), ca);
+	are_named = json_array_size(api->addresses) != 0;
+	if (are_named && options->target.endpoints == NULL &&
+	    ctl_target_config_path(&options->target) == NULL)
+		return CTL_EXIT_OK;
+	result = ctl_target_init(&target, &options->target);
+	if (result != CTL_EXIT_OK)
+		return result;
+	(void)snprintf(api->cluster, sizeof(api->cluster), "%s", target.cluster);
+	if (!are_named && options->target.endpoints != NULL) {
+		add_beside_nodes(api->addresses, &target, ca);
+		*ret_are_beside_nodes = true;
+	} else if (!are_named) {
+		add_configured(api->addresses, target.config, ca);
+		(void)snprintf(api->source, sizeof(api->source), "%s", target.config->source);
+		api->lacks_control_plane = target.config->control_nodes == 0;
+	}
+	ctl_target_fini(&target);
+	return CTL_EXIT_OK;
+}
+
+/** Replace the addresses by `chosen`, which is consumed. @return false: that is empty. */
+static bool narrow(struct ctl_api *api, json_t *chosen)
+{
+	bool has_any = json_array_size(chosen) != 0;
+
+	json_decref(has_any ? api->addresses : chosen);
+	if (has_any)
+		api->addresses = chosen;
+	return has_any;
+}
+
+/* ---- a credentials file ---- */
+
+/** A new array of the command's daemons that a file names, with the file's schemes. */
+static json_t *common_daemons(const struct ctl_api *api, const char *path, const char *ca)
+{
+	json_t *named = daemons_in(path, ca);
+	json_t *common = json_array();
+	const json_t *address;
+	size_t i;
+
+	json_array_foreach(api->addresses, i, address)
+	{
+		json_t *same = ctl_addresses_find(named, json_string_value(address));
+
+		if (same != NULL)
+			(void)json_array_append(common, same);
+	}
+	json_decref(named);
+	return common;
+}
+
+/* With --api alone the cluster's name is not known yet: the login that names the daemon counts. */
+static char *find_file(const struct ctl_api *api)
+{
+	char path[PATH_MAX];
+	glob_t logins = {0};
+	char *found = NULL;
+
+	if (ctl_credentials_named() != NULL)
+		return ctl_heap_print("%s", ctl_credentials_named());
+	if (!dp_credentials_path(api->cluster[0] != '\0' ? api->cluster : "*", path, NULL))
+		return NULL;
+	if (api->cluster[0] != '\0')
+		return access(path, F_OK) == 0 ? ctl_heap_print("%s", path) : NULL;
+	(void)glob(path, 0, NULL, &logins); /* NOLINT(concurrency-mt-unsafe): without a tilde */
+	for (size_t i = 0; i < logins.gl_pathc && found == NULL; i++) {
+		json_t *common = common_daemons(api, logins.gl_pathv[i], NULL);
+
+		if (json_array_size(common) != 0)
+			found = ctl_heap_print("%s", logins.gl_pathv[i]);
+		json_decref(common);
+	}
+	globfree(&logins);
+	return found;
+}
+
+/* A login of another cluster with the same name is ignored, but a file that was named must fit. */
+static enum ctl_exit take_file(struct ctl_api *api, const char *path, struct dp_identity *identity)
+{
+	struct dp_credentials credentials;
+	enum ctl_exit result = CTL_EXIT_OK;
+
+	if (!ctl_credentials_read(path, &credentials)) {
+		result = CTL_EXIT_USAGE;
+	} else if (credentials.api == NULL ||
+		   narrow(api, common_daemons(api, path, identity->credentials.ca))) {
+		identity->credentials_file = path;
+		if (identity->credentials.ca == NULL)
+			(void)!dp_credentials_set(&identity->credentials, "ca", credentials.ca);
+	} else {
+		(void)dp_reason_give(
+			&api->cli.withheld, QR_OK,
+			"the credentials in %s are only for %s: name one of these with --api", path,
+			credentials.api);
+		if (ctl_credentials_named() != NULL) {
+			ctl_complain("%s", api->cli.withheld.text);
+			result = CTL_EXIT_USAGE;
+		}
+	}
+	dp_credentials_fini(&credentials);
+	return result;
+}
+
+/* ---- the key ---- */
+
+/**
+ * The configuration may be of another cluster than --api names, so its key is for its own daemons.
+ * @param daemons  receives those. @return the key's file, to free; or NULL.
+ */
+static char *find_key(const struct ctl_options *options, json_t *daemons)
+{
+	struct dp_config *config;
+	char *key_file;
+
+	if (options->key_file != NULL) {
+		(void)ctl_addresses_add_list(daemons, options->api, NULL);
+		return ctl_heap_print("%s", options->key_file);
+	}
+	config = ctl_target_peek_config(&options->target);
+	if (config == NULL)
+		return NULL;
+	add_configured(daemons, config, NULL);
+	key_file = ctl_heap_print("%s", config->security_key);
+	free(config);
+	return key_file;
+}
+
+/* There the kernel identifies the caller, even while the daemon has another key. */
+static bool is_own_socket(const char *address)
+{
+	struct stat info;
+
+	return address[0] == '/' && stat(address, &info) == 0 && info.st_uid == geteuid();
+}
+
+/* ---- the client ---- */
+
+static enum ctl_exit start_client(const struct ctl_options *options, struct ctl_api *api,
+				  struct dp_identity *identity)
+{
+	bool uses_key = !options->is_anonymous && identity->credentials_file == NULL;
+	json_t *key_daemons = json_array();
+	char *key_file = uses_key ? find_key(options, key_daemons) : NULL;
+	struct dp_reason reason;
+	enum qr_error error;
+
+	identity->key_file = key_file;
+	error = dp_daemons_init(&api->daemons, identity,
+				api->cluster[0] != '\0' ? api->cluster : NULL, &reason);
+	api->daemons.cli = &api->cli;
+	for (size_t i = 0; i < json_array_size(api->addresses) && error == QR_OK; i++) {
+		const char *address = json_string_value(json_array_get(api->addresses, i));
+		bool gets_key =
+			ctl_addresses_find(key_daemons, address) != NULL && !is_own_socket(address);
+
+		error = dp_daemons_add(&api->daemons, address, gets_key, &reason);
+	}
+	json_decref(key_daemons);
+	free(key_file);
+	if (error == QR_OK)
+		return CTL_EXIT_OK;
+	ctl_complain("%s", reason.text);
+	return error == QR_CONFIG ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
+}
+
+static struct ctl_api *create(void)
+{
+	struct ctl_api *api = ctl_heap_take(1, sizeof(*api));
+
+	api->daemons.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+	api->cli = (struct dp_daemons_cli){.renew = ctl_credentials_renew,
+					   .perform = ctl_api_perform,
+					   .wait_until = ctl_interrupt_wait_until};
+	return api;
+}
+
+enum ctl_exit ctl_api_open(struct ctl_options *options)
+{
+	struct dp_identity identity = {0};
+	bool are_beside_nodes;
+	enum ctl_exit result;
+	struct ctl_api *api;
+	char *file = NULL;
+
+	if (options->daemons != NULL)
+		return CTL_EXIT_OK;
+	api = create();
+	result = find_daemons(options, api, &are_beside_nodes);
+	if (result == CTL_EXIT_OK &&
+	    dp_credentials_set(&identity.credentials, "ca", ctl_options_ca(options)) != QR_OK) {
+		ctl_complain("the name of the file in --ca has a control character: rename it");
+		result = CTL_EXIT_USAGE;
+	}
+	if (result == CTL_EXIT_OK && options->is_anonymous) {
+		/* The answer says where to log in, so it must not be forged. */
+		(void)narrow(api, ctl_addresses_private(api->addresses));
+	} else if (result == CTL_EXIT_OK &&
+		   (options->key_file == NULL || ctl_credentials_named() != NULL)) {
+		file = find_file(api);
+	}
+	if (file != NULL)
+		result = take_file(api, file, &identity);
+	if (result == CTL_EXIT_OK)
+		result = start_client(options, api, &identity);
+	api->daemons.are_beside_nodes = are_beside_nodes;
+	dp_credentials_fini(&identity.credentials);
+	free(file);
+	if (result == CTL_EXIT_OK) {
+		options->daemons = api;
+	} else {
+		ctl_api_close(api);
+	}
+	return result;
+}
+
+void ctl_api_close(struct ctl_api *api)
+{
+	if (api == NULL)
+		return;
+	dp_daemons_fini(&api->daemons);
+	json_decref(api->addresses);
+	free(api);
+}
+
+enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_path)
+{
+	struct ctl_api *api = create();
+	bool unused;
+	enum ctl_exit result = find_daemons(options, api, &unused);
+
+	*ret_path = result == CTL_EXIT_OK ? find_file(api) : NULL;
+	ctl_api_close(api);
+	return result;
+}
+
+bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentials *credentials)
+{
+	const char *given_ca = options->daemons->daemons.identity.credentials.ca;
+	char *ca = given_ca != NULL ? realpath(given_ca, NULL) : NULL;
+	json_t *addresses = ctl_addresses_private(options->daemons->addresses);
+	char *list = ctl_addresses_join(addresses, ",");
+	bool is_named = list[0] != '\0' && dp_credentials_set(credentials, "api", list) == QR_OK &&
+			dp_credentials_set(credentials, "ca", ca) == QR_OK;
+
+	if (!is_named) {
+		ctl_complain("credentials are not sent to another machine unencrypted: use https "
+			     "(--ca FILE), or 'ssh -L' and --api http://localhost:PORT");
+	}
+	json_decref(addresses);
+	free(list);
+	free(ca);
+	return is_named;
+}
