@@ -23,22 +23,6 @@ const char *dp_admin_outage(const struct quorate_client *client, int error);
 /** Whether quorate_reason says more about this error than the general advice. */
 bool dp_admin_reason_has_cause(int error);
 
-/** Which core of which node. */
-struct dp_admin_target {
-	qr_node node; /* one that quorate_describe named */
-	uint8_t core;
-	uint32_t first; /* groups from this position on: page while first + group_count < total */
-	uint32_t timeout_ms;
-};
-
-/**
- * The status of one replication core.
- * @return QUORATE_OK or an enum quorate_error: NOT_FOUND, TIMED_OUT, IO. Blocks for at most the
- *         timeout.
- */
-int dp_admin_status(struct quorate_client *client, const struct dp_admin_target *target,
-		    struct wire_status_reply *ret_status);
-
 /**
  * What delays a producer that is still trying: an enum quorate_error, or QUORATE_OK. Every call
  * that polls or waits reports it after each turn.
