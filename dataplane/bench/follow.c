@@ -29,7 +29,7 @@ static void deliver(struct dp_bench_group *group, struct qr_span record, qr_ns n
 	}
 }
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	struct qr_reader body = qr_reader_over(batch->body.data, batch->body.size_bytes);
 	qr_ns now = dp_clock_now();

@@ -9,7 +9,7 @@
 #define READ_BYTES (1u << 20)
 
 /** Records of others in an opaque chunk: offsets are counted, content is not ours to read. */
-static bool pass_over(struct dp_bench_group *group, const struct dp_batch *batch)
+static bool pass_over(struct dp_bench_group *group, const struct dp_read_batch *batch)
 {
 	bool held = true;
 
@@ -20,7 +20,7 @@ static bool pass_over(struct dp_bench_group *group, const struct dp_batch *batch
 	return held;
 }
 
-static bool compare(struct dp_bench_group *group, const struct dp_batch *batch)
+static bool compare(struct dp_bench_group *group, const struct dp_read_batch *batch)
 {
 	struct qr_reader body = qr_reader_over(batch->body.data, batch->body.size_bytes);
 	bool held = true;
@@ -36,7 +36,7 @@ static bool compare(struct dp_bench_group *group, const struct dp_batch *batch)
 	return held;
 }
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	struct dp_bench_group *group = context;
 	struct dp_bench_load *load = group->load;

@@ -59,7 +59,7 @@ enum dp_depth {
 };
 
 /** The search for a log in the cluster's description. It owns nothing, and needs no cancelling. */
-struct dp_lookup {
+struct dp_lookup_state {
 	uint64_t round; /* the first description that is new enough; 0: none was requested yet */
 	uint64_t seen;	/* the description that was searched last */
 	qr_ns until_ns;
@@ -129,7 +129,7 @@ struct quorate_client {
 
 	/* connecting is the first lookup */
 	struct dp_task connecting;
-	struct dp_lookup first_lookup;
+	struct dp_lookup_state first_lookup;
 	struct dp_outcome connected;
 
 	/* as last described */
@@ -161,7 +161,7 @@ struct quorate_producer {
 	bool has_records; /* they belong to the log that the machine has */
 	struct dp_producer_config config;
 	struct dp_task task;
-	struct dp_lookup lookup;
+	struct dp_lookup_state lookup;
 	struct dp_outcome found;
 };
 
@@ -178,7 +178,7 @@ struct quorate_reader {
 	/* opening */
 	struct dp_consumer_config config;
 	struct dp_task task;
-	struct dp_lookup lookup;
+	struct dp_lookup_state lookup;
 	struct dp_outcome found;
 };
 
@@ -252,19 +252,21 @@ qr_ns dp_time_left(qr_ns until_ns);
  * Errors: AGAIN; NOT_FOUND, only if a majority of the nodes has answered; NO_QUORUM, DENIED,
  *         TIMED_OUT, FOREIGN, ..., which set quorate_reason.
  */
-int dp_lookup_log(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
+int dp_lookup_log(struct quorate_client *client, struct dp_lookup_state *lookup, const char *log,
 		  uint32_t *ret_count);
 /** Likewise for one partition. @param ret_partition  borrowed until the next turn. */
-int dp_lookup_partition(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
-			uint32_t partition, const struct quorate_partition **ret_partition);
+int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *lookup,
+			const char *log, uint32_t partition,
+			const struct quorate_partition **ret_partition);
 /** Likewise, but always fetch a new description. */
-int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup, enum dp_depth depth);
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
+		  enum dp_depth depth);
 /**
  * The first request to a partition that the lookup found has ended with `error`. If its log was
  * deleted, the name may belong to a new log by now: then the lookup starts again, but only once.
  * @return whether it does.
  */
-bool dp_lookup_renew(struct dp_lookup *lookup, int error);
+bool dp_lookup_renew(struct dp_lookup_state *lookup, int error);
 /** A partition as last described, borrowed until the next turn; NULL: unknown, or no replicas. */
 const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
 						const char *log, uint32_t partition);

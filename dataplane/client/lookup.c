@@ -7,7 +7,8 @@
  */
 #include "dataplane/client/library.h"
 
-static int request(struct quorate_client *client, struct dp_lookup *lookup, enum dp_depth depth)
+static int request(struct quorate_client *client, struct dp_lookup_state *lookup,
+		   enum dp_depth depth)
 {
 	if (lookup->until_ns == 0)
 		lookup->until_ns = dp_udp_now() + client->timeout_ns;
@@ -16,7 +17,8 @@ static int request(struct quorate_client *client, struct dp_lookup *lookup, enum
 	return QUORATE_AGAIN;
 }
 
-int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup, enum dp_depth depth)
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
+		  enum dp_depth depth)
 {
 	const struct dp_survey *survey = &client->survey;
 
@@ -30,11 +32,11 @@ int dp_lookup_all(struct quorate_client *client, struct dp_lookup *lookup, enum 
 	return dp_outcome_report(&survey->outcome);
 }
 
-bool dp_lookup_renew(struct dp_lookup *lookup, int error)
+bool dp_lookup_renew(struct dp_lookup_state *lookup, int error)
 {
 	if (error != QUORATE_UNKNOWN_GROUP || lookup->is_renewed)
 		return false;
-	*lookup = (struct dp_lookup){.is_renewed = true};
+	*lookup = (struct dp_lookup_state){.is_renewed = true};
 	return true;
 }
 
@@ -51,8 +53,8 @@ const struct quorate_partition *dp_lookup_known(const struct quorate_client *cli
 }
 
 /** The newest description lacks the partition. */
-static int explain_miss(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
-			uint32_t partition)
+static int explain_miss(struct quorate_client *client, struct dp_lookup_state *lookup,
+			const char *log, uint32_t partition)
 {
 	size_t witnesses = 0;
 
@@ -79,8 +81,9 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup *lookup,
 				   WIRE_NAME_MAX + 1, log, witnesses, client->node_count);
 }
 
-int dp_lookup_partition(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
-			uint32_t partition, const struct quorate_partition **ret_partition)
+int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *lookup,
+			const char *log, uint32_t partition,
+			const struct quorate_partition **ret_partition)
 {
 	const struct quorate_partition *found = NULL;
 	int error = lookup->is_renewed ? dp_lookup_all(client, lookup, DP_DEPTH_ALL) : QUORATE_OK;
@@ -98,7 +101,7 @@ int dp_lookup_partition(struct quorate_client *client, struct dp_lookup *lookup,
 	return error != QUORATE_OK ? error : explain_miss(client, lookup, log, partition);
 }
 
-int dp_lookup_log(struct quorate_client *client, struct dp_lookup *lookup, const char *log,
+int dp_lookup_log(struct quorate_client *client, struct dp_lookup_state *lookup, const char *log,
 		  uint32_t *ret_count)
 {
 	const struct quorate_partition *first;

@@ -218,7 +218,7 @@ qr_node dp_producer_leader(const struct dp_producer *producer);
  * gets WIRE_CHUNK_ATTRIBUTED, among batches of the other kinds. Its records have been checked, and
  * wire_record_next decodes both native kinds.
  */
-struct dp_batch {
+struct dp_read_batch {
 	qr_offset offset;
 	uint32_t count;
 	enum wire_chunk_kind kind;
@@ -227,7 +227,7 @@ struct dp_batch {
 			     from a node of release 0.1.0 */
 };
 
-typedef void (*dp_batch_fn)(void *context, const struct dp_batch *batch);
+typedef void (*dp_batch_fn)(void *context, const struct dp_read_batch *batch);
 
 struct dp_consumer_config {
 	qr_group group;

@@ -14,7 +14,7 @@
 struct quorate_query {
 	struct quorate_client *client;
 	struct dp_task task;
-	struct dp_lookup lookup;
+	struct dp_lookup_state lookup;
 	struct dp_outcome outcome;
 	bool is_tail;
 	struct quorate_layout *layout; /* the result of a describe */

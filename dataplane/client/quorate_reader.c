@@ -12,7 +12,7 @@
 
 #define REORDER_MAX_BYTES (4u << 20)
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	struct quorate_reader *reader = context;
 	const struct quorate_batch shown = {

@@ -12,7 +12,7 @@ enum verdict { TAKEN, TOO_EARLY, USELESS };
 static void deliver(struct dp_consumer *consumer, qr_offset offset, uint32_t count,
 		    const struct wire_records *records, struct qr_span body)
 {
-	const struct dp_batch batch = {offset, count, records->kind, body, records->time_ns};
+	const struct dp_read_batch batch = {offset, count, records->kind, body, records->time_ns};
 
 	/* Before the callback, which may look. */
 	consumer->next = offset + count;

@@ -84,7 +84,7 @@ static uint32_t record_bytes(qr_offset offset)
 	return offset % 16 == 5 ? 2000 : (uint32_t)(offset * 37 % 150);
 }
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	struct qr_reader reader = qr_reader_over(batch->body.data, batch->body.size_bytes);
 

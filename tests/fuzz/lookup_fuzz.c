@@ -59,7 +59,7 @@ static struct ctl_registry *sample(void)
 	return registry;
 }
 
-static bool is_wanted(const struct ctl_lookup *lookup, const struct ctl_instance *instance)
+static bool is_wanted(const struct ctl_lookup_query *lookup, const struct ctl_instance *instance)
 {
 	bool passes = instance->health == CTL_INSTANCE_PASSING;
 	size_t tags = 0;
@@ -74,11 +74,11 @@ static bool is_wanted(const struct ctl_lookup *lookup, const struct ctl_instance
 	       lookup->health != (passes ? CTL_LOOKUP_CRITICAL : CTL_LOOKUP_PASSING);
 }
 
-static void turn_pages(const struct ctl_registry *registry, const struct ctl_lookup *lookup)
+static void turn_pages(const struct ctl_registry *registry, const struct ctl_lookup_query *lookup)
 {
 	const struct ctl_registry_service *service = ctl_registry_find(registry, lookup->service);
 	struct ctl_services_selection page = ctl_services_select(registry, lookup, lookup->limit);
-	struct ctl_lookup next = *lookup;
+	struct ctl_lookup_query next = *lookup;
 	size_t at = 0;
 
 	for (uint32_t i = 0; service != NULL && i < service->counts[CTL_INSTANCE_ANY]; i++) {

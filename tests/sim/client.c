@@ -49,7 +49,7 @@ static void answered(void *context, uint64_t sequence, uint32_t count, qr_offset
 	producer->answered += count;
 }
 
-static void got_records(void *context, const struct dp_batch *batch)
+static void got_records(void *context, const struct dp_read_batch *batch)
 {
 	struct sim_consumer *consumer = context;
 

@@ -418,8 +418,8 @@ void sim_oracle_acked(struct sim_world *world, uint32_t number, qr_offset offset
 }
 
 /** Records that somebody says are committed, as they are in a body. */
-static void check_records(struct sim_world *world, qr_group group, const struct dp_batch *batch,
-			  bool with_attributes, const char *who)
+static void check_records(struct sim_world *world, qr_group group,
+			  const struct dp_read_batch *batch, bool with_attributes, const char *who)
 {
 	const struct sim_log *log = &world->oracle.logs[group];
 	struct qr_reader records = qr_reader_over(batch->body.data, batch->body.size_bytes);
@@ -454,7 +454,7 @@ static void check_records(struct sim_world *world, qr_group group, const struct 
 }
 
 void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consumer,
-		     const struct dp_batch *batch)
+		     const struct dp_read_batch *batch)
 {
 	check_records(world, consumer->group, batch, consumer->attributes, "a reader gets");
 	sim_history_read(world, consumer->group, consumer->since, batch->offset, batch->count);
@@ -464,8 +464,8 @@ void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consume
 void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
 		      const struct wire_records *records)
 {
-	const struct dp_batch batch = {records->offset, records->count, records->kind,
-				       records->bulk, records->time_ns};
+	const struct dp_read_batch batch = {records->offset, records->count, records->kind,
+					    records->bulk, records->time_ns};
 	char who[32];
 
 	(void)snprintf(who, sizeof(who), "node %u serves", node);

@@ -14,7 +14,7 @@
 #include "tests/sim/media.h"
 
 struct sim_world;
-struct dp_batch;
+struct dp_read_batch;
 struct sim_consumer;
 struct sim_question;
 struct wire_records;
@@ -131,7 +131,7 @@ uint32_t sim_oracle_append(struct sim_world *world, qr_group group, uint8_t *byt
 			   uint32_t size_bytes);
 void sim_oracle_acked(struct sim_world *world, uint32_t number, qr_offset offset);
 void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consumer,
-		     const struct dp_batch *batch);
+		     const struct dp_read_batch *batch);
 /** A linearizable tail is answered. */
 void sim_oracle_tail(struct sim_world *world, const struct sim_question *question, qr_offset end);
 

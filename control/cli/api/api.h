@@ -76,7 +76,7 @@ enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_p
 typedef bool (*ctl_api_taker)(void *context, const json_t *event);
 
 /** A route that gives records with an `offset`, in pages and as a stream. */
-struct ctl_api_feed {
+struct ctl_api_subscription {
 	const char *path;  /* "/v1/events" */
 	const char *key;   /* of the records in a page */
 	uint64_t from;	   /* UINT64_MAX: the newest page; of a stream: what happens from now on */
@@ -91,11 +91,11 @@ struct ctl_api_feed {
 };
 
 /** The pages, and then with `follow` the stream. */
-enum ctl_exit ctl_api_read(struct ctl_options *options, const struct ctl_api_feed *feed);
+enum ctl_exit ctl_api_read(struct ctl_options *options, const struct ctl_api_subscription *feed);
 /**
  * The stream, until the taker has enough or a signal comes; another daemon goes on where one ends.
  */
-enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_feed *feed);
+enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_subscription *feed);
 
 /** What a daemon said, with the command in place of a route that it names; to free. */
 char *ctl_api_as_commands(const char *text);

@@ -14,7 +14,7 @@
 #define SILENCE_S 45L /* a daemon sends a line at least every 15 s */
 
 struct stream {
-	const struct ctl_api_feed *feed;
+	const struct ctl_api_subscription *feed;
 	uint64_t next;	/* offset of the event that is expected */
 	bool is_afresh; /* instead: all that is there is expected */
 	char *line;	/* not whole yet */
@@ -99,7 +99,7 @@ static size_t take_bytes(const char *bytes, size_t one, size_t size_bytes, void 
 
 static void set_path(struct stream *stream)
 {
-	const struct ctl_api_feed *feed = stream->feed;
+	const struct ctl_api_subscription *feed = stream->feed;
 	char *path = ctl_heap_print("%s?%s", feed->path, feed->query != NULL ? feed->query : "");
 
 	if (stream->is_afresh) {
@@ -169,7 +169,7 @@ static bool follow_all(struct ctl_api *api, struct stream *stream, enum ctl_exit
 	return *ret_exit == CTL_EXIT_OK;
 }
 
-enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_feed *feed)
+enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_subscription *feed)
 {
 	struct stream stream = {.feed = feed, .next = feed->from, .is_afresh = feed->begins_afresh};
 	enum ctl_exit result = ctl_api_open(options);
@@ -186,7 +186,7 @@ enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_f
 }
 
 /* What follows a page is asked for with the next one: it may end before the last record. */
-static size_t read_page(struct ctl_options *options, struct ctl_api_feed *feed,
+static size_t read_page(struct ctl_options *options, struct ctl_api_subscription *feed,
 			enum ctl_exit *ret_exit)
 {
 	const json_t *record;
@@ -205,9 +205,9 @@ static size_t read_page(struct ctl_options *options, struct ctl_api_feed *feed,
 	return count;
 }
 
-enum ctl_exit ctl_api_read(struct ctl_options *options, const struct ctl_api_feed *feed)
+enum ctl_exit ctl_api_read(struct ctl_options *options, const struct ctl_api_subscription *feed)
 {
-	struct ctl_api_feed rest = *feed;
+	struct ctl_api_subscription rest = *feed;
 	enum ctl_exit result;
 
 	while (read_page(options, &rest, &result) != 0 && !ctl_interrupt_is_wanted())

@@ -93,12 +93,12 @@ static bool show(void *context, const json_t *record)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	const struct ctl_api_feed feed = {.path = "/v1/audit",
-					  .key = "records",
-					  .from = arguments->from,
-					  .follow = arguments->follow,
-					  .take = show,
-					  .context = arguments->options};
+	const struct ctl_api_subscription feed = {.path = "/v1/audit",
+						  .key = "records",
+						  .from = arguments->from,
+						  .follow = arguments->follow,
+						  .take = show,
+						  .context = arguments->options};
 
 	ctl_interrupt_catch();
 	if (arguments->options->csv)

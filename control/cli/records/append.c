@@ -9,12 +9,12 @@
 #include "control/base/clock.h"
 #include "control/base/units.h"
 #include "control/cli/command.h"
-#include "control/cli/records/channel.h"
+#include "control/cli/records/connection.h"
 #include "control/cli/records/input.h"
-#include "control/cli/records/ledger.h"
 #include "control/cli/records/lines.h"
 #include "control/cli/records/moment.h"
 #include "control/cli/records/summary.h"
+#include "control/cli/records/tracker.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/progress.h"
 
@@ -62,11 +62,11 @@ static const char doc[] =
 
 struct append {
 	const struct ctl_arguments *arguments;
-	struct ctl_channel channel;
+	struct ctl_connection connection;
 	struct quorate_writer *writer;
 	struct ctl_lines lines;
 	struct ctl_input input;
-	struct ctl_ledger ledger;
+	struct ctl_tracker tracker;
 	struct ctl_progress progress;
 	int file;
 	bool stopping; /* it sends nothing more */
@@ -210,7 +210,7 @@ static void complain_of_size(struct append *append, uint64_t line)
 
 	(void)snprintf(problem, sizeof(problem),
 		       "is larger than a record can be (at most %u bytes): " SPLIT_IT,
-		       append->channel.record_max_bytes);
+		       append->connection.record_max_bytes);
 	complain_of_line(append, line, problem);
 }
 
@@ -222,7 +222,8 @@ static void complain_of_refusal(struct append *append, int error)
 			"is larger than a record can be, with any key and headers: " SPLIT_IT);
 		return;
 	}
-	ctl_channel_complain(&append->channel, append->channel.partition, (enum qr_error)error);
+	ctl_connection_complain(&append->connection, append->connection.partition,
+				(enum qr_error)error);
 	complain_of_line(append, append->lines.count, "is not in the log");
 }
 
@@ -234,19 +235,19 @@ static bool send_held(struct append *append)
 	size_t taken;
 	int error;
 
-	if (ctl_ledger_is_full(&append->ledger) ||
-	    (window != 0 && append->ledger.sent - append->ledger.answered >= window))
+	if (ctl_tracker_is_full(&append->tracker) ||
+	    (window != 0 && append->tracker.sent - append->tracker.answered >= window))
 		return false;
-	if (!ctl_channel_is_whole(&append->channel)) {
+	if (!ctl_connection_is_whole(&append->connection)) {
 		record->flags = QUORATE_RECORD_PARTITION;
-		record->partition = (uint32_t)append->channel.partition;
+		record->partition = (uint32_t)append->connection.partition;
 	}
 	error = quorate_writer_send_many(append->writer, record, 1, 0, &taken);
 	if (error == QUORATE_OK) {
 		append->has_held = false;
 		append->sent_bytes += record->value_bytes;
-		ctl_ledger_send(&append->ledger, append->lines.count);
-	} else if (!ctl_channel_is_passing(error)) {
+		ctl_tracker_send(&append->tracker, append->lines.count);
+	} else if (!ctl_connection_is_passing(error)) {
 		complain_of_refusal(append, error);
 	}
 	return error == QUORATE_OK;
@@ -263,7 +264,7 @@ static void hold(struct append *append, struct qr_span line)
 		append->has_return = line.size_bytes > 0 && line.data[line.size_bytes - 1] == '\r';
 	if (error == QR_MALFORMED) {
 		complain_of_line(append, append->lines.count, append->input.problem);
-	} else if (error == QR_OK && record->value_bytes > append->channel.record_max_bytes) {
+	} else if (error == QR_OK && record->value_bytes > append->connection.record_max_bytes) {
 		complain_of_size(append, append->lines.count);
 	}
 }
@@ -271,7 +272,7 @@ static void hold(struct append *append, struct qr_span line)
 /* Cut and append as far as the input and the window allow. Returns true if it needs more input. */
 static bool feed(struct append *append)
 {
-	while (!append->stopping && !append->ledger.has_failed) {
+	while (!append->stopping && !append->tracker.has_failed) {
 		struct qr_span line;
 		enum qr_error error;
 
@@ -315,7 +316,7 @@ static void read_input(struct append *append)
 /* Wait for the client, `file` (or -1) or a signal; then send and receive. True: `file` is ready. */
 static bool turn(struct append *append, int file)
 {
-	struct quorate_client *client = append->channel.client;
+	struct quorate_client *client = append->connection.client;
 	struct pollfd fds[] = {
 		{.fd = quorate_fd(client), .events = POLLIN},
 		{.fd = file, .events = POLLIN},
@@ -337,12 +338,12 @@ static void wait_for_more(struct append *append, bool wants_input)
 
 	if (append->arguments->acks && !append->failed && fflush(stdout) != 0) {
 		ctl_complain("standard output: %s: nothing after line %" PRIu64 " was sent",
-			     strerrordesc_np(errno), append->ledger.last_line);
+			     strerrordesc_np(errno), append->tracker.last_line);
 		fail(append);
 	}
 	if (is_readable)
 		read_input(append);
-	ctl_progress_update(&append->progress, append->ledger.acked, append->cut_bytes,
+	ctl_progress_update(&append->progress, append->tracker.acked, append->cut_bytes,
 			    ctl_clock_now());
 }
 
@@ -356,7 +357,7 @@ static void send_all(struct append *append)
 		if (!append->stopping)
 			wait_for_more(append, wants_input);
 	}
-	while (append->ledger.answered != append->ledger.sent && append->error == QR_OK)
+	while (append->tracker.answered != append->tracker.sent && append->error == QR_OK)
 		wait_for_more(append, false);
 }
 
@@ -369,18 +370,18 @@ static void send_all(struct append *append)
 static bool probe_partition(struct append *append, uint32_t partition)
 {
 	struct quorate_producer *producer = NULL;
-	int error = quorate_producer_open_async(append->channel.client, append->channel.log,
+	int error = quorate_producer_open_async(append->connection.client, append->connection.log,
 						partition, NULL, &producer);
 
 	if (error == QUORATE_OK) {
 		do {
 			error = quorate_producer_wait(producer, REDRAW_MS);
-		} while (ctl_channel_is_passing(error) && !ctl_interrupt_is_wanted());
+		} while (ctl_connection_is_passing(error) && !ctl_interrupt_is_wanted());
 	}
-	if (ctl_channel_is_passing(error)) {
+	if (ctl_connection_is_passing(error)) {
 		ctl_complain("interrupted: nothing was sent");
 	} else if (error != QUORATE_OK) {
-		ctl_channel_complain(&append->channel, partition, (enum qr_error)error);
+		ctl_connection_complain(&append->connection, partition, (enum qr_error)error);
 	}
 	quorate_producer_close(producer);
 	return error == QUORATE_OK;
@@ -388,12 +389,12 @@ static bool probe_partition(struct append *append, uint32_t partition)
 
 static bool probe(struct append *append)
 {
-	const struct ctl_channel *channel = &append->channel;
+	const struct ctl_connection *connection = &append->connection;
 	bool is_open = true;
 
-	if (!ctl_channel_is_whole(channel))
-		return probe_partition(append, (uint32_t)channel->partition);
-	for (uint32_t i = 0; is_open && i < channel->partition_count; i++)
+	if (!ctl_connection_is_whole(connection))
+		return probe_partition(append, (uint32_t)connection->partition);
+	for (uint32_t i = 0; is_open && i < connection->partition_count; i++)
 		is_open = probe_partition(append, i);
 	return is_open;
 }
@@ -409,10 +410,10 @@ static void complain_of_partition(struct append *append)
 	int error = quorate_writer_flush(append->writer, 0);
 	uint32_t partition = 0;
 
-	while (partition + 1 < append->ledger.partition_count &&
-	       append->ledger.partitions[partition].error != error)
+	while (partition + 1 < append->tracker.partition_count &&
+	       append->tracker.partitions[partition].error != error)
 		partition++;
-	ctl_channel_complain(&append->channel, partition, (enum qr_error)error);
+	ctl_connection_complain(&append->connection, partition, (enum qr_error)error);
 }
 
 static void print_notes(const struct append *append)
@@ -440,20 +441,21 @@ static void print_notes(const struct append *append)
 static enum ctl_exit finish(struct append *append)
 {
 	const struct ctl_summary summary = {
-		.channel = &append->channel,
-		.ledger = &append->ledger,
+		.connection = &append->connection,
+		.tracker = &append->tracker,
 		.sent_bytes = append->sent_bytes,
 		.seconds = (double)(ctl_clock_now() - append->started) / (double)SECOND,
 	};
 
-	ctl_ledger_finish(&append->ledger);
+	ctl_tracker_finish(&append->tracker);
 	if (append->error != QR_OK) {
-		ctl_channel_complain(&append->channel, append->channel.partition, append->error);
-	} else if (append->ledger.has_failed) {
+		ctl_connection_complain(&append->connection, append->connection.partition,
+					append->error);
+	} else if (append->tracker.has_failed) {
 		complain_of_partition(append);
 	} else if (ctl_interrupt_is_wanted()) {
 		ctl_complain("interrupted: nothing after line %" PRIu64 " was sent",
-			     append->ledger.last_line);
+			     append->tracker.last_line);
 	}
 	if (append->arguments->options->json) {
 		ctl_summary_print_json(&summary);
@@ -462,7 +464,7 @@ static enum ctl_exit finish(struct append *append)
 	}
 	print_notes(append);
 	ctl_summary_complain(&summary);
-	return append->error != QR_OK || append->failed || append->ledger.has_failed
+	return append->error != QR_OK || append->failed || append->tracker.has_failed
 		       ? CTL_EXIT_FAILED
 		       : CTL_EXIT_OK;
 }
@@ -490,29 +492,31 @@ static enum ctl_exit open_input(struct append *append)
 static enum ctl_exit open_writer(struct append *append)
 {
 	const struct ctl_append_choices *choices = &append->arguments->appending;
-	const struct ctl_channel *channel = &append->channel;
+	const struct ctl_connection *connection = &append->connection;
 	char record_max[16];
 	char buffer[16];
 	int error;
 
-	if (ctl_channel_is_whole(channel) && append->arguments->raw && choices->key == NULL &&
+	if (ctl_connection_is_whole(connection) && append->arguments->raw && choices->key == NULL &&
 	    choices->separator.size_bytes == 0) {
 		ctl_complain("log '%s' has %u partitions, and --raw needs one order for all bytes: "
 			     "use --partition 0 to %u, or --key",
-			     channel->log, channel->partition_count, channel->partition_count - 1);
+			     connection->log, connection->partition_count,
+			     connection->partition_count - 1);
 		return CTL_EXIT_USAGE;
 	}
-	(void)snprintf(record_max, sizeof(record_max), "%u", channel->record_max_bytes);
-	(void)snprintf(buffer, sizeof(buffer), "%u", 2 * channel->record_max_bytes + BUFFER_BYTES);
+	(void)snprintf(record_max, sizeof(record_max), "%u", connection->record_max_bytes);
+	(void)snprintf(buffer, sizeof(buffer), "%u",
+		       2 * connection->record_max_bytes + BUFFER_BYTES);
 	error = quorate_writer_open(
-		channel->client, channel->log,
+		connection->client, connection->log,
 		QUORATE_LIST("record_max_bytes", record_max, "buffer_bytes", buffer),
 		&append->writer);
 	if (error != QUORATE_OK) {
-		ctl_channel_complain(channel, channel->partition, (enum qr_error)error);
+		ctl_connection_complain(connection, connection->partition, (enum qr_error)error);
 		return CTL_EXIT_FAILED;
 	}
-	quorate_writer_on_result(append->writer, ctl_ledger_answer, &append->ledger);
+	quorate_writer_on_result(append->writer, ctl_tracker_answer, &append->tracker);
 	return CTL_EXIT_OK;
 }
 
@@ -520,23 +524,25 @@ static enum ctl_exit append_all(struct append *append)
 {
 	const struct ctl_arguments *arguments = append->arguments;
 	/* The first line may take hours. Of several partitions, the input may need only some. */
-	bool probes_first = !ctl_channel_is_whole(&append->channel) && !is_input_ready(append);
+	bool probes_first =
+		!ctl_connection_is_whole(&append->connection) && !is_input_ready(append);
 
 	append->input.choices = &arguments->appending;
 	append->input.is_raw = arguments->raw;
-	append->ledger.acks = arguments->acks ? stdout : NULL;
-	append->ledger.is_json = arguments->options->json;
-	append->ledger.is_whole = ctl_channel_is_whole(&append->channel);
-	ctl_ledger_init(&append->ledger, append->channel.partition_count);
-	ctl_lines_init(&append->lines,
-		       ctl_input_line_max(&arguments->appending, append->channel.record_max_bytes),
-		       arguments->null ? '\0' : '\n', arguments->raw);
+	append->tracker.acks = arguments->acks ? stdout : NULL;
+	append->tracker.is_json = arguments->options->json;
+	append->tracker.is_whole = ctl_connection_is_whole(&append->connection);
+	ctl_tracker_init(&append->tracker, append->connection.partition_count);
+	ctl_lines_init(
+		&append->lines,
+		ctl_input_line_max(&arguments->appending, append->connection.record_max_bytes),
+		arguments->null ? '\0' : '\n', arguments->raw);
 	ctl_interrupt_catch();
 	if (probes_first && !probe(append))
 		return CTL_EXIT_FAILED;
 	send_all(append);
 	ctl_progress_fini(&append->progress);
-	if (!probes_first && append->ledger.sent == 0 && !append->failed &&
+	if (!probes_first && append->tracker.sent == 0 && !append->failed &&
 	    append->error == QR_OK && !probe(append))
 		return CTL_EXIT_FAILED;
 	return finish(append);
@@ -551,15 +557,15 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		arguments->file = NULL;
 	result = open_input(&append);
 	if (result == CTL_EXIT_OK)
-		result = ctl_channel_init(&append.channel, arguments);
+		result = ctl_connection_init(&append.connection, arguments);
 	if (result == CTL_EXIT_OK)
 		result = open_writer(&append);
 	if (result == CTL_EXIT_OK)
 		result = append_all(&append);
-	ctl_channel_fini(&append.channel);
+	ctl_connection_fini(&append.connection);
 	ctl_lines_fini(&append.lines);
 	ctl_input_fini(&append.input);
-	ctl_ledger_fini(&append.ledger);
+	ctl_tracker_fini(&append.tracker);
 	if (append.file > STDIN_FILENO)
 		(void)close(append.file);
 	return result;

@@ -1,13 +1,13 @@
 ctl_cli_records_sources = files(
   'append.c',
   'base64.c',
-  'channel.c',
+  'connection.c',
   'format.c',
   'input.c',
-  'ledger.c',
   'lines.c',
   'moment.c',
   'output.c',
   'read.c',
   'summary.c',
+  'tracker.c',
 )

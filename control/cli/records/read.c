@@ -11,7 +11,7 @@
 #include "control/base/heap.h"
 #include "control/base/units.h"
 #include "control/cli/command.h"
-#include "control/cli/records/channel.h"
+#include "control/cli/records/connection.h"
 #include "control/cli/records/moment.h"
 #include "control/cli/records/output.h"
 #include "control/cli/terminal/interrupt.h"
@@ -57,7 +57,7 @@ static const char doc[] =
 
 struct reading {
 	const struct ctl_arguments *arguments;
-	struct ctl_channel channel;
+	struct ctl_connection connection;
 	struct ctl_output output;
 	struct quorate_consumer *consumer;
 	uint64_t log_id; /* that the consumer must find; 0: any */
@@ -226,7 +226,7 @@ static void check(void *context, const struct argp_state *state)
 					 " and --partition %s conflict: use one of them",
 					 name->log, name->partition, choices->partitions);
 		}
-		/* If the channel finds the highest partition, the others exist too. */
+		/* If the connection finds the highest partition, the others exist too. */
 		name->partition = choices->highest_partition;
 	}
 	if (arguments->raw && (arguments->null || arguments->offsets || options->json ||
@@ -290,9 +290,9 @@ static void print_positions(const struct reading *reading)
 	const char *partitions = reading->arguments->reading.partitions;
 	char *list = positions_of(reading);
 
-	if (list != NULL && ctl_channel_is_whole(&reading->channel)) {
+	if (list != NULL && ctl_connection_is_whole(&reading->connection)) {
 		fprintf(stderr, "to continue: quorate read %s%s%s --from %s@%" PRIu64 "\n",
-			reading->channel.log, partitions != NULL ? " -p " : "",
+			reading->connection.log, partitions != NULL ? " -p " : "",
 			partitions != NULL ? partitions : "", list, reading->output.log_id);
 	}
 	free(list);
@@ -300,7 +300,7 @@ static void print_positions(const struct reading *reading)
 
 static void complain_of_range(const struct reading *reading, const struct quorate_position *at)
 {
-	const char *log = reading->channel.log;
+	const char *log = reading->connection.log;
 
 	if (at->next >= at->start) {
 		ctl_complain("offset %" PRIu64
@@ -308,7 +308,7 @@ static void complain_of_range(const struct reading *reading, const struct quorat
 			     " to %" PRIu64 "; use --from start or --from end",
 			     at->next, log, at->partition, at->start,
 			     at->end - (at->end > at->start));
-	} else if (ctl_channel_is_whole(&reading->channel)) {
+	} else if (ctl_connection_is_whole(&reading->connection)) {
 		ctl_complain("offset %" PRIu64
 			     " of log '%s', partition %u, is gone: retention keeps "
 			     "it from %" PRIu64 " on",
@@ -325,7 +325,7 @@ static void complain_of_range(const struct reading *reading, const struct quorat
 
 static void complain(const struct reading *reading, int error)
 {
-	uint64_t partition = reading->channel.partition;
+	uint64_t partition = reading->connection.partition;
 	struct quorate_position at;
 
 	if (error == QUORATE_UNKNOWN_GROUP && reading->log_id != 0 &&
@@ -341,7 +341,7 @@ static void complain(const struct reading *reading, int error)
 		if (at.error == error && partition == CTL_PARTITION_UNSET)
 			partition = at.partition;
 	}
-	ctl_channel_complain(&reading->channel, partition, (enum qr_error)error);
+	ctl_connection_complain(&reading->connection, partition, (enum qr_error)error);
 	if (reading->output.count != 0)
 		print_positions(reading);
 }
@@ -363,14 +363,14 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 	char log_id[24];
 
 	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, reading->log_id);
-	if (!ctl_channel_is_whole(&reading->channel)) {
+	if (!ctl_connection_is_whole(&reading->connection)) {
 		(void)snprintf(partition, sizeof(partition), "%" PRIu64,
-			       reading->channel.partition);
+			       reading->connection.partition);
 	}
 	quorate_consumer_close(reading->consumer);
 	reading->consumer = NULL;
 	return quorate_consumer_open(
-		reading->channel.client, reading->channel.log,
+		reading->connection.client, reading->connection.log,
 		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
 			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
 			     "record_max_bytes", RECORD_MAX_BYTES, "log_id", log_id, setting,
@@ -389,7 +389,8 @@ static int print_some(struct reading *reading, size_t *ret_count)
 	records[0].size = sizeof(records[0]);
 	error = quorate_consumer_fetch(reading->consumer, records, most, 0, ret_count);
 	if (error == QUORATE_AGAIN) {
-		(void)quorate_poll(reading->channel.client, 0); /* the nodes work while we write */
+		(void)quorate_poll(reading->connection.client,
+				   0); /* the nodes work while we write */
 		ctl_output_flush(&reading->output);
 		error = quorate_consumer_fetch(reading->consumer, records, most, TURN_MS,
 					       ret_count);
@@ -410,12 +411,12 @@ static int print_all(struct reading *reading)
 
 	do {
 		error = quorate_consumer_ready(reading->consumer, TURN_MS);
-	} while (ctl_channel_is_passing(error) && !ctl_interrupt_is_wanted());
+	} while (ctl_connection_is_passing(error) && !ctl_interrupt_is_wanted());
 	reading->output.log_id = quorate_consumer_log_id(reading->consumer);
 	if (error == QUORATE_OK && !reading->has_begun)
 		ctl_output_begin(&reading->output);
 	reading->has_begun = true;
-	while ((error == QUORATE_OK || ctl_channel_is_passing(error)) && wants_more(reading)) {
+	while ((error == QUORATE_OK || ctl_connection_is_passing(error)) && wants_more(reading)) {
 		qr_ns before = patience != 0 ? ctl_clock_now() : 0;
 		size_t count = 0;
 
@@ -426,7 +427,7 @@ static int print_all(struct reading *reading)
 		reading->is_silent = quiet_since != 0 && ctl_clock_now() - quiet_since >= patience;
 	}
 	ctl_output_flush(&reading->output);
-	return ctl_channel_is_passing(error) ? QUORATE_OK : error;
+	return ctl_connection_is_passing(error) ? QUORATE_OK : error;
 }
 
 static enum ctl_exit finish(const struct reading *reading, int error)
@@ -442,12 +443,12 @@ static enum ctl_exit finish(const struct reading *reading, int error)
 	if (reading->is_opaque) {
 		ctl_complain("log '%s' holds batches in another producer's format: read it with "
 			     "libquorate",
-			     reading->channel.log);
+			     reading->connection.log);
 		return CTL_EXIT_FAILED;
 	}
 	if (reading->is_silent) {
 		ctl_complain("no record came within %s; without --timeout, --follow waits forever",
-			     ctl_channel_timeout_text(&reading->channel).text);
+			     ctl_connection_timeout_text(&reading->connection).text);
 	}
 	if (reading->is_silent || is_interrupted)
 		print_positions(reading);
@@ -459,7 +460,7 @@ static enum ctl_exit finish(const struct reading *reading, int error)
 static enum ctl_exit read_log(struct reading *reading)
 {
 	const struct ctl_read_choices *choices = &reading->arguments->reading;
-	bool is_whole = ctl_channel_is_whole(&reading->channel);
+	bool is_whole = ctl_connection_is_whole(&reading->connection);
 	bool is_number = choices->setting != NULL && choices->text == NULL;
 	bool is_offset = is_number && strcmp(choices->setting, "from") == 0;
 	/* The second consumer would not know of a time that is still to come. */
@@ -471,8 +472,8 @@ static enum ctl_exit read_log(struct reading *reading)
 		ctl_complain(
 			"log '%s' has %u partitions, each with its own offsets: use --partition "
 			"0 to %u, or --from PARTITION:OFFSET,...",
-			reading->channel.log, reading->channel.partition_count,
-			reading->channel.partition_count - 1);
+			reading->connection.log, reading->connection.partition_count,
+			reading->connection.partition_count - 1);
 		return CTL_EXIT_USAGE;
 	}
 	(void)snprintf(number, sizeof(number), "%" PRIu64, choices->number);
@@ -508,16 +509,17 @@ static enum ctl_exit read_log(struct reading *reading)
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	struct reading reading = {.arguments = arguments, .log_id = arguments->reading.log_id};
-	enum ctl_exit result = ctl_channel_init(&reading.channel, arguments);
+	enum ctl_exit result = ctl_connection_init(&reading.connection, arguments);
 
 	if (result == CTL_EXIT_OK) {
 		if (names_several_partitions(&arguments->reading))
-			reading.channel.partition = CTL_PARTITION_UNSET;
+			reading.connection.partition = CTL_PARTITION_UNSET;
 		ctl_interrupt_catch();
-		ctl_output_init(&reading.output, arguments, ctl_channel_is_whole(&reading.channel));
+		ctl_output_init(&reading.output, arguments,
+				ctl_connection_is_whole(&reading.connection));
 		result = read_log(&reading);
 	}
-	ctl_channel_fini(&reading.channel);
+	ctl_connection_fini(&reading.connection);
 	ctl_output_fini(&reading.output);
 	free(arguments->reading.partitions);
 	return result;

@@ -11,12 +11,12 @@
 
 #define TERMINAL_RANGES_MAX 12
 
-static uint32_t partitions_used(const struct ctl_ledger *ledger, uint32_t *ret_last)
+static uint32_t partitions_used(const struct ctl_tracker *tracker, uint32_t *ret_last)
 {
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < ledger->partition_count; i++) {
-		if (ledger->partitions[i].acked != 0) {
+	for (uint32_t i = 0; i < tracker->partition_count; i++) {
+		if (tracker->partitions[i].acked != 0) {
 			count++;
 			*ret_last = i;
 		}
@@ -26,95 +26,96 @@ static uint32_t partitions_used(const struct ctl_ledger *ledger, uint32_t *ret_l
 
 void ctl_summary_print(const struct ctl_summary *summary)
 {
-	const struct ctl_ledger *ledger = summary->ledger;
+	const struct ctl_tracker *tracker = summary->tracker;
 	uint32_t only = 0;
-	uint32_t used = partitions_used(ledger, &only);
+	uint32_t used = partitions_used(tracker, &only);
 
-	fprintf(stderr, "%s records acknowledged", ctl_units_count(ledger->acked).text);
+	fprintf(stderr, "%s records acknowledged", ctl_units_count(tracker->acked).text);
 	if (used > 1)
 		fprintf(stderr, " in %u partitions", used);
-	if (used == 1 && ledger->is_whole)
+	if (used == 1 && tracker->is_whole)
 		fprintf(stderr, " in partition %u", only);
 	if (used == 1) {
-		fprintf(stderr, ", offsets %" PRIu64 " to %" PRIu64, ledger->partitions[only].first,
-			ledger->partitions[only].last);
+		fprintf(stderr, ", offsets %" PRIu64 " to %" PRIu64,
+			tracker->partitions[only].first, tracker->partitions[only].last);
 	}
 	fprintf(stderr, ", %s%s in %.2f s", ctl_units_bytes((double)summary->sent_bytes).text,
-		ledger->acked < ledger->sent ? " sent" : "", summary->seconds);
-	if (summary->seconds > 0.001 && ledger->acked > 0) {
+		tracker->acked < tracker->sent ? " sent" : "", summary->seconds);
+	if (summary->seconds > 0.001 && tracker->acked > 0) {
 		fprintf(stderr, ": %s records/s, %s/s",
-			ctl_units_count((uint64_t)((double)ledger->acked / summary->seconds)).text,
+			ctl_units_count((uint64_t)((double)tracker->acked / summary->seconds)).text,
 			ctl_units_bytes((double)summary->sent_bytes / summary->seconds).text);
 	}
 	fputc('\n', stderr);
 }
 
-static void print_json_offsets(const struct ctl_ledger_partition *partition)
+static void print_json_offsets(const struct ctl_tracker_partition *partition)
 {
 	printf("\"first_offset\": %" PRIu64 ", \"last_offset\": %" PRIu64, partition->first,
 	       partition->last);
 }
 
-static void print_json_partitions(const struct ctl_ledger *ledger)
+static void print_json_partitions(const struct ctl_tracker *tracker)
 {
 	const char *comma = "";
 
 	fputs("\"partitions\": [", stdout);
-	for (uint32_t i = 0; i < ledger->partition_count; i++) {
-		if (ledger->partitions[i].acked == 0)
+	for (uint32_t i = 0; i < tracker->partition_count; i++) {
+		if (tracker->partitions[i].acked == 0)
 			continue;
 		printf("%s{\"partition\": %u, \"records\": %" PRIu64 ", ", comma, i,
-		       ledger->partitions[i].acked);
-		print_json_offsets(&ledger->partitions[i]);
+		       tracker->partitions[i].acked);
+		print_json_offsets(&tracker->partitions[i]);
 		putchar('}');
 		comma = ", ";
 	}
-	printf("], \"last_line\": %" PRIu64 ", ", ledger->last_line);
+	printf("], \"last_line\": %" PRIu64 ", ", tracker->last_line);
 }
 
-static void print_json_lines(const struct ctl_ledger *ledger, const char *name, enum ctl_fate fate)
+static void print_json_lines(const struct ctl_tracker *tracker, const char *name,
+			     enum ctl_fate fate)
 {
 	const char *comma = "";
 	uint64_t lines[2];
 
 	printf("\"%s\": [", name);
-	for (uint64_t at = 0; ctl_ledger_next_range(ledger, fate, &at, lines); comma = ", ")
+	for (uint64_t at = 0; ctl_tracker_next_range(tracker, fate, &at, lines); comma = ", ")
 		printf("%s[%" PRIu64 ", %" PRIu64 "]", comma, lines[0], lines[1]);
 	fputs("], ", stdout);
 }
 
 void ctl_summary_print_json(const struct ctl_summary *summary)
 {
-	const struct ctl_ledger *ledger = summary->ledger;
+	const struct ctl_tracker *tracker = summary->tracker;
 
 	printf("{\"log\": \"%s\", \"records\": %" PRIu64 ", \"bytes\": %" PRIu64
 	       ", \"unacknowledged\": %" PRIu64 ", ",
-	       summary->channel->log, ledger->acked, summary->sent_bytes,
-	       ledger->sent - ledger->acked);
-	if (ledger->is_whole) {
-		print_json_partitions(ledger);
-	} else if (ledger->acked > 0) {
-		print_json_offsets(&ledger->partitions[summary->channel->partition]);
+	       summary->connection->log, tracker->acked, summary->sent_bytes,
+	       tracker->sent - tracker->acked);
+	if (tracker->is_whole) {
+		print_json_partitions(tracker);
+	} else if (tracker->acked > 0) {
+		print_json_offsets(&tracker->partitions[summary->connection->partition]);
 		fputs(", ", stdout);
 	}
-	if (ledger->sent != ledger->acked) {
-		print_json_lines(ledger, "lines_in_doubt", CTL_FATE_IN_DOUBT);
-		print_json_lines(ledger, "lines_not_stored", CTL_FATE_ABSENT);
+	if (tracker->sent != tracker->acked) {
+		print_json_lines(tracker, "lines_in_doubt", CTL_FATE_IN_DOUBT);
+		print_json_lines(tracker, "lines_not_stored", CTL_FATE_ABSENT);
 	}
 	printf("\"longest_gap_us\": %.1f, \"latency_us\": {\"p50\": %.1f, \"p99\": %.1f}, ",
-	       (double)ledger->longest_gap / 1000,
-	       (double)qr_histogram_quantile(&ledger->latency, 0.5) / 1000,
-	       (double)qr_histogram_quantile(&ledger->latency, 0.99) / 1000);
+	       (double)tracker->longest_gap / 1000,
+	       (double)qr_histogram_quantile(&tracker->latency, 0.5) / 1000,
+	       (double)qr_histogram_quantile(&tracker->latency, 0.99) / 1000);
 	printf("\"seconds\": %.6f}\n", summary->seconds);
 }
 
-static void print_lines(const struct ctl_ledger *ledger, const char *title, enum ctl_fate fate)
+static void print_lines(const struct ctl_tracker *tracker, const char *title, enum ctl_fate fate)
 {
 	uint64_t most = ctl_terminal_is(stderr) ? TERMINAL_RANGES_MAX : UINT64_MAX;
 	uint64_t count = 0;
 	uint64_t lines[2];
 
-	for (uint64_t at = 0; ctl_ledger_next_range(ledger, fate, &at, lines); count++) {
+	for (uint64_t at = 0; ctl_tracker_next_range(tracker, fate, &at, lines); count++) {
 		if (count >= most)
 			continue;
 		fprintf(stderr, "%s%" PRIu64, count == 0 ? title : ", ", lines[0]);
@@ -131,27 +132,27 @@ static void print_lines(const struct ctl_ledger *ledger, const char *title, enum
 
 void ctl_summary_complain(const struct ctl_summary *summary)
 {
-	const struct ctl_ledger *ledger = summary->ledger;
+	const struct ctl_tracker *tracker = summary->tracker;
 
-	if (ledger->sent == ledger->acked)
+	if (tracker->sent == tracker->acked)
 		return;
 	ctl_complain("%s records were sent and not acknowledged; nothing after line %" PRIu64
 		     " was sent%s",
-		     ctl_units_count(ledger->sent - ledger->acked).text, ledger->last_line,
-		     ledger->acked > 0 ? ", and the lines up to it are in the log, except:" : "");
-	print_lines(ledger, "  lines that are not in the log: ", CTL_FATE_ABSENT);
-	print_lines(ledger, "  lines that may or may not be in the log: ", CTL_FATE_IN_DOUBT);
-	for (uint32_t i = 0; i < ledger->partition_count; i++) {
-		const struct ctl_ledger_partition *partition = &ledger->partitions[i];
+		     ctl_units_count(tracker->sent - tracker->acked).text, tracker->last_line,
+		     tracker->acked > 0 ? ", and the lines up to it are in the log, except:" : "");
+	print_lines(tracker, "  lines that are not in the log: ", CTL_FATE_ABSENT);
+	print_lines(tracker, "  lines that may or may not be in the log: ", CTL_FATE_IN_DOUBT);
+	for (uint32_t i = 0; i < tracker->partition_count; i++) {
+		const struct ctl_tracker_partition *partition = &tracker->partitions[i];
 
 		if (partition->in_doubt == 0)
 			continue;
-		fprintf(stderr, "  to check them: quorate read %s", summary->channel->log);
-		if (ledger->partition_count > 1)
+		fprintf(stderr, "  to check them: quorate read %s", summary->connection->log);
+		if (tracker->partition_count > 1)
 			fprintf(stderr, "/%u", i);
 		if (partition->acked > 0) {
 			fprintf(stderr, " --from %" PRIu64 "@%" PRIu64, partition->last + 1,
-				summary->channel->log_id);
+				summary->connection->log_id);
 		}
 		fputc('\n', stderr);
 	}

@@ -4,12 +4,12 @@
 #ifndef CTL_CLI_SUMMARY_H
 #define CTL_CLI_SUMMARY_H
 
-#include "control/cli/records/channel.h"
-#include "control/cli/records/ledger.h"
+#include "control/cli/records/connection.h"
+#include "control/cli/records/tracker.h"
 
 struct ctl_summary {
-	const struct ctl_channel *channel;
-	const struct ctl_ledger *ledger;
+	const struct ctl_connection *connection;
+	const struct ctl_tracker *tracker;
 	uint64_t sent_bytes; /* of values */
 	double seconds;
 };

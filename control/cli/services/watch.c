@@ -126,14 +126,14 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	char *query = arguments->name != NULL
 			      ? ctl_heap_print("service=%s&", ctl_api_quote(arguments->name).text)
 			      : NULL;
-	const struct ctl_api_feed feed = {.path = "/v1/service-events",
-					  .from = arguments->from,
-					  .query = query,
-					  .afresh = "present=1",
-					  .begins_afresh = watching.expects_reset,
-					  .outlasts = true,
-					  .take = show,
-					  .context = &watching};
+	const struct ctl_api_subscription feed = {.path = "/v1/service-events",
+						  .from = arguments->from,
+						  .query = query,
+						  .afresh = "present=1",
+						  .begins_afresh = watching.expects_reset,
+						  .outlasts = true,
+						  .take = show,
+						  .context = &watching};
 	enum ctl_exit result;
 
 	ctl_interrupt_catch();

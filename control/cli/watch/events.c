@@ -152,12 +152,12 @@ static bool show(void *context, const json_t *event)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	const struct ctl_api_feed feed = {.path = "/v1/events",
-					  .key = "events",
-					  .from = arguments->from,
-					  .follow = arguments->follow,
-					  .take = show,
-					  .context = arguments};
+	const struct ctl_api_subscription feed = {.path = "/v1/events",
+						  .key = "events",
+						  .from = arguments->from,
+						  .follow = arguments->follow,
+						  .take = show,
+						  .context = arguments};
 
 	ctl_interrupt_catch();
 	if (arguments->options->csv)

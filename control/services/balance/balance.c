@@ -195,7 +195,8 @@ const struct ctl_pool *ctl_balance_pool(const struct ctl_balance *balance, const
 
 /* ---- trips ---- */
 
-bool ctl_balance_trip(struct ctl_balance *balance, uint64_t offset, struct ctl_trip *ret_trip)
+bool ctl_balance_trip(struct ctl_balance *balance, uint64_t offset,
+		      struct ctl_breaker_event *ret_trip)
 {
 	const struct ctl_trips *trips = &balance->shared.trips;
 	bool is_kept;
@@ -242,7 +243,7 @@ struct lines {
 
 static void log_trips(struct ctl_balance *balance, struct lines *lines, qr_ns now)
 {
-	struct ctl_trip trip;
+	struct ctl_breaker_event trip;
 	uint64_t first;
 	uint64_t end = ctl_balance_trips_end(balance, &first);
 

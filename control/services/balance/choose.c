@@ -23,7 +23,7 @@ static struct ctl_pool_member *member_of(struct ctl_ticket *ticket)
 
 static uint64_t in_flight(struct ctl_ticket *ticket)
 {
-	const struct ctl_track *track = member_of(ticket)->track;
+	const struct ctl_pool_track *track = member_of(ticket)->track;
 
 	return track != NULL ? track->usage.in_flight : 0;
 }
@@ -65,13 +65,13 @@ static struct ctl_pool_member *draw_sound(struct ctl_pool *pool,
 }
 
 /* The track whose probe is due first, or NULL. */
-static struct ctl_track *next_probe(struct ctl_pool *pool, bool has_sound, qr_ns *ret_due)
+static struct ctl_pool_track *next_probe(struct ctl_pool *pool, bool has_sound, qr_ns *ret_due)
 {
-	struct ctl_track *next = NULL;
+	struct ctl_pool_track *next = NULL;
 
 	*ret_due = UINT64_MAX;
 	for (unsigned level = 0; level < CTL_BREAKER_LEVELS; level++) {
-		struct ctl_track *track = TAILQ_FIRST(&pool->queues[level]);
+		struct ctl_pool_track *track = TAILQ_FIRST(&pool->queues[level]);
 		qr_ns back_off = ctl_breaker_back_off(has_sound ? level : 0);
 
 		if (track != NULL && track->queued_ns + back_off < *ret_due) {
@@ -90,7 +90,7 @@ static struct ctl_pool_member *take_probe(struct ctl_pool *pool, struct ctl_bala
 					  qr_ns now)
 {
 	bool has_sound = pool->tiers[CTL_TIER_NEAR].weight + pool->tiers[CTL_TIER_FAR].weight > 0;
-	struct ctl_track *track;
+	struct ctl_pool_track *track;
 	qr_ns due;
 
 	if (pool->queued == 0)
@@ -137,7 +137,7 @@ static void end_probe(struct ctl_balance_call *call, struct ctl_breaker *breaker
 
 static void end_try(struct ctl_balance_call *call)
 {
-	struct ctl_track *track = call->own.members[call->tries - 1]->track;
+	struct ctl_pool_track *track = call->own.members[call->tries - 1]->track;
 
 	end_probe(call, &track->breaker);
 	track->usage.in_flight--;
@@ -194,7 +194,7 @@ enum ctl_pick ctl_pool_pick(struct ctl_pool *pool, struct ctl_balance_call *call
 
 /* ---- outcomes ---- */
 
-static void note_error(struct ctl_usage *usage, const struct ctl_balance_outcome *outcome,
+static void note_error(struct ctl_usage_counters *usage, const struct ctl_balance_outcome *outcome,
 		       struct ctl_moment now)
 {
 	static const char *const causes[CTL_CAUSES] = {
@@ -234,7 +234,7 @@ static void fail(struct ctl_balance_call *call, struct ctl_pool_member *member,
 		 const struct ctl_balance_outcome *outcome, struct ctl_moment now)
 {
 	struct ctl_pool *pool = call->own.pool;
-	struct ctl_track *track = member->track;
+	struct ctl_pool_track *track = member->track;
 
 	call->own.has_failed = true;
 	note_error(&track->usage, outcome, now);
@@ -298,7 +298,7 @@ void ctl_pool_end(struct ctl_balance_call *call, struct ctl_moment now)
 	if (call->tries == 0) {
 		ctl_usage_fail(&pool->usage, refusal_text(call->own.refusal), now);
 	} else {
-		const struct ctl_track *last = call->own.members[call->tries - 1]->track;
+		const struct ctl_pool_track *last = call->own.members[call->tries - 1]->track;
 
 		if (call->own.has_failed)
 			ctl_usage_fail(&pool->usage, last->usage.last_error, now);

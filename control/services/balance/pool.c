@@ -28,7 +28,7 @@ static struct ctl_pool_member *find(const struct ctl_pool *pool, const char *id)
 	return found != NULL ? *found : NULL;
 }
 
-const struct ctl_track *ctl_pool_track(const struct ctl_pool *pool, const char *id)
+const struct ctl_pool_track *ctl_pool_track(const struct ctl_pool *pool, const char *id)
 {
 	const struct ctl_pool_member *member = find(pool, id);
 
@@ -37,7 +37,7 @@ const struct ctl_track *ctl_pool_track(const struct ctl_pool *pool, const char *
 
 /* ---- where a member stands ---- */
 
-static void leave_queue(struct ctl_pool *pool, struct ctl_track *track)
+static void leave_queue(struct ctl_pool *pool, struct ctl_pool_track *track)
 {
 	if (track == NULL || track->queue == NULL)
 		return;
@@ -46,7 +46,7 @@ static void leave_queue(struct ctl_pool *pool, struct ctl_track *track)
 	pool->queued--;
 }
 
-void ctl_pool_requeue(struct ctl_pool *pool, struct ctl_track *track, qr_ns now)
+void ctl_pool_requeue(struct ctl_pool *pool, struct ctl_pool_track *track, qr_ns now)
 {
 	leave_queue(pool, track);
 	track->queue = &pool->queues[track->breaker.level];

@@ -34,21 +34,21 @@ struct ctl_pool_shared {
 };
 
 /** What only an instance that got a call has. */
-struct ctl_track {
+struct ctl_pool_track {
 	struct ctl_pool_member *member;
-	struct ctl_usage usage;
+	struct ctl_usage_counters usage;
 	struct ctl_breaker breaker;
-	struct ctl_track_list *queue; /* in which it waits for a probe, or NULL */
+	struct ctl_pool_track_list *queue; /* in which it waits for a probe, or NULL */
 	qr_ns queued_ns;
-	TAILQ_ENTRY(ctl_track) in_queue;
-	TAILQ_ENTRY(ctl_track) in_pool;
+	TAILQ_ENTRY(ctl_pool_track) in_queue;
+	TAILQ_ENTRY(ctl_pool_track) in_pool;
 };
-TAILQ_HEAD(ctl_track_list, ctl_track);
+TAILQ_HEAD(ctl_pool_track_list, ctl_pool_track);
 
 struct ctl_pool_member {
 	const char *id;			     /* first, as the key of the tree */
 	const struct ctl_instance *instance; /* a reference; NULL: it has left, but calls have it */
-	struct ctl_track *track;	     /* or NULL */
+	struct ctl_pool_track *track;	     /* or NULL */
 	struct ctl_ticket ticket;
 	uint32_t references; /* the pool's, and those of calls */
 	bool is_stale;
@@ -63,15 +63,16 @@ struct ctl_pool {
 
 	void *tree; /* of members, by id */
 	LIST_HEAD(, ctl_pool_member) members;
-	struct ctl_track_list tracks; /* of members; the latest error first, those without last */
+	struct ctl_pool_track_list
+		tracks; /* of members; the latest error first, those without last */
 	struct ctl_lottery tiers[CTL_TIERS];
 	/* Passing members with open breakers, by level of back-off; so each is in order of time. */
-	struct ctl_track_list queues[CTL_BREAKER_LEVELS];
+	struct ctl_pool_track_list queues[CTL_BREAKER_LEVELS];
 	uint32_t ejected; /* members with open breakers */
 	uint32_t queued;  /* those of them that pass */
 	uint32_t calls_since_probe;
 
-	struct ctl_usage usage;
+	struct ctl_usage_counters usage;
 	uint64_t latency[CTL_USAGE_BUCKETS];
 	uint64_t retries;
 	uint64_t retries_denied;
@@ -93,14 +94,14 @@ void ctl_pool_remove(struct ctl_pool *pool, const char *id, struct ctl_moment no
 void ctl_pool_mark(struct ctl_pool *pool);
 void ctl_pool_sweep(struct ctl_pool *pool, struct ctl_moment now);
 /** NULL: there is no such instance, or it got no call. */
-const struct ctl_track *ctl_pool_track(const struct ctl_pool *pool, const char *id);
+const struct ctl_pool_track *ctl_pool_track(const struct ctl_pool *pool, const char *id);
 
 /* For choose.c: */
 void ctl_pool_member_drop(struct ctl_pool_member *member);
 /** Put a member where its health and its breaker say. One that joins a queue waits from `now`. */
 void ctl_pool_place(struct ctl_pool *pool, struct ctl_pool_member *member, qr_ns now);
 /** Move a member that waits for a probe to the end of the queue of its level. */
-void ctl_pool_requeue(struct ctl_pool *pool, struct ctl_track *track, qr_ns now);
+void ctl_pool_requeue(struct ctl_pool *pool, struct ctl_pool_track *track, qr_ns now);
 /** Count and announce that the member's breaker has just opened or closed. */
 void ctl_pool_trip(struct ctl_pool *pool, const struct ctl_pool_member *member, const char *cause);
 

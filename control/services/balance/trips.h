@@ -9,7 +9,7 @@
 
 #define CTL_TRIPS_MAX 1024
 
-struct ctl_trip {
+struct ctl_breaker_event {
 	uint64_t offset;
 	uint64_t at_ms;
 	const struct ctl_instance *instance; /* a reference */
@@ -21,14 +21,14 @@ struct ctl_trip {
 struct ctl_trips {
 	uint64_t first;
 	uint64_t end;
-	struct ctl_trip *ring;
+	struct ctl_breaker_event *ring;
 };
 
 /** Drops the oldest when the ring is full. */
 void ctl_trips_add(struct ctl_trips *trips, const struct ctl_instance *instance, bool is_open,
 		   const char *cause, uint64_t at_ms);
 /** @param offset  from `first`, below `end`. */
-const struct ctl_trip *ctl_trips_at(const struct ctl_trips *trips, uint64_t offset);
+const struct ctl_breaker_event *ctl_trips_at(const struct ctl_trips *trips, uint64_t offset);
 void ctl_trips_fini(struct ctl_trips *trips);
 
 #endif

@@ -10,7 +10,7 @@ const uint32_t ctl_usage_bounds_us[CTL_USAGE_BUCKETS - 1] = {
 	100000, 250000, 500000, 1000000, 2500000, 5000000, 10000000, 30000000,
 };
 
-struct ctl_recent *ctl_usage_current(struct ctl_usage *usage, qr_ns now)
+struct ctl_recent *ctl_usage_current(struct ctl_usage_counters *usage, qr_ns now)
 {
 	uint64_t period = now / CTL_USAGE_PERIOD;
 
@@ -23,13 +23,13 @@ struct ctl_recent *ctl_usage_current(struct ctl_usage *usage, qr_ns now)
 	return &usage->periods[0];
 }
 
-void ctl_usage_count(struct ctl_usage *usage, qr_ns now)
+void ctl_usage_count(struct ctl_usage_counters *usage, qr_ns now)
 {
 	usage->requests++;
 	ctl_usage_current(usage, now)->requests++;
 }
 
-unsigned ctl_usage_time(struct ctl_usage *usage, qr_ns latency_ns, qr_ns now)
+unsigned ctl_usage_time(struct ctl_usage_counters *usage, qr_ns latency_ns, qr_ns now)
 {
 	unsigned bucket = 0;
 
@@ -41,7 +41,7 @@ unsigned ctl_usage_time(struct ctl_usage *usage, qr_ns latency_ns, qr_ns now)
 	return bucket;
 }
 
-void ctl_usage_fail(struct ctl_usage *usage, const char *error, struct ctl_moment now)
+void ctl_usage_fail(struct ctl_usage_counters *usage, const char *error, struct ctl_moment now)
 {
 	struct ctl_recent *current = ctl_usage_current(usage, now.ns);
 	size_t length = strnlen(error, sizeof(usage->last_error) - 1);
@@ -62,7 +62,7 @@ qr_ns ctl_usage_window(qr_ns now)
 	return CTL_USAGE_PERIOD + now % CTL_USAGE_PERIOD;
 }
 
-struct ctl_recent ctl_usage_recent(const struct ctl_usage *usage, qr_ns now)
+struct ctl_recent ctl_usage_recent(const struct ctl_usage_counters *usage, qr_ns now)
 {
 	struct ctl_recent sum = {0};
 

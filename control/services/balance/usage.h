@@ -28,7 +28,7 @@ struct ctl_recent {
 };
 
 /** Starts as zeros. */
-struct ctl_usage {
+struct ctl_usage_counters {
 	uint64_t requests; /* that have ended */
 	uint64_t errors;
 	qr_ns latency_sum_ns;
@@ -41,16 +41,16 @@ struct ctl_usage {
 };
 
 /** The counts of the period that `now` is in, to add to. */
-struct ctl_recent *ctl_usage_current(struct ctl_usage *usage, qr_ns now);
-void ctl_usage_count(struct ctl_usage *usage, qr_ns now);
+struct ctl_recent *ctl_usage_current(struct ctl_usage_counters *usage, qr_ns now);
+void ctl_usage_count(struct ctl_usage_counters *usage, qr_ns now);
 /** @return the bucket that it was counted in. */
-unsigned ctl_usage_time(struct ctl_usage *usage, qr_ns latency_ns, qr_ns now);
+unsigned ctl_usage_time(struct ctl_usage_counters *usage, qr_ns latency_ns, qr_ns now);
 /** @param error  UTF-8; a long one is cut between two characters. */
-void ctl_usage_fail(struct ctl_usage *usage, const char *error, struct ctl_moment now);
+void ctl_usage_fail(struct ctl_usage_counters *usage, const char *error, struct ctl_moment now);
 
 /** How far "recent" reaches back: the current period and the one before, so 5 to 10 s. */
 qr_ns ctl_usage_window(qr_ns now);
-struct ctl_recent ctl_usage_recent(const struct ctl_usage *usage, qr_ns now);
+struct ctl_recent ctl_usage_recent(const struct ctl_usage_counters *usage, qr_ns now);
 /** Interpolated within its bucket, as Prometheus does. False: nothing was timed. */
 bool ctl_usage_quantile(const struct ctl_recent *recent, double quantile, uint64_t *ret_us);
 

@@ -19,7 +19,7 @@ const struct ctl_pool *ctl_balance_pool(const struct ctl_balance *balance, const
 
 /** Copy a trip; the caller drops its instance. False: it is too old, or has not happened. */
 QR_MUST_USE bool ctl_balance_trip(struct ctl_balance *balance, uint64_t offset,
-				  struct ctl_trip *ret_trip);
+				  struct ctl_breaker_event *ret_trip);
 /** Wait while `offset` is that of the next trip, until `until_ns` at most. */
 void ctl_balance_await_trip(struct ctl_balance *balance, uint64_t offset, qr_ns until_ns);
 /** The offset of the next trip. Offsets of a later start of the daemon are higher. */

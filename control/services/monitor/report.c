@@ -66,7 +66,7 @@ static const struct ctl_resource calls_resource =
 		     .about = "The calls through this daemon; a client can add the counts and "
 			      "rates of several daemons");
 
-static json_t *calls_json(bool is_called, const struct ctl_usage *usage, qr_ns now)
+static json_t *calls_json(bool is_called, const struct ctl_usage_counters *usage, qr_ns now)
 {
 	struct ctl_recent recent = ctl_usage_recent(usage, now);
 	double window_s = (double)ctl_usage_window(now) / 1e9;
@@ -203,7 +203,7 @@ json_t *ctl_monitor_report_json(const struct ctl_survey *survey, qr_node node,
 	X(TEXT, cause, "", trip->cause)
 const struct ctl_resource ctl_monitor_trip = CTL_RESOURCE("BreakerEvent", TRIP);
 
-json_t *ctl_monitor_trip_json(const struct ctl_trip *trip, qr_node node)
+json_t *ctl_monitor_trip_json(const struct ctl_breaker_event *trip, qr_node node)
 {
 	const struct ctl_instance *instance = trip->instance;
 

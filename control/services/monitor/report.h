@@ -14,6 +14,6 @@ extern const struct ctl_resource ctl_monitor_trip;
 json_t *ctl_monitor_report_json(const struct ctl_survey *survey, qr_node node,
 				struct ctl_moment now, uint64_t age_ms);
 /** A new reference. A trip without an instance is the event "reset". */
-json_t *ctl_monitor_trip_json(const struct ctl_trip *trip, qr_node node);
+json_t *ctl_monitor_trip_json(const struct ctl_breaker_event *trip, qr_node node);
 
 #endif

@@ -51,7 +51,7 @@ static bool has_room(const struct gathering *gathering)
 }
 
 static void gather(struct gathering *gathering, const struct ctl_instance *instance,
-		   const struct ctl_track *track)
+		   const struct ctl_pool_track *track)
 {
 	struct ctl_service_sight *service = gathering->sight;
 	struct ctl_instance_sight *sight = &service->instances[service->instance_count++];
@@ -70,7 +70,7 @@ static void gather(struct gathering *gathering, const struct ctl_instance *insta
 static bool gather_listed(const struct ctl_instance *instance, void *context)
 {
 	struct gathering *gathering = context;
-	const struct ctl_track *track =
+	const struct ctl_pool_track *track =
 		gathering->pool != NULL ? ctl_pool_track(gathering->pool, instance->id) : NULL;
 
 	if (has_room(gathering) && (instance->health != CTL_INSTANCE_PASSING || track == NULL))
@@ -81,7 +81,8 @@ static bool gather_listed(const struct ctl_instance *instance, void *context)
 static void gather_ejected(struct gathering *gathering)
 {
 	for (unsigned level = CTL_BREAKER_LEVELS; level-- > 0;) {
-		for (const struct ctl_track *track = TAILQ_FIRST(&gathering->pool->queues[level]);
+		for (const struct ctl_pool_track *track =
+			     TAILQ_FIRST(&gathering->pool->queues[level]);
 		     track != NULL && has_room(gathering); track = TAILQ_NEXT(track, in_queue))
 			gather(gathering, track->member->instance, track);
 	}
@@ -90,7 +91,7 @@ static void gather_ejected(struct gathering *gathering)
 /* What this steps over was gathered before, so the room bounds that too. */
 static void gather_called(struct gathering *gathering, enum ctl_survey_depth depth)
 {
-	for (const struct ctl_track *track = TAILQ_FIRST(&gathering->pool->tracks);
+	for (const struct ctl_pool_track *track = TAILQ_FIRST(&gathering->pool->tracks);
 	     track != NULL && has_room(gathering); track = TAILQ_NEXT(track, in_pool)) {
 		const struct ctl_instance *instance = track->member->instance;
 

@@ -21,7 +21,7 @@ struct ctl_instance_sight {
 	const struct ctl_instance *instance; /* a reference */
 	bool is_failing;		     /* critical, ejected, or with a recent error */
 	bool is_called;			     /* else what follows is zeros */
-	struct ctl_usage usage;
+	struct ctl_usage_counters usage;
 	struct ctl_breaker breaker;
 };
 
@@ -38,7 +38,7 @@ struct ctl_service_sight {
 	uint64_t retries;
 	uint64_t retries_denied;
 	uint64_t latency[CTL_USAGE_BUCKETS];
-	struct ctl_usage usage;
+	struct ctl_usage_counters usage;
 	uint32_t instance_count; /* of those below: failing ones first, then by id */
 	struct ctl_instance_sight *instances;
 };

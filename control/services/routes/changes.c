@@ -134,7 +134,7 @@ static uint64_t find_newest(struct ctl_catalog *catalog, const char *service, ui
 }
 
 /* False: the ring does not have the first change. One that leaves it meanwhile ends the page. */
-static bool print_page(const struct ctl_http_call *call, const struct ctl_lookup *lookup,
+static bool print_page(const struct ctl_http_call *call, const struct ctl_lookup_query *lookup,
 		       uint64_t next, FILE *out)
 {
 	struct ctl_services_sieve sieve = {.gate = call->daemon->gate,
@@ -162,7 +162,7 @@ static bool print_page(const struct ctl_http_call *call, const struct ctl_lookup
 	return true;
 }
 
-static void answer_page(const struct ctl_http_call *call, const struct ctl_lookup *lookup,
+static void answer_page(const struct ctl_http_call *call, const struct ctl_lookup_query *lookup,
 			uint64_t from)
 {
 	struct ctl_http_answer *answer = call->answer;
@@ -226,7 +226,7 @@ static bool may_follow(struct ctl_api_feed *feed)
 static void reset(struct ctl_api_feed *feed, FILE *out)
 {
 	struct source *source = feed->source;
-	const struct ctl_lookup all = {.service = source->service};
+	const struct ctl_lookup_query all = {.service = source->service};
 	const struct ctl_registry *registry = ctl_catalog_lock(feed->daemon->catalog);
 
 	source->present = ctl_services_select(registry, &all, SIZE_MAX);
@@ -342,7 +342,7 @@ void ctl_services_get_changes(const struct ctl_http_call *call)
 {
 	struct ctl_services_view view;
 	struct ctl_api_window window;
-	struct ctl_lookup lookup;
+	struct ctl_lookup_query lookup;
 
 	if (!ctl_services_query(call, &lookup) || !ctl_api_feed_window(call, &window) ||
 	    !ctl_services_view(call, &lookup, &view))

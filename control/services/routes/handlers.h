@@ -17,7 +17,7 @@
 enum ctl_lookup_health { CTL_LOOKUP_ANY, CTL_LOOKUP_PASSING, CTL_LOOKUP_CRITICAL };
 
 /** Which instances a client wants. Zeros beside `service`: the first page of all, linearizable. */
-struct ctl_lookup {
+struct ctl_lookup_query {
 	const char *service;
 	const char *tags[CTL_LOOKUP_TAGS_MAX]; /* an instance needs all of them */
 	size_t tag_count;
@@ -40,6 +40,7 @@ json_t *ctl_services_register(const struct ctl_http_call *call, const char *serv
 			      const json_t *registration);
 
 /** @return {"service", "instances", "next", "index", "consistency", "age_ms"}. */
-json_t *ctl_services_lookup(const struct ctl_http_call *call, const struct ctl_lookup *lookup);
+json_t *ctl_services_lookup(const struct ctl_http_call *call,
+			    const struct ctl_lookup_query *lookup);
 
 #endif

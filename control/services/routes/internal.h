@@ -18,7 +18,7 @@
 
 /** A query while it is being read; starts as zeros. */
 struct ctl_services_query {
-	struct ctl_lookup lookup; /* borrows the values */
+	struct ctl_lookup_query lookup; /* borrows the values */
 	bool has_index;
 	bool has_wait;
 };
@@ -35,7 +35,7 @@ void ctl_services_refuse(struct ctl_http_answer *answer, const char *problem, co
 void ctl_services_no_instance(struct ctl_http_answer *answer, const char *service, const char *id);
 void ctl_services_no_service(struct ctl_http_answer *answer, const char *service);
 /** The request's query, and the service of its path or query, which the caller may read. */
-bool ctl_services_query(const struct ctl_http_call *call, struct ctl_lookup *ret_lookup);
+bool ctl_services_query(const struct ctl_http_call *call, struct ctl_lookup_query *ret_lookup);
 
 /* ---- selection.c: pure ---- */
 
@@ -53,7 +53,8 @@ struct ctl_services_selection {
  * @param max     instances.
  */
 struct ctl_services_selection ctl_services_select(const struct ctl_registry *registry,
-						  const struct ctl_lookup *lookup, size_t max);
+						  const struct ctl_lookup_query *lookup,
+						  size_t max);
 void ctl_services_selection_fini(struct ctl_services_selection *selection);
 /** The instance as lookups show it: without its history. */
 void ctl_services_print_instance(FILE *out, const struct ctl_instance *instance);
@@ -79,7 +80,7 @@ struct ctl_services_view {
 	  ctl_json_known(view.has_age, view.age_ms), .none = true)
 
 /** Wait until the registry is as recent as the lookup asks, and for the change that it awaits. */
-bool ctl_services_view(const struct ctl_http_call *call, const struct ctl_lookup *lookup,
+bool ctl_services_view(const struct ctl_http_call *call, const struct ctl_lookup_query *lookup,
 		       struct ctl_services_view *ret_view);
 
 /** False: the daemon has not reached the log for ten seconds; waiting clients need another one. */

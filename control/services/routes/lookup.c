@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 /* @return the answer's text, to free(); NULL: in the answer. */
-static char *look_up(const struct ctl_http_call *call, const struct ctl_lookup *lookup,
+static char *look_up(const struct ctl_http_call *call, const struct ctl_lookup_query *lookup,
 		     size_t *ret_size_bytes)
 {
 	const struct ctl_registry *registry;
@@ -56,7 +56,7 @@ static char *look_up(const struct ctl_http_call *call, const struct ctl_lookup *
 	return text;
 }
 
-json_t *ctl_services_lookup(const struct ctl_http_call *call, const struct ctl_lookup *lookup)
+json_t *ctl_services_lookup(const struct ctl_http_call *call, const struct ctl_lookup_query *lookup)
 {
 	size_t size_bytes;
 	json_t *json;
@@ -73,7 +73,7 @@ json_t *ctl_services_lookup(const struct ctl_http_call *call, const struct ctl_l
 
 void ctl_services_get_instances(const struct ctl_http_call *call)
 {
-	struct ctl_lookup lookup;
+	struct ctl_lookup_query lookup;
 	size_t size_bytes;
 	char *text;
 
@@ -92,7 +92,7 @@ void ctl_services_get_instance(const struct ctl_http_call *call)
 	const char *id = call->request->parts[1];
 	const struct ctl_instance *instance;
 	struct ctl_services_view view;
-	struct ctl_lookup lookup;
+	struct ctl_lookup_query lookup;
 
 	if (!ctl_services_query(call, &lookup) ||
 	    !ctl_services_check_names(lookup.service, id, call->answer) ||

@@ -97,7 +97,7 @@ static bool is_wanted(const struct ctl_api_feed *feed, const char *service)
 
 static void add_reset(struct ctl_api_feed *feed, uint64_t first, json_t *events)
 {
-	const struct ctl_trip reset = {
+	const struct ctl_breaker_event reset = {
 		.offset = first - 1,
 		.at_ms = ctl_clock_wall_ms(),
 		.cause = "this daemon does not have the requested events",
@@ -112,7 +112,7 @@ static json_t *read_events(struct ctl_api_feed *feed, uint64_t limit)
 {
 	struct ctl_balance *balance = feed->daemon->balance;
 	json_t *events = json_array();
-	struct ctl_trip trip;
+	struct ctl_breaker_event trip;
 	uint64_t first;
 	uint64_t end = ctl_balance_trips_end(balance, &first);
 

@@ -86,7 +86,7 @@ static bool read_health(const struct pair *pair, enum ctl_lookup_health *ret_hea
 	return refuse_word(pair, "passing, critical or any");
 }
 
-static bool add_tag(const struct pair *pair, struct ctl_lookup *lookup)
+static bool add_tag(const struct pair *pair, struct ctl_lookup_query *lookup)
 {
 	if (lookup->tag_count < CTL_LOOKUP_TAGS_MAX) {
 		lookup->tags[lookup->tag_count++] = pair->value;
@@ -101,7 +101,7 @@ bool ctl_services_query_take(struct ctl_services_query *query, const char *name,
 			     struct ctl_http_answer *answer)
 {
 	const struct pair pair = {name, value, answer};
-	struct ctl_lookup *lookup = &query->lookup;
+	struct ctl_lookup_query *lookup = &query->lookup;
 	uint64_t wait_s;
 
 	if (strcmp(name, "tag") == 0)
@@ -136,7 +136,7 @@ bool ctl_services_query_take(struct ctl_services_query *query, const char *name,
 
 bool ctl_services_query_end(struct ctl_services_query *query, struct ctl_http_answer *answer)
 {
-	struct ctl_lookup *lookup = &query->lookup;
+	struct ctl_lookup_query *lookup = &query->lookup;
 
 	if (query->has_wait && !query->has_index) {
 		ctl_http_problem(answer, 400, "bad-argument",
@@ -151,7 +151,7 @@ bool ctl_services_query_end(struct ctl_services_query *query, struct ctl_http_an
 	return lookup->service == NULL || ctl_services_check_names(lookup->service, NULL, answer);
 }
 
-bool ctl_services_query(const struct ctl_http_call *call, struct ctl_lookup *ret_lookup)
+bool ctl_services_query(const struct ctl_http_call *call, struct ctl_lookup_query *ret_lookup)
 {
 	static const char *const names[] = {"service", "tag",	"zone", "health",     "limit",
 					    "after",   "index", "wait", "consistency"};

@@ -11,12 +11,12 @@
 #define FIRST_ROOM 16
 
 struct search {
-	const struct ctl_lookup *lookup;
+	const struct ctl_lookup_query *lookup;
 	size_t max;
 	struct ctl_services_selection found;
 };
 
-static bool matches(const struct ctl_lookup *lookup, const struct ctl_instance *instance)
+static bool matches(const struct ctl_lookup_query *lookup, const struct ctl_instance *instance)
 {
 	if (lookup->zone != NULL && strcmp(lookup->zone, instance->zone) != 0)
 		return false;
@@ -46,7 +46,7 @@ static bool visit(const struct ctl_instance *instance, void *context)
 }
 
 struct ctl_services_selection ctl_services_select(const struct ctl_registry *registry,
-						  const struct ctl_lookup *lookup, size_t max)
+						  const struct ctl_lookup_query *lookup, size_t max)
 {
 	static const enum ctl_instance_health healths[] = {
 		[CTL_LOOKUP_ANY] = CTL_INSTANCE_ANY,

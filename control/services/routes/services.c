@@ -48,8 +48,8 @@ static const char *name_at(const json_t *services, size_t position)
 }
 
 /* Those that the caller may read: one more than the limit, if there are so many. */
-static json_t *read_services(const struct ctl_http_call *call, const struct ctl_lookup *lookup,
-			     uint64_t *ret_index)
+static json_t *read_services(const struct ctl_http_call *call,
+			     const struct ctl_lookup_query *lookup, uint64_t *ret_index)
 {
 	json_t *portion = read_portion(call->daemon->catalog, lookup->after, ret_index);
 	json_t *page = json_array();
@@ -82,7 +82,7 @@ const struct ctl_resource ctl_services_services = CTL_RESOURCE("Services", SERVI
 void ctl_services_get_services(const struct ctl_http_call *call)
 {
 	struct ctl_services_view view;
-	struct ctl_lookup lookup;
+	struct ctl_lookup_query lookup;
 	const char *next = NULL;
 	uint64_t index;
 	json_t *page;
@@ -99,7 +99,7 @@ void ctl_services_get_service(const struct ctl_http_call *call)
 {
 	const struct ctl_registry_service *service;
 	struct ctl_services_view view;
-	struct ctl_lookup lookup;
+	struct ctl_lookup_query lookup;
 
 	if (!ctl_services_query(call, &lookup) || !ctl_services_view(call, &lookup, &view))
 		return;

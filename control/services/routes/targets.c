@@ -154,7 +154,7 @@ static void keep_readable(const struct ctl_http_call *call,
 void ctl_services_get_targets(const struct ctl_http_call *call)
 {
 	struct ctl_services_view view;
-	struct ctl_lookup lookup;
+	struct ctl_lookup_query lookup;
 	struct list *list;
 
 	if (!ctl_services_query(call, &lookup) || !ctl_services_view(call, &lookup, &view))

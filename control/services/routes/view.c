@@ -120,7 +120,7 @@ static bool may_still_read(const struct ctl_http_call *call, const char *service
 	return false;
 }
 
-static bool await_change(const struct ctl_http_call *call, const struct ctl_lookup *lookup)
+static bool await_change(const struct ctl_http_call *call, const struct ctl_lookup_query *lookup)
 {
 	struct ctl_catalog *catalog = call->daemon->catalog;
 	qr_ns until = ctl_clock_now() + lookup->wait_ns;
@@ -152,7 +152,7 @@ static bool await_change(const struct ctl_http_call *call, const struct ctl_look
 	}
 }
 
-bool ctl_services_view(const struct ctl_http_call *call, const struct ctl_lookup *lookup,
+bool ctl_services_view(const struct ctl_http_call *call, const struct ctl_lookup_query *lookup,
 		       struct ctl_services_view *ret_view)
 {
 	*ret_view = (struct ctl_services_view){.is_local = lookup->is_local, .has_age = true};

@@ -238,7 +238,8 @@ void ctl_simple_lookup(const struct ctl_http_call *call)
 
 	if (!read_members(call, &ctl_simple_search, &members))
 		return;
-	page = ctl_services_lookup(call, &(struct ctl_lookup){.service = members.service_name,
+	page = ctl_services_lookup(call,
+				   &(struct ctl_lookup_query){.service = members.service_name,
 							      .tags = {members.tag},
 							      .tag_count = members.tag != NULL,
 							      .zone = members.zone,

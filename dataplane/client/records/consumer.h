@@ -45,14 +45,14 @@ struct dp_inlet {
 	struct dp_block *first;
 	struct dp_block *last;
 	uint64_t queued_bytes;
-	struct dp_fetch *fetch; /* NULL none */
-	bool is_waiting;	/* it is in the wait set */
-	qr_ns silent_ns;	/* its node has left the wait unanswered for this long */
-	qr_ns rest_until_ns;	/* no replica heard a leader: no fetch before this time */
+	struct dp_partition_fetch *fetch; /* NULL none */
+	bool is_waiting;		  /* it is in the wait set */
+	qr_ns silent_ns;		  /* its node has left the wait unanswered for this long */
+	qr_ns rest_until_ns;		  /* no replica heard a leader: no fetch before this time */
 };
 
 /** A machine that reads one partition for a while. */
-struct dp_fetch {
+struct dp_partition_fetch {
 	struct dp_inlet *inlet;	     /* NULL: not in use */
 	struct dp_consumer *machine; /* at the start of its own mapping */
 	size_t mapped_bytes;
@@ -63,12 +63,12 @@ struct dp_fetch {
 	bool is_spoiled; /* it has dropped a batch, and so must drop the rest */
 };
 
-enum dp_phase { DP_PHASE_FINDING, DP_PHASE_ASKING, DP_PHASE_SEEKING, DP_PHASE_READING };
+enum dp_consumer_phase { DP_PHASE_FINDING, DP_PHASE_ASKING, DP_PHASE_SEEKING, DP_PHASE_READING };
 
 struct quorate_consumer {
 	struct dp_handle handle;
 	struct dp_consumer_settings settings;
-	enum dp_phase phase;
+	enum dp_consumer_phase phase;
 	uint64_t log_id;	 /* the group of partition 0, whose number is never used again */
 	struct dp_inlet *inlets; /* in ascending order of partitions */
 	uint32_t inlet_count;
@@ -80,7 +80,7 @@ struct quorate_consumer {
 	struct dp_seek_last last;
 
 	/* fetching */
-	struct dp_fetch fetches[DP_FETCHES_MAX];
+	struct dp_partition_fetch fetches[DP_FETCHES_MAX];
 	uint32_t fetch_count;
 	struct dp_waitset *waitset; /* with an entry for each inlet; NULL until one waits */
 	uint32_t turn;		    /* the inlet that gets the next free fetch */

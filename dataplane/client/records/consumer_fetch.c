@@ -41,7 +41,7 @@ static struct dp_seek *seek_of(const struct dp_inlet *inlet)
 	return &inlet->consumer->seeks[inlet - inlet->consumer->inlets];
 }
 
-static bool is_full(const struct dp_fetch *fetch)
+static bool is_full(const struct dp_partition_fetch *fetch)
 {
 	const struct quorate_consumer *consumer = fetch->inlet->consumer;
 
@@ -49,7 +49,7 @@ static bool is_full(const struct dp_fetch *fetch)
 	       (takes_turns(consumer) && fetch->taken_bytes >= consumer->share_bytes);
 }
 
-static void set_paused(struct dp_fetch *fetch, bool is_paused)
+static void set_paused(struct dp_partition_fetch *fetch, bool is_paused)
 {
 	if (fetch->is_paused != is_paused)
 		dp_consumer_pause(fetch->machine, is_paused);
@@ -58,14 +58,14 @@ static void set_paused(struct dp_fetch *fetch, bool is_paused)
 
 /* ---- batches ---- */
 
-static void on_probe(void *context, const struct dp_batch *batch)
+static void on_probe(void *context, const struct dp_read_batch *batch)
 {
-	struct dp_fetch *fetch = context;
+	struct dp_partition_fetch *fetch = context;
 
 	fetch->probe_ns = batch->time_ns;
 }
 
-static int keep(struct dp_fetch *fetch, const struct dp_batch *batch, uint32_t count)
+static int keep(struct dp_partition_fetch *fetch, const struct dp_read_batch *batch, uint32_t count)
 {
 	struct dp_inlet *inlet = fetch->inlet;
 	struct dp_block *block = malloc(sizeof(*block) + batch->body.size_bytes);
@@ -89,9 +89,9 @@ static int keep(struct dp_fetch *fetch, const struct dp_batch *batch, uint32_t c
 	return QUORATE_OK;
 }
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
-	struct dp_fetch *fetch = context;
+	struct dp_partition_fetch *fetch = context;
 	struct dp_inlet *inlet = fetch->inlet;
 	const struct quorate_consumer *consumer = inlet->consumer;
 	bool needs_time =
@@ -163,7 +163,7 @@ static int wait_for_records(struct dp_inlet *inlet)
 
 /* ---- starting ---- */
 
-static struct dp_consumer_config configure(struct dp_fetch *fetch)
+static struct dp_consumer_config configure(struct dp_partition_fetch *fetch)
 {
 	const struct dp_inlet *inlet = fetch->inlet;
 	const struct quorate_consumer *consumer = inlet->consumer;
@@ -207,7 +207,7 @@ static int start(struct dp_inlet *inlet)
 {
 	struct quorate_consumer *consumer = inlet->consumer;
 	struct dp_client *client = consumer->handle.client->machine;
-	struct dp_fetch *fetch = consumer->fetches;
+	struct dp_partition_fetch *fetch = consumer->fetches;
 	struct dp_consumer_config config;
 	struct qr_arena arena;
 	void *memory;
@@ -215,7 +215,7 @@ static int start(struct dp_inlet *inlet)
 	QR_ASSERT(consumer->fetch_count < DP_FETCHES_MAX);
 	while (fetch->inlet != NULL)
 		fetch++;
-	*fetch = (struct dp_fetch){.inlet = inlet};
+	*fetch = (struct dp_partition_fetch){.inlet = inlet};
 	config = configure(fetch);
 	qr_arena_init(&arena, NULL, 0);
 	(void)dp_consumer_create(&arena, client, &config);
@@ -280,7 +280,7 @@ void dp_fetches_start(struct quorate_consumer *consumer, qr_ns now_ns)
 
 /* ---- ending ---- */
 
-static void end(struct dp_fetch *fetch)
+static void end(struct dp_partition_fetch *fetch)
 {
 	struct dp_inlet *inlet = fetch->inlet;
 
@@ -309,7 +309,7 @@ void dp_fetches_end(struct quorate_consumer *consumer)
 }
 
 /** The machine is done: take its verdict. */
-static void conclude(struct dp_fetch *fetch, qr_ns now_ns)
+static void conclude(struct dp_partition_fetch *fetch, qr_ns now_ns)
 {
 	struct dp_inlet *inlet = fetch->inlet;
 	const struct quorate_consumer *consumer = inlet->consumer;
@@ -339,7 +339,7 @@ static void conclude(struct dp_fetch *fetch, qr_ns now_ns)
 void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns)
 {
 	for (uint32_t i = 0; i < DP_FETCHES_MAX; i++) {
-		struct dp_fetch *fetch = &consumer->fetches[i];
+		struct dp_partition_fetch *fetch = &consumer->fetches[i];
 		struct dp_inlet *inlet = fetch->inlet;
 		bool is_lost;
 

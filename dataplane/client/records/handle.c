@@ -33,7 +33,7 @@ bool dp_handle_was_absent(const struct dp_handle *handle, qr_ns now_ns)
 void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns)
 {
 	if (dp_handle_was_absent(handle, now_ns))
-		handle->lookup = (struct dp_lookup){0};
+		handle->lookup = (struct dp_lookup_state){0};
 	handle->served_ns = now_ns;
 }
 

@@ -14,7 +14,7 @@ struct dp_handle {
 	struct dp_task task;
 	const char *verb; /* for reasons: "read", "append to" */
 	char log[WIRE_NAME_MAX + 1];
-	struct dp_lookup lookup;
+	struct dp_lookup_state lookup;
 	qr_ns served_ns;	  /* when its task last ran */
 	uint32_t partition_count; /* 0 until the log is found */
 	int error;		  /* that has ended the whole handle */

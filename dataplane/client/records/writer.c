@@ -403,7 +403,7 @@ void quorate_writer_resume(struct quorate_writer *writer)
 	if (writer->outlets == NULL) {
 		handle->error = QUORATE_OK;
 		handle->partition_count = 0;
-		handle->lookup = (struct dp_lookup){0};
+		handle->lookup = (struct dp_lookup_state){0};
 		find_log(writer);
 		return;
 	}

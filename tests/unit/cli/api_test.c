@@ -444,11 +444,12 @@ static void events_go_on_elsewhere_behind_the_last_one(void **state)
 	(void)state;
 	serve(begins, ends);
 	(void)snprintf(list, sizeof(list), "127.0.0.1:%u,127.0.0.1:%u", first.port, second.port);
-	assert_int_equal(ctl_api_follow(&options, &(struct ctl_api_feed){.path = "/v1/events",
-									 .from = 5,
-									 .take = see,
-									 .context = &seen}),
-			 CTL_EXIT_OK);
+	assert_int_equal(
+		ctl_api_follow(&options, &(struct ctl_api_subscription){.path = "/v1/events",
+									.from = 5,
+									.take = see,
+									.context = &seen}),
+		CTL_EXIT_OK);
 	ctl_options_fini(&options);
 	stop();
 	assert_int_equal(seen.count, 3);

@@ -15,7 +15,7 @@ static struct fake *fake;
 static struct dp_producer *producer;
 static uint64_t done_ok;
 static enum qr_error done_error;
-static struct dp_batch batch_seen;
+static struct dp_read_batch batch_seen;
 static struct dp_answer answer_seen;
 
 static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
@@ -28,7 +28,7 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 	done_error = error;
 }
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	(void)context;
 	batch_seen = *batch;
@@ -52,7 +52,7 @@ static int start(void **state)
 	fake_run(fake, SECOND / 10);
 	done_ok = 0;
 	done_error = QR_OK;
-	batch_seen = (struct dp_batch){0};
+	batch_seen = (struct dp_read_batch){0};
 	answer_seen.error = QR_AGAIN;
 	return 0;
 }

@@ -25,7 +25,7 @@ static uint32_t content(qr_offset offset, uint32_t size_max, uint8_t *data)
 	return size_bytes;
 }
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	struct qr_reader reader = qr_reader_over(batch->body.data, batch->body.size_bytes);
 

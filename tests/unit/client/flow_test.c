@@ -304,7 +304,7 @@ static void released_clients_get_large_records_through(void **state)
 	(void)append(1);
 }
 
-static void on_batch(void *context, const struct dp_batch *batch)
+static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	qr_offset *next = context;
 

@@ -116,7 +116,7 @@ static unsigned call_many(unsigned count, uint64_t pause_ms)
 
 static enum ctl_breaker_state breaker_of(unsigned i)
 {
-	const struct ctl_track *track = ctl_pool_track(world.pool, world.ids[i]);
+	const struct ctl_pool_track *track = ctl_pool_track(world.pool, world.ids[i]);
 
 	return track != NULL ? ctl_breaker_state(&track->breaker) : CTL_BREAKER_CLOSED;
 }

@@ -9,7 +9,7 @@
 
 static void recent_figures_fade_and_totals_stay(void **state)
 {
-	struct ctl_usage usage = {0};
+	struct ctl_usage_counters usage = {0};
 
 	(void)state;
 	ctl_usage_count(&usage, AT(101).ns);
@@ -25,7 +25,7 @@ static void recent_figures_fade_and_totals_stay(void **state)
 
 static void errors_are_dated_from_the_last_quiet_period(void **state)
 {
-	struct ctl_usage usage = {0};
+	struct ctl_usage_counters usage = {0};
 
 	(void)state;
 	for (unsigned second = 100; second < 130; second += 4)
@@ -39,7 +39,7 @@ static void errors_are_dated_from_the_last_quiet_period(void **state)
 
 static void a_long_error_is_cut_between_characters(void **state)
 {
-	struct ctl_usage usage = {0};
+	struct ctl_usage_counters usage = {0};
 	char text[3 * 40 + 1] = "";
 
 	(void)state;
@@ -51,7 +51,7 @@ static void a_long_error_is_cut_between_characters(void **state)
 
 static void quantiles_lie_in_the_bucket_of_their_rank(void **state)
 {
-	struct ctl_usage usage = {0};
+	struct ctl_usage_counters usage = {0};
 	struct ctl_recent recent = {0};
 	uint64_t value_us = 0;
 

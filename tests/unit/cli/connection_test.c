@@ -1,7 +1,7 @@
 /*
  * Which partitions a log's name stands for.
  */
-#include "control/cli/records/channel.h"
+#include "control/cli/records/connection.h"
 
 #include "tests/unit/control/fake_node.h"
 #include "tests/unit/unit.h"
@@ -12,21 +12,21 @@
 
 static struct fake_node fake;
 
-/* Returns the partition that the channel chose. */
+/* Returns the partition that the connection chose. */
 static uint64_t find(const char *log, uint64_t partition, enum ctl_exit expected_exit)
 {
 	char endpoint[32];
 	struct ctl_options options = {.target = {.endpoints = endpoint, .cluster = "demo"},
 				      .timeout = 20 * SECOND};
 	const struct ctl_arguments arguments = {.options = &options, .log = {log, partition}};
-	struct ctl_channel channel;
+	struct ctl_connection connection;
 
 	(void)snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%u", fake.port);
-	assert_int_equal(ctl_channel_init(&channel, &arguments), expected_exit);
-	assert_true(expected_exit != CTL_EXIT_OK || channel.partition_count == FAKE_PARTITIONS);
-	ctl_channel_fini(&channel);
+	assert_int_equal(ctl_connection_init(&connection, &arguments), expected_exit);
+	assert_true(expected_exit != CTL_EXIT_OK || connection.partition_count == FAKE_PARTITIONS);
+	ctl_connection_fini(&connection);
 	ctl_options_fini(&options);
-	return channel.partition;
+	return connection.partition;
 }
 
 static void a_name_is_the_whole_log_or_one_partition(void **state)

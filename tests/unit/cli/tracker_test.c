@@ -1,7 +1,7 @@
 /*
  * What `append` knows of its lines: what --acks prints, and which lines a failure leaves open.
  */
-#include "control/cli/records/ledger.h"
+#include "control/cli/records/tracker.h"
 
 #include "consensus/base/prng.h"
 #include "control/base/clock.h"
@@ -11,48 +11,48 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct ctl_ledger ledger;
+static struct ctl_tracker tracker;
 static char *printed;
 static size_t printed_bytes;
 
 static void begin(bool is_json, bool is_whole, uint64_t lines)
 {
-	ledger = (struct ctl_ledger){.acks = open_memstream(&printed, &printed_bytes),
-				     .is_json = is_json,
-				     .is_whole = is_whole};
-	ctl_ledger_init(&ledger, 3);
+	tracker = (struct ctl_tracker){.acks = open_memstream(&printed, &printed_bytes),
+				       .is_json = is_json,
+				       .is_whole = is_whole};
+	ctl_tracker_init(&tracker, 3);
 	for (uint64_t line = 1; line <= lines; line++)
-		ctl_ledger_send(&ledger, line);
+		ctl_tracker_send(&tracker, line);
 }
 
 static int end(void **state)
 {
 	(void)state;
-	assert_int_equal(fclose(ledger.acks), 0);
+	assert_int_equal(fclose(tracker.acks), 0);
 	free(printed);
-	ctl_ledger_fini(&ledger);
+	ctl_tracker_fini(&tracker);
 	return 0;
 }
 
 static void ack(uint64_t sequence, uint32_t partition, qr_offset offset, uint64_t batch_left)
 {
-	ctl_ledger_answer(&ledger, &(struct quorate_result){.sequence = sequence,
-							    .partition = partition,
-							    .offset = offset,
-							    .batch_left = batch_left});
+	ctl_tracker_answer(&tracker, &(struct quorate_result){.sequence = sequence,
+							      .partition = partition,
+							      .offset = offset,
+							      .batch_left = batch_left});
 }
 
 static void lose(uint64_t sequence, uint32_t partition, bool in_doubt)
 {
-	ctl_ledger_answer(&ledger, &(struct quorate_result){.sequence = sequence,
-							    .partition = partition,
-							    .error = QUORATE_NO_QUORUM,
-							    .in_doubt = in_doubt});
+	ctl_tracker_answer(&tracker, &(struct quorate_result){.sequence = sequence,
+							      .partition = partition,
+							      .error = QUORATE_NO_QUORUM,
+							      .in_doubt = in_doubt});
 }
 
 static const char *output(void)
 {
-	assert_int_equal(fflush(ledger.acks), 0);
+	assert_int_equal(fflush(tracker.acks), 0);
 	return printed;
 }
 
@@ -78,7 +78,7 @@ static void a_batch_was_sent_when_its_last_record_was(void **state)
 	(void)state;
 	begin(true, false, 1);
 	between = ctl_clock_now();
-	ctl_ledger_send(&ledger, 2);
+	ctl_tracker_send(&tracker, 2);
 	after = ctl_clock_now();
 	ack(0, 0, 7, 1);
 	ack(1, 0, 8, 0);
@@ -118,23 +118,24 @@ static void a_failure_leaves_exact_ranges(void **state)
 	lose(4, 1, true);
 	lose(5, 1, false);
 	ack(6, 2, 0, 0);
-	ctl_ledger_finish(&ledger);
+	ctl_tracker_finish(&tracker);
 	assert_string_equal(output(), "0:0\t1\t1\n0:1\t1\t4\n2:0\t1\t7\n");
-	assert_true(ctl_ledger_next_range(&ledger, CTL_FATE_IN_DOUBT, &cursor, lines));
+	assert_true(ctl_tracker_next_range(&tracker, CTL_FATE_IN_DOUBT, &cursor, lines));
 	assert_true(lines[0] == 2 && lines[1] == 3);
-	assert_true(ctl_ledger_next_range(&ledger, CTL_FATE_IN_DOUBT, &cursor, lines));
+	assert_true(ctl_tracker_next_range(&tracker, CTL_FATE_IN_DOUBT, &cursor, lines));
 	assert_true(lines[0] == 5 && lines[1] == 5);
-	assert_false(ctl_ledger_next_range(&ledger, CTL_FATE_IN_DOUBT, &cursor, lines));
+	assert_false(ctl_tracker_next_range(&tracker, CTL_FATE_IN_DOUBT, &cursor, lines));
 	cursor = 0;
-	assert_true(ctl_ledger_next_range(&ledger, CTL_FATE_ABSENT, &cursor, lines));
+	assert_true(ctl_tracker_next_range(&tracker, CTL_FATE_ABSENT, &cursor, lines));
 	assert_true(lines[0] == 6 && lines[1] == 6);
-	assert_true(ledger.has_failed && ledger.acked == 3 && ledger.partitions[1].in_doubt == 3);
+	assert_true(tracker.has_failed && tracker.acked == 3 &&
+		    tracker.partitions[1].in_doubt == 3);
 }
 
 /* Record i goes to partition i % 3 and gets offset i / 3. Partitions answer at their own pace. */
 static void any_order_of_answers_prints_every_line_once(void **state)
 {
-	const uint64_t total = 3ull * CTL_LEDGER_RECORDS;
+	const uint64_t total = 3ull * CTL_TRACKER_RECORDS;
 	uint64_t next[3] = {0, 1, 2};
 	struct qr_prng prng;
 	const char *at;
@@ -142,13 +143,13 @@ static void any_order_of_answers_prints_every_line_once(void **state)
 	(void)state;
 	begin(false, true, 0);
 	qr_prng_init(&prng, 21);
-	while (ledger.acked < total) {
+	while (tracker.acked < total) {
 		uint32_t partition = (uint32_t)(qr_prng_next(&prng) % 3);
 
-		while (ledger.sent < total && !ctl_ledger_is_full(&ledger))
-			ctl_ledger_send(&ledger, ledger.sent + 1);
+		while (tracker.sent < total && !ctl_tracker_is_full(&tracker))
+			ctl_tracker_send(&tracker, tracker.sent + 1);
 		for (uint64_t left = qr_prng_next(&prng) % 9000;
-		     left > 0 && next[partition] < ledger.sent; left--, next[partition] += 3)
+		     left > 0 && next[partition] < tracker.sent; left--, next[partition] += 3)
 			ack(next[partition], partition, next[partition] / 3, 0);
 	}
 	at = output();
@@ -173,5 +174,5 @@ int main(void)
 		cmocka_unit_test_teardown(any_order_of_answers_prints_every_line_once, end),
 	};
 
-	return cmocka_run_group_tests_name("cli/ledger", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("cli/tracker", tests, NULL, NULL);
 }

@@ -1,9 +1,9 @@
 /*
- * What became of each line that `append` sent. Partitions answer independently, and the ledger puts
- * their answers back into the order of the input.
+ * What became of each line that `append` sent. Partitions answer independently, and the tracker
+ * puts their answers back into the order of the input.
  */
-#ifndef CTL_CLI_LEDGER_H
-#define CTL_CLI_LEDGER_H
+#ifndef CTL_CLI_TRACKER_H
+#define CTL_CLI_TRACKER_H
 
 #include "consensus/base/histogram.h"
 #include "dataplane/client/quorate_records.h"
@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 /** The most records that may be sent from the oldest unacknowledged one on. */
-#define CTL_LEDGER_RECORDS (1u << 16)
+#define CTL_TRACKER_RECORDS (1u << 16)
 
 enum ctl_fate {
 	CTL_FATE_IN_DOUBT, /* unanswered too */
@@ -19,7 +19,7 @@ enum ctl_fate {
 	CTL_FATE_ACKED
 };
 
-struct ctl_ledger_entry {
+struct ctl_tracker_entry {
 	uint64_t line;
 	qr_offset offset;
 	uint32_t partition;
@@ -27,12 +27,12 @@ struct ctl_ledger_entry {
 	bool ends_batch;
 };
 
-struct ctl_ledger_times {
+struct ctl_tracker_times {
 	qr_ns sent;
 	qr_ns acked;
 };
 
-struct ctl_ledger_partition {
+struct ctl_tracker_partition {
 	uint64_t acked;
 	qr_offset first; /* these two count if any was acknowledged */
 	qr_offset last;
@@ -40,7 +40,7 @@ struct ctl_ledger_partition {
 	int error;
 };
 
-struct ctl_ledger {
+struct ctl_tracker {
 	FILE *acks; /* where --acks prints; NULL: nowhere */
 	bool is_json;
 	bool is_whole; /* several partitions: acknowledgements name theirs, and the line */
@@ -51,10 +51,10 @@ struct ctl_ledger {
 	uint64_t settled;   /* all records below this one are acknowledged, and printed */
 	uint64_t last_line; /* that was sent */
 	bool has_failed;
-	bool is_in_batch;		  /* the last result was not the last of its batch */
-	struct ctl_ledger_entry *entries; /* a ring of [settled, sent) */
-	struct ctl_ledger_times *times;	  /* likewise, only for --acks -o json */
-	struct ctl_ledger_partition *partitions;
+	bool is_in_batch;		   /* the last result was not the last of its batch */
+	struct ctl_tracker_entry *entries; /* a ring of [settled, sent) */
+	struct ctl_tracker_times *times;   /* likewise, only for --acks -o json */
+	struct ctl_tracker_partition *partitions;
 	uint32_t partition_count;
 
 	qr_ns heard;	   /* the last answer */
@@ -65,26 +65,26 @@ struct ctl_ledger {
 };
 
 /** Set the first three members and zero the others before. */
-void ctl_ledger_init(struct ctl_ledger *ledger, uint32_t partition_count);
-void ctl_ledger_fini(struct ctl_ledger *ledger);
+void ctl_tracker_init(struct ctl_tracker *tracker, uint32_t partition_count);
+void ctl_tracker_fini(struct ctl_tracker *tracker);
 
-static inline bool ctl_ledger_is_full(const struct ctl_ledger *ledger)
+static inline bool ctl_tracker_is_full(const struct ctl_tracker *tracker)
 {
-	return ledger->sent - ledger->settled == CTL_LEDGER_RECORDS;
+	return tracker->sent - tracker->settled == CTL_TRACKER_RECORDS;
 }
 
 /** The writer took the record of this line, and has not sent it yet. Not while it is full. */
-void ctl_ledger_send(struct ctl_ledger *ledger, uint64_t line);
-/** A quorate_result_fn for the ledger. */
-void ctl_ledger_answer(void *context, const struct quorate_result *result);
+void ctl_tracker_send(struct ctl_tracker *tracker, uint64_t line);
+/** A quorate_result_fn for the tracker. */
+void ctl_tracker_answer(void *context, const struct quorate_result *result);
 /** After the last answer: print the acknowledgements that follow a failed record. */
-void ctl_ledger_finish(struct ctl_ledger *ledger);
+void ctl_tracker_finish(struct ctl_tracker *tracker);
 
 /**
  * Find the next range of lines whose records all have this fate, which is not CTL_FATE_ACKED.
  * @param cursor  starts as 0. @return false: there are no more.
  */
-bool ctl_ledger_next_range(const struct ctl_ledger *ledger, enum ctl_fate fate, uint64_t *cursor,
-			   uint64_t ret_lines[2]);
+bool ctl_tracker_next_range(const struct ctl_tracker *tracker, enum ctl_fate fate, uint64_t *cursor,
+			    uint64_t ret_lines[2]);
 
 #endif

@@ -1,8 +1,8 @@
 /*
  * The connection of `append` and `read` to one log, with the messages for its errors.
  */
-#ifndef CTL_CLI_CHANNEL_H
-#define CTL_CLI_CHANNEL_H
+#ifndef CTL_CLI_CONNECTION_H
+#define CTL_CLI_CONNECTION_H
 
 #include "control/base/units.h"
 #include "control/cli/arguments.h"
@@ -10,7 +10,7 @@
 #include "consensus/base/error.h"
 #include "dataplane/client/quorate.h"
 
-struct ctl_channel {
+struct ctl_connection {
 	struct quorate_client *client;
 	const char *log;
 	uint64_t partition; /* the named or the only one; CTL_PARTITION_UNSET: several */
@@ -24,29 +24,30 @@ struct ctl_channel {
 	bool trouble_told;
 };
 
-/** Connect and find the log, or print why not. Call ctl_channel_fini in either case. */
-enum ctl_exit ctl_channel_init(struct ctl_channel *channel, const struct ctl_arguments *arguments);
+/** Connect and find the log, or print why not. Call ctl_connection_fini in either case. */
+enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
+				  const struct ctl_arguments *arguments);
 /** Close the client and its writers and consumers. That abandons unanswered records. */
-void ctl_channel_fini(struct ctl_channel *channel);
+void ctl_connection_fini(struct ctl_connection *connection);
 
-static inline bool ctl_channel_is_whole(const struct ctl_channel *channel)
+static inline bool ctl_connection_is_whole(const struct ctl_connection *connection)
 {
-	return channel->partition == CTL_PARTITION_UNSET;
+	return connection->partition == CTL_PARTITION_UNSET;
 }
 
 /** Whether the caller should repeat a call that returned this. */
-static inline bool ctl_channel_is_passing(int error)
+static inline bool ctl_connection_is_passing(int error)
 {
 	return error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED;
 }
 
 /** "300ms", "2.50s", "30s", "5m00s". */
-struct ctl_text ctl_channel_timeout_text(const struct ctl_channel *channel);
+struct ctl_text ctl_connection_timeout_text(const struct ctl_connection *connection);
 /**
  * Print the error that the last call of the library returned, and the next step.
  * @param partition  the one that failed, or CTL_PARTITION_UNSET.
  */
-void ctl_channel_complain(const struct ctl_channel *channel, uint64_t partition,
-			  enum qr_error error);
+void ctl_connection_complain(const struct ctl_connection *connection, uint64_t partition,
+			     enum qr_error error);
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * Connects `append` and `read` to their log, and words the errors of libquorate. Owns the client.
  */
-#include "control/cli/records/channel.h"
+#include "control/cli/records/connection.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/suggest.h"
@@ -26,9 +26,9 @@ _Static_assert((int)QUORATE_OK == (int)QR_OK && (int)QUORATE_POISONED == (int)QR
 
 /* ---- messages ---- */
 
-static const char *advice(const struct ctl_channel *channel, enum qr_error error)
+static const char *advice(const struct ctl_connection *connection, enum qr_error error)
 {
-	const char *outage = dp_admin_outage(channel->client, (int)error);
+	const char *outage = dp_admin_outage(connection->client, (int)error);
 
 	if (outage != NULL)
 		return outage;
@@ -47,24 +47,24 @@ static const char *advice(const struct ctl_channel *channel, enum qr_error error
 	return "see the nodes' logs, and 'quorate status'";
 }
 
-struct ctl_text ctl_channel_timeout_text(const struct ctl_channel *channel)
+struct ctl_text ctl_connection_timeout_text(const struct ctl_connection *connection)
 {
-	return channel->timeout % SECOND == 0 ? ctl_units_span(channel->timeout)
-					      : ctl_units_duration(channel->timeout);
+	return connection->timeout % SECOND == 0 ? ctl_units_span(connection->timeout)
+						 : ctl_units_duration(connection->timeout);
 }
 
 /* "log 'events', partition 2"; to free. */
-static char *place_of(const struct ctl_channel *channel, uint64_t partition)
+static char *place_of(const struct ctl_connection *connection, uint64_t partition)
 {
-	char *place = ctl_heap_print("log '%s'", channel->log);
+	char *place = ctl_heap_print("log '%s'", connection->log);
 
 	if (partition != CTL_PARTITION_UNSET)
 		ctl_heap_add(&place, ", partition %u", (uint32_t)partition);
 	return place;
 }
 
-void ctl_channel_complain(const struct ctl_channel *channel, uint64_t partition,
-			  enum qr_error error)
+void ctl_connection_complain(const struct ctl_connection *connection, uint64_t partition,
+			     enum qr_error error)
 {
 	char *subject;
 	char *place;
@@ -75,10 +75,10 @@ void ctl_channel_complain(const struct ctl_channel *channel, uint64_t partition,
 		ctl_complain("%s", quorate_reason());
 		return;
 	}
-	subject = error == QR_DENIED ? ctl_credentials_subject(channel->target.cluster) : NULL;
-	place = place_of(channel, partition);
+	subject = error == QR_DENIED ? ctl_credentials_subject(connection->target.cluster) : NULL;
+	place = place_of(connection, partition);
 	ctl_complain("%s: %s%s%s; %s", place, qr_error_text(error), subject != NULL ? " to " : "",
-		     subject != NULL ? subject : "", advice(channel, error));
+		     subject != NULL ? subject : "", advice(connection, error));
 	free(place);
 	free(subject);
 }
@@ -86,27 +86,27 @@ void ctl_channel_complain(const struct ctl_channel *channel, uint64_t partition,
 /* An append retries until its timeout. A change of leader ends by itself; a full disk does not. */
 static void on_trouble(void *context, int error)
 {
-	struct ctl_channel *channel = context;
+	struct ctl_connection *connection = context;
 	enum qr_error trouble = (enum qr_error)error;
 	qr_ns now = ctl_clock_now();
 	char *place;
 
-	if (trouble != channel->trouble) {
-		channel->trouble = trouble;
-		channel->trouble_since = now;
-		channel->trouble_told = false;
+	if (trouble != connection->trouble) {
+		connection->trouble = trouble;
+		connection->trouble_since = now;
+		connection->trouble_told = false;
 	}
-	if (trouble == QR_OK || trouble == QR_BUSY || channel->trouble_told ||
-	    (trouble != QR_NO_SPACE && now - channel->trouble_since < TROUBLE_PATIENCE))
+	if (trouble == QR_OK || trouble == QR_BUSY || connection->trouble_told ||
+	    (trouble != QR_NO_SPACE && now - connection->trouble_since < TROUBLE_PATIENCE))
 		return;
-	channel->trouble_told = true;
-	place = place_of(channel, channel->partition);
+	connection->trouble_told = true;
+	place = place_of(connection, connection->partition);
 	ctl_complain("%s: %s; trying again for %s", place, qr_error_text(trouble),
-		     ctl_channel_timeout_text(channel).text);
+		     ctl_connection_timeout_text(connection).text);
 	free(place);
 }
 
-static enum ctl_exit complain_of_log(const struct ctl_channel *channel,
+static enum ctl_exit complain_of_log(const struct ctl_connection *connection,
 				     const struct quorate_description *description)
 {
 	const char **names = ctl_heap_take(description->partition_count, sizeof(*names));
@@ -114,13 +114,13 @@ static enum ctl_exit complain_of_log(const struct ctl_channel *channel,
 
 	for (size_t i = 0; i < description->partition_count; i++)
 		names[i] = description->partitions[i].log;
-	near = ctl_suggest(channel->log, names, description->partition_count);
+	near = ctl_suggest(connection->log, names, description->partition_count);
 	if (near != NULL) {
-		ctl_complain("no log '%s' in cluster '%s': did you mean '%s'?", channel->log,
-			     channel->target.cluster, near);
+		ctl_complain("no log '%s' in cluster '%s': did you mean '%s'?", connection->log,
+			     connection->target.cluster, near);
 	} else {
 		ctl_complain("no log '%s' in cluster '%s': 'quorate log list' lists the logs",
-			     channel->log, channel->target.cluster);
+			     connection->log, connection->target.cluster);
 	}
 	free(names);
 	return CTL_EXIT_FAILED;
@@ -142,27 +142,27 @@ static char *endpoints_of(const struct ctl_target *target)
 	return list;
 }
 
-static enum ctl_exit connect_to(struct ctl_channel *channel, qr_ns timeout)
+static enum ctl_exit connect_to(struct ctl_connection *connection, qr_ns timeout)
 {
 	struct quorate_options options = {
-		.cluster = channel->target.cluster,
+		.cluster = connection->target.cluster,
 		.timeout_ms = (uint32_t)(timeout / 1000000u),
 	};
 	enum qr_error error;
 	char *endpoints;
 
-	channel->timeout = timeout;
-	if (ctl_target_check_way(&channel->target, true) != CTL_EXIT_OK)
+	connection->timeout = timeout;
+	if (ctl_target_check_way(&connection->target, true) != CTL_EXIT_OK)
 		return CTL_EXIT_FAILED;
-	endpoints = endpoints_of(&channel->target);
+	endpoints = endpoints_of(&connection->target);
 	options.endpoints = endpoints;
-	error = (enum qr_error)ctl_access_connect(&options, &channel->client);
+	error = (enum qr_error)ctl_access_connect(&options, &connection->client);
 	if (error == QR_OK)
-		dp_admin_watch(channel->client, on_trouble, channel);
+		dp_admin_watch(connection->client, on_trouble, connection);
 	if (error == QR_FOREIGN) {
 		ctl_complain("the nodes at %s belong to another cluster than '%s': give its name "
 			     "with --cluster, or as 'name' in the configuration's [cluster]",
-			     endpoints, channel->target.cluster);
+			     endpoints, connection->target.cluster);
 	} else if (error == QR_DENIED || error == QR_CONFIG) {
 		ctl_complain("%s", quorate_reason());
 	} else if (error == QR_VERSION) {
@@ -170,13 +170,13 @@ static enum ctl_exit connect_to(struct ctl_channel *channel, qr_ns timeout)
 			     "'quorate' of their release",
 			     endpoints);
 	} else if (error == QR_TIMED_OUT && dp_admin_reason_has_cause((int)error)) {
-		ctl_complain("cannot connect to cluster '%s': %s", channel->target.cluster,
+		ctl_complain("cannot connect to cluster '%s': %s", connection->target.cluster,
 			     quorate_reason());
 	} else if (error == QR_TIMED_OUT || error == QR_NO_QUORUM) {
-		if (ctl_target_check_way(&channel->target, false) == CTL_EXIT_OK) {
+		if (ctl_target_check_way(&connection->target, false) == CTL_EXIT_OK) {
 			ctl_complain("no node of cluster '%s' answers at %s: check that quorated "
 				     "runs there, and the cluster's name",
-				     channel->target.cluster, endpoints);
+				     connection->target.cluster, endpoints);
 		}
 	} else if (error != QR_OK) {
 		ctl_complain("cannot start a client for %s: %s", endpoints, qr_error_text(error));
@@ -194,71 +194,74 @@ static bool lists(const struct quorate_description *description, const char *log
 	return false;
 }
 
-static enum ctl_exit find_partitions(struct ctl_channel *channel)
+static enum ctl_exit find_partitions(struct ctl_connection *connection)
 {
 	struct quorate_description description;
-	enum qr_error error = (enum qr_error)quorate_describe(channel->client, &description);
-	bool found = channel->partition == CTL_PARTITION_UNSET;
+	enum qr_error error = (enum qr_error)quorate_describe(connection->client, &description);
+	bool found = connection->partition == CTL_PARTITION_UNSET;
 	uint64_t unused;
 
 	/* A minority may have missed the log. A lookup by name waits until enough nodes answer. */
-	if (error == QR_OK && !lists(&description, channel->log)) {
-		int verdict = quorate_tail(channel->client, channel->log, 0, &unused, &unused);
+	if (error == QR_OK && !lists(&description, connection->log)) {
+		int verdict =
+			quorate_tail(connection->client, connection->log, 0, &unused, &unused);
 
 		if (verdict == QUORATE_NO_QUORUM || verdict == QUORATE_TIMED_OUT) {
 			ctl_complain("%s", quorate_reason());
 			return CTL_EXIT_FAILED;
 		}
-		error = (enum qr_error)quorate_describe(channel->client, &description);
+		error = (enum qr_error)quorate_describe(connection->client, &description);
 	}
 	if (error != QR_OK) {
 		ctl_complain("cluster '%s' does not say which logs it has: %s; %s",
-			     channel->target.cluster, qr_error_text(error), advice(channel, error));
+			     connection->target.cluster, qr_error_text(error),
+			     advice(connection, error));
 		return CTL_EXIT_FAILED;
 	}
 	for (size_t i = 0; i < description.partition_count; i++) {
 		const struct quorate_partition *partition = &description.partitions[i];
 
-		if (strcmp(partition->log, channel->log) != 0)
+		if (strcmp(partition->log, connection->log) != 0)
 			continue;
-		if (partition->partition >= channel->partition_count)
-			channel->partition_count = partition->partition + 1;
+		if (partition->partition >= connection->partition_count)
+			connection->partition_count = partition->partition + 1;
 		if (partition->partition == 0)
-			channel->log_id = partition->group;
-		found |= channel->partition == partition->partition;
+			connection->log_id = partition->group;
+		found |= connection->partition == partition->partition;
 	}
-	if (channel->partition_count == 0)
-		return complain_of_log(channel, &description);
+	if (connection->partition_count == 0)
+		return complain_of_log(connection, &description);
 	if (!found) {
 		ctl_complain("log '%s' has no partition %llu: use --partition 0 to %u",
-			     channel->log, (unsigned long long)channel->partition,
-			     channel->partition_count - 1);
+			     connection->log, (unsigned long long)connection->partition,
+			     connection->partition_count - 1);
 		return CTL_EXIT_FAILED;
 	}
-	if (channel->partition_count == 1)
-		channel->partition = 0;
+	if (connection->partition_count == 1)
+		connection->partition = 0;
 	return CTL_EXIT_OK;
 }
 
-enum ctl_exit ctl_channel_init(struct ctl_channel *channel, const struct ctl_arguments *arguments)
+enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
+				  const struct ctl_arguments *arguments)
 {
 	enum ctl_exit result;
 
-	*channel = (struct ctl_channel){.log = arguments->log.log,
-					.partition = arguments->log.partition};
-	result = ctl_options_target(arguments->options, &channel->target);
-	channel->record_max_bytes = channel->target.config != NULL
-					    ? channel->target.config->record_max_bytes
-					    : RECORD_MAX_BYTES;
+	*connection = (struct ctl_connection){.log = arguments->log.log,
+					      .partition = arguments->log.partition};
+	result = ctl_options_target(arguments->options, &connection->target);
+	connection->record_max_bytes = connection->target.config != NULL
+					       ? connection->target.config->record_max_bytes
+					       : RECORD_MAX_BYTES;
 	if (result == CTL_EXIT_OK)
-		result = connect_to(channel, ctl_options_timeout(arguments->options, TIMEOUT));
+		result = connect_to(connection, ctl_options_timeout(arguments->options, TIMEOUT));
 	if (result == CTL_EXIT_OK)
-		result = find_partitions(channel);
+		result = find_partitions(connection);
 	return result;
 }
 
-void ctl_channel_fini(struct ctl_channel *channel)
+void ctl_connection_fini(struct ctl_connection *connection)
 {
-	quorate_close(channel->client);
-	ctl_target_fini(&channel->target);
+	quorate_close(connection->client);
+	ctl_target_fini(&connection->target);
 }
