@@ -139,7 +139,7 @@ static json_t *partition_json(const struct ctl_picture *picture, const char *log
 	  section == NULL)
 #define PARTITIONS(X) X(LIST, partitions, "", partitions, .of = &partition_resource)
 #define SETTING(name, kind, choices, limit, version, key, option, label, help)                     \
-	CTL_ROW(kind, name, help, , .words = (choices))
+	CTL_ROW(kind, name, help, , .words = (choices), .optional = (version) > 1)
 const struct ctl_resource ctl_api_log = {
 	.name = "Log",
 	.fields = (const struct ctl_field[]){LOG(CTL_ROW) QR_LOG_SETTINGS(SETTING, SETTING, SETTING)

@@ -807,12 +807,12 @@ static void a_later_version_is_skipped_and_makes_the_state_stale_for_who_knows_i
 	json_t *saved;
 
 	(void)state;
-	expect_refused(records_apply_raw(&records, "{'v':7,'anything':true}"), "later-version",
+	expect_refused(records_apply_raw(&records, "{'v':70,'anything':true}"), "later-version",
 		       "update quorate-controld");
-	expect_refused(records_apply_raw(&records, "{'v':9}"), "later-version", "version 9");
-	assert_int_equal(ctl_state_later(records.state), 7);
+	expect_refused(records_apply_raw(&records, "{'v':90}"), "later-version", "version 90");
+	assert_int_equal(ctl_state_later(records.state), 70);
 	records_restart(&records);
-	assert_int_equal(ctl_state_later(records.state), 7);
+	assert_int_equal(ctl_state_later(records.state), 70);
 
 	/* The next build reads the snapshot of this one: it knows what was skipped. */
 	saved = ctl_state_save(records.state);
