@@ -51,7 +51,7 @@ static enum qr_error open_trail(struct trail *trail)
 {
 	enum qr_error error;
 
-	if (!ctl_gate_has_audit(trail->daemon))
+	if (!ctl_ledger_has_log(trail->daemon->ledger, WIRE_AUDIT_LOG))
 		return QR_OK;
 	error = ctl_ledger_connect(trail->daemon->ledger, &trail->client);
 	if (error != QR_OK)

@@ -136,13 +136,12 @@ static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_
 
 void ctl_api_get_events(const struct ctl_http_call *call)
 {
-	uint64_t end = ctl_state_next(ctl_ledger_lock(call->daemon->ledger));
+	uint64_t end = ctl_ledger_applied(call->daemon->ledger);
 	struct ctl_api_feed feed = {.read = read_more};
 	struct ctl_ledger_health health;
 	struct ctl_api_window window;
 	bool may_skip;
 
-	ctl_ledger_unlock(call->daemon->ledger);
 	if (!ctl_api_feed_window(call, &window) || !ctl_api_catch_up(call))
 		return;
 	feed.next = ctl_api_feed_from(&window, end);

@@ -94,14 +94,6 @@ static void no_operation(struct ctl_http_answer *answer, uint64_t id)
 		"there is no operation %llu, or it ended long ago", (unsigned long long)id);
 }
 
-static uint64_t next_offset(const struct ctl_daemon *daemon)
-{
-	uint64_t next = ctl_state_next(ctl_ledger_lock(daemon->ledger));
-
-	ctl_ledger_unlock(daemon->ledger);
-	return next;
-}
-
 void ctl_api_began(const struct ctl_http_call *call, uint64_t operation)
 {
 	bool running;
@@ -169,7 +161,8 @@ void ctl_api_get_operation(const struct ctl_http_call *call)
 		call->answer->json = find(call->daemon, id, &running);
 	}
 	while (running && ctl_clock_now() < until && !ctl_http_is_ending(call->request)) {
-		(void)!ctl_ledger_wait(ledger, next_offset(call->daemon), CTL_API_SECOND / 2);
+		(void)!ctl_ledger_wait(ledger, ctl_ledger_applied(call->daemon->ledger),
+				       CTL_API_SECOND / 2);
 		json_decref(call->answer->json);
 		call->answer->json = find(call->daemon, id, &running);
 	}

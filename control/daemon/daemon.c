@@ -1,8 +1,10 @@
 /* What the parts of a daemon ask of each other. Owns nothing. */
 #include "control/daemon/daemon.h"
 #include "control/base/clock.h"
+#include "control/base/heap.h"
 #include "control/daemon/placement.h"
 
+#include <string.h>
 #include <sys/random.h>
 
 bool ctl_daemon_is_controller(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
@@ -31,4 +33,22 @@ qr_group ctl_daemon_first_group(const struct ctl_daemon *daemon, const struct ct
 	if (getrandom(&random, sizeof(random), 0) != (ssize_t)sizeof(random))
 		random = (uint32_t)ctl_clock_now(); /* never: the kernel's pool is ready by now */
 	return ctl_placement_number(next, is_first, daemon->config->cores, random);
+}
+
+enum qr_error ctl_daemon_submit(const struct ctl_daemon *daemon, const char *type, json_t *args,
+				qr_ns timeout, char **ret_refusal)
+{
+	char by[16];
+	const struct ctl_ledger_record record = {.type = type, .by = by, .args = args};
+	struct ctl_ledger_result result = {0};
+	enum qr_error error;
+
+	(void)snprintf(by, sizeof(by), "node:%u", daemon->node);
+	error = ctl_ledger_submit(daemon->ledger, &record, timeout, &result);
+	*ret_refusal = result.problem != NULL && strcmp(result.problem, "log-exists") != 0
+			       ? ctl_heap_print("%s", result.detail)
+			       : NULL;
+	ctl_ledger_result_fini(&result);
+	json_decref(args);
+	return error;
 }

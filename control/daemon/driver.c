@@ -144,10 +144,9 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 static void wait(struct ctl_driver *driver, qr_ns until)
 {
 	struct ctl_ledger *ledger = driver->daemon->ledger;
-	uint64_t applied = ctl_state_next(ctl_ledger_lock(ledger));
+	uint64_t applied = ctl_ledger_applied(ledger);
 	qr_ns now = ctl_clock_now();
 
-	ctl_ledger_unlock(ledger);
 	if (now < until && ctl_ledger_wait(ledger, applied, until - now) == QR_OK)
 		driver->idle = false;
 }

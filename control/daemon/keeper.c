@@ -8,6 +8,7 @@
 #include "control/base/heap.h"
 #include "control/cluster/admin.h"
 #include "control/daemon/arrival.h"
+#include "control/daemon/daemon.h"
 #include "control/daemon/gap.h"
 
 #include <dirent.h>
@@ -28,11 +29,9 @@
 #define NO_LAYOUT UINT64_MAX /* the node does not run, or its release has no layout versions */
 
 struct ctl_keeper {
-	struct ctl_ledger *ledger;
-	struct ctl_watch *watch;
-	const struct dp_config *config;
-	qr_node node;
+	const struct ctl_daemon *daemon;
 	pthread_t thread;
+	atomic_bool stop;
 	struct ctl_listing listing; /* the thread's own, as is the next */
 	char version[64];	    /* `log version` before that listing; "": the node told none */
 	bool is_refused; /* services.adopt: each further try would be a record, and cause a look */
@@ -40,7 +39,6 @@ struct ctl_keeper {
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted; /* the deleted logs that came with that version; NULL before the first */
 	pthread_mutex_t lock; /* over what follows */
-	bool stop;
 	struct ctl_keeper_health health;
 	uint32_t unknown_count;
 	struct store_roster_log *unknown; /* of logs that the control log does not have */
@@ -102,7 +100,8 @@ struct reply {
 static struct reply ask(const struct ctl_keeper *keeper, const char *command)
 {
 	struct reply reply = {
-		.answer = ctl_keeper_ask(keeper->config, keeper->node, command, PATIENCE),
+		.answer = ctl_keeper_ask(keeper->daemon->config, keeper->daemon->node, command,
+					 PATIENCE),
 		.error = "no answer",
 	};
 
@@ -158,7 +157,8 @@ static bool list(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
 	health->reached = reply.answer != NULL;
 	if (!health->reached) {
 		(void)snprintf(health->problem, sizeof(health->problem),
-			       "node %u does not run here: start its quorated", keeper->node);
+			       "node %u does not run here: start its quorated",
+			       keeper->daemon->node);
 	}
 	(void)snprintf(keeper->version, sizeof(keeper->version), "%s", whole ? version : "");
 	free(reply.answer);
@@ -184,7 +184,7 @@ static void give(struct ctl_keeper *keeper, const char *command, qr_ns since,
 		health->kept = false;
 		(void)snprintf(health->problem, sizeof(health->problem), "'%.*s': %s", length,
 			       command, reply.error);
-		ctl_complain("node %u: '%.*s': %s; it is tried again", keeper->node, length,
+		ctl_complain("node %u: '%.*s': %s; it is tried again", keeper->daemon->node, length,
 			     command, reply.error);
 	}
 	free(timely);
@@ -214,11 +214,11 @@ struct baseline {
  */
 static bool set_layout(struct ctl_keeper *keeper, const struct baseline *baseline)
 {
-	char *deleted = ctl_gap_print_deleted(ctl_ledger_lock(keeper->ledger));
+	char *deleted = ctl_gap_print_deleted(ctl_ledger_lock(keeper->daemon->ledger));
 	struct reply reply = {0};
 	char *command;
 
-	ctl_ledger_unlock(keeper->ledger);
+	ctl_ledger_unlock(keeper->daemon->ledger);
 	if (baseline->layout == NO_LAYOUT || baseline->next == 0 ||
 	    (baseline->layout != 0 && !keeper->has_changed_node && keeper->deleted != NULL &&
 	     strcmp(deleted, keeper->deleted) == 0)) {
@@ -244,13 +244,13 @@ static bool set_layout(struct ctl_keeper *keeper, const struct baseline *baselin
 static bool compare(const struct ctl_keeper *keeper, const struct ctl_picture *picture,
 		    uint64_t least, struct ctl_gap *gap)
 {
-	const struct ctl_state *state = ctl_ledger_lock(keeper->ledger);
+	const struct ctl_state *state = ctl_ledger_lock(keeper->daemon->ledger);
 	bool whole = ctl_state_next(state) >= least;
 
 	ctl_gap_fini(gap);
 	if (whole)
 		ctl_gap_find(state, picture, &keeper->listing, gap);
-	ctl_ledger_unlock(keeper->ledger);
+	ctl_ledger_unlock(keeper->daemon->ledger);
 	return whole;
 }
 
@@ -260,10 +260,8 @@ static bool compare(const struct ctl_keeper *keeper, const struct ctl_picture *p
  */
 static bool is_fresh(const struct ctl_keeper *keeper, const struct ctl_gap *gap, qr_ns since)
 {
-	uint64_t next = ctl_state_next(ctl_ledger_lock(keeper->ledger));
-
-	ctl_ledger_unlock(keeper->ledger);
-	return next == gap->next && ctl_clock_now() - since < FRESH;
+	return ctl_ledger_applied(keeper->daemon->ledger) == gap->next &&
+	       ctl_clock_now() - since < FRESH;
 }
 
 /*
@@ -274,7 +272,7 @@ static bool is_fresh(const struct ctl_keeper *keeper, const struct ctl_gap *gap,
 static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, struct ctl_gap *gap,
 			qr_ns *ret_since)
 {
-	const struct ctl_picture *picture = ctl_watch_peek(keeper->watch);
+	const struct ctl_picture *picture = ctl_watch_peek(keeper->daemon->watch);
 	const struct ctl_picture *newer = NULL;
 	bool whole;
 
@@ -282,13 +280,13 @@ static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, struct 
 	whole = compare(keeper, picture, least, gap);
 	if (whole && gap->leaving > 0) {
 		*ret_since = picture->taken_ns;
-		newer = ctl_watch_next(keeper->watch, NEWER);
+		newer = ctl_watch_next(keeper->daemon->watch, NEWER);
 	}
-	ctl_watch_release(keeper->watch, picture);
+	ctl_watch_release(keeper->daemon->watch, picture);
 	if (newer != NULL) {
 		*ret_since = newer->taken_ns;
 		whole = compare(keeper, newer, least, gap);
-		ctl_watch_release(keeper->watch, newer);
+		ctl_watch_release(keeper->daemon->watch, newer);
 	}
 	return whole;
 }
@@ -309,11 +307,11 @@ static void note_unknown(struct ctl_keeper *keeper, struct ctl_gap *gap,
 		text = ctl_heap_print("node %u has log '%s', which the control log does not know "
 				      "(was that lost, or restored from an older backup?): adopt "
 				      "it with 'quorate log create %s --adopt'",
-				      keeper->node, name, name);
+				      keeper->daemon->node, name, name);
 	} else if (gap->altered[0] != '\0') {
 		text = ctl_heap_print("node %u keeps log '%s' by a retention that neither the file "
 				      "nor the control log has: set it with 'quorate log alter %s'",
-				      keeper->node, gap->altered, gap->altered);
+				      keeper->daemon->node, gap->altered, gap->altered);
 	}
 	(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text != NULL ? text : "");
 	free(text);
@@ -355,27 +353,19 @@ json_t *ctl_keeper_find_unknown(struct ctl_keeper *keeper, const char *name)
 /* Lookups would miss what is registered in it, so it does not wait for an operator. */
 static void adopt_services(struct ctl_keeper *keeper)
 {
-	json_t *args = ctl_keeper_find_unknown(keeper, WIRE_SERVICES_LOG);
-	struct ctl_ledger_result result = {0};
-	char by[16];
+	json_t *args =
+		keeper->is_refused ? NULL : ctl_keeper_find_unknown(keeper, WIRE_SERVICES_LOG);
+	char *refusal = NULL;
 
-	if (args == NULL || keeper->is_refused) {
-		json_decref(args);
-		return;
-	}
-	(void)snprintf(by, sizeof(by), "node:%u", keeper->node);
-	if (ctl_ledger_submit(
-		    keeper->ledger,
-		    &(struct ctl_ledger_record){.type = "services.adopt", .by = by, .args = args},
-		    SECOND, &result) == QR_OK &&
-	    !result.accepted && strcmp(result.problem, "log-exists") != 0) {
+	if (args != NULL)
+		(void)ctl_daemon_submit(keeper->daemon, "services.adopt", args, SECOND, &refusal);
+	if (refusal != NULL) {
 		ctl_complain("the services log cannot be adopted (%s), so lookups fail: restore a "
 			     "control log that has it, and start the daemons again",
-			     result.detail);
+			     refusal);
 		keeper->is_refused = true;
 	}
-	ctl_ledger_result_fini(&result);
-	json_decref(args);
+	free(refusal);
 }
 
 /* Have the node know where the others are, before it is told that they host something. */
@@ -386,13 +376,14 @@ static void keep_nodes(struct ctl_keeper *keeper, struct ctl_keeper_health *heal
 	uint32_t count = 0;
 
 	if (reply.text != NULL && !keeper->has_corrected_peers) {
-		keeper->has_corrected_peers = ctl_arrival_correct_peers(
-			keeper->ledger, keeper->config, keeper->node, reply.text);
+		keeper->has_corrected_peers =
+			ctl_arrival_correct_peers(keeper->daemon->ledger, keeper->daemon->config,
+						  keeper->daemon->node, reply.text);
 	}
 	if (reply.text != NULL && keeper->has_corrected_peers) {
-		count = ctl_gap_find_nodes(ctl_ledger_lock(keeper->ledger), keeper->node,
-					   reply.text, nodes);
-		ctl_ledger_unlock(keeper->ledger);
+		count = ctl_gap_find_nodes(ctl_ledger_lock(keeper->daemon->ledger),
+					   keeper->daemon->node, reply.text, nodes);
+		ctl_ledger_unlock(keeper->daemon->ledger);
 	}
 	for (uint32_t i = 0; i < count; i++) {
 		char *command = nodes[i].is_gone
@@ -455,7 +446,7 @@ static qr_ns keep(struct ctl_keeper *keeper, const struct baseline *baseline)
 	} else if (!closed) {
 		health.kept = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
-			       "the daemon is sending node %u its logs", keeper->node);
+			       "the daemon is sending node %u its logs", keeper->daemon->node);
 		again = 0;
 	} else if (gap.failed > 0) {
 		health.kept = false;
@@ -474,12 +465,12 @@ static qr_ns keep(struct ctl_keeper *keeper, const struct baseline *baseline)
 static bool is_current(struct ctl_keeper *keeper, uint64_t *ret_next)
 {
 	struct ctl_keeper_health health = {.kept = false};
-	bool caught_up = ctl_ledger_catch_up(keeper->ledger, SECOND) == QR_OK;
-	const struct ctl_state *state = ctl_ledger_lock(keeper->ledger);
+	bool caught_up = ctl_ledger_catch_up(keeper->daemon->ledger, SECOND) == QR_OK;
+	const struct ctl_state *state = ctl_ledger_lock(keeper->daemon->ledger);
 	uint32_t later = ctl_state_later(state);
 
 	*ret_next = ctl_state_next(state);
-	ctl_ledger_unlock(keeper->ledger);
+	ctl_ledger_unlock(keeper->daemon->ledger);
 	if (caught_up && later == 0)
 		return true;
 	if (later != 0) {
@@ -492,20 +483,10 @@ static bool is_current(struct ctl_keeper *keeper, uint64_t *ret_next)
 		(void)snprintf(health.problem, sizeof(health.problem),
 			       "the daemon cannot tell which logs node %u should host: the control "
 			       "log does not answer",
-			       keeper->node);
+			       keeper->daemon->node);
 	}
 	report(keeper, &health);
 	return false;
-}
-
-static bool is_stopped(struct ctl_keeper *keeper)
-{
-	bool stop;
-
-	(void)pthread_mutex_lock(&keeper->lock);
-	stop = keeper->stop;
-	(void)pthread_mutex_unlock(&keeper->lock);
-	return stop;
 }
 
 static void *run(void *context)
@@ -515,13 +496,12 @@ static void *run(void *context)
 	uint64_t seen = 0;
 	qr_ns next = 0;
 
-	while (!is_stopped(keeper)) {
-		uint64_t applied = ctl_state_next(ctl_ledger_lock(keeper->ledger));
+	while (!atomic_load(&keeper->stop)) {
+		uint64_t applied = ctl_ledger_applied(keeper->daemon->ledger);
 
-		ctl_ledger_unlock(keeper->ledger);
 		if (applied == seen && ctl_clock_now() < next) {
 			/* until another record was applied */
-			(void)!ctl_ledger_wait(keeper->ledger, applied, TURN);
+			(void)!ctl_ledger_wait(keeper->daemon->ledger, applied, TURN);
 			continue;
 		}
 		seen = applied;
@@ -539,16 +519,11 @@ void ctl_keeper_look(struct ctl_keeper *keeper, struct ctl_keeper_health *ret_he
 	(void)pthread_mutex_unlock(&keeper->lock);
 }
 
-enum qr_error ctl_keeper_start(struct ctl_ledger *ledger, struct ctl_watch *watch,
-			       const struct dp_config *config, qr_node node,
-			       struct ctl_keeper **ret_keeper)
+enum qr_error ctl_keeper_start(const struct ctl_daemon *daemon, struct ctl_keeper **ret_keeper)
 {
 	struct ctl_keeper *keeper = ctl_heap_take(1, sizeof(*keeper));
 
-	keeper->ledger = ledger;
-	keeper->watch = watch;
-	keeper->config = config;
-	keeper->node = node;
+	keeper->daemon = daemon;
 	(void)pthread_mutex_init(&keeper->lock, NULL);
 	if (pthread_create(&keeper->thread, NULL, run, keeper) != 0) {
 		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
@@ -564,9 +539,7 @@ void ctl_keeper_stop(struct ctl_keeper *keeper)
 {
 	if (keeper == NULL)
 		return;
-	(void)pthread_mutex_lock(&keeper->lock);
-	keeper->stop = true;
-	(void)pthread_mutex_unlock(&keeper->lock);
+	atomic_store(&keeper->stop, true);
 	(void)pthread_join(keeper->thread, NULL);
 	(void)pthread_mutex_destroy(&keeper->lock);
 	free(keeper->listing.logs);

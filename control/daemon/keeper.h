@@ -14,11 +14,11 @@
 #include "control/daemon/ledger.h"
 #include "control/daemon/watch.h"
 
+struct ctl_daemon;
 struct ctl_keeper;
 
-/** @param config  outlives it. Errors: QR_NO_MEMORY; told. */
-QR_MUST_USE enum qr_error ctl_keeper_start(struct ctl_ledger *ledger, struct ctl_watch *watch,
-					   const struct dp_config *config, qr_node node,
+/** @param daemon  outlives it. Errors: QR_NO_MEMORY; told. */
+QR_MUST_USE enum qr_error ctl_keeper_start(const struct ctl_daemon *daemon,
 					   struct ctl_keeper **ret_keeper);
 /** NULL is fine. */
 void ctl_keeper_stop(struct ctl_keeper *keeper);

@@ -75,6 +75,24 @@ QR_MUST_USE enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger,
 const struct ctl_state *ctl_ledger_lock(struct ctl_ledger *ledger);
 void ctl_ledger_unlock(struct ctl_ledger *ledger);
 
+/** One past the last record that was applied. Takes the lock. */
+static inline uint64_t ctl_ledger_applied(struct ctl_ledger *ledger)
+{
+	uint64_t next = ctl_state_next(ctl_ledger_lock(ledger));
+
+	ctl_ledger_unlock(ledger);
+	return next;
+}
+
+/** Whether the state has a log of this name. Takes the lock. */
+static inline bool ctl_ledger_has_log(struct ctl_ledger *ledger, const char *name)
+{
+	bool has_log = ctl_state_find_log(ctl_ledger_lock(ledger), name) != NULL;
+
+	ctl_ledger_unlock(ledger);
+	return has_log;
+}
+
 /**
  * Wait until the state has all that was committed when this was called (linearizable).
  * Errors: QR_NO_QUORUM, QR_TIMED_OUT, QR_NOT_FOUND.

@@ -208,10 +208,8 @@ static enum qr_error start(struct process *process)
 	ledger.watch = daemon->watch;
 	if (error == QR_OK)
 		error = ctl_ledger_start(&ledger, &daemon->ledger);
-	if (error == QR_OK && daemon->config->control_nodes != 0) {
-		error = ctl_keeper_start(daemon->ledger, daemon->watch, daemon->config,
-					 daemon->node, &daemon->keeper);
-	}
+	if (error == QR_OK && daemon->config->control_nodes != 0)
+		error = ctl_keeper_start(daemon, &daemon->keeper);
 	if (error == QR_OK)
 		error = ctl_driver_start(daemon, &process->driver);
 	if (error == QR_OK)

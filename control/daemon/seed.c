@@ -16,14 +16,6 @@
 #define SECOND 1000000000ull
 #define TIMEOUT (2 * SECOND)
 
-bool ctl_seed_is_known(struct ctl_ledger *ledger, const char *name)
-{
-	bool known = ctl_state_find_log(ctl_ledger_lock(ledger), name) != NULL;
-
-	ctl_ledger_unlock(ledger);
-	return known;
-}
-
 /* @param gone  do not host it any more. */
 static json_t *arguments_of(const struct dp_log_config *log, qr_nodes gone)
 {
@@ -51,7 +43,7 @@ static bool seed(struct ctl_ledger *ledger, const struct dp_log_config *log)
 	json_t *args;
 	enum qr_error error;
 
-	if (!can_be(log) || ctl_seed_is_known(ledger, log->name))
+	if (!can_be(log) || ctl_ledger_has_log(ledger, log->name))
 		return true;
 	args = arguments_of(log, 0);
 	error = ctl_ledger_submit(ledger,
@@ -63,7 +55,7 @@ static bool seed(struct ctl_ledger *ledger, const struct dp_log_config *log)
 	if (error != QR_OK)
 		return false;
 	ctl_ledger_result_fini(&result);
-	return ctl_seed_is_known(ledger, log->name);
+	return ctl_ledger_has_log(ledger, log->name);
 }
 
 bool ctl_seed_logs(struct ctl_ledger *ledger, const struct dp_config *config)

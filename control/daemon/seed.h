@@ -14,7 +14,6 @@
  * @return whether it does; in vain: the control log does not answer now. Any thread; blocks.
  */
 QR_MUST_USE bool ctl_seed_logs(struct ctl_ledger *ledger, const struct dp_config *config);
-bool ctl_seed_is_known(struct ctl_ledger *ledger, const char *log);
 
 /** The same in a copy of a state: what is only tried out writes no records. */
 void ctl_seed_copy(struct ctl_state *copy, const struct dp_config *config);

@@ -102,7 +102,7 @@ static bool add_hosts(const struct ctl_task *task, const struct ctl_round *round
 		/* If the state has it then, at the next look. One that is kept in memory only it
 		 * never has. */
 		all = ctl_seed_logs(round->daemon->ledger, round->daemon->config) &&
-		      !ctl_seed_is_known(round->daemon->ledger, task->log);
+		      !ctl_ledger_has_log(round->daemon->ledger, task->log);
 	}
 	for (uint32_t i = 0; i < count && all; i++) {
 		if (is_wanted(task, i) && (more & ~groups[i].hosts) != 0)

@@ -361,14 +361,13 @@ static const char *identify_token(struct ctl_gate *gate, const char *text, bool 
 static const char *identify_bearer(struct ctl_gate *gate, const char *text,
 				   struct ctl_http_caller *caller)
 {
-	uint64_t next = ctl_state_next(ctl_ledger_lock(gate->daemon->ledger));
+	uint64_t next = ctl_ledger_applied(gate->daemon->ledger);
 	qr_ns now = ctl_clock_now();
 	const char *why = NULL;
 	json_t *known;
 	char *digest;
 	char *key;
 
-	ctl_ledger_unlock(gate->daemon->ledger);
 	digest = ctl_secret_digest(text);
 	key = ctl_heap_print("bearer %" PRIu64 " %s", next, digest);
 	known = ctl_memo_find(gate->memo, key, now);

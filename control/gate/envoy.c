@@ -204,9 +204,8 @@ void *ctl_gate_envoy(void *context)
 	struct ctl_ledger *ledger = envoy.daemon->ledger;
 
 	while (!ctl_gate_is_stopped(envoy.gate)) {
-		uint64_t next = ctl_state_next(ctl_ledger_lock(ledger));
+		uint64_t next = ctl_ledger_applied(ledger);
 
-		ctl_ledger_unlock(ledger);
 		follow_keys(&envoy);
 		if (ctl_gate_has_key(envoy.gate))
 			turn(&envoy);

@@ -132,12 +132,9 @@ bool ctl_gate_has_local_users(struct ctl_gate *gate)
 bool ctl_gate_catch_up(struct ctl_gate *gate, uint64_t next)
 {
 	struct ctl_ledger *ledger = gate->daemon->ledger;
-	bool has_more;
 
 	(void)!ctl_ledger_catch_up(ledger, CTL_GATE_PATIENCE);
-	has_more = ctl_state_next(ctl_ledger_lock(ledger)) > next;
-	ctl_ledger_unlock(ledger);
-	return has_more;
+	return ctl_ledger_applied(ledger) > next;
 }
 
 void ctl_gate_refuse_keyless(const struct ctl_http_call *call)

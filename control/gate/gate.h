@@ -94,9 +94,6 @@ bool ctl_gate_still_permits(struct ctl_gate *gate, struct ctl_http_caller *calle
 
 /* ---- the audit ---- */
 
-/** Whether the state knows the audit log. */
-bool ctl_gate_has_audit(const struct ctl_daemon *daemon);
-
 /**
  * Write a record; it never blocks. The gate does so itself for every refusal, and for every request
  * that is no GET, no dry run and no routine; but not for routes of LOGIN and OAUTH that got to

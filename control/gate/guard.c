@@ -168,8 +168,7 @@ static bool admit(const struct ctl_http_call *call, struct ctl_http_caller *call
 		return true;
 	if (route->rule == CTL_RULE_LOGIN || route->rule == CTL_RULE_OAUTH)
 		return route->method == CTL_HTTP_GET || is_confidential(call);
-	next = ctl_state_next(ctl_ledger_lock(call->daemon->ledger));
-	ctl_ledger_unlock(call->daemon->ledger);
+	next = ctl_ledger_applied(call->daemon->ledger);
 	if (judge(call, caller))
 		return true;
 	is_stale = strcmp(ctl_http_problem_code(call->answer), "not-current") == 0;

@@ -56,20 +56,15 @@ static bool reseal(struct ctl_gate *gate, const json_t *issuer)
 	char *secret =
 		ctl_gate_unseal(gate, CTL_GATE_ISSUER_SECRET, ctl_json_word(issuer, "secret"));
 	char *sealed = secret != NULL ? ctl_gate_seal(gate, CTL_GATE_ISSUER_SECRET, secret) : NULL;
-	struct ctl_ledger_result result = {0};
-	char by[16];
-	struct ctl_ledger_record record = {.type = "issuer.alter", .by = by};
+	char *refusal;
 	json_t *args;
 
 	ctl_secret_free(secret);
 	if (sealed == NULL)
 		return false;
-	(void)snprintf(by, sizeof(by), "node:%u", gate->daemon->node);
 	args = json_pack("{s:s, s:s}", "name", ctl_json_word(issuer, "name"), "secret", sealed);
-	record.args = args;
-	(void)!ctl_ledger_submit(gate->daemon->ledger, &record, CTL_GATE_PATIENCE, &result);
-	ctl_ledger_result_fini(&result);
-	json_decref(args);
+	(void)ctl_daemon_submit(gate->daemon, "issuer.alter", args, CTL_GATE_PATIENCE, &refusal);
+	free(refusal);
 	free(sealed);
 	return true;
 }

@@ -70,35 +70,23 @@ static void make_log(const struct ctl_daemon *daemon)
 {
 	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
 	json_t *args = plan_log(daemon, picture);
-	struct ctl_ledger_record record = {.type = "audit.create"};
-	struct ctl_ledger_result result = {0};
-	struct ctl_keeper_health health;
 	json_t *unknown;
-	char by[16];
+	struct ctl_keeper_health health;
+	char *refusal = NULL;
 
 	ctl_watch_release(daemon->watch, picture);
 	ctl_keeper_look(daemon->keeper, &health);
 	unknown = ctl_keeper_find_unknown(daemon->keeper, WIRE_AUDIT_LOG);
-	if (unknown != NULL)
-		record.type = "audit.adopt";
-	(void)snprintf(by, sizeof(by), "node:%u", daemon->node);
-	record.by = by;
-	record.args = unknown != NULL ? unknown : args;
-	if (args != NULL && health.reached &&
-	    ctl_ledger_submit(daemon->ledger, &record, CTL_GATE_PATIENCE, &result) == QR_OK &&
-	    !result.accepted && strcmp(result.problem, "log-exists") != 0)
-		ctl_complain("the audit log cannot be created: %s", result.detail);
-	ctl_ledger_result_fini(&result);
+	if (args != NULL && health.reached) {
+		(void)ctl_daemon_submit(daemon, unknown != NULL ? "audit.adopt" : "audit.create",
+					json_incref(unknown != NULL ? unknown : args),
+					CTL_GATE_PATIENCE, &refusal);
+	}
+	if (refusal != NULL)
+		ctl_complain("the audit log cannot be created: %s", refusal);
+	free(refusal);
 	json_decref(unknown);
 	json_decref(args);
-}
-
-bool ctl_gate_has_audit(const struct ctl_daemon *daemon)
-{
-	bool has_log = ctl_state_find_log(ctl_ledger_lock(daemon->ledger), WIRE_AUDIT_LOG);
-
-	ctl_ledger_unlock(daemon->ledger);
-	return has_log;
 }
 
 /* ---- writing ---- */
@@ -211,7 +199,7 @@ void *ctl_gate_scribe(void *context)
 	struct scribe scribe = {.gate = gate, .daemon = gate->daemon, .records = json_array()};
 
 	while (scribe.daemon->keeper != NULL && wait_for_work(&scribe)) {
-		scribe.has_log = ctl_gate_has_audit(scribe.daemon);
+		scribe.has_log = ctl_ledger_has_log(scribe.daemon->ledger, WIRE_AUDIT_LOG);
 		if (!scribe.has_log && ctl_gate_standing(gate).is_current)
 			make_log(scribe.daemon);
 		if (json_array_size(scribe.records) > 0)

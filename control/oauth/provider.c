@@ -61,10 +61,7 @@ json_t *ctl_oauth_list(const struct ctl_http_call *call, enum ctl_identity_kind 
 
 uint64_t ctl_oauth_position(const struct ctl_http_call *call)
 {
-	uint64_t next = ctl_state_next(ctl_ledger_lock(call->daemon->ledger));
-
-	ctl_ledger_unlock(call->daemon->ledger);
-	return next;
+	return ctl_ledger_applied(call->daemon->ledger);
 }
 
 bool ctl_oauth_submit(const struct ctl_http_call *call, const char *type, const char *by,

@@ -201,8 +201,7 @@ static enum qr_error find_log(struct ctl_catalog *catalog, qr_ns until)
 
 	if (error != QR_OK)
 		return error;
-	is_known = ctl_state_find_log(ctl_ledger_lock(control), WIRE_SERVICES_LOG) != NULL;
-	ctl_ledger_unlock(control);
+	is_known = ctl_ledger_has_log(control, WIRE_SERVICES_LOG);
 	if (!is_known && !ctl_catalog_is_on_nodes(catalog->daemon, until))
 		return QR_NOT_FOUND;
 	return await_log(catalog, until);

@@ -43,19 +43,6 @@ bool ctl_catalog_is_on_nodes(const struct ctl_daemon *daemon, qr_ns until)
 	return is_there;
 }
 
-enum qr_error ctl_catalog_govern(const struct ctl_daemon *daemon, const char *type, json_t *args,
-				 qr_ns timeout, struct ctl_ledger_result *ret_result)
-{
-	char by[16];
-	const struct ctl_ledger_record record = {.type = type, .by = by, .args = args};
-	enum qr_error error;
-
-	(void)snprintf(by, sizeof(by), "node:%u", daemon->node);
-	error = ctl_ledger_submit(daemon->ledger, &record, timeout, ret_result);
-	json_decref(args);
-	return error;
-}
-
 /* Only a node's own daemon can ask it. False also if it does not answer. */
 static bool is_older_node(const struct ctl_daemon *daemon)
 {
@@ -168,9 +155,9 @@ static json_t *plan(const struct ctl_daemon *daemon, const struct ctl_picture *p
 
 enum qr_error ctl_catalog_found(const struct ctl_daemon *daemon, qr_ns until, char **ret_refusal)
 {
-	struct ctl_ledger_result result = {0};
 	enum qr_error error;
 	json_t *args = NULL;
+	char *refusal;
 
 	*ret_refusal = obstacle(daemon);
 	if (*ret_refusal != NULL)
@@ -191,12 +178,10 @@ enum qr_error ctl_catalog_found(const struct ctl_daemon *daemon, qr_ns until, ch
 		json_decref(args);
 		return error;
 	}
-	error = ctl_catalog_govern(daemon, "services.create", args, ctl_catalog_left(until),
-				   &result);
-	if (error == QR_OK && !result.accepted && strcmp(result.problem, "log-exists") != 0) {
-		*ret_refusal =
-			ctl_heap_print("the services log cannot be created: %s", result.detail);
-	}
-	ctl_ledger_result_fini(&result);
+	error = ctl_daemon_submit(daemon, "services.create", args, ctl_catalog_left(until),
+				  &refusal);
+	if (refusal != NULL)
+		*ret_refusal = ctl_heap_print("the services log cannot be created: %s", refusal);
+	free(refusal);
 	return error;
 }

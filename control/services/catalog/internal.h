@@ -60,10 +60,6 @@ bool ctl_catalog_is_on_nodes(const struct ctl_daemon *daemon, qr_ns until);
  */
 QR_MUST_USE enum qr_error ctl_catalog_found(const struct ctl_daemon *daemon, qr_ns until,
 					    char **ret_refusal);
-/** Submit a control record in this daemon's name. Takes `args`. As ctl_ledger_submit. */
-QR_MUST_USE enum qr_error ctl_catalog_govern(const struct ctl_daemon *daemon, const char *type,
-					     json_t *args, qr_ns timeout,
-					     struct ctl_ledger_result *ret_result);
 
 /* ---- upkeep.c: functions of the machine; the ledger's context is the catalog ---- */
 

@@ -33,16 +33,15 @@ static uint64_t behind_base(struct ctl_catalog *catalog)
 /* Double the retention, and give the keepers time to tell their nodes. */
 static enum qr_error raise_retention(struct ctl_catalog *catalog, uint64_t retention_bytes)
 {
-	struct ctl_ledger_result result = {0};
+	char *refusal;
 	json_t *args = json_pack("{s:s, s:I}", "name", WIRE_SERVICES_LOG, "retention_bytes",
 				 2 * (json_int_t)retention_bytes);
 	enum qr_error error =
-		ctl_catalog_govern(catalog->daemon, "log.alter", args, PATIENCE, &result);
+		ctl_daemon_submit(catalog->daemon, "log.alter", args, PATIENCE, &refusal);
 
-	if (error == QR_OK &&
-	    (!result.accepted || !ctl_ledger_pause(catalog->ledger, KEEPERS_TIME)))
+	if (error == QR_OK && (refusal != NULL || !ctl_ledger_pause(catalog->ledger, KEEPERS_TIME)))
 		error = QR_NO_SPACE;
-	ctl_ledger_result_fini(&result);
+	free(refusal);
 	return error;
 }
 
