@@ -266,36 +266,20 @@ static unsigned distance(const char *a, const char *b)
 	return row[b_length];
 }
 
-static bool is_nearer(const char *candidate, const char *name, unsigned *best)
-{
-	unsigned edits = distance(candidate, name);
-
-	if (edits > DISTANCE_MAX || edits >= strlen(candidate) || edits >= *best)
-		return false;
-	*best = edits;
-	return true;
-}
-
 const char *dp_config_key_nearest(const char *section, const char *name)
 {
 	const char *nearest = NULL;
-	unsigned best = COMPARED_MAX;
+	unsigned best = DISTANCE_MAX + 1;
 
 	for (size_t i = 0; i < KEY_COUNT; i++) {
-		if (strcmp(keys[i].section, section) == 0 && is_nearer(keys[i].name, name, &best))
-			nearest = keys[i].name;
-	}
-	return nearest;
-}
+		const char *candidate = section != NULL ? keys[i].name : keys[i].section;
+		unsigned edits = distance(candidate, name);
 
-const char *dp_config_section_nearest(const char *section)
-{
-	const char *nearest = NULL;
-	unsigned best = COMPARED_MAX;
-
-	for (size_t i = 0; i < KEY_COUNT; i++) {
-		if (is_nearer(keys[i].section, section, &best))
-			nearest = keys[i].section;
+		if (edits < best && edits < strlen(candidate) &&
+		    (section == NULL || strcmp(keys[i].section, section) == 0)) {
+			best = edits;
+			nearest = candidate;
+		}
 	}
 	return nearest;
 }

@@ -55,9 +55,11 @@ struct dp_config_key {
 const struct dp_config_key *dp_config_keys(uint32_t *ret_count);
 /** NULL when there is none. */
 const struct dp_config_key *dp_config_key_find(const char *section, const char *name);
-/** The known name with the smallest edit distance, at most 3 and less than its length; or NULL. */
+/**
+ * The key of `section` with the smallest edit distance, at most 3 and less than its length; or
+ * NULL. If `section` is NULL, the nearest section.
+ */
 const char *dp_config_key_nearest(const char *section, const char *name);
-const char *dp_config_section_nearest(const char *section);
 
 /**
  * Parse `text` into the key's field of `object` (the configuration, a node or a log).

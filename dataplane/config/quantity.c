@@ -70,7 +70,7 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-static bool read_whole(const char **text, uint64_t max, uint64_t *ret_value)
+bool dp_config_digits(const char **text, uint64_t max, uint64_t *ret_value)
 {
 	uint64_t value = 0;
 
@@ -118,7 +118,7 @@ static bool read_amount(const char **text, const struct unit *units, uint64_t *r
 	uint64_t scale = 1;
 	uint64_t rest;
 
-	if (!read_whole(text, UINT64_MAX, &whole))
+	if (!dp_config_digits(text, UINT64_MAX, &whole))
 		return false;
 	if (**text == '.') {
 		if (!is_digit(*++*text))
@@ -198,7 +198,7 @@ static enum qr_error read_number(const char **text, uint32_t max, uint32_t *ret_
 
 	if (!is_digit(**text))
 		return QR_MALFORMED;
-	if (!read_whole(text, max, &value))
+	if (!dp_config_digits(text, max, &value))
 		return QR_OUT_OF_RANGE;
 	*ret_number = (uint32_t)value;
 	return QR_OK;

@@ -7,6 +7,8 @@
 
 #include "consensus/base/error.h"
 
+/** Decimal digits at `*text`, which moves behind them. False if there are none, or too many. */
+QR_MUST_USE bool dp_config_digits(const char **text, uint64_t max, uint64_t *ret_value);
 /**
  * Bytes: a number, with a fraction or without, and a unit: K, M, G, T or P, also as KB or KiB, in
  * any case. All of them are powers of 1024, since one letter has always been. A part of a byte is

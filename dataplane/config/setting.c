@@ -87,7 +87,7 @@ enum qr_error dp_config_target_find(struct dp_config *config, const char *sectio
 			return QR_OK;
 		}
 	}
-	nearest = dp_config_section_nearest(section);
+	nearest = dp_config_key_nearest(NULL, section);
 	if (nearest != NULL) {
 		return dp_config_complain(problem, "unknown section [%.60s]: did you mean [%s]?",
 					  section, nearest);

@@ -58,32 +58,11 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "integers are copied b
 
 /* ---- pieces of text ---- */
 
-/** Decimal digits up to `end`; false when there are none, others, or more than `max` says. */
-static bool read_number(const char **text, uint64_t max, uint64_t *ret_value)
-{
-	const char *at = *text;
-	uint64_t value = 0;
-
-	while (*at >= '0' && *at <= '9') {
-		uint64_t digit = (uint64_t)(*at - '0');
-
-		if (value > (max - digit) / 10)
-			return false;
-		value = value * 10 + digit;
-		at++;
-	}
-	if (at == *text)
-		return false;
-	*text = at;
-	*ret_value = value;
-	return true;
-}
-
 qr_node dp_config_node_number(const char *text)
 {
 	uint64_t value;
 
-	if (*text == '0' || !read_number(&text, QR_NODE_MAX, &value) || *text != '\0')
+	if (*text == '0' || !dp_config_digits(&text, QR_NODE_MAX, &value) || *text != '\0')
 		return 0;
 	return (qr_node)value;
 }
@@ -218,7 +197,7 @@ static enum qr_error parse_number(const struct dp_config_key *key, void *object,
 	const char *at = text;
 	uint64_t value;
 
-	if (!read_number(&at, UINT32_MAX, &value) || *at != '\0' || value < key->min ||
+	if (!dp_config_digits(&at, UINT32_MAX, &value) || *at != '\0' || value < key->min ||
 	    value > key->max) {
 		return dp_config_complain(
 			problem, "%s = '%.80s' is not a whole number from %llu to %llu", key->name,

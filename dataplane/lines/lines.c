@@ -158,13 +158,10 @@ char *dp_lines_word(char **rest)
 
 bool dp_lines_number(const char *word, uint64_t max, uint64_t *ret_value)
 {
-	uint64_t value = 0;
+	uint64_t value;
 
-	do {
-		if (*word < '0' || *word > '9' || __builtin_mul_overflow(value, 10, &value) ||
-		    __builtin_add_overflow(value, *word - '0', &value) || value > max)
-			return false;
-	} while (*++word != '\0');
+	if (!dp_config_digits(&word, max, &value) || *word != '\0')
+		return false;
 	*ret_value = value;
 	return true;
 }
@@ -185,20 +182,14 @@ static qr_nodes nodes_of(const char *word)
 	qr_nodes nodes = 0;
 
 	for (;; word++) {
-		char number[4] = "";
-		size_t length = strcspn(word, ",");
-		qr_node node;
+		uint64_t node;
 
-		if (length >= sizeof(number))
+		if (*word == '0' || !dp_config_digits(&word, QR_NODE_MAX, &node) ||
+		    qr_nodes_has(nodes, (qr_node)node))
 			return 0;
-		memcpy(number, word, length);
-		node = dp_config_node_number(number);
-		if (node == 0 || qr_nodes_has(nodes, node))
-			return 0;
-		nodes |= qr_nodes_of(node);
-		word += length;
-		if (*word == '\0')
-			return nodes;
+		nodes |= qr_nodes_of((qr_node)node);
+		if (*word != ',')
+			return *word == '\0' ? nodes : 0;
 	}
 }
 
