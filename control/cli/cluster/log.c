@@ -37,11 +37,6 @@ static qr_nodes members_of(const struct ctl_cluster *cluster,
 	return members == NULL ? partition->replicas : qr_configuration_members(members);
 }
 
-static const char *durability_text(const struct wire_partition *partition)
-{
-	return partition->durability == WIRE_DURABLE_MEMORY ? "memory" : "quorum";
-}
-
 static bool is_first_of_log(const struct ctl_cluster *cluster, uint32_t partition)
 {
 	for (uint32_t i = 0; i < partition; i++) {
@@ -80,7 +75,7 @@ static json_t *log_row(const struct ctl_cluster *cluster, uint32_t first)
 	}
 	return json_pack("{s:s, s:I, s:o, s:s, s:o, s:o}", "log", log->name, "partitions",
 			 partitions, "nodes", ctl_json_nodes(nodes), "durability",
-			 durability_text(log), "records",
+			 qr_settings[QR_ROW_durability].words[log->durability], "records",
 			 known ? json_integer(records) : json_null(), "log_bytes",
 			 known ? json_integer(bytes) : json_null());
 }
@@ -164,7 +159,7 @@ static enum ctl_exit ask_nodes(struct ctl_arguments *arguments, json_t *rows,
 		if (strcmp(partition->name, name->log) != 0 ||
 		    !is_named(name, partition->partition))
 			continue;
-		*ret_durability = durability_text(partition);
+		*ret_durability = qr_settings[QR_ROW_durability].words[partition->durability];
 		ctl_json_append(rows, partition_row(cluster, partition));
 	}
 	return CTL_EXIT_OK;

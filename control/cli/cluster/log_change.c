@@ -152,20 +152,6 @@ static void tell_of_refusals(const json_t *log, struct ctl_options *options)
 	}
 }
 
-/* Say what it waits for: at once, when it changes, and now and then. */
-static void tell_of_wait(const struct ctl_arguments *arguments, const char *obstacle, char **told,
-			 qr_ns *told_at)
-{
-	qr_ns now = ctl_clock_now();
-
-	if (*told != NULL && strcmp(*told, obstacle) == 0 && now < *told_at + TELL_AGAIN)
-		return;
-	ctl_complain("log '%s' accepts no appends yet, waiting: %s", arguments->log.log, obstacle);
-	free(*told);
-	*told = ctl_heap_print("%s", obstacle);
-	*told_at = now;
-}
-
 /*
  * Look until the log takes appends and all members have it, for as long as either is worth. The
  * newest answer takes the place of `log`.
@@ -186,8 +172,15 @@ static enum ctl_exit wait_until_led(const struct ctl_arguments *arguments, qr_ns
 				 : find_health(*log, "degraded", &degraded) ? OPENING_TIME
 									    : 0;
 
-		if (obstacle != NULL)
-			tell_of_wait(arguments, obstacle, &told, &told_at);
+		/* Report the obstacle at once, when it changes, and now and then. */
+		if (obstacle != NULL && (told == NULL || strcmp(told, obstacle) != 0 ||
+					 ctl_clock_now() >= told_at + TELL_AGAIN)) {
+			ctl_complain("log '%s' accepts no appends yet, waiting: %s",
+				     arguments->log.log, obstacle);
+			free(told);
+			told = ctl_heap_print("%s", obstacle);
+			told_at = ctl_clock_now();
+		}
 		free(obstacle);
 		if (ctl_clock_now() >= begun + patience ||
 		    ctl_interrupt_wait_until(ctl_clock_now() + LOOK_AGAIN))
