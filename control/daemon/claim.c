@@ -15,22 +15,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Make every directory of the path that is missing. */
-static bool make_path(const char *path)
-{
-	char at[DP_CONFIG_PATH_MAX];
-
-	for (size_t i = 0; path[i] != '\0' && i + 1 < sizeof(at); i++) {
-		at[i] = path[i];
-		at[i + 1] = '\0';
-		if (path[i + 1] != '/' && path[i + 1] != '\0')
-			continue;
-		if (mkdir(at, 0700) != 0 && errno != EEXIST)
-			return false;
-	}
-	return true;
-}
-
 /* Whether the address is one of this machine: only then can it be bound. */
 static bool is_here(struct qr_ip ip)
 {
@@ -63,7 +47,7 @@ static enum qr_error try_node(const struct dp_config *config, const struct dp_no
 
 	name_paths(config, node, directory, claim);
 	(void)snprintf(path, sizeof(path), "%s/lock", claim->directory);
-	if (!make_path(claim->directory) || !make_path(config->run_dir))
+	if (!dp_config_make_path(claim->directory) || !dp_config_make_path(config->run_dir))
 		return QR_IO;
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)

@@ -6,8 +6,8 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/histogram.h"
+#include "dataplane/config/text.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,34 +24,16 @@ const char *const dp_figures_stages[WIRE_STAGES] = {
 };
 
 struct page {
-	char *text;
-	size_t size_bytes;
-	size_t used_bytes; /* beyond the size: something was cut off */
+	struct dp_page out;
 	size_t begun_bytes;
 	uint64_t first;
 	uint64_t number; /* of the next item */
 	bool full;
 };
 
-static void put(struct page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void put(struct page *page, const char *format, ...)
-{
-	va_list arguments;
-	int written;
-
-	if (page->used_bytes >= page->size_bytes)
-		return;
-	va_start(arguments, format);
-	written = vsnprintf(page->text + page->used_bytes, page->size_bytes - page->used_bytes,
-			    format, arguments);
-	va_end(arguments);
-	page->used_bytes += written > 0 ? (size_t)written : 0;
-}
-
 static void put_value(void *page, const char *name, uint64_t value)
 {
-	put(page, " %s %llu", name, (unsigned long long)value);
+	dp_put(&((struct page *)page)->out, " %s %llu", name, (unsigned long long)value);
 }
 
 static uint64_t load(const uint64_t *counter)
@@ -62,17 +44,17 @@ static uint64_t load(const uint64_t *counter)
 /** @return whether the next item is wanted; then it is to be put and ended. */
 static bool begin(struct page *page)
 {
-	page->begun_bytes = page->used_bytes;
+	page->begun_bytes = page->out.used_bytes;
 	return !page->full && page->number++ >= page->first;
 }
 
 static void end(struct page *page)
 {
-	put(page, "\n");
-	if (page->used_bytes + NEXT_BYTES <= page->size_bytes)
+	dp_put(&page->out, "\n");
+	if (page->out.used_bytes + NEXT_BYTES <= page->out.size_bytes)
 		return;
-	page->used_bytes = page->begun_bytes;
-	put(page, "next %llu\n", (unsigned long long)(page->number - 1));
+	page->out.used_bytes = page->begun_bytes;
+	dp_put(&page->out, "next %llu\n", (unsigned long long)(page->number - 1));
 	page->full = true;
 }
 
@@ -91,7 +73,7 @@ static void put_core(struct page *page, const struct dp_core_view *view)
 {
 	if (!begin(page))
 		return;
-	put(page, "core %u", view->core);
+	dp_put(&page->out, "core %u", view->core);
 	put_value(page, "recovered", view->recovered);
 	dp_figures_count(view, put_value, page);
 	end(page);
@@ -101,7 +83,7 @@ static void put_drops(struct page *page, const struct dp_core_view *view)
 {
 	if (!begin(page))
 		return;
-	put(page, "drops %u", view->core);
+	dp_put(&page->out, "drops %u", view->core);
 	for (unsigned i = 0; i < WIRE_DROPS; i++)
 		put_value(page, wire_drop_name(i), load(&view->stats->drops[i]));
 	end(page);
@@ -112,16 +94,17 @@ static void put_times(struct page *page, uint8_t core, const char *name,
 {
 	if (!begin(page))
 		return;
-	put(page, "times %u %s %llu", core, name, (unsigned long long)load(&histogram->sum_ns));
+	dp_put(&page->out, "times %u %s %llu", core, name,
+	       (unsigned long long)load(&histogram->sum_ns));
 	for (unsigned i = 0; i < QR_HISTOGRAM_BUCKETS; i += STEPS_PER_BOUND) {
 		uint64_t count = 0;
 
 		for (unsigned j = 0; j < STEPS_PER_BOUND; j++)
 			count += load(&histogram->buckets[i + j]);
 		if (count > 0) {
-			put(page, " %llu:%llu",
-			    (unsigned long long)qr_histogram_bound(i + STEPS_PER_BOUND - 1) + 1,
-			    (unsigned long long)count);
+			dp_put(&page->out, " %llu:%llu",
+			       (unsigned long long)qr_histogram_bound(i + STEPS_PER_BOUND - 1) + 1,
+			       (unsigned long long)count);
 		}
 	}
 	end(page);
@@ -135,7 +118,7 @@ static void put_group(struct page *page, struct dp_process *process, unsigned nu
 	/* A vacant place is an item without a line. */
 	if (!begin(page) || !dp_process_view_use(process, number, group, &use))
 		return;
-	put(page, "group %u core %u", use.group, core);
+	dp_put(&page->out, "group %u core %u", use.group, core);
 	put_value(page, "window", use.window_bytes);
 	put_value(page, "used", use.used_bytes);
 	put_value(page, "ready", use.ready_segments);
@@ -145,11 +128,11 @@ static void put_group(struct page *page, struct dp_process *process, unsigned nu
 void dp_figures_print(struct dp_process *process, qr_node node, uint64_t first, char *text,
 		      size_t text_bytes)
 {
-	struct page page = {.text = text, .size_bytes = text_bytes, .first = first};
+	struct page page = {.out = {.text = text, .size_bytes = text_bytes}, .first = first};
 	struct dp_core_view view;
 
 	QR_ASSERT(text_bytes >= 4096);
-	put(&page, "ok\n");
+	dp_put(&page.out, "ok\n");
 	for (unsigned number = 0; dp_process_view(process, number, &view); number++) {
 		if (view.node != node)
 			continue;

@@ -7,8 +7,10 @@
 #include "consensus/base/assert.h"
 #include "dataplane/config/keys.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /** Give every field of `scope` the value that its row of the table says. */
@@ -36,12 +38,10 @@ void dp_config_defaults(struct dp_config *config)
 
 struct dp_node_config *dp_config_node_add(struct dp_config *config, qr_node node)
 {
-	struct dp_node_config *added;
+	struct dp_node_config *added = (struct dp_node_config *)dp_config_node(config, node);
 
-	for (uint32_t i = 0; i < config->node_count; i++) {
-		if (config->nodes[i].node == node)
-			return &config->nodes[i];
-	}
+	if (added != NULL)
+		return added;
 	if (config->node_count == DP_CONFIG_NODES_MAX)
 		return NULL;
 	added = &config->nodes[config->node_count++];
@@ -103,4 +103,19 @@ const char *dp_config_find(void)
 			return places[i];
 	}
 	return NULL;
+}
+
+bool dp_config_make_path(const char *path)
+{
+	char at[DP_CONFIG_PATH_MAX];
+
+	for (size_t i = 0; path[i] != '\0' && i + 1 < sizeof(at); i++) {
+		at[i] = path[i];
+		at[i + 1] = '\0';
+		if (path[i + 1] != '/' && path[i + 1] != '\0')
+			continue;
+		if (mkdir(at, 0700) != 0 && errno != EEXIST)
+			return false;
+	}
+	return true;
 }

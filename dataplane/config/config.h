@@ -179,6 +179,8 @@ QR_MUST_USE enum qr_error dp_config_check_log(const struct dp_config *config,
  * /etc/quorate/quorate.ini; NULL: none of them is there.
  */
 const char *dp_config_find(void);
+/** Create the missing directories of a configured path. On failure, errno has the cause. */
+bool dp_config_make_path(const char *path);
 
 /** NULL when there is no such node. */
 const struct dp_node_config *dp_config_node(const struct dp_config *config, qr_node node);

@@ -6,19 +6,10 @@
 
 #include <string.h>
 
-static struct dp_node_config *find(struct dp_config *config, qr_node node)
-{
-	for (uint32_t n = 0; n < config->node_count; n++) {
-		if (config->nodes[n].node == node)
-			return &config->nodes[n];
-	}
-	return NULL;
-}
-
 struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, struct qr_ip host_ip,
 				       uint16_t host_port, struct qr_ip link_ip)
 {
-	struct dp_node_config *known = find(config, node);
+	struct dp_node_config *known = (struct dp_node_config *)dp_config_node(config, node);
 
 	if (known == NULL && config->node_count == DP_CONFIG_NODES_MAX)
 		return NULL;
@@ -35,7 +26,7 @@ struct dp_node_config *dp_config_place(struct dp_config *config, qr_node node, s
 
 void dp_config_drop(struct dp_config *config, qr_node node)
 {
-	const struct dp_node_config *known = find(config, node);
+	const struct dp_node_config *known = dp_config_node(config, node);
 	size_t at = known != NULL ? (size_t)(known - config->nodes) : 0;
 
 	config->removed |= qr_nodes_of(node);

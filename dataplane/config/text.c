@@ -6,6 +6,7 @@
 #include "dataplane/config/keys.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -233,4 +234,17 @@ char *dp_config_unquote(char *text)
 		}
 	}
 	return has_quote ? NULL : text;
+}
+
+void dp_put(struct dp_page *page, const char *format, ...)
+{
+	size_t left = page->used_bytes < page->size_bytes ? page->size_bytes - page->used_bytes : 0;
+	char *at = left > 0 ? page->text + page->used_bytes : NULL;
+	va_list arguments;
+	int written;
+
+	va_start(arguments, format);
+	written = vsnprintf(at, left, format, arguments);
+	va_end(arguments);
+	page->used_bytes += written > 0 ? (size_t)written : 0;
 }

@@ -41,4 +41,13 @@ char *dp_config_unquote(char *text);
  */
 bool dp_config_endpoint_fault(const char *text, char fault[DP_CONFIG_FAULT_MAX]);
 
+/** Text in a buffer. `used_bytes` counts on when the buffer is full, as snprintf does. */
+struct dp_page {
+	char *text;
+	size_t size_bytes;
+	size_t used_bytes;
+};
+
+void dp_put(struct dp_page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 #endif

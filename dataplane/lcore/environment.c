@@ -51,27 +51,11 @@ struct arguments {
 
 /* ---- run_dir ---- */
 
-/** Make every directory of the path that is missing. */
-static bool make_path(const char *path)
-{
-	char at[DP_CONFIG_PATH_MAX];
-
-	for (size_t i = 0; path[i] != '\0' && i + 1 < sizeof(at); i++) {
-		at[i] = path[i];
-		at[i + 1] = '\0';
-		if (path[i + 1] != '/' && path[i + 1] != '\0')
-			continue;
-		if (mkdir(at, 0700) != 0 && errno != EEXIST)
-			return false;
-	}
-	return true;
-}
-
 enum qr_error dp_environment_run_dir(const char *path, struct dp_problem *ret_problem)
 {
 	struct stat status;
 
-	if (!make_path(path) || lstat(path, &status) != 0) {
+	if (!dp_config_make_path(path) || lstat(path, &status) != 0) {
 		dp_complain(ret_problem,
 			    "%s: cannot be created (%s): set [dataplane] run_dir to a directory "
 			    "that you may write",

@@ -1,10 +1,10 @@
 /* What a process shows of itself; see observe.h. Reads only. */
 #include "dataplane/lcore/observe.h"
 
+#include "dataplane/config/text.h"
 #include "dataplane/lcore/internal.h"
 #include "dataplane/lcore/security.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -186,57 +186,35 @@ const char *dp_process_prefix(const struct dp_process *process)
 
 /* ---- for a person ---- */
 
-/** Text that counts on when its memory is full, as snprintf does. */
-struct page {
-	char *text;
-	size_t size_bytes;
-	size_t used_bytes;
-};
-
-static void put(struct page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void put(struct page *page, const char *format, ...)
-{
-	size_t left = page->used_bytes < page->size_bytes ? page->size_bytes - page->used_bytes : 0;
-	va_list arguments;
-	int written;
-
-	va_start(arguments, format);
-	written =
-		vsnprintf(left > 0 ? page->text + page->used_bytes : NULL, left, format, arguments);
-	va_end(arguments);
-	page->used_bytes += written > 0 ? (size_t)written : 0;
-}
-
-static void put_durability(struct page *page, const struct dp_config *config)
+static void put_durability(struct dp_page *page, const struct dp_config *config)
 {
 	uint32_t lazy = 0;
 
 	for (uint32_t i = 0; i < config->log_count; i++)
 		lazy += config->logs[i].settings.durability == WIRE_DURABLE_MEMORY;
 	if (lazy == 0) {
-		put(page, "durability   quorum on disk\n");
+		dp_put(page, "durability   quorum on disk\n");
 	} else {
-		put(page,
-		    "durability   MEMORY ONLY for %u of %u logs: an acknowledged record can be "
-		    "lost\n",
-		    lazy, config->log_count);
+		dp_put(page,
+		       "durability   MEMORY ONLY for %u of %u logs: an acknowledged record can be "
+		       "lost\n",
+		       lazy, config->log_count);
 	}
 }
 
-static void put_device(struct page *page, const struct dp_host *host)
+static void put_device(struct dp_page *page, const struct dp_host *host)
 {
 	struct store_device device = {.name = ""};
 
 	store_device_probe(host->config->data, &device);
-	put(page, "node %-2u      %s%s, device %s: volatile cache %s, FUA %s\n", host->node,
-	    host->config->data, host->directory.direct ? "" : ", DIRECT I/O OFF",
-	    device.name[0] != '\0' ? device.name : "unknown", device.volatile_cache ? "yes" : "no",
-	    device.fua ? "yes" : "no");
+	dp_put(page, "node %-2u      %s%s, device %s: volatile cache %s, FUA %s\n", host->node,
+	       host->config->data, host->directory.direct ? "" : ", DIRECT I/O OFF",
+	       device.name[0] != '\0' ? device.name : "unknown",
+	       device.volatile_cache ? "yes" : "no", device.fua ? "yes" : "no");
 }
 
 /** A partition that finds no space takes no records: the node says so before anybody tries. */
-static void put_room(struct page *page, const struct dp_process *process,
+static void put_room(struct dp_page *page, const struct dp_process *process,
 		     const struct dp_host *host)
 {
 	const struct dp_roster *roster = host->published->roster;
@@ -252,29 +230,29 @@ static void put_room(struct page *page, const struct dp_process *process,
 	free_bytes = disk.f_bavail * disk.f_frsize;
 	if (empty * each_bytes <= free_bytes)
 		return;
-	put(page,
-	    "             DISK FULL: %llu new partitions need %llu KiB, and %llu KiB are free; "
-	    "until there is more, some of them take no records\n",
-	    (unsigned long long)empty, (unsigned long long)(empty * each_bytes >> 10),
-	    (unsigned long long)(free_bytes >> 10));
+	dp_put(page,
+	       "             DISK FULL: %llu new partitions need %llu KiB, and %llu KiB are free; "
+	       "until there is more, some of them take no records\n",
+	       (unsigned long long)empty, (unsigned long long)(empty * each_bytes >> 10),
+	       (unsigned long long)(free_bytes >> 10));
 }
 
 /** A NIC of its own is for speed, which ordinary pages cost. */
-static void put_pages_advice(struct page *page, const struct dp_process *process)
+static void put_pages_advice(struct dp_page *page, const struct dp_process *process)
 {
 	/* The command is told how many there shall be in all. Each arena takes whole pages. */
 	uint64_t pages = dp_memory_huge_taken() + process->runner_count + 1 +
 			 process->budget.total_bytes / DP_HUGE_PAGE_BYTES;
 
-	put(page,
-	    "             faster on huge pages: `dpdk-hugepages.py --setup %lluM`, and start "
-	    "again\n",
-	    (unsigned long long)(pages * DP_HUGE_PAGE_BYTES >> 20));
+	dp_put(page,
+	       "             faster on huge pages: `dpdk-hugepages.py --setup %lluM`, and start "
+	       "again\n",
+	       (unsigned long long)(pages * DP_HUGE_PAGE_BYTES >> 20));
 }
 
 size_t dp_process_print(const struct dp_process *process, char *text, size_t text_bytes)
 {
-	struct page page = {.text = text, .size_bytes = text_bytes};
+	struct dp_page page = {.text = text, .size_bytes = text_bytes};
 	const struct dp_config *config = &process->config;
 	bool huge = true;
 	bool locked = true;
@@ -283,22 +261,23 @@ size_t dp_process_print(const struct dp_process *process, char *text, size_t tex
 		huge = huge && process->runners[r].memory.huge;
 		locked = locked && process->runners[r].memory.locked;
 	}
-	put(&page, "quorated %s, cluster %s, profile %s, link %s, idle %s, %u lcores\n",
-	    QUORATE_VERSION, config->cluster, dp_profile_name(config->profile),
-	    dp_link_name(process->plan.link), dp_idle_name(config->idle),
-	    process->environment.lcore_count);
-	put(&page, "security     %s\n", dp_process_describe_security(process).text);
+	dp_put(&page, "quorated %s, cluster %s, profile %s, link %s, idle %s, %u lcores\n",
+	       QUORATE_VERSION, config->cluster, dp_profile_name(config->profile),
+	       dp_link_name(process->plan.link), dp_idle_name(config->idle),
+	       process->environment.lcore_count);
+	dp_put(&page, "security     %s\n", dp_process_describe_security(process).text);
 	put_durability(&page, config);
-	put(&page, "direct I/O   %s\n", config->direct_io ? "on" : "OFF: through the page cache");
+	dp_put(&page, "direct I/O   %s\n",
+	       config->direct_io ? "on" : "OFF: through the page cache");
 	for (uint32_t h = 0; h < process->host_count; h++) {
 		put_device(&page, &process->hosts[h]);
 		put_room(&page, process, &process->hosts[h]);
 	}
-	put(&page, "telemetry    RUNTIME_DIRECTORY=%s dpdk-telemetry.py -f %s\n", config->run_dir,
-	    process->environment.prefix);
-	put(&page, "memory       packet buffers on %s pages, arenas on %s pages, %s\n",
-	    process->environment.huge ? "huge" : "ordinary", huge ? "huge" : "ordinary",
-	    locked ? "locked" : "not locked");
+	dp_put(&page, "telemetry    RUNTIME_DIRECTORY=%s dpdk-telemetry.py -f %s\n",
+	       config->run_dir, process->environment.prefix);
+	dp_put(&page, "memory       packet buffers on %s pages, arenas on %s pages, %s\n",
+	       process->environment.huge ? "huge" : "ordinary", huge ? "huge" : "ordinary",
+	       locked ? "locked" : "not locked");
 	if (process->plan.link == DP_LINK_PCI && !(process->environment.huge && huge))
 		put_pages_advice(&page, process);
 	if (page.used_bytes < text_bytes) {
