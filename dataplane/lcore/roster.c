@@ -80,26 +80,6 @@ static bool is_seed(qr_group group)
 	return group < DP_MADE_FIRST;
 }
 
-/** One that is there. */
-static const struct store_roster_log *find_seed(const struct dp_host_roster *roster, qr_group group)
-{
-	const struct store_roster_log *seed = roster->seeds;
-
-	while (seed->group != group)
-		seed++;
-	return seed;
-}
-
-/** What a log of the configuration became: what no command has set is still as configured. */
-static struct store_roster_log changed(const struct store_roster_log *seed,
-				       const struct store_roster_log *saved)
-{
-	struct store_roster_log log = *saved;
-
-	log.settings = qr_settings_resolve(saved->settings, &seed->settings);
-	return log;
-}
-
 /** Seeds, changed or not, and then what was made: both lists ascend. */
 static void learn(struct dp_host_roster *roster)
 {
@@ -109,11 +89,12 @@ static void learn(struct dp_host_roster *roster)
 
 	for (uint32_t s = 0; s < roster->seed_count; s++) {
 		const struct store_roster_log *seed = &roster->seeds[s];
+		struct store_roster_log *known = &roster->known[s];
 
 		while (log < end && log->group < seed->group)
 			log++; /* its section is gone */
-		roster->known[s] =
-			log < end && log->group == seed->group ? changed(seed, log) : *seed;
+		*known = log < end && log->group == seed->group ? *log : *seed;
+		known->settings = qr_settings_resolve(known->settings, &seed->settings);
 	}
 	while (log < end && is_seed(log->group))
 		log++;
@@ -492,8 +473,11 @@ static enum qr_error prepare(struct dp_process *process, struct dp_host *host,
 
 	if (error != QR_OK)
 		return error;
-	if (known != NULL && is_seed(log->group))
-		wanted = changed(find_seed(roster, log->group), log);
+	/* roster->known begins with the seeds, in their order. */
+	if (known != NULL && is_seed(log->group)) {
+		wanted.settings = qr_settings_resolve(
+			log->settings, &roster->seeds[known - roster->known].settings);
+	}
 	if (known != NULL && is_same(known, &wanted) && !opens && roster->save_again_ns == 0)
 		return QR_OK;
 	/* It was here, and was removed or failed to open; or the node's data was lost. Or who tells
