@@ -503,9 +503,10 @@ static json_t *alter_arguments(const struct ctl_http_call *call, const char *nam
 		return NULL;
 	args = json_pack("{s:s}", "name", name);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
-		if (json_object_get(call->request->body, qr_settings[row].name) != NULL)
+		if (json_object_get(call->request->body, qr_settings[row].name) != NULL) {
 			ctl_json_set(call->request->body, qr_settings[row].name,
 				     ctl_json_setting(&request.settings, row));
+		}
 	}
 	(void)json_object_update(args, call->request->body);
 	return args;

@@ -184,9 +184,10 @@ bool ctl_api_made_log(const struct ctl_http_call *call, const char *name,
 		if (tries > 0)
 			(void)!ctl_ledger_catch_up(ledger, CTL_API_SECOND);
 		log = ctl_state_find_log(ctl_ledger_lock(ledger), name);
-		if (log != NULL && ret_settings != NULL)
+		if (log != NULL && ret_settings != NULL) {
 			*ret_settings =
 				ctl_seed_settings(dp_config_log(call->daemon->config, name), log);
+		}
 		ctl_ledger_unlock(ledger);
 	}
 	return log != NULL;

@@ -147,9 +147,10 @@ json_t *ctl_fields_json(const struct ctl_field *fields, const void *from)
 	json_t *object = json_object();
 
 	for (; fields->name != NULL; fields++) {
-		if (!fields->optional)
+		if (!fields->optional) {
 			ctl_json_set(object, fields->name,
 				     field_json(fields, (const char *)from + fields->offset));
+		}
 	}
 	return object;
 }

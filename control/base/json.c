@@ -201,8 +201,9 @@ json_t *ctl_json_setting(const struct qr_log_settings *settings, unsigned row)
 void ctl_json_set_settings(json_t *object, const struct qr_log_settings *settings, qr_group group)
 {
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
-		if (!qr_settings_omit(settings, row, group))
+		if (!qr_settings_omit(settings, row, group)) {
 			ctl_json_set(object, qr_settings[row].name,
 				     ctl_json_setting(settings, row));
+		}
 	}
 }

@@ -449,10 +449,11 @@ static void check_alter(void *context, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = context;
 
-	if (arguments->body == NULL)
+	if (arguments->body == NULL) {
 		ctl_usage_refuse(state, "use %s",
 				 &QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP,
 						  OR_OPTION)[strlen(" or ")]);
+	}
 }
 
 const struct ctl_verb ctl_log_create = {
