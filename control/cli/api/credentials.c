@@ -199,8 +199,9 @@ enum qr_error ctl_credentials_renew(const char *path, struct dp_reason *ret_reas
 	enum qr_error error = dp_credentials_load(&credentials, path, ret_reason);
 
 	/* If the file has become unreadable meanwhile, the library's next read reports that. */
-	if (error == QR_OK && freshen(path, &credentials, false) &&
-	    !dp_credentials_have_secret(&credentials)) {
+	if (error == QR_OK && freshen(path, &credentials, false) && credentials.token == NULL &&
+	    credentials.token_file == NULL &&
+	    (credentials.client_id == NULL || credentials.client_secret == NULL)) {
 		error = dp_reason_give(
 			ret_reason, QR_CONFIG,
 			"%s has neither a token nor client_id and client_secret: add "

@@ -270,6 +270,20 @@ static void another_one_may_permit_what_this_one_does_not(void **state)
 	assert_non_null(strstr(told(), "the cause of 403 Forbidden: the next step"));
 }
 
+static void a_missing_right_is_refused_by_one_daemon_only(void **state)
+{
+	static const char *const denials[] = {
+		"HTTP/1.1 403 Forbidden\r\n\r\n{\"type\": \"/problems/forbidden\"}",
+		"HTTP/1.1 403 Forbidden\r\n\r\n{\"type\": \"/problems/not-owner\"}", NULL};
+
+	(void)state;
+	serve(denials, sound);
+	assert_null(ask("POST", CTL_EXIT_FAILED));
+	assert_null(ask("POST", CTL_EXIT_FAILED));
+	stop();
+	assert_int_equal(second.request_count, 0);
+}
+
 static void what_is_no_daemon_of_ours_is_told_so(void **state)
 {
 	static const char *const strangers[] = {"HTTP/1.1 502 Bad Gateway\r\n\r\n<html>no</html>",
@@ -541,6 +555,7 @@ int main(void)
 		TEST(who_is_silent_keeps_nobody_from_the_others),
 		TEST(a_change_that_waits_says_so_once),
 		TEST(another_one_may_permit_what_this_one_does_not),
+		TEST(a_missing_right_is_refused_by_one_daemon_only),
 		TEST(what_is_no_daemon_of_ours_is_told_so),
 		TEST(nobody_there_is_told_with_where),
 		TEST(a_quiet_request_is_told_only_when_it_is_refused),
