@@ -49,6 +49,11 @@ static inline qr_node qr_nodes_take(qr_nodes *set)
 	return node;
 }
 
+static inline qr_ns qr_earlier(qr_ns a, qr_ns b)
+{
+	return a < b ? a : b;
+}
+
 /** Blocks that hold `bytes` bytes. */
 static inline uint32_t qr_blocks_for(uint64_t bytes)
 {

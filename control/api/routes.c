@@ -78,7 +78,7 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_GET, "/v1/logs", ctl_api_get_logs, CTL_RULE_ANYBODY, NULL, "fresh?",
 	 TEXT("getLogs", "logs", "All logs", ANSWERS(OBJECT(200, "Logs", ctl_api_logs)))},
 	{CTL_HTTP_POST, "/v1/logs", ctl_api_create_log, CTL_RULE_LOG_ADMIN, &ctl_api_new_log, "dry_run?",
-	 TEXT("createLog", "logs", "Make a log",
+	 TEXT("createLog", "logs", "Create a log",
 	      ANSWERS(OBJECT(200, "Dry run: where its partitions would be", ctl_api_placement),
 		      MADE(201, "All its partitions have a leader", ctl_api_log),
 		      MADE(202, "It is in the control log, and accepts no appends yet: a partition had no leader within ten seconds, and its 'obstacle' says why. The nodes keep trying; GET /v1/logs/{log} shows when all partitions have a leader", ctl_api_log)),

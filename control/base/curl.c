@@ -4,8 +4,8 @@
  */
 #include "control/base/curl.h"
 #include "control/base/complain.h"
-#include "control/base/curl_table.h"
 #include "control/base/heap.h"
+#include "dataplane/client/loaded.h"
 
 #include "consensus/base/verify_result.h"
 
@@ -50,10 +50,10 @@ static struct curl_slist *headers_of(const struct ctl_curl_request *request)
 									    : "application/json");
 	char *cluster = ctl_heap_print("Quorate-Cluster: %s",
 				       request->cluster != NULL ? request->cluster : "");
-	struct curl_slist *headers = ctl_curl.slist_append(NULL, accept);
+	struct curl_slist *headers = dp_curl.slist_append(NULL, accept);
 
 	if (request->cluster != NULL && request->cluster[0] != '\0')
-		headers = ctl_curl.slist_append(headers, cluster);
+		headers = dp_curl.slist_append(headers, cluster);
 	free(accept);
 	free(cluster);
 	return headers;
@@ -64,28 +64,28 @@ static void prepare(struct exchange *exchange, const struct curl_slist *headers)
 	const struct ctl_curl_request *request = exchange->request;
 	CURL *handle = exchange->handle;
 
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_URL, request->url);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_PROXY, "");
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_CUSTOMREQUEST, request->method);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_URL, request->url);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
+	(void)dp_curl.easy_setopt(handle, CURLOPT_PROXY, "");
+	(void)dp_curl.easy_setopt(handle, CURLOPT_NOSIGNAL, 1L);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_CUSTOMREQUEST, request->method);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_HTTPHEADER, headers);
 	/* Web application firewalls refuse requests without this header. */
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_USERAGENT, "quorate/" QUORATE_VERSION);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEDATA, exchange);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS,
-				   request->connect_timeout != 0
-					   ? (long)(request->connect_timeout / 1000000)
-					   : CONNECT_MS);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_TIMEOUT_MS, (long)(request->timeout / 1000000));
+	(void)dp_curl.easy_setopt(handle, CURLOPT_USERAGENT, "quorate/" QUORATE_VERSION);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_WRITEDATA, exchange);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS,
+				  request->connect_timeout != 0
+					  ? (long)(request->connect_timeout / 1000000)
+					  : CONNECT_MS);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_TIMEOUT_MS, (long)(request->timeout / 1000000));
 	if (request->socket_path != NULL)
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_UNIX_SOCKET_PATH, request->socket_path);
+		(void)dp_curl.easy_setopt(handle, CURLOPT_UNIX_SOCKET_PATH, request->socket_path);
 	if (request->form != NULL) /* which is the type that libcurl names by itself */
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_POSTFIELDS, request->form);
+		(void)dp_curl.easy_setopt(handle, CURLOPT_POSTFIELDS, request->form);
 	if (request->ca != NULL) { /* and nobody else: the system's directory is there by default */
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_CAINFO, request->ca);
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_CAPATH, NULL);
+		(void)dp_curl.easy_setopt(handle, CURLOPT_CAINFO, request->ca);
+		(void)dp_curl.easy_setopt(handle, CURLOPT_CAPATH, NULL);
 	}
 }
 
@@ -101,7 +101,7 @@ const char *ctl_curl_problem(int code, long verify_result)
 		return "the file of --ca cannot be read, or holds no certificate in PEM";
 	if (code == CURLE_GOT_NOTHING)
 		return "it hung up: does it speak HTTPS?";
-	return ctl_curl_load() ? ctl_curl.easy_strerror((CURLcode)code) : "libcurl is missing";
+	return dp_loaded_curl() ? dp_curl.easy_strerror((CURLcode)code) : "libcurl is missing";
 }
 
 static void judge(const struct exchange *exchange, CURLcode code)
@@ -110,8 +110,8 @@ static void judge(const struct exchange *exchange, CURLcode code)
 	long status = 0;
 	long verify_result = 0;
 
-	(void)ctl_curl.easy_getinfo(exchange->handle, CURLINFO_RESPONSE_CODE, &status);
-	(void)ctl_curl.easy_getinfo(exchange->handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+	(void)dp_curl.easy_getinfo(exchange->handle, CURLINFO_RESPONSE_CODE, &status);
+	(void)dp_curl.easy_getinfo(exchange->handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
 	if (code == CURLE_OK) {
 		answer->status = (unsigned)status;
 		if (answer->text == NULL)
@@ -141,21 +141,21 @@ bool ctl_curl_ask(const struct ctl_curl_request *request, struct ctl_curl_answer
 	struct curl_slist *headers;
 
 	*ret_answer = (struct ctl_curl_answer){0};
-	if (!ctl_curl_load()) {
+	if (!dp_loaded_curl()) {
 		ctl_complain("libcurl cannot be loaded, and requests to control daemons and "
 			     "issuers need it: install it (Debian: apt-get install libcurl4)");
 		return false;
 	}
-	exchange.handle = ctl_curl.easy_init();
+	exchange.handle = dp_curl.easy_init();
 	if (exchange.handle == NULL) {
 		(void)snprintf(ret_answer->problem, sizeof(ret_answer->problem), "out of memory");
 		return true;
 	}
 	headers = headers_of(request);
 	prepare(&exchange, headers);
-	judge(&exchange, ctl_curl.easy_perform(exchange.handle));
-	ctl_curl.slist_free_all(headers);
-	ctl_curl.easy_cleanup(exchange.handle);
+	judge(&exchange, dp_curl.easy_perform(exchange.handle));
+	dp_curl.slist_free_all(headers);
+	dp_curl.easy_cleanup(exchange.handle);
 	return true;
 }
 

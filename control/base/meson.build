@@ -4,7 +4,6 @@ ctl_base_sources = files(
   'change.c',
   'complain.c',
   'curl.c',
-  'curl_table.c',
   'fields.c',
   'heap.c',
   'json.c',

@@ -129,8 +129,8 @@ qr_ns dp_agenda_deadline(const struct dp_agenda *agenda)
 	qr_ns deadline = DP_NEVER;
 
 	for (uint32_t slot = 0; slot < agenda->consumer_end; slot++)
-		deadline = dp_earlier(deadline, agenda->consumers_due[slot]);
+		deadline = qr_earlier(deadline, agenda->consumers_due[slot]);
 	for (uint32_t i = 0; i < agenda->busy_count; i++)
-		deadline = dp_earlier(deadline, dp_producer_deadline(agenda->producers[i]));
+		deadline = qr_earlier(deadline, dp_producer_deadline(agenda->producers[i]));
 	return deadline;
 }

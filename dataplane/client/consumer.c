@@ -44,7 +44,7 @@ struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client 
 				       const struct dp_consumer_config *config)
 {
 	struct dp_consumer *consumer = qr_arena_take(arena, sizeof(*consumer), 64);
-	struct dp_early early = {.max = config->reorder_bytes / SLICE_BYTES};
+	struct dp_reorder_buffer early = {.max = config->reorder_bytes / SLICE_BYTES};
 	uint8_t *piece =
 		qr_arena_take(arena, (size_t)config->record_max_bytes + DP_PREFIX_BYTES, 64);
 
@@ -217,7 +217,7 @@ static void stalled(struct dp_consumer *consumer, qr_ns now_ns)
 
 void dp_consumer_poll(struct dp_consumer *consumer, struct dp_client_turn *turn)
 {
-	struct dp_route *route = &consumer->route;
+	struct dp_leader_route *route = &consumer->route;
 
 	if (consumer->done)
 		return;
@@ -245,7 +245,7 @@ void dp_consumer_poll(struct dp_consumer *consumer, struct dp_client_turn *turn)
 
 qr_ns dp_consumer_deadline(const struct dp_consumer *consumer)
 {
-	const struct dp_route *route = &consumer->route;
+	const struct dp_leader_route *route = &consumer->route;
 	qr_ns next = route->timer_at != 0 ? route->timer_at : route->hold_until;
 	qr_ns end = consumer->heard_ns + consumer->config.timeout_ns;
 
@@ -367,7 +367,7 @@ static void raise_rto_floor(struct dp_consumer *consumer)
 	struct dp_client *client = consumer->client;
 
 	client->read_rto_floor_ns =
-		dp_earlier(2 * answer_time_ns(consumer), client->config.retransmit_max_ns);
+		qr_earlier(2 * answer_time_ns(consumer), client->config.retransmit_max_ns);
 }
 
 static void note_current(struct dp_consumer *consumer, const struct wire_records *records)
@@ -381,7 +381,7 @@ static void note_current(struct dp_consumer *consumer, const struct wire_records
 	if (consumer->first_slice && rtt_ns < (qr_ns)consumer->config.wait_ms * 1000000u) {
 		dp_route_sample(client, &consumer->route, rtt_ns);
 		dp_read_window_sample(&consumer->window, rtt_ns);
-		client->read_rto_floor_ns = dp_earlier(client->read_rto_floor_ns, 2 * rtt_ns);
+		client->read_rto_floor_ns = qr_earlier(client->read_rto_floor_ns, 2 * rtt_ns);
 	}
 	if (consumer->asked_small && (records->request & WIRE_REQUEST_SMALL) == 0) {
 		client->small_senders |= qr_nodes_of(consumer->route.target);

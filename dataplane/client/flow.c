@@ -116,7 +116,7 @@ static qr_ns patience(const struct dp_client *client, const struct dp_flow *flow
 {
 	uint32_t doublings = flow->pings > SILENT_PINGS ? flow->pings - SILENT_PINGS : 0;
 	qr_ns usual_ns = dp_rtt_timeout(client, &flow->rtt);
-	qr_ns slower_ns = dp_earlier(usual_ns << (doublings < 8 ? doublings : 8),
+	qr_ns slower_ns = qr_earlier(usual_ns << (doublings < 8 ? doublings : 8),
 				     client->config.backoff_max_ns);
 
 	return usual_ns > slower_ns ? usual_ns : slower_ns;
@@ -344,7 +344,7 @@ enum qr_error dp_flows_receive(struct dp_client *client, qr_node from,
 	growth_bytes = settle(client, flow);
 	if (growth_bytes != 0) {
 		dp_cubic_grow(&flow->cubic, growth_bytes,
-			      dp_earlier(client->now_ns - flow->heard_ns, flow->rtt.smoothed),
+			      qr_earlier(client->now_ns - flow->heard_ns, flow->rtt.smoothed),
 			      dp_client_datagram_max(client, flow->node));
 	}
 	flow->heard_ns = client->now_ns;
@@ -384,9 +384,9 @@ qr_ns dp_flows_deadline(const struct dp_client *client)
 	for (uint32_t f = 0; f < client->flows.count; f++) {
 		const struct dp_flow *flow = &client->flows.flows[f];
 
-		deadline = dp_earlier(deadline, dp_earlier(flow->loss_at_ns, flow->ping_at_ns));
+		deadline = qr_earlier(deadline, qr_earlier(flow->loss_at_ns, flow->ping_at_ns));
 		if (flow->is_paced)
-			deadline = dp_earlier(deadline, flow->pace_ns);
+			deadline = qr_earlier(deadline, flow->pace_ns);
 	}
 	return deadline;
 }

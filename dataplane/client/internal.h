@@ -72,7 +72,7 @@ struct dp_producer {
 	enum dp_producer_state state;
 	enum qr_error error;
 	struct dp_producer_config config;
-	struct dp_route route;
+	struct dp_leader_route route;
 	uint64_t nonce[2];
 	uint64_t session;	/* 0: never opened */
 	uint64_t session_first; /* the session's first sequence is this one of the producer */
@@ -113,7 +113,7 @@ struct dp_producer {
 
 /** A slice that came too early. */
 /** Slices that came before their turn, in the order of their positions: slice.c. */
-struct dp_early {
+struct dp_reorder_buffer {
 	struct wire_records *slices; /* their bulk lies in `data` */
 	uint32_t first;
 	uint32_t end;
@@ -125,7 +125,7 @@ struct dp_early {
 struct dp_consumer {
 	struct dp_client *client;
 	struct dp_consumer_config config;
-	struct dp_route route;
+	struct dp_leader_route route;
 	uint32_t slot;
 	uint64_t serial_first; /* of the first request of this consumer */
 	uint64_t request;      /* the current one; 0 none */
@@ -161,7 +161,7 @@ struct dp_consumer {
 	uint8_t *piece; /* the record at `next`, when it comes in pieces */
 	uint32_t piece_total;
 	uint32_t piece_filled;
-	struct dp_early early;
+	struct dp_reorder_buffer early;
 };
 
 /** Where a search for a time stands: search.c. */
@@ -178,7 +178,7 @@ struct dp_pending {
 	enum wire_type type; /* of the question */
 	uint64_t request;
 	struct dp_question question;
-	struct dp_route route;
+	struct dp_leader_route route;
 	qr_ns deadline_ns;
 	uint32_t cursor;  /* DESCRIBE: whom to ask next */
 	uint32_t seed;	  /* DESCRIBE: who was asked last, */
@@ -264,11 +264,6 @@ static inline struct dp_chunk *dp_producer_chunk(struct dp_producer *producer, u
 static inline bool dp_producer_has_receipts(const struct dp_producer *producer)
 {
 	return producer->flow != NULL && producer->flow->has_receipts;
-}
-
-static inline qr_ns dp_earlier(qr_ns left, qr_ns right)
-{
-	return left < right ? left : right;
 }
 
 /* agenda.c */

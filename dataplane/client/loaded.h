@@ -19,6 +19,8 @@
 	X(easy_strerror)                                                                           \
 	X(easy_cleanup)                                                                            \
 	X(multi_init)                                                                              \
+	X(multi_setopt)                                                                            \
+	X(multi_socket_action)                                                                     \
 	X(multi_add_handle)                                                                        \
 	X(multi_perform)                                                                           \
 	X(easy_pause)                                                                              \

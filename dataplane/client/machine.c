@@ -56,7 +56,7 @@ void dp_client_set_barred(struct dp_client *client, bool is_barred)
 }
 
 /** Whether an event concerns a route: all routes if `group` is NULL, else those of that group. */
-static bool concerns(const struct dp_route *route, const qr_group *group)
+static bool concerns(const struct dp_leader_route *route, const qr_group *group)
 {
 	return group == NULL || (route->group == *group && !route->is_groupless);
 }
@@ -351,7 +351,8 @@ void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns 
 		client->stats.drops++;
 }
 
-static bool leave(struct dp_client *client, struct dp_route *route, qr_node node, uint8_t core)
+static bool leave(struct dp_client *client, struct dp_leader_route *route, qr_node node,
+		  uint8_t core)
 {
 	if (route->target != node || dp_route_core(client, route) != core || route->timer_at == 0)
 		return false;
@@ -482,9 +483,9 @@ qr_ns dp_client_next_deadline(const struct dp_client *client)
 
 	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used)
-			deadline = dp_earlier(deadline, dp_pending_deadline(&client->pending[i]));
+			deadline = qr_earlier(deadline, dp_pending_deadline(&client->pending[i]));
 	}
-	deadline = dp_earlier(dp_waitsets_deadline(client), deadline);
-	deadline = dp_earlier(dp_flows_deadline(client), deadline);
-	return dp_earlier(dp_agenda_deadline(&client->agenda), deadline);
+	deadline = qr_earlier(dp_waitsets_deadline(client), deadline);
+	deadline = qr_earlier(dp_flows_deadline(client), deadline);
+	return qr_earlier(dp_agenda_deadline(&client->agenda), deadline);
 }

@@ -186,7 +186,7 @@ static bool place_of(struct dp_producer *producer, uint64_t expected, uint64_t *
 /** How long after a chunk was sent a reply may still not know of it. */
 static qr_ns patience(const struct dp_producer *producer)
 {
-	const struct dp_route *route = &producer->route;
+	const struct dp_leader_route *route = &producer->route;
 	qr_ns most = producer->client->config.retransmit_max_ns;
 	qr_ns spread = 4 * route->rtt.variation;
 	qr_ns patience = route->rtt.smoothed +

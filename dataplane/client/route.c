@@ -25,12 +25,12 @@ static qr_ns rto_initial(const struct dp_client *client)
 	return RTO_INITIAL * client->config.retransmit_min_ns;
 }
 
-void dp_route_init(const struct dp_client *client, struct dp_route *route, qr_group group,
+void dp_route_init(const struct dp_client *client, struct dp_leader_route *route, qr_group group,
 		   qr_nodes replicas, qr_node first)
 {
 	QR_ASSERT(replicas != 0 && (replicas & 1) == 0);
 
-	*route = (struct dp_route){
+	*route = (struct dp_leader_route){
 		.group = group,
 		.replicas = replicas,
 		.described = replicas,
@@ -64,13 +64,13 @@ void dp_rtt_sample(struct dp_rtt *rtt, qr_ns sample_ns)
 	}
 }
 
-void dp_route_sample(const struct dp_client *client, struct dp_route *route, qr_ns rtt)
+void dp_route_sample(const struct dp_client *client, struct dp_leader_route *route, qr_ns rtt)
 {
 	dp_rtt_sample(&route->rtt, rtt);
 	route->rto = dp_rtt_timeout(client, &route->rtt);
 }
 
-void dp_route_progress(const struct dp_client *client, struct dp_route *route)
+void dp_route_progress(const struct dp_client *client, struct dp_leader_route *route)
 {
 	route->confirmed = true;
 	route->was_served = true;
@@ -89,7 +89,7 @@ void dp_route_progress(const struct dp_client *client, struct dp_route *route)
 }
 
 /** Long round trips to one node, through an outage perhaps, say nothing of another. */
-static void aim(const struct dp_client *client, struct dp_route *route, qr_node target)
+static void aim(const struct dp_client *client, struct dp_leader_route *route, qr_node target)
 {
 	if (target != route->target && dp_rtt_timeout(client, &route->rtt) > rto_initial(client))
 		route->rtt = (struct dp_rtt){0};
@@ -102,14 +102,14 @@ static void aim(const struct dp_client *client, struct dp_route *route, qr_node 
 }
 
 /** The group's replicas in the newest description; 0 if they are not known. */
-static qr_nodes locate(const struct dp_client *client, const struct dp_route *route)
+static qr_nodes locate(const struct dp_client *client, const struct dp_leader_route *route)
 {
 	if (client->locate == NULL || route->is_groupless)
 		return 0;
 	return client->locate(client->locate_context, route->group);
 }
 
-static void aim_at_next(const struct dp_client *client, struct dp_route *route)
+static void aim_at_next(const struct dp_client *client, struct dp_leader_route *route)
 {
 	qr_nodes described = locate(client, route);
 	qr_nodes above;
@@ -123,14 +123,15 @@ static void aim_at_next(const struct dp_client *client, struct dp_route *route)
 }
 
 /** The partition or the node may have moved. @param node  the one to ask; 0: any. */
-static void suspect_move(struct dp_client *client, const struct dp_route *route, qr_node node)
+static void suspect_move(struct dp_client *client, const struct dp_leader_route *route,
+			 qr_node node)
 {
 	client->surprises += !route->is_groupless;
 	dp_client_look_around(client, node);
 }
 
 /** Half to whole of the back-off from now; then it doubles. */
-static void back_off(struct dp_client *client, struct dp_route *route, qr_ns now_ns)
+static void back_off(struct dp_client *client, struct dp_leader_route *route, qr_ns now_ns)
 {
 	qr_ns half = route->backoff / 2;
 
@@ -145,14 +146,14 @@ static void back_off(struct dp_client *client, struct dp_route *route, qr_ns now
 }
 
 /** An election is under way, and takes only a few round trips. */
-static void hurry(const struct dp_client *client, struct dp_route *route)
+static void hurry(const struct dp_client *client, struct dp_leader_route *route)
 {
 	route->brisk = BRISK_MAX;
 	route->reasked = 0;
 	route->backoff = client->config.backoff_min_ns;
 }
 
-void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns now_ns)
+void dp_route_timeout(struct dp_client *client, struct dp_leader_route *route, qr_ns now_ns)
 {
 	qr_ns gentle_ns = route->backoff + route->backoff / 4;
 
@@ -176,7 +177,7 @@ void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns no
 	suspect_move(client, route, 0);
 }
 
-void dp_route_extend(const struct dp_client *client, struct dp_route *route, qr_ns now_ns)
+void dp_route_extend(const struct dp_client *client, struct dp_leader_route *route, qr_ns now_ns)
 {
 	route->timeouts = TIMEOUTS_MAX - 1;
 	if (route->rto < client->config.retransmit_max_ns / 4)
@@ -184,7 +185,7 @@ void dp_route_extend(const struct dp_client *client, struct dp_route *route, qr_
 	route->timer_at = now_ns + route->rto;
 }
 
-void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_ns)
+void dp_route_gone(struct dp_client *client, struct dp_leader_route *route, qr_ns now_ns)
 {
 	qr_nodes target = qr_nodes_of(route->target);
 
@@ -205,7 +206,7 @@ void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_n
  * was removed perhaps, names the last leader that it knew; that one has said by now that it is
  * none. During a quick election, though, a node that said so may have won since: ask it once more.
  */
-static bool is_no_use(struct dp_route *route, qr_node from, qr_node leader)
+static bool is_no_use(struct dp_leader_route *route, qr_node from, qr_node leader)
 {
 	route->denied |= qr_nodes_of(from);
 	/* All did: whoever is asked first may lead by now. */
@@ -220,7 +221,7 @@ static bool is_no_use(struct dp_route *route, qr_node from, qr_node leader)
 	       qr_nodes_has(route->denied, leader);
 }
 
-bool dp_route_not_leader(struct dp_client *client, struct dp_route *route, qr_node from,
+bool dp_route_not_leader(struct dp_client *client, struct dp_leader_route *route, qr_node from,
 			 qr_node leader, qr_ns now_ns)
 {
 	if (from != route->target)
@@ -251,7 +252,7 @@ bool dp_route_not_leader(struct dp_client *client, struct dp_route *route, qr_no
 	return true;
 }
 
-void dp_route_refused(struct dp_client *client, struct dp_route *route, enum qr_error why,
+void dp_route_refused(struct dp_client *client, struct dp_leader_route *route, enum qr_error why,
 		      qr_ns now_ns)
 {
 	if (why == QR_UNKNOWN_GROUP) {
@@ -269,7 +270,7 @@ void dp_route_refused(struct dp_client *client, struct dp_route *route, enum qr_
 	back_off(client, route, now_ns);
 }
 
-void dp_route_later(struct dp_client *client, struct dp_route *route, enum qr_error why,
+void dp_route_later(struct dp_client *client, struct dp_leader_route *route, enum qr_error why,
 		    uint32_t retry_us, qr_ns now_ns)
 {
 	route->trouble = why;
@@ -288,7 +289,7 @@ void dp_route_later(struct dp_client *client, struct dp_route *route, enum qr_er
 	}
 }
 
-enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_route *route)
+enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_leader_route *route)
 {
 	qr_nodes hosts = route->replicas & ~route->strangers;
 
@@ -303,7 +304,7 @@ enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_r
 	return route->trouble != QR_OK ? route->trouble : QR_TIMED_OUT;
 }
 
-uint8_t dp_route_core(const struct dp_client *client, const struct dp_route *route)
+uint8_t dp_route_core(const struct dp_client *client, const struct dp_leader_route *route)
 {
 	uint8_t cores = client->nodes[route->target].cores;
 

@@ -17,7 +17,7 @@ void dp_rtt_sample(struct dp_rtt *rtt, qr_ns sample_ns);
 /** The timer that the round trips seen so far call for. */
 qr_ns dp_rtt_timeout(const struct dp_client *client, const struct dp_rtt *rtt);
 
-struct dp_route {
+struct dp_leader_route {
 	qr_group group;
 	bool is_groupless; /* of a DESCRIBE or a STATUS, which uses only the timers */
 	qr_nodes replicas;
@@ -46,41 +46,41 @@ struct dp_route {
 	qr_ns rto;
 };
 
-void dp_route_init(const struct dp_client *client, struct dp_route *route, qr_group group,
+void dp_route_init(const struct dp_client *client, struct dp_leader_route *route, qr_group group,
 		   qr_nodes replicas, qr_node first);
 /** One round trip took this long; of something sent once only (Karn). */
-void dp_route_sample(const struct dp_client *client, struct dp_route *route, qr_ns rtt);
+void dp_route_sample(const struct dp_client *client, struct dp_leader_route *route, qr_ns rtt);
 /** The target serves. */
-void dp_route_progress(const struct dp_client *client, struct dp_route *route);
+void dp_route_progress(const struct dp_client *client, struct dp_leader_route *route);
 /** The timer ran out. */
-void dp_route_timeout(struct dp_client *client, struct dp_route *route, qr_ns now_ns);
+void dp_route_timeout(struct dp_client *client, struct dp_leader_route *route, qr_ns now_ns);
 /** The timer ran out, but the target is known to live: wait for longer, once more. */
-void dp_route_extend(const struct dp_client *client, struct dp_route *route, qr_ns now_ns);
+void dp_route_extend(const struct dp_client *client, struct dp_leader_route *route, qr_ns now_ns);
 /** A hint says that the target's process has ended. */
-void dp_route_gone(struct dp_client *client, struct dp_route *route, qr_ns now_ns);
+void dp_route_gone(struct dp_client *client, struct dp_leader_route *route, qr_ns now_ns);
 /** `from` said that it does not lead, and who might (0 unknown). @return whether it was the target.
  */
-bool dp_route_not_leader(struct dp_client *client, struct dp_route *route, qr_node from,
+bool dp_route_not_leader(struct dp_client *client, struct dp_leader_route *route, qr_node from,
 			 qr_node leader, qr_ns now_ns);
 /** The target cannot serve: to the next replica, after a while. */
-void dp_route_refused(struct dp_client *client, struct dp_route *route, enum qr_error why,
+void dp_route_refused(struct dp_client *client, struct dp_leader_route *route, enum qr_error why,
 		      qr_ns now_ns);
 /** The target can serve, but later. */
-void dp_route_later(struct dp_client *client, struct dp_route *route, enum qr_error why,
+void dp_route_later(struct dp_client *client, struct dp_leader_route *route, enum qr_error why,
 		    uint32_t retry_us, qr_ns now_ns);
 /** The error for the user after the timeout. It is an outage unless all replicas agree. */
-enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_route *route);
+enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_leader_route *route);
 /** The core of the target that owns the group. */
-uint8_t dp_route_core(const struct dp_client *client, const struct dp_route *route);
+uint8_t dp_route_core(const struct dp_client *client, const struct dp_leader_route *route);
 
 /** Start waiting for an answer, unless already waiting. */
-static inline void dp_route_wait(struct dp_route *route, qr_ns now_ns)
+static inline void dp_route_wait(struct dp_leader_route *route, qr_ns now_ns)
 {
 	if (route->timer_at == 0)
 		route->timer_at = now_ns + route->rto;
 }
 
-static inline bool dp_route_is_late(const struct dp_route *route, qr_ns now_ns)
+static inline bool dp_route_is_late(const struct dp_leader_route *route, qr_ns now_ns)
 {
 	return route->timer_at != 0 && now_ns >= route->timer_at;
 }

@@ -421,7 +421,7 @@ void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn)
 
 qr_ns dp_producer_deadline(const struct dp_producer *producer)
 {
-	const struct dp_route *route = &producer->route;
+	const struct dp_leader_route *route = &producer->route;
 	bool wants_to_send =
 		producer->state == DP_PRODUCER_OPENING
 			? route->timer_at == 0
@@ -435,7 +435,7 @@ qr_ns dp_producer_deadline(const struct dp_producer *producer)
 	if (route->timer_at != 0 && route->timer_at < deadline)
 		deadline = route->timer_at;
 	if (producer->flow != NULL && !producer->flow->has_receipts)
-		deadline = dp_earlier(deadline, producer->flow->probe_at_ns);
+		deadline = qr_earlier(deadline, producer->flow->probe_at_ns);
 	/* Held back by the window alone, only an answer or the timer changes anything. */
 	if (wants_to_send && (may_send > producer->client->now_ns || route->timer_at == 0) &&
 	    may_send < deadline)

@@ -126,7 +126,7 @@ static bool is_before(const struct wire_records *a, const struct wire_records *b
 /** Returns false if the slice is known already, or if there is no room. */
 static bool keep(struct dp_consumer *consumer, const struct wire_records *records)
 {
-	struct dp_early *early = &consumer->early;
+	struct dp_reorder_buffer *early = &consumer->early;
 	struct wire_records *slices = early->slices;
 	uint32_t at = early->end;
 
@@ -148,7 +148,7 @@ static bool keep(struct dp_consumer *consumer, const struct wire_records *record
 /** After something was delivered, kept slices may follow, or have become useless. */
 static void take_early(struct dp_consumer *consumer)
 {
-	struct dp_early *early = &consumer->early;
+	struct dp_reorder_buffer *early = &consumer->early;
 
 	while (early->first < early->end && !consumer->done &&
 	       take_one(consumer, &early->slices[early->first]) != TOO_EARLY)
@@ -168,7 +168,7 @@ bool dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *r
 
 uint64_t dp_consumer_lacking_bytes(const struct dp_consumer *consumer)
 {
-	const struct dp_early *early = &consumer->early;
+	const struct dp_reorder_buffer *early = &consumer->early;
 	qr_offset offset = consumer->next;
 	uint32_t piece_offset = consumer->piece_filled;
 	qr_offset until = offset;

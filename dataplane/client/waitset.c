@@ -201,9 +201,9 @@ static void schedule(struct dp_waitset *set)
 		if (entry->state == UNSENT)
 			set->due_ns = 0;
 		if (entry->state == SENT || entry->state == POLLED)
-			set->due_ns = dp_earlier(set->due_ns, entry->due_ns);
+			set->due_ns = qr_earlier(set->due_ns, entry->due_ns);
 		if (entry->state == HELD || entry->state == POLLED)
-			set->due_ns = dp_earlier(set->due_ns, set->renew_ns);
+			set->due_ns = qr_earlier(set->due_ns, set->renew_ns);
 	}
 }
 
@@ -231,7 +231,7 @@ qr_ns dp_waitsets_deadline(const struct dp_client *client)
 	qr_ns deadline_ns = DP_NEVER;
 
 	for (const struct dp_waitset *set = client->agenda.waitsets; set != NULL; set = set->next)
-		deadline_ns = dp_earlier(deadline_ns, set->due_ns);
+		deadline_ns = qr_earlier(deadline_ns, set->due_ns);
 	return deadline_ns;
 }
 

@@ -28,9 +28,4 @@ struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group);
 uint32_t dp_hosted_page(const struct dp_core *core, uint32_t first, uint32_t *ret_positions,
 			uint32_t max);
 
-static inline qr_ns dp_earlier(qr_ns a, qr_ns b)
-{
-	return a < b ? a : b;
-}
-
 #endif

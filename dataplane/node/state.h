@@ -64,7 +64,7 @@ struct dp_window_queue {
 };
 
 /** A group's view of one peer. */
-struct dp_link {
+struct dp_peer_link {
 	struct dp_stream stream;
 	qr_block credit;	  /* from the newest ACK, also before a stream starts */
 	qr_ns room_ns;		  /* when the peer last reported free space; 0: it is full */
@@ -198,8 +198,8 @@ struct dp_group {
 	struct dp_loss loss;
 	struct dp_scrub_group scrubbed;
 
-	struct dp_link links[DP_PEERS_MAX];  /* by the core's peer position */
-	struct qr_message held[DP_HELD_MAX]; /* messages that wait for the disk */
+	struct dp_peer_link links[DP_PEERS_MAX]; /* by the core's peer position */
+	struct qr_message held[DP_HELD_MAX];	 /* messages that wait for the disk */
 	uint32_t held_count;
 	qr_ns closed_ns[DP_TIMES]; /* by index: when the entry was closed or received; 0: unknown */
 };

@@ -64,7 +64,7 @@ static void run_timers(struct dp_core *core)
 			dp_group_tick(core, group);
 			dp_group_touch(group);
 		}
-		earliest = dp_earlier(earliest, core->deadlines_ns[g]);
+		earliest = qr_earlier(earliest, core->deadlines_ns[g]);
 	}
 	core->deadline_ns = earliest;
 }
@@ -81,13 +81,13 @@ static void send_group(struct dp_core *core, struct dp_group *group)
 	    (dp_group_is_leader(group) && dp_sessions_has_reply(group->sessions)))
 		dp_group_touch(group);
 	/* Heartbeats keep postponing a follower's election timer, so upkeep_ns counts too. */
-	deadline_ns = dp_earlier(dp_replicate_deadline(core, group), group->upkeep_ns);
+	deadline_ns = qr_earlier(dp_replicate_deadline(core, group), group->upkeep_ns);
 	if (!group->rests)
-		deadline_ns = dp_earlier(deadline_ns, qr_replica_next_deadline(group->replica));
+		deadline_ns = qr_earlier(deadline_ns, qr_replica_next_deadline(group->replica));
 	if (group->follower.ack_due && group->status->role != QR_ROLE_LEADER)
-		deadline_ns = dp_earlier(deadline_ns, group->follower.ack_at_ns);
+		deadline_ns = qr_earlier(deadline_ns, group->follower.ack_at_ns);
 	*group->deadline_ns = deadline_ns;
-	core->deadline_ns = dp_earlier(core->deadline_ns, deadline_ns);
+	core->deadline_ns = qr_earlier(core->deadline_ns, deadline_ns);
 }
 
 static void visit_groups(struct dp_core *core)
@@ -262,22 +262,22 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 
 qr_ns dp_core_next_deadline(const struct dp_core *core)
 {
-	qr_ns deadline_ns = dp_earlier(core->deadline_ns, core->read_at_ns);
+	qr_ns deadline_ns = qr_earlier(core->deadline_ns, core->read_at_ns);
 
 	if (core->recovering > core->awaiting_repair || core->reply_count != 0 ||
 	    core->receipts.due_count != 0 || core->guard.greeting_count != 0)
 		return core->now_ns;
 	if (core->fetching)
 		deadline_ns =
-			dp_earlier(deadline_ns, core->now_ns + core->config.retransmit_min_ns);
+			qr_earlier(deadline_ns, core->now_ns + core->config.retransmit_min_ns);
 	if (core->peer_count != 0)
-		deadline_ns = dp_earlier(deadline_ns, core->rest_at_ns);
+		deadline_ns = qr_earlier(deadline_ns, core->rest_at_ns);
 	if (core->now_ns < core->linger_until_ns)
-		deadline_ns = dp_earlier(deadline_ns, core->linger_until_ns);
+		deadline_ns = qr_earlier(deadline_ns, core->linger_until_ns);
 	if (core->parts.retry_at_ns != 0)
-		deadline_ns = dp_earlier(deadline_ns, core->parts.retry_at_ns);
-	deadline_ns = dp_earlier(deadline_ns, dp_repair_deadline(core));
-	return dp_earlier(deadline_ns, dp_install_deadline(core));
+		deadline_ns = qr_earlier(deadline_ns, core->parts.retry_at_ns);
+	deadline_ns = qr_earlier(deadline_ns, dp_repair_deadline(core));
+	return qr_earlier(deadline_ns, dp_install_deadline(core));
 }
 
 void dp_core_wake(struct dp_core *core, qr_ns now_ns)

@@ -56,7 +56,7 @@ def logs(world: World) -> set[str]:
 def made_means_that_it_takes_appends(world: World) -> None:
     """A log that was made takes appends at once, in all of its partitions"""
     said = run(world, "log", "create", "ready", "--partitions", "3")
-    check("log 'ready' was made" in said, said)
+    check("log 'ready' was created" in said, said)
     for partition in "012":
         run(world, "append", "ready", "-p", partition, "--timeout", "2", lines=b"one\n")
     run(world, "log", "delete", "ready", "--yes")
@@ -107,7 +107,7 @@ def who_is_missing_is_named(world: World) -> None:
     nodes, _ = world
     nodes.kill(3)
     said = run(world, "log", "create", "alone", "--nodes", "3", "--timeout", "8", code=1)
-    check("was made" not in said, said)
+    check("was created" not in said, said)
     check("alone/0 has no leader; no answer from node 3: start quorated there" in said, said)
     nodes.start(3)
     wait_for(lambda: (nodes.group("alone") or {}).get("leader"), PATIENCE_S, "a leader once node 3 is back")

@@ -221,7 +221,7 @@ static enum ctl_exit create(struct ctl_arguments *arguments)
 		result = CTL_EXIT_FAILED;
 	} else if (result == CTL_EXIT_OK && !arguments->options->json) {
 		if (!arguments->dry_run)
-			printf("log '%s' was made\n", name);
+			printf("log '%s' was created\n", name);
 		print_partitions(log, arguments->options);
 		tell_of_degraded(log);
 	}

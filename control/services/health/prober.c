@@ -23,10 +23,10 @@
 #include "consensus/base/address.h"
 #include "control/base/clock.h"
 #include "control/base/complain.h"
-#include "control/base/curl_table.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
 #include "control/services/reach/trust.h"
+#include "dataplane/client/loaded.h"
 
 #define MILLISECOND 1000000u
 #define RAISE "raise the daemon's limits"
@@ -70,7 +70,7 @@ static long status_of(const struct transfer *transfer)
 {
 	long status = 0;
 
-	(void)ctl_curl.easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
+	(void)dp_curl.easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
 	return status;
 }
 
@@ -115,7 +115,7 @@ static int verify_instance(void *context, char *to, char *from, int to_port, int
 	(void)from;
 	(void)to_port;
 	(void)from_port;
-	(void)ctl_curl.easy_getinfo(transfer->handle, CURLINFO_TLS_SSL_PTR, &tls);
+	(void)dp_curl.easy_getinfo(transfer->handle, CURLINFO_TLS_SSL_PTR, &tls);
 	/* After its timeout a probe has given its instance back. */
 	if (transfer->deadline != NEVER && tls != NULL && tls->internals != NULL &&
 	    !ctl_trust_verify(transfer->prober->trust, tls->internals,
@@ -213,7 +213,7 @@ static struct ctl_probe_result judge_connection(const struct transfer *transfer)
 			ctl_units_address(transfer->refused.ip, transfer->refused.port).text,
 			transfer->refusal);
 	}
-	(void)ctl_curl.easy_getinfo(transfer->handle, CURLINFO_OS_ERRNO, &cause);
+	(void)dp_curl.easy_getinfo(transfer->handle, CURLINFO_OS_ERRNO, &cause);
 	if (error == 0 || (error == EAFNOSUPPORT && transfer->has_socket))
 		error = (int)cause;
 	if (error == EMFILE || error == ENFILE || error == ENOMEM || error == ENOBUFS)
@@ -276,7 +276,7 @@ static struct ctl_probe_result judge_end(const struct transfer *transfer, CURLco
 				 transfer->head_bytes == 0 ? "without an answer"
 							   : "in the middle of its answer");
 	}
-	return result_of(CTL_PROBE_FAILED, "the check failed: %s", ctl_curl.easy_strerror(code));
+	return result_of(CTL_PROBE_FAILED, "the check failed: %s", dp_curl.easy_strerror(code));
 }
 
 static struct ctl_probe_result judge_timeout(const struct transfer *transfer)
@@ -290,7 +290,7 @@ static struct ctl_probe_result judge_timeout(const struct transfer *transfer)
 		result.outcome = CTL_PROBE_TIMED_OUT;
 		return result;
 	}
-	(void)ctl_curl.easy_getinfo(transfer->handle, CURLINFO_REQUEST_SIZE, &request_bytes);
+	(void)dp_curl.easy_getinfo(transfer->handle, CURLINFO_REQUEST_SIZE, &request_bytes);
 	if (!transfer->is_resolved) {
 		what = "the host name was not resolved";
 	} else if (request_bytes == 0) {
@@ -320,8 +320,8 @@ static void release(struct transfer *transfer)
 
 	if (transfer->deadline != NEVER)
 		tell(transfer, (struct ctl_probe_result){.outcome = CTL_PROBE_VOID});
-	(void)ctl_curl.multi_remove_handle(prober->multi, transfer->handle);
-	ctl_curl.easy_cleanup(transfer->handle);
+	(void)dp_curl.multi_remove_handle(prober->multi, transfer->handle);
+	dp_curl.easy_cleanup(transfer->handle);
 	prober->running--;
 	prober->running_slow -= transfer->is_slow;
 	LIST_REMOVE(transfer, link);
@@ -353,18 +353,18 @@ static void prepare_tls(struct transfer *transfer, const char *url)
 
 	if (strncmp(url, "https:", strlen("https:")) != 0)
 		return;
-	(void)ctl_curl.easy_getinfo(handle, CURLINFO_TLS_SSL_PTR, &tls);
+	(void)dp_curl.easy_getinfo(handle, CURLINFO_TLS_SSL_PTR, &tls);
 	if (curl_verifies && tls != NULL && tls->backend == CURLSSLBACKEND_GNUTLS) {
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_PREREQDATA, transfer);
-		curl_verifies = ctl_curl.easy_setopt(handle, CURLOPT_PREREQFUNCTION,
-						     verify_instance) != CURLE_OK;
+		(void)dp_curl.easy_setopt(handle, CURLOPT_PREREQDATA, transfer);
+		curl_verifies = dp_curl.easy_setopt(handle, CURLOPT_PREREQFUNCTION,
+						    verify_instance) != CURLE_OK;
 	}
 	/* In place of the system's bundle, which is slow to read; its directory still counts. */
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_CAINFO, curl_verifies ? ca : NULL);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_CAINFO, curl_verifies ? ca : NULL);
 	if (!curl_verifies) {
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_CAPATH, NULL);
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYPEER, 0L);
-		(void)ctl_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYHOST, 0L);
+		(void)dp_curl.easy_setopt(handle, CURLOPT_CAPATH, NULL);
+		(void)dp_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYPEER, 0L);
+		(void)dp_curl.easy_setopt(handle, CURLOPT_SSL_VERIFYHOST, 0L);
 	}
 }
 
@@ -382,20 +382,20 @@ static void prepare(struct transfer *transfer, const char *url)
 	CURL *handle = transfer->handle;
 
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-		(void)ctl_curl.easy_setopt(handle, numbers[i].option, numbers[i].value);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_URL, url);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_CONNECT_ONLY, (long)is_tcp(&transfer->probe));
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_PROXY, "");
+		(void)dp_curl.easy_setopt(handle, numbers[i].option, numbers[i].value);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_URL, url);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_CONNECT_ONLY, (long)is_tcp(&transfer->probe));
+	(void)dp_curl.easy_setopt(handle, CURLOPT_PROTOCOLS_STR, "http,https");
+	(void)dp_curl.easy_setopt(handle, CURLOPT_PROXY, "");
 	prepare_tls(transfer, url);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_HTTPHEADER, transfer->prober->headers);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_PRIVATE, transfer);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_OPENSOCKETFUNCTION, open_socket);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_OPENSOCKETDATA, transfer);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_HEADERFUNCTION, take_head);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_HEADERDATA, transfer);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
-	(void)ctl_curl.easy_setopt(handle, CURLOPT_WRITEDATA, transfer);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_HTTPHEADER, transfer->prober->headers);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_PRIVATE, transfer);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_OPENSOCKETDATA, transfer);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_HEADERFUNCTION, take_head);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_HEADERDATA, transfer);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_WRITEFUNCTION, take_body);
+	(void)dp_curl.easy_setopt(handle, CURLOPT_WRITEDATA, transfer);
 }
 
 void ctl_prober_start(struct ctl_prober *prober, const struct ctl_probe *probe,
@@ -407,7 +407,7 @@ void ctl_prober_start(struct ctl_prober *prober, const struct ctl_probe *probe,
 	*transfer = (struct transfer){
 		.prober = prober,
 		.probe = *probe,
-		.handle = ctl_curl.easy_init(),
+		.handle = dp_curl.easy_init(),
 		.deadline = probe->started + probe->timeout,
 		.is_slow = probe->is_slow,
 	};
@@ -419,7 +419,7 @@ void ctl_prober_start(struct ctl_prober *prober, const struct ctl_probe *probe,
 	if (transfer->handle != NULL)
 		prepare(transfer, url != NULL ? url : peer_url);
 	free(url);
-	if (ctl_curl.multi_add_handle(prober->multi, transfer->handle) != CURLM_OK)
+	if (dp_curl.multi_add_handle(prober->multi, transfer->handle) != CURLM_OK)
 		release(transfer);
 }
 
@@ -428,10 +428,10 @@ static void collect(struct ctl_prober *prober)
 	const CURLMsg *message;
 	int left;
 
-	while ((message = ctl_curl.multi_info_read(prober->multi, &left)) != NULL) {
+	while ((message = dp_curl.multi_info_read(prober->multi, &left)) != NULL) {
 		struct transfer *transfer = NULL;
 
-		(void)ctl_curl.easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
+		(void)dp_curl.easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
 		if (transfer->deadline != NEVER) {
 			tell(transfer, judge_end(transfer, transfer->distrust != CURLE_OK
 								   ? transfer->distrust
@@ -470,11 +470,11 @@ void ctl_prober_work(struct ctl_prober *prober)
 
 	if (prober->curl_due <= now) {
 		prober->curl_due = NEVER;
-		(void)ctl_curl.multi_socket_action(prober->multi, CURL_SOCKET_TIMEOUT, 0, &running);
+		(void)dp_curl.multi_socket_action(prober->multi, CURL_SOCKET_TIMEOUT, 0, &running);
 	}
 	count = epoll_wait(prober->epoll, events, EVENTS_MAX, 0);
 	for (int i = 0; i < count; i++)
-		(void)ctl_curl.multi_socket_action(prober->multi, events[i].data.fd, 0, &running);
+		(void)dp_curl.multi_socket_action(prober->multi, events[i].data.fd, 0, &running);
 	collect(prober);
 	/* An answer that waits for this thread came in time; a flood gets a second of mercy. */
 	if (prober->deadline <= now &&
@@ -506,7 +506,7 @@ struct ctl_prober *ctl_prober_create(const struct ctl_prober_options *options)
 {
 	struct ctl_prober *prober;
 
-	if (!ctl_curl_load()) {
+	if (!dp_loaded_curl()) {
 		ctl_complain("health checks need libcurl, which cannot be loaded: install it "
 			     "(Debian: apt-get install libcurl4) and restart the daemon");
 		return NULL;
@@ -516,19 +516,19 @@ struct ctl_prober *ctl_prober_create(const struct ctl_prober_options *options)
 	prober->trust = ctl_trust_create(options->ca);
 	prober->curl_due = prober->deadline = NEVER;
 	prober->epoll = epoll_create1(EPOLL_CLOEXEC);
-	prober->multi = ctl_curl.multi_init();
+	prober->multi = dp_curl.multi_init();
 	if (prober->epoll < 0 || prober->multi == NULL) {
 		ctl_complain("health checks cannot start: raise the daemon's limit of open files");
 		ctl_prober_destroy(prober);
 		return NULL;
 	}
-	prober->headers = ctl_curl.slist_append(NULL, "Connection: close");
-	prober->headers = ctl_curl.slist_append(prober->headers,
-						"User-Agent: quorate-health/" QUORATE_VERSION);
-	(void)ctl_curl.multi_setopt(prober->multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
-	(void)ctl_curl.multi_setopt(prober->multi, CURLMOPT_SOCKETDATA, prober);
-	(void)ctl_curl.multi_setopt(prober->multi, CURLMOPT_TIMERFUNCTION, set_timer);
-	(void)ctl_curl.multi_setopt(prober->multi, CURLMOPT_TIMERDATA, prober);
+	prober->headers = dp_curl.slist_append(NULL, "Connection: close");
+	prober->headers = dp_curl.slist_append(prober->headers,
+					       "User-Agent: quorate-health/" QUORATE_VERSION);
+	(void)dp_curl.multi_setopt(prober->multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
+	(void)dp_curl.multi_setopt(prober->multi, CURLMOPT_SOCKETDATA, prober);
+	(void)dp_curl.multi_setopt(prober->multi, CURLMOPT_TIMERFUNCTION, set_timer);
+	(void)dp_curl.multi_setopt(prober->multi, CURLMOPT_TIMERDATA, prober);
 	return prober;
 }
 
@@ -542,8 +542,8 @@ void ctl_prober_destroy(struct ctl_prober *prober)
 		next = LIST_NEXT(at, link);
 		release(at);
 	}
-	(void)ctl_curl.multi_cleanup(prober->multi);
-	ctl_curl.slist_free_all(prober->headers);
+	(void)dp_curl.multi_cleanup(prober->multi);
+	dp_curl.slist_free_all(prober->headers);
 	ctl_trust_destroy(prober->trust);
 	if (prober->epoll >= 0)
 		(void)close(prober->epoll);

@@ -368,7 +368,7 @@ static void wake_parked(struct dp_core *core)
 		struct dp_read read;
 
 		if (is_held(core, &parked->reads[p])) {
-			parked->look_at_ns = dp_earlier(
+			parked->look_at_ns = qr_earlier(
 				parked->look_at_ns, parked->reads[p].until_ns + PARKED_SLACK_NS);
 			continue;
 		}
@@ -426,7 +426,7 @@ void dp_read_pump(struct dp_core *core)
 			return;
 		}
 		due_ns = pump_one(core, &core->reads[r], until_bytes);
-		core->read_at_ns = dp_earlier(core->read_at_ns, due_ns);
+		core->read_at_ns = qr_earlier(core->read_at_ns, due_ns);
 	}
 }
 

@@ -149,7 +149,7 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 		if (!group->loss.asked)
 			*group->deadline_ns = group->loss.lost_until_ns;
 	}
-	core->deadline_ns = dp_earlier(core->deadline_ns, *group->deadline_ns);
+	core->deadline_ns = qr_earlier(core->deadline_ns, *group->deadline_ns);
 }
 
 void dp_group_recover(struct dp_core *core, struct dp_group *group)

@@ -38,7 +38,7 @@
 void dp_room_heard(const struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 		   const struct qr_message *message)
 {
-	struct dp_link *link = &group->links[dp_core_peer_position(core, peer)];
+	struct dp_peer_link *link = &group->links[dp_core_peer_position(core, peer)];
 
 	link->room_ns = message->full ? 0 : core->now_ns;
 	link->full_ns = message->full ? core->now_ns : 0;
@@ -134,7 +134,7 @@ static void abstain(struct dp_core *core, struct dp_group *group)
 	qr_nodes others = 0;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		const struct dp_link *link = &group->links[p];
+		const struct dp_peer_link *link = &group->links[p];
 		bool is_heard = is_recent(core, link->room_ns) || is_recent(core, link->full_ns);
 		qr_node node = core->peers[p].config.node;
 

@@ -30,7 +30,7 @@ static void end_fetch(struct dp_fetch *fetch)
 
 /** True if the peer lacks the entry too, or has read the same entry with the same history. */
 static bool has_no_rival_entry(const struct dp_core *core, const struct dp_group *group,
-			       const struct dp_link *link, qr_index index)
+			       const struct dp_peer_link *link, qr_index index)
 {
 	if (link->lacks < index || core->now_ns - link->lacks_ns >= LACKS_VALID_NS)
 		return false; /* the peer has not got that far, or no longer waits */

@@ -229,5 +229,5 @@ qr_ns dp_repair_deadline(const struct dp_core *core)
 	const struct dp_repair *repair = &core->repair;
 	bool is_fetching = repair->group != NULL && !repair->writing;
 
-	return dp_earlier(dp_scrub_deadline(core), is_fetching ? repair->pull.at_ns : UINT64_MAX);
+	return qr_earlier(dp_scrub_deadline(core), is_fetching ? repair->pull.at_ns : UINT64_MAX);
 }

@@ -18,7 +18,7 @@
 
 #define FILL_BURST_NS 2000000 /* unused allowance accumulates for at most this long */
 
-static void release_reader(struct dp_link *link)
+static void release_reader(struct dp_peer_link *link)
 {
 	if (link->reader != NULL)
 		dp_reader_release(link->reader);
@@ -26,14 +26,14 @@ static void release_reader(struct dp_link *link)
 }
 
 /** The follower has reached the window, or its stream has ended. */
-static void end_filling(struct dp_link *link)
+static void end_filling(struct dp_peer_link *link)
 {
 	release_reader(link);
 	link->is_filling = false;
 	link->grown_bytes = 0;
 }
 
-static void stop_stream(struct dp_link *link)
+static void stop_stream(struct dp_peer_link *link)
 {
 	if (link->stream.active)
 		dp_stream_stop(&link->stream);
@@ -44,7 +44,7 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 			  const struct qr_message *message)
 {
 	struct dp_peer *peer = dp_core_find_peer(core, message->to);
-	struct dp_link *link;
+	struct dp_peer_link *link;
 
 	if (peer == NULL)
 		return;
@@ -64,7 +64,7 @@ void dp_replicate_message(struct dp_core *core, struct dp_group *group,
 void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_peer *peer,
 		      const struct wire_ack *ack)
 {
-	struct dp_link *link = &group->links[dp_core_peer_position(core, peer)];
+	struct dp_peer_link *link = &group->links[dp_core_peer_position(core, peer)];
 
 	if (group->status->role != QR_ROLE_LEADER || ack->term != group->status->term) {
 		dp_core_drop(core, WIRE_DROP_STALE);
@@ -76,7 +76,7 @@ void dp_replicate_ack(struct dp_core *core, struct dp_group *group, struct dp_pe
 	dp_group_touch(group);
 }
 
-static void stop_link(struct dp_link *link)
+static void stop_link(struct dp_peer_link *link)
 {
 	stop_stream(link);
 	link->credit = 0;
@@ -90,7 +90,7 @@ void dp_replicate_stop(struct dp_core *core, struct dp_group *group)
 
 void dp_replicate_forget(struct dp_core *core, struct dp_group *group, uint32_t peer)
 {
-	struct dp_link *link = &group->links[peer];
+	struct dp_peer_link *link = &group->links[peer];
 
 	stop_link(link);
 	memset(link, 0, sizeof(*link));
@@ -105,7 +105,7 @@ void dp_replicate_members(struct dp_core *core, struct dp_group *group)
 	}
 }
 
-bool dp_replicate_advances(const struct dp_core *core, struct dp_link *link,
+bool dp_replicate_advances(const struct dp_core *core, struct dp_peer_link *link,
 			   const struct qr_follower *follower)
 {
 	qr_index to = follower->match > follower->offered ? follower->match : follower->offered;
@@ -127,13 +127,13 @@ static bool is_commit_stalled(const struct dp_core *core, const struct dp_group 
 }
 
 static bool is_paced(const struct dp_core *core, const struct dp_group *group,
-		     const struct dp_link *link)
+		     const struct dp_peer_link *link)
 {
 	return link->reader != NULL && link->grown_bytes == 0 && core->now_ns < core->fill_at_ns &&
 	       link->stream.received < group->status->commit && !is_commit_stalled(core, group);
 }
 
-static void charge_fill(struct dp_core *core, struct dp_link *link, uint64_t bytes)
+static void charge_fill(struct dp_core *core, struct dp_peer_link *link, uint64_t bytes)
 {
 	uint64_t grown_bytes = bytes < link->grown_bytes ? bytes : link->grown_bytes;
 
@@ -173,7 +173,7 @@ static bool free_a_paced_reader(struct dp_core *core)
 		struct dp_group *holder = core->readers[r].group;
 
 		for (uint32_t p = 0; holder != NULL && p < core->peer_count; p++) {
-			struct dp_link *link = &holder->links[p];
+			struct dp_peer_link *link = &holder->links[p];
 
 			if (link->reader == &core->readers[r] && !is_commit_stalled(core, holder)) {
 				release_reader(link);
@@ -203,8 +203,8 @@ static struct dp_reader *take_reader(struct dp_core *core, struct dp_group *grou
 }
 
 /** Read the entry from the segments. Errors: QR_AGAIN  waiting for the disk, a reader or repair. */
-static enum qr_error find_cold(struct dp_core *core, struct dp_group *group, struct dp_link *link,
-			       qr_index index, struct found *ret_found)
+static enum qr_error find_cold(struct dp_core *core, struct dp_group *group,
+			       struct dp_peer_link *link, qr_index index, struct found *ret_found)
 {
 	struct dp_reader *reader = link->reader;
 	enum qr_error error = QR_OK;
@@ -231,8 +231,8 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_group *group, str
 	return QR_AGAIN;
 }
 
-static enum qr_error find_entry(struct dp_core *core, struct dp_group *group, struct dp_link *link,
-				qr_index index, struct found *ret_found)
+static enum qr_error find_entry(struct dp_core *core, struct dp_group *group,
+				struct dp_peer_link *link, qr_index index, struct found *ret_found)
 {
 	if (store_window_entry(group->log, index, &ret_found->at, &ret_found->bytes) == QR_OK) {
 		end_filling(link);
@@ -280,7 +280,7 @@ static enum qr_error put_fragment(struct dp_core *core, const struct dp_group *g
 
 /** Send the next fragment. Errors: QR_AGAIN  nothing to send now; QR_BUSY  no buffer is left. */
 static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
-			       const struct dp_peer *peer, struct dp_link *link)
+			       const struct dp_peer *peer, struct dp_peer_link *link)
 {
 	struct dp_stream_want want;
 	struct found found;
@@ -325,7 +325,7 @@ bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 		/* Rotate the first peer, so that the peers share the few buffers fairly. */
 		uint32_t p = (uint32_t)((core->turn + n) % core->peer_count);
 		struct dp_peer *peer = &core->peers[p];
-		struct dp_link *link = &group->links[p];
+		struct dp_peer_link *link = &group->links[p];
 		enum qr_error error = QR_OK;
 
 		if (!link->stream.active || dp_core_link_is_down(core, peer->config.node))
@@ -345,13 +345,13 @@ qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *g
 	if (!dp_group_is_leader(group))
 		return earliest;
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		const struct dp_link *link = &group->links[p];
+		const struct dp_peer_link *link = &group->links[p];
 		qr_ns deadline =
 			link->stream.active ? dp_stream_deadline(&link->stream) : UINT64_MAX;
 
 		if (is_paced(core, group, link))
 			deadline = core->fill_at_ns;
-		earliest = dp_earlier(earliest, deadline);
+		earliest = qr_earlier(earliest, deadline);
 	}
 	return earliest;
 }

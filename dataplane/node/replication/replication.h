@@ -20,7 +20,7 @@ void dp_replicate_members(struct dp_core *core, struct dp_group *group);
 /** The peer at this position has left. */
 void dp_replicate_forget(struct dp_core *core, struct dp_group *group, uint32_t peer);
 /** True if the follower has received or been offered something within retention_hold_ns. */
-bool dp_replicate_advances(const struct dp_core *core, struct dp_link *link,
+bool dp_replicate_advances(const struct dp_core *core, struct dp_peer_link *link,
 			   const struct qr_follower *follower);
 qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *group);
 

@@ -23,7 +23,7 @@ static uint64_t log_bytes(const struct dp_core *core, const struct dp_group *gro
  * entry, estimate its position from the follower's credit, which is one window ahead of it.
  */
 static uint64_t lag_bytes(const struct dp_core *core, const struct dp_group *group,
-			  const struct dp_link *link, qr_index match)
+			  const struct dp_peer_link *link, qr_index match)
 {
 	uint64_t total_bytes = log_bytes(core, group);
 	uint64_t window_blocks = core->config.window_blocks;
@@ -190,7 +190,7 @@ static void fill_peer_health(const struct dp_core *core, struct dp_group *group,
 	for (uint32_t p = 0; p < core->peer_count && health->peer_count < WIRE_HEALTH_PEERS; p++) {
 		qr_node node = core->peers[p].config.node;
 		struct qr_follower follower = qr_replica_follower(group->replica, node);
-		struct dp_link *link = &group->links[p];
+		struct dp_peer_link *link = &group->links[p];
 		struct wire_health_peer *peer = &health->peers[health->peer_count];
 
 		if (!follower.is_member)

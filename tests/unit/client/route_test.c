@@ -9,7 +9,7 @@
 #define RETRY_US 200u
 
 static struct dp_client client;
-static struct dp_route route;
+static struct dp_leader_route route;
 
 static int set_up(void **state)
 {
