@@ -264,7 +264,7 @@ static void a_log_that_differs_is_not_replaced(void **state)
 	struct sim_world *world = &mixture.right->world;
 	struct dp_core *core = world->nodes[STRANGER].core;
 	struct dp_group *group = &core->groups[0];
-	const struct qr_effects effects = {.snapshot_index = group->status->last + 1000};
+	struct qr_effects effects = {0};
 
 	(void)state;
 	await(world, qr_nodes_of(STRANGER), mixture.parts);
@@ -272,6 +272,7 @@ static void a_log_that_differs_is_not_replaced(void **state)
 		assert_true(turns < 30000);
 		go_on(world);
 	}
+	effects.snapshot_index = group->status->last + 1000;
 	dp_install_wanted(core, group, &effects);
 	assert_null(core->install.group);
 	put_right(&mixture);
