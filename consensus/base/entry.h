@@ -1,4 +1,4 @@
-/* What consensus and storage both know about a log: entry kinds, terms and the hard state. */
+/* What consensus and storage both know about a log: entry kinds, positions, the hard state. */
 #ifndef QR_BASE_ENTRY_H
 #define QR_BASE_ENTRY_H
 
@@ -31,20 +31,6 @@ struct qr_position {
 	qr_index index;
 	qr_term term;
 	uint64_t generation;
-};
-
-#define QR_TERM_RUNS_MAX 1024
-
-/** The entries from `first` to the start of the next run have this term. */
-struct qr_term_run {
-	qr_index first;
-	qr_term term;
-};
-
-/** The terms of a log's entries, oldest first. Older runs than these are forgotten. */
-struct qr_terms {
-	uint32_t count;
-	struct qr_term_run runs[QR_TERM_RUNS_MAX];
 };
 
 #endif

@@ -9,4 +9,5 @@ qr_base_sources = files(
   'histogram.c',
   'log_settings.c',
   'prng.c',
+  'terms.c',
 )

@@ -12,6 +12,7 @@
 #define QR_CONTRACT_REPLICA_H
 
 #include "consensus/base/arena.h"
+#include "consensus/base/terms.h"
 #include "consensus/contract/step.h"
 
 struct qr_replica;

@@ -70,7 +70,7 @@ static void refuse_and_hint(const struct raft_group *group, const struct qr_mess
 	qr_index hint = raft_min(message->index, group->last);
 
 	QR_ASSERT(message->index > group->matched);
-	hint = raft_terms_find_at_most(group, hint, message->log_term);
+	hint = qr_terms_find_at_most(&group->terms, hint, message->log_term);
 	if (raft_term_at(group, hint) == 0 || hint < group->matched)
 		hint = group->matched;
 	reply->reject = true;

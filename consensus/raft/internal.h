@@ -25,12 +25,6 @@ static inline qr_index raft_max(qr_index a, qr_index b)
 struct qr_message *raft_send(const struct raft_group *group, struct qr_effects *effects,
 			     enum qr_message_kind kind, qr_node to);
 
-/* terms.c: which term each entry has */
-void raft_terms_init(struct raft_group *group, const struct qr_term_run *runs, uint32_t run_count);
-void raft_terms_append(struct raft_group *group, qr_index index, qr_term term);
-void raft_terms_truncate(struct raft_group *group, qr_index last);
-qr_index raft_terms_find_at_most(const struct raft_group *group, qr_index index, qr_term term);
-
 /* log.c: the own log */
 void raft_log_append(struct raft_group *group, qr_term term, struct qr_effects *effects);
 QR_MUST_USE bool raft_log_can_truncate(const struct raft_group *group, qr_index to);

@@ -26,12 +26,10 @@ static void check_runs(const struct raft_group *group)
 {
 	struct qr_term_run before = {0};
 
-	QR_ASSERT(group->run_count <= QR_TERM_RUNS_MAX);
-	QR_ASSERT(group->run_head < QR_TERM_RUNS_MAX);
-	QR_ASSERT((group->run_count == 0) == (group->last == 0));
-	for (uint32_t i = 0; i < group->run_count; i++) {
-		const struct qr_term_run *run =
-			&group->runs[(group->run_head + i) % QR_TERM_RUNS_MAX];
+	QR_ASSERT(group->terms.count <= QR_TERM_RUNS_MAX);
+	QR_ASSERT((group->terms.count == 0) == (group->last == 0));
+	for (uint32_t i = 0; i < group->terms.count; i++) {
+		const struct qr_term_run *run = &group->terms.runs[i];
 
 		QR_ASSERT(run->first > before.first);
 		QR_ASSERT(run->term > before.term);

@@ -19,6 +19,11 @@
  */
 #include "consensus/raft/internal.h"
 
+qr_term raft_term_at(const struct raft_group *group, qr_index index)
+{
+	return index > group->last ? 0 : qr_terms_at(&group->terms, index);
+}
+
 void raft_log_append(struct raft_group *group, qr_term term, struct qr_effects *effects)
 {
 	qr_index index = group->last + 1;
@@ -27,7 +32,7 @@ void raft_log_append(struct raft_group *group, qr_term term, struct qr_effects *
 	QR_ASSERT(term <= group->state.term);
 	if (group->durable.index == group->last)
 		group->write_since_ns = group->now_ns;
-	raft_terms_append(group, index, term);
+	qr_terms_append(&group->terms, index, term);
 	group->last = index;
 	if (!effects->appended) {
 		effects->appended = true;
@@ -49,7 +54,7 @@ void raft_log_truncate(struct raft_group *group, qr_index to, struct qr_effects 
 	QR_ASSERT(raft_log_can_truncate(group, to));
 	QR_ASSERT(to >= group->matched);
 	QR_ASSERT(!effects->appended);
-	raft_terms_truncate(group, to);
+	group->terms.count = qr_terms_upto(&group->terms, to);
 	raft_membership_truncate(group, to);
 	group->last = to;
 	group->generation++;

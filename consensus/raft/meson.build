@@ -16,7 +16,6 @@ qr_raft_sources = files(
   'replica.c',
   'replicate.c',
   'role.c',
-  'terms.c',
   'tick.c',
   'timer.c',
   'transfer.c',

@@ -187,7 +187,7 @@ bool raft_progress_refused(const struct raft_group *group, struct raft_progress 
 	QR_ASSERT(reply->index <= group->last);
 	meet = raft_min(reply->hint_index, reply->index - 1);
 	if (reply->hint_term != 0)
-		meet = raft_terms_find_at_most(group, meet, reply->hint_term);
+		meet = qr_terms_find_at_most(&group->terms, meet, reply->hint_term);
 	progress->state = RAFT_PROBE;
 	progress->next = raft_max(meet, progress->match) + 1;
 	return true;

@@ -2,7 +2,7 @@
  * The group as a whole: its start, the step function, and the rules that hold for every message
  * before its kind is looked at.
  *
- *   role.c         hard state and roles              terms.c            the terms of entries
+ *   role.c         hard state and roles              timer.c            the election timer
  *   vote.c         PreVote, elections                log.c              the own log, durability
  *   replicate.c    AppendEntries, the leader         progress.c         its view of a follower
  *   accept.c       AppendEntries, the follower       commit.c           what is decided
@@ -54,7 +54,9 @@ void raft_init(struct raft_group *group, const struct qr_replica_parameters *par
 	group->last = recovered->last;
 	group->commit = recovered->commit;
 	group->matched = recovered->commit;
-	raft_terms_init(group, runs, run_count);
+	QR_ASSERT(run_count == 0 ? group->last == 0 : runs[run_count - 1].first <= group->last);
+	for (uint32_t r = 0; r < run_count; r++)
+		qr_terms_append(&group->terms, runs[r].first, runs[r].term);
 	group->durable.index = group->last;
 	group->durable.term = raft_term_at(group, group->last);
 	group->durable.generation = group->generation;

@@ -117,10 +117,7 @@ struct raft_group {
 	struct raft_progress progress[QR_MEMBERS_MAX];
 	struct raft_read reads[QR_READS_MAX];
 
-	/* Term runs, oldest first in a ring; entries below the first run have unknown terms. */
-	uint32_t run_head;
-	uint32_t run_count;
-	struct qr_term_run runs[QR_TERM_RUNS_MAX];
+	struct qr_terms terms; /* always knows that of `last`: log.c refuses to truncate further */
 };
 
 struct qr_replica {

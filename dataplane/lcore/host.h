@@ -62,8 +62,6 @@ bool dp_process_has_ended(struct dp_process *process, qr_ns timeout_ns);
 QR_MUST_USE enum qr_error dp_process_join(struct dp_process *process, qr_ns timeout_ns);
 void dp_process_destroy(struct dp_process *process);
 
-/** Cores of hosted nodes, for telemetry and waiting; NULL beyond the last. */
-struct dp_core *dp_process_core(struct dp_process *process, unsigned number);
 /** Publish another set of links that are down for a hosted node; returns after a grace period. */
 QR_MUST_USE enum qr_error dp_process_set_links(struct dp_process *process, qr_node node,
 					       qr_nodes links_down);

@@ -373,11 +373,6 @@ struct rte_mempool *dp_process_pool(struct dp_process *process)
 	return process->pool;
 }
 
-struct dp_core *dp_process_core(struct dp_process *process, unsigned number)
-{
-	return number < process->runner_count ? process->runners[number].core : NULL;
-}
-
 struct dp_host *dp_process_host(const struct dp_process *process, qr_node node)
 {
 	for (uint32_t h = 0; h < process->host_count; h++) {

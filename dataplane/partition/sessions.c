@@ -163,12 +163,6 @@ bool dp_sessions_is_open_committed(const struct dp_sessions *sessions, uint32_t 
 	return sessions->lives[row].open_committed;
 }
 
-bool dp_sessions_is_expiring(const struct dp_sessions *sessions, uint32_t row)
-{
-	QR_ASSERT(has_session(sessions, row));
-	return sessions->sessions[row].phase == DP_SESSION_ENDING;
-}
-
 uint32_t dp_sessions_oldest(const struct dp_sessions *sessions)
 {
 	uint64_t lowest = UINT64_MAX;
@@ -248,16 +242,6 @@ void dp_sessions_set_address(struct dp_sessions *sessions, uint32_t row, struct 
 	QR_ASSERT(has_session(sessions, row));
 	sessions->addresses[row] = from;
 	sessions->sessions[row].heard = true;
-}
-
-bool dp_sessions_address(const struct dp_sessions *sessions, uint32_t row,
-			 struct dp_address *ret_address)
-{
-	QR_ASSERT(has_session(sessions, row));
-	if (!sessions->sessions[row].heard)
-		return false;
-	*ret_address = sessions->addresses[row];
-	return true;
 }
 
 /* ---- opening and expiring ---- */

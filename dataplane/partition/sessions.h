@@ -66,7 +66,6 @@ uint32_t dp_sessions_find_owned(const struct dp_sessions *sessions, uint64_t ses
 uint32_t dp_sessions_find_nonce(const struct dp_sessions *sessions, const uint64_t nonce[2]);
 uint64_t dp_sessions_id(const struct dp_sessions *sessions, uint32_t row);
 bool dp_sessions_is_open_committed(const struct dp_sessions *sessions, uint32_t row);
-bool dp_sessions_is_expiring(const struct dp_sessions *sessions, uint32_t row);
 
 /**
  * The session that expires first when room is needed, or DP_SESSION_NONE: one whose client has
@@ -139,9 +138,6 @@ uint64_t dp_sessions_expected(const struct dp_sessions *sessions, uint32_t row);
 
 /** Leader only: set the address that gets the session's answers. */
 void dp_sessions_set_address(struct dp_sessions *sessions, uint32_t row, struct dp_address from);
-/** Returns false if the client has not been heard since this replica became leader. */
-bool dp_sessions_address(const struct dp_sessions *sessions, uint32_t row,
-			 struct dp_address *ret_address);
 
 /* ---- the committed view and the answers that are due ---- */
 

@@ -17,6 +17,7 @@
 #ifndef DP_PARTITION_STATE_H
 #define DP_PARTITION_STATE_H
 
+#include "consensus/base/terms.h"
 #include "dataplane/partition/sessions.h"
 
 #define DP_TRIMS_MAX 4 /* a leader appends at most one a second, after the last is committed */

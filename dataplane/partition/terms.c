@@ -3,45 +3,29 @@
 
 #define RUN_BYTES 16
 
-/** The number of runs that start at or before `index`. Most questions are about the newest. */
-static uint32_t count_runs(const struct qr_terms *terms, qr_index index)
-{
-	uint32_t count = terms->count;
-
-	while (count > 0 && terms->runs[count - 1].first > index)
-		count--;
-	return count;
-}
-
 qr_term dp_partition_term(const struct dp_partition_state *state, qr_index index)
 {
-	uint32_t count = count_runs(state->terms, index);
-
-	return count == 0 || index > state->last ? 0 : state->terms->runs[count - 1].term;
+	return index > state->last ? 0 : qr_terms_at(state->terms, index);
 }
 
 static bool append(struct dp_partition_state *state, const struct store_entry *entry,
 		   struct qr_span payload)
 {
-	struct qr_terms *terms = state->terms;
-
 	(void)payload;
-	if (terms->count != 0 && terms->runs[terms->count - 1].term == entry->term)
-		return true;
-	if (terms->count == QR_TERM_RUNS_MAX)
-		memmove(terms->runs, terms->runs + 1, --terms->count * sizeof(terms->runs[0]));
-	terms->runs[terms->count++] = (struct qr_term_run){entry->index, entry->term};
+	if (entry->term == 0 || entry->term < dp_partition_term(state, state->last))
+		return false;
+	qr_terms_append(state->terms, entry->index, entry->term);
 	return true;
 }
 
 static void undo(struct dp_partition_state *state, qr_index to)
 {
-	state->terms->count = count_runs(state->terms, to);
+	state->terms->count = qr_terms_upto(state->terms, to);
 }
 
 static void save(const struct dp_partition_state *state, struct qr_writer *writer)
 {
-	uint32_t count = count_runs(state->terms, state->applied);
+	uint32_t count = qr_terms_upto(state->terms, state->applied);
 
 	qr_write_u32(writer, count);
 	for (uint32_t r = 0; r < count; r++) {

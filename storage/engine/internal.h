@@ -123,6 +123,9 @@ struct store_open {
 	bool is_urgent;
 };
 
+/** What the entry after the last one must look like, if it starts at `block`. */
+struct store_expected store_expect_next(const struct store_log *log, qr_block block);
+
 /* ---- write.c ---- */
 
 struct store_inflight {

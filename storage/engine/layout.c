@@ -142,11 +142,20 @@ qr_index store_entry_index(const struct store_log *log)
 	return log->last.index + 1;
 }
 
-void store_entry_untake(struct store_log *log, uint32_t size_bytes)
+struct store_expected store_expect_next(const struct store_log *log, qr_block block)
 {
-	QR_ASSERT(log->open.active);
-	QR_ASSERT(size_bytes <= log->open.used_bytes);
-	log->open.used_bytes -= size_bytes;
+	return (struct store_expected){
+		.cluster = log->parameters.cluster,
+		.group = log->parameters.group,
+		.index = log->last.index + 1,
+		.term_min = log->last.term,
+		.block = block,
+		.blocks_max = store_stride_rest(log, block),
+		.linked = true,
+		.hashed = log->hashed_from != 0,
+		.chain = log->last.chain,
+		.first_offset = log->last.offset,
+	};
 }
 
 struct store_entry store_entry_close(struct store_log *log, uint32_t record_count, qr_index commit,

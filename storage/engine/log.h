@@ -168,8 +168,6 @@ uint8_t *store_entry_take(struct store_log *log, uint32_t size_bytes);
 void store_entry_raise_format(struct store_log *log, enum store_format format);
 /** The index that it will have: last + 1. */
 qr_index store_entry_index(const struct store_log *log);
-/** Take back the latest `size_bytes` (a chunk that turned out to be bad). */
-void store_entry_untake(struct store_log *log, uint32_t size_bytes);
 /** Close: pads, sums, writes the header, appends it to the index. The caller proposes it. */
 struct store_entry store_entry_close(struct store_log *log, uint32_t record_count, qr_index commit,
 				     uint64_t time_ns);

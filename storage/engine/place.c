@@ -84,18 +84,7 @@ static bool is_next_place(const struct store_log *log, qr_block block)
 enum qr_error store_accept(struct store_log *log, qr_block block, uint32_t entry_bytes,
 			   struct store_entry *ret_entry)
 {
-	struct store_expected expected = {
-		.cluster = log->parameters.cluster,
-		.group = log->parameters.group,
-		.index = log->last.index + 1,
-		.term_min = log->last.term,
-		.block = block,
-		.blocks_max = store_stride_rest(log, block),
-		.linked = true,
-		.hashed = log->hashed_from != 0,
-		.chain = log->last.chain,
-		.first_offset = log->last.offset,
-	};
+	struct store_expected expected = store_expect_next(log, block);
 	struct store_entry entry;
 	uint8_t *bytes;
 	enum qr_error error = placing_condition(log);

@@ -138,18 +138,7 @@ static enum qr_error finish(struct store_log *log)
 /** Verify the entry that should start at `block`. */
 static enum qr_error probe(struct store_log *log, qr_block block, struct store_entry *ret_entry)
 {
-	struct store_expected expected = {
-		.cluster = log->parameters.cluster,
-		.group = log->parameters.group,
-		.index = log->last.index + 1,
-		.term_min = log->last.term,
-		.block = block,
-		.blocks_max = store_stride_rest(log, block),
-		.linked = true,
-		.hashed = log->hashed_from != 0,
-		.chain = log->last.chain,
-		.first_offset = log->last.offset,
-	};
+	struct store_expected expected = store_expect_next(log, block);
 	enum qr_error error = store_recovery_stride_state(log, block / log->stride_blocks);
 
 	if (error != QR_OK)

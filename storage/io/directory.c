@@ -41,7 +41,6 @@
 #define IDENTITY_NAME "node"
 #define PROBE_NAME "probe.tmp"
 #define SEGMENT_SUFFIX ".seg"
-#define SEGMENT_DIGITS 16
 #define STATE_BYTES ((size_t)STORE_SLOTS * STORE_SLOT_BYTES)
 #define DIRECTORY_MODE 0750
 #define RINGS_END_MS 30000u

@@ -93,12 +93,9 @@ static void copy_before(void)
 	const struct raft_group *group = &life.group;
 
 	/* Of the runs seldom more than a few are in use. */
-	memcpy(&life.before, group, offsetof(struct raft_group, runs));
-	if (group->run_head == 0) {
-		memcpy(life.before.runs, group->runs, group->run_count * sizeof(group->runs[0]));
-	} else {
-		memcpy(life.before.runs, group->runs, sizeof(group->runs));
-	}
+	memcpy(&life.before, group,
+	       offsetof(struct raft_group, terms.runs) +
+		       group->terms.count * sizeof(group->terms.runs[0]));
 }
 
 static void step_once(struct qr_event event)
@@ -107,7 +104,7 @@ static void step_once(struct qr_event event)
 	copy_before();
 	raft_step(&life.group, &event, &life.effects);
 	/* A thousand terms are looked through at every check: then not after every step. */
-	if (life.group.run_count < RUNS_FEW || ++life.steps % 16 == 0)
+	if (life.group.terms.count < RUNS_FEW || ++life.steps % 16 == 0)
 		raft_invariants_check(&life.group);
 	raft_invariants_check_step(&life.before, &life.group);
 	oracle_judge(&life.oracle, &life.before, &event, &life.group, &life.effects);

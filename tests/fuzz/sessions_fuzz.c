@@ -9,6 +9,7 @@
 #include "consensus/base/assert.h"
 #include "dataplane/partition/sessions.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/partition/rows.h"
 
 #include <stdlib.h>
 
@@ -259,7 +260,7 @@ static void step_client(const uint8_t *bytes)
 			  dp_sessions_expiring(table) != 0);
 	}
 	row = dp_sessions_quiet(table, now_ns);
-	QR_ASSERT(row == DP_SESSION_NONE || !dp_sessions_is_expiring(table, row));
+	QR_ASSERT(row == DP_SESSION_NONE || !row_is_expiring(table, row));
 }
 
 static void step_reply(const uint8_t *bytes)

@@ -31,80 +31,56 @@ struct dp_reply *dp_reply_post(struct dp_core *core, enum dp_reply_kind kind, qr
 	return reply;
 }
 
-/** Fill in a reply that carries only the request's id and an error. */
-static void fill_decline(struct dp_reply *reply, uint64_t request, enum qr_error status)
-{
-	if (reply->kind == DP_REPLY_RECORDS) {
-		reply->records =
-			(struct wire_records){.request = request, .status = status, .last = true};
-	} else if (reply->kind == DP_REPLY_TAIL) {
-		reply->tail = (struct wire_tail_reply){.request = request, .status = status};
-	} else {
-		reply->members = (struct wire_members_reply){.request = request, .status = status};
-	}
-}
-
-static enum qr_error decline_producer(struct dp_core *core, const struct wire_message *message,
-				      enum qr_error status, struct dp_address to)
-{
-	struct wire_session_open open;
-	struct wire_chunk chunk;
-	struct dp_reply *reply;
-	enum qr_error error = message->type == WIRE_CHUNK ? wire_get_chunk(message, &chunk)
-							  : wire_get_session_open(message, &open);
-
-	if (error != QR_OK)
-		return error;
-	if (message->type == WIRE_CHUNK && chunk.count == 0)
-		return QR_OK; /* the end of a session gets no reply */
-	reply = dp_reply_post(core, message->type == WIRE_CHUNK ? DP_REPLY_CHUNK : DP_REPLY_SESSION,
-			      message->group, to);
-	if (reply == NULL)
-		return QR_OK;
-	if (message->type == WIRE_CHUNK) {
-		memset(&reply->chunk, 0, sizeof(reply->chunk));
-		reply->chunk.session = chunk.session;
-		reply->chunk.owner = chunk.owner;
-		reply->chunk.sequence = chunk.sequence;
-		reply->chunk.status = status;
-	} else {
-		reply->session = (struct wire_session_reply){
-			.nonce = {open.nonce[0], open.nonce[1]}, .status = status};
-	}
-	return QR_OK;
-}
-
 enum qr_error dp_reply_decline(struct dp_core *core, const struct wire_message *message,
 			       enum qr_error status, struct dp_address to)
 {
-	enum dp_reply_kind kind = DP_REPLY_RECORDS;
+	struct dp_reply reply = {.group = message->group, .to = to};
 	enum qr_error error = QR_MALFORMED;
-	struct wire_members members;
-	struct wire_read read;
-	struct wire_tail tail;
-	struct dp_reply *reply;
-	uint64_t request = 0;
+	struct dp_reply *place;
 
-	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN)
-		return decline_producer(core, message, status, to);
-	if (message->type == WIRE_READ) {
+	if (message->type == WIRE_CHUNK) {
+		struct wire_chunk chunk = {0};
+
+		error = wire_get_chunk(message, &chunk);
+		if (chunk.count == 0)
+			return error; /* the end of a session gets no reply */
+		reply.kind = DP_REPLY_CHUNK;
+		reply.chunk = (struct dp_chunk_refusal){.session = chunk.session,
+							.owner = chunk.owner,
+							.status = status,
+							.sequence = chunk.sequence};
+	} else if (message->type == WIRE_SESSION_OPEN) {
+		struct wire_session_open open = {0};
+
+		error = wire_get_session_open(message, &open);
+		reply.kind = DP_REPLY_SESSION;
+		reply.session = (struct wire_session_reply){.nonce = {open.nonce[0], open.nonce[1]},
+							    .status = status};
+	} else if (message->type == WIRE_READ) {
+		struct wire_read read = {0};
+
 		error = wire_get_read(message, &read);
-		request = error == QR_OK ? read.request : 0;
+		reply.kind = DP_REPLY_RECORDS;
+		reply.records = (struct wire_records){
+			.request = read.request, .status = status, .last = true};
 	} else if (message->type == WIRE_TAIL) {
-		kind = DP_REPLY_TAIL;
+		struct wire_tail tail = {0};
+
 		error = wire_get_tail(message, &tail);
-		request = error == QR_OK ? tail.request : 0;
+		reply.kind = DP_REPLY_TAIL;
+		reply.tail = (struct wire_tail_reply){.request = tail.request, .status = status};
 	} else if (message->type == WIRE_MEMBERS) {
-		kind = DP_REPLY_MEMBERS;
+		struct wire_members members = {0};
+
 		error = wire_get_members(message, &members);
-		request = error == QR_OK ? members.request : 0;
+		reply.kind = DP_REPLY_MEMBERS;
+		reply.members =
+			(struct wire_members_reply){.request = members.request, .status = status};
 	}
-	if (error != QR_OK)
-		return error;
-	reply = dp_reply_post(core, kind, message->group, to);
-	if (reply != NULL)
-		fill_decline(reply, request, status);
-	return QR_OK;
+	place = error == QR_OK ? dp_reply_post(core, reply.kind, reply.group, to) : NULL;
+	if (place != NULL)
+		*place = reply;
+	return error;
 }
 
 static void put_chunk_reply(struct qr_writer *writer, const struct dp_reply *reply)

@@ -47,7 +47,7 @@ struct dp_reply {
 	struct dp_address to;
 	union {
 		struct wire_session_reply session;
-		struct {
+		struct dp_chunk_refusal {
 			uint64_t session;
 			uint32_t owner;
 			enum qr_error status;

@@ -145,8 +145,6 @@ static void it_starts_and_recovers(void **state)
 		fail_msg("%s", problem.text);
 	assert_non_null(dp_process_fabric(process));
 	assert_int_equal(dp_process_extra_endpoint(process, 0), 4);
-	assert_non_null(dp_process_core(process, 5));
-	assert_null(dp_process_core(process, 6));
 	assert_true(wait_until(is_recovered));
 }
 

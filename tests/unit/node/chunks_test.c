@@ -1,5 +1,6 @@
 /* What clients append to a node that leads. */
 #include "tests/fuzz/node_peer.h"
+#include "tests/unit/partition/rows.h"
 #include "tests/unit/unit.h"
 
 #include "consensus/base/crc.h"
@@ -112,8 +113,8 @@ static void expect_answers_here(uint64_t session)
 	const struct dp_address here = HERE;
 	struct dp_address address;
 
-	assert_true(dp_sessions_address(group()->sessions,
-					dp_sessions_find(group()->sessions, session), &address));
+	assert_true(row_address(group()->sessions, dp_sessions_find(group()->sessions, session),
+				&address));
 	assert_memory_equal(&address, &here, sizeof(here));
 }
 

@@ -107,7 +107,7 @@ static void what_is_not_committed_does_not(void **state)
 	save(4);
 	assert_true(restore());
 	assert_int_equal(dp_sessions_find(table, NUMBER(7)), DP_SESSION_NONE);
-	assert_false(dp_sessions_is_expiring(table, dp_sessions_find(table, NUMBER(2))));
+	assert_false(row_is_expiring(table, dp_sessions_find(table, NUMBER(2))));
 	change(8, STORE_SESSION_EXPIRE, NUMBER(2));
 }
 

@@ -113,7 +113,7 @@ static void a_session_is_found_by_id_and_by_nonce(void **state)
 	assert_int_equal(dp_sessions_id(table, row), 700);
 	assert_int_equal(dp_sessions_count(table), 1);
 	assert_int_equal(dp_sessions_expected(table, row), 0);
-	assert_false(dp_sessions_address(table, row, &address));
+	assert_false(row_address(table, row, &address));
 	assert_false(dp_sessions_is_open_committed(table, row));
 	commit_change(STORE_SESSION_OPEN, 700);
 	assert_true(dp_sessions_is_open_committed(table, row));
@@ -376,7 +376,7 @@ static void lost_leadership_drops_answers_and_addresses(void **state)
 	}
 	dp_sessions_drop_replies(table);
 	assert_false(dp_sessions_has_reply(table));
-	assert_false(dp_sessions_address(table, dp_sessions_find(table, 2), &address));
+	assert_false(row_address(table, dp_sessions_find(table, 2), &address));
 	assert_true(append(3, 2, 1, 1));
 	commit(2, 1, 1);
 	assert_false(dp_sessions_has_reply(table));
@@ -433,7 +433,7 @@ static void an_expiry_is_not_decided_before_it_is_committed(void **state)
 	commit(1, 0, 1);
 	assert_true(expire_session(3, 1));
 	row = dp_sessions_find(table, 1);
-	assert_true(dp_sessions_is_expiring(table, row));
+	assert_true(row_is_expiring(table, row));
 	assert_int_equal(dp_sessions_count(table), 0);
 	assert_int_equal(dp_sessions_expiring(table), 1);
 	assert_int_equal(dp_sessions_find_nonce(table, change.nonce), DP_SESSION_NONE);
@@ -443,7 +443,7 @@ static void an_expiry_is_not_decided_before_it_is_committed(void **state)
 	assert_int_equal(check(1, 2, 1), DP_SESSION_EXPIRING);
 
 	dp_sessions_truncate(table, 2);
-	assert_false(dp_sessions_is_expiring(table, row));
+	assert_false(row_is_expiring(table, row));
 	assert_int_equal(dp_sessions_find_nonce(table, change.nonce), row);
 	assert_int_equal(check(1, 2, 1), DP_SESSION_APPEND);
 

@@ -3,6 +3,7 @@
 #define QR_TESTS_UNIT_PARTITION_TABLE_H
 
 #include "dataplane/partition/sessions.h"
+#include "tests/unit/partition/rows.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

@@ -12,14 +12,14 @@ static qr_term terms[LENGTH + 1]; /* what every entry really has */
 
 static void append(qr_term term)
 {
-	raft_terms_append(&group, group.last + 1, term);
+	qr_terms_append(&group.terms, group.last + 1, term);
 	group.last++;
 	terms[group.last] = term;
 }
 
 static void truncate_to(qr_index last)
 {
-	raft_terms_truncate(&group, last);
+	group.terms.count = qr_terms_upto(&group.terms, last);
 	group.last = last;
 }
 
@@ -31,7 +31,7 @@ static void start(void)
 
 static qr_index known_from(void)
 {
-	return group.run_count == 0 ? 1 : group.runs[group.run_head].first;
+	return group.terms.count == 0 ? 1 : group.terms.runs[0].first;
 }
 
 static void expect_as_in_the_array(void)
@@ -103,7 +103,8 @@ static void test_recovery_keeps_the_newest_runs(void **state)
 		terms[i + 1] = i + 1;
 	}
 	group.last = 2ull * QR_TERM_RUNS_MAX;
-	raft_terms_init(&group, runs, QR_TERM_RUNS_MAX * 2);
+	for (uint32_t r = 0; r < QR_TERM_RUNS_MAX * 2; r++)
+		qr_terms_append(&group.terms, runs[r].first, runs[r].term);
 	assert_int_equal(known_from(), QR_TERM_RUNS_MAX + 1);
 	expect_as_in_the_array();
 }
@@ -115,7 +116,7 @@ static void test_a_log_can_be_cut_to_nothing(void **state)
 	append(3);
 	append(4);
 	truncate_to(0);
-	assert_int_equal(group.run_count, 0);
+	assert_int_equal(group.terms.count, 0);
 	append(2);
 	expect_as_in_the_array();
 }
@@ -134,7 +135,8 @@ static void test_find_at_most_is_the_last_entry_of_no_higher_term(void **state)
 
 			while (expected > 0 && terms[expected] > term)
 				expected--;
-			assert_int_equal(raft_terms_find_at_most(&group, index, term), expected);
+			assert_int_equal(qr_terms_find_at_most(&group.terms, index, term),
+					 expected);
 		}
 	}
 }

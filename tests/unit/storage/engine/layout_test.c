@@ -97,8 +97,6 @@ static void room_ends_with_the_stride(void **state)
 	assert_int_equal(store_entry_used(rig.log), 1000);
 	assert_int_equal(store_entry_room(rig.log),
 			 7 * QR_BLOCK_BYTES - STORE_ENTRY_HEADER_BYTES - 1000);
-	store_entry_untake(rig.log, 400);
-	assert_int_equal(store_entry_used(rig.log), 600);
 	store_entry_drop(rig.log);
 	assert_false(store_entry_is_open(rig.log));
 	assert_int_equal(store_log_last(rig.log), 1);
@@ -119,7 +117,9 @@ static void what_was_taken_back_is_padding(void **state)
 	(void)state;
 	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 10), QR_OK);
 	memset(store_entry_take(rig.log, 3000), 0xff, 3000);
-	store_entry_untake(rig.log, 2000);
+	store_entry_drop(rig.log);
+	assert_int_equal(store_entry_open(rig.log, 1, QR_ENTRY_DATA, 10), QR_OK);
+	(void)store_entry_take(rig.log, 1000);
 	(void)store_entry_close(rig.log, 1, 0, 0);
 	assert_int_equal(store_window_entry(rig.log, 1, &location, &bytes), QR_OK);
 	assert_int_equal(location.bytes, STORE_ENTRY_HEADER_BYTES + 1000);
