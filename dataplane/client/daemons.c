@@ -181,14 +181,15 @@ static uint32_t leave_address(struct dp_daemons *daemons, struct dp_daemons_entr
 /* ---- a request ---- */
 
 /** True if another daemon may accept what this one has refused. */
-static bool may_move(const struct dp_attempt *attempt)
+static bool may_move(const struct dp_daemons *daemons, const struct dp_attempt *attempt)
 {
 	json_t *problem = dp_response_json(&attempt->result.response);
 	const char *type = dp_json_text(problem, "type", "");
 	/* All daemons deny the same rights, and each would write its refusal to the audit log. */
-	bool may = attempt->request->is_call ? dp_call_may_move(type, !attempt->request->is_unsafe)
-					     : strstr(type, "/forbidden") == NULL &&
-						       strstr(type, "/not-owner") == NULL;
+	bool may =
+		attempt->request->is_call || daemons->cli == NULL
+			? dp_call_may_move(type, !attempt->request->is_unsafe)
+			: strstr(type, "/forbidden") == NULL && strstr(type, "/not-owner") == NULL;
 
 	dp_json_free(problem);
 	return may;
@@ -227,17 +228,18 @@ static enum dp_daemons_verdict judge(const struct dp_daemons *daemons, struct dp
 		return DP_DAEMONS_SILENT;
 	}
 	/* On a Unix socket, the kernel identifies a caller that has no credentials. */
-	if (status == 401 && result->was_sent && !attempt->is_authenticated &&
-	    dp_post_is_socket(daemons->all[0].address))
+	if (daemons->cli != NULL && status == 401 && result->was_sent &&
+	    !attempt->is_authenticated && dp_post_is_socket(daemons->all[0].address))
 		return DP_DAEMONS_ELSEWHERE;
-	if (result->was_sent && attempt->request->is_call && !may_move(attempt)) {
+	if (result->was_sent && attempt->request->is_call && !may_move(daemons, attempt)) {
 		if (result->error == QR_NO_QUORUM) /* this 503 is about instances */
 			result->error = QR_BUSY;
 		return DP_DAEMONS_DECIDED;
 	}
 	if (status == 503 || status == 429)
 		return DP_DAEMONS_LATER;
-	return status == 403 && may_move(attempt) ? DP_DAEMONS_ELSEWHERE : DP_DAEMONS_DECIDED;
+	return status == 403 && may_move(daemons, attempt) ? DP_DAEMONS_ELSEWHERE
+							   : DP_DAEMONS_DECIDED;
 }
 
 static enum qr_error exchange(struct dp_daemons *daemons, struct dp_attempt *attempt)

@@ -32,8 +32,9 @@ struct dp_attempt;
  * - If a daemon may not see a secret, the request goes without it, since the cluster may be open.
  */
 struct dp_daemons_cli {
-	/* Called before the credentials file is read. An error ends the attempt. */
-	enum qr_error (*renew)(const char *credentials_file, struct dp_reason *ret_reason);
+	/* Runs before the credentials file is read. It may set a token that replaces the file's. */
+	enum qr_error (*renew)(const char *file, struct dp_credentials *newer,
+			       struct dp_reason *ret_reason);
 	/* Replaces curl_easy_perform, and may set further options first. */
 	CURLcode (*perform)(CURL *handle, struct dp_attempt *attempt);
 	/* Sleeps until then. Returns true at once if a signal has asked the command to end. */

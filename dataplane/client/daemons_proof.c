@@ -28,13 +28,20 @@ static enum qr_error find_credentials(const struct dp_daemons *daemons, struct d
 {
 	const struct dp_identity *identity = &daemons->identity;
 	struct dp_reason *reason = &attempt->result.reason;
+	struct dp_credentials newer = {0};
+	enum qr_error error = QR_OK;
 
 	if (attempt->request != NULL && attempt->request->is_anonymous)
 		return dp_credentials_set(&attempt->credentials, "ca", identity->credentials.ca);
-	if (daemons->cli != NULL && identity->credentials_file != NULL &&
-	    daemons->cli->renew(identity->credentials_file, reason) != QR_OK)
-		return QR_CONFIG;
-	return dp_access_find_credentials(identity, "", false, &attempt->credentials, reason);
+	if (daemons->cli != NULL && identity->credentials_file != NULL)
+		error = daemons->cli->renew(identity->credentials_file, &newer, reason);
+	if (error == QR_OK)
+		error = dp_access_find_credentials(identity, "", false, &attempt->credentials,
+						   reason);
+	if (error == QR_OK)
+		error = dp_credentials_merge(&attempt->credentials, &newer);
+	dp_credentials_fini(&newer);
+	return error;
 }
 
 enum qr_error dp_daemons_place(const struct dp_daemons *daemons, struct dp_attempt *attempt)

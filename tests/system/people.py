@@ -114,6 +114,8 @@ class Provider(http.server.ThreadingHTTPServer):
         if form["grant_type"] == "refresh_token":
             good = form["refresh_token"] == self.refresh_token
             self.refreshes += good
+        elif form["grant_type"] == "client_credentials":
+            good = form["client_secret"] == self.SECRET
         else:
             challenge = base64url(hashlib.sha256(form["code_verifier"].encode()).digest())
             good = (form["code"], challenge, form["redirect_uri"]) == ("a code", self.asked["code_challenge"], self.asked["redirect_uri"])

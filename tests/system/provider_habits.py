@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import os
 import time
 import types
 
@@ -99,6 +100,15 @@ def many_groups(on):
         equal(api.send("get", "/v1/services/web/call/", headers={"X-Large": "x" * 15000}).status, 200, "a call with large headers")
 
 
+def client_of_a_provider(on):
+    """a client's secret goes to the token endpoint of its file, and to no daemon"""
+    with trusted(on, "corp") as provider:
+        named = os.path.join(on.grace.home, "batch")
+        with open(os.open(named, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
+            file.write(f"client_id = cli\nclient_secret = {provider.SECRET}\ntoken_endpoint = {provider.url}/token\n")
+        check("corp:grace" in on.grace.run("whoami", "--credentials", named), "who the provider's token says")
+
+
 def public_client(on):
     """Basic with an empty secret names a public client and no other; every 401 has a challenge"""
     on.site.change("post", "/v1/clients", {"name": "app", "public": True, "redirects": ["http://127.0.0.1/callback"]})
@@ -111,4 +121,4 @@ def public_client(on):
 
 
 if __name__ == "__main__":
-    tap.run([audience, iss_parameter, refusals, many_groups, public_client], running)
+    tap.run([audience, iss_parameter, refusals, many_groups, client_of_a_provider, public_client], running)

@@ -9,6 +9,7 @@ import json
 import os
 import ssl
 import subprocess
+import tempfile
 from ctypes import POINTER, byref, c_char_p, c_size_t, c_uint32, c_uint64, c_void_p
 
 import services
@@ -302,6 +303,16 @@ def never_twice():
         handle.lookup("s", TIMED_OUT, api)
 
 
+def refusals_are_final():
+    """a daemon's 401 or 403 ends a request at once, although another daemon is down"""
+    for status, problem in (401, "unauthorized"), (403, "not-confidential"):
+        refusal = json.dumps({"type": f"/problems/{problem}", "detail": "the daemon's reason"})
+        with tempfile.TemporaryDirectory() as empty, mocks(lambda wire, r=refusal, s=status: (wire.body(), wire.answer(r, s))) as (api, made):
+            with Services(api=f"{empty}/control.sock,{api}", timeout_ms=3000) as handle:
+                handle.lookup("s", DENIED)
+            equal(len(made[0].requests), 1, "requests")
+
+
 def fresh_tokens():
     """a client's token is replaced before it expires, and when a daemon refuses it"""
     tokens, revoked = [], set()
@@ -382,4 +393,5 @@ def secured():
 if __name__ == "__main__":
     for variable in ("QUORATE_API", "QUORATE_CREDENTIALS"):
         os.environ.pop(variable, None)
-    tap.run([no_new_dependency, registering, replacing, children, calling, renewing, never_twice, fresh_tokens, over_tls, secured], services.running)
+    tap.run([no_new_dependency, registering, replacing, children, calling, renewing, never_twice, refusals_are_final, fresh_tokens,
+             over_tls, secured], services.running)

@@ -221,9 +221,10 @@ static char *find_key(const struct ctl_options *options, json_t *daemons)
 /* There the kernel identifies the caller, even while the daemon has another key. */
 static bool is_own_socket(const char *address)
 {
+	const char *path = address[0] == '/' ? address : address + strlen("unix:");
 	struct stat info;
 
-	return address[0] == '/' && stat(address, &info) == 0 && info.st_uid == geteuid();
+	return dp_post_is_socket(address) && stat(path, &info) == 0 && info.st_uid == geteuid();
 }
 
 /* ---- the client ---- */

@@ -193,20 +193,48 @@ static bool freshen(const char *path, struct dp_credentials *credentials, bool i
 	return is_read;
 }
 
-enum qr_error ctl_credentials_renew(const char *path, struct dp_reason *ret_reason)
+/* The secret of a provider's client must reach no daemon. Its token is reused for a minute. */
+static bool ask_provider(struct dp_credentials *credentials, struct dp_reason *ret_reason)
+{
+	static char *token;
+	static qr_ns until;
+	char *form = NULL;
+	bool is_given;
+
+	if (ctl_clock_now() < until)
+		return dp_credentials_set(credentials, "token", token) == QR_OK;
+	ctl_curl_form_add(&form, "grant_type", "client_credentials");
+	ctl_curl_form_add(&form, "client_secret", credentials->client_secret);
+	is_given = ctl_provider_grant(credentials, form, ret_reason) == CTL_PROVIDER_DONE;
+	ctl_secret_free(form);
+	if (is_given) {
+		ctl_secret_free(token);
+		token = ctl_heap_print("%s", credentials->token);
+		until = ctl_clock_now() + 60 * SECOND;
+	}
+	return is_given;
+}
+
+enum qr_error ctl_credentials_renew(const char *path, struct dp_credentials *newer,
+				    struct dp_reason *ret_reason)
 {
 	struct dp_credentials credentials = {0};
 	enum qr_error error = dp_credentials_load(&credentials, path, ret_reason);
-
 	/* If the file has become unreadable meanwhile, the library's next read reports that. */
-	if (error == QR_OK && freshen(path, &credentials, false) && credentials.token == NULL &&
-	    credentials.token_file == NULL &&
-	    (credentials.client_id == NULL || credentials.client_secret == NULL)) {
+	bool lacks_token = error == QR_OK && freshen(path, &credentials, false) &&
+			   credentials.token == NULL && credentials.token_file == NULL;
+
+	if (lacks_token && (credentials.client_id == NULL || credentials.client_secret == NULL)) {
 		error = dp_reason_give(
 			ret_reason, QR_CONFIG,
 			"%s has neither a token nor client_id and client_secret: add "
 			"them, or run 'quorate login'",
 			path);
+	} else if (lacks_token && credentials.token_endpoint != NULL &&
+		   !ask_provider(&credentials, ret_reason)) {
+		error = QR_CONFIG;
+	} else if (error == QR_OK) {
+		error = dp_credentials_set(newer, "token", credentials.token);
 	}
 	dp_credentials_fini(&credentials);
 	return error;

@@ -12,8 +12,9 @@ const char *ctl_credentials_named(void);
 
 /** Read it as it is. False: why not has been told. Either way it is for dp_credentials_fini. */
 bool ctl_credentials_read(const char *path, struct dp_credentials *ret_credentials);
-/** Refresh the file's access token if that is due. Fails if the file has no secret to send. */
-enum qr_error ctl_credentials_renew(const char *path, struct dp_reason *ret_reason);
+/** Put the file's token into `newer`, refreshed if that is due. Fails if there is no secret. */
+enum qr_error ctl_credentials_renew(const char *path, struct dp_credentials *newer,
+				    struct dp_reason *ret_reason);
 /** Whose the credentials for a cluster say they are, for messages; to free. NULL: not known. */
 char *ctl_credentials_subject(const char *cluster);
 /** Replace it in one step, with mode 0600. False: why not has been told. */
