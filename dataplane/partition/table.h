@@ -1,6 +1,6 @@
 /*
  * One replicated table. A new table is a file that fills in this struct, its fields in struct
- * dp_partition_state, and a row in partition.c. A table leaves out the steps that it does not need.
+ * dp_partition_state, and a row in partition.c. Only `append` and `truncate` are required.
  *
  * Build a table in `append`, and undo it in `truncate`. `commit` sees an entry's payload only while
  * the log window still holds the entry.

@@ -263,7 +263,8 @@ enum qr_error store_roster_load(struct store_directory *directory, struct store_
 		return store_problem_set(ret_problem, QR_NO_MEMORY, "out of memory");
 	error = io_copies_load(directory->fd, &files, &copy, ret_problem);
 	if (error == QR_OK && !decode(&copy, roster)) {
-		error = store_problem_set(ret_problem, QR_CORRUPT, "%s is no list of logs",
+		error = store_problem_set(ret_problem, QR_CORRUPT,
+					  "%s is no list of logs, or is of a newer release",
 					  files.names[0]);
 	}
 	free(copy.bytes);
