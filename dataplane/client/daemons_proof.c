@@ -35,9 +35,10 @@ static enum qr_error find_credentials(const struct dp_daemons *daemons, struct d
 		return dp_credentials_set(&attempt->credentials, "ca", identity->credentials.ca);
 	if (daemons->cli != NULL && identity->credentials_file != NULL)
 		error = daemons->cli->renew(identity->credentials_file, &newer, reason);
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		error = dp_access_find_credentials(identity, "", false, &attempt->credentials,
 						   reason);
+	}
 	if (error == QR_OK)
 		error = dp_credentials_merge(&attempt->credentials, &newer);
 	dp_credentials_fini(&newer);

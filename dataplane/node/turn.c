@@ -267,9 +267,10 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 	if (core->recovering > core->awaiting_repair || core->reply_count != 0 ||
 	    core->receipts.due_count != 0 || core->guard.greeting_count != 0)
 		return core->now_ns;
-	if (core->fetching)
+	if (core->fetching) {
 		deadline_ns =
 			qr_earlier(deadline_ns, core->now_ns + core->config.retransmit_min_ns);
+	}
 	if (core->peer_count != 0)
 		deadline_ns = qr_earlier(deadline_ns, core->rest_at_ns);
 	if (core->now_ns < core->linger_until_ns)

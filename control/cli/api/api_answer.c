@@ -87,8 +87,9 @@ static const char *cause_of(const struct dp_daemons_result *result)
 {
 	if (result->error == QR_TOO_LARGE)
 		return "its answer is too long";
-	return result->code != CURLE_OK ? ctl_curl_problem(result->code, result->verify_result)
-					: result->reason.text;
+	if (result->code == CURLE_OK)
+		return result->reason.text;
+	return ctl_curl_problem((int)result->code, result->verify_result);
 }
 
 /* The credentials were unusable, so no daemon received the request. */

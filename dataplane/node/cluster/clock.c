@@ -327,9 +327,10 @@ void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view)
 		.paused = is_retention_paused(core),
 		.heard = clock->heard,
 	};
-	if (clock->known && core->wall_ns != 0)
+	if (clock->known && core->wall_ns != 0) {
 		ret_view->offset_ns =
 			difference_ns(core->wall_ns - core->wall_at_ns, clock->middle_ns);
+	}
 	for (uint32_t r = 0; r < count; r++) {
 		/* Where nobody ever agreed, it is not known whose clock is wrong. */
 		if (clock->known ? !is_near(readings[r].ahead_ns, clock->middle_ns) : count > 1)

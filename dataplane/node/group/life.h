@@ -66,8 +66,8 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group);
 
 /** Apply the entries up to `commit`, with their payloads as far as the window holds them. */
 void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index commit);
-/** Apply the entries up to `commit` without their payloads. Their records end before `end`. */
-void dp_apply_prefix(struct dp_core *core, struct dp_group *group, qr_index commit, qr_offset end);
+/** Apply the entries up to `index` without their payloads. Their records end before `end`. */
+void dp_apply_prefix(struct dp_core *core, struct dp_group *group, qr_index index, qr_offset end);
 /** The same, if the log's index knows that offset. Otherwise a later commit applies them. */
 void dp_apply_unseen(struct dp_core *core, struct dp_group *group, qr_index commit);
 

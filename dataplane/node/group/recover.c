@@ -157,9 +157,10 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 	struct store_recovered_entry found;
 	enum qr_error error = dp_snapshot_restore(core, group);
 
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		dp_partition_set_founders(group->partition,
 					  &store_log_slot(group->log)->configuration);
+	}
 	for (uint32_t n = 0; n < RECOVERED_PER_TURN && error == QR_OK; n++) {
 		error = store_recover_next(group->log, &found);
 		if (error == QR_OK)

@@ -57,9 +57,10 @@ static enum qr_error transfer(struct dp_core *core, struct dp_group *group, qr_n
 
 	if (error != QR_OK)
 		return error;
-	if (to == core->config.node || group->status->transfer_to != 0)
-		return to == core->config.node || to == group->status->transfer_to ? QR_OK
-										   : QR_BUSY;
+	if (to == core->config.node)
+		return QR_OK;
+	if (group->status->transfer_to != 0)
+		return to == group->status->transfer_to ? QR_OK : QR_BUSY;
 	dp_append_flush(core, group);
 	dp_group_step(core, group, &event);
 	return group->status->transfer_to != 0 ? QR_OK : QR_NOT_FOUND;
