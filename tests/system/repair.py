@@ -176,7 +176,9 @@ def readers(nodes):
         append_records(nodes, log, range(RECORDS))
     entries = {log: settled_entries(nodes, log) for log in LOGS}
     below = entries["demo"][-1].block - WINDOW_BLOCKS  # what readers find on the disk only
-    entries["demo"] = [entry for entry in entries["demo"] if entry.block + entry.blocks <= below]
+    # A reader that seeks by offset may pass over an entry without records. The scrub covers those.
+    entries["demo"] = [entry for entry in entries["demo"]
+                       if entry.block + entry.blocks <= below and entry.end > entry.first]
     nodes.stream = nodes.start_stream()
     for log in LOGS:
         nodes.damaged[log] = damage(nodes, log, entries[log], chance)
