@@ -65,10 +65,14 @@ static bool is_suitable(const struct tape *tape)
 	return suitable && most > 2;
 }
 
-/** One group that promises durability, and gave segments up on each node. */
+/**
+ * One group that promises durability, and gave segments up on each node. Node 1 has a snapshot
+ * beyond the first entry that it kept, so that entry exists there and must not be lost.
+ */
 static bool is_trimmed(const struct tape *tape)
 {
 	const struct tape_round *round = &tape->events[0].round;
+	const struct truth_log *log;
 	bool suitable =
 		round->group_count == 1 && round->lazy_groups == 0 && round->retention_blocks != 0;
 
@@ -77,6 +81,8 @@ static bool is_trimmed(const struct tape *tape)
 	learn(tape);
 	for (qr_node node = 1; node <= TAPE_NODES; node++)
 		suitable = suitable && truth->groups[1].logs[node].slot.start.segment > 1;
+	log = &truth->groups[1].logs[1];
+	suitable = suitable && log->snapshot.base.index > log->slot.start.before + 1;
 	forget();
 	return suitable;
 }
