@@ -101,15 +101,18 @@ static void undo(struct dp_partition_state *state, qr_index to)
 /** Walking a payload touches only the sessions in it. Without one, all sessions are visited. */
 static void commit_entries(struct dp_partition_state *state, const struct dp_commit *commit)
 {
-	struct qr_reader reader = qr_reader_over(commit->payload.data, commit->payload.size_bytes);
 	qr_offset offset = state->committed_end;
 	struct store_session_change change;
 	struct store_chunk chunk;
+	struct qr_reader reader;
 	struct qr_span body;
 
 	if (commit->kind == 0) {
 		state->committed_chunks += dp_sessions_commit_upto(state->sessions, commit->index);
-	} else if (commit->kind == QR_ENTRY_SESSION) {
+		return;
+	}
+	reader = qr_reader_over(commit->payload.data, commit->payload.size_bytes);
+	if (commit->kind == QR_ENTRY_SESSION) {
 		while (store_session_change_next(&reader, &change) == QR_OK)
 			dp_sessions_commit_change(state->sessions, &change);
 	} else if (commit->kind == QR_ENTRY_DATA) {
