@@ -111,7 +111,6 @@ struct dp_producer {
 	struct dp_chunk chunks[DP_CHUNK_SLOTS];
 };
 
-/** A slice that came too early. */
 /** Slices that came before their turn, in the order of their positions: slice.c. */
 struct dp_reorder_buffer {
 	struct wire_records *slices; /* their bulk lies in `data` */

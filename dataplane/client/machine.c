@@ -266,8 +266,8 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 		return dp_client_described(client, from, message, rest);
 	case WIRE_TAIL_REPLY:
 	case WIRE_STATUS_REPLY:
-	case WIRE_MEMBERS_REPLY:
 		return dp_client_answered(client, from, message);
+	case WIRE_MEMBERS_REPLY:
 	case WIRE_RAFT:
 	case WIRE_FRAGMENT:
 	case WIRE_ACK:

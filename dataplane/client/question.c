@@ -138,15 +138,14 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 static void ask(struct dp_pending *pending, struct dp_client_turn *turn)
 {
 	qr_node node = pending->route.target;
-	uint8_t core = dp_route_core(turn->client, &pending->route);
+	uint8_t core =
+		pending->type == WIRE_DESCRIBE ? 0 : dp_route_core(turn->client, &pending->route);
 	uint32_t seed = 0;
 	struct dp_client_tx *tx;
 	struct qr_writer writer;
 
 	if (pending->type == WIRE_DESCRIBE && !choose(turn->client, pending, &node, &seed))
 		return;
-	if (pending->type == WIRE_DESCRIBE)
-		core = 0;
 	if (pending->type == WIRE_STATUS) {
 		node = pending->question.node;
 		core = pending->question.core;
@@ -321,6 +320,5 @@ enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 	client->answer.from = from;
 	if (message->type == WIRE_TAIL_REPLY)
 		return tail_told(client, from, message);
-	QR_ASSERT(message->type == WIRE_STATUS_REPLY);
 	return status_told(client, message);
 }

@@ -1,3 +1,4 @@
+#include "consensus/wire/layout.h"
 #include "tests/unit/client/fake.h"
 #include "tests/unit/unit.h"
 
@@ -203,6 +204,26 @@ static void so_many_questions_and_no_more(void **state)
 	assert_int_equal(dp_client_ask_tail(fake->client, &ask), QR_OK);
 }
 
+/** The client never asks for members, so their reply is a stray like any other. */
+static void a_message_of_any_type_that_answers_nothing_is_dropped(void **state)
+{
+	const struct wire_header header = {.from = 1, .cluster = FAKE_CLUSTER};
+
+	(void)state;
+	for (unsigned type = 0; type <= UINT8_MAX; type++) {
+		uint8_t datagram[WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES] = {0};
+		struct qr_writer writer = qr_writer_over(datagram, sizeof(datagram));
+
+		wire_begin(&writer);
+		qr_write_u8(&writer, (uint8_t)type);
+		qr_write_zeros(&writer, WIRE_MESSAGE_HEADER_BYTES - 1);
+		fake_deliver(fake, datagram, wire_finish(&writer, &header));
+		if (type != WIRE_DELETED)
+			assert_int_equal(dp_client_stats(fake->client)->drops,
+					 type + (type < WIRE_DELETED));
+	}
+}
+
 static void an_idle_client_sleeps(void **state)
 {
 	(void)state;
@@ -227,6 +248,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(the_status_is_asked_of_one_core, start, finish),
 		cmocka_unit_test_setup_teardown(silence_has_an_end, start, finish),
 		cmocka_unit_test_setup_teardown(so_many_questions_and_no_more, start, finish),
+		cmocka_unit_test_setup_teardown(
+			a_message_of_any_type_that_answers_nothing_is_dropped, start, finish),
 		cmocka_unit_test_setup_teardown(an_idle_client_sleeps, start, finish),
 	};
 
