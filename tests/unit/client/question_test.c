@@ -208,6 +208,7 @@ static void so_many_questions_and_no_more(void **state)
 static void a_message_of_any_type_that_answers_nothing_is_dropped(void **state)
 {
 	const struct wire_header header = {.from = 1, .cluster = FAKE_CLUSTER};
+	unsigned drops = 0;
 
 	(void)state;
 	for (unsigned type = 0; type <= UINT8_MAX; type++) {
@@ -218,9 +219,8 @@ static void a_message_of_any_type_that_answers_nothing_is_dropped(void **state)
 		qr_write_u8(&writer, (uint8_t)type);
 		qr_write_zeros(&writer, WIRE_MESSAGE_HEADER_BYTES - 1);
 		fake_deliver(fake, datagram, wire_finish(&writer, &header));
-		if (type != WIRE_DELETED)
-			assert_int_equal(dp_client_stats(fake->client)->drops,
-					 type + (type < WIRE_DELETED));
+		drops += type != WIRE_DELETED;
+		assert_int_equal(dp_client_stats(fake->client)->drops, drops);
 	}
 }
 
