@@ -242,12 +242,14 @@ def one_partition_fails(nodes):
 
 def lines_in_doubt(nodes):
   """append names the lines that it sent to a silent node, and the command that shows whether they are stored"""
-  log_id = nodes.group("apart")["group"]
+  log_id, leader = nodes.group("apart")["group"], nodes.leader("apart", partition=2)
   with running(nodes, "append", "apart/2", "--acks", "--timeout", "3", stdin=subprocess.PIPE, bufsize=0) as process:
     process.stdin.write(b"stored\n")
     offset = int(process.stdout.readline().split()[0])
-    nodes.kill(nodes.leader("apart", partition=2))
+    # The lines must follow at once: after a pause, the client would ask for its session first, and never send them.
+    nodes.signal(leader, signal.SIGKILL)
     said = process.communicate(numbered(2, 5), timeout=60)[1].decode()
+    nodes.kill(leader)
     equal(process.returncode, FAILED, "exit status")
   equal(said[said.index("3 records were sent"):].splitlines()[:3], [
     "3 records were sent and not acknowledged; nothing after line 4 was sent, and the lines up to it are in the log, except:",
