@@ -320,5 +320,6 @@ enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 	client->answer.from = from;
 	if (message->type == WIRE_TAIL_REPLY)
 		return tail_told(client, from, message);
+	QR_ASSERT(message->type == WIRE_STATUS_REPLY);
 	return status_told(client, message);
 }
