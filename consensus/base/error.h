@@ -51,7 +51,10 @@ enum qr_error_class {
 	X(NO_MEMORY, FATAL, "out of memory")                                                       \
 	X(IO, FATAL, "input/output error")                                                         \
 	X(CORRUPT, FATAL, "stored data is damaged")                                                \
-	X(POISONED, FATAL, "the store failed a write and takes no more")
+	X(POISONED, FATAL, "the store failed a write and takes no more")                           \
+	X(INTERRUPTED, RETRY, "a signal interrupted the call")                                     \
+	X(CONFLICT, CONFIG, "the partition does not end at the expected offset")                   \
+	X(FENCED, CONFIG, "another writer has taken the partition's fence")
 
 enum qr_error {
 #define QR_ERROR_ENUM(name, class, text) QR_##name,

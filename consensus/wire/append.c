@@ -1,5 +1,5 @@
 /*
- * Sessions and appending: SESSION_OPEN, SESSION_REPLY, CHUNK, CHUNK_REPLY. Owns no state.
+ * Sessions and appending: SESSION_OPEN, SESSION_REPLY, FENCE, CHUNK, CHUNK_REPLY. Owns no state.
  * The byte table is docs/formats/wire.md.
  */
 #include "consensus/base/assert.h"
@@ -10,12 +10,15 @@
 #define NUMBERED 1u
 #define WANTS_RECEIPT 2u
 #define QUERY 4u
+#define CONDITIONAL 8u
 /*
  * Added to a chunk's size, this stands for WIRE_CHUNK_ATTRIBUTED. A node of release 0.1.0 refuses
  * such a size at once, whereas it would drop an unknown kind without an answer.
  */
 #define ATTRIBUTED_BIT 0x80000000u
 #define RECORD_PREFIX_BYTES 4
+/* QR_FENCED travels as QR_DENIED with this number, so that released clients stop at once. */
+#define DENIED_BY_FENCE UINT32_MAX
 
 _Static_assert(8 + 8 + 4 + 4 + 8 + 4 + 4 + 1 + 1 + 2 + 4 == WIRE_CHUNK_BYTES,
 	       "the fixed fields of a chunk");
@@ -33,6 +36,40 @@ _Static_assert(WIRE_ANSWERS_MAX <= UINT8_MAX, "the count of answers fits its fie
 _Static_assert(QR_NOT_LEADER == 2 && QR_EXPIRED == 13 && QR_POISONED == 27,
 	       "the numbers of the errors are part of the format");
 
+static void put_fence(struct qr_writer *writer, qr_group group, const struct wire_fence *fence)
+{
+	uint8_t *header;
+
+	if (!fence->is_present)
+		return;
+	header = wire_message_begin(writer, (enum wire_type)WIRE_FENCE, group);
+	qr_write_u64(writer, fence->epoch);
+	qr_write_u64(writer, fence->end);
+	qr_write_u8(writer, (uint8_t)fence->fencing);
+	qr_write_u8(writer, fence->obstacle.node);
+	qr_write_u8(writer, fence->obstacle.is_unreachable);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_next_fence(struct qr_reader *rest, struct wire_fence *ret_fence)
+{
+	struct wire_fence fence = {0};
+	qr_group group;
+
+	fence.is_present = wire_enter_last(rest, WIRE_FENCE, &group);
+	if (fence.is_present) {
+		fence.epoch = qr_read_u64(rest);
+		fence.end = qr_read_u64(rest);
+		fence.fencing = (enum wire_fencing)wire_read_at_most(rest, WIRE_FENCING_LIFT);
+		fence.obstacle.node = wire_read_node(rest);
+		fence.obstacle.is_unreachable = wire_read_bool(rest);
+		if (!wire_message_is_whole(rest))
+			return QR_MALFORMED;
+	}
+	*ret_fence = fence;
+	return QR_OK;
+}
+
 void wire_put_session_open(struct qr_writer *writer, qr_group group,
 			   const struct wire_session_open *open)
 {
@@ -45,13 +82,14 @@ void wire_put_session_open(struct qr_writer *writer, qr_group group,
 	qr_write_u16(writer, (uint16_t)open->ticket.size_bytes);
 	qr_write_bytes(writer, open->ticket.data, open->ticket.size_bytes);
 	wire_message_end(writer, header, 0);
+	put_fence(writer, group, &open->fence);
 }
 
 enum qr_error wire_get_session_open(const struct wire_message *message,
 				    struct wire_session_open *ret_open)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct wire_session_open open;
+	struct wire_session_open open = {0};
 
 	QR_ASSERT(message->type == WIRE_SESSION_OPEN);
 
@@ -71,27 +109,29 @@ void wire_put_session_reply(struct qr_writer *writer, qr_group group,
 			    const struct wire_session_reply *reply)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_SESSION_REPLY, group);
+	bool is_fenced = reply->status == QR_FENCED;
 
 	QR_ASSERT(reply->window_chunks <= WIRE_WINDOW_CHUNKS);
 
 	qr_write_u64(writer, reply->nonce[0]);
 	qr_write_u64(writer, reply->nonce[1]);
 	qr_write_u64(writer, reply->session);
-	qr_write_u8(writer, (uint8_t)reply->status);
+	qr_write_u8(writer, (uint8_t)(is_fenced ? QR_DENIED : reply->status));
 	qr_write_u8(writer, reply->leader);
 	qr_write_zeros(writer, 2);
-	qr_write_u32(writer, reply->retry_us);
+	qr_write_u32(writer, is_fenced ? DENIED_BY_FENCE : reply->retry_us);
 	qr_write_u32(writer, reply->window_chunks);
 	qr_write_u32(writer, reply->record_max_bytes);
 	qr_write_u32(writer, reply->chunk_max_bytes);
 	wire_message_end(writer, header, 0);
+	put_fence(writer, group, &reply->fence);
 }
 
 enum qr_error wire_get_session_reply(const struct wire_message *message,
 				     struct wire_session_reply *ret_reply)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct wire_session_reply reply;
+	struct wire_session_reply reply = {0};
 
 	QR_ASSERT(message->type == WIRE_SESSION_REPLY);
 
@@ -102,6 +142,10 @@ enum qr_error wire_get_session_reply(const struct wire_message *message,
 	reply.leader = wire_read_node(&reader);
 	wire_read_zeros(&reader, 2);
 	reply.retry_us = qr_read_u32(&reader);
+	if (reply.status == QR_DENIED && reply.retry_us == DENIED_BY_FENCE) {
+		reply.status = QR_FENCED;
+		reply.retry_us = 0;
+	}
 	reply.window_chunks = qr_read_u32(&reader);
 	reply.record_max_bytes = qr_read_u32(&reader);
 	reply.chunk_max_bytes = qr_read_u32(&reader);
@@ -123,13 +167,13 @@ void wire_put_chunk(struct qr_writer *writer, qr_group group, const struct wire_
 	qr_write_u64(writer, chunk->sequence);
 	qr_write_u32(writer, chunk->count);
 	qr_write_u32(writer, chunk->crc);
-	qr_write_u64(writer, chunk->time_ns);
+	qr_write_u64(writer, chunk->is_conditional ? chunk->expected_offset : chunk->time_ns);
 	qr_write_u32(writer, chunk->total_bytes | (is_attributed ? ATTRIBUTED_BIT : 0));
 	qr_write_u32(writer, chunk->offset);
 	qr_write_u8(writer, (uint8_t)(is_attributed ? WIRE_CHUNK_RECORDS : chunk->kind));
 	qr_write_u8(writer,
 		    (uint8_t)(chunk->is_numbered * NUMBERED | chunk->wants_receipt * WANTS_RECEIPT |
-			      chunk->is_query * QUERY));
+			      chunk->is_query * QUERY | chunk->is_conditional * CONDITIONAL));
 	qr_write_u16(writer, chunk->serial);
 	qr_write_u32(writer, chunk->owner);
 	wire_message_end(writer, header, chunk->bulk.size_bytes);
@@ -149,13 +193,14 @@ static bool is_end(const struct wire_chunk *chunk)
 {
 	return chunk->session != 0 && chunk->bulk.size_bytes == 0 && chunk->total_bytes == 0 &&
 	       chunk->offset == 0 && chunk->crc == 0 && chunk->time_ns == 0 &&
-	       chunk->kind == WIRE_CHUNK_RECORDS && !chunk->is_numbered;
+	       chunk->kind == WIRE_CHUNK_RECORDS && !chunk->is_numbered && !chunk->is_conditional;
 }
 
 enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chunk *ret_chunk)
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_chunk chunk;
+	uint64_t time_or_offset;
 	uint8_t flags;
 
 	QR_ASSERT(message->type == WIRE_CHUNK);
@@ -164,16 +209,20 @@ enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chu
 	chunk.sequence = qr_read_u64(&reader);
 	chunk.count = qr_read_u32(&reader);
 	chunk.crc = qr_read_u32(&reader);
-	chunk.time_ns = qr_read_u64(&reader);
+	time_or_offset = qr_read_u64(&reader);
 	chunk.total_bytes = qr_read_u32(&reader);
 	chunk.offset = qr_read_u32(&reader);
 	chunk.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_OPAQUE);
-	flags = wire_read_at_most(&reader, NUMBERED | WANTS_RECEIPT | QUERY);
+	flags = wire_read_at_most(&reader, NUMBERED | WANTS_RECEIPT | QUERY | CONDITIONAL);
 	chunk.is_numbered = (flags & NUMBERED) != 0;
 	chunk.wants_receipt = (flags & WANTS_RECEIPT) != 0;
 	chunk.is_query = (flags & QUERY) != 0;
+	chunk.is_conditional = (flags & CONDITIONAL) != 0;
+	chunk.time_ns = chunk.is_conditional ? 0 : time_or_offset;
+	chunk.expected_offset = chunk.is_conditional ? time_or_offset : 0;
 	chunk.serial = qr_read_u16(&reader);
-	wire_require(&reader, chunk.is_numbered || (flags == 0 && chunk.serial == 0));
+	wire_require(&reader,
+		     chunk.is_numbered || ((flags & ~CONDITIONAL) == 0 && chunk.serial == 0));
 	chunk.owner = qr_read_u32(&reader);
 	chunk.bulk = wire_read_rest(&reader);
 	if (chunk.kind == WIRE_CHUNK_RECORDS && chunk.total_bytes >= ATTRIBUTED_BIT) {
@@ -199,6 +248,8 @@ static uint32_t pack_refusal(enum qr_error status, const struct wire_refusal *re
 		return refusal->record_max_bytes;
 	if (status == QR_EXPIRED)
 		return refusal->quiet_us;
+	if (status == QR_FENCED)
+		return DENIED_BY_FENCE;
 	return refusal->is_held ? BUSY_HELD : refusal->retry_us;
 }
 
@@ -215,6 +266,25 @@ static struct wire_refusal unpack_refusal(enum qr_error status, uint32_t number,
 	return (struct wire_refusal){.leader = node, .retry_us = number};
 }
 
+static enum qr_error pack_status(enum qr_error status)
+{
+	if (status == QR_FENCED)
+		return QR_DENIED;
+	return status == QR_CONFLICT ? QR_OUT_OF_RANGE : status;
+}
+
+static void unpack_status(struct wire_chunk_reply *reply)
+{
+	if (reply->status == QR_DENIED && reply->refusal.retry_us == DENIED_BY_FENCE) {
+		reply->status = QR_FENCED;
+		reply->refusal.retry_us = 0;
+	} else if (reply->status == QR_OUT_OF_RANGE) {
+		reply->status = QR_CONFLICT;
+		reply->refusal.end = reply->expected;
+		reply->expected = 0;
+	}
+}
+
 void wire_put_chunk_reply(struct qr_writer *writer, qr_group group,
 			  const struct wire_chunk_reply *reply)
 {
@@ -224,9 +294,9 @@ void wire_put_chunk_reply(struct qr_writer *writer, qr_group group,
 
 	qr_write_u64(writer, reply->session);
 	qr_write_u64(writer, reply->sequence);
-	qr_write_u64(writer, reply->expected);
+	qr_write_u64(writer, reply->status == QR_CONFLICT ? reply->refusal.end : reply->expected);
 	qr_write_u32(writer, pack_refusal(reply->status, &reply->refusal));
-	qr_write_u8(writer, (uint8_t)reply->status);
+	qr_write_u8(writer, (uint8_t)pack_status(reply->status));
 	qr_write_u8(writer, reply->status == QR_UNSUPPORTED ? reply->refusal.obstacle.node
 							    : reply->refusal.leader);
 	qr_write_u8(writer, (uint8_t)reply->answer_count);
@@ -257,6 +327,7 @@ enum qr_error wire_get_chunk_reply(const struct wire_message *message,
 	reply.status = wire_read_status(&reader);
 	reply.refusal = unpack_refusal(reply.status, number, wire_read_node(&reader));
 	wire_require(&reader, reply.status != QR_UNSUPPORTED || number <= 1);
+	unpack_status(&reply);
 	reply.answer_count = wire_read_at_most(&reader, WIRE_ANSWERS_MAX);
 	wire_read_zeros(&reader, 1);
 	reply.owner = qr_read_u32(&reader);

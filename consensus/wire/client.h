@@ -121,12 +121,57 @@ QR_MUST_USE enum qr_error wire_next_addresses(struct qr_reader *messages,
  * open, by a repeated SESSION_OPEN, before it appends again.
  */
 #define WIRE_SESSION_QUIET_MS 500u
+#define WIRE_SESSION_NUMBER_BITS 8
+
+/** The member that keeps a log from switching to the format that a request needs. */
+struct wire_obstacle {
+	qr_node node;
+	bool is_unreachable; /* and its release is not known; false: it runs an older release */
+};
+
+/** What a new session does with the partition's fence (dataplane/partition/fence.c). */
+enum wire_fencing {
+	WIRE_FENCING_NONE, /* the session opens only while nobody holds the fence */
+	WIRE_FENCING_HOLD, /* the session opens only while `epoch` holds the fence */
+	WIRE_FENCING_TAKE,
+	WIRE_FENCING_LIFT,
+};
+
+/*
+ * FENCE follows the SESSION_OPEN of a writer that uses fences or conditions, and the leader's reply
+ * to it. Releases up to 0.2.0 ignore FENCE, so a reply without one shows that the leader is too old.
+ *
+ * TAKE and LIFT compare and set: they name the epoch that they replace, so that a delayed copy
+ * cannot depose a later writer. A refusal (QR_FENCED) tells the client the present epoch.
+ */
+#define WIRE_FENCE 38
+
+struct wire_fence {
+	bool is_present;
+	enum wire_fencing fencing; /* in a reply: HOLD if somebody holds the fence, else NONE */
+	uint64_t epoch;		   /* the index of the entry that last took or lifted the fence */
+	qr_offset end;		   /* in a reply: one past the last committed record */
+	struct wire_obstacle obstacle; /* in a reply with QR_UNSUPPORTED */
+};
+
+/**
+ * Consume the FENCE that ends a datagram. If there is none, `ret_fence` is all zeros.
+ * Errors: QR_MALFORMED.
+ */
+QR_MUST_USE enum qr_error wire_next_fence(struct qr_reader *rest, struct wire_fence *ret_fence);
 
 /** The nonce makes a repeated open find the session that the first one made. */
 struct wire_session_open {
 	uint64_t nonce[2];
 	struct qr_span ticket;
+	struct wire_fence fence; /* written with the message, and read by wire_next_fence */
 };
+
+/** The index of the entry that opened a session. It is the epoch if the session took the fence. */
+static inline qr_index wire_session_index(uint64_t session)
+{
+	return session >> WIRE_SESSION_NUMBER_BITS;
+}
 
 /**
  * Whose session it is: the first bytes of the nonce that opened it. A session's number comes from
@@ -140,13 +185,14 @@ static inline uint32_t wire_session_owner(const uint64_t nonce[2])
 
 struct wire_session_reply {
 	uint64_t nonce[2];
-	enum qr_error status;	/* OK, NOT_LEADER, BUSY, DENIED, UNKNOWN_GROUP */
+	enum qr_error status;	/* OK, NOT_LEADER, BUSY, DENIED, FENCED, UNKNOWN_GROUP, ... */
 	qr_node leader;		/* NOT_LEADER: who is; 0 unknown */
 	uint32_t retry_us;	/* BUSY: not before */
 	uint64_t session;	/* OK: the opening entry's index << 8 | its place in it */
 	uint32_t window_chunks; /* from the oldest unanswered chunk on; <= WIRE_WINDOW_CHUNKS */
 	uint32_t record_max_bytes;
 	uint32_t chunk_max_bytes;
+	struct wire_fence fence; /* written with the message, and read by wire_next_fence */
 };
 
 void wire_put_session_open(struct qr_writer *writer, qr_group group,
@@ -175,11 +221,13 @@ enum wire_chunk_kind {
  */
 struct wire_chunk {
 	uint64_t session;
-	uint32_t owner;	   /* wire_session_owner */
-	uint64_t sequence; /* of the first record, from 0 */
-	uint32_t count;	   /* records; 0: the session ends */
-	uint32_t crc;	   /* CRC32C of the whole body; kept with the chunk, checked by readers */
-	uint64_t time_ns;  /* the client's wall clock, ns since 1970; informative */
+	uint32_t owner;	     /* wire_session_owner */
+	uint64_t sequence;   /* of the first record, from 0 */
+	uint32_t count;	     /* records; 0: the session ends */
+	uint32_t crc;	     /* CRC32C of the whole body; kept with the chunk, checked by readers */
+	uint64_t time_ns;    /* the client's wall clock, ns since 1970; informative */
+	bool is_conditional; /* then time_ns is 0: expected_offset travels in its place */
+	qr_offset expected_offset; /* the first record gets this offset, or the chunk is refused */
 	uint32_t total_bytes;
 	uint32_t offset;
 	enum wire_chunk_kind kind;
@@ -214,12 +262,6 @@ struct wire_answer {
 	qr_offset offset;
 };
 
-/** The member that keeps a group from taking attributes. */
-struct wire_obstacle {
-	qr_node node;
-	bool is_unreachable; /* and its release is not known; false: it runs release 0.1.0 */
-};
-
 /** The details of a refused chunk. Only those of its status travel; the others arrive as 0. */
 struct wire_refusal {
 	qr_node leader;	   /* NOT_LEADER, also from a node that has not read its log; 0: unknown */
@@ -231,12 +273,14 @@ struct wire_refusal {
 	/* TOO_LARGE. Release 0.1.0 sends 0, and takes every chunk with attributes for too large. */
 	uint32_t record_max_bytes;
 	struct wire_obstacle obstacle; /* UNSUPPORTED */
+	qr_offset end; /* CONFLICT: one past the last committed record; travels as `expected` */
 };
 
 /*
  * CHUNK_REPLY: OK carries answers, to a retry also those of all later chunks that are committed.
  * Any other status refuses the chunk at `sequence`: NOT_LEADER, BUSY, GAP (send again from
  * `expected`), EXPIRED, TOO_LARGE, NO_SPACE, CHECKSUM, MALFORMED, UNKNOWN_GROUP, UNSUPPORTED.
+ * CONFLICT and FENCED are final: no copy of that chunk, or of a later one, can ever be appended.
  * To a query, GAP at the expected sequence says that the leader lacks some of the chunk.
  */
 struct wire_chunk_reply {

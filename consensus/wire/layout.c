@@ -5,21 +5,6 @@
 
 #include "consensus/wire/message.h"
 
-/** Read the header of a message that fills its datagram. Returns false if it has another type. */
-static bool enter(struct qr_reader *reader, uint8_t type, qr_group *ret_group)
-{
-	size_t body_bytes;
-
-	if (qr_reader_left(reader) == 0 || *reader->at != type)
-		return false;
-	(void)qr_read_u8(reader);
-	wire_read_zeros(reader, 1);
-	body_bytes = qr_read_u16(reader);
-	*ret_group = qr_read_u32(reader);
-	wire_require(reader, body_bytes == qr_reader_left(reader));
-	return true;
-}
-
 void wire_put_layout(struct qr_writer *writer, const struct wire_layout *layout)
 {
 	uint8_t *header = wire_message_begin(writer, (enum wire_type)WIRE_LAYOUT, 0);
@@ -41,7 +26,7 @@ enum qr_error wire_get_layout(const struct qr_reader *messages, struct wire_layo
 	struct wire_layout layout;
 	qr_group group;
 
-	if (!enter(&reader, WIRE_LAYOUT, &group))
+	if (!wire_enter_last(&reader, WIRE_LAYOUT, &group))
 		return QR_NOT_FOUND;
 	layout.version = qr_read_u64(&reader);
 	layout.crc = qr_read_u32(&reader);
@@ -72,7 +57,7 @@ enum qr_error wire_get_deleted(const struct qr_reader *messages, qr_group *ret_g
 	struct qr_reader reader = *messages;
 	qr_group group;
 
-	if (!enter(&reader, WIRE_DELETED, &group))
+	if (!wire_enter_last(&reader, WIRE_DELETED, &group))
 		return QR_NOT_FOUND;
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;

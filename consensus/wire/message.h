@@ -88,7 +88,7 @@ static inline qr_node wire_read_node(struct qr_reader *reader)
 /** QR_AGAIN is between a caller and its own machine ("poll, then again"): no answer says it. */
 static inline enum qr_error wire_read_status(struct qr_reader *reader)
 {
-	enum qr_error status = (enum qr_error)wire_read_at_most(reader, QR_ERROR_COUNT - 1);
+	enum qr_error status = (enum qr_error)wire_read_at_most(reader, WIRE_STATUS_MAX);
 
 	wire_require(reader, status != QR_AGAIN);
 	return status;
@@ -105,6 +105,21 @@ static inline void wire_read_zeros(struct qr_reader *reader, size_t size_bytes)
 	for (size_t i = 0; i < size_bytes; i++)
 		any |= bytes[i];
 	wire_require(reader, any == 0);
+}
+
+/** Read the header of a message that fills its datagram. Returns false if it has another type. */
+static inline bool wire_enter_last(struct qr_reader *reader, uint8_t type, qr_group *ret_group)
+{
+	size_t body_bytes;
+
+	if (qr_reader_left(reader) == 0 || *reader->at != type)
+		return false;
+	(void)qr_read_u8(reader);
+	wire_read_zeros(reader, 1);
+	body_bytes = qr_read_u16(reader);
+	*ret_group = qr_read_u32(reader);
+	wire_require(reader, body_bytes == qr_reader_left(reader));
+	return true;
 }
 
 /** All that is left. */

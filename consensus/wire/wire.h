@@ -24,8 +24,9 @@
 #define WIRE_VERSION 1
 #define WIRE_HEADER_BYTES 64
 #define WIRE_MESSAGE_HEADER_BYTES 8
-#define WIRE_DATAGRAM_MAX 65507u /* UDP over IPv4 */
-#define WIRE_DATAGRAM_MIN 1280u	 /* every port carries at least this */
+#define WIRE_STATUS_MAX QR_POISONED /* released clients drop a reply with a later error */
+#define WIRE_DATAGRAM_MAX 65507u    /* UDP over IPv4 */
+#define WIRE_DATAGRAM_MIN 1280u	    /* every port carries at least this */
 /* Passes every path with an MTU of 1280, IPv6's smallest. */
 #define WIRE_DATAGRAM_SMALL 1200u
 /* In the request number of a READ: answer in such datagrams. A node that obeys clears the bit. */
@@ -82,6 +83,7 @@ enum wire_type {
 	/* 34 is WIRE_DELETED, 35 WIRE_ADVERTISED */
 	WIRE_PING = 36,
 	WIRE_RECEIPT = 37,
+	/* 38 is WIRE_FENCE, which completes a SESSION_OPEN or a SESSION_REPLY */
 };
 
 /**

@@ -10,6 +10,7 @@ enum ctl_exit {
 	CTL_EXIT_FAILED = 1,
 	CTL_EXIT_USAGE = 2,
 	CTL_EXIT_UNHEALTHY = 3,
+	CTL_EXIT_CONFLICT = 4, /* a condition or a fence refused an append */
 };
 
 /**

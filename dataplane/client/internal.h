@@ -37,6 +37,7 @@ struct dp_chunk {
 	uint32_t crc;
 	uint64_t bytes_until; /* bodies of all chunks up to the end of this one */
 	uint64_t time_ns;     /* wall clock */
+	qr_offset expected;   /* the offset that its first record must get; DP_NEVER: any */
 	qr_ns opened_ns;
 	qr_ns first_ns; /* sent first */
 	qr_ns sent_ns;	/* sent last */
@@ -67,7 +68,8 @@ struct dp_producer {
 	enum wire_chunk_kind open_kind;
 	uint32_t attributed_room;
 
-	uint32_t position; /* in the agenda */
+	qr_offset open_expected; /* as in struct dp_chunk */
+	uint32_t position;	 /* in the agenda */
 	struct dp_producer *next_in_bucket;
 	enum dp_producer_state state;
 	enum qr_error error;
@@ -93,8 +95,13 @@ struct dp_producer {
 	uint64_t stamped; /* chunks below it know when their time began */
 	uint64_t completed_sequence;
 	uint64_t bytes_closed;
-	uint64_t unsupported; /* this chunk ends the producer when it is first; DP_NEVER: none */
+	uint64_t refused;      /* this chunk ends the producer when it is first; DP_NEVER: none */
+	enum qr_error refusal; /* of that chunk */
 	struct wire_obstacle obstacle;
+	bool has_batches;
+	bool is_nonce_new;   /* the next session opens after the pending batch was begun */
+	uint64_t batch_lead; /* the latest batch's offset less its sequence; wraps */
+	qr_offset known_end;
 	uint32_t window_chunks;
 	uint32_t chunk_max_bytes; /* what the buffer has room for beside a record, and nodes take */
 	uint32_t allowed_bytes;	  /* in flight without receipts; adapts */
@@ -287,6 +294,12 @@ void dp_search_received(struct dp_client *client, struct dp_pending *pending, qr
 bool dp_producer_close_chunk(struct dp_producer *producer);
 void dp_producer_complete(struct dp_producer *producer);
 void dp_producer_end(struct dp_producer *producer, enum qr_error error);
+/* conditions.c */
+/** The FENCE that goes with the producer's SESSION_OPEN. */
+struct wire_fence dp_conditions_request(const struct dp_producer *producer);
+/** Judge a reply to SESSION_OPEN. Returns true if the reply needs no further handling. */
+bool dp_conditions_intercept(struct dp_producer *producer, qr_node from,
+			     const struct wire_session_reply *reply);
 /* send.c */
 void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn);
 qr_ns dp_producer_deadline(const struct dp_producer *producer);

@@ -168,11 +168,13 @@ static struct dp_place place_of(const struct dp_client_tx *tx)
 /* ---- datagrams in ---- */
 
 static enum qr_error receive_session(struct dp_client *client, qr_node from,
-				     const struct wire_message *message)
+				     const struct wire_message *message, struct qr_reader *rest)
 {
 	struct wire_session_reply reply;
 	enum qr_error error = wire_get_session_reply(message, &reply);
 
+	if (error == QR_OK)
+		error = wire_next_fence(rest, &reply.fence);
 	if (error != QR_OK)
 		return error;
 	for (struct dp_producer *producer = client->agenda.buckets[message->group % DP_BUCKETS];
@@ -253,7 +255,7 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 {
 	switch (message->type) {
 	case WIRE_SESSION_REPLY:
-		return receive_session(client, from, message);
+		return receive_session(client, from, message, rest);
 	case WIRE_CHUNK_REPLY:
 		return receive_chunk_reply(client, from, message);
 	case WIRE_RECORDS:

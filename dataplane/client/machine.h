@@ -135,6 +135,12 @@ const struct dp_client_stats *dp_client_stats(const struct dp_client *client);
 typedef void (*dp_done_fn)(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 			   enum qr_error error);
 
+/** What a producer's sessions do with the partition's fence. All zeros: nothing. */
+struct dp_fence_claim {
+	enum wire_fencing fencing;
+	uint64_t epoch; /* the newest that the producer knows */
+};
+
 struct dp_producer_config {
 	qr_group group;
 	qr_nodes replicas;
@@ -148,6 +154,7 @@ struct dp_producer_config {
 	uint32_t record_max_bytes;
 	qr_ns timeout_ns;      /* for one append, retries included */
 	struct qr_span ticket; /* copied; at most WIRE_TICKET_MAX */
+	struct dp_fence_claim fence;
 	dp_done_fn on_done;
 	void *context;
 };
@@ -191,9 +198,24 @@ QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer
 						    const struct wire_record *record,
 						    uint64_t *ret_sequence);
 /**
+ * Make the next records one batch, which the log takes at the offset `expected` or not at all.
+ * Append them at once; those calls cannot fail. A conflict ends the producer with QR_CONFLICT.
+ *
+ * A batch that continues the offsets of the previous one is pipelined. Any other waits until no
+ * record is pending, and costs a round trip more.
+ *
+ * @param body_bytes  of all records with their lengths, as a chunk of this kind holds them.
+ * Errors: as dp_producer_append; the batch counts as one record.
+ */
+QR_MUST_USE enum qr_error dp_producer_begin_batch(struct dp_producer *producer, qr_offset expected,
+						  enum wire_chunk_kind kind, uint32_t body_bytes);
+/** The claim for a successor. Once the session is open, TAKE has become HOLD, and LIFT NONE. */
+struct dp_fence_claim dp_producer_fence(const struct dp_producer *producer);
+/** The partition's end at the QR_CONFLICT, or else when the producer changed the fence. */
+qr_offset dp_producer_known_end(const struct dp_producer *producer);
+/**
  * After an error, and in the completion that reports it: failed records below this sequence may be
- * in the log. Those from it on were never sent. A refusal removes no doubt: the network may deliver
- * a copy of the datagram after the cause has ended.
+ * in the log. Those from it on were never sent. QR_CONFLICT and QR_FENCED leave no doubt. Other refusals do: the network may deliver a copy of the datagram after the cause has ended.
  */
 uint64_t dp_producer_doubt_end(const struct dp_producer *producer);
 /** After QR_UNSUPPORTED, and in the completion that reports it: the cause. */

@@ -4,6 +4,7 @@ qr_client_sources = files(
   'agenda.c',
   'channels.c',
   'channels_open.c',
+  'conditions.c',
   'consumer.c',
   'cubic.c',
   'flow.c',

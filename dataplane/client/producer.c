@@ -59,7 +59,7 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 	producer->config.ticket.data = producer->ticket;
 	producer->ring = ring;
 	producer->ring_bytes = config->buffer_bytes;
-	producer->unsupported = DP_NEVER;
+	producer->refused = DP_NEVER;
 	producer->window_chunks = config->window_chunks;
 	producer->chunk_max_bytes =
 		config->buffer_bytes - config->record_max_bytes - DP_PREFIX_BYTES - 2 * RING_ALIGN;
@@ -128,6 +128,7 @@ bool dp_producer_close_chunk(struct dp_producer *producer)
 		.crc = qr_crc32c(0, producer->open_start, body_bytes),
 		.bytes_until = producer->bytes_closed,
 		.time_ns = wall_clock(producer->client),
+		.expected = producer->open_expected,
 		.opened_ns = producer->open_ns,
 	};
 	producer->ring_head += (body_bytes + RING_ALIGN - 1) & ~(RING_ALIGN - 1);
@@ -183,6 +184,7 @@ static enum qr_error open_chunk(struct dp_producer *producer, uint32_t need_byte
 	producer->open_at = producer->open_start;
 	producer->open_room = room;
 	producer->open_kind = WIRE_CHUNK_RECORDS;
+	producer->open_expected = DP_NEVER;
 	dp_agenda_wake(&producer->client->agenda, producer);
 	producer->open_ns = 0; /* its time begins with the next turn: now_ns may be long past */
 	return QR_OK;
@@ -200,6 +202,13 @@ static enum qr_error make_room(struct dp_producer *producer, uint32_t size_bytes
 	if (producer->open_count != 0 && !dp_producer_close_chunk(producer))
 		return QR_AGAIN;
 	return open_chunk(producer, size_bytes + DP_PREFIX_BYTES);
+}
+
+static void allow_attributes(struct dp_producer *producer)
+{
+	producer->open_kind = WIRE_CHUNK_ATTRIBUTED;
+	producer->attributed_room = producer->open_room;
+	producer->open_room = 0;
 }
 
 /** @param size_bytes  from wire_record_measure; it fits the open chunk. */
@@ -277,11 +286,40 @@ enum qr_error dp_producer_append_record(struct dp_producer *producer,
 		error = make_room(producer, size_bytes);
 		if (error != QR_OK)
 			return error;
-		producer->open_kind = WIRE_CHUNK_ATTRIBUTED;
-		producer->attributed_room = producer->open_room;
-		producer->open_room = 0;
+		allow_attributes(producer);
 	}
 	put_attributed(producer, record, size_bytes, ret_sequence);
+	return QR_OK;
+}
+
+enum qr_error dp_producer_begin_batch(struct dp_producer *producer, qr_offset expected,
+				      enum wire_chunk_kind kind, uint32_t body_bytes)
+{
+	uint64_t lead = expected - producer->next_sequence;
+	bool continues = producer->has_batches && lead == producer->batch_lead;
+	uint32_t room =
+		kind == WIRE_CHUNK_ATTRIBUTED ? producer->attributed_room : producer->open_room;
+
+	QR_ASSERT(expected != DP_NEVER && body_bytes >= DP_PREFIX_BYTES);
+	if (!continues && dp_producer_pending(producer) != 0)
+		return QR_AGAIN;
+	if (room < body_bytes || producer->open_expected == DP_NEVER ||
+	    body_bytes - DP_PREFIX_BYTES > producer->config.record_max_bytes) {
+		enum qr_error error = make_room(producer, body_bytes - DP_PREFIX_BYTES);
+
+		if (error != QR_OK)
+			return error;
+		if (kind == WIRE_CHUNK_ATTRIBUTED)
+			allow_attributes(producer);
+		producer->open_expected = expected;
+	}
+	if (!continues) { /* ask for the end first: conditions.c */
+		producer->has_batches = true;
+		producer->batch_lead = lead;
+		producer->is_nonce_new = false;
+		producer->state = DP_PRODUCER_OPENING;
+		producer->route.timer_at = 0;
+	}
 	return QR_OK;
 }
 
@@ -361,10 +399,12 @@ uint64_t dp_producer_pending(const struct dp_producer *producer)
 
 uint64_t dp_producer_doubt_end(const struct dp_producer *producer)
 {
+	bool is_certain = producer->error == QR_CONFLICT || producer->error == QR_FENCED;
+
 	for (uint64_t number = producer->first; number < producer->closed; number++) {
 		const struct dp_chunk *chunk = &producer->chunks[number & (DP_CHUNK_SLOTS - 1)];
 
-		if (chunk->sends == 0)
+		if (chunk->sends == 0 || is_certain)
 			return chunk->sequence;
 	}
 	return producer->next_sequence - producer->open_count;

@@ -92,7 +92,9 @@ enum quorate_error {
 	QUORATE_IO = 25,	    /* a system call failed in this process */
 	QUORATE_CORRUPT = 26,	    /* stored data is damaged on every replica that answered */
 	QUORATE_POISONED = 27,	    /* a node's disk failed a write */
-	QUORATE_INTERRUPTED = 28    /* a signal ended the wait: repeat the call */
+	QUORATE_INTERRUPTED = 28,   /* a signal ended the wait: repeat the call */
+	QUORATE_CONFLICT = 29,	    /* the partition does not end at the expected offset */
+	QUORATE_FENCED = 30	    /* another writer has taken the partition's fence */
 };
 
 /** A short, constant description of any value. Any thread. */

@@ -35,9 +35,12 @@ SAME(NO_MEMORY);
 SAME(IO);
 SAME(CORRUPT);
 SAME(POISONED);
+SAME(INTERRUPTED);
+SAME(CONFLICT);
+SAME(FENCED);
 #undef SAME
 _Static_assert((int)QUORATE_WRONG_VERSION == (int)QR_VERSION, "the lists differ");
-_Static_assert((int)QUORATE_INTERRUPTED == (int)QR_ERROR_COUNT, "the lists differ");
+_Static_assert((int)QUORATE_FENCED + 1 == (int)QR_ERROR_COUNT, "the lists differ");
 
 /* The same errors as in consensus/base/error.h, in the terms of a program that uses the library. */
 static const struct {
@@ -84,6 +87,10 @@ static const struct {
 	[QUORATE_CORRUPT] = {"the stored data is damaged", "see the nodes' output"},
 	[QUORATE_POISONED] = {"a node's disk failed a write", "see the nodes' output"},
 	[QUORATE_INTERRUPTED] = {"a signal interrupted the call", "repeat it to continue"},
+	[QUORATE_CONFLICT] = {"the partition does not end at the expected offset",
+			      "read up to its end, and try again"},
+	[QUORATE_FENCED] = {"another writer has taken the partition's fence",
+			    "stop writing, or take or lift the fence"},
 };
 
 #define ERROR_COUNT (sizeof(errors) / sizeof(errors[0]))

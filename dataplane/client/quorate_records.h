@@ -67,6 +67,8 @@ struct quorate_header {
 #define QUORATE_RECORD_PARTITION 1u
 /** From a consumer: `value` is one producer's batch, verbatim, that takes `count` offsets. */
 #define QUORATE_RECORD_OPAQUE 2u
+/** For a writer: store the record at `offset` or not at all. See quorate_writer_send_many. */
+#define QUORATE_RECORD_OFFSET 4u
 
 struct quorate_record {
 	size_t size;
@@ -80,7 +82,7 @@ struct quorate_record {
 	uint32_t flags;
 	uint32_t partition;
 
-	/* A consumer sets these; a writer ignores them. */
+	/* A consumer sets these. A writer ignores them, except with QUORATE_RECORD_OFFSET. */
 	uint64_t offset;
 	uint64_t append_time_ns; /* the cluster's, since 1970; 0: the node is of release 0.1.0 */
 	uint64_t count;		 /* 1, unless the record is opaque */
@@ -97,7 +99,7 @@ struct quorate_writer;
 struct quorate_result {
 	size_t size;
 	uint64_t sequence; /* of quorate_writer_send */
-	uint64_t offset;   /* if error is QUORATE_OK: the record is durable on a quorum, here */
+	uint64_t offset;   /* OK: where the record is durable; CONFLICT: the partition's end */
 	uint32_t partition;
 	int32_t error;
 	uint64_t in_doubt;   /* after an error. 1: the record may be in the log; 0: it is not */
@@ -139,6 +141,12 @@ QUORATE_API int quorate_writer_send(struct quorate_writer *writer,
  * Send records in order, until one fails. Their sequences follow each other, unless a
  * quorate_result_fn sends in between.
  *
+ * If the first record has QUORATE_RECORD_OFFSET, all are one conditional batch for its partition,
+ * which must be explicit unless the log has only one. The writer takes all of them or none. The
+ * log stores all, from that record's `offset` on, or none: then they fail with CONFLICT. The batch
+ * counts as one record against record_max_bytes, with 5 more bytes for each record. A batch that
+ * continues the offsets of the previous one is pipelined; any other waits for the pending records.
+ *
  * @param ret_taken  how many the writer took; written after an error too.
  * Errors: of quorate_writer_send, for records[*ret_taken].
  */
@@ -176,6 +184,23 @@ QUORATE_API void quorate_writer_on_result(struct quorate_writer *writer,
  * take records again, in new sessions. A record in doubt may be stored twice if you send it again.
  */
 QUORATE_API void quorate_writer_resume(struct quorate_writer *writer);
+
+/**
+ * Take a partition's fence. From then on the partition refuses all other writers with FENCED, until
+ * one of them takes or lifts the fence in turn; that refuses this writer. The fence has no lease,
+ * and outlives the writer. The call first waits for the partition's pending records.
+ *
+ * @param ret_epoch  grows with every change of the fence; NULL is fine.
+ * @param ret_end    one past the last record of the earlier writers; NULL is fine.
+ * Errors: AGAIN, INTERRUPTED: repeat the call; NOT_FOUND, NO_MEMORY. Any other fails the partition,
+ *         and the writer holds no fence: DENIED, NO_QUORUM, TIMED_OUT; UNSUPPORTED: a node is too old.
+ */
+QUORATE_API int quorate_writer_fence(struct quorate_writer *writer, uint32_t partition,
+				     int timeout_ms, uint64_t *ret_epoch, uint64_t *ret_end);
+/** Lift a partition's fence, whoever holds it, so that all may write again. Errors: as above. */
+QUORATE_API int quorate_writer_lift_fence(struct quorate_writer *writer, uint32_t partition,
+					  int timeout_ms);
+
 /** Records that the writer took and that have no result yet. */
 QUORATE_API uint64_t quorate_writer_pending(const struct quorate_writer *writer);
 /** How many partitions the log has. Errors: AGAIN, INTERRUPTED, NOT_FOUND, DENIED, TIMED_OUT. */

@@ -37,7 +37,8 @@ static uint64_t find(struct dp_producer *producer, uint64_t sequence)
 static bool is_final(enum qr_error status)
 {
 	return status == QR_EXPIRED || status == QR_DENIED || status == QR_TOO_LARGE ||
-	       status == QR_MALFORMED || status == QR_STALE || status == QR_UNSUPPORTED;
+	       status == QR_MALFORMED || status == QR_STALE || status == QR_UNSUPPORTED ||
+	       status == QR_FENCED;
 }
 
 /* ---- opening ---- */
@@ -90,11 +91,12 @@ void dp_producer_opened(struct dp_producer *producer, qr_node from,
 	if (producer->state != DP_PRODUCER_OPENING)
 		return;
 	if (reply->status == QR_OK) {
-		if (!is_outdated(producer, reply->session))
+		if (!is_outdated(producer, reply->session) &&
+		    !dp_conditions_intercept(producer, from, reply))
 			opened(producer, from, reply);
 		return;
 	}
-	if (!from_target(producer, from))
+	if (!from_target(producer, from) || dp_conditions_intercept(producer, from, reply))
 		return;
 	if (reply->status == QR_NOT_LEADER) {
 		(void)dp_route_not_leader(client, &producer->route, from, reply->leader,
@@ -288,13 +290,15 @@ static bool is_unsupported(const struct dp_chunk *chunk, const struct wire_chunk
 }
 
 /**
- * The group takes no attributes. Send nothing from this chunk on, and wait for the answers to the
+ * The group does not take this chunk. Send nothing from it on, and wait for the answers to the
  * earlier ones: they may well be committed.
  */
-static void stop_before(struct dp_producer *producer, uint64_t number)
+static void stop_before(struct dp_producer *producer, uint64_t number, enum qr_error refusal)
 {
-	if (number < producer->unsupported)
-		producer->unsupported = number;
+	if (number < producer->refused) {
+		producer->refused = number;
+		producer->refusal = refusal;
+	}
 	if (number < producer->next || (number == producer->next && producer->piece_at != 0))
 		dp_producer_rewind(producer, number, false);
 }
@@ -311,7 +315,11 @@ static void refused(struct dp_producer *producer, qr_node from,
 		producer->obstacle = reply->status == QR_UNSUPPORTED
 					     ? reply->refusal.obstacle
 					     : (struct wire_obstacle){.node = from};
-		stop_before(producer, number);
+		stop_before(producer, number, QR_UNSUPPORTED);
+	} else if (reply->status == QR_CONFLICT || reply->status == QR_FENCED) {
+		if (reply->refusal.end > producer->known_end)
+			producer->known_end = reply->refusal.end;
+		stop_before(producer, number, reply->status);
 	} else if (reply->status == QR_EXPIRED &&
 		   is_not_in_log(producer, reply->refusal.quiet_us)) {
 		open_anew(producer);
@@ -401,9 +409,9 @@ void dp_producer_replied(struct dp_producer *producer, qr_node from,
 	}
 	if (is_stale)
 		dp_producer_end(producer, QR_STALE);
-	if (producer->first > producer->unsupported)
-		producer->unsupported = DP_NEVER; /* a leader took another copy of it */
-	if (producer->first == producer->unsupported)
-		dp_producer_end(producer, QR_UNSUPPORTED);
+	if (producer->first > producer->refused)
+		producer->refused = DP_NEVER; /* a leader took another copy of it */
+	if (producer->first == producer->refused)
+		dp_producer_end(producer, producer->refusal);
 	dp_producer_charge(producer);
 }

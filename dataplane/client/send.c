@@ -139,7 +139,7 @@ static bool has_next(struct dp_producer *producer, qr_ns now_ns)
 		producer->next++;
 		producer->piece_at = 0; /* the rest of a copy that is not needed any more */
 	}
-	if (producer->next - producer->first >= probes || producer->next >= producer->unsupported ||
+	if (producer->next - producer->first >= probes || producer->next >= producer->refused ||
 	    (producer->next == producer->closed && producer->open_count == 0))
 		return false;
 	if (dp_producer_has_receipts(producer)) {
@@ -165,6 +165,7 @@ static void send_open(struct dp_producer *producer, struct dp_client_turn *turn)
 	const struct wire_session_open open = {
 		.nonce = {producer->nonce[0], producer->nonce[1]},
 		.ticket = producer->config.ticket,
+		.fence = dp_conditions_request(producer),
 	};
 	struct qr_writer writer;
 	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
@@ -201,6 +202,8 @@ static struct wire_chunk message_of(const struct dp_producer *producer,
 		.count = chunk->count,
 		.crc = chunk->crc,
 		.time_ns = chunk->time_ns,
+		.is_conditional = chunk->expected != DP_NEVER,
+		.expected_offset = chunk->expected,
 		.total_bytes = chunk->body_bytes,
 		.offset = offset,
 		.kind = chunk->kind,

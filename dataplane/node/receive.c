@@ -122,9 +122,15 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
 }
 
+/** What may follow a request in its datagram, and completes it. */
+struct trailer {
+	bool is_repeated; /* a READ wants attributes */
+	struct wire_fence fence;
+};
+
 static enum qr_error receive_group_request(struct dp_core *core, struct dp_group *group,
-					   const struct wire_message *message, bool is_repeated,
-					   struct dp_address from)
+					   const struct wire_message *message,
+					   const struct trailer *trailer, struct dp_address from)
 {
 	enum qr_error error = QR_MALFORMED;
 
@@ -140,13 +146,14 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		struct wire_session_open open;
 
 		error = wire_get_session_open(message, &open);
+		open.fence = trailer->fence;
 		if (error == QR_OK)
 			dp_producers_open(core, group, &open, from);
 	} else if (message->type == WIRE_READ) {
 		struct wire_read read;
 
 		error = wire_get_read(message, &read);
-		read.attributes = is_repeated;
+		read.attributes = trailer->is_repeated;
 		if (error == QR_OK)
 			dp_read_request(core, group, &read, from);
 	} else if (message->type == WIRE_TAIL) {
@@ -207,12 +214,15 @@ static enum qr_error decline_absent(struct dp_core *core, const struct dp_group 
 static void receive_from_client(struct dp_core *core, const struct wire_message *message,
 				struct qr_reader *rest, struct dp_address from)
 {
-	bool is_repeated = message->type == WIRE_READ && wire_next_read_repeated(rest, message);
+	struct trailer trailer = {.is_repeated = message->type == WIRE_READ &&
+						 wire_next_read_repeated(rest, message)};
 	bool is_for_node = message->type == WIRE_DESCRIBE || message->type == WIRE_STATUS;
 	struct dp_group *group = is_for_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
 
-	if (message->type == WIRE_WAIT) {
+	if (message->type == WIRE_SESSION_OPEN && wire_next_fence(rest, &trailer.fence) != QR_OK) {
+		error = QR_MALFORMED;
+	} else if (message->type == WIRE_WAIT) {
 		error = dp_wait_request(core, message, from);
 	} else if (message->type == WIRE_PING) {
 		uint16_t serial;
@@ -231,7 +241,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	} else if (dp_partition_is_closed(group->partition) && message->type != WIRE_MEMBERS) {
 		error = decline_absent(core, group, message, from);
 	} else {
-		error = receive_group_request(core, group, message, is_repeated, from);
+		error = receive_group_request(core, group, message, &trailer, from);
 	}
 	if (error != QR_OK)
 		dp_core_drop(core, WIRE_DROP_MALFORMED);

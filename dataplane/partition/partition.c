@@ -4,8 +4,8 @@
 
 /* In the order of a snapshot. A new table goes last. */
 static const struct dp_table *const tables[] = {
-	&dp_terms_table,  &dp_sessions_table, &dp_members_table,
-	&dp_format_table, &dp_closure_table,  &dp_trims_table,
+	&dp_terms_table,   &dp_sessions_table, &dp_members_table, &dp_format_table,
+	&dp_closure_table, &dp_trims_table,    &dp_fence_table,
 };
 
 #define TABLES (sizeof(tables) / sizeof(tables[0]))

@@ -1,6 +1,8 @@
 /* The producer table (sessions.h) in the partition's life cycle: what entries do to it. */
 #include "dataplane/partition/table.h"
 
+_Static_assert(WIRE_SESSION_NUMBER_BITS == STORE_SESSION_NUMBER_BITS, "one id everywhere");
+
 enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 				       const struct wire_chunk *chunk, struct dp_address from,
 				       qr_ns now_ns)
@@ -12,7 +14,7 @@ enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 
 	if (row == DP_SESSION_NONE) {
 		/* A leader that does not know that it was deposed never saw the session open. */
-		bool gone = chunk->session >> STORE_SESSION_NUMBER_BITS <= state->applied;
+		bool gone = wire_session_index(chunk->session) <= state->applied;
 
 		return gone ? QR_EXPIRED : QR_NOT_LEADER;
 	}
@@ -23,6 +25,10 @@ enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 	/* A clone of the client, or a late datagram, must not divert the client's answers. */
 	if (verdict != DP_SESSION_FORGOTTEN)
 		dp_sessions_set_address(sessions, row, from);
+	/* A retry gets its first answer even if the fence has moved since. */
+	if (wire_session_index(chunk->session) < state->fence.epoch &&
+	    chunk->sequence >= dp_sessions_expected(sessions, row))
+		return state->fence.epoch <= state->applied ? QR_FENCED : QR_BUSY;
 	switch (verdict) {
 	case DP_SESSION_APPEND:
 		return QR_OK;
@@ -40,6 +46,16 @@ enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 		break;
 	}
 	return QR_STALE;
+}
+
+enum qr_error dp_partition_check_offset(const struct dp_partition_state *state, qr_offset expected,
+					qr_offset end)
+{
+	if (expected == end)
+		return QR_OK;
+	if (expected < state->committed_end)
+		return QR_CONFLICT;
+	return expected < end ? QR_BUSY : QR_NOT_LEADER;
 }
 
 static struct dp_session_entry place_of(const struct store_entry *entry)

@@ -28,6 +28,12 @@ struct dp_trim {
 	struct store_start start;
 };
 
+/** The fence after the entry that last took or lifted it. All zeros: no entry has. */
+struct dp_fence {
+	qr_index epoch; /* the index of that entry; sessions from before it can append nothing */
+	bool is_held;	/* only a writer that knows the epoch can open a session */
+};
+
 struct dp_partition_state {
 	qr_index last;		   /* the end of the appended view */
 	qr_index applied;	   /* the end of the committed view */
@@ -42,6 +48,8 @@ struct dp_partition_state {
 	struct qr_membership membership;     /* the latest configuration, committed or not */
 	struct qr_membership previous;	     /* the one before; the same if there is none */
 	struct dp_trim trims[DP_TRIMS_MAX];
+	struct dp_fence fence; /* the latest, committed or not */
+	struct dp_fence previous_fence;
 };
 
 /** The committed view advances to `index`. */
@@ -62,11 +70,26 @@ void dp_partition_clear(struct dp_partition_state *state);
  * Whether the leader may append this chunk. A repeated chunk gets its first answer queued again.
  * Errors: QR_AGAIN       there is nothing to append and nothing to refuse;
  *         QR_GAP         an earlier chunk is missing;
- *         QR_BUSY, QR_EXPIRED, QR_NOT_LEADER, QR_STALE: refusals for the client.
+ *         QR_BUSY, QR_EXPIRED, QR_FENCED, QR_NOT_LEADER, QR_STALE: refusals for the client.
  */
 QR_MUST_USE enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 						   const struct wire_chunk *chunk,
 						   struct dp_address from, qr_ns now_ns);
+/**
+ * Whether a chunk that expects the offset `expected` may be appended at `end`.
+ * Errors: QR_CONFLICT    another record is committed at that offset;
+ *         QR_BUSY        another record has that offset, but the next leader may cut it off;
+ *         QR_NOT_LEADER  a client expects only offsets that it has seen, so this log lags.
+ */
+QR_MUST_USE enum qr_error dp_partition_check_offset(const struct dp_partition_state *state,
+						    qr_offset expected, qr_offset end);
+/**
+ * Whether the leader may open a session for this request, and what that does to the fence.
+ * Errors: QR_FENCED, QR_BUSY, QR_NOT_LEADER: refusals for the client.
+ */
+QR_MUST_USE enum qr_error dp_partition_check_open(const struct dp_partition_state *state,
+						  const struct wire_fence *request,
+						  enum store_fencing *ret_fencing);
 
 /**
  * Append the entry after `last`. After an error, truncate to `last`: a part may have entered.
@@ -104,6 +127,8 @@ void dp_partition_set_founders(struct dp_partition_state *state,
 qr_term dp_partition_term(const struct dp_partition_state *state, qr_index index);
 /** The log's format after the entry at `index`. */
 enum store_format dp_partition_format(const struct dp_partition_state *state, qr_index index);
+/** The fence at `applied`, or a later one if the appended view has changed it twice. */
+const struct dp_fence *dp_partition_applied_fence(const struct dp_partition_state *state);
 /** Take one trim that is committed. Returns false if none is left. */
 bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start *ret_start);
 

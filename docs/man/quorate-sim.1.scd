@@ -46,6 +46,9 @@ proves nothing.
 *-t*, *--trace*
 	With *--seed*: print every step, including turns, datagrams, disk operations, faults, roles, commits and answers.
 
+*--rivals*
+	Let the producers compete with conditions and fences. Repeat a seed with the same option.
+
 *--plan*
 	With *--seed*: print the cluster and the faults that the seed describes.
 

@@ -338,6 +338,17 @@ the CR of CR LF.
 	_offset_ and _append\_time_, and refuses unknown members. *--key* and *--timestamp* apply to objects that have none, and *--header* comes before an object's
 	own headers. A byte order mark, CR LF and blank lines are fine.
 
+*--expect-offset*=_N_
+	Read the whole input, and store it as one batch at offset _N_ or not at all. If the partition ends elsewhere, the command names its end (_end_ in JSON)
+	and exits with 4, even if the input is empty. A batch has at most 65536 lines, and the size of one record. See _conditions.md_.
+
+*--fence*
+	Take the partition's fence before the first line (_epoch_ in JSON). The partition then refuses all other writers, even after this command has ended.
+	A refused *append* exits with 4.
+
+*--lift-fence*
+	Lift the partition's fence before the first line, whoever holds it.
+
 *-w*, *--window*=_N_
 	Keep at most _N_ records unacknowledged. Default: as many as fit, up to 65536.
 
@@ -817,6 +828,8 @@ The commands refuse a number without a unit, and a local time that a change of t
 :< wrong usage or configuration
 |  3
 :< unhealthy: the command worked, but found a problem
+|  4
+:< a condition or a fence refused an append
 
 # ENVIRONMENT
 

@@ -184,11 +184,15 @@ QR_MUST_USE enum qr_error store_configuration_decode(struct qr_span payload,
 
 enum store_session_op { STORE_SESSION_OPEN = 1, STORE_SESSION_EXPIRE = 2 };
 
+/** What an opening does to the partition's fence. Only entries from format 3 on may do anything. */
+enum store_fencing { STORE_FENCE_KEEP = 0, STORE_FENCE_TAKE = 1, STORE_FENCE_LIFT = 2 };
+
 struct store_session_change {
 	enum store_session_op op;
 	uint64_t session;  /* OPEN: index << STORE_SESSION_NUMBER_BITS | its number in the entry:
 			      unique for ever */
 	uint64_t nonce[2]; /* OPEN: the client's, so that a repeated open finds it */
+	enum store_fencing fencing; /* OPEN */
 };
 
 void store_session_change_encode(uint8_t bytes[STORE_SESSION_CHANGE_BYTES],

@@ -56,10 +56,8 @@ enum type { INVOKE, OK, FAIL, INFO };
 
 static const char *const type_names[] = {"invoke", "ok", "fail", "info"};
 static const char *const function_names[] = {
-	[CHECK_F_READ] = "read",
-	[CHECK_F_WRITE] = "write",
-	[CHECK_F_CAS] = "cas",
-	[CHECK_F_APPEND] = "append",
+	[CHECK_F_READ] = "read",     [CHECK_F_WRITE] = "write", [CHECK_F_CAS] = "cas",
+	[CHECK_F_APPEND] = "append", [CHECK_F_FENCE] = "fence",
 };
 
 const char *check_function_name(enum check_function f)
@@ -162,7 +160,8 @@ static bool take_invoke(struct reader *reader, check_value object, check_value p
 	char text[64];
 
 	if (function == CHECK_FUNCTIONS)
-		return refuse_word(reader, "f", f, "\"append\", \"read\", \"write\" or \"cas\"");
+		return refuse_word(reader, "f", f,
+				   "\"append\", \"fence\", \"read\", \"write\" or \"cas\"");
 	if (reader->under_way[process] != NO_OPERATION) {
 		return check_mistake_say(
 			reader->mistake, reader->line,

@@ -14,9 +14,10 @@ enum check_function {
 	CHECK_F_WRITE,
 	CHECK_F_CAS,
 	CHECK_F_APPEND,
+	CHECK_F_FENCE,
 };
 
-#define CHECK_FUNCTIONS 4u
+#define CHECK_FUNCTIONS 5u
 
 enum check_outcome {
 	CHECK_OPEN, /* no line says how it ended, or one says that it is not known */

@@ -47,7 +47,7 @@ static bool reads_a_log(const struct check_history *history)
 static bool guess_model(const struct check_history *history, enum check_model *ret_model,
 			struct check_mistake *mistake)
 {
-	bool log = history->counts[CHECK_F_APPEND] != 0;
+	bool log = history->counts[CHECK_F_APPEND] != 0 || history->counts[CHECK_F_FENCE] != 0;
 	bool plain = history->counts[CHECK_F_WRITE] != 0 || history->counts[CHECK_F_CAS] != 0;
 
 	if (log && plain) {

@@ -191,7 +191,11 @@ bool check_form_append(struct check_log_former *form, const struct check_operati
 	append.count = (uint32_t)batch.count;
 	if (batch.items != NULL)
 		append.values = check_form_widen(form, batch.items, batch.count);
-	check_log_append(form->log, &append);
+	if (batch.inner == CHECK_ABSENT && batch.items != NULL) {
+		check_log_append(form->log, &append); /* an object here is a record */
+	} else if (!check_form_guarded(form, operation, &append)) {
+		return false;
+	}
 	if (told.other != CHECK_ABSENT) {
 		check_log_reject(form->log, &(struct check_problem){.kind = CHECK_WRONG_ANSWER,
 								    .first = append.when.name,

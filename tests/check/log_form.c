@@ -83,6 +83,8 @@ static bool form_one(struct check_log_former *form, const struct check_operation
 		return check_form_append(form, operation);
 	case CHECK_F_READ:
 		return check_form_read(form, operation);
+	case CHECK_F_FENCE:
+		return check_form_fence(form, operation);
 	case CHECK_F_WRITE:
 	case CHECK_F_CAS:
 		break;
@@ -108,11 +110,16 @@ bool check_log_form(const struct check_part *part, const struct check_log_forms 
 		.value_key = check_values_string(values, "value"),
 		.count_key = check_values_string(values, "count"),
 		.tail_key = check_values_string(values, "tail"),
+		.expect_key = check_values_string(values, "expect"),
+		.conflict_key = check_values_string(values, "conflict"),
+		.epoch_key = check_values_string(values, "epoch"),
 	};
 	bool understood = true;
 
 	for (size_t i = 0; understood && i < part->count; i++)
 		understood = form_one(&form, &part->history->operations[part->operations[i]]);
+	check_form_order_epochs(&form);
+	free(form.reigns);
 	free(form.room);
 	return understood;
 }

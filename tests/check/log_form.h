@@ -6,6 +6,15 @@
 
 #include "tests/check/forms.h"
 
+/** What one operation shows of an epoch: the offsets [first, end) were appended under it. */
+struct check_reign {
+	uint64_t epoch;
+	uint64_t first;
+	uint64_t end;
+	uint64_t name;
+	bool is_fence; /* the epoch begins at `first` */
+};
+
 struct check_log_former {
 	const struct check_history *history;
 	const struct check_log_forms *forms;
@@ -18,6 +27,12 @@ struct check_log_former {
 	check_value value_key;
 	check_value count_key;
 	check_value tail_key;
+	check_value expect_key;
+	check_value conflict_key;
+	check_value epoch_key;
+	struct check_reign *reigns; /* log_fence_form.c */
+	size_t reign_count;
+	size_t reign_capacity;
 	uint64_t *room; /* for values */
 	size_t room_capacity;
 };
@@ -54,5 +69,16 @@ QR_MUST_USE bool check_form_append(struct check_log_former *form,
 				   const struct check_operation *operation);
 QR_MUST_USE bool check_form_read(struct check_log_former *form,
 				 const struct check_operation *operation);
+QR_MUST_USE bool check_form_fence(struct check_log_former *form,
+				  const struct check_operation *operation);
+/**
+ * Take an append's condition and epoch into account, and give the append to the log unless a
+ * conflict refused it. @return false: some value cannot be understood.
+ */
+QR_MUST_USE bool check_form_guarded(struct check_log_former *form,
+				    const struct check_operation *operation,
+				    struct check_append *append);
+/** After all operations: reject the log if its epochs are out of order. */
+void check_form_order_epochs(struct check_log_former *form);
 
 #endif

@@ -77,6 +77,9 @@ enum check_problem_kind {
 	CHECK_WRONG_ANSWER, /* append first is answered with other records than it had */
 	CHECK_GAP,	    /* first shows records of which some between are missing */
 	CHECK_SPLIT,	    /* first shows `offset` in the middle of what second appended at once */
+	CHECK_MISPLACED,    /* append first is at `offset`, and expected another one */
+	CHECK_NO_CONFLICT,  /* append first is refused, although the log ended at its `offset` */
+	CHECK_FENCE_PASSED, /* first has the earlier epoch, and ends after second, at `offset` */
 };
 
 /** Why it is not linearizable. When the search was long, the nearest that was found. */

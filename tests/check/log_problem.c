@@ -37,6 +37,10 @@ static const struct sentence sentences[] = {
 	[CHECK_WRONG_ANSWER] = {NULL, " is answered with something else than it appended"},
 	[CHECK_GAP] = {NULL, " leaves out records between those that it shows"},
 	[CHECK_SPLIT] = {" does not show in one piece what ", " appended at once"},
+	[CHECK_MISPLACED] = {NULL, " is stored at another offset than it expected"},
+	[CHECK_NO_CONFLICT] = {NULL,
+			       " is refused for a conflict at the very offset that it expected"},
+	[CHECK_FENCE_PASSED] = {" should come before ", " by their epochs, and reaches beyond it"},
 };
 
 /** Which offsets a person should be told with it. */

@@ -83,10 +83,12 @@ static bool form_one(const struct check_history *history, const struct check_ope
 	case CHECK_F_CAS:
 		return form_cas(history, operation, op, mistake);
 	case CHECK_F_APPEND:
+	case CHECK_F_FENCE:
 		break;
 	}
 	return check_mistake_say(mistake, operation->called_line,
-				 "a register has no append: use --model log");
+				 "a register has no %s: use --model log",
+				 check_function_name(operation->f));
 }
 
 bool check_register_form(const struct check_part *part, struct check_register_op *ops,

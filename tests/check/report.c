@@ -95,7 +95,8 @@ static void describe_operation(const struct check_report *report,
 		      check_value_kind(report->history->values, operation->called_with) !=
 			      CHECK_VALUE_NULL);
 	bool answers = operation->outcome == CHECK_OK && operation->answered_with != CHECK_ABSENT &&
-		       (operation->f == CHECK_F_READ || operation->f == CHECK_F_APPEND);
+		       (operation->f == CHECK_F_READ || operation->f == CHECK_F_APPEND ||
+			operation->f == CHECK_F_FENCE);
 
 	(void)snprintf(text, size_bytes, "%s%s%s%s%s%s", check_function_name(operation->f),
 		       calls ? " " : "",

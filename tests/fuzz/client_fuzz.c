@@ -246,7 +246,7 @@ static struct qr_writer begin(void)
 
 static enum qr_error status_of(uint8_t byte)
 {
-	return byte < 160 ? QR_OK : (enum qr_error)(byte % QR_ERROR_COUNT);
+	return byte < 160 ? QR_OK : (enum qr_error)(byte % (WIRE_STATUS_MAX + 1));
 }
 
 static void step_session(const uint8_t *bytes)

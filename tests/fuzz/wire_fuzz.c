@@ -29,6 +29,23 @@ static void check_layout(const struct qr_reader *messages)
 	QR_ASSERT(memcmp(again, messages->at, qr_writer_size(&writer)) == 0);
 }
 
+static void check_fence(struct qr_reader *rest)
+{
+	const size_t body_at = 2 * WIRE_MESSAGE_HEADER_BYTES + 18;
+	uint8_t again[128];
+	struct qr_writer writer = qr_writer_over(again, sizeof(again));
+	struct wire_session_open open = {0};
+	const uint8_t *start = rest->at;
+
+	if (wire_next_fence(rest, &open.fence) != QR_OK || !open.fence.is_present)
+		return;
+	wire_put_session_open(&writer, 0, &open);
+	QR_ASSERT(start + WIRE_MESSAGE_HEADER_BYTES + (qr_writer_size(&writer) - body_at) ==
+		  rest->end);
+	QR_ASSERT(memcmp(again + body_at, start + WIRE_MESSAGE_HEADER_BYTES,
+			 qr_writer_size(&writer) - body_at) == 0);
+}
+
 static void check_messages(struct qr_reader *messages)
 {
 	static uint8_t again[WIRE_DATAGRAM_MAX];
@@ -42,6 +59,8 @@ static void check_messages(struct qr_reader *messages)
 			QR_ASSERT(messages->at == message.body.data + 2 * message.body.size_bytes +
 							  WIRE_MESSAGE_HEADER_BYTES);
 		}
+		if (message.type == WIRE_SESSION_OPEN || message.type == WIRE_SESSION_REPLY)
+			check_fence(messages);
 		if (sample_reencode(&message, &writer) != QR_OK)
 			continue;
 		QR_ASSERT(!writer.failed);

@@ -10,6 +10,7 @@
 #include "tests/sim/attributes.h"
 #include "tests/sim/control.h"
 #include "tests/sim/memory.h"
+#include "tests/sim/rivals.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -33,6 +34,7 @@ static void answered(void *context, uint64_t sequence, uint32_t count, qr_offset
 
 	if (error != QR_OK) {
 		producer->ended = true;
+		sim_rivals_failed(world, producer, error);
 		return;
 	}
 	if (sequence != producer->answered || sequence + count > producer->appended) {
@@ -44,6 +46,7 @@ static void answered(void *context, uint64_t sequence, uint32_t count, qr_offset
 	sim_trace(world, SIM_TRACE_ANSWER, producer->client->id, producer->group, offset, count);
 	for (uint32_t r = 0; r < count; r++) {
 		sim_oracle_acked(world, producer->records[sequence + r], offset + r);
+		sim_rivals_acked(world, producer, producer->records[sequence + r]);
 		sim_control_answered(world, producer->records[sequence + r], offset + r);
 	}
 	producer->answered += count;
@@ -150,6 +153,8 @@ static struct dp_client *build(struct sim_world *world, struct sim_client *clien
 		struct sim_producer *producer = &client->producers[p];
 		struct dp_producer_config appends = producer_config(world, producer);
 
+		if (world->plan->has_rivals)
+			appends.fence = sim_rivals_choose(world, producer);
 		producer->machine = dp_producer_create(arena, machine, &appends);
 	}
 	for (qr_group group = 0; sim_groups_next(client->groups, &group);) {
@@ -169,6 +174,7 @@ static void begin(struct sim_world *world, struct sim_client *client)
 	client->again = false;
 	client->groups = sim_logs_resolve(world);
 	client->renews_at_ns = 0;
+	client->is_rival = world->plan->has_rivals && !world->calm;
 	client->producer_count =
 		sim_groups_count(client->groups) * world->plan->producers_per_group;
 	for (uint32_t p = 0; p < client->producer_count; p++) {
@@ -254,7 +260,7 @@ void sim_client_hint(struct sim_world *world, uint32_t id, qr_node gone)
 	}
 }
 
-static void note(struct sim_producer *producer, uint32_t record)
+void sim_producer_note(struct sim_producer *producer, uint32_t record)
 {
 	if (producer->appended == producer->room) {
 		producer->room = producer->room == 0 ? 1024 : 2 * producer->room;
@@ -287,6 +293,8 @@ static bool append_one(struct sim_world *world, struct sim_producer *producer)
 	uint64_t sequence;
 	enum qr_error error;
 
+	if (producer->is_conditional)
+		return sim_rivals_append(world, producer);
 	if (sim_percent(world, 1))
 		most = world->plan->record_max_bytes;
 	size_bytes = (uint32_t)sim_between(world, SIM_RECORD_MIN_BYTES, most);
@@ -309,7 +317,7 @@ static bool append_one(struct sim_world *world, struct sim_producer *producer)
 			 producer->client->id, (unsigned long)sequence,
 			 (unsigned long)producer->appended);
 	}
-	note(producer, record);
+	sim_producer_note(producer, record);
 	sim_control_appended(world, producer, record);
 	world->count.appended++;
 	return true;
@@ -534,6 +542,8 @@ void sim_client_turn(struct sim_world *world, uint32_t id)
 	send_all(world, client);
 	look_for_logs(world, client);
 	look_for_ends(world, client);
+	if (client->is_rival && world->calm)
+		sim_client_end(world, id); /* its successor lifts the fences */
 	if (client->again)
 		return;
 	next_ns = dp_client_next_deadline(client->machine);

@@ -24,6 +24,9 @@ struct sim_producer {
 	uint32_t room;
 	uint32_t *records; /* by sequence: the oracle's numbers */
 	bool ended;
+	bool is_conditional; /* rivals.c */
+	qr_offset expected;  /* by its next batch */
+	qr_offset acked_end; /* of the log, when the oldest pending batch was begun */
 };
 
 struct sim_consumer {
@@ -55,6 +58,7 @@ struct sim_client {
 	uint8_t *memory;
 	bool again; /* it has ended, and another one begins at the next turn */
 	qr_ns again_at_ns;
+	bool is_rival; /* it began while there were faults, and uses conditions and fences */
 	bool is_plain; /* the one before it was refused attributes */
 
 	sim_groups groups;  /* that were there when it began */
@@ -79,6 +83,8 @@ void sim_client_arrive(struct sim_world *world, struct sim_packet *packet);
 void sim_client_hint(struct sim_world *world, uint32_t id, qr_node gone);
 void sim_client_turn(struct sim_world *world, uint32_t id);
 void sim_client_wake(struct sim_world *world, uint32_t id, qr_ns at_ns);
+/** The producer's machine has taken this record of the oracle. */
+void sim_producer_note(struct sim_producer *producer, uint32_t record);
 /** It appends a record to a group. @return false: it takes none now. */
 bool sim_client_append(struct sim_world *world, uint32_t id, qr_group group);
 /** It ends, and another one begins: what was unanswered stays so. */

@@ -7,6 +7,7 @@
 #include "storage/engine/internal.h"
 #include "tests/sim/attributes.h"
 #include "tests/sim/memory.h"
+#include "tests/sim/rivals.h"
 #include "tests/sim/world.h"
 #include "tests/unit/storage/forge.h"
 
@@ -52,6 +53,7 @@ uint32_t sim_oracle_append(struct sim_world *world, qr_group group, uint8_t *byt
 			sim_resize(oracle->records, oracle->record_room * sizeof(*oracle->records));
 	}
 	oracle->records[oracle->record_count] = (struct sim_record){.offset = UINT64_MAX,
+								    .expected = UINT64_MAX,
 								    .size_bytes = size_bytes,
 								    .group = (uint8_t)group,
 								    .invoked = world->count.events};
@@ -100,6 +102,7 @@ static void add_record(struct sim_world *world, struct sim_log *log, qr_group gr
 	}
 	record->offset = log->record_count;
 	log->records[log->record_count++] = number;
+	sim_rivals_committed(world, number);
 }
 
 /* ---- sessions ---- */
@@ -133,6 +136,11 @@ static void add_session_changes(struct sim_world *world, struct sim_log *log,
 			sim_fail(world, 14, "session %lx is opened twice",
 				 (unsigned long)change.session);
 		}
+		if (change.fencing != STORE_FENCE_KEEP) {
+			log->epoch = wire_session_index(change.session);
+			log->is_fenced = change.fencing == STORE_FENCE_TAKE;
+			world->count.fences++;
+		}
 		if (log->session_count == log->session_room) {
 			log->session_room = log->session_room == 0 ? 32 : 2 * log->session_room;
 			log->sessions = sim_resize(log->sessions,
@@ -164,6 +172,9 @@ static void add_chunks(struct sim_world *world, struct sim_log *log, qr_group gr
 				 (unsigned long)chunk.session, (unsigned long)chunk.sequence,
 				 (unsigned long)session->next);
 		}
+		if (wire_session_index(chunk.session) < log->epoch)
+			sim_fail(world, 28, "session %lx appends behind a later fence",
+				 (unsigned long)chunk.session);
 		session->next += chunk.count;
 		for (uint32_t r = 0; r < chunk.count; r++) {
 			struct wire_record record = {0};
@@ -173,6 +184,8 @@ static void add_chunks(struct sim_world *world, struct sim_log *log, qr_group gr
 				sim_fail(world, 5, "a chunk shorter than its records");
 			add_record(world, log, group, &record);
 		}
+		if (world->oracle.records[log->records[log->record_count - 1]].is_inner)
+			sim_fail(world, 27, "a chunk ends in the middle of a batch");
 		world->count.chunks++;
 	}
 }

@@ -26,6 +26,7 @@ enum {
 	OPTION_SECONDS,
 	OPTION_SHRINK,
 	OPTION_PLAN,
+	OPTION_RIVALS,
 	OPTION_RATE
 };
 
@@ -36,6 +37,8 @@ static const struct argp_option options[] = {
 	{"jobs", OPTION_JOBS, "N", 0, "Processes (default 1)", 0},
 	{"seconds", OPTION_SECONDS, "N", 0,
 	 "Simulated seconds of faults per seed (default: 30 to 70, as the seed says)", 0},
+	{"rivals", OPTION_RIVALS, NULL, 0, "Let the producers compete with conditions and fences",
+	 0},
 	{"trace", OPTION_TRACE, NULL, 0, "With --seed: print every step", 0},
 	{"plan", OPTION_PLAN, NULL, 0,
 	 "With --seed: print what the seed stands for, and its faults", 0},
@@ -97,6 +100,9 @@ static error_t parse(int key, char *argument, struct argp_state *state)
 		return 0;
 	case OPTION_SECONDS:
 		request->seconds = (uint32_t)number(argument, state);
+		return 0;
+	case OPTION_RIVALS:
+		request->rivals = true;
 		return 0;
 	case OPTION_TRACE:
 		request->trace = true;

@@ -31,6 +31,7 @@ sim_sources = files(
   'registry.c',
   'registry_judge.c',
   'report.c',
+  'rivals.c',
   'runner.c',
   'security.c',
   'world.c',

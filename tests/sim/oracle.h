@@ -25,8 +25,12 @@ struct sim_record {
 	uint32_t size_bytes;
 	uint8_t group;
 	bool acked;
-	bool attributed;  /* attributes.h */
-	uint64_t invoked; /* counts of events */
+	bool attributed;    /* attributes.h */
+	bool is_refused;    /* its producer was told that it will never be in the log */
+	bool is_inner;	    /* another record of its batch follows */
+	qr_offset expected; /* UINT64_MAX: any offset */
+	qr_index holder;    /* the epoch that held the fence at its commit; 0: none did */
+	uint64_t invoked;   /* counts of events */
 	uint64_t answered;
 };
 
@@ -68,6 +72,8 @@ struct sim_log {
 	uint32_t session_count;
 	uint32_t session_room;
 	struct sim_session *sessions;
+	qr_index epoch; /* of the latest change of the fence */
+	bool is_fenced;
 	struct store_start start;	       /* as agreed in the log */
 	struct qr_configuration configuration; /* the latest */
 	qr_offset acked_end;   /* one past the last record that somebody was told is durable */

@@ -116,6 +116,10 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("linearizable reads", count->tails);
 	line("records with attributes", count->attributed);
 	line("searches for a time", count->searches);
+	line("conditional records", count->conditional);
+	line("conflicts", count->conflicts);
+	line("changes of a fence", count->fences);
+	line("fenced writers", count->fenced);
 	line("elections won", count->elections);
 	line("crashes", count->crashes);
 	line("starts", count->starts);

@@ -49,8 +49,9 @@ static void tell(const struct sim_world *world, const char *property, const char
 	uint64_t first = world->step_count > SHOWN_STEPS ? world->step_count - SHOWN_STEPS : 0;
 
 	printf("seed %" PRIu64 ": property %s: %s\n", world->plan->seed, property, text);
-	printf("  at %.3f ms, commit %s; again: quorate-sim --seed %" PRIu64 "\n",
-	       (double)(world->now_ns - world->start_ns) / 1e6, sim_git, world->plan->seed);
+	printf("  at %.3f ms, commit %s; again: quorate-sim --seed %" PRIu64 "%s\n",
+	       (double)(world->now_ns - world->start_ns) / 1e6, sim_git, world->plan->seed,
+	       world->plan->has_rivals ? " --rivals" : "");
 	if (shows_steps) {
 		sim_world_print(world);
 		printf("  the last steps:\n");
@@ -154,6 +155,12 @@ static double cpu_seconds(int who)
 	       (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
 }
 
+static void make_plan(const struct sim_request *request, uint64_t seed)
+{
+	sim_plan_make(&plan, seed, request->seconds);
+	plan.has_rivals = request->rivals;
+}
+
 int sim_run_one(const struct sim_request *request)
 {
 	struct timespec start;
@@ -161,7 +168,7 @@ int sim_run_one(const struct sim_request *request)
 	(void)clock_gettime(CLOCK_MONOTONIC, &start);
 	prepare();
 	shows_steps = true;
-	sim_plan_make(&plan, request->first, request->seconds);
+	make_plan(request, request->first);
 	if (request->plan)
 		sim_plan_print(&plan);
 	run(request->trace);
@@ -183,7 +190,7 @@ static _Noreturn void work(const struct sim_request *request, uint32_t job,
 		    __atomic_load_n(&shared->failed, __ATOMIC_RELAXED) != 0 ||
 		    (request->minutes != 0 && seconds_since(start) > (double)request->minutes * 60))
 			_exit(0);
-		sim_plan_make(&plan, seed, request->seconds);
+		make_plan(request, seed);
 		run(false);
 		sim_count_add(&shared->counts[job], &running->count);
 		(void)__atomic_fetch_add(&shared->hash, running->hash, __ATOMIC_RELAXED);
@@ -295,7 +302,7 @@ int sim_shrink(const struct sim_request *request)
 	uint32_t left = 0;
 
 	prepare();
-	sim_plan_make(&plan, request->first, request->seconds);
+	make_plan(request, request->first);
 	if (!still_fails()) {
 		printf("seed %" PRIu64 " does not fail\n", request->first);
 		return 0;

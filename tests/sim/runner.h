@@ -16,6 +16,7 @@ struct sim_request {
 	uint32_t jobs;
 	uint32_t seconds;
 	uint32_t rate_min; /* UINT32_MAX: the default */
+	bool rivals;
 	bool trace;
 	bool plan;
 	bool shrink;

@@ -22,6 +22,12 @@ result "seeds $seeds find nothing" test $? == 0
 count=$((${seeds#*..} - ${seeds%..*} + 1))
 result 'all of them have run' grep -qx "$count seeds, nothing found" <<<"$output"
 
+rivals=${seeds%..*}..$((${seeds%..*} + count / 6))
+output=$("$sim" --seeds "$rivals" --rivals --min-rate 0 --jobs 2 2>&1)
+result "seeds $rivals find nothing with conditions and fences" test $? == 0
+has_competed() { [[ $(grep -cE '^  (conditional records|conflicts|changes of a fence|fenced writers) +[1-9]' <<<"$output") == 4 ]]; }
+result 'conditions and fences have both passed and refused writers' has_competed
+
 # The trace is every datagram, disk operation, role, commit and answer, with its time.
 hash_of() {
 	"$sim" --seed "$1" | sed -n "s/^seed $1: trace hash \([0-9a-f]\{16\}\)$/\1/p"

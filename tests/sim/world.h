@@ -93,14 +93,18 @@ struct sim_count {
 	uint64_t events;
 	uint64_t turns;
 	uint64_t datagrams;
-	uint64_t appended;   /* records that clients appended */
-	uint64_t acked;	     /* records whose answer a client got */
-	uint64_t chunks;     /* committed */
-	uint64_t entries;    /* committed */
-	uint64_t read;	     /* records that consumers got */
-	uint64_t tails;	     /* linearizable reads answered */
-	uint64_t attributed; /* committed records with attributes */
-	uint64_t searches;   /* for a time, answered */
+	uint64_t appended;    /* records that clients appended */
+	uint64_t acked;	      /* records whose answer a client got */
+	uint64_t chunks;      /* committed */
+	uint64_t entries;     /* committed */
+	uint64_t read;	      /* records that consumers got */
+	uint64_t tails;	      /* linearizable reads answered */
+	uint64_t attributed;  /* committed records with attributes */
+	uint64_t searches;    /* for a time, answered */
+	uint64_t conditional; /* committed records with an expected offset */
+	uint64_t conflicts;
+	uint64_t fences; /* committed changes */
+	uint64_t fenced; /* producers */
 	uint64_t elections;
 	uint64_t crashes;
 	uint64_t starts;

@@ -108,7 +108,7 @@ def own_tests(language, names, report, passed):
 def python_matches_the_headers():
   """Python's structs, formats, flags, error numbers and functions are those of the headers"""
   claims = [f"QUORATE_RECORD_PARTITION == {_native.RECORD_PARTITION}", f"QUORATE_RECORD_OPAQUE == {_native.RECORD_OPAQUE}",
-            f"QUORATE_VERSION_NUMBER >= {_native.VERSION_NUMBER}"]
+            f"QUORATE_RECORD_OFFSET == {_native.RECORD_OFFSET}", f"QUORATE_VERSION_NUMBER >= {_native.VERSION_NUMBER}"]
   for mirror in (_native.Header, _native.Record, _native.Result, _native.Position):
     name = f"struct quorate_{mirror.__name__.lower()}"
     claims.append(f"sizeof({name}) == {ctypes.sizeof(mirror)}")
@@ -124,7 +124,7 @@ def python_matches_the_headers():
   equal({code.name: code.value for code in quorate.Code}, ERRORS, "error numbers")
   for name, (_, *parameters) in _native.FUNCTIONS.items():
     declared = re.search(rf"QUORATE_API [^(;]*\bquorate_{name}\(([^)]*)\)", HEADERS)[1]
-    equal(["*" in text for text in declared.split(",") if text != "void"], [kind not in (ctypes.c_int, ctypes.c_size_t) for kind in parameters], name)
+    equal(["*" in text for text in declared.split(",") if text != "void"], [kind not in (ctypes.c_int, ctypes.c_uint32, ctypes.c_size_t) for kind in parameters], name)
   check(f'version = "{quorate.library_version()}"' in read(PYTHON, "pyproject.toml"), "pyproject.toml has another version than the library")
 
 
@@ -215,7 +215,7 @@ def measure(nodes):
 
 @contextlib.contextmanager
 def make():
-  logs = ("demo", "orders:partitions=4", "there", "back")
+  logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2")
   with tap.running_cluster(logs=logs, security="required") as nodes:
     os.environ.pop("QUORATE_CREDENTIALS", None)
     os.environ.update(QUORATE_TEST_ENDPOINTS=nodes.endpoints(), QUORATE_TEST_CLUSTER=nodes.name, QUORATE_TEST_KEY_FILE=nodes.key_file,

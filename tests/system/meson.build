@@ -32,6 +32,7 @@ cluster_tests = {
   'cli': {'timeout': 120},
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},
+  'conditions': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'configured': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'control': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'control_log': {'timeout': 180},

@@ -222,6 +222,30 @@ def files_are_zeroed_until_all_are_upgraded():
         check(old_headers_after_load(tap.BUILD), "no file has kept its entries after the upgrade")
 
 
+def fences_wait_for_the_upgrade():
+    """Fences and conditions name a node of 0.2.0 that is in their way, and a fence refuses that release's writers at once"""
+    released = released_build(COMMIT_0_2_0)
+    with tap.small_cluster() as nodes:
+        def append(status, words, *options):
+            done = nodes.quorate("append", "demo", *options, input=b"line\n", check=False)
+            check(done.returncode == status and words.encode() in done.stderr, f"{options}: exit {done.returncode}: {done.stderr}")
+
+        nodes.build = released
+        nodes.start()
+        nodes.build = tap.BUILD
+        append(1, "runs a release before 0.3.0", "--expect-offset", "0")
+        for node in nodes.nodes:
+            append(1, "runs a release before 0.3.0", "--fence")
+            nodes.stop(node)
+            nodes.start(node)
+            nodes.wait_caught_up(node)
+        wait_for(lambda: nodes.quorate("append", "demo", "--fence", input=b"", check=False).returncode == 0, 30, "a fence is accepted")
+        append(0, "offsets 0 to 0", "--fence", "--expect-offset", "0")
+        nodes.build = released
+        append(1, "not permitted")
+        equal(nodes.quorate("read", "demo").stdout, b"line\n", "what the released CLI reads")
+
+
 def roll(released):
     with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons, contextlib.ExitStack() as stack:
         nodes.build = released
@@ -262,4 +286,4 @@ def rolling_upgrade_from_0_2_0():
 
 if __name__ == "__main__":
     tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
-             an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded])
+             an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade])

@@ -3,16 +3,17 @@
  *
  * The loop reads, cuts and appends as far as the window allows. Then it waits for answers, more
  * input or a signal. It holds nothing back to fill a batch, so it appends a slow input line by
- * line. The first failure in any partition stops the sending in all. However the loop ends, the
+ * line. Only a conditional batch waits for the end of the input. The first failure in any partition stops the sending in all. However the loop ends, the
  * command waits for the records in flight, up to the timeout, before it reports.
  */
+#include "control/cli/records/append.h"
+
 #include "control/base/clock.h"
 #include "control/base/units.h"
-#include "control/cli/command.h"
+#include "control/cli/records/batch.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/records/input.h"
 #include "control/cli/records/lines.h"
-#include "control/cli/records/moment.h"
 #include "control/cli/records/summary.h"
 #include "control/cli/records/tracker.h"
 #include "control/cli/terminal/interrupt.h"
@@ -32,40 +33,13 @@
 #define SPLIT_IT "split it, or raise '[storage] record_max'"
 #define BUFFER_BYTES (32u << 20) /* for unanswered records, besides two of the largest size */
 
-static const char doc[] =
-	"Append the lines of a file, or of standard input, to a log. Each line is a record."
-	"\v"
-	"A line may hold any bytes. The record does not include the newline; 'read' prints one "
-	"after each record. With --raw the newline stays in the record, and 'read --raw' returns "
-	"the exact bytes of the input.\n"
-	"\n"
-	"If the log has several partitions and you name none, records with the same key go to "
-	"the same partition, in order. Records without a key go to each partition in turn.\n"
-	"\n"
-	"--input json reads what 'read -o json' prints: an object per line with \"data\", and "
-	"optionally \"key\", \"headers\" and \"timestamp\".\n"
-	"\n"
-	"A line that is too long or malformed ends the command. The error names the line, and "
-	"all earlier lines are in the log.\n"
-	"\n"
-	"--acks prints a line for every acknowledgement, in the order of the input: the offset "
-	"of the first record, and the number of records that became durable with it. With "
-	"several partitions, it prints PARTITION:OFFSET, the number, and the first line's "
-	"number.\n"
-	"\n"
-	"Examples:\n"
-	"  quorate append events /var/log/syslog\n"
-	"  echo paid | quorate append orders --key ada --header source=shop\n"
-	"  printf 'ada:paid\\nbob:open\\n' | quorate append orders --key-separator :\n"
-	"  quorate read orders -o json | quorate append copy --input json\n"
-	"  quorate append backup --raw <dump.bin";
-
 struct append {
 	const struct ctl_arguments *arguments;
 	struct ctl_connection connection;
 	struct quorate_writer *writer;
 	struct ctl_lines lines;
 	struct ctl_input input;
+	struct ctl_batch batch;
 	struct ctl_tracker tracker;
 	struct ctl_progress progress;
 	int file;
@@ -74,120 +48,11 @@ struct append {
 	bool has_held;	     /* `input` has a record that waits for room */
 	bool has_return;     /* the first line ends with a carriage return */
 	enum qr_error error; /* of the client as a whole */
+	int refusal;	     /* the error with which a partition has failed first */
+	uint64_t epoch;	     /* of the fence that the command took */
 	qr_ns started;
 	uint64_t sent_bytes; /* of values */
 	uint64_t cut_bytes;  /* of lines */
-};
-
-/* ---- the command line ---- */
-
-static void read_file(void *field, char *text, struct argp_state *state)
-{
-	const char **file = field;
-
-	if (*file != NULL) {
-		ctl_usage_refuse(state, "one file at a time: '%s' is too many; 'cat' joins them",
-				 text);
-	}
-	*file = text;
-}
-
-static void read_separator(void *field, char *text, struct argp_state *state)
-{
-	const char *problem = ctl_input_separator(text, field);
-
-	if (problem != NULL)
-		ctl_usage_refuse(state, "'%s' %s", text, problem);
-}
-
-static void read_header(void *field, char *text, struct argp_state *state)
-{
-	struct ctl_append_choices *choices = field;
-	size_t name_bytes = strcspn(text, "=");
-
-	if (text[name_bytes] != '=' || name_bytes == 0)
-		ctl_usage_refuse(state, "'%s' is not a header: give NAME=VALUE", text);
-	if (name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
-		ctl_usage_refuse(state, "a header's name is too long: give at most %u bytes",
-				 WIRE_RECORD_HEADER_NAME_MAX);
-	}
-	if (choices->header_count == CTL_CHOICES_HEADERS_MAX) {
-		ctl_usage_refuse(state, "too many headers: give at most %d, or use --input json",
-				 CTL_CHOICES_HEADERS_MAX);
-	}
-	choices->headers[choices->header_count++] = (struct quorate_header){
-		text, name_bytes, text + name_bytes + 1, strlen(text + name_bytes + 1)};
-}
-
-static void read_timestamp(void *field, char *text, struct argp_state *state)
-{
-	qr_ns *timestamp = field;
-	const char *problem = ctl_moment_parse(text, ctl_moment_now(), timestamp);
-
-	if (problem != NULL || *timestamp == 0) {
-		ctl_usage_refuse(state, "'%s' %s", text,
-				 problem != NULL ? problem : CTL_INPUT_ZERO_TIMESTAMP);
-	}
-}
-
-static void read_format(void *field, char *text, struct argp_state *state)
-{
-	bool *is_json = field;
-
-	*is_json = strcmp(text, "json") == 0;
-	if (!*is_json && strcmp(text, "lines") != 0)
-		ctl_usage_refuse(state, "'%s' is not an input format: give lines or json", text);
-}
-
-static void check(void *context, const struct argp_state *state)
-{
-	const struct ctl_arguments *arguments = context;
-	const struct ctl_append_choices *choices = &arguments->appending;
-	const struct ctl_separator *separator = &choices->separator;
-
-	if (separator->size_bytes != 0 && (choices->key != NULL || choices->is_json)) {
-		ctl_usage_refuse(state, "--key-separator and %s both set the key: give one of them",
-				 choices->is_json ? "--input json" : "--key");
-	}
-	if (memchr(separator->bytes, arguments->null ? '\0' : '\n', separator->size_bytes) != NULL)
-		ctl_usage_refuse(state, "the key separator would end the record: give another one");
-	if (choices->is_json && arguments->raw)
-		ctl_usage_refuse(state, "--raw keeps lines as they are: leave out --input json");
-	if (choices->key != NULL && strlen(choices->key) > WIRE_RECORD_KEY_MAX) {
-		ctl_usage_refuse(state, "the key is too long: give at most %u bytes",
-				 WIRE_RECORD_KEY_MAX);
-	}
-}
-
-static const struct ctl_usage_item items[] = {
-	{NULL, 0, "[FILE]", NULL, CTL_AT(file), read_file},
-	{"file", 'f', "FILE", "the same as FILE; '-': standard input", CTL_AT(file), read_file},
-	{"key", 'k', "KEY", "give every record this key", CTL_AT(appending.key), NULL},
-	{"key-separator", 'K', "TEXT", "each line is a key, this text, and a value; '\\t' is a tab",
-	 CTL_AT(appending.separator), read_separator},
-	{"header", 'H', "NAME=VALUE", "add this header to every record; can be repeated",
-	 CTL_AT(appending), read_header},
-	{"timestamp", 0, "TIME", "give every record this timestamp: now, RFC 3339 or @SECONDS",
-	 CTL_AT(appending.timestamp), read_timestamp},
-	{"input", 'i', "lines|json", "the format of the input; default lines",
-	 CTL_AT(appending.is_json), read_format},
-	{"window", 'w', "N", "keep at most N records unacknowledged; default: as many as fit",
-	 CTL_AT(window), ctl_usage_number},
-	{"null", '0', NULL, "records end with NUL instead of a newline", CTL_AT(null), NULL},
-	{"acks", 0, NULL, "print each acknowledgement when it arrives", CTL_AT(acks), NULL},
-	{"raw", 0, NULL, "keep each record's newline (or NUL) in the record", CTL_AT(raw), NULL},
-	{0},
-};
-
-/* Release 0.1.0 accepts these, because it has neither --header nor --timestamp. */
-static const struct ctl_usage_abbreviation abbreviations[] = {
-	{"h", "help"},
-	{"he", "help"},
-	{"t", "timeout"},
-	{"ti", "timeout"},
-	{"tim", "timeout"},
-	{"time", "timeout"},
-	{0},
 };
 
 /* ---- sending ---- */
@@ -200,7 +65,8 @@ static void fail(struct append *append)
 
 static void complain_of_line(struct append *append, uint64_t line, const char *problem)
 {
-	ctl_complain("line %" PRIu64 " %s; nothing from it on was sent", line, problem);
+	ctl_complain("line %" PRIu64 " %s; nothing %swas sent", line, problem,
+		     append->arguments->appending.has_expected_offset ? "" : "from it on ");
 	fail(append);
 }
 
@@ -216,15 +82,59 @@ static void complain_of_size(struct append *append, uint64_t line)
 
 static void complain_of_refusal(struct append *append, int error)
 {
-	if (error == QUORATE_TOO_LARGE) {
+	bool is_batch = append->arguments->appending.has_expected_offset;
+
+	append->refusal = error;
+	if (error == QUORATE_TOO_LARGE && is_batch) {
+		ctl_complain("the input is larger than one batch can be (%u lines, or %u bytes "
+			     "with 5 more for each line): split it; nothing was sent",
+			     CTL_TRACKER_RECORDS, append->connection.record_max_bytes);
+		fail(append);
+	} else if (error == QUORATE_TOO_LARGE) {
 		complain_of_line(
 			append, append->lines.count,
 			"is larger than a record can be, with any key and headers: " SPLIT_IT);
-		return;
+	} else {
+		ctl_connection_complain(&append->connection, append->connection.partition,
+					(enum qr_error)error);
+		complain_of_line(append, is_batch ? append->batch.lines[0] : append->lines.count,
+				 "is not in the log");
 	}
-	ctl_connection_complain(&append->connection, append->connection.partition,
-				(enum qr_error)error);
-	complain_of_line(append, append->lines.count, "is not in the log");
+}
+
+/* Returns false if the command has failed. */
+static bool collect_held(struct append *append)
+{
+	if (append->batch.count == CTL_TRACKER_RECORDS ||
+	    append->batch.size_bytes > append->connection.record_max_bytes) {
+		complain_of_refusal(append, QUORATE_TOO_LARGE);
+		return false;
+	}
+	ctl_batch_add(&append->batch, &append->input.record, append->lines.count);
+	append->has_held = false;
+	return true;
+}
+
+/* The input has ended. Returns false if its batch has to wait. */
+static bool send_batch(struct append *append)
+{
+	const struct ctl_batch *batch = &append->batch;
+	size_t taken;
+	int error;
+
+	if (batch->count == 0)
+		return true;
+	batch->records->flags = QUORATE_RECORD_PARTITION | QUORATE_RECORD_OFFSET;
+	batch->records->partition = (uint32_t)append->connection.partition;
+	batch->records->offset = append->arguments->appending.expected_offset;
+	error = quorate_writer_send_many(append->writer, batch->records, batch->count, 0, &taken);
+	for (size_t i = 0; i < taken; i++) {
+		append->sent_bytes += batch->records[i].value_bytes;
+		ctl_tracker_send(&append->tracker, batch->lines[i]);
+	}
+	if (error != QUORATE_OK && !ctl_connection_is_passing(error))
+		complain_of_refusal(append, error);
+	return !ctl_connection_is_passing(error);
 }
 
 /* Returns false if the record has to wait, or if the command has failed. */
@@ -235,6 +145,8 @@ static bool send_held(struct append *append)
 	size_t taken;
 	int error;
 
+	if (append->arguments->appending.has_expected_offset)
+		return collect_held(append);
 	if (ctl_tracker_is_full(&append->tracker) ||
 	    (window != 0 && append->tracker.sent - append->tracker.answered >= window))
 		return false;
@@ -284,7 +196,7 @@ static bool feed(struct append *append)
 		} else if (error == QR_TOO_LARGE) {
 			complain_of_size(append, append->lines.count + 1);
 		} else {
-			append->stopping = append->lines.finished;
+			append->stopping = append->lines.finished && send_batch(append);
 			return !append->lines.finished;
 		}
 	}
@@ -381,6 +293,7 @@ static bool probe_partition(struct append *append, uint32_t partition)
 	if (ctl_connection_is_passing(error)) {
 		ctl_complain("interrupted: nothing was sent");
 	} else if (error != QUORATE_OK) {
+		append->refusal = error;
 		ctl_connection_complain(&append->connection, partition, (enum qr_error)error);
 	}
 	quorate_producer_close(producer);
@@ -399,6 +312,45 @@ static bool probe(struct append *append)
 	return is_open;
 }
 
+/* Take or lift the fence. That needs a quorum and the right to append, so it replaces the probe. */
+static bool change_fence(struct append *append)
+{
+	uint32_t partition = (uint32_t)append->connection.partition;
+	bool takes = append->arguments->appending.takes_fence;
+	uint64_t end = 0;
+	int error;
+
+	do {
+		error = takes ? quorate_writer_fence(append->writer, partition, REDRAW_MS,
+						     &append->epoch, &end)
+			      : quorate_writer_lift_fence(append->writer, partition, REDRAW_MS);
+	} while (ctl_connection_is_passing(error) && !ctl_interrupt_is_wanted());
+	if (ctl_connection_is_passing(error)) {
+		ctl_complain("interrupted: nothing was sent, but the fence may have changed");
+	} else if (error != QUORATE_OK) {
+		ctl_connection_complain(&append->connection, partition, (enum qr_error)error);
+	} else if (takes && !append->arguments->options->json) {
+		fprintf(stderr, "took the fence at offset %" PRIu64 ", with epoch %" PRIu64 "\n",
+			end, append->epoch);
+	} else if (!append->arguments->options->json) {
+		fputs("the partition has no fence now\n", stderr);
+	}
+	return error == QUORATE_OK;
+}
+
+/* An empty batch stores nothing, but its condition still decides the exit status. */
+static void compare_end(struct append *append)
+{
+	uint64_t start;
+
+	append->error = (enum qr_error)quorate_tail(
+		append->connection.client, append->connection.log,
+		(uint32_t)append->connection.partition, &start, &append->tracker.conflict_end);
+	if (append->error == QR_OK &&
+	    append->tracker.conflict_end != append->arguments->appending.expected_offset)
+		append->refusal = QUORATE_CONFLICT;
+}
+
 static bool is_input_ready(const struct append *append)
 {
 	return poll(&(struct pollfd){.fd = append->file, .events = POLLIN}, 1, 0) > 0;
@@ -407,7 +359,7 @@ static bool is_input_ready(const struct append *append)
 /* The summary names the lines of all failed partitions; this names the first one's cause. */
 static void complain_of_partition(struct append *append)
 {
-	int error = quorate_writer_flush(append->writer, 0);
+	int error = append->refusal;
 	uint32_t partition = 0;
 
 	while (partition + 1 < append->tracker.partition_count &&
@@ -438,19 +390,37 @@ static void print_notes(const struct append *append)
 	}
 }
 
+static enum ctl_exit failure_of(const struct append *append)
+{
+	return append->refusal == QUORATE_CONFLICT || append->refusal == QUORATE_FENCED
+		       ? CTL_EXIT_CONFLICT
+		       : CTL_EXIT_FAILED;
+}
+
 static enum ctl_exit finish(struct append *append)
 {
-	const struct ctl_summary summary = {
+	struct ctl_summary summary = {
 		.connection = &append->connection,
 		.tracker = &append->tracker,
 		.sent_bytes = append->sent_bytes,
 		.seconds = (double)(ctl_clock_now() - append->started) / (double)SECOND,
+		.epoch = append->epoch,
 	};
 
 	ctl_tracker_finish(&append->tracker);
+	if (append->tracker.has_failed)
+		append->refusal = quorate_writer_flush(append->writer, 0);
+	summary.has_conflict = append->refusal == QUORATE_CONFLICT;
 	if (append->error != QR_OK) {
 		ctl_connection_complain(&append->connection, append->connection.partition,
 					append->error);
+	} else if (summary.has_conflict) {
+		ctl_complain("log '%s', partition %" PRIu64 " ends at offset %" PRIu64
+			     ", not at %" PRIu64
+			     ": nothing was stored; read up to its end, and try again",
+			     append->connection.log, append->connection.partition,
+			     append->tracker.conflict_end,
+			     append->arguments->appending.expected_offset);
 	} else if (append->tracker.has_failed) {
 		complain_of_partition(append);
 	} else if (ctl_interrupt_is_wanted()) {
@@ -459,13 +429,13 @@ static enum ctl_exit finish(struct append *append)
 	}
 	if (append->arguments->options->json) {
 		ctl_summary_print_json(&summary);
-	} else {
+	} else if (!summary.has_conflict) {
 		ctl_summary_print(&summary);
 	}
 	print_notes(append);
 	ctl_summary_complain(&summary);
-	return append->error != QR_OK || append->failed || append->tracker.has_failed
-		       ? CTL_EXIT_FAILED
+	return append->error != QR_OK || append->failed || append->refusal != QUORATE_OK
+		       ? failure_of(append)
 		       : CTL_EXIT_OK;
 }
 
@@ -505,6 +475,14 @@ static enum ctl_exit open_writer(struct append *append)
 			     connection->partition_count - 1);
 		return CTL_EXIT_USAGE;
 	}
+	if (ctl_connection_is_whole(connection) &&
+	    (choices->has_expected_offset || choices->takes_fence || choices->lifts_fence)) {
+		ctl_complain("log '%s' has %u partitions, and each has its own offsets and fence: "
+			     "use --partition 0 to %u",
+			     connection->log, connection->partition_count,
+			     connection->partition_count - 1);
+		return CTL_EXIT_USAGE;
+	}
 	(void)snprintf(record_max, sizeof(record_max), "%u", connection->record_max_bytes);
 	(void)snprintf(buffer, sizeof(buffer), "%u",
 		       2 * connection->record_max_bytes + BUFFER_BYTES);
@@ -523,9 +501,10 @@ static enum ctl_exit open_writer(struct append *append)
 static enum ctl_exit append_all(struct append *append)
 {
 	const struct ctl_arguments *arguments = append->arguments;
+	bool changes_fence = arguments->appending.takes_fence || arguments->appending.lifts_fence;
 	/* The first line may take hours. Of several partitions, the input may need only some. */
-	bool probes_first =
-		!ctl_connection_is_whole(&append->connection) && !is_input_ready(append);
+	bool probes_first = changes_fence || (!ctl_connection_is_whole(&append->connection) &&
+					      !is_input_ready(append));
 
 	append->input.choices = &arguments->appending;
 	append->input.is_raw = arguments->raw;
@@ -538,17 +517,20 @@ static enum ctl_exit append_all(struct append *append)
 		ctl_input_line_max(&arguments->appending, append->connection.record_max_bytes),
 		arguments->null ? '\0' : '\n', arguments->raw);
 	ctl_interrupt_catch();
-	if (probes_first && !probe(append))
-		return CTL_EXIT_FAILED;
+	if (probes_first && !(changes_fence ? change_fence(append) : probe(append)))
+		return failure_of(append);
 	send_all(append);
 	ctl_progress_fini(&append->progress);
-	if (!probes_first && append->tracker.sent == 0 && !append->failed &&
-	    append->error == QR_OK && !probe(append))
-		return CTL_EXIT_FAILED;
+	if (append->tracker.sent == 0 && !append->failed && append->error == QR_OK) {
+		if (!probes_first && !probe(append))
+			return failure_of(append);
+		if (arguments->appending.has_expected_offset)
+			compare_end(append);
+	}
 	return finish(append);
 }
 
-static enum ctl_exit run(struct ctl_arguments *arguments)
+enum ctl_exit ctl_append_run(struct ctl_arguments *arguments)
 {
 	struct append append = {.arguments = arguments};
 	enum ctl_exit result;
@@ -565,14 +547,9 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	ctl_connection_fini(&append.connection);
 	ctl_lines_fini(&append.lines);
 	ctl_input_fini(&append.input);
+	ctl_batch_fini(&append.batch);
 	ctl_tracker_fini(&append.tracker);
 	if (append.file > STDIN_FILENO)
 		(void)close(append.file);
 	return result;
 }
-
-const struct ctl_verb ctl_append = {.doc = doc,
-				    .items = {ctl_takes_log, ctl_takes_partition, items},
-				    .check = check,
-				    .abbreviations = abbreviations,
-				    .run = run};

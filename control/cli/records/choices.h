@@ -26,7 +26,7 @@ struct ctl_separator {
 	size_t size_bytes; /* 0: lines have no keys */
 };
 
-/** How `append` makes a record of a line. */
+/** How `append` makes a record of a line, and on what terms the log stores the records. */
 struct ctl_append_choices {
 	bool is_json;
 	struct ctl_separator separator;
@@ -34,6 +34,10 @@ struct ctl_append_choices {
 	qr_ns timestamp; /* 0: none */
 	struct quorate_header headers[CTL_CHOICES_HEADERS_MAX];
 	size_t header_count;
+	bool has_expected_offset; /* the whole input is one conditional batch */
+	uint64_t expected_offset;
+	bool takes_fence;
+	bool lifts_fence;
 };
 
 struct ctl_read_choices {

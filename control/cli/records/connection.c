@@ -42,6 +42,8 @@ static const char *advice(const struct ctl_connection *connection, enum qr_error
 		return "the configuration here and that of the nodes differ: compare their logs";
 	if (error == QR_DENIED)
 		return quorate_reason();
+	if (error == QR_FENCED)
+		return "'append --fence' takes it over, and 'append --lift-fence' lifts it";
 	if (error == QR_TOO_LARGE)
 		return "raise '[storage] record_max'";
 	return "see the nodes' logs, and 'quorate status'";

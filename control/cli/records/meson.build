@@ -1,6 +1,8 @@
 ctl_cli_records_sources = files(
   'append.c',
+  'append_usage.c',
   'base64.c',
+  'batch.c',
   'connection.c',
   'format.c',
   'input.c',

@@ -98,6 +98,10 @@ void ctl_summary_print_json(const struct ctl_summary *summary)
 		print_json_offsets(&tracker->partitions[summary->connection->partition]);
 		fputs(", ", stdout);
 	}
+	if (summary->epoch != 0)
+		printf("\"epoch\": %" PRIu64 ", ", summary->epoch);
+	if (summary->has_conflict)
+		printf("\"end\": %" PRIu64 ", ", tracker->conflict_end);
 	if (tracker->sent != tracker->acked) {
 		print_json_lines(tracker, "lines_in_doubt", CTL_FATE_IN_DOUBT);
 		print_json_lines(tracker, "lines_not_stored", CTL_FATE_ABSENT);
@@ -134,7 +138,7 @@ void ctl_summary_complain(const struct ctl_summary *summary)
 {
 	const struct ctl_tracker *tracker = summary->tracker;
 
-	if (tracker->sent == tracker->acked)
+	if (tracker->sent == tracker->acked || summary->has_conflict)
 		return;
 	ctl_complain("%s records were sent and not acknowledged; nothing after line %" PRIu64
 		     " was sent%s",

@@ -12,6 +12,8 @@ struct ctl_summary {
 	const struct ctl_tracker *tracker;
 	uint64_t sent_bytes; /* of values */
 	double seconds;
+	uint64_t epoch;	   /* of the fence that the command took; 0: none */
+	bool has_conflict; /* at tracker->conflict_end */
 };
 
 /** One line for a person, on standard error. */

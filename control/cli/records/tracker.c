@@ -139,6 +139,7 @@ void ctl_tracker_answer(void *context, const struct quorate_result *result)
 		tracker->partitions[result->partition].in_doubt += result->in_doubt;
 		tracker->partitions[result->partition].error = result->error;
 		tracker->has_failed = true;
+		tracker->conflict_end = result->offset;
 	}
 	if (!tracker->is_in_batch)
 		settle(tracker);

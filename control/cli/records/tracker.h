@@ -51,6 +51,7 @@ struct ctl_tracker {
 	uint64_t settled;   /* all records below this one are acknowledged, and printed */
 	uint64_t last_line; /* that was sent */
 	bool has_failed;
+	qr_offset conflict_end;		   /* the partition's end, after QUORATE_CONFLICT */
 	bool is_in_batch;		   /* the last result was not the last of its batch */
 	struct ctl_tracker_entry *entries; /* a ring of [settled, sent) */
 	struct ctl_tracker_times *times;   /* likewise, only for --acks -o json */

@@ -31,6 +31,8 @@ const (
 	ErrIO           = Code(C.QUORATE_IO)
 	ErrCorrupt      = Code(C.QUORATE_CORRUPT)
 	ErrPoisoned     = Code(C.QUORATE_POISONED)
+	ErrConflict     = Code(C.QUORATE_CONFLICT)
+	ErrFenced       = Code(C.QUORATE_FENCED)
 )
 
 func (c Code) Error() string { return C.GoString(C.quorate_strerror(C.int(c))) }
@@ -46,6 +48,7 @@ var (
 type Error struct {
 	Err     error // a Code, or the error that ended a wait for records, such as a context's
 	Reason  string
+	End     uint64 // of the partition, if a delivery or a flush reports ErrConflict
 	inDoubt bool
 }
 

@@ -39,6 +39,7 @@ type Producer struct {
 	closed     bool
 	failure    error                    // of a record since Resume; one in doubt, if there is any
 	pending    map[C.uint64_t]*Delivery // by sequence
+	sequence   C.uint64_t               // of the next record
 	results    []C.struct_quorate_result
 }
 
@@ -190,6 +191,7 @@ func (p *Producer) send(ctx context.Context, record *Record, raw C.struct_quorat
 		sent := C.send_record(p.handle, raw, address(record.Value), address(record.Key))
 		if sent.code == C.QUORATE_OK {
 			p.pending[sent.sequence] = delivery
+			p.sequence = sent.sequence + 1
 		}
 		return sent.code
 	})
@@ -210,7 +212,7 @@ func (p *Producer) collect() {
 			if result.error == C.QUORATE_OK {
 				delivery.stored = Stored{uint32(result.partition), uint64(result.offset)}
 			} else {
-				delivery.err = &Error{Code(result.error), C.GoString(C.quorate_reason()), result.in_doubt != 0}
+				delivery.err = &Error{Code(result.error), C.GoString(C.quorate_reason()), uint64(result.offset), result.in_doubt != 0}
 				if p.failure == nil || result.in_doubt != 0 {
 					p.failure = delivery.err
 				}

@@ -93,6 +93,25 @@ func freeze(t *testing.T) (thaw func()) {
 	return thaw
 }
 
+func TestConditionsAndFences(t *testing.T) {
+	client := connect(t)
+	old, successor := must(client.Producer(ctx, "fenced")), must(client.Producer(ctx, "fenced"))
+	first := must(old.Fence(ctx, 1))
+	keyed := quorate.Record{Key: []byte{}, Value: []byte("b"), Headers: []quorate.Header{{"h", nil}}}
+	equal(t, must(must(old.SendAt(ctx, 1, first.End, text("a"), keyed)).Wait(ctx)), quorate.Stored{1, first.End})
+	var conflict *quorate.Error
+	err := second(must(old.SendAt(ctx, 1, first.End+9, text("c"))).Wait(ctx))
+	is(t, err, quorate.ErrConflict)
+	equal(t, errors.As(err, &conflict) && conflict.End == first.End+2 && !errors.Is(err, quorate.ErrInDoubt), true)
+	equal(t, old.Resume(), nil)
+	is(t, second(old.SendAt(ctx, 1, 0)), quorate.ErrConfig)
+	equal(t, must(successor.Fence(ctx, 1)).Epoch > first.Epoch, true)
+	must(must(successor.SendTo(ctx, 1, text("d"))).Wait(ctx))
+	equal(t, successor.LiftFence(ctx, 1), nil)
+	is(t, second(must(old.SendTo(ctx, 1, text("e"))).Wait(ctx)), quorate.ErrFenced)
+	equal(t, values(client, "fenced", quorate.Partitions(1), quorate.From(first.End)), []string{"a", "b", "d"})
+}
+
 func TestAttributesSurvive(t *testing.T) {
 	client := connect(t)
 	producer := must(client.Producer(ctx, "orders"))

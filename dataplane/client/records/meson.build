@@ -11,4 +11,5 @@ qr_client_records_sources = files(
   'settings.c',
   'writer.c',
   'writer_results.c',
+  'writer_send.c',
 )

@@ -1,5 +1,5 @@
 /*
- * A writer: chooses each record's partition, and owns a session and a ring for each one in use.
+ * A writer: owns a session and a ring for each partition in use, and its claim to that one's fence.
  *
  * The rings together stay within buffer_bytes; only a single record that needs more exceeds that. A
  * partition starts with an equal share of half the buffer. The other half is for large records: a
@@ -13,7 +13,6 @@
 
 #include "consensus/base/assert.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -23,13 +22,25 @@
 
 /* ---- sessions ---- */
 
-static void close_outlet(struct dp_outlet *outlet)
+/** A later record must not change the fence unasked. A writer that failed to take it stays out. */
+static void abandon_change(struct dp_outlet *outlet)
+{
+	outlet->changing = WIRE_FENCING_NONE;
+	if (outlet->fence.fencing == WIRE_FENCING_TAKE)
+		outlet->fence = (struct dp_fence_claim){.fencing = WIRE_FENCING_HOLD};
+	if (outlet->fence.fencing == WIRE_FENCING_LIFT)
+		outlet->fence = (struct dp_fence_claim){0};
+}
+
+void dp_outlet_close(struct dp_outlet *outlet)
 {
 	struct quorate_client *client = outlet->writer->handle.client;
 
 	if (outlet->machine == NULL)
 		return;
 	outlet->whereabouts.node = dp_producer_leader(outlet->machine);
+	outlet->fence = dp_producer_fence(outlet->machine);
+	abandon_change(outlet);
 	if (client->process == getpid())
 		dp_udp_leave(&client->udp, outlet->machine);
 	dp_producer_remove(outlet->machine);
@@ -52,8 +63,9 @@ static bool reclaim(struct quorate_writer *writer, uint32_t ring_bytes, uint32_t
 	     p++) {
 		struct dp_outlet *outlet = &writer->outlets[p];
 
-		if (outlet->ring_bytes > above_bytes && outlet->pending.first == 0)
-			close_outlet(outlet);
+		if (outlet->ring_bytes > above_bytes && outlet->pending.first == 0 &&
+		    outlet->changing == WIRE_FENCING_NONE)
+			dp_outlet_close(outlet);
 	}
 	return has_room(writer, ring_bytes);
 }
@@ -73,6 +85,7 @@ static int create_machine(struct dp_outlet *outlet, uint32_t ring_bytes)
 		.shares_path = true,
 		.timeout_ns = client->timeout_ns,
 		.ticket = {client->ticket, client->ticket_bytes},
+		.fence = outlet->fence,
 		.on_done = dp_writer_note_done,
 		.context = outlet,
 	};
@@ -97,15 +110,14 @@ static int create_machine(struct dp_outlet *outlet, uint32_t ring_bytes)
 	return QUORATE_OK;
 }
 
-/** Give the partition a session whose ring takes a record of this size. */
-static int open_outlet(struct dp_outlet *outlet, uint32_t size_bytes)
+int dp_outlet_open(struct dp_outlet *outlet, uint32_t size_bytes)
 {
 	struct quorate_writer *writer = outlet->writer;
 	uint32_t ring_bytes = writer->share_bytes;
 
 	if (outlet->pending.first != 0)
 		return QUORATE_AGAIN;
-	close_outlet(outlet);
+	dp_outlet_close(outlet);
 	while (ring_bytes / 2 < size_bytes)
 		ring_bytes *= 2;
 	if (!reclaim(writer, ring_bytes, writer->share_bytes) && !reclaim(writer, ring_bytes, 0))
@@ -156,7 +168,7 @@ static void find_log(struct quorate_writer *writer)
 		dp_handle_end(&writer->handle, error);
 }
 
-static int check_found(void *context)
+int dp_writer_check_found(void *context)
 {
 	const struct quorate_writer *writer = context;
 
@@ -168,229 +180,74 @@ static int check_found(void *context)
 
 int quorate_writer_partitions(struct quorate_writer *writer, int timeout_ms, uint32_t *ret_count)
 {
-	int error = dp_wait(writer->handle.client, timeout_ms, check_found, writer);
+	int error = dp_wait(writer->handle.client, timeout_ms, dp_writer_check_found, writer);
 
 	if (error == QUORATE_OK)
 		*ret_count = writer->handle.partition_count;
 	return error;
 }
 
-/* ---- sending ---- */
+/* ---- the fence ---- */
 
-/** One call of send or send_many. */
-struct sending {
+/** One call of quorate_writer_fence or quorate_writer_lift_fence. */
+struct fence_change {
 	struct quorate_writer *writer;
-	const struct quorate_record *records;
-	size_t count;
-	size_t taken;
+	uint32_t partition;
+	enum wire_fencing fencing;
 };
 
-static bool is_missing(const void *data, size_t size)
+static int check_changed(void *context)
 {
-	return data == NULL && size != 0;
-}
+	const struct fence_change *change = context;
+	struct quorate_writer *writer = change->writer;
+	int error = dp_writer_check_found(writer);
+	struct dp_outlet *outlet;
 
-static int check_record(const struct quorate_record *record, size_t size)
-{
-	for (size_t at = sizeof(*record); at < size; at++) {
-		if (((const uint8_t *)record)[at] != 0) {
-			return DP_REFUSE(QR_UNSUPPORTED,
-					 "the program sets a member that this "
-					 "libquorate does not know: install a newer one");
-		}
-	}
-	if ((record->flags & ~QUORATE_RECORD_PARTITION) != 0) {
-		return DP_REFUSE(QR_CONFIG, "flags: a writer takes QUORATE_RECORD_PARTITION only, "
-					    "and cannot write opaque records");
-	}
-	if (is_missing(record->value, record->value_bytes) ||
-	    is_missing(record->key, record->key_bytes) ||
-	    is_missing(record->headers, record->header_count)) {
-		return DP_REFUSE(QR_CONFIG,
-				 "the value, the key or the headers are NULL: set their size to 0");
-	}
-	if (record->timestamp_ns > INT64_MAX)
-		return DP_REFUSE(QR_CONFIG, "timestamp_ns: give a time from 1970 to 2262");
-	if (record->key_bytes > WIRE_RECORD_KEY_MAX) {
-		return DP_REFUSE(QR_TOO_LARGE, "the key has %zu bytes: shorten it to %u",
-				 record->key_bytes, WIRE_RECORD_KEY_MAX);
-	}
-	if (record->header_count > WIRE_RECORD_HEADERS_MAX) {
-		return DP_REFUSE(QR_TOO_LARGE, "the record has %zu headers: send at most %u",
-				 record->header_count, WIRE_RECORD_HEADERS_MAX);
-	}
-	return QUORATE_OK;
-}
-
-static int translate_headers(const struct quorate_record *record,
-			     struct wire_record_header *ret_headers)
-{
-	for (size_t i = 0; i < record->header_count; i++) {
-		const struct quorate_header *header = &record->headers[i];
-
-		if (is_missing(header->name, header->name_bytes) ||
-		    is_missing(header->value, header->value_bytes)) {
-			return DP_REFUSE(
-				QR_CONFIG,
-				"the name or the value of header %zu is NULL: set its size to 0",
-				i);
-		}
-		if (header->name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
-			return DP_REFUSE(QR_TOO_LARGE,
-					 "the name of header %zu has %zu bytes: shorten it to %u",
-					 i, header->name_bytes, WIRE_RECORD_HEADER_NAME_MAX);
-		}
-		ret_headers[i] = (struct wire_record_header){
-			{(const uint8_t *)header->name, header->name_bytes},
-			{header->value, header->value_bytes},
-		};
-	}
-	return QUORATE_OK;
-}
-
-static int measure(const struct quorate_writer *writer, const struct wire_record *record,
-		   uint32_t *ret_size_bytes)
-{
-	uint64_t size_bytes = record->value.size_bytes;
-
-	if (wire_record_has_attributes(record)) {
-		size_bytes = wire_record_measure(record, ret_size_bytes) == QR_OK ? *ret_size_bytes
-										  : UINT64_MAX;
-	}
-	if (size_bytes > writer->settings.record_max_bytes) {
-		return DP_REFUSE(QR_TOO_LARGE,
-				 "the record with its key and headers is over %" PRIu64
-				 " bytes: shorten it, or raise record_max_bytes",
-				 writer->settings.record_max_bytes);
-	}
-	*ret_size_bytes = (uint32_t)size_bytes;
-	return QUORATE_OK;
-}
-
-static uint32_t after(const struct quorate_writer *writer, uint32_t partition)
-{
-	return partition + 1 < writer->handle.partition_count ? partition + 1 : 0;
-}
-
-static uint32_t next_in_turn(const struct quorate_writer *writer)
-{
-	uint32_t partition = writer->turn;
-
-	while (writer->outlets[partition].error != QUORATE_OK &&
-	       after(writer, partition) != writer->turn)
-		partition = after(writer, partition);
-	return partition;
-}
-
-static int append(struct dp_outlet *outlet, const struct wire_record *record, uint32_t size_bytes)
-{
-	struct quorate_writer *writer = outlet->writer;
-	uint64_t sequence;
-	int error;
-
+	if (error != QUORATE_OK)
+		return error;
+	if (change->partition >= writer->handle.partition_count)
+		return dp_handle_explain(&writer->handle, change->partition, QUORATE_NOT_FOUND);
+	outlet = &writer->outlets[change->partition];
 	if (outlet->error != QUORATE_OK)
 		return dp_writer_explain(writer, outlet->partition, outlet->error);
-	error = dp_writer_reserve_stub(writer);
-	if (error == QUORATE_OK && (outlet->machine == NULL || size_bytes > outlet->ring_bytes / 2))
-		error = open_outlet(outlet, size_bytes);
-	if (error != QUORATE_OK)
+	if (outlet->changing != change->fencing) {
+		if (outlet->pending.first != 0)
+			return QUORATE_AGAIN;
+		dp_outlet_close(outlet);
+		outlet->fence = (struct dp_fence_claim){.fencing = change->fencing};
+		outlet->changing = change->fencing;
+		outlet->has_conditions = true;
+	}
+	if (outlet->machine == NULL && (error = dp_outlet_open(outlet, 0)) != QUORATE_OK)
 		return error;
-	/* An open session knows the cluster's limit, and refuses the record without failing. */
-	if (size_bytes > writer->proven_bytes && !dp_producer_is_open(outlet->machine) &&
-	    dp_producer_error(outlet->machine) == QR_OK)
+	error = (int)dp_producer_error(outlet->machine);
+	if (error == QUORATE_OK && !dp_producer_is_open(outlet->machine))
 		return QUORATE_AGAIN;
-	error = (int)dp_producer_append_record(outlet->machine, record, &sequence);
-	if (error == QUORATE_OK) {
-		dp_writer_note_sent(outlet);
-		if (size_bytes > writer->proven_bytes)
-			writer->proven_bytes = size_bytes;
-	} else if (error != QUORATE_AGAIN) {
-		if (dp_producer_error(outlet->machine) != QR_OK)
-			dp_writer_note_failure(outlet, error);
-		(void)dp_writer_explain(writer, outlet->partition, error);
-	}
-	return error;
-}
-
-static int send_one(struct quorate_writer *writer, const struct quorate_record *record, size_t size)
-{
-	struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX];
-	const struct wire_record encoded = {
-		.value = {record->value, record->value_bytes},
-		.key = {record->key, record->key_bytes},
-		.has_key = record->key != NULL,
-		.has_timestamp = record->timestamp_ns != 0,
-		.timestamp_ns = (int64_t)record->timestamp_ns,
-		.header_count = (uint32_t)record->header_count,
-		.headers = headers,
-	};
-	uint32_t count = writer->handle.partition_count;
-	uint32_t partition = record->partition;
-	bool is_explicit = (record->flags & QUORATE_RECORD_PARTITION) != 0;
-	uint32_t size_bytes = 0;
-	int error = check_record(record, size);
-
+	outlet->changing = WIRE_FENCING_NONE;
 	if (error == QUORATE_OK)
-		error = translate_headers(record, headers);
-	if (error == QUORATE_OK)
-		error = measure(writer, &encoded, &size_bytes);
-	if (error != QUORATE_OK)
-		return error;
-	if (!is_explicit) {
-		partition = encoded.has_key
-				    ? quorate_key_partition(record->key, record->key_bytes, count)
-				    : next_in_turn(writer);
-	}
-	if (partition >= count)
-		return dp_handle_explain(&writer->handle, partition, QUORATE_NOT_FOUND);
-	error = append(&writer->outlets[partition], &encoded, size_bytes);
-	if (error == QUORATE_OK && !is_explicit && !encoded.has_key)
-		writer->turn = after(writer, partition);
-	return error;
-}
-
-static int check_sent(void *context)
-{
-	struct sending *sending = context;
-	const uint8_t *records = (const uint8_t *)sending->records;
-	size_t size = sending->records->size;
-	int error = check_found(sending->writer);
-
-	while (error == QUORATE_OK && sending->taken < sending->count) {
-		error = send_one(sending->writer, (const void *)(records + sending->taken * size),
-				 size);
-		sending->taken += error == QUORATE_OK;
-	}
-	return error;
-}
-
-int quorate_writer_send_many(struct quorate_writer *writer, const struct quorate_record *records,
-			     size_t count, int timeout_ms, size_t *ret_taken)
-{
-	struct sending sending = {writer, records, count, 0};
-	int error;
-
-	*ret_taken = 0;
-	if (count == 0)
 		return QUORATE_OK;
-	error = dp_handle_check_size(records->size, sizeof(*records));
-	if (error == QUORATE_OK)
-		error = check_sent(&sending); /* mostly there is room, and no clock is needed */
-	if (error == QUORATE_AGAIN && timeout_ms != 0)
-		error = dp_wait(writer->handle.client, timeout_ms, check_sent, &sending);
-	*ret_taken = sending.taken;
+	dp_writer_note_failure(outlet, error);
+	return dp_writer_explain(writer, outlet->partition, error);
+}
+
+int quorate_writer_fence(struct quorate_writer *writer, uint32_t partition, int timeout_ms,
+			 uint64_t *ret_epoch, uint64_t *ret_end)
+{
+	struct fence_change change = {writer, partition, WIRE_FENCING_TAKE};
+	int error = dp_wait(writer->handle.client, timeout_ms, check_changed, &change);
+
+	if (error == QUORATE_OK && ret_epoch != NULL)
+		*ret_epoch = dp_producer_fence(writer->outlets[partition].machine).epoch;
+	if (error == QUORATE_OK && ret_end != NULL)
+		*ret_end = dp_producer_known_end(writer->outlets[partition].machine);
 	return error;
 }
 
-int quorate_writer_send(struct quorate_writer *writer, const struct quorate_record *record,
-			int timeout_ms, uint64_t *ret_sequence)
+int quorate_writer_lift_fence(struct quorate_writer *writer, uint32_t partition, int timeout_ms)
 {
-	size_t taken;
-	int error = quorate_writer_send_many(writer, record, 1, timeout_ms, &taken);
+	struct fence_change change = {writer, partition, WIRE_FENCING_LIFT};
 
-	if (error == QUORATE_OK && ret_sequence != NULL)
-		*ret_sequence = writer->next_sequence - 1;
-	return error;
+	return dp_wait(writer->handle.client, timeout_ms, check_changed, &change);
 }
 
 /* ---- the writer ---- */
@@ -412,7 +269,7 @@ void quorate_writer_resume(struct quorate_writer *writer)
 
 		if (outlet->machine != NULL && dp_producer_error(outlet->machine) != QR_OK) {
 			QR_ASSERT(outlet->pending.first == 0);
-			close_outlet(outlet);
+			dp_outlet_close(outlet);
 		}
 		outlet->error = QUORATE_OK;
 	}
@@ -489,7 +346,7 @@ void quorate_writer_close(struct quorate_writer *writer)
 		return;
 	dp_task_detach(writer->handle.client, &writer->handle.task);
 	for (uint32_t p = 0; writer->outlets != NULL && p < writer->handle.partition_count; p++)
-		close_outlet(&writer->outlets[p]);
+		dp_outlet_close(&writer->outlets[p]);
 	free(writer->outlets);
 	free(writer->stubs);
 	free(writer->spares);

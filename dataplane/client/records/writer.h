@@ -33,6 +33,10 @@ struct dp_outlet {
 	struct dp_stubs pending;
 	int error;		       /* with which it has failed */
 	struct wire_obstacle obstacle; /* the cause of its last UNSUPPORTED */
+	qr_offset conflict_end;	       /* the partition's end at its last CONFLICT */
+	struct dp_fence_claim fence;   /* for the next machine */
+	enum wire_fencing changing; /* the TAKE or LIFT whose result the caller still waits for */
+	bool has_conditions;	    /* it has used a fence or a batch */
 };
 
 struct quorate_writer {
@@ -58,13 +62,22 @@ struct quorate_writer {
 	void *user;
 };
 
-/** Make sure that a stub is spare. Errors: AGAIN, BUSY, NO_MEMORY. */
-int dp_writer_reserve_stub(struct quorate_writer *writer);
+/* writer.c */
+/** QUORATE_OK once the writer has its outlets. Errors: AGAIN; what ended the writer. */
+int dp_writer_check_found(void *context);
+/** Give the partition a new session whose ring takes a record of this size. Errors: AGAIN, ... */
+int dp_outlet_open(struct dp_outlet *outlet, uint32_t size_bytes);
+void dp_outlet_close(struct dp_outlet *outlet);
+
+/* writer_results.c */
+/** Make sure that `count` stubs are spare. Errors: AGAIN, BUSY, NO_MEMORY. */
+int dp_writer_reserve_stubs(struct quorate_writer *writer, size_t count);
 /** The outlet's machine has taken a record: give it a spare stub and the next sequence. */
 void dp_writer_note_sent(struct dp_outlet *outlet);
 /** A dp_done_fn, with an outlet as its context. */
 void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 			 enum qr_error error);
+/** The outlet's machine has ended with `error`. */
 void dp_writer_note_failure(struct dp_outlet *outlet, int error);
 /** Pass waiting results to on_result, if there is one. Not from a completion of the machine. */
 void dp_writer_report(struct quorate_writer *writer);

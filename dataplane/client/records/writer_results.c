@@ -80,12 +80,10 @@ static bool grow(struct quorate_writer *writer, uint32_t capacity)
 	return true;
 }
 
-int dp_writer_reserve_stub(struct quorate_writer *writer)
+static int add_spare(struct quorate_writer *writer)
 {
 	uint64_t most = writer->settings.pending_records;
 
-	if (writer->spare_count != 0)
-		return QUORATE_OK;
 	if (writer->stub_count > most) {
 		/* Waiting helps if an answer can free a stub, or if no result can be taken yet. */
 		if (writer->on_result != NULL || writer->results.first == 0 ||
@@ -109,6 +107,15 @@ int dp_writer_reserve_stub(struct quorate_writer *writer)
 	return QUORATE_OK;
 }
 
+int dp_writer_reserve_stubs(struct quorate_writer *writer, size_t count)
+{
+	int error = QUORATE_OK;
+
+	while (error == QUORATE_OK && writer->spare_count < count)
+		error = add_spare(writer);
+	return error;
+}
+
 void dp_writer_note_sent(struct dp_outlet *outlet)
 {
 	struct quorate_writer *writer = outlet->writer;
@@ -122,6 +129,10 @@ void dp_writer_note_sent(struct dp_outlet *outlet)
 void dp_writer_note_failure(struct dp_outlet *outlet, int error)
 {
 	outlet->error = error;
+	if (error == QUORATE_UNSUPPORTED)
+		outlet->obstacle = dp_producer_obstacle(outlet->machine);
+	if (error == QUORATE_CONFLICT)
+		outlet->conflict_end = dp_producer_known_end(outlet->machine);
 	if (outlet->writer->failed == NULL)
 		outlet->writer->failed = outlet;
 }
@@ -136,10 +147,10 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 
 	QR_ASSERT(count <= writer->pending);
 	writer->pending -= count;
-	if (error == QR_UNSUPPORTED)
-		outlet->obstacle = dp_producer_obstacle(outlet->machine);
-	if (error != QR_OK)
+	if (error != QR_OK) {
 		dp_writer_note_failure(outlet, (int)error);
+		offset = error == QR_CONFLICT ? outlet->conflict_end : 0;
+	}
 	for (uint32_t i = 0; i < count; i++) {
 		uint32_t number = pop(writer, &outlet->pending);
 		struct dp_stub *stub = &writer->stubs[number];
@@ -148,7 +159,7 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 			release(writer, number);
 			continue;
 		}
-		stub->offset = error == QR_OK ? offset + i : 0;
+		stub->offset = error == QR_OK ? offset + i : offset;
 		stub->batch_left = error == QR_OK ? count - 1 - i : 0;
 		stub->partition = (uint16_t)outlet->partition;
 		stub->error = (uint8_t)error;
@@ -159,8 +170,25 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 
 /* ---- results ---- */
 
-static int explain_obstacle(uint32_t partition, struct wire_obstacle obstacle)
+static int explain_obstacle(const struct dp_outlet *outlet)
 {
+	struct wire_obstacle obstacle = outlet->obstacle;
+	uint32_t partition = outlet->partition;
+
+	if (outlet->has_conditions && obstacle.is_unreachable) {
+		return DP_REFUSE(
+			QR_UNSUPPORTED,
+			"partition %u needs all its nodes for its first fence or key, and node %u "
+			"does not answer: start or replace that node",
+			partition, obstacle.node);
+	}
+	if (outlet->has_conditions) {
+		return DP_REFUSE(
+			QR_UNSUPPORTED,
+			"partition %u takes no fences or conditions, because node %u runs a "
+			"release before 0.3.0: upgrade all nodes",
+			partition, obstacle.node);
+	}
 	if (obstacle.is_unreachable) {
 		return DP_REFUSE(QR_UNSUPPORTED,
 				 "partition %u needs all its nodes for its first key, header or "
@@ -177,7 +205,14 @@ static int explain_obstacle(uint32_t partition, struct wire_obstacle obstacle)
 int dp_writer_explain(const struct quorate_writer *writer, uint32_t partition, int error)
 {
 	if (error == QUORATE_UNSUPPORTED)
-		return explain_obstacle(partition, writer->outlets[partition].obstacle);
+		return explain_obstacle(&writer->outlets[partition]);
+	if (error == QUORATE_CONFLICT) {
+		return DP_REFUSE(QR_CONFLICT,
+				 "partition %u ends at offset %" PRIu64
+				 ", not at the expected one: "
+				 "read up to there, and try again",
+				 partition, writer->outlets[partition].conflict_end);
+	}
 	if (error == QUORATE_TOO_LARGE) {
 		return DP_REFUSE(QR_TOO_LARGE,
 				 "a record with its key and headers is over the "

@@ -77,6 +77,12 @@ static enum qr_error ensure_entry_room(struct dp_core *core, struct dp_group *gr
 	return dp_append_open(core, group, QR_ENTRY_DATA, need_bytes, is_urgent);
 }
 
+/** The offset of the next record that the leader appends. */
+static qr_offset next_offset(const struct dp_group *group)
+{
+	return store_log_end(group->log) + group->leader.open_records;
+}
+
 static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, const uint8_t *body)
 {
 	uint32_t padded_bytes = store_chunk_bytes(chunk->total_bytes);
@@ -90,7 +96,7 @@ static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, c
 		.kind = (uint8_t)chunk->kind,
 		.time_ns = chunk->time_ns,
 	};
-	qr_offset offset = store_log_end(group->log) + group->leader.open_records;
+	qr_offset offset = next_offset(group);
 	uint32_t used_bytes = STORE_CHUNK_HEADER_BYTES + chunk->total_bytes;
 	bool is_valid;
 
@@ -108,8 +114,13 @@ static void copy_chunk(struct dp_group *group, const struct wire_chunk *chunk, c
 static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body, bool is_urgent)
 {
-	enum qr_error error = ensure_entry_room(core, group, chunk, is_urgent);
+	enum qr_error error = QR_OK;
 
+	if (chunk->is_conditional)
+		error = dp_partition_check_offset(group->partition, chunk->expected_offset,
+						  next_offset(group));
+	if (error == QR_OK)
+		error = ensure_entry_room(core, group, chunk, is_urgent);
 	if (error == QR_OK)
 		copy_chunk(group, chunk, body);
 	return error;

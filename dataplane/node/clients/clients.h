@@ -24,7 +24,10 @@ void dp_intake_turn(struct dp_core *core);
 /** Check a chunk's whole body. Errors: QR_CHECKSUM, QR_MALFORMED, QR_TOO_LARGE. */
 QR_MUST_USE enum qr_error dp_chunks_check(const struct dp_core *core,
 					  const struct wire_chunk *chunk, const uint8_t *body);
-/** Append a checked chunk that is next in its session. Errors: as dp_append_open. */
+/**
+ * Append a checked chunk that is next in its session, if its condition holds.
+ * Errors: those of dp_partition_check_offset and dp_append_open.
+ */
 QR_MUST_USE enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 					   const struct wire_chunk *chunk, const uint8_t *body);
 
@@ -39,11 +42,9 @@ void dp_producers_expire(struct dp_core *core, struct dp_group *group);
 
 /* ---- opens.c ---- */
 
-void dp_opens_reply(struct dp_core *core, const struct dp_group *group, const uint64_t nonce[2],
-		    enum qr_error status, struct dp_address to);
+void dp_opens_reply(struct dp_core *core, const struct dp_open *open, enum qr_error status);
 /** Returns NULL if the table is full. The client then retries, and finds its session open. */
-struct dp_open *dp_opens_remember(struct dp_core *core, struct dp_group *group,
-				  const uint64_t nonce[2], struct dp_address from);
+struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *request);
 /** Answer the clients whose sessions are now committed. */
 void dp_opens_committed(struct dp_core *core, struct dp_group *group);
 /** Tell the group's waiting clients that this node is no longer the leader. */

@@ -39,6 +39,8 @@ static struct wire_refusal refusal_details(const struct dp_core *core, const str
 		return (struct wire_refusal){.record_max_bytes = core->config.record_max_bytes};
 	if (status == QR_UNSUPPORTED)
 		return (struct wire_refusal){.obstacle = group->leader.gate.obstacle};
+	if (status == QR_CONFLICT)
+		return (struct wire_refusal){.end = group->partition->committed_end};
 	return (struct wire_refusal){.retry_us = status == QR_BUSY ? DP_BUSY_RETRY_US : 0};
 }
 

@@ -1,17 +1,32 @@
 /* Clients that wait until the entry that opens their session is committed. */
 #include "dataplane/node/clients/clients.h"
 
-void dp_opens_reply(struct dp_core *core, const struct dp_group *group, const uint64_t nonce[2],
-		    enum qr_error status, struct dp_address to)
+static struct wire_fence fence_of(const struct dp_group *group, enum qr_error status)
 {
-	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_SESSION, group->config.group, to);
-	uint32_t row = dp_sessions_find_nonce(group->sessions, nonce);
+	const struct dp_fence *fence = dp_partition_applied_fence(group->partition);
+
+	return (struct wire_fence){
+		.is_present = true,
+		.fencing = fence->is_held ? WIRE_FENCING_HOLD : WIRE_FENCING_NONE,
+		.epoch = fence->epoch,
+		.end = group->partition->committed_end,
+		.obstacle = status == QR_UNSUPPORTED ? group->leader.gate.obstacle
+						     : (struct wire_obstacle){0},
+	};
+}
+
+void dp_opens_reply(struct dp_core *core, const struct dp_open *open, enum qr_error status)
+{
+	const struct dp_group *group = open->group;
+	struct dp_reply *reply =
+		dp_reply_post(core, DP_REPLY_SESSION, group->config.group, open->to);
+	uint32_t row = dp_sessions_find_nonce(group->sessions, open->nonce);
 
 	if (reply == NULL)
 		return;
 	QR_ASSERT(status != QR_OK || row != DP_SESSION_NONE);
 	reply->session = (struct wire_session_reply){
-		.nonce = {nonce[0], nonce[1]},
+		.nonce = {open->nonce[0], open->nonce[1]},
 		.status = status,
 		.leader = status == QR_NOT_LEADER ? group->status->leader : 0,
 		.retry_us = status == QR_BUSY ? DP_BUSY_RETRY_US : 0,
@@ -20,29 +35,28 @@ void dp_opens_reply(struct dp_core *core, const struct dp_group *group, const ui
 		.record_max_bytes = core->config.record_max_bytes,
 		.chunk_max_bytes = core->config.entry_max_bytes,
 	};
+	if (open->wants_fence)
+		reply->session.fence = fence_of(group, status);
 }
 
-struct dp_open *dp_opens_remember(struct dp_core *core, struct dp_group *group,
-				  const uint64_t nonce[2], struct dp_address from)
+struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *request)
 {
-	struct dp_open *vacant = NULL;
+	struct dp_open *place = NULL;
 
 	for (uint32_t o = 0; o < DP_OPENS_MAX; o++) {
 		struct dp_open *open = &core->opens[o];
 
 		if (!open->used) {
-			vacant = vacant == NULL ? open : vacant;
-		} else if (open->group == group && open->nonce[0] == nonce[0] &&
-			   open->nonce[1] == nonce[1]) {
-			open->to = from;
-			return open;
+			place = place == NULL ? open : place;
+		} else if (open->group == request->group && open->nonce[0] == request->nonce[0] &&
+			   open->nonce[1] == request->nonce[1]) {
+			place = open;
+			break;
 		}
 	}
-	if (vacant != NULL) {
-		*vacant = (struct dp_open){
-			.used = true, .group = group, .to = from, .nonce = {nonce[0], nonce[1]}};
-	}
-	return vacant;
+	if (place != NULL)
+		*place = *request;
+	return place;
 }
 
 void dp_opens_committed(struct dp_core *core, struct dp_group *group)
@@ -57,7 +71,7 @@ void dp_opens_committed(struct dp_core *core, struct dp_group *group)
 		if (row == DP_SESSION_NONE || !dp_sessions_is_open_committed(group->sessions, row))
 			continue;
 		open->used = false;
-		dp_opens_reply(core, group, open->nonce, QR_OK, open->to);
+		dp_opens_reply(core, open, QR_OK);
 	}
 }
 
@@ -69,6 +83,6 @@ void dp_opens_end(struct dp_core *core, const struct dp_group *group)
 		if (!open->used || open->group != group)
 			continue;
 		open->used = false;
-		dp_opens_reply(core, group, open->nonce, QR_NOT_LEADER, open->to);
+		dp_opens_reply(core, open, QR_NOT_LEADER);
 	}
 }

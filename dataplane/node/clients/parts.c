@@ -122,7 +122,8 @@ static bool is_same_chunk(const struct wire_chunk *chunk, const struct wire_chun
 {
 	return chunk->owner == other->owner && chunk->count == other->count &&
 	       chunk->crc == other->crc && chunk->total_bytes == other->total_bytes &&
-	       chunk->kind == other->kind;
+	       chunk->kind == other->kind && chunk->is_conditional == other->is_conditional &&
+	       chunk->expected_offset == other->expected_offset;
 }
 
 struct dp_part *dp_parts_claim(struct dp_parts *parts, qr_group group,

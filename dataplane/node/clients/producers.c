@@ -49,15 +49,30 @@ static enum qr_error find_victim(const struct dp_core *core, const struct dp_gro
 	return QR_OK;
 }
 
+/** Errors: QR_DENIED  the daemons share their logs; those of dp_partition_check_open and dp_format_refusal. */
+static enum qr_error check_fence(struct dp_core *core, struct dp_group *group,
+				 const struct wire_fence *request, enum store_fencing *ret_fencing)
+{
+	enum qr_error error = dp_partition_check_open(group->partition, request, ret_fencing);
+
+	if (error != QR_OK || *ret_fencing == STORE_FENCE_KEEP)
+		return error;
+	if (dp_group_is_control(group) || group->config.name[0] == '_')
+		return QR_DENIED;
+	return dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
+}
+
 /** Propose an entry that opens the session, and that expires another one if the table is full. */
 static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
-				 const uint64_t nonce[2])
+				 const struct wire_session_open *request)
 {
 	struct store_session_change open = {.op = STORE_SESSION_OPEN,
-					    .nonce = {nonce[0], nonce[1]}};
+					    .nonce = {request->nonce[0], request->nonce[1]}};
 	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
-	enum qr_error error = find_victim(core, group, &expire.session);
+	enum qr_error error = check_fence(core, group, &request->fence, &open.fencing);
 
+	if (error == QR_OK)
+		error = find_victim(core, group, &expire.session);
 	if (error != QR_OK)
 		return error;
 	dp_append_flush(core, group);
@@ -69,6 +84,8 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 		put_change(core, group, &expire);
 	open.session = store_entry_index(group->log) << STORE_SESSION_NUMBER_BITS;
 	put_change(core, group, &open);
+	if (open.fencing != STORE_FENCE_KEEP)
+		store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
 	dp_append_propose(core, group);
 	return QR_OK;
 }
@@ -134,6 +151,13 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 {
 	/* An urgent record of the control log may need a new session. */
 	enum qr_error error = dp_append_refusal(core, group, dp_group_is_control(group));
+	const struct dp_open request = {
+		.used = true,
+		.group = group,
+		.to = from,
+		.nonce = {open->nonce[0], open->nonce[1]},
+		.wants_fence = open->fence.is_present,
+	};
 	struct dp_open *waiting;
 	uint32_t row;
 
@@ -141,22 +165,22 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 	if (error == QR_OK && open->ticket.size_bytes != 0)
 		error = QR_DENIED;
 	if (error != QR_OK) {
-		dp_opens_reply(core, group, open->nonce, error, from);
+		dp_opens_reply(core, &request, error);
 		return;
 	}
 	row = dp_sessions_find_nonce(group->sessions, open->nonce);
 	if (row != DP_SESSION_NONE && dp_sessions_is_open_committed(group->sessions, row)) {
 		dp_sessions_note_heard(group->sessions, row, core->now_ns);
-		dp_opens_reply(core, group, open->nonce, QR_OK, from);
+		dp_opens_reply(core, &request, QR_OK);
 		return;
 	}
-	waiting = dp_opens_remember(core, group, open->nonce, from);
+	waiting = dp_opens_remember(core, &request);
 	if (row != DP_SESSION_NONE)
 		return; /* already in the log: the commit triggers the answer */
-	error = append_open(core, group, open->nonce);
+	error = append_open(core, group, open);
 	if (error == QR_OK)
 		return;
-	dp_opens_reply(core, group, open->nonce, error, from);
+	dp_opens_reply(core, &request, error);
 	if (waiting != NULL)
 		waiting->used = false;
 }

@@ -117,6 +117,7 @@ struct dp_open {
 	struct dp_group *group;
 	struct dp_address to;
 	uint64_t nonce[2];
+	bool wants_fence; /* in the reply */
 };
 
 /** A pending request for the end of a log: tail.c. */

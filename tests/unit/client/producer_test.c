@@ -603,7 +603,7 @@ static void replies_that_make_no_sense_change_nothing(void **state)
 		struct wire_chunk_reply reply = {
 			.session = fake->sessions[0].id,
 			.owner = wire_session_owner(fake->sessions[0].nonce),
-			.status = (enum qr_error)qr_prng_below(&prng, QR_ERROR_COUNT),
+			.status = (enum qr_error)qr_prng_below(&prng, WIRE_STATUS_MAX + 1),
 			.refusal.leader = (qr_node)qr_prng_below(&prng, 64),
 			.refusal.retry_us = (uint32_t)qr_prng_next(&prng),
 			.refusal.quiet_us = (uint32_t)qr_prng_next(&prng),

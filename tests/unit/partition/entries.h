@@ -15,6 +15,7 @@ struct entry {
 	struct store_entry header;
 	uint8_t payload[STORE_CHUNK_HEADER_BYTES];
 	uint64_t value; /* the session, the first segment, or the voters */
+	enum store_fencing fencing;
 };
 
 /** Freed with free(). */
@@ -33,7 +34,7 @@ static inline struct dp_partition_state *state_create(uint32_t sessions_max)
 	return dp_partition_create(&arena, sessions_max);
 }
 
-/** An entry of any kind but DATA. A session entry opens the session of its index. */
+/** An entry of any kind but DATA. A session entry opens the session of its index, with `value` as its fencing. */
 static inline struct entry entry_of(qr_index index, enum qr_entry_kind kind, uint64_t value)
 {
 	struct entry entry = {
@@ -42,10 +43,15 @@ static inline struct entry entry_of(qr_index index, enum qr_entry_kind kind, uin
 	};
 
 	if (kind == QR_ENTRY_SESSION) {
-		const struct store_session_change open = {
-			STORE_SESSION_OPEN, index << STORE_SESSION_NUMBER_BITS, {0, index}};
+		const struct store_session_change open = {STORE_SESSION_OPEN,
+							  index << STORE_SESSION_NUMBER_BITS,
+							  {0, index},
+							  (enum store_fencing)value};
 
 		entry.value = open.session;
+		entry.fencing = open.fencing;
+		if (open.fencing != STORE_FENCE_KEEP)
+			entry.header.format = STORE_FORMAT_CLOSABLE;
 		store_session_change_encode(entry.payload, &open);
 		entry.header.payload_bytes = STORE_SESSION_CHANGE_BYTES;
 	} else if (kind == QR_ENTRY_TRIM) {

@@ -24,7 +24,7 @@ static struct {
 } model;
 
 static struct {
-	unsigned restarts, closed, cut_configurations, trims;
+	unsigned restarts, closed, cut_configurations, cut_fences, trims;
 } seen;
 
 static uint64_t below(uint64_t limit)
@@ -36,6 +36,14 @@ static uint64_t below(uint64_t limit)
 static qr_index latest(enum qr_entry_kind kind, qr_index index)
 {
 	while (index > 0 && model.log[index].header.kind != kind)
+		index--;
+	return index;
+}
+
+/** The latest entry up to `index` that changes the fence; 0: none. */
+static qr_index latest_fence(qr_index index)
+{
+	while (index > 0 && model.log[index].fencing == STORE_FENCE_KEEP)
 		index--;
 	return index;
 }
@@ -66,6 +74,8 @@ static struct entry choose_entry(void)
 		return entry_of(index, QR_ENTRY_CONFIGURATION, (1 + below(127)) << 1);
 	if (choice < 50 && latest(QR_ENTRY_TRIM, model.last) <= model.state->applied)
 		return entry_of(index, QR_ENTRY_TRIM, index);
+	if (choice < 56 && is_open && latest_fence(model.last) <= model.commit)
+		return entry_of(index, QR_ENTRY_SESSION, STORE_FENCE_TAKE + below(2));
 	if (choice < 80 && is_open)
 		return entry_of(index, QR_ENTRY_SESSION, 0);
 	if (choice < 180 && is_open && opened != 0) {
@@ -98,6 +108,7 @@ static void cut(void)
 	qr_index to = model.commit + below(model.last - model.commit + 1);
 
 	seen.cut_configurations += latest(QR_ENTRY_CONFIGURATION, model.last) > to;
+	seen.cut_fences += latest_fence(model.last) > to;
 	model.last = to;
 	model.term++;
 	dp_partition_truncate(model.state, to);
@@ -133,8 +144,9 @@ static void take_snapshot(void)
 	struct qr_writer writer = qr_writer_over(model.image, sizeof(model.image));
 	qr_index applied = model.state->applied;
 
-	/* Only a configuration that is not applied yet may delay a snapshot. */
-	if (latest(QR_ENTRY_CONFIGURATION, model.last) <= applied)
+	/* Only a configuration or a fence that is not applied yet may delay a snapshot. */
+	if (latest(QR_ENTRY_CONFIGURATION, model.last) <= applied &&
+	    latest_fence(model.last) <= applied)
 		assert_true(dp_partition_can_save(model.state));
 	if (applied == 0 || !dp_partition_can_save(model.state))
 		return;
@@ -191,6 +203,9 @@ static void compare(void)
 	assert_int_equal(state->close_index, latest(QR_ENTRY_CLOSE, model.last));
 	assert_int_equal(dp_partition_is_closed(state),
 			 latest(QR_ENTRY_CLOSE, state->applied) != 0);
+	assert_int_equal(state->fence.epoch, latest_fence(model.last));
+	assert_int_equal(state->fence.is_held,
+			 model.log[state->fence.epoch].fencing == STORE_FENCE_TAKE);
 	assert_int_equal(state->membership.index, changed);
 	assert_int_equal(state->membership.configuration.voters,
 			 changed == 0 ? FOUNDERS : model.log[changed].value);
@@ -222,7 +237,7 @@ static void the_state_is_a_function_of_the_log(void **state)
 	}
 	free(partition);
 	assert_true(seen.restarts > 0 && seen.closed > 0 && seen.cut_configurations > 0 &&
-		    seen.trims > 0);
+		    seen.cut_fences > 0 && seen.trims > 0);
 }
 
 int main(void)

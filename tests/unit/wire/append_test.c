@@ -12,7 +12,7 @@ static void session_opens_come_back(void **state)
 	(void)state;
 	memset(ticket, 0x5a, sizeof(ticket));
 	for (size_t length = 0; length <= WIRE_TICKET_MAX; length++) {
-		const struct wire_session_open put = {{1, 2}, {ticket, length}};
+		const struct wire_session_open put = {.nonce = {1, 2}, .ticket = {ticket, length}};
 		struct wire_session_open got;
 
 		wire_put_session_open(one_begin(&one), 5, &put);
@@ -68,7 +68,7 @@ static void impossible_session_replies_are_malformed(void **state)
 		size_t at;
 		uint8_t value;
 	} cases[] = {
-		{24, QR_ERROR_COUNT},	      {24, QR_AGAIN}, {25, 64}, {26, 1}, {27, 1}, {32, 0},
+		{24, WIRE_STATUS_MAX + 1},    {24, QR_AGAIN}, {25, 64}, {26, 1}, {27, 1}, {32, 0},
 		{32, WIRE_WINDOW_CHUNKS + 1}, {35, 1}};
 	const struct wire_session_reply put = {.status = QR_OK, .window_chunks = 64};
 	struct wire_session_reply got;
@@ -99,6 +99,8 @@ static void chunks_come_back(void **state)
 		SAME(put, got, count);
 		SAME(put, got, crc);
 		SAME(put, got, time_ns);
+		SAME(put, got, is_conditional);
+		SAME(put, got, expected_offset);
 		SAME(put, got, total_bytes);
 		SAME(put, got, offset);
 		SAME(put, got, kind);
@@ -199,6 +201,7 @@ static void chunk_replies_come_back(void **state)
 		SAME(put, got, refusal.is_held);
 		SAME(put, got, refusal.quiet_us);
 		SAME(put, got, refusal.record_max_bytes);
+		SAME(put, got, refusal.end);
 		SAME(put, got, refusal.obstacle.node);
 		SAME(put, got, refusal.obstacle.is_unreachable);
 		SAME(put, got, sequence);
@@ -241,12 +244,62 @@ static void refusals_keep_their_released_bytes(void **state)
 	}
 }
 
+static void a_fence_refuses_with_a_status_that_released_clients_know(void **state)
+{
+	struct wire_session_reply session = {.status = QR_FENCED};
+	struct wire_chunk_reply chunk = {.status = QR_FENCED};
+
+	(void)state;
+	wire_put_session_reply(one_begin(&one), 5, &session);
+	assert_int_equal(wire_get_session_reply(one_end(&one), &session), QR_OK);
+	assert_int_equal(session.status, QR_FENCED);
+	assert_int_equal(*one_body(&one, 24), QR_DENIED);
+	wire_put_chunk_reply(one_begin(&one), 5, &chunk);
+	assert_int_equal(wire_get_chunk_reply(one_end(&one), &chunk), QR_OK);
+	assert_int_equal(chunk.status, QR_FENCED);
+	assert_int_equal(*one_body(&one, 28), QR_DENIED);
+}
+
+static enum qr_error read_fence(size_t size_bytes, struct wire_fence *ret_fence)
+{
+	struct qr_reader rest = qr_reader_over(one.bytes, size_bytes);
+
+	assert_int_equal(wire_next(&rest, &one.message), QR_OK);
+	return wire_next_fence(&rest, ret_fence);
+}
+
+static void a_fence_follows_its_open_with_the_documented_bytes(void **state)
+{
+	static const uint8_t bytes[] = {38, 0, 19, 0, 5, 0, 0, 0, 7, 1, 0, 0, 0, 0,
+					0,  0, 9,  0, 0, 0, 0, 0, 0, 0, 2, 3, 1};
+	const struct wire_session_open open = {
+		.fence = {true, WIRE_FENCING_TAKE, 263, 9, {3, true}}};
+	const size_t open_bytes = WIRE_MESSAGE_HEADER_BYTES + 18;
+	struct wire_fence got;
+
+	(void)state;
+	wire_put_session_open(one_begin(&one), 5, &open);
+	assert_int_equal(qr_writer_size(&one.writer), open_bytes + sizeof(bytes));
+	assert_memory_equal(one.bytes + open_bytes, bytes, sizeof(bytes));
+	assert_int_equal(read_fence(open_bytes + sizeof(bytes), &got), QR_OK);
+	assert_true(got.is_present && got.fencing == WIRE_FENCING_TAKE && got.epoch == 263 &&
+		    got.end == 9);
+	assert_true(got.obstacle.node == 3 && got.obstacle.is_unreachable);
+	assert_int_equal(read_fence(open_bytes, &got), QR_OK);
+	assert_false(got.is_present);
+	for (size_t cut = 1; cut <= sizeof(bytes) + 1; cut++)
+		assert_int_equal(read_fence(open_bytes + cut, &got),
+				 cut == sizeof(bytes) ? QR_OK : QR_MALFORMED);
+	one.bytes[open_bytes + 24] = WIRE_FENCING_LIFT + 1;
+	assert_int_equal(read_fence(open_bytes + sizeof(bytes), &got), QR_MALFORMED);
+}
+
 static void impossible_chunk_replies_are_malformed(void **state)
 {
 	static const struct {
 		size_t at;
 		uint8_t value;
-	} cases[] = {{28, QR_ERROR_COUNT},	 {28, QR_AGAIN}, {29, 64}, {30, 0}, {30, 2},
+	} cases[] = {{28, WIRE_STATUS_MAX + 1},	 {28, QR_AGAIN}, {29, 64}, {30, 0}, {30, 2},
 		     {30, WIRE_ANSWERS_MAX + 1}, {31, 1},	 {52, 0}};
 	const struct wire_chunk_reply put = {.answer_count = 1, .answers = {{.count = 1}}};
 	struct wire_chunk_reply got;
@@ -294,6 +347,8 @@ int main(void)
 		cmocka_unit_test(a_receipt_names_exactly_what_has_arrived),
 		cmocka_unit_test(chunk_replies_come_back),
 		cmocka_unit_test(refusals_keep_their_released_bytes),
+		cmocka_unit_test(a_fence_refuses_with_a_status_that_released_clients_know),
+		cmocka_unit_test(a_fence_follows_its_open_with_the_documented_bytes),
 		cmocka_unit_test(impossible_chunk_replies_are_malformed),
 		cmocka_unit_test(what_fits_the_smallest_datagram_does),
 	};

@@ -45,7 +45,7 @@ static struct qr_span any_bulk(struct qr_prng *prng, unsigned min)
 
 static enum qr_error any_error(struct qr_prng *prng)
 {
-	enum qr_error status = (enum qr_error)up_to(prng, QR_ERROR_COUNT - 1);
+	enum qr_error status = (enum qr_error)up_to(prng, WIRE_STATUS_MAX);
 
 	return status == QR_AGAIN ? QR_BUSY : status; /* no answer says AGAIN */
 }
@@ -183,6 +183,10 @@ void sample_session_reply(struct qr_prng *prng, struct wire_session_reply *ret_r
 		.record_max_bytes = any32(prng),
 		.chunk_max_bytes = any32(prng),
 	};
+	if (ret_reply->status == QR_DENIED && ret_reply->retry_us == UINT32_MAX) {
+		ret_reply->status = QR_FENCED;
+		ret_reply->retry_us = 0;
+	}
 }
 
 void sample_chunk(struct qr_prng *prng, struct wire_chunk *ret_chunk)
@@ -201,6 +205,11 @@ void sample_chunk(struct qr_prng *prng, struct wire_chunk *ret_chunk)
 	ret_chunk->total_bytes =
 		ret_chunk->offset + (uint32_t)ret_chunk->bulk.size_bytes + up_to(prng, 9);
 	ret_chunk->count += up_to(prng, ret_chunk->total_bytes / 4 - 1);
+	if (ret_chunk->time_ns % 2 != 0) {
+		ret_chunk->is_conditional = true;
+		ret_chunk->expected_offset = ret_chunk->time_ns / 2;
+		ret_chunk->time_ns = 0;
+	}
 	if (up_to(prng, 1) == 0)
 		return;
 	ret_chunk->is_numbered = true;
@@ -235,6 +244,11 @@ void sample_chunk_reply(struct qr_prng *prng, struct wire_chunk_reply *ret_reply
 		.answer_count = up_to(prng, WIRE_ANSWERS_MAX),
 	};
 	ret_reply->refusal = any_refusal(prng, ret_reply->status);
+	if (ret_reply->status == QR_OUT_OF_RANGE) {
+		ret_reply->status = QR_CONFLICT;
+		ret_reply->refusal.end = ret_reply->expected;
+		ret_reply->expected = 0;
+	}
 	for (uint32_t i = 0; i < ret_reply->answer_count; i++) {
 		ret_reply->answers[i] = (struct wire_answer){
 			.sequence = any(prng) / 2,

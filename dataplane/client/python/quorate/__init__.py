@@ -11,9 +11,10 @@ Any thread may call any method. A timeout is in seconds. None waits until the cl
 
 from ._client import Client
 from ._consumer import Consumer, Position, Record
-from ._errors import Code, ConfigError, Denied, Error, LibraryError, NotFound, OutOfRange, Timeout, TooLarge, Unavailable, Unsupported, UsageError
+from ._errors import (Code, ConfigError, Conflict, Denied, Error, Fenced, LibraryError, NotFound, OutOfRange, Timeout, TooLarge, Unavailable, Unsupported,
+                      UsageError)
 from ._native import library_version
-from ._producer import Delivery, Producer, Stored
+from ._producer import Delivery, Fence, Producer, Stored
 
-__all__ = ["Client", "Code", "ConfigError", "Consumer", "Delivery", "Denied", "Error", "LibraryError", "NotFound", "OutOfRange", "Position", "Producer",
-           "Record", "Stored", "Timeout", "TooLarge", "Unavailable", "Unsupported", "UsageError", "library_version"]
+__all__ = ["Client", "Code", "ConfigError", "Conflict", "Consumer", "Delivery", "Denied", "Error", "Fence", "Fenced", "LibraryError", "NotFound",
+           "OutOfRange", "Position", "Producer", "Record", "Stored", "Timeout", "TooLarge", "Unavailable", "Unsupported", "UsageError", "library_version"]

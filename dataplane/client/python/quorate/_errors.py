@@ -4,7 +4,8 @@ import enum
 
 # enum quorate_error, which counts from 0.
 Code = enum.IntEnum("Code", """OK BUSY NOT_LEADER NO_QUORUM TIMED_OUT AGAIN MALFORMED CHECKSUM WRONG_VERSION FOREIGN UNKNOWN_GROUP STALE GAP EXPIRED DENIED
-  TOO_LARGE OUT_OF_RANGE CONFIG LOCKED NOT_FOUND NO_DIRECT_IO PORT_TAKEN UNSUPPORTED NO_SPACE NO_MEMORY IO CORRUPT POISONED INTERRUPTED""", start=0)
+  TOO_LARGE OUT_OF_RANGE CONFIG LOCKED NOT_FOUND NO_DIRECT_IO PORT_TAKEN UNSUPPORTED NO_SPACE NO_MEMORY IO CORRUPT POISONED INTERRUPTED
+  CONFLICT FENCED""", start=0)
 
 
 class Error(Exception):
@@ -46,6 +47,16 @@ class Unsupported(Error):
   """The nodes are too old for the request."""
 
 
+class Conflict(Error):
+  """The partition does not end at the expected offset."""
+
+  end: int | None = None  # from a delivery or a flush: where the partition ended
+
+
+class Fenced(Error):
+  """Another writer has taken the partition's fence."""
+
+
 class UsageError(Error, RuntimeError):
   """The object is closed, or belongs to another process."""
 
@@ -57,11 +68,13 @@ class LibraryError(Error):
 _CLASSES: dict[int, type[Error]] = {
   Code.BUSY: Unavailable, Code.NO_QUORUM: Unavailable, Code.TIMED_OUT: Unavailable, Code.AGAIN: Timeout, Code.DENIED: Denied, Code.NOT_FOUND: NotFound,
   Code.UNKNOWN_GROUP: NotFound, Code.OUT_OF_RANGE: OutOfRange, Code.TOO_LARGE: TooLarge, Code.CONFIG: ConfigError, Code.FOREIGN: ConfigError,
-  Code.UNSUPPORTED: Unsupported, Code.WRONG_VERSION: Unsupported}
+  Code.UNSUPPORTED: Unsupported, Code.WRONG_VERSION: Unsupported, Code.CONFLICT: Conflict, Code.FENCED: Fenced}
 
 
-def error_of(code: int, reason: str, in_doubt: bool = False) -> Error:
+def error_of(code: int, reason: str, in_doubt: bool = False, end: int | None = None) -> Error:
   error = _CLASSES.get(code, Error)(reason)
   error.code = Code(code) if code < len(Code) else code  # a newer library has more numbers
   error.in_doubt = in_doubt
+  if isinstance(error, Conflict):
+    error.end = end
   return error

@@ -15,6 +15,7 @@ Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
 VERSION_NUMBER = 3000  # the oldest library that has the functions and structures below
 RECORD_PARTITION = 1
 RECORD_OPAQUE = 2
+RECORD_OFFSET = 4
 EPOCH = datetime.fromtimestamp(0, timezone.utc)
 
 
@@ -56,7 +57,9 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "next_timeout": (c_int, c_void_p),
   "writer_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
   "writer_close": (None, c_void_p),
-  "writer_send": (c_int, c_void_p, POINTER(Record), c_int, POINTER(c_uint64)),
+  "writer_send_many": (c_int, c_void_p, POINTER(Record), c_size_t, c_int, POINTER(c_size_t)),
+  "writer_fence": (c_int, c_void_p, c_uint32, c_int, POINTER(c_uint64), POINTER(c_uint64)),
+  "writer_lift_fence": (c_int, c_void_p, c_uint32, c_int),
   "writer_results": (c_int, c_void_p, c_void_p, c_size_t, c_int, POINTER(c_size_t)),
   "writer_resume": (None, c_void_p),
   "writer_partitions": (c_int, c_void_p, c_int, POINTER(c_uint32)),

@@ -6,17 +6,16 @@ import struct
 from collections.abc import Iterable, Mapping
 from ctypes import byref, c_size_t, c_uint32, c_uint64, sizeof
 from datetime import datetime
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from . import _native
-from ._errors import Error, NotFound, Timeout, UsageError, error_of
+from ._errors import ConfigError, Error, NotFound, Timeout, UsageError, error_of
 from ._native import Data, Setting, to_bytes
 from ._pump import AGAIN, Handle, Pump
 
 Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
-Failure = tuple[int, str, bool]  # the arguments of error_of
+Failure = tuple[int, str, bool, int]  # the arguments of error_of
 INTERRUPTED_FLUSH_S = 1.0
-NO_SEQUENCE = 2**64 - 1
 _warn = logging.getLogger("quorate").warning
 
 
@@ -25,6 +24,28 @@ class Stored(NamedTuple):
 
   partition: int
   offset: int
+
+
+class Fence(NamedTuple):
+  """A fence that was taken. `epoch` grows with every change of it, and the records of earlier writers lie below `end`."""
+
+  epoch: int
+  end: int
+
+
+def _fill(record: _native.Record, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None) -> None:
+  record.size = sizeof(_native.Record)
+  record.value = value = to_bytes(value)
+  record.value_bytes = len(value)
+  if key is not None:
+    record.key = key = to_bytes(key)
+    record.key_bytes = len(key)
+  if headers:
+    pairs = [(name.encode("utf-8", "surrogateescape"), to_bytes(data)) for name, data in (headers.items() if isinstance(headers, Mapping) else headers)]
+    record.headers = (_native.Header * len(pairs))(*(_native.Header(name, len(name), data, len(data)) for name, data in pairs))
+    record.header_count = len(pairs)
+  if timestamp is not None:
+    record.timestamp_ns = _native.to_ns(timestamp)
 
 
 class Delivery:
@@ -64,6 +85,7 @@ class Producer:
     self._handle = Handle(self._library.quorate_writer_close)
     self._writer = self._handle.pointer
     self._pending: dict[int, Delivery] = {}
+    self._sequence = 0  # of the next record
     self._failure: Failure | None = None  # since the last resume
     self._closing = False
     self._results = (_native.Result * 1024)()
@@ -80,36 +102,39 @@ class Producer:
   def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. A str becomes UTF-8. After an Error, the producer has not taken the record."""
-    value = to_bytes(value)
-    record = _native.Record(sizeof(_native.Record), value, len(value))
-    if key is not None:
-      record.key = key = to_bytes(key)
-      record.key_bytes = len(key)
-    if headers:
-      pairs = [(name.encode("utf-8", "surrogateescape"), to_bytes(data)) for name, data in (headers.items() if isinstance(headers, Mapping) else headers)]
-      record.headers = (_native.Header * len(pairs))(*(_native.Header(name, len(name), data, len(data)) for name, data in pairs))
-      record.header_count = len(pairs)
-    if timestamp is not None:
-      record.timestamp_ns = _native.to_ns(timestamp)
+    record = _native.Record()
+    _fill(record, value, key=key, headers=headers, timestamp=timestamp)
     if partition is not None:
-      if not 0 <= partition < 1 << 32:  # ctypes would wrap it
-        raise NotFound(f"log {self.log!r} has no partition {partition}: use 0 to {self.partitions - 1}")
-      record.flags, record.partition = _native.RECORD_PARTITION, partition
-    delivery = Delivery(self._pump)
+      record.flags, record.partition = _native.RECORD_PARTITION, self._checked(partition)
+    return self._send(record, 1, timeout)
 
-    def attempt() -> object:
-      if self._closing:
-        raise UsageError("the producer is closed: open a new one")
-      self._pump.chores.add(self._collect)  # this also keeps the producer alive while records are pending
-      sequence = c_uint64(NO_SEQUENCE)
-      try:
-        return self._library.quorate_writer_send(self._writer, record, 0, sequence)
-      finally:  # Ctrl-C may arrive just after the library took the record
-        if sequence.value != NO_SEQUENCE:
-          self._pending[sequence.value] = delivery
+  def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None, timeout: float | None = None) -> Delivery:
+    """Queue records that the log stores all from `offset` on, or not at all: then the delivery raises Conflict.
 
-    self._pump.call(self._handle, attempt, timeout)
-    return delivery
+    A record is a value, or a dict with `value` and any of `key`, `headers` and `timestamp`. A log with several partitions needs `partition`.
+    """
+    if isinstance(records, (str, bytes, bytearray, memoryview, Mapping)) or not (listed := list(records)):
+      raise ConfigError("records must be a list of at least one record")
+    if not 0 <= offset < 1 << 63:
+      raise ConfigError(f"invalid offset {offset}: use one from 0 to 2**63 - 1")
+    batch = (_native.Record * len(listed))()
+    for record, given in zip(batch, listed):
+      _fill(record, **(given if isinstance(given, Mapping) else {"value": given}))
+    batch[0].flags, batch[0].offset = _native.RECORD_OFFSET, offset
+    if partition is not None:
+      batch[0].flags, batch[0].partition = _native.RECORD_OFFSET | _native.RECORD_PARTITION, self._checked(partition)
+    return self._send(batch, len(listed), timeout)
+
+  def fence(self, partition: int = 0, timeout: float | None = None) -> Fence:
+    """Take the partition's fence. All other writers then get Fenced, until one of them takes or lifts the fence."""
+    epoch, end, number = c_uint64(), c_uint64(), self._checked(partition)
+    self._pump.call(self._handle, lambda: self._library.quorate_writer_fence(self._writer, number, 0, epoch, end), timeout)
+    return Fence(epoch.value, end.value)
+
+  def lift_fence(self, partition: int = 0, timeout: float | None = None) -> None:
+    """Lift the partition's fence, whoever holds it."""
+    number = self._checked(partition)
+    self._pump.call(self._handle, lambda: self._library.quorate_writer_lift_fence(self._writer, number, 0), timeout)
 
   def append(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
              partition: int | None = None) -> Stored:
@@ -167,6 +192,30 @@ class Producer:
       _warn("records for log %r failed, and the producer was never closed: %s", self.log, self._failure[1])
     self._pump.release(self._handle)
 
+  def _checked(self, partition: int) -> int:
+    if not 0 <= partition < 1 << 32:  # ctypes would wrap it
+      raise NotFound(f"log {self.log!r} has no partition {partition}: use 0 to {self.partitions - 1}")
+    return partition
+
+  def _send(self, records: object, count: int, timeout: float | None) -> Delivery:
+    """The library takes all these records or none. They share the first one's fate, so its delivery stands for all."""
+    deliveries = [Delivery(self._pump) for _ in range(count)]
+
+    def attempt() -> object:
+      if self._closing:
+        raise UsageError("the producer is closed: open a new one")
+      self._pump.chores.add(self._collect)  # this also keeps the producer alive while records are pending
+      taken, numbered = c_size_t(), dict(enumerate(deliveries, self._sequence))
+      try:
+        return self._library.quorate_writer_send_many(self._writer, records, count, 0, taken)
+      finally:  # Ctrl-C may arrive just after the library took the records, and after any other call: so there is none here
+        if taken.value:
+          self._sequence += count
+          self._pending |= numbered
+
+    self._pump.call(self._handle, attempt, timeout)
+    return deliveries[0]
+
   def _wait(self, handle: Handle | None, timeout: float | None) -> None:
     """Not quorate_writer_flush, which never finishes while other threads send."""
     earlier: list[Delivery] = []
@@ -183,7 +232,7 @@ class Producer:
 
   def _release(self) -> None:
     if count := len(self._pending):
-      self._failure = (AGAIN, f"the producer of log {self.log!r} closed before {count} records had a result: read the log to see whether it has them", True)
+      self._failure = (AGAIN, f"the producer of log {self.log!r} closed before {count} records had a result: read the log to see whether it has them", True, 0)
     for delivery in self._pending.values():
       delivery._outcome = (0, 0, self._failure)
     self._pending.clear()
@@ -198,7 +247,7 @@ class Producer:
         failure = None
         if error:
           reason = reason or _native.reason()
-          failure = (error, reason, bool(in_doubt))
+          failure = (error, reason, bool(in_doubt), offset)
           if in_doubt or not self._failure:
             self._failure = failure
         self._pending.pop(sequence)._outcome = (partition, offset, failure)

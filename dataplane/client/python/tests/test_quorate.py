@@ -138,6 +138,25 @@ class Test(unittest.TestCase):
       with self.assertRaisesRegex(kind, words):
         call()
 
+  def test_conditions_and_fences(self):
+    old, new, start = self.client.producer("fenced"), self.client.producer("fenced"), self.ends("fenced")[0]
+    self.assertEqual(old.send_at(start, ["a", {"value": "b", "key": "k", "headers": {"h": "1"}}], partition=0).result(), (0, start))
+    with self.assertRaises(quorate.Conflict) as caught:
+      old.send_at(start + 1, ["c"], partition=0).result()
+    self.assertEqual((caught.exception.end, caught.exception.in_doubt), (start + 2, False))
+    old.resume()
+    for offset, records, options in ((0, "text", {"partition": 0}), (0, [], {"partition": 0}), (-1, ["x"], {"partition": 0}), (0, ["x"], {})):
+      self.assertRaises(quorate.ConfigError, old.send_at, offset, records, **options)
+    self.assertRaises(quorate.TooLarge, old.send_at, start + 2, [bytes(600000)] * 2, partition=0)
+    self.assertRaises(quorate.NotFound, new.fence, 2)
+    self.assertEqual(new.fence(0).end, start + 2)
+    self.assertRaises(quorate.Fenced, old.append, "d", partition=0)
+    new.lift_fence(0)
+    old.resume()
+    old.append("e", partition=0)
+    found = [(record.value, record.key, dict(record.headers)) for record in self.client.consumer("fenced", partitions=[0], start=start)]
+    self.assertEqual(found, [(b"a", None, {}), (b"b", b"k", {"h": b"1"}), (b"e", None, {})])
+
   def test_credentials(self):
     with connect(key_file=os.environ["QUORATE_TEST_KEY_FILE"]) as client:
       client.producer("demo").append("admitted")

@@ -47,7 +47,15 @@ static void cuts_and_unknown_ops_are_refused(void **state)
 	payload[0] = 3;
 	reader = qr_reader_over(payload, sizeof(payload));
 	assert_int_equal(store_session_change_next(&reader, &change), QR_MALFORMED);
+	payload[0] = STORE_SESSION_EXPIRE;
+	payload[1] = STORE_FENCE_TAKE;
+	reader = qr_reader_over(payload, sizeof(payload));
+	assert_int_equal(store_session_change_next(&reader, &change), QR_MALFORMED);
 	payload[0] = 1;
+	payload[1] = STORE_FENCE_LIFT + 1;
+	reader = qr_reader_over(payload, sizeof(payload));
+	assert_int_equal(store_session_change_next(&reader, &change), QR_MALFORMED);
+	payload[1] = 0;
 	payload[7] = 1;
 	reader = qr_reader_over(payload, sizeof(payload));
 	assert_int_equal(store_session_change_next(&reader, &change), QR_MALFORMED);

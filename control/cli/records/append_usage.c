@@ -1,0 +1,169 @@
+/* The command line and the help of `quorate append`. */
+#include "control/cli/records/append.h"
+#include "control/cli/records/input.h"
+#include "control/cli/records/moment.h"
+
+#include <string.h>
+
+static const char doc[] =
+	"Append the lines of a file, or of standard input, to a log. Each line is a record."
+	"\v"
+	"A line may hold any bytes. The record does not include the newline; 'read' prints one "
+	"after each record. With --raw the newline stays in the record, and 'read --raw' returns "
+	"the exact bytes of the input.\n"
+	"\n"
+	"If the log has several partitions and you name none, records with the same key go to "
+	"the same partition, in order. Records without a key go to each partition in turn.\n"
+	"\n"
+	"--input json reads what 'read -o json' prints: an object per line with \"data\", and "
+	"optionally \"key\", \"headers\" and \"timestamp\".\n"
+	"\n"
+	"A line that is too long or malformed ends the command. The error names the line, and "
+	"all earlier lines are in the log.\n"
+	"\n"
+	"--expect-offset stores the whole input at that offset, or nothing. --fence shuts out "
+	"all other writers of the partition, until the next --fence or --lift-fence. A writer that "
+	"a condition or a fence refuses exits with 4.\n"
+	"\n"
+	"--acks prints a line for every acknowledgement, in the order of the input: the offset "
+	"of the first record, and the number of records that became durable with it. With "
+	"several partitions, it prints PARTITION:OFFSET, the number, and the first line's "
+	"number.\n"
+	"\n"
+	"Examples:\n"
+	"  quorate append events /var/log/syslog\n"
+	"  echo paid | quorate append orders --key ada --header source=shop\n"
+	"  printf 'ada:paid\\nbob:open\\n' | quorate append orders --key-separator :\n"
+	"  quorate read orders -o json | quorate append copy --input json\n"
+	"  echo paid | quorate append orders/0 --expect-offset 42\n"
+	"  quorate append backup --raw <dump.bin";
+
+static void read_file(void *field, char *text, struct argp_state *state)
+{
+	const char **file = field;
+
+	if (*file != NULL) {
+		ctl_usage_refuse(state, "one file at a time: '%s' is too many; 'cat' joins them",
+				 text);
+	}
+	*file = text;
+}
+
+static void read_separator(void *field, char *text, struct argp_state *state)
+{
+	const char *problem = ctl_input_separator(text, field);
+
+	if (problem != NULL)
+		ctl_usage_refuse(state, "'%s' %s", text, problem);
+}
+
+static void read_header(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_append_choices *choices = field;
+	size_t name_bytes = strcspn(text, "=");
+
+	if (text[name_bytes] != '=' || name_bytes == 0)
+		ctl_usage_refuse(state, "'%s' is not a header: give NAME=VALUE", text);
+	if (name_bytes > WIRE_RECORD_HEADER_NAME_MAX) {
+		ctl_usage_refuse(state, "a header's name is too long: give at most %u bytes",
+				 WIRE_RECORD_HEADER_NAME_MAX);
+	}
+	if (choices->header_count == CTL_CHOICES_HEADERS_MAX) {
+		ctl_usage_refuse(state, "too many headers: give at most %d, or use --input json",
+				 CTL_CHOICES_HEADERS_MAX);
+	}
+	choices->headers[choices->header_count++] = (struct quorate_header){
+		text, name_bytes, text + name_bytes + 1, strlen(text + name_bytes + 1)};
+}
+
+static void read_timestamp(void *field, char *text, struct argp_state *state)
+{
+	qr_ns *timestamp = field;
+	const char *problem = ctl_moment_parse(text, ctl_moment_now(), timestamp);
+
+	if (problem != NULL || *timestamp == 0) {
+		ctl_usage_refuse(state, "'%s' %s", text,
+				 problem != NULL ? problem : CTL_INPUT_ZERO_TIMESTAMP);
+	}
+}
+
+static void read_format(void *field, char *text, struct argp_state *state)
+{
+	bool *is_json = field;
+
+	*is_json = strcmp(text, "json") == 0;
+	if (!*is_json && strcmp(text, "lines") != 0)
+		ctl_usage_refuse(state, "'%s' is not an input format: give lines or json", text);
+}
+
+static void read_expected_offset(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_append_choices *choices = field;
+
+	ctl_usage_number(&choices->expected_offset, text, state);
+	choices->has_expected_offset = true;
+}
+
+static void check(void *context, const struct argp_state *state)
+{
+	const struct ctl_arguments *arguments = context;
+	const struct ctl_append_choices *choices = &arguments->appending;
+	const struct ctl_separator *separator = &choices->separator;
+
+	if (separator->size_bytes != 0 && (choices->key != NULL || choices->is_json)) {
+		ctl_usage_refuse(state, "--key-separator and %s both set the key: give one of them",
+				 choices->is_json ? "--input json" : "--key");
+	}
+	if (memchr(separator->bytes, arguments->null ? '\0' : '\n', separator->size_bytes) != NULL)
+		ctl_usage_refuse(state, "the key separator would end the record: give another one");
+	if (choices->is_json && arguments->raw)
+		ctl_usage_refuse(state, "--raw keeps lines as they are: leave out --input json");
+	if (choices->takes_fence && choices->lifts_fence)
+		ctl_usage_refuse(state, "--fence and --lift-fence contradict each other: give one");
+	if (choices->has_expected_offset && arguments->window != 0)
+		ctl_usage_refuse(state,
+				 "--expect-offset sends all lines at once: leave out --window");
+	if (choices->key != NULL && strlen(choices->key) > WIRE_RECORD_KEY_MAX) {
+		ctl_usage_refuse(state, "the key is too long: give at most %u bytes",
+				 WIRE_RECORD_KEY_MAX);
+	}
+}
+
+static const struct ctl_usage_item items[] = {
+	{NULL, 0, "[FILE]", NULL, CTL_AT(file), read_file},
+	{"file", 'f', "FILE", "the same as FILE; '-': standard input", CTL_AT(file), read_file},
+	{"key", 'k', "KEY", "give every record this key", CTL_AT(appending.key), NULL},
+	{"key-separator", 'K', "TEXT", "each line is a key, this text, and a value; '\\t' is a tab",
+	 CTL_AT(appending.separator), read_separator},
+	{"header", 'H', "NAME=VALUE", "add this header to every record; can be repeated",
+	 CTL_AT(appending), read_header},
+	{"timestamp", 0, "TIME", "give every record this timestamp: now, RFC 3339 or @SECONDS",
+	 CTL_AT(appending.timestamp), read_timestamp},
+	{"input", 'i', "lines|json", "the format of the input; default lines",
+	 CTL_AT(appending.is_json), read_format},
+	{"expect-offset", 0, "N", "store the whole input at offset N, or nothing",
+	 CTL_AT(appending), read_expected_offset},
+	{"fence", 0, NULL, "take the partition's fence, which refuses all other writers",
+	 CTL_AT(appending.takes_fence), NULL},
+	{"lift-fence", 0, NULL, "lift the partition's fence, so that all may write again",
+	 CTL_AT(appending.lifts_fence), NULL},
+	{"window", 'w', "N", "keep at most N records unacknowledged; default: as many as fit",
+	 CTL_AT(window), ctl_usage_number},
+	{"null", '0', NULL, "records end with NUL instead of a newline", CTL_AT(null), NULL},
+	{"acks", 0, NULL, "print each acknowledgement when it arrives", CTL_AT(acks), NULL},
+	{"raw", 0, NULL, "keep each record's newline (or NUL) in the record", CTL_AT(raw), NULL},
+	{0},
+};
+
+/* Earlier releases accept these, because they have fewer options. */
+static const struct ctl_usage_abbreviation abbreviations[] = {
+	{"e", "endpoints"}, {"f", "file"},	 {"h", "help"},
+	{"he", "help"},	    {"t", "timeout"},	 {"ti", "timeout"},
+	{"tim", "timeout"}, {"time", "timeout"}, {0},
+};
+
+const struct ctl_verb ctl_append = {.doc = doc,
+				    .items = {ctl_takes_log, ctl_takes_partition, items},
+				    .check = check,
+				    .abbreviations = abbreviations,
+				    .run = ctl_append_run};
