@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define KEY_USAGE 1	 /* for an abbreviation of argp's own --usage */
 #define KEY_FIRST 0x2000 /* of options without a letter */
 
 struct reading {
@@ -123,6 +124,10 @@ static error_t parse(int key, char *text, struct argp_state *state)
 		/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
 		argp_state_help(state, stdout, ARGP_HELP_STD_HELP);
 		return 0;
+	case KEY_USAGE:
+		/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
+		argp_state_help(state, stdout, ARGP_HELP_USAGE | ARGP_HELP_EXIT_OK);
+		return 0;
 	case ARGP_KEY_ARG:
 		return set(ctl_usage_word(usage, state->arg_num), reading, text, state);
 	case ARGP_KEY_END:
@@ -137,8 +142,10 @@ static error_t parse(int key, char *text, struct argp_state *state)
 static struct argp_option abbreviate(const struct ctl_usage *usage,
 				     const struct ctl_usage_abbreviation *abbreviation)
 {
-	struct argp_option option = {
-		.name = abbreviation->text, .key = 'h', .flags = OPTION_HIDDEN};
+	struct argp_option option = {.name = abbreviation->text,
+				     .key = strcmp(abbreviation->option, "usage") == 0 ? KEY_USAGE
+										       : 'h',
+				     .flags = OPTION_HIDDEN};
 	const struct ctl_usage_item *item;
 
 	for (size_t i = 0; (item = ctl_usage_item_at(usage, i)) != NULL; i++) {

@@ -58,6 +58,7 @@ struct ctl_arguments {
 	uint64_t count;	 /* of records; UINT64_MAX: no bound */
 	uint64_t window; /* records unanswered; 0: as many as fit */
 	uint64_t rate;	 /* bytes a second; 0: no bound */
+	qr_ns retry;	 /* how long an outage may last; 0: as --timeout says */
 	bool from_end;	 /* the newest record, and not the first one */
 	bool follow;
 	bool offsets;

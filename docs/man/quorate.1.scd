@@ -327,6 +327,10 @@ the CR of CR LF.
 	*\\xHH*. The command skips a byte order mark and blank lines, and stops at any other line without the separator. Quotes and carriage returns are
 	ordinary bytes.
 
+*--key-field*=_NAME_
+	Each line is a JSON object, and is stored unchanged. Its key is the member _NAME_: a string, or the digits of an integer. _a.b_ is the member of that name, or
+	else _b_ in the object _a_. A line without the member, or with null, gets no key. The command skips a byte order mark and blank lines.
+
 *-H*, *--header*=_NAME_=_VALUE_
 	Add this header to every record. Repeat the option for up to 64 headers. A name has at most 255 bytes, and may occur more than once.
 
@@ -351,6 +355,10 @@ the CR of CR LF.
 
 *-w*, *--window*=_N_
 	Keep at most _N_ records unacknowledged. Default: as many as fit, up to 65536.
+
+*--retry*=_SECONDS_|*forever*
+	How long the command outlasts an outage, at its start too. Default: *--timeout*, or else 30. *forever* is 49 days. While it waits, the command stops
+	reading its input once 65536 records or about 32 MiB are unacknowledged. Retries store no line twice.
 
 *-0*, *--null*
 	Records end with NUL instead of a newline.
@@ -382,7 +390,8 @@ _lines\_not\_stored_ list ranges of lines as [first, last].
 ## read LOG[/PARTITION]
 
 Prints the values of a log's records, one per line, up to the end that the log has when the command starts. It reads all partitions unless you name some.
-The records of each partition come in order. Between partitions there is no order, except with *--last* and *--since*, which merge the existing records by append time.
+The records of each partition come in order. Between partitions there is no order, except with *--last*, *--since* and *--until*, which merge the existing records by
+append time.
 
 *-p*, *--partition*=_P_[,...]
 	Read only these partitions, such as *0,2* or *4-7*. The option can be repeated.
@@ -399,8 +408,20 @@ The records of each partition come in order. Between partitions there is no orde
 *--since*=_TIME_
 	Start at the first record that the cluster appended at or after _TIME_; see *TIMES*. The leader's clock sets the append time.
 
+*--until*=_OFFSET_|_TIME_
+	Stop before this offset of a single partition, or before the first record that was appended at or after _TIME_. A time does not go with *--follow*.
+
+*-k*, *--key*=_KEY_
+	Print only the records with this key. The command still reads all the others: *--last* counts them, and *--count* does not.
+
 *-f*, *--follow*
-	Continue with new records, until interrupted. With *--timeout*, the command exits with 1 when no record arrives for that long.
+	Continue with new records, until interrupted. *--timeout* without *--idle* and *--retry* sets both limits, and reaching either one exits with 1.
+
+*--idle*=_SECONDS_
+	With *--follow*: stop when no record has arrived for so long, and exit with 0.
+
+*--retry*=_SECONDS_|*forever*
+	How long the command outlasts an outage, as for *append*.
 
 *-n*, *--count*=_N_
 	Stop after _N_ records.

@@ -1,6 +1,6 @@
 /*
  * Any bytes as the input of `quorate append`. As JSON, a record that is accepted prints the same
- * after a round trip. As a separator, a NUL and a line, the parts of a record add up to the line.
+ * after a round trip. As a separator, a NUL and a line, the parts of a record add up to the line. With a key among its members, the line is the value.
  */
 #include "consensus/base/assert.h"
 #include "control/base/heap.h"
@@ -51,6 +51,18 @@ static void split(const char *text, size_t size_bytes)
 	ctl_input_fini(&input);
 }
 
+static void find_key(const uint8_t *data, size_t size_bytes)
+{
+	static const struct ctl_append_choices choices = {.key_field = "headers.key"};
+	struct ctl_input input = {.choices = &choices, .has_begun = true};
+
+	if (ctl_input_parse(&input, (struct qr_span){data, size_bytes}) == QR_OK) {
+		QR_ASSERT(input.record.value == data && input.record.value_bytes == size_bytes);
+		QR_ASSERT(input.record.key_bytes < size_bytes + sizeof(input.digits));
+	}
+	ctl_input_fini(&input);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	char *text = ctl_heap_take(size_bytes + 1, 1);
@@ -66,6 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		free(second);
 	}
 	split(text, size_bytes);
+	find_key((const uint8_t *)text, size_bytes);
 	free(first);
 	free(text);
 	return 0;

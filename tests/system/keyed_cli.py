@@ -15,13 +15,14 @@ import random
 import re
 import signal
 import subprocess
+from concurrent import futures
 
 import tap
 from cluster import Daemons, wait_for
 from tap import check, equal
 
 OK, FAILED, USAGE = 0, 1, 2
-LOGS = ("demo", "wide:partitions=3", "copy:partitions=3", "times:partitions=3", "some:partitions=3")
+LOGS = ("demo", "wide:partitions=3", "copy:partitions=3", "times:partitions=3", "some:partitions=3", "chosen:partitions=3")
 
 
 def objects(nodes, log, *options):
@@ -293,6 +294,48 @@ def encodings(nodes):
     refused(nodes, OK, note, "append", "demo", data=data)
 
 
+def key_field(nodes):
+  """--key-field keys lines of JSON by a member, and stores them unchanged"""
+  lines = {'{"a": {"b": "gr\\u00f6\\u00dfer"} , "z": 1.10}': "größer", '{"a.b": -9007199254740993, "a": {"b": 1}}\r': "-9007199254740993", '{"a": 5}': None,
+           '{"a": {"b": null}}': None, '{"a": {"b": 7}, "id": 18446744073709551615}': "7", '{"a.b": ""}': ""}
+  begin = ends(nodes, "demo")
+  refused(nodes, OK, "got no key", "append", "demo", "--key-field", "a.b", data="\n\n".join(lines).encode("utf-8-sig"))
+  equal({one["data"]: one.get("key") for one in objects(nodes, "demo", *begin)}, lines, "the records")
+  for data, words in ((b'{"k": 1.5}', "neither a string"), (b'{"k": [1]}', "neither a string"), (b'{"k": 18446744073709551615}', "neither a string"),
+                      (b"[1]", "is an array"), (b"text", "is not JSON"), ('{"k": 1}'.encode("utf-16"), "is UTF-16")):
+    refused(nodes, FAILED, words, "append", "demo", "--key-field", "k", data=data)
+  refused(nodes, USAGE, "--key-field sets the key", "append", "demo", "--key-field", "k", "--key", "x")
+
+
+def key_and_until(nodes):
+  """read --key prints one key's records, --until stops before an offset or a time, and --idle ends a quiet --follow"""
+  for number in range(6):
+    nodes.quorate("append", f"chosen/{number % 2}", "--key", "ab"[number % 3 == 0], input=b"%d\n" % number)
+  third = objects(nodes, "chosen", "--last", "3")[0]["append_time"]
+  for options, wanted in ((["--key", "b", "--last", "6"], b"0 3"), (["--key", "a", "--last", "6", "-n", "3"], b"1 2 4"), (["--key", ""], b""),
+                          (["--until", third], b"0 1 2"), (["--until", third, "--key", "a"], b"1 2"), (["-p", "1", "--until", "2"], b"1 3"),
+                          (["-p", "1", "--until", "0"], b""), (["-p", "1", "--until", "99"], b"1 3 5"), (["-p", "1", "--until", "3", "-f"], b"1 3 5"),
+                          (["-p", "2", "-f", "--idle", "0.3"], b"")):
+    equal(nodes.quorate("read", "chosen", *options).stdout.split(), wanted.split(), options)
+  for options, words in ((["--until", "2"], "a time for --until"), (["--until", "now", "-f"], "cannot end at a time"), (["--idle", "1"], "add --follow")):
+    refused(nodes, USAGE, words, "read", "chosen", *options)
+
+
+def outage(_):
+  """with --retry forever, append and read --follow outlast an outage beyond their timeout, and every line arrives once"""
+  with tap.running_cluster() as nodes, running(nodes, "read", "demo", "-f", "-n", "200001", "--retry", "forever", "--timeout", "1") as reader, \
+       running(nodes, "append", "demo", "--retry", "forever", "--timeout", "1", stdin=subprocess.PIPE, bufsize=0) as writer:
+    writer.stdin.write(b"0\n")
+    equal(reader.stdout.readline(), b"0\n", "the first line")
+    nodes.kill_all()
+    pool = futures.ThreadPoolExecutor()
+    writing, reading = pool.submit(writer.communicate, numbered(1, 200001), 120), pool.submit(reader.communicate, timeout=120)
+    equal(futures.wait([writing, reading], 6, futures.FIRST_COMPLETED).done, set(), "commands that gave up")
+    nodes.start()
+    check(b"trying again" in writing.result()[1], "append did not say what it waited for")
+    check(reading.result()[0] == numbered(1, 200001) and (writer.returncode, reader.returncode) == (OK, OK), "the reader printed other lines")
+
+
 @contextlib.contextmanager
 def cluster():
   with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, logs=LOGS) as nodes:
@@ -303,4 +346,4 @@ def cluster():
 
 if __name__ == "__main__":
   tap.run([attributes, partition_by_key, json_round_trip, last_and_since, resume_reading, interrupted_append, text_stays_text, refusals,
-           abbreviations, some_partitions, positions_name_their_log, encodings, one_partition_fails, lines_in_doubt], cluster)
+           abbreviations, some_partitions, positions_name_their_log, encodings, key_field, key_and_until, outage, one_partition_fails, lines_in_doubt], cluster)

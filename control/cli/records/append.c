@@ -6,11 +6,10 @@
  * line. Only a conditional batch waits for the end of the input. The first failure in any partition stops the sending in all. However the loop ends, the
  * command waits for the records in flight, up to the timeout, before it reports.
  */
-#include "control/cli/records/append.h"
-
 #include "control/base/clock.h"
 #include "control/base/units.h"
 #include "control/cli/records/batch.h"
+#include "control/cli/records/commands.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/records/input.h"
 #include "control/cli/records/lines.h"
@@ -468,7 +467,7 @@ static enum ctl_exit open_writer(struct append *append)
 	int error;
 
 	if (ctl_connection_is_whole(connection) && append->arguments->raw && choices->key == NULL &&
-	    choices->separator.size_bytes == 0) {
+	    choices->key_field == NULL && choices->separator.size_bytes == 0) {
 		ctl_complain("log '%s' has %u partitions, and --raw needs one order for all bytes: "
 			     "use --partition 0 to %u, or --key",
 			     connection->log, connection->partition_count,

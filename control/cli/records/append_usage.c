@@ -1,5 +1,6 @@
 /* The command line and the help of `quorate append`. */
-#include "control/cli/records/append.h"
+#include "control/cli/records/commands.h"
+#include "control/cli/records/connection.h"
 #include "control/cli/records/input.h"
 #include "control/cli/records/moment.h"
 
@@ -34,6 +35,7 @@ static const char doc[] =
 	"  quorate append events /var/log/syslog\n"
 	"  echo paid | quorate append orders --key ada --header source=shop\n"
 	"  printf 'ada:paid\\nbob:open\\n' | quorate append orders --key-separator :\n"
+	"  journalctl -f -o json | quorate append logs --key-field _SYSTEMD_UNIT --retry forever\n"
 	"  quorate read orders -o json | quorate append copy --input json\n"
 	"  echo paid | quorate append orders/0 --expect-offset 42\n"
 	"  quorate append backup --raw <dump.bin";
@@ -114,6 +116,11 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "--key-separator and %s both set the key: give one of them",
 				 choices->is_json ? "--input json" : "--key");
 	}
+	if (choices->key_field != NULL &&
+	    (choices->key != NULL || choices->is_json || separator->size_bytes != 0)) {
+		ctl_usage_refuse(state, "--key-field sets the key: leave out --key, "
+					"--key-separator and --input json");
+	}
 	if (memchr(separator->bytes, arguments->null ? '\0' : '\n', separator->size_bytes) != NULL)
 		ctl_usage_refuse(state, "the key separator would end the record: give another one");
 	if (choices->is_json && arguments->raw)
@@ -135,6 +142,8 @@ static const struct ctl_usage_item items[] = {
 	{"key", 'k', "KEY", "give every record this key", CTL_AT(appending.key), NULL},
 	{"key-separator", 'K', "TEXT", "each line is a key, this text, and a value; '\\t' is a tab",
 	 CTL_AT(appending.separator), read_separator},
+	{"key-field", 0, "NAME", "each line is a JSON object, and this member is its key",
+	 CTL_AT(appending.key_field), NULL},
 	{"header", 'H', "NAME=VALUE", "add this header to every record; can be repeated",
 	 CTL_AT(appending), read_header},
 	{"timestamp", 0, "TIME", "give every record this timestamp: now, RFC 3339 or @SECONDS",
@@ -149,6 +158,8 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT(appending.lifts_fence), NULL},
 	{"window", 'w', "N", "keep at most N records unacknowledged; default: as many as fit",
 	 CTL_AT(window), ctl_usage_number},
+	{"retry", 0, "SECONDS|forever", CTL_CONNECTION_RETRY_HELP, CTL_AT(retry),
+	 ctl_connection_read_retry},
 	{"null", '0', NULL, "records end with NUL instead of a newline", CTL_AT(null), NULL},
 	{"acks", 0, NULL, "print each acknowledgement when it arrives", CTL_AT(acks), NULL},
 	{"raw", 0, NULL, "keep each record's newline (or NUL) in the record", CTL_AT(raw), NULL},
@@ -157,9 +168,17 @@ static const struct ctl_usage_item items[] = {
 
 /* Earlier releases accept these, because they have fewer options. */
 static const struct ctl_usage_abbreviation abbreviations[] = {
-	{"e", "endpoints"}, {"f", "file"},	 {"h", "help"},
-	{"he", "help"},	    {"t", "timeout"},	 {"ti", "timeout"},
-	{"tim", "timeout"}, {"time", "timeout"}, {0},
+	{"e", "endpoints"},
+	{"f", "file"},
+	{"h", "help"},
+	{"he", "help"},
+	{"key-", "key-separator"},
+	{"r", "raw"},
+	{"t", "timeout"},
+	{"ti", "timeout"},
+	{"tim", "timeout"},
+	{"time", "timeout"},
+	{0},
 };
 
 const struct ctl_verb ctl_append = {.doc = doc,

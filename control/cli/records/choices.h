@@ -31,7 +31,8 @@ struct ctl_append_choices {
 	bool is_json;
 	struct ctl_separator separator;
 	const char *key;
-	qr_ns timestamp; /* 0: none */
+	const char *key_field; /* the member of each line of JSON that is its key; NULL: none */
+	qr_ns timestamp;       /* 0: none */
 	struct quorate_header headers[CTL_CHOICES_HEADERS_MAX];
 	size_t header_count;
 	bool has_expected_offset; /* the whole input is one conditional batch */
@@ -51,6 +52,15 @@ struct ctl_read_choices {
 	char *partitions; /* the values of --partition, as "0,2-3"; to free. NULL: none */
 	uint32_t lowest_partition;
 	uint32_t highest_partition;
+	const char *key; /* print only records with this key; NULL: all */
+	enum { CTL_UNTIL_NONE, CTL_UNTIL_OFFSET, CTL_UNTIL_TIME } until_kind;
+	uint64_t until; /* the first offset or append time that is not printed */
+	qr_ns idle;	/* --follow ends after so long without a record; 0: never */
 };
+
+static inline bool ctl_choices_name_several(const struct ctl_read_choices *choices)
+{
+	return choices->lowest_partition != choices->highest_partition;
+}
 
 #endif

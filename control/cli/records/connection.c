@@ -17,9 +17,10 @@
 #include <string.h>
 
 #define SECOND 1000000000ull
-#define RECORD_MAX_BYTES (1u << 20)    /* without a configuration */
-#define TIMEOUT 30000000000ull	       /* for an append or a read, retries included */
-#define TROUBLE_PATIENCE 2000000000ull /* before an append reports what it waits for */
+#define RECORD_MAX_BYTES (1u << 20)		    /* without a configuration */
+#define TIMEOUT 30000000000ull			    /* for an append or a read, retries included */
+#define FOREVER ((qr_ns)UINT32_MAX / 1000 * SECOND) /* 49 days: the most that the library takes */
+#define TROUBLE_PATIENCE 2000000000ull		    /* before an append reports what it waits for */
 
 _Static_assert((int)QUORATE_OK == (int)QR_OK && (int)QUORATE_POISONED == (int)QR_POISONED,
 	       "the library's errors are those of the project");
@@ -103,8 +104,12 @@ static void on_trouble(void *context, int error)
 		return;
 	connection->trouble_told = true;
 	place = place_of(connection, connection->partition);
-	ctl_complain("%s: %s; trying again for %s", place, qr_error_text(trouble),
-		     ctl_connection_timeout_text(connection).text);
+	if (connection->timeout == FOREVER) {
+		ctl_complain("%s: %s; trying again", place, qr_error_text(trouble));
+	} else {
+		ctl_complain("%s: %s; trying again for %s", place, qr_error_text(trouble),
+			     ctl_connection_timeout_text(connection).text);
+	}
 	free(place);
 }
 
@@ -129,6 +134,15 @@ static enum ctl_exit complain_of_log(const struct ctl_connection *connection,
 }
 
 /* ---- opening ---- */
+
+void ctl_connection_read_retry(void *field, char *text, struct argp_state *state)
+{
+	if (strcmp(text, "forever") == 0) {
+		*(qr_ns *)field = FOREVER;
+	} else {
+		ctl_options_time(field, text, state);
+	}
+}
 
 /* The client gets host names as they are, so that it can resolve them again. */
 static char *endpoints_of(const struct ctl_target *target)
@@ -256,7 +270,10 @@ enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
 					       ? connection->target.config->record_max_bytes
 					       : RECORD_MAX_BYTES;
 	if (result == CTL_EXIT_OK)
-		result = connect_to(connection, ctl_options_timeout(arguments->options, TIMEOUT));
+		result = connect_to(connection,
+				    arguments->retry != 0
+					    ? arguments->retry
+					    : ctl_options_timeout(arguments->options, TIMEOUT));
 	if (result == CTL_EXIT_OK)
 		result = find_partitions(connection);
 	return result;

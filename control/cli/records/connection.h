@@ -24,6 +24,10 @@ struct ctl_connection {
 	bool trouble_told;
 };
 
+/** Reads the value of --retry into a qr_ns. */
+ctl_usage_reader ctl_connection_read_retry;
+#define CTL_CONNECTION_RETRY_HELP "how long to outlast an outage; default 30"
+
 /** Connect and find the log, or print why not. Call ctl_connection_fini in either case. */
 enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
 				  const struct ctl_arguments *arguments);

@@ -17,6 +17,7 @@
 #define CONVERT_UTF16 "convert the input with 'iconv -f UTF-16 -t UTF-8'"
 #define JSON_BYTES_PER_BYTE 6	     /* \u0000 */
 #define JSON_FRAME_BYTES (64u << 10) /* the members' names, of 256 headers too */
+#define EXACT_MAX 0x1p53	     /* a double holds every integer below this */
 #define AS_IT_IS "to store each line as it is, leave out --input json"
 
 static bool refuse(struct ctl_input *input, const char *format, ...)
@@ -170,6 +171,63 @@ static const char *advise(struct qr_span line)
 	return "write one object per line, as 'jq -c' does";
 }
 
+static bool load_object(struct ctl_input *input, struct qr_span line, size_t flags)
+{
+	json_error_t error;
+
+	json_decref(input->object);
+	input->object = json_loadb((const char *)line.data, line.size_bytes, flags | JSON_ALLOW_NUL,
+				   &error);
+	if (input->object == NULL)
+		return refuse(input, "is not JSON (%s): %s", error.text, advise(line));
+	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line));
+}
+
+/* A name with dots is a member of that name, or else a path through nested objects. */
+static const json_t *find_member(const json_t *object, const char *name)
+{
+	const char *dot;
+
+	while (json_object_get(object, name) == NULL && (dot = strchr(name, '.')) != NULL) {
+		object = json_object_getn(object, name, (size_t)(dot - name));
+		name = dot + 1;
+	}
+	return json_object_get(object, name);
+}
+
+static bool parse_key_field(struct ctl_input *input, struct qr_span line)
+{
+	struct quorate_record *record = &input->record;
+	const json_t *key;
+	double number;
+
+	/* Another member may hold an integer of more than 63 bits. */
+	if (!load_object(input, line, 0) && !load_object(input, line, JSON_DECODE_INT_AS_REAL))
+		return false;
+	key = find_member(input->object, input->choices->key_field);
+	number = json_real_value(key);
+	record->value = line.data;
+	record->value_bytes = line.size_bytes;
+	record->key = json_string_value(key);
+	record->key_bytes = json_string_length(key);
+	if (!is_set(key))
+		input->note = "lines without the member of --key-field got no key";
+	if (!is_set(key) || json_is_string(key))
+		return true;
+	if (!json_is_integer(key) && !(json_is_real(key) && number > -EXACT_MAX &&
+				       number < EXACT_MAX && number == (double)(long long)number)) {
+		return refuse(input,
+			      "has a \"%.40s\" that is neither a string nor an integer: give "
+			      "--key-field another member",
+			      input->choices->key_field);
+	}
+	record->key = input->digits;
+	record->key_bytes = (size_t)snprintf(input->digits, sizeof(input->digits), "%lld",
+					     json_is_integer(key) ? json_integer_value(key)
+								  : (long long)number);
+	return true;
+}
+
 static bool parse_json(struct ctl_input *input, struct qr_span line)
 {
 	/* The last three say where `read` found the record, and mean nothing for its copy. */
@@ -178,15 +236,9 @@ static bool parse_json(struct ctl_input *input, struct qr_span line)
 		"headers", "partition", "offset", "append_time", NULL,
 	};
 	struct quorate_record *record = &input->record;
-	json_error_t error;
 
-	json_decref(input->object);
-	input->object = json_loadb((const char *)line.data, line.size_bytes,
-				   JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
-	if (input->object == NULL)
-		return refuse(input, "is not JSON (%s): %s", error.text, advise(line));
-	if (!json_is_object(input->object))
-		return refuse(input, "is an array: %s", advise(line));
+	if (!load_object(input, line, JSON_REJECT_DUPLICATES))
+		return false;
 	if (input->decoded_max_bytes < line.size_bytes) {
 		input->decoded_max_bytes = line.size_bytes;
 		input->decoded = ctl_heap_resize(input->decoded, line.size_bytes, 1);
@@ -221,6 +273,14 @@ static bool parse_keyed(struct ctl_input *input, struct qr_span line)
 	record->value = found + separator->size_bytes;
 	record->value_bytes = line.size_bytes - record->key_bytes - separator->size_bytes;
 	return true;
+}
+
+static bool parse_text(struct ctl_input *input, struct qr_span line)
+{
+	if (input->choices->is_json)
+		return parse_json(input, line);
+	return input->choices->key_field != NULL ? parse_key_field(input, line)
+						 : parse_keyed(input, line);
 }
 
 static bool check_key(struct ctl_input *input)
@@ -298,14 +358,15 @@ enum qr_error ctl_input_parse_slowly(struct ctl_input *input, struct qr_span lin
 			.timestamp_ns = choices->timestamp,
 		};
 	}
-	input->is_plain = !choices->is_json && choices->separator.size_bytes == 0;
+	input->is_plain = !choices->is_json && choices->separator.size_bytes == 0 &&
+			  choices->key_field == NULL;
 	if (is_first && !check_encoding(input, line))
 		return QR_MALFORMED;
 	if (input->is_plain)
 		return ctl_input_take_plain(input, line);
 	if (is_first && starts_with(line, UTF8_MARK))
 		line = (struct qr_span){.data = line.data + 3, .size_bytes = line.size_bytes - 3};
-	if (choices->is_json ? parse_json(input, line) : parse_keyed(input, line))
+	if (parse_text(input, line))
 		return check_key(input) ? QR_OK : QR_MALFORMED;
 	return is_blank(line) ? QR_AGAIN : QR_MALFORMED;
 }

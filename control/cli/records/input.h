@@ -1,5 +1,5 @@
 /*
- * Makes a record of a line: the line as it is, a key and a value around a separator, or the JSON
+ * Makes a record of a line: the line as it is, a key and a value around a separator, JSON with a key among its members, or the JSON
  * object that `read -o json` prints.
  */
 #ifndef CTL_CLI_INPUT_H
@@ -20,11 +20,12 @@ struct ctl_input {
 	const struct ctl_append_choices *choices;
 	struct quorate_record record; /* of the last line; borrows from it, and from below */
 	char problem[400];	      /* of the last line, with the fix */
-	const char *note;	      /* a doubt about the first line's encoding; or NULL */
+	const char *note;	      /* a doubt about the input; or NULL */
 	bool is_raw;		      /* the input is bytes, and has no encoding */
 	bool has_begun;
 	bool is_plain; /* it has begun, and each line is a value */
 	json_t *object;
+	char digits[24];  /* a key that is a number */
 	uint8_t *decoded; /* what the line has in base64 */
 	size_t decoded_bytes;
 	size_t decoded_max_bytes;

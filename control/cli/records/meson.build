@@ -10,6 +10,7 @@ ctl_cli_records_sources = files(
   'moment.c',
   'output.c',
   'read.c',
+  'read_usage.c',
   'summary.c',
   'tracker.c',
 )
