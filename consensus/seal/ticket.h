@@ -17,9 +17,9 @@
 #define SEAL_OF_KEY UINT64_MAX /* `issued` of a ticket that stands for the key: never revoked */
 #define SEAL_PASS_MAX (4 + SEAL_SECRET_BYTES + SEAL_TICKET_MAX)
 
-/** What may be done with a log. */
-enum seal_right { SEAL_APPEND = 1, SEAL_READ = 2, SEAL_ADMIN = 4 };
-#define SEAL_ALL_RIGHTS (SEAL_APPEND | SEAL_READ | SEAL_ADMIN)
+/** What may be done with a log. The pattern of SEAL_GROUP names consumer groups instead. */
+enum seal_right { SEAL_APPEND = 1, SEAL_READ = 2, SEAL_ADMIN = 4, SEAL_GROUP = 8 };
+#define SEAL_ALL_RIGHTS (SEAL_APPEND | SEAL_READ | SEAL_ADMIN | SEAL_GROUP)
 
 struct seal_ticket {
 	uint64_t issued;     /* next offset of the control state that granted it; or SEAL_OF_KEY */
