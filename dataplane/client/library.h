@@ -84,6 +84,7 @@ struct dp_survey {
 	struct dp_outcome outcome; /* of the round that ended last */
 	qr_ns ended_ns;
 	uint64_t surprises; /* of the machine, when the last round started */
+	bool is_watched;    /* since then, a handle has looked for added partitions */
 
 	/* the client's description */
 	uint64_t version;

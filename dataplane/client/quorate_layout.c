@@ -34,15 +34,26 @@ struct quorate_layout *dp_layout_create(const struct quorate_client *client)
 	return layout;
 }
 
+/*
+ * Keys map to partitions by this count, so a missing partition does not lower it. Partitions that
+ * were added together have consecutive groups, after a gap. A node opens them from the last to the
+ * first, so they count only once the first one is there.
+ */
 size_t dp_count_partitions(const struct quorate_partition *partitions, size_t count,
 			   const char *log)
 {
+	uint32_t base = 0;
 	size_t found = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		/* By the highest number, because keys map to partitions by this count. */
-		if (partitions[i].partition >= found && strcmp(partitions[i].log, log) == 0)
-			found = (size_t)partitions[i].partition + 1;
+		const struct quorate_partition *one = &partitions[i];
+
+		if (one->partition < found || strcmp(one->log, log) != 0)
+			continue;
+		if (found == 0 || one->partition == found || one->group - one->partition == base) {
+			found = (size_t)one->partition + 1;
+			base = one->group - one->partition;
+		}
 	}
 	return found;
 }

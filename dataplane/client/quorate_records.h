@@ -203,7 +203,11 @@ QUORATE_API int quorate_writer_lift_fence(struct quorate_writer *writer, uint32_
 
 /** Records that the writer took and that have no result yet. */
 QUORATE_API uint64_t quorate_writer_pending(const struct quorate_writer *writer);
-/** How many partitions the log has. Errors: AGAIN, INTERRUPTED, NOT_FOUND, DENIED, TIMED_OUT. */
+/**
+ * How many partitions the writer uses. That follows the log when partitions are added, unless the
+ * writer has used a fence or an expected offset.
+ * Errors: AGAIN, INTERRUPTED, NOT_FOUND, DENIED, TIMED_OUT.
+ */
 QUORATE_API int quorate_writer_partitions(struct quorate_writer *writer, int timeout_ms,
 					  uint32_t *ret_count);
 

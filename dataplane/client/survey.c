@@ -24,6 +24,7 @@
 #define PAGE_NS (1000 * MS)	     /* then the round starts again, with whichever nodes answer */
 #define SURPRISE_PAUSE_NS (100 * MS) /* between the rounds that surprises cause */
 #define MAX_AGE_NS (5000 * MS)
+#define WATCHED_AGE_NS (2000 * MS)
 
 qr_ns dp_time_left(qr_ns until_ns)
 {
@@ -329,9 +330,9 @@ static qr_ns next_round_ns(const struct quorate_client *client)
 		return 0;
 	if (client->producers == NULL && client->readers == NULL && client->first_task == NULL)
 		return UINT64_MAX;
-	return survey->ended_ns + (dp_client_surprises(client->machine) != survey->surprises
-					   ? SURPRISE_PAUSE_NS
-					   : MAX_AGE_NS);
+	if (dp_client_surprises(client->machine) != survey->surprises)
+		return survey->ended_ns + SURPRISE_PAUSE_NS;
+	return survey->ended_ns + (survey->is_watched ? WATCHED_AGE_NS : MAX_AGE_NS);
 }
 
 qr_ns dp_survey_deadline(const struct quorate_client *client)
@@ -368,6 +369,7 @@ void dp_survey_serve(struct quorate_client *client)
 						now_ns + client->timeout_ns);
 		}
 		survey->started++;
+		survey->is_watched = false;
 		survey->depth = survey->wanted_depth;
 		survey->until_ns = survey->wanted_until_ns;
 		survey->surprises = dp_client_surprises(client->machine);

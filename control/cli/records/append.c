@@ -243,10 +243,31 @@ static bool turn(struct append *append, int file)
 	return fds[1].revents != 0;
 }
 
+/*
+ * The command names partition 0 of a log that has no other. It stops that when the log grows,
+ * unless an option depends on a single order, or has begun to print offsets without partitions.
+ */
+static void follow_growth(struct append *append)
+{
+	const struct ctl_arguments *arguments = append->arguments;
+	const struct ctl_append_choices *choices = &arguments->appending;
+	uint32_t count = 0;
+
+	if (append->tracker.is_whole || arguments->log.partition != CTL_PARTITION_UNSET ||
+	    arguments->raw || arguments->acks || choices->has_expected_offset ||
+	    quorate_writer_partitions(append->writer, 0, &count) != QUORATE_OK || count == 1)
+		return;
+	append->connection.partition = CTL_PARTITION_UNSET;
+	append->connection.partition_count = count;
+	append->tracker.is_whole = true;
+	append->input.record.flags = 0;
+}
+
 static void wait_for_more(struct append *append, bool wants_input)
 {
 	bool is_readable = turn(append, wants_input ? append->file : -1);
 
+	follow_growth(append);
 	if (append->arguments->acks && !append->failed && fflush(stdout) != 0) {
 		ctl_complain("standard output: %s: nothing after line %" PRIu64 " was sent",
 			     strerrordesc_np(errno), append->tracker.last_line);

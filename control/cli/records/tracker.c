@@ -29,6 +29,14 @@ void ctl_tracker_init(struct ctl_tracker *tracker, uint32_t partition_count)
 	tracker->partition_count = partition_count;
 }
 
+static void add_partitions(struct ctl_tracker *tracker, uint32_t count)
+{
+	tracker->partitions =
+		ctl_heap_resize(tracker->partitions, count, sizeof(*tracker->partitions));
+	while (tracker->partition_count < count)
+		tracker->partitions[tracker->partition_count++] = (struct ctl_tracker_partition){0};
+}
+
 void ctl_tracker_fini(struct ctl_tracker *tracker)
 {
 	free(tracker->entries);
@@ -117,8 +125,9 @@ void ctl_tracker_answer(void *context, const struct quorate_result *result)
 	struct ctl_tracker_entry *entry = entry_of(tracker, result->sequence);
 
 	QR_ASSERT(result->sequence >= tracker->settled && result->sequence < tracker->sent);
-	QR_ASSERT(result->partition < tracker->partition_count);
 
+	if (result->partition >= tracker->partition_count) /* the log has grown */
+		add_partitions(tracker, result->partition + 1);
 	if (!tracker->is_in_batch) {
 		qr_ns now = ctl_clock_now();
 

@@ -56,10 +56,44 @@ bool dp_handle_find(struct dp_handle *handle)
 	}
 	if (error == QUORATE_OK) {
 		handle->partition_count = count;
+		handle->first_group = dp_lookup_known(handle->client, handle->log, 0)->group;
 	} else if (error != QUORATE_AGAIN) {
 		dp_handle_end(handle, error);
 	}
 	return error == QUORATE_OK;
+}
+
+/** The count by the client's description, if that has all added partitions of this very log. */
+static uint32_t count_described(const struct dp_handle *handle)
+{
+	const struct quorate_client *client = handle->client;
+	const struct quorate_partition *first = dp_lookup_known(client, handle->log, 0);
+	size_t count =
+		dp_count_partitions(client->partitions, client->partition_count, handle->log);
+
+	if (first == NULL || first->group != handle->first_group || count > DP_LOG_PARTITIONS_MAX)
+		return 0;
+	for (uint32_t p = handle->partition_count; p < count; p++) {
+		if (dp_lookup_known(client, handle->log, p) == NULL)
+			return 0;
+	}
+	return (uint32_t)count;
+}
+
+uint32_t dp_handle_watch(struct dp_handle *handle, qr_ns now_ns)
+{
+	struct dp_survey *survey = &handle->client->survey;
+
+	(void)now_ns; /* the survey has its own timer, which also wakes an idle client */
+	if (handle->partition_count == 0)
+		return 0;
+	survey->is_watched = true;
+	if (handle->watched_round != survey->ended) {
+		handle->watched_round = survey->ended;
+		handle->known_count = count_described(handle);
+	}
+	return handle->known_count > handle->partition_count ? handle->known_count
+							     : handle->partition_count;
 }
 
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,

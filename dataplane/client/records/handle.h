@@ -17,6 +17,9 @@ struct dp_handle {
 	struct dp_lookup_state lookup;
 	qr_ns served_ns;	  /* when its task last ran */
 	uint32_t partition_count; /* 0 until the log is found */
+	qr_group first_group;	  /* of partition 0: a new log of the same name has another one */
+	uint32_t known_count;	  /* what dp_handle_watch has found, */
+	uint64_t watched_round;	  /* in the description of this round */
 	int error;		  /* that has ended the whole handle */
 	struct dp_reason reason;  /* of that error */
 };
@@ -37,6 +40,13 @@ bool dp_handle_was_absent(const struct dp_handle *handle, qr_ns now_ns);
 void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns);
 /** Continue to look for the log; an error ends the handle. @return whether it is found. */
 bool dp_handle_find(struct dp_handle *handle);
+/**
+ * Look for partitions that were added to the log. Call it whenever the task runs: the client then
+ * refreshes its description about every two seconds, once for all its handles.
+ * @return how many partitions this very log is known to have; 0 until it is found. Until the next
+ *         turn, dp_handle_locate finds those from `partition_count` on. The caller raises that.
+ */
+uint32_t dp_handle_watch(struct dp_handle *handle, qr_ns now_ns);
 /** Errors: NOT_FOUND, with a reason. */
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
 		     struct dp_whereabouts *ret_whereabouts);

@@ -127,31 +127,55 @@ int dp_outlet_open(struct dp_outlet *outlet, uint32_t size_bytes)
 
 /* ---- the log ---- */
 
-static int create_outlets(struct quorate_writer *writer)
+/** Set up the outlets from `from` up to `count`. */
+static int add_outlets(struct quorate_writer *writer, uint32_t from, uint32_t count)
 {
-	uint32_t count = writer->handle.partition_count;
-	struct dp_outlet *outlets = calloc(count, sizeof(*outlets));
+	for (uint32_t p = from; p < count; p++) {
+		struct dp_outlet *outlet = &writer->outlets[p];
+		int error;
 
-	if (outlets == NULL)
-		return dp_handle_lack_memory();
-	for (uint32_t p = 0; p < count; p++) {
-		int error = dp_handle_locate(&writer->handle, p, &outlets[p].whereabouts);
-
-		if (error != QUORATE_OK) {
-			free(outlets);
+		*outlet = (struct dp_outlet){.writer = writer, .partition = p};
+		error = dp_handle_locate(&writer->handle, p, &outlet->whereabouts);
+		if (error != QUORATE_OK)
 			return error;
-		}
-		outlets[p].writer = writer;
-		outlets[p].partition = p;
 	}
-	writer->outlets = outlets;
+	writer->handle.partition_count = count;
 	writer->share_bytes = SHARE_MAX_BYTES;
 	while (writer->share_bytes > RING_MIN_BYTES &&
 	       (uint64_t)writer->share_bytes * count > writer->settings.buffer_bytes / 2)
 		writer->share_bytes /= 2;
+	return QUORATE_OK;
+}
+
+/* Machines point to their outlets, so the array has room for all that the log may get. */
+static int create_outlets(struct quorate_writer *writer)
+{
+	uint32_t count = writer->handle.partition_count;
+	int error;
+
+	writer->outlets = malloc(DP_LOG_PARTITIONS_MAX * sizeof(*writer->outlets));
+	if (writer->outlets == NULL)
+		return dp_handle_lack_memory();
+	error = add_outlets(writer, 0, count);
+	if (error != QUORATE_OK) {
+		free(writer->outlets);
+		writer->outlets = NULL;
+	}
 	/* Programs that write one record each must not all choose partition 0. */
 	writer->turn = (uint32_t)(dp_udp_now() / 1000 % count);
-	return QUORATE_OK;
+	return error;
+}
+
+/* A fence or an expected offset guards no added partition, so such a writer stays away from them. */
+static void follow_growth(struct quorate_writer *writer)
+{
+	uint32_t count;
+
+	if (writer->outlets == NULL || writer->has_conditions)
+		return;
+	count = dp_handle_watch(&writer->handle, writer->handle.served_ns);
+	if (count > writer->handle.partition_count)
+		(void)add_outlets(writer, writer->handle.partition_count, count);
 }
 
 static void find_log(struct quorate_writer *writer)
@@ -216,7 +240,7 @@ static int check_changed(void *context)
 		dp_outlet_close(outlet);
 		outlet->fence = (struct dp_fence_claim){.fencing = change->fencing};
 		outlet->changing = change->fencing;
-		outlet->has_conditions = true;
+		outlet->has_conditions = writer->has_conditions = true;
 	}
 	if (outlet->machine == NULL && (error = dp_outlet_open(outlet, 0)) != QUORATE_OK)
 		return error;
@@ -278,6 +302,7 @@ void quorate_writer_resume(struct quorate_writer *writer)
 static void serve(void *context)
 {
 	find_log(context);
+	follow_growth(context);
 	dp_writer_report(context);
 }
 

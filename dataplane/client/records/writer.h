@@ -42,11 +42,12 @@ struct dp_outlet {
 struct quorate_writer {
 	struct dp_handle handle;
 	struct dp_writer_settings settings;
-	struct dp_outlet *outlets;	/* one for each partition; NULL until the log is found */
+	struct dp_outlet *outlets;	/* DP_LOG_PARTITIONS_MAX; NULL until the log is found */
 	const struct dp_outlet *failed; /* first */
 	uint32_t turn;			/* the partition of the next record without a key */
 	uint32_t share_bytes;		/* the ring that a partition starts with */
 	uint32_t proven_bytes;		/* the cluster takes records of this size */
+	bool has_conditions;		/* one of its outlets has */
 	uint64_t rings_bytes;		/* of all machines */
 	uint64_t next_sequence;
 	uint64_t pending;

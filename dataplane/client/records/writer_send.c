@@ -301,7 +301,7 @@ static int send_batch(struct sending *sending)
 	if (error != QUORATE_OK)
 		return error;
 	outlet = &sending->writer->outlets[batch.partition];
-	outlet->has_conditions = true;
+	outlet->has_conditions = sending->writer->has_conditions = true;
 	error = prepare(outlet, sending->count, batch.size_bytes);
 	if (error == QUORATE_OK) {
 		error = conclude(outlet, batch.size_bytes,
