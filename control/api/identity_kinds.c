@@ -36,8 +36,8 @@ static const struct ctl_resource loss = CTL_RESOURCE("Loss", LOSS);
 
 #define GRANT(X) \
 	X(WORD, resource, "", NULL, .words = ctl_identity_resources) \
-	X(TEXT, pattern, "For logs only: a name, or its beginning and '*'", NULL, .optional = true) \
-	X(LIST, verbs, "append (logs only), read, admin (not the audit); none implies another", NULL)
+	X(TEXT, pattern, "Of logs, consumer groups or services: a name, or its beginning and '*'", NULL, .optional = true) \
+	X(LIST, verbs, "append (logs only), read, admin (not the audit), register and call (services only), consume (consumer-groups only); none implies another", NULL)
 static const struct ctl_resource grant = CTL_RESOURCE("Grant", GRANT);
 
 #define MAPPING(X) \

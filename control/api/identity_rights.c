@@ -28,21 +28,30 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 {
 	const char *log = ctl_http_query(call->request, "log");
 	const char *service = ctl_http_query(call->request, "service");
+	const char *group = ctl_http_query(call->request, "consumer_group");
 	const char *resource = ctl_http_query(call->request, "resource");
 	int verb = find_word(ctl_identity_verbs, ctl_http_query(call->request, "verb"));
-	const char *implied = log != NULL ? "logs" : service != NULL ? "services" : NULL;
+	const char *implied = log != NULL	? "logs"
+			      : service != NULL ? "services"
+			      : group != NULL	? "consumer-groups"
+						: NULL;
 	int on = find_word(ctl_identity_resources, resource != NULL ? resource : implied);
 	const char *wrong = NULL;
 
 	if (verb < 0) {
-		wrong = "'verb' has to be append, read, admin, register or call";
+		wrong = "'verb' has to be append, read, admin, register, call or consume";
 	} else if (on < 0) {
-		wrong = "'resource' has to be logs, nodes, services, identity or audit";
+		wrong = "'resource' has to be logs, consumer-groups, nodes, services, identity or "
+			"audit";
 	} else if (log != NULL && (on != CTL_IDENTITY_ON_LOGS || log[0] == '\0')) {
 		wrong = "'log' has to name a log, and applies to the resource 'logs' only";
 	} else if (service != NULL && (on != CTL_IDENTITY_ON_SERVICES || service[0] == '\0')) {
 		wrong = "'service' has to name a service, and applies to the resource 'services' "
 			"only";
+	} else if (group != NULL && (on != CTL_IDENTITY_ON_CONSUMER_GROUPS || group[0] == '\0')) {
+		wrong = "'consumer_group' has to name a consumer group, and applies to the "
+			"resource "
+			"'consumer-groups' only";
 	}
 	if (wrong != NULL) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
@@ -50,7 +59,9 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 		return false;
 	}
 	*ret_need = (struct ctl_identity_need){(enum ctl_identity_resource)on, 1u << verb,
-					       log != NULL ? log : service};
+					       log != NULL	 ? log
+					       : service != NULL ? service
+								 : group};
 	return true;
 }
 

@@ -71,7 +71,7 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("deleteIssuer", "identity", "Delete an issuer", DELETED, .problems = "bad-argument no-such-issuer",
 	      .about = "The tokens that it has issued end, and do not come back with its name.")},
 
-	{CTL_HTTP_GET, "/v1/can-i", ctl_api_can_i, CTL_RULE_SUBJECT, NULL, "verb resource log service as fresh?",
+	{CTL_HTTP_GET, "/v1/can-i", ctl_api_can_i, CTL_RULE_SUBJECT, NULL, "verb resource log service consumer_group as fresh?",
 	 TEXT("canI", "identity", "Whether the roles of a subject permit something",
 	      ANSWERS(OBJECT(200, "Yes or no", ctl_api_permission)),
 	      .about = "Asking about another subject requires 'read' on identity.",

@@ -42,7 +42,7 @@ static struct demand demand_of(enum ctl_http_rule rule)
 	case CTL_RULE_LOG_SEE:
 	case CTL_RULE_OPERATION_SEE:
 		return (struct demand){
-			.is_waivable = true, .on_log = SEAL_ALL_RIGHTS, ON(NODES, READ)};
+			.is_waivable = true, .on_log = CTL_IDENTITY_LOG_VERBS, ON(NODES, READ)};
 	case CTL_RULE_LOG_ADMIN:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN};
 	case CTL_RULE_MEMBERS:

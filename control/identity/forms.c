@@ -74,20 +74,22 @@ static bool is_of_logs(const char *pattern)
 static bool is_grant(const json_t *grant)
 {
 	static const unsigned possible[] = {
-		[CTL_IDENTITY_ON_LOGS] = SEAL_ALL_RIGHTS,
+		[CTL_IDENTITY_ON_LOGS] = CTL_IDENTITY_LOG_VERBS,
 		[CTL_IDENTITY_ON_NODES] = SEAL_READ | SEAL_ADMIN,
 		[CTL_IDENTITY_ON_SERVICES] =
 			SEAL_READ | SEAL_ADMIN | CTL_IDENTITY_REGISTER | CTL_IDENTITY_CALL,
 		[CTL_IDENTITY_ON_IDENTITY] = SEAL_READ | SEAL_ADMIN,
 		[CTL_IDENTITY_ON_AUDIT] = SEAL_READ,
+		[CTL_IDENTITY_ON_CONSUMER_GROUPS] = CTL_IDENTITY_CONSUME,
 	};
 	unsigned on = ctl_identity_word(ctl_identity_resources, ctl_json_word(grant, "resource"));
 	const char *pattern = json_string_value(json_object_get(grant, "pattern"));
 
 	if ((ctl_grant_rights(grant) & ~possible[on]) != 0)
 		return false;
-	return on == CTL_IDENTITY_ON_LOGS ? is_of_logs(pattern)
-					  : pattern == NULL || on == CTL_IDENTITY_ON_SERVICES;
+	if (on == CTL_IDENTITY_ON_LOGS || on == CTL_IDENTITY_ON_CONSUMER_GROUPS)
+		return is_of_logs(pattern);
+	return pattern == NULL || on == CTL_IDENTITY_ON_SERVICES;
 }
 
 /* No private half, and no numbers: nothing here depends on how a machine reads a fraction. */
@@ -134,13 +136,13 @@ const struct form ctl_form_mode = WORD(WORDS("off", "both", "required"), "off, b
 const struct form ctl_form_public_key = {JSON_OBJECT, "the public half of a JWK", .holds = is_public_key};
 const struct form ctl_form_public_keys = LIST(ctl_form_public_key, 0, 64, "a list of up to 64 JWKs, each once");
 
-static const struct form resource = WORD(ctl_identity_resources, "logs, nodes, services, identity or audit");
-static const struct form verb = WORD(ctl_identity_verbs, "append, read, admin, register or call");
+static const struct form resource = WORD(ctl_identity_resources, "logs, consumer-groups, nodes, services, identity or audit");
+static const struct form verb = WORD(ctl_identity_verbs, "append, read, admin, register, call or consume");
 static const struct form verbs = LIST(verb, 1, 4, "a list of one to four verbs, each once");
 static const struct form pattern = TEXT(1, 255,
-	"the name of a log or a service, or its beginning and '*'", .holds = is_pattern);
+	"the name of a log, consumer group or service, or its beginning and '*'", .holds = is_pattern);
 static const struct form grant = {JSON_OBJECT,
-	"objects with 'resource' and 'verbs' (logs need a 'pattern' of their names, not beginning with '_', and services may have one; only logs take 'append', only services 'register' and 'call', and the audit takes only 'read')",
+	"objects with 'resource' and 'verbs' (logs and consumer-groups need a 'pattern' of their names, not beginning with '_', and services may have one; only logs take 'append', only services 'register' and 'call', consumer-groups take only 'consume', and the audit takes only 'read')",
 	.members = MEMBERS({"resource", &resource, NEEDED}, {"verbs", &verbs, NEEDED}, {"pattern", &pattern, 0}),
 	.holds = is_grant};
 const struct form ctl_form_grants = LIST(grant, 0, 32, "a list of up to 32 grants, each once");

@@ -61,10 +61,13 @@ enum ctl_identity_resource {
 	CTL_IDENTITY_ON_SERVICES,
 	CTL_IDENTITY_ON_IDENTITY,
 	CTL_IDENTITY_ON_AUDIT,
+	CTL_IDENTITY_ON_CONSUMER_GROUPS,
 };
 
-/** Verbs beside those of tickets (enum seal_right). */
-enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4 };
+/** The verbs on logs. They have the values of a ticket's rights (enum seal_right). */
+#define CTL_IDENTITY_LOG_VERBS (SEAL_APPEND | SEAL_READ | SEAL_ADMIN)
+/** The other verbs. In a ticket, CTL_IDENTITY_CONSUME becomes SEAL_GROUP. */
+enum { CTL_IDENTITY_REGISTER = 1 << 3, CTL_IDENTITY_CALL = 1 << 4, CTL_IDENTITY_CONSUME = 1 << 5 };
 
 /** Their words, in this order; NULL at the end. Verb i is the right 1 << i. */
 extern const char *const ctl_identity_resources[];
@@ -78,7 +81,7 @@ struct ctl_identity_who {
 struct ctl_identity_need {
 	enum ctl_identity_resource resource;
 	unsigned verb;	  /* of several bits any one will do */
-	const char *name; /* of the log or the service; NULL: any will do */
+	const char *name; /* of the log, service or consumer group; NULL: any will do */
 };
 
 /**
@@ -94,7 +97,8 @@ json_t *ctl_identity_roles(const struct ctl_identity *identity, const struct ctl
 /**
  * Add its rights to a ticket of seal_ticket_for: `monitors`, and the grants. `admin` on nodes gives
  * SEAL_ADMIN, which is about members, on "*".
- * @param logs  NULL: all patterns; else a list of names, and the ticket covers only those.
+ * @param logs  NULL: all patterns; else a list of names, and the ticket covers only those
+ *              logs. It keeps all patterns of consumer groups.
  * @return false: they do not fit, and the ticket is of no use.
  */
 QR_MUST_USE bool ctl_identity_grant(const struct ctl_identity *identity,

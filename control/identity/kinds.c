@@ -282,15 +282,16 @@ const struct kind ctl_identity_kinds[CTL_IDENTITY_KINDS] = {
 #define ALL_OF(resource) ",{\"resource\":\"" #resource "\",\"verbs\":[\"read\",\"admin\"]}"
 #define SERVICES(verbs) ",{\"resource\":\"services\",\"verbs\":[" verbs "]}"
 #define AUDIT ",{\"resource\":\"audit\",\"verbs\":[\"read\"]}"
+#define CONSUME ",{\"resource\":\"consumer-groups\",\"pattern\":\"*\",\"verbs\":[\"consume\"]}"
 
 static const char *const built_in[CTL_IDENTITY_KINDS] = {
 	[CTL_IDENTITY_CLIENT] = "{" BUILT_IN(quorate-cli, PUBLIC) "," BUILT_IN(quorate-page, PUBLIC) "}",
 	[CTL_IDENTITY_ROLE] = "{"
 		BUILT_IN(admin, GRANTS(LOGS("\"append\",\"read\",\"admin\"") ALL_OF(nodes)
 				       SERVICES("\"read\",\"admin\",\"register\",\"call\"")
-				       ALL_OF(identity) AUDIT)) ","
-		BUILT_IN(operator, GRANTS(LOGS("\"admin\"") ALL_OF(nodes) ALL_OF(services) AUDIT)) ","
-		BUILT_IN(writer, GRANTS(LOGS("\"append\",\"read\""))) ","
+				       ALL_OF(identity) AUDIT CONSUME)) ","
+		BUILT_IN(operator, GRANTS(LOGS("\"admin\"") ALL_OF(nodes) ALL_OF(services) AUDIT CONSUME)) ","
+		BUILT_IN(writer, GRANTS(LOGS("\"append\",\"read\"") CONSUME)) ","
 		BUILT_IN(reader, GRANTS(LOGS("\"read\""))) "}",
 };
 /* clang-format on */

@@ -68,10 +68,10 @@ bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity
  */
 void ctl_identity_hide(json_t *record);
 
-/** Whether a role, or the arguments of any record, have a grant that needs version 4. */
-bool ctl_identity_is_of_services(const json_t *role);
-/** Whether a role that records made has one. */
-bool ctl_identity_has_service_roles(const struct ctl_identity *identity);
+/** The lowest version, from 3, that has all grants of a role or of any record's arguments. */
+int ctl_identity_role_version(const json_t *role);
+/** The highest such version among the roles that records have created. */
+int ctl_identity_roles_version(const struct ctl_identity *identity);
 
 /** Whether a record was ever accepted. */
 bool ctl_identity_is_used(const struct ctl_identity *identity);

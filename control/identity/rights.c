@@ -10,9 +10,10 @@
 
 #include <string.h>
 
-const char *const ctl_identity_resources[] = {"logs",	  "nodes", "services",
-					      "identity", "audit", NULL};
-const char *const ctl_identity_verbs[] = {"append", "read", "admin", "register", "call", NULL};
+const char *const ctl_identity_resources[] = {"logs",  "nodes",		  "services", "identity",
+					      "audit", "consumer-groups", NULL};
+const char *const ctl_identity_verbs[] = {"append", "read",    "admin", "register",
+					  "call",   "consume", NULL};
 
 _Static_assert(SEAL_APPEND == 1 << 0 && SEAL_READ == 1 << 1 && SEAL_ADMIN == 1 << 2,
 	       "verbs are in the order of their rights");
@@ -68,6 +69,8 @@ static bool permits(const json_t *grant, const struct ctl_identity_need *need)
 	}
 	if (need->resource == CTL_IDENTITY_ON_SERVICES && need->name != NULL)
 		fits = fits && covers_service(grant, need->name);
+	if (need->resource == CTL_IDENTITY_ON_CONSUMER_GROUPS && need->name != NULL)
+		fits = fits && covers(ctl_json_word(grant, "pattern"), need->name);
 	return fits && (ctl_grant_rights(grant) & need->verb) != 0;
 }
 
@@ -115,34 +118,36 @@ const char *ctl_identity_may(const struct ctl_identity *identity,
 	return found;
 }
 
-bool ctl_identity_is_of_services(const json_t *role)
+int ctl_identity_role_version(const json_t *role)
 {
 	const json_t *grants = json_object_get(role, "grants");
+	int version = 3;
 
 	for (size_t i = 0; i < json_array_size(grants); i++) {
 		const json_t *grant = json_array_get(grants, i);
 
-		if (json_is_string(json_object_get(grant, "resource")) &&
-		    is_on(grant, CTL_IDENTITY_ON_SERVICES) &&
+		if (is_on(grant, CTL_IDENTITY_ON_CONSUMER_GROUPS))
+			return 5;
+		if (is_on(grant, CTL_IDENTITY_ON_SERVICES) &&
 		    (json_is_string(json_object_get(grant, "pattern")) ||
-		     ctl_grant_rights(grant) >= CTL_IDENTITY_REGISTER))
-			return true;
+		     (ctl_grant_rights(grant) & (CTL_IDENTITY_REGISTER | CTL_IDENTITY_CALL)) != 0))
+			version = 4;
 	}
-	return false;
+	return version;
 }
 
-bool ctl_identity_has_service_roles(const struct ctl_identity *identity)
+int ctl_identity_roles_version(const struct ctl_identity *identity)
 {
 	const char *name;
+	int version = 3;
 	json_t *role;
 
 	json_object_foreach(identity->things[CTL_IDENTITY_ROLE], name, role)
 	{
-		if (!json_is_true(json_object_get(role, "built_in")) &&
-		    ctl_identity_is_of_services(role))
-			return true;
+		if (ctl_identity_role_version(role) > version)
+			version = ctl_identity_role_version(role);
 	}
-	return false;
+	return version;
 }
 
 /* ---- tickets ---- */
@@ -172,6 +177,8 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 				add_rights(patterns, "*", rights & SEAL_ADMIN);
 			} else if (is_on(grant, CTL_IDENTITY_ON_AUDIT)) {
 				add_rights(patterns, WIRE_AUDIT_LOG, rights);
+			} else if (is_on(grant, CTL_IDENTITY_ON_CONSUMER_GROUPS)) {
+				add_rights(patterns, ctl_json_word(grant, "pattern"), SEAL_GROUP);
 			}
 		}
 	}
@@ -194,11 +201,18 @@ static unsigned rights_of_others(json_t *patterns, const char *name)
 	return all;
 }
 
-/* The same for these logs only. Takes `patterns` over. */
+/* The same for these logs only, and for all consumer groups. Takes `patterns` over. */
 static json_t *narrow(json_t *patterns, const json_t *logs)
 {
 	json_t *narrowed = json_object();
+	const char *pattern;
+	json_t *rights;
 
+	json_object_foreach(patterns, pattern, rights)
+	{
+		if ((json_integer_value(rights) & SEAL_GROUP) != 0)
+			add_rights(narrowed, pattern, SEAL_GROUP);
+	}
 	for (size_t i = 0; i < json_array_size(logs); i++) {
 		const char *log = json_string_value(json_array_get(logs, i));
 

@@ -103,8 +103,9 @@ static void apply_identity(struct request *request)
 	/* An older daemon has refused it, and may have done so long ago. */
 	if (request->version < ctl_state_version_of(request->type, request->args)) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
-				       "this grant on services needs a record of version 4: update "
-				       "quorate-controld, and repeat the request");
+				       "a grant of this role needs a record of version %d: update "
+				       "quorate-controld, and repeat the request",
+				       ctl_state_version_of(request->type, request->args));
 	} else if (!ctl_identity_apply(request->state->identity, &record, &outcome)) {
 		(void)ctl_state_refuse(request->outcome, outcome.problem, "%s", outcome.detail);
 	}
@@ -144,8 +145,8 @@ int ctl_state_version_of(const char *type, const json_t *args)
 	const char *name;
 	json_t *value;
 
-	if (known == &identity_type && ctl_identity_is_of_services(args))
-		return 4;
+	if (known == &identity_type)
+		return ctl_identity_role_version(args);
 	json_object_foreach((json_t *)args, name, value)
 	{
 		if (known != NULL && setting_version(known, name) > version)

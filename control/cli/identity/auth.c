@@ -35,9 +35,10 @@ static const char enable_doc[] =
 static const char can_doc[] =
 	"Say whether you, or another subject, may do something. Exits with 1 if not."
 	"\v"
-	"The verb is append, read, admin, register or call. The resource is a log, or nodes, "
-	"services, identity or audit; logs:NAME is always a log, and services:NAME a service. "
-	"Without one, the question is about all logs, or all services.\n"
+	"The verb is append, read, admin, register, call or consume. The resource is a log, or "
+	"nodes, services, identity or audit; logs:NAME is always a log, and services:NAME a "
+	"service. With consume it is a consumer group. Without one, the question is about all "
+	"logs, services or consumer groups.\n"
 	"\n"
 	"Examples:\n"
 	"  quorate auth can-i append orders\n"
@@ -288,15 +289,20 @@ static enum ctl_exit can_i(struct ctl_arguments *arguments)
 	const struct ctl_api_request request = {.shows = true};
 	bool is_of_services =
 		strcmp(arguments->right, "register") == 0 || strcmp(arguments->right, "call") == 0;
+	bool is_of_groups = strcmp(arguments->right, "consume") == 0;
 	enum ctl_exit result;
 	char *query = NULL;
 	json_t *answer;
 	bool may;
 
 	if (arguments->name == NULL)
-		arguments->name = is_of_services ? "services:*" : "logs:*";
+		arguments->name = is_of_groups ? "*" : is_of_services ? "services:*" : "logs:*";
 	ctl_curl_form_add(&query, "verb", arguments->right);
-	add_resource(&query, arguments->name);
+	if (is_of_groups) {
+		ctl_curl_form_add(&query, "consumer_group", arguments->name);
+	} else {
+		add_resource(&query, arguments->name);
+	}
 	if (arguments->subject != NULL)
 		ctl_curl_form_add(&query, "as", arguments->subject);
 	result = ctl_api_call(arguments->options, &request, &answer, "/v1/can-i?%s", query);
@@ -311,22 +317,25 @@ static enum ctl_exit can_i(struct ctl_arguments *arguments)
 
 static void read_right(void *field, char *text, struct argp_state *state)
 {
-	static const char *const verbs[] = {"append", "read", "admin", "register", "call", NULL};
+	static const char *const verbs[] = {"append", "read",	 "admin", "register",
+					    "call",   "consume", NULL};
 	size_t at = 0;
 
 	while (verbs[at] != NULL && strcmp(verbs[at], text) != 0)
 		at++;
 	if (verbs[at] == NULL) {
-		ctl_usage_refuse(state,
-				 "'%s' is not a verb: give append, read, admin, register or call",
-				 text);
+		ctl_usage_refuse(
+			state,
+			"'%s' is not a verb: give append, read, admin, register, call or consume",
+			text);
 	}
 	*(const char **)field = text;
 }
 
 static const struct ctl_usage_item can_items[] = {
-	{NULL, 0, "append|read|admin|register|call",
-	 "which verb? give append, read, admin, register or call", CTL_AT(right), read_right},
+	{NULL, 0, "append|read|admin|register|call|consume",
+	 "which verb? give append, read, admin, register, call or consume", CTL_AT(right),
+	 read_right},
 	{NULL, 0, "[LOG|RESOURCE]", NULL, CTL_AT(name), NULL},
 	{"as", 0, "SUBJECT", "for another: user:NAME, client:NAME", CTL_AT(subject), NULL},
 	{0},

@@ -16,11 +16,12 @@ static const char list_doc[] = "List the roles, and what each of them grants."
 static const char create_doc[] =
 	"Create a role. It permits what the options say, and nothing else."
 	"\v"
-	"A pattern is the name of a log or a service, or the beginning of names and '*'. No verb "
-	"implies another.\n"
+	"A pattern is the name of a log, a consumer group or a service, or the beginning of names "
+	"and '*'. No verb implies another.\n"
 	"\n"
 	"Examples:\n"
 	"  quorate role create shop --append orders --read 'orders*'\n"
+	"  quorate role create worker --read orders --consume 'billing*'\n"
 	"  quorate role create billing --register billing --lookup '*' --call orders\n"
 	"  quorate role create monitor --allow read:nodes --allow read:audit";
 
@@ -64,6 +65,7 @@ static void grant(void *field, const char *verb, const char *resource, const cha
 READER(append, "append", "logs")
 READER(read, "read", "logs")
 READER(admin, "admin", "logs")
+READER(consume, "consume", "consumer-groups")
 READER(register, "register", "services")
 READER(lookup, "read", "services")
 READER(call, "call", "services")
@@ -91,6 +93,10 @@ static const struct ctl_usage_item items[] = {
 	{"read", 0, "LOGS", "read them" REPEATS, CTL_AT(body), read_read},
 	{"admin", 0, "LOGS", "create, alter and delete them, and change their members" REPEATS,
 	 CTL_AT(body), read_admin},
+	{"consume", 0, "GROUPS",
+	 "join, reset and delete the consumer groups of this pattern, on logs that it may "
+	 "read" REPEATS,
+	 CTL_AT(body), read_consume},
 	{"register", 0, "SERVICES", "register instances of the services of this pattern" REPEATS,
 	 CTL_AT(body), read_register},
 	{"lookup", 0, "SERVICES", "look them up, and monitor them" REPEATS, CTL_AT(body),
@@ -106,8 +112,8 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
 	if (!creates || json_object_get(arguments->body, "grants") != NULL)
 		return CTL_EXIT_OK;
-	ctl_complain("the role needs a grant: use --append, --read, --admin, --register, --lookup, "
-		     "--call or --allow");
+	ctl_complain("the role needs a grant: use --append, --read, --admin, --consume, "
+		     "--register, --lookup, --call or --allow");
 	return CTL_EXIT_USAGE;
 }
 

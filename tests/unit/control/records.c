@@ -36,6 +36,8 @@ struct ctl_outcome records_repeat(struct records *records, const char *id, const
 {
 	int version = strstr(args, "'services'") != NULL ? 4 : ctl_state_version_of(type, NULL);
 
+	if (strstr(args, "'consumer-groups'") != NULL)
+		version = 5;
 	return apply(records,
 		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
 				    "'at_ms':%llu,'args':{%s}}",

@@ -78,8 +78,12 @@ static unsigned rights_of(const struct ctl_identity *identity, const char *subje
 	for (size_t i = 0; i < COUNT(logs); i++) {
 		unsigned rights = rights_on(identity, &who, CTL_IDENTITY_ON_LOGS, logs[i]);
 		unsigned members = logs[i][0] != '_' ? nodes & SEAL_ADMIN : 0;
+		const struct ctl_identity_need consume = {CTL_IDENTITY_ON_CONSUMER_GROUPS,
+							  CTL_IDENTITY_CONSUME, logs[i]};
+		unsigned group =
+			ctl_identity_may(identity, &who, &consume) != NULL ? SEAL_GROUP : 0;
 
-		assert_int_equal(seal_ticket_rights(&ticket, logs[i]), rights | members);
+		assert_int_equal(seal_ticket_rights(&ticket, logs[i]), rights | members | group);
 		all = all << 3 | rights;
 	}
 	json_decref(roles);

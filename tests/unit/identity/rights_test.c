@@ -81,13 +81,13 @@ static void services_have_their_own_verbs_and_patterns(void **state)
 
 	(void)state;
 	ACCEPTED("role.create", "'name':'all','grants':[{'resource':'services','verbs':['read']}]");
-	assert_false(ctl_identity_has_service_roles(rig_identity()));
-	assert_false(ctl_identity_is_of_services(of_version_3));
+	assert_int_equal(ctl_identity_roles_version(rig_identity()), 3);
+	assert_int_equal(ctl_identity_role_version(of_version_3), 3);
 	json_decref(of_version_3);
 	ACCEPTED("role.create", "'name':'r','grants':[{'resource':'services','pattern':'заказ*','"
 				"verbs':['register']},"
 				"{'resource':'services','pattern':'pay','verbs':['call']}]");
-	assert_true(ctl_identity_has_service_roles(rig_identity()));
+	assert_int_equal(ctl_identity_roles_version(rig_identity()), 4);
 	ACCEPTED("user.create", "'name':'ada','roles':['r','all']");
 	assert_true(may_on_service(SEAL_READ, "anything"));
 	assert_true(may_on_service(CTL_IDENTITY_REGISTER, "заказы"));
@@ -101,6 +101,49 @@ static void services_have_their_own_verbs_and_patterns(void **state)
 	assert_string_equal(may(SEAL_ALL_RIGHTS, "pay"), "");
 	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" LOGS("a", "'call'") "]");
 	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" LOGS("я", "'read'") "]");
+}
+
+#define GROUPS(pattern, verbs)                                                                     \
+	"{'resource':'consumer-groups','pattern':'" pattern "','verbs':[" verbs "]}"
+
+static bool may_consume(const char *group)
+{
+	const struct ctl_identity_need need = {CTL_IDENTITY_ON_CONSUMER_GROUPS,
+					       CTL_IDENTITY_CONSUME, group};
+
+	return ctl_identity_may(rig_identity(), ADA, &need) != NULL;
+}
+
+static void consumer_groups_are_granted_apart_from_logs(void **state)
+{
+	json_t *logs = rig_json("['orders']");
+	const json_t *const narrowings[] = {NULL, logs};
+
+	(void)state;
+	ACCEPTED("user.create", "'name':'ada','roles':['reader']");
+	assert_false(may_consume(NULL));
+	ACCEPTED("role.create", "'name':'r','grants':[" LOGS("orders", "'read'") "," GROUPS(
+					"bill*", "'consume'") "]");
+	assert_int_equal(ctl_identity_roles_version(rig_identity()), 5);
+	ACCEPTED("user.alter", "'name':'ada','roles':['r']");
+	assert_true(may_consume("billing"));
+	assert_false(may_consume("orders"));
+	assert_string_equal(may(CTL_IDENTITY_LOG_VERBS, "billing"), "");
+	for (size_t i = 0; i < 2; i++) {
+		struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
+
+		assert_true(ctl_identity_grant(rig_identity(), ADA, narrowings[i], &ticket));
+		assert_int_equal(seal_ticket_rights(&ticket, "orders"), SEAL_READ);
+		assert_int_equal(seal_ticket_rights(&ticket, "billing"), SEAL_GROUP);
+	}
+	json_decref(logs);
+	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" LOGS("a", "'consume'") "]");
+	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" LOGS("a", "'register'") "]");
+	REFUSED("bad-argument", "role.create", "'name':'x','grants':[" GROUPS("a", "'read'") "]");
+	REFUSED("bad-argument", "role.create",
+		"'name':'x','grants':[" GROUPS("_*", "'consume'") "]");
+	REFUSED("bad-argument", "role.create",
+		"'name':'x','grants':[{'resource':'consumer-groups','verbs':['consume']}]");
 }
 
 static void an_admins_ticket_stays_out_of_the_control_log(void **state)
@@ -186,7 +229,8 @@ static void a_loss_is_what_no_other_role_makes_up_for(void **state)
 		   "[{'subject':'user:ada','verb':'append','resource':'logs:orders'}]");
 	rig_expect(losses_by("user.alter", "'name':'ada','roles':['admin']"), "[]");
 	rig_expect(losses_by("client.alter", "'name':'shop','roles':['reader']"),
-		   "[{'subject':'client:shop','verb':'append','resource':'logs:*'}]");
+		   "[{'subject':'client:shop','verb':'append','resource':'logs:*'},"
+		   "{'subject':'client:shop','verb':'consume','resource':'consumer-groups:*'}]");
 }
 
 static void tickets_of_others_stay(void **state)
@@ -217,6 +261,7 @@ int main(void)
 		RIG_TEST(the_built_in_roles),
 		RIG_TEST(a_role_covers_its_patterns_and_verbs_only),
 		RIG_TEST(services_have_their_own_verbs_and_patterns),
+		RIG_TEST(consumer_groups_are_granted_apart_from_logs),
 		RIG_TEST(an_admins_ticket_stays_out_of_the_control_log),
 		RIG_TEST(the_right_to_watch_nodes_opens_no_log),
 		RIG_TEST(too_many_patterns_are_narrowed_or_covered),
