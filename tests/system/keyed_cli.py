@@ -302,7 +302,8 @@ def key_field(nodes):
   refused(nodes, OK, "got no key", "append", "demo", "--key-field", "a.b", data="\n\n".join(lines).encode("utf-8-sig"))
   equal({one["data"]: one.get("key") for one in objects(nodes, "demo", *begin)}, lines, "the records")
   for data, words in ((b'{"k": 1.5}', "neither a string"), (b'{"k": [1]}', "neither a string"), (b'{"k": 18446744073709551615}', "neither a string"),
-                      (b"[1]", "is an array"), (b"text", "is not JSON"), ('{"k": 1}'.encode("utf-16"), "is UTF-16")):
+                      (b"[1]", "is an array"), (b"text", "is not JSON"), ('{"k": 1}'.encode("utf-16"), "is UTF-16"),
+                      *((b'{"k": 1, "v": %s}' % word, "no NaN or Infinity") for word in (b"NaN", b"Infinity", b"-Infinity"))):
     refused(nodes, FAILED, words, "append", "demo", "--key-field", "k", data=data)
   refused(nodes, USAGE, "--key-field sets the key", "append", "demo", "--key-field", "k", "--key", "x")
 

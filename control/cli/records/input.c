@@ -153,8 +153,8 @@ static bool take_timestamp(struct ctl_input *input, const json_t *timestamp)
 	return problem == NULL || refuse(input, "has a bad timestamp: '%.64s' %s", text, problem);
 }
 
-/* The next step for a line that is not one JSON object. */
-static const char *advise(struct qr_span line)
+/* The next step for a line that is not one JSON object. `error` is the parser's message. */
+static const char *advise(struct qr_span line, const char *error)
 {
 	size_t at = 0;
 
@@ -166,6 +166,9 @@ static const char *advise(struct qr_span line)
 		return "each line must start with '{', so remove comments and other text";
 	if (memmem(line.data, line.size_bytes, "}\r{", 3) != NULL)
 		return "end lines with a newline instead of CR, as \"tr '\\r' '\\n'\" does";
+	if (strstr(error, "'NaN'") != NULL || strstr(error, "'Infinity'") != NULL ||
+	    strstr(error, "near '-'") != NULL)
+		return "JSON has no NaN or Infinity, so write null or a string";
 	if (memmem(line.data, line.size_bytes, ",}", 2) != NULL)
 		return "JSON allows no comma before '}'";
 	return "write one object per line, as 'jq -c' does";
@@ -179,8 +182,8 @@ static bool load_object(struct ctl_input *input, struct qr_span line, size_t fla
 	input->object = json_loadb((const char *)line.data, line.size_bytes, flags | JSON_ALLOW_NUL,
 				   &error);
 	if (input->object == NULL)
-		return refuse(input, "is not JSON (%s): %s", error.text, advise(line));
-	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line));
+		return refuse(input, "is not JSON (%s): %s", error.text, advise(line, error.text));
+	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line, ""));
 }
 
 /* A name with dots is a member of that name, or else a path through nested objects. */
