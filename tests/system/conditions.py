@@ -6,6 +6,7 @@ import itertools
 import json
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -27,7 +28,7 @@ sys.path.insert(0, f"{CLIENT}/python")
 import quorate  # noqa: E402
 
 FAILED, USAGE, REFUSED = 1, 2, 4
-LOGS = ("demo", "fenced", "wide:partitions=2", "rivals", "store")
+LOGS = ("demo", "fenced", "wide:partitions=2", "rivals", "store", "account")
 
 
 def append(nodes, status, words, *arguments, data=b"x\n"):
@@ -184,6 +185,16 @@ def rivals(nodes):
   check(text.count('"conflict"') > 0 and text.count('"tail"') > 1 and stored, "the rivals did not compete")
 
 
+def the_manual(nodes):
+  """the manual's Python program stores its batch once, and then reports the conflict"""
+  with open(f"{tap.SOURCE}/docs/conditions.md", encoding="utf-8") as page:
+    source, = re.findall(r"^```python\n(.*?)^```", page.read(), re.M | re.S)
+  for wanted in ("", "the account has 2 events already\n"):
+    done = subprocess.run(mortal([sys.executable, "-c", source, nodes.endpoints(), nodes.name]), capture_output=True, text=True, timeout=120, check=False)
+    equal((done.returncode, done.stdout, done.stderr), (0, wanted, ""), "the program's status and output")
+  equal(nodes.quorate("read", "account", "--show", "key").stdout, b"\topened\nada\tdeposited 10\n", "the records")
+
+
 def call(port, path, data=None):
   request = urllib.request.Request(f"http://127.0.0.1:{port}/{path}", data, method="GET" if data is None else "PUT")
   try:
@@ -217,4 +228,4 @@ def the_standby_takes_over(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([batches, fences, the_standby_takes_over, the_fence_lasts, rivals], lambda: tap.running_cluster(logs=LOGS))
+  tap.run([batches, fences, the_manual, the_standby_takes_over, the_fence_lasts, rivals], lambda: tap.running_cluster(logs=LOGS))
