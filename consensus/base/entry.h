@@ -9,10 +9,11 @@ enum qr_entry_kind {
 	QR_ENTRY_NOOP = 2, /* a new leader's first entry (Raft §8) */
 	QR_ENTRY_CONFIGURATION = 3,
 	QR_ENTRY_SESSION = 4,
-	QR_ENTRY_TRIM = 5,  /* the log begins at a later segment */
-	QR_ENTRY_CLOSE = 6, /* the log is being deleted, and takes no more records */
+	QR_ENTRY_TRIM = 5,   /* the log begins at a later segment */
+	QR_ENTRY_CLOSE = 6,  /* the log is being deleted, and takes no more records */
+	QR_ENTRY_CURSOR = 7, /* a consumer group claims the partition or commits an offset */
 };
-#define QR_ENTRY_KIND_MAX QR_ENTRY_CLOSE
+#define QR_ENTRY_KIND_MAX QR_ENTRY_CURSOR
 
 /** The state that a replica keeps on stable media beside its log. */
 struct qr_hard_state {

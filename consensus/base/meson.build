@@ -5,6 +5,7 @@ qr_base_sources = files(
   'assert.c',
   'configuration.c',
   'crc.c',
+  'cursor.c',
   'error.c',
   'histogram.c',
   'log_settings.c',

@@ -4,6 +4,7 @@
  * The byte table is docs/formats/wire.md.
  */
 #include "consensus/base/assert.h"
+#include "consensus/base/cursor.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/message.h"
 
@@ -68,19 +69,6 @@ static void put_partition(struct qr_writer *writer, const struct wire_partition 
 	qr_write_bytes(writer, partition->name, name_bytes);
 }
 
-/** Letters, digits, '.', '_' and '-', as configurations have it: it goes to terminals and JSON. */
-static bool is_name(const uint8_t *name, size_t size_bytes)
-{
-	for (size_t i = 0; i < size_bytes; i++) {
-		uint8_t lower = name[i] | 0x20;
-
-		if (!(lower >= 'a' && lower <= 'z') && !(name[i] >= '0' && name[i] <= '9') &&
-		    name[i] != '.' && name[i] != '_' && name[i] != '-')
-			return false;
-	}
-	return size_bytes != 0 && name[0] != '.';
-}
-
 static void get_partition(struct qr_reader *reader, struct wire_partition *ret_partition)
 {
 	size_t name_bytes;
@@ -97,7 +85,7 @@ static void get_partition(struct qr_reader *reader, struct wire_partition *ret_p
 	name = qr_read_bytes(reader, name_bytes);
 	if (name == NULL)
 		return;
-	wire_require(reader, is_name(name, name_bytes));
+	wire_require(reader, qr_name_is_valid((struct qr_span){name, name_bytes}));
 	memcpy(ret_partition->name, name, name_bytes);
 }
 

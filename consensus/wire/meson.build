@@ -5,6 +5,7 @@ qr_wire_sources = files(
   'control.c',
   'datagram.c',
   'describe.c',
+  'groups.c',
   'health.c',
   'layout.c',
   'members.c',

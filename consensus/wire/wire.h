@@ -84,6 +84,10 @@ enum wire_type {
 	WIRE_PING = 36,
 	WIRE_RECEIPT = 37,
 	/* 38 is WIRE_FENCE, which completes a SESSION_OPEN or a SESSION_REPLY */
+	WIRE_CURSOR = 39,
+	WIRE_CURSOR_REPLY = 40,
+	WIRE_HEARTBEAT = 41,
+	WIRE_ASSIGNMENT = 42,
 };
 
 /**

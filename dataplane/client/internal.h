@@ -176,6 +176,7 @@ struct dp_search {
 	qr_offset end;
 	qr_offset low;
 	qr_offset high;
+	uint64_t time_ns;     /* of the latest probe */
 	uint32_t old_answers; /* to this step, from nodes of release 0.1.0 */
 };
 
@@ -191,7 +192,11 @@ struct dp_pending {
 	uint64_t counter; /* by this datagram */
 	uint32_t refused; /* seeds, by bit: they are of another version or cluster */
 	bool searches;	  /* for a time: TAIL first, then READ */
-	struct dp_search search;
+	union {
+		struct dp_search search;
+		struct wire_cursor cursor_request;
+		struct wire_heartbeat heartbeat;
+	};
 };
 
 /** Producers and consumers: agenda.c. */
@@ -232,6 +237,7 @@ struct dp_client {
 	uint32_t describe_cursor; /* the seed or node that answered a DESCRIBE last */
 	bool looks_around;	  /* dp_client_look_around */
 	uint64_t surprises;
+	uint64_t nudges;     /* counts the coordinators' requests for a heartbeat */
 	dp_locate_fn locate; /* NULL: routes keep the replicas that they began with */
 	void *locate_context;
 

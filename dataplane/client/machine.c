@@ -268,6 +268,8 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 		return dp_client_described(client, from, message, rest);
 	case WIRE_TAIL_REPLY:
 	case WIRE_STATUS_REPLY:
+	case WIRE_CURSOR_REPLY:
+	case WIRE_ASSIGNMENT:
 		return dp_client_answered(client, from, message);
 	case WIRE_MEMBERS_REPLY:
 	case WIRE_RAFT:
@@ -284,6 +286,8 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_TAIL:
 	case WIRE_STATUS:
 	case WIRE_MEMBERS:
+	case WIRE_CURSOR:
+	case WIRE_HEARTBEAT:
 		break;
 	}
 	return QR_MALFORMED;
@@ -368,7 +372,7 @@ void dp_client_gone(struct dp_client *client, qr_node node, uint8_t core, qr_ns 
 	for (uint32_t i = 0; i < client->pending_end; i++) {
 		struct dp_pending *pending = &client->pending[i];
 
-		if (pending->used && (pending->type == WIRE_TAIL || pending->type == WIRE_READ))
+		if (pending->used && !pending->route.is_groupless)
 			(void)leave(client, &pending->route, node, core);
 	}
 	for (uint32_t i = 0; i < client->agenda.consumer_end; i++) {

@@ -28,6 +28,7 @@
 #include "consensus/base/codec.h"
 #include "consensus/base/error.h"
 #include "consensus/wire/client.h"
+#include "consensus/wire/groups.h"
 #include "consensus/wire/record.h"
 
 #define DP_CLIENT_PRODUCERS_MAX 4096 /* as many as the partitions that a cluster can have */
@@ -305,18 +306,21 @@ struct dp_found {
 	qr_offset offset; /* the first record kept that is not older than the time; none: `end` */
 	qr_offset start;
 	qr_offset end;
+	uint64_t time_ns; /* of dp_client_ask_time_of; 0: retention has deleted the record */
 };
 
 /** The answer, borrowed until return; the field of its type is set when error is QR_OK. */
 struct dp_answer {
 	enum qr_error error; /* OK, TIMED_OUT, NO_QUORUM, UNKNOWN_GROUP, DENIED */
-	enum wire_type type; /* DESCRIPTION, TAIL_REPLY, STATUS_REPLY; RECORDS: `found` */
+	enum wire_type type; /* of the reply; RECORDS: `found` */
 	qr_node from;
 	union {
 		struct wire_description description;
 		struct wire_tail_reply tail;
 		struct wire_status_reply status;
 		struct dp_found found;
+		struct wire_cursor_reply cursor;
+		struct wire_assignment assignment;
 	};
 };
 
@@ -349,6 +353,17 @@ QR_MUST_USE enum qr_error dp_client_ask_status(struct dp_client *client,
  */
 QR_MUST_USE enum qr_error dp_client_ask_time(struct dp_client *client,
 					     const struct dp_question *question);
+/** Read the append time of a committed record. Takes the fields of TAIL, as do the next two. */
+QR_MUST_USE enum qr_error dp_client_ask_time_of(struct dp_client *client,
+						const struct dp_question *question,
+						qr_offset offset);
+/** The machine numbers these requests. The answer may have any error of their replies. */
+QR_MUST_USE enum qr_error dp_client_ask_cursor(struct dp_client *client,
+					       const struct dp_question *question,
+					       const struct wire_cursor *request);
+QR_MUST_USE enum qr_error dp_client_ask_heartbeat(struct dp_client *client,
+						  const struct dp_question *question,
+						  const struct wire_heartbeat *heartbeat);
 /** Forget the questions with this context, without an answer. */
 void dp_client_cancel(struct dp_client *client, const void *context);
 

@@ -9,6 +9,7 @@ qr_client_sources = files(
   'cubic.c',
   'flow.c',
   'machine.c',
+  'member.c',
   'path.c',
   'producer.c',
   'question.c',
@@ -93,7 +94,7 @@ libquorate = both_libraries('quorate', libquorate_object,
   install: true,
 )
 
-libquorate_headers = ['quorate.h', 'quorate_records.h', 'quorate_service.h']
+libquorate_headers = ['quorate.h', 'quorate_groups.h', 'quorate_records.h', 'quorate_service.h']
 install_headers(libquorate_headers)
 
 import('pkgconfig').generate(libquorate,

@@ -1,17 +1,18 @@
 /*
- * Single questions: DESCRIBE, TAIL, STATUS. Asked again until answered or out of time; DESCRIBE of
- * anybody (the addresses that the user gave, and the nodes known), TAIL of the leader, STATUS of
- * one core of one node. A search for a time (search.c) is a question, too.
+ * Single questions, which are repeated until they are answered or out of time. DESCRIBE goes to any
+ * seed or known node, STATUS to one core of one node, and TAIL, CURSOR and HEARTBEAT to a leader.
+ * A search for a time (search.c) is a question, too.
  */
 #include "dataplane/client/internal.h"
 
 #define REFUSED_NS 1000000000u /* when a seed has refused, the others have so long */
 #define LOOK_NS 1000000000u    /* then somebody else is asked */
 
-/** @param type  WIRE_READ: a search for a time. */
-static enum qr_error start(struct dp_client *client, enum wire_type type,
-			   const struct dp_question *question)
+/** Returns NULL if too many questions are under way. */
+static struct dp_pending *start(struct dp_client *client, enum wire_type type,
+				const struct dp_question *question)
 {
+	bool is_groupless = type == WIRE_DESCRIBE || type == WIRE_STATUS;
 	struct dp_pending *pending = NULL;
 	uint32_t slot;
 
@@ -22,43 +23,81 @@ static enum qr_error start(struct dp_client *client, enum wire_type type,
 			break;
 	}
 	if (slot == DP_CLIENT_REQUESTS_MAX)
-		return QR_AGAIN;
+		return NULL;
 	if (slot >= client->pending_end)
 		client->pending_end = slot + 1;
 	*pending = (struct dp_pending){
 		.used = true,
-		.type = type == WIRE_READ ? WIRE_TAIL : type,
-		.searches = type == WIRE_READ,
+		.type = type,
 		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_CONSUMERS_MAX + slot),
 		.question = *question,
 		.cursor = client->describe_cursor,
 	};
 	dp_route_init(client, &pending->route, question->group,
-		      pending->type == WIRE_TAIL ? question->replicas : (qr_nodes)2,
-		      question->node);
-	pending->route.is_groupless = pending->type != WIRE_TAIL;
-	return QR_OK;
+		      is_groupless ? (qr_nodes)2 : question->replicas, question->node);
+	pending->route.is_groupless = is_groupless;
+	return pending;
 }
 
 enum qr_error dp_client_ask_describe(struct dp_client *client, const struct dp_question *question)
 {
-	return start(client, WIRE_DESCRIBE, question);
+	return start(client, WIRE_DESCRIBE, question) != NULL ? QR_OK : QR_AGAIN;
 }
 
 enum qr_error dp_client_ask_tail(struct dp_client *client, const struct dp_question *question)
 {
-	return start(client, WIRE_TAIL, question);
+	return start(client, WIRE_TAIL, question) != NULL ? QR_OK : QR_AGAIN;
 }
 
 enum qr_error dp_client_ask_status(struct dp_client *client, const struct dp_question *question)
 {
 	QR_ASSERT(question->node != 0 && question->node <= QR_NODE_MAX);
-	return start(client, WIRE_STATUS, question);
+	return start(client, WIRE_STATUS, question) != NULL ? QR_OK : QR_AGAIN;
 }
 
 enum qr_error dp_client_ask_time(struct dp_client *client, const struct dp_question *question)
 {
-	return start(client, WIRE_READ, question);
+	struct dp_pending *pending = start(client, WIRE_TAIL, question);
+
+	if (pending == NULL)
+		return QR_AGAIN;
+	pending->searches = true;
+	return QR_OK;
+}
+
+enum qr_error dp_client_ask_time_of(struct dp_client *client, const struct dp_question *question,
+				    qr_offset offset)
+{
+	struct dp_pending *pending = start(client, WIRE_READ, question);
+
+	if (pending == NULL)
+		return QR_AGAIN;
+	pending->search = (struct dp_search){.low = offset, .high = offset + 1};
+	return QR_OK;
+}
+
+enum qr_error dp_client_ask_cursor(struct dp_client *client, const struct dp_question *question,
+				   const struct wire_cursor *request)
+{
+	struct dp_pending *pending = start(client, WIRE_CURSOR, question);
+
+	if (pending == NULL)
+		return QR_AGAIN;
+	pending->cursor_request = *request;
+	pending->cursor_request.request = pending->request;
+	return QR_OK;
+}
+
+enum qr_error dp_client_ask_heartbeat(struct dp_client *client, const struct dp_question *question,
+				      const struct wire_heartbeat *heartbeat)
+{
+	struct dp_pending *pending = start(client, WIRE_HEARTBEAT, question);
+
+	if (pending == NULL)
+		return QR_AGAIN;
+	pending->heartbeat = *heartbeat;
+	pending->heartbeat.request = pending->request;
+	return QR_OK;
 }
 
 void dp_client_cancel(struct dp_client *client, const void *context)
@@ -83,7 +122,7 @@ void dp_client_look_around(struct dp_client *client, qr_node node)
 		.node = node, .timeout_ns = LOOK_NS, .on_answer = looked_around, .context = client};
 
 	if (!client->looks_around)
-		client->looks_around = start(client, WIRE_DESCRIBE, &question) == QR_OK;
+		client->looks_around = start(client, WIRE_DESCRIBE, &question) != NULL;
 }
 
 /* ---- asking ---- */
@@ -130,6 +169,10 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 		wire_put_status(writer, &status);
 	} else if (pending->type == WIRE_READ) {
 		dp_search_put(writer, pending);
+	} else if (pending->type == WIRE_CURSOR) {
+		wire_put_cursor(writer, pending->question.group, &pending->cursor_request);
+	} else if (pending->type == WIRE_HEARTBEAT) {
+		wire_put_heartbeat(writer, pending->question.group, &pending->heartbeat);
 	} else {
 		wire_put_tail(writer, pending->question.group, &tail);
 	}
@@ -182,7 +225,7 @@ void dp_pending_poll(struct dp_pending *pending, struct dp_client_turn *turn)
 	}
 	if (dp_route_is_late(&pending->route, turn->now_ns)) {
 		dp_route_timeout(turn->client, &pending->route, turn->now_ns);
-		if (pending->type != WIRE_TAIL && pending->type != WIRE_READ)
+		if (pending->route.is_groupless)
 			pending->route.hold_until = 0; /* the next one is somebody else anyway */
 	}
 	if (pending->route.timer_at == 0 && turn->now_ns >= pending->route.hold_until)
@@ -269,6 +312,22 @@ enum qr_error dp_client_described(struct dp_client *client, qr_node from,
 	return QR_OK;
 }
 
+/** A node has refused a question for a leader: ask again, there or elsewhere. */
+static enum qr_error ask_again(struct dp_client *client, struct dp_pending *pending, qr_node from,
+			       enum qr_error status, qr_node leader)
+{
+	if (from != pending->route.target)
+		return QR_STALE;
+	if (status == QR_NOT_LEADER) {
+		(void)dp_route_not_leader(client, &pending->route, from, leader, client->now_ns);
+	} else if (status == QR_BUSY) {
+		dp_route_later(client, &pending->route, QR_BUSY, 0, client->now_ns);
+	} else {
+		dp_route_refused(client, &pending->route, status, client->now_ns);
+	}
+	return QR_OK;
+}
+
 static enum qr_error tail_told(struct dp_client *client, qr_node from,
 			       const struct wire_message *message)
 {
@@ -285,16 +344,39 @@ static enum qr_error tail_told(struct dp_client *client, qr_node from,
 		dp_search_begin(client, pending, tail);
 	} else if (tail->status == QR_OK || tail->status == QR_DENIED) {
 		dp_pending_end(client, pending, tail->status);
-	} else if (from != pending->route.target) {
-		return QR_STALE;
-	} else if (tail->status == QR_NOT_LEADER) {
-		(void)dp_route_not_leader(client, &pending->route, from, tail->leader,
-					  client->now_ns);
-	} else if (tail->status == QR_BUSY) {
-		dp_route_later(client, &pending->route, QR_BUSY, 0, client->now_ns);
 	} else {
-		dp_route_refused(client, &pending->route, tail->status, client->now_ns);
+		return ask_again(client, pending, from, tail->status, tail->leader);
 	}
+	return QR_OK;
+}
+
+/** A CURSOR_REPLY or an ASSIGNMENT. */
+static enum qr_error group_told(struct dp_client *client, qr_node from,
+				const struct wire_message *message)
+{
+	struct dp_answer *answer = &client->answer;
+	bool is_cursor = message->type == WIRE_CURSOR_REPLY;
+	enum qr_error error = is_cursor ? wire_get_cursor_reply(message, &answer->cursor)
+					: wire_get_assignment(message, &answer->assignment);
+	uint64_t request = is_cursor ? answer->cursor.request : answer->assignment.request;
+	enum qr_error status = is_cursor ? answer->cursor.status : answer->assignment.status;
+	struct dp_pending *pending;
+
+	if (error != QR_OK)
+		return error;
+	if (request == 0) {
+		client->nudges++;
+		return QR_OK;
+	}
+	pending = dp_pending_find(client, is_cursor ? WIRE_CURSOR : WIRE_HEARTBEAT, request);
+	if (pending == NULL || pending->question.group != message->group)
+		return QR_STALE;
+	if (status != QR_OK && status != QR_DENIED && status != QR_TOO_LARGE &&
+	    status != QR_OUT_OF_RANGE && status != QR_UNSUPPORTED) {
+		return ask_again(client, pending, from, status,
+				 is_cursor ? answer->cursor.leader : answer->assignment.leader);
+	}
+	dp_pending_end(client, pending, status);
 	return QR_OK;
 }
 
@@ -320,6 +402,7 @@ enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 	client->answer.from = from;
 	if (message->type == WIRE_TAIL_REPLY)
 		return tail_told(client, from, message);
-	QR_ASSERT(message->type == WIRE_STATUS_REPLY);
-	return status_told(client, message);
+	if (message->type == WIRE_STATUS_REPLY)
+		return status_told(client, message);
+	return group_told(client, from, message);
 }

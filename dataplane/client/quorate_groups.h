@@ -37,7 +37,7 @@ extern "C" {
 #define QUORATE_NOTICE_GAINED 0x100u
 /** The next call that takes records hands the partition over. Mark what you have processed. */
 #define QUORATE_NOTICE_REVOKED 0x200u
-/** The member has lost the partition without a handover. The group reads on from `offset`. */
+/** The member has lost the partition without a handover. It had read up to `offset`. */
 #define QUORATE_NOTICE_LOST 0x400u
 #define QUORATE_NOTICES (QUORATE_NOTICE_GAINED | QUORATE_NOTICE_REVOKED | QUORATE_NOTICE_LOST)
 
@@ -75,7 +75,7 @@ struct quorate_group_offset {
 	uint64_t start;		 /* the partition's first kept offset; may lie beyond `offset` */
 	uint64_t end;		 /* one past its last committed record */
 	uint64_t commit_time_ns; /* of the last commit or claim, since 1970 */
-	uint64_t next_time_ns;	 /* append time of the oldest unprocessed record; 0: there is none */
+	uint64_t next_time_ns; /* append time of the oldest unprocessed record; 0: there is none */
 };
 
 typedef void (*quorate_group_offset_fn)(void *user, const struct quorate_group_offset *offset);

@@ -35,6 +35,7 @@ static void step(struct dp_client *client, struct dp_pending *pending)
 			.offset = search->low,
 			.start = search->start,
 			.end = search->end > search->low ? search->end : search->low,
+			.time_ns = search->time_ns,
 		};
 		dp_pending_end(client, pending, QR_OK);
 		return;
@@ -85,6 +86,7 @@ void dp_search_received(struct dp_client *client, struct dp_pending *pending, qr
 			search->low = probe + 1;
 		}
 		search->old_answers = 0;
+		search->time_ns = records->time_ns;
 		step(client, pending);
 	} else if (records->status == QR_OUT_OF_RANGE && records->offset > probe) {
 		search->start = search->low = records->offset; /* retention has deleted the probe */

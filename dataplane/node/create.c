@@ -105,6 +105,8 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	qr_ns *deadlines_ns = qr_arena_take(sparse, config->places * sizeof(qr_ns), 64);
 	uint8_t *tables =
 		qr_arena_take(sparse, config->places * tables_bytes(config), QR_BLOCK_BYTES);
+	struct dp_consumer_lease *leases =
+		qr_arena_take(sparse, DP_LEASES_MAX * sizeof(*leases), 64);
 
 	QR_ASSERT(config->nodes.peer_count <= DP_PEERS_MAX && config->core < config->cores);
 	if (core != NULL) {
@@ -117,6 +119,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 		core->peer_count = config->nodes.peer_count;
 		core->incarnation = config->incarnation;
 		core->read_at_ns = UINT64_MAX;
+		core->coordinator = (struct dp_coordinator){leases, .due_ns = UINT64_MAX};
 		core->now_ns = core->started_ns = core->polled_ns = now_ns;
 		for (uint32_t p = 0; p < core->peer_count; p++)
 			core->peers[p].config = config->nodes.peers[p];

@@ -1,7 +1,10 @@
 # One replication core: groups, storage engine and transport joined. Pure.
 
 qr_node_sources = files(
+  'clients/assign.c',
   'clients/chunks.c',
+  'clients/coordinator.c',
+  'clients/cursors.c',
   'clients/intake.c',
   'clients/opens.c',
   'clients/parts.c',

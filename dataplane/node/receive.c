@@ -168,6 +168,18 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		error = wire_get_members(message, &members);
 		if (error == QR_OK)
 			dp_membership_request(core, group, &members, from);
+	} else if (message->type == WIRE_CURSOR) {
+		struct wire_cursor cursor;
+
+		error = wire_get_cursor(message, &cursor);
+		if (error == QR_OK)
+			dp_cursors_request(core, group, &cursor, from);
+	} else if (message->type == WIRE_HEARTBEAT) {
+		struct wire_heartbeat heartbeat;
+
+		error = wire_get_heartbeat(message, &heartbeat);
+		if (error == QR_OK)
+			dp_coordinator_heartbeat(core, group, &heartbeat, from);
 	}
 	return error;
 }

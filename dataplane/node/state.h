@@ -347,6 +347,7 @@ struct dp_core {
 	struct dp_read reads[DP_READS_MAX];
 	struct dp_parked parked;
 	struct dp_waits waits;
+	struct dp_coordinator coordinator;
 	struct dp_open opens[DP_OPENS_MAX];
 	uint64_t tail_context;
 	struct dp_tail tails[DP_TAILS_MAX];

@@ -144,6 +144,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_windows_turn(core);
 	dp_intake_turn(core);
 	dp_rest_turn(core);
+	dp_coordinator_turn(core);
 	run_timers(core);
 	dp_recent_turn(&core->recent, &core->stats, core->now_ns);
 	visit_groups(core);
@@ -277,6 +278,7 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 		deadline_ns = qr_earlier(deadline_ns, core->linger_until_ns);
 	if (core->parts.retry_at_ns != 0)
 		deadline_ns = qr_earlier(deadline_ns, core->parts.retry_at_ns);
+	deadline_ns = qr_earlier(deadline_ns, core->coordinator.due_ns);
 	deadline_ns = qr_earlier(deadline_ns, dp_repair_deadline(core));
 	return qr_earlier(deadline_ns, dp_install_deadline(core));
 }

@@ -3,6 +3,7 @@
 qr_partition_sources = files(
   'answers.c',
   'closure.c',
+  'cursors.c',
   'fence.c',
   'format.c',
   'members.c',

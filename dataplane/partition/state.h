@@ -18,6 +18,7 @@
 #define DP_PARTITION_STATE_H
 
 #include "consensus/base/terms.h"
+#include "dataplane/partition/cursors.h"
 #include "dataplane/partition/sessions.h"
 
 #define DP_TRIMS_MAX 4 /* a leader appends at most one a second, after the last is committed */
@@ -50,6 +51,7 @@ struct dp_partition_state {
 	struct dp_trim trims[DP_TRIMS_MAX];
 	struct dp_fence fence; /* the latest, committed or not */
 	struct dp_fence previous_fence;
+	struct dp_cursors cursors;
 };
 
 /** The committed view advances to `index`. */

@@ -46,7 +46,7 @@ _Static_assert(INDEX_AT % 8 == 0 && FIRST_OFFSET_AT % 8 == 0, "u64 fields lie al
 _Static_assert(HASH_AT == TIME_AT + 8 && RESERVED_AT == HASH_AT + 16, "nothing between the fields");
 _Static_assert(STORE_ENTRY_HEADER_BYTES <= 512, "the header lies in one sector");
 _Static_assert(STORE_ENTRY_HEADER_BYTES % STORE_CHUNK_ALIGN_BYTES == 0, "chunks lie aligned");
-_Static_assert(QR_ENTRY_DATA == 1 && QR_ENTRY_CLOSE == 6, "kinds are stored: never renumber");
+_Static_assert(QR_ENTRY_DATA == 1 && QR_ENTRY_CURSOR == 7, "kinds are stored: never renumber");
 
 void store_entry_encode(uint8_t bytes[STORE_ENTRY_HEADER_BYTES], const struct store_entry *entry)
 {

@@ -20,7 +20,8 @@
 			 STORE_KIND(SESSION) | STORE_KIND(TRIM))                                   \
 	X(ATTRIBUTED, STORE_KIND(DATA)) /* release 0.2.0 */                                        \
 	X(CLOSABLE, STORE_KIND(DATA) | STORE_KIND(NOOP) | STORE_KIND(CONFIGURATION) |              \
-			    STORE_KIND(SESSION) | STORE_KIND(TRIM) | STORE_KIND(CLOSE))
+			    STORE_KIND(SESSION) | STORE_KIND(TRIM) | STORE_KIND(CLOSE) |           \
+			    STORE_KIND(CURSOR))
 
 enum store_format {
 	STORE_FORMAT_UNSET, /* is encoded as STORE_FORMAT_FIRST */

@@ -20,6 +20,8 @@ static const char *kind_name(enum qr_entry_kind kind)
 		return "trim";
 	case QR_ENTRY_CLOSE:
 		return "close";
+	case QR_ENTRY_CURSOR:
+		return "cursor";
 	default:
 		return "unknown";
 	}

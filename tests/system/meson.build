@@ -33,6 +33,7 @@ cluster_tests = {
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},
   'conditions': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
+  'groups': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'configured': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'control': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'control_log': {'timeout': 180},

@@ -6,7 +6,7 @@
  * first block's append time, and no block is taken while an inlet is hungry. All records of a block
  * have one append time, so the order of blocks is the order of records.
  *
- * Nothing is stored: after a crash the program resumes from positions that it has kept itself.
+ * After a crash the program resumes from its group's offsets, or from positions that it has kept.
  */
 #include "dataplane/client/records/consumer.h"
 
@@ -25,6 +25,14 @@ static int explain(const struct dp_inlet *inlet)
 {
 	const struct quorate_consumer *consumer = inlet->consumer;
 
+	if (inlet->error == QUORATE_OUT_OF_RANGE && consumer->member != NULL) {
+		return DP_REFUSE(QR_OUT_OF_RANGE,
+				 "group '%s' is at offset %" PRIu64
+				 " of partition %u, which begins at %" PRIu64
+				 ": use 'quorate consumer-group reset', or set deleted=skip",
+				 consumer->settings.group, inlet->next, inlet->partition,
+				 inlet->start);
+	}
 	if (inlet->error == QUORATE_OUT_OF_RANGE && inlet->next < inlet->start) {
 		return DP_REFUSE(QR_OUT_OF_RANGE,
 				 "retention has deleted offsets %" PRIu64 " to %" PRIu64
@@ -81,7 +89,30 @@ void dp_inlet_review(struct dp_inlet *inlet)
 	}
 }
 
-static void serve(void *context)
+void dp_inlet_empty(struct dp_inlet *inlet)
+{
+	struct quorate_consumer *consumer = inlet->consumer;
+
+	QR_ASSERT(inlet->fetch == NULL && !inlet->is_waiting);
+	if (inlet->first != NULL) { /* the caller may still borrow from the first block */
+		inlet->last->next = consumer->spent;
+		consumer->spent = inlet->first;
+	}
+	if (consumer->current == inlet) {
+		consumer->current = NULL;
+	} else if (inlet->is_listed) {
+		dp_merge_remove(&consumer->merge, (uint32_t)(inlet - consumer->inlets));
+	}
+	inlet->first = NULL;
+	inlet->queued_bytes = 0;
+	inlet->is_listed = false;
+	inlet->fetched = inlet->next;
+	inlet->until = 0;
+	inlet->error = QUORATE_OK;
+	dp_inlet_review(inlet);
+}
+
+void dp_consumer_serve(void *context)
 {
 	struct quorate_consumer *consumer = context;
 	struct dp_handle *handle = &consumer->handle;
@@ -90,6 +121,8 @@ static void serve(void *context)
 	if (dp_handle_was_absent(handle, now_ns)) { /* what is under way has run out of time */
 		dp_inlets_cancel(consumer);
 		dp_fetches_end(consumer);
+		if (consumer->member != NULL)
+			dp_member_restart(consumer->member);
 	}
 	dp_handle_note_served(handle, now_ns);
 	consumer->due_ns = UINT64_MAX;
@@ -97,6 +130,8 @@ static void serve(void *context)
 		dp_fetches_collect(consumer, now_ns);
 	if (handle->error == QUORATE_OK)
 		dp_inlets_start(consumer);
+	if (consumer->member != NULL)
+		dp_share_serve(consumer, now_ns);
 	if (handle->error == QUORATE_OK)
 		dp_fetches_start(consumer, now_ns);
 	if (handle->error != QUORATE_OK) {
@@ -138,6 +173,7 @@ static void spend_block(struct quorate_consumer *consumer)
 static bool has_record(const struct quorate_consumer *consumer)
 {
 	return consumer->handle.error == QUORATE_OK &&
+	       (consumer->member == NULL || consumer->is_current) &&
 	       (consumer->current != NULL ||
 		(consumer->merge.count != 0 &&
 		 !(consumer->settings.by_time && consumer->hungry != 0)));
@@ -202,6 +238,11 @@ static void take(struct quorate_consumer *consumer, struct quorate_header *heade
 	block->offset += ret_record->count;
 	block->count -= (uint32_t)ret_record->count;
 	consumer->current->next = block->offset;
+	if (consumer->member != NULL && !consumer->current->is_unmarked) {
+		consumer->current->is_unmarked = true;
+		consumer->current->next_unmarked = consumer->unmarked;
+		consumer->unmarked = consumer->current;
+	}
 	if (block->count == 0)
 		spend_block(consumer);
 }
@@ -212,26 +253,41 @@ static int check_ready(void *context)
 
 	if (consumer->handle.error != QUORATE_OK)
 		return dp_handle_error(&consumer->handle);
+	if (consumer->member != NULL && !consumer->member->is_leaving &&
+	    !(consumer->is_current && dp_member_is_settled(consumer->member)))
+		return QUORATE_AGAIN;
 	return consumer->phase == DP_PHASE_READING ? QUORATE_OK : QUORATE_AGAIN;
+}
+
+static bool has_notice(const struct quorate_consumer *consumer)
+{
+	return consumer->notice_count != 0 && consumer->handle.error == QUORATE_OK;
 }
 
 static int check_record_or_end(void *context)
 {
-	const struct quorate_consumer *consumer = context;
-	int error = check_ready(context);
+	struct quorate_consumer *consumer = context;
+	const struct dp_member *member = consumer->member;
+	bool may_gain = member != NULL && consumer->settings.follows && !member->is_leaving;
 
-	return error == QUORATE_OK && !has_record(consumer) && consumer->hungry != 0 ? QUORATE_AGAIN
-										     : error;
+	dp_share_hand_over(consumer);
+	if (has_notice(consumer) || has_record(consumer))
+		return QUORATE_OK;
+	if (consumer->handle.error == QUORATE_OK && (consumer->hungry != 0 || may_gain))
+		return QUORATE_AGAIN;
+	return check_ready(context);
 }
 
-/** End the caller's loan, and wait for a record or the end. */
+/** End the caller's loan, and wait for a record, a notice or the end. */
 static int await_record(struct quorate_consumer *consumer, int timeout_ms)
 {
 	free_blocks(consumer, consumer->spent);
 	consumer->spent = NULL;
+	if (consumer->member != NULL)
+		dp_share_resume(consumer, timeout_ms != 0);
 	if (has_record(consumer))
 		return QUORATE_OK;
-	serve(consumer);
+	dp_consumer_serve(consumer);
 	return dp_wait(consumer->handle.client, timeout_ms, check_record_or_end, consumer);
 }
 
@@ -247,9 +303,14 @@ int quorate_consumer_next(struct quorate_consumer *consumer, int timeout_ms,
 
 	if (error != QUORATE_OK)
 		return error;
-	*ret_record = has_record(consumer) ? &consumer->record : NULL;
-	if (*ret_record != NULL)
+	*ret_record = &consumer->record;
+	if (has_notice(consumer)) {
+		dp_share_take_notice(consumer, &consumer->record);
+	} else if (has_record(consumer)) {
 		take(consumer, consumer->headers, &consumer->record);
+	} else {
+		*ret_record = NULL;
+	}
 	return QUORATE_OK;
 }
 
@@ -258,6 +319,7 @@ int quorate_consumer_fetch(struct quorate_consumer *consumer, struct quorate_rec
 {
 	size_t headers = 0;
 	size_t count = 0;
+	bool is_notices;
 	size_t size;
 	int error;
 
@@ -269,11 +331,16 @@ int quorate_consumer_fetch(struct quorate_consumer *consumer, struct quorate_rec
 		error = await_record(consumer, timeout_ms);
 	if (error != QUORATE_OK)
 		return error;
+	is_notices = has_notice(consumer);
 	while (count < max && headers + WIRE_RECORD_HEADERS_MAX <= HEADERS_MAX &&
-	       has_record(consumer)) {
+	       (is_notices ? has_notice(consumer) : has_record(consumer))) {
 		struct quorate_record record;
 
-		take(consumer, consumer->headers + headers, &record);
+		if (is_notices) {
+			dp_share_take_notice(consumer, &record);
+		} else {
+			take(consumer, consumer->headers + headers, &record);
+		}
 		headers += record.header_count;
 		dp_handle_put(ret_records, size, count++, &record, sizeof(record));
 	}
@@ -312,7 +379,8 @@ int quorate_consumer_position(const struct quorate_consumer *consumer, size_t in
 	inlet = &consumer->inlets[index];
 	position = (struct quorate_position){
 		.partition = inlet->partition,
-		.error = inlet->error,
+		.error = consumer->member != NULL && inlet->tenure == 0 ? QUORATE_NOT_FOUND
+									: inlet->error,
 		.next = inlet->next,
 		.start = inlet->start,
 		.end = inlet->end,
@@ -328,7 +396,9 @@ static qr_ns deadline(const void *context)
 {
 	const struct quorate_consumer *consumer = context;
 
-	return consumer->due_ns;
+	return consumer->member != NULL
+		       ? qr_earlier(consumer->due_ns, dp_member_deadline(consumer->member))
+		       : consumer->due_ns;
 }
 
 static void close_task(void *context)
@@ -357,10 +427,12 @@ int quorate_consumer_open(struct quorate_client *client, const char *log,
 		free(consumer);
 		return error;
 	}
-	consumer->handle.task = (struct dp_task){
-		.serve = serve, .deadline = deadline, .close = close_task, .context = consumer};
+	consumer->handle.task = (struct dp_task){.serve = dp_consumer_serve,
+						 .deadline = deadline,
+						 .close = close_task,
+						 .context = consumer};
 	dp_task_attach(client, &consumer->handle.task);
-	serve(consumer);
+	dp_consumer_serve(consumer);
 	*ret_consumer = consumer;
 	return QUORATE_OK;
 }
@@ -376,6 +448,11 @@ void quorate_consumer_close(struct quorate_consumer *consumer)
 		free_blocks(consumer, consumer->inlets[i].first);
 	free_blocks(consumer, consumer->spent);
 	QR_ASSERT(consumer->held_bytes == 0);
+	if (consumer->member != NULL) {
+		dp_member_restart(consumer->member);
+		free(consumer->member->claims);
+		free(consumer->member);
+	}
 	free(consumer->merge.heads);
 	free(consumer->seeks);
 	free(consumer->inlets);

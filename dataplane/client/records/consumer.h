@@ -4,6 +4,8 @@
 #ifndef DP_CLIENT_RECORDS_CONSUMER_H
 #define DP_CLIENT_RECORDS_CONSUMER_H
 
+#include "dataplane/client/member.h"
+#include "dataplane/client/quorate_groups.h"
 #include "dataplane/client/records/handle.h"
 #include "dataplane/client/records/merge.h"
 #include "dataplane/client/records/seek.h"
@@ -49,6 +51,13 @@ struct dp_inlet {
 	bool is_waiting;		  /* it is in the wait set */
 	qr_ns silent_ns;		  /* its node has left the wait unanswered for this long */
 	qr_ns rest_until_ns;		  /* no replica heard a leader: no fetch before this time */
+
+	/* in a group */
+	uint64_t tenure;  /* of the claim under which the inlet reads; 0: it has none */
+	bool is_revoked;  /* the inlet reads no more, and the caller may still mark */
+	bool is_unmarked; /* the inlet is in the consumer's list `unmarked` */
+	struct dp_inlet *next_unmarked;
+	uint32_t notices; /* that wait for the caller */
 };
 
 /** A machine that reads one partition for a while. */
@@ -96,6 +105,15 @@ struct quorate_consumer {
 	struct dp_block *spent;		/* the caller still borrows these */
 	struct quorate_header *headers; /* of the records that the caller borrows */
 	struct quorate_record record;	/* of quorate_consumer_next */
+
+	/* in a group */
+	struct dp_member *member;  /* NULL: the consumer has no group, or has not found its log */
+	uint64_t changes;	   /* of the member, that the inlets have followed */
+	struct dp_inlet *unmarked; /* a list of the inlets that gave records in the last call */
+	uint32_t notice_count;	   /* of inlets that have notices */
+	bool has_revoked;	   /* an inlet may wait for its handover */
+	bool is_current;	   /* dp_member_is_current, as last checked */
+	bool has_lost;		   /* uncommitted records, since the last commit */
 };
 
 static inline uint64_t dp_block_cost(const struct dp_block *block)
@@ -106,6 +124,23 @@ static inline uint64_t dp_block_cost(const struct dp_block *block)
 /* consumer.c */
 /** Bring the merge up to date after an inlet's blocks, progress or error have changed. */
 void dp_inlet_review(struct dp_inlet *inlet);
+
+/** Forget the records that the caller has not taken, and read no more. End the fetches first. */
+void dp_inlet_empty(struct dp_inlet *inlet);
+/** Advance everything that the consumer does. Not from a completion. */
+void dp_consumer_serve(void *context);
+
+/* consumer_group.c */
+/** Become a member, once the inlets exist. Errors: NO_MEMORY. */
+int dp_share_join(struct quorate_consumer *consumer);
+/** Give the member its turn, and make the inlets follow its claims. */
+void dp_share_serve(struct quorate_consumer *consumer, qr_ns now_ns);
+/** The caller wants more records: mark the earlier ones, and keep the lease alive. */
+void dp_share_resume(struct quorate_consumer *consumer, bool may_poll);
+/** Hand over the revoked partitions, unless the caller has yet to hear of them. */
+void dp_share_hand_over(struct quorate_consumer *consumer);
+/** Take one of the waiting notices. */
+void dp_share_take_notice(struct quorate_consumer *consumer, struct quorate_record *ret_record);
 
 /* consumer_start.c */
 /** Continue to find the log and where each partition starts. Not from a completion. */

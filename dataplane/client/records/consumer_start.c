@@ -196,12 +196,14 @@ void dp_inlets_start(struct quorate_consumer *consumer)
 
 		if (error == QUORATE_OK)
 			error = create_inlets(consumer);
+		if (error == QUORATE_OK && consumer->settings.group[0] != '\0')
+			error = dp_share_join(consumer);
 		if (error != QUORATE_OK) {
 			dp_handle_end(&consumer->handle, error);
 			return;
 		}
 		QR_ASSERT(consumer->inlet_count != 0);
-		consumer->phase = DP_PHASE_ASKING;
+		consumer->phase = consumer->member != NULL ? DP_PHASE_READING : DP_PHASE_ASKING;
 	}
 	if (consumer->phase == DP_PHASE_ASKING) {
 		ask(consumer);

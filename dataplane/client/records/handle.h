@@ -56,6 +56,9 @@ void dp_handle_end(struct dp_handle *handle, int error);
 int dp_handle_error(const struct dp_handle *handle);
 /** Set the reason for an error of one partition. @return `error`. */
 int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int error);
+/** The same for an error of a consumer group's request. */
+int dp_handle_explain_group(const struct dp_handle *handle, const char *group, uint32_t partition,
+			    int error);
 
 /** Set this thread's reason. @return the error. */
 #define DP_REFUSE(error, ...) ((int)dp_reason_give(quorate_own_reason(), error, __VA_ARGS__))

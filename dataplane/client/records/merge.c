@@ -42,3 +42,14 @@ uint32_t dp_merge_pop(struct dp_merge *merge)
 	heads[at] = last;
 	return first;
 }
+
+void dp_merge_remove(struct dp_merge *merge, uint32_t index)
+{
+	uint32_t count = merge->count;
+
+	merge->count = 0;
+	for (uint32_t at = 0; at < count; at++) { /* a push writes only below its own count */
+		if (merge->heads[at].index != index)
+			dp_merge_push(merge, merge->heads[at].rank, merge->heads[at].index);
+	}
+}

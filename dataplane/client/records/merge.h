@@ -20,5 +20,6 @@ struct dp_merge {
 void dp_merge_push(struct dp_merge *merge, uint64_t rank, uint32_t index);
 /** Remove the partition with the least rank. The heap must not be empty. @return its index. */
 uint32_t dp_merge_pop(struct dp_merge *merge);
+void dp_merge_remove(struct dp_merge *merge, uint32_t index);
 
 #endif

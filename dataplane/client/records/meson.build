@@ -3,7 +3,9 @@
 qr_client_records_sources = files(
   'consumer.c',
   'consumer_fetch.c',
+  'consumer_group.c',
   'consumer_start.c',
+  'groups.c',
   'handle.c',
   'merge.c',
   'partitioner.c',

@@ -257,6 +257,18 @@ static enum qr_error take_start(const struct pair *pair, struct consumer_parse *
 	return QR_OK;
 }
 
+enum qr_error dp_settings_group(const char *name, char ret_name[QR_NAME_MAX + 1],
+				struct dp_reason *ret_reason)
+{
+	const struct pair pair = {"group", name != NULL ? name : "", ret_reason};
+	const struct qr_span span = {(const uint8_t *)pair.value, strlen(pair.value)};
+
+	if (!qr_name_is_valid(span))
+		return refuse(&pair, "1 to 63 letters, digits, '.', '_' and '-', not '.' first");
+	memcpy(ret_name, pair.value, span.size_bytes + 1);
+	return QR_OK;
+}
+
 static enum qr_error take_for_consumer(const struct pair *pair, void *context)
 {
 	struct consumer_parse *parse = context;
@@ -286,15 +298,35 @@ static enum qr_error take_for_consumer(const struct pair *pair, void *context)
 	}
 	if (sets(pair, "record_max_bytes", &is_known))
 		return take_number(pair, 1, RECORD_MAX_BYTES, &settings->record_max_bytes);
+	if (sets(pair, "group", &is_known))
+		return dp_settings_group(pair->value, settings->group, pair->reason);
+	if (sets(pair, "lease_ms", &is_known))
+		return take_number(pair, WIRE_LEASE_MIN_MS, WIRE_LEASE_MAX_MS, &settings->lease_ms);
+	if (sets(pair, "commit_interval_ms", &is_known))
+		return take_number(pair, 0, UINT32_MAX, &settings->commit_interval_ms);
+	if (sets(pair, "commit", &is_known))
+		return take_switch(pair, "auto", "explicit", &settings->commits_explicitly);
+	if (sets(pair, "notices", &is_known))
+		return take_switch(pair, "no", "yes", &settings->wants_notices);
 	return is_known ? QR_OK
 			: refuse_name(pair, "partitions, from, since_ns, last, offsets, log_id, "
-					    "until, follow, order, deleted, buffer_bytes or "
-					    "record_max_bytes");
+					    "until, follow, order, deleted, buffer_bytes, "
+					    "record_max_bytes, group, lease_ms, commit, "
+					    "commit_interval_ms or notices");
 }
 
 static enum qr_error check_together(const struct dp_consumer_settings *settings,
 				    struct dp_reason *ret_reason)
 {
+	if (settings->group[0] != '\0' &&
+	    (settings->has_partitions || settings->has_offsets || settings->until != UINT64_MAX ||
+	     settings->by_time || settings->start == DP_START_OFFSET ||
+	     settings->start == DP_START_LAST)) {
+		return dp_reason_give(
+			ret_reason, QR_CONFIG,
+			"a group chooses its partitions and offsets: leave out "
+			"partitions, offsets, last, until, order and an offset in from");
+	}
 	if (settings->follows && settings->by_time) {
 		return dp_reason_give(ret_reason, QR_CONFIG,
 				      "order=time would wait for every idle partition: leave out "
@@ -324,6 +356,8 @@ enum qr_error dp_consumer_settings_parse(const char *const *list,
 
 	memset(ret_settings, 0, sizeof(*ret_settings));
 	ret_settings->until = UINT64_MAX;
+	ret_settings->lease_ms = 10000;
+	ret_settings->commit_interval_ms = 1000;
 	ret_settings->buffer_bytes = BUFFER_DEFAULT_BYTES;
 	ret_settings->record_max_bytes = RECORD_DEFAULT_BYTES;
 	error = take_list(list, take_for_consumer, &parse, ret_reason);

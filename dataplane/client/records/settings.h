@@ -5,6 +5,7 @@
 #ifndef DP_CLIENT_RECORDS_SETTINGS_H
 #define DP_CLIENT_RECORDS_SETTINGS_H
 
+#include "consensus/wire/groups.h"
 #include "dataplane/client/credentials.h"
 
 #define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */
@@ -31,6 +32,12 @@ struct dp_consumer_settings {
 	uint64_t buffer_bytes;
 	uint64_t record_max_bytes;
 
+	char group[QR_NAME_MAX + 1]; /* empty: none */
+	uint64_t lease_ms;
+	uint64_t commit_interval_ms;
+	bool commits_explicitly;
+	bool wants_notices;
+
 	bool has_partitions; /* else all */
 	bool has_offsets;
 	bool is_chosen[DP_LOG_PARTITIONS_MAX];
@@ -49,6 +56,10 @@ QR_MUST_USE enum qr_error dp_writer_settings_parse(const char *const *list,
 QR_MUST_USE enum qr_error dp_consumer_settings_parse(const char *const *list,
 						     struct dp_consumer_settings *ret_settings,
 						     struct dp_reason *ret_reason);
+
+/** Copy the name of a consumer group. Errors: QR_CONFIG, with a reason. */
+QR_MUST_USE enum qr_error dp_settings_group(const char *name, char ret_name[QR_NAME_MAX + 1],
+					    struct dp_reason *ret_reason);
 
 #define DP_SHOWN_BYTES 72
 

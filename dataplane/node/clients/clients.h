@@ -50,6 +50,22 @@ void dp_opens_committed(struct dp_core *core, struct dp_group *group);
 /** Tell the group's waiting clients that this node is no longer the leader. */
 void dp_opens_end(struct dp_core *core, const struct dp_group *group);
 
+/* ---- cursors.c ---- */
+
+void dp_cursors_request(struct dp_core *core, struct dp_group *group,
+			const struct wire_cursor *request, struct dp_address from);
+/** With QR_OK, answer the clients whose writes are now committed. With an error, refuse all. */
+void dp_cursors_answer(struct dp_core *core, struct dp_group *group, enum qr_error status);
+
+/* ---- coordinator.c ---- */
+
+void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
+			      const struct wire_heartbeat *heartbeat, struct dp_address from);
+/** End the leases that have run out. */
+void dp_coordinator_turn(struct dp_core *core);
+/** This node no longer leads the group: send its members to the next leader. */
+void dp_coordinator_resign(struct dp_core *core, const struct dp_group *group);
+
 /* ---- receipts.c ---- */
 
 /** Record that a client's datagram with this serial number has arrived. */

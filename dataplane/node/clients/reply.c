@@ -76,6 +76,18 @@ enum qr_error dp_reply_decline(struct dp_core *core, const struct wire_message *
 		reply.kind = DP_REPLY_MEMBERS;
 		reply.members =
 			(struct wire_members_reply){.request = members.request, .status = status};
+	} else if (message->type == WIRE_CURSOR) {
+		struct wire_cursor cursor = {0};
+
+		error = wire_get_cursor(message, &cursor);
+		reply.kind = DP_REPLY_CURSOR;
+		reply.cursor = (struct wire_cursor_reply){cursor.request, .status = status};
+	} else if (message->type == WIRE_HEARTBEAT) {
+		struct wire_heartbeat heartbeat = {0};
+
+		error = wire_get_heartbeat(message, &heartbeat);
+		reply.kind = DP_REPLY_ASSIGNMENT;
+		reply.assignment = (struct wire_assignment){heartbeat.request, .status = status};
 	}
 	place = error == QR_OK ? dp_reply_post(core, reply.kind, reply.group, to) : NULL;
 	if (place != NULL)
@@ -154,6 +166,12 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 		break;
 	case DP_REPLY_NEWS:
 		put_news(writer, &reply->news);
+		break;
+	case DP_REPLY_CURSOR:
+		wire_put_cursor_reply(writer, reply->group, &reply->cursor);
+		break;
+	case DP_REPLY_ASSIGNMENT:
+		wire_put_assignment(writer, reply->group, &reply->assignment);
 		break;
 	}
 }

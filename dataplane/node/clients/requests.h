@@ -5,6 +5,7 @@
 #ifndef DP_NODE_CLIENTS_REQUESTS_H
 #define DP_NODE_CLIENTS_REQUESTS_H
 
+#include "consensus/wire/groups.h"
 #include "consensus/wire/receipt.h"
 #include "dataplane/node/clients/parts.h"
 #include "dataplane/node/core.h"
@@ -14,6 +15,7 @@
 #define DP_PARKED_PER_GROUP 8 /* further held reads, on average for each group */
 #define DP_WAITERS_MAX 1024   /* clients that wait for records in many groups */
 #define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
+#define DP_LEASES_MAX 1024    /* members of the consumer groups that a core coordinates */
 #define DP_TAILS_MAX QR_READS_MAX
 #define DP_SENDERS_MAX 1024	/* clients whose numbered datagrams are remembered */
 #define DP_ANSWERS_PER_REPLY 46 /* so many fit a frame of 1,280 bytes */
@@ -31,6 +33,8 @@ enum dp_reply_kind {
 	DP_REPLY_STATUS,
 	DP_REPLY_MEMBERS,
 	DP_REPLY_NEWS,
+	DP_REPLY_CURSOR,
+	DP_REPLY_ASSIGNMENT,
 };
 
 /** The fields of struct wire_news that answer a WAIT. */
@@ -61,6 +65,8 @@ struct dp_reply {
 		struct wire_status status;
 		struct wire_members_reply members;
 		struct dp_wait_answer news;
+		struct wire_cursor_reply cursor;
+		struct wire_assignment assignment;
 	};
 };
 
@@ -129,6 +135,26 @@ struct dp_tail {
 	uint64_t context; /* identifies the request to consensus */
 	bool ready;	  /* leadership is confirmed: answer once `index` is applied */
 	qr_index index;
+};
+
+/** A member of a consumer group, as its coordinator knows it. */
+struct dp_consumer_lease {
+	const struct dp_group *group; /* partition 0 of the log; NULL: the lease is free */
+	struct dp_address client;
+	uint64_t subject;
+	qr_ns until_ns;
+	qr_ns grace_ns; /* until then, members of the previous leader may still report; 0: none */
+	struct wire_heartbeat latest; /* `held` includes what was granted in the answer */
+	struct wire_share target;     /* the member's share once the group has settled */
+	struct wire_assignment told;
+	bool is_nudged; /* since the latest heartbeat */
+};
+
+/** The members of consumer groups: coordinator.c. */
+struct dp_coordinator {
+	struct dp_consumer_lease *leases;
+	uint32_t used; /* later leases were never taken */
+	qr_ns due_ns;  /* no lease and no grace period ends before */
 };
 
 /** A client that numbers its datagrams. */

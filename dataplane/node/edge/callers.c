@@ -213,6 +213,22 @@ static bool is_metadata_query(const struct wire_message *message)
 		members.op == WIRE_MEMBERS_TELL);
 }
 
+/** Whether the ticket allows a CURSOR or a HEARTBEAT. `rights` are those to the log. */
+static bool may_use_group(const struct seal_ticket *ticket, const struct wire_message *message,
+			  unsigned rights)
+{
+	struct wire_heartbeat heartbeat = {0};
+	struct wire_cursor cursor = {0};
+	bool is_cursor = message->type == WIRE_CURSOR;
+	enum qr_error error = is_cursor ? wire_get_cursor(message, &cursor)
+					: wire_get_heartbeat(message, &heartbeat);
+	unsigned to_group = seal_ticket_rights(ticket, is_cursor ? cursor.name : heartbeat.name);
+
+	if (error != QR_OK || (cursor.op < WIRE_CURSOR_SET && heartbeat.member == 0))
+		return (rights & SEAL_READ) != 0 || ticket->monitors;
+	return (rights & SEAL_READ) != 0 && (to_group & SEAL_GROUP) != 0;
+}
+
 /** Unlisted message types need the admin right. `ret_denial` names the missing right. */
 static bool is_permitted(const struct seal_ticket *ticket, const struct wire_message *message,
 			 const char *log, enum dp_denial_kind *ret_denial)
@@ -230,8 +246,10 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct wire_mes
 	*ret_denial = DP_DENIAL_READ;
 	if (message->type == WIRE_READ)
 		return (rights & SEAL_READ) != 0;
+	if (message->type == WIRE_CURSOR || message->type == WIRE_HEARTBEAT)
+		return may_use_group(ticket, message, rights);
 	if (is_metadata_query(message))
-		return rights != 0 || ticket->monitors;
+		return (rights & ~(unsigned)SEAL_GROUP) != 0 || ticket->monitors;
 	*ret_denial = DP_DENIAL_ADMIN;
 	return (rights & SEAL_ADMIN) != 0;
 }

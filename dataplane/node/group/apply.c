@@ -24,6 +24,7 @@ static void apply(struct dp_core *core, struct dp_group *group, const struct dp_
 	if (commit->kind == QR_ENTRY_DATA)
 		return;
 	dp_opens_committed(core, group);
+	dp_cursors_answer(core, group, QR_OK);
 	while (dp_partition_take_trim(partition, &start))
 		(void)store_trim(group->log, &start); /* the store keeps the latest start */
 }

@@ -25,6 +25,16 @@ enum qr_error dp_append_refusal(const struct dp_core *core, const struct dp_grou
 	return is_urgent || dp_room_in_quorum(core, group) ? QR_OK : QR_NO_SPACE;
 }
 
+enum qr_error dp_leader_readiness(const struct dp_group *group)
+{
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	if (error == QR_OK &&
+	    (group->leader.wants_noop || group->partition->applied < group->status->term_start))
+		return QR_BUSY;
+	return error;
+}
+
 static void stop_reading_time(struct dp_group *group)
 {
 	if (group->leader.time_reader != NULL)
@@ -220,4 +230,6 @@ void dp_append_lost(struct dp_core *core, struct dp_group *group)
 	dp_sessions_drop_replies(group->sessions);
 	dp_parts_forget(&core->parts, group->config.group);
 	dp_opens_end(core, group);
+	dp_cursors_answer(core, group, QR_NOT_LEADER);
+	dp_coordinator_resign(core, group);
 }

@@ -1,0 +1,59 @@
+/* Names and cursors as bytes. Owns no state. */
+#include "consensus/base/cursor.h"
+
+bool qr_name_is_valid(struct qr_span name)
+{
+	for (size_t i = 0; i < name.size_bytes; i++) {
+		uint8_t byte = name.data[i];
+		uint8_t lower = byte | 0x20;
+
+		if (!(lower >= 'a' && lower <= 'z') && !(byte >= '0' && byte <= '9') &&
+		    byte != '.' && byte != '_' && byte != '-')
+			return false;
+	}
+	return name.size_bytes != 0 && name.size_bytes <= QR_NAME_MAX && name.data[0] != '.';
+}
+
+void qr_name_write(struct qr_writer *writer, const char *name)
+{
+	qr_write_u8(writer, (uint8_t)strlen(name));
+	qr_write_bytes(writer, name, strlen(name));
+}
+
+void qr_name_read(struct qr_reader *reader, char ret_name[QR_NAME_MAX + 1])
+{
+	struct qr_span name = {.size_bytes = qr_read_u8(reader)};
+
+	memset(ret_name, 0, QR_NAME_MAX + 1);
+	name.data = qr_read_bytes(reader, name.size_bytes);
+	if (reader->failed || name.size_bytes == 0)
+		return;
+	if (qr_name_is_valid(name)) {
+		memcpy(ret_name, name.data, name.size_bytes);
+	} else {
+		reader->failed = true;
+	}
+}
+
+void qr_cursor_write(struct qr_writer *writer, const struct qr_cursor *cursor)
+{
+	qr_name_write(writer, cursor->name);
+	qr_write_u64(writer, cursor->index);
+	qr_write_u64(writer, cursor->offset);
+	qr_write_u64(writer, cursor->member);
+	qr_write_u64(writer, cursor->time_ns);
+	qr_write_u64(writer, cursor->creator);
+}
+
+struct qr_cursor qr_cursor_read(struct qr_reader *reader)
+{
+	struct qr_cursor cursor;
+
+	qr_name_read(reader, cursor.name);
+	cursor.index = qr_read_u64(reader);
+	cursor.offset = qr_read_u64(reader);
+	cursor.member = qr_read_u64(reader);
+	cursor.time_ns = qr_read_u64(reader);
+	cursor.creator = qr_read_u64(reader);
+	return cursor;
+}

@@ -1,0 +1,33 @@
+/*
+ * A cursor: where one consumer group stands in one partition. Entries, snapshots and datagrams all
+ * hold it in the same bytes (docs/formats/log.md).
+ */
+#ifndef QR_BASE_CURSOR_H
+#define QR_BASE_CURSOR_H
+
+#include "consensus/base/codec.h"
+#include "consensus/base/types.h"
+
+#define QR_NAME_MAX 63
+#define QR_CURSORS_MAX 128 /* in one partition */
+#define QR_CURSOR_MAX_BYTES (1 + QR_NAME_MAX + 5 * 8)
+
+struct qr_cursor {
+	char name[QR_NAME_MAX + 1]; /* of the consumer group; empty: there is no cursor */
+	qr_index index;		    /* of the entry that wrote the cursor */
+	qr_offset offset;	    /* the next record to process */
+	uint64_t member;	    /* the member that holds the partition; 0: none */
+	uint64_t time_ns;	    /* when the leader wrote the cursor, since 1970 */
+	uint64_t creator;	    /* the hash of a subject; 0: the cluster was not secured */
+};
+
+/** Letters, digits, '.', '_' and '-', and no leading '.': safe in terminals, paths and JSON. */
+bool qr_name_is_valid(struct qr_span name);
+void qr_name_write(struct qr_writer *writer, const char *name);
+/** A name that is neither empty nor valid fails the reader. */
+void qr_name_read(struct qr_reader *reader, char ret_name[QR_NAME_MAX + 1]);
+
+void qr_cursor_write(struct qr_writer *writer, const struct qr_cursor *cursor);
+struct qr_cursor qr_cursor_read(struct qr_reader *reader);
+
+#endif

@@ -1,0 +1,156 @@
+/* CURSOR, HEARTBEAT and their replies. Owns no state. The byte tables are docs/formats/wire.md. */
+#include "consensus/wire/groups.h"
+#include "consensus/base/assert.h"
+#include "consensus/wire/message.h"
+
+void wire_put_cursor(struct qr_writer *writer, qr_group group, const struct wire_cursor *request)
+{
+	uint8_t *header = wire_message_begin(writer, WIRE_CURSOR, group);
+
+	qr_write_u64(writer, request->request);
+	qr_write_u8(writer, (uint8_t)request->op);
+	qr_write_u8(writer, request->slot);
+	qr_write_u64(writer, request->seen);
+	qr_write_u64(writer, request->offset);
+	qr_write_u64(writer, request->member);
+	qr_name_write(writer, request->name);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_get_cursor(const struct wire_message *message, struct wire_cursor *ret_request)
+{
+	struct qr_reader reader = wire_message_reader(message);
+	struct wire_cursor request;
+
+	QR_ASSERT(message->type == WIRE_CURSOR);
+	request.request = qr_read_u64(&reader);
+	request.op = (enum wire_cursor_op)wire_read_at_most(&reader, WIRE_CURSOR_DELETE);
+	request.slot = wire_read_at_most(&reader, QR_CURSORS_MAX - 1);
+	request.seen = qr_read_u64(&reader);
+	request.offset = qr_read_u64(&reader);
+	request.member = qr_read_u64(&reader);
+	qr_name_read(&reader, request.name);
+	wire_require(&reader, (request.name[0] == '\0') == (request.op == WIRE_CURSOR_LIST));
+	if (!wire_message_is_whole(&reader))
+		return QR_MALFORMED;
+	*ret_request = request;
+	return QR_OK;
+}
+
+void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
+			   const struct wire_cursor_reply *reply)
+{
+	uint8_t *header = wire_message_begin(writer, WIRE_CURSOR_REPLY, group);
+
+	qr_write_u64(writer, reply->request);
+	qr_write_u8(writer, (uint8_t)reply->status);
+	qr_write_u8(writer, reply->leader);
+	qr_write_u8(writer, reply->next_slot);
+	qr_write_u64(writer, reply->applied);
+	qr_write_u64(writer, reply->start);
+	qr_write_u64(writer, reply->end);
+	qr_cursor_write(writer, &reply->cursor);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_get_cursor_reply(const struct wire_message *message,
+				    struct wire_cursor_reply *ret_reply)
+{
+	struct qr_reader reader = wire_message_reader(message);
+	struct wire_cursor_reply reply;
+
+	QR_ASSERT(message->type == WIRE_CURSOR_REPLY);
+	reply.request = qr_read_u64(&reader);
+	reply.status = wire_read_status(&reader);
+	reply.leader = wire_read_node(&reader);
+	reply.next_slot = wire_read_at_most(&reader, QR_CURSORS_MAX - 1);
+	reply.applied = qr_read_u64(&reader);
+	reply.start = qr_read_u64(&reader);
+	reply.end = qr_read_u64(&reader);
+	reply.cursor = qr_cursor_read(&reader);
+	if (!wire_message_is_whole(&reader))
+		return QR_MALFORMED;
+	*ret_reply = reply;
+	return QR_OK;
+}
+
+static void write_share(struct qr_writer *writer, const struct wire_share *share)
+{
+	for (uint32_t w = 0; w < WIRE_SHARE_WORDS; w++)
+		qr_write_u64(writer, share->words[w]);
+}
+
+static void read_share(struct qr_reader *reader, struct wire_share *ret_share)
+{
+	for (uint32_t w = 0; w < WIRE_SHARE_WORDS; w++)
+		ret_share->words[w] = qr_read_u64(reader);
+}
+
+void wire_put_heartbeat(struct qr_writer *writer, qr_group group,
+			const struct wire_heartbeat *heartbeat)
+{
+	uint8_t *header = wire_message_begin(writer, WIRE_HEARTBEAT, group);
+
+	qr_write_u64(writer, heartbeat->request);
+	qr_write_u64(writer, heartbeat->member);
+	qr_write_u32(writer, heartbeat->lease_ms);
+	qr_write_u16(writer, heartbeat->partitions);
+	write_share(writer, &heartbeat->held);
+	qr_name_write(writer, heartbeat->name);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_get_heartbeat(const struct wire_message *message,
+				 struct wire_heartbeat *ret_heartbeat)
+{
+	struct qr_reader reader = wire_message_reader(message);
+	struct wire_heartbeat heartbeat;
+
+	QR_ASSERT(message->type == WIRE_HEARTBEAT);
+	heartbeat.request = qr_read_u64(&reader);
+	heartbeat.member = qr_read_u64(&reader);
+	heartbeat.lease_ms = qr_read_u32(&reader);
+	heartbeat.partitions = qr_read_u16(&reader);
+	read_share(&reader, &heartbeat.held);
+	qr_name_read(&reader, heartbeat.name);
+	wire_require(&reader, heartbeat.name[0] != '\0' &&
+				      heartbeat.lease_ms <= WIRE_LEASE_MAX_MS &&
+				      heartbeat.partitions <= WIRE_SHARE_PARTITIONS);
+	if (!wire_message_is_whole(&reader))
+		return QR_MALFORMED;
+	*ret_heartbeat = heartbeat;
+	return QR_OK;
+}
+
+void wire_put_assignment(struct qr_writer *writer, qr_group group,
+			 const struct wire_assignment *assignment)
+{
+	uint8_t *header = wire_message_begin(writer, WIRE_ASSIGNMENT, group);
+
+	qr_write_u64(writer, assignment->request);
+	qr_write_u8(writer, (uint8_t)assignment->status);
+	qr_write_u8(writer, assignment->leader);
+	qr_write_u8(writer, assignment->is_complete);
+	qr_write_u16(writer, assignment->members);
+	write_share(writer, &assignment->granted);
+	wire_message_end(writer, header, 0);
+}
+
+enum qr_error wire_get_assignment(const struct wire_message *message,
+				  struct wire_assignment *ret_assignment)
+{
+	struct qr_reader reader = wire_message_reader(message);
+	struct wire_assignment assignment;
+
+	QR_ASSERT(message->type == WIRE_ASSIGNMENT);
+	assignment.request = qr_read_u64(&reader);
+	assignment.status = wire_read_status(&reader);
+	assignment.leader = wire_read_node(&reader);
+	assignment.is_complete = wire_read_bool(&reader);
+	assignment.members = qr_read_u16(&reader);
+	read_share(&reader, &assignment.granted);
+	if (!wire_message_is_whole(&reader))
+		return QR_MALFORMED;
+	*ret_assignment = assignment;
+	return QR_OK;
+}

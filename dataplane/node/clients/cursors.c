@@ -1,0 +1,190 @@
+/*
+ * Answers CURSOR: the leader reads and writes the cursors of consumer groups.
+ *
+ * A write names an index, and is made only if the cursor has not changed since that index. This is
+ * all that keeps a replaced member from committing; leases and assignments play no part in it.
+ * Every answer is the committed cursor, from which a client sees whether its write was made.
+ *
+ * Only a write wakes a resting group. A crash loses the waiting clients, which then ask again.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+/* A full table gives up a cursor that is this old. Members rewrite theirs every day. */
+#define UNUSED_NS ((uint64_t)7 * 24 * 3600 * 1000000000)
+
+static const struct qr_cursor *committed(const struct dp_group *group, uint32_t slot)
+{
+	return dp_cursor_at(&group->partition->cursors.slots[slot], group->partition->applied);
+}
+
+/** The first slot from `slot` on that has a committed cursor; `used` if there is none. */
+static uint32_t next_taken(const struct dp_group *group, uint32_t slot)
+{
+	while (slot < group->partition->cursors.used && committed(group, slot)->name[0] == '\0')
+		slot++;
+	return slot;
+}
+
+/** Answer with `head`, which has the request and the status, and with the slot's cursor. */
+static void answer(struct dp_core *core, const struct dp_group *group, struct dp_address to,
+		   struct wire_cursor_reply head, uint32_t slot)
+{
+	const struct dp_partition_state *partition = group->partition;
+	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_CURSOR, group->config.group, to);
+
+	if (reply == NULL)
+		return;
+	if (head.status == QR_NOT_LEADER)
+		head.leader = group->status->leader;
+	if (head.status == QR_OK) {
+		head.applied = partition->applied;
+		head.start = store_log_start(group->log).offset;
+		head.end = partition->committed_end;
+	}
+	if (head.status == QR_OK && slot < partition->cursors.used) {
+		uint32_t next = next_taken(group, slot + 1);
+
+		head.cursor = *committed(group, slot);
+		head.next_slot = next < partition->cursors.used ? (uint8_t)next : 0;
+	}
+	reply->cursor = head;
+}
+
+static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32_t slot,
+			    struct qr_cursor cursor)
+{
+	uint8_t bytes[DP_CURSOR_ENTRY_MAX_BYTES];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	enum qr_error error = dp_append_refusal(core, group, false);
+
+	if (error == QR_OK)
+		error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
+	if (error != QR_OK)
+		return error;
+	dp_append_flush(core, group);
+	error = dp_append_open(core, group, QR_ENTRY_CURSOR, sizeof(bytes), false);
+	if (error != QR_OK)
+		return error;
+	cursor.index = store_entry_index(group->log);
+	cursor.time_ns = dp_clock_stamp(core);
+	qr_write_u8(&writer, (uint8_t)slot);
+	qr_cursor_write(&writer, &cursor);
+	memcpy(store_entry_take(group->log, (uint32_t)qr_writer_size(&writer)), bytes,
+	       qr_writer_size(&writer));
+	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
+	dp_append_propose(core, group);
+	return QR_OK;
+}
+
+/**
+ * Find a slot for a new cursor. One subject may create cursors in half of the slots.
+ * Errors: QR_BUSY  a slot becomes free soon; QR_TOO_LARGE; those of `append`.
+ */
+static enum qr_error make_room(struct dp_core *core, struct dp_group *group, uint64_t creator,
+			       uint32_t *ret_slot)
+{
+	const struct dp_cursors *cursors = &group->partition->cursors;
+	uint32_t unused = QR_CURSORS_MAX;
+	uint32_t vacant = cursors->used;
+	uint32_t created = 0;
+	enum qr_error error;
+
+	for (uint32_t s = 0; s < cursors->used; s++) {
+		const struct qr_cursor *cursor = &cursors->slots[s].versions[0];
+		bool is_committed = cursor->index <= group->partition->applied;
+
+		if (cursor->name[0] == '\0') {
+			if (!is_committed)
+				return QR_BUSY;
+			vacant = s;
+			continue;
+		}
+		created += creator != 0 && cursor->creator == creator;
+		if (is_committed && cursor->time_ns + UNUSED_NS < dp_clock_stamp(core))
+			unused = s;
+	}
+	*ret_slot = vacant;
+	if (vacant < QR_CURSORS_MAX && created < QR_CURSORS_MAX / 2)
+		return QR_OK;
+	if (unused == QR_CURSORS_MAX)
+		return QR_TOO_LARGE;
+	error = append(core, group, unused, (struct qr_cursor){0});
+	return error == QR_OK ? QR_BUSY : error;
+}
+
+/** Make the write if its condition holds. `slot` is the cursor's, before and after. */
+static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *group,
+				     const struct wire_cursor *request, uint64_t subject,
+				     uint32_t *slot)
+{
+	const struct dp_partition_state *partition = group->partition;
+	const struct qr_cursor *old = *slot < partition->cursors.used
+					      ? &partition->cursors.slots[*slot].versions[0]
+					      : NULL;
+	struct qr_cursor cursor = {.offset = request->offset,
+				   .member = request->member,
+				   .creator = old != NULL ? old->creator : subject};
+	enum qr_error error = QR_OK;
+
+	if (dp_group_is_control(group) || group->config.name[0] == '_')
+		return QR_DENIED; /* the daemons' logs never change their format */
+	if (request->seen > partition->applied)
+		return QR_NOT_LEADER; /* the client knows a later commit than this leader does */
+	if (request->seen < (old != NULL ? old->index : partition->cursors.freed))
+		return QR_OK;
+	if (request->op == WIRE_CURSOR_DELETE)
+		return old != NULL ? append(core, group, *slot, (struct qr_cursor){0}) : QR_OK;
+	if (request->offset > partition->committed_end)
+		return QR_OUT_OF_RANGE;
+	if (old == NULL)
+		error = make_room(core, group, subject, slot);
+	memcpy(cursor.name, request->name, sizeof(cursor.name));
+	return error == QR_OK ? append(core, group, *slot, cursor) : error;
+}
+
+void dp_cursors_request(struct dp_core *core, struct dp_group *group,
+			const struct wire_cursor *request, struct dp_address from)
+{
+	struct dp_cursors *cursors = &group->partition->cursors;
+	struct wire_cursor_reply head = {request->request, .status = dp_leader_readiness(group)};
+	bool writes = request->op >= WIRE_CURSOR_SET;
+	uint32_t slot =
+		request->op == WIRE_CURSOR_LIST
+			? next_taken(group, request->slot)
+			: dp_cursors_find(cursors, request->name, group->partition->applied);
+
+	if (head.status == QR_OK && writes) {
+		head.status = compare_and_set(core, group, request, dp_callers_subject(core, &from),
+					      &slot);
+	}
+	if (head.status == QR_OK && writes && slot < cursors->used &&
+	    cursors->slots[slot].versions[0].index > group->partition->applied) {
+		struct dp_cursor_slot *pending = &cursors->slots[slot];
+
+		cursors->awaited += !pending->is_awaited;
+		pending->is_awaited = true;
+		pending->client = from;
+		pending->request = request->request;
+		return;
+	}
+	answer(core, group, from, head, slot);
+}
+
+void dp_cursors_answer(struct dp_core *core, struct dp_group *group, enum qr_error status)
+{
+	struct dp_cursors *cursors = &group->partition->cursors;
+
+	for (uint32_t s = 0; cursors->awaited != 0 && s < cursors->used; s++) {
+		struct dp_cursor_slot *slot = &cursors->slots[s];
+		const struct wire_cursor_reply head = {slot->request, .status = status};
+
+		if (!slot->is_awaited ||
+		    (status == QR_OK && slot->versions[0].index > group->partition->applied))
+			continue;
+		slot->is_awaited = false;
+		cursors->awaited--;
+		answer(core, group, slot->client, head, s);
+	}
+}
