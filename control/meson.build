@@ -24,6 +24,7 @@ ctl_api_libraries = ctl_simple_libraries
 foreach row : [
   ['ctl_base', ctl_base_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_client_socket', 'jansson', 'curl']],
   ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses],
+  ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config']],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
   ['ctl_token', ctl_token_sources, ['ctl_base', 'threads']],
   ['ctl_identity', ctl_identity_sources, ['ctl_base']],
@@ -46,8 +47,8 @@ foreach row : [
   ['ctl_metrics', ctl_metrics_sources,
    ['ctl_daemon', 'ctl_gate', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
   ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,
-   ['ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files']],
-  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder']],
+   ['ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms']],
+  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder', 'ctl_record_forms']],
 ]
   uses = get_variable(row[0] + '_libraries', [])
   foreach use : row[2]

@@ -305,6 +305,9 @@ static json_t *request_json(struct resources *resources, const struct ctl_http_r
 		content = json_pack("{s:{s:{s:s}}}", "text/xml", "schema", "type", "string");
 	} else if (intake == CTL_INTAKE_RELAY && route->method != CTL_HTTP_GET) {
 		content = json_pack("{s:{}}", "*/*");
+	} else if (intake == CTL_INTAKE_RECORDS) {
+		content = json_pack("{s:{}, s:{}, s:{}, s:{}}", "text/plain", "application/json",
+				    "application/x-ndjson", "application/octet-stream");
 	} else if (route->body != NULL) {
 		json_t *media = json_pack("{s:o}", "schema", schema_of(resources, route->body));
 		bool both = intake == CTL_INTAKE_FORM_OR_JSON;

@@ -2,12 +2,14 @@
  * All tables of routes: what the server serves, and /openapi.json describes.
  */
 #include "control/api/identity.h"
+#include "control/api/records/records.h"
 #include "control/api/routes.h"
 
 #include "control/oauth/routes.h"
 
 const struct ctl_http_table *const ctl_api_tables[] = {
 	&ctl_api_routes,
+	&ctl_records_routes,
 	&ctl_api_identity_routes,
 	&ctl_api_token_routes,
 	&ctl_oauth_routes,

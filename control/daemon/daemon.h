@@ -40,7 +40,9 @@ struct ctl_daemon {
 	struct ctl_ledger *ledger;
 	struct ctl_keeper *keeper; /* NULL: there is no control log */
 	struct ctl_gate *gate;
-	const char *directory; /* of snapshots */
+	struct ctl_clients *clients;   /* of the cluster, for the routes of records */
+	struct ctl_receipts *receipts; /* their answers, by Idempotency-Key */
+	const char *directory;	       /* of snapshots */
 	bool has_tls;
 	/* The parts of control/services, in the order in which they start: */
 	struct ctl_catalog *catalog;

@@ -258,11 +258,17 @@ void ctl_ledger_look(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_he
 enum qr_error ctl_ledger_connect(const struct ctl_ledger *ledger,
 				 struct quorate_client **ret_client)
 {
+	return ctl_ledger_connect_for(ledger, CTL_LEDGER_TIMEOUT_MS, ret_client);
+}
+
+enum qr_error ctl_ledger_connect_for(const struct ctl_ledger *ledger, uint32_t timeout_ms,
+				     struct quorate_client **ret_client)
+{
 	return ctl_access_connect(
 		&(struct quorate_options){
 			.endpoints = ledger->endpoints,
 			.cluster = ledger->cluster,
-			.timeout_ms = CTL_LEDGER_TIMEOUT_MS,
+			.timeout_ms = timeout_ms,
 		},
 		ret_client);
 }

@@ -32,6 +32,10 @@ void ctl_ledger_stop(struct ctl_ledger *ledger);
 /** A client of the cluster, for any thread. Errors: those of quorate_connect. */
 QR_MUST_USE enum qr_error ctl_ledger_connect(const struct ctl_ledger *ledger,
 					     struct quorate_client **ret_client);
+/** The same, with another timeout than the ledger's own. */
+QR_MUST_USE enum qr_error ctl_ledger_connect_for(const struct ctl_ledger *ledger,
+						 uint32_t timeout_ms,
+						 struct quorate_client **ret_client);
 
 /** What came of a record, for its owner: copies. */
 struct ctl_ledger_result {

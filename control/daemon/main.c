@@ -7,6 +7,7 @@
  * page's matter. SIGTERM and SIGINT: requests are answered, a snapshot is written, exit 0. SIGHUP
  * reloads the certificate. A crash loses nothing: see ledger.h and driver.h.
  */
+#include "control/api/records/life.h"
 #include "control/api/routes.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -124,6 +125,7 @@ static void run(const struct process *process)
 		ctl_http_share_socket(process->daemon.server,
 				      ctl_gate_has_local_users(process->daemon.gate));
 		ctl_gate_reseal(process->daemon.gate);
+		ctl_clients_trim(process->daemon.clients);
 		(void)poll(&wait, 1, TURN_MS);
 		if (process->watchdog && is_alive(process))
 			dp_notify(process->notify_socket, "WATCHDOG=1");
@@ -136,6 +138,8 @@ static void stop(struct process *process)
 	struct ctl_daemon *daemon = &process->daemon;
 
 	ctl_http_stop(daemon->server);
+	ctl_clients_destroy(daemon->clients);
+	ctl_receipts_destroy(daemon->receipts);
 	ctl_files_stop(daemon->files);
 	ctl_dns_stop(daemon->dns);
 	ctl_proxy_stop(daemon->proxy);
@@ -203,6 +207,8 @@ static enum qr_error start(struct process *process)
 	daemon->directory = process->claim.directory;
 	daemon->has_tls = process->options.certificate != NULL;
 	daemon->gate = ctl_gate_create(daemon);
+	daemon->clients = ctl_clients_create();
+	daemon->receipts = ctl_receipts_create();
 	ctl_access_init(&process->target, node->node);
 	error = ctl_watch_start(&process->target, &daemon->watch);
 	ledger.watch = daemon->watch;

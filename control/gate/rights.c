@@ -43,6 +43,10 @@ static struct demand demand_of(enum ctl_http_rule rule)
 	case CTL_RULE_OPERATION_SEE:
 		return (struct demand){
 			.is_waivable = true, .on_log = CTL_IDENTITY_LOG_VERBS, ON(NODES, READ)};
+	case CTL_RULE_LOG_APPEND:
+		return (struct demand){.is_waivable = true, .on_log = SEAL_APPEND};
+	case CTL_RULE_LOG_READ:
+		return (struct demand){.is_waivable = true, .on_log = SEAL_READ};
 	case CTL_RULE_LOG_ADMIN:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN};
 	case CTL_RULE_MEMBERS:
@@ -149,7 +153,9 @@ const char *ctl_gate_log_of(const struct ctl_http_call *call, char room[WIRE_NAM
 char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 {
 	struct demand demand = demand_of(rule);
-	const char *verb = demand.on_log == SEAL_ADMIN ? "admin" : "any verb";
+	const char *verb = __builtin_popcount(demand.on_log) == 1
+				   ? ctl_identity_verbs[__builtin_ctz(demand.on_log)]
+				   : "any verb";
 	char *text = ctl_heap_print("%s", "");
 
 	/* Which log an operation is of is not for everybody to know. */

@@ -32,6 +32,7 @@
 
 #define HEADERS_MAX ((size_t)16 << 10)
 #define DISCARD_MAX ((uint64_t)1 << 20) /* bytes of a body that are read only to be thrown away */
+#define LARGE_MAX ((size_t)128 << 20)	/* of all large bodies together */
 #define RETRY_AFTER_S 1
 
 struct exchange {
@@ -61,6 +62,7 @@ struct exchange {
 	struct ctl_http_answer answer;
 	char *body;
 	size_t body_bytes;
+	size_t large_bytes; /* its part of the server's */
 };
 
 /* ---- what handlers may ask ---- */
@@ -592,6 +594,13 @@ static enum MHD_Result begin_upload(struct exchange *exchange)
 	return MHD_YES;
 }
 
+static uint64_t discard_max(const struct exchange *exchange)
+{
+	uint64_t twice = 2 * ctl_http_intake_max(exchange->request.route);
+
+	return twice > DISCARD_MAX ? twice : DISCARD_MAX;
+}
+
 static enum MHD_Result look_at_headers(struct exchange *exchange, const char *version)
 {
 	struct ctl_http_request *request = &exchange->request;
@@ -614,13 +623,41 @@ static enum MHD_Result look_at_headers(struct exchange *exchange, const char *ve
 	/* of a body in an unknown coding nobody knows the end */
 	if (exchange->refused &&
 	    (exchange->unclear || refusal->status == 501 || expects(exchange) ||
-	     (length > DISCARD_MAX && length != UINT64_MAX)))
+	     (length > discard_max(exchange) && length != UINT64_MAX)))
 		return answer(exchange);
 	return MHD_YES;
 }
 
+/* A body arrives before its sender is authenticated, so all large ones share one budget. */
+static bool reserve_body(struct exchange *exchange)
+{
+	size_t more = exchange->body_bytes - exchange->large_bytes;
+
+	if (exchange->body_bytes <= CTL_HTTP_BODY_MAX)
+		return true;
+	exchange->large_bytes += more;
+	return atomic_fetch_add_explicit(&exchange->server->large_bytes, more,
+					 memory_order_relaxed) +
+		       more <=
+	       LARGE_MAX;
+}
+
+static void drop_body(struct exchange *exchange)
+{
+	if (exchange->large_bytes != 0) {
+		atomic_fetch_sub_explicit(&exchange->server->large_bytes, exchange->large_bytes,
+					  memory_order_relaxed);
+	}
+	free(exchange->body);
+	exchange->body = NULL;
+	exchange->large_bytes = 0;
+	exchange->request.raw = "";
+	exchange->request.raw_bytes = 0;
+}
+
 static enum MHD_Result take_body(struct exchange *exchange, const char *body, size_t *body_bytes)
 {
+	size_t max_bytes = ctl_http_intake_max(exchange->request.route);
 	size_t more = *body_bytes;
 
 	*body_bytes = 0; /* all of it is taken */
@@ -631,13 +668,18 @@ static enum MHD_Result take_body(struct exchange *exchange, const char *body, si
 		return MHD_YES;
 	}
 	exchange->body_bytes += more;
-	if (exchange->body_bytes > DISCARD_MAX)
+	if (exchange->body_bytes > discard_max(exchange))
 		return MHD_NO; /* libmicrohttpd takes no answer in the midst of a body */
 	if (exchange->refused || exchange->options)
 		return MHD_YES;
-	if (exchange->body_bytes > CTL_HTTP_BODY_MAX) {
+	if (exchange->body_bytes > max_bytes) {
+		ctl_http_intake_refuse_size(exchange->request.route, &exchange->answer);
+	} else if (!reserve_body(exchange)) {
+		refuse_busy(exchange, "uploads");
+	}
+	if (exchange->answer.status != 0) {
 		exchange->refused = true;
-		ctl_http_intake_refuse_size(&exchange->answer);
+		drop_body(exchange);
 		return MHD_YES;
 	}
 	exchange->body = ctl_heap_resize(exchange->body, exchange->body_bytes + 1, 1);
@@ -702,7 +744,7 @@ void ctl_http_exchange_end(void *context, struct MHD_Connection *connection,
 	free(exchange->authority);
 	free(exchange->path);
 	free(exchange->target);
-	free(exchange->body);
+	drop_body(exchange);
 	free(exchange);
 	*context_exchange = NULL;
 }

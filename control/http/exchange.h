@@ -31,6 +31,7 @@ struct ctl_http_server {
 	pthread_mutex_t certificate_lock;
 	struct ctl_certificate *certificate; /* for new connections; NULL: no TLS */
 	atomic_bool ending;
+	_Atomic size_t large_bytes; /* of all bodies above CTL_HTTP_BODY_MAX; orders nothing */
 	/* What was answered; summed up for metrics, so no order is needed. */
 	_Atomic uint64_t answered[6];
 	_Atomic uint64_t refused;

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-static bool is_type(const char *type, const char *wanted)
+bool ctl_http_is_type(const char *type, const char *wanted)
 {
 	return type != NULL && strcspn(type, "; \t") == strlen(wanted) &&
 	       strncasecmp(type, wanted, strlen(wanted)) == 0;
@@ -17,7 +17,8 @@ static bool is_type(const char *type, const char *wanted)
 
 static bool is_json(const char *type)
 {
-	return is_type(type, "application/json") || is_type(type, "application/merge-patch+json");
+	return ctl_http_is_type(type, "application/json") ||
+	       ctl_http_is_type(type, "application/merge-patch+json");
 }
 
 static bool takes_form(const struct ctl_http_route *route)
@@ -27,14 +28,17 @@ static bool takes_form(const struct ctl_http_route *route)
 
 static bool is_form(const char *type)
 {
-	return is_type(type, "application/x-www-form-urlencoded");
+	return ctl_http_is_type(type, "application/x-www-form-urlencoded");
 }
 
 /* NULL: the route takes a body of this type; else the next step for the client. */
 static const char *type_problem(const struct ctl_http_route *route, const char *type)
 {
+	if (ctl_http_intake_of(route) == CTL_INTAKE_RECORDS)
+		return NULL;
 	if (ctl_http_intake_of(route) == CTL_INTAKE_XML) {
-		return is_type(type, "text/xml") || is_type(type, "application/xml")
+		return ctl_http_is_type(type, "text/xml") ||
+				       ctl_http_is_type(type, "application/xml")
 			       ? NULL
 			       : "send XML, with the header 'Content-Type: text/xml'";
 	}
@@ -49,10 +53,19 @@ static const char *type_problem(const struct ctl_http_route *route, const char *
 		       : "send JSON, with the header 'Content-Type: application/json'";
 }
 
-void ctl_http_intake_refuse_size(struct ctl_http_answer *answer)
+size_t ctl_http_intake_max(const struct ctl_http_route *route)
 {
-	ctl_http_problem(answer, 413, "body-too-large", "send less; no request needs that much",
-			 "the request's body has more than %zu bytes", CTL_HTTP_BODY_MAX);
+	return ctl_http_intake_of(route) == CTL_INTAKE_RECORDS ? CTL_HTTP_RECORDS_MAX
+							       : CTL_HTTP_BODY_MAX;
+}
+
+void ctl_http_intake_refuse_size(const struct ctl_http_route *route, struct ctl_http_answer *answer)
+{
+	ctl_http_problem(answer, 413, "body-too-large",
+			 ctl_http_intake_of(route) == CTL_INTAKE_RECORDS
+				 ? "send the records in several requests"
+				 : "send less; no request needs that much",
+			 "the request's body has more than %zu bytes", ctl_http_intake_max(route));
 }
 
 /*
@@ -66,8 +79,8 @@ bool ctl_http_intake_check(const struct ctl_http_request *request, uint64_t leng
 	const char *coding = ctl_http_header(request, "Content-Encoding");
 	const char *next = type_problem(request->route, type);
 
-	if (length > CTL_HTTP_BODY_MAX && length != UINT64_MAX) {
-		ctl_http_intake_refuse_size(answer);
+	if (length > ctl_http_intake_max(request->route) && length != UINT64_MAX) {
+		ctl_http_intake_refuse_size(request->route, answer);
 	} else if (length > 0 && next != NULL) {
 		ctl_http_problem(answer, 415, "not-json", next,
 				 "the request's body is of the type '%.64s'",
@@ -115,7 +128,7 @@ bool ctl_http_intake_read(struct ctl_http_request *request, struct ctl_http_answ
 {
 	enum ctl_http_intake intake = ctl_http_intake_of(request->route);
 
-	if (intake == CTL_INTAKE_XML || intake == CTL_INTAKE_RELAY)
+	if (intake == CTL_INTAKE_XML || intake == CTL_INTAKE_RECORDS || intake == CTL_INTAKE_RELAY)
 		return true;
 	/* `curl -d` names a form whatever it sends. */
 	if (intake == CTL_INTAKE_FORM_OR_JSON && request->raw[0] != '{' &&

@@ -11,6 +11,9 @@ bool ctl_http_intake_check(const struct ctl_http_request *request, uint64_t leng
 			   struct ctl_http_answer *answer);
 /** Make the request's `body` of its `raw`. */
 bool ctl_http_intake_read(struct ctl_http_request *request, struct ctl_http_answer *answer);
-void ctl_http_intake_refuse_size(struct ctl_http_answer *answer);
+/** The most bytes that the route takes. */
+size_t ctl_http_intake_max(const struct ctl_http_route *route);
+void ctl_http_intake_refuse_size(const struct ctl_http_route *route,
+				 struct ctl_http_answer *answer);
 
 #endif

@@ -17,6 +17,8 @@
 	X(NODES_READ, "nodes:read")                                                                \
 	X(NODES_ADMIN, "nodes:admin")                                                              \
 	X(LOG_SEE, "log:see")		  /* any verb on the log in the path, or nodes:read */     \
+	X(LOG_APPEND, "log:append")	  /* of the log in the path */                             \
+	X(LOG_READ, "log:read")		  /* likewise */                                           \
 	X(LOG_ADMIN, "log:admin")	  /* of the log in the path, else of `log` in the body */  \
 	X(MEMBERS, "members:admin")	  /* admin of that log, or of nodes */                     \
 	X(OPERATION_SEE, "operation:see") /* as LOG_SEE for its log; nodes:read if it has none */  \

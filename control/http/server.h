@@ -21,6 +21,7 @@
 #define CTL_HTTP_PARTS_MAX 4
 #define CTL_HTTP_SUBJECT_MAX 300
 #define CTL_HTTP_BODY_MAX ((size_t)64 << 10)
+#define CTL_HTTP_RECORDS_MAX ((size_t)8 << 20) /* the body of CTL_INTAKE_RECORDS */
 
 enum ctl_http_method { CTL_HTTP_GET, CTL_HTTP_POST, CTL_HTTP_PUT, CTL_HTTP_PATCH, CTL_HTTP_DELETE };
 
@@ -80,6 +81,8 @@ unsigned ctl_http_query_count(const struct ctl_http_request *request, const char
 bool ctl_http_flag(const struct ctl_http_request *request, const char *name);
 /** A header as it came: any bytes. NULL: there is none. */
 const char *ctl_http_header(const struct ctl_http_request *request, const char *name);
+/** Whether a Content-Type, which may be NULL, names this media type. */
+bool ctl_http_is_type(const char *type, const char *wanted);
 /** Whether a header says that the peer is a proxy, which speaks for somebody else. */
 bool ctl_http_is_proxied(const struct ctl_http_request *request);
 /**

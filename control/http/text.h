@@ -22,6 +22,7 @@ enum ctl_http_intake {
 	CTL_INTAKE_PLAIN,	 /* as the route's `body` says: JSON, or a form */
 	CTL_INTAKE_FORM_OR_JSON, /* either, by its Content-Type; a form's members are texts */
 	CTL_INTAKE_XML,		 /* text/xml, unparsed, in the request's `raw` */
+	CTL_INTAKE_RECORDS,	 /* any type, unparsed, in `raw`; it may be large */
 	CTL_INTAKE_RELAY,	 /* anything, to be passed on: relay.h */
 };
 

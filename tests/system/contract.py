@@ -45,7 +45,7 @@ class Answer:
         self.headers = response.headers
         self.type = response.headers.get_content_type()
         self.body = response.read()
-        self.json = json.loads(self.body) if self.body and self.type.endswith("json") else None
+        self.json = json.loads(self.body) if self.body and self.type.endswith(("/json", "+json")) else None
         self.problem = self.json["type"].split("/")[-1] if self.type == "application/problem+json" else None
 
     def __repr__(self):
@@ -64,10 +64,11 @@ class Api:
 
     def operations(self, values):
         """Those that the tests below are for: OAuth has its own forms and errors, identity needs credentials, and
-        services need one among the values."""
+        services need one among the values. A fake cluster has no records."""
         left_out = {"login", "oauth"} | (set() if self.credentials else NEED_CREDENTIALS)
         return [route for route in self.description.operations() if route[2]["x-rule"] not in left_out and
                 (self.credentials or route[0] != "/v1/can-i") and
+                ("fake" not in values or route[2]["tags"][0] != "records") and
                 ("service" in values or route[2]["tags"][0] not in ("services", "simple"))]
 
     def connect(self):
@@ -188,7 +189,7 @@ def misspelled_queries(api, values):
 def bodies(api, values):
     """(url, method, schema, example) of the routes that take JSON; a dry run where there is one."""
     for path, method, operation, parameters in api.operations(values):
-        if "application/json" in operation.get("requestBody", {}).get("content", {}):
+        if "schema" in operation.get("requestBody", {}).get("content", {}).get("application/json", {}):
             is_dry = any(parameter["name"] == "dry_run" for parameter in parameters)
             schema = api.description.resolve(operation["requestBody"]["content"]["application/json"]["schema"])
             yield fill(path, values) + "?dry_run=1" * is_dry, method, schema, schema["example"]

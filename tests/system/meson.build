@@ -53,6 +53,7 @@ cluster_tests = {
   'gate': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'guests': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'host_names': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'http_records': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'identity': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'install_deps': {'timeout': 60},
   'ipv6': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
@@ -122,6 +123,7 @@ cluster_tests = {
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
   'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
+  'http_records',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'upgrade',

@@ -34,7 +34,7 @@ def values(api):
     equal(begun.status, 202, repr(begun))
     made = api.ask("post", "/v1/logs", {"log": "managed"}, headers={"Idempotency-Key": "the second"})
     equal(made.status, 201, repr(made))
-    return {**KNOWN, **contract.assets(api), "operation": begun.json["id"]}
+    return {**KNOWN, **contract.assets(api), "operation": begun.json["id"], "fake": True}
 
 
 def over_a_fake_cluster(test):

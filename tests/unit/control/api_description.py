@@ -38,7 +38,7 @@ def sources(*folders):
 
 def routes():
     """Of the tables: (method, path): whether it takes a body, and the names of its query; None: any."""
-    text = sources("api", "oauth", "services/routes", "services/simple")
+    text = sources("api", "api/records", "oauth", "services/routes", "services/simple")
     table = re.findall(r'\{CTL_HTTP_(\w+), "([^"]+)",\s+\w+,\s+CTL_RULE_\w+,\s+(NULL|&\w+),\s+(?:"([^"]*)"|(NULL)),$',
                        text, re.M)
     assert len(table) == len(re.findall(r"(?:\t|= )\{CTL_HTTP_", text)), "a table has lines that are no routes"
@@ -49,13 +49,14 @@ def routes():
 
 def told_problems():
     """Codes that the sources put into problem documents."""
-    text = sources("http", "gate", "oauth", "api", "services/*")
+    text = sources("http", "gate", "oauth", "api", "api/records", "services/*")
     codes = set(re.findall(r'ctl_http_problem\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'ctl_api_refuse\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'QR_TOO_LARGE \? "([a-z-]+)" : "([a-z-]+)"', text)[0])
     for kind in ("user", "client", "role", "issuer"):  # control/identity makes them of the kind's name
         codes |= {f"no-such-{kind}", f"{kind}-exists"}
     codes |= set(re.findall(r'\{\d{3},\s*"([a-z-]+)"', sources("services/proxy")))
+    codes |= set(re.findall(r'\{QUORATE_\w+, \d{3}, "([a-z-]+)"', text))
     codes |= set(re.findall(r'ctl_registry_refuse\(\s*[\w>-]+,\s*"([a-z-]+)"', text)) - {"stale-report"}  # of daemons
     codes |= {"services-unavailable", "built-in", "in-use", "mode-only-rises", "too-many"}
     state = "".join(read(path) for path in glob.glob(f"{SOURCE}/control/state/*.c"))
@@ -91,7 +92,7 @@ def what_a_request_takes_is_described(description):
     """what a request takes in its body and its query is described, and nothing else"""
     for path, method, operation, parameters in description.operations():
         takes_body, query = routes()[method, path]
-        takes_body |= method != "get" and path in (CALL, "/soap")  # which is no JSON
+        takes_body |= method != "get" and path in (CALL, "/soap", "/v1/logs/{log}/records")  # which is no JSON
         assert takes_body == ("requestBody" in operation), f"{method} {path}: body"
         described = {parameter["name"] + "?" * ("true" in parameter["schema"].get("enum", []))
                      for parameter in parameters if parameter["in"] == "query"}

@@ -1,5 +1,6 @@
 #include "tests/unit/control/fake_daemon.h"
 
+#include "control/api/records/life.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/gate/life.h"
@@ -103,6 +104,13 @@ enum qr_error ctl_ledger_connect(const struct ctl_ledger *ledger,
 	(void)ledger;
 	(void)ret_client;
 	return QR_TIMED_OUT;
+}
+
+enum qr_error ctl_ledger_connect_for(const struct ctl_ledger *ledger, uint32_t timeout_ms,
+				     struct quorate_client **ret_client)
+{
+	(void)timeout_ms;
+	return ctl_ledger_connect(ledger, ret_client);
 }
 
 enum qr_error ctl_ledger_events(struct ctl_ledger *ledger, uint64_t offset, uint32_t max,
@@ -461,11 +469,15 @@ void fake_daemon_start(struct fake_daemon *fake)
 	fake->catalog.registry = ctl_registry_create();
 	fake->daemon.catalog = &fake->catalog;
 	fake->daemon.gate = ctl_gate_create(&fake->daemon);
+	fake->daemon.clients = ctl_clients_create();
+	fake->daemon.receipts = ctl_receipts_create();
 }
 
 void fake_daemon_stop(struct fake_daemon *fake)
 {
 	QR_ASSERT(atomic_load(&fake->watch.taken) == 0);
+	ctl_receipts_destroy(fake->daemon.receipts);
+	ctl_clients_destroy(fake->daemon.clients);
 	ctl_gate_destroy(fake->daemon.gate);
 	ctl_registry_destroy(fake->catalog.registry);
 	(void)pthread_mutex_destroy(&fake->catalog.lock);

@@ -1,0 +1,234 @@
+/*
+ * Cuts a body into lines, and parses each as `quorate append` does. JSON becomes lines first. It
+ * is never printed anew, so numbers, escapes and the order of members stay as they were sent.
+ */
+#include "control/api/records/body.h"
+
+#include "control/base/heap.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BATCH_MAX_BYTES ((size_t)16 << 20) /* with the query's key and headers in every record */
+
+static bool is_space(uint8_t byte)
+{
+	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+}
+
+static bool is_punctuation(uint8_t byte)
+{
+	return byte != '\0' && strchr("{}[],:\"\n", byte) != NULL;
+}
+
+/* Copy the string that starts at `at`, with its quotes. Returns the place after it. */
+static size_t copy_string(struct qr_span json, size_t at, uint8_t **to)
+{
+	size_t end = at + 1;
+
+	while (end < json.size_bytes && json.data[end] != '"')
+		end += json.data[end] == '\\' ? 2 : 1;
+	end = end < json.size_bytes ? end + 1 : json.size_bytes;
+	memcpy(*to, json.data + at, end - at);
+	*to += end - at;
+	return end;
+}
+
+/*
+ * Write each element of an array, or else each value of a series, as one line without white space.
+ * A space stays between two words, so what is not JSON remains so, and fails as a line.
+ * @param lines  has room for the input. @return the bytes written; SIZE_MAX: the array is broken.
+ */
+static size_t flatten(struct qr_span json, uint8_t *lines)
+{
+	uint8_t *to = lines;
+	uint8_t gap = 0; /* what stands for the white space that was skipped */
+	size_t depth = 0;
+	size_t at = 0;
+	bool is_array;
+
+	while (at < json.size_bytes && is_space(json.data[at]))
+		at++;
+	while (json.size_bytes > at && is_space(json.data[json.size_bytes - 1]))
+		json.size_bytes--;
+	is_array = at < json.size_bytes && json.data[at] == '[';
+	if (is_array && json.data[--json.size_bytes] != ']')
+		return SIZE_MAX;
+	for (at += is_array; at < json.size_bytes;) {
+		uint8_t byte = json.data[at];
+
+		if (is_space(byte)) {
+			gap = depth == 0 && !is_array ? '\n' : ' ';
+			at++;
+			continue;
+		}
+		if (gap == '\n' ||
+		    (gap != 0 && to > lines && !is_punctuation(to[-1]) && !is_punctuation(byte)))
+			*to++ = gap;
+		gap = 0;
+		if (byte == '"') {
+			at = copy_string(json, at, &to);
+			continue;
+		}
+		depth += byte == '{' || byte == '[';
+		depth -= depth > 0 && (byte == '}' || byte == ']');
+		*to++ = byte == ',' && depth == 0 && is_array ? '\n' : byte;
+		at++;
+	}
+	return to > lines && to[-1] == '\n' ? SIZE_MAX : (size_t)(to - lines);
+}
+
+/* The parser's advice names options of the command line, which have other names here. */
+static enum qr_error refuse(struct ctl_body *body, enum qr_error error, uint64_t line,
+			    const char *problem)
+{
+	static const char *const names[][2] = {
+		{"--input json", "'envelope'"},
+		{"--key-field", "'key_field'"},
+		{"--key-separator", "'key_separator'"},
+		{"--raw", "application/octet-stream"},
+	};
+	const char *option = problem + strlen(problem);
+	const char *name = "";
+	const char *rest = "";
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const char *found = strstr(problem, names[i][0]);
+
+		if (found != NULL) {
+			option = found;
+			name = names[i][1];
+			rest = found + strlen(names[i][0]);
+		}
+	}
+	(void)snprintf(body->problem, sizeof(body->problem), "%s %llu %.*s%s%s",
+		       body->type == CTL_BODY_LINES || body->type == CTL_BODY_NDJSON ? "line"
+										     : "record",
+		       (unsigned long long)line, (int)(option - problem), problem, name, rest);
+	return error;
+}
+
+static bool fits(const struct quorate_record *record, uint32_t max_bytes)
+{
+	struct wire_record_header headers[WIRE_RECORD_HEADERS_MAX];
+	const struct wire_record encoded = {
+		.value = {record->value, record->value_bytes},
+		.key = {record->key, record->key_bytes},
+		.has_key = record->key != NULL,
+		.has_timestamp = record->timestamp_ns != 0,
+		.timestamp_ns = (int64_t)record->timestamp_ns,
+		.header_count = (uint32_t)record->header_count,
+		.headers = headers,
+	};
+	uint32_t size_bytes;
+
+	if (!wire_record_has_attributes(&encoded))
+		return record->value_bytes <= max_bytes;
+	for (size_t i = 0; i < record->header_count; i++) {
+		const struct quorate_header *header = &record->headers[i];
+
+		headers[i] = (struct wire_record_header){
+			{(const uint8_t *)header->name, header->name_bytes},
+			{header->value, header->value_bytes},
+		};
+	}
+	return wire_record_measure(&encoded, &size_bytes) == QR_OK && size_bytes <= max_bytes;
+}
+
+static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
+{
+	json_error_t error;
+	json_t *value =
+		json_loadb((const char *)line.data, line.size_bytes,
+			   JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
+
+	if (value != NULL) {
+		json_decref(value);
+		return QR_OK;
+	}
+	(void)snprintf(input->problem, sizeof(input->problem),
+		       "is not JSON (%s): correct it, or send lines as text/plain", error.text);
+	return QR_MALFORMED;
+}
+
+static bool is_blank(struct qr_span line)
+{
+	while (line.size_bytes > 0 && is_space(line.data[line.size_bytes - 1]))
+		line.size_bytes--;
+	return line.size_bytes == 0;
+}
+
+static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, struct qr_span line,
+			      uint64_t number)
+{
+	static const char too_large[] = "is over the cluster's limit for a record: shorten it, or "
+					"raise record_max in the nodes' configuration";
+	bool is_json = body->type == CTL_BODY_NDJSON || body->type == CTL_BODY_JSON;
+	enum qr_error error;
+
+	if (body->type == CTL_BODY_NDJSON && is_blank(line))
+		return QR_OK;
+	if (line.size_bytes > ctl_input_line_max(&body->choices, body->record_max_bytes))
+		return refuse(body, QR_TOO_LARGE, number, too_large);
+	error = ctl_input_parse(input, line);
+	if (is_json && (error == QR_AGAIN || (error == QR_OK && input->is_plain)))
+		error = check_json(input, line);
+	if (error != QR_OK)
+		return error == QR_AGAIN ? QR_OK : refuse(body, error, number, input->problem);
+	if (!fits(&input->record, body->record_max_bytes))
+		return refuse(body, QR_TOO_LARGE, number, too_large);
+	if (body->batch.count == CTL_BODY_RECORDS_MAX || body->batch.size_bytes > BATCH_MAX_BYTES) {
+		return refuse(body, QR_TOO_LARGE, number,
+			      "is beyond the 100000 records or 16 MiB of one request: send the "
+			      "records in several requests");
+	}
+	ctl_batch_add(&body->batch, &input->record, number);
+	body->batch.size_bytes += input->record.header_count * sizeof(struct quorate_header);
+	return QR_OK;
+}
+
+static enum qr_error add_lines(struct ctl_body *body, struct ctl_input *input, struct qr_span bytes)
+{
+	enum qr_error error = QR_OK;
+	uint64_t number = 0;
+
+	for (size_t at = 0; at < bytes.size_bytes && error == QR_OK;) {
+		const uint8_t *start = bytes.data + at;
+		const uint8_t *end = memchr(start, '\n', bytes.size_bytes - at);
+		size_t size_bytes = end != NULL ? (size_t)(end - start) : bytes.size_bytes - at;
+
+		error = add_line(body, input, (struct qr_span){start, size_bytes}, ++number);
+		at += size_bytes + 1;
+	}
+	return error;
+}
+
+enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
+{
+	struct ctl_input input = {.choices = &body->choices,
+				  .is_raw = body->type == CTL_BODY_BINARY};
+	const char *problem = "the body has no record: send at least one";
+	enum qr_error error = QR_OK;
+	uint8_t *lines = NULL;
+
+	if (body->type == CTL_BODY_JSON) {
+		lines = ctl_heap_take(bytes.size_bytes + 1, 1);
+		bytes = (struct qr_span){lines, flatten(bytes, lines)};
+	}
+	if (bytes.size_bytes == SIZE_MAX) {
+		problem = "the body is not one JSON array: end it with ']', after no comma";
+	} else {
+		error = input.is_raw ? add_line(body, &input, bytes, 1)
+				     : add_lines(body, &input, bytes);
+	}
+	if (error == QR_OK && body->batch.count == 0) {
+		(void)snprintf(body->problem, sizeof(body->problem), "%s", problem);
+		error = QR_MALFORMED;
+	}
+	if (body->choices.key_field != NULL && input.note != NULL)
+		body->note = "records without the member of 'key_field' got no key";
+	ctl_input_fini(&input);
+	free(lines);
+	return error;
+}

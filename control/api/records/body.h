@@ -1,0 +1,30 @@
+/*
+ * The body of an append, cut into records. Pure but for its memory.
+ */
+#ifndef CTL_API_RECORDS_BODY_H
+#define CTL_API_RECORDS_BODY_H
+
+#include "control/cli/records/batch.h"
+#include "control/cli/records/input.h"
+
+#define CTL_BODY_RECORDS_MAX 100000u
+
+enum ctl_body_type { CTL_BODY_LINES, CTL_BODY_NDJSON, CTL_BODY_JSON, CTL_BODY_BINARY };
+
+/** Set the first three members, and zero the rest. */
+struct ctl_body {
+	enum ctl_body_type type;
+	uint32_t record_max_bytes;
+	struct ctl_append_choices choices;
+	struct ctl_batch batch; /* to ctl_batch_fini, also after an error */
+	const char *note;	/* a doubt about the input; or NULL */
+	char problem[512];	/* "cause: next step" */
+};
+
+/**
+ * Fill the batch. It checks every record, so that a bad one stores none of those before it.
+ * Errors: QR_MALFORMED, QR_TOO_LARGE; `problem` says why.
+ */
+QR_MUST_USE enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes);
+
+#endif

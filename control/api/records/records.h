@@ -1,0 +1,66 @@
+/*
+ * /v1/logs/{log}/records. The daemon appends and reads with its own identity, after the gate has
+ * checked the caller's roles. Any thread; a result of false or NULL has its problem in the answer.
+ */
+#ifndef CTL_API_RECORDS_H
+#define CTL_API_RECORDS_H
+
+#include "control/api/api.h"
+#include "control/base/resource.h"
+
+#include "dataplane/client/quorate_records.h"
+
+/* ---- routes.c ---- */
+
+extern const struct ctl_http_table ctl_records_routes;
+
+/** Whether these routes serve the log in the path. */
+bool ctl_records_check_log(const struct ctl_http_call *call);
+/** Answer with the problem that stands for an error of the library. @param reason  its words. */
+void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason);
+/** Answer with `bad-argument`. @param format  of "cause: next step". @return false. */
+bool ctl_records_refuse_argument(const struct ctl_http_call *call, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+/** The time in ?name=, if there is one; else `moment` stays. */
+bool ctl_records_query_moment(const struct ctl_http_call *call, const char *name, qr_ns *moment);
+
+/* ---- append.c, read.c ---- */
+
+void ctl_records_append(const struct ctl_http_call *call);
+void ctl_records_read(const struct ctl_http_call *call);
+extern const struct ctl_resource ctl_records_appended;
+
+/* ---- clients.c ---- */
+
+enum ctl_lease_use { CTL_LEASE_APPEND, CTL_LEASE_READ, CTL_LEASE_WAIT, CTL_LEASE_USES };
+
+/** A client of the cluster, which one request has to itself. */
+struct ctl_lease {
+	struct quorate_client *client;
+	struct quorate_writer *writer; /* of `log`, and stays open between requests; or NULL */
+	char log[WIRE_NAME_MAX + 1];
+
+	/* The rest belongs to the pool. */
+	struct ctl_clients *pool;
+	struct ctl_lease *next;
+	enum ctl_lease_use use;
+	uint64_t shape; /* of the log that the writer was opened for */
+	qr_ns idle_since_ns;
+};
+
+/** Lease a client for the log in the path. Appends and reads may wait for their turn. */
+struct ctl_lease *ctl_clients_take(const struct ctl_http_call *call, enum ctl_lease_use use);
+void ctl_clients_return(struct ctl_lease *lease);
+
+/* ---- receipts.c ---- */
+
+/**
+ * Reserve the request's Idempotency-Key.
+ * @param ret_claim  for ctl_receipts_settle; NULL if the request has no key.
+ * @return false: do not append. The answer is a problem, or that of the first request with the key.
+ */
+bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim);
+/** Remember the answer if records may be stored; else release the key. Frees the claim. */
+void ctl_receipts_settle(const struct ctl_http_call *call, char *claim, bool may_be_stored);
+
+#endif

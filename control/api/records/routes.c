@@ -1,0 +1,107 @@
+/*
+ * The routes of records, and the problems that both share. Owns nothing.
+ */
+#include "control/api/records/records.h"
+
+#include "control/base/heap.h"
+#include "control/cli/records/moment.h"
+#include "control/http/text.h"
+
+#include "dataplane/config/keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const struct ctl_resource page_resource = {.name = "RecordPage"};
+
+/* clang-format off */
+static const struct ctl_http_route routes[] = {
+	{CTL_HTTP_POST, "/v1/logs/{log}/records", ctl_records_append, CTL_RULE_LOG_APPEND, NULL,
+	 "key key_field key_separator envelope? header* timestamp partition expect_offset",
+	 TEXT("appendRecords", "records", "Append records",
+	      ANSWERS(OBJECT(200, "All records are durable on a quorum", ctl_records_appended)),
+	      .about = "Each line of text or NDJSON is a record, and so is each element of a JSON array. A body of application/octet-stream is one record. A form, which is curl's default type, counts as text.",
+	      .problems = "bad-argument bad-key bad-number bad-record conflict fenced id-taken in-doubt log-of-the-cluster log-unavailable no-such-partition record-too-large type-unknown undecided unsupported",
+	      .header = "idempotency", .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
+	{CTL_HTTP_GET, "/v1/logs/{log}/records", ctl_records_read, CTL_RULE_LOG_READ, NULL,
+	 "from since last partition key limit wait deleted",
+	 TEXT("readRecords", "records", "Read records",
+	      ANSWERS(OBJECT(200, "By Accept: the values as lines (the default), a page of JSON, a Record on each line, or a stream in which id is the position and data a Record. The header Quorate-Next is 'from' of the next page, and Quorate-More says whether the log has more", page_resource),
+		      FILE(200, NULL, "text/plain"), FILE(200, NULL, "application/x-ndjson"), FILE(200, NULL, "text/event-stream")),
+	      .problems = "bad-argument log-of-the-cluster log-unavailable no-such-partition out-of-range record-too-large unsupported",
+	      .header = "resume")},
+};
+/* clang-format on */
+
+const struct ctl_http_table ctl_records_routes = CTL_HTTP_TABLE(routes);
+
+/* The cluster's own logs hold secrets, and an open cluster asks for no role. */
+bool ctl_records_check_log(const struct ctl_http_call *call)
+{
+	const char *log = call->request->parts[0];
+
+	if (!dp_config_name_is_valid(log) && log[0] != '_') {
+		ctl_api_no_log(call->answer, log);
+	} else if (log[0] == '_') {
+		ctl_http_problem(call->answer, 409, "log-of-the-cluster",
+				 "use /v1/events, /v1/audit or /v1/service-events",
+				 "log '%.64s' belongs to the cluster itself", log);
+	}
+	return call->answer->status == 0;
+}
+
+void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason)
+{
+	static const struct {
+		int error;
+		unsigned status;
+		const char *code;
+	} problems[] = {
+		{QUORATE_CONFIG, 400, "bad-argument"},
+		{QUORATE_NOT_FOUND, 404, "no-such-log"},
+		{QUORATE_UNKNOWN_GROUP, 404, "no-such-log"},
+		{QUORATE_CONFLICT, 409, "conflict"},
+		{QUORATE_FENCED, 409, "fenced"},
+		{QUORATE_UNSUPPORTED, 409, "unsupported"},
+		{QUORATE_TOO_LARGE, 413, "record-too-large"},
+		{QUORATE_OUT_OF_RANGE, 416, "out-of-range"},
+	};
+
+	/* The library has one error for both, and only its words tell them apart. */
+	if (error == QUORATE_NOT_FOUND && strstr(reason, "has no partition") != NULL) {
+		ctl_api_refuse(call->answer, 404, "no-such-partition", reason);
+		return;
+	}
+	for (size_t i = 0; i < sizeof(problems) / sizeof(problems[0]); i++) {
+		if (problems[i].error == error) {
+			ctl_api_refuse(call->answer, problems[i].status, problems[i].code, reason);
+			return;
+		}
+	}
+	ctl_api_refuse(call->answer, 503, "log-unavailable", reason);
+	call->answer->retry_after_s = 1;
+}
+
+bool ctl_records_refuse_argument(const struct ctl_http_call *call, const char *format, ...)
+{
+	va_list arguments;
+	char *text;
+
+	va_start(arguments, format);
+	text = ctl_heap_vprint(format, arguments);
+	va_end(arguments);
+	ctl_records_refuse(call, QUORATE_CONFIG, text);
+	free(text);
+	return false;
+}
+
+bool ctl_records_query_moment(const struct ctl_http_call *call, const char *name, qr_ns *moment)
+{
+	const char *text = ctl_http_query(call->request, name);
+	const char *problem =
+		text != NULL ? ctl_moment_parse(text, ctl_moment_now(), moment) : NULL;
+
+	return problem == NULL ||
+	       ctl_records_refuse_argument(call, "'%s' in the query is '%.64s', which %s", name,
+					   text, problem);
+}

@@ -1,0 +1,74 @@
+/*
+ * Any bytes as the body of an append over HTTP. As JSON, the records must be exactly the elements
+ * that jansson finds in the whole body, and a broken array gives none. As lines, they add up to it.
+ */
+#include "consensus/base/assert.h"
+#include "control/api/records/body.h"
+#include "tests/fuzz/fuzz.h"
+
+#include <string.h>
+
+#define FLAGS (JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL)
+#define INPUT_MAX 2000 /* too short to reach a limit, or jansson's depth */
+
+static void as_json(struct qr_span bytes)
+{
+	struct ctl_body body = {.type = CTL_BODY_JSON, .record_max_bytes = INPUT_MAX};
+	json_t *whole = json_loadb((const char *)bytes.data, bytes.size_bytes, FLAGS, NULL);
+	size_t count = json_is_array(whole) ? json_array_size(whole) : 1;
+	bool is_taken = ctl_body_parse(&body, bytes) == QR_OK;
+	size_t at = 0;
+
+	while (at < bytes.size_bytes && memchr(" \t\r\n", bytes.data[at], 4) != NULL)
+		at++;
+	if (whole == NULL && at < bytes.size_bytes && bytes.data[at] == '[')
+		QR_ASSERT(!is_taken);
+	if (whole != NULL)
+		QR_ASSERT(is_taken == (count > 0) && body.batch.count == count);
+	for (size_t i = 0; is_taken && i < body.batch.count; i++) {
+		const struct quorate_record *record = &body.batch.records[i];
+		json_t *value = json_loadb(record->value, record->value_bytes, FLAGS, NULL);
+
+		QR_ASSERT(value != NULL &&
+			  memchr(record->value, '\n', record->value_bytes) == NULL);
+		if (whole != NULL)
+			QR_ASSERT(json_equal(value, json_is_array(whole) ? json_array_get(whole, i)
+									 : whole));
+		json_decref(value);
+	}
+	json_decref(whole);
+	ctl_batch_fini(&body.batch);
+}
+
+static void as_lines(struct qr_span bytes)
+{
+	struct ctl_body body = {.type = CTL_BODY_LINES, .record_max_bytes = INPUT_MAX};
+
+	if (ctl_body_parse(&body, bytes) == QR_OK) {
+		bool is_cut = bytes.data[bytes.size_bytes - 1] != '\n';
+
+		QR_ASSERT(body.batch.size_bytes + body.batch.count == bytes.size_bytes + is_cut);
+	}
+	ctl_batch_fini(&body.batch);
+}
+
+static void as_envelopes(struct qr_span bytes)
+{
+	struct ctl_body body = {
+		.type = CTL_BODY_NDJSON, .record_max_bytes = 64, .choices.is_json = true};
+
+	QR_ASSERT((ctl_body_parse(&body, bytes) == QR_OK) == (body.problem[0] == '\0'));
+	ctl_batch_fini(&body.batch);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
+{
+	const struct qr_span bytes = {data, size_bytes < INPUT_MAX ? size_bytes : INPUT_MAX};
+
+	/* jansson takes a NUL after a number for the end of its input. */
+	if (bytes.size_bytes == 0 || memchr(data, '\0', bytes.size_bytes) == NULL)
+		as_json(bytes);
+	as_lines(bytes);
+	as_envelopes(bytes);
+	return 0;
+}

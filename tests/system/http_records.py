@@ -1,0 +1,341 @@
+#!/usr/bin/env python3
+"""Records over HTTP and on the page, at the daemons of a real cluster."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import socket
+import subprocess
+import urllib.parse
+
+import tap
+import callers
+import webdriver
+from cluster import wait_for
+from page import CONTRAST, WIDTHS
+from tap import check, equal
+
+TEXT = {"Content-Type": "text/plain"}
+NDJSON = {"Content-Type": "application/x-ndjson"}
+BINARY = {"Content-Type": "application/octet-stream"}
+RECORD_MAX = 256 << 10
+ODD = "<img src=x onerror=alert(1)>注文\u2028שלום"
+
+
+class Log:
+    """A new log, and the requests for its records."""
+
+    def __init__(self, site, name, partitions=1):
+        site.change("post", "/v1/logs", {"log": name, "partitions": partitions})
+        self.api, self.path = site.local(), f"/v1/logs/{name}/records"
+
+    def url(self, query):
+        return f"{self.path}?{urllib.parse.urlencode(query, doseq=True)}"
+
+    def post(self, body, headers=None, **query):
+        return self.api.ask("post", self.url(query), body, {**TEXT, **(headers or {})})
+
+    def add(self, body, headers=None, **query):
+        """(partition, offset, count) of each range."""
+        answer = self.post(body, headers, **query)
+        equal(answer.status, 200, repr(answer))
+        return [(one["partition"], one["offset"], one["count"]) for one in answer.json["offsets"]]
+
+    def get(self, headers=None, **query):
+        return self.api.ask("get", self.url(query), headers={**callers.PAGE, **(headers or {})})
+
+    def values(self, **query):
+        answer = self.get(**query)
+        equal(answer.status, 200, repr(answer))
+        return [record["data"] for record in answer.json["records"]]
+
+    @contextlib.contextmanager
+    def stream(self, last_id=None, **query):
+        with contextlib.closing(self.api.connect()) as connection:
+            connection.request("GET", self.url(query), headers={**self.api.credentials, "Accept": "text/event-stream",
+                                                                **({"Last-Event-ID": last_id} if last_id else {})})
+            with connection.getresponse() as response:
+                equal(response.status, 200, "the stream")
+                yield events_of(response)
+
+
+def events_of(response):
+    """(id, value) of each block that has an id; the value is None if it has no data."""
+    fields = {}
+    for line in response:
+        name, _, value = line.decode().rstrip("\n").partition(": ")
+        fields[name] = value
+        if line == b"\n":
+            if "id" in fields or "data" in fields:
+                yield fields.get("id"), json.loads(fields["data"])["data"] if "data" in fields else None
+            fields = {}
+
+
+def take(events, count):
+    return [next(event for event in events if event[1] is not None) for _ in range(count)]
+
+
+def curl(site):
+    """curl appends lines and JSON without options for the type, and reads them as the CLI does."""
+    def run(*arguments):
+        return subprocess.run(["curl", "-sS", "--fail-with-body", "--noproxy", "*", *arguments,
+                               f"http://{site.daemons.address(2)}/v1/logs/demo/records"],
+                              check=True, capture_output=True, timeout=60).stdout
+
+    equal(json.loads(run("--data-binary", "a=1&b=%41+\n\nthird")),
+          {"count": 3, "offsets": [{"partition": 0, "offset": 0, "count": 3}]}, "the answer")
+    run("--json", '{"unit": "a b",\n "big": 123456789012345678901234567890}')
+    equal(run(), b'a=1&b=%41+\n\nthird\n{"unit":"a b","big":123456789012345678901234567890}\n', "the lines")
+    equal(run(), site.nodes.quorate("read", "demo").stdout, "what the CLI reads")
+
+
+def bodies(site):
+    """Each type of body gives its records, with keys, headers and timestamps, and a copy keeps all of them."""
+    log, as_json = Log(site, "bodies"), {"Content-Type": "application/json; charset=utf-8"}
+    log.add(b'[{"user": {"id": 7}, "n": 1.50}, {"n": "a,]"}]', as_json, key_field="user.id")
+    log.add(b'{"u": "ada"}\n\n{"u": "bob"}\n', NDJSON, key_field="u", header=["a=b=c", "a="])
+    log.add(b"\xff\n\0", BINARY, key="", timestamp="@1.5")
+    log.add(b"", BINARY)
+    log.add(b"k:v:w\n", key_separator=":")
+    log.add(b'{"data": "e", "key": "f", "headers": [{"name": "g", "value": "h"}]}', as_json, envelope=1)
+    headers = [{"name": "a", "value": "b=c"}, {"name": "a", "value": ""}]
+    wanted = [{"key": "7", "data": '{"user":{"id":7},"n":1.50}'}, {"data": '{"n":"a,]"}'},
+              {"key": "ada", "headers": headers, "data": '{"u": "ada"}'},
+              {"key": "bob", "headers": headers, "data": '{"u": "bob"}'},
+              {"key": "", "timestamp": "1970-01-01T00:00:01.500000000Z", "base64": "/woA"}, {"data": ""},
+              {"key": "k", "data": "v:w"}, {"key": "f", "headers": [{"name": "g", "value": "h"}], "data": "e"}]
+    log.add(log.get({"Accept": "application/x-ndjson"}).body, NDJSON, envelope=1)
+    equal([{name: value for name, value in record.items() if name not in ("partition", "offset", "append_time")}
+           for record in log.get().json["records"]], wanted * 2, "the records and their copies")
+    check("got no key" in log.post(b"{}", NDJSON, key_field="u").json["note"], "no note of a missing key")
+
+
+def refusals(site):
+    """A bad request names its cause, and stores none of its records."""
+    log, as_json = Log(site, "refusals", 2), {"Content-Type": "application/json"}
+    for body, headers, query, problem, words in [
+            (b"", TEXT, {}, "bad-record", "no record"), (b"{}\n{\n", NDJSON, {}, "bad-record", "line 2"),
+            (b"[1, 2 3]", as_json, {}, "bad-record", "record 2"), (b"[1,]", as_json, {}, "bad-record", "comma"),
+            (b"[1,,2]", as_json, {}, "bad-record", "record 2"), (b"{}", NDJSON, {"envelope": 1}, "bad-record", "'envelope'"),
+            (b"a:b\nc", TEXT, {"key_separator": ":"}, "bad-record", "'key_separator'"),
+            (b"a", {"Content-Type": "image/png"}, {}, "type-unknown", "image/png"),
+            (b"a", TEXT, {"key": "a", "key_field": "b"}, "bad-argument", "two ways"),
+            (b"a", TEXT, {"header": "a"}, "bad-argument", "NAME=VALUE"),
+            (b"a", TEXT, {"timestamp": "soon"}, "bad-argument", "soon"),
+            (b"a", TEXT, {"partition": 2}, "no-such-partition", "partition 2"),
+            (b"a", TEXT, {"expect_offset": 0}, "bad-argument", "2 partitions"),
+            (b"a\n" + b"b" * RECORD_MAX, TEXT, {"key": "k"}, "record-too-large", "line 2"),
+            (b"a\n" * (RECORD_MAX // 4), TEXT, {"partition": 0, "expect_offset": 0}, "record-too-large", "batch"),
+            (b"\n" * 100001, TEXT, {}, "record-too-large", "100000"),
+            (b"\n" * 5000, TEXT, {"key": "k" * 8000}, "record-too-large", "16 MiB"),
+            (b"a" * ((8 << 20) + 1), TEXT, {}, "body-too-large", "several requests")]:
+        answer = log.post(body, headers, **query)
+        check(answer.problem == problem and words in answer.body.decode(), f"{body[:20]} {query!r:.60}: {answer}")
+    equal(log.values(), [], "the log")
+    for query, problem in [({"from": 1, "last": 1}, "bad-argument"), ({"from": "0:x"}, "bad-argument"),
+                           ({"from": "0:1"}, "out-of-range"), ({"from": "0:0@1"}, "no-such-log"),
+                           ({"partition": "2"}, "no-such-partition"), ({"limit": 0}, "bad-argument"),
+                           ({"since": "5"}, "bad-argument"), ({"wait": 301}, "bad-number")]:
+        equal(log.get(**query).problem, problem, f"GET {query}")
+    for method in ("get", "post"):
+        for name, problem in [("none", "no-such-log"), ("_control", "log-of-the-cluster")]:
+            equal(log.api.ask(method, f"/v1/logs/{name}/records", b"a" if method == "post" else None, TEXT).problem,
+                  problem, f"{method} {name}")
+
+
+def pages(site):
+    """Pages return each record once and where its append said, from a position, a time or the last N."""
+    log = Log(site, "pages", 3)
+    lines = [f"{number % 7}:{number:0200}" for number in range(12000)]
+    ranges = log.add("\n".join(lines).encode(), key_separator=":")
+    records, page, count = [], {"next": "start", "more": True}, 0
+    while page["more"] and count < 10:
+        page, count = json.loads(log.api.send("get", log.url({"from": page["next"]}), headers=callers.PAGE).body), count + 1
+        records += page["records"]
+    check(count > 2, f"{count} pages")
+    equal(sorted(f"{one['key']}:{one['data']}" for one in records), sorted(lines), "the records")
+    equal(sorted((one["partition"], one["offset"]) for one in records),
+          [(partition, offset + i) for partition, offset, size in ranges for i in range(size)], "their offsets")
+    for number in range(4):
+        log.add(b"new%d" % number, partition=number % 3, key=f"k{number % 2}")
+    equal(log.values(**{"from": page["next"]}), ["new0", "new1", "new2", "new3"], "after the last page")
+    equal(log.values(last=3), ["new1", "new2", "new3"], "the last three")
+    equal(log.values(since=log.get(last=2).json["records"][0]["append_time"]), ["new2", "new3"], "since a time")
+    equal(log.values(key="k1"), ["new1", "new3"], "by key")
+    equal(log.values(partition="1-2", last=2), ["new1", "new2"], "of two partitions")
+    equal(log.get(partition=0, limit=1, **{"from": 5}).json["records"][0]["offset"], 5, "from an offset")
+    equal(log.get(**{"from": 5}).problem, "bad-argument", "one offset for three partitions")
+    first = log.get({"Accept": "*/*"}, last=2, limit=1)
+    equal((first.body, first.headers["Quorate-More"]), (b"new2\n", "true"), "lines")
+    equal(log.values(**{"from": first.headers["Quorate-Next"]}), ["new3"], "after the lines")
+
+
+def conditions(site):
+    """A condition names the real end, and of many racing writers one wins; a fence shuts HTTP out."""
+    log = Log(site, "conditions")
+    equal(log.add(b"a\nb", expect_offset=0), [(0, 0, 2)], "the first batch")
+    for offset in (0, 5):
+        answer = log.post(b"c", expect_offset=offset)
+        equal((answer.problem, answer.json["end"]), ("conflict", 2), f"at {offset}")
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        equal(sorted(pool.map(lambda _: log.post(b"c\nd", expect_offset=2).status, range(6))), [200] + [409] * 5, "a race")
+    site.nodes.quorate("append", "conditions", "--fence", input=b"")
+    equal(log.post(b"e").problem, "fenced", "behind a fence")
+    site.nodes.quorate("append", "conditions", "--lift-fence", input=b"")
+    equal(log.add(b"e"), [(0, 4, 1)], "after the lift")
+
+
+def idempotency(site):
+    """One daemon stores the records of a key once, and repeats its answer; a refusal leaves the key free."""
+    log, key = Log(site, "once"), {"Idempotency-Key": "one"}
+    equal(log.post(b"a", key, expect_offset=9).problem, "conflict", "a refusal")
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        answers = list(pool.map(lambda _: log.post(b"a\nb", key), range(6)))
+    check({answer.problem for answer in answers} in ({None}, {None, "undecided"}), repr(answers))
+    again = log.post(b"a\nb", key)
+    equal((again.json["count"], again.headers["Idempotent-Replayed"]), (2, "true"), "the repeat")
+    equal([log.post(b"a\nc", key).problem, log.post(b"a\nb", key, key="k").problem], ["id-taken"] * 2, "other requests")
+    equal(log.values(), ["a", "b"], "the log")
+    log.api = site.api(site.user("other", "writer"))
+    equal(log.add(b"a\nb", key), [(0, 2, 2)], "the same key of another subject")
+
+
+def created_again(site):
+    """The daemon's open writer does not outlive its log."""
+    for _ in range(2):
+        equal(Log(site, "again").add(b"a"), [(0, 0, 1)], "the first record")
+        site.change("delete", "/v1/logs/again?confirm=again")
+
+
+def waiting(site):
+    """A long poll ends with the first match; a stream resumes at another daemon, after exactly the event named."""
+    log = Log(site, "waiting", 2)
+    position = log.get(wait=1).json["next"]
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, log.stream(**{"from": "end"}) as events:
+        equal(next(events), (position, None), "the stream's start")
+        poll = pool.submit(log.values, wait=60, key="k", **{"from": position})
+        log.add(b"a\nb\nc", partition=0)
+        seen = take(events, 3)
+        check(not poll.done(), "the poll ended without a match")
+        log.add(b"d", partition=1, key="k")
+        equal(poll.result(30), ["d"], "the poll")
+        equal([value for _, value in seen + take(events, 1)], ["a", "b", "c", "d"], "the events")
+    log.api = site.local(2)
+    with log.stream(seen[0][0], last=1) as events:
+        log.add(b"e", partition=1)
+        equal([value for _, value in take(events, 4)], ["b", "c", "d", "e"], "after the first event")
+
+
+def lost_right(site):
+    """A stream ends when its caller loses the right to read, and shows nothing that came later."""
+    log = Log(site, "rights")
+    log.api = site.api(site.user("ada", "reader"))
+    equal(log.post(b"a").problem, "forbidden", "a reader's append")
+    with log.stream() as events:
+        next(events)
+        site.change("patch", "/v1/users/ada", {"roles": []})
+        log.api = site.local()
+        log.add(b"secret")
+        equal(list(events), [], "the events")
+
+
+def bounds(site):
+    """Waiting readers and large bodies reach their limits, and the rest of the API still answers."""
+    log = Log(site, "bounds")
+    host, port = site.daemons.address(1).split(":")
+    with contextlib.ExitStack() as stack:
+        for _ in range(256):
+            connection = stack.enter_context(contextlib.closing(log.api.connect()))
+            connection.request("GET", log.path, headers={"Accept": "text/event-stream"})
+            response = stack.enter_context(connection.getresponse())
+            check(response.status in (200, 429), f"a stream: {response.status}")  # an earlier test's may linger
+        equal(log.get(wait=1).problem, "too-many-requests", "one more")
+        equal((log.values(), log.api.ask("get", "/v1/status").status), ([], 200), "other requests")
+    wait_for(lambda: log.get(wait=1).status == 200, 60, "room for a reader")
+    large = b"a" * (200 << 10)
+    with contextlib.ExitStack() as stack:
+        for number in range(1, 30):  # 16 fill the budget, but the probe may push one out
+            upload = stack.enter_context(socket.create_connection((host, int(port)), 60))
+            upload.sendall(f"POST {log.path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {8 << 20}\r\n\r\n".encode() +
+                           bytes((8 << 20) - 1))
+            if number >= 16 and log.post(large, NDJSON).problem == "too-many-requests":
+                break
+        else:
+            raise tap.Failure("uploads have no limit")
+        equal(log.add(b"small"), [(0, 0, 1)], "a small body")
+    wait_for(lambda: log.post(large).status == 200, 60, "room for a large body")
+
+
+def on_the_page(site):
+    """The page opens a log, shows records as text, searches by key and time, and follows new ones."""
+    if webdriver.missing():
+        raise tap.Skip(webdriver.missing())
+    log = Log(site, "shop", 3)
+    log.add(b"\n".join(b'{"user":"u%d","order":%d,"state":"placed"}' % (n % 5, n) for n in range(600)), key_field="user")
+    log.add(ODD.encode(), key=ODD, header=f"<img>={ODD}")
+    log.add(b"\xff", BINARY)
+
+    def rows(count):
+        browser.wait(f"document.querySelectorAll('#records tr').length === {count}", f"{count} records", 60)
+        return browser.text("#records")
+
+    def search(key="", since=""):
+        browser.run("const {key, since} = document.getElementById('records-search').elements;"
+                    "[key.value, since.value] = arguments", key, since)
+        browser.click("#records-search .primary")
+
+    with webdriver.Browser() as browser:
+        browser.open(f"http://{site.daemons.address(1)}/")
+        browser.wait("document.querySelector('[data-open-log=shop]') !== null", "the log's row")
+        browser.click("[data-open-log=shop]")
+        text = rows(100)
+        equal((text.count(ODD), "base64 /w==" in text), (3, True), "odd records")
+        equal(browser.run("return document.querySelectorAll('#log-part img').length"), 0, "elements made of a record")
+        browser.wait("document.getElementById('log-offsets').innerText.includes('602 records in 3 partitions')", "counts")
+        for width, scheme in zip(WIDTHS, ("light", "dark", "light", "dark")):
+            browser.size(width, 900)
+            browser.prefer(color_scheme=scheme)
+            check(browser.run("return document.documentElement.scrollWidth <= innerWidth"), f"too wide at {width}")
+            browser.wait("document.getAnimations().length === 0", "the colours to settle")
+            equal(browser.run(CONTRAST), [], f"faint text, {scheme}")
+            if os.environ.get("QUORATE_SCREENSHOTS"):
+                browser.screenshot(f"{os.environ['QUORATE_SCREENSHOTS']}/records-{width}.png", whole=False)
+        search(ODD)
+        rows(1)
+        search("u3")
+        rows(100)
+        browser.click("#records-more")
+        equal(rows(120).count('"u3"'), 120, "records of the key")
+        search(since="2200-01-01T00:00")
+        browser.wait("document.getElementById('records-state').innerText.startsWith('0 records')", "no record")
+        search(since="2001-01-01T00:00")
+        check(ODD not in rows(100), "the newest records instead of the oldest")
+        browser.click("#records-search [type=reset]")
+        browser.wait("document.getElementById('records').innerText.includes('base64')", "the newest records")
+        browser.click("#records-live")
+        log.add(b"just now")
+        check(rows(101).rstrip().endswith("just now"), "the tail")
+        equal(browser.messages(), [], "the browser's console")
+
+
+def outage(site):
+    """An append outlasts its leader. Without a quorum it is in doubt, and its key never stores it twice."""
+    log, key = Log(site, "outage"), {"Idempotency-Key": "doubt"}
+    log.add(b"a")
+    first = site.nodes.leader("outage")
+    site.nodes.kill(first)
+    equal(log.add(b"b"), [(0, 1, 1)], "after the leader's death")
+    second = next(node for node in site.nodes.nodes if node != first)
+    site.nodes.kill(second)
+    answer = log.post(b"c\nd", key)
+    equal((answer.problem, answer.json["count"], answer.json["in_doubt"]), ("in-doubt", 0, 2), repr(answer))
+    site.nodes.start(first, second)
+    wait_for(lambda: log.post(b"e").status == 200, 60, "an append")
+    equal(log.post(b"c\nd", key).json, answer.json, "the repeat")
+    check(log.values().count("c") <= 1, "a duplicate")
+
+
+if __name__ == "__main__":
+    tap.run([curl, bodies, refusals, pages, conditions, idempotency, created_again, waiting, lost_right, bounds,
+             on_the_page, outage], lambda: callers.site("both"))
