@@ -128,7 +128,8 @@ function rowOf(partition, view, {siblings, folds}) {
 /* ---- as elements ---- */
 
 function buttons({log}) {
-	return [h('button', {type: 'button', 'data-do': 'members', 'data-log': log,
+	return [h('button', {type: 'button', 'data-open-log': log, 'aria-label': `Open ${log}`}, 'Open'),
+		h('button', {type: 'button', 'data-do': 'members', 'data-log': log,
 			     'aria-label': `Change members of ${log}`}, 'Members…'),
 		h('button', {type: 'button', 'data-do': 'alter-log', 'data-log': log,
 			     'aria-label': `Settings of ${log}`}, 'Settings…')];

@@ -20,6 +20,7 @@ ctl_web_files = files(
   'page.css',
   'page.js',
   'quorum.js',
+  'records.js',
   'services.js',
   'session.js',
   'time.js',

@@ -13,6 +13,7 @@ import {event, operations as operationList, withEvent} from './history.js';
 import {logHead, logRows} from './logs.js';
 import {balance, nodes as nodeTable} from './nodes.js';
 import {isOwn, Pace, partitionsOf} from './quorum.js';
+import * as records from './records.js';
 import * as services from './services.js';
 import {cores, picker, time} from './time.js';
 import {clock} from './units.js';
@@ -150,7 +151,7 @@ async function watch() {
 
 		access.review();
 		audit.watch(() => access.may.audit);
-		await Promise.all([access.may.nodes && look().then(show), services.look(access.may.services)]);
+		await Promise.all([access.may.nodes && look().then(show), services.look(access.may.services), records.look()]);
 		if (!following && view.status?.control.exists) {
 			following = true;
 			followEvents(view.status.control);
@@ -198,4 +199,4 @@ function listen() {
 listen();
 charts.begin();
 setInterval(() => document.hidden || showState(), EVERY_MS);
-access.begin().then(watch);
+access.begin().then(records.begin).then(watch);

@@ -291,8 +291,12 @@ def on_the_page(site):
         browser.click("[data-open-log=shop]")
         text = rows(100)
         equal((text.count(ODD), "base64 /w==" in text), (3, True), "odd records")
+        check(browser.run("return document.getElementById('records-box').scrollTop > 0"), "the newest are out of sight")
         equal(browser.run("return document.querySelectorAll('#log-part img').length"), 0, "elements made of a record")
         browser.wait("document.getElementById('log-offsets').innerText.includes('602 records in 3 partitions')", "counts")
+        equal([line.split()[:4] for line in browser.text("#log-offsets tbody").splitlines()],
+              [[str(one["partition"]), "0", str(one["end"]), str(one["end"])]
+               for one in log.api.get("/v1/logs/shop?fresh=1")["partitions"]], "the offsets")
         for width, scheme in zip(WIDTHS, ("light", "dark", "light", "dark")):
             browser.size(width, 900)
             browser.prefer(color_scheme=scheme)
