@@ -222,6 +222,19 @@ static enum qr_error decline_absent(struct dp_core *core, const struct dp_group 
 	return error;
 }
 
+/** A READ of one append time returns no records, so it needs only the rights of a TAIL. */
+static bool is_permitted(struct dp_core *core, const struct dp_group *group,
+			 const struct wire_message *message, const struct trailer *trailer,
+			 const struct dp_address *from)
+{
+	const struct wire_message tail = {.type = WIRE_TAIL, .group = message->group};
+	struct wire_read read;
+
+	if (trailer->is_repeated && wire_get_read(message, &read) == QR_OK && read.max_bytes == 0)
+		message = &tail;
+	return dp_callers_permit(core, from, message, group->config.name);
+}
+
 /** `rest` is the part of the datagram after `message`. */
 static void receive_from_client(struct dp_core *core, const struct wire_message *message,
 				struct qr_reader *rest, struct dp_address from)
@@ -248,7 +261,7 @@ static void receive_from_client(struct dp_core *core, const struct wire_message 
 	} else if (group == NULL) {
 		dp_core_drop(core, WIRE_DROP_UNKNOWN_GROUP);
 		error = decline_absent(core, NULL, message, from);
-	} else if (!dp_callers_permit(core, &from, message, group->config.name)) {
+	} else if (!is_permitted(core, group, message, &trailer, &from)) {
 		error = dp_reply_decline(core, message, QR_DENIED, from);
 	} else if (dp_partition_is_closed(group->partition) && message->type != WIRE_MEMBERS) {
 		error = decline_absent(core, group, message, from);

@@ -15,7 +15,23 @@
 #define ATTEMPTS 10000000u
 #endif
 
-enum request { DESCRIBE, STATUS, OPEN, CHUNK, READ, WAIT, TAIL, TELL, CHANGE, TRANSFER, REQUESTS };
+#define ON_LOGS (SEAL_APPEND | SEAL_READ | SEAL_ADMIN)
+
+enum request {
+	DESCRIBE,
+	STATUS,
+	OPEN,
+	CHUNK,
+	READ,
+	READ_EMPTY,
+	TIME,
+	WAIT,
+	TAIL,
+	TELL,
+	CHANGE,
+	TRANSFER,
+	REQUESTS
+};
 
 static struct door door;
 static const struct dp_address peer = {.udp = 9};
@@ -54,6 +70,11 @@ static struct qr_span message_of(enum request request)
 		qr_write_bytes(&writer, record, sizeof(record));
 	} else if (request == READ) {
 		wire_put_read(&writer, GROUP, &(struct wire_read){.request = 1, .max_bytes = 100});
+	} else if (request == READ_EMPTY) { /* without attributes, it gets one record */
+		wire_put_read(&writer, GROUP, &(struct wire_read){.request = 1});
+	} else if (request == TIME) {
+		wire_put_read(&writer, GROUP,
+			      &(struct wire_read){.request = 1, .attributes = true});
 	} else if (request == WAIT) {
 		wire_put_wait(&writer, &(struct wire_wait){1, 1, {{GROUP, 0}}});
 	} else if (request == TAIL) {
@@ -109,12 +130,14 @@ static bool is_admitted(const struct door_datagram *datagram, struct dp_address 
 static bool should_pass(enum request request, unsigned rights, bool monitors)
 {
 	static const unsigned needs[REQUESTS] = {
-		[OPEN] = SEAL_APPEND,	  [CHUNK] = SEAL_APPEND,    [READ] = SEAL_READ,
-		[TAIL] = SEAL_ALL_RIGHTS, [TELL] = SEAL_ALL_RIGHTS, [CHANGE] = SEAL_ADMIN,
-		[TRANSFER] = SEAL_ADMIN,  [WAIT] = SEAL_READ};
+		[OPEN] = SEAL_APPEND,	 [CHUNK] = SEAL_APPEND, [READ] = SEAL_READ,
+		[TAIL] = ON_LOGS,	 [TELL] = ON_LOGS,	[CHANGE] = SEAL_ADMIN,
+		[TRANSFER] = SEAL_ADMIN, [WAIT] = SEAL_READ,	[TIME] = ON_LOGS,
+		[READ_EMPTY] = SEAL_READ};
 
 	return request == DESCRIBE || (rights & needs[request]) != 0 ||
-	       (monitors && (request == STATUS || request == TAIL || request == TELL));
+	       (monitors &&
+		(request == STATUS || request == TAIL || request == TELL || request == TIME));
 }
 
 static void every_request_needs_its_right_on_its_log(void **state)
