@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RESOURCES_MAX 128
+#define RESOURCES_MAX 256
 
 /* Made of openapi.json when it is built. */
 extern const char ctl_api_openapi[];

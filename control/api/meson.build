@@ -26,6 +26,7 @@ ctl_api_sources = files(
   'records/append.c',
   'records/body.c',
   'records/clients.c',
+  'records/groups.c',
   'records/read.c',
   'records/receipts.c',
   'records/routes.c',

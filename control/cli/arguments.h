@@ -8,6 +8,7 @@
 #include "control/base/change.h"
 #include "control/cli/options.h"
 #include "control/cli/records/choices.h"
+#include "control/cluster/consumer_groups.h"
 
 #include <jansson.h>
 
@@ -80,6 +81,7 @@ struct ctl_arguments {
 	bool renews; /* a password, a secret or a key */
 	struct ctl_append_choices appending;
 	struct ctl_read_choices reading;
+	struct ctl_groups_target reset;
 	struct ctl_change change; /* but for its partition */
 };
 

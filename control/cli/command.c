@@ -32,6 +32,13 @@ const struct ctl_command ctl_commands[] = {
 	{"log", "create", "create a log while the cluster runs", CTL_TO_USE, &ctl_log_create},
 	{"log", "alter", "change how much of a log is kept", CTL_TO_USE, &ctl_log_alter},
 	{"log", "delete", "delete a log with all its records", CTL_TO_USE, &ctl_log_delete},
+	{"consumer-group", "list", "the groups that read logs, and their lag", CTL_TO_USE,
+	 &ctl_consumer_group_list},
+	{"consumer-group", "describe", "one group: offsets, lag, members", CTL_TO_USE,
+	 &ctl_consumer_group_describe},
+	{"consumer-group", "reset", "move its offsets, to read again or to skip", CTL_TO_USE,
+	 &ctl_consumer_group_reset},
+	{"consumer-group", "delete", "delete its offsets", CTL_TO_USE, &ctl_consumer_group_delete},
 
 	{"service", "register", "announce an instance; keep it while a command runs", CTL_TO_USE,
 	 &ctl_service_register},

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 static const char *const purposes[] = {
 	[CTL_TO_LOOK] = "Watch the cluster",	      [CTL_TO_USE] = "Write and read",
@@ -54,7 +55,7 @@ static void add_line(char **text, const struct ctl_command *command)
 		ctl_heap_add(text, "  %-11s%s\n", command->noun, command->summary);
 		return;
 	}
-	ctl_heap_add(text, "  %-11s%s", command->noun, summary_of(command->noun));
+	ctl_heap_add(text, "  %-10s %s", command->noun, summary_of(command->noun));
 	for (size_t i = 0; i < ctl_command_count; i++) {
 		if (strcmp(ctl_commands[i].noun, command->noun) == 0) {
 			ctl_heap_add(text, "%s%s", separator, ctl_commands[i].verb);
@@ -87,8 +88,9 @@ char *ctl_command_help_of(const char *noun)
 		const struct ctl_command *command = &ctl_commands[i];
 
 		if (command->verb != NULL && strcmp(command->noun, noun) == 0) {
-			ctl_heap_add(&text, "  quorate %s %-*s%s\n", noun, 19 - (int)strlen(noun),
-				     command->verb, command->summary);
+			ctl_heap_add(&text, "  quorate %s %-*s%s\n", noun,
+				     MAX(10, 19 - (int)strlen(noun)), command->verb,
+				     command->summary);
 		}
 	}
 	if (text != NULL) {

@@ -4,6 +4,7 @@ ctl_cluster_sources = files(
   'access.c',
   'admin.c',
   'cluster.c',
+  'consumer_groups.c',
   'exposure.c',
   'health.c',
   'query.c',

@@ -37,6 +37,7 @@ struct ctl_daemon {
 	const struct dp_config *config;
 	const struct ctl_target *target;
 	struct ctl_watch *watch;
+	struct ctl_lag *lag;
 	struct ctl_ledger *ledger;
 	struct ctl_keeper *keeper; /* NULL: there is no control log */
 	struct ctl_gate *gate;

@@ -18,6 +18,7 @@
 #include "control/daemon/daemon.h"
 #include "control/daemon/driver.h"
 #include "control/daemon/expiry.h"
+#include "control/daemon/lag.h"
 #include "control/daemon/options.h"
 #include "control/gate/life.h"
 #include "control/services/balance/life.h"
@@ -147,6 +148,7 @@ static void stop(struct process *process)
 	ctl_health_stop(daemon->health);
 	ctl_catalog_stop(daemon->catalog);
 	ctl_gate_destroy(daemon->gate);
+	ctl_lag_stop(daemon->lag);
 	ctl_driver_stop(process->driver);
 	ctl_keeper_stop(daemon->keeper);
 	ctl_ledger_stop(daemon->ledger);
@@ -220,6 +222,8 @@ static enum qr_error start(struct process *process)
 		error = ctl_driver_start(daemon, &process->driver);
 	if (error == QR_OK)
 		error = ctl_gate_start(daemon->gate);
+	if (error == QR_OK)
+		error = ctl_lag_start(daemon);
 	if (error == QR_OK)
 		error = start_services(daemon);
 	if (error == QR_OK)

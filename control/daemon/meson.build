@@ -15,6 +15,7 @@ ctl_daemon_sources = files(
   'gap.c',
   'hosts.c',
   'keeper.c',
+  'lag.c',
   'leaders.c',
   'ledger.c',
   'ledger_append.c',

@@ -49,6 +49,12 @@ static struct demand demand_of(enum ctl_http_rule rule)
 		return (struct demand){.is_waivable = true, .on_log = SEAL_READ};
 	case CTL_RULE_LOG_ADMIN:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN};
+	case CTL_RULE_LAG_SEE:
+		return (struct demand){.is_waivable = true, .on_log = SEAL_READ, ON(NODES, READ)};
+	case CTL_RULE_CONSUME:
+		return (struct demand){.is_waivable = true,
+				       .resource = CTL_IDENTITY_ON_CONSUMER_GROUPS,
+				       .verb = CTL_IDENTITY_CONSUME};
 	case CTL_RULE_MEMBERS:
 	case CTL_RULE_OPERATION_ADMIN:
 		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN, ON(NODES, ADMIN)};
@@ -136,6 +142,8 @@ const char *ctl_gate_log_of(const struct ctl_http_call *call, char room[WIRE_NAM
 
 	if (demand_of(request->route->rule).resource == CTL_IDENTITY_ON_SERVICES)
 		return request->parts[0];
+	if (request->route->rule == CTL_RULE_CONSUME)
+		return request->parts[1];
 	if (demand_of(request->route->rule).on_log == 0)
 		return NULL;
 	if (request->parts[0] == NULL)
@@ -169,7 +177,8 @@ char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 			     ctl_identity_verbs[31 - __builtin_clz(demand.verb)],
 			     ctl_identity_resources[demand.resource]);
 	}
-	if (demand.resource == CTL_IDENTITY_ON_SERVICES && log != NULL)
+	if ((demand.resource == CTL_IDENTITY_ON_SERVICES || rule == CTL_RULE_CONSUME) &&
+	    log != NULL)
 		ctl_heap_add(&text, ":%s", log);
 	return text;
 }

@@ -16,11 +16,14 @@
 	X(TICKET, "ticket")   /* likewise, also by a client's secret */                            \
 	X(NODES_READ, "nodes:read")                                                                \
 	X(NODES_ADMIN, "nodes:admin")                                                              \
-	X(LOG_SEE, "log:see")		  /* any verb on the log in the path, or nodes:read */     \
-	X(LOG_APPEND, "log:append")	  /* of the log in the path */                             \
-	X(LOG_READ, "log:read")		  /* likewise */                                           \
-	X(LOG_ADMIN, "log:admin")	  /* of the log in the path, else of `log` in the body */  \
-	X(MEMBERS, "members:admin")	  /* admin of that log, or of nodes */                     \
+	X(LOG_SEE, "log:see")	    /* any verb on the log in the path, or nodes:read */           \
+	X(LOG_APPEND, "log:append") /* of the log in the path */                                   \
+	X(LOG_READ, "log:read")	    /* likewise */                                                 \
+	X(LOG_ADMIN, "log:admin")   /* of the log in the path, else of `log` in the body */        \
+	X(LAG_SEE, "lag:see")	    /* read of that log, or of nodes */                            \
+	X(CONSUME,                                                                                 \
+	  "consumer-group:consume") /* of the group in the path; the handler adds LOG_READ */      \
+	X(MEMBERS, "members:admin") /* admin of that log, or of nodes */                           \
 	X(OPERATION_SEE, "operation:see") /* as LOG_SEE for its log; nodes:read if it has none */  \
 	X(OPERATION_ADMIN, "operation:admin") /* as MEMBERS; likewise */                           \
 	X(IDENTITY_READ, "identity:read")                                                          \

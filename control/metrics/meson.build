@@ -3,6 +3,7 @@
 ctl_metrics_sources = files(
   'ask.c',
   'cluster.c',
+  'consumer_groups.c',
   'cores.c',
   'daemon.c',
   'figures.c',

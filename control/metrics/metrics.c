@@ -1,7 +1,8 @@
 /*
  * Making the page: look at everything once, then write. Owns the newest page of each format, which
  * all get who ask within a second: anybody may ask, and quorated serves few at a time. The part
- * about services depends on the caller's rights, so each request makes its own.
+ * about services depends on the caller's rights, so each request makes its own. So it does for
+ * consumer groups, from a survey that the daemon takes in the background.
  *
  * When quorated is away or stopped, its administration socket costs PATIENCE at most; the rest of
  * the page is there all the same, and says so.
@@ -129,6 +130,7 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 	(void)pthread_mutex_unlock(&lock);
 	ctl_metrics_registry(&page, labels.text, call->daemon);
 	ctl_metrics_services(&page, labels.text, call);
+	ctl_metrics_consumer_groups(&page, &input, call->daemon->lag);
 	ctl_page_end(&page);
 	return page.text;
 }

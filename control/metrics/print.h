@@ -56,6 +56,9 @@ void ctl_metrics_replicas(struct ctl_page *page, const struct ctl_metrics_input 
 void ctl_metrics_cluster(struct ctl_page *page, const struct ctl_metrics_input *input);
 /** The own node's disk, and what it was told to do. */
 void ctl_metrics_node(struct ctl_page *page, const struct ctl_metrics_input *input);
+/** The lag of consumer groups. It also keeps the daemon's poll of them running. */
+void ctl_metrics_consumer_groups(struct ctl_page *page, const struct ctl_metrics_input *input,
+				 struct ctl_lag *lag);
 /** The daemon itself. */
 void ctl_metrics_daemon(struct ctl_page *page, const struct ctl_metrics_input *input,
 			const struct ctl_metrics_self *self);

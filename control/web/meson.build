@@ -11,6 +11,7 @@ ctl_web_files = files(
   'dialogs.js',
   'dom.js',
   'folds.js',
+  'groups.js',
   'history.js',
   'icon.svg',
   'index.html',

@@ -1,11 +1,10 @@
 /*
  * One log, opened by the address #log=NAME: its counts, its offsets, and its records, oldest first.
  * A record's bytes only ever become text nodes.
- *
- * #log-groups belongs to another module. Its `data-log` names the open log, and is empty if there is none.
  */
 import {get, Problem} from './api.js';
 import {byId, fill, h, kept} from './dom.js';
+import * as groups from './groups.js';
 import {isLoggedIn} from './session.js';
 import {bytes, many, sentence, whole} from './units.js';
 
@@ -19,9 +18,6 @@ const RETRY_MS = 2000;
 
 let log = '';
 let list = null; // of the current search: {query, records, next, more, problem, isBusy, hasSkipped}
-
-/** The name of the open log; '' if there is none. */
-export const opened = () => log;
 
 const pause = ms => new Promise(done => setTimeout(done, ms));
 const path = () => `/v1/logs/${encodeURIComponent(log)}`;
@@ -160,6 +156,7 @@ export async function look() {
 
 	if (!name || document.hidden || [401, 403, 404].includes(list?.problem?.status))
 		return;
+	groups.look(); // not awaited: a log without a quorum answers late
 	try {
 		const found = await get(path());
 
@@ -180,7 +177,7 @@ function open() {
 	log = new URLSearchParams(location.hash.slice(1)).get('log') ?? '';
 	list = null;
 	byId('log-part').hidden = !log;
-	byId('log-groups').dataset.log = log;
+	groups.open(log);
 	fill(byId('log-offsets'));
 	if (!log)
 		return;

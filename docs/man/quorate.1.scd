@@ -465,6 +465,29 @@ With *-o json*, each record is an object on a line of its own, which *append --i
 
 *-o csv* prints all of these as columns. A key or a value with a NUL is in base64 too, and the headers are one field of JSON.
 
+## consumer-group list [LOG]; consumer-group describe LOG GROUP
+
+*list* shows the consumer groups of a log, or of all logs that you may see. *describe* shows one group's offset and member in each partition. LAG counts the
+records that wait for the group, and LAG TIME is the age of the oldest one. LOST counts the records that were deleted before the group processed them.
+Both take *--watch*, and need no control daemon.
+
+## consumer-group reset LOG[/PARTITION] GROUP; consumer-group delete LOG GROUP
+
+*reset* moves a group's offsets, and creates the group if need be. *delete* removes its offsets. Both refuse a group with live members. On a terminal they ask
+first, unless you give *--yes*. With *--dry-run* they change nothing. *reset* takes one target:
+
+*--to-start*, *--to-end*
+	The first kept record, or the end.
+
+*--to-time*=_TIME_
+	The first record with this append time or a later one. _TIME_ has the forms of *read --since*.
+
+*--to-offset*=_OFFSET_
+	This offset in every partition, or a position such as _0:15,1:40_. An offset outside the kept records is refused, and nothing changes.
+
+*-p*, *--partition*=_P_
+	Reset only this partition: the same as _LOG/P_.
+
 ## service register SERVICE ADDRESS:PORT [-- COMMAND...]
 
 Registers an instance of a service, or replaces the one with its id. The first subject that registers a name owns it. The address may begin with

@@ -358,6 +358,34 @@ groups:
             Clients get no tickets from a daemon whose certificate has expired. Renew the files, and run
             'systemctl reload quorate-controld@{{ $labels.node }}'.
 
+  - name: quorate-consumer-groups
+    rules:
+      - alert: QuorateConsumerGroupNearRetention
+        expr: >-
+          max by (cluster, log, consumer_group) (quorate_consumer_group_retention_used_ratio) > 0.75
+          unless max by (cluster, log, consumer_group) (quorate_consumer_group_lost_records) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            the lag of consumer group {{ $labels.consumer_group }} is {{ $value | humanizePercentage }} of the retention of
+            log {{ $labels.log }}
+          description: >-
+            From 100% on, the log may delete records that the group has not processed. 'quorate consumer-group describe' shows
+            its members and partitions. Start or add members, or raise the retention with 'quorate log alter'. Delete a group
+            that is no longer used.
+
+      - alert: QuorateConsumerGroupOvertaken
+        expr: max by (cluster, log, consumer_group) (quorate_consumer_group_lost_records) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "log {{ $labels.log }} has deleted records before consumer group {{ $labels.consumer_group }} processed them: {{ $value }}"
+          description: >-
+            The group's members stop at the gap, unless they skip deleted records. See "When retention overtakes a group" in
+            consumer-groups.md.
+
   - name: quorate-services
     rules:
       - alert: QuorateServiceDown

@@ -44,7 +44,9 @@ def values(api):
     equal(begun.status, 202, repr(begun))
     made = api.ask("post", "/v1/logs", {"log": "managed"}, {"Idempotency-Key": "managed"})
     equal(made.status, 201, repr(made))
-    return {"group": 1, "node": 2, "log": "managed", "operation": begun.json["id"], **contract.assets(api)}
+    equal(api.ask("put", "/v1/logs/managed/consumer-groups/billing", {"to": "start"}).status, 200, "a consumer group")
+    return {"group": 1, "node": 2, "log": "managed", "operation": begun.json["id"], "consumer_group": "billing",
+            **contract.assets(api)}
 
 
 def at_a_daemon(test):

@@ -28,6 +28,7 @@ PASS = {"public": SUBJECTS | {None}, "probe": SUBJECTS | {None}, "anybody": SUBJ
         "ticket": SUBJECTS, "nodes:read": {"admin", "operator", "watcher"}, "nodes:admin": {"admin", "operator"},
         "log:see": SEE, "operation:see": SEE, "log:admin": {"admin", "operator", "owner"},
         "log:append": {"admin", "writer"}, "log:read": {"admin", "writer", "reader"},
+        "lag:see": {"admin", "operator", "writer", "reader", "watcher"}, "consumer-group:consume": {"admin", "writer"},
         "members:admin": {"admin", "operator", "owner"}, "operation:admin": {"admin", "operator", "owner"},
         "identity:read": {"admin", "registrar"}, "identity:admin": {"admin"},
         "audit:read": {"admin", "operator", "auditor"}, "service:read": {"admin", "operator", "idle", "customer"},
@@ -55,10 +56,11 @@ def furnished():
         site.tokens = {name: site.user(name, name) for name in sorted(SUBJECTS)}
         site.change("post", "/v1/issuers", ISSUER)
         site.client("spare")
+        site.change("put", "/v1/logs/orders/consumer-groups/billing", {"to": "start"})
         other = site.nodes.leader("orders") % 3 + 1
         operation = site.change("post", "/v1/logs/orders/members", {"verb": "transfer", "nodes": [other]})["id"]
         site.values = {**contract.assets(site.api()), "group": 1, "node": 2, "log": "orders", "operation": operation,
-                       "user": "idle", "client": "spare", "role": "idle", "issuer": "corp",
+                       "user": "idle", "client": "spare", "role": "idle", "issuer": "corp", "consumer_group": "billing",
                        **services.contract_values(site.local(), upstream)}
         yield site
 

@@ -35,6 +35,7 @@ cluster_tests = {
   'conditions': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'groups': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'configured': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'consumer_lag': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'control': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'control_log': {'timeout': 180},
   'control_space': {'timeout': 300, 'needs': [quorate_controld_exe]},
@@ -127,6 +128,7 @@ long_tests = [
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'upgrade',
+  'consumer_lag',
 ]
 
 system_tests = {

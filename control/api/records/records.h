@@ -30,6 +30,14 @@ void ctl_records_append(const struct ctl_http_call *call);
 void ctl_records_read(const struct ctl_http_call *call);
 extern const struct ctl_resource ctl_records_appended;
 
+/* ---- groups.c ---- */
+
+/** All groups of the log, or the one in the path. */
+void ctl_records_get_groups(const struct ctl_http_call *call);
+void ctl_records_put_group(const struct ctl_http_call *call);
+void ctl_records_delete_group(const struct ctl_http_call *call);
+extern const struct ctl_resource ctl_records_groups, ctl_records_group_change;
+
 /* ---- clients.c ---- */
 
 enum ctl_lease_use { CTL_LEASE_APPEND, CTL_LEASE_READ, CTL_LEASE_WAIT, CTL_LEASE_USES };

@@ -1,10 +1,11 @@
 /*
- * The routes of records, and the problems that both share. Owns nothing.
+ * The routes of records and consumer groups, and the problems that they share. Owns nothing.
  */
 #include "control/api/records/records.h"
 
 #include "control/base/heap.h"
 #include "control/cli/records/moment.h"
+#include "control/cluster/consumer_groups.h"
 #include "control/http/text.h"
 
 #include "dataplane/config/keys.h"
@@ -13,6 +14,9 @@
 #include <string.h>
 
 static const struct ctl_resource page_resource = {.name = "RecordPage"};
+
+#define GROUP_PATH "/v1/logs/{log}/consumer-groups/{consumer_group}"
+#define GROUP_PROBLEMS "bad-argument log-of-the-cluster log-unavailable"
 
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
@@ -30,6 +34,23 @@ static const struct ctl_http_route routes[] = {
 		      FILE(200, NULL, "text/plain"), FILE(200, NULL, "application/x-ndjson"), FILE(200, NULL, "text/event-stream")),
 	      .problems = "bad-argument log-of-the-cluster log-unavailable no-such-partition out-of-range record-too-large unsupported",
 	      .header = "resume")},
+
+	{CTL_HTTP_GET, "/v1/logs/{log}/consumer-groups", ctl_records_get_groups, CTL_RULE_LAG_SEE, NULL, "",
+	 TEXT("getConsumerGroups", "records", "The consumer groups of a log, and their lag",
+	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_records_groups)), .problems = GROUP_PROBLEMS)},
+	{CTL_HTTP_GET, GROUP_PATH, ctl_records_get_groups, CTL_RULE_LAG_SEE, NULL, "",
+	 TEXT("getConsumerGroup", "records", "A consumer group's offsets and lag in each partition",
+	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_groups_group)),
+	      .problems = GROUP_PROBLEMS " no-such-consumer-group")},
+	{CTL_HTTP_PUT, GROUP_PATH, ctl_records_put_group, CTL_RULE_CONSUME, &ctl_records_group_change, "dry_run?",
+	 TEXT("setConsumerGroup", "records", "Commit or reset a consumer group's offsets",
+	      ANSWERS(OBJECT(200, "The offsets are durable; or a dry run", ctl_groups_reset)),
+	      .about = "It creates a group that does not exist. After log-unavailable some partitions may have changed: repeat the request.",
+	      .problems = GROUP_PROBLEMS " group-active no-such-partition out-of-range too-many unsupported", .is_routine = true)},
+	{CTL_HTTP_DELETE, GROUP_PATH, ctl_records_delete_group, CTL_RULE_CONSUME, NULL, "dry_run?",
+	 TEXT("deleteConsumerGroup", "records", "Delete a consumer group's offsets",
+	      ANSWERS(OBJECT(200, "The group as it was; or a dry run", ctl_groups_group)),
+	      .problems = GROUP_PROBLEMS " group-active no-such-consumer-group unsupported", .is_routine = true)},
 };
 /* clang-format on */
 

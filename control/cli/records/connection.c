@@ -274,7 +274,7 @@ enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
 				    arguments->retry != 0
 					    ? arguments->retry
 					    : ctl_options_timeout(arguments->options, TIMEOUT));
-	if (result == CTL_EXIT_OK)
+	if (result == CTL_EXIT_OK && connection->log != NULL)
 		result = find_partitions(connection);
 	return result;
 }

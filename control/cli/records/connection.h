@@ -28,7 +28,7 @@ struct ctl_connection {
 ctl_usage_reader ctl_connection_read_retry;
 #define CTL_CONNECTION_RETRY_HELP "how long to outlast an outage; default 30"
 
-/** Connect and find the log, or print why not. Call ctl_connection_fini in either case. */
+/** Connect and find the log, if one is named, or print why not. Always call ctl_connection_fini. */
 enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
 				  const struct ctl_arguments *arguments);
 /** Close the client and its writers and consumers. That abandons unanswered records. */

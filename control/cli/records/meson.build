@@ -11,6 +11,7 @@ ctl_cli_records_sources = files(
   'append.c',
   'append_usage.c',
   'connection.c',
+  'consumer_group.c',
   'lines.c',
   'output.c',
   'read.c',

@@ -199,13 +199,18 @@ expect 'completion behind an address that bash cut at its colons' 0 'replace' \
 expect 'completion of a context' 0 'lab' completion next -- context use l
 expect 'a name is forgotten' 0 'in use: none' context remove prod
 
+expect 'a reset without a target' 2 'give --to-start, --to-end' consumer-group reset orders billing
+expect 'a reset with two targets' 2 'only one of' consumer-group reset orders billing --to-start --to-end
+expect 'a reset to what is no offset' 2 "'@7' is not an offset" consumer-group reset orders billing --to-offset @7
+expect 'a reset that names partitions twice' 2 'give the log alone' consumer-group reset orders/1 billing --to-offset 0:5
+
 # Every command explains itself, with an example.
 for command in status top events 'node list' 'node drain' 'node resume' 'node balance' 'operation list' \
 	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log delete' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
 	'context use' 'context remove' 'log list' 'log describe' 'member list' 'member add' 'member promote' 'member remove' \
 	'member replace' 'member transfer' append read doctor scrub 'link list' 'link down' 'link up' completion \
 	login logout whoami audit 'auth enable' 'auth can-i' 'cluster key' 'config init' {user,client,role}' '{list,create,alter,delete} \
-	'issuer '{list,add,alter,remove} 'token '{create,inspect,revoke} 'key '{list,rotate}; do
+	'consumer-group '{list,describe,reset,delete} 'issuer '{list,add,alter,remove} 'token '{create,inspect,revoke} 'key '{list,rotate}; do
 	# shellcheck disable=SC2086 # two words
 	expect "help of '$command' has an example" 0 "quorate $command" help $command
 done

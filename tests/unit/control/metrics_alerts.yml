@@ -354,3 +354,23 @@ tests:
           - {labels: '{alertname="QuorateRegistryNearlyFull"}', value: 1}
           - {labels: '{alertname="QuorateHealthChecksLate"}', value: 1}
           - {labels: '{alertname="QuorateServiceFileBroken"}', value: 1}
+
+  - name: a consumer group stops, nears the retention, and is overtaken; another keeps up
+    interval: 30s
+    input_series:
+      - {series: 'quorate_consumer_group_retention_used_ratio{cluster="c",log="orders",consumer_group="a"}', values: '0+0.025x60'}
+      - {series: 'quorate_consumer_group_lost_records{cluster="c",log="orders",consumer_group="a"}', values: '0x45 500x15'}
+      - {series: 'quorate_consumer_group_retention_used_ratio{cluster="c",log="orders",consumer_group="b"}', values: '0.1x60'}
+      - {series: 'quorate_consumer_group_lost_records{cluster="c",log="orders",consumer_group="b"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="QuorateConsumerGroupNearRetention"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="QuorateConsumerGroupOvertaken"}', value: 1}

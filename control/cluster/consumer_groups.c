@@ -1,0 +1,312 @@
+/*
+ * The offsets of consumer groups as JSON. Owns nothing. A reset lets a plain consumer resolve its
+ * target in all partitions before it commits any, so a wrong target changes nothing. A crash during
+ * the commit leaves some partitions changed, and the same reset can be repeated.
+ */
+#include "control/cluster/consumer_groups.h"
+
+#include "control/base/clock.h"
+#include "control/base/heap.h"
+
+#include "dataplane/client/quorate_groups.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+static int checked(struct ctl_groups_request *request, int error)
+{
+	if (error != QUORATE_OK)
+		(void)snprintf(request->problem, sizeof(request->problem), "%s", quorate_reason());
+	return error;
+}
+
+bool ctl_groups_is_position(const char *text)
+{
+	size_t digits = strspn(text, "0123456789");
+
+	return digits != 0 && text[digits] == ':';
+}
+
+/* ---- lag ---- */
+
+/* This machine's clock may be behind the cluster's. */
+static uint64_t age_ms(uint64_t time_ns)
+{
+	uint64_t now_ms = ctl_clock_wall_ms();
+
+	return time_ns != 0 ? now_ms - MIN(now_ms, time_ns / QR_NS_PER_MS) : 0;
+}
+
+#define PARTITION(X)                                                                               \
+	X(WHOLE, partition, "", at->partition)                                                     \
+	X(WHOLE, offset, "Committed: the next record that the group processes", at->offset)        \
+	X(WHOLE, start, "Offset of the first kept record", at->start)                              \
+	X(WHOLE, end, "One past the last committed record", at->end)                               \
+	X(WHOLE, lag_records, "Kept records that the group has not processed",                     \
+	  at->end - MIN(at->end, next))                                                            \
+	X(WHOLE, lag_ms, "Age of the oldest of them; 0: there is none", age_ms(at->next_time_ns))  \
+	X(WHOLE, lost_records, "Records that were deleted before the group processed them",        \
+	  next - at->offset)                                                                       \
+	X(TEXT, member, "The id of the member that claimed the partition; null: none holds it",    \
+	  at->member != 0 && at->members != 0 ? json_sprintf("%016" PRIx64, at->member)            \
+					      : json_null(),                                       \
+	  .none = true)                                                                            \
+	X(WHOLE, commit_ms, "Time of the last commit or claim, since 1970",                        \
+	  at->commit_time_ns / QR_NS_PER_MS)
+static const struct ctl_resource partition_resource = CTL_RESOURCE("ConsumerPartition", PARTITION);
+
+/* The sums and maximums start at 0, and add_offset raises them. */
+#define SUMMARY(X)                                                                                 \
+	X(TEXT, log, "", listing->log)                                                             \
+	X(TEXT, group, "", at->group)                                                              \
+	X(WHOLE, members, "Live members. Readers over HTTP are not members", at->members)          \
+	X(WHOLE, lag_records, "The sum over its partitions", 0)                                    \
+	X(WHOLE, lag_ms, "The maximum over its partitions", 0)                                     \
+	X(WHOLE, lost_records, "The sum over its partitions", 0)                                   \
+	X(WHOLE, commit_ms, "The latest of its partitions", 0)
+const struct ctl_resource ctl_groups_summary = CTL_RESOURCE("ConsumerGroupSummary", SUMMARY);
+
+#define GROUP(X)                                                                                   \
+	X(TEXT, position, "Its offsets, as 'from' of a read takes them: 0:15,1:40", "")            \
+	X(LIST, partitions, "Those in which the group has an offset", json_array(),                \
+	  .of = &partition_resource)
+const struct ctl_resource ctl_groups_group =
+	CTL_RESOURCE("ConsumerGroup", GROUP, .base = &ctl_groups_summary);
+
+struct listing {
+	const char *log;
+	bool with_partitions;
+	json_t *groups;
+	json_t *last; /* the group of the previous offset; borrowed from `groups` */
+};
+
+static void add_group(struct listing *listing, const struct quorate_group_offset *at)
+{
+	json_t *object = json_object();
+
+	SUMMARY(CTL_SET);
+	if (listing->with_partitions) {
+		GROUP(CTL_SET);
+	}
+	ctl_json_append(listing->groups, object);
+	listing->last = object;
+}
+
+static void fold(json_t *group, const json_t *partition, const char *key, bool is_sum)
+{
+	uint64_t before = ctl_json_number(group, key);
+	uint64_t value = ctl_json_number(partition, key);
+
+	ctl_json_set(group, key, ctl_json_whole(is_sum ? before + value : MAX(before, value)));
+}
+
+static void add_offset(void *user, const struct quorate_group_offset *at)
+{
+	struct listing *listing = user;
+	uint64_t next = MAX(at->offset, at->start);
+	json_t *partition = CTL_OBJECT(PARTITION);
+
+	if (strcmp(ctl_json_word(listing->last, "group"), at->group) != 0)
+		add_group(listing, at);
+	fold(listing->last, partition, "lag_records", true);
+	fold(listing->last, partition, "lag_ms", false);
+	fold(listing->last, partition, "lost_records", true);
+	fold(listing->last, partition, "commit_ms", false);
+	if (listing->with_partitions)
+		ctl_json_append(json_object_get(listing->last, "partitions"),
+				json_incref(partition));
+	json_decref(partition);
+}
+
+int ctl_groups_list(struct ctl_groups_request *request, bool with_partitions, json_t *groups)
+{
+	struct listing listing = {request->log, with_partitions, groups, NULL};
+
+	return checked(request, quorate_group_offsets(request->client, request->log, request->group,
+						      add_offset, &listing));
+}
+
+static void set_position(json_t *group)
+{
+	const json_t *partition;
+	char *text = NULL;
+	size_t i;
+
+	json_array_foreach(json_object_get(group, "partitions"), i, partition)
+	{
+		ctl_heap_add(&text, "%s%" PRIu64 ":%" PRIu64, i > 0 ? "," : "",
+			     ctl_json_number(partition, "partition"),
+			     ctl_json_number(partition, "offset"));
+	}
+	ctl_json_set(group, "position", json_string(text));
+	free(text);
+}
+
+int ctl_groups_describe(struct ctl_groups_request *request, json_t **ret_group)
+{
+	json_t *groups = json_array();
+	int error = ctl_groups_list(request, true, groups);
+
+	request->is_group_missing = error == QUORATE_OK && json_array_size(groups) == 0;
+	if (request->is_group_missing) {
+		(void)snprintf(request->problem, sizeof(request->problem),
+			       "log '%s' has no consumer group '%s': 'quorate consumer-group list "
+			       "%s' lists them",
+			       request->log, request->group, request->log);
+		error = QUORATE_NOT_FOUND;
+	} else if (error == QUORATE_OK) {
+		*ret_group = json_incref(json_array_get(groups, 0));
+		set_position(*ret_group);
+	}
+	json_decref(groups);
+	return error;
+}
+
+/* ---- resets ---- */
+
+#define MOVE(X)                                                                                    \
+	X(WHOLE, partition, "", at.partition)                                                      \
+	X(WHOLE, old_offset, "Null: the group had none here",                                      \
+	  ctl_json_known(old != NULL, ctl_json_number(old, "offset")), .none = true)               \
+	X(WHOLE, offset, "The new offset", offset)                                                 \
+	X(WHOLE, start, "Offset of the first kept record", at.start)                               \
+	X(WHOLE, end, "One past the last committed record", at.end)                                \
+	X(WHOLE, lag_records, "From the new offset to the end", at.end - offset)
+static const struct ctl_resource move_resource = CTL_RESOURCE("ConsumerOffsetChange", MOVE);
+
+#define RESET(X)                                                                                   \
+	X(TEXT, log, "", request->log)                                                             \
+	X(TEXT, group, "", request->group)                                                         \
+	X(WHOLE, members, "Live members; a reset needs 0", ctl_json_number(group, "members"))      \
+	X(LIST, partitions, "", json_incref(moves), .of = &move_resource)
+const struct ctl_resource ctl_groups_reset = CTL_RESOURCE("ConsumerGroupReset", RESET);
+
+/* "0,2" for "0:15,2:40"; to free. The library checks both texts. */
+static char *partitions_of(const char *offsets)
+{
+	char *list = ctl_heap_print("%s", offsets);
+	bool is_offset = false;
+	size_t length = 0;
+
+	for (const char *at = offsets; *at != '\0'; at++) {
+		is_offset = *at == ':' || (is_offset && *at != ',');
+		if (!is_offset)
+			list[length++] = *at;
+	}
+	list[length] = '\0';
+	return list;
+}
+
+/* Open a consumer that starts at the target, or at the end if the target needs only the bounds. */
+static int open_at(const struct ctl_groups_request *request, const struct ctl_groups_target *target,
+		   struct quorate_consumer **ret_consumer)
+{
+	bool is_time = target->kind == CTL_GROUPS_TO_TIME;
+	bool is_position = target->kind == CTL_GROUPS_TO_POSITION;
+	char *offsets = ctl_heap_print("%s", is_position ? target->position : "");
+	char *log_id = offsets;
+	char *partitions = partitions_of(strsep(&log_id, "@"));
+	char *since = ctl_heap_print("%" PRIu64, target->number);
+	int error;
+
+	if (target->partition != UINT64_MAX)
+		ctl_heap_add(&partitions, "%" PRIu64, target->partition);
+	error = quorate_consumer_open(request->client, request->log,
+				      QUORATE_LIST("partitions", partitions, "offsets", offsets,
+						   "log_id", log_id != NULL ? log_id : "",
+						   is_time ? "since_ns" : "from",
+						   is_time ? since : "end"),
+				      ret_consumer);
+	free(since);
+	free(partitions);
+	free(offsets);
+	return error;
+}
+
+static int add_moves(struct ctl_groups_request *request, const struct ctl_groups_target *target,
+		     const struct quorate_consumer *consumer, const json_t *group, json_t *moves)
+{
+	struct quorate_position at = {.size = sizeof(at)};
+
+	for (size_t i = 0; quorate_consumer_position(consumer, i, &at) == QUORATE_OK; i++) {
+		const json_t *old = ctl_json_find(json_object_get(group, "partitions"), "partition",
+						  at.partition);
+		uint64_t offset = target->kind == CTL_GROUPS_TO_START	 ? at.start
+				  : target->kind == CTL_GROUPS_TO_OFFSET ? target->number
+									 : at.next;
+
+		if (offset < at.start || offset > at.end) {
+			(void)snprintf(request->problem, sizeof(request->problem),
+				       "log '%s', partition %u has no offset %" PRIu64
+				       ": give one from %" PRIu64 " to %" PRIu64,
+				       request->log, at.partition, offset, at.start, at.end);
+			return QUORATE_OUT_OF_RANGE;
+		}
+		ctl_json_append(moves, CTL_OBJECT(MOVE));
+	}
+	return QUORATE_OK;
+}
+
+int ctl_groups_plan(struct ctl_groups_request *request, const struct ctl_groups_target *target,
+		    json_t **ret_plan)
+{
+	struct quorate_consumer *consumer = NULL;
+	json_t *groups = json_array();
+	json_t *moves = json_array();
+	int error = ctl_groups_list(request, true, groups);
+	const json_t *group = json_array_get(groups, 0);
+
+	if (error == QUORATE_OK)
+		error = checked(request, open_at(request, target, &consumer));
+	if (error == QUORATE_OK)
+		error = checked(request, quorate_consumer_ready(consumer, -1));
+	if (error == QUORATE_OK)
+		error = add_moves(request, target, consumer, group, moves);
+	if (error == QUORATE_OK)
+		*ret_plan = CTL_OBJECT(RESET);
+	quorate_consumer_close(consumer);
+	json_decref(moves);
+	json_decref(groups);
+	return error;
+}
+
+int ctl_groups_check_idle(struct ctl_groups_request *request, const json_t *group)
+{
+	uint64_t members = ctl_json_number(group, "members");
+
+	if (members == 0)
+		return QUORATE_OK;
+	(void)snprintf(request->problem, sizeof(request->problem),
+		       "consumer group '%s' has %" PRIu64
+		       " live member%s: stop all members first; one "
+		       "that was killed counts until its lease ends",
+		       request->group, members, members == 1 ? "" : "s");
+	return QUORATE_LOCKED;
+}
+
+int ctl_groups_apply(struct ctl_groups_request *request, const json_t *plan)
+{
+	const json_t *moves = json_object_get(plan, "partitions");
+	size_t count = json_array_size(moves);
+	uint32_t *partitions = ctl_heap_take(count, sizeof(*partitions));
+	uint64_t *offsets = ctl_heap_take(count, sizeof(*offsets));
+	int error;
+
+	for (size_t i = 0; i < count; i++) {
+		partitions[i] = (uint32_t)ctl_json_number(json_array_get(moves, i), "partition");
+		offsets[i] = ctl_json_number(json_array_get(moves, i), "offset");
+	}
+	error = checked(request, quorate_group_commit(request->client, request->log, request->group,
+						      partitions, offsets, count));
+	free(offsets);
+	free(partitions);
+	return error;
+}
+
+int ctl_groups_delete(struct ctl_groups_request *request)
+{
+	return checked(request,
+		       quorate_group_delete(request->client, request->log, request->group));
+}

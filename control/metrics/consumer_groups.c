@@ -1,0 +1,53 @@
+/*
+ * The lag of consumer groups, from the daemon's newest survey. Owns nothing.
+ */
+#include "control/base/heap.h"
+#include "control/daemon/lag.h"
+#include "control/metrics/print.h"
+
+#include <stdlib.h>
+
+static const struct ctl_family of_groups[] = {
+	{"quorate_consumer_group_members", CTL_FAMILY_GAUGE, "Live members of the consumer group."},
+	{"quorate_consumer_group_lag_records", CTL_FAMILY_GAUGE,
+	 "Kept records that the group has not processed, in all partitions."},
+	{"quorate_consumer_group_lag_seconds", CTL_FAMILY_GAUGE,
+	 "Age of the oldest kept record that the group has not processed."},
+	{"quorate_consumer_group_lost_records", CTL_FAMILY_GAUGE,
+	 "Records after the group's offsets that the log has deleted."},
+	{"quorate_consumer_group_retention_used_ratio", CTL_FAMILY_GAUGE,
+	 "The lag as a share of the log's retention by age or size; from 1 on, records may be "
+	 "lost."},
+};
+
+static const struct ctl_family of_survey[] = {
+	{"quorate_consumer_omitted_groups", CTL_FAMILY_GAUGE,
+	 "Consumer groups without series on this page, because there are too many."},
+	{"quorate_consumer_unanswered_logs", CTL_FAMILY_GAUGE,
+	 "Logs that did not report their consumer groups in the latest poll."},
+};
+
+void ctl_metrics_consumer_groups(struct ctl_page *page, const struct ctl_metrics_input *input,
+				 struct ctl_lag *lag)
+{
+	struct ctl_lag_survey survey = ctl_lag_take(lag);
+	struct ctl_row *rows = ctl_heap_take(survey.count + 1, sizeof(*rows));
+
+	for (uint32_t i = 0; i < survey.count; i++) {
+		const struct ctl_lag_group *group = &survey.groups[i];
+
+		rows[i] = (struct ctl_row){ctl_metrics_labels(input, 0),
+					   {(double)group->members, (double)group->lag_records,
+					    (double)group->lag_ms / 1e3,
+					    (double)group->lost_records, group->retention_used}};
+		ctl_labels_add(&rows[i].labels, "log", group->log);
+		ctl_labels_add(&rows[i].labels, "consumer_group", group->group);
+	}
+	ctl_page_rows(page, of_groups, sizeof(of_groups) / sizeof(of_groups[0]), rows,
+		      survey.count);
+	rows[0] = (struct ctl_row){ctl_metrics_labels(input, 0),
+				   {survey.omitted_groups, survey.failed_logs}};
+	ctl_page_rows(page, of_survey, sizeof(of_survey) / sizeof(of_survey[0]), rows, 1);
+	free(rows);
+	free(survey.groups);
+}
