@@ -414,6 +414,15 @@ append time.
 *-k*, *--key*=_KEY_
 	Print only the records with this key. The command still reads all the others: *--last* counts them, and *--count* does not.
 
+*-g*, *--consumer-group*=_NAME_
+	Read as a member of this consumer group: share the partitions with its other members, and resume at its committed offsets. *--from start*,
+	*--from end* and *--since* apply only to partitions for which the group has no offset yet. The command refuses *--partition*, *--from* with an offset,
+	*--last*, *--until* and *--key*.
+
+*--lease*=_SECONDS_
+	The group replaces this member if it is silent for so long. Default 10. A member that waits for a slow reader of its output keeps its share,
+	but delays a handover for one lease at most.
+
 *-f*, *--follow*
 	Continue with new records, until interrupted. *--timeout* without *--idle* and *--retry* sets both limits, and reaching either one exits with 1.
 
@@ -442,7 +451,11 @@ append time.
 *--raw*
 	Print only the bytes of the values, even on a terminal.
 
-If Ctrl-C or a failure ends a read of several partitions, the command prints on standard error the *--from* that continues after the last printed record.
+A member commits only records that it has written out whole: once a second, and when it ends. It then leaves the group, so the other members take over at
+once. After Ctrl-C or SIGTERM, it waits at most five seconds for that commit, and exits with 1 if the commit fails. After *kill -9*, the group repeats the records
+since the last commit. A record in a pipe counts as written, even if the next program never reads it, so use *--count* instead of *head*(1).
+
+Without a group, if Ctrl-C or a failure ends a read of several partitions, the command prints on standard error the *--from* that continues after the last printed record.
 Nodes of release 0.1.0 report no append times. With them, *--since* fails, and so does *--last* over several partitions.
 
 Control characters can clear a terminal or type commands into it. So on a terminal, *read* and *events* show them as text,

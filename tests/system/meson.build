@@ -36,6 +36,7 @@ cluster_tests = {
   'groups': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'configured': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'consumer_lag': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'consumer_cli': {'timeout': 300},
   'control': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'control_log': {'timeout': 180},
   'control_space': {'timeout': 300, 'needs': [quorate_controld_exe]},

@@ -8,6 +8,7 @@
 #include "dataplane/client/quorate_records.h"
 
 #define CTL_CHOICES_HEADERS_MAX 64
+#define CTL_CHOICES_RECORD_MAX_BYTES "67108864" /* the most that a configuration allows */
 
 /** What `read --show` can print before a value. */
 enum ctl_column {
@@ -54,8 +55,10 @@ struct ctl_read_choices {
 	uint32_t highest_partition;
 	const char *key; /* print only records with this key; NULL: all */
 	enum { CTL_UNTIL_NONE, CTL_UNTIL_OFFSET, CTL_UNTIL_TIME } until_kind;
-	uint64_t until; /* the first offset or append time that is not printed */
-	qr_ns idle;	/* --follow ends after so long without a record; 0: never */
+	uint64_t until;	   /* the first offset or append time that is not printed */
+	qr_ns idle;	   /* --follow ends after so long without a record; 0: never */
+	const char *group; /* the consumer group to join; NULL: none */
+	qr_ns lease;	   /* 0: the library's default */
 };
 
 static inline bool ctl_choices_name_several(const struct ctl_read_choices *choices)

@@ -15,6 +15,7 @@ ctl_cli_records_sources = files(
   'lines.c',
   'output.c',
   'read.c',
+  'read_member.c',
   'read_usage.c',
   'summary.c',
   'tracker.c',

@@ -41,9 +41,13 @@ void ctl_output_fini(struct ctl_output *output)
 static void write_out(struct ctl_output *output, const uint8_t *data, size_t size_bytes)
 {
 	while (size_bytes > 0 && !output->closed) {
-		ssize_t written = write(STDOUT_FILENO, data, size_bytes);
+		size_t most = output->before_write != NULL ? output->before_write(output->context)
+							   : SIZE_MAX;
+		ssize_t written = write(STDOUT_FILENO, data, size_bytes < most ? size_bytes : most);
 
+		output->closed = most == 0;
 		if (written >= 0) {
+			output->written_bytes += (size_t)written;
 			data += written;
 			size_bytes -= (size_t)written;
 		} else if (errno == EPIPE) {

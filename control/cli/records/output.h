@@ -11,6 +11,10 @@ struct ctl_output {
 	uint8_t *buffer;
 	size_t used_bytes;
 	uint64_t count; /* of records */
+	uint64_t written_bytes;
+	/* Optional. Returns how many bytes the next write may take; 0 closes the output. */
+	size_t (*before_write)(void *context);
+	void *context;
 	uint64_t log_id;
 	bool is_whole; /* they come from several partitions */
 	bool is_plain; /* a terminal would obey the bytes of a record */

@@ -4,8 +4,8 @@
  * The output is flushed whenever no record is ready, so --follow shows a record as soon as it is
  * committed. A pipe that loses its reader (`| head`) ends the command quietly.
  *
- * --last, --since and --until merge several partitions by append time. That needs an end, so with --follow a
- * second consumer continues where the first one ended.
+ * --last, --since and --until merge several partitions by append time. That needs an end, so with
+ * --follow a second consumer continues where the first one ended.
  */
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -14,6 +14,7 @@
 #include "control/cli/records/connection.h"
 #include "control/cli/records/moment.h"
 #include "control/cli/records/output.h"
+#include "control/cli/records/read_member.h"
 #include "control/cli/terminal/interrupt.h"
 
 #include <inttypes.h>
@@ -22,20 +23,25 @@
 #include <string.h>
 
 #define TURN_MS 100
-#define FETCH_RECORDS 256
-#define RECORD_MAX_BYTES "67108864" /* the most that a configuration allows */
+#define FETCH_RECORDS CTL_READ_MEMBER_RECORDS_MAX
 
 struct reading {
 	const struct ctl_arguments *arguments;
 	struct ctl_connection connection;
 	struct ctl_output output;
 	struct quorate_consumer *consumer;
-	uint64_t log_id; /* that the consumer must find; 0: any */
-	bool has_begun;	 /* the output has */
-	bool is_opaque;	 /* it stopped at a batch that it cannot print */
-	bool is_silent;	 /* no record came within --idle or --timeout */
-	bool is_done;	 /* it has reached --until */
+	struct ctl_read_member member; /* with --consumer-group */
+	uint64_t log_id;	       /* that the consumer must find; 0: any */
+	bool has_begun;		       /* the output has */
+	bool is_opaque;		       /* it stopped at a batch that it cannot print */
+	bool is_silent;		       /* no record came within --idle or --timeout */
+	bool is_done;		       /* it has reached --until */
 };
+
+static bool is_member(const struct reading *reading)
+{
+	return reading->arguments->reading.group != NULL;
+}
 
 /* ---- positions ---- */
 
@@ -69,7 +75,7 @@ static void print_positions(const struct reading *reading)
 	const char *partitions = reading->arguments->reading.partitions;
 	char *list = positions_of(reading);
 
-	if (list != NULL && ctl_connection_is_whole(&reading->connection)) {
+	if (list != NULL && ctl_connection_is_whole(&reading->connection) && !is_member(reading)) {
 		fprintf(stderr, "to continue: quorate read %s%s%s --from %s@%" PRIu64 "\n",
 			reading->connection.log, partitions != NULL ? " -p " : "",
 			partitions != NULL ? partitions : "", list, reading->output.log_id);
@@ -81,7 +87,13 @@ static void complain_of_range(const struct reading *reading, const struct quorat
 {
 	const char *log = reading->connection.log;
 
-	if (at->next >= at->start) {
+	if (is_member(reading)) {
+		ctl_complain("group '%s' is at offset %" PRIu64
+			     " of log '%s', partition %u, which now runs from %" PRIu64
+			     " to %" PRIu64 ": move the group with 'quorate consumer-group reset'",
+			     reading->arguments->reading.group, at->next, log, at->partition,
+			     at->start, at->end);
+	} else if (at->next >= at->start) {
 		ctl_complain("offset %" PRIu64
 			     " is outside the log '%s', partition %u: it holds %" PRIu64
 			     " to %" PRIu64 "; use --from start or --from end",
@@ -153,8 +165,8 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 		reading->connection.client, reading->connection.log,
 		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
 			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
-			     "record_max_bytes", RECORD_MAX_BYTES, "log_id", log_id, setting,
-			     value),
+			     "record_max_bytes", CTL_CHOICES_RECORD_MAX_BYTES, "log_id", log_id,
+			     setting, value),
 		&reading->consumer);
 }
 
@@ -204,7 +216,9 @@ static int print_some(struct reading *reading, size_t *ret_count)
 		error = quorate_consumer_fetch(reading->consumer, records, most, TURN_MS,
 					       ret_count);
 	}
-	if (error == QUORATE_OK) {
+	if (error == QUORATE_OK && is_member(reading)) {
+		reading->is_opaque = !ctl_read_member_print(&reading->member, records, *ret_count);
+	} else if (error == QUORATE_OK) {
 		size_t kept = choose(reading, records, *ret_count);
 
 		reading->is_opaque = ctl_output_records(&reading->output, records, kept) < kept;
@@ -228,7 +242,11 @@ static int print_all(struct reading *reading)
 	int error;
 
 	do {
-		error = quorate_consumer_ready(reading->consumer, TURN_MS);
+		error = quorate_consumer_ready(reading->consumer, is_member(reading) ? 1 : TURN_MS);
+		/* A member does not wait for its whole share, which may take a lease. */
+		if (error == QUORATE_AGAIN && is_member(reading) &&
+		    quorate_consumer_partitions(reading->consumer) != 0)
+			error = QUORATE_OK;
 	} while (ctl_connection_is_passing(error) && !ctl_interrupt_is_wanted());
 	reading->output.log_id = quorate_consumer_log_id(reading->consumer);
 	if (error == QUORATE_OK && !reading->has_begun)
@@ -253,8 +271,10 @@ static enum ctl_exit finish(const struct reading *reading, int error)
 	bool is_interrupted = ctl_interrupt_is_wanted();
 	bool is_timed_out = reading->is_silent && reading->arguments->reading.idle == 0;
 
-	if (reading->output.closed)
-		return reading->output.failed ? CTL_EXIT_FAILED : CTL_EXIT_OK;
+	if (reading->output.failed)
+		return CTL_EXIT_FAILED;
+	if (reading->output.closed && !(is_member(reading) && is_interrupted))
+		return CTL_EXIT_OK;
 	if (error != QUORATE_OK) {
 		complain(reading, error);
 		return CTL_EXIT_FAILED;
@@ -326,6 +346,34 @@ static enum ctl_exit read_log(struct reading *reading)
 	return finish(reading, error);
 }
 
+static enum ctl_exit read_as_member(struct reading *reading)
+{
+	const struct ctl_read_choices *choices = &reading->arguments->reading;
+	enum ctl_exit result;
+	char number[24];
+	int error;
+
+	(void)snprintf(number, sizeof(number), "%" PRIu64, choices->number);
+	error = ctl_read_member_join(&reading->member, &reading->connection, &reading->output,
+				     choices->setting,
+				     choices->text != NULL ? choices->text : number);
+	if (error != QUORATE_OK) {
+		ctl_complain("%s", quorate_reason());
+		return error == QUORATE_CONFIG ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
+	}
+	reading->consumer = reading->member.consumer;
+	result = finish(reading, print_all(reading));
+	error = ctl_read_member_leave(&reading->member);
+	/* FENCED: the records of a lost partition are the next member's task. */
+	if (error == QUORATE_OK || error == QUORATE_FENCED || reading->output.count == 0)
+		return result;
+	ctl_complain("group '%s' may get the last records again, because their commit failed: %s",
+		     choices->group,
+		     ctl_connection_is_passing(error) ? "the cluster does not answer"
+						      : quorate_strerror(error));
+	return CTL_EXIT_FAILED;
+}
+
 enum ctl_exit ctl_read_run(struct ctl_arguments *arguments)
 {
 	struct reading reading = {.arguments = arguments, .log_id = arguments->reading.log_id};
@@ -337,7 +385,7 @@ enum ctl_exit ctl_read_run(struct ctl_arguments *arguments)
 		ctl_interrupt_catch();
 		ctl_output_init(&reading.output, arguments,
 				ctl_connection_is_whole(&reading.connection));
-		result = read_log(&reading);
+		result = is_member(&reading) ? read_as_member(&reading) : read_log(&reading);
 	}
 	ctl_connection_fini(&reading.connection);
 	ctl_output_fini(&reading.output);

@@ -32,10 +32,15 @@ static const char doc[] =
 	"position. On a terminal, control characters appear as text (ESC as ^[), except with "
 	"--raw.\n"
 	"\n"
+	"With --consumer-group, the command shares the partitions with the group's other members, "
+	"resumes at the group's offsets, and commits what it has written out. --from start, --from "
+	"end and --since then apply only where the group has no offset yet.\n"
+	"\n"
 	"Examples:\n"
 	"  quorate read events --last 10 --follow\n"
 	"  quorate read orders --since 10m --show time,key\n"
 	"  quorate read orders --key ada --since 12:00 --until 13:00\n"
+	"  quorate read orders --consumer-group billing --follow\n"
 	"  quorate read events --from 1000 --count 10 --offsets\n"
 	"  quorate read events --from end --follow -o json\n"
 	"  quorate read backup --raw >copy.bin";
@@ -191,6 +196,26 @@ static void read_partitions(void *field, char *text, struct argp_state *state)
 	}
 }
 
+/* The first option that would make a member skip records of its group, or NULL. */
+static const char *conflict_with_group(const struct ctl_arguments *arguments)
+{
+	const struct ctl_read_choices *choices = &arguments->reading;
+	const char *start = choices->start_option != NULL ? choices->start_option : "";
+
+	if (arguments->log.partition != CTL_PARTITION_UNSET)
+		return "a chosen partition: the group assigns the partitions";
+	if (choices->key != NULL)
+		return "--key: the group would never get the other records";
+	if (choices->until_kind != CTL_UNTIL_NONE)
+		return "--until: stop with --count or --idle";
+	if (strcmp(start, "--last") == 0)
+		return "--last: move the group with 'quorate consumer-group reset'";
+	if (strcmp(start, "--from") == 0 &&
+	    (choices->text == NULL || strcmp(choices->setting, "offsets") == 0))
+		return "--from OFFSET: move the group with 'quorate consumer-group reset'";
+	return NULL;
+}
+
 static void check(void *context, const struct argp_state *state)
 {
 	struct ctl_arguments *arguments = context;
@@ -210,6 +235,14 @@ static void check(void *context, const struct argp_state *state)
 		/* If the connection finds the highest partition, the others exist too. */
 		name->partition = choices->highest_partition;
 	}
+	if (choices->group != NULL && choices->group[0] == '\0')
+		ctl_usage_refuse(state, "--consumer-group is empty: give a name such as billing");
+	if (choices->group != NULL && conflict_with_group(arguments) != NULL)
+		ctl_usage_refuse(state, "--consumer-group does not combine with %s",
+				 conflict_with_group(arguments));
+	if (choices->group == NULL && choices->lease != 0)
+		ctl_usage_refuse(state,
+				 "--lease applies to a member of a group: add --consumer-group");
 	if (arguments->raw && (arguments->null || arguments->offsets || options->json ||
 			       options->csv || arguments->reading.column_count != 0)) {
 		ctl_usage_refuse(state,
@@ -234,6 +267,12 @@ static const struct ctl_usage_item items[] = {
 	{"until", 0, "OFFSET|TIME", "stop before this offset or append time", CTL_AT(reading),
 	 read_until},
 	{"key", 'k', "KEY", "print only the records with this key", CTL_AT(reading.key), NULL},
+	{"consumer-group", 'g', "NAME",
+	 "read as a member of this group, and commit what is written out", CTL_AT(reading.group),
+	 NULL},
+	{"lease", 0, "SECONDS",
+	 "the group replaces a member that is silent for so long; default 10",
+	 CTL_AT(reading.lease), ctl_options_time},
 	{"follow", 'f', NULL, "wait for new records, until interrupted", CTL_AT(follow), NULL},
 	{"idle", 0, "SECONDS", "with --follow: stop after so long without a record",
 	 CTL_AT(reading.idle), ctl_options_time},
@@ -250,7 +289,8 @@ static const struct ctl_usage_item items[] = {
 };
 
 /* Earlier releases accept these, because they have fewer options. */
-static const struct ctl_usage_abbreviation abbreviations[] = {{"r", "raw"}, {"u", "usage"}, {0}};
+static const struct ctl_usage_abbreviation abbreviations[] = {
+	{"l", "last"}, {"r", "raw"}, {"u", "usage"}, {0}};
 
 const struct ctl_verb ctl_read = {.doc = doc,
 				  .items = {ctl_takes_log, items},

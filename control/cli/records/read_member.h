@@ -1,0 +1,37 @@
+/*
+ * `read` as a member of a consumer group: it commits the records that it has written out.
+ */
+#ifndef CTL_CLI_READ_MEMBER_H
+#define CTL_CLI_READ_MEMBER_H
+
+#include "control/cli/records/connection.h"
+#include "control/cli/records/output.h"
+
+#define CTL_READ_MEMBER_RECORDS_MAX 256
+
+struct ctl_read_member {
+	const struct ctl_connection *connection;
+	struct ctl_output *output;
+	struct quorate_consumer *consumer;
+	const struct quorate_record *records;		 /* being printed */
+	uint64_t end_bytes[CTL_READ_MEMBER_RECORDS_MAX]; /* where each of them ends in the output */
+	uint64_t start_bytes;				 /* where the first one starts */
+	size_t printed_count;				 /* records that have an end */
+	size_t marked_count;
+	bool is_file; /* standard output never waits for a reader */
+};
+
+/**
+ * Join the group that the output's arguments name. The caller closes `member->consumer`.
+ * @param setting  with `value`, where a partition without a committed offset starts; may be NULL.
+ * Errors: as quorate_consumer_open.
+ */
+int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connection *connection,
+			 struct ctl_output *output, const char *setting, const char *value);
+/** Write out and mark the result of one fetch. Returns false if it stopped at an opaque record. */
+bool ctl_read_member_print(struct ctl_read_member *member, const struct quorate_record *records,
+			   size_t count);
+/** Commit the marks and leave the group. Errors: as quorate_consumer_leave. */
+int ctl_read_member_leave(struct ctl_read_member *member);
+
+#endif

@@ -1,0 +1,123 @@
+#!/usr/bin/env python3
+"""`quorate read --consumer-group`: it commits exactly what it has written out, however it ends."""
+
+import contextlib
+import fcntl
+import os
+import select
+import signal
+import subprocess
+import termios
+
+import tap
+from cluster import wait_for
+from keyed_cli import FAILED, OK, USAGE, numbered, refused, running
+from tap import check, equal
+
+LONG = ("--lease", "10m")  # a member that fails to leave blocks the next one
+COUNT = 30000  # their lines overfill a pipe
+
+
+def read(nodes, log, group, *options):
+  return nodes.quorate("read", log, "-g", group, *LONG, *options).stdout
+
+
+def numbers(text):
+  return sorted(map(int, text.split()))
+
+
+def fill(nodes):
+  """a member stops at a count or at the end, and the next one continues there"""
+  nodes.quorate("append", "wide", input=numbered(0, COUNT))
+  parts = [read(nodes, "wide", "counted", *options) for options in (("-n", "1"), ("-n", "700"), (), ())]
+  equal([len(numbers(part)) for part in parts], [1, 700, COUNT - 701, 0], "records of each run")
+  equal(numbers(b"".join(parts)), list(range(COUNT)), "the records")
+  equal(read(nodes, "wide", "late", "--from", "end"), b"", "a new group at the end")
+  equal(read(nodes, "wide", "later", "--since", "2200-01-01"), b"", "a new group at a later time")
+  equal(len(read(nodes, "wide", "table", "-o", "csv", "-n", "2").splitlines()), 3, "lines of CSV")
+
+
+def refusals(nodes):
+  """options that would make the group skip records are refused"""
+  for options in (("-p", "1"), ("--from", "5"), ("--from", "0:5"), ("--last", "0"), ("--until", "1h"), ("--key", "k")):
+    refused(nodes, USAGE, "--consumer-group does not combine with", "read", "wide", "-g", "g", *options)
+  refused(nodes, USAGE, "assigns the partitions", "read", "wide/1", "-g", "g")
+  refused(nodes, USAGE, "add --consumer-group", "read", "wide", "--lease", "5")
+  for name in ("", "a b", "g" * 64):
+    refused(nodes, USAGE, "group", "read", "wide", "-g", name)
+
+
+def await_full_pipe(process):
+  with open(f"/proc/{process.pid}/fd/1", "wb") as entrance:
+    wait_for(lambda: not select.select([], [entrance], [], 0)[1], 60, "a full pipe")
+
+
+def a_signal(nodes):
+  """a signal ends a member whose pipe is full, and the records in its buffer stay uncommitted"""
+  with running(nodes, "read", "wide", "-g", "signalled", "-f", *LONG) as process:
+    await_full_pipe(process)
+    process.terminate()
+    equal(process.wait(60), OK, "exit status")
+    first = process.stdout.read()
+  equal(numbers(first + read(nodes, "wide", "signalled")), list(range(COUNT)), "the records")
+
+
+def a_failed_output(nodes):
+  """after a closed pipe or a failed write, the group continues at the first record that was not written whole"""
+  nodes.quorate("append", "large", input=b"".join(b"%9999d\n" % number for number in range(40)))
+  with running(nodes, "read", "large", "-g", "cut", *LONG) as process:
+    await_full_pipe(process)
+    written_bytes = int.from_bytes(fcntl.ioctl(process.stdout, termios.FIONREAD, bytes(4)), "little")
+    process.stdout.close()
+    equal(process.wait(60), OK, "exit status")
+  check(written_bytes % 10000, "the pipe ended between two records")
+  with open("/dev/full", "wb") as full:
+    equal(nodes.quorate("read", "large", "-g", "cut", *LONG, stdout=full, check=False).returncode, FAILED, "exit status")
+  equal(numbers(read(nodes, "large", "cut")), list(range(written_bytes // 10000, 40)), "the other records")
+
+
+def a_slow_reader(nodes):
+  """a member keeps its partitions beyond its lease while its pipe is full"""
+  with running(nodes, "read", "large", "-g", "slow", "--lease", "2") as process:
+    await_full_pipe(process)
+    equal(nodes.quorate("read", "large", "-g", "slow", "-f", "--idle", "4").stdout, b"", "the records of a second member")
+    out, said = process.communicate(timeout=60)
+  equal((numbers(out), said), (list(range(40)), b""), "the records of the first member")
+
+
+def an_outage(nodes):
+  """members with --retry forever outlast an outage and a pause, and skip no record"""
+  path, options = os.path.join(nodes.directory, "out"), ("read", "lasting", "-g", "lasting", "-f", "--retry", "forever", "--lease", "1")
+
+  def ship(first):
+    nodes.quorate("append", "lasting", input=numbered(first, first + 100))
+    with open(path, "rb") as out:
+      wait_for(lambda: set(numbers(os.pread(out.fileno(), 1 << 20, 0))) == set(range(first + 100)), 60, f"the records from {first}")
+
+  with open(path, "ab") as out, contextlib.ExitStack() as stack:
+    def join():
+      process = stack.enter_context(nodes.popen(*options, stdout=out, stderr=subprocess.PIPE))
+      stack.callback(process.kill)
+      return process
+
+    first = join()
+    ship(0)
+    nodes.kill_all()
+    refused(nodes, FAILED, "no node", "read", "lasting", "--timeout", "2")  # the outage outlasts the lease
+    nodes.start()
+    ship(100)
+    first.send_signal(signal.SIGSTOP)
+    second = join()
+    ship(200)
+    first.send_signal(signal.SIGCONT)
+    second.terminate()
+    ship(300)
+    first.terminate()
+    equal((first.wait(60), second.wait(60)), (OK, OK), "exit statuses")
+    check(b"has lost partition" in first.stderr.read(), "the paused member does not report its loss")
+  equal(read(nodes, "lasting", "lasting"), b"", "uncommitted records")
+
+
+if __name__ == "__main__":
+  tap.run([fill, refusals, a_signal, a_failed_output, a_slow_reader, an_outage],
+          lambda: tap.running_cluster(logs=("demo", "wide:partitions=3", "large", "lasting:partitions=2")))
