@@ -46,8 +46,9 @@ type Client struct {
 	sleepsUntil time.Time     // zero: the goroutine will poll soon
 	polled      chan struct{} // closed after the next poll; nil if no caller waits
 	producers   map[*Producer]struct{}
-	closing     bool  // no more producers open
-	err         error // why the goroutine stops
+	members     map[*Consumer]struct{} // of groups
+	closing     bool                   // no more producers open
+	err         error                  // why the goroutine stops
 }
 
 // Version is that of the library that the program runs with, such as "0.2.0".
@@ -56,7 +57,7 @@ func Version() string { return C.GoString(C.quorate_version_string()) }
 // Connect tries the endpoints, "host:port,host:port", until one describes the named cluster. The
 // context limits only this call.
 func Connect(ctx context.Context, endpoints, cluster string, options ...Option) (*Client, error) {
-	c := &Client{stopped: make(chan struct{}), producers: map[*Producer]struct{}{}}
+	c := &Client{stopped: make(chan struct{}), producers: map[*Producer]struct{}{}, members: map[*Consumer]struct{}{}}
 	go c.run(append([]Option{Set("endpoints", endpoints), Set("cluster", cluster)}, options...))
 	if err := c.call(ctx, nil, func() C.int { return C.quorate_connect_wait(c.handle, 0) }); err != nil {
 		c.stop(ErrClosed)
@@ -75,19 +76,22 @@ func (c *Client) Offsets(ctx context.Context, log string) ([]Position, error) {
 	return consumer.Positions()
 }
 
-// Close closes the producers as Producer.Close does, and then everything else. It returns the first
-// error of a producer. The client is closed in any case.
+// Close closes the producers as Producer.Close does, lets the members of groups Leave, and then closes
+// everything else. It returns the first error of those steps. The client is closed in any case.
 func (c *Client) Close(ctx context.Context) (err error) {
-	var producers []*Producer
+	var steps []func(context.Context) error
 	c.lock.Lock()
 	c.closing = true
 	for p := range c.producers {
 		p.closing = true
-		producers = append(producers, p)
+		steps = append(steps, p.Close)
+	}
+	for r := range c.members {
+		steps = append(steps, r.Leave)
 	}
 	c.lock.Unlock()
-	for _, p := range producers {
-		if failure := p.Close(ctx); err == nil {
+	for _, step := range steps {
+		if failure := step(ctx); err == nil {
 			err = failure
 		}
 	}

@@ -14,6 +14,7 @@ type Consumer struct {
 	handle  *C.struct_quorate_consumer
 	closed  bool
 	fetched []C.struct_quorate_record
+	member  *member // nil without a group
 }
 
 // Position is where a consumer stands in one partition.
@@ -37,6 +38,7 @@ func (c *Client) Consumer(ctx context.Context, log string, options ...Option) (*
 	r := &Consumer{client: c, fetched: make([]C.struct_quorate_record, 256)}
 	r.fetched[0].size = C.sizeof_struct_quorate_record
 	var handle *C.struct_quorate_consumer
+	r.member, options = memberOf(options)
 	err := withTexts(log, options, func(texts []*C.char) error {
 		return c.call(ctx, nil, func() C.int { return C.quorate_consumer_open(c.handle, texts[0], &texts[1], &handle) })
 	})
@@ -44,8 +46,20 @@ func (c *Client) Consumer(ctx context.Context, log string, options ...Option) (*
 		return nil, err
 	}
 	r.handle = handle
-	if err := c.call(ctx, nil, func() C.int { return C.quorate_consumer_ready(handle, 0) }); err != nil {
-		r.Close()
+	err = c.call(ctx, nil, func() C.int {
+		code := C.quorate_consumer_ready(handle, 0)
+		if r.member == nil {
+			return code
+		}
+		c.members[r] = struct{}{}
+		// A whole share may take a lease to arrive. Only a start at the end must wait for it.
+		if code == C.QUORATE_AGAIN && !r.member.startsAtEnd && C.quorate_consumer_partitions(handle) != 0 {
+			return C.QUORATE_OK
+		}
+		return code
+	})
+	if err != nil {
+		r.release()
 		return nil, err
 	}
 	return r, nil
@@ -64,6 +78,14 @@ func (r *Consumer) Read(ctx context.Context, records []Record) (int, error) {
 	if len(records) == 0 {
 		return 0, nil
 	}
+	if r.member != nil {
+		return r.readAsMember(ctx, records)
+	}
+	return r.fetch(ctx, records, nil)
+}
+
+// fetch calls each, unless it is nil, under the client's lock with every record or notice.
+func (r *Consumer) fetch(ctx context.Context, records []Record, each func(*C.struct_quorate_record)) (int, error) {
 	if len(records) > len(r.fetched) {
 		records = records[:len(r.fetched)]
 	}
@@ -73,6 +95,9 @@ func (r *Consumer) Read(ctx context.Context, records []Record) (int, error) {
 		code := C.quorate_consumer_fetch(r.handle, &fetched[0], C.size_t(len(fetched)), 0, &count)
 		for i := range fetched[:count] {
 			records[i] = recordOf(&fetched[i])
+			if each != nil {
+				each(&fetched[i])
+			}
 			fetched[i] = C.struct_quorate_record{size: C.sizeof_struct_quorate_record} // keep no pointer that C frees
 		}
 		return code
@@ -90,6 +115,9 @@ func (r *Consumer) Positions() (positions []Position, err error) {
 		for i := C.size_t(0); i < C.quorate_consumer_partitions(r.handle); i++ {
 			if code := C.quorate_consumer_position(r.handle, i, &raw); code != C.QUORATE_OK {
 				return code
+			}
+			if raw.error == C.QUORATE_NOT_FOUND { // another member of the group holds it
+				continue
 			}
 			positions = append(positions,
 				Position{uint32(raw.partition), uint64(raw.next), uint64(raw.start), uint64(raw.end), uint64(raw.skipped)})
@@ -111,11 +139,23 @@ func (r *Consumer) Bookmark() (bookmark Bookmark, err error) {
 	return bookmark, err
 }
 
-// Close does not block. A goroutine that waits for a record gets ErrClosed.
+// Close ends the consumer: a goroutine that waits for a record gets ErrClosed. It blocks only for a
+// member of a group, which first tries to Leave for five seconds.
 func (r *Consumer) Close() {
+	if r.member == nil {
+		r.release()
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), leavePatience)
+	defer cancel()
+	_ = r.Leave(ctx) // after a failure, the group repeats the uncommitted records
+}
+
+func (r *Consumer) release() {
 	_ = r.client.call(context.Background(), &r.closed, func() C.int { // it fails only if already closed
 		C.quorate_consumer_close(r.handle)
 		r.closed = true
+		delete(r.client.members, r)
 		r.client.wakeCallers()
 		return C.QUORATE_OK
 	})

@@ -16,6 +16,7 @@ type Option struct {
 	name, value string
 	err         error
 	logID       uint64 // not 0: the option also sets log_id
+	onNotice    func(Notice)
 }
 
 // Set is any setting of quorate_config_set, quorate_writer_open or quorate_consumer_open.

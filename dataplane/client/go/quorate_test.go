@@ -289,6 +289,76 @@ func TestCloseEndsWaitsAndLaterCalls(t *testing.T) {
 	equal(t, len(must(os.ReadDir("/proc/self/fd"))) <= descriptors, true)
 }
 
+func TestMemberCommitsOnlyProcessedRecords(t *testing.T) {
+	client := connect(t)
+	// A member that fails to leave blocks the next one.
+	group := []quorate.Option{quorate.Group("go-auto"), quorate.FromEnd(), quorate.Lease(10 * time.Minute)}
+	take := func(client *quorate.Client, want string, options ...quorate.Option) (*quorate.Consumer, []quorate.Record) {
+		member := must(client.Consumer(ctx, "demo", append(options, group...)...))
+		var records []quorate.Record
+		for i, letter := range want {
+			records = append(records, must(member.Next(ctx)))
+			equal(t, string(records[i].Value), string(letter))
+		}
+		return member, records
+	}
+	equal(t, len(values(client, "demo", group...)), 0)
+	producer := must(client.Producer(ctx, "demo"))
+	for _, letter := range "abcdefgh" {
+		must(producer.Append(ctx, text(string(letter))))
+	}
+	member, _ := take(client, "ab", quorate.Follow())
+	member.Close()
+	member, _ = take(client, "b")
+	equal(t, member.Commit(ctx), nil)
+	equal(t, member.Leave(ctx), nil)
+	other := connect(t)
+	member, _ = take(other, "cd")
+	ended, cancel := context.WithCancel(ctx)
+	cancel()
+	is(t, second(member.Next(ended)), context.Canceled)
+	equal(t, other.Close(ctx), nil)
+	member, records := take(client, "efgh", quorate.ExplicitCommits())
+	equal(t, member.Mark(records[1]), nil)
+	member.Close()
+	equal(t, values(client, "demo", group...), []string{"g", "h"})
+	is(t, second(client.Consumer(ctx, "demo", quorate.Group(""))), quorate.ErrConfig)
+	is(t, second(client.Consumer(ctx, "demo", quorate.Group("g"), quorate.Last(1))), quorate.ErrConfig)
+}
+
+func TestMembersHandAPartitionOver(t *testing.T) {
+	client := connect(t)
+	var members []*quorate.Consumer
+	var notices []quorate.Notice
+	got := map[uint32]quorate.Record{}
+	join := func(wantedNotices int, start string) {
+		members = append(members, must(client.Consumer(ctx, "jobs", quorate.Group("go-share"), quorate.Set("from", start), quorate.Follow(),
+			quorate.ExplicitCommits(), quorate.OnNotice(func(notice quorate.Notice) {
+				notices = append(notices, notice)
+				if notice.Kind == quorate.Revoked {
+					equal(t, members[0].Mark(got[notice.Partition]), nil)
+				}
+			}))))
+		for turn := 0; len(notices) < wantedNotices && turn < 1000; turn++ {
+			is(t, second(members[turn%len(members)].Next(brief(t))), context.DeadlineExceeded)
+		}
+	}
+	join(2, "end")
+	producer := must(client.Producer(ctx, "jobs"))
+	for partition := uint32(0); partition < 2; partition++ {
+		must(producer.SendTo(ctx, partition, text("old")))
+		got[partition] = must(members[0].Next(ctx))
+	}
+	join(4, "start")
+	moved := notices[2].Partition
+	equal(t, notices[2].Kind, quorate.Revoked)
+	equal(t, notices[3:], []quorate.Notice{{Kind: quorate.Gained, Partition: moved, Offset: got[moved].Offset + 1}})
+	equal(t, len(must(members[0].Positions())), 1)
+	is(t, members[0].Mark(got[moved]), quorate.ErrFenced)
+	must(producer.SendTo(ctx, moved, text("new")))
+	equal(t, string(must(members[1].Next(ctx)).Value), "new")
+}
+
 // The other half is in tests/system/bindings.py: copy each record, and add how it looked in Go.
 func TestEcho(t *testing.T) {
 	if os.Getenv("QUORATE_TEST_ECHO") == "" {

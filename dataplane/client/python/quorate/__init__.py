@@ -13,8 +13,10 @@ from ._client import Client
 from ._consumer import Consumer, Position, Record
 from ._errors import (Code, ConfigError, Conflict, Denied, Error, Fenced, LibraryError, NotFound, OutOfRange, Timeout, TooLarge, Unavailable, Unsupported,
                       UsageError)
+from ._member import Member, Notice
 from ._native import library_version
 from ._producer import Delivery, Fence, Producer, Stored
 
-__all__ = ["Client", "Code", "ConfigError", "Conflict", "Consumer", "Delivery", "Denied", "Error", "Fence", "Fenced", "LibraryError", "NotFound",
-           "OutOfRange", "Position", "Producer", "Record", "Stored", "Timeout", "TooLarge", "Unavailable", "Unsupported", "UsageError", "library_version"]
+__all__ = ["Client", "Code", "ConfigError", "Conflict", "Consumer", "Delivery", "Denied", "Error", "Fence", "Fenced", "LibraryError", "Member", "NotFound",
+           "Notice", "OutOfRange", "Position", "Producer", "Record", "Stored", "Timeout", "TooLarge", "Unavailable", "Unsupported", "UsageError",
+           "library_version"]

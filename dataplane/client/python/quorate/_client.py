@@ -4,16 +4,23 @@ import atexit
 import contextlib
 import math
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from types import TracebackType
-from typing import Literal
+from typing import Any, Literal, overload
 
 from ._consumer import Consumer, Position
 from ._errors import ConfigError, UsageError
+from ._member import Member, Notice
 from ._native import Setting, to_ns, to_text
 from ._producer import Producer
 from ._pump import Pump
+
+
+def _to_ms(name: str, seconds: float) -> int:
+  if not 0 < seconds < math.inf:
+    raise ConfigError(f"{name} is {seconds}: use a number of seconds above 0")
+  return math.ceil(seconds * 1000)
 
 
 class Client:
@@ -21,11 +28,10 @@ class Client:
 
   def __init__(self, endpoints: str | Iterable[str], cluster: str, *, timeout: float | None = None, **settings: Setting) -> None:
     if timeout is not None:
-      if not 0 < timeout < math.inf:
-        raise ConfigError(f"timeout is {timeout}: use a number of seconds above 0")
-      settings["timeout_ms"] = math.ceil(timeout * 1000)
+      settings["timeout_ms"] = _to_ms("timeout", timeout)
     named: dict[str, Setting] = {"endpoints": endpoints, "cluster": cluster, **settings}
     self._producers: weakref.WeakValueDictionary[int, Producer] = weakref.WeakValueDictionary()
+    self._members: weakref.WeakValueDictionary[int, Member] = weakref.WeakValueDictionary()
     self._closing = False
     self._pump = pump = Pump({to_text(name, name): to_text(name, value) for name, value in named.items()})
     weakref.finalize(self, pump.stop, False).atexit = False
@@ -46,16 +52,40 @@ class Client:
       raise UsageError("the client is closed: open a new one")
     return producer
 
+  @overload
+  def consumer(self, log: str, *, group: str, commit: Literal["auto", "explicit"] = "auto", lease: float | None = None,
+               on_notice: Callable[[Notice], object] | None = None, start: Literal["start", "end"] | None = None, since: datetime | int | None = None,
+               last: None = None, offsets: None = None, follow: bool = False, **settings: Setting) -> Member:
+    ...
+
+  @overload
   def consumer(self, log: str, *, start: Literal["start", "end"] | int | None = None, since: datetime | int | None = None, last: int | None = None,
                offsets: Mapping[int, int | Position] | None = None, follow: bool = False, **settings: Setting) -> Consumer:
-    """Open a consumer, and fix where it starts. Unless it follows, it stops at the present end. `settings` are those of quorate_consumer_open."""
+    ...
+
+  def consumer(self, log: str, *, start: Literal["start", "end"] | int | None = None, since: datetime | int | None = None, last: int | None = None,
+               offsets: Mapping[int, int | Position] | None = None, follow: bool = False, group: Any = None, commit: Any = None, lease: Any = None,
+               on_notice: Any = None, **settings: Setting) -> Consumer:
+    """Open a consumer, and fix where it starts. Unless it follows, it stops at the present end. `settings` are those of quorate_consumer_open.
+
+    With `group`, the consumer is a Member of that group, which replaces it if its process is silent for `lease` seconds.
+    """
     resume = ",".join(f"{partition}:{at.next if isinstance(at, Position) else at}" for partition, at in (offsets or {}).items())
     log_ids = {at.log_id for at in (offsets or {}).values() if isinstance(at, Position)} - {0}
     if len(log_ids) > 1:
       raise ConfigError("offsets has positions of different logs: use those of one log")
     named = {"log_id": min(log_ids, default=None), "from": start, "since_ns": None if since is None else to_ns(since), "last": last,
              "offsets": resume or None, "follow": follow or None}
-    return Consumer(self, self._pump, log, {**named, **settings})
+    if group is None:
+      if (commit, lease, on_notice) != (None, None, None):
+        raise ConfigError("commit, lease and on_notice apply to a member of a group: add group")
+      return Consumer(self, self._pump, log, {**named, **settings})
+    if group == "":  # the library would read that as no group
+      raise ConfigError("group is empty: give a name such as 'billing'")
+    named |= {"group": group, "commit": commit, "lease_ms": None if lease is None else _to_ms("lease", lease)}
+    member = Member(self, self._pump, log, {**named, **settings}, on_notice)
+    self._members[id(member)] = member
+    return member
 
   def offsets(self, log: str) -> dict[int, range]:
     """By partition: the offsets of the records that the log has now."""
@@ -63,7 +93,7 @@ class Client:
       return {partition: range(at.start, at.end) for partition, at in consumer.positions().items()}
 
   def close(self) -> None:
-    """Close the producers, which flushes them and may raise their errors, and then everything else."""
+    """Close the producers, then the members of groups, and then everything else. This may raise the errors of their flushes and commits."""
     self.__exit__(None, None, None)
 
   def __enter__(self) -> "Client":
@@ -73,6 +103,9 @@ class Client:
     self._closing = True
     stack = contextlib.ExitStack()  # it runs every step, last first, even if one raises
     stack.callback(self._pump.stop, True)
+    for member_reference in self._members.valuerefs():
+      if member := member_reference():
+        stack.push(member._close_beside)
     for reference in self._producers.valuerefs():
       if producer := reference():
         stack.push(producer)

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from . import _native
-from ._errors import Timeout
+from ._errors import Code, Timeout
 from ._native import Setting
 from ._pump import Handle, Pump
 
@@ -63,6 +63,8 @@ def _to_headers(address: int, count: int) -> tuple[tuple[str, bytes], ...]:
 class Consumer:
   """Comes from Client.consumer, and is an iterator of records. Threads that share it each get different records."""
 
+  _read_ahead = BATCH_RECORDS  # of the iterator
+
   def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
     self.log = log
     self.log_id = 0  # a new log of the same name has another id
@@ -70,15 +72,16 @@ class Consumer:
     self._handle = Handle(self._library.quorate_consumer_close)
     self._consumer = self._handle.pointer
     self._ready: Iterator[Record] = iter([])  # `for` and `*` take from it without a call, after which Ctrl-C could drop what they took
+    self._batch: list[Record] = []  # what _ready iterates over
     self._fetched, self._fetched_count = (_native.Record * BATCH_RECORDS)(), c_size_t()
     self._fetched[0].size = sizeof(_native.Record)
     self._ended = False
     try:
       pump.call(None, lambda: self._library.quorate_consumer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._consumer)))
-      pump.call(self._handle, lambda: self._library.quorate_consumer_ready(self._consumer, 0))
+      pump.call(self._handle, self._check_ready)
       pump.call(self._handle, self._identify)
     except BaseException:
-      self.close()
+      pump.release(self._handle)
       raise
 
   def __iter__(self) -> "Consumer":
@@ -91,12 +94,12 @@ class Consumer:
           return record
         if self._ended:
           raise StopIteration
-      self._pump.call(self._handle, self._fill)
+      self._await_records(self._read_ahead, None)
 
   def poll(self, timeout: float | None = None) -> list[Record]:
     """Wait for records, and return those that have arrived. The list is empty after the timeout, and at the end: see `done`."""
     with contextlib.suppress(Timeout):
-      self._pump.call(self._handle, self._fill, timeout)
+      self._await_records(BATCH_RECORDS, timeout)
     return [*self._ready]
 
   @property
@@ -114,8 +117,9 @@ class Consumer:
       raw = _native.Position(sizeof(_native.Position))
       for index in range(self._library.quorate_consumer_partitions(self._consumer)):
         _native.check(self._library.quorate_consumer_position(self._consumer, index, raw))
-        positions[raw.partition] = Position(waiting.get(raw.partition, raw.next), raw.start, raw.end, raw.skipped)
-        positions[raw.partition].log_id = self.log_id
+        if raw.error != Code.NOT_FOUND:  # else another member of the group holds it
+          positions[raw.partition] = Position(waiting.get(raw.partition, raw.next), raw.start, raw.end, raw.skipped)
+          positions[raw.partition].log_id = self.log_id
 
     self._pump.call(self._handle, attempt)
     return positions
@@ -133,14 +137,21 @@ class Consumer:
   def __del__(self) -> None:
     self.close()
 
+  def _await_records(self, most: int, timeout: float | None) -> None:
+    self._pump.call(self._handle, lambda: self._fill(most), timeout)
+
   # The rest runs under the pump's lock.
+
+  def _check_ready(self) -> int:
+    code: int = self._library.quorate_consumer_ready(self._consumer, 0)
+    return code
 
   def _identify(self) -> None:
     self.log_id = self._library.quorate_consumer_log_id(self._consumer)
 
-  def _fill(self) -> int:
+  def _fill(self, most: int) -> int:
     if not operator.length_hint(self._ready) and not self._fetched_count.value:
-      code: int = self._library.quorate_consumer_fetch(self._consumer, self._fetched, BATCH_RECORDS, 0, self._fetched_count)
+      code: int = self._library.quorate_consumer_fetch(self._consumer, self._fetched, most, 0, self._fetched_count)
       if code:
         return code
       self._ended = not self._fetched_count.value
@@ -155,4 +166,4 @@ class Consumer:
         Record(string_at(value, value_bytes), string_at(key, key_bytes) if key else None, _to_headers(headers, header_count) if header_count else (),
                partition, offset, timestamp_ns, append_time_ns, offsets if flags & _native.RECORD_OPAQUE else 0)
         for _, value, value_bytes, key, key_bytes, headers, header_count, timestamp_ns, flags, partition, offset, append_time_ns, offsets in rows]
-      self._ready, self._fetched_count.value = iter(records), 0
+      self._batch, self._ready, self._fetched_count.value = records, iter(records), 0

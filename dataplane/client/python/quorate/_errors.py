@@ -54,7 +54,7 @@ class Conflict(Error):
 
 
 class Fenced(Error):
-  """Another writer has taken the partition's fence."""
+  """Another writer has taken the partition's fence, or another member of the group has taken the partition."""
 
 
 class UsageError(Error, RuntimeError):

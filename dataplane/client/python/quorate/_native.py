@@ -16,6 +16,7 @@ VERSION_NUMBER = 3000  # the oldest library that has the functions and structure
 RECORD_PARTITION = 1
 RECORD_OPAQUE = 2
 RECORD_OFFSET = 4
+NOTICES = {0x100: "gained", 0x200: "revoked", 0x400: "lost"}  # by the flags of a record
 EPOCH = datetime.fromtimestamp(0, timezone.utc)
 
 
@@ -70,6 +71,9 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "consumer_log_id": (c_uint64, c_void_p),
   "consumer_partitions": (c_size_t, c_void_p),
   "consumer_position": (c_int, c_void_p, c_size_t, POINTER(Position)),
+  "consumer_mark": (c_int, c_void_p, c_uint32, c_uint64),
+  "consumer_commit": (c_int, c_void_p, c_int),
+  "consumer_leave": (c_int, c_void_p, c_int),
 }
 # These release the interpreter's lock. The others return sooner than another thread could use it.
 _SLOW = ("connect_async", "poll", "close")

@@ -76,6 +76,11 @@ class Pump:
       self._garbage.append(handle)
       self._ring()
 
+  def add_chore(self, chore: Callable[[], None]) -> None:
+    """Let the thread run the chore soon. Like release, this takes no lock."""
+    self.chores.add(chore)
+    self._ring()
+
   def is_open(self, handle: Handle | None = None) -> bool:
     return self.pid == os.getpid() and not self._stopping and not (handle and handle.closed)
 

@@ -157,6 +157,59 @@ class Test(unittest.TestCase):
     found = [(record.value, record.key, dict(record.headers)) for record in self.client.consumer("fenced", partitions=[0], start=start)]
     self.assertEqual(found, [(b"a", None, {}), (b"b", b"k", {"h": b"1"}), (b"e", None, {})])
 
+  def test_a_member_commits_only_processed_records(self):
+    def member(client=self.client, **settings):
+      return client.consumer("demo", group="py-auto", start="end", lease=600, **settings)  # a member that fails to leave blocks the next one
+
+    self.assertEqual(values(member()), [])  # the dropped member leaves too
+    with self.client.producer("demo") as producer:
+      for value in "abcdefgh":
+        producer.send(value)
+    with self.assertRaises(ZeroDivisionError), member(follow=True) as consumer:
+      self.assertEqual([next(consumer).value, next(consumer).value], [b"a", b"b"])
+      raise ZeroDivisionError
+    with member() as consumer:
+      self.assertEqual(next(consumer).value, b"b")
+    with connect() as client:
+      consumer = member(client)
+      self.assertEqual([next(consumer).value, next(consumer).value], [b"c", b"d"])
+    with contextlib.closing(member()) as consumer:
+      self.assertEqual(next(consumer).value, b"d")
+      consumer.commit()
+    with member(commit="explicit") as consumer:
+      records = list(consumer)
+      consumer.mark(records[1])
+      self.assertRaises(quorate.OutOfRange, consumer.mark, records[-1]._replace(offset=10**9))
+    self.assertEqual((values(records), values(member())), ([b"e", b"f", b"g", b"h"], [b"g", b"h"]))
+    for settings in ({"group": ""}, {"group": "a b"}, {"group": "g", "last": 1}, {"group": "g", "commit": "never"}, {"group": "g", "lease": 0}, {"lease": 1}):
+      self.assertRaises(quorate.ConfigError, self.client.consumer, "demo", **settings)
+
+  def test_members_hand_a_partition_over(self):
+    notices, got, deadline = ([], []), {}, time.monotonic() + 60
+
+    def on_notice(notice):
+      notices[0].append(notice[:2])
+      if notice.kind == "revoked":
+        first.mark(got[notice.partition])
+
+    with self.client.consumer("jobs", group="py-share", start="end", follow=True, commit="explicit", on_notice=on_notice) as first:
+      while len(notices[0]) < 2 and time.monotonic() < deadline:
+        self.assertEqual(first.poll(0.05), [])
+      producer = self.client.producer("jobs")
+      for partition in (0, 1):
+        producer.append("old", partition=partition)
+        got[partition] = next(first)
+      with self.client.consumer("jobs", group="py-share", follow=True, on_notice=notices[1].append) as second:
+        while not notices[1] and time.monotonic() < deadline:
+          self.assertEqual(first.poll(0.02) + second.poll(0.02), [])
+        moved = notices[1][0].partition
+        self.assertEqual(notices[1], [("gained", moved, got[moved].offset + 1)])
+        self.assertEqual(sorted(notices[0]), [("gained", 0), ("gained", 1), ("revoked", moved)])
+        self.assertEqual((list(first.positions()), list(second.positions())), ([1 - moved], [moved]))
+        self.assertRaises(quorate.Fenced, first.mark, got[moved])
+        producer.append("new", partition=moved)
+        self.assertEqual(next(second).value, b"new")
+
   def test_credentials(self):
     with connect(key_file=os.environ["QUORATE_TEST_KEY_FILE"]) as client:
       client.producer("demo").append("admitted")
