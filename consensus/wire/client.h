@@ -139,7 +139,8 @@ enum wire_fencing {
 
 /*
  * FENCE follows the SESSION_OPEN of a writer that uses fences or conditions, and the leader's reply
- * to it. Releases up to 0.2.0 ignore FENCE, so a reply without one shows that the leader is too old.
+ * to it. Releases up to 0.2.0 ignore FENCE, so a reply without one shows that the leader is too
+ * old.
  *
  * TAKE and LIFT compare and set: they name the epoch that they replace, so that a delayed copy
  * cannot depose a later writer. A refusal (QR_FENCED) tells the client the present epoch.

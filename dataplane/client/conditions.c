@@ -45,7 +45,7 @@ static void confirm_or_end(struct dp_producer *producer, enum qr_error error)
 	}
 }
 
-/** Returns false if the session has not changed the fence, or another writer has changed it since. */
+/** Returns false unless the session has made the latest change of the fence. */
 static bool finish_change(struct dp_fence_claim *claim, const struct wire_session_reply *reply)
 {
 	bool takes = claim->fencing == WIRE_FENCING_TAKE;

@@ -216,7 +216,8 @@ struct dp_fence_claim dp_producer_fence(const struct dp_producer *producer);
 qr_offset dp_producer_known_end(const struct dp_producer *producer);
 /**
  * After an error, and in the completion that reports it: failed records below this sequence may be
- * in the log. Those from it on were never sent. QR_CONFLICT and QR_FENCED leave no doubt. Other refusals do: the network may deliver a copy of the datagram after the cause has ended.
+ * in the log. Those from it on were never sent. QR_CONFLICT and QR_FENCED leave no doubt. Other
+ * refusals do: the network may deliver a copy of the datagram after the cause has ended.
  */
 uint64_t dp_producer_doubt_end(const struct dp_producer *producer);
 /** After QR_UNSUPPORTED, and in the completion that reports it: the cause. */

@@ -45,7 +45,7 @@ struct dp_member_config {
 	uint32_t lease_ms;
 	qr_ns commit_interval_ns;
 	qr_ns timeout_ns; /* of each question */
-	/* Where a new cursor begins: at this append time; 0: at the start; UINT64_MAX: at the end. */
+	/* The append time at which a new cursor begins; 0: the start; UINT64_MAX: the end. */
 	uint64_t since_ns;
 };
 

@@ -62,7 +62,7 @@ QUORATE_API int quorate_consumer_commit(struct quorate_consumer *consumer, int t
  */
 QUORATE_API int quorate_consumer_leave(struct quorate_consumer *consumer, int timeout_ms);
 
-/* ---- operating groups: these calls block, for at most the client's timeout without progress ---- */
+/* ---- operating groups: these calls block; the client's timeout applies to each step ---- */
 
 /** Where a group stands in one partition. */
 struct quorate_group_offset {

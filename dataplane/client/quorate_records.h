@@ -193,11 +193,11 @@ QUORATE_API void quorate_writer_resume(struct quorate_writer *writer);
  * @param ret_epoch  grows with every change of the fence; NULL is fine.
  * @param ret_end    one past the last record of the earlier writers; NULL is fine.
  * Errors: AGAIN, INTERRUPTED: repeat the call; NOT_FOUND, NO_MEMORY. Any other fails the partition,
- *         and the writer holds no fence: DENIED, NO_QUORUM, TIMED_OUT; UNSUPPORTED: a node is too old.
+ *         and the writer holds no fence: DENIED, NO_QUORUM, TIMED_OUT; UNSUPPORTED: an old node.
  */
 QUORATE_API int quorate_writer_fence(struct quorate_writer *writer, uint32_t partition,
 				     int timeout_ms, uint64_t *ret_epoch, uint64_t *ret_end);
-/** Lift a partition's fence, whoever holds it, so that all may write again. Errors: as above. */
+/** Lift a partition's fence, even another writer's, so that all may write. Errors: as above. */
 QUORATE_API int quorate_writer_lift_fence(struct quorate_writer *writer, uint32_t partition,
 					  int timeout_ms);
 

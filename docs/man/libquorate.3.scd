@@ -8,6 +8,7 @@ libquorate - append to and read from the logs of a Quorate cluster
 
 *#include <quorate.h>*++
 *#include <quorate_records.h>*++
+*#include <quorate_groups.h>*++
 *#include <quorate_service.h>*
 
 *cc* _program.c_ *$(pkg-config --cflags --libs quorate)*
@@ -21,6 +22,9 @@ _quorate.h_
 
 _quorate_records.h_
 	Writers and consumers of whole logs; records with keys, headers and timestamps.
+
+_quorate_groups.h_
+	Consumer groups: their members, commits and offsets.
 
 _quorate_service.h_
 	Registration, lookup and calls of services.

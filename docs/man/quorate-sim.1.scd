@@ -47,7 +47,7 @@ proves nothing.
 	With *--seed*: print every step, including turns, datagrams, disk operations, faults, roles, commits and answers.
 
 *--rivals*
-	Let the producers compete with conditions and fences. Repeat a seed with the same option.
+	Let the clients compete with conditions and fences, and as members of a consumer group. Repeat a seed with the same option.
 
 *--plan*
 	With *--seed*: print the cluster and the faults that the seed describes.

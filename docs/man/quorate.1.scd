@@ -351,7 +351,7 @@ the CR of CR LF.
 	A refused *append* exits with 4.
 
 *--lift-fence*
-	Lift the partition's fence before the first line, whoever holds it.
+	Lift the partition's fence before the first line, even if another writer holds it.
 
 *-w*, *--window*=_N_
 	Keep at most _N_ records unacknowledged. Default: as many as fit, up to 65536.

@@ -1,6 +1,7 @@
 /*
  * Any bytes as the input of `quorate append`. As JSON, a record that is accepted prints the same
- * after a round trip. As a separator, a NUL and a line, the parts of a record add up to the line. With a key among its members, the line is the value.
+ * after a round trip. As a separator, a NUL and a line, the parts of a record add up to the line.
+ * With a key among its members, the line is the value.
  */
 #include "consensus/base/assert.h"
 #include "control/base/heap.h"

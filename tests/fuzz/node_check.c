@@ -239,6 +239,8 @@ static void check_client_message(struct rig *rig, const struct wire_message *mes
 	struct wire_members_reply members;
 	struct wire_news news;
 	struct wire_receipt receipt;
+	struct wire_cursor_reply cursor;
+	struct wire_assignment assignment;
 	enum qr_error error = QR_OK;
 
 	if (message->type == WIRE_CHUNK_REPLY) {
@@ -257,6 +259,10 @@ static void check_client_message(struct rig *rig, const struct wire_message *mes
 		error = wire_get_news(message, &news);
 	} else if (message->type == WIRE_RECEIPT) {
 		error = wire_get_receipt(message, &receipt);
+	} else if (message->type == WIRE_CURSOR_REPLY) {
+		error = wire_get_cursor_reply(message, &cursor);
+	} else if (message->type == WIRE_ASSIGNMENT) {
+		error = wire_get_assignment(message, &assignment);
 	} else if (message->type == WIRE_MEMBERS_REPLY) {
 		error = wire_get_members_reply(message, &members);
 	} else {

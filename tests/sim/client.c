@@ -11,6 +11,7 @@
 #include "tests/sim/control.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rivals.h"
+#include "tests/sim/workers.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -194,6 +195,8 @@ static void begin(struct sim_world *world, struct sim_client *client)
 	qr_arena_init(&arena, client->memory, MEMORY_BYTES);
 	client->machine = build(world, client, &arena);
 	sim_security_equip(world, client, &arena);
+	if (client->is_rival)
+		sim_workers_begin(world, client);
 }
 
 void sim_client_init(struct sim_world *world, uint32_t id)
@@ -524,7 +527,7 @@ static void send_all(struct sim_world *world, struct sim_client *client)
 void sim_client_turn(struct sim_world *world, uint32_t id)
 {
 	struct sim_client *client = &world->clients[id];
-	qr_ns next_ns;
+	qr_ns next_ns = UINT64_MAX;
 
 	client->turn_at_ns = UINT64_MAX;
 	if (client->again) {
@@ -538,6 +541,8 @@ void sim_client_turn(struct sim_world *world, uint32_t id)
 		append_burst(world, client);
 	if (!world->quiet && world->now_ns >= client->question_at_ns)
 		ask_anything(world, client);
+	if (client->is_rival)
+		next_ns = sim_workers_turn(world, client);
 	sim_security_serve(world, client);
 	send_all(world, client);
 	look_for_logs(world, client);
@@ -546,7 +551,7 @@ void sim_client_turn(struct sim_world *world, uint32_t id)
 		sim_client_end(world, id); /* its successor lifts the fences */
 	if (client->again)
 		return;
-	next_ns = dp_client_next_deadline(client->machine);
+	next_ns = qr_earlier(next_ns, dp_client_next_deadline(client->machine));
 	if (!world->quiet && client->burst_at_ns < next_ns)
 		next_ns = client->burst_at_ns;
 	if (!world->quiet && client->question_at_ns < next_ns)

@@ -5,13 +5,10 @@
 #ifndef QR_TEST_SIM_CLIENT_H
 #define QR_TEST_SIM_CLIENT_H
 
+#include "dataplane/client/member.h"
 #include "tests/sim/logs.h"
 #include "tests/sim/net.h"
 
-struct dp_channels;
-struct dp_client;
-struct dp_producer;
-struct dp_consumer;
 struct sim_client;
 
 /** One producer, of one or more on its group: its records by sequence. */
@@ -67,6 +64,9 @@ struct sim_client {
 	struct sim_producer producers[SIM_PRODUCERS_MAX];
 	struct sim_consumer consumers[SIM_GROUPS_MAX + 1];
 	struct sim_question questions[SIM_GROUPS_MAX + 1];
+	struct dp_member member; /* of a rival: workers.c */
+	struct dp_partition_claim claims[SIM_GROUPS_MAX];
+	uint64_t tenures[SIM_GROUPS_MAX]; /* of the claims, as last seen */
 
 	uint64_t owed; /* records that should have been appended by now, in millionths */
 	qr_ns owed_at_ns;

@@ -8,6 +8,7 @@
 #include "tests/sim/attributes.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rivals.h"
+#include "tests/sim/workers.h"
 #include "tests/sim/world.h"
 #include "tests/unit/storage/forge.h"
 
@@ -344,6 +345,8 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	payload = qr_reader_over(bytes + STORE_ENTRY_HEADER_BYTES, decoded.payload_bytes);
 	if (decoded.kind == QR_ENTRY_SESSION)
 		add_session_changes(world, log, payload);
+	if (decoded.kind == QR_ENTRY_CURSOR)
+		sim_workers_committed(world, group, payload);
 	if (decoded.kind == QR_ENTRY_TRIM)
 		add_trim(world, log, payload);
 	if (decoded.kind == QR_ENTRY_CONFIGURATION)

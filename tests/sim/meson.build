@@ -34,6 +34,7 @@ sim_sources = files(
   'rivals.c',
   'runner.c',
   'security.c',
+  'workers.c',
   'world.c',
 )
 

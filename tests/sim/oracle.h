@@ -10,7 +10,7 @@
 #ifndef QR_TEST_SIM_ORACLE_H
 #define QR_TEST_SIM_ORACLE_H
 
-#include "consensus/base/codec.h"
+#include "consensus/base/cursor.h"
 #include "tests/sim/media.h"
 
 struct sim_world;
@@ -74,6 +74,8 @@ struct sim_log {
 	struct sim_session *sessions;
 	qr_index epoch; /* of the latest change of the fence */
 	bool is_fenced;
+	struct qr_cursor cursor;	       /* of the workers */
+	qr_offset processed_end;	       /* a worker has processed every record before it */
 	struct store_start start;	       /* as agreed in the log */
 	struct qr_configuration configuration; /* the latest */
 	qr_offset acked_end;   /* one past the last record that somebody was told is durable */

@@ -120,6 +120,9 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("conflicts", count->conflicts);
 	line("changes of a fence", count->fences);
 	line("fenced writers", count->fenced);
+	line("committed offsets", count->offsets);
+	line("handovers of a partition", count->handovers);
+	line("takeovers of a partition", count->takeovers);
 	line("elections won", count->elections);
 	line("crashes", count->crashes);
 	line("starts", count->starts);

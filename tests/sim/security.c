@@ -154,7 +154,7 @@ static void give_pass(struct sim_world *world, struct sim_client *client)
 	make(world->plan, step, &security);
 	fill(world, &luck, sizeof(luck));
 	ticket.expires_ms = now_ms + world->plan->ticket_life_ns / MS;
-	QR_ASSERT(seal_ticket_grant(&ticket, "*", SEAL_APPEND | SEAL_READ));
+	QR_ASSERT(seal_ticket_grant(&ticket, "*", SEAL_APPEND | SEAL_READ | SEAL_GROUP));
 	pass = seal_pass_make(&security.ring, &ticket, now_ms, &luck);
 	dp_channels_set_pass(client->channels, &pass, world->now_ns);
 	client->pass_ns = world->now_ns;

@@ -24,9 +24,11 @@ result 'all of them have run' grep -qx "$count seeds, nothing found" <<<"$output
 
 rivals=${seeds%..*}..$((${seeds%..*} + count / 6))
 output=$("$sim" --seeds "$rivals" --rivals --min-rate 0 --jobs 2 2>&1)
-result "seeds $rivals find nothing with conditions and fences" test $? == 0
+result "seeds $rivals find nothing with conditions, fences and a consumer group" test $? == 0
 has_competed() { [[ $(grep -cE '^  (conditional records|conflicts|changes of a fence|fenced writers) +[1-9]' <<<"$output") == 4 ]]; }
 result 'conditions and fences have both passed and refused writers' has_competed
+has_shared() { [[ $(grep -cE '^  (committed offsets|(hand|take)overs of a partition) +[1-9]' <<<"$output") == 3 ]]; }
+result 'members have committed, handed over and taken over' has_shared
 
 # The trace is every datagram, disk operation, role, commit and answer, with its time.
 hash_of() {

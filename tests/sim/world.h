@@ -103,8 +103,11 @@ struct sim_count {
 	uint64_t searches;    /* for a time, answered */
 	uint64_t conditional; /* committed records with an expected offset */
 	uint64_t conflicts;
-	uint64_t fences; /* committed changes */
-	uint64_t fenced; /* producers */
+	uint64_t fences;  /* committed changes */
+	uint64_t fenced;  /* producers */
+	uint64_t offsets; /* that workers committed */
+	uint64_t handovers;
+	uint64_t takeovers;
 	uint64_t elections;
 	uint64_t crashes;
 	uint64_t starts;

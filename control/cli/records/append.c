@@ -3,8 +3,9 @@
  *
  * The loop reads, cuts and appends as far as the window allows. Then it waits for answers, more
  * input or a signal. It holds nothing back to fill a batch, so it appends a slow input line by
- * line. Only a conditional batch waits for the end of the input. The first failure in any partition stops the sending in all. However the loop ends, the
- * command waits for the records in flight, up to the timeout, before it reports.
+ * line. Only a conditional batch waits for the end of the input. The first failure in any partition
+ * stops the sending in all. However the loop ends, the command waits for the records in flight, up
+ * to the timeout, before it reports.
  */
 #include "control/base/clock.h"
 #include "control/base/units.h"

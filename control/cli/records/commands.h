@@ -1,4 +1,4 @@
-/* `quorate append` and `quorate read`: NAME_usage.c reads the command line, NAME.c does the work. */
+/* `quorate append` and `quorate read`: NAME_usage.c reads the options, and NAME.c does the work. */
 #ifndef CTL_CLI_RECORDS_COMMANDS_H
 #define CTL_CLI_RECORDS_COMMANDS_H
 

@@ -1,6 +1,6 @@
 /*
- * Makes a record of a line: the line as it is, a key and a value around a separator, JSON with a key among its members, or the JSON
- * object that `read -o json` prints.
+ * Makes a record of a line: the line as it is, a key and a value around a separator, JSON with a
+ * key among its members, or the JSON object that `read -o json` prints.
  */
 #ifndef CTL_CLI_INPUT_H
 #define CTL_CLI_INPUT_H

@@ -1,6 +1,7 @@
 /*
  * Sticky assignment. Every member gets the rounded-down average, and the remainder goes first to
- * members that have more than that already. So a partition moves only from a share that is too large.
+ * members that have more than that already. So a partition moves only from a share that is too
+ * large.
  */
 #include "dataplane/node/clients/assign.h"
 

@@ -49,7 +49,7 @@ static enum qr_error find_victim(const struct dp_core *core, const struct dp_gro
 	return QR_OK;
 }
 
-/** Errors: QR_DENIED  the daemons share their logs; those of dp_partition_check_open and dp_format_refusal. */
+/** Errors: QR_DENIED for the daemons' logs; of dp_partition_check_open and dp_format_refusal. */
 static enum qr_error check_fence(struct dp_core *core, struct dp_group *group,
 				 const struct wire_fence *request, enum store_fencing *ret_fencing)
 {

@@ -27,6 +27,10 @@ enum request {
 	TIME,
 	WAIT,
 	TAIL,
+	LOOK,
+	COMMIT,
+	COUNT,
+	JOIN,
 	TELL,
 	CHANGE,
 	TRANSFER,
@@ -79,6 +83,15 @@ static struct qr_span message_of(enum request request)
 		wire_put_wait(&writer, &(struct wire_wait){1, 1, {{GROUP, 0}}});
 	} else if (request == TAIL) {
 		wire_put_tail(&writer, GROUP, &(struct wire_tail){.request = 1});
+	} else if (request == LOOK || request == COMMIT) {
+		wire_put_cursor(&writer, GROUP,
+				&(struct wire_cursor){.op = request == LOOK ? WIRE_CURSOR_GET
+									    : WIRE_CURSOR_SET,
+						      .name = "loaders"});
+	} else if (request == COUNT || request == JOIN) {
+		wire_put_heartbeat(
+			&writer, GROUP,
+			&(struct wire_heartbeat){.member = request == JOIN, .name = "loaders"});
 	} else {
 		wire_put_members(
 			&writer, GROUP,
@@ -130,14 +143,16 @@ static bool is_admitted(const struct door_datagram *datagram, struct dp_address 
 static bool should_pass(enum request request, unsigned rights, bool monitors)
 {
 	static const unsigned needs[REQUESTS] = {
-		[OPEN] = SEAL_APPEND,	 [CHUNK] = SEAL_APPEND, [READ] = SEAL_READ,
-		[TAIL] = ON_LOGS,	 [TELL] = ON_LOGS,	[CHANGE] = SEAL_ADMIN,
-		[TRANSFER] = SEAL_ADMIN, [WAIT] = SEAL_READ,	[TIME] = ON_LOGS,
-		[READ_EMPTY] = SEAL_READ};
+		[OPEN] = SEAL_APPEND,	  [CHUNK] = SEAL_APPEND, [READ] = SEAL_READ,
+		[TAIL] = ON_LOGS,	  [TELL] = ON_LOGS,	 [CHANGE] = SEAL_ADMIN,
+		[TRANSFER] = SEAL_ADMIN,  [WAIT] = SEAL_READ,	 [TIME] = ON_LOGS,
+		[READ_EMPTY] = SEAL_READ, [LOOK] = SEAL_READ,	 [COUNT] = SEAL_READ};
 
+	if (request == COMMIT || request == JOIN)
+		return (rights & SEAL_READ) != 0 && (rights & SEAL_GROUP) != 0;
 	return request == DESCRIBE || (rights & needs[request]) != 0 ||
-	       (monitors &&
-		(request == STATUS || request == TAIL || request == TELL || request == TIME));
+	       (monitors && (request == STATUS || request == TAIL || request == TELL ||
+			     request == TIME || request == LOOK || request == COUNT));
 }
 
 static void every_request_needs_its_right_on_its_log(void **state)

@@ -13,8 +13,8 @@
 /** An entry with one chunk, session change, trim or configuration. */
 struct entry {
 	struct store_entry header;
-	uint8_t payload[STORE_CHUNK_HEADER_BYTES];
-	uint64_t value; /* the session, the first segment, or the voters */
+	uint8_t payload[DP_CURSOR_ENTRY_MAX_BYTES];
+	uint64_t value; /* the session, the first segment, the voters, or the slot */
 	enum store_fencing fencing;
 };
 
@@ -34,7 +34,7 @@ static inline struct dp_partition_state *state_create(uint32_t sessions_max)
 	return dp_partition_create(&arena, sessions_max);
 }
 
-/** An entry of any kind but DATA. A session entry opens the session of its index, with `value` as its fencing. */
+/** An entry of any kind but DATA. A session entry opens a session, with `value` as its fencing. */
 static inline struct entry entry_of(qr_index index, enum qr_entry_kind kind, uint64_t value)
 {
 	struct entry entry = {
@@ -60,6 +60,16 @@ static inline struct entry entry_of(qr_index index, enum qr_entry_kind kind, uin
 	} else if (kind == QR_ENTRY_CONFIGURATION) {
 		store_configuration_encode(entry.payload, &VOTERS(value));
 		entry.header.payload_bytes = STORE_CONFIGURATION_BYTES;
+	} else if (kind == QR_ENTRY_CURSOR) { /* every third one deletes the cursor */
+		struct qr_writer writer = qr_writer_over(entry.payload, sizeof(entry.payload));
+		const struct qr_cursor cursor = {{index % 3 != 0 ? (char)('a' + value) : '\0'},
+						 .index = index,
+						 .member = ~index};
+
+		qr_write_u8(&writer, (uint8_t)value);
+		qr_cursor_write(&writer, &cursor);
+		entry.header.payload_bytes = (uint32_t)qr_writer_size(&writer);
+		entry.header.format = STORE_FORMAT_CLOSABLE;
 	} else if (kind == QR_ENTRY_CLOSE) {
 		entry.header.format = STORE_FORMAT_CLOSABLE;
 	}

@@ -9,6 +9,7 @@
 #define SEEDS 300
 #define STEPS 300
 #define UNCOMMITTED_MAX 12
+#define SLOTS 3
 
 static struct {
 	struct qr_prng prng;
@@ -24,7 +25,7 @@ static struct {
 } model;
 
 static struct {
-	unsigned restarts, closed, cut_configurations, cut_fences, trims;
+	unsigned restarts, closed, cut_configurations, cut_fences, cut_cursors, trims;
 } seen;
 
 static uint64_t below(uint64_t limit)
@@ -48,6 +49,14 @@ static qr_index latest_fence(qr_index index)
 	return index;
 }
 
+/** The latest entry up to `index` that writes the slot; 0: none. */
+static qr_index latest_cursor(uint64_t slot, qr_index index)
+{
+	while ((index = latest(QR_ENTRY_CURSOR, index)) > 0 && model.log[index].value != slot)
+		index--;
+	return index;
+}
+
 /** The records up to `index`: of one session, or of all for session 0. */
 static uint64_t count_records(uint64_t session, qr_index index)
 {
@@ -67,6 +76,7 @@ static struct entry choose_entry(void)
 	qr_index opened = latest(QR_ENTRY_SESSION, below(index));
 	bool is_open = latest(QR_ENTRY_CLOSE, model.last) == 0;
 	uint64_t choice = below(200);
+	uint64_t slot = below(SLOTS);
 
 	if (choice < 1 && is_open)
 		return entry_of(index, QR_ENTRY_CLOSE, 0);
@@ -83,6 +93,8 @@ static struct entry choose_entry(void)
 
 		return entry_of_record(index, session, count_records(session, model.last));
 	}
+	if (choice >= 180 && choice < 194 && latest_cursor(slot, model.last) <= model.commit)
+		return entry_of(index, QR_ENTRY_CURSOR, slot);
 	return entry_of(index, QR_ENTRY_NOOP, 0);
 }
 
@@ -109,6 +121,7 @@ static void cut(void)
 
 	seen.cut_configurations += latest(QR_ENTRY_CONFIGURATION, model.last) > to;
 	seen.cut_fences += latest_fence(model.last) > to;
+	seen.cut_cursors += latest(QR_ENTRY_CURSOR, model.last) > to;
 	model.last = to;
 	model.term++;
 	dp_partition_truncate(model.state, to);
@@ -144,9 +157,9 @@ static void take_snapshot(void)
 	struct qr_writer writer = qr_writer_over(model.image, sizeof(model.image));
 	qr_index applied = model.state->applied;
 
-	/* Only a configuration or a fence that is not applied yet may delay a snapshot. */
+	/* Only a configuration, a fence or a cursor that is not applied may delay a snapshot. */
 	if (latest(QR_ENTRY_CONFIGURATION, model.last) <= applied &&
-	    latest_fence(model.last) <= applied)
+	    latest_fence(model.last) <= applied && latest(QR_ENTRY_CURSOR, model.last) <= applied)
 		assert_true(dp_partition_can_save(model.state));
 	if (applied == 0 || !dp_partition_can_save(model.state))
 		return;
@@ -193,6 +206,27 @@ static void compare_entry(qr_index index)
 			 index <= state->applied);
 }
 
+static void compare_cursor(uint32_t slot)
+{
+	const struct dp_cursors *cursors = &model.state->cursors;
+	qr_index newest = latest_cursor(slot, model.last);
+	qr_index applied = latest_cursor(slot, model.state->applied);
+	const char name[] = {(char)('a' + slot), '\0'};
+
+	if (slot >= cursors->used) {
+		assert_int_equal(newest, 0);
+		return;
+	}
+	assert_int_equal(cursors->slots[slot].versions[0].index, newest);
+	assert_int_equal(cursors->slots[slot].versions[0].member, newest != 0 ? ~newest : 0);
+	assert_true(newest % 3 != 0 || cursors->freed >= newest);
+	if (!dp_partition_can_save(model.state))
+		return;
+	assert_int_equal(dp_cursor_at(&cursors->slots[slot], model.state->applied)->index, applied);
+	assert_int_equal(dp_cursors_find(cursors, name, model.state->applied),
+			 newest % 3 != 0 || applied % 3 != 0 ? slot : cursors->used);
+}
+
 static void compare(void)
 {
 	const struct dp_partition_state *state = model.state;
@@ -213,6 +247,8 @@ static void compare(void)
 	assert_int_equal(dp_partition_term(state, model.last + 1), 0);
 	for (qr_index index = 1; index <= model.last; index++)
 		compare_entry(index);
+	for (uint32_t slot = 0; slot < SLOTS; slot++)
+		compare_cursor(slot);
 }
 
 static void the_state_is_a_function_of_the_log(void **state)
@@ -237,7 +273,7 @@ static void the_state_is_a_function_of_the_log(void **state)
 	}
 	free(partition);
 	assert_true(seen.restarts > 0 && seen.closed > 0 && seen.cut_configurations > 0 &&
-		    seen.cut_fences > 0 && seen.trims > 0);
+		    seen.cut_fences > 0 && seen.cut_cursors > 0 && seen.trims > 0);
 }
 
 int main(void)

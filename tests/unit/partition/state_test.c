@@ -156,6 +156,7 @@ static void a_snapshot_has_the_documented_bytes(void **state)
 		{0, 8}, {FOUNDERS, 8}, {0, 8}, {0, 8},			       /* members */
 		{3, 4}, {3, 8},						       /* format, close */
 		{0, 8}, {0, 1},						       /* fence */
+		{0, 1},							       /* cursors */
 	};
 	size_t older_bytes;
 	size_t at = 0;
@@ -165,10 +166,10 @@ static void a_snapshot_has_the_documented_bytes(void **state)
 	dp_partition_commit(partition, &(struct dp_commit){.index = 2, .end = 1});
 	older_bytes = save();
 	commit_all();
-	assert_int_equal(save(), older_bytes + 21);
+	assert_int_equal(save(), older_bytes + 22);
 	for (size_t f = 0; f < sizeof(fields) / sizeof(fields[0]); at += fields[f++].size_bytes)
 		assert_memory_equal(image + at, &fields[f].value, fields[f].size_bytes);
-	assert_int_equal(at, older_bytes + 21);
+	assert_int_equal(at, older_bytes + 22);
 }
 
 static void a_snapshot_may_end_only_where_older_releases_ended_it(void **state)
@@ -181,7 +182,7 @@ static void a_snapshot_may_end_only_where_older_releases_ended_it(void **state)
 	size_bytes = save();
 	for (size_t cut = 0; cut <= size_bytes + 1; cut++) {
 		bool is_an_end =
-			cut == size_bytes || cut == size_bytes - 21 || cut == size_bytes - 21 - 32;
+			cut == size_bytes || cut == size_bytes - 22 || cut == size_bytes - 22 - 32;
 
 		assert_int_equal(restore(3, cut), is_an_end ? QR_OK : QR_CORRUPT);
 	}

@@ -1,15 +1,17 @@
 #include "tests/unit/wire/sample.h"
 
+#include "consensus/wire/groups.h"
 #include "consensus/wire/receipt.h"
 #include "consensus/wire/wait.h"
 
 const enum wire_type sample_types[SAMPLE_TYPES] = {
-	WIRE_RAFT,	  WIRE_FRAGMENT,     WIRE_ACK,		 WIRE_DESCRIBE,
-	WIRE_DESCRIPTION, WIRE_SESSION_OPEN, WIRE_SESSION_REPLY, WIRE_CHUNK,
-	WIRE_CHUNK_REPLY, WIRE_READ,	     WIRE_RECORDS,	 WIRE_TAIL,
-	WIRE_TAIL_REPLY,  WIRE_STATUS,	     WIRE_STATUS_REPLY,	 WIRE_FETCH,
-	WIRE_FETCHED,	  WIRE_MEMBERS,	     WIRE_MEMBERS_REPLY, WIRE_WAIT,
-	WIRE_NEWS,	  WIRE_PING,	     WIRE_RECEIPT,
+	WIRE_RAFT,	   WIRE_FRAGMENT,     WIRE_ACK,		  WIRE_DESCRIBE,
+	WIRE_DESCRIPTION,  WIRE_SESSION_OPEN, WIRE_SESSION_REPLY, WIRE_CHUNK,
+	WIRE_CHUNK_REPLY,  WIRE_READ,	      WIRE_RECORDS,	  WIRE_TAIL,
+	WIRE_TAIL_REPLY,   WIRE_STATUS,	      WIRE_STATUS_REPLY,  WIRE_FETCH,
+	WIRE_FETCHED,	   WIRE_MEMBERS,      WIRE_MEMBERS_REPLY, WIRE_WAIT,
+	WIRE_NEWS,	   WIRE_PING,	      WIRE_RECEIPT,	  WIRE_CURSOR,
+	WIRE_CURSOR_REPLY, WIRE_HEARTBEAT,    WIRE_ASSIGNMENT,
 };
 
 static uint8_t bulk_bytes[SAMPLE_BULK_MAX];
@@ -430,6 +432,10 @@ void sample_status_reply(struct qr_prng *prng, struct wire_status_reply *ret_rep
 
 /* Decoded forms of every type, so that one function can put any of them. */
 union anything {
+	struct wire_cursor cursor;
+	struct wire_cursor_reply cursor_reply;
+	struct wire_heartbeat heartbeat;
+	struct wire_assignment assignment;
 	struct qr_message raft;
 	struct wire_fragment fragment;
 	struct wire_ack ack;
@@ -470,6 +476,52 @@ static void put_peer(struct qr_writer *writer, enum wire_type type, qr_group gro
 	} else {
 		wire_put_fragment(writer, group, &it->fragment);
 		qr_write_bytes(writer, it->fragment.bulk.data, it->fragment.bulk.size_bytes);
+	}
+}
+
+static void put_of_group(struct qr_writer *writer, enum wire_type type, qr_group group,
+			 const union anything *it)
+{
+	if (type == WIRE_CURSOR)
+		wire_put_cursor(writer, group, &it->cursor);
+	if (type == WIRE_CURSOR_REPLY)
+		wire_put_cursor_reply(writer, group, &it->cursor_reply);
+	if (type == WIRE_HEARTBEAT)
+		wire_put_heartbeat(writer, group, &it->heartbeat);
+	if (type == WIRE_ASSIGNMENT)
+		wire_put_assignment(writer, group, &it->assignment);
+}
+
+static void sample_of_group(struct qr_prng *prng, enum wire_type type, union anything *ret_it)
+{
+	struct qr_cursor cursor = {"", any(prng), any(prng), any(prng), any(prng), any(prng)};
+	uint8_t slot = (uint8_t)up_to(prng, QR_CURSORS_MAX - 1);
+	struct wire_share share;
+
+	memset(cursor.name, 'g', 1 + up_to(prng, QR_NAME_MAX - 1));
+	for (uint32_t w = 0; w < WIRE_SHARE_WORDS; w++)
+		share.words[w] = any(prng);
+	if (type == WIRE_CURSOR) {
+		ret_it->cursor = (struct wire_cursor){any(prng), up_to(prng, WIRE_CURSOR_DELETE),
+						      slot,	 any(prng),
+						      any(prng), any(prng),
+						      ""};
+		if (ret_it->cursor.op != WIRE_CURSOR_LIST)
+			memcpy(ret_it->cursor.name, cursor.name, sizeof(cursor.name));
+	} else if (type == WIRE_CURSOR_REPLY) {
+		ret_it->cursor_reply = (struct wire_cursor_reply){
+			any(prng),	(enum qr_error)up_to(prng, QR_TIMED_OUT),
+			any_node(prng), slot,
+			any(prng),	any(prng),
+			any(prng),	cursor};
+	} else if (type == WIRE_HEARTBEAT) {
+		ret_it->heartbeat = (struct wire_heartbeat){
+			any(prng), any(prng), up_to(prng, WIRE_LEASE_MAX_MS), slot, "g", share};
+	} else {
+		ret_it->assignment = (struct wire_assignment){
+			any(prng),	(enum qr_error)up_to(prng, QR_TIMED_OUT),
+			any_node(prng), slot % 2 != 0,
+			slot,		share};
 	}
 }
 
@@ -540,6 +592,12 @@ static void put_anything(struct qr_writer *writer, enum wire_type type, qr_group
 	case WIRE_RECEIPT:
 		wire_put_receipt(writer, &it->receipt);
 		break;
+	case WIRE_CURSOR:
+	case WIRE_CURSOR_REPLY:
+	case WIRE_HEARTBEAT:
+	case WIRE_ASSIGNMENT:
+		put_of_group(writer, type, group, it);
+		break;
 	}
 }
 
@@ -605,6 +663,12 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 		break;
 	case WIRE_RECEIPT:
 		sample_receipt(prng, &it.receipt);
+		break;
+	case WIRE_CURSOR:
+	case WIRE_CURSOR_REPLY:
+	case WIRE_HEARTBEAT:
+	case WIRE_ASSIGNMENT:
+		sample_of_group(prng, type, &it);
 		break;
 	case WIRE_PING:
 	case WIRE_DESCRIBE:
@@ -693,6 +757,14 @@ static enum qr_error get_anything(const struct wire_message *message, union anyt
 		return wire_get_ping(message, &ret_it->ping);
 	case WIRE_RECEIPT:
 		return wire_get_receipt(message, &ret_it->receipt);
+	case WIRE_CURSOR:
+		return wire_get_cursor(message, &ret_it->cursor);
+	case WIRE_CURSOR_REPLY:
+		return wire_get_cursor_reply(message, &ret_it->cursor_reply);
+	case WIRE_HEARTBEAT:
+		return wire_get_heartbeat(message, &ret_it->heartbeat);
+	case WIRE_ASSIGNMENT:
+		return wire_get_assignment(message, &ret_it->assignment);
 	}
 	return QR_MALFORMED;
 }
