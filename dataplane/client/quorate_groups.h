@@ -17,8 +17,8 @@
  * quorate_consumer_position covers all partitions of the log; `error` is QUORATE_NOT_FOUND for
  * those that the member does not hold.
  *
- * A member hands a partition over only inside a call that takes records, and commits its marks
- * first. So process what one call returns before you make the next, or mark explicitly.
+ * A member commits its marks before it hands a partition over. While the program has unmarked
+ * records or a notice of that partition, the handover waits for the next call that takes records.
  */
 #ifndef QUORATE_GROUPS_H
 #define QUORATE_GROUPS_H

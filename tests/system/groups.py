@@ -163,6 +163,19 @@ def rebalancing(nodes):
     equal(sum(flags != GAINED for member in members for flags, _, _ in member.notices), 6, "partitions that were taken from a member")
 
 
+def members_that_only_wait(nodes):
+  """members that have taken nothing hand partitions over while they wait to be ready"""
+  with Member(nodes, "shared", group="idle", lease_ms=600000) as first:
+    call("consumer_ready", first.consumer, 60000)
+    with Member(nodes, "shared", group="idle") as second:
+      def is_ready():
+        call("poll", first.client, 2)
+        return call("consumer_ready", second.consumer, 2, expected=(0, AGAIN)) == 0
+      run([], is_ready, "the second member's share")
+      run([first, second], lambda: shares([first, second]) == [3, 3], "two shares")
+      equal([flags for flags, _, _ in first.notices], [GAINED] * 3, "the notices")
+
+
 def a_paused_member(nodes):
   """a member that was paused and replaced commits nothing, and returns none of the records that it had read ahead"""
   fill(nodes, "paused", 100)
@@ -222,5 +235,5 @@ def the_coordinator_dies(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([explicit_commits, first_offsets, rebalancing, a_paused_member, a_full_table, the_coordinator_dies],
+  tap.run([explicit_commits, first_offsets, rebalancing, members_that_only_wait, a_paused_member, a_full_table, the_coordinator_dies],
           lambda: tap.running_cluster(logs=LOGS))

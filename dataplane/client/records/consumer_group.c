@@ -2,8 +2,8 @@
  * A consumer in a group: its inlets follow the claims of its member (member.h). Owns the member.
  *
  * An inlet reads only under the claim that it began with. When that claim is revoked or lost, the
- * inlet forgets what it has read ahead. A revoked partition is released only inside a call that
- * takes records, because the caller has then finished with the earlier ones.
+ * inlet forgets what it has read ahead. If the caller has unmarked records of a revoked partition,
+ * the release waits for a call that takes records: the caller has then finished with them.
  */
 #include "consensus/base/assert.h"
 #include "dataplane/client/records/consumer.h"
@@ -76,10 +76,18 @@ static void start_reading(struct dp_inlet *inlet, const struct dp_partition_clai
 	dp_inlet_review(inlet);
 }
 
+static void release(struct dp_inlet *inlet)
+{
+	inlet->tenure = 0;
+	inlet->is_revoked = false;
+	dp_member_release(inlet->consumer->member, inlet->partition);
+}
+
 static void follow_claim(struct dp_inlet *inlet, const struct dp_partition_claim *claim)
 {
 	struct quorate_consumer *consumer = inlet->consumer;
 	bool is_leaving = consumer->member->is_leaving;
+	bool is_news = !inlet->is_revoked;
 
 	if (inlet->tenure != 0 && (!dp_claim_is_held(claim) || claim->tenure != inlet->tenure)) {
 		if (claim->state != DP_CLAIM_RELEASING || !is_leaving)
@@ -91,10 +99,12 @@ static void follow_claim(struct dp_inlet *inlet, const struct dp_partition_claim
 		start_reading(inlet, claim);
 	if (claim->state != DP_CLAIM_REVOKED)
 		return;
-	if (inlet->tenure != 0 && !inlet->is_revoked)
+	if (inlet->tenure != 0 && is_news)
 		stop_reading(inlet, QUORATE_NOTICE_REVOKED);
 	inlet->is_revoked = true;
 	consumer->has_revoked = true;
+	if (inlet->tenure == 0 || (is_news && inlet->next == claim->mark && inlet->notices == 0))
+		release(inlet); /* the caller has nothing to finish */
 }
 
 void dp_share_serve(struct quorate_consumer *consumer, qr_ns now_ns)
@@ -151,11 +161,8 @@ void dp_share_hand_over(struct quorate_consumer *consumer)
 	consumer->has_revoked = false;
 	for (uint32_t p = 0; p < consumer->inlet_count; p++) {
 		if (consumer->member->claims[p].state == DP_CLAIM_REVOKED &&
-		    consumer->inlets[p].is_revoked) {
-			consumer->inlets[p].tenure = 0;
-			consumer->inlets[p].is_revoked = false;
-			dp_member_release(consumer->member, p);
-		}
+		    consumer->inlets[p].is_revoked)
+			release(&consumer->inlets[p]);
 	}
 }
 

@@ -510,18 +510,14 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 			memcpy(ret_it->cursor.name, cursor.name, sizeof(cursor.name));
 	} else if (type == WIRE_CURSOR_REPLY) {
 		ret_it->cursor_reply = (struct wire_cursor_reply){
-			any(prng),	(enum qr_error)up_to(prng, QR_TIMED_OUT),
-			any_node(prng), slot,
-			any(prng),	any(prng),
-			any(prng),	cursor};
+			any(prng), any_error(prng), any_node(prng), slot,
+			any(prng), any(prng),	    any(prng),	    cursor};
 	} else if (type == WIRE_HEARTBEAT) {
 		ret_it->heartbeat = (struct wire_heartbeat){
 			any(prng), any(prng), up_to(prng, WIRE_LEASE_MAX_MS), slot, "g", share};
 	} else {
 		ret_it->assignment = (struct wire_assignment){
-			any(prng),	(enum qr_error)up_to(prng, QR_TIMED_OUT),
-			any_node(prng), slot % 2 != 0,
-			slot,		share};
+			any(prng), any_error(prng), any_node(prng), slot % 2 != 0, slot, share};
 	}
 }
 
