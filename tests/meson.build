@@ -49,6 +49,8 @@ suites = {
 fs = import('fs')
 compiled_by = {}
 seed_args = get_option('b_sanitize') == 'none' ? [] : ['-DSEED_STEP=7'] # odd, so that even and odd seeds run
+# A test's own code runs once, so a full optimization costs more time than it saves.
+quick = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
 
 foreach suite, tests : suites
   foreach name, fields : tests
@@ -79,6 +81,7 @@ foreach suite, tests : suites
       program = executable('-'.join([suite, name.underscorify()]), sources,
         objects: objects,
         c_args: seed_args,
+        override_options: suite == 'bench' ? [] : quick,
         include_directories: qr_include,
         implicit_include_directories: false,
         dependencies: fields.get('deps', []) + [cmocka_dep],

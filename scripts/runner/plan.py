@@ -83,7 +83,7 @@ def builds(choice: Choice) -> dict[str, Build]:
   if any(choice.has(suite) for suite in ("checks", "package", *PLAIN)):
     chosen["main"] = Build("release", "build-release", ("-Dbuildtype=release", "-Dwerror=true")) if choice.strict else Build("main", "build")
   if choice.has("debug"):
-    chosen["debug"] = Build("debug", "build-debug", (*strict, "-Dbuildtype=debug", "-Dtests=disabled"))
+    chosen["debug"] = Build("debug", "build-debug", (*strict, "-Doptimization=0", "-Ddebug=false", "-Dtests=disabled"))
   if choice.has("asan"):
     chosen["asan"] = Build("asan", "build-asan", (*sanitized, "-Doptimization=1", "-Db_sanitize=address,undefined"), clang)
   if choice.has("tsan"):
