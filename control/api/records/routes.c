@@ -15,7 +15,6 @@
 
 static const struct ctl_resource page_resource = {.name = "RecordPage"};
 
-#define GROUP_PATH "/v1/logs/{log}/consumer-groups/{consumer_group}"
 #define GROUP_PROBLEMS "bad-argument log-of-the-cluster log-unavailable"
 
 /* clang-format off */
@@ -38,16 +37,16 @@ static const struct ctl_http_route routes[] = {
 	{CTL_HTTP_GET, "/v1/logs/{log}/consumer-groups", ctl_records_get_groups, CTL_RULE_LAG_SEE, NULL, "",
 	 TEXT("getConsumerGroups", "records", "The consumer groups of a log, and their lag",
 	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_records_groups)), .problems = GROUP_PROBLEMS)},
-	{CTL_HTTP_GET, GROUP_PATH, ctl_records_get_groups, CTL_RULE_LAG_SEE, NULL, "",
+	{CTL_HTTP_GET, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_get_groups, CTL_RULE_LAG_SEE, NULL, "",
 	 TEXT("getConsumerGroup", "records", "A consumer group's offsets and lag in each partition",
 	      ANSWERS(OBJECT(200, "As the nodes have them now", ctl_groups_group)),
 	      .problems = GROUP_PROBLEMS " no-such-consumer-group")},
-	{CTL_HTTP_PUT, GROUP_PATH, ctl_records_put_group, CTL_RULE_CONSUME, &ctl_records_group_change, "dry_run?",
+	{CTL_HTTP_PUT, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_put_group, CTL_RULE_CONSUME, &ctl_records_group_change, "dry_run?",
 	 TEXT("setConsumerGroup", "records", "Commit or reset a consumer group's offsets",
 	      ANSWERS(OBJECT(200, "The offsets are durable; or a dry run", ctl_groups_reset)),
 	      .about = "It creates a group that does not exist. After log-unavailable some partitions may have changed: repeat the request.",
 	      .problems = GROUP_PROBLEMS " group-active no-such-partition out-of-range too-many unsupported", .is_routine = true)},
-	{CTL_HTTP_DELETE, GROUP_PATH, ctl_records_delete_group, CTL_RULE_CONSUME, NULL, "dry_run?",
+	{CTL_HTTP_DELETE, "/v1/logs/{log}/consumer-groups/{consumer_group}", ctl_records_delete_group, CTL_RULE_CONSUME, NULL, "dry_run?",
 	 TEXT("deleteConsumerGroup", "records", "Delete a consumer group's offsets",
 	      ANSWERS(OBJECT(200, "The group as it was; or a dry run", ctl_groups_group)),
 	      .problems = GROUP_PROBLEMS " group-active no-such-consumer-group unsupported", .is_routine = true)},
