@@ -178,11 +178,11 @@ static void measure_moves(void)
 static void measure_crowd(void)
 {
 	static struct member members[MEMBERS];
-	double times_ms[3];
+	double times_ms[4];
 
 	for (int m = 0; m < MEMBERS; m++)
 		must(quorate_connect(&options, &members[m].client));
-	for (int round = 0; round < 3; round++) {
+	for (int round = 0; round < 4; round++) {
 		double start_ms = now_ms();
 
 		for (int m = 0; m < MEMBERS; m++)
@@ -192,7 +192,8 @@ static void measure_crowd(void)
 		for (int m = 0; m < MEMBERS; m++)
 			leave(&members[m]);
 	}
-	report("100 members settle on 1,000 partitions", times_ms, 3);
+	report("100 members settle on 1,000 new partitions", times_ms, 1);
+	report("100 members settle on them again", times_ms + 1, 3);
 }
 
 int main(int argc, char **argv)
