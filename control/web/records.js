@@ -182,6 +182,8 @@ function open() {
 	if (!log)
 		return;
 	fill(byId('log-title'), `Log ${log}`);
+	fill(byId('log-close'), h('a', {href: '#logs-title'}, 'Close'));
+	fill(byId('records-buttons'), h('button', {class: 'primary'}, 'Search'), h('button', {type: 'reset'}, 'Newest'));
 	byId('log-title').focus();
 	byId('records-search').reset(); // which searches
 	look();

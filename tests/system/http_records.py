@@ -227,6 +227,21 @@ def waiting(site):
         equal([value for _, value in take(events, 4)], ["b", "c", "d", "e"], "after the first event")
 
 
+def groups(site):
+    """A read starts at a group's committed offsets, and commits nothing."""
+    log = Log(site, "groups", 2)
+    log.add(b"a\nb", partition=0)
+    log.add(b"c\nd", partition=1)
+    equal([log.values(group="export"), log.values(group="export", **{"from": "end"})], [list("abcd"), []], "a new group")
+    site.change("put", "/v1/logs/groups/consumer-groups/export", {"position": log.get(group="export", limit=3).json["next"]})
+    for query in ({}, {"from": "end"}, {"since": "now"}, {"partition": 1}, {"wait": 30}):
+        equal(log.values(group="export", **query), ["d"], f"after the commit, {query}")
+    with log.stream("0:1,1:2", group="export") as events:
+        equal(take(events, 1)[0][1], "b", "a stream that resumes")
+    for query in ({"group": ""}, {"group": "a b"}, {"group": "export", "from": "0:1"}, {"group": "export", "last": 1}):
+        equal(log.get(**query).problem, "bad-argument", f"GET {query}")
+
+
 def lost_right(site):
     """A stream ends when its caller loses the right to read, and shows nothing that came later."""
     log = Log(site, "rights")
@@ -320,6 +335,8 @@ def on_the_page(site):
         browser.click("#records-live")
         log.add(b"just now")
         check(rows(101).rstrip().endswith("just now"), "the tail")
+        browser.click("#log-close a")
+        browser.wait("document.getElementById('log-part').hidden", "the log to close")
         equal(browser.messages(), [], "the browser's console")
 
 
@@ -341,5 +358,5 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, refusals, pages, conditions, idempotency, created_again, waiting, lost_right, bounds,
-             on_the_page, outage], lambda: callers.site("both"))
+    tap.run([curl, bodies, refusals, pages, conditions, idempotency, created_again, waiting, groups,
+             lost_right, bounds, on_the_page, outage], lambda: callers.site("both"))

@@ -14,6 +14,7 @@
 #include "control/gate/gate.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/client/quorate_groups.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -132,6 +133,47 @@ static int follow(struct reading *reading)
 	error = open_consumer(reading, position, "from", "start");
 	reading->is_following = error == QUORATE_OK;
 	free(position);
+	return error;
+}
+
+/** A reading's positions, by partition. */
+struct places {
+	uint64_t *offsets;
+	size_t count;
+};
+
+static void take_committed(void *user, const struct quorate_group_offset *committed)
+{
+	struct places *places = user;
+
+	if (committed->partition < places->count)
+		places->offsets[committed->partition] = committed->offset;
+}
+
+/* Partitions in which the group has no offset keep the start that the consumer has found. */
+static int move_to_group(struct reading *reading, const char *group)
+{
+	size_t count = quorate_consumer_partitions(reading->consumer);
+	struct places places = {.count = position_at(reading, count - 1).partition + 1};
+	char *position = NULL;
+	int error;
+
+	places.offsets = ctl_heap_take(places.count, sizeof(*places.offsets));
+	for (size_t i = 0; i < count; i++)
+		places.offsets[position_at(reading, i).partition] = position_at(reading, i).next;
+	error = quorate_group_offsets(reading->lease->client, reading->lease->log, group,
+				      take_committed, &places);
+	for (size_t i = 0; i < count; i++) {
+		uint32_t partition = position_at(reading, i).partition;
+
+		ctl_heap_add(&position, "%s%u:%" PRIu64, i > 0 ? "," : "", partition,
+			     places.offsets[partition]);
+	}
+	ctl_heap_add(&position, "@%" PRIu64, quorate_consumer_log_id(reading->consumer));
+	if (error == QUORATE_OK)
+		error = open_consumer(reading, position, "from", "start");
+	free(position);
+	free(places.offsets);
 	return error;
 }
 
@@ -386,21 +428,33 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 static bool start(const struct ctl_http_call *call, struct reading *reading)
 {
 	const char *resume = ctl_http_header(call->request, "Last-Event-ID");
-	const char *from = resume != NULL && resume[0] != '\0'
-				   ? resume
-				   : ctl_http_query(call->request, "from");
+	const char *from = ctl_http_query(call->request, "from");
 	const char *last = ctl_http_query(call->request, "last");
+	const char *group = ctl_http_query(call->request, "group");
+	bool resumes = resume != NULL && resume[0] != '\0';
 	char since[24] = "";
 	int error;
 
+	if (group != NULL && (last != NULL || (from != NULL && strcmp(from, "start") != 0 &&
+					       strcmp(from, "end") != 0))) {
+		return ctl_records_refuse_argument(
+			call,
+			"a group has its own position: leave out 'group', or 'from' and 'last'");
+	}
 	if (reading->since_ns != 0)
 		(void)snprintf(since, sizeof(since), "%" PRIu64, reading->since_ns);
+	if (group != NULL)
+		reading->since_ns = 0; /* committed offsets may lie before it */
+	if (resumes)
+		from = resume;
 	if (from != NULL) {
 		error = open_consumer(reading, from, "from", "");
 	} else {
 		error = open_consumer(reading, "", last != NULL ? "last" : "since_ns",
 				      last != NULL ? last : since);
 	}
+	if (error == QUORATE_OK && group != NULL && !resumes)
+		error = move_to_group(reading, group);
 	if (error != QUORATE_OK) {
 		ctl_records_refuse(call, error, quorate_reason());
 		return false;

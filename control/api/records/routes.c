@@ -27,7 +27,7 @@ static const struct ctl_http_route routes[] = {
 	      .problems = "bad-argument bad-key bad-number bad-record conflict fenced id-taken in-doubt log-of-the-cluster log-unavailable no-such-partition record-too-large type-unknown undecided unsupported",
 	      .header = "idempotency", .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
 	{CTL_HTTP_GET, "/v1/logs/{log}/records", ctl_records_read, CTL_RULE_LOG_READ, NULL,
-	 "from since last partition key limit wait deleted",
+	 "from since last group partition key limit wait deleted",
 	 TEXT("readRecords", "records", "Read records",
 	      ANSWERS(OBJECT(200, "By Accept: the values as lines (the default), a page of JSON, a Record on each line, or a stream in which id is the position and data a Record. The header Quorate-Next is 'from' of the next page, and Quorate-More says whether the log has more", page_resource),
 		      FILE(200, NULL, "text/plain"), FILE(200, NULL, "application/x-ndjson"), FILE(200, NULL, "text/event-stream")),
