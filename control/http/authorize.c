@@ -1,7 +1,7 @@
 /*
  * In a cluster that is not secured, who reaches the Unix socket or comes from an address of this
  * machine may do everything, and others may only look, unless the daemon was told that its network
- * is trusted.
+ * is trusted. Looking excludes the logs' records: a firewall may guard the nodes and not the page.
  *
  * That alone proves little where a browser runs on the machine, or reaches it through ssh -L: any
  * page that it shows can send requests there. Two things keep such pages out:
@@ -198,9 +198,10 @@ bool ctl_http_authorize_anonymous(const struct ctl_http_options *options,
 				  struct ctl_http_answer *answer)
 {
 	struct ctl_address_text address = own_address(options);
+	bool reads_records = request->route->rule == CTL_RULE_LOG_READ;
 	char next[384];
 
-	if (!is_change(request) || options->insecure ||
+	if ((!is_change(request) && !reads_records) || options->insecure ||
 	    (request->peer.local && !ctl_http_is_proxied(request)))
 		return true;
 	(void)snprintf(next, sizeof(next),
@@ -208,8 +209,11 @@ bool ctl_http_authorize_anonymous(const struct ctl_http_options *options,
 		       "-L %u:%s NODE', at localhost:%u; or start the daemon with --insecure where "
 		       "any host that reaches it may change everything",
 		       address.text, options->port, address.text, options->port);
-	ctl_http_problem(answer, 403, "not-local", next,
-			 "changes are accepted only from this machine; %s may only read",
-			 request->peer.name);
+	ctl_http_problem(
+		answer, 403, "not-local", next,
+		reads_records
+			? "without credentials, records are shown only to this machine, not to %s"
+			: "changes are accepted only from this machine; %s may only read",
+		request->peer.name);
 	return false;
 }

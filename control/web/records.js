@@ -17,6 +17,7 @@ const BREATH_MS = 250; // between two requests of a live tail
 const RETRY_MS = 2000;
 
 let log = '';
+let refused = ''; // the log whose counts the daemon has refused
 let list = null; // of the current search: {query, records, next, more, problem, isBusy, hasSkipped}
 
 const pause = ms => new Promise(done => setTimeout(done, ms));
@@ -154,7 +155,7 @@ export async function look() {
 	const name = log;
 	const details = byId('log-offsets');
 
-	if (!name || document.hidden || [401, 403, 404].includes(list?.problem?.status))
+	if (!name || document.hidden || name === refused)
 		return;
 	groups.look(); // not awaited: a log without a quorum answers late
 	try {
@@ -168,6 +169,8 @@ export async function look() {
 	} catch (error) {
 		if (!(error instanceof Problem))
 			throw error;
+		if ([401, 403, 404].includes(error.status))
+			refused = name;
 	}
 }
 
@@ -186,6 +189,7 @@ function open() {
 	fill(byId('records-buttons'), h('button', {class: 'primary'}, 'Search'), h('button', {type: 'reset'}, 'Newest'));
 	byId('log-title').focus();
 	byId('records-search').reset(); // which searches
+	refused = '';
 	look();
 }
 

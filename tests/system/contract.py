@@ -221,6 +221,9 @@ def strangers(api, values):
         if path in STREAMS:
             continue
         url = fill(path, values) + NEEDED.get(path, "")
+        if operation["x-rule"] == "log:read":
+            equal(api.ask(method, url, headers=PROXIED).problem, "not-local", f"{method} {url} from elsewhere")
+            continue
         if method == "get" and path != RELAY:
             equal(api.ask(method, url, headers=PROXIED).status, 200, f"{method} {url} from elsewhere")
             continue

@@ -184,6 +184,9 @@ def conditions(site):
     equal(log.post(b"e").problem, "fenced", "behind a fence")
     site.nodes.quorate("append", "conditions", "--lift-fence", input=b"")
     equal(log.add(b"e"), [(0, 4, 1)], "after the lift")
+    for option in ("--fence", "--lift-fence"):
+        site.nodes.quorate("append", "conditions", option, input=b"")
+    equal(log.add(b"f"), [(0, 5, 1)], "after a fence that the daemon's session never met")
 
 
 def idempotency(site):
