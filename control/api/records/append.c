@@ -204,7 +204,7 @@ static void send_all(struct appending *appending, struct quorate_writer *writer)
 		sent += count;
 	} while (error == QUORATE_INTERRUPTED);
 	note_error(appending, error);
-	appending->runs = ctl_heap_resize(NULL, sent + 1, sizeof(*appending->runs));
+	appending->runs = ctl_heap_resize(appending->runs, sent + 1, sizeof(*appending->runs));
 	results[0].size = sizeof(results[0]);
 	do {
 		count = 0;
@@ -216,7 +216,7 @@ static void send_all(struct appending *appending, struct quorate_writer *writer)
 	appending->in_doubt += quorate_writer_pending(writer);
 }
 
-static void append(struct appending *appending, struct ctl_lease *lease)
+static void try_append(struct appending *appending, struct ctl_lease *lease)
 {
 	char record_max[16];
 
@@ -237,6 +237,21 @@ static void append(struct appending *appending, struct ctl_lease *lease)
 	} else if (appending->error != QUORATE_OK) {
 		quorate_writer_close(lease->writer);
 		lease->writer = NULL;
+	}
+}
+
+/* A session that is older than a fence stays refused after the lift, and a new one does not. */
+static void append(struct appending *appending, struct ctl_lease *lease)
+{
+	bool is_reused = lease->writer != NULL;
+
+	try_append(appending, lease);
+	if (is_reused && appending->error == QUORATE_FENCED &&
+	    appending->stored + appending->in_doubt == 0) {
+		appending->error = QUORATE_OK;
+		free(appending->reason);
+		appending->reason = NULL;
+		try_append(appending, lease);
 	}
 }
 
