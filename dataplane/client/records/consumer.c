@@ -108,7 +108,8 @@ void dp_inlet_empty(struct dp_inlet *inlet)
 	inlet->is_listed = false;
 	inlet->fetched = inlet->next;
 	inlet->until = 0;
-	inlet->error = QUORATE_OK;
+	if (consumer->handle.error == QUORATE_OK) /* else the position reports the error */
+		inlet->error = QUORATE_OK;
 	dp_inlet_review(inlet);
 }
 
@@ -379,13 +380,14 @@ int quorate_consumer_position(const struct quorate_consumer *consumer, size_t in
 	inlet = &consumer->inlets[index];
 	position = (struct quorate_position){
 		.partition = inlet->partition,
-		.error = consumer->member != NULL && inlet->tenure == 0 ? QUORATE_NOT_FOUND
-									: inlet->error,
+		.error = inlet->error,
 		.next = inlet->next,
 		.start = inlet->start,
 		.end = inlet->end,
 		.skipped = inlet->skipped,
 	};
+	if (consumer->member != NULL && inlet->tenure == 0 && inlet->error == QUORATE_OK)
+		position.error = QUORATE_NOT_FOUND;
 	dp_handle_put(ret_position, ret_position->size, 0, &position, sizeof(position));
 	return QUORATE_OK;
 }
