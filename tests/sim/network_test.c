@@ -414,7 +414,7 @@ static void a_follower_is_sent_no_more_at_once_than_it_allows(void **state)
 	qr_node away;
 
 	(void)state;
-	story->plan.inflight_bytes = allowed * QR_BLOCK_BYTES;
+	story->plan.inflight_bytes = (uint32_t)allowed * QR_BLOCK_BYTES;
 	story->plan.window_blocks = 256;
 	story->plan.segments_ahead = 8;
 	story_begin(story);

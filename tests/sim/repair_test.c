@@ -383,7 +383,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 
 		story->plan.snapshot_blocks = 0;
 		/* What clients have unanswered at most goes beyond reach. */
-		story->plan.geometry.stride_blocks = stride_blocks;
+		story->plan.geometry.stride_blocks = (uint32_t)stride_blocks;
 		story->plan.window_blocks = 256;
 		story->plan.entry_max_bytes = 4096;
 		story->plan.record_max_bytes = 4096;
