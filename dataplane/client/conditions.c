@@ -104,9 +104,10 @@ bool dp_conditions_intercept(struct dp_producer *producer, qr_node from,
 {
 	struct dp_fence_claim *claim = &producer->config.fence;
 
-	if (reply->status == QR_OK)
+	if (reply->status == QR_OK) {
 		return dp_conditions_request(producer).is_present &&
 		       intercept_open(producer, from, reply);
+	}
 	if (reply->status == QR_UNSUPPORTED)
 		producer->obstacle = reply->fence.obstacle;
 	if (reply->status != QR_FENCED || !reply->fence.is_present)

@@ -275,9 +275,10 @@ void dp_member_turn(struct dp_member *member, qr_ns now_ns)
 		member->questions += claim->is_asked;
 		member->turn = p + 1;
 	}
-	if (!member->is_beating && now_ns >= member->beat_at_ns)
+	if (!member->is_beating && now_ns >= member->beat_at_ns) {
 		lacks_room |=
 			beat(member, &held, member->is_leaving && !holds_any, now_ns) != QR_OK;
+	}
 	member->due_ns = member->is_beating ? DP_NEVER : member->beat_at_ns;
 	if (member->has_marks)
 		member->due_ns = qr_earlier(member->due_ns, member->commit_at_ns);

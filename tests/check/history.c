@@ -159,9 +159,10 @@ static bool take_invoke(struct reader *reader, check_value object, check_value p
 	struct check_operation *operation;
 	char text[64];
 
-	if (function == CHECK_FUNCTIONS)
+	if (function == CHECK_FUNCTIONS) {
 		return refuse_word(reader, "f", f,
 				   "\"append\", \"fence\", \"read\", \"write\" or \"cas\"");
+	}
 	if (reader->under_way[process] != NO_OPERATION) {
 		return check_mistake_say(
 			reader->mistake, reader->line,

@@ -86,9 +86,10 @@ bool check_form_guarded(struct check_log_former *form, const struct check_operat
 	uint64_t epoch;
 
 	if (!read_count(form, called, form->expect_key, &expected) ||
-	    !read_count(form, called, form->epoch_key, &epoch))
+	    !read_count(form, called, form->epoch_key, &epoch)) {
 		return check_form_refuse(form, operation->called_line,
 					 "\"expect\" and \"epoch\" go with a count", called);
+	}
 	if (is_ok && (!read_count(form, operation->answered_with, form->conflict_key, &conflict) ||
 		      (conflict != CHECK_UNTOLD && expected == CHECK_UNTOLD))) {
 		return check_form_refuse(
@@ -104,10 +105,11 @@ bool check_form_guarded(struct check_log_former *form, const struct check_operat
 		append->offset = expected;
 	if (is_ok && expected != CHECK_UNTOLD && append->offset != expected)
 		reject(form, CHECK_MISPLACED, append->when.name, CHECK_NOBODY, append->offset);
-	if (epoch != CHECK_UNTOLD && append->offset != CHECK_UNTOLD)
+	if (epoch != CHECK_UNTOLD && append->offset != CHECK_UNTOLD) {
 		note_reign(form, (struct check_reign){epoch, append->offset,
 						      append->offset + append->count,
 						      append->when.name, false});
+	}
 	check_log_append(form->log, append);
 	return true;
 }

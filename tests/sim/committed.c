@@ -173,9 +173,10 @@ static void add_chunks(struct sim_world *world, struct sim_log *log, qr_group gr
 				 (unsigned long)chunk.session, (unsigned long)chunk.sequence,
 				 (unsigned long)session->next);
 		}
-		if (wire_session_index(chunk.session) < log->epoch)
+		if (wire_session_index(chunk.session) < log->epoch) {
 			sim_fail(world, 28, "session %lx appends behind a later fence",
 				 (unsigned long)chunk.session);
+		}
 		session->next += chunk.count;
 		for (uint32_t r = 0; r < chunk.count; r++) {
 			struct wire_record record = {0};

@@ -113,9 +113,10 @@ void sim_rivals_failed(struct sim_world *world, const struct sim_producer *produ
 	for (uint64_t sequence = producer->answered; sequence < producer->appended; sequence++) {
 		struct sim_record *record = &world->oracle.records[producer->records[sequence]];
 
-		if (record->offset != UINT64_MAX)
+		if (record->offset != UINT64_MAX) {
 			sim_fail(world, 27, "record %u is committed, and refused for good",
 				 producer->records[sequence]);
+		}
 		record->is_refused = true;
 	}
 }

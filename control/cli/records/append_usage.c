@@ -127,9 +127,10 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "--raw keeps lines as they are: leave out --input json");
 	if (choices->takes_fence && choices->lifts_fence)
 		ctl_usage_refuse(state, "--fence and --lift-fence contradict each other: give one");
-	if (choices->has_expected_offset && arguments->window != 0)
+	if (choices->has_expected_offset && arguments->window != 0) {
 		ctl_usage_refuse(state,
 				 "--expect-offset sends all lines at once: leave out --window");
+	}
 	if (choices->key != NULL && strlen(choices->key) > WIRE_RECORD_KEY_MAX) {
 		ctl_usage_refuse(state, "the key is too long: give at most %u bytes",
 				 WIRE_RECORD_KEY_MAX);

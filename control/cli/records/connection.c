@@ -269,11 +269,12 @@ enum ctl_exit ctl_connection_init(struct ctl_connection *connection,
 	connection->record_max_bytes = connection->target.config != NULL
 					       ? connection->target.config->record_max_bytes
 					       : RECORD_MAX_BYTES;
-	if (result == CTL_EXIT_OK)
+	if (result == CTL_EXIT_OK) {
 		result = connect_to(connection,
 				    arguments->retry != 0
 					    ? arguments->retry
 					    : ctl_options_timeout(arguments->options, TIMEOUT));
+	}
 	if (result == CTL_EXIT_OK && connection->log != NULL)
 		result = find_partitions(connection);
 	return result;

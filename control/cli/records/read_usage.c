@@ -237,12 +237,14 @@ static void check(void *context, const struct argp_state *state)
 	}
 	if (choices->group != NULL && choices->group[0] == '\0')
 		ctl_usage_refuse(state, "--consumer-group is empty: give a name such as billing");
-	if (choices->group != NULL && conflict_with_group(arguments) != NULL)
+	if (choices->group != NULL && conflict_with_group(arguments) != NULL) {
 		ctl_usage_refuse(state, "--consumer-group does not combine with %s",
 				 conflict_with_group(arguments));
-	if (choices->group == NULL && choices->lease != 0)
+	}
+	if (choices->group == NULL && choices->lease != 0) {
 		ctl_usage_refuse(state,
 				 "--lease applies to a member of a group: add --consumer-group");
+	}
 	if (arguments->raw && (arguments->null || arguments->offsets || options->json ||
 			       options->csv || arguments->reading.column_count != 0)) {
 		ctl_usage_refuse(state,

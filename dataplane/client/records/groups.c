@@ -357,6 +357,7 @@ static bool take_commit(struct lane *lane, const struct dp_answer *answer)
 	return false;
 }
 
+/* NOLINTNEXTLINE(readability-function-size): two plain arrays suit bindings best */
 int quorate_group_commit(struct quorate_client *client, const char *log, const char *group,
 			 const uint32_t *partitions, const uint64_t *offsets, size_t count)
 {
@@ -367,9 +368,10 @@ int quorate_group_commit(struct quorate_client *client, const char *log, const c
 	for (size_t i = 0; i < count && error == QUORATE_OK; i++) {
 		if (partitions[i] >= sweep.handle.partition_count)
 			return dp_handle_explain(&sweep.handle, partitions[i], QUORATE_NOT_FOUND);
-		if (wire_share_has(&named, partitions[i]))
+		if (wire_share_has(&named, partitions[i])) {
 			return DP_REFUSE(QR_CONFIG, "partition %u occurs twice: give it once",
 					 partitions[i]);
+		}
 		wire_share_add(&named, partitions[i]);
 	}
 	sweep.begin = begin_commit;

@@ -244,9 +244,10 @@ static int place_batch(const struct sending *sending, struct batch *batch)
 				 "expected offset belongs to",
 				 handle->partition_count);
 	}
-	if (first->offset > INT64_MAX)
+	if (first->offset > INT64_MAX) {
 		return DP_REFUSE(QR_CONFIG,
 				 "the expected offset is too large: give one below 2^63");
+	}
 	batch->partition = is_explicit ? first->partition : 0;
 	if (batch->partition >= handle->partition_count)
 		return dp_handle_explain(handle, batch->partition, QUORATE_NOT_FOUND);

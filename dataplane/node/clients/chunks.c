@@ -116,9 +116,10 @@ static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 {
 	enum qr_error error = QR_OK;
 
-	if (chunk->is_conditional)
+	if (chunk->is_conditional) {
 		error = dp_partition_check_offset(group->partition, chunk->expected_offset,
 						  next_offset(group));
+	}
 	if (error == QR_OK)
 		error = ensure_entry_room(core, group, chunk, is_urgent);
 	if (error == QR_OK)

@@ -120,26 +120,26 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 				     uint32_t *slot)
 {
 	const struct dp_partition_state *partition = group->partition;
-	const struct qr_cursor *old = *slot < partition->cursors.used
-					      ? &partition->cursors.slots[*slot].versions[0]
-					      : NULL;
-	struct qr_cursor cursor = {.offset = request->offset,
-				   .member = request->member,
-				   .creator = old != NULL ? old->creator : subject};
+	const bool exists = *slot < partition->cursors.used;
+	struct qr_cursor cursor =
+		exists ? partition->cursors.slots[*slot].versions[0]
+		       : (struct qr_cursor){.index = partition->cursors.freed, .creator = subject};
 	enum qr_error error = QR_OK;
 
 	if (dp_group_is_control(group) || group->config.name[0] == '_')
 		return QR_DENIED; /* the daemons' logs never change their format */
 	if (request->seen > partition->applied)
 		return QR_NOT_LEADER; /* the client knows a later commit than this leader does */
-	if (request->seen < (old != NULL ? old->index : partition->cursors.freed))
+	if (request->seen < cursor.index)
 		return QR_OK;
 	if (request->op == WIRE_CURSOR_DELETE)
-		return old != NULL ? append(core, group, *slot, (struct qr_cursor){0}) : QR_OK;
+		return exists ? append(core, group, *slot, (struct qr_cursor){0}) : QR_OK;
 	if (request->offset > partition->committed_end)
 		return QR_OUT_OF_RANGE;
-	if (old == NULL)
+	if (!exists)
 		error = make_room(core, group, subject, slot);
+	cursor.offset = request->offset;
+	cursor.member = request->member;
 	memcpy(cursor.name, request->name, sizeof(cursor.name));
 	return error == QR_OK ? append(core, group, *slot, cursor) : error;
 }

@@ -62,7 +62,7 @@ static inline struct entry entry_of(qr_index index, enum qr_entry_kind kind, uin
 		entry.header.payload_bytes = STORE_CONFIGURATION_BYTES;
 	} else if (kind == QR_ENTRY_CURSOR) { /* every third one deletes the cursor */
 		struct qr_writer writer = qr_writer_over(entry.payload, sizeof(entry.payload));
-		const struct qr_cursor cursor = {{index % 3 != 0 ? (char)('a' + value) : '\0'},
+		const struct qr_cursor cursor = {{(char)(index % 3 != 0 ? 'a' + value : 0)},
 						 .index = index,
 						 .member = ~index};
 

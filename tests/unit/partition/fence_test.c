@@ -121,9 +121,10 @@ static void only_a_committed_record_is_a_conflict(void **state)
 						 QR_NOT_LEADER};
 
 	(void)state;
-	for (qr_offset expected = 0; expected < 5; expected++)
+	for (qr_offset expected = 0; expected < 5; expected++) {
 		assert_int_equal(dp_partition_check_offset(partition, expected, 3),
 				 verdicts[expected]);
+	}
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)

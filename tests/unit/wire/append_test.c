@@ -287,9 +287,10 @@ static void a_fence_follows_its_open_with_the_documented_bytes(void **state)
 	assert_true(got.obstacle.node == 3 && got.obstacle.is_unreachable);
 	assert_int_equal(read_fence(open_bytes, &got), QR_OK);
 	assert_false(got.is_present);
-	for (size_t cut = 1; cut <= sizeof(bytes) + 1; cut++)
+	for (size_t cut = 1; cut <= sizeof(bytes) + 1; cut++) {
 		assert_int_equal(read_fence(open_bytes + cut, &got),
 				 cut == sizeof(bytes) ? QR_OK : QR_MALFORMED);
+	}
 	one.bytes[open_bytes + 24] = WIRE_FENCING_LIFT + 1;
 	assert_int_equal(read_fence(open_bytes + sizeof(bytes), &got), QR_MALFORMED);
 }

@@ -521,6 +521,7 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 	}
 }
 
+/* NOLINTNEXTLINE(readability-function-size): one case for each type */
 static void put_anything(struct qr_writer *writer, enum wire_type type, qr_group group,
 			 const union anything *it)
 {
@@ -597,6 +598,7 @@ static void put_anything(struct qr_writer *writer, enum wire_type type, qr_group
 	}
 }
 
+/* NOLINTNEXTLINE(readability-function-size): one case for each type */
 void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *prng)
 {
 	static union anything it;
