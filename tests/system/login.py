@@ -95,6 +95,16 @@ def way_in(on):
     is_legible(browser, "admin")
 
 
+def records(on):
+    """a reader opens a log by its address; an operator sees its counts, and is told why not its records"""
+    for role, words in [("reader", r"\d+ records? shown"), ("operator", "roles do not allow reading")]:
+        browser, _ = log_in(on, role)
+        browser.run("location.hash = 'log=demo'")
+        look(browser, words, "#records-state")
+        look(browser, "in 1 partition", "#log-offsets")
+        equal(browser.messages(), [], f"the console of the {role}")
+
+
 def acting(on):
     """what an operator does is done in that name, and shows in the audit log as it happens"""
     browser, user = log_in(on, "operator")
@@ -236,4 +246,4 @@ def being_secured(on):
 
 
 if __name__ == "__main__":
-    tap.run([way_in, acting, refusals, staying, leaving, planted_code, external, being_secured], stage)
+    tap.run([way_in, records, acting, refusals, staying, leaving, planted_code, external, being_secured], stage)
