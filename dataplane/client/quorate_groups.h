@@ -43,8 +43,8 @@ extern "C" {
 
 /**
  * Mark a partition's records before `next` as processed. Does not block. Marks only move forward.
- * Errors: FENCED: the member does not hold the partition; OUT_OF_RANGE: it has not returned those
- *         records; CONFIG: the consumer has no group.
+ * Errors: FENCED: the member does not hold the partition, or has lost it since it returned those
+ *         records; OUT_OF_RANGE: it has not returned them; CONFIG: the consumer has no group.
  */
 QUORATE_API int quorate_consumer_mark(struct quorate_consumer *consumer, uint32_t partition,
 				      uint64_t next);

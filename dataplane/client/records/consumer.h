@@ -53,9 +53,10 @@ struct dp_inlet {
 	qr_ns rest_until_ns;		  /* no replica heard a leader: no fetch before this time */
 
 	/* in a group */
-	uint64_t tenure;  /* of the claim under which the inlet reads; 0: it has none */
-	bool is_revoked;  /* the inlet reads no more, and the caller may still mark */
-	bool is_unmarked; /* the inlet is in the consumer's list `unmarked` */
+	uint64_t tenure;       /* of the claim under which the inlet reads; 0: it has none */
+	qr_offset former_next; /* the furthest that the caller read under earlier claims */
+	bool is_revoked;       /* the inlet reads no more, and the caller may still mark */
+	bool is_unmarked;      /* the inlet is in the consumer's list `unmarked` */
 	struct dp_inlet *next_unmarked;
 	uint32_t notices; /* that wait for the caller */
 };

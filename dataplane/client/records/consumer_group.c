@@ -62,6 +62,8 @@ static void stop_reading(struct dp_inlet *inlet, uint32_t notice)
 
 static void start_reading(struct dp_inlet *inlet, const struct dp_partition_claim *claim)
 {
+	if (inlet->next > inlet->former_next)
+		inlet->former_next = inlet->next;
 	inlet->tenure = claim->tenure;
 	inlet->is_revoked = false;
 	inlet->whereabouts.node = claim->leader;
@@ -214,6 +216,14 @@ int quorate_consumer_mark(struct quorate_consumer *consumer, uint32_t partition,
 				 "this member does not hold partition %u: another one will process "
 				 "its uncommitted records",
 				 partition);
+	}
+	if (next > consumer->inlets[partition].next &&
+	    next <= consumer->inlets[partition].former_next) {
+		return DP_REFUSE(
+			QR_FENCED,
+			"this member lost partition %u after it had read that record, and will "
+			"get the record again",
+			partition);
 	}
 	if (next > consumer->inlets[partition].next) {
 		return DP_REFUSE(QR_OUT_OF_RANGE,

@@ -210,6 +210,21 @@ class Test(unittest.TestCase):
         producer.append("new", partition=moved)
         self.assertEqual(next(second).value, b"new")
 
+  def test_a_member_that_regains_a_partition_cannot_mark_old_records(self):
+    notices, deadline = [], time.monotonic() + 60
+    settings = {"group": "py-regain", "start": "end", "follow": True, "commit": "explicit", "lease": 1}
+    with self.client.consumer("demo", on_notice=lambda notice: notices.append(notice.kind), **settings) as member:
+      self.client.producer("demo").append("twice")
+      record = next(member)
+      with self.client._pump._lock:  # the member is silent, as if its process were paused
+        with connect() as other, other.consumer("demo", **settings) as successor:
+          self.assertEqual(next(successor), record)
+      while [at.next for at in member.positions().values()] != [record.offset]:
+        self.assertLess(time.monotonic(), deadline)
+      self.assertRaises(quorate.Fenced, member.mark, record)
+      self.assertEqual((next(member), notices), (record, ["gained", "lost", "gained"]))
+      self.assertRaises(quorate.Fenced, member.commit)
+
   def test_credentials(self):
     with connect(key_file=os.environ["QUORATE_TEST_KEY_FILE"]) as client:
       client.producer("demo").append("admitted")
