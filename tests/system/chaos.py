@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A black-box test of a whole secured cluster: random faults and an operator's changes, beside writers and consumers that are opened once.
+The members of a consumer group are killed and paused meanwhile.
 
 Every record is checked, and at the end the nodes' files. The cluster runs on loopback addresses in a network namespace of its own, where
 nftables drops datagrams. A seed decides the order of the faults, but not their timing, so a failed run keeps its directory.
@@ -19,6 +20,7 @@ import time
 import tap
 import lab
 from chaos_clients import ABSENT, IN_DOUBT, Reader, Writer, judge
+from chaos_members import LOG, Group, judge_group
 from chaos_operator import PATIENCE_S, Operator, address_of
 from cluster import Daemons, wait_for
 from tap import check, diag, equal
@@ -101,6 +103,7 @@ class Chaos:
     self.nodes, self.daemons, self.draw = nodes, daemons, random.Random(seed)
     self.faults = Faults(nodes, daemons, self.draw)
     self.operator = Operator(nodes, daemons, random.Random(seed + 1), LOGS)
+    self.group = Group(self.operator)
     self.writers, self.readers, self.tasks = [], [], []
     self.began, self.seconds, self.counts = time.monotonic(), seconds, collections.Counter()
 
@@ -115,7 +118,7 @@ class Chaos:
     """Advance the operator's tasks, and notice whatever has ended by itself."""
     while not condition():
       self.tasks = [task for task in self.tasks if next(task, "ended") is None]
-      for program in (*self.writers, *self.readers):
+      for program in (*self.writers, *self.readers, self.group):
         program.check()
       for programs in (self.nodes, self.daemons):
         for node, process in programs.processes.items():
@@ -146,7 +149,8 @@ class Chaos:
                     Reader("kept reader", connect(), "kept", follow=True, deleted="skip")]
     for program in (*self.writers, *self.readers):
       program.start()
-    self.tasks = [self.operate(lane) for lane in self.operator.lanes()]
+    self.group.start()
+    self.tasks = [self.operate(lane) for lane in self.operator.lanes() + self.group.lanes()]
 
   def inject(self):
     kinds = []
@@ -173,6 +177,8 @@ class Chaos:
         first = {partition: at.start for partition, at in final.consumer.positions().items()}
         equal({kind: (len(records), records[:5]) for kind, records in judge(results, reader.records, final.records, first).items()}, {}, reader.log)
         check(reader.log == "kept" or not any(first.values()), f"{reader.log} has no retention, and starts at {first}")
+      self.tasks = [self.group.finish({partition: offsets.stop for partition, offsets in client.offsets(LOG).items()})]
+    self.run_until(lambda: not self.tasks)
     for writer in self.writers:
       absent, in_doubt = writer.results.count(ABSENT), writer.results.count(IN_DOUBT)
       diag(f"{writer.name}: {len(writer.results) - absent - in_doubt} records acknowledged, {absent} absent, {in_doubt} in doubt")
@@ -201,8 +207,22 @@ def the_judge_notices():
     equal(list(judge({"w": results}, seen, final, {0: 0})), wanted, f"the verdict on {results}")
 
 
+def the_judge_of_groups_notices():
+  """the judge names each way in which a consumer group can be wrong"""
+  first = [("a", "gained", 0, 0), ("a", "processed", 0, 0, 2), ("a", "committed", 0, 2), ("a", "processed", 0, 2, 4)]
+  second = [("b", "gained", 0, 2), ("b", "processed", 0, 2, 6), ("b", "committed", 0, 6)]
+  for events, wanted in [
+      ([*second, ("a", "refused", 0, 4)], []), ([*second, ("a", "committed", 0, 4)], ["stale commit"]), ([], ["unfinished"]),
+      ([("b", "gained", 0, 1), ("b", "processed", 0, 1, 6)], ["stale commit"]), ([("b", "gained", 0, 5), ("b", "processed", 0, 5, 6)], ["skipped"]),
+      ([("a", "processed", 0, 5, 6)], ["out of order"])]:
+    equal(list(judge_group(first + events, {0: 6})), wanted, f"the verdict on {events}")
+
+
 def nothing_is_lost():
-  """writers and consumers go on through faults and changes, and every record is stored once, in order, where it was acknowledged"""
+  """writers and consumers go on through faults and changes, and every record is stored once, in order, where it was acknowledged
+
+  The consumer group skips no record, and none of its members commits after another has replaced it.
+  """
   if not os.environ.get(lab.INSIDE) or not shutil.which("nft"):
     raise tap.Skip("needs root, a network namespace and nftables")
   lab.ip("link", "set", "lo", "up")
@@ -213,6 +233,7 @@ def nothing_is_lost():
     nodes.start()
     daemons.start()
     chaos = Chaos(nodes, daemons, OPTIONS.seed, OPTIONS.seconds)
+    cleanup.callback(chaos.group.close)
     chaos.begin()
     for writer in chaos.writers:
       cleanup.callback(writer.abandon)
@@ -229,4 +250,4 @@ if __name__ == "__main__":
   parser.add_argument("--seed", type=int, default=1, help="default: %(default)s")
   OPTIONS = parser.parse_args()
   lab.enter_network()
-  tap.run([the_judge_notices, nothing_is_lost])
+  tap.run([the_judge_notices, the_judge_of_groups_notices, nothing_is_lost])

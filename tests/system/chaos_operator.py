@@ -16,7 +16,7 @@ from tap import Failure, check, diag, equal
 
 PATIENCE_S = 120  # far longer than any fault
 NODES_MAX = 63
-APP = ("app", "--append", "*", "--read", "*")
+APP = ("app", "--append", "*", "--read", "*", "--consume", "work*")
 
 
 def address_of(node):
