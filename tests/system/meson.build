@@ -122,6 +122,7 @@ cluster_tests = {
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
   'tickets': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
   'truth': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'tutorial': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
   'upgrade': {'timeout': 900, 'needs': [quorate_controld_exe, records_driver_exe]},
@@ -134,7 +135,7 @@ long_tests = [
   'http_records',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
-  'truth', 'upgrade',
+  'truth', 'tutorial', 'upgrade',
   'consumer_lag',
 ]
 
