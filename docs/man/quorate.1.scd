@@ -420,8 +420,8 @@ append time.
 	*--last*, *--until* and *--key*.
 
 *--lease*=_SECONDS_
-	The group replaces this member if it is silent for so long. Default 10. A member that waits for a slow reader of its output keeps its share,
-	but delays a handover for one lease at most.
+	The group replaces this member if it is silent for so long: 0.1 to 600, default 10. A member that waits for a slow reader of its output keeps its
+	share, but delays a handover for one lease at most.
 
 *-f*, *--follow*
 	Continue with new records, until interrupted. *--timeout* without *--idle* and *--retry* sets both limits, and reaching either one exits with 1.

@@ -8,6 +8,7 @@ import select
 import signal
 import subprocess
 import termios
+import time
 
 import tap
 from cluster import wait_for
@@ -43,6 +44,8 @@ def refusals(nodes):
     refused(nodes, USAGE, "--consumer-group does not combine with", "read", "wide", "-g", "g", *options)
   refused(nodes, USAGE, "assigns the partitions", "read", "wide/1", "-g", "g")
   refused(nodes, USAGE, "add --consumer-group", "read", "wide", "--lease", "5")
+  for lease in ("50ms", "11m"):
+    refused(nodes, USAGE, "give 100ms to 10m", "read", "wide", "-g", "g", "--lease", lease)
   for name in ("", "a b", "g" * 64):
     refused(nodes, USAGE, "group", "read", "wide", "-g", name)
 
@@ -86,7 +89,7 @@ def a_slow_reader(nodes):
 
 
 def an_outage(nodes):
-  """members with --retry forever outlast an outage and a pause, and skip no record"""
+  """members with --retry forever outlast an outage and a pause, and skip no record; a signal still ends them"""
   path, options = os.path.join(nodes.directory, "out"), ("read", "lasting", "-g", "lasting", "-f", "--retry", "forever", "--lease", "1")
 
   def ship(first):
@@ -102,8 +105,13 @@ def an_outage(nodes):
 
     first = join()
     ship(0)
-    nodes.kill_all()
-    refused(nodes, FAILED, "no node", "read", "lasting", "--timeout", "2")  # the outage outlasts the lease
+    with running(nodes, "read", "wide", "-g", "stranded", "-f", "--retry", "forever") as stranded:
+      await_full_pipe(stranded)
+      nodes.kill_all()
+      start = time.monotonic()
+      stranded.terminate()
+      equal((stranded.wait(60), b"commit failed" in stranded.stderr.read()), (FAILED, True), "the end of a member that cannot commit")
+      check(time.monotonic() - start >= 5, "it gave up before five seconds")
     nodes.start()
     ship(100)
     first.send_signal(signal.SIGSTOP)

@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #define TURN_MS 100
-#define LEAVE_PATIENCE (5000 * QR_NS_PER_MS) /* after a signal */
+#define LEAVE_PATIENCE ((qr_ns)5000 * QR_NS_PER_MS) /* after a signal */
 
 static void mark_written(struct ctl_read_member *member)
 {

@@ -5,6 +5,7 @@
 #include "control/cli/records/moment.h"
 #include "control/cli/records/output.h"
 
+#include "consensus/wire/groups.h"
 #include "dataplane/config/quantity.h"
 
 #include <inttypes.h>
@@ -240,6 +241,10 @@ static void check(void *context, const struct argp_state *state)
 	if (choices->group != NULL && conflict_with_group(arguments) != NULL) {
 		ctl_usage_refuse(state, "--consumer-group does not combine with %s",
 				 conflict_with_group(arguments));
+	}
+	if (choices->lease != 0 && (choices->lease / QR_NS_PER_MS < WIRE_LEASE_MIN_MS ||
+				    choices->lease / QR_NS_PER_MS > WIRE_LEASE_MAX_MS)) {
+		ctl_usage_refuse(state, "--lease is out of range: give 100ms to 10m");
 	}
 	if (choices->group == NULL && choices->lease != 0) {
 		ctl_usage_refuse(state,
