@@ -12,13 +12,14 @@
 #include "consensus/base/configuration.h"
 #include "consensus/wire/wire.h"
 
-#define WIRE_CLOSE_FORMAT 3 /* the log format that CLOSE needs */
+#define WIRE_CLOSE_FORMAT 3 /* the log format that CLOSE and TRIM need */
 
 enum wire_members_op {
 	WIRE_MEMBERS_TELL = 0,
 	WIRE_MEMBERS_CHANGE = 1,   /* to `voters` and `learners`: Raft §6, thesis §4 */
 	WIRE_MEMBERS_TRANSFER = 2, /* leadership to `to`: thesis §3.10 */
 	WIRE_MEMBERS_CLOSE = 3,	   /* the log, for good; OK: that is committed */
+	WIRE_MEMBERS_TRIM = 4,	   /* the records before offset `known`; OK: that is committed */
 };
 
 struct wire_members {
@@ -27,7 +28,7 @@ struct wire_members {
 	qr_node to; /* TRANSFER; 0: the voter that has most */
 	/*
 	 * CHANGE: the `index` of an earlier answer. TELL: 0; or a log format, to ask the leader
-	 * whether the log can take entries of that format.
+	 * whether the log can take entries of that format. TRIM: an offset.
 	 */
 	qr_index known;
 	qr_nodes voters;
@@ -48,7 +49,7 @@ struct wire_members_reply {
 	bool committed; /* the configuration is */
 	qr_index index; /* of the entry that brought it; 0: the group's first */
 	struct qr_configuration configuration;
-	/* Only after CLOSE, or TELL with a format. Releases 0.1.0 and 0.2.0 leave them 0. */
+	/* Only after CLOSE, TRIM, or TELL with a format. Releases 0.1.0 and 0.2.0 leave them 0. */
 	uint8_t format;	     /* the newest that the answering node supports */
 	qr_node obstacle;    /* UNSUPPORTED: the member that prevents the format */
 	bool is_unreachable; /* its release is not known; false: it runs an older one */

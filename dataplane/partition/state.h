@@ -29,6 +29,12 @@ struct dp_trim {
 	struct store_start start;
 };
 
+/** The first offset that an operator's trim has kept. All zeros: there was no such trim. */
+struct dp_cutoff {
+	qr_index index; /* of its entry; 0 if it comes from a snapshot */
+	qr_offset offset;
+};
+
 /** The fence after the entry that last took or lifted it. All zeros: no entry has. */
 struct dp_fence {
 	qr_index epoch; /* the index of that entry; sessions from before it can append nothing */
@@ -49,6 +55,8 @@ struct dp_partition_state {
 	struct qr_membership membership;     /* the latest configuration, committed or not */
 	struct qr_membership previous;	     /* the one before; the same if there is none */
 	struct dp_trim trims[DP_TRIMS_MAX];
+	struct dp_cutoff cutoff; /* the latest, committed or not */
+	struct dp_cutoff previous_cutoff;
 	struct dp_fence fence; /* the latest, committed or not */
 	struct dp_fence previous_fence;
 	struct dp_cursors cursors;
@@ -131,6 +139,8 @@ qr_term dp_partition_term(const struct dp_partition_state *state, qr_index index
 enum store_format dp_partition_format(const struct dp_partition_state *state, qr_index index);
 /** The fence at `applied`, or a later one if the appended view has changed it twice. */
 const struct dp_fence *dp_partition_applied_fence(const struct dp_partition_state *state);
+/** An operator has deleted the records before this offset. At most `committed_end`. */
+qr_offset dp_partition_cutoff(const struct dp_partition_state *state);
 /** Take one trim that is committed. Returns false if none is left. */
 bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start *ret_start);
 

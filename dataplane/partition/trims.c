@@ -1,18 +1,37 @@
 /*
- * Trim entries, from their append until the store takes them. The slots then keep the start of the
- * log, so a snapshot needs nothing from this table. A later trim makes an earlier one needless, so
- * a full table drops its oldest.
+ * Trim entries, of which there are two forms.
+ *
+ * Retention gives up whole segments. Such a trim stays here until the store takes it, and the slots
+ * then keep the start of the log. A later trim makes an earlier one needless, so a full table drops
+ * its oldest.
+ *
+ * An operator's trim sets the cutoff: any offset, before which no record is served. Snapshots keep
+ * it. A leader raises it only when the previous one is committed, so two are enough to undo one.
  */
 #include "dataplane/partition/table.h"
+
+static bool append_cutoff(struct dp_partition_state *state, const struct store_entry *entry,
+			  qr_offset offset)
+{
+	if (entry->format < STORE_FORMAT_CLOSABLE || state->cutoff.index > entry->commit ||
+	    offset <= state->cutoff.offset || offset > entry->first_offset)
+		return false;
+	state->previous_cutoff = state->cutoff;
+	state->cutoff = (struct dp_cutoff){entry->index, offset};
+	return true;
+}
 
 static bool append(struct dp_partition_state *state, const struct store_entry *entry,
 		   struct qr_span payload)
 {
 	struct dp_trim *oldest = &state->trims[0];
 	struct store_start start;
+	qr_offset offset;
 
 	if (entry->kind != QR_ENTRY_TRIM)
 		return true;
+	if (store_cutoff_decode(payload, &offset) == QR_OK)
+		return append_cutoff(state, entry, offset);
 	if (store_trim_decode(payload, &start) != QR_OK)
 		return false;
 	for (uint32_t t = 1; t < DP_TRIMS_MAX; t++) {
@@ -29,6 +48,8 @@ static void undo(struct dp_partition_state *state, qr_index to)
 		if (state->trims[t].index > to)
 			state->trims[t].index = 0;
 	}
+	if (state->cutoff.index > to)
+		state->cutoff = state->previous_cutoff;
 }
 
 bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start *ret_start)
@@ -45,4 +66,42 @@ bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start
 	return false;
 }
 
-const struct dp_table dp_trims_table = {.append = append, .truncate = undo};
+/** The latest cutoff that is known to be committed. It may be later than `applied`. */
+static const struct dp_cutoff *committed_cutoff(const struct dp_partition_state *state)
+{
+	return state->cutoff.index <= state->applied ? &state->cutoff : &state->previous_cutoff;
+}
+
+qr_offset dp_partition_cutoff(const struct dp_partition_state *state)
+{
+	qr_offset offset = committed_cutoff(state)->offset;
+
+	return offset < state->committed_end ? offset : state->committed_end;
+}
+
+static bool can_save(const struct dp_partition_state *state)
+{
+	return committed_cutoff(state)->index <= state->applied;
+}
+
+static void save(const struct dp_partition_state *state, struct qr_writer *writer)
+{
+	qr_write_u64(writer, committed_cutoff(state)->offset);
+}
+
+static bool restore(struct dp_partition_state *state, const struct store_prefix *base,
+		    struct qr_reader *reader)
+{
+	state->cutoff.offset = qr_read_u64(reader);
+	return state->cutoff.offset <= base->offset;
+}
+
+const struct dp_table dp_trims_table = {
+	.since = STORE_FORMAT_CLOSABLE,
+	.image_bytes = sizeof(uint64_t),
+	.append = append,
+	.truncate = undo,
+	.can_save = can_save,
+	.save = save,
+	.restore = restore,
+};

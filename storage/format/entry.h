@@ -166,6 +166,13 @@ void store_trim_encode(uint8_t bytes[STORE_TRIM_BYTES], const struct store_start
 /** Errors: QR_MALFORMED  another length. Whether the log can begin there is another question. */
 QR_MUST_USE enum qr_error store_trim_decode(struct qr_span payload, struct store_start *ret_start);
 
+/* From format 3 on, a trim entry may instead hold an offset, before which no record is served. */
+#define STORE_CUTOFF_BYTES 8
+
+void store_cutoff_encode(uint8_t bytes[STORE_CUTOFF_BYTES], qr_offset offset);
+/** Errors: QR_MALFORMED  another length. */
+QR_MUST_USE enum qr_error store_cutoff_decode(struct qr_span payload, qr_offset *ret_offset);
+
 /* ---- the payload of a configuration entry ---- */
 
 #define STORE_CONFIGURATION_BYTES 24

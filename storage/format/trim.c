@@ -29,3 +29,18 @@ enum qr_error store_trim_decode(struct qr_span payload, struct store_start *ret_
 	ret_start->offset = qr_read_u64(&reader);
 	return QR_OK;
 }
+
+void store_cutoff_encode(uint8_t bytes[STORE_CUTOFF_BYTES], qr_offset offset)
+{
+	store_put_u64(bytes, offset);
+}
+
+enum qr_error store_cutoff_decode(struct qr_span payload, qr_offset *ret_offset)
+{
+	struct qr_reader reader = qr_reader_over(payload.data, payload.size_bytes);
+
+	if (payload.size_bytes != STORE_CUTOFF_BYTES)
+		return QR_MALFORMED;
+	*ret_offset = qr_read_u64(&reader);
+	return QR_OK;
+}

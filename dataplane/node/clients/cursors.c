@@ -40,7 +40,7 @@ static void answer(struct dp_core *core, const struct dp_group *group, struct dp
 		head.leader = group->status->leader;
 	if (head.status == QR_OK) {
 		head.applied = partition->applied;
-		head.start = store_log_start(group->log).offset;
+		head.start = dp_group_start(group);
 		head.end = partition->committed_end;
 	}
 	if (head.status == QR_OK && slot < partition->cursors.used) {

@@ -149,7 +149,7 @@ static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_err
 		.has_time = read->attributes,
 		.status = status,
 		.last = true,
-		.offset = status == QR_OUT_OF_RANGE ? store_log_start(group->log).offset
+		.offset = status == QR_OUT_OF_RANGE ? dp_group_start(group)
 						    : group->partition->committed_end,
 		.committed = group->partition->committed_end,
 	};
@@ -211,10 +211,13 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		refuse(core, read, error);
 		return QR_NOT_FOUND;
 	}
-	error = find_entry(core, read, &at, &bytes);
+	/* After a restart, a replica may not know yet that an operator's trim is committed. */
+	error = read->next < read->group->partition->cutoff.offset
+			? QR_BUSY
+			: find_entry(core, read, &at, &bytes);
 	if (error == QR_AGAIN)
 		return QR_AGAIN;
-	if (read->next < store_log_start(read->group->log).offset)
+	if (read->next < dp_group_start(read->group))
 		error = QR_OUT_OF_RANGE; /* retention has deleted the record meanwhile */
 	if (error != QR_OK) {
 		refuse(core, read, error == QR_NOT_FOUND ? QR_BUSY : error);
@@ -454,7 +457,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 	};
 
 	if (error != QR_OK || request->offset > group->partition->committed_end ||
-	    request->offset < store_log_start(group->log).offset) {
+	    request->offset < dp_group_start(group)) {
 		refuse(core, &wanted, error != QR_OK ? error : QR_OUT_OF_RANGE);
 		return;
 	}

@@ -19,7 +19,7 @@ static void tail_reply(struct dp_core *core, const struct dp_group *group, uint6
 		.request = request,
 		.status = status,
 		.leader = status == QR_NOT_LEADER ? group->status->leader : 0,
-		.start = status == QR_OK ? store_log_start(group->log).offset : 0,
+		.start = status == QR_OK ? dp_group_start(group) : 0,
 		.end = group->partition->committed_end,
 	};
 }

@@ -39,6 +39,14 @@ void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term ter
 		group->commit_hint = index;
 }
 
+qr_offset dp_group_start(const struct dp_group *group)
+{
+	qr_offset start = store_log_start(group->log).offset;
+	qr_offset cutoff = dp_partition_cutoff(group->partition);
+
+	return cutoff > start ? cutoff : start;
+}
+
 enum qr_error dp_group_refusal(const struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_DAMAGED)

@@ -28,6 +28,8 @@ static inline struct qr_span dp_payload_of(struct qr_span entry)
 struct qr_span dp_group_payload(const struct dp_group *group, qr_index index);
 /** The newest entry that is known to be committed and can be read from the disk. */
 qr_index dp_group_readable(const struct dp_group *group);
+/** The first offset that retention and operators have kept. */
+qr_offset dp_group_start(const struct dp_group *group);
 /** Tell a recovering group that lacks an entry that (index, term) is committed. */
 void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term term);
 /** Why a group cannot serve now; QR_OK if it can. */

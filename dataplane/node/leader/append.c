@@ -178,6 +178,18 @@ enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 	return QR_OK;
 }
 
+enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group, qr_offset offset)
+{
+	enum qr_error error = open_entry(core, group, QR_ENTRY_TRIM, STORE_CUTOFF_BYTES);
+
+	if (error != QR_OK)
+		return error;
+	store_cutoff_encode(store_entry_take(group->log, STORE_CUTOFF_BYTES), offset);
+	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
+	dp_append_propose(core, group);
+	return QR_OK;
+}
+
 enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group)
 {
 	enum qr_error error = open_entry(core, group, QR_ENTRY_CLOSE, 0);

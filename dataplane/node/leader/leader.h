@@ -36,6 +36,8 @@ QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct d
 						  const struct qr_configuration *configuration);
 QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 					 const struct store_start *start);
+QR_MUST_USE enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group,
+					   qr_offset offset);
 QR_MUST_USE enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group);
 /** Leadership is lost: drop the pending requests, and send waiting clients to the next leader. */
 void dp_append_lost(struct dp_core *core, struct dp_group *group);
@@ -50,6 +52,14 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 
 /** Append a trim entry if this replica leads and retention asks for one. Part of housekeeping. */
 void dp_retain_tick(struct dp_core *core, struct dp_group *group);
+/**
+ * Delete the records before an offset, for an operator. QR_OK: that is committed.
+ * Errors: QR_BUSY  not yet: ask again; QR_DENIED  the log is the cluster's own; QR_OUT_OF_RANGE
+ *         the offset is beyond the end; those of dp_group_leader_refusal, dp_format_refusal and
+ *         store_entry_open.
+ */
+QR_MUST_USE enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group,
+					    qr_offset before);
 
 /* ---- close.c ---- */
 

@@ -1,4 +1,4 @@
-/* Operators' requests about a group: show or change its members, transfer leadership, close it. */
+/* Operators' requests about a group: its members, its leader, closing it and trimming it. */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
@@ -94,6 +94,8 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 		return transfer(core, group, request->to);
 	case WIRE_MEMBERS_CLOSE:
 		return dp_close_request(core, group);
+	case WIRE_MEMBERS_TRIM:
+		return dp_retain_request(core, group, request->known);
 	}
 	return QR_MALFORMED;
 }
@@ -107,8 +109,8 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 	if (reply == NULL)
 		return;
 	reply->members = (struct wire_members_reply){.request = request->request, .status = status};
-	/* Clients of older releases reject these fields, but never send these two requests. */
-	if (request->op == WIRE_MEMBERS_CLOSE ||
+	/* Clients of older releases reject these fields, but never send these requests. */
+	if (request->op == WIRE_MEMBERS_CLOSE || request->op == WIRE_MEMBERS_TRIM ||
 	    (request->op == WIRE_MEMBERS_TELL && request->known != 0)) {
 		reply->members.format = STORE_FORMAT_NEWEST;
 		if (status == QR_UNSUPPORTED) {

@@ -8,6 +8,9 @@
  *
  * The control log has no retention. Its records may go once a checkpoint replaces them.
  *
+ * An operator's trim takes two steps. Its entry sets the cutoff, which hides the records at once
+ * (dataplane/partition/trims.c). Retention then deletes the segments before the cutoff.
+ *
  * The leader delays a deletion for a follower that still needs the entries and makes progress.
  * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
  * the log has doubled, or when disks are full, so a slow follower cannot fill the other disks.
@@ -55,9 +58,10 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
 static bool find_new_start(const struct dp_core *core, const struct dp_group *group,
 			   struct store_start *ret_start)
 {
-	struct store_retention by_size = {.keep_blocks = group->config.settings.retention_bytes /
-							 QR_BLOCK_BYTES,
-					  .before_offset = group->leader.needed_offset};
+	qr_offset cutoff = dp_partition_cutoff(group->partition);
+	struct store_retention by_size = {
+		.keep_blocks = group->config.settings.retention_bytes / QR_BLOCK_BYTES,
+		.before_offset = cutoff != 0 ? cutoff : group->leader.needed_offset};
 	struct store_retention by_age = {.before_ns = dp_clock_age_limit(core, group)};
 	struct store_start start;
 	bool wanted = store_trim_wanted(group->log, &by_size, ret_start);
@@ -81,4 +85,27 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 		return;
 	if (dp_append_trim(core, group, &start) == QR_OK)
 		group->leader.trim_index = group->status->last;
+}
+
+enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr_offset before)
+{
+	const struct dp_partition_state *partition = group->partition;
+	enum qr_error error = dp_group_leader_refusal(group);
+
+	if (dp_group_is_control(group) || group->config.name[0] == '_')
+		return QR_DENIED;
+	if (dp_group_refusal(group) == QR_OK && before <= dp_group_start(group))
+		return QR_OK;
+	if (error != QR_OK)
+		return error;
+	if (core->stopping || group->leader.wants_noop || !qr_replica_can_propose(group->replica) ||
+	    partition->applied < group->status->term_start ||
+	    partition->applied < partition->cutoff.index)
+		return QR_BUSY;
+	if (before > partition->committed_end)
+		return QR_OUT_OF_RANGE;
+	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
+	if (error == QR_OK)
+		error = dp_append_cutoff(core, group, before);
+	return error == QR_OK ? QR_BUSY : error;
 }

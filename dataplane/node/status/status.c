@@ -125,7 +125,7 @@ enum qr_error dp_core_describe_group(const struct dp_core *core, uint32_t positi
 	ret_status->last = group->status->last;
 	ret_status->durable = group->status->durable;
 	ret_status->commit = group->status->commit;
-	ret_status->start = store_log_start(group->log).offset;
+	ret_status->start = dp_group_start(group);
 	ret_status->end = group->partition->committed_end;
 	ret_status->log_bytes = log_bytes(core, group);
 	ret_status->sessions = dp_sessions_count(group->sessions);

@@ -143,6 +143,57 @@ static void the_oldest_terms_are_forgotten(void **state)
 	assert_int_equal(dp_partition_term(partition, 3), 3);
 }
 
+static struct entry cutoff_at(qr_index index, qr_offset offset, qr_index commit)
+{
+	struct entry entry = entry_of(index, QR_ENTRY_TRIM, 0);
+
+	store_cutoff_encode(entry.payload, offset);
+	entry.header.payload_bytes = STORE_CUTOFF_BYTES;
+	entry.header.format = STORE_FORMAT_CLOSABLE;
+	entry.header.first_offset = 9;
+	entry.header.commit = commit;
+	return entry;
+}
+
+static void a_cutoff_counts_once_it_is_committed_and_outlasts_a_snapshot(void **state)
+{
+	struct store_start start;
+
+	(void)state;
+	assert_int_equal(state_append(partition, cutoff_at(3, 1, 2)), QR_OK);
+	dp_partition_commit(partition, &(struct dp_commit){.index = 2, .end = 1});
+	assert_int_equal(dp_partition_cutoff(partition), 0);
+	assert_int_equal(state_append(partition, cutoff_at(4, 5, 3)), QR_OK);
+	assert_false(dp_partition_can_save(partition));
+	dp_partition_truncate(partition, 3);
+	assert_int_equal(partition->cutoff.offset, 1);
+	commit_all();
+	assert_int_equal(dp_partition_cutoff(partition), 1);
+	assert_false(dp_partition_take_trim(partition, &start));
+	assert_int_equal(state_append(partition, cutoff_at(4, 5, 3)), QR_OK);
+	assert_int_equal(restore(3, save()), QR_OK);
+	commit_all();
+	assert_int_equal(partition->cutoff.offset, 1);
+	assert_int_equal(dp_partition_cutoff(partition), 1);
+}
+
+static void impossible_cutoffs_are_refused(void **state)
+{
+	struct entry wrong[] = {cutoff_at(4, 5, 3), cutoff_at(4, 10, 3), cutoff_at(4, 2, 3),
+				cutoff_at(4, 5, 2)};
+
+	(void)state;
+	wrong[0].header.format = STORE_FORMAT_FIRST;
+	assert_int_equal(state_append(partition, cutoff_at(3, 2, 2)), QR_OK);
+	for (size_t w = 0; w < sizeof(wrong) / sizeof(wrong[0]); w++) {
+		assert_int_equal(state_append(partition, wrong[w]), QR_CORRUPT);
+		dp_partition_truncate(partition, 3);
+		assert_int_equal(partition->cutoff.offset, 2);
+	}
+	commit_all();
+	assert_int_equal(restore(3, save()), QR_CORRUPT); /* beyond the snapshot's end */
+}
+
 /* The table of docs/formats/snapshot.md, written by other means. */
 static void a_snapshot_has_the_documented_bytes(void **state)
 {
@@ -155,6 +206,7 @@ static void a_snapshot_has_the_documented_bytes(void **state)
 		{0, 8}, {0, 8},	       {2, 8}, {1, 4},			       /* its chunk */
 		{0, 8}, {FOUNDERS, 8}, {0, 8}, {0, 8},			       /* members */
 		{3, 4}, {3, 8},						       /* format, close */
+		{0, 8},							       /* cutoff */
 		{0, 8}, {0, 1},						       /* fence */
 		{0, 1},							       /* cursors */
 	};
@@ -166,10 +218,10 @@ static void a_snapshot_has_the_documented_bytes(void **state)
 	dp_partition_commit(partition, &(struct dp_commit){.index = 2, .end = 1});
 	older_bytes = save();
 	commit_all();
-	assert_int_equal(save(), older_bytes + 22);
+	assert_int_equal(save(), older_bytes + 30);
 	for (size_t f = 0; f < sizeof(fields) / sizeof(fields[0]); at += fields[f++].size_bytes)
 		assert_memory_equal(image + at, &fields[f].value, fields[f].size_bytes);
-	assert_int_equal(at, older_bytes + 22);
+	assert_int_equal(at, older_bytes + 30);
 }
 
 static void a_snapshot_may_end_only_where_older_releases_ended_it(void **state)
@@ -182,7 +234,7 @@ static void a_snapshot_may_end_only_where_older_releases_ended_it(void **state)
 	size_bytes = save();
 	for (size_t cut = 0; cut <= size_bytes + 1; cut++) {
 		bool is_an_end =
-			cut == size_bytes || cut == size_bytes - 22 || cut == size_bytes - 22 - 32;
+			cut == size_bytes || cut == size_bytes - 30 || cut == size_bytes - 30 - 32;
 
 		assert_int_equal(restore(3, cut), is_an_end ? QR_OK : QR_CORRUPT);
 	}
@@ -200,6 +252,8 @@ int main(void)
 		TEST(a_closed_log_takes_only_what_its_deletion_needs),
 		TEST(a_leader_applies_its_own_chunks_once),
 		TEST(the_oldest_terms_are_forgotten),
+		TEST(a_cutoff_counts_once_it_is_committed_and_outlasts_a_snapshot),
+		TEST(impossible_cutoffs_are_refused),
 		TEST(a_snapshot_has_the_documented_bytes),
 		TEST(a_snapshot_may_end_only_where_older_releases_ended_it),
 	};
