@@ -291,7 +291,10 @@ struct quorate_position {
  * another id. Store it with the positions, and pass it as the setting log_id.
  */
 QUORATE_API uint64_t quorate_consumer_log_id(const struct quorate_consumer *consumer);
-/** How many partitions it reads; 0 until it knows where they start. */
+/**
+ * How many partitions it reads; 0 until it knows where they start. The number rises when the log
+ * gains partitions, if the consumer follows the whole log or is in a group.
+ */
 QUORATE_API size_t quorate_consumer_partitions(const struct quorate_consumer *consumer);
 /**
  * Where the consumer stands in one of its partitions, which are in ascending order.

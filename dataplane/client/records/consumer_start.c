@@ -38,19 +38,35 @@ static int identify_log(struct quorate_consumer *consumer)
 		wanted, dp_settings_show(consumer->handle.log, shown), consumer->log_id);
 }
 
+static bool follows_growth(const struct dp_consumer_settings *settings)
+{
+	return !settings->has_partitions && (settings->follows || settings->group[0] != '\0');
+}
+
+/* An inlet holds up to twice its share. */
+static void divide_buffer(struct quorate_consumer *consumer)
+{
+	consumer->share_bytes = SHARE_MAX_BYTES;
+	while (consumer->share_bytes > SHARE_MIN_BYTES &&
+	       (uint64_t)consumer->share_bytes * consumer->inlet_count >
+		       consumer->settings.buffer_bytes / 2)
+		consumer->share_bytes /= 2;
+}
+
 static int create_inlets(struct quorate_consumer *consumer)
 {
 	const struct dp_consumer_settings *settings = &consumer->settings;
 	uint32_t partitions = consumer->handle.partition_count;
+	uint32_t room = follows_growth(settings) ? DP_LOG_PARTITIONS_MAX : partitions;
 	int error = QUORATE_OK;
 
 	for (uint32_t p = partitions; p < DP_LOG_PARTITIONS_MAX; p++) {
 		if (settings->is_chosen[p] || settings->has_offset[p])
 			return dp_handle_explain(&consumer->handle, p, QUORATE_NOT_FOUND);
 	}
-	consumer->inlets = calloc(partitions, sizeof(*consumer->inlets));
+	consumer->inlets = malloc(room * sizeof(*consumer->inlets));
 	consumer->seeks = calloc(partitions, sizeof(*consumer->seeks));
-	consumer->merge.heads = calloc(partitions, sizeof(*consumer->merge.heads));
+	consumer->merge.heads = malloc(room * sizeof(*consumer->merge.heads));
 	if (consumer->inlets == NULL || consumer->seeks == NULL || consumer->merge.heads == NULL)
 		return dp_handle_lack_memory();
 	for (uint32_t p = 0; p < partitions && error == QUORATE_OK; p++) {
@@ -58,19 +74,40 @@ static int create_inlets(struct quorate_consumer *consumer)
 
 		if (!is_chosen(settings, p))
 			continue;
-		inlet->consumer = consumer;
-		inlet->partition = p;
+		*inlet = (struct dp_inlet){.consumer = consumer, .partition = p};
 		if (settings->start == DP_START_SINCE && !settings->has_offset[p])
 			inlet->since_ns = settings->start_value;
 		error = dp_handle_locate(&consumer->handle, p, &inlet->whereabouts);
 		consumer->inlet_count++;
 	}
-	/* An inlet holds up to twice its share. */
-	consumer->share_bytes = SHARE_MAX_BYTES;
-	while (consumer->share_bytes > SHARE_MIN_BYTES &&
-	       (uint64_t)consumer->share_bytes * consumer->inlet_count > settings->buffer_bytes / 2)
-		consumer->share_bytes /= 2;
+	divide_buffer(consumer);
 	return error;
+}
+
+/** Added partitions are newer than the consumer, so it reads them from their start. */
+static void add_inlets(struct quorate_consumer *consumer)
+{
+	struct dp_handle *handle = &consumer->handle;
+	uint32_t count = dp_handle_watch(handle, handle->served_ns);
+
+	if (count == consumer->inlet_count)
+		return;
+	dp_fetches_end(consumer); /* they and the wait set are sized by the number of inlets */
+	for (uint32_t p = consumer->inlet_count; p < count; p++) {
+		struct dp_inlet *inlet = &consumer->inlets[p];
+
+		*inlet = (struct dp_inlet){
+			.consumer = consumer,
+			.partition = p,
+			.until = consumer->member == NULL ? consumer->settings.until : 0,
+			.is_loose = true,
+		};
+		if (dp_handle_locate(handle, p, &inlet->whereabouts) != QUORATE_OK)
+			break;
+		handle->partition_count = ++consumer->inlet_count;
+		dp_inlet_review(inlet);
+	}
+	divide_buffer(consumer);
 }
 
 /* ---- questions ---- */
@@ -217,4 +254,6 @@ void dp_inlets_start(struct quorate_consumer *consumer)
 		for (uint32_t i = 0; i < consumer->inlet_count; i++)
 			place(&consumer->inlets[i], &consumer->seeks[i]);
 	}
+	if (consumer->phase == DP_PHASE_READING && follows_growth(&consumer->settings))
+		add_inlets(consumer);
 }
