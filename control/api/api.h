@@ -112,8 +112,11 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call);
 /** Whether there is such a node now. */
 bool ctl_api_has_node(const struct ctl_http_call *call, qr_node node);
 
-/* ---- logs.c, log_changes.c ---- */
+/* ---- logs.c, log_changes.c, log_delete.c ---- */
 
+struct ctl_closing;
+/** Why a partition cannot be closed or trimmed, worded to follow "because"; to free(). */
+char *ctl_api_close_cause(const struct ctl_closing *partition);
 /** False: the log in the path belongs to the control daemons; that refusal is in the answer. */
 bool ctl_api_spares_own_log(const struct ctl_http_call *call, bool may_touch_audit);
 /** A log as GET shows it; NULL: there is none. A new reference. */

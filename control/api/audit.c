@@ -10,11 +10,12 @@
 #include "control/gate/backlog.h"
 #include "control/gate/gate.h"
 
-#include "dataplane/client/quorate.h"
+#include "dataplane/client/quorate_records.h"
 
 #include <stdlib.h>
 
 #define POLL_MS 100
+#define MS 1000000u
 
 struct trail {
 	struct ctl_daemon *daemon;
@@ -58,6 +59,31 @@ static enum qr_error open_trail(struct trail *trail)
 		return error;
 	return (enum qr_error)quorate_tail(trail->client, WIRE_AUDIT_LOG, 0, &trail->start,
 					   &trail->end);
+}
+
+/* Move the window's start past the records that were stored before that time. */
+static enum qr_error skip_older(struct trail *trail, uint64_t since_ms,
+				struct ctl_api_window *window)
+{
+	struct quorate_position position = {.size = sizeof(position)};
+	struct quorate_consumer *consumer = NULL;
+	char since[24];
+	int error;
+
+	(void)snprintf(since, sizeof(since), "%llu", (unsigned long long)since_ms * MS);
+	error = quorate_consumer_open(trail->client, WIRE_AUDIT_LOG,
+				      QUORATE_LIST("since_ns", since, "buffer_bytes", "65536"),
+				      &consumer);
+	if (error == QUORATE_OK)
+		error = quorate_consumer_ready(consumer, -1);
+	if (error == QUORATE_OK)
+		error = quorate_consumer_position(consumer, 0, &position);
+	quorate_consumer_close(consumer);
+	if (window->from == UINT64_MAX || window->from < position.next)
+		window->from = position.next;
+	if (trail->end < position.end)
+		trail->end = position.end;
+	return (enum qr_error)error;
 }
 
 static void close_trail(void *source)
@@ -146,14 +172,18 @@ static enum qr_error answer_page(const struct ctl_http_call *call, struct trail 
 void ctl_api_get_audit(const struct ctl_http_call *call)
 {
 	struct ctl_api_window window;
+	uint64_t since_ms = UINT64_MAX;
 	struct trail *trail;
 	enum qr_error error;
 
-	if (!ctl_api_feed_window(call, &window))
+	if (!ctl_api_feed_window(call, &window) ||
+	    !ctl_api_query_number(call, "since_ms", INT64_MAX / MS, &since_ms))
 		return;
 	trail = ctl_heap_take(1, sizeof(*trail));
 	*trail = (struct trail){.daemon = call->daemon, .records = json_array()};
 	error = open_trail(trail);
+	if (error == QR_OK && since_ms != UINT64_MAX && trail->client != NULL)
+		error = skip_older(trail, since_ms, &window);
 	if (error == QR_OK && !window.is_page) {
 		ctl_api_feed_answer(call, &(struct ctl_api_feed){
 						  .next = ctl_api_feed_from(&window, trail->end),

@@ -34,6 +34,10 @@ ctl_api_handler ctl_api_create_log;
 ctl_api_handler ctl_api_alter_log;
 ctl_api_handler ctl_api_delete_log;
 
+/* log_trim.c */
+ctl_api_handler ctl_api_trim_log;
+extern const struct ctl_resource ctl_api_trim, ctl_api_trimmed_log;
+
 /* members.c */
 ctl_api_handler ctl_api_get_members;
 ctl_api_handler ctl_api_change_members;

@@ -44,10 +44,17 @@ struct log_request {
 	CTL_FIELD(kind, #name, struct log_request, settings.name, .none = true,                    \
 		  .words = (choices), .max = (limit), .typed = TYPED_##kind, .title = (label),     \
 		  .about = (help)),
+#define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct log_request, name, ##__VA_ARGS__)
 const struct ctl_resource ctl_api_log_change = {
 	.name = "Retention",
 	.is_body = true,
 	.fields = (const struct ctl_field[]){
+		MEMBER(WHOLE, partitions, .max = CTL_STATE_GROWN_MAX,
+		       .about = "Add partitions up to this number. Most keys then go to another "
+				"partition, and their older records stay where they are"),
+		MEMBER(NODES, nodes, .typed = CTL_API_TYPED_NODES,
+		       .about = "Where the added partitions may be; default: any node. Each has as "
+				"many replicas as partition 0 has voters"),
 		QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, SETTING){0}}};
 
 /*
@@ -77,7 +84,6 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	return false;
 }
 
-#define MEMBER(kind, name, ...) CTL_FIELD(kind, #name, struct log_request, name, ##__VA_ARGS__)
 static const struct ctl_field new_log[] = {
 	MEMBER(TEXT, log, .needed = true,
 	       .about = "Its name. One that begins with '-' can only be adopted"),
@@ -220,10 +226,13 @@ static bool is_unknown_there(const struct ctl_http_call *call, const struct ctl_
 	}
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (unknown) {
-		ctl_http_problem(call->answer, 409, "log-exists",
-				 "adopt it with \"adopt\": true ('quorate log create NAME "
-				 "--adopt'), and delete it if it is not needed",
-				 "nodes have a log '%s' that the control log does not know", name);
+		ctl_http_problem(
+			call->answer, 409, "log-exists",
+			"adopt it with \"adopt\": true ('quorate log create NAME "
+			"--adopt'), and delete it if it is not needed",
+			"nodes have a log '%s' that the control log does not know, or knows "
+			"only in part",
+			name);
 	}
 	return unknown;
 }
@@ -307,11 +316,11 @@ static qr_ns preferred_wait(const struct ctl_http_call *call)
 }
 
 /*
- * 201 once all partitions have a leader, so that the log takes appends, and 202 when that takes
- * longer than clients wait. Nodes that have not opened their replica get some time, too: the answer
- * tells of those that do not.
+ * Answer with the log once all partitions have a leader, so that it takes appends, or when that
+ * takes longer than clients wait. Nodes that have not opened their replica get some time, too: the
+ * answer tells of those that do not. False: the log was deleted since; in the answer.
  */
-static void answer_made(const struct ctl_http_call *call, const char *name)
+static bool answer_led(const struct ctl_http_call *call, const char *name)
 {
 	qr_ns wait = preferred_wait(call);
 	qr_ns begun = ctl_clock_now();
@@ -332,12 +341,17 @@ static void answer_made(const struct ctl_http_call *call, const char *name)
 						  : 0;
 		patience = patience < wait ? patience : wait;
 	} while (ctl_clock_now() < begun + patience && !ctl_http_is_ending(call->request));
-	if (log == NULL) { /* made and deleted since */
-		ctl_api_no_log(call->answer, name);
-		return;
-	}
-	call->answer->status = has(log, "down") ? 202 : 201;
 	call->answer->json = log;
+	if (log == NULL)
+		ctl_api_no_log(call->answer, name);
+	return log != NULL;
+}
+
+static void answer_made(const struct ctl_http_call *call, const char *name)
+{
+	if (!answer_led(call, name))
+		return;
+	call->answer->status = has(call->answer->json, "down") ? 202 : 201;
 	(void)snprintf(call->answer->location, sizeof(call->answer->location), "/v1/logs/%s", name);
 }
 
@@ -487,25 +501,25 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 
 /* The arguments of the record. What the body does not name stays, and has to go with the rest.
  * NULL: it cannot be; in the answer. */
-static json_t *alter_arguments(const struct ctl_http_call *call, const char *name)
+static json_t *alter_arguments(const struct ctl_http_call *call, struct log_request *request)
 {
+	const char *name = request->log;
 	const struct dp_log_config *section = dp_config_log(call->daemon->config, name);
-	struct log_request request = {0};
 	json_t *args;
 	bool known;
 
 	if (section != NULL)
-		request.settings = section->settings;
-	known = ctl_api_made_log(call, name, &request.settings) || section != NULL;
+		request->settings = section->settings;
+	known = ctl_api_made_log(call, name, &request->settings) || section != NULL;
 	/* of one that is not there the state says so */
-	if (!ctl_api_body(call, &ctl_api_log_change, &request) ||
-	    (known && !are_valid_settings(call, name, &request.settings)))
+	if (!ctl_api_body(call, &ctl_api_log_change, request) ||
+	    (known && !are_valid_settings(call, name, &request->settings)))
 		return NULL;
 	args = json_pack("{s:s}", "name", name);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
 		if (json_object_get(call->request->body, qr_settings[row].name) != NULL) {
 			ctl_json_set(call->request->body, qr_settings[row].name,
-				     ctl_json_setting(&request.settings, row));
+				     ctl_json_setting(&request->settings, row));
 		}
 	}
 	(void)json_object_update(args, call->request->body);
@@ -531,14 +545,74 @@ bool ctl_api_spares_own_log(const struct ctl_http_call *call, bool may_touch_aud
 	return false;
 }
 
+/* Turn the wanted partitions into those that are missing, with the replicas that the log has. */
+static void count_missing(const struct ctl_daemon *daemon, struct log_request *request)
+{
+	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
+	const struct ctl_state_log *log =
+		ctl_state_find_log(ctl_ledger_lock(daemon->ledger), request->log);
+
+	if (log != NULL && log->partition_count < request->partitions) {
+		const struct qr_configuration *members =
+			ctl_cluster_members(picture->cluster, log->partitions[0].group);
+
+		request->partitions -= log->partition_count;
+		request->replicas = qr_nodes_count(members != NULL && members->voters != 0
+							   ? members->voters
+							   : log->partitions[0].founders);
+	} else {
+		request->partitions = 0;
+	}
+	ctl_ledger_unlock(daemon->ledger);
+	ctl_watch_release(daemon->watch, picture);
+}
+
+/* Add the placement to the arguments. False: the log cannot grow; in the answer. */
+static bool prepare_growth(const struct ctl_http_call *call, struct log_request *request,
+			   json_t *args)
+{
+	qr_group first = 0;
+	json_t *placement;
+	bool repeated;
+
+	(void)json_object_del(args, "nodes");
+	ctl_json_set(args, "placement", json_array());
+	if (!are_known(call, request->nodes) || !ctl_api_find_repeated(call, &repeated))
+		return false;
+	if (repeated) /* the state answers with the first outcome */
+		return true;
+	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+	count_missing(call->daemon, request);
+	placement = place(call, request, &first);
+	if (placement == NULL)
+		return false;
+	ctl_json_set(args, "placement", placement);
+	ctl_json_set(args, "group", json_integer(first));
+	/* Older daemons stop at this record even if it is refused. */
+	return has_capacity(call, placement) && ctl_api_would_accept(call, "log.grow", args);
+}
+
+static void grow(const struct ctl_http_call *call, struct log_request *request, json_t *args)
+{
+	if (prepare_growth(call, request, args) &&
+	    ctl_api_command(call, "log.grow", json_incref(args), NULL))
+		(void)answer_led(call, request->log);
+	json_decref(args);
+}
+
 void ctl_api_alter_log(const struct ctl_http_call *call)
 {
 	const char *name = call->request->parts[0];
 	bool may = ctl_api_spares_own_log(call, ctl_gate_holds_key(&call->request->caller));
-	json_t *args = may ? alter_arguments(call, name) : NULL;
+	struct log_request request = {.log = name};
+	json_t *args = may ? alter_arguments(call, &request) : NULL;
 
 	if (args == NULL)
 		return;
+	if (json_object_get(args, "partitions") != NULL) {
+		grow(call, &request, args);
+		return;
+	}
 	/* Only for a change: older daemons stop at these records. In vain: the state says that
 	 * there is no such log. */
 	if (dp_config_log(call->daemon->config, name) != NULL && json_object_size(args) > 1 &&

@@ -68,7 +68,7 @@ static uint32_t count_in(const struct deletion *deletion, enum ctl_close_state s
 
 /* ---- messages ---- */
 
-static char *cause_of(const struct ctl_closing *partition)
+char *ctl_api_close_cause(const struct ctl_closing *partition)
 {
 	if (partition->state == CTL_CLOSE_OLD)
 		return ctl_heap_print("node %u runs an older release", partition->node);
@@ -103,7 +103,7 @@ static char *describe(const struct deletion *deletion, enum ctl_close_state stat
 		return NULL;
 	while (deletion->partitions[first].state != state)
 		first++;
-	cause = cause_of(&deletion->partitions[first]);
+	cause = ctl_api_close_cause(&deletion->partitions[first]);
 	text = ctl_heap_print("%s/%u cannot be closed because %s", deletion->name, first, cause);
 	if (count > 1)
 		ctl_heap_add(&text, ", and neither can %u more", count - 1);
@@ -164,18 +164,20 @@ static bool is_permitted(const struct ctl_http_call *call, const char *name)
 	return true;
 }
 
-static bool is_still_listed(const struct ctl_http_call *call, const struct deletion *deletion)
+/* The partitions that the log has now; 0: it was deleted. */
+static uint32_t count_listed(const struct ctl_http_call *call, const struct deletion *deletion)
 {
 	struct ctl_ledger *ledger = call->daemon->ledger;
 	const struct ctl_state_log *log;
-	bool is_listed;
+	uint32_t count = 0;
 
 	/* Without a quorum the record fails too. */
 	(void)!ctl_ledger_catch_up(ledger, CTL_API_SECOND);
 	log = ctl_state_find_log(ctl_ledger_lock(ledger), deletion->name);
-	is_listed = log != NULL && log->partitions[0].group == deletion->partitions[0].group;
+	if (log != NULL && log->partitions[0].group == deletion->partitions[0].group)
+		count = log->partition_count;
 	ctl_ledger_unlock(ledger);
-	return is_listed;
+	return count;
 }
 
 /*
@@ -199,6 +201,7 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 			     struct deletion *deletion)
 {
 	bool force = ctl_http_flag(call->request, "force");
+	uint32_t listed;
 
 	if (!ctl_api_would_accept(call, "log.delete", args))
 		return false;
@@ -209,8 +212,16 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	if ((force || count_in(deletion, CTL_CLOSE_FAILED) == 0) &&
 	    !ctl_http_flag(call->request, "dry_run"))
 		advance(call, deletion, CTL_CLOSE_READY);
-	if (!is_still_listed(call, deletion))
+	listed = count_listed(call, deletion);
+	if (listed == 0)
 		return was_overtaken_by_itself(call, deletion);
+	if (listed != deletion->count) {
+		ctl_http_problem(call->answer, 409, "not-closed", "repeat the deletion",
+				 "log '%s' was not deleted: it has gained partitions meanwhile, "
+				 "which are not closed",
+				 deletion->name);
+		return false;
+	}
 	if (!force && count_in(deletion, CTL_CLOSE_FAILED) != 0) {
 		refuse_open(call, deletion);
 		return false;

@@ -99,6 +99,7 @@ extern const struct ctl_verb ctl_link_up;
 extern const struct ctl_verb ctl_log_alter;
 extern const struct ctl_verb ctl_log_create;
 extern const struct ctl_verb ctl_log_delete;
+extern const struct ctl_verb ctl_log_trim;
 extern const struct ctl_verb ctl_log_describe;
 extern const struct ctl_verb ctl_log_list;
 extern const struct ctl_verb ctl_log_tool;

@@ -34,6 +34,7 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'cluster/link.c',
   'cluster/log.c',
   'cluster/log_change.c',
+  'cluster/log_trim.c',
   'cluster/member.c',
   'cluster/member_change.c',
   'cluster/member_list.c',

@@ -79,7 +79,7 @@ static struct store_roster_log record_of(const struct ctl_state_log *log, uint32
 		.partition = partition,
 		.hosts = log->partitions[partition].hosts,
 		.founders = log->partitions[partition].founders,
-		.left = log->adopted,
+		.left = log->adopted && partition < log->partition_count - log->added_count,
 		.settings = log->settings,
 	};
 
@@ -167,13 +167,15 @@ static void look_at_listed(struct ctl_gap *gap, const struct ctl_state *state,
 }
 
 json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
-			     const char *name)
+			     const char *name, uint32_t from)
 {
 	const struct store_roster_log *first = NULL;
 	json_t *founders = json_array();
 	json_t *hosts = json_array();
+	json_t *groups = json_array();
 	json_t *args = NULL;
-	bool whole = true; /* all partitions are there, with the numbers that one log gets */
+	bool whole = true; /* no partition is missing */
+	bool has_grown = false;
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct store_roster_log *log = &unknown[i];
@@ -181,8 +183,9 @@ json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t co
 		if (strcmp(log->name, name) != 0)
 			continue;
 		first = first != NULL ? first : log;
-		whole = whole && log->partition == json_array_size(hosts) &&
-			log->group == first->group + log->partition;
+		whole = whole && log->partition == from + json_array_size(hosts);
+		has_grown = has_grown || log->group != first->group + log->partition;
+		ctl_json_append(groups, json_integer(log->group));
 		(void)json_array_append_new(founders, ctl_json_nodes(log->founders));
 		(void)json_array_append_new(hosts, ctl_json_nodes(log->hosts));
 	}
@@ -197,7 +200,12 @@ json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t co
 		(void)json_object_update_new(args, json_pack("{s:I, s:O, s:O}", "group",
 							     (json_int_t)first->group, "placement",
 							     founders, "hosts", hosts));
+		if (has_grown) {
+			ctl_json_set(args, "groups", json_incref(groups));
+			ctl_json_set(args, "from", json_integer(from));
+		}
 	}
+	json_decref(groups);
 	json_decref(founders);
 	json_decref(hosts);
 	return args;
@@ -223,7 +231,7 @@ void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *pictu
 	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 
-		/* Clients find a log by its partition 0, so they never see half of a new one. */
+		/* Clients count new partitions only once the first of them is there. */
 		for (uint32_t p = log->partition_count; p-- > 0;)
 			compare(ret_gap, record_of(log, p), removed, picture, listing);
 	}

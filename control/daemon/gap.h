@@ -73,9 +73,12 @@ uint64_t ctl_gap_layout_version(uint64_t seen, uint64_t next);
 /** The lines of `layout set` for the logs that the state knows as deleted; to free(). */
 char *ctl_gap_print_deleted(const struct ctl_state *state);
 
-/** ctl_keeper_find_unknown, over the `unknown` of a gap. */
+/**
+ * ctl_keeper_find_unknown, over the `unknown` of a gap.
+ * @param from  partitions that the state knows: it may be from before the log grew.
+ */
 json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
-			     const char *name);
+			     const char *name, uint32_t from);
 
 /**
  * Nodes that came, moved or left, and that the node does not know so.

@@ -342,10 +342,14 @@ char *ctl_keeper_lacks_room(const struct ctl_keeper *keeper, unsigned more)
 
 json_t *ctl_keeper_find_unknown(struct ctl_keeper *keeper, const char *name)
 {
+	const struct ctl_state_log *log =
+		ctl_state_find_log(ctl_ledger_lock(keeper->daemon->ledger), name);
+	uint32_t from = log != NULL ? log->partition_count : 0;
 	json_t *args;
 
+	ctl_ledger_unlock(keeper->daemon->ledger);
 	(void)pthread_mutex_lock(&keeper->lock);
-	args = ctl_gap_find_unknown(keeper->unknown, keeper->unknown_count, name);
+	args = ctl_gap_find_unknown(keeper->unknown, keeper->unknown_count, name, from);
 	(void)pthread_mutex_unlock(&keeper->lock);
 	return args;
 }

@@ -52,7 +52,7 @@ static void take_answer(struct ctl_ask *ask, const struct ctl_answer *answer)
 	partition->absent &= ~qr_nodes_of(ask->node);
 	if (reply->status == QR_UNKNOWN_GROUP)
 		partition->absent |= qr_nodes_of(ask->node);
-	if (ask->members.op == WIRE_MEMBERS_CLOSE && reply->status == QR_OK) {
+	if (ask->members.op != WIRE_MEMBERS_TELL && reply->status == QR_OK) {
 		partition->state = CTL_CLOSE_DONE; /* any replica may know that */
 	} else if (reply->leader == ask->node) {
 		partition->status = reply->status;
@@ -77,7 +77,6 @@ static uint32_t ask_round(const struct ctl_cluster *cluster, struct ctl_closing 
 			  uint32_t count, enum ctl_close_state from)
 {
 	const struct wire_members check = {.op = WIRE_MEMBERS_TELL, .known = WIRE_CLOSE_FORMAT};
-	const struct wire_members close = {.op = WIRE_MEMBERS_CLOSE};
 	struct ctl_ask *asks = ctl_heap_take(count, sizeof(*asks));
 	uint32_t most = from == CTL_CLOSE_READY ? CLOSING_MAX : count;
 	uint32_t ask_count = 0;
@@ -86,6 +85,9 @@ static uint32_t ask_round(const struct ctl_cluster *cluster, struct ctl_closing 
 	for (uint32_t i = 0; i < count && ask_count < most; i++) {
 		struct ctl_closing *partition = &partitions[i];
 		struct ctl_ask *ask = &asks[ask_count];
+		const struct wire_members act = {.op = partition->before != 0 ? WIRE_MEMBERS_TRIM
+									      : WIRE_MEMBERS_CLOSE,
+						 .known = partition->before};
 
 		if (partition->state != from)
 			continue;
@@ -93,7 +95,7 @@ static uint32_t ask_round(const struct ctl_cluster *cluster, struct ctl_closing 
 			note_silence(partition);
 			continue;
 		}
-		ask->members = from == CTL_CLOSE_READY ? close : check;
+		ask->members = from == CTL_CLOSE_READY ? act : check;
 		ask->context = partition;
 		ask_count++;
 	}

@@ -1,6 +1,7 @@
 /*
  * Closing the partitions of a log before it is deleted (dataplane/node/leader/close.c). Closing
  * cannot be undone, so a caller first checks all partitions, and then closes those that are ready.
+ * Trimming takes the same steps, with another entry.
  */
 #ifndef CTL_MEMBERSHIP_CLOSE_H
 #define CTL_MEMBERSHIP_CLOSE_H
@@ -19,7 +20,8 @@ enum ctl_close_state {
 struct ctl_closing {
 	qr_group group;
 	qr_nodes hosts;
-	qr_nodes absent; /* hosts whose latest answer was that they have no replica */
+	qr_offset before; /* not 0: trim the records before this offset instead of closing */
+	qr_nodes absent;  /* hosts whose latest answer was that they have no replica */
 	enum ctl_close_state state;
 	/*
 	 * QR_NOT_LEADER: no leader was found. QR_UNSUPPORTED: `node` is an unreachable member whose

@@ -16,6 +16,8 @@
 
 #define STATE_PROBLEM_MAX 31
 #define STATE_DETAIL_MAX 511
+#define STATE_GROUPS_MAX_1 1024u /* in version 1 */
+#define STATE_VERSION_GROWN 5	 /* knows logs whose groups are not consecutive */
 
 struct outcome {
 	char id[CTL_STATE_ID_MAX + 1];
@@ -28,7 +30,7 @@ struct outcome {
 	json_t *values;
 };
 
-/** The groups of a log that was deleted. */
+/** Consecutive groups of a log that was deleted. */
 struct deleted {
 	qr_group first;
 	uint32_t count;
@@ -45,7 +47,7 @@ struct ctl_state {
 	uint32_t group_count;
 	uint32_t log_count;
 	struct ctl_state_log *logs[CTL_STATE_LOGS_MAX]; /* by name */
-	struct ctl_state_log *made[CTL_STATE_LOGS_MAX]; /* the same, in the order of their groups */
+	struct ctl_state_log *made[CTL_STATE_LOGS_MAX]; /* the same, by their first groups */
 	uint32_t node_count;
 	struct ctl_state_node nodes[QR_NODE_MAX]; /* ascending */
 	uint32_t deleted_count;
@@ -62,6 +64,11 @@ struct ctl_state {
 static inline bool ctl_state_is_seed(qr_group group)
 {
 	return group < CTL_STATE_GROUP_FIRST;
+}
+
+static inline qr_group ctl_state_last_group(const struct ctl_state_log *log)
+{
+	return log->partitions[log->partition_count - 1].group;
 }
 
 /** A record, while it is applied. */
@@ -142,6 +149,7 @@ void ctl_state_log_create(struct request *request);
 void ctl_state_log_adopt(struct request *request);
 void ctl_state_log_seed(struct request *request);
 void ctl_state_log_alter(struct request *request);
+void ctl_state_log_grow(struct request *request);
 void ctl_state_log_delete(struct request *request);
 void ctl_state_group_host(struct request *request);
 /** Put a log where it belongs; its groups are nobody else's. Takes it over. */
@@ -176,6 +184,8 @@ void ctl_state_operation_cancel(struct request *request);
 /* ---- members.c ---- */
 
 void ctl_state_member_change(struct request *request);
+/** Whether no change of this log's members runs. False: the record is refused. */
+bool ctl_state_members_rest(const struct request *request, const char *log);
 
 /* ---- nodes.c ---- */
 

@@ -5,6 +5,7 @@
 #include "control/state/internal.h"
 
 #include "consensus/base/configuration.h"
+#include "consensus/base/search.h"
 
 #include <string.h>
 
@@ -29,10 +30,12 @@ static const char *check_log(const struct ctl_state *state, const struct ctl_sta
 		return "a log was made by a record that was applied";
 	if (log->partition_count == 0)
 		return "a log has partitions";
+	if (log->added_count >= (log->adopted ? log->partition_count : 1))
+		return "only a log that was adopted counts its added partitions";
 	for (uint32_t i = 0; broken == NULL && i < log->partition_count; i++) {
 		broken = check_group(&log->partitions[i]);
-		if (log->partitions[i].group != log->partitions[0].group + i)
-			broken = "the groups of a log are numbers without a gap";
+		if (i > 0 && log->partitions[i].group <= log->partitions[i - 1].group)
+			broken = "the groups of a log ascend";
 	}
 	return broken;
 }
@@ -46,19 +49,30 @@ static const char *check_deleted(const struct ctl_state *state)
 			return "a group that was deleted had been given out";
 		for (uint32_t j = 0; j < state->log_count; j++) {
 			const struct ctl_state_log *log = state->made[j];
-			qr_group first = log->partitions[0].group;
+			uint32_t at = QR_SEARCH(log->partitions, log->partition_count, group,
+						deleted->first);
 
-			if (first < deleted->first + deleted->count &&
-			    deleted->first < first + log->partition_count)
+			if (at < log->partition_count &&
+			    log->partitions[at].group - deleted->first < deleted->count)
 				return "a group that was deleted belongs to no log";
 		}
 	}
 	return NULL;
 }
 
+static bool owns_its_groups(const struct ctl_state *state, const struct ctl_state_log *log)
+{
+	uint32_t partition;
+
+	for (uint32_t i = 0; i < log->partition_count; i++) {
+		if (ctl_state_find_group(state, log->partitions[i].group, &partition) != log)
+			return false;
+	}
+	return true;
+}
+
 static const char *check_logs(const struct ctl_state *state)
 {
-	uint64_t free_from = 0;
 	uint32_t groups = 0;
 
 	for (uint32_t i = 0; i < state->log_count; i++) {
@@ -69,15 +83,15 @@ static const char *check_logs(const struct ctl_state *state)
 			return broken;
 		if (i > 0 && strcmp(state->logs[i - 1]->name, state->logs[i]->name) >= 0)
 			return "names are unique, and in order";
-		if (log->partitions[0].group < free_from)
-			return "no group belongs to two logs, and they are in order";
+		if (!owns_its_groups(state, log))
+			return "no group belongs to two logs";
 		if (ctl_state_find_log(state, log->name) != log)
 			return "a log is found by its name";
-		free_from = (uint64_t)log->partitions[0].group + log->partition_count;
+		if (ctl_state_last_group(log) >= state->group_next &&
+		    !ctl_state_is_seed(ctl_state_last_group(log)))
+			return "a group that was not given out belongs to no log";
 		groups += log->partition_count;
 	}
-	if (free_from > state->group_next && free_from > CTL_STATE_GROUP_FIRST)
-		return "a group that was not given out belongs to no log";
 	if (groups != state->group_count || groups > CTL_STATE_GROUPS_MAX)
 		return "the partitions are counted, and not too many";
 	return NULL;

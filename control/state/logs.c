@@ -1,6 +1,7 @@
 /*
  * Logs that were made through the control plane, and their groups. A log is found by its name; its
- * groups are numbers without a gap, and no number is given out twice.
+ * groups ascend, and no number is given out twice. Partitions that are created together have
+ * consecutive groups. Those that are added later follow after a gap, in which other logs may lie.
  *
  * A number that no log here has is not therefore that of a deleted log. When the control log was
  * lost, or restored as it was earlier, nodes have logs that it does not know, under numbers that it
@@ -11,13 +12,13 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
+#include "consensus/base/search.h"
 #include "control/base/heap.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define CONTROL_LOG "_control"
-#define GROUPS_MAX_1 1024u /* in version 1 */
 
 #define SETTING(name, kind, choices, ...)                                                          \
 	CTL_FIELD(kind, #name, struct qr_log_settings, name, .words = (choices)),
@@ -73,8 +74,8 @@ const struct ctl_state_log *ctl_state_find_log(const struct ctl_state *state, co
 	return find(state, name);
 }
 
-/* The last log whose groups begin at or below `group`; NULL: none does. */
-static struct ctl_state_log *made_up_to(const struct ctl_state *state, qr_group group)
+/* The number of logs whose groups begin at or below `group`. */
+static uint32_t made_up_to(const struct ctl_state *state, qr_group group)
 {
 	uint32_t low = 0;
 	uint32_t high = state->log_count;
@@ -88,18 +89,26 @@ static struct ctl_state_log *made_up_to(const struct ctl_state *state, qr_group 
 			high = middle;
 		}
 	}
-	return low > 0 ? state->made[low - 1] : NULL;
+	return low;
 }
 
 static struct ctl_state_group *find_group(const struct ctl_state *state, qr_group group,
 					  const struct ctl_state_log **ret_log)
 {
-	struct ctl_state_log *log = made_up_to(state, group);
+	/* Only an added partition is not in the first log that this tries. */
+	for (uint32_t i = made_up_to(state, group); i-- > 0;) {
+		struct ctl_state_log *log = state->made[i];
+		uint32_t at;
 
-	if (log == NULL || group - log->partitions[0].group >= log->partition_count)
-		return NULL;
-	*ret_log = log;
-	return &log->partitions[group - log->partitions[0].group];
+		if (ctl_state_last_group(log) < group)
+			continue;
+		at = QR_SEARCH(log->partitions, log->partition_count, group, group);
+		if (log->partitions[at].group == group) {
+			*ret_log = log;
+			return &log->partitions[at];
+		}
+	}
+	return NULL;
 }
 
 const struct ctl_state_log *ctl_state_find_group(const struct ctl_state *state, qr_group group,
@@ -162,7 +171,7 @@ struct ctl_state_log *ctl_state_log_take(uint32_t partition_count)
 
 void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 {
-	qr_group end = log->partitions[0].group + log->partition_count;
+	qr_group end = ctl_state_last_group(log) + 1;
 	uint32_t place = place_of(state, log->name);
 	uint32_t last = state->log_count;
 
@@ -170,13 +179,33 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 	memmove(state->logs + place + 1, state->logs + place,
 		(state->log_count - place) * sizeof(struct ctl_state_log *));
 	state->logs[place] = log;
-	for (; last > 0 && state->made[last - 1]->partitions[0].group >= end; last--)
+	for (; last > 0 && state->made[last - 1]->partitions[0].group > log->partitions[0].group;
+	     last--)
 		state->made[last] = state->made[last - 1];
 	state->made[last] = log;
 	state->log_count++;
 	state->group_count += log->partition_count;
 	if (end > state->group_next)
 		state->group_next = end; /* never one of the configuration */
+}
+
+static void take_out(struct ctl_state_log **logs, uint32_t count, const struct ctl_state_log *log)
+{
+	uint32_t place = 0;
+
+	while (logs[place] != log)
+		place++;
+	memmove(logs + place, logs + place + 1,
+		(count - place - 1) * sizeof(struct ctl_state_log *));
+}
+
+static void remove_log(struct ctl_state *state, struct ctl_state_log *log)
+{
+	take_out(state->logs, state->log_count, log);
+	take_out(state->made, state->log_count, log);
+	state->log_count--;
+	state->group_count -= log->partition_count;
+	free(log);
 }
 
 /* The only name that a record of this type can give; NULL: it makes logs of users. */
@@ -215,7 +244,7 @@ static bool name_is_free(const struct request *request, const char *name)
 
 uint32_t ctl_state_room(const struct ctl_state *state)
 {
-	uint32_t max = ctl_state_version(state) == 1 ? GROUPS_MAX_1 : CTL_STATE_GROUPS_MAX;
+	uint32_t max = ctl_state_version(state) == 1 ? STATE_GROUPS_MAX_1 : CTL_STATE_GROUPS_MAX;
 
 	return max - state->group_count;
 }
@@ -251,55 +280,88 @@ static bool has_room(const struct request *request, size_t partitions, uint64_t 
 	return true;
 }
 
-static bool place(const struct request *request, const json_t *placement, qr_group first,
-		  struct ctl_state_log *log)
+/* The functions below fill in a log's partitions from `from` on; a record's lists begin there. */
+
+static bool number(const struct request *request, qr_group first, struct ctl_state_log *log,
+		   uint32_t from)
 {
-	for (uint32_t i = 0; i < log->partition_count; i++) {
+	const json_t *groups = json_object_get(request->args, "groups");
+	bool is_listed = ctl_state_has(request, "groups");
+
+	for (uint32_t i = from; i < log->partition_count; i++) {
+		json_int_t group = is_listed ? json_integer_value(json_array_get(groups, i - from))
+					     : (json_int_t)first + i - from;
+
+		if ((i == from && group != first) || group >= UINT32_MAX ||
+		    (i > 0 && group <= log->partitions[i - 1].group)) {
+			return ctl_state_refuse(request->outcome, "bad-argument",
+						"the groups of a log must ascend, and begin with "
+						"'group': correct 'groups'");
+		}
+		log->partitions[i].group = (qr_group)group;
+	}
+	return true;
+}
+
+static bool place(const struct request *request, struct ctl_state_log *log, uint32_t from)
+{
+	const json_t *placement = json_object_get(request->args, "placement");
+
+	for (uint32_t i = from; i < log->partition_count; i++) {
 		struct ctl_state_group *group = &log->partitions[i];
 
-		if (!ctl_json_read_nodes(json_array_get(placement, i), &group->founders) ||
+		if (!ctl_json_read_nodes(json_array_get(placement, i - from), &group->founders) ||
 		    qr_nodes_count(group->founders) > QR_VOTERS_MAX) {
 			return ctl_state_refuse(request->outcome, "bad-argument",
 						"'placement' of partition %u is not a list of 1 to "
 						"%d nodes, each once: correct it",
 						i, QR_VOTERS_MAX);
 		}
-		group->group = first + i;
 		group->hosts = group->founders;
 	}
 	return true;
 }
 
 /* Whether no log that is known, or was deleted, has one of these groups. */
-static bool is_nobodys(const struct request *request, uint64_t first, size_t count)
+static bool is_nobodys(const struct request *request, const struct ctl_state_log *log,
+		       uint32_t from)
 {
-	for (size_t i = 0; i < count; i++) {
-		const struct ctl_state_log *log = NULL;
-		qr_group group = (qr_group)(first + i);
+	for (uint32_t i = from; i < log->partition_count; i++) {
+		const struct ctl_state_log *owner = NULL;
+		qr_group group = log->partitions[i].group;
 		bool deleted = ctl_state_is_deleted(request->state, group);
 
-		if (!deleted && find_group(request->state, group, &log) == NULL)
+		if (!deleted && find_group(request->state, group, &owner) == NULL)
 			continue;
 		return ctl_state_refuse(
 			request->outcome, "number-taken",
 			"group %u %s%s: the log cannot be adopted under this number", group,
-			deleted ? "was deleted" : "belongs to log ", deleted ? "" : log->name);
+			deleted ? "was deleted" : "belongs to log ", deleted ? "" : owner->name);
 	}
 	return true;
 }
 
-static bool read_hosts(const struct request *request, struct ctl_state_log *log)
+static bool read_hosts(const struct request *request, struct ctl_state_log *log, uint32_t from)
 {
 	const json_t *hosts = json_object_get(request->args, "hosts");
-	bool whole = json_array_size(hosts) == log->partition_count;
+	bool whole = json_array_size(hosts) == log->partition_count - from;
 
 	if (!ctl_state_has(request, "hosts"))
 		return true;
-	for (uint32_t i = 0; whole && i < log->partition_count; i++)
-		whole = ctl_json_read_nodes(json_array_get(hosts, i), &log->partitions[i].hosts);
+	for (uint32_t i = from; whole && i < log->partition_count; i++)
+		whole = ctl_json_read_nodes(json_array_get(hosts, i - from),
+					    &log->partitions[i].hosts);
 	return whole || ctl_state_refuse(request->outcome, "bad-argument",
 					 "'hosts' is not a list of nodes for each partition: "
 					 "correct it");
+}
+
+static bool fill(const struct request *request, qr_group first, struct ctl_state_log *log,
+		 uint32_t from)
+{
+	return number(request, first, log, from) && is_nobodys(request, log, from) &&
+	       ctl_state_arguments(request, setting_fields, &log->settings) &&
+	       place(request, log, from) && read_hosts(request, log, from);
 }
 
 /*
@@ -309,15 +371,13 @@ static bool read_hosts(const struct request *request, struct ctl_state_log *log)
 static struct ctl_state_log *make(const struct request *request, const char *name, uint64_t first,
 				  uint32_t room)
 {
-	const json_t *placement = json_object_get(request->args, "placement");
-	size_t count = json_array_size(placement);
+	size_t count = json_array_size(json_object_get(request->args, "placement"));
 	struct ctl_state_log *log;
 
-	if (!has_room(request, count, first, room) || !is_nobodys(request, first, count))
+	if (!has_room(request, count, first, room))
 		return NULL;
 	log = ctl_state_log_take((uint32_t)count);
-	if (!ctl_state_arguments(request, setting_fields, &log->settings) ||
-	    !place(request, placement, (qr_group)first, log) || !read_hosts(request, log)) {
+	if (!fill(request, (qr_group)first, log, 0)) {
 		free(log);
 		return NULL;
 	}
@@ -325,6 +385,43 @@ static struct ctl_state_log *make(const struct request *request, const char *nam
 	log->created = request->offset;
 	ctl_state_log_add(request->state, log);
 	return log;
+}
+
+/* Replace the log with one that has `count` partitions, which is returned; NULL: refused. */
+static struct ctl_state_log *extend(const struct request *request, struct ctl_state_log *old,
+				    uint32_t count, uint64_t first)
+{
+	uint32_t from = old->partition_count;
+	struct ctl_state_log *log;
+
+	if (!has_room(request, count - from, first,
+		      CTL_STATE_GROUPS_MAX - request->state->group_count) ||
+	    !ctl_state_members_rest(request, old->name))
+		return NULL;
+	log = ctl_state_log_take(count);
+	memcpy(log, old, sizeof(*old) + from * sizeof(old->partitions[0]));
+	log->partition_count = count;
+	if (!fill(request, (qr_group)first, log, from)) {
+		free(log);
+		return NULL;
+	}
+	remove_log(request->state, old);
+	ctl_state_log_add(request->state, log);
+	return log;
+}
+
+static bool can_grow(const struct request *request, const struct ctl_state_log *log)
+{
+	if (log->name[0] == '_') {
+		return ctl_state_refuse(request->outcome, "log-of-the-cluster",
+					"log '%s' belongs to the cluster itself: leave it as it is",
+					log->name);
+	}
+	return !ctl_state_is_seed(log->partitions[0].group) ||
+	       ctl_state_refuse(request->outcome, "log-of-the-file",
+				"the configuration file fixes the partitions of log '%s': create a "
+				"larger log with 'quorate log create'",
+				log->name);
 }
 
 static void give_groups(const struct request *request, const struct ctl_state_log *log)
@@ -363,15 +460,17 @@ void ctl_state_log_create(struct request *request)
 		give_groups(request, log);
 }
 
-/* Of one that nodes have already. */
+/* Of one that nodes have already, or of its partitions from `from` on. */
 void ctl_state_log_adopt(struct request *request)
 {
+	uint32_t count = (uint32_t)json_array_size(json_object_get(request->args, "placement"));
 	const char *name = "";
+	uint32_t from = 0;
 	qr_group first = 0;
 	struct ctl_state_log *log;
 
-	if (!READ(request, TEXT, "name", &name) || !name_is_free(request, name) ||
-	    !READ(request, WHOLE, "group", &first))
+	if (!READ(request, TEXT, "name", &name) || !READ(request, WHOLE, "from", &from) ||
+	    (from == 0 && !name_is_free(request, name)) || !READ(request, WHOLE, "group", &first))
 		return;
 	if (ctl_state_is_seed(first)) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
@@ -380,10 +479,22 @@ void ctl_state_log_adopt(struct request *request)
 				       first, CTL_STATE_GROUP_FIRST);
 		return;
 	}
-	log = make(request, name, first, ctl_state_room(request->state));
+	log = find(request->state, name);
+	if (from == 0) {
+		log = make(request, name, first, ctl_state_room(request->state));
+	} else if (log != NULL && log->partition_count == from) {
+		log = can_grow(request, log) ? extend(request, log, from + count, first) : NULL;
+	} else {
+		(void)ctl_state_refuse(request->outcome, "bad-argument",
+				       "the control log has no log '%s' with %u partitions: adopt "
+				       "it at a node that has all of them",
+				       ctl_state_quote(name).text, from);
+		return;
+	}
 	if (log == NULL)
 		return;
 	log->adopted = true;
+	log->added_count = 0;
 	give_groups(request, log);
 }
 
@@ -468,14 +579,34 @@ void ctl_state_log_alter(struct request *request)
 	}
 }
 
-static void take_out(struct ctl_state_log **logs, uint32_t *count, const struct ctl_state_log *log)
+/* It changes settings too, so that a request has all of its effect or none. */
+void ctl_state_log_grow(struct request *request)
 {
-	uint32_t place = 0;
+	struct ctl_state_log *log = named(request);
+	uint64_t least = (uint64_t)request->state->group_next + 1; /* the gap */
+	struct qr_log_settings settings;
+	uint32_t count = 0;
+	qr_group first = 0;
+	uint32_t before;
 
-	while (logs[place] != log)
-		place++;
-	memmove(logs + place, logs + place + 1,
-		(*count - place - 1) * sizeof(struct ctl_state_log *));
+	if (log == NULL || !can_grow(request, log) ||
+	    !READ(request, WHOLE, "partitions", &count, .max = CTL_STATE_GROWN_MAX) ||
+	    !READ(request, WHOLE, "group", &first))
+		return;
+	before = log->partition_count;
+	settings = log->settings;
+	if (count < before) {
+		(void)ctl_state_refuse(request->outcome, "bad-argument",
+				       "log '%s' has %u partitions, and partitions are never "
+				       "removed: give a higher number, or create another log",
+				       log->name, before);
+	} else if (count > before) {
+		log = extend(request, log, count, first > least ? first : least);
+		if (log != NULL && log->adopted)
+			log->added_count += count - before;
+	} else if (ctl_state_arguments(request, setting_fields, &settings)) {
+		log->settings = settings;
+	}
 }
 
 void ctl_state_note_deleted(struct ctl_state *state, struct deleted deleted)
@@ -503,16 +634,17 @@ void ctl_state_log_delete(struct request *request)
 		return;
 	}
 	ctl_state_operation_orphan(request, log->name);
-	take_out(state->logs, &state->log_count, log);
-	take_out(state->made, &state->log_count, log);
-	state->log_count--;
-	state->group_count -= log->partition_count;
-	/* The configuration gives its numbers to whichever section stands there. */
-	if (!ctl_state_is_seed(log->partitions[0].group)) {
-		ctl_state_note_deleted(
-			state, (struct deleted){log->partitions[0].group, log->partition_count});
+	for (uint32_t first = 0, end = 1; first < log->partition_count; end++) {
+		qr_group group = log->partitions[first].group;
+
+		if (end < log->partition_count && log->partitions[end].group == group + end - first)
+			continue;
+		/* The configuration gives its numbers to whichever section stands there. */
+		if (!ctl_state_is_seed(group))
+			ctl_state_note_deleted(state, (struct deleted){group, end - first});
+		first = end;
 	}
-	free(log);
+	remove_log(state, log);
 }
 
 /*

@@ -49,6 +49,7 @@ static const struct ctl_field log_fields[] = {
 	SETTING(durability, WORD, QR_WORDS("quorum"), 0, 1)
 		QR_LOG_SETTINGS(QR_SETTING_SKIP, SETTING, SETTING) LOG(WHOLE, created),
 	LOG(FLAG, adopted),
+	LOG(WHOLE, added_count, .optional = true),
 	{0}};
 
 #define OPERATION(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_operation, name, ##__VA_ARGS__)
@@ -146,6 +147,8 @@ static json_t *log_json(const struct ctl_state *state, uint32_t i)
 	object = ctl_fields_json(log_fields, state->made[i]);
 	ctl_json_set_settings(object, &state->made[i]->settings,
 			      state->made[i]->partitions[0].group);
+	if (state->made[i]->added_count != 0)
+		ctl_json_set(object, "added_count", json_integer(state->made[i]->added_count));
 	partitions = json_array();
 	for (uint32_t p = 0; p < state->made[i]->partition_count; p++) {
 		ctl_json_append(partitions,
@@ -171,13 +174,14 @@ static bool add_log(struct ctl_state *state, const json_t *saved)
 		whole = whole &&
 			ctl_fields_read(group_fields, json_array_get(partitions, i), 0,
 					&log->partitions[i]) &&
-			log->partitions[i].group == log->partitions[0].group + i;
+			(i == 0 || log->partitions[i].group > log->partitions[i - 1].group);
 	}
 	first = log->partitions[0].group;
 	log->settings = qr_settings_unset(log->settings, first);
 	if (!whole || !ctl_fields_read(log_fields, saved, 1, log) ||
-	    (!ctl_state_is_seed(first) && first < state->group_next) ||
-	    first > UINT32_MAX - count) {
+	    (!ctl_state_is_seed(first) && state->log_count != 0 &&
+	     first <= state->made[state->log_count - 1]->partitions[0].group) ||
+	    ctl_state_last_group(log) == UINT32_MAX) {
 		free(log);
 		return false;
 	}
@@ -278,20 +282,33 @@ static const struct {
 
 #define LIST_COUNT (sizeof(lists) / sizeof(lists[0]))
 
+static bool has_grown_log(const struct ctl_state *state)
+{
+	for (uint32_t i = 0; i < state->log_count; i++) {
+		const struct ctl_state_log *log = state->logs[i];
+
+		if (ctl_state_last_group(log) - log->partitions[0].group >= log->partition_count)
+			return true;
+	}
+	return false;
+}
+
 int ctl_state_version(const struct ctl_state *state)
 {
 	bool has_seed =
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
 	int of_roles = ctl_identity_roles_version(state->identity);
 
-	if (find_advertised(state, 0) != NULL || of_roles == 5)
+	if (find_advertised(state, 0) != NULL || of_roles == 5 || has_grown_log(state))
 		return 5;
 	if (ctl_state_find_log(state, WIRE_SERVICES_LOG) != NULL || of_roles == 4)
 		return 4;
 	if (ctl_identity_is_used(state->identity) ||
 	    ctl_state_find_log(state, WIRE_AUDIT_LOG) != NULL)
 		return 3;
-	return state->node_count != 0 || has_seed ? 2 : 1;
+	/* A log that has grown lifts the limit, and may be deleted since. */
+	return state->node_count != 0 || has_seed || state->group_count > STATE_GROUPS_MAX_1 ? 2
+											     : 1;
 }
 
 json_t *ctl_state_save(const struct ctl_state *state)
@@ -394,7 +411,8 @@ enum qr_error ctl_state_restore(const json_t *saved, struct ctl_state **ret_stat
 	if (json_integer_value(version) > CTL_STATE_VERSION)
 		return QR_VERSION;
 	state = ctl_state_create();
-	if (!read_all(state, saved) || ctl_state_broken(state) != NULL) {
+	if (!read_all(state, saved) || ctl_state_broken(state) != NULL ||
+	    (has_grown_log(state) && json_integer_value(version) < STATE_VERSION_GROWN)) {
 		ctl_state_destroy(state);
 		return QR_CORRUPT;
 	}

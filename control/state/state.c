@@ -55,6 +55,7 @@ static const struct type types[] = {
 	 {"node", "host"},
 	 {"control", "link", "advertise", "advertise_control"},
 	 5},
+	{"log.grow", ctl_state_log_grow, {"name", "partitions", "placement"}, {"group"}, 5},
 	{"node.remove", ctl_state_node_remove, {"node"}, {NULL}, 2},
 	{"audit.create", ctl_state_log_create, {"name", "placement"}, {"partitions", "group"}, 3},
 	{"audit.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 3},
@@ -123,16 +124,19 @@ static const struct type *find_type(const char *name)
 	return ctl_identity_about(name) != NULL ? &identity_type : NULL;
 }
 
-/* The version from which records of this type have the setting `name`; 0 if they never do. */
+/* The version from which records of this type have `name` beyond their row; 0 if they never do. */
 static int setting_version(const struct type *type, const char *name)
 {
 	bool creates = type->apply == ctl_state_log_create || type->apply == ctl_state_log_adopt;
+	bool alters = type->apply == ctl_state_log_alter || type->apply == ctl_state_log_grow;
 
+	if (type->apply == ctl_state_log_adopt &&
+	    (strcmp(name, "groups") == 0 || strcmp(name, "from") == 0))
+		return STATE_VERSION_GROWN;
 	for (const struct qr_setting *row = qr_settings; row < qr_settings + QR_SETTING_COUNT;
 	     row++) {
 		if (strcmp(row->name, name) == 0 &&
-		    (creates ||
-		     (type->apply == ctl_state_log_alter && row->when == QR_SET_ANY_TIME)))
+		    (creates || (alters && row->when == QR_SET_ANY_TIME)))
 			return row->version;
 	}
 	return 0;

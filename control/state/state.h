@@ -33,6 +33,7 @@
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
 #define CTL_STATE_LOGS_MAX 1024
 #define CTL_STATE_GROUPS_MAX 4096 /* partitions of all logs that are known here */
+#define CTL_STATE_GROWN_MAX 1024  /* partitions of a log that grows: what clients handle */
 #define CTL_STATE_GROUP_FIRST QR_CREATED_FIRST
 #define CTL_STATE_OPERATIONS_MAX 1024 /* kept; the oldest that has ended goes for a new one */
 #define CTL_STATE_OUTCOMES_MAX 1024   /* remembered by id */
@@ -66,8 +67,9 @@ struct ctl_state_log {
 	struct qr_log_settings settings; /* a log of the file may have QR_AS_CONFIGURED */
 	uint64_t created;		 /* offset of the record */
 	bool adopted;			 /* it was there before this control log knew of it */
+	uint32_t added_count;		 /* its last partitions, which came after the adoption */
 	uint32_t partition_count;
-	struct ctl_state_group partitions[];
+	struct ctl_state_group partitions[]; /* their groups ascend */
 };
 
 enum ctl_operation_kind { CTL_OPERATION_MEMBERS, CTL_OPERATION_DRAIN };
@@ -182,7 +184,7 @@ const struct ctl_state_log *ctl_state_find_group(const struct ctl_state *state, 
  * needed, since a control log can be lost, or restored as it was earlier.
  */
 bool ctl_state_is_deleted(const struct ctl_state *state, qr_group group);
-/** The groups of a deleted log, oldest first. Returns false beyond the last one. */
+/** Consecutive groups of a deleted log, oldest first. Returns false beyond the last range. */
 bool ctl_state_deleted(const struct ctl_state *state, uint32_t position, qr_group *ret_first,
 		       qr_group *ret_last);
 /** Above all groups that were ever given out here: a log that is made now gets no lower one. */

@@ -52,6 +52,7 @@ export function operations(all) {
 const SENTENCES = {
 	'log.create': args => `log ${args.name} made, ${many(args.partitions, 'partition')}`,
 	'log.alter': args => `log ${args.name}: other retention`,
+	'log.grow': args => `log ${args.name} grown to ${many(args.partitions, 'partition')}`,
 	'log.delete': args => `log ${args.name} deleted`,
 	'log.adopt': args => `log ${args.name} taken back`,
 	'log.seed': args => `log ${args.name} entered into the control log`,

@@ -27,7 +27,7 @@ A command takes the cluster from the first of these that is set:
 _$QUORATE_API_ selects only the control daemon, and overrides the daemon of the context in use. If nothing else names a cluster, this variable is enough.
 
 If both a _./quorate.ini_ and a context in use exist, the command reports that it uses the file. An error message ends with the name of the cluster and
-the setting that selected it. Destructive commands (*log delete*, *log alter*, *member remove*, *member replace*, *node drain*) print
+the setting that selected it. Destructive commands (*log delete*, *log trim*, *log alter*, *member remove*, *member replace*, *node drain*) print
 that before they start.
 
 # CREDENTIALS
@@ -141,12 +141,17 @@ If a daemon fails during a change, another one finishes it, and the change takes
 the command exits with 1. The log remains, and accepts appends as soon as it can. The daemon refuses a log in advance if a node lacks the
 disk space for it, or if its own node lacks the memory. If another node lacks the memory, the command prints the error from that node's daemon.
 
+*log alter --partitions* adds partitions to a log that was created while the cluster ran; they are never removed. Most keys then go to another partition,
+while their older records stay where they are. Running writers and readers follow within seconds. The command exits with 1 if a partition has no leader
+after ten seconds.
+
 *log delete* first closes every partition, so that no node can acknowledge another append. If it cannot close one, it says which and why, and exits with 1.
 The name then stays taken, and the same command continues. If a member runs an older release, it deletes the log and warns that this is not confirmed.
 
 *--partitions*=_N_, *--replicas*=_N_, *--nodes*=_N_,_M_,...
 	How many partitions (1 to 1024, default 1), how many replicas of each (1 to 7, default 3, or all nodes if there are fewer), and which nodes
 	may hold them (default: those that hold least). With *--nodes* and without *--replicas*, each of these nodes gets a replica.
+	With *alter*, *--nodes* places the added partitions, which get as many replicas as partition 0 has voters.
 
 *--retention-bytes*=_SIZE_, *--retention-age*=_TIME_
 	The minimum that each partition keeps, such as _10G_ or _7d_; 0 sets no limit. Without a limit, the log keeps everything. Write sizes and
@@ -157,7 +162,7 @@ The name then stays taken, and the same command continues. If a member runs an o
 	backup.
 
 *--dry-run*
-	With *create*: only show where the partitions would be.
+	With *create*: only show where the partitions would be. With *alter*: only check the change.
 
 *--force*
 	With *delete*: delete the log even if partitions cannot be closed, because their majority is gone for good. Until their remaining nodes learn of the
@@ -165,6 +170,24 @@ The name then stays taken, and the same command continues. If a member runs an o
 
 *--yes*
 	With *delete*: do not ask for the log's name. Scripts need this option.
+
+## log trim LOG[/PARTITION] --before OFFSET|TIME
+
+Deletes the records before an offset or an append time, on all nodes and for good. The other records keep their offsets. The records become unreadable
+at once; the nodes free their space later, by whole segments. It needs a control daemon.
+
+*--before*=_OFFSET_|_TIME_
+	The first record to keep. A plain number is an offset, at most the end, and needs a partition if the log has several. A time is written as for
+	*read --since*, and may not be in the future.
+
+*-p*, *--partition*=_P_
+	Trim only this partition.
+
+*--dry-run*
+	Only show how many records each partition would lose.
+
+*--yes*
+	Do not ask for the log's name. Scripts need this option.
 
 ## node list
 
@@ -697,10 +720,13 @@ need a copy, and exits with 3. Stop after you have copied the file from the thir
 
 A holder of the old key can still sign tokens. If it has leaked, or a machine has left, run *key rotate --drop* next.
 
-## audit [-f|--follow] [--from OFFSET]
+## audit [-f|--follow] [--from OFFSET] [--since TIME] [--subject SUBJECT]
 
-Lists changes, logins, tickets and refusals, each with its subject, time, origin and result. Without *--from*, it shows the newest records. With *-o json*,
+Lists changes, logins, tickets and refusals, each with its subject, time, origin and result. Without options, it shows the newest records. With *-o json*,
 each record is an object on a line of its own.
+
+*--since* shows what happened from a time on, written as for *read --since*. *--subject* shows what one subject did, such as _user:ada_; _ada_ alone matches a
+subject of any kind. Without *--since* or *--from*, it searches the whole audit log.
 
 ## bench
 

@@ -72,11 +72,30 @@ def following(site):
     equal(page, {"records": [seen], "next": seen["offset"] + 1}, "the same record")
 
 
+def filters(site):
+    """The command selects by subject and by time."""
+    def shown(*options):
+        return [json.loads(line) for line in site.nodes.quorate("audit", "-o", "json", *options).stdout.splitlines()]
+
+    adas = [record for record in records(site) if record["subject"] == "user:ada"]
+    equal([shown("--subject", subject) for subject in ("user:ada", "ada", "user:ad")], [adas, adas, []], "by subject")
+    since_ms = int(time.time() * 1000)
+    equal(site.api(node=3).ask("get", "/v1/logs/recent").status, 401, "a refusal")
+    recent = wait_record(site, object="/v1/logs/recent")
+    found = shown("--since", f"@{since_ms / 1000:.3f}")
+    check(recent in found and all(record["time_ms"] >= since_ms for record in found), f"by time: {found}")
+    equal(shown("--since", f"@{since_ms / 1000:.3f}", "--subject", "ada"), [], "by both")
+    page = site.local().ask("get", f"/v1/audit?since_ms={since_ms}", headers=callers.PAGE).json
+    check(recent in page["records"] and adas[0] not in page["records"], f"the page: {page}")
+
+
 def untouchable(site):
     """Nobody makes or deletes it through the API, no role writes it, and only the key changes what it keeps."""
     admin = site.api(site.user("boss", "admin"))
     for api in (admin, site.holder()):
         for method, path, body in [("delete", "/v1/logs/_audit?confirm=_audit", None),
+                                   ("post", "/v1/logs/_audit/trim?confirm=_audit", {"before_offset": 1}),
+                                   ("patch", "/v1/logs/_audit", {"partitions": 2}),
                                    ("post", "/v1/logs", {"log": "_audit"}),
                                    ("post", "/v1/logs", {"log": "_audit", "adopt": True})]:
             equal(api.ask(method, path, body).status // 100, 4, f"{method} {path} {body}")
@@ -128,4 +147,4 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([http_side, node_side, following, untouchable, keys, flood, outage], callers.site)
+    tap.run([http_side, node_side, following, filters, untouchable, keys, flood, outage], callers.site)

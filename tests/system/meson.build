@@ -97,6 +97,7 @@ cluster_tests = {
   'released': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'released_secured': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'repair': {'timeout': 300},
+  'resizing': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'restart': {'timeout': 180},
   'retention': {'timeout': 300},
   'runner': {'timeout': 60},
@@ -134,7 +135,7 @@ long_tests = [
   'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
   'http_records',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
-  'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
+  'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',
   'consumer_lag',
 ]

@@ -32,11 +32,14 @@ static const char create_doc[] =
 #define LOOK_AGAIN (SECOND / 2)
 
 static const char alter_doc[] =
-	"Change how much of a log is kept at least. 0 sets no bound; without any bound "
-	"everything is kept."
-	"\v"
-	"Example:\n"
-	"  quorate log alter orders --retention-bytes 10G --retention-age 0";
+	"Change how much of a log is kept at least, or add partitions. A retention of 0 sets no "
+	"bound; without any bound everything is kept.\v"
+	"Partitions cannot be removed. With more partitions, most keys go to another one, while "
+	"their older records stay where they are. A reader may then get a key's new records "
+	"before its old ones.\n\n"
+	"Examples:\n"
+	"  quorate log alter orders --retention-bytes 10G --retention-age 0\n"
+	"  quorate log alter orders --partitions 8";
 
 static const char delete_doc[] =
 	"Delete a log with all its records, on all nodes. This cannot be "
@@ -247,18 +250,65 @@ static char *retention_text(const json_t *log)
 	return ctl_heap_print("at least %s, and all of the last %s", size.text, age.text);
 }
 
+static size_t count_partitions(const json_t *log)
+{
+	return json_array_size(json_object_get(log, "partitions"));
+}
+
+static void tell_of_growth(const struct ctl_arguments *arguments, size_t before, size_t after)
+{
+	const char *name = arguments->log.log;
+
+	if (after == before) {
+		printf("log '%s' has %zu %s already\n", name, after,
+		       after == 1 ? "partition" : "partitions");
+		return;
+	}
+	printf("log '%s' %s %zu partitions instead of %zu\n", name,
+	       arguments->dry_run ? "would have" : "now has", after, before);
+	printf("Most keys move to another partition, and their older records stay where they are: "
+	       "a reader may\nget a key's new records before its old ones. Running writers and "
+	       "readers follow within seconds.\n");
+}
+
 static enum ctl_exit alter(struct ctl_arguments *arguments)
 {
 	const struct ctl_api_request request = {
 		.method = "PATCH", .body = arguments->body, .shows = true};
-	json_t *log;
-	enum ctl_exit result = ctl_api_call(arguments->options, &request, &log, "/v1/logs/%s",
-					    ctl_api_quote(arguments->log.log).text);
-	char *kept = retention_text(log);
+	const struct ctl_api_name name = ctl_api_quote(arguments->log.log);
+	size_t wanted = (size_t)json_integer_value(json_object_get(arguments->body, "partitions"));
+	enum ctl_exit result = CTL_EXIT_OK;
+	json_t *before = NULL;
+	json_t *log = NULL;
+	char *obstacle;
+	char *kept;
 
-	if (result == CTL_EXIT_OK && !arguments->options->json)
-		printf("log '%s' keeps %s\n", arguments->log.log, kept);
+	if (wanted != 0)
+		result = ctl_api_call(arguments->options, NULL, &before, "/v1/logs/%s?fresh=1",
+				      name.text);
+	if (result == CTL_EXIT_OK) {
+		result = ctl_api_call(arguments->options, &request, &log, "/v1/logs/%s%s",
+				      name.text, arguments->dry_run ? "?dry_run=1" : "");
+	}
+	kept = retention_text(log);
+	obstacle = wanted != 0 ? obstacle_of(log) : NULL;
+	if (result == CTL_EXIT_OK && !arguments->options->json) {
+		if (wanted != 0)
+			tell_of_growth(arguments, count_partitions(before), wanted);
+		if (arguments->dry_run) {
+			printf("this was a dry run: nothing has changed\n");
+		} else {
+			printf("log '%s' keeps %s\n", arguments->log.log, kept);
+		}
+	}
+	if (result == CTL_EXIT_OK && obstacle != NULL && !arguments->dry_run) {
+		ctl_complain("not all partitions accept appends yet: %s", obstacle);
+		tell_of_refusals(log, arguments->options);
+		result = CTL_EXIT_FAILED;
+	}
+	free(obstacle);
 	free(kept);
+	json_decref(before);
 	json_decref(log);
 	return result;
 }
@@ -418,6 +468,10 @@ QR_LOG_SETTINGS(QR_SETTING_SKIP, READER, READER)
 #define OR_OPTION(name, kind, words, max, version, key, option, ...) " or --" option
 
 static const struct ctl_usage_item alter_items[] = {
+	{"partitions", 0, "N", "add partitions, so that the log has N", CTL_AT(body),
+	 read_partitions},
+	{"nodes", 0, "N,M,...", "the nodes that may host the added partitions; default all",
+	 CTL_AT(body), read_nodes},
 	QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP, OPTION){0}};
 static const struct ctl_usage_item create_items[] = {
 	{NULL, 0, "NAME", "the log needs a name", 0, read_new_name},
@@ -450,16 +504,20 @@ static void check_alter(void *context, const struct argp_state *state)
 	const struct ctl_arguments *arguments = context;
 
 	if (arguments->body == NULL) {
-		ctl_usage_refuse(state, "use %s",
+		ctl_usage_refuse(state, "use %s, or --partitions",
 				 &QR_LOG_SETTINGS(QR_SETTING_SKIP, QR_SETTING_SKIP,
 						  OR_OPTION)[strlen(" or ")]);
 	}
+	if (json_object_get(arguments->body, "nodes") != NULL &&
+	    json_object_get(arguments->body, "partitions") == NULL)
+		ctl_usage_refuse(state, "--nodes places added partitions: use --partitions too, or "
+					"'quorate member' to move replicas");
 }
 
 const struct ctl_verb ctl_log_create = {
 	.doc = create_doc, .items = {create_items, ctl_takes_dry_run}, .run = create};
 const struct ctl_verb ctl_log_alter = {.doc = alter_doc,
-				       .items = {log_item, alter_items},
+				       .items = {log_item, alter_items, ctl_takes_dry_run},
 				       .check = check_alter,
 				       .run = alter,
 				       .destroys = true};

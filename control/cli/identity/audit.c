@@ -6,23 +6,44 @@
 #include "control/base/terminal.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
+#include "control/cli/records/moment.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#define MS 1000000u
+
 static const char doc[] =
 	"Show the audit log: changes, logins, tickets and refusals, each with its subject, time, "
-	"origin and result. It prints the newest records, or all from an offset.\v"
+	"origin and result. It prints the newest records, or all that the options select.\v"
 	"With -o json, each record is an object on a line of its own.\n\n"
 	"Examples:\n"
 	"  quorate audit --follow\n"
+	"  quorate audit --subject user:ada --since yesterday\n"
 	"  quorate audit --from 0 -o json | jq 'select(.result != \"ok\")'";
+
+/* Keeps one more than the time in milliseconds, so that 0 means none. */
+static void read_since(void *field, char *text, struct argp_state *state)
+{
+	qr_ns moment = 0;
+	const char *problem = ctl_moment_parse(text, ctl_moment_now(), &moment);
+
+	if (problem != NULL)
+		ctl_usage_refuse(state, "--since: '%s' %s", text, problem);
+	*(uint64_t *)field = moment / MS + 1;
+}
 
 static const struct ctl_usage_item items[] = {
 	{"follow", 'f', NULL, "wait for new ones, until interrupted", CTL_AT(follow), NULL},
 	{"from", 0, "OFFSET", "begin with this one", CTL_AT(from), ctl_usage_number},
+	{"since", 0, "TIME",
+	 "only what happened from then on, such as 2h, yesterday or 2026-01-31T12:00Z",
+	 CTL_AT(number), read_since},
+	{"subject", 0, "SUBJECT",
+	 "only what this subject did, such as user:ada or uid:1000; a name alone matches any kind",
+	 CTL_AT(subject), NULL},
 	{0},
 };
 
@@ -76,10 +97,24 @@ static void print_line(const json_t *record)
 	putchar('\n');
 }
 
+static bool is_wanted(const struct ctl_arguments *arguments, const json_t *record)
+{
+	const char *subject = ctl_json_word(record, "subject");
+	const char *colon = strchr(subject, ':');
+
+	if (ctl_json_number(record, "time_ms") + 1 < arguments->number)
+		return false;
+	return arguments->subject == NULL || strcmp(subject, arguments->subject) == 0 ||
+	       (colon != NULL && strcmp(colon + 1, arguments->subject) == 0);
+}
+
 static bool show(void *context, const json_t *record)
 {
-	const struct ctl_options *options = context;
+	const struct ctl_arguments *arguments = context;
+	const struct ctl_options *options = arguments->options;
 
+	if (!is_wanted(arguments, record))
+		return true;
 	if (options->json) {
 		(void)ctl_json_print(record, stdout, JSON_COMPACT);
 		putchar('\n');
@@ -91,15 +126,36 @@ static bool show(void *context, const json_t *record)
 	return fflush(stdout) == 0; /* else whoever read it has gone */
 }
 
+/* A filter searches the whole log, or all since its time, and not only the newest page. */
+static enum ctl_exit find_start(struct ctl_arguments *arguments)
+{
+	json_t *page = NULL;
+	enum ctl_exit result;
+
+	if (arguments->from == UINT64_MAX && (arguments->subject != NULL || arguments->number != 0))
+		arguments->from = 0;
+	if (arguments->number == 0)
+		return CTL_EXIT_OK;
+	result = ctl_api_call(
+		arguments->options, NULL, &page, "/v1/audit?from=%llu&since_ms=%llu&limit=0",
+		(unsigned long long)arguments->from, (unsigned long long)arguments->number - 1);
+	arguments->from = ctl_json_number(page, "next");
+	json_decref(page);
+	return result;
+}
+
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
+	enum ctl_exit result = find_start(arguments);
 	const struct ctl_api_subscription feed = {.path = "/v1/audit",
 						  .key = "records",
 						  .from = arguments->from,
 						  .follow = arguments->follow,
 						  .take = show,
-						  .context = arguments->options};
+						  .context = arguments};
 
+	if (result != CTL_EXIT_OK)
+		return result;
 	ctl_interrupt_catch();
 	if (arguments->options->csv)
 		ctl_rows_print_csv_line(columns, NULL, stdout);

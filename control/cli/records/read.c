@@ -155,7 +155,10 @@ static int open_consumer(struct reading *reading, const char *setting, const cha
 	char log_id[24];
 
 	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, reading->log_id);
-	if (!ctl_connection_is_whole(&reading->connection)) {
+	/* A log with one partition may gain more, and --until OFFSET means the first. */
+	if (!ctl_connection_is_whole(&reading->connection) &&
+	    (!follows || reading->arguments->log.partition != CTL_PARTITION_UNSET ||
+	     reading->arguments->reading.until_kind == CTL_UNTIL_OFFSET)) {
 		(void)snprintf(partition, sizeof(partition), "%" PRIu64,
 			       reading->connection.partition);
 	}
@@ -215,6 +218,10 @@ static int print_some(struct reading *reading, size_t *ret_count)
 		ctl_output_flush(&reading->output);
 		error = quorate_consumer_fetch(reading->consumer, records, most, TURN_MS,
 					       ret_count);
+	}
+	if (quorate_consumer_partitions(reading->consumer) > 1) { /* the log may have grown */
+		reading->connection.partition = CTL_PARTITION_UNSET;
+		reading->output.is_whole = true;
 	}
 	if (error == QUORATE_OK && is_member(reading)) {
 		reading->is_opaque = !ctl_read_member_print(&reading->member, records, *ret_count);

@@ -32,7 +32,7 @@ expect '--version' 0 'quorate 0.' --version
 expect 'an unknown command suggests the nearest' 2 "did you mean 'status'?" stauts
 expect 'a noun is suggested, too' 2 "did you mean 'member'?" membre list
 expect 'a stranger points at the help' 2 "'quorate help' lists all" frobnicate
-expect 'a noun without its verb lists the verbs' 2 "'log' needs one of: list, describe, create, alter, delete" log
+expect 'a noun without its verb lists the verbs' 2 "'log' needs one of: list, describe, create, alter, trim, delete" log
 expect 'a wrong verb suggests the nearest' 2 "did you mean 'log list'?" log lits
 expect 'an unknown option' 2 "unrecognized option '--nonsense'" status --nonsense
 expect 'a surplus argument' 2 'Too many arguments' status surplus
@@ -123,6 +123,11 @@ expect 'one at an IPv6 address' 1 'no control daemon answers at http://[::1]:1' 
 expect 'one without brackets around its address' 2 'as in http://[fd00::1]:7180' events --api http://::1:7180/
 expect 'a change of nothing' 2 'use --retention-bytes or --retention-age' log alter orders
 expect 'a size that is none' 2 'retention_bytes' log create orders --retention-bytes much
+expect 'nodes without partitions' 2 'use --partitions too' log alter orders --nodes 1
+expect 'a trim without a point' 2 'use --before' log trim orders
+expect 'a trim before no point' 2 "--before: 'soon'" log trim orders --before soon
+expect 'a trim before too large an offset' 2 'is not an offset' log trim orders --before 9223372036854775808
+expect 'an audit since no time' 2 "--since: 'soon'" audit --since soon
 expect 'a deletion by nobody' 2 'use --yes' --config good.ini log delete orders
 expect 'an operation by its name' 2 'give its number' operation wait drain
 expect 'a node to drain' 2 "'quorate node list' names them" node drain
@@ -206,7 +211,7 @@ expect 'a reset that names partitions twice' 2 'give the log alone' consumer-gro
 
 # Every command explains itself, with an example.
 for command in status top events 'node list' 'node drain' 'node resume' 'node balance' 'operation list' \
-	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log delete' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
+	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log trim' 'log delete' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
 	'context use' 'context remove' 'log list' 'log describe' 'member list' 'member add' 'member promote' 'member remove' \
 	'member replace' 'member transfer' append read doctor scrub 'link list' 'link down' 'link up' completion \
 	login logout whoami audit 'auth enable' 'auth can-i' 'cluster key' 'config init' {user,client,role}' '{list,create,alter,delete} \

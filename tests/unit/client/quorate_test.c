@@ -6,6 +6,7 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/prng.h"
+#include "dataplane/client/library.h"
 #include "tests/system/library/frozen.h"
 #include "tests/system/library/program.h"
 #include "tests/unit/unit.h"
@@ -251,6 +252,22 @@ static void queries_have_a_limit_and_a_kind(void **state)
 	quorate_close(client);
 }
 
+static void added_partitions_count_once_the_first_of_them_is_described(void **state)
+{
+	struct quorate_partition described[] = {
+		{.log = "a", .partition = 0, .group = 10},
+		{.log = "a", .partition = 2, .group = 12},
+		{.log = "b", .partition = 0, .group = 13},
+		{.log = "a", .partition = 4, .group = 21},
+		{.log = "a", .partition = 5, .group = 22},
+	};
+
+	(void)state;
+	assert_int_equal(dp_count_partitions(described, 5, "a"), 3); /* although 1 is missing */
+	described[2] = (struct quorate_partition){.log = "a", .partition = 3, .group = 20};
+	assert_int_equal(dp_count_partitions(described, 5, "a"), 6);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -262,6 +279,7 @@ int main(void)
 		cmocka_unit_test(only_new_clients_and_new_calls_return_on_a_signal),
 		cmocka_unit_test(queries_share_lookups_but_not_timeouts),
 		cmocka_unit_test(queries_have_a_limit_and_a_kind),
+		cmocka_unit_test(added_partitions_count_once_the_first_of_them_is_described),
 	};
 
 	return cmocka_run_group_tests_name("client/quorate", tests, open_silent, close_silent);

@@ -181,7 +181,7 @@ static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 		      "70002 gone 0 1 1 quorum 0 0 state closing\n");
 	assert_commands(true, "");
 	assert_int_equal(gap.unknown_count, 2);
-	args = ctl_gap_find_unknown(gap.unknown, 2, "orders");
+	args = ctl_gap_find_unknown(gap.unknown, 2, "orders", 0);
 	text = json_dumps(args, JSON_COMPACT | JSON_SORT_KEYS);
 	assert_string_equal(text,
 			    "{\"durability\":\"quorum\",\"group\":70000,\"hosts\":[[1,2],[2,3]],"
@@ -189,10 +189,10 @@ static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 			    "\"retention_age_ms\":8,\"retention_bytes\":7}");
 	free(text);
 	json_decref(args);
-	assert_null(ctl_gap_find_unknown(gap.unknown, 2, "order"));
-	assert_null(ctl_gap_find_unknown(NULL, 0, "orders"));
+	assert_null(ctl_gap_find_unknown(gap.unknown, 2, "order", 0));
+	assert_null(ctl_gap_find_unknown(NULL, 0, "orders", 0));
 	/* Half of it would be a log that ends in the middle. */
-	assert_null(ctl_gap_find_unknown(gap.unknown + 1, 1, "orders"));
+	assert_null(ctl_gap_find_unknown(gap.unknown + 1, 1, "orders", 0));
 }
 
 /* Of a log that was taken back a node may have lost what it promised, whatever its number. */

@@ -257,6 +257,111 @@ static void a_log_that_is_not_known_is_taken_back(void **state)
 		70101);
 }
 
+static void expect_partition(qr_group group, const char *log, uint32_t partition)
+{
+	uint32_t found = UINT32_MAX;
+
+	assert_ptr_equal(ctl_state_find_group(records.state, group, &found),
+			 ctl_state_find_log(records.state, log));
+	assert_int_equal(found, partition);
+}
+
+static void a_log_grows_past_other_logs_and_is_deleted_whole(void **state)
+{
+	uint32_t partition;
+
+	(void)state;
+	assert_true(records_apply(&records, "log.create", "'name':'a','placement':[[1]]").accepted);
+	assert_true(records_apply(&records, "log.create", "'name':'b','placement':[[1]]").accepted);
+	assert_true(
+		records_apply(&records, "log.grow",
+			      "'name':'a','partitions':3,'placement':[[2],[3]],'retention_bytes':7")
+			.accepted);
+	assert_true(records_apply(&records, "log.create", "'name':'c','placement':[[1]]").accepted);
+	assert_true(records_apply(&records, "log.grow",
+				  "'name':'b','partitions':2,'placement':[[2]],'group':70000")
+			    .accepted);
+	assert_int_equal(ctl_state_version(records.state), 5);
+	records_restart(&records);
+	expect_partition(65537, "b", 0);
+	assert_null(ctl_state_find_group(records.state, 65538, &partition));
+	expect_partition(65539, "a", 1);
+	expect_partition(65540, "a", 2);
+	expect_partition(65541, "c", 0);
+	expect_partition(70000, "b", 1);
+	assert_int_equal(ctl_state_find_log(records.state, "a")->settings.retention_bytes, 7);
+	assert_true(records_apply(&records, "log.delete", "'name':'a'").accepted);
+	records_restart(&records);
+	for (qr_group group = 65536; group <= 65541; group++)
+		assert_int_equal(ctl_state_is_deleted(records.state, group),
+				 group == 65536 || group == 65539 || group == 65540);
+}
+
+static void a_refused_growth_changes_nothing(void **state)
+{
+	static const char *const cases[][3] = {
+		{"'name':'a','partitions':1,'placement':[]", "bad-argument", "never removed"},
+		{"'name':'a','partitions':1025,'placement':[]", "bad-argument", "partitions"},
+		{"'name':'a','partitions':4,'placement':[[1]],'retention_bytes':7", "bad-argument",
+		 "partition 3"},
+		{"'name':'b','partitions':2,'placement':[[1]]", "no-such-log", "'b'"},
+		{"'name':'seed','partitions':2,'placement':[[1]]", "log-of-the-file", "file"},
+		{"'name':'a','partitions':3,'placement':[[1]],'group':4294967295",
+		 "groups-exhausted", "used"},
+	};
+
+	(void)state;
+	assert_true(
+		records_apply(&records, "log.create", "'name':'a','placement':[[1],[1]]").accepted);
+	assert_true(records_apply(&records, "log.seed", "'name':'seed','group':1,'placement':[[1]]")
+			    .accepted);
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		expect_refused(records_apply(&records, "log.grow", "%s", cases[i][0]), cases[i][1],
+			       cases[i][2]);
+	(void)operation_of(
+		records_apply(&records, "member.change", "'log':'a','verb':'add','nodes':[2]"));
+	expect_refused(
+		records_apply(&records, "log.grow", "'name':'a','partitions':3,'placement':[[1]]"),
+		"operation-runs", "members");
+	assert_int_equal(ctl_state_find_log(records.state, "a")->partition_count, 2);
+	assert_int_equal(ctl_state_find_log(records.state, "a")->settings.retention_bytes, 0);
+}
+
+static void a_log_that_has_grown_is_adopted_whole_or_in_parts(void **state)
+{
+	(void)state;
+	expect_refused(
+		records_apply(
+			&records, "log.adopt",
+			"'name':'a','group':70000,'groups':[70000,70000],'placement':[[1],[1]]"),
+		"bad-argument", "ascend");
+	assert_true(records_apply(
+			    &records, "log.adopt",
+			    "'name':'a','group':70000,'groups':[70000,70010],'placement':[[1],[1]]")
+			    .accepted);
+	expect_refused(
+		records_apply(
+			&records, "log.adopt",
+			"'name':'b','group':70005,'groups':[70005,70010],'placement':[[1],[1]]"),
+		"number-taken", "70010");
+	expect_refused(
+		records_apply(
+			&records, "log.adopt",
+			"'name':'a','from':3,'group':70020,'groups':[70020],'placement':[[1]]"),
+		"bad-argument", "3 partitions");
+	assert_true(records_apply(
+			    &records, "log.adopt",
+			    "'name':'a','from':2,'group':70020,'groups':[70020],'placement':[[1]]")
+			    .accepted);
+	assert_true(
+		records_apply(&records, "log.grow", "'name':'a','partitions':4,'placement':[[1]]")
+			.accepted);
+	records_restart(&records);
+	expect_partition(70020, "a", 2);
+	expect_partition(70022, "a", 3);
+	assert_int_equal(ctl_state_find_log(records.state, "a")->added_count, 1);
+}
+
 static void retention_is_altered_one_or_both(void **state)
 {
 	const struct ctl_state_log *log;
@@ -903,6 +1008,9 @@ int main(void)
 		TEST(a_log_gets_a_number_above_the_one_proposed),
 		TEST(the_newest_deleted_logs_are_remembered),
 		TEST(a_log_that_is_not_known_is_taken_back),
+		TEST(a_log_grows_past_other_logs_and_is_deleted_whole),
+		TEST(a_refused_growth_changes_nothing),
+		TEST(a_log_that_has_grown_is_adopted_whole_or_in_parts),
 		TEST(retention_is_altered_one_or_both),
 		TEST(hosts_of_a_group_are_named_while_it_runs),
 		TEST(hosts_that_were_decided_on_too_long_ago_are_refused),

@@ -1,0 +1,268 @@
+/*
+ * Trimming a log: find the offset in each partition, check that all can take the entry, and have
+ * their leaders commit it (dataplane/node/leader/retain.c). The control log has no part in it.
+ *
+ * Owns nothing. A daemon that dies in between leaves some partitions trimmed; the same request
+ * trims the others.
+ */
+#include "control/api/api.h"
+#include "control/api/handlers.h"
+#include "control/base/heap.h"
+#include "control/membership/close.h"
+
+#include "dataplane/client/quorate_records.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define PATIENCE (3 * CTL_API_SECOND) /* without progress, beyond two election timeouts */
+#define SKEW_S 60		      /* by which a caller's clock may be ahead */
+#define UNSET UINT64_MAX
+
+struct trim {
+	const char *log;
+	uint64_t before_offset;
+	uint64_t before_ns;
+	uint64_t partition;
+	uint32_t count;
+	struct quorate_position *positions; /* `next` is the new start */
+	uint32_t closing_count;		    /* of partitions that lose records */
+	struct ctl_closing *closings;
+	uint32_t *numbers; /* of those partitions */
+};
+
+#define MEMBER(name, limit, text)                                                                  \
+	CTL_FIELD(WHOLE, #name, struct trim, name, .max = (limit), .about = (text))
+static const struct ctl_field trim_fields[] = {
+	MEMBER(before_offset, INT64_MAX,
+	       "The first offset to keep, at most the end. A log with several partitions needs "
+	       "'partition'"),
+	MEMBER(before_ns, INT64_MAX,
+	       "Instead: the first append time to keep, in nanoseconds since 1970; not in the "
+	       "future"),
+	MEMBER(partition, CTL_STATE_GROWN_MAX - 1, "Default: all"),
+	{0}};
+const struct ctl_resource ctl_api_trim = {.name = "Trim", .fields = trim_fields, .is_body = true};
+
+static bool refuse(const struct ctl_http_call *call, const char *text)
+{
+	ctl_api_refuse(call->answer, 400, "bad-argument", text);
+	return false;
+}
+
+static bool read_request(const struct ctl_http_call *call, struct trim *trim)
+{
+	const char *confirmed = ctl_http_query(call->request, "confirm");
+
+	if (!ctl_api_body(call, &ctl_api_trim, trim))
+		return false;
+	if (trim->log[0] == '_') {
+		ctl_http_problem(call->answer, 409, "log-of-the-cluster",
+				 "leave it to its retention",
+				 "logs whose names begin with '_' belong to the cluster itself");
+		return false;
+	}
+	if (dp_config_log(call->daemon->config, trim->log) == NULL &&
+	    !ctl_api_made_log(call, trim->log, NULL)) {
+		ctl_api_no_log(call->answer, trim->log);
+		return false;
+	}
+	if ((trim->before_offset == UNSET) == (trim->before_ns == UNSET))
+		return refuse(call, "a trim needs one point: give 'before_offset' or 'before_ns'");
+	if (trim->before_ns != UNSET &&
+	    trim->before_ns / CTL_API_SECOND > (uint64_t)time(NULL) + SKEW_S)
+		return refuse(call, "that time is in the future: give one that has passed");
+	if (!ctl_http_flag(call->request, "dry_run") &&
+	    (confirmed == NULL || strcmp(confirmed, trim->log) != 0)) {
+		ctl_http_problem(
+			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
+			"trimming log '%s' deletes records on all nodes, for good", trim->log);
+		return false;
+	}
+	return true;
+}
+
+/* ---- finding the offsets ---- */
+
+/* A consumer finds the place of a time, and the ends, in all partitions at once. */
+static int find_positions(struct quorate_client *client, struct trim *trim, uint64_t *ret_log_id)
+{
+	bool has_time = trim->before_ns != UNSET;
+	struct quorate_consumer *consumer = NULL;
+	char since[24];
+	char partition[24];
+	int error;
+
+	(void)snprintf(since, sizeof(since), "%llu", (unsigned long long)trim->before_ns);
+	(void)snprintf(partition, sizeof(partition), "%llu", (unsigned long long)trim->partition);
+	error = quorate_consumer_open(
+		client, trim->log,
+		QUORATE_LIST(has_time ? "since_ns" : "from", has_time ? since : "end",
+			     "buffer_bytes", "65536",
+			     trim->partition != UNSET ? "partitions" : NULL, partition),
+		&consumer);
+	if (error == QUORATE_OK)
+		error = quorate_consumer_ready(consumer, -1);
+	if (error == QUORATE_OK) {
+		*ret_log_id = quorate_consumer_log_id(consumer);
+		trim->count = (uint32_t)quorate_consumer_partitions(consumer);
+		trim->positions = ctl_heap_take(trim->count, sizeof(*trim->positions));
+	}
+	for (uint32_t i = 0; i < trim->count && error == QUORATE_OK; i++) {
+		trim->positions[i].size = sizeof(*trim->positions);
+		error = quorate_consumer_position(consumer, i, &trim->positions[i]);
+	}
+	quorate_consumer_close(consumer);
+	return error;
+}
+
+static bool take_offset(const struct ctl_http_call *call, struct trim *trim)
+{
+	struct quorate_position *only = &trim->positions[0];
+
+	if (trim->count > 1) {
+		return refuse(call, "each partition of this log has its own offsets: name a "
+				    "partition, or give a time");
+	}
+	if (trim->before_offset > only->end) {
+		ctl_http_problem(call->answer, 400, "bad-argument", "give an offset up to the end",
+				 "%s/%u ends at offset %llu", trim->log, only->partition,
+				 (unsigned long long)only->end);
+		return false;
+	}
+	only->next = trim->before_offset > only->start ? trim->before_offset : only->start;
+	return true;
+}
+
+/* False: the description is not that of the log in which the offsets were found. */
+static bool list_closings(const struct quorate_description *description, struct trim *trim,
+			  uint64_t log_id)
+{
+	uint32_t found = 0;
+
+	trim->closings = ctl_heap_take(trim->count, sizeof(*trim->closings));
+	trim->numbers = ctl_heap_take(trim->count, sizeof(*trim->numbers));
+	for (size_t i = 0; i < description->partition_count && found < trim->count; i++) {
+		const struct quorate_partition *partition = &description->partitions[i];
+		const struct quorate_position *position = &trim->positions[found];
+
+		if (strcmp(partition->log, trim->log) != 0)
+			continue;
+		if (partition->partition == 0 && partition->group != log_id)
+			return false;
+		if (partition->partition != position->partition)
+			continue;
+		found++;
+		if (position->next <= position->start)
+			continue;
+		trim->numbers[trim->closing_count] = position->partition;
+		trim->closings[trim->closing_count++] =
+			(struct ctl_closing){.group = partition->group,
+					     .hosts = partition->replicas,
+					     .before = position->next};
+	}
+	return found == trim->count;
+}
+
+static bool plan(const struct ctl_http_call *call, struct trim *trim)
+{
+	struct quorate_description description;
+	struct quorate_client *client = NULL;
+	int error = (int)ctl_ledger_connect(call->daemon->ledger, &client);
+	uint64_t log_id = 0;
+	bool is_planned = false;
+
+	if (error == QUORATE_OK)
+		error = find_positions(client, trim, &log_id);
+	if (error == QUORATE_OK)
+		error = quorate_describe(client, &description);
+	if (error == QUORATE_NOT_FOUND && trim->partition != UNSET) {
+		ctl_api_refuse(call->answer, 404, "no-such-partition", quorate_reason());
+	} else if (error != QUORATE_OK) {
+		ctl_http_problem(call->answer, 409, "not-trimmed",
+				 "resolve that, and repeat the trim", "nothing was trimmed: %s",
+				 quorate_reason());
+	} else if (trim->before_offset == UNSET || take_offset(call, trim)) {
+		is_planned = list_closings(&description, trim, log_id);
+		if (!is_planned)
+			ctl_api_no_log(call->answer, trim->log);
+	}
+	quorate_close(client);
+	return is_planned;
+}
+
+/* ---- trimming ---- */
+
+/* Take all partitions one step further. False: one did not get there; in the answer. */
+static bool advance(const struct ctl_http_call *call, struct trim *trim, enum ctl_close_state from)
+{
+	const struct ctl_daemon *daemon = call->daemon;
+	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
+
+	ctl_close_advance(picture->cluster, trim->closings, trim->closing_count, from,
+			  PATIENCE + 2 * (qr_ns)daemon->config->election_timeout_ms * 1000000);
+	ctl_watch_release(daemon->watch, picture);
+	for (uint32_t i = 0; i < trim->closing_count; i++) {
+		enum ctl_close_state state = trim->closings[i].state;
+		char *cause;
+
+		if (state == CTL_CLOSE_READY || state == CTL_CLOSE_DONE)
+			continue;
+		cause = ctl_api_close_cause(&trim->closings[i]);
+		ctl_http_problem(call->answer, 409, "not-trimmed",
+				 "start, repair or upgrade its nodes, and repeat the trim",
+				 "%s/%u cannot be trimmed because %s; %s", trim->log,
+				 trim->numbers[i], cause,
+				 from == CTL_CLOSE_UNCHECKED
+					 ? "nothing was trimmed"
+					 : "the trim may have taken effect in any partition");
+		free(cause);
+		return false;
+	}
+	return true;
+}
+
+#define PARTITION(X)                                                                               \
+	X(WHOLE, partition, "", position->partition)                                               \
+	X(WHOLE, records, "That the trim deletes", position->next - position->start)               \
+	X(WHOLE, start, "The first offset that is kept", position->next)                           \
+	X(WHOLE, end, "One past the last committed record", position->end)
+static const struct ctl_resource partition_resource = CTL_RESOURCE("TrimmedPartition", PARTITION);
+
+#define TRIMMED(X)                                                                                 \
+	X(TEXT, log, "", trim->log)                                                                \
+	X(FLAG, trimmed, "Not in a dry run", !ctl_http_flag(call->request, "dry_run"))             \
+	X(WHOLE, records, "Of all partitions", records)                                            \
+	X(LIST, partitions, "", partitions, .of = &partition_resource)
+const struct ctl_resource ctl_api_trimmed_log = CTL_RESOURCE("TrimmedLog", TRIMMED);
+
+static json_t *trimmed_json(const struct ctl_http_call *call, const struct trim *trim)
+{
+	json_t *partitions = json_array();
+	uint64_t records = 0;
+
+	for (uint32_t i = 0; i < trim->count; i++) {
+		const struct quorate_position *position = &trim->positions[i];
+
+		records += position->next - position->start;
+		ctl_json_append(partitions, CTL_OBJECT(PARTITION));
+	}
+	return CTL_OBJECT(TRIMMED);
+}
+
+void ctl_api_trim_log(const struct ctl_http_call *call)
+{
+	struct trim trim = {.log = call->request->parts[0],
+			    .before_offset = UNSET,
+			    .before_ns = UNSET,
+			    .partition = UNSET};
+
+	if (read_request(call, &trim) && plan(call, &trim) &&
+	    advance(call, &trim, CTL_CLOSE_UNCHECKED) &&
+	    (ctl_http_flag(call->request, "dry_run") || advance(call, &trim, CTL_CLOSE_READY)))
+		call->answer->json = trimmed_json(call, &trim);
+	free(trim.positions);
+	free(trim.closings);
+	free(trim.numbers);
+}

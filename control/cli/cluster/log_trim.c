@@ -1,0 +1,142 @@
+/*
+ * `quorate log trim`: deleting the records before an offset or a time.
+ */
+#include "control/base/heap.h"
+#include "control/base/json.h"
+#include "control/base/units.h"
+#include "control/cli/api/api.h"
+#include "control/cli/command.h"
+#include "control/cli/records/moment.h"
+#include "control/cli/terminal/confirm.h"
+#include "control/cli/terminal/rows.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char doc[] =
+	"Delete the records before an offset or an append time, on all nodes. The other records "
+	"keep their offsets. This cannot be undone, so you have to type the log's name, or use "
+	"--yes.\v"
+	"The records become unreadable at once. The nodes free their space later, by whole "
+	"segments.\n\n"
+	"Examples:\n"
+	"  quorate log trim orders --before 30d --dry-run\n"
+	"  quorate log trim orders --before '2026-01-31 12:00'\n"
+	"  quorate log trim orders/2 --before 15000";
+
+static void read_before(void *field, char *text, struct argp_state *state)
+{
+	json_t **body = field;
+	bool is_offset = text[strspn(text, "0123456789")] == '\0';
+	const char *problem = NULL;
+	uint64_t point = 0;
+
+	if (!is_offset) {
+		problem = ctl_moment_parse(text, ctl_moment_now(), &point);
+	} else if (ctl_units_parse_u64(text, INT64_MAX, &point) != QR_OK) {
+		problem = "is not an offset: give a number below 2^63, or a time such as 30d";
+	}
+	if (problem != NULL)
+		ctl_usage_refuse(state, "--before: '%s' %s", text, problem);
+	json_decref(*body);
+	*body = json_pack("{s:I}", is_offset ? "before_offset" : "before_ns", (json_int_t)point);
+}
+
+static void check(void *context, const struct argp_state *state)
+{
+	struct ctl_arguments *arguments = context;
+
+	if (arguments->body == NULL)
+		ctl_usage_refuse(state, "use --before with an offset or a time");
+	if (arguments->log.partition != CTL_PARTITION_UNSET)
+		ctl_json_set(arguments->body, "partition",
+			     ctl_json_whole(arguments->log.partition));
+}
+
+static enum ctl_exit call(struct ctl_arguments *arguments, bool is_dry, bool shows,
+			  json_t **ret_answer)
+{
+	const struct ctl_api_request request = {
+		.method = "POST", .body = arguments->body, .shows = shows};
+	const struct ctl_api_name name = ctl_api_quote(arguments->log.log);
+
+	return ctl_api_call(arguments->options, &request, ret_answer,
+			    "/v1/logs/%s/trim?confirm=%s%s", name.text, name.text,
+			    is_dry ? "&dry_run=1" : "");
+}
+
+/* "1 record", "1,200 records"; to free. */
+static char *count_records(const json_t *answer)
+{
+	uint64_t count = ctl_json_number(answer, "records");
+
+	return ctl_heap_print("%s %s", ctl_units_count(count).text,
+			      count == 1 ? "record" : "records");
+}
+
+static enum ctl_exit ask_for_name(struct ctl_arguments *arguments)
+{
+	json_t *answer = NULL;
+	enum ctl_exit result = call(arguments, true, false, &answer);
+	char *records = count_records(answer);
+	char *question = ctl_heap_print(
+		"log '%s' will lose %s for good. Type its name to trim it: ", arguments->log.log,
+		records);
+
+	if (result == CTL_EXIT_OK && !ctl_confirm(question, arguments->log.log))
+		result = CTL_EXIT_FAILED;
+	free(question);
+	free(records);
+	json_decref(answer);
+	return result;
+}
+
+static enum ctl_exit run(struct ctl_arguments *arguments)
+{
+	static const struct ctl_row_column columns[] = {
+		{"PARTITION", "partition", CTL_ROW_NUMBER, 0},
+		{"DELETED", "records", CTL_ROW_COUNT, 0},
+		{"START", "start", CTL_ROW_COUNT, 0},
+		{"END", "end", CTL_ROW_COUNT, 0},
+		{0},
+	};
+	bool asks = !arguments->yes && !arguments->dry_run;
+	json_t *answer = NULL;
+	enum ctl_exit result;
+
+	if (asks && !ctl_confirm_can()) {
+		ctl_complain("there is no terminal to confirm the name of log '%s': use --yes to "
+			     "trim it anyway",
+			     arguments->log.log);
+		return CTL_EXIT_USAGE;
+	}
+	result = asks ? ask_for_name(arguments) : CTL_EXIT_OK;
+	if (result == CTL_EXIT_OK)
+		result = call(arguments, arguments->dry_run, true, &answer);
+	if (result == CTL_EXIT_OK && !arguments->options->json) {
+		char *records = count_records(answer);
+
+		printf("log '%s' %s %s\n", arguments->log.log,
+		       arguments->dry_run ? "would be trimmed by" : "was trimmed by", records);
+		ctl_rows_print(columns, json_incref(json_object_get(answer, "partitions")),
+			       arguments->options);
+		free(records);
+	}
+	json_decref(answer);
+	return result;
+}
+
+static const struct ctl_usage_item items[] = {
+	{"before", 0, "OFFSET|TIME",
+	 "the first record to keep: an offset, or a time such as 30d, yesterday or "
+	 "2026-01-31T12:00Z",
+	 CTL_AT(body), read_before},
+	{0},
+};
+
+const struct ctl_verb ctl_log_trim = {
+	.doc = doc,
+	.items = {ctl_takes_log, items, ctl_takes_partition, ctl_takes_dry_run, ctl_takes_yes},
+	.check = check,
+	.run = run,
+	.destroys = true};
