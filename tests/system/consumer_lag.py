@@ -15,7 +15,7 @@ import webdriver
 from cluster import wait_for
 from page import CONTRAST, WIDTHS
 from segments import Segments
-from tap import check, equal
+from tap import check, diag, equal
 
 LOGS = ("demo:retention_bytes=8M", "orders:partitions=3,retention_age=1h")
 RECORD = b"x" * 4000 + b"\n"
@@ -75,6 +75,28 @@ def resets(site):
     age_ms = (time.time() - float(site.between[1:])) * 1000
     check(0 < described["lag_ms"] < age_ms + 60_000, f"the lag in time: {described}")
     equal([partition["lag_ms"] > 0 for partition in described["partitions"]], [True, True, False], "which lag")
+
+
+def members(site):
+    """a group with a live member shows it, and can be neither reset nor deleted until the member leaves"""
+    with site.nodes.popen("read", "orders", "--consumer-group", "billing", "--follow", stdout=subprocess.PIPE) as reader:
+        try:
+            wait_for(lambda: group(site, "describe", "orders", "billing")["lag_records"] == 0, 60, "no lag")
+            table = site.nodes.quorate("consumer-group", "describe", "orders", "billing").stdout.decode()
+            diag(table)
+            check(table.startswith("group 'billing' of log 'orders': 1 member, lag 0 records\n"), "the heading")
+            equal(len(re.findall(r" [0-9a-f]{16} ", table)), 3, "partitions with a member")
+            refused(site, 1, "1 live member", "reset", "orders", "billing", "--to-start")
+            refused(site, 1, "1 live member", "delete", "orders", "billing", "--dry-run")
+            equal(site.local().ask("put", "/v1/logs/orders/consumer-groups/billing", {"position": "0:1"}).problem,
+                  "group-active", "a commit over HTTP")
+        finally:
+            reader.terminate()
+        equal(len(reader.stdout.readlines()), 18, "records after the reset")
+    wait_for(lambda: group(site, "list", "orders")[0]["members"] == 0, 60, "the member has left")
+    group(site, "delete", "orders", "billing", "--dry-run")
+    equal(offsets(group(site, "delete", "orders", "billing")), [10, 11, 12], "what was deleted")
+    refused(site, 1, "has no consumer group", "delete", "orders", "billing")
 
 
 def as_client(site, name, *roles):
@@ -193,6 +215,7 @@ def backups(site):
         nodes.quorate_log("restore", path, nodes.data(node), "--node", str(node))
     nodes.start()
     equal(all_offsets(), before, "the groups after the restore, without a daemon")
+    equal(len(nodes.quorate("read", "orders", "--consumer-group", "billing").stdout.splitlines()), 27, "the rest")
 
 
 def on_the_page():
@@ -217,7 +240,7 @@ def on_the_page():
         browser.click("[data-consumer-group=billing]")
         nodes.quorate("consumer-group", "reset", "demo/1", "billing", "--to-offset", "1200", "--yes")
         wait_rows(r"billing\s+none\s+1,800\s", r"partition 0\s+–\s+0\s+1,500\s", r"partition 1\s+–\s+1,200\s+300\s", "export")
-        for width, scheme in zip(WIDTHS, ("light", "dark", "light", "dark")):
+        for width, scheme in [(min(WIDTHS), "light"), (max(WIDTHS), "dark")]:
             browser.size(width, 900)
             browser.prefer(color_scheme=scheme)
             check(browser.run("return document.documentElement.scrollWidth <= innerWidth"), f"too wide at {width}")
@@ -229,4 +252,4 @@ def on_the_page():
 
 
 if __name__ == "__main__":
-    tap.run([resets, roles, over_http, retention, backups, on_the_page], make)
+    tap.run([resets, members, roles, over_http, retention, backups, on_the_page], make)

@@ -189,7 +189,7 @@ static enum ctl_exit reset_group(struct ctl_arguments *arguments,
 {
 	static const struct ctl_row_column columns[] = {
 		{"PARTITION", "partition", CTL_ROW_NUMBER, 0},
-		{"OLD OFFSET", "old_offset", CTL_ROW_COUNT, 0},
+		{"OLD OFFSET", "old_offset", CTL_ROW_OFFSET, 0},
 		{"NEW OFFSET", "offset", CTL_ROW_COUNT, 0},
 		{"START", "start", CTL_ROW_COUNT, 1},
 		{"END", "end", CTL_ROW_COUNT, 0},

@@ -129,7 +129,7 @@ static struct cell figure_cell(enum ctl_row_kind kind, json_int_t figure)
 	enum ctl_style style = CTL_STYLE_NONE;
 	struct ctl_text text;
 
-	if (kind == CTL_ROW_COUNT || kind == CTL_ROW_FAULTS) {
+	if (kind == CTL_ROW_COUNT || kind == CTL_ROW_OFFSET || kind == CTL_ROW_FAULTS) {
 		text = ctl_units_count(count);
 		style = kind == CTL_ROW_FAULTS && count != 0 ? CTL_STYLE_WARN : style;
 	} else if (kind == CTL_ROW_BYTES || kind == CTL_ROW_LAG) {
@@ -186,7 +186,8 @@ static struct cell cell_of(enum ctl_row_kind kind, const json_t *value)
 		return figure_cell(kind, json_integer_value(value));
 	if (json_is_real(value))
 		return real_cell(kind, json_real_value(value));
-	if ((kind == CTL_ROW_TIME || kind == CTL_ROW_MICROS) && json_is_null(value))
+	if ((kind == CTL_ROW_TIME || kind == CTL_ROW_MICROS || kind == CTL_ROW_OFFSET) &&
+	    json_is_null(value))
 		return make(CTL_STYLE_DIM, "-");
 	/* not known, or no answer of ours */
 	return make(CTL_STYLE_DIM, kind == CTL_ROW_WORD && !json_is_object(value) ? "-" : "?");

@@ -24,6 +24,7 @@ enum ctl_row_kind {
 	CTL_ROW_TIME,	/* milliseconds since 1970, as the time of here */
 	CTL_ROW_NUMBER, /* a name that is a number: 65536 */
 	CTL_ROW_COUNT,	/* 1,234,567 */
+	CTL_ROW_OFFSET, /* the same; null means that there is none: "-" */
 	CTL_ROW_FAULTS, /* the same; any is conspicuous */
 	CTL_ROW_RATE,	/* 12.3k; none is not */
 	CTL_ROW_BYTES,	/* 1.18 MiB */
