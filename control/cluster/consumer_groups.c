@@ -114,9 +114,10 @@ static void add_offset(void *user, const struct quorate_group_offset *at)
 	fold(listing->last, partition, "lag_ms", false);
 	fold(listing->last, partition, "lost_records", true);
 	fold(listing->last, partition, "commit_ms", false);
-	if (listing->with_partitions)
+	if (listing->with_partitions) {
 		ctl_json_append(json_object_get(listing->last, "partitions"),
 				json_incref(partition));
+	}
 	json_decref(partition);
 }
 
