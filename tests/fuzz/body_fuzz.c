@@ -19,7 +19,7 @@ static void as_json(struct qr_span bytes)
 	bool is_taken = ctl_body_parse(&body, bytes) == QR_OK;
 	size_t at = 0;
 
-	while (at < bytes.size_bytes && memchr(" \t\r\n", bytes.data[at], 4) != NULL)
+	while (at < bytes.size_bytes && strchr(" \t\r\n", bytes.data[at]) != NULL)
 		at++;
 	if (whole == NULL && at < bytes.size_bytes && bytes.data[at] == '[')
 		QR_ASSERT(!is_taken);
@@ -31,9 +31,10 @@ static void as_json(struct qr_span bytes)
 
 		QR_ASSERT(value != NULL &&
 			  memchr(record->value, '\n', record->value_bytes) == NULL);
-		if (whole != NULL)
+		if (whole != NULL) {
 			QR_ASSERT(json_equal(value, json_is_array(whole) ? json_array_get(whole, i)
 									 : whole));
+		}
 		json_decref(value);
 	}
 	json_decref(whole);

@@ -125,9 +125,10 @@ static bool take_query(const struct ctl_http_call *call, struct appending *appen
 	    !ctl_api_query_number(call, "expect_offset", INT64_MAX, &appending->expected) ||
 	    !ctl_records_query_moment(call, "timestamp", &choices->timestamp))
 		return false;
-	if (choices->timestamp == 0 && ctl_http_query(call->request, "timestamp") != NULL)
+	if (choices->timestamp == 0 && ctl_http_query(call->request, "timestamp") != NULL) {
 		return ctl_records_refuse_argument(call,
 						   "this 'timestamp' " CTL_INPUT_ZERO_TIMESTAMP);
+	}
 	return take_type(call, &appending->body) && take_keys(call, &appending->body) &&
 	       take_headers(call, choices);
 }
@@ -171,8 +172,7 @@ static void note_error(struct appending *appending, int error)
 /* Note one result. The runs are in the order of their results, and have room for one per record. */
 static void note_result(struct appending *appending, const struct quorate_result *result)
 {
-	struct run *last =
-		appending->run_count > 0 ? &appending->runs[appending->run_count - 1] : NULL;
+	struct run *last = &appending->runs[appending->run_count - (appending->run_count > 0)];
 
 	if (result->error != QUORATE_OK) {
 		note_error(appending, result->error);
@@ -181,7 +181,7 @@ static void note_result(struct appending *appending, const struct quorate_result
 		return;
 	}
 	appending->stored++;
-	if (last != NULL && last->partition == result->partition &&
+	if (appending->run_count > 0 && last->partition == result->partition &&
 	    last->offset + last->count == result->offset) {
 		last->count++;
 	} else {

@@ -290,9 +290,10 @@ static bool print_events(struct ctl_api_feed *feed, FILE *out)
 
 	reading->count = 0;
 	reading->size_bytes = 0;
-	if (error == QUORATE_OK && !reading->has_moved)
+	if (error == QUORATE_OK && !reading->has_moved) {
 		error = print_records(reading, out, BURST_BYTES,
 				      ctl_clock_now() + CTL_API_FEED_WAIT);
+	}
 	if (reading->has_moved && !reading->is_opaque) { /* an id without data is no event */
 		print_id(reading, out);
 		(void)fputc('\n', out);
@@ -474,9 +475,10 @@ void ctl_records_read(const struct ctl_http_call *call)
 	uint64_t wait_s = 0;
 
 	if (ctl_records_check_log(call) && take_query(call, reading, &wait_s) &&
-	    (!reading->may_follow || ctl_http_begin_wait(call)))
+	    (!reading->may_follow || ctl_http_begin_wait(call))) {
 		reading->lease = ctl_clients_take(call, reading->may_follow ? CTL_LEASE_WAIT
 									    : CTL_LEASE_READ);
+	}
 	if (reading->lease != NULL && start(call, reading)) {
 		if (reading->form == FORM_EVENTS) {
 			reading->has_moved = true; /* the first id says where the stream starts */
