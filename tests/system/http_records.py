@@ -245,6 +245,21 @@ def groups(site):
         equal(log.get(**query).problem, "bad-argument", f"GET {query}")
 
 
+def more_partitions(site):
+    """Appends and a running stream use the partitions that the log gains."""
+    log = Log(site, "growing")
+    with log.stream() as events:
+        log.add(b"a")
+        take(events, 1)
+        site.change("patch", "/v1/logs/growing", {"partitions": 70})
+        wait_for(lambda: log.post(b"b", partition=69).status == 200, 60, "an append to the last partition")
+        equal(take(events, 1)[0][1], "b", "the stream")
+        position = next(events)[0]  # so many partitions have an id only after a burst
+    log.add(b"c", partition=0)
+    with log.stream(position) as events:
+        equal(take(events, 1)[0][1], "c", "the resumed stream")
+
+
 def lost_right(site):
     """A stream ends when its caller loses the right to read, and shows nothing that came later."""
     log = Log(site, "rights")
@@ -362,4 +377,4 @@ def outage(site):
 
 if __name__ == "__main__":
     tap.run([curl, bodies, refusals, pages, conditions, idempotency, created_again, waiting, groups,
-             lost_right, bounds, on_the_page, outage], lambda: callers.site("both"))
+             more_partitions, lost_right, bounds, on_the_page, outage], lambda: callers.site("both"))
