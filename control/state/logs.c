@@ -348,9 +348,10 @@ static bool read_hosts(const struct request *request, struct ctl_state_log *log,
 
 	if (!ctl_state_has(request, "hosts"))
 		return true;
-	for (uint32_t i = from; whole && i < log->partition_count; i++)
+	for (uint32_t i = from; whole && i < log->partition_count; i++) {
 		whole = ctl_json_read_nodes(json_array_get(hosts, i - from),
 					    &log->partitions[i].hosts);
+	}
 	return whole || ctl_state_refuse(request->outcome, "bad-argument",
 					 "'hosts' is not a list of nodes for each partition: "
 					 "correct it");

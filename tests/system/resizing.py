@@ -7,6 +7,7 @@ import itertools
 import json
 import os
 import pathlib
+import pty
 import shutil
 import subprocess
 import time
@@ -18,6 +19,7 @@ from controld import Daemons
 from tap import check, equal
 
 OUT_OF_RANGE = 16
+DESCRIPTION_AGE_S = 3  # a writer that watches for partitions has refreshed its description by then
 SETTINGS = {"control": {"nodes": "1", "spare": "8"}, "storage": {"snapshot": "2M"}}
 
 
@@ -114,6 +116,25 @@ def following(daemons):
   nodes.quorate("log", "delete", "feed", "--yes")
 
 
+def fenced_growth(daemons):
+  """A writer that holds a fence does not use the added partitions, which that fence does not guard"""
+  nodes = daemons.cluster
+  nodes.quorate("log", "create", "journal", "--nodes", "2")
+  with running(nodes, "append", "journal", "--fence", stdin=subprocess.PIPE) as writer:
+    check(b"took the fence" in writer.stderr.readline(), "the fence")
+    nodes.quorate("log", "alter", "journal", "--partitions", "2", "--nodes", "2")
+    counter, until = itertools.count(), time.monotonic() + DESCRIPTION_AGE_S
+
+    def has_outlasted_its_description():
+      writer.stdin.write(b"%d\n" % next(counter))
+      writer.stdin.flush()
+      return time.monotonic() > until
+
+    wait_for(has_outlasted_its_description, 30, "records for a while")
+    writer.communicate(timeout=30)
+  equal(values(nodes, "journal/0"), numbers(0, next(counter)), "the records of partition 0")
+
+
 def refused_growth(daemons):
   """Partitions are never removed, configured logs keep theirs, and a repeated request changes nothing"""
   nodes, api = daemons.cluster, daemons.api(2)
@@ -137,7 +158,12 @@ def trim_by_offset(daemons):
   check("ends at offset 100" in refusal(nodes, "log", "trim", "demo", "--before", "101", "--yes"), "beyond the end")
   equal(answer(nodes, "log", "trim", "demo", "--before", "40", "--dry-run"),
         {"log": "demo", "trimmed": False, "records": 40, "partitions": [{"partition": 0, "records": 40, "start": 40, "end": 100}]}, "the dry run")
-  equal(values(nodes, "demo"), numbers(0, 100), "records after a dry run")
+  terminal, typed = pty.openpty()
+  with open(terminal, "r+b", buffering=0) as keyboard, open(typed, "r+b", buffering=0) as screen:
+    keyboard.write(b"yes\n")
+    equal(nodes.quorate("log", "trim", "demo", "--before", "40", stdin=screen, stderr=screen, check=False).returncode, 1, "exit status without the name")
+    check(b"will lose 40 records" in keyboard.read(4096), "the question")
+  equal(values(nodes, "demo"), numbers(0, 100), "records after a dry run and a wrong name")
   check(b"was trimmed by 40 records" in nodes.quorate("log", "trim", "demo", "--before", "40", "--yes").stdout, "the message")
   equal(answer(nodes, "log", "trim", "demo", "--before", "30", "--yes")["records"], 0, "records of an earlier offset")
   equal(values(nodes, "demo"), numbers(40, 100), "the records")
@@ -176,9 +202,11 @@ def space(daemons):
   nodes = daemons.cluster
   nodes.kill(3)
   check("nothing was trimmed" in refusal(nodes, "log", "trim", "between", "--before", "now", "--yes"), "a partition without a leader")
-  append(nodes, "demo", [b"x" * 10000] * 1000)
+  for _ in range(10):  # a replica skips a snapshot while it is writing the previous one
+    append(nodes, "demo", [b"x" * 10000] * 100)
+  before_bytes = min(replica["log_bytes"] for replica in nodes.replicas().values())
   nodes.quorate("log", "trim", "demo", "--before", "1090", "--yes")
-  wait_for(lambda: all(replica["log_bytes"] < 6 << 20 for replica in nodes.replicas().values()), 60, "a smaller log")
+  wait_for(lambda: all(replica["log_bytes"] < before_bytes - (1 << 20) for replica in nodes.replicas().values()), 60, "a smaller log")
   append(nodes, "demo", [b"y" * 10000] * 500)  # snapshots now cover the trim's entry
   nodes.kill_all()
   nodes.start()
@@ -227,4 +255,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([growth, following, refused_growth, trim_by_offset, trim_by_time, space, older_control_log], make)
+  tap.run([growth, following, fenced_growth, refused_growth, trim_by_offset, trim_by_time, space, older_control_log], make)

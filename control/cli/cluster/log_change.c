@@ -283,9 +283,10 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 	char *obstacle;
 	char *kept;
 
-	if (wanted != 0)
+	if (wanted != 0) {
 		result = ctl_api_call(arguments->options, NULL, &before, "/v1/logs/%s?fresh=1",
 				      name.text);
+	}
 	if (result == CTL_EXIT_OK) {
 		result = ctl_api_call(arguments->options, &request, &log, "/v1/logs/%s%s",
 				      name.text, arguments->dry_run ? "?dry_run=1" : "");
@@ -509,9 +510,10 @@ static void check_alter(void *context, const struct argp_state *state)
 						  OR_OPTION)[strlen(" or ")]);
 	}
 	if (json_object_get(arguments->body, "nodes") != NULL &&
-	    json_object_get(arguments->body, "partitions") == NULL)
+	    json_object_get(arguments->body, "partitions") == NULL) {
 		ctl_usage_refuse(state, "--nodes places added partitions: use --partitions too, or "
 					"'quorate member' to move replicas");
+	}
 }
 
 const struct ctl_verb ctl_log_create = {

@@ -48,9 +48,10 @@ static void check(void *context, const struct argp_state *state)
 
 	if (arguments->body == NULL)
 		ctl_usage_refuse(state, "use --before with an offset or a time");
-	if (arguments->log.partition != CTL_PARTITION_UNSET)
+	if (arguments->log.partition != CTL_PARTITION_UNSET) {
 		ctl_json_set(arguments->body, "partition",
 			     ctl_json_whole(arguments->log.partition));
+	}
 }
 
 static enum ctl_exit call(struct ctl_arguments *arguments, bool is_dry, bool shows,

@@ -292,9 +292,10 @@ static void a_log_grows_past_other_logs_and_is_deleted_whole(void **state)
 	assert_int_equal(ctl_state_find_log(records.state, "a")->settings.retention_bytes, 7);
 	assert_true(records_apply(&records, "log.delete", "'name':'a'").accepted);
 	records_restart(&records);
-	for (qr_group group = 65536; group <= 65541; group++)
+	for (qr_group group = 65536; group <= 65541; group++) {
 		assert_int_equal(ctl_state_is_deleted(records.state, group),
 				 group == 65536 || group == 65539 || group == 65540);
+	}
 }
 
 static void a_refused_growth_changes_nothing(void **state)
@@ -315,9 +316,10 @@ static void a_refused_growth_changes_nothing(void **state)
 		records_apply(&records, "log.create", "'name':'a','placement':[[1],[1]]").accepted);
 	assert_true(records_apply(&records, "log.seed", "'name':'seed','group':1,'placement':[[1]]")
 			    .accepted);
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		expect_refused(records_apply(&records, "log.grow", "%s", cases[i][0]), cases[i][1],
 			       cases[i][2]);
+	}
 	(void)operation_of(
 		records_apply(&records, "member.change", "'log':'a','verb':'add','nodes':[2]"));
 	expect_refused(
