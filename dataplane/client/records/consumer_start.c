@@ -64,9 +64,9 @@ static int create_inlets(struct quorate_consumer *consumer)
 		if (settings->is_chosen[p] || settings->has_offset[p])
 			return dp_handle_explain(&consumer->handle, p, QUORATE_NOT_FOUND);
 	}
-	consumer->inlets = malloc(room * sizeof(*consumer->inlets));
+	consumer->inlets = calloc(room, sizeof(*consumer->inlets));
 	consumer->seeks = calloc(partitions, sizeof(*consumer->seeks));
-	consumer->merge.heads = malloc(room * sizeof(*consumer->merge.heads));
+	consumer->merge.heads = calloc(room, sizeof(*consumer->merge.heads));
 	if (consumer->inlets == NULL || consumer->seeks == NULL || consumer->merge.heads == NULL)
 		return dp_handle_lack_memory();
 	for (uint32_t p = 0; p < partitions && error == QUORATE_OK; p++) {
