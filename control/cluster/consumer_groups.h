@@ -1,7 +1,7 @@
 /*
  * Consumer groups for operators: their lag, and resets of their offsets, as the JSON that the CLI,
- * the API and the metrics share. All calls block, for at most the client's timeout without progress.
- * They return an enum quorate_error, and after an error the request's `problem` says why.
+ * the API and the metrics share. All calls block, for at most the client's timeout without
+ * progress. They return an enum quorate_error, and after an error the request's `problem` says why.
  */
 #ifndef CTL_CLUSTER_CONSUMER_GROUPS_H
 #define CTL_CLUSTER_CONSUMER_GROUPS_H

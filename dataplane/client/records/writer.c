@@ -166,7 +166,7 @@ static int create_outlets(struct quorate_writer *writer)
 	return error;
 }
 
-/* A fence or an expected offset guards no added partition, so such a writer stays away from them. */
+/* A fence or an expected offset guards no added partition, so such a writer ignores those. */
 static void follow_growth(struct quorate_writer *writer)
 {
 	uint32_t count;
