@@ -351,7 +351,7 @@ the CR of CR LF.
 	ordinary bytes.
 
 *--key-field*=_NAME_
-	Each line is a JSON object, and is stored unchanged. Its key is the member _NAME_: a string, or the digits of an integer. _a.b_ is the member of that name, or
+	Each line is a JSON object, and is stored unchanged. Its key is the member _NAME_: a string, or the digits of a signed 64-bit integer. _a.b_ is the member of that name, or
 	else _b_ in the object _a_. A line without the member, or with null, gets no key. The command skips a byte order mark and blank lines.
 
 *-H*, *--header*=_NAME_=_VALUE_
@@ -432,7 +432,7 @@ append time.
 	Start at the first record that the cluster appended at or after _TIME_; see *TIMES*. The leader's clock sets the append time.
 
 *--until*=_OFFSET_|_TIME_
-	Stop before this offset of a single partition, or before the first record that was appended at or after _TIME_. A time does not go with *--follow*.
+	Stop before this offset of a single partition, or before the first record that was appended at or after _TIME_. Without *--follow*, the end of the log stops the command too. A time does not go with *--follow*.
 
 *-k*, *--key*=_KEY_
 	Print only the records with this key. The command still reads all the others: *--last* counts them, and *--count* does not.
@@ -450,7 +450,7 @@ append time.
 	Continue with new records, until interrupted. *--timeout* without *--idle* and *--retry* sets both limits, and reaching either one exits with 1.
 
 *--idle*=_SECONDS_
-	With *--follow*: stop when no record has arrived for so long, and exit with 0.
+	With *--follow*: exit with 0 when no record has arrived for so long, and the leaders confirm that there is none. A member first waits for its share.
 
 *--retry*=_SECONDS_|*forever*
 	How long the command outlasts an outage, as for *append*.

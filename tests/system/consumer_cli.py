@@ -126,6 +126,20 @@ def an_outage(nodes):
   equal(read(nodes, "lasting", "lasting"), b"", "uncommitted records")
 
 
+def idle_means_drained(nodes):
+  """--idle ends a member only when it has read its share, and fails when the cluster does not answer"""
+  with running(nodes, "read", "demo", "-g", "batch", "-f", "--lease", "2") as process:
+    nodes.quorate("append", "demo", input=b"1\n")
+    process.stdout.readline()
+    process.kill()
+  nodes.quorate("append", "demo", input=b"2\n")
+  equal(numbers(read(nodes, "demo", "batch", "-f", "--idle", "0.1"))[-1:], [2], "the last record")
+  with running(nodes, "read", "demo", "-f", "--idle", "3", "--retry", "4") as process:
+    process.stdout.readline()
+    nodes.kill_all()
+    equal(process.wait(60), FAILED, "exit status")
+
+
 if __name__ == "__main__":
-  tap.run([fill, refusals, a_signal, a_failed_output, a_slow_reader, an_outage],
+  tap.run([fill, refusals, a_signal, a_failed_output, a_slow_reader, an_outage, idle_means_drained],
           lambda: tap.running_cluster(logs=("demo", "wide:partitions=3", "large", "lasting:partitions=2")))

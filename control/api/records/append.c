@@ -141,11 +141,11 @@ static bool take_body(const struct ctl_http_call *call, struct appending *append
 	enum qr_error error = ctl_body_parse(&appending->body, bytes);
 
 	if (error == QR_TOO_LARGE) {
-		ctl_api_refuse(call->answer, 413, "record-too-large", appending->body.problem);
+		ctl_records_problem(call, 413, "record-too-large", appending->body.problem);
 		return false;
 	}
 	if (error != QR_OK) {
-		ctl_api_refuse(call->answer, 400, "bad-record", appending->body.problem);
+		ctl_records_problem(call, 400, "bad-record", appending->body.problem);
 		return false;
 	}
 	for (size_t i = 0; appending->partition != UINT64_MAX && i < batch->count; i++) {

@@ -18,6 +18,9 @@ extern const struct ctl_http_table ctl_records_routes;
 bool ctl_records_check_log(const struct ctl_http_call *call);
 /** Answer with the problem that stands for an error of the library. @param reason  its words. */
 void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason);
+/** The whole reason becomes the detail, because it may quote a record with any punctuation. */
+void ctl_records_problem(const struct ctl_http_call *call, unsigned status, const char *code,
+			 const char *reason);
 /** Answer with `bad-argument`. @param format  of "cause: next step". @return false. */
 bool ctl_records_refuse_argument(const struct ctl_http_call *call, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

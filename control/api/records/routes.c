@@ -70,6 +70,17 @@ bool ctl_records_check_log(const struct ctl_http_call *call)
 	return call->answer->status == 0;
 }
 
+void ctl_records_problem(const struct ctl_http_call *call, unsigned status, const char *code,
+			 const char *reason)
+{
+	ctl_http_problem(
+		call->answer, status, code,
+		status == 503
+			? "try again after the time in Retry-After"
+			: "follow the advice in 'detail'; /openapi.json describes the request",
+		"%s", reason);
+}
+
 void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason)
 {
 	static const struct {
@@ -89,16 +100,16 @@ void ctl_records_refuse(const struct ctl_http_call *call, int error, const char 
 
 	/* The library has one error for both, and only its words tell them apart. */
 	if (error == QUORATE_NOT_FOUND && strstr(reason, "has no partition") != NULL) {
-		ctl_api_refuse(call->answer, 404, "no-such-partition", reason);
+		ctl_records_problem(call, 404, "no-such-partition", reason);
 		return;
 	}
 	for (size_t i = 0; i < sizeof(problems) / sizeof(problems[0]); i++) {
 		if (problems[i].error == error) {
-			ctl_api_refuse(call->answer, problems[i].status, problems[i].code, reason);
+			ctl_records_problem(call, problems[i].status, problems[i].code, reason);
 			return;
 		}
 	}
-	ctl_api_refuse(call->answer, 503, "log-unavailable", reason);
+	ctl_records_problem(call, 503, "log-unavailable", reason);
 	call->answer->retry_after_s = 1;
 }
 

@@ -40,7 +40,7 @@ static const char *advice(const struct ctl_connection *connection, enum qr_error
 	if (error == QR_NO_SPACE)
 		return "free space on the nodes' devices";
 	if (error == QR_UNKNOWN_GROUP)
-		return "the configuration here and that of the nodes differ: compare their logs";
+		return "the log was deleted, or is missing from the nodes' configuration";
 	if (error == QR_DENIED)
 		return quorate_reason();
 	if (error == QR_FENCED)

@@ -204,7 +204,8 @@ static enum ctl_exit reset_group(struct ctl_arguments *arguments,
 	result = exit_of(request, ctl_groups_plan(request, &arguments->reset, &plan));
 	if (result != CTL_EXIT_OK)
 		return result;
-	if (is_table(options))
+	if (is_table(options) &&
+	    (arguments->dry_run || ctl_groups_check_idle(request, plan) == QUORATE_OK))
 		ctl_rows_print_of(columns, json_incref(plan), "partitions", options);
 	if (!may_change(arguments, request, plan)) {
 		result = CTL_EXIT_FAILED;

@@ -220,7 +220,8 @@ static bool parse_key_field(struct ctl_input *input, struct qr_span line)
 	if (!json_is_integer(key) && !(json_is_real(key) && number > -EXACT_MAX &&
 				       number < EXACT_MAX && number == (double)(long long)number)) {
 		return refuse(input,
-			      "has a \"%.40s\" that is neither a string nor an integer: give "
+			      "has a \"%.40s\" that is neither a string nor a signed 64-bit "
+			      "integer: give "
 			      "--key-field another member",
 			      input->choices->key_field);
 	}

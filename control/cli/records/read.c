@@ -241,6 +241,34 @@ static qr_ns patience_of(const struct ctl_arguments *arguments)
 	return arguments->options->timeout;
 }
 
+/*
+ * Silence may also mean an outage, or a member that waits for its share. So ask the leaders.
+ * Errors: AGAIN: there is more to read, or a signal came; those of quorate_tail.
+ */
+static int confirm_idle(const struct reading *reading)
+{
+	int error = quorate_consumer_ready(reading->consumer, 0);
+	struct quorate_position at;
+
+	for (size_t i = 0; error == QUORATE_OK && position_at(reading, i, &at); i++) {
+		struct quorate_query *query = NULL;
+
+		if (at.error == QUORATE_NOT_FOUND)
+			continue; /* another member's */
+		error = quorate_tail_async(reading->connection.client, reading->connection.log,
+					   at.partition, &query);
+		while (error == QUORATE_OK &&
+		       ctl_connection_is_passing(
+			       error = quorate_tail_wait(query, TURN_MS, &at.start, &at.end)) &&
+		       !ctl_interrupt_is_wanted())
+			error = QUORATE_OK;
+		quorate_query_close(query);
+		if (error == QUORATE_OK && at.next < at.end)
+			error = QUORATE_AGAIN;
+	}
+	return error;
+}
+
 /* Until the consumer ends or fails, or the command has enough. */
 static int print_all(struct reading *reading)
 {
@@ -268,6 +296,11 @@ static int print_all(struct reading *reading)
 			break;
 		quiet_since = count != 0 ? 0 : quiet_since != 0 ? quiet_since : before;
 		reading->is_silent = quiet_since != 0 && ctl_clock_now() - quiet_since >= patience;
+		if (reading->is_silent && reading->arguments->reading.idle != 0 &&
+		    ctl_connection_is_passing(error)) {
+			error = confirm_idle(reading);
+			reading->is_silent = error == QUORATE_OK;
+		}
 	}
 	ctl_output_flush(&reading->output);
 	return ctl_connection_is_passing(error) ? QUORATE_OK : error;
@@ -372,7 +405,8 @@ static enum ctl_exit read_as_member(struct reading *reading)
 	result = finish(reading, print_all(reading));
 	error = ctl_read_member_leave(&reading->member);
 	/* FENCED: the records of a lost partition are the next member's task. */
-	if (error == QUORATE_OK || error == QUORATE_FENCED || reading->output.count == 0)
+	if (error == QUORATE_OK || error == QUORATE_FENCED || error == QUORATE_UNKNOWN_GROUP ||
+	    reading->output.count == 0)
 		return result;
 	ctl_complain("group '%s' may get the last records again, because their commit failed: %s",
 		     choices->group,

@@ -140,9 +140,10 @@ void ctl_summary_complain(const struct ctl_summary *summary)
 
 	if (tracker->sent == tracker->acked || summary->has_conflict)
 		return;
-	ctl_complain("%s records were sent and not acknowledged; nothing after line %" PRIu64
-		     " was sent%s",
-		     ctl_units_count(tracker->sent - tracker->acked).text, tracker->last_line,
+	ctl_complain("%s %s sent and not acknowledged; nothing after line %" PRIu64 " was sent%s",
+		     ctl_units_count(tracker->sent - tracker->acked).text,
+		     tracker->sent - tracker->acked == 1 ? "record was" : "records were",
+		     tracker->last_line,
 		     tracker->acked > 0 ? ", and the lines up to it are in the log, except:" : "");
 	print_lines(tracker, "  lines that are not in the log: ", CTL_FATE_ABSENT);
 	print_lines(tracker, "  lines that may or may not be in the log: ", CTL_FATE_IN_DOUBT);

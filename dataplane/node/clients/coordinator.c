@@ -73,7 +73,10 @@ static struct wire_share plan(const struct dp_core *core, const struct roll *rol
 static void tell(struct dp_core *core, const struct roll *roll, struct dp_consumer_lease *asker)
 {
 	const struct wire_share held = plan(core, roll);
+	qr_ns all_heard_ns = UINT64_MAX; /* a member that was silent since a join may be dead */
 
+	for (uint32_t m = 0; m < roll->count; m++)
+		all_heard_ns = qr_earlier(all_heard_ns, roll->leases[m]->heard_ns);
 	for (uint32_t m = 0; m < roll->count; m++) {
 		struct dp_consumer_lease *lease = roll->leases[m];
 		struct wire_assignment next = {.members = (uint16_t)roll->count};
@@ -81,7 +84,7 @@ static void tell(struct dp_core *core, const struct roll *roll, struct dp_consum
 
 		for (uint32_t w = 0; w < WIRE_SHARE_WORDS; w++)
 			next.granted.words[w] = lease->target.words[w] & (own[w] | ~held.words[w]);
-		next.is_complete = lease->grace_ns == 0 &&
+		next.is_complete = lease->grace_ns == 0 && all_heard_ns >= lease->joined_ns &&
 				   memcmp(&next.granted, &lease->target, sizeof(held)) == 0;
 		if (lease == asker) {
 			for (uint32_t w = 0; w < WIRE_SHARE_WORDS; w++)
@@ -156,6 +159,7 @@ static void renew(struct dp_core *core, struct dp_consumer_lease *lease,
 	if (heartbeat->request > lease->latest.request) /* a repeated one predates its grants */
 		lease->latest = *heartbeat;
 	lease->client = from;
+	lease->heard_ns = core->now_ns;
 	lease->until_ns = core->now_ns + (qr_ns)heartbeat->lease_ms * MS;
 	coordinator->due_ns = qr_earlier(coordinator->due_ns, lease->until_ns);
 	if (lease->grace_ns > core->now_ns)
@@ -182,6 +186,7 @@ void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 	} else if (reply.status == QR_OK && heartbeat->member != 0 && heartbeat->lease_ms != 0) {
 		lease = take_lease(&core->coordinator, dp_callers_subject(core, &from));
 		if (lease != NULL) {
+			lease->joined_ns = core->now_ns;
 			join(group, &roll, lease, heartbeat);
 		} else {
 			reply.status = QR_TOO_LARGE;

@@ -142,6 +142,8 @@ struct dp_consumer_lease {
 	const struct dp_group *group; /* partition 0 of the log; NULL: the lease is free */
 	struct dp_address client;
 	uint64_t subject;
+	qr_ns joined_ns;
+	qr_ns heard_ns;
 	qr_ns until_ns;
 	qr_ns grace_ns; /* until then, members of the previous leader may still report; 0: none */
 	struct wire_heartbeat latest; /* `held` includes what was granted in the answer */
