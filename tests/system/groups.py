@@ -191,13 +191,13 @@ def a_paused_member(nodes):
     run([first], lambda: len(first.records) > 10, "the partition returns", most=10)
     equal(first.notices[-2:], [(LOST, 0, 10), (GAINED, 0, 3)], "the notices")
     equal(first.records[10], (0, 3), "the first record after the pause")
-    with Member(nodes, "paused", commit="explicit") as third:
-      run([third], lambda: third.records, "the takeover")
-      third.mark(0, third.records[-1][1] + 1)
-      third.leave()
-    del first.records[:]
-    run([first], lambda: first.notices[-1] == (GAINED, 0, third.records[-1][1] + 1), "the partition returns again")
-    equal(first.records, [], "records of the lost partition")
+  with Member(nodes, "paused", group="unmarked", lease_ms=1000, commit="explicit") as first:  # no failing commit tells it
+    run([first], lambda: first.records, "a record", most=10)
+    with Member(nodes, "paused", group="unmarked") as second:
+      run([second], lambda: len(second.records) == 100, "the takeover")
+      second.leave()
+    run([first], lambda: first.notices[-1] == (GAINED, 0, 100) or len(first.records) > 10, "the partition returns")
+    equal(first.records[10:], [], "records after the pause")
 
 
 def a_full_table(nodes):

@@ -88,7 +88,7 @@ static int create_inlets(struct quorate_consumer *consumer)
 static void add_inlets(struct quorate_consumer *consumer)
 {
 	struct dp_handle *handle = &consumer->handle;
-	uint32_t count = dp_handle_watch(handle, handle->served_ns);
+	uint32_t count = dp_handle_watch(handle);
 
 	if (count == consumer->inlet_count)
 		return;

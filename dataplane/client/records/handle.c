@@ -80,11 +80,10 @@ static uint32_t count_described(const struct dp_handle *handle)
 	return (uint32_t)count;
 }
 
-uint32_t dp_handle_watch(struct dp_handle *handle, qr_ns now_ns)
+uint32_t dp_handle_watch(struct dp_handle *handle)
 {
 	struct dp_survey *survey = &handle->client->survey;
 
-	(void)now_ns; /* the survey has its own timer, which also wakes an idle client */
 	if (handle->partition_count == 0)
 		return 0;
 	survey->is_watched = true;

@@ -46,7 +46,7 @@ bool dp_handle_find(struct dp_handle *handle);
  * @return how many partitions this very log is known to have; 0 until it is found. Until the next
  *         turn, dp_handle_locate finds those from `partition_count` on. The caller raises that.
  */
-uint32_t dp_handle_watch(struct dp_handle *handle, qr_ns now_ns);
+uint32_t dp_handle_watch(struct dp_handle *handle);
 /** Errors: NOT_FOUND, with a reason. */
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
 		     struct dp_whereabouts *ret_whereabouts);

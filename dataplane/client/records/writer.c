@@ -173,7 +173,7 @@ static void follow_growth(struct quorate_writer *writer)
 
 	if (writer->outlets == NULL || writer->has_conditions)
 		return;
-	count = dp_handle_watch(&writer->handle, writer->handle.served_ns);
+	count = dp_handle_watch(&writer->handle);
 	if (count > writer->handle.partition_count)
 		(void)add_outlets(writer, writer->handle.partition_count, count);
 }
