@@ -51,7 +51,7 @@ def told_problems():
     """Codes that the sources put into problem documents."""
     text = sources("http", "gate", "oauth", "api", "api/records", "services/*")
     codes = set(re.findall(r'ctl_http_problem\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
-    codes |= set(re.findall(r'ctl_api_refuse\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
+    codes |= set(re.findall(r'(?:ctl_api_refuse|ctl_records_problem)\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'QR_TOO_LARGE \? "([a-z-]+)" : "([a-z-]+)"', text)[0])
     for kind in ("user", "client", "role", "issuer"):  # control/identity makes them of the kind's name
         codes |= {f"no-such-{kind}", f"{kind}-exists"}
