@@ -44,6 +44,13 @@ static void fail(struct dp_member *member, const struct dp_partition_claim *clai
 	member->error_partition = (uint32_t)(claim - member->claims);
 }
 
+/** The partition may have moved, and a question begins only at a known replica. */
+static void note_leader(struct dp_partition_claim *claim, qr_node leader)
+{
+	claim->leader = leader;
+	claim->replicas |= qr_nodes_of(leader);
+}
+
 static struct dp_question question_for(const struct dp_partition_claim *claim)
 {
 	return (struct dp_question){.group = claim->group,
@@ -110,7 +117,7 @@ static void on_cursor(void *context, const struct dp_answer *answer)
 		claim->committed = answer->found.offset;
 		claim->lacks_offset = false;
 	} else if (answer->error == QR_OK) {
-		claim->leader = answer->from;
+		note_leader(claim, answer->from);
 		take_cursor(claim, &answer->cursor);
 	} else if (answer->error == QR_OUT_OF_RANGE) {
 		claim->leader = 0; /* a deposed leader lacks records that another replica served */
@@ -186,7 +193,7 @@ static void on_assignment(void *context, const struct dp_answer *answer)
 		fail(member, &member->claims[0], answer->error);
 		return;
 	}
-	member->claims[0].leader = answer->from;
+	note_leader(&member->claims[0], answer->from);
 	member->has_left = member->says_goodbye;
 	if (member->client->now_ns >= member->lease_until_ns) {
 		for (uint32_t p = 0; p < member->partitions; p++) {

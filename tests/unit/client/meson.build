@@ -1,4 +1,5 @@
 unit_tests += {
+  'client/member': {'deps': [qr_client_dep]},
   'client/attributes': {'deps': [qr_client_dep], 'sources': client_fake},
   'client/channels': {'deps': [qr_client_dep], 'sources': files('echo.c')},
   'client/consumer': {'deps': [qr_client_dep], 'sources': client_fake},
