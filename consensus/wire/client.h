@@ -131,7 +131,7 @@ struct wire_obstacle {
 
 /** What a new session does with the partition's fence (dataplane/partition/fence.c). */
 enum wire_fencing {
-	WIRE_FENCING_NONE, /* the session opens only while nobody holds the fence */
+	WIRE_FENCING_NONE, /* the session opens only while the fence is not held */
 	WIRE_FENCING_HOLD, /* the session opens only while `epoch` holds the fence */
 	WIRE_FENCING_TAKE,
 	WIRE_FENCING_LIFT,
@@ -149,7 +149,7 @@ enum wire_fencing {
 
 struct wire_fence {
 	bool is_present;
-	enum wire_fencing fencing; /* in a reply: HOLD if somebody holds the fence, else NONE */
+	enum wire_fencing fencing; /* in a reply: HOLD if a writer holds the fence, else NONE */
 	uint64_t epoch;		   /* the index of the entry that last took or lifted the fence */
 	qr_offset end;		   /* in a reply: one past the last committed record */
 	struct wire_obstacle obstacle; /* in a reply with QR_UNSUPPORTED */

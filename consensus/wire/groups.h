@@ -34,7 +34,7 @@ struct wire_cursor {
 };
 
 /*
- * OK does not say that a write was made: `cursor` is the committed result, whoever wrote it.
+ * OK does not say that a write was made: `cursor` is the committed result, from any writer.
  * TOO_LARGE: there is no room for another cursor. OUT_OF_RANGE: the offset lies beyond the end.
  */
 struct wire_cursor_reply {

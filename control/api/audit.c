@@ -15,7 +15,6 @@
 #include <stdlib.h>
 
 #define POLL_MS 100
-#define MS 1000000u
 
 struct trail {
 	struct ctl_daemon *daemon;
@@ -70,7 +69,7 @@ static enum qr_error skip_older(struct trail *trail, uint64_t since_ms,
 	char since[24];
 	int error;
 
-	(void)snprintf(since, sizeof(since), "%llu", (unsigned long long)since_ms * MS);
+	(void)snprintf(since, sizeof(since), "%llu", (unsigned long long)since_ms * QR_NS_PER_MS);
 	error = quorate_consumer_open(trail->client, WIRE_AUDIT_LOG,
 				      QUORATE_LIST("since_ns", since, "buffer_bytes", "65536"),
 				      &consumer);
@@ -177,7 +176,7 @@ void ctl_api_get_audit(const struct ctl_http_call *call)
 	enum qr_error error;
 
 	if (!ctl_api_feed_window(call, &window) ||
-	    !ctl_api_query_number(call, "since_ms", INT64_MAX / MS, &since_ms))
+	    !ctl_api_query_number(call, "since_ms", INT64_MAX / QR_NS_PER_MS, &since_ms))
 		return;
 	trail = ctl_heap_take(1, sizeof(*trail));
 	*trail = (struct trail){.daemon = call->daemon, .records = json_array()};

@@ -160,6 +160,7 @@ static bool list_closings(const struct quorate_description *description, struct 
 		trim->closings[trim->closing_count++] =
 			(struct ctl_closing){.group = partition->group,
 					     .hosts = partition->replicas,
+					     .trims = true,
 					     .before = position->next};
 	}
 	return found == trim->count;

@@ -1,6 +1,6 @@
 /*
  * The lag of all consumer groups, for the metrics. A thread asks the nodes every few seconds while
- * somebody takes its results, so a scrape never waits for a node. Any thread.
+ * scrapes take its results, so a scrape never waits for a node. Any thread.
  */
 #ifndef CTL_DAEMON_LAG_H
 #define CTL_DAEMON_LAG_H

@@ -85,8 +85,8 @@ static uint32_t ask_round(const struct ctl_cluster *cluster, struct ctl_closing 
 	for (uint32_t i = 0; i < count && ask_count < most; i++) {
 		struct ctl_closing *partition = &partitions[i];
 		struct ctl_ask *ask = &asks[ask_count];
-		const struct wire_members act = {.op = partition->before != 0 ? WIRE_MEMBERS_TRIM
-									      : WIRE_MEMBERS_CLOSE,
+		const struct wire_members act = {.op = partition->trims ? WIRE_MEMBERS_TRIM
+									: WIRE_MEMBERS_CLOSE,
 						 .known = partition->before};
 
 		if (partition->state != from)

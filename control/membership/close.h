@@ -20,8 +20,9 @@ enum ctl_close_state {
 struct ctl_closing {
 	qr_group group;
 	qr_nodes hosts;
-	qr_offset before; /* not 0: trim the records before this offset instead of closing */
-	qr_nodes absent;  /* hosts whose latest answer was that they have no replica */
+	bool trims; /* instead of closing, delete the records before the offset `before` */
+	qr_offset before;
+	qr_nodes absent; /* hosts whose latest answer was that they have no replica */
 	enum ctl_close_state state;
 	/*
 	 * QR_NOT_LEADER: no leader was found. QR_UNSUPPORTED: `node` is an unreachable member whose

@@ -67,7 +67,7 @@ struct quorate_header {
 #define QUORATE_RECORD_PARTITION 1u
 /** From a consumer: `value` is one producer's batch, verbatim, that takes `count` offsets. */
 #define QUORATE_RECORD_OPAQUE 2u
-/** For a writer: store the record at `offset` or not at all. See quorate_writer_send_many. */
+/** A writer stores the record at `offset`, or not at all. See quorate_writer_send_many. */
 #define QUORATE_RECORD_OFFSET 4u
 
 struct quorate_record {

@@ -13,8 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MS 1000000u
-
 static const char doc[] =
 	"Show the audit log: changes, logins, tickets and refusals, each with its subject, time, "
 	"origin and result. It prints the newest records, or all that the options select.\v"
@@ -32,7 +30,7 @@ static void read_since(void *field, char *text, struct argp_state *state)
 
 	if (problem != NULL)
 		ctl_usage_refuse(state, "--since: '%s' %s", text, problem);
-	*(uint64_t *)field = moment / MS + 1;
+	*(uint64_t *)field = moment / QR_NS_PER_MS + 1;
 }
 
 static const struct ctl_usage_item items[] = {

@@ -241,6 +241,21 @@ static qr_ns patience_of(const struct ctl_arguments *arguments)
 	return arguments->options->timeout;
 }
 
+static int ask_end(const struct reading *reading, struct quorate_position *at)
+{
+	const struct ctl_connection *connection = &reading->connection;
+	struct quorate_query *query;
+	int error = quorate_tail_async(connection->client, connection->log, at->partition, &query);
+
+	if (error != QUORATE_OK)
+		return error;
+	do {
+		error = quorate_tail_wait(query, TURN_MS, &at->start, &at->end);
+	} while (ctl_connection_is_passing(error) && !ctl_interrupt_is_wanted());
+	quorate_query_close(query);
+	return error;
+}
+
 /*
  * Silence may also mean an outage, or a member that waits for its share. So ask the leaders.
  * Errors: AGAIN: there is more to read, or a signal came; those of quorate_tail.
@@ -251,18 +266,9 @@ static int confirm_idle(const struct reading *reading)
 	struct quorate_position at;
 
 	for (size_t i = 0; error == QUORATE_OK && position_at(reading, i, &at); i++) {
-		struct quorate_query *query = NULL;
-
 		if (at.error == QUORATE_NOT_FOUND)
 			continue; /* another member's */
-		error = quorate_tail_async(reading->connection.client, reading->connection.log,
-					   at.partition, &query);
-		while (error == QUORATE_OK &&
-		       ctl_connection_is_passing(
-			       error = quorate_tail_wait(query, TURN_MS, &at.start, &at.end)) &&
-		       !ctl_interrupt_is_wanted())
-			error = QUORATE_OK;
-		quorate_query_close(query);
+		error = ask_end(reading, &at);
 		if (error == QUORATE_OK && at.next < at.end)
 			error = QUORATE_AGAIN;
 	}

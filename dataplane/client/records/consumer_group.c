@@ -71,7 +71,7 @@ static void start_reading(struct dp_inlet *inlet, const struct dp_partition_clai
 	inlet->end = claim->end;
 	inlet->next = inlet->fetched = claim->committed;
 	inlet->until = inlet->consumer->settings.follows ? UINT64_MAX : claim->end;
-	inlet->since_ns = 0;
+	inlet->since_ns = 0; /* the claim has applied the start */
 	inlet->is_loose = claim->is_new;
 	set_notices(inlet, inlet->notices | QUORATE_NOTICE_GAINED);
 	dp_inlet_pass_deleted(inlet);
@@ -235,22 +235,22 @@ int quorate_consumer_mark(struct quorate_consumer *consumer, uint32_t partition,
 	return QUORATE_OK;
 }
 
+/** A consumer that has failed leaves its group, so its error comes after that. */
 static int check_committed(void *context)
 {
 	struct quorate_consumer *consumer = context;
 	struct dp_member *member = consumer->member;
 	bool has_lost = consumer->has_lost || member->has_lost;
+	bool is_done = member->is_leaving ? member->has_left : dp_member_is_flushed(member);
 
-	if (member->is_leaving ? member->error != QR_OK || member->has_left
-			       : consumer->handle.error != QUORATE_OK) {
-		if (consumer->handle.error != QUORATE_OK)
-			return dp_handle_error(&consumer->handle);
-	} else if (member->is_leaving || !dp_member_is_flushed(member)) {
+	if (member->error == QR_OK && !is_done) {
 		if (!member->lacks_space)
 			return QUORATE_AGAIN;
 		member->lacks_space = false;
 		return dp_explain(QUORATE_NO_SPACE);
 	}
+	if (consumer->handle.error != QUORATE_OK)
+		return dp_handle_error(&consumer->handle);
 	consumer->has_lost = member->has_lost = false;
 	if (!has_lost)
 		return QUORATE_OK;

@@ -126,8 +126,8 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 		       : (struct qr_cursor){.index = partition->cursors.freed, .creator = subject};
 	enum qr_error error = QR_OK;
 
-	if (dp_group_is_control(group) || group->config.name[0] == '_')
-		return QR_DENIED; /* the daemons' logs never change their format */
+	if (dp_group_is_internal(group))
+		return QR_DENIED;
 	if (request->seen > partition->applied)
 		return QR_NOT_LEADER; /* the client knows a later commit than this leader does */
 	if (request->seen < cursor.index)

@@ -57,7 +57,7 @@ static enum qr_error check_fence(struct dp_core *core, struct dp_group *group,
 
 	if (error != QR_OK || *ret_fencing == STORE_FENCE_KEEP)
 		return error;
-	if (dp_group_is_control(group) || group->config.name[0] == '_')
+	if (dp_group_is_internal(group))
 		return QR_DENIED;
 	return dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
 }

@@ -11,6 +11,11 @@ static inline bool dp_group_is_control(const struct dp_group *group)
 {
 	return group->config.group == WIRE_CONTROL_GROUP;
 }
+/** The control log and the daemons' other logs, which never change their format. */
+static inline bool dp_group_is_internal(const struct dp_group *group)
+{
+	return dp_group_is_control(group) || group->config.name[0] == '_';
+}
 static inline bool dp_group_is_leader(const struct dp_group *group)
 {
 	return group->phase == DP_PHASE_RUNNING && group->status->role == QR_ROLE_LEADER;

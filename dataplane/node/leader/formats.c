@@ -88,8 +88,7 @@ enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group
 {
 	qr_nodes members = qr_configuration_members(&group->status->configuration);
 
-	if (core->config.erase_expired || dp_group_is_control(group) ||
-	    group->config.name[0] == '_')
+	if (core->config.erase_expired || dp_group_is_internal(group))
 		return STORE_FORMAT_FIRST;
 	/* Asking the gate about an unknown member would restart the wait of a client's append. */
 	if ((members & ~dp_formats_supporting(core, STORE_FORMAT_HASHED)) != 0 ||

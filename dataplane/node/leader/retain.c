@@ -92,7 +92,7 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 	const struct dp_partition_state *partition = group->partition;
 	enum qr_error error = dp_group_leader_refusal(group);
 
-	if (dp_group_is_control(group) || group->config.name[0] == '_')
+	if (dp_group_is_internal(group))
 		return QR_DENIED;
 	if (dp_group_refusal(group) == QR_OK && before <= dp_group_start(group))
 		return QR_OK;
