@@ -9,11 +9,13 @@
 #include "control/kafka/connection.h"
 #include "control/kafka/group.h"
 #include "control/kafka/relay.h"
+#include "control/kafka/worker.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define EVENTS_MAX 256
@@ -99,21 +101,26 @@ enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, const struct dp_
 		.client = client,
 		.epoll_fd = epoll_create1(EPOLL_CLOEXEC),
 		.listener = {.fd = -1, .on_event = accept_connections},
+		.workers = {.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
+			    .on_event = kafka_workers_hear},
 		.now_ns = ctl_clock_now(),
 		.topics.cluster = wire_cluster_id(config->cluster),
 	};
 	TAILQ_INIT(&gateway->connections);
 	TAILQ_INIT(&gateway->busy);
-	if (epoll_ctl(gateway->epoll_fd, EPOLL_CTL_ADD, quorate_fd(client), &event) != 0) {
+	if (gateway->workers.fd < 0 ||
+	    epoll_ctl(gateway->epoll_fd, EPOLL_CTL_ADD, quorate_fd(client), &event) != 0) {
 		ctl_complain("cannot set up the event loop: %s", strerrordesc_np(errno));
 		return QR_IO;
 	}
+	kafka_gateway_watch(gateway, &gateway->workers, EPOLLIN);
 	error = kafka_peers_init(gateway, node);
 	return error == QR_OK ? listen_at(gateway, dp_config_node(config, node)->kafka) : error;
 }
 
 void kafka_gateway_fini(struct kafka_gateway *gateway)
 {
+	atomic_store(&gateway->is_stopped, true);
 	while (!TAILQ_EMPTY(&gateway->connections))
 		kafka_connection_destroy(TAILQ_FIRST(&gateway->connections));
 	kafka_relays_fini(gateway);
@@ -123,6 +130,7 @@ void kafka_gateway_fini(struct kafka_gateway *gateway)
 	kafka_pool_fini(&gateway->topics.pool);
 	free(gateway->scratch);
 	(void)close(gateway->listener.fd);
+	(void)close(gateway->workers.fd);
 	(void)close(gateway->epoll_fd);
 }
 

@@ -4,6 +4,7 @@
  *
  *   gateway.c, connection.c   the loop, its budget of memory, frames, and the order of requests
  *   request.c, codec.c        a request's life, and its bytes
+ *   worker.c                  threads for the work that blocks
  *   topics.c, peers.c         what the gateway knows of the logs, and of the other gateways
  *   relay.c, reader.c         its producers and consumers
  *   group.c                   the members of the groups that it coordinates
@@ -18,6 +19,7 @@
 
 #include "dataplane/client/library.h"
 
+#include <stdatomic.h>
 #include <sys/queue.h>
 
 #define KAFKA_MS ((qr_ns)1000000)
@@ -35,6 +37,9 @@ struct kafka_gateway {
 	qr_ns now_ns;
 	qr_ns wake_ns; /* the earliest time at which a waiting request wants another look */
 	qr_ns tick_ns;
+	struct kafka_watch workers; /* an eventfd, to which a worker writes when it ends */
+	uint32_t worker_count;
+	atomic_bool is_stopped; /* workers should give up */
 
 	TAILQ_HEAD(, kafka_connection) connections;
 	TAILQ_HEAD(, kafka_connection) busy; /* those that have requests or are closing */

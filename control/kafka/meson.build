@@ -21,6 +21,11 @@ ctl_kafka_sources = files(
   'request.c',
   'sweep.c',
   'topics.c',
+  'worker.c',
 )
+
+subdir('admin')
+subdir('security')
+subdir('transactions')
 
 quorate_kafka_sources = files('main.c')

@@ -6,29 +6,17 @@
 
 #include "control/kafka/codec.h"
 
-/* X(name, key, first version, last version, first flexible version) */
 #define KAFKA_APIS(X)                                                                              \
-	X(produce, 0, 3, 9, 9)                                                                     \
-	X(fetch, 1, 4, 13, 12)                                                                     \
-	X(list_offsets, 2, 1, 7, 6)                                                                \
-	X(metadata, 3, 0, 12, 9)                                                                   \
-	X(offset_commit, 8, 2, 8, 8)                                                               \
-	X(offset_fetch, 9, 1, 8, 6)                                                                \
-	X(find_coordinator, 10, 0, 4, 3)                                                           \
-	X(join_group, 11, 0, 9, 6)                                                                 \
-	X(heartbeat, 12, 0, 4, 4)                                                                  \
-	X(leave_group, 13, 0, 5, 4)                                                                \
-	X(sync_group, 14, 0, 5, 4)                                                                 \
-	X(describe_groups, 15, 0, 5, 5)                                                            \
-	X(list_groups, 16, 0, 4, 3)                                                                \
-	X(api_versions, 18, 0, 4, 3)                                                               \
-	X(init_producer_id, 22, 0, 4, 2)
+	KAFKA_CLUSTER_APIS(X)                                                                      \
+	KAFKA_RECORDS_APIS(X) KAFKA_GROUPS_APIS(X) KAFKA_TRANSACTIONS_APIS(X) KAFKA_ADMIN_APIS(X)  \
+		KAFKA_SECURITY_APIS(X)
 
 #define KAFKA_KEY_PRODUCE 0
 #define KAFKA_KEY_API_VERSIONS 18
 
 /* The protocol's own names and numbers. */
 enum kafka_error {
+	KAFKA_UNKNOWN_SERVER_ERROR = -1,
 	KAFKA_OK = 0,
 	KAFKA_OFFSET_OUT_OF_RANGE = 1,
 	KAFKA_CORRUPT_MESSAGE = 2,
@@ -39,6 +27,7 @@ enum kafka_error {
 	KAFKA_MESSAGE_TOO_LARGE = 10,
 	KAFKA_OFFSET_METADATA_TOO_LARGE = 12,
 	KAFKA_COORDINATOR_LOAD_IN_PROGRESS = 14,
+	KAFKA_COORDINATOR_NOT_AVAILABLE = 15,
 	KAFKA_NOT_COORDINATOR = 16,
 	KAFKA_INVALID_TOPIC_EXCEPTION = 17,
 	KAFKA_INVALID_REQUIRED_ACKS = 21,
@@ -50,22 +39,45 @@ enum kafka_error {
 	KAFKA_REBALANCE_IN_PROGRESS = 27,
 	KAFKA_INVALID_COMMIT_OFFSET_SIZE = 28,
 	KAFKA_TOPIC_AUTHORIZATION_FAILED = 29,
+	KAFKA_GROUP_AUTHORIZATION_FAILED = 30,
+	KAFKA_CLUSTER_AUTHORIZATION_FAILED = 31,
 	KAFKA_INVALID_TIMESTAMP = 32,
+	KAFKA_UNSUPPORTED_SASL_MECHANISM = 33,
+	KAFKA_ILLEGAL_SASL_STATE = 34,
 	KAFKA_UNSUPPORTED_VERSION = 35,
+	KAFKA_TOPIC_ALREADY_EXISTS = 36,
+	KAFKA_INVALID_PARTITIONS = 37,
+	KAFKA_INVALID_REPLICATION_FACTOR = 38,
+	KAFKA_INVALID_REPLICA_ASSIGNMENT = 39,
+	KAFKA_INVALID_CONFIG = 40,
 	KAFKA_INVALID_REQUEST = 42,
 	KAFKA_POLICY_VIOLATION = 44,
 	KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER = 45,
 	KAFKA_INVALID_PRODUCER_EPOCH = 47,
+	KAFKA_INVALID_TXN_STATE = 48,
+	KAFKA_INVALID_PRODUCER_ID_MAPPING = 49,
+	KAFKA_INVALID_TRANSACTION_TIMEOUT = 50,
+	KAFKA_CONCURRENT_TRANSACTIONS = 51,
 	KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED = 53,
+	KAFKA_SECURITY_DISABLED = 54,
+	KAFKA_OPERATION_NOT_ATTEMPTED = 55,
 	KAFKA_STORAGE_ERROR = 56,
+	KAFKA_SASL_AUTHENTICATION_FAILED = 58,
 	KAFKA_UNKNOWN_PRODUCER_ID = 59,
+	KAFKA_NON_EMPTY_GROUP = 68,
+	KAFKA_GROUP_ID_NOT_FOUND = 69,
 	KAFKA_FETCH_SESSION_ID_NOT_FOUND = 70,
 	KAFKA_UNSUPPORTED_COMPRESSION_TYPE = 76,
 	KAFKA_MEMBER_ID_REQUIRED = 79,
 	KAFKA_GROUP_MAX_SIZE_REACHED = 81,
 	KAFKA_FENCED_INSTANCE_ID = 82,
+	KAFKA_GROUP_SUBSCRIBED_TO_TOPIC = 86,
 	KAFKA_INVALID_RECORD = 87,
+	KAFKA_UNSTABLE_OFFSET_COMMIT = 88,
+	KAFKA_PRODUCER_FENCED = 90,
 	KAFKA_UNKNOWN_TOPIC_ID = 100,
+	KAFKA_TRANSACTIONAL_ID_NOT_FOUND = 105,
+	KAFKA_TRANSACTION_ABORTABLE = 120,
 };
 
 /* Each message gets a struct, the type of a list of it, and a function that returns its shape. */

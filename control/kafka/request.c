@@ -4,6 +4,7 @@
 #include "control/kafka/request.h"
 
 #include "control/base/heap.h"
+#include "control/kafka/worker.h"
 
 #include "dataplane/client/records/kafka_batch.h"
 
@@ -102,6 +103,7 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 
 void kafka_request_destroy(struct kafka_request *request)
 {
+	kafka_worker_join(request);
 	kafka_pool_fini(&request->pool);
 	kafka_buffer_fini(&request->scratch);
 	kafka_buffer_fini(&request->response);
@@ -127,7 +129,7 @@ static void encode(struct kafka_request *request)
 
 void kafka_request_advance(struct kafka_request *request)
 {
-	if (request->is_done || !request->api->handle(request))
+	if (request->is_done || kafka_worker_is_busy(request) || !request->api->handle(request))
 		return;
 	request->is_done = true;
 	if (!request->is_silent)
@@ -138,6 +140,8 @@ void kafka_request_advance(struct kafka_request *request)
 
 size_t kafka_request_bytes(const struct kafka_request *request)
 {
+	if (request->worker != NULL)
+		return kafka_worker_bytes(request->worker);
 	return sizeof(*request) + request->pool.size_bytes + request->scratch.room_bytes +
 	       request->response.room_bytes;
 }

@@ -32,6 +32,7 @@ struct kafka_request {
 	bool is_silent;	     /* the client wants no response */
 	bool is_fatal;	     /* the connection closes instead */
 
+	struct kafka_worker *worker; /* NULL unless a thread works for the request */
 	bool is_done;
 	struct kafka_buffer response; /* a whole frame */
 };

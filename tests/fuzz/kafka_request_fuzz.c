@@ -9,13 +9,14 @@
 #include "tests/fuzz/fuzz.h"
 
 #define WAITING_MAX 8
+#define KEY_SASL_HANDSHAKE 17
 
 #define KEY(name, key, first, last, flexible) KEY_##name = (key),
 /* NOLINTNEXTLINE(readability-identifier-naming): the names come from the table */
-enum key { KAFKA_APIS(KEY) KEY_COUNT };
+enum key { KAFKA_APIS(KEY) };
 
 #define SHAPE(name, key, first, last, flexible) [key] = kafka_##name##_request_shape,
-static const struct kafka_shape *(*const shapes[KEY_COUNT])(void) = {KAFKA_APIS(SHAPE)};
+static const struct kafka_shape *(*const shapes[])(void) = {KAFKA_APIS(SHAPE)};
 
 static const struct dp_node_config node = {.node = 1};
 static struct kafka_connection connection;
@@ -70,7 +71,7 @@ static bool prepare(struct kafka_request *request, unsigned key)
 	} else if (key == KEY_leave_group) {
 		name_member(request, &((struct kafka_leave_group_request *)request->in)->member);
 	}
-	return key >= KEY_find_coordinator;
+	return key >= KEY_find_coordinator && key <= KEY_api_versions && key != KEY_SASL_HANDSHAKE;
 }
 
 static void expect_sound_groups(void)

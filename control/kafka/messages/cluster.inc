@@ -1,0 +1,63 @@
+/*
+ * The messages with which a client finds the gateways and the topics.
+ */
+#define KAFKA_CLUSTER_APIS(X) \
+	X(metadata, 3, 0, 12, 9) \
+	X(api_versions, 18, 0, 4, 3)
+
+STRUCT(api_versions_request)
+	FIXED(STRING, software_name, 3, ON, NEVER)
+	FIXED(STRING, software_version, 3, ON, NEVER)
+END
+STRUCT(api_range)
+	INT(16, key, 0, ON, 0)
+	INT(16, first, 0, ON, 0)
+	INT(16, last, 0, ON, 0)
+END
+STRUCT(api_versions_response)
+	ERROR(0)
+	LIST(api_range, apis, 0, ON, NEVER)
+	THROTTLE(1)
+END
+
+STRUCT(metadata_wanted)
+	UUID(id, 10, ON)
+	STRING(name, 0, ON, 10)
+END
+STRUCT(metadata_request)
+	LIST(metadata_wanted, topics, 0, ON, 1)
+	FIXED(INT8, allow_auto_topic_creation, 4, ON, 0)
+	FIXED(INT8, include_cluster_authorized_operations, 8, 10, 0)
+	FIXED(INT8, include_topic_authorized_operations, 8, ON, 0)
+END
+STRUCT(metadata_broker)
+	INT(32, node, 0, ON, 0)
+	STRING(host, 0, ON, NEVER)
+	INT(32, port, 0, ON, 0)
+	FIXED(STRING, rack, 1, ON, 1)
+END
+STRUCT(metadata_partition)
+	ERROR(0)
+	INT(32, index, 0, ON, 0)
+	INT(32, leader, 0, ON, 0)
+	FIXED(INT32, leader_epoch, 7, ON, -1)
+	LIST(number, replicas, 0, ON, NEVER)
+	LIST(number, in_sync_replicas, 0, ON, NEVER)
+	FIXED(LIST, offline_replicas, 5, ON, NEVER)
+END
+STRUCT(metadata_topic)
+	ERROR(0)
+	STRING(name, 0, ON, 12)
+	UUID(id, 10, ON)
+	FIXED(INT8, is_internal, 1, ON, 0)
+	LIST(metadata_partition, partitions, 0, ON, NEVER)
+	FIXED(INT32, topic_authorized_operations, 8, ON, INT32_MIN)
+END
+STRUCT(metadata_response)
+	THROTTLE(3)
+	LIST(metadata_broker, brokers, 0, ON, NEVER)
+	STRING(cluster, 2, ON, 2)
+	INT(32, controller, 1, ON, -1)
+	LIST(metadata_topic, topics, 0, ON, NEVER)
+	FIXED(INT32, cluster_authorized_operations, 8, 10, INT32_MIN)
+END
