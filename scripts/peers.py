@@ -360,7 +360,7 @@ def printed(*command: str) -> Callable[[], str]:
 
 
 def kafka_version() -> str:
-    return xml.parse(os.path.join(HARNESSES, "pom.xml")).findtext(".//*[artifactId='kafka_2.13']/version", "")
+    return xml.parse(os.path.join(HARNESSES, "pom.xml")).findtext("properties/kafka.version", "")
 
 
 def nats_version() -> str:

@@ -1,15 +1,18 @@
-<!-- The Kafka broker that scripts/bench-peers measures. Maven only copies its jars. -->
+<!-- The Kafka broker that scripts/bench-peers measures. Maven only copies its jars. tests/system/java/pom.xml inherits from this file. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorate</groupId>
   <artifactId>peers</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
+  <properties>
+    <kafka.version>4.2.1</kafka.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka_2.13</artifactId>
-      <version>4.2.1</version>
+      <version>${kafka.version}</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

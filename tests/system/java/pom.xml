@@ -1,0 +1,30 @@
+<!-- Kafka's client, tools and Streams for kafka_java.py. The parent pins their version, and brings the broker's jar, which holds ConfigCommand. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>quorate</groupId>
+    <artifactId>peers</artifactId>
+    <version>0</version>
+    <relativePath>../../bench/peers/pom.xml</relativePath>
+  </parent>
+  <artifactId>clients</artifactId>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-tools</artifactId>
+      <version>${kafka.version}</version>
+      <exclusions>
+        <!-- The parent brings all that the tested tools need. -->
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams</artifactId>
+      <version>${kafka.version}</version>
+    </dependency>
+  </dependencies>
+</project>
