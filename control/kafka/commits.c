@@ -4,6 +4,7 @@
  */
 #include "control/base/clock.h"
 #include "control/kafka/group.h"
+#include "control/kafka/security/rights.h"
 #include "control/kafka/sweep.h"
 
 #define TIMEOUT_NS (5 * KAFKA_SECOND) /* the member's heartbeats wait behind the request */
@@ -88,7 +89,13 @@ static void add_commits(struct kafka_sweep *sweep, const struct kafka_commit_top
 	const struct kafka_offset_commit_request *in = request->in;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
+	int16_t refusal = KAFKA_OK;
 
+	if (!kafka_may(request, SEAL_GROUP, in->group)) {
+		refusal = KAFKA_GROUP_AUTHORIZATION_FAILED;
+	} else if (!kafka_may(request, SEAL_READ, wanted->name)) {
+		refusal = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+	}
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
@@ -98,7 +105,9 @@ static void add_commits(struct kafka_sweep *sweep, const struct kafka_commit_top
 		struct kafka_committed_partition *committed = &result->partitions.at[p];
 
 		committed->index = commit->index;
-		if (partition == NULL) {
+		if (refusal != KAFKA_OK) {
+			committed->error = refusal;
+		} else if (partition == NULL) {
 			committed->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 		} else if (commit->metadata.size_bytes != 0 &&
 			   !kafka_is_same(commit->metadata, in->member)) { /* as franz-go sends */
@@ -147,15 +156,19 @@ static bool take_offset(struct kafka_lane *lane, const struct dp_answer *answer)
 	return true;
 }
 
-/** A null list of topics stands for all partitions. */
+/** A null list of topics stands for all partitions that the subject may read. */
 static void want_all(struct kafka_request *request, struct kafka_wanted_topic_list *list)
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
 
 	KAFKA_LIST_TAKE(&request->pool, list, topics->count);
+	list->count = 0;
 	for (uint32_t t = 0; t < topics->count; t++) {
-		struct kafka_wanted_topic *wanted = &list->at[t];
+		struct kafka_wanted_topic *wanted = &list->at[list->count];
 
+		if (!kafka_may_quietly(request, SEAL_READ, topics->all[t].name))
+			continue;
+		list->count++;
 		wanted->name = kafka_pool_copy(&request->pool, topics->all[t].name);
 		KAFKA_LIST_TAKE(&request->pool, &wanted->partitions, topics->all[t].count);
 		for (uint32_t p = 0; p < wanted->partitions.count; p++)
@@ -170,7 +183,9 @@ static void add_offsets(struct kafka_sweep *sweep, struct kafka_wanted_group *wa
 	const struct kafka_topics *topics = &request->gateway->topics;
 
 	result->group = wanted->group;
-	if (!qr_name_is_valid(wanted->group)) {
+	if (!kafka_may(request, SEAL_GROUP, wanted->group)) {
+		result->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+	} else if (!qr_name_is_valid(wanted->group)) {
 		result->error = KAFKA_INVALID_GROUP_ID;
 	} else if (!topics->is_known) { /* "no offset" would make the consumer start over */
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -184,7 +199,10 @@ static void add_offsets(struct kafka_sweep *sweep, struct kafka_wanted_group *wa
 		const struct kafka_wanted_topic *named = &wanted->topics.at[t];
 		const struct kafka_topic *topic = kafka_topics_find(topics, named->name);
 		struct kafka_partition_offset_list *offsets = &result->topics.at[t].partitions;
+		int16_t error = result->error;
 
+		if (error == KAFKA_OK && !kafka_may(request, SEAL_READ, named->name))
+			error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
 		result->topics.at[t].name = named->name;
 		KAFKA_LIST_TAKE(&request->pool, offsets, named->partitions.count);
 		for (uint32_t p = 0; p < offsets->count; p++) {
@@ -193,8 +211,8 @@ static void add_offsets(struct kafka_sweep *sweep, struct kafka_wanted_group *wa
 				kafka_topic_partition(topic, index);
 
 			offsets->at[p] = (struct kafka_partition_offset){
-				.index = index, .offset = -1, .error = result->error};
-			if (partition != NULL && result->error == KAFKA_OK)
+				.index = index, .offset = -1, .error = error};
+			if (partition != NULL && error == KAFKA_OK)
 				kafka_sweep_add(sweep, partition, wanted, &offsets->at[p]);
 		}
 	}
@@ -210,7 +228,7 @@ static void finish_offsets(struct kafka_group_offsets *result, bool wants_all)
 		uint32_t count = 0;
 
 		for (uint32_t p = 0; p < offsets->count; p++) {
-			if (offsets->at[p].error != KAFKA_OK)
+			if (offsets->at[p].error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 				result->error = offsets->at[p].error;
 			if (!wants_all || offsets->at[p].offset >= 0)
 				offsets->at[count++] = offsets->at[p];

@@ -5,6 +5,7 @@
  */
 #include "control/kafka/convert.h"
 #include "control/kafka/reader.h"
+#include "control/kafka/security/rights.h"
 
 #define RESPONSE_BYTES (8u << 20) /* at most, unless the first batch is larger */
 #define WAIT_MAX_MS 30000
@@ -61,8 +62,12 @@ static int16_t find_reader(struct kafka_request *request, const struct kafka_fet
 
 	*ret_topic = has_id ? kafka_topics_find_id(topics, &wanted->id)
 			    : kafka_topics_find(topics, wanted->name);
+	if (*ret_topic == NULL && has_id)
+		return KAFKA_UNKNOWN_TOPIC_ID;
+	if (!kafka_may(request, SEAL_READ, has_id ? (*ret_topic)->name : wanted->name))
+		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
 	if (*ret_topic == NULL)
-		return has_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 	*ret_reader = kafka_reader_of(request->connection, *ret_topic);
 	if (*ret_reader == NULL)
 		return explain(QUORATE_NO_MEMORY);

@@ -31,6 +31,7 @@
 
 struct kafka_gateway {
 	const struct dp_config *config;
+	const char *ca; /* the file that vouches for other machines' daemons; or NULL */
 	struct quorate_client *client;
 	int epoll_fd;
 	struct kafka_watch listener;

@@ -3,6 +3,7 @@
  * that it coordinates: those with members here, and those with a cursor in any partition.
  */
 #include "control/kafka/group.h"
+#include "control/kafka/security/rights.h"
 #include "control/kafka/sweep.h"
 
 #include <strings.h>
@@ -69,6 +70,8 @@ bool kafka_describe_groups(struct kafka_request *request, struct kafka_describe_
 
 		described->group = in->groups.at[g].value;
 		described->error = kafka_group_find(request->gateway, described->group, &group);
+		if (!kafka_may(request, SEAL_GROUP, described->group))
+			described->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 		if (request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES)
 			described->error = KAFKA_INVALID_REQUEST;
 		if (described->error != KAFKA_OK)
@@ -92,6 +95,8 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 	size_t low = 0;
 	uint8_t *place;
 
+	if (!kafka_may_quietly(request, SEAL_GROUP, kafka_text(name)))
+		return;
 	while (low < high) {
 		size_t middle = (low + high) / 2;
 		int order = strcmp((const char *)names->data + middle * NAME_BYTES, name);

@@ -6,6 +6,7 @@
  * until it finds that record.
  */
 #include "control/kafka/convert.h"
+#include "control/kafka/security/rights.h"
 #include "control/kafka/sweep.h"
 
 #define LATEST (-1)
@@ -189,10 +190,14 @@ static void add_topic(struct kafka_sweep *sweep, const struct kafka_search_topic
 		const struct quorate_partition *partition =
 			kafka_topic_partition(topic, search->index);
 		struct kafka_found_partition *found = &result->partitions.at[p];
+		bool is_bound = search->time_ms == LATEST || search->time_ms == EARLIEST;
 
 		*found = (struct kafka_found_partition){
 			.index = search->index, .time_ms = -1, .offset = -1};
-		if (partition == NULL) {
+		/* Any verb shows a partition's bounds, but a search reads records. */
+		if (!kafka_may(request, is_bound ? KAFKA_DESCRIBE : SEAL_READ, wanted->name)) {
+			found->error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+		} else if (partition == NULL) {
 			found->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 		} else if (search->time_ms < lowest) {
 			found->error = KAFKA_UNSUPPORTED_VERSION;

@@ -5,6 +5,7 @@
  * and so notices if the member has expired, was fenced, or has got another coordinator.
  */
 #include "control/kafka/group.h"
+#include "control/kafka/security/rights.h"
 
 #define SESSION_MIN_MS 6000 /* as Kafka's group.min.session.timeout.ms */
 #define SESSION_MAX_MS 1800000
@@ -19,12 +20,21 @@ struct wait {
 	char member[KAFKA_MEMBER_ID_BYTES];
 };
 
+/** True if the subject may not use the group, which `ret_error` then says. */
+static bool is_refused(struct kafka_request *request, struct qr_span group, int16_t *ret_error)
+{
+	if (kafka_may(request, SEAL_GROUP, group))
+		return false;
+	*ret_error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+	return true;
+}
+
 /* ---- finding the coordinator ---- */
 
-static struct kafka_coordinator locate(const struct kafka_gateway *gateway, struct qr_span key,
+static struct kafka_coordinator locate(struct kafka_request *request, struct qr_span key,
 				       int8_t key_type)
 {
-	const struct kafka_peer *peer = kafka_peers_choose(&gateway->peers, 0, key);
+	const struct kafka_peer *peer = kafka_peers_choose(&request->gateway->peers, 0, key);
 	struct kafka_coordinator found = {.key = key, .node = -1, .port = -1};
 
 	if (key_type != KEY_TYPE_GROUP) { /* clients give up on this error, and retry most others */
@@ -32,6 +42,8 @@ static struct kafka_coordinator locate(const struct kafka_gateway *gateway, stru
 		found.error_message = kafka_text("the gateway does not offer transactions");
 		return found;
 	}
+	if (key_type == KEY_TYPE_GROUP && is_refused(request, key, &found.error))
+		return found;
 	found.node = peer->node->node;
 	found.host = kafka_text(peer->host);
 	found.port = peer->port;
@@ -43,7 +55,7 @@ bool kafka_find_coordinator(struct kafka_request *request,
 			    struct kafka_find_coordinator_response *out)
 {
 	if (in->key.data != NULL) {
-		struct kafka_coordinator found = locate(request->gateway, in->key, in->key_type);
+		struct kafka_coordinator found = locate(request, in->key, in->key_type);
 
 		out->error = found.error;
 		out->error_message = found.error_message;
@@ -53,8 +65,7 @@ bool kafka_find_coordinator(struct kafka_request *request,
 	}
 	KAFKA_LIST_TAKE(&request->pool, &out->coordinators, in->keys.count);
 	for (uint32_t k = 0; k < in->keys.count; k++) {
-		out->coordinators.at[k] =
-			locate(request->gateway, in->keys.at[k].value, in->key_type);
+		out->coordinators.at[k] = locate(request, in->keys.at[k].value, in->key_type);
 	}
 	return true;
 }
@@ -204,7 +215,8 @@ bool kafka_join_group(struct kafka_request *request, struct kafka_join_group_req
 	if (is_first) {
 		request->is_abandonable = true;
 		out->generation = -1;
-		out->error = start_join(request, in, wait);
+		if (!is_refused(request, in->group, &out->error))
+			out->error = start_join(request, in, wait);
 		out->member = wait->member[0] != '\0' ? kafka_text(wait->member) : in->member;
 	} else if (wait->changes == request->gateway->group_changes) {
 		return false;
@@ -247,6 +259,8 @@ bool kafka_sync_group(struct kafka_request *request, struct kafka_sync_group_req
 
 	if (wait != NULL && wait->changes == request->gateway->group_changes)
 		return false;
+	if (is_refused(request, in->group, &out->error))
+		return true;
 	wait = kafka_request_state(request, sizeof(*wait));
 	wait->changes = request->gateway->group_changes;
 	request->is_abandonable = true;
@@ -278,6 +292,8 @@ bool kafka_heartbeat(struct kafka_request *request, struct kafka_heartbeat_reque
 	struct kafka_member *member;
 	struct kafka_group *group;
 
+	if (is_refused(request, in->group, &out->error))
+		return true;
 	out->error = kafka_group_admit(request->gateway, &caller, &group, &member);
 	if (out->error == KAFKA_OK && group->state == KAFKA_PREPARING)
 		out->error = KAFKA_REBALANCE_IN_PROGRESS;
@@ -299,6 +315,8 @@ bool kafka_leave_group(struct kafka_request *request, struct kafka_leave_group_r
 {
 	struct kafka_group *group;
 
+	if (is_refused(request, in->group, &out->error))
+		return true;
 	out->error = kafka_group_find(request->gateway, in->group, &group);
 	if (out->error != KAFKA_OK)
 		return true;

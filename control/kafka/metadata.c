@@ -2,7 +2,7 @@
  * Answers Metadata. A partition's leader is the gateway beside its leading node, which spares its
  * records a hop. That is only advice, because every gateway serves every partition.
  */
-#include "control/kafka/request.h"
+#include "control/kafka/security/rights.h"
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description with leaders is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
@@ -71,10 +71,13 @@ static void describe_wanted(struct kafka_request *request, const struct kafka_me
 	for (uint32_t t = 0; t < in->topics.count; t++) {
 		const struct kafka_metadata_wanted *wanted = &in->topics.at[t];
 		const struct kafka_topic *topic = find(topics, wanted);
+		struct qr_span name = topic != NULL ? topic->name : wanted->name;
+		bool is_refused = name.size_bytes != 0 && !kafka_may(request, KAFKA_DESCRIBE, name);
 
-		if (topic == NULL) {
+		if (topic == NULL || is_refused) {
 			out->topics.at[count++] = (struct kafka_metadata_topic){
-				.error = explain_miss(wanted, is_current),
+				.error = (int16_t)(is_refused ? KAFKA_TOPIC_AUTHORIZATION_FAILED
+							      : explain_miss(wanted, is_current)),
 				.name = wanted->name,
 				.id = wanted->id,
 			};
@@ -134,8 +137,12 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 	describe_brokers(request, out);
 	if (in->topics.is_null || (request->dialect.version == 0 && in->topics.count == 0)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, topics->count);
-		for (uint32_t t = 0; t < topics->count; t++)
-			describe_topic(request, &topics->all[t], &out->topics.at[t]);
+		out->topics.count = 0;
+		for (uint32_t t = 0; t < topics->count; t++) {
+			if (kafka_may_quietly(request, KAFKA_DESCRIBE, topics->all[t].name))
+				describe_topic(request, &topics->all[t],
+					       &out->topics.at[out->topics.count++]);
+		}
 	} else {
 		describe_wanted(request, in, out, error == QUORATE_OK);
 	}

@@ -1,1 +1,1 @@
-ctl_kafka_sources += files()
+ctl_kafka_sources += files('daemon.c', 'rights.c')
