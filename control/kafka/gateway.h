@@ -31,7 +31,8 @@
 
 struct kafka_gateway {
 	const struct dp_config *config;
-	const char *ca; /* the file that vouches for other machines' daemons; or NULL */
+	const char *ca;	     /* the file that vouches for other machines' daemons; or NULL */
+	bool creates_topics; /* when a client asks for one that does not exist */
 	struct quorate_client *client;
 	int epoll_fd;
 	struct kafka_watch listener;

@@ -18,6 +18,7 @@
 struct options {
 	const char *config;
 	qr_node node;
+	bool auto_create;
 	bool version;
 };
 
@@ -33,6 +34,9 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"node", 'n', "N",
 		 "The node that it runs beside; default: the only one with 'kafka'",
 		 offsetof(struct options, node), ctl_usage_node},
+		{"auto-create", 0, NULL,
+		 "Create a topic when a client asks for one that does not exist",
+		 offsetof(struct options, auto_create), NULL},
 		{"version", 'V', NULL, "Print the version", offsetof(struct options, version),
 		 NULL},
 		{0},
@@ -124,7 +128,8 @@ static enum ctl_exit refuse_secured(void)
 	return CTL_EXIT_USAGE;
 }
 
-static enum ctl_exit serve(const struct dp_config *config, const struct dp_node_config *node)
+static enum ctl_exit serve(const struct dp_config *config, const struct dp_node_config *node,
+			   const struct options *options)
 {
 	static struct kafka_gateway gateway; /* large */
 	struct quorate_client *client = start_client(config);
@@ -135,6 +140,7 @@ static enum ctl_exit serve(const struct dp_config *config, const struct dp_node_
 		return CTL_EXIT_FAILED;
 	prepare_process();
 	error = kafka_gateway_init(&gateway, config, node->node, client);
+	gateway.creates_topics = options->auto_create;
 	if (error == QR_OK) {
 		(void)printf("quorate-kafka: node %u ready at %s\n", node->node,
 			     qr_address_print(node->kafka.ip, node->kafka.port, address));
@@ -172,8 +178,9 @@ int main(int argc, char **argv)
 	if (node == NULL) {
 		result = CTL_EXIT_USAGE;
 	} else {
-		result = config->security_mode == SEAL_MODE_REQUIRED ? refuse_secured()
-								     : serve(config, node);
+		result = config->security_mode == SEAL_MODE_REQUIRED
+				 ? refuse_secured()
+				 : serve(config, node, &options);
 	}
 	free(config);
 	return (int)result;

@@ -8,8 +8,8 @@
 
 #define KAFKA_APIS(X)                                                                              \
 	KAFKA_CLUSTER_APIS(X)                                                                      \
-	KAFKA_RECORDS_APIS(X) KAFKA_GROUPS_APIS(X) KAFKA_TRANSACTIONS_APIS(X) KAFKA_ADMIN_APIS(X)  \
-		KAFKA_SECURITY_APIS(X)
+	KAFKA_RECORDS_APIS(X)                                                                      \
+	KAFKA_GROUPS_APIS(X) KAFKA_TRANSACTIONS_APIS(X) KAFKA_ADMIN_APIS(X) KAFKA_SECURITY_APIS(X)
 
 #define KAFKA_KEY_PRODUCE 0
 #define KAFKA_KEY_API_VERSIONS 18
@@ -77,6 +77,7 @@ enum kafka_error {
 	KAFKA_PRODUCER_FENCED = 90,
 	KAFKA_UNKNOWN_TOPIC_ID = 100,
 	KAFKA_TRANSACTIONAL_ID_NOT_FOUND = 105,
+	KAFKA_MISMATCHED_ENDPOINT_TYPE = 114,
 	KAFKA_TRANSACTION_ABORTABLE = 120,
 };
 

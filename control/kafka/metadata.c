@@ -1,12 +1,14 @@
 /*
- * Answers Metadata. A partition's leader is the gateway beside its leading node, which spares its
- * records a hop. That is only advice, because every gateway serves every partition.
+ * Answers Metadata and DescribeCluster. A partition's leader is the gateway beside its leading
+ * node, which spares its records a hop. That is only advice, because every gateway serves every
+ * partition.
  */
-#include "control/kafka/security/rights.h"
+#include "control/kafka/admin/tasks.h"
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description with leaders is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
 #define NAME_MAX_BYTES 249
+#define ENDPOINT_OF_BROKER 1
 
 static void describe_partition(struct kafka_request *request,
 			       const struct quorate_partition *partition,
@@ -117,34 +119,78 @@ static bool can_reuse(const struct kafka_gateway *gateway, const struct kafka_me
 	return has_all && gateway->now_ns < gateway->topics.leaders_ns + FRESH_NS;
 }
 
+/** Renew the description, and create the topics that it lacks. Returns true when both are done. */
+static bool renew(struct kafka_request *request, const struct kafka_metadata_request *in,
+		  struct kafka_tasks *tasks)
+{
+	struct kafka_gateway *gateway = request->gateway;
+	int error;
+
+	if (tasks->has_looked)
+		return kafka_tasks_run(request);
+	request->is_abandonable = true;
+	error = dp_lookup_all(gateway->client, &tasks->lookup, DP_DEPTH_LEADERS);
+	if (error == QUORATE_AGAIN && kafka_request_may_wait(request, PATIENCE_NS))
+		return false;
+	tasks->has_looked = true;
+	tasks->is_current = error == QUORATE_OK;
+	if (!tasks->is_current)
+		return true;
+	gateway->topics.leaders_ns = gateway->now_ns;
+	for (uint32_t t = 0; gateway->creates_topics && t < in->topics.count; t++) {
+		if (in->allows_creation != 0 && find(&gateway->topics, &in->topics.at[t]) == NULL)
+			kafka_tasks_create_topic(request, in->topics.at[t].name);
+	}
+	return kafka_tasks_run(request);
+}
+
 bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request *in,
 		    struct kafka_metadata_response *out)
 {
 	struct kafka_gateway *gateway = request->gateway;
 	struct kafka_topics *topics = &gateway->topics;
-	int error = QUORATE_OK;
+	bool is_current = true;
 
-	request->is_abandonable = true;
 	if (request->state != NULL || !can_reuse(gateway, in)) {
-		error = dp_lookup_all(gateway->client,
-				      kafka_request_state(request, sizeof(struct dp_lookup_state)),
-				      DP_DEPTH_LEADERS);
-		if (error == QUORATE_AGAIN && kafka_request_may_wait(request, PATIENCE_NS))
+		struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
+
+		if (!renew(request, in, tasks))
 			return false;
-		if (error == QUORATE_OK)
-			topics->leaders_ns = gateway->now_ns;
+		is_current = tasks->is_current;
 	}
 	describe_brokers(request, out);
 	if (in->topics.is_null || (request->dialect.version == 0 && in->topics.count == 0)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, topics->count);
 		out->topics.count = 0;
 		for (uint32_t t = 0; t < topics->count; t++) {
-			if (kafka_may_quietly(request, KAFKA_DESCRIBE, topics->all[t].name))
+			if (kafka_may_quietly(request, KAFKA_DESCRIBE, topics->all[t].name)) {
 				describe_topic(request, &topics->all[t],
 					       &out->topics.at[out->topics.count++]);
+			}
 		}
 	} else {
-		describe_wanted(request, in, out, error == QUORATE_OK);
+		describe_wanted(request, in, out, is_current);
+	}
+	return true;
+}
+
+bool kafka_describe_cluster(struct kafka_request *request,
+			    struct kafka_describe_cluster_request *in,
+			    struct kafka_describe_cluster_response *out)
+{
+	struct kafka_metadata_response metadata;
+
+	describe_brokers(request, &metadata);
+	out->error =
+		in->endpoint_type == ENDPOINT_OF_BROKER ? KAFKA_OK : KAFKA_MISMATCHED_ENDPOINT_TYPE;
+	out->cluster = metadata.cluster;
+	out->controller = metadata.controller;
+	KAFKA_LIST_TAKE(&request->pool, &out->brokers, metadata.brokers.count);
+	for (uint32_t b = 0; b < out->brokers.count; b++) {
+		const struct kafka_metadata_broker *broker = &metadata.brokers.at[b];
+
+		out->brokers.at[b] = (struct kafka_cluster_broker){
+			.node = broker->node, .host = broker->host, .port = broker->port};
 	}
 	return true;
 }

@@ -19,6 +19,7 @@ struct progress {
 	bool has_worked; /* in this call of the handler */
 	struct kafka_append append;
 	uint32_t pending;
+	struct dp_lookup_state lookup;
 };
 
 /* Ids are random, so gateways need not agree on them. A client that asks again gets a new one. */
@@ -136,6 +137,11 @@ static bool queue_topic(struct kafka_request *request, const struct kafka_produc
 	for (; progress->partition < topic->partitions.count; progress->partition++) {
 		/* A batch of a few bytes can take milliseconds to decompress. */
 		if (progress->has_worked && kafka_gateway_must_yield(request->gateway))
+			return false;
+		if (kafka_topics_await(&request->gateway->topics, request->gateway->client,
+				       &progress->lookup, topic->name,
+				       topic->partitions.at[progress->partition].index) &&
+		    kafka_request_may_wait(request, KAFKA_SECOND))
 			return false;
 		progress->has_worked = true;
 		progress->append.result = &result->partitions.at[progress->partition];

@@ -6,7 +6,7 @@ quorate-kafka - serve Quorate's logs to Kafka's clients
 
 # SYNOPSIS
 
-*quorate-kafka* [*--config* _FILE_] [*--node* _N_]
+*quorate-kafka* [*--config* _FILE_] [*--node* _N_] [*--auto-create*]
 
 # DESCRIPTION
 
@@ -26,6 +26,9 @@ When it accepts connections, it prints:
 
 *-n*, *--node* _N_
 	The node that it runs beside. Default: the only one whose section has _kafka_.
+
+*--auto-create*
+	Create a topic with one partition when a client asks for one that does not exist, and allows that.
 
 *-V*, *--version*
 	Print the version.

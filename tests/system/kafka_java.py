@@ -3,12 +3,13 @@
 
 import contextlib
 import json
+import os
 
 import gateways
 import jvm
 import tap
 from cluster import Daemons
-from tap import equal
+from tap import check, equal
 
 LOGS = ("orders:partitions=3",)
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
@@ -26,6 +27,10 @@ def read_json(site, log):
   return [json.loads(line) for line in site.nodes.quorate("read", log, "--output", "json").stdout.splitlines()]
 
 
+def describe_group(site, log, group):
+  return json.loads(site.nodes.quorate("consumer-group", "describe", log, group, "--output", "json").stdout)
+
+
 def produce_and_consume(site):
   """The Java producer's records reach a Java consumer in a group, and `quorate read`, at the acknowledged offsets"""
   sent = sorted(line for codec in ("none", "gzip", "snappy", "lz4", "zstd") for line in site.java.run("produce", "orders", 100, codec).splitlines())
@@ -37,10 +42,69 @@ def same_lag(site):
   """kafka-consumer-groups and `quorate consumer-group` show the same offsets and lag"""
   site.java.run("produce", "orders", 30, "none")
   rows = [line.split() for line in site.java.tool("consumer-groups", "--describe", "--group", "billing").splitlines() if line.startswith("billing")]
-  ours = json.loads(site.nodes.quorate("consumer-group", "describe", "orders", "billing", "--output", "json").stdout)
+  ours = describe_group(site, "orders", "billing")
   equal(sorted([int(word) for word in row[2:6]] for row in rows),
         [[one["partition"], one["offset"], one["end"], one["lag_records"]] for one in ours["partitions"]], "Kafka's rows")
   equal(ours["lag_records"], 30, "the lag")
 
 
-tap.run([produce_and_consume, same_lag], running)
+def has(output, *parts):
+  words = " ".join(output.split())
+  check(all(part in words for part in parts), f"{parts} in {output}")
+
+
+def topics_and_configs(site):
+  """kafka-topics and kafka-configs create, describe, alter and delete a topic"""
+  def topics(*arguments, **options):
+    return site.java.tool("topics", "--topic", "audit", *arguments, **options)
+
+  def configs(*arguments, **options):
+    return site.java.tool("configs", "--topic", "audit", *arguments, **options)
+
+  has(topics("--create", "--config", "cleanup.policy=compact", status=1), "cleanup.policy=compact")
+  topics("--create", "--partitions", 2, "--replication-factor", 2, "--config", "retention.ms=3600000")
+  topics("--create", "--if-not-exists")
+  topics("--alter", "--partitions", 3)
+  has(topics("--describe"), "PartitionCount: 3 ReplicationFactor: 2 Configs: retention.ms=3600000")
+  configs("--alter", "--add-config", "quorate.engine=paxos,retention.bytes=1073741824", "--delete-config", "retention.ms")
+  equal(sorted(line.split()[0] for line in configs("--describe").splitlines()[1:]), ["quorate.engine=paxos", "retention.bytes=1073741824"], "the settings")
+  has(configs("--alter", "--add-config", "message.timestamp.type=LogAppendTime", status=1), "message.timestamp.type=LogAppendTime")
+  has(site.java.tool("configs", "--broker", 2, "--describe", "--all"), "broker.id=2", "auto.create.topics.enable=false")
+  sizes = json.loads(site.java.tool("log-dirs", "--describe").splitlines()[-1])["brokers"]
+  hosted = [one["partition"].partition("-")[0] for broker in sizes for one in broker["logDirs"][0]["partitions"]]
+  equal((hosted.count("audit"), hosted.count("orders")), (6, 9), "the replicas that kafka-log-dirs lists")
+  topics("--delete")
+  equal(site.java.tool("topics", "--list").split(), ["orders"], "the topics")
+
+
+def admin_client(site):
+  """The AdminClient learns a new topic's id and settings, and deletes it by that id"""
+  equal(site.java.run("createAndDelete", "brief").split(), ["1", "3", "60000", "brief", "false", "UnknownTopicIdException"], "what it printed")
+
+
+def streams(site):
+  """Kafka Streams creates a topic for repartitioning, and starts"""
+  equal(site.java.run("repartition", "app", "orders").split(), ["RUNNING"], "its state")
+  has(site.java.tool("topics", "--describe", "--topic", "app-shuffled-repartition"), "PartitionCount: 3 ReplicationFactor: 3")
+
+
+def groups_and_records(site):
+  """kafka-consumer-groups resets and deletes offsets and groups, and kafka-delete-records trims a partition"""
+  def groups(*arguments):
+    return site.java.tool("consumer-groups", *arguments)
+
+  def offsets():
+    return {one["partition"]: one["offset"] for one in describe_group(site, "orders", "billing")["partitions"] if one["offset"] is not None}
+
+  wanted = os.path.join(site.nodes.directory, "trim.json")
+  with open(wanted, "w", encoding="utf-8") as text:
+    json.dump({"version": 1, "partitions": [{"topic": "orders", "partition": 0, "offset": 7}]}, text)
+  has(site.java.tool("delete-records", "--offset-json-file", wanted), "orders-0 low_watermark: 7")
+  groups("--group", "billing", "--topic", "orders", "--reset-offsets", "--to-earliest", "--execute")
+  groups("--group", "billing", "--topic", "orders:1", "--delete-offsets")
+  equal(offsets(), {0: 7, 2: 0}, "the offsets")
+  has(groups("--group", "billing", "--delete"), "was successful")
+  check("billing" not in groups("--list").split(), "the group is still listed")
+
+
+tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records], running)

@@ -74,6 +74,7 @@ cluster_tests = {
   'keyed_cli': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'keys': {'timeout': 300},
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
+  'kafka_admin': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_clients': {'timeout': 300, 'needs': [quorate_kafka_exe]},
   'kafka_groups': {'timeout': 300, 'needs': [quorate_kafka_exe]},
   'kafka_java': {'timeout': 600, 'needs': [quorate_kafka_exe, quorate_controld_exe]},

@@ -1,1 +1,8 @@
-ctl_kafka_sources += files()
+ctl_kafka_sources += files(
+  'configs.c',
+  'logs.c',
+  'offsets.c',
+  'replicas.c',
+  'settings.c',
+  'tasks.c',
+)

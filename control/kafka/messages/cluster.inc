@@ -3,7 +3,8 @@
  */
 #define KAFKA_CLUSTER_APIS(X) \
 	X(metadata, 3, 0, 12, 9) \
-	X(api_versions, 18, 0, 4, 3)
+	X(api_versions, 18, 0, 4, 3) \
+	X(describe_cluster, 60, 0, 1, 0)
 
 STRUCT(api_versions_request)
 	FIXED(STRING, software_name, 3, ON, NEVER)
@@ -26,7 +27,7 @@ STRUCT(metadata_wanted)
 END
 STRUCT(metadata_request)
 	LIST(metadata_wanted, topics, 0, ON, 1)
-	FIXED(INT8, allow_auto_topic_creation, 4, ON, 0)
+	INT(8, allows_creation, 4, ON, 1)
 	FIXED(INT8, include_cluster_authorized_operations, 8, 10, 0)
 	FIXED(INT8, include_topic_authorized_operations, 8, ON, 0)
 END
@@ -60,4 +61,25 @@ STRUCT(metadata_response)
 	INT(32, controller, 1, ON, -1)
 	LIST(metadata_topic, topics, 0, ON, NEVER)
 	FIXED(INT32, cluster_authorized_operations, 8, 10, INT32_MIN)
+END
+
+STRUCT(describe_cluster_request)
+	FIXED(INT8, include_cluster_authorized_operations, 0, ON, 0)
+	INT(8, endpoint_type, 1, ON, 1)
+END
+STRUCT(cluster_broker)
+	INT(32, node, 0, ON, 0)
+	STRING(host, 0, ON, NEVER)
+	INT(32, port, 0, ON, 0)
+	FIXED(STRING, rack, 0, ON, 0)
+END
+STRUCT(describe_cluster_response)
+	THROTTLE(0)
+	ERROR(0)
+	FIXED(STRING, message, 0, ON, 0)
+	FIXED(INT8, endpoint_type, 1, ON, 1)
+	STRING(cluster, 0, ON, NEVER)
+	INT(32, controller, 0, ON, -1)
+	LIST(cluster_broker, brokers, 0, ON, NEVER)
+	FIXED(INT32, cluster_authorized_operations, 0, ON, INT32_MIN)
 END

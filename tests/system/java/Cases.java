@@ -5,14 +5,17 @@
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.*;
-import java.lang.reflect.InvocationTargetException;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
+import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.TopicCollection;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.streams.*;
+import org.apache.kafka.streams.kstream.Repartitioned;
 
 public class Cases {
   static final String BOOTSTRAP = System.getProperty("bootstrap");
@@ -70,17 +73,47 @@ public class Cases {
     }
   }
 
-  // ---- the driver ----
-
-  static class Exited extends Error {
-    final int status;
-
-    Exited(int status) {
-      this.status = status;
+  /** Creates a topic, prints what the response says of it, and deletes it twice by its id. */
+  static void createAndDelete(String topic) throws Exception {
+    try (var admin = Admin.create(settings())) {
+      var created = admin.createTopics(List.of(new NewTopic(topic, Optional.empty(), Optional.empty()).configs(Map.of("retention.ms", "60000"))));
+      var id = created.topicId(topic).get();
+      System.out.println(created.numPartitions(topic).get() + " " + created.replicationFactor(topic).get());
+      System.out.println(created.config(topic).get().get("retention.ms").value());
+      System.out.println(admin.describeTopics(TopicCollection.ofTopicIds(List.of(id))).allTopicIds().get().get(id).name());
+      admin.deleteTopics(TopicCollection.ofTopicIds(List.of(id))).all().get();
+      System.out.println(admin.listTopics().names().get().contains(topic));
+      try {
+        admin.deleteTopics(TopicCollection.ofTopicIds(List.of(id))).all().get();
+      } catch (ExecutionException failure) {
+        System.out.println(failure.getCause().getClass().getSimpleName());
+      }
     }
   }
 
+  /** Starts Streams with a topology that needs a topic of its own, until it runs. */
+  static void repartition(String application, String topic) throws Exception {
+    var builder = new StreamsBuilder();
+    var state = new CompletableFuture<KafkaStreams.State>();
+    builder.stream(topic).repartition(Repartitioned.as("shuffled"));
+    var settings = settings("application.id", application, "auto.offset.reset", "latest",
+                            "default.key.serde", Serdes.StringSerde.class, "default.value.serde", Serdes.StringSerde.class);
+    try (var streams = new KafkaStreams(builder.build(), new StreamsConfig(settings))) {
+      streams.setStateListener((now, before) -> {
+        if (now != KafkaStreams.State.REBALANCING)
+          state.complete(now);
+      });
+      streams.start();
+      System.out.println(state.get(90, TimeUnit.SECONDS));
+    }
+  }
+
+  // ---- the driver ----
+
+  static Integer exitStatus; // of the first exit, because some tools catch the exception that stands for it
+
   static int run(String name, String[] arguments) {
+    exitStatus = null;
     try {
       if (name.contains(".")) {
         Class.forName(name).getMethod("main", String[].class).invoke(null, (Object) arguments);
@@ -88,14 +121,13 @@ public class Cases {
         Class<?>[] types = Collections.nCopies(arguments.length, String.class).toArray(new Class<?>[0]);
         Cases.class.getDeclaredMethod(name, types).invoke(null, (Object[]) arguments);
       }
-      return 0;
     } catch (ReflectiveOperationException failure) {
-      Throwable cause = failure instanceof InvocationTargetException ? failure.getCause() : failure;
-      if (cause instanceof Exited exited)
-        return exited.status;
-      cause.printStackTrace();
-      return 1;
+      if (exitStatus == null) {
+        (failure.getCause() != null ? failure.getCause() : failure).printStackTrace();
+        return 1;
+      }
     }
+    return exitStatus != null ? exitStatus : 0;
   }
 
   public static void main(String[] unused) throws IOException {
@@ -107,7 +139,8 @@ public class Cases {
     System.setOut(new PrintStream(printed, true));
     System.setErr(new PrintStream(logged, true));
     Exit.setExitProcedure((status, message) -> {
-      throw new Exited(status);
+      exitStatus = exitStatus != null ? exitStatus : status;
+      throw new Error("exit");
     });
     for (String line; (line = input.readLine()) != null; printed.reset(), logged.reset()) {
       String[] words = json.readValue(line, String[].class);

@@ -1,0 +1,218 @@
+/*
+ * Answers DescribeConfigs, AlterConfigs and IncrementalAlterConfigs. Owns no state.
+ */
+#include "control/kafka/admin/settings.h"
+
+#define DESCRIBED_MAX 4096u /* as many as a cluster has logs */
+
+/* The protocol's own numbers. */
+enum resource { TOPIC = 2, BROKER = 4 };
+enum operation { SET = 0, DELETE = 1 };
+
+/* ---- describing ---- */
+
+static void keep_wanted(struct kafka_request *request, const struct kafka_text_list *keys,
+			struct kafka_config_entry_list *entries)
+{
+	const struct kafka_describe_configs_request *in = request->in;
+	uint32_t count = 0;
+
+	for (uint32_t e = 0; e < entries->count; e++) {
+		struct kafka_config_entry entry = entries->at[e];
+		bool is_wanted = keys->count == 0;
+
+		for (uint32_t k = 0; k < keys->count; k++)
+			is_wanted |= kafka_is_same(keys->at[k].value, entry.name);
+		if (is_wanted && in->wants_synonyms != 0) {
+			KAFKA_LIST_TAKE(&request->pool, &entry.synonyms, 1);
+			entry.synonyms.at[0] = (struct kafka_config_synonym){
+				.name = entry.name, .value = entry.value, .source = entry.source};
+		}
+		if (is_wanted)
+			entries->at[count++] = entry;
+	}
+	entries->count = count;
+}
+
+/* One task describes all topics, so its failure becomes that of each. */
+static void describe_topics(struct kafka_task *task)
+{
+	const struct kafka_describe_configs_request *in = task->request->in;
+	struct kafka_describe_configs_response *out = task->request->out;
+	json_t *logs = kafka_task_list_logs(task);
+
+	for (uint32_t r = 0; logs != NULL && r < out->resources.count; r++) {
+		struct kafka_config_described *result = &out->resources.at[r];
+		const json_t *log = json_object_getn(logs, (const char *)result->name.data,
+						     result->name.size_bytes);
+
+		if (result->type != TOPIC || result->error != KAFKA_OK)
+			continue;
+		if (log == NULL) {
+			result->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+			continue;
+		}
+		result->entries = kafka_settings_of_log(task->request, log);
+		keep_wanted(task->request, &in->resources.at[r].keys, &result->entries);
+	}
+	json_decref(logs);
+}
+
+/** Returns true if the resource is a topic that the daemon must describe. */
+static bool begin_description(struct kafka_task *task, const struct kafka_config_wanted *wanted,
+			      struct kafka_config_described *result)
+{
+	qr_node self = task->request->gateway->peers.self;
+	char number[4];
+
+	(void)snprintf(number, sizeof(number), "%u", self);
+	if (wanted->type == TOPIC)
+		return kafka_task_find(task, KAFKA_DESCRIBE, wanted->name) != NULL;
+	if (wanted->type != BROKER) {
+		return kafka_task_fail(task, KAFKA_INVALID_REQUEST,
+				       "only topics and brokers have settings");
+	}
+	if (wanted->name.size_bytes == 0) /* the dynamic defaults of all brokers, which are none */
+		return false;
+	if (!kafka_is_same(wanted->name, kafka_text(number)))
+		return kafka_task_fail(task, KAFKA_INVALID_REQUEST, "this is broker %u", self);
+	result->entries = kafka_settings_of_broker(task->request);
+	keep_wanted(task->request, &wanted->keys, &result->entries);
+	return false;
+}
+
+static void begin_descriptions(struct kafka_request *request,
+			       const struct kafka_describe_configs_request *in,
+			       struct kafka_describe_configs_response *out)
+{
+	struct kafka_config_described *outcome;
+	bool has_topic = false;
+
+	/* The element after the last holds the outcome of the task. */
+	KAFKA_LIST_TAKE(&request->pool, &out->resources, in->resources.count + 1);
+	outcome = &out->resources.at[--out->resources.count];
+	for (uint32_t r = 0; r < in->resources.count; r++) {
+		struct kafka_config_described *result = &out->resources.at[r];
+		struct kafka_task task = KAFKA_TASK(request, NULL, result);
+
+		result->type = in->resources.at[r].type;
+		result->name = in->resources.at[r].name;
+		if (r < DESCRIBED_MAX) {
+			has_topic |= begin_description(&task, &in->resources.at[r], result);
+		} else {
+			result->error = KAFKA_POLICY_VIOLATION;
+			result->message = kafka_text("a request describes at most 4096 resources");
+		}
+	}
+	if (has_topic)
+		kafka_task_queue(&KAFKA_TASK(request, describe_topics, outcome));
+}
+
+bool kafka_describe_configs(struct kafka_request *request,
+			    struct kafka_describe_configs_request *in,
+			    struct kafka_describe_configs_response *out)
+{
+	if (kafka_tasks_await_topics(request))
+		return false;
+	if (out->resources.at == NULL)
+		begin_descriptions(request, in, out);
+	if (!kafka_tasks_run(request))
+		return false;
+	for (uint32_t r = 0; r < out->resources.count; r++) {
+		struct kafka_config_described *result = &out->resources.at[r];
+
+		if (result->type == TOPIC && result->error == KAFKA_OK) {
+			result->error = out->resources.at[out->resources.count].error;
+			result->message = out->resources.at[out->resources.count].message;
+		}
+	}
+	return true;
+}
+
+/* ---- altering ---- */
+
+static void queue_change(struct kafka_task task, const void *wanted, int8_t type,
+			 struct qr_span name, bool is_dry_run)
+{
+	struct kafka_config_altered *result = task.out;
+
+	result->type = type;
+	result->name = name;
+	task.in = wanted;
+	task.is_dry_run = is_dry_run;
+	if (type != TOPIC) {
+		(void)kafka_task_fail(&task, KAFKA_INVALID_REQUEST,
+				      "only the settings of topics can be changed here; the others "
+				      "are in Quorate's configuration file");
+	} else if (kafka_task_find(&task, SEAL_ADMIN, name) != NULL) {
+		kafka_task_queue(&task);
+	}
+}
+
+static void replace_settings(struct kafka_task *task)
+{
+	const struct kafka_config_values *wanted = task->in;
+	struct kafka_change change = {.task = task, .body = json_object()};
+
+	if (kafka_change_replace(&change, &wanted->values))
+		json_decref(kafka_change_send(&change));
+	json_decref(change.body);
+}
+
+bool kafka_alter_configs(struct kafka_request *request, struct kafka_alter_configs_request *in,
+			 struct kafka_alter_configs_response *out)
+{
+	if (kafka_tasks_await_topics(request))
+		return false;
+	if (out->resources.at == NULL) {
+		KAFKA_LIST_TAKE(&request->pool, &out->resources, in->resources.count);
+		for (uint32_t r = 0; r < in->resources.count; r++) {
+			const struct kafka_config_values *wanted = &in->resources.at[r];
+
+			queue_change(KAFKA_TASK(request, replace_settings, &out->resources.at[r]),
+				     wanted, wanted->type, wanted->name, in->validate_only != 0);
+		}
+	}
+	return kafka_tasks_run(request);
+}
+
+static bool take_edit(struct kafka_change *change, const struct kafka_config_edit *edit)
+{
+	if (edit->operation == SET)
+		return kafka_change_set(change, edit->name, edit->value);
+	if (edit->operation == DELETE)
+		return kafka_change_reset(change, edit->name);
+	return kafka_task_fail(change->task, KAFKA_INVALID_CONFIG,
+			       "Quorate cannot append to or subtract from '%.*s': set its value",
+			       KAFKA_QUOTE(edit->name));
+}
+
+static void edit_settings(struct kafka_task *task)
+{
+	const struct kafka_config_edits *wanted = task->in;
+	struct kafka_change change = {.task = task, .body = json_object()};
+	uint32_t e = 0;
+
+	while (e < wanted->edits.count && take_edit(&change, &wanted->edits.at[e]))
+		e++;
+	json_decref(kafka_change_send(&change));
+	json_decref(change.body);
+}
+
+bool kafka_incremental_alter_configs(struct kafka_request *request,
+				     struct kafka_incremental_alter_configs_request *in,
+				     struct kafka_incremental_alter_configs_response *out)
+{
+	if (kafka_tasks_await_topics(request))
+		return false;
+	if (out->resources.at == NULL) {
+		KAFKA_LIST_TAKE(&request->pool, &out->resources, in->resources.count);
+		for (uint32_t r = 0; r < in->resources.count; r++) {
+			const struct kafka_config_edits *wanted = &in->resources.at[r];
+
+			queue_change(KAFKA_TASK(request, edit_settings, &out->resources.at[r]),
+				     wanted, wanted->type, wanted->name, in->validate_only != 0);
+		}
+	}
+	return kafka_tasks_run(request);
+}
