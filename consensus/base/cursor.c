@@ -1,5 +1,7 @@
-/* Names and cursors as bytes. Owns no state. */
+/* Names, notes and cursors as bytes. Owns no state. */
 #include "consensus/base/cursor.h"
+
+#define NOTE_BIT 0x80u /* in the length of a note; no name is that long */
 
 bool qr_name_is_valid(struct qr_span name)
 {
@@ -38,8 +40,34 @@ void qr_name_read(struct qr_reader *reader, char ret_name[QR_NAME_MAX + 1])
 	}
 }
 
+void qr_note_write(struct qr_writer *writer, const struct qr_note *note)
+{
+	if (note->size_bytes == 0)
+		return;
+	qr_write_u8(writer, (uint8_t)(NOTE_BIT | note->size_bytes));
+	qr_write_bytes(writer, note->bytes, note->size_bytes);
+}
+
+void qr_note_read(struct qr_reader *reader, struct qr_note *ret_note)
+{
+	struct qr_reader ahead = *reader;
+	uint8_t length = qr_read_u8(&ahead);
+	const uint8_t *bytes;
+
+	*ret_note = (struct qr_note){0};
+	if (length <= NOTE_BIT)
+		return;
+	*reader = ahead;
+	bytes = qr_read_bytes(reader, length - NOTE_BIT);
+	if (bytes == NULL)
+		return;
+	ret_note->size_bytes = (uint8_t)(length - NOTE_BIT);
+	memcpy(ret_note->bytes, bytes, ret_note->size_bytes);
+}
+
 void qr_cursor_write(struct qr_writer *writer, const struct qr_cursor *cursor)
 {
+	qr_note_write(writer, &cursor->note);
 	qr_name_write(writer, cursor->name);
 	qr_write_u64(writer, cursor->index);
 	qr_write_u64(writer, cursor->offset);
@@ -52,6 +80,7 @@ struct qr_cursor qr_cursor_read(struct qr_reader *reader)
 {
 	struct qr_cursor cursor;
 
+	qr_note_read(reader, &cursor.note);
 	qr_name_read(reader, cursor.name);
 	cursor.index = qr_read_u64(reader);
 	cursor.offset = qr_read_u64(reader);

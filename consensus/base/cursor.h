@@ -11,7 +11,14 @@
 #define QR_NAME_MAX 63
 #define QR_NAME_OF_TRANSACTOR '@' /* begins the name of a cursor that keeps a transactor's name */
 #define QR_CURSORS_MAX 128	  /* in one partition */
-#define QR_CURSOR_MAX_BYTES (1 + QR_NAME_MAX + 5 * 8)
+#define QR_NOTE_MAX 127
+#define QR_CURSOR_MAX_BYTES (1 + QR_NOTE_MAX + 1 + QR_NAME_MAX + 5 * 8)
+
+/** Bytes that a client keeps beside a name, such as the metadata of a Kafka consumer's offset. */
+struct qr_note {
+	uint8_t size_bytes;
+	uint8_t bytes[QR_NOTE_MAX]; /* the unused ones are zero */
+};
 
 struct qr_cursor {
 	char name[QR_NAME_MAX + 1]; /* of the consumer group; empty: there is no cursor */
@@ -20,6 +27,7 @@ struct qr_cursor {
 	uint64_t member;	    /* the member that holds the partition; 0: none */
 	uint64_t time_ns;	    /* when the leader wrote the cursor, since 1970 */
 	uint64_t creator;	    /* the hash of a subject; 0: the cluster was not secured */
+	struct qr_note note;
 };
 
 /** Letters, digits, '.', '_' and '-', and no leading '.': safe in terminals, paths and JSON. */
@@ -27,6 +35,10 @@ bool qr_name_is_valid(struct qr_span name);
 void qr_name_write(struct qr_writer *writer, const char *name);
 /** A name that is not empty must be valid, after any QR_NAME_OF_TRANSACTOR, or the reader fails. */
 void qr_name_read(struct qr_reader *reader, char ret_name[QR_NAME_MAX + 1]);
+
+/** A note stands before its name. An empty one takes no bytes. */
+void qr_note_write(struct qr_writer *writer, const struct qr_note *note);
+void qr_note_read(struct qr_reader *reader, struct qr_note *ret_note);
 
 void qr_cursor_write(struct qr_writer *writer, const struct qr_cursor *cursor);
 struct qr_cursor qr_cursor_read(struct qr_reader *reader);

@@ -184,7 +184,7 @@ static bool has_records(const struct wire_chunk *chunk)
 	return chunk->sequence <= UINT64_MAX - chunk->count && chunk->bulk.size_bytes != 0 &&
 	       chunk->offset < chunk->total_bytes &&
 	       chunk->bulk.size_bytes <= chunk->total_bytes - chunk->offset &&
-	       (chunk->kind == WIRE_CHUNK_OPAQUE ||
+	       (chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_RELAYED ||
 		chunk->count <= chunk->total_bytes / RECORD_PREFIX_BYTES);
 }
 
@@ -212,7 +212,7 @@ enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chu
 	time_or_offset = qr_read_u64(&reader);
 	chunk.total_bytes = qr_read_u32(&reader);
 	chunk.offset = qr_read_u32(&reader);
-	chunk.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_PART);
+	chunk.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_RELAYED);
 	wire_require(&reader, chunk.kind != WIRE_CHUNK_ATTRIBUTED); /* ATTRIBUTED_BIT says that */
 	flags = wire_read_at_most(&reader, NUMBERED | WANTS_RECEIPT | QUERY | CONDITIONAL);
 	chunk.is_numbered = (flags & NUMBERED) != 0;

@@ -199,6 +199,7 @@ static inline bool wire_session_is_guest(const uint64_t nonce[2])
  * A relayed session belongs to a Kafka producer, which numbers its records itself. The nonce
  * follows from that producer's id and epoch, so every gateway finds the same session. Some clients
  * encode a batch anew for a retry, so a retry is recognized by its sequence and count alone.
+ * The low 16 bits of the nonce are the epoch, and opening an epoch ends the earlier one.
  */
 #define WIRE_RELAYED_MARK 0x4b525251u /* "QRRK" */
 
@@ -234,9 +235,9 @@ enum wire_chunk_kind {
 	WIRE_CHUNK_RECORDS = 0,	   /* native: each record a u32 length and its bytes */
 	WIRE_CHUNK_OPAQUE = 1,	   /* a producer's batch, kept verbatim */
 	WIRE_CHUNK_ATTRIBUTED = 2, /* native: a u32 length, attributes and a value (record.h) */
-	WIRE_CHUNK_PART =
-		3, /* a header, then records with attributes (transactions.h); never read */
-	WIRE_CHUNK_ABORTED = 4, /* only in a consumer's batch: offsets without records */
+	WIRE_CHUNK_PART = 3,	   /* a header (transactions.h), then records with attributes */
+	WIRE_CHUNK_RELAYED = 4, /* such a header, then an opaque batch; readers get neither kind */
+	WIRE_CHUNK_ABORTED = 5, /* only in a consumer's batch: offsets without records */
 };
 
 /*

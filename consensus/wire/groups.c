@@ -13,6 +13,7 @@ void wire_put_cursor(struct qr_writer *writer, qr_group group, const struct wire
 	qr_write_u64(writer, request->seen);
 	qr_write_u64(writer, request->offset);
 	qr_write_u64(writer, request->member);
+	qr_note_write(writer, &request->note);
 	qr_name_write(writer, request->name);
 	wire_message_end(writer, header, 0);
 }
@@ -29,6 +30,7 @@ enum qr_error wire_get_cursor(const struct wire_message *message, struct wire_cu
 	request.seen = qr_read_u64(&reader);
 	request.offset = qr_read_u64(&reader);
 	request.member = qr_read_u64(&reader);
+	qr_note_read(&reader, &request.note);
 	qr_name_read(&reader, request.name);
 	wire_require(&reader, (request.name[0] == '\0') == (request.op == WIRE_CURSOR_LIST));
 	if (!wire_message_is_whole(&reader))
@@ -46,6 +48,7 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u8(writer, (uint8_t)reply->status);
 	qr_write_u8(writer, reply->leader);
 	qr_write_u8(writer, reply->next_slot);
+	qr_write_u8(writer, reply->is_claimed);
 	qr_write_u64(writer, reply->applied);
 	qr_write_u64(writer, reply->start);
 	qr_write_u64(writer, reply->end);
@@ -64,6 +67,7 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
 	reply.next_slot = wire_read_at_most(&reader, QR_CURSORS_MAX - 1);
+	reply.is_claimed = wire_read_bool(&reader);
 	reply.applied = qr_read_u64(&reader);
 	reply.start = qr_read_u64(&reader);
 	reply.end = qr_read_u64(&reader);

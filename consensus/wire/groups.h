@@ -31,6 +31,7 @@ struct wire_cursor {
 	qr_offset offset;
 	uint64_t member;
 	char name[QR_NAME_MAX + 1]; /* empty only in LIST */
+	struct qr_note note;
 };
 
 /*
@@ -42,6 +43,7 @@ struct wire_cursor_reply {
 	enum qr_error status;
 	qr_node leader;	   /* NOT_LEADER */
 	uint8_t next_slot; /* LIST: where the next cursor is; 0: there is none */
+	bool is_claimed;   /* GET: an undecided relayed transaction may still move the cursor */
 	qr_index applied;
 	qr_offset start;
 	qr_offset end;

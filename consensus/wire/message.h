@@ -88,9 +88,11 @@ static inline qr_node wire_read_node(struct qr_reader *reader)
 /** QR_AGAIN is between a caller and its own machine ("poll, then again"): no answer says it. */
 static inline enum qr_error wire_read_status(struct qr_reader *reader)
 {
-	enum qr_error status = (enum qr_error)wire_read_at_most(reader, WIRE_STATUS_MAX);
+	enum qr_error status = (enum qr_error)wire_read_at_most(reader, QR_ABORTED);
 
-	wire_require(reader, status != QR_AGAIN);
+	/* Only a relayed session gets QR_ABORTED, and no released client opens one. */
+	wire_require(reader,
+		     status != QR_AGAIN && (status <= WIRE_STATUS_MAX || status == QR_ABORTED));
 	return status;
 }
 

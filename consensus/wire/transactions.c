@@ -6,7 +6,7 @@
 #define IS_FIRST 1u
 #define HAS_EXPECTED 2u
 #define ID_BYTES 20
-#define CLAIM_MAX_BYTES (1 + QR_NAME_MAX + 3 * 8)
+#define CLAIM_MAX_BYTES (1 + QR_NOTE_MAX + 1 + QR_NAME_MAX + 3 * 8)
 #define PARTICIPANTS_MAX_BYTES ((WIRE_PARTICIPANTS_MAX - 1) * sizeof(qr_group))
 
 _Static_assert(4 + ID_BYTES + 15 + 2 * CLAIM_MAX_BYTES + 8 * WIRE_FORGETS_MAX +
@@ -17,6 +17,10 @@ _Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 9 +
 			       WIRE_UNDECIDED_PARTS * (ID_BYTES + 38 + QR_NAME_MAX) <=
 		       WIRE_DATAGRAM_SMALL,
 	       "every path carries a full reply");
+_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 12 + PARTICIPANTS_MAX_BYTES +
+			       6 * sizeof(uint64_t) <=
+		       WIRE_DATAGRAM_SMALL,
+	       "and the reply to a step");
 
 static void put_id(struct qr_writer *writer, const struct wire_transaction_id *id)
 {
@@ -54,6 +58,7 @@ static struct qr_span read_participants(struct qr_reader *reader)
 
 void wire_put_claim(struct qr_writer *writer, const struct wire_claim *claim)
 {
+	qr_note_write(writer, &claim->note);
 	qr_name_write(writer, claim->name);
 	if (claim->name[0] == '\0')
 		return;
@@ -65,7 +70,9 @@ void wire_put_claim(struct qr_writer *writer, const struct wire_claim *claim)
 void wire_read_claim(struct qr_reader *reader, struct wire_claim *ret_claim)
 {
 	*ret_claim = (struct wire_claim){0};
+	qr_note_read(reader, &ret_claim->note);
 	qr_name_read(reader, ret_claim->name);
+	wire_require(reader, ret_claim->name[0] != '\0' || ret_claim->note.size_bytes == 0);
 	if (ret_claim->name[0] == '\0')
 		return;
 	ret_claim->member = qr_read_u64(reader);
@@ -108,7 +115,7 @@ enum qr_error wire_next_part(struct qr_reader *body, struct wire_part *ret_part)
 		return QR_MALFORMED;
 	reader = qr_reader_over(header, size_bytes);
 	ret_part->id = read_id(&reader);
-	ret_part->op = (enum wire_part_op)wire_read_at_most(&reader, WIRE_PART_FORGET);
+	ret_part->op = (enum wire_part_op)wire_read_at_most(&reader, WIRE_PART_WITHDRAW);
 	flags = wire_read_at_most(&reader, IS_FIRST | HAS_EXPECTED);
 	ret_part->is_first = (flags & IS_FIRST) != 0;
 	ret_part->timeout_ms = qr_read_u32(&reader);
@@ -140,19 +147,28 @@ void wire_put_step(struct qr_writer *writer, qr_group group, const struct wire_s
 	qr_write_u8(writer, (uint8_t)step->op);
 	put_id(writer, &step->id);
 	qr_write_u64(writer, step->subject);
+	if (step->op == WIRE_STEP_JOIN) {
+		qr_write_u64(writer, step->memo);
+		qr_write_bytes(writer, step->header.data, step->header.size_bytes);
+	}
 	wire_message_end(writer, header, 0);
 }
 
 enum qr_error wire_get_step(const struct wire_message *message, struct wire_step *ret_step)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct wire_step step;
+	struct wire_step step = {0};
 
 	QR_ASSERT(message->type == WIRE_STEP);
 	step.request = qr_read_u64(&reader);
-	step.op = (enum wire_step_op)wire_read_at_most(&reader, WIRE_STEP_ABORT);
+	step.op = (enum wire_step_op)wire_read_at_most(&reader, WIRE_STEP_LIST);
 	step.id = read_id(&reader);
 	step.subject = qr_read_u64(&reader);
+	wire_require(&reader, step.op <= WIRE_STEP_ABORT || step.subject == WIRE_RELAYED_SUBJECT);
+	if (step.op == WIRE_STEP_JOIN) {
+		step.memo = qr_read_u64(&reader);
+		step.header = wire_read_rest(&reader);
+	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 	*ret_step = step;
@@ -170,6 +186,15 @@ void wire_put_step_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u8(writer, (uint8_t)reply->state);
 	qr_write_u8(writer, (uint8_t)(reply->participants.size_bytes / sizeof(qr_group)));
 	qr_write_bytes(writer, reply->participants.data, reply->participants.size_bytes);
+	if (reply->is_relayed) {
+		qr_write_u64(writer, reply->visible_end);
+		qr_write_u64(writer, reply->memo);
+		qr_write_u64(writer, reply->transactor);
+		qr_write_u64(writer, reply->number);
+		qr_write_u64(writer, reply->tag);
+		qr_write_u64(writer, reply->time_ns);
+		qr_note_write(writer, &reply->note);
+	}
 	wire_message_end(writer, header, 0);
 }
 
@@ -177,7 +202,7 @@ enum qr_error wire_get_step_reply(const struct wire_message *message,
 				  struct wire_step_reply *ret_reply)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct wire_step_reply reply;
+	struct wire_step_reply reply = {0};
 
 	QR_ASSERT(message->type == WIRE_STEP_REPLY);
 	reply.request = qr_read_u64(&reader);
@@ -186,6 +211,16 @@ enum qr_error wire_get_step_reply(const struct wire_message *message,
 	reply.state = read_state(&reader);
 	reply.participants.size_bytes = qr_read_u8(&reader) * sizeof(qr_group);
 	reply.participants.data = qr_read_bytes(&reader, reply.participants.size_bytes);
+	reply.is_relayed = qr_reader_left(&reader) != 0;
+	if (reply.is_relayed) {
+		reply.visible_end = qr_read_u64(&reader);
+		reply.memo = qr_read_u64(&reader);
+		reply.transactor = qr_read_u64(&reader);
+		reply.number = qr_read_u64(&reader);
+		reply.tag = qr_read_u64(&reader);
+		reply.time_ns = qr_read_u64(&reader);
+		qr_note_read(&reader, &reply.note);
+	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 	*ret_reply = reply;

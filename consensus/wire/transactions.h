@@ -5,6 +5,9 @@
  * A transactor sends chunks of the kind WIRE_CHUNK_PART through its sessions. The first record of
  * such a chunk is a header, which takes a sequence number but no offset. Records with attributes
  * follow. STEP and UNDECIDED need no session: they serve the resolvers, and clients in doubt.
+ *
+ * A relayed transaction is a Kafka producer's, and any gateway may continue it. Its records travel
+ * in chunks of the kind WIRE_CHUNK_RELAYED, and steps do all the rest.
  */
 #ifndef QR_WIRE_TRANSACTIONS_H
 #define QR_WIRE_TRANSACTIONS_H
@@ -14,12 +17,18 @@
 
 #define WIRE_PARTICIPANTS_MAX 256u
 #define WIRE_FORGETS_MAX 8u
-#define WIRE_PART_HEADER_MAX 1400u /* bytes, with its length */
+#define WIRE_PART_HEADER_MAX 1600u /* bytes, with its length */
 #define WIRE_OPEN_MAX_MS 900000u
 #define WIRE_ANY_OFFSET UINT64_MAX
 /* The answer to a part has this bit beside its offset, or the next one beside an enum qr_error. */
 #define WIRE_PART_ANSWER ((uint64_t)1 << 63)
 #define WIRE_PART_REFUSED ((uint64_t)1 << 62)
+
+#define WIRE_RELAYED_SUBJECT 1u	   /* owns the relayed transactions */
+#define WIRE_ANY_NUMBER UINT64_MAX /* in a step: the transactor's present transaction */
+
+/* A home adds one of these to the holder's `member`, and remembers the sum as the memo. */
+enum wire_ending { WIRE_ENDING_EXPIRED, WIRE_ENDING_WITHDRAWN, WIRE_ENDING_COMMITTED };
 
 /* The body of an opaque slice that stands for aborted records. No chunk may have this body. */
 #define WIRE_ABORTED_BODY "(records of an aborted transaction)"
@@ -42,7 +51,8 @@ enum wire_part_op {
 	WIRE_PART_PREPARE = 1, /* the last chunk of the part: its acknowledgement is the vote */
 	WIRE_PART_COMMIT = 2,
 	WIRE_PART_ABORT = 3,
-	WIRE_PART_FORGET = 4, /* only `forgets` counts */
+	WIRE_PART_FORGET = 4,	/* only `forgets` counts */
+	WIRE_PART_WITHDRAW = 5, /* an abort that the transactor has asked for */
 };
 
 /** A condition on a cursor. With `until`, the commit also moves the cursor there. */
@@ -51,6 +61,7 @@ struct wire_claim {
 	uint64_t member;	    /* must hold the cursor */
 	qr_offset from;		    /* the cursor must not be beyond this offset */
 	qr_offset until;
+	struct qr_note note;
 };
 
 struct wire_part {
@@ -88,6 +99,10 @@ enum wire_step_op {
 	WIRE_STEP_COMMIT = 2,
 	WIRE_STEP_FINISH = 3, /* commit, and forget the part */
 	WIRE_STEP_ABORT = 4,
+	/* only for relayed transactions */
+	WIRE_STEP_WITHDRAW = 5,
+	WIRE_STEP_JOIN = 6, /* open the part, or add participants or a group's offset to it */
+	WIRE_STEP_LIST = 7, /* look at the home's first part whose number is at least the id's */
 };
 
 struct wire_step {
@@ -95,6 +110,8 @@ struct wire_step {
 	enum wire_step_op op;
 	struct wire_transaction_id id;
 	uint64_t subject; /* whose transaction it is; 0: anyone's. Only administrators may choose */
+	uint64_t memo;	  /* JOIN opens a part at the home only if the home remembers this */
+	struct qr_span header; /* JOIN: from wire_put_part; borrowed until the answer */
 };
 
 /** BUSY until the step is committed. OK gives the committed state, as a current leader has it. */
@@ -104,6 +121,16 @@ struct wire_step_reply {
 	qr_node leader; /* NOT_LEADER */
 	enum wire_transaction_state state;
 	struct qr_span participants; /* as in struct wire_part, while the home has its part */
+
+	/* The rest is sent only for WIRE_RELAYED_SUBJECT. */
+	bool is_relayed;
+	qr_offset visible_end;
+	uint64_t memo;	     /* the part's holder, or else what the home remembers; 0: nothing */
+	uint64_t transactor; /* this and the rest are 0 without a part */
+	uint64_t number;
+	uint64_t tag; /* `from` of the holder's claim */
+	uint64_t time_ns;
+	struct qr_note note; /* LIST: the holder's, instead of the participants */
 };
 
 /** Ask one core for the parts in the groups that it leads. */

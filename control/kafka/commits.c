@@ -1,7 +1,9 @@
 /*
  * Answers OffsetCommit and OffsetFetch from the partitions' cursors, which Quorate's own consumer
- * groups use too. A cursor holds an offset and nothing else.
+ * groups use too. A cursor's note is the metadata of its offset.
  */
+#include "control/kafka/commits.h"
+
 #include "control/base/clock.h"
 #include "control/kafka/group.h"
 #include "control/kafka/security/rights.h"
@@ -12,6 +14,33 @@
 #define GROUP_LIST_VERSION 8	      /* of OffsetFetch */
 
 /* ---- committing ---- */
+
+int16_t kafka_commit_refusal(struct kafka_request *request, struct qr_span group,
+			     struct qr_span topic)
+{
+	if (!kafka_may(request, SEAL_GROUP, group))
+		return KAFKA_GROUP_AUTHORIZATION_FAILED;
+	return kafka_may(request, SEAL_READ, topic) ? KAFKA_OK : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+}
+
+int16_t kafka_commit_check(const struct quorate_partition *partition, int64_t offset,
+			   struct qr_span metadata)
+{
+	if (partition == NULL)
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	if (metadata.size_bytes > QR_NOTE_MAX)
+		return KAFKA_OFFSET_METADATA_TOO_LARGE;
+	return offset < 0 ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_OK;
+}
+
+struct qr_note kafka_note_of(struct qr_span bytes)
+{
+	struct qr_note note = {.size_bytes = (uint8_t)qr_earlier(bytes.size_bytes, QR_NOTE_MAX)};
+
+	if (note.size_bytes != 0)
+		memcpy(note.bytes, bytes.data, note.size_bytes);
+	return note;
+}
 
 static int16_t check_committer(struct kafka_gateway *gateway,
 			       const struct kafka_offset_commit_request *in)
@@ -47,10 +76,11 @@ static enum kafka_step ask_commit(struct kafka_lane *lane, const struct dp_quest
 		return KAFKA_FINISHED;
 	lane->cursor.op = WIRE_CURSOR_SET;
 	lane->cursor.offset = (qr_offset)wanted->offset;
+	lane->cursor.note = kafka_note_of(wanted->metadata);
 	return kafka_sweep_ask_cursor(lane, question, in->group);
 }
 
-static int16_t explain(enum qr_error error)
+int16_t kafka_commit_explain(enum qr_error error)
 {
 	switch ((int)error) {
 	case QR_OUT_OF_RANGE:
@@ -72,13 +102,14 @@ static bool take_commit(struct kafka_lane *lane, const struct dp_answer *answer)
 	bool is_fresh;
 
 	if (answer->error != QR_OK) {
-		result->error = explain(answer->error);
+		result->error = kafka_commit_explain(answer->error);
 		return true;
 	}
 	is_fresh = lane->cursor.seen != 0 ||
 		   cursor->time_ns / KAFKA_MS + RENEW_MS > ctl_clock_wall_ms();
 	lane->cursor.seen = answer->cursor.applied;
 	return cursor->name[0] != '\0' && cursor->offset == lane->cursor.offset &&
+	       memcmp(&cursor->note, &lane->cursor.note, sizeof(cursor->note)) == 0 &&
 	       cursor->member == 0 && is_fresh;
 }
 
@@ -89,13 +120,8 @@ static void add_commits(struct kafka_sweep *sweep, const struct kafka_commit_top
 	const struct kafka_offset_commit_request *in = request->in;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
-	int16_t refusal = KAFKA_OK;
+	int16_t refusal = kafka_commit_refusal(request, in->group, wanted->name);
 
-	if (!kafka_may(request, SEAL_GROUP, in->group)) {
-		refusal = KAFKA_GROUP_AUTHORIZATION_FAILED;
-	} else if (!kafka_may(request, SEAL_READ, wanted->name)) {
-		refusal = KAFKA_TOPIC_AUTHORIZATION_FAILED;
-	}
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
@@ -105,18 +131,12 @@ static void add_commits(struct kafka_sweep *sweep, const struct kafka_commit_top
 		struct kafka_committed_partition *committed = &result->partitions.at[p];
 
 		committed->index = commit->index;
-		if (refusal != KAFKA_OK) {
-			committed->error = refusal;
-		} else if (partition == NULL) {
-			committed->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-		} else if (commit->metadata.size_bytes != 0 &&
-			   !kafka_is_same(commit->metadata, in->member)) { /* as franz-go sends */
-			committed->error = KAFKA_OFFSET_METADATA_TOO_LARGE;
-		} else if (commit->offset < 0) {
-			committed->error = KAFKA_OFFSET_OUT_OF_RANGE;
-		} else {
+		committed->error = refusal;
+		if (refusal == KAFKA_OK)
+			committed->error =
+				kafka_commit_check(partition, commit->offset, commit->metadata);
+		if (committed->error == KAFKA_OK)
 			kafka_sweep_add(sweep, partition, commit, committed);
-		}
 	}
 }
 
@@ -137,22 +157,43 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 
 /* ---- fetching ---- */
 
+/* A deposed leader knows an old cursor, so a stable offset comes only from a confirmed one. */
 static enum kafka_step ask_offset(struct kafka_lane *lane, const struct dp_question *question)
 {
+	const struct kafka_request *request = lane->sweep->request;
+	const struct kafka_offset_fetch_request *in = request->in;
 	const struct kafka_wanted_group *wanted = lane->item->in;
 
+	if (in->require_stable != 0 && lane->confirmed == 0) {
+		return dp_client_ask_tail(request->gateway->client->machine, question) == QR_OK
+			       ? KAFKA_ASKED
+			       : KAFKA_LATER;
+	}
 	lane->cursor.op = WIRE_CURSOR_GET;
 	return kafka_sweep_ask_cursor(lane, question, wanted->group);
 }
 
 static bool take_offset(struct kafka_lane *lane, const struct dp_answer *answer)
 {
+	struct kafka_request *request = lane->sweep->request;
+	const struct kafka_offset_fetch_request *in = request->in;
+	const struct qr_cursor *cursor = &answer->cursor.cursor;
 	struct kafka_partition_offset *result = lane->item->out;
 
-	if (answer->error == QR_OK && answer->cursor.cursor.name[0] != '\0')
-		result->offset = (int64_t)answer->cursor.cursor.offset;
-	if (answer->error != QR_OK && answer->error != QR_UNKNOWN_GROUP)
-		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (answer->error != QR_OK) {
+		if (answer->error != QR_UNKNOWN_GROUP)
+			result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	} else if (in->require_stable != 0 && answer->from != lane->confirmed) {
+		lane->confirmed = answer->type == WIRE_TAIL_REPLY ? answer->from : 0;
+		return false;
+	} else if (in->require_stable != 0 && answer->cursor.is_claimed) {
+		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
+	} else if (cursor->name[0] != '\0') {
+		result->offset = (int64_t)cursor->offset;
+		result->metadata =
+			kafka_pool_copy(&request->pool, (struct qr_span){cursor->note.bytes,
+									 cursor->note.size_bytes});
+	}
 	return true;
 }
 
@@ -230,7 +271,8 @@ static void finish_offsets(struct kafka_group_offsets *result, bool wants_all)
 		for (uint32_t p = 0; p < offsets->count; p++) {
 			if (offsets->at[p].error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 				result->error = offsets->at[p].error;
-			if (!wants_all || offsets->at[p].offset >= 0)
+			if (!wants_all || offsets->at[p].offset >= 0 ||
+			    offsets->at[p].error == KAFKA_UNSTABLE_OFFSET_COMMIT)
 				offsets->at[count++] = offsets->at[p];
 		}
 		offsets->count = count;

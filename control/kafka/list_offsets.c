@@ -132,6 +132,7 @@ static enum kafka_step continue_scan(struct kafka_lane *lane)
 
 static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *question)
 {
+	const struct kafka_list_offsets_request *in = lane->sweep->request->in;
 	const struct kafka_search_partition *wanted = lane->item->in;
 	struct dp_client *machine = lane->sweep->request->gateway->client->machine;
 	struct dp_question search = *question;
@@ -139,7 +140,12 @@ static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *qu
 
 	if (lane->scan != NULL)
 		return continue_scan(lane);
-	if (wanted->time_ms <= CLOCK_LEAD_MS) {
+	if (wanted->time_ms == LATEST &&
+	    in->is_committed_only != 0) { /* any step tells the visible end */
+		error = dp_client_ask_step(
+			machine, question,
+			&(struct wire_step){.id.number = 1, .subject = WIRE_RELAYED_SUBJECT});
+	} else if (wanted->time_ms <= CLOCK_LEAD_MS) {
 		error = dp_client_ask_tail(machine, question);
 	} else {
 		search.time_ns = qr_earlier((uint64_t)wanted->time_ms - CLOCK_LEAD_MS,
@@ -161,6 +167,10 @@ static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
 	if (answer->error != QR_OK) {
 		result->error = answer->error == QR_UNKNOWN_GROUP ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
 								  : KAFKA_LEADER_NOT_AVAILABLE;
+		return true;
+	}
+	if (answer->type == WIRE_STEP_REPLY) {
+		result->offset = (int64_t)answer->step.visible_end;
 		return true;
 	}
 	from = has_searched ? answer->found.offset : answer->tail.start;

@@ -11,6 +11,7 @@
 #define SESSION_MAX_MS 1800000
 #define PROTOCOLS_MAX 32u
 #define KEY_TYPE_GROUP 0
+#define KEY_TYPE_TRANSACTION 1
 #define ID_REQUIRED_VERSION 4 /* of JoinGroup */
 #define SKIP_ASSIGNMENT_VERSION 9
 #define LEAVE_LIST_VERSION 3
@@ -37,9 +38,8 @@ static struct kafka_coordinator locate(struct kafka_request *request, struct qr_
 	const struct kafka_peer *peer = kafka_peers_choose(&request->gateway->peers, 0, key);
 	struct kafka_coordinator found = {.key = key, .node = -1, .port = -1};
 
-	if (key_type != KEY_TYPE_GROUP) { /* clients give up on this error, and retry most others */
-		found.error = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-		found.error_message = kafka_text("the gateway does not offer transactions");
+	if (key_type != KEY_TYPE_GROUP && key_type != KEY_TYPE_TRANSACTION) {
+		found.error = KAFKA_INVALID_REQUEST;
 		return found;
 	}
 	if (key_type == KEY_TYPE_GROUP && is_refused(request, key, &found.error))

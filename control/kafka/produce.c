@@ -1,16 +1,20 @@
 /*
- * Answers Produce and InitProducerId. Every batch is checked record by record, so that a partition
+ * Answers Produce. Every batch is checked record by record, so that a partition
  * holds nothing that its readers cannot decode. Whatever `acks` says, a response means that the
  * batch is durable on a quorum.
+ *
+ * A transactional request first asks its transaction's home, which lists the partitions and gives
+ * the transaction's number.
  */
 #include "control/base/clock.h"
 #include "control/kafka/connection.h"
 #include "control/kafka/relay.h"
-
-#include "dataplane/keys/keys.h"
+#include "control/kafka/security/rights.h"
+#include "control/kafka/transactions/transaction.h"
 
 #define FUTURE_MAX_MS 3600000 /* as Kafka's message.timestamp.after.max.ms */
 #define ZSTD_VERSION 7	      /* of Produce */
+#define BUMPING_VERSION 12
 
 struct progress {
 	uint32_t topic; /* the next batch */
@@ -20,23 +24,8 @@ struct progress {
 	struct kafka_append append;
 	uint32_t pending;
 	struct dp_lookup_state lookup;
+	struct kafka_transaction *transaction; /* NULL: the request has none */
 };
-
-/* Ids are random, so gateways need not agree on them. A client that asks again gets a new one. */
-bool kafka_init_producer_id(struct kafka_request *request,
-			    struct kafka_init_producer_id_request *in,
-			    struct kafka_init_producer_id_response *out)
-{
-	(void)request;
-	if (in->transactional_id.data != NULL) {
-		out->error = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-		out->producer = out->epoch = -1;
-		return true;
-	}
-	dp_keys_random(&out->producer, sizeof(out->producer));
-	out->producer &= INT64_MAX;
-	return true;
-}
 
 static bool refuse(struct kafka_append *append, enum kafka_error error, const char *message)
 {
@@ -63,10 +52,6 @@ static bool check_header(const struct kafka_request *request, struct kafka_appen
 	/* The client may have sent these records again since, in an epoch that hides the repeat. */
 	if (batch->producer >= 0 && request->connection->is_deserted)
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT, "the client has stopped waiting");
-	if ((batch->attributes & DP_KAFKA_TRANSACTIONAL) != 0) {
-		return refuse(append, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-			      "the gateway does not offer transactions");
-	}
 	if ((batch->attributes & DP_KAFKA_APPEND_TIME) != 0)
 		return refuse(append, KAFKA_INVALID_TIMESTAMP, "timestamps must be the producer's");
 	if ((batch->attributes & DP_KAFKA_COMPRESSION) == DP_KAFKA_ZSTD &&
@@ -105,11 +90,54 @@ static bool check_records(struct kafka_gateway *gateway, struct kafka_append *ap
 	return true;
 }
 
+/** Make a transactional batch a part of the request's transaction. */
+static bool check_transaction(const struct kafka_transaction *transaction,
+			      struct kafka_append *append)
+{
+	struct dp_kafka_batch *batch = &append->batch;
+	uint32_t w = 0;
+
+	append->transaction = (struct wire_transaction_id){0};
+	if ((batch->attributes & DP_KAFKA_TRANSACTIONAL) == 0)
+		return transaction == NULL ||
+		       refuse(append, KAFKA_INVALID_RECORD, "expected a transactional batch");
+	if (transaction == NULL)
+		return refuse(append, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+			      "the request has no transactional id");
+	if (batch->producer != transaction->producer.id ||
+	    batch->epoch != transaction->producer.epoch)
+		return refuse(append, KAFKA_INVALID_RECORD,
+			      "the request has batches of several producers");
+	if (transaction->error == KAFKA_PRODUCER_FENCED)
+		return refuse(append, KAFKA_INVALID_PRODUCER_EPOCH,
+			      "the transaction has timed out, or a newer producer has its id");
+	if (transaction->error == KAFKA_POLICY_VIOLATION)
+		return refuse(
+			append, KAFKA_POLICY_VIOLATION,
+			"a transaction can have 255 partitions, and none of " KAFKA_HOMES_LOG);
+	if (transaction->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
+		return refuse(append, KAFKA_REQUEST_TIMED_OUT,
+			      "the transaction's home does not answer");
+	if (transaction->error != KAFKA_OK)
+		return refuse(append, transaction->error, "the producer has no open transaction");
+	while (w < transaction->wanted_count && transaction->wanted[w] != append->partition.group)
+		w++;
+	if (w == transaction->wanted_count) /* the home does not list it */
+		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+			      "the partition has just appeared");
+	append->transaction = transaction->id;
+	/* Sessions follow from this number, and two transactional ids may share a producer id. */
+	batch->producer =
+		(int64_t)(((uint64_t)batch->producer ^ transaction->id.transactor) & INT64_MAX);
+	return true;
+}
+
 /** Returns false if the batch has its error already. */
 static bool check(struct kafka_request *request, const struct kafka_produce_topic *topic,
 		  const struct kafka_produce_partition *wanted, struct kafka_append *append)
 {
 	const struct kafka_produce_request *in = request->in;
+	const struct progress *progress = request->state;
 	const struct quorate_partition *partition = kafka_topic_partition(
 		kafka_topics_find(&request->gateway->topics, topic->name), wanted->index);
 
@@ -117,13 +145,17 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 		.index = wanted->index, .base_offset = -1, .log_start_offset = -1};
 	if (in->acks < -1 || in->acks > 1)
 		return refuse(append, KAFKA_INVALID_REQUIRED_ACKS, "acks must be 0, 1 or -1");
+	if (!kafka_may(request, SEAL_APPEND, topic->name))
+		return refuse(append, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+			      "no role allows appending to this log");
 	if (partition == NULL && !request->gateway->topics.is_known)
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT, "too few nodes have answered");
 	if (partition == NULL)
 		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "no such log or partition");
 	append->partition = *partition;
 	append->bytes = wanted->records;
-	return check_header(request, append) && check_records(request->gateway, append);
+	return check_header(request, append) && check_records(request->gateway, append) &&
+	       check_transaction(progress->transaction, append);
 }
 
 /** Hand a topic's remaining batches to their relays. Returns false while one has to wait. */
@@ -171,14 +203,50 @@ static bool has_error(const struct kafka_produce_response *out)
 	return false;
 }
 
+/** Add a topic's partitions to the transaction. The first valid batch says whose that is. */
+static void add_participants(struct kafka_request *request,
+			     const struct kafka_produce_topic *wanted, struct progress *progress)
+{
+	const struct kafka_produce_request *in = request->in;
+	const struct kafka_topic *topic =
+		kafka_topics_find(&request->gateway->topics, wanted->name);
+	bool is_bumping = request->dialect.version >= BUMPING_VERSION;
+	struct dp_kafka_batch batch;
+
+	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		const struct kafka_produce_partition *named = &wanted->partitions.at[p];
+		const struct quorate_partition *partition =
+			kafka_topic_partition(topic, named->index);
+
+		if (progress->transaction == NULL && named->records.size_bytes != 0 &&
+		    dp_kafka_batch_open(named->records, &batch) == QR_OK &&
+		    (batch.attributes & DP_KAFKA_TRANSACTIONAL) != 0) {
+			const struct kafka_producer producer = {
+				in->transactional_id, batch.producer, batch.epoch, 0, is_bumping};
+
+			progress->transaction = kafka_transaction_create(
+				request, &producer,
+				is_bumping ? KAFKA_GOAL_BEGIN : KAFKA_GOAL_CONTINUE);
+		}
+		if (progress->transaction != NULL && partition != NULL &&
+		    kafka_may_quietly(request, SEAL_APPEND, wanted->name))
+			kafka_transaction_add(progress->transaction, partition->group);
+	}
+}
+
 bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *in,
 		   struct kafka_produce_response *out)
 {
 	struct progress *progress = kafka_request_state(request, sizeof(*progress));
 
 	progress->has_worked = false;
-	if (out->topics.at == NULL)
+	if (out->topics.at == NULL) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
+		for (uint32_t t = 0; in->transactional_id.data != NULL && t < in->topics.count; t++)
+			add_participants(request, &in->topics.at[t], progress);
+	}
+	if (progress->transaction != NULL && !kafka_transaction_run(progress->transaction))
+		return false;
 	for (; progress->topic < in->topics.count; progress->topic++) {
 		if (!queue_topic(request, &in->topics.at[progress->topic],
 				 &out->topics.at[progress->topic], progress))

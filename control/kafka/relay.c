@@ -33,6 +33,7 @@ struct pending_batch {
 	uint32_t count;
 	struct kafka_produced_partition *result;
 	uint32_t *pending;
+	struct wire_transaction_id transaction;
 };
 
 struct kafka_relay {
@@ -78,7 +79,10 @@ static int16_t explain(const struct kafka_relay *relay, enum qr_error error)
 	case QR_TOO_LARGE:
 		return KAFKA_MESSAGE_TOO_LARGE;
 	case QR_FENCED:
+	case QR_CONFIG: /* a log in memory takes no transactions */
 		return KAFKA_POLICY_VIOLATION;
+	case QR_ABORTED:
+		return KAFKA_INVALID_PRODUCER_EPOCH;
 	default:
 		return KAFKA_REQUEST_TIMED_OUT;
 	}
@@ -136,7 +140,7 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 
 	(void)count;
 	if (error == QR_OK) {
-		finish_batch(relay)->base_offset = (int64_t)offset;
+		finish_batch(relay)->base_offset = (int64_t)(offset & ~WIRE_PART_ANSWER);
 		relay->doubt_ns = 0;
 		return;
 	}
@@ -203,8 +207,16 @@ static void start_machine(struct kafka_relay *relay)
 
 static enum qr_error send_batch(struct kafka_relay *relay, const struct pending_batch *batch)
 {
-	enum qr_error error = dp_producer_append_opaque(relay->machine, batch->bytes, batch->count);
+	uint8_t header[WIRE_PART_HEADER_MAX];
+	struct qr_writer writer = qr_writer_over(header, sizeof(header));
+	enum qr_error error;
 
+	if (batch->transaction.number != 0)
+		wire_put_part(&writer, &(struct wire_part){.id = batch->transaction,
+							   .expected = WIRE_ANY_OFFSET});
+	error = dp_producer_append_opaque(relay->machine,
+					  (struct qr_span){header, qr_writer_size(&writer)},
+					  batch->bytes, batch->count);
 	if (error == QR_OK) {
 		relay->queued_bytes += batch->bytes.size_bytes;
 		relay->is_large |= relay->queued_bytes > SMALL_BYTES;
@@ -299,7 +311,7 @@ bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_appen
 {
 	const struct dp_kafka_batch *batch = &append->batch;
 	const struct pending_batch pending = {append->bytes, (uint32_t)batch->count, append->result,
-					      append->pending};
+					      append->pending, append->transaction};
 	struct kafka_relay *relay =
 		find(gateway, append->partition.group, batch->producer >= 0 ? batch->producer : -1);
 	enum qr_error error;

@@ -45,6 +45,9 @@ bool kafka_api_versions(struct kafka_request *request, struct kafka_api_versions
 			struct kafka_api_versions_response *out)
 {
 	out->error = in != NULL ? KAFKA_OK : KAFKA_UNSUPPORTED_VERSION;
+	KAFKA_LIST_TAKE(&request->pool, &out->supported, 1);
+	out->supported.at[0].name = kafka_text("transaction.version");
+	out->finalized = out->supported;
 	KAFKA_LIST_TAKE(&request->pool, &out->apis, API_COUNT);
 	for (size_t a = 0; a < API_COUNT; a++) {
 		out->apis.at[a].key = apis[a].key;

@@ -7,8 +7,10 @@
 struct kafka_sweep *kafka_sweep_create(struct kafka_request *request,
 				       const struct kafka_sweep_plan *plan)
 {
-	struct kafka_sweep *sweep = kafka_request_state(request, sizeof(*sweep));
+	struct kafka_sweep *sweep = kafka_pool_take(&request->pool, 1, sizeof(*sweep));
 
+	if (request->state == NULL)
+		request->state = sweep;
 	sweep->request = request;
 	sweep->plan = plan;
 	return sweep;

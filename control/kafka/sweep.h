@@ -18,11 +18,12 @@ struct kafka_item {
 	void *out;
 };
 
-/** An item whose questions are under way. The last two members are zero when it begins. */
+/** An item whose questions are under way. The last members are zero when it begins. */
 struct kafka_lane {
 	struct kafka_sweep *sweep;
 	struct kafka_item *item; /* NULL: the lane is free */
 	bool is_asked;
+	qr_node confirmed; /* this node has shown that it leads */
 	struct wire_cursor cursor;
 	struct kafka_scan *scan;
 };
@@ -43,7 +44,7 @@ struct kafka_sweep {
 	struct kafka_lane lanes[KAFKA_LANES];
 };
 
-/** The sweep becomes the request's state. */
+/** The sweep becomes the request's state, unless the request has one. */
 struct kafka_sweep *kafka_sweep_create(struct kafka_request *request,
 				       const struct kafka_sweep_plan *plan);
 void kafka_sweep_add(struct kafka_sweep *sweep, const struct quorate_partition *partition,

@@ -1,7 +1,7 @@
 /*
  * A worker is a thread that does blocking work for one request, such as a call to a control daemon.
- * Until it ends, it alone uses the request's messages, pool and state, and the handler is not called.
- * It may read the gateway's configuration and `is_stopped`, but none of its tables.
+ * Until it ends, it alone uses the request's messages, pool and state, and the handler is not
+ * called. It may read the gateway's configuration and `is_stopped`, but none of its tables.
  */
 #ifndef CTL_KAFKA_WORKER_H
 #define CTL_KAFKA_WORKER_H

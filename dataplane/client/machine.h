@@ -159,7 +159,7 @@ struct dp_producer_config {
 	struct dp_fence_claim fence;
 	uint64_t transactor; /* not 0: the producer sends its parts, and never changes sessions */
 	bool is_guest;	     /* wire_session_is_guest */
-	/* Of a relayed session (wire_session_is_relayed); all zeros: the producer draws a nonce. */
+	/* The nonce of a relayed session. If it is all zeros, the producer draws its own. */
 	uint64_t relayed_nonce[2];
 	uint64_t first_sequence; /* of a relayed session: the producer begins here */
 	dp_done_fn on_done;
@@ -220,9 +220,13 @@ QR_MUST_USE enum qr_error dp_producer_begin_batch(struct dp_producer *producer, 
 QR_MUST_USE enum qr_error dp_producer_append_part(struct dp_producer *producer,
 						  struct qr_span header, struct qr_span records,
 						  uint32_t count);
-/** Queue an opaque chunk that takes `count` offsets. Errors: as dp_producer_append. */
+/**
+ * Queue an opaque chunk that takes `count` offsets. Errors: as dp_producer_append.
+ * @param header  from wire_put_part, if the chunk joins a relayed transaction; else empty.
+ */
 QR_MUST_USE enum qr_error dp_producer_append_opaque(struct dp_producer *producer,
-						    struct qr_span body, uint32_t count);
+						    struct qr_span header, struct qr_span body,
+						    uint32_t count);
 /**
  * The sequence that a relayed session expects, after the producer has ended with QR_GAP or
  * QR_STALE. A session that has expired expects 0.

@@ -384,12 +384,14 @@ enum qr_error dp_producer_append_part(struct dp_producer *producer, struct qr_sp
 	return append_chunk(producer, WIRE_CHUNK_PART, header, records, count + 1);
 }
 
-enum qr_error dp_producer_append_opaque(struct dp_producer *producer, struct qr_span body,
-					uint32_t count)
+enum qr_error dp_producer_append_opaque(struct dp_producer *producer, struct qr_span header,
+					struct qr_span body, uint32_t count)
 {
 	if (body.size_bytes > producer->config.record_max_bytes)
 		return QR_TOO_LARGE; /* readers take an opaque chunk as they take one record */
-	return append_chunk(producer, WIRE_CHUNK_OPAQUE, (struct qr_span){0}, body, count);
+	return append_chunk(producer,
+			    header.size_bytes != 0 ? WIRE_CHUNK_RELAYED : WIRE_CHUNK_OPAQUE, header,
+			    body, count);
 }
 
 /* ---- completions ---- */

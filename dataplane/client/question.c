@@ -449,7 +449,8 @@ static enum qr_error step_told(struct dp_client *client, qr_node from,
 	pending = dp_pending_find(client, WIRE_STEP, step->request);
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
-	if (step->status != QR_OK && step->status != QR_DENIED)
+	if (step->status != QR_OK && step->status != QR_DENIED &&
+	    (pending->step.op != WIRE_STEP_JOIN || qr_error_class(step->status) != QR_CLASS_CONFIG))
 		return ask_again(client, pending, from, step->status, step->leader);
 	dp_pending_end(client, pending, step->status);
 	return QR_OK;

@@ -38,7 +38,7 @@ static bool is_final(enum qr_error status)
 {
 	return status == QR_EXPIRED || status == QR_DENIED || status == QR_TOO_LARGE ||
 	       status == QR_MALFORMED || status == QR_STALE || status == QR_UNSUPPORTED ||
-	       status == QR_FENCED;
+	       status == QR_FENCED || status == QR_ABORTED || status == QR_CONFIG;
 }
 
 /* ---- opening ---- */

@@ -168,6 +168,20 @@ void dp_resolution_ask(struct dp_resolution *resolution, struct dp_client *clien
 	dp_resolution_turn(resolution);
 }
 
+void dp_resolution_finish(struct dp_resolution *resolution, struct dp_client *client,
+			  const struct wire_transaction_id *id, const struct wire_step_reply *home,
+			  qr_ns timeout_ns)
+{
+	*resolution = (struct dp_resolution){
+		.client = client,
+		.part = {.id = *id, .subject = WIRE_RELAYED_SUBJECT, .group = id->home},
+		.timeout_ns = timeout_ns,
+		.phase = DP_RESOLUTION_MARK,
+		.state = home->state,
+	};
+	take_participants(resolution, home->participants);
+}
+
 void dp_resolution_cancel(struct dp_resolution *resolution)
 {
 	if (resolution->phase != DP_RESOLUTION_DONE)

@@ -41,6 +41,13 @@ struct dp_resolution {
 /** Find the final outcome, and leave the marks to the nodes. */
 void dp_resolution_ask(struct dp_resolution *resolution, struct dp_client *client,
 		       const struct wire_transaction_id *id, qr_ns timeout_ns);
+/**
+ * Mark the parts of a relayed transaction that has its verdict, and let its home forget it.
+ * @param home  its latest reply that lists the participants, with the verdict as the state.
+ */
+void dp_resolution_finish(struct dp_resolution *resolution, struct dp_client *client,
+			  const struct wire_transaction_id *id, const struct wire_step_reply *home,
+			  qr_ns timeout_ns);
 void dp_resolution_turn(struct dp_resolution *resolution);
 /** When dp_resolution_turn has work, if nothing arrives. */
 qr_ns dp_resolution_deadline(const struct dp_resolution *resolution);

@@ -12,6 +12,7 @@ qr_node_sources = files(
   'clients/producers.c',
   'clients/read.c',
   'clients/receipts.c',
+  'clients/relayed.c',
   'clients/reply.c',
   'clients/reply_queue.c',
   'clients/slice.c',

@@ -162,7 +162,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		error = wire_get_tail(message, &tail);
 		if (error == QR_OK) {
 			dp_tail_confirm(core, group, &(struct wire_step){.request = tail.request},
-					from);
+					0, from);
 		}
 	} else if (message->type == WIRE_MEMBERS) {
 		struct wire_members members;

@@ -161,6 +161,21 @@ uint32_t dp_sessions_find_transactor(const struct dp_sessions *sessions, uint64_
 	return DP_SESSION_NONE;
 }
 
+uint32_t dp_sessions_find_relayed(const struct dp_sessions *sessions, const uint64_t nonce[2],
+				  uint16_t *ret_epoch)
+{
+	for (uint32_t row = 0; row < sessions->taken; row++) {
+		const uint64_t *own = sessions->lives[row].nonce;
+
+		if (own[1] == nonce[1] && wire_session_is_relayed(own) &&
+		    sessions->sessions[row].phase == DP_SESSION_LIVE) {
+			*ret_epoch = (uint16_t)own[0];
+			return row;
+		}
+	}
+	return DP_SESSION_NONE;
+}
+
 bool dp_sessions_is_guest(const struct dp_sessions *sessions, uint32_t row)
 {
 	return sessions->sessions[row].is_guest;

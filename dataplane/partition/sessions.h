@@ -67,6 +67,9 @@ uint32_t dp_sessions_find_nonce(const struct dp_sessions *sessions, const uint64
 /** The next row from `first` on with a session of this transactor, even an expiring one. */
 uint32_t dp_sessions_find_transactor(const struct dp_sessions *sessions, uint64_t transactor,
 				     uint32_t first);
+/** The row of the open relayed session of this nonce's producer, in any epoch; or NONE. */
+uint32_t dp_sessions_find_relayed(const struct dp_sessions *sessions, const uint64_t nonce[2],
+				  uint16_t *ret_epoch);
 bool dp_sessions_is_guest(const struct dp_sessions *sessions, uint32_t row);
 uint64_t dp_sessions_id(const struct dp_sessions *sessions, uint32_t row);
 bool dp_sessions_is_open_committed(const struct dp_sessions *sessions, uint32_t row);

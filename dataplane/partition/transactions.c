@@ -26,15 +26,17 @@ struct dp_transactions dp_transactions_create(struct qr_arena *arena)
 static void remember(struct dp_transactions *table, struct dp_transaction_key key)
 {
 	struct dp_transaction_key *outcomes = table->outcomes;
+	bool is_relayed = key.subject == WIRE_RELAYED_SUBJECT;
 	uint32_t end = table->outcome_count;
 
 	while (end != 0 && (outcomes[end - 1].transactor != key.transactor ||
 			    outcomes[end - 1].subject != key.subject))
 		end--;
-	if (end != 0 && outcomes[end - 1].number > key.number)
+	if (end != 0 && outcomes[end - 1].number > key.number && !is_relayed)
 		return;
 	if (end == 0 && table->outcome_count == DP_OUTCOMES_MAX) {
-		if (table->dropped_number < outcomes[0].number)
+		if (table->dropped_number < outcomes[0].number &&
+		    outcomes[0].subject != WIRE_RELAYED_SUBJECT)
 			table->dropped_number = outcomes[0].number;
 		end = 1;
 	}
@@ -43,6 +45,16 @@ static void remember(struct dp_transactions *table, struct dp_transaction_key ke
 			(table->outcome_count-- - end) * sizeof(key));
 	}
 	outcomes[table->outcome_count++] = key;
+}
+
+static void remember_memo(struct dp_transactions *table, const struct dp_transaction *part)
+{
+	struct dp_transaction_key key = part->key;
+
+	key.number = part->holder.member;
+	if (part->is_committed || part->is_withdrawn)
+		key.number += part->is_committed ? WIRE_ENDING_COMMITTED : WIRE_ENDING_WITHDRAWN;
+	remember(table, key);
 }
 
 static void free_row(struct dp_transactions *table, uint32_t position)
@@ -73,7 +85,9 @@ static void retire(struct dp_transactions *table, qr_index index)
 		}
 		if (oldest == NULL)
 			return;
-		if (oldest->is_committed) {
+		if (dp_transaction_has_memo(oldest)) {
+			remember_memo(table, oldest);
+		} else if (oldest->is_committed) {
 			remember(table, oldest->key);
 		} else if (oldest->filled != 0 && oldest->end > table->aborted_end) {
 			table->aborted_end =
@@ -131,10 +145,34 @@ static struct dp_transaction *open_part(struct dp_transactions *table,
 	return part;
 }
 
+/** Add the header's participants to a relayed part, and replace its group's offset. */
+static bool amend(struct dp_transaction *part, struct dp_session_entry entry,
+		  const struct wire_part *header)
+{
+	struct qr_span added = header->participants;
+
+	if (added.size_bytes == 0 && header->offset.name[0] == '\0')
+		return true;
+	if (part->amended > entry.commit ||
+	    added.size_bytes > sizeof(part->participants) - part->participants_bytes)
+		return false;
+	part->before = (struct dp_unamended){part->amended, part->participants_bytes, part->offset};
+	part->amended = entry.index;
+	if (added.size_bytes != 0)
+		memcpy(part->participants + part->participants_bytes, added.data, added.size_bytes);
+	part->participants_bytes += (uint32_t)added.size_bytes;
+	if (header->offset.name[0] != '\0')
+		part->offset = header->offset;
+	return true;
+}
+
 static bool join(struct dp_transaction *part, const struct dp_placed_part *placed,
 		 const struct wire_part *header)
 {
 	if (part == NULL || part->prepared != 0 || header->op > WIRE_PART_PREPARE)
+		return false;
+	if (dp_transaction_is_relayed(part) &&
+	    (header->op != WIRE_PART_ADD || !amend(part, placed->entry, header)))
 		return false;
 	if (part->filled == 0 && store_chunk_offsets(placed->chunk) != 0) {
 		part->filled = placed->entry.index;
@@ -155,7 +193,7 @@ static bool mark(struct dp_transaction *part, const struct dp_placed_part *place
 {
 	bool commits = placed->chunk->effect == STORE_EFFECT_COMMIT;
 
-	if (part == NULL || part->marked != 0 || (commits && part->prepared == 0))
+	if (part == NULL || part->marked != 0 || (commits && !dp_transaction_may_commit(part)))
 		return false;
 	part->marked = placed->entry.index;
 	part->forgotten = commits ? 0 : part->marked;
@@ -178,11 +216,14 @@ bool dp_transactions_apply(struct dp_transactions *table, const struct dp_placed
 	key = (struct dp_transaction_key){header.id.transactor, header.id.number,
 					  placed->chunk->subject};
 	part = find_exactly(table, &key);
-	if (effect == STORE_EFFECT_JOIN && header.is_first)
+	if (effect == STORE_EFFECT_JOIN &&
+	    (key.subject == WIRE_RELAYED_SUBJECT ? part == NULL : header.is_first))
 		part = part == NULL ? open_part(table, placed, &header) : NULL;
 	if (effect != STORE_EFFECT_NONE &&
 	    !(effect == STORE_EFFECT_JOIN ? join(part, placed, &header) : mark(part, placed)))
 		return false;
+	if (effect == STORE_EFFECT_ABORT)
+		part->is_withdrawn = header.op == WIRE_PART_WITHDRAW;
 	for (uint32_t f = 0; f < header.forget_count; f++) {
 		key.number = header.forgets[f];
 		part = find_exactly(table, &key);
@@ -219,6 +260,11 @@ static void undo(struct dp_partition_state *state, qr_index to)
 			if (*moves[m] > to)
 				*moves[m] = 0;
 		}
+		if (part->amended > to) {
+			part->amended = part->before.amended;
+			part->participants_bytes = part->before.participants_bytes;
+			part->offset = part->before.offset;
+		}
 	}
 }
 
@@ -243,6 +289,10 @@ static void commit_entries(struct dp_partition_state *state, const struct dp_com
 
 static bool can_save(const struct dp_partition_state *state)
 {
+	for (uint32_t p = 0; p < state->transactions.count; p++) {
+		if (state->transactions.parts[p]->before.amended > state->applied)
+			return false;
+	}
 	return state->transactions.retired <= state->applied;
 }
 
@@ -267,7 +317,11 @@ static void save_part(const struct dp_transaction *part, qr_index applied, struc
 		.holder = part->holder,
 	};
 
-	if (is_prepared) {
+	if (part->amended > applied) {
+		header.offset = part->before.offset;
+		header.participants =
+			(struct qr_span){part->participants, part->before.participants_bytes};
+	} else if (is_prepared || dp_transaction_is_relayed(part)) {
 		header.offset = part->offset;
 		header.participants =
 			(struct qr_span){part->participants, part->participants_bytes};
@@ -316,6 +370,7 @@ static bool restore_part(struct dp_transactions *table, const struct store_prefi
 	if (!join(part, &placed, &header) || find_exactly(table, &part->key) != part ||
 	    (part->filled != 0 && part->first >= base->offset) || is_committed > 1)
 		return false;
+	part->amended = 0; /* the next entries may know of no commit as late as the snapshot */
 	chunk.effect = STORE_EFFECT_COMMIT;
 	return is_committed == 0 || mark(part, &placed);
 }

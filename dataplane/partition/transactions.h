@@ -23,15 +23,24 @@ struct dp_transaction_key {
 	uint64_t subject; /* 0: the cluster was not secured */
 };
 
+/** What a relayed part held before its latest amendment, which is the only uncommitted one. */
+struct dp_unamended {
+	qr_index amended;
+	uint32_t participants_bytes;
+	struct wire_claim offset;
+};
+
 /** One transaction's part. An index of 0 means that the move has not happened. */
 struct dp_transaction {
 	struct dp_transaction_key key;
 	qr_index opened;
-	qr_index filled; /* it got its first record, at the offset `first` */
+	qr_index filled;  /* it got its first record, at the offset `first` */
+	qr_index amended; /* a relayed part got participants, or a group's offset */
 	qr_index prepared;
 	qr_index marked; /* at the offset `end` */
 	qr_index forgotten;
 	bool is_committed; /* by that mark; an aborted part is forgotten at once */
+	bool is_withdrawn; /* by that mark */
 	bool is_locking;   /* it has an expected offset */
 	qr_offset first;
 	qr_offset end;
@@ -43,8 +52,10 @@ struct dp_transaction {
 	qr_ns due_ns;
 	bool is_hurried; /* a claim or a deletion waits for the part */
 
+	struct dp_unamended before;
 	struct wire_claim holder;
-	struct wire_claim offset; /* this and the rest count once it is prepared */
+	struct wire_claim
+		offset; /* this and the rest count once it is prepared, or if it is relayed */
 	uint32_t participants_bytes;
 	uint8_t participants[(WIRE_PARTICIPANTS_MAX - 1) * sizeof(qr_group)];
 };
@@ -58,7 +69,7 @@ struct dp_transactions {
 	struct dp_transaction **parts; /* oldest first; from `count` to `used`, free rows */
 	struct dp_transaction *rows;
 
-	/* The latest commit of each transactor, the newest last. */
+	/* The latest commit of each transactor, or its memo at a relayed home; the newest last. */
 	uint32_t outcome_count;
 	struct dp_transaction_key *outcomes;
 	uint64_t dropped_number; /* the highest of the outcomes that had to make room */
@@ -86,6 +97,23 @@ static inline bool dp_transaction_is_same(const struct dp_transaction_key *left,
 	       left->subject == right->subject;
 }
 
+static inline bool dp_transaction_is_relayed(const struct dp_transaction *part)
+{
+	return part->key.subject == WIRE_RELAYED_SUBJECT;
+}
+
+/** Only the part at a relayed transaction's home has a holder. */
+static inline bool dp_transaction_has_memo(const struct dp_transaction *part)
+{
+	return dp_transaction_is_relayed(part) && part->holder.member != 0;
+}
+
+/** True if the part has promised to commit if its home does. A relayed one does so at once. */
+static inline bool dp_transaction_may_commit(const struct dp_transaction *part)
+{
+	return part->prepared != 0 || dp_transaction_is_relayed(part);
+}
+
 static inline bool dp_index_is_within(qr_index index, qr_index applied)
 {
 	return index != 0 && index <= applied;
@@ -109,6 +137,14 @@ bool dp_transaction_is_applied(const struct dp_transaction *part, qr_index appli
  */
 void dp_transactions_vote(const struct dp_partition_state *state, const struct wire_part *header,
 			  qr_offset end, struct store_chunk *chunk);
+/**
+ * Why a chunk cannot join a relayed part. A leader does not log such a chunk.
+ * Errors: QR_ABORTED  the transaction has ended; QR_BUSY; QR_MALFORMED.
+ */
+QR_MUST_USE enum qr_error dp_transactions_check_relayed(const struct dp_partition_state *state,
+							const struct wire_part *header);
+/** True if an undecided relayed part has an offset for the consumer group of this name. */
+bool dp_transactions_have_claim(const struct dp_partition_state *state, const char *name);
 /** Hurry the undecided parts of this cursor's earlier holders. Returns true if there is one. */
 bool dp_transactions_hurry_claims(struct dp_partition_state *state, const struct qr_cursor *cursor);
 

@@ -7,7 +7,8 @@
 static bool has_owner(const struct dp_transaction_key *known, const struct dp_transaction_key *key)
 {
 	return known->transactor == key->transactor &&
-	       (known->subject == key->subject || known->subject == 0 || key->subject == 0);
+	       (known->subject == key->subject || key->subject == 0 ||
+		(known->subject == 0 && key->subject != WIRE_RELAYED_SUBJECT));
 }
 
 struct dp_transaction *dp_transactions_find(const struct dp_transactions *table,
@@ -44,8 +45,8 @@ enum wire_transaction_state dp_transaction_state(const struct dp_transaction *pa
 
 bool dp_transaction_is_applied(const struct dp_transaction *part, qr_index applied)
 {
-	return part->opened <= applied && part->filled <= applied && part->prepared <= applied &&
-	       part->marked <= applied && part->forgotten <= applied;
+	return part->opened <= applied && part->filled <= applied && part->amended <= applied &&
+	       part->prepared <= applied && part->marked <= applied && part->forgotten <= applied;
 }
 
 /** The part's claim to the cursor of this name; NULL if it has none. */
@@ -54,7 +55,7 @@ static const struct wire_claim *claim_of(const struct dp_transaction *part, cons
 	const struct wire_claim *claim =
 		name[0] == QR_NAME_OF_TRANSACTOR ? &part->holder : &part->offset;
 
-	if (claim == &part->offset && part->prepared == 0)
+	if (claim == &part->offset && !dp_transaction_may_commit(part))
 		return NULL;
 	return memcmp(claim->name, name, strlen(name) + 1) == 0 ? claim : NULL;
 }
@@ -109,6 +110,40 @@ static enum qr_error check_join(const struct dp_partition_state *state,
 	return part == NULL ? check_first(&state->transactions, header->expected, end) : QR_ABORTED;
 }
 
+enum qr_error dp_transactions_check_relayed(const struct dp_partition_state *state,
+					    const struct wire_part *header)
+{
+	const struct dp_transactions *table = &state->transactions;
+	const struct dp_transaction_key key = {header->id.transactor, header->id.number,
+					       WIRE_RELAYED_SUBJECT};
+	const struct dp_transaction *part = dp_transactions_find(table, &key);
+	const struct dp_transaction_key *latest;
+	bool amends = header->participants.size_bytes != 0 || header->offset.name[0] != '\0';
+
+	if (header->op != WIRE_PART_ADD || header->expected != WIRE_ANY_OFFSET)
+		return QR_MALFORMED;
+	if (part != NULL && part->marked != 0)
+		return QR_ABORTED;
+	if (part != NULL)
+		return amends && part->amended > state->applied ? QR_BUSY : QR_OK;
+	latest = header->holder.member == 0 ? dp_transactions_outcome(table, &key) : NULL;
+	if (latest != NULL && latest->number >= key.number)
+		return QR_ABORTED;
+	return table->count < DP_TRANSACTIONS_MAX ? QR_OK : QR_BUSY;
+}
+
+bool dp_transactions_have_claim(const struct dp_partition_state *state, const char *name)
+{
+	for (uint32_t p = 0; p < state->transactions.count; p++) {
+		const struct dp_transaction *part = state->transactions.parts[p];
+
+		if (dp_transaction_is_relayed(part) && claim_of(part, name) != NULL &&
+		    !dp_index_is_within(part->marked, state->applied))
+			return true;
+	}
+	return false;
+}
+
 void dp_transactions_vote(const struct dp_partition_state *state, const struct wire_part *header,
 			  qr_offset end, struct store_chunk *chunk)
 {
@@ -116,12 +151,20 @@ void dp_transactions_vote(const struct dp_partition_state *state, const struct w
 					       chunk->subject};
 	const struct dp_transaction *part = dp_transactions_find(&state->transactions, &key);
 
+	chunk->effect = STORE_EFFECT_NONE;
+	if (part != NULL && dp_transaction_is_relayed(part) &&
+	    key.subject != WIRE_RELAYED_SUBJECT) {
+		chunk->refusal =
+			QR_DENIED; /* an open cluster lets no transactor touch such a part */
+		return;
+	}
 	if (part != NULL && part->forgotten != 0)
 		part = NULL;
 	if (part != NULL)
 		chunk->subject = part->key.subject;
-	chunk->effect = STORE_EFFECT_NONE;
-	if (header->op <= WIRE_PART_PREPARE) {
+	if (header->op == WIRE_PART_ADD && key.subject == WIRE_RELAYED_SUBJECT) {
+		chunk->effect = STORE_EFFECT_JOIN; /* after dp_transactions_check_relayed */
+	} else if (header->op <= WIRE_PART_PREPARE) {
 		if (chunk->refusal == QR_OK)
 			chunk->refusal = (uint8_t)check_join(state, header, part, end);
 		if (chunk->refusal == QR_OK) {
@@ -130,7 +173,7 @@ void dp_transactions_vote(const struct dp_partition_state *state, const struct w
 			chunk->effect = STORE_EFFECT_ABORT; /* a prepared part must keep its vote */
 		}
 	} else if (header->op != WIRE_PART_FORGET && part != NULL && part->marked == 0) {
-		chunk->effect = header->op == WIRE_PART_COMMIT && part->prepared != 0
+		chunk->effect = header->op == WIRE_PART_COMMIT && dp_transaction_may_commit(part)
 					? STORE_EFFECT_COMMIT
 					: STORE_EFFECT_ABORT;
 	}
@@ -145,6 +188,7 @@ bool dp_transactions_hurry_claims(struct dp_partition_state *state, const struct
 		const struct wire_claim *claim = claim_of(part, cursor->name);
 
 		if (claim != NULL && claim->member != cursor->member &&
+		    !dp_transaction_is_relayed(part) &&
 		    !dp_index_is_within(part->marked, state->applied))
 			has_any = part->is_hurried = true;
 	}

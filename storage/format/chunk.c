@@ -58,6 +58,14 @@ static bool read_padding(struct qr_reader *payload, uint32_t body_bytes)
 	return at != NULL && any == 0;
 }
 
+static bool has_valid_effect(const struct store_chunk *chunk)
+{
+	if (chunk->kind == STORE_CHUNK_RELAYED)
+		return chunk->effect == STORE_EFFECT_JOIN && chunk->refusal == QR_OK;
+	return chunk->kind == PART_KIND && chunk->effect != STORE_EFFECT_PLAIN &&
+	       chunk->effect <= STORE_EFFECT_ABORT && chunk->refusal < QR_ERROR_COUNT;
+}
+
 enum qr_error store_chunk_next(struct qr_reader *payload, struct store_chunk *ret_chunk,
 			       struct qr_span *ret_body)
 {
@@ -84,9 +92,7 @@ enum qr_error store_chunk_next(struct qr_reader *payload, struct store_chunk *re
 		return QR_MALFORMED;
 	if (chunk.count == 0 || reserved != 0 || chunk.sequence > UINT64_MAX - chunk.count)
 		return QR_MALFORMED;
-	if ((chunk.effect | chunk.refusal) != 0 &&
-	    (chunk.kind != PART_KIND || chunk.effect == STORE_EFFECT_PLAIN ||
-	     chunk.effect > STORE_EFFECT_ABORT || chunk.refusal >= QR_ERROR_COUNT))
+	if ((chunk.effect | chunk.refusal) != 0 && !has_valid_effect(&chunk))
 		return QR_MALFORMED;
 	*ret_chunk = chunk;
 	*ret_body = body;

@@ -120,6 +120,7 @@ QR_MUST_USE enum qr_error store_entry_verify(const uint8_t *bytes,
 
 #define STORE_CHUNK_HEADER_BYTES 48
 #define STORE_CHUNK_ALIGN_BYTES 8
+#define STORE_CHUNK_RELAYED 4 /* WIRE_CHUNK_RELAYED, whose header does not count as a record */
 
 /** What the leader has made of a transaction's chunk (docs/formats/transactions.md). */
 enum store_effect {
@@ -151,7 +152,7 @@ struct store_chunk {
 /** The offsets that a chunk takes in its log. */
 static inline uint32_t store_chunk_offsets(const struct store_chunk *chunk)
 {
-	if (chunk->effect == STORE_EFFECT_PLAIN)
+	if (chunk->effect == STORE_EFFECT_PLAIN || chunk->kind == STORE_CHUNK_RELAYED)
 		return chunk->count;
 	return chunk->effect == STORE_EFFECT_JOIN ? chunk->count - 1 : 0;
 }

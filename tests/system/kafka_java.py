@@ -107,4 +107,20 @@ def groups_and_records(site):
   check("billing" not in groups("--list").split(), "the group is still listed")
 
 
-tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records], running)
+def transactions(site):
+  """The Java producer's transactions follow KIP-890, and kafka-transactions lists, describes and ends an open one"""
+  site.java.tool("topics", "--create", "--topic", "copies", "--partitions", "2")
+  originals = sorted(record["data"] for record in read_json(site, "orders"))
+  epochs = [int(line) for line in site.java.run("copy", "orders", "copies", len(originals)).split()]
+  check(epochs == sorted(set(epochs)), f"the epochs {epochs} do not rise with each transaction")
+  equal(describe_group(site, "orders", "copier")["lag_records"], 0, "the lag")
+  site.java.run("begin", "open one", "copies")
+  has(site.java.tool("transactions", "list"), "open one")
+  has(site.java.tool("transactions", "describe", "--transactional-id", "open one"), "Ongoing", "copies-1")
+  site.java.tool("transactions", "forceTerminateTransaction", "--transactionalId", "open one")
+  has(site.java.run("commit", status=1), "ProducerFenced")
+  equal(sorted(record["data"] for record in read_json(site, "copies")), originals, "what quorate reads")
+  equal(sorted(line.split()[2] for line in site.java.run("consume", "copies", "auditor", len(originals)).splitlines()), originals, "what a consumer reads")
+
+
+tap.run([produce_and_consume, same_lag, transactions, topics_and_configs, admin_client, streams, groups_and_records], running)

@@ -43,7 +43,7 @@ def retries_get_their_first_offset(site):
     equal(first.produce("retries", batch(b"c", producer=(7, 0, 7)))[0], OUT_OF_ORDER, "a part of an earlier batch")
     equal(first.produce("retries", batch(b"c", producer=(7, 0, 8))), (0, 8), "the next batch, which must not release the refused one")
     equal(first.produce("retries", batch(b"d", producer=(7, 1, 0))), (0, 9), "a new epoch")
-    equal(first.produce("retries", batch(b"e", producer=(7, 0, 9)))[0], INVALID_EPOCH, "the old epoch")
+    equal([connection.produce("retries", batch(b"e", producer=(7, 0, 9)))[0] for connection in (first, second)], [INVALID_EPOCH] * 2, "the old epoch")
     equal(second.read("retries", 10), [b"a", b"b"] * 4 + [b"c", b"d"], "the log")
 
 

@@ -76,9 +76,11 @@ cluster_tests = {
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'kafka_admin': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_clients': {'timeout': 300, 'needs': [quorate_kafka_exe]},
+  'kafka_exactly_once': {'timeout': 600, 'needs': [quorate_kafka_exe]},
   'kafka_groups': {'timeout': 300, 'needs': [quorate_kafka_exe]},
   'kafka_java': {'timeout': 600, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_records': {'timeout': 300, 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
+  'kafka_transactions': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'lab_clients': {'timeout': 180},
   'leaders': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'library': {'timeout': 180, 'needs': [append_and_read_exe, quorate_bench_exe,
@@ -151,6 +153,7 @@ long_tests = [
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',
   'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records',
+  'kafka_exactly_once', 'kafka_transactions',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes',
 ]
 

@@ -15,10 +15,20 @@ STRUCT(api_range)
 	INT(16, first, 0, ON, 0)
 	INT(16, last, 0, ON, 0)
 END
-STRUCT(api_versions_response)
+STRUCT(feature)
+	STRING(name, 3, ON, NEVER)
+	FIXED(INT16, lowest, 3, ON, 2)
+	FIXED(INT16, highest, 3, ON, 2)
+END
+/* Three tagged fields announce one feature, transaction.version 2. Each has a tag and a size. */
+BARE(api_versions_response)
 	ERROR(0)
 	LIST(api_range, apis, 0, ON, NEVER)
 	THROTTLE(1)
+	FIXED(INT8, tag_count, 3, ON, 3)
+	FIXED(INT8, tag, 3, ON, 0) FIXED(INT8, size, 3, ON, 26) LIST(feature, supported, 3, ON, NEVER)
+	FIXED(INT8, tag, 3, ON, 1) FIXED(INT8, size, 3, ON, 8) FIXED(INT64, epoch, 3, ON, 0)
+	FIXED(INT8, tag, 3, ON, 2) FIXED(INT8, size, 3, ON, 26) LIST(feature, finalized, 3, ON, NEVER)
 END
 
 STRUCT(metadata_wanted)

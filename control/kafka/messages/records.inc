@@ -2,7 +2,7 @@
  * The messages that write and read records.
  */
 #define KAFKA_RECORDS_APIS(X) \
-	X(produce, 0, 3, 9, 9) \
+	X(produce, 0, 3, 12, 9) \
 	X(fetch, 1, 4, 13, 12) \
 	X(list_offsets, 2, 1, 7, 6)
 
@@ -17,7 +17,7 @@ STRUCT(produce_topic)
 	LIST(produce_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(produce_request)
-	FIXED(STRING, transactional_id, 3, ON, 3)
+	STRING(transactional_id, 3, ON, 3)
 	INT(16, acks, 0, ON, 0)
 	FIXED(INT32, timeout_ms, 0, ON, 0)
 	LIST(produce_topic, topics, 0, ON, NEVER)
@@ -105,7 +105,7 @@ STRUCT(search_topic)
 END
 STRUCT(list_offsets_request)
 	FIXED(INT32, replica, 0, ON, -1)
-	FIXED(INT8, isolation_level, 2, ON, 0)
+	INT(8, is_committed_only, 2, ON, 0)
 	LIST(search_topic, topics, 0, ON, NEVER)
 END
 STRUCT(found_partition)

@@ -18,11 +18,15 @@ static enum qr_error check_records(const struct dp_core *core, const struct wire
 				   const uint8_t *body)
 {
 	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
+	struct wire_part header;
 
-	if (chunk->kind == WIRE_CHUNK_OPAQUE) {
-		return wire_is_aborted_body((struct qr_span){body, chunk->total_bytes})
-			       ? QR_MALFORMED
-			       : QR_OK;
+	if (chunk->kind == WIRE_CHUNK_RELAYED &&
+	    (chunk->is_conditional || wire_next_part(&reader, &header) != QR_OK))
+		return QR_MALFORMED;
+	if (chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_RELAYED) {
+		const struct qr_span batch = {reader.at, qr_reader_left(&reader)};
+
+		return batch.size_bytes == 0 || wire_is_aborted_body(batch) ? QR_MALFORMED : QR_OK;
 	}
 	for (uint32_t r = 0; r < chunk->count; r++) {
 		uint32_t size_bytes = qr_read_u32(&reader);
@@ -60,7 +64,8 @@ enum qr_error dp_chunks_check(const struct dp_core *core, const struct wire_chun
 	if (qr_crc32c(0, body, chunk->total_bytes) != chunk->crc)
 		return QR_CHECKSUM;
 	error = check_records(core, chunk, body);
-	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_ATTRIBUTED)
+	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_ATTRIBUTED &&
+	    chunk->kind <= WIRE_CHUNK_PART)
 		error = check_attributes(chunk, body);
 	return error;
 }
@@ -154,9 +159,13 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
 	const struct dp_transaction *part =
 		dp_transactions_find(&group->partition->transactions, &key);
 
-	if (header->op != WIRE_PART_COMMIT || part == NULL || part->prepared == 0 ||
+	if (header->op != WIRE_PART_COMMIT || part == NULL || !dp_transaction_may_commit(part) ||
 	    part->marked != 0 || part->offset.name[0] == '\0')
 		return QR_OK;
+	if (dp_transaction_is_relayed(part))
+		return subject == WIRE_RELAYED_SUBJECT
+			       ? dp_cursors_replace(core, group, &part->offset)
+			       : QR_OK;
 	return dp_cursors_advance(core, group, &part->offset);
 }
 
@@ -226,7 +235,11 @@ static enum qr_error add_part(struct dp_core *core, struct dp_group *group,
 	QR_ASSERT(error == QR_OK); /* dp_chunks_check has accepted the body */
 	if (dp_group_is_internal(group))
 		return QR_DENIED; /* not even as a vote, which would switch the log's format */
+	if (chunk->kind == WIRE_CHUNK_RELAYED)
+		return dp_relayed_append(core, group, &stored, body, from);
 	stored.subject = dp_callers_subject(core, from);
+	if (stored.subject == WIRE_RELAYED_SUBJECT)
+		return QR_DENIED; /* the hash of a name that was made to collide */
 	if (header.op <= WIRE_PART_PREPARE)
 		stored.refusal = (uint8_t)part_refusal(core, group, &header, from);
 	return dp_chunks_append_part(core, group, &header, &stored, body);
@@ -271,7 +284,7 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 {
 	enum qr_error error;
 
-	if (chunk->kind == WIRE_CHUNK_PART) {
+	if (chunk->kind >= WIRE_CHUNK_PART) {
 		error = add_part(core, group, chunk, body, from);
 	} else if (dp_group_is_control(group)) {
 		error = add_control_chunk(core, group, chunk, body);

@@ -51,6 +51,26 @@ void dp_steps_reply(struct dp_core *core, const struct dp_group *group,
 		    const struct wire_step *step, enum qr_error status, struct dp_address to);
 void dp_steps_put(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *queued);
 
+/** Append a chunk that is only this header, in an entry of its own. Errors: of dp_append_open. */
+QR_MUST_USE enum qr_error dp_steps_write(struct dp_core *core, struct dp_group *group,
+					 const struct wire_part *header, uint64_t subject);
+
+/* ---- relayed.c ---- */
+
+/** Append a chunk of the kind WIRE_CHUNK_RELAYED. Errors: the refusal. */
+QR_MUST_USE enum qr_error dp_relayed_append(struct dp_core *core, struct dp_group *group,
+					    struct store_chunk *chunk, const uint8_t *body,
+					    const struct dp_address *from);
+/** The part that a relayed step means; or NULL. */
+const struct dp_transaction *dp_relayed_find(const struct dp_group *group,
+					     const struct wire_step *step);
+/** Make the write that a JOIN needs, if any. The step then becomes a LOOK. Errors: the refusal. */
+QR_MUST_USE enum qr_error dp_relayed_join(struct dp_core *core, struct dp_group *group,
+					  struct wire_step *step);
+/** Add to a reply what only a relayed step gets. `part` may be NULL. */
+void dp_relayed_describe(const struct dp_group *group, const struct wire_step *step,
+			 const struct dp_transaction *part, struct wire_step_reply *reply);
+
 /* ---- lookahead.c ---- */
 
 /** The verdict on the chunk at read->next. Errors: QR_ABORTED; QR_AGAIN  look ahead first. */
@@ -92,6 +112,12 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 /** Move a cursor forward for a committed transaction. Errors: QR_BUSY; those of dp_append_open. */
 QR_MUST_USE enum qr_error dp_cursors_advance(struct dp_core *core, struct dp_group *group,
 					     const struct wire_claim *claim);
+/** The same for a relayed transaction, which may also create the cursor, or move it back. */
+QR_MUST_USE enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
+					     const struct wire_claim *claim);
+/** Find the slot of a cursor, or a free one for it. Errors: QR_TOO_LARGE; QR_BUSY. */
+QR_MUST_USE enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group,
+					       const char *name, uint32_t *ret_slot);
 /** With QR_OK, answer the clients whose writes are now committed. With an error, refuse all. */
 void dp_cursors_answer(struct dp_core *core, struct dp_group *group, enum qr_error status);
 
@@ -131,9 +157,12 @@ void dp_read_end(struct dp_core *core, const struct dp_group *group);
 
 /* ---- tail.c ---- */
 
-/** Answer a step once the leader is confirmed. A step without an id stands for a TAIL. */
+/**
+ * Answer a step once the leader is confirmed, and the entry `written` is committed, unless that is
+ * 0. A step without an id stands for a TAIL.
+ */
 void dp_tail_confirm(struct dp_core *core, struct dp_group *group, const struct wire_step *step,
-		     struct dp_address from);
+		     qr_index written, struct dp_address from);
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done);
 void dp_tail_applied(struct dp_core *core, struct dp_group *group);
 /** The group is being removed: fail its pending TAIL requests with QR_UNKNOWN_GROUP. */

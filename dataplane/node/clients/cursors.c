@@ -142,6 +142,7 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 		error = make_room(core, group, subject, slot);
 	cursor.offset = request->offset;
 	cursor.member = request->member;
+	cursor.note = request->note;
 	memcpy(cursor.name, request->name, sizeof(cursor.name));
 	return error == QR_OK ? append(core, group, *slot, cursor, false) : error;
 }
@@ -161,6 +162,39 @@ enum qr_error dp_cursors_advance(struct dp_core *core, struct dp_group *group,
 	if (cursor.index > partition->applied)
 		return QR_BUSY;
 	cursor.offset = claim->until;
+	cursor.note = claim->note;
+	return append(core, group, slot, cursor, true);
+}
+
+enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group, const char *name,
+				   uint32_t *ret_slot)
+{
+	const struct dp_cursors *cursors = &group->partition->cursors;
+
+	*ret_slot = dp_cursors_find(cursors, name, group->partition->last);
+	return *ret_slot < cursors->used ? QR_OK : make_room(core, group, 0, ret_slot);
+}
+
+enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
+				 const struct wire_claim *claim)
+{
+	const struct dp_cursors *cursors = &group->partition->cursors;
+	struct qr_cursor cursor = {0};
+	uint32_t slot;
+	enum qr_error error = dp_cursors_find_room(core, group, claim->name, &slot);
+
+	if (error != QR_OK) /* a table that has filled up since must not hold the readers back */
+		return error == QR_TOO_LARGE ? QR_OK : error;
+	if (slot < cursors->used)
+		cursor = cursors->slots[slot].versions[0];
+	if (cursor.name[0] != '\0' && cursor.offset == claim->until &&
+	    memcmp(&cursor.note, &claim->note, sizeof(cursor.note)) == 0)
+		return QR_OK;
+	if (cursor.index > group->partition->applied)
+		return QR_BUSY;
+	memcpy(cursor.name, claim->name, sizeof(cursor.name));
+	cursor.offset = claim->until;
+	cursor.note = claim->note;
 	return append(core, group, slot, cursor, true);
 }
 
@@ -175,6 +209,10 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 			? next_taken(group, request->slot)
 			: dp_cursors_find(cursors, request->name, group->partition->applied);
 
+	head.is_claimed = request->op != WIRE_CURSOR_LIST &&
+			  dp_transactions_have_claim(group->partition, request->name);
+	if (head.status == QR_OK && writes && head.is_claimed)
+		head.status = QR_BUSY;
 	if (head.status == QR_OK && writes) {
 		head.status = compare_and_set(core, group, request, dp_callers_subject(core, &from),
 					      &slot);

@@ -83,7 +83,7 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 		dp_group_touch(group);
 	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
 		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
-	if (error == QR_OK && chunk->kind == WIRE_CHUNK_PART)
+	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_PART)
 		error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
 	return error;
 }

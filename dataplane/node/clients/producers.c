@@ -49,6 +49,26 @@ static enum qr_error find_victim(const struct dp_core *core, const struct dp_gro
 	return QR_OK;
 }
 
+/**
+ * Choose the session of a relayed producer's earlier epoch to expire; 0 if there is none.
+ * Errors: QR_ABORTED  the producer has a later epoch; QR_BUSY.
+ */
+static enum qr_error find_predecessor(const struct dp_group *group, const uint64_t nonce[2],
+				      uint64_t *ret_session)
+{
+	uint16_t epoch = 0;
+	uint32_t row = dp_sessions_find_relayed(group->sessions, nonce, &epoch);
+
+	if (row == DP_SESSION_NONE)
+		return QR_OK;
+	if (epoch >= (uint16_t)nonce[0])
+		return QR_ABORTED;
+	if (dp_sessions_expiring(group->sessions) >= DP_SESSIONS_EXPIRING_MAX)
+		return QR_BUSY;
+	*ret_session = dp_sessions_id(group->sessions, row);
+	return QR_OK;
+}
+
 /** Errors: QR_DENIED for the daemons' logs; of dp_partition_check_open and dp_format_refusal. */
 static enum qr_error check_fence(struct dp_core *core, struct dp_group *group,
 				 const struct wire_fence *request, enum store_fencing *ret_fencing)
@@ -73,7 +93,9 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 				      ? QR_OK
 				      : check_fence(core, group, &request->fence, &open.fencing);
 
-	if (error == QR_OK)
+	if (error == QR_OK && wire_session_is_relayed(request->nonce))
+		error = find_predecessor(group, request->nonce, &expire.session);
+	if (error == QR_OK && expire.session == 0)
 		error = find_victim(core, group, &expire.session);
 	if (error != QR_OK)
 		return error;

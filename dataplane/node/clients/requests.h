@@ -179,6 +179,8 @@ struct dp_tail {
 	uint64_t context;      /* identifies the request to consensus */
 	bool ready;	       /* leadership is confirmed: answer once `index` is applied */
 	qr_index index;
+	qr_index written; /* the step has written this entry, in this term; or 0 */
+	qr_term term;
 };
 
 /** A member of a consumer group, as its coordinator knows it. */

@@ -168,7 +168,11 @@ static bool unwrap(struct dp_slice *slice, struct dp_read *read, struct store_ch
 		add_aborted(slice, read, end);
 	(void)qr_read_bytes(&reader, qr_read_u32(&reader));
 	*body = (struct qr_span){reader.at, qr_reader_left(&reader)};
-	*chunk = (struct store_chunk){.count = chunk->count - 1, .kind = WIRE_CHUNK_ATTRIBUTED};
+	*chunk = (struct store_chunk){
+		.count = store_chunk_offsets(chunk),
+		.kind = chunk->kind == WIRE_CHUNK_RELAYED ? WIRE_CHUNK_OPAQUE
+							  : WIRE_CHUNK_ATTRIBUTED,
+	};
 	return verdict == QR_OK;
 }
 

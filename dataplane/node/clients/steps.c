@@ -3,19 +3,38 @@
  *
  * A step that needs a write makes it, and is answered with BUSY until the write is committed. So no
  * client waits in a table, and a repeated step writes nothing. "There is no part" is only true of a
- * current leader, so every other answer waits for the confirmation that TAIL uses (tail.c).
+ * current leader, so every other answer waits for the confirmation that TAIL uses (tail.c). A Kafka
+ * producer waits for each relayed step, so such a step also waits there for its write.
  */
 #include "consensus/base/crc.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
-enum qr_error dp_steps_mark(struct dp_core *core, struct dp_group *group,
-			    const struct dp_transaction *part, enum wire_step_op op)
+enum qr_error dp_steps_write(struct dp_core *core, struct dp_group *group,
+			     const struct wire_part *header, uint64_t subject)
 {
 	uint8_t body[WIRE_PART_HEADER_MAX];
 	struct qr_writer writer = qr_writer_over(body, sizeof(body));
-	const struct wire_part header = {
+	struct store_chunk chunk = {.count = 1, .kind = WIRE_CHUNK_PART, .subject = subject};
+	enum qr_error error = dp_append_refusal(core, group, true);
+
+	wire_put_part(&writer, header);
+	chunk.body_bytes = (uint32_t)qr_writer_size(&writer);
+	chunk.crc = qr_crc32c(0, body, chunk.body_bytes);
+	if (error == QR_OK)
+		error = dp_chunks_append_part(core, group, header, &chunk, body);
+	if (error != QR_OK)
+		return error;
+	dp_append_flush(core, group); /* no records may share an entry that uses the reserve */
+	dp_group_touch(group);
+	return QR_OK;
+}
+
+enum qr_error dp_steps_mark(struct dp_core *core, struct dp_group *group,
+			    const struct dp_transaction *part, enum wire_step_op op)
+{
+	struct wire_part header = {
 		.id = {part->home, part->key.transactor, part->key.number},
 		.op = op == WIRE_STEP_COMMIT || op == WIRE_STEP_FINISH ? WIRE_PART_COMMIT
 								       : WIRE_PART_ABORT,
@@ -23,20 +42,12 @@ enum qr_error dp_steps_mark(struct dp_core *core, struct dp_group *group,
 		.forget_count = op == WIRE_STEP_FINISH,
 		.forgets = {part->key.number},
 	};
-	struct store_chunk chunk = {
-		.count = 1, .kind = WIRE_CHUNK_PART, .subject = part->key.subject};
-	enum qr_error error = dp_append_refusal(core, group, true);
+	enum qr_error error;
 
-	wire_put_part(&writer, &header);
-	chunk.body_bytes = (uint32_t)qr_writer_size(&writer);
-	chunk.crc = qr_crc32c(0, body, chunk.body_bytes);
-	if (error == QR_OK)
-		error = dp_chunks_append_part(core, group, &header, &chunk, body);
-	if (error != QR_OK)
-		return error;
-	dp_append_flush(core, group); /* no records may share an entry that uses the reserve */
-	dp_group_touch(group);
-	return QR_BUSY;
+	if (op == WIRE_STEP_WITHDRAW)
+		header.op = WIRE_PART_WITHDRAW;
+	error = dp_steps_write(core, group, &header, part->key.subject);
+	return error == QR_OK ? QR_BUSY : error;
 }
 
 static struct dp_transaction_key key_of(const struct wire_step *step)
@@ -48,7 +59,8 @@ static bool needs_mark(const struct dp_transaction *part, enum wire_step_op op)
 {
 	if (part->marked != 0)
 		return op == WIRE_STEP_FINISH;
-	return op != WIRE_STEP_LOOK && (op != WIRE_STEP_PROBE || part->prepared == 0);
+	return op != WIRE_STEP_LOOK && op != WIRE_STEP_LIST &&
+	       (op != WIRE_STEP_PROBE || part->prepared == 0);
 }
 
 /** Answer from the committed state. Errors: QR_AGAIN  the step needs a write first; QR_BUSY. */
@@ -57,21 +69,31 @@ static enum qr_error judge(const struct dp_group *group, const struct wire_step 
 {
 	const struct dp_transactions *table = &group->partition->transactions;
 	const struct dp_transaction_key key = key_of(step);
-	const struct dp_transaction *part = dp_transactions_find(table, &key);
+	bool is_relayed = step->subject == WIRE_RELAYED_SUBJECT;
+	const struct dp_transaction *part =
+		is_relayed ? dp_relayed_find(group, step) : dp_transactions_find(table, &key);
 	const struct dp_transaction_key *latest;
 	enum qr_error error = dp_leader_readiness(group);
 
 	if (error != QR_OK)
 		return error;
+	if (is_relayed)
+		dp_relayed_describe(group, step, part, reply);
 	if (part != NULL) {
 		if (!dp_transaction_is_applied(part, group->partition->applied))
 			return QR_BUSY;
 		reply->state = dp_transaction_state(part);
-		reply->participants = (struct qr_span){
-			part->participants, part->prepared != 0 ? part->participants_bytes : 0};
+		reply->participants.data = part->participants;
+		if (dp_transaction_may_commit(part) && step->op != WIRE_STEP_LIST)
+			reply->participants.size_bytes = part->participants_bytes;
 		return needs_mark(part, step->op) ? QR_AGAIN : QR_OK;
 	}
 	latest = dp_transactions_outcome(table, &key);
+	if (latest != NULL && latest->subject == WIRE_RELAYED_SUBJECT &&
+	    step->id.home == group->config.group) {
+		reply->state = WIRE_TRANSACTION_FORGOTTEN; /* a memo has no number */
+		return QR_OK;
+	}
 	if (latest != NULL && latest->number >= key.number) {
 		reply->state = latest->number == key.number ? WIRE_TRANSACTION_COMMITTED
 							    : WIRE_TRANSACTION_FORGOTTEN;
@@ -125,9 +147,12 @@ static enum qr_error take_step(struct dp_core *core, struct dp_group *group, str
 
 	if ((rights & SEAL_ADMIN) == 0 && step->op != WIRE_STEP_LOOK) {
 		step->subject = dp_callers_subject(core, from);
-		if (is_of_stranger(table, key_of(step)))
+		if (step->op > WIRE_STEP_ABORT || step->subject == WIRE_RELAYED_SUBJECT ||
+		    is_of_stranger(table, key_of(step)))
 			return QR_DENIED;
 	}
+	if (step->op == WIRE_STEP_JOIN)
+		return dp_relayed_join(core, group, step);
 	error = judge(group, step, &reply);
 	if (error != QR_AGAIN)
 		return error;
@@ -150,10 +175,15 @@ void dp_steps_reply(struct dp_core *core, const struct dp_group *group,
 void dp_steps_request(struct dp_core *core, struct dp_group *group, struct wire_step step,
 		      struct dp_address from)
 {
+	qr_index before = group->partition->last;
 	enum qr_error error = take_step(core, group, &step, &from);
+	qr_index written = group->partition->last > before ? group->partition->last : 0;
 
+	if (error == QR_BUSY && written != 0 && step.subject == WIRE_RELAYED_SUBJECT &&
+	    step.op != WIRE_STEP_JOIN)
+		error = QR_OK;
 	if (error == QR_OK) {
-		dp_tail_confirm(core, group, &step, from);
+		dp_tail_confirm(core, group, &step, written, from);
 	} else {
 		dp_steps_reply(core, group, &step, error, from);
 	}

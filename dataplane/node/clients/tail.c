@@ -31,7 +31,7 @@ static void tail_reply(struct dp_core *core, const struct dp_group *group,
 }
 
 void dp_tail_confirm(struct dp_core *core, struct dp_group *group, const struct wire_step *step,
-		     struct dp_address from)
+		     qr_index written, struct dp_address from)
 {
 	struct qr_event event = {.kind = QR_EVENT_READ};
 	struct dp_tail *tail = NULL;
@@ -51,6 +51,8 @@ void dp_tail_confirm(struct dp_core *core, struct dp_group *group, const struct 
 				 .group = group,
 				 .to = from,
 				 .step = *step,
+				 .written = written,
+				 .term = group->status->term,
 				 .context = ++core->tail_context};
 	event.context = tail->context;
 	dp_group_step(core, group, &event);
@@ -91,11 +93,16 @@ void dp_tail_applied(struct dp_core *core, struct dp_group *group)
 {
 	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
 		struct dp_tail *tail = &core->tails[t];
+		bool is_deposed;
 
 		if (!tail->used || !tail->ready || tail->group != group ||
 		    tail->index > group->partition->applied)
 			continue;
+		is_deposed = tail->written != 0 &&
+			     (tail->term != group->status->term || !dp_group_is_leader(group));
+		if (tail->written > group->partition->applied && !is_deposed)
+			continue;
 		tail->used = false;
-		tail_reply(core, group, &tail->step, QR_OK, tail->to);
+		tail_reply(core, group, &tail->step, is_deposed ? QR_BUSY : QR_OK, tail->to);
 	}
 }

@@ -28,20 +28,23 @@ static bool is_fenced_off(const struct dp_partition_state *state, const struct d
 static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transaction *part)
 {
 	bool is_open = part->prepared == 0;
-	bool has_timeout = is_open && part->home == group->config.group && part->timeout_ms != 0;
+	bool is_home = part->home == group->config.group;
+	bool has_timeout = is_open && is_home && part->timeout_ms != 0;
+	bool has_promised = !is_home && dp_transaction_is_relayed(part);
 
 	if (!dp_transaction_is_applied(part, group->partition->applied))
 		return false;
 	if (part->due_ns == 0)
 		part->due_ns = core->now_ns + (has_timeout ? part->timeout_ms * MS : PATIENCE_NS);
-	if (is_open && (part->is_hurried || is_fenced_off(group->partition, part) ||
-			(part->home == group->config.group && part->due_ns <= core->now_ns))) {
+	if (is_open && !has_promised &&
+	    (part->is_hurried || is_fenced_off(group->partition, part) ||
+	     (is_home && part->due_ns <= core->now_ns))) {
 		(void)!dp_steps_mark(core, group, part, WIRE_STEP_ABORT); /* or at the next look */
 		return false;
 	}
 	if (part->is_hurried)
 		part->due_ns = core->now_ns;
-	part->is_hurried = false;
+	part->is_hurried &= has_promised;
 	return part->due_ns <= core->now_ns;
 }
 
@@ -82,6 +85,10 @@ static struct wire_undecided_part describe(const struct dp_core *core, const str
 		.age_ns = time_ns > part->time_ns ? time_ns - part->time_ns : 0,
 	};
 
+	/* A resolver waits for an open part's home, but makes a prepared part's home decide. */
+	if (described.state == WIRE_TRANSACTION_OPEN && dp_transaction_is_relayed(part) &&
+	    part->is_hurried)
+		described.state = WIRE_TRANSACTION_PREPARED;
 	memcpy(described.name, part->holder.name, sizeof(described.name));
 	return described;
 }

@@ -12,6 +12,7 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicCollection;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.utils.Exit;
 import org.apache.kafka.streams.*;
@@ -105,6 +106,49 @@ public class Cases {
       });
       streams.start();
       System.out.println(state.get(90, TimeUnit.SECONDS));
+    }
+  }
+
+  /** Copies so many records in transactions of ten, and aborts each third one first. Prints each commit's epoch. */
+  static void copy(String from, String to, String count) throws Exception {
+    try (var consumer = consumer("group.id", "copier", "max.poll.records", 10); var producer = producer("transactional.id", "copier");
+         var admin = Admin.create(settings())) {
+      producer.initTransactions();
+      consumer.subscribe(List.of(from));
+      for (int copied = 0, round = 0; copied < Integer.parseInt(count); round++) {
+        var records = poll(consumer, 1);
+        var offsets = new HashMap<TopicPartition, OffsetAndMetadata>();
+        records.forEach(record -> offsets.put(new TopicPartition(from, record.partition()), new OffsetAndMetadata(record.offset() + 1, "copied")));
+        for (boolean commits : round % 3 == 0 ? List.of(false, true) : List.of(true)) {
+          producer.beginTransaction();
+          records.forEach(record -> producer.send(new ProducerRecord<>(to, record.key(), record.value())));
+          producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
+          producer.flush();
+          if (commits)
+            producer.commitTransaction();
+          else
+            producer.abortTransaction();
+        }
+        copied += records.size();
+        System.out.println(admin.describeTransactions(List.of("copier")).description("copier").get().producerEpoch());
+      }
+    }
+  }
+
+  static Producer<String, String> unfinished;
+
+  /** Leaves a transaction open. */
+  static void begin(String name, String topic) throws Exception {
+    unfinished = producer("transactional.id", name);
+    unfinished.initTransactions();
+    unfinished.beginTransaction();
+    unfinished.send(new ProducerRecord<>(topic, 1, "key", "unfinished")).get();
+  }
+
+  /** Commits that transaction. */
+  static void commit() {
+    try (var producer = unfinished) {
+      producer.commitTransaction();
     }
   }
 

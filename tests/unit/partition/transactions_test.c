@@ -8,14 +8,16 @@
 #define SESSION (1u << STORE_SESSION_NUMBER_BITS)
 #define ENTRIES_MAX (3 * DP_OUTCOMES_MAX + 16)
 #define UNCOMMITTED_MAX 6
-#define SEEDS 60
+#define SEEDS 90
 #define STEPS 400
 
 struct logged {
 	struct store_entry header;
-	uint8_t payload[160];
+	uint8_t payload[256];
 	uint64_t number;
 	enum store_effect effect;
+	struct wire_part part; /* without its participants */
+	uint32_t participants;
 };
 
 static struct logged entries[ENTRIES_MAX]; /* by index */
@@ -72,7 +74,7 @@ static struct wire_part part_of(uint64_t number, enum wire_part_op op)
 }
 
 /** The leader votes on a chunk, and both replicas append it as an entry of its own. */
-static struct store_chunk propose(struct wire_part part, uint32_t records)
+static struct store_chunk propose_as(uint64_t subject, struct wire_part part, uint32_t records)
 {
 	struct logged *entry = &entries[leader->last + 1];
 	uint8_t *body = entry->payload + STORE_CHUNK_HEADER_BYTES;
@@ -84,8 +86,13 @@ static struct store_chunk propose(struct wire_part part, uint32_t records)
 						 dp_sessions_find(leader->sessions, SESSION)),
 		.count = 1 + records,
 		.kind = WIRE_CHUNK_PART,
+		.subject = subject,
 	};
 
+	if (subject == WIRE_RELAYED_SUBJECT && records != 0) {
+		chunk.kind = WIRE_CHUNK_RELAYED;
+		chunk.count = records;
+	}
 	memset(entry, 0, sizeof(*entry));
 	wire_put_part(&writer, &part);
 	assert_false(writer.failed);
@@ -104,9 +111,16 @@ static struct store_chunk propose(struct wire_part part, uint32_t records)
 	};
 	entry->number = part.id.number;
 	entry->effect = chunk.effect;
+	entry->part = part;
+	entry->participants = (uint32_t)(part.participants.size_bytes / sizeof(qr_group));
 	append_to(leader, entry->header.index);
 	append_to(replica, entry->header.index);
 	return chunk;
+}
+
+static struct store_chunk propose(struct wire_part part, uint32_t records)
+{
+	return propose_as(0, part, records);
 }
 
 /** Only the leader learns of the commit. */
@@ -201,13 +215,66 @@ static void propose_anything(struct qr_prng *prng, uint64_t oldest)
 	propose(part, part.op <= WIRE_PART_PREPARE ? (uint32_t)qr_prng_below(prng, 3) : 0);
 }
 
-static void take_step(struct qr_prng *prng, uint64_t oldest)
+/** The relayed parts with odd numbers have their home here. */
+static void propose_relayed(struct qr_prng *prng, uint64_t oldest)
+{
+	static const enum wire_part_op marks[] = {WIRE_PART_COMMIT, WIRE_PART_ABORT,
+						  WIRE_PART_WITHDRAW};
+	struct wire_part part = part_of(oldest + qr_prng_below(prng, 4), WIRE_PART_ADD);
+	qr_group participant = (qr_group)qr_prng_next(prng);
+	uint64_t choice = qr_prng_below(prng, 12);
+	bool is_home = part.id.number % 2 != 0;
+
+	if (choice < 3) {
+		part.op = marks[choice];
+		part.forget_count = (uint32_t)qr_prng_below(prng, 2);
+		part.forgets[0] = part.id.number;
+	} else if (is_home) {
+		part.holder = (struct wire_claim){
+			.name = "@id", .member = 4 * part.id.number, .note = {2, "id"}};
+		part.participants =
+			(struct qr_span){(const uint8_t *)&participant, sizeof(participant)};
+	} else if (choice < 8) {
+		part.offset =
+			(struct wire_claim){"group", 1, 0, participant, {1, {(uint8_t)choice}}};
+	}
+	if (choice < 3 || dp_transactions_check_relayed(leader, &part) == QR_OK)
+		propose_as(WIRE_RELAYED_SUBJECT, part, choice >= 8 && !is_home ? 2 : 0);
+}
+
+/** An unmarked relayed part holds what its chunks in the log have brought. */
+static void expect_amendments(const struct dp_partition_state *state)
+{
+	for (uint32_t p = 0; p < state->transactions.count; p++) {
+		const struct dp_transaction *part = state->transactions.parts[p];
+		struct wire_claim offset = {0};
+		uint32_t participants = 0;
+
+		if (!dp_transaction_is_relayed(part) || part->marked != 0)
+			continue;
+		for (qr_index i = 2; i <= state->last; i++) {
+			if (entries[i].number != part->key.number ||
+			    entries[i].effect == STORE_EFFECT_NONE)
+				continue;
+			participants = entries[i].effect == STORE_EFFECT_JOIN
+					       ? participants + entries[i].participants
+					       : 0;
+			if (entries[i].effect != STORE_EFFECT_JOIN ||
+			    entries[i].part.offset.member != 0)
+				offset = entries[i].part.offset;
+		}
+		assert_int_equal(part->participants_bytes, participants * sizeof(qr_group));
+		assert_memory_equal(&part->offset, &offset, sizeof(offset));
+	}
+}
+
+static void take_step(struct qr_prng *prng, uint64_t oldest, bool is_relayed)
 {
 	qr_index index = leader->applied + qr_prng_below(prng, leader->last - leader->applied + 1);
 	uint64_t choice = qr_prng_below(prng, 16);
 
 	if (choice < 10 && leader->last - leader->applied < UNCOMMITTED_MAX) {
-		propose_anything(prng, oldest);
+		(is_relayed ? propose_relayed : propose_anything)(prng, oldest);
 	} else if (choice < 13) {
 		commit_on(leader, index);
 	} else if (choice == 13) {
@@ -229,7 +296,9 @@ static void all_replicas_follow_the_model(void **state)
 
 		qr_prng_init(&prng, seed);
 		for (unsigned step = 0; step < STEPS; step++) {
-			take_step(&prng, 4 + step / 40);
+			take_step(&prng, 4 + step / 40, seed % 3 == 0);
+			expect_amendments(leader);
+			expect_amendments(replica);
 			expect_model(leader);
 			expect_model(replica);
 		}
@@ -320,6 +389,50 @@ static void the_oldest_outcome_makes_room_and_leaves_its_number(void **state)
 	assert_int_equal(dp_transactions_outcome(&replica->transactions, &key)->number, 2);
 }
 
+static void a_home_remembers_how_a_relayed_transaction_has_ended(void **state)
+{
+	static const enum wire_part_op marks[] = {
+		[WIRE_ENDING_EXPIRED] = WIRE_PART_ABORT,
+		[WIRE_ENDING_WITHDRAWN] = WIRE_PART_WITHDRAW,
+		[WIRE_ENDING_COMMITTED] = WIRE_PART_COMMIT,
+	};
+	const struct dp_transaction_key key = {.transactor = 7, .subject = WIRE_RELAYED_SUBJECT};
+
+	(void)state;
+	for (unsigned ending = 0; ending <= WIRE_ENDING_COMMITTED; ending++) {
+		struct wire_part part = part_of(1 + ending, WIRE_PART_ADD);
+
+		part.id.transactor = key.transactor;
+		part.holder = (struct wire_claim){.name = "@id", .member = 40 - 4 * ending};
+		propose_as(WIRE_RELAYED_SUBJECT, part, 0);
+		assert_int_equal(settle(part, 1).refusal, QR_DENIED); /* from a transactor */
+		part.op = marks[ending];
+		part.forgets[part.forget_count++] = part.id.number;
+		propose_as(WIRE_RELAYED_SUBJECT, part, 0);
+		commit_on(leader, leader->last);
+		restart_replica();
+		assert_int_equal(dp_transactions_outcome(&replica->transactions, &key)->number,
+				 part.holder.member + ending);
+	}
+}
+
+static void a_committed_relayed_part_never_opens_again(void **state)
+{
+	struct wire_part part = part_of(5, WIRE_PART_ADD);
+	struct wire_part mark = part_of(5, WIRE_PART_COMMIT);
+
+	(void)state;
+	mark.forgets[mark.forget_count++] = 5;
+	propose_as(WIRE_RELAYED_SUBJECT, part, 3);
+	assert_int_equal(propose_as(WIRE_RELAYED_SUBJECT, mark, 0).effect, STORE_EFFECT_COMMIT);
+	assert_int_equal(dp_transactions_check_relayed(leader, &part), QR_ABORTED);
+	commit_on(leader, leader->last);
+	assert_int_equal(leader->transactions.visible_end, 3);
+	assert_int_equal(dp_transactions_check_relayed(leader, &part), QR_ABORTED);
+	part.id.number++;
+	assert_int_equal(dp_transactions_check_relayed(leader, &part), QR_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -331,6 +444,8 @@ int main(void)
 		TEST(a_condition_locks_out_other_conditions_until_its_mark),
 		TEST(a_lagging_replica_finds_room_and_shows_nothing_early),
 		TEST(the_oldest_outcome_makes_room_and_leaves_its_number),
+		TEST(a_home_remembers_how_a_relayed_transaction_has_ended),
+		TEST(a_committed_relayed_part_never_opens_again),
 	};
 
 	return cmocka_run_group_tests_name("partition/transactions", tests, NULL, NULL);

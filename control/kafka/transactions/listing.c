@@ -1,0 +1,211 @@
+/*
+ * Answers DescribeTransactions and ListTransactions from the homes. A home knows an id's name only
+ * while a transaction is under way, so only those are listed. Tools ask every gateway, and each
+ * lists the ids that FindCoordinator gives it.
+ */
+#include "control/base/clock.h"
+#include "control/kafka/sweep.h"
+#include "control/kafka/transactions/transaction.h"
+
+#define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define LISTED_MAX 1024u /* as many transactions as the homes can have open */
+
+static const struct kafka_topic *homes_of(const struct kafka_request *request)
+{
+	const struct kafka_topic *homes =
+		kafka_topics_find(&request->gateway->topics, kafka_text(KAFKA_HOMES_LOG));
+
+	return homes != NULL && homes->count >= KAFKA_HOMES ? homes : NULL;
+}
+
+static enum kafka_step ask_home(struct kafka_lane *lane, const struct dp_question *question,
+				struct wire_step step)
+{
+	step.subject = WIRE_RELAYED_SUBJECT;
+	return dp_client_ask_step(lane->sweep->request->gateway->client->machine, question,
+				  &step) == QR_OK
+		       ? KAFKA_ASKED
+		       : KAFKA_LATER;
+}
+
+static struct qr_span state_of(const struct wire_step_reply *home, enum wire_ending ending)
+{
+	if (home->number != 0)
+		return kafka_text(home->state == WIRE_TRANSACTION_OPEN ? "Ongoing"
+								       : "PrepareCommit");
+	return kafka_text(ending == WIRE_ENDING_COMMITTED ? "CompleteCommit" : "CompleteAbort");
+}
+
+/* ---- describing ---- */
+
+static enum kafka_step ask_one(struct kafka_lane *lane, const struct dp_question *question)
+{
+	const struct wire_transaction_id *id = lane->item->in;
+
+	return ask_home(lane, question, (struct wire_step){.op = WIRE_STEP_LOOK, .id = *id});
+}
+
+static bool is_participant(struct qr_span participants, qr_group group)
+{
+	struct qr_reader reader = qr_reader_over(participants.data, participants.size_bytes);
+
+	while (qr_read_u32(&reader) != group && !reader.failed)
+		continue;
+	return !reader.failed;
+}
+
+static void describe_participants(struct kafka_request *request, struct qr_span participants,
+				  struct kafka_wanted_topic_list *list)
+{
+	const struct kafka_topics *topics = &request->gateway->topics;
+	size_t count = participants.size_bytes / sizeof(qr_group);
+	struct kafka_number *numbers = kafka_pool_take(&request->pool, count, sizeof(*numbers));
+
+	list->at = kafka_pool_take(&request->pool, count, sizeof(*list->at));
+	for (const struct kafka_topic *topic = topics->all; topic < topics->all + topics->count;
+	     topic++) {
+		struct kafka_number *first = numbers;
+
+		for (uint32_t p = 0; p < topic->count; p++) {
+			if (is_participant(participants, topic->partitions[p].group))
+				numbers++->value = (int32_t)p;
+		}
+		if (numbers != first) {
+			list->at[list->count++] = (struct kafka_wanted_topic){
+				.name = kafka_pool_copy(&request->pool, topic->name),
+				.partitions = {first, (uint32_t)(numbers - first), false},
+			};
+		}
+	}
+}
+
+static bool take_one(struct kafka_lane *lane, const struct dp_answer *answer)
+{
+	struct kafka_described_transaction *result = lane->item->out;
+	const struct wire_step_reply *home = &answer->step;
+	struct kafka_producer producer;
+	enum wire_ending ending;
+
+	if (answer->error != QR_OK)
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (answer->error != QR_OK || home->memo == 0)
+		return true;
+	kafka_memo_read(home->memo, &producer, &ending);
+	result->error = KAFKA_OK;
+	result->state = state_of(home, ending);
+	result->timeout_ms = producer.timeout_ms;
+	result->start_ms = home->number != 0 ? (int64_t)(home->time_ns / KAFKA_MS) : -1;
+	result->producer = producer.id;
+	result->epoch = producer.epoch;
+	if (home->participants.size_bytes != 0)
+		describe_participants(lane->sweep->request, home->participants, &result->topics);
+	return true;
+}
+
+static void add_description(struct kafka_sweep *sweep, struct kafka_described_transaction *result)
+{
+	struct kafka_request *request = sweep->request;
+	const struct kafka_topic *homes = homes_of(request);
+	struct wire_transaction_id *id;
+
+	result->error = KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
+	if (homes == NULL)
+		return;
+	id = kafka_pool_take(&request->pool, 1, sizeof(*id));
+	*id = kafka_home_of(request, homes, result->name);
+	id->number = WIRE_ANY_NUMBER;
+	kafka_sweep_add(sweep, &(struct quorate_partition){.group = id->home}, id, result);
+}
+
+bool kafka_describe_transactions(struct kafka_request *request,
+				 struct kafka_describe_transactions_request *in,
+				 struct kafka_describe_transactions_response *out)
+{
+	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_one, take_one};
+
+	if (request->state == NULL) {
+		struct kafka_sweep *sweep = kafka_sweep_create(request, &plan);
+
+		KAFKA_LIST_TAKE(&request->pool, &out->transactions, in->names.count);
+		for (uint32_t n = 0; n < in->names.count; n++) {
+			out->transactions.at[n].name = in->names.at[n].value;
+			add_description(sweep, &out->transactions.at[n]);
+		}
+	}
+	return kafka_sweep_run(request->state);
+}
+
+/* ---- listing ---- */
+
+static enum kafka_step ask_next(struct kafka_lane *lane, const struct dp_question *question)
+{
+	const uint64_t *latest = lane->item->out;
+
+	return ask_home(
+		lane, question,
+		(struct wire_step){.op = WIRE_STEP_LIST, .id = {question->group, 0, *latest + 1}});
+}
+
+static bool is_wanted(const struct kafka_list_transactions_request *in,
+		      const struct kafka_listed_transaction *listed, int64_t age_ms)
+{
+	bool has_state = in->states.count == 0;
+	bool has_producer = in->producers.count == 0;
+
+	for (uint32_t s = 0; s < in->states.count; s++)
+		has_state |= kafka_is_same(in->states.at[s].value, listed->state);
+	for (uint32_t p = 0; p < in->producers.count; p++)
+		has_producer |= in->producers.at[p].value == listed->producer;
+	return has_state && has_producer && (in->age_ms < 0 || age_ms > in->age_ms);
+}
+
+static bool take_next(struct kafka_lane *lane, const struct dp_answer *answer)
+{
+	struct kafka_request *request = lane->sweep->request;
+	const struct kafka_peers *peers = &request->gateway->peers;
+	struct kafka_list_transactions_response *out = request->out;
+	const struct wire_step_reply *home = &answer->step;
+	const struct kafka_topic *homes = homes_of(request);
+	struct kafka_listed_transaction listed = {
+		.name = {home->note.bytes, home->note.size_bytes}};
+	struct kafka_producer producer;
+	enum wire_ending ending;
+
+	if (answer->error != QR_OK)
+		out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (answer->error != QR_OK || home->number == 0 || homes == NULL ||
+	    out->transactions.count == LISTED_MAX)
+		return true;
+	*(uint64_t *)lane->item->out = home->number;
+	kafka_memo_read(home->memo, &producer, &ending);
+	listed.producer = producer.id;
+	listed.state = state_of(home, ending);
+	if (kafka_home_of(request, homes, listed.name).transactor == home->transactor &&
+	    kafka_peers_choose(peers, 0, listed.name)->node->node == peers->self &&
+	    is_wanted(request->in, &listed,
+		      (int64_t)(ctl_clock_wall_ms() - home->time_ns / KAFKA_MS))) {
+		listed.name = kafka_pool_copy(&request->pool, listed.name);
+		out->transactions.at[out->transactions.count++] = listed;
+	}
+	return false;
+}
+
+bool kafka_list_transactions(struct kafka_request *request,
+			     struct kafka_list_transactions_request *in,
+			     struct kafka_list_transactions_response *out)
+{
+	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_next, take_next};
+	const struct kafka_topic *homes = homes_of(request);
+
+	(void)in;
+	if (request->state == NULL) {
+		struct kafka_sweep *sweep = kafka_sweep_create(request, &plan);
+		uint64_t *latest = kafka_pool_take(&request->pool, KAFKA_HOMES, sizeof(*latest));
+
+		out->transactions.at =
+			kafka_pool_take(&request->pool, LISTED_MAX, sizeof(*out->transactions.at));
+		for (uint32_t h = 0; homes != NULL && h < KAFKA_HOMES; h++)
+			kafka_sweep_add(sweep, &homes->partitions[h], NULL, &latest[h]);
+	}
+	return kafka_sweep_run(request->state);
+}

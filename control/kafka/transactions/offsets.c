@@ -1,0 +1,137 @@
+/*
+ * Answers TxnOffsetCommit. Each offset becomes a claim in the partition that the group reads, and
+ * the transaction's commit moves the cursor there.
+ *
+ * The member is checked again once the claims are durable. If it still belongs to the generation
+ * then, every later owner of its partitions sees the claims, and waits for their outcome.
+ */
+#include "control/kafka/commits.h"
+#include "control/kafka/group.h"
+#include "control/kafka/sweep.h"
+#include "control/kafka/transactions/transaction.h"
+
+#define TIMEOUT_NS (20 * KAFKA_SECOND)
+#define BUMPING_VERSION 5
+
+struct commit {
+	struct kafka_transaction *transaction;
+	struct kafka_sweep *sweep;
+	uint8_t headers[KAFKA_LANES][WIRE_PART_HEADER_MAX];
+};
+
+static int16_t check_member(struct kafka_request *request)
+{
+	const struct kafka_commit_in_transaction_request *in = request->in;
+	const struct kafka_caller caller = {in->group, in->member, in->instance, in->generation};
+	struct kafka_member *member;
+	struct kafka_group *group;
+
+	if (in->generation < 0 && in->member.size_bytes == 0) /* the producer names no member */
+		return qr_name_is_valid(in->group) ? KAFKA_OK : KAFKA_INVALID_GROUP_ID;
+	return kafka_group_admit(request->gateway, &caller, &group, &member);
+}
+
+static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *question)
+{
+	const struct kafka_request *request = lane->sweep->request;
+	const struct kafka_commit_in_transaction_request *in = request->in;
+	const struct kafka_claimed_partition *wanted = lane->item->in;
+	struct commit *commit = request->state;
+	uint8_t *bytes = commit->headers[lane - lane->sweep->lanes];
+	struct qr_writer writer = qr_writer_over(bytes, WIRE_PART_HEADER_MAX);
+	struct wire_part header = {
+		.id = commit->transaction->id,
+		.expected = WIRE_ANY_OFFSET,
+		.offset = {.member = commit->transaction->token,
+			   .until = (qr_offset)wanted->offset,
+			   .note = kafka_note_of(wanted->metadata)},
+	};
+	struct wire_step step = {
+		.op = WIRE_STEP_JOIN, .id = header.id, .subject = WIRE_RELAYED_SUBJECT};
+
+	memcpy(header.offset.name, in->group.data, in->group.size_bytes);
+	wire_put_part(&writer, &header);
+	step.header = (struct qr_span){bytes, qr_writer_size(&writer)};
+	return dp_client_ask_step(request->gateway->client->machine, question, &step) == QR_OK
+		       ? KAFKA_ASKED
+		       : KAFKA_LATER;
+}
+
+static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
+{
+	struct kafka_committed_partition *result = lane->item->out;
+
+	if (answer->error == QR_LOCKED || answer->error == QR_CONFIG) {
+		result->error = KAFKA_POLICY_VIOLATION; /* a second group, or a log in memory */
+	} else if (answer->error != QR_OK) {
+		result->error = kafka_commit_explain(answer->error);
+	} else if (answer->step.state != WIRE_TRANSACTION_OPEN) {
+		result->error = KAFKA_INVALID_PRODUCER_EPOCH;
+	}
+	return true;
+}
+
+static void add_topic(struct commit *commit, const struct kafka_claimed_topic *wanted,
+		      struct kafka_committed_topic *result)
+{
+	struct kafka_request *request = commit->sweep->request;
+	const struct kafka_commit_in_transaction_request *in = request->in;
+	const struct kafka_topic *topic =
+		kafka_topics_find(&request->gateway->topics, wanted->name);
+	int16_t refusal = kafka_commit_refusal(request, in->group, wanted->name);
+
+	result->name = wanted->name;
+	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
+	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		const struct kafka_claimed_partition *claim = &wanted->partitions.at[p];
+		const struct quorate_partition *partition =
+			kafka_topic_partition(topic, claim->index);
+		struct kafka_committed_partition *claimed = &result->partitions.at[p];
+
+		claimed->index = claim->index;
+		claimed->error = refusal;
+		if (refusal == KAFKA_OK)
+			claimed->error =
+				kafka_commit_check(partition, claim->offset, claim->metadata);
+		if (claimed->error == KAFKA_OK) {
+			kafka_transaction_add(commit->transaction, partition->group);
+			kafka_sweep_add(commit->sweep, partition, claim, claimed);
+		}
+	}
+}
+
+bool kafka_commit_in_transaction(struct kafka_request *request,
+				 struct kafka_commit_in_transaction_request *in,
+				 struct kafka_commit_in_transaction_response *out)
+{
+	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask, take};
+	const struct kafka_producer producer = {in->name, in->producer, in->epoch, 0,
+						request->dialect.version >= BUMPING_VERSION};
+	struct commit *commit = kafka_request_state(request, sizeof(*commit));
+	int16_t error = KAFKA_OK;
+
+	if (commit->sweep == NULL) {
+		commit->sweep = kafka_sweep_create(request, &plan);
+		commit->transaction = kafka_transaction_create(
+			request, &producer,
+			producer.is_bumping ? KAFKA_GOAL_BEGIN : KAFKA_GOAL_CONTINUE);
+		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
+		for (uint32_t t = 0; t < in->topics.count; t++)
+			add_topic(commit, &in->topics.at[t], &out->topics.at[t]);
+		if (commit->sweep->waiting == NULL)
+			return true;
+		error = check_member(request);
+	}
+	if (error == KAFKA_OK) {
+		if (!kafka_transaction_run(commit->transaction) ||
+		    (commit->transaction->error == KAFKA_OK && !kafka_sweep_run(commit->sweep)))
+			return false;
+		error = commit->transaction->error;
+	}
+	if (error == KAFKA_OK)
+		error = check_member(request);
+	kafka_results_fail(
+		&out->topics,
+		(int16_t)(error == KAFKA_PRODUCER_FENCED ? KAFKA_INVALID_PRODUCER_EPOCH : error));
+	return true;
+}

@@ -1,0 +1,207 @@
+/*
+ * What a leader does only for relayed transactions (docs/formats/transactions.md). Owns no state.
+ *
+ * The home is a compare-and-set register for each transactor: it opens a part only if the caller
+ * names the memo of the previous one. What a memo means is the gateways' business.
+ */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+/** Why the partition takes nothing of a relayed transaction now; QR_OK if it does. */
+static enum qr_error refusal(struct dp_core *core, struct dp_group *group,
+			     const struct wire_part *header)
+{
+	enum qr_error error;
+
+	if (dp_group_is_internal(group))
+		return QR_DENIED;
+	if (group->config.settings.durability == WIRE_DURABLE_MEMORY)
+		return QR_CONFIG;
+	if (core->now_ns < group->leader.draining_until_ns)
+		return QR_UNKNOWN_GROUP;
+	error = dp_append_refusal(core, group, false);
+	if (error == QR_OK)
+		error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
+	return error == QR_OK ? dp_transactions_check_relayed(group->partition, header) : error;
+}
+
+enum qr_error dp_relayed_append(struct dp_core *core, struct dp_group *group,
+				struct store_chunk *chunk, const uint8_t *body,
+				const struct dp_address *from)
+{
+	struct qr_reader reader = qr_reader_over(body, chunk->body_bytes);
+	struct wire_part header;
+	enum qr_error error = wire_next_part(&reader, &header);
+
+	if ((dp_callers_rights(core, from, group->config.name) & SEAL_ADMIN) == 0)
+		return QR_DENIED;
+	if (error != QR_OK || header.id.home == group->config.group || header.holder.member != 0 ||
+	    header.offset.member != 0 || header.participants.size_bytes != 0)
+		return QR_MALFORMED;
+	error = refusal(core, group, &header);
+	chunk->subject = WIRE_RELAYED_SUBJECT;
+	return error == QR_OK ? dp_chunks_append_part(core, group, &header, chunk, body) : error;
+}
+
+/* ---- steps ---- */
+
+const struct dp_transaction *dp_relayed_find(const struct dp_group *group,
+					     const struct wire_step *step)
+{
+	const struct dp_transactions *table = &group->partition->transactions;
+	bool is_any = step->id.number == WIRE_ANY_NUMBER &&
+		      (step->op == WIRE_STEP_LOOK || step->op == WIRE_STEP_JOIN);
+
+	if (step->op != WIRE_STEP_LIST && !is_any) {
+		return dp_transactions_find(table, &(struct dp_transaction_key){step->id.transactor,
+										step->id.number,
+										step->subject});
+	}
+	for (uint32_t p = 0; p < table->count; p++) {
+		const struct dp_transaction *part = table->parts[p];
+
+		if (dp_transaction_has_memo(part) &&
+		    (is_any ? part->key.transactor == step->id.transactor
+			    : part->key.number >= step->id.number))
+			return part;
+	}
+	return NULL;
+}
+
+static uint64_t memo_of(const struct dp_group *group, uint64_t transactor)
+{
+	const struct dp_transaction_key *latest = dp_transactions_outcome(
+		&group->partition->transactions,
+		&(struct dp_transaction_key){.transactor = transactor,
+					     .subject = WIRE_RELAYED_SUBJECT});
+
+	return latest != NULL ? latest->number : 0;
+}
+
+void dp_relayed_describe(const struct dp_group *group, const struct wire_step *step,
+			 const struct dp_transaction *part, struct wire_step_reply *reply)
+{
+	reply->is_relayed = true;
+	reply->visible_end = dp_readable_end(group, false);
+	if (part == NULL) {
+		reply->memo = memo_of(group, step->id.transactor);
+		return;
+	}
+	reply->memo = part->holder.member;
+	reply->transactor = part->key.transactor;
+	reply->number = part->key.number;
+	reply->tag = part->holder.from;
+	reply->time_ns = part->time_ns;
+	if (step->op == WIRE_STEP_LIST)
+		reply->note = part->holder.note;
+}
+
+static bool is_listed(struct qr_span list, const uint8_t *group)
+{
+	for (size_t at = 0; at < list.size_bytes; at += sizeof(qr_group)) {
+		if (memcmp(list.data + at, group, sizeof(qr_group)) == 0)
+			return true;
+	}
+	return false;
+}
+
+/** Add the header's participants that the part lacks. Errors: QR_TOO_LARGE; those of a write. */
+static enum qr_error enlist(struct dp_core *core, struct dp_group *group,
+			    const struct dp_transaction *part, struct wire_part header)
+{
+	uint8_t list[sizeof(part->participants)];
+	size_t known_bytes = part != NULL ? part->participants_bytes : 0;
+	size_t size_bytes = known_bytes;
+	enum qr_error error;
+
+	if (part != NULL)
+		memcpy(list, part->participants, known_bytes);
+	for (size_t at = 0; at < header.participants.size_bytes; at += sizeof(qr_group)) {
+		if (is_listed((struct qr_span){list, size_bytes}, header.participants.data + at))
+			continue;
+		if (size_bytes == sizeof(list))
+			return QR_TOO_LARGE;
+		memcpy(list + size_bytes, header.participants.data + at, sizeof(qr_group));
+		size_bytes += sizeof(qr_group);
+	}
+	if (part != NULL && size_bytes == known_bytes)
+		return QR_OK;
+	header.participants = (struct qr_span){list + known_bytes, size_bytes - known_bytes};
+	error = refusal(core, group, &header);
+	return error == QR_OK ? dp_steps_write(core, group, &header, WIRE_RELAYED_SUBJECT) : error;
+}
+
+/** A part's number exceeds those of all earlier parts, and still rises after a restore. */
+static uint64_t next_number(const struct dp_core *core, const struct dp_group *group)
+{
+	uint64_t time_ns = dp_clock_stamp(core);
+
+	if (time_ns < group->leader.last_time_ns)
+		time_ns = group->leader.last_time_ns;
+	return time_ns / 1000 + group->partition->last + 1;
+}
+
+static enum qr_error join_home(struct dp_core *core, struct dp_group *group,
+			       const struct wire_step *step, const struct dp_transaction *part,
+			       struct wire_part *header)
+{
+	if (header->holder.member == 0 || header->offset.member != 0 ||
+	    step->id.number != WIRE_ANY_NUMBER)
+		return QR_MALFORMED;
+	if (part != NULL ? part->marked != 0 || part->holder.member != header->holder.member
+			 : memo_of(group, step->id.transactor) != step->memo)
+		return QR_OK; /* the answer shows why nothing has happened */
+	header->id.number = part != NULL ? part->key.number : next_number(core, group);
+	return enlist(core, group, part, *header);
+}
+
+/** Within a transaction an offset only rises, so a late copy of a step changes nothing. */
+static enum qr_error claim(struct dp_core *core, struct dp_group *group,
+			   const struct dp_transaction *part, const struct wire_part *header)
+{
+	const struct wire_claim *offset = &header->offset;
+	enum qr_error error;
+	uint32_t slot;
+
+	if (header->holder.member != 0 || offset->member == 0 ||
+	    header->participants.size_bytes != 0 || header->id.number == WIRE_ANY_NUMBER)
+		return QR_MALFORMED;
+	if (part != NULL && part->offset.member != 0) {
+		if (memcmp(part->offset.name, offset->name, sizeof(offset->name)) != 0)
+			return QR_LOCKED;
+		if (offset->until < part->offset.until ||
+		    memcmp(offset, &part->offset, sizeof(*offset)) == 0)
+			return QR_OK;
+	}
+	if (offset->until > group->partition->committed_end)
+		return QR_OUT_OF_RANGE;
+	error = refusal(core, group, header);
+	if (error == QR_OK)
+		error = dp_cursors_find_room(core, group, offset->name, &slot);
+	if (error == QR_OK)
+		error = dp_steps_write(core, group, header, WIRE_RELAYED_SUBJECT);
+	return error == QR_ABORTED ? QR_OK : error; /* the answer shows that the part is not open */
+}
+
+enum qr_error dp_relayed_join(struct dp_core *core, struct dp_group *group, struct wire_step *step)
+{
+	struct qr_reader reader = qr_reader_over(step->header.data, step->header.size_bytes);
+	const struct dp_transaction *part = dp_relayed_find(group, step);
+	enum qr_error error = dp_leader_readiness(group);
+	struct wire_part header;
+
+	if (error != QR_OK)
+		return error;
+	if (wire_next_part(&reader, &header) != QR_OK)
+		return QR_MALFORMED;
+	if (part != NULL && !dp_transaction_is_applied(part, group->partition->applied))
+		return QR_BUSY;
+	header.id = step->id;
+	error = step->id.home == group->config.group ? join_home(core, group, step, part, &header)
+						     : claim(core, group, part, &header);
+	if (error == QR_OK)
+		step->op = WIRE_STEP_LOOK;
+	step->header = (struct qr_span){0}; /* it lies in the datagram */
+	return error;
+}

@@ -1,0 +1,182 @@
+#!/usr/bin/python3
+"""Kafka's transactions, request by request. Consecutive requests of a producer go to different gateways."""
+
+import concurrent.futures
+import contextlib
+import random
+
+from kafka.protocol.group import JoinGroupRequest
+from kafka.protocol.offset import OffsetRequest
+
+import gateways
+import tap
+from cluster import Daemons, wait_for
+from gateways import batch
+from tap import check, equal
+from transactional import Producer
+
+LOGS = ("plain", "fenced", "late", "input", "model:partitions=3", "wide:partitions=140", "crash:partitions=2", "volatile:durability=memory")
+SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
+OUT_OF_RANGE, UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER = 1, 3, 7, 12, 14, 22, 25
+POLICY_VIOLATION, INVALID_EPOCH, INVALID_STATE, INVALID_MAPPING, INVALID_TIMEOUT, NOT_ATTEMPTED, UNSTABLE, FENCED = 44, 47, 48, 49, 50, 55, 88, 90
+
+
+@contextlib.contextmanager
+def running():
+  with gateways.running(LOGS, SETTINGS) as site, Daemons(site.nodes) as site.daemons:
+    site.daemons.start()
+    yield site
+
+
+def patiently(request):
+  """Repeat a request while its error asks for that, as a client does."""
+  return wait_for(lambda: [error] if (error := request()) not in (LOADING, TIMED_OUT) else None, 120, "an answer")[0]
+
+
+def started(site, name, bumping=False, timeout_ms=60000):
+  producer = Producer(site, name, bumping)
+  equal(patiently(lambda: producer.init(timeout_ms)), 0, "InitProducerId")
+  return producer
+
+
+def visible(site, log, partition=0):
+  return site.nodes.quorate("read", log, "--partition", str(partition)).stdout.split()
+
+
+def stable_end(connection, topic):
+  return connection.ask(OffsetRequest[2](-1, 1, [(topic, [(0, -1)])])).topics[0][1][0][3]
+
+
+def commit_and_abort(site):
+  """Records appear with the commit, and never after an abort; a repeated request gets its first answer"""
+  producer = started(site, "plain")
+  equal((producer.identity[1], producer.produce("plain", b"stray")[0]), (0, INVALID_STATE), "the first epoch, and a batch outside a transaction")
+  equal(producer.add("plain", 0, 1), {NOT_ATTEMPTED, UNKNOWN_TOPIC}, "a partition that does not exist")
+  equal(producer.add("plain", 0), {0}, "adding the partition")
+  retry = producer.clone()
+  equal((producer.produce("plain", b"kept"), retry.produce("plain", b"kept")), ((0, 0), (0, 0)), "a batch and its retry")
+  with site.connect() as connection:
+    equal(connection.produce("plain", batch(b"other")), (0, 1), "another producer's batch")
+    equal((stable_end(connection, "plain"), connection.search("plain", -1)[2]), (0, 2), "the stable end, and the end")
+    equal((producer.end(True), producer.end(True), producer.end(False)), (0, 0, INVALID_STATE), "the commit, its retry, and an abort")
+    equal((producer.send("plain", b"dropped"), producer.end(False), producer.end(False), producer.end(True)), (0, 0, 0, INVALID_STATE), "the abort")
+    equal((producer.send("plain", b"last"), producer.end(True), stable_end(connection, "plain")), (0, 0, 4), "the next transaction")
+    equal(gateways.records_of(connection.fetch("plain", 0)[2])[0], (0, b"kept"), "the first record of a fetch")
+    check((2, b"dropped") not in gateways.records_of(connection.fetch("plain", 2)[2]), "a fetch returns the aborted record")
+  equal(visible(site, "plain"), [b"kept", b"other", b"last"], "the records")
+
+
+def fencing(site):
+  """A new producer aborts the transaction of the one before it, which can then do nothing; a producer may renew its own epoch"""
+  for bumping in (False, True):
+    zombie = started(site, f"fenced {bumping} ✓", bumping)
+    equal(zombie.send("fenced", b"zombie"), 0, "the old producer's batch")
+    heir = started(site, zombie.name, bumping)
+    check(heir.identity[0] == zombie.identity[0] and heir.identity[1] > zombie.identity[1], f"the identities {zombie.identity} and {heir.identity}")
+    equal((zombie.produce("fenced", b"zombie")[0], zombie.end(True), zombie.end(False), zombie.init()), (INVALID_EPOCH, FENCED, FENCED, FENCED), "the old one")
+    equal(heir.send("fenced", b"dropped"), 0, "the new producer's batch")
+    retry = heir.clone()
+    equal((heir.init(), retry.init(), retry.identity), (0, 0, heir.identity), "a renewal and its retry")
+    equal((heir.send("fenced", b"heir"), heir.end(True)), (0, 0), "the new producer's transaction")
+  equal(visible(site, "fenced"), [b"heir", b"heir"], "the records")
+  stranger = Producer(site, "never seen")
+  stranger.identity = heir.identity
+  equal((stranger.end(True), stranger.init(0), stranger.init(900001)), (INVALID_MAPPING, INVALID_TIMEOUT, INVALID_TIMEOUT), "an unknown id, and wrong timeouts")
+
+
+def rivals(site):
+  """Producers that start at once under one id get different epochs, and only the last can commit"""
+  with concurrent.futures.ThreadPoolExecutor(6) as pool:
+    producers = sorted(pool.map(lambda _: started(site, "rivals"), range(6)), key=lambda producer: producer.identity)
+  equal(len({producer.identity for producer in producers}), 6, "the number of epochs")
+  equal([producer.end(True) for producer in producers], [FENCED] * 5 + [0], "their empty commits")
+
+
+def late_requests(site):
+  """With KIP-890, late requests of one transaction do not touch the next; a transaction that times out cannot commit"""
+  producer = started(site, "late", bumping=True)
+  equal(producer.send("late", b"first"), 0, "a batch")
+  late = producer.clone()
+  equal((producer.end(True), producer.send("late", b"dropped")), (0, 0), "the commit, and the next batch")
+  equal((late.clone().end(True), late.produce("late", b"late")[0]), (FENCED, INVALID_EPOCH), "a late commit and a late batch")
+  late = producer.clone()
+  equal((producer.end(False), late.clone().end(False), late.produce("late", b"late")[0]), (0, 0, INVALID_EPOCH), "the abort, its retry, and a late batch")
+  slow = started(site, "slow", timeout_ms=1500)
+  equal((slow.send("late", b"slow"), producer.send("late", b"second"), producer.end(True)), (0, 0, 0), "two transactions")
+  with site.connect() as connection:
+    wait_for(lambda: stable_end(connection, "late") == 4, 60, "the nodes have aborted the slow transaction")
+  equal((slow.add("late", 0), slow.end(True), slow.init(1500), slow.end(True)), ({FENCED}, FENCED, 0, 0), "the slow producer")
+  equal(visible(site, "late"), [b"first", b"second"], "the records")
+
+
+def offsets(site):
+  """A group's offset and its metadata move with the commit, also backwards, and are unstable until then"""
+  site.nodes.quorate("append", "input", input=b"record\n" * 10)
+  for bumping in (False, True):
+    producer, group = started(site, "offsets", bumping), f"group-{bumping}"
+    equal((producer.commit_offset(group, "input", 4), producer.commit_offset(group, "input", 6, "note")), (0, 0), "two offsets")
+    equal((producer.fetch_offset(group, "input"), producer.fetch_offset(group, "input", False)), ((UNSTABLE, -1, ""), (0, -1, "")), "before the commit")
+    refused = (producer.commit_offset(group, "input", 11), producer.commit_offset(group, "input", 7, "x" * 128), producer.commit_offset("second", "input", 1))
+    equal(refused, (OUT_OF_RANGE, METADATA_TOO_LARGE, POLICY_VIOLATION), "an offset beyond the end, long metadata, and a second group")
+    equal((producer.end(True), producer.fetch_offset(group, "input")), (0, (0, 6, "note")), "after the commit")
+    equal((producer.commit_offset(group, "input", 9), producer.end(False), producer.fetch_offset(group, "input")), (0, 0, (0, 6, "note")), "after an abort")
+    equal((producer.commit_offset(group, "input", 2), producer.end(True), producer.fetch_offset(group, "input")), (0, 0, (0, 2, "")), "after going back")
+  with site.connect(site.coordinator(group)) as connection:
+    joined = connection.ask(JoinGroupRequest[2](group, 60000, 60000, "", "consumer", [("range", b"")]))
+  members = (("stranger", joined.generation_id), (joined.member_id, joined.generation_id + 1), (joined.member_id, joined.generation_id))
+  equal([producer.commit_offset(group, "input", 8, member=member) for member in members], [UNKNOWN_MEMBER, ILLEGAL_GENERATION, 0], "three members")
+  equal((producer.end(True), producer.fetch_offset(group, "input")), (0, (0, 8, "")), "the member's offset")
+
+
+def limits(site):
+  """A transaction takes more partitions than fit one step; a log in memory takes none; a deletion does not wait for the timeout"""
+  producer = started(site, "limits")
+  equal((producer.add("wide", *range(140)), producer.produce("wide", b"wide", 139)[0], producer.end(True)), ({0}, 0, 0), "140 partitions")
+  equal((visible(site, "wide", 139), producer.send("volatile", b"x"), producer.end(False)), ([b"wide"], POLICY_VIOLATION, 0), "the record, and a log in memory")
+  site.nodes.quorate("log", "create", "doomed")
+  wait_for(lambda: all(producer.add("doomed", 0) == {0} for _ in range(3)), 60, "all gateways know the log")
+  equal((producer.produce("doomed", b"x")[0], producer.send("wide", b"dropped", 139)), (0, 0), "two batches")
+  site.nodes.quorate("log", "delete", "doomed", "--yes")
+  equal(producer.end(True), FENCED, "the commit")
+
+
+def model(site):
+  """Seeded requests of three ids, with retries and takeovers, leave exactly the committed records, in order"""
+  chance = random.Random(35)
+  producers = [started(site, f"model-{number}", number != 0) for number in range(3)]
+  pending, stored, committed = [[], [], []], [[], [], []], set()
+  for step in range(400):
+    number, choice = chance.randrange(3), chance.random()
+    producer, retry = producers[number], producers[number].clone()
+    if choice < 0.6:
+      value, partition = b"%d" % step, chance.randrange(3)
+      equal((producer.send("model", value, partition), retry.send("model", value, partition) if choice < 0.2 else 0), (0, 0), f"the batch of step {step}")
+      pending[number].append(value)
+      stored[partition].append(value)
+    elif choice < 0.92 and pending[number]:
+      equal((producer.end(choice < 0.8), retry.end(choice < 0.8), retry.identity), (0, 0, producer.identity), f"the end of step {step}")
+      committed.update(pending[number] if choice < 0.8 else ())
+      pending[number] = []
+    elif choice >= 0.92:
+      producers[number], pending[number] = started(site, producer.name, chance.random() < 0.5), []
+      equal(producer.end(True), FENCED, f"the old producer of step {step}")
+  for producer in producers:
+    started(site, producer.name)
+  equal([visible(site, "model", partition) for partition in range(3)], [[value for value in values if value in committed] for values in stored], "the records")
+
+
+def restarts(site):
+  """An open transaction survives the death of all gateways and nodes, and commits afterwards, as Flink expects"""
+  producer = started(site, "crash")
+  equal((producer.send("crash", b"left", 0), producer.send("crash", b"right", 1), producer.commit_offset("crash", "input", 3, "note")), (0, 0, 0), "the requests")
+  for node in site.nodes.nodes:
+    site.kill(node)
+  site.nodes.kill_all()
+  site.nodes.start()
+  site.start()
+  equal(patiently(lambda: producer.end(True)), 0, "the commit")
+  equal((visible(site, "crash", 0), visible(site, "crash", 1)), ([b"left"], [b"right"]), "the records")
+  wait_for(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
+
+
+tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, limits, model, restarts], running)
