@@ -74,6 +74,9 @@ static enum kafka_step ask_commit(struct kafka_lane *lane, const struct dp_quest
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	if (result->error != KAFKA_OK)
 		return KAFKA_FINISHED;
+	if (in->generation >= 0)
+		kafka_position_committed(request->gateway, in->group, question->group,
+					 (qr_offset)wanted->offset);
 	lane->cursor.op = WIRE_CURSOR_SET;
 	lane->cursor.offset = (qr_offset)wanted->offset;
 	lane->cursor.note = kafka_note_of(wanted->metadata);
@@ -177,6 +180,7 @@ static bool take_offset(struct kafka_lane *lane, const struct dp_answer *answer)
 {
 	struct kafka_request *request = lane->sweep->request;
 	const struct kafka_offset_fetch_request *in = request->in;
+	const struct kafka_wanted_group *wanted = lane->item->in;
 	const struct qr_cursor *cursor = &answer->cursor.cursor;
 	struct kafka_partition_offset *result = lane->item->out;
 
@@ -188,8 +192,11 @@ static bool take_offset(struct kafka_lane *lane, const struct dp_answer *answer)
 		return false;
 	} else if (in->require_stable != 0 && answer->cursor.is_claimed) {
 		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
-	} else if (cursor->name[0] != '\0') {
-		result->offset = (int64_t)cursor->offset;
+	} else {
+		if (in->require_stable != 0)
+			kafka_position_fetched(request, wanted->group, lane->item->group,
+					       cursor->name[0] != '\0' ? cursor->offset : 0);
+		result->offset = cursor->name[0] != '\0' ? (int64_t)cursor->offset : -1;
 		result->metadata =
 			kafka_pool_copy(&request->pool, (struct qr_span){cursor->note.bytes,
 									 cursor->note.size_bytes});

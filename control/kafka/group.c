@@ -18,9 +18,8 @@
 
 #define PREFIX_BYTES (KAFKA_MEMBER_ID_BYTES / 2)
 #define GROUPS_MAX 4096u
-#define MEMBERS_MAX 1024u		     /* of one group */
-#define MEMBERS_MAX_BYTES ((size_t)64 << 20) /* of all groups */
-#define TAKEOVER_NS (3500 * KAFKA_MS)	     /* clients send a heartbeat every 3 s by default */
+#define MEMBERS_MAX 1024u	      /* of one group */
+#define TAKEOVER_NS (3500 * KAFKA_MS) /* clients send a heartbeat every 3 s by default */
 
 /* ---- finding ---- */
 
@@ -151,7 +150,7 @@ struct kafka_member *kafka_group_add(struct kafka_gateway *gateway, struct qr_sp
 {
 	struct kafka_member *member;
 
-	if (gateway->member_bytes >= MEMBERS_MAX_BYTES ||
+	if (gateway->member_bytes >= KAFKA_MEMBERS_MAX_BYTES ||
 	    (*group == NULL ? gateway->group_count == GROUPS_MAX
 			    : (*group)->member_count == MEMBERS_MAX))
 		return NULL;
@@ -181,7 +180,8 @@ bool kafka_member_update(struct kafka_member *member, const struct kafka_request
 	struct kafka_gateway *gateway = request->gateway;
 	struct kafka_pool *pool = &member->pool;
 
-	if (gateway->member_bytes - pool->size_bytes + request->pool.size_bytes > MEMBERS_MAX_BYTES)
+	if (gateway->member_bytes - pool->size_bytes + request->pool.size_bytes >
+	    KAFKA_MEMBERS_MAX_BYTES)
 		return false;
 	gateway->member_bytes -= pool->size_bytes;
 	kafka_pool_fini(pool);
@@ -311,7 +311,7 @@ bool kafka_group_assign(struct kafka_group *group, const struct kafka_assignment
 		const struct kafka_assignment *assignment = &assignments->at[a];
 		struct kafka_member *member;
 
-		if (gateway->member_bytes + assignment->bytes.size_bytes > MEMBERS_MAX_BYTES)
+		if (gateway->member_bytes + assignment->bytes.size_bytes > KAFKA_MEMBERS_MAX_BYTES)
 			return false;
 		if (kafka_group_find_member(group, assignment->member, (struct qr_span){0},
 					    &member) == KAFKA_OK)
@@ -350,6 +350,8 @@ static void free_group(struct kafka_group *group)
 	}
 	LIST_REMOVE(group, link);
 	group->gateway->group_count--;
+	group->gateway->member_bytes -= group->positions.size_bytes;
+	kafka_buffer_fini(&group->positions);
 	kafka_buffer_fini(&group->protocol);
 	free(group);
 }

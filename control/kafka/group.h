@@ -8,7 +8,8 @@
 
 #include "control/kafka/request.h"
 
-#define KAFKA_MEMBER_ID_BYTES 33 /* hexadecimal digits, and a NUL */
+#define KAFKA_MEMBER_ID_BYTES 33		   /* hexadecimal digits, and a NUL */
+#define KAFKA_MEMBERS_MAX_BYTES ((size_t)64 << 20) /* of all groups */
 
 enum kafka_group_state { KAFKA_PREPARING, KAFKA_COMPLETING, KAFKA_STABLE };
 
@@ -40,8 +41,9 @@ struct kafka_group {
 	qr_ns deadline_ns;		    /* of the present state, unless that is stable */
 	TAILQ_HEAD(, kafka_member) members; /* the oldest first */
 	uint32_t member_count;
-	struct kafka_member *leader;  /* of the generation; NULL: it has left */
-	struct kafka_buffer protocol; /* of the generation */
+	struct kafka_member *leader;   /* of the generation; NULL: it has left */
+	struct kafka_buffer protocol;  /* of the generation */
+	struct kafka_buffer positions; /* positions.c */
 };
 
 /** Who a request claims to be. */
@@ -92,6 +94,14 @@ void kafka_group_rebalance(struct kafka_group *group);
 void kafka_group_settle(struct kafka_group *group);
 /** Take the leader's assignments. Returns false if the gateway has no room for them. */
 bool kafka_group_assign(struct kafka_group *group, const struct kafka_assignment_list *assignments);
+
+/** Note the offset that OffsetFetch gives out for a group of this name; 0 if the group has none. */
+void kafka_position_fetched(const struct kafka_request *request, struct qr_span name,
+			    qr_group partition, qr_offset offset);
+void kafka_position_committed(struct kafka_gateway *gateway, struct qr_span name,
+			      qr_group partition, qr_offset offset);
+/** How far this coordinator knows the group to have come; WIRE_ANY_OFFSET if it does not know. */
+qr_offset kafka_position(struct kafka_gateway *gateway, struct qr_span name, qr_group partition);
 
 /** Expire members, and drop the groups that are empty or belong to another gateway. */
 void kafka_groups_tick(struct kafka_gateway *gateway);

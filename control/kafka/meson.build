@@ -15,6 +15,7 @@ ctl_kafka_sources = files(
   'messages.c',
   'metadata.c',
   'peers.c',
+  'positions.c',
   'produce.c',
   'reader.c',
   'relay.c',

@@ -4,6 +4,7 @@
  * partition.
  */
 #include "control/kafka/admin/tasks.h"
+#include "control/kafka/transactions/home.h"
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description with leaders is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
@@ -32,6 +33,7 @@ static void describe_topic(struct kafka_request *request, const struct kafka_top
 			   struct kafka_metadata_topic *out)
 {
 	out->name = topic->name;
+	out->is_internal = (int8_t)kafka_is_same(topic->name, kafka_text(KAFKA_HOMES_LOG));
 	out->id = kafka_topic_id(&request->gateway->topics, topic);
 	KAFKA_LIST_TAKE(&request->pool, &out->partitions, topic->count);
 	for (uint32_t p = 0; p < topic->count; p++)

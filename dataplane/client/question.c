@@ -443,14 +443,16 @@ static enum qr_error step_told(struct dp_client *client, qr_node from,
 	struct wire_step_reply *step = &client->answer.step;
 	enum qr_error error = wire_get_step_reply(message, step);
 	struct dp_pending *pending;
+	bool is_refused;
 
 	if (error != QR_OK)
 		return error;
 	pending = dp_pending_find(client, WIRE_STEP, step->request);
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
-	if (step->status != QR_OK && step->status != QR_DENIED &&
-	    (pending->step.op != WIRE_STEP_JOIN || qr_error_class(step->status) != QR_CLASS_CONFIG))
+	is_refused = pending->step.op == WIRE_STEP_JOIN &&
+		     (step->status == QR_STALE || qr_error_class(step->status) == QR_CLASS_CONFIG);
+	if (step->status != QR_OK && step->status != QR_DENIED && !is_refused)
 		return ask_again(client, pending, from, step->status, step->leader);
 	dp_pending_end(client, pending, step->status);
 	return QR_OK;

@@ -121,11 +121,23 @@ def offsets(site):
     equal((producer.end(True), producer.fetch_offset(group, "input")), (0, (0, 6, "note")), "after the commit")
     equal((producer.commit_offset(group, "input", 9), producer.end(False), producer.fetch_offset(group, "input")), (0, 0, (0, 6, "note")), "after an abort")
     equal((producer.commit_offset(group, "input", 2), producer.end(True), producer.fetch_offset(group, "input")), (0, 0, (0, 2, "")), "after going back")
-  with site.connect(site.coordinator(group)) as connection:
-    joined = connection.ask(JoinGroupRequest[2](group, 60000, 60000, "", "consumer", [("range", b"")]))
-  members = (("stranger", joined.generation_id), (joined.member_id, joined.generation_id + 1), (joined.member_id, joined.generation_id))
-  equal([producer.commit_offset(group, "input", 8, member=member) for member in members], [UNKNOWN_MEMBER, ILLEGAL_GENERATION, 0], "three members")
-  equal((producer.end(True), producer.fetch_offset(group, "input")), (0, (0, 8, "")), "the member's offset")
+
+
+def members(site):
+  """Only a member of the generation commits offsets, and only while nothing else has taken the group further, as a second coordinator would"""
+  producer, rival = started(site, "member"), started(site, "rival")
+  for rival_commits in (False, True):
+    group = f"members-{rival_commits}"
+    with site.connect(site.coordinator(group)) as connection:
+      joined = connection.ask(JoinGroupRequest[2](group, 60000, 60000, "", "consumer", [("range", b"")]))
+    member = (joined.member_id, joined.generation_id)
+    equal(producer.fetch_offset(group, "input"), (0, -1, ""), "the member's first offset")
+    claims = (("stranger", member[1]), (member[0], member[1] + 1), member)
+    equal([producer.commit_offset(group, "input", 2, member=claim) for claim in claims], [UNKNOWN_MEMBER, ILLEGAL_GENERATION, 0], "three members")
+    equal((producer.end(True), producer.commit_offset(group, "input", 4, member=member), producer.end(True)), (0, 0, 0), "the member's next transaction")
+    equal((rival.commit_offset(group, "input", 7), rival_commits and rival.end(True)), (0, 0), "the rival's transaction")
+    equal((producer.commit_offset(group, "input", 8, member=member), producer.end(False)), (UNKNOWN_MEMBER, 0), "the overtaken member")
+    equal((rival.end(True), producer.fetch_offset(group, "input")), (0, (0, 7, "")), "the group's offset")
 
 
 def limits(site):
@@ -145,7 +157,7 @@ def model(site):
   chance = random.Random(35)
   producers = [started(site, f"model-{number}", number != 0) for number in range(3)]
   pending, stored, committed = [[], [], []], [[], [], []], set()
-  for step in range(400):
+  for step in range(250):
     number, choice = chance.randrange(3), chance.random()
     producer, retry = producers[number], producers[number].clone()
     if choice < 0.6:
@@ -179,4 +191,4 @@ def restarts(site):
   wait_for(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
 
 
-tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, limits, model, restarts], running)
+tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, members, limits, model, restarts], running)

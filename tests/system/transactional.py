@@ -116,6 +116,7 @@ class Producer:
 
   def fetch_offset(self, group, topic, stable=True):
     """The error, the offset and its metadata, in partition 0."""
+    self.node = self.site.coordinator(group) - 1
     response = self.ask(OFFSET_FETCH, 7, text(group) + topic_with(topic, [bytes(4)]) + bytes([stable]))
     response.take(">i")
     response.enter_topic()

@@ -60,7 +60,7 @@ STRUCT(metadata_topic)
 	ERROR(0)
 	STRING(name, 0, ON, 12)
 	UUID(id, 10, ON)
-	FIXED(INT8, is_internal, 1, ON, 0)
+	INT(8, is_internal, 1, ON, 0)
 	LIST(metadata_partition, partitions, 0, ON, NEVER)
 	FIXED(INT32, topic_authorized_operations, 8, ON, INT32_MIN)
 END

@@ -4,6 +4,7 @@
  *
  * The member is checked again once the claims are durable. If it still belongs to the generation
  * then, every later owner of its partitions sees the claims, and waits for their outcome.
+ * While a group has two coordinators, a partition refuses the member that lags (positions.c).
  */
 #include "control/kafka/commits.h"
 #include "control/kafka/group.h"
@@ -49,6 +50,9 @@ static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *qu
 	struct wire_step step = {
 		.op = WIRE_STEP_JOIN, .id = header.id, .subject = WIRE_RELAYED_SUBJECT};
 
+	step.memo = in->generation >= 0
+			    ? kafka_position(request->gateway, in->group, question->group)
+			    : WIRE_ANY_OFFSET;
 	memcpy(header.offset.name, in->group.data, in->group.size_bytes);
 	wire_put_part(&writer, &header);
 	step.header = (struct qr_span){bytes, qr_writer_size(&writer)};
@@ -57,16 +61,37 @@ static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *qu
 		       : KAFKA_LATER;
 }
 
+/** The member then loses its partitions, and fetches their offsets again. */
+static void expel(struct kafka_request *request)
+{
+	const struct kafka_commit_in_transaction_request *in = request->in;
+	const struct kafka_caller caller = {in->group, in->member, in->instance, in->generation};
+	struct kafka_member *member;
+	struct kafka_group *group;
+
+	if (kafka_group_admit(request->gateway, &caller, &group, &member) == KAFKA_OK)
+		kafka_group_remove(group, member);
+}
+
 static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
 {
+	struct kafka_request *request = lane->sweep->request;
+	const struct kafka_commit_in_transaction_request *in = request->in;
+	const struct kafka_claimed_partition *wanted = lane->item->in;
 	struct kafka_committed_partition *result = lane->item->out;
 
-	if (answer->error == QR_LOCKED || answer->error == QR_CONFIG) {
+	if (answer->error == QR_STALE) {
+		result->error = KAFKA_UNKNOWN_MEMBER_ID;
+		expel(request);
+	} else if (answer->error == QR_LOCKED || answer->error == QR_CONFIG) {
 		result->error = KAFKA_POLICY_VIOLATION; /* a second group, or a log in memory */
 	} else if (answer->error != QR_OK) {
 		result->error = kafka_commit_explain(answer->error);
 	} else if (answer->step.state != WIRE_TRANSACTION_OPEN) {
 		result->error = KAFKA_INVALID_PRODUCER_EPOCH;
+	} else if (in->generation >= 0) {
+		kafka_position_committed(request->gateway, in->group, lane->item->group,
+					 (qr_offset)wanted->offset);
 	}
 	return true;
 }

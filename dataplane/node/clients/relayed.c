@@ -156,9 +156,29 @@ static enum qr_error join_home(struct dp_core *core, struct dp_group *group,
 	return enlist(core, group, part, *header);
 }
 
-/** Within a transaction an offset only rises, so a late copy of a step changes nothing. */
+/** True if the cursor, or another part's claim to it, is beyond `limit`. */
+static bool is_overtaken(const struct dp_partition_state *state, const struct dp_transaction *own,
+			 const char *name, qr_offset limit)
+{
+	uint32_t slot = dp_cursors_find(&state->cursors, name, state->last);
+
+	for (uint32_t p = 0; p < state->transactions.count; p++) {
+		const struct dp_transaction *part = state->transactions.parts[p];
+
+		if (part != own && part->marked == 0 && part->offset.until > limit &&
+		    memcmp(part->offset.name, name, sizeof(part->offset.name)) == 0)
+			return true;
+	}
+	return slot < state->cursors.used && state->cursors.slots[slot].versions[0].offset > limit;
+}
+
+/**
+ * Within a transaction an offset only rises, so a late copy of a step changes nothing.
+ * @param limit  the group must not have come further, or the result is QR_STALE.
+ */
 static enum qr_error claim(struct dp_core *core, struct dp_group *group,
-			   const struct dp_transaction *part, const struct wire_part *header)
+			   const struct dp_transaction *part, const struct wire_part *header,
+			   qr_offset limit)
 {
 	const struct wire_claim *offset = &header->offset;
 	enum qr_error error;
@@ -176,6 +196,8 @@ static enum qr_error claim(struct dp_core *core, struct dp_group *group,
 	}
 	if (offset->until > group->partition->committed_end)
 		return QR_OUT_OF_RANGE;
+	if (is_overtaken(group->partition, part, offset->name, limit))
+		return QR_STALE;
 	error = refusal(core, group, header);
 	if (error == QR_OK)
 		error = dp_cursors_find_room(core, group, offset->name, &slot);
@@ -198,8 +220,9 @@ enum qr_error dp_relayed_join(struct dp_core *core, struct dp_group *group, stru
 	if (part != NULL && !dp_transaction_is_applied(part, group->partition->applied))
 		return QR_BUSY;
 	header.id = step->id;
-	error = step->id.home == group->config.group ? join_home(core, group, step, part, &header)
-						     : claim(core, group, part, &header);
+	error = step->id.home == group->config.group
+			? join_home(core, group, step, part, &header)
+			: claim(core, group, part, &header, step->memo);
 	if (error == QR_OK)
 		step->op = WIRE_STEP_LOOK;
 	step->header = (struct qr_span){0}; /* it lies in the datagram */

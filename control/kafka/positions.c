@@ -1,0 +1,64 @@
+/*
+ * Owns the groups' positions: for each partition, the offset that this coordinator has last given
+ * to a member or taken from one. If a cursor is beyond it, another coordinator of the same group
+ * has moved the cursor, and a member here is processing records for the second time.
+ */
+#include "control/kafka/group.h"
+
+struct position {
+	qr_group partition;
+	qr_offset offset;
+	qr_ns committed_ns;
+};
+
+static struct position *find(const struct kafka_group *group, qr_group partition)
+{
+	struct position *all = (struct position *)(void *)group->positions.data;
+
+	for (size_t p = 0; p < group->positions.size_bytes / sizeof(*all); p++) {
+		if (all[p].partition == partition)
+			return &all[p];
+	}
+	return NULL;
+}
+
+static struct kafka_group *group_named(struct kafka_gateway *gateway, struct qr_span name)
+{
+	struct kafka_group *group = NULL;
+
+	return kafka_group_find(gateway, name, &group) == KAFKA_OK ? group : NULL;
+}
+
+void kafka_position_fetched(const struct kafka_request *request, struct qr_span name,
+			    qr_group partition, qr_offset offset)
+{
+	struct kafka_gateway *gateway = request->gateway;
+	struct kafka_group *group = group_named(gateway, name);
+	struct position *known = group != NULL ? find(group, partition) : NULL;
+
+	if (known != NULL && known->committed_ns < request->started_ns)
+		known->offset = offset;
+	if (known == NULL && group != NULL && gateway->member_bytes < KAFKA_MEMBERS_MAX_BYTES) {
+		kafka_buffer_add(&group->positions, &(struct position){partition, offset, 0},
+				 sizeof(*known));
+		gateway->member_bytes += sizeof(*known);
+	}
+}
+
+void kafka_position_committed(struct kafka_gateway *gateway, struct qr_span name,
+			      qr_group partition, qr_offset offset)
+{
+	const struct kafka_group *group = group_named(gateway, name);
+	struct position *known = group != NULL ? find(group, partition) : NULL;
+
+	if (known != NULL && known->offset < offset)
+		*known = (struct position){partition, offset, gateway->now_ns};
+}
+
+qr_offset kafka_position(struct kafka_gateway *gateway, struct qr_span name, qr_group partition)
+{
+	const struct kafka_group *group = group_named(gateway, name);
+	const struct position *known = group != NULL ? find(group, partition) : NULL;
+
+	return known != NULL ? known->offset : WIRE_ANY_OFFSET;
+}
