@@ -104,12 +104,13 @@ enum qr_error dp_config_target_key(const struct dp_config_target *target, const 
 				   struct dp_config_problem *problem)
 {
 	const struct dp_config_key *key = dp_config_key_find(target->section, name);
-	const char *nearest = dp_config_key_nearest(target->section, name);
+	const char *nearest = NULL;
 
 	if (key != NULL) {
 		*ret_key = key;
 		return QR_OK;
 	}
+	nearest = dp_config_key_nearest(target->section, name);
 	if (nearest != NULL) {
 		return dp_config_complain(problem, "unknown key '%.60s': did you mean '%s'?", name,
 					  nearest);
