@@ -87,7 +87,8 @@ def the_packages_build():
   """scripts/package makes the packages from a release build without a warning"""
   if not shutil.which("dpkg-buildpackage"):
     raise Skip("needs Debian's tools")
-  done = subprocess.run([f"{SOURCE}/scripts/package", PACKAGES, "-Dwerror=true"], check=False, timeout=2400,
+  # gcc emits the same code and warnings without debug information for variables, and is much faster.
+  done = subprocess.run([f"{SOURCE}/scripts/package", PACKAGES, "-Dwerror=true"], check=False, timeout=2400, env=os.environ | {"DEB_CFLAGS_APPEND": "-g1"},
                         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
   equal(done.returncode, 0, done.stdout)
   names = {line.rpartition("/")[2].partition("_")[0] for line in done.stdout.splitlines() if line.startswith("/")}
