@@ -55,12 +55,19 @@ class Answer:
 class Api:
     """A daemon. Every answer to `ask` has been held against its description."""
 
+    # The ETag, description and routes of the latest daemon. Tests create an Api for almost every request, and parsing takes long.
+    latest = (None, None, None)
+
     def __init__(self, address, authorization=None):
         self.address = address  # "HOST:PORT", or the path of a Unix socket
         self.credentials = {"Authorization": authorization} if authorization else {}
-        self.description = openapi.Description(self.send("get", "/openapi.json").body)
-        self.routes = [(re.compile(re.sub(r"\{\w+\}", "[^/]+", path.replace("{path}", ".*")) + "$"), method, operation)
-                       for path, method, operation, _ in self.description.operations()]
+        tag, self.description, self.routes = Api.latest
+        answer = self.send("get", "/openapi.json", headers={"If-None-Match": tag} if tag else None)
+        if answer.status != 304:
+            self.description = openapi.Description(answer.body)
+            self.routes = [(re.compile(re.sub(r"\{\w+\}", "[^/]+", path.replace("{path}", ".*")) + "$"), method, operation)
+                           for path, method, operation, _ in self.description.operations()]
+            Api.latest = (answer.headers["ETag"], self.description, self.routes)
 
     def operations(self, values):
         """Those that the tests below are for: OAuth has its own forms and errors, identity needs credentials, and

@@ -67,10 +67,11 @@ def secrets(site):
                      ["/v1/users", "/v1/clients", "/v1/issuers", "/v1/events?from=0&limit=1000"])
     check(b"(hidden)" in shown and b"argon2" not in shown, "the events show a hash")
     cluster.wait_for(lambda: b"/v1/issuers" in api.ask("get", "/v1/audit", headers=callers.PAGE).body, 60, "the audit")
-    files = b""
+    contents = []
     for path in filter(os.path.isfile, glob.glob(f"{site.nodes.directory}/**", recursive=True)):
         with open(path, "rb") as file:
-            files += file.read(4 << 20)
+            contents.append(file.read(4 << 20))
+    files = b"".join(contents)
     check(b"$argon2id$" in files, "the control log was not among the files")
     for secret in (first, second, password, shared):
         check(secret.encode() not in shown and secret.encode() not in files, "a secret is kept in the clear")
