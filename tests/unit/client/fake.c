@@ -4,6 +4,7 @@
 #include "consensus/base/crc.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 
 /* ---- the network ---- */
 
@@ -644,9 +645,11 @@ struct fake *fake_create(uint64_t seed, uint32_t datagram_max)
 	struct qr_arena arena;
 
 	QR_ASSERT(fake != NULL);
-	fake->log = malloc(FAKE_LOG_BYTES);
+	/* Most tests touch little of the log, but malloc fills all of it under MALLOC_PERTURB_. */
+	fake->log = mmap(NULL, FAKE_LOG_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
+			 -1, 0);
 	fake->parts = malloc(FAKE_PARTS_BYTES);
-	QR_ASSERT(fake->log != NULL && fake->parts != NULL);
+	QR_ASSERT(fake->log != MAP_FAILED && fake->parts != NULL);
 	fake->now_ns = 1000000000;
 	qr_prng_init(&fake->prng, seed);
 	fake->delay_min_ns = 20000;
@@ -677,7 +680,7 @@ void fake_destroy(struct fake *fake)
 	for (uint32_t i = 0; i < fake->packet_count; i++)
 		free(fake->packets[i].data);
 	free(fake->client);
-	free(fake->log);
+	QR_ASSERT(munmap(fake->log, FAKE_LOG_BYTES) == 0);
 	free(fake->parts);
 	free(fake);
 }

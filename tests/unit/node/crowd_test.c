@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #define CLUSTER 0xc1u
 #define GROUPS 700
@@ -24,6 +25,7 @@ static struct crowd {
 	struct disk disks[GROUPS];
 	struct dp_core *core;
 	void *memory;
+	size_t memory_bytes;
 	qr_ns now_ns;
 	bool heard[GROUPS]; /* by node 2 */
 } * crowd;
@@ -122,11 +124,14 @@ static int set_up(void **state)
 	config = config_of();
 	qr_arena_init(&arena, NULL, 0);
 	(void)dp_core_create(&arena, &config, 0);
-	crowd->memory =
-		aligned_alloc(HUGE_BYTES, (arena.used_bytes + HUGE_BYTES - 1) & ~(HUGE_BYTES - 1));
-	assert_non_null(crowd->memory);
-	memset(crowd->memory, 0, arena.used_bytes);
-	qr_arena_init(&arena, crowd->memory, arena.used_bytes);
+	/* As in a real node, only the pages that the core touches cost time. */
+	crowd->memory_bytes = arena.used_bytes + HUGE_BYTES;
+	crowd->memory = mmap(NULL, crowd->memory_bytes, PROT_READ | PROT_WRITE,
+			     MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	assert_true(crowd->memory != MAP_FAILED);
+	qr_arena_init(&arena, (uint8_t *)crowd->memory + -(uintptr_t)crowd->memory % HUGE_BYTES,
+		      arena.used_bytes);
+	arena.fresh = true;
 	crowd->core = dp_core_create(&arena, &config, crowd->now_ns);
 	for (unsigned round = 0; !dp_core_is_recovered(crowd->core); round++) {
 		assert_true(round < ROUNDS_MAX);
@@ -140,7 +145,7 @@ static int tear_down(void **state)
 	(void)state;
 	for (uint32_t g = 0; g < GROUPS; g++)
 		disk_fini(&crowd->disks[g]);
-	free(crowd->memory);
+	assert_int_equal(munmap(crowd->memory, crowd->memory_bytes), 0);
 	free(crowd);
 	return 0;
 }
