@@ -26,7 +26,7 @@ static bool counts(const struct story *story, qr_node node)
 static void an_empty_disk_and_one_that_lags_elect_nobody(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 300; seed < 306; seed++) {
+	for (uint64_t seed = 300; seed < 306; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		qr_node leader;
 		qr_node emptied;
@@ -57,7 +57,7 @@ static void an_empty_disk_and_one_that_lags_elect_nobody(void **state)
 static void an_emptied_follower_is_filled_and_counts_again(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 310; seed < 316; seed++) {
+	for (uint64_t seed = 310; seed < 316; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		qr_node emptied;
 

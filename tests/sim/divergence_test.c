@@ -241,7 +241,7 @@ static void put_right(struct mixture *mixture)
 static void a_wrong_disk_is_told_until_it_is_replaced(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 4; seed++) {
+	for (uint64_t seed = 1; seed <= 4; seed += SEED_STEP) {
 		struct mixture mixture = mix(seed, 0);
 		const struct sim_entry *first = &mixture.truth.entries[mixture.parts - 1];
 		struct sim_world *world = &mixture.right->world;
@@ -283,7 +283,7 @@ static void a_log_that_differs_is_not_replaced(void **state)
 static void logs_that_begin_behind_the_difference_still_differ(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 5; seed <= 8; seed++) {
+	for (uint64_t seed = 5; seed <= 8; seed += SEED_STEP) {
 		struct mixture mixture = mix(seed, 256);
 		struct sim_world *world = &mixture.right->world;
 

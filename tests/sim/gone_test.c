@@ -46,7 +46,7 @@ static void kill_under_load(struct story *story)
 static void appends_resume_at_once_when_links_close(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 8; seed++) {
+	for (uint64_t seed = 1; seed <= 8; seed += SEED_STEP) {
 		struct story *story = story_create(seed, seed % 2 == 0 ? 3 : 5);
 
 		story->plan.closes_links = true;
@@ -59,7 +59,7 @@ static void appends_resume_at_once_when_links_close(void **state)
 static void appends_resume_at_once_when_datagrams_are_refused(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 11; seed <= 18; seed++) {
+	for (uint64_t seed = 11; seed <= 18; seed += SEED_STEP) {
 		struct story *story = story_create(seed, seed % 2 == 0 ? 3 : 5);
 
 		story->plan.refusal_percent = 100;
@@ -107,7 +107,7 @@ static bool all_rest(const struct story *story)
 static void groups_that_rest_elect_at_once_too(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 21; seed <= 24; seed++) {
+	for (uint64_t seed = 21; seed <= 24; seed += SEED_STEP) {
 		struct story *story = story_create(seed, 3);
 		qr_node old;
 

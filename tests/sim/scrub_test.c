@@ -39,7 +39,7 @@ static struct dp_scrub_group done(const struct story *story, qr_node node)
 static void a_pass_repairs_all_that_somebody_has(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= 4; seed++) {
+	for (uint64_t seed = 1; seed <= 4; seed += SEED_STEP) {
 		struct story *story = begin(seed);
 		struct rot_entries damaged = rot_all_but_one(story);
 
@@ -271,7 +271,7 @@ static bool is_lost(const struct story *story, qr_node away)
 static void a_snapshot_may_take_the_place_of_what_is_read(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 14; seed < 17; seed++) {
+	for (uint64_t seed = 14; seed < 17; seed += SEED_STEP) {
 		struct story *story = begin_trimmed(seed);
 		qr_node away = story_next(story, story_leader(story), 1);
 		uint32_t cut =

@@ -288,7 +288,7 @@ static void compare(const struct oracle_log *history, enum check_verdict verdict
 
 static void test_every_order(void **state)
 {
-	unsigned long rounds = rounds_of(60000);
+	unsigned long rounds = rounds_of(60000 / SEED_STEP);
 	unsigned long bad = 0;
 
 	(void)state;
@@ -325,7 +325,7 @@ static bool can_be_written(const struct oracle_log *history)
 
 static void test_every_form(void **state)
 {
-	unsigned long rounds = rounds_of(20000);
+	unsigned long rounds = rounds_of(20000 / SEED_STEP);
 	struct qr_prng forms;
 
 	(void)state;

@@ -269,7 +269,7 @@ static void compare(const struct history *history, enum check_verdict verdict, b
 
 static void test_every_order(void **state)
 {
-	unsigned long rounds = rounds_of(60000);
+	unsigned long rounds = rounds_of(60000 / SEED_STEP);
 	unsigned long bad = 0;
 
 	(void)state;
@@ -290,7 +290,7 @@ static void test_every_order(void **state)
 
 static void test_every_form(void **state)
 {
-	unsigned long rounds = rounds_of(20000);
+	unsigned long rounds = rounds_of(20000 / SEED_STEP);
 	struct qr_prng forms;
 
 	(void)state;

@@ -135,7 +135,7 @@ static void an_empty_log_ends_at_once(void **state)
 static void losses_doubles_and_reordering_do_no_harm(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 0; seed < 20; seed++) {
+	for (uint64_t seed = 0; seed < 20; seed += SEED_STEP) {
 		start(seed, 5000, 300);
 		fake->loss_percent = (unsigned)(seed * 3 / 2);
 		fake->double_percent = (unsigned)(seed * 5 / 2);

@@ -176,7 +176,7 @@ static void a_burst_shares_datagrams(void **state)
 static void losses_doubles_and_reordering_do_no_harm(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 0; seed < 20; seed++) {
+	for (uint64_t seed = 0; seed < 20; seed += SEED_STEP) {
 		start(seed, 1452);
 		fake->loss_percent = (unsigned)(seed * 3 / 2);
 		fake->double_percent = (unsigned)(seed * 5 / 2);
@@ -323,7 +323,7 @@ static void two_nodes_that_name_each_other_are_not_asked_without_end(void **stat
 static void nothing_is_lost_or_doubled_when_the_leader_changes(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 0; seed < 20; seed++) {
+	for (uint64_t seed = 0; seed < 20; seed += SEED_STEP) {
 		uint64_t next = 0;
 
 		start(100 + seed, 1452);

@@ -122,7 +122,7 @@ static void expect_end(const char *type, const char *args, enum scene scene,
 		fail_msg("it ended otherwise: %s", wanted.text);
 	for (unsigned first = 1; carry_out(&wish, first, 0, &end); first++) {
 		expect_same(&end, &wanted, first, 0);
-		for (unsigned second = 1; second < 8; second++) {
+		for (unsigned second = 1 + first % SEED_STEP; second < 8; second += SEED_STEP) {
 			(void)carry_out(&wish, first, second, &end);
 			expect_same(&end, &wanted, first, second);
 		}

@@ -308,7 +308,7 @@ static void small_partitions_move_together_and_spread_out(void **state)
 /* Sizes from nothing to twice the bound; the controller changes at random. */
 static void the_bytes_that_move_at_once_are_bounded(void **state)
 {
-	for (uint64_t seed = 1; seed <= 20; seed++) {
+	for (uint64_t seed = 1; seed <= 20; seed += SEED_STEP) {
 		const struct ctl_operation *operation;
 		struct qr_prng prng;
 

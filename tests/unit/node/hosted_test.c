@@ -4,7 +4,7 @@
 #include "tests/unit/node/hosted_world.h"
 #include "tests/unit/unit.h"
 
-#define SEEDS 40
+#define SEEDS (SEED_STEP == 1 ? 40 : 15) /* fewer may miss the rare events */
 #define STEPS 6000
 #define CALM_STEPS_MAX 20000
 

@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SEEDS_DEFAULT 3000
+#define SEEDS_DEFAULT (3000 / SEED_STEP)
 #define ENTRIES_MAX 64
 #define FRAGMENT_BYTES 1216u
 #define ENTRY_BYTES_MAX (2u * 1024 * 1024)

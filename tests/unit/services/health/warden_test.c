@@ -2,15 +2,13 @@
  * The warden against the real registry: properties over seeds, then stories of one fault each.
  * `unit-services_health_warden SEEDS` runs more seeds.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
+#include "tests/unit/services/health/world.h"
 
 #include "control/base/heap.h"
-#include "tests/unit/services/health/world.h"
+#include "tests/unit/unit.h"
+
+#include <stdlib.h>
+#include <string.h>
 
 #define TTL_1S "{\"kind\":\"ttl\",\"ttl_ms\":1000}"
 #define TTL_3S "{\"kind\":\"ttl\",\"ttl_ms\":3000}"
@@ -104,7 +102,7 @@ static void expect_deaths_noticed(struct world *world, qr_ns ttl)
 static void healthy_instances_pass_through_crashes_pauses_and_outages(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= seed_count; seed++) {
+	for (uint64_t seed = 1; seed <= seed_count; seed += SEED_STEP) {
 		struct world *world = world_create(seed);
 
 		populate(world, TTL_3S, 2000);
@@ -126,7 +124,7 @@ static void healthy_instances_pass_through_crashes_pauses_and_outages(void **sta
 static void accepted_renewals_hold_when_records_are_late_lost_or_repeated(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= seed_count; seed++) {
+	for (uint64_t seed = 1; seed <= seed_count; seed += SEED_STEP) {
 		struct world *world = world_create(seed);
 
 		populate(world, TTL_1S, 0);
@@ -152,7 +150,7 @@ static void accepted_renewals_hold_when_records_are_late_lost_or_repeated(void *
 static void instances_that_die_with_their_daemon_are_noticed(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= seed_count; seed++) {
+	for (uint64_t seed = 1; seed <= seed_count; seed += SEED_STEP) {
 		struct world *world = world_create(seed);
 		qr_ns bound = TAKEOVER + CTL_WARDEN_FRESH + 3 * SECOND + CTL_WARDEN_SLACK + NOTICE;
 
@@ -289,7 +287,7 @@ static void a_holder_that_does_not_know_it_is_down_keeps_its_word(void **state)
 static void daemons_do_not_blame_instances_for_their_own_trouble(void **state)
 {
 	(void)state;
-	for (uint64_t seed = 1; seed <= seed_count; seed++) {
+	for (uint64_t seed = 1; seed <= seed_count; seed += SEED_STEP) {
 		struct world *world = world_create(seed);
 		struct world_client *client = world_register(world, TTL_1S, 0);
 		qr_ns until;

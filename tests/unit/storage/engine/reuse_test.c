@@ -15,7 +15,7 @@
 #define ONE_BLOCK 1000u /* of payload */
 #define TWO_BLOCKS 8000u
 #define THREE_BLOCKS 12000u
-#define CRASH_LOGS 150
+#define CRASH_LOGS (150 / SEED_STEP)
 
 static struct rig rig;
 static uint8_t forged[QR_BLOCK_BYTES];
