@@ -10,6 +10,7 @@
 #   long     true: a plain scripts/test has no time for it; it runs with --all, or when its suite is named
 #   asan     false: it only tests sizes, which takes too long under ASan
 #   tsan     true: also run under ThreadSanitizer
+#   all_drivers  true: scripts/test does not hide DPDK's unused drivers from this system test
 # Every test prints TAP, so that results are counted by test function and not by binary. With cmocka 1.1.5
 # that means: one group per binary, and no skip(), which it reports as a failure.
 
@@ -51,6 +52,8 @@ compiled_by = {}
 seed_args = get_option('b_sanitize') == 'none' ? [] : ['-DSEED_STEP=7'] # odd, so that even and odd seeds run
 # A test's own code runs once, so a full optimization costs more time than it saves.
 quick = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
+# gold takes a third of the default linker's time. The sanitizer builds choose their own linker.
+quick_linker = cc.get_linker_id() == 'ld.bfd' and get_option('b_sanitize') == 'none' ? cc.get_supported_link_arguments('-fuse-ld=gold') : []
 
 foreach suite, tests : suites
   foreach name, fields : tests
@@ -81,6 +84,7 @@ foreach suite, tests : suites
       program = executable('-'.join([suite, name.underscorify()]), sources,
         objects: objects,
         c_args: seed_args,
+        link_args: quick_linker,
         override_options: suite == 'bench' ? [] : quick,
         include_directories: qr_include,
         implicit_include_directories: false,
@@ -95,7 +99,7 @@ foreach suite, tests : suites
       benchmark(name, program, args: fields.get('args', []), env: env, timeout: fields.get('timeout', 300))
     elif fields.get('asan', true) or not get_option('b_sanitize').startswith('address')
       marks = []
-      foreach mark : ['tsan', 'long', 'heavy']
+      foreach mark : ['tsan', 'long', 'heavy', 'all_drivers']
         marks += fields.get(mark, false) ? [mark] : []
       endforeach
       test(name, program,

@@ -18,7 +18,11 @@ TEST_PREFIXES = ("unit-", "paper-", "scenario-", "sim-", "fuzz-", "bench-")
 FUZZ_SECONDS = 3
 SHORT_SEEDS = "1..100"  # of the simulator, in a run without the long tests
 TIMEOUT_FACTOR = 5  # timeouts end what hangs, on any machine
-COMPILING = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}  # huge pages spare a compiler many page faults
+COMPILING = {
+  "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1",  # huge pages spare a compiler many page faults
+  "CCACHE_DEPEND": "1",  # after a miss, ccache does not run the preprocessor a second time
+}
+FEW_DRIVERS = str(pathlib.Path(__file__).resolve().with_name("few-drivers"))
 
 Test = dict[str, Any]  # an entry of `meson introspect --tests`
 
@@ -75,8 +79,11 @@ class Build:
 def builds(choice: Choice) -> dict[str, Build]:
   """The builds that the choice needs, by name. The sanitizer builds use clang, so that a second compiler checks the code."""
   clang = shutil.which("clang-14") or shutil.which("clang") or "gcc"
+  if shutil.which("ccache"):
+    clang = f"ccache {clang}"  # meson adds it only to the default compiler
   strict = ("-Dwerror=true", "-Dman=disabled")
-  sanitized: tuple[str, ...] = (*strict, "-Db_lundef=false", "-Ddebug=false", "-Dc_args=-g1")  # reports need only lines
+  # Reports need only lines. The first report ends a test, so no code is needed to continue after it.
+  sanitized: tuple[str, ...] = (*strict, "-Db_lundef=false", "-Ddebug=false", "-Dc_args=-g1 -fno-sanitize-recover=all")
   if shutil.which("ld.lld-14"):
     sanitized += ("-Dc_link_args=-fuse-ld=lld",)  # twice as fast with a sanitizer's runtime
   chosen = {}
@@ -111,7 +118,10 @@ def test_job(stage: str, name: str, test: Test, build: Build, after: Job | None)
   suite = suite_of(test)
   # Like `meson test`, let glibc fill new and freed memory.
   env = {"MALLOC_PERTURB_": os.environ.get("MALLOC_PERTURB_") or str(random.randint(1, 255)), **test["env"]}
-  return Job(stage, name, test["cmd"], lane_of(test), background=suite in ("paper", "scenario", "sim", "fuzz"), tap=True, after=after, env=env,
+  if suite == "package":
+    env |= COMPILING
+  command = [FEW_DRIVERS, *test["cmd"]] if suite == "system" and "quorate:all_drivers" not in test["suite"] else test["cmd"]
+  return Job(stage, name, command, lane_of(test), background=suite in ("paper", "scenario", "sim", "fuzz"), tap=True, after=after, env=env,
              cwd=build.directory, timeout_s=test["timeout"] * TIMEOUT_FACTOR)
 
 

@@ -113,7 +113,7 @@ cluster_tests = {
   'restart': {'timeout': 180},
   'retention': {'timeout': 300},
   'runner': {'timeout': 60},
-  'sandbox': {'timeout': 240},
+  'sandbox': {'timeout': 240, 'all_drivers': true},
   'roles': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'scrub': {'timeout': 240},
   'service_api': {'timeout': 300, 'needs': [quorate_controld_exe]},
@@ -131,14 +131,14 @@ cluster_tests = {
   'service_simple': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'soak': {'timeout': 240, 'needs': [soak_client_exe, libquorate.get_shared_lib()]},
   'space': {'timeout': 300, 'needs': [quorate_bench_exe]},
-  'systemd': {'timeout': 240, 'needs': [quorate_controld_exe, quorate_bench_exe, quorate_sim_exe,
+  'systemd': {'timeout': 240, 'all_drivers': true, 'needs': [quorate_controld_exe, quorate_bench_exe, quorate_sim_exe,
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
   'tickets': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
   'transaction_faults': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'transaction_outcomes': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'transaction_resolver': {'timeout': 300, 'needs': [libquorate.get_shared_lib()]},
   'truth': {'timeout': 300, 'needs': [quorate_controld_exe]},
-  'tutorial': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'tutorial': {'timeout': 300, 'all_drivers': true, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
   'upgrade': {'timeout': 900, 'needs': [quorate_controld_exe, records_driver_exe, libquorate.get_shared_lib()]},
@@ -158,8 +158,8 @@ long_tests = [
 ]
 
 system_tests = {
-  'bench': {'script': files('bench.sh'), 'needs': [quorate_bench_exe], 'parallel': false, 'long': true, 'timeout': 180},
-  'port/veth': {'script': files('port/veth.sh'), 'needs': [port_probe_exe], 'parallel': false, 'long': true, 'timeout': 120},
+  'bench': {'script': files('bench.sh'), 'all_drivers': true, 'needs': [quorate_bench_exe], 'parallel': false, 'long': true, 'timeout': 180},
+  'port/veth': {'script': files('port/veth.sh'), 'all_drivers': true, 'needs': [port_probe_exe], 'parallel': false, 'long': true, 'timeout': 120},
 }
 
 foreach name, fields : cluster_tests
