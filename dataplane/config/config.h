@@ -26,7 +26,7 @@
 #define DP_CONFIG_CONTROL_LOG "_control" /* names of users' logs do not begin with '_' */
 
 enum dp_profile { DP_PROFILE_DEV, DP_PROFILE_LAB, DP_PROFILE_BARE_METAL };
-enum dp_idle { DP_IDLE_ADAPTIVE, DP_IDLE_POLL };
+enum dp_idle { DP_IDLE_ADAPTIVE, DP_IDLE_POLL, DP_IDLE_THRIFTY };
 enum dp_link {
 	DP_LINK_RING,	   /* nodes of one process */
 	DP_LINK_MEMIF,	   /* processes of one machine */

@@ -20,12 +20,12 @@
 #define COMPARED_MAX 24 /* longer names are not guessed at */
 
 static const char *const profile_words[] = {"dev", "lab", "bare-metal", NULL};
-static const char *const idle_words[] = {"adaptive", "poll", NULL};
+static const char *const idle_words[] = {"adaptive", "poll", "thrifty", NULL};
 static const char *const link_words[] = {"ring",   "memif", "host", "af_packet",
 					 "af_xdp", "pci",   NULL};
 static const char *const mode_words[] = {"off", "both", "required", NULL};
 
-_Static_assert(DP_PROFILE_BARE_METAL == 2 && DP_IDLE_POLL == 1 && DP_LINK_PCI == 5 &&
+_Static_assert(DP_PROFILE_BARE_METAL == 2 && DP_IDLE_THRIFTY == 2 && DP_LINK_PCI == 5 &&
 		       WIRE_DURABLE_MEMORY == 1 && SEAL_MODE_REQUIRED == 2,
 	       "words stand in the order of their enumerations");
 
@@ -62,7 +62,8 @@ static const struct dp_config_key keys[] = {
 
 	{PROCESS("dataplane", "idle", WORD, idle), .second = FIELD(dp_config, idle_is_set),
 	 .words = idle_words, .computed = "adaptive in dev and lab, poll in bare-metal",
-	 .help = "what an idle core does: sleep with a bound, or keep polling"},
+	 .help = "what an idle core does: poll briefly and then sleep, keep polling, or sleep at "
+		 "once"},
 	{PROCESS("dataplane", "link", WORD, link), .second = FIELD(dp_config, link_is_set),
 	 .words = link_words,
 	 .computed = "dev: ring when one process hosts all nodes, else memif; lab: af_packet; "

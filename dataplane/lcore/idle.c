@@ -46,7 +46,7 @@ enum dp_idle_action dp_idler_next(struct dp_idler *idler, qr_ns now_ns, qr_ns de
 	idler->yielded_at_ns = now_ns; /* whatever comes out of it, others get the CPU */
 	if (idler->policy == DP_IDLE_POLL)
 		return idler->isolated ? DP_IDLE_SPIN : DP_IDLE_YIELD;
-	if (idle_ns < spin_ns && idler->lone_left == 0)
+	if (idler->policy == DP_IDLE_ADAPTIVE && idle_ns < spin_ns && idler->lone_left == 0)
 		return DP_IDLE_YIELD;
 	if (sleep_ns < DP_IDLE_SLEEP_MIN_NS)
 		sleep_ns = DP_IDLE_SLEEP_MIN_NS;

@@ -13,6 +13,7 @@
  *             DP_IDLE_WOKEN_MAX_NS at most, since ports have timers of their own.
  *             It also does so at once after lone work, such as signs of life: the first few turns
  *             that end a sleep of that kind after DP_IDLE_LONE_NS, unless they use the disk.
+ *   thrifty   sleeps like adaptive, but at once: for machines where others need the CPU.
  *
  * A loop that always has work yields too, every DP_IDLE_BUSY_NS, on a CPU that is not isolated: its
  * own disk writes may be waiting for a kernel worker on the same CPU, which else gets it at the

@@ -249,5 +249,6 @@ if __name__ == "__main__":
   parser.add_argument("--seconds", type=float, default=20, help="of faults, at least; each kind occurs once or more (default: %(default)s)")
   parser.add_argument("--seed", type=int, default=1, help="default: %(default)s")
   OPTIONS = parser.parse_args()
+  os.environ.setdefault("QUORATE_TEST_IDLE", "")  # the profile's default must meet faults too
   lab.enter_network()
   tap.run([the_judge_notices, the_judge_of_groups_notices, nothing_is_lost])

@@ -58,6 +58,8 @@ def diag(text):
 def small_cluster(settings=None, **options):
     """A cluster with small files; `settings` on top of that."""
     merged = {section: dict(pairs) for section, pairs in SMALL.items()}
+    if idle := os.environ.get("QUORATE_TEST_IDLE", "thrifty"):  # nodes that poll take the CPU from other tests
+        merged["dataplane"] = {"idle": idle}
     for section, pairs in (settings or {}).items():
         merged.setdefault(section, {}).update(pairs)
     options.setdefault("engine", os.environ.get("QUORATE_TEST_ENGINE"))

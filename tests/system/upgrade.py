@@ -347,6 +347,7 @@ def rolling_upgrade_from_0_2_0():
 
 if __name__ == "__main__":
     os.environ.pop("QUORATE_TEST_ENGINE", None)  # the releases do not know the setting
+    os.environ["QUORATE_TEST_IDLE"] = ""  # nor `idle = thrifty`
     tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
              transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade])

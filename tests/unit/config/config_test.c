@@ -183,7 +183,7 @@ static void a_bad_value_says_what_is_allowed(void **state)
 	static const struct bad_value bad[] = {
 		{"[cluster]\nname = a b\n", "is not a name"},
 		{"[cluster]\nprofile = prod\n", "use one of dev, lab, bare-metal"},
-		{"[dataplane]\nidle = spin\n", "use one of adaptive, poll"},
+		{"[dataplane]\nidle = spin\n", "use one of adaptive, poll, thrifty"},
 		{"[dataplane]\ncores = 0\n", "is not a whole number from 1 to 16"},
 		{"[dataplane]\ncores = 17\n", "is not a whole number from 1 to 16"},
 		{"[dataplane]\ncores = -1\n", "is not a whole number from 1 to 16"},

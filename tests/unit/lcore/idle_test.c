@@ -39,6 +39,19 @@ static void adaptive_yields_while_answers_may_come(void **state)
 	assert_int_equal(next(DP_IDLE_ADAPTIVE, false, 200 * US, NEVER, &sleep_ns), DP_IDLE_SLEEP);
 }
 
+static void thrifty_sleeps_at_once_unless_a_deadline_is_near(void **state)
+{
+	struct dp_idler idler;
+	qr_ns sleep_ns = 0;
+
+	(void)state;
+	dp_idler_init(&idler, DP_IDLE_THRIFTY, false, 0);
+	idler.awaits_write = true;
+	assert_int_equal(dp_idler_next(&idler, 0, NEVER, &sleep_ns), DP_IDLE_SLEEP);
+	assert_int_equal(sleep_ns, DP_IDLE_SLEEP_MIN_NS);
+	assert_int_equal(dp_idler_next(&idler, 0, 19 * US, &sleep_ns), DP_IDLE_YIELD);
+}
+
 static void a_fast_disk_is_awaited_awake_and_a_slow_one_asleep(void **state)
 {
 	struct dp_idler idler;
@@ -166,6 +179,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(polling_never_sleeps_and_yields_unless_isolated),
 		cmocka_unit_test(adaptive_yields_while_answers_may_come),
+		cmocka_unit_test(thrifty_sleeps_at_once_unless_a_deadline_is_near),
 		cmocka_unit_test(a_fast_disk_is_awaited_awake_and_a_slow_one_asleep),
 		cmocka_unit_test(only_a_busy_core_neglects_a_socket_and_only_a_silent_one),
 		cmocka_unit_test(a_sleep_is_an_eighth_of_the_idle_time_within_bounds),
