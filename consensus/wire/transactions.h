@@ -110,7 +110,7 @@ struct wire_step {
 	enum wire_step_op op;
 	struct wire_transaction_id id;
 	uint64_t subject; /* whose transaction it is; 0: anyone's. Only administrators may choose */
-	uint64_t memo;	  /* JOIN opens a part at the home only if the home remembers this */
+	uint64_t memo;	  /* JOIN: what the home must remember; elsewhere, the cursor's limit */
 	struct qr_span header; /* JOIN: from wire_put_part; borrowed until the answer */
 };
 

@@ -409,6 +409,7 @@ static void put_part(struct qr_writer *writer, const struct dp_group *group,
 	uint32_t records = part.op <= WIRE_PART_PREPARE ? bytes[11] % 4u : 0;
 	struct wire_chunk chunk = {.session = session, .count = 1 + records};
 
+	chunk.kind = bytes[11] >= 192 ? WIRE_CHUNK_RELAYED : WIRE_CHUNK_PART;
 	wire_put_part(&header, &part);
 	if (records != 0)
 		forge_records(qr_write_room(&header, (size_t)records * 16), records * 16, records);
@@ -416,7 +417,6 @@ static void put_part(struct qr_writer *writer, const struct dp_group *group,
 		chunk.owner = group->sessions->sessions[row].owner;
 		chunk.sequence = dp_sessions_expected(group->sessions, row);
 	}
-	chunk.kind = WIRE_CHUNK_PART;
 	chunk.total_bytes = (uint32_t)qr_writer_size(&header);
 	chunk.bulk = (struct qr_span){body, chunk.total_bytes};
 	if (bytes[12] >= 240)
@@ -426,17 +426,57 @@ static void put_part(struct qr_writer *writer, const struct dp_group *group,
 	qr_write_bytes(writer, body, chunk.total_bytes);
 }
 
-/** A transactor or a resolver acts, and mostly the peers acknowledge what that appends. */
+/** A gateway's step, for the same few transactions or for the home's present one. */
+static void put_relayed_step(struct qr_writer *writer, const struct dp_group *group,
+			     const struct wire_transaction_id *id, const uint8_t *bytes)
+{
+	const struct dp_transactions *table = &group->partition->transactions;
+	const qr_group participants[] = {bytes[8] % 4u, bytes[8] / 64u};
+	uint8_t body[WIRE_PART_HEADER_MAX];
+	struct qr_writer header = qr_writer_over(body, sizeof(body));
+	struct wire_part part = {
+		.id = *id, .timeout_ms = bytes[7] % 4u * 20u, .expected = WIRE_ANY_OFFSET};
+	struct wire_step step = {
+		.request = 1,
+		.op = bytes[5] < 128 ? WIRE_STEP_JOIN
+				     : (enum wire_step_op)(bytes[5] % (WIRE_STEP_LIST + 1)),
+		.id = *id,
+		.subject = WIRE_RELAYED_SUBJECT,
+		.memo = bytes[9] % 12u,
+	};
+
+	if (bytes[6] < 96) {
+		step.id.number = WIRE_ANY_NUMBER;
+		part.holder = (struct wire_claim){.name = "@id", .member = 4u + (bytes[10] & 4u)};
+		part.participants =
+			(struct qr_span){(const uint8_t *)participants, sizeof(participants)};
+	} else {
+		part.offset = (struct wire_claim){
+			{bytes[10] < 240 ? 'g' : 'h'}, 1, 0, bytes[8] % 8u, {bytes[11] % 2u, {0}}};
+	}
+	if (bytes[6] >= 176 && table->count != 0)
+		step.id.number = table->parts[bytes[6] % table->count]->key.number;
+	wire_put_part(&header, &part);
+	step.header = (struct qr_span){body, qr_writer_size(&header)};
+	if (bytes[12] >= 240)
+		body[bytes[13] % step.header.size_bytes] ^= bytes[12];
+	wire_put_step(writer, group->config.group, &step);
+}
+
+/** A transactor, a gateway or a resolver acts, and mostly the peers acknowledge what that appends. */
 static void step_transaction(const uint8_t *bytes)
 {
 	const struct dp_group *group = rig_group(play.rig, bytes[1] >= 240);
 	const struct wire_transaction_id id = {1u + bytes[2] / 128u, 7, 1u + bytes[2] % 4u};
-	const struct wire_step step = {1, (enum wire_step_op)(bytes[5] % (WIRE_STEP_ABORT + 1)), id,
-				       0};
+	const struct wire_step step = {.request = 1,
+				       .op = (enum wire_step_op)(bytes[5] % (WIRE_STEP_ABORT + 1)),
+				       .id = id};
 	const struct wire_undecided list = {1, bytes[5] % 2 != 0, bytes[6] % 3u};
 	struct qr_writer writer = begin_datagram();
 
-	if (bytes[3] < 160) {
+	if (bytes[3] < 160 && bytes[3] % 4 == 3) {
+		put_relayed_step(&writer, group, &id, bytes);
+	} else if (bytes[3] < 160) {
 		put_part(&writer, group, &id, bytes);
 	} else if (bytes[3] < 240) {
 		wire_put_step(&writer, group->config.group, &step);

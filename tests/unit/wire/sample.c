@@ -228,7 +228,7 @@ void sample_chunk(struct qr_prng *prng, struct wire_chunk *ret_chunk)
 		.crc = any32(prng),
 		.time_ns = any(prng),
 		.offset = up_to(prng, 100000),
-		.kind = (enum wire_chunk_kind)up_to(prng, WIRE_CHUNK_PART),
+		.kind = (enum wire_chunk_kind)up_to(prng, WIRE_CHUNK_RELAYED),
 		.bulk = any_bulk(prng, 4),
 	};
 	ret_chunk->total_bytes =
@@ -523,9 +523,18 @@ static void put_of_group(struct qr_writer *writer, enum wire_type type, qr_group
 		wire_put_assignment(writer, group, &it->assignment);
 }
 
+static struct qr_note any_note(struct qr_prng *prng)
+{
+	struct qr_note note = {.size_bytes = (uint8_t)(up_to(prng, 1) * up_to(prng, QR_NOTE_MAX))};
+
+	memset(note.bytes, (int)up_to(prng, UINT8_MAX), note.size_bytes);
+	return note;
+}
+
 static void sample_of_group(struct qr_prng *prng, enum wire_type type, union anything *ret_it)
 {
-	struct qr_cursor cursor = {"", any(prng), any(prng), any(prng), any(prng), any(prng)};
+	struct qr_cursor cursor = {"",	      any(prng), any(prng),	any(prng),
+				   any(prng), any(prng), any_note(prng)};
 	uint8_t slot = (uint8_t)up_to(prng, QR_CURSORS_MAX - 1);
 	struct wire_share share;
 
@@ -536,12 +545,12 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 		ret_it->cursor = (struct wire_cursor){any(prng), up_to(prng, WIRE_CURSOR_DELETE),
 						      slot,	 any(prng),
 						      any(prng), any(prng),
-						      ""};
+						      "",	 cursor.note};
 		if (ret_it->cursor.op != WIRE_CURSOR_LIST)
 			memcpy(ret_it->cursor.name, cursor.name, sizeof(cursor.name));
 	} else if (type == WIRE_CURSOR_REPLY) {
 		ret_it->cursor_reply = (struct wire_cursor_reply){
-			any(prng), any_error(prng), any_node(prng), slot,
+			any(prng), any_error(prng), any_node(prng), slot,  slot % 2 != 0,
 			any(prng), any(prng),	    any(prng),	    cursor};
 	} else if (type == WIRE_HEARTBEAT) {
 		ret_it->heartbeat = (struct wire_heartbeat){
@@ -560,11 +569,21 @@ static void sample_of_transaction(struct qr_prng *prng, enum wire_type type, uni
 
 	groups.size_bytes -= groups.size_bytes % sizeof(qr_group);
 	if (type == WIRE_STEP) {
-		ret_it->step =
-			(struct wire_step){any(prng), up_to(prng, WIRE_STEP_ABORT), id, any(prng)};
+		ret_it->step = (struct wire_step){.request = any(prng),
+						  .op = up_to(prng, WIRE_STEP_LIST),
+						  .id = id,
+						  .subject = any(prng)};
+		if (ret_it->step.op > WIRE_STEP_ABORT)
+			ret_it->step.subject = WIRE_RELAYED_SUBJECT;
+		if (ret_it->step.op == WIRE_STEP_JOIN) {
+			ret_it->step.memo = any(prng);
+			ret_it->step.header = groups;
+		}
 	} else if (type == WIRE_STEP_REPLY) {
-		ret_it->step_reply = (struct wire_step_reply){any(prng), any_error(prng),
-							      any_node(prng), state, groups};
+		ret_it->step_reply = (struct wire_step_reply){
+			any(prng),	     any_error(prng), any_node(prng), state,	 groups,
+			up_to(prng, 1) != 0, any(prng),	      any(prng),      any(prng), any(prng),
+			any(prng),	     any(prng),	      any_note(prng)};
 	} else if (type == WIRE_UNDECIDED) {
 		ret_it->undecided = (struct wire_undecided){any(prng), state % 2 != 0, any32(prng)};
 	} else {
