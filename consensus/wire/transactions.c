@@ -17,7 +17,7 @@ _Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 9 +
 			       WIRE_UNDECIDED_PARTS * (ID_BYTES + 38 + QR_NAME_MAX) <=
 		       WIRE_DATAGRAM_SMALL,
 	       "every path carries a full reply");
-_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 12 + PARTICIPANTS_MAX_BYTES +
+_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 14 + PARTICIPANTS_MAX_BYTES +
 			       6 * sizeof(uint64_t) <=
 		       WIRE_DATAGRAM_SMALL,
 	       "and the reply to a step");
@@ -149,6 +149,7 @@ void wire_put_step(struct qr_writer *writer, qr_group group, const struct wire_s
 	qr_write_u64(writer, step->subject);
 	if (step->op == WIRE_STEP_JOIN) {
 		qr_write_u64(writer, step->memo);
+		qr_write_u16(writer, (uint16_t)step->header.size_bytes);
 		qr_write_bytes(writer, step->header.data, step->header.size_bytes);
 	}
 	wire_message_end(writer, header, 0);
@@ -167,7 +168,8 @@ enum qr_error wire_get_step(const struct wire_message *message, struct wire_step
 	wire_require(&reader, step.op <= WIRE_STEP_ABORT || step.subject == WIRE_RELAYED_SUBJECT);
 	if (step.op == WIRE_STEP_JOIN) {
 		step.memo = qr_read_u64(&reader);
-		step.header = wire_read_rest(&reader);
+		step.header.size_bytes = qr_read_u16(&reader);
+		step.header.data = qr_read_bytes(&reader, step.header.size_bytes);
 	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
@@ -186,6 +188,7 @@ void wire_put_step_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u8(writer, (uint8_t)reply->state);
 	qr_write_u8(writer, (uint8_t)(reply->participants.size_bytes / sizeof(qr_group)));
 	qr_write_bytes(writer, reply->participants.data, reply->participants.size_bytes);
+	qr_write_u8(writer, reply->is_relayed);
 	if (reply->is_relayed) {
 		qr_write_u64(writer, reply->visible_end);
 		qr_write_u64(writer, reply->memo);
@@ -194,6 +197,7 @@ void wire_put_step_reply(struct qr_writer *writer, qr_group group,
 		qr_write_u64(writer, reply->tag);
 		qr_write_u64(writer, reply->time_ns);
 		qr_note_write(writer, &reply->note);
+		qr_write_u8(writer, 0); /* where the name of a note would begin */
 	}
 	wire_message_end(writer, header, 0);
 }
@@ -211,7 +215,7 @@ enum qr_error wire_get_step_reply(const struct wire_message *message,
 	reply.state = read_state(&reader);
 	reply.participants.size_bytes = qr_read_u8(&reader) * sizeof(qr_group);
 	reply.participants.data = qr_read_bytes(&reader, reply.participants.size_bytes);
-	reply.is_relayed = qr_reader_left(&reader) != 0;
+	reply.is_relayed = wire_read_bool(&reader);
 	if (reply.is_relayed) {
 		reply.visible_end = qr_read_u64(&reader);
 		reply.memo = qr_read_u64(&reader);
@@ -220,6 +224,7 @@ enum qr_error wire_get_step_reply(const struct wire_message *message,
 		reply.tag = qr_read_u64(&reader);
 		reply.time_ns = qr_read_u64(&reader);
 		qr_note_read(&reader, &reply.note);
+		wire_read_zeros(&reader, 1);
 	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
