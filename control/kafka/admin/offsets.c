@@ -65,7 +65,8 @@ static struct deletion *deletion_of(struct kafka_request *request, int16_t busy)
 	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask, take};
 	struct deletion *deletion = kafka_request_state(request, sizeof(*deletion));
 
-	(void)kafka_sweep_create(request, &plan); /* in the state's first member */
+	deletion->sweep.request = request;
+	deletion->sweep.plan = &plan;
 	deletion->busy = busy;
 	return deletion;
 }
