@@ -25,6 +25,7 @@ static json_t *kept(const json_t *thing, const char *member)
 #define HAS(name) (json_object_get(thing, #name) != NULL)
 #define NAME(X) BOTH(X, TEXT, name, "Up to 40 letters, digits, '.', '_', '-' and '@'", .needed = true)
 #define CREATED(X) X(WHOLE, created_ms, "Since 1970; null: it is built in", kept(thing, "created_ms"), .none = true)
+#define SCRAM(X) X(FLAG, scram, "Kafka's clients may use SCRAM. Switching it on needs a new password or secret", HAS(scram), .unread = true)
 #define BUILT_IN(X) X(FLAG, built_in, "It cannot be changed", HAS(built_in))
 
 #define LOSS(X) \
@@ -49,14 +50,16 @@ static const struct ctl_resource jwk = {.name = "PublicKey"};
 /* KIND_BOTH, KIND_TAKEN and KIND_SHOWN are the members of a kind, besides its name. */
 #define USER_BOTH(X, is_new) \
 	BOTH(X, LIST, roles, "") \
-	BOTH(X, WHOLE, uid, "The local user that acts as this user on the Unix socket", .none = true)
+	BOTH(X, WHOLE, uid, "The local user that acts as this user on the Unix socket", .none = true) \
+	SCRAM(X)
 #define USER_TAKEN(X) TAKEN(X, TEXT, password, "8 to 1,024 bytes; a change ends the user's tokens", .none = true)
 #define USER_SHOWN(X) X(FLAG, has_password, "", HAS(password))
 
 #define CLIENT_BOTH(X, is_new) \
 	BOTH(X, LIST, roles, "Its roles when it authenticates with its own secret") \
 	BOTH(X, LIST, redirects, "Where a login may return to; they match exactly") \
-	BOTH(X, FLAG, public, "It has no secret and no roles, and only acts for users")
+	BOTH(X, FLAG, public, "It has no secret and no roles, and only acts for users") \
+	SCRAM(X)
 #define CLIENT_TAKEN(X) TAKEN(X, FLAG, new_secret, "Generate a new secret, and end the client's tokens")
 #define CLIENT_SHOWN(X) BUILT_IN(X)
 

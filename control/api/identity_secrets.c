@@ -1,12 +1,15 @@
 /*
  * The secrets in a request, before it becomes a record: a password is hashed, a client's secret is
- * drawn and hashed, an issuer's is sealed. Owns nothing.
+ * drawn and hashed, an issuer's is sealed. The first two get a verifier for SCRAM if that is
+ * wanted. Owns nothing.
  */
 #include "control/api/identity.h"
 
 #include "control/api/api.h"
 #include "control/gate/gate.h"
+#include "control/gate/scram.h"
 #include "control/identity/password.h"
+#include "control/oauth/provider.h"
 #include "control/token/secret.h"
 
 #include <stdlib.h>
@@ -30,6 +33,38 @@ static bool take_text(const struct ctl_http_call *call, const char *name, size_t
 	return false;
 }
 
+/* The choice stays until a request changes it. @param secret  the new one, or NULL. */
+static bool prepare_scram(const struct ctl_http_call *call, json_t *args, const char *secret)
+{
+	static const struct ctl_field field = {
+		.name = "scram", .kind = CTL_FIELD_FLAG, .size_bytes = sizeof(bool)};
+	json_t *holder =
+		ctl_oauth_find(call, ctl_api_kind_of(call)->kind, ctl_json_word(args, "name"));
+	bool has_verifier = json_object_get(holder, field.name) != NULL;
+	bool is_wanted = has_verifier;
+	json_t *verifier;
+
+	json_decref(holder);
+	if (!ctl_api_member(call, &field, &is_wanted))
+		return false;
+	if (!is_wanted && json_object_get(args, field.name) != NULL) {
+		ctl_json_set(args, field.name, json_null());
+		return true;
+	}
+	(void)json_object_del(args, field.name);
+	if (!is_wanted || (has_verifier && secret == NULL))
+		return true;
+	verifier = secret != NULL ? ctl_scram_verifier(secret) : NULL;
+	if (verifier == NULL) {
+		ctl_http_problem(call->answer, 400, "bad-argument",
+				 "set a new password or secret in the same request",
+				 "SCRAM needs a verifier, which cannot be derived from a hash");
+		return false;
+	}
+	ctl_json_set(args, field.name, verifier);
+	return true;
+}
+
 bool ctl_api_prepare_user(const struct ctl_http_call *call, json_t *args, char **ret_secret)
 {
 	struct ctl_password_hash hash;
@@ -37,7 +72,8 @@ bool ctl_api_prepare_user(const struct ctl_http_call *call, json_t *args, char *
 	enum qr_error error;
 
 	(void)ret_secret;
-	if (!take_text(call, "password", CTL_PASSWORD_MIN, &password))
+	if (!take_text(call, "password", CTL_PASSWORD_MIN, &password) ||
+	    !prepare_scram(call, args, password))
 		return false;
 	if (password == NULL)
 		return true;
@@ -72,7 +108,7 @@ bool ctl_api_prepare_client(const struct ctl_http_call *call, json_t *args, char
 	} else if (is_public) {
 		ctl_json_set(args, "secret", json_null());
 	}
-	return true;
+	return prepare_scram(call, args, *ret_secret);
 }
 
 bool ctl_api_prepare_issuer(const struct ctl_http_call *call, json_t *args, char **ret_secret)

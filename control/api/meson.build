@@ -10,6 +10,8 @@ ctl_api_sources = files(
   'events.c',
   'feed.c',
   'files.c',
+  'gateway.c',
+  'gateway_logins.c',
   'identity_kinds.c',
   'identity_rights.c',
   'identity_routes.c',

@@ -1,6 +1,7 @@
 /*
  * All tables of routes: what the server serves, and /openapi.json describes.
  */
+#include "control/api/gateway.h"
 #include "control/api/identity.h"
 #include "control/api/records/records.h"
 #include "control/api/routes.h"
@@ -12,6 +13,7 @@ const struct ctl_http_table *const ctl_api_tables[] = {
 	&ctl_records_routes,
 	&ctl_api_identity_routes,
 	&ctl_api_token_routes,
+	&ctl_api_gateway_routes,
 	&ctl_oauth_routes,
 	&ctl_services_routes,
 	&ctl_call_routes,

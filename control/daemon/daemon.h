@@ -4,6 +4,7 @@
 #ifndef CTL_DAEMON_DAEMON_H
 #define CTL_DAEMON_DAEMON_H
 
+#include "control/base/gateway_figures.h"
 #include "control/daemon/keeper.h"
 #include "control/daemon/ledger.h"
 #include "control/daemon/watch.h"
@@ -30,6 +31,8 @@ struct ctl_tally {
 	_Atomic uint64_t audit_written;
 	_Atomic uint64_t audit_waiting; /* were tried, and are tried again */
 	_Atomic uint64_t audit_lost;
+	struct ctl_gateway_figures gateway; /* as the node's Kafka gateway has reported them, */
+	_Atomic qr_ns gateway_heard_ns;	    /* at this time; 0: never */
 };
 
 struct ctl_daemon {

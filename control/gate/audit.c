@@ -2,6 +2,7 @@
  * What of a request is counted and audited. Nothing here waits for the audit log. Owns nothing.
  */
 #include "control/gate/internal.h"
+#include "control/gate/session.h"
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -58,6 +59,11 @@ static struct ctl_audit_entry entry_of(const struct ctl_daemon *daemon, const ch
 	return entry;
 }
 
+static const char *origin_of(const struct ctl_http_request *request)
+{
+	return request->caller.from[0] != '\0' ? request->caller.from : request->peer.name;
+}
+
 static void count(struct ctl_daemon *daemon, enum ctl_refusal refusal)
 {
 	atomic_fetch_add_explicit(&daemon->tally.refused[refusal], 1, memory_order_relaxed);
@@ -69,7 +75,7 @@ void ctl_gate_audit(const struct ctl_http_call *call, const char *subject, const
 	struct ctl_audit_entry entry = entry_of(call->daemon, subject, action, object, result);
 	bool is_ok = strcmp(result, "ok") == 0;
 
-	copy(entry.from, sizeof(entry.from), call->request->peer.name);
+	copy(entry.from, sizeof(entry.from), origin_of(call->request));
 	if (!is_ok)
 		count(call->daemon, CTL_REFUSAL_LOGIN);
 	ctl_gate_note(call->daemon->gate, is_ok ? CTL_BACKLOG_GRANTED : CTL_BACKLOG_STRANGERS,
@@ -83,6 +89,19 @@ void ctl_gate_audit_change(struct ctl_gate *gate, const char *subject, const cha
 		entry_of(gate->daemon, subject, action, object, result);
 
 	ctl_gate_note(gate, CTL_BACKLOG_CHANGES, &entry);
+}
+
+void ctl_gate_audit_denial(struct ctl_gate *gate, qr_node node, const json_t *denial)
+{
+	struct ctl_audit_entry entry = entry_of(gate->daemon, ctl_json_word(denial, "subject"),
+						ctl_json_word(denial, "action"),
+						ctl_json_word(denial, "object"), "forbidden");
+
+	copy(entry.from, sizeof(entry.from), ctl_json_word(denial, "from"));
+	entry.node = node;
+	entry.count = ctl_json_number(denial, "count");
+	if (entry.count != 0)
+		ctl_gate_note(gate, CTL_BACKLOG_KNOWN, &entry);
 }
 
 /* CTL_REFUSALS: the answer is no refusal of the caller. */
@@ -163,6 +182,6 @@ void ctl_gate_finish(const struct ctl_http_call *call, bool handled)
 	name_object(request, object, sizeof(object));
 	entry = entry_of(call->daemon, request->caller.subject, route->text->id, object,
 			 code[0] != '\0' ? code : "ok");
-	copy(entry.from, sizeof(entry.from), request->peer.name);
+	copy(entry.from, sizeof(entry.from), origin_of(request));
 	ctl_gate_note(call->daemon->gate, lane, &entry);
 }

@@ -4,9 +4,11 @@
  * comes, when it gets a ticket, and as long as it has a stream. Owns nothing.
  *
  * A caller's `claims` are those of its token. For other credentials they are what a review needs:
- * `uid`, `key`, or the hash of the `secret` that was shown.
+ * `uid`, `key`, or the hash of the `secret` that was shown, or for a gateway's session the `since`
+ * that its user or client had.
  */
 #include "control/gate/internal.h"
+#include "control/gate/session.h"
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -127,6 +129,17 @@ static const char *review_token(const struct ctl_identity *identity,
 	return ctl_identity_is_revoked(identity, &token) ? revoked : NULL;
 }
 
+static const char *review_secret(const struct ctl_identity *identity,
+				 const struct ctl_http_caller *caller)
+{
+	const json_t *holder = ctl_identity_find_subject(identity, caller->subject);
+	const char *member = json_object_get(caller->claims, "since") != NULL ? "since" : "secret";
+
+	return json_equal(json_object_get(holder, member), json_object_get(caller->claims, member))
+		       ? NULL
+		       : wrong_secret;
+}
+
 const char *ctl_gate_review(const struct ctl_state *state, struct ctl_http_caller *caller)
 {
 	const struct ctl_identity *identity = ctl_state_identity(state);
@@ -149,10 +162,7 @@ const char *ctl_gate_review(const struct ctl_state *state, struct ctl_http_calle
 		why = review_token(identity, caller, &given);
 		break;
 	case CTL_VIA_SECRET:
-		if (strcmp(ctl_json_word(ctl_identity_find_subject(identity, caller->subject),
-					 "secret"),
-			   ctl_json_word(caller->claims, "secret")) != 0)
-			why = wrong_secret;
+		why = review_secret(identity, caller);
 		break;
 	}
 	json_decref(caller->roles);
@@ -419,6 +429,12 @@ json_t *ctl_gate_verify_token(struct ctl_gate *gate, const char *token, const ch
 	}
 	ctl_http_caller_fini(&caller);
 	return claims;
+}
+
+const char *ctl_gate_caller_of_token(struct ctl_gate *gate, const char *token,
+				     struct ctl_http_caller *caller)
+{
+	return conclude(gate, identify_bearer(gate, token, caller), caller);
 }
 
 const char *ctl_gate_identify(struct ctl_gate *gate, const char *header, bool takes_secret,

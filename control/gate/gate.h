@@ -45,6 +45,9 @@ uint32_t ctl_gate_sealed_key(const char *sealed);
 
 /* ---- credentials ---- */
 
+/** Why a token counts for nothing now, and may later. */
+extern const char ctl_gate_issuer_away[];
+
 /** Of tokens that were verified or signed a moment ago. */
 struct ctl_memo *ctl_gate_memo(struct ctl_gate *gate);
 /** ctl_issuers_endpoints, from the gate's cache. */

@@ -8,6 +8,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 
+#include "consensus/base/address.h"
 #include "dataplane/keys/keys.h"
 
 #include <stdlib.h>
@@ -115,6 +116,34 @@ static bool authenticate(const struct ctl_http_call *call, struct ctl_gate_stand
 	return why == NULL;
 }
 
+/*
+ * A Kafka gateway asks for its client: Quorate-From has the client's address, and Quorate-Session
+ * its session, or "none". The request then has only that session's rights.
+ */
+static bool delegate(const struct ctl_http_call *call, struct ctl_http_caller *caller)
+{
+	const char *session = ctl_http_header(call->request, "Quorate-Session");
+	const char *from = ctl_http_header(call->request, "Quorate-From");
+	bool is_gateway = ctl_gate_could_hold_key(caller);
+	bool holds = session == NULL || strcmp(session, "none") == 0;
+	struct qr_ip ip;
+
+	if (session != NULL)
+		ctl_http_caller_fini(caller);
+	if (!holds && is_gateway) {
+		holds = ctl_gate_resume_session(ctl_ledger_lock(call->daemon->ledger), session,
+						caller);
+		ctl_ledger_unlock(call->daemon->ledger);
+	}
+	if (is_gateway && from != NULL && qr_ip_read(from, &ip))
+		(void)qr_ip_print(ip, caller->from);
+	if (!holds) {
+		refuse_credentials(call,
+				   "the session has ended, or comes without the cluster's key");
+	}
+	return holds;
+}
+
 /* Whether the verdict on a caller that is known would be the same by any state. */
 static bool needs_no_state(const struct ctl_http_caller *caller, struct ctl_gate_standing standing,
 			   enum ctl_http_rule rule)
@@ -141,7 +170,7 @@ static bool judge(const struct ctl_http_call *call, struct ctl_http_caller *call
 	if (standing.has_key && ctl_http_header(call->request, "Authorization") != NULL &&
 	    !is_confidential(call))
 		return false;
-	is_known = authenticate(call, standing, caller);
+	is_known = authenticate(call, standing, caller) && delegate(call, caller);
 	if (!standing.is_current && !(is_known && (needs_no_state(caller, standing, rule) ||
 						   may_be_stale(standing, rule)))) {
 		ctl_gate_refuse_stale(call);
@@ -149,7 +178,7 @@ static bool judge(const struct ctl_http_call *call, struct ctl_http_caller *call
 	}
 	if (!is_known || rule == CTL_RULE_PROBE)
 		return is_known;
-	if (!standing.has_key && !ctl_gate_is_waivable(rule)) {
+	if (!standing.has_key && !ctl_gate_is_waivable(rule) && rule != CTL_RULE_GATEWAY) {
 		ctl_gate_refuse_keyless(call);
 		return false;
 	}

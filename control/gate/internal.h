@@ -49,9 +49,6 @@ void ctl_gate_refuse_stale(const struct ctl_http_call *call);
 
 /* ---- caller.c ---- */
 
-/** Why a token counts for nothing now, and may later. */
-extern const char ctl_gate_issuer_away[];
-
 /**
  * Who an Authorization header stands for.
  * @param caller  zeros. If this fails it has no `via`, but maybe the subject that was claimed.
@@ -65,6 +62,12 @@ void ctl_gate_identify_uid(struct ctl_gate *gate, uint32_t uid, struct ctl_http_
 const char *ctl_gate_review(const struct ctl_state *state, struct ctl_http_caller *caller);
 /** Whether it is a local user who can read the key file, or has shown that it holds the key. */
 bool ctl_gate_could_hold_key(const struct ctl_http_caller *caller);
+
+/* ---- session.c ---- */
+
+/** Make an empty caller that of a gateway's session. False: the session has ended. */
+bool ctl_gate_resume_session(const struct ctl_state *state, const char *session,
+			     struct ctl_http_caller *caller);
 
 /* ---- rights.c ---- */
 

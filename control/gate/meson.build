@@ -10,7 +10,9 @@ ctl_gate_sources = files(
   'header.c',
   'reseal.c',
   'rights.c',
+  'scram.c',
   'scribe.c',
   'sealed.c',
+  'session.c',
 )
 ctl_gate_libraries = []

@@ -72,6 +72,7 @@ static struct demand demand_of(enum ctl_http_rule rule)
 		return on_service(SEAL_ADMIN);
 	case CTL_RULE_IDENTITY_ADMIN:
 	case CTL_RULE_NONE: /* nobody asks about these; who does gets the strictest */
+	case CTL_RULE_GATEWAY:
 	case CTL_RULE_PUBLIC:
 	case CTL_RULE_PROBE:
 	case CTL_RULE_LOGIN:
@@ -112,6 +113,8 @@ bool ctl_gate_permits(struct ctl_gate *gate, const struct ctl_http_caller *calle
 	struct demand demand = demand_of(rule);
 	bool allows;
 
+	if (rule == CTL_RULE_GATEWAY)
+		return ctl_gate_could_hold_key(caller) || !ctl_gate_has_key(gate);
 	if (caller->via <= CTL_VIA_SOCKET && demand.is_waivable && ctl_gate_standing(gate).is_open)
 		return true;
 	if (caller->via == CTL_VIA_NONE)
@@ -166,6 +169,10 @@ char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 				   : "any verb";
 	char *text = ctl_heap_print("%s", "");
 
+	if (rule == CTL_RULE_GATEWAY) {
+		ctl_heap_add(&text, "the cluster's key");
+		return text;
+	}
 	/* Which log an operation is of is not for everybody to know. */
 	if (demand.on_log != 0 && is_of_operation(rule)) {
 		ctl_heap_add(&text, "%s on the operation's log", verb);

@@ -4,8 +4,10 @@
  */
 #include "control/http/certificate.h"
 
+#include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
+#include "control/base/units.h"
 
 #include <errno.h>
 #include <gnutls/x509.h>
@@ -80,6 +82,32 @@ enum qr_error ctl_certificate_load(const char *chain_path, const char *key_path,
 	}
 	*ret_certificate = certificate;
 	return QR_OK;
+}
+
+static struct ctl_text expiry_of(const struct ctl_certificate *certificate)
+{
+	return ctl_units_expiry(certificate->dates.expiry_s, ctl_clock_wall_ms() / 1000);
+}
+
+struct ctl_certificate *ctl_certificate_reload(const char *chain_path, const char *key_path)
+{
+	struct ctl_certificate *loaded;
+
+	if (ctl_certificate_load(chain_path, key_path, &loaded) != QR_OK) {
+		ctl_complain("the daemon keeps its old certificate");
+		return NULL;
+	}
+	if (loaded->was_valid)
+		return loaded;
+	ctl_complain("%s is not valid now (it %s): the daemon keeps its old certificate",
+		     chain_path, expiry_of(loaded).text);
+	ctl_certificate_release(loaded);
+	return NULL;
+}
+
+void ctl_certificate_announce(const struct ctl_certificate *certificate, const char *chain_path)
+{
+	ctl_complain("reloaded %s, which %s", chain_path, expiry_of(certificate).text);
 }
 
 struct ctl_certificate *ctl_certificate_hold(struct ctl_certificate *certificate)

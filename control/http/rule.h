@@ -28,6 +28,7 @@
 	X(OPERATION_ADMIN, "operation:admin") /* as MEMBERS; likewise */                           \
 	X(IDENTITY_READ, "identity:read")                                                          \
 	X(IDENTITY_ADMIN, "identity:admin")                                                        \
+	X(GATEWAY, "gateway") /* a holder of the cluster's key, if there is one */                 \
 	X(AUDIT_READ, "audit:read")                                                                \
 	/* of the service in the path; without one, of any service: then the handler asks again */ \
 	X(SERVICE_READ, "service:read")                                                            \

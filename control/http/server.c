@@ -100,29 +100,18 @@ static int refuse_handshake(gnutls_session_t session, const struct gnutls_cert_r
 void ctl_http_reload_certificate(struct ctl_http_server *server)
 {
 	const char *path = server->options.certificate;
-	struct ctl_certificate *loaded;
+	struct ctl_certificate *loaded =
+		path != NULL ? ctl_certificate_reload(path, server->options.key) : NULL;
 	struct ctl_certificate *old;
-	struct ctl_text expiry;
 
-	if (path == NULL)
+	if (loaded == NULL)
 		return;
-	if (ctl_certificate_load(path, server->options.key, &loaded) != QR_OK) {
-		ctl_complain("the daemon keeps its old certificate");
-		return;
-	}
-	expiry = ctl_units_expiry(loaded->dates.expiry_s, ctl_clock_wall_ms() / 1000);
-	if (!loaded->was_valid) {
-		ctl_complain("%s is not valid now (it %s): the daemon keeps its old certificate",
-			     path, expiry.text);
-		ctl_certificate_release(loaded);
-		return;
-	}
 	(void)pthread_mutex_lock(&server->certificate_lock);
 	old = server->certificate;
 	server->certificate = loaded;
 	(void)pthread_mutex_unlock(&server->certificate_lock);
 	ctl_certificate_release(old);
-	ctl_complain("reloaded %s, which %s", path, expiry.text);
+	ctl_certificate_announce(loaded, path);
 }
 
 struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *server)

@@ -41,7 +41,7 @@ enum ctl_http_via {
 	CTL_VIA_KEY,	/* a holder of the cluster's key */
 	CTL_VIA_TOKEN,	/* one of ours */
 	CTL_VIA_ISSUER, /* a token of an external one */
-	CTL_VIA_SECRET, /* of a client */
+	CTL_VIA_SECRET, /* of a client; at a gateway also a user's password */
 };
 
 /** Who asks, as the guard has found out. Zeros: nobody. */
@@ -52,6 +52,7 @@ struct ctl_http_caller {
 	json_t *signer; /* our key's name, or the issuer as it verified the token; or NULL */
 	json_t *roles;	/* their names, when the request came; or NULL */
 	json_t *claims; /* of its token; else the guard's own, or NULL */
+	char from[48];	/* the address of a gateway's client, for which it asks; or "" */
 };
 
 /** Release what the caller holds, and make it anonymous. */

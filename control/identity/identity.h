@@ -94,6 +94,9 @@ const char *ctl_identity_may(const struct ctl_identity *identity,
 			     const struct ctl_identity_need *need);
 /** The names of all its roles that exist, each once; a new reference. */
 json_t *ctl_identity_roles(const struct ctl_identity *identity, const struct ctl_identity_who *who);
+/** Its rights on logs and consumer groups: {pattern: sum of enum seal_right}, a new reference. */
+json_t *ctl_identity_patterns(const struct ctl_identity *identity,
+			      const struct ctl_identity_who *who);
 /**
  * Add its rights to a ticket of seal_ticket_for: `monitors`, and the grants. `admin` on nodes gives
  * SEAL_ADMIN, which is about members, on "*".

@@ -124,6 +124,14 @@ static bool login_agrees(const struct ctl_identity *identity, const json_t *logi
 
 /* ---- what follows ---- */
 
+static void drop_verifier(const struct deed *deed, const json_t *holder)
+{
+	json_t *changed = json_copy((json_t *)holder);
+
+	(void)json_object_del(changed, "scram");
+	ctl_thing_put(deed, deed->kind, changed);
+}
+
 /* Of a user or a client. A name that is new begins without tokens, whoever had it before. */
 static void settle_holder(const struct deed *deed, const json_t *before, const json_t *after)
 {
@@ -140,6 +148,8 @@ static void settle_holder(const struct deed *deed, const json_t *before, const j
 					  role_of(json_array_get(roles, i)));
 	}
 	if (after == NULL || differ(before, after, "password") || differ(before, after, "secret")) {
+		if (after != NULL && !differ(before, after, "scram")) /* it verifies the old one */
+			drop_verifier(deed, after);
 		ctl_revoke_all_of(deed, subject.text);
 	} else if (loses) {
 		ctl_revoke_tickets(deed, subject.text);
@@ -245,11 +255,11 @@ static void settle_family(const struct deed *deed, const json_t *before, const j
 const struct kind ctl_identity_kinds[CTL_IDENTITY_KINDS] = {
 	[CTL_IDENTITY_USER] = {"user", "users",
 		THING(name, M(password, password, SECRET), M(roles, names, 0), M(uid, uid, 0),
-		      M(since, whole, OWN | NEEDED)),
+		      M(scram, text, SECRET), M(since, whole, OWN | NEEDED)),
 		1024, user_agrees, settle_user},
 	[CTL_IDENTITY_CLIENT] = {"client", "clients",
 		THING(name, M(secret, hash, SECRET), M(roles, names, 0), M(redirects, urls, 0),
-		      M(public, flag, 0), M(since, whole, OWN | NEEDED)),
+		      M(public, flag, 0), M(scram, text, SECRET), M(since, whole, OWN | NEEDED)),
 		1024, client_agrees, settle_client},
 	[CTL_IDENTITY_ROLE] = {"role", "roles", THING(name, M(grants, grants, 0)), 256, NULL, settle_role},
 	[CTL_IDENTITY_ISSUER] = {"issuer", "issuers",

@@ -4,6 +4,7 @@
  *
  *	user.create, .alter	name*, password (as ctl_password_hash gives it), roles, uid
  *	client.create, .alter	name*, secret (HASH; needed unless public), roles, redirects, public
+ *				Both take `scram`, which a new secret without one removes.
  *	role.create, .alter	name*, grants: [{resource*, verbs*, pattern}]
  *	issuer.create, .alter	name*, url*, audience*, and the rest of control/token/issuer.h;
  *				`secret` is sealed
@@ -68,10 +69,10 @@ bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity
  */
 void ctl_identity_hide(json_t *record);
 
-/** The lowest version, from 3, that has all grants of a role or of any record's arguments. */
-int ctl_identity_role_version(const json_t *role);
-/** The highest such version among the roles that records have created. */
-int ctl_identity_roles_version(const struct ctl_identity *identity);
+/** The lowest version, from 3, that has all members of a thing or of any record's arguments. */
+int ctl_identity_thing_version(const json_t *thing);
+/** The highest such version among the things that records have created. */
+int ctl_identity_version(const struct ctl_identity *identity);
 
 /** Whether a record was ever accepted. */
 bool ctl_identity_is_used(const struct ctl_identity *identity);

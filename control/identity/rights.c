@@ -118,11 +118,13 @@ const char *ctl_identity_may(const struct ctl_identity *identity,
 	return found;
 }
 
-int ctl_identity_role_version(const json_t *role)
+int ctl_identity_thing_version(const json_t *thing)
 {
-	const json_t *grants = json_object_get(role, "grants");
+	const json_t *grants = json_object_get(thing, "grants");
 	int version = 3;
 
+	if (json_object_get(thing, "scram") != NULL)
+		return 5;
 	for (size_t i = 0; i < json_array_size(grants); i++) {
 		const json_t *grant = json_array_get(grants, i);
 
@@ -136,16 +138,18 @@ int ctl_identity_role_version(const json_t *role)
 	return version;
 }
 
-int ctl_identity_roles_version(const struct ctl_identity *identity)
+int ctl_identity_version(const struct ctl_identity *identity)
 {
 	const char *name;
 	int version = 3;
-	json_t *role;
+	json_t *thing;
 
-	json_object_foreach(identity->things[CTL_IDENTITY_ROLE], name, role)
-	{
-		if (ctl_identity_role_version(role) > version)
-			version = ctl_identity_role_version(role);
+	for (unsigned kind = CTL_IDENTITY_USER; kind <= CTL_IDENTITY_ROLE; kind++) {
+		json_object_foreach(identity->things[kind], name, thing)
+		{
+			if (ctl_identity_thing_version(thing) > version)
+				version = ctl_identity_thing_version(thing);
+		}
 	}
 	return version;
 }
@@ -158,8 +162,9 @@ static void add_rights(json_t *patterns, const char *pattern, uint64_t rights)
 		     ctl_json_whole(ctl_json_number(patterns, pattern) | rights));
 }
 
-/* The rights of all its roles, by pattern; a new reference. */
-static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl_identity_who *who)
+/* The rights of all its roles, by pattern; a new reference. Only tickets cover members. */
+static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl_identity_who *who,
+			   bool covers_members)
 {
 	json_t *names = ctl_identity_roles(identity, who);
 	json_t *patterns = json_object();
@@ -173,7 +178,7 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 
 			if (is_on(grant, CTL_IDENTITY_ON_LOGS)) {
 				add_rights(patterns, ctl_json_word(grant, "pattern"), rights);
-			} else if (is_on(grant, CTL_IDENTITY_ON_NODES)) {
+			} else if (is_on(grant, CTL_IDENTITY_ON_NODES) && covers_members) {
 				add_rights(patterns, "*", rights & SEAL_ADMIN);
 			} else if (is_on(grant, CTL_IDENTITY_ON_AUDIT)) {
 				add_rights(patterns, WIRE_AUDIT_LOG, rights);
@@ -184,6 +189,12 @@ static json_t *patterns_of(const struct ctl_identity *identity, const struct ctl
 	}
 	json_decref(names);
 	return patterns;
+}
+
+json_t *ctl_identity_patterns(const struct ctl_identity *identity,
+			      const struct ctl_identity_who *who)
+{
+	return patterns_of(identity, who, false);
 }
 
 /* What the patterns give to a name or a pattern, other than one that is spelled the same. */
@@ -231,7 +242,7 @@ bool ctl_identity_grant(const struct ctl_identity *identity, const struct ctl_id
 {
 	const struct ctl_identity_need watch = {.resource = CTL_IDENTITY_ON_NODES,
 						.verb = SEAL_READ};
-	json_t *patterns = patterns_of(identity, who);
+	json_t *patterns = patterns_of(identity, who, true);
 	const char *pattern;
 	bool fits = true;
 	json_t *value;

@@ -7,6 +7,7 @@ ctl_metrics_sources = files(
   'cores.c',
   'daemon.c',
   'figures.c',
+  'gateway.c',
   'metrics.c',
   'node.c',
   'page.c',

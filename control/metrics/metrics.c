@@ -115,7 +115,9 @@ static char *make(const struct ctl_daemon *daemon, bool open_metrics)
 
 char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 {
-	const struct ctl_metrics_input input = {.config = call->daemon->config};
+	const struct ctl_metrics_input input = {.node = call->daemon->node,
+						.config = call->daemon->config,
+						.now_ns = ctl_clock_now()};
 	struct ctl_labels labels = ctl_metrics_labels(&input, call->daemon->node);
 	struct ctl_page page = {.open_metrics = open_metrics};
 	struct kept *common = &kept[open_metrics];
@@ -131,6 +133,7 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 	ctl_metrics_registry(&page, labels.text, call->daemon);
 	ctl_metrics_services(&page, labels.text, call);
 	ctl_metrics_consumer_groups(&page, &input, call->daemon->lag);
+	ctl_metrics_gateway(&page, &input, &call->daemon->tally);
 	ctl_page_end(&page);
 	return page.text;
 }

@@ -1,6 +1,6 @@
 /*
- * The authorization endpoint: the login page, and the code that a right password earns. Owns the
- * count of guesses at this daemon, which a restart forgets.
+ * The authorization endpoint: the login page, and the code that a right password earns. Owns
+ * nothing.
  *
  * There is no cookie and no session: the form carries the request, which is judged anew when it
  * comes back. So nobody is logged in without typing a password, and a forged post gains nothing:
@@ -8,32 +8,21 @@
  */
 #include "control/oauth/handlers.h"
 
-#include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/gate/gate.h"
 #include "control/identity/password.h"
 #include "control/oauth/endpoint.h"
 #include "control/oauth/form.h"
+#include "control/oauth/guesses.h"
 #include "control/oauth/redirect.h"
-#include "control/oauth/throttle.h"
 #include "control/token/base64url.h"
 #include "control/token/secret.h"
-
-#include "dataplane/keys/keys.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define PARAMETER_MAX 1024 /* bytes */
-
-static pthread_mutex_t guesses_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct ctl_throttle guesses;
-
-static void draw_key(void)
-{
-	dp_keys_random(&guesses.key, sizeof(guesses.key));
-}
 
 /* ---- answers ---- */
 
@@ -216,23 +205,17 @@ void ctl_oauth_get_authorize(const struct ctl_http_call *call)
 static enum qr_error check_password(const struct ctl_http_call *call, const char *name,
 				    const json_t *user)
 {
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	const char *from = call->request->peer.name;
 	enum qr_error error;
 
-	(void)pthread_once(&once, draw_key);
-	(void)pthread_mutex_lock(&guesses_lock);
-	call->answer->retry_after_s = ctl_throttle_take(&guesses, name, from, ctl_clock_now());
-	(void)pthread_mutex_unlock(&guesses_lock);
+	call->answer->retry_after_s = ctl_guesses_take(name, from);
 	if (call->answer->retry_after_s > 0)
 		return QR_BUSY;
 	error = ctl_password_check(ctl_json_word(call->request->body, "password"),
 				   ctl_json_word(user, "password"));
 	if (error == QR_DENIED)
 		return error;
-	(void)pthread_mutex_lock(&guesses_lock);
-	ctl_throttle_return(&guesses, name, from);
-	(void)pthread_mutex_unlock(&guesses_lock);
+	ctl_guesses_return(name, from);
 	call->answer->retry_after_s = error != QR_OK;
 	return error;
 }

@@ -7,6 +7,7 @@ ctl_oauth_sources = files(
   'endpoint.c',
   'form.c',
   'grants.c',
+  'guesses.c',
   'inquiry.c',
   'pace.c',
   'provider.c',

@@ -297,11 +297,11 @@ int ctl_state_version(const struct ctl_state *state)
 {
 	bool has_seed =
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
-	int of_roles = ctl_identity_roles_version(state->identity);
+	int of_identity = ctl_identity_version(state->identity);
 
-	if (find_advertised(state, 0) != NULL || of_roles == 5 || has_grown_log(state))
+	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state))
 		return 5;
-	if (ctl_state_find_log(state, WIRE_SERVICES_LOG) != NULL || of_roles == 4)
+	if (ctl_state_find_log(state, WIRE_SERVICES_LOG) != NULL || of_identity == 4)
 		return 4;
 	if (ctl_identity_is_used(state->identity) ||
 	    ctl_state_find_log(state, WIRE_AUDIT_LOG) != NULL)

@@ -104,7 +104,7 @@ static void apply_identity(struct request *request)
 	/* An older daemon has refused it, and may have done so long ago. */
 	if (request->version < ctl_state_version_of(request->type, request->args)) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
-				       "a grant of this role needs a record of version %d: update "
+				       "this change needs a record of version %d: update "
 				       "quorate-controld, and repeat the request",
 				       ctl_state_version_of(request->type, request->args));
 	} else if (!ctl_identity_apply(request->state->identity, &record, &outcome)) {
@@ -150,7 +150,7 @@ int ctl_state_version_of(const char *type, const json_t *args)
 	json_t *value;
 
 	if (known == &identity_type)
-		return ctl_identity_role_version(args);
+		return ctl_identity_thing_version(args);
 	json_object_foreach((json_t *)args, name, value)
 	{
 		if (known != NULL && setting_version(known, name) > version)

@@ -268,20 +268,31 @@ static bool holds(const json_t *claim, const char *value)
 	return false;
 }
 
-json_t *ctl_issuer_roles(const json_t *issuer, const json_t *claims)
+/* The member `part` of each mapping that applies to the claims, once. */
+static json_t *mapped(const json_t *issuer, const json_t *claims, const char *part)
 {
 	const json_t *claim =
 		claim_at(claims, has(issuer, "claim") ? ctl_json_word(issuer, "claim") : "roles");
 	const json_t *mappings = json_object_get(issuer, "mappings");
-	json_t *roles = json_array();
+	json_t *texts = json_array();
 
 	for (size_t i = 0; i < json_array_size(mappings); i++) {
 		const json_t *mapping = json_array_get(mappings, i);
-		const char *role = ctl_json_word(mapping, "role");
+		const char *text = ctl_json_word(mapping, part);
 
 		if (has(mapping, "value") && holds(claim, ctl_json_word(mapping, "value")) &&
-		    !holds(roles, role))
-			ctl_json_append(roles, json_string(role));
+		    !holds(texts, text))
+			ctl_json_append(texts, json_string(text));
 	}
-	return roles;
+	return texts;
+}
+
+json_t *ctl_issuer_roles(const json_t *issuer, const json_t *claims)
+{
+	return mapped(issuer, claims, "role");
+}
+
+json_t *ctl_issuer_values(const json_t *issuer, const json_t *claims)
+{
+	return mapped(issuer, claims, "value");
 }

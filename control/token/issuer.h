@@ -40,5 +40,7 @@ json_t *ctl_issuer_own_keys(const json_t *issuer);
  * text whose words count each and as a whole.
  */
 json_t *ctl_issuer_roles(const json_t *issuer, const json_t *claims);
+/** The values of the claim that give these roles; a new reference. */
+json_t *ctl_issuer_values(const json_t *issuer, const json_t *claims);
 
 #endif

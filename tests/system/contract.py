@@ -17,7 +17,7 @@ from tap import check, equal
 PATIENCE_S = 90
 BODY_MAX = 64 << 10
 PROXIED = {"X-Forwarded-For": "192.0.2.7"}  # not local any more
-NEED_CREDENTIALS = {"subject", "ticket", "identity:read", "identity:admin", "audit:read"}
+NEED_CREDENTIALS = {"subject", "ticket", "identity:read", "identity:admin", "audit:read", "gateway"}
 STREAMS = {"/v1/events", "/v1/audit", "/v1/service-events", "/v1/service-breaker-events"}  # they do not end
 NEEDED = {"/v1/can-i": "?verb=read&resource=nodes", "/lookup": "?service_name=orders"}
 RELAY = "/v1/services/{service}/call/{path}"  # takes any method, path and query

@@ -30,7 +30,7 @@ PASS = {"public": SUBJECTS | {None}, "probe": SUBJECTS | {None}, "anybody": SUBJ
         "log:append": {"admin", "writer"}, "log:read": {"admin", "writer", "reader"},
         "lag:see": {"admin", "operator", "writer", "reader", "watcher"}, "consumer-group:consume": {"admin", "writer"},
         "members:admin": {"admin", "operator", "owner"}, "operation:admin": {"admin", "operator", "owner"},
-        "identity:read": {"admin", "registrar"}, "identity:admin": {"admin"},
+        "identity:read": {"admin", "registrar"}, "identity:admin": {"admin"}, "gateway": set(),
         "audit:read": {"admin", "operator", "auditor"}, "service:read": {"admin", "operator", "idle", "customer"},
         "service:register": {"admin", "operator", "idle", "provider"}, "service:call": {"admin", "customer"}}
 # A route that needs no subject has to be named here, too.

@@ -47,6 +47,13 @@ void ctl_thing_add(void *body, const char *key, json_t *value, const struct argp
 	ctl_json_append(list_of(body, key), value);
 }
 
+void ctl_thing_read_scram(void *body, char *text, struct argp_state *state)
+{
+	if (strcmp(text, "on") != 0 && strcmp(text, "off") != 0)
+		ctl_usage_refuse(state, "--scram takes 'on' or 'off'");
+	ctl_thing_set(body, "scram", json_boolean(strcmp(text, "on") == 0), state);
+}
+
 void ctl_thing_read_roles(void *field, char *text, struct argp_state *state)
 {
 	const char *role;

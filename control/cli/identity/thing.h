@@ -41,6 +41,8 @@ void ctl_thing_set(void *body, const char *key, json_t *value, const struct argp
 void ctl_thing_add(void *body, const char *key, json_t *value, const struct argp_state *state);
 /** Reads "a,b" into `roles`; "" is none. */
 ctl_usage_reader ctl_thing_read_roles;
+/** Reads "on" or "off" into `scram`. */
+ctl_usage_reader ctl_thing_read_scram;
 
 extern const struct ctl_usage_item ctl_takes_name[];
 

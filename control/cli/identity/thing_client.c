@@ -48,6 +48,8 @@ static const struct ctl_usage_item items[] = {
 	 ctl_thing_read_roles},
 	{"redirect", 0, "URI", "a redirect address for logins; can be repeated", CTL_AT(body),
 	 read_redirect},
+	{"scram", 0, "on|off", "Kafka's clients may use SCRAM; 'on' needs a new secret",
+	 CTL_AT(body), ctl_thing_read_scram},
 	{"write", 0, "FILE", "put its credentials there, with mode 0600", CTL_AT(file), NULL},
 	{0},
 };

@@ -52,6 +52,8 @@ static const struct ctl_usage_item items[] = {
 	{"uid", 0, "N|none", "the local user that acts as this user on a daemon's Unix socket",
 	 CTL_AT(body), read_uid},
 	{"password-file", 0, "FILE", "its first line is the password", CTL_AT(secret_file), NULL},
+	{"scram", 0, "on|off", "Kafka's clients may use SCRAM; 'on' needs a new password",
+	 CTL_AT(body), ctl_thing_read_scram},
 	{"no-password", 0, NULL, "it cannot log in", CTL_AT(no_secret), NULL},
 	{0},
 };

@@ -36,7 +36,8 @@ struct ctl_outcome records_repeat(struct records *records, const char *id, const
 {
 	int version = strstr(args, "'services'") != NULL ? 4 : ctl_state_version_of(type, NULL);
 
-	if (strstr(args, "'consumer-groups'") != NULL || strstr(args, "'groups':[") != NULL)
+	if (strstr(args, "'consumer-groups'") != NULL || strstr(args, "'groups':[") != NULL ||
+	    strstr(args, "'scram'") != NULL)
 		version = 5;
 	return apply(records,
 		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"

@@ -81,13 +81,13 @@ static void services_have_their_own_verbs_and_patterns(void **state)
 
 	(void)state;
 	ACCEPTED("role.create", "'name':'all','grants':[{'resource':'services','verbs':['read']}]");
-	assert_int_equal(ctl_identity_roles_version(rig_identity()), 3);
-	assert_int_equal(ctl_identity_role_version(of_version_3), 3);
+	assert_int_equal(ctl_identity_version(rig_identity()), 3);
+	assert_int_equal(ctl_identity_thing_version(of_version_3), 3);
 	json_decref(of_version_3);
 	ACCEPTED("role.create", "'name':'r','grants':[{'resource':'services','pattern':'заказ*','"
 				"verbs':['register']},"
 				"{'resource':'services','pattern':'pay','verbs':['call']}]");
-	assert_int_equal(ctl_identity_roles_version(rig_identity()), 4);
+	assert_int_equal(ctl_identity_version(rig_identity()), 4);
 	ACCEPTED("user.create", "'name':'ada','roles':['r','all']");
 	assert_true(may_on_service(SEAL_READ, "anything"));
 	assert_true(may_on_service(CTL_IDENTITY_REGISTER, "заказы"));
@@ -124,7 +124,7 @@ static void consumer_groups_are_granted_apart_from_logs(void **state)
 	assert_false(may_consume(NULL));
 	ACCEPTED("role.create", "'name':'r','grants':[" LOGS("orders", "'read'") "," GROUPS(
 					"bill*", "'consume'") "]");
-	assert_int_equal(ctl_identity_roles_version(rig_identity()), 5);
+	assert_int_equal(ctl_identity_version(rig_identity()), 5);
 	ACCEPTED("user.alter", "'name':'ada','roles':['r']");
 	assert_true(may_consume("billing"));
 	assert_false(may_consume("orders"));
@@ -255,6 +255,16 @@ static void tickets_of_others_stay(void **state)
 	assert_true(rig_is_void(root));
 }
 
+static void a_verifier_needs_version_5_and_ends_with_its_password(void **state)
+{
+	(void)state;
+	ACCEPTED("user.create", "'name':'ada','password':'" PASSWORD "a','scram':'verifier'");
+	ACCEPTED("user.alter", "'name':'ada','roles':['reader']");
+	assert_int_equal(ctl_identity_version(rig_identity()), 5);
+	ACCEPTED("user.alter", "'name':'ada','password':'" PASSWORD "b'");
+	assert_int_equal(ctl_identity_version(rig_identity()), 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -267,6 +277,7 @@ int main(void)
 		RIG_TEST(too_many_patterns_are_narrowed_or_covered),
 		RIG_TEST(a_loss_is_what_no_other_role_makes_up_for),
 		RIG_TEST(tickets_of_others_stay),
+		RIG_TEST(a_verifier_needs_version_5_and_ends_with_its_password),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

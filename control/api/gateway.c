@@ -1,0 +1,99 @@
+/*
+ * The routes of Kafka gateways, and the report that each sends twice a second. Owns nothing.
+ */
+#include "control/api/gateway.h"
+
+#include "control/api/api.h"
+#include "control/base/clock.h"
+#include "control/gate/session.h"
+#include "control/http/text.h"
+#include "control/oauth/provider.h"
+
+#define DENIAL(X)                                                                                  \
+	X(TEXT, subject, "", NULL)                                                                 \
+	X(TEXT, from, "The client's address", NULL)                                                \
+	X(TEXT, action, "", NULL)                                                                  \
+	X(TEXT, object, "", NULL)                                                                  \
+	X(WHOLE, count, "", NULL)
+static const struct ctl_resource denial = CTL_RESOURCE("GatewayDenial", DENIAL);
+
+struct report {
+	qr_node node;
+};
+
+static const struct ctl_resource report = {
+	.name = "GatewayReport",
+	.is_body = true,
+	.fields = (const struct ctl_field[]){
+		CTL_FIELD(NODE, "node", struct report, node, .needed = true),
+		{"figures", CTL_FIELD_OBJECT, .about = "Metrics, by name", .unread = true},
+		{"denials", CTL_FIELD_LIST, .about = "To audit", .of = &denial, .unread = true},
+		{"sessions", CTL_FIELD_LIST,
+		 .about = "To review. With this member, even if it is empty, only a current state "
+			  "answers",
+		 .unread = true},
+		{0}}};
+
+static const struct ctl_resource grants_resource = {.name = "GatewayGrants"};
+
+#define REVIEW(X)                                                                                  \
+	X(WHOLE, position, "Of the control state. No grant changes while it stays", position)      \
+	X(LIST, grants, "Of each session; null: it has ended", grants, .of = &grants_resource)
+static const struct ctl_resource review = CTL_RESOURCE("GatewayReview", REVIEW);
+
+static void keep_figures(struct ctl_tally *tally, const json_t *figures)
+{
+#define KEEP(name, type, help) tally->gateway.name = ctl_json_number(figures, #name);
+	CTL_GATEWAY_FIGURES(KEEP)
+	tally->gateway_heard_ns = ctl_clock_now();
+}
+
+static void post_report(const struct ctl_http_call *call)
+{
+	struct ctl_daemon *daemon = call->daemon;
+	const json_t *body = call->request->body;
+	const json_t *figures = json_object_get(body, "figures");
+	const json_t *denials = json_object_get(body, "denials");
+	const json_t *sessions = json_object_get(body, "sessions");
+	struct report from = {0};
+	uint64_t position;
+	json_t *grants;
+
+	if (!ctl_api_body(call, &report, &from))
+		return;
+	if ((figures != NULL && !json_is_object(figures)) ||
+	    (denials != NULL && !json_is_array(denials)) ||
+	    (sessions != NULL && !json_is_array(sessions))) {
+		ctl_api_refuse(call->answer, 400, "bad-argument", "a member has the wrong type");
+		return;
+	}
+	if (from.node == daemon->node && figures != NULL)
+		keep_figures(&daemon->tally, figures);
+	if (sessions != NULL && !ctl_gate_is_ready(call))
+		return;
+	for (size_t i = 0; i < json_array_size(denials); i++)
+		ctl_gate_audit_denial(daemon->gate, from.node, json_array_get(denials, i));
+	position = ctl_oauth_position(call); /* first, so that no later change goes unnoticed */
+	grants = json_array();
+	for (size_t i = 0; i < json_array_size(sessions); i++) {
+		const char *session = json_string_value(json_array_get(sessions, i));
+		json_t *own =
+			session != NULL ? ctl_gate_session_grants(daemon->gate, session) : NULL;
+
+		ctl_json_append(grants, own != NULL ? own : json_null());
+	}
+	call->answer->json = CTL_OBJECT(REVIEW);
+}
+
+/* clang-format off */
+static const struct ctl_http_route routes[] = {
+	{CTL_HTTP_POST, "/v1/gateway/logins", ctl_api_gateway_login, CTL_RULE_GATEWAY, &ctl_api_gateway_credentials, "",
+	 TEXT("loginAtGateway", "security", "For Kafka gateways: verify a client's credentials",
+	      ANSWERS(OBJECT(200, "The verdict", ctl_api_gateway_verdict)), .is_routine = true)},
+	{CTL_HTTP_POST, "/v1/gateway/reports", post_report, CTL_RULE_GATEWAY, &report, "",
+	 TEXT("reportGateway", "security", "For Kafka gateways: report figures and refusals, and review sessions",
+	      ANSWERS(OBJECT(200, "As of now", review)), .is_routine = true)},
+};
+/* clang-format on */
+
+const struct ctl_http_table ctl_api_gateway_routes = CTL_HTTP_TABLE(routes);
