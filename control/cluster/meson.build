@@ -6,6 +6,7 @@ ctl_cluster_sources = files(
   'cluster.c',
   'consumer_groups.c',
   'exposure.c',
+  'gateways.c',
   'health.c',
   'positions.c',
   'query.c',

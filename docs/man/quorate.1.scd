@@ -103,6 +103,8 @@ and ack; the figures are the median and 99th percentile over the last seconds wi
 belongs to no log yet. _FREE_ is the free space on the node's data disk. Warnings above the tables name what works but needs attention,
 such as disabled durability, a wrong clock, or a nearly full disk.
 
+If the configuration names Kafka gateways, the last line shows each as *up* or *away*, and an unreachable one adds a warning. With *-o json*, they are in _gateways_.
+
 Until all nodes require credentials, a warning says which users or machines could control the cluster. Other warnings name a node with a missing or different key, and a local key file
 that other users can read. These warnings do not change the exit code. With *-o json*, those about nodes are in _security_, not in _warnings_.
 
@@ -687,7 +689,10 @@ Options of *user*:
 *--uid*=_N_|*none*
 	The local user id that acts as this user on a daemon's Unix socket.
 
-Options of *client*, besides *--role*:
+*--scram*=*on*|*off*
+	Whether Kafka's clients may use SCRAM for it. *on* needs a new password or secret, and makes a stolen disk reveal a weak password sooner.
+
+Options of *client*, besides *--role* and *--scram*:
 
 *--write*=_FILE_
 	Write the secret and the daemons' addresses to a credentials file with mode 0600. A program finds it through _$QUORATE_CREDENTIALS_. Without this option,

@@ -8,6 +8,7 @@
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/watch/status_table.h"
+#include "control/cluster/gateways.h"
 #include "control/cluster/status_json.h"
 
 #include <stdio.h>
@@ -22,19 +23,47 @@ static const char doc[] =
 	"  quorate status --watch\n"
 	"  quorate status -o json | jq '.groups[] | {log, leader}'";
 
+static void print_gateways(const json_t *gateways)
+{
+	const json_t *gateway;
+	size_t i;
+
+	json_array_foreach(gateways, i, gateway)
+	{
+		printf("%s%s %s%s", i == 0 ? "\nKafka gateways: " : ", ",
+		       ctl_json_word(gateway, "address"), ctl_json_word(gateway, "state"),
+		       i + 1 == json_array_size(gateways) ? "\n" : "");
+	}
+}
+
+/* Only the configuration knows them, and --endpoints may name another cluster. */
+static json_t *probe_gateways(const struct ctl_options *options, struct ctl_findings *warnings)
+{
+	struct dp_config *config =
+		options->target.endpoints == NULL ? ctl_target_peek_config(&options->target) : NULL;
+	json_t *gateways = config != NULL ? ctl_gateways_probe(config, warnings) : NULL;
+
+	free(config);
+	return gateways;
+}
+
 /* Print one picture. Problems of a table go to stderr, or to the screen when it is redrawn. */
 static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_options *options)
 {
 	struct ctl_findings problems;
 	struct ctl_findings warnings;
 	enum ctl_exit result;
+	json_t *gateways;
 
 	ctl_health_problems(cluster, &problems);
 	ctl_health_warnings(cluster, &warnings);
+	gateways = probe_gateways(options, &warnings);
 	result = problems.count == 0 ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 	if (options->json) {
 		json_t *object = ctl_status_json(cluster, &problems, &warnings, false);
 
+		if (gateways != NULL)
+			ctl_json_set(object, "gateways", json_incref(gateways));
 		ctl_rows_print_json(object, options);
 		json_decref(object);
 	} else {
@@ -44,12 +73,14 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_o
 		ctl_status_print_exposure(cluster, stdout);
 		ctl_cluster_key_warn(options);
 		ctl_status_table_print(cluster, stdout, ctl_terminal_columns(stdout));
+		print_gateways(gateways);
 		(void)fflush(stdout);
 		if (problems.count != 0)
 			fputc('\n', options->watch ? stdout : stderr);
 		ctl_status_print_findings(&problems, options->watch ? stdout : stderr,
 					  CTL_STYLE_BAD);
 	}
+	json_decref(gateways);
 	ctl_findings_fini(&problems);
 	ctl_findings_fini(&warnings);
 	return result;
