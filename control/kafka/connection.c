@@ -40,6 +40,7 @@ static void set_busy(struct kafka_connection *connection, bool is_busy)
 
 static void close_socket(struct kafka_connection *connection)
 {
+	kafka_tls_fini(&connection->tls);
 	if (connection->watch.fd >= 0)
 		(void)close(connection->watch.fd);
 	connection->watch.fd = -1;
@@ -52,16 +53,39 @@ static void drop_input(struct kafka_connection *connection)
 	connection->taken_bytes = 0;
 }
 
-void kafka_connection_close(struct kafka_connection *connection, const char *problem)
+void kafka_connection_complain(struct kafka_connection *connection, const char *problem)
 {
 	char address[INET6_ADDRSTRLEN];
 
-	if (problem != NULL && connection->watch.fd >= 0) {
-		ctl_complain("closed a connection from %s because of %s",
-			     qr_ip_print(connection->ip, address), problem);
-	}
+	if (connection->watch.fd < 0)
+		return;
+	connection->gateway->figures.closed_connections++;
+	ctl_complain("closed a connection from %s because of %s",
+		     qr_ip_print(connection->ip, address), problem);
+}
+
+void kafka_connection_close(struct kafka_connection *connection, const char *problem)
+{
+	if (problem != NULL)
+		kafka_connection_complain(connection, problem);
 	close_socket(connection);
 	drop_input(connection);
+}
+
+/* No other machine gets through TCP's handshake with the address that it has connected to. */
+bool kafka_connection_is_confidential(const struct kafka_connection *connection)
+{
+	union qr_socket_address address = {0};
+	socklen_t size_bytes = sizeof(address);
+	struct wire_address own;
+
+	if (connection->tls.is_established || connection->gateway->policy.is_insecure ||
+	    qr_ip_is_loopback(connection->ip))
+		return true;
+	if (getsockname(connection->watch.fd, &address.any, &size_bytes) != 0)
+		return false;
+	qr_address_from_socket(&address, &own.ip, &own.port);
+	return qr_ip_is_same(own.ip, connection->ip);
 }
 
 /* ---- input ---- */
@@ -81,6 +105,27 @@ static struct qr_span next_frame(const struct kafka_connection *connection)
 	return frame;
 }
 
+/* One port serves both kinds of connection, so the other gateways' probes need no TLS. */
+static ssize_t read_socket(struct kafka_connection *connection, uint8_t *room, size_t room_bytes)
+{
+	struct ctl_certificate *certificate = connection->gateway->policy.certificate;
+	int fd = connection->watch.fd;
+
+	if (certificate != NULL && !connection->has_spoken) {
+		ssize_t result = recv(fd, room, 1, MSG_PEEK);
+
+		if (result <= 0)
+			return result;
+		connection->has_spoken = true;
+		if (room[0] == KAFKA_TLS_FIRST_BYTE &&
+		    !kafka_tls_init(&connection->tls, certificate, fd))
+			return 0;
+	}
+	return connection->tls.session != NULL
+		       ? kafka_tls_receive(&connection->tls, room, room_bytes)
+		       : recv(fd, room, room_bytes, 0);
+}
+
 /* The buffer grows with the bytes that have arrived, not with the size that a frame claims. */
 static void receive(struct kafka_connection *connection)
 {
@@ -93,11 +138,18 @@ static void receive(struct kafka_connection *connection)
 		memmove(input->data, input->data + connection->taken_bytes, input->size_bytes);
 		connection->taken_bytes = 0;
 	}
-	room = kafka_buffer_reserve(input, READ_BYTES);
-	result = recv(connection->watch.fd, room, input->room_bytes - input->size_bytes, 0);
+	room = kafka_buffer_reserve(
+		input, kafka_sasl_is_stranger(connection) ? KAFKA_TLS_RECORD_BYTES : READ_BYTES);
+	result = read_socket(connection, room, input->room_bytes - input->size_bytes);
 	if (result > 0) {
 		input->size_bytes += (size_t)result;
 		connection->active_ns = connection->gateway->now_ns;
+		connection->gateway->figures.received_bytes += (size_t)result;
+	} else if (connection->tls.problem != NULL) {
+		char *problem = ctl_heap_print("an error in TLS: %s", connection->tls.problem);
+
+		kafka_connection_close(connection, problem);
+		free(problem);
 	} else if (result == 0 || (errno != EAGAIN && errno != EINTR)) {
 		close_socket(connection);
 	}
@@ -120,26 +172,57 @@ static bool may_start(const struct kafka_connection *connection, struct qr_span 
 	return true;
 }
 
+/** NULL: the frame is refused, for `ret_problem`. */
+static struct kafka_request *create_request(struct kafka_connection *connection,
+					    struct qr_span frame, const char **ret_problem)
+{
+	/* The key, version 0, a correlation id, and no client id. */
+	static const uint8_t header[] = {0, KAFKA_KEY_SASL_AUTHENTICATE, [8] = 0xff, 0xff};
+	struct qr_reader reader = qr_reader_over(frame.data, frame.size_bytes);
+	struct kafka_buffer whole = {0};
+	struct kafka_request *request;
+
+	if (!connection->sasl.is_raw) {
+		*ret_problem = kafka_sasl_forbids(connection, dp_kafka_read(&reader, 2));
+		return *ret_problem == NULL
+			       ? kafka_request_create(connection->gateway, frame, ret_problem)
+			       : NULL;
+	}
+	kafka_buffer_add(&whole, header, sizeof(header));
+	kafka_buffer_add(&whole, frame.data - SIZE_BYTES, SIZE_BYTES + frame.size_bytes);
+	request = kafka_request_create(connection->gateway,
+				       (struct qr_span){whole.data, whole.size_bytes}, ret_problem);
+	kafka_buffer_fini(&whole);
+	return request;
+}
+
 /** Returns true if a request has started. */
 static bool start_request(struct kafka_connection *connection)
 {
 	struct qr_span frame = next_frame(connection);
 	struct kafka_request *request;
-	const char *problem;
+	const char *problem = NULL;
 
 	if (frame.size_bytes > REQUEST_MAX_BYTES) {
 		kafka_connection_close(connection, "a request of over 32 MiB, or another protocol "
-						   "such as TLS, which the gateway does not offer");
+						   "such as TLS, which needs --certificate");
+		return false;
+	}
+	if (frame.size_bytes > KAFKA_SASL_FRAME_MAX_BYTES && kafka_sasl_is_stranger(connection)) {
+		kafka_connection_close(connection,
+				       "a request of over 32 KiB before authentication");
 		return false;
 	}
 	if (frame.data == NULL || !may_start(connection, frame))
 		return false;
-	request = kafka_request_create(connection->gateway, frame, &problem);
+	request =
+		kafka_sasl_is_over(connection) ? NULL : create_request(connection, frame, &problem);
 	if (request == NULL) {
 		kafka_connection_close(connection, problem);
 		return false;
 	}
 	connection->taken_bytes += SIZE_BYTES + frame.size_bytes;
+	connection->gateway->figures.requests++;
 	request->connection = connection;
 	STAILQ_INSERT_TAIL(&connection->requests, request, link);
 	kafka_request_advance(request);
@@ -154,21 +237,26 @@ static bool send_response(struct kafka_connection *connection, const struct kafk
 	const struct kafka_request *next = STAILQ_NEXT(request, link);
 	const struct kafka_buffer *response = &request->response;
 	bool has_more = next != NULL && next->response.size_bytes != 0;
+	struct qr_span rest;
 	ssize_t result;
 
 	if (request->is_fatal)
 		kafka_connection_close(connection, NULL);
 	if (connection->watch.fd < 0 || response->size_bytes == 0)
 		return true;
-	result = send(connection->watch.fd, response->data + connection->written_bytes,
-		      response->size_bytes - connection->written_bytes,
-		      MSG_NOSIGNAL | (has_more ? MSG_MORE : 0));
+	rest = (struct qr_span){response->data + connection->written_bytes,
+				response->size_bytes - connection->written_bytes};
+	result = connection->tls.session != NULL
+			 ? kafka_tls_send(&connection->tls, rest.data, rest.size_bytes)
+			 : send(connection->watch.fd, rest.data, rest.size_bytes,
+				MSG_NOSIGNAL | (has_more ? MSG_MORE : 0));
 	if (result < 0 && errno != EAGAIN && errno != EINTR) {
 		close_socket(connection);
 		return true;
 	}
 	if (result > 0) {
 		connection->written_bytes += (size_t)result;
+		connection->gateway->figures.sent_bytes += (size_t)result;
 		connection->active_ns = connection->gateway->now_ns;
 	}
 	return connection->written_bytes == response->size_bytes;
@@ -238,6 +326,8 @@ void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip
 	connection->gateway = gateway;
 	connection->ip = ip;
 	connection->active_ns = gateway->now_ns;
+	kafka_sasl_init(connection);
+	gateway->figures.connections++;
 	STAILQ_INIT(&connection->requests);
 	TAILQ_INSERT_TAIL(&gateway->connections, connection, link);
 	kafka_gateway_watch(gateway, &connection->watch, EPOLLIN | EPOLLRDHUP);
@@ -253,6 +343,8 @@ void kafka_connection_destroy(struct kafka_connection *connection)
 		kafka_request_destroy(request);
 	}
 	(void)kafka_readers_prune(connection, UINT64_MAX);
+	kafka_sasl_fini(connection);
+	connection->gateway->figures.connections--;
 	set_busy(connection, false);
 	TAILQ_REMOVE(&connection->gateway->connections, connection, link);
 	free(connection);
@@ -268,7 +360,7 @@ size_t kafka_connection_tick(struct kafka_connection *connection)
 		size_bytes += kafka_request_bytes(request);
 	if (size_bytes != 0 && now_ns >= connection->active_ns + STALLED_NS) {
 		kafka_connection_close(connection, "a client that stalled for 30 seconds");
-	} else if (now_ns >= connection->active_ns + IDLE_NS) {
+	} else if (now_ns >= connection->active_ns + IDLE_NS || kafka_sasl_is_over(connection)) {
 		kafka_connection_close(connection, NULL);
 	}
 	return size_bytes + kafka_readers_prune(connection, now_ns);

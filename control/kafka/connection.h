@@ -5,6 +5,8 @@
 #define CTL_KAFKA_CONNECTION_H
 
 #include "control/kafka/request.h"
+#include "control/kafka/security/sasl.h"
+#include "control/kafka/security/tls.h"
 
 struct kafka_connection {
 	struct kafka_watch watch;
@@ -15,6 +17,9 @@ struct kafka_connection {
 	bool is_deserted; /* the client has closed its end, perhaps before all input was read */
 	struct qr_ip ip;
 	qr_ns active_ns; /* when bytes last moved, or a response became ready */
+	bool has_spoken; /* its first byte has told whether it uses TLS */
+	struct kafka_tls tls;
+	struct kafka_sasl sasl;
 
 	struct kafka_buffer input;
 	size_t taken_bytes; /* of the input, by requests */
@@ -28,7 +33,11 @@ void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip
 void kafka_connection_advance(struct kafka_connection *connection);
 /** Close the socket, and drop the unread input. @param problem  to tell the operator, or NULL. */
 void kafka_connection_close(struct kafka_connection *connection, const char *problem);
-/** Close the connection if it is idle or stalled. @return the memory that it holds. */
+/** Tell the operator why a connection is about to be closed. */
+void kafka_connection_complain(struct kafka_connection *connection, const char *problem);
+/** True if secrets may come: with TLS, from this machine, or over a trusted network. */
+bool kafka_connection_is_confidential(const struct kafka_connection *connection);
+/** Close it if it is idle, stalled or no longer admitted. @return the memory that it holds. */
 size_t kafka_connection_tick(struct kafka_connection *connection);
 /** Free a connection at once. Only when the gateway ends, and no answer can arrive any more. */
 void kafka_connection_destroy(struct kafka_connection *connection);

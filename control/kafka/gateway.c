@@ -108,6 +108,8 @@ enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, const struct dp_
 	};
 	TAILQ_INIT(&gateway->connections);
 	TAILQ_INIT(&gateway->busy);
+	TAILQ_INIT(&gateway->sessions.all);
+	gateway->sessions.answered_ns = gateway->now_ns;
 	if (gateway->workers.fd < 0 ||
 	    epoll_ctl(gateway->epoll_fd, EPOLL_CTL_ADD, quorate_fd(client), &event) != 0) {
 		ctl_complain("cannot set up the event loop: %s", strerrordesc_np(errno));
@@ -123,6 +125,7 @@ void kafka_gateway_fini(struct kafka_gateway *gateway)
 	atomic_store(&gateway->is_stopped, true);
 	while (!TAILQ_EMPTY(&gateway->connections))
 		kafka_connection_destroy(TAILQ_FIRST(&gateway->connections));
+	kafka_sessions_fini(gateway);
 	kafka_relays_fini(gateway);
 	quorate_close(gateway->client);
 	kafka_groups_fini(gateway);
@@ -147,6 +150,7 @@ static void tick_connections(struct kafka_gateway *gateway)
 		if (size_bytes > largest_bytes)
 			largest_bytes = size_bytes;
 	}
+	gateway->figures.buffered_bytes = total_bytes;
 	kafka_gateway_watch(gateway, &gateway->listener, total_bytes <= BUDGET_BYTES ? EPOLLIN : 0);
 	for (; total_bytes > BUDGET_BYTES && largest_bytes != 0; largest_bytes /= 2) {
 		TAILQ_FOREACH (connection, &gateway->connections, link) {
@@ -196,6 +200,7 @@ enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway)
 		return QR_IO;
 	if (kafka_topics_follow(&gateway->topics, gateway->client, gateway->now_ns) != QR_OK)
 		return QR_DENIED;
+	kafka_sessions_turn(gateway);
 	if (gateway->now_ns >= gateway->tick_ns)
 		tick(gateway);
 	for (struct kafka_connection *busy = TAILQ_FIRST(&gateway->busy); busy != NULL;

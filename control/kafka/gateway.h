@@ -8,13 +8,17 @@
  *   topics.c, peers.c         what the gateway knows of the logs, and of the other gateways
  *   relay.c, reader.c         its producers and consumers
  *   group.c                   the members of the groups that it coordinates
+ *   security/                 TLS, SASL, and the rights of connections
  *   the other files           the handlers of requests
  */
 #ifndef CTL_KAFKA_GATEWAY_H
 #define CTL_KAFKA_GATEWAY_H
 
+#include "control/base/gateway_figures.h"
+#include "control/http/certificate.h"
 #include "control/kafka/memory.h"
 #include "control/kafka/peers.h"
+#include "control/kafka/security/sessions.h"
 #include "control/kafka/topics.h"
 
 #include "dataplane/client/library.h"
@@ -29,9 +33,17 @@
 #define KAFKA_STORED_MAX_BYTES DP_CONFIG_ENTRY_MAX_BYTES
 #define KAFKA_RELAY_BUCKETS 1024u
 
+/** How the gateway admits clients. Workers may read `ca`. */
+struct kafka_policy {
+	bool is_secured; /* clients must authenticate. Only then has the gateway's client the key */
+	bool is_insecure; /* other machines may authenticate without TLS */
+	const char *ca;	  /* the file that vouches for other machines' daemons; or NULL */
+	struct ctl_certificate *certificate; /* borrowed, for new connections; NULL: no TLS */
+};
+
 struct kafka_gateway {
 	const struct dp_config *config;
-	const char *ca;	     /* the file that vouches for other machines' daemons; or NULL */
+	struct kafka_policy policy;
 	bool creates_topics; /* when a client asks for one that does not exist */
 	struct quorate_client *client;
 	int epoll_fd;
@@ -47,6 +59,8 @@ struct kafka_gateway {
 	TAILQ_HEAD(, kafka_connection) busy; /* those that have requests or are closing */
 	struct kafka_topics topics;
 	struct kafka_peers peers;
+	struct kafka_sessions sessions;
+	struct ctl_gateway_figures figures;
 	uint8_t *scratch; /* for dp_kafka_records_open */
 
 	LIST_HEAD(, kafka_relay) relays[KAFKA_RELAY_BUCKETS];
@@ -59,7 +73,7 @@ struct kafka_gateway {
 };
 
 /**
- * Listen at the node's `kafka` address.
+ * Listen at the node's `kafka` address. The caller then sets `policy`.
  * @param client  the gateway closes it. Errors, already printed: QR_CONFIG, QR_PORT_TAKEN, QR_IO.
  */
 QR_MUST_USE enum qr_error kafka_gateway_init(struct kafka_gateway *gateway,
@@ -69,7 +83,7 @@ QR_MUST_USE enum qr_error kafka_gateway_init(struct kafka_gateway *gateway,
 void kafka_gateway_fini(struct kafka_gateway *gateway);
 /**
  * Wait for events, for a tenth of a second at most, and act on them.
- * Errors: QR_DENIED  the cluster is secured; QR_IO.
+ * Errors: QR_DENIED  the nodes refuse the gateway's client; QR_IO.
  */
 QR_MUST_USE enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway);
 /** Change the epoll events for which a descriptor is watched. */

@@ -1,8 +1,8 @@
 /*
  * quorate-kafka: reads the configuration, and runs the gateway until SIGTERM or SIGINT.
  *
- * The gateway cannot authenticate its clients. So it never uses a key or a ticket itself, and ends
- * when the nodes demand one.
+ * A gateway that admits clients without credentials has none itself. When the nodes demand them, it
+ * closes all connections, and starts over as a secured gateway with the cluster's key.
  */
 #include "control/base/heap.h"
 #include "control/base/usage.h"
@@ -10,6 +10,7 @@
 #include "control/kafka/gateway.h"
 
 #include "dataplane/admin/notify.h"
+#include "dataplane/keys/keys.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -19,10 +20,22 @@ struct options {
 	const char *config;
 	qr_node node;
 	bool auto_create;
+	const char *certificate;
+	const char *key;
+	struct kafka_policy policy;
 	bool version;
 };
 
 static volatile sig_atomic_t is_stopped;
+static volatile sig_atomic_t must_reload;
+
+static void check_options(void *fields, const struct argp_state *state)
+{
+	const struct options *options = fields;
+
+	if ((options->certificate == NULL) != (options->key == NULL))
+		ctl_usage_refuse(state, "--certificate and --key belong together");
+}
 
 static void read_options(int argc, char **argv, struct options *options)
 {
@@ -37,6 +50,16 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"auto-create", 0, NULL,
 		 "Create a topic when a client asks for one that does not exist",
 		 offsetof(struct options, auto_create), NULL},
+		{"certificate", 0, "FILE", "PEM: offer TLS; with --key. SIGHUP reads both again",
+		 offsetof(struct options, certificate), NULL},
+		{"key", 0, "FILE", "PEM: the certificate's private key",
+		 offsetof(struct options, key), NULL},
+		{"ca", 0, "FILE",
+		 "PEM: also ask other machines' control daemons, by HTTPS, if this signs their "
+		 "certificates",
+		 offsetof(struct options, policy.ca), NULL},
+		{"insecure", 0, NULL, "Trust the network: SASL without TLS",
+		 offsetof(struct options, policy.is_insecure), NULL},
 		{"version", 'V', NULL, "Print the version", offsetof(struct options, version),
 		 NULL},
 		{0},
@@ -48,6 +71,7 @@ static void read_options(int argc, char **argv, struct options *options)
 		       "Exit status: 0 stopped cleanly, 1 failed, perhaps temporarily, 2 usage or "
 		       "configuration.",
 		.items = {items},
+		.check = check_options,
 	};
 
 	ctl_usage_read(&usage, argc, argv, options, NULL);
@@ -77,9 +101,13 @@ static const struct dp_node_config *choose_node(const struct dp_config *config, 
 }
 
 /** Does not wait for the nodes. Returns NULL after it has told the cause. */
-static struct quorate_client *start_client(const struct dp_config *config)
+static struct quorate_client *start_client(const struct dp_config *config, qr_node node,
+					   bool is_secured)
 {
-	const struct dp_identity identity = {.is_anonymous = true};
+	const struct dp_identity holder = {.key_file = config->security_key,
+					   .daemon_of = node,
+					   .life_ms = (uint32_t)config->ticket_life_ms};
+	const struct dp_identity anonymous = {.is_anonymous = true};
 	struct quorate_options options = {.cluster = config->cluster,
 					  .timeout_ms = KAFKA_TIMEOUT_MS};
 	struct quorate_client *client = NULL;
@@ -93,67 +121,128 @@ static struct quorate_client *start_client(const struct dp_config *config)
 					      text));
 	}
 	options.endpoints = endpoints;
-	if (dp_connect_start(&options, &identity, &client) != QUORATE_OK)
+	if (dp_connect_start(&options, is_secured ? &holder : &anonymous, &client) != QUORATE_OK)
 		ctl_complain("%s", quorate_reason());
 	free(endpoints);
 	return client;
 }
 
-static void stop(int number)
+static void take_signal(int number)
 {
-	(void)number;
-	is_stopped = true;
+	if (number == SIGHUP) {
+		must_reload = true;
+	} else {
+		is_stopped = true;
+	}
 }
 
 static void prepare_process(void)
 {
-	const struct sigaction action = {.sa_handler = stop};
+	const struct sigaction action = {.sa_handler = take_signal};
 	struct rlimit descriptors;
 
 	(void)sigaction(SIGTERM, &action, NULL);
 	(void)sigaction(SIGINT, &action, NULL);
-	(void)signal(SIGHUP, SIG_IGN);
+	(void)sigaction(SIGHUP, &action, NULL);
 	(void)signal(SIGPIPE, SIG_IGN);
 	if (getrlimit(RLIMIT_NOFILE, &descriptors) == 0) {
 		descriptors.rlim_cur = descriptors.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &descriptors);
 	}
 	dp_notify_unblock_output();
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is no other thread yet */
+	(void)unsetenv("QUORATE_CREDENTIALS"); /* the daemons must see the key instead */
 }
 
-static enum ctl_exit refuse_secured(void)
+static bool has_key(const struct dp_config *config)
 {
-	ctl_complain("the cluster is secured, and the gateway cannot authenticate Kafka's clients: "
-		     "use Quorate's own clients, or records over HTTP");
-	return CTL_EXIT_USAGE;
+	struct dp_keys_problem problem;
+	struct seal_keyring ring;
+	enum qr_error error = dp_keys_load(config->security_key, &ring, &problem);
+
+	seal_wipe(&ring, sizeof(ring));
+	if (error != QR_OK) {
+		ctl_complain("the cluster is secured, so the gateway needs its key: %s",
+			     problem.text);
+	}
+	return error == QR_OK;
 }
 
-static enum ctl_exit serve(const struct dp_config *config, const struct dp_node_config *node,
-			   const struct options *options)
+static void reload_certificate(struct options *options)
+{
+	struct ctl_certificate *loaded =
+		options->certificate != NULL
+			? ctl_certificate_reload(options->certificate, options->key)
+			: NULL;
+
+	if (loaded == NULL)
+		return;
+	ctl_certificate_release(options->policy.certificate);
+	options->policy.certificate = loaded;
+	ctl_certificate_announce(loaded, options->certificate);
+}
+
+/** Errors, already printed: those of kafka_gateway_init and kafka_gateway_turn. */
+static enum qr_error serve(const struct dp_config *config, const struct dp_node_config *node,
+			   struct options *options)
 {
 	static struct kafka_gateway gateway; /* large */
-	struct quorate_client *client = start_client(config);
+	bool is_secured = options->policy.is_secured;
+	struct quorate_client *client = !is_secured || has_key(config)
+						? start_client(config, node->node, is_secured)
+						: NULL;
 	char address[QR_ADDRESS_BYTES];
 	enum qr_error error;
 
 	if (client == NULL)
-		return CTL_EXIT_FAILED;
-	prepare_process();
+		return QR_IO;
+	if (is_secured || options->certificate != NULL)
+		dp_keys_hide();
 	error = kafka_gateway_init(&gateway, config, node->node, client);
 	gateway.creates_topics = options->auto_create;
+	gateway.policy = options->policy;
 	if (error == QR_OK) {
-		(void)printf("quorate-kafka: node %u ready at %s\n", node->node,
-			     qr_address_print(node->kafka.ip, node->kafka.port, address));
+		(void)printf("quorate-kafka: node %u ready at %s%s\n", node->node,
+			     qr_address_print(node->kafka.ip, node->kafka.port, address),
+			     is_secured ? ", for clients that authenticate" : "");
 		(void)fflush(stdout);
 		dp_notify(secure_getenv("NOTIFY_SOCKET"), "READY=1");
-		while (!is_stopped && error == QR_OK)
+		while (!is_stopped && error == QR_OK) {
 			error = kafka_gateway_turn(&gateway);
-		if (error == QR_IO)
+			if (must_reload) {
+				must_reload = false;
+				reload_certificate(options);
+				gateway.policy.certificate = options->policy.certificate;
+			}
+		}
+		if (error == QR_IO || (error == QR_DENIED && is_secured))
 			ctl_complain("%s", quorate_reason());
 	}
 	kafka_gateway_fini(&gateway);
-	if (error == QR_DENIED)
-		return refuse_secured();
+	return error;
+}
+
+static enum ctl_exit run(const struct dp_config *config, const struct dp_node_config *node,
+			 struct options *options)
+{
+	enum qr_error error = QR_OK;
+
+	prepare_process();
+	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;
+	if (options->certificate != NULL) {
+		error = ctl_certificate_load(options->certificate, options->key,
+					     &options->policy.certificate);
+	}
+	if (error == QR_OK)
+		error = serve(config, node, options);
+	if (error == QR_DENIED && !options->policy.is_secured) {
+		ctl_complain(
+			"the cluster is secured, so clients must authenticate from now on: add "
+			"[security] to the configuration");
+		options->policy.is_secured = true;
+		error = serve(config, node, options);
+	}
+	ctl_certificate_release(options->policy.certificate);
 	return error == QR_OK ? CTL_EXIT_OK : (enum ctl_exit)dp_notify_exit_status(error);
 }
 
@@ -175,13 +264,7 @@ int main(int argc, char **argv)
 	if (config == NULL)
 		return (int)result;
 	node = choose_node(config, options.node);
-	if (node == NULL) {
-		result = CTL_EXIT_USAGE;
-	} else {
-		result = config->security_mode == SEAL_MODE_REQUIRED
-				 ? refuse_secured()
-				 : serve(config, node, &options);
-	}
+	result = node != NULL ? run(config, node, &options) : CTL_EXIT_USAGE;
 	free(config);
 	return (int)result;
 }

@@ -31,43 +31,19 @@ static void set_alive(struct kafka_gateway *gateway, const struct kafka_peer *pe
 	gateway->group_changes++;
 }
 
-static void disconnect(struct kafka_gateway *gateway, struct kafka_peer *peer)
+static void close_socket(struct kafka_peer *peer)
 {
 	if (peer->watch.fd >= 0)
 		(void)close(peer->watch.fd);
 	peer->watch.fd = -1;
 	peer->watch.is_added = false;
+	peer->has_answered = false;
+}
+
+static void disconnect(struct kafka_gateway *gateway, struct kafka_peer *peer)
+{
+	close_socket(peer);
 	set_alive(gateway, peer, false);
-}
-
-static void probe(struct kafka_gateway *gateway, struct kafka_peer *peer)
-{
-	/* The size, the key, version 0, a correlation id, and no client id. */
-	static const uint8_t request[] = {
-		0, 0, 0, 10, 0, KAFKA_KEY_API_VERSIONS, [12] = 0xff, 0xff};
-
-	if (send(peer->watch.fd, request, sizeof(request), MSG_NOSIGNAL) != sizeof(request))
-		disconnect(gateway, peer);
-}
-
-static void on_event(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events)
-{
-	struct kafka_peer *peer = (struct kafka_peer *)watch;
-	uint8_t answer[512];
-	ssize_t result;
-
-	if (events == EPOLLOUT) { /* the connection is established */
-		kafka_gateway_watch(gateway, watch, EPOLLIN);
-		probe(gateway, peer);
-		return;
-	}
-	result = recv(watch->fd, answer, sizeof(answer), 0);
-	if (result > 0) {
-		peer->heard_ns = gateway->now_ns;
-		set_alive(gateway, peer, true);
-	} else if (result == 0 || errno != EAGAIN) {
-		disconnect(gateway, peer);
-	}
 }
 
 static void start_connecting(struct kafka_gateway *gateway, struct kafka_peer *peer)
@@ -87,6 +63,48 @@ static void start_connecting(struct kafka_gateway *gateway, struct kafka_peer *p
 		disconnect(gateway, peer);
 	} else {
 		kafka_gateway_watch(gateway, &peer->watch, EPOLLOUT);
+	}
+}
+
+/* A secured gateway closes a connection that does not authenticate, so that alone says nothing. */
+static void lose_connection(struct kafka_gateway *gateway, struct kafka_peer *peer)
+{
+	if (peer->has_answered) {
+		close_socket(peer);
+		start_connecting(gateway, peer);
+	} else {
+		disconnect(gateway, peer);
+	}
+}
+
+static void probe(struct kafka_gateway *gateway, struct kafka_peer *peer)
+{
+	/* The size, the key, version 0, a correlation id, and no client id. */
+	static const uint8_t request[] = {
+		0, 0, 0, 10, 0, KAFKA_KEY_API_VERSIONS, [12] = 0xff, 0xff};
+
+	if (send(peer->watch.fd, request, sizeof(request), MSG_NOSIGNAL) != sizeof(request))
+		lose_connection(gateway, peer);
+}
+
+static void on_event(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events)
+{
+	struct kafka_peer *peer = (struct kafka_peer *)watch;
+	uint8_t answer[512];
+	ssize_t result;
+
+	if (events == EPOLLOUT) { /* the connection is established */
+		kafka_gateway_watch(gateway, watch, EPOLLIN);
+		probe(gateway, peer);
+		return;
+	}
+	result = recv(watch->fd, answer, sizeof(answer), 0);
+	if (result > 0) {
+		peer->heard_ns = gateway->now_ns;
+		peer->has_answered = true;
+		set_alive(gateway, peer, true);
+	} else if (result == 0 || errno != EAGAIN) {
+		lose_connection(gateway, peer);
 	}
 }
 

@@ -24,6 +24,7 @@ struct kafka_peer {
 	const struct dp_node_config *node;
 	char host[DP_CONFIG_DIRECTORY_MAX]; /* for clients */
 	uint16_t port;
+	bool has_answered; /* on this connection */
 	qr_ns probed_ns;
 	qr_ns heard_ns;
 };

@@ -6,14 +6,15 @@ quorate-kafka - serve Quorate's logs to Kafka's clients
 
 # SYNOPSIS
 
-*quorate-kafka* [*--config* _FILE_] [*--node* _N_] [*--auto-create*]
+*quorate-kafka* [*--config* _FILE_] [*--node* _N_] [*--auto-create*] [*--certificate* _FILE_ *--key* _FILE_]
 
 # DESCRIPTION
 
 One *quorate-kafka* runs beside each node, with the same configuration, and listens at the address that _kafka_ names in the node's section. Kafka's clients see
 each gateway as a broker, and each log as a topic. A gateway stores nothing, so the others continue for one that dies.
 
-The gateway cannot authenticate its clients, and so refuses to serve a secured cluster. _/usr/share/doc/quorate/kafka.md_ says what works and what differs from Kafka.
+In a secured cluster, clients must authenticate with SASL. The gateway then needs the cluster's key and the node's control daemon, so run it as the node's user.
+In _/usr/share/doc/quorate_, _kafka.md_ says what works and what differs from Kafka, and _kafka-security.md_ describes credentials and rights.
 
 When it accepts connections, it prints:
 
@@ -30,6 +31,16 @@ When it accepts connections, it prints:
 *--auto-create*
 	Create a topic with one partition when a client asks for one that does not exist, and allows that.
 
+*--certificate* _FILE_, *--key* _FILE_
+	Offer TLS with this certificate and its private key, both in PEM. *SIGHUP* reads them again, for new connections. The gateway keeps the old ones if the
+	new ones are unusable or outside their dates.
+
+*--ca* _FILE_
+	When the daemons of this machine do not answer, ask those of the other machines by HTTPS. _FILE_ holds the authority that signed their certificates.
+
+*--insecure*
+	Let other machines authenticate without TLS.
+
 *-V*, *--version*
 	Print the version.
 
@@ -38,8 +49,8 @@ When it accepts connections, it prints:
 
 # EXIT STATUS
 
-0 after SIGTERM or SIGINT; 1 after a failure that may be temporary; 2 for wrong usage, a wrong configuration or a secured cluster.
+0 after SIGTERM or SIGINT; 1 after a failure that may be temporary; 2 for wrong usage or a wrong configuration.
 
 # SEE ALSO
 
-*quorate*(1), *quorated*(8), *quorate.ini*(5)
+*quorate*(1), *quorated*(8), *quorate-controld*(8), *quorate.ini*(5)

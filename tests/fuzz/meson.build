@@ -35,6 +35,7 @@ fuzz_targets = {
   'issuer': {'deps': [ctl_token_dep, dependency('libcurl')], 'rounds': 50000},
   'kafka_batch': {'deps': [ctl_kafka_dep], 'rounds': 50000},
   'kafka_request': {'deps': [ctl_kafka_dep], 'rounds': 30000},
+  'kafka_sasl': {'deps': [ctl_kafka_dep, ctl_gate_dep], 'rounds': 50000},
   'keys': {'deps': [qr_seal_dep], 'rounds': 20000},
   'lines': {'deps': [ctl_daemon_dep]},
   'moment': {'deps': [ctl_cli_dep], 'rounds': 30000},

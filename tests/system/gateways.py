@@ -11,6 +11,7 @@ import struct
 import subprocess
 import time
 
+from kafka.protocol.admin import SaslAuthenticateRequest, SaslHandShakeRequest
 from kafka.protocol.api import RequestHeader
 from kafka.protocol.commit import GroupCoordinatorRequest
 from kafka.protocol.fetch import FetchRequest
@@ -29,8 +30,9 @@ NO_PRODUCER = (-1, -1, -1)
 
 
 class Gateways:
-  def __init__(self, nodes):
-    self.nodes = nodes
+  def __init__(self, nodes, flags=()):
+    self.nodes, self.flags = nodes, flags
+    self.credentials = None  # the name and the password with which `connect` authenticates
     self.processes = {}
     with open(nodes.config, encoding="utf-8") as config:
       text = config.read()
@@ -46,7 +48,7 @@ class Gateways:
     return ",".join(f"127.0.0.1:{self.port(node)}" for node in self.nodes.nodes)
 
   def command(self, *arguments):
-    return [os.path.join(tap.BUILD, "control", "quorate-kafka"), "--config", self.nodes.config, *arguments]
+    return [os.path.join(tap.BUILD, "control", "quorate-kafka"), "--config", self.nodes.config, *self.flags, *arguments]
 
   def output(self, node):
     with open(os.path.join(self.nodes.directory, f"kafka-{node}.out"), encoding="utf-8") as output:
@@ -86,8 +88,30 @@ class Gateways:
     for node, process in processes.items():
       equal(process.wait(60), 0, f"the status of gateway {node}, which said {self.output(node)!r}")
 
+  def __enter__(self):
+    try:
+      self.start()
+    except BaseException:
+      self.kill_all()
+      raise
+    return self
+
+  def __exit__(self, kind, *_):
+    try:
+      if kind is None:
+        self.stop()
+    finally:
+      self.kill_all()
+
+  def kill_all(self):
+    for node in list(self.processes):
+      self.kill(node)
+
   def connect(self, node=1):
-    return Connection(self.port(node))
+    connection = Connection(self.port(node))
+    if self.credentials:
+      equal(connection.authenticate("PLAIN", "\0".join(("", *self.credentials)).encode()).error_code, 0, "the login")
+    return connection
 
   def coordinator(self, group):
     """The node, which is also the broker's id."""
@@ -101,13 +125,8 @@ def running(logs, settings=None, **options):
     gateways = Gateways(nodes)
     nodes.start()
     nodes.leader(logs[0].partition(":")[0])
-    try:
-      gateways.start()
+    with gateways:
       yield gateways
-      gateways.stop()
-    finally:
-      for node in list(gateways.processes):
-        gateways.kill(node)
 
 
 def batch(*values, producer=NO_PRODUCER, compression=0, times_ms=None, key=None, headers=()):
@@ -179,6 +198,11 @@ class Connection:
   def ask(self, request):
     self.send(request)
     return self.receive()
+
+  def authenticate(self, mechanism, message):
+    """The response to the mechanism's first message."""
+    equal(self.ask(SaslHandShakeRequest[1](mechanism)).error_code, 0, "the handshake")
+    return self.ask(SaslAuthenticateRequest[1](message))
 
   def send_produce(self, topic, data, partition=0, acks=-1):
     self.send(ProduceRequest[7](None, acks, 30000, [(topic, [(partition, data)])]))

@@ -271,21 +271,15 @@ def memory_is_capped(site):
   site.wait_agreed()
 
 
-def secured_clusters_have_no_gateway():
-  """The gateway refuses a secured cluster, whatever its own file says, although the key is at hand"""
-  with tap.small_cluster(tap.PATIENT, security="required") as nodes:
-    site = gateways.Gateways(nodes)
-    nodes.start()
-    for mode in ("required", "off"):
-      done = subprocess.run(site.command("--node", "1"), env={"QUORATE_SECURITY_MODE": mode}, capture_output=True, text=True, timeout=60, check=False)
-      equal((done.returncode, "the cluster is secured" in done.stderr), (2, True), f"the status, after {done.stderr!r}")
-    done = subprocess.run(site.command(), capture_output=True, text=True, timeout=60, check=False)
-    equal((done.returncode, "choose one with --node" in done.stderr), (2, True), f"the status, after {done.stderr!r}")
+def gateways_need_their_node(site):
+  """Among several nodes, the gateway must be told its own"""
+  done = subprocess.run(site.command(), capture_output=True, text=True, timeout=60, check=False)
+  equal((done.returncode, "choose one with --node" in done.stderr), (2, True), f"the status, after {done.stderr!r}")
 
 
 TESTS = [retries_get_their_first_offset, unknown_producers_start_over, deserted_batches_are_dropped, overtaking_batches_wait, sequences_wrap,
          wrong_batches_are_refused, own_limits_are_refused, acks_zero, fetches_return_whole_batches, fetches_wait, many_partitions, search_by_time,
-         aborted_records_are_skipped, metadata, wrong_frames, memory_is_capped, timeouts_leave_no_gap, secured_clusters_have_no_gateway]
+         aborted_records_are_skipped, metadata, wrong_frames, memory_is_capped, timeouts_leave_no_gap, gateways_need_their_node]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: gateways.running(LOGS, {"control": {"nodes": "1,2,3"}}))

@@ -80,6 +80,7 @@ cluster_tests = {
   'kafka_groups': {'timeout': 300, 'needs': [quorate_kafka_exe]},
   'kafka_java': {'timeout': 600, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_records': {'timeout': 300, 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
+  'kafka_security': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_transactions': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'lab_clients': {'timeout': 180},
   'leaders': {'timeout': 180, 'needs': [quorate_controld_exe]},
@@ -152,7 +153,7 @@ long_tests = [
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'log_rules', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',
-  'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records',
+  'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
   'kafka_exactly_once', 'kafka_transactions',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes',
 ]

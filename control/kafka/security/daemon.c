@@ -9,6 +9,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/kafka/connection.h"
 
 #include "dataplane/client/daemons.h"
 #include "dataplane/keys/keys.h"
@@ -18,7 +19,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TIMEOUT_NS (30 * KAFKA_SECOND)
+/* The first daemon gets half of each. */
+#define ASK_NS (30 * KAFKA_SECOND)
+#define POST_NS (8 * KAFKA_SECOND)
+#define REPORT_NS (5 * KAFKA_SECOND)
+#define JSON_HEADER "Content-Type: application/json"
 
 static int check_stop(void *is_stopped, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 {
@@ -54,7 +59,7 @@ static void add_socket(struct dp_daemons *daemons, const struct dp_config *confi
 static void add_daemons(struct dp_daemons *daemons, const struct kafka_gateway *gateway)
 {
 	const struct dp_config *config = gateway->config;
-	char *list = gateway->ca != NULL ? dp_config_daemons(config) : NULL;
+	char *list = gateway->policy.ca != NULL ? dp_config_daemons(config) : NULL;
 	struct dp_reason unused;
 
 	add_socket(daemons, config, gateway->peers.self);
@@ -95,7 +100,7 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 				      const json_t *body)
 {
 	const struct dp_identity identity = {.key_file = gateway->config->security_key,
-					     .credentials.ca = (char *)gateway->ca};
+					     .credentials.ca = (char *)gateway->policy.ca};
 	struct dp_daemons_cli hooks = {.perform = perform, .wait_until = never_interrupt};
 	struct kafka_daemon_answer answer = {
 		.refusal = {"no control daemon answers: start quorate-controld beside the gateway, "
@@ -125,19 +130,58 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 	return answer;
 }
 
+static char *from_header(const struct kafka_request *request)
+{
+	char address[INET6_ADDRSTRLEN];
+
+	return ctl_heap_print("Quorate-From: %s", qr_ip_print(request->connection->ip, address));
+}
+
+/* Without a session the request is anonymous, so it fails as soon as the cluster is secured. */
 struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request, const char *method,
 					    const char *path, const json_t *body)
 {
+	const struct kafka_session *session = request->connection->sasl.session;
+	char *subject =
+		ctl_heap_print("Quorate-Session: %s", session != NULL ? session->text : "none");
+	char *from = from_header(request);
 	char key[sizeof("Idempotency-Key: ") + 32];
-	const char *headers[] = {"Content-Type: application/json", key, NULL};
+	const char *headers[] = {JSON_HEADER, key, from, subject, NULL};
+	struct kafka_daemon_answer answer;
 	uint64_t random[2];
 
 	dp_keys_random(random, sizeof(random));
 	(void)snprintf(key, sizeof(key), "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0],
 		       random[1]);
-	return run(request->gateway,
-		   (struct dp_request){.method = method,
-				       .headers = headers,
-				       .until_ns = ctl_clock_now() + TIMEOUT_NS},
-		   path, body);
+	answer = run(request->gateway,
+		     (struct dp_request){.method = method,
+					 .headers = headers,
+					 .until_ns = ctl_clock_now() + ASK_NS},
+		     path, body);
+	free(from);
+	free(subject);
+	return answer;
+}
+
+struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request, const char *path,
+					     const json_t *body)
+{
+	char *from = from_header(request);
+	const struct dp_request post = {.method = "POST",
+					.headers = (const char *[]){JSON_HEADER, from, NULL},
+					.until_ns = ctl_clock_now() + POST_NS};
+	struct kafka_daemon_answer answer = run(request->gateway, post, path, body);
+
+	free(from);
+	return answer;
+}
+
+struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,
+					       const json_t *report)
+{
+	const struct dp_request post = {.method = "POST",
+					.headers = (const char *[]){JSON_HEADER, NULL},
+					.until_ns = ctl_clock_now() + REPORT_NS};
+
+	return run(gateway, post, "/v1/gateway/reports", report);
 }

@@ -27,4 +27,11 @@ struct kafka_daemon_answer {
 struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request, const char *method,
 					    const char *path, const json_t *body);
 
+/** A POST in the gateway's own name, and so with every right. It ends within 8 seconds. */
+struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request, const char *path,
+					     const json_t *body);
+/** Send the gateway's report. Any thread. */
+struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,
+					       const json_t *report);
+
 #endif

@@ -1,26 +1,86 @@
 /*
- * Holds a request to the grants of its connection's session. Owns nothing.
+ * Holds a request to the grants of its session, and answers DescribeAcls. Owns nothing.
  */
 #include "control/kafka/security/rights.h"
 
 #include "control/kafka/connection.h"
 
+/* One byte more than any pattern has, so that a cut name cannot equal a pattern. */
+struct name {
+	char text[WIRE_NAME_MAX + 2];
+};
+
+static struct name printable(struct qr_span bytes)
+{
+	struct name name = {""};
+
+	for (size_t i = 0; i < bytes.size_bytes && i < sizeof(name.text) - 1; i++) {
+		name.text[i] =
+			(char)(bytes.data[i] >= ' ' && bytes.data[i] < 0x7f ? bytes.data[i] : '?');
+	}
+	return name;
+}
+
 bool kafka_may_quietly(const struct kafka_request *request, enum seal_right right,
 		       struct qr_span name)
 {
-	(void)request;
-	(void)right;
-	(void)name;
-	return true; /* the gateway ends when the cluster is secured */
+	const struct kafka_session *session = request->connection->sasl.session;
+	const char *pattern;
+	struct name wanted;
+	json_t *rights;
+
+	if (session == NULL)
+		return !request->gateway->policy.is_secured;
+	wanted = printable(name);
+	json_object_foreach(session->grants, pattern, rights)
+	{
+		if ((json_integer_value(rights) & right) != 0 &&
+		    seal_pattern_covers(kafka_text(pattern), wanted.text))
+			return true;
+	}
+	return false;
+}
+
+static const char *verb_of(enum seal_right right)
+{
+	switch (right) {
+	case SEAL_APPEND:
+		return "append";
+	case SEAL_READ:
+		return "read";
+	case SEAL_ADMIN:
+		return "admin";
+	case SEAL_GROUP:
+		return "consume";
+	}
+	return "describe";
 }
 
 bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_span name)
 {
-	return kafka_may_quietly(request, right, name);
+	if (kafka_may_quietly(request, right, name))
+		return true;
+	request->gateway->figures.denials++;
+	kafka_sessions_deny(&request->gateway->sessions, kafka_subject(request),
+			    request->connection->ip, verb_of(right), printable(name).text);
+	return false;
 }
 
 const char *kafka_subject(const struct kafka_request *request)
 {
+	const struct kafka_session *session = request->connection->sasl.session;
+
+	return session != NULL ? session->subject : "";
+}
+
+/* Kafka answers so when it has no authorizer. An empty list would say that nobody has any right. */
+bool kafka_describe_acls(struct kafka_request *request, struct kafka_describe_acls_request *in,
+			 struct kafka_describe_acls_response *out)
+{
 	(void)request;
-	return "";
+	(void)in;
+	out->error = KAFKA_SECURITY_DISABLED;
+	out->error_message =
+		kafka_text("Quorate has roles instead of ACLs: see 'quorate role list'");
+	return true;
 }

@@ -19,7 +19,7 @@ static void create(struct kafka_request *request)
 	json_int_t kept_bytes = (json_int_t)(config->segment_bytes + config->snapshot_bytes);
 	json_t *body = json_pack("{s:s,s:i,s:I}", "log", KAFKA_HOMES_LOG, "partitions", KAFKA_HOMES,
 				 "retention_bytes", kept_bytes);
-	struct kafka_daemon_answer answer = kafka_daemon_ask(request, "POST", "/v1/logs", body);
+	struct kafka_daemon_answer answer = kafka_daemon_post(request, "/v1/logs", body);
 
 	if (answer.status / 100 != 2 && strcmp(answer.problem, "log-exists") != 0) {
 		ctl_complain("transactions need the log '" KAFKA_HOMES_LOG "' with %u partitions, "

@@ -20,6 +20,7 @@ unit_tests += {
   'control/http_route': {'deps': [ctl_http_dep]},
   'control/http_server': {'deps': [ctl_http_dep], 'sources': control_http_rig, 'tsan': true},
   'control/http_tls': {'deps': [ctl_http_dep, dependency('libcurl'), dependency('gnutls')], 'sources': control_http_rig},
+  'control/kafka_sasl': {'deps': [ctl_kafka_dep]},
   'control/leaders': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/log_settings': {'deps': [ctl_daemon_dep], 'sources': control_records},
   'control/metrics': {'deps': [ctl_metrics_dep]},

@@ -1,0 +1,257 @@
+/*
+ * Owns the sessions, and the thread of the report. That is not one of the workers, so a flood of
+ * logins cannot delay a revocation.
+ *
+ * Each answer names the position of the control state. Only sessions with grants from another
+ * position are reviewed, so idle connections cost nothing while no record is added to that state.
+ * If no daemon answers, sessions last as long as tickets would. A crash loses the denials that
+ * have not been reported.
+ */
+#include "control/kafka/security/sessions.h"
+
+#include "control/base/complain.h"
+#include "control/base/heap.h"
+#include "control/base/json.h"
+#include "control/kafka/security/daemon.h"
+
+#include "consensus/base/crc.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+
+#define INTERVAL_NS (500 * KAFKA_MS)
+#define BATCH_MAX 128u
+#define BATCH_BYTES (24u << 10) /* with one more session and the denials, it fits a request */
+
+struct kafka_report {
+	pthread_t thread;
+	const struct kafka_gateway *gateway;
+	json_t *body;
+	struct kafka_session *batch[BATCH_MAX];
+	uint32_t count;
+	struct kafka_daemon_answer answer;
+	atomic_bool has_ended;
+};
+
+/* ---- sessions ---- */
+
+static void set_grants(struct kafka_session *session, json_t *grants, uint64_t position)
+{
+	json_decref(session->grants);
+	session->grants = json_is_object(grants) ? json_incref(grants) : NULL;
+	session->position = position;
+}
+
+struct kafka_session *kafka_session_take(struct kafka_gateway *gateway, const json_t *verdict)
+{
+	const char *text = ctl_json_word(verdict, "session");
+	uint32_t hash = qr_crc32c(0, text, strlen(text));
+	struct kafka_session *session;
+
+	TAILQ_FOREACH (session, &gateway->sessions.all, link) {
+		if (session->hash == hash && session->grants != NULL &&
+		    strcmp(session->text, text) == 0)
+			break;
+	}
+	if (session == NULL) {
+		session = ctl_heap_take(1, sizeof(*session));
+		session->hash = hash;
+		session->text = ctl_heap_print("%s", text);
+		session->subject = ctl_heap_print("%s", ctl_json_word(verdict, "subject"));
+		TAILQ_INSERT_TAIL(&gateway->sessions.all, session, link);
+	}
+	session->references++;
+	set_grants(session, json_object_get(verdict, "grants"),
+		   ctl_json_number(verdict, "position"));
+	return session;
+}
+
+void kafka_session_release(struct kafka_gateway *gateway, struct kafka_session *session)
+{
+	if (session == NULL || --session->references != 0)
+		return;
+	TAILQ_REMOVE(&gateway->sessions.all, session, link);
+	json_decref(session->grants);
+	free(session->subject);
+	free(session->text);
+	free(session);
+}
+
+static bool is_stale(const struct kafka_sessions *sessions, const struct kafka_session *session)
+{
+	return session->grants != NULL && session->position != sessions->position;
+}
+
+void kafka_sessions_deny(struct kafka_sessions *sessions, const char *subject, struct qr_ip from,
+			 const char *action, const char *object)
+{
+	char address[INET6_ADDRSTRLEN];
+	json_t *denial;
+	size_t d;
+
+	(void)qr_ip_print(from, address);
+	if (sessions->denials == NULL)
+		sessions->denials = json_array();
+	json_array_foreach(sessions->denials, d, denial)
+	{
+		if (strcmp(ctl_json_word(denial, "object"), object) == 0 &&
+		    strcmp(ctl_json_word(denial, "subject"), subject) == 0 &&
+		    strcmp(ctl_json_word(denial, "action"), action) == 0 &&
+		    strcmp(ctl_json_word(denial, "from"), address) == 0) {
+			ctl_json_set(denial, "count",
+				     ctl_json_whole(ctl_json_number(denial, "count") + 1));
+			return;
+		}
+	}
+	if (d < KAFKA_DENIALS_MAX) {
+		ctl_json_append(sessions->denials,
+				json_pack("{s:s, s:s, s:s, s:s, s:i}", "subject", subject, "from",
+					  address, "action", action, "object", object, "count", 1));
+	}
+}
+
+/* ---- the report ---- */
+
+static void *send_report(void *context)
+{
+	struct kafka_report *report = context;
+
+	report->answer = kafka_daemon_report(report->gateway, report->body);
+	atomic_store(&report->has_ended, true);
+	(void)eventfd_write(report->gateway->workers.fd, 1);
+	return NULL;
+}
+
+static json_t *figures_json(struct kafka_gateway *gateway)
+{
+	struct ctl_gateway_figures *figures = &gateway->figures;
+	const struct ctl_certificate *certificate = gateway->policy.certificate;
+	json_t *object = json_object();
+
+	figures->groups = gateway->group_count;
+	figures->producers = gateway->relay_count;
+	figures->gateways = qr_nodes_count(gateway->peers.alive);
+	figures->certificate_expiry_time_seconds =
+		certificate != NULL ? certificate->dates.expiry_s : 0;
+#define SET(name, type, help) ctl_json_set(object, #name, ctl_json_whole(figures->name));
+	CTL_GATEWAY_FIGURES(SET)
+	return object;
+}
+
+static json_t *take_batch(struct kafka_sessions *sessions, struct kafka_report *report)
+{
+	json_t *texts = json_array();
+	struct kafka_session *session;
+	size_t size_bytes = 0;
+
+	TAILQ_FOREACH (session, &sessions->all, link) {
+		if (report->count == BATCH_MAX || size_bytes > BATCH_BYTES)
+			break;
+		if (!is_stale(sessions, session))
+			continue;
+		session->references++;
+		report->batch[report->count++] = session;
+		size_bytes += strlen(session->text);
+		ctl_json_append(texts, json_string(session->text));
+	}
+	return texts;
+}
+
+static void free_report(struct kafka_gateway *gateway, struct kafka_report *report)
+{
+	for (uint32_t s = 0; s < report->count; s++)
+		kafka_session_release(gateway, report->batch[s]);
+	json_decref(report->answer.json);
+	json_decref(report->body);
+	free(report);
+	gateway->sessions.report = NULL;
+}
+
+static void start_report(struct kafka_gateway *gateway)
+{
+	struct kafka_sessions *sessions = &gateway->sessions;
+	struct kafka_report *report = ctl_heap_take(1, sizeof(*report));
+
+	report->gateway = gateway;
+	report->body =
+		json_pack("{s:i, s:o, s:o*, s:o*}", "node", (int)gateway->peers.self, "figures",
+			  figures_json(gateway), "denials", sessions->denials, "sessions",
+			  !TAILQ_EMPTY(&sessions->all) ? take_batch(sessions, report) : NULL);
+	sessions->denials = NULL;
+	sessions->report = report;
+	sessions->report_ns = gateway->now_ns + INTERVAL_NS;
+	if (pthread_create(&report->thread, NULL, send_report, report) != 0)
+		free_report(gateway, report);
+}
+
+static void take_review(struct kafka_gateway *gateway, const struct kafka_report *report)
+{
+	const json_t *grants = json_object_get(report->answer.json, "grants");
+	struct kafka_sessions *sessions = &gateway->sessions;
+	struct kafka_session *session;
+
+	sessions->answered_ns = gateway->now_ns;
+	sessions->position = ctl_json_number(report->answer.json, "position");
+	for (uint32_t s = 0; s < report->count; s++) {
+		set_grants(report->batch[s], json_array_get(grants, s), sessions->position);
+		TAILQ_REMOVE(&sessions->all, report->batch[s], link);
+		TAILQ_INSERT_TAIL(&sessions->all, report->batch[s], link);
+	}
+	TAILQ_FOREACH (session, &sessions->all, link) {
+		if (is_stale(sessions, session)) {
+			sessions->report_ns = 0;
+			break;
+		}
+	}
+}
+
+static void take_failure(struct kafka_gateway *gateway, const struct kafka_report *report)
+{
+	struct kafka_sessions *sessions = &gateway->sessions;
+	json_t *denials = json_object_get(report->body, "denials");
+	struct kafka_session *session;
+
+	if (denials != NULL) { /* the older ones get their places back */
+		if (sessions->denials != NULL)
+			(void)json_array_extend(denials, sessions->denials);
+		while (json_array_remove(denials, KAFKA_DENIALS_MAX) == 0)
+			continue;
+		json_decref(sessions->denials);
+		sessions->denials = json_incref(denials);
+	}
+	if (!TAILQ_EMPTY(&sessions->all)) {
+		ctl_complain("revocations do not reach the gateway: %s",
+			     report->answer.refusal.text);
+	}
+	if (gateway->now_ns < sessions->answered_ns + gateway->config->ticket_life_ms * KAFKA_MS)
+		return;
+	TAILQ_FOREACH (session, &sessions->all, link)
+		set_grants(session, NULL, 0);
+}
+
+void kafka_sessions_turn(struct kafka_gateway *gateway)
+{
+	struct kafka_report *report = gateway->sessions.report;
+
+	if (report != NULL && atomic_load(&report->has_ended)) {
+		(void)pthread_join(report->thread, NULL);
+		if (report->answer.status == 200) {
+			take_review(gateway, report);
+		} else {
+			take_failure(gateway, report);
+		}
+		free_report(gateway, report);
+	}
+	if (gateway->sessions.report == NULL && gateway->now_ns >= gateway->sessions.report_ns)
+		start_report(gateway);
+}
+
+void kafka_sessions_fini(struct kafka_gateway *gateway)
+{
+	if (gateway->sessions.report != NULL) {
+		(void)pthread_join(gateway->sessions.report->thread, NULL);
+		free_report(gateway, gateway->sessions.report);
+	}
+	json_decref(gateway->sessions.denials);
+}

@@ -1,0 +1,58 @@
+/*
+ * Any bytes as a message of each SASL mechanism. The parts of one that is accepted lie inside it
+ * and have no NUL, and no proof passes without the password.
+ */
+#include "consensus/base/assert.h"
+#include "control/base/heap.h"
+#include "control/gate/scram.h"
+#include "control/kafka/security/sasl_text.h"
+#include "tests/fuzz/fuzz.h"
+
+#include <stdlib.h>
+
+static void expect_inside(struct qr_span part, struct qr_span message)
+{
+	if (part.data == NULL)
+		return;
+	QR_ASSERT(part.size_bytes != 0 && part.data >= message.data &&
+		  part.data + part.size_bytes <= message.data + message.size_bytes);
+	QR_ASSERT(memchr(part.data, '\0', part.size_bytes) == NULL);
+}
+
+static void expect_no_proof(struct qr_span proof)
+{
+	static json_t *verifier;
+	char *text = ctl_heap_print("%.*s", (int)proof.size_bytes, (const char *)proof.data);
+
+	if (verifier == NULL)
+		verifier = ctl_scram_verifier("a password");
+	QR_ASSERT(ctl_scram_conclude(json_string_value(verifier), false, "", text) == NULL);
+	QR_ASSERT(ctl_scram_conclude(json_string_value(verifier), true, "", text) == NULL);
+	QR_ASSERT(ctl_scram_conclude(text, true, "", text) == NULL);
+	free(text);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
+{
+	static bool (*const readers[])(struct qr_span, struct kafka_sasl_text *) = {
+		kafka_sasl_read_plain, kafka_sasl_read_bearer, kafka_sasl_read_scram_first,
+		kafka_sasl_read_scram_final};
+	const struct qr_span message = {data, size_bytes};
+
+	for (size_t r = 0; r < sizeof(readers) / sizeof(readers[0]); r++) {
+		struct kafka_sasl_text text = {0};
+
+		if (!readers[r](message, &text))
+			continue;
+		expect_inside(text.name, message);
+		expect_inside(text.secret, message);
+		expect_inside(text.nonce, message);
+		expect_inside(text.signed_part, message);
+		/* The gateway tells SCRAM's first round by its lack of a secret. */
+		QR_ASSERT((text.secret.data == NULL) ==
+			  (readers[r] == kafka_sasl_read_scram_first));
+		if (readers[r] == kafka_sasl_read_scram_final)
+			expect_no_proof(text.secret);
+	}
+	return 0;
+}
