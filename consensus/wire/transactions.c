@@ -56,6 +56,17 @@ static struct qr_span read_participants(struct qr_reader *reader)
 
 /* ---- parts ---- */
 
+bool wire_is_participant(struct qr_span participants, qr_group group)
+{
+	for (size_t at = 0; at < participants.size_bytes; at += sizeof(group)) {
+		struct qr_reader reader = qr_reader_over(participants.data + at, sizeof(group));
+
+		if (qr_read_u32(&reader) == group)
+			return true;
+	}
+	return false;
+}
+
 void wire_put_claim(struct qr_writer *writer, const struct wire_claim *claim)
 {
 	qr_note_write(writer, &claim->note);

@@ -77,6 +77,8 @@ struct wire_part {
 	struct qr_span participants; /* PREPARE to the home: a u32 for each of the other groups */
 };
 
+/** True if a list of participants has the group. */
+bool wire_is_participant(struct qr_span participants, qr_group group);
 void wire_put_claim(struct qr_writer *writer, const struct wire_claim *claim);
 void wire_read_claim(struct qr_reader *reader, struct wire_claim *ret_claim);
 /** The header with its length, as the first record of a chunk. */
@@ -110,7 +112,10 @@ struct wire_step {
 	enum wire_step_op op;
 	struct wire_transaction_id id;
 	uint64_t subject; /* whose transaction it is; 0: anyone's. Only administrators may choose */
-	uint64_t memo;	  /* JOIN: what the home must remember; elsewhere, the cursor's limit */
+	union {
+		uint64_t memo;	 /* JOIN opens a part at the home only if the home remembers this */
+		qr_offset limit; /* JOIN elsewhere needs a group that has not come further */
+	};
 	struct qr_span header; /* JOIN: from wire_put_part; borrowed until the answer */
 };
 

@@ -167,11 +167,8 @@ static enum kafka_step ask_offset(struct kafka_lane *lane, const struct dp_quest
 	const struct kafka_offset_fetch_request *in = request->in;
 	const struct kafka_wanted_group *wanted = lane->item->in;
 
-	if (in->require_stable != 0 && lane->confirmed == 0) {
-		return dp_client_ask_tail(request->gateway->client->machine, question) == QR_OK
-			       ? KAFKA_ASKED
-			       : KAFKA_LATER;
-	}
+	if (in->require_stable != 0 && lane->confirmed == 0)
+		return kafka_sweep_confirm(lane, question);
 	lane->cursor.op = WIRE_CURSOR_GET;
 	return kafka_sweep_ask_cursor(lane, question, wanted->group);
 }
@@ -188,7 +185,7 @@ static bool take_offset(struct kafka_lane *lane, const struct dp_answer *answer)
 		if (answer->error != QR_UNKNOWN_GROUP)
 			result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	} else if (in->require_stable != 0 && answer->from != lane->confirmed) {
-		lane->confirmed = answer->type == WIRE_TAIL_REPLY ? answer->from : 0;
+		lane->confirmed = 0;
 		return false;
 	} else if (in->require_stable != 0 && answer->cursor.is_claimed) {
 		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;

@@ -142,9 +142,9 @@ static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *qu
 		return continue_scan(lane);
 	if (wanted->time_ms == LATEST &&
 	    in->is_committed_only != 0) { /* any step tells the visible end */
-		error = dp_client_ask_step(
-			machine, question,
-			&(struct wire_step){.id.number = 1, .subject = WIRE_RELAYED_SUBJECT});
+		error = dp_client_ask_step(machine, question,
+					   &(struct wire_step){.id.number = WIRE_ANY_NUMBER,
+							       .subject = WIRE_RELAYED_SUBJECT});
 	} else if (wanted->time_ms <= CLOCK_LEAD_MS) {
 		error = dp_client_ask_tail(machine, question);
 	} else {

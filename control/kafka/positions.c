@@ -7,6 +7,7 @@
 
 struct position {
 	qr_group partition;
+	int32_t generation; /* of the fetch */
 	qr_offset offset;
 	qr_ns committed_ns;
 };
@@ -36,10 +37,13 @@ void kafka_position_fetched(const struct kafka_request *request, struct qr_span 
 	struct kafka_group *group = group_named(gateway, name);
 	struct position *known = group != NULL ? find(group, partition) : NULL;
 
-	if (known != NULL && known->committed_ns < request->started_ns)
-		known->offset = offset;
+	/* Within a generation, a higher offset can only be another coordinator's work. */
+	if (known != NULL && known->committed_ns < request->started_ns &&
+	    (known->generation != group->generation || offset < known->offset))
+		*known = (struct position){partition, group->generation, offset, 0};
 	if (known == NULL && group != NULL && gateway->member_bytes < KAFKA_MEMBERS_MAX_BYTES) {
-		kafka_buffer_add(&group->positions, &(struct position){partition, offset, 0},
+		kafka_buffer_add(&group->positions,
+				 &(struct position){partition, group->generation, offset, 0},
 				 sizeof(*known));
 		gateway->member_bytes += sizeof(*known);
 	}
@@ -52,7 +56,7 @@ void kafka_position_committed(struct kafka_gateway *gateway, struct qr_span name
 	struct position *known = group != NULL ? find(group, partition) : NULL;
 
 	if (known != NULL && known->offset < offset)
-		*known = (struct position){partition, offset, gateway->now_ns};
+		*known = (struct position){partition, known->generation, offset, gateway->now_ns};
 }
 
 qr_offset kafka_position(struct kafka_gateway *gateway, struct qr_span name, qr_group partition)

@@ -112,9 +112,9 @@ static bool check_transaction(const struct kafka_transaction *transaction,
 		return refuse(append, KAFKA_INVALID_PRODUCER_EPOCH,
 			      "the transaction has timed out, or a newer producer has its id");
 	if (transaction->error == KAFKA_POLICY_VIOLATION)
-		return refuse(
-			append, KAFKA_POLICY_VIOLATION,
-			"a transaction can have 255 partitions, and none of " KAFKA_HOMES_LOG);
+		return refuse(append, KAFKA_POLICY_VIOLATION,
+			      "a transaction can have 255 partitions, and not its own home "
+			      "in " KAFKA_HOMES_LOG);
 	if (transaction->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT,
 			      "the transaction's home does not answer");

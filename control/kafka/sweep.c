@@ -33,8 +33,22 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	lane->is_asked = false;
 	if (answer->error == QR_OK)
 		lane->item->leader = answer->from;
-	if (lane->sweep->plan->take(lane, answer))
+	if (lane->is_confirming && answer->error == QR_OK) {
+		lane->is_confirming = false;
+		lane->confirmed = answer->from;
+	} else if (answer->error == QR_OUT_OF_RANGE && answer->from != lane->confirmed) {
+		lane->is_confirming = true; /* a deposed leader knows an old end */
+	} else if (lane->sweep->plan->take(lane, answer)) {
 		lane->item = NULL;
+	}
+}
+
+enum kafka_step kafka_sweep_confirm(struct kafka_lane *lane, const struct dp_question *question)
+{
+	struct dp_client *machine = lane->sweep->request->gateway->client->machine;
+
+	lane->is_confirming = true;
+	return dp_client_ask_tail(machine, question) == QR_OK ? KAFKA_ASKED : KAFKA_LATER;
 }
 
 static void ask(struct kafka_lane *lane)
@@ -48,7 +62,8 @@ static void ask(struct kafka_lane *lane)
 		.on_answer = on_answer,
 		.context = lane,
 	};
-	enum kafka_step step = sweep->plan->ask(lane, &question);
+	enum kafka_step step = lane->is_confirming ? kafka_sweep_confirm(lane, &question)
+						   : sweep->plan->ask(lane, &question);
 
 	lane->is_asked = step == KAFKA_ASKED;
 	if (step == KAFKA_FINISHED)

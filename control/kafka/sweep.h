@@ -23,7 +23,8 @@ struct kafka_lane {
 	struct kafka_sweep *sweep;
 	struct kafka_item *item; /* NULL: the lane is free */
 	bool is_asked;
-	qr_node confirmed; /* this node has shown that it leads */
+	bool is_confirming; /* the next answer is that of TAIL, and only for the sweep */
+	qr_node confirmed;  /* this node has shown that it leads */
 	struct wire_cursor cursor;
 	struct kafka_scan *scan;
 };
@@ -51,6 +52,8 @@ void kafka_sweep_add(struct kafka_sweep *sweep, const struct quorate_partition *
 		     const void *in, void *out);
 /** Ask what can be asked now. Returns true when all items are finished. */
 bool kafka_sweep_run(struct kafka_sweep *sweep);
+/** Make a leader show that it leads. The lane's next step then knows it as `confirmed`. */
+enum kafka_step kafka_sweep_confirm(struct kafka_lane *lane, const struct dp_question *question);
 /** Send the lane's `cursor`, for a group whose name is valid or empty. */
 enum kafka_step kafka_sweep_ask_cursor(struct kafka_lane *lane, const struct dp_question *question,
 				       struct qr_span group);

@@ -463,7 +463,7 @@ static void put_relayed_step(struct qr_writer *writer, const struct dp_group *gr
 	wire_put_step(writer, group->config.group, &step);
 }
 
-/** A transactor, a gateway or a resolver acts, and mostly the peers acknowledge what that appends. */
+/** A transactor, gateway or resolver acts, and mostly the peers acknowledge what that appends. */
 static void step_transaction(const uint8_t *bytes)
 {
 	const struct dp_group *group = rig_group(play.rig, bytes[1] >= 240);

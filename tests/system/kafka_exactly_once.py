@@ -18,7 +18,6 @@ QUICK = {"log_level": 0, "topic.metadata.refresh.interval.ms": 1000, "reconnect.
 
 
 def copy(bootstrap, copied):
-  """Any error ends the process, and the test starts the next one."""
   common = {"bootstrap.servers": bootstrap, **QUICK}
   producer = confluent_kafka.Producer({**common, "transactional.id": "copier", "linger.ms": 1})
   producer.init_transactions(60)
@@ -38,6 +37,14 @@ def copy(bootstrap, copied):
     copied.value += 1
 
 
+def run_copy(*arguments):
+  """Any error ends the process, and the test starts the next one."""
+  try:
+    copy(*arguments)
+  except confluent_kafka.KafkaException as error:
+    tap.diag(f"the pipeline has ended: {error}")
+
+
 class Pipeline:
   def __init__(self, site):
     self.site, self.process, self.starts = site, None, 0
@@ -46,7 +53,7 @@ class Pipeline:
 
   def tend(self):
     if self.process is None or not self.process.is_alive():
-      self.process = multiprocessing.Process(target=copy, args=(self.site.bootstrap(), self.commits), daemon=True)
+      self.process = multiprocessing.Process(target=run_copy, args=(self.site.bootstrap(), self.commits), daemon=True)
       self.process.start()
       self.starts += 1
 

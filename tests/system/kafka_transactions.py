@@ -4,19 +4,25 @@
 import concurrent.futures
 import contextlib
 import random
+import re
+import signal
+import struct
 
 from kafka.protocol.group import JoinGroupRequest
+from kafka.protocol.metadata import MetadataRequest
 from kafka.protocol.offset import OffsetRequest
 
 import gateways
 import tap
-from cluster import Daemons, wait_for
+import wire
+from cluster import Daemons, freeze, wait_for
 from gateways import batch
 from tap import check, equal
-from transactional import Producer
+from transactional import INIT, Producer
 
 LOGS = ("plain", "fenced", "late", "input", "model:partitions=3", "wide:partitions=140", "crash:partitions=2", "volatile:durability=memory")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
+HOMES, RELAYED_SUBJECT, STEP_LOOK, STEP_COMMIT, COMMITTED, FORGOTTEN = "kafka.transactions", 1, 0, 2, 2, 4
 OUT_OF_RANGE, UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER = 1, 3, 7, 12, 14, 22, 25
 POLICY_VIOLATION, INVALID_EPOCH, INVALID_STATE, INVALID_MAPPING, INVALID_TIMEOUT, NOT_ATTEMPTED, UNSTABLE, FENCED = 44, 47, 48, 49, 50, 55, 88, 90
 
@@ -101,12 +107,14 @@ def late_requests(site):
   equal((late.clone().end(True), late.produce("late", b"late")[0]), (FENCED, INVALID_EPOCH), "a late commit and a late batch")
   late = producer.clone()
   equal((producer.end(False), late.clone().end(False), late.produce("late", b"late")[0]), (0, 0, INVALID_EPOCH), "the abort, its retry, and a late batch")
-  slow = started(site, "slow", timeout_ms=1500)
-  equal((slow.send("late", b"slow"), producer.send("late", b"second"), producer.end(True)), (0, 0, 0), "two transactions")
+  slow = started(site, "slow", timeout_ms=4000)
+  bumping = started(site, "slow and bumping", True, 4000)
+  equal((slow.send("late", b"slow"), bumping.send("late", b"slow"), producer.send("late", b"second"), producer.end(True)), (0, 0, 0, 0), "three transactions")
   with site.connect() as connection:
-    wait_for(lambda: stable_end(connection, "late") == 4, 60, "the nodes have aborted the slow transaction")
-  equal((slow.add("late", 0), slow.end(True), slow.init(1500), slow.end(True)), ({FENCED}, FENCED, 0, 0), "the slow producer")
-  equal(visible(site, "late"), [b"first", b"second"], "the records")
+    wait_for(lambda: stable_end(connection, "late") == 5, 60, "the nodes have aborted the slow transactions")
+  equal((slow.add("late", 0), slow.end(True), slow.init(4000), slow.end(True)), ({FENCED}, FENCED, 0, 0), "the slow producer")
+  equal((bumping.end(True), bumping.end(False), bumping.send("late", b"third"), bumping.end(True)), (FENCED, 0, 0, 0), "the slow producer of KIP-890")
+  equal(visible(site, "late"), [b"first", b"second", b"third"], "the records")
 
 
 def offsets(site):
@@ -136,6 +144,7 @@ def members(site):
     equal([producer.commit_offset(group, "input", 2, member=claim) for claim in claims], [UNKNOWN_MEMBER, ILLEGAL_GENERATION, 0], "three members")
     equal((producer.end(True), producer.commit_offset(group, "input", 4, member=member), producer.end(True)), (0, 0, 0), "the member's next transaction")
     equal((rival.commit_offset(group, "input", 7), rival_commits and rival.end(True)), (0, 0), "the rival's transaction")
+    producer.fetch_offset(group, "input")  # as a monitor would
     equal((producer.commit_offset(group, "input", 8, member=member), producer.end(False)), (UNKNOWN_MEMBER, 0), "the overtaken member")
     equal((rival.end(True), producer.fetch_offset(group, "input")), (0, (0, 7, "")), "the group's offset")
 
@@ -177,10 +186,43 @@ def model(site):
   equal([visible(site, "model", partition) for partition in range(3)], [[value for value in values if value in committed] for values in stored], "the records")
 
 
+def abandoned_commit(site):
+  """If a gateway dies after the mark at the home, the nodes finish the commit, with and without records"""
+  for value in (b"finished", None):
+    producer = started(site, "abandoned")
+    equal(producer.send("fenced", value) if value else producer.add("fenced", 0).pop(), 0, "the transaction")
+    listed = site.nodes.quorate("transaction", "list").stdout.decode()
+    number, transactor, home = (int(part, 16) for part in re.search(r"(\w+)-(\w{16})-(\w+)", listed).groups())
+    partition = next(place for place in range(4) if site.nodes.group(HOMES, place)["group"] == home)
+    host, _, port = site.nodes.host(site.nodes.leader(HOMES, partition=partition)).rpartition(":")
+    client = wire.Client((host, int(port)), site.nodes.name)
+
+    def state_after(step, client=client, place=(home, transactor, number)):
+      body = client.ask(wire.message(wire.STEP, struct.pack("<QBIQQQ", 1, step, *place, RELAYED_SUBJECT), place[0]), wire.STEP_REPLY)
+      return body[10] if body[8] == wire.STATUS_OK else None
+
+    wait_for(lambda: state_after(STEP_COMMIT) in (COMMITTED, FORGOTTEN), 60, "the mark at the home")
+    wait_for(lambda: state_after(STEP_LOOK) == FORGOTTEN, 60, "the nodes have finished the transaction")
+    client.socket.close()
+    equal((visible(site, "fenced")[-1], producer.end(True)), (b"finished", 0), "the last record, and the producer's retry")
+
+
+def deserted_init(site):
+  """A gateway that was frozen does not fence a producer with the InitProducerId that the producer has given up"""
+  producer = started(site, "deserted")
+  with site.connect(1) as connection:
+    connection.ask(MetadataRequest[1]([]))
+    freeze(site.processes[1])
+    connection.send_frame(struct.pack(">hhihh8si", INIT, 0, 0, -1, 8, b"deserted", 60000))
+  site.processes[1].send_signal(signal.SIGCONT)
+  equal([(producer.send("plain", b"x"), producer.end(False)) for _ in range(3)], [(0, 0)] * 3, "three transactions")
+
+
 def restarts(site):
   """An open transaction survives the death of all gateways and nodes, and commits afterwards, as Flink expects"""
   producer = started(site, "crash")
-  equal((producer.send("crash", b"left", 0), producer.send("crash", b"right", 1), producer.commit_offset("crash", "input", 3, "note")), (0, 0, 0), "the requests")
+  equal((producer.send("crash", b"left", 0), producer.send("crash", b"right", 1), producer.commit_offset("crash", "input", 3, "note")),
+        (0, 0, 0), "the requests")
   for node in site.nodes.nodes:
     site.kill(node)
   site.nodes.kill_all()
@@ -191,4 +233,4 @@ def restarts(site):
   wait_for(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
 
 
-tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, members, limits, model, restarts], running)
+tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, members, limits, model, abandoned_commit, deserted_init, restarts], running)

@@ -30,6 +30,13 @@ static void create(struct kafka_request *request)
 	json_decref(body);
 }
 
+const struct kafka_topic *kafka_homes(const struct kafka_topics *topics)
+{
+	const struct kafka_topic *log = kafka_topics_find(topics, kafka_text(KAFKA_HOMES_LOG));
+
+	return log != NULL && log->count >= KAFKA_HOMES ? log : NULL;
+}
+
 const struct kafka_topic *kafka_homes_find(struct kafka_request *request,
 					   struct kafka_home_search *search, bool creates)
 {
@@ -37,7 +44,7 @@ const struct kafka_topic *kafka_homes_find(struct kafka_request *request,
 	const struct kafka_topic *homes =
 		kafka_topics_find(&gateway->topics, kafka_text(KAFKA_HOMES_LOG));
 
-	if (homes != NULL && homes->count >= KAFKA_HOMES)
+	if (kafka_homes(&gateway->topics) != NULL)
 		return homes;
 	if (gateway->now_ns >= search->due_ns &&
 	    dp_lookup_all(gateway->client, &search->lookup, DP_DEPTH_MAJORITY) != QUORATE_AGAIN) {

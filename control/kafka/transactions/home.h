@@ -16,6 +16,8 @@ struct kafka_home_search {
 	bool has_created;
 };
 
+/** The log, if the gateway knows it with enough partitions; or NULL. */
+const struct kafka_topic *kafka_homes(const struct kafka_topics *topics);
 /**
  * Returns NULL while the log is not known. The handler is called again, and gives up in time.
  * @param creates  ask a daemon to create the log if it does not exist.

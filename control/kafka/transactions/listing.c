@@ -10,14 +10,6 @@
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 #define LISTED_MAX 1024u /* as many transactions as the homes can have open */
 
-static const struct kafka_topic *homes_of(const struct kafka_request *request)
-{
-	const struct kafka_topic *homes =
-		kafka_topics_find(&request->gateway->topics, kafka_text(KAFKA_HOMES_LOG));
-
-	return homes != NULL && homes->count >= KAFKA_HOMES ? homes : NULL;
-}
-
 static enum kafka_step ask_home(struct kafka_lane *lane, const struct dp_question *question,
 				struct wire_step step)
 {
@@ -28,12 +20,13 @@ static enum kafka_step ask_home(struct kafka_lane *lane, const struct dp_questio
 		       : KAFKA_LATER;
 }
 
-static struct qr_span state_of(const struct wire_step_reply *home, enum wire_ending ending)
+static struct qr_span state_of(const struct wire_step_reply *home)
 {
 	if (home->number != 0)
 		return kafka_text(home->state == WIRE_TRANSACTION_OPEN ? "Ongoing"
 								       : "PrepareCommit");
-	return kafka_text(ending == WIRE_ENDING_COMMITTED ? "CompleteCommit" : "CompleteAbort");
+	return kafka_text(kafka_memo_ending(home->memo) == WIRE_ENDING_COMMITTED ? "CompleteCommit"
+										 : "CompleteAbort");
 }
 
 /* ---- describing ---- */
@@ -43,15 +36,6 @@ static enum kafka_step ask_one(struct kafka_lane *lane, const struct dp_question
 	const struct wire_transaction_id *id = lane->item->in;
 
 	return ask_home(lane, question, (struct wire_step){.op = WIRE_STEP_LOOK, .id = *id});
-}
-
-static bool is_participant(struct qr_span participants, qr_group group)
-{
-	struct qr_reader reader = qr_reader_over(participants.data, participants.size_bytes);
-
-	while (qr_read_u32(&reader) != group && !reader.failed)
-		continue;
-	return !reader.failed;
 }
 
 static void describe_participants(struct kafka_request *request, struct qr_span participants,
@@ -67,7 +51,7 @@ static void describe_participants(struct kafka_request *request, struct qr_span 
 		struct kafka_number *first = numbers;
 
 		for (uint32_t p = 0; p < topic->count; p++) {
-			if (is_participant(participants, topic->partitions[p].group))
+			if (wire_is_participant(participants, topic->partitions[p].group))
 				numbers++->value = (int32_t)p;
 		}
 		if (numbers != first) {
@@ -84,15 +68,14 @@ static bool take_one(struct kafka_lane *lane, const struct dp_answer *answer)
 	struct kafka_described_transaction *result = lane->item->out;
 	const struct wire_step_reply *home = &answer->step;
 	struct kafka_producer producer;
-	enum wire_ending ending;
 
 	if (answer->error != QR_OK)
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	if (answer->error != QR_OK || home->memo == 0)
 		return true;
-	kafka_memo_read(home->memo, &producer, &ending);
+	producer = kafka_memo_producer(home->memo);
 	result->error = KAFKA_OK;
-	result->state = state_of(home, ending);
+	result->state = state_of(home);
 	result->timeout_ms = producer.timeout_ms;
 	result->start_ms = home->number != 0 ? (int64_t)(home->time_ns / KAFKA_MS) : -1;
 	result->producer = producer.id;
@@ -105,7 +88,7 @@ static bool take_one(struct kafka_lane *lane, const struct dp_answer *answer)
 static void add_description(struct kafka_sweep *sweep, struct kafka_described_transaction *result)
 {
 	struct kafka_request *request = sweep->request;
-	const struct kafka_topic *homes = homes_of(request);
+	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
 	struct wire_transaction_id *id;
 
 	result->error = KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
@@ -165,11 +148,10 @@ static bool take_next(struct kafka_lane *lane, const struct dp_answer *answer)
 	const struct kafka_peers *peers = &request->gateway->peers;
 	struct kafka_list_transactions_response *out = request->out;
 	const struct wire_step_reply *home = &answer->step;
-	const struct kafka_topic *homes = homes_of(request);
+	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
 	struct kafka_listed_transaction listed = {
 		.name = {home->note.bytes, home->note.size_bytes}};
 	struct kafka_producer producer;
-	enum wire_ending ending;
 
 	if (answer->error != QR_OK)
 		out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -177,9 +159,9 @@ static bool take_next(struct kafka_lane *lane, const struct dp_answer *answer)
 	    out->transactions.count == LISTED_MAX)
 		return true;
 	*(uint64_t *)lane->item->out = home->number;
-	kafka_memo_read(home->memo, &producer, &ending);
+	producer = kafka_memo_producer(home->memo);
 	listed.producer = producer.id;
-	listed.state = state_of(home, ending);
+	listed.state = state_of(home);
 	if (kafka_home_of(request, homes, listed.name).transactor == home->transactor &&
 	    kafka_peers_choose(peers, 0, listed.name)->node->node == peers->self &&
 	    is_wanted(request->in, &listed,
@@ -195,7 +177,7 @@ bool kafka_list_transactions(struct kafka_request *request,
 			     struct kafka_list_transactions_response *out)
 {
 	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_next, take_next};
-	const struct kafka_topic *homes = homes_of(request);
+	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
 
 	(void)in;
 	if (request->state == NULL) {

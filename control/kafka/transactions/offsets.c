@@ -50,9 +50,9 @@ static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *qu
 	struct wire_step step = {
 		.op = WIRE_STEP_JOIN, .id = header.id, .subject = WIRE_RELAYED_SUBJECT};
 
-	step.memo = in->generation >= 0
-			    ? kafka_position(request->gateway, in->group, question->group)
-			    : WIRE_ANY_OFFSET;
+	step.limit = in->generation >= 0
+			     ? kafka_position(request->gateway, in->group, question->group)
+			     : WIRE_ANY_OFFSET;
 	memcpy(header.offset.name, in->group.data, in->group.size_bytes);
 	wire_put_part(&writer, &header);
 	step.header = (struct qr_span){bytes, qr_writer_size(&writer)};

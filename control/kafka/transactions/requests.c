@@ -1,7 +1,6 @@
 /*
  * Answers InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
  */
-#include "control/kafka/connection.h"
 #include "control/kafka/security/rights.h"
 #include "control/kafka/transactions/transaction.h"
 
@@ -153,11 +152,6 @@ bool kafka_end_transaction(struct kafka_request *request, struct kafka_end_trans
 						request->dialect.version >= BUMPING_VERSION};
 	struct kafka_transaction *transaction = request->state;
 
-	/* The client may have repeated the request elsewhere, and begun its next transaction. */
-	if (transaction == NULL && request->connection->is_deserted) {
-		out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-		return true;
-	}
 	if (transaction == NULL) {
 		request->state = transaction = kafka_transaction_create(
 			request, &producer,

@@ -12,6 +12,7 @@
 #include "control/kafka/transactions/transaction.h"
 
 #include "control/kafka/commits.h"
+#include "control/kafka/connection.h"
 
 #include "dataplane/keys/keys.h"
 
@@ -43,15 +44,18 @@ static uint64_t token_of(const struct kafka_producer *producer)
 	return (uint64_t)producer->id << EPOCH_BITS | (uint16_t)producer->epoch;
 }
 
-void kafka_memo_read(uint64_t memo, struct kafka_producer *ret_producer,
-		     enum wire_ending *ret_ending)
+struct kafka_producer kafka_memo_producer(uint64_t memo)
 {
 	uint64_t token = memo >> ENDING_BITS;
 
-	ret_producer->id = (int64_t)(token >> EPOCH_BITS);
-	ret_producer->epoch = (int16_t)(token % (1u << EPOCH_BITS));
-	ret_producer->timeout_ms = (int32_t)(token >> SERIAL_BITS);
-	*ret_ending = (enum wire_ending)(memo % (1u << ENDING_BITS));
+	return (struct kafka_producer){.id = (int64_t)(token >> EPOCH_BITS),
+				       .epoch = (int16_t)(token % (1u << EPOCH_BITS)),
+				       .timeout_ms = (int32_t)(token >> SERIAL_BITS)};
+}
+
+enum wire_ending kafka_memo_ending(uint64_t memo)
+{
+	return (enum wire_ending)(memo % (1u << ENDING_BITS));
 }
 
 static uint64_t memo_of(uint64_t token, enum wire_ending ending)
@@ -63,10 +67,9 @@ static uint64_t memo_of(uint64_t token, enum wire_ending ending)
 
 static void decide(struct kafka_transaction *transaction, int16_t error)
 {
-	struct kafka_producer next;
-	enum wire_ending unused;
+	const struct kafka_producer next =
+		kafka_memo_producer((transaction->token + 1) << ENDING_BITS);
 
-	kafka_memo_read(memo_of(transaction->token + 1, 0), &next, &unused);
 	transaction->next_id = error == KAFKA_OK ? next.id : -1;
 	transaction->next_epoch = (int16_t)(error == KAFKA_OK ? next.epoch : -1);
 	transaction->error = error;
@@ -89,11 +92,8 @@ static struct qr_span find_missing(const struct kafka_transaction *transaction,
 	for (uint32_t w = 0; w < transaction->wanted_count &&
 			     qr_writer_size(&writer) < STEP_PARTICIPANTS * sizeof(qr_group);
 	     w++) {
-		struct qr_reader known = qr_reader_over(transaction->participants, known_bytes);
-
-		while (qr_read_u32(&known) != transaction->wanted[w] && !known.failed)
-			continue;
-		if (known.failed)
+		if (!wire_is_participant((struct qr_span){transaction->participants, known_bytes},
+					 transaction->wanted[w]))
 			qr_write_u32(&writer, transaction->wanted[w]);
 	}
 	return (struct qr_span){ret_list, qr_writer_size(&writer)};
@@ -188,11 +188,17 @@ static void continue_open(struct kafka_transaction *transaction)
 /** The latest transaction has ended, in the way that `memo` says. */
 static void continue_ended(struct kafka_transaction *transaction, uint64_t memo)
 {
-	enum wire_ending ending = (enum wire_ending)(memo % (1u << ENDING_BITS));
+	enum wire_ending ending = kafka_memo_ending(memo);
 	bool is_own = memo >> ENDING_BITS == transaction->token;
+	/* With KIP-890, a producer continues by aborting a transaction that has timed out. */
+	bool may_recover = is_own && ending == WIRE_ENDING_EXPIRED &&
+			   transaction->producer.is_bumping &&
+			   transaction->goal == KAFKA_GOAL_ABORT;
 
 	if (memo == 0) {
 		decide(transaction, KAFKA_INVALID_PRODUCER_ID_MAPPING);
+	} else if (may_recover) {
+		plan_join(transaction, memo); /* an empty transaction gives it the next epoch */
 	} else if (ending == WIRE_ENDING_EXPIRED ||
 		   (!is_own && memo >> ENDING_BITS != transaction->token - 1)) {
 		decide(transaction, KAFKA_PRODUCER_FENCED);
@@ -205,7 +211,7 @@ static void continue_ended(struct kafka_transaction *transaction, uint64_t memo)
 		decide(transaction, KAFKA_PRODUCER_FENCED);
 	} else if (transaction->goal == KAFKA_GOAL_CONTINUE) {
 		decide(transaction, KAFKA_INVALID_TXN_STATE);
-	} else { /* also to end an empty transaction, so that no late request can begin it */
+	} else { /* EndTxn begins one too, and ending it keeps late requests out */
 		plan_join(transaction, memo);
 	}
 }
@@ -279,6 +285,9 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 	}
 	if (producer->name.size_bytes == 0)
 		decide(transaction, KAFKA_INVALID_REQUEST);
+	/* The client may have repeated the request at another gateway, and moved on since. */
+	if (request->connection->is_deserted)
+		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	return transaction;
 }
 

@@ -38,7 +38,7 @@ struct kafka_transaction {
 	enum kafka_goal goal;
 	uint64_t token;	 /* the producer's; INIT: that of its empty transaction, once chosen */
 	uint64_t tag;	 /* tells that empty transaction from those of other requests */
-	bool has_opened; /* that empty transaction */
+	bool has_opened; /* the home has shown a part with that tag */
 	uint32_t wanted_count;
 	qr_group wanted[WIRE_PARTICIPANTS_MAX - 1];
 
@@ -69,7 +69,7 @@ bool kafka_transaction_run(struct kafka_transaction *transaction);
 /** Give `error` to all partitions that have none. */
 void kafka_results_fail(struct kafka_committed_topic_list *topics, int16_t error);
 /** The producer's id and epoch that a home's memo stands for. */
-void kafka_memo_read(uint64_t memo, struct kafka_producer *ret_producer,
-		     enum wire_ending *ret_ending);
+struct kafka_producer kafka_memo_producer(uint64_t memo);
+enum wire_ending kafka_memo_ending(uint64_t memo);
 
 #endif

@@ -97,15 +97,6 @@ void dp_relayed_describe(const struct dp_group *group, const struct wire_step *s
 		reply->note = part->holder.note;
 }
 
-static bool is_listed(struct qr_span list, const uint8_t *group)
-{
-	for (size_t at = 0; at < list.size_bytes; at += sizeof(qr_group)) {
-		if (memcmp(list.data + at, group, sizeof(qr_group)) == 0)
-			return true;
-	}
-	return false;
-}
-
 /** Add the header's participants that the part lacks. Errors: QR_TOO_LARGE; those of a write. */
 static enum qr_error enlist(struct dp_core *core, struct dp_group *group,
 			    const struct dp_transaction *part, struct wire_part header)
@@ -118,7 +109,10 @@ static enum qr_error enlist(struct dp_core *core, struct dp_group *group,
 	if (part != NULL)
 		memcpy(list, part->participants, known_bytes);
 	for (size_t at = 0; at < header.participants.size_bytes; at += sizeof(qr_group)) {
-		if (is_listed((struct qr_span){list, size_bytes}, header.participants.data + at))
+		struct qr_reader next =
+			qr_reader_over(header.participants.data + at, sizeof(qr_group));
+
+		if (wire_is_participant((struct qr_span){list, size_bytes}, qr_read_u32(&next)))
 			continue;
 		if (size_bytes == sizeof(list))
 			return QR_TOO_LARGE;
@@ -222,7 +216,7 @@ enum qr_error dp_relayed_join(struct dp_core *core, struct dp_group *group, stru
 	header.id = step->id;
 	error = step->id.home == group->config.group
 			? join_home(core, group, step, part, &header)
-			: claim(core, group, part, &header, step->memo);
+			: claim(core, group, part, &header, step->limit);
 	if (error == QR_OK)
 		step->op = WIRE_STEP_LOOK;
 	step->header = (struct qr_span){0}; /* it lies in the datagram */

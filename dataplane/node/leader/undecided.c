@@ -24,19 +24,24 @@ static bool is_fenced_off(const struct dp_partition_state *state, const struct d
 	       state->fence.epoch <= state->applied;
 }
 
+/** True for a relayed participant, whose part only the home's verdict may end. */
+static bool has_promised(const struct dp_group *group, const struct dp_transaction *part)
+{
+	return dp_transaction_is_relayed(part) && part->home != group->config.group;
+}
+
 /** Returns true if the part needs a resolver. */
 static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transaction *part)
 {
-	bool is_open = part->prepared == 0;
+	bool is_open = part->prepared == 0 && part->marked == 0;
 	bool is_home = part->home == group->config.group;
 	bool has_timeout = is_open && is_home && part->timeout_ms != 0;
-	bool has_promised = !is_home && dp_transaction_is_relayed(part);
 
 	if (!dp_transaction_is_applied(part, group->partition->applied))
 		return false;
 	if (part->due_ns == 0)
 		part->due_ns = core->now_ns + (has_timeout ? part->timeout_ms * MS : PATIENCE_NS);
-	if (is_open && !has_promised &&
+	if (is_open && !has_promised(group, part) &&
 	    (part->is_hurried || is_fenced_off(group->partition, part) ||
 	     (is_home && part->due_ns <= core->now_ns))) {
 		(void)!dp_steps_mark(core, group, part, WIRE_STEP_ABORT); /* or at the next look */
@@ -44,7 +49,7 @@ static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transa
 	}
 	if (part->is_hurried)
 		part->due_ns = core->now_ns;
-	part->is_hurried &= has_promised;
+	part->is_hurried &= has_promised(group, part);
 	return part->due_ns <= core->now_ns;
 }
 
@@ -85,9 +90,7 @@ static struct wire_undecided_part describe(const struct dp_core *core, const str
 		.age_ns = time_ns > part->time_ns ? time_ns - part->time_ns : 0,
 	};
 
-	/* A resolver waits for an open part's home, but makes a prepared part's home decide. */
-	if (described.state == WIRE_TRANSACTION_OPEN && dp_transaction_is_relayed(part) &&
-	    part->is_hurried)
+	if (part->marked == 0 && has_promised(group, part))
 		described.state = WIRE_TRANSACTION_PREPARED;
 	memcpy(described.name, part->holder.name, sizeof(described.name));
 	return described;
@@ -107,16 +110,21 @@ static bool take_overdue(struct dp_core *core, struct wire_undecided_part *ret_p
 			struct dp_transaction *part = group->partition->transactions.parts[p];
 
 			if (part->due_ns != 0 && part->due_ns <= core->now_ns &&
-			    (part->prepared != 0 || part->home != group->config.group) &&
+			    (part->prepared != 0 || part->marked != 0 ||
+			     part->home != group->config.group) &&
 			    (oldest == NULL || part->due_ns < oldest->due_ns)) {
 				oldest = part;
 				*ret_part = describe(core, group, part);
 			}
 		}
 	}
-	if (oldest != NULL)
-		oldest->due_ns = core->now_ns + PATIENCE_NS;
-	return oldest != NULL;
+	if (oldest == NULL)
+		return false;
+	oldest->due_ns = core->now_ns + PATIENCE_NS;
+	/* A resolver makes a prepared part's home decide, but waits for that of an open one. */
+	if (dp_transaction_is_relayed(oldest) && oldest->marked == 0 && !oldest->is_hurried)
+		ret_part->state = WIRE_TRANSACTION_OPEN;
+	return true;
 }
 
 static void list(const struct dp_core *core, uint32_t skip, struct wire_undecided_reply *reply)
