@@ -73,11 +73,33 @@ static void an_emptied_follower_is_filled_and_counts_again(void **state)
 	}
 }
 
+/* The node finds an empty disk again, and writes the same slot. That breaks no promise. */
+static void an_empty_disk_loses_its_first_write(void **state)
+{
+	struct story *story = story_create(320, 3);
+	struct sim_disk *disk;
+	qr_node emptied;
+
+	(void)state;
+	story_begin(story);
+	story_run_acked(story, 100);
+	emptied = story_next(story, story_leader(story), 1);
+	disk = &story->world.nodes[emptied].disk;
+	stop(story, emptied, STORY_SECOND);
+	sim_empty(&story->world, emptied);
+	disk->lose_writes = 1;
+	STORY_AWAIT_IN(story, STORY_MS / 100, 10 * STORY_SECOND, disk->lose_writes == 0);
+	stop(story, emptied, STORY_SECOND);
+	STORY_AWAIT(story, counts(story, emptied));
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_empty_disk_and_one_that_lags_elect_nobody),
 		cmocka_unit_test(an_emptied_follower_is_filled_and_counts_again),
+		cmocka_unit_test(an_empty_disk_loses_its_first_write),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -41,6 +41,8 @@ void sim_oracle_slot(struct sim_world *world, qr_node node, qr_group group, uint
 
 	if (promised_slot(world, node, place, &slot) != QR_OK)
 		return;
+	if (sim_media_is_zero(sim_media_at(&world->nodes[node].disk.media, place)))
+		return; /* the device has lost the slot's first write, unknown to the node */
 	place.block = STORE_SLOTS - 1 - number;
 	if (promised_slot(world, node, place, &twin) != QR_OK || twin.serial < slot.serial) {
 		sim_fail(world, 10, "node %u writes over the only copy of state %lu of group %u",
