@@ -83,8 +83,11 @@ def admin_client(site):
 
 
 def streams(site):
-  """Kafka Streams creates a topic for repartitioning, and starts"""
-  equal(site.java.run("repartition", "app", "orders").split(), ["RUNNING"], "its state")
+  """Kafka Streams creates a topic for repartitioning, and copies records through it with exactly_once_v2"""
+  site.java.tool("topics", "--create", "--topic", "shuffled")
+  originals = sorted(record["data"] for record in read_json(site, "orders"))
+  equal(sorted(site.java.run("repartition", "app", "orders", "shuffled", len(originals)).split()), originals, "the copies")
+  equal(describe_group(site, "orders", "app")["lag_records"], 0, "the lag")
   has(site.java.tool("topics", "--describe", "--topic", "app-shuffled-repartition"), "PartitionCount: 3 ReplicationFactor: 3")
 
 
@@ -123,4 +126,4 @@ def transactions(site):
   equal(sorted(line.split()[2] for line in site.java.run("consume", "copies", "auditor", len(originals)).splitlines()), originals, "what a consumer reads")
 
 
-tap.run([produce_and_consume, same_lag, transactions, topics_and_configs, admin_client, streams, groups_and_records], running)
+tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records, transactions], running)

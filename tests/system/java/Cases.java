@@ -92,20 +92,16 @@ public class Cases {
     }
   }
 
-  /** Starts Streams with a topology that needs a topic of its own, until it runs. */
-  static void repartition(String application, String topic) throws Exception {
+  /** Copies a topic with Streams, exactly once and through a topic of its own, and prints so many of the copies. */
+  static void repartition(String application, String from, String to, String count) throws Exception {
     var builder = new StreamsBuilder();
-    var state = new CompletableFuture<KafkaStreams.State>();
-    builder.stream(topic).repartition(Repartitioned.as("shuffled"));
-    var settings = settings("application.id", application, "auto.offset.reset", "latest",
+    builder.stream(from).repartition(Repartitioned.as("shuffled")).to(to);
+    var settings = settings("application.id", application, "processing.guarantee", "exactly_once_v2",
                             "default.key.serde", Serdes.StringSerde.class, "default.value.serde", Serdes.StringSerde.class);
-    try (var streams = new KafkaStreams(builder.build(), new StreamsConfig(settings))) {
-      streams.setStateListener((now, before) -> {
-        if (now != KafkaStreams.State.REBALANCING)
-          state.complete(now);
-      });
+    try (var streams = new KafkaStreams(builder.build(), new StreamsConfig(settings)); var consumer = consumer("isolation.level", "read_committed")) {
       streams.start();
-      System.out.println(state.get(90, TimeUnit.SECONDS));
+      consumer.assign(List.of(new TopicPartition(to, 0)));
+      poll(consumer, Integer.parseInt(count)).forEach(record -> System.out.println(record.value()));
     }
   }
 
