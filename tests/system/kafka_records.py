@@ -250,7 +250,7 @@ def wrong_frames(site):
   with site.connect() as connection:
     connection.send_frame(struct.pack(">hhih", 18, 99, 5, -1) + b"anything")
     response = ApiVersionResponse[0].decode(connection.receive_frame()[4:])
-    check(response.error_code == 35 and (18, 0, 4) in response.api_versions and (0, 0, 9) in response.api_versions, f"{response}")
+    check(response.error_code == 35 and (18, 0, 4) in response.api_versions and (0, 0, 12) in response.api_versions, f"{response}")
   frames = (b"", struct.pack(">hhih", 999, 0, 0, -1), struct.pack(">hhih", 0, 0, 0, -1), struct.pack(">hhihi", 3, 1, 0, -1, 2**31 - 1),
             struct.pack(">hhihi", 3, 1, 0, -1, 70000) + bytes(140000))
   for data in (*(struct.pack(">i", len(frame)) + frame for frame in frames), b"\x7f\xff\xff\xff", b"GET / HTTP/1.1\r\n\r\n"):
