@@ -74,9 +74,10 @@ static enum kafka_step ask_commit(struct kafka_lane *lane, const struct dp_quest
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	if (result->error != KAFKA_OK)
 		return KAFKA_FINISHED;
-	if (in->generation >= 0)
+	if (in->generation >= 0) {
 		kafka_position_committed(request->gateway, in->group, question->group,
 					 (qr_offset)wanted->offset);
+	}
 	lane->cursor.op = WIRE_CURSOR_SET;
 	lane->cursor.offset = (qr_offset)wanted->offset;
 	lane->cursor.note = kafka_note_of(wanted->metadata);
@@ -135,9 +136,10 @@ static void add_commits(struct kafka_sweep *sweep, const struct kafka_commit_top
 
 		committed->index = commit->index;
 		committed->error = refusal;
-		if (refusal == KAFKA_OK)
+		if (refusal == KAFKA_OK) {
 			committed->error =
 				kafka_commit_check(partition, commit->offset, commit->metadata);
+		}
 		if (committed->error == KAFKA_OK)
 			kafka_sweep_add(sweep, partition, commit, committed);
 	}
@@ -190,9 +192,10 @@ static bool take_offset(struct kafka_lane *lane, const struct dp_answer *answer)
 	} else if (in->require_stable != 0 && answer->cursor.is_claimed) {
 		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
 	} else {
-		if (in->require_stable != 0)
+		if (in->require_stable != 0) {
 			kafka_position_fetched(request, wanted->group, lane->item->group,
 					       cursor->name[0] != '\0' ? cursor->offset : 0);
+		}
 		result->offset = cursor->name[0] != '\0' ? (int64_t)cursor->offset : -1;
 		result->metadata =
 			kafka_pool_copy(&request->pool, (struct qr_span){cursor->note.bytes,

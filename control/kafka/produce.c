@@ -98,33 +98,40 @@ static bool check_transaction(const struct kafka_transaction *transaction,
 	uint32_t w = 0;
 
 	append->transaction = (struct wire_transaction_id){0};
-	if ((batch->attributes & DP_KAFKA_TRANSACTIONAL) == 0)
+	if ((batch->attributes & DP_KAFKA_TRANSACTIONAL) == 0) {
 		return transaction == NULL ||
 		       refuse(append, KAFKA_INVALID_RECORD, "expected a transactional batch");
-	if (transaction == NULL)
+	}
+	if (transaction == NULL) {
 		return refuse(append, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 			      "the request has no transactional id");
+	}
 	if (batch->producer != transaction->producer.id ||
-	    batch->epoch != transaction->producer.epoch)
+	    batch->epoch != transaction->producer.epoch) {
 		return refuse(append, KAFKA_INVALID_RECORD,
 			      "the request has batches of several producers");
-	if (transaction->error == KAFKA_PRODUCER_FENCED)
+	}
+	if (transaction->error == KAFKA_PRODUCER_FENCED) {
 		return refuse(append, KAFKA_INVALID_PRODUCER_EPOCH,
 			      "the transaction has timed out, or a newer producer has its id");
-	if (transaction->error == KAFKA_POLICY_VIOLATION)
+	}
+	if (transaction->error == KAFKA_POLICY_VIOLATION) {
 		return refuse(append, KAFKA_POLICY_VIOLATION,
 			      "a transaction can have 255 partitions, and not its own home "
 			      "in " KAFKA_HOMES_LOG);
-	if (transaction->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
+	}
+	if (transaction->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT,
 			      "the transaction's home does not answer");
+	}
 	if (transaction->error != KAFKA_OK)
 		return refuse(append, transaction->error, "the producer has no open transaction");
 	while (w < transaction->wanted_count && transaction->wanted[w] != append->partition.group)
 		w++;
-	if (w == transaction->wanted_count) /* the home does not list it */
+	if (w == transaction->wanted_count) { /* the home does not list it */
 		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
 			      "the partition has just appeared");
+	}
 	append->transaction = transaction->id;
 	/* Sessions follow from this number, and two transactional ids may share a producer id. */
 	batch->producer =
@@ -145,9 +152,10 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 		.index = wanted->index, .base_offset = -1, .log_start_offset = -1};
 	if (in->acks < -1 || in->acks > 1)
 		return refuse(append, KAFKA_INVALID_REQUIRED_ACKS, "acks must be 0, 1 or -1");
-	if (!kafka_may(request, SEAL_APPEND, topic->name))
+	if (!kafka_may(request, SEAL_APPEND, topic->name)) {
 		return refuse(append, KAFKA_TOPIC_AUTHORIZATION_FAILED,
 			      "no role allows appending to this log");
+	}
 	if (partition == NULL && !request->gateway->topics.is_known)
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT, "too few nodes have answered");
 	if (partition == NULL)

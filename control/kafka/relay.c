@@ -211,9 +211,10 @@ static enum qr_error send_batch(struct kafka_relay *relay, const struct pending_
 	struct qr_writer writer = qr_writer_over(header, sizeof(header));
 	enum qr_error error;
 
-	if (batch->transaction.number != 0)
+	if (batch->transaction.number != 0) {
 		wire_put_part(&writer, &(struct wire_part){.id = batch->transaction,
 							   .expected = WIRE_ANY_OFFSET});
+	}
 	error = dp_producer_append_opaque(relay->machine,
 					  (struct qr_span){header, qr_writer_size(&writer)},
 					  batch->bytes, batch->count);

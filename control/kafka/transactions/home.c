@@ -16,7 +16,8 @@ static void create(struct kafka_request *request)
 {
 	const struct dp_config *config = request->gateway->config;
 	/* Snapshots hold the state, so the log keeps little more than retention deletes at once. */
-	json_int_t kept_bytes = (json_int_t)(config->segment_bytes + config->snapshot_bytes);
+	json_int_t kept_bytes =
+		(json_int_t)config->segment_bytes + (json_int_t)config->snapshot_bytes;
 	json_t *body = json_pack("{s:s,s:i,s:I}", "log", KAFKA_HOMES_LOG, "partitions", KAFKA_HOMES,
 				 "retention_bytes", kept_bytes);
 	struct kafka_daemon_answer answer = kafka_daemon_post(request, "/v1/logs", body);

@@ -22,9 +22,10 @@ static enum kafka_step ask_home(struct kafka_lane *lane, const struct dp_questio
 
 static struct qr_span state_of(const struct wire_step_reply *home)
 {
-	if (home->number != 0)
+	if (home->number != 0) {
 		return kafka_text(home->state == WIRE_TRANSACTION_OPEN ? "Ongoing"
 								       : "PrepareCommit");
+	}
 	return kafka_text(kafka_memo_ending(home->memo) == WIRE_ENDING_COMMITTED ? "CompleteCommit"
 										 : "CompleteAbort");
 }

@@ -115,9 +115,10 @@ static void add_topic(struct commit *commit, const struct kafka_claimed_topic *w
 
 		claimed->index = claim->index;
 		claimed->error = refusal;
-		if (refusal == KAFKA_OK)
+		if (refusal == KAFKA_OK) {
 			claimed->error =
 				kafka_commit_check(partition, claim->offset, claim->metadata);
+		}
 		if (claimed->error == KAFKA_OK) {
 			kafka_transaction_add(commit->transaction, partition->group);
 			kafka_sweep_add(commit->sweep, partition, claim, claimed);

@@ -27,9 +27,10 @@ static int16_t check_init(struct kafka_request *request,
 	/* Each id pushes an older one out of its home, so a mere reader gets none. */
 	for (uint32_t t = 0; t < topics->count && !may; t++)
 		may = kafka_may_quietly(request, SEAL_APPEND, topics->all[t].name);
-	if (!may)
+	if (!may) {
 		return topics->is_known ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED
 					: KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	}
 	if (in->timeout_ms <= 0 || (uint32_t)in->timeout_ms > WIRE_OPEN_MAX_MS)
 		return KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	return (in->producer < 0) != (in->epoch < 0) ? KAFKA_INVALID_REQUEST : KAFKA_OK;

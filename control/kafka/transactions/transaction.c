@@ -190,6 +190,10 @@ static void continue_ended(struct kafka_transaction *transaction, uint64_t memo)
 {
 	enum wire_ending ending = kafka_memo_ending(memo);
 	bool is_own = memo >> ENDING_BITS == transaction->token;
+	bool ends = transaction->goal >= KAFKA_GOAL_COMMIT;
+	bool is_before = is_own ? !transaction->producer.is_bumping
+				: memo >> ENDING_BITS == transaction->token - 1;
+	bool may_begin = is_before && ending != WIRE_ENDING_EXPIRED;
 	/* With KIP-890, a producer continues by aborting a transaction that has timed out. */
 	bool may_recover = is_own && ending == WIRE_ENDING_EXPIRED &&
 			   transaction->producer.is_bumping &&
@@ -197,17 +201,12 @@ static void continue_ended(struct kafka_transaction *transaction, uint64_t memo)
 
 	if (memo == 0) {
 		decide(transaction, KAFKA_INVALID_PRODUCER_ID_MAPPING);
-	} else if (may_recover) {
-		plan_join(transaction, memo); /* an empty transaction gives it the next epoch */
-	} else if (ending == WIRE_ENDING_EXPIRED ||
-		   (!is_own && memo >> ENDING_BITS != transaction->token - 1)) {
-		decide(transaction, KAFKA_PRODUCER_FENCED);
-	} else if (is_own && transaction->goal >= KAFKA_GOAL_COMMIT) {
+	} else if (is_own && ends && ending != WIRE_ENDING_EXPIRED) {
 		bool is_same = (transaction->goal == KAFKA_GOAL_COMMIT) ==
 			       (ending == WIRE_ENDING_COMMITTED);
 
 		decide(transaction, is_same ? KAFKA_OK : KAFKA_INVALID_TXN_STATE);
-	} else if (is_own && transaction->producer.is_bumping) {
+	} else if (!may_begin && !may_recover) {
 		decide(transaction, KAFKA_PRODUCER_FENCED);
 	} else if (transaction->goal == KAFKA_GOAL_CONTINUE) {
 		decide(transaction, KAFKA_INVALID_TXN_STATE);

@@ -162,10 +162,11 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
 	if (header->op != WIRE_PART_COMMIT || part == NULL || !dp_transaction_may_commit(part) ||
 	    part->marked != 0 || part->offset.name[0] == '\0')
 		return QR_OK;
-	if (dp_transaction_is_relayed(part))
+	if (dp_transaction_is_relayed(part)) {
 		return subject == WIRE_RELAYED_SUBJECT
 			       ? dp_cursors_replace(core, group, &part->offset)
 			       : QR_OK;
+	}
 	return dp_cursors_advance(core, group, &part->offset);
 }
 
