@@ -358,13 +358,15 @@ static bool is_in_trouble(const struct sim_world *world, const struct sim_node *
 #define MOMENT_NS ((qr_ns)20000000)
 #define INEXACT_NS ((qr_ns)2000000000) /* clocks are compared now and then, and datagrams late */
 #define HURRIED_PPM 500000
+#define SLOW_PPM (-300000)
 
 /** One world at a time: what it was like when, and how far each log was checked. */
 static struct {
 	const struct sim_world *world;
 	qr_ns now_ns;
 	uint32_t count;
-	bool hurried;		  /* a node counted its seconds so fast that what it heard aged */
+	bool hurried; /* a node counted its seconds so fast that what it heard aged */
+	bool blind;   /* both clocks of a node were wrong at once, so it stamped early */
 	uint64_t events[MOMENTS]; /* at the beginning, and each MOMENT_NS later */
 	struct {
 		qr_index index;	  /* entries up to here were looked at, */
@@ -401,7 +403,8 @@ static void check_ages(struct sim_world *world, qr_group group)
 	qr_offset from = past.logs[group].start;
 
 	past.logs[group].start = log->start.offset;
-	if (past.hurried || past.logs[group].excused || world->plan->retention_blocks != 0)
+	if (past.hurried || past.blind || past.logs[group].excused ||
+	    world->plan->retention_blocks != 0)
 		return;
 	for (qr_offset offset = from; offset < log->start.offset; offset++) {
 		const struct sim_record *record = &world->oracle.records[log->records[offset]];
@@ -452,6 +455,8 @@ static void check_clocks(struct sim_world *world, qr_node id)
 		if (world->nodes[node].wall_offset_ns != 0)
 			jumped |= qr_nodes_of(node);
 		past.hurried |= world->nodes[node].clock_ppm >= HURRIED_PPM;
+		past.blind |=
+			qr_nodes_has(jumped, node) && world->nodes[node].clock_ppm <= SLOW_PPM;
 	}
 	for (qr_group group = 0; sim_groups_next(world->nodes[id].keeper.hosts, &group);) {
 		const struct dp_group *running = sim_node_group(&world->nodes[id], group);
