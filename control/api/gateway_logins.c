@@ -135,7 +135,7 @@ static void log_in(const struct ctl_http_call *call, struct login *login, const 
 	const char *name = without_kind(login->name);
 	enum qr_error error = check(call, login, CTL_IDENTITY_CLIENT, client);
 
-	/* A name that nobody has may be a password in the wrong field, and is not audited. */
+	/* An unknown name may be a password in the wrong field, and is not audited. */
 	if (error == QR_OK || (user == NULL && client != NULL)) {
 		login->caller = ctl_gate_caller_of(CTL_IDENTITY_CLIENT, client);
 	} else if (user != NULL) {

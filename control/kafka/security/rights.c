@@ -73,7 +73,7 @@ const char *kafka_subject(const struct kafka_request *request)
 	return session != NULL ? session->subject : "";
 }
 
-/* Kafka answers so when it has no authorizer. An empty list would say that nobody has any right. */
+/* A broker without an authorizer gives this answer. An empty list would deny every right. */
 bool kafka_describe_acls(struct kafka_request *request, struct kafka_describe_acls_request *in,
 			 struct kafka_describe_acls_response *out)
 {
