@@ -240,7 +240,7 @@ static enum qr_error add_part(struct dp_core *core, struct dp_group *group,
 		return dp_relayed_append(core, group, &stored, body, from);
 	stored.subject = dp_callers_subject(core, from);
 	if (stored.subject == WIRE_RELAYED_SUBJECT)
-		return QR_DENIED; /* the hash of a name that was made to collide */
+		return QR_DENIED; /* Only gateways may write as this subject. */
 	if (header.op <= WIRE_PART_PREPARE)
 		stored.refusal = (uint8_t)part_refusal(core, group, &header, from);
 	return dp_chunks_append_part(core, group, &header, &stored, body);
