@@ -85,6 +85,7 @@ def everywhere():
         for disk in nodes.disks.values():
             disk.free()
         wait_for(lambda: set(conditions(nodes).values()) == {"OK"}, 60, "no more NO_SPACE")
+        nodes.wait_converged()  # the records in doubt are committed or cut off
         count = check_lines(nodes, count)
         equal(append_lines(nodes, count, 2000).returncode, 0, "exit status of append afterwards")
         check_lines(nodes, count + 2000)

@@ -159,16 +159,19 @@ def pages(site):
           [(partition, offset + i) for partition, offset, size in ranges for i in range(size)], "their offsets")
     for number in range(4):
         log.add(b"new%d" % number, partition=number % 3, key=f"k{number % 2}")
-    equal(log.values(**{"from": page["next"]}), ["new0", "new1", "new2", "new3"], "after the last page")
-    equal(log.values(last=3), ["new1", "new2", "new3"], "the last three")
-    equal(log.values(since=log.get(last=2).json["records"][0]["append_time"]), ["new2", "new3"], "since a time")
-    equal(log.values(key="k1"), ["new1", "new3"], "by key")
-    equal(log.values(partition="1-2", last=2), ["new1", "new2"], "of two partitions")
+    added = log.get(**{"from": page["next"]}).json["records"]  # the leaders' clocks decide the order
+    new = [one["data"] for one in added]
+    equal(sorted(new), ["new0", "new1", "new2", "new3"], "after the last page")
+    equal([one["append_time"] for one in added], sorted(one["append_time"] for one in added), "the append times")
+    equal(log.values(last=3), new[1:], "the last three")
+    equal(log.values(since=added[2]["append_time"]), new[2:], "since a time")
+    equal(log.values(key="k1"), [one for one in new if one in ("new1", "new3")], "by key")
+    equal(log.values(partition="1-2", last=2), [one for one in new if one in ("new1", "new2")], "of two partitions")
     equal(log.get(partition=0, limit=1, **{"from": 5}).json["records"][0]["offset"], 5, "from an offset")
     equal(log.get(**{"from": 5}).problem, "bad-argument", "one offset for three partitions")
     first = log.get({"Accept": "*/*"}, last=2, limit=1)
-    equal((first.body, first.headers["Quorate-More"]), (b"new2\n", "true"), "lines")
-    equal(log.values(**{"from": first.headers["Quorate-Next"]}), ["new3"], "after the lines")
+    equal((first.body, first.headers["Quorate-More"]), (f"{new[2]}\n".encode(), "true"), "lines")
+    equal(log.values(**{"from": first.headers["Quorate-Next"]}), new[3:], "after the lines")
 
 
 def conditions(site):

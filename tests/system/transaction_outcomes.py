@@ -223,11 +223,12 @@ def forced_deletion(nodes):
 
 def full_disk():
   """A full disk refuses new transactions, and the nodes still decide the others."""
-  with cluster_on_images((1, 2, 3)) as nodes, connect(nodes) as dead, connect(nodes) as client, connect(nodes, timeout_ms=1500) as late:
+  with cluster_on_images((1, 2, 3)) as nodes, connect(nodes) as dead, connect(nodes) as client, connect(nodes, timeout_ms=3000) as late:
     name = Transactor(dead, **LONG).stream("aborted", "demo")
     transactor = Transactor(late)
     transactor.commit("first", "demo")
-    check(b"no space" in append_lines(nodes, 0, 60000, "--timeout", "3").stderr, "the disks are not full")
+    # One large append could leave records on the leader that no follower can store, and decisions would wait behind them.
+    check(any(b"no space" in append_lines(nodes, first, 100, "--timeout", "3").stderr for first in range(0, 60000, 100)), "the disks are not full")
     transactor.begin("refused", "demo")
     refusal("NO_SPACE", transactor.do, "commit")
     equal(client.ask("outcome", name), "aborted", "the outcome")
