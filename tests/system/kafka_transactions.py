@@ -8,6 +8,7 @@ import re
 import signal
 import struct
 
+from kafka.protocol.commit import OffsetCommitRequest
 from kafka.protocol.group import JoinGroupRequest
 from kafka.protocol.metadata import MetadataRequest
 from kafka.protocol.offset import OffsetRequest
@@ -20,10 +21,10 @@ from gateways import batch
 from tap import check, equal
 from transactional import INIT, Producer
 
-LOGS = ("plain", "fenced", "late", "input", "model:partitions=3", "wide:partitions=140", "crash:partitions=2", "volatile:durability=memory")
+LOGS = ("plain", "fenced", "late", "input", "crowded", "model:partitions=3", "wide:partitions=140", "crash:partitions=2", "volatile:durability=memory")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
 HOMES, RELAYED_SUBJECT, STEP_LOOK, STEP_COMMIT, COMMITTED, FORGOTTEN = "kafka.transactions", 1, 0, 2, 2, 4
-OUT_OF_RANGE, UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER = 1, 3, 7, 12, 14, 22, 25
+OUT_OF_RANGE, UNKNOWN_TOPIC, TIMED_OUT, METADATA_TOO_LARGE, LOADING, ILLEGAL_GENERATION, UNKNOWN_MEMBER, NO_ROOM = 1, 3, 7, 12, 14, 22, 25, 28
 POLICY_VIOLATION, INVALID_EPOCH, INVALID_STATE, INVALID_MAPPING, INVALID_TIMEOUT, NOT_ATTEMPTED, UNSTABLE, FENCED = 44, 47, 48, 49, 50, 55, 88, 90
 
 
@@ -131,6 +132,19 @@ def offsets(site):
     equal((producer.commit_offset(group, "input", 2), producer.end(True), producer.fetch_offset(group, "input")), (0, 0, (0, 2, "")), "after going back")
 
 
+def last_place(site):
+  """A new group's offset keeps its place in a partition that other groups fill before the commit"""
+  def commit(group):
+    with site.connect(site.coordinator(group)) as connection:
+      return connection.ask(OffsetCommitRequest[2](group, -1, "", -1, [("crowded", [(0, 0, "")])])).topics[0][1][0][1]
+
+  first, second, late = (started(site, name) for name in ("first", "second", "third"))
+  equal([producer.commit_offset("new", "crowded", 0, "kept") for producer in (first, second)], [0, 0], "two claims of one group")
+  equal([patiently(lambda: commit(f"other-{number}")) for number in range(128)], [0] * 127 + [NO_ROOM], "the other groups")
+  equal((late.commit_offset("late", "crowded", 0), late.end(False)), (NO_ROOM, 0), "another group's claim")
+  equal((second.end(False), first.end(True), first.fetch_offset("new", "crowded")), (0, 0, (0, 0, "kept")), "the committed offset")
+
+
 def members(site):
   """Only a member of the generation commits offsets, and only while nothing else has taken the group further, as a second coordinator would"""
   producer, rival = started(site, "member"), started(site, "rival")
@@ -233,4 +247,4 @@ def restarts(site):
   wait_for(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
 
 
-tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, members, limits, model, abandoned_commit, deserted_init, restarts], running)
+tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, last_place, members, limits, model, abandoned_commit, deserted_init, restarts], running)

@@ -80,16 +80,44 @@ static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32
 	return QR_OK;
 }
 
+/** The name of the cursor that the commit of a relayed part would set; else "". */
+static const char *claimed_name(const struct dp_transaction *part)
+{
+	return dp_transaction_is_relayed(part) && part->marked == 0 ? part->offset.name : "";
+}
+
+/** Count the cursors that undecided transactions would create, other than that of `name`. */
+static uint32_t count_reserved(const struct dp_partition_state *state, const char *name)
+{
+	struct dp_transaction *const *parts = state->transactions.parts;
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < state->transactions.count; p++) {
+		const char *claimed = claimed_name(parts[p]);
+		uint32_t first = 0;
+
+		if (claimed[0] == '\0' || strcmp(claimed, name) == 0 ||
+		    dp_cursors_find(&state->cursors, claimed, state->last) < state->cursors.used)
+			continue;
+		while (strcmp(claimed_name(parts[first]), claimed) != 0)
+			first++;
+		count += first == p;
+	}
+	return count;
+}
+
 /**
- * Find a slot for a new cursor. One subject may create cursors in half of the slots.
+ * Find a slot for a new cursor. One subject may create cursors in half of the slots. A claim keeps
+ * its cursor's slot, or a free one, so the commit of its transaction always finds room.
  * Errors: QR_BUSY  a slot becomes free soon; QR_TOO_LARGE; those of `append`.
  */
-static enum qr_error make_room(struct dp_core *core, struct dp_group *group, uint64_t creator,
-			       uint32_t *ret_slot)
+static enum qr_error make_room(struct dp_core *core, struct dp_group *group, const char *name,
+			       uint64_t creator, uint32_t *ret_slot)
 {
 	const struct dp_cursors *cursors = &group->partition->cursors;
 	uint32_t unused = QR_CURSORS_MAX;
 	uint32_t vacant = cursors->used;
+	uint32_t taken = count_reserved(group->partition, name);
 	uint32_t created = 0;
 	enum qr_error error;
 
@@ -103,12 +131,14 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group, uin
 			vacant = s;
 			continue;
 		}
+		taken++;
 		created += creator != 0 && cursor->creator == creator;
-		if (is_committed && cursor->time_ns + UNUSED_NS < dp_clock_stamp(core))
+		if (is_committed && cursor->time_ns + UNUSED_NS < dp_clock_stamp(core) &&
+		    !dp_transactions_have_claim(group->partition, cursor->name))
 			unused = s;
 	}
 	*ret_slot = vacant;
-	if (vacant < QR_CURSORS_MAX && created < QR_CURSORS_MAX / 2)
+	if (taken < QR_CURSORS_MAX && created < QR_CURSORS_MAX / 2)
 		return QR_OK;
 	if (unused == QR_CURSORS_MAX)
 		return QR_TOO_LARGE;
@@ -139,7 +169,7 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 	if (request->offset > partition->committed_end)
 		return QR_OUT_OF_RANGE;
 	if (!exists)
-		error = make_room(core, group, subject, slot);
+		error = make_room(core, group, request->name, subject, slot);
 	cursor.offset = request->offset;
 	cursor.member = request->member;
 	cursor.note = request->note;
@@ -172,7 +202,7 @@ enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group,
 	const struct dp_cursors *cursors = &group->partition->cursors;
 
 	*ret_slot = dp_cursors_find(cursors, name, group->partition->last);
-	return *ret_slot < cursors->used ? QR_OK : make_room(core, group, 0, ret_slot);
+	return *ret_slot < cursors->used ? QR_OK : make_room(core, group, name, 0, ret_slot);
 }
 
 enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
@@ -183,8 +213,8 @@ enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
 	uint32_t slot;
 	enum qr_error error = dp_cursors_find_room(core, group, claim->name, &slot);
 
-	if (error != QR_OK) /* a table that has filled up since must not hold the readers back */
-		return error == QR_TOO_LARGE ? QR_OK : error;
+	if (error != QR_OK)
+		return error;
 	if (slot < cursors->used)
 		cursor = cursors->slots[slot].versions[0];
 	if (cursor.name[0] != '\0' && cursor.offset == claim->until &&
