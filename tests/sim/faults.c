@@ -358,7 +358,6 @@ static bool is_in_trouble(const struct sim_world *world, const struct sim_node *
 #define MOMENT_NS ((qr_ns)20000000)
 #define INEXACT_NS ((qr_ns)2000000000) /* clocks are compared now and then, and datagrams late */
 #define HURRIED_PPM 500000
-#define SLOW_PPM (-300000)
 
 /** One world at a time: what it was like when, and how far each log was checked. */
 static struct {
@@ -366,7 +365,8 @@ static struct {
 	qr_ns now_ns;
 	uint32_t count;
 	bool hurried; /* a node counted its seconds so fast that what it heard aged */
-	bool blind;   /* both clocks of a node were wrong at once, so it stamped early */
+	qr_ns lost_ns[SIM_NODES_MAX + 1]; /* by each node's monotonic clock */
+	qr_ns early_ns; /* the most that a node had lost while its wall clock was wrong too */
 	uint64_t events[MOMENTS]; /* at the beginning, and each MOMENT_NS later */
 	struct {
 		qr_index index;	  /* entries up to here were looked at, */
@@ -381,6 +381,15 @@ static void keep_time(const struct sim_world *world)
 	if (past.world != world || world->now_ns < past.now_ns) {
 		memset(&past, 0, sizeof(past));
 		past.world = world;
+	}
+	for (qr_node node = 1; past.count != 0 && node <= world->plan->node_count; node++) {
+		const struct sim_node *slow = &world->nodes[node];
+
+		if (slow->clock_ppm < 0)
+			past.lost_ns[node] +=
+				(world->now_ns - past.now_ns) * (qr_ns)-slow->clock_ppm / 1000000;
+		if (slow->wall_offset_ns != 0 && past.lost_ns[node] > past.early_ns)
+			past.early_ns = past.lost_ns[node];
 	}
 	past.now_ns = world->now_ns;
 	while (past.count < MOMENTS && past.count * MOMENT_NS <= world->now_ns - world->start_ns)
@@ -403,14 +412,14 @@ static void check_ages(struct sim_world *world, qr_group group)
 	qr_offset from = past.logs[group].start;
 
 	past.logs[group].start = log->start.offset;
-	if (past.hurried || past.blind || past.logs[group].excused ||
-	    world->plan->retention_blocks != 0)
+	if (past.hurried || past.logs[group].excused || world->plan->retention_blocks != 0)
 		return;
 	for (qr_offset offset = from; offset < log->start.offset; offset++) {
 		const struct sim_record *record = &world->oracle.records[log->records[offset]];
 		qr_ns time_ns = time_of(world, record->invoked);
 
-		if (time_ns + world->plan->retention_ns > world->now_ns + INEXACT_NS) {
+		if (time_ns + world->plan->retention_ns >
+		    world->now_ns + INEXACT_NS + past.early_ns) {
 			sim_fail(world, 9, "record %lu of group %u is given up after %lu ms",
 				 (unsigned long)offset, group,
 				 (unsigned long)((world->now_ns - time_ns) / 1000000));
@@ -455,8 +464,6 @@ static void check_clocks(struct sim_world *world, qr_node id)
 		if (world->nodes[node].wall_offset_ns != 0)
 			jumped |= qr_nodes_of(node);
 		past.hurried |= world->nodes[node].clock_ppm >= HURRIED_PPM;
-		past.blind |=
-			qr_nodes_has(jumped, node) && world->nodes[node].clock_ppm <= SLOW_PPM;
 	}
 	for (qr_group group = 0; sim_groups_next(world->nodes[id].keeper.hosts, &group);) {
 		const struct dp_group *running = sim_node_group(&world->nodes[id], group);
