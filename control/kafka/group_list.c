@@ -93,7 +93,6 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 	struct kafka_buffer *names = &request->scratch;
 	size_t high = names->size_bytes / NAME_BYTES;
 	size_t low = 0;
-	uint8_t *place;
 
 	if (!kafka_may_quietly(request, SEAL_GROUP, kafka_text(name)))
 		return;
@@ -113,11 +112,7 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 		out->error = KAFKA_GROUP_MAX_SIZE_REACHED;
 		return;
 	}
-	(void)kafka_buffer_reserve(names, NAME_BYTES);
-	place = names->data + low * NAME_BYTES;
-	memmove(place + NAME_BYTES, place, names->size_bytes - low * NAME_BYTES);
-	memcpy(place, name, NAME_BYTES);
-	names->size_bytes += NAME_BYTES;
+	kafka_buffer_insert(names, low * NAME_BYTES, name, NAME_BYTES);
 }
 
 static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *question)

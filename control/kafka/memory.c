@@ -39,6 +39,15 @@ void kafka_buffer_add(struct kafka_buffer *buffer, const void *data, size_t size
 	buffer->size_bytes += size_bytes;
 }
 
+void kafka_buffer_insert(struct kafka_buffer *buffer, size_t at, const void *data,
+			 size_t size_bytes)
+{
+	(void)kafka_buffer_reserve(buffer, size_bytes);
+	memmove(buffer->data + at + size_bytes, buffer->data + at, buffer->size_bytes - at);
+	memcpy(buffer->data + at, data, size_bytes);
+	buffer->size_bytes += size_bytes;
+}
+
 void kafka_buffer_add_int(struct kafka_buffer *buffer, int64_t value, size_t size_bytes)
 {
 	struct qr_writer writer =

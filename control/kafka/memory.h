@@ -24,6 +24,8 @@ struct kafka_pool {
 /** Make room for so many more bytes, and return where they begin. The data may move. */
 uint8_t *kafka_buffer_reserve(struct kafka_buffer *buffer, size_t size_bytes);
 void kafka_buffer_add(struct kafka_buffer *buffer, const void *data, size_t size_bytes);
+void kafka_buffer_insert(struct kafka_buffer *buffer, size_t at, const void *data,
+			 size_t size_bytes);
 /** Append a big-endian integer of 1 to 8 bytes. */
 void kafka_buffer_add_int(struct kafka_buffer *buffer, int64_t value, size_t size_bytes);
 void kafka_buffer_add_varint(struct kafka_buffer *buffer, uint64_t value);

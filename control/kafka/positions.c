@@ -12,15 +12,33 @@ struct position {
 	qr_ns committed_ns;
 };
 
+/** The number of positions before a partition's place. They are sorted by partition. */
+static size_t rank(const struct kafka_group *group, qr_group partition)
+{
+	const struct position *all = (const void *)group->positions.data;
+	size_t high = group->positions.size_bytes / sizeof(*all);
+	size_t low = 0;
+
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+
+		if (all[middle].partition < partition) {
+			low = middle + 1;
+		} else {
+			high = middle;
+		}
+	}
+	return low;
+}
+
 static struct position *find(const struct kafka_group *group, qr_group partition)
 {
-	struct position *all = (struct position *)(void *)group->positions.data;
+	struct position *all = (void *)group->positions.data;
+	size_t p = rank(group, partition);
 
-	for (size_t p = 0; p < group->positions.size_bytes / sizeof(*all); p++) {
-		if (all[p].partition == partition)
-			return &all[p];
-	}
-	return NULL;
+	return p < group->positions.size_bytes / sizeof(*all) && all[p].partition == partition
+		       ? &all[p]
+		       : NULL;
 }
 
 static struct kafka_group *group_named(struct kafka_gateway *gateway, struct qr_span name)
@@ -42,9 +60,9 @@ void kafka_position_fetched(const struct kafka_request *request, struct qr_span 
 	    (known->generation != group->generation || offset < known->offset))
 		*known = (struct position){partition, group->generation, offset, 0};
 	if (known == NULL && group != NULL && gateway->member_bytes < KAFKA_MEMBERS_MAX_BYTES) {
-		kafka_buffer_add(&group->positions,
-				 &(struct position){partition, group->generation, offset, 0},
-				 sizeof(*known));
+		kafka_buffer_insert(&group->positions, rank(group, partition) * sizeof(*known),
+				    &(struct position){partition, group->generation, offset, 0},
+				    sizeof(*known));
 		gateway->member_bytes += sizeof(*known);
 	}
 }
