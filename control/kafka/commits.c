@@ -15,22 +15,23 @@
 
 /* ---- committing ---- */
 
-int16_t kafka_commit_refusal(struct kafka_request *request, struct qr_span group,
-			     struct qr_span topic)
+static int16_t check_rights(struct kafka_request *request, struct qr_span group,
+			    struct qr_span topic)
 {
 	if (!kafka_may(request, SEAL_GROUP, group))
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
 	return kafka_may(request, SEAL_READ, topic) ? KAFKA_OK : KAFKA_TOPIC_AUTHORIZATION_FAILED;
 }
 
-int16_t kafka_commit_check(const struct quorate_partition *partition, int64_t offset,
-			   struct qr_span metadata)
+/** The error if a cursor cannot hold this; else KAFKA_OK. `partition` may be NULL. */
+static int16_t check_offset(const struct quorate_partition *partition,
+			    const struct kafka_commit_partition *commit)
 {
 	if (partition == NULL)
 		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-	if (metadata.size_bytes > QR_NOTE_MAX)
+	if (commit->metadata.size_bytes > QR_NOTE_MAX)
 		return KAFKA_OFFSET_METADATA_TOO_LARGE;
-	return offset < 0 ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_OK;
+	return commit->offset < 0 ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_OK;
 }
 
 struct qr_note kafka_note_of(struct qr_span bytes)
@@ -117,14 +118,14 @@ static bool take_commit(struct kafka_lane *lane, const struct dp_answer *answer)
 	       cursor->member == 0 && is_fresh;
 }
 
-static void add_commits(struct kafka_sweep *sweep, const struct kafka_commit_topic *wanted,
+static void add_commits(struct kafka_sweep *sweep, struct qr_span group,
+			const struct kafka_commit_topic *wanted,
 			struct kafka_committed_topic *result)
 {
 	struct kafka_request *request = sweep->request;
-	const struct kafka_offset_commit_request *in = request->in;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
-	int16_t refusal = kafka_commit_refusal(request, in->group, wanted->name);
+	int16_t refusal = check_rights(request, group, wanted->name);
 
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
@@ -136,13 +137,20 @@ static void add_commits(struct kafka_sweep *sweep, const struct kafka_commit_top
 
 		committed->index = commit->index;
 		committed->error = refusal;
-		if (refusal == KAFKA_OK) {
-			committed->error =
-				kafka_commit_check(partition, commit->offset, commit->metadata);
-		}
+		if (refusal == KAFKA_OK)
+			committed->error = check_offset(partition, commit);
 		if (committed->error == KAFKA_OK)
 			kafka_sweep_add(sweep, partition, commit, committed);
 	}
+}
+
+void kafka_commits_add(struct kafka_sweep *sweep, struct qr_span group,
+		       const struct kafka_commit_topic_list *wanted,
+		       struct kafka_committed_topic_list *results)
+{
+	KAFKA_LIST_TAKE(&sweep->request->pool, results, wanted->count);
+	for (uint32_t t = 0; t < wanted->count; t++)
+		add_commits(sweep, group, &wanted->at[t], &results->at[t]);
 }
 
 bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_commit_request *in,
@@ -150,13 +158,9 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 {
 	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_commit, take_commit};
 
-	if (request->state == NULL) {
-		struct kafka_sweep *sweep = kafka_sweep_create(request, &plan);
-
-		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
-		for (uint32_t t = 0; t < in->topics.count; t++)
-			add_commits(sweep, &in->topics.at[t], &out->topics.at[t]);
-	}
+	if (request->state == NULL)
+		kafka_commits_add(kafka_sweep_create(request, &plan), in->group, &in->topics,
+				  &out->topics);
 	return kafka_sweep_run(request->state);
 }
 

@@ -4,14 +4,12 @@
 #ifndef CTL_KAFKA_COMMITS_H
 #define CTL_KAFKA_COMMITS_H
 
-#include "control/kafka/request.h"
+#include "control/kafka/sweep.h"
 
-/** The error if the subject may not commit the group's offsets in the topic; else KAFKA_OK. */
-int16_t kafka_commit_refusal(struct kafka_request *request, struct qr_span group,
-			     struct qr_span topic);
-/** The error if a cursor cannot hold this; else KAFKA_OK. `partition` may be NULL. */
-int16_t kafka_commit_check(const struct quorate_partition *partition, int64_t offset,
-			   struct qr_span metadata);
+/** Give each offset its result, and add those that pass the checks to the sweep. */
+void kafka_commits_add(struct kafka_sweep *sweep, struct qr_span group,
+		       const struct kafka_commit_topic_list *wanted,
+		       struct kafka_committed_topic_list *results);
 /** The error for a leader's refusal. */
 int16_t kafka_commit_explain(enum qr_error error);
 /** The first QR_NOTE_MAX bytes. */

@@ -29,8 +29,8 @@
 #define STRING(name, first, last, null) ROW(STRING, name, first, last, null, NULL)
 #define BYTES(name, first, last, null) ROW(BYTES, name, first, last, null, NULL)
 #define UUID(name, first, last) ROW(UUID, name, first, last, 0, NULL)
-#define LIST(element, name, first, last, null)                                                     \
-	ROW(LIST, name, first, last, null, kafka_##element##_shape)
+#define LIST_AS(element, like, name, first, last, null)                                            \
+	ROW(LIST, name, first, last, null, kafka_##like##_shape)
 #define FIXED(type, name, first, last, value) {KAFKA_##type, first, last, 0, value, NULL},
 #include "control/kafka/messages.inc"
 /* clang-format on */

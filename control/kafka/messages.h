@@ -96,7 +96,7 @@ enum kafka_error {
 #define STRING(name, first, last, null) struct qr_span name;
 #define BYTES(name, first, last, null) struct qr_span name;
 #define UUID(name, first, last) struct kafka_uuid name;
-#define LIST(element, name, first, last, null) struct kafka_##element##_list name;
+#define LIST_AS(element, shape, name, first, last, null) struct kafka_##element##_list name;
 #define FIXED(type, name, first, last, value)
 #include "control/kafka/messages.inc"
 /* NOLINTEND(bugprone-macro-parentheses) */

@@ -6,6 +6,7 @@
  *   STRING, BYTES(name, first, last, null)  the field may be null from the version `null` on
  *   UUID(name, first, last)
  *   LIST(element, name, first, last, null)
+ *   LIST_AS(element, shape, name, first, last, null)  is read by another shape with the same members
  *   FIXED(type, name, first, last, value)   has no member: skipped in requests, and constant in
  *                                           responses. For text and lists, `value` is `null`
  *
@@ -17,6 +18,7 @@ BARE(number) INT(32, value, 0, ON, 0) END
 BARE(text) STRING(value, 0, ON, NEVER) END
 
 #define THROTTLE(first) FIXED(INT32, throttle_time_ms, first, ON, 0)
+#define LIST(element, name, first, last, null) LIST_AS(element, element, name, first, last, null)
 #define ERROR(first) INT(16, error, first, ON, 0)
 
 #include "control/kafka/messages/cluster.inc"
@@ -36,4 +38,5 @@ BARE(text) STRING(value, 0, ON, NEVER) END
 #undef BYTES
 #undef UUID
 #undef LIST
+#undef LIST_AS
 #undef FIXED

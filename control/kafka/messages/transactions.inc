@@ -43,6 +43,7 @@ STRUCT(add_offsets_response)
 	ERROR(0)
 END
 
+/* These two must keep the members of commit_partition and commit_topic. */
 STRUCT(claimed_partition)
 	INT(32, index, 0, ON, 0)
 	INT(64, offset, 0, ON, 0)
@@ -60,7 +61,7 @@ STRUCT(commit_in_transaction_request)
 	INT(32, generation, 3, ON, -1)
 	STRING(member, 3, ON, NEVER)
 	STRING(instance, 3, ON, 3)
-	LIST(claimed_topic, topics, 0, ON, NEVER)
+	LIST_AS(commit_topic, claimed_topic, topics, 0, ON, NEVER)
 END
 STRUCT(commit_in_transaction_response)
 	THROTTLE(0)

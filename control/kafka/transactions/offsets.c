@@ -36,7 +36,7 @@ static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *qu
 {
 	const struct kafka_request *request = lane->sweep->request;
 	const struct kafka_commit_in_transaction_request *in = request->in;
-	const struct kafka_claimed_partition *wanted = lane->item->in;
+	const struct kafka_commit_partition *wanted = lane->item->in;
 	struct commit *commit = request->state;
 	uint8_t *bytes = commit->headers[lane - lane->sweep->lanes];
 	struct qr_writer writer = qr_writer_over(bytes, WIRE_PART_HEADER_MAX);
@@ -77,7 +77,7 @@ static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
 {
 	struct kafka_request *request = lane->sweep->request;
 	const struct kafka_commit_in_transaction_request *in = request->in;
-	const struct kafka_claimed_partition *wanted = lane->item->in;
+	const struct kafka_commit_partition *wanted = lane->item->in;
 	struct kafka_committed_partition *result = lane->item->out;
 
 	if (answer->error == QR_STALE) {
@@ -96,36 +96,6 @@ static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
 	return true;
 }
 
-static void add_topic(struct commit *commit, const struct kafka_claimed_topic *wanted,
-		      struct kafka_committed_topic *result)
-{
-	struct kafka_request *request = commit->sweep->request;
-	const struct kafka_commit_in_transaction_request *in = request->in;
-	const struct kafka_topic *topic =
-		kafka_topics_find(&request->gateway->topics, wanted->name);
-	int16_t refusal = kafka_commit_refusal(request, in->group, wanted->name);
-
-	result->name = wanted->name;
-	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
-	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
-		const struct kafka_claimed_partition *claim = &wanted->partitions.at[p];
-		const struct quorate_partition *partition =
-			kafka_topic_partition(topic, claim->index);
-		struct kafka_committed_partition *claimed = &result->partitions.at[p];
-
-		claimed->index = claim->index;
-		claimed->error = refusal;
-		if (refusal == KAFKA_OK) {
-			claimed->error =
-				kafka_commit_check(partition, claim->offset, claim->metadata);
-		}
-		if (claimed->error == KAFKA_OK) {
-			kafka_transaction_add(commit->transaction, partition->group);
-			kafka_sweep_add(commit->sweep, partition, claim, claimed);
-		}
-	}
-}
-
 bool kafka_commit_in_transaction(struct kafka_request *request,
 				 struct kafka_commit_in_transaction_request *in,
 				 struct kafka_commit_in_transaction_response *out)
@@ -141,9 +111,10 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 		commit->transaction = kafka_transaction_create(
 			request, &producer,
 			producer.is_bumping ? KAFKA_GOAL_BEGIN : KAFKA_GOAL_CONTINUE);
-		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
-		for (uint32_t t = 0; t < in->topics.count; t++)
-			add_topic(commit, &in->topics.at[t], &out->topics.at[t]);
+		kafka_commits_add(commit->sweep, in->group, &in->topics, &out->topics);
+		for (const struct kafka_item *item = commit->sweep->waiting; item != NULL;
+		     item = item->next)
+			kafka_transaction_add(commit->transaction, item->group);
 		if (commit->sweep->waiting == NULL)
 			return true;
 		error = check_member(request);
