@@ -34,9 +34,14 @@ static size_t member_bytes(enum kafka_type type)
 	return type <= KAFKA_INT64 ? type : sizeof(union value);
 }
 
+static bool is_name(enum kafka_type type)
+{
+	return type == KAFKA_TOPIC || type == KAFKA_GROUP;
+}
+
 static size_t length_bytes(enum kafka_type type)
 {
-	return type == KAFKA_STRING ? 2 : 4;
+	return type == KAFKA_STRING || is_name(type) ? 2 : 4;
 }
 
 static bool is_present(const struct kafka_field *field, struct kafka_dialect dialect)
@@ -113,7 +118,7 @@ static int64_t read_length(struct decoder *decoder, const struct kafka_field *fi
 		reader->failed |= decoder->dialect.version < field->value;
 	} else {
 		reader->failed |= (uint64_t)length > qr_reader_left(reader) ||
-				  (field->type == KAFKA_STRING && length > INT16_MAX);
+				  (length_bytes(field->type) == 2 && length > INT16_MAX);
 	}
 	return reader->failed ? NULL_LENGTH : length;
 }
@@ -155,6 +160,10 @@ static union value read_field(struct decoder *decoder, const struct kafka_field 
 		value.list = read_list(decoder, field);
 	} else if (field->type != KAFKA_UUID) {
 		value.span = read_span(reader, read_length(decoder, field));
+		/* A topic's name that Kafka forbids stays as it is, and no log has it. */
+		if (is_name(field->type) && kafka_needs_alias(value.span) &&
+		    (field->type == KAFKA_GROUP || kafka_is_topic_name(value.span)))
+			value.span = kafka_aliases_add(decoder->dialect.aliases, value.span);
 	} else if (qr_read_bytes(reader, sizeof(value.uuid)) != NULL) {
 		memcpy(&value.uuid, reader->at - sizeof(value.uuid), sizeof(value.uuid));
 	}
@@ -219,9 +228,14 @@ static bool write_field(struct kafka_buffer *buffer, const struct kafka_field *f
 				return false;
 		}
 	} else {
-		write_length(buffer, field, dialect, value->span.data == NULL,
-			     value->span.size_bytes);
-		kafka_buffer_add(buffer, value->span.data, value->span.size_bytes);
+		struct qr_span span = is_name(field->type)
+					      ? kafka_aliases_find(dialect.aliases, value->span)
+					      : value->span;
+
+		if (span.data == NULL)
+			span = value->span;
+		write_length(buffer, field, dialect, span.data == NULL, span.size_bytes);
+		kafka_buffer_add(buffer, span.data, span.size_bytes);
 	}
 	return buffer->size_bytes <= KAFKA_RESPONSE_MAX_BYTES;
 }

@@ -1,11 +1,12 @@
 /*
  * Reads and writes the messages of messages.inc by their shapes. Tagged fields are skipped, and
- * none are written. A null string has no pointer.
+ * none are written. A null string has no pointer. Structs hold the aliases of topics and groups
+ * (alias.h), and the wire their full names.
  */
 #ifndef CTL_KAFKA_CODEC_H
 #define CTL_KAFKA_CODEC_H
 
-#include "control/kafka/memory.h"
+#include "control/kafka/alias.h"
 
 #define KAFKA_ELEMENTS_MAX 65536u /* in all lists of one request */
 #define KAFKA_RESPONSE_MAX_BYTES (64u << 20)
@@ -18,6 +19,8 @@ enum kafka_type {
 	KAFKA_INT64 = 8,
 	KAFKA_UUID,
 	KAFKA_STRING,
+	KAFKA_TOPIC,
+	KAFKA_GROUP,
 	KAFKA_BYTES,
 	KAFKA_LIST,
 };
@@ -46,6 +49,7 @@ struct kafka_shape {
 struct kafka_dialect {
 	int16_t version;
 	bool is_flexible;
+	struct kafka_aliases *aliases; /* decoding adds to them, and encoding looks them up */
 };
 
 void kafka_skip_tags(struct qr_reader *reader);

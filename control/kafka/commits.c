@@ -15,12 +15,16 @@
 
 /* ---- committing ---- */
 
-static int16_t check_rights(struct kafka_request *request, struct qr_span group,
-			    struct qr_span topic)
+static int16_t check_names(struct kafka_request *request, struct qr_span group,
+			   struct qr_span topic)
 {
 	if (!kafka_may(request, SEAL_GROUP, group))
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
-	return kafka_may(request, SEAL_READ, topic) ? KAFKA_OK : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+	if (!kafka_may(request, SEAL_READ, topic))
+		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+	return kafka_names_have(&request->gateway->names, group)
+		       ? KAFKA_OK
+		       : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }
 
 /** The error if a cursor cannot hold this; else KAFKA_OK. `partition` may be NULL. */
@@ -125,7 +129,7 @@ static void add_commits(struct kafka_sweep *sweep, struct qr_span group,
 	struct kafka_request *request = sweep->request;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
-	int16_t refusal = check_rights(request, group, wanted->name);
+	int16_t refusal = check_names(request, group, wanted->name);
 
 	result->name = wanted->name;
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
@@ -158,9 +162,10 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 {
 	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_commit, take_commit};
 
-	if (request->state == NULL)
+	if (request->state == NULL) {
 		kafka_commits_add(kafka_sweep_create(request, &plan), in->group, &in->topics,
 				  &out->topics);
+	}
 	return kafka_sweep_run(request->state);
 }
 
@@ -218,7 +223,7 @@ static void want_all(struct kafka_request *request, struct kafka_wanted_topic_li
 	for (uint32_t t = 0; t < topics->count; t++) {
 		struct kafka_wanted_topic *wanted = &list->at[list->count];
 
-		if (!kafka_may_quietly(request, SEAL_READ, topics->all[t].name))
+		if (!kafka_may_list(request, SEAL_READ, topics->all[t].name))
 			continue;
 		list->count++;
 		wanted->name = kafka_pool_copy(&request->pool, topics->all[t].name);

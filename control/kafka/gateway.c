@@ -131,6 +131,7 @@ void kafka_gateway_fini(struct kafka_gateway *gateway)
 	kafka_groups_fini(gateway);
 	kafka_peers_fini(&gateway->peers);
 	kafka_pool_fini(&gateway->topics.pool);
+	kafka_aliases_fini(&gateway->names.known);
 	free(gateway->scratch);
 	(void)close(gateway->listener.fd);
 	(void)close(gateway->workers.fd);
@@ -200,6 +201,7 @@ enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway)
 		return QR_IO;
 	if (kafka_topics_follow(&gateway->topics, gateway->client, gateway->now_ns) != QR_OK)
 		return QR_DENIED;
+	kafka_names_follow(gateway);
 	kafka_sessions_turn(gateway);
 	if (gateway->now_ns >= gateway->tick_ns)
 		tick(gateway);

@@ -6,6 +6,7 @@
  *   request.c, codec.c        a request's life, and its bytes
  *   worker.c                  threads for the work that blocks
  *   topics.c, peers.c         what the gateway knows of the logs, and of the other gateways
+ *   alias.c, names.c          the names that Quorate cannot hold
  *   relay.c, reader.c         its producers and consumers
  *   group.c                   the members of the groups that it coordinates
  *   security/                 TLS, SASL, and the rights of connections
@@ -17,6 +18,7 @@
 #include "control/base/gateway_figures.h"
 #include "control/http/certificate.h"
 #include "control/kafka/memory.h"
+#include "control/kafka/names.h"
 #include "control/kafka/peers.h"
 #include "control/kafka/security/sessions.h"
 #include "control/kafka/topics.h"
@@ -58,6 +60,7 @@ struct kafka_gateway {
 	TAILQ_HEAD(, kafka_connection) connections;
 	TAILQ_HEAD(, kafka_connection) busy; /* those that have requests or are closing */
 	struct kafka_topics topics;
+	struct kafka_names names;
 	struct kafka_peers peers;
 	struct kafka_sessions sessions;
 	struct ctl_gateway_figures figures;

@@ -94,7 +94,7 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 	size_t high = names->size_bytes / NAME_BYTES;
 	size_t low = 0;
 
-	if (!kafka_may_quietly(request, SEAL_GROUP, kafka_text(name)))
+	if (!kafka_may_list(request, SEAL_GROUP, kafka_text(name)))
 		return;
 	while (low < high) {
 		size_t middle = (low + high) / 2;

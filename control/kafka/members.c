@@ -99,6 +99,8 @@ static int16_t find_joiner(struct kafka_request *request, struct kafka_group **r
 
 	if (error != KAFKA_OK)
 		return error;
+	if (!kafka_names_have(&request->gateway->names, in->group))
+		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	if (in->session_timeout_ms < SESSION_MIN_MS || in->session_timeout_ms > SESSION_MAX_MS)
 		return KAFKA_INVALID_SESSION_TIMEOUT;
 	error = kafka_group_find_member(*ret_group, in->member, in->instance, ret_member);

@@ -1,6 +1,7 @@
 # quorate-kafka: Kafka's protocol in front of the client library. All but its main is an archive.
 
 ctl_kafka_sources = files(
+  'alias.c',
   'codec.c',
   'commits.c',
   'connection.c',
@@ -14,6 +15,7 @@ ctl_kafka_sources = files(
   'memory.c',
   'messages.c',
   'metadata.c',
+  'names.c',
   'peers.c',
   'positions.c',
   'produce.c',

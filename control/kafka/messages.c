@@ -26,8 +26,7 @@
 #define ROW(type, name, first, last, value, element)                                               \
 	{KAFKA_##type, first, last, offsetof(self, name), value, element},
 #define INT(bits, name, first, last, fallback) ROW(INT##bits, name, first, last, fallback, NULL)
-#define STRING(name, first, last, null) ROW(STRING, name, first, last, null, NULL)
-#define BYTES(name, first, last, null) ROW(BYTES, name, first, last, null, NULL)
+#define SPAN(type, name, first, last, null) ROW(type, name, first, last, null, NULL)
 #define UUID(name, first, last) ROW(UUID, name, first, last, 0, NULL)
 #define LIST_AS(element, like, name, first, last, null)                                            \
 	ROW(LIST, name, first, last, null, kafka_##like##_shape)

@@ -93,8 +93,7 @@ enum kafka_error {
 #define BARE(name) STRUCT(name)
 #define END };
 #define INT(bits, name, first, last, fallback) int##bits##_t name;
-#define STRING(name, first, last, null) struct qr_span name;
-#define BYTES(name, first, last, null) struct qr_span name;
+#define SPAN(type, name, first, last, null) struct qr_span name;
 #define UUID(name, first, last) struct kafka_uuid name;
 #define LIST_AS(element, shape, name, first, last, null) struct kafka_##element##_list name;
 #define FIXED(type, name, first, last, value)

@@ -4,6 +4,7 @@
  *
  *   INT(bits, name, first, last, fallback)  the fallback applies to versions without the field
  *   STRING, BYTES(name, first, last, null)  the field may be null from the version `null` on
+ *   TOPIC, GROUP(name, first, last, null)   a string that the codec translates (alias.h)
  *   UUID(name, first, last)
  *   LIST(element, name, first, last, null)
  *   LIST_AS(element, shape, name, first, last, null)  is read by another shape with the same members
@@ -14,8 +15,15 @@
  * `first` and `last` are the versions that have the field. A BARE element has no tagged fields.
  */
 
+#define STRING(name, first, last, null) SPAN(STRING, name, first, last, null)
+#define BYTES(name, first, last, null) SPAN(BYTES, name, first, last, null)
+#define TOPIC(name, first, last, null) SPAN(TOPIC, name, first, last, null)
+#define GROUP(name, first, last, null) SPAN(GROUP, name, first, last, null)
+
 BARE(number) INT(32, value, 0, ON, 0) END
 BARE(text) STRING(value, 0, ON, NEVER) END
+BARE(topic_name) TOPIC(value, 0, ON, NEVER) END
+BARE(group_name) GROUP(value, 0, ON, NEVER) END
 
 #define THROTTLE(first) FIXED(INT32, throttle_time_ms, first, ON, 0)
 #define LIST(element, name, first, last, null) LIST_AS(element, element, name, first, last, null)
@@ -36,6 +44,9 @@ BARE(text) STRING(value, 0, ON, NEVER) END
 #undef INT
 #undef STRING
 #undef BYTES
+#undef TOPIC
+#undef GROUP
+#undef SPAN
 #undef UUID
 #undef LIST
 #undef LIST_AS

@@ -8,7 +8,6 @@
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description with leaders is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
-#define NAME_MAX_BYTES 249
 #define ENDPOINT_OF_BROKER 1
 
 static void describe_partition(struct kafka_request *request,
@@ -33,7 +32,8 @@ static void describe_topic(struct kafka_request *request, const struct kafka_top
 			   struct kafka_metadata_topic *out)
 {
 	out->name = topic->name;
-	out->is_internal = (int8_t)kafka_is_same(topic->name, kafka_text(KAFKA_HOMES_LOG));
+	out->is_internal = (int8_t)(kafka_is_same(topic->name, kafka_text(KAFKA_HOMES_LOG)) ||
+				    kafka_is_same(topic->name, kafka_text(KAFKA_NAMES_LOG)));
 	out->id = kafka_topic_id(&request->gateway->topics, topic);
 	KAFKA_LIST_TAKE(&request->pool, &out->partitions, topic->count);
 	for (uint32_t p = 0; p < topic->count; p++)
@@ -47,7 +47,6 @@ static const struct kafka_topic *find(const struct kafka_topics *topics,
 					    : kafka_topics_find_id(topics, &wanted->id);
 }
 
-/* Kafka allows more names than Quorate does. Those topics merely do not exist. */
 static int16_t explain_miss(const struct kafka_metadata_wanted *wanted, bool is_current)
 {
 	static const struct kafka_uuid no_id;
@@ -55,12 +54,8 @@ static int16_t explain_miss(const struct kafka_metadata_wanted *wanted, bool is_
 
 	if (name.size_bytes == 0 && memcmp(&wanted->id, &no_id, sizeof(no_id)) != 0)
 		return KAFKA_UNKNOWN_TOPIC_ID;
-	if (name.size_bytes == 0 || name.size_bytes > NAME_MAX_BYTES)
+	if (!kafka_is_topic_name(name))
 		return KAFKA_INVALID_TOPIC_EXCEPTION;
-	for (size_t i = 0; i < name.size_bytes; i++) {
-		if (name.data[i] != '.' && !qr_name_is_valid((struct qr_span){name.data + i, 1}))
-			return KAFKA_INVALID_TOPIC_EXCEPTION;
-	}
 	return is_current ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_LEADER_NOT_AVAILABLE;
 }
 
@@ -165,7 +160,7 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, topics->count);
 		out->topics.count = 0;
 		for (uint32_t t = 0; t < topics->count; t++) {
-			if (kafka_may_quietly(request, KAFKA_DESCRIBE, topics->all[t].name)) {
+			if (kafka_may_list(request, KAFKA_DESCRIBE, topics->all[t].name)) {
 				describe_topic(request, &topics->all[t],
 					       &out->topics.at[out->topics.count++]);
 			}

@@ -83,7 +83,8 @@ static const char *decode(struct kafka_request *request, struct qr_span frame)
 			       ? NULL
 			       : "a version of a request that the gateway does not offer";
 	}
-	request->dialect = (struct kafka_dialect){version, version >= api->first_flexible};
+	request->dialect =
+		(struct kafka_dialect){version, version >= api->first_flexible, &request->aliases};
 	if (request->dialect.is_flexible)
 		kafka_skip_tags(&reader);
 	request->in = kafka_decode(&reader, api->request(), request->dialect, &request->pool);
@@ -96,6 +97,7 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 	struct kafka_request *request = ctl_heap_take(1, sizeof(*request));
 
 	request->gateway = gateway;
+	request->aliases.fallback = &gateway->names.known;
 	request->started_ns = gateway->now_ns;
 	*ret_problem = decode(request, kafka_pool_copy(&request->pool, frame));
 	if (*ret_problem == NULL)
@@ -107,6 +109,7 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 void kafka_request_destroy(struct kafka_request *request)
 {
 	kafka_worker_join(request);
+	kafka_aliases_fini(&request->aliases);
 	kafka_pool_fini(&request->pool);
 	kafka_buffer_fini(&request->scratch);
 	kafka_buffer_fini(&request->response);
@@ -132,7 +135,8 @@ static void encode(struct kafka_request *request)
 
 void kafka_request_advance(struct kafka_request *request)
 {
-	if (request->is_done || kafka_worker_is_busy(request) || !request->api->handle(request))
+	if (request->is_done || kafka_worker_is_busy(request) ||
+	    kafka_names_await(request, request->api->key) || !request->api->handle(request))
 		return;
 	request->is_done = true;
 	if (!request->is_silent)
@@ -145,8 +149,8 @@ size_t kafka_request_bytes(const struct kafka_request *request)
 {
 	if (request->worker != NULL)
 		return kafka_worker_bytes(request->worker);
-	return sizeof(*request) + request->pool.size_bytes + request->scratch.room_bytes +
-	       request->response.room_bytes;
+	return sizeof(*request) + request->pool.size_bytes + request->aliases.size_bytes +
+	       request->scratch.room_bytes + request->response.room_bytes;
 }
 
 void *kafka_request_state(struct kafka_request *request, size_t size_bytes)

@@ -23,6 +23,8 @@ struct kafka_request {
 	struct kafka_pool pool; /* holds the frame, both messages and `state` */
 	void *in;
 	void *out;
+	struct kafka_aliases aliases; /* of the names in `in` */
+	struct kafka_storing storing;
 
 	/* of the handler */
 	void *state; /* NULL in its first call */

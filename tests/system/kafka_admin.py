@@ -124,7 +124,7 @@ def wrong_topics(site):
   cases = [(new_topic("plain"), EXISTS), (new_topic("a", 0), INVALID_PARTITIONS), (new_topic("b", 1 << 30), INVALID_PARTITIONS),
            (new_topic("c", 1, 0), INVALID_REPLICAS), (new_topic("d", 1, 4), INVALID_REPLICAS), (new_topic("e", 1, 300), INVALID_REPLICAS),
            (new_topic("f", 1, 1, [(0, [1])]), INVALID_REQUEST), (new_topic("twice"), INVALID_REQUEST), (new_topic("twice"), INVALID_REQUEST)]
-  cases += [(new_topic(name), INVALID_TOPIC) for name in ("", "..", "a/b", 'a"b', "a\0b", "_hidden", "-dash", "x" * 64, "é" * 999)]
+  cases += [(new_topic(name), INVALID_TOPIC) for name in ("", "..", "a/b", 'a"b', "a\0b", "x" * 250, "é" * 999)]
   cases += [(new_topic(f"g{number}", -1, -1, rows), INVALID_ASSIGNMENT) for number, rows in
             enumerate(([(0, [9])], [(0, [1, 1])], [(0, [])], [(1, [1])], [(0, [1]), (0, [1])], [(0, [1]), (1, [2])]))]
   for (topic, wanted), (error, message) in zip(cases, create(site, *(topic for topic, _ in cases)), strict=True):
@@ -223,7 +223,8 @@ def automatic_creation(site):
   site.kill(1)
   site.command = lambda *arguments: gateways.Gateways.command(site, *arguments, "--auto-create")
   site.start(1)
-  equal([replicas_of(site, "auto", 1), replicas_of(site, "_auto", 1, creates=True)], [None, None], "without consent, and with a reserved name")
+  equal([replicas_of(site, "auto", 1), replicas_of(site, "_auto", 1)], [None, None], "without consent")
+  wait_for(lambda: ask(site, MetadataRequest[1](["_auto"])).topics[0][3], 60, "a topic that needs an alias")
   with site.connect() as first, site.connect() as second:
     for connection in (first, second):
       connection.send(MetadataRequest[1](["auto", "auto"]))

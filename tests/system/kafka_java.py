@@ -79,16 +79,17 @@ def topics_and_configs(site):
 
 def admin_client(site):
   """The AdminClient learns a new topic's id and settings, and deletes it by that id"""
-  equal(site.java.run("createAndDelete", "brief").split(), ["1", "3", "60000", "brief", "false", "UnknownTopicIdException"], "what it printed")
+  equal(site.java.run("createAndDelete", "_brief").split(), ["1", "3", "60000", "_brief", "false", "UnknownTopicIdException"], "what it printed")
 
 
 def streams(site):
-  """Kafka Streams creates a topic for repartitioning, and copies records through it with exactly_once_v2"""
+  """Kafka Streams creates a topic of over 63 bytes for repartitioning, and copies records through it with exactly_once_v2"""
+  app = "an-application-whose-topics-have-long-names"
   site.java.tool("topics", "--create", "--topic", "shuffled")
   originals = sorted(record["data"] for record in read_json(site, "orders"))
-  equal(sorted(site.java.run("repartition", "app", "orders", "shuffled", len(originals)).split()), originals, "the copies")
-  equal(describe_group(site, "orders", "app")["lag_records"], 0, "the lag")
-  has(site.java.tool("topics", "--describe", "--topic", "app-shuffled-repartition"), "PartitionCount: 3 ReplicationFactor: 3")
+  equal(sorted(site.java.run("repartition", app, "orders", "shuffled", len(originals)).split()), originals, "the copies")
+  equal(describe_group(site, "orders", app)["lag_records"], 0, "the lag")
+  has(site.java.tool("topics", "--describe", "--topic", f"{app}-shuffled-repartition"), "PartitionCount: 3 ReplicationFactor: 3")
 
 
 def groups_and_records(site):

@@ -265,6 +265,19 @@ def administration(site):
   await_audit(site, subject="client:owner", action="createLog", result="ok", **{"from": "127.0.0.1"})
 
 
+def aliases(site):
+  """Roles apply to the aliases of names, and a refused name is not stored"""
+  site.role("namer", "logs:admin:long*", "logs:admin:kafka._schemas*", "consumer-groups:consume:long*")
+  names = ["long" * 20, "_schemas", "_long", "other" * 20]
+  with log_in(site, *plain("namer", site.client("namer", "namer"))) as namer, site.kafka.connect() as shop:
+    created = namer.ask(CreateTopicsRequest[3]([(name, 1, -1, [], []) for name in names], 30000, False))
+    equal([row[1] for row in created.topic_errors], [0, 0, TOPIC_REFUSED, TOPIC_REFUSED], "the creations")
+    equal([namer.ask(GroupCoordinatorRequest[0](name)).error_code for name in ("long group", " long")], [0, GROUP_REFUSED], "the groups")
+    equal(shop.ask(JoinGroupRequest[2]("long group", 60000, 60000, "", "consumer", [("range", b"")])).error_code, GROUP_REFUSED, "another subject's group")
+    equal([set(topics(connection)) & set(names) for connection in (namer, shop)], [set(names[:2]), set()], "the lists")
+  equal(set(site.nodes.quorate("read", "kafka.names").stdout.decode().split()), set(names[:2]), "the stored names")
+
+
 def transactions(site):
   """Two subjects with the same transactional id do not fence each other"""
   producers = [confluent_kafka.Producer({"bootstrap.servers": site.kafka.bootstrap(), "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
@@ -401,7 +414,7 @@ def securing_closes_connections():
     equal((done.returncode, "needs its key" in done.stderr), (1, True), f"the status, after {done.stderr!r}")
 
 
-TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration,
+TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases,
          transactions, revocations, sessions_expire, daemons_act_for_sessions, certificates_are_reloaded, strangers_time_out, metrics_and_status, daemons_fail,
          securing_closes_connections]
 

@@ -79,6 +79,7 @@ cluster_tests = {
   'kafka_exactly_once': {'timeout': 600, 'needs': [quorate_kafka_exe]},
   'kafka_groups': {'timeout': 300, 'needs': [quorate_kafka_exe]},
   'kafka_java': {'timeout': 600, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_names': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_records': {'timeout': 300, 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
   'kafka_security': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_transactions': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
@@ -154,7 +155,7 @@ long_tests = [
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',
   'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
-  'kafka_exactly_once', 'kafka_transactions',
+  'kafka_exactly_once', 'kafka_names', 'kafka_transactions',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes',
 ]
 

@@ -109,21 +109,16 @@ static bool take_assignments(struct kafka_task *task, struct kafka_new_topic *wa
 	return true;
 }
 
-static bool is_valid_name(struct qr_span name)
-{
-	return qr_name_is_valid(name) && name.data[0] != '_' && name.data[0] != '-';
-}
-
 static bool check_creation(struct kafka_task *task, struct kafka_new_topic *wanted)
 {
 	const struct kafka_topic *topic =
 		kafka_topics_find(&task->request->gateway->topics, wanted->name);
 
-	if (!is_valid_name(wanted->name)) {
+	if (!qr_name_is_valid(wanted->name)) {
 		return kafka_task_fail(
 			task, KAFKA_INVALID_TOPIC_EXCEPTION,
-			"'%.*s' cannot be the name of a log: use 1 to 63 letters, "
-			"digits, '.', '_' and '-', beginning with a letter or a digit",
+			"'%.*s' cannot be the name of a topic: use 1 to 249 letters, "
+			"digits, '.', '_' and '-'",
 			KAFKA_QUOTE(wanted->name));
 	}
 	memcpy(task->log, wanted->name.data, wanted->name.size_bytes);
@@ -136,6 +131,12 @@ static bool check_creation(struct kafka_task *task, struct kafka_new_topic *want
 	if (topic != NULL && topic->partitions[0].group < QR_CREATED_FIRST) {
 		return kafka_task_fail(task, KAFKA_TOPIC_ALREADY_EXISTS,
 				       "the configuration file has a log '%s'", task->log);
+	}
+	if (!kafka_names_have(&task->request->gateway->names, wanted->name)) {
+		return kafka_task_fail(
+			task, KAFKA_REQUEST_TIMED_OUT,
+			"the topic's name could not be stored in the log '" KAFKA_NAMES_LOG
+			"': see the gateway's output, and 'quorate status'");
 	}
 	if (wanted->assignments.count != 0 && !take_assignments(task, wanted))
 		return false;
@@ -198,7 +199,8 @@ void kafka_tasks_create_topic(struct kafka_request *request, struct qr_span name
 	struct kafka_created_topic *result;
 	struct kafka_task task;
 
-	if (!is_valid_name(name) || !kafka_may_quietly(request, SEAL_ADMIN, name))
+	if (!qr_name_is_valid(name) || !kafka_names_have(&request->gateway->names, name) ||
+	    !kafka_may_quietly(request, SEAL_ADMIN, name))
 		return;
 	result = kafka_pool_take(&request->pool, 1, sizeof(*result));
 	task = KAFKA_TASK(request, create_missing_log, result);

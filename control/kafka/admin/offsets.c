@@ -159,8 +159,9 @@ static bool find_subscriptions(const struct kafka_group *group, bool *is_subscri
 					member->protocols.at[0].metadata.size_bytes);
 		(void)dp_kafka_read(&reader, 2); /* every version begins with the topics */
 		for (int64_t left = dp_kafka_read(&reader, 4); left > 0 && !reader.failed; left--) {
-			const struct kafka_topic *topic =
-				kafka_topics_find(topics, kafka_read_string(&reader));
+			char alias[QR_NAME_MAX + 1];
+			const struct kafka_topic *topic = kafka_topics_find(
+				topics, kafka_alias_of(kafka_read_string(&reader), alias));
 
 			if (topic != NULL)
 				is_subscribed[topic - topics->all] = true;

@@ -18,7 +18,7 @@
 
 STRUCT(config_wanted)
 	INT(8, type, 0, ON, 0)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(text, keys, 0, ON, 0)
 END
 STRUCT(describe_configs_request)
@@ -45,7 +45,7 @@ STRUCT(config_described)
 	ERROR(0)
 	STRING(message, 0, ON, 0)
 	INT(8, type, 0, ON, 0)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(config_entry, entries, 0, ON, NEVER)
 END
 STRUCT(describe_configs_response)
@@ -59,7 +59,7 @@ STRUCT(config_value)
 END
 STRUCT(config_values)
 	INT(8, type, 0, ON, 0)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(config_value, values, 0, ON, NEVER)
 END
 STRUCT(alter_configs_request)
@@ -70,7 +70,7 @@ STRUCT(config_altered)
 	ERROR(0)
 	STRING(message, 0, ON, 0)
 	INT(8, type, 0, ON, 0)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 END
 STRUCT(alter_configs_response)
 	THROTTLE(0)
@@ -84,7 +84,7 @@ STRUCT(config_edit)
 END
 STRUCT(config_edits)
 	INT(8, type, 0, ON, 0)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(config_edit, edits, 0, ON, NEVER)
 END
 STRUCT(incremental_alter_configs_request)
@@ -103,7 +103,7 @@ STRUCT(new_partition)
 	LIST(number, nodes, 0, ON, NEVER)
 END
 STRUCT(new_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	INT(32, partitions, 0, ON, 0)
 	INT(16, replicas, 0, ON, 0)
 	LIST(new_partition, assignments, 0, ON, NEVER)
@@ -122,7 +122,7 @@ STRUCT(created_config)
 	FIXED(INT8, is_sensitive, 5, ON, 0)
 END
 STRUCT(created_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	UUID(id, 7, ON)
 	ERROR(0)
 	STRING(message, 1, ON, 0)
@@ -139,7 +139,7 @@ STRUCT(added_partition)
 	LIST(number, nodes, 0, ON, NEVER)
 END
 STRUCT(growing_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	INT(32, partitions, 0, ON, 0)
 	LIST(added_partition, assignments, 0, ON, 0)
 END
@@ -149,7 +149,7 @@ STRUCT(create_partitions_request)
 	INT(8, validate_only, 0, ON, 0)
 END
 STRUCT(grown_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	ERROR(0)
 	STRING(message, 0, ON, 0)
 END
@@ -159,16 +159,16 @@ STRUCT(create_partitions_response)
 END
 
 STRUCT(unwanted_topic)
-	STRING(name, 6, ON, 6)
+	TOPIC(name, 6, ON, 6)
 	UUID(id, 6, ON)
 END
 STRUCT(delete_topics_request)
 	LIST(unwanted_topic, topics, 6, ON, NEVER)
-	LIST(text, names, 0, 5, NEVER)
+	LIST(topic_name, names, 0, 5, NEVER)
 	FIXED(INT32, timeout_ms, 0, ON, 0)
 END
 STRUCT(deleted_topic)
-	STRING(name, 0, ON, 6)
+	TOPIC(name, 0, ON, 6)
 	UUID(id, 6, ON)
 	ERROR(0)
 	STRING(message, 5, ON, 5)
@@ -183,7 +183,7 @@ STRUCT(trim_partition)
 	INT(64, offset, 0, ON, 0)
 END
 STRUCT(trim_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(trim_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(delete_records_request)
@@ -196,7 +196,7 @@ STRUCT(trimmed_partition)
 	ERROR(0)
 END
 STRUCT(trimmed_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(trimmed_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(delete_records_response)
@@ -207,7 +207,7 @@ END
 /* ---- replicas ---- */
 
 STRUCT(named_partitions)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(number, partitions, 0, ON, NEVER)
 END
 STRUCT(describe_log_dirs_request)
@@ -220,7 +220,7 @@ STRUCT(sized_partition)
 	FIXED(INT8, is_future, 0, ON, 0)
 END
 STRUCT(sized_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(sized_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(log_dir)
@@ -250,10 +250,10 @@ END
 /* ---- groups ---- */
 
 STRUCT(delete_groups_request)
-	LIST(text, groups, 0, ON, NEVER)
+	LIST(group_name, groups, 0, ON, NEVER)
 END
 STRUCT(deleted_group)
-	STRING(name, 0, ON, NEVER)
+	GROUP(name, 0, ON, NEVER)
 	ERROR(0)
 END
 STRUCT(delete_groups_response)
@@ -262,7 +262,7 @@ STRUCT(delete_groups_response)
 END
 
 STRUCT(offset_delete_request)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	LIST(named_partitions, topics, 0, ON, NEVER)
 END
 STRUCT(offset_delete_response)

@@ -33,7 +33,7 @@ END
 
 STRUCT(metadata_wanted)
 	UUID(id, 10, ON)
-	STRING(name, 0, ON, 10)
+	TOPIC(name, 0, ON, 10)
 END
 STRUCT(metadata_request)
 	LIST(metadata_wanted, topics, 0, ON, 1)
@@ -58,7 +58,7 @@ STRUCT(metadata_partition)
 END
 STRUCT(metadata_topic)
 	ERROR(0)
-	STRING(name, 0, ON, 12)
+	TOPIC(name, 0, ON, 12)
 	UUID(id, 10, ON)
 	INT(8, is_internal, 1, ON, 0)
 	LIST(metadata_partition, partitions, 0, ON, NEVER)

@@ -15,12 +15,12 @@
 /* ---- members of groups ---- */
 
 STRUCT(find_coordinator_request)
-	STRING(key, 0, 3, NEVER)
+	GROUP(key, 0, 3, NEVER)
 	INT(8, key_type, 1, ON, 0)
-	LIST(text, keys, 4, ON, NEVER)
+	LIST(group_name, keys, 4, ON, NEVER)
 END
 STRUCT(coordinator)
-	STRING(key, 4, ON, NEVER)
+	GROUP(key, 4, ON, NEVER)
 	INT(32, node, 4, ON, 0)
 	STRING(host, 4, ON, NEVER)
 	INT(32, port, 4, ON, 0)
@@ -42,7 +42,7 @@ STRUCT(protocol)
 	BYTES(metadata, 0, ON, NEVER)
 END
 STRUCT(join_group_request)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	INT(32, session_timeout_ms, 0, ON, 0)
 	INT(32, rebalance_timeout_ms, 1, ON, -1)
 	STRING(member, 0, ON, NEVER)
@@ -73,7 +73,7 @@ STRUCT(assignment)
 	BYTES(bytes, 0, ON, NEVER)
 END
 STRUCT(sync_group_request)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	INT(32, generation, 0, ON, 0)
 	STRING(member, 0, ON, NEVER)
 	STRING(instance, 3, ON, 3)
@@ -90,7 +90,7 @@ STRUCT(sync_group_response)
 END
 
 STRUCT(heartbeat_request)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	INT(32, generation, 0, ON, 0)
 	STRING(member, 0, ON, NEVER)
 	STRING(instance, 3, ON, 3)
@@ -106,7 +106,7 @@ STRUCT(leaving_member)
 	FIXED(STRING, reason, 5, ON, 5)
 END
 STRUCT(leave_group_request)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	STRING(member, 0, 2, NEVER)
 	LIST(leaving_member, members, 3, ON, NEVER)
 END
@@ -130,11 +130,11 @@ STRUCT(commit_partition)
 	STRING(metadata, 0, ON, 0)
 END
 STRUCT(commit_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(commit_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(offset_commit_request)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	INT(32, generation, 1, ON, -1)
 	STRING(member, 1, ON, NEVER)
 	STRING(instance, 7, ON, 7)
@@ -146,7 +146,7 @@ STRUCT(committed_partition)
 	ERROR(0)
 END
 STRUCT(committed_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(committed_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(offset_commit_response)
@@ -155,15 +155,15 @@ STRUCT(offset_commit_response)
 END
 
 STRUCT(wanted_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(number, partitions, 0, ON, NEVER)
 END
 STRUCT(wanted_group)
-	STRING(group, 8, ON, NEVER)
+	GROUP(group, 8, ON, NEVER)
 	LIST(wanted_topic, topics, 8, ON, 8)
 END
 STRUCT(offset_fetch_request)
-	STRING(group, 0, 7, NEVER)
+	GROUP(group, 0, 7, NEVER)
 	LIST(wanted_topic, topics, 0, 7, 2)
 	LIST(wanted_group, groups, 8, ON, NEVER)
 	INT(8, require_stable, 7, ON, 0)
@@ -176,11 +176,11 @@ STRUCT(partition_offset)
 	ERROR(0)
 END
 STRUCT(topic_offsets)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(partition_offset, partitions, 0, ON, NEVER)
 END
 STRUCT(group_offsets)
-	STRING(group, 8, ON, NEVER)
+	GROUP(group, 8, ON, NEVER)
 	LIST(topic_offsets, topics, 8, ON, NEVER)
 	ERROR(8)
 END
@@ -194,7 +194,7 @@ END
 /* ---- operating groups ---- */
 
 STRUCT(describe_groups_request)
-	LIST(text, groups, 0, ON, NEVER)
+	LIST(group_name, groups, 0, ON, NEVER)
 	FIXED(INT8, include_authorized_operations, 3, ON, 0)
 END
 STRUCT(described_member)
@@ -207,7 +207,7 @@ STRUCT(described_member)
 END
 STRUCT(described_group)
 	ERROR(0)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	STRING(state, 0, ON, NEVER)
 	STRING(protocol_type, 0, ON, NEVER)
 	STRING(protocol, 0, ON, NEVER)
@@ -223,7 +223,7 @@ STRUCT(list_groups_request)
 	LIST(text, states, 4, ON, NEVER)
 END
 STRUCT(listed_group)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	STRING(protocol_type, 0, ON, NEVER)
 	STRING(state, 4, ON, NEVER)
 END

@@ -13,7 +13,7 @@ STRUCT(produce_partition)
 	BYTES(records, 0, ON, 0)
 END
 STRUCT(produce_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(produce_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(produce_request)
@@ -32,7 +32,7 @@ STRUCT(produced_partition)
 	STRING(error_message, 8, ON, 8)
 END
 STRUCT(produced_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(produced_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(produce_response)
@@ -51,7 +51,7 @@ STRUCT(fetch_partition)
 	INT(32, max_bytes, 0, ON, 0)
 END
 STRUCT(fetch_topic)
-	STRING(name, 0, 12, NEVER)
+	TOPIC(name, 0, 12, NEVER)
 	UUID(id, 13, ON)
 	LIST(fetch_partition, partitions, 0, ON, NEVER)
 END
@@ -83,7 +83,7 @@ STRUCT(fetched_partition)
 	BYTES(records, 0, ON, NEVER) /* librdkafka fails on null */
 END
 STRUCT(fetched_topic)
-	STRING(name, 0, 12, NEVER)
+	TOPIC(name, 0, 12, NEVER)
 	UUID(id, 13, ON)
 	LIST(fetched_partition, partitions, 0, ON, NEVER)
 END
@@ -100,7 +100,7 @@ STRUCT(search_partition)
 	INT(64, time_ms, 0, ON, 0)
 END
 STRUCT(search_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(search_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(list_offsets_request)
@@ -116,7 +116,7 @@ STRUCT(found_partition)
 	FIXED(INT32, leader_epoch, 4, ON, -1)
 END
 STRUCT(found_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(found_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(list_offsets_response)

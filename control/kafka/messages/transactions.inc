@@ -36,7 +36,7 @@ END
 STRUCT(add_offsets_request)
 	STRING(name, 0, ON, NEVER)
 	PRODUCER(0)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 END
 STRUCT(add_offsets_response)
 	THROTTLE(0)
@@ -51,12 +51,12 @@ STRUCT(claimed_partition)
 	STRING(metadata, 0, ON, 0)
 END
 STRUCT(claimed_topic)
-	STRING(name, 0, ON, NEVER)
+	TOPIC(name, 0, ON, NEVER)
 	LIST(claimed_partition, partitions, 0, ON, NEVER)
 END
 STRUCT(commit_in_transaction_request)
 	STRING(name, 0, ON, NEVER)
-	STRING(group, 0, ON, NEVER)
+	GROUP(group, 0, ON, NEVER)
 	PRODUCER(0)
 	INT(32, generation, 3, ON, -1)
 	STRING(member, 3, ON, NEVER)

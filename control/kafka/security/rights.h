@@ -24,6 +24,13 @@ bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_s
 /** The same without counting or auditing, for filtering a list. */
 bool kafka_may_quietly(const struct kafka_request *request, enum seal_right right,
 		       struct qr_span name);
+/** The same for a list that the client gets. It leaves out aliases whose names are not stored. */
+static inline bool kafka_may_list(const struct kafka_request *request, enum seal_right right,
+				  struct qr_span name)
+{
+	return kafka_may_quietly(request, right, name) &&
+	       kafka_names_have(&request->gateway->names, name);
+}
 /** Such as "client:shop"; "" if there is none. It lasts as long as the request. */
 const char *kafka_subject(const struct kafka_request *request);
 

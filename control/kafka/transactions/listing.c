@@ -152,6 +152,7 @@ static bool take_next(struct kafka_lane *lane, const struct dp_answer *answer)
 	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
 	struct kafka_listed_transaction listed = {
 		.name = {home->note.bytes, home->note.size_bytes}};
+	char alias[QR_NAME_MAX + 1]; /* FindCoordinator translates every key */
 	struct kafka_producer producer;
 
 	if (answer->error != QR_OK)
@@ -164,7 +165,8 @@ static bool take_next(struct kafka_lane *lane, const struct dp_answer *answer)
 	listed.producer = producer.id;
 	listed.state = state_of(home);
 	if (kafka_home_of(request, homes, listed.name).transactor == home->transactor &&
-	    kafka_peers_choose(peers, 0, listed.name)->node->node == peers->self &&
+	    kafka_peers_choose(peers, 0, kafka_alias_of(listed.name, alias))->node->node ==
+		    peers->self &&
 	    is_wanted(request->in, &listed,
 		      (int64_t)(ctl_clock_wall_ms() - home->time_ns / KAFKA_MS))) {
 		listed.name = kafka_pool_copy(&request->pool, listed.name);
