@@ -385,9 +385,10 @@ static void keep_time(const struct sim_world *world)
 	for (qr_node node = 1; past.count != 0 && node <= world->plan->node_count; node++) {
 		const struct sim_node *slow = &world->nodes[node];
 
-		if (slow->clock_ppm < 0)
+		if (slow->clock_ppm < 0) {
 			past.lost_ns[node] +=
 				(world->now_ns - past.now_ns) * (qr_ns)-slow->clock_ppm / 1000000;
+		}
 		if (slow->wall_offset_ns != 0 && past.lost_ns[node] > past.early_ns)
 			past.early_ns = past.lost_ns[node];
 	}
