@@ -73,22 +73,31 @@ void kafka_buffer_fini(struct kafka_buffer *buffer)
 	*buffer = (struct kafka_buffer){0};
 }
 
-void *kafka_pool_take(struct kafka_pool *pool, size_t count, size_t size_bytes)
+static void *add_to_pool(struct kafka_pool *pool, struct kafka_allocation *allocation,
+			 size_t total_bytes)
 {
-	size_t total_bytes = sizeof(struct kafka_allocation) + count * size_bytes;
-	struct kafka_allocation *allocation = ctl_heap_take(1, total_bytes);
-
 	allocation->next = pool->first;
 	pool->first = allocation;
 	pool->size_bytes += total_bytes;
 	return allocation->bytes;
 }
 
+void *kafka_pool_take(struct kafka_pool *pool, size_t count, size_t size_bytes)
+{
+	size_t total_bytes = sizeof(struct kafka_allocation) + count * size_bytes;
+
+	return add_to_pool(pool, ctl_heap_take(1, total_bytes), total_bytes);
+}
+
+/* jemalloc zeroes a large block by returning its pages, so a copy into one faults on every page. */
 struct qr_span kafka_pool_copy(struct kafka_pool *pool, struct qr_span bytes)
 {
+	size_t total_bytes = sizeof(struct kafka_allocation) + bytes.size_bytes;
+
 	if (bytes.data != NULL) {
-		bytes.data = memcpy(kafka_pool_take(pool, bytes.size_bytes, 1), bytes.data,
-				    bytes.size_bytes);
+		void *room = add_to_pool(pool, ctl_heap_resize(NULL, total_bytes, 1), total_bytes);
+
+		bytes.data = memcpy(room, bytes.data, bytes.size_bytes);
 	}
 	return bytes;
 }
