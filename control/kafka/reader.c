@@ -8,11 +8,25 @@
 
 #include <stdlib.h>
 
-#define BUFFER_BYTES (8u << 20)
+#define BUFFER_MIN_BYTES (8u << 20)
+#define BUFFER_MAX_BYTES (32u << 20)
+#define PARTITION_BYTES (512u << 10)
 #define FETCH_BYTES (256u << 10) /* the estimated memory of one fetch */
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
 #define UNWANTED_NS (5 * KAFKA_SECOND)
 #define UNUSED_NS (30 * KAFKA_SECOND)
+
+/*
+ * Each partition gets a share of the buffer, and many partitions take turns of one share. A node
+ * seeks and reads ahead for each turn, so after a short one it has read most bytes in vain.
+ */
+static uint64_t buffer_bytes_for(const struct kafka_topic *topic)
+{
+	uint64_t size_bytes =
+		qr_earlier((uint64_t)topic->count * PARTITION_BYTES, BUFFER_MAX_BYTES);
+
+	return size_bytes > BUFFER_MIN_BYTES ? size_bytes : BUFFER_MIN_BYTES;
+}
 
 struct kafka_reader *kafka_reader_of(struct kafka_connection *connection,
 				     const struct kafka_topic *topic)
@@ -33,7 +47,7 @@ struct kafka_reader *kafka_reader_of(struct kafka_connection *connection,
 		consumer->is_relayed = true;
 		consumer->settings.until = 0;
 		consumer->settings.log_id = topic->partitions[0].group;
-		consumer->settings.buffer_bytes = BUFFER_BYTES;
+		consumer->settings.buffer_bytes = buffer_bytes_for(topic);
 		consumer->settings.record_max_bytes = KAFKA_STORED_MAX_BYTES;
 		reader = ctl_heap_take(1, sizeof(*reader));
 		reader->consumer = consumer;
@@ -134,7 +148,8 @@ void kafka_reader_prune(struct kafka_reader *reader)
 	for (uint32_t p = 0; p < consumer->inlet_count; p++) {
 		struct dp_inlet *inlet = &consumer->inlets[p];
 		qr_ns unwanted_ns = reader->used_ns - reader->wanted_ns[p];
-		bool is_in_way = inlet->first != NULL && consumer->held_bytes >= BUFFER_BYTES;
+		bool is_in_way = inlet->first != NULL &&
+				 consumer->held_bytes >= consumer->settings.buffer_bytes;
 
 		if (has_started(inlet) &&
 		    (unwanted_ns >= UNWANTED_NS || (unwanted_ns != 0 && is_in_way)))
