@@ -7,6 +7,8 @@
  *
  * Requests that have arrived still run after the client has closed the connection, because a
  * producer with acks=0 does not wait for them.
+ *
+ * Before its first request that needs the groups, a connection moves to the first loop, and stays.
  */
 #include "control/kafka/connection.h"
 
@@ -19,6 +21,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define SIZE_BYTES 4u
@@ -108,17 +111,15 @@ static struct qr_span next_frame(const struct kafka_connection *connection)
 /* One port serves both kinds of connection, so the other gateways' probes need no TLS. */
 static ssize_t read_socket(struct kafka_connection *connection, uint8_t *room, size_t room_bytes)
 {
-	struct ctl_certificate *certificate = connection->gateway->policy.certificate;
 	int fd = connection->watch.fd;
 
-	if (certificate != NULL && !connection->has_spoken) {
+	if (connection->tls.certificate != NULL && !connection->has_spoken) {
 		ssize_t result = recv(fd, room, 1, MSG_PEEK);
 
 		if (result <= 0)
 			return result;
 		connection->has_spoken = true;
-		if (room[0] == KAFKA_TLS_FIRST_BYTE &&
-		    !kafka_tls_init(&connection->tls, certificate, fd))
+		if (room[0] == KAFKA_TLS_FIRST_BYTE && !kafka_tls_init(&connection->tls, fd))
 			return 0;
 	}
 	return connection->tls.session != NULL
@@ -158,18 +159,18 @@ static void receive(struct kafka_connection *connection)
 static bool may_start(const struct kafka_connection *connection, struct qr_span frame)
 {
 	struct qr_reader reader = qr_reader_over(frame.data, frame.size_bytes);
-	bool is_produce = dp_kafka_read(&reader, 2) == KAFKA_KEY_PRODUCE;
+	int64_t key = dp_kafka_read(&reader, 2);
 	const struct kafka_request *request;
 	size_t size_bytes = 0;
 	uint32_t count = 0;
 
 	STAILQ_FOREACH (request, &connection->requests, link) {
 		size_bytes += kafka_request_bytes(request);
-		if (!is_produce || !request->is_pipelined || ++count == PIPELINE_MAX ||
+		if (key != KAFKA_KEY_PRODUCE || !request->is_pipelined || ++count == PIPELINE_MAX ||
 		    size_bytes > PIPELINE_MAX_BYTES)
 			return false;
 	}
-	return true;
+	return kafka_gateway_is_first(connection->gateway) || !kafka_needs_groups(key);
 }
 
 /** NULL: the frame is refused, for `ret_problem`. */
@@ -280,6 +281,31 @@ static bool end_request(struct kafka_connection *connection)
 
 /* ---- the connection ---- */
 
+/** The calling thread must not use the connection afterwards. */
+static void hand_over(struct kafka_connection *connection, struct kafka_gateway *to)
+{
+	connection->next_arrival = to->arrivals;
+	while (!atomic_compare_exchange_weak(&to->arrivals, &connection->next_arrival, connection))
+		continue;
+	(void)eventfd_write(to->workers.fd, 1);
+}
+
+static void leave_loop(struct kafka_connection *connection)
+{
+	(void)kafka_readers_prune(connection, UINT64_MAX);
+	connection->gateway->figures.connections--;
+	set_busy(connection, false);
+	TAILQ_REMOVE(&connection->gateway->connections, connection, link);
+}
+
+static void move_to_first_loop(struct kafka_connection *connection)
+{
+	(void)epoll_ctl(connection->gateway->epoll_fd, EPOLL_CTL_DEL, connection->watch.fd, NULL);
+	connection->watch.is_added = false;
+	leave_loop(connection);
+	hand_over(connection, connection->gateway->loops);
+}
+
 void kafka_connection_advance(struct kafka_connection *connection)
 {
 	struct kafka_request *request;
@@ -297,7 +323,9 @@ void kafka_connection_advance(struct kafka_connection *connection)
 		drop_input(connection); /* an idle connection holds no buffer */
 	request = STAILQ_FIRST(&connection->requests);
 	has_frame = next_frame(connection).data != NULL;
-	if (connection->watch.fd >= 0) {
+	if (has_frame && request == NULL) { /* nothing else keeps a request from starting */
+		move_to_first_loop(connection);
+	} else if (connection->watch.fd >= 0) {
 		kafka_gateway_watch(connection->gateway, &connection->watch,
 				    EPOLLRDHUP | (has_frame ? 0 : EPOLLIN) |
 					    (request != NULL && request->is_done ? EPOLLOUT : 0));
@@ -318,19 +346,33 @@ static void on_event(struct kafka_gateway *gateway, struct kafka_watch *watch, u
 	kafka_connection_advance(connection);
 }
 
-void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip ip)
+void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip ip,
+			     struct ctl_certificate *certificate)
 {
 	struct kafka_connection *connection = ctl_heap_take(1, sizeof(*connection));
 
 	connection->watch = (struct kafka_watch){.fd = fd, .on_event = on_event};
-	connection->gateway = gateway;
 	connection->ip = ip;
-	connection->active_ns = gateway->now_ns;
-	kafka_sasl_init(connection);
-	gateway->figures.connections++;
+	if (certificate != NULL)
+		connection->tls.certificate = ctl_certificate_hold(certificate);
 	STAILQ_INIT(&connection->requests);
-	TAILQ_INSERT_TAIL(&gateway->connections, connection, link);
-	kafka_gateway_watch(gateway, &connection->watch, EPOLLIN | EPOLLRDHUP);
+	hand_over(connection, gateway);
+}
+
+void kafka_connections_adopt(struct kafka_gateway *gateway)
+{
+	for (struct kafka_connection *connection = atomic_exchange(&gateway->arrivals, NULL);
+	     connection != NULL; connection = connection->next_arrival) {
+		bool is_new = connection->gateway == NULL;
+
+		connection->gateway = gateway;
+		connection->active_ns = gateway->now_ns;
+		if (is_new)
+			kafka_sasl_init(connection);
+		gateway->figures.connections++;
+		TAILQ_INSERT_TAIL(&gateway->connections, connection, link);
+		set_busy(connection, true); /* its next advance watches the socket */
+	}
 }
 
 void kafka_connection_destroy(struct kafka_connection *connection)
@@ -342,11 +384,8 @@ void kafka_connection_destroy(struct kafka_connection *connection)
 		STAILQ_REMOVE_HEAD(&connection->requests, link);
 		kafka_request_destroy(request);
 	}
-	(void)kafka_readers_prune(connection, UINT64_MAX);
 	kafka_sasl_fini(connection);
-	connection->gateway->figures.connections--;
-	set_busy(connection, false);
-	TAILQ_REMOVE(&connection->gateway->connections, connection, link);
+	leave_loop(connection);
 	free(connection);
 }
 

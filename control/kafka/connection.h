@@ -13,6 +13,7 @@ struct kafka_connection {
 	struct kafka_gateway *gateway;
 	TAILQ_ENTRY(kafka_connection) link;
 	TAILQ_ENTRY(kafka_connection) busy_link;
+	struct kafka_connection *next_arrival;
 	bool is_busy;
 	bool is_deserted; /* the client has closed its end, perhaps before all input was read */
 	struct qr_ip ip;
@@ -28,8 +29,12 @@ struct kafka_connection {
 	LIST_HEAD(, kafka_reader) readers;
 };
 
-void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip ip);
-/** Start, advance and answer the requests. This frees a closed connection once they have ended. */
+/** Give a socket to a loop. Any thread. @param certificate  borrowed; NULL: no TLS. */
+void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip ip,
+			     struct ctl_certificate *certificate);
+/** Take in the connections that are new, or come from other loops. */
+void kafka_connections_adopt(struct kafka_gateway *gateway);
+/** Start, advance and answer the requests. This may free the connection, or give it away. */
 void kafka_connection_advance(struct kafka_connection *connection);
 /** Close the socket, and drop the unread input. @param problem  to tell the operator, or NULL. */
 void kafka_connection_close(struct kafka_connection *connection, const char *problem);

@@ -1,6 +1,8 @@
 /*
- * The event loop. Owns the listening socket, and keeps the memory of all connections within a
- * budget: beyond it, the connections that hold the most are closed, and no new ones are accepted.
+ * An event loop. The first owns the listening socket, and deals the connections to all in turn.
+ *
+ * The connections of all loops share a budget of memory. Beyond it, no new ones are accepted, and
+ * each loop that has more than an equal share closes the connections that hold the most.
  */
 #include "control/kafka/gateway.h"
 
@@ -63,7 +65,9 @@ static void accept_connections(struct kafka_gateway *gateway, struct kafka_watch
 		if (fd < 0)
 			return;
 		qr_address_from_socket(&address, &from.ip, &from.port);
-		kafka_connection_create(gateway, fd, from.ip);
+		kafka_connection_create(
+			&gateway->loops[gateway->accepted_count++ % gateway->loop_count], fd,
+			from.ip, gateway->policy.certificate);
 	}
 }
 
@@ -90,39 +94,36 @@ static enum qr_error listen_at(struct kafka_gateway *gateway, struct wire_addres
 	return QR_OK;
 }
 
-enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, const struct dp_config *config,
-				 qr_node node, struct quorate_client *client)
+enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node)
 {
 	struct epoll_event event = {.events = EPOLLIN}; /* without a watch: every turn polls */
 	enum qr_error error;
 
-	*gateway = (struct kafka_gateway){
-		.config = config,
-		.client = client,
-		.epoll_fd = epoll_create1(EPOLL_CLOEXEC),
-		.listener = {.fd = -1, .on_event = accept_connections},
-		.workers = {.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
-			    .on_event = kafka_workers_hear},
-		.now_ns = ctl_clock_now(),
-		.topics.cluster = wire_cluster_id(config->cluster),
-	};
+	gateway->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	gateway->listener = (struct kafka_watch){.fd = -1, .on_event = accept_connections};
+	gateway->workers = (struct kafka_watch){.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
+						.on_event = kafka_workers_hear};
+	gateway->now_ns = ctl_clock_now();
+	gateway->topics.cluster = wire_cluster_id(gateway->config->cluster);
 	TAILQ_INIT(&gateway->connections);
 	TAILQ_INIT(&gateway->busy);
 	TAILQ_INIT(&gateway->sessions.all);
 	gateway->sessions.answered_ns = gateway->now_ns;
 	if (gateway->workers.fd < 0 ||
-	    epoll_ctl(gateway->epoll_fd, EPOLL_CTL_ADD, quorate_fd(client), &event) != 0) {
+	    epoll_ctl(gateway->epoll_fd, EPOLL_CTL_ADD, quorate_fd(gateway->client), &event) != 0) {
 		ctl_complain("cannot set up the event loop: %s", strerrordesc_np(errno));
 		return QR_IO;
 	}
 	kafka_gateway_watch(gateway, &gateway->workers, EPOLLIN);
 	error = kafka_peers_init(gateway, node);
-	return error == QR_OK ? listen_at(gateway, dp_config_node(config, node)->kafka) : error;
+	if (error != QR_OK || !kafka_gateway_is_first(gateway))
+		return error;
+	return listen_at(gateway, dp_config_node(gateway->config, node)->kafka);
 }
 
 void kafka_gateway_fini(struct kafka_gateway *gateway)
 {
-	atomic_store(&gateway->is_stopped, true);
+	kafka_connections_adopt(gateway);
 	while (!TAILQ_EMPTY(&gateway->connections))
 		kafka_connection_destroy(TAILQ_FIRST(&gateway->connections));
 	kafka_sessions_fini(gateway);
@@ -143,6 +144,8 @@ static void tick_connections(struct kafka_gateway *gateway)
 	struct kafka_connection *connection;
 	size_t largest_bytes = 0;
 	size_t total_bytes = 0;
+	size_t others_bytes = 0;
+	size_t limit_bytes = BUDGET_BYTES / gateway->loop_count;
 
 	TAILQ_FOREACH (connection, &gateway->connections, link) {
 		size_t size_bytes = kafka_connection_tick(connection);
@@ -152,12 +155,21 @@ static void tick_connections(struct kafka_gateway *gateway)
 			largest_bytes = size_bytes;
 	}
 	gateway->figures.buffered_bytes = total_bytes;
-	kafka_gateway_watch(gateway, &gateway->listener, total_bytes <= BUDGET_BYTES ? EPOLLIN : 0);
-	for (; total_bytes > BUDGET_BYTES && largest_bytes != 0; largest_bytes /= 2) {
+	for (uint32_t l = 0; l < gateway->loop_count; l++) {
+		if (&gateway->loops[l] != gateway)
+			others_bytes += gateway->loops[l].figures.buffered_bytes;
+	}
+	if (others_bytes + limit_bytes < BUDGET_BYTES)
+		limit_bytes = BUDGET_BYTES - others_bytes;
+	if (kafka_gateway_is_first(gateway)) {
+		kafka_gateway_watch(gateway, &gateway->listener,
+				    total_bytes + others_bytes <= BUDGET_BYTES ? EPOLLIN : 0);
+	}
+	for (; total_bytes > limit_bytes && largest_bytes != 0; largest_bytes /= 2) {
 		TAILQ_FOREACH (connection, &gateway->connections, link) {
 			size_t size_bytes = kafka_connection_tick(connection);
 
-			if (total_bytes > BUDGET_BYTES && size_bytes >= largest_bytes) {
+			if (total_bytes > limit_bytes && size_bytes >= largest_bytes) {
 				total_bytes -= size_bytes;
 				kafka_connection_close(connection, "the gateway's limit of memory");
 			}
@@ -169,9 +181,12 @@ static void tick(struct kafka_gateway *gateway)
 {
 	gateway->tick_ns = gateway->now_ns + TICK_NS;
 	tick_connections(gateway);
-	kafka_peers_tick(gateway);
 	kafka_relays_tick(gateway);
-	kafka_groups_tick(gateway);
+	gateway->figures.producers = gateway->relay_count;
+	if (kafka_gateway_is_first(gateway)) {
+		kafka_peers_tick(gateway);
+		kafka_groups_tick(gateway);
+	}
 }
 
 static int wait_ms(const struct kafka_gateway *gateway)
@@ -191,18 +206,22 @@ enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway)
 
 	gateway->now_ns = ctl_clock_now();
 	gateway->wake_ns = UINT64_MAX;
+	if (!kafka_gateway_is_first(gateway))
+		gateway->peers.alive = gateway->loops->peers.alive;
 	for (int e = 0; e < count; e++) { /* an event frees nothing but its own watch */
 		struct kafka_watch *watch = events[e].data.ptr;
 
 		if (watch != NULL)
 			watch->on_event(gateway, watch, events[e].events);
 	}
+	kafka_connections_adopt(gateway);
 	if (quorate_poll(gateway->client, 0) != QUORATE_OK)
 		return QR_IO;
 	if (kafka_topics_follow(&gateway->topics, gateway->client, gateway->now_ns) != QR_OK)
 		return QR_DENIED;
 	kafka_names_follow(gateway);
-	kafka_sessions_turn(gateway);
+	if (kafka_gateway_is_first(gateway))
+		kafka_sessions_turn(gateway);
 	if (gateway->now_ns >= gateway->tick_ns)
 		tick(gateway);
 	for (struct kafka_connection *busy = TAILQ_FIRST(&gateway->busy); busy != NULL;

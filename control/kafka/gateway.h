@@ -1,6 +1,11 @@
 /*
- * The Kafka gateway: one event loop between TCP connections and one client of the cluster. It keeps
- * nothing durable, so a crash loses only connections and the members of its groups.
+ * The Kafka gateway: event loops between TCP connections and the cluster. It keeps nothing durable,
+ * so a crash loses only connections and the members of its groups.
+ *
+ * Each loop is a thread with its own struct kafka_gateway and its own client of the cluster, so to
+ * a producer another loop is like another gateway. The first loop also accepts the connections,
+ * probes the other gateways, sends the report, and has all groups. Loops share only the sessions
+ * and the atomic members.
  *
  *   gateway.c, connection.c   the loop, its budget of memory, frames, and the order of requests
  *   request.c, codec.c        a request's life, and its bytes
@@ -40,31 +45,36 @@ struct kafka_policy {
 	bool is_secured; /* clients must authenticate. Only then has the gateway's client the key */
 	bool is_insecure; /* other machines may authenticate without TLS */
 	const char *ca;	  /* the file that vouches for other machines' daemons; or NULL */
-	struct ctl_certificate *certificate; /* borrowed, for new connections; NULL: no TLS */
+	struct ctl_certificate *certificate; /* the first loop borrows it; NULL: no TLS */
 };
 
 struct kafka_gateway {
+	struct kafka_gateway *loops; /* all of the process, with this one */
+	uint32_t loop_count;
 	const struct dp_config *config;
 	struct kafka_policy policy;
 	bool creates_topics; /* when a client asks for one that does not exist */
 	struct quorate_client *client;
+
 	int epoll_fd;
 	struct kafka_watch listener;
+	uint32_t accepted_count;
 	qr_ns now_ns;
 	qr_ns wake_ns; /* the earliest time at which a waiting request wants another look */
 	qr_ns tick_ns;
-	struct kafka_watch workers; /* an eventfd, to which a worker writes when it ends */
+	struct kafka_watch workers; /* an eventfd, by which other threads wake the loop */
 	uint32_t worker_count;
 	atomic_bool is_stopped; /* workers should give up */
 
 	TAILQ_HEAD(, kafka_connection) connections;
-	TAILQ_HEAD(, kafka_connection) busy; /* those that have requests or are closing */
+	TAILQ_HEAD(, kafka_connection) busy;	   /* those that have requests or are closing */
+	struct kafka_connection *_Atomic arrivals; /* a stack of those that are moving here */
 	struct kafka_topics topics;
 	struct kafka_names names;
 	struct kafka_peers peers;
-	struct kafka_sessions sessions;
-	struct ctl_gateway_figures figures;
-	uint8_t *scratch; /* for dp_kafka_records_open */
+	struct kafka_sessions sessions;	    /* only the first loop's are used */
+	struct ctl_gateway_figures figures; /* the report has the sums of all loops */
+	uint8_t *scratch;		    /* for dp_kafka_records_open */
 
 	LIST_HEAD(, kafka_relay) relays[KAFKA_RELAY_BUCKETS];
 	uint32_t relay_count;
@@ -76,13 +86,14 @@ struct kafka_gateway {
 };
 
 /**
- * Listen at the node's `kafka` address. The caller then sets `policy`.
- * @param client  the gateway closes it. Errors, already printed: QR_CONFIG, QR_PORT_TAKEN, QR_IO.
+ * Complete a loop whose members up to `client` are set, and whose others are zero. The first loop
+ * listens at the node's `kafka` address. Errors, already printed: QR_CONFIG, QR_PORT_TAKEN, QR_IO.
  */
-QR_MUST_USE enum qr_error kafka_gateway_init(struct kafka_gateway *gateway,
-					     const struct dp_config *config, qr_node node,
-					     struct quorate_client *client);
-/** Also after a failed kafka_gateway_init. */
+QR_MUST_USE enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node);
+/**
+ * Close a loop and its client, also after a failed kafka_gateway_init. No loop may run any more,
+ * and `is_stopped` must be set. The first loop is closed last.
+ */
 void kafka_gateway_fini(struct kafka_gateway *gateway);
 /**
  * Wait for events, for a tenth of a second at most, and act on them.
@@ -94,6 +105,11 @@ void kafka_gateway_watch(struct kafka_gateway *gateway, struct kafka_watch *watc
 
 /** True if this turn has taken long. The caller then pauses its work, and the next turn is due. */
 bool kafka_gateway_must_yield(struct kafka_gateway *gateway);
+
+static inline bool kafka_gateway_is_first(const struct kafka_gateway *gateway)
+{
+	return gateway == gateway->loops;
+}
 
 static inline void kafka_gateway_wake_at(struct kafka_gateway *gateway, qr_ns time_ns)
 {

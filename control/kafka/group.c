@@ -31,6 +31,7 @@ static bool is_ours(const struct kafka_gateway *gateway, struct qr_span name)
 int16_t kafka_group_find(struct kafka_gateway *gateway, struct qr_span name,
 			 struct kafka_group **ret_group)
 {
+	QR_ASSERT(kafka_gateway_is_first(gateway)); /* kafka_needs_groups names the request */
 	*ret_group = NULL;
 	if (!qr_name_is_valid(name))
 		return KAFKA_INVALID_GROUP_ID;

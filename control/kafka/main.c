@@ -5,6 +5,7 @@
  * closes all connections, and starts over as a secured gateway with the cluster's key.
  */
 #include "control/base/heap.h"
+#include "control/base/units.h"
 #include "control/base/usage.h"
 #include "control/cluster/target.h"
 #include "control/kafka/gateway.h"
@@ -12,13 +13,18 @@
 #include "dataplane/admin/notify.h"
 #include "dataplane/keys/keys.h"
 
+#include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 
+#define LOOPS_MAX 16u
+
 struct options {
 	const char *config;
 	qr_node node;
+	uint32_t loop_count;
 	bool auto_create;
 	const char *certificate;
 	const char *key;
@@ -26,8 +32,28 @@ struct options {
 	bool version;
 };
 
-static volatile sig_atomic_t is_stopped;
-static volatile sig_atomic_t must_reload;
+static atomic_bool is_stopped;
+static atomic_bool must_reload;
+static _Atomic enum qr_error failure; /* of any loop; it ends them all */
+
+static void read_loop_count(void *field, char *text, struct argp_state *state)
+{
+	uint64_t count = 0;
+
+	if (ctl_units_parse_u64(text, LOOPS_MAX, &count) != QR_OK || count == 0)
+		ctl_usage_refuse(state, "--loops: give a number from 1 to %u", LOOPS_MAX);
+	*(uint32_t *)field = (uint32_t)count;
+}
+
+/* The other half of the cores is for the node, and for the kernel's work on both their sockets. */
+static uint32_t default_loop_count(void)
+{
+	cpu_set_t cores;
+
+	if (sched_getaffinity(0, sizeof(cores), &cores) != 0 || CPU_COUNT(&cores) < 2)
+		return 1;
+	return (uint32_t)qr_earlier((uint64_t)CPU_COUNT(&cores) / 2, LOOPS_MAX);
+}
 
 static void check_options(void *fields, const struct argp_state *state)
 {
@@ -47,6 +73,9 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"node", 'n', "N",
 		 "The node that it runs beside; default: the only one with 'kafka'",
 		 offsetof(struct options, node), ctl_usage_node},
+		{"loops", 0, "N",
+		 "Threads that serve connections; default: one for every two cores",
+		 offsetof(struct options, loop_count), read_loop_count},
 		{"auto-create", 0, NULL,
 		 "Create a topic when a client asks for one that does not exist",
 		 offsetof(struct options, auto_create), NULL},
@@ -182,43 +211,88 @@ static void reload_certificate(struct options *options)
 	ctl_certificate_announce(loaded, options->certificate);
 }
 
+/** Returns false once the loops must end. */
+static bool take_turn(struct kafka_gateway *loop)
+{
+	enum qr_error error = kafka_gateway_turn(loop);
+
+	if (error == QR_IO || (error == QR_DENIED && loop->policy.is_secured))
+		ctl_complain("%s", quorate_reason());
+	if (error != QR_OK)
+		failure = error;
+	return !is_stopped && failure == QR_OK;
+}
+
+static void *run_loop(void *loop)
+{
+	while (take_turn(loop))
+		continue;
+	return NULL;
+}
+
+/** This thread runs the first loop. */
+static enum qr_error run_loops(struct kafka_gateway *loops, struct options *options)
+{
+	pthread_t threads[LOOPS_MAX];
+	uint32_t count = 1;
+
+	failure = QR_OK;
+	while (count < options->loop_count &&
+	       pthread_create(&threads[count], NULL, run_loop, &loops[count]) == 0)
+		count++;
+	if (count < options->loop_count) {
+		ctl_complain("cannot start a thread: raise TasksMax, or lower --loops");
+		failure = QR_IO;
+	}
+	while (take_turn(loops)) {
+		if (atomic_exchange(&must_reload, false)) {
+			reload_certificate(options);
+			loops->policy.certificate = options->policy.certificate;
+		}
+	}
+	while (--count != 0)
+		(void)pthread_join(threads[count], NULL);
+	return failure;
+}
+
 /** Errors, already printed: those of kafka_gateway_init and kafka_gateway_turn. */
 static enum qr_error serve(const struct dp_config *config, const struct dp_node_config *node,
 			   struct options *options)
 {
-	static struct kafka_gateway gateway; /* large */
+	struct kafka_gateway *loops = ctl_heap_take(options->loop_count, sizeof(*loops));
 	bool is_secured = options->policy.is_secured;
-	struct quorate_client *client = !is_secured || has_key(config)
-						? start_client(config, node->node, is_secured)
-						: NULL;
+	enum qr_error error = !is_secured || has_key(config) ? QR_OK : QR_IO;
 	char address[QR_ADDRESS_BYTES];
-	enum qr_error error;
+	uint32_t count = 0;
 
-	if (client == NULL)
-		return QR_IO;
 	if (is_secured || options->certificate != NULL)
 		dp_keys_hide();
-	error = kafka_gateway_init(&gateway, config, node->node, client);
-	gateway.creates_topics = options->auto_create;
-	gateway.policy = options->policy;
+	while (error == QR_OK && count < options->loop_count) {
+		loops[count] = (struct kafka_gateway){
+			.loops = loops,
+			.loop_count = options->loop_count,
+			.config = config,
+			.policy = options->policy,
+			.creates_topics = options->auto_create,
+			.client = start_client(config, node->node, is_secured),
+		};
+		error = loops[count].client != NULL
+				? kafka_gateway_init(&loops[count++], node->node)
+				: QR_IO;
+	}
 	if (error == QR_OK) {
 		(void)printf("quorate-kafka: node %u ready at %s%s\n", node->node,
 			     qr_address_print(node->kafka.ip, node->kafka.port, address),
 			     is_secured ? ", for clients that authenticate" : "");
 		(void)fflush(stdout);
 		dp_notify(secure_getenv("NOTIFY_SOCKET"), "READY=1");
-		while (!is_stopped && error == QR_OK) {
-			error = kafka_gateway_turn(&gateway);
-			if (must_reload) {
-				must_reload = false;
-				reload_certificate(options);
-				gateway.policy.certificate = options->policy.certificate;
-			}
-		}
-		if (error == QR_IO || (error == QR_DENIED && is_secured))
-			ctl_complain("%s", quorate_reason());
+		error = run_loops(loops, options);
 	}
-	kafka_gateway_fini(&gateway);
+	for (uint32_t l = 0; l < count; l++)
+		loops[l].is_stopped = true; /* so that all workers give up at the same time */
+	while (count != 0)
+		kafka_gateway_fini(&loops[--count]);
+	free(loops);
 	return error;
 }
 
@@ -248,7 +322,7 @@ static enum ctl_exit run(const struct dp_config *config, const struct dp_node_co
 
 int main(int argc, char **argv)
 {
-	struct options options = {0};
+	struct options options = {.loop_count = default_loop_count()};
 	const struct dp_node_config *node;
 	struct dp_config *config;
 	enum ctl_exit result;

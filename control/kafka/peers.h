@@ -33,8 +33,8 @@ struct kafka_peers {
 	struct kafka_peer all[DP_CONFIG_NODES_MAX];
 	uint32_t count;
 	qr_node self;
-	qr_nodes alive;
-	qr_ns changed_ns; /* when `alive` last changed */
+	_Atomic qr_nodes alive; /* the other loops copy it from the first */
+	qr_ns changed_ns;	/* when `alive` last changed */
 };
 
 /** Errors, already printed: QR_CONFIG. */

@@ -59,6 +59,26 @@ bool kafka_api_versions(struct kafka_request *request, struct kafka_api_versions
 	return true;
 }
 
+bool kafka_needs_groups(int64_t key)
+{
+	switch (key) {
+	case 8:	 /* OffsetCommit */
+	case 9:	 /* OffsetFetch */
+	case 11: /* JoinGroup */
+	case 12: /* Heartbeat */
+	case 13: /* LeaveGroup */
+	case 14: /* SyncGroup */
+	case 15: /* DescribeGroups */
+	case 16: /* ListGroups */
+	case 28: /* TxnOffsetCommit */
+	case 42: /* DeleteGroups */
+	case 47: /* OffsetDelete */
+		return true;
+	default:
+		return false;
+	}
+}
+
 /** Returns the problem, or NULL. */
 static const char *decode(struct kafka_request *request, struct qr_span frame)
 {

@@ -45,6 +45,8 @@ struct kafka_request {
 KAFKA_APIS(KAFKA_HANDLER)
 #undef KAFKA_HANDLER
 
+/** True if a request with this key uses the members of groups, which only the first loop has. */
+bool kafka_needs_groups(int64_t key);
 /**
  * Decode a copy of a frame, without its size.
  * @param ret_problem  why the gateway cannot serve the frame, if the result is NULL.

@@ -6,7 +6,7 @@ quorate-kafka - serve Quorate's logs to Kafka's clients
 
 # SYNOPSIS
 
-*quorate-kafka* [*--config* _FILE_] [*--node* _N_] [*--auto-create*] [*--certificate* _FILE_ *--key* _FILE_]
+*quorate-kafka* [*--config* _FILE_] [*--node* _N_] [*--loops* _N_] [*--auto-create*] [*--certificate* _FILE_ *--key* _FILE_]
 
 # DESCRIPTION
 
@@ -27,6 +27,9 @@ When it accepts connections, it prints:
 
 *-n*, *--node* _N_
 	The node that it runs beside. Default: the only one whose section has _kafka_.
+
+*--loops* _N_
+	The number of threads that serve connections, from 1 to 16. Default: one for every two cores that the process may run on.
 
 *--auto-create*
 	Create a topic with one partition when a client asks for one that does not exist, and allows that.

@@ -30,8 +30,9 @@ NO_PRODUCER = (-1, -1, -1)
 
 
 class Gateways:
-  def __init__(self, nodes, flags=()):
-    self.nodes, self.flags = nodes, flags
+  def __init__(self, nodes, flags=(), loops=3):
+    """Consecutive connections go to different loops. `loops=None` leaves their number to the gateway."""
+    self.nodes, self.flags, self.loops = nodes, flags, loops
     self.credentials = None  # the name and the password with which `connect` authenticates
     self.processes = {}
     with open(nodes.config, encoding="utf-8") as config:
@@ -48,7 +49,8 @@ class Gateways:
     return ",".join(f"127.0.0.1:{self.port(node)}" for node in self.nodes.nodes)
 
   def command(self, *arguments):
-    return [os.path.join(tap.BUILD, "control", "quorate-kafka"), "--config", self.nodes.config, *self.flags, *arguments]
+    loops = ("--loops", str(self.loops)) if self.loops else ()
+    return [os.path.join(tap.BUILD, "control", "quorate-kafka"), "--config", self.nodes.config, *loops, *self.flags, *arguments]
 
   def output(self, node):
     with open(os.path.join(self.nodes.directory, f"kafka-{node}.out"), encoding="utf-8") as output:

@@ -148,6 +148,22 @@ def offsets_are_shared(site):
   equal(listed.count("shared"), 1, f"the times that the group is in {listed}")
 
 
+def connections_move_to_the_groups(site):
+  """A connection of any loop can ask about a group between its other requests, and its producer and reader continue"""
+  node = site.coordinator("reached")
+  Member(site, "reached").lead_alone()
+  for number in range(site.loops):
+    with site.connect(node) as connection:
+      first = connection.produce("events", batch(b"a", producer=(700 + number, 0, 0)), partition=1)[1]
+      connection.fetch("events", first, partition=1)
+      connection.send_produce("events", batch(b"b", producer=(700 + number, 0, 1)), partition=1)
+      connection.send(DescribeGroupsRequest[1](["reached"]))
+      connection.send_produce("events", batch(b"c", producer=(700 + number, 0, 2)), partition=1)
+      equal((connection.receive_produce(), connection.receive().groups[0][2], connection.receive_produce()),
+            ((0, first + 1), "Stable", (0, first + 2)), "the responses")
+      equal(gateways.records_of(connection.fetch("events", first + 2, partition=1)[2]), [(first + 2, b"c")], "the last record")
+
+
 def another_gateway_takes_over(site):
   """When the coordinator dies, another gateway has the offsets, and the members join there"""
   old = site.coordinator("moving")
@@ -165,7 +181,8 @@ def another_gateway_takes_over(site):
   equal(member.heartbeat(), NOT_COORDINATOR, "the heartbeat after the first coordinator's return")
 
 
-TESTS = [members_come_and_go, wrong_joins_are_refused, silent_members_expire, commits_are_fenced, offsets_are_shared, another_gateway_takes_over]
+TESTS = [members_come_and_go, wrong_joins_are_refused, silent_members_expire, commits_are_fenced, offsets_are_shared,
+         connections_move_to_the_groups, another_gateway_takes_over]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: gateways.running(LOGS))

@@ -25,20 +25,9 @@ bool kafka_may_quietly(const struct kafka_request *request, enum seal_right righ
 		       struct qr_span name)
 {
 	const struct kafka_session *session = request->connection->sasl.session;
-	const char *pattern;
-	struct name wanted;
-	json_t *rights;
 
-	if (session == NULL)
-		return !request->gateway->policy.is_secured;
-	wanted = printable(name);
-	json_object_foreach(session->grants, pattern, rights)
-	{
-		if ((json_integer_value(rights) & right) != 0 &&
-		    seal_pattern_covers(kafka_text(pattern), wanted.text))
-			return true;
-	}
-	return false;
+	return session != NULL ? kafka_session_allows(session, right, printable(name).text)
+			       : !request->gateway->policy.is_secured;
 }
 
 static const char *verb_of(enum seal_right right)
@@ -61,7 +50,7 @@ bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_s
 	if (kafka_may_quietly(request, right, name))
 		return true;
 	request->gateway->figures.denials++;
-	kafka_sessions_deny(&request->gateway->sessions, kafka_subject(request),
+	kafka_sessions_deny(&request->gateway->loops->sessions, kafka_subject(request),
 			    request->connection->ip, verb_of(right), printable(name).text);
 	return false;
 }

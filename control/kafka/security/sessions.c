@@ -34,6 +34,8 @@ struct kafka_report {
 	atomic_bool has_ended;
 };
 
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of all sessions, and the denials */
+
 /* ---- sessions ---- */
 
 static void set_grants(struct kafka_session *session, json_t *grants, uint64_t position)
@@ -49,7 +51,8 @@ struct kafka_session *kafka_session_take(struct kafka_gateway *gateway, const js
 	uint32_t hash = qr_crc32c(0, text, strlen(text));
 	struct kafka_session *session;
 
-	TAILQ_FOREACH (session, &gateway->sessions.all, link) {
+	(void)pthread_mutex_lock(&lock);
+	TAILQ_FOREACH (session, &gateway->loops->sessions.all, link) {
 		if (session->hash == hash && session->grants != NULL &&
 		    strcmp(session->text, text) == 0)
 			break;
@@ -59,23 +62,52 @@ struct kafka_session *kafka_session_take(struct kafka_gateway *gateway, const js
 		session->hash = hash;
 		session->text = ctl_heap_print("%s", text);
 		session->subject = ctl_heap_print("%s", ctl_json_word(verdict, "subject"));
-		TAILQ_INSERT_TAIL(&gateway->sessions.all, session, link);
+		TAILQ_INSERT_TAIL(&gateway->loops->sessions.all, session, link);
 	}
 	session->references++;
 	set_grants(session, json_object_get(verdict, "grants"),
 		   ctl_json_number(verdict, "position"));
+	(void)pthread_mutex_unlock(&lock);
 	return session;
 }
 
-void kafka_session_release(struct kafka_gateway *gateway, struct kafka_session *session)
+static void release(struct kafka_sessions *sessions, struct kafka_session *session)
 {
-	if (session == NULL || --session->references != 0)
+	if (--session->references != 0)
 		return;
-	TAILQ_REMOVE(&gateway->sessions.all, session, link);
+	TAILQ_REMOVE(&sessions->all, session, link);
 	json_decref(session->grants);
 	free(session->subject);
 	free(session->text);
 	free(session);
+}
+
+void kafka_session_release(struct kafka_gateway *gateway, struct kafka_session *session)
+{
+	if (session == NULL)
+		return;
+	(void)pthread_mutex_lock(&lock);
+	release(&gateway->loops->sessions, session);
+	(void)pthread_mutex_unlock(&lock);
+}
+
+bool kafka_session_allows(const struct kafka_session *session, enum seal_right right,
+			  const char *name)
+{
+	bool is_allowed = false;
+	const char *pattern;
+	json_t *rights;
+
+	(void)pthread_mutex_lock(&lock);
+	json_object_foreach(session->grants, pattern, rights)
+	{
+		is_allowed = (json_integer_value(rights) & right) != 0 &&
+			     seal_pattern_covers(kafka_text(pattern), name);
+		if (is_allowed)
+			break;
+	}
+	(void)pthread_mutex_unlock(&lock);
+	return is_allowed;
 }
 
 static bool is_stale(const struct kafka_sessions *sessions, const struct kafka_session *session)
@@ -91,6 +123,7 @@ void kafka_sessions_deny(struct kafka_sessions *sessions, const char *subject, s
 	size_t d;
 
 	(void)qr_ip_print(from, address);
+	(void)pthread_mutex_lock(&lock);
 	if (sessions->denials == NULL)
 		sessions->denials = json_array();
 	json_array_foreach(sessions->denials, d, denial)
@@ -101,14 +134,15 @@ void kafka_sessions_deny(struct kafka_sessions *sessions, const char *subject, s
 		    strcmp(ctl_json_word(denial, "from"), address) == 0) {
 			ctl_json_set(denial, "count",
 				     ctl_json_whole(ctl_json_number(denial, "count") + 1));
-			return;
+			break;
 		}
 	}
-	if (d < KAFKA_DENIALS_MAX) {
+	if (d == json_array_size(sessions->denials) && d < KAFKA_DENIALS_MAX) {
 		ctl_json_append(sessions->denials,
 				json_pack("{s:s, s:s, s:s, s:s, s:i}", "subject", subject, "from",
 					  address, "action", action, "object", object, "count", 1));
 	}
+	(void)pthread_mutex_unlock(&lock);
 }
 
 /* ---- the report ---- */
@@ -127,14 +161,18 @@ static json_t *figures_json(struct kafka_gateway *gateway)
 {
 	struct ctl_gateway_figures *figures = &gateway->figures;
 	const struct ctl_certificate *certificate = gateway->policy.certificate;
+	struct ctl_gateway_figures sums = {0};
 	json_t *object = json_object();
 
 	figures->groups = gateway->group_count;
-	figures->producers = gateway->relay_count;
 	figures->gateways = qr_nodes_count(gateway->peers.alive);
 	figures->certificate_expiry_time_seconds =
 		certificate != NULL ? certificate->dates.expiry_s : 0;
-#define SET(name, type, help) ctl_json_set(object, #name, ctl_json_whole(figures->name));
+#define ADD(name, type, help) sums.name += gateway->loops[l].figures.name;
+	for (uint32_t l = 0; l < gateway->loop_count; l++) {
+		CTL_GATEWAY_FIGURES(ADD)
+	}
+#define SET(name, type, help) ctl_json_set(object, #name, ctl_json_whole(sums.name));
 	CTL_GATEWAY_FIGURES(SET)
 	return object;
 }
@@ -161,7 +199,7 @@ static json_t *take_batch(struct kafka_sessions *sessions, struct kafka_report *
 static void free_report(struct kafka_gateway *gateway, struct kafka_report *report)
 {
 	for (uint32_t s = 0; s < report->count; s++)
-		kafka_session_release(gateway, report->batch[s]);
+		release(&gateway->sessions, report->batch[s]);
 	json_decref(report->answer.json);
 	json_decref(report->body);
 	free(report);
@@ -234,7 +272,11 @@ void kafka_sessions_turn(struct kafka_gateway *gateway)
 {
 	struct kafka_report *report = gateway->sessions.report;
 
-	if (report != NULL && atomic_load(&report->has_ended)) {
+	if (report != NULL ? !atomic_load(&report->has_ended)
+			   : gateway->now_ns < gateway->sessions.report_ns)
+		return;
+	(void)pthread_mutex_lock(&lock);
+	if (report != NULL) {
 		(void)pthread_join(report->thread, NULL);
 		if (report->answer.status == 200) {
 			take_review(gateway, report);
@@ -243,8 +285,9 @@ void kafka_sessions_turn(struct kafka_gateway *gateway)
 		}
 		free_report(gateway, report);
 	}
-	if (gateway->sessions.report == NULL && gateway->now_ns >= gateway->sessions.report_ns)
+	if (gateway->now_ns >= gateway->sessions.report_ns)
 		start_report(gateway);
+	(void)pthread_mutex_unlock(&lock);
 }
 
 void kafka_sessions_fini(struct kafka_gateway *gateway)

@@ -5,24 +5,33 @@
 #include "control/kafka/security/tls.h"
 
 #include <errno.h>
+#include <pthread.h>
 
 /* Kafka's clients on Java 8 offer only TLS 1.2. Without SHA-1, only AEAD ciphers remain. */
 #define PRIORITIES "PFS:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-SHA1:-DHE-RSA"
 
-bool kafka_tls_init(struct kafka_tls *tls, struct ctl_certificate *certificate, int fd)
-{
-	static gnutls_priority_t priorities;
+static gnutls_priority_t priorities; /* NULL: GnuTLS has failed */
 
-	if ((priorities == NULL && gnutls_priority_init(&priorities, PRIORITIES, NULL) < 0) ||
+static void init_priorities(void)
+{
+	if (gnutls_priority_init(&priorities, PRIORITIES, NULL) < 0)
+		priorities = NULL;
+}
+
+bool kafka_tls_init(struct kafka_tls *tls, int fd)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	(void)pthread_once(&once, init_priorities);
+	if (priorities == NULL ||
 	    gnutls_init(&tls->session,
 			GNUTLS_SERVER | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS) < 0)
 		return false;
-	tls->certificate = ctl_certificate_hold(certificate);
 	gnutls_transport_set_int(tls->session, fd);
 	gnutls_handshake_set_max_packet_length(tls->session, KAFKA_TLS_RECORD_BYTES);
 	return gnutls_priority_set(tls->session, priorities) >= 0 &&
 	       gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE,
-				      certificate->credentials) >= 0;
+				      tls->certificate->credentials) >= 0;
 }
 
 void kafka_tls_fini(struct kafka_tls *tls)

@@ -1,5 +1,5 @@
 /*
- * TLS on a socket that does not block. Only the loop's thread.
+ * TLS on a socket that does not block. Only the thread of the connection's loop.
  */
 #ifndef CTL_KAFKA_SECURITY_TLS_H
 #define CTL_KAFKA_SECURITY_TLS_H
@@ -14,13 +14,13 @@
 /** Zeroed memory is a connection without TLS. */
 struct kafka_tls {
 	gnutls_session_t session;
-	struct ctl_certificate *certificate;
+	struct ctl_certificate *certificate; /* a reference, from the accept on; or NULL */
 	bool is_established;
 	const char *problem; /* after EPROTO */
 };
 
 /** Returns false if GnuTLS has failed. kafka_tls_fini is due in any case. */
-QR_MUST_USE bool kafka_tls_init(struct kafka_tls *tls, struct ctl_certificate *certificate, int fd);
+QR_MUST_USE bool kafka_tls_init(struct kafka_tls *tls, int fd);
 /** Before the socket is closed. It leaves zeros. */
 void kafka_tls_fini(struct kafka_tls *tls);
 /**
