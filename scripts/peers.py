@@ -266,6 +266,7 @@ KAFKA_SETTINGS = {
     "replica.fetch.backoff.ms": 50,  # a follower may ask for a new partition before the leader has it
     "log.segment.delete.delay.ms": 100,  # the files of one load are gone before the next
     "transaction.state.log.num.partitions": 3,  # a coordinator on each broker
+    "offsets.topic.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
     "add.partitions.to.txn.retry.backoff.ms": 1,  # by default, a transaction waits 20 ms for its predecessor's markers
     "add.partitions.to.txn.retry.backoff.max.ms": 5000,  # so that the client need not back off and send again
     "broker.session.timeout.ms": 3600_000, "controller.quorum.fetch.timeout.ms": 3600_000}  # longer than a pause
@@ -296,10 +297,10 @@ def warm_up(measure: Measure, loads: list[Load], seconds: float) -> None:
             measure(load._replace(warmup_s=0, seconds=min(load.seconds, 3, seconds)))
 
 
-def kafka(place: Place, loads: list[Load]) -> Measure:
+def start_brokers(place: Place, class_path: str) -> list[str]:
+    """Start three brokers of Kafka, and return their addresses."""
     brokers, controllers = place.addresses(), place.addresses()
-    java = ["java", "-cp", os.path.join(place.harness("kafka-jars"), "*"), "-XX:-UsePerfData",
-            "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+    java = ["java", "-cp", class_path, "-XX:-UsePerfData", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
     files = [place.configure(replica, "".join(f"{key}={value}\n" for key, value in {
         **KAFKA_SETTINGS, "node.id": replica, "log.dirs": place.data(replica),
         "listeners": f"PLAINTEXT://{brokers[replica]},CONTROLLER://{controllers[replica]}",
@@ -312,6 +313,11 @@ def kafka(place: Place, loads: list[Load]) -> Measure:
     for replica, file in enumerate(files):
         place.serve(replica, [*java, *KAFKA_JVM, "kafka.Kafka", file])
     place.wait_until_listening(brokers)
+    return brokers
+
+
+def kafka(place: Place, loads: list[Load]) -> Measure:
+    brokers = start_brokers(place, os.path.join(place.harness("kafka-jars"), "*"))
 
     def measure(load: Load) -> Figures:
         began, compiled_s = time.monotonic(), compiler_seconds(place.servers)

@@ -62,9 +62,9 @@ class Jvm:
 
 
 @contextlib.contextmanager
-def running(jars, bootstrap, directory):
+def running(jars, bootstrap, directory, flags=QUICK_START):
   """`jars` is the result of class_path(). The JVM keeps its temporary files in `directory`."""
-  command = ["java", *QUICK_START, "-cp", jars, f"-Dbootstrap={bootstrap}", f"-Djava.io.tmpdir={directory}",
+  command = ["java", *flags, "-cp", jars, f"-Dbootstrap={bootstrap}", f"-Djava.io.tmpdir={directory}",
              "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", os.path.join(FOLDER, "Cases.java")]
   with subprocess.Popen(mortal(command), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
     try:

@@ -148,6 +148,36 @@ public class Cases {
     }
   }
 
+  // ---- for scripts/bench-kafka ----
+
+  /** Appends a record to each partition, so that all leaders and followers of a new topic are at work. */
+  static void prime(String servers, String topic) throws Exception {
+    try (var producer = producer("bootstrap.servers", servers)) {
+      for (var result : producer.partitionsFor(topic).stream().map(one -> producer.send(new ProducerRecord<>(topic, one.partition(), null, ""))).toList())
+        result.get();
+    }
+  }
+
+  /** The loop and the settings of EndToEndLatency, which rounds its percentiles down to milliseconds. Prints each latency in nanoseconds. */
+  static void latencies(String servers, String topic, String count, String size) throws Exception {
+    var partition = new TopicPartition(topic, 0);
+    var value = "x".repeat(Integer.parseInt(size));
+    var times = new long[Integer.parseInt(count)];
+    try (var producer = producer("bootstrap.servers", servers, "linger.ms", 0); var consumer = consumer("bootstrap.servers", servers, "fetch.max.wait.ms", 0)) {
+      consumer.assign(List.of(partition));
+      consumer.seekToEnd(List.of(partition));
+      consumer.position(partition);
+      for (int i = 0; i < times.length; i++) {
+        long began = System.nanoTime();
+        producer.send(new ProducerRecord<>(topic, value)).get();
+        if (consumer.poll(Duration.ofSeconds(60)).count() != 1)
+          throw new IllegalStateException("expected one record");
+        times[i] = System.nanoTime() - began;
+      }
+    }
+    System.out.println(Arrays.toString(times));
+  }
+
   // ---- the driver ----
 
   static Integer exitStatus; // of the first exit, because some tools catch the exception that stands for it
