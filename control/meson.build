@@ -50,7 +50,7 @@ foreach row : [
   ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,
    ['ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms']],
   ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder', 'ctl_record_forms']],
-  ['ctl_kafka', ctl_kafka_sources, ['ctl_base', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
+  ['ctl_kafka', ctl_kafka_sources, ['ctl_base', 'ctl_cluster', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
 ]
   uses = get_variable(row[0] + '_libraries', [])
   foreach use : row[2]

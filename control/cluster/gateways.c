@@ -23,8 +23,9 @@ static struct wire_address address_of(const struct dp_node_config *node)
 	return address;
 }
 
-static int start_connecting(struct wire_address to)
+int ctl_gateway_connect(const struct dp_node_config *node)
 {
+	struct wire_address to = address_of(node);
 	union qr_socket_address address;
 	socklen_t size_bytes = qr_address_to_socket(to.ip, to.port, qr_ip_family(to.ip), &address);
 	int fd = socket(qr_ip_family(to.ip), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -34,16 +35,21 @@ static int start_connecting(struct wire_address to)
 	return fd;
 }
 
-/** Take one step with a socket that is ready. Returns true if the gateway has answered. */
-static bool advance(struct pollfd *probe)
+bool ctl_gateway_send_probe(int fd)
 {
 	/* The size, the key, version 0, a correlation id, and no client id. */
 	static const uint8_t request[] = {0, 0, 0, 10, 0, 18, [12] = 0xff, 0xff};
+
+	return send(fd, request, sizeof(request), MSG_NOSIGNAL) == sizeof(request);
+}
+
+/** Take one step with a socket that is ready. Returns true if the gateway has answered. */
+static bool advance(struct pollfd *probe)
+{
 	uint8_t answer[512];
 	bool is_up;
 
-	if (probe->events == POLLOUT &&
-	    send(probe->fd, request, sizeof(request), MSG_NOSIGNAL) > 0) {
+	if (probe->events == POLLOUT && ctl_gateway_send_probe(probe->fd)) {
 		probe->events = POLLIN;
 		return false;
 	}
@@ -61,9 +67,10 @@ static qr_nodes find_living(const struct dp_config *config)
 	qr_nodes living = 0;
 
 	for (uint32_t n = 0; n < config->node_count; n++) {
-		struct wire_address to = address_of(&config->nodes[n]);
+		const struct dp_node_config *node = &config->nodes[n];
 
-		probes[n] = (struct pollfd){to.port != 0 ? start_connecting(to) : -1, POLLOUT, 0};
+		probes[n] = (struct pollfd){node->kafka.port != 0 ? ctl_gateway_connect(node) : -1,
+					    POLLOUT, 0};
 		open_count += probes[n].fd >= 0;
 	}
 	while (open_count != 0 &&

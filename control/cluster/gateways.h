@@ -10,6 +10,10 @@
 
 #include <jansson.h>
 
+/** A socket that is connecting to a node's gateway; -1: there is no descriptor. It never blocks. */
+int ctl_gateway_connect(const struct dp_node_config *node);
+/** Send a request that every gateway answers. Returns false if the connection has failed. */
+bool ctl_gateway_send_probe(int fd);
 /**
  * Ask all gateways of the configuration at once, for a second at most. Each that does not answer
  * adds a warning. @return [{node, address, state}], a new reference; NULL: there are none.

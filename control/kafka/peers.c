@@ -5,8 +5,8 @@
  * because every gateway can serve every partition. A group may then have two coordinators.
  */
 #include "control/base/complain.h"
+#include "control/cluster/gateways.h"
 #include "control/kafka/gateway.h"
-#include "control/kafka/messages.h"
 
 #include "consensus/base/crc.h"
 #include "consensus/base/prng.h"
@@ -48,22 +48,10 @@ static void disconnect(struct kafka_gateway *gateway, struct kafka_peer *peer)
 
 static void start_connecting(struct kafka_gateway *gateway, struct kafka_peer *peer)
 {
-	struct wire_address to = peer->node->kafka;
-	union qr_socket_address address;
-	socklen_t size_bytes;
-
-	if (qr_ip_is_none(to.ip))
-		to.ip = peer->node->host_ip;
-	size_bytes = qr_address_to_socket(to.ip, to.port, qr_ip_family(to.ip), &address);
 	peer->heard_ns = gateway->now_ns;
-	peer->watch.fd = socket(qr_ip_family(to.ip), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (peer->watch.fd < 0)
-		return; /* this process lacks descriptors, which says nothing about the peer */
-	if (connect(peer->watch.fd, &address.any, size_bytes) != 0 && errno != EINPROGRESS) {
-		disconnect(gateway, peer);
-	} else {
+	peer->watch.fd = ctl_gateway_connect(peer->node);
+	if (peer->watch.fd >= 0) /* a lack of descriptors here says nothing about the peer */
 		kafka_gateway_watch(gateway, &peer->watch, EPOLLOUT);
-	}
 }
 
 /* A secured gateway closes a connection that does not authenticate, so that alone says nothing. */
@@ -79,11 +67,7 @@ static void lose_connection(struct kafka_gateway *gateway, struct kafka_peer *pe
 
 static void probe(struct kafka_gateway *gateway, struct kafka_peer *peer)
 {
-	/* The size, the key, version 0, a correlation id, and no client id. */
-	static const uint8_t request[] = {
-		0, 0, 0, 10, 0, KAFKA_KEY_API_VERSIONS, [12] = 0xff, 0xff};
-
-	if (send(peer->watch.fd, request, sizeof(request), MSG_NOSIGNAL) != sizeof(request))
+	if (!ctl_gateway_send_probe(peer->watch.fd))
 		lose_connection(gateway, peer);
 }
 
