@@ -1,5 +1,5 @@
 /*
- * The routes of Kafka gateways, and the report that each sends twice a second. Owns nothing.
+ * The routes of Kafka gateways, and the report that each sends regularly. Owns nothing.
  */
 #include "control/api/gateway.h"
 

@@ -21,6 +21,7 @@
 #include <sys/eventfd.h>
 
 #define INTERVAL_NS (500 * KAFKA_MS)
+#define FIGURES_NS (2 * KAFKA_SECOND) /* a daemon counts a gateway as up for five seconds */
 #define BATCH_MAX 128u
 #define BATCH_BYTES (24u << 10) /* with one more session and the denials, it fits a request */
 
@@ -209,8 +210,14 @@ static void free_report(struct kafka_gateway *gateway, struct kafka_report *repo
 static void start_report(struct kafka_gateway *gateway)
 {
 	struct kafka_sessions *sessions = &gateway->sessions;
-	struct kafka_report *report = ctl_heap_take(1, sizeof(*report));
+	struct kafka_report *report;
 
+	sessions->report_ns = gateway->now_ns + INTERVAL_NS;
+	if (TAILQ_EMPTY(&sessions->all) && sessions->denials == NULL &&
+	    gateway->now_ns < sessions->figures_ns)
+		return;
+	sessions->figures_ns = gateway->now_ns + FIGURES_NS;
+	report = ctl_heap_take(1, sizeof(*report));
 	report->gateway = gateway;
 	report->body =
 		json_pack("{s:i, s:o, s:o*, s:o*}", "node", (int)gateway->peers.self, "figures",
@@ -218,7 +225,6 @@ static void start_report(struct kafka_gateway *gateway)
 			  !TAILQ_EMPTY(&sessions->all) ? take_batch(sessions, report) : NULL);
 	sessions->denials = NULL;
 	sessions->report = report;
-	sessions->report_ns = gateway->now_ns + INTERVAL_NS;
 	if (pthread_create(&report->thread, NULL, send_report, report) != 0)
 		free_report(gateway, report);
 }

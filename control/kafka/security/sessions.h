@@ -32,6 +32,7 @@ struct kafka_sessions {
 	uint64_t position;		 /* of the control state, in the latest answer */
 	qr_ns answered_ns;
 	qr_ns report_ns;	     /* when the next report is due */
+	qr_ns figures_ns;	     /* when one is due that has nothing but figures */
 	struct kafka_report *report; /* under way; or NULL */
 	json_t *denials;	     /* for the next report; or NULL */
 };
