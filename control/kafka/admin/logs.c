@@ -178,10 +178,17 @@ bool kafka_create_topics(struct kafka_request *request, struct kafka_create_topi
 	if (!kafka_tasks_run(request))
 		return false;
 	for (uint32_t t = 0; t < out->topics.count; t++) {
-		const struct kafka_topic *topic = kafka_topics_find(topics, out->topics.at[t].name);
+		struct kafka_created_topic *result = &out->topics.at[t];
+		const struct kafka_topic *topic = kafka_topics_find(topics, result->name);
 
-		if (topic != NULL && out->topics.at[t].error == KAFKA_OK)
-			out->topics.at[t].id = kafka_topic_id(topics, topic);
+		if (topic != NULL && result->error == KAFKA_OK)
+			result->id = kafka_topic_id(topics, topic);
+		/* Programs create their topics at every start, and tolerate only this error. */
+		if (topic != NULL && result->error >= KAFKA_INVALID_PARTITIONS &&
+		    result->error <= KAFKA_INVALID_CONFIG) {
+			result->error = KAFKA_TOPIC_ALREADY_EXISTS;
+			result->message = kafka_text("a log of this name exists");
+		}
 	}
 	return true;
 }
