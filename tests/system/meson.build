@@ -76,10 +76,12 @@ cluster_tests = {
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'kafka_admin': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_clients': {'timeout': 300, 'needs': [quorate_kafka_exe]},
+  'kafka_ecosystem': {'timeout': 1200, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_exactly_once': {'timeout': 600, 'needs': [quorate_kafka_exe]},
   'kafka_groups': {'timeout': 300, 'needs': [quorate_kafka_exe]},
   'kafka_java': {'timeout': 600, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_names': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_oracle': {'timeout': 900, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_records': {'timeout': 300, 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
   'kafka_security': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_transactions': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
@@ -157,6 +159,7 @@ long_tests = [
   'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
   'kafka_exactly_once', 'kafka_names', 'kafka_transactions',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes',
+  'kafka_ecosystem', 'kafka_oracle',
 ]
 
 system_tests = {
