@@ -217,7 +217,8 @@ def topics(run):
 
   choose = run.random.choice
   run.fields.update(NumPartitions=1, ReplicationFactor=1, ResourceType=2, ConfigurationKeys=["retention.ms"], TopicNames=[run.name])
-  creations = {"plain": {"NumPartitions": 2}, "placed": placed(1), "retention": setting("retention.ms", "86400000"), "dry": {"validateOnly": 1},
+  creations = {"plain": {"NumPartitions": 2}, "placed": placed(1), "retention": setting("retention.ms", "86400000"),
+               "dry": {"validateOnly": 1, "versions": (0, 6)},  # later versions have an id, which Kafka invents
                "no partitions": {"NumPartitions": choose([0, -2])}, "replicas": {"ReplicationFactor": choose([0, 2, -2])},
                "name": {"Name": choose(["", "a/b", "..", "x" * 250])}, "twice": {"Topics": [{}, {}]},
                "unknown node": placed(9), "node twice": placed(1, 1), "hole": placed(1, index=1), "both": {**placed(1), "NumPartitions": 1},

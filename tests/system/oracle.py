@@ -208,4 +208,6 @@ def running(spare_partitions):
         gateways.running(("unused",), settings, nodes=1) as site, Daemons(site.nodes) as daemons, broker(jars, site.nodes.directory, site.port(1) + 1)):
     daemons.start()
     specification = functools.cache(lambda name: json.loads(re.sub(rb"(?m)^\s*//.*", b"", archive.read(f"common/message/{name}.json"))))
-    yield Side(site.port(1) + 1, specification), Side(site.port(1), specification)
+    gateway = Side(site.port(1), specification)
+    gateway.ask("ListGroups", 0, {})  # move to the event loop of groups now: it learns of topics from other loops only later
+    yield Side(site.port(1) + 1, specification), gateway
