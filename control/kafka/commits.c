@@ -162,6 +162,15 @@ bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_comm
 {
 	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_commit, take_commit};
 
+	for (uint32_t t = 0; request->state == NULL && t < in->topics.count; t++) {
+		const struct kafka_commit_topic *topic = &in->topics.at[t];
+
+		for (uint32_t p = 0; p < topic->partitions.count; p++) {
+			if (kafka_request_awaits(request, topic->name,
+						 topic->partitions.at[p].index))
+				return false;
+		}
+	}
 	if (request->state == NULL) {
 		kafka_commits_add(kafka_sweep_create(request, &plan), in->group, &in->topics,
 				  &out->topics);

@@ -23,7 +23,6 @@ struct progress {
 	bool has_worked; /* in this call of the handler */
 	struct kafka_append append;
 	uint32_t pending;
-	struct dp_lookup_state lookup;
 	struct kafka_transaction *transaction; /* NULL: the request has none */
 };
 
@@ -178,10 +177,8 @@ static bool queue_topic(struct kafka_request *request, const struct kafka_produc
 		/* A batch of a few bytes can take milliseconds to decompress. */
 		if (progress->has_worked && kafka_gateway_must_yield(request->gateway))
 			return false;
-		if (kafka_topics_await(&request->gateway->topics, request->gateway->client,
-				       &progress->lookup, topic->name,
-				       topic->partitions.at[progress->partition].index) &&
-		    kafka_request_may_wait(request, KAFKA_SECOND))
+		if (kafka_request_awaits(request, topic->name,
+					 topic->partitions.at[progress->partition].index))
 			return false;
 		progress->has_worked = true;
 		progress->append.result = &result->partitions.at[progress->partition];

@@ -187,3 +187,12 @@ bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns)
 	kafka_gateway_wake_at(request->gateway, request->started_ns + age_ns);
 	return true;
 }
+
+bool kafka_request_awaits(struct kafka_request *request, struct qr_span topic, int32_t index)
+{
+	struct kafka_gateway *gateway = request->gateway;
+
+	return kafka_topic_partition(kafka_topics_find(&gateway->topics, topic), index) == NULL &&
+	       dp_lookup_all(gateway->client, &request->lookup, DP_DEPTH_ALL) == QUORATE_AGAIN &&
+	       kafka_request_may_wait(request, KAFKA_SECOND);
+}

@@ -29,6 +29,7 @@ struct kafka_request {
 	/* of the handler */
 	void *state; /* NULL in its first call */
 	struct kafka_buffer scratch;
+	struct dp_lookup_state lookup; /* of kafka_request_awaits */
 	bool is_abandonable; /* nothing points to the request, so it may end with its connection */
 	bool is_pipelined;   /* a Produce whose batches are queued: the next Produce may start */
 	bool is_silent;	     /* the client wants no response */
@@ -61,5 +62,7 @@ size_t kafka_request_bytes(const struct kafka_request *request);
 void *kafka_request_state(struct kafka_request *request, size_t size_bytes);
 /** True if the request is younger than `age_ns`. The handler is then called again by that age. */
 bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns);
+/** True while a partition is unknown, but may have been created elsewhere a moment ago. */
+bool kafka_request_awaits(struct kafka_request *request, struct qr_span topic, int32_t index);
 
 #endif

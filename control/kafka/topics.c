@@ -66,13 +66,6 @@ enum qr_error kafka_topics_follow(struct kafka_topics *topics, struct quorate_cl
 	return error == QUORATE_DENIED ? QR_DENIED : QR_OK;
 }
 
-bool kafka_topics_await(const struct kafka_topics *topics, struct quorate_client *client,
-			struct dp_lookup_state *lookup, struct qr_span name, int32_t index)
-{
-	return kafka_topic_partition(kafka_topics_find(topics, name), index) == NULL &&
-	       dp_lookup_all(client, lookup, DP_DEPTH_ALL) == QUORATE_AGAIN;
-}
-
 static int compare_names(const void *key, const void *element)
 {
 	const struct qr_span *a = key;

@@ -30,12 +30,6 @@ struct kafka_topics {
 /** Follow the client's description, and renew it regularly. Errors: QR_DENIED. */
 QR_MUST_USE enum qr_error kafka_topics_follow(struct kafka_topics *topics,
 					      struct quorate_client *client, qr_ns now_ns);
-/**
- * True while a lookup that began with the first call may still bring a partition that the index
- * lacks. Another gateway may have created it a moment ago.
- */
-bool kafka_topics_await(const struct kafka_topics *topics, struct quorate_client *client,
-			struct dp_lookup_state *lookup, struct qr_span name, int32_t index);
 /** These return NULL if there is no such topic or partition. `topic` may be NULL. */
 const struct kafka_topic *kafka_topics_find(const struct kafka_topics *topics, struct qr_span name);
 const struct kafka_topic *kafka_topics_find_id(const struct kafka_topics *topics,

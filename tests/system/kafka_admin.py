@@ -94,13 +94,15 @@ def without_a_daemon(site):
 
 
 def life_of_a_topic(site):
-  """A topic takes records at every gateway as soon as it is created or has grown, and is gone as soon as it is deleted"""
+  """A topic takes records and offsets at every gateway as soon as it is created or has grown, and is gone as soon as it is deleted"""
   for _ in range(2):
     equal(results(site.admin.create_topics([NewTopic("orders", 2, 3)])), [None], "the creation")
     for node in site.nodes.nodes:
       with site.connect(node) as connection:
         equal(connection.produce("orders", batch(b"first"), partition=1), (0, node - 1), f"a record at gateway {node}")
     equal(results(site.admin.create_partitions([NewPartitions("orders", 3)])), [None], "the growth")
+    commit = OffsetCommitRequest[2]("early", -1, "", -1, [("orders", [(2, 0, "")])])
+    equal(ask(site, commit, site.coordinator("early")).topics, [("orders", [(2, 0)])], "an offset in the new partition")
     for node in site.nodes.nodes:
       with site.connect(node) as connection:
         equal(connection.produce("orders", batch(b"first"), partition=2), (0, node - 1), f"a record at gateway {node}")
