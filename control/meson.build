@@ -1,6 +1,7 @@
 subdir('base')
 subdir('cluster')
 subdir('membership')
+subdir('compaction')
 subdir('token')
 subdir('identity')
 subdir('state')
@@ -27,13 +28,14 @@ foreach row : [
   ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses],
   ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config']],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
+  ['ctl_compaction', ctl_compaction_sources, ['ctl_base', 'qr_keys', 'xxhash'] + client_uses],
   ['ctl_token', ctl_token_sources, ['ctl_base', 'threads']],
   ['ctl_identity', ctl_identity_sources, ['ctl_base']],
   ['ctl_state', ctl_state_sources, ['ctl_base', 'ctl_identity']],
   ['ctl_registry', ctl_registry_sources, ['ctl_base']],
   ['ctl_web', ctl_web_sources, []],
   ['ctl_http', ctl_http_sources, ['ctl_base', 'microhttpd', 'threads']],
-  ['ctl_daemon', ctl_daemon_sources, cluster_uses + client_uses + ['ctl_state', 'ctl_http', 'qr_lines', 'threads']],
+  ['ctl_daemon', ctl_daemon_sources, cluster_uses + client_uses + ['ctl_compaction', 'ctl_state', 'ctl_http', 'qr_lines', 'threads']],
   ['ctl_gate', ctl_gate_sources, ['ctl_daemon', 'ctl_token']],
   ['ctl_oauth', ctl_oauth_sources, ['ctl_gate']],
   ['ctl_reach', ctl_reach_sources, ['ctl_daemon']],

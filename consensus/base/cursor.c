@@ -32,8 +32,9 @@ void qr_name_read(struct qr_reader *reader, char ret_name[QR_NAME_MAX + 1])
 	if (reader->failed || name.size_bytes == 0)
 		return;
 	prefix = name.data[0] == QR_NAME_OF_TRANSACTOR;
-	if (name.size_bytes <= QR_NAME_MAX &&
-	    qr_name_is_valid((struct qr_span){name.data + prefix, name.size_bytes - prefix})) {
+	if (name.size_bytes == prefix ||
+	    (name.size_bytes <= QR_NAME_MAX &&
+	     qr_name_is_valid((struct qr_span){name.data + prefix, name.size_bytes - prefix}))) {
 		memcpy(ret_name, name.data, name.size_bytes);
 	} else {
 		reader->failed = true;

@@ -33,7 +33,7 @@ struct qr_cursor {
 /** Letters, digits, '.', '_' and '-', and no leading '.': safe in terminals, paths and JSON. */
 bool qr_name_is_valid(struct qr_span name);
 void qr_name_write(struct qr_writer *writer, const char *name);
-/** A name that is not empty must be valid, after any QR_NAME_OF_TRANSACTOR, or the reader fails. */
+/** What follows any QR_NAME_OF_TRANSACTOR must be empty or a valid name, or the reader fails. */
 void qr_name_read(struct qr_reader *reader, char ret_name[QR_NAME_MAX + 1]);
 
 /** A note stands before its name. An empty one takes no bytes. */

@@ -30,16 +30,29 @@
 		 "Keep the newest",                                                                \
 		 "how much of each partition is kept at least; older records are deleted; 0: no "  \
 		 "bound")                                                                          \
-	ANY_TIME(retention_age_ms, DURATION, NULL, UINT64_MAX / QR_NS_PER_MS, 1, "retention_age",  \
+	ANY_TIME(retention_age_ms, DURATION, NULL, QR_SPAN_MAX_MS, 1, "retention_age",             \
 		 "retention-age", "Keep for",                                                      \
 		 "how long records are kept at least; older ones are deleted; 0: no bound")        \
 	ANY_TIME(engine, WORD, QR_WORDS("raft", "paxos"), 0, 5, "engine", "engine", "Engine",      \
 		 "the consensus algorithm, raft or paxos")                                         \
 	ANY_TIME(commit_quorum, NUMBER, NULL, QR_VOTERS_MAX - 1, 5, "commit_quorum",               \
 		 "commit-quorum", "Commit quorum",                                                 \
-		 "how many replicas must have a record before it is acknowledged; 0: a majority")
+		 "how many replicas must have a record before it is acknowledged; 0: a majority")  \
+	ANY_TIME(compaction, WORD, QR_WORDS("off", "on", "with-retention"), 0, 5, "compaction",    \
+		 "compaction", "Compaction",                                                       \
+		 "keep only each key's newest record: off, on, which suspends retention, or "      \
+		 "with-retention")                                                                 \
+	ANY_TIME(compact_after_ms, DURATION, NULL, QR_SPAN_MAX_MS, 5, "compact_after",             \
+		 "compact-after", "Compact after", "compaction leaves younger records alone")      \
+	ANY_TIME(compact_every_ms, DURATION, NULL, QR_SPAN_MAX_MS, 5, "compact_every",             \
+		 "compact-every", "Compact every",                                                 \
+		 "how often new records are compacted at least; 0: only when the log has grown")   \
+	ANY_TIME(tombstone_age_ms, DURATION, NULL, QR_SPAN_MAX_MS, 5, "tombstone_age",             \
+		 "tombstone-age", "Keep tombstones for",                                           \
+		 "how long compaction keeps the record that deletes a key; 0: one day")
 
 #define QR_NS_PER_MS 1000000u
+#define QR_SPAN_MAX_MS (UINT64_MAX / QR_NS_PER_MS)
 #define QR_CREATED_FIRST 65536	    /* lower groups belong to logs of the configuration file */
 #define QR_AS_CONFIGURED UINT64_MAX /* a value of such a log that no command has changed */
 #define QR_WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -48,6 +61,7 @@
 #define QR_SETTING_ROW(name, ...) QR_ROW_##name,
 
 enum { QR_LOG_SETTINGS(QR_SETTING_ROW, QR_SETTING_ROW, QR_SETTING_ROW) QR_SETTING_COUNT };
+enum qr_compaction { QR_COMPACTION_OFF, QR_COMPACTION_ON, QR_COMPACTION_WITH_RETENTION };
 enum qr_setting_when { QR_SET_IN_FILE = 1, QR_SET_AT_CREATION = 2, QR_SET_ANY_TIME = 4 };
 
 struct qr_log_settings {

@@ -212,7 +212,7 @@ enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chu
 	time_or_offset = qr_read_u64(&reader);
 	chunk.total_bytes = qr_read_u32(&reader);
 	chunk.offset = qr_read_u32(&reader);
-	chunk.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_RELAYED);
+	chunk.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_BASE);
 	wire_require(&reader, chunk.kind != WIRE_CHUNK_ATTRIBUTED); /* ATTRIBUTED_BIT says that */
 	flags = wire_read_at_most(&reader, NUMBERED | WANTS_RECEIPT | QUERY | CONDITIONAL);
 	chunk.is_numbered = (flags & NUMBERED) != 0;

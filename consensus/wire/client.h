@@ -237,7 +237,9 @@ enum wire_chunk_kind {
 	WIRE_CHUNK_ATTRIBUTED = 2, /* native: a u32 length, attributes and a value (record.h) */
 	WIRE_CHUNK_PART = 3,	   /* a header (transactions.h), then records with attributes */
 	WIRE_CHUNK_RELAYED = 4, /* such a header, then an opaque batch; readers get neither kind */
-	WIRE_CHUNK_ABORTED = 5, /* only in a consumer's batch: offsets without records */
+	WIRE_CHUNK_BASE = 5, /* a piece (base.h), which takes no offsets; in a slice, survivors */
+	WIRE_CHUNK_GAP =
+		6, /* only in a consumer's batch: offsets of aborted or compacted records */
 };
 
 /*
@@ -339,6 +341,8 @@ struct wire_read {
 	uint32_t max_bytes; /* of record bodies in the answer; at least one record comes anyway */
 	uint32_t wait_ms;   /* at the end of the log: hold the request this long for new records */
 	bool attributes;    /* and append times; with max_bytes 0, one time and no records */
+	/* A replica that has yet to apply this entry answers BUSY. With 0, a base gets VERSION. */
+	qr_index applied;
 };
 
 /*
@@ -347,6 +351,7 @@ struct wire_read {
  * piece_total its length prefix included, piece_offset where the bulk belongs. An opaque chunk
  * comes likewise in pieces, with its record count. Aborted records come as an opaque slice
  * (transactions.h). An opaque slice without records says that an undecided transaction begins here.
+ * A slice of a base covers `count` offsets, and holds the survivors among them, perhaps none.
  */
 struct wire_records {
 	uint64_t request;

@@ -52,6 +52,7 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u64(writer, reply->applied);
 	qr_write_u64(writer, reply->start);
 	qr_write_u64(writer, reply->end);
+	qr_write_u64(writer, reply->tail);
 	qr_cursor_write(writer, &reply->cursor);
 	wire_message_end(writer, header, 0);
 }
@@ -71,6 +72,7 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 	reply.applied = qr_read_u64(&reader);
 	reply.start = qr_read_u64(&reader);
 	reply.end = qr_read_u64(&reader);
+	reply.tail = qr_read_u64(&reader);
 	reply.cursor = qr_cursor_read(&reader);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;

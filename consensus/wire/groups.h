@@ -47,6 +47,7 @@ struct wire_cursor_reply {
 	qr_index applied;
 	qr_offset start;
 	qr_offset end;
+	qr_block tail; /* where the leader's next entry will lie */
 	struct qr_cursor cursor;
 };
 

@@ -2,6 +2,7 @@
 
 qr_wire_sources = files(
   'append.c',
+  'base.c',
   'control.c',
   'datagram.c',
   'describe.c',

@@ -21,6 +21,8 @@ static void put_read(struct qr_writer *writer, qr_group group, const struct wire
 	qr_write_u64(writer, read->offset);
 	qr_write_u32(writer, read->max_bytes);
 	qr_write_u32(writer, read->wait_ms);
+	if (read->applied != 0)
+		qr_write_u64(writer, read->applied);
 	wire_message_end(writer, header, 0);
 }
 
@@ -55,6 +57,10 @@ enum qr_error wire_get_read(const struct wire_message *message, struct wire_read
 	read.offset = qr_read_u64(&reader);
 	read.max_bytes = qr_read_u32(&reader);
 	read.wait_ms = qr_read_u32(&reader);
+	if (qr_reader_left(&reader) != 0) {
+		read.applied = qr_read_u64(&reader);
+		wire_require(&reader, read.applied != 0);
+	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 
@@ -90,8 +96,12 @@ static bool slice_is_sound(const struct wire_records *records)
 	bool native = records->kind != WIRE_CHUNK_OPAQUE;
 
 	if (records->offset > UINT64_MAX - records->count ||
-	    (records->kind == WIRE_CHUNK_ATTRIBUTED && !records->has_time))
+	    (records->kind >= WIRE_CHUNK_ATTRIBUTED && !records->has_time))
 		return false;
+	if (records->kind > WIRE_CHUNK_ATTRIBUTED) {
+		return records->kind == WIRE_CHUNK_BASE && records->count != 0 &&
+		       records->piece_total == 0 && records->piece_offset == 0;
+	}
 	if (records->count == 0)
 		return bulk_bytes == 0 && records->piece_total == 0 && records->piece_offset == 0;
 	if (bulk_bytes == 0)
@@ -119,7 +129,7 @@ enum qr_error wire_get_records(const struct wire_message *message, struct wire_r
 	records.piece_total = qr_read_u32(&reader);
 	records.piece_offset = qr_read_u32(&reader);
 	records.status = wire_read_status(&reader);
-	records.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_ATTRIBUTED);
+	records.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_BASE);
 	records.last = wire_read_bool(&reader);
 	records.has_time = wire_read_bool(&reader);
 	wire_read_zeros(&reader, RECORDS_SPARE_BYTES);

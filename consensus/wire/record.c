@@ -188,3 +188,18 @@ bool wire_record_next_header(struct qr_reader *headers, struct wire_record_heade
 	*ret_header = header;
 	return true;
 }
+
+bool wire_record_is_tombstone(const struct wire_record *record)
+{
+	struct wire_record_header header;
+	struct qr_reader headers;
+
+	if (record->value.size_bytes != 0 || record->header_count == 0)
+		return false;
+	headers = qr_reader_over(record->header_bytes.data, record->header_bytes.size_bytes);
+	while (wire_record_next_header(&headers, &header)) {
+		if (wire_header_is_tombstone(&header))
+			return true;
+	}
+	return false;
+}

@@ -18,6 +18,9 @@
 #define WIRE_RECORD_HEADERS_MAX 256u
 #define WIRE_RECORD_HEADER_NAME_MAX 255u /* bytes */
 
+/* An empty value with a header of this name is Kafka's null value. It deletes a compacted key. */
+#define WIRE_TOMBSTONE "quorate.tombstone"
+
 /** Both are any bytes, and may be empty. Names may repeat. */
 struct wire_record_header {
 	struct qr_span name;
@@ -70,5 +73,14 @@ QR_MUST_USE enum qr_error wire_record_next(struct qr_reader *records, bool is_at
  * @return false at the end.
  */
 bool wire_record_next_header(struct qr_reader *headers, struct wire_record_header *ret_header);
+
+static inline bool wire_header_is_tombstone(const struct wire_record_header *header)
+{
+	return header->name.size_bytes == strlen(WIRE_TOMBSTONE) &&
+	       memcmp(header->name.data, WIRE_TOMBSTONE, strlen(WIRE_TOMBSTONE)) == 0;
+}
+
+/** Of a decoded record. */
+bool wire_record_is_tombstone(const struct wire_record *record);
 
 #endif

@@ -88,17 +88,20 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 }
 
 /*
- * Older daemons stop at a record that names an engine or a commit quorum, and older nodes then get
- * no new logs. That harms every node, also those that do not host the log. False: in the answer.
+ * Older daemons stop at a record that names a newer setting, and older nodes then get no new
+ * logs. That harms every node, also those that do not host the log. False: in the answer.
  */
 static bool spares_old_nodes(const struct ctl_http_call *call, const json_t *args)
 {
 	const struct ctl_picture *picture;
+	unsigned row = 0;
 	qr_nodes old;
 	char *text;
 
-	if (json_object_get(args, "engine") == NULL &&
-	    json_object_get(args, "commit_quorum") == NULL)
+	while (row < QR_SETTING_COUNT && (qr_settings[row].version == 1 ||
+					  json_object_get(args, qr_settings[row].name) == NULL))
+		row++;
+	if (row == QR_SETTING_COUNT)
 		return true;
 	picture = ctl_watch_take(call->daemon->watch);
 	old = ctl_rules_old_nodes(picture->cluster);
@@ -107,7 +110,7 @@ static bool spares_old_nodes(const struct ctl_http_call *call, const json_t *arg
 		return true;
 	text = ctl_member_report_say(
 		old,
-		"a log's engine and commit quorum need release 0.3.0 on all nodes, "
+		"a log's engine, commit quorum and compaction need release 0.3.0 on all nodes, "
 		"and [node|nodes] %s [runs|run] an older one: upgrade quorated and "
 		"quorate-controld there",
 		ctl_units_nodes(old).text);

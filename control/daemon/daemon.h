@@ -25,12 +25,14 @@ enum ctl_refusal {
 	CTL_REFUSALS
 };
 
-/** What the gate counts. Only metrics read it, so no order is needed. */
+/** What the daemon counts. Only metrics read it, so no order is needed. */
 struct ctl_tally {
 	_Atomic uint64_t refused[CTL_REFUSALS];
 	_Atomic uint64_t audit_written;
 	_Atomic uint64_t audit_waiting; /* were tried, and are tried again */
 	_Atomic uint64_t audit_lost;
+	_Atomic uint64_t compactions;
+	_Atomic uint64_t failed_compactions;
 	struct ctl_gateway_figures gateway; /* as the node's Kafka gateway has reported them, */
 	_Atomic qr_ns gateway_heard_ns;	    /* at this time; 0: never */
 };
@@ -41,6 +43,7 @@ struct ctl_daemon {
 	const struct ctl_target *target;
 	struct ctl_watch *watch;
 	struct ctl_lag *lag;
+	struct ctl_cleaner *cleaner;
 	struct ctl_ledger *ledger;
 	struct ctl_keeper *keeper; /* NULL: there is no control log */
 	struct ctl_gate *gate;

@@ -78,6 +78,8 @@ static double retention_used(const struct log *log, const json_t *group)
 	double used = 0;
 	size_t i;
 
+	if (keeps->compaction == QR_COMPACTION_ON)
+		return 0;
 	if (keeps->retention_age_ms != 0)
 		used = (double)ctl_json_number(group, "lag_ms") / (double)keeps->retention_age_ms;
 	json_array_foreach(json_object_get(group, "partitions"), i, partition)

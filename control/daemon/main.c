@@ -15,6 +15,7 @@
 #include "control/cluster/access.h"
 #include "control/daemon/arrival.h"
 #include "control/daemon/claim.h"
+#include "control/daemon/cleaner.h"
 #include "control/daemon/daemon.h"
 #include "control/daemon/driver.h"
 #include "control/daemon/expiry.h"
@@ -148,6 +149,7 @@ static void stop(struct process *process)
 	ctl_health_stop(daemon->health);
 	ctl_catalog_stop(daemon->catalog);
 	ctl_gate_destroy(daemon->gate);
+	ctl_cleaner_stop(daemon->cleaner);
 	ctl_lag_stop(daemon->lag);
 	ctl_driver_stop(process->driver);
 	ctl_keeper_stop(daemon->keeper);
@@ -224,6 +226,8 @@ static enum qr_error start(struct process *process)
 		error = ctl_gate_start(daemon->gate);
 	if (error == QR_OK)
 		error = ctl_lag_start(daemon);
+	if (error == QR_OK)
+		error = ctl_cleaner_start(daemon);
 	if (error == QR_OK)
 		error = start_services(daemon);
 	if (error == QR_OK)

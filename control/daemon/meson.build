@@ -4,6 +4,7 @@ ctl_daemon_sources = files(
   'arrival.c',
   'checkpoint.c',
   'claim.c',
+  'cleaner.c',
   'control_codec.c',
   'daemon.c',
   'drain.c',

@@ -26,6 +26,7 @@ static void add_field(struct kafka_buffer *buffer, struct qr_span bytes)
 static void add_body(struct kafka_buffer *buffer, const struct wire_record *record)
 {
 	struct wire_record_header header;
+	bool is_null = wire_record_is_tombstone(record);
 	struct qr_reader headers;
 
 	if (record->has_key) {
@@ -33,12 +34,20 @@ static void add_body(struct kafka_buffer *buffer, const struct wire_record *reco
 	} else {
 		add_zigzag(buffer, -1);
 	}
-	add_field(buffer, record->value);
-	add_zigzag(buffer, record->header_count);
+	if (is_null) {
+		add_zigzag(buffer, -1);
+	} else {
+		add_field(buffer, record->value);
+	}
+	add_zigzag(buffer, record->header_count - is_null);
 	if (record->header_count == 0)
 		return;
 	headers = qr_reader_over(record->header_bytes.data, record->header_bytes.size_bytes);
 	while (wire_record_next_header(&headers, &header)) {
+		if (is_null && wire_header_is_tombstone(&header)) {
+			is_null = false;
+			continue;
+		}
 		add_field(buffer, header.name);
 		add_field(buffer, header.value);
 	}
@@ -76,7 +85,7 @@ static void add_records(struct kafka_buffer *buffer, struct dp_kafka_batch *batc
 
 	if (chunk->kind == WIRE_CHUNK_OPAQUE)
 		add_record(buffer, batch, &record, chunk->time_ns);
-	if (chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_ABORTED)
+	if (chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_GAP)
 		return;
 	reader = qr_reader_over(chunk->body.data, chunk->body.size_bytes);
 	while (wire_record_next(&reader, chunk->kind == WIRE_CHUNK_ATTRIBUTED, &record) == QR_OK)

@@ -107,20 +107,24 @@ static void survey(struct kafka_request *request, const struct kafka_fetch_topic
 /** Append an inlet's batches, up to `limit` in the buffer. The first of a response always fits. */
 static void drain(struct dp_inlet *inlet, struct kafka_buffer *buffer, size_t limit)
 {
+	size_t start = buffer->size_bytes;
+
 	if (inlet->first == NULL && inlet->fetched > inlet->next) {
 		qr_offset gap = qr_earlier(inlet->fetched - inlet->next, GAP_MAX);
 
 		kafka_convert(buffer, &(struct dp_read_batch){.offset = inlet->next,
 							      .count = (uint32_t)gap,
-							      .kind = WIRE_CHUNK_ABORTED});
+							      .kind = WIRE_CHUNK_GAP});
 		inlet->next += gap;
 	}
 	while (inlet->first != NULL) {
 		const struct dp_block *block = inlet->first;
 		size_t before = buffer->size_bytes;
 
+		/* A base may end inside a batch, whose earlier records the client must skip. */
 		if (before != 0 && block->kind == WIRE_CHUNK_OPAQUE &&
-		    before + block->size_bytes > limit)
+		    (before + block->size_bytes > limit ||
+		     (before != start && block->offset < inlet->next)))
 			return;
 		kafka_convert(buffer, &(struct dp_read_batch){block->offset,
 							      block->count,

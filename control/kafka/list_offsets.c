@@ -68,7 +68,7 @@ static void on_batch(void *context, const struct dp_read_batch *chunk)
 	struct dp_kafka_batch batch;
 	struct qr_reader reader;
 
-	if (lane->scan->is_found || chunk->kind == WIRE_CHUNK_ABORTED)
+	if (lane->scan->is_found || chunk->kind == WIRE_CHUNK_GAP)
 		return;
 	if (dp_kafka_batch_of(chunk, &batch)) {
 		scan_kafka(lane, &batch, offset);

@@ -17,6 +17,8 @@ function retention(log) {
 	const bounds = [log.retention_bytes ? size(log.retention_bytes) : null,
 			log.retention_age_ms ? span(log.retention_age_ms / 1000) : null].filter(Boolean);
 
+	if (log.compaction === 'on' || log.compaction === 'with-retention')
+		return `keeps each key's newest record${log.compaction !== 'on' && bounds.length ? `, within ${bounds.join(' or ')}` : ''}`;
 	return bounds.length ? `keeps ${bounds.join(' or ')}` : 'keeps everything';
 }
 

@@ -14,6 +14,7 @@
  *   beyond the end      the leader's answer to TAIL, because any replica may lag
  *   damage              every replica has reported it
  *   a missing right     one replica; all judge a ticket alike
+ *   compacted records   one replica, if the consumer takes values alone
  *
  * The timeout counts from the last progress: new bytes, or word that the consumer has all records
  * that it knows of. Slices that cannot be used are no progress, because a path may lose only the
@@ -195,6 +196,7 @@ static void ask(struct dp_consumer *consumer, struct dp_client_turn *turn)
 		.offset = consumer->next,
 		.wait_ms = wait_ms_of(consumer),
 		.attributes = consumer->config.attributes,
+		.applied = consumer->config.applied,
 	};
 
 	if (tx == NULL)
@@ -337,8 +339,12 @@ static void refused(struct dp_consumer *consumer, const struct wire_records *rec
 	struct dp_client *client = consumer->client;
 	enum qr_error status = records->status;
 
-	if (status == QR_DENIED) {
-		dp_consumer_end(consumer, QR_DENIED);
+	if (status == QR_VERSION && consumer->config.attributes && consumer->config.applied == 0) {
+		consumer->config.applied =
+			1; /* that form of READ takes a base, but old nodes drop it */
+		consumer->route.timer_at = 0;
+	} else if (status == QR_DENIED || status == QR_VERSION) {
+		dp_consumer_end(consumer, status);
 	} else if (status == QR_OUT_OF_RANGE && records->offset > consumer->next) {
 		consumer->start = records->offset;
 		dp_consumer_end(consumer, QR_OUT_OF_RANGE);

@@ -167,6 +167,7 @@ struct dp_consumer {
 	enum qr_error error;
 
 	uint8_t *piece; /* the record at `next`, when it comes in pieces */
+	enum wire_chunk_kind piece_kind;
 	uint32_t piece_total;
 	uint32_t piece_filled;
 	struct dp_reorder_buffer early;

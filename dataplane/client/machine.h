@@ -227,6 +227,9 @@ QR_MUST_USE enum qr_error dp_producer_append_part(struct dp_producer *producer,
 QR_MUST_USE enum qr_error dp_producer_append_opaque(struct dp_producer *producer,
 						    struct qr_span header, struct qr_span body,
 						    uint32_t count);
+/** Queue a piece of a base, which takes one sequence. Errors: as dp_producer_append. */
+QR_MUST_USE enum qr_error dp_producer_append_base(struct dp_producer *producer,
+						  struct qr_span body);
 /**
  * The sequence that a relayed session expects, after the producer has ended with QR_GAP or
  * QR_STALE. A session that has expired expects 0.
@@ -260,9 +263,10 @@ qr_node dp_producer_leader(const struct dp_producer *producer);
 /**
  * Consecutive committed records, in order, none twice: `count` of them from `offset`. Borrowed
  * until return. Native records are a u32 length and bytes each, checked to fill `body`; an opaque
- * chunk is verbatim and whole, even if it begins before `from`. Only a consumer with `attributes`
- * gets WIRE_CHUNK_ATTRIBUTED, among batches of the other kinds. Its records have been checked, and
- * wire_record_next decodes both native kinds. A batch of WIRE_CHUNK_ABORTED has no body.
+ * chunk is verbatim and whole, even if it begins before `from` or inside a compacted range. Only a
+ * consumer with `attributes` gets WIRE_CHUNK_ATTRIBUTED, among batches of the other kinds. Its
+ * records have been checked, and wire_record_next decodes both native kinds. A batch of
+ * WIRE_CHUNK_GAP has no body.
  */
 struct dp_read_batch {
 	qr_offset offset;
@@ -282,6 +286,7 @@ struct dp_consumer_config {
 	qr_offset from;
 	qr_offset until;      /* done when reached; UINT64_MAX: when the replica's end is reached */
 	qr_offset known_end;  /* records below it are committed: a replica without them lags */
+	qr_index applied;     /* only replicas that have applied this entry may answer; 0: any */
 	bool follow;	      /* never done by itself */
 	bool needs_leader;    /* only a replica that hears a leader may tell the end; if none does,
 				the consumer ends with QR_AGAIN */

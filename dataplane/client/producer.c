@@ -359,7 +359,7 @@ static enum qr_error append_chunk(struct dp_producer *producer, enum wire_chunk_
 	if (producer->state == DP_PRODUCER_ENDED)
 		return producer->error;
 	if (body_bytes > producer->config.record_max_bytes &&
-	    body_bytes > producer->chunk_max_bytes)
+	    body_bytes > producer->chunk_max_bytes && kind != WIRE_CHUNK_BASE)
 		return QR_TOO_LARGE;
 	if (producer->closed - producer->first >= producer->window_chunks)
 		return QR_AGAIN;
@@ -392,6 +392,12 @@ enum qr_error dp_producer_append_opaque(struct dp_producer *producer, struct qr_
 	return append_chunk(producer,
 			    header.size_bytes != 0 ? WIRE_CHUNK_RELAYED : WIRE_CHUNK_OPAQUE, header,
 			    body, count);
+}
+
+enum qr_error dp_producer_append_base(struct dp_producer *producer, struct qr_span body)
+{
+	QR_ASSERT(producer->config.is_guest && body.size_bytes <= producer->ring_bytes / 2);
+	return append_chunk(producer, WIRE_CHUNK_BASE, (struct qr_span){0}, body, 1);
 }
 
 /* ---- completions ---- */

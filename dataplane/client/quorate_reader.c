@@ -23,7 +23,7 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 		.size_bytes = batch->body.size_bytes,
 	};
 
-	if (batch->kind != WIRE_CHUNK_ABORTED)
+	if (batch->kind != WIRE_CHUNK_GAP)
 		reader->on_batch(reader->user, &shown);
 }
 
@@ -188,6 +188,11 @@ static int result_of(const struct quorate_reader *reader)
 		return dp_outcome_report(&reader->found);
 	if (!dp_consumer_is_done(reader->machine))
 		return QUORATE_AGAIN;
+	if (dp_consumer_error(reader->machine) == QR_VERSION) {
+		return (int)dp_reason_give(quorate_own_reason(), QR_UNSUPPORTED,
+					   "the records are compacted, and a reader returns no "
+					   "keys: use quorate_consumer_open");
+	}
 	return quorate_explain(reader->client, (int)dp_consumer_error(reader->machine), "read",
 			       reader->log);
 }

@@ -70,6 +70,9 @@ struct quorate_header {
 /** A writer stores the record at `offset`, or not at all. See quorate_writer_send_many. */
 #define QUORATE_RECORD_OFFSET 4u
 
+/** An empty value with a header of this name deletes its key from a compacted log. */
+#define QUORATE_TOMBSTONE "quorate.tombstone"
+
 struct quorate_record {
 	size_t size;
 	const void *value;

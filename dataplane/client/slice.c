@@ -5,6 +5,7 @@
  * A record that comes in pieces grows from its beginning in memory of its own. Every length is
  * checked before anything of a slice is delivered.
  */
+#include "consensus/wire/base.h"
 #include "dataplane/client/internal.h"
 
 enum verdict { TAKEN, TOO_EARLY, USELESS };
@@ -85,8 +86,12 @@ static enum verdict take_piece(struct dp_consumer *consumer, const struct wire_r
 		dp_consumer_end(consumer, QR_TOO_LARGE);
 		return USELESS;
 	}
-	if (consumer->piece_filled != 0 && records->piece_total != consumer->piece_total)
-		return USELESS;
+	if (consumer->piece_filled != 0 && (records->piece_total != consumer->piece_total ||
+					    records->kind != consumer->piece_kind)) {
+		if (records->piece_offset != 0)
+			return USELESS;
+		consumer->piece_filled = 0; /* compaction has replaced a batch by its records */
+	}
 	if (records->piece_offset > consumer->piece_filled)
 		return TOO_EARLY;
 	if (end <= consumer->piece_filled)
@@ -94,6 +99,7 @@ static enum verdict take_piece(struct dp_consumer *consumer, const struct wire_r
 	overlap = consumer->piece_filled - records->piece_offset;
 	memcpy(consumer->piece + consumer->piece_filled, records->bulk.data + overlap,
 	       end - consumer->piece_filled);
+	consumer->piece_kind = records->kind;
 	consumer->piece_total = records->piece_total;
 	consumer->piece_filled = end;
 	if (end == records->piece_total)
@@ -101,18 +107,38 @@ static enum verdict take_piece(struct dp_consumer *consumer, const struct wire_r
 	return TAKEN;
 }
 
-static enum verdict take_aborted(struct dp_consumer *consumer, const struct wire_records *records)
+/** Deliver the offsets up to `end` as a gap, if there are any. */
+static enum verdict take_gap(struct dp_consumer *consumer, qr_offset end, uint64_t time_ns)
 {
-	const struct wire_records aborted = {.kind = WIRE_CHUNK_ABORTED,
-					     .time_ns = records->time_ns};
-	qr_offset end = records->offset + records->count;
+	const struct wire_records gap = {.kind = WIRE_CHUNK_GAP, .time_ns = time_ns};
 
 	if (!consumer->config.follow && end > consumer->config.until)
 		end = consumer->config.until;
-	if (end <= consumer->next)
+	if (end <= consumer->next || consumer->done)
 		return USELESS;
-	deliver(consumer, consumer->next, (uint32_t)(end - consumer->next), &aborted,
+	deliver(consumer, consumer->next, (uint32_t)(end - consumer->next), &gap,
 		(struct qr_span){0});
+	return TAKEN;
+}
+
+/** A slice of a base becomes single records, and the gaps between them. */
+static enum verdict take_survivors(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	struct qr_reader reader = qr_reader_over(records->bulk.data, records->bulk.size_bytes);
+	struct wire_records one = {.kind = WIRE_CHUNK_ATTRIBUTED, .time_ns = records->time_ns};
+	qr_offset end = records->offset + records->count;
+	struct wire_survivor survivor;
+
+	if (!consumer->config.attributes ||
+	    !wire_survivors_are_valid(records->bulk, records->offset, end))
+		return USELESS;
+	while (wire_next_survivor(&reader, &survivor)) {
+		one.time_ns = survivor.time_ns;
+		(void)take_gap(consumer, survivor.offset, one.time_ns);
+		if (survivor.offset == consumer->next && !consumer->done)
+			deliver(consumer, survivor.offset, 1, &one, survivor.record);
+	}
+	(void)take_gap(consumer, end, one.time_ns);
 	return TAKEN;
 }
 
@@ -122,12 +148,15 @@ static enum verdict take_one(struct dp_consumer *consumer, const struct wire_rec
 		return USELESS;
 	if (records->offset > consumer->next)
 		return TOO_EARLY;
+	if (records->kind == WIRE_CHUNK_BASE)
+		return take_survivors(consumer, records);
 	if (records->piece_total == 0 && records->kind != WIRE_CHUNK_OPAQUE)
 		return take_native(consumer, records);
 	if (records->piece_total == 0 && wire_is_aborted_body(records->bulk))
-		return take_aborted(consumer, records);
-	/* An opaque chunk cannot be cut: a consumer that begins inside one gets it whole. */
-	if (records->offset != consumer->next && consumer->next != consumer->config.from)
+		return take_gap(consumer, records->offset + records->count, records->time_ns);
+	/* An opaque chunk cannot be cut. A consumer may begin inside one, or a base end there. */
+	if (records->offset != consumer->next && consumer->next != consumer->config.from &&
+	    !consumer->config.attributes)
 		return USELESS;
 	if (records->piece_total != 0)
 		return take_piece(consumer, records);

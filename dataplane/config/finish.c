@@ -386,6 +386,13 @@ static enum qr_error check_retention(const struct dp_config *config,
 	char snapshot[24];
 	char given[24];
 
+	if (log->settings.compaction != QR_COMPACTION_OFF &&
+	    log->settings.durability == WIRE_DURABLE_MEMORY) {
+		return dp_config_complain(problem,
+					  "[log %s] compaction conflicts with durability = memory: "
+					  "remove one of them",
+					  log->name);
+	}
 	if (bytes == 0 && log->settings.retention_age_ms == 0)
 		return QR_OK;
 	if (log->settings.durability == WIRE_DURABLE_MEMORY) {

@@ -223,7 +223,7 @@ static const struct dp_config_key keys[] = {
 
 #define KEY_COUNT (sizeof(keys) / sizeof(keys[0]))
 
-_Static_assert(KEY_COUNT <= DP_CONFIG_KEYS_MAX, "a set of keys is one word of bits");
+_Static_assert(KEY_COUNT <= DP_CONFIG_KEYS_MAX, "the parser has a flag for each key");
 
 const struct dp_config_key *dp_config_keys(uint32_t *ret_count)
 {

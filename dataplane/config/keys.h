@@ -49,7 +49,7 @@ struct dp_config_key {
 	const char *help;
 };
 
-#define DP_CONFIG_KEYS_MAX 64
+#define DP_CONFIG_KEYS_MAX 96
 
 /** The table; `ret_count` keys, those of a section next to each other. */
 const struct dp_config_key *dp_config_keys(uint32_t *ret_count);

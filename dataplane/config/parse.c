@@ -30,9 +30,9 @@ struct parse {
 	const char *name; /* of the file */
 	const char *at;
 	unsigned line;
-	unsigned failed_line;		      /* 0: no problem yet */
-	struct dp_config_target target;	      /* section NULL: none yet */
-	uint64_t seen[DP_CONFIG_TARGETS_MAX]; /* which keys each target was given */
+	unsigned failed_line;				      /* 0: no problem yet */
+	struct dp_config_target target;			      /* section NULL: none yet */
+	bool seen[DP_CONFIG_TARGETS_MAX][DP_CONFIG_KEYS_MAX]; /* which keys each target was given */
 };
 
 static bool is_letter(char c)
@@ -136,8 +136,7 @@ static enum qr_error take_setting(struct parse *parse, const char *name, const c
 {
 	const struct dp_config_key *key = NULL;
 	uint32_t count;
-	uint64_t bit;
-	uint64_t *seen;
+	bool *seen;
 
 	if (parse->target.section == NULL) {
 		return dp_config_complain(
@@ -146,13 +145,12 @@ static enum qr_error take_setting(struct parse *parse, const char *name, const c
 	}
 	if (dp_config_target_key(&parse->target, name, &key, parse->problem) != QR_OK)
 		return QR_CONFIG;
-	bit = (uint64_t)1 << (key - dp_config_keys(&count));
-	seen = &parse->seen[parse->target.number];
-	if ((*seen & bit) != 0) {
+	seen = &parse->seen[parse->target.number][key - dp_config_keys(&count)];
+	if (*seen) {
 		return dp_config_complain(parse->problem,
 					  "%s is set a second time: remove one of them", name);
 	}
-	*seen |= bit;
+	*seen = true;
 	return dp_config_value_parse(key, parse->target.object, value, parse->problem);
 }
 

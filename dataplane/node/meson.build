@@ -2,6 +2,7 @@
 
 qr_node_sources = files(
   'clients/assign.c',
+  'clients/base.c',
   'clients/chunks.c',
   'clients/coordinator.c',
   'clients/cursors.c',

@@ -26,7 +26,8 @@ enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 	if (verdict != DP_SESSION_FORGOTTEN)
 		dp_sessions_set_address(sessions, row, from);
 	if (dp_sessions_is_guest(sessions, row)) {
-		if (chunk->kind != WIRE_CHUNK_PART || chunk->count != 1)
+		if ((chunk->kind != WIRE_CHUNK_PART && chunk->kind != WIRE_CHUNK_BASE) ||
+		    chunk->count != 1)
 			return QR_DENIED;
 	} else if (wire_session_index(chunk->session) < state->fence.epoch &&
 		   chunk->sequence >= dp_sessions_expected(sessions, row)) {
@@ -103,6 +104,8 @@ static bool append_chunks(struct dp_partition_state *state, const struct store_e
 
 		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && entry->format < STORE_FORMAT_ATTRIBUTED)
 			return false; /* release 0.1.0 would take this entry */
+		if (chunk.kind == WIRE_CHUNK_BASE && entry->format < STORE_FORMAT_CLOSABLE)
+			return false;
 		if (has_session(&chunk) &&
 		    !dp_sessions_apply_chunk(state->sessions, place_of(entry), &chunk, offset))
 			return false;

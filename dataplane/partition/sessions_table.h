@@ -107,7 +107,7 @@ static inline struct dp_session_chunk *dp_session_ring(const struct dp_sessions 
 /** What the chunk's answer has in the place of an offset. */
 static inline qr_offset dp_session_answer(const struct store_chunk *chunk, qr_offset offset)
 {
-	if (chunk->effect == STORE_EFFECT_PLAIN)
+	if (chunk->effect == STORE_EFFECT_PLAIN && chunk->kind != WIRE_CHUNK_BASE)
 		return offset;
 	return WIRE_PART_ANSWER |
 	       (chunk->refusal != 0 ? WIRE_PART_REFUSED | chunk->refusal : offset);

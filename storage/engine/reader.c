@@ -131,21 +131,49 @@ static void begin_at(struct store_reader *reader, struct store_checkpoint checkp
 	reader->placed = true;
 }
 
+/** Make the entry `index` the wanted one. Returns the nearest known place at or before it. */
+static struct store_checkpoint aim_at(struct store_reader *reader, qr_index index)
+{
+	const struct store_index_entry *entry = store_index_at(reader->log, index);
+
+	QR_ASSERT(index >= 1);
+	reader->by_offset = false;
+	reader->index = index;
+	if (entry == NULL)
+		return store_index_before(reader->log, index);
+	return (struct store_checkpoint){
+		.index = index, .first_offset = entry->first_offset, .block = entry->block};
+}
+
 void store_reader_start_index(struct store_reader *reader, struct store_log *log, qr_index index,
 			      uint64_t tag)
 {
-	const struct store_index_entry *entry = store_index_at(log, index);
-	struct store_checkpoint checkpoint = store_index_before(log, index);
-
-	QR_ASSERT(index >= 1);
 	start(reader, log, tag);
-	reader->by_offset = false;
-	reader->index = index;
-	if (entry != NULL) {
-		checkpoint = (struct store_checkpoint){
-			.index = index, .first_offset = entry->first_offset, .block = entry->block};
-	}
+	begin_at(reader, aim_at(reader, index));
+}
+
+static void jump_to(struct store_reader *reader, struct store_checkpoint checkpoint)
+{
+	reader->streams = false;
+	reader->extent_blocks = bounded(reader, EXTENT_FIRST_BLOCKS);
 	begin_at(reader, checkpoint);
+}
+
+void store_reader_seek(struct store_reader *reader, qr_index index)
+{
+	const struct store_checkpoint checkpoint = aim_at(reader, index);
+	qr_index next = store_reader_index(reader);
+
+	if (next > index || next < checkpoint.index)
+		jump_to(reader, checkpoint);
+}
+
+void store_reader_skip(struct store_reader *reader, qr_offset offset)
+{
+	const struct store_checkpoint checkpoint = store_index_before_offset(reader->log, offset);
+
+	if (store_reader_index(reader) < checkpoint.index)
+		jump_to(reader, checkpoint);
 }
 
 void store_reader_start_at(struct store_reader *reader, struct store_log *log,

@@ -53,7 +53,8 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
 				   file->base.offset <= retention->before_offset;
 
 		if (file->serial == 0 || file == newest || file->segment <= after ||
-		    !(is_old || is_far || is_unneeded))
+		    !(is_old || is_far || is_unneeded) ||
+		    (retention->last != 0 && file->base.index > retention->last))
 			continue;
 		after = file->segment;
 		*ret_start = (struct store_start){.segment = file->segment,

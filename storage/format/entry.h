@@ -121,6 +121,7 @@ QR_MUST_USE enum qr_error store_entry_verify(const uint8_t *bytes,
 #define STORE_CHUNK_HEADER_BYTES 48
 #define STORE_CHUNK_ALIGN_BYTES 8
 #define STORE_CHUNK_RELAYED 4 /* WIRE_CHUNK_RELAYED, whose header does not count as a record */
+#define STORE_CHUNK_BASE 5    /* WIRE_CHUNK_BASE */
 
 /** What the leader has made of a transaction's chunk (docs/formats/transactions.md). */
 enum store_effect {
@@ -152,6 +153,8 @@ struct store_chunk {
 /** The offsets that a chunk takes in its log. */
 static inline uint32_t store_chunk_offsets(const struct store_chunk *chunk)
 {
+	if (chunk->kind == STORE_CHUNK_BASE)
+		return 0;
 	if (chunk->effect == STORE_EFFECT_PLAIN || chunk->kind == STORE_CHUNK_RELAYED)
 		return chunk->count;
 	return chunk->effect == STORE_EFFECT_JOIN ? chunk->count - 1 : 0;

@@ -15,6 +15,7 @@ fuzz_targets = {
     'sources': files('../unit/storage/backup_sample.c'),
     'rounds': 100000,
   },
+  'base': {'deps': [qr_node_dep], 'rounds': 50000},
   'body': {'deps': [ctl_api_dep], 'rounds': 30000},
   'channels': {'deps': [qr_client_dep], 'sources': files('../unit/client/echo.c'), 'rounds': 10000},
   'client': {'deps': [qr_client_dep], 'rounds': 50000},

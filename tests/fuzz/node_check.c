@@ -231,7 +231,8 @@ static void check_records(const struct rig *rig, const struct wire_message *mess
 		QR_ASSERT(records.offset >= store_log_start(group->log).offset);
 	QR_ASSERT(records.committed <= group->partition->committed_end);
 	QR_ASSERT(records.offset + records.count <= records.committed);
-	if (records.piece_total != 0 || records.kind == WIRE_CHUNK_OPAQUE)
+	if (records.piece_total != 0 || records.kind == WIRE_CHUNK_OPAQUE ||
+	    records.kind == WIRE_CHUNK_BASE)
 		return;
 	reader = qr_reader_over(records.bulk.data, records.bulk.size_bytes);
 	/* A follower serves a leader's attributes unchecked: the client checks them. */

@@ -508,7 +508,7 @@ static void check_records(struct sim_world *world, qr_group group,
 static bool check_verdicts(struct sim_world *world, qr_group group,
 			   const struct dp_read_batch *batch)
 {
-	bool is_aborted = batch->kind == WIRE_CHUNK_ABORTED ||
+	bool is_aborted = batch->kind == WIRE_CHUNK_GAP ||
 			  (batch->kind == WIRE_CHUNK_OPAQUE && wire_is_aborted_body(batch->body));
 
 	if (world->plan->reads_uncommitted || !world->plan->has_transactions)

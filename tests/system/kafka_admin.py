@@ -140,7 +140,8 @@ def wrong_topics(site):
 
 def refused_settings(site):
   """A setting that Quorate cannot honour is refused by name, and creates nothing"""
-  for name, value in (("cleanup.policy", "compact"), ("cleanup.policy", "compact,delete"), ("cleanup.policy", "delete\0"), ("cleanup.policy", None),
+  for name, value in (("cleanup.policy", "comp"), ("cleanup.policy", "compact,remove"), ("cleanup.policy", ""), ("delete.retention.ms", "-1"),
+                      ("cleanup.policy", "delete\0"), ("cleanup.policy", None),
                       ("message.timestamp.type", "LogAppendTime"), ("max.message.bytes", "10000000"), ("min.insync.replicas", "3"),
                       ("min.insync.replicas", "0"), ("remote.storage.enable", "true"), ("retention.ms", "soon"), ("retention.ms", "-2"),
                       ("retention.ms", "9" * 40), ("retention.bytes", "1000"), ("quorate.engine", '"}'), ("retention.days", "1")):
@@ -168,7 +169,12 @@ def settings(site):
   equal(described()[0], values, "the values after both")
   equal(results(site.admin.alter_configs([ConfigResource("topic", "tuned", {"retention.bytes": str(1 << 30)})])), [None], "replacing the settings")
   equal(stored(), [0, 1 << 30, "paxos"], "the replaced settings")
-  wrong = [(TOPIC, "tuned", [("retention.ms", "5"), ("cleanup.policy", "compact")]), (TOPIC, "absent", []), (BROKER, "1", [("num.partitions", "3")])]
+  lags = {"min.compaction.lag.ms": "5", "max.compaction.lag.ms": "6", "delete.retention.ms": "7"}
+  for policy, word in (("compact", "on"), ("delete, compact", "with-retention")):
+    equal(results(site.admin.alter_configs([ConfigResource("topic", "tuned", {"cleanup.policy": policy, **lags})])), [None], policy)
+    equal([log_of(site, "tuned")[name] for name in ("compaction", "compact_after_ms", "compact_every_ms", "tombstone_age_ms")], [word, 5, 6, 7], "the compaction")
+  check({"cleanup.policy": "compact,delete", **lags}.items() <= described()[0].items(), f"the description {described()}")
+  wrong = [(TOPIC, "tuned", [("retention.ms", "5"), ("cleanup.policy", "never")]), (TOPIC, "absent", []), (BROKER, "1", [("num.partitions", "3")])]
   equal([row[0] for row in ask(site, AlterConfigsRequest[1](wrong, False)).resources], [INVALID_CONFIG, UNKNOWN_TOPIC, INVALID_REQUEST], "wrong changes")
   equal(stored()[0], 0, "the age after a refused change")
   wanted = [(BROKER, "1", ["broker.id"]), (BROKER, "", None), (BROKER, "2", None), (TOPIC, "_control", None), (TOPIC, "events", ["retention.ms", "absent"])]

@@ -14,6 +14,11 @@ records_driver_exe = executable('records-driver', 'records_driver.c',
   link_with: libquorate.get_shared_lib(),
 )
 
+cleaner_driver_exe = executable('cleaner-driver', 'cleaner_driver.c',
+  implicit_include_directories: false,
+  dependencies: ctl_compaction_dep,
+)
+
 foreach subject : ['groups', 'transactions'] # for scripts/bench-groups and bench-peers
   executable(subject + '-bench', subject + '_bench.c',
     include_directories: [qr_include, include_directories('../../dataplane/client')],
@@ -38,6 +43,8 @@ cluster_tests = {
   'certificates': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'chaos': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'cli': {'timeout': 120},
+  'compaction': {'timeout': 420, 'needs': [quorate_controld_exe, quorate_kafka_exe]},
+  'compaction_faults': {'timeout': 600, 'needs': [cleaner_driver_exe]},
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},
   'conditions': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
@@ -156,7 +163,7 @@ long_tests = [
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'log_rules', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',
-  'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
+  'compaction', 'compaction_faults', 'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
   'kafka_exactly_once', 'kafka_names', 'kafka_transactions',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes',
   'kafka_ecosystem', 'kafka_oracle',

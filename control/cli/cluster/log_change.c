@@ -297,12 +297,18 @@ static char *retention_text(const json_t *log)
 	json_int_t age_ms = json_integer_value(json_object_get(log, "retention_age_ms"));
 	struct ctl_text size = ctl_units_bytes((double)bytes);
 	struct ctl_text age = ctl_units_span((qr_ns)age_ms * 1000000);
+	const char *compaction = ctl_json_word(log, "compaction");
+	const char *only = strcmp(compaction, "with-retention") == 0
+				   ? ", but only each key's newest record"
+				   : "";
 
+	if (strcmp(compaction, "on") == 0 || (only[0] != '\0' && bytes == 0 && age_ms == 0))
+		return ctl_heap_print("each key's newest record");
 	if (bytes == 0 && age_ms == 0)
 		return ctl_heap_print("everything");
 	if (bytes == 0 || age_ms == 0)
-		return ctl_heap_print("at least %s", bytes != 0 ? size.text : age.text);
-	return ctl_heap_print("at least %s, and all of the last %s", size.text, age.text);
+		return ctl_heap_print("at least %s%s", bytes != 0 ? size.text : age.text, only);
+	return ctl_heap_print("at least %s, and all of the last %s%s", size.text, age.text, only);
 }
 
 static size_t count_partitions(const json_t *log)

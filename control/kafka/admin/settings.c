@@ -21,7 +21,8 @@ enum handling {
 	FIXED,	    /* only `value` is accepted */
 	RECORD_MAX, /* only the cluster's record_max is accepted */
 	QUORUM,	    /* accepted up to the log's commit quorum */
-	LIMIT,	    /* stored as `setting`, which has 0 where Kafka has -1 */
+	LIMIT,	    /* stored as `setting`, which has 0 where Kafka has `value` */
+	POLICY,	    /* stored as `setting`, which has other words */
 	OURS,	    /* stored as `setting` */
 };
 
@@ -29,12 +30,15 @@ static const struct row {
 	const char *name;
 	enum handling handling;
 	enum type type;	   /* 0: the row is not described */
-	const char *value; /* what Quorate does */
+	const char *value; /* what Quorate does, unless it stores something else */
 	unsigned setting;
 } rows[] = {
-	{"cleanup.policy", FIXED, LIST, "delete", 0},
-	{"retention.ms", LIMIT, LONG, NULL, QR_ROW_retention_age_ms},
-	{"retention.bytes", LIMIT, LONG, NULL, QR_ROW_retention_bytes},
+	{"cleanup.policy", POLICY, LIST, "delete", QR_ROW_compaction},
+	{"retention.ms", LIMIT, LONG, "-1", QR_ROW_retention_age_ms},
+	{"retention.bytes", LIMIT, LONG, "-1", QR_ROW_retention_bytes},
+	{"min.compaction.lag.ms", LIMIT, LONG, "0", QR_ROW_compact_after_ms},
+	{"max.compaction.lag.ms", LIMIT, LONG, "9223372036854775807", QR_ROW_compact_every_ms},
+	{"delete.retention.ms", LIMIT, LONG, "86400000", QR_ROW_tombstone_age_ms},
 	{"quorate.engine", OURS, STRING, NULL, QR_ROW_engine},
 	{"quorate.commit.quorum", OURS, INT, NULL, QR_ROW_commit_quorum},
 	{"min.insync.replicas", QUORUM, INT, NULL, 0},
@@ -54,6 +58,7 @@ static const struct row {
 	{.name = "follower.replication.throttled.replicas"},
 	{.name = "leader.replication.throttled.replicas"},
 	{.name = "index.interval.bytes"},
+	{.name = "min.cleanable.dirty.ratio"},
 	{.name = "preallocate"},
 	{.name = "segment.bytes"},
 	{.name = "segment.index.bytes"},
@@ -64,14 +69,12 @@ static const struct row {
 	{.name = "local.retention.ms"},
 	{.name = "remote.log.copy.disable"},
 	{.name = "remote.log.delete.on.disable"},
-	/* harmless only while compaction is refused */
-	{.name = "delete.retention.ms"},
-	{.name = "max.compaction.lag.ms"},
-	{.name = "min.cleanable.dirty.ratio"},
-	{.name = "min.compaction.lag.ms"},
 };
 #define ROW_COUNT (sizeof(rows) / sizeof(rows[0]))
 _Static_assert(ROW_COUNT <= 64, "`named` has a bit for each row");
+
+/* By enum qr_compaction. */
+static const char *const policies[] = {"delete", "compact", "compact,delete"};
 
 static struct ctl_text text_of(int64_t number)
 {
@@ -123,6 +126,26 @@ bool kafka_change_reset(struct kafka_change *change, struct qr_span name)
 }
 
 /** Returns what the value must be instead, or NULL if it was taken. */
+static const char *take_policy(struct kafka_change *change, const struct row *row, const char *text)
+{
+	bool has[2] = {false, false}; /* "delete" and "compact" */
+
+	do {
+		size_t length = strcspn(text += strspn(text, ", "), ", ");
+		bool compacts = strncmp(text, policies[1], length) == 0;
+
+		if (length != strlen(policies[compacts]) ||
+		    strncmp(text, policies[compacts], length) != 0)
+			return "delete, compact or both";
+		has[compacts] = true;
+		text += length;
+	} while (text[strspn(text, ", ")] != '\0');
+	store(change, row,
+	      ctl_json_string(qr_settings[row->setting].words[has[1] + (has[0] && has[1])]));
+	return NULL;
+}
+
+/** Likewise. */
 static const char *take_value(struct kafka_change *change, const struct row *row, const char *text)
 {
 	const struct qr_setting *setting = &qr_settings[row->setting];
@@ -133,13 +156,20 @@ static const char *take_value(struct kafka_change *change, const struct row *row
 		change->min_in_sync = (int64_t)number;
 		return number != 0 ? NULL : "a number from 1 on";
 	}
+	if (row->handling == POLICY)
+		return take_policy(change, row, text);
 	if (row->handling == LIMIT) {
-		if (!is_number && strcmp(text, "-1") != 0)
-			return "a number from -1 on";
+		bool is_bound = row->value[0] == '-';
+
+		if (!is_number && strcmp(text, row->value) != 0)
+			return is_bound ? "a number from -1 on" : "a number from 0 on";
 		/* Kafka's 0 becomes our 1. Some clients write "no limit" as the largest number. */
-		number = is_number && number < qr_earlier(setting->max, INT64_MAX)
-				 ? number + (number == 0)
-				 : 0;
+		if (strcmp(text, row->value) == 0 ||
+		    (is_bound && number >= qr_earlier(setting->max, INT64_MAX))) {
+			number = 0;
+		} else {
+			number = qr_earlier(number + (number == 0), setting->max);
+		}
 	} else if (!is_number) { /* the daemon checks the word */
 		store(change, row, ctl_json_string(text));
 		return NULL;
@@ -177,7 +207,7 @@ bool kafka_change_set(struct kafka_change *change, struct qr_span name, struct q
 bool kafka_change_replace(struct kafka_change *change, const struct kafka_config_value_list *values)
 {
 	for (const struct row *row = rows; row < rows + ROW_COUNT; row++) {
-		if (row->handling == LIMIT)
+		if (row->handling == LIMIT || row->handling == POLICY)
 			store(change, row, json_null());
 	}
 	for (uint32_t v = 0; v < values->count; v++) {
@@ -239,17 +269,21 @@ static struct kafka_config_entry describe(struct kafka_request *request, const s
 	int64_t number = (int64_t)ctl_json_number(log, setting->name);
 	const char *word = ctl_json_word(log, setting->name);
 
-	if (row->value != NULL)
+	for (unsigned p = QR_COMPACTION_ON; row->handling == POLICY && setting->words[p] != NULL;
+	     p++) {
+		if (strcmp(word, setting->words[p]) == 0)
+			return entry_of(request, row, OF_TOPIC, policies[p]);
+	}
+	if (row->value != NULL && (row->handling != LIMIT || number == 0))
 		return entry_of(request, row, DEFAULT, row->value);
 	if (row->handling < LIMIT) {
 		number = row->handling == QUORUM ? quorum_of(log)
 						 : request->gateway->config->record_max_bytes;
 		return entry_of(request, row, DEFAULT, text_of(number).text);
 	}
-	if (setting->words == NULL) {
+	if (setting->words == NULL)
 		return entry_of(request, row, number != 0 ? OF_TOPIC : DEFAULT,
-				text_of(number == 0 && row->handling == LIMIT ? -1 : number).text);
-	}
+				text_of(number).text);
 	if (word[0] == '\0' || strcmp(word, setting->words[0]) == 0)
 		return entry_of(request, row, DEFAULT, setting->words[0]);
 	return entry_of(request, row, OF_TOPIC, word);

@@ -107,7 +107,7 @@ static void take_batch(struct dp_partition_fetch *fetch, const struct dp_read_ba
 		count = (uint32_t)(inlet->until - batch->offset);
 	if (needs_time && batch->time_ns == 0) {
 		inlet->error = QUORATE_UNSUPPORTED;
-	} else if (batch->time_ns >= inlet->since_ns && batch->kind != WIRE_CHUNK_ABORTED) {
+	} else if (batch->time_ns >= inlet->since_ns && batch->kind != WIRE_CHUNK_GAP) {
 		inlet->error = keep(fetch, batch, count);
 	}
 	if (inlet->error == QUORATE_OK)

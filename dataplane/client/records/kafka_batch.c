@@ -208,8 +208,13 @@ enum qr_error dp_kafka_records_next(struct dp_kafka_records *records,
 		    header->name.size_bytes > WIRE_RECORD_HEADER_NAME_MAX)
 			return QR_MALFORMED;
 	}
-	if (reader.failed || reader.at != reader.end)
+	if (reader.failed || reader.at != reader.end ||
+	    (record.value.data == NULL && record.header_count == WIRE_RECORD_HEADERS_MAX))
 		return QR_MALFORMED;
+	if (record.value.data == NULL) {
+		records->headers[record.header_count++] = (struct wire_record_header){
+			.name = {(const uint8_t *)WIRE_TOMBSTONE, strlen(WIRE_TOMBSTONE)}};
+	}
 	*ret_record = record;
 	return QR_OK;
 }

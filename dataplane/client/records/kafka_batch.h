@@ -74,7 +74,7 @@ QR_MUST_USE enum qr_error dp_kafka_records_open(struct dp_kafka_records *records
 						const struct dp_kafka_batch *batch,
 						uint8_t **scratch);
 /**
- * Decode the next record. A null value or header value becomes an empty one.
+ * Decode the next record. A null value becomes a tombstone, and a header's null value an empty one.
  * Errors: QR_AGAIN  at the end; QR_MALFORMED, also for a record beyond the limits of record.h.
  */
 QR_MUST_USE enum qr_error dp_kafka_records_next(struct dp_kafka_records *records,

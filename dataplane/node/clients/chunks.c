@@ -55,6 +55,15 @@ static enum qr_error check_attributes(const struct wire_chunk *chunk, const uint
 	return error == QR_AGAIN ? QR_OK : error;
 }
 
+static bool is_valid_piece(const struct wire_chunk *chunk, const uint8_t *body)
+{
+	struct wire_base_piece piece;
+
+	return chunk->count == 1 && !chunk->is_conditional &&
+	       wire_get_base_piece((struct qr_span){body, chunk->total_bytes}, &piece) == QR_OK &&
+	       wire_survivors_are_valid(piece.survivors, piece.first, piece.end);
+}
+
 enum qr_error dp_chunks_check(const struct dp_core *core, const struct wire_chunk *chunk,
 			      const uint8_t *body)
 {
@@ -63,6 +72,8 @@ enum qr_error dp_chunks_check(const struct dp_core *core, const struct wire_chun
 	QR_ASSERT(chunk->count != 0);
 	if (qr_crc32c(0, body, chunk->total_bytes) != chunk->crc)
 		return QR_CHECKSUM;
+	if (chunk->kind == WIRE_CHUNK_BASE)
+		return is_valid_piece(chunk, body) ? QR_OK : QR_MALFORMED;
 	error = check_records(core, chunk, body);
 	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_ATTRIBUTED &&
 	    chunk->kind <= WIRE_CHUNK_PART)
@@ -123,6 +134,8 @@ static inline void copy_chunk(struct dp_group *group, const struct store_chunk *
 	memset(to + used_bytes, 0, padded_bytes - used_bytes);
 	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
 		store_entry_raise_format(group->log, STORE_FORMAT_ATTRIBUTED);
+	if (chunk->kind > WIRE_CHUNK_ATTRIBUTED)
+		store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
 	is_valid = chunk->session == 0 ||
 		   dp_sessions_apply_chunk(group->sessions, dp_append_place(group), chunk,
 					   next_offset(group));
@@ -195,7 +208,6 @@ enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group
 	placed.entry = dp_append_place(group);
 	placed.offset = next_offset(group);
 	dp_transactions_vote(group->partition, header, placed.offset, chunk);
-	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
 	copy_chunk(group, chunk, body);
 	is_valid = dp_transactions_apply(&group->partition->transactions, &placed);
 	QR_ASSERT(is_valid);
@@ -285,7 +297,10 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 {
 	enum qr_error error;
 
-	if (chunk->kind >= WIRE_CHUNK_PART) {
+	if (chunk->kind == WIRE_CHUNK_BASE &&
+	    (dp_group_is_internal(group) || !dp_callers_hold_key(core, from))) {
+		error = QR_DENIED;
+	} else if (chunk->kind == WIRE_CHUNK_PART || chunk->kind == WIRE_CHUNK_RELAYED) {
 		error = add_part(core, group, chunk, body, from);
 	} else if (dp_group_is_control(group)) {
 		error = add_control_chunk(core, group, chunk, body);

@@ -2,17 +2,18 @@
 #ifndef DP_NODE_CLIENTS_CLIENTS_H
 #define DP_NODE_CLIENTS_CLIENTS_H
 
+#include "consensus/wire/base.h"
 #include "consensus/wire/wait.h"
 #include "dataplane/node/lookup.h"
 
 /* ---- intake.c ---- */
 
-/** The size limit of a chunk's body: a full entry, or the largest record with its length. */
+/** The size limit of a chunk's body: a full entry, or a piece of a base with the largest record. */
 static inline uint32_t dp_chunk_max_bytes(const struct dp_core_config *config)
 {
 	return (config->entry_max_bytes > config->record_max_bytes ? config->entry_max_bytes
 								   : config->record_max_bytes) +
-	       (uint32_t)sizeof(uint32_t);
+	       WIRE_PIECE_HEADER_BYTES + WIRE_SURVIVOR_HEADER_BYTES + WIRE_RECORD_PREFIX_BYTES + 1;
 }
 void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
 		     struct dp_address from);
@@ -85,6 +86,17 @@ QR_MUST_USE enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_
 /** Keep what the read has found, if it looks ahead. */
 void dp_lookahead_end(struct dp_lookaheads *all, struct dp_read *read);
 void dp_lookahead_forget(struct dp_lookaheads *all, const struct dp_group *group);
+
+/* ---- base.c ---- */
+
+/** Make a read use the base, which holds its next offset. */
+void dp_base_begin(const struct dp_core *core, struct dp_read *read, const struct wire_base *base);
+/**
+ * Find the piece with the read's next offset. It is borrowed for this turn.
+ * Errors: QR_AGAIN  not yet; QR_NOT_FOUND  the log no longer has it; those of dp_reader_next.
+ */
+QR_MUST_USE enum qr_error dp_base_find_piece(struct dp_core *core, struct dp_read *read,
+					     struct wire_base_piece *ret_piece);
 
 /* ---- producers.c ---- */
 

@@ -44,6 +44,7 @@ static void answer(struct dp_core *core, const struct dp_group *group, struct dp
 		head.applied = partition->applied;
 		head.start = dp_group_start(group);
 		head.end = partition->committed_end;
+		head.tail = store_log_tail(group->log);
 	}
 	if (head.status == QR_OK && slot < partition->cursors.used) {
 		uint32_t next = next_taken(group, slot + 1);
@@ -133,7 +134,8 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group, con
 		}
 		taken++;
 		created += creator != 0 && cursor->creator == creator;
-		if (is_committed && cursor->time_ns + UNUSED_NS < dp_clock_stamp(core) &&
+		if (is_committed && !wire_is_base_cursor(cursor->name) &&
+		    cursor->time_ns + UNUSED_NS < dp_clock_stamp(core) &&
 		    !dp_transactions_have_claim(group->partition, cursor->name))
 			unused = s;
 	}
@@ -160,6 +162,9 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 
 	if (dp_group_is_internal(group))
 		return QR_DENIED;
+	if (wire_is_base_cursor(request->name) &&
+	    group->config.settings.compaction == QR_COMPACTION_OFF)
+		return QR_CONFIG;
 	if (request->seen > partition->applied)
 		return QR_NOT_LEADER; /* the client knows a later commit than this leader does */
 	if (request->seen < cursor.index)
@@ -244,8 +249,10 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 	if (head.status == QR_OK && writes && head.is_claimed)
 		head.status = QR_BUSY;
 	if (head.status == QR_OK && writes) {
-		head.status = compare_and_set(core, group, request, dp_callers_subject(core, &from),
-					      &slot);
+		uint64_t creator =
+			wire_is_base_cursor(request->name) ? 0 : dp_callers_subject(core, &from);
+
+		head.status = compare_and_set(core, group, request, creator, &slot);
 	}
 	/* An undecided transaction of an earlier holder may still move the cursor. */
 	if (head.status == QR_OK && request->op != WIRE_CURSOR_LIST && slot < cursors->used &&

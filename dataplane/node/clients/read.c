@@ -1,7 +1,7 @@
 /*
  * Serves READ requests: from the log window for recent records, otherwise from the disk through a
  * cold reader. Only committed records are served, and by default only those before the visible
- * end: the first record of an undecided transaction.
+ * end: the first record of an undecided transaction. Compacted records come from the base (base.c).
  *
  * The reply is a series of slices, one in each datagram. Reads use the buffers that the turn has
  * left, up to DP_READ_TURN_BYTES, so they never hold up appends. At the end of the log, a read may
@@ -54,8 +54,12 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
 	if (read->reader == NULL)
 		return QR_AGAIN;
 	while (error == QR_OK &&
-	       !(read->reader->has_entry && has_offset(&read->reader->location, read->next)))
+	       !(read->reader->has_entry && has_offset(&read->reader->location, read->next))) {
+		/* The pieces of a whole base may lie between two records. */
+		if (read->reader->has_entry && read->reader->location.record_count == 0)
+			store_reader_skip(read->reader->reader, read->next);
 		error = dp_reader_next(core, read->reader);
+	}
 	if (error == QR_BUSY) {
 		release_reader(read);
 		return QR_AGAIN;
@@ -91,8 +95,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
 /* ---- a slice ---- */
 
 /** Begin an empty slice. Its records go straight into the datagram, after the fixed fields. */
-static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_writer *writer,
-				   struct qr_span entry)
+static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_writer *writer)
 {
 	uint32_t fixed_bytes = WIRE_MESSAGE_HEADER_BYTES + WIRE_RECORDS_BYTES +
 			       (read->attributes ? WIRE_RECORDS_TIME_BYTES : 0);
@@ -101,9 +104,7 @@ static struct dp_slice begin_slice(const struct dp_read *read, const struct qr_w
 	uint32_t room = left_bytes - fixed_bytes;
 
 	return (struct dp_slice){
-		.records = {.offset = read->next,
-			    .has_time = read->attributes,
-			    .time_ns = read->attributes ? store_entry_time(entry.data) : 0},
+		.records = {.offset = read->next, .has_time = read->attributes},
 		.bulk = writer->at + fixed_bytes,
 		.room = room,
 		.limit = read->left_bytes < room ? read->left_bytes : room,
@@ -117,6 +118,8 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_sli
 	const uint8_t *bulk;
 
 	read->left_bytes -= slice->bytes < read->left_bytes ? slice->bytes : read->left_bytes;
+	if (read->next == read->base.end && read->base.end != 0)
+		read->left_bytes = 0; /* the client's next request finds the log itself */
 	slice->records.request = read->request;
 	slice->records.slice = read->slice++;
 	slice->records.committed = end_of(read);
@@ -211,11 +214,41 @@ static enum qr_error status_at_end(const struct dp_core *core, const struct dp_r
 										  : QR_OK;
 }
 
+/** The status of a read whose next record this replica cannot serve, for the reason `error`. */
+static enum qr_error status_of_missing(const struct dp_read *read, enum qr_error error)
+{
+	if (dp_group_has_deleted(read->group, read->next))
+		return QR_OUT_OF_RANGE;
+	return error == QR_NOT_FOUND || error == QR_OUT_OF_RANGE ? QR_BUSY : error;
+}
+
+/** Find the read's next record in an entry, or in a piece if the read uses a base. */
+static enum qr_error find_record(struct dp_core *core, struct dp_read *read,
+				 struct store_location *ret_at, struct qr_span *ret_bytes,
+				 struct wire_base_piece *ret_piece)
+{
+	enum qr_error error;
+
+	/* After a restart, a replica may not know yet that an operator's trim is committed. */
+	if (read->next < read->group->partition->cutoff.offset)
+		return QR_BUSY;
+	if (read->base.end == 0) {
+		return read->next < store_log_start(read->group->log).offset
+			       ? QR_NOT_FOUND
+			       : find_entry(core, read, ret_at, ret_bytes);
+	}
+	error = dp_base_find_piece(core, read, ret_piece);
+	if (error == QR_BUSY)
+		release_reader(read);
+	return error == QR_BUSY ? QR_AGAIN : error;
+}
+
 /** Send a slice. Errors: QR_AGAIN  not yet; QR_BUSY  no buffer; QR_NOT_FOUND  the read is over. */
 static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 {
-	struct store_location at;
-	struct qr_span bytes;
+	struct wire_base_piece piece = {0};
+	struct store_location at = {0};
+	struct qr_span bytes = {0};
 	struct qr_writer writer;
 	struct dp_tx *tx;
 	struct dp_slice slice;
@@ -228,25 +261,23 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		refuse(core, read, error);
 		return QR_NOT_FOUND;
 	}
-	/* After a restart, a replica may not know yet that an operator's trim is committed. */
-	error = read->next < read->group->partition->cutoff.offset
-			? QR_BUSY
-			: find_entry(core, read, &at, &bytes);
+	error = find_record(core, read, &at, &bytes, &piece);
 	if (error == QR_AGAIN)
 		return QR_AGAIN;
-	if (read->next < dp_group_start(read->group))
-		error = QR_OUT_OF_RANGE; /* retention has deleted the record meanwhile */
 	if (error != QR_OK) {
-		refuse(core, read, error == QR_NOT_FOUND ? QR_BUSY : error);
+		refuse(core, read, status_of_missing(read, error));
 		return QR_NOT_FOUND;
 	}
 	tx = dp_send_begin_client(core, &read->to, &writer);
 	if (tx == NULL)
 		return QR_BUSY;
-	slice = begin_slice(read, &writer, bytes);
+	slice = begin_slice(read, &writer);
 	slice.lookaheads = &core->lookaheads;
-	if (!read->time_only)
+	if (read->base.end != 0) {
+		dp_slice_fill_base(&slice, read, &piece);
+	} else {
 		dp_slice_fill(&slice, read, at.first_offset, bytes);
+	}
 	if (slice.records.count == 0 && slice.lacks_verdict) {
 		dp_lookahead_begin(&core->lookaheads, read, at.index);
 		return QR_OK;
@@ -459,11 +490,35 @@ void dp_read_pump(struct dp_core *core)
 	}
 }
 
+/** Check where a read begins, and let it use the base if that holds its offset. */
+static enum qr_error place(const struct dp_core *core, struct dp_read *read,
+			   const struct wire_read *request)
+{
+	const struct dp_group *group = read->group;
+	enum qr_error error = dp_group_refusal(group);
+	struct wire_base base;
+
+	if (error != QR_OK)
+		return error;
+	if (request->applied > group->partition->applied)
+		return QR_BUSY;
+	if (read->next > group->partition->committed_end)
+		return QR_OUT_OF_RANGE;
+	if (read->next < dp_group_start(group))
+		return status_of_missing(read, QR_BUSY);
+	base = dp_group_base(group);
+	if (read->next >= base.end)
+		return QR_OK;
+	if (!read->time_only && !(read->attributes && request->applied != 0))
+		return QR_VERSION; /* the client cannot follow offsets with such gaps */
+	dp_base_begin(core, read, &base);
+	return QR_OK;
+}
+
 void dp_read_request(struct dp_core *core, struct dp_group *group, const struct wire_read *request,
 		     struct dp_address from)
 {
-	enum qr_error error = dp_group_refusal(group);
-	const struct dp_read wanted = {
+	struct dp_read wanted = {
 		.group = group,
 		.to = from,
 		.subject = dp_callers_subject(core, &from),
@@ -483,10 +538,10 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.waits = request->wait_ms != 0,
 		.until_ns = core->now_ns + (qr_ns)request->wait_ms * 1000000u,
 	};
+	enum qr_error error = place(core, &wanted, request);
 
-	if (error != QR_OK || request->offset > group->partition->committed_end ||
-	    request->offset < dp_group_start(group)) {
-		refuse(core, &wanted, error != QR_OK ? error : QR_OUT_OF_RANGE);
+	if (error != QR_OK) {
+		refuse(core, &wanted, error);
 		return;
 	}
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {

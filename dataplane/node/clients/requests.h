@@ -112,6 +112,17 @@ struct dp_lookaheads {
 	uint64_t tick;
 };
 
+/** How far a read has got in finding a piece of a base: base.c. */
+struct dp_base_search {
+	uint64_t id;
+	qr_offset end;	/* of the base; 0: the read uses none */
+	qr_index limit; /* the pieces lie before this entry */
+	qr_index low;	/* the wanted one lies in [low, high) */
+	qr_index high;
+	qr_index probe; /* no piece lies in [probe, index) */
+	qr_index index;
+};
+
 /** A client's read. The reply is a series of slices, one in each datagram. */
 struct dp_read {
 	bool used;
@@ -134,6 +145,7 @@ struct dp_read {
 	qr_ns burst_ns;	       /* when the current burst may begin */
 	struct dp_reader *reader;
 	struct dp_lookahead *ahead; /* that the read waits for; NULL: none */
+	struct dp_base_search base;
 };
 
 /** Held reads that gave their slot in dp_core.reads to newer ones: read.c. */

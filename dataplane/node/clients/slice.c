@@ -184,13 +184,15 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 	struct store_chunk chunk;
 	struct qr_span body;
 
+	slice->records.time_ns = read->attributes ? store_entry_time(entry.data) : 0;
+	slice->full = read->time_only;
 	for (; !slice->full && store_chunk_next(&payload, &chunk, &body) == QR_OK;
 	     first += store_chunk_offsets(&chunk)) {
 		qr_offset end = first + store_chunk_offsets(&chunk);
 		enum wire_chunk_kind kind;
 
 		if (read->next >= end)
-			continue;
+			continue; /* as for every chunk that takes no offsets */
 		if (chunk.effect != STORE_EFFECT_PLAIN && !unwrap(slice, read, &chunk, &body, end))
 			return;
 		kind = kind_for(read, &chunk);
@@ -203,4 +205,49 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 			add_chunk(slice, read, &chunk, body, first);
 		}
 	}
+}
+
+/** A survivor that is larger than a datagram travels as the ordinary record that it once was. */
+static void add_large_survivor(struct dp_slice *slice, struct dp_read *read, struct qr_span record)
+{
+	slice->records.kind = WIRE_CHUNK_ATTRIBUTED;
+	add_records(slice, read, qr_reader_over(record.data, record.size_bytes));
+}
+
+void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
+			const struct wire_base_piece *piece)
+{
+	struct qr_reader reader =
+		qr_reader_over(piece->survivors.data, piece->survivors.size_bytes);
+	qr_offset end = read->next +
+			qr_earlier(qr_earlier(piece->end, read->base.end) - read->next, UINT32_MAX);
+	struct wire_survivor survivor;
+
+	slice->records.time_ns = piece->time_ns;
+	while (wire_next_survivor(&reader, &survivor) && survivor.offset < end) {
+		uint32_t size_bytes =
+			WIRE_SURVIVOR_HEADER_BYTES + (uint32_t)survivor.record.size_bytes;
+
+		if (survivor.offset < read->next)
+			continue;
+		if (slice->bytes == 0)
+			slice->records.time_ns = survivor.time_ns;
+		if (read->time_only)
+			break;
+		if (survivor.offset == read->next &&
+		    (size_bytes > slice->room || read->piece_offset != 0)) {
+			add_large_survivor(slice, read, survivor.record);
+			return;
+		}
+		if (slice->bytes + size_bytes > (slice->bytes == 0 ? slice->room : slice->limit)) {
+			end = survivor.offset;
+			break;
+		}
+		add_bytes(slice, reader.at - size_bytes, size_bytes);
+	}
+	if (read->time_only)
+		return;
+	slice->records.kind = WIRE_CHUNK_BASE;
+	slice->records.count = (uint32_t)(end - read->next);
+	read->next = end;
 }

@@ -2,6 +2,7 @@
 #ifndef DP_NODE_CLIENTS_SLICE_H
 #define DP_NODE_CLIENTS_SLICE_H
 
+#include "consensus/wire/base.h"
 #include "dataplane/node/clients/requests.h"
 
 struct dp_slice {
@@ -21,5 +22,8 @@ struct dp_slice {
  */
 void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first,
 		   struct qr_span entry);
+/** Likewise from the piece of a base that holds read->next. */
+void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
+			const struct wire_base_piece *piece);
 
 #endif

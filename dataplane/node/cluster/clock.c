@@ -309,6 +309,7 @@ static bool is_retention_paused(const struct dp_core *core)
 
 		if (group->phase == DP_PHASE_RUNNING &&
 		    group->config.settings.retention_age_ms != 0 &&
+		    group->config.settings.compaction == QR_COMPACTION_OFF &&
 		    has_majority(group, core->clock.heard) &&
 		    !has_majority(group, core->clock.agreeing))
 			return true;

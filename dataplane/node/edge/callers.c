@@ -7,6 +7,7 @@
  * recently used channel of a set. A replayed HELLO, from any number of addresses, takes only one
  * extra slot, and never evicts the original channel.
  */
+#include "consensus/wire/base.h"
 #include "dataplane/node/lookup.h"
 
 #define POSITION_BITS 16
@@ -213,6 +214,13 @@ unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *
 				  name);
 }
 
+bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *from)
+{
+	return from->channel == 0 ||
+	       core->guard.channels[from->channel & POSITION_MASK].guest.ticket.issued ==
+		       SEAL_OF_KEY;
+}
+
 /** True for what a guest session sends: a transaction that only commits a group's offsets. */
 static bool is_of_guest(const struct wire_message *message)
 {
@@ -269,6 +277,8 @@ static bool may_use_group(const struct seal_ticket *ticket, const struct wire_me
 					: wire_get_heartbeat(message, &heartbeat);
 	unsigned to_group = seal_ticket_rights(ticket, is_cursor ? cursor.name : heartbeat.name);
 
+	if (wire_is_base_cursor(cursor.name))
+		return ticket->issued == SEAL_OF_KEY;
 	if (cursor.name[0] == QR_NAME_OF_TRANSACTOR)
 		return (rights & SEAL_APPEND) != 0;
 	if (error != QR_OK || (cursor.op < WIRE_CURSOR_SET && heartbeat.member == 0))

@@ -115,6 +115,8 @@ uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address 
 /** The client's rights to a log or a consumer group; all of them, if it talks in the open. */
 unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *from,
 			   const char *name);
+/** True if the client holds the cluster's key, or talks in the open. */
+bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *from);
 /** Check the client's rights, and record a denial. `log` is NULL for a request about the node. */
 QR_MUST_USE bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 				   const struct wire_message *message, const char *log);

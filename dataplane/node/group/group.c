@@ -39,12 +39,48 @@ void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term ter
 		group->commit_hint = index;
 }
 
+struct wire_base dp_group_base(const struct dp_group *group)
+{
+	const struct dp_cursors *cursors = &group->partition->cursors;
+	const struct store_start start = store_log_start(group->log);
+	qr_index applied = group->partition->applied;
+	uint32_t slot = dp_cursors_find(cursors, WIRE_BASE_CURSOR, applied);
+	const struct qr_cursor *cursor;
+	struct wire_base base;
+
+	if (slot == cursors->used)
+		return (struct wire_base){0};
+	cursor = dp_cursor_at(&cursors->slots[slot], applied);
+	base = wire_base_of(cursor);
+	if (base.id == 0 || !wire_is_base_cursor(cursor->name) || cursor->index > applied ||
+	    start.before > base.after || start.offset > base.end)
+		return (struct wire_base){0};
+	return base;
+}
+
 qr_offset dp_group_start(const struct dp_group *group)
 {
-	qr_offset start = store_log_start(group->log).offset;
+	const struct wire_base base = dp_group_base(group);
+	qr_offset start = base.id != 0 ? base.start : store_log_start(group->log).offset;
 	qr_offset cutoff = dp_partition_cutoff(group->partition);
 
 	return cutoff > start ? cutoff : start;
+}
+
+bool dp_group_has_deleted(const struct dp_group *group, qr_offset offset)
+{
+	const struct dp_partition_state *partition = group->partition;
+	const struct dp_cursors *cursors = &partition->cursors;
+	bool may_get_base =
+		group->config.settings.compaction != QR_COMPACTION_OFF ||
+		dp_cursors_find(cursors, WIRE_BASE_CURSOR, partition->applied) < cursors->used;
+
+	if (offset >= dp_group_start(group))
+		return false;
+	return !may_get_base || dp_group_base(group).id != 0 ||
+	       offset < dp_partition_cutoff(partition) ||
+	       (dp_group_is_leader(group) && !group->leader.wants_noop &&
+		partition->applied >= group->status->term_start);
 }
 
 enum qr_error dp_group_refusal(const struct dp_group *group)

@@ -2,6 +2,7 @@
 #ifndef DP_NODE_GROUP_LIFE_H
 #define DP_NODE_GROUP_LIFE_H
 
+#include "consensus/wire/base.h"
 #include "consensus/wire/control.h"
 #include "dataplane/node/lookup.h"
 
@@ -35,6 +36,13 @@ struct qr_span dp_group_payload(const struct dp_group *group, qr_index index);
 qr_index dp_group_readable(const struct dp_group *group);
 /** The first offset that retention and operators have kept. */
 qr_offset dp_group_start(const struct dp_group *group);
+/** The committed base, if this replica's log still has its pieces; otherwise all zeros. */
+struct wire_base dp_group_base(const struct dp_group *group);
+/**
+ * True if the record is gone on all replicas. A replica that catches up may lack the record only
+ * because it has yet to apply the base that holds it.
+ */
+bool dp_group_has_deleted(const struct dp_group *group, qr_offset offset);
 /** Tell a recovering group that lacks an entry that (index, term) is committed. */
 void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term term);
 /** Why a group cannot serve now; QR_OK if it can. */

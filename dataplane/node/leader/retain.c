@@ -6,6 +6,9 @@
  * retention age by the nodes' agreed time (cluster/clock.h). A log can begin only at a segment that
  * follows a snapshot, so a little more is kept than was asked for.
  *
+ * A compacted log gives up the segments that its base replaces, but not the base's own pieces. Its
+ * cleaner applies the retention settings.
+ *
  * The control log has no retention. Its records may go once a checkpoint replaces them.
  *
  * An operator's trim takes two steps. Its entry sets the cutoff, which hides the records at once
@@ -58,19 +61,25 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
 static bool find_new_start(const struct dp_core *core, const struct dp_group *group,
 			   struct store_start *ret_start)
 {
+	const struct wire_base base = dp_group_base(group);
 	qr_offset cutoff = dp_partition_cutoff(group->partition);
-	struct store_retention by_size = {
-		.keep_blocks = group->config.settings.retention_bytes / QR_BLOCK_BYTES,
-		.before_offset = cutoff != 0 ? cutoff : group->leader.needed_offset};
-	struct store_retention by_age = {.before_ns = dp_clock_age_limit(core, group)};
+	bool is_compacted = group->config.settings.compaction != QR_COMPACTION_OFF;
+	const struct store_retention rules[] = {
+		{.before_offset = cutoff != 0 ? cutoff : group->leader.needed_offset},
+		{.before_offset = base.end, .last = base.after},
+		{.keep_blocks =
+			 is_compacted ? 0 : group->config.settings.retention_bytes / QR_BLOCK_BYTES,
+		 .before_ns = is_compacted ? 0 : dp_clock_age_limit(core, group)},
+	};
 	struct store_start start;
-	bool wanted = store_trim_wanted(group->log, &by_size, ret_start);
 
-	if (by_age.before_ns == 0 || !store_trim_wanted(group->log, &by_age, &start) ||
-	    (wanted && start.segment <= ret_start->segment))
-		return wanted;
-	*ret_start = start;
-	return true;
+	*ret_start = (struct store_start){0};
+	for (size_t r = 0; r < sizeof(rules) / sizeof(rules[0]); r++) {
+		if (store_trim_wanted(group->log, &rules[r], &start) &&
+		    start.segment > ret_start->segment)
+			*ret_start = start;
+	}
+	return ret_start->segment != 0;
 }
 
 void dp_retain_tick(struct dp_core *core, struct dp_group *group)
@@ -94,7 +103,8 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 
 	if (dp_group_is_internal(group))
 		return QR_DENIED;
-	if (dp_group_refusal(group) == QR_OK && before <= dp_group_start(group))
+	if (dp_group_refusal(group) == QR_OK &&
+	    (before == 0 || dp_group_has_deleted(group, before - 1)))
 		return QR_OK;
 	if (error != QR_OK)
 		return error;

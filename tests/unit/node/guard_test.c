@@ -29,6 +29,7 @@ enum request {
 	TAIL,
 	LOOK,
 	COMMIT,
+	PUBLISH, /* a base, which needs the key */
 	COUNT,
 	JOIN,
 	TELL,
@@ -88,6 +89,9 @@ static struct qr_span message_of(enum request request)
 				&(struct wire_cursor){.op = request == LOOK ? WIRE_CURSOR_GET
 									    : WIRE_CURSOR_SET,
 						      .name = "loaders"});
+	} else if (request == PUBLISH) {
+		wire_put_cursor(&writer, GROUP,
+				&(struct wire_cursor){.op = WIRE_CURSOR_SET, .name = "@"});
 	} else if (request == COUNT || request == JOIN) {
 		wire_put_heartbeat(
 			&writer, GROUP,

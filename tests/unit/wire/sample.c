@@ -228,7 +228,7 @@ void sample_chunk(struct qr_prng *prng, struct wire_chunk *ret_chunk)
 		.crc = any32(prng),
 		.time_ns = any(prng),
 		.offset = up_to(prng, 100000),
-		.kind = (enum wire_chunk_kind)up_to(prng, WIRE_CHUNK_RELAYED),
+		.kind = (enum wire_chunk_kind)up_to(prng, WIRE_CHUNK_BASE),
 		.bulk = any_bulk(prng, 4),
 	};
 	ret_chunk->total_bytes =
@@ -550,8 +550,8 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 			memcpy(ret_it->cursor.name, cursor.name, sizeof(cursor.name));
 	} else if (type == WIRE_CURSOR_REPLY) {
 		ret_it->cursor_reply = (struct wire_cursor_reply){
-			any(prng), any_error(prng), any_node(prng), slot,  slot % 2 != 0,
-			any(prng), any(prng),	    any(prng),	    cursor};
+			any(prng), any_error(prng), any_node(prng), slot,      slot % 2 != 0,
+			any(prng), any(prng),	    any(prng),	    any(prng), cursor};
 	} else if (type == WIRE_HEARTBEAT) {
 		ret_it->heartbeat = (struct wire_heartbeat){
 			any(prng), any(prng), up_to(prng, WIRE_LEASE_MAX_MS), slot, "g", share};
@@ -724,7 +724,8 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 		sample_chunk_reply(prng, &it.answers);
 		break;
 	case WIRE_READ:
-		it.read = (struct wire_read){any(prng), any(prng), any32(prng), any32(prng), false};
+		it.read = (struct wire_read){any(prng),	  any(prng), any32(prng),
+					     any32(prng), false,     any(prng) * up_to(prng, 1)};
 		break;
 	case WIRE_RECORDS:
 		sample_records(prng, &it.records);

@@ -1,0 +1,7 @@
+# Compaction by key: when a partition is due, and one round of its cleaning.
+
+ctl_compaction_sources = files(
+  'keys.c',
+  'policy.c',
+  'round.c',
+)

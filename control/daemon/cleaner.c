@@ -1,0 +1,178 @@
+/*
+ * Owns the cleaner's thread and its client. All that a round needs to know of earlier ones is in
+ * the partition, so a crash loses only the running round.
+ */
+#include "control/daemon/cleaner.h"
+
+#include "control/base/clock.h"
+#include "control/base/heap.h"
+#include "control/compaction/round.h"
+#include "control/daemon/seed.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define PAUSE_NS ((qr_ns)1000000000)
+#define PAUSE_PER_PARTITION_NS ((qr_ns)10000000)
+#define TIMEOUT_MS 10000
+#define KEYS_BYTES ((size_t)128 << 20)
+
+struct ctl_cleaner {
+	struct ctl_daemon *daemon;
+	struct quorate_client *client; /* NULL: not connected */
+	pthread_t thread;
+	atomic_bool is_stopped;
+	pthread_mutex_t lock; /* for `stopped` */
+	pthread_cond_t stopped;
+};
+
+/** All zeros for a partition that the state does not know, such as one of a deleted namesake. */
+static struct qr_log_settings settings_of(const struct ctl_daemon *daemon,
+					  const struct wire_partition *partition)
+{
+	const struct dp_log_config *section = dp_config_log(daemon->config, partition->name);
+	const struct ctl_state_log *log = ctl_state_find_group(ctl_ledger_lock(daemon->ledger),
+							       partition->group, &(uint32_t){0});
+	struct qr_log_settings settings = {0};
+
+	if (log != NULL || (section != NULL && partition->group < QR_CREATED_FIRST))
+		settings = ctl_seed_settings(section, log);
+	ctl_ledger_unlock(daemon->ledger);
+	return settings;
+}
+
+/** List the compacted partitions that this node leads. To free(). */
+static struct wire_partition *list_partitions(const struct ctl_daemon *daemon, uint32_t *ret_count)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
+	const struct ctl_cluster *cluster = picture->cluster;
+	struct wire_partition *list = ctl_heap_take(cluster->partition_count + 1, sizeof(*list));
+
+	*ret_count = 0;
+	for (uint32_t p = 0; p < cluster->partition_count; p++) {
+		const struct wire_partition *partition = &cluster->partitions[p];
+		const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
+
+		if (leader != NULL && leader->node == daemon->node &&
+		    settings_of(daemon, partition).compaction != QR_COMPACTION_OFF)
+			list[(*ret_count)++] = *partition;
+	}
+	ctl_watch_release(daemon->watch, picture);
+	return list;
+}
+
+static void report(struct ctl_daemon *daemon, const struct wire_partition *partition,
+		   enum qr_error error, qr_offset obstacle)
+{
+	if (error == QR_AGAIN || error == QR_CONFLICT || error == QR_CONFIG ||
+	    error == QR_UNKNOWN_GROUP)
+		return;
+	atomic_fetch_add(
+		error == QR_OK ? &daemon->tally.compactions : &daemon->tally.failed_compactions, 1);
+	if (obstacle != UINT64_MAX && (error == QR_TOO_LARGE || error == QR_MALFORMED)) {
+		ctl_complain("the compaction of %s/%u stops at offset %" PRIu64 ", %s",
+			     partition->name, partition->partition, obstacle,
+			     error == QR_TOO_LARGE
+				     ? "whose record exceeds record_max once decompressed: raise "
+				       "record_max, or replace the record"
+				     : "whose batch cannot be decoded: install its compression "
+				       "library, or trim the log");
+	} else if (error != QR_OK) {
+		ctl_complain(
+			"cannot compact %s/%u for now: %s", partition->name, partition->partition,
+			error == QR_TOO_LARGE ? "it has no free cursor; delete a consumer group"
+					      : qr_error_text(error));
+	}
+}
+
+static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *partition)
+{
+	struct ctl_daemon *daemon = cleaner->daemon;
+	const struct ctl_compaction compaction = {
+		.client = cleaner->client,
+		.is_stopped = &cleaner->is_stopped,
+		.group = partition->group,
+		.replicas = partition->replicas,
+		.leader = daemon->node,
+		.settings = settings_of(daemon, partition),
+		.record_max_bytes = daemon->config->record_max_bytes,
+		.least_bytes = daemon->config->segment_bytes / 4,
+		.keys_bytes = KEYS_BYTES,
+	};
+	qr_offset obstacle;
+	enum qr_error error = ctl_compact(&compaction, &obstacle);
+
+	report(daemon, partition, error, obstacle);
+	if (error == QR_DENIED || error == QR_IO) { /* the cluster's security may have changed */
+		quorate_close(cleaner->client);
+		cleaner->client = NULL;
+	}
+}
+
+/** A state that is behind may have settings that would drop records which must now stay. */
+static bool is_ready(struct ctl_cleaner *cleaner)
+{
+	struct ctl_ledger *ledger = cleaner->daemon->ledger;
+	enum qr_error error = ctl_ledger_catch_up(ledger, PAUSE_NS);
+
+	if (error != QR_OK && error != QR_NOT_FOUND)
+		return false;
+	if (cleaner->client == NULL &&
+	    ctl_ledger_connect_for(ledger, TIMEOUT_MS, &cleaner->client) != QR_OK)
+		cleaner->client = NULL;
+	return cleaner->client != NULL;
+}
+
+static void *run(void *context)
+{
+	struct ctl_cleaner *cleaner = context;
+
+	(void)pthread_setname_np(pthread_self(), "cleaner");
+	while (!atomic_load(&cleaner->is_stopped)) {
+		uint32_t count;
+		struct wire_partition *list = list_partitions(cleaner->daemon, &count);
+
+		if (count != 0 && is_ready(cleaner)) {
+			for (uint32_t p = 0; p < count && cleaner->client != NULL; p++)
+				compact(cleaner, &list[p]);
+		}
+		free(list);
+		(void)pthread_mutex_lock(&cleaner->lock);
+		if (!atomic_load(&cleaner->is_stopped)) {
+			(void)ctl_clock_await(&cleaner->stopped, &cleaner->lock,
+					      ctl_clock_now() + PAUSE_NS +
+						      count * PAUSE_PER_PARTITION_NS);
+		}
+		(void)pthread_mutex_unlock(&cleaner->lock);
+	}
+	return NULL;
+}
+
+enum qr_error ctl_cleaner_start(struct ctl_daemon *daemon)
+{
+	struct ctl_cleaner *cleaner = ctl_heap_take(1, sizeof(*cleaner));
+
+	*cleaner = (struct ctl_cleaner){.daemon = daemon,
+					.lock = PTHREAD_MUTEX_INITIALIZER,
+					.stopped = PTHREAD_COND_INITIALIZER};
+	if (pthread_create(&cleaner->thread, NULL, run, cleaner) == 0) {
+		daemon->cleaner = cleaner;
+		return QR_OK;
+	}
+	ctl_complain("cannot start the thread for compaction: raise the daemon's limit of tasks");
+	free(cleaner);
+	return QR_NO_MEMORY;
+}
+
+void ctl_cleaner_stop(struct ctl_cleaner *cleaner)
+{
+	if (cleaner == NULL)
+		return;
+	(void)pthread_mutex_lock(&cleaner->lock);
+	atomic_store(&cleaner->is_stopped, true);
+	(void)pthread_cond_signal(&cleaner->stopped);
+	(void)pthread_mutex_unlock(&cleaner->lock);
+	(void)pthread_join(cleaner->thread, NULL);
+	quorate_close(cleaner->client);
+	free(cleaner);
+}

@@ -1,0 +1,72 @@
+/*
+ * Any bytes as a piece of a base, after three that choose a read. If a leader would accept the
+ * piece, the slices of that read are well formed, and hold exactly the survivors that it
+ * asks for.
+ */
+#include "consensus/base/assert.h"
+#include "dataplane/node/clients/slice.h"
+#include "tests/fuzz/fuzz.h"
+
+#define CHOICE_BYTES 3
+#define SLICES_MAX 1000
+
+/** Take the survivor that the reader must get next. */
+static struct wire_survivor expect(struct qr_reader *survivors, qr_offset from)
+{
+	struct wire_survivor survivor = {.offset = UINT64_MAX};
+
+	while (wire_next_survivor(survivors, &survivor) && survivor.offset < from)
+		survivor.offset = UINT64_MAX;
+	return survivor;
+}
+
+static void check_slice(const struct dp_slice *slice, const struct dp_read *read,
+			struct qr_reader *wanted)
+{
+	const struct wire_records *records = &slice->records;
+	struct qr_reader reader = qr_reader_over(slice->bulk, slice->bytes);
+	struct qr_reader ahead = *wanted;
+	struct wire_survivor got;
+
+	QR_ASSERT(records->count != 0 && slice->bytes <= slice->room);
+	if (records->kind == WIRE_CHUNK_ATTRIBUTED) {
+		got = expect(read->piece_offset == 0 ? wanted : &ahead, records->offset);
+		QR_ASSERT(got.offset == records->offset && got.time_ns == records->time_ns);
+		QR_ASSERT(memcmp(got.record.data + records->piece_offset, slice->bulk,
+				 slice->bytes) == 0);
+		return;
+	}
+	QR_ASSERT(wire_survivors_are_valid((struct qr_span){slice->bulk, slice->bytes},
+					   records->offset, read->next));
+	while (wire_next_survivor(&reader, &got))
+		QR_ASSERT(expect(wanted, records->offset).offset == got.offset);
+	ahead = *wanted;
+	QR_ASSERT(read->next == records->offset + records->count &&
+		  expect(&ahead, records->offset).offset >= read->next);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
+{
+	struct dp_read read = {.attributes = true};
+	struct wire_base_piece piece;
+	struct qr_reader wanted;
+	uint8_t bulk[300];
+
+	if (size_bytes < CHOICE_BYTES ||
+	    wire_get_base_piece((struct qr_span){data + CHOICE_BYTES, size_bytes - CHOICE_BYTES},
+				&piece) != QR_OK ||
+	    !wire_survivors_are_valid(piece.survivors, piece.first, piece.end))
+		return 0;
+	wanted = qr_reader_over(piece.survivors.data, piece.survivors.size_bytes);
+	read.next = piece.first + data[0] % (piece.end - piece.first);
+	read.base.end = piece.end;
+	for (unsigned n = 0; n < SLICES_MAX && read.next < piece.end; n++) {
+		struct dp_slice slice = {
+			.records.offset = read.next, .bulk = bulk, .room = 24u + data[1]};
+
+		slice.limit = data[2] % (slice.room + 1);
+		dp_slice_fill_base(&slice, &read, &piece);
+		check_slice(&slice, &read, &wanted);
+	}
+	return 0;
+}

@@ -1,0 +1,47 @@
+/*
+ * A cleaner for compaction_faults.py: it has memory for only a few keys, and starts a round
+ * whenever it may. It prints the result of each round, until it is killed.
+ *
+ * Usage: cleaner-driver CLUSTER ENDPOINTS LOG
+ */
+#include "control/compaction/round.h"
+
+#include <stdio.h>
+
+#define LOOKS_MAX 100000
+
+int main(int argc, char **argv)
+{
+	static atomic_bool is_stopped;
+	struct ctl_compaction job = {
+		.is_stopped = &is_stopped,
+		.settings = {.compaction = QR_COMPACTION_ON,
+			     .compact_every_ms = 1,
+			     .tombstone_age_ms = 1},
+		.record_max_bytes = 256u << 10,
+		.least_bytes = 1,
+		.keys_bytes = 40000,
+	};
+	const struct quorate_partition *partition;
+
+	if (argc != 4 || quorate_connect(&(struct quorate_options){.cluster = argv[1],
+								   .endpoints = argv[2],
+								   .timeout_ms = 3000},
+					 &job.client) != QUORATE_OK)
+		return 1;
+	partition = dp_lookup_known(job.client, argv[3], 0);
+	if (partition == NULL)
+		return 1;
+	job.group = partition->group;
+	job.replicas = partition->replicas;
+	for (unsigned look = 0; look < LOOKS_MAX; look++) {
+		qr_offset obstacle;
+		enum qr_error error = ctl_compact(&job, &obstacle);
+
+		if (error != QR_AGAIN && (puts(qr_error_name(error)) < 0 || fflush(stdout) != 0))
+			break;
+		(void)!quorate_poll(job.client, 50);
+	}
+	quorate_close(job.client);
+	return 0;
+}

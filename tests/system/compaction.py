@@ -1,0 +1,169 @@
+#!/usr/bin/python3
+"""Compaction by key, as Quorate's own clients and Kafka's see it. compaction_faults.py adds faults."""
+
+import contextlib
+import json
+import os
+import subprocess
+
+import confluent_kafka
+from kafka.record.memory_records import MemoryRecords
+
+import gateways
+import tap
+from cluster import Daemons, wait_for
+from tap import check, equal
+
+SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}, "storage": {"snapshot": "2M", "segments_ahead": "1"}}
+SEGMENT_BYTES, RECORD_MAX = 2 << 20, 256 << 10
+TOMBSTONE = {"data": "", "headers": [{"name": "quorate.tombstone", "value": ""}]}
+
+
+@contextlib.contextmanager
+def running():
+  with gateways.running(("demo", "kafka.transactions:partitions=4"), SETTINGS) as site, Daemons(site.nodes) as site.daemons:
+    site.daemons.start()
+    yield site
+
+
+def create(site, log, *options):
+  site.nodes.quorate("log", "create", log, *options)
+
+
+def alter(site, log, *options):
+  site.nodes.quorate("log", "alter", log, *options)
+
+
+def append(site, log, records, *options):
+  site.nodes.quorate("append", log, "--input", "json", *options, input="\n".join(map(json.dumps, records)).encode())
+
+
+def read(site, log, *options):
+  return [json.loads(line) for line in site.nodes.quorate("read", log, "-o", "json", "--show", "time", *options).stdout.splitlines()]
+
+
+def await_offsets(site, log, offsets):
+  wait_for(lambda: [record["offset"] for record in read(site, log)] == offsets, 120, f"{log} has only the offsets {offsets}")
+
+
+def fetch_all(site, topic, offset, end):
+  """(offset, key, value, headers) of the records that Fetch returns from `offset` on."""
+  records = []
+  with site.connect() as connection:
+    while offset < end:
+      error, _, data = connection.fetch(topic, offset)
+      equal(error, 0, f"the error at offset {offset}")
+      batches = MemoryRecords(data)
+      for batch in iter(batches.next_batch, None):
+        records += [(one.offset, one.key, one.value, one.headers) for one in batch if one.offset >= offset]
+        offset = batch.base_offset + batch._header_data[6] + 1  # the batch's last offset, which may have no record
+  return records
+
+
+def survivors(site):
+  """Each key's newest record and all records without a key stay as they were, from whatever offset or time a reader starts"""
+  create(site, "users")
+  site.nodes.quorate("append", "users", input=b"plain\n" + b"p" * RECORD_MAX + b"\n")
+  for turn in range(3):
+    append(site, "users", [{"key": "ada", "data": f"ada {turn}", "timestamp": "2026-01-31T12:00:00.000000007Z"},
+                           {"key": f"only {turn}", "data": "x" * 40000 * turn, "headers": [{"name": "n", "value": "v"}]},
+                           {"key": "", "data": ""}, {"key": "gone", "data": "soon"}])
+  append(site, "users", [{"key": "gone", **TOMBSTONE}])
+  history = read(site, "users")
+  site.nodes.quorate("append", "users", "--fence", input=b"")
+  alter(site, "users", "--compaction", "on", "--compact-every", "1s")
+  kept = [0, 1, 3, 7, 10, 11, 12, 14]
+  await_offsets(site, "users", kept)
+  for start in range(len(history) + 1):
+    equal(read(site, "users", "--from", str(start)), [history[offset] for offset in kept if offset >= start], f"the records from {start}")
+  equal(read(site, "users", "--since", history[6]["append_time"]), [history[offset] for offset in kept[3:]], "the records since a time")
+  equal(read(site, "users", "--until", "9"), [history[offset] for offset in kept[:4]], "the records before a gap")
+  equal(len(read(site, "users", "--consumer-group", "mailer")), len(kept), "the records of a group")
+  group = json.loads(site.nodes.quorate("consumer-group", "describe", "users", "mailer", "-o", "json").stdout)
+  equal((group["lag_records"], group["lost_records"]), (0, 0), "the group's lag and losses")
+  equal(site.nodes.quorate("consumer-group", "list", "users", "-o", "json").stdout.count(b'"group"'), 1, "the listed groups")
+  append(site, "users", [{"key": "ada", "data": "last"}], "--fence", "--expect-offset", str(len(history)))
+  alter(site, "users", "--tombstone-age", "1s")
+  await_offsets(site, "users", [0, 1, 3, 7, 11, 12, 15])
+  site.nodes.quorate("log", "trim", "users", "--before", "5", "--yes")
+  append(site, "users", [{"key": "ada", "data": "very last"}], "--lift-fence")
+  await_offsets(site, "users", [7, 11, 12, 16])
+
+
+def kafka(site):
+  """A null value deletes its key and an empty one does not; aborted and undecided records supersede nothing"""
+  create(site, "table")
+  producer = confluent_kafka.Producer({"bootstrap.servers": site.bootstrap(), "transactional.id": "writer", "compression.type": "gzip"})
+  producer.init_transactions(60)
+
+  def transaction(*pairs):
+    producer.begin_transaction()
+    for key, value in pairs:
+      producer.produce("table", value, key, headers={"from": b"kafka"})
+    equal(producer.flush(60), 0, "the records that are still pending")
+
+  transaction((b"a", b"1"), (b"b", b"1"), (b"c", b"1"), (b"d", b"1"), (b"a", None), (b"b", b""), (b"c", b"2"))
+  producer.commit_transaction(60)
+  transaction((b"c", b"aborted"))
+  producer.abort_transaction(60)
+  append(site, "table", [{"key": "e", **TOMBSTONE}])
+  before = fetch_all(site, "table", 0, 9)
+  equal([record[1:3] for record in before[4:]], [(b"a", None), (b"b", b""), (b"c", b"2"), (b"e", None)], "the newest records")
+  transaction((b"d", b"undecided"))
+  alter(site, "table", "--compaction", "on", "--compact-every", "1s")
+  wait_for(lambda: fetch_all(site, "table", 0, 9) == before[3:], 120, "the compacted records")
+  producer.abort_transaction(60)
+  alter(site, "table", "--tombstone-age", "1s")
+  await_offsets(site, "table", [3, 5, 6])
+  with site.connect() as connection:
+    equal(connection.search("table", -2)[2], 0, "the earliest offset")
+  listing = subprocess.run(["kcat", "-b", site.bootstrap(), "-C", "-t", "table", "-e", "-f", "%o %k=%s %h,"], capture_output=True, timeout=120, check=True)
+  equal(listing.stdout, b"3 d=1 from=kafka,5 b= from=kafka,6 c=2 from=kafka,", "what kcat prints")
+
+
+def obstacle(site):
+  """A record that exceeds record_max once decompressed ends the base, and the daemon says so"""
+  create(site, "bulky", "--compaction", "on", "--compact-every", "1s")
+  with site.connect() as connection:
+    wait_for(lambda: connection.produce("bulky", gateways.batch(b"1", b"2", b"3" * (RECORD_MAX + 1), compression=1, key=b"k"))[0] == 0, 60, "the batch")
+  wait_for(lambda: any("compaction of bulky/0 stops at offset 2" in site.daemons.output(node) for node in site.nodes.nodes), 120, "the complaint")
+  equal([(record["offset"], len(record["data"])) for record in read(site, "bulky")], [(2, RECORD_MAX + 1)], "the records")
+  equal([record[0] for record in fetch_all(site, "bulky", 0, 3)], [2], "the offsets for Kafka's clients")
+
+
+def ages(site):
+  """Young records stay, and retention applies only with `with-retention`"""
+  create(site, "ages", "--compaction", "on", "--compact-every", "1s", "--compact-after", "1h", "--retention-age", "1s")
+  create(site, "witness", "--compaction", "on", "--compact-every", "1s", "--retention-age", "1s")
+  for log in ("ages", "witness"):
+    append(site, log, [{"key": key, "data": ""} for key in "aba"])
+  for end in (4, 5, 6):  # more than a second passes
+    append(site, "witness", [{"key": "a", "data": ""}])
+    await_offsets(site, "witness", [1, end - 1])
+  equal(len(read(site, "ages")), 3, "the young records")
+  alter(site, "witness", "--compaction", "with-retention")
+  await_offsets(site, "witness", [])
+  done = site.nodes.quorate("read", "witness", "--from", "1", check=False)
+  check(done.returncode != 0 and b"is gone" in done.stderr, f"a read of an expired record: {done}")
+
+
+def space(site):
+  """A log that is rewritten ten times stays near three times its live data and two segments, and stays whole when compaction ends"""
+  create(site, "busy", "--compaction", "on")
+  lines = [b"%d:%01000d\n" % (key, key) for key in range(6000)]
+  limit_bytes, peak_bytes = 3 * len(b"".join(lines)) + 2 * SEGMENT_BYTES, 0
+
+  def taken_bytes():
+    folder = os.path.join(site.nodes.data(1), f"group-{site.nodes.group('busy')['group']:08x}")
+    return SEGMENT_BYTES * sum(name.endswith(".seg") for name in os.listdir(folder))
+
+  for turn in range(20):
+    site.nodes.quorate("append", "busy", "-K", ":", input=b"".join(lines[turn % 2::2]))
+    peak_bytes = max(peak_bytes, taken_bytes())
+    wait_for(lambda: taken_bytes() <= limit_bytes, 120, f"at most {limit_bytes} bytes after turn {turn}")
+  tap.diag(f"peak {peak_bytes >> 20} MiB, limit {limit_bytes >> 20} MiB")
+  alter(site, "busy", "--compaction", "off")
+  equal(len(set(site.nodes.quorate("read", "busy").stdout.splitlines())), len(lines), "the different values")
+
+
+tap.run([survivors, kafka, obstacle, ages, space], running)

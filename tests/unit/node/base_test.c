@@ -1,0 +1,155 @@
+/* What a node accepts and refuses around the base of a compacted partition. */
+#include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
+#include "tests/fuzz/node_peer.h"
+#include "tests/unit/unit.h"
+
+#include "consensus/base/crc.h"
+
+#define HERE ((struct dp_address){.ip = qr_ip_of_v4(0x7f000001), .udp = 9000})
+#define END 3
+
+static struct snapshot snapshot;
+static struct rig *rig;
+static uint64_t sequence;
+
+static struct dp_group *group(void)
+{
+	return rig_group(rig, 0);
+}
+
+static const struct dp_reply *last_reply(void)
+{
+	assert_int_equal(rig->core->reply_count, 1);
+	return &rig->core->replies[rig->core->reply_head];
+}
+
+static enum qr_error append(enum wire_chunk_kind kind, uint32_t count, struct qr_span body)
+{
+	const struct wire_chunk chunk = {.session = rig->sessions[0],
+					 .owner = 1,
+					 .sequence = sequence,
+					 .count = count,
+					 .crc = qr_crc32c(0, body.data, body.size_bytes),
+					 .total_bytes = (uint32_t)body.size_bytes,
+					 .kind = kind,
+					 .bulk = body};
+	enum qr_error error;
+
+	rig->idle_until = 0;
+	dp_intake_chunk(rig->core, group(), &chunk, HERE);
+	error = rig->core->reply_count != 0 ? last_reply()->chunk.status : QR_OK;
+	sequence += error == QR_OK ? count : 0;
+	peer_agree(rig);
+	return error;
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	if (snapshot.size_bytes == 0)
+		snapshot_init(&snapshot, rig_size_bytes());
+	snapshot.count = 0;
+	sequence = 0;
+	rig = rig_create(snapshot_prepare(&snapshot));
+	rig_drain(rig);
+	peer_follow(rig);
+	group()->config.settings.compaction = QR_COMPACTION_ON;
+	rig->idle_until = 0;
+	dp_producers_open(rig->core, group(), &(struct wire_session_open){.nonce = {1, 2}}, HERE);
+	peer_agree(rig);
+	assert_int_equal(
+		append(WIRE_CHUNK_OPAQUE, END, (struct qr_span){(const uint8_t *)"abc", 3}), QR_OK);
+	return 0;
+}
+
+/** A piece for all offsets, with one survivor. */
+static enum qr_error append_piece(qr_offset survivor)
+{
+	uint8_t body[64];
+	struct qr_writer writer = qr_writer_over(body, sizeof(body));
+
+	wire_put_base_piece(&writer, &(struct wire_base_piece){.id = 7, .end = END});
+	qr_write_u64(&writer, survivor);
+	qr_write_u64(&writer, 1);
+	wire_put_record(&writer, &(struct wire_record){0}, 1);
+	return append(WIRE_CHUNK_BASE, 1, (struct qr_span){body, qr_writer_size(&writer)});
+}
+
+static void publish(qr_index after)
+{
+	const struct wire_cursor request = {
+		.op = WIRE_CURSOR_SET,
+		.seen = after,
+		.offset = END,
+		.member = 7,
+		.name = WIRE_BASE_CURSOR,
+		.note = wire_base_note(&(struct wire_base){.after = after})};
+
+	rig->idle_until = 0;
+	dp_cursors_request(rig->core, group(), &request, HERE);
+	peer_agree(rig);
+}
+
+/** Returns QR_OK if the node admits the read. */
+static enum qr_error ask(qr_index applied, bool attributes)
+{
+	const struct wire_read read = {
+		.request = 1, .max_bytes = 100, .attributes = attributes, .applied = applied};
+	enum qr_error error;
+
+	rig->idle_until = 0;
+	dp_read_request(rig->core, group(), &read, HERE);
+	error = rig->core->reply_count != 0 ? last_reply()->records.status : QR_OK;
+	rig_drain(rig);
+	return error;
+}
+
+static void a_piece_takes_no_offsets_and_must_be_well_formed(void **state)
+{
+	(void)state;
+	assert_int_equal(append_piece(END), QR_MALFORMED);
+	assert_int_equal(append_piece(END - 1), QR_OK);
+	assert_int_equal(group()->partition->committed_end, END);
+}
+
+static void a_base_needs_the_setting(void **state)
+{
+	(void)state;
+	group()->config.settings.compaction = QR_COMPACTION_OFF;
+	publish(group()->partition->applied);
+	assert_int_equal(dp_group_base(group()).id, 0);
+}
+
+static void only_a_reader_that_knows_bases_gets_one(void **state)
+{
+	qr_index after = group()->partition->applied;
+
+	(void)state;
+	assert_int_equal(append_piece(1), QR_OK);
+	assert_int_equal(ask(0, false), QR_OK);
+	publish(after);
+	assert_int_equal(dp_group_base(group()).id, 7);
+	assert_int_equal(ask(0, false), QR_VERSION);
+	assert_int_equal(ask(0, true), QR_VERSION);
+	assert_int_equal(ask(1, false), QR_VERSION);
+	assert_int_equal(ask(group()->partition->applied, true), QR_OK);
+}
+
+static void a_replica_behind_the_cleaner_serves_it_nothing(void **state)
+{
+	(void)state;
+	assert_int_equal(ask(group()->partition->applied + 1, true), QR_BUSY);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(a_piece_takes_no_offsets_and_must_be_well_formed, set_up),
+		cmocka_unit_test_setup(a_base_needs_the_setting, set_up),
+		cmocka_unit_test_setup(only_a_reader_that_knows_bases_gets_one, set_up),
+		cmocka_unit_test_setup(a_replica_behind_the_cleaner_serves_it_nothing, set_up),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
