@@ -159,6 +159,14 @@ The name then stays taken, and the same command continues. If a member runs an o
 	The minimum that each partition keeps, such as _10G_ or _7d_; 0 sets no limit. Without a limit, the log keeps everything. Write sizes and
 	times as in the configuration, for example _10GB_, _1.5 GiB_ or _1w_. _G_, _GB_ and _GiB_ all mean 1024³ bytes.
 
+*--compaction*=_off_|_on_|_with-retention_
+	Keep only each key's newest record. _on_ suspends the log's retention, and _with-retention_ applies both. A record with an empty value and
+	the header _quorate.tombstone_ deletes its key. The control daemon beside each partition's leader does the work.
+
+*--compact-after*=_TIME_, *--compact-every*=_TIME_, *--tombstone-age*=_TIME_
+	How old a record must be to be compacted; how often new records are compacted at least (default: when the log has grown by half); and how
+	long a tombstone stays (default: a day).
+
 *--engine*=_raft_|_paxos_, *--commit-quorum*=_N_
 	The consensus algorithm (default _raft_), and how many replicas must have a record before it is acknowledged: at least 2 and fewer than
 	the voters, or 0 for a majority (the default). Both can change while the log serves, once all nodes run release 0.3.0. The command prints

@@ -107,9 +107,9 @@ Both keys need _durability = quorum_.
 A node can host partitions that are created while it runs. Control daemons create them with the following commands on the administration socket.
 To do the same by hand, send the commands to every node.
 
-*log open* _GROUP NAME PARTITION HOSTS FOUNDERS DURABILITY RETENTION_BYTES RETENTION_AGE_MS_ [*engine=*_WORD_] [*commit_quorum=*_N_] [*old*]
+*log open* _GROUP NAME PARTITION HOSTS FOUNDERS DURABILITY RETENTION_BYTES RETENTION_AGE_MS_ [_SETTING_*=*_VALUE_...] [*old*]
 	Record this partition, and host it if the node is among _HOSTS_. For a new partition, _GROUP_ is an unused number of 65536 or more. _HOSTS_ and _FOUNDERS_ are
-	lists such as _1,2,3_. _DURABILITY_ is _quorum_ or _memory_. A retention of 0 means no limit. A host that is not a founder waits until *quorate member
+	lists such as _1,2,3_. _DURABILITY_ is _quorum_ or _memory_. A retention of 0 means no limit. A _SETTING_ has its name in the API, such as _engine_. A host that is not a founder waits until *quorate member
 	add* makes it a member.
 
 	Repeating the command changes nothing, but different hosts or different settings take effect. A node that is no longer a host
