@@ -82,6 +82,7 @@ cluster_tests = {
   'keys': {'timeout': 300},
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'kafka_admin': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_applications': {'timeout': 900, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_clients': {'timeout': 300, 'needs': [quorate_kafka_exe]},
   'kafka_ecosystem': {'timeout': 1200, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_exactly_once': {'timeout': 600, 'needs': [quorate_kafka_exe]},
@@ -164,7 +165,7 @@ long_tests = [
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',
   'compaction', 'compaction_faults', 'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
-  'kafka_exactly_once', 'kafka_names', 'kafka_transactions',
+  'kafka_applications', 'kafka_exactly_once', 'kafka_names', 'kafka_transactions',
   'transaction_cli', 'transaction_faults', 'transaction_outcomes',
   'kafka_ecosystem', 'kafka_oracle',
 ]

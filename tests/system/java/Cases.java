@@ -8,6 +8,7 @@ import java.io.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
+import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
@@ -15,8 +16,12 @@ import org.apache.kafka.common.TopicCollection;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.connect.cli.ConnectDistributed;
+import org.apache.kafka.connect.runtime.Connect;
 import org.apache.kafka.streams.*;
+import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.kstream.Repartitioned;
+import org.apache.kafka.streams.processor.StateRestoreListener;
 
 public class Cases {
   static final String BOOTSTRAP = System.getProperty("bootstrap");
@@ -148,6 +153,85 @@ public class Cases {
     }
   }
 
+  // ---- for kafka_applications.py ----
+
+  static KafkaStreams counter;
+  static final AtomicLong restored = new AtomicLong(), untilPause = new AtomicLong();
+  static final Semaphore paused = new Semaphore(0), resumed = new Semaphore(0);
+
+  /** Starts to count words, without any local state. Each occurrence of a word yields a record with the word and its count. */
+  static void startCounting(String application, String from, String to) {
+    var builder = new StreamsBuilder();
+    builder.<String, String>stream(from).flatMapValues(line -> List.of(line.split(" "))).groupBy((key, word) -> word).count().toStream()
+        .peek((word, count) -> pauseIfDue()).mapValues((word, count) -> word + " " + count).to(to);
+    counter = new KafkaStreams(builder.build(), new StreamsConfig(settings(
+        "application.id", application, "processing.guarantee", "exactly_once_v2", "statestore.cache.max.bytes", 0,
+        "default.key.serde", Serdes.StringSerde.class, "default.value.serde", Serdes.StringSerde.class,
+        "topic.max.compaction.lag.ms", "1000", "repartition.purge.interval.ms", 1000, "linger.ms", 0,
+        "transaction.timeout.ms", 60000, "heartbeat.interval.ms", 500,
+        // A rebalance waits this long if the admin client has cached a dead gateway as a partition's leader: KAFKA-20673.
+        "admin.default.api.timeout.ms", 10000, "admin.request.timeout.ms", 10000)));
+    restored.set(0);
+    counter.setGlobalStateRestoreListener(new StateRestoreListener() {
+      public void onRestoreStart(TopicPartition partition, String store, long start, long end) {}
+      public void onBatchRestored(TopicPartition partition, String store, long end, long count) { restored.addAndGet(count); }
+      public void onRestoreEnd(TopicPartition partition, String store, long total) {}
+    });
+    counter.cleanUp();
+    counter.start();
+  }
+
+  static void pauseIfDue() {
+    if (untilPause.decrementAndGet() == 0) {
+      paused.release();
+      resumed.acquireUninterruptibly();
+    }
+  }
+
+  /** Makes the application pause after so many more words, which is inside a transaction. */
+  static void pauseAfter(String count) {
+    untilPause.set(Long.parseLong(count));
+  }
+
+  static void awaitPause() throws Exception {
+    if (!paused.tryAcquire(170, TimeUnit.SECONDS))
+      throw new TimeoutException("the application is " + counter.state());
+  }
+
+  static void resume() {
+    resumed.release();
+  }
+
+  /** Prints how many records the application has restored from its changelog. */
+  static void stopCounting() {
+    counter.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
+    System.out.println(restored);
+  }
+
+  static void compile(String source, String directory) {
+    if (javax.tools.ToolProvider.getSystemJavaCompiler().run(null, null, null, "-proc:none", "-d", directory, source) != 0)
+      throw new IllegalArgumentException(source);
+  }
+
+  static Connect<?> worker;
+
+  /** Starts a worker of Connect in distributed mode, with these settings in JSON, and prints its URL. */
+  static void startWorker(String json) throws Exception {
+    var settings = new HashMap<>(Map.of("bootstrap.servers", BOOTSTRAP));
+    new ObjectMapper().readTree(json).properties().forEach(pair -> settings.put(pair.getKey(), pair.getValue().asText()));
+    worker = new ConnectDistributed().startConnect(settings);
+    System.out.println(worker.rest().serverUrl());
+  }
+
+  static void stopWorker() {
+    worker.stop();
+  }
+
+  /** Prints what has been logged since the previous case. */
+  static void warnings() {
+    System.out.print(logged);
+  }
+
   // ---- for scripts/bench-kafka ----
 
   /** Appends a record to each partition, so that all leaders and followers of a new topic are at work. */
@@ -180,6 +264,7 @@ public class Cases {
 
   // ---- the driver ----
 
+  static final ByteArrayOutputStream logged = new ByteArrayOutputStream();
   static Integer exitStatus; // of the first exit, because some tools catch the exception that stands for it
 
   static int run(String name, String[] arguments) {
@@ -205,7 +290,6 @@ public class Cases {
     var input = new BufferedReader(new InputStreamReader(System.in));
     var output = System.out;
     var printed = new ByteArrayOutputStream();
-    var logged = new ByteArrayOutputStream();
     System.setOut(new PrintStream(printed, true));
     System.setErr(new PrintStream(logged, true));
     Exit.setExitProcedure((status, message) -> {

@@ -1,4 +1,4 @@
-<!-- Kafka's client, tools and Streams for kafka_java.py. The parent pins their version, and brings the broker's jar, which holds ConfigCommand. -->
+<!-- Kafka's client, tools, Streams and Connect for jvm.py. The parent pins their version, and brings the broker's jar, which holds ConfigCommand. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <parent>
@@ -24,6 +24,11 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-streams</artifactId>
+      <version>${kafka.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-runtime</artifactId>
       <version>${kafka.version}</version>
     </dependency>
   </dependencies>
