@@ -20,7 +20,7 @@ struct wire_base {
 	uint64_t id;	 /* of its pieces; 0: there is no base yet */
 	qr_offset start; /* the base replaces the records from here */
 	qr_offset end;	 /* up to here */
-	qr_index after;	 /* the pieces lie behind this entry, */
+	qr_index after;	 /* the pieces lie after this entry, */
 	qr_index last;	 /* up to this one; 0 when written: the entry of that write */
 
 	/* Only cleaners use the rest. */

@@ -58,7 +58,8 @@ static void resize(struct ctl_keys *keys, size_t slot_count)
 
 bool ctl_keys_put(struct ctl_keys *keys, struct qr_span key, qr_offset offset, size_t limit_bytes)
 {
-	size_t slot_count = keys->slot_count << (4 * (keys->count + 1) > 3 * keys->slot_count);
+	size_t slot_count =
+		keys->slot_count * (4 * (keys->count + 1) > 3 * keys->slot_count ? 2 : 1);
 	size_t used_bytes = keys->used_bytes + key.size_bytes;
 	struct ctl_key_slot *slot;
 	uint16_t tag;

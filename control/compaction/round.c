@@ -1,5 +1,5 @@
 /*
- * A round claims the base's cursor, and reads the records behind the base for the newest offset of
+ * A round claims the base's cursor, and reads the records after the base for the newest offset of
  * each key. It then copies the survivors of the base and of those records into new pieces, and
  * publishes them with a second write to the cursor (docs/formats/compaction.md).
  *
@@ -20,10 +20,11 @@
 #include <stdlib.h>
 
 #define PIECE_BYTES (32u << 10) /* small, because a node walks a piece for each slice */
-#define COPY_BYTES (4u << 20)	/* of survivors that wait for their pieces */
+/* A piece follows so many bytes of records, so that few other entries lie between two pieces. */
+#define COPY_BYTES (4u << 20)
 #define READ_BYTES (512u << 10)
 #define PAUSE_MIN_NS ((qr_ns)2000000000)
-#define HINDERED_NS ((qr_ns)60000000000)
+#define OBSTACLE_PAUSE_NS ((qr_ns)60000000000)
 #define NO_OFFSET UINT64_MAX
 
 struct round;
@@ -33,15 +34,17 @@ typedef bool (*visit_fn)(struct round *round, const struct wire_survivor *stored
 
 struct round {
 	const struct ctl_compaction *job;
-	struct wire_cursor_reply state; /* the latest answer about the cursor */
+	struct wire_cursor_reply answer; /* the latest one about the cursor */
+	struct wire_cursor_reply
+		state; /* the answer to the claim, or before it to the first question */
 	struct wire_base old;
 	struct wire_base base; /* the new one */
 	struct ctl_cleaning plan;
 	struct ctl_keys keys;
-	bool is_young;		 /* the base ends before a record that is too young */
-	qr_offset obstacle;	 /* the base ends before this record, which it cannot hold, */
-	enum qr_error hindrance; /* for this reason */
-	enum qr_error error;	 /* of the latest question; QR_AGAIN: there is no answer yet */
+	bool is_young;	    /* the base ends before a record that is too young */
+	qr_offset obstacle; /* the base ends before this record, which it cannot hold */
+	enum qr_error obstacle_error;
+	enum qr_error error; /* of the latest question; QR_AGAIN: there is no answer yet */
 
 	/* a pass over records */
 	struct dp_consumer *consumer;
@@ -55,6 +58,7 @@ struct round {
 	struct dp_producer *producer;
 	uint8_t *copies; /* survivors that are in no piece yet */
 	size_t copied_bytes;
+	size_t read_bytes;    /* since the last piece */
 	struct qr_span piece; /* that waits for room in the producer */
 };
 
@@ -77,7 +81,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 
 	round->error = answer->error;
 	if (answer->error == QR_OK)
-		round->state = answer->cursor;
+		round->answer = answer->cursor;
 }
 
 static int check_answered(void *context)
@@ -85,7 +89,7 @@ static int check_answered(void *context)
 	return (int)((const struct round *)context)->error;
 }
 
-/** Write `base`, unless the cursor has changed since the last answer. With NULL, only read it. */
+/** Write `base`, unless the cursor has changed since `state`. With NULL, only read it. */
 static enum qr_error ask(struct round *round, const struct wire_base *base)
 {
 	const struct ctl_compaction *job = round->job;
@@ -121,19 +125,23 @@ static enum qr_error claim(struct round *round)
 
 	base.pause_ns = qr_earlier(2 * base.pause_ns + PAUSE_MIN_NS, CTL_COMPACTION_PAUSE_MAX_NS);
 	error = ask(round, &base);
+	round->state = round->answer;
 	round->old = wire_base_of(&round->state.cursor);
 	/* The cursor has the nodes' time, so this machine's clock cannot make a record expire. */
 	round->plan = ctl_compaction_plan(&round->job->settings, &round->old,
 					  round->state.cursor.time_ns);
+	if (round->state.start !=
+	    round->old.start) /* a trim has taken an unknown share of the base */
+		round->plan.excess_bytes = 0;
 	return error;
 }
 
 /* ---- passes ---- */
 
-static bool hinder(struct round *round, qr_offset offset, enum qr_error cause)
+static bool stop_at_obstacle(struct round *round, qr_offset offset, enum qr_error cause)
 {
 	round->obstacle = offset;
-	round->hindrance = cause;
+	round->obstacle_error = cause;
 	return false;
 }
 
@@ -175,8 +183,8 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 		visit_records(round, &native);
 		free((void *)native.body.data);
 	} else {
-		round->is_halted =
-			!hinder(round, round->next, error == QR_NO_MEMORY ? error : QR_MALFORMED);
+		round->is_halted = !stop_at_obstacle(round, round->next,
+						     error == QR_NO_MEMORY ? error : QR_MALFORMED);
 	}
 }
 
@@ -227,40 +235,52 @@ static enum qr_error pass(struct round *round, visit_fn visit)
 	return error;
 }
 
+/** The record's bytes in a base, with its length. A plain record gains a byte of flags. */
+static size_t measure(const struct wire_survivor *stored, const struct wire_record *record)
+{
+	return stored->record.size_bytes != 0
+		       ? stored->record.size_bytes
+		       : WIRE_RECORD_PREFIX_BYTES + 1 + record->value.size_bytes;
+}
+
+static bool fits(const struct round *round, size_t record_bytes)
+{
+	return record_bytes <= WIRE_RECORD_PREFIX_BYTES + 1 + (size_t)round->job->record_max_bytes;
+}
+
 static bool note_key(struct round *round, const struct wire_survivor *stored,
 		     const struct wire_record *record)
 {
 	round->is_young = stored->time_ns > round->plan.young_ns;
-	return !round->is_young &&
-	       (!record->has_key ||
-		ctl_keys_put(&round->keys, record->key, stored->offset, round->job->keys_bytes));
+	if (round->is_young)
+		return false;
+	if (!fits(round, measure(stored, record)))
+		return stop_at_obstacle(round, stored->offset, QR_TOO_LARGE);
+	return !record->has_key ||
+	       ctl_keys_put(&round->keys, record->key, stored->offset, round->job->keys_bytes);
 }
 
+/** Retention takes only a prefix, so nothing expires after the first survivor. */
 static bool has_expired(struct round *round, const struct wire_survivor *stored, size_t size_bytes)
 {
-	if (stored->time_ns != 0 && stored->time_ns < round->plan.expired_ns &&
-	    round->base.size_bytes == 0)
-		return true;
-	if (round->plan.excess_bytes < size_bytes) {
-		round->plan.excess_bytes = 0;
-		return false;
-	}
-	round->plan.excess_bytes -= size_bytes;
-	return true;
+	bool is_excess = round->plan.excess_bytes >= size_bytes;
+
+	round->plan.excess_bytes = is_excess ? round->plan.excess_bytes - size_bytes : 0;
+	return round->base.size_bytes == 0 &&
+	       (is_excess || (stored->time_ns != 0 && stored->time_ns < round->plan.expired_ns));
 }
 
 static bool copy_survivor(struct round *round, const struct wire_survivor *stored,
 			  const struct wire_record *record)
 {
-	bool is_plain = stored->record.size_bytes == 0; /* it gains a byte of flags */
-	size_t record_bytes = is_plain ? WIRE_RECORD_PREFIX_BYTES + 1 + record->value.size_bytes
-				       : stored->record.size_bytes;
+	size_t record_bytes = measure(stored, record);
 	size_t size_bytes = WIRE_SURVIVOR_HEADER_BYTES + record_bytes;
 	bool is_tombstone = record->has_key && wire_record_is_tombstone(record);
 	struct qr_writer writer;
 
-	if (round->copied_bytes >= COPY_BYTES)
+	if (round->read_bytes >= COPY_BYTES)
 		return false;
+	round->read_bytes += size_bytes;
 	if (has_expired(round, stored, size_bytes)) {
 		round->base.start = stored->offset + 1;
 		return true;
@@ -268,12 +288,12 @@ static bool copy_survivor(struct round *round, const struct wire_survivor *store
 	if ((is_tombstone && stored->offset < round->plan.horizon) ||
 	    (record->has_key && ctl_keys_supersede(&round->keys, record->key, stored->offset)))
 		return true;
-	if (record_bytes > WIRE_RECORD_PREFIX_BYTES + 1 + (size_t)round->job->record_max_bytes)
-		return hinder(round, stored->offset, QR_TOO_LARGE);
+	if (!fits(round, record_bytes))
+		return stop_at_obstacle(round, stored->offset, QR_TOO_LARGE);
 	writer = qr_writer_over(round->copies + round->copied_bytes, size_bytes);
 	qr_write_u64(&writer, stored->offset);
 	qr_write_u64(&writer, stored->time_ns);
-	if (is_plain) {
+	if (stored->record.size_bytes == 0) {
 		wire_put_record(&writer, record, (uint32_t)record->value.size_bytes + 1);
 	} else {
 		qr_write_bytes(&writer, stored->record.data, record_bytes);
@@ -288,11 +308,11 @@ static bool copy_survivor(struct round *round, const struct wire_survivor *store
 
 /* ---- pieces ---- */
 
+/* check_flushed asks the producer itself. */
 static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 		    enum qr_error error)
 {
-	(void)context, (void)sequence, (void)count, (void)offset,
-		(void)error; /* see check_flushed */
+	(void)context, (void)sequence, (void)count, (void)offset, (void)error;
 }
 
 static int check_queued(void *context)
@@ -315,9 +335,10 @@ static int check_flushed(void *context)
 static enum qr_error send_copies(struct round *round, qr_offset first, uint8_t *body)
 {
 	struct qr_reader reader = qr_reader_over(round->copies, round->copied_bytes);
+	ptrdiff_t piece_bytes = (ptrdiff_t)qr_earlier(PIECE_BYTES, round->job->record_max_bytes);
 	enum qr_error error = QR_OK;
 
-	round->copied_bytes = 0;
+	round->copied_bytes = round->read_bytes = 0;
 	while (error == QR_OK && first < round->next) {
 		struct wire_base_piece piece = {
 			round->base.id, first, round->next, round->time_ns, {reader.at, 0}};
@@ -327,7 +348,7 @@ static enum qr_error send_copies(struct round *round, qr_offset first, uint8_t *
 
 		while (wire_next_survivor(&ahead, &survivor)) {
 			if (reader.at != piece.survivors.data &&
-			    ahead.at - piece.survivors.data > PIECE_BYTES) {
+			    ahead.at - piece.survivors.data > piece_bytes) {
 				piece.end = survivor.offset;
 				piece.time_ns = survivor.time_ns;
 				break;
@@ -354,11 +375,10 @@ static enum qr_error copy_all(struct round *round, uint8_t *body)
 		qr_offset first = round->next;
 
 		error = pass(round, copy_survivor);
-		if (error == QR_OK && round->next == first && round->obstacle != first)
-			error = QR_LOCKED; /* only a replica that lags has a transaction here */
-		if (error == QR_OK && round->obstacle < round->old.end)
-			error = round->hindrance;
-		round->base.end = qr_earlier(round->base.end, round->obstacle);
+		if (error == QR_OK && round->obstacle < round->base.end)
+			error = round->obstacle_error;
+		if (error == QR_OK && round->next == first)
+			error = QR_LOCKED;
 		if (error == QR_OK)
 			error = send_copies(round, first, body);
 	}
@@ -412,13 +432,33 @@ static void leave_note(struct round *round, qr_offset first, struct wire_base *b
 	qr_block left_blocks =
 		(qr_block)(left * (double)ctl_compaction_backlog(state) / QR_BLOCK_BYTES);
 
-	if (base->id == round->old.id) /* the pieces are behind it already */
+	if (base->id == round->old.id) /* the old pieces lie before the new tail */
 		left_blocks += base->size_bytes / QR_BLOCK_BYTES;
 	base->tail = state->tail - qr_earlier(left_blocks, state->tail);
 	base->pause_ns =
 		round->is_young ? round->job->settings.compact_after_ms * QR_NS_PER_MS / 2 : 0;
 	if (round->obstacle != NO_OFFSET)
-		base->pause_ns = HINDERED_NS;
+		base->pause_ns = OBSTACLE_PAUSE_NS;
+}
+
+static enum qr_error replace_base(struct round *round)
+{
+	const struct wire_base *old = &round->old;
+	struct wire_base *base = &round->base;
+	bool is_waiting = old->tombstones != 0 && round->plan.horizon == 0;
+	enum qr_error error = ask(round, NULL);
+
+	if (error != QR_OK)
+		return error;
+	if (round->answer.cursor.index != round->state.cursor.index)
+		return QR_CONFLICT;
+	dp_keys_random(&base->id, sizeof(base->id));
+	base->id |= 1;
+	base->after = round->answer.applied;
+	/* Tombstones wait from the first base that has them. Later ones wait for those. */
+	base->horizon = is_waiting ? old->horizon : base->end;
+	base->horizon_ns = is_waiting ? old->horizon_ns : 0;
+	return write_base(round);
 }
 
 static enum qr_error clean(struct round *round)
@@ -428,29 +468,22 @@ static enum qr_error clean(struct round *round)
 	struct wire_base *base = &round->base;
 	enum qr_error error;
 
-	*base = (struct wire_base){.start = round->state.start,
-				   .end = round->state.end,
-				   .after = round->state.applied};
+	*base = (struct wire_base){.start = round->state.start, .end = round->state.end};
 	round->next = first;
 	error = pass(round, note_key);
 	base->end = round->next;
 	if (error == QR_OK && base->end == first && !round->plan.is_urgent) {
 		*base = *old;
 	} else if (error == QR_OK) {
-		dp_keys_random(&base->id, sizeof(base->id));
-		base->id |= 1;
-		error = write_base(round);
-		/* Tombstones wait from the first base that has them. Later ones wait for those. */
-		base->horizon =
-			old->tombstones != 0 && round->plan.horizon == 0 ? old->horizon : base->end;
-		base->horizon_ns =
-			old->tombstones != 0 && round->plan.horizon == 0 ? old->horizon_ns : 0;
+		error = replace_base(round);
 	}
-	if (error != QR_OK)
+	if (error != QR_OK) {
+		(void)ask(round, old); /* the pause begins now, however long the round took */
 		return error;
+	}
 	leave_note(round, first, base);
 	error = ask(round, base);
-	return error == QR_OK && round->state.cursor.member != base->id ? QR_CONFLICT : error;
+	return error == QR_OK && round->answer.cursor.member != base->id ? QR_CONFLICT : error;
 }
 
 enum qr_error ctl_compact(const struct ctl_compaction *compaction, qr_offset *ret_obstacle)
@@ -458,6 +491,7 @@ enum qr_error ctl_compact(const struct ctl_compaction *compaction, qr_offset *re
 	struct round round = {.job = compaction, .obstacle = NO_OFFSET};
 	enum qr_error error = ask(&round, NULL);
 
+	round.state = round.answer;
 	if (error == QR_OK &&
 	    !ctl_compaction_is_due(&compaction->settings, &round.state, compaction->least_bytes,
 				   ctl_clock_wall_ms() * QR_NS_PER_MS))
@@ -471,5 +505,5 @@ enum qr_error ctl_compact(const struct ctl_compaction *compaction, qr_offset *re
 	ctl_keys_fini(&round.keys);
 	free(round.scratch);
 	*ret_obstacle = round.obstacle;
-	return error == QR_OK ? round.hindrance : error;
+	return error == QR_OK ? round.obstacle_error : error;
 }

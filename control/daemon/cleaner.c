@@ -11,11 +11,12 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define PAUSE_NS ((qr_ns)1000000000)
 #define PAUSE_PER_PARTITION_NS ((qr_ns)10000000)
 #define TIMEOUT_MS 10000
-#define KEYS_BYTES ((size_t)128 << 20)
+#define KEYS_SHARE 16 /* of the machine's memory, at most */
 
 struct ctl_cleaner {
 	struct ctl_daemon *daemon;
@@ -70,13 +71,13 @@ static void report(struct ctl_daemon *daemon, const struct wire_partition *parti
 	atomic_fetch_add(
 		error == QR_OK ? &daemon->tally.compactions : &daemon->tally.failed_compactions, 1);
 	if (obstacle != UINT64_MAX && (error == QR_TOO_LARGE || error == QR_MALFORMED)) {
-		ctl_complain("the compaction of %s/%u stops at offset %" PRIu64 ", %s",
-			     partition->name, partition->partition, obstacle,
-			     error == QR_TOO_LARGE
-				     ? "whose record exceeds record_max once decompressed: raise "
-				       "record_max, or replace the record"
-				     : "whose batch cannot be decoded: install its compression "
-				       "library, or trim the log");
+		ctl_complain(
+			"the compaction of %s/%u stops at offset %" PRIu64 ", %s", partition->name,
+			partition->partition, obstacle,
+			error == QR_TOO_LARGE
+				? "whose record exceeds record_max: raise that, or trim the log"
+				: "whose batch cannot be decoded: install its compression "
+				  "library, or trim the log");
 	} else if (error != QR_OK) {
 		ctl_complain(
 			"cannot compact %s/%u for now: %s", partition->name, partition->partition,
@@ -97,7 +98,8 @@ static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *pa
 		.settings = settings_of(daemon, partition),
 		.record_max_bytes = daemon->config->record_max_bytes,
 		.least_bytes = daemon->config->segment_bytes / 4,
-		.keys_bytes = KEYS_BYTES,
+		.keys_bytes = (size_t)sysconf(_SC_PHYS_PAGES) / KEYS_SHARE *
+			      (size_t)sysconf(_SC_PAGESIZE),
 	};
 	qr_offset obstacle;
 	enum qr_error error = ctl_compact(&compaction, &obstacle);

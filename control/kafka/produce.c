@@ -63,12 +63,18 @@ static bool check_records(struct kafka_gateway *gateway, struct kafka_append *ap
 {
 	struct dp_kafka_records records;
 	struct wire_record record;
+	bool is_compressed = (append->batch.attributes & DP_KAFKA_COMPRESSION) != 0;
 	int64_t max_ms = -1;
+	uint32_t size_bytes;
 	enum qr_error error = dp_kafka_records_open(&records, &append->batch, &gateway->scratch);
 
 	while (error == QR_OK && (error = dp_kafka_records_next(&records, &record)) == QR_OK) {
 		if (record.has_timestamp && record.timestamp_ns / DP_KAFKA_NS_PER_MS > max_ms)
 			max_ms = record.timestamp_ns / DP_KAFKA_NS_PER_MS;
+		if (is_compressed && (wire_record_measure(&record, &size_bytes) != QR_OK ||
+				      size_bytes > gateway->config->record_max_bytes))
+			return refuse(append, KAFKA_MESSAGE_TOO_LARGE,
+				      "a record expands beyond record_max");
 	}
 	if (error == QR_TOO_LARGE)
 		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch expands to over 16 MiB");

@@ -25,8 +25,9 @@
 
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
 #define SLICE_BYTES 512u	/* the average for which slices can be kept */
-#define TRICKLE_BYTES 1000u	/* of records, which fit WIRE_DATAGRAM_SMALL */
-#define TRICKLE_REQUESTS 64u	/* then a whole answer is tried again */
+#define FIRST_ENTRY 1u
+#define TRICKLE_BYTES 1000u  /* of records, which fit WIRE_DATAGRAM_SMALL */
+#define TRICKLE_REQUESTS 64u /* then a whole answer is tried again */
 
 struct dp_consumer_config dp_consumer_config_default(void)
 {
@@ -46,8 +47,7 @@ struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client 
 {
 	struct dp_consumer *consumer = qr_arena_take(arena, sizeof(*consumer), 64);
 	struct dp_reorder_buffer early = {.max = config->reorder_bytes / SLICE_BYTES};
-	uint8_t *piece =
-		qr_arena_take(arena, (size_t)config->record_max_bytes + DP_PREFIX_BYTES, 64);
+	uint8_t *piece = qr_arena_take(arena, dp_consumer_piece_bytes(config), 64);
 
 	early.slices = qr_arena_take(arena, early.max * sizeof(*early.slices), sizeof(void *));
 	early.data = qr_arena_take(arena, config->reorder_bytes, 64);
@@ -340,8 +340,8 @@ static void refused(struct dp_consumer *consumer, const struct wire_records *rec
 	enum qr_error status = records->status;
 
 	if (status == QR_VERSION && consumer->config.attributes && consumer->config.applied == 0) {
-		consumer->config.applied =
-			1; /* that form of READ takes a base, but old nodes drop it */
+		/* Only the long form of READ gets a base, but older nodes drop that form. */
+		consumer->config.applied = FIRST_ENTRY;
 		consumer->route.timer_at = 0;
 	} else if (status == QR_DENIED || status == QR_VERSION) {
 		dp_consumer_end(consumer, status);

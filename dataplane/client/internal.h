@@ -173,6 +173,12 @@ struct dp_consumer {
 	struct dp_reorder_buffer early;
 };
 
+/** The room for one record. In a base, a plain record has gained a byte of flags. */
+static inline size_t dp_consumer_piece_bytes(const struct dp_consumer_config *config)
+{
+	return (size_t)config->record_max_bytes + DP_PREFIX_BYTES + config->attributes;
+}
+
 /** Where a search for a time stands: search.c. */
 struct dp_search {
 	qr_offset start;

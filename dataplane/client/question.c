@@ -414,7 +414,7 @@ static enum qr_error group_told(struct dp_client *client, qr_node from,
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
 	if (status != QR_OK && status != QR_DENIED && status != QR_TOO_LARGE &&
-	    status != QR_OUT_OF_RANGE && status != QR_UNSUPPORTED) {
+	    status != QR_OUT_OF_RANGE && status != QR_UNSUPPORTED && status != QR_CONFIG) {
 		return ask_again(client, pending, from, status,
 				 is_cursor ? answer->cursor.leader : answer->assignment.leader);
 	}

@@ -82,7 +82,7 @@ static enum verdict take_piece(struct dp_consumer *consumer, const struct wire_r
 	uint32_t end = records->piece_offset + (uint32_t)records->bulk.size_bytes;
 	uint32_t overlap;
 
-	if (records->piece_total > consumer->config.record_max_bytes + DP_PREFIX_BYTES) {
+	if (records->piece_total > dp_consumer_piece_bytes(&consumer->config)) {
 		dp_consumer_end(consumer, QR_TOO_LARGE);
 		return USELESS;
 	}

@@ -2,11 +2,12 @@
  * A cleaner for compaction_faults.py: it has memory for only a few keys, and starts a round
  * whenever it may. It prints the result of each round, until it is killed.
  *
- * Usage: cleaner-driver CLUSTER ENDPOINTS LOG
+ * Usage: cleaner-driver CLUSTER ENDPOINTS LOG RECORD_MAX
  */
 #include "control/compaction/round.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define LOOKS_MAX 100000
 
@@ -18,13 +19,12 @@ int main(int argc, char **argv)
 		.settings = {.compaction = QR_COMPACTION_ON,
 			     .compact_every_ms = 1,
 			     .tombstone_age_ms = 1},
-		.record_max_bytes = 256u << 10,
 		.least_bytes = 1,
 		.keys_bytes = 40000,
 	};
 	const struct quorate_partition *partition;
 
-	if (argc != 4 || quorate_connect(&(struct quorate_options){.cluster = argv[1],
+	if (argc != 5 || quorate_connect(&(struct quorate_options){.cluster = argv[1],
 								   .endpoints = argv[2],
 								   .timeout_ms = 3000},
 					 &job.client) != QUORATE_OK)
@@ -32,6 +32,7 @@ int main(int argc, char **argv)
 	partition = dp_lookup_known(job.client, argv[3], 0);
 	if (partition == NULL)
 		return 1;
+	job.record_max_bytes = (uint32_t)strtoul(argv[4], NULL, 10);
 	job.group = partition->group;
 	job.replicas = partition->replicas;
 	for (unsigned look = 0; look < LOOKS_MAX; look++) {

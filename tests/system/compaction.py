@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import subprocess
+import urllib.request
 
 import confluent_kafka
 from kafka.record.memory_records import MemoryRecords
@@ -16,6 +17,7 @@ from tap import check, equal
 
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}, "storage": {"snapshot": "2M", "segments_ahead": "1"}}
 SEGMENT_BYTES, RECORD_MAX = 2 << 20, 256 << 10
+MESSAGE_TOO_LARGE = 10
 TOMBSTONE = {"data": "", "headers": [{"name": "quorate.tombstone", "value": ""}]}
 
 
@@ -78,6 +80,8 @@ def survivors(site):
     equal(read(site, "users", "--from", str(start)), [history[offset] for offset in kept if offset >= start], f"the records from {start}")
   equal(read(site, "users", "--since", history[6]["append_time"]), [history[offset] for offset in kept[3:]], "the records since a time")
   equal(read(site, "users", "--until", "9"), [history[offset] for offset in kept[:4]], "the records before a gap")
+  with urllib.request.urlopen(f"http://{site.daemons.address(1)}/v1/logs/users/records?limit=2", timeout=60) as page:
+    check(page.read() == b"plain\n" + b"p" * RECORD_MAX + b"\n", "the records over HTTP differ")
   equal(len(read(site, "users", "--consumer-group", "mailer")), len(kept), "the records of a group")
   group = json.loads(site.nodes.quorate("consumer-group", "describe", "users", "mailer", "-o", "json").stdout)
   equal((group["lag_records"], group["lost_records"]), (0, 0), "the group's lag and losses")
@@ -117,18 +121,9 @@ def kafka(site):
   await_offsets(site, "table", [3, 5, 6])
   with site.connect() as connection:
     equal(connection.search("table", -2)[2], 0, "the earliest offset")
+    equal(connection.produce("table", gateways.batch(bytes(RECORD_MAX), compression=1))[0], MESSAGE_TOO_LARGE, "a record that no base could hold")
   listing = subprocess.run(["kcat", "-b", site.bootstrap(), "-C", "-t", "table", "-e", "-f", "%o %k=%s %h,"], capture_output=True, timeout=120, check=True)
   equal(listing.stdout, b"3 d=1 from=kafka,5 b= from=kafka,6 c=2 from=kafka,", "what kcat prints")
-
-
-def obstacle(site):
-  """A record that exceeds record_max once decompressed ends the base, and the daemon says so"""
-  create(site, "bulky", "--compaction", "on", "--compact-every", "1s")
-  with site.connect() as connection:
-    wait_for(lambda: connection.produce("bulky", gateways.batch(b"1", b"2", b"3" * (RECORD_MAX + 1), compression=1, key=b"k"))[0] == 0, 60, "the batch")
-  wait_for(lambda: any("compaction of bulky/0 stops at offset 2" in site.daemons.output(node) for node in site.nodes.nodes), 120, "the complaint")
-  equal([(record["offset"], len(record["data"])) for record in read(site, "bulky")], [(2, RECORD_MAX + 1)], "the records")
-  equal([record[0] for record in fetch_all(site, "bulky", 0, 3)], [2], "the offsets for Kafka's clients")
 
 
 def ages(site):
@@ -148,7 +143,7 @@ def ages(site):
 
 
 def space(site):
-  """A log that is rewritten ten times stays near three times its live data and two segments, and stays whole when compaction ends"""
+  """A log that is rewritten ten times stays near three times its live data and two segments, and stays whole until retention takes over"""
   create(site, "busy", "--compaction", "on")
   lines = [b"%d:%01000d\n" % (key, key) for key in range(6000)]
   limit_bytes, peak_bytes = 3 * len(b"".join(lines)) + 2 * SEGMENT_BYTES, 0
@@ -164,6 +159,10 @@ def space(site):
   tap.diag(f"peak {peak_bytes >> 20} MiB, limit {limit_bytes >> 20} MiB")
   alter(site, "busy", "--compaction", "off")
   equal(len(set(site.nodes.quorate("read", "busy").stdout.splitlines())), len(lines), "the different values")
+  alter(site, "busy", "--retention-bytes", "2M")
+  site.nodes.quorate("append", "busy", "-K", ":", input=b"".join(lines * 2))
+  wait_for(lambda: site.nodes.quorate("read", "busy", "--from", "0", "--count", "1", check=False).stderr.count(b"is gone"), 120, "retention deletes the base")
+  check([line.partition(b":")[2].strip() for line in lines[-100:]] == site.nodes.quorate("read", "busy").stdout.split()[-100:], "the newest records differ")
 
 
-tap.run([survivors, kafka, obstacle, ages, space], running)
+tap.run([survivors, kafka, ages, space], running)

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Two cleaners compact one log at once, while they and the nodes are killed. Folding the log must always equal folding its history."""
 
+import collections
+import contextlib
 import json
 import os
 import random
@@ -16,27 +18,26 @@ SETTINGS = {"storage": {"snapshot": "2M"}}
 KEYS = 4000  # the cleaners have memory for a third of them, and their records exceed the log's window
 
 
+def start_cleaner(nodes, log="demo", record_max=256 << 10):
+  with open(os.path.join(nodes.directory, f"rounds-{log}"), "ab") as output:
+    return subprocess.Popen(mortal([os.path.join(tap.BUILD, "tests", "system", "cleaner-driver"), nodes.name, nodes.endpoints(), log, str(record_max)]), stdout=output)
+
+
+def rounds(nodes, log="demo"):
+  with open(os.path.join(nodes.directory, f"rounds-{log}"), encoding="utf-8") as results:
+    return collections.Counter(results.read().split())
+
+
 class Table:
   def __init__(self, nodes, seed):
     self.nodes, self.random = nodes, random.Random(seed)
     self.history = []  # (key, value); None deletes the key
-    self.cleaners = [self.start_cleaner() for _ in range(2)]
-
-  def results(self):
-    return os.path.join(self.nodes.directory, "rounds")
-
-  def start_cleaner(self):
-    with open(self.results(), "ab") as output:
-      return subprocess.Popen(mortal([os.path.join(tap.BUILD, "tests", "system", "cleaner-driver"), self.nodes.name, self.nodes.endpoints(), "demo"]), stdout=output)
+    self.cleaners = [start_cleaner(nodes) for _ in range(2)]
 
   def stop_cleaner(self):
     cleaner = self.cleaners.pop(0)
     cleaner.kill()
     cleaner.wait(60)
-
-  def rounds(self):
-    with open(self.results(), encoding="utf-8") as results:
-      return results.read().split()
 
   def write(self, count):
     lines = []
@@ -70,8 +71,6 @@ class Table:
 
 def faults(nodes):
   """No key is lost or returns, whichever cleaner or node dies, and on a replica that lost its disk"""
-  nodes.start()
-  nodes.leader()
   table = Table(nodes, seed=ROUNDS)
   try:
     table.write(6000)
@@ -83,13 +82,13 @@ def faults(nodes):
         shutil.rmtree(nodes.data(node))
       nodes.start(node, flags=("--lost-data",) * (node == 3))
       table.stop_cleaner()
-      table.cleaners.append(table.start_cleaner())
+      table.cleaners.append(start_cleaner(nodes))
     table.stop_cleaner()
     wait_for(table.is_compact, 300, "only the live records are left")
   finally:
     while table.cleaners:
       table.stop_cleaner()
-  tap.diag(f"{len(table.history)} records; rounds: { {result: table.rounds().count(result) for result in set(table.rounds())} }")
+  tap.diag(f"{len(table.history)} records; rounds: {dict(rounds(nodes))}")
   nodes.wait_converged()
   check(not os.path.exists(os.path.join(nodes.data(3), "group-00000001", f"{0:016x}.seg")), "the log's first segment is still there")
   nodes.stop()
@@ -104,4 +103,23 @@ def faults(nodes):
     table.read(table.random.randrange(len(table.history)))
 
 
-tap.run([faults], lambda: tap.small_cluster(SETTINGS, logs=("demo:compaction=on",)))
+def obstacle(nodes):
+  """The base ends before a record that exceeds the cleaner's record_max"""
+  nodes.quorate("append", "bulky", "--key", "k", input=b"1\n2\n" + b"3" * 2000 + b"\n4\n")
+  with start_cleaner(nodes, "bulky", 1000) as cleaner:
+    try:
+      wait_for(lambda: rounds(nodes, "bulky")["TOO_LARGE"], 120, "the round's result")
+    finally:
+      cleaner.kill()
+  equal(nodes.quorate("read", "bulky").stdout.split(), [b"2", b"3" * 2000, b"4"], "the records")
+
+
+@contextlib.contextmanager
+def running():
+  with tap.small_cluster(SETTINGS, logs=("demo:compaction=on", "bulky:compaction=on")) as nodes:
+    nodes.start()
+    nodes.leader()
+    yield nodes
+
+
+tap.run([obstacle, faults], running)

@@ -80,6 +80,8 @@ static enum qr_error read_entry(struct dp_core *core, struct dp_read *read, qr_i
 
 	if (store_window_entry(read->group->log, index, ret_at, ret_bytes) == QR_OK)
 		return QR_OK;
+	if (index <= store_log_origin(read->group->log).index)
+		return QR_NOT_FOUND;
 	if (dp_damage_is_repairing(core, read->group))
 		return QR_BUSY;
 	if (read->reader == NULL)

@@ -130,6 +130,8 @@ QR_MUST_USE enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_gro
 /** Find the slot of a cursor, or a free one for it. Errors: QR_TOO_LARGE; QR_BUSY. */
 QR_MUST_USE enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group,
 					       const char *name, uint32_t *ret_slot);
+/** Delete a cursor. Call this again until it returns true: the deletion is then committed. */
+bool dp_cursors_delete(struct dp_core *core, struct dp_group *group, const char *name);
 /** With QR_OK, answer the clients whose writes are now committed. With an error, refuse all. */
 void dp_cursors_answer(struct dp_core *core, struct dp_group *group, enum qr_error status);
 

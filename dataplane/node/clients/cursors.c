@@ -233,6 +233,18 @@ enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
 	return append(core, group, slot, cursor, true);
 }
 
+bool dp_cursors_delete(struct dp_core *core, struct dp_group *group, const char *name)
+{
+	const struct dp_partition_state *partition = group->partition;
+	uint32_t slot = dp_cursors_find(&partition->cursors, name, partition->applied);
+
+	if (slot == partition->cursors.used)
+		return true;
+	if (partition->cursors.slots[slot].versions[0].index <= partition->applied)
+		(void)append(core, group, slot, (struct qr_cursor){0}, true);
+	return false;
+}
+
 void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 			const struct wire_cursor *request, struct dp_address from)
 {

@@ -42,20 +42,16 @@ void dp_group_note_committed(struct dp_group *group, qr_index index, qr_term ter
 struct wire_base dp_group_base(const struct dp_group *group)
 {
 	const struct dp_cursors *cursors = &group->partition->cursors;
-	const struct store_start start = store_log_start(group->log);
 	qr_index applied = group->partition->applied;
 	uint32_t slot = dp_cursors_find(cursors, WIRE_BASE_CURSOR, applied);
 	const struct qr_cursor *cursor;
-	struct wire_base base;
 
 	if (slot == cursors->used)
 		return (struct wire_base){0};
 	cursor = dp_cursor_at(&cursors->slots[slot], applied);
-	base = wire_base_of(cursor);
-	if (base.id == 0 || !wire_is_base_cursor(cursor->name) || cursor->index > applied ||
-	    start.before > base.after || start.offset > base.end)
+	if (!wire_is_base_cursor(cursor->name) || cursor->index > applied || cursor->member == 0)
 		return (struct wire_base){0};
-	return base;
+	return wire_base_of(cursor);
 }
 
 qr_offset dp_group_start(const struct dp_group *group)

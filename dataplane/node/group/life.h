@@ -36,7 +36,7 @@ struct qr_span dp_group_payload(const struct dp_group *group, qr_index index);
 qr_index dp_group_readable(const struct dp_group *group);
 /** The first offset that retention and operators have kept. */
 qr_offset dp_group_start(const struct dp_group *group);
-/** The committed base, if this replica's log still has its pieces; otherwise all zeros. */
+/** The committed base, or all zeros. A replica that began at a later snapshot lacks its pieces. */
 struct wire_base dp_group_base(const struct dp_group *group);
 /**
  * True if the record is gone on all replicas. A replica that catches up may lack the record only

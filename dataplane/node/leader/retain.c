@@ -18,6 +18,7 @@
  * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
  * the log has doubled, or when disks are full, so a slow follower cannot fill the other disks.
  */
+#include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 #include "dataplane/node/replication/replication.h"
@@ -58,24 +59,39 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
 	return needed && may_hold(core, group, start);
 }
 
-static bool find_new_start(const struct dp_core *core, const struct dp_group *group,
+/**
+ * Where retention by size and age would begin the log. It deletes a base as a whole, and first
+ * deletes its cursor, because a cursor whose pieces are missing stands for damage.
+ */
+static bool find_retained_start(struct dp_core *core, struct dp_group *group,
+				struct store_start *ret_start)
+{
+	const struct store_retention retention = {
+		.keep_blocks = group->config.settings.retention_bytes / QR_BLOCK_BYTES,
+		.before_ns = dp_clock_age_limit(core, group)};
+
+	if (group->config.settings.compaction != QR_COMPACTION_OFF ||
+	    !store_trim_wanted(group->log, &retention, ret_start) ||
+	    ret_start->before < dp_group_base(group).last)
+		return false;
+	return dp_cursors_delete(core, group, WIRE_BASE_CURSOR);
+}
+
+static bool find_new_start(struct dp_core *core, struct dp_group *group,
 			   struct store_start *ret_start)
 {
 	const struct wire_base base = dp_group_base(group);
 	qr_offset cutoff = dp_partition_cutoff(group->partition);
-	bool is_compacted = group->config.settings.compaction != QR_COMPACTION_OFF;
-	const struct store_retention rules[] = {
+	const struct store_retention unneeded[] = {
 		{.before_offset = cutoff != 0 ? cutoff : group->leader.needed_offset},
 		{.before_offset = base.end, .last = base.after},
-		{.keep_blocks =
-			 is_compacted ? 0 : group->config.settings.retention_bytes / QR_BLOCK_BYTES,
-		 .before_ns = is_compacted ? 0 : dp_clock_age_limit(core, group)},
 	};
 	struct store_start start;
 
-	*ret_start = (struct store_start){0};
-	for (size_t r = 0; r < sizeof(rules) / sizeof(rules[0]); r++) {
-		if (store_trim_wanted(group->log, &rules[r], &start) &&
+	if (!find_retained_start(core, group, ret_start))
+		*ret_start = (struct store_start){0};
+	for (size_t r = 0; r < sizeof(unneeded) / sizeof(unneeded[0]); r++) {
+		if (store_trim_wanted(group->log, &unneeded[r], &start) &&
 		    start.segment > ret_start->segment)
 			*ret_start = start;
 	}
