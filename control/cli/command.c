@@ -30,7 +30,7 @@ const struct ctl_command ctl_commands[] = {
 	{"log", "list", "the logs of the cluster", CTL_TO_USE, &ctl_log_list},
 	{"log", "describe", "one log: partitions, leaders, offsets", CTL_TO_USE, &ctl_log_describe},
 	{"log", "create", "create a log while the cluster runs", CTL_TO_USE, &ctl_log_create},
-	{"log", "alter", "change a log's retention, or add partitions", CTL_TO_USE, &ctl_log_alter},
+	{"log", "alter", "change a log's settings, or add partitions", CTL_TO_USE, &ctl_log_alter},
 	{"log", "trim", "delete the records before an offset or a time", CTL_TO_USE, &ctl_log_trim},
 	{"log", "delete", "delete a log with all its records", CTL_TO_USE, &ctl_log_delete},
 	{"consumer-group", "list", "the groups that read logs, and their lag", CTL_TO_USE,

@@ -27,7 +27,7 @@ struct ctl_cleaner {
 	pthread_cond_t stopped;
 };
 
-/** All zeros for a partition that the state does not know, such as one of a deleted namesake. */
+/** All zeros for the cluster's own logs, and for a partition of a deleted namesake. */
 static struct qr_log_settings settings_of(const struct ctl_daemon *daemon,
 					  const struct wire_partition *partition)
 {
@@ -36,7 +36,7 @@ static struct qr_log_settings settings_of(const struct ctl_daemon *daemon,
 							       partition->group, &(uint32_t){0});
 	struct qr_log_settings settings = {0};
 
-	if (log != NULL || (section != NULL && partition->group < QR_CREATED_FIRST))
+	if (partition->group < QR_CREATED_FIRST ? section != NULL : log != NULL)
 		settings = ctl_seed_settings(section, log);
 	ctl_ledger_unlock(daemon->ledger);
 	return settings;
@@ -134,10 +134,9 @@ static void *run(void *context)
 		uint32_t count;
 		struct wire_partition *list = list_partitions(cleaner->daemon, &count);
 
-		if (count != 0 && is_ready(cleaner)) {
-			for (uint32_t p = 0; p < count && cleaner->client != NULL; p++)
-				compact(cleaner, &list[p]);
-		}
+		for (uint32_t p = 0;
+		     p < count && ((p != 0 && cleaner->client != NULL) || is_ready(cleaner)); p++)
+			compact(cleaner, &list[p]);
 		free(list);
 		(void)pthread_mutex_lock(&cleaner->lock);
 		if (!atomic_load(&cleaner->is_stopped)) {

@@ -83,27 +83,22 @@ static void add_records(struct kafka_buffer *buffer, struct dp_kafka_batch *batc
 	struct wire_record record = {.value = chunk->body};
 	struct qr_reader reader;
 
-	if (chunk->kind == WIRE_CHUNK_OPAQUE)
+	if (chunk->kind == WIRE_CHUNK_OPAQUE) {
 		add_record(buffer, batch, &record, chunk->time_ns);
-	if (chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_GAP)
 		return;
+	}
 	reader = qr_reader_over(chunk->body.data, chunk->body.size_bytes);
 	while (wire_record_next(&reader, chunk->kind == WIRE_CHUNK_ATTRIBUTED, &record) == QR_OK)
 		add_record(buffer, batch, &record, chunk->time_ns);
 }
 
-void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chunk)
+static void add_batch(struct kafka_buffer *buffer, const struct dp_read_batch *chunk,
+		      uint16_t attributes)
 {
 	size_t start = buffer->size_bytes;
-	struct dp_kafka_batch batch;
-
-	if (dp_kafka_batch_of(chunk, &batch)) { /* the checksum does not cover the offset */
-		kafka_buffer_add_int(buffer, (int64_t)chunk->offset, 8);
-		kafka_buffer_add(buffer, chunk->body.data + 8, chunk->body.size_bytes - 8);
-		return;
-	}
-	batch = (struct dp_kafka_batch){
+	struct dp_kafka_batch batch = {
 		.base_offset = (int64_t)chunk->offset,
+		.attributes = attributes,
 		.last_delta = (int32_t)(chunk->count - 1),
 		.first_ms = -1,
 		.max_ms = -1,
@@ -111,9 +106,35 @@ void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chun
 		.epoch = -1,
 		.sequence = -1,
 	};
+
 	(void)kafka_buffer_reserve(buffer, DP_KAFKA_HEADER_BYTES);
 	buffer->size_bytes += DP_KAFKA_HEADER_BYTES;
 	add_records(buffer, &batch, chunk);
 	batch.records.size_bytes = buffer->size_bytes - start - DP_KAFKA_HEADER_BYTES;
 	dp_kafka_batch_seal(buffer->data + start, &batch);
+}
+
+void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chunk)
+{
+	struct dp_kafka_batch batch;
+
+	if (dp_kafka_batch_of(chunk, &batch)) { /* the checksum does not cover the offset */
+		kafka_buffer_add_int(buffer, (int64_t)chunk->offset, 8);
+		kafka_buffer_add(buffer, chunk->body.data + 8, chunk->body.size_bytes - 8);
+	} else {
+		add_batch(buffer, chunk, 0);
+	}
+}
+
+/* A batch without records would do too, but librdkafka takes it for one that was cut off. */
+void kafka_convert_gap(struct kafka_buffer *buffer, qr_offset last)
+{
+	/* A native record whose key is version 0 of a commit's marker, with the value of one. */
+	static const uint8_t marker[] = {12, 0, 0, 0, 1, 4, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0};
+	const struct dp_read_batch chunk = {.offset = last,
+					    .count = 1,
+					    .kind = WIRE_CHUNK_ATTRIBUTED,
+					    .body = {marker, sizeof(marker)}};
+
+	add_batch(buffer, &chunk, DP_KAFKA_CONTROL | DP_KAFKA_TRANSACTIONAL);
 }

@@ -11,7 +11,7 @@
 #define WAIT_MAX_MS 30000
 #define UNREAD_NS KAFKA_SECOND /* even max_wait_ms = 0 waits so long for records that exist */
 #define ID_VERSION 13
-#define GAP_MAX ((qr_offset)INT32_MAX)
+#define MARKER_VERSION 5 /* python3-kafka 2.0 asks in version 4, and takes a marker for a record */
 
 /** What a fetch could return now. */
 struct available {
@@ -39,17 +39,25 @@ static int16_t explain(int error)
 	}
 }
 
-static void add_inlet(const struct dp_inlet *inlet, struct available *available)
+/** True if the records that were read end in a gap, and a marker can move the client past it. */
+static bool needs_marker(const struct kafka_request *request, const struct dp_inlet *inlet)
+{
+	return inlet->first == NULL && inlet->fetched > inlet->next &&
+	       request->dialect.version >= MARKER_VERSION;
+}
+
+static void add_inlet(const struct kafka_request *request, const struct dp_inlet *inlet,
+		      struct available *available)
 {
 	if (inlet == NULL) {
 		available->has_unread = true;
 		return;
 	}
 	available->size_bytes += inlet->queued_bytes;
-	available->has_unread |= inlet->next < inlet->end;
+	available->has_unread |= inlet->fetched < inlet->end;
 	available->is_urgent |= inlet->error != QUORATE_OK ||
 				inlet->queued_bytes >= inlet->consumer->share_bytes ||
-				(inlet->first == NULL && inlet->fetched > inlet->next);
+				needs_marker(request, inlet);
 }
 
 /** Find the reader of a topic. Returns an error for all its partitions, or KAFKA_OK. */
@@ -98,7 +106,7 @@ static void survey(struct kafka_request *request, const struct kafka_fetch_topic
 							(qr_offset)partition->offset)
 				    : NULL;
 		available->is_urgent |= *own_error != KAFKA_OK;
-		add_inlet(inlets[p], available);
+		add_inlet(request, inlets[p], available);
 	}
 	if (error == KAFKA_OK)
 		kafka_reader_prune(reader);
@@ -109,14 +117,6 @@ static void drain(struct dp_inlet *inlet, struct kafka_buffer *buffer, size_t li
 {
 	size_t start = buffer->size_bytes;
 
-	if (inlet->first == NULL && inlet->fetched > inlet->next) {
-		qr_offset gap = qr_earlier(inlet->fetched - inlet->next, GAP_MAX);
-
-		kafka_convert(buffer, &(struct dp_read_batch){.offset = inlet->next,
-							      .count = (uint32_t)gap,
-							      .kind = WIRE_CHUNK_GAP});
-		inlet->next += gap;
-	}
 	while (inlet->first != NULL) {
 		const struct dp_block *block = inlet->first;
 		size_t before = buffer->size_bytes;
@@ -161,6 +161,10 @@ static void answer(struct kafka_request *request, const struct kafka_fetch_parti
 		result->error = explain(inlet->error);
 		kafka_reader_stop(inlet);
 		return;
+	}
+	if (needs_marker(request, inlet)) {
+		kafka_convert_gap(buffer, inlet->fetched - 1);
+		inlet->next = inlet->fetched;
 	}
 	drain(inlet, buffer,
 	      qr_earlier(start + at_most(wanted->max_bytes, RESPONSE_BYTES),

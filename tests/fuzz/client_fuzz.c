@@ -89,10 +89,13 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 	struct qr_reader reader = qr_reader_over(batch->body.data, batch->body.size_bytes);
 
 	(void)context;
-	QR_ASSERT(batch->offset == play.read_next && batch->count != 0);
+	QR_ASSERT(
+		batch->offset == play.read_next || /* a base may end inside an opaque chunk */
+		(play.lied && batch->kind == WIRE_CHUNK_OPAQUE && batch->offset < play.read_next));
+	QR_ASSERT(batch->offset + batch->count > play.read_next);
 	QR_ASSERT(play.consumer->config.attributes ||
 		  (batch->kind != WIRE_CHUNK_ATTRIBUTED && batch->time_ns == 0));
-	play.read_next += batch->count;
+	play.read_next = batch->offset + batch->count;
 	for (uint32_t i = 0; batch->kind == WIRE_CHUNK_ATTRIBUTED && i < batch->count; i++) {
 		struct wire_record record;
 		enum qr_error error = wire_record_next(&reader, true, &record);

@@ -114,6 +114,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	struct kafka_request *waiting[WAITING_MAX] = {0};
 
 	gateway = (struct kafka_gateway){
+		.loops = &gateway,
 		.now_ns = 60 * KAFKA_SECOND,
 		.peers = {.all = {{.node = &node}}, .count = 1, .self = 1, .alive = qr_nodes_of(1)},
 	};

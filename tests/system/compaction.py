@@ -8,6 +8,7 @@ import subprocess
 import urllib.request
 
 import confluent_kafka
+from kafka import KafkaConsumer
 from kafka.record.memory_records import MemoryRecords
 
 import gateways
@@ -57,7 +58,7 @@ def fetch_all(site, topic, offset, end):
       equal(error, 0, f"the error at offset {offset}")
       batches = MemoryRecords(data)
       for batch in iter(batches.next_batch, None):
-        records += [(one.offset, one.key, one.value, one.headers) for one in batch if one.offset >= offset]
+        records += [(one.offset, one.key, one.value, one.headers) for one in batch if one.offset >= offset and not batch.is_control_batch]
         offset = batch.base_offset + batch._header_data[6] + 1  # the batch's last offset, which may have no record
   return records
 
@@ -126,6 +127,29 @@ def kafka(site):
   equal(listing.stdout, b"3 d=1 from=kafka,5 b= from=kafka,6 c=2 from=kafka,", "what kcat prints")
 
 
+def gaps(site):
+  """librdkafka outlives many gaps at the end of a partition, and python3-kafka waits at one"""
+  create(site, "gaps")
+  append(site, "gaps", [{"data": "first"}])
+  producer = confluent_kafka.Producer({"bootstrap.servers": site.bootstrap(), "transactional.id": "aborter"})
+  consumer = confluent_kafka.Consumer({"bootstrap.servers": site.bootstrap(), "group.id": "none", "enable.partition.eof": True, "fetch.wait.max.ms": 10})
+  producer.init_transactions(60)
+  consumer.assign([confluent_kafka.TopicPartition("gaps", 0, 1)])
+  for end in range(2, 16):
+    producer.begin_transaction()
+    producer.produce("gaps", b"aborted")
+    producer.flush(60)
+    producer.abort_transaction(60)
+    while (event := consumer.poll(60)).offset() < end:
+      equal(event.error().code(), confluent_kafka.KafkaError._PARTITION_EOF, f"the event at {event.offset()}")
+  consumer.close()
+  old = KafkaConsumer("gaps", bootstrap_servers=site.bootstrap().split(","), auto_offset_reset="earliest", consumer_timeout_ms=60000, fetch_max_wait_ms=10)
+  equal((next(old).value, old.poll(500)), (b"first", {}), "what python3-kafka reads")
+  append(site, "gaps", [{"data": "last"}])
+  equal(next(old).value, b"last", "its next record")
+  old.close()
+
+
 def ages(site):
   """Young records stay, and retention applies only with `with-retention`"""
   create(site, "ages", "--compaction", "on", "--compact-every", "1s", "--compact-after", "1h", "--retention-age", "1s")
@@ -165,4 +189,4 @@ def space(site):
   check([line.partition(b":")[2].strip() for line in lines[-100:]] == site.nodes.quorate("read", "busy").stdout.split()[-100:], "the newest records differ")
 
 
-tap.run([survivors, kafka, ages, space], running)
+tap.run([survivors, kafka, gaps, ages, space], running)

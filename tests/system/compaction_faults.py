@@ -14,13 +14,14 @@ from cluster import mortal, wait_for
 from tap import check, equal
 
 ROUNDS = int(os.environ.get("QUORATE_FAULT_ROUNDS", "1"))
+DRIVER = os.path.join(tap.BUILD, "tests", "system", "cleaner-driver")
 SETTINGS = {"storage": {"snapshot": "2M"}}
 KEYS = 4000  # the cleaners have memory for a third of them, and their records exceed the log's window
 
 
 def start_cleaner(nodes, log="demo", record_max=256 << 10):
   with open(os.path.join(nodes.directory, f"rounds-{log}"), "ab") as output:
-    return subprocess.Popen(mortal([os.path.join(tap.BUILD, "tests", "system", "cleaner-driver"), nodes.name, nodes.endpoints(), log, str(record_max)]), stdout=output)
+    return subprocess.Popen(mortal([DRIVER, nodes.name, nodes.endpoints(), log, str(record_max)]), stdout=output)
 
 
 def rounds(nodes, log="demo"):

@@ -172,7 +172,7 @@ def settings(site):
   lags = {"min.compaction.lag.ms": "5", "max.compaction.lag.ms": "6", "delete.retention.ms": "7"}
   for policy, word in (("compact", "on"), ("delete, compact", "with-retention")):
     equal(results(site.admin.alter_configs([ConfigResource("topic", "tuned", {"cleanup.policy": policy, **lags})])), [None], policy)
-    equal([log_of(site, "tuned")[name] for name in ("compaction", "compact_after_ms", "compact_every_ms", "tombstone_age_ms")], [word, 5, 6, 7], "the compaction")
+    equal([log_of(site, "tuned")[name] for name in ("compaction", "compact_after_ms", "compact_every_ms", "tombstone_age_ms")], [word, 5, 6, 7], policy)
   check({"cleanup.policy": "compact,delete", **lags}.items() <= described()[0].items(), f"the description {described()}")
   wrong = [(TOPIC, "tuned", [("retention.ms", "5"), ("cleanup.policy", "never")]), (TOPIC, "absent", []), (BROKER, "1", [("num.partitions", "3")])]
   equal([row[0] for row in ask(site, AlterConfigsRequest[1](wrong, False)).resources], [INVALID_CONFIG, UNKNOWN_TOPIC, INVALID_REQUEST], "wrong changes")

@@ -231,7 +231,7 @@ def aborted_records_are_skipped(site):
     transactor.abort()
     equal(records_of(connection.fetch("aborted", 0)[2]), [(0, b"kept")], "the records")
     data = connection.fetch("aborted", 1)[2]
-    equal((struct.unpack_from(">q", data), struct.unpack_from(">i", data, LAST_DELTA_AT), records_of(data)), ((1,), (1,), []), "an empty batch")
+    equal((struct.unpack_from(">h", data, ATTRIBUTES_AT), records_of(data)), ((0x30,), [(2, bytes(6))]), "a marker at the end of the gap")
 
 
 def metadata(site):

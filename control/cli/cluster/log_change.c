@@ -34,7 +34,8 @@ static const char create_doc[] =
 #define LOOK_AGAIN (SECOND / 2)
 
 static const char alter_doc[] =
-	"Change how much of a log is kept at least, its engine or its commit quorum, or add "
+	"Change how much of a log is kept at least, its compaction, engine or commit quorum, or "
+	"add "
 	"partitions. A retention of 0 sets no bound; without any bound everything is kept.\v"
 	"Partitions cannot be removed. With more partitions, most keys go to another one, while "
 	"their older records stay where they are. A reader may then get a key's new records "

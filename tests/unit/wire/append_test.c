@@ -131,7 +131,7 @@ static void impossible_chunks_are_malformed(void **state)
 		 QR_MALFORMED},
 		{{.count = 99, .total_bytes = 64, .kind = WIRE_CHUNK_OPAQUE, .bulk = {bytes, 64}},
 		 QR_OK},
-		{{.count = 1, .total_bytes = 64, .kind = 5, .bulk = {bytes, 64}}, QR_MALFORMED},
+		{{.count = 1, .total_bytes = 64, .kind = 6, .bulk = {bytes, 64}}, QR_MALFORMED},
 		{{.count = 99, .total_bytes = 64, .kind = 4, .bulk = {bytes, 64}}, QR_OK},
 		{{.count = 16, .total_bytes = 64, .kind = 3, .bulk = {bytes, 64}}, QR_OK},
 		{{.count = 16, .total_bytes = 64, .kind = 2, .bulk = {bytes, 64}}, QR_OK},

@@ -4,6 +4,8 @@
 
 #define ROUNDS 300
 
+#define SHORT_READ_BYTES 24 /* without `applied` */
+
 static uint8_t buffer[WIRE_DATAGRAM_MAX];
 static uint8_t again[WIRE_DATAGRAM_MAX];
 static struct qr_prng prng;
@@ -72,7 +74,8 @@ static void every_truncated_body_is_malformed(void **state)
 
 			message.body.size_bytes = cut;
 			/* Bulk may be any length: there the datagram's own length decides. */
-			if (cut <= fixed_bytes(message.type) && cut != WIRE_RECORDS_BYTES) {
+			if (cut <= fixed_bytes(message.type) && cut != WIRE_RECORDS_BYTES &&
+			    !(message.type == WIRE_READ && cut == SHORT_READ_BYTES)) {
 				assert_int_equal(reencode(&message, &body_bytes), QR_MALFORMED);
 			} else {
 				(void)reencode(&message, &body_bytes);
