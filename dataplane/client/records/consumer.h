@@ -48,6 +48,7 @@ struct dp_inlet {
 	struct dp_block *last;
 	uint64_t queued_bytes;
 	struct dp_partition_fetch *fetch; /* NULL none */
+	bool has_filled_turn;		  /* its last fetch ended before the partition did */
 	bool is_waiting;		  /* it is in the wait set */
 	qr_ns silent_ns;		  /* its node has left the wait unanswered for this long */
 	qr_ns rest_until_ns;		  /* no replica heard a leader: no fetch before this time */
@@ -100,6 +101,7 @@ struct quorate_consumer {
 	/* fetching */
 	struct dp_partition_fetch fetches[DP_FETCHES_MAX];
 	uint32_t fetch_count;
+	uint32_t bulk_count;	    /* of those, the ones that ask for a whole share at once */
 	struct dp_waitset *waitset; /* with an entry for each inlet; NULL until one waits */
 	uint32_t turn;		    /* the inlet that gets the next free fetch */
 	uint32_t share_bytes;

@@ -10,6 +10,9 @@
  * A fetch pauses when its inlet holds one share, and drops what still comes beyond two. No fetch
  * starts while the blocks fill buffer_bytes, except for an empty inlet that a merge waits for.
  *
+ * A node seeks on its disk for each request, so many small ones waste most of what it reads. The
+ * gateway is near its nodes, and fetches a backlog with few large requests instead.
+ *
  * While the consumer seeks, a fetch is a probe: it reads one record for its append time.
  */
 #include "consensus/base/assert.h"
@@ -27,6 +30,13 @@
 static bool takes_turns(const struct quorate_consumer *consumer)
 {
 	return consumer->inlet_count > DP_FETCHES_MAX;
+}
+
+/** True if the inlet's next turn asks for a whole share at once. */
+static bool is_bulk(const struct dp_inlet *inlet)
+{
+	return inlet->consumer->is_relayed && takes_turns(inlet->consumer) &&
+	       inlet->has_filled_turn;
 }
 
 /** How long a node may hold a read or a wait. That must not look like an absent program. */
@@ -218,6 +228,8 @@ static struct dp_consumer_config configure(struct dp_partition_fetch *fetch)
 	config.needs_leader = fetch->is_turn;
 	if (config.first_bytes > first_bytes)
 		config.first_bytes = first_bytes;
+	if (is_bulk(inlet))
+		config.first_bytes = consumer->share_bytes;
 	config.read_bytes = consumer->share_bytes;
 	config.reorder_bytes = consumer->share_bytes + config.record_max_bytes;
 	config.on_batch = on_batch;
@@ -261,6 +273,7 @@ static int start(struct dp_inlet *inlet)
 	inlet->fetch = fetch;
 	inlet->silent_ns = 0;
 	consumer->fetch_count++;
+	consumer->bulk_count += is_bulk(inlet);
 	return QUORATE_OK;
 }
 
@@ -273,6 +286,9 @@ static bool wants_fetch(const struct dp_inlet *inlet)
 	if (consumer->phase != DP_PHASE_READING)
 		return seek_of(inlet)->wants;
 	if (inlet->fetched >= inlet->until || inlet->queued_bytes > consumer->share_bytes / 2)
+		return false;
+	if (is_bulk(inlet) &&
+	    (uint64_t)consumer->bulk_count * consumer->share_bytes >= FLIGHT_BYTES)
 		return false;
 	return consumer->held_bytes < consumer->settings.buffer_bytes ||
 	       (consumer->settings.by_time && inlet->first == NULL);
@@ -329,6 +345,8 @@ static void end(struct dp_partition_fetch *fetch)
 	(void)munmap(fetch->machine, fetch->mapped_bytes);
 	inlet->fetch = NULL;
 	inlet->consumer->fetch_count--;
+	inlet->consumer->bulk_count -= is_bulk(inlet);
+	inlet->has_filled_turn = fetch->is_paused;
 	fetch->inlet = NULL;
 }
 
