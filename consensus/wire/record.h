@@ -76,7 +76,7 @@ bool wire_record_next_header(struct qr_reader *headers, struct wire_record_heade
 
 static inline bool wire_header_is_tombstone(const struct wire_record_header *header)
 {
-	return header->name.size_bytes == strlen(WIRE_TOMBSTONE) &&
+	return header->name.data != NULL && header->name.size_bytes == strlen(WIRE_TOMBSTONE) &&
 	       memcmp(header->name.data, WIRE_TOMBSTONE, strlen(WIRE_TOMBSTONE)) == 0;
 }
 

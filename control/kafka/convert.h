@@ -16,7 +16,7 @@
  *   another opaque chunk  becomes the value of one record
  */
 void kafka_convert(struct kafka_buffer *buffer, const struct dp_read_batch *chunk);
-/** Append a control batch, which moves a consumer past aborted or compacted records up to `last`. */
+/** Append a control batch, which moves a consumer past a gap whose last offset is `last`. */
 void kafka_convert_gap(struct kafka_buffer *buffer, qr_offset last);
 /** The timestamp that Kafka's clients see: the producer's, or else the append time. */
 int64_t kafka_record_time_ms(const struct wire_record *record, uint64_t append_time_ns);

@@ -42,8 +42,10 @@ static int16_t explain(int error)
 /** True if the records that were read end in a gap, and a marker can move the client past it. */
 static bool needs_marker(const struct kafka_request *request, const struct dp_inlet *inlet)
 {
+	const struct kafka_fetch_request *in = request->in;
+
 	return inlet->first == NULL && inlet->fetched > inlet->next &&
-	       request->dialect.version >= MARKER_VERSION;
+	       (request->dialect.version >= MARKER_VERSION || in->isolation_level != 0);
 }
 
 static void add_inlet(const struct kafka_request *request, const struct dp_inlet *inlet,

@@ -72,9 +72,10 @@ static bool check_records(struct kafka_gateway *gateway, struct kafka_append *ap
 		if (record.has_timestamp && record.timestamp_ns / DP_KAFKA_NS_PER_MS > max_ms)
 			max_ms = record.timestamp_ns / DP_KAFKA_NS_PER_MS;
 		if (is_compressed && (wire_record_measure(&record, &size_bytes) != QR_OK ||
-				      size_bytes > gateway->config->record_max_bytes))
+				      size_bytes > gateway->config->record_max_bytes)) {
 			return refuse(append, KAFKA_MESSAGE_TOO_LARGE,
 				      "a record expands beyond record_max");
+		}
 	}
 	if (error == QR_TOO_LARGE)
 		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch expands to over 16 MiB");

@@ -95,7 +95,8 @@ def follow(site, topic, *command, codecs=CODECS):
     equal([partition["offset"] for partition in described["partitions"]], ends, f"the offsets of the {group} group")
   stored = [[one["partition"], one["offset"], one["key"], one["data"], {header["name"]: header["value"] for header in one["headers"]}]
             for one in read_json(site, topic)]
-  equal(sorted(stored), [[*record[:3], record[3] or "", record[4]] for record in wanted], "what quorate reads")
+  native = [[*record[:3], record[3] or "", record[4] | ({"quorate.tombstone": ""} if record[3] is None else {})] for record in wanted]
+  equal(sorted(stored), native, "what quorate reads")
   equal(stored_codecs(site, topic, range(2, 3 * len(codecs), 3)), set(codecs), "the stored compressions")
 
 

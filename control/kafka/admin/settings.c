@@ -269,8 +269,8 @@ static struct kafka_config_entry describe(struct kafka_request *request, const s
 	int64_t number = (int64_t)ctl_json_number(log, setting->name);
 	const char *word = ctl_json_word(log, setting->name);
 
-	for (unsigned p = QR_COMPACTION_ON; row->handling == POLICY && setting->words[p] != NULL;
-	     p++) {
+	for (unsigned p = QR_COMPACTION_ON;
+	     row->handling == POLICY && p <= QR_COMPACTION_WITH_RETENTION; p++) {
 		if (strcmp(word, setting->words[p]) == 0)
 			return entry_of(request, row, OF_TOPIC, policies[p]);
 	}
@@ -281,9 +281,10 @@ static struct kafka_config_entry describe(struct kafka_request *request, const s
 						 : request->gateway->config->record_max_bytes;
 		return entry_of(request, row, DEFAULT, text_of(number).text);
 	}
-	if (setting->words == NULL)
+	if (setting->words == NULL) {
 		return entry_of(request, row, number != 0 ? OF_TOPIC : DEFAULT,
 				text_of(number).text);
+	}
 	if (word[0] == '\0' || strcmp(word, setting->words[0]) == 0)
 		return entry_of(request, row, DEFAULT, setting->words[0]);
 	return entry_of(request, row, OF_TOPIC, word);
