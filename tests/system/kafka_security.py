@@ -342,6 +342,18 @@ def daemons_act_for_sessions(site):
   equal(site.api(site.user("root", "admin")).ask("get", "/v1/logs", headers=headers).problem, "bad-credentials", "without the key")
 
 
+def compaction(site):
+  """The daemons compact a log of the configuration file, and leave the cluster's own logs alone"""
+  site.nodes.quorate("log", "alter", "orders", "--compaction", "on", "--compact-every", "1s")
+  for turn in range(150):  # so that the control log exceeds a quarter of a segment
+    site.change("patch", "/v1/logs/secret", {"retention_age_ms": 10 ** 9 + turn})
+  site.nodes.quorate("append", "orders", "-K", ":", input=b"price:first\n")
+  for turn in range(3):
+    site.nodes.quorate("append", "orders", "-K", ":", input=b"price:compacted %d\n" % turn)
+    wait_for(lambda: site.nodes.quorate("read", "orders", "--show", "key").stdout.count(b"price") == 1, 120, "one record of the key")
+  equal([line for node in site.nodes.nodes for line in site.daemons.output(node).splitlines() if "compact" in line], [], "the daemons' complaints")
+
+
 def certificates_are_reloaded(site):
   """SIGHUP gives new connections the new certificate, and open ones continue"""
 
@@ -415,8 +427,8 @@ def securing_closes_connections():
 
 
 TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases,
-         transactions, revocations, sessions_expire, daemons_act_for_sessions, certificates_are_reloaded, strangers_time_out, metrics_and_status, daemons_fail,
-         securing_closes_connections]
+         transactions, revocations, sessions_expire, daemons_act_for_sessions, compaction, certificates_are_reloaded, strangers_time_out, metrics_and_status,
+         daemons_fail, securing_closes_connections]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: running("required"))
