@@ -166,7 +166,7 @@ static bool may_start(const struct kafka_connection *connection, struct qr_span 
 
 	STAILQ_FOREACH (request, &connection->requests, link) {
 		size_bytes += kafka_request_bytes(request);
-		if (key != KAFKA_KEY_PRODUCE || !request->is_pipelined || ++count == PIPELINE_MAX ||
+		if (key != KAFKA_KEY_produce || !request->is_pipelined || ++count == PIPELINE_MAX ||
 		    size_bytes > PIPELINE_MAX_BYTES)
 			return false;
 	}
@@ -178,7 +178,7 @@ static struct kafka_request *create_request(struct kafka_connection *connection,
 					    struct qr_span frame, const char **ret_problem)
 {
 	/* The key, version 0, a correlation id, and no client id. */
-	static const uint8_t header[] = {0, KAFKA_KEY_SASL_AUTHENTICATE, [8] = 0xff, 0xff};
+	static const uint8_t header[] = {0, KAFKA_KEY_sasl_authenticate, [8] = 0xff, 0xff};
 	struct qr_reader reader = qr_reader_over(frame.data, frame.size_bytes);
 	struct kafka_buffer whole = {0};
 	struct kafka_request *request;

@@ -11,11 +11,6 @@
 	KAFKA_RECORDS_APIS(X)                                                                      \
 	KAFKA_GROUPS_APIS(X) KAFKA_TRANSACTIONS_APIS(X) KAFKA_ADMIN_APIS(X) KAFKA_SECURITY_APIS(X)
 
-#define KAFKA_KEY_PRODUCE 0
-#define KAFKA_KEY_SASL_HANDSHAKE 17
-#define KAFKA_KEY_API_VERSIONS 18
-#define KAFKA_KEY_SASL_AUTHENTICATE 36
-
 /* The protocol's own names and numbers. */
 enum kafka_error {
 	KAFKA_UNKNOWN_SERVER_ERROR = -1,
@@ -100,5 +95,9 @@ enum kafka_error {
 #include "control/kafka/messages.inc"
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
+
+#define KAFKA_KEY(name, key, first, last, flexible) KAFKA_KEY_##name = (key),
+/* NOLINTNEXTLINE(readability-identifier-naming): the names come from the table */
+enum kafka_key { KAFKA_APIS(KAFKA_KEY) };
 
 #endif

@@ -17,10 +17,6 @@
 #define STORE_NS (10 * KAFKA_SECOND)
 #define LOOKUP_NS (50 * KAFKA_MS)
 
-#define KEY(name, key, first, last, flexible) KEY_##name = (key),
-/* NOLINTNEXTLINE(readability-identifier-naming): the names come from the table */
-enum key { KAFKA_APIS(KEY) };
-
 /* ---- reading ---- */
 
 /** Forget the oldest names, except those of topics that exist. */
@@ -166,20 +162,20 @@ static bool needs(const struct kafka_request *request, int16_t key, struct qr_sp
 	const struct kafka_commit_in_transaction_request *claim = request->in;
 
 	switch (key) {
-	case KEY_metadata:
+	case KAFKA_KEY_metadata:
 		if (kafka_topics_find(&request->gateway->topics, alias) != NULL)
 			return kafka_may_quietly(request, KAFKA_DESCRIBE, alias);
 		return request->gateway->creates_topics && metadata->allows_creation != 0 &&
 		       kafka_may_quietly(request, SEAL_ADMIN, alias);
-	case KEY_create_topics:
+	case KAFKA_KEY_create_topics:
 		return kafka_may_quietly(request, SEAL_ADMIN, alias);
-	case KEY_join_group:
+	case KAFKA_KEY_join_group:
 		return kafka_is_same(alias, join->group) &&
 		       kafka_may_quietly(request, SEAL_GROUP, alias);
-	case KEY_offset_commit:
+	case KAFKA_KEY_offset_commit:
 		return kafka_is_same(alias, commit->group) &&
 		       kafka_may_quietly(request, SEAL_GROUP, alias);
-	case KEY_commit_in_transaction:
+	case KAFKA_KEY_commit_in_transaction:
 		return kafka_is_same(alias, claim->group) &&
 		       kafka_may_quietly(request, SEAL_GROUP, alias);
 	default:
@@ -217,10 +213,11 @@ static bool is_list(const struct kafka_request *request, int16_t key)
 {
 	const struct kafka_metadata_request *metadata = request->in;
 
-	if (key == KEY_metadata)
+	if (key == KAFKA_KEY_metadata)
 		return metadata->topics.count == 0 || metadata->topics.at[0].name.size_bytes == 0;
-	return key == KEY_offset_fetch || key == KEY_list_groups || key == KEY_describe_log_dirs ||
-	       key == KEY_describe_transactions || key == KEY_delete_topics;
+	return key == KAFKA_KEY_offset_fetch || key == KAFKA_KEY_list_groups ||
+	       key == KAFKA_KEY_describe_log_dirs || key == KAFKA_KEY_describe_transactions ||
+	       key == KAFKA_KEY_delete_topics;
 }
 
 bool kafka_names_await(struct kafka_request *request, int16_t key)
@@ -232,7 +229,7 @@ bool kafka_names_await(struct kafka_request *request, int16_t key)
 	if (request->aliases.names == NULL || request->storing.has_ended)
 		return false;
 	/* Metadata must keep a topic's clients going while the log has no quorum. */
-	if (kafka_request_may_wait(request, key == KEY_metadata ? KAFKA_SECOND : STORE_NS) &&
+	if (kafka_request_may_wait(request, key == KAFKA_KEY_metadata ? KAFKA_SECOND : STORE_NS) &&
 	    store(request, key))
 		return true;
 	request->storing.has_ended = true;

@@ -53,7 +53,7 @@ bool kafka_api_versions(struct kafka_request *request, struct kafka_api_versions
 		out->apis.at[a].key = apis[a].key;
 		out->apis.at[a].last = apis[a].last;
 		/* librdkafka compresses only for brokers that name Produce 0. So does Kafka 4. */
-		if (apis[a].key != KAFKA_KEY_PRODUCE)
+		if (apis[a].key != KAFKA_KEY_produce)
 			out->apis.at[a].first = apis[a].first;
 	}
 	return true;
@@ -62,17 +62,17 @@ bool kafka_api_versions(struct kafka_request *request, struct kafka_api_versions
 bool kafka_needs_groups(int64_t key)
 {
 	switch (key) {
-	case 8:	 /* OffsetCommit */
-	case 9:	 /* OffsetFetch */
-	case 11: /* JoinGroup */
-	case 12: /* Heartbeat */
-	case 13: /* LeaveGroup */
-	case 14: /* SyncGroup */
-	case 15: /* DescribeGroups */
-	case 16: /* ListGroups */
-	case 28: /* TxnOffsetCommit */
-	case 42: /* DeleteGroups */
-	case 47: /* OffsetDelete */
+	case KAFKA_KEY_offset_commit:
+	case KAFKA_KEY_offset_fetch:
+	case KAFKA_KEY_join_group:
+	case KAFKA_KEY_heartbeat:
+	case KAFKA_KEY_leave_group:
+	case KAFKA_KEY_sync_group:
+	case KAFKA_KEY_describe_groups:
+	case KAFKA_KEY_list_groups:
+	case KAFKA_KEY_commit_in_transaction:
+	case KAFKA_KEY_delete_groups:
+	case KAFKA_KEY_offset_delete:
 		return true;
 	default:
 		return false;
@@ -99,7 +99,7 @@ static const char *decode(struct kafka_request *request, struct qr_span frame)
 	request->out = kafka_pool_take(&request->pool, 1, api->response()->size_bytes);
 	if (version < api->first || version > api->last) {
 		/* A newer client learns the versions from a response of version 0. */
-		return key == KAFKA_KEY_API_VERSIONS
+		return key == KAFKA_KEY_api_versions
 			       ? NULL
 			       : "a version of a request that the gateway does not offer";
 	}
@@ -145,7 +145,7 @@ static void encode(struct kafka_request *request)
 	kafka_buffer_add_int(response, 0, SIZE_BYTES);
 	kafka_buffer_add_int(response, request->correlation, 4);
 	/* A client must be able to read this header before it knows the versions. */
-	if (request->dialect.is_flexible && request->api->key != KAFKA_KEY_API_VERSIONS)
+	if (request->dialect.is_flexible && request->api->key != KAFKA_KEY_api_versions)
 		kafka_buffer_add_varint(response, 0);
 	request->is_fatal |=
 		!kafka_encode(response, request->api->response(), request->dialect, request->out);

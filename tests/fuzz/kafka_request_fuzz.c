@@ -9,11 +9,6 @@
 #include "tests/fuzz/fuzz.h"
 
 #define WAITING_MAX 8
-#define KEY_SASL_HANDSHAKE 17
-
-#define KEY(name, key, first, last, flexible) KEY_##name = (key),
-/* NOLINTNEXTLINE(readability-identifier-naming): the names come from the table */
-enum key { KAFKA_APIS(KEY) };
 
 #define SHAPE(name, key, first, last, flexible) [key] = kafka_##name##_request_shape,
 static const struct kafka_shape *(*const shapes[])(void) = {KAFKA_APIS(SHAPE)};
@@ -58,20 +53,21 @@ static void name_member(struct kafka_request *request, struct qr_span *id)
 static bool prepare(struct kafka_request *request, unsigned key)
 {
 	request->connection = &connection;
-	if (key == KEY_join_group) {
+	if (key == KAFKA_KEY_join_group) {
 		name_member(request, &((struct kafka_join_group_request *)request->in)->member);
-	} else if (key == KEY_sync_group) {
+	} else if (key == KAFKA_KEY_sync_group) {
 		struct kafka_sync_group_request *in = request->in;
 
 		name_member(request, &in->member);
 		for (uint32_t a = 0; a < in->assignments.count; a++)
 			name_member(request, &in->assignments.at[a].member);
-	} else if (key == KEY_heartbeat) {
+	} else if (key == KAFKA_KEY_heartbeat) {
 		name_member(request, &((struct kafka_heartbeat_request *)request->in)->member);
-	} else if (key == KEY_leave_group) {
+	} else if (key == KAFKA_KEY_leave_group) {
 		name_member(request, &((struct kafka_leave_group_request *)request->in)->member);
 	}
-	return key >= KEY_find_coordinator && key <= KEY_api_versions && key != KEY_SASL_HANDSHAKE;
+	return key >= KAFKA_KEY_find_coordinator && key <= KAFKA_KEY_api_versions &&
+	       key != KAFKA_KEY_sasl_handshake;
 }
 
 static void expect_sound_groups(void)

@@ -80,8 +80,8 @@ bool kafka_sasl_is_over(const struct kafka_connection *connection)
 
 const char *kafka_sasl_forbids(const struct kafka_connection *connection, int64_t key)
 {
-	if (key == KAFKA_KEY_SASL_HANDSHAKE || key == KAFKA_KEY_SASL_AUTHENTICATE ||
-	    key == KAFKA_KEY_API_VERSIONS)
+	if (key == KAFKA_KEY_sasl_handshake || key == KAFKA_KEY_sasl_authenticate ||
+	    key == KAFKA_KEY_api_versions)
 		return NULL;
 	if (kafka_sasl_is_stranger(connection) || connection->sasl.mechanism != NULL)
 		return "a request before authentication: give the client a SASL mechanism";
