@@ -109,7 +109,9 @@ def life_of_a_topic(site):
     equal(ask(site, DeleteTopicsRequest[3](["orders", "events", "_control", "a/b?c"], 30000)).topic_error_codes,
           [("orders", 0), ("events", POLICY), ("_control", UNKNOWN_TOPIC), ("a/b?c", UNKNOWN_TOPIC)], "the deletions")
     equal((replicas_of(site, "orders"), log_of(site, "orders")), (None, None), "the deleted topic")
-    wait_for(lambda: all(replicas_of(site, "orders", node) is None for node in (2, 3)), 60, "the other gateways know of the deletion")
+    # Consecutive connections reach each loop of a gateway. A probe may take one turn, hence the factor.
+    wait_for(lambda: all(replicas_of(site, "orders", node) is None for node in site.nodes.nodes for _ in range(2 * site.loops)), 60,
+             "every loop knows of the deletion")
 
 
 def placement(site):
