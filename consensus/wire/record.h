@@ -80,7 +80,7 @@ static inline bool wire_header_is_tombstone(const struct wire_record_header *hea
 	       memcmp(header->name.data, WIRE_TOMBSTONE, strlen(WIRE_TOMBSTONE)) == 0;
 }
 
-/** Of a decoded record. */
+/** True if the record deletes its key. The record must come from wire_record_next. */
 bool wire_record_is_tombstone(const struct wire_record *record);
 
 #endif
