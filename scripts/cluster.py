@@ -390,6 +390,15 @@ class Cluster:
 
         wait_for(caught_up, timeout_s, f"node {node} caught up")
 
+    def wait_voter(self, node, log="demo", timeout_s=60):
+        """The node's replica counts towards quorums. A replica that is still recovering reports the role "follower" too."""
+
+        def votes():
+            replica = self.replicas(log).get(node, {})
+            return replica.get("condition") == "OK" and replica["role"] in ("follower", "leader")
+
+        wait_for(votes, timeout_s, f"node {node} votes in {log}")
+
     def link(self, state, node, peer):
         """Close (down) or open (up) the link to a peer at this node's end."""
         self.quorate("link", state, "--node", str(node), "--peer", str(peer))

@@ -155,7 +155,7 @@ def a_new_disk_after_a_wrong_clock():
         clocks.set(3, 0)
         shutil.rmtree(nodes.data(3))
         nodes.start(3)
-        wait_for(lambda: nodes.replicas().get(3, {}).get("role") in ("follower", "leader"), 60, "node 3 counts again")
+        nodes.wait_voter(3)
         nodes.wait_converged()
 
 
@@ -174,7 +174,7 @@ def a_new_disk_after_a_wrong_clock_and_a_restart():
         clocks.set(3, 0)
         shutil.rmtree(nodes.data(3))
         nodes.start(3)
-        wait_for(lambda: nodes.replicas().get(3, {}).get("role") in ("follower", "leader"), 60, "node 3 counts again")
+        nodes.wait_voter(3)
         nodes.wait_converged()
 
 

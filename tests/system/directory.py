@@ -53,7 +53,7 @@ def not_mounted():
         append(nodes, "three")
         equal(read(nodes), ["one", "two", "three"], "the log")
         nodes.wait_caught_up(2)
-        wait_for(lambda: role_of(nodes, 2) in ("follower", "leader"), LONG_S, "node 2 counts again")
+        nodes.wait_voter(2, timeout_s=LONG_S)
         nodes.wait_converged()
 
         # The disk is found, and mounted: it is an older copy now.
@@ -117,8 +117,7 @@ def only_founder():
         says(nodes, 2, "log lone/0 was on node 2 alone")
         append(nodes, "two")
         equal(read(nodes), ["one", "two"], "the log")
-        wait_for(lambda: nodes.replicas()[2]["condition"] == "OK" and role_of(nodes, 2) in ("follower", "leader"), LONG_S,
-                 "node 2 counts again")
+        nodes.wait_voter(2, timeout_s=LONG_S)
 
 
 def founders():
@@ -133,7 +132,7 @@ def founders():
         append(nodes, "one")
         nodes.start(3)
         nodes.wait_caught_up(3)
-        wait_for(lambda: role_of(nodes, 3) in ("follower", "leader"), LONG_S, "node 3 counts")
+        nodes.wait_voter(3, timeout_s=LONG_S)
         nodes.kill(1)
         append(nodes, "two")
         equal(read(nodes), ["one", "two"], "the log")
@@ -160,7 +159,7 @@ def older_copy():
         os.rename(nodes.data(old) + ".copy", nodes.data(old))
         nodes.start(old)
         nodes.wait_converged()
-        wait_for(lambda: role_of(nodes, old) == "follower", LONG_S, f"node {old} counts again")
+        nodes.wait_voter(old, timeout_s=LONG_S)
         nodes.kill(next(node for node in nodes.nodes if node not in (old, leader)))
         append(nodes, "five")
         equal(read(nodes), "one two three four five".split(), "the log")

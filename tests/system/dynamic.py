@@ -181,7 +181,7 @@ def a_host_comes_and_goes(nodes):
     wait_for(lambda: 1 in nodes.replicas("moves"), 60, "node 1 hosts it again")
     wait_for(lambda: role_of(nodes, 1) == "non-voter", 60, "node 1 without a vote")
     admit(nodes, "moves", 1)
-    wait_for(lambda: role_of(nodes, 1) in ("follower", "leader"), 60, "node 1 counts again")
+    nodes.wait_voter(1, "moves")
     check(read(nodes, "moves") == LINES, "what was read is not what was appended")
     tell(nodes, f"log close {group}")
 
@@ -226,7 +226,7 @@ def what_was_refused_is_not_kept(nodes):
     tell(nodes, opening(group, "half"))
     nodes.kill(3)
     nodes.start(3)
-    wait_for(lambda: role_of(nodes, 3, "half") in ("follower", "leader"), 60, "node 3 has its replica")
+    nodes.wait_voter(3, "half")
     tell(nodes, f"log close {group}")
 
 

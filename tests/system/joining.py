@@ -125,7 +125,7 @@ def another_one_joins(nodes, daemons):
         newcomer.start()
         wait_for(lambda: all(knows(nodes, node, 5) for node in (2, 3)), PATIENCE_S, "the others know node 5")
         nodes.quorate("member", "add", "demo", "5", "--kept-up", "0.5", "--no-wait")
-        wait_for(lambda: nodes.replicas().get(5, {}).get("role") == "follower", PATIENCE_S, "node 5 votes")
+        nodes.wait_voter(5, timeout_s=PATIENCE_S)
         with open(f"{newcomer.data}/quorate.ini", encoding="utf-8") as file:
             check("retention_age = 7d" in file.read(), "the retention in its file")
         wait_for(lambda: daemons.api(2).send("get", "/readyz").status == 200, PATIENCE_S, "daemon 2 ready")

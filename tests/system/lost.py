@@ -36,7 +36,7 @@ def expect_non_voter_until_all_are_there(nodes, lost, flags=()):
     problems = nodes.quorate("status", check=False).stderr.decode()
     check("lost its hard state" in problems, f"status does not say so:\n{problems}")
     nodes.start(away)
-    wait_for(lambda: role_of(nodes, lost) in ("follower", "leader"), FILLED_S, "it counts again")
+    nodes.wait_voter(lost)
     nodes.wait_progress()
     # It is one of two that are left, and so needed for everything.
     nodes.kill(away)
@@ -90,7 +90,7 @@ def founder():
             nodes.kill(1)
             shutil.rmtree(nodes.data(1))
             nodes.start(1, flags=("--lost-data",))
-            wait_for(lambda: role_of(nodes, 1) in ("follower", "leader"), FILLED_S, "it counts again")
+            nodes.wait_voter(1)
             nodes.kill(2)
             nodes.wait_progress()
             nodes.start(2)

@@ -150,8 +150,7 @@ def a_node_lost_its_data():
         make_log(daemons, "new", [3])
         nodes.quorate("append", "new", input=LINES)
         nodes.start(2)
-        wait_for(lambda: nodes.replicas("orders").get(3, {}).get("role") in ("follower", "leader"), PATIENCE_S,
-                 "node 3 counts again")
+        nodes.wait_voter(3, "orders", PATIENCE_S)
         for log in ("orders", "new"):
             check(read(nodes, log) == LINES, f"what was read of {log} is not what was appended")
 

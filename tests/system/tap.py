@@ -110,8 +110,9 @@ def _call(test, context):
     except Skip as skip:
         return True, f" # SKIP {skip}"
     except (Failure, cluster.Problem, subprocess.TimeoutExpired) as problem:
-        where = traceback.extract_tb(problem.__traceback__)[1]
-        diag(f"{os.path.basename(where.filename)}:{where.lineno}: {problem}")
+        frames = traceback.extract_tb(problem.__traceback__)[1:]
+        lines = " > ".join(str(frame.lineno) for frame in frames if frame.filename == frames[0].filename)
+        diag(f"{os.path.basename(frames[0].filename)}:{lines}: {problem}")
     except Exception:  # pylint: disable=broad-except
         diag(traceback.format_exc())
     return False, ""
