@@ -7,7 +7,8 @@
 #include "control/kafka/reader.h"
 #include "control/kafka/security/rights.h"
 
-#define RESPONSE_BYTES (8u << 20) /* at most, unless the first batch is larger */
+/* At most, unless the first batch is larger. From 8 MiB on, jemalloc reuses no pages. */
+#define RESPONSE_BYTES (4u << 20)
 #define WAIT_MAX_MS 30000
 #define UNREAD_NS KAFKA_SECOND /* even max_wait_ms = 0 waits so long for records that exist */
 #define ID_VERSION 13

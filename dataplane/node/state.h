@@ -237,7 +237,8 @@ struct dp_reader {
 	struct dp_group *group; /* NULL: never used */
 	bool busy;		/* a stream or a read holds it */
 	bool has_entry;
-	bool is_stale; /* `location` is a truncated entry that is still on the disk */
+	bool is_continued; /* a client's request began where the one before had ended */
+	bool is_stale;	   /* `location` is a truncated entry that is still on the disk */
 	struct store_location location;
 	struct qr_span bytes;
 	uint64_t used_turn;

@@ -100,6 +100,8 @@ struct store_prefix store_index_prefix(const struct store_log *log, qr_index to)
 struct store_prefix store_index_prefix_after(const struct store_entry *entry, uint64_t digest);
 /** The newest checkpoint at or before an entry, or a record; else where the log begins. */
 struct store_checkpoint store_index_before(const struct store_log *log, qr_index at);
+/** The entry that has the record `offset`. 0: it is not among the newest entries. */
+qr_index store_index_find(const struct store_log *log, qr_offset offset);
 struct store_checkpoint store_index_before_offset(const struct store_log *log, qr_offset offset);
 /** How many checkpoints are of entries up to `to`. */
 uint32_t store_index_checkpoints_upto(const struct store_log *log, qr_index to);

@@ -10,7 +10,8 @@
  * A read is small at first, and only as long as what is wanted needs it: who wants one entry costs
  * the disk little more than that. For whoever goes on behind it, each read is twice as long as the
  * one before, up to a bound, and while one is consumed the next is on its way. The bound is what an
- * append may have to wait for in the device's queue; a longer entry takes several reads.
+ * append may have to wait for in the device's queue; a longer entry takes several reads. A user
+ * that says how much it wants gets a large first read, and little is read beyond that amount.
  *
  * A read that fails is done again in parts as small as what is wanted: what is not wanted yet, or
  * ever, costs nobody a sound entry.
@@ -46,8 +47,10 @@ struct store_reader {
 	bool read_is_needed;	/* all of it, for the entry that is looked at */
 	bool read_grows;	/* the one after it is twice as long */
 	uint32_t extent_blocks; /* of the next read, unless an entry needs more or less */
-	qr_block careful_until; /* a read failed: below this nothing is read that is not needed */
-	bool streams;		/* it gave an entry: who asks again wants what is behind it */
+	uint32_t
+		expected_blocks; /* that the user still wants, behind the entry that is looked at */
+	qr_block careful_until;	 /* a read failed: below this nothing is read that is not needed */
+	bool streams;		 /* it gave an entry: who asks again wants what is behind it */
 	uint64_t completions;
 	enum qr_error error; /* stays */
 
@@ -107,6 +110,7 @@ static void start(struct store_reader *reader, struct store_log *log, uint64_t t
 	reader->low = 0;
 	reader->high = 0;
 	reader->extent_blocks = bounded(reader, EXTENT_FIRST_BLOCKS);
+	reader->expected_blocks = UINT32_MAX;
 	reader->careful_until = 0;
 	reader->streams = false;
 	reader->generation = log->generation;
@@ -191,10 +195,22 @@ void store_reader_start_at(struct store_reader *reader, struct store_log *log,
 void store_reader_start_offset(struct store_reader *reader, struct store_log *log, qr_offset offset,
 			       uint64_t tag)
 {
+	qr_index index = store_index_find(log, offset);
+
 	start(reader, log, tag);
+	begin_at(reader, index > log->origin.base.index ? aim_at(reader, index)
+							: store_index_before_offset(log, offset));
 	reader->by_offset = true;
 	reader->offset = offset;
-	begin_at(reader, store_index_before_offset(log, offset));
+}
+
+void store_reader_expect(struct store_reader *reader, uint32_t size_bytes)
+{
+	uint32_t blocks = size_bytes / QR_BLOCK_BYTES;
+
+	reader->expected_blocks = blocks > EXTENT_FIRST_BLOCKS ? blocks : EXTENT_FIRST_BLOCKS;
+	if (reader->high == 0) /* before the first read */
+		reader->extent_blocks = bounded(reader, reader->expected_blocks);
 }
 
 /* ---- the buffer ---- */
@@ -240,6 +256,8 @@ static void want(struct store_reader *reader, qr_block needed)
 	reader->read_grows = blocks <= reader->extent_blocks; /* nobody needs so much at once */
 	if (reader->read_grows && reader->high >= reader->careful_until)
 		blocks = reader->extent_blocks;
+	if (reader->streams && end > needed + reader->expected_blocks)
+		end = needed + reader->expected_blocks;
 	if (reader->high + blocks > end)
 		blocks = end > reader->high ? (uint32_t)(end - reader->high) : 0;
 	reader->state = blocks > 0 ? READ_WANTED : READ_NONE;
@@ -250,7 +268,7 @@ static void want(struct store_reader *reader, qr_block needed)
 /** The entry that is looked at is there: whether to read on behind it. */
 static bool reads_ahead(const struct store_reader *reader, qr_block end)
 {
-	return reader->streams &&
+	return reader->streams && reader->high < end + reader->expected_blocks / 2 &&
 	       reader->high < end + (qr_block)EXTENTS_AHEAD * reader->extent_blocks &&
 	       reader->high + reader->extent_blocks <= reader->low + reader->ring_blocks;
 }

@@ -30,6 +30,8 @@ void store_reader_start_offset(struct store_reader *reader, struct store_log *lo
  */
 void store_reader_start_at(struct store_reader *reader, struct store_log *log,
 			   const struct store_missing *missing, uint64_t tag);
+/** The user wants about so many more bytes. The reader reads no further ahead than that. */
+void store_reader_expect(struct store_reader *reader, uint32_t size_bytes);
 /** Make a started reader give the entry `index` next. */
 void store_reader_seek(struct store_reader *reader, qr_index index);
 /** Let a started reader leave out entries that lie before the record `offset`. */

@@ -124,29 +124,5 @@ enum qr_error store_window_entry(const struct store_log *log, qr_index index,
 enum qr_error store_window_find(const struct store_log *log, qr_offset offset,
 				struct store_location *ret_location, struct qr_span *ret_bytes)
 {
-	const struct store_index_entry *entry;
-	qr_index low = log->index.first;
-	qr_index high = log->last.index + 1;
-
-	if (offset >= log->last.offset)
-		return QR_NOT_FOUND;
-	/*
-	 * The last entry that starts at or before `offset`. Entries without records share their
-	 * first offset with the entry that follows, so the last of equals is the one that has it.
-	 */
-	while (low < high) {
-		qr_index middle = low + (high - low) / 2;
-
-		if (store_index_at(log, middle)->first_offset <= offset) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	entry = store_index_at(log, low - 1);
-	if (!window_holds(log, entry))
-		return QR_NOT_FOUND;
-	QR_ASSERT(offset - entry->first_offset < entry->record_count);
-	describe(log, low - 1, ret_location, ret_bytes);
-	return QR_OK;
+	return store_window_entry(log, store_index_find(log, offset), ret_location, ret_bytes);
 }

@@ -53,6 +53,9 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
 		read->reader = dp_reader_acquire_for(core, read);
 	if (read->reader == NULL)
 		return QR_AGAIN;
+	/* A client whose partitions take turns returns after the reader has served others. */
+	store_reader_expect(read->reader->reader,
+			    read->reader->is_continued ? UINT32_MAX : read->left_bytes);
 	while (error == QR_OK &&
 	       !(read->reader->has_entry && has_offset(&read->reader->location, read->next))) {
 		/* The pieces of a whole base may lie between two records. */

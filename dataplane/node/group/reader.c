@@ -200,6 +200,7 @@ struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_re
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		reader = &core->readers[r];
 		if (!reader->busy && is_at_offset(reader, read->group, read->next)) {
+			reader->is_continued = true;
 			take(core, reader);
 			return reader;
 		}
@@ -209,6 +210,7 @@ struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_re
 		return NULL;
 	reader = dp_reader_acquire(core, read->group);
 	if (reader != NULL) {
+		reader->is_continued = false;
 		reader->keeps_ns = core->now_ns + DP_READER_KEEP_NS;
 		store_reader_start_offset(reader->reader, read->group->log, read->next,
 					  dp_reader_tag(core, reader));

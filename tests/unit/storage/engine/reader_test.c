@@ -373,6 +373,34 @@ static void a_stream_reads_more_and_more_at_a_time(void **state)
 	assert_true(read_count < 2 * read_blocks / STORE_READ_BLOCKS_MAX);
 }
 
+static void a_request_of_known_size_costs_little_more(void **state)
+{
+	const uint32_t entry_bytes = 5 * QR_BLOCK_BYTES;
+	struct store_location location;
+	struct qr_span bytes;
+	struct store_op op;
+
+	(void)state;
+	for (unsigned i = 0; i < 300; i++)
+		append_one(5);
+	for (qr_index first = 1; first < 200; first += 17) {
+		assert_int_equal(store_window_entry(rig.log, 300, &location, &bytes), QR_OK);
+		reads_forget();
+		store_reader_start_offset(reader, rig.log, (first - 1) * location.record_count,
+					  TAG);
+		for (uint32_t n = 0; n < 26; n++) {
+			store_reader_expect(reader, (26 - n) * entry_bytes);
+			assert_int_equal(next(&location, &bytes), QR_OK);
+			assert_int_equal(location.index, first + n);
+			if (poll_read(&op))
+				finish_read(&op);
+		}
+		assert_in_range(read_blocks, 26 * 5, 26 * 5 + 16 + 1); /* a stride ends in a gap */
+		assert_in_range(read_count, 3, 5);
+		stop();
+	}
+}
+
 static void what_is_read_ahead_leaves_a_long_entry_alone(void **state)
 {
 	(void)state;
@@ -594,6 +622,8 @@ int main(void)
 						set_up_long, tear_down),
 		cmocka_unit_test_setup_teardown(a_stream_reads_more_and_more_at_a_time, set_up_long,
 						tear_down),
+		cmocka_unit_test_setup_teardown(a_request_of_known_size_costs_little_more,
+						set_up_long, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_read_ahead_leaves_a_long_entry_alone,
 						set_up_long, tear_down),
 		cmocka_unit_test_setup_teardown(what_follows_is_read_while_an_entry_is_consumed,
