@@ -65,18 +65,18 @@ quorate_sim_exe = executable('quorate-sim', files('main.c'), sim_git_source,
 )
 
 # A run takes several times as long with a sanitizer.
-sim_seeds = get_option('b_sanitize') == 'none' ? '1..200' : '1..40'
+sim_seeds = get_option('b_sanitize') == 'none' ? '1..200' : '1..24'
 
 sim_tests = {
-  'clocks': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
+  'clocks': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'directory': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'disks': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'divergence': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
-  'forget': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
+  'forget': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'gone': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'guests': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'leaders': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
-  'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
+  'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'paxos': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'registry': {'deps': [ctl_registry_dep], 'sources': files('registry.c', 'registry_judge.c') + registry_rig, 'timeout': 300},

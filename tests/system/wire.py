@@ -1,6 +1,7 @@
 """Datagrams of Quorate made by hand, from docs/formats/wire.md: to send what no client would."""
 
 import contextlib
+import ctypes
 import socket
 import struct
 import time
@@ -25,15 +26,13 @@ def _table(polynomial):
     return table
 
 
-_CRC32C = _table(0x82F63B78)
+_ISAL = ctypes.CDLL("libisal.so.2")
 _CRC64 = _table(0xC96C5795D7870F42)
 
 
 def crc32c(data, crc=0):
-    crc ^= 0xFFFFFFFF
-    for byte in data:
-        crc = crc >> 8 ^ _CRC32C[(crc ^ byte) & 255]
-    return crc ^ 0xFFFFFFFF
+    """A loop in Python would take most of the time of the tests that send many datagrams."""
+    return ~_ISAL.crc32_iscsi(bytes(data), len(data), ~crc) & 0xFFFFFFFF
 
 
 def cluster_id(name):
