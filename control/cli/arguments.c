@@ -94,3 +94,13 @@ unsigned ctl_read_nodes(const char *word, const struct argp_state *state,
 	free(copy);
 	return count;
 }
+
+void ctl_read_command(void *field, char *text, struct argp_state *state)
+{
+	if (state->quoted == 0) {
+		ctl_usage_refuse(state, "'%s' is one word too many: put a command after '--'",
+				 text);
+	}
+	*(char ***)field = state->argv + state->next - 1;
+	state->next = state->argc;
+}

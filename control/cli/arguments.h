@@ -79,6 +79,8 @@ struct ctl_arguments {
 	bool keeps;
 	bool local;
 	bool once;
+	bool is_fresh;
+	bool is_temporary;
 	bool shows_head;
 	bool renews; /* a password, a secret or a key */
 	struct ctl_append_choices appending;
@@ -103,6 +105,8 @@ extern const struct ctl_usage_item ctl_takes_run_dir[];
 
 /** Reads LOG or LOG/PARTITION. The partition may have been given by an option. */
 ctl_usage_reader ctl_read_log;
+/** Reads the words after "--". */
+ctl_usage_reader ctl_read_command;
 /** A node, or several: "4,5", "1-3". Returns how many. */
 unsigned ctl_read_nodes(const char *word, const struct argp_state *state,
 			qr_node ret_nodes[QR_NODE_MAX]);

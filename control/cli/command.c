@@ -138,6 +138,7 @@ const struct ctl_command ctl_commands[] = {
 	{"link", "down", "close a link, to see what a partition does", CTL_TO_KEEP, &ctl_link_down},
 	{"link", "up", "open it again", CTL_TO_KEEP, &ctl_link_up},
 
+	{"dev", NULL, "run a cluster on this machine, until Ctrl-C", CTL_TO_SET_UP, &ctl_dev},
 	{"config", "init", "write a first configuration", CTL_TO_SET_UP, &ctl_config_init},
 	{"config", "check", "what is wrong with a configuration, and how to fix it", CTL_TO_SET_UP,
 	 &ctl_config_check},

@@ -83,6 +83,7 @@ extern const struct ctl_verb ctl_context_add;
 extern const struct ctl_verb ctl_context_list;
 extern const struct ctl_verb ctl_context_remove;
 extern const struct ctl_verb ctl_context_use;
+extern const struct ctl_verb ctl_dev;
 extern const struct ctl_verb ctl_doctor;
 extern const struct ctl_verb ctl_events;
 extern const struct ctl_verb ctl_group_describe;
@@ -152,6 +153,8 @@ extern const struct ctl_verb ctl_user_delete;
 extern const struct ctl_verb ctl_user_list;
 extern const struct ctl_verb ctl_whoami;
 
+/** Become one of Quorate's programs. `words` begin with its name, and end with NULL. */
+enum ctl_exit ctl_launch_program(const char *build_folder, const char *const *words);
 /** Become quorated, with a control daemon beside it that ends with it. */
 enum ctl_exit ctl_launch_node(const char *config, qr_node node);
 

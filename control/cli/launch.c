@@ -168,17 +168,21 @@ static enum ctl_exit run_bench(struct ctl_arguments *arguments)
 const struct ctl_verb ctl_log_tool = {.run = run_log_tool};
 const struct ctl_verb ctl_bench = {.run = run_bench};
 
+enum ctl_exit ctl_launch_program(const char *build_folder, const char *const *words)
+{
+	struct words name = {0};
+
+	add(&name, words[0]);
+	return launch(build_folder, &name, (char **)words + 1);
+}
+
 static enum ctl_exit launch_for(const char *program, const char *build_folder, const char *config,
 				qr_node node)
 {
 	char *number = ctl_heap_print("%u", node);
-	struct words words = {0};
-	enum ctl_exit result;
+	const char *const words[] = {program, "--config", config, "--node", number, NULL};
+	enum ctl_exit result = ctl_launch_program(build_folder, words);
 
-	add(&words, program);
-	add_option(&words, "--config", config);
-	add_option(&words, "--node", number);
-	result = launch(build_folder, &words, (char *[]){NULL});
 	free(number);
 	return result;
 }

@@ -4,6 +4,7 @@
 #   api       requests to control daemons through libquorate's client, and the login file
 #   cluster   commands for logs, members, nodes and operations
 #   config    commands for the configuration and for contexts
+#   dev       a cluster on this machine, for development
 #   doctor    what this machine can do
 #   identity  commands for logins, users, clients, roles, tokens, keys and the audit
 #   records   append and read
@@ -51,6 +52,9 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'config/config_problems.c',
   'config/context.c',
   'config/context_run.c',
+  'dev/dev.c',
+  'dev/home.c',
+  'dev/processes.c',
   'doctor/doctor.c',
   'doctor/doctor_cpu.c',
   'doctor/doctor_disk.c',

@@ -8,6 +8,9 @@
 #include "dataplane/config/keys.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -91,15 +94,44 @@ uint64_t dp_config_empty_bytes(const struct dp_config *config)
 	return ((uint64_t)qr_blocks_for(config->ready_bytes) + 4) * QR_BLOCK_BYTES;
 }
 
+const char *dp_config_dev_path(void)
+{
+	static _Thread_local char path[PATH_MAX];
+	const char *state = secure_getenv("XDG_STATE_HOME");
+	bool has_state = state != NULL && state[0] == '/';
+	const char *base = has_state ? state : secure_getenv("HOME");
+
+	if (base == NULL || base[0] != '/')
+		return NULL;
+	return snprintf(path, sizeof(path), "%s%s/quorate/dev/quorate.ini", base,
+			has_state ? "" : "/.local/state") < (int)sizeof(path)
+		       ? path
+		       : NULL;
+}
+
+/* `quorate dev` locks its configuration while it runs. */
+static const char *find_running_dev(void)
+{
+	const char *path = dp_config_dev_path();
+	struct flock lock = {.l_type = F_RDLCK};
+	int fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	bool runs = fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return runs ? path : NULL;
+}
+
 const char *dp_config_find(void)
 {
-	static const char *const places[] = {"./quorate.ini", "/etc/quorate/quorate.ini"};
+	const char *const places[] = {"./quorate.ini", find_running_dev(),
+				      "/etc/quorate/quorate.ini"};
 	const char *named = secure_getenv("QUORATE_CONFIG");
 
 	if (named != NULL && named[0] != '\0')
 		return named;
 	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-		if (access(places[i], R_OK) == 0)
+		if (places[i] != NULL && access(places[i], R_OK) == 0)
 			return places[i];
 	}
 	return NULL;

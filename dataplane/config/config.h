@@ -181,9 +181,11 @@ QR_MUST_USE enum qr_error dp_config_check_rules(const struct dp_log_config *log,
 						struct dp_config_problem *ret_problem);
 /**
  * Where to look when no --config is given: what QUORATE_CONFIG names, else ./quorate.ini, else
- * /etc/quorate/quorate.ini; NULL: none of them is there.
+ * that of a running `quorate dev`, else /etc/quorate/quorate.ini; NULL: none of them is there.
  */
 const char *dp_config_find(void);
+/** Where this user's `quorate dev` keeps its configuration. NULL: there is no home. */
+const char *dp_config_dev_path(void);
 /** Create the missing directories of a configured path. On failure, errno has the cause. */
 bool dp_config_make_path(const char *path);
 

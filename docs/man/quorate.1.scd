@@ -22,6 +22,7 @@ A command takes the cluster from the first of these that is set:
 . _$QUORATE_CONFIG_
 . _./quorate.ini_
 . the context in use (*quorate context use*)
+. your *quorate dev*, while it runs in its usual directory
 . _/etc/quorate/quorate.ini_
 
 _$QUORATE_API_ selects only the control daemon, and overrides the daemon of the context in use. If nothing else names a cluster, this variable is enough.
@@ -917,6 +918,17 @@ sends to that peer nor receives from it.
 
 *--run-dir*=_DIR_
 	The directory of the sockets, instead of _run\_dir_ of the configuration.
+
+## dev [--data DIRECTORY | --temporary] [--fresh] [--port N] [--cluster NAME] [-- COMMAND...]
+
+Runs a secured cluster of three nodes on 127.0.0.1, with the log _events_, control daemons and a Kafka gateway, until Ctrl-C. Once it is ready, it prints the
+addresses, and a user and password for the page and for Kafka; with *-o json*, as one line.
+
+The cluster stays in _DIRECTORY_, by default _~/.local/state/quorate/dev_. *--fresh* first deletes what earlier runs stored there. *--temporary* runs a new
+cluster on free ports, and deletes it at the end. *--port* is the port of node 1.
+
+With a _COMMAND_, the cluster runs until that ends, and the exit status is the command's. Its environment has _$QUORATE_CONFIG_, and each member of the JSON
+line, such as _$QUORATE_DEV_KAFKA_.
 
 ## config init [FILE] [--cluster NAME] [--data DIRECTORY]
 

@@ -59,6 +59,7 @@ cluster_tests = {
   'cores': {'timeout': 240},
   'datagrams': {'timeout': 120},
   'deletion': {'timeout': 180, 'needs': [quorate_controld_exe]},
+  'dev': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
   'directory': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'disk': {'timeout': 240},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},
@@ -159,7 +160,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
+  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'dev', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
   'http_records',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'log_rules', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',

@@ -82,16 +82,6 @@ static void read_address(void *body, char *text, struct argp_state *state)
 	ctl_service_put(body, "scheme", json_string(is_secure ? "https" : "http"));
 }
 
-static void read_command(void *field, char *text, struct argp_state *state)
-{
-	if (state->quoted == 0) {
-		ctl_usage_refuse(state, "'%s' is one word too many: put a command after '--'",
-				 text);
-	}
-	*(char ***)field = state->argv + state->next - 1;
-	state->next = state->argc;
-}
-
 static void read_tag(void *body, char *text, struct argp_state *state)
 {
 	ctl_json_append(ctl_service_member(body, "tags", json_array),
@@ -196,7 +186,7 @@ static const struct ctl_usage_item register_items[] = {
 	{NULL, 0, "SERVICE", "the service needs a name", CTL_AT(name), ctl_service_read_name},
 	{NULL, 0, "ADDRESS:PORT", "where does the instance listen? Give ADDRESS:PORT", CTL_AT(body),
 	 read_address},
-	{NULL, 0, "[-- COMMAND...]", NULL, CTL_AT(command), read_command},
+	{NULL, 0, "[-- COMMAND...]", NULL, CTL_AT(command), ctl_read_command},
 	{"id", 0, "ID", "of the instance; default ADDRESS:PORT", CTL_AT(instance),
 	 ctl_service_read_name},
 	{"tag", 0, "TAG", "for lookups; may be repeated", CTL_AT(body), read_tag},

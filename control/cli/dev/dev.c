@@ -1,0 +1,230 @@
+/*
+ * `quorate dev`: a secured cluster on this machine, with control daemons and a Kafka gateway, for
+ * as long as the command runs. Its directory is home.c's, and its processes are processes.c's.
+ */
+#include "control/base/heap.h"
+#include "control/base/json.h"
+#include "control/base/units.h"
+#include "control/cli/api/api.h"
+#include "control/cli/command.h"
+#include "control/cli/dev/home.h"
+#include "control/cli/dev/processes.h"
+#include "control/cli/terminal/interrupt.h"
+
+#include "dataplane/config/keys.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define USER "dev"
+#define PORT_MIN 1024u
+#define START_NS 60000000000ull
+
+static const char doc[] =
+	"Run a secured cluster of three nodes on this machine, with its page and a Kafka port, "
+	"until Ctrl-C. It needs no configuration and no privileges.\v"
+	"Other commands find the cluster while it runs. Its records stay in "
+	"~/.local/state/quorate/dev.\n\n"
+	"With a COMMAND, the cluster stops when that ends, and its exit status is returned. The "
+	"command gets QUORATE_CONFIG, and QUORATE_DEV_ENDPOINTS, _CLUSTER, _PAGE, _KAFKA, _USER, "
+	"_PASSWORD and _CONFIG.\n\n"
+	"Examples:\n"
+	"  quorate dev\n"
+	"  quorate dev --temporary -- pytest";
+
+/* The daemons may still be electing their leader, so the first request may have to wait. */
+static bool create_user(struct ctl_options *options, const char *password)
+{
+	struct ctl_api_request request = {.may_lack = true, .timeout = START_NS};
+	json_t *user = NULL;
+	json_t *body = json_pack("{s:s, s:s, s:[s]}", "name", USER, "password", password, "roles",
+				 "admin");
+	enum ctl_exit result = ctl_api_call(options, &request, &user, "/v1/users/" USER);
+
+	request = (struct ctl_api_request){.method = "POST", .body = body, .timeout = START_NS};
+	if (result == CTL_EXIT_OK && user == NULL)
+		result = ctl_api_call(options, &request, NULL, "/v1/users");
+	json_decref(user);
+	json_decref(body);
+	return result == CTL_EXIT_OK;
+}
+
+static bool start(struct ctl_dev_processes *processes, const char *config)
+{
+	static const char *const numbers[CTL_DEV_NODES] = {"-n1", "-n2", "-n3"};
+	const char *const nodes[] = {"quorated", "-c", config, "-n1", "-n2", "-n3", NULL};
+	const char *const gateway[] = {"quorate-kafka", "-c", config, "-n1", "--loops=1",
+				       "--auto-create", NULL};
+	bool is_started = ctl_dev_start_server(processes, "dataplane", nodes) &&
+			  ctl_dev_await_ready(processes);
+
+	for (uint32_t n = 0; is_started && n < CTL_DEV_NODES; n++) {
+		const char *const daemon[] = {"quorate-controld", "-c", config, numbers[n], NULL};
+
+		is_started = ctl_dev_start_server(processes, "control", daemon);
+	}
+	return is_started && ctl_dev_start_server(processes, "control", gateway) &&
+	       ctl_dev_await_ready(processes);
+}
+
+/** All that a client needs. */
+static json_t *describe(const struct ctl_dev_home *home, const struct dp_config *config)
+{
+	const struct dp_node_config *first = &config->nodes[0];
+	char *page = ctl_heap_print("http://%s/",
+				    ctl_units_address(first->control_ip, first->control_port).text);
+	char *endpoints = NULL;
+	json_t *facts;
+
+	for (uint32_t n = 0; n < config->node_count; n++) {
+		const struct dp_node_config *node = &config->nodes[n];
+
+		ctl_heap_add(&endpoints, "%s%s", n == 0 ? "" : ",",
+			     ctl_units_address(node->host_ip, node->host_port).text);
+	}
+	facts = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "cluster", config->cluster,
+			  "endpoints", endpoints, "page", page, "kafka",
+			  ctl_units_address(first->kafka.ip, first->kafka.port).text, "user", USER,
+			  "password", home->password, "config", ctl_json_string(home->config_path));
+	free(endpoints);
+	free(page);
+	return facts;
+}
+
+static void export_facts(json_t *facts, const char *config_path)
+{
+	const char *key;
+	const json_t *value;
+
+	/* NOLINTBEGIN(concurrency-mt-unsafe): no other thread runs between requests */
+	json_object_foreach(facts, key, value)
+	{
+		char *name = ctl_heap_print("QUORATE_DEV_%s", key);
+
+		for (char *letter = name; *letter != '\0'; letter++)
+			*letter = (char)(toupper)((unsigned char)*letter);
+		(void)setenv(name, json_string_value(value), 1);
+		free(name);
+	}
+	(void)setenv("QUORATE_CONFIG", config_path, 1);
+	/* NOLINTEND(concurrency-mt-unsafe) */
+}
+
+/** True if a command without options in this shell would use the cluster. */
+static bool is_found(const char *config_path)
+{
+	struct ctl_options plain = {0};
+	const char *found = ctl_options_resolve(&plain) == CTL_EXIT_OK &&
+					    plain.target.endpoints == NULL && plain.api == NULL
+				    ? ctl_target_config_path(&plain.target)
+				    : NULL;
+	char *path = found != NULL ? realpath(found, NULL) : NULL;
+	bool is_same = path != NULL && strcmp(path, config_path) == 0;
+
+	free(path);
+	ctl_options_fini(&plain);
+	return is_same;
+}
+
+static void print(json_t *facts, const char *config_path)
+{
+	ctl_json_make_plain(facts, stdout);
+	printf("The cluster '%s' is ready. Ctrl-C stops it.\n\n"
+	       "  nodes     %s\n"
+	       "  page      %s\n"
+	       "  Kafka     %s, with SASL_PLAINTEXT and PLAIN\n"
+	       "  user      " USER ", for the page and for Kafka\n"
+	       "  password  %s\n"
+	       "  config    %s\n\n",
+	       ctl_json_word(facts, "cluster"), ctl_json_word(facts, "endpoints"),
+	       ctl_json_word(facts, "page"), ctl_json_word(facts, "kafka"),
+	       ctl_json_word(facts, "password"), ctl_json_word(facts, "config"));
+	printf("In another terminal%s:\n\n"
+	       "  echo hello | quorate append events\n"
+	       "  quorate read events\n",
+	       is_found(config_path) ? "" : ", set QUORATE_CONFIG to that file, and run");
+}
+
+static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev_home *home,
+			   const struct dp_config *config)
+{
+	struct ctl_dev_processes processes;
+	json_t *facts = describe(home, config);
+	bool is_well = ctl_dev_processes_init(&processes, home->directory) &&
+		       start(&processes, home->config_path) &&
+		       create_user(arguments->options, home->password);
+
+	if (is_well && arguments->command != NULL) {
+		export_facts(facts, home->config_path);
+	} else if (is_well && arguments->options->json) {
+		(void)ctl_json_print(facts, stdout, JSON_COMPACT);
+		(void)putchar('\n');
+	} else if (is_well) {
+		print(facts, home->config_path);
+	}
+	(void)fflush(stdout);
+	is_well = is_well && ctl_dev_serve(&processes, arguments->command);
+	ctl_dev_processes_fini(&processes);
+	json_decref(facts);
+	return is_well ? (enum ctl_exit)processes.command_status : CTL_EXIT_FAILED;
+}
+
+static enum ctl_exit run(struct ctl_arguments *arguments)
+{
+	/* These would send requests, or the command's, to another cluster. */
+	static const char *const foreign[] = {"QUORATE_API", "QUORATE_CONTEXT",
+					      "QUORATE_CREDENTIALS"};
+	struct ctl_options *options = arguments->options;
+	enum ctl_exit result = CTL_EXIT_FAILED;
+	struct dp_config *config = NULL;
+	struct ctl_dev_home home;
+
+	for (size_t i = 0; i < sizeof(foreign) / sizeof(foreign[0]); i++)
+		(void)unsetenv(foreign[i]); /* NOLINT(concurrency-mt-unsafe): there is one thread */
+	ctl_interrupt_catch();
+	ctl_interrupt_catch_hangup();
+	if (ctl_dev_home_open(&home, arguments)) {
+		options->target.config = home.config_path;
+		config = ctl_options_config(options, true, &result);
+	}
+	if (config != NULL)
+		result = serve(arguments, &home, config);
+	options->target.config = NULL;
+	ctl_dev_home_close(&home, config != NULL ? config->run_dir : NULL);
+	free(config);
+	return result;
+}
+
+static void check(void *context, const struct argp_state *state)
+{
+	const struct ctl_arguments *arguments = context;
+	const struct ctl_options *options = arguments->options;
+
+	if (options->target.config != NULL || options->target.endpoints != NULL ||
+	    options->context != NULL || options->api != NULL)
+		ctl_usage_refuse(state, "this command starts a cluster of its own: name no other");
+	if (options->target.cluster != NULL && !dp_config_name_is_valid(options->target.cluster))
+		ctl_usage_refuse(state, "a cluster's name has letters, digits, '.', '_' and '-'");
+	if (arguments->is_temporary && arguments->data != NULL)
+		ctl_usage_refuse(state, "--temporary and --data conflict: leave one out");
+	if (arguments->data != NULL && arguments->data[0] == '\0')
+		ctl_usage_refuse(state, "--data needs the name of a directory");
+	if (arguments->number != 0 &&
+	    (arguments->number < PORT_MIN || arguments->number > CTL_DEV_PORT_MAX))
+		ctl_usage_refuse(state, "--port must be from %u to %u", PORT_MIN, CTL_DEV_PORT_MAX);
+}
+
+static const struct ctl_usage_item items[] = {
+	{NULL, 0, "[-- COMMAND...]", NULL, CTL_AT(command), ctl_read_command},
+	{"data", 0, "DIRECTORY", "keep the cluster there", CTL_AT(data), NULL},
+	{"fresh", 0, NULL, "first delete the records, logs and users of earlier runs",
+	 CTL_AT(is_fresh), NULL},
+	{"temporary", 0, NULL, "a new cluster on free ports, which is deleted at the end",
+	 CTL_AT(is_temporary), NULL},
+	{"port", 0, "N", "of node 1; default 7100, or the next free one", CTL_AT(number),
+	 ctl_usage_number},
+	{0},
+};
+
+const struct ctl_verb ctl_dev = {.doc = doc, .items = {items}, .check = check, .run = run};

@@ -1,0 +1,283 @@
+/*
+ * Owns a development cluster's directory. Each start writes the configuration anew, and holds a
+ * lock on it. That lock keeps a second start out, and tells other commands that the cluster runs.
+ *
+ * A crash leaves an unlocked configuration, which other commands ignore.
+ */
+#include "control/cli/dev/home.h"
+
+#include "control/base/folders.h"
+#include "control/base/heap.h"
+#include "control/token/secret.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define HEADING "# 'quorate dev' writes this file at each start.\n"
+#define FIRST_PORT 7100u
+#define NODE_PORTS 100u /* from one node to the next */
+#define KAFKA_PORT 9092u
+#define TEMPORARY_PORT 10000u /* and as many more; all are below the ports of clients */
+#define PORT_TRIES 100u
+#define PASSWORD_BYTES 15u
+#define TREE_DESCRIPTORS 16
+
+/* ---- ports ---- */
+
+static bool is_free(int type, uint32_t port)
+{
+	const struct sockaddr_in address = {.sin_family = AF_INET,
+					    .sin_port = htons((uint16_t)port),
+					    .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+	bool is_bound;
+
+	/* The connections of the last run may still be in TIME_WAIT. */
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){type == SOCK_STREAM}, sizeof(int));
+	is_bound = bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0;
+	(void)close(fd);
+	return is_bound;
+}
+
+static uint32_t kafka_port(uint32_t first)
+{
+	return first == FIRST_PORT ? KAFKA_PORT : first + KAFKA_PORT % NODE_PORTS;
+}
+
+static bool are_free(uint32_t first)
+{
+	for (uint32_t port = first; port < first + CTL_DEV_NODES * NODE_PORTS; port += NODE_PORTS) {
+		if (!is_free(SOCK_DGRAM, port) ||
+		    !is_free(SOCK_STREAM, wire_daemon_port((uint16_t)port)))
+			return false;
+	}
+	return is_free(SOCK_STREAM, kafka_port(first));
+}
+
+/** The port of node 1; 0: none is free. Temporary clusters that start together avoid each other. */
+static uint32_t choose_port(const struct ctl_arguments *arguments)
+{
+	uint32_t port = arguments->is_temporary
+				? TEMPORARY_PORT + arc4random_uniform(TEMPORARY_PORT)
+				: FIRST_PORT;
+
+	if (arguments->number != 0)
+		return are_free((uint32_t)arguments->number) ? (uint32_t)arguments->number : 0;
+	for (uint32_t n = 0; n < PORT_TRIES; n++, port += NODE_PORTS) {
+		if (are_free(port))
+			return port;
+	}
+	return 0;
+}
+
+/* ---- files ---- */
+
+static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *walk)
+{
+	(void)status;
+	(void)kind;
+	(void)walk;
+	return remove(path);
+}
+
+/** Delete a file, or a directory with its contents. Follows no link. */
+static bool remove_tree(const char *path)
+{
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): without FTW_CHDIR it shares nothing */
+	return nftw(path, remove_one, TREE_DESCRIPTORS, FTW_DEPTH | FTW_PHYS) == 0 ||
+	       errno == ENOENT;
+}
+
+/** The first line of a file of the directory, with its end, to free. NULL: there is none. */
+static char *read_line(const struct ctl_dev_home *home, const char *name)
+{
+	char *path = ctl_heap_print("%s/%s", home->directory, name);
+	FILE *stream = fopen(path, "re");
+	char line[sizeof(HEADING)];
+	bool has_line = stream != NULL && fgets(line, sizeof(line), stream) != NULL;
+
+	if (stream != NULL)
+		(void)fclose(stream);
+	free(path);
+	return has_line ? ctl_heap_print("%s", line) : NULL;
+}
+
+static bool make_directory(struct ctl_dev_home *home, const struct ctl_arguments *arguments)
+{
+	const char *scratch = ctl_options_environment("TMPDIR");
+	const char *usual = dp_config_dev_path();
+	char *path;
+
+	if (arguments->is_temporary) {
+		path = ctl_heap_print("%s/quorate-dev-XXXXXX", scratch ? scratch : "/var/tmp");
+		home->is_temporary = mkdtemp(path) != NULL;
+	} else if (arguments->data != NULL || usual != NULL) {
+		path = arguments->data != NULL ? ctl_heap_print("%s/.", arguments->data)
+					       : ctl_heap_print("%s", usual);
+		ctl_folders_make(path);
+		*strrchr(path, '/') = '\0';
+	} else {
+		ctl_complain("HOME is not set: use --data DIRECTORY or --temporary");
+		return false;
+	}
+	home->directory = realpath(path, NULL);
+	if (home->directory == NULL)
+		ctl_complain("%s cannot be created: choose another place with --data", path);
+	free(path);
+	return home->directory != NULL;
+}
+
+/* A start that failed early may have left an empty configuration. */
+static bool is_unused(const struct ctl_dev_home *home)
+{
+	struct stat status;
+	bool has_config = stat(home->config_path, &status) == 0 && status.st_size == 0;
+	struct dirent **entries = NULL;
+	int count = scandir(home->directory, &entries, NULL, NULL);
+
+	for (int e = 0; e < count; e++)
+		free(entries[e]);
+	free(entries);
+	return count == 2 + has_config;
+}
+
+/* The directory must be empty or ours, because --fresh deletes its files. */
+static bool lock(struct ctl_dev_home *home)
+{
+	char *heading = read_line(home, "quorate.ini");
+	bool is_ours = heading != NULL && strcmp(heading, HEADING) == 0;
+
+	free(heading);
+	if (!is_ours && !is_unused(home)) {
+		ctl_complain("%s has other files: give --data an empty directory", home->directory);
+		return false;
+	}
+	home->config_fd = open(home->config_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (home->config_fd < 0) {
+		ctl_complain("%s cannot be written: %s", home->config_path, strerrordesc_np(errno));
+		return false;
+	}
+	if (fcntl(home->config_fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
+		return true;
+	ctl_complain("'quorate dev' already runs in %s: use that cluster, or add --temporary",
+		     home->directory);
+	return false;
+}
+
+static bool forget(const struct ctl_dev_home *home)
+{
+	static const char *const names[] = {"1", "2", "3", "cluster.key", "password"};
+	bool is_gone = true;
+
+	for (size_t i = 0; is_gone && i < sizeof(names) / sizeof(names[0]); i++) {
+		char *path = ctl_heap_print("%s/%s", home->directory, names[i]);
+
+		is_gone = remove_tree(path);
+		if (!is_gone)
+			ctl_complain("%s cannot be deleted: %s", path, strerrordesc_np(errno));
+		free(path);
+	}
+	return is_gone;
+}
+
+static bool has_direct_io(const struct ctl_dev_home *home)
+{
+	int fd = open(home->config_path, O_RDONLY | O_DIRECT | O_CLOEXEC);
+
+	return fd >= 0 && close(fd) == 0;
+}
+
+/* All three nodes share one thread, which sleeps while they are idle. */
+static bool write_config(const struct ctl_dev_home *home, const char *cluster, uint32_t port)
+{
+	char *text = ctl_heap_print(HEADING "[cluster]\nname = %s\n\n"
+					    "[dataplane]\nidle = thrifty\nlcores = 1\n\n"
+					    "[storage]\ndirect_io = %s\n\n"
+					    "[security]\n\n"
+					    "[control]\nnodes = 1,2,3\n\n"
+					    "[log events]\n",
+				    cluster, has_direct_io(home) ? "on" : "off");
+	bool is_written;
+
+	for (uint32_t node = 1; node <= CTL_DEV_NODES; node++) {
+		ctl_heap_add(&text, "\n[node %u]\ndata = \"%s/%u\"\nhost = 127.0.0.1:%u\n", node,
+			     home->directory, node, port + (node - 1) * NODE_PORTS);
+		if (node == 1)
+			ctl_heap_add(&text, "kafka = 127.0.0.1:%u\n", kafka_port(port));
+	}
+	is_written = dprintf(home->config_fd, "%s", text) > 0 &&
+		     ftruncate(home->config_fd, (off_t)strlen(text)) == 0;
+	free(text);
+	return is_written;
+}
+
+static bool keep_password(struct ctl_dev_home *home)
+{
+	char *path = ctl_heap_print("%s/password", home->directory);
+	bool is_kept = true;
+
+	home->password = read_line(home, "password");
+	if (home->password == NULL) {
+		int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+		home->password = ctl_secret_draw(PASSWORD_BYTES);
+		is_kept = dprintf(fd, "%s\n", home->password) > 0 && fsync(fd) == 0;
+		(void)close(fd);
+	}
+	home->password[strcspn(home->password, "\r\n")] = '\0';
+	free(path);
+	return is_kept;
+}
+
+/* A cluster's sockets are in a directory of its name, so each temporary one needs its own. */
+static const char *temporary_name(const struct ctl_dev_home *home)
+{
+	return strrchr(home->directory, '/') + strlen("/quorate-");
+}
+
+bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *arguments)
+{
+	const char *cluster = arguments->options->target.cluster;
+	uint32_t port;
+
+	*home = (struct ctl_dev_home){.config_fd = -1};
+	if (!make_directory(home, arguments))
+		return false;
+	home->config_path = ctl_heap_print("%s/quorate.ini", home->directory);
+	if (!lock(home))
+		return false;
+	port = choose_port(arguments);
+	if (port == 0) {
+		ctl_complain("the ports are in use: choose others with --port");
+		return false;
+	}
+	if (arguments->is_fresh && !forget(home))
+		return false;
+	if (cluster == NULL)
+		cluster = home->is_temporary ? temporary_name(home) : "dev";
+	if (write_config(home, cluster, port) && keep_password(home))
+		return true;
+	ctl_complain("%s cannot be written: %s", home->directory, strerrordesc_np(errno));
+	return false;
+}
+
+void ctl_dev_home_close(struct ctl_dev_home *home, const char *run_dir)
+{
+	const char *slash = run_dir != NULL ? strrchr(run_dir, '/') : NULL;
+
+	if (home->is_temporary && home->directory != NULL) {
+		(void)remove_tree(home->directory);
+		if (slash != NULL && strcmp(slash + 1, temporary_name(home)) == 0)
+			(void)remove_tree(run_dir);
+	}
+	if (home->config_fd >= 0)
+		(void)close(home->config_fd);
+	ctl_secret_free(home->password);
+	free(home->config_path);
+	free(home->directory);
+}

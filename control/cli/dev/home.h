@@ -1,0 +1,25 @@
+/*
+ * The directory of a development cluster: its configuration, key, password and records.
+ */
+#ifndef CTL_CLI_DEV_HOME_H
+#define CTL_CLI_DEV_HOME_H
+
+#include "control/cli/arguments.h"
+
+#define CTL_DEV_NODES 3u
+#define CTL_DEV_PORT_MAX 65000u
+
+struct ctl_dev_home {
+	char *directory;
+	char *config_path;
+	int config_fd; /* locked while the cluster runs */
+	char *password;
+	bool is_temporary;
+};
+
+/** Create or take over the directory, and write its configuration. Prints why it fails. */
+bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *arguments);
+/** Also after a failed open. Deletes a temporary directory, and its `run_dir` unless NULL. */
+void ctl_dev_home_close(struct ctl_dev_home *home, const char *run_dir);
+
+#endif

@@ -1,0 +1,213 @@
+/*
+ * Owns the child processes of `quorate dev`. The servers have sessions of their own, so Ctrl-C
+ * reaches only this process and the user's command, and the servers stop in order. If this process
+ * is killed, the kernel sends them SIGTERM.
+ */
+#include "control/cli/dev/processes.h"
+
+#include "control/base/heap.h"
+#include "control/cli/command.h"
+#include "control/cli/terminal/interrupt.h"
+
+#include "consensus/base/assert.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SHOWN_BYTES 1000 /* of the servers' output, after a failure */
+#define NOT_FOUND_STATUS 127
+#define SIGNALLED_STATUS 128
+
+static sigset_t mask_children(int how)
+{
+	sigset_t signals;
+
+	(void)sigemptyset(&signals);
+	(void)sigaddset(&signals, SIGCHLD);
+	(void)pthread_sigmask(how, &signals, NULL);
+	return signals;
+}
+
+bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const char *directory)
+{
+	const sigset_t signals = mask_children(SIG_BLOCK);
+	struct sockaddr *address = (struct sockaddr *)&processes->ready_address;
+
+	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would hide the children's ends */
+	*processes = (struct ctl_dev_processes){
+		.output_path = ctl_heap_print("%s/output", directory),
+		.ended_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK),
+		.ready_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0),
+		.ready_address = {.sun_family = AF_UNIX},
+	};
+	processes->output_fd = open(processes->output_path,
+				    O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
+	/* An address without a path makes the kernel choose an abstract name. */
+	if (processes->output_fd < 0 || processes->ended_fd < 0 ||
+	    bind(processes->ready_fd, address, sizeof(sa_family_t)) != 0 ||
+	    getsockname(processes->ready_fd, address, &(socklen_t){sizeof(struct sockaddr_un)}) !=
+		    0) {
+		ctl_complain("the cluster cannot start in %s: %s", directory,
+			     strerrordesc_np(errno));
+		return false;
+	}
+	processes->ready_address.sun_path[0] = '@';
+	return true;
+}
+
+static pid_t fork_child(void)
+{
+	pid_t parent = getpid();
+	pid_t child = fork();
+
+	if (child < 0)
+		ctl_complain("no process can be started: %s", strerrordesc_np(errno));
+	if (child != 0)
+		return child;
+	(void)signal(SIGTERM, SIG_DFL);
+	(void)signal(SIGPIPE, SIG_DFL);
+	(void)mask_children(SIG_UNBLOCK);
+	if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent)
+		_exit(CTL_EXIT_FAILED);
+	return 0;
+}
+
+bool ctl_dev_start_server(struct ctl_dev_processes *processes, const char *build_folder,
+			  const char *const *words)
+{
+	pid_t pid = fork_child();
+
+	QR_ASSERT(processes->count < CTL_DEV_SERVERS_MAX);
+	if (pid == 0) {
+		(void)setsid();
+		(void)dup2(processes->output_fd, STDOUT_FILENO);
+		(void)dup2(processes->output_fd, STDERR_FILENO);
+		/* NOLINTNEXTLINE(concurrency-mt-unsafe): the child has one thread */
+		(void)setenv("NOTIFY_SOCKET", processes->ready_address.sun_path, 1);
+		_exit((int)ctl_launch_program(build_folder, words));
+	}
+	if (pid < 0)
+		return false;
+	processes->servers[processes->count].program = words[0];
+	processes->servers[processes->count++].pid = pid;
+	return true;
+}
+
+static void complain_of_end(const struct ctl_dev_processes *processes, const char *program)
+{
+	off_t size_bytes = lseek(processes->output_fd, 0, SEEK_END);
+	char text[SHOWN_BYTES + 1] = {0};
+	char *rest = text;
+
+	(void)!pread(processes->output_fd, text, SHOWN_BYTES,
+		     size_bytes > SHOWN_BYTES ? size_bytes - SHOWN_BYTES : 0);
+	if (size_bytes > SHOWN_BYTES)
+		(void)strsep(&rest, "\n"); /* the first line is incomplete */
+	ctl_complain("%s has ended, so the cluster stops; the last lines of %s follow", program,
+		     processes->output_path);
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		if (line[0] != '\0')
+			ctl_complain("  %s", line);
+	}
+}
+
+static void reap_command(struct ctl_dev_processes *processes, int flags)
+{
+	int status = 0;
+	pid_t ended;
+
+	do {
+		ended = processes->command != 0 ? waitpid(processes->command, &status, flags) : 0;
+	} while (ended < 0 && errno == EINTR);
+	if (ended == 0)
+		return;
+	processes->command = 0;
+	processes->command_status =
+		WIFEXITED(status) ? WEXITSTATUS(status) : SIGNALLED_STATUS + WTERMSIG(status);
+}
+
+/** Wait for the next event. Returns false if a server has ended. */
+static bool step(struct ctl_dev_processes *processes)
+{
+	struct pollfd waits[] = {{.fd = ctl_interrupt_fd(), .events = POLLIN},
+				 {.fd = processes->ended_fd, .events = POLLIN},
+				 {.fd = processes->ready_fd, .events = POLLIN}};
+	char state[sizeof(struct signalfd_siginfo) + 1] = {0};
+
+	(void)poll(waits, sizeof(waits) / sizeof(waits[0]), -1);
+	if (read(processes->ready_fd, state, sizeof(state) - 1) > 0)
+		processes->ready_count += strcmp(state, "READY=1") == 0;
+	(void)!read(processes->ended_fd, state, sizeof(state));
+	reap_command(processes, WNOHANG);
+	for (uint32_t s = 0; s < processes->count; s++) {
+		if (waitpid(processes->servers[s].pid, NULL, WNOHANG) != 0) {
+			processes->servers[s].pid = 0;
+			complain_of_end(processes, processes->servers[s].program);
+			return false;
+		}
+	}
+	return true;
+}
+
+bool ctl_dev_await_ready(struct ctl_dev_processes *processes)
+{
+	while (processes->ready_count < processes->count) {
+		if (!step(processes) || ctl_interrupt_is_wanted())
+			return false;
+	}
+	return true;
+}
+
+bool ctl_dev_serve(struct ctl_dev_processes *processes, char **command)
+{
+	if (command != NULL) {
+		pid_t pid = fork_child();
+
+		if (pid == 0) {
+			(void)execvp(command[0], command);
+			ctl_complain("cannot run %s: %s", command[0], strerrordesc_np(errno));
+			_exit(NOT_FOUND_STATUS);
+		}
+		if (pid < 0)
+			return false;
+		processes->command = pid;
+	}
+	while (!ctl_interrupt_is_wanted() && (command == NULL || processes->command != 0)) {
+		if (!step(processes))
+			return false;
+	}
+	return true;
+}
+
+void ctl_dev_processes_fini(struct ctl_dev_processes *processes)
+{
+	if (processes->command != 0)
+		(void)kill(processes->command, SIGTERM);
+	reap_command(processes, 0);
+	/* The first server has the nodes, which the others need until they have stopped. */
+	for (uint32_t s = processes->count; s-- > 1;) {
+		if (processes->servers[s].pid != 0)
+			(void)kill(processes->servers[s].pid, SIGTERM);
+	}
+	for (uint32_t s = processes->count; s-- > 0;) {
+		pid_t pid = processes->servers[s].pid;
+
+		if (s == 0 && pid != 0)
+			(void)kill(pid, SIGTERM);
+		while (pid != 0 && waitpid(pid, NULL, 0) < 0 && errno == EINTR)
+			;
+	}
+	(void)close(processes->output_fd);
+	(void)close(processes->ended_fd);
+	(void)close(processes->ready_fd);
+	free(processes->output_path);
+}
