@@ -10,6 +10,7 @@ project('quorate', 'c',
 )
 
 cc = meson.get_compiler('c')
+is_x86 = host_machine.cpu_family() == 'x86_64'
 docdir = get_option('prefix') / get_option('datadir') / 'doc/quorate'
 
 # Code writes #include "consensus/raft/raft.h": the only include root is the repository's.
@@ -24,7 +25,7 @@ add_project_arguments(
   '-Wswitch-enum',
   '-Wundef',
   '-Wformat=2',
-  '-march=' + get_option('march'),
+  is_x86 ? ['-march=' + get_option('march')] : [],
   '-D_GNU_SOURCE',
   '-DQUORATE_VERSION="@0@"'.format(meson.project_version()),
   '-DQUORATE_DOCDIR="@0@"'.format(docdir),
@@ -38,14 +39,15 @@ endif
 
 # Dependencies of the client library. The reason for each is in docs/DECISIONS.md.
 isal_dep = dependency('libisal', version: '>=2.30')
-ipsec_mb_dep = cc.find_library('IPSec_MB', has_headers: 'intel-ipsec-mb.h')
+ipsec_mb_dep = is_x86 ? cc.find_library('IPSec_MB', has_headers: 'intel-ipsec-mb.h') : declare_dependency()
 nettle_dep = dependency('nettle', version: '>=3.8')
 jansson_dep = dependency('jansson', version: '>=2.13')
 curl_dep = dependency('libcurl', version: '>=7.88').partial_dependency(compile_args: true, includes: true) # it is loaded when needed
 threads_dep = dependency('threads')
 
 # A project that embeds Quorate wants the library, unless it asks for more.
-with_programs = not get_option('programs').disable_auto_if(meson.is_subproject()).disabled()
+programs = get_option('programs').require(is_x86, error_message: 'the programs run only on x86-64')
+with_programs = not programs.disable_auto_if(meson.is_subproject()).disabled()
 
 # The compressions of Kafka's batches, which are loaded when needed. The library alone also builds without them.
 compression_headers = []

@@ -1,6 +1,6 @@
 /*
- * The seam to Nettle and intel-ipsec-mb. Secrets are uniform already, so a derivation is
- * HKDF-Expand alone (RFC 5869 §3.3). The library computes a tag and leaves the comparison to us.
+ * Key derivation, and the check of tags. Secrets are uniform already, so a derivation is
+ * HKDF-Expand alone (RFC 5869 §3.3). gcm_x86.c or gcm_portable.c encrypts, and computes the tags.
  */
 #include "consensus/base/assert.h"
 #include "consensus/seal/internal.h"
@@ -9,10 +9,14 @@
 #include <nettle/hmac.h>
 #include <nettle/memops.h>
 
-_Static_assert(sizeof(struct gcm_key_data) <= sizeof(struct seal_cipher), "the round keys fit");
 _Static_assert(SEAL_SECRET_BYTES == SHA256_DIGEST_SIZE, "one block of HKDF is a secret");
 
-struct seal_code seal_code;
+const char *seal_start_problem(enum qr_error error)
+{
+	if (error == QR_VERSION)
+		return "the installed libipsec-mb is too new for this build of Quorate";
+	return error == QR_UNSUPPORTED ? "this processor lacks AES-NI" : "there is no memory";
+}
 
 static void update(void *hmac, size_t size_bytes, const uint8_t *data)
 {
@@ -42,29 +46,10 @@ struct seal_secret seal_derive(const struct seal_secret *from, const char *purpo
 	return secret;
 }
 
-void seal_cipher_init(struct seal_cipher *cipher, const struct seal_secret *secret)
-{
-	aes_gcm_pre_t prepare = __atomic_load_n(&seal_code.prepare, __ATOMIC_RELAXED);
-
-	QR_ASSERT(prepare != NULL); /* seal_start */
-	prepare(secret->bytes, (void *)cipher->state);
-}
-
-static void run(const aes_gcm_enc_dec_t *code, const struct seal_cipher *cipher,
-		const struct seal_job *job, uint8_t *ret_tag)
-{
-	struct gcm_context_data context;
-
-	__atomic_load_n(code, __ATOMIC_RELAXED)((const void *)cipher->state, &context, job->out,
-						job->text.data, job->text.size_bytes, job->nonce,
-						job->associated.data, job->associated.size_bytes,
-						ret_tag, SEAL_TAG_BYTES);
-}
-
 void seal_encrypt(const struct seal_cipher *cipher, const struct seal_job *job,
 		  uint8_t ret_tag[SEAL_TAG_BYTES])
 {
-	run(&seal_code.encrypt, cipher, job, ret_tag);
+	seal_gcm(cipher, job, false, ret_tag);
 }
 
 bool seal_decrypt(const struct seal_cipher *cipher, const struct seal_job *job,
@@ -75,7 +60,7 @@ bool seal_decrypt(const struct seal_cipher *cipher, const struct seal_job *job,
 	/* Were the library to refuse its arguments, this would stay. */
 	for (unsigned i = 0; i < SEAL_TAG_BYTES; i++)
 		computed[i] = (uint8_t)~tag[i];
-	run(&seal_code.decrypt, cipher, job, computed);
+	seal_gcm(cipher, job, true, computed);
 	return memeql_sec(computed, tag, SEAL_TAG_BYTES) != 0;
 }
 

@@ -1,6 +1,7 @@
 /*
  * The two primitives that everything secret rests on: HKDF-SHA-256 (RFC 5869) of Nettle, and
- * AES-256-GCM of intel-ipsec-mb. Nothing else in the dataplane names either library.
+ * AES-256-GCM of intel-ipsec-mb, or of Nettle beyond x86-64. Nothing else in the dataplane names
+ * either library.
  *
  * Pure once seal_start has run; any thread.
  */
@@ -22,7 +23,11 @@ struct seal_secret {
 
 /** A secret with its round keys. It may be copied, and needs no more alignment than malloc's. */
 struct seal_cipher {
-	uint8_t state[1024];
+#ifdef __x86_64__
+	uint8_t state[1280]; /* intel-ipsec-mb 1.4 to 2.0; version 1.3 uses 1024 */
+#else
+	uint8_t state[4352]; /* Nettle's table for GHASH has 4 KiB */
+#endif
 } __attribute__((aligned(16)));
 
 /** One encryption or decryption. `out` takes as many bytes as `text` has, and may be the same. */
@@ -36,9 +41,12 @@ struct seal_job {
 /**
  * Choose the code for this processor. A process calls it before it makes a cipher; it may be
  * repeated, and it allocates for a moment.
- * Errors: QR_UNSUPPORTED  the processor lacks AES-NI; QR_NO_MEMORY.
+ * Errors: QR_UNSUPPORTED  the processor lacks AES-NI; QR_VERSION  the installed library's keys
+ *         would overrun a seal_cipher; QR_NO_MEMORY.
  */
 QR_MUST_USE enum qr_error seal_start(void);
+/** The cause behind an error of seal_start, as a clause. */
+const char *seal_start_problem(enum qr_error error);
 
 /**
  * A secret for one purpose, from which nothing follows about `from` or any other derived one.

@@ -6,15 +6,9 @@
 
 #include "consensus/seal/envelope.h"
 
-#include <intel-ipsec-mb.h>
-
-/** The library's functions for this processor. Whoever stores them stores the same. */
-struct seal_code {
-	aes_gcm_pre_t prepare;
-	aes_gcm_enc_dec_t encrypt;
-	aes_gcm_enc_dec_t decrypt;
-};
-extern struct seal_code seal_code;
+/** Encrypt or decrypt, and compute the tag. */
+void seal_gcm(const struct seal_cipher *cipher, const struct seal_job *job, bool decrypts,
+	      uint8_t ret_tag[SEAL_TAG_BYTES]);
 
 /**
  * Write the header, and authenticate the body without hiding it.

@@ -3,9 +3,9 @@
 qr_seal_sources = files(
   'cipher.c',
   'envelope.c',
+  is_x86 ? 'gcm_x86.c' : 'gcm_portable.c',
   'handshake.c',
   'keyring.c',
   'policy.c',
-  'start.c',
   'ticket.c',
 )

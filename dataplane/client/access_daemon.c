@@ -167,7 +167,7 @@ enum qr_error dp_access_ask_daemons(struct dp_access *access, qr_ns now_ns)
 	if (error == QR_OK)
 		return ask_next(access, now_ns);
 	(void)dp_reason_give(&access->problem, error, "this process cannot encrypt datagrams: %s",
-			     error == QR_UNSUPPORTED ? "the processor lacks AES-NI" : "no memory");
+			     seal_start_problem(error));
 	return dp_access_deny(access, now_ns);
 }
 

@@ -90,8 +90,7 @@ static enum qr_error read_text(int fd, const char *path, uint8_t *ret_text, size
 static enum qr_error explain_unusable(const char *path, enum qr_error error,
 				      struct dp_keys_problem *problem)
 {
-	say(problem, path, "cannot be used: %s",
-	    error == QR_UNSUPPORTED ? "this processor lacks AES-NI" : qr_error_text(error));
+	say(problem, path, "cannot be used: %s", seal_start_problem(error));
 	return error;
 }
 
