@@ -6,6 +6,8 @@
 
 #include <rte_icmp.h>
 
+#define ICMPV4_ECHO_REQUEST 8
+#define ICMPV4_ECHO_REPLY 0
 #define ICMPV6_ECHO_REQUEST 128
 #define ICMPV6_ECHO_REPLY 129
 
@@ -24,7 +26,7 @@ static bool is_request(const struct dp_frame *frame, const struct rte_mbuf *mbuf
 {
 	const struct rte_icmp_hdr *icmp = dp_frame_view(mbuf, frame->l4_offset, frame->l4_bytes);
 	const struct rte_ether_hdr *ether = dp_frame_view(mbuf, 0, sizeof(*ether));
-	uint8_t type = qr_ip_is_v4(frame->from) ? RTE_IP_ICMP_ECHO_REQUEST : ICMPV6_ECHO_REQUEST;
+	uint8_t type = qr_ip_is_v4(frame->from) ? ICMPV4_ECHO_REQUEST : ICMPV6_ECHO_REQUEST;
 
 	return icmp != NULL && ether != NULL && frame->l4_bytes >= sizeof(*icmp) &&
 	       icmp->icmp_type == type && icmp->icmp_code == 0 &&
@@ -67,7 +69,7 @@ bool dp_echo_answer(const struct dp_frame_local *local, const struct dp_frame *f
 	asker = rte_pktmbuf_mtod(mbuf, const struct rte_ether_hdr *)->src_addr;
 	mbuf->data_len = (uint16_t)(frame->l4_offset + frame->l4_bytes);
 	mbuf->pkt_len = mbuf->data_len;
-	icmp->icmp_type = is_v4 ? RTE_IP_ICMP_ECHO_REPLY : ICMPV6_ECHO_REPLY;
+	icmp->icmp_type = is_v4 ? ICMPV4_ECHO_REPLY : ICMPV6_ECHO_REPLY;
 	icmp->icmp_cksum = 0;
 	/* The pseudo-header is the same: the two addresses only change places. */
 	sum = dp_frame_sum(pseudo_sum(frame, mbuf), rte_raw_cksum(icmp, frame->l4_bytes));

@@ -171,8 +171,8 @@ static bool parse_ipv6(const struct dp_frame_local *local, const struct rte_mbuf
 		dp_frame_view(mbuf, frame->l3_offset + (uint32_t)sizeof(*ip), payload.size_bytes);
 	if (payload.data == NULL || !dp_extension_skip(ip->proto, payload, &extension))
 		return false;
-	memcpy(frame->from.bytes, ip->src_addr, sizeof(ip->src_addr));
-	memcpy(to.bytes, ip->dst_addr, sizeof(ip->dst_addr));
+	memcpy(frame->from.bytes, &ip->src_addr, sizeof(ip->src_addr));
+	memcpy(to.bytes, &ip->dst_addr, sizeof(ip->dst_addr));
 	packet->is_multicast = qr_ip_is_same(to, dp_frame_solicited_ip(local->ip));
 	packet->has_sender = is_ipv6_sender(frame->from, local->ip);
 	if (!packet->is_multicast && !qr_ip_is_same(to, local->ip))
@@ -357,14 +357,14 @@ struct rte_ipv6_hdr dp_frame_ipv6(const struct dp_frame_local *local, struct qr_
 		.hop_limits = TTL,
 	};
 
-	memcpy(ip.src_addr, local->ip.bytes, sizeof(ip.src_addr));
-	memcpy(ip.dst_addr, to.bytes, sizeof(ip.dst_addr));
+	memcpy(&ip.src_addr, local->ip.bytes, sizeof(ip.src_addr));
+	memcpy(&ip.dst_addr, to.bytes, sizeof(ip.dst_addr));
 	return ip;
 }
 
 uint16_t dp_frame_ipv6_sum(const struct rte_ipv6_hdr *ip, uint8_t protocol, uint32_t l4_bytes)
 {
-	uint16_t addresses = rte_raw_cksum(ip->src_addr, 2 * sizeof(ip->src_addr));
+	uint16_t addresses = rte_raw_cksum(&ip->src_addr, 2 * sizeof(ip->src_addr));
 
 	return dp_frame_sum(addresses, dp_frame_sum(rte_cpu_to_be_16((uint16_t)l4_bytes),
 						    rte_cpu_to_be_16(protocol)));

@@ -49,7 +49,7 @@ bool dp_mld_put_report(const struct dp_frame_local *local, struct rte_mbuf *mbuf
 	if (at == NULL)
 		return false;
 	ip.hop_limits = HOP_LIMIT;
-	memset(ip.src_addr, 0, sizeof(ip.src_addr));
+	memset(&ip.src_addr, 0, sizeof(ip.src_addr));
 	memcpy(report.group, group.bytes, sizeof(report.group));
 	report.checksum =
 		(rte_be16_t)~dp_frame_sum(dp_frame_ipv6_sum(&ip, IPPROTO_ICMPV6, MESSAGE_BYTES),

@@ -50,12 +50,12 @@ bool dp_narrow_learn(struct dp_narrow *narrow, const struct dp_frame_local *loca
 		return false;
 	quoted = (const struct rte_ipv6_hdr *)(const void *)(message + QUOTE_AT);
 	udp = (const struct rte_udp_hdr *)(quoted + 1);
-	if (memcmp(quoted->src_addr, local->ip.bytes, sizeof(quoted->src_addr)) != 0 ||
+	if (memcmp(&quoted->src_addr, local->ip.bytes, sizeof(quoted->src_addr)) != 0 ||
 	    quoted->proto != IPPROTO_UDP || !is_ours(local, rte_be_to_cpu_16(udp->src_port)) ||
 	    dp_frame_sum(dp_frame_ipv6_sum(ip, IPPROTO_ICMPV6, frame->l4_bytes),
 			 rte_raw_cksum(message, frame->l4_bytes)) != 0xffff)
 		return false;
-	memcpy(client.bytes, quoted->dst_addr, sizeof(client.bytes));
+	memcpy(client.bytes, &quoted->dst_addr, sizeof(client.bytes));
 	number = number_of(client);
 	narrow->until[place_of(number)] = now_ns + FORGET_NS;
 	__atomic_store_n(&narrow->clients[place_of(number)], number, __ATOMIC_RELAXED);

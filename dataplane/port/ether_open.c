@@ -287,8 +287,8 @@ static struct rte_flow *steer(const struct ether_port *self, uint16_t udp_port, 
 	};
 	struct rte_flow_error error;
 
-	memcpy(ipv6.hdr.dst_addr, self->local.ip.bytes, sizeof(ipv6.hdr.dst_addr));
-	memset(ipv6_mask.hdr.dst_addr, 0xff, sizeof(ipv6_mask.hdr.dst_addr));
+	memcpy(&ipv6.hdr.dst_addr, self->local.ip.bytes, sizeof(ipv6.hdr.dst_addr));
+	memset(&ipv6_mask.hdr.dst_addr, 0xff, sizeof(ipv6_mask.hdr.dst_addr));
 	if (rte_flow_validate(self->port_id, &attr, pattern, actions, &error) != 0)
 		return NULL;
 	return rte_flow_create(self->port_id, &attr, pattern, actions, &error);

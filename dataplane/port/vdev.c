@@ -9,6 +9,7 @@
 #include "dataplane/port/plugin.h"
 #include "dataplane/port/pool.h"
 
+#include <rte_bus.h>
 #include <rte_dev.h>
 #include <rte_errno.h>
 #include <rte_ethdev.h>
@@ -16,6 +17,7 @@
 #include <rte_pci.h>
 #include <rte_string_fns.h>
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
@@ -383,6 +385,29 @@ static bool lacks_driver(const struct dp_vdev *vdev, int result,
 	return true;
 }
 
+/**
+ * DPDK 24.11.8 refuses to hotplug a device with 128 bytes of arguments, which a memif socket's path
+ * exceeds. The bus itself has no such limit. It is a plugin, so the program cannot link to it.
+ * @return 0, or a negated errno.
+ */
+static int plug_at_bus(const struct dp_vdev *vdev, const char *arguments)
+{
+	const struct rte_bus *bus = rte_bus_find_by_name("vdev");
+	Dl_info found;
+	void *plugin = bus != NULL && dladdr(bus, &found) != 0
+			       ? dlopen(found.dli_fname, RTLD_NOW | RTLD_NOLOAD)
+			       : NULL;
+	int (*init)(const char *name, const char *arguments);
+	int result;
+
+	if (plugin == NULL)
+		return -ENOTSUP;
+	init = dlsym(plugin, "rte_vdev_init");
+	result = init != NULL ? init(vdev->device, arguments) : -ENOTSUP;
+	(void)dlclose(plugin);
+	return result > 0 ? -ENOTSUP : result; /* above 0: no driver has the device's name */
+}
+
 static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 			  const struct dp_port_problem *problem)
 {
@@ -398,6 +423,8 @@ static enum qr_error plug(struct dp_vdev *vdev, const char *arguments,
 					      vdev->device);
 	}
 	result = rte_eal_hotplug_add(vdev->bus, vdev->device, arguments);
+	if (result == -E2BIG)
+		result = plug_at_bus(vdev, arguments);
 	if (result != 0 && lacks_driver(vdev, result, problem))
 		return QR_UNSUPPORTED;
 	if (result != 0 || rte_eth_dev_get_port_by_name(vdev->device, &port_id) != 0) {

@@ -330,4 +330,15 @@ void io_prepare_begin(struct store_io *io, uint32_t request);
 /** A step, or a piece of `expected` bytes of one, is done. */
 void io_prepare_advance(struct store_io *io, uint32_t expected, int result);
 
+/* liburing 2.3 takes the two numbers as off_t, and later versions as unsigned. */
+static inline void io_prep_fallocate(struct io_uring_sqe *sqe, int fd, int mode,
+				     uint64_t offset_bytes, uint64_t size_bytes)
+{
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+	/* NOLINTNEXTLINE(*-narrowing-conversions): a file's size fits both types */
+	io_uring_prep_fallocate(sqe, fd, mode, offset_bytes, size_bytes);
+#pragma GCC diagnostic pop
+}
+
 #endif

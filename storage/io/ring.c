@@ -137,10 +137,10 @@ void io_request_start(struct store_io *io, uint32_t number)
 	}
 	sqe = io_sqe(io, IO_USER_REQUEST, number);
 	if (op->kind == STORE_OP_FILL) {
-		io_uring_prep_fallocate(sqe, file, 0, (off_t)op->offset_bytes, op->size_bytes);
+		io_prep_fallocate(sqe, file, 0, op->offset_bytes, op->size_bytes);
 	} else if (op->kind == STORE_OP_FREE) {
-		io_uring_prep_fallocate(sqe, file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-					(off_t)op->offset_bytes, op->size_bytes);
+		io_prep_fallocate(sqe, file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+				  op->offset_bytes, op->size_bytes);
 	} else if (is_sync(op->kind)) {
 		io_uring_prep_fsync(sqe, file, IORING_FSYNC_DATASYNC);
 	} else if (is_write(op->kind) && buffer >= 0) {

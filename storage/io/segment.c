@@ -83,11 +83,9 @@ static void start_allocate(struct store_io *io)
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_ALLOCATE);
 
 	if (prepare->recycled[0] != 0) {
-		io_uring_prep_fallocate(sqe, 0, op->keeps ? 0 : FALLOC_FL_ZERO_RANGE, 0,
-					op->file_bytes);
+		io_prep_fallocate(sqe, 0, op->keeps ? 0 : FALLOC_FL_ZERO_RANGE, 0, op->file_bytes);
 	} else {
-		io_uring_prep_fallocate(sqe, 0, 0, (off_t)from_bytes,
-					(off_t)(op->file_bytes - from_bytes));
+		io_prep_fallocate(sqe, 0, 0, from_bytes, op->file_bytes - from_bytes);
 	}
 	on_file(io, sqe);
 }
@@ -98,8 +96,8 @@ static void start_space(struct store_io *io, enum io_prepare_step step)
 	const struct store_op *op = &io->requests[io->prepare.request].op;
 	struct io_uring_sqe *sqe = step_sqe(io, step);
 
-	io_uring_prep_fallocate(sqe, 0, step == IO_PREPARE_CLEAR ? FALLOC_FL_WRITE_ZEROES : 0,
-				(off_t)op->offset_bytes, op->size_bytes);
+	io_prep_fallocate(sqe, 0, step == IO_PREPARE_CLEAR ? FALLOC_FL_WRITE_ZEROES : 0,
+			  op->offset_bytes, op->size_bytes);
 	on_file(io, sqe);
 }
 

@@ -176,7 +176,7 @@ static void mend_ipv6(uint8_t *bytes, size_t size_bytes)
 	payload = (struct qr_span){bytes + at, size_bytes - at};
 	ip.payload_len = rte_cpu_to_be_16((uint16_t)payload.size_bytes);
 	ip.hop_limits = 255;
-	memcpy(ip.dst_addr, locals[1].ip.bytes, sizeof(ip.dst_addr));
+	memcpy(&ip.dst_addr, locals[1].ip.bytes, sizeof(ip.dst_addr));
 	memcpy(bytes + ETHER_BYTES, &ip, sizeof(ip));
 	if (!dp_extension_skip(ip.proto, payload, &extension))
 		return;

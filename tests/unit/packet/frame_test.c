@@ -398,32 +398,32 @@ static void as_without_checksum(struct rte_mbuf *mbuf)
 
 static void as_other_address6(struct rte_mbuf *mbuf)
 {
-	ip6_of(mbuf)->dst_addr[15] = 9;
+	((uint8_t *)&ip6_of(mbuf)->dst_addr)[15] = 9;
 	mbuf->ol_flags = RTE_MBUF_F_RX_L4_CKSUM_GOOD;
 }
 
 static void as_from_ourselves6(struct rte_mbuf *mbuf)
 {
-	memcpy(ip6_of(mbuf)->src_addr, receiver.ip.bytes, sizeof(receiver.ip.bytes));
+	memcpy(&ip6_of(mbuf)->src_addr, receiver.ip.bytes, sizeof(receiver.ip.bytes));
 	mbuf->ol_flags = RTE_MBUF_F_RX_L4_CKSUM_GOOD;
 }
 
 static void as_from_nobody6(struct rte_mbuf *mbuf)
 {
-	memset(ip6_of(mbuf)->src_addr, 0, sizeof(receiver.ip.bytes));
+	memset(&ip6_of(mbuf)->src_addr, 0, sizeof(receiver.ip.bytes));
 	mbuf->ol_flags = RTE_MBUF_F_RX_L4_CKSUM_GOOD;
 }
 
 static void as_from_multicast6(struct rte_mbuf *mbuf)
 {
-	ip6_of(mbuf)->src_addr[0] = 0xff;
+	((uint8_t *)&ip6_of(mbuf)->src_addr)[0] = 0xff;
 	mbuf->ol_flags = RTE_MBUF_F_RX_L4_CKSUM_GOOD;
 }
 
 /** An IPv4 address as we write it: on no wire. */
 static void as_from_mapped6(struct rte_mbuf *mbuf)
 {
-	memcpy(ip6_of(mbuf)->src_addr, qr_ip_of_v4(OURS).bytes, sizeof(receiver.ip.bytes));
+	memcpy(&ip6_of(mbuf)->src_addr, qr_ip_of_v4(OURS).bytes, sizeof(receiver.ip.bytes));
 	mbuf->ol_flags = RTE_MBUF_F_RX_L4_CKSUM_GOOD;
 }
 
@@ -432,7 +432,7 @@ static void as_to_our_group6(struct rte_mbuf *mbuf)
 {
 	struct qr_ip group = dp_frame_solicited_ip(receiver.ip);
 
-	memcpy(ip6_of(mbuf)->dst_addr, group.bytes, sizeof(group.bytes));
+	memcpy(&ip6_of(mbuf)->dst_addr, group.bytes, sizeof(group.bytes));
 	rte_pktmbuf_mtod(mbuf, struct rte_ether_hdr *)->dst_addr = dp_frame_multicast_mac(group);
 	mbuf->ol_flags = RTE_MBUF_F_RX_L4_CKSUM_GOOD;
 }

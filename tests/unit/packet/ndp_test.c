@@ -144,7 +144,7 @@ static void answers_a_link_local_router(void **state)
 
 	(void)state;
 	craft_solicitation(&mbuf);
-	memcpy(ip_of(&mbuf)->src_addr, router, sizeof(router));
+	memcpy(&ip_of(&mbuf)->src_addr, router, sizeof(router));
 	mend(&mbuf);
 	assert_true(parse(&mbuf, &station));
 	assert_memory_equal(station.ip.bytes, router, sizeof(router));
@@ -162,7 +162,7 @@ static void defends_its_address(void **state)
 
 	(void)state;
 	craft_solicitation(&mbuf);
-	memset(ip_of(&mbuf)->src_addr, 0, 16);
+	memset(&ip_of(&mbuf)->src_addr, 0, 16);
 	ip_of(&mbuf)->payload_len = RTE_BE16(24); /* without the option */
 	mbuf.data_len -= 8;
 	mbuf.pkt_len -= 8;
@@ -174,7 +174,7 @@ static void defends_its_address(void **state)
 	empty(&answer);
 	assert_true(dp_ndp_put_advertisement(&local, &station, &answer));
 	assert_memory_equal(at(&answer, 0), everybodys_mac, sizeof(everybodys_mac));
-	assert_memory_equal(ip_of(&answer)->dst_addr, everybody, sizeof(everybody));
+	assert_memory_equal(&ip_of(&answer)->dst_addr, everybody, sizeof(everybody));
 	assert_int_equal(*at(&answer, MESSAGE_AT + 4), 0x20); /* override, not solicited */
 	flat_fini(&mbuf);
 	flat_fini(&answer);
@@ -212,12 +212,12 @@ static void with_a_long_option(struct rte_mbuf *mbuf)
 
 static void from_another_network(struct rte_mbuf *mbuf)
 {
-	ip_of(mbuf)->src_addr[1] = 9;
+	((uint8_t *)&ip_of(mbuf)->src_addr)[1] = 9;
 }
 
 static void from_ourselves(struct rte_mbuf *mbuf)
 {
-	memcpy(ip_of(mbuf)->src_addr, local.ip.bytes, 16);
+	memcpy(&ip_of(mbuf)->src_addr, local.ip.bytes, 16);
 }
 
 static void from_multicast(struct rte_mbuf *mbuf)
@@ -228,7 +228,7 @@ static void from_multicast(struct rte_mbuf *mbuf)
 
 static void from_nobody_with_a_mac(struct rte_mbuf *mbuf)
 {
-	memset(ip_of(mbuf)->src_addr, 0, 16);
+	memset(&ip_of(mbuf)->src_addr, 0, 16);
 }
 
 static void unasked(struct rte_mbuf *mbuf)

@@ -295,7 +295,7 @@ static void answers_ping(void **state)
 	ip->next_proto_id = IPPROTO_ICMP;
 	ip->hdr_checksum = 0;
 	ip->hdr_checksum = rte_ipv4_cksum(ip);
-	*icmp = (struct rte_icmp_hdr){.icmp_type = RTE_IP_ICMP_ECHO_REQUEST};
+	*icmp = (struct rte_icmp_hdr){.icmp_type = 8 /* an echo request */};
 	icmp->icmp_cksum = (rte_be16_t)~rte_raw_cksum(icmp, 56);
 	inject(ping);
 	assert_int_equal(receive(rx), 0);
