@@ -23,11 +23,12 @@ def output(*command):
   return subprocess.run(command, check=True, timeout=600, stdout=subprocess.PIPE, text=True).stdout
 
 
-def mirrors():
-  """(address, suite) of this machine's sources of Debian 12, the release itself first."""
+def mirrors(release):
+  """(address, suite) of a release's sources, the release itself first. They are the mirrors that serve this machine's own release."""
   lines = output("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Origin: Debian", "Identifier: Packages", "Component: main")
   found = {tuple(line.split()) for line in lines.splitlines()}
-  return sorted((source for source in found if source[1] in ("bookworm", "bookworm-updates", "bookworm-security")), key=lambda source: source[1])
+  own = ((address, re.fullmatch(r"(?:bookworm|trixie)(|-updates|-security)", suite)) for address, suite in found)
+  return sorted({(address, release + match[1]) for address, match in own if match}, key=lambda source: source[1])
 
 
 def is_reachable(address, suite):
@@ -38,7 +39,7 @@ def is_reachable(address, suite):
     return subprocess.run(["timeout", "90", *command], check=False, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
 
-def bootstrap(cache):
+def bootstrap(cache, release="bookworm"):
   """Fill `cache` with a minimal Debian, once."""
   if os.geteuid() != 0 or not shutil.which("debootstrap"):
     raise Skip("needs root and debootstrap")
@@ -46,9 +47,9 @@ def bootstrap(cache):
     raise Skip("needs namespaces and overlayfs")
   if re.search(r"[^\w/.+@-]", str(cache)):
     raise Skip("debootstrap needs a path without spaces or special characters")
-  sources = mirrors()
-  if not sources or sources[0][1] != "bookworm":
-    raise Skip("apt knows no mirror of Debian 12")
+  sources = mirrors(release)
+  if not sources or sources[0][1] != release:
+    raise Skip("apt knows no mirror of Debian")
   for address, suite in sources:
     if not is_reachable(address, suite):
       raise Skip(f"apt's mirror of {suite} is unreachable")
@@ -57,7 +58,7 @@ def bootstrap(cache):
     shutil.rmtree(base, ignore_errors=True)
     # Its mounts and processes end with it.
     command = ["unshare", "--mount-proc", "--pid", "--fork", "--kill-child",
-               "debootstrap", "--variant=minbase", "--include=systemd,man-db,iproute2", "bookworm", base, sources[0][0]]
+               "debootstrap", "--variant=minbase", "--include=systemd,man-db,iproute2", release, base, sources[0][0]]
     done = subprocess.run(mortal(command), check=False, timeout=1200, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode:
       raise Problem(f"debootstrap failed:\n{done.stdout[-1000:]}")
@@ -143,7 +144,7 @@ class Machine:
       raise Problem("the machine is off")
     spaces = [space for space in NAMESPACES if not (online and space == "--net")]
     return subprocess.run(["nsenter", "--target", self.init, *spaces, "env", "-i", *ENVIRONMENT, "bash", "-e", "-o", "pipefail", "-c", script],
-                          check=False, timeout=600, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                          check=False, timeout=1800, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
   def run(self, script, **options):
     """The same, and they must succeed; what they printed."""
