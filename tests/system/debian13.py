@@ -39,6 +39,9 @@ def arm64_client(machine):
   # ISA-L's packages for two architectures conflict, so the libraries are only unpacked. The headers are the same.
   machine.run("""cd /tmp; dpkg --add-architecture arm64; apt-get update; apt-get download {libisal2,libisal-dev,libnettle8t64,nettle-dev}:arm64
                  for package in *_arm64.deb; do dpkg-deb --fsys-tarfile $package | tar -C / -x ./usr/lib/aarch64-linux-gnu; done""", online=True)
+  # The library needs only curl's headers, which lie among those of the machine's own libc.
+  machine.run("cp -r /usr/include/x86_64-linux-gnu/curl /usr/include")
+  machine.write("/usr/lib/aarch64-linux-gnu/pkgconfig/libcurl.pc", b"Name: libcurl\nDescription: its headers\nVersion: 8\n")
   machine.write("/srv/arm64.ini", CROSS_FILE.encode())
   said = machine.run("""cd /srv; export QEMU_LD_PREFIX=/usr/aarch64-linux-gnu
                         scripts/build build-arm64 --cross-file arm64.ini -Dprograms=disabled -Dwerror=true
