@@ -44,13 +44,12 @@ struct store_reader {
 	qr_block high;
 	enum read_state state; /* of the read of [high, high + read_blocks) */
 	uint32_t read_blocks;
-	bool read_is_needed;	/* all of it, for the entry that is looked at */
-	bool read_grows;	/* the one after it is twice as long */
-	uint32_t extent_blocks; /* of the next read, unless an entry needs more or less */
-	uint32_t
-		expected_blocks; /* that the user still wants, behind the entry that is looked at */
-	qr_block careful_until;	 /* a read failed: below this nothing is read that is not needed */
-	bool streams;		 /* it gave an entry: who asks again wants what is behind it */
+	bool read_is_needed;	  /* all of it, for the entry that is looked at */
+	bool read_grows;	  /* the one after it is twice as long */
+	uint32_t extent_blocks;	  /* of the next read, unless an entry needs more or less */
+	uint32_t expected_blocks; /* that the user wants after the current entry */
+	qr_block careful_until;	  /* a read failed: below this nothing is read that is not needed */
+	bool streams;		  /* it gave an entry: who asks again wants what is behind it */
 	uint64_t completions;
 	enum qr_error error; /* stays */
 

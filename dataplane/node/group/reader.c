@@ -82,6 +82,8 @@ struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *gr
 
 		if (!reader->busy && reader->group == group && reader->has_entry &&
 		    reader->location.index == index) {
+			store_reader_expect(reader->reader,
+					    UINT32_MAX); /* a client may have had it */
 			take(core, reader);
 			return reader;
 		}
