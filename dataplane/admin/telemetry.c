@@ -7,6 +7,7 @@
 #include "dataplane/admin/figures.h"
 
 #include <rte_telemetry.h>
+#include <rte_version.h>
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +41,11 @@ static struct rte_tel_data *open_dict(struct rte_tel_data *into, const char *nam
 static void put(void *dict, const char *name, uint64_t value)
 {
 	/* An answer without the last of its values is better than none. */
+#if RTE_VERSION >= RTE_VERSION_NUM(23, 11, 0, 0)
+	(void)rte_tel_data_add_dict_uint(dict, name, value);
+#else
 	(void)rte_tel_data_add_dict_u64(dict, name, value);
+#endif
 }
 
 static void put_counters(struct rte_tel_data *dict, const struct dp_core_view *view)

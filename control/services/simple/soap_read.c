@@ -228,10 +228,14 @@ static void parse(struct reader *reader, struct qr_span bytes)
 	    XML_STATUS_OK) {
 		enum XML_Error error = XML_GetErrorCode(parser);
 
+		/* Newer versions of expat prefer 64-bit positions, which older ones lack. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 		refuse(reader, "Client", "the XML cannot be read: line %lu, column %lu: %s",
 		       XML_GetCurrentLineNumber(parser), XML_GetCurrentColumnNumber(parser) + 1,
 		       error == XML_ERROR_NO_MEMORY ? "too many or too long names"
 						    : XML_ErrorString(error));
+#pragma GCC diagnostic pop
 	}
 	if (reader->request.operation == NULL)
 		refuse(reader, "Client", "the envelope has no body with an operation");
