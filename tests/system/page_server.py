@@ -466,6 +466,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.asset(where.path)
 
     def do_GET(self):  # pylint: disable=invalid-name
+        if self.server.ending.is_set():  # a daemon that has ended does not answer on its open connections either
+            self.close_connection = True
+            return
         try:
             self.handle_any()
         except (BrokenPipeError, ConnectionResetError):
