@@ -40,7 +40,7 @@ static bool create_user(struct ctl_options *options, const char *password)
 	json_t *user = NULL;
 	json_t *body = json_pack("{s:s, s:s, s:[s]}", "name", USER, "password", password, "roles",
 				 "admin");
-	enum ctl_exit result = ctl_api_call(options, &request, &user, "/v1/users/" USER);
+	enum ctl_exit result = ctl_api_call(options, &request, &user, "/v1/users/" USER "?fresh=1");
 
 	request = (struct ctl_api_request){.method = "POST", .body = body, .timeout = START_NS};
 	if (result == CTL_EXIT_OK && user == NULL)
