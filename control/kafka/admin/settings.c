@@ -136,7 +136,7 @@ static const char *take_policy(struct kafka_change *change, const struct row *ro
 
 		if (length != strlen(policies[compacts]) ||
 		    strncmp(text, policies[compacts], length) != 0)
-			return "delete, compact or both";
+			return "'delete', 'compact' or 'compact,delete'";
 		has[compacts] = true;
 		text += length;
 	} while (text[strspn(text, ", ")] != '\0');
