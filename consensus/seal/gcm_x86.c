@@ -20,7 +20,7 @@ static aes_gcm_enc_dec_t decrypt;
 static bool key_fits(const IMB_MGR *manager)
 {
 	static const uint8_t key[SEAL_SECRET_BYTES] = {1};
-	_Alignas(struct gcm_key_data) uint8_t probe[PROBE_BYTES] = {0};
+	_Alignas(struct seal_cipher) uint8_t probe[PROBE_BYTES] = {0};
 	uint8_t beyond = 0;
 
 	manager->gcm256_pre(key, (void *)probe);
