@@ -14,6 +14,8 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MEMORY_MIB = 1000
+# The limit counts CPU time, because CI runs the searches at a low priority, beside other tests.
+CPU_SECONDS = 300
 # For each model: the names of its two numbers, and the values with which the properties must hold.
 MODELS = {
     "transactions": (("partitions", "transactions"), [(3, 1), (2, 2)]),
@@ -35,7 +37,7 @@ def search(model, numbers, fault="0", shows_steps=False):
     # A search for a fault ends early, so compiling it takes longer than running it.
     speed = "-O1" if fault == "0" else "-DNOBOUNDCHECK"
     with tempfile.TemporaryDirectory() as folder:
-        run = functools.partial(subprocess.check_output, cwd=folder, text=True, timeout=120)
+        run = functools.partial(subprocess.check_output, cwd=folder, text=True)
         os.symlink(path_of(model), os.path.join(folder, "model.pml"))
         run(["spin", *switches, "-a", "model.pml"])
         run(["gcc", speed, "-w", "-DSAFETY", "-DNOREDUCE", f"-DMEMLIM={MEMORY_MIB - 100}", "pan.c"])
@@ -74,6 +76,7 @@ def tests_of(model):
 
 def main():
     resource.setrlimit(resource.RLIMIT_AS, (MEMORY_MIB << 20, MEMORY_MIB << 20))
+    resource.setrlimit(resource.RLIMIT_CPU, (CPU_SECONDS, CPU_SECONDS))
     if len(sys.argv) > 1:
         print(search(sys.argv[1], sys.argv[2:4], *sys.argv[4:5], shows_steps=True))
         return

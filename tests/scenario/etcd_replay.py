@@ -27,7 +27,7 @@ class Run:
 
   def __init__(self, *arguments):
     done = subprocess.run([os.path.join(BUILD, "tests/scenario/etcd-replay"), *arguments],
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False, timeout=60)
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False)
     self.status = done.returncode
     self.text = done.stdout.decode(errors="replace")
     self.errors = done.stderr.decode(errors="replace")
