@@ -27,6 +27,12 @@ ctl_api_handler ctl_api_move_node;
 ctl_api_handler ctl_api_remove_node;
 ctl_api_handler ctl_api_get_node_config;
 
+/* growth.c */
+ctl_api_handler ctl_api_join;
+ctl_api_handler ctl_api_post_rebalance;
+extern const struct ctl_resource ctl_api_application, ctl_api_welcome, ctl_api_rebalance,
+	ctl_api_rebalance_plan;
+
 /* logs.c, log_changes.c */
 ctl_api_handler ctl_api_get_logs;
 ctl_api_handler ctl_api_get_log;

@@ -12,6 +12,7 @@ ctl_api_sources = files(
   'files.c',
   'gateway.c',
   'gateway_logins.c',
+  'growth.c',
   'identity_kinds.c',
   'identity_rights.c',
   'identity_routes.c',

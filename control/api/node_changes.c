@@ -60,6 +60,7 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 		placed->advertise = (struct wire_address){node->advertise.ip, node->advertise.port};
 		placed->advertise_control = (struct wire_address){node->advertise_control.ip,
 								  node->advertise_control.port};
+		memcpy(placed->rack, node->rack, sizeof(placed->rack));
 		if (placed->data[0] == '\0') { /* on its own machine, where it was said */
 			(void)snprintf(placed->data, sizeof(placed->data), "/var/lib/quorate/%u",
 				       node->node);
@@ -71,13 +72,8 @@ struct dp_config *ctl_api_config_now(const struct ctl_http_call *call)
 
 /* ---- asking ---- */
 
-/*
- * Whether a node can be at an address. Nodes of one machine do not reach others, nor others them;
- * each has its address for itself, and a new one needs room.
- * @param moving  0: it is a new one.
- */
-static bool can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
-		      qr_node moving)
+bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
+		       qr_node moving)
 {
 	const struct ctl_address_text text = ctl_units_address(host->ip, host->port);
 	struct dp_config *config = ctl_api_config_now(call);
@@ -127,7 +123,8 @@ static json_t *read_addresses(const struct ctl_http_call *call, qr_node moving)
 {
 	struct ctl_state_node node = {0};
 
-	if (!ctl_api_body(call, &ctl_api_addresses, &node) || !can_be_at(call, &node.host, moving))
+	if (!ctl_api_body(call, &ctl_api_addresses, &node) ||
+	    !ctl_api_can_be_at(call, &node.host, moving))
 		return NULL;
 	return json_copy(call->request->body);
 }
@@ -155,6 +152,18 @@ static json_int_t highest_node(const struct ctl_daemon *daemon)
 	return highest;
 }
 
+bool ctl_api_enter_node(const struct ctl_http_call *call, const char *type, json_t *args,
+			struct ctl_ledger_result *ret_result)
+{
+	(void)json_object_set_new(args, "above", json_integer(highest_node(call->daemon)));
+	if (!ctl_api_command(call, type, args, ret_result))
+		return false;
+	/* so that it can take over any log; in vain: when one is to change */
+	if (!ctl_http_flag(call->request, "dry_run"))
+		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
+	return true;
+}
+
 #define NUMBER(X) X(NODE, node, "", node)
 const struct ctl_resource ctl_api_node_number = CTL_RESOURCE("NodeNumber", NUMBER);
 
@@ -164,18 +173,12 @@ void ctl_api_add_node(const struct ctl_http_call *call)
 	json_t *args = read_addresses(call, 0);
 	qr_node node;
 
-	if (args == NULL)
-		return;
-	(void)json_object_set_new(args, "above", json_integer(highest_node(call->daemon)));
-	if (!ctl_api_command(call, "node.add", args, &result))
+	if (args == NULL || !ctl_api_enter_node(call, "node.add", args, &result))
 		return;
 	node = (qr_node)json_integer_value(json_object_get(result.values, "node"));
 	call->answer->json = CTL_OBJECT(NUMBER);
-	if (!ctl_http_flag(call->request, "dry_run")) {
+	if (!ctl_http_flag(call->request, "dry_run"))
 		call->answer->status = 201;
-		/* so that it can take over any of them; in vain: when one is to change */
-		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
-	}
 	ctl_ledger_result_fini(&result);
 }
 
@@ -258,16 +261,11 @@ static void take_settings(const struct ctl_http_call *call, struct dp_config *co
  * The file says the same on all machines, but for how the nodes are linked: what only the processes
  * of one machine share does not reach others, and where the sockets are is for each to say.
  */
-void ctl_api_get_node_config(const struct ctl_http_call *call)
+char *ctl_api_config_for(const struct ctl_http_call *call, qr_node node)
 {
-	qr_node node = ctl_api_path_node(call);
-	struct dp_config *config;
-	char *text;
+	struct dp_config *config = ctl_api_config_now(call);
+	char *text = ctl_heap_take(CONFIG_BYTES, 1);
 
-	if (node == 0)
-		return;
-	config = ctl_api_config_now(call);
-	text = ctl_heap_take(CONFIG_BYTES, 1);
 	if (config->profile == DP_PROFILE_DEV) {
 		config->link = DP_LINK_HOST;
 		config->run_dir[0] = '\0';
@@ -277,11 +275,20 @@ void ctl_api_get_node_config(const struct ctl_http_call *call)
 	take_settings(call, config);
 	config->security_mode = ctl_gate_mode(call->daemon->gate);
 	config->has_security |= config->security_mode != SEAL_MODE_OFF;
-	/* The keys are the operator's to bring, to where a machine looks first. */
+	/* The keys go to where a machine looks first. */
 	(void)snprintf(config->security_key_named, sizeof(config->security_key_named),
 		       "cluster.key");
 	(void)dp_config_print(config, text, CONFIG_BYTES);
-	call->answer->json = CTL_OBJECT(CONFIG);
-	free(text);
 	free(config);
+	return text;
+}
+
+void ctl_api_get_node_config(const struct ctl_http_call *call)
+{
+	qr_node node = ctl_api_path_node(call);
+	char *text = node != 0 ? ctl_api_config_for(call, node) : NULL;
+
+	if (text != NULL)
+		call->answer->json = CTL_OBJECT(CONFIG);
+	free(text);
 }

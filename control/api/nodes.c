@@ -36,7 +36,9 @@ static void count_groups(const struct ctl_cluster *cluster, qr_node node, uint64
 	  .none = true)                                                                            \
 	X(FLAG, draining, "It is being emptied, or has been", qr_nodes_has(draining, number))      \
 	X(WHOLE, leads, "Groups", leads)                                                           \
-	X(WHOLE, hosts, "Groups", hosts)
+	X(WHOLE, hosts, "Groups", hosts)                                                           \
+	X(TEXT, rack, "Its rack or availability zone",                                             \
+	  node != NULL && node->rack[0] != '\0' ? node->rack : NULL, .none = true)
 const struct ctl_resource ctl_api_node = CTL_RESOURCE("Node", NODE, .base = &ctl_status_node);
 
 /* Add to a node of the status what only the control plane knows. */

@@ -42,7 +42,7 @@ static struct ctl_member_filling filling_of(const struct ctl_operation *operatio
 
 #define OPERATION(X)                                                                               \
 	X(WHOLE, id, "Offset in the control log", operation->id)                                   \
-	X(WORD, kind, "", members ? "members" : "drain", .words = CTL_WORDS("members", "drain"))   \
+	X(WORD, kind, "", ctl_operation_kinds[operation->kind], .words = ctl_operation_kinds)      \
 	X(TEXT, log, "", members ? operation->log : NULL, .none = true)                            \
 	X(NODE, node, "", operation->node, .none = true)                                           \
 	X(TEXT, text, "Its progress, or how it ended", operation->text)                            \
@@ -55,7 +55,7 @@ static struct ctl_member_filling filling_of(const struct ctl_operation *operatio
 	  .none = true)                                                                            \
 	X(TEXT, by, "The subject that requested it", operation->by)                                \
 	X(WORD, result,                                                                            \
-	  "partial: a drain; something stays on the node, since no other one can take it. Only a " \
+	  "partial: a drain or a rebalance could not move everything. Only a "                     \
 	  "node whose drain is done can be wiped",                                                 \
 	  running ? NULL : state, .words = ctl_operation_states + 1, .none = true)                 \
 	X(OBJECT, args, "As they were requested", json_deep_copy(operation->args))

@@ -18,6 +18,7 @@ enum ctl_change_verb {
 extern const char *const ctl_change_verbs[];
 
 #define CTL_CHANGE_ALL UINT64_MAX /* partitions */
+#define CTL_CHANGE_PARTITIONS_MAX 4096
 
 struct ctl_change {
 	enum ctl_change_verb verb;
@@ -28,6 +29,12 @@ struct ctl_change {
 	bool learner;	     /* ADD: they stay learners */
 	uint64_t kept_up_ms; /* how long a node has to keep up before it votes */
 	qr_nodes force;	     /* also without a quorum: of its nodes, those that are named for it */
+	uint64_t parent;     /* the rebalance that began it; 0: none did */
+	uint64_t chosen[CTL_CHANGE_PARTITIONS_MAX /
+			64]; /* with a parent: a bit for each partition */
 };
+
+/** Whether the change applies to this partition of its log. */
+bool ctl_change_covers(const struct ctl_change *change, uint32_t partition);
 
 #endif

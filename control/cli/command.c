@@ -65,8 +65,12 @@ const struct ctl_command ctl_commands[] = {
 
 	{"node", "list", "nodes: up, drained, what they lead and host", CTL_TO_CHANGE,
 	 &ctl_node_list},
-	{"node", "add", "add a new machine to the cluster", CTL_TO_CHANGE, &ctl_node_add},
-	{"node", "join", "the same, from the new machine", CTL_TO_CHANGE, &ctl_node_join},
+	{"node", "expose", "let other machines reach a single node", CTL_TO_CHANGE,
+	 &ctl_node_expose},
+	{"node", "invite", "print the command with which a machine joins", CTL_TO_CHANGE,
+	 &ctl_node_invite},
+	{"node", "join", "make this machine a node of a cluster", CTL_TO_CHANGE, &ctl_node_join},
+	{"node", "add", "add a machine that joins without a code", CTL_TO_CHANGE, &ctl_node_add},
 	{"node", "move", "change the address of a node", CTL_TO_CHANGE, &ctl_node_move},
 	{"node", "remove", "remove a drained node for good", CTL_TO_CHANGE, &ctl_node_remove},
 	{"node", "drain", "take a node out of service", CTL_TO_CHANGE, &ctl_node_drain},
@@ -118,6 +122,8 @@ const struct ctl_command ctl_commands[] = {
 	{"key", "rotate", "sign with a new one", CTL_TO_PERMIT, &ctl_key_rotate},
 	{"cluster", "key", "create, show or rotate the key of the nodes", CTL_TO_PERMIT,
 	 &ctl_cluster_key},
+	{"cluster", "rebalance", "raise and spread the replicas of all logs", CTL_TO_PERMIT,
+	 &ctl_cluster_rebalance},
 	{"audit", NULL, "the audit log: actions and refusals; --follow", CTL_TO_PERMIT, &ctl_audit},
 
 	{"doctor", NULL, "what this machine can do, and how to fix what it cannot", CTL_TO_KEEP,

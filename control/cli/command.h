@@ -71,6 +71,7 @@ extern const struct ctl_verb ctl_client_create;
 extern const struct ctl_verb ctl_client_delete;
 extern const struct ctl_verb ctl_client_list;
 extern const struct ctl_verb ctl_cluster_key;
+extern const struct ctl_verb ctl_cluster_rebalance;
 extern const struct ctl_verb ctl_completion;
 extern const struct ctl_verb ctl_config_check;
 extern const struct ctl_verb ctl_config_init;
@@ -115,6 +116,8 @@ extern const struct ctl_verb ctl_member_transfer;
 extern const struct ctl_verb ctl_node_add;
 extern const struct ctl_verb ctl_node_balance;
 extern const struct ctl_verb ctl_node_drain;
+extern const struct ctl_verb ctl_node_expose;
+extern const struct ctl_verb ctl_node_invite;
 extern const struct ctl_verb ctl_node_join;
 extern const struct ctl_verb ctl_node_list;
 extern const struct ctl_verb ctl_node_move;
@@ -152,6 +155,9 @@ extern const struct ctl_verb ctl_user_create;
 extern const struct ctl_verb ctl_user_delete;
 extern const struct ctl_verb ctl_user_list;
 extern const struct ctl_verb ctl_whoami;
+
+/** The address of a running node's control daemon, to free. NULL: why not has been told. */
+char *ctl_node_find_seed(struct ctl_options *options);
 
 /** Become one of Quorate's programs. `words` begin with its name, and end with NULL. */
 enum ctl_exit ctl_launch_program(const char *build_folder, const char *const *words);

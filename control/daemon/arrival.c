@@ -14,6 +14,7 @@
 #include "control/daemon/arrival.h"
 
 #include "control/base/heap.h"
+#include "control/base/json.h"
 #include "control/cluster/query.h"
 #include "control/daemon/seed.h"
 
@@ -168,12 +169,14 @@ static bool advertise(const struct ctl_daemon *daemon, const struct dp_node_conf
 
 	ctl_ledger_unlock(daemon->ledger);
 	if (is_same(known.advertise, own->advertise) &&
-	    is_same(known.advertise_control, own->advertise_control))
+	    is_same(known.advertise_control, own->advertise_control) &&
+	    strcmp(known.rack, own->rack) == 0)
 		return true;
 	args = addresses_of(own);
 	set_address(args, "advertise", own->advertise.ip, own->advertise.port);
 	set_address(args, "advertise_control", own->advertise_control.ip,
 		    own->advertise_control.port);
+	ctl_json_set(args, "rack", json_string(own->rack));
 	return write_record(daemon->ledger, own->node, "node.advertise", args) != QR_TIMED_OUT;
 }
 
@@ -206,12 +209,17 @@ static bool announce(const struct ctl_daemon *daemon)
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	const struct ctl_state_node *known = ctl_state_find_node(state, daemon->node);
 	bool is_out = ctl_state_later(state) != 0 || (known != NULL && known->is_gone);
+	/* The node still answers at its loopback address, but is no copy of itself. */
+	bool is_exposed = known != NULL && qr_ip_is_same(known->host.ip, search.own->loopback);
 
 	if (known != NULL)
 		note(&search, known->host.ip, known->host.port);
 	ctl_ledger_unlock(daemon->ledger);
 	if (is_out)
 		return true; /* the keeper says so */
+	if (is_exposed)
+		return submit(daemon->ledger, daemon->node, search.own) &&
+		       advertise(daemon, search.own);
 	if (!search.answered)
 		ask_peers(daemon, &search);
 	if (!search.answered)

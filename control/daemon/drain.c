@@ -75,12 +75,11 @@ struct choice {
 	uint64_t bytes; /* of all partitions that move */
 };
 
-/* The largest replica counts, so that a partition keeps its size during an election. */
-static uint64_t size_of(const struct ctl_round *round, const struct ctl_member_view *view)
+uint64_t ctl_round_size_of(const struct ctl_round *round, qr_group group)
 {
 	uint64_t bytes = 0;
 
-	CTL_FOR_REPLICAS (replica, round->picture->cluster, view->group) {
+	CTL_FOR_REPLICAS (replica, round->picture->cluster, group) {
 		if (replica->group.log_bytes > bytes)
 			bytes = replica->group.log_bytes;
 	}
@@ -119,7 +118,7 @@ static void take_stock(const struct ctl_drain *drain, struct ctl_round *round,
 		qr_node noted = noted_newcomer(drain, round, view->group);
 
 		if (is_moving(drain, view->group)) {
-			choice->bytes += size_of(round, view);
+			choice->bytes += ctl_round_size_of(round, view->group);
 			ctl_drain_reserve(round, view, noted);
 		} else if (ctl_member_view_is_settled(view) &&
 			   qr_nodes_has(view->members.configuration.voters, noted)) {
@@ -182,7 +181,7 @@ static void leave_untaken(struct ctl_drain *drain, const struct ctl_member_view 
 static void consider(struct ctl_drain *drain, struct ctl_round *round,
 		     const struct ctl_member_view *view, struct choice *choice)
 {
-	uint64_t bytes = choice->bytes + size_of(round, view);
+	uint64_t bytes = choice->bytes + ctl_round_size_of(round, view->group);
 	struct ctl_drain_place place;
 
 	if (drain->move_count == CTL_DRAIN_MOVES_MAX ||

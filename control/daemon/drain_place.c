@@ -129,35 +129,27 @@ static qr_nodes planned_for(const struct ctl_state *state, qr_group group, qr_no
 	return 0;
 }
 
-/* Of those that host it already and could vote, the one that hosts least; who is being filled comes
- * first. */
-static qr_node standby_for(const struct ctl_state *state, const struct ctl_placement *placement,
-			   const struct ctl_member_view *view)
+/* Those that host it already and could vote; who is being filled comes first. */
+static qr_nodes standby_for(const struct ctl_state *state, const struct ctl_placement *placement,
+			    const struct ctl_member_view *view)
 {
 	const struct qr_configuration *members = &view->members.configuration;
 	qr_nodes waiting = view->hosts & placement->among & ~members->voters;
 	/* Other learners are to stay what they are. */
 	qr_nodes filled = waiting & members->learners & newcomers(state, view->group, 0);
-	qr_node best = 0;
 
-	waiting = filled != 0 ? filled : waiting & ~members->learners;
-	while (waiting != 0) {
-		qr_node node = qr_nodes_take(&waiting);
-
-		if (best == 0 || placement->hosted[node] < placement->hosted[best])
-			best = node;
-	}
-	return best;
+	return filled != 0 ? filled : waiting & ~members->learners;
 }
 
 static qr_node find_node(const struct ctl_state *state, const struct ctl_placement *placement,
-			 const struct ctl_member_view *view)
+			 const struct ctl_member_view *view, qr_node leaving)
 {
-	qr_node node = standby_for(state, placement, view);
+	qr_nodes staying = view->members.configuration.voters & ~qr_nodes_of(leaving);
+	qr_node node = ctl_placement_best(placement, standby_for(state, placement, view), staying);
 	uint32_t number;
 
 	if (node == 0 && ctl_state_find_group(state, view->group, &number) != NULL)
-		node = ctl_placement_substitute(placement, view->group, view->hosts);
+		node = ctl_placement_substitute(placement, view->group, view->hosts, staying);
 	return node;
 }
 
@@ -208,13 +200,13 @@ struct ctl_drain_place ctl_drain_place(const struct ctl_round *round,
 		place.busy |= qr_nodes_has(others, node); /* another drain finds another one */
 	} else {
 		placement.among = answering & ~unsound & planned_for(state, view->group, node);
-		place.to = find_node(state, &placement, view);
+		place.to = find_node(state, &placement, view, node);
 		placement.among = answering & ~unsound;
 		if (place.to == 0)
-			place.to = find_node(state, &placement, view);
+			place.to = find_node(state, &placement, view, node);
 		placement.among = (away & ~except) | (answering & unsound);
 		if (place.to == 0)
-			place.away = find_node(state, &placement, view);
+			place.away = find_node(state, &placement, view, node);
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
 	return place;

@@ -132,7 +132,8 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	if (wish.runs)
 		ctl_operations_advance(driver->operations, &round);
 	if (round.now >= driver->leaders_at) {
-		ctl_leaders_advance(&round, wish.draining, wish.balances && !wish.runs);
+		ctl_leaders_advance(&round, wish.draining,
+				    round.evens_leaders || (wish.balances && !wish.runs));
 		driver->leaders_at = round.now + LEADERS_AGAIN;
 	}
 	if (!wish.runs)

@@ -99,6 +99,16 @@ void ctl_leaders_advance(struct ctl_round *round, qr_nodes draining, bool balanc
 		(void)transfer_all(round->picture, false, draining, ctl_placement_even_out);
 }
 
+bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining)
+{
+	uint32_t count;
+	struct ctl_led *led = look(round->picture, false, &count);
+	bool are_even = ctl_placement_even_out(led, count, draining).to == 0;
+
+	free(led);
+	return are_even;
+}
+
 bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)
 {
 	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));

@@ -191,6 +191,8 @@ static enum qr_error start(struct process *process)
 	};
 	const struct ctl_http_options http = {
 		.ip = node->control_ip,
+		.loopback = qr_ip_is_same(node->control_ip, node->host_ip) ? node->loopback
+									   : (struct qr_ip){{0}},
 		.port = node->control_port,
 		.socket_path = process->claim.socket_path,
 		.certificate = process->options.certificate,

@@ -32,6 +32,7 @@ ctl_daemon_sources = files(
   'operations.c',
   'options.c',
   'placement.c',
+  'rebalance.c',
   'seed.c',
   'succession.c',
   'task.c',

@@ -8,7 +8,9 @@
  */
 #include "control/daemon/operations.h"
 #include "control/base/heap.h"
+#include "control/base/json.h"
 #include "control/daemon/ends.h"
+#include "control/daemon/rebalance.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,11 +29,12 @@ struct running {
 	bool is_old;   /* nobody had told of it for long when it was taken over */
 	bool cancel_wanted;
 	qr_ns cancel_since;
-	struct ctl_task task;	/* MEMBERS */
-	struct ctl_drain drain; /* DRAIN */
-	const char *result;	/* how it has ended; NULL: it has not */
-	char *ending;		/* the text of it */
-	char *told;		/* the latest text that was recorded */
+	struct ctl_task task;		/* MEMBERS */
+	struct ctl_drain drain;		/* DRAIN */
+	struct ctl_rebalance rebalance; /* REBALANCE */
+	const char *result;		/* how it has ended; NULL: it has not */
+	char *ending;			/* the text of it */
+	char *told;			/* the latest text that was recorded */
 	uint64_t told_done;
 	qr_ns told_at;
 };
@@ -156,6 +159,9 @@ static void take(struct ctl_operations *all, const struct ctl_round *round,
 		memcpy(one->task.log, operation->log, sizeof(one->task.log));
 		one->drain.operation = operation->id;
 		one->drain.node = operation->node;
+		one->rebalance.operation = operation->id;
+		one->rebalance.replicas = (unsigned)ctl_json_number(operation->args, "replicas");
+		one->rebalance.awaited = (qr_node)ctl_json_number(operation->args, "awaits");
 		one->next = all->first;
 		all->first = one;
 	}
@@ -167,6 +173,7 @@ static void forget(struct running *one)
 {
 	ctl_task_fini(&one->task);
 	ctl_drain_fini(&one->drain);
+	ctl_rebalance_fini(&one->rebalance);
 	free(one->ending);
 	free(one->told);
 	free(one);
@@ -237,6 +244,11 @@ static bool cancel(const struct ctl_round *round, struct running *one)
 
 	if (!one->cancel_wanted)
 		return false;
+	if (one->kind == CTL_OPERATION_REBALANCE) {
+		end(round, one, "cancelled",
+		    "stopped on request; the changes of members that have begun continue");
+		return true;
+	}
 	quiet = one->kind == CTL_OPERATION_DRAIN ? ctl_drain_is_quiet(&one->drain, round)
 						 : ctl_task_is_quiet(&one->task, round);
 	if (one->cancel_since == 0)
@@ -295,6 +307,18 @@ static void advance_drain(struct ctl_round *round, struct running *one)
 	}
 }
 
+static void advance_rebalance(struct ctl_round *round, struct running *one)
+{
+	struct ctl_rebalance *rebalance = &one->rebalance;
+	enum ctl_operation_state state = ctl_rebalance_advance(rebalance, round);
+
+	if (state != CTL_OPERATION_RUNNING) {
+		end(round, one, ctl_operation_states[state], rebalance->text);
+	} else {
+		tell(round, one, rebalance->text, rebalance->moved, rebalance->total);
+	}
+}
+
 void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round)
 {
 	update(all, round);
@@ -307,6 +331,8 @@ void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round)
 			continue;
 		} else if (one->kind == CTL_OPERATION_DRAIN) {
 			advance_drain(round, one);
+		} else if (one->kind == CTL_OPERATION_REBALANCE) {
+			advance_rebalance(round, one);
 		} else {
 			advance_members(round, one);
 		}

@@ -1,8 +1,8 @@
 /*
  * The driver between its parts, on the controller: operations.c has those that run and what is told
  * of them, task.c carries a change of members out, drain.c empties a node, notes.c keeps what those
- * two have to know of before, leaders.c moves leaders, hosts.c has those host a partition who are
- * its members.
+ * two have to know of before, rebalance.c spreads replicas, leaders.c moves leaders, hosts.c has
+ * those host a partition who are its members.
  *
  * All of it belongs to the driver's thread. A round is one look: a picture, and what follows from
  * it.
@@ -21,12 +21,15 @@ struct ctl_round {
 	qr_ns now;
 	uint64_t young; /* from this offset on the control log is younger than CTL_FORGOTTEN_MS */
 	bool filling;	/* filled: nodes are being filled, so the next look has time */
+	bool evens_leaders; /* filled: a rebalance has only leaders left to move */
 	/* Replicas that drains have assigned to each node, and that the picture lacks. */
 	uint32_t arriving[QR_NODE_MAX + 1];
 };
 
 /** Whether the state still has a group: the picture may be older. task.c. Any thread. */
 bool ctl_round_has_group(const struct ctl_round *round, qr_group group);
+/** The bytes of the largest replica, so that a partition keeps its size during an election. */
+uint64_t ctl_round_size_of(const struct ctl_round *round, qr_group group);
 
 /* ---- task.c: a change of members of a log, or of one partition of it ---- */
 
@@ -186,6 +189,8 @@ void ctl_drain_reserve(struct ctl_round *round, const struct ctl_member_view *vi
 
 /** Take leading from nodes that are drained, and even it out if that is wanted. */
 void ctl_leaders_advance(struct ctl_round *round, qr_nodes draining, bool balances);
+/** Whether no transfer would even the leaders out further. */
+bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining);
 /** Whether the node leads something that another one could lead that is not drained itself. */
 bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node);
 

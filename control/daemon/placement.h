@@ -1,6 +1,7 @@
 /*
- * Where partitions go, and who leads them: pure. Nodes that bear least come first, and none is
- * given more partitions than it can make while running.
+ * Where partitions go, and who leads them: pure. A partition's replicas go to different racks where
+ * that is possible. After that, nodes that bear least come first, and none is given more partitions
+ * than it can make while running.
  */
 #ifndef CTL_DAEMON_PLACEMENT_H
 #define CTL_DAEMON_PLACEMENT_H
@@ -18,6 +19,7 @@ struct ctl_placement {
 	qr_group next;			  /* the number that the next partition gets */
 	uint32_t hosted[QR_NODE_MAX + 1]; /* partitions of all kinds */
 	uint32_t made[QR_NODE_MAX + 1][CTL_PLACEMENT_CORES_MAX]; /* of the spare ones, by core */
+	qr_nodes rack[QR_NODE_MAX + 1]; /* the nodes in each node's rack; 0: it names none */
 };
 
 /** What nodes bear now, and among those that answer and are not drained. */
@@ -36,12 +38,48 @@ qr_group ctl_placement_number(qr_group next, bool is_first, uint8_t cores, uint3
  */
 qr_nodes ctl_placement_next(struct ctl_placement *placement, unsigned replicas);
 /**
- * Who takes the place of a node in a partition.
+ * The best of some nodes for one more replica of a partition, whether or not it has room.
+ * @param staying  the partition's other voters.
+ * @return 0 if there is no candidate. Nothing is noted.
+ */
+qr_node ctl_placement_best(const struct ctl_placement *placement, qr_nodes candidates,
+			   qr_nodes staying);
+/**
+ * Likewise among all nodes that have room.
  * @param hosts  who have it already, and do not come into question.
- * @return 0: nobody has room. Nothing is noted.
  */
 qr_node ctl_placement_substitute(const struct ctl_placement *placement, qr_group group,
-				 qr_nodes hosts);
+				 qr_nodes hosts, qr_nodes staying);
+
+/* ---- rebalancing ---- */
+
+/** A partition's voters, as they are and as they should be. */
+struct ctl_voters {
+	qr_group group;
+	qr_nodes now;
+	qr_nodes barred; /* may not become voters */
+	unsigned least;	 /* how many there should be at least */
+	bool is_pinned;	 /* none of the voters may be replaced */
+	qr_nodes target;
+};
+
+/**
+ * Set the targets: enough voters, in as many racks as possible, and then equally many partitions
+ * on each node. A single replica never moves, and the control log only moves to another rack.
+ * Recounts `hosted` from the targets.
+ */
+void ctl_placement_rebalance(struct ctl_placement *placement, struct ctl_voters *partitions,
+			     uint32_t count);
+
+/** Nodes that become voters, and the one voter that they replace, or 0. */
+struct ctl_shift {
+	qr_nodes in;
+	qr_node out;
+};
+
+/** The next change towards the target, with additions first; `in` is 0 if the target is reached. */
+struct ctl_shift ctl_placement_shift(const struct ctl_placement *placement,
+				     const struct ctl_voters *partition);
 
 /* ---- leaders ---- */
 

@@ -52,12 +52,6 @@ static enum ctl_task_state fail(struct ctl_task *task, char *text)
 
 /* ---- who hosts ---- */
 
-static bool is_wanted(const struct ctl_task *task, uint32_t partition)
-{
-	return task->order.change.partition == CTL_CHANGE_ALL ||
-	       task->order.change.partition == partition;
-}
-
 static bool submit_hosts(const struct ctl_round *round, const struct ctl_state_group *group,
 			 qr_nodes more)
 {
@@ -105,7 +99,7 @@ static bool add_hosts(const struct ctl_task *task, const struct ctl_round *round
 		      !ctl_ledger_has_log(round->daemon->ledger, task->log);
 	}
 	for (uint32_t i = 0; i < count && all; i++) {
-		if (is_wanted(task, i) && (more & ~groups[i].hosts) != 0)
+		if (ctl_change_covers(&task->order.change, i) && (more & ~groups[i].hosts) != 0)
 			all = submit_hosts(round, &groups[i], more);
 	}
 	free(groups);

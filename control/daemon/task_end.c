@@ -56,7 +56,8 @@ char *ctl_task_sum_up(const struct ctl_task *task, bool failed)
 	achieved = achievement(&task->order.change);
 	text = failed ? ctl_heap_print("%s in %u of %u partitions; %s", achieved, done, count,
 				       task->failure)
-		      : ctl_heap_print("%s: %s in all %u partitions", task->log, achieved, count);
+		      : ctl_heap_print("%s: %s in %s%u partitions", task->log, achieved,
+				       task->order.change.parent == 0 ? "all " : "", count);
 	free(achieved);
 	return text;
 }

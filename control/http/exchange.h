@@ -27,6 +27,7 @@ struct ctl_http_server {
 	char *socket_path;
 	bool is_shared; /* with other local users */
 	struct ctl_http_port tcp;
+	struct ctl_http_port loopback;
 	struct ctl_http_port local;
 	pthread_mutex_t certificate_lock;
 	struct ctl_certificate *certificate; /* for new connections; NULL: no TLS */

@@ -32,6 +32,7 @@
  * meanwhile: libmicrohttpd would refuse them, whoever they are. So it may have so many more.
  */
 #define CONNECTIONS_SPARE 256
+#define PORTS 3
 #define TIMEOUT_S 15
 #define CONNECTION_BYTES ((size_t)64 << 10)
 #define SHORTAGE_MS 100 /* between two looks whether a descriptor is free again */
@@ -127,7 +128,7 @@ struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *
 
 static bool has_tls(const struct ctl_http_port *port)
 {
-	return port == &port->server->tcp && port->server->options.certificate != NULL;
+	return port != &port->server->local && port->server->options.certificate != NULL;
 }
 
 /* ---- connections ---- */
@@ -195,13 +196,13 @@ static enum qr_error open_port(struct ctl_http_server *server, struct ctl_http_p
 	return QR_IO;
 }
 
-static enum qr_error open_tcp(struct ctl_http_server *server)
+static enum qr_error open_tcp(struct ctl_http_server *server, struct ctl_http_port *port,
+			      struct qr_ip ip)
 {
-	const struct ctl_http_options *options = &server->options;
 	int listener;
-	enum qr_error error = ctl_http_listen_tcp(options->ip, options->port, &listener);
+	enum qr_error error = ctl_http_listen_tcp(ip, server->options.port, &listener);
 
-	return error == QR_OK ? open_port(server, &server->tcp, listener) : error;
+	return error == QR_OK ? open_port(server, port, listener) : error;
 }
 
 static enum qr_error open_local(struct ctl_http_server *server)
@@ -265,7 +266,9 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 		error = open_local(server);
 	}
 	if (error == QR_OK && options->port != 0)
-		error = open_tcp(server);
+		error = open_tcp(server, &server->tcp, options->ip);
+	if (error == QR_OK && options->port != 0 && !qr_ip_is_none(options->loopback))
+		error = open_tcp(server, &server->loopback, options->loopback);
 	if (error == QR_OK) {
 		*ret_server = server;
 	} else {
@@ -287,20 +290,21 @@ void ctl_http_share_socket(struct ctl_http_server *server, bool is_shared)
 
 void ctl_http_stop(struct ctl_http_server *server)
 {
-	struct ctl_http_port *ports[2];
+	struct ctl_http_port *ports[PORTS];
 
 	if (server == NULL)
 		return;
 	ports[0] = &server->local;
 	ports[1] = &server->tcp;
+	ports[2] = &server->loopback;
 	if (server->local.daemon != NULL)
 		(void)unlink(server->socket_path);
-	for (unsigned i = 0; i < 2; i++) {
+	for (unsigned i = 0; i < PORTS; i++) {
 		if (ports[i]->daemon != NULL)
 			(void)MHD_quiesce_daemon(ports[i]->daemon);
 	}
 	atomic_store_explicit(&server->ending, true, memory_order_relaxed);
-	for (unsigned i = 0; i < 2; i++) {
+	for (unsigned i = 0; i < PORTS; i++) {
 		if (ports[i]->daemon == NULL)
 			continue;
 		ctl_http_links_drain(&ports[i]->links);
@@ -326,5 +330,6 @@ void ctl_http_count(const struct ctl_http_server *server, struct ctl_http_counts
 	ret_counts->seconds_ns = atomic_load_explicit(&server->seconds_ns, memory_order_relaxed);
 	ret_counts->connections =
 		atomic_load_explicit(&server->tcp.links.count, memory_order_relaxed) +
+		atomic_load_explicit(&server->loopback.links.count, memory_order_relaxed) +
 		atomic_load_explicit(&server->local.links.count, memory_order_relaxed);
 }

@@ -203,6 +203,7 @@ const char *ctl_http_problem_code(const struct ctl_http_answer *answer);
 
 struct ctl_http_options {
 	struct qr_ip ip;
+	struct qr_ip loopback;	 /* a second address with the same port; or none */
 	uint16_t port;		 /* 0: no TCP */
 	const char *socket_path; /* NULL: no Unix socket */
 	const char *certificate; /* PEM files; NULL: no TLS */

@@ -30,8 +30,7 @@ void ctl_member_change_init(struct ctl_member_changes *change)
 			ctl_cluster_partition(change->cluster, group);
 
 		if (partition == NULL || strcmp(partition->name, order->log) != 0 ||
-		    (order->change.partition != CTL_CHANGE_ALL &&
-		     partition->partition != order->change.partition))
+		    !ctl_change_covers(&order->change, partition->partition))
 			continue;
 		change->works[change->count++] = (struct ctl_member_work){
 			.group = group,

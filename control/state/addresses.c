@@ -73,32 +73,101 @@ static bool is_at(const struct ctl_state_node *node, const struct ctl_address *h
 
 /* ---- records ---- */
 
-void ctl_state_node_add(struct request *request)
+/* Read a new node, and find its number. False: the record is refused. */
+static bool read_newcomer(const struct request *request, struct ctl_state_node *node)
 {
-	struct ctl_state *state = request->state;
-	struct ctl_state_node node = {0};
+	const struct ctl_state *state = request->state;
 	uint64_t above = 0;
 
-	if (!read_node(request, &node) ||
+	if (!read_node(request, node) || !READ(request, CHARS, "rack", &node->rack) ||
 	    !READ(request, WHOLE, "above", &above, .max = QR_NODE_MAX))
-		return;
+		return false;
 	for (uint32_t i = 0; i < state->node_count; i++) {
-		if (is_at(&state->nodes[i], &node.host))
-			node.node = state->nodes[i].node; /* it asks again */
+		if (is_at(&state->nodes[i], &node->host))
+			node->node = state->nodes[i].node; /* it asks again */
 		if (state->nodes[i].node > above)
 			above = state->nodes[i].node;
 	}
-	if (node.node == 0 && above >= QR_NODE_MAX) {
-		(void)ctl_state_refuse(request->outcome, "nodes-exhausted",
-				       "all node numbers up to %d have been used, and none is "
-				       "reused: move an existing node, or create a new cluster",
-				       QR_NODE_MAX);
+	if (node->node == 0 && above >= QR_NODE_MAX) {
+		return ctl_state_refuse(request->outcome, "nodes-exhausted",
+					"all node numbers up to %d have been used, and none is "
+					"reused: move an existing node, or create a new cluster",
+					QR_NODE_MAX);
+	}
+	if (node->node == 0)
+		node->node = (qr_node)(above + 1);
+	return true;
+}
+
+void ctl_state_node_add(struct request *request)
+{
+	struct ctl_state_node node = {0};
+
+	if (!read_newcomer(request, &node))
+		return;
+	ctl_state_node_set(request->state, &node);
+	ctl_state_give(request->outcome, "node", json_integer(node.node));
+}
+
+/*
+ * Where to remember an invitation as used; NULL if it was used before. An invitation's number
+ * begins with its expiry, so a full table forgets the one that expires first. It then refuses all
+ * that are lower than those it has, and needs no clock.
+ */
+static uint64_t *find_slot(struct ctl_state *state, uint64_t invitation)
+{
+	uint64_t *lowest = state->invitations;
+
+	for (uint32_t i = 0; i < state->invitation_count; i++) {
+		if (state->invitations[i] == invitation)
+			return NULL;
+		if (state->invitations[i] < *lowest)
+			lowest = &state->invitations[i];
+	}
+	if (state->invitation_count < STATE_INVITATIONS_MAX)
+		return &state->invitations[state->invitation_count];
+	return invitation > *lowest ? lowest : NULL;
+}
+
+static bool begin_rebalance(const struct request *request, qr_node newcomer)
+{
+	json_t *args = json_pack("{s:i, s:i}", "replicas", 0, "awaits", newcomer);
+	struct request rebalance = *request;
+	bool has_begun;
+
+	rebalance.args = args;
+	has_begun = ctl_state_operation_begin(&rebalance, CTL_OPERATION_REBALANCE) != NULL;
+	json_decref(args);
+	return has_begun;
+}
+
+void ctl_state_node_admit(struct request *request)
+{
+	struct ctl_state *state = request->state;
+	struct ctl_state_node node = {0};
+	const char *public_key = "";
+	uint64_t invitation = 0;
+	bool rebalances = false;
+	uint64_t *slot;
+
+	if (!read_newcomer(request, &node) || !READ(request, WHOLE, "invitation", &invitation) ||
+	    !READ(request, TEXT, "public_key", &public_key) ||
+	    !READ(request, FLAG, "rebalance", &rebalances))
+		return;
+	slot = find_slot(state, invitation);
+	if (slot == NULL) {
+		(void)ctl_state_refuse(request->outcome, "invitation-used",
+				       "this code has been used: run 'quorate node invite' on a "
+				       "machine of the cluster for a new one");
 		return;
 	}
-	if (node.node == 0)
-		node.node = (qr_node)(above + 1);
+	if (rebalances && !begin_rebalance(request, node.node))
+		return;
+	*slot = invitation;
+	state->invitation_count += state->invitation_count < STATE_INVITATIONS_MAX;
 	ctl_state_node_set(state, &node);
 	ctl_state_give(request->outcome, "node", json_integer(node.node));
+	ctl_state_give(request->outcome, "public_key", json_string(public_key));
 }
 
 /* The record's node as the state has it; its addresses are empty if it has none. */
@@ -138,7 +207,9 @@ void ctl_state_node_advertise(struct request *request)
 	if (!find_subject(request, &node) || (node.host.port == 0 && !read_node(request, &node)))
 		return;
 	node.advertise = node.advertise_control = (struct ctl_address){0};
-	if (READ(request, ADDRESS, "advertise", &node.advertise) &&
+	node.rack[0] = '\0';
+	if (READ(request, CHARS, "rack", &node.rack) &&
+	    READ(request, ADDRESS, "advertise", &node.advertise) &&
 	    READ(request, ADDRESS, "advertise_control", &node.advertise_control))
 		ctl_state_node_set(request->state, &node);
 }

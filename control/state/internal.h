@@ -17,7 +17,8 @@
 #define STATE_PROBLEM_MAX 31
 #define STATE_DETAIL_MAX 511
 #define STATE_GROUPS_MAX_1 1024u /* in version 1 */
-#define STATE_VERSION_GROWN 5	 /* knows logs whose groups are not consecutive */
+#define STATE_INVITATIONS_MAX 64
+#define STATE_VERSION_GROWN 5 /* knows logs whose groups are not consecutive */
 
 struct outcome {
 	char id[CTL_STATE_ID_MAX + 1];
@@ -50,6 +51,8 @@ struct ctl_state {
 	struct ctl_state_log *made[CTL_STATE_LOGS_MAX]; /* the same, by their first groups */
 	uint32_t node_count;
 	struct ctl_state_node nodes[QR_NODE_MAX]; /* ascending */
+	uint32_t invitation_count;
+	uint64_t invitations[STATE_INVITATIONS_MAX]; /* the highest of those that were used */
 	uint32_t deleted_count;
 	struct deleted deleted[CTL_STATE_DELETED_MAX]; /* the oldest first */
 	uint32_t operation_count;
@@ -137,6 +140,7 @@ bool ctl_state_arguments(const struct request *request, const struct ctl_field *
 /* ---- addresses.c ---- */
 
 void ctl_state_node_add(struct request *request);
+void ctl_state_node_admit(struct request *request);
 void ctl_state_node_move(struct request *request);
 void ctl_state_node_advertise(struct request *request);
 void ctl_state_node_remove(struct request *request);
@@ -192,5 +196,6 @@ bool ctl_state_check_no_member_change(const struct request *request, const char 
 void ctl_state_node_drain(struct request *request);
 void ctl_state_node_resume(struct request *request);
 void ctl_state_balance(struct request *request);
+void ctl_state_rebalance(struct request *request);
 
 #endif

@@ -103,15 +103,16 @@ static const char *check_operations(const struct ctl_state *state)
 
 	for (uint32_t i = 0; i < state->operation_count; i++) {
 		const struct ctl_operation *operation = state->operations[i];
-		bool runs = operation->state == CTL_OPERATION_RUNNING;
+		bool is_exclusive = operation->state == CTL_OPERATION_RUNNING &&
+				    operation->kind != CTL_OPERATION_REBALANCE;
 
 		if (operation->id < next || operation->id >= state->next)
 			return "operations are in the order of their ids, which were applied";
-		if ((operation->kind == CTL_OPERATION_MEMBERS) != (operation->node == 0) ||
+		if ((operation->kind == CTL_OPERATION_DRAIN) != (operation->node != 0) ||
 		    (operation->kind == CTL_OPERATION_MEMBERS) != (operation->log[0] != '\0'))
-			return "an operation is about the members of a log, or about a node";
-		if (runs && ctl_state_operation_running(state, operation->log, operation->node) !=
-				    operation)
+			return "a change of members names a log, and a drain names a node";
+		if (is_exclusive && ctl_state_operation_running(state, operation->log,
+								operation->node) != operation)
 			return "one operation at a time for a log's members, or for a node";
 		next = operation->id + 1;
 	}

@@ -22,6 +22,7 @@ static const struct ctl_field change_fields[] = {CHANGE(WORD, verb, .words = ctl
 						 CHANGE(FLAG, learner),
 						 CHANGE(WHOLE, kept_up_ms, .max = KEPT_UP_MS_MAX),
 						 CHANGE(NODES, force),
+						 CHANGE(WHOLE, parent),
 						 {0}};
 
 static bool refuse(const struct request *request, const char *text)
@@ -79,6 +80,24 @@ static bool has_partition(const struct request *request, const char *name, uint6
 				name, log->partition_count - 1);
 }
 
+static bool read_partitions(const struct request *request, struct ctl_change *change)
+{
+	const json_t *partitions = json_object_get(request->args, "partitions");
+	bool is_valid = (json_array_size(partitions) != 0) == (change->parent != 0);
+
+	for (size_t i = 0; is_valid && i < json_array_size(partitions); i++) {
+		const json_t *item = json_array_get(partitions, i);
+		uint64_t partition = (uint64_t)json_integer_value(item);
+
+		is_valid = json_is_integer(item) && partition < CTL_CHANGE_PARTITIONS_MAX;
+		if (is_valid)
+			change->chosen[partition / 64] |= UINT64_C(1) << partition % 64;
+	}
+	return is_valid ||
+	       refuse(request,
+		      "'partitions' is not a list of partitions of a 'parent': correct it");
+}
+
 /* What a record asks for. False: it is refused. */
 static bool read_change(const struct request *request, struct ctl_change *ret_change)
 {
@@ -86,7 +105,8 @@ static bool read_change(const struct request *request, struct ctl_change *ret_ch
 	const char *log = "";
 
 	if (!READ(request, TEXT, "log", &log) || !is_log(request, log) ||
-	    !ctl_state_arguments(request, change_fields, &change) || !fits(request, &change))
+	    !ctl_state_arguments(request, change_fields, &change) || !fits(request, &change) ||
+	    !read_partitions(request, &change))
 		return false;
 	*ret_change = change;
 	return true;

@@ -1,8 +1,10 @@
 /*
- * What is wanted of whole nodes: that one is emptied, and that all lead as many groups. Asking for
- * what is so already is no mistake.
+ * What is wanted of whole nodes: that one is emptied, and that all lead and host as many groups.
+ * Asking for what is so already is no mistake.
  */
 #include "control/state/internal.h"
+
+#include "consensus/base/configuration.h"
 
 void ctl_state_node_drain(struct request *request)
 {
@@ -43,4 +45,12 @@ void ctl_state_node_resume(struct request *request)
 void ctl_state_balance(struct request *request)
 {
 	(void)READ(request, FLAG, "on", &request->state->balance);
+}
+
+void ctl_state_rebalance(struct request *request)
+{
+	uint64_t replicas = 0;
+
+	if (READ(request, WHOLE, "replicas", &replicas, .max = QR_VOTERS_MAX))
+		(void)ctl_state_operation_begin(request, CTL_OPERATION_REBALANCE);
 }

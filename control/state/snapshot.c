@@ -13,8 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *const kinds[] = {"members", "drain", NULL};
-
 #define STATE(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_state, name, ##__VA_ARGS__)
 static const struct ctl_field state_fields[] = {
 	STATE(WHOLE, next),	  STATE(WHOLE, last),
@@ -34,6 +32,7 @@ static const struct ctl_field advertised_fields[] = {
 	NODE(NODE, "node", node),
 	NODE(ADDRESS, "advertise", advertise, .none = true),
 	NODE(ADDRESS, "advertise_control", advertise_control, .none = true),
+	NODE(CHARS, "rack", rack),
 	{0}};
 
 #define GROUP(kind, name) CTL_FIELD(kind, #name, struct ctl_state_group, name)
@@ -55,7 +54,7 @@ static const struct ctl_field log_fields[] = {
 #define OPERATION(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_operation, name, ##__VA_ARGS__)
 static const struct ctl_field operation_fields[] = {
 	OPERATION(WHOLE, id),
-	OPERATION(WORD, kind, .words = kinds),
+	OPERATION(WORD, kind, .words = ctl_operation_kinds),
 	OPERATION(WORD, state, .words = ctl_operation_states),
 	OPERATION(FLAG, cancel_wanted),
 	OPERATION(CHARS, log),
@@ -101,13 +100,15 @@ static bool add_node(struct ctl_state *state, const json_t *saved)
 	return true;
 }
 
-/* The nodes that advertise an address, counted from 0. NULL: there are no more. */
+/* The nodes that advertise an address or a rack, counted from 0. NULL: there are no more. */
 static const struct ctl_state_node *find_advertised(const struct ctl_state *state, uint32_t i)
 {
 	for (uint32_t n = 0; n < state->node_count; n++) {
 		const struct ctl_state_node *node = &state->nodes[n];
 
-		if ((node->advertise.port != 0 || node->advertise_control.port != 0) && i-- == 0)
+		if ((node->advertise.port != 0 || node->advertise_control.port != 0 ||
+		     node->rack[0] != '\0') &&
+		    i-- == 0)
 			return node;
 	}
 	return NULL;
@@ -134,6 +135,20 @@ static bool add_advertised(struct ctl_state *state, const json_t *saved)
 	node.control = known->control;
 	node.link = known->link;
 	ctl_state_node_set(state, &node);
+	return true;
+}
+
+static json_t *invitation_json(const struct ctl_state *state, uint32_t i)
+{
+	return i < state->invitation_count ? ctl_json_whole(state->invitations[i]) : NULL;
+}
+
+static bool add_invitation(struct ctl_state *state, const json_t *saved)
+{
+	if (state->invitation_count == STATE_INVITATIONS_MAX || !json_is_integer(saved) ||
+	    json_integer_value(saved) < 0)
+		return false;
+	state->invitations[state->invitation_count++] = (uint64_t)json_integer_value(saved);
 	return true;
 }
 
@@ -225,9 +240,8 @@ static bool is_as_asked(struct ctl_operation *operation)
 	if (strcmp(operation->log, ctl_json_word(args, "log")) != 0 ||
 	    operation->node != json_integer_value(json_object_get(args, "node")))
 		return false;
-	return operation->kind == CTL_OPERATION_MEMBERS
-		       ? ctl_state_change_of(args, &operation->change)
-		       : operation->node != 0;
+	return operation->kind != CTL_OPERATION_MEMBERS ||
+	       ctl_state_change_of(args, &operation->change);
 }
 
 static bool add_operation(struct ctl_state *state, const json_t *saved)
@@ -274,6 +288,7 @@ static const struct {
 } lists[] = {
 	{"nodes", 2, node_json, add_node},
 	{"advertised", 5, advertised_json, add_advertised},
+	{"invitations", 5, invitation_json, add_invitation},
 	{"logs", 1, log_json, add_log},
 	{"deleted", 1, deleted_json, add_deleted},
 	{"operations", 1, operation_json, add_operation},
@@ -293,13 +308,24 @@ static bool has_grown_log(const struct ctl_state *state)
 	return false;
 }
 
+static bool has_rebalance(const struct ctl_state *state)
+{
+	for (uint32_t i = 0; i < state->operation_count; i++) {
+		if (state->operations[i]->kind == CTL_OPERATION_REBALANCE ||
+		    state->operations[i]->change.parent != 0)
+			return true;
+	}
+	return false;
+}
+
 int ctl_state_version(const struct ctl_state *state)
 {
 	bool has_seed =
 		state->log_count != 0 && ctl_state_is_seed(state->made[0]->partitions[0].group);
 	int of_identity = ctl_identity_version(state->identity);
 
-	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state))
+	if (find_advertised(state, 0) != NULL || of_identity == 5 || has_grown_log(state) ||
+	    state->invitation_count != 0 || has_rebalance(state))
 		return 5;
 	if (ctl_state_find_log(state, WIRE_SERVICES_LOG) != NULL || of_identity == 4)
 		return 4;

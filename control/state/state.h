@@ -53,6 +53,7 @@ struct ctl_state_node {
 	struct qr_ip link;	      /* between nodes, where those have a network of their own */
 	struct ctl_address advertise; /* as in the node's own configuration; port 0: none */
 	struct ctl_address advertise_control;
+	char rack[WIRE_NAME_MAX + 1]; /* likewise; empty: none */
 };
 
 /** A partition of a log that is governed by the control plane. */
@@ -72,13 +73,16 @@ struct ctl_state_log {
 	struct ctl_state_group partitions[]; /* their groups ascend */
 };
 
-enum ctl_operation_kind { CTL_OPERATION_MEMBERS, CTL_OPERATION_DRAIN };
+enum ctl_operation_kind { CTL_OPERATION_MEMBERS, CTL_OPERATION_DRAIN, CTL_OPERATION_REBALANCE };
+/** Their words, in this order; NULL at the end. */
+extern const char *const ctl_operation_kinds[];
+
 enum ctl_operation_state {
 	CTL_OPERATION_RUNNING,
 	CTL_OPERATION_DONE,
 	CTL_OPERATION_FAILED,
 	CTL_OPERATION_CANCELLED,
-	CTL_OPERATION_PARTIAL, /* a drain: something stays on the node, since nobody can take it */
+	CTL_OPERATION_PARTIAL, /* a drain or a rebalance could not move everything */
 };
 
 /** Their words, in this order; NULL at the end. */

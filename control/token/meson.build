@@ -4,6 +4,7 @@
 ctl_token_sources = files(
   'base64url.c',
   'discovery.c',
+  'invitation.c',
   'issuer.c',
   'issuers.c',
   'key.c',

@@ -12,15 +12,20 @@
 #include <string.h>
 #include <unistd.h>
 
+void ctl_secret_fill(void *ret_bytes, size_t size_bytes)
+{
+	int failed = getentropy(ret_bytes, size_bytes);
+
+	QR_ASSERT(failed == 0); /* only a kernel before 3.17 refuses */
+}
+
 char *ctl_secret_draw(size_t size_bytes)
 {
 	uint8_t bytes[256];
 	char *text;
-	int failed;
 
 	QR_ASSERT(size_bytes <= sizeof(bytes));
-	failed = getentropy(bytes, size_bytes);
-	QR_ASSERT(failed == 0); /* only a kernel before 3.17 refuses */
+	ctl_secret_fill(bytes, size_bytes);
 	text = ctl_base64url(bytes, size_bytes);
 	explicit_bzero(bytes, size_bytes);
 	return text;

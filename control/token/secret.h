@@ -10,7 +10,9 @@
 
 #define CTL_SECRET_HASH_BYTES 32
 
-/** So many random bytes of the kernel, 256 at most, as base64url. To free. */
+/** Random bytes of the kernel, 256 at most. */
+void ctl_secret_fill(void *ret_bytes, size_t size_bytes);
+/** The same as base64url. To free. */
 char *ctl_secret_draw(size_t size_bytes);
 /** SHA-256. */
 void ctl_secret_hash(const void *bytes, size_t size_bytes, uint8_t ret_hash[CTL_SECRET_HASH_BYTES]);

@@ -25,9 +25,11 @@ function change(args) {
 	}
 }
 
+const rebalance = args => args.replicas ? `Raise all logs to ${many(args.replicas, 'replica')}` : 'Spread replicas and leaders';
+
 function operation(one) {
 	const running = one.state === 'running';
-	const title = one.kind === 'drain' ? `Drain node ${one.node}` : change(one.args);
+	const title = one.kind === 'drain' ? `Drain node ${one.node}` : (one.kind === 'rebalance' ? rebalance : change)(one.args);
 	const {where, amount} = stageOf(one);
 	const state = !running ? `${one.state} ${clock(one.ended_ms)}` : one.cancel_wanted ? 'stops at the next safe point'
 								      : amount || 'under way';
@@ -57,12 +59,15 @@ const SENTENCES = {
 	'log.adopt': args => `log ${args.name} taken back`,
 	'log.seed': args => `log ${args.name} entered into the control log`,
 	'node.add': args => `a node added at ${args.host}`,
+	'node.admit': args => `an invited node joined at ${args.host}`,
 	'node.move': args => `node ${args.node} is at ${args.host} now`,
 	'node.remove': args => `node ${args.node} removed`,
 	'group.host': args => `group ${args.group} is hosted by nodes ${nodesOf(args)}`,
 	'node.drain': args => `node ${args.node} will be drained`,
 	'node.resume': args => `node ${args.node} is back in service`,
 	'member.change': change,
+	'member.rebalance': change,
+	'cluster.rebalance': rebalance,
 	'operation.step': args => `operation ${args.operation}: ${[stageOf(args).amount, stageOf(args).where].filter(Boolean).join(', ')}`,
 	'operation.end': args => `operation ${args.operation} ${args.result}${args.text ? `: ${args.text}` : ''}`,
 	'operation.cancel': args => `operation ${args.operation} will stop`,

@@ -22,27 +22,29 @@ void dp_keeper_init(struct dp_keeper *keeper, struct dp_process *process,
 				     .config = config,
 				     .hosted = hosted,
 				     .mode = dp_process_mode(process)};
-	for (unsigned i = 0; i < DP_CONFIG_NODES_MAX; i++)
+	for (unsigned i = 0; i < DP_KEEPER_LISTENERS_MAX; i++)
 		keeper->listeners[i] = -1;
 }
 
 /** Any user can take the name first. That gains nothing, and must not keep a node from serving. */
 static void listen_for(struct dp_keeper *keeper, uint32_t position)
 {
-	const struct dp_node_config *node = &keeper->config->nodes[position];
+	const struct dp_node_config *node = &keeper->config->nodes[position / 2];
+	struct qr_ip ip = position % 2 == 0 ? node->host_ip : node->loopback;
 	char address[QR_ADDRESS_BYTES];
 	enum qr_error error;
 
-	if (!qr_nodes_has(keeper->hosted, node->node) || keeper->listeners[position] >= 0)
+	if (!qr_nodes_has(keeper->hosted, node->node) || keeper->listeners[position] >= 0 ||
+	    qr_ip_is_none(ip))
 		return;
-	error = dp_keys_local_listen(node->host_ip, node->host_port, &keeper->listeners[position]);
+	error = dp_keys_local_listen(ip, node->host_port, &keeper->listeners[position]);
 	if (error == QR_OK || qr_nodes_has(keeper->unserved, node->node))
 		return;
 	keeper->unserved |= qr_nodes_of(node->node);
 	(void)fprintf(stderr,
 		      "quorated: node %u cannot give local programs their credential at "
 		      "@quorate/%s (%s; 'ss -xlp' shows which process has it): it keeps trying\n",
-		      node->node, qr_address_print(node->host_ip, node->host_port, address),
+		      node->node, qr_address_print(ip, node->host_port, address),
 		      qr_error_text(error));
 }
 
@@ -97,7 +99,7 @@ int dp_keeper_tend(struct dp_keeper *keeper)
 	if (keeper->mode == SEAL_MODE_OFF) {
 		dp_keeper_fini(keeper);
 	} else {
-		for (uint32_t i = 0; i < keeper->config->node_count; i++)
+		for (uint32_t i = 0; i < 2 * keeper->config->node_count; i++)
 			listen_for(keeper, i);
 		open_way(keeper->config);
 	}
@@ -110,7 +112,7 @@ unsigned dp_keeper_descriptors(const struct dp_keeper *keeper, int *fds)
 {
 	unsigned count = 0;
 
-	for (unsigned i = 0; i < DP_CONFIG_NODES_MAX; i++) {
+	for (unsigned i = 0; i < DP_KEEPER_LISTENERS_MAX; i++) {
 		if (keeper->listeners[i] >= 0)
 			fds[count++] = keeper->listeners[i];
 	}
@@ -127,7 +129,7 @@ void dp_keeper_serve(const struct dp_keeper *keeper, int fd)
 
 void dp_keeper_fini(struct dp_keeper *keeper)
 {
-	for (unsigned i = 0; i < DP_CONFIG_NODES_MAX; i++) {
+	for (unsigned i = 0; i < DP_KEEPER_LISTENERS_MAX; i++) {
 		if (keeper->listeners[i] >= 0)
 			(void)close(keeper->listeners[i]);
 		keeper->listeners[i] = -1;

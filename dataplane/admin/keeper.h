@@ -8,6 +8,8 @@
 
 #include "dataplane/lcore/security.h"
 
+#define DP_KEEPER_LISTENERS_MAX (2 * DP_CONFIG_NODES_MAX)
+
 struct dp_keeper {
 	struct dp_process *process;
 	const struct dp_config *config;
@@ -15,14 +17,15 @@ struct dp_keeper {
 	qr_nodes unserved; /* whose name was said to be taken */
 	enum seal_mode mode;
 	qr_ns look_at_ns;
-	int listeners[DP_CONFIG_NODES_MAX]; /* by position in the configuration; -1: none */
+	/* For `host` and `loopback` of each node, in the order of the configuration; -1: none. */
+	int listeners[DP_KEEPER_LISTENERS_MAX];
 };
 
 void dp_keeper_init(struct dp_keeper *keeper, struct dp_process *process,
 		    const struct dp_config *config, qr_nodes hosted);
 /** Do what is due. @return in how many ms to call it again, at the latest. */
 int dp_keeper_tend(struct dp_keeper *keeper);
-/** Descriptors to poll, at most DP_CONFIG_NODES_MAX. @return how many. */
+/** Descriptors to poll, at most DP_KEEPER_LISTENERS_MAX. @return how many. */
 unsigned dp_keeper_descriptors(const struct dp_keeper *keeper, int *fds);
 /** One of them is readable. No caller can make it wait. */
 void dp_keeper_serve(const struct dp_keeper *keeper, int fd);

@@ -37,7 +37,7 @@
 #define RECOVERY_POLL_MS 5
 #define TEND_MS 5	     /* until the cores have let go of a log that was deleted */
 #define FOUNDING_POLL_MS 200 /* whether an empty directory is new */
-#define DESCRIPTORS_MAX (1 + DP_COMMAND_CLIENTS_MAX + DP_CONFIG_NODES_MAX)
+#define DESCRIPTORS_MAX (1 + DP_COMMAND_CLIENTS_MAX + DP_KEEPER_LISTENERS_MAX)
 #define PRINTED_MAX ((size_t)1 << 18)
 
 struct daemon {

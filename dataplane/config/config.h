@@ -56,8 +56,9 @@ struct dp_node_config {
 	char data[DP_CONFIG_DIRECTORY_MAX]; /* data directory */
 	struct qr_ip host_ip; /* host = ADDRESS:PORT, for clients; core c at PORT + c */
 	uint16_t host_port;
-	char device[64]; /* lab: interface name; bare-metal: PCI address */
-	struct qr_ip ip; /* address = ADDRESS/BITS on that device */
+	struct qr_ip loopback; /* the node and its daemon listen here too; none: they do not */
+	char device[64];       /* lab: interface name; bare-metal: PCI address */
+	struct qr_ip ip;       /* address = ADDRESS/BITS on that device */
 	uint8_t prefix_bits;
 	struct qr_ip gateway;
 	uint16_t vlan;
@@ -72,6 +73,7 @@ struct dp_node_config {
 	struct wire_address kafka; /* where its Kafka gateway listens; port 0: it has none */
 	char advertise_kafka[DP_CONFIG_DIRECTORY_MAX]; /* HOST:PORT for clients; empty: `kafka` */
 	char zone[WIRE_NAME_MAX + 1]; /* calls through that daemon prefer it; empty: none */
+	char rack[WIRE_NAME_MAX + 1]; /* its failure domain; empty: one of its own */
 };
 
 /** [log NAME] */

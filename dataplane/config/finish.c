@@ -350,6 +350,14 @@ static enum qr_error check_nodes(const struct dp_config *config, struct dp_confi
 			return dp_config_complain(problem, "[node %u] needs data = DIRECTORY",
 						  node->node);
 		}
+		if (!qr_ip_is_none(node->loopback) &&
+		    (!qr_ip_is_loopback(node->loopback) || qr_ip_is_loopback(node->host_ip))) {
+			return dp_config_complain(
+				problem,
+				"[node %u] loopback must be a loopback address such as "
+				"127.0.0.1, and host must not be one",
+				node->node);
+		}
 		if (check_device(config, node, problem) != QR_OK)
 			return QR_CONFIG;
 		for (uint32_t j = 0; j < i; j++) {

@@ -209,6 +209,11 @@ static const struct dp_config_key keys[] = {
 		 "gateway; empty: kafka"},
 	{NODE("zone", TEXT, zone), .fallback = "",
 	 .help = "calls through that daemon prefer instances of this zone"},
+	{NODE("rack", NAME, rack), .computed = "none",
+	 .help = "the rack or availability zone; a partition's replicas go to different ones"},
+	{NODE("loopback", IP, loopback), .fallback = "",
+	 .help = "a loopback address at which the node and its daemon listen too, on the ports of "
+		 "host and control"},
 
 	{LOG("partitions", NUMBER, partitions), .min = 1, .max = 1024, .fallback = "1",
 	 .help = "partitions; each is one consensus group with its own order"},

@@ -39,7 +39,7 @@ static const char *doubt_new_key(const struct dp_config *config, qr_nodes hosted
 			return "this node has had a key before";
 		if (is_hosted && has_joined(config, node))
 			return "a node that joins needs the key of the cluster";
-		if (!qr_ip_is_loopback(node->host_ip) ||
+		if ((config->node_count > 1 && !qr_ip_is_loopback(node->host_ip)) ||
 		    (config->profile != DP_PROFILE_DEV && !is_hosted))
 			return "all machines need the same key";
 	}

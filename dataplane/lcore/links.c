@@ -41,6 +41,7 @@ static enum qr_error open_host(struct dp_process *process, struct dp_host *host,
 		.common = common_of(process, host, host->config->host_port,
 				    process->plan.client_datagram_bytes),
 		.ip = host->config->host_ip,
+		.loopback = host->config->loopback,
 	};
 	enum qr_error error;
 

@@ -1,5 +1,6 @@
 /*
- * The kernel's UDP: one nonblocking socket per core, for clients without DPDK.
+ * The kernel's UDP: one nonblocking socket per core, for clients without DPDK. A node with a
+ * `loopback` address has a second socket there, which answers the clients at loopback addresses.
  *
  * Datagrams are received straight into mbufs: each queue keeps up to DP_BURST of them armed, handed
  * to recvmmsg as they stand; those that were filled go up and are replaced from the pool. When the
@@ -23,6 +24,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -33,10 +35,17 @@
 _Static_assert(DP_BURST <= QR_BURST_MAX && DP_SEGMENTS_MAX <= QR_BURST_SPANS_MAX,
 	       "one call sends a burst");
 
-struct host_queue {
-	int fd;
+struct host_socket {
+	int fd; /* -1: none */
 	int family;
 	bool can_segment;
+};
+
+struct host_queue {
+	struct host_socket main;
+	struct host_socket loopback;
+	int both_fd;	       /* epoll: readable when either socket is; -1 without `loopback` */
+	bool is_loopback_next; /* the sockets take turns at being read first */
 	unsigned armed_count;
 	struct rte_mbuf *armed[DP_BURST];
 	struct mmsghdr rx_messages[DP_BURST];
@@ -62,12 +71,11 @@ static struct host_port *host_of(struct dp_port *port)
 /* ---- refusals ---- */
 
 /** After a call that failed. Hints that nobody takes are dropped. */
-static void note_refusals(struct host_queue *queue)
+static void note_refusals(struct host_queue *queue, int fd)
 {
 	struct dp_address to = {0};
 
-	for (unsigned i = 0; i < QR_REFUSALS_MAX && qr_refusal_take(queue->fd, &to.ip, &to.udp);
-	     i++) {
+	for (unsigned i = 0; i < QR_REFUSALS_MAX && qr_refusal_take(fd, &to.ip, &to.udp); i++) {
 		if (to.udp != 0 && queue->gone_count < QR_REFUSALS_MAX)
 			queue->gone[queue->gone_count++] = to;
 	}
@@ -142,6 +150,30 @@ static void take(struct host_port *self, uint8_t number, unsigned slot, struct d
 	qr_address_from_socket(&queue->rx_from[slot], &rx->from.ip, &rx->from.udp);
 }
 
+static int receive(struct host_queue *queue, int fd, unsigned max)
+{
+	for (unsigned tries = 0; tries < 2; tries++) {
+		int count = recvmmsg(fd, queue->rx_messages, max, MSG_DONTWAIT, NULL);
+
+		if (count >= 0 || errno == EAGAIN)
+			return count;
+		note_refusals(queue, fd); /* it was the error of an earlier send */
+	}
+	return 0;
+}
+
+static int receive_either(struct host_queue *queue, unsigned max)
+{
+	int count = 0;
+
+	for (unsigned i = 0; i < 2 && count <= 0; i++) {
+		count = receive(queue,
+				queue->is_loopback_next ? queue->loopback.fd : queue->main.fd, max);
+		queue->is_loopback_next = !queue->is_loopback_next;
+	}
+	return count;
+}
+
 static unsigned host_rx(struct dp_port *port, uint8_t number, struct dp_rx *rx, unsigned max)
 {
 	struct host_port *self = host_of(port);
@@ -155,12 +187,8 @@ static unsigned host_rx(struct dp_port *port, uint8_t number, struct dp_rx *rx, 
 		max = queue->armed_count;
 	if (max == 0)
 		return 0;
-	for (unsigned tries = 0; tries < 2; tries++) {
-		n = recvmmsg(queue->fd, queue->rx_messages, max, MSG_DONTWAIT, NULL);
-		if (n >= 0 || errno == EAGAIN)
-			break;
-		note_refusals(queue); /* it was the error of an earlier send */
-	}
+	n = queue->loopback.fd < 0 ? receive(queue, queue->main.fd, max)
+				   : receive_either(queue, max);
 	if (n <= 0)
 		return 0;
 	for (i = 0; i < n; i++) {
@@ -176,7 +204,7 @@ static unsigned host_rx(struct dp_port *port, uint8_t number, struct dp_rx *rx, 
 
 /** Describe one datagram to the kernel; false if it has too many segments. */
 static bool describe(struct host_queue *queue, unsigned slot, const struct rte_mbuf *mbuf,
-		     const struct dp_address *to)
+		     const struct dp_address *to, int family)
 {
 	struct iovec *spans = &queue->tx_spans[(size_t)slot * DP_SEGMENTS_MAX];
 	unsigned count = 0;
@@ -188,9 +216,29 @@ static bool describe(struct host_queue *queue, unsigned slot, const struct rte_m
 		spans[count++].iov_len = rte_pktmbuf_data_len(mbuf);
 	}
 	queue->tx_messages[slot].msg_hdr.msg_namelen =
-		qr_address_to_socket(to->ip, to->udp, queue->family, &queue->tx_to[slot]);
+		qr_address_to_socket(to->ip, to->udp, family, &queue->tx_to[slot]);
 	queue->tx_messages[slot].msg_hdr.msg_iovlen = count;
 	return true;
+}
+
+/** Send those of the datagrams that belong to one socket. @return how many have left. */
+static unsigned send_from(struct host_queue *queue, const struct host_socket *from,
+			  struct rte_mbuf **mbufs, const struct dp_address *to, unsigned count)
+{
+	struct qr_burst_socket socket = {.fd = from->fd, .can_segment = from->can_segment};
+	unsigned described = 0;
+	unsigned sent;
+
+	for (unsigned i = 0; i < count; i++) {
+		bool is_local = queue->loopback.fd >= 0 && qr_ip_is_loopback(to[i].ip);
+
+		if (is_local == (from == &queue->loopback))
+			described += describe(queue, described, mbufs[i], &to[i], from->family);
+	}
+	sent = qr_burst_send(&socket, queue->tx_messages, described);
+	if (socket.has_failed)
+		note_refusals(queue, from->fd);
+	return sent;
 }
 
 static void host_tx(struct dp_port *port, uint8_t core, struct rte_mbuf **mbufs,
@@ -198,16 +246,10 @@ static void host_tx(struct dp_port *port, uint8_t core, struct rte_mbuf **mbufs,
 {
 	struct host_queue *queue = &host_of(port)->queues[core];
 	struct dp_port_stats *stats = &port->counters[core].stats;
-	struct qr_burst_socket socket = {.fd = queue->fd, .can_segment = queue->can_segment};
-	unsigned described = 0;
-	unsigned sent;
-	unsigned i;
+	unsigned sent = send_from(queue, &queue->main, mbufs, to, count);
 
-	for (i = 0; i < count; i++)
-		described += describe(queue, described, mbufs[i], &to[i]) ? 1 : 0;
-	sent = qr_burst_send(&socket, queue->tx_messages, described);
-	if (socket.has_failed)
-		note_refusals(queue);
+	if (queue->loopback.fd >= 0)
+		sent += send_from(queue, &queue->loopback, mbufs, to, count);
 	rte_pktmbuf_free_bulk(mbufs, count);
 	dp_port_count(&stats->tx_frames, sent);
 	dp_port_count(&stats->tx_dropped, count - sent);
@@ -217,7 +259,8 @@ static int host_event_fd(const struct dp_port *port, uint8_t queue)
 {
 	const struct host_port *self = container_of(port, const struct host_port, port);
 
-	return self->queues[queue].fd;
+	return self->queues[queue].both_fd >= 0 ? self->queues[queue].both_fd
+						: self->queues[queue].main.fd;
 }
 
 /* ---- opening and closing ---- */
@@ -229,11 +272,14 @@ static void host_close(struct dp_port *port)
 
 	for (i = 0; i < port->common.cores; i++) {
 		struct host_queue *queue = &self->queues[i];
+		const int fds[] = {queue->main.fd, queue->loopback.fd, queue->both_fd};
 
 		if (queue->armed_count > 0)
 			rte_pktmbuf_free_bulk(queue->armed, queue->armed_count);
-		if (queue->fd >= 0)
-			(void)close(queue->fd);
+		for (size_t n = 0; n < RTE_DIM(fds); n++) {
+			if (fds[n] >= 0)
+				(void)close(fds[n]);
+		}
 	}
 	rte_free(self);
 }
@@ -303,37 +349,57 @@ static enum qr_error explain(int number, struct qr_ip ip, uint16_t udp,
 	}
 }
 
-static enum qr_error open_queue(struct host_queue *queue, struct qr_ip ip, uint16_t udp,
-				const struct dp_port_problem *problem)
+static enum qr_error open_socket(struct host_socket *opened, struct qr_ip ip, uint16_t udp,
+				 const struct dp_port_problem *problem)
 {
 	union qr_socket_address address;
 	socklen_t address_bytes = qr_address_to_socket(ip, udp, qr_ip_family(ip), &address);
 
-	queue->family = qr_ip_family(ip);
-	queue->fd = socket(queue->family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (queue->fd < 0)
+	opened->family = qr_ip_family(ip);
+	opened->fd = socket(opened->family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (opened->fd < 0)
 		return explain(errno, ip, udp, problem);
-	raise_buffers(queue->fd);
-	qr_refusals_ask(queue->fd);
-	queue->can_segment = qr_burst_can_segment(queue->fd);
-	if (bind(queue->fd, &address.any, address_bytes) != 0)
+	raise_buffers(opened->fd);
+	qr_refusals_ask(opened->fd);
+	opened->can_segment = qr_burst_can_segment(opened->fd);
+	if (bind(opened->fd, &address.any, address_bytes) != 0)
 		return explain(errno, ip, udp, problem);
-	link_messages(queue);
 	return QR_OK;
 }
 
-static enum qr_error open_queues(struct host_port *self, struct qr_ip ip,
+static enum qr_error open_queue(struct host_queue *queue, const struct dp_host_config *config,
+				uint16_t udp, const struct dp_port_problem *problem)
+{
+	enum qr_error error = open_socket(&queue->main, config->ip, udp, problem);
+	struct epoll_event readable = {.events = EPOLLIN};
+
+	link_messages(queue);
+	if (error != QR_OK || qr_ip_is_none(config->loopback))
+		return error;
+	error = open_socket(&queue->loopback, config->loopback, udp, problem);
+	if (error != QR_OK)
+		return error;
+	queue->both_fd = epoll_create1(EPOLL_CLOEXEC);
+	if (queue->both_fd < 0 ||
+	    epoll_ctl(queue->both_fd, EPOLL_CTL_ADD, queue->main.fd, &readable) != 0 ||
+	    epoll_ctl(queue->both_fd, EPOLL_CTL_ADD, queue->loopback.fd, &readable) != 0)
+		return explain(errno, config->loopback, udp, problem);
+	return QR_OK;
+}
+
+static enum qr_error open_queues(struct host_port *self, const struct dp_host_config *config,
 				 const struct dp_port_problem *problem)
 {
 	enum qr_error error = QR_OK;
 	unsigned i;
 
 	for (i = 0; i < self->port.common.cores; i++)
-		self->queues[i].fd = -1;
+		self->queues[i].main.fd = self->queues[i].loopback.fd = self->queues[i].both_fd =
+			-1;
 	for (i = 0; i < self->port.common.cores && error == QR_OK; i++) {
 		uint16_t udp = (uint16_t)(self->port.common.udp_base + i);
 
-		error = open_queue(&self->queues[i], ip, udp, problem);
+		error = open_queue(&self->queues[i], config, udp, problem);
 	}
 	return error;
 }
@@ -355,7 +421,7 @@ enum qr_error dp_host_open(const struct dp_host_config *config, struct dp_port *
 		rte_free(self);
 		return error;
 	}
-	error = open_queues(self, config->ip, &words);
+	error = open_queues(self, config, &words);
 	if (error != QR_OK) {
 		host_close(&self->port);
 		return error;

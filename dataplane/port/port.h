@@ -109,7 +109,8 @@ QR_MUST_USE enum qr_error dp_ether_serve(struct dp_port *device,
 
 struct dp_host_config {
 	struct dp_port_common common;
-	struct qr_ip ip; /* to bind */
+	struct qr_ip ip;       /* to bind */
+	struct qr_ip loopback; /* to bind too, unless it is none */
 };
 
 /** Errors: QR_PORT_TAKEN, QR_NOT_FOUND (no such address), QR_IO. */

@@ -33,6 +33,7 @@ fuzz_targets = {
   'history': {'deps': [check_models_dep], 'rounds': 20000},
   'image': {'deps': [qr_node_dep], 'sources': image_sources, 'rounds': 5000},
   'input': {'deps': [ctl_cli_dep], 'rounds': 30000},
+  'invitation': {'deps': [ctl_cli_dep], 'rounds': 10000},
   'issuer': {'deps': [ctl_token_dep, dependency('libcurl')], 'rounds': 50000},
   'kafka_batch': {'deps': [ctl_kafka_dep], 'rounds': 50000},
   'kafka_request': {'deps': [ctl_kafka_dep], 'rounds': 30000},

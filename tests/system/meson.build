@@ -76,6 +76,7 @@ cluster_tests = {
   'http_records': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'identity': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'install_deps': {'timeout': 60},
+  'growth': {'timeout': 600, 'needs': [quorate_controld_exe]},
   'ipv6': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
   'issuers': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'joining': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},

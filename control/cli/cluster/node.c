@@ -17,8 +17,7 @@ static const char list_doc[] =
 	"List the nodes: whether they are up, whether they are being drained, and how many groups "
 	"they lead and host."
 	"\v"
-	"A new machine joins the cluster with 'quorated --join' on it, or with 'quorate node "
-	"add'.\n"
+	"'quorate node invite' lets a new machine join.\n"
 	"\n"
 	"Examples:\n"
 	"  quorate node list --watch\n"
@@ -61,14 +60,14 @@ static json_t *node_row(const struct ctl_cluster *cluster, const struct ctl_memb
 		hosts++;
 		leads += ctl_cluster_leader(cluster, replica->group.group) == replica;
 	}
-	return json_pack("{s:I, s:s, s:s, s:n, s:I, s:I, s:n}", "node",
+	return json_pack("{s:I, s:s, s:s, s:n, s:I, s:I, s:n, s:n}", "node",
 			 (json_int_t)member->endpoint.node, "address",
 			 ctl_units_address(member->endpoint.ip, member->endpoint.port).text,
 			 "state",
 			 present == 0			    ? "away"
 			 : present < member->endpoint.cores ? "partial"
 							    : "up",
-			 "draining", "leads", leads, "hosts", hosts, "control");
+			 "draining", "leads", leads, "hosts", hosts, "control", "rack");
 }
 
 static enum ctl_exit list(struct ctl_arguments *arguments)
@@ -81,6 +80,7 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 		{"LEADS", "leads", CTL_ROW_COUNT, 0},
 		{"HOSTS", "hosts", CTL_ROW_COUNT, 0},
 		{"CONTROL DAEMON", "control", CTL_ROW_WORD, 1},
+		{"RACK", "rack", CTL_ROW_WORD, 2},
 		{0},
 	};
 	const struct ctl_api_request request = {.timeout = PATIENCE, .quiet = true};

@@ -36,15 +36,15 @@ static const char remove_doc[] = "Remove a drained node for good. Its number is 
 				 "Example:\n"
 				 "  quorate node drain 3 && quorate node remove 3";
 
-/* Where a control daemon of the cluster is: for the command that comes next. */
-static char *find_seed(struct ctl_options *options)
+char *ctl_node_find_seed(struct ctl_options *options)
 {
 	char *seed = NULL;
 	const json_t *node;
 	json_t *answer;
 	size_t i;
 
-	(void)ctl_api_call(options, NULL, &answer, "/v1/nodes");
+	if (ctl_api_call(options, NULL, &answer, "/v1/nodes?fresh=1") != CTL_EXIT_OK)
+		return NULL;
 	json_array_foreach(json_object_get(answer, "nodes"), i, node)
 	{
 		const char *control = json_string_value(json_object_get(node, "control"));
@@ -54,7 +54,9 @@ static char *find_seed(struct ctl_options *options)
 			seed = ctl_heap_print("%s", control);
 	}
 	json_decref(answer);
-	return seed != NULL ? seed : ctl_heap_print("HOST:PORT");
+	if (seed == NULL)
+		ctl_complain("no node is up: see 'quorate status'");
+	return seed;
 }
 
 /* Ask for the place of a node, old or new. */
@@ -83,10 +85,10 @@ static enum ctl_exit add(struct ctl_arguments *arguments)
 	if (arguments->dry_run) {
 		printf("it would be node %lld\n", node);
 	} else {
-		char *seed = find_seed(arguments->options);
+		char *seed = ctl_node_find_seed(arguments->options);
 
 		printf("%s is node %lld: start it there with\n  quorated --join %s --host %s\n",
-		       arguments->host, node, seed, arguments->host);
+		       arguments->host, node, seed != NULL ? seed : "HOST:PORT", arguments->host);
 		free(seed);
 	}
 	return CTL_EXIT_OK;

@@ -4,17 +4,23 @@
  * its own. The same command again finds the file, and asks nobody; it writes other addresses into
  * that section, and the node's control daemon tells the cluster.
  *
- * What a crash leaves: a number without a node, which the same command takes up; or the file,
- * whole.
+ * With the code of an invitation it also receives the cluster's key. On a packaged machine, both
+ * files then go to /etc/quorate, and the units start.
+ *
+ * What a crash leaves: a number without a node, which the same command takes up, with a new code if
+ * it had one; or the file, whole.
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
+#include "control/cli/config/own.h"
+#include "control/token/invitation.h"
+#include "control/token/secret.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/config/keys.h"
+#include "dataplane/keys/keys.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,21 +33,20 @@
 #include <unistd.h>
 
 #define FIRST_WORDS "; This machine is node "
-#define PORT_ALONE 7100u /* of a node that has its machine to itself */
 
 static const char doc[] =
-	"Make this machine a node of a running cluster: get the configuration from the control "
-	"daemon of any node, and write it to DIRECTORY/quorate.ini.\v"
-	"The new node hosts nothing at first. New logs are placed on it, and 'quorate member add' "
-	"and 'quorate node drain' move others there. If you repeat it with another --host, the "
-	"command moves the node there.\n\n"
-	"Control daemons may accept changes from their own machine only. Then run 'quorate node "
-	"add HOST:PORT' there first, with the address of this machine.\n\n"
-	"For a secured cluster, copy its key file to DIRECTORY/cluster.key first, unless its "
-	"configuration is on this machine. A daemon of another machine must speak https: use "
-	"--ca.\n\n"
+	"Make this machine a node of a running cluster, through the control daemon of any node.\v"
+	"With the --code that 'quorate node invite' prints, the machine receives the configuration "
+	"and the cluster's key, "
+	"and then its share of the replicas. Run as root on a packaged machine, the command writes "
+	"both files to /etc/quorate, "
+	"and starts the units. Otherwise, and with --data, it writes them to DIRECTORY.\n\n"
+	"Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a "
+	"machine of the cluster beforehand. For a secured cluster, also copy its key file to "
+	"DIRECTORY/cluster.key; the daemon must then speak https.\n\n"
+	"If you repeat the command with another --host, the node moves there.\n\n"
 	"Examples:\n"
-	"  quorate node join 10.0.0.1:7180 --data /var/lib/quorate --start\n"
+	"  quorate node join 10.0.0.1:7180 --code CODE --rack b\n"
 	"  quorate node join 10.0.0.1:7180 --data /srv/q --device eth1 --address 10.9.0.4/24";
 
 /* Who this machine becomes. */
@@ -51,6 +56,7 @@ struct joining {
 	char *key_file; /* where the configuration will look for it */
 	char *host;
 	qr_node node;
+	bool is_packaged; /* the units run it */
 };
 
 /* ---- who we are ---- */
@@ -111,7 +117,7 @@ static bool choose_host(struct joining *joining, const json_t *nodes)
 	}
 	if (ctl_units_parse_address(arguments->name, &seed) && find_own(&seed, &own)) {
 		uint16_t port = qr_ip_is_loopback(own) ? (uint16_t)(7000 + 100 * (highest + 1))
-						       : PORT_ALONE;
+						       : CTL_OWN_PORT;
 
 		joining->host = ctl_heap_print("%s", ctl_units_address(own, port).text);
 	} else {
@@ -123,11 +129,17 @@ static bool choose_host(struct joining *joining, const json_t *nodes)
 
 /* ---- asking ---- */
 
-static enum ctl_exit take_number(struct joining *joining)
+static json_t *addresses_of(const struct joining *joining)
 {
 	const char *address = joining->arguments->address;
 	json_t *link = address != NULL ? json_stringn(address, strcspn(address, "/")) : NULL;
-	json_t *body = json_pack("{s:s, s:o*}", "host", joining->host, "link", link);
+
+	return json_pack("{s:s, s:o*}", "host", joining->host, "link", link);
+}
+
+static enum ctl_exit take_number(struct joining *joining)
+{
+	json_t *body = addresses_of(joining);
 	const struct ctl_api_request request = {.method = "POST", .body = body};
 	json_t *answer;
 	enum ctl_exit result =
@@ -170,77 +182,35 @@ static enum ctl_exit identify(struct joining *joining)
 
 /* ---- the file ---- */
 
-/* Whether a line of the file sets a key. */
-static bool sets(const char *line, const char *key)
-{
-	line += strspn(line, " \t");
-	return strncasecmp(line, key, strlen(key)) == 0 &&
-	       line[strlen(key) + strspn(line + strlen(key), " \t")] == '=';
-}
-
-/* The text, with what the command says in the node's own section. The rest stays. To free. */
-static char *edit(const struct joining *joining, const char *text, const char *data)
-{
-	const char *const pairs[][2] = {
-		{"data", data},
-		{"host", joining->host},
-		{"advertise", joining->arguments->advertise},
-		{"advertise_control", joining->arguments->advertise_control},
-		{"device", joining->arguments->device},
-		{"address", joining->arguments->address}};
-	char *head = ctl_heap_print("[node %u]", joining->node);
-	char *edited = NULL;
-	bool is_own = false;
-
-	for (size_t length; *text != '\0'; text += length + (text[length] == '\n')) {
-		const char *line = text + strspn(text, " \t");
-		bool is_replaced = false;
-
-		length = strcspn(text, "\n");
-		if (line[0] == '[')
-			is_own = strncasecmp(line, head, strlen(head)) == 0;
-		for (size_t i = 0; is_own && i < sizeof(pairs) / sizeof(pairs[0]); i++)
-			is_replaced |= pairs[i][1] != NULL && sets(line, pairs[i][0]);
-		if (!is_replaced)
-			ctl_heap_add(&edited, "%.*s\n", (int)length, text);
-		for (size_t i = 0; is_own && i < sizeof(pairs) / sizeof(pairs[0]); i++) {
-			if (line[0] == '[' && pairs[i][1] != NULL)
-				ctl_heap_add(&edited, "%s = %s\n", pairs[i][0], pairs[i][1]);
-		}
-	}
-	free(head);
-	return edited;
-}
-
-/* There whole, or not at all. */
-static bool write_file(const char *file, const char *text)
-{
-	char *half = ctl_heap_print("%s.tmp", file);
-	FILE *stream = fopen(half, "we");
-	bool written = stream != NULL && fputs(text, stream) >= 0 && fflush(stream) == 0 &&
-		       fsync(fileno(stream)) == 0;
-
-	if (stream != NULL)
-		written = fclose(stream) == 0 && written;
-	written = written && rename(half, file) == 0;
-	free(half);
-	return written;
-}
-
 /* A start at the same place writes nothing, so it works on a full disk. */
 static enum ctl_exit update_file(const struct joining *joining, const char *text)
 {
-	char data[PATH_MAX];
-	char *edited =
-		realpath(joining->arguments->data, data) != NULL ? edit(joining, text, data) : NULL;
-	bool written =
-		edited != NULL && (strcmp(edited, text) == 0 || write_file(joining->file, edited));
+	char *section = ctl_heap_print("node %u", joining->node);
+	char *data = joining->is_packaged ? ctl_heap_print("/var/lib/quorate/%u", joining->node)
+					  : realpath(joining->arguments->data, NULL);
+	char *edited = ctl_heap_print("%s", text);
+	bool written;
 
-	if (!written)
-		ctl_complain("%s cannot be written: %s", joining->file, strerrordesc_np(errno));
+	joining->arguments->host = joining->host;
+	ctl_own_set(&edited, section, "data", data);
+	ctl_own_apply(&edited, joining->node, joining->arguments);
+	written = strcmp(edited, text) == 0 || ctl_own_write(joining->file, edited);
 	free(edited);
+	free(data);
+	free(section);
 	return written ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
+
+static enum ctl_exit create_file(const struct joining *joining, const char *config)
+{
+	char *text = ctl_heap_print(FIRST_WORDS "%u.\n%s", joining->node, config);
+	enum ctl_exit result = update_file(joining, text);
+
+	free(text);
+	return result;
+}
+
+/* ---- without a code ---- */
 
 /*
  * A secured cluster takes in no node that could not start. Where a configuration of it is at hand,
@@ -288,14 +258,94 @@ static enum ctl_exit fetch(struct joining *joining)
 			     joining->arguments->name);
 		result = CTL_EXIT_FAILED;
 	}
-	if (result == CTL_EXIT_OK) {
-		char *text = ctl_heap_print(FIRST_WORDS "%u.\n%s\n[node %u]\n", joining->node,
-					    ctl_json_word(answer, "config"), joining->node);
-
-		result = update_file(joining, text);
-		free(text);
-	}
+	if (result == CTL_EXIT_OK)
+		result = create_file(joining, ctl_json_word(answer, "config"));
 	json_decref(answer);
+	return result;
+}
+
+/* ---- with a code ---- */
+
+/* Every secured node has a key file, so the check also protects a node that ran here before. */
+static bool can_take_key(const struct joining *joining)
+{
+	const char *directory = joining->arguments->data;
+
+	if (access(joining->key_file, F_OK) == 0) {
+		ctl_complain(
+			"%s exists, so this machine has belonged to a cluster: stop its node, and "
+			"move that file and the node's data away first",
+			joining->key_file);
+	} else if (joining->is_packaged && access("/var/lib/quorate/1-control", F_OK) == 0) {
+		ctl_complain(
+			"a node has run on this machine: stop it, and move its directories out "
+			"of /var/lib/quorate first");
+	} else if (access(directory, W_OK) != 0) {
+		ctl_complain("%s cannot be written: %s", directory, strerrordesc_np(errno));
+	} else {
+		return true;
+	}
+	return false;
+}
+
+/* @param text  the node's number, the keys, an empty line and the configuration. */
+static enum ctl_exit unpack(struct joining *joining, const char *text)
+{
+	const char *keys = text != NULL ? strchr(text, '\n') : NULL;
+	const char *config = keys != NULL ? strstr(keys, "\n\n") : NULL;
+	struct dp_keys_problem problem = {
+		"the answer is not from the cluster that issued the code"};
+	struct seal_keyring ring;
+	uint32_t line;
+	bool is_stored =
+		config != NULL &&
+		seal_keyring_read((struct qr_span){(const uint8_t *)keys, (size_t)(config - keys)},
+				  &ring, &line) == QR_OK &&
+		dp_keys_store(joining->key_file, &ring, &problem) == QR_OK;
+
+	seal_wipe(&ring, sizeof(ring));
+	if (!is_stored) {
+		ctl_complain("%s", problem.text);
+		return CTL_EXIT_FAILED;
+	}
+	joining->node = (qr_node)strtoul(text, NULL, 10);
+	return create_file(joining, config + 2);
+}
+
+static enum ctl_exit redeem(struct joining *joining)
+{
+	const struct ctl_arguments *arguments = joining->arguments;
+	struct ctl_api_request request = {.method = "POST"};
+	struct ctl_invitation invitation;
+	struct seal_secret private_key;
+	enum qr_error error = seal_start();
+	enum ctl_exit result;
+	json_t *answer;
+	json_t *body;
+
+	if (error != QR_OK)
+		ctl_complain("%s", seal_start_problem(error));
+	if (error != QR_OK || !can_take_key(joining) ||
+	    !ctl_invitation_read(arguments->code, &invitation) ||
+	    (joining->host == NULL && !choose_host(joining, NULL)))
+		return CTL_EXIT_FAILED;
+	request.body = body = addresses_of(joining);
+	if (arguments->rack != NULL)
+		ctl_json_set(body, "rack", json_string(arguments->rack));
+	ctl_json_set(body, "rebalance", json_boolean(!arguments->no_rebalance));
+	ctl_invitation_sign(&invitation, body, &private_key);
+	arguments->options->is_anonymous = true;
+	result = ctl_api_call(arguments->options, &request, &answer, "/v1/join");
+	if (result == CTL_EXIT_OK) {
+		char *text = ctl_invitation_open(&invitation, &private_key,
+						 ctl_json_word(answer, "sealed"));
+
+		result = unpack(joining, text);
+		ctl_secret_free(text);
+	}
+	seal_wipe(&private_key, sizeof(private_key));
+	json_decref(answer);
+	json_decref(body);
 	return result;
 }
 
@@ -319,7 +369,7 @@ static enum ctl_exit join(struct joining *joining)
 	enum ctl_exit result = CTL_EXIT_OK;
 
 	if (joining->node == 0) {
-		result = fetch(joining);
+		result = arguments->code != NULL ? redeem(joining) : fetch(joining);
 	} else {
 		result = update_file(joining, text);
 	}
@@ -328,6 +378,12 @@ static enum ctl_exit join(struct joining *joining)
 		return result;
 	if (arguments->start)
 		return ctl_launch_node(joining->file, joining->node);
+	if (joining->is_packaged) {
+		if (!ctl_own_restart_units(joining->node))
+			return CTL_EXIT_FAILED;
+		printf("this machine is node %u, and runs\n", joining->node);
+		return CTL_EXIT_OK;
+	}
 	printf("this machine is node %u: start it with\n"
 	       "  quorated --config %s --node %u\n"
 	       "  quorate-controld --config %s --node %u\n",
@@ -337,12 +393,16 @@ static enum ctl_exit join(struct joining *joining)
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	struct joining joining = {.arguments = arguments};
+	struct joining joining = {
+		.arguments = arguments,
+		.is_packaged = arguments->code != NULL && arguments->data == NULL &&
+			       !arguments->start && ctl_own_has_units(),
+	};
 	char *daemons = places_of_seed(arguments->name);
 	enum ctl_exit result;
 
 	if (arguments->data == NULL)
-		arguments->data = "quorate-data";
+		arguments->data = joining.is_packaged ? "/etc/quorate" : "quorate-data";
 	if (mkdir(arguments->data, 0700) != 0 && errno != EEXIST) {
 		ctl_complain("%s cannot be created: %s", arguments->data, strerrordesc_np(errno));
 		free(daemons);
@@ -364,36 +424,44 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
-/* As the file takes it: that is written before any node has judged it. */
-static void read_host(void *field, char *text, struct argp_state *state)
+static void read_code(void *field, char *text, struct argp_state *state)
 {
-	struct dp_config_problem problem = {.text = ""};
-	struct dp_node_config node = {0};
+	struct ctl_invitation unused;
 
-	if (dp_config_value_parse(dp_config_key_find("node", "host"), &node, text, &problem) !=
-	    QR_OK)
-		ctl_usage_refuse(state, "%s", problem.text);
+	if (!ctl_invitation_read(text, &unused)) {
+		ctl_usage_refuse(
+			state,
+			"a code has %d hexadecimal digits: copy it from 'quorate node invite'",
+			CTL_INVITATION_DIGITS);
+	}
 	*(const char **)field = text;
 }
 
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "HOST:PORT", "which cluster? give the address of one of its nodes", CTL_AT(name),
 	 NULL},
+	{"code", 0, "CODE", "from 'quorate node invite'", CTL_AT(code), read_code},
+	{"no-rebalance", 0, NULL, "with a code: move no replicas to this node",
+	 CTL_AT(no_rebalance), NULL},
 	{"host", 0, "ADDRESS:PORT",
 	 "where clients and nodes find this one; otherwise the address that leads to the cluster",
-	 CTL_AT(host), read_host},
+	 CTL_AT(host), ctl_own_read_host},
 	{"advertise", 0, "ADDRESS:PORT", "where clients outside a NAT find this node",
-	 CTL_AT(advertise), read_host},
+	 CTL_AT(advertise), ctl_own_read_endpoint},
 	{"advertise-control", 0, "ADDRESS:PORT",
 	 "where they find its control daemon (the advertised port + 80)", CTL_AT(advertise_control),
-	 read_host},
+	 ctl_own_read_endpoint},
 	{"data", 0, "DIRECTORY", "where it keeps everything (./quorate-data)", CTL_AT(data), NULL},
-	{"device", 0, "NAME", "of the network between the nodes, as their configuration has it",
-	 CTL_AT(device), NULL},
-	{"address", 0, "IP/BITS", "on that network", CTL_AT(address), NULL},
 	{"start", 0, NULL, "start quorated here, with a control daemon beside it", CTL_AT(start),
 	 NULL},
 	{0},
 };
 
-const struct ctl_verb ctl_node_join = {.doc = doc, .items = {items}, .run = run};
+/* Earlier releases accept this, because they have fewer options. */
+static const struct ctl_usage_abbreviation abbreviations[] = {{"s", "start"}, {0}};
+
+const struct ctl_verb ctl_node_join = {.doc = doc,
+				       .items = {items, ctl_own_items},
+				       .check = ctl_own_check,
+				       .abbreviations = abbreviations,
+				       .run = run};

@@ -3,9 +3,8 @@
  * its first start on.
  */
 #include "control/base/heap.h"
-#include "control/base/json.h"
 #include "control/cli/command.h"
-#include "control/cli/config/config_problems.h"
+#include "control/cli/config/own.h"
 
 #include "dataplane/config/keys.h"
 
@@ -55,21 +54,6 @@ static char *absolute(const char *path)
 	return whole;
 }
 
-static bool is_sound(const char *text, const char *file)
-{
-	struct dp_config *config = ctl_heap_take(1, sizeof(*config));
-	json_t *problems = ctl_config_problems_find(text, file, config);
-	bool sound = json_array_size(problems) == 0;
-
-	if (!sound) {
-		ctl_complain("nothing was written: %s",
-			     ctl_json_word(json_array_get(problems, 0), "text"));
-	}
-	json_decref(problems);
-	free(config);
-	return sound;
-}
-
 static enum ctl_exit write_new(const char *file, const char *text)
 {
 	FILE *stream = fopen(file, "wxe");
@@ -105,7 +89,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	}
 	data = absolute(arguments->data != NULL ? arguments->data : "quorate-data");
 	text = text_of(cluster, data);
-	if (!is_sound(text, file)) {
+	if (!ctl_own_is_valid(text, file)) {
 		result = CTL_EXIT_USAGE;
 	} else if (strcmp(file, "-") == 0) {
 		result = fputs(text, stdout) >= 0 ? CTL_EXIT_OK : CTL_EXIT_FAILED;

@@ -12,6 +12,7 @@ unit_tests += {
   'cli/machine': {'deps': [ctl_cli_dep]},
   'cli/member_change': {'deps': [ctl_cli_dep, threads_dep], 'sources': control_fake_node, 'timeout': 180},
   'cli/moment': {'deps': [ctl_cli_dep]},
+  'cli/own': {'deps': [ctl_cli_dep]},
   'cli/plain': {'deps': [ctl_base_dep]},
   'cli/progress': {'deps': [ctl_cli_dep]},
   'cli/proof': {'deps': [ctl_cli_dep]},

@@ -2,6 +2,7 @@
 
 #include "tests/unit/unit.h"
 
+#include "consensus/base/configuration.h"
 #include "consensus/base/prng.h"
 
 static struct ctl_placement nodes(qr_nodes among, uint8_t cores, uint32_t spare)
@@ -51,11 +52,157 @@ static void a_substitute_has_room_on_the_core_of_the_group(void **state)
 
 	(void)state;
 	placement.hosted[4] = 1;
-	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e), 5);
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e, 0x06), 5);
 	placement.made[5][65538 % placement.cores]++; /* the same core of node 5 */
-	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e), 4);
-	assert_int_equal(ctl_placement_substitute(&placement, 65537, 0x0e), 5); /* another core */
-	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x1e), 0);
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x0e, 0x06), 4);
+	assert_int_equal(ctl_placement_substitute(&placement, 65537, 0x0e, 0x06),
+			 5); /* another core */
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x1e, 0x06), 0);
+}
+
+/* ---- racks, and rebalancing ---- */
+
+#define PARTITIONS_MAX 200
+
+static void put_in_rack(struct ctl_placement *placement, qr_nodes rack)
+{
+	for (qr_nodes left = rack; left != 0;)
+		placement->rack[qr_nodes_take(&left)] = rack;
+}
+
+/* The pairs of voters that share a rack. */
+static unsigned pairs_of(const struct ctl_placement *placement, qr_nodes voters)
+{
+	unsigned pairs = 0;
+
+	while (voters != 0) {
+		qr_node node = qr_nodes_take(&voters);
+
+		pairs += qr_nodes_count(placement->rack[node] & voters);
+	}
+	return pairs;
+}
+
+static void another_rack_counts_for_more_than_any_load(void **state)
+{
+	struct ctl_placement placement = nodes(0x3e, 1, 100); /* 1 to 5 */
+
+	(void)state;
+	put_in_rack(&placement, 0x0e);
+	put_in_rack(&placement, 0x30);
+	placement.hosted[4] = placement.hosted[5] = 4000;
+	assert_int_equal(ctl_placement_next(&placement, 2), 0x12);
+	assert_int_equal(ctl_placement_next(&placement, 4), 0x3c);
+	assert_int_equal(ctl_placement_substitute(&placement, 65536, 0x16, 0x06), 5);
+}
+
+static void some_partitions_do_not_move_for_load(void **state)
+{
+	struct ctl_placement placement = nodes(0x3e, 1, 100);
+	struct ctl_voters partitions[] = {
+		{.group = 0, .now = 0x0e},
+		{.group = 1, .now = 0x02},
+		{.group = 2, .now = 0x0e, .is_pinned = true},
+		{.group = 3, .now = 0x0e, .barred = 0x30},
+	};
+
+	(void)state;
+	ctl_placement_rebalance(&placement, partitions, 4);
+	for (unsigned i = 0; i < 4; i++)
+		assert_int_equal(partitions[i].target, partitions[i].now);
+	put_in_rack(&placement, 0x06);
+	ctl_placement_rebalance(&placement, partitions, 4);
+	assert_int_equal(pairs_of(&placement, partitions[0].target), 0);
+}
+
+static void a_new_node_receives_its_share_and_no_more_moves(void **state)
+{
+	struct ctl_placement placement = nodes(0x1e, 1, 100);
+	struct ctl_voters partitions[100];
+	unsigned moves = 0;
+
+	(void)state;
+	for (unsigned i = 0; i < 100; i++)
+		partitions[i] = (struct ctl_voters){.group = i + 1, .now = 0x0e};
+	ctl_placement_rebalance(&placement, partitions, 100);
+	for (unsigned i = 0; i < 100; i++)
+		moves += qr_nodes_count(partitions[i].target & ~partitions[i].now);
+	assert_int_equal(moves, 75);
+}
+
+static unsigned fewest_pairs(const struct ctl_placement *placement, unsigned voters)
+{
+	unsigned fewest = UINT32_MAX;
+
+	for (qr_nodes set = 2; set <= placement->among; set += 2) {
+		if (qr_nodes_count(set) == voters && pairs_of(placement, set) < fewest)
+			fewest = pairs_of(placement, set);
+	}
+	return fewest;
+}
+
+/* Follow the shifts to the target; none may lose a voter. */
+static void reach_target(const struct ctl_placement *placement, struct ctl_voters *partition)
+{
+	for (unsigned steps = 0; partition->now != partition->target; steps++) {
+		struct ctl_shift shift = ctl_placement_shift(placement, partition);
+
+		assert_true(steps < QR_VOTERS_MAX && shift.in != 0 &&
+			    (shift.in & partition->now) == 0);
+		assert_true(shift.out == 0 || qr_nodes_count(shift.in) == 1);
+		partition->now = (partition->now | shift.in) & ~qr_nodes_of(shift.out);
+	}
+	assert_int_equal(ctl_placement_shift(placement, partition).in, 0);
+}
+
+static void rebalance_once(struct qr_prng *prng)
+{
+	static struct ctl_voters partitions[PARTITIONS_MAX];
+	unsigned node_count = 2 + (unsigned)qr_prng_below(prng, 6);
+	unsigned rack_count = (unsigned)qr_prng_below(prng, 4);
+	unsigned least = 2 + (unsigned)qr_prng_below(prng, node_count - 1);
+	uint32_t count = 1 + (uint32_t)qr_prng_below(prng, PARTITIONS_MAX);
+	struct ctl_placement placement = nodes(((qr_nodes)2 << node_count) - 2, 1, 4096);
+	qr_nodes racks[4] = {0};
+
+	for (qr_node node = 1; rack_count != 0 && node <= node_count; node++)
+		racks[qr_prng_below(prng, rack_count)] |= qr_nodes_of(node);
+	for (unsigned i = 0; i < rack_count; i++)
+		put_in_rack(&placement, racks[i]);
+	for (uint32_t i = 0; i < count; i++) {
+		qr_nodes now = 2 | (qr_prng_next(prng) & qr_prng_next(prng) & placement.among);
+
+		partitions[i] = (struct ctl_voters){.group = i + 1, .now = now, .least = least};
+	}
+	ctl_placement_rebalance(&placement, partitions, count);
+	for (uint32_t i = 0; i < count; i++) {
+		unsigned voters = qr_nodes_count(partitions[i].now);
+
+		voters = voters > least ? voters : least;
+		assert_int_equal(qr_nodes_count(partitions[i].target), voters);
+		assert_int_equal(pairs_of(&placement, partitions[i].target),
+				 fewest_pairs(&placement, voters));
+		reach_target(&placement, &partitions[i]);
+	}
+	for (qr_node one = 1; one <= node_count; one++) {
+		for (qr_node other = 1; other <= node_count; other++) {
+			assert_true(placement.rack[one] != placement.rack[other] ||
+				    placement.hosted[one] <= placement.hosted[other] + 1);
+		}
+	}
+	ctl_placement_rebalance(&placement, partitions, count);
+	for (uint32_t i = 0; i < count; i++)
+		assert_int_equal(partitions[i].target, partitions[i].now);
+}
+
+static void any_cluster_ends_spread_over_racks_and_even_within_them(void **state)
+{
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 36);
+	for (unsigned round = 0; round < 300; round++)
+		rebalance_once(&prng);
 }
 
 /* ---- leaders ---- */
@@ -151,6 +298,10 @@ int main(void)
 		cmocka_unit_test(who_hosts_least_comes_first),
 		cmocka_unit_test(a_full_core_takes_no_more),
 		cmocka_unit_test(a_substitute_has_room_on_the_core_of_the_group),
+		cmocka_unit_test(another_rack_counts_for_more_than_any_load),
+		cmocka_unit_test(some_partitions_do_not_move_for_load),
+		cmocka_unit_test(a_new_node_receives_its_share_and_no_more_moves),
+		cmocka_unit_test(any_cluster_ends_spread_over_racks_and_even_within_them),
 		cmocka_unit_test(who_is_to_rest_leads_nothing),
 		cmocka_unit_test(who_cannot_lead_is_not_asked),
 		cmocka_unit_test(leaders_are_evened_out_and_then_stay),

@@ -998,6 +998,58 @@ static void what_the_fuzzer_begins_with_is_of_this_format(void **state)
 	}
 }
 
+static struct ctl_outcome admit(unsigned invitation, const char *more)
+{
+	return records_apply(&records, "node.admit",
+			     "'host':'10.0.0.2:7100','invitation':%u,'public_key':'k'%s",
+			     invitation, more);
+}
+
+static void an_invitation_admits_once_however_many_follow(void **state)
+{
+	(void)state;
+	assert_true(admit(1000, ",'above':1,'rack':'b'").accepted);
+	records_restart(&records);
+	assert_int_equal(ctl_state_version(records.state), 5);
+	assert_string_equal(ctl_state_find_node(records.state, 2)->rack, "b");
+	assert_int_equal(ctl_state_operation_count(records.state), 0);
+	expect_refused(admit(1000, ""), "invitation-used", "quorate node invite");
+	for (unsigned invitation = 900; invitation < 1100; invitation++)
+		assert_int_equal(admit(invitation, "").accepted, invitation != 1000);
+	records_restart(&records);
+	for (unsigned invitation = 900; invitation < 1100; invitation++)
+		assert_false(admit(invitation, "").accepted);
+	assert_int_equal(ctl_state_node_count(records.state), 1);
+}
+
+static void rebalances_run_side_by_side_and_change_chosen_partitions(void **state)
+{
+	const char *change = "'log':'a','verb':'add','nodes':[2],'parent':1";
+	const struct ctl_operation *operation;
+	uint64_t first = operation_of(admit(1, ",'rebalance':true"));
+	uint64_t child;
+
+	(void)state;
+	expect_refused(records_apply(&records, "cluster.rebalance", "'replicas':8"), "bad-argument",
+		       "replicas");
+	(void)operation_of(records_apply(&records, "cluster.rebalance", "'replicas':3"));
+	expect_refused(records_apply(&records, "member.rebalance", "%s", change), "bad-argument",
+		       "partitions");
+	expect_refused(
+		records_apply(&records, "member.rebalance", "%s,'partitions':[4096]", change),
+		"bad-argument", "partitions");
+	child = operation_of(
+		records_apply(&records, "member.rebalance", "%s,'partitions':[1,4095]", change));
+	records_restart(&records);
+	operation = ctl_state_find_operation(records.state, first);
+	assert_int_equal(operation->kind, CTL_OPERATION_REBALANCE);
+	assert_int_equal(json_integer_value(json_object_get(operation->args, "awaits")), 1);
+	operation = ctl_state_find_operation(records.state, child);
+	for (uint32_t partition = 0; partition <= 4096; partition++)
+		assert_int_equal(ctl_change_covers(&operation->change, partition),
+				 partition == 1 || partition == 4095);
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -1020,6 +1072,8 @@ int main(void)
 		TEST(a_log_of_the_configuration_is_known_from_when_it_is_changed),
 		TEST(a_node_comes_moves_and_leaves_for_good),
 		TEST(advertised_addresses_last_until_they_are_withdrawn),
+		TEST(an_invitation_admits_once_however_many_follow),
+		TEST(rebalances_run_side_by_side_and_change_chosen_partitions),
 		TEST(who_asks_again_is_told_the_first_outcome),
 		TEST(an_id_that_was_used_for_something_else_is_refused),
 		TEST(the_newest_outcomes_are_remembered),

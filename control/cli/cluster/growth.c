@@ -1,0 +1,265 @@
+/*
+ * `quorate node expose`, `node invite` and `cluster rebalance`: from one machine to several.
+ * node_join.c is the new machine's side. Owns nothing.
+ */
+#include "control/base/clock.h"
+#include "control/base/heap.h"
+#include "control/base/json.h"
+#include "control/base/units.h"
+#include "control/cli/cluster/operation.h"
+#include "control/cli/command.h"
+#include "control/cli/config/own.h"
+#include "control/cli/terminal/rows.h"
+#include "control/token/invitation.h"
+#include "control/token/secret.h"
+
+#include "consensus/base/address.h"
+#include "dataplane/config/text.h"
+#include "dataplane/keys/keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SECOND 1000000000ull
+#define LIFE (900 * SECOND)
+
+static const char expose_doc[] =
+	"Let other machines reach the only node of a cluster, so that they can join it. The "
+	"command "
+	"edits the configuration file. For a packaged node it then starts or restarts the units."
+	"\v"
+	"The node keeps its records, and its loopback address for the clients on this machine.\n\n"
+	"Examples:\n"
+	"  quorate node expose 192.168.1.11\n"
+	"  quorate node expose 192.168.1.11 --device 0000:3b:00.0 --address 10.0.0.1/24";
+
+static const char invite_doc[] =
+	"Print the command with which one new machine joins the cluster. Its code works once, and "
+	"gives that machine the cluster's key. Run this as a user who can read the key.\v"
+	"Example:\n"
+	"  quorate node invite --life 1h";
+
+static const char rebalance_doc[] = "Spread the replicas of all logs evenly over racks and nodes, "
+				    "and then the leaders. The logs "
+				    "serve meanwhile.\v"
+				    "Waits until it is done; the rebalance continues if you "
+				    "interrupt the command. Exits with 3 "
+				    "if some partitions could not be changed.\n\n"
+				    "Examples:\n"
+				    "  quorate cluster rebalance --replicas 3\n"
+				    "  quorate cluster rebalance --dry-run";
+
+/* ---- expose ---- */
+
+static bool is_own_address(struct qr_ip ip)
+{
+	union qr_socket_address address;
+	socklen_t address_bytes = qr_address_to_socket(ip, 0, qr_ip_family(ip), &address);
+	int probe = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	bool is_own = probe >= 0 && bind(probe, &address.any, address_bytes) == 0;
+
+	if (probe >= 0)
+		(void)close(probe);
+	return is_own;
+}
+
+static bool can_expose(const struct dp_config *config, const struct ctl_address *host)
+{
+	const struct dp_node_config *node = &config->nodes[0];
+	char ip[INET6_ADDRSTRLEN];
+
+	if (config->node_count != 1) {
+		ctl_complain("%s has %u nodes: set 'host' in their sections, and restart them one "
+			     "at a time",
+			     config->source, config->node_count);
+	} else if (config->security_mode != SEAL_MODE_REQUIRED) {
+		ctl_complain(
+			"any host could control this cluster: run 'quorate auth enable', and add "
+			"[security] to %s first",
+			config->source);
+	} else if (qr_ip_is_loopback(host->ip) || !is_own_address(host->ip)) {
+		ctl_complain("%s is not an address of this machine that others reach: 'ip address' "
+			     "lists them",
+			     qr_ip_print(host->ip, ip));
+	} else if (qr_ip_is_loopback(node->host_ip) && host->port != node->host_port) {
+		ctl_complain("this machine's clients use port %u: give %s", node->host_port,
+			     ctl_units_address(host->ip, node->host_port).text);
+	} else {
+		return true;
+	}
+	return false;
+}
+
+static char *exposed_text(const char *before, const struct dp_node_config *node,
+			  const struct ctl_arguments *arguments)
+{
+	char *section = ctl_heap_print("node %u", node->node);
+	char *text = ctl_heap_print("%s", before);
+	char ip[INET6_ADDRSTRLEN];
+
+	if (qr_ip_is_loopback(node->host_ip))
+		ctl_own_set(&text, section, "loopback", qr_ip_print(node->host_ip, ip));
+	if (arguments->device != NULL) /* An interface's name has no colon. */
+		ctl_own_set(&text, "cluster", "profile",
+			    strchr(arguments->device, ':') != NULL ? "bare-metal" : "lab");
+	ctl_own_apply(&text, node->node, arguments);
+	free(section);
+	return text;
+}
+
+/* A node that does not start with the new file gets the old one back. */
+static bool switch_to(const struct dp_config *config, const char *before, const char *after)
+{
+	qr_node node = config->nodes[0].node;
+
+	if (!ctl_own_is_valid(after, config->source) || !ctl_own_write(config->source, after))
+		return false;
+	if (strcmp(config->source, CTL_OWN_CONFIG) != 0 || !ctl_own_has_units()) {
+		printf("%s was changed: restart quorated and quorate-controld\n", config->source);
+		return true;
+	}
+	if (ctl_own_restart_units(node))
+		return true;
+	ctl_complain("node %u does not start like that, so it gets its old configuration back: "
+		     "'journalctl -u quorated@%u' has the cause",
+		     node, node);
+	(void)!(ctl_own_write(config->source, before) && ctl_own_restart_units(node));
+	return false;
+}
+
+static enum ctl_exit expose(struct ctl_arguments *arguments)
+{
+	enum ctl_exit result;
+	struct dp_config *config = ctl_options_config(arguments->options, true, &result);
+	struct dp_config_problem problem;
+	struct ctl_address host = {0};
+	char *before = NULL;
+	char *after = NULL;
+
+	if (config == NULL)
+		return result;
+	result = CTL_EXIT_FAILED;
+	if (dp_config_read(config->source, &before, &problem) != QR_OK) {
+		ctl_complain("%s", problem.text);
+	} else if (ctl_units_parse_address(arguments->host, &host) && can_expose(config, &host)) {
+		after = exposed_text(before, &config->nodes[0], arguments);
+		result = switch_to(config, before, after) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
+	}
+	if (result == CTL_EXIT_OK) {
+		printf("node %u is at %s: 'quorate node invite' lets another machine join\n",
+		       config->nodes[0].node, arguments->host);
+	}
+	free(after);
+	free(before);
+	free(config);
+	return result;
+}
+
+static const struct ctl_usage_item expose_items[] = {
+	{NULL, 0, "ADDRESS[:PORT]", "give the address at which other machines reach this one",
+	 CTL_AT(host), ctl_own_read_host},
+	{0}};
+
+const struct ctl_verb ctl_node_expose = {.doc = expose_doc,
+					 .items = {expose_items, ctl_own_items},
+					 .check = ctl_own_check,
+					 .run = expose};
+
+/* ---- invite ---- */
+
+static void print_invitation(const struct ctl_arguments *arguments, const struct dp_config *config,
+			     const char *seed, const struct seal_key *key)
+{
+	qr_ns life = arguments->life != 0 ? arguments->life : LIFE;
+	uint64_t expiry_s = ctl_clock_wall_ms() / 1000 + (life + SECOND - 1) / SECOND;
+	struct ctl_invitation invitation = ctl_invitation_issue(key, expiry_s);
+	char *code = ctl_invitation_print(&invitation);
+
+	if (arguments->options->json) {
+		json_t *answer = json_pack("{s:s, s:s, s:I}", "seed", seed, "code", code,
+					   "expires_ms", (json_int_t)expiry_s * 1000);
+
+		ctl_rows_print_json(answer, arguments->options);
+		json_decref(answer);
+	} else {
+		ctl_complain("run this as root on the new machine, within %s%s; it works once",
+			     ctl_units_span(life).text,
+			     config->nodes[0].device[0] != '\0'
+				     ? ", with its --device and --address"
+				     : "");
+		printf("quorate node join %s --code %s\n", seed, code);
+	}
+	ctl_secret_free(code);
+	seal_wipe(&invitation, sizeof(invitation));
+}
+
+static enum ctl_exit invite(struct ctl_arguments *arguments)
+{
+	enum ctl_exit result;
+	struct dp_config *config = ctl_options_config(arguments->options, true, &result);
+	struct dp_keys_problem problem;
+	struct seal_keyring ring;
+	char *seed = NULL;
+
+	if (config == NULL)
+		return result;
+	result = CTL_EXIT_FAILED;
+	if (config->node_count == 1 && qr_ip_is_loopback(config->nodes[0].host_ip)) {
+		ctl_complain(
+			"node %u serves only this machine: run 'quorate node expose ADDRESS' first",
+			config->nodes[0].node);
+	} else if (dp_keys_load(config->security_key, &ring, &problem) != QR_OK) {
+		ctl_complain("an invitation needs the cluster's key: %s", problem.text);
+	} else if ((seed = ctl_node_find_seed(arguments->options)) != NULL) {
+		print_invitation(arguments, config, seed, &ring.keys[0]);
+		result = CTL_EXIT_OK;
+	}
+	seal_wipe(&ring, sizeof(ring));
+	free(seed);
+	free(config);
+	return result;
+}
+
+static const struct ctl_usage_item invite_items[] = {
+	{"life", 0, "TIME", "how long the code is valid, up to a day (15 minutes)", CTL_AT(life),
+	 ctl_options_time},
+	{0}};
+
+const struct ctl_verb ctl_node_invite = {.doc = invite_doc, .items = {invite_items}, .run = invite};
+
+/* ---- rebalance ---- */
+
+static enum ctl_exit rebalance(struct ctl_arguments *arguments)
+{
+	static const struct ctl_row_column columns[] = {
+		{"PARTITION", "partition", CTL_ROW_WORD, 0},
+		{"VOTERS", "voters", CTL_ROW_NODES, 0},
+		{"AFTERWARDS", "target", CTL_ROW_NODES, 0},
+		{0},
+	};
+	json_t *body = json_pack("{s:I}", "replicas", (json_int_t)arguments->number);
+	const struct ctl_api_request request = {.method = "POST", .body = body};
+	json_t *answer;
+	enum ctl_exit result =
+		ctl_api_call(arguments->options, &request, &answer, "/v1/rebalance%s",
+			     arguments->dry_run ? "?dry_run=1" : "");
+
+	json_decref(body);
+	if (result != CTL_EXIT_OK)
+		return result;
+	if (!arguments->dry_run)
+		return ctl_operation_follow(answer, arguments);
+	ctl_rows_print_of(columns, answer, "groups", arguments->options);
+	return CTL_EXIT_OK;
+}
+
+static const struct ctl_usage_item rebalance_items[] = {
+	{"replicas", 0, "N", "first raise every partition to at least so many replicas",
+	 CTL_AT(number), ctl_usage_number},
+	{0}};
+
+const struct ctl_verb ctl_cluster_rebalance = {
+	.doc = rebalance_doc,
+	.items = {rebalance_items, ctl_takes_dry_run, ctl_takes_no_wait},
+	.run = rebalance};
