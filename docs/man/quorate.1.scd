@@ -208,8 +208,27 @@ at once; the nodes free their space later, by whole segments. It needs a control
 
 ## node list
 
-Shows the nodes: whether they are up or being drained, how many groups they lead and host, and where their control daemon is. If no control
+Shows the nodes: whether they are up or being drained, how many groups they lead and host, where their control daemon is, and their rack. If no control
 daemon answers, the command queries the nodes directly, and cannot show drains.
+
+## node expose ADDRESS[:PORT] [--device NAME] [--address IP/BITS] [--rack NAME] [--set SECTION.KEY=VALUE]
+
+Lets other machines reach the only node of a secured cluster. The command sets _host_ in the configuration file, and _loopback_ for the clients on this machine.
+For a packaged node it then starts or restarts the units, and restores the old file if the node does not start.
+
+*--device*=_NAME_, *--address*=_IP/BITS_
+	The node's own network card, as a PCI address or an interface, and its address there.
+
+*--rack*=_NAME_
+	The node's rack or availability zone.
+
+*--set*=_SECTION.KEY_=_VALUE_
+	Sets another key of *quorate.ini*(5); the section _node_ is this node's. Can be repeated.
+
+## node invite [--life TIME]
+
+Prints the command with which one new machine joins. Its code works once, for 15 minutes or for *--life*, and gives that machine the cluster's key.
+You must be able to read the key file.
 
 ## node add HOST:PORT [--control ADDRESS:PORT] [--link IP] [--dry-run]
 
@@ -223,14 +242,17 @@ the new machine, you only need to run *quorated --join* there.
 *--link*=_IP_
 	The node's address on the network between the nodes, if they have one.
 
-## node join HOST:PORT [--host ADDRESS] [--data DIRECTORY] [--device NAME] [--address IP/BITS] [--advertise ADDRESS] [--advertise-control ADDRESS] [--start]
+## node join HOST:PORT [--code CODE] [--no-rebalance] [--host ADDRESS] [--data DIRECTORY] [--advertise ADDRESS] [--advertise-control ADDRESS] [--start]
 
 Makes this machine a node of the cluster that has a node at *HOST:PORT*. The command writes the cluster's configuration to _DIRECTORY/quorate.ini_; the default
 directory is _./quorate-data_. With *--start*, it then runs *quorated* and a control daemon, like *quorated --join*. Repeat the command to restart the same node,
-or give a different *--host* to move it. *--device* and *--address* name the node's interface and address on the network between the nodes.
-*--advertise* and *--advertise-control* say where clients outside a NAT reach the node and its control daemon.
+or give a different *--host* to move it. *--advertise* and *--advertise-control* say where clients outside a NAT reach the node and its control daemon.
+The command also takes the options of *node expose*.
 
-For a secured cluster, first copy its key file to _DIRECTORY/cluster.key_, with mode 0600. The command authenticates with that key, so a daemon on
+With the *--code* of *node invite*, the machine also receives the cluster's key, and then its share of the replicas unless you give *--no-rebalance*.
+As root on a packaged machine, and without *--data* or *--start*, the command writes to _/etc/quorate_ and starts the units.
+
+To join a secured cluster without a code, first copy its key file to _DIRECTORY/cluster.key_, with mode 0600. The command authenticates with that key, so a daemon on
 another machine must serve https. Give *--ca*, or set _$QUORATE_API_CA_ for *quorated --join*.
 
 ## node move NODE HOST:PORT [--control ADDRESS:PORT] [--link IP]; node remove NODE
@@ -259,9 +281,14 @@ log with three replicas. The exit code says what you can do with the machine:
 
 Sets whether the cluster moves leadership by itself, so that all nodes lead about as many groups.
 
+## cluster rebalance [--replicas N] [--dry-run] [--no-wait]
+
+Raises every partition to at least _N_ voters, spreads the replicas over racks and nodes, and evens out the leaders. It does not move a single replica, or a log with a
+commit quorum. The command waits until the rebalance has ended, and exits with 3 if it had to skip a partition. *--dry-run* lists the partitions that would change.
+
 ## operation list [--running]; operation show|wait|cancel NUMBER
 
-A control daemon carries out drains and changes of members as operations. *list* shows the running and the recent ones, or only the former with *--running*.
+A control daemon carries out drains, rebalances and changes of members as operations. *list* shows the running and the recent ones, or only the former with *--running*.
 *show* prints an operation's request, progress and outcome. *wait* shows the progress until the operation ends, and reports every 10 seconds what it is waiting for.
 It exits with 1 if the operation failed, or with 3 if a drain is *partial* because replicas stay on the node. *cancel* stops an operation at the next point
 where no step is half done.

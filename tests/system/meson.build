@@ -162,7 +162,7 @@ cluster_tests = {
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
   'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'dev', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
-  'http_records',
+  'growth', 'http_records',
   'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'log_rules', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',

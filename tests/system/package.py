@@ -7,6 +7,7 @@ The tests follow each other on one machine, and take their commands from the ins
 import contextlib
 import os
 import re
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -196,25 +197,44 @@ def connect(machines):
     machine.run(f"ip address add 192.168.1.1{node}/24 dev eth0; ip link set eth0 up; ip link set card0 up")
 
 
+WRITER = "for number in $(seq 100000); do test -e /srv/enough && break; echo $number; sleep 0.02; done | tee /srv/written | quorate append events"
+
+
 def the_guide_makes_a_cluster(rig):
-  """The guide's steps turn three such machines into a secured cluster, with veth pairs for cards"""
+  """The guide's steps grow one node to three machines, with veth pairs for cards, while a program keeps appending"""
+  def step(word):
+    return block(word).replace("0000:3b:00.0", "card0").replace("lcore_list=2,3", "election_timeout_ms=1000 --set dataplane.idle=thrifty")
+
   with contextlib.ExitStack() as stack:
     rig.machine.run("systemctl stop quorate-controld@1 quorated@1")
     stack.callback(rig.machine.run, START)
     machines = {node: stack.enter_context(Machine(CACHE, like=rig.machine)) for node in (1, 2, 3)}
+    first = machines[1]
     connect(machines)
-    config = re.sub("lcore_list.*", "election_timeout_ms = 1000", block("[node 3]")).replace("bare-metal", "lab").replace("0000:3b:00.0", "card0")
-    for machine in machines.values():
-      machine.run(block("disable --now") + block("device.conf"))
-      machine.write("/etc/quorate/quorate.ini", config.encode())
-    machines[1].run(block("quorate cluster key").partition("for machine")[0])
-    files = machines[1].ask("tar -C /etc/quorate -c cluster.key").stdout
-    for node, machine in machines.items():
-      machine.run("tar -C /etc/quorate -x", stdin=files)
-      machine.run(f"quorated --check --node {node}; {START.replace('@1', f'@{node}')}")
+    healthy(first)
+    first.run(f"systemd-run --quiet --remain-after-exit --unit quorate-writer -p Environment=SHELLOPTS=pipefail bash -c {shlex.quote(WRITER.replace('$', '$$'))}")
+    wait_for(lambda: first.run("quorate read events --last 1").isdigit(), 60, "the writer's first record")
+    check(b"old configuration" in first.ask(step("node expose").replace("card0", "none0")).stdout, "a card that does not exist")
+    first.run(step("node expose"))
+    for node in (2, 3):
+      printed = re.search(r"^quorate node join .*", first.run(step("node invite")), re.M)[0]
+      join = step("--code CODE").replace("CODE", printed.split()[-1]).replace("10.0.0.2", f"10.0.0.{node}")
+      check(join.startswith(printed), f"the guide does not have the printed command: {printed}")
+      check(b"has belonged to a cluster" in machines[node].ask(join).stdout, "a machine with a node of its own")
+      machines[node].run(step("disable --now"))
+      equal(machines[node].run(join), f"this machine is node {node}, and runs", "what the command says")
+    machines[3].run(step("rebalance").splitlines()[0])
     healthy(machines[2])
-    equal(machines[3].run(block("seq 1000")).splitlines()[-1], "1000", "the last record")
-    equal(machines[1].run("quorate read events --from 999"), "1000", "the last record, on another machine")
+    equal(machines[3].run("quorate member list -o csv | cut -d, -f4 | sort -u").split(), ["role", "voter"], "the members")
+    first.run("quorate member transfer events 2")
+    end = first.run("quorate read events --last 1")
+    wait_for(lambda: first.run("quorate read events --last 1") != end, 60, "a record under the new leader")
+    first.run("touch /srv/enough")
+    wait_for(lambda: first.run("systemctl show --property MainPID --value quorate-writer") == "0", 60, "the writer's end")
+    first.run("systemctl is-active quorate-writer")
+    written = first.run("cat /srv/written").split()
+    first.power_off()
+    equal(machines[3].run("quorate read events").split(), ["hello", *written], "the log, without the first machine")
 
 
 def a_purge_leaves_the_data(rig):

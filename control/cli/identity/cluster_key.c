@@ -32,7 +32,7 @@
 static const char doc[] =
 	"Create the cluster's key file if there is none, and show which keys the nodes have. With "
 	"--rotate, replace the key while the cluster runs.\v"
-	"You copy the file to each machine; it never travels through the cluster. A rotation has "
+	"You copy the file to each machine that has not joined by an invitation. A rotation has "
 	"three steps. Where the nodes share the file, one call takes them all. Otherwise each call "
 	"takes one, says where to copy the file, and exits with 3.\n\n"
 	"Examples:\n"
