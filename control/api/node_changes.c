@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define CONFIG_BYTES (256u << 10)
 
@@ -257,6 +258,19 @@ static void take_settings(const struct ctl_http_call *call, struct dp_config *co
 	ctl_ledger_unlock(call->daemon->ledger);
 }
 
+/* The state knows only the address of a joined node's card, but a section needs more to be valid. */
+static void complete_cards(const struct dp_node_config *own, struct dp_config *config)
+{
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		struct dp_node_config *node = &config->nodes[i];
+
+		if (node->device[0] == '\0' && !qr_ip_is_none(node->ip)) {
+			memcpy(node->device, own->device, sizeof(node->device));
+			node->prefix_bits = own->prefix_bits;
+		}
+	}
+}
+
 /*
  * The file says the same on all machines, but for how the nodes are linked: what only the processes
  * of one machine share does not reach others, and where the sockets are is for each to say.
@@ -272,6 +286,7 @@ char *ctl_api_config_for(const struct ctl_http_call *call, qr_node node)
 	}
 	dp_config_drop(config, node); /* its own section is the machine's to write */
 	config->removed &= ~qr_nodes_of(node);
+	complete_cards(dp_config_node(call->daemon->config, call->daemon->node), config);
 	take_settings(call, config);
 	config->security_mode = ctl_gate_mode(call->daemon->gate);
 	config->has_security |= config->security_mode != SEAL_MODE_OFF;
