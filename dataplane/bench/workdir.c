@@ -4,8 +4,9 @@
  */
 #include "dataplane/bench/workdir.h"
 
+#include "dataplane/config/tree.h"
+
 #include <errno.h>
-#include <ftw.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +14,6 @@
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
-
-#define DESCRIPTORS_MAX 16
 
 static bool is_on_disk(const char *path)
 {
@@ -76,22 +75,10 @@ uint64_t dp_bench_workdir_free_bytes(const struct dp_bench_workdir *workdir)
 	return (uint64_t)about.f_bavail * about.f_frsize;
 }
 
-static int remove_one(const char *path, const struct stat *about, int kind, struct FTW *where)
-{
-	(void)about;
-	(void)kind;
-	(void)where;
-	/* What cannot be removed stays, with a name that says whose it is. */
-	(void)(remove(path) == 0);
-	return 0;
-}
-
 void dp_bench_workdir_remove(struct dp_bench_workdir *workdir)
 {
-	if (workdir->path[0] != '\0') {
-		/* One thread is left. NOLINTNEXTLINE(concurrency-mt-unsafe) */
-		(void)nftw(workdir->path, remove_one, DESCRIPTORS_MAX,
-			   FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-	}
+	/* What cannot be removed stays, with a name that says whose it is. */
+	if (workdir->path[0] != '\0')
+		(void)dp_config_remove_tree(workdir->path);
 	workdir->path[0] = '\0';
 }

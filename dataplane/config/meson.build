@@ -14,5 +14,6 @@ qr_config_sources = files(
   'security.c',
   'setting.c',
   'text.c',
+  'tree.c',
   'value.c',
 )

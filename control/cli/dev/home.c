@@ -10,10 +10,11 @@
 #include "control/base/heap.h"
 #include "control/token/secret.h"
 
+#include "dataplane/config/tree.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -25,7 +26,6 @@
 #define TEMPORARY_PORT 10000u /* and as many more; all are below the ports of clients */
 #define PORT_TRIES 100u
 #define PASSWORD_BYTES 15u
-#define TREE_DESCRIPTORS 16
 
 /* ---- ports ---- */
 
@@ -76,22 +76,6 @@ static uint32_t choose_port(const struct ctl_arguments *arguments)
 }
 
 /* ---- files ---- */
-
-static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *walk)
-{
-	(void)status;
-	(void)kind;
-	(void)walk;
-	return remove(path);
-}
-
-/** Delete a file, or a directory with its contents. Follows no link. */
-static bool remove_tree(const char *path)
-{
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): without FTW_CHDIR it shares nothing */
-	return nftw(path, remove_one, TREE_DESCRIPTORS, FTW_DEPTH | FTW_PHYS) == 0 ||
-	       errno == ENOENT;
-}
 
 /** The first line of a file of the directory, with its end, to free. NULL: there is none. */
 static char *read_line(const struct ctl_dev_home *home, const char *name)
@@ -177,7 +161,7 @@ static bool forget(const struct ctl_dev_home *home)
 	for (size_t i = 0; is_gone && i < sizeof(names) / sizeof(names[0]); i++) {
 		char *path = ctl_heap_print("%s/%s", home->directory, names[i]);
 
-		is_gone = remove_tree(path);
+		is_gone = dp_config_remove_tree(path);
 		if (!is_gone)
 			ctl_complain("%s cannot be deleted: %s", path, strerrordesc_np(errno));
 		free(path);
@@ -271,9 +255,9 @@ void ctl_dev_home_close(struct ctl_dev_home *home, const char *run_dir)
 	const char *slash = run_dir != NULL ? strrchr(run_dir, '/') : NULL;
 
 	if (home->is_temporary && home->directory != NULL) {
-		(void)remove_tree(home->directory);
+		(void)dp_config_remove_tree(home->directory);
 		if (slash != NULL && strcmp(slash + 1, temporary_name(home)) == 0)
-			(void)remove_tree(run_dir);
+			(void)dp_config_remove_tree(run_dir);
 	}
 	if (home->config_fd >= 0)
 		(void)close(home->config_fd);
