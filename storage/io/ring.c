@@ -434,12 +434,12 @@ static enum qr_error create_ring(struct store_io *io, struct store_problem *prob
 	case EPERM:
 		return store_problem_set(problem, QR_UNSUPPORTED,
 					 "io_uring is not permitted here: set sysctl "
-					 "kernel.io_uring_disabled=0, or allow it in the "
-					 "container's seccomp profile");
-	case ENOSYS:
-		return store_problem_set(
-			problem, QR_UNSUPPORTED,
-			"this kernel has no io_uring: Linux 5.19 or later is needed");
+					 "kernel.io_uring_disabled=0, or start the container with "
+					 "--security-opt seccomp=unconfined");
+	case ENOSYS: /* also the answer of Podman's seccomp profile */
+		return store_problem_set(problem, QR_UNSUPPORTED,
+					 "io_uring is missing: Linux 5.19 or later is needed, and "
+					 "a container needs --security-opt seccomp=unconfined");
 	case ENOMEM:
 		return store_problem_set(problem, QR_NO_MEMORY,
 					 "no memory for io_uring: raise the limit of locked memory "

@@ -6,8 +6,10 @@
 
 #include <errno.h>
 #include <linux/io_uring.h>
+#include <linux/seccomp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -54,7 +56,7 @@ static void check_io_uring(struct ctl_report *report)
 		    10) != 0) {
 		cause = "kernel.io_uring_disabled is set";
 		fix = "sysctl -w kernel.io_uring_disabled=0";
-	} else if (error == ENOSYS) {
+	} else if (error == ENOSYS && prctl(PR_GET_SECCOMP) != SECCOMP_MODE_FILTER) {
 		fix = "boot a kernel that has CONFIG_IO_URING=y";
 	} else if (error == ENOMEM) {
 		fix = "ulimit -l unlimited";
