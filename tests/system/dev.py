@@ -2,6 +2,8 @@
 """`quorate dev`, as a user without privileges runs it. A network namespace gives the test the default ports."""
 
 import contextlib
+import ctypes
+import errno
 import json
 import os
 import shutil
@@ -36,13 +38,13 @@ class User:
     os.chown(self.home, NOBODY, NOBODY)
     os.chmod(directory, 0o755)
 
-  def start(self, *words, **options):
+  def start(self, *words, outer=(), **options):
     environment = {"HOME": str(self.home), "TMPDIR": str(self.home), "PATH": f"{self.home}:/usr/bin:/bin"}
-    return subprocess.Popen(["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", *mortal(words)], env=environment, cwd=self.home,
+    return subprocess.Popen([*outer, "setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", *mortal(words)], env=environment, cwd=self.home,
                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **options)
 
-  def run(self, *words, status=0):
-    with self.start(*words) as process:
+  def run(self, *words, status=0, **options):
+    with self.start(*words, **options) as process:
       try:
         printed, said = process.communicate(timeout=120)
       finally:
@@ -110,12 +112,78 @@ def around_a_command(user):
   equal([*user.home.glob("quorate-dev-*"), *Path(f"/tmp/quorate-{NOBODY}").glob("dev-*")], [], "the remains")
 
 
+def a_changed_password(user):
+  """A start restores the printed password if it was changed, and otherwise leaves the user's tokens valid"""
+  user.run("quorate", "dev", "--", "sh", "-ec", "quorate token create user:dev >token; echo forgotten >other.password")
+  user.run("quorate", "dev", "--", "sh", "-ec", """curl -fsS -H "Authorization: Bearer $(cat token)" "$QUORATE_DEV_PAGE"v1/logs
+                                                   quorate user alter dev --password-file other.password""")
+  user.run("quorate", "dev", "--", "sh", "-ec", f"{KCAT} -L")
+
+
+def the_hint(user):
+  """The hint names the variables that would send commands to another cluster"""
+  with user.start("env", "QUORATE_CONTEXT=prod", "QUORATE_API=127.0.0.1:1", "quorate", "dev") as dev:
+    try:
+      hint = next((line for line in dev.stdout if "another terminal" in line), None)
+    finally:
+      dev.terminate()
+  equal(hint, "In another terminal, unset QUORATE_API QUORATE_CONTEXT, and run:\n", "the hint")
+
+
+def ctrl_c_in_a_command(user):
+  """After Ctrl-C, the command can still use the cluster while it cleans up; SIGTERM is passed on"""
+  script = "trap 'echo bye | quorate append events && exit 5' INT; trap 'exit 6' TERM; mkfifo fifo$$; exec 3<>fifo$$; echo ready; read line <&3"
+  for send, number, status in ((os.killpg, signal.SIGINT, 5), (os.kill, signal.SIGTERM, 6)):
+    with user.start("quorate", "dev", "--", "bash", "-c", script, start_new_session=True) as dev:
+      try:
+        equal(dev.stdout.readline(), "ready\n", "the command's first line")
+        send(dev.pid, number)
+        equal(dev.wait(60), status, f"the status after {number.name}")
+      finally:
+        dev.kill()
+
+
+def an_early_stop(user):
+  """Ctrl-C stops a cluster that is just starting its first server"""
+  one_core = ["taskset", "--cpu-list", str(max(os.sched_getaffinity(0))), "chrt", "--batch", "0"]  # a new child then waits for its parent
+  for _ in range(5):
+    with user.start(*one_core, "quorate", "dev", "--temporary") as dev:
+      try:
+        status, deadline = Path(f"/proc/{dev.pid}/status"), time.monotonic() + 60
+        while not int(status.read_text().partition("SigCgt:")[2].split()[0], 16) >> (signal.SIGTERM - 1) & 1:
+          check(time.monotonic() < deadline, "quorate dev does not catch signals")
+        dev.send_signal(signal.SIGINT)
+        dev.wait(20)
+      finally:
+        dev.kill()
+
+
+def orphans(user):
+  """As the first process of a container, it reaps orphans"""
+  script = "orphan=$(sh -c 'tail -s 0.05 --pid $$ -f /dev/null >/dev/null & echo $!'); timeout 10 tail -s 0.05 --pid $orphan -f /dev/null"
+  user.run("quorate", "dev", "--", "sh", "-ec", script, outer=["unshare", "--pid", "--mount-proc", "--kill-child"])
+
+
+def without_io_uring(user):
+  """If a seccomp profile refuses io_uring as Docker's or Podman's does, the message names the option that helps"""
+  seccomp = ctypes.CDLL("libseccomp.so.2")
+  seccomp.seccomp_init.restype = ctypes.c_void_p
+  allow, refuse = 0x7fff0000, 0x50000
+  for code in (errno.EPERM, errno.ENOSYS):
+    profile = ctypes.c_void_p(seccomp.seccomp_init(allow))
+    seccomp.seccomp_rule_add(profile, refuse | code, seccomp.seccomp_syscall_resolve_name(b"io_uring_setup"), 0)
+    said = user.run("quorate", "dev", status=1, preexec_fn=lambda: seccomp.seccomp_load(profile))
+    check("--security-opt seccomp=unconfined" in said, said)
+    said = user.shell("quorate doctor || true", preexec_fn=lambda: seccomp.seccomp_load(profile))
+    check("--security-opt seccomp=unconfined" in said, said)
+
+
 def a_server_dies(user):
   """If a server ends, the cluster stops and says which"""
   with user.dev() as dev:
     os.kill(int(dev.servers[-1]), signal.SIGKILL)
     equal(dev.wait(60), 1, "the status")
-    check("quorate-kafka has ended" in dev.stderr.read(), "the message does not name the server")
+    check("quorate-kafka has ended with SIGKILL" in dev.stderr.read(), "the message does not name the server and the signal")
 
 
 def refusals(user):
@@ -140,4 +208,5 @@ if __name__ == "__main__":
   ISOLATE = ["unshare", "--net", "--mount", "env", "QUORATE_TEST_ISOLATED=1"]
   if "QUORATE_TEST_ISOLATED" not in os.environ and os.geteuid() == 0 and subprocess.run([*ISOLATE, "true"], check=False).returncode == 0:
     os.execvp(ISOLATE[0], [*ISOLATE, sys.executable, *sys.argv])
-  tap.run([first_run, data_stays, around_a_command, a_server_dies, refusals], unprivileged)
+  tap.run([first_run, data_stays, around_a_command, a_changed_password, the_hint, ctrl_c_in_a_command, an_early_stop, orphans, without_io_uring,
+           a_server_dies, refusals], unprivileged)

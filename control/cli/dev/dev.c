@@ -33,8 +33,30 @@ static const char doc[] =
 	"  quorate dev\n"
 	"  quorate dev --temporary -- pytest";
 
+/* A new password ends the user's tokens and logins, so first try the stored one as Kafka would. */
+static enum ctl_exit restore_password(struct ctl_options *options, const char *password)
+{
+	json_t *login = json_pack("{s:s, s:s, s:s}", "mechanism", "PLAIN", "name", "user:" USER,
+				  "secret", password);
+	json_t *change = json_pack("{s:s}", "password", password);
+	struct ctl_api_request request = {.method = "POST", .body = login, .timeout = START_NS};
+	json_t *verdict = NULL;
+	enum ctl_exit result = ctl_api_call(options, &request, &verdict, "/v1/gateway/logins");
+
+	if (json_is_string(json_object_get(verdict, "refusal"))) {
+		ctl_complain("the password of '" USER "' was changed; restoring the stored one");
+		request = (struct ctl_api_request){
+			.method = "PATCH", .body = change, .timeout = START_NS};
+		result = ctl_api_call(options, &request, NULL, "/v1/users/" USER);
+	}
+	json_decref(verdict);
+	json_decref(change);
+	json_decref(login);
+	return result;
+}
+
 /* The daemons may still be electing their leader, so the first request may have to wait. */
-static bool create_user(struct ctl_options *options, const char *password)
+static bool prepare_user(struct ctl_options *options, const char *password)
 {
 	struct ctl_api_request request = {.may_lack = true, .timeout = START_NS};
 	json_t *user = NULL;
@@ -43,8 +65,10 @@ static bool create_user(struct ctl_options *options, const char *password)
 	enum ctl_exit result = ctl_api_call(options, &request, &user, "/v1/users/" USER "?fresh=1");
 
 	request = (struct ctl_api_request){.method = "POST", .body = body, .timeout = START_NS};
-	if (result == CTL_EXIT_OK && user == NULL)
-		result = ctl_api_call(options, &request, NULL, "/v1/users");
+	if (result == CTL_EXIT_OK) {
+		result = user == NULL ? ctl_api_call(options, &request, NULL, "/v1/users")
+				      : restore_password(options, password);
+	}
 	json_decref(user);
 	json_decref(body);
 	return result == CTL_EXIT_OK;
@@ -111,7 +135,22 @@ static void export_facts(json_t *facts, const char *config_path)
 	/* NOLINTEND(concurrency-mt-unsafe) */
 }
 
-/** True if a command without options in this shell would use the cluster. */
+/** Unset the variables that lead to another cluster. Returns " NAME" for each one, or NULL. */
+static char *unset_foreign(void)
+{
+	static const char *const names[] = {"QUORATE_API", "QUORATE_CONTEXT",
+					    "QUORATE_CREDENTIALS"};
+	char *found = NULL;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (ctl_options_environment(names[i]) != NULL)
+			ctl_heap_add(&found, " %s", names[i]);
+		(void)unsetenv(names[i]); /* NOLINT(concurrency-mt-unsafe): there is one thread */
+	}
+	return found;
+}
+
+/** True if a command without options, and without those variables, would use the cluster. */
 static bool is_found(const char *config_path)
 {
 	struct ctl_options plain = {0};
@@ -127,8 +166,10 @@ static bool is_found(const char *config_path)
 	return is_same;
 }
 
-static void print(json_t *facts, const char *config_path)
+static void print(json_t *facts, const char *config_path, const char *foreign)
 {
+	bool needs_config = !is_found(config_path);
+
 	ctl_json_make_plain(facts, stdout);
 	printf("The cluster '%s' is ready. Ctrl-C stops it.\n\n"
 	       "  nodes     %s\n"
@@ -140,20 +181,22 @@ static void print(json_t *facts, const char *config_path)
 	       ctl_json_word(facts, "cluster"), ctl_json_word(facts, "endpoints"),
 	       ctl_json_word(facts, "page"), ctl_json_word(facts, "kafka"),
 	       ctl_json_word(facts, "password"), ctl_json_word(facts, "config"));
-	printf("In another terminal%s:\n\n"
+	printf("In another terminal%s%s%s%s:\n\n"
 	       "  echo hello | quorate append events\n"
 	       "  quorate read events\n",
-	       is_found(config_path) ? "" : ", set QUORATE_CONFIG to that file, and run");
+	       foreign != NULL ? ", unset" : "", foreign != NULL ? foreign : "",
+	       needs_config ? ", set QUORATE_CONFIG to that file" : "",
+	       needs_config || foreign != NULL ? ", and run" : "");
 }
 
 static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev_home *home,
-			   const struct dp_config *config)
+			   const struct dp_config *config, const char *foreign)
 {
 	struct ctl_dev_processes processes;
 	json_t *facts = describe(home, config);
 	bool is_well = ctl_dev_processes_init(&processes, home->directory) &&
 		       start(&processes, home->config_path) &&
-		       create_user(arguments->options, home->password);
+		       prepare_user(arguments->options, home->password);
 
 	if (is_well && arguments->command != NULL) {
 		export_facts(facts, home->config_path);
@@ -161,7 +204,7 @@ static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev
 		(void)ctl_json_print(facts, stdout, JSON_COMPACT);
 		(void)putchar('\n');
 	} else if (is_well) {
-		print(facts, home->config_path);
+		print(facts, home->config_path, foreign);
 	}
 	(void)fflush(stdout);
 	is_well = is_well && ctl_dev_serve(&processes, arguments->command);
@@ -172,16 +215,12 @@ static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	/* These would send requests, or the command's, to another cluster. */
-	static const char *const foreign[] = {"QUORATE_API", "QUORATE_CONTEXT",
-					      "QUORATE_CREDENTIALS"};
+	char *foreign = unset_foreign();
 	struct ctl_options *options = arguments->options;
 	enum ctl_exit result = CTL_EXIT_FAILED;
 	struct dp_config *config = NULL;
 	struct ctl_dev_home home;
 
-	for (size_t i = 0; i < sizeof(foreign) / sizeof(foreign[0]); i++)
-		(void)unsetenv(foreign[i]); /* NOLINT(concurrency-mt-unsafe): there is one thread */
 	ctl_interrupt_catch();
 	ctl_interrupt_catch_hangup();
 	if (ctl_dev_home_open(&home, arguments)) {
@@ -189,10 +228,11 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		config = ctl_options_config(options, true, &result);
 	}
 	if (config != NULL)
-		result = serve(arguments, &home, config);
+		result = serve(arguments, &home, config, foreign);
 	options->target.config = NULL;
 	ctl_dev_home_close(&home, config != NULL ? config->run_dir : NULL);
 	free(config);
+	free(foreign);
 	return result;
 }
 

@@ -1,7 +1,8 @@
 /*
  * Owns the child processes of `quorate dev`. The servers have sessions of their own, so Ctrl-C
  * reaches only this process and the user's command, and the servers stop in order. If this process
- * is killed, the kernel sends them SIGTERM.
+ * is killed, the kernel sends them SIGTERM. It may be the first process of a container, so it also
+ * reaps children that it has not started.
  */
 #include "control/cli/dev/processes.h"
 
@@ -27,19 +28,19 @@
 #define NOT_FOUND_STATUS 127
 #define SIGNALLED_STATUS 128
 
-static sigset_t mask_children(int how)
+static sigset_t mask(int how, int number)
 {
 	sigset_t signals;
 
 	(void)sigemptyset(&signals);
-	(void)sigaddset(&signals, SIGCHLD);
+	(void)sigaddset(&signals, number);
 	(void)pthread_sigmask(how, &signals, NULL);
 	return signals;
 }
 
 bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const char *directory)
 {
-	const sigset_t signals = mask_children(SIG_BLOCK);
+	const sigset_t signals = mask(SIG_BLOCK, SIGCHLD);
 	struct sockaddr *address = (struct sockaddr *)&processes->ready_address;
 
 	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would hide the children's ends */
@@ -67,15 +68,21 @@ bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const char *dir
 static pid_t fork_child(void)
 {
 	pid_t parent = getpid();
-	pid_t child = fork();
+	pid_t child;
 
+	/* The inherited handler would swallow an early SIGTERM, and the child would never stop. */
+	(void)mask(SIG_BLOCK, SIGTERM);
+	child = fork();
 	if (child < 0)
 		ctl_complain("no process can be started: %s", strerrordesc_np(errno));
+	if (child == 0)
+		(void)signal(SIGTERM, SIG_DFL);
+	(void)mask(SIG_UNBLOCK, SIGTERM);
 	if (child != 0)
 		return child;
-	(void)signal(SIGTERM, SIG_DFL);
+	(void)signal(SIGINT, SIG_DFL);
 	(void)signal(SIGPIPE, SIG_DFL);
-	(void)mask_children(SIG_UNBLOCK);
+	(void)mask(SIG_UNBLOCK, SIGCHLD);
 	if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent)
 		_exit(CTL_EXIT_FAILED);
 	return 0;
@@ -102,8 +109,10 @@ bool ctl_dev_start_server(struct ctl_dev_processes *processes, const char *build
 	return true;
 }
 
-static void complain_of_end(const struct ctl_dev_processes *processes, const char *program)
+static void complain_of_end(const struct ctl_dev_processes *processes, const char *program,
+			    int status)
 {
+	const char *signal_name = WIFSIGNALED(status) ? sigabbrev_np(WTERMSIG(status)) : NULL;
 	off_t size_bytes = lseek(processes->output_fd, 0, SEEK_END);
 	char text[SHOWN_BYTES + 1] = {0};
 	char *rest = text;
@@ -112,7 +121,8 @@ static void complain_of_end(const struct ctl_dev_processes *processes, const cha
 		     size_bytes > SHOWN_BYTES ? size_bytes - SHOWN_BYTES : 0);
 	if (size_bytes > SHOWN_BYTES)
 		(void)strsep(&rest, "\n"); /* the first line is incomplete */
-	ctl_complain("%s has ended, so the cluster stops; the last lines of %s follow", program,
+	ctl_complain("%s has ended%s%s, so the cluster stops; the last lines of %s follow", program,
+		     signal_name != NULL ? " with SIG" : "", signal_name != NULL ? signal_name : "",
 		     processes->output_path);
 	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
 		if (line[0] != '\0')
@@ -120,19 +130,32 @@ static void complain_of_end(const struct ctl_dev_processes *processes, const cha
 	}
 }
 
-static void reap_command(struct ctl_dev_processes *processes, int flags)
+/** Record the end of any child. Returns false if it is a server. */
+static bool note_end(struct ctl_dev_processes *processes, pid_t pid, int status)
+{
+	if (pid == processes->command) {
+		processes->command = 0;
+		processes->command_status = WIFEXITED(status) ? WEXITSTATUS(status)
+							      : SIGNALLED_STATUS + WTERMSIG(status);
+	}
+	for (uint32_t s = 0; s < processes->count; s++) {
+		if (pid == processes->servers[s].pid) {
+			processes->servers[s].pid = 0;
+			complain_of_end(processes, processes->servers[s].program, status);
+			return false;
+		}
+	}
+	return true;
+}
+
+/** Returns the child's status. */
+static int await_end(pid_t pid)
 {
 	int status = 0;
-	pid_t ended;
 
-	do {
-		ended = processes->command != 0 ? waitpid(processes->command, &status, flags) : 0;
-	} while (ended < 0 && errno == EINTR);
-	if (ended == 0)
-		return;
-	processes->command = 0;
-	processes->command_status =
-		WIFEXITED(status) ? WEXITSTATUS(status) : SIGNALLED_STATUS + WTERMSIG(status);
+	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	return status;
 }
 
 /** Wait for the next event. Returns false if a server has ended. */
@@ -142,18 +165,15 @@ static bool step(struct ctl_dev_processes *processes)
 				 {.fd = processes->ended_fd, .events = POLLIN},
 				 {.fd = processes->ready_fd, .events = POLLIN}};
 	char state[sizeof(struct signalfd_siginfo) + 1] = {0};
+	int status;
 
 	(void)poll(waits, sizeof(waits) / sizeof(waits[0]), -1);
 	if (read(processes->ready_fd, state, sizeof(state) - 1) > 0)
 		processes->ready_count += strcmp(state, "READY=1") == 0;
 	(void)!read(processes->ended_fd, state, sizeof(state));
-	reap_command(processes, WNOHANG);
-	for (uint32_t s = 0; s < processes->count; s++) {
-		if (waitpid(processes->servers[s].pid, NULL, WNOHANG) != 0) {
-			processes->servers[s].pid = 0;
-			complain_of_end(processes, processes->servers[s].program);
+	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+		if (!note_end(processes, pid, status))
 			return false;
-		}
 	}
 	return true;
 }
@@ -170,8 +190,11 @@ bool ctl_dev_await_ready(struct ctl_dev_processes *processes)
 bool ctl_dev_serve(struct ctl_dev_processes *processes, char **command)
 {
 	if (command != NULL) {
-		pid_t pid = fork_child();
+		pid_t pid;
 
+		/* As with system(3), the command decides what Ctrl-C means. */
+		(void)signal(SIGINT, SIG_IGN);
+		pid = fork_child();
 		if (pid == 0) {
 			(void)execvp(command[0], command);
 			ctl_complain("cannot run %s: %s", command[0], strerrordesc_np(errno));
@@ -190,9 +213,10 @@ bool ctl_dev_serve(struct ctl_dev_processes *processes, char **command)
 
 void ctl_dev_processes_fini(struct ctl_dev_processes *processes)
 {
-	if (processes->command != 0)
+	if (processes->command != 0) {
 		(void)kill(processes->command, SIGTERM);
-	reap_command(processes, 0);
+		(void)note_end(processes, processes->command, await_end(processes->command));
+	}
 	/* The first server has the nodes, which the others need until they have stopped. */
 	for (uint32_t s = processes->count; s-- > 1;) {
 		if (processes->servers[s].pid != 0)
@@ -203,8 +227,8 @@ void ctl_dev_processes_fini(struct ctl_dev_processes *processes)
 
 		if (s == 0 && pid != 0)
 			(void)kill(pid, SIGTERM);
-		while (pid != 0 && waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-			;
+		if (pid != 0)
+			(void)await_end(pid);
 	}
 	(void)close(processes->output_fd);
 	(void)close(processes->ended_fd);

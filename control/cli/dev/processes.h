@@ -37,7 +37,7 @@ void ctl_dev_processes_fini(struct ctl_dev_processes *processes);
 bool ctl_dev_start_server(struct ctl_dev_processes *processes, const char *build_folder,
 			  const char *const *words);
 bool ctl_dev_await_ready(struct ctl_dev_processes *processes);
-/** Run until a signal comes, or until `command` has ended unless it is NULL. */
+/** Run until a signal comes, or `command` has ended. Unless that is NULL, SIGINT is ignored. */
 bool ctl_dev_serve(struct ctl_dev_processes *processes, char **command);
 
 #endif
