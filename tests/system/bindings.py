@@ -16,7 +16,10 @@ import signal
 import struct
 import subprocess
 import sys
+import tempfile
 import time
+import unittest.mock
+import urllib.parse
 import zlib
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
@@ -31,6 +34,7 @@ from tap import Skip, check, equal
 CLIENT = os.path.join(tap.SOURCE, "dataplane/client")
 PYTHON, GO = os.path.join(CLIENT, "python"), os.path.join(CLIENT, "go")
 WORK = os.path.join(tap.BUILD, "bindings")
+GO_MODULE = "quorate.invalid/quorate.git/dataplane/client/go"
 GO_TEST = os.path.join(WORK, "go.test")
 LIBRARY = os.path.join(tap.BUILD, "dataplane/client")
 WRITERS = os.path.join(tap.SOURCE, "tests/system/postgres")
@@ -89,7 +93,7 @@ def go(*arguments, cwd=GO):
 @functools.cache
 def go_compiling():
   """With an empty cache, the race detector needs its own standard library: compile while Python's tests run."""
-  return ThreadPoolExecutor().submit(go, "test", "-c", "-race", "-vet=off", "-ldflags=-s -w", "-o", GO_TEST)
+  return ThreadPoolExecutor().submit(go, "test", "-c", "-race", "-vet=off", "-ldflags=-s -w", "-o", GO_TEST, "./tests")
 
 
 def go_test():
@@ -149,6 +153,7 @@ def go_matches_the_headers():
   named = re.findall(r"Err(\w+) += Code\(C\.QUORATE_(\w+)\)", read(GO, "errors.go"))  # cgo takes numbers and layouts from the headers
   equal({(ours.upper(), theirs) for ours, theirs in named}, {(name.replace("_", ""), name) for name in set(ERRORS) - INTERNAL}, "errors")
   go("vet", "-race")  # with -race, it shares the compiled packages with the tests
+  go("vet", "-race", "-composites=false", "./tests")
   equal(run("gofmt", "-l", GO), "", "files that gofmt would change")
 
 
@@ -165,21 +170,65 @@ def python_manual(nodes):
     equal(run(sys.executable, write("example.py", source), nodes.endpoints(), nodes.name), output, "the output")
 
 
-def go_program(name, source, *flags):
-  """Build it as the manual says."""
+def go_program(name, source, *flags, module=GO_MODULE):
+  """Build it with this checkout's binding."""
   folder = os.path.dirname(write(f"{name}/main.go", source))
   write(f"{name}/go.mod", f"module {name}\n\ngo 1.19\n")
-  go("mod", "edit", "-require=quorate@v0.3.0", f"-replace=quorate={GO}", cwd=folder)
+  go("mod", "edit", f"-require={module}@v0.3.0", f"-replace={module}={GO}", cwd=folder)
   if "lib/pq" in source:
     go("mod", "edit", "-require=github.com/lib/pq@v1.0.0", f"-replace=github.com/lib/pq={DEBIAN_PQ}", cwd=folder)
   go("build", "-ldflags=-s -w", *flags, cwd=folder)
   return os.path.join(folder, name)
 
 
+@functools.cache
+def repository():
+  """The URL of a git repository with this checkout's bindings."""
+  top = os.path.join(WORK, "repository")
+  shutil.rmtree(top, ignore_errors=True)
+  for folder in (GO, PYTHON):
+    shutil.copytree(folder, os.path.join(top, os.path.relpath(folder, tap.SOURCE)))
+  run("sh", "-ec", "git init; git add .; git -c user.name=test -c user.email=test@quorate.invalid commit -m bindings", cwd=top, GIT_CONFIG_GLOBAL=os.devnull)
+  return "file://" + urllib.parse.quote(top)
+
+
+def commands(word):
+  """The manual's block of commands with this word."""
+  return next(block for block in read(tap.SOURCE, "docs/bindings.md").split("```")[1::2] if word in block)
+
+
+def pip_installs(nodes):
+  """pip installs the package from a git URL as the manual says, and a missing libquorate is explained"""
+  if "No module" in run(DEBIAN_PYTHON, "-c", "import pip, setuptools, wheel", must=False):
+    raise Skip("pip, setuptools or wheel is not installed")
+  venv, url = os.path.join(WORK, "venv"), repository()
+  # Debian's pip and setuptools serve the new environment, so that nothing is downloaded.
+  run(DEBIAN_PYTHON, "-m", "venv", "--clear", "--without-pip", "--system-site-packages", venv)
+  python = functools.partial(run, f"{venv}/bin/python", PYTHONPATH="")
+  run("sh", "-ec", 'pip() { "$0/bin/python" -m pip "$@" --no-index --no-build-isolation --no-cache-dir; }' + commands("pip install"), venv, URL=url, PYTHONPATH="")
+  program = "import quorate, sys; quorate.Client(*sys.argv[1:]).close(); print(quorate.__file__)"
+  check(python("-c", program, nodes.endpoints(), nodes.name).startswith(venv), "the package is not the installed one")
+  said = python("-c", program, nodes.endpoints(), nodes.name, must=False, QUORATE_LIBRARY="libabsent.so.0")
+  check("LibraryError: cannot load libquorate" in said and "install the libquorate0" in said, said)
+
+
 def go_manual(nodes):
-  """the manual's Go program prints what it says"""
+  """go get fetches the package from a git URL as the manual says, and its program prints what it says"""
+  pointer_checks()
   for source, output in examples("go"):
-    equal(run(go_program("example", source, "-race"), nodes.endpoints(), nodes.name, GORACE="atexit_sleep_ms=0"), output, "the output")
+    folder = os.path.dirname(write("example/main.go", source))
+    write("example/go.mod", "module example\n\ngo 1.19\n")
+    own = {"GIT_CONFIG_GLOBAL": write("example/gitconfig", ""), "GOENV": write("example/goenv", ""), "GIT_ALLOW_PROTOCOL": "https:file"}
+    with tempfile.TemporaryDirectory() as modules, unittest.mock.patch.dict(os.environ, own, GOMODCACHE=modules, GOFLAGS="-modcacherw -buildvcs=false"):
+      run("env", "-u", "GOPRIVATE", "sh", "-ec", commands("go get"), cwd=folder, URL=repository())
+      go("build", "-ldflags=-s -w", "-race", cwd=folder)
+    equal(run(f"{folder}/example", nodes.endpoints(), nodes.name, GORACE="atexit_sleep_ms=0"), output, "the output")
+
+
+def go_earlier_path():
+  """a Go program that imports "quorate" through a replace, as with 0.2.0, still passes a dry build and go mod tidy"""
+  program = go_program("earlier", examples("go")[0][0].replace(GO_MODULE, "quorate"), "-n", module="quorate")
+  go("mod", "tidy", cwd=os.path.dirname(program))
 
 
 def echo_under_failover(nodes):
@@ -396,7 +445,7 @@ def measure(nodes):
     middle = time.monotonic()
     equal(sum(1 for _ in client.consumer("demo")), count, "records")
     tap.diag(f"Python: send {count / (middle - start):.0f} records/s, iterate {count / (time.monotonic() - middle):.0f} records/s")
-  tap.diag(go("test", "-vet=off", "-run=^$", "-bench=.", "-benchtime=1x"))
+  tap.diag(go("test", "-vet=off", "-run=^$", "-bench=.", "-benchtime=1x", "./tests"))
 
 
 @contextlib.contextmanager
@@ -415,8 +464,8 @@ if __name__ == "__main__":
     tap.run([measure], make)
   go_compiling()
   tap.run([
-    python_matches_the_headers, python_manual,
+    python_matches_the_headers, python_manual, pip_installs,
     *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py")), python_report, r"^NAME .* ok$"),
-    *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "quorate_test.go")), go_report, r"^--- PASS: NAME "),
-    go_matches_the_headers, go_manual, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database, a_sweep_never_guesses, kills,
-    growth, echo_under_failover], make)
+    *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go")), go_report, r"^--- PASS: NAME "),
+    go_matches_the_headers, go_manual, go_earlier_path, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database, a_sweep_never_guesses,
+    kills, growth, echo_under_failover], make)

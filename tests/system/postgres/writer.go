@@ -13,7 +13,7 @@ import (
 
 	_ "github.com/lib/pq"
 
-	"quorate"
+	"quorate.invalid/quorate.git/dataplane/client/go"
 )
 
 var (

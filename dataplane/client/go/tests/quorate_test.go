@@ -1,4 +1,6 @@
 // These tests need the cluster that tests/system/bindings.py starts and names in the environment.
+// They have their own folder, because `go mod tidy` follows the imports of a package's tests, and
+// would fail in a program that imports the package by its earlier path, "quorate".
 package quorate_test
 
 import (
@@ -16,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"quorate"
+	"quorate.invalid/quorate.git/dataplane/client/go"
 )
 
 var (
