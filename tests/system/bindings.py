@@ -205,7 +205,8 @@ def pip_installs(nodes):
   # Debian's pip and setuptools serve the new environment, so that nothing is downloaded.
   run(DEBIAN_PYTHON, "-m", "venv", "--clear", "--without-pip", "--system-site-packages", venv)
   python = functools.partial(run, f"{venv}/bin/python", PYTHONPATH="")
-  run("sh", "-ec", 'pip() { "$0/bin/python" -m pip "$@" --no-index --no-build-isolation --no-cache-dir; }' + commands("pip install"), venv, URL=url, PYTHONPATH="")
+  offline_pip = 'pip() { "$0/bin/python" -m pip "$@" --no-index --no-build-isolation --no-cache-dir; }'
+  run("sh", "-ec", offline_pip + commands("pip install"), venv, URL=url, PYTHONPATH="")
   program = "import quorate, sys; quorate.Client(*sys.argv[1:]).close(); print(quorate.__file__)"
   check(python("-c", program, nodes.endpoints(), nodes.name).startswith(venv), "the package is not the installed one")
   said = python("-c", program, nodes.endpoints(), nodes.name, must=False, QUORATE_LIBRARY="libabsent.so.0")
