@@ -25,6 +25,7 @@ from tap import BUILD, SOURCE, Skip, check, equal
 
 IMAGES = Path(sys.argv[1] if len(sys.argv) > 1 else f"{SOURCE}/build-image")
 FIRMWARE = "/usr/share/OVMF/OVMF_CODE_4M.fd"
+QUICK_WORDS = "mitigations=off cryptomgr.notests tsc=reliable no_timer_check"  # They shorten an emulated boot.
 PATIENCE_S = 900
 PASSWORD = "a password"
 
@@ -38,18 +39,23 @@ class Appliance:
     self.card = metal.plug_in(f"tap{number}", "qclients", f"virtio-net-pci,mac=52:54:00:00:00:0{number}")
     output("cp", "--sparse=always", IMAGES / "quorate.img", self.disk)
     os.truncate(self.disk, 4 << 30)
+    entry = output("mdir", "-b", "-i", f"{self.disk}@@1M", "::loader/entries").strip()
+    self.put(entry, f"{output('mtype', '-i', f'{self.disk}@@1M', entry)}options {QUICK_WORDS}\n".encode())
     if settings:
       text = f"hostname = node{number}\nnetwork = {self.address}/24\nssh_key = {site.public_key}\n{settings}\n"
       as_notepad_saves = text.replace("\n", "\r\n").encode("utf-8-sig")
-      subprocess.run(["mcopy", "-i", f"{self.disk}@@1M", "-", "::quorate.conf"], input=as_notepad_saves, check=True, timeout=60)
+      self.put("::quorate.conf", as_notepad_saves)
     self.process = None
     self.power_on()
     site.cleanup.callback(self.power_off)
 
+  def put(self, name, content):
+    subprocess.run(["mcopy", "-o", "-i", f"{self.disk}@@1M", "-", name], input=content, check=True, timeout=60)
+
   def power_on(self):
     self.console.write_bytes(b"")
     self.seen = 0
-    command = [machine.QEMU, "-nodefaults", "-display", "none", "-accel", "tcg", "-machine", "q35", "-cpu", "max", "-m", "1536",
+    command = [machine.QEMU, "-nodefaults", "-display", "none", "-accel", "tcg", "-machine", "q35", "-cpu", "Westmere", "-m", "1536",
                "-drive", f"if=pflash,format=raw,readonly=on,file={FIRMWARE}", "-drive", f"if=virtio,format=raw,cache=unsafe,file={self.disk}",
                "-chardev", f"socket,id=console,path={self.keyboard},server=on,wait=off,logfile={self.console}", "-serial", "chardev:console", *self.card]
     self.process = subprocess.Popen(mortal(command), stdin=subprocess.DEVNULL)
@@ -169,6 +175,7 @@ def an_update_keeps_the_data(site):
   site.append_and_check()
   second.power_on()
   second.shows("quorate-next.*The cluster is healthy.*node2 login")
+  check(QUICK_WORDS in second.run("cat /proc/cmdline"), "the added words of the boot entry are gone")
   second.run("quorate member transfer events 2")
   site.append_and_check()
 
