@@ -6,6 +6,7 @@
 #include "control/base/heap.h"
 #include "control/base/suggest.h"
 #include "control/base/terminal.h"
+#include "control/cli/setup/setup.h"
 #include "control/cli/terminal/interrupt.h"
 
 #include <stdlib.h>
@@ -139,6 +140,8 @@ const struct ctl_command ctl_commands[] = {
 	{"link", "up", "open it again", CTL_TO_KEEP, &ctl_link_up},
 
 	{"dev", NULL, "run a cluster on this machine, until Ctrl-C", CTL_TO_SET_UP, &ctl_dev},
+	{"setup", NULL, "prepare this machine's card, CPUs, memory and disk", CTL_TO_SET_UP,
+	 &ctl_setup},
 	{"config", "init", "write a first configuration", CTL_TO_SET_UP, &ctl_config_init},
 	{"config", "check", "what is wrong with a configuration, and how to fix it", CTL_TO_SET_UP,
 	 &ctl_config_check},

@@ -9,6 +9,7 @@
 #   identity  commands for logins, users, clients, roles, tokens, keys and the audit
 #   records   append and read
 #   services  commands for services
+#   setup     prepares this machine for a node
 #   terminal  lists, questions, progress and signals
 #   watch     status, top, groups and events
 
@@ -83,6 +84,11 @@ ctl_cli_sources = ctl_cli_records_sources + files(
   'services/service.c',
   'services/top.c',
   'services/watch.c',
+  'setup/plan.c',
+  'setup/setup.c',
+  'setup/setup_card.c',
+  'setup/setup_disk.c',
+  'setup/setup_kernel.c',
   'terminal/confirm.c',
   'terminal/interrupt.c',
   'terminal/progress.c',

@@ -20,6 +20,7 @@ QEMU = "qemu-system-x86_64"
 SHELL_PORT = 1000
 BOOT_S = 90
 DISK = "00:02.0"  # its PCI address
+WORDS = "console=ttyS0 quiet panic=-1 tsc=reliable no_timer_check"  # for the kernel's command line
 
 # The first process. `client` is a word of the kernel's command line.
 INIT = f"""#!/bin/sh
@@ -82,14 +83,17 @@ class Machine:
     def start(self, root, archive, words=""):
         """Boot, with these words more on the kernel's command line; wait_up() waits for it."""
         self.booted_with = root, archive, words
+        words = f"{WORDS} client={self.address}/24 {words}"
+        self.power_on("-no-reboot", "-kernel", glob.glob(f"{root}/boot/vmlinuz-*")[0], "-initrd", archive, "-append", words)
+
+    def power_on(self, *options):
+        """Start QEMU with these further options."""
         monitor = os.path.join(self.directory, f"{self.name}.monitor")
         with contextlib.suppress(FileNotFoundError):
             os.remove(self.console)
-        words = f"console=ttyS0 quiet panic=-1 tsc=reliable no_timer_check client={self.address}/24 {words}"
-        command = [QEMU, "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none", "-accel", "tcg,thread=multi",
+        command = [QEMU, "-nodefaults", "-no-user-config", "-display", "none", "-accel", "tcg,thread=multi",
                    "-machine", "q35", "-cpu", "max", "-serial", f"file:{self.console}",
-                   "-qmp", f"unix:{monitor},server=on,wait=off", "-kernel", glob.glob(f"{root}/boot/vmlinuz-*")[0],
-                   "-initrd", archive, "-append", words,
+                   "-qmp", f"unix:{monitor},server=on,wait=off", *options,
                    "-drive", f"file={self.disk},format=raw,if=none,id=disk,cache=unsafe",
                    "-device", f"virtio-blk-pci,drive=disk,addr={DISK[3:]}", *self.devices]
         # pylint: disable-next=consider-using-with

@@ -142,6 +142,7 @@ cluster_tests = {
   'service_page': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'service_rights': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'service_simple': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'setup': {'timeout': 120},
   'soak': {'timeout': 240, 'needs': [soak_client_exe, libquorate.get_shared_lib()]},
   'space': {'timeout': 300, 'needs': [quorate_bench_exe]},
   'systemd': {'timeout': 240, 'all_drivers': true, 'needs': [quorate_controld_exe, quorate_bench_exe, quorate_sim_exe,

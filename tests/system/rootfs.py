@@ -110,7 +110,7 @@ class Archive:
         self.out.close()
 
 
-def _add_libraries(archive, binaries):
+def add_libraries(archive, binaries):
     """All that the dynamic linker will look for."""
     listed = run("ldd", *binaries) or ""
     for path in set(re.findall(r"(/\S+) \(0x", listed)):
@@ -118,7 +118,7 @@ def _add_libraries(archive, binaries):
         archive.copy(path, f"usr/{path[1:]}" if loader else f"{LIBRARIES}/{os.path.basename(path)}")
 
 
-def _add_drivers(archive):
+def add_drivers(archive):
     """DPDK opens what is in its folder of drivers: links there, as a driver that is opened twice is there twice."""
     folders = glob.glob(f"/{LIBRARIES}/dpdk/pmds-*")
     paths = []
@@ -171,7 +171,7 @@ def write_archive(path, root, init):
     for program in [*programs, *tools, *scripts, busybox]:
         archive.copy(program, f"usr/bin/{os.path.basename(program)}")
     archive.link("usr/sbin", "bin")
-    _add_libraries(archive, [*programs, *tools, *_add_drivers(archive), *_add_python(archive)])
+    add_libraries(archive, [*programs, *tools, *add_drivers(archive), *_add_python(archive)])
     _add_modules(archive, root)
     for applet in (run(busybox, "--list") or "").split():
         archive.link(f"usr/bin/{applet}", "busybox")

@@ -53,6 +53,20 @@ const char *ctl_report_verdict(const struct ctl_report *report, const struct ctl
 void ctl_report_print(const struct ctl_report *report, FILE *stream, unsigned cells);
 void ctl_report_print_json(const struct ctl_report *report, FILE *stream);
 
+/* ---- facts that `quorate setup` needs too ---- */
+
+struct ctl_card {
+	char address[16]; /* on PCI, as the kernel writes it; "": there is no such card */
+	char driver[64];  /* "": none */
+	bool is_for_dpdk; /* that driver leaves the card to user space */
+	bool is_shared;	  /* DPDK works through that driver of the kernel */
+};
+
+/** @param name  a PCI address with or without its domain, or the name of an interface. */
+struct ctl_card ctl_doctor_card(const char *root, const char *name);
+/** A line of /proc/meminfo, such as "MemTotal:"; 0 if it is missing. */
+uint64_t ctl_doctor_memory_kib(const char *root, const char *key);
+
 /* ---- the checks ---- */
 
 void ctl_doctor_kernel(struct ctl_report *report);

@@ -50,10 +50,7 @@ static void check_isolated(struct ctl_report *report)
 			       none, count);
 	} else if (CPU_COUNT(&isolated) == 0) {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "isolated",
-			       "%s\vadd 'isolcpus=managed_irq,domain,%u-%u nohz_full=%u-%u "
-			       "rcu_nocbs=%u-%u' to the kernel command line and reboot",
-			       none, count / 2, count - 1, count / 2, count - 1, count / 2,
-			       count - 1);
+			       "%s\vquorate setup --cpus %u-%u", none, count / 2, count - 1);
 	} else if (CPU_COUNT(&shared) != 0) {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "isolated",
 			       "%s, but the configuration pins cores to %s\v"
@@ -92,8 +89,9 @@ static void check_governor(struct ctl_report *report)
 		ctl_report_ok(report, "governor", "performance");
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "governor",
-			       "%s on CPU %s\vcpupower frequency-set -g performance", governor.text,
-			       ctl_machine_cpus_text(&slow).text);
+			       "%s on CPU %s\vcpupower frequency-set -g performance   # "
+			       "for every boot: quorate setup --cpus LIST",
+			       governor.text, ctl_machine_cpus_text(&slow).text);
 	}
 }
 

@@ -33,17 +33,22 @@ static void check_hugepages(struct ctl_report *report)
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_NONE, "hugepages",
 			       "%s: a node takes ordinary pages, which costs speed on a NIC of its "
-			       "own\vdpdk-hugepages.py --setup 1G",
+			       "own\vquorate setup --huge-pages 1G",
 			       small + large != 0 ? "all are taken" : "none reserved");
 	}
 }
 
+uint64_t ctl_doctor_memory_kib(const char *root, const char *key)
+{
+	struct ctl_machine_text text = ctl_machine_read(root, "/proc/meminfo");
+	const char *at = strstr(text.text, key);
+
+	return at != NULL ? strtoull(at + strlen(key), NULL, 10) : 0;
+}
+
 static void check_available(struct ctl_report *report)
 {
-	struct ctl_machine_text text = ctl_machine_read(report->root, "/proc/meminfo");
-	const char *at = strstr(text.text, "MemAvailable:");
-	unsigned long long kib =
-		at != NULL ? strtoull(at + sizeof("MemAvailable:") - 1, NULL, 10) : 0;
+	uint64_t kib = ctl_doctor_memory_kib(report->root, "MemAvailable:");
 	struct ctl_text size = ctl_units_bytes((double)kib * 1024);
 
 	if (kib >= AVAILABLE_KIB) {

@@ -5,6 +5,7 @@
 #include "control/base/heap.h"
 #include "control/cli/doctor/doctor.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,28 +109,40 @@ static bool check_interface(struct ctl_report *report, const char *name)
 	return driver != NULL && address.text[0] != '\0' && !routed;
 }
 
-/* The device at a PCI address is a NIC. */
-static bool is_nic(const struct ctl_report *report, const char *address)
+struct ctl_card ctl_doctor_card(const char *root, const char *name)
 {
-	return strncmp(ctl_machine_read(report->root, "/sys/bus/pci/devices/%s/class", address)
-			       .text,
-		       "0x02", 4) == 0;
-}
+	bool has_domain = strchr(name, ':') != strrchr(name, ':');
+	struct ctl_machine_text address =
+		strchr(name, ':') != NULL
+			? ctl_machine_path("", "%s%s", has_domain ? "" : NO_DOMAIN, name)
+			: find_pci(ctl_machine_path(root, "/sys/class/net/%s/device", name).text);
+	struct ctl_card card = {.address = ""};
+	struct ctl_machine_text folder;
+	const struct driver *driver;
 
-static struct ctl_machine_text driver_of(const struct ctl_report *report, const char *address)
-{
-	return ctl_machine_link(report->root, "/sys/bus/pci/devices/%s/driver", address);
+	for (char *at = address.text; *at != '\0'; at++)
+		*at = (char)tolower((unsigned char)*at);
+	folder = ctl_machine_path(root, "/sys/bus/pci/devices/%s", address.text);
+	if (strchr(address.text, '/') != NULL ||
+	    strncmp(ctl_machine_read(folder.text, "/class").text, "0x02", 4) != 0)
+		return card;
+	(void)snprintf(card.address, sizeof(card.address), "%.15s", address.text);
+	(void)snprintf(card.driver, sizeof(card.driver), "%.63s",
+		       ctl_machine_link(folder.text, "/driver").text);
+	driver = find_driver(card.driver);
+	card.is_for_dpdk = is_for_dpdk(card.driver);
+	card.is_shared = driver != NULL && driver->shared;
+	return card;
 }
 
 /* A NIC that the kernel has let go of. */
 static bool check_bound(struct ctl_report *report, const char *address)
 {
-	struct ctl_machine_text driver = driver_of(report, address);
-	bool bound = is_nic(report, address) && is_for_dpdk(driver.text);
+	struct ctl_card card = ctl_doctor_card(report->root, address);
 
-	if (bound)
-		ctl_report_ok(report, address, "bound to %s, ready for DPDK", driver.text);
-	return bound;
+	if (card.is_for_dpdk)
+		ctl_report_ok(report, address, "bound to %s, ready for DPDK", card.driver);
+	return card.is_for_dpdk;
 }
 
 /* Check all that a folder holds. @return how many are usable. */
@@ -155,8 +168,7 @@ static void check_nics(struct ctl_report *report)
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "NIC for DPDK",
 			       "none besides the one that carries the default route\v"
-			       "add a NIC that DPDK drives, then: dpdk-devbind.py --bind=vfio-pci "
-			       "PCI-ADDRESS");
+			       "add a NIC that DPDK drives, then: quorate setup --device CARD");
 	}
 }
 
@@ -190,7 +202,8 @@ static void check_iommu(struct ctl_report *report)
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "IOMMU",
 			       "off or absent\vswitch it on in the firmware, add '%siommu=pt' to "
-			       "the kernel command line and reboot%s",
+			       "the kernel command line (quorate setup --device CARD does) and "
+			       "reboot%s",
 			       strstr(cpu.text, "GenuineIntel") != NULL ? "intel_iommu=on " : "",
 			       noiommu_advice(report, unsafe.text[0] != '\0'));
 	}
@@ -203,7 +216,7 @@ static void check_vfio(struct ctl_report *report)
 		ctl_report_ok(report, "vfio-pci", "loaded");
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "vfio-pci",
-			       "not loaded\vmodprobe vfio-pci");
+			       "not loaded\vquorate setup --device CARD");
 	}
 }
 
@@ -249,19 +262,16 @@ void ctl_doctor_network(struct ctl_report *report)
 }
 
 /* May DPDK have it as it is? */
-static void check_card(struct ctl_report *report, const char *address)
+static void check_card(struct ctl_report *report, const struct ctl_card *card)
 {
-	struct ctl_machine_text kernel = driver_of(report, address);
-	const struct driver *driver = find_driver(kernel.text);
-
-	if (is_for_dpdk(kernel.text) || (driver != NULL && driver->shared)) {
-		ctl_report_ok(report, "node's card", "%s, bound to %s", address, kernel.text);
+	if (card->is_for_dpdk || card->is_shared) {
+		ctl_report_ok(report, "node's card", "%s, bound to %s", card->address,
+			      card->driver);
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "node's card",
-			       "%s is bound to %s, not to vfio-pci\v"
-			       "modprobe vfio-pci && dpdk-devbind.py -b vfio-pci %s",
-			       address, kernel.text[0] != '\0' ? kernel.text : "no driver",
-			       address);
+			       "%s is bound to %s, not to vfio-pci\vquorate setup --device %s",
+			       card->address, card->driver[0] != '\0' ? card->driver : "no driver",
+			       card->address);
 	}
 }
 
@@ -272,16 +282,14 @@ void ctl_doctor_cards(struct ctl_report *report, const struct dp_config *config)
 
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const char *device = config->nodes[i].device;
-		bool has_domain = strchr(device, ':') != strrchr(device, ':');
-		struct ctl_machine_text address =
-			ctl_machine_path("", "%s%s", has_domain ? "" : NO_DOMAIN, device);
+		struct ctl_card card = ctl_doctor_card(report->root, device);
 
 		/* Machines of one kind have their cards at one address. */
 		if (strcmp(device, last) == 0)
 			continue;
 		last = device;
-		if (is_nic(report, address.text)) {
-			check_card(report, address.text);
+		if (card.address[0] != '\0' && strchr(device, ':') != NULL) {
+			check_card(report, &card);
 			here++;
 		}
 	}

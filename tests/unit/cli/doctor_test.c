@@ -85,7 +85,7 @@ static void hugepages_make_bare_metal_faster(void **state)
 	ctl_doctor_memory(&report);
 	check = find("hugepages");
 	assert_string_equal(ctl_report_verdict(&report, check), "warn");
-	assert_string_equal(check->fix, "dpdk-hugepages.py --setup 1G");
+	assert_string_equal(check->fix, "quorate setup --huge-pages 1G");
 	assert_true(ctl_report_is_possible(&report, DP_PROFILE_BARE_METAL));
 }
 
@@ -204,8 +204,7 @@ static void a_configured_card_must_be_bound(void **state)
 	file("/sys/bus/pci/devices/0000:3b:00.0/class", "0x020000\n");
 	ctl_doctor_cards(&report, &config);
 	assert_int_equal(report.count, 1);
-	assert_string_equal(find("node's card")->fix,
-			    "modprobe vfio-pci && dpdk-devbind.py -b vfio-pci 0000:3b:00.0");
+	assert_string_equal(find("node's card")->fix, "quorate setup --device 0000:3b:00.0");
 	ctl_report_fini(&report);
 
 	link = ctl_machine_path(root, "/sys/bus/pci/devices/0000:3b:00.0/driver");

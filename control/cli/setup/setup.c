@@ -1,0 +1,228 @@
+/*
+ * `quorate setup`: prepares this machine for a node, or undoes that. It builds the whole plan
+ * first, so a refusal of any part changes nothing. plan.c says what a crash leaves behind.
+ */
+#include "control/cli/setup/setup.h"
+
+#include "control/cli/command.h"
+#include "control/cli/doctor/doctor.h"
+#include "control/cli/terminal/confirm.h"
+
+#include "dataplane/config/quantity.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static const char doc[] =
+	"Prepare this machine for a node: its network card, CPUs, huge pages and data disk.\v"
+	"Prints its plan, and asks before it changes anything. The changes survive reboots. Each "
+	"option is independent of the others; with none, the card and the CPUs are those of the "
+	"configuration. It refuses a card or a disk that the system uses.\n\n"
+	"Examples:\n"
+	"  quorate setup --device eth1 --cpus 2,3 --disk /dev/nvme1n1\n"
+	"  quorate setup --huge-pages 4G --yes\n"
+	"  quorate setup --undo";
+
+static void read_size(void *field, char *text, struct argp_state *state)
+{
+	if (!dp_config_size(text, field) || *(uint64_t *)field == CTL_SETUP_PAGES_DEFAULT)
+		ctl_usage_refuse(state, "'%s' is not a size such as 512M or 2G", text);
+}
+
+static const struct ctl_usage_item items[] = {
+	{"device", 0, "CARD", "give this card to the node: a PCI address or an interface",
+	 CTL_AT(device), NULL},
+	{"cpus", 0, "LIST", "isolate these CPUs, such as 2,3", CTL_AT(subject), NULL},
+	{"huge-pages", 0, "SIZE", "reserve this much memory; with --device, default 1G",
+	 CTL_AT(count), read_size},
+	{"disk", 0, "DISK", "format this empty disk, and mount it at /var/lib/quorate",
+	 CTL_AT(path), NULL},
+	{"erase", 0, "DISK", "format the disk of --disk even if it is not empty", CTL_AT(name),
+	 NULL},
+	{"undo", 0, NULL, "remove all that setup has added; the data stays on its disk",
+	 CTL_AT(drops), NULL},
+	{0},
+};
+
+static bool names_a_part(const struct ctl_arguments *arguments)
+{
+	return arguments->device != NULL || arguments->subject != NULL || arguments->path != NULL ||
+	       arguments->count != CTL_SETUP_PAGES_DEFAULT;
+}
+
+static void check(void *context, const struct argp_state *state)
+{
+	const struct ctl_arguments *arguments = context;
+	const struct ctl_options *options = arguments->options;
+
+	if (arguments->name != NULL && arguments->path == NULL)
+		ctl_usage_refuse(state, "--erase needs --disk, with the same disk");
+	if (arguments->drops && names_a_part(arguments))
+		ctl_usage_refuse(state, "--undo removes everything: name no card, CPUs or disk");
+	if (options->target.endpoints != NULL || options->context != NULL || options->api != NULL)
+		ctl_usage_refuse(state, "this command changes only this machine: name no cluster");
+	if (options->json)
+		ctl_usage_refuse(state, "this command prints only text: leave out -o json");
+}
+
+void ctl_setup_require_no_node(struct ctl_plan *plan)
+{
+	glob_t enabled = ctl_machine_list("", CTL_SETUP_UNITS "*.wants/quorate*@*.service");
+	char *running = ctl_plan_query(plan, "systemctl list-units --plain --no-legend "
+					     "--state=active,activating quorate*@*.service");
+	const char *unit = enabled.gl_pathc > 0 ? strrchr(enabled.gl_pathv[0], '/') + 1 : running;
+
+	/* At the next boot, an enabled node would start without its data. */
+	if (unit != NULL && unit[0] != '\0') {
+		(void)ctl_plan_refuse(plan,
+				      "a node needs its card and its disk: first run 'systemctl "
+				      "disable --now %.*s', and likewise for Quorate's other units",
+				      (int)strcspn(unit, " "), unit);
+	}
+	globfree(&enabled);
+	free(running);
+}
+
+static void plan_undo(struct ctl_plan *plan)
+{
+	static const char *const units[] = {CTL_SETUP_CARD_UNIT, CTL_SETUP_DISK_UNIT};
+
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+		struct ctl_machine_text path = ctl_machine_path("", CTL_SETUP_UNITS "%s", units[i]);
+
+		if (ctl_plan_owns(path.text)) {
+			ctl_plan_run(plan, "systemctl disable --quiet --now %s", units[i]);
+			(void)ctl_plan_remove(plan, path.text);
+		}
+	}
+	(void)ctl_plan_remove(plan, CTL_SETUP_CAPABILITIES);
+	if (plan->count > 0) {
+		ctl_setup_require_no_node(plan);
+		ctl_plan_run(plan, "systemctl daemon-reload");
+	}
+	plan->needs_reboot = ctl_plan_remove(plan, CTL_SETUP_PAGES);
+	plan->needs_grub = ctl_plan_remove(plan, CTL_SETUP_IOMMU);
+	plan->needs_grub |= ctl_plan_remove(plan, CTL_SETUP_CPUS);
+	plan->needs_reboot |= plan->needs_grub;
+}
+
+/* The one card of the configuration that this machine has; NULL: none, or several. */
+static const char *configured_card(struct ctl_plan *plan, const struct dp_config *config)
+{
+	struct ctl_card found = {.address = ""};
+	const char *name = NULL;
+
+	for (uint32_t i = 0; config->profile == DP_PROFILE_BARE_METAL && i < config->node_count;
+	     i++) {
+		struct ctl_card card = ctl_doctor_card("", config->nodes[i].device);
+
+		if (card.address[0] == '\0' || strcmp(card.address, found.address) == 0)
+			continue;
+		if (name != NULL) {
+			(void)ctl_plan_refuse(plan,
+					      "the configuration names %s and %s, and this machine "
+					      "has both: choose with --device",
+					      found.address, card.address);
+			return NULL;
+		}
+		found = card;
+		name = config->nodes[i].device;
+	}
+	return name;
+}
+
+/* `config` is NULL if an option names a part. */
+static void plan_parts(struct ctl_plan *plan, const struct ctl_arguments *arguments,
+		       const struct dp_config *config)
+{
+	const char *card = config != NULL ? configured_card(plan, config) : arguments->device;
+	const char *cpus = arguments->subject;
+
+	if (config != NULL && config->lcore_list[0] != '\0')
+		cpus = config->lcore_list;
+	if (cpus != NULL)
+		ctl_setup_cpus(plan, cpus);
+	if (card != NULL)
+		ctl_setup_card(plan, card);
+	if (card != NULL || arguments->count != CTL_SETUP_PAGES_DEFAULT)
+		ctl_setup_pages(plan, arguments->count);
+	if (arguments->path != NULL)
+		ctl_setup_disk(plan, arguments->path, arguments->name);
+}
+
+static enum ctl_exit apply(struct ctl_plan *plan, const struct ctl_arguments *arguments)
+{
+	if (geteuid() != 0) {
+		ctl_complain("nothing was changed: run this as root");
+		return CTL_EXIT_FAILED;
+	}
+	if (!arguments->yes && !ctl_confirm_can()) {
+		ctl_complain("nothing was changed: without a terminal, add --yes");
+		return CTL_EXIT_USAGE;
+	}
+	if (!arguments->yes && !ctl_confirm("Apply this plan? [y/N] ", NULL))
+		return CTL_EXIT_FAILED;
+	if (!ctl_plan_apply(plan))
+		return CTL_EXIT_FAILED;
+	/* Memory is less fragmented at a boot. */
+	plan->needs_reboot |= ctl_setup_pages_are_short();
+	return CTL_EXIT_OK;
+}
+
+static enum ctl_exit carry_out(struct ctl_plan *plan, const struct ctl_arguments *arguments)
+{
+	enum ctl_exit result = CTL_EXIT_OK;
+
+	if (plan->needs_grub) {
+		ctl_plan_say(plan, "Boot menu: write it again");
+		ctl_plan_run(plan, "update-grub");
+	}
+	if (plan->is_refused)
+		return CTL_EXIT_FAILED;
+	if (plan->text == NULL && !arguments->drops) {
+		ctl_complain("nothing to set up: use --device, --cpus, --huge-pages or --disk");
+		return CTL_EXIT_USAGE;
+	}
+	(void)fputs(plan->text != NULL ? plan->text : "", stdout);
+	(void)fflush(stdout);
+	if (plan->count > 0 && !arguments->dry_run)
+		result = apply(plan, arguments);
+	if (result == CTL_EXIT_OK) {
+		printf("%s %s\n",
+		       plan->count == 0	    ? "Nothing to change."
+		       : arguments->dry_run ? "Nothing was changed."
+					    : "Done.",
+		       plan->needs_reboot ? "A reboot is needed." : "No reboot is needed.");
+	}
+	return result;
+}
+
+static enum ctl_exit run(struct ctl_arguments *arguments)
+{
+	enum ctl_exit result = CTL_EXIT_OK;
+	struct dp_config *config = NULL;
+	struct ctl_plan plan = {0};
+
+	if (!ctl_machine_has("", "/run/systemd/system")) {
+		ctl_complain("setup needs systemd: see " QUORATE_DOCDIR "/operations/bare-metal.md "
+			     "for the steps by hand");
+		return CTL_EXIT_FAILED;
+	}
+	if (!arguments->drops && !names_a_part(arguments))
+		config = ctl_options_config(arguments->options, false, &result);
+	if (result != CTL_EXIT_OK)
+		return result;
+	if (arguments->drops) {
+		plan_undo(&plan);
+	} else {
+		plan_parts(&plan, arguments, config);
+	}
+	result = carry_out(&plan, arguments);
+	ctl_plan_fini(&plan);
+	free(config);
+	return result;
+}
+
+const struct ctl_verb ctl_setup = {
+	.doc = doc, .items = {items, ctl_takes_dry_run, ctl_takes_yes}, .check = check, .run = run};

@@ -1,0 +1,39 @@
+/*
+ * The parts of `quorate setup`. Each part examines the machine, and adds what is missing to a plan
+ * or refuses it. Each has files of its own, so a run leaves the parts that it does not name alone.
+ * scripts/debian/quorate.postrm names these files too.
+ */
+#ifndef CTL_CLI_SETUP_H
+#define CTL_CLI_SETUP_H
+
+#include "control/cli/setup/plan.h"
+
+#include <stdint.h>
+
+#define CTL_SETUP_UNITS "/etc/systemd/system/"
+#define CTL_SETUP_CARD_UNIT "quorate-card.service"
+#define CTL_SETUP_DISK_UNIT "var-lib-quorate.mount"
+#define CTL_SETUP_CAPABILITIES CTL_SETUP_UNITS "quorated@.service.d/device.conf"
+#define CTL_SETUP_PAGES "/etc/tmpfiles.d/quorate-huge-pages.conf"
+#define CTL_SETUP_IOMMU "/etc/default/grub.d/quorate-iommu.cfg"
+#define CTL_SETUP_CPUS "/etc/default/grub.d/quorate-cpus.cfg"
+
+#define CTL_SETUP_PAGES_DEFAULT UINT64_MAX
+
+extern const struct ctl_verb ctl_setup;
+
+/** @param name  a PCI address, or the name of an interface. */
+void ctl_setup_card(struct ctl_plan *plan, const char *name);
+/** @param erase  the disk that the operator permits to erase; NULL: none. */
+void ctl_setup_disk(struct ctl_plan *plan, const char *path, const char *erase);
+void ctl_setup_cpus(struct ctl_plan *plan, const char *list);
+/** The default keeps an earlier run's size, and otherwise reserves at least 1 GiB. */
+void ctl_setup_pages(struct ctl_plan *plan, uint64_t size_bytes);
+/** True if the kernel has found fewer free pages than setup has asked for. */
+bool ctl_setup_pages_are_short(void);
+/** Plan `path` as a drop-in that adds these words to the kernel's command line. */
+void ctl_setup_kernel_words(struct ctl_plan *plan, const char *path, const char *words);
+/** Refuse the plan if a node runs as a service, or starts with the machine. */
+void ctl_setup_require_no_node(struct ctl_plan *plan);
+
+#endif

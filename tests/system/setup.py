@@ -1,0 +1,287 @@
+#!/usr/bin/env python3
+"""`quorate setup` on a played machine: its plans, refusals and undo. setup_machine.py tests their effect on a kernel.
+
+The command runs in namespaces of its own, with a temporary directory as its root. /proc, /sys and the disks are plain files there, and /usr
+is this machine's, read-only. wipefs and mkfs.ext4 are real; the programs that need a running system are played.
+"""
+
+import contextlib
+import os
+import pty
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+import tap
+from tap import BUILD, SOURCE, Skip, check, equal
+
+UNSHARE = ["unshare", "--map-root-user", "--mount", "--net"]
+ENTER = 'mount --rbind -o ro /usr "$0/usr" && exec chroot "$0" env -i PATH=/played:/usr/bin /played/quorate setup "$@"'
+LOGIN, SPARE, MELLANOX = "0000:01:00.0", "0000:3b:00.0", "0000:5e:00.0"
+ALL = f"--device {SPARE} --cpus 2,3 --disk /dev/sdb"
+PAGES = "sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages"
+UNITS = "etc/systemd/system"
+ROOT_MOUNT = "20 1 8:1 / / rw - ext4 /dev/sda1 rw\n"
+ROUTES = """default via 192.168.1.1 dev eth0 proto dhcp
+192.168.1.0/24 dev eth0 proto kernel scope link src 192.168.1.11
+10.0.0.0/24 dev eth10 proto kernel scope link
+fe80::/64 dev eth1 proto kernel metric 256 pref medium
+local fe80::1 dev eth1 table local proto kernel metric 0 pref medium
+multicast ff00::/8 dev eth1 table local proto kernel metric 256 pref medium
+"""
+PROGRAMS = {
+  "ip": "cat /played/routes",
+  "ss": "cat /played/sockets",
+  "update-grub": "cat /etc/default/grub.d/*.cfg >/boot/grub/grub.cfg 2>/dev/null; true",
+  "systemd-tmpfiles": 'tail -1 "$2" | { read -r _ path _ _ _ _ count; echo "$count" >"$path"; }',
+  "systemctl": f"""for unit; do :; done
+    cd /{UNITS}
+    case $1 in
+    list-units) cat /played/running ;;
+    enable) wants=$(sed -n 's/^WantedBy=//p' "$unit").wants; mkdir -p "$wants"; ln -sf "../$unit" "$wants" ;;
+    disable) rm -f ./*.wants/"$unit" ;;
+    esac
+    case $1-$unit in
+    restart-quorate-card.service) ln -sfn vfio-pci "/sys/bus/pci/devices/$(sed -n 's/.*CARD=//p' "$unit")/driver" ;;
+    enable-*.mount) echo '30 20 8:16 / /var/lib/quorate rw - ext4 /dev/sdb rw' >>/proc/self/mountinfo ;;
+    disable-*.mount) sed -i /quorate/d /proc/self/mountinfo ;;
+    esac""",
+}
+
+
+class Played:
+  """Four CPUs, 8 GiB, three cards, the system's disk sda and the empty disk sdb."""
+
+  def __init__(self, root):
+    self.root = root
+    for name in ("usr", "run/systemd/system", UNITS, "etc/tmpfiles.d", "var/lib/quorate"):
+      (root / name).mkdir(parents=True)
+    for name in ("bin", "sbin", "lib", "lib64"):
+      self.link(name, f"usr/{name}")
+    for name, text in {"proc/meminfo": "MemTotal: 8388608 kB\n", "proc/cmdline": "ro\n", "proc/self/mountinfo": ROOT_MOUNT, PAGES: "0\n",
+                       "proc/sys/kernel/random/uuid": "0b5c1c5e-7d0e-4a53-9d55-0123456789ab\n", "sys/devices/system/cpu/online": "0-3\n",
+                       "boot/grub/grub.cfg": "", "etc/default/grub": "# isolcpus=1\n", "dev/null": "", "played/routes": ROUTES,
+                       "played/sockets": "", "played/running": "", "sys/class/block/sda/sda1/dev": "8:1\n"}.items():
+      self.write(name, text)
+    for name, script in PROGRAMS.items():
+      self.program(name, script)
+    shutil.copy(f"{BUILD}/control/quorate", root / "played")
+    for number, (address, driver) in enumerate({LOGIN: "igb", SPARE: "ixgbe", MELLANOX: "mlx5_core"}.items()):
+      device = f"sys/bus/pci/devices/{address}"
+      self.write(f"{device}/class", "0x020000\n")
+      self.write(f"{device}/modalias", f"pci:v0000808{number}\n")
+      self.write(f"{device}/iommu_group/devices/{address}", "")
+      self.link(f"{device}/driver", driver)
+      self.link(f"sys/class/net/eth{number}/device", f"/{device}")
+    for name, number in (("sda", "8:0"), ("sdb", "8:16")):
+      self.write(f"sys/class/block/{name}/dev", number)
+      self.write(f"sys/class/block/{name}/size", "32768")
+      os.truncate(self.write(f"dev/{name}", ""), 16 << 20)
+
+  def write(self, name, text):
+    (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+    (self.root / name).write_text(text)
+    return self.root / name
+
+  def read(self, name):
+    return (self.root / name).read_text()
+
+  def link(self, name, target):
+    (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+    (self.root / name).symlink_to(target)
+
+  def program(self, name, script):
+    self.write(f"played/{name}", f"#!/bin/sh\n{script}\n").chmod(0o755)
+
+  def state(self):
+    """The files of the configuration, and the start of the spare disk."""
+    files = {path: path.read_bytes() for name in ("etc", "boot") for path in (self.root / name).rglob("*") if path.is_file()}
+    with open(self.root / "dev/sdb", "rb") as disk:
+      return files, disk.read(1 << 16)
+
+  def setup(self, options, status=0, stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT):
+    done = subprocess.run([*UNSHARE, "sh", "-c", ENTER, self.root, *options.split()], check=False, timeout=60, text=True,
+                          stdin=stdin, stdout=subprocess.PIPE, stderr=stderr)
+    equal(done.returncode, status, f"the exit status of {options}, after: {done.stdout}")
+    return done.stdout
+
+  def unchanged(self, options, text, status=1):
+    before = self.state()
+    said = self.setup(options, status)
+    check(text in said, f"{options}: {said}")
+    check(self.state() == before, f"{options} has changed the machine")
+
+  def refuses(self, options, reason):
+    self.unchanged(f"--yes {options}", reason)
+
+
+@contextlib.contextmanager
+def played():
+  if subprocess.run([*UNSHARE, "true"], check=False).returncode or not all(os.access(f"/usr/sbin/{name}", os.X_OK) for name in ("wipefs", "mkfs.ext4")):
+    raise Skip("needs user namespaces, wipefs and mkfs.ext4")
+  with tempfile.TemporaryDirectory() as root:
+    yield Played(Path(root))
+
+
+def asks_first():
+  """It prints its plan, and changes nothing without --yes or the answer y"""
+  with played() as machine:
+    machine.unchanged(f"{ALL} --dry-run", "run    mkfs.ext4", 0)
+    machine.unchanged(ALL, "add --yes", 2)
+    for answer, status in ((b"n\n", 1), (b"y\n", 0)):
+      before = machine.state()
+      keyboard, terminal = pty.openpty()
+      os.write(keyboard, answer)
+      machine.setup(ALL, status, terminal, terminal)
+      os.close(keyboard)
+      os.close(terminal)
+      equal(machine.state() != before, status == 0, f"a change after {answer}")
+
+
+def repeats_and_undoes():
+  """A second run changes nothing, even with --erase; --undo leaves only the data, which the next run keeps"""
+  with played() as machine:
+    files, _ = machine.state()
+    check(machine.setup(f"{ALL} --yes").endswith("Done. A reboot is needed.\n"), "isolation needs a reboot")
+    check(all(word in machine.read("boot/grub/grub.cfg") for word in ("iommu=pt", "domain,2-3 ", "governor=performance")), "the kernel's words")
+    equal(machine.read(PAGES), "512\n", "huge pages")
+    ours, shipped = ([line for line in text.splitlines() if line[0] != "#"] for text in
+                     (machine.read(f"{UNITS}/quorated@.service.d/device.conf"), Path(SOURCE, "scripts/systemd/device.conf").read_text()))
+    equal(ours, shipped, "device.conf")
+    machine.unchanged(f"{ALL} --yes", "Nothing to change. A reboot is needed.", 0)
+    machine.write("sys/devices/system/cpu/isolated", "2-3\n")
+    machine.unchanged(f"{ALL} --erase /dev/sdb --yes", "Nothing to change. No reboot is needed.", 0)
+    machine.write("proc/self/mountinfo", ROOT_MOUNT)
+    machine.unchanged(f"{ALL} --erase /dev/sdb --yes", "keep its data", 0)
+    _, disk = machine.state()
+    machine.setup("--undo --yes")
+    check(machine.state() == (files, disk), "what --undo leaves")
+    machine.unchanged("--undo", "Nothing to change.", 0)
+    check("keep its data" in machine.setup(f"{ALL} --yes") and machine.state()[1] == disk, "the data")
+
+
+def parts_are_independent():
+  """Options of separate runs add up, and a run after a failure does the rest"""
+  with played() as machine:
+    machine.setup("--huge-pages 3M --yes")
+    machine.setup("--device eth1 --yes")
+    machine.program("update-grub", "false")
+    check("failed: run update-grub" in machine.setup("--cpus 3 --yes", 1), "the failure")
+    machine.program("update-grub", PROGRAMS["update-grub"])
+    machine.setup("--cpus 3 --yes")
+    check("iommu=pt" in (menu := machine.read("boot/grub/grub.cfg")) and "nohz_full=3 " in menu, menu)
+    equal(machine.read(PAGES), "2\n", "huge pages")
+    machine.program("systemd-tmpfiles", "true")
+    check(machine.setup("--huge-pages 2G --yes").endswith("A reboot is needed.\n"), "memory is too fragmented")
+
+
+def cards_in_use():
+  """It refuses a card that the kernel uses in any way"""
+  with played() as machine:
+    for name in ("eth0", LOGIN, LOGIN[5:]):
+      machine.refuses(f"--device {name} --cpus 2 --disk /dev/sdb", "carries a default route")
+    for route, reason in (("default via fe80::9 dev eth1 metric 1024", "default route"), ("local 10.1.1.1 dev eth1 table local", "this login"),
+                          ("default \\\tnexthop via 10.0.0.9 dev eth0 weight 1 \\\tnexthop via 10.1.1.9 dev eth1 weight 1", "default route")):
+      machine.write("played/routes", f"{ROUTES}{route}\n")
+      machine.refuses("--device eth1", reason)
+    machine.write("played/routes", ROUTES)
+    for name, text, reason in (("sys/class/net/eth1/upper_bond0", "", "serves bond0"),
+                               (f"sys/bus/pci/devices/{SPARE}/virtfn0", "", "virtual functions"),
+                               (f"sys/bus/pci/devices/{SPARE}/iommu_group/devices/{LOGIN}", "", f"IOMMU group with {LOGIN}"),
+                               ("played/sockets", "0 0 [fe80::1]%eth1:22 [fe80::2]:50000\n", "this login")):
+      path = machine.write(name, text)
+      machine.refuses("--device eth1", reason)
+      path.unlink()
+    machine.refuses("--device eth1", "'ss --no-header --tcp --numeric state established' failed")
+    shutil.rmtree(machine.root / "sys/class/net/eth1")
+    machine.refuses(f"--device {SPARE}", "another network namespace")
+
+
+def other_cards():
+  """A Mellanox card keeps its driver, and replaces an earlier card only while no node runs"""
+  with played() as machine:
+    machine.setup(f"--device {SPARE.upper()} --yes")
+    machine.write("played/running", "quorated@1.service loaded active running\n")
+    machine.refuses("--device eth2", "systemctl disable --now quorated@1.service'")
+    machine.refuses("--undo", "systemctl disable --now quorated@1.service'")
+    machine.write("played/running", "")
+    check("keeps its driver mlx5_core" in machine.setup("--device eth2 --yes"), "the plan")
+    equal(list(machine.root.rglob("quorate-card.service")), [], "the unit that binds a card")
+
+
+def boots():
+  """Without an IOMMU it binds at the next boot, and then names the firmware; without GRUB it prints the words"""
+  with played() as machine:
+    shutil.rmtree(machine.root / f"sys/bus/pci/devices/{SPARE}/iommu_group")
+    check("restart" not in (said := machine.setup("--device eth1 --yes")) and "A reboot is needed" in said, said)
+    machine.write("proc/cmdline", "ro intel_iommu=on iommu=pt\n")
+    machine.refuses("--device eth1", "in the firmware")
+    (machine.root / "boot/grub/grub.cfg").unlink()
+    machine.unchanged("--cpus 2 --yes", "Add to the kernel command line: isolcpus=", 0)
+
+
+def disks():
+  """It formats a disk with content only by name, never one in use, and hides no files"""
+  with played() as machine:
+    erase = "--disk /dev/sdb --erase /dev/sdb"
+    machine.refuses("--disk /dev/sda --erase /dev/sda", "is in use")
+    machine.refuses("--disk /dev/sdb --erase /dev/sda", "the same disk")
+    for name, options, reason in (("sys/class/block/sdb/holders/dm-0", erase, "is in use"), ("var/lib/quorate/.hidden", erase, "would hide"),
+                                  ("var/lib/quorate/cluster.key", erase, "would hide"), ("etc/fstab", erase, "/etc/fstab"),
+                                  ("sys/class/block/sdb/sdb1/partition", "--disk /dev/sdb", "holds partitions")):
+      path = machine.write(name, "/dev/sdc /var/lib/quorate/1 ext4\n")
+      machine.refuses(options, reason)
+      path.unlink()
+    shutil.rmtree(machine.root / "sys/class/block/sdb/sdb1")
+    os.truncate(machine.write("dev/sdb", "no signature"), 16 << 20)
+    machine.refuses("--disk /dev/sdb", "holds unknown data")
+    subprocess.run(["/usr/sbin/mkfs.ext4", "-qF", "-L", "photos", machine.root / "dev/sdb"], check=True, timeout=60)
+    machine.refuses("--disk /dev/sdb", "holds a signature of ext4")
+    machine.link("dev/disk/by-id/data", "../../sdb")
+    check("ERASE a signature of ext4" in machine.setup("--disk /dev/disk/by-id/data --erase /dev/sdb --yes"), "the plan")
+    check(b"quorate" in machine.state()[1], "the label")
+
+
+def operators_files():
+  """It neither replaces nor removes a file that it did not write"""
+  with played() as machine:
+    machine.write(f"{UNITS}/quorated@.service.d/device.conf", "[Service]\n")
+    machine.write(f"{UNITS}/var-lib-quorate.mount", "[Mount]\n")
+    machine.write("etc/default/grub", 'GRUB_CMDLINE_LINUX="isolcpus=1"\n')
+    before = machine.state()
+    machine.refuses("--disk /dev/sdb", "setup did not write")
+    machine.refuses("--cpus 2", "/etc/default/grub already isolates")
+    machine.setup("--device eth1 --yes")
+    machine.setup("--undo --yes")
+    check(machine.state() == before, "the operator's files")
+
+
+def configuration():
+  """Without options it takes the card and the CPUs of the configuration"""
+  with played() as machine:
+    machine.unchanged("--yes", "nothing to set up", 2)
+    text = "[cluster]\nname = c\nprofile = bare-metal\n[dataplane]\ncores = 2\nlcore_list = 2,3\n[log events]\n"
+    node = "[node {0}]\ndata = /var/lib/quorate/{0}\nhost = 192.168.1.1{0}:7100\naddress = 10.0.0.{0}/24\ndevice = {1}\n"
+    machine.write("etc/quorate/quorate.ini", text + node.format(1, SPARE) + node.format(2, MELLANOX))
+    machine.refuses("", "choose with --device")
+    machine.write("etc/quorate/quorate.ini", text + node.format(1, "0000:77:00.0") + node.format(2, SPARE[5:]))
+    check(f"Card {SPARE}" in (said := machine.setup("--yes")) and "isolate 2-3" in said, said)
+
+
+def mistakes():
+  """Wrong options are refused with their cause"""
+  with played() as machine:
+    for options, reason in (("--cpus 0-1", "leave CPU 0"), ("--cpus 4", "out of 0-3"), ("--cpus two", "such as 2,3"), ("--cpus=", "such as 2,3"),
+                            ("--huge-pages 7G", "three quarters"), ("--device eth9", "no PCI network card"), ("--device=", "no PCI network card"),
+                            ("--disk /dev/null", "is no disk"), ("--disk /dev/sdz", "is no disk")):
+      machine.refuses(options, reason)
+    for options, reason in (("--huge-pages many", "not a size"), ("--erase /dev/sdb", "needs --disk"), ("--undo --cpus 2", "removes everything"),
+                            ("--cpus 2 --context prod", "only this machine")):
+      machine.unchanged(options, reason, 2)
+    (machine.root / "run/systemd/system").rmdir()
+    machine.refuses("--cpus 2", "needs systemd")
+
+
+if __name__ == "__main__":
+  tap.run([asks_first, repeats_and_undoes, parts_are_independent, cards_in_use, other_cards, boots, disks, operators_files, configuration, mistakes])

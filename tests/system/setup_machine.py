@@ -1,0 +1,271 @@
+#!/usr/bin/env python3
+"""`quorate setup` on an emulated Debian that boots through GRUB and systemd, with an IOMMU, two cards and spare disks.
+
+The tests follow each other on one machine, which boots four times, so CI has no time for them. The first run also downloads the system
+into the build directory. The networks are those of metal.py, in a namespace of this test.
+"""
+
+import contextlib
+import os
+import platform
+import shutil
+import struct
+import subprocess
+import tempfile
+from pathlib import Path
+
+import tap  # first: it makes scripts/ importable
+import debian
+import lab
+import machine
+import metal
+import rootfs
+from cluster import Problem, wait_for
+from debian import output
+from tap import BUILD, SOURCE, Skip, check, equal
+
+CACHE = Path(BUILD, "setup-machine")
+SYSTEM = CACHE / "system"
+BOOT_S = 400
+ADDRESS, CARD_ADDRESS = f"{lab.CLIENTS}.1", f"{lab.DATA}.1"
+DISK, SWAP = "/dev/disk/by-id/virtio-data", "/dev/disk/by-id/virtio-swap"
+SETUP = f"quorate setup --yes --device {metal.NIC} --cpus 1 --huge-pages 400M --disk {DISK} --erase {DISK}"
+UNITS = "quorated@1 quorate-controld@1"
+WORDS = f"{machine.WORDS} net.ifnames=0 intel_iommu=off"
+DRIVER = f"basename $(readlink /sys/bus/pci/devices/{metal.NIC}/driver)"
+FILES = "find /etc -type f -o -type l | sort"
+
+PACKAGES = "linux-image-cloud-amd64 initramfs-tools grub2-common grub-pc-bin systemd-sysv udev kmod busybox e2fsprogs"
+# GRUB's first menu is written by hand, because update-grub needs the real disk.
+INSTALL = f"""
+mkdir -p /boot/grub; cp -r /usr/lib/grub/i386-pc /boot/grub/
+grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -o /boot/core.img biosdisk part_msdos ext2
+printf 'linux /vmlinuz root=LABEL=root {WORDS}\\ninitrd /initrd.img\\nboot\\n' >/boot/grub/grub.cfg
+printf 'GRUB_TIMEOUT=0\\nGRUB_TERMINAL=console\\nGRUB_CMDLINE_LINUX="{WORDS}"\\n' >/etc/default/grub
+echo 'LABEL=root / ext4 defaults 0 0' >/etc/fstab
+cat >/etc/systemd/system/test-shell.service <<END
+[Unit]
+Requires=sys-subsystem-net-devices-eth0.device
+After=sys-subsystem-net-devices-eth0.device
+[Service]
+ExecStartPre=sh -c 'ip addr add {ADDRESS}/24 dev eth0; ip link set eth0 up; ip route add default via {lab.CLIENTS}.254'
+ExecStart=busybox nc -ll -p {machine.SHELL_PORT} -e /bin/sh
+[Install]
+WantedBy=multi-user.target
+END
+systemctl enable test-shell
+"""
+CONFIG = f"""
+[cluster]
+name = metal
+profile = bare-metal
+[control]
+nodes = 1
+[dataplane]
+cores = 1
+lcore_list = 1
+idle = adaptive
+[storage]
+segment = 2M
+stride = 1M
+window = 4M
+entry_max = 256K
+record_max = 256K
+[node 1]
+data = /var/lib/quorate/1
+host = {ADDRESS}:7100
+device = {metal.NIC}
+address = {CARD_ADDRESS}/24
+[log events]
+"""
+
+
+def fetch_system():
+  """Debian's part of the machine, once. It is of this machine's release, whose libraries the programs need."""
+  if SYSTEM.exists():
+    return
+  debian.bootstrap(CACHE, platform.freedesktop_os_release().get("VERSION_CODENAME", "bookworm"))
+  with debian.Machine(CACHE) as container:
+    container.apt("update")
+    container.apt(f"install {PACKAGES}")
+    container.run(INSTALL)
+    output("cp", "-ax", f"/proc/{container.init}/root/.", container.directory / "copy")
+    (container.directory / "copy").rename(SYSTEM)
+
+
+class Folder:
+  """Takes files as rootfs.Archive does. What the system already has stays."""
+
+  def __init__(self, root):
+    self.root = root
+
+  def link(self, name, target):
+    (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+    (self.root / name).symlink_to(target)
+
+  def copy(self, path, name=None):
+    target = self.root / (name or path.lstrip("/"))
+    if not os.path.lexists(target):
+      target.parent.mkdir(parents=True, exist_ok=True)
+      shutil.copy(path, target)
+
+
+def write_disk(path, root):
+  """A bootable disk: the system, and this build below /usr/local."""
+  output("cp", "-al", SYSTEM, root)
+  folder = Folder(root)
+  programs = [f"{BUILD}/{name}" for name in (*rootfs.PROGRAMS, "control/quorate-controld")]
+  for program in programs:
+    folder.copy(program, f"usr/local/bin/{Path(program).name}")
+  for unit in Path(BUILD, "scripts/systemd").glob("*.service"):
+    folder.copy(unit, f"usr/local/lib/systemd/system/{unit.name}")
+  folder.copy(f"{SOURCE}/scripts/systemd/quorate.conf", "usr/local/lib/sysusers.d/quorate.conf")
+  folder.copy(f"{SOURCE}/scripts/installed/tmpfiles.conf", "usr/local/lib/tmpfiles.d/quorate.conf")
+  rootfs.add_libraries(folder, [*programs, *rootfs.add_drivers(folder), f"/{rootfs.LIBRARIES}/libcurl-gnutls.so.4"])
+  folder.copy(f"/{rootfs.LIBRARIES}/libcurl-gnutls.so.4")
+  start, sectors = 2048, 4 << 20
+  with open(path, "wb") as disk:
+    partition = struct.pack("<B3xB3xII", 0x80, 0x83, start, sectors)
+    disk.write((root / "boot/grub/i386-pc/boot.img").read_bytes()[:446] + partition.ljust(64, b"\0") + b"\x55\xaa")
+    disk.write((root / "boot/core.img").read_bytes())
+    disk.truncate((start + sectors) * 512)
+  output("mkfs.ext4", "-q", "-F", "-L", "root", "-E", f"nodiscard,offset={start * 512}", "-d", root, path, f"{sectors // 2}k")
+
+
+def spare_disk(directory, name):
+  with open(f"{directory}/{name}", "wb") as disk:
+    disk.truncate(4 << 30)
+  return ["-drive", f"file={directory}/{name},format=raw,if=none,id={name},cache=unsafe", "-device", f"virtio-blk-pci,drive={name},serial={name}"]
+
+
+def boot_id(guest):
+  with contextlib.suppress(Problem):
+    return guest.run("cat /proc/sys/kernel/random/boot_id", 5)
+  return None
+
+
+def await_boot(guest, earlier=None):
+  try:
+    wait_for(lambda: boot_id(guest) not in (None, earlier), BOOT_S, "a boot")
+  except Problem as problem:
+    raise Problem(f"{problem}: {guest.printed()[-2000:]}") from None
+  state = guest.ask("systemctl is-system-running --wait || { systemctl --failed; journalctl -b -n 40 -u 'quorate*'; }", BOOT_S)[1]
+  equal(state, "running\n", "the system")
+
+
+def reboot(guest):
+  earlier = guest.run("cat /proc/sys/kernel/random/boot_id")
+  with contextlib.suppress(Problem):  # the shell can end before it answers
+    guest.ask("systemctl reboot", 10)
+  await_boot(guest, earlier)
+
+
+def refused(guest, options, reason):
+  status, said = guest.ask(f"quorate setup --yes {options}")
+  check(status == 1 and reason in said, f"{options}: exit {status}: {said}")
+
+
+def client(*words, stdin=""):
+  """The command line, from outside and through the card."""
+  command = [f"{BUILD}/control/quorate", "--cluster", "metal", "--endpoints", f"{CARD_ADDRESS}:7100", "--timeout", "60", *words]
+  return subprocess.run(command, input=stdin, check=True, timeout=120, stdout=subprocess.PIPE, text=True).stdout
+
+
+def refusals(guest):
+  """It refuses the card of the default route, a card with an address or in a bridge, and disks in use or with content"""
+  guest.files = guest.run(FILES)
+  refused(guest, "--device eth0", "carries a default route")
+  guest.run("ip link set eth1 up; ip route add default dev eth1 table 7")
+  refused(guest, "--device eth1", "carries a default route")
+  guest.run("ip route flush table 7; ip addr add fd00::1/64 dev eth1 nodad")
+  refused(guest, "--device eth1", "has an address")
+  guest.run("ip addr del fd00::1/64 dev eth1; ip link add br0 type bridge; ip link set eth1 master br0")
+  refused(guest, "--device eth1", "serves br0")
+  guest.run(f"ip link del br0; mkswap {SWAP}; swapon {SWAP}; mkfs.ext4 -q {DISK}; udevadm settle")
+  refused(guest, "--disk /dev/vda --erase /dev/vda", "is in use")
+  refused(guest, f"--disk {SWAP} --erase {SWAP}", "is in use")
+  refused(guest, f"--disk {DISK}", "holds a signature of ext4")
+  equal(guest.run(FILES), guest.files, "the files in /etc")
+
+
+def first_boot(guest):
+  """After setup and one reboot, the card is on vfio-pci, the CPU is isolated, and pages and disk are there"""
+  said = guest.run(SETUP, BOOT_S)
+  tap.diag(said)
+  check(said.endswith("Done. A reboot is needed.\n"), said)
+  reboot(guest)
+  said = guest.run(f"{DRIVER}; cat /sys/devices/system/cpu/isolated /proc/sys/vm/nr_hugepages; findmnt -no LABEL /var/lib/quorate")
+  equal(said.split(), ["vfio-pci", "1", "200", "quorate"], "the machine")
+
+
+def node(guest):
+  """quorated@1 serves on the card under its unit, and a second setup changes nothing"""
+  guest.run("mkdir /etc/quorate")
+  guest.write("/etc/quorate/quorate.ini", CONFIG.encode())
+  guest.run("quorate doctor")
+  guest.run(f"systemctl enable --now {UNITS} || {{ journalctl -u 'quorate*'; false; }}", BOOT_S)
+  client("append", "events", stdin="kept\n")
+  said = guest.run("journalctl -u quorated@1")
+  check("packet buffers on huge pages" in said, said)
+  for command in (SETUP, "quorate setup"):
+    said = guest.run(command)
+    check(said.endswith("Nothing to change. No reboot is needed.\n"), said)
+
+
+def second_boot(guest):
+  """The node starts with the machine, and has its record"""
+  reboot(guest)
+  equal(client("read", "events"), "kept\n", "the log")
+
+
+def undo(guest):
+  """--undo refuses while the node is enabled, and then gives the card back and leaves no file"""
+  refused(guest, "--undo", "systemctl disable --now")
+  tap.diag(guest.run(f"systemctl disable --now {UNITS} && mv /etc/quorate /root/ && quorate setup --undo --yes", BOOT_S))
+  equal(guest.run(f"{DRIVER}; ls -A /var/lib/quorate"), "vmxnet3\n", "the driver, and the unmounted directory")
+  equal(guest.run(FILES), guest.files, "the files in /etc")
+  check("iommu=pt" not in (menu := guest.run("cat /boot/grub/grub.cfg")) and "isolcpus" not in menu, "the boot menu")
+
+
+def again(guest):
+  """With the IOMMU on, setup needs no reboot for the card, and finds the data on its disk"""
+  guest.run(f"quorate setup --yes --device eth1 --huge-pages 400M --disk {DISK}", BOOT_S)
+  guest.run(f"mv /root/quorate /etc/ && systemctl start {UNITS}", BOOT_S)
+  equal(client("read", "events"), "kept\n", "the log")
+
+
+def purge(guest):
+  """After the package's purge the machine boots as before setup, and keeps its data mounted"""
+  guest.write("/root/postrm", Path(SOURCE, "scripts/debian/quorate.postrm").read_bytes())
+  guest.run(f"systemctl stop {UNITS} && rm /usr/local/bin/quorate* && sh /root/postrm purge", BOOT_S)
+  reboot(guest)
+  said = guest.run(f"{DRIVER}; cat /sys/devices/system/cpu/isolated /proc/sys/vm/nr_hugepages; grep -c iommu=pt /proc/cmdline; ls -d /var/lib/quorate/1")
+  equal(said.split(), ["vmxnet3", "0", "0", "/var/lib/quorate/1"], "the machine")
+
+
+@contextlib.contextmanager
+def new_machine():
+  if not os.environ.get(lab.INSIDE) or not SYSTEM.exists():
+    raise Skip("needs root, QEMU, debootstrap and a mirror of Debian")
+  metal.make_networks()
+  with tempfile.TemporaryDirectory(dir=CACHE) as large, tempfile.TemporaryDirectory() as directory:
+    devices = ["-device", "intel-iommu,intremap=on", *metal.plug_in("client", "qclients", "virtio-net-pci,addr=0x3"),
+               *metal.plug_in("card", "qdata", f"vmxnet3,addr={metal.NIC[8:10]}"), *spare_disk(large, "data"), *spare_disk(large, "swap")]
+    guest = machine.Machine("machine", directory, ADDRESS, devices)
+    guest.disk = f"{large}/system"
+    write_disk(guest.disk, Path(large, "root"))
+    try:
+      guest.power_on()
+      await_boot(guest)
+      yield guest
+    finally:
+      guest.kill()
+
+
+if __name__ == "__main__":
+  if not os.environ.get(lab.INSIDE):
+    with contextlib.suppress(Skip):
+      machine.check_possible()
+      fetch_system()
+  lab.enter_network()
+  tap.run([refusals, first_boot, node, second_boot, undo, again, purge], new_machine)
