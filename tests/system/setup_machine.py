@@ -26,13 +26,14 @@ from tap import BUILD, SOURCE, Skip, check, equal
 
 CACHE = Path(BUILD, "setup-machine")
 SYSTEM = CACHE / "system"
-BOOT_S = 400
+BOOT_S = 600
 ADDRESS, CARD_ADDRESS = f"{lab.CLIENTS}.1", f"{lab.DATA}.1"
 DISK, SWAP = "/dev/disk/by-id/virtio-data", "/dev/disk/by-id/virtio-swap"
 SETUP = f"quorate setup --yes --device {metal.NIC} --cpus 1 --huge-pages 400M --disk {DISK} --erase {DISK}"
 UNITS = "quorated@1 quorate-controld@1"
-WORDS = f"{machine.WORDS} net.ifnames=0 intel_iommu=off"
+WORDS = f"{machine.WORDS} mitigations=off cryptomgr.notests net.ifnames=0 intel_iommu=off"
 DRIVER = f"basename $(readlink /sys/bus/pci/devices/{metal.NIC}/driver)"
+LOGIN, SPARE = "ls /sys/bus/pci/devices/0000:00:03.0/virtio*/net", f"ls /sys/bus/pci/devices/{metal.NIC}/net"  # print the interfaces
 FILES = "find /etc -type f -o -type l | sort"
 
 PACKAGES = "linux-image-cloud-amd64 initramfs-tools grub2-common grub-pc-bin systemd-sysv udev kmod busybox e2fsprogs"
@@ -43,17 +44,19 @@ grub-mkimage -O i386-pc -p '(hd0,msdos1)/boot/grub' -o /boot/core.img biosdisk p
 printf 'linux /vmlinuz root=LABEL=root {WORDS}\\ninitrd /initrd.img\\nboot\\n' >/boot/grub/grub.cfg
 printf 'GRUB_TIMEOUT=0\\nGRUB_TERMINAL=console\\nGRUB_CMDLINE_LINUX="{WORDS}"\\n' >/etc/default/grub
 echo 'LABEL=root / ext4 defaults 0 0' >/etc/fstab
-cat >/etc/systemd/system/test-shell.service <<END
-[Unit]
-Requires=sys-subsystem-net-devices-eth0.device
-After=sys-subsystem-net-devices-eth0.device
+cd /etc/systemd
+printf '[Manager]\\nDefaultTimeoutStartSec={BOOT_S}\\nDefaultDeviceTimeoutSec={BOOT_S}\\n' >system.conf
+cat >system/test-shell.service <<'END'
 [Service]
-ExecStartPre=sh -c 'ip addr add {ADDRESS}/24 dev eth0; ip link set eth0 up; ip route add default via {lab.CLIENTS}.254'
+ExecStartPre=sh -ec 'modprobe virtio_net; card=$$({LOGIN}); ip addr add {ADDRESS}/24 dev $$card; ip link set $$card up'
+ExecStartPre=ip route add default via {lab.CLIENTS}.254
 ExecStart=busybox nc -ll -p {machine.SHELL_PORT} -e /bin/sh
-[Install]
-WantedBy=multi-user.target
 END
-systemctl enable test-shell
+ln -sf ../test-shell.service system/multi-user.target.wants/
+# Each program costs a second under emulation.
+mkdir -p system-generators
+for name in $(ls /lib/systemd/system-generators | grep -v fstab); do ln -sf /dev/null system-generators/$name; done
+for name in getty.target modprobe@.service e2scrub_reap.service ldconfig.service systemd-journal-catalog-update.service; do ln -sf /dev/null system/$name; done
 """
 CONFIG = f"""
 [cluster]
@@ -132,10 +135,12 @@ def write_disk(path, root):
   output("mkfs.ext4", "-q", "-F", "-L", "root", "-E", f"nodiscard,offset={start * 512}", "-d", root, path, f"{sectors // 2}k")
 
 
-def spare_disk(directory, name):
+def spare_disk(directory, name, slot):
+  """The firmware boots from the disk in the lowest slot."""
   with open(f"{directory}/{name}", "wb") as disk:
     disk.truncate(4 << 30)
-  return ["-drive", f"file={directory}/{name},format=raw,if=none,id={name},cache=unsafe", "-device", f"virtio-blk-pci,drive={name},serial={name}"]
+  return ["-drive", f"file={directory}/{name},format=raw,if=none,id={name},cache=unsafe",
+          "-device", f"virtio-blk-pci,drive={name},serial={name},addr={slot}"]
 
 
 def boot_id(guest):
@@ -161,7 +166,7 @@ def reboot(guest):
 
 
 def refused(guest, options, reason):
-  status, said = guest.ask(f"quorate setup --yes {options}")
+  status, said = guest.ask(f"quorate setup --yes {options}", BOOT_S)
   check(status == 1 and reason in said, f"{options}: exit {status}: {said}")
 
 
@@ -174,14 +179,15 @@ def client(*words, stdin=""):
 def refusals(guest):
   """It refuses the card of the default route, a card with an address or in a bridge, and disks in use or with content"""
   guest.files = guest.run(FILES)
-  refused(guest, "--device eth0", "carries a default route")
-  guest.run("ip link set eth1 up; ip route add default dev eth1 table 7")
-  refused(guest, "--device eth1", "carries a default route")
-  guest.run("ip route flush table 7; ip addr add fd00::1/64 dev eth1 nodad")
-  refused(guest, "--device eth1", "has an address")
-  guest.run("ip addr del fd00::1/64 dev eth1; ip link add br0 type bridge; ip link set eth1 master br0")
-  refused(guest, "--device eth1", "serves br0")
-  guest.run(f"ip link del br0; mkswap {SWAP}; swapon {SWAP}; mkfs.ext4 -q {DISK}; udevadm settle")
+  card = guest.run(SPARE).strip()
+  refused(guest, f"--device $({LOGIN})", "carries a default route")
+  guest.run(f"ip link set {card} up; ip route add default dev {card} table 7")
+  refused(guest, f"--device {card}", "carries a default route")
+  guest.run(f"ip route flush table 7; ip addr add fd00::1/64 dev {card} nodad")
+  refused(guest, f"--device {card}", "has an address")
+  guest.run(f"ip addr del fd00::1/64 dev {card}; ip link add br0 type bridge; ip link set {card} master br0")
+  refused(guest, f"--device {card}", "serves br0")
+  guest.run(f"ip link del br0; mkswap {SWAP}; swapon {SWAP}; mkfs.ext4 -q {DISK}; udevadm settle", BOOT_S)
   refused(guest, "--disk /dev/vda --erase /dev/vda", "is in use")
   refused(guest, f"--disk {SWAP} --erase {SWAP}", "is in use")
   refused(guest, f"--disk {DISK}", "holds a signature of ext4")
@@ -196,6 +202,7 @@ def first_boot(guest):
   reboot(guest)
   said = guest.run(f"{DRIVER}; cat /sys/devices/system/cpu/isolated /proc/sys/vm/nr_hugepages; findmnt -no LABEL /var/lib/quorate")
   equal(said.split(), ["vfio-pci", "1", "200", "quorate"], "the machine")
+  check("local-fs.target" not in (said := guest.run("systemctl show -p Before -p RequiredBy var-lib-quorate.mount")), f"a boot needs the disk: {said}")
 
 
 def node(guest):
@@ -208,7 +215,7 @@ def node(guest):
   said = guest.run("journalctl -u quorated@1")
   check("packet buffers on huge pages" in said, said)
   for command in (SETUP, "quorate setup"):
-    said = guest.run(command)
+    said = guest.run(command, BOOT_S)
     check(said.endswith("Nothing to change. No reboot is needed.\n"), said)
 
 
@@ -229,7 +236,7 @@ def undo(guest):
 
 def again(guest):
   """With the IOMMU on, setup needs no reboot for the card, and finds the data on its disk"""
-  guest.run(f"quorate setup --yes --device eth1 --huge-pages 400M --disk {DISK}", BOOT_S)
+  guest.run(f"quorate setup --yes --device $({SPARE}) --huge-pages 400M --disk {DISK}", BOOT_S)
   guest.run(f"mv /root/quorate /etc/ && systemctl start {UNITS}", BOOT_S)
   equal(client("read", "events"), "kept\n", "the log")
 
@@ -249,8 +256,10 @@ def new_machine():
     raise Skip("needs root, QEMU, debootstrap and a mirror of Debian")
   metal.make_networks()
   with tempfile.TemporaryDirectory(dir=CACHE) as large, tempfile.TemporaryDirectory() as directory:
-    devices = ["-device", "intel-iommu,intremap=on", *metal.plug_in("client", "qclients", "virtio-net-pci,addr=0x3"),
-               *metal.plug_in("card", "qdata", f"vmxnet3,addr={metal.NIC[8:10]}"), *spare_disk(large, "data"), *spare_disk(large, "swap")]
+    # The kernel and libc copy memory with instructions that are slow to emulate, if the processor is newer.
+    devices = ["-cpu", "Westmere,+rdrand", "-device", "intel-iommu,intremap=on",
+               *metal.plug_in("client", "qclients", "virtio-net-pci,addr=0x3"),
+               *metal.plug_in("card", "qdata", f"vmxnet3,addr={metal.NIC[8:10]}"), *spare_disk(large, "data", 6), *spare_disk(large, "swap", 7)]
     guest = machine.Machine("machine", directory, ADDRESS, devices)
     guest.disk = f"{large}/system"
     write_disk(guest.disk, Path(large, "root"))

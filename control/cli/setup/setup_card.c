@@ -29,7 +29,7 @@
 	"[Service]\n"                                                                              \
 	"Type=oneshot\n"                                                                           \
 	"RemainAfterExit=yes\n"                                                                    \
-	"TimeoutSec=60\n"                                                                          \
+	"TimeoutSec=120\n"                                                                         \
 	"Environment=CARD=%s\n"                                                                    \
 	"# New hardware can move another device to this address.\n"                                \
 	"ExecCondition=grep -qxF %s " DEVICES "${CARD}/modalias\n"                                 \
