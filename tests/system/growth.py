@@ -58,7 +58,8 @@ class Site:
     return self.nodes.quorate("node", "invite", *options).stdout.decode().split()[1:]
 
   def options(self, node):
-    return ["--host", self.host(node), "--data", self.nodes.data(node), "--rack", RACKS.get(node, "z"), "--set", f"dataplane.run_dir={self.nodes.directory}/run"]
+    return ["--host", self.host(node), "--data", self.nodes.data(node), "--rack", RACKS.get(node, "z"),
+            "--set", f"dataplane.run_dir={self.nodes.directory}/run"]
 
   def join(self, node, *words):
     check(f"is node {node}" in self.nodes.quorate(*(words or self.invite()), *self.options(node)).stdout.decode(), "another number")
@@ -183,6 +184,7 @@ def a_code_works_once(site):
   equal(api.ask("post", "/v1/join", request).problem, "invitation-used", "the same request")
   equal(api.ask("post", "/v1/join", {**request, "host": site.host(6)}).problem, "bad-invitation", "another address")
   equal(api.ask("post", "/v1/join", {**request, "public_key": "A" * 43}).problem, "bad-invitation", "another public key")
+  site.refused("other nodes have joined", "node", "expose", site.host(1))
   site.daemons.kill(1)
   site.daemons.start(1)
   site.refused("has been used", noun, verb, seed, *code, *site.options(6))

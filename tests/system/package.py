@@ -7,7 +7,6 @@ The tests follow each other on one machine, and take their commands from the ins
 import contextlib
 import os
 import re
-import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -212,7 +211,8 @@ def the_guide_makes_a_cluster(rig):
     first = machines[1]
     connect(machines)
     healthy(first)
-    first.run(f"systemd-run --quiet --remain-after-exit --unit quorate-writer -p Environment=SHELLOPTS=pipefail bash -c {shlex.quote(WRITER.replace('$', '$$'))}")
+    first.write("/srv/writer", WRITER.encode())
+    first.run("systemd-run --quiet --remain-after-exit --unit quorate-writer bash /srv/writer")
     wait_for(lambda: first.run("quorate read events --last 1").isdigit(), 60, "the writer's first record")
     check(b"old configuration" in first.ask(step("node expose").replace("card0", "none0")).stdout, "a card that does not exist")
     first.run(step("node expose"))

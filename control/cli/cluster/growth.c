@@ -112,6 +112,7 @@ static char *exposed_text(const char *before, const struct dp_node_config *node,
 static bool switch_to(const struct dp_config *config, const char *before, const char *after)
 {
 	qr_node node = config->nodes[0].node;
+	bool was_running;
 
 	if (!ctl_own_is_valid(after, config->source) || !ctl_own_write(config->source, after))
 		return false;
@@ -119,13 +120,33 @@ static bool switch_to(const struct dp_config *config, const char *before, const 
 		printf("%s was changed: restart quorated and quorate-controld\n", config->source);
 		return true;
 	}
+	was_running = ctl_own_systemctl("is-active", "--", node);
 	if (ctl_own_restart_units(node))
 		return true;
 	ctl_complain("node %u does not start like that, so it gets its old configuration back: "
 		     "'journalctl -u quorated@%u' has the cause",
 		     node, node);
-	(void)!(ctl_own_write(config->source, before) && ctl_own_restart_units(node));
+	if (!was_running) /* A first start with the old file would fix the cluster's name. */
+		(void)ctl_own_systemctl("disable", "--now", node);
+	if (ctl_own_write(config->source, before) && was_running)
+		(void)ctl_own_restart_units(node);
 	return false;
+}
+
+/* The file does not list the nodes that have joined. Without a daemon, the check passes. */
+static bool is_alone(struct ctl_options *options)
+{
+	const struct ctl_api_request request = {.quiet = true, .mute = true};
+	json_t *answer;
+	size_t count;
+
+	(void)ctl_api_call(options, &request, &answer, "/v1/nodes");
+	count = json_array_size(json_object_get(answer, "nodes"));
+	json_decref(answer);
+	if (count > 1)
+		ctl_complain(
+			"other nodes have joined: edit the file, and restart this node instead");
+	return count <= 1;
 }
 
 static enum ctl_exit expose(struct ctl_arguments *arguments)
@@ -142,7 +163,8 @@ static enum ctl_exit expose(struct ctl_arguments *arguments)
 	result = CTL_EXIT_FAILED;
 	if (dp_config_read(config->source, &before, &problem) != QR_OK) {
 		ctl_complain("%s", problem.text);
-	} else if (ctl_units_parse_address(arguments->host, &host) && can_expose(config, &host)) {
+	} else if (ctl_units_parse_address(arguments->host, &host) && can_expose(config, &host) &&
+		   is_alone(arguments->options)) {
 		after = exposed_text(before, &config->nodes[0], arguments);
 		result = switch_to(config, before, after) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	}

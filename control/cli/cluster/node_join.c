@@ -380,9 +380,10 @@ static enum ctl_exit join(struct joining *joining)
 		return ctl_launch_node(joining->file, joining->node);
 	if (joining->is_packaged) {
 		if (!ctl_own_restart_units(joining->node)) {
-			ctl_complain("this machine is node %u, but does not start: see 'journalctl -u "
-				     "quorated@%u', and repeat the command with corrected options",
-				     joining->node, joining->node);
+			ctl_complain(
+				"this machine is node %u, but does not start: see 'journalctl -u "
+				"quorated@%u', and repeat the command with corrected options",
+				joining->node, joining->node);
 			return CTL_EXIT_FAILED;
 		}
 		printf("this machine is node %u, and runs\n", joining->node);

@@ -225,11 +225,11 @@ bool ctl_own_has_units(void)
 	       access(CTL_OWN_CONFIG, F_OK) == 0;
 }
 
-static bool systemctl(const char *verb, qr_node node)
+bool ctl_own_systemctl(const char *verb, const char *option, qr_node node)
 {
 	char *dataplane = ctl_heap_print("quorated@%u", node);
 	char *daemon = ctl_heap_print("quorate-controld@%u", node);
-	const char *const words[] = {"systemctl", "--quiet", verb, dataplane, daemon, NULL};
+	const char *const words[] = {"systemctl", "--quiet", verb, option, dataplane, daemon, NULL};
 	int status = -1;
 	pid_t child;
 	int error = posix_spawnp(&child, words[0], NULL, NULL, (char *const *)words, environ);
@@ -246,5 +246,5 @@ static bool systemctl(const char *verb, qr_node node)
 
 bool ctl_own_restart_units(qr_node node)
 {
-	return systemctl("enable", node) && systemctl("restart", node);
+	return ctl_own_systemctl("enable", "--", node) && ctl_own_systemctl("restart", "--", node);
 }

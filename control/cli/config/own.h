@@ -33,6 +33,8 @@ bool ctl_own_write(const char *file, const char *text);
 
 /** Whether this process can run a node of the packaged configuration as services. */
 bool ctl_own_has_units(void);
+/** Run systemctl on the node's units. @param option  or "--". @return whether it exits with 0. */
+bool ctl_own_systemctl(const char *verb, const char *option, qr_node node);
 /** Enable the node's units, and restart them. False: systemctl has said why. */
 bool ctl_own_restart_units(qr_node node);
 
