@@ -217,9 +217,10 @@ static bool announce(const struct ctl_daemon *daemon)
 	ctl_ledger_unlock(daemon->ledger);
 	if (is_out)
 		return true; /* the keeper says so */
-	if (is_exposed)
+	if (is_exposed) {
 		return submit(daemon->ledger, daemon->node, search.own) &&
 		       advertise(daemon, search.own);
+	}
 	if (!search.answered)
 		ask_peers(daemon, &search);
 	if (!search.answered)

@@ -50,9 +50,10 @@ static void find_racks(struct ctl_placement *placement, const struct ctl_state *
 
 		for (uint32_t j = 0; node->rack[0] != '\0' && j < ctl_state_node_count(state);
 		     j++) {
-			if (strcmp(node->rack, ctl_state_node(state, j)->rack) == 0)
+			if (strcmp(node->rack, ctl_state_node(state, j)->rack) == 0) {
 				placement->rack[node->node] |=
 					qr_nodes_of(ctl_state_node(state, j)->node);
+			}
 		}
 	}
 }

@@ -34,10 +34,11 @@ static const struct ctl_change *find_broken(const struct ctl_state *state,
 
 		if (strcmp(operation->log, partition->name) == 0 &&
 		    ctl_change_covers(change, partition->partition) &&
-		    (change->nodes & learners) != 0)
+		    (change->nodes & learners) != 0) {
 			return change->parent != 0 && operation->state != CTL_OPERATION_DONE
 				       ? change
 				       : NULL;
+		}
 	}
 	return NULL;
 }
@@ -126,9 +127,10 @@ static void update_plan(struct ctl_rebalance *rebalance, const struct ctl_round 
 		*plan = fresh;
 	}
 	rebalance->total = rebalance->moved = rebalance->begun;
-	for (uint32_t i = 0; i < plan->count; i++)
+	for (uint32_t i = 0; i < plan->count; i++) {
 		rebalance->total +=
 			qr_nodes_count(plan->partitions[i].target & ~plan->partitions[i].now);
+	}
 }
 
 /* ---- waves ---- */
@@ -256,10 +258,11 @@ static enum ctl_operation_state watch_others(struct ctl_rebalance *rebalance,
 			continue;
 		if (other->state == CTL_OPERATION_RUNNING) {
 			found = CTL_OPERATION_RUNNING;
-			if (!is_own || rebalance->text == NULL)
+			if (!is_own || rebalance->text == NULL) {
 				set_text(
 					rebalance,
 					ctl_heap_print("replicas; waiting for operation %llu", id));
+			}
 		} else if (is_own &&
 			   (other->state == CTL_OPERATION_FAILED || other->cancel_wanted)) {
 			found = CTL_OPERATION_FAILED;

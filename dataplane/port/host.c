@@ -393,9 +393,10 @@ static enum qr_error open_queues(struct host_port *self, const struct dp_host_co
 	enum qr_error error = QR_OK;
 	unsigned i;
 
-	for (i = 0; i < self->port.common.cores; i++)
+	for (i = 0; i < self->port.common.cores; i++) {
 		self->queues[i].main.fd = self->queues[i].loopback.fd = self->queues[i].both_fd =
 			-1;
+	}
 	for (i = 0; i < self->port.common.cores && error == QR_OK; i++) {
 		uint16_t udp = (uint16_t)(self->port.common.udp_base + i);
 

@@ -100,9 +100,10 @@ static char *exposed_text(const char *before, const struct dp_node_config *node,
 
 	if (qr_ip_is_loopback(node->host_ip))
 		ctl_own_set(&text, section, "loopback", qr_ip_print(node->host_ip, ip));
-	if (arguments->device != NULL) /* An interface's name has no colon. */
+	if (arguments->device != NULL) { /* An interface's name has no colon. */
 		ctl_own_set(&text, "cluster", "profile",
 			    strchr(arguments->device, ':') != NULL ? "bare-metal" : "lab");
+	}
 	ctl_own_apply(&text, node->node, arguments);
 	free(section);
 	return text;
@@ -143,9 +144,10 @@ static bool is_alone(struct ctl_options *options)
 	(void)ctl_api_call(options, &request, &answer, "/v1/nodes");
 	count = json_array_size(json_object_get(answer, "nodes"));
 	json_decref(answer);
-	if (count > 1)
+	if (count > 1) {
 		ctl_complain(
 			"other nodes have joined: edit the file, and restart this node instead");
+	}
 	return count <= 1;
 }
 

@@ -30,16 +30,17 @@ static void check_value(const char *section, const char *name, const char *value
 	struct dp_config *scratch = ctl_heap_take(1, sizeof(*scratch));
 	struct dp_config_problem problem = {.text = ""};
 
-	if (key == NULL || key->scope == DP_SCOPE_LOG)
+	if (key == NULL || key->scope == DP_SCOPE_LOG) {
 		ctl_usage_refuse(state, "'%s.%s' cannot be set: quorate.ini(5) lists the keys",
 				 section, name);
-	if (!ctl_json_is_clean(value) ||
-	    dp_config_value_parse(key,
-				  key->scope == DP_SCOPE_NODE ? (void *)scratch->nodes : scratch,
-				  value, &problem) != QR_OK)
+	} else if (!ctl_json_is_clean(value) ||
+		   dp_config_value_parse(
+			   key, key->scope == DP_SCOPE_NODE ? (void *)scratch->nodes : scratch,
+			   value, &problem) != QR_OK) {
 		ctl_usage_refuse(state, "%s",
 				 problem.text[0] != '\0' ? problem.text
 							 : "a value is one line of text");
+	}
 	free(scratch);
 }
 

@@ -165,12 +165,13 @@ static void rebalance_once(struct qr_prng *prng)
 	struct ctl_placement placement = nodes(((qr_nodes)2 << node_count) - 2, 1, 4096);
 	qr_nodes racks[4] = {0};
 
-	for (qr_node node = 1; rack_count != 0 && node <= node_count; node++)
-		racks[qr_prng_below(prng, rack_count)] |= qr_nodes_of(node);
+	for (unsigned node = 1; rack_count != 0 && node <= node_count; node++)
+		racks[qr_prng_below(prng, rack_count)] |= qr_nodes_of((qr_node)node);
 	for (unsigned i = 0; i < rack_count; i++)
 		put_in_rack(&placement, racks[i]);
 	for (uint32_t i = 0; i < count; i++) {
-		qr_nodes now = 2 | (qr_prng_next(prng) & qr_prng_next(prng) & placement.among);
+		qr_nodes half = qr_prng_next(prng) & placement.among;
+		qr_nodes now = 2 | (half & qr_prng_next(prng));
 
 		partitions[i] = (struct ctl_voters){.group = i + 1, .now = now, .least = least};
 	}
@@ -184,8 +185,8 @@ static void rebalance_once(struct qr_prng *prng)
 				 fewest_pairs(&placement, voters));
 		reach_target(&placement, &partitions[i]);
 	}
-	for (qr_node one = 1; one <= node_count; one++) {
-		for (qr_node other = 1; other <= node_count; other++) {
+	for (unsigned one = 1; one <= node_count; one++) {
+		for (unsigned other = 1; other <= node_count; other++) {
 			assert_true(placement.rack[one] != placement.rack[other] ||
 				    placement.hosted[one] <= placement.hosted[other] + 1);
 		}

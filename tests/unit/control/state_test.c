@@ -1045,9 +1045,10 @@ static void rebalances_run_side_by_side_and_change_chosen_partitions(void **stat
 	assert_int_equal(operation->kind, CTL_OPERATION_REBALANCE);
 	assert_int_equal(json_integer_value(json_object_get(operation->args, "awaits")), 1);
 	operation = ctl_state_find_operation(records.state, child);
-	for (uint32_t partition = 0; partition <= 4096; partition++)
+	for (uint32_t partition = 0; partition <= 4096; partition++) {
 		assert_int_equal(ctl_change_covers(&operation->change, partition),
 				 partition == 1 || partition == 4095);
+	}
 }
 
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
