@@ -34,6 +34,7 @@ unit_tests += {
   'control/drains': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/operations': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/placement': {'deps': [ctl_daemon_dep]},
+  'control/rebalance': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/report_plan': {'deps': [ctl_membership_dep]},
   'control/gap': {'deps': [ctl_daemon_dep]},
   'control/seed': {'deps': [ctl_daemon_dep], 'sources': control_records},

@@ -453,7 +453,7 @@ void stage_look(void)
 	ctl_operations_advance(stage.operations, &round);
 	ctl_hosts_advance(&round, &stage.hosts);
 	ctl_leaders_advance(&round, ctl_state_draining(stage.state),
-			    ctl_state_balances(stage.state));
+			    round.evens_leaders || ctl_state_balances(stage.state));
 	stage_drop(picture);
 	if (stage.dead)
 		stage_take_over();
