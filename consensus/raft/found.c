@@ -179,7 +179,12 @@ static bool admit_waiting(struct raft_group *group, const struct qr_message *mes
 
 	if (!asks && !probes && message->kind != QR_MESSAGE_HEARTBEAT)
 		return false;
-	end(group, message->hint_term == RAFT_STANDING_VOTE, effects);
+	/*
+	 * A pre-vote promises nothing, so it is answered without trusting its sender. That may be a
+	 * removed voter, which still has the joint configuration in which this replica had no vote.
+	 */
+	if (message->kind != QR_MESSAGE_PRE_VOTE || message->hint_term == RAFT_STANDING_VOTE)
+		end(group, message->hint_term == RAFT_STANDING_VOTE, effects);
 	return true;
 }
 

@@ -183,6 +183,38 @@ static void one_that_joined_later_is_told_by_its_leader(void **state)
 	end(cluster);
 }
 
+/* A removed voter never learns that the joint configuration has ended, and asks for ever. */
+static void a_removed_voter_does_not_tell_it_that_it_is_new(void **state)
+{
+	struct cluster *cluster = cluster_create_with_others(3, 1, 7);
+	qr_node leader;
+	qr_node removed;
+	qr_node third;
+
+	(void)state;
+	cluster_found(cluster);
+	cluster_live_for(cluster, 20ull * CLUSTER_ELECTION_NS);
+	leader = cluster_leader(cluster);
+	removed = (qr_node)(leader % 3 + 1);
+	third = (qr_node)(removed % 3 + 1);
+	assert_true(cluster_change(cluster, leader, 30 & ~qr_nodes_of(removed), 0));
+	cluster_live_for(cluster, 4ull * CLUSTER_ELECTION_NS);
+	assert_true(qr_configuration_is_joint(&cluster_group(cluster, removed)->configuration));
+	stop(cluster, third);
+	stop(cluster, leader);
+	stop(cluster, 4);
+	cluster_empty(cluster, 4);
+	cluster_restart(cluster, 4);
+	cluster_live_for(cluster, 4ull * CLUSTER_ELECTION_NS);
+	cluster_restart(cluster, third);
+	cluster_live_for(cluster, LONG_NS);
+	assert_int_equal(cluster_leader(cluster), 0);
+	cluster_restart(cluster, leader);
+	cluster_live_for(cluster, LONG_NS);
+	assert_true(counts(cluster, 4));
+	end(cluster);
+}
+
 /* Its leader knows what it had acknowledged, and says so, although nothing is appended. */
 static void an_older_copy_of_the_disk_is_noticed(void **state)
 {
@@ -303,6 +335,7 @@ int main(void)
 		cmocka_unit_test(one_that_was_ready_has_lost_nothing),
 		cmocka_unit_test(the_only_founder_asks_all_that_host_the_log),
 		cmocka_unit_test(one_that_joined_later_is_told_by_its_leader),
+		cmocka_unit_test(a_removed_voter_does_not_tell_it_that_it_is_new),
 		cmocka_unit_test(an_older_copy_of_the_disk_is_noticed),
 		cmocka_unit_test(a_log_that_has_moved_is_not_founded_again),
 		cmocka_unit_test(one_that_need_not_ask_waits_for_those_that_do),
