@@ -78,7 +78,8 @@ static bool is_invited(const struct ctl_http_call *call, const struct seal_keyri
 
 	if (!ctl_invitation_verify(ring, call->request->body, ret_invitation)) {
 		ctl_http_problem(call->answer, 400, "bad-invitation", next,
-				 "the code is mistyped, or is not of this cluster");
+				 "the code is mistyped, is of another cluster, or is older than "
+				 "the cluster's key");
 		return false;
 	}
 	if (ctl_invitation_expiry_s(ret_invitation) <= ctl_clock_wall_ms() / 1000) {
@@ -86,6 +87,30 @@ static bool is_invited(const struct ctl_http_call *call, const struct seal_keyri
 		return false;
 	}
 	return true;
+}
+
+/* A node that joins again at its address keeps its number, so the earlier one must be gone. */
+static bool is_vacant(const struct ctl_http_call *call, const struct ctl_address *host)
+{
+	const struct ctl_picture *picture = ctl_watch_next(call->daemon->watch, CTL_API_SECOND);
+	qr_node running = 0;
+
+	if (picture == NULL)
+		picture = ctl_watch_take(call->daemon->watch);
+	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
+		const struct ctl_member *member = &picture->cluster->members[i];
+
+		if (ctl_cluster_present(member) != 0 && member->endpoint.port == host->port &&
+		    qr_ip_is_same(member->endpoint.ip, host->ip))
+			running = member->endpoint.node;
+	}
+	ctl_watch_release(call->daemon->watch, picture);
+	if (running != 0) {
+		ctl_http_problem(call->answer, 409, "address-taken", "give another --host",
+				 "node %u runs at %s", running,
+				 ctl_units_address(host->ip, host->port).text);
+	}
+	return running == 0;
 }
 
 /* What would keep the node from starting must not use up its code. */
@@ -107,7 +132,8 @@ static bool can_start(const struct ctl_http_call *call, const struct application
 				 needs_card ? "" : "no ");
 		return false;
 	}
-	return ctl_api_can_be_at(call, &application->host, 0);
+	return ctl_api_can_be_at(call, &application->host, 0) &&
+	       is_vacant(call, &application->host);
 }
 
 static void welcome(const struct ctl_http_call *call, const struct seal_keyring *ring,
@@ -136,7 +162,7 @@ static void admit(const struct ctl_http_call *call, const struct seal_keyring *r
 	(void)json_object_del(args, "proof");
 	if (!ctl_api_enter_node(call, "node.admit", args, &result))
 		return;
-	/* A repeated Idempotency-Key gets the first outcome, which is for the first sender alone. */
+	/* A repeated Idempotency-Key gets the first outcome, which only its sender may use. */
 	if (strcmp(ctl_json_word(result.values, "public_key"),
 		   ctl_json_word(call->request->body, "public_key")) == 0) {
 		welcome(call, ring, invitation, (qr_node)ctl_json_number(result.values, "node"));

@@ -258,7 +258,7 @@ static void take_settings(const struct ctl_http_call *call, struct dp_config *co
 	ctl_ledger_unlock(call->daemon->ledger);
 }
 
-/* The state knows only the address of a joined node's card, but a section needs more to be valid. */
+/* The state knows only the address of a joined node's card, but a valid section needs more. */
 static void complete_cards(const struct dp_node_config *own, struct dp_config *config)
 {
 	for (uint32_t i = 0; i < config->node_count; i++) {

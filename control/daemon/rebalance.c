@@ -3,8 +3,8 @@
  * like the moves of a drain. The next wave begins when no drain or change of members runs, so a
  * plan never has to count replicas that are on their way.
  *
- * Owns the plan, which holds as long as only its own waves change the cluster. Keeping it means that
- * no replica moves twice. After a crash, the next controller plans again from what it finds.
+ * Owns the plan, which holds as long as only its own waves change the cluster. Keeping it means
+ * that no replica moves twice. After a crash, the next controller plans again from what it finds.
  */
 #include "control/daemon/rebalance.h"
 

@@ -332,7 +332,9 @@ static void transfer(const struct ctl_member_changes *change, struct ctl_member_
 	if (has_moved(wanted, leader, work->from)) {
 		work->done = true;
 		tell(change, work,
-		     ctl_heap_print("node %u leads, instead of node %u", leader, work->from));
+		     leader == work->from ? ctl_heap_print("node %u leads", leader)
+					  : ctl_heap_print("node %u leads, instead of node %u",
+							   leader, work->from));
 		return;
 	}
 	if (leader == 0) {

@@ -186,7 +186,8 @@ def space(site):
   alter(site, "busy", "--retention-bytes", "2M")
   site.nodes.quorate("append", "busy", "-K", ":", input=b"".join(lines * 2))
   wait_for(lambda: site.nodes.quorate("read", "busy", "--from", "0", "--count", "1", check=False).stderr.count(b"is gone"), 120, "retention deletes the base")
-  check([line.partition(b":")[2].strip() for line in lines[-100:]] == site.nodes.quorate("read", "busy").stdout.split()[-100:], "the newest records differ")
+  check([line.partition(b":")[2].strip() for line in lines[-100:]] == site.nodes.quorate("read", "busy", "--last", "100").stdout.split(),
+        "the newest records differ")
 
 
 tap.run([survivors, kafka, gaps, ages, space], running)

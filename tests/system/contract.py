@@ -235,7 +235,8 @@ def strangers(api, values):
             equal(api.ask(method, url, headers=PROXIED).status, 200, f"{method} {url} from elsewhere")
             continue
         body = empty_body(operation)
-        equal(api.ask(method, url, body, PROXIED).problem, "not-local", f"{method} {url} from elsewhere")
+        refusal = "bad-argument" if path == "/v1/join" else "not-local"  # A join needs a code instead.
+        equal(api.ask(method, url, body, PROXIED).problem, refusal, f"{method} {url} from elsewhere")
         equal(api.ask(method, url, body, {"Origin": "https://evil.example"}).problem, "cross-site",
               f"{method} {url} of another site")
 

@@ -36,7 +36,7 @@ PASS = {"public": SUBJECTS | {None}, "probe": SUBJECTS | {None}, "anybody": SUBJ
 # A route that needs no subject has to be named here, too.
 OPEN = {"/", "/assets/{file}", "/assets/{folder}/{name}", "/openapi.json", "/livez", "/readyz", "/v1/login",
         "/.well-known/oauth-authorization-server", "/oauth/jwks", "/oauth/authorize", "/oauth/token", "/oauth/revoke",
-        "/oauth/introspect", "/soap"}
+        "/oauth/introspect", "/soap", "/v1/join"}
 ISSUER = {"name": "corp", "url": "https://id.example", "audience": "quorate", "secret": "s" * 40,
           "mappings": [{"value": "staff", "role": "operator"}]}
 

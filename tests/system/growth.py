@@ -57,8 +57,8 @@ class Site:
     """The words of the printed command."""
     return self.nodes.quorate("node", "invite", *options).stdout.decode().split()[1:]
 
-  def options(self, node):
-    return ["--host", self.host(node), "--data", self.nodes.data(node), "--rack", RACKS.get(node, "z"),
+  def options(self, node, host=None):
+    return ["--host", host or self.host(node), "--data", self.nodes.data(node), "--rack", RACKS.get(node, "z"),
             "--set", f"dataplane.run_dir={self.nodes.directory}/run"]
 
   def join(self, node, *words):
@@ -145,6 +145,7 @@ def mistakes_change_nothing(site):
 def an_exposed_node_keeps_its_clients(site):
   """An exposed node and its daemon serve at the new address and at the old one, and the writer continues"""
   site.nodes.quorate("node", "expose", site.host(1))
+  site.refused("restart quorated", "node", "invite")
   site.daemons.stop(1)
   site.nodes.stop(1)
   site.start(1)
@@ -164,6 +165,8 @@ def bad_codes_are_refused(site):
     wrong = code[:position] + "01"[code[position] == "0"] + code[position + 1:]
     site.refused("mistyped", *words, wrong, *site.options(2))
   site.refused("no network cards", *words, code, *site.options(2), "--device", "eth1", "--address", "10.9.0.2/24")
+  for host in (site.host(9), "127.0.0.1:7100"):
+    site.refused("not an address of this machine", *words, code, *site.options(2, host))
   brief = site.ask("node", "invite", "--life", "1")
   wait_for(lambda: time.time() * 1000 > brief["expires_ms"], PATIENCE_S, "the expiry")
   site.refused("expired", *words, brief["code"], *site.options(2))
@@ -181,7 +184,8 @@ def a_code_works_once(site):
     check(b"sealed" in passed["answer"] and secret.encode() not in passed["request"] + passed["answer"], f"{secret} was visible")
   request = json.loads(passed["request"].partition(b"\r\n\r\n")[2])
   api = contract.Api(seed)
-  equal(api.ask("post", "/v1/join", request).problem, "invitation-used", "the same request")
+  check(api.ask("post", "/v1/join", request).problem in ("address-taken", "invitation-used"), "the same request")
+  site.refused("node 2 runs at", *site.invite(), *site.options(6, site.host(2)))
   equal(api.ask("post", "/v1/join", {**request, "host": site.host(6)}).problem, "bad-invitation", "another address")
   equal(api.ask("post", "/v1/join", {**request, "public_key": "A" * 43}).problem, "bad-invitation", "another public key")
   site.refused("other nodes have joined", "node", "expose", site.host(1))

@@ -52,18 +52,6 @@ static const char rebalance_doc[] = "Spread the replicas of all logs evenly over
 
 /* ---- expose ---- */
 
-static bool is_own_address(struct qr_ip ip)
-{
-	union qr_socket_address address;
-	socklen_t address_bytes = qr_address_to_socket(ip, 0, qr_ip_family(ip), &address);
-	int probe = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	bool is_own = probe >= 0 && bind(probe, &address.any, address_bytes) == 0;
-
-	if (probe >= 0)
-		(void)close(probe);
-	return is_own;
-}
-
 static bool can_expose(const struct dp_config *config, const struct ctl_address *host)
 {
 	const struct dp_node_config *node = &config->nodes[0];
@@ -78,7 +66,7 @@ static bool can_expose(const struct dp_config *config, const struct ctl_address 
 			"any host could control this cluster: run 'quorate auth enable', and add "
 			"[security] to %s first",
 			config->source);
-	} else if (qr_ip_is_loopback(host->ip) || !is_own_address(host->ip)) {
+	} else if (qr_ip_is_loopback(host->ip) || !ctl_own_has_address(host->ip)) {
 		ctl_complain("%s is not an address of this machine that others reach: 'ip address' "
 			     "lists them",
 			     qr_ip_print(host->ip, ip));
@@ -218,6 +206,19 @@ static void print_invitation(const struct ctl_arguments *arguments, const struct
 	seal_wipe(&invitation, sizeof(invitation));
 }
 
+static bool is_current(const struct dp_config *config, const char *seed)
+{
+	struct ctl_address address;
+
+	if (!ctl_units_parse_address(seed, &address) ||
+	    !qr_ip_is_same(address.ip, config->nodes[0].loopback))
+		return true;
+	ctl_complain("the daemon still reports its old address, %s: restart quorated and "
+		     "quorate-controld",
+		     seed);
+	return false;
+}
+
 static enum ctl_exit invite(struct ctl_arguments *arguments)
 {
 	enum ctl_exit result;
@@ -235,7 +236,8 @@ static enum ctl_exit invite(struct ctl_arguments *arguments)
 			config->nodes[0].node);
 	} else if (dp_keys_load(config->security_key, &ring, &problem) != QR_OK) {
 		ctl_complain("an invitation needs the cluster's key: %s", problem.text);
-	} else if ((seed = ctl_node_find_seed(arguments->options)) != NULL) {
+	} else if ((seed = ctl_node_find_seed(arguments->options)) != NULL &&
+		   is_current(config, seed)) {
 		print_invitation(arguments, config, seed, &ring.keys[0]);
 		result = CTL_EXIT_OK;
 	}

@@ -362,6 +362,24 @@ static char *places_of_seed(const char *seed)
 			      ctl_units_address(address.ip, wire_daemon_port(address.port)).text);
 }
 
+static bool has_usable_host(const struct joining *joining)
+{
+	struct ctl_address seed;
+	struct ctl_address host;
+
+	if (joining->host == NULL || !ctl_units_parse_address(joining->host, &host))
+		return true;
+	if (ctl_own_has_address(host.ip) &&
+	    (!qr_ip_is_loopback(host.ip) ||
+	     !ctl_units_parse_address(joining->arguments->name, &seed) ||
+	     qr_ip_is_loopback(seed.ip)))
+		return true;
+	ctl_complain("%s is not an address of this machine that the cluster reaches: 'ip address' "
+		     "lists them",
+		     joining->host);
+	return false;
+}
+
 static enum ctl_exit join(struct joining *joining)
 {
 	const struct ctl_arguments *arguments = joining->arguments;
@@ -371,6 +389,11 @@ static enum ctl_exit join(struct joining *joining)
 	if (joining->node == 0) {
 		result = arguments->code != NULL ? redeem(joining) : fetch(joining);
 	} else {
+		if (arguments->code != NULL) {
+			ctl_complain("%s says that this machine has joined already, so the code is "
+				     "not used",
+				     joining->file);
+		}
 		result = update_file(joining, text);
 	}
 	free(text);
@@ -420,7 +443,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	joining.key_file = ctl_heap_print("%s/cluster.key", arguments->data);
 	if (access(joining.key_file, F_OK) == 0)
 		arguments->options->key_file = joining.key_file;
-	result = join(&joining);
+	result = arguments->code == NULL || has_usable_host(&joining) ? join(&joining)
+								      : CTL_EXIT_FAILED;
 	arguments->options->api = arguments->options->key_file = NULL;
 	free(joining.key_file);
 	free(daemons);
