@@ -8,6 +8,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#define COLUMNS 79 /* argp would wrap a longer line without indenting the rest */
+
 static const char *const purposes[] = {
 	[CTL_TO_LOOK] = "Watch the cluster",	      [CTL_TO_USE] = "Write and read",
 	[CTL_TO_CHANGE] = "Change the cluster",	      [CTL_TO_PERMIT] = "Control access",
@@ -21,7 +23,7 @@ static const struct {
 } nouns[] = {
 	{"auth", "the cluster's security"},
 	{"client", "programs"},
-	{"cluster", "the key of the nodes"},
+	{"cluster", "all nodes together"},
 	{"config", "the configuration"},
 	{"context", "clusters by name"},
 	{"group", "consensus groups"},
@@ -58,7 +60,12 @@ static void add_line(char **text, const struct ctl_command *command)
 	ctl_heap_add(text, "  %-10s %s", command->noun, summary_of(command->noun));
 	for (size_t i = 0; i < ctl_command_count; i++) {
 		if (strcmp(ctl_commands[i].noun, command->noun) == 0) {
-			ctl_heap_add(text, "%s%s", separator, ctl_commands[i].verb);
+			const char *verb = ctl_commands[i].verb;
+
+			if (strlen(strrchr(*text, '\n')) + strlen(separator) + strlen(verb) >
+			    COLUMNS)
+				separator = ",\n             ";
+			ctl_heap_add(text, "%s%s", separator, verb);
 			separator = ", ";
 		}
 	}

@@ -43,7 +43,7 @@ class Operator:
     def example(self, noun, verb):
         """The words of the first example that changes something, found as a person finds it: the help lists
         the noun with its verbs, and the command's help has examples."""
-        line = next((line for line in self.help.splitlines() if line.startswith(f"  {noun} ")), "")
+        line = next((line for line in self.help.replace(",\n", ",").splitlines() if line.startswith(f"  {noun} ")), "")
         check(verb in line, f"the help does not tell of '{noun} {verb}': {self.help}")
         text = self.run("help", noun, verb).stdout
         examples = re.findall(rf"^  quorate ({noun} {verb}.*)$", text, re.MULTILINE)
