@@ -75,12 +75,13 @@ class Appliance:
       raise Problem(f"{problem}; the console: {self.console.read_bytes()[-2000:]}") from None
 
   def answer(self, *dialog):
-    with socket.socket(socket.AF_UNIX) as keyboard:
-      keyboard.connect(str(self.keyboard))
-      for prompt, reply in dialog:
-        self.shows(prompt)
+    """Type each reply after its prompt. QEMU holds the console back while a client does not read, so each reply has a connection of its own."""
+    for prompt, reply in dialog:
+      self.shows(prompt)
+      with socket.socket(socket.AF_UNIX) as keyboard:
+        keyboard.connect(str(self.keyboard))
         keyboard.sendall(f"{reply}\r".encode())
-      self.shows("\n")
+        self.shows("\n")
 
   def run(self, script, stdin=b"", status=0):
     command = ["ssh", "-F", "none", "-i", self.site.directory / "key", "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=accept-new", "-o", "LogLevel=ERROR",
@@ -110,7 +111,7 @@ class Site:
 
   def append_and_check(self):
     more = [str(number) for number in range(len(self.records), len(self.records) + 1000)]
-    self.client("append", "events", stdin="\n".join(more))
+    self.client("append", "events", stdin="\n".join(more) + "\n")
     self.records += more
     equal(self.client("read", "events").split(), self.records, "the log")
 
