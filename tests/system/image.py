@@ -92,7 +92,7 @@ class Appliance:
 
   def invite(self):
     """The address to join at, and the code."""
-    return re.search(r"quorate node join (\S+) --code (\S+)", self.run("quorate node invite --life 1h")).groups()
+    return re.search(r"quorate node join (\S+) --code (\S+)", self.run("quorate node invite --life 1h --timeout 300")).groups()
 
 
 class Site:
@@ -190,7 +190,7 @@ def a_fourth_replaces_the_first(site):
     fourth.answer(("Press Enter", ""), ("name", "node4"), ("The interface", ""), ("or dhcp", f"{fourth.address}/24"), ("router", ""), ("second card", ""),
                   ("rack", ""), ("To join", seed), ("The code", typed), ("New password", PASSWORD), ("Retype", PASSWORD))
     fourth.shows("is node 4" if typed == code else "mistyped")
-  site.machines[2].run("quorate node drain 1 --yes; quorate node remove 1")
+  site.machines[2].run("quorate node drain 1 --yes --timeout 300; quorate node remove 1 --timeout 300")
   equal(site.voters(), dict.fromkeys(("_control", "events"), ["2", "3", "4"]), "the voters")
   fourth.answer(("The cluster is healthy.*node4 login", "root"), ("Password", PASSWORD), ("root@node4", "quorate read events --last 1"))
   fourth.shows(site.records[-1])

@@ -150,9 +150,10 @@ static void lost_messages_and_dying_daemons_do_not_stop_it(void **state)
 		begin((qr_node)(3 + story % 4), story % 3 == 0 ? 0xe : 0x2);
 		id = rebalance(3);
 		for (unsigned look = 0; look < 60; look++) {
-			if (qr_prng_below(&prng, 3) == 0)
+			if (qr_prng_below(&prng, 3) == 0) {
 				*faults[qr_prng_below(&prng, 5)] =
 					1 + (unsigned)qr_prng_below(&prng, 3);
+			}
 			stage_look();
 		}
 		expect(id, CTL_OPERATION_DONE, "");
