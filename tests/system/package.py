@@ -233,8 +233,8 @@ def the_guide_makes_a_cluster(rig):
     wait_for(lambda: first.run("systemctl show --property MainPID --value quorate-writer") == "0", 60, "the writer's end")
     first.run("systemctl is-active quorate-writer")
     written = first.run("cat /srv/written").split()
-    first.power_off()
-    equal(machines[3].run("quorate read events").split(), ["hello", *written], "the log, without the first machine")
+    first.run("systemctl stop quorate-controld@1 quorated@1")
+    equal(machines[3].run("quorate read events").split(), ["hello", *written], "the log, without the first node")
 
 
 def a_purge_leaves_the_data(rig):
