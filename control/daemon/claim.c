@@ -4,6 +4,7 @@
  */
 #include "control/daemon/claim.h"
 #include "control/base/complain.h"
+#include "control/base/here.h"
 
 #include "consensus/base/address.h"
 
@@ -14,19 +15,6 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-/* Whether the address is one of this machine: only then can it be bound. */
-static bool is_here(struct qr_ip ip)
-{
-	union qr_socket_address address;
-	socklen_t address_bytes = qr_address_to_socket(ip, 0, qr_ip_family(ip), &address);
-	int fd = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	bool here = fd >= 0 && bind(fd, &address.any, address_bytes) == 0;
-
-	if (fd >= 0)
-		(void)close(fd);
-	return here;
-}
 
 static void name_paths(const struct dp_config *config, const struct dp_node_config *node,
 		       const char *directory, struct ctl_claim *claim)
@@ -109,7 +97,7 @@ enum qr_error ctl_claim_take(const struct dp_config *config, qr_node node, const
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		enum qr_error error;
 
-		if (!is_here(config->nodes[i].host_ip))
+		if (!ctl_is_here(config->nodes[i].host_ip))
 			continue;
 		here++;
 		error = try_node(config, &config->nodes[i], directory, ret_claim);
@@ -130,7 +118,7 @@ enum qr_error ctl_claim_look(const struct dp_config *config, qr_node node, const
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *one = &config->nodes[i];
 
-		if (node == 0 ? !is_here(one->host_ip) : one->node != node)
+		if (node == 0 ? !ctl_is_here(one->host_ip) : one->node != node)
 			continue;
 		name_paths(config, one, directory, ret_claim);
 		return QR_OK;

@@ -4,6 +4,7 @@
  */
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/here.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/cluster/operation.h"
@@ -66,7 +67,7 @@ static bool can_expose(const struct dp_config *config, const struct ctl_address 
 			"any host could control this cluster: run 'quorate auth enable', and add "
 			"[security] to %s first",
 			config->source);
-	} else if (qr_ip_is_loopback(host->ip) || !ctl_own_has_address(host->ip)) {
+	} else if (qr_ip_is_loopback(host->ip) || !ctl_is_here(host->ip)) {
 		ctl_complain("%s is not an address of this machine that others reach: 'ip address' "
 			     "lists them",
 			     qr_ip_print(host->ip, ip));

@@ -11,6 +11,7 @@
  * it had one; or the file, whole.
  */
 #include "control/base/heap.h"
+#include "control/base/here.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
@@ -369,10 +370,9 @@ static bool has_usable_host(const struct joining *joining)
 
 	if (joining->host == NULL || !ctl_units_parse_address(joining->host, &host))
 		return true;
-	if (ctl_own_has_address(host.ip) &&
-	    (!qr_ip_is_loopback(host.ip) ||
-	     !ctl_units_parse_address(joining->arguments->name, &seed) ||
-	     qr_ip_is_loopback(seed.ip)))
+	if (ctl_is_here(host.ip) && (!qr_ip_is_loopback(host.ip) ||
+				     !ctl_units_parse_address(joining->arguments->name, &seed) ||
+				     qr_ip_is_loopback(seed.ip)))
 		return true;
 	ctl_complain("%s is not an address of this machine that the cluster reaches: 'ip address' "
 		     "lists them",

@@ -106,18 +106,6 @@ void ctl_own_check(void *arguments, const struct argp_state *state)
 		ctl_usage_refuse(state, "--device and --address belong together");
 }
 
-bool ctl_own_has_address(struct qr_ip ip)
-{
-	union qr_socket_address address;
-	socklen_t address_bytes = qr_address_to_socket(ip, 0, qr_ip_family(ip), &address);
-	int probe = socket(qr_ip_family(ip), SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	bool is_own = probe >= 0 && bind(probe, &address.any, address_bytes) == 0;
-
-	if (probe >= 0)
-		(void)close(probe);
-	return is_own;
-}
-
 /* ---- the file ---- */
 
 /* Whether a line has this word before `end`, apart from case and blanks. */

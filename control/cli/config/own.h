@@ -18,9 +18,6 @@ ctl_usage_reader ctl_own_read_host;
 /** Refuses values that the file would not take. */
 void ctl_own_check(void *arguments, const struct argp_state *state);
 
-/** Whether an interface of this machine has the address. */
-bool ctl_own_has_address(struct qr_ip ip);
-
 /**
  * Set a key in a configuration's text, and add its section if that is missing. All else stays.
  * @param text   of the heap.
