@@ -104,6 +104,21 @@ def data_stays(user):
   equal(user.run("quorate", "dev", "--fresh", "--", "quorate", "read", "events"), "", "the log of a fresh cluster")
 
 
+def after_a_kill(user):
+  """A start waits for the servers of a killed run, which still have the ports and the files"""
+  with user.dev() as first:
+    slow = int(first.servers[1])
+    os.kill(slow, signal.SIGSTOP)
+    first.kill()
+    first.wait(60)
+    with user.start("quorate", "dev", "--", "printenv", "QUORATE_DEV_PAGE") as second:
+      try:
+        said = second.stderr.readline()
+      finally:
+        os.kill(slow, signal.SIGCONT)
+      equal((second.communicate(timeout=120)[0], second.returncode), (first.facts["page"] + "\n", 0), f"the start that said {said!r}")
+
+
 def around_a_command(user):
   """A temporary cluster serves a command beside another one, returns its status, and leaves nothing"""
   script = f"echo paid | {KCAT} -P -t new; quorate read new >&2; exit 7"
@@ -132,7 +147,8 @@ def the_hint(user):
 
 def ctrl_c_in_a_command(user):
   """After Ctrl-C, the command can still use the cluster while it cleans up; SIGTERM is passed on"""
-  script = "trap 'echo bye | quorate append events && exit 5' INT; trap 'exit 6' TERM; mkfifo fifo$$; exec 3<>fifo$$; echo ready; read line <&3"
+  # Bash runs a trap between two commands, but may miss a signal that comes just before it blocks.
+  script = "trap 'echo bye | quorate append events && exit 5' INT; trap 'exit 6' TERM; echo ready; for n in {1..1200}; do sleep 0.05; done"
   for send, number, status in ((os.killpg, signal.SIGINT, 5), (os.kill, signal.SIGTERM, 6)):
     with user.start("quorate", "dev", "--", "bash", "-c", script, start_new_session=True) as dev:
       try:
@@ -208,5 +224,5 @@ if __name__ == "__main__":
   ISOLATE = ["unshare", "--net", "--mount", "env", "QUORATE_TEST_ISOLATED=1"]
   if "QUORATE_TEST_ISOLATED" not in os.environ and os.geteuid() == 0 and subprocess.run([*ISOLATE, "true"], check=False).returncode == 0:
     os.execvp(ISOLATE[0], [*ISOLATE, sys.executable, *sys.argv])
-  tap.run([first_run, data_stays, around_a_command, a_changed_password, the_hint, ctrl_c_in_a_command, an_early_stop, orphans, without_io_uring,
-           a_server_dies, refusals], unprivileged)
+  tap.run([first_run, data_stays, after_a_kill, around_a_command, a_changed_password, the_hint, ctrl_c_in_a_command, an_early_stop, orphans,
+           without_io_uring, a_server_dies, refusals], unprivileged)

@@ -194,7 +194,7 @@ static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev
 {
 	struct ctl_dev_processes processes;
 	json_t *facts = describe(home, config);
-	bool is_well = ctl_dev_processes_init(&processes, home->directory) &&
+	bool is_well = ctl_dev_processes_init(&processes, home) &&
 		       start(&processes, home->config_path) &&
 		       prepare_user(arguments->options, home->password);
 

@@ -2,12 +2,15 @@
  * Owns a development cluster's directory. Each start writes the configuration anew, and holds a
  * lock on it. That lock keeps a second start out, and tells other commands that the cluster runs.
  *
- * A crash leaves an unlocked configuration, which other commands ignore.
+ * A crash leaves an unlocked configuration, which other commands ignore. The servers outlive it for
+ * a moment. They share a lock on their output, for which the next start waits.
  */
 #include "control/cli/dev/home.h"
 
+#include "control/base/clock.h"
 #include "control/base/folders.h"
 #include "control/base/heap.h"
+#include "control/cli/terminal/interrupt.h"
 #include "control/token/secret.h"
 
 #include "dataplane/config/tree.h"
@@ -17,6 +20,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define HEADING "# 'quorate dev' writes this file at each start.\n"
@@ -26,6 +30,7 @@
 #define TEMPORARY_PORT 10000u /* and as many more; all are below the ports of clients */
 #define PORT_TRIES 100u
 #define PASSWORD_BYTES 15u
+#define LOCK_PAUSE_NS 10000000ull
 
 /* ---- ports ---- */
 
@@ -153,6 +158,26 @@ static bool lock(struct ctl_dev_home *home)
 	return false;
 }
 
+static bool open_output(struct ctl_dev_home *home)
+{
+	home->output_path = ctl_heap_print("%s/output", home->directory);
+	home->output_fd = open(home->output_path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	if (home->output_fd < 0) {
+		ctl_complain("%s cannot be written: %s", home->output_path, strerrordesc_np(errno));
+		return false;
+	}
+	for (bool is_said = false;
+	     flock(home->output_fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+	     is_said = true) {
+		if (!is_said)
+			ctl_complain("waiting until the servers of the last run have stopped");
+		if (ctl_interrupt_wait_until(ctl_clock_now() + LOCK_PAUSE_NS))
+			return false;
+	}
+	(void)!ftruncate(home->output_fd, 0);
+	return true;
+}
+
 static bool forget(const struct ctl_dev_home *home)
 {
 	static const char *const names[] = {"1", "2", "3", "cluster.key", "password"};
@@ -229,11 +254,11 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 	const char *cluster = arguments->options->target.cluster;
 	uint32_t port;
 
-	*home = (struct ctl_dev_home){.config_fd = -1};
+	*home = (struct ctl_dev_home){.config_fd = -1, .output_fd = -1};
 	if (!make_directory(home, arguments))
 		return false;
 	home->config_path = ctl_heap_print("%s/quorate.ini", home->directory);
-	if (!lock(home))
+	if (!lock(home) || !open_output(home))
 		return false;
 	port = choose_port(arguments);
 	if (port == 0) {
@@ -261,7 +286,10 @@ void ctl_dev_home_close(struct ctl_dev_home *home, const char *run_dir)
 	}
 	if (home->config_fd >= 0)
 		(void)close(home->config_fd);
+	if (home->output_fd >= 0)
+		(void)close(home->output_fd);
 	ctl_secret_free(home->password);
+	free(home->output_path);
 	free(home->config_path);
 	free(home->directory);
 }

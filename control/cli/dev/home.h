@@ -12,7 +12,9 @@
 struct ctl_dev_home {
 	char *directory;
 	char *config_path;
-	int config_fd; /* locked while the cluster runs */
+	int config_fd;	   /* locked while the cluster runs */
+	char *output_path; /* of all servers */
+	int output_fd;
 	char *password;
 	bool is_temporary;
 };

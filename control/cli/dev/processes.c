@@ -6,14 +6,12 @@
  */
 #include "control/cli/dev/processes.h"
 
-#include "control/base/heap.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
 
 #include "consensus/base/assert.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -38,27 +36,24 @@ static sigset_t mask(int how, int number)
 	return signals;
 }
 
-bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const char *directory)
+bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const struct ctl_dev_home *home)
 {
 	const sigset_t signals = mask(SIG_BLOCK, SIGCHLD);
 	struct sockaddr *address = (struct sockaddr *)&processes->ready_address;
 
 	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would hide the children's ends */
 	*processes = (struct ctl_dev_processes){
-		.output_path = ctl_heap_print("%s/output", directory),
+		.home = home,
 		.ended_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK),
 		.ready_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0),
 		.ready_address = {.sun_family = AF_UNIX},
 	};
-	processes->output_fd = open(processes->output_path,
-				    O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
 	/* An address without a path makes the kernel choose an abstract name. */
-	if (processes->output_fd < 0 || processes->ended_fd < 0 ||
+	if (processes->ended_fd < 0 ||
 	    bind(processes->ready_fd, address, sizeof(sa_family_t)) != 0 ||
 	    getsockname(processes->ready_fd, address, &(socklen_t){sizeof(struct sockaddr_un)}) !=
 		    0) {
-		ctl_complain("the cluster cannot start in %s: %s", directory,
-			     strerrordesc_np(errno));
+		ctl_complain("the cluster cannot start: %s", strerrordesc_np(errno));
 		return false;
 	}
 	processes->ready_address.sun_path[0] = '@';
@@ -96,8 +91,8 @@ bool ctl_dev_start_server(struct ctl_dev_processes *processes, const char *build
 	QR_ASSERT(processes->count < CTL_DEV_SERVERS_MAX);
 	if (pid == 0) {
 		(void)setsid();
-		(void)dup2(processes->output_fd, STDOUT_FILENO);
-		(void)dup2(processes->output_fd, STDERR_FILENO);
+		(void)dup2(processes->home->output_fd, STDOUT_FILENO);
+		(void)dup2(processes->home->output_fd, STDERR_FILENO);
 		/* NOLINTNEXTLINE(concurrency-mt-unsafe): the child has one thread */
 		(void)setenv("NOTIFY_SOCKET", processes->ready_address.sun_path, 1);
 		_exit((int)ctl_launch_program(build_folder, words));
@@ -113,17 +108,17 @@ static void complain_of_end(const struct ctl_dev_processes *processes, const cha
 			    int status)
 {
 	const char *signal_name = WIFSIGNALED(status) ? sigabbrev_np(WTERMSIG(status)) : NULL;
-	off_t size_bytes = lseek(processes->output_fd, 0, SEEK_END);
+	off_t size_bytes = lseek(processes->home->output_fd, 0, SEEK_END);
 	char text[SHOWN_BYTES + 1] = {0};
 	char *rest = text;
 
-	(void)!pread(processes->output_fd, text, SHOWN_BYTES,
+	(void)!pread(processes->home->output_fd, text, SHOWN_BYTES,
 		     size_bytes > SHOWN_BYTES ? size_bytes - SHOWN_BYTES : 0);
 	if (size_bytes > SHOWN_BYTES)
 		(void)strsep(&rest, "\n"); /* the first line is incomplete */
 	ctl_complain("%s has ended%s%s, so the cluster stops; the last lines of %s follow", program,
 		     signal_name != NULL ? " with SIG" : "", signal_name != NULL ? signal_name : "",
-		     processes->output_path);
+		     processes->home->output_path);
 	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
 		if (line[0] != '\0')
 			ctl_complain("  %s", line);
@@ -230,8 +225,6 @@ void ctl_dev_processes_fini(struct ctl_dev_processes *processes)
 		if (pid != 0)
 			(void)await_end(pid);
 	}
-	(void)close(processes->output_fd);
 	(void)close(processes->ended_fd);
 	(void)close(processes->ready_fd);
-	free(processes->output_path);
 }

@@ -4,6 +4,8 @@
 #ifndef CTL_CLI_DEV_PROCESSES_H
 #define CTL_CLI_DEV_PROCESSES_H
 
+#include "control/cli/dev/home.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -20,8 +22,7 @@ struct ctl_dev_processes {
 	uint32_t ready_count;
 	pid_t command; /* 0: none runs */
 	int command_status;
-	char *output_path; /* of all servers */
-	int output_fd;
+	const struct ctl_dev_home *home;
 	int ended_fd; /* reports SIGCHLD */
 	int ready_fd; /* receives the servers' READY=1 */
 	struct sockaddr_un ready_address;
@@ -29,7 +30,7 @@ struct ctl_dev_processes {
 
 /* The functions that return false have printed the cause, unless it is a signal. */
 
-bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const char *directory);
+bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const struct ctl_dev_home *home);
 /** Stop all processes, the youngest first. Also after a failed init. */
 void ctl_dev_processes_fini(struct ctl_dev_processes *processes);
 
