@@ -24,15 +24,23 @@
 #define QUORATE_BINDIR "/usr/local/bin"
 #endif
 
+char *ctl_launch_own_folder(void)
+{
+	char *self = realpath("/proc/self/exe", NULL);
+
+	if (self == NULL)
+		return ctl_heap_print("%s", QUORATE_BINDIR);
+	*strrchr(self, '/') = '\0';
+	return self;
+}
+
 /* Where `program` is, to free; NULL: nowhere. */
 static char *find_program(const char *program, const char *build_folder)
 {
-	char *self = realpath("/proc/self/exe", NULL);
-	char *slash = self != NULL ? strrchr(self, '/') : NULL;
-	int length = slash != NULL ? (int)(slash - self) : 0;
+	char *folder = ctl_launch_own_folder();
 	char *places[] = {
-		ctl_heap_print("%.*s/%s", length, self, program),
-		ctl_heap_print("%.*s/../%s/%s", length, self, build_folder, program),
+		ctl_heap_print("%s/%s", folder, program),
+		ctl_heap_print("%s/../%s/%s", folder, build_folder, program),
 		ctl_heap_print("%s/%s", QUORATE_BINDIR, program),
 	};
 	char *found = NULL;
@@ -44,7 +52,7 @@ static char *find_program(const char *program, const char *build_folder)
 			free(places[i]);
 		}
 	}
-	free(self);
+	free(folder);
 	return found;
 }
 

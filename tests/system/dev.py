@@ -136,13 +136,14 @@ def a_changed_password(user):
 
 
 def the_hint(user):
-  """The hint names the variables that would send commands to another cluster"""
-  with user.start("env", "QUORATE_CONTEXT=prod", "QUORATE_API=127.0.0.1:1", "quorate", "dev") as dev:
+  """The hint names the variables that would send commands to another cluster, and the folder of a program outside PATH"""
+  with user.start("env", "QUORATE_CONTEXT=prod", "QUORATE_API=127.0.0.1:1", "./quorate", "dev") as dev:
     try:
       hint = next((line for line in dev.stdout if "another terminal" in line), None)
     finally:
       dev.terminate()
-  equal(hint, "In another terminal, unset QUORATE_API QUORATE_CONTEXT, and run:\n", "the hint")
+  equal(hint, f"In another terminal, add {user.home.resolve()} to PATH, unset QUORATE_API QUORATE_CONTEXT, and run:\n", "the hint")
+  user.shell("echo hello | PATH=/usr/bin ./quorate dev -- quorate append events")
 
 
 def ctrl_c_in_a_command(user):

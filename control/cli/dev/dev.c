@@ -14,6 +14,8 @@
 #include "dataplane/config/keys.h"
 
 #include <ctype.h>
+#include <errno.h>
+#include <paths.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -118,6 +120,9 @@ static json_t *describe(const struct ctl_dev_home *home, const struct dp_config 
 
 static void export_facts(json_t *facts, const char *config_path)
 {
+	const char *inherited = ctl_options_environment("PATH");
+	char *folder = ctl_launch_own_folder();
+	char *path = ctl_heap_print("%s:%s", inherited != NULL ? inherited : _PATH_DEFPATH, folder);
 	const char *key;
 	const json_t *value;
 
@@ -132,7 +137,10 @@ static void export_facts(json_t *facts, const char *config_path)
 		free(name);
 	}
 	(void)setenv("QUORATE_CONFIG", config_path, 1);
+	(void)setenv("PATH", path, 1); /* `quorate` is then found even if it is not installed */
 	/* NOLINTEND(concurrency-mt-unsafe) */
+	free(path);
+	free(folder);
 }
 
 /** Unset the variables that lead to another cluster. Returns " NAME" for each one, or NULL. */
@@ -168,7 +176,8 @@ static bool is_found(const char *config_path)
 
 static void print(json_t *facts, const char *config_path, const char *foreign)
 {
-	bool needs_config = !is_found(config_path);
+	char *folder = ctl_launch_own_folder();
+	char *steps = NULL;
 
 	ctl_json_make_plain(facts, stdout);
 	printf("The cluster '%s' is ready. Ctrl-C stops it.\n\n"
@@ -181,12 +190,18 @@ static void print(json_t *facts, const char *config_path, const char *foreign)
 	       ctl_json_word(facts, "cluster"), ctl_json_word(facts, "endpoints"),
 	       ctl_json_word(facts, "page"), ctl_json_word(facts, "kafka"),
 	       ctl_json_word(facts, "password"), ctl_json_word(facts, "config"));
-	printf("In another terminal%s%s%s%s:\n\n"
+	if (strchr(program_invocation_name, '/') != NULL)
+		ctl_heap_add(&steps, ", add %s to PATH", folder);
+	if (foreign != NULL)
+		ctl_heap_add(&steps, ", unset%s", foreign);
+	if (!is_found(config_path))
+		ctl_heap_add(&steps, ", set QUORATE_CONFIG to that file");
+	printf("In another terminal%s%s:\n\n"
 	       "  echo hello | quorate append events\n"
 	       "  quorate read events\n",
-	       foreign != NULL ? ", unset" : "", foreign != NULL ? foreign : "",
-	       needs_config ? ", set QUORATE_CONFIG to that file" : "",
-	       needs_config || foreign != NULL ? ", and run" : "");
+	       steps != NULL ? steps : "", steps != NULL ? ", and run" : "");
+	free(steps);
+	free(folder);
 }
 
 static enum ctl_exit serve(struct ctl_arguments *arguments, const struct ctl_dev_home *home,
