@@ -76,6 +76,13 @@ static bool is_invited(const struct ctl_http_call *call, const struct seal_keyri
 {
 	const char *next = "run 'quorate node invite' on a machine of the cluster for a new one";
 
+	if (ring->count > 1) {
+		ctl_http_problem(
+			call->answer, 400, "bad-invitation",
+			"finish 'quorate cluster key --rotate', and invite the machine again",
+			"no machine can join while the cluster's key is being rotated");
+		return false;
+	}
 	if (!ctl_invitation_verify(ring, call->request->body, ret_invitation)) {
 		ctl_http_problem(call->answer, 400, "bad-invitation", next,
 				 "the code is mistyped, is of another cluster, or is older than "

@@ -138,21 +138,20 @@ void ctl_invitation_sign(const struct ctl_invitation *invitation, json_t *reques
 bool ctl_invitation_verify(const struct seal_keyring *ring, const json_t *request,
 			   struct ctl_invitation *ret_invitation)
 {
-	bool is_valid = false;
+	struct ctl_invitation invitation;
+	bool is_valid;
+	char *proof;
 
-	if (ctl_base64url_size(ctl_json_word(request, "public_key")) != CURVE25519_SIZE)
+	if (ring->count != 1 ||
+	    ctl_base64url_size(ctl_json_word(request, "public_key")) != CURVE25519_SIZE)
 		return false;
-	for (uint32_t i = 0; i < ring->count && !is_valid; i++) {
-		struct ctl_invitation invitation = ctl_invitation_derive(
-			&ring->keys[i], ctl_json_number(request, "invitation"));
-		char *proof = proof_of(&invitation, request);
-
-		is_valid = ctl_secret_is_same(proof, ctl_json_word(request, "proof"));
-		if (is_valid)
-			*ret_invitation = invitation;
-		ctl_secret_free(proof);
-		seal_wipe(&invitation, sizeof(invitation));
-	}
+	invitation = ctl_invitation_derive(&ring->keys[0], ctl_json_number(request, "invitation"));
+	proof = proof_of(&invitation, request);
+	is_valid = ctl_secret_is_same(proof, ctl_json_word(request, "proof"));
+	if (is_valid)
+		*ret_invitation = invitation;
+	ctl_secret_free(proof);
+	seal_wipe(&invitation, sizeof(invitation));
 	return is_valid;
 }
 

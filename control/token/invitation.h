@@ -39,7 +39,10 @@ QR_MUST_USE bool ctl_invitation_read(const char *text, struct ctl_invitation *re
  */
 void ctl_invitation_sign(const struct ctl_invitation *invitation, json_t *request,
 			 struct seal_secret *ret_private);
-/** Whether a request was signed with an invitation under one of the keys, and is unchanged. */
+/**
+ * Whether a request was signed with an invitation under the ring's only key, and is unchanged. No
+ * request counts during a rotation, because a holder of the old key would receive the new one.
+ */
 QR_MUST_USE bool ctl_invitation_verify(const struct seal_keyring *ring, const json_t *request,
 				       struct ctl_invitation *ret_invitation);
 /** Encrypt a text for the signer of a verified request. To free(). */

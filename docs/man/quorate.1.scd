@@ -250,6 +250,7 @@ or give a different *--host* to move it. *--advertise* and *--advertise-control*
 The command also takes the options of *node expose*.
 
 With the *--code* of *node invite*, the machine also receives the cluster's key, and then its share of the replicas unless you give *--no-rebalance*.
+*--code -* reads the code from standard input, where other users of the machine cannot see it.
 As root on a packaged machine, and without *--data* or *--start*, the command writes to _/etc/quorate_ and starts the units.
 
 To join a secured cluster without a code, first copy its key file to _DIRECTORY/cluster.key_, with mode 0600. The command authenticates with that key, so a daemon on

@@ -49,8 +49,8 @@ class Site:
   def ask(self, *words):
     return json.loads(self.nodes.quorate(*words, "-o", "json").stdout)
 
-  def refused(self, cause, *words):
-    done = self.nodes.quorate(*words, check=False)
+  def refused(self, cause, *words, **options):
+    done = self.nodes.quorate(*words, check=False, **options)
     check(done.returncode != 0 and cause in done.stderr.decode(), f"{words}: exit {done.returncode}: {done.stderr}")
 
   def invite(self, *options):
@@ -144,7 +144,10 @@ def mistakes_change_nothing(site):
 
 def an_exposed_node_keeps_its_clients(site):
   """An exposed node and its daemon serve at the new address and at the old one, and the writer continues"""
+  planted = Path(site.nodes.directory, "planted")
+  os.symlink(planted, f"{site.nodes.config}.tmp")
   site.nodes.quorate("node", "expose", site.host(1))
+  check(not planted.exists(), "the command wrote through a link")
   site.refused("restart quorated", "node", "invite")
   site.daemons.stop(1)
   site.nodes.stop(1)
@@ -164,13 +167,26 @@ def bad_codes_are_refused(site):
   for position in (0, 12, len(code) - 1):
     wrong = code[:position] + "01"[code[position] == "0"] + code[position + 1:]
     site.refused("mistyped", *words, wrong, *site.options(2))
-  site.refused("no network cards", *words, code, *site.options(2), "--device", "eth1", "--address", "10.9.0.2/24")
+  site.refused("40 hexadecimal digits", *words, "-", *site.options(2), input=b"12\n")
+  site.refused("no network cards", *words, "-", *site.options(2), "--device", "eth1", "--address", "10.9.0.2/24", input=f"{code}\r\n".encode())
   for host in (site.host(9), "127.0.0.1:7100"):
     site.refused("not an address of this machine", *words, code, *site.options(2, host))
   brief = site.ask("node", "invite", "--life", "1")
   wait_for(lambda: time.time() * 1000 > brief["expires_ms"], PATIENCE_S, "the expiry")
   site.refused("expired", *words, brief["code"], *site.options(2))
   equal((len(site.ask("node", "list")), os.listdir(site.nodes.data(2))), (1, []), "the nodes, and the newcomer's files")
+
+
+def no_join_during_a_rotation(site):
+  """While the key is being rotated, a code of the old key does not obtain the new one"""
+  words = site.invite()
+  mistyped = [*words[:-1], "0" * 40, *site.options(2)]
+  keys = site.nodes.keys()
+  site.nodes.write_keys(*keys, "5a" * 32)
+  wait_for(lambda: b"being rotated" in site.nodes.quorate(*mistyped, check=False).stderr, PATIENCE_S, "the daemon's second key")
+  site.refused("being rotated", *words, *site.options(2))
+  site.nodes.write_keys(*keys)
+  wait_for(lambda: b"mistyped" in site.nodes.quorate(*mistyped, check=False).stderr, PATIENCE_S, "the end of the rotation")
 
 
 def a_code_works_once(site):
@@ -252,5 +268,5 @@ def a_drain_keeps_the_racks(site):
 
 if __name__ == "__main__":
   lab.enter_network()
-  tap.run([mistakes_change_nothing, an_exposed_node_keeps_its_clients, bad_codes_are_refused, a_code_works_once, one_command_raises_all_logs,
-           a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)
+  tap.run([mistakes_change_nothing, an_exposed_node_keeps_its_clients, bad_codes_are_refused, no_join_during_a_rotation, a_code_works_once,
+           one_command_raises_all_logs, a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)

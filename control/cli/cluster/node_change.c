@@ -5,6 +5,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/units.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/terminal/interrupt.h"
@@ -47,11 +48,14 @@ char *ctl_node_find_seed(struct ctl_options *options)
 		return NULL;
 	json_array_foreach(json_object_get(answer, "nodes"), i, node)
 	{
-		const char *control = json_string_value(json_object_get(node, "control"));
+		const char *control = ctl_json_word(node, "control");
+		struct ctl_address address;
 
-		if (seed == NULL && control != NULL &&
+		/* The seed goes into a command for root, so it must be nothing but an address. */
+		if (seed == NULL && ctl_units_parse_address(control, &address) &&
 		    strcmp(ctl_json_word(node, "state"), "up") == 0)
-			seed = ctl_heap_print("%s", control);
+			seed = ctl_heap_print("%s",
+					      ctl_units_address(address.ip, address.port).text);
 	}
 	json_decref(answer);
 	if (seed == NULL)

@@ -17,6 +17,7 @@
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
 #include "control/cli/config/own.h"
+#include "control/cli/terminal/secrets.h"
 #include "control/token/invitation.h"
 #include "control/token/secret.h"
 
@@ -34,6 +35,7 @@
 #include <unistd.h>
 
 #define FIRST_WORDS "; This machine is node "
+#define CODE_HINT "a code has %d hexadecimal digits: copy it from 'quorate node invite'"
 
 static const char doc[] =
 	"Make this machine a node of a running cluster, through the control daemon of any node.\v"
@@ -310,7 +312,22 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 		return CTL_EXIT_FAILED;
 	}
 	joining->node = (qr_node)strtoul(text, NULL, 10);
-	return create_file(joining, config + 2);
+	if (create_file(joining, config + 2) == CTL_EXIT_OK)
+		return CTL_EXIT_OK;
+	(void)unlink(joining->key_file); /* it would make the next attempt refuse this machine */
+	return CTL_EXIT_FAILED;
+}
+
+static bool take_code(const char *given, struct ctl_invitation *ret_invitation)
+{
+	char *code = strcmp(given, "-") == 0 ? ctl_secrets_read(given, "code", false)
+					     : ctl_heap_print("%s", given);
+	bool is_valid = code != NULL && ctl_invitation_read(code, ret_invitation);
+
+	if (code != NULL && !is_valid)
+		ctl_complain(CODE_HINT, CTL_INVITATION_DIGITS);
+	ctl_secret_free(code);
+	return is_valid;
 }
 
 static enum ctl_exit redeem(struct joining *joining)
@@ -326,8 +343,7 @@ static enum ctl_exit redeem(struct joining *joining)
 
 	if (error != QR_OK)
 		ctl_complain("%s", seal_start_problem(error));
-	if (error != QR_OK || !can_take_key(joining) ||
-	    !ctl_invitation_read(arguments->code, &invitation) ||
+	if (error != QR_OK || !can_take_key(joining) || !take_code(arguments->code, &invitation) ||
 	    (joining->host == NULL && !choose_host(joining, NULL)))
 		return CTL_EXIT_FAILED;
 	request.body = body = addresses_of(joining);
@@ -457,19 +473,16 @@ static void read_code(void *field, char *text, struct argp_state *state)
 {
 	struct ctl_invitation unused;
 
-	if (!ctl_invitation_read(text, &unused)) {
-		ctl_usage_refuse(
-			state,
-			"a code has %d hexadecimal digits: copy it from 'quorate node invite'",
-			CTL_INVITATION_DIGITS);
-	}
+	if (strcmp(text, "-") != 0 && !ctl_invitation_read(text, &unused))
+		ctl_usage_refuse(state, CODE_HINT, CTL_INVITATION_DIGITS);
 	*(const char **)field = text;
 }
 
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "HOST:PORT", "which cluster? give the address of one of its nodes", CTL_AT(name),
 	 NULL},
-	{"code", 0, "CODE", "from 'quorate node invite'", CTL_AT(code), read_code},
+	{"code", 0, "CODE", "from 'quorate node invite'; '-' reads it from standard input",
+	 CTL_AT(code), read_code},
 	{"no-rebalance", 0, NULL, "with a code: move no replicas to this node",
 	 CTL_AT(no_rebalance), NULL},
 	{"host", 0, "ADDRESS:PORT",

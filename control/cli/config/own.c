@@ -199,10 +199,14 @@ bool ctl_own_write(const char *file, const char *text)
 {
 	char *target = realpath(file, NULL);
 	char *half = ctl_heap_print("%s.tmp", target != NULL ? target : file);
-	FILE *stream = fopen(half, "we");
-	bool written = stream != NULL && fputs(text, stream) >= 0 && fflush(stream) == 0;
 	struct stat old;
+	FILE *stream;
+	bool written;
 
+	/* Root may write in another user's directory, and must not follow a link there. */
+	(void)unlink(half);
+	stream = fopen(half, "wxe");
+	written = stream != NULL && fputs(text, stream) >= 0 && fflush(stream) == 0;
 	if (written && stat(file, &old) == 0) {
 		(void)!fchown(fileno(stream), old.st_uid, old.st_gid);
 		(void)fchmod(fileno(stream), old.st_mode & ALLPERMS);

@@ -47,12 +47,13 @@ static void a_code_reads_as_people_copy_it(void **state)
 		assert_false(ctl_invitation_read(wrong[i], &read));
 }
 
-static void a_request_counts_unchanged_and_under_any_key_of_the_ring(void **state)
+static void a_request_counts_unchanged_and_outside_a_rotation(void **state)
 {
 	static const char *const members[] = {"host", "invitation", "public_key", "proof", "rack"};
-	const struct seal_keyring ring = ring_of(1, 2);
-	const struct seal_keyring foreign = ring_of(3, 2);
-	const struct ctl_invitation issued = ctl_invitation_issue(&ring.keys[1], EXPIRY_S);
+	const struct seal_keyring ring = ring_of(1, 1);
+	const struct seal_keyring rotating = ring_of(1, 2);
+	const struct seal_keyring foreign = ring_of(3, 1);
+	const struct ctl_invitation issued = ctl_invitation_issue(&ring.keys[0], EXPIRY_S);
 	struct ctl_invitation found;
 	struct seal_secret private_key;
 	json_t *request = signed_request(&issued, &private_key);
@@ -63,6 +64,7 @@ static void a_request_counts_unchanged_and_under_any_key_of_the_ring(void **stat
 	assert_memory_equal(&found, &issued, sizeof(found));
 	assert_int_equal(ctl_invitation_expiry_s(&found), EXPIRY_S);
 	assert_false(ctl_invitation_verify(&foreign, request, &found));
+	assert_false(ctl_invitation_verify(&rotating, request, &found));
 	(void)json_object_set_new(other, "host", json_string("10.0.0.3:7100"));
 	(void)json_object_set_new(other, "rack", json_string("b"));
 	(void)json_object_set_new(other, "invitation",
@@ -112,7 +114,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_code_reads_as_people_copy_it),
-		cmocka_unit_test(a_request_counts_unchanged_and_under_any_key_of_the_ring),
+		cmocka_unit_test(a_request_counts_unchanged_and_outside_a_rotation),
 		cmocka_unit_test(an_answer_needs_both_the_code_and_the_private_key),
 	};
 
