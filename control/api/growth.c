@@ -99,11 +99,10 @@ static bool is_invited(const struct ctl_http_call *call, const struct seal_keyri
 /* A node that joins again at its address keeps its number, so the earlier one must be gone. */
 static bool is_vacant(const struct ctl_http_call *call, const struct ctl_address *host)
 {
-	const struct ctl_picture *picture = ctl_watch_next(call->daemon->watch, CTL_API_SECOND);
+	const struct ctl_picture *picture =
+		ctl_watch_settled(call->daemon->watch, CTL_API_PATIENCE);
 	qr_node running = 0;
 
-	if (picture == NULL)
-		picture = ctl_watch_take(call->daemon->watch);
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
 		const struct ctl_member *member = &picture->cluster->members[i];
 
@@ -239,12 +238,11 @@ static json_t *plan_json(const struct ctl_rebalance_plan *plan, const struct ctl
 static json_t *rehearse(const struct ctl_http_call *call, unsigned replicas)
 {
 	struct ctl_round round = {.daemon = call->daemon,
-				  .picture = ctl_watch_next(call->daemon->watch, CTL_API_SECOND)};
+				  .picture =
+					  ctl_watch_settled(call->daemon->watch, CTL_API_PATIENCE)};
 	struct ctl_rebalance_plan plan;
 	json_t *answer = NULL;
 
-	if (round.picture == NULL)
-		round.picture = ctl_watch_take(call->daemon->watch);
 	plan = ctl_rebalance_plan(&round, replicas);
 	if (qr_nodes_count(plan.placement.among) >= replicas) {
 		answer = plan_json(&plan, round.picture->cluster);

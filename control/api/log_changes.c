@@ -288,14 +288,13 @@ static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes name
 static json_t *place(const struct ctl_http_call *call, const struct log_request *request,
 		     qr_group *ret_first)
 {
-	const struct ctl_picture *picture = ctl_watch_next(call->daemon->watch, CTL_API_SECOND);
+	const struct ctl_picture *picture =
+		ctl_watch_settled(call->daemon->watch, CTL_API_PATIENCE);
 	struct ctl_placement placement;
 	unsigned replicas = (unsigned)request->replicas;
 	json_t *lists;
 	bool taken;
 
-	if (picture == NULL)
-		picture = ctl_watch_take(call->daemon->watch);
 	/* what the picture has of logs, the state has to have; in vain: the record will tell */
 	(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
 	placement = look_around(call->daemon, picture);

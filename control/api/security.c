@@ -146,9 +146,7 @@ void ctl_api_put_security(const struct ctl_http_call *call)
 		return;
 	mode = ctl_identity_policy(ctl_state_identity(ctl_ledger_lock(daemon->ledger)))->mode;
 	ctl_ledger_unlock(daemon->ledger);
-	picture = ctl_watch_next(daemon->watch, CTL_API_PATIENCE);
-	if (picture == NULL)
-		picture = ctl_watch_take(daemon->watch);
+	picture = ctl_watch_settled(daemon->watch, CTL_API_PATIENCE);
 	if ((wish.mode <= mode || are_ready(call, picture, wish.mode)) &&
 	    ctl_api_command(call, "security.mode",
 			    json_pack("{s:s}", "mode", seal_mode_name(wish.mode)), NULL)) {

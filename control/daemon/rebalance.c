@@ -331,6 +331,8 @@ enum ctl_operation_state ctl_rebalance_advance(struct ctl_rebalance *rebalance,
 		rebalance->progress = round->now;
 	if (others != CTL_OPERATION_DONE)
 		return others;
+	if (round->picture->is_doubtful)
+		return CTL_OPERATION_RUNNING;
 	update_plan(rebalance, round);
 	if (rebalance->awaited != 0) {
 		if (!qr_nodes_has(rebalance->plan.placement.among, rebalance->awaited))

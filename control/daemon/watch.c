@@ -26,10 +26,12 @@
 #define UNATTENDED_PER_PARTITION (20 * MILLISECOND)
 #define UNATTENDED_MAX (25000 * MILLISECOND)
 #define PATIENCE (400 * MILLISECOND) /* for a node that neither answers nor refuses */
+#define DOUBTFUL_MAX 8u /* pictures that such a node may miss before it counts as gone */
 
 struct ctl_watch {
 	qr_nodes old; /* nodes stay old while they do not answer; only take_picture uses this */
-	struct ctl_cluster *configured; /* what the configuration says: each picture begins so */
+	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; likewise */
+	struct ctl_cluster *configured;	  /* what the configuration says: each picture begins so */
 	pthread_t thread;
 	pthread_mutex_t more_lock; /* over the two behind it, and while they are called */
 	ctl_watch_more more;
@@ -70,6 +72,21 @@ static void destroy_picture(struct ctl_picture *picture)
 	free(picture);
 }
 
+static void count_silence(struct ctl_watch *watch, struct ctl_picture *picture)
+{
+	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
+		const struct ctl_member *member = &picture->cluster->members[i];
+		uint32_t *missed = &watch->missed[member->endpoint.node];
+
+		if (ctl_cluster_present(member) != 0) {
+			*missed = 0;
+		} else if (!member->cores[0].refused && *missed < DOUBTFUL_MAX) {
+			++*missed;
+			picture->is_doubtful = true;
+		}
+	}
+}
+
 /*
  * NULL: there is no socket to ask with, which has been told.
  * @param before  what need not be asked anew; NULL: nothing.
@@ -101,6 +118,7 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 		return NULL;
 	}
 	watch->old = ctl_rules_old_nodes(picture->cluster);
+	count_silence(watch, picture);
 	picture->taken_ms = ctl_clock_wall_ms();
 	ctl_health_problems(picture->cluster, &picture->problems);
 	ctl_health_warnings(picture->cluster, &picture->warnings);
@@ -208,6 +226,17 @@ const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
 		picture = take_newest(watch);
 	(void)pthread_mutex_unlock(&watch->lock);
 	return picture;
+}
+
+const struct ctl_picture *ctl_watch_settled(struct ctl_watch *watch, qr_ns timeout)
+{
+	const struct ctl_picture *picture = ctl_watch_next(watch, timeout);
+
+	for (uint32_t i = 0; picture != NULL && picture->is_doubtful && i < DOUBTFUL_MAX; i++) {
+		ctl_watch_release(watch, picture);
+		picture = ctl_watch_next(watch, timeout);
+	}
+	return picture != NULL ? picture : ctl_watch_take(watch);
 }
 
 /* Until it is time for another one, or somebody wants it. False: the watch stops. */

@@ -18,7 +18,8 @@ struct ctl_picture {
 	struct ctl_findings problems;
 	struct ctl_findings warnings;
 	struct ctl_member_views members; /* of all groups */
-	uint32_t references;		 /* the watch's */
+	bool is_doubtful; /* a node has only just fallen silent, and may be slow rather than gone */
+	uint32_t references; /* the watch's */
 };
 
 struct ctl_watch;
@@ -50,5 +51,10 @@ void ctl_watch_release(struct ctl_watch *watch, const struct ctl_picture *pictur
  * `timeout`. To be released. Any thread.
  */
 const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout);
+/**
+ * A picture for a lasting decision: the next one that is not doubtful. If one takes longer than
+ * `timeout`, the newest. To be released. Any thread.
+ */
+const struct ctl_picture *ctl_watch_settled(struct ctl_watch *watch, qr_ns timeout);
 
 #endif

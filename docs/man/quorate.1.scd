@@ -154,6 +154,7 @@ The name then stays taken, and the same command continues. If a member runs an o
 *--partitions*=_N_, *--replicas*=_N_, *--nodes*=_N_,_M_,...
 	How many partitions (1 to 1024, default 1), how many replicas of each (1 to 7, default 3, or all nodes if there are fewer), and which nodes
 	may hold them (default: those that hold least). With *--nodes* and without *--replicas*, each of these nodes gets a replica.
+	If a node has only just fallen silent, the command waits about three seconds for it.
 	With *alter*, *--nodes* places the added partitions, which get as many replicas as partition 0 has voters.
 
 *--retention-bytes*=_SIZE_, *--retention-age*=_TIME_

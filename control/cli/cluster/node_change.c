@@ -39,28 +39,31 @@ static const char remove_doc[] = "Remove a drained node for good. Its number is 
 
 char *ctl_node_find_seed(struct ctl_options *options)
 {
-	char *seed = NULL;
+	struct ctl_address seed = {0};
 	const json_t *node;
 	json_t *answer;
 	size_t i;
 
 	if (ctl_api_call(options, NULL, &answer, "/v1/nodes?fresh=1") != CTL_EXIT_OK)
 		return NULL;
+	/* The seed goes into a command for root, so it must be nothing but an address. */
 	json_array_foreach(json_object_get(answer, "nodes"), i, node)
 	{
-		const char *control = ctl_json_word(node, "control");
+		bool is_up = strcmp(ctl_json_word(node, "state"), "up") == 0;
 		struct ctl_address address;
 
-		/* The seed goes into a command for root, so it must be nothing but an address. */
-		if (seed == NULL && ctl_units_parse_address(control, &address) &&
-		    strcmp(ctl_json_word(node, "state"), "up") == 0)
-			seed = ctl_heap_print("%s",
-					      ctl_units_address(address.ip, address.port).text);
+		if ((is_up || seed.port == 0) &&
+		    ctl_units_parse_address(ctl_json_word(node, "control"), &address)) {
+			seed = address;
+			if (is_up)
+				break;
+		}
 	}
 	json_decref(answer);
-	if (seed == NULL)
-		ctl_complain("no node is up: see 'quorate status'");
-	return seed;
+	if (seed.port != 0)
+		return ctl_heap_print("%s", ctl_units_address(seed.ip, seed.port).text);
+	ctl_complain("no node has a control daemon: see 'quorate status'");
+	return NULL;
 }
 
 /* Ask for the place of a node, old or new. */

@@ -392,6 +392,11 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
 	return ctl_watch_take(watch);
 }
 
+const struct ctl_picture *ctl_watch_settled(struct ctl_watch *watch, qr_ns timeout)
+{
+	return ctl_watch_next(watch, timeout);
+}
+
 const struct ctl_picture *ctl_watch_peek(struct ctl_watch *watch)
 {
 	return ctl_watch_take(watch);

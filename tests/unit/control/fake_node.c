@@ -476,7 +476,7 @@ static void *serve(void *context)
 		if (got <= 0)
 			continue;
 		fake->seen++;
-		if (fake->seen > fake->ignored)
+		if (fake->seen > fake->ignored && !atomic_load(&fake->deaf))
 			take_and_wake(&exchange, data, (size_t)got, &waiting);
 	}
 	return NULL;

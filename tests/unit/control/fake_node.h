@@ -56,6 +56,7 @@ struct fake_node {
 	atomic_bool opaque;	      /* it gives them as a producer's batches, verbatim */
 	atomic_bool stuck;	      /* who reads next gets nothing new, ever; others do */
 	in_port_t stuck_port;
+	atomic_bool deaf; /* answers nothing */
 	atomic_bool stop;
 	pthread_t thread;
 

@@ -244,6 +244,31 @@ static void a_node_that_is_away_is_told(void **state)
 	fake_node_start(&fake, 0); /* for tear_down */
 }
 
+/* The node misses as many pictures as the context says. */
+static void stall(void *context, struct ctl_cluster *cluster)
+{
+	int *left = context;
+
+	(void)cluster;
+	atomic_store(&fake.deaf, (*left)-- > 0);
+}
+
+static void a_decision_waits_for_a_slow_node_but_not_for_ever(void **state)
+{
+	(void)state;
+	for (int is_gone = 0; is_gone <= 1; is_gone++) {
+		const struct ctl_picture *picture;
+		int left = is_gone ? 1000 : 2;
+
+		ctl_watch_add_logs(watch, stall, &left);
+		picture = ctl_watch_settled(watch, PATIENCE);
+		ctl_watch_add_logs(watch, NULL, NULL);
+		assert_false(picture->is_doubtful);
+		assert_int_equal(picture->cluster->replica_count, is_gone ? 0 : FAKE_PARTITIONS);
+		ctl_watch_release(watch, picture);
+	}
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -258,6 +283,7 @@ int main(void)
 		TEST(many_partitions_are_looked_at_when_somebody_asks),
 		TEST(many_look_at_once),
 		TEST(a_node_that_is_away_is_told),
+		TEST(a_decision_waits_for_a_slow_node_but_not_for_ever),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
