@@ -401,7 +401,7 @@ class Cluster:
 
     def link(self, state, node, peer):
         """Close (down) or open (up) the link to a peer at this node's end."""
-        self.quorate("link", state, "--node", str(node), "--peer", str(peer))
+        self.quorate("link", state, "--node", str(node), "--peer", str(peer), "--timeout", "60")
 
     def wait_converged(self, log="demo", timeout_s=60, partition=0):
         """All replicas have, durable and committed, the same log."""

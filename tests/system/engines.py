@@ -48,12 +48,15 @@ def strand(nodes, append):
   """Of four nodes, leave only a replica that has missed `append` in reach of a quorum. Returns it, and the dead leader."""
   leader = nodes.leader()
   stale, *fresh = others(nodes, leader)
-  nodes.link("down", stale, leader)
-  nodes.link("down", *fresh)
+  for peer in (leader, *fresh):
+    nodes.link("down", stale, peer)
   append()
   replicas = nodes.replicas()
   check(all(replicas[stale]["last"] < replicas[node]["last"] for node in fresh), f"node {stale} is not behind: {replicas}")
+  nodes.link("down", *fresh)
   nodes.kill(leader)
+  for peer in fresh:
+    nodes.link("up", stale, peer)
   return stale, leader
 
 
@@ -105,7 +108,7 @@ def stale_replica_needs_a_snapshot():
 def two_of_four():
   """With a commit quorum of 2, two of four nodes keep serving, but elect nobody; a third one does"""
   for engine in ("raft", "paxos"):
-    with tap.small_cluster(TIMERS, nodes=4, logs=("demo:commit_quorum=2",), engine=engine) as nodes:
+    with tap.small_cluster(tap.STEADY, nodes=4, logs=("demo:commit_quorum=2",), engine=engine) as nodes:
       nodes.start()
       nodes.wait_rules(engine, 2)
       with Stream(nodes, "one", rate=1000) as stream, Witness(nodes) as witness:

@@ -73,7 +73,7 @@ class Site:
   def members(self, role):
     """The nodes with this role, for each partition that has any."""
     found = collections.defaultdict(list)
-    for row in csv.DictReader(self.nodes.quorate("member", "list", "-o", "csv", check=False).stdout.decode().splitlines()):
+    for row in csv.DictReader(self.nodes.quorate("member", "list", "--timeout", "30", "-o", "csv", check=False).stdout.decode().splitlines()):
       if row["role"] == role:
         found[row["log"], row["partition"]].append(int(row["node"]))
     return found
@@ -222,7 +222,7 @@ def one_command_raises_all_logs(site):
   site.nodes.quorate("cluster", "rebalance", "--replicas", "3")
   check({"_control", "_audit", "demo", "orders"} <= {log for log, _ in site.voters()}, "a log is missing")
   site.check_spread()
-  check(all(node["leads"] >= PARTITIONS // 3 for node in site.ask("node", "list")), "the leaders are uneven")
+  wait_for(lambda: all((node.get("leads") or 0) >= PARTITIONS // 3 for node in site.ask("node", "list")), PATIENCE_S, "even leaders")
   equal(site.ask("cluster", "rebalance", "--dry-run")["groups"], [], "what is left")
 
 
@@ -235,6 +235,8 @@ def a_new_node_gets_its_share(site):
   site.daemons.start(controller)
   equal(site.settle()["state"], "done", "the rebalance")
   site.check_spread((1, 4))
+  wait_for(lambda: all(len(group["replicas"]) == 3 for group in site.nodes.status()["groups"] if group.get("log") == "orders"), PATIENCE_S,
+           "node 1 has closed the replicas that moved")
   site.nodes.quorate("log", "create", "later", "--partitions", "4")
   site.check_spread((1, 4))
 

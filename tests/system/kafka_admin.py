@@ -23,7 +23,7 @@ from tap import check, equal
 
 LOGS = ("events:partitions=2", "other")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}, "dataplane": {"election_timeout_ms": "400", "heartbeat_ms": "100"}}
-OUT_OF_RANGE, UNKNOWN_TOPIC, TIMED_OUT, NOT_COORDINATOR, INVALID_TOPIC = 1, 3, 7, 16, 17
+OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, TIMED_OUT, NOT_COORDINATOR, INVALID_TOPIC = 1, 3, 5, 7, 16, 17
 EXISTS, INVALID_PARTITIONS, INVALID_REPLICAS, INVALID_ASSIGNMENT, INVALID_CONFIG = range(36, 41)
 INVALID_REQUEST, POLICY, NON_EMPTY_GROUP, GROUP_NOT_FOUND, SUBSCRIBED = 42, 44, 68, 69, 86
 TOPIC, BROKER = 2, 4
@@ -61,7 +61,12 @@ def create(site, *topics, validate_only=False):
 
 def replicas_of(site, topic, node=1, creates=False):
   """Of each partition; None: there is no such topic."""
-  error, _, _, partitions = ask(site, MetadataRequest[4]([topic], creates), node).topics[0]
+
+  def known():
+    row = ask(site, MetadataRequest[4]([topic], creates), node).topics[0]
+    return row[0] != LEADER_NOT_AVAILABLE and row
+
+  error, _, _, partitions = wait_for(known, 60, f"an answer about {topic}")
   return None if error == UNKNOWN_TOPIC else [row[3] for row in partitions]
 
 

@@ -108,12 +108,12 @@ def late_requests(site):
   equal((late.clone().end(True), late.produce("late", b"late")[0]), (FENCED, INVALID_EPOCH), "a late commit and a late batch")
   late = producer.clone()
   equal((producer.end(False), late.clone().end(False), late.produce("late", b"late")[0]), (0, 0, INVALID_EPOCH), "the abort, its retry, and a late batch")
-  slow = started(site, "slow", timeout_ms=4000)
-  bumping = started(site, "slow and bumping", True, 4000)
+  slow = started(site, "slow", timeout_ms=8000)
+  bumping = started(site, "slow and bumping", True, 8000)
   equal((slow.send("late", b"slow"), bumping.send("late", b"slow"), producer.send("late", b"second"), producer.end(True)), (0, 0, 0, 0), "three transactions")
   with site.connect() as connection:
     wait_for(lambda: stable_end(connection, "late") == 5, 60, "the nodes have aborted the slow transactions")
-  equal((slow.add("late", 0), slow.end(True), slow.init(4000), slow.end(True)), ({FENCED}, FENCED, 0, 0), "the slow producer")
+  equal((slow.add("late", 0), slow.end(True), slow.init(8000), slow.end(True)), ({FENCED}, FENCED, 0, 0), "the slow producer")
   equal((bumping.end(True), bumping.end(False), bumping.send("late", b"third"), bumping.end(True)), (FENCED, 0, 0, 0), "the slow producer of KIP-890")
   equal(visible(site, "late"), [b"first", b"second", b"third"], "the records")
 

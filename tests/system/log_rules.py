@@ -80,7 +80,7 @@ def irreplaceable(daemons):
 
 @contextlib.contextmanager
 def make():
-  with tap.small_cluster({"control": {"nodes": "1", "spare": "2"}}, nodes=4) as nodes, Daemons(nodes) as daemons:
+  with tap.small_cluster({**tap.STEADY, "control": {"nodes": "1", "spare": "2"}}, nodes=4) as nodes, Daemons(nodes) as daemons:
     nodes.start()
     daemons.start()
     yield daemons

@@ -225,7 +225,7 @@ def the_guide_makes_a_cluster(rig):
       equal(machines[node].run(join), f"this machine is node {node}, and runs", "what the command says")
     machines[3].run(step("rebalance").splitlines()[0])
     healthy(machines[2])
-    equal(machines[3].run("quorate member list -o csv | cut -d, -f4 | sort -u").split(), ["role", "voter"], "the members")
+    equal(machines[3].run("quorate member list --timeout 30 -o csv | cut -d, -f4 | sort -u").split(), ["role", "voter"], "the members")
     first.run("quorate member transfer events 2")
     end = first.run("quorate read events --last 1")
     wait_for(lambda: first.run("quorate read events --last 1") != end, 60, "a record under the new leader")

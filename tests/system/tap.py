@@ -30,6 +30,7 @@ SMALL = {"storage": {"segment": "2M", "stride": "1M", "window": "4M", "entry_max
 
 # Nobody is taken for dead for want of a core: who leads, leads on, unless a test has its way.
 PATIENT = {"dataplane": {"election_timeout_ms": "1000", "heartbeat_ms": "100"}}
+STEADY = {"dataplane": {"election_timeout_ms": "3000", "heartbeat_ms": "100"}}  # for a leader that could not be replaced
 
 
 class Skip(Exception):
