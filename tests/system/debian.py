@@ -65,6 +65,10 @@ def bootstrap(cache, release="bookworm"):
     (cache / "done").touch()
   for name in ("archives", "lists"):
     (cache / name / "partial").mkdir(parents=True, exist_ok=True)
+  objects = Path.home() / ".cache/quorate" / f"ccache-{release}"  # shared by all checkouts
+  objects.mkdir(parents=True, exist_ok=True)
+  (cache / "ccache").unlink(missing_ok=True)
+  (cache / "ccache").symlink_to(objects)
   (base / "etc/apt/sources.list").write_text("".join(f"deb {address} {suite} main\n" for address, suite in sources))
   proxies = output("apt-config", "dump", "Acquire::http", "Acquire::https")
   (base / "etc/apt/apt.conf.d/99test").write_text(proxies + 'Acquire::Languages "none";\nDPkg::Options { "--force-unsafe-io"; };\nDpkg::Use-Pty "0";\n')

@@ -1,16 +1,20 @@
 #!/usr/bin/env python3
-"""The README's first steps, the packages and the library for arm64, on a new Debian 13. Each test builds the tree once,
-so CI has no time for them."""
+"""The README's first steps, the packages and the library for arm64, on a new Debian 13.
+
+Each test builds the tree once, so CI has time only for the first, which --first selects.
+"""
 
 import contextlib
 import subprocess
+import sys
 from pathlib import Path
 
 import tap
 from debian import Machine, bootstrap
-from tap import BUILD, SOURCE, check
+from tap import BUILD, SOURCE, check, equal
 
 CACHE = Path(BUILD, "debian13-machine")
+DEMO, APPEND = (line.partition("#")[0].strip() for line in Path(SOURCE, "README.md").read_text(encoding="utf-8").split("```\n")[1].splitlines()[:2])
 CROSS_FILE = """
 [binaries]
 c = 'aarch64-linux-gnu-gcc'
@@ -27,10 +31,10 @@ endian = 'little'
 
 
 def first_record(machine):
-  """scripts/demo installs what it needs, builds and passes; quorate dev then takes a record"""
-  machine.run("cd /srv; scripts/demo --records 100000", online=True)
-  said = machine.run("cd /srv; PATH=$PWD/build/control:$PATH quorate dev -- sh -c 'echo hello | quorate append events; quorate read events'")
-  check(said.endswith("hello"), said)
+  """The README's first command installs what it needs, builds and passes, and its second one appends a record"""
+  machine.run(f"cd /srv; {DEMO} --records 100000", online=True)
+  machine.run(f"cd /srv; {APPEND}")
+  equal(machine.run("cd /srv; build/control/quorate dev -- quorate read events"), "hello", "the log")
 
 
 def arm64_client(machine):
@@ -63,8 +67,10 @@ def new_machine():
   with Machine(CACHE) as machine:
     tree = subprocess.run("git ls-files -z | tar --null --files-from - --create", shell=True, cwd=SOURCE, check=True, stdout=subprocess.PIPE).stdout
     machine.run("tar -C /srv -x", stdin=tree)
+    machine.apt("update")
+    machine.apt("install ccache")
     yield machine
 
 
 if __name__ == "__main__":
-  tap.run([first_record, arm64_client, packages], new_machine)
+  tap.run([first_record] if "--first" in sys.argv else [first_record, arm64_client, packages], new_machine)

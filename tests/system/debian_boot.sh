@@ -1,7 +1,8 @@
 #!/bin/sh
 # The first process of a machine of debian.py: Debian's systemd, on a root of its own.
 # Usage: debian_boot.sh CACHE DIRECTORY   in new namespaces of everything but users
-#   CACHE      base/ is a Debian system, which stays as it is; archives/ and lists/ keep what apt downloads
+#   CACHE      base/ is a Debian system, which stays as it is; archives/ and lists/ keep what apt downloads,
+#              and ccache/ what the compiler makes
 #   DIRECTORY  changes/ takes all that the machine writes
 #
 # The machine cannot reach the real one's files, devices, kernel settings, modules or clock.
@@ -15,6 +16,7 @@ mount -t overlay none -o "lowerdir=$cache/base,upperdir=changes,workdir=work" ro
 cd root
 mount --bind "$cache/archives" var/cache/apt/archives
 mount --bind "$cache/lists" var/lib/apt/lists
+mount --bind -o X-mount.mkdir "$cache/ccache" root/.cache/ccache
 mount -t proc none proc
 mount --bind -o ro proc/sys proc/sys
 mount -t sysfs -o ro none sys

@@ -41,5 +41,22 @@ def from_elsewhere():
         equal(asked_for("test", programs) & {"nodejs", "npm"}, wanted, f"with {programs}")
 
 
+def another_distribution():
+    """without dpkg, only what the build lacks is named, and a complete machine passes"""
+    def run(absent):
+        with tempfile.TemporaryDirectory(dir=tap.BUILD) as path:
+            for tool in ("bash", "dirname", "sed"):
+                os.symlink(shutil.which(tool), f"{path}/{tool}")
+            for tool in {"cc", "meson", "ninja", "pkg-config", "python3", "scdoc"} - set(absent):
+                with open(os.open(f"{path}/{tool}", os.O_WRONLY | os.O_CREAT, 0o700), "w", encoding="ascii") as out:
+                    out.write(f'#!/bin/bash\n[[ " {" ".join(absent)} " != *" $2 "* ]]\n')
+            done = subprocess.run([f"{tap.SOURCE}/scripts/install-deps", "build"], env={"PATH": path}, capture_output=True,
+                                  text=True, check=False, timeout=60)
+        return done.returncode, [line.strip() for line in done.stderr.splitlines()[1:]]
+
+    equal(run([]), (0, []), "with everything")
+    equal(run(["libdpdk", "scdoc"]), (2, ["libdpdk.pc (in Debian's libdpdk-dev)", "scdoc (in Debian's scdoc)"]), "without two")
+
+
 if __name__ == "__main__":
-    tap.run([kinds, from_elsewhere])
+    tap.run([kinds, from_elsewhere, another_distribution])

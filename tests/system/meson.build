@@ -187,5 +187,8 @@ foreach name, fields : cluster_tests
   }}
 endforeach
 
-# It builds its own programs, and installs them on a system that it bootstraps.
-package_tests = {'package': {'script': files('package.py'), 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600}}
+# They build their own programs, and run them on systems that they bootstrap.
+package_tests = {
+  'package': {'script': files('package.py'), 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600},
+  'debian13': {'script': files('debian13.py'), 'args': ['--first'], 'heavy': true, 'env': {'PYTHONDONTWRITEBYTECODE': '1'}, 'timeout': 600},
+}
