@@ -279,7 +279,11 @@ def refusals(world):
             (f"GET {prefix}/", "X-Forwarded-For: 10.0.0.9\r\n", 403, "not-local"),
             (f"GET /v1/services/{'n' * 129}/call/", "", 400, "bad-name"),
             ("GET /v1/services/unknown/call/", "", 404, "no-such-service")]:
-        problem(world.ask(line, headers), status, code)
+        wire = world.ask(line, headers)
+        if code.endswith("-malformed") and wire.get("content-type") is None:  # libmicrohttpd 1.0 answers by itself
+            equal(wire.status, 301 if "/a b" in line else 400, line)
+        else:
+            problem(wire, status, code)
     equal(upstream.requests, [], "requests at the instance")
     services.deregister(world.api, prefix.split("/")[3], "i0")
     problem(world.ask(f"GET {prefix}/"), 503, "no-instance")

@@ -31,7 +31,8 @@
 #define MILLISECOND 1000000u
 #define RAISE "raise the daemon's limits"
 #define NEVER UINT64_MAX
-#define EVENTS_MAX 64 /* in one call: a handshake of TLS takes milliseconds */
+#define CURL_TOO_LARGE 100 /* CURLE_TOO_LARGE, which Debian 12's header lacks */
+#define EVENTS_MAX 64	   /* in one call: a handshake of TLS takes milliseconds */
 
 struct transfer {
 	struct ctl_prober *prober;
@@ -264,8 +265,8 @@ static struct ctl_probe_result judge_end(const struct transfer *transfer, CURLco
 	}
 	if (code == CURLE_SSL_CONNECT_ERROR)
 		return result_of(CTL_PROBE_FAILED, "the TLS handshake failed");
-	/* libcurl calls a single line that is too long a lack of memory */
-	if (transfer->head_bytes > CTL_PROBER_ANSWER_MAX ||
+	/* Before version 8.6, libcurl calls a single line that is too long a lack of memory. */
+	if (transfer->head_bytes > CTL_PROBER_ANSWER_MAX || (int)code == CURL_TOO_LARGE ||
 	    (code == CURLE_OUT_OF_MEMORY && transfer->has_socket))
 		return result_of(CTL_PROBE_FAILED, "the headers of the answer exceed 64 KiB");
 	if (code == CURLE_UNSUPPORTED_PROTOCOL || code == CURLE_WEIRD_SERVER_REPLY)

@@ -4,6 +4,7 @@
 
 #include "tests/unit/unit.h"
 
+#include <microhttpd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -242,6 +243,14 @@ static void who_waits_for_leave_to_send_gets_it(void **state)
 	(void)close(connection);
 }
 
+/* Since version 1.0, libmicrohttpd refuses some requests before the server sees them. */
+static bool is_refusal(const struct http_reply *reply, int status, const char *code)
+{
+	if (MHD_VERSION >= 0x01000000 && strstr(reply->text, "<html>") != NULL)
+		return reply->status == 400;
+	return http_is_problem(reply, status, code);
+}
+
 /* RFC 9112 3.2 and 6: what two programs could read in two ways is refused, and the connection goes.
  */
 static void what_can_be_read_in_two_ways_is_refused(void **state)
@@ -263,7 +272,7 @@ static void what_can_be_read_in_two_ways_is_refused(void **state)
 	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct http_reply reply = ask("POST /echo", cases[i].headers, i == 4 ? "{}" : NULL);
 
-		if (!http_is_problem(&reply, cases[i].status, cases[i].code))
+		if (!is_refusal(&reply, cases[i].status, cases[i].code))
 			fail_msg("%s: %s", cases[i].headers, reply.text);
 		http_reply_fini(&reply);
 	}
@@ -384,7 +393,7 @@ static void http_1_1_without_a_host_is_refused(void **state)
 	(void)state;
 	http_send(connection, "GET /constant HTTP/1.1\r\nConnection: close\r\n\r\n");
 	reply = http_receive(connection);
-	assert_true(http_is_problem(&reply, 400, "host-missing"));
+	assert_true(is_refusal(&reply, 400, "host-missing"));
 	http_reply_fini(&reply);
 }
 
