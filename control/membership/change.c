@@ -201,14 +201,13 @@ static char *stalled(const struct ctl_member_changes *change, const struct ctl_m
 	bool old_is_gone = goal->verb == CTL_CHANGE_REPLACE && !qr_nodes_has(members, goal->old);
 	struct ctl_nodes_text text = ctl_units_nodes(nodes);
 	unsigned long long end = last;
-	char *where =
-		match != 0 ? ctl_member_report_say(nodes, "[stays|stay] at entry %llu of %llu",
-						   (unsigned long long)match, end)
-			   : ctl_member_report_say(nodes,
-						   "[has nothing yet|do not all have something] of "
-						   "%llu entries, or the leader does not hear "
-						   "[it|them all]",
-						   end);
+	char *where = match != 0
+			      ? ctl_member_report_say(nodes, "[stays|stay] at entry %llu of %llu",
+						      (unsigned long long)match, end)
+			      : ctl_member_report_say(nodes,
+						      "[has|include one that has] none of the %llu "
+						      "entries yet, or the leader does not hear it",
+						      end);
 	char *again = old_is_gone ? ctl_heap_print("'quorate member add %s %s'", change->order->log,
 						   text.text)
 				  : ctl_heap_print("the same command");

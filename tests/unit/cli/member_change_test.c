@@ -631,7 +631,7 @@ static void who_has_nothing_is_not_at_an_entry(void **state)
 	leader.members.match = 0;
 	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_FAILED);
 	expect_said(
-		"node 2 has nothing yet of 100 entries, or the leader does not hear it; it is a "
+		"node 2 has none of the 100 entries yet, or the leader does not hear it; it is a "
 		"learner until it has kept up");
 }
 
