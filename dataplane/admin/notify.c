@@ -73,6 +73,7 @@ bool dp_notify_is_temporary(enum qr_error error)
 /**
  * A pipe or terminal is opened anew, since O_NONBLOCK belongs to what all have in common that were
  * started with it, such as a shell. A socket cannot be; nor can what belongs to another user.
+ * Such a terminal stays blocking, because the programs that read from it would fail.
  */
 static void unblock(int fd)
 {
@@ -86,7 +87,8 @@ static void unblock(int fd)
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	opened = open(path, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	if (opened < 0) {
-		(void)fcntl(fd, F_SETFL, flags | O_NONBLOCK);
+		if (!isatty(fd))
+			(void)fcntl(fd, F_SETFL, flags | O_NONBLOCK);
 		return;
 	}
 	(void)dup2(opened, fd);

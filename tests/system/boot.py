@@ -270,8 +270,23 @@ def output_that_nobody_reads():
             os.close(writer)
 
 
+def a_terminal_of_another_user():
+    """A daemon that cannot open its terminal anew, as under sudo, leaves it blocking for the shell"""
+    screen, terminal = os.openpty()
+    os.fchmod(terminal, 0)
+    restricted = ["setpriv", "--bounding-set", "-dac_override"] if os.geteuid() == 0 else []
+    with one_node() as nodes, open(screen, "rb"), open(terminal, "wb"):
+        with subprocess.Popen(mortal([*restricted, *command(nodes, "quorated")]), stdin=subprocess.DEVNULL,
+                              stdout=terminal, stderr=terminal) as node:
+            try:
+                wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 60, "a healthy node")
+                check(os.get_blocking(terminal), "the shell's terminal no longer blocks")
+            finally:
+                node.kill()
+
+
 if __name__ == "__main__":
     tap.keep_mounts_private()
     tap.run([an_address_comes_later, an_interface_comes_later, a_port_is_free_later, a_directory_is_free_later,
              a_mistake_stays, a_cpu_of_others, no_sys_module, writes_that_stay_in_the_cache, no_descriptor_is_free,
-             output_that_nobody_reads])
+             output_that_nobody_reads, a_terminal_of_another_user])
