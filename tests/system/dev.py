@@ -4,6 +4,7 @@
 import contextlib
 import ctypes
 import errno
+import fcntl
 import json
 import os
 import shutil
@@ -105,18 +106,19 @@ def data_stays(user):
 
 
 def after_a_kill(user):
-  """A start waits for the servers of a killed run, which still have the ports and the files"""
+  """Paused servers end with the command. A start waits for those of a killed run, which still have the ports and the files"""
   with user.dev() as first:
-    slow = int(first.servers[1])
-    os.kill(slow, signal.SIGSTOP)
+    os.kill(int(first.servers[0]), signal.SIGSTOP)
+    output = os.open(Path(first.facts["config"]).with_name("output"), os.O_RDONLY)
     first.kill()
     first.wait(60)
-    with user.start("quorate", "dev", "--", "printenv", "QUORATE_DEV_PAGE") as second:
-      try:
-        said = second.stderr.readline()
-      finally:
-        os.kill(slow, signal.SIGCONT)
-      equal((second.communicate(timeout=120)[0], second.returncode), (first.facts["page"] + "\n", 0), f"the start that said {said!r}")
+  fcntl.flock(output, fcntl.LOCK_EX)  # as a server does that is slow to end
+  with user.start("quorate", "dev", "--", "printenv", "QUORATE_DEV_PAGE") as second:
+    said = second.stderr.readline()
+    os.close(output)
+    equal((second.communicate(timeout=120)[0], "waiting" in said), (first.facts["page"] + "\n", True), f"the start that said {said!r}")
+  with user.dev() as third:
+    os.kill(int(third.servers[0]), signal.SIGSTOP)
 
 
 def around_a_command(user):
@@ -208,6 +210,7 @@ def refusals(user):
   user.shell("mkdir -p other/1; echo mine >other/1/file")
   check("has other files" in user.run("quorate", "dev", "--data", "other", "--fresh", status=1), "no cause for the directory")
   equal(user.shell("find other -type f"), "other/1/file\n", "the directory's files")
+  check("choose another place" in user.run("quorate", "dev", "--data", "a ;b", status=1), "no cause for the name")
   with socket.create_server(("127.0.0.1", 8080)):
     check("ports are in use" in user.run("quorate", "dev", "--port", "8000", status=1), "no cause for the ports")
 
@@ -216,7 +219,8 @@ def refusals(user):
 def unprivileged():
   if "QUORATE_TEST_ISOLATED" not in os.environ:
     raise tap.Skip("needs root and namespaces")
-  subprocess.run("ip link set lo up && mount -t tmpfs none /tmp/quorate-65534 -o X-mount.mkdir,uid=65534,mode=700", shell=True, check=True)
+  subprocess.run("ip link set lo up && install -d -o 65534 -m 700 /tmp/quorate-65534 && mount -t tmpfs none /tmp/quorate-65534 -o uid=65534,mode=700",
+                 shell=True, check=True)
   with tempfile.TemporaryDirectory(prefix="quorate-", dir=scratch()) as directory:
     yield User(directory)
 

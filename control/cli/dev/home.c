@@ -31,6 +31,7 @@
 #define PORT_TRIES 100u
 #define PASSWORD_BYTES 15u
 #define LOCK_PAUSE_NS 10000000ull
+#define LOCK_QUIET_PAUSES 100u
 
 /* ---- ports ---- */
 
@@ -121,6 +122,16 @@ static bool make_directory(struct ctl_dev_home *home, const struct ctl_arguments
 	return home->directory != NULL;
 }
 
+static bool fits_config(const char *directory)
+{
+	if (strpbrk(directory, "$\"\n") == NULL && strstr(directory, " ;") == NULL &&
+	    strstr(directory, " #") == NULL)
+		return true;
+	ctl_complain("a configuration cannot name a directory with '$', '\"', ' ;', ' #' or a line "
+		     "break: choose another place with --data");
+	return false;
+}
+
 /* A start that failed early may have left an empty configuration. */
 static bool is_unused(const struct ctl_dev_home *home)
 {
@@ -166,10 +177,9 @@ static bool open_output(struct ctl_dev_home *home)
 		ctl_complain("%s cannot be written: %s", home->output_path, strerrordesc_np(errno));
 		return false;
 	}
-	for (bool is_said = false;
-	     flock(home->output_fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-	     is_said = true) {
-		if (!is_said)
+	for (uint32_t pauses = 0;
+	     flock(home->output_fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; pauses++) {
+		if (pauses == LOCK_QUIET_PAUSES)
 			ctl_complain("waiting until the servers of the last run have stopped");
 		if (ctl_interrupt_wait_until(ctl_clock_now() + LOCK_PAUSE_NS))
 			return false;
@@ -255,7 +265,7 @@ bool ctl_dev_home_open(struct ctl_dev_home *home, const struct ctl_arguments *ar
 	uint32_t port;
 
 	*home = (struct ctl_dev_home){.config_fd = -1, .output_fd = -1};
-	if (!make_directory(home, arguments))
+	if (!make_directory(home, arguments) || !fits_config(home->directory))
 		return false;
 	home->config_path = ctl_heap_print("%s/quorate.ini", home->directory);
 	if (!lock(home) || !open_output(home))

@@ -1,7 +1,7 @@
 /*
  * Owns the child processes of `quorate dev`. The servers have sessions of their own, so Ctrl-C
  * reaches only this process and the user's command, and the servers stop in order. If this process
- * is killed, the kernel sends them SIGTERM. It may be the first process of a container, so it also
+ * is killed, the kernel kills them too. It may be the first process of a container, so it also
  * reaps children that it has not started.
  */
 #include "control/cli/dev/processes.h"
@@ -60,7 +60,8 @@ bool ctl_dev_processes_init(struct ctl_dev_processes *processes, const struct ct
 	return true;
 }
 
-static pid_t fork_child(void)
+/** @param orphan_signal  what the child gets if this process ends first. */
+static pid_t fork_child(int orphan_signal)
 {
 	pid_t parent = getpid();
 	pid_t child;
@@ -78,7 +79,7 @@ static pid_t fork_child(void)
 	(void)signal(SIGINT, SIG_DFL);
 	(void)signal(SIGPIPE, SIG_DFL);
 	(void)mask(SIG_UNBLOCK, SIGCHLD);
-	if (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent)
+	if (prctl(PR_SET_PDEATHSIG, orphan_signal) != 0 || getppid() != parent)
 		_exit(CTL_EXIT_FAILED);
 	return 0;
 }
@@ -86,7 +87,7 @@ static pid_t fork_child(void)
 bool ctl_dev_start_server(struct ctl_dev_processes *processes, const char *build_folder,
 			  const char *const *words)
 {
-	pid_t pid = fork_child();
+	pid_t pid = fork_child(SIGKILL);
 
 	QR_ASSERT(processes->count < CTL_DEV_SERVERS_MAX);
 	if (pid == 0) {
@@ -189,7 +190,7 @@ bool ctl_dev_serve(struct ctl_dev_processes *processes, char **command)
 
 		/* As with system(3), the command decides what Ctrl-C means. */
 		(void)signal(SIGINT, SIG_IGN);
-		pid = fork_child();
+		pid = fork_child(SIGTERM);
 		if (pid == 0) {
 			(void)execvp(command[0], command);
 			ctl_complain("cannot run %s: %s", command[0], strerrordesc_np(errno));
@@ -213,9 +214,13 @@ void ctl_dev_processes_fini(struct ctl_dev_processes *processes)
 		(void)note_end(processes, processes->command, await_end(processes->command));
 	}
 	/* The first server has the nodes, which the others need until they have stopped. */
-	for (uint32_t s = processes->count; s-- > 1;) {
-		if (processes->servers[s].pid != 0)
-			(void)kill(processes->servers[s].pid, SIGTERM);
+	for (uint32_t s = 0; s < processes->count; s++) {
+		pid_t pid = processes->servers[s].pid;
+
+		if (pid != 0)
+			(void)kill(pid, SIGCONT); /* a user's test may have paused the server */
+		if (pid != 0 && s != 0)
+			(void)kill(pid, SIGTERM);
 	}
 	for (uint32_t s = processes->count; s-- > 0;) {
 		pid_t pid = processes->servers[s].pid;
