@@ -9,7 +9,7 @@
  *
  * libmicrohttpd answers by itself, in HTML, what it cannot parse: a line that is no header, a
  * length that is no number, headers of more than its 64 KiB. Since version 1.0 it also refuses a
- * missing Host, an unknown Transfer-Encoding, and stray blanks or CRs. Everything else is told here.
+ * missing Host, an unknown Transfer-Encoding, and stray blanks or CRs. The rest is told here.
  */
 #include "control/http/exchange.h"
 

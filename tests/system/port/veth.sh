@@ -67,6 +67,7 @@ fi
 
 output=$("$probe" af_packet qra 10.9.0.1 10.9.0.2 1 3964 2>&1)
 [[ $? == 3 && $output == *'MTU of 1500'*'ip link set dev qra mtu 3992'* ]]
+# shellcheck disable=SC2319 # the condition's status is the verdict
 report $? a_small_mtu_is_refused_with_the_command_that_mends_it "$output"
 
 ip link del qra

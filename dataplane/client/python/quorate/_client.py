@@ -133,7 +133,8 @@ class Client:
     A sweep may abort a live transaction that has been prepared for `older_than` seconds. If an outcome is forgotten or unavailable, that
     transaction stays prepared, and the sweep raises InDoubt after it has finished the others.
     """
-    database, finished, doubts = Database(connection, self._cluster), {}, []
+    database, doubts = Database(connection, self._cluster), []
+    finished: dict[str, State] = {}
     for id in database.prepared(older_than):
       try:
         if (state := self.outcome(id)) != State.FORGOTTEN:
