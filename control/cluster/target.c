@@ -72,7 +72,7 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 			return NULL;
 		ctl_complain("no configuration: neither ./quorate.ini nor /etc/quorate/quorate.ini "
 			     "is there; use --config FILE, or --api URL, the address of a control "
-			     "daemon's page");
+			     "daemon's page; 'quorate dev' starts a cluster to try");
 		*ret_exit = CTL_EXIT_USAGE;
 		return NULL;
 	}

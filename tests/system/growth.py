@@ -185,6 +185,7 @@ def no_join_during_a_rotation(site):
   site.nodes.write_keys(*keys, "5a" * 32)
   wait_for(lambda: b"being rotated" in site.nodes.quorate(*mistyped, check=False).stderr, PATIENCE_S, "the daemon's second key")
   site.refused("being rotated", *words, *site.options(2))
+  site.refused("being rotated", "node", "invite")
   site.nodes.write_keys(*keys)
   wait_for(lambda: b"mistyped" in site.nodes.quorate(*mistyped, check=False).stderr, PATIENCE_S, "the end of the rotation")
 

@@ -237,6 +237,9 @@ static enum ctl_exit invite(struct ctl_arguments *arguments)
 			config->nodes[0].node);
 	} else if (dp_keys_load(config->security_key, &ring, &problem) != QR_OK) {
 		ctl_complain("an invitation needs the cluster's key: %s", problem.text);
+	} else if (ring.count > 1) {
+		ctl_complain("the cluster's key is being rotated, which voids every code: finish "
+			     "'quorate cluster key --rotate' first");
 	} else if ((seed = ctl_node_find_seed(arguments->options)) != NULL &&
 		   is_current(config, seed)) {
 		print_invitation(arguments, config, seed, &ring.keys[0]);

@@ -123,6 +123,10 @@ static void check_direct(struct ctl_report *report, const char *directory, const
 			       "not supported by this file system\v"
 			       "put the data on ext4 or xfs, or set '[storage] direct_io = off' "
 			       "(shown in every banner)");
+	} else if (strcmp(directory, ".") == 0) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "O_DIRECT",
+			       "cannot write there: %s\vrun this command where the data will be",
+			       strerrordesc_np(error));
 	} else {
 		ctl_report_bad(report, CTL_PROFILES_ALL, "O_DIRECT",
 			       "cannot write there: %s\vinstall -d -o \"$USER\" %s",
