@@ -86,7 +86,8 @@ static void judge(size_t size_bytes)
 {
 	const char *body = strstr(answer, "\r\n\r\n");
 	const char *length = strcasestr(answer, "\r\nContent-Length: ");
-	const char *json = strcasestr(answer, "json\r\n");
+	const char *type = strcasestr(answer, "\r\nContent-Type: ");
+	const char *json = type != NULL ? strcasestr(type, "json\r\n") : NULL;
 	size_t body_bytes;
 
 	QR_ASSERT(strncmp(answer, "HTTP/1.", 7) == 0);

@@ -42,7 +42,7 @@ class World:
         self.api = f"127.0.0.1:{nodes.ports + 80}"
         self.write("ca.cnf", AUTHORITY)
         self.write("index", "")
-        self.openssl(f"req -x509 {NEW_KEY} -keyout ca.key -out ca.pem -subj /CN=ca -days 900")
+        self.openssl(f"req -x509 {NEW_KEY} -keyout ca.key -out ca.pem -subj /CN=ca -days 900 -addext keyUsage=keyCertSign")
         daemons.flags = ("--certificate", self.path("tls.pem"), "--key", self.path("tls.key"))
 
     def path(self, name):

@@ -280,7 +280,7 @@ def refusals(world):
             (f"GET /v1/services/{'n' * 129}/call/", "", 400, "bad-name"),
             ("GET /v1/services/unknown/call/", "", 404, "no-such-service")]:
         wire = world.ask(line, headers)
-        if code.endswith("-malformed") and wire.get("content-type") is None:  # libmicrohttpd 1.0 answers by itself
+        if status == 400 and "json" not in (wire.get("content-type") or ""):  # libmicrohttpd 1.0 answers by itself
             equal(wire.status, 301 if "/a b" in line else 400, line)
         else:
             problem(wire, status, code)
@@ -575,7 +575,7 @@ def websocket(world):
         raise tap.Skip("python3-websockets is not installed") from missing
 
     async def serve(peer):
-        await peer.send(peer.path)
+        await peer.send(getattr(peer, "request", peer).path)  # where it is depends on the version of websockets
         async for message in peer:
             if message == "bye":
                 break

@@ -321,7 +321,7 @@ static bool has_interrupt_thread(void)
 		FILE *file = fopen(threads.gl_pathv[i], "re");
 
 		if (file != NULL && fgets(name, sizeof(name), file) != NULL)
-			found = found || strncmp(name, "eal-intr", 8) == 0;
+			found = found || strstr(name, "-intr") != NULL; /* "eal-" or "dpdk-" */
 		if (file != NULL)
 			(void)fclose(file);
 	}
