@@ -315,8 +315,9 @@ enum qr_error dp_vdev_check_pci(const char *address, char *problem, size_t probl
 			name);
 	}
 	return dp_port_fail(&words, QR_UNSUPPORTED,
-			    "NIC %s is bound to %s, not to vfio-pci: `quorate setup --device %s` "
-			    "binds it, and its kernel interface disappears",
+			    "NIC %s is bound to %s, not to vfio-pci: `modprobe vfio-pci && "
+			    "dpdk-devbind.py -b vfio-pci %s` (its kernel interface disappears; do "
+			    "not use the one you are logged in through)",
 			    name, driver[0] != '\0' ? driver : "no driver", name);
 }
 
