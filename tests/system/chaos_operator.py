@@ -146,7 +146,9 @@ class Operator:
 
   def move_replica(self):
     groups = json.loads((yield from self.insist("group", "list", "-o", "json")))
-    group = self.draw.choice([group for group in groups if group["log"] in self.logs])
+    if not (groups := [group for group in groups if group["log"] in self.logs]):
+      return  # While no node answers, the list has only the configured logs.
+    group = self.draw.choice(groups)
     others = [node for node in self.nodes.nodes if node not in group["voters"]]
     if others and group["voters"]:
       yield from self.insist("member", "replace", f"{group['log']}/{group['partition']}", self.draw.choice(group["voters"]), self.draw.choice(others),
