@@ -19,8 +19,8 @@ def others(nodes, *excluded):
   return [node for node in nodes.nodes if node not in excluded]
 
 
-def refuses_appends(nodes):
-  check(nodes.quorate("append", "demo", "--timeout", "3", input=b"", check=False).returncode == 1, "the log accepts appends")
+def refuses_appends(nodes, timeout_s=3):
+  check(nodes.quorate("append", "demo", "--timeout", str(timeout_s), input=b"", check=False).returncode == 1, "the log accepts appends")
 
 
 def rules_change_under_load():
@@ -120,7 +120,7 @@ def two_of_four():
           nodes.wait_progress()
         nodes.kill(leader)
         nodes.start(first)
-        refuses_appends(nodes)
+        refuses_appends(nodes, 7)  # longer than two election timeouts
         nodes.start(second)  # only one of the three has the newest records
         nodes.wait_progress()
         nodes.start(leader)

@@ -262,6 +262,7 @@ def redirects(world):
 def refusals(world):
     """an ambiguous, escaping or foreign request is refused, and reaches no instance"""
     prefix, upstream = world.serve(fine)
+    is_strict = subprocess.run(["pkg-config", "--atleast-version=1.0", "libmicrohttpd"], check=False).returncode == 0
     for line, headers, status, code in [
             *((f"GET {prefix}{path}", "", 400, "path-malformed") for path in
               ["/../../logs", "/a/%2e%2E", "/a%2f..%5cb", "/..;/x", "/a b", "/a\rb", "/" + "x" * 8200]),
@@ -280,7 +281,7 @@ def refusals(world):
             (f"GET /v1/services/{'n' * 129}/call/", "", 400, "bad-name"),
             ("GET /v1/services/unknown/call/", "", 404, "no-such-service")]:
         wire = world.ask(line, headers)
-        if status == 400 and "json" not in (wire.get("content-type") or ""):  # libmicrohttpd 1.0 answers by itself
+        if is_strict and status == 400 and "json" not in (wire.get("content-type") or ""):  # the library answers
             equal(wire.status, 301 if "/a b" in line else 400, line)
         else:
             problem(wire, status, code)
