@@ -477,7 +477,11 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 {
 	char *name = ctl_health_group_name(cluster, replica->group.group);
 	struct ctl_nodes_text nodes = ctl_units_nodes(replica->health.waits_for);
+	const struct qr_configuration *members = ctl_cluster_members(cluster, replica->group.group);
 	qr_nodes lost = awaited_non_voters(cluster, replica);
+	const char *cause = members != NULL && qr_nodes_has(members->learners, replica->node)
+				    ? "started as an empty learner"
+				    : "has lost its hard state";
 	const char *kept = replica->group.condition == QR_OK
 				   ? ""
 				   : "; it keeps its data until another node leads";
@@ -485,9 +489,9 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 	if (!replica->has_health) {
 		ctl_findings_add(
 			findings,
-			"%s on node %u has lost its hard state and does not vote until it is "
-			"filled and has heard from all other nodes: check that they run%s",
-			name, replica->node, kept);
+			"%s on node %u %s and does not vote until it is filled and has heard from "
+			"all other nodes: check that they run%s",
+			name, replica->node, cause, kept);
 	} else if (lost != 0 && ctl_cluster_leader(cluster, replica->group.group) != NULL) {
 		ctl_findings_add(
 			findings,
@@ -498,14 +502,15 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 	} else if (replica->health.waits_for != 0) {
 		ctl_findings_add(
 			findings,
-			"%s on node %u has lost its hard state and does not vote until it is "
-			"filled and has heard from %s %s: check that quorated runs there%s",
-			name, replica->node, some(replica->health.waits_for), nodes.text, kept);
+			"%s on node %u %s and does not vote until it is filled and has heard from "
+			"%s %s: check that quorated runs there%s",
+			name, replica->node, cause, some(replica->health.waits_for), nodes.text,
+			kept);
 	} else {
 		ctl_findings_add(findings,
-				 "%s on node %u has lost its hard state and does not vote until it "
-				 "is filled: that is under way%s",
-				 name, replica->node, kept);
+				 "%s on node %u %s and does not vote until it is filled: that is "
+				 "under way%s",
+				 name, replica->node, cause, kept);
 	}
 	free(name);
 }

@@ -446,6 +446,17 @@ static void a_log_without_hard_state_that_is_kept_is_not_given_up(void **state)
 	expect_problem("until it is filled: that is under way");
 }
 
+static void a_new_learner_has_lost_nothing(void **state)
+{
+	(void)state;
+	for (uint32_t i = 0; i < 3; i++)
+		replicas[i].group.configuration =
+			(struct qr_configuration){.voters = 6, .learners = 8};
+	replicas[2].group.role = WIRE_ROLE_NON_VOTER;
+	expect_problem("events/0 on node 3 started as an empty learner and does not vote");
+	expect_no_problem("has lost");
+}
+
 /* Each waits for the other for ever, so "check that quorated runs there" would not help. */
 static void two_replicas_without_hard_state_need_a_removal(void **state)
 {
@@ -660,6 +671,7 @@ int main(void)
 		cmocka_unit_test_setup(voters_that_have_lost_their_data_are_not_enough, set_up),
 		cmocka_unit_test_setup(a_log_without_hard_state_that_is_kept_is_not_given_up,
 				       set_up),
+		cmocka_unit_test_setup(a_new_learner_has_lost_nothing, set_up),
 		cmocka_unit_test_setup(two_replicas_without_hard_state_need_a_removal, set_up),
 		cmocka_unit_test_setup(of_two_that_claim_to_lead_the_later_term_counts, set_up),
 		cmocka_unit_test_setup(a_damaged_store_is_told_with_what_to_do, set_up),
