@@ -94,7 +94,7 @@ static enum ctl_exit run(int argc, char **argv, struct ctl_options *options)
 	result = ctl_command_run(command, argc - words + 1, argv + words - 1, options);
 	if ((result == CTL_EXIT_FAILED || result == CTL_EXIT_UNHEALTHY) &&
 	    command->purpose != CTL_TO_SET_UP && command->does != &ctl_doctor &&
-	    !options->is_answered)
+	    command->does != &ctl_node_join && !options->is_answered)
 		ctl_options_tell_place(options, "this was about");
 	if (fflush(stdout) != 0 && result == CTL_EXIT_OK)
 		result = CTL_EXIT_FAILED;

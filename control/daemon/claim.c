@@ -4,9 +4,9 @@
  */
 #include "control/daemon/claim.h"
 #include "control/base/complain.h"
-#include "control/base/here.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/client/listener.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -97,7 +97,7 @@ enum qr_error ctl_claim_take(const struct dp_config *config, qr_node node, const
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		enum qr_error error;
 
-		if (!ctl_is_here(config->nodes[i].host_ip))
+		if (!dp_listener_is_local(config->nodes[i].host_ip))
 			continue;
 		here++;
 		error = try_node(config, &config->nodes[i], directory, ret_claim);
@@ -118,7 +118,7 @@ enum qr_error ctl_claim_look(const struct dp_config *config, qr_node node, const
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *one = &config->nodes[i];
 
-		if (node == 0 ? !ctl_is_here(one->host_ip) : one->node != node)
+		if (node == 0 ? !dp_listener_is_local(one->host_ip) : one->node != node)
 			continue;
 		name_paths(config, one, directory, ret_claim);
 		return QR_OK;

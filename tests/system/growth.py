@@ -161,7 +161,7 @@ def an_exposed_node_keeps_its_clients(site):
 
 
 def bad_codes_are_refused(site):
-  """A mistyped code, an expired one, and a card that the cluster has no use for add no node and leave no key"""
+  """A mistyped code, an expired one, a wrong port, and a card that the cluster has no use for add no node and leave no key"""
   *words, code = site.invite()
   site.refused("40 hexadecimal digits", *words, code[:-1], *site.options(2))
   for position in (0, 12, len(code) - 1):
@@ -171,6 +171,7 @@ def bad_codes_are_refused(site):
   site.refused("no network cards", *words, "-", *site.options(2), "--device", "eth1", "--address", "10.9.0.2/24", input=f"{code}\r\n".encode())
   for host in (site.host(9), "127.0.0.1:7100"):
     site.refused("not an address of this machine", *words, code, *site.options(2, host))
+  site.refused("firewalls pass the TCP port", "node", "join", f"{address(1)}:1", "--code", code, *site.options(2))
   brief = site.ask("node", "invite", "--life", "1")
   wait_for(lambda: time.time() * 1000 > brief["expires_ms"], PATIENCE_S, "the expiry")
   site.refused("expired", *words, brief["code"], *site.options(2))

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void complain_of_absence(const struct ctl_api *api)
+static void complain_of_absence(const struct ctl_api *api, const char *advice)
 {
 	char *places = ctl_addresses_join(api->addresses, ", ");
 
@@ -21,6 +21,8 @@ static void complain_of_absence(const struct ctl_api *api)
 			     "nodes = 1,2,3' (the nodes that keep its log) into %s, restart the "
 			     "nodes, and run 'quorate-controld --node N' beside each",
 			     api->source);
+	} else if (advice != NULL) {
+		ctl_complain("no control daemon answers at %s: %s", places, advice);
 	} else {
 		ctl_complain(
 			"no control daemon answers at %s: start one with 'quorate-controld%s%s "
@@ -174,7 +176,7 @@ enum ctl_exit ctl_api_conclude(const struct ctl_api *api, const struct ctl_api_r
 	if (request->quiet && !is_decided)
 		return CTL_EXIT_UNHEALTHY;
 	if (result->verdict == DP_DAEMONS_ABSENT) {
-		complain_of_absence(api);
+		complain_of_absence(api, request->advice);
 		return CTL_EXIT_FAILED;
 	}
 	if (request->may_lack && response->status == 404)

@@ -4,7 +4,6 @@
  */
 #include "control/base/clock.h"
 #include "control/base/heap.h"
-#include "control/base/here.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/cluster/operation.h"
@@ -15,6 +14,7 @@
 #include "control/token/secret.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/client/listener.h"
 #include "dataplane/config/text.h"
 #include "dataplane/keys/keys.h"
 
@@ -67,7 +67,7 @@ static bool can_expose(const struct dp_config *config, const struct ctl_address 
 			"any host could control this cluster: run 'quorate auth enable', and add "
 			"[security] to %s first",
 			config->source);
-	} else if (qr_ip_is_loopback(host->ip) || !ctl_is_here(host->ip)) {
+	} else if (qr_ip_is_loopback(host->ip) || !dp_listener_is_local(host->ip)) {
 		ctl_complain("%s is not an address of this machine that others reach: 'ip address' "
 			     "lists them",
 			     qr_ip_print(host->ip, ip));

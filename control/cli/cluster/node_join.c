@@ -11,7 +11,6 @@
  * it had one; or the file, whole.
  */
 #include "control/base/heap.h"
-#include "control/base/here.h"
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/api/api.h"
@@ -22,6 +21,7 @@
 #include "control/token/secret.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/client/listener.h"
 #include "dataplane/keys/keys.h"
 
 #include <errno.h>
@@ -36,6 +36,7 @@
 
 #define FIRST_WORDS "; This machine is node "
 #define CODE_HINT "a code has %d hexadecimal digits: copy it from 'quorate node invite'"
+#define SEED_HINT "check the address, that its machine runs, and that firewalls pass the TCP port"
 
 static const char doc[] =
 	"Make this machine a node of a running cluster, through the control daemon of any node.\v"
@@ -162,9 +163,10 @@ static enum ctl_exit take_number(struct joining *joining)
 /* The number of this node: that of who is at our address, or a new one. */
 static enum ctl_exit identify(struct joining *joining)
 {
+	const struct ctl_api_request request = {.advice = SEED_HINT};
 	json_t *answer;
 	enum ctl_exit result =
-		ctl_api_call(joining->arguments->options, NULL, &answer, "/v1/nodes?fresh=1");
+		ctl_api_call(joining->arguments->options, &request, &answer, "/v1/nodes?fresh=1");
 	const json_t *nodes = json_object_get(answer, "nodes");
 	const json_t *node;
 	size_t i;
@@ -333,7 +335,7 @@ static bool take_code(const char *given, struct ctl_invitation *ret_invitation)
 static enum ctl_exit redeem(struct joining *joining)
 {
 	const struct ctl_arguments *arguments = joining->arguments;
-	struct ctl_api_request request = {.method = "POST"};
+	struct ctl_api_request request = {.method = "POST", .advice = SEED_HINT};
 	struct ctl_invitation invitation;
 	struct seal_secret private_key;
 	enum qr_error error = seal_start();
@@ -386,9 +388,10 @@ static bool has_usable_host(const struct joining *joining)
 
 	if (joining->host == NULL || !ctl_units_parse_address(joining->host, &host))
 		return true;
-	if (ctl_is_here(host.ip) && (!qr_ip_is_loopback(host.ip) ||
-				     !ctl_units_parse_address(joining->arguments->name, &seed) ||
-				     qr_ip_is_loopback(seed.ip)))
+	if (dp_listener_is_local(host.ip) &&
+	    (!qr_ip_is_loopback(host.ip) ||
+	     !ctl_units_parse_address(joining->arguments->name, &seed) ||
+	     qr_ip_is_loopback(seed.ip)))
 		return true;
 	ctl_complain("%s is not an address of this machine that the cluster reaches: 'ip address' "
 		     "lists them",
