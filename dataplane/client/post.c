@@ -204,6 +204,7 @@ bool dp_post_prepare(CURL *handle, const struct dp_post_place *place, const char
 {
 	if (ca != NULL) /* a build without this option has no such directory */
 		(void)SET(CAPATH, NULL);
+	(void)SET(CA_CACHE_TIMEOUT, 0L); /* Otherwise a replaced file takes effect after a day. */
 	return (ca == NULL || SET(CAINFO, ca)) && SET(UNIX_SOCKET_PATH, place->socket_path) &&
 	       SET(PROXY, "") && SET(NOSIGNAL, 1L) && SET(OPENSOCKETFUNCTION, open_socket) &&
 	       SET(CONNECTTIMEOUT_MS, CONNECT_MS);

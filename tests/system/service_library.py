@@ -349,6 +349,10 @@ def over_tls(daemons):
             done = daemons.cluster.quorate("service", "call", "s", "--api", api, "--ca", paths[name], check=False)
             equal((done.returncode, len(mock.requests)), (status, count), f"{name}: {done.stderr}: exit code and requests")
             check(status == 0 or b"--ca" in done.stderr, f"it said {done.stderr}")
+        with Services(api=api, ca=paths["other"], token="t") as handle:
+            handle.call("s", CONFIG)
+            os.replace(paths["good"], paths["other"])
+            handle.call("s", OK)  # The next connection reads the replaced authority.
 
 
 def secured():

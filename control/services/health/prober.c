@@ -375,10 +375,14 @@ static void prepare(struct transfer *transfer, const char *url)
 		CURLoption option;
 		long value;
 	} numbers[] = {
-		{CURLOPT_NOSIGNAL, 1},	   {CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1},
-		{CURLOPT_PATH_AS_IS, 1},   {CURLOPT_FRESH_CONNECT, 1},
-		{CURLOPT_FORBID_REUSE, 1}, {CURLOPT_DNS_CACHE_TIMEOUT, 0},
-		{CURLOPT_QUICK_EXIT, 1}, /* never wait for the thread of a name lookup */
+		{CURLOPT_NOSIGNAL, 1},
+		{CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1},
+		{CURLOPT_PATH_AS_IS, 1},
+		{CURLOPT_FRESH_CONNECT, 1},
+		{CURLOPT_FORBID_REUSE, 1},
+		{CURLOPT_DNS_CACHE_TIMEOUT, 0},
+		{CURLOPT_QUICK_EXIT, 1},	  /* never wait for the thread of a name lookup */
+		{CURLOPT_SSL_SESSIONID_CACHE, 0}, /* a resumed session shows the old certificate */
 	};
 	CURL *handle = transfer->handle;
 

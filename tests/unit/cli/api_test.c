@@ -188,6 +188,20 @@ static void who_cannot_answer_now_is_asked_again(void **state)
 	assert_string_equal(told(), "");
 }
 
+static void a_date_in_the_past_means_no_pause(void **state)
+{
+	static const char *const busy[] = {
+		PROBLEM("503 Service Unavailable",
+			"Retry-After: Sat, 01 Jan 2000 00:00:00 GMT\r\n"),
+		NULL};
+
+	(void)state;
+	serve(busy, busy);
+	assert_null(ask_within("POST", CTL_EXIT_FAILED, 2000000000));
+	stop();
+	assert_true(first.request_count > 1);
+}
+
 static void but_not_for_ever(void **state)
 {
 	static const char *const busy[] = {
@@ -551,6 +565,7 @@ int main(void)
 		TEST(two_changes_have_two_keys),
 		TEST(who_cannot_answer_now_is_asked_again),
 		TEST(but_not_for_ever),
+		TEST(a_date_in_the_past_means_no_pause),
 		TEST(a_change_without_an_answer_may_be_carried_out),
 		TEST(who_is_silent_keeps_nobody_from_the_others),
 		TEST(a_change_that_waits_says_so_once),
