@@ -63,8 +63,7 @@ static enum qr_error refuse(struct probe *probe, const char *what, int code)
 		mend = "free 200 MiB, or choose another directory with --dir";
 	} else if (code == EINVAL) {
 		error = QR_NO_DIRECT_IO;
-		mend = "the file system must support O_DIRECT (tmpfs does not): choose another "
-		       "directory with --dir";
+		mend = "the file system must support O_DIRECT: choose another directory with --dir";
 	} else if (code == ENOENT || code == ENOTDIR) {
 		error = QR_NOT_FOUND;
 		mend = "create it, or choose another one with --dir";

@@ -5,8 +5,10 @@
 #include "dataplane/lcore/internal.h"
 #include "dataplane/lcore/security.h"
 
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 
 static uint64_t load(const uint64_t *counter)
@@ -205,7 +207,14 @@ static void put_durability(struct dp_page *page, const struct dp_config *config)
 static void put_device(struct dp_page *page, const struct dp_host *host)
 {
 	struct store_device device = {.name = ""};
+	struct statfs about;
 
+	/* Recent kernels let tmpfs accept O_DIRECT, so nothing else gives tmpfs away. */
+	if (statfs(host->config->data, &about) == 0 && about.f_type == TMPFS_MAGIC) {
+		dp_put(page, "node %-2u      %s, MEMORY ONLY: a reboot empties tmpfs\n", host->node,
+		       host->config->data);
+		return;
+	}
 	store_device_probe(host->config->data, &device);
 	dp_put(page, "node %-2u      %s%s, device %s: volatile cache %s, FUA %s\n", host->node,
 	       host->config->data, host->directory.direct ? "" : ", DIRECT I/O OFF",

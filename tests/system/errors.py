@@ -262,6 +262,21 @@ def without_o_direct():
             run("umount", nodes.data(1))
 
 
+def data_in_memory():
+    """data on tmpfs, which recent kernels open with O_DIRECT: the banner and doctor say so"""
+    with tap.small_cluster(nodes=1) as nodes:
+        os.mkdir(nodes.data(1))
+        if run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", nodes.data(1))[0] != 0:
+            raise Skip("a tmpfs cannot be mounted here")
+        try:
+            expect(ask(nodes, "doctor"), 3, "a reboot loses every record")
+            nodes.start(flags=("--direct-io=off",))
+            check("MEMORY ONLY: a reboot empties tmpfs" in nodes.output(1), f"the banner: {nodes.output(1)}")
+        finally:
+            nodes.close_processes()
+            run("umount", nodes.data(1))
+
+
 def direct_io_off():
     """--direct-io=off is in the banner, the ready line, the status and the warnings"""
     with tap.small_cluster(nodes=1) as nodes:
@@ -310,4 +325,4 @@ if __name__ == "__main__":
     tap.keep_mounts_private()
     tap.run([unknown_command, unknown_key, second_process, too_large, no_such_log, fewer_sessions,
              foreign_directory, patched_directory, port_taken, no_quorum, quorum_lost_meanwhile,
-             without_o_direct, direct_io_off, missing_plugin], tap.running_cluster)
+             without_o_direct, data_in_memory, direct_io_off, missing_plugin], tap.running_cluster)

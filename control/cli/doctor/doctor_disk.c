@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -66,7 +67,11 @@ static void check_space(struct ctl_report *report, const char *directory, const 
 		return;
 	}
 	free_bytes = (double)fs.f_bavail * (double)fs.f_bsize;
-	if (free_bytes >= (double)SPACE_BYTES) {
+	if (fs.f_type == TMPFS_MAGIC) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "file system",
+			       "tmpfs is memory: a reboot loses every record\v"
+			       "put the data on ext4 or xfs");
+	} else if (free_bytes >= (double)SPACE_BYTES) {
 		ctl_report_ok(report, "file system", "%s, %s free", file_system_name(fs.f_type),
 			      ctl_units_bytes(free_bytes).text);
 	} else {
