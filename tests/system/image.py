@@ -31,20 +31,21 @@ PASSWORD = "a password"
 
 
 class Appliance:
-  """A machine with a copy of the image on its disk, and `settings` as its quorate.conf."""
+  """A machine with a copy of the image on its disk, and `settings` as its quorate.conf. With `spare`, a card that leads nowhere is its first."""
 
-  def __init__(self, site, number, settings=None):
+  def __init__(self, site, number, settings, spare=False):
     self.site, self.address = site, f"{lab.CLIENTS}.{number}"
     self.disk, self.console, self.keyboard = (site.directory / f"{number}.{kind}" for kind in ("img", "console", "socket"))
-    self.card = metal.plug_in(f"tap{number}", "qclients", f"virtio-net-pci,mac=52:54:00:00:00:0{number}")
+    self.card = metal.plug_in(f"tap{number}", "qclients", f"virtio-net-pci,addr=6,mac=52:54:00:00:00:0{number}")
+    if spare:
+      self.card += ["-device", "virtio-net-pci,addr=5,romfile="]
     output("cp", "--sparse=always", IMAGES / "quorate.img", self.disk)
     os.truncate(self.disk, 4 << 30)
     entry = output("mdir", "-b", "-i", f"{self.disk}@@1M", "::loader/entries").strip()
     self.put(entry, f"{output('mtype', '-i', f'{self.disk}@@1M', entry)}options {QUICK_WORDS}\n".encode())
-    if settings:
-      text = f"hostname = node{number}\nnetwork = {self.address}/24\nssh_key = {site.public_key}\n{settings}\n"
-      as_notepad_saves = text.replace("\n", "\r\n").encode("utf-8-sig")
-      self.put("::quorate.conf", as_notepad_saves)
+    text = f"hostname = node{number}\nnetwork = {self.address}/24\nssh_key = {site.public_key}\n{settings}\n"
+    as_notepad_saves = text.replace("\n", "\r\n").encode("utf-8-sig")
+    self.put("::quorate.conf", as_notepad_saves)
     self.process = None
     self.power_on()
     site.cleanup.callback(self.power_off)
@@ -141,7 +142,7 @@ def three_copies_form_a_cluster(site):
   first = site.machines[1] = Appliance(site, 1, "cluster = plant\nset = dataplane.election_timeout_ms=5000 dataplane.idle=thrifty")
   first.shows(f"{first.address}/24.*The cluster is healthy.*node1 login")
   for number in (2, 3):
-    site.machines[number] = Appliance(site, number, "join = {}\ncode = {}".format(*first.invite()))
+    site.machines[number] = Appliance(site, number, "join = {}\ncode = {}\ninterface = 52:54:00:00:00:0{}".format(*first.invite(), number), spare=True)
     site.machines[number].shows(rf"{number} +{site.machines[number].address}:7100 +up")
   for name in ("quorate.ini", "cluster.key"):
     (site.directory / name).touch(0o600)
@@ -182,14 +183,16 @@ def an_update_keeps_the_data(site):
 
 
 def a_fourth_replaces_the_first(site):
-  """After the first machine's loss, a fourth joins through the dialog, despite a mistyped code, and takes its place"""
+  """After the first machine's loss, a fourth fails to join there, joins through the dialog despite a mistyped code, and takes its place"""
   site.machines[1].power_off()
   seed, code = site.machines[2].invite()
-  fourth = Appliance(site, 4)
-  for typed in (code[:-1] + "01"[code[-1] == "0"], code):
-    fourth.answer(("Press Enter", ""), ("name", "node4"), ("The interface", ""), ("or dhcp", f"{fourth.address}/24"), ("router", ""), ("second card", ""),
-                  ("rack", ""), ("To join", seed), ("The code", typed), ("New password", PASSWORD), ("Retype", PASSWORD))
-    fourth.shows("is node 4" if typed == code else "mistyped")
+  fourth = Appliance(site, 4, f"join = {lab.CLIENTS}.1:7180\ncode = {code}")
+  fourth.shows("no control daemon answers at .*firewalls pass the TCP port")
+  kept = [(prompt, "") for prompt in ("Press Enter", r"name \[node4", "The interface", "or dhcp", "router", "second card", "rack", "'ssh_key'")]
+  fourth.answer(*kept, ("To join", seed), ("The code", code[:-1] + "01"[code[-1] == "0"]), ("New password", PASSWORD), ("Retype", PASSWORD))
+  fourth.shows("mistyped")
+  fourth.answer(*kept, ("To join", ""), ("The code", code))
+  fourth.shows("is node 4")
   site.machines[2].run("quorate node drain 1 --yes --timeout 300; quorate node remove 1 --timeout 300")
   equal(site.voters(), dict.fromkeys(("_control", "events"), ["2", "3", "4"]), "the voters")
   fourth.answer(("The cluster is healthy.*node4 login", "root"), ("Password", PASSWORD), ("root@node4", "quorate read events --last 1"))
