@@ -158,6 +158,7 @@ def repeats_and_undoes():
     machine.setup("--undo --yes")
     check(machine.state() == (files, disk), "what --undo leaves")
     machine.unchanged("--undo", "Nothing to change.", 0)
+    machine.unchanged("--disk /dev/sdb --erase /dev/sdb --dry-run", "ERASE the records of a Quorate node", 0)
     check("keep its data" in machine.setup(f"{ALL} --yes") and machine.state()[1] == disk, "the data")
 
 
@@ -202,9 +203,9 @@ def other_cards():
   """A Mellanox card keeps its driver, and replaces an earlier card only while no node runs"""
   with played() as machine:
     machine.setup(f"--device {SPARE.upper()} --yes")
-    machine.write("played/running", "quorated@1.service loaded active running\n")
-    machine.refuses("--device eth2", "systemctl disable --now quorated@1.service'")
-    machine.refuses("--undo", "systemctl disable --now quorated@1.service'")
+    machine.write("played/running", "quorate-controld@2.service loaded active running\nquorated@2.service loaded active running\n")
+    for options, verb in (("--device eth2", "disable --now"), ("--undo", "disable --now"), ("--disk /dev/sdb", "stop")):
+      machine.refuses(options, f"systemctl {verb} quorate-controld@2.service quorated@2.service'")
     machine.write("played/running", "")
     check("keeps its driver mlx5_core" in machine.setup("--device eth2 --yes"), "the plan")
     equal(list(machine.root.rglob("quorate-card.service")), [], "the unit that binds a card")
@@ -218,7 +219,10 @@ def boots():
     machine.write("proc/cmdline", "ro intel_iommu=on iommu=pt\n")
     machine.refuses("--device eth1", "in the firmware")
     (machine.root / "boot/grub/grub.cfg").unlink()
-    machine.unchanged("--cpus 2 --yes", "Add to the kernel command line: isolcpus=", 0)
+    machine.write("sys/devices/system/cpu/isolated", "2\n")
+    machine.unchanged("--cpus 2 --yes", "You must add the kernel's words. A reboot is needed.", 0)
+    machine.write("proc/cmdline", machine.setup("--cpus 2").partition("Add to the kernel command line: ")[2].splitlines()[0])
+    machine.unchanged("--cpus 2 --yes", "full speed\nNothing to change. No reboot is needed.", 0)
 
 
 def disks():
@@ -237,7 +241,7 @@ def disks():
     os.truncate(machine.write("dev/sdb", "no signature"), 16 << 20)
     machine.refuses("--disk /dev/sdb", "holds unknown data")
     subprocess.run(["/usr/sbin/mkfs.ext4", "-qF", "-L", "photos", machine.root / "dev/sdb"], check=True, timeout=60)
-    machine.refuses("--disk /dev/sdb", "holds a signature of ext4")
+    machine.refuses("--disk /dev/sdb", "holds a signature of ext4 with the label photos:")
     machine.link("dev/disk/by-id/data", "../../sdb")
     check("ERASE a signature of ext4" in machine.setup("--disk /dev/disk/by-id/data --erase /dev/sdb --yes"), "the plan")
     check(b"quorate" in machine.state()[1], "the label")
@@ -276,7 +280,8 @@ def mistakes():
                             ("--huge-pages 7G", "three quarters"), ("--device eth9", "no PCI network card"), ("--device=", "no PCI network card"),
                             ("--disk /dev/null", "is no disk"), ("--disk /dev/sdz", "is no disk")):
       machine.refuses(options, reason)
-    for options, reason in (("--huge-pages many", "not a size"), ("--erase /dev/sdb", "needs --disk"), ("--undo --cpus 2", "removes everything"),
+    for options, reason in (("--huge-pages many", "not a size"), ("--huge-pages 512", "not a size"),
+                            ("--erase /dev/sdb", "needs --disk"), ("--undo --cpus 2", "removes everything"),
                             ("--cpus 2 --context prod", "only this machine")):
       machine.unchanged(options, reason, 2)
     (machine.root / "run/systemd/system").rmdir()

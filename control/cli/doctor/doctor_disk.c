@@ -5,6 +5,7 @@
 #include "control/base/heap.h"
 #include "control/base/units.h"
 #include "control/cli/doctor/doctor.h"
+#include "control/cli/setup/setup.h"
 #include "storage/io/space.h"
 
 #include <errno.h>
@@ -256,10 +257,27 @@ static void check_device(struct ctl_report *report, const char *existing)
 	ctl_doctor_interrupts(report, "disk irq", device.text);
 }
 
+/* Without the disk of `quorate setup`, the other checks would describe the system's disk. */
+static bool lacks_data_disk(const struct ctl_report *report, const char *directory)
+{
+	return strncmp(directory, CTL_SETUP_DATA, strlen(CTL_SETUP_DATA)) == 0 &&
+	       ctl_machine_has(report->root, CTL_SETUP_UNITS CTL_SETUP_DISK_UNIT) &&
+	       !ctl_plan_file_has(ctl_machine_path(report->root, "/proc/self/mountinfo").text,
+				  " " CTL_SETUP_DATA " ");
+}
+
 void ctl_doctor_disk(struct ctl_report *report, const char *directory)
 {
-	char *existing = nearest_existing(directory);
+	char *existing;
 
+	if (lacks_data_disk(report, directory)) {
+		ctl_report_bad(report, CTL_PROFILES_ALL, "data disk",
+			       "missing: nothing is mounted at " CTL_SETUP_DATA "\v"
+			       "connect the disk that 'systemctl cat " CTL_SETUP_DISK_UNIT
+			       "' names, and reboot; for a new disk see setup.md");
+		return;
+	}
+	existing = nearest_existing(directory);
 	check_space(report, directory, existing);
 	check_direct(report, directory, existing);
 	check_new_space(report, existing);

@@ -17,9 +17,10 @@ struct ctl_plan_step {
 struct ctl_plan {
 	struct ctl_plan_step *steps;
 	size_t count;
-	char *text;	 /* the plan as it is printed; NULL: empty */
-	bool is_refused; /* a reason was printed, and the plan must not be applied */
-	bool needs_grub; /* a drop-in of GRUB is not in its menu */
+	char *text;	  /* the plan as it is printed; NULL: empty */
+	bool is_refused;  /* a reason was printed, and the plan must not be applied */
+	bool needs_grub;  /* a drop-in of GRUB is not in its menu */
+	bool lacks_words; /* there is no GRUB, so the operator edits the kernel's command line */
 	bool needs_reboot;
 };
 

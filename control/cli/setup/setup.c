@@ -4,6 +4,7 @@
  */
 #include "control/cli/setup/setup.h"
 
+#include "control/base/heap.h"
 #include "control/cli/command.h"
 #include "control/cli/doctor/doctor.h"
 #include "control/cli/terminal/confirm.h"
@@ -26,7 +27,11 @@ static const char doc[] =
 
 static void read_size(void *field, char *text, struct argp_state *state)
 {
-	if (!dp_config_size(text, field) || *(uint64_t *)field == CTL_SETUP_PAGES_DEFAULT)
+	uint64_t *size_bytes = field;
+
+	/* A small number is a count of pages, or lacks its unit. */
+	if (!dp_config_size(text, size_bytes) || *size_bytes == CTL_SETUP_PAGES_DEFAULT ||
+	    (*size_bytes != 0 && *size_bytes < 1u << 20))
 		ctl_usage_refuse(state, "'%s' is not a size such as 512M or 2G", text);
 }
 
@@ -66,22 +71,35 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "this command prints only text: leave out -o json");
 }
 
-void ctl_setup_require_no_node(struct ctl_plan *plan)
+/* Add a unit's name, which ends at a space or with the text, unless the list has it. */
+static void add_unit(char **units, const char *name)
+{
+	struct ctl_machine_text word = ctl_machine_path("", " %.*s", (int)strcspn(name, " "), name);
+
+	if (strstr(*units, word.text) == NULL)
+		ctl_heap_add(units, "%s", word.text);
+}
+
+void ctl_setup_require_no_node(struct ctl_plan *plan, bool at_boot_too)
 {
 	glob_t enabled = ctl_machine_list("", CTL_SETUP_UNITS "*.wants/quorate*@*.service");
 	char *running = ctl_plan_query(plan, "systemctl list-units --plain --no-legend "
 					     "--state=active,activating quorate*@*.service");
-	const char *unit = enabled.gl_pathc > 0 ? strrchr(enabled.gl_pathv[0], '/') + 1 : running;
+	char *units = ctl_heap_print("%s", "");
+	char *rest = running;
 
-	/* At the next boot, an enabled node would start without its data. */
-	if (unit != NULL && unit[0] != '\0') {
-		(void)ctl_plan_refuse(plan,
-				      "a node needs its card and its disk: first run 'systemctl "
-				      "disable --now %.*s', and likewise for Quorate's other units",
-				      (int)strcspn(unit, " "), unit);
+	for (size_t i = 0; at_boot_too && i < enabled.gl_pathc; i++)
+		add_unit(&units, strrchr(enabled.gl_pathv[i], '/') + 1);
+	while (rest != NULL && rest[0] != '\0')
+		add_unit(&units, strsep(&rest, "\n"));
+	if (units[0] != '\0') {
+		(void)ctl_plan_refuse(
+			plan, "a node needs its card and its disk: first run 'systemctl %s%s'",
+			at_boot_too ? "disable --now" : "stop", units);
 	}
 	globfree(&enabled);
 	free(running);
+	free(units);
 }
 
 static void plan_undo(struct ctl_plan *plan)
@@ -98,7 +116,7 @@ static void plan_undo(struct ctl_plan *plan)
 	}
 	(void)ctl_plan_remove(plan, CTL_SETUP_CAPABILITIES);
 	if (plan->count > 0) {
-		ctl_setup_require_no_node(plan);
+		ctl_setup_require_no_node(plan, true);
 		ctl_plan_run(plan, "systemctl daemon-reload");
 	}
 	plan->needs_reboot = ctl_plan_remove(plan, CTL_SETUP_PAGES);
@@ -189,11 +207,13 @@ static enum ctl_exit carry_out(struct ctl_plan *plan, const struct ctl_arguments
 	if (plan->count > 0 && !arguments->dry_run)
 		result = apply(plan, arguments);
 	if (result == CTL_EXIT_OK) {
-		printf("%s %s\n",
+		printf("%s %s%s\n",
 		       plan->count == 0	    ? "Nothing to change."
 		       : arguments->dry_run ? "Nothing was changed."
 					    : "Done.",
-		       plan->needs_reboot ? "A reboot is needed." : "No reboot is needed.");
+		       plan->lacks_words ? "You must add the kernel's words. " : "",
+		       plan->needs_reboot || plan->lacks_words ? "A reboot is needed."
+							       : "No reboot is needed.");
 	}
 	return result;
 }

@@ -10,6 +10,7 @@
 
 #include <stdint.h>
 
+#define CTL_SETUP_DATA "/var/lib/quorate"
 #define CTL_SETUP_UNITS "/etc/systemd/system/"
 #define CTL_SETUP_CARD_UNIT "quorate-card.service"
 #define CTL_SETUP_DISK_UNIT "var-lib-quorate.mount"
@@ -33,7 +34,7 @@ void ctl_setup_pages(struct ctl_plan *plan, uint64_t size_bytes);
 bool ctl_setup_pages_are_short(void);
 /** Plan `path` as a drop-in that adds these words to the kernel's command line. */
 void ctl_setup_kernel_words(struct ctl_plan *plan, const char *path, const char *words);
-/** Refuse the plan if a node runs as a service, or starts with the machine. */
-void ctl_setup_require_no_node(struct ctl_plan *plan);
+/** Refuse the plan if a node runs as a service; with `at_boot_too`, also if one is enabled. */
+void ctl_setup_require_no_node(struct ctl_plan *plan, bool at_boot_too);
 
 #endif

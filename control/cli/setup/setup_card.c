@@ -160,7 +160,7 @@ static bool plan_release(struct ctl_plan *plan, const char *address)
 {
 	if (!ctl_plan_owns(UNIT) || ctl_plan_file_has(UNIT, address))
 		return false;
-	ctl_setup_require_no_node(plan);
+	ctl_setup_require_no_node(plan, true);
 	ctl_plan_run(plan, "systemctl disable --quiet --now " CTL_SETUP_CARD_UNIT);
 	return true;
 }

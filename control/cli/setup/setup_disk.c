@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DATA "/var/lib/quorate"
+#define DATA CTL_SETUP_DATA
 #define BLOCKS "/sys/class/block/"
 #define MOUNTS "/proc/self/mountinfo"
 #define UNIT CTL_SETUP_UNITS CTL_SETUP_DISK_UNIT
@@ -120,6 +120,19 @@ static bool check_unused(struct ctl_plan *plan, const struct disk *disk, bool *r
 	return error == 0 || ctl_plan_refuse(plan, "%s: %s", disk->path, strerrordesc_np(error));
 }
 
+/* wipefs has encoded the characters of a label that could harm a terminal. */
+static struct ctl_machine_text describe_signature(const struct disk *disk)
+{
+	int type_length = (int)strcspn(disk->signatures, ",\n");
+	const char *label = disk->signatures + type_length + (disk->signatures[type_length] == ',');
+	int label_length = (int)strcspn(label, ",\n");
+
+	if (disk->uuid[0] != '\0')
+		return ctl_machine_path("", "%s", "the records of a Quorate node");
+	return ctl_machine_path("", "a signature of %.*s%s%.*s", type_length, disk->signatures,
+				label_length > 0 ? " with the label " : "", label_length, label);
+}
+
 static bool plan_format(struct ctl_plan *plan, struct disk *disk, bool is_zeroed, bool may_erase)
 {
 	bool has_partitions = has_match(ctl_machine_list("", BLOCKS "%s/*/partition", disk->name));
@@ -128,10 +141,8 @@ static bool plan_format(struct ctl_plan *plan, struct disk *disk, bool is_zeroed
 		ctl_machine_path("", "%s", has_partitions ? "partitions" : "unknown data");
 	double sectors = strtod(ctl_machine_read("", BLOCKS "%s/size", disk->name).text, NULL);
 
-	if (!has_partitions && disk->signatures[0] != '\0') {
-		content = ctl_machine_path("", "a signature of %.*s",
-					   (int)strcspn(disk->signatures, ",\n"), disk->signatures);
-	}
+	if (!has_partitions && disk->signatures[0] != '\0')
+		content = describe_signature(disk);
 	if (!is_empty && !may_erase) {
 		return ctl_plan_refuse(plan,
 				       "%s holds %s: choose an empty disk, or add '--erase %s' to "
@@ -161,6 +172,8 @@ static void plan_disk(struct ctl_plan *plan, struct disk *disk, bool may_erase)
 	is_mounted = is_mounted && disk->uuid[0] != '\0';
 	if (!is_mounted && !(check_unused(plan, disk, &is_zeroed) && check_directory(plan)))
 		return;
+	if (!is_mounted)
+		ctl_setup_require_no_node(plan, false);
 	if (disk->uuid[0] != '\0' &&
 	    (is_mounted || !may_erase || ctl_plan_file_has(UNIT, disk->uuid))) {
 		ctl_plan_say(plan, "Disk %s: keep its data, and mount it at " DATA, disk->path);

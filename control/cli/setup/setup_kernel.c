@@ -60,8 +60,11 @@ bool ctl_setup_pages_are_short(void)
 void ctl_setup_kernel_words(struct ctl_plan *plan, const char *path, const char *words)
 {
 	if (!ctl_machine_has("", GRUB_MENU)) {
+		if (ctl_plan_file_has("/proc/cmdline", words))
+			return;
 		ctl_plan_say(plan, "  This machine has no GRUB. Add to the kernel command line: %s",
 			     words);
+		plan->lacks_words = true;
 		return;
 	}
 	ctl_plan_say(plan, "  boot   with %s", words);

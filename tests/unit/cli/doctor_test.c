@@ -89,6 +89,20 @@ static void hugepages_make_bare_metal_faster(void **state)
 	assert_true(ctl_report_is_possible(&report, DP_PROFILE_BARE_METAL));
 }
 
+static void a_missing_data_disk_is_named(void **state)
+{
+	(void)state;
+	file("/etc/systemd/system/var-lib-quorate.mount", "[Mount]\n");
+	file("/proc/self/mountinfo", "20 1 8:1 / / rw - ext4 /dev/sda1 rw\n");
+	ctl_doctor_disk(&report, "/var/lib/quorate/1");
+	assert_string_equal(ctl_report_verdict(&report, find("data disk")), "fail");
+	assert_int_equal(report.count, 1);
+	begin();
+	file("/proc/self/mountinfo", "30 20 8:16 / /var/lib/quorate rw - ext4 /dev/sdb rw\n");
+	ctl_doctor_disk(&report, "/var/lib/quorate/1");
+	assert_non_null(find("file system"));
+}
+
 static void free_hugepages_are_counted(void **state)
 {
 	(void)state;
@@ -238,6 +252,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(hugepages_make_bare_metal_faster, set_up,
 						tear_down),
+		cmocka_unit_test_setup_teardown(a_missing_data_disk_is_named, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(free_hugepages_are_counted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_old_kernel_runs_nothing, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_first_kernel_that_serves_is_5_19, set_up,
