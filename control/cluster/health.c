@@ -150,6 +150,11 @@ static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *fi
 	}
 }
 
+static const char *some(qr_nodes nodes)
+{
+	return qr_nodes_count(nodes) == 1 ? "node" : "the nodes";
+}
+
 /* A group without a leader, of which nobody who answers knows the members. */
 static void find_unknown(const struct wire_partition *partition, qr_nodes present, qr_nodes lost,
 			 struct ctl_findings *findings)
@@ -171,9 +176,9 @@ static void find_unknown(const struct wire_partition *partition, qr_nodes presen
 				 partition->name, partition->partition);
 		return;
 	}
-	ctl_findings_add(findings,
-			 "%s/%u has no leader: none of its members answers; start the nodes %s",
-			 partition->name, partition->partition, away.text);
+	ctl_findings_add(findings, "%s/%u has no leader: none of its members answers; start %s %s",
+			 partition->name, partition->partition,
+			 some(partition->replicas & ~present), away.text);
 }
 
 /**
@@ -197,11 +202,6 @@ static const char *what_helps(bool can_elect, bool all_answer, bool keeps, bool 
 }
 
 /* In front of their numbers. */
-static const char *some(qr_nodes nodes)
-{
-	return qr_nodes_count(nodes) == 1 ? "node" : "the nodes";
-}
-
 static bool is_founding(const struct ctl_replica *replica)
 {
 	return replica->has_health && replica->health.stage == WIRE_HEALTH_FOUNDING;

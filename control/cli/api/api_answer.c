@@ -175,7 +175,8 @@ enum ctl_exit ctl_api_conclude(const struct ctl_api *api, const struct ctl_api_r
 	}
 	if (request->quiet && !is_decided)
 		return CTL_EXIT_UNHEALTHY;
-	if (result->verdict == DP_DAEMONS_ABSENT) {
+	if (result->verdict == DP_DAEMONS_ABSENT || (request->advice != NULL && !result->was_sent &&
+						     result->code == CURLE_OPERATION_TIMEDOUT)) {
 		complain_of_absence(api, request->advice);
 		return CTL_EXIT_FAILED;
 	}

@@ -164,7 +164,7 @@ static char *obstacle_of(const json_t *log)
 		return NULL;
 	obstacle = ctl_heap_print("%s", text != NULL ? text : "a partition has no leader");
 	if (count > 1)
-		ctl_heap_add(&obstacle, " (and %zu partitions more)", count - 1);
+		ctl_heap_add(&obstacle, " (and %zu more)", count - 1);
 	return obstacle;
 }
 
