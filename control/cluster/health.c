@@ -150,6 +150,7 @@ static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *fi
 	}
 }
 
+/* The word in front of the numbers of these nodes. */
 static const char *some(qr_nodes nodes)
 {
 	return qr_nodes_count(nodes) == 1 ? "node" : "the nodes";
@@ -201,7 +202,6 @@ static const char *what_helps(bool can_elect, bool all_answer, bool keeps, bool 
 	       "'quorate restore --members'";
 }
 
-/* In front of their numbers. */
 static bool is_founding(const struct ctl_replica *replica)
 {
 	return replica->has_health && replica->health.stage == WIRE_HEALTH_FOUNDING;

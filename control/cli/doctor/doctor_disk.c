@@ -274,7 +274,7 @@ void ctl_doctor_disk(struct ctl_report *report, const char *directory)
 		ctl_report_bad(report, CTL_PROFILES_ALL, "data disk",
 			       "missing: nothing is mounted at " CTL_SETUP_DATA "\v"
 			       "connect the disk that 'systemctl cat " CTL_SETUP_DISK_UNIT
-			       "' names, and reboot; for a new disk see setup.md");
+			       "' names, and reboot; for a new disk: quorate setup --disk DISK");
 		return;
 	}
 	existing = nearest_existing(directory);

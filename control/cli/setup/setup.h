@@ -34,7 +34,10 @@ void ctl_setup_pages(struct ctl_plan *plan, uint64_t size_bytes);
 bool ctl_setup_pages_are_short(void);
 /** Plan `path` as a drop-in that adds these words to the kernel's command line. */
 void ctl_setup_kernel_words(struct ctl_plan *plan, const char *path, const char *words);
-/** Refuse the plan if a node runs as a service; with `at_boot_too`, also if one is enabled. */
+/**
+ * Refuse the plan if a node runs as a service.
+ * @param at_boot_too  also refuse an enabled node, which would next start without its card or data.
+ */
 void ctl_setup_require_no_node(struct ctl_plan *plan, bool at_boot_too);
 
 #endif
