@@ -140,20 +140,20 @@ void ctl_api_text_close(FILE *out)
 
 /* ---- what there is ---- */
 
-static bool has_control_log(const struct ctl_daemon *daemon)
-{
-	struct ctl_ledger_health health;
-
-	ctl_ledger_look(daemon->ledger, &health);
-	return health.exists;
-}
-
 bool ctl_api_catch_up(const struct ctl_http_call *call)
 {
+	struct ctl_ledger_health health;
 	enum qr_error error;
 
-	if (!ctl_http_flag(call->request, "fresh") || !has_control_log(call->daemon))
+	ctl_ledger_look(call->daemon->ledger, &health);
+	if (!health.exists)
 		return true;
+	if (!ctl_http_flag(call->request, "fresh")) {
+		/* A daemon that has just started has not replayed the control log yet. */
+		if (health.confirmed == 0)
+			(void)!ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+		return true;
+	}
 	error = ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE);
 	if (error == QR_OK)
 		return true;

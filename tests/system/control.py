@@ -5,7 +5,10 @@ and appends need none of them.
 """
 
 import contextlib
+import signal
 import sys
+import threading
+import time
 
 import tap
 from cluster import wait_for
@@ -240,6 +243,20 @@ def no_daemons(daemons):
     equal(daemons.api(1).get("/v1/operations?fresh=1"), logs, "operations after all were started anew")
 
 
+def restarted_daemon():
+    """A daemon that has just started waits a second for the control log before it lists no operations"""
+    with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1) as nodes, Daemons(nodes) as daemons:
+        nodes.start()
+        daemons.start()
+        nodes.quorate("cluster", "rebalance")
+        daemons.kill(1)
+        nodes.signal(1, signal.SIGSTOP)
+        daemons.start()
+        api, began = daemons.api(1), time.monotonic()
+        threading.Timer(0.2, nodes.signal, (1, signal.SIGCONT)).start()
+        check(api.get("/v1/operations")["operations"] or time.monotonic() - began >= 1, "it has forgotten the rebalance")
+
+
 def dead_quorum(daemons):
     """A change of a log without a quorum ends in time, and says who is missing"""
     nodes = daemons.cluster
@@ -262,7 +279,7 @@ def dead_quorum(daemons):
 
 
 TESTS = [grow_and_shrink, killed_controller, made_log, returned_member, conflicting_changes, drained_node, drained_together,
-         overtaken_replacement, balanced_leaders, lone_daemon, no_daemons,
+         overtaken_replacement, balanced_leaders, lone_daemon, no_daemons, restarted_daemon,
          dead_quorum]
 
 
