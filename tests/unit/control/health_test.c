@@ -449,9 +449,10 @@ static void a_log_without_hard_state_that_is_kept_is_not_given_up(void **state)
 static void a_new_learner_has_lost_nothing(void **state)
 {
 	(void)state;
-	for (uint32_t i = 0; i < 3; i++)
+	for (uint32_t i = 0; i < 3; i++) {
 		replicas[i].group.configuration =
 			(struct qr_configuration){.voters = 6, .learners = 8};
+	}
 	replicas[2].group.role = WIRE_ROLE_NON_VOTER;
 	expect_problem("events/0 on node 3 started as an empty learner and does not vote");
 	expect_no_problem("has lost");
