@@ -260,7 +260,10 @@ static void check_device(struct ctl_report *report, const char *existing)
 /* Without the disk of `quorate setup`, the other checks would describe the system's disk. */
 static bool lacks_data_disk(const struct ctl_report *report, const char *directory)
 {
-	return strncmp(directory, CTL_SETUP_DATA, strlen(CTL_SETUP_DATA)) == 0 &&
+	size_t length = strlen(CTL_SETUP_DATA);
+
+	return strncmp(directory, CTL_SETUP_DATA, length) == 0 &&
+	       (directory[length] == '/' || directory[length] == '\0') &&
 	       ctl_machine_has(report->root, CTL_SETUP_UNITS CTL_SETUP_DISK_UNIT) &&
 	       !ctl_plan_file_has(ctl_machine_path(report->root, "/proc/self/mountinfo").text,
 				  " " CTL_SETUP_DATA " ");

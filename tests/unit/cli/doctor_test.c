@@ -98,6 +98,9 @@ static void a_missing_data_disk_is_named(void **state)
 	assert_string_equal(ctl_report_verdict(&report, find("data disk")), "fail");
 	assert_int_equal(report.count, 1);
 	begin();
+	ctl_doctor_disk(&report, "/var/lib/quorate.old");
+	assert_non_null(find("file system"));
+	begin();
 	file("/proc/self/mountinfo", "30 20 8:16 / /var/lib/quorate rw - ext4 /dev/sdb rw\n");
 	ctl_doctor_disk(&report, "/var/lib/quorate/1");
 	assert_non_null(find("file system"));
