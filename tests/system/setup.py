@@ -219,6 +219,7 @@ def boots():
     machine.write("proc/cmdline", "ro intel_iommu=on iommu=pt\n")
     machine.refuses("--device eth1", "in the firmware")
     (machine.root / "boot/grub/grub.cfg").unlink()
+    machine.unchanged("--cpus 2 --yes", "Add to the kernel command line: isolcpus=", 0)
     machine.write("sys/devices/system/cpu/isolated", "2\n")
     machine.unchanged("--cpus 2 --yes", "You must add the kernel's words. A reboot is needed.", 0)
     machine.write("proc/cmdline", machine.setup("--cpus 2").partition("Add to the kernel command line: ")[2].splitlines()[0])
