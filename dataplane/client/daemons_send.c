@@ -217,7 +217,8 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 	result->code = code;
 	result->was_sent = sent_bytes != 0;
 	result->response.status = code == CURLE_OK ? (int)status : 0;
-	if (retry_after_s < 0) /* For a date in the past, curl 7.88 gives a negative number. */
+	/* Curl 7.88 turns a Retry-After date in the past into a negative pause. */
+	if (retry_after_s < 0)
 		retry_after_s = 0;
 	result->retry_after_ns =
 		(qr_ns)(retry_after_s < RETRY_AFTER_MAX_S ? retry_after_s : RETRY_AFTER_MAX_S) *
