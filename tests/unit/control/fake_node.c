@@ -166,6 +166,9 @@ static enum qr_error take_change(struct fake_members *members, const struct wire
 		}
 		return members->refusal;
 	}
+	if (change->voters == state->configuration.voters &&
+	    change->learners == state->configuration.learners)
+		return QR_OK; /* like a real leader, the fake appends nothing for no change */
 	if (change->known != state->index)
 		return QR_STALE;
 	if (!state->committed || qr_configuration_is_joint(&state->configuration))
