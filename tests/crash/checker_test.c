@@ -512,6 +512,40 @@ static void a_segment_given_up_too_soon_is_found(void **state)
 }
 
 /** A node lets its log begin a record later than everybody has agreed on. */
+/* The node writes to such a segment again, and the checker must not miss those writes. */
+static void a_segment_that_a_cut_brings_back_is_a_segment(void **state)
+{
+	const struct tape_op ops[] = {
+		{.kind = TAPE_OP_MKDIR, .folder = TAPE_TOP, .file = 1, .name = "data"},
+		{.kind = TAPE_OP_MKDIR, .folder = 1, .file = 2, .name = "group-00000001"},
+		{.kind = TAPE_OP_CREATE, .folder = 2, .file = 3, .name = "5.tmp"},
+		{.kind = TAPE_OP_RENAME,
+		 .folder = 2,
+		 .file = 3,
+		 .name = "5.tmp",
+		 .new_name = "5.seg"},
+		{.kind = TAPE_OP_UNLINK, .folder = 2, .name = "5.seg"},
+	};
+	struct tape_event events[7] = {recorded.events[0], [6] = {.kind = TAPE_CUT, .node = 1}};
+	unsigned returned = 0;
+
+	(void)state;
+	for (uint32_t o = 0; o < 5; o++)
+		events[o + 1] = (struct tape_event){.kind = TAPE_BEGIN, .node = 1, .op = ops[o]};
+	for (events[6].seed = 1; events[6].seed <= 200; events[6].seed++) {
+		learn(&(struct tape){.events = events, .count = 7});
+		if (media_find(&media[1], TAPE_TOP, "data") == 1 &&
+		    media_find(&media[1], 1, "group-00000001") == 2 &&
+		    media_find(&media[1], 2, "5.seg") == 3) {
+			assert_int_equal(truth->roles[1][3].kind, TRUTH_ROLE_SEGMENT);
+			assert_int_equal(truth->roles[1][3].segment, 5);
+			returned++;
+		}
+		forget();
+	}
+	assert_true(returned > 0);
+}
+
 static void a_start_of_its_own_is_found(void **state)
 {
 	uint8_t bytes[STORE_SLOT_BYTES];
@@ -878,6 +912,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, copy_tape, drop_copy)
 	const struct CMUnitTest tests[] = {
 		TEST(what_happened_is_clean),
+		TEST(a_segment_that_a_cut_brings_back_is_a_segment),
 		TEST(a_saved_tape_is_the_same_tape),
 		TEST(an_answer_before_durability_is_found),
 		TEST(a_vote_before_durability_is_found),

@@ -524,17 +524,41 @@ static void look_again(struct truth *truth, qr_node node, qr_group group)
 	}
 }
 
-/** A file in the folder of a group on the media; MEDIA_NONE. */
-static uint32_t find_file(const struct truth *truth, qr_node node, qr_group group, const char *file)
+/** The folder of a group on the media; MEDIA_NONE. */
+static uint32_t find_folder(const struct truth *truth, qr_node node, qr_group group)
 {
 	const struct media *media = &truth->media[node];
 	char name[STORE_NAME_BYTES];
 	uint32_t at = media_find(media, TAPE_TOP, "data");
 
 	store_group_name(name, group);
-	if (at != MEDIA_NONE)
-		at = media_find(media, at, name);
-	return at == MEDIA_NONE ? MEDIA_NONE : media_find(media, at, file);
+	return at == MEDIA_NONE ? MEDIA_NONE : media_find(media, at, name);
+}
+
+static uint32_t find_file(const struct truth *truth, qr_node node, qr_group group, const char *file)
+{
+	uint32_t at = find_folder(truth, node, group);
+
+	return at == MEDIA_NONE ? MEDIA_NONE : media_find(&truth->media[node], at, file);
+}
+
+/** A cut may undo a rename or an unlink, so the names that are left say which files are segments. */
+static void look_at_names(struct truth *truth, qr_node node, qr_group group)
+{
+	uint32_t at = find_folder(truth, node, group);
+	const struct media_file *folder =
+		at == MEDIA_NONE ? NULL : media_file(&truth->media[node], at);
+
+	for (uint32_t n = 0; folder != NULL && n < folder->name_count; n++) {
+		struct truth_role *role = &truth->roles[node][folder->names[n].file];
+		uint64_t number;
+
+		if (parse_hex(folder->names[n].name, ".seg", &number)) {
+			*role = (struct truth_role){TRUTH_ROLE_SEGMENT, group, number};
+		} else if (role->kind == TRUTH_ROLE_SEGMENT) {
+			*role = (struct truth_role){.kind = TRUTH_ROLE_NONE};
+		}
+	}
 }
 
 /** A slot that names what a peer gave may have survived a cut: then that is the log. */
@@ -584,6 +608,7 @@ static void cut(struct truth *truth, qr_node node, uint64_t seed)
 
 	media_cut(&truth->media[node], &pick);
 	for (qr_group group = 1; group <= truth->round.group_count; group++) {
+		look_at_names(truth, node, group);
 		look_at_slots(truth, node, group);
 		look_at_snapshots(truth, node, group);
 		look_again(truth, node, group);
