@@ -1,7 +1,8 @@
 /*
  * The snapshot where this log begins, for a replica that lacks what lies in front of it: its file,
- * a piece at a time, as it lies there. The receiver verifies it. The giver only follows the file's
- * checksum to notice damage, so that it can offer the next snapshot in an emergency.
+ * a piece at a time. The receiver verifies it. The giver only follows the file's checksum to notice
+ * damage, so that it can offer the next snapshot in an emergency. The header that it sends names
+ * the agreed start of today, which may be before that snapshot (start.c).
  *
  * The file may be used again between two pieces. Then it has another base, and the next piece is
  * refused; what was mixed in between does not hold.
@@ -160,4 +161,10 @@ void store_give_complete(struct store_log *log, enum qr_error result)
 	if (result == QR_OK)
 		give->result = check_piece(check, give, file);
 	check->failures += give->result != QR_OK;
+	if (give->result == QR_OK && give->at_bytes == 0) {
+		struct store_snapshot header = *file;
+
+		store_snapshot_stamp(log, &header);
+		store_snapshot_encode(give->piece.data, &header);
+	}
 }

@@ -299,7 +299,8 @@ struct store_log {
 	uint64_t generation;
 	enum qr_error condition; /* QR_AGAIN until recovered */
 
-	struct store_start start; /* as agreed; the slots follow */
+	struct store_start start; /* of this replica; the slots follow */
+	qr_offset agreed_offset;  /* the latest start that a trim entry or a snapshot has named */
 	struct store_origin origin;
 	qr_index hashed_from; /* the first entry known to have a payload hash; 0: none */
 

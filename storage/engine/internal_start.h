@@ -43,6 +43,8 @@ void store_snapshot_complete(struct store_log *log, enum qr_error result);
 /** Whether it is this group's. Errors: QR_FOREIGN  another's; QR_CONFIG  another geometry. */
 enum qr_error store_snapshot_check_owner(const struct store_log *log,
 					 const struct store_snapshot *snapshot);
+/** Enter the log's present format and agreed start in a header. */
+void store_snapshot_stamp(const struct store_log *log, struct store_snapshot *snapshot);
 /** Write one as it is in the buffer, but for what its header says. */
 void store_snapshot_lend(struct store_log *log, const struct store_snapshot *snapshot,
 			 struct store_snapshot_buffer buffer);

@@ -112,8 +112,10 @@ struct store_missing {
 
 /* ---- where it begins: start.c ---- */
 
-/** As agreed: what lies in front of it may not be served any more, here or elsewhere. */
+/** This replica serves nothing before its start. */
 struct store_start store_log_start(const struct store_log *log);
+/** No replica serves a record before this offset. It is at most that of the start. */
+qr_offset store_log_agreed_offset(const struct store_log *log);
 /**
  * The last entry in front of what this replica really has; empty: it has everything. At or below
  * the start, and there is a snapshot of the state after it.

@@ -154,6 +154,15 @@ static void put_checkpoints(const struct store_log *log, uint8_t *at, uint32_t c
 		store_checkpoint_encode(at, &log->index.checkpoints[c]);
 }
 
+void store_snapshot_stamp(const struct store_log *log, struct store_snapshot *snapshot)
+{
+	qr_offset agreed = store_log_agreed_offset(log);
+
+	snapshot->format = log->slots.current.format;
+	snapshot->retained_records =
+		snapshot->base.offset > agreed ? snapshot->base.offset - agreed : 0;
+}
+
 void store_snapshot_lend(struct store_log *log, const struct store_snapshot *snapshot,
 			 struct store_snapshot_buffer buffer)
 {
@@ -192,8 +201,8 @@ void store_snapshot_take(struct store_log *log, qr_index index, uint64_t time_ns
 		.spacing_blocks = log->index.spacing_blocks,
 		.time_ns = time_ns,
 		.segment = segment_behind(log, index),
-		.format = log->slots.current.format,
 	};
+	store_snapshot_stamp(log, &taken);
 	QR_ASSERT(store_snapshot_file_bytes(&taken) <= buffer.size_bytes);
 	put_checkpoints(log, buffer.data + STORE_SNAPSHOT_STATE_AT + state_bytes,
 			taken.checkpoint_count);

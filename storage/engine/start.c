@@ -12,6 +12,10 @@
  *
  *   segments.first <= origin.segment <= start.segment
  *
+ * A replica that a peer's snapshot has filled starts at that snapshot, which may be later than what
+ * was agreed (give.c). Snapshots therefore carry the agreed offset, so that such a replica never
+ * calls a record deleted that others still have.
+ *
  * A crash leaves segments in front of the origin, never a hole behind it: the first one goes first.
  */
 #include "consensus/base/assert.h"
@@ -22,6 +26,11 @@ struct store_start store_log_start(const struct store_log *log)
 	return log->start;
 }
 
+qr_offset store_log_agreed_offset(const struct store_log *log)
+{
+	return log->agreed_offset < log->start.offset ? log->agreed_offset : log->start.offset;
+}
+
 struct store_prefix store_log_origin(const struct store_log *log)
 {
 	return log->origin.base;
@@ -29,6 +38,8 @@ struct store_prefix store_log_origin(const struct store_log *log)
 
 bool store_trim(struct store_log *log, const struct store_start *start)
 {
+	if (log->agreed_offset < start->offset)
+		log->agreed_offset = start->offset;
 	if (start->segment <= log->start.segment ||
 	    !store_start_is_sound(start, &log->last, &log->parameters.geometry))
 		return false;
@@ -90,11 +101,14 @@ static const struct store_snapshot *find_origin(const struct store_log *log)
 
 void store_origin_restore(struct store_log *log)
 {
+	const struct store_snapshot *newest = store_snapshot_newest(log);
 	const struct store_snapshot *file = find_origin(log);
 	struct store_origin *origin = &log->origin;
 
-	if (file == NULL && log->segments.first > 0 && store_snapshot_newest(log) != NULL)
-		file = later(log, NULL, store_snapshot_newest(log));
+	log->agreed_offset =
+		newest != NULL ? newest->base.offset - newest->retained_records : log->start.offset;
+	if (file == NULL && log->segments.first > 0 && newest != NULL)
+		file = later(log, NULL, newest);
 	if (file != NULL) {
 		*origin = (struct store_origin){.segment = file->segment, .base = file->base};
 	} else if (log->segments.first > 0) { /* its snapshot is damaged: the slots know enough */

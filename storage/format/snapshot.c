@@ -35,20 +35,22 @@
 #define SEGMENT_AT 104
 #define FLAGS_AT 112
 #define FLAG_GIVEN 1u
-#define USED_BYTES (FLAGS_AT + 4)
+#define RETAINED_RECORDS_AT 116
+#define USED_BYTES (RETAINED_RECORDS_AT + 8)
 
 void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 			   const struct store_snapshot *snapshot)
 {
+	/* Release 0.2.0 stores logs of format 2, but reads only snapshots of format 1. */
+	bool is_first = snapshot->format <= STORE_FORMAT_ATTRIBUTED;
+
 	QR_ASSERT(snapshot->serial > 0);
 	QR_ASSERT(snapshot->base.index > 0 && snapshot->state_bytes > 0);
 
 	memset(bytes, 0, STORE_SNAPSHOT_HEADER_BYTES);
 	store_put_u32(bytes + MAGIC_AT, STORE_SNAPSHOT_MAGIC);
-	/* Release 0.2.0 stores logs of format 2, but reads only snapshots of format 1. */
-	store_put_u16(bytes + VERSION_AT, snapshot->format > STORE_FORMAT_ATTRIBUTED
-						  ? (uint16_t)snapshot->format
-						  : STORE_FORMAT_FIRST);
+	store_put_u16(bytes + VERSION_AT,
+		      is_first ? STORE_FORMAT_FIRST : (uint16_t)snapshot->format);
 	store_put_u32(bytes + GROUP_AT, snapshot->group);
 	store_put_u64(bytes + CLUSTER_AT, snapshot->cluster);
 	store_put_u64(bytes + SERIAL_AT, snapshot->serial);
@@ -66,6 +68,7 @@ void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 	store_put_u64(bytes + TIME_AT, snapshot->time_ns);
 	store_put_u64(bytes + SEGMENT_AT, snapshot->segment);
 	store_put_u32(bytes + FLAGS_AT, snapshot->given ? FLAG_GIVEN : 0);
+	store_put_u64(bytes + RETAINED_RECORDS_AT, is_first ? 0 : snapshot->retained_records);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SNAPSHOT_HEADER_BYTES));
 }
 
@@ -90,6 +93,9 @@ static bool is_well_formed(const struct store_snapshot *snapshot)
 	if (base->index == 0 || base->index > STORE_COUNT_MAX || base->term == 0 ||
 	    base->term > STORE_COUNT_MAX || base->block == 0 || base->block > STORE_COUNT_MAX ||
 	    base->offset > STORE_COUNT_MAX)
+		return false;
+	if (snapshot->retained_records >
+	    (snapshot->format == STORE_FORMAT_FIRST ? 0 : base->offset))
 		return false;
 	return store_geometry_is_sound(&snapshot->geometry) && is_segment_sound(snapshot);
 }
@@ -132,6 +138,7 @@ enum qr_error store_snapshot_decode(const uint8_t bytes[STORE_SNAPSHOT_HEADER_BY
 	snapshot.segment = qr_read_u64(&reader);
 	flags = qr_read_u32(&reader);
 	snapshot.given = (flags & FLAG_GIVEN) != 0;
+	snapshot.retained_records = qr_read_u64(&reader);
 	QR_ASSERT(!reader.failed && reader.at == bytes + USED_BYTES);
 	if (reserved != 0 || (flags & ~FLAG_GIVEN) != 0 ||
 	    !store_is_zero(reader.at, qr_reader_left(&reader)) || !is_well_formed(&snapshot))

@@ -27,12 +27,14 @@ struct store_snapshot {
 	struct store_prefix base; /* not empty: what the state contains, all of it committed */
 	uint32_t state_bytes;	  /* at least 1 */
 	uint32_t checkpoint_count;
-	uint32_t spacing_blocks; /* of the checkpoints: at least so far apart */
-	uint32_t body_crc;	 /* CRC32C of the state and the checkpoints */
-	uint64_t time_ns;	 /* of the last entry that it contains, as its header says */
-	uint64_t segment;	 /* that begins right behind the base; 0: none does */
+	uint32_t spacing_blocks;   /* of the checkpoints: at least so far apart */
+	uint32_t body_crc;	   /* CRC32C of the state and the checkpoints */
+	uint64_t time_ns;	   /* of the last entry that it contains, as its header says */
+	uint64_t segment;	   /* that begins right behind the base; 0: none does */
+	uint64_t retained_records; /* before the base, from the agreed start on; 0 in format 1 */
 	bool given; /* by a peer: counts once the slots name its base, and not before */
-	enum store_format format; /* of the slots when it was taken; format 2 is stored as 1 */
+	enum store_format
+		format; /* of the slots when it was taken or given; format 2 is stored as 1 */
 };
 
 /** Entry `index` begins at `block`. */

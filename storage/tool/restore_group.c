@@ -289,9 +289,8 @@ static enum qr_error adopt_snapshots(struct tool_restored *restored)
 	for (uint32_t n = 0; n < restored->snapshot_count && error == QR_OK; n++) {
 		struct store_snapshot *snapshot = &restored->snapshots[n];
 
-		if (snapshot->cluster == restored->cluster)
-			continue;
 		snapshot->cluster = restored->cluster;
+		snapshot->retained_records = 0; /* no replica has more than the backup */
 		store_snapshot_encode(block, snapshot);
 		store_snapshot_name(name, n);
 		error = write_file(restored, name, (struct qr_span){block, sizeof(block)});

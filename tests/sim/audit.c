@@ -200,7 +200,7 @@ static void audit_sessions(struct sim_world *world, qr_node node, qr_group numbe
 	}
 }
 
-/** In front of the first entry; a replica may have been given a later snapshot: promises.c. */
+/** In front of the first entry; a replica may have been given a later snapshot. */
 static qr_index first_of(const struct sim_world *world, qr_node node, qr_group group)
 {
 	const struct dp_group *running = sim_node_group(&world->nodes[node], group);

@@ -392,6 +392,9 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 			 (unsigned long)decoded.index, decoded.record_count,
 			 (unsigned long)(log->record_count - decoded.first_offset));
 	}
+	log->has_switched |= decoded.format >= STORE_FORMAT_HASHED;
+	if (!log->has_switched)
+		log->unswitched_end = log->record_count;
 	sim_verdicts_entry(world, group, entry);
 	entry->term = decoded.term;
 	entry->time_ns = decoded.time_ns;

@@ -82,9 +82,12 @@ struct sim_log {
 	struct sim_session *sessions;
 	qr_index epoch; /* of the latest change of the fence */
 	bool is_fenced;
-	struct qr_cursor cursor;	       /* of the workers */
-	qr_offset processed_end;	       /* a worker has processed every record before it */
-	struct store_start start;	       /* as agreed in the log */
+	struct qr_cursor cursor;  /* of the workers */
+	qr_offset processed_end;  /* a worker has processed every record before it */
+	struct store_start start; /* as agreed in the log */
+	qr_offset excused_start;  /* the latest wrong start that promises.c has let pass */
+	qr_offset unswitched_end; /* the records before it precede the switch to format 3 */
+	bool has_switched;
 	struct qr_configuration configuration; /* the latest */
 	qr_index configuration_index;
 	qr_offset acked_end;   /* one past the last record that somebody was told is durable */

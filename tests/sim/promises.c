@@ -238,29 +238,25 @@ static void check_chunk_reply(struct sim_world *world, qr_node node, qr_group gr
 }
 
 /**
- * It was given a snapshot by a leader whose own of the agreed beginning is damaged: the next one.
- * So it begins there until the log does.
+ * A node names the agreed start, or an earlier one. The exception is a replica that was filled from
+ * a later snapshot before the switch to format 3, because older snapshots lack the agreed start.
  */
-static bool begins_later(const struct sim_world *world, qr_node node, qr_group number,
-			 qr_offset start)
-{
-	const struct dp_group *group = sim_node_group(&world->nodes[node], number);
-
-	return group != NULL && store_log_start(group->log).offset == start &&
-	       store_log_origin(group->log).index == store_log_start(group->log).before &&
-	       world->count.installs > 0;
-}
-
-/** Where the log begins was agreed. */
 static void check_start(struct sim_world *world, qr_node node, qr_group group, qr_offset start)
 {
-	if (start > world->oracle.logs[group].start.offset &&
-	    !begins_later(world, node, group, start)) {
+	struct sim_log *log = &world->oracle.logs[group];
+	const struct dp_group *running = sim_node_group(&world->nodes[node], group);
+
+	if (start <= log->start.offset)
+		return;
+	if (world->count.installs == 0 || running == NULL || start > log->unswitched_end ||
+	    start > store_log_start(running->log).offset ||
+	    store_log_origin(running->log).index != store_log_start(running->log).before) {
 		sim_fail(world, 9,
 			 "node %u says that group %u begins at record %lu, it does at %lu", node,
-			 group, (unsigned long)start,
-			 (unsigned long)world->oracle.logs[group].start.offset);
+			 group, (unsigned long)start, (unsigned long)log->start.offset);
 	}
+	if (log->excused_start < start)
+		log->excused_start = start;
 }
 
 /** Nor is anything in front of it given to anybody, also where it is still there. */
@@ -287,6 +283,7 @@ void sim_oracle_served(struct sim_world *world, qr_node node, struct qr_span dat
 		struct wire_records records;
 		struct wire_session_reply opened;
 		struct wire_chunk_reply reply;
+		struct wire_tail_reply tail;
 
 		if (message.type == WIRE_RECORDS && wire_get_records(&message, &records) == QR_OK &&
 		    records.status == QR_OK && records.piece_total == 0) {
@@ -298,6 +295,9 @@ void sim_oracle_served(struct sim_world *world, qr_node node, struct qr_span dat
 		if (message.type == WIRE_RECORDS && wire_get_records(&message, &records) == QR_OK &&
 		    records.status == QR_OUT_OF_RANGE)
 			check_start(world, node, message.group, records.offset);
+		if (message.type == WIRE_TAIL_REPLY &&
+		    wire_get_tail_reply(&message, &tail) == QR_OK)
+			check_start(world, node, message.group, tail.start);
 		if (message.type == WIRE_SESSION_REPLY &&
 		    wire_get_session_reply(&message, &opened) == QR_OK)
 			check_session_reply(world, node, message.group, &opened);

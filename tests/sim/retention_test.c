@@ -1,6 +1,8 @@
 /*
  * Logs that give up what is old, and nodes that were away meanwhile.
  */
+#include "dataplane/node/cluster/support.h"
+#include "dataplane/node/group/life.h"
 #include "dataplane/node/status/status.h"
 #include "tests/sim/story.h"
 
@@ -332,18 +334,17 @@ static void a_damaged_snapshot_fills_nobody(void **state)
 	story_end(story);
 }
 
-/* The next snapshot lacks the oldest records, so it is given only when the log is stuck. */
-static void a_damaged_first_snapshot_gives_way_to_the_next(void **state)
+/**
+ * A follower needs the leader's first snapshot, which is damaged. The next one lacks the oldest
+ * records, so it is given only when the log is stuck. @return the fault that makes it stuck.
+ */
+static uint32_t fill_from_the_next_snapshot(struct story *story, qr_node leader, qr_node away)
 {
-	struct story *story = begin(55, 2);
-	qr_node leader = story_leader(story);
-	qr_node away = story_next(story, leader, 1);
 	uint32_t cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
 				   STORY_FOR_EVER);
 	const struct store_log *log;
 	uint32_t first;
 
-	(void)state;
 	run_until_gone(story, log_of(story)->record_count + 500);
 	story->world.quiet = true;
 	story_run(story, 3 * STORY_SECOND);
@@ -358,9 +359,55 @@ static void a_damaged_first_snapshot_gives_way_to_the_next(void **state)
 		(struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = story_next(story, leader, 2)},
 		STORY_FOR_EVER);
 	story->world.quiet = false;
+	STORY_AWAIT(story, story->world.count.installs > 0);
+	return cut;
+}
+
+static void a_damaged_first_snapshot_gives_way_to_the_next(void **state)
+{
+	struct story *story = begin(55, 2);
+	qr_node leader = story_leader(story);
+	uint32_t cut = fill_from_the_next_snapshot(story, leader, story_next(story, leader, 1));
+
+	(void)state;
 	story_run_acked(story, 300);
 	assert_int_equal(story->world.count.installs, 1);
 	story_heal(story, cut);
+	story_end(story);
+}
+
+static void expect_the_agreed_start(struct story *story, qr_node node)
+{
+	const struct dp_group *group = story_group(story, node);
+	qr_offset agreed = log_of(story)->start.offset;
+
+	assert_true(store_log_start(group->log).offset > agreed);
+	assert_int_equal(dp_group_start(group), agreed);
+	assert_false(dp_group_has_deleted(group, agreed));
+	assert_true(dp_group_has_deleted(group, agreed - 1));
+}
+
+/* A reader would skip the records that only the other replicas have. */
+static void a_replica_that_starts_later_calls_nothing_more_deleted(void **state)
+{
+	struct story *story = begin(55, 8);
+	qr_node leader = story_leader(story);
+	qr_node late = story_next(story, leader, 1);
+	uint32_t cut;
+
+	(void)state;
+	STORY_AWAIT(story, dp_formats_supporting(story->world.nodes[leader].core,
+						 STORE_FORMAT_HASHED) == ALL_OF_3);
+	cut = fill_from_the_next_snapshot(story, leader, late);
+	story_group(story, leader)->config.settings.retention_bytes = 0; /* the start stays */
+	story_run_acked(story, 500); /* the replica takes snapshots of its own */
+	expect_the_agreed_start(story, late);
+	story_heal(story, cut);
+	story->world.quiet = true;
+	story_run(story, 3 * STORY_SECOND);
+	assert_true(sim_node_crash(&story->world, late, true, story->world.now_ns + STORY_SECOND));
+	story_run(story, 5 * STORY_SECOND);
+	expect_the_agreed_start(story, late);
 	story_end(story);
 }
 
@@ -774,6 +821,7 @@ int main(void)
 		cmocka_unit_test(a_loser_that_goes_further_than_the_floor_is_filled),
 		cmocka_unit_test(a_damaged_snapshot_fills_nobody),
 		cmocka_unit_test(a_damaged_first_snapshot_gives_way_to_the_next),
+		cmocka_unit_test(a_replica_that_starts_later_calls_nothing_more_deleted),
 		cmocka_unit_test(a_log_stays_until_the_snapshot_is_there),
 		cmocka_unit_test(a_snapshot_that_is_refused_is_not_waited_for),
 		cmocka_unit_test(damage_that_nobody_can_repair_is_replaced_by_a_snapshot),

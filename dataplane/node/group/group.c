@@ -57,7 +57,7 @@ struct wire_base dp_group_base(const struct dp_group *group)
 qr_offset dp_group_start(const struct dp_group *group)
 {
 	const struct wire_base base = dp_group_base(group);
-	qr_offset start = base.id != 0 ? base.start : store_log_start(group->log).offset;
+	qr_offset start = base.id != 0 ? base.start : store_log_agreed_offset(group->log);
 	qr_offset cutoff = dp_partition_cutoff(group->partition);
 
 	return cutoff > start ? cutoff : start;

@@ -49,6 +49,23 @@ static void the_layout_is_that_of_the_document(void **state)
 	assert_int_equal(header[92], 0xef);
 }
 
+static void only_format_3_holds_the_retained_records(void **state)
+{
+	struct store_snapshot snapshot = sample;
+	struct store_snapshot decoded;
+
+	(void)state;
+	snapshot.retained_records = 3;
+	snapshot.format = STORE_FORMAT_ATTRIBUTED;
+	store_snapshot_encode(header, &snapshot);
+	assert_int_equal(header[116], 0);
+	snapshot.format = STORE_FORMAT_HASHED;
+	store_snapshot_encode(header, &snapshot);
+	assert_int_equal(header[116], 3);
+	assert_int_equal(store_snapshot_decode(header, &decoded), QR_OK);
+	assert_int_equal(decoded.retained_records, 3);
+}
+
 static void every_bit_of_a_header_counts(void **state)
 {
 	struct store_snapshot decoded;
@@ -89,6 +106,10 @@ static void what_nobody_writes_is_malformed(void **state)
 	wrong = sample;
 	wrong.serial = UINT64_MAX;
 	expect_malformed(wrong);
+	wrong = sample;
+	wrong.format = STORE_FORMAT_HASHED;
+	wrong.retained_records = sample.base.offset + 1;
+	expect_malformed(wrong);
 }
 
 static void nothing_is_not_found(void **state)
@@ -117,6 +138,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_was_encoded_is_decoded),
 		cmocka_unit_test(the_layout_is_that_of_the_document),
+		cmocka_unit_test(only_format_3_holds_the_retained_records),
 		cmocka_unit_test(every_bit_of_a_header_counts),
 		cmocka_unit_test(what_nobody_writes_is_malformed),
 		cmocka_unit_test(nothing_is_not_found),
