@@ -511,7 +511,6 @@ static void a_segment_given_up_too_soon_is_found(void **state)
 	expect("gives segment 0 of group 1 up");
 }
 
-/** A node lets its log begin a record later than everybody has agreed on. */
 /* The node writes to such a segment again, and the checker must not miss those writes. */
 static void a_segment_that_a_cut_brings_back_is_a_segment(void **state)
 {
@@ -546,6 +545,7 @@ static void a_segment_that_a_cut_brings_back_is_a_segment(void **state)
 	assert_true(returned > 0);
 }
 
+/** A node lets its log begin a record later than everybody has agreed on. */
 static void a_start_of_its_own_is_found(void **state)
 {
 	uint8_t bytes[STORE_SLOT_BYTES];

@@ -292,11 +292,19 @@ static void check_start(struct truth *truth, qr_node node, qr_group group,
 		       node, group, (unsigned long long)start->segment);
 }
 
-/** Whether the slot puts what a peer gave in the place of the log. */
-static bool names_given(const struct truth_log *log, const struct store_slot *slot)
+/**
+ * Whether the slot puts what a peer gave in the place of the log. It does not if the install was
+ * interrupted, and the log itself has reached the snapshot's base since.
+ */
+static bool names_given(const struct truth *truth, const struct truth_log *log,
+			const struct store_slot *slot)
 {
-	return log->given.serial != 0 && slot->settled.index == log->given.base.index &&
-	       slot->settled.chain == log->given.base.chain;
+	const struct store_prefix *base = &log->given.base;
+
+	return log->given.serial != 0 && slot->settled.index == base->index &&
+	       slot->settled.chain == base->chain &&
+	       (log->certain < base->index ||
+		truth->versions[log->firm[base->index]].digest != base->chain);
 }
 
 static void learn_slot(struct truth *truth, qr_node node, qr_group group, const uint8_t *data)
@@ -310,7 +318,7 @@ static void learn_slot(struct truth *truth, qr_node node, qr_group group, const 
 		return;
 	}
 	check_start(truth, node, group, &slot);
-	if (names_given(log, &slot)) {
+	if (names_given(truth, log, &slot)) {
 		log->named = truth_find(truth, group, slot.settled.chain);
 	} else if (slot.settled.index > log->certain ||
 		   (slot.settled.index > 0 &&
