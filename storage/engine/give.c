@@ -2,7 +2,7 @@
  * The snapshot where this log begins, for a replica that lacks what lies in front of it: its file,
  * a piece at a time. The receiver verifies it. The giver only follows the file's checksum to notice
  * damage, so that it can offer the next snapshot in an emergency. The header that it sends names
- * the agreed start of today, which may be before that snapshot (start.c).
+ * the current agreed start, which may be before that snapshot (start.c).
  *
  * The file may be used again between two pieces. Then it has another base, and the next piece is
  * refused; what was mixed in between does not hold.

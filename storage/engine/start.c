@@ -52,6 +52,7 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
 {
 	const struct store_snapshot *newest = store_snapshot_newest(log);
 	uint64_t after = log->start.segment;
+	bool found = false;
 
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++) {
 		const struct store_snapshot *file = &log->snapshots.files[n];
@@ -62,17 +63,22 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
 				      log->released_block;
 		bool is_unneeded = retention->before_offset != 0 &&
 				   file->base.offset <= retention->before_offset;
+		bool is_later = file != newest && file->segment > after;
+		/* The replica starts here already, and the log must be able to follow. */
+		bool is_own =
+			file->segment == after && !found && log->agreed_offset < log->start.offset;
 
-		if (file->serial == 0 || file == newest || file->segment <= after ||
+		if (file->serial == 0 || !(is_later || is_own) ||
 		    !(is_old || is_far || is_unneeded) ||
 		    (retention->last != 0 && file->base.index > retention->last))
 			continue;
 		after = file->segment;
+		found = true;
 		*ret_start = (struct store_start){.segment = file->segment,
 						  .before = file->base.index,
 						  .offset = file->base.offset};
 	}
-	return after != log->start.segment;
+	return found;
 }
 
 /** The later of two places to begin, if that is within what the slots allow and what is there. */
@@ -105,8 +111,9 @@ void store_origin_restore(struct store_log *log)
 	const struct store_snapshot *file = find_origin(log);
 	struct store_origin *origin = &log->origin;
 
-	log->agreed_offset =
-		newest != NULL ? newest->base.offset - newest->retained_records : log->start.offset;
+	log->agreed_offset = log->start.offset;
+	if (newest != NULL && newest->base.offset - newest->retained_records < log->start.offset)
+		log->agreed_offset = newest->base.offset - newest->retained_records;
 	if (file == NULL && log->segments.first > 0 && newest != NULL)
 		file = later(log, NULL, newest);
 	if (file != NULL) {

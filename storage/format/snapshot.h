@@ -33,8 +33,7 @@ struct store_snapshot {
 	uint64_t segment;	   /* that begins right behind the base; 0: none does */
 	uint64_t retained_records; /* before the base, from the agreed start on; 0 in format 1 */
 	bool given; /* by a peer: counts once the slots name its base, and not before */
-	enum store_format
-		format; /* of the slots when it was taken or given; format 2 is stored as 1 */
+	enum store_format format; /* of the slots when taken or given; 2 is stored as 1 */
 };
 
 /** Entry `index` begins at `block`. */

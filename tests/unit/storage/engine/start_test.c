@@ -466,6 +466,30 @@ static void a_log_that_has_failed_gives_nothing(void **state)
 	assert_int_equal(store_give_begin(giver.log, base, 0, buffer), QR_POISONED);
 }
 
+/* Otherwise readers would ask for ever for records that no replica has. */
+static void retention_reaches_a_start_that_is_later_than_agreed(void **state)
+{
+	struct store_retention retention = {.before_ns = 6 * SEGMENT};
+	struct store_start start;
+
+	(void)state;
+	prepare_giver();
+	store_slots_raise_format(giver.log, STORE_FORMAT_HASHED);
+	giver.log->skipped_segment = 5;
+	append_upto(&rig, 1);
+	assert_int_equal(store_install_begin(rig.log, rig.snapshot, fetch()), QR_OK);
+	rig_drain(&rig);
+	reopen(&rig);
+	assert_true(store_log_start(rig.log).offset == begins_at(6).offset);
+	assert_true(store_log_agreed_offset(rig.log) == begins_at(5).offset);
+	assert_false(store_trim_wanted(rig.log, &retention, &start));
+	retention.before_ns++;
+	assert_true(store_trim_wanted(rig.log, &retention, &start));
+	assert_false(store_trim(rig.log, &start));
+	assert_true(store_log_agreed_offset(rig.log) == begins_at(6).offset);
+	assert_false(store_trim_wanted(rig.log, &retention, &start));
+}
+
 static void a_snapshot_takes_the_place_of_a_shorter_log(void **state)
 {
 	struct store_extent segments;
@@ -613,6 +637,7 @@ int main(void)
 		TEST(what_is_of_an_unknown_time_is_not_old),
 		TEST(however_long_the_log_is_snapshots_lie_all_over_it),
 		TEST(a_log_that_has_failed_gives_nothing),
+		TEST(retention_reaches_a_start_that_is_later_than_agreed),
 		TEST(a_snapshot_takes_the_place_of_a_shorter_log),
 		TEST(a_crash_anywhere_leaves_the_one_or_the_other),
 		TEST(a_torn_tail_where_the_segments_begin_is_cut),
