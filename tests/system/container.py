@@ -75,6 +75,9 @@ class Container:
         os.kill(self.pid, signal.SIGTERM)
         equal((process.wait(10), process.stderr.read()), (0, ""), "the end within Docker's ten seconds")
       finally:
+        if process.poll() is None and self.pid:
+          os.kill(self.pid, signal.SIGKILL)  # that ends all processes of the container
+        self.pid = None
         process.kill()
 
   def execute(self, script):
