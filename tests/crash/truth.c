@@ -550,7 +550,7 @@ static uint32_t find_file(const struct truth *truth, qr_node node, qr_group grou
 	return at == MEDIA_NONE ? MEDIA_NONE : media_find(&truth->media[node], at, file);
 }
 
-/** A cut may undo a rename or an unlink, so the names that are left say which files are segments. */
+/** A cut may undo a rename or an unlink, so the remaining names say which files are segments. */
 static void look_at_names(struct truth *truth, qr_node node, qr_group group)
 {
 	uint32_t at = find_folder(truth, node, group);
