@@ -393,6 +393,8 @@ static void begin_write(struct truth *truth, qr_node node, const struct tape_op 
 	block = block_of(truth, role, op);
 	if (op->data != NULL && !learn_write(truth, node, role, op))
 		return;
+	if (truth->groups[role->group].logs[node].slot.reset)
+		return; /* the segment belongs to the log that a snapshot has replaced */
 	forget(truth, &truth->groups[role->group].logs[node], block,
 	       block + op->size_bytes / QR_BLOCK_BYTES);
 }
@@ -464,7 +466,8 @@ static void on_firm(void *context, const struct tape_op *op)
 	if (role->kind == TRUTH_ROLE_SNAPSHOT && op->offset_bytes == 0 &&
 	    store_snapshot_decode(op->data, &snapshot) == QR_OK)
 		snapshot_is_firm(truth, hook->node, role, &snapshot);
-	if (role->kind != TRUTH_ROLE_SEGMENT || media_is_overwritten(&truth->media[hook->node], op))
+	if (role->kind != TRUTH_ROLE_SEGMENT || log->slot.reset ||
+	    media_is_overwritten(&truth->media[hook->node], op))
 		return;
 	for (uint32_t at = 0; at < op->size_bytes;) {
 		uint32_t version =
