@@ -92,9 +92,9 @@ void sim_check_found(struct sim_world *world, const struct sim_question *questio
 {
 	const struct sim_log *log = &world->oracle.logs[question->group];
 
-	if ((found->start > log->start.offset && found->start > log->excused_start) ||
-	    found->start > found->offset || found->offset > found->end ||
-	    found->end < question->acked_end || found->end > log->record_count ||
+	if (found->start > log->start.offset || found->start > found->offset ||
+	    found->offset > found->end || found->end < question->acked_end ||
+	    found->end > log->record_count ||
 	    (found->offset > found->start &&
 	     sim_append_time(log, found->offset - 1) >= question->time_ns) ||
 	    (found->offset < found->end &&

@@ -243,7 +243,7 @@ static void check_chunk_reply(struct sim_world *world, qr_node node, qr_group gr
  */
 static void check_start(struct sim_world *world, qr_node node, qr_group group, qr_offset start)
 {
-	struct sim_log *log = &world->oracle.logs[group];
+	const struct sim_log *log = &world->oracle.logs[group];
 	const struct dp_group *running = sim_node_group(&world->nodes[node], group);
 
 	if (start <= log->start.offset)
@@ -255,8 +255,6 @@ static void check_start(struct sim_world *world, qr_node node, qr_group group, q
 			 "node %u says that group %u begins at record %lu, it does at %lu", node,
 			 group, (unsigned long)start, (unsigned long)log->start.offset);
 	}
-	if (log->excused_start < start)
-		log->excused_start = start;
 }
 
 /** Nor is anything in front of it given to anybody, also where it is still there. */

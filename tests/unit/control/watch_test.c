@@ -14,8 +14,7 @@
 #include <string.h>
 
 #define PATIENCE 60000000000ull
-#define TOO_OLD 3500000000ull	   /* to be shown */
-#define LONGEST_WAIT 3000000000ull /* of ctl_watch_take */
+#define TOO_OLD 3500000000ull /* to be shown */
 #define LOOKERS 4
 #define LOOKS 20
 
@@ -198,7 +197,7 @@ static void many_partitions_are_looked_at_when_somebody_asks(void **state)
 
 	asked_ns = ctl_clock_now();
 	picture = ctl_watch_take(watch);
-	assert_true(picture->taken_ns >= asked_ns || ctl_clock_now() >= asked_ns + LONGEST_WAIT);
+	assert_true(picture->taken_ns >= asked_ns);
 	ctl_watch_release(watch, picture);
 }
 
