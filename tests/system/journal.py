@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Nodes with many busy partitions, whose newest records are only in the journal when they are killed."""
 
-import contextlib
 import os
 import re
 
@@ -35,13 +34,8 @@ def append(nodes, word):
 
 def files_with(nodes, node, text):
     """The kinds of the node's files that contain the text: "journal", "seg"."""
-    kinds = set()
-    for folder, _, names in os.walk(nodes.data(node)):
-        for name in names:
-            with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, name), "rb") as file:
-                if text in file.read():
-                    kinds.add("journal" if name.startswith("journal-") else name.rpartition(".")[2])
-    return kinds
+    return {"journal" if name.startswith("journal-") else name.rpartition(".")[2]
+            for name, content in tap.contents_below(nodes.data(node)) if text in content}
 
 
 def verified(nodes, node):

@@ -97,7 +97,10 @@ def a_copy_takes_nothing(world):
     """A copy of a node does not take its address while the node answers"""
     nodes, _ = world
     copy = nodes.data(3) + "-copy"
+    nodes.stop(3)  # a running node renames files
     shutil.copytree(nodes.data(3), copy)
+    restart(world, 3, (nodes.host(3), host(nodes, 3, 2)))
+    nodes.wait_caught_up(3)
     real = nodes.processes[3]
     with Daemons(nodes) as others:
         others.log_path = lambda _: copy + ".log"

@@ -326,11 +326,8 @@ def nothing_is_kept(on):
     kept = set()
     wanted = [PASSWORD, client["client_secret"], code["code"], code["code_verifier"], tokens["access_token"],
               *tokens["refresh_token"].split("."), '"d":', client["client_id"]]
-    for folder, _, names in os.walk(on.nodes.directory):
-        for path in filter(os.path.isfile, (os.path.join(folder, name) for name in names)):
-            with open(path, "rb") as source:
-                content = source.read()
-            kept |= {text for text in wanted if text.encode() in content}
+    for _, content in tap.contents_below(on.nodes.directory):
+        kept |= {text for text in wanted if text.encode() in content}
     equal(kept, {client["client_id"]}, "what was found")
 
 

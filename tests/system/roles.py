@@ -1,9 +1,6 @@
 #!/usr/bin/env python3
 """Users, clients, roles and issuers through the API of a secured cluster."""
 
-import glob
-import os
-
 import tap
 import callers
 import cluster
@@ -67,11 +64,7 @@ def secrets(site):
                      ["/v1/users", "/v1/clients", "/v1/issuers", "/v1/events?from=0&limit=1000"])
     check(b"(hidden)" in shown and b"argon2" not in shown, "the events show a hash")
     cluster.wait_for(lambda: b"/v1/issuers" in api.ask("get", "/v1/audit", headers=callers.PAGE).body, 60, "the audit")
-    contents = []
-    for path in filter(os.path.isfile, glob.glob(f"{site.nodes.directory}/**", recursive=True)):
-        with open(path, "rb") as file:
-            contents.append(file.read(4 << 20))
-    files = b"".join(contents)
+    files = b"".join(content for _, content in tap.contents_below(site.nodes.directory))
     check(b"$argon2id$" in files, "the control log was not among the files")
     for secret in (first, second, password, shared):
         check(secret.encode() not in shown and secret.encode() not in files, "a secret is kept in the clear")

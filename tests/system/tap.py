@@ -76,6 +76,14 @@ def running_cluster(**options):
         yield nodes
 
 
+def contents_below(directory):
+    """Yield the name and the bytes of each regular file. A file that a running node renames or deletes meanwhile is left out."""
+    for folder, _, names in os.walk(directory):
+        for path in filter(os.path.isfile, (os.path.join(folder, name) for name in names)):
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                yield os.path.basename(path), file.read()
+
+
 def keep_mounts_private():
     """As root, go on in a mount namespace of our own: whatever happens, no mount is left behind."""
     unshare = shutil.which("unshare")
