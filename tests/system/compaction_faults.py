@@ -11,6 +11,7 @@ import subprocess
 
 import tap
 from cluster import mortal, wait_for
+from segments import wait_settled
 from tap import check, equal
 
 ROUNDS = int(os.environ.get("QUORATE_FAULT_ROUNDS", "1"))
@@ -92,6 +93,7 @@ def faults(nodes):
   tap.diag(f"{len(table.history)} records; rounds: {dict(rounds(nodes))}")
   nodes.wait_converged()
   check(not os.path.exists(os.path.join(nodes.data(3), "group-00000001", f"{0:016x}.seg")), "the log's first segment is still there")
+  wait_settled(nodes, 3)  # or the backup could lack the entry that publishes the last base
   nodes.stop()
   backup = os.path.join(nodes.directory, "backup")
   nodes.quorate_log("backup", nodes.data(3), "-o", backup)

@@ -17,6 +17,7 @@ import time
 
 import tap
 import wire
+from producer import Producer
 from tap import Skip, check, equal
 from traffic import Stream, verify
 
@@ -180,10 +181,8 @@ def fewer_sessions():
         nodes.start()
         nodes.leader()
         expect(ask(nodes, "append", "demo", data=b"x\n" * 20), 0)
-        client = wire.Client(("127.0.0.1", nodes.ports), nodes.status()["cluster"], timeout_s=1)
         for nonce in range(1000, 1020):
-            client.open_session(nonce, nodes.group()["group"])
-        client.close()
+            Producer(nodes, nonce).open()
         nodes.stop()
         nodes.start(flags=("--set", "storage.sessions=16"))
         expect(ask(nodes, "status"), 3, "more sessions", "CONFIG")

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import signal
 import socket
 import subprocess
 import urllib.parse
@@ -384,9 +385,11 @@ def outage(site):
     first = site.nodes.leader("outage")
     site.nodes.kill(first)
     equal(log.add(b"b"), [(0, 1, 1)], "after the leader's death")
-    second = next(node for node in site.nodes.nodes if node != first)
-    site.nodes.kill(second)
+    # The leader must survive: after a pause, the daemon sends only once a leader has confirmed its session.
+    second, = set(site.nodes.nodes) - {first, site.nodes.leader("outage")}
+    site.nodes.signal(second, signal.SIGKILL)
     answer = log.post(b"c\nd", key)
+    site.nodes.kill(second)
     equal((answer.problem, answer.json["count"], answer.json["in_doubt"]), ("in-doubt", 0, 2), repr(answer))
     site.nodes.start(first, second)
     wait_for(lambda: log.post(b"e").status == 200, 60, "an append")

@@ -141,6 +141,9 @@ def a_node_lost_its_data():
         nodes.quorate("append", "orders", input=LINES)
         nodes.kill(3)
         nodes.kill(2)
+        # A leader keeps its role for an election timeout after it has lost its quorum.
+        wait_for(lambda: nodes.replicas("orders").get(1, {}).get("role") in ("follower", "pre-candidate"), PATIENCE_S,
+                 "node 1 does not lead")
         shutil.rmtree(nodes.data(3))
         nodes.start(3, flags=("--lost-data",))
         # With a vote it could lead without the records, or help node 1, which lacks none, to commit alone.

@@ -158,13 +158,9 @@ def have_room():
 
 def open_sessions(nodes, count):
     """Clients that came, wrote nothing, and left without a word."""
-    leader = nodes.leader("_control")
-    group = nodes.group("_control")["group"]
-    client = wire.Client(("127.0.0.1", nodes.ports + 16 * (leader - 1)), nodes.status()["cluster"], timeout_s=1)
     for nonce in range(1000, 1000 + count):
-        client.open_session(nonce, group)
-    client.close()
-    equal(nodes.replicas("_control")[leader]["sessions"], count, "sessions of the control log")
+        Producer(nodes, nonce, log="_control").open()
+    equal(max(replica["sessions"] for replica in nodes.replicas("_control").values()), count, "sessions of the control log")
 
 
 def moves():

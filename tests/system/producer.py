@@ -9,17 +9,17 @@ from tap import cluster, equal
 class Producer:
     """One session, and its first chunk."""
 
-    def __init__(self, nodes, nonce=41, records=(b"exactly", b"once")):
-        self.nodes, self.nonce, self.records = nodes, nonce, records
+    def __init__(self, nodes, nonce=41, records=(b"exactly", b"once"), log="demo"):
+        self.nodes, self.nonce, self.records, self.log = nodes, nonce, records, log
         self.session = None
         self.answer = None
 
     def _ask(self, kind, make, parse):
         """The leader's (status, value). A new leader is busy at first, and may lose its office at any time."""
-        name, group = self.nodes.status()["cluster"], self.nodes.group()["group"]
+        name, group = self.nodes.status()["cluster"], self.nodes.group(self.log)["group"]
 
         def verdict():
-            leader = self.nodes.leader()
+            leader = self.nodes.leader(self.log)
             client = wire.Client(("127.0.0.1", self.nodes.ports + 16 * (leader - 1)), name, timeout_s=1)
             with contextlib.closing(client), contextlib.suppress(TimeoutError):
                 client.send_messages(make(group), to=leader)
@@ -50,6 +50,6 @@ class Producer:
     def repeat(self):
         """It is known, and nothing is appended twice."""
         equal(self.open(), self.session, "the session of a repeated opening")
-        end = self.nodes.end()  # a leader that answers knows what is committed
+        end = self.nodes.end(self.log)  # a leader that answers knows what is committed
         equal(self.chunk(), self.answer, "the answer to a repeated chunk")
-        equal(self.nodes.end(), end, "records after a repeated chunk")
+        equal(self.nodes.end(self.log), end, "records after a repeated chunk")

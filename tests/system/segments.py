@@ -126,7 +126,8 @@ class Segments:
         pwrite(self._path(number), at, data)
 
 
-def wait_settled(nodes, node):
+def wait_settled(nodes, node, log="demo"):
     """What is committed by now is in a backup that begins later: the slots say so in a second."""
-    last = max(replica["commit"] for replica in nodes.replicas().values())
-    wait_for(lambda: Segments(nodes.data(node)).slot().settled >= last, 60, "what is committed is called so")
+    last = max(replica["commit"] for replica in nodes.replicas(log).values())
+    files = Segments(nodes.data(node), nodes.group(log)["group"])
+    wait_for(lambda: files.slot().settled >= last, 60, "what is committed is called so")

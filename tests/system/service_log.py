@@ -14,6 +14,7 @@ import threading
 import services
 import tap
 from cluster import wait_for
+from segments import wait_settled
 from services import lookup, register
 from tap import check, equal
 
@@ -248,7 +249,9 @@ def a_backup_has_it(daemons):
     nodes = daemons.cluster
     wanted = contents(daemons, 1)
     backup = os.path.join(nodes.directory, "backup")
-    nodes.quorate_log("backup", nodes.data(nodes.leader(LOG)), "-o", backup)
+    source = nodes.leader(LOG)
+    wait_settled(nodes, source, LOG)
+    nodes.quorate_log("backup", nodes.data(source), "-o", backup)
     put(daemons.api(1), "orders", "lost", "lost")
     stop_all(daemons)
     for node in nodes.nodes:

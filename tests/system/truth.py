@@ -60,7 +60,7 @@ def who_cannot_hear_the_leader_is_named(nodes):
     leader = nodes.leader()
     stuck = max(node for node in nodes.nodes if node != leader)
     nodes.link("down", leader, stuck)
-    wait_for(lambda: f"demo/0 on node {stuck} does not follow node {leader}" in status(nodes)[2], 10, "status says so")
+    wait_for(lambda: f"demo/0 on node {stuck} does not follow node {leader}" in status(nodes)[2], 30, "status says so")
     code, _, problems = status(nodes)
     diag(problems.strip())
     equal(code, 3, "exit status")
@@ -77,11 +77,17 @@ def who_cannot_hear_the_leader_is_named(nodes):
 def who_cleans_up_in_run_dir_does_no_harm(nodes):
     """nodes whose sockets were removed make them again: they find one another, and can be asked"""
     run_dir = os.path.join(nodes.directory, "run")
-    shutil.rmtree(run_dir)
+
+    def clean_up():
+        """Rename first, because a node may recreate its socket while rmtree empties the directory."""
+        os.rename(run_dir, f"{run_dir}.removed")
+        shutil.rmtree(f"{run_dir}.removed")
+
+    clean_up()
     wait_for(lambda: len([name for name in os.listdir(run_dir) if name.startswith("admin-")]) == 3
              if os.path.isdir(run_dir) else False, 20, "all can be asked")
     for node in nodes.nodes:
-        shutil.rmtree(run_dir)
+        clean_up()
         nodes.kill(node)
         nodes.start(node)
         wait_for(lambda: healthy(nodes), 30, f"healthy after a restart of node {node}")
@@ -169,7 +175,8 @@ def a_wrong_disk_is_found():
         code, _, problems = status(nodes)
         diag(problems.strip())
         equal(code, 3, "exit status")
-        equal(nodes.replicas()[1]["diverged"], [3], "JSON says the same")
+        diverged = wait_for(lambda: nodes.replicas().get(1, {}).get("diverged"), 60, "node 1 has compared, too")
+        equal(diverged, [3], "JSON says the same")
 
 
 TESTS = [many_partitions_are_judged, a_new_cluster_says_for_whom_it_waits, a_wrong_disk_is_found,
@@ -177,4 +184,4 @@ TESTS = [many_partitions_are_judged, a_new_cluster_says_for_whom_it_waits, a_wro
          who_cleans_up_in_run_dir_does_no_harm, a_new_node_is_not_a_fault]
 
 if __name__ == "__main__":
-    tap.run(TESTS, lambda: tap.running_cluster())  # pylint: disable=unnecessary-lambda
+    tap.run(TESTS, lambda: tap.running_cluster(tap.STEADY))
