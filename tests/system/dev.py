@@ -202,15 +202,19 @@ def a_server_dies(user):
   with user.dev() as dev:
     os.kill(int(dev.servers[-1]), signal.SIGKILL)
     equal(dev.wait(60), 1, "the status")
-    check("quorate-kafka has ended with SIGKILL" in dev.stderr.read(), "the message does not name the server and the signal")
+    said = dev.stderr.read()
+    check("quorate-kafka has ended with SIGKILL" in said, "the message does not name the server and the signal")
+    check("memory limit" in said.splitlines()[-1], "the last line does not name the likely cause")
 
 
 def refusals(user):
   """A directory with other files stays untouched, and taken ports are named"""
-  user.shell("mkdir -p other/1; echo mine >other/1/file")
+  user.shell("mkdir -p other/1; echo mine >other/1/file; mkdir -m 500 closed")
   check("has other files" in user.run("quorate", "dev", "--data", "other", "--fresh", status=1), "no cause for the directory")
   equal(user.shell("find other -type f"), "other/1/file\n", "the directory's files")
   check("choose another place" in user.run("quorate", "dev", "--data", "a ;b", status=1), "no cause for the name")
+  said = user.run("quorate", "dev", "--data", "closed/quorate/dev", status=1)
+  check(f"user {NOBODY} cannot create closed/quorate/dev: Permission denied" in said, said)
   with socket.create_server(("127.0.0.1", 8080)):
     check("ports are in use" in user.run("quorate", "dev", "--port", "8000", status=1), "no cause for the ports")
 

@@ -102,22 +102,27 @@ static bool make_directory(struct ctl_dev_home *home, const struct ctl_arguments
 	const char *scratch = ctl_options_environment("TMPDIR");
 	const char *usual = dp_config_dev_path();
 	char *path;
+	int error;
 
 	if (arguments->is_temporary) {
 		path = ctl_heap_print("%s/quorate-dev-XXXXXX", scratch ? scratch : "/var/tmp");
 		home->is_temporary = mkdtemp(path) != NULL;
+		error = home->is_temporary ? 0 : errno;
 	} else if (arguments->data != NULL || usual != NULL) {
 		path = arguments->data != NULL ? ctl_heap_print("%s/.", arguments->data)
 					       : ctl_heap_print("%s", usual);
-		ctl_folders_make(path);
+		error = ctl_folders_make(path);
 		*strrchr(path, '/') = '\0';
 	} else {
 		ctl_complain("HOME is not set: use --data DIRECTORY or --temporary");
 		return false;
 	}
 	home->directory = realpath(path, NULL);
-	if (home->directory == NULL)
-		ctl_complain("%s cannot be created: choose another place with --data", path);
+	if (home->directory == NULL) {
+		ctl_complain("user %u cannot create %s: %s; allow that, or choose another place "
+			     "with --data",
+			     geteuid(), path, strerrordesc_np(error != 0 ? error : errno));
+	}
 	free(path);
 	return home->directory != NULL;
 }

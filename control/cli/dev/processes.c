@@ -124,6 +124,8 @@ static void complain_of_end(const struct ctl_dev_processes *processes, const cha
 		if (line[0] != '\0')
 			ctl_complain("  %s", line);
 	}
+	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL)
+		ctl_complain("SIGKILL often means a lack of memory: check any memory limit");
 }
 
 /** Record the end of any child. Returns false if it is a server. */
