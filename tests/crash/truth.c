@@ -483,21 +483,35 @@ static void on_firm(void *context, const struct tape_op *op)
 
 /* ---- a power cut on the tape ---- */
 
+/** The folder of a group on the media; MEDIA_NONE. */
+static uint32_t find_folder(const struct truth *truth, qr_node node, qr_group group)
+{
+	const struct media *media = &truth->media[node];
+	char name[STORE_NAME_BYTES];
+	uint32_t at = media_find(media, TAPE_TOP, "data");
+
+	store_group_name(name, group);
+	return at == MEDIA_NONE ? MEDIA_NONE : media_find(media, at, name);
+}
+
+static uint32_t find_file(const struct truth *truth, qr_node node, qr_group group, const char *file)
+{
+	uint32_t at = find_folder(truth, node, group);
+
+	return at == MEDIA_NONE ? MEDIA_NONE : media_find(&truth->media[node], at, file);
+}
+
 /** Where a block of a group is on the media; NULL: nowhere. */
 static const uint8_t *block_at(const struct truth *truth, qr_node node, qr_group group,
 			       qr_block block)
 {
 	const struct media *media = &truth->media[node];
 	char name[STORE_NAME_BYTES];
-	uint32_t at = media_find(media, TAPE_TOP, "data");
 	uint32_t offset_bytes = (uint32_t)(block % truth->round.segment_blocks) * QR_BLOCK_BYTES;
+	uint32_t at;
 
-	store_group_name(name, group);
-	if (at != MEDIA_NONE)
-		at = media_find(media, at, name);
 	store_segment_name(name, block / truth->round.segment_blocks);
-	if (at != MEDIA_NONE)
-		at = media_find(media, at, name);
+	at = find_file(truth, node, group, name);
 	if (at == MEDIA_NONE || media_file(media, at)->size_bytes <= offset_bytes)
 		return NULL;
 	return media_file(media, at)->data + offset_bytes;
@@ -533,24 +547,6 @@ static void look_again(struct truth *truth, qr_node node, qr_group group)
 		log->certain++;
 		last = next;
 	}
-}
-
-/** The folder of a group on the media; MEDIA_NONE. */
-static uint32_t find_folder(const struct truth *truth, qr_node node, qr_group group)
-{
-	const struct media *media = &truth->media[node];
-	char name[STORE_NAME_BYTES];
-	uint32_t at = media_find(media, TAPE_TOP, "data");
-
-	store_group_name(name, group);
-	return at == MEDIA_NONE ? MEDIA_NONE : media_find(media, at, name);
-}
-
-static uint32_t find_file(const struct truth *truth, qr_node node, qr_group group, const char *file)
-{
-	uint32_t at = find_folder(truth, node, group);
-
-	return at == MEDIA_NONE ? MEDIA_NONE : media_find(&truth->media[node], at, file);
 }
 
 /** A cut may undo a rename or an unlink, so the remaining names say which files are segments. */

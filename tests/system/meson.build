@@ -96,6 +96,7 @@ cluster_tests = {
   'kafka_security': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_transactions': {'timeout': 300, 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'lab_clients': {'timeout': 180},
+  'late_replica': {'timeout': 180},
   'leaders': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'library': {'timeout': 180, 'needs': [append_and_read_exe, quorate_bench_exe,
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
@@ -164,7 +165,7 @@ cluster_tests = {
 long_tests = [
   'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'dev', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
   'growth', 'http_records',
-  'identity', 'ipv6', 'issuers', 'lab_clients', 'limits', 'log_rules', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
+  'identity', 'ipv6', 'issuers', 'lab_clients', 'late_replica', 'limits', 'log_rules', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
   'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
   'truth', 'tutorial', 'upgrade',
   'compaction', 'compaction_faults', 'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
