@@ -57,7 +57,7 @@ def no_record_is_skipped(scene):
   """While the late replica leads, also after its restart, a reader from the start gets every retained record"""
   nodes, late, _, retained = scene
   for _ in range(2):
-    nodes.quorate("member", "transfer", "demo", str(late))
+    nodes.transfer(late)
     equal(nodes.replicas()[late]["start"], retained.start, "the start that it reports")
     check(offsets(nodes) == list(retained), "the reader did not get the retained records")
     nodes.kill(late)

@@ -268,7 +268,7 @@ def replace(on):
     equal(browser.text("#buttons .primary"), "Replace node 1 by node 4", "the button")
     browser.press("enter")
     browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
-    equal(on.asked("POST", "members")[-1],
+    equal([request for request in on.asked("POST", "members") if "dry_run" not in request[0]][-1],
           ("/v1/logs/events/members", {"verb": "replace", "nodes": [4], "old": 1}), "the request")
     browser.wait("document.querySelector('#operations .done') !== null", "the operation done")
     browser.wait("document.activeElement.dataset.do === 'members'", "the focus back")
@@ -321,7 +321,8 @@ def manage(on):
     browser.click("[data-do=make-log]")
     browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"new-log", "enter")
-    browser.wait("document.querySelector('[data-key=g65536]') !== null", "the log")
+    browser.wait("document.querySelector('[data-key=g65536] [data-do=alter-log]') !== null", "the log")
+    browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     browser.click("[data-do=alter-log][data-log=new-log]")
     browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press("2", "enter")
@@ -346,6 +347,7 @@ def manage(on):
     wait_for(lambda: world.operations, 60, "the operation")
     with world.lock:
         world.operations[0].update(held=True, state="running")
+    browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     browser.wait("document.querySelector('[data-do=cancel]') !== null", "the button to cancel")
     browser.click("[data-do=cancel]")
     browser.wait("document.querySelector('#operations .cancelled') !== null", "it cancelled")

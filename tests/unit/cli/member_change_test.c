@@ -41,10 +41,10 @@ static int set_up(void **state)
 	static struct fake_node gone;
 
 	(void)state;
-	fake_node_start(&gone, 0);
-	fake_node_stop(&gone); /* nobody listens there any more */
 	fake_node_prepare(&leader, 0);
 	fake_node_prepare(&other, 0);
+	fake_node_start(&gone, 0); /* last, so that neither of the others gets its port */
+	fake_node_stop(&gone);
 	leader.members.match = 100;
 	other.node = 2;
 	other.members.leader = &leader.members.own_leader;
@@ -111,6 +111,7 @@ static enum ctl_exit run_at_terminal(enum ctl_exit (*verb)(const struct ctl_argu
 	int person = posix_openpt(O_RDWR | O_NOCTTY);
 	int kept = dup(STDIN_FILENO);
 	enum ctl_exit result;
+	size_t used = 0;
 	ssize_t got;
 
 	assert_true(person >= 0 && grantpt(person) == 0 && unlockpt(person) == 0);
@@ -122,11 +123,13 @@ static enum ctl_exit run_at_terminal(enum ctl_exit (*verb)(const struct ctl_argu
 	arguments.yes = false;
 	result = run(verb);
 	assert_true(dup2(kept, STDIN_FILENO) >= 0);
-	got = read(person, shown, sizeof(shown) - 1);
-	assert_true(got > 0);
-	shown[got] = '\0';
-	(void)close(kept);
+	/* Output reaches the master later. Once the slave is closed, EIO marks its end. */
 	(void)close(terminal);
+	while ((got = read(person, shown + used, sizeof(shown) - 1 - used)) > 0)
+		used += (size_t)got;
+	assert_true(used > 0);
+	shown[used] = '\0';
+	(void)close(kept);
 	(void)close(person);
 	terminal = -1;
 	return result;

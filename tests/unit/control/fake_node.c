@@ -194,7 +194,9 @@ static void members(struct exchange *exchange, const struct wire_message *messag
 
 	if (wire_get_members(message, &question) != QR_OK)
 		return;
-	if (question.op == WIRE_MEMBERS_TELL) {
+	if (question.request == members->last_request) {
+		status = members->last_status;
+	} else if (question.op == WIRE_MEMBERS_TELL) {
 		atomic_fetch_add(&members->asked, 1);
 		move_on(members);
 	} else if (leader != exchange->fake->node) {
@@ -204,6 +206,8 @@ static void members(struct exchange *exchange, const struct wire_message *messag
 	} else {
 		atomic_store(members->leader, question.to);
 	}
+	members->last_request = question.request;
+	members->last_status = status;
 	answer = members->state;
 	answer.request = question.request;
 	answer.status = status;

@@ -36,8 +36,10 @@ struct fake_members {
 		intrusion;   /* what somebody else makes of it with the first refusal */
 	atomic_uint changes; /* taken */
 	struct wire_members_reply state;
-	atomic_uint asked; /* TELLs */
-	unsigned left;	   /* TELLs */
+	atomic_uint asked;     /* TELLs */
+	unsigned left;	       /* TELLs */
+	uint64_t last_request; /* a retransmission of this request gets `last_status` again */
+	enum qr_error last_status;
 };
 
 struct fake_node {

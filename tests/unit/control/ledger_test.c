@@ -200,6 +200,15 @@ static void lose_log(void)
 }
 
 /* What was committed stays: a log that ends earlier is another one. */
+/* The node stays silent meanwhile, because its first answer may void the snapshot. */
+static void start_from_snapshot(uint32_t log_count)
+{
+	atomic_store(&fake.deaf, true);
+	start();
+	assert_int_equal(count_logs(), log_count);
+	atomic_store(&fake.deaf, false);
+}
+
 static void a_snapshot_of_another_log_is_not_used(void **state)
 {
 	(void)state;
@@ -207,8 +216,7 @@ static void a_snapshot_of_another_log_is_not_used(void **state)
 	expect_accepted(make("orders", NULL));
 	ctl_ledger_stop(ledger);
 	lose_log();
-	start();
-	assert_int_equal(count_logs(), 2);
+	start_from_snapshot(2);
 	assert_int_equal(ctl_ledger_catch_up(ledger, PATIENCE), QR_OK);
 	assert_int_equal(count_logs(), 0);
 	expect_accepted(make("events", NULL));
@@ -237,8 +245,7 @@ static void a_snapshot_of_a_shorter_log_is_not_used(void **state)
 	expect_accepted(make("c", NULL));
 	ctl_ledger_stop(ledger);
 	assert_int_equal(rename(kept, path), 0);
-	start();
-	assert_int_equal(count_logs(), 2);
+	start_from_snapshot(2);
 	assert_int_equal(ctl_ledger_catch_up(ledger, PATIENCE), QR_OK);
 	assert_int_equal(count_logs(), 3);
 }
