@@ -143,6 +143,21 @@ void ctl_api_get_operations(const struct ctl_http_call *call)
 	call->answer->json = CTL_OBJECT(OPERATIONS);
 }
 
+/* An operation's number is the offset of its record. @return false with a problem in the answer. */
+static bool catch_up_to(const struct ctl_http_call *call, uint64_t id)
+{
+	enum qr_error error = ctl_ledger_catch_up(call->daemon->ledger, CTL_API_SECOND);
+
+	if (error == QR_OK || error == QR_NOT_FOUND ||
+	    id < ctl_ledger_applied(call->daemon->ledger))
+		return true;
+	ctl_http_problem(call->answer, 503, "not-fresh", "ask again, or ask another daemon",
+			 "this daemon has not read the control log up to operation %llu: %s",
+			 (unsigned long long)id, qr_error_text(error));
+	call->answer->retry_after_s = 1;
+	return false;
+}
+
 void ctl_api_get_operation(const struct ctl_http_call *call)
 {
 	struct ctl_ledger *ledger = call->daemon->ledger;
@@ -157,7 +172,8 @@ void ctl_api_get_operation(const struct ctl_http_call *call)
 	until = ctl_clock_now() + wait_s * CTL_API_SECOND;
 	call->answer->json = find(call->daemon, id, &running);
 	if (call->answer->json == NULL) { /* another daemon may have taken it just now */
-		(void)!ctl_ledger_catch_up(ledger, CTL_API_SECOND);
+		if (!catch_up_to(call, id))
+			return;
 		call->answer->json = find(call->daemon, id, &running);
 	}
 	while (running && ctl_clock_now() < until && !ctl_http_is_ending(call->request)) {

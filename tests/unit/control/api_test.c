@@ -571,6 +571,17 @@ static void a_request_that_is_undecided_names_the_key_to_repeat_it_with(void **s
 	json_decref(ask(200, "GET /v1/status", "", NULL));
 }
 
+/* A client that waits for an operation must go to another daemon instead of giving up. */
+static void a_daemon_that_lags_does_not_deny_a_later_operation(void **state)
+{
+	(void)state;
+	json_decref(ask(200, "PUT /v1/balance", JSON, "{\"on\": true}"));
+	expect_problem("GET /v1/operations/999", NULL, 404, "no-such-operation");
+	atomic_store(&fake.ledger.silent, true);
+	expect_problem("GET /v1/operations/999", NULL, 503, "not-fresh");
+	expect_problem("GET /v1/operations/0", NULL, 404, "no-such-operation");
+}
+
 /* An operation with such a number could not be ended: its end would be taken for a repetition. */
 static void keys_of_the_controller_are_no_clients(void **state)
 {
@@ -831,6 +842,7 @@ int main(void)
 		TEST(who_waits_for_an_operation_hears_of_its_end),
 		TEST(nothing_is_governed_without_a_control_log),
 		TEST(a_request_that_is_undecided_names_the_key_to_repeat_it_with),
+		TEST(a_daemon_that_lags_does_not_deny_a_later_operation),
 		TEST(keys_of_the_controller_are_no_clients),
 		TEST(a_log_needs_nodes_that_have_room),
 		TEST(a_log_needs_room_on_the_disk_of_each_of_its_nodes),
