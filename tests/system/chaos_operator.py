@@ -69,7 +69,8 @@ class Operator:
         return out
       diag(f"  quorate {' '.join(map(str, words))}: exit {status}: {errors[:300].strip()}")
       if running := re.search(r"quorate operation wait (\d+)", errors):
-        yield from self.attempt("operation", "wait", running[1])
+        if (yield from self.attempt("operation", "wait", running[1]))[0] == 0:
+          until = time.monotonic() + PATIENCE_S  # the drain of an hour's records can take longer than that
       yield from self.rest()
     raise Failure(f"quorate {words} has failed for {PATIENCE_S} s")
 
