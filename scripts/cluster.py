@@ -352,17 +352,6 @@ class Cluster:
         return wait_for(lambda: (self.group(log, partition) or {}).get("leader"), timeout_s,
                         f"a leader of {log}")
 
-    def transfer(self, node, log="demo"):
-        """Make the node lead. The command refuses a node that was silent for two election timeouts, so wait until the leader hears it."""
-        def is_accepted():
-            done = self.quorate("member", "transfer", log, str(node), check=False)
-            if done.returncode != 0 and b"the leader does not hear it" not in done.stderr:
-                raise Problem(done.stderr.decode())
-            return done.returncode == 0
-
-        self.leader(log)
-        wait_for(is_accepted, 60, f"node {node} leads {log}")
-
     def rules(self, log="demo", partition=0):
         """The engine and the commit quorum that are in force; None without a leader, and while the quorum changes."""
         group = self.group(log, partition) or {}

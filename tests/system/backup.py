@@ -156,7 +156,6 @@ def of_a_log_that_begins_later():
         nodes.leader()
         append(nodes, 32)
         wait_for(lambda: start_of(nodes) > 0, 60, "the log begins later")
-        nodes.wait_converged()
         path = os.path.join(nodes.directory, "backup")
         with subprocess.Popen(mortal([nodes.binary("quorate"), "backup", nodes.data(3)]),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as reader:
@@ -166,9 +165,6 @@ def of_a_log_that_begins_later():
             append(nodes, 48)
             wait_for(lambda: ahead not in segment_files(nodes, 3), 60,
                      "what was to be read is given up")
-            # The restored log must reach the kept records, and have nothing left to trim under its reader.
-            nodes.wait_converged()
-            wait_trimmed(nodes)
             out, said = reader.communicate(timeout=120)
         equal(reader.returncode, 0, f"exit of the backup: {said.decode()}")
         with open(path, "wb") as file:
@@ -177,6 +173,8 @@ def of_a_log_that_begins_later():
         check(begun >= 2, f"the group was begun {begun} times, the log should have been given up")
         extent = Extent(said.decode())
         check(extent.offset > 0, "it begins later")
+        nodes.wait_converged()
+        wait_trimmed(nodes)
         before = nodes.quorate("read", "demo", "--from", "start", "--offsets").stdout.splitlines()
         equal(set(nodes.stop()), {0}, "exits")
         alone = os.path.join(nodes.directory, "alone")

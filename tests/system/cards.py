@@ -15,7 +15,6 @@ import subprocess
 import lab
 import tap
 import wire
-from cluster import wait_for
 from tap import check, diag, equal
 from traffic import Stream, verify
 
@@ -56,12 +55,7 @@ def lines_of_every_size(first):
 
 def finds_all(nodes):
     """a client that knows one card finds all nodes at their cards"""
-    def healthy_status():
-        with ByCard(nodes).popen("status", "-o", "json", stdout=subprocess.PIPE) as status:
-            printed = status.communicate(timeout=120)[0]
-        return status.returncode == 0 and json.loads(printed)
-
-    members = wait_for(healthy_status, 60, "a healthy cluster")["nodes"]
+    members = json.loads(ByCard(nodes).run("status", "-o", "json"))["nodes"]
     equal([member["address"] for member in members], [card(node) for node in nodes.nodes], "addresses")
     equal({member["state"] for member in members}, {"up"}, "states")
 

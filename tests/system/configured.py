@@ -39,7 +39,7 @@ def members_of_the_control_log(world):
     """The members and the leader of the control log change by command"""
     nodes, _ = world
     nodes.quorate("member", "add", "_control", "4", "--kept-up", "0.2")
-    nodes.transfer(4, "_control")
+    nodes.quorate("member", "transfer", "_control", "4")
     equal(nodes.leader("_control"), 4, "the leader")
     nodes.quorate("member", "remove", "_control", "4")
     check(nodes.leader("_control") != 4, "node 4 still leads")

@@ -96,7 +96,7 @@ def the_cli_works_without_daemons(daemons):
     nodes = daemons.cluster
     daemons.close()
     target = 1 + nodes.leader(LOG) % 3
-    nodes.transfer(target, LOG)
+    nodes.quorate("member", "transfer", LOG, str(target))
     equal(nodes.leader(LOG), target, "the leader")
     check(b"orders/0" in nodes.quorate("status", check=False).stdout, "the status lacks the log")
     daemons.start()

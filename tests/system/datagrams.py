@@ -264,4 +264,4 @@ def bad_chunks(nodes):
 
 if __name__ == "__main__":
     tap.run([malformed, foreign, refusals, oversized, random_bytes, replayed, bad_chunks, forged_peers],
-            lambda: tap.running_cluster(tap.STEADY))
+            tap.running_cluster)

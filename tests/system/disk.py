@@ -90,7 +90,7 @@ def everywhere():
         equal(append_lines(nodes, count, 2000).returncode, 0, "exit status of append afterwards")
         check_lines(nodes, count + 2000)
         nodes.wait_converged()
-        wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 60, "a healthy cluster")
+        equal(nodes.quorate("status", check=False).returncode, 0, "exit status of status")
         stop_and_compare(nodes)
 
 

@@ -32,7 +32,7 @@ def rules_change_under_load():
       for engine, quorum in (("paxos", 0), ("paxos", 2), ("raft", 2), ("paxos", 3), ("raft", 0), ("paxos", 2)):
         nodes.quorate("log", "alter", "demo", "--engine", engine, "--commit-quorum", str(quorum))
         nodes.wait_rules(engine, quorum or 3)
-        nodes.transfer(others(nodes, nodes.leader())[0])
+        nodes.quorate("member", "transfer", "demo", str(others(nodes, nodes.leader())[0]))
         nodes.wait_progress()
       stream.finish()
     verify(nodes, [stream])

@@ -21,9 +21,13 @@ SHORT = 3 * SESSIONS
 FEW = {"storage": {"sessions": str(SESSIONS)}}
 
 
+@contextlib.contextmanager
 def small_table():
     """A cluster that has a leader, and keeps it, with room for few sessions."""
-    return tap.running_cluster({**tap.STEADY, **FEW})
+    with tap.small_cluster({**tap.PATIENT, **FEW}) as nodes:
+        nodes.start()
+        nodes.leader()
+        yield nodes
 
 
 def sessions_of(nodes, log="demo"):

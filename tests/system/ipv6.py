@@ -80,7 +80,7 @@ def members(daemons):
     """members change, and a node that is served at [::1] is backed up"""
     nodes = daemons.cluster
     for node in NODES:
-        nodes.transfer(node)
+        nodes.quorate("member", "transfer", "demo", str(node))
         equal(nodes.leader(), node, "who leads")
         append_and_read(nodes, nodes.host(node % 3 + 1), f"node {node} leads\n".encode())
     nodes.quorate_log("backup", nodes.data(2), "-o", os.path.join(nodes.directory, "backup"))
@@ -147,7 +147,7 @@ def mixed():
             stream.finish()
             verify(nodes, [stream])
         for leader in NODES:
-            nodes.transfer(leader)
+            nodes.quorate("member", "transfer", "demo", str(leader))
             for known in NODES:
                 append_and_read(nodes, nodes.host(known), f"{leader} leads, {known} is known\n".encode())
 

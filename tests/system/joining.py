@@ -74,7 +74,7 @@ def a_machine_joins(nodes, newcomer):
         nodes.quorate("member", "replace", "demo", "1", "4", "--kept-up", "0.5")
         wait_for(lambda: nodes.replicas()[1]["role"] == "standby", PATIENCE_S, "node 4 has taken over from node 1")
         equal(hosts(nodes), [1, 2, 3, 4], "who hosts it: a former member keeps its files")
-        nodes.transfer(4)
+        nodes.quorate("member", "transfer", "demo", "4")
         nodes.quorate("log", "create", "later", "--nodes", "2,3,4")
         stream.finish()
         verify(nodes, [stream])

@@ -28,7 +28,8 @@ def offsets(nodes):
 @contextlib.contextmanager
 def make():
   """Gives the cluster, the late node, its first offset, and the offsets that the log retains."""
-  with tap.running_cluster({**KEPT, **tap.STEADY}, logs=LOGS) as nodes:
+  with tap.small_cluster({**KEPT, **tap.STEADY}, logs=LOGS) as nodes:
+    nodes.start()
     leader = nodes.leader()
     late, other = set(nodes.nodes) - {leader}
     append(nodes, 24)
@@ -57,7 +58,8 @@ def no_record_is_skipped(scene):
   """While the late replica leads, also after its restart, a reader from the start gets every retained record"""
   nodes, late, _, retained = scene
   for _ in range(2):
-    nodes.transfer(late)
+    nodes.leader()
+    nodes.quorate("member", "transfer", "demo", str(late))
     equal(nodes.replicas()[late]["start"], retained.start, "the start that it reports")
     check(offsets(nodes) == list(retained), "the reader did not get the retained records")
     nodes.kill(late)

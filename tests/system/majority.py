@@ -160,7 +160,7 @@ def open_sessions(nodes, count):
     """Clients that came, wrote nothing, and left without a word."""
     for nonce in range(1000, 1000 + count):
         Producer(nodes, nonce, log="_control").open()
-    equal(max(replica["sessions"] for replica in nodes.replicas("_control").values()), count, "sessions of the control log")
+    equal(nodes.replicas("_control")[nodes.leader("_control")]["sessions"], count, "sessions of the control log")
 
 
 def moves():

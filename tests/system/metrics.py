@@ -231,16 +231,16 @@ def no_false_alarm(scene):
 def the_figures_are_those_of_the_cluster(scene):
     """What Prometheus knows is what the cluster says: leader, records, where the time went"""
     ask = scene.prometheus.value
-    end, leader = scene.nodes.end(), scene.nodes.leader
+    end, leader = scene.nodes.end(), scene.nodes.leader()
     wait_for(lambda: (ask('max(quorate_replica_end_offset{log="demo"})') or 0) >= end, 60, "the records of now")
-    wait_for(lambda: ask('max(quorate_group_leader{log="demo"})') == leader(), 60, "the leader")
+    wait_for(lambda: ask('max(quorate_group_leader{log="demo"})') == leader, 60, "the leader")
     wait_for(lambda: ask('min(quorate_group_spare_voters{log="demo"})') == 1, 60, "a voter to spare")
-    # A late scrape hides a daemon's series from instant queries, but not from last_over_time.
-    equal(ask("min(last_over_time(quorate_node_direct_io[1m]))"), 1, "direct I/O")
+    equal(ask("min(quorate_node_direct_io)"), 1, "direct I/O")
     for stage in ("rx", "batch", "disk", "quorum", "ack"):
-        wait_for(lambda stage=stage: ask(f'quorate_stage_duration_seconds_count{{node="{leader()}",stage="{stage}"}}'), 60, f"samples in stage {stage}")
-    committed = ask('histogram_quantile(0.5, sum by (le) (last_over_time(quorate_stage_duration_seconds_bucket{stage="quorum"}[1m])))')
-    written = ask("histogram_quantile(0.5, sum by (le) (last_over_time(quorate_device_write_duration_seconds_bucket[1m])))")
+        labels = f'{{node="{leader}",stage="{stage}"}}'
+        check(ask(f"quorate_stage_duration_seconds_count{labels}") > 0, f"nothing in stage {stage}")
+    committed = ask('histogram_quantile(0.5, sum by (le) (quorate_stage_duration_seconds_bucket{stage="quorum"}))')
+    written = ask("histogram_quantile(0.5, sum by (le) (quorate_device_write_duration_seconds_bucket))")
     diag(f"median: {written * 1e3:.2f} ms for a durable write, {committed * 1e3:.2f} ms to commit")
     check(0 < written < 60 and 0 < committed < 60, "durations in seconds")
 

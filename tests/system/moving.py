@@ -139,7 +139,7 @@ def a_section_goes(world):
     nodes.quorate("log", "delete", "last", "--yes")
     wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in nodes.nodes),
              PATIENCE_S, "all daemons ready")
-    wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, PATIENCE_S, "a healthy cluster")
+    equal(nodes.quorate("status", check=False).returncode, 0, "the exit code of status")
 
 
 def another_section_takes_its_place(world):

@@ -56,7 +56,7 @@ class Operator:
     def voters(self, log):
         """Of each partition."""
         return [{member["node"] for member in view["members"] if member["role"] == "voter"}
-                for view in self.listed("member", "list", log, "--timeout", "30")]
+                for view in self.listed("member", "list", log)]
 
     def node(self, number):
         return next(node for node in self.listed("node", "list") if node["node"] == number)
@@ -131,7 +131,7 @@ def knows_the_page_only(world):
     place = {"cwd": operator.nodes.directory + "/run"}  # no quorate.ini is there
     said = stranger.run("status", code=2, **place).stderr
     check("--api" in said, f"no next step in {said}")
-    check("healthy" in stranger.run("status", "--api", page, "--timeout", "30", **place).stdout, "no status")
+    check("healthy" in stranger.run("status", "--api", page, **place).stdout, "no status")
     stranger.run("context", "add", "play", "--api", page, **place)
     equal(stranger.run("read", "orders", "-p", "0", **place).stdout, "one\ntwo\n", "what was read")
     stranger.run("context", "remove", "play", **place)
@@ -169,7 +169,7 @@ def trusts_an_authority(world):
     said = stranger.run("status", "--api", f"https://{page}/", "--ca", nodes.config, code=1, **place).stderr
     check("--ca" in said and "PEM" in said, f"a file without certificates: {said}")
     stranger.run("context", "add", "safe", "--api", page, "--ca", files[0], **place)
-    check("healthy" in stranger.run("status", "--timeout", "30", **place).stdout, "no status")
+    check("healthy" in stranger.run("status", **place).stdout, "no status")
     check("events" in stranger.run("log", "list", **place).stdout, "no logs")
     stranger.run("operation", "list", **place)  # by HTTPS
     stranger.run("context", "remove", "safe", **place)

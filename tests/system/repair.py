@@ -410,7 +410,7 @@ def starts():
         wait_snapshot(nodes, SNAPSHOT_BLOCKS)
         bulk.append(nodes, range(bulk.count // 2, bulk.count))
         wait_snapshot(nodes, 2 * SNAPSHOT_BLOCKS)
-        with Stream(nodes, "one", rate=50) as one:  # a faster stream could cause a third snapshot before the second kill
+        with Stream(nodes, "one") as one:
             nodes.wait_progress()
             _, most = start_after_kill(nodes, bulk)
             check(most < BULK_BYTES // 2, "a start read more than what is behind the newest one")

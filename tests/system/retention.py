@@ -68,8 +68,7 @@ def old_records_go():
         check(done.returncode != 0, "record 0 is read, and it was given up")
         text = done.stderr.decode()
         told = [int(number) for number in re.findall(r"\d+", text)]
-        latest = max(replica["start"] for replica in nodes.replicas().values())  # a follower may not have applied the last trim
-        check(any(start <= number <= latest for number in told), f"no word of {start}: {text}")
+        check(any(start <= number <= start_of(nodes) for number in told), f"no word of {start}: {text}")
         done = nodes.quorate("read", "demo", "--from", "start", "--count", "2")
         check(len(done.stdout.splitlines()) == 2, "two records from the start")
         nodes.kill_all()

@@ -30,7 +30,7 @@ SMALL = {"storage": {"segment": "2M", "stride": "1M", "window": "4M", "entry_max
 
 # Nobody is taken for dead for want of a core: who leads, leads on, unless a test has its way.
 PATIENT = {"dataplane": {"election_timeout_ms": "1000", "heartbeat_ms": "100"}}
-STEADY = {"dataplane": {"election_timeout_ms": "3000", "heartbeat_ms": "100"}}  # for tests that any election would fail
+STEADY = {"dataplane": {"election_timeout_ms": "3000", "heartbeat_ms": "100"}}  # for a leader that could not be replaced
 
 
 class Skip(Exception):
@@ -68,9 +68,9 @@ def small_cluster(settings=None, **options):
 
 
 @contextlib.contextmanager
-def running_cluster(settings=None, **options):
+def running_cluster(**options):
     """A small cluster that has a leader, and keeps it; for tests that leave it as it was."""
-    with small_cluster(settings or PATIENT, **options) as nodes:
+    with small_cluster(PATIENT, **options) as nodes:
         nodes.start()
         nodes.leader()
         yield nodes

@@ -43,7 +43,7 @@ def short(client, log, **settings):
 
 def waits(nodes, log):
   """A reader from the start gets nothing that an undecided transaction holds back, and says so."""
-  with connect(nodes, timeout_ms=3000) as impatient:
+  with connect(nodes, timeout_ms=700) as impatient:
     refusal("LOCKED", short, impatient, log)
 
 
@@ -189,15 +189,9 @@ def lost_participant(nodes):
       transactor.commit("first", "other", "apart")
     nodes.kill(3)
     nodes.quorate("append", "other", input=b"plain\n")
-
-    def is_prepared(transactor):
-      """The client looks for the new leader only during its calls."""
-      refusal("AGAIN", call, "transaction_commit", transactor.handle, 500)
-      return (names[-1], "other", 0, "prepared") in nodes.client.undecided()
-
     for transactor, value in zip(transactors, ("forced", "dropped")):
       names.append(transactor.begin(value, "other", "apart"))
-      wait_for(lambda transactor=transactor: is_prepared(transactor), 60, "a prepared part")
+      refusal("AGAIN", call, "transaction_commit", transactor.handle, 500)
     wait_for(lambda: nodes.client.undecided() == sorted((name, "other", 0, "prepared") for name in names), 60, "the list")
     waits(nodes, "other")
     equal([nodes.client.ask("force", name, "other", 0, commits) for name, commits in zip(names, (1, 0))], ["committed", "aborted"], "the states")

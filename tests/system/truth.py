@@ -60,7 +60,7 @@ def who_cannot_hear_the_leader_is_named(nodes):
     leader = nodes.leader()
     stuck = max(node for node in nodes.nodes if node != leader)
     nodes.link("down", leader, stuck)
-    wait_for(lambda: f"demo/0 on node {stuck} does not follow node {leader}" in status(nodes)[2], 30, "status says so")
+    wait_for(lambda: f"demo/0 on node {stuck} does not follow node {leader}" in status(nodes)[2], 10, "status says so")
     code, _, problems = status(nodes)
     diag(problems.strip())
     equal(code, 3, "exit status")
@@ -175,8 +175,7 @@ def a_wrong_disk_is_found():
         code, _, problems = status(nodes)
         diag(problems.strip())
         equal(code, 3, "exit status")
-        diverged = wait_for(lambda: nodes.replicas().get(1, {}).get("diverged"), 60, "node 1 has compared, too")
-        equal(diverged, [3], "JSON says the same")
+        equal(nodes.replicas()[1]["diverged"], [3], "JSON says the same")
 
 
 TESTS = [many_partitions_are_judged, a_new_cluster_says_for_whom_it_waits, a_wrong_disk_is_found,
@@ -184,4 +183,4 @@ TESTS = [many_partitions_are_judged, a_new_cluster_says_for_whom_it_waits, a_wro
          who_cleans_up_in_run_dir_does_no_harm, a_new_node_is_not_a_fault]
 
 if __name__ == "__main__":
-    tap.run(TESTS, lambda: tap.running_cluster(tap.STEADY))
+    tap.run(TESTS, lambda: tap.running_cluster())  # pylint: disable=unnecessary-lambda

@@ -29,7 +29,7 @@ COMMIT = "84e00ded5b23140d452071b9a1df16ff91851e85"
 COMMIT_0_2_0 = "21848784378a771c4401cdd8b89d6097c561990b"
 TARGETS = ("dataplane/quorated", "control/quorate", "control/quorate-controld")
 OPTIONS = ("-Dtests=disabled", "-Dman=disabled", "-Dwerror=false", "-Ddebug=false", "-Doptimization=0")
-BUILD_S = 3000  # without ccache, a release takes seven minutes on two busy cores
+BUILD_S = 600
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "4"}}
 
 
@@ -214,7 +214,7 @@ def files_are_zeroed_until_all_are_upgraded():
             nodes.build = tap.BUILD
             for node in (1, 2):
                 nodes.start(node)
-            nodes.transfer(1)
+            nodes.quorate("member", "transfer", "demo", "1")
             retention.append_in_steps(nodes, 20, retention.RECORD)
             nodes.wait_converged()
             nodes.stop()
@@ -275,7 +275,7 @@ def transactions_wait_for_the_upgrade():
                     answer = reader.ask(wire.read_request(1, offset, 1000, 1), wire.RECORDS)  # as the releases ask
                 check(text in answer and b"secret" not in answer, f"offset {offset}: {answer}")
             for nodes.build in releases:
-                said = nodes.quorate("read", "demo", check=False).stderr
+                said = nodes.quorate("read", "demo", "--timeout", "1", check=False).stderr
                 check(b"another producer's format" in said, said.decode())
                 done = nodes.quorate("read", "demo", "--from", "3", "--count", "1")
                 equal(done.stdout, b"committed\n", "what a released CLI reads behind the aborted records")
@@ -294,7 +294,7 @@ def paxos_waits_for_the_upgrade():
         with Stream(nodes, "one", rate=1000) as stream:
             for leader in (1, 4, 2):
                 nodes.wait_caught_up(leader)
-                nodes.transfer(leader)
+                nodes.quorate("member", "transfer", "demo", str(leader))
                 nodes.wait_progress()
                 nodes.wait_caught_up(4)
                 nodes.wait_rules("raft", 3)

@@ -69,7 +69,7 @@ static void look(void)
 		fake_node_run(&leader);
 		fake_node_run(&other);
 	}
-	assert_int_equal(ctl_member_view_look(cluster, NULL, CTL_CHANGE_ALL, 60 * SECOND, &views),
+	assert_int_equal(ctl_member_view_look(cluster, NULL, CTL_CHANGE_ALL, SECOND, &views),
 			 CTL_EXIT_OK);
 }
 
@@ -108,7 +108,7 @@ static void who_says_the_same_as_before_is_not_asked_again(void **state)
 		ctl_cluster_add(later, &cluster->partitions[p]);
 	asked = atomic_load(&leader.members.asked);
 	assert_int_not_equal(asked, 0);
-	assert_int_equal(ctl_member_view_look(later, NULL, CTL_CHANGE_ALL, 60 * SECOND, &again),
+	assert_int_equal(ctl_member_view_look(later, NULL, CTL_CHANGE_ALL, SECOND, &again),
 			 CTL_EXIT_OK);
 	assert_int_equal(atomic_load(&leader.members.asked), asked);
 	assert_int_equal(again.count, views.count);

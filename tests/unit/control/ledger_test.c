@@ -199,7 +199,6 @@ static void lose_log(void)
 	target.nodes[0].port = fake.port;
 }
 
-/* What was committed stays: a log that ends earlier is another one. */
 /* The node stays silent meanwhile, because its first answer may void the snapshot. */
 static void start_from_snapshot(uint32_t log_count)
 {
@@ -209,6 +208,7 @@ static void start_from_snapshot(uint32_t log_count)
 	atomic_store(&fake.deaf, false);
 }
 
+/* What was committed stays: a log that ends earlier is another one. */
 static void a_snapshot_of_another_log_is_not_used(void **state)
 {
 	(void)state;
