@@ -5,11 +5,11 @@ import contextlib
 import os
 import shutil
 import struct
+from pathlib import Path
 
 import tap
-from backup import wait_trimmed
 from repair import headers
-from retention import KEPT, LOGS, append, start_of, wait_gone
+from retention import KEPT, LOGS, append, wait_gone
 from segments import BLOCK, pread, pwrite, wait_settled
 from tap import check, equal
 
@@ -38,8 +38,15 @@ def make():
     end = nodes.end()
     append(nodes, 32)
     wait_gone(nodes, end)
-    wait_trimmed(nodes)
-    retained = range(start_of(nodes), nodes.end())
+    # Retention ends here, so that no later trim moves the start.
+    nodes.stop()
+    config = Path(nodes.config)
+    config.write_text(config.read_text(encoding="utf-8").replace("retention_bytes = 8M", "retention_bytes = 0"), encoding="utf-8")
+    nodes.start(leader, other)
+    nodes.quorate("append", "demo", "--timeout", "60", input=b"after the last trim\n")
+    if nodes.leader() != leader:
+      leader, other = other, leader
+    retained = range(nodes.replicas()[leader]["start"], nodes.end())
     # The leader gives its next snapshot only if the log has no quorum without that follower.
     nodes.kill(other)
     for offset, path in snapshots(nodes, leader).items():
