@@ -12,12 +12,23 @@ import urllib.request
 
 from cluster import Ports, Problem, mortal, wait_for
 
-ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 KEYS = {"tab": "\ue004", "enter": "\ue007", "escape": "\ue00c", "space": " ", "shift": "\ue008",
         "down": "\ue015", "right": "\ue014"}
 QUIET = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--disable-background-networking", "--disable-component-update", "--disable-sync",
          "--disable-dev-shm-usage"]
+CLICK = """
+const wanted = document.querySelector(arguments[0]);
+if (!wanted?.checkVisibility())
+	return wanted ? 'is hidden' : 'does not exist';
+wanted.scrollIntoView({block: 'nearest', inline: 'nearest'});
+const {x, y, width, height} = wanted.getClientRects()[0];
+const hit = document.elementFromPoint(x + width / 2, y + height / 2);
+if (!wanted.contains(hit))
+	return `is covered by ${hit?.cloneNode().outerHTML}`;
+wanted.focus();
+hit.click();
+"""
 
 
 def missing():
@@ -109,8 +120,13 @@ class Browser:
         return self.run("return document.querySelector(arguments[0])?.innerText", selector)
 
     def click(self, selector):
-        found = self._command("element", {"using": "css selector", "value": selector})
-        self._command(f"element/{found[ELEMENT]}/click")
+        """Click an element that is visible and not covered.
+
+        WebDriver's own click aims first and presses later. It misses when a finding comes or goes
+        in between and moves the page, so one script does both.
+        """
+        if obstacle := self.run(CLICK, selector):
+            raise Problem(f"{selector} {obstacle}")
 
     def press(self, *keys):
         """Keys one after the other, as a person does; a name of KEYS or text."""
