@@ -317,6 +317,38 @@ static void an_outcome_stays_right_when_the_cluster_becomes_secured(void **state
 	story_end(story);
 }
 
+/* The old leader's clock is so slow that it still leads after its successor has committed. */
+static void a_deposed_leader_tells_no_outcome(void **state)
+{
+	struct story *story = create(18);
+	struct sim_world *world = &story->world;
+	qr_node deposed;
+	uint32_t split;
+	uint32_t number;
+
+	(void)state;
+	story->plan.transaction_timeout_ns = 20 * STORY_SECOND;
+	story_begin(story); /* no warm-up: the old leader would have to expire the session first */
+	deposed = sim_oracle_leader(world, HOME);
+	sim_node_set_clock(world, deposed, -900000);
+	split = story_fault(story,
+			    (struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1U << deposed},
+			    STORY_FOR_EVER);
+	for (qr_node node = 1; node <= story->plan.node_count; node++)
+		world->net.cut[story->plan.node_count + (node == deposed ? CLIENT : 1)][node] =
+			true;
+	number = stage(story, OTHER);
+	commit(story);
+	assert_int_equal(result(story), QR_OK);
+	assert_int_equal(story_group(story, deposed)->status->leader, deposed);
+	assert_int_not_equal(ask(story, 1, number)->error, QR_OK);
+	sim_node_set_clock(world, deposed, 0);
+	story_heal(story, split);
+	story_run(story, STORY_SECOND);
+	assert_int_equal(ask(story, 1, number)->state, WIRE_TRANSACTION_COMMITTED);
+	story_end(story);
+}
+
 static void restart_all(struct story *story)
 {
 	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_POWER_ALL}, 10 * STORY_MS);
@@ -421,6 +453,7 @@ int main(void)
 		cmocka_unit_test(full_disks_hold_no_verdict_up),
 		cmocka_unit_test(a_deletion_waits_for_the_parts_of_its_log),
 		cmocka_unit_test(an_outcome_stays_right_when_the_cluster_becomes_secured),
+		cmocka_unit_test(a_deposed_leader_tells_no_outcome),
 		cmocka_unit_test(an_undecided_part_outlives_its_records),
 		cmocka_unit_test(a_full_table_refuses_parts_and_recovers),
 		cmocka_unit_test(a_reader_passes_more_aborts_than_it_can_remember),
