@@ -334,9 +334,11 @@ static void a_deposed_leader_tells_no_outcome(void **state)
 	split = story_fault(story,
 			    (struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1U << deposed},
 			    STORY_FOR_EVER);
-	for (qr_node node = 1; node <= story->plan.node_count; node++)
-		world->net.cut[story->plan.node_count + (node == deposed ? CLIENT : 1)][node] =
-			true;
+	for (qr_node node = 1; node <= story->plan.node_count; node++) {
+		uint32_t client = node == deposed ? CLIENT : 1;
+
+		world->net.cut[story->plan.node_count + client][node] = true;
+	}
 	number = stage(story, OTHER);
 	commit(story);
 	assert_int_equal(result(story), QR_OK);
