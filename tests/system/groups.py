@@ -220,10 +220,11 @@ def the_coordinator_dies(nodes):
     leader = nodes.leader("wide")
     nodes.kill(leader)
     fill(nodes, "wide", 400)
-    run(members, lambda: sum(len(member.records) for member in members) == 400, "all records")
-    for member in members:
-      member.commit()
     with Client(nodes, "wide") as operator:
+      run(members[:1], lambda: operator.offsets(b"g", "members")[:1] == [1], "one member has reported before the others")
+      run(members, lambda: sum(len(member.records) for member in members) == 400, "all records")
+      for member in members:
+        member.commit()
       run(members, lambda: operator.offsets(b"g", "members")[0] == 3, "all members have reported")
     equal([member.notices for member in members], notices, "the notices")
     members[0].leave()
