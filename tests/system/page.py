@@ -436,6 +436,21 @@ def alone(on):
     equal(browser.messages(), [], "the console")
 
 
+def clicks(on):
+    """the tests' clicks hit a button on a page that keeps moving, but not a hidden or covered one"""
+    browser, _ = on.open()
+    button = "[data-do=members][data-log=events]"
+    browser.run("window.hits = 0; const {style} = document.querySelector('.glance');"
+                "addEventListener('click', click => { click.stopPropagation(); hits += click.target.matches(arguments[0]); }, true);"
+                "setInterval(() => style.paddingTop = style.paddingTop ? '' : '59px', 10)", button)
+    for _ in range(20):
+        browser.click(button)
+    equal(browser.run("return hits"), 20, "clicks that hit")
+    browser.run("document.querySelector('#dialog').showModal()")
+    for selector, obstacle in (("#find", "is hidden"), (button, "is covered")):
+        check(obstacle in browser.run(webdriver.CLICK, selector), f"{selector} {obstacle}, but that is not said")
+
+
 # ---- the real thing ----
 
 REAL = {"control": {"nodes": "1,2,3"}, "log demo": {"replicas": "1,2,3", "standby": "4"}}
@@ -508,4 +523,4 @@ def real_logs(on):
 
 if __name__ == "__main__":
     tap.run([at_a_glance, microseconds, live, away, truth, hundreds, silence, broken, events, replace, refusal, problem,
-             manage, widths, contrast, keyboard, motion, alone, real_members, real_logs], stage)
+             manage, widths, contrast, keyboard, motion, alone, clicks, real_members, real_logs], stage)
