@@ -86,6 +86,11 @@ class Client:
   def values(self, log, **settings):
     return self.read(log, **settings)[0]
 
+  def end(self, place):
+    """The offset after the last record, decided or not."""
+    log, partition = partition_of(place)
+    return self.read(log, partitions=partition, isolation="uncommitted", last=1)[1]
+
   def undecided(self):
     """(id, log, partition, state) of each part."""
     parts = []
@@ -118,9 +123,12 @@ def fetch(consumer, most, timeout_ms):
   return [ctypes.string_at(c_void_p.from_buffer(record, Record.value.offset), record.value_bytes).decode() for record in records[:count.value]]
 
 
-class Transactor:
+def partition_of(place):
   """A place is a log's name for its partition 0, or (log, partition)."""
+  return (place, 0) if isinstance(place, str) else place
 
+
+class Transactor:
   def __init__(self, client, **settings):
     self.client = client
     self.handle = create("transactor_open", client.handle, to_list(settings))
@@ -129,7 +137,7 @@ class Transactor:
     call(f"transaction_{verb}", self.handle, *arguments, -1)
 
   def send(self, place, value, offset=None):
-    log, partition = (place, 0) if isinstance(place, str) else place
+    log, partition = partition_of(place)
     self.do("send", log, byref(Record(ctypes.sizeof(Record), value.encode(), len(value), flags=1 if offset is None else 5,
                                       partition=partition, offset=offset or 0)))
 
@@ -162,20 +170,45 @@ class Transactor:
     call("transactor_settle", self.handle, -1)
 
   def prepare(self):
-    """Send PREPARE once, and no marks. The sessions must be open already."""
+    """Give the client one turn to send PREPARE, and none for marks. The sessions must be open already.
+
+    A part can fail to arrive: after a slow answer, the client holds a chunk back or sends the chunk to another replica.
+    """
     refusal("AGAIN", call, "transaction_commit", self.handle, 0)
     call("poll", self.client.handle, 0)
+
+  def leave_prepared(self, reader, value, *places):
+    """Leave a transaction whose parts are all durable, without marks. Returns its id, and the time of its PREPARE.
+
+    An attempt that misses a part aborts, and leaves only aborted records with this value.
+    """
+    for _ in range(5):
+      ends = {place: reader.end(place) for place in places}
+      name, start = self.begin(value, *places), time.monotonic()
+      self.prepare()
+
+      def missing(ends=ends):
+        return [place for place, end in ends.items() if reader.end(place) == end]
+
+      wait_for(lambda start=start: not missing() or time.monotonic() > start + 3, 60, "the parts")
+      if not missing() or reader.ask("outcome", name) == "committed":
+        return name, start
+      tap.check(lacking := missing(), "a transaction aborted although all its parts are durable")
+      tap.diag(f"no part arrived at {lacking}")
+      refusal("ABORTED", self.do, "commit")
+      library().quorate_transaction_keep_outcome(self.handle)  # Resolvers may have expired the sessions of the old id.
+      self.stream(value, *places)  # This opens the sessions of the new id.
+      self.abort()
+    raise tap.Failure("every attempt missed a part")
 
 
 def abandon(nodes, value, *places):
   """A client dies when it has sent all parts, and the nodes commit them. Returns how long a reader has waited for that."""
-  logs = {place if isinstance(place, str) else place[0] for place in places}
+  logs = {partition_of(place)[0] for place in places}
   with connect(nodes) as reader, connect(nodes) as dead:
     transactor = Transactor(dead)
     transactor.commit("first", *places)
-    name = transactor.begin(value, *places)
-    start = time.monotonic()
-    transactor.prepare()
+    name, start = transactor.leave_prepared(reader, value, *places)
     wait_for(lambda: sum(reader.values(log).count(value) for log in logs) == len(places), 60, "the records of a dead client")
     waited_s = time.monotonic() - start
     wait_for(lambda: reader.ask("state", name) == "committed" and not reader.undecided(), 60, "nothing undecided")

@@ -94,9 +94,7 @@ def deletion(nodes):
       prepared, opened = Transactor(dead), Transactor(slow, **LONG)
       prepared.commit("first", *places)
       name = opened.stream("open", *places)
-      prepared.begin("prepared", *places)
-      prepared.prepare()
-      wait_for(lambda: all(nodes.client.values(log, isolation="uncommitted")[-1] == "prepared" for log in places), 60, "all parts")
+      prepared.leave_prepared(nodes.client, "prepared", *places)
       nodes.quorate("log", "delete", deleted, "--yes")
       if deleted == "home":
         settled(nodes.client)
@@ -155,8 +153,7 @@ def rights(nodes):
     equal(nodes.client.ask("outcome", name), "aborted", "what an administrator decides")
     refusal("ABORTED", transactor.do, "commit")
     transactor.commit("first", "orders", "payments")
-    transactor.begin("abandoned", "orders", "payments")
-    transactor.prepare()
+    transactor.leave_prepared(nodes.client, "abandoned", "orders", "payments")
     wait_for(lambda: nodes.client.values("orders") == nodes.client.values("payments") == ["owned", "first", "abandoned"], 60, "the resolver commits")
     equal(nodes.client.values("secrets", isolation="uncommitted"), [], "the records of the forbidden log")
 
@@ -210,7 +207,7 @@ def forced_deletion(nodes):
     name = transactor.begin("stuck", "waiting", "lost")
     nodes.kill(3)
     transactor.prepare()
-    wait_for(nodes.client.undecided, 60, "a part")
+    wait_for(lambda: call("poll", dead.handle, 0) or nodes.client.undecided(), 60, "a part")  # Node 3 cannot vote, so no mark follows.
     said = nodes.quorate("log", "delete", "waiting", "--yes", check=False).stderr.decode()
     check("was not deleted" in said and "transaction" in said, said)
     said = nodes.quorate("log", "delete", "lost", "--yes", "--force", check=False).stderr.decode()
@@ -250,9 +247,7 @@ def history(nodes, client, dead):
   last = Transactor(dead)
   last.commit("first", "demo", "other")
   bad.stream("open", "demo", "other")
-  last.begin("prepared", "demo", "other")
-  last.prepare()
-  wait_for(lambda: all(client.values(log, isolation="uncommitted", last=1) == ["prepared"] for log in ("demo", "other")), 60, "both parts")
+  last.leave_prepared(client, "prepared", "demo", "other")
   return [*(f"committed {number}" for number in range(6)), "first", "prepared"]
 
 

@@ -35,6 +35,17 @@ def prepared_commits(nodes):
   check(min(waits_s) < 1, f"readers waited {waits_s} s")
 
 
+def held_back_aborts(nodes):
+  """A transaction whose client sent no part aborts, and the client's next one commits without it."""
+  with connect(nodes) as reader, connect(nodes) as dead:
+    transactor = Transactor(dead)
+    transactor.commit("first", *PLACES)
+    transactor.prepare = lambda: delattr(transactor, "prepare")  # Only the first attempt sends nothing.
+    transactor.leave_prepared(reader, "second attempt", *PLACES)
+    wait_for(lambda: not reader.undecided(), 60, "nothing undecided")
+    equal(count(reader, "second attempt"), len(PLACES), "the records")
+
+
 def idle_is_silent(nodes):
   """Afterwards the resolver's thread sleeps again."""
 
@@ -93,7 +104,8 @@ def missing_part_aborts(nodes):
     name = transactor.begin("half", *PLACES)
     nodes.signal(leaders[0], signal.SIGSTOP)
     transactor.prepare()
-    wait_for(lambda: "half" in reader.values("demo", isolation="uncommitted", partitions=str(leaders.index(max(set(leaders) - {leaders[0]})))), 60, "a part")
+    served = [partition for partition, leader in enumerate(leaders) if leader != leaders[0]]
+    wait_for(lambda: any("half" in reader.values("demo", isolation="uncommitted", partitions=partition) for partition in served), 60, "a part")
     wait_for(lambda: not reader.undecided(), 60, "nothing undecided")
     nodes.kill(leaders[0])
     nodes.start(leaders[0])
@@ -120,4 +132,4 @@ def one_process():
     abandon(nodes, "together", *PLACES)
 
 
-tap.run([prepared_commits, idle_is_silent, open_times_out, name_fences, fence_aborts, missing_part_aborts, secured, one_process], running)
+tap.run([prepared_commits, held_back_aborts, idle_is_silent, open_times_out, name_fences, fence_aborts, missing_part_aborts, secured, one_process], running)
