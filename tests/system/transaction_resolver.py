@@ -53,6 +53,12 @@ def idle_is_silent(nodes):
     with open(f"/proc/{nodes.processes[1].pid}/status", encoding="ascii") as status:  # of the main thread
       return int(status.read().split("\nvoluntary_ctxt_switches:")[1].split()[0])
 
+  def pauses():
+    before = wakeups()
+    time.sleep(0.1)  # This is the length of two of the resolver's rounds.
+    return wakeups() == before
+
+  wait_for(pauses, 60, "the resolver's last round")  # A core counts its overdue parts only every 50 ms.
   start, before = time.monotonic(), wakeups()
   wait_for(lambda: wakeups() >= before + 3, 60, "three looks at the key file")
   check(wakeups() - before < 2 + 5 * (time.monotonic() - start), "the main thread wakes more often than it looks at the key file")
