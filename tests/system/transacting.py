@@ -172,7 +172,7 @@ class Transactor:
   def prepare(self):
     """Give the client one turn to send PREPARE, and none for marks. The sessions must be open already.
 
-    A part can fail to arrive: after a slow answer, the client holds a chunk back or sends the chunk to another replica.
+    On a busy machine a part can fail to arrive, and the silent client does not repeat that part.
     """
     refusal("AGAIN", call, "transaction_commit", self.handle, 0)
     call("poll", self.client.handle, 0)
@@ -191,7 +191,7 @@ class Transactor:
         return [place for place, end in ends.items() if reader.end(place) == end]
 
       wait_for(lambda start=start: not missing() or time.monotonic() > start + 3, 60, "the parts")
-      if not missing() or reader.ask("outcome", name) == "committed":
+      if not missing() or reader.ask("outcome", name) == "committed":  # The question decides the transaction.
         return name, start
       tap.check(lacking := missing(), "a transaction aborted although all its parts are durable")
       tap.diag(f"no part arrived at {lacking}")

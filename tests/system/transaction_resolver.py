@@ -36,7 +36,7 @@ def prepared_commits(nodes):
 
 
 def held_back_aborts(nodes):
-  """A transaction whose client sent no part aborts, and the client's next one commits without it."""
+  """A transaction whose client sent no part aborts, and the nodes commit the second attempt exactly once."""
   with connect(nodes) as reader, connect(nodes) as dead:
     transactor = Transactor(dead)
     transactor.commit("first", *PLACES)
