@@ -16,8 +16,8 @@
  *
  * A timeout may be spurious. Fragments carry the time of their sending and the ACK echoes it, so an
  * ACK for something sent before the timeout proves that, and the cursor returns to where it was
- * (the Eifel algorithm, RFC 3522). For the same reason every echo is a valid sample of the round
- * trip, retransmissions included: Karn's problem does not arise.
+ * (the Eifel algorithm, RFC 3522). For the same reason the echo of a retransmission is a valid
+ * sample of the round trip: Karn's problem does not arise.
  *
  * The timer also runs while only the credit holds the stream back: the ACK that grants more may be
  * lost. It then lets one fragment through, which the follower drops but answers.
@@ -103,6 +103,7 @@ void dp_stream_start(struct dp_stream *stream, qr_index received, qr_block credi
 	stream->probe = stream->received < stream->end;
 	/* The incarnation stays: a restart that happened meanwhile shows in the next ACK. */
 	stream->active = true;
+	stream->started_ns = now_ns;
 	stream->received = received;
 	stream->received_bytes = 0;
 	stream->end = received;
@@ -151,12 +152,17 @@ static qr_ns timer_at(const struct dp_stream *stream)
 	return stream->progress_ns == 0 ? 0 : stream->progress_ns + dp_stream_timeout(stream);
 }
 
+/**
+ * An echo from before the stream's start is no sample. It may be an earlier leader's time, from
+ * another clock, or span an outage. Either would inflate the timeout for dozens of round trips.
+ */
 static void measure(struct dp_stream *stream, qr_ns echo_ns, qr_ns now_ns)
 {
 	qr_ns sample;
 	qr_ns error;
 
-	if (echo_ns == 0 || echo_ns > now_ns || now_ns - echo_ns > RTT_SANE_MAX_NS)
+	if (echo_ns == 0 || echo_ns < stream->started_ns || echo_ns > now_ns ||
+	    now_ns - echo_ns > RTT_SANE_MAX_NS)
 		return;
 	sample = now_ns - echo_ns;
 	if (stream->rtt_ns == 0) {

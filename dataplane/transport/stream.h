@@ -46,6 +46,7 @@ struct dp_stream {
 	qr_ns holes_sent_ns; /* holes are not repaired twice within a round trip */
 	uint32_t again_left; /* fragments that may be sent again before progress */
 
+	qr_ns started_ns;
 	qr_ns progress_ns; /* when the retransmission timer began; 0: it begins at the next look */
 	qr_ns rewound_ns;  /* when a timeout last took the cursor back; 0: never, or settled */
 	bool probe;	   /* the next fragment goes whatever the credit */

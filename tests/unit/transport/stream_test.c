@@ -537,6 +537,25 @@ static void echoes_that_cannot_be_are_no_samples(void **state)
 	assert_int_equal(stream.rtt_ns, 0);
 }
 
+/* The follower still owed an ACK to an earlier leader, whose clock is 54 seconds behind. */
+static void an_echo_from_before_the_start_is_no_sample(void **state)
+{
+	const qr_ns start_ns = 77000000000;
+	struct wire_ack ack = {.credit = 1000, .echo_ns = 23000000000};
+	struct dp_stream stream;
+
+	(void)state;
+	dp_stream_init(&stream, TIMEOUT_NS);
+	dp_stream_start(&stream, 0, 1000, start_ns);
+	dp_stream_extend(&stream, 1);
+	dp_stream_ack(&stream, &ack, INCARNATION, start_ns);
+	assert_int_equal(send_all(&stream, start_ns), 3);
+	assert_want(send_one(&stream, start_ns + TIMEOUT_NS), 1, 0, true);
+	ack.echo_ns = start_ns;
+	dp_stream_ack(&stream, &ack, INCARNATION, start_ns + 2 * TIMEOUT_NS);
+	assert_int_equal(stream.rtt_ns, 2 * TIMEOUT_NS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -570,6 +589,7 @@ int main(void)
 		cmocka_unit_test(a_start_begins_anew_but_remembers_the_follower),
 		cmocka_unit_test(the_round_trip_is_smoothed_as_in_rfc_6298),
 		cmocka_unit_test(echoes_that_cannot_be_are_no_samples),
+		cmocka_unit_test(an_echo_from_before_the_start_is_no_sample),
 	};
 
 	return cmocka_run_group_tests_name("transport/stream", tests, NULL, NULL);
