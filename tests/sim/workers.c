@@ -48,7 +48,11 @@ qr_ns sim_workers_turn(struct sim_world *world, struct sim_client *client)
 {
 	struct dp_member *member = &client->member;
 
-	if (member->error != QR_OK)
+	/*
+	 * A deleted log stops the member for good, as it stops the library's consumer. With two
+	 * deleted logs, each restart would draw two refusals, and each refusal another restart.
+	 */
+	if (member->error != QR_OK && member->error != QR_UNKNOWN_GROUP)
 		dp_member_restart(member);
 	if (member->has_left)
 		sim_workers_begin(world, client);
