@@ -49,8 +49,8 @@ qr_ns sim_workers_turn(struct sim_world *world, struct sim_client *client)
 	struct dp_member *member = &client->member;
 
 	/*
-	 * A deleted log stops the member for good, as it stops the library's consumer. With two
-	 * deleted logs, each restart would draw two refusals, and each refusal another restart.
+	 * A deleted log stops the member for good, as it stops the library's consumer. Each
+	 * restart would draw another refusal, and each refusal another round of questions.
 	 */
 	if (member->error != QR_OK && member->error != QR_UNKNOWN_GROUP)
 		dp_member_restart(member);
