@@ -79,6 +79,9 @@ fuzz_targets = {
   'upstream': service_fields,
 }
 
+# A plain scripts/test has no time for these targets.
+long_targets = ['assembly', 'config', 'control', 'image', 'node', 'recover', 'status']
+
 # By hand, when the format changes: image-corpus tests/fuzz/corpus/image
 executable('image-corpus', files('image_corpus.c') + image_sources,
   include_directories: qr_include,
@@ -99,6 +102,7 @@ foreach name, fields : fuzz_targets
       'deps': fields['deps'],
       'args': [fuzz_corpus / name, fields.get('rounds', 200000).to_string()],
       'timeout': 240,
+      'long': name in long_targets,
     },
   }
   if get_option('fuzzers')

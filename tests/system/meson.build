@@ -163,15 +163,15 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'advertised', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'control', 'control_space', 'cores', 'dev', 'disk', 'dynamic', 'embed', 'finding', 'flips', 'gate',
-  'growth', 'http_records',
-  'identity', 'ipv6', 'issuers', 'lab_clients', 'late_replica', 'limits', 'log_rules', 'login', 'lost_control', 'many', 'members', 'moving', 'oauth', 'page', 'records', 'repair',
-  'resizing', 'retention', 'scrub', 'service_api', 'service_faults', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
-  'truth', 'tutorial', 'upgrade',
-  'compaction', 'compaction_faults', 'consumer_lag', 'engines', 'kafka_groups', 'kafka_java', 'kafka_records', 'kafka_security',
-  'kafka_applications', 'kafka_exactly_once', 'kafka_names', 'kafka_transactions',
-  'transaction_cli', 'transaction_faults', 'transaction_outcomes',
-  'kafka_ecosystem', 'kafka_oracle',
+  'advertised', 'api', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'compaction',
+  'compaction_faults', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
+  'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
+  'journal', 'kafka_applications', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_java', 'kafka_names', 'kafka_oracle',
+  'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
+  'log_rules', 'login', 'lost_control', 'majority', 'many', 'members', 'moving', 'oauth', 'operating', 'page', 'pause', 'records', 'repair',
+  'resizing', 'retention', 'scrub', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
+  'service_health', 'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets',
+  'transaction_cli', 'transaction_faults', 'transaction_outcomes', 'transaction_resolver', 'truth', 'tutorial', 'upgrade',
 ]
 
 system_tests = {
