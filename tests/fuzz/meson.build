@@ -2,13 +2,14 @@
 #   for every build, with replay.c, which runs the kept corpus and a bounded number of mutations of it: the suite fuzz
 #   with -Dfuzzers=true, with libFuzzer itself: scripts/fuzz makes that build and runs it
 #
-# name: {deps: [...], sources: [...] beside NAME_fuzz.c, rounds: how many mutations replay.c tries}
+# name: {deps: [...], sources: [...] beside NAME_fuzz.c, rounds: how many mutations replay.c tries,
+#        long: as in tests/meson.build}
 
 image_sources = node_rig + files('image.c', 'image_log.c')
 service_fields = {'deps': [ctl_api_dep], 'sources': files('../unit/control/fake_daemon.c'), 'rounds': 20000}
 
 fuzz_targets = {
-  'assembly': {'deps': [qr_transport_dep]},
+  'assembly': {'deps': [qr_transport_dep], 'long': true},
   'authorization': {'deps': [ctl_gate_dep], 'rounds': 100000},
   'backup': {
     'deps': [qr_store_format_dep, qr_wire_dep],
@@ -19,8 +20,8 @@ fuzz_targets = {
   'body': {'deps': [ctl_api_dep], 'rounds': 30000},
   'channels': {'deps': [qr_client_dep], 'sources': files('../unit/client/echo.c'), 'rounds': 10000},
   'client': {'deps': [qr_client_dep], 'rounds': 50000},
-  'config': {'deps': [qr_config_dep, qr_wire_dep]},
-  'control': {'deps': [ctl_state_dep], 'sources': files('../unit/control/requests.c'), 'rounds': 4000},
+  'config': {'deps': [qr_config_dep, qr_wire_dep], 'long': true},
+  'control': {'deps': [ctl_state_dep], 'sources': files('../unit/control/requests.c'), 'rounds': 4000, 'long': true},
   'credentials': {'deps': [qr_client_socket_dep]},
   'entry': {'deps': [qr_store_format_dep, qr_wire_dep]},
   'fragments': {
@@ -31,7 +32,7 @@ fuzz_targets = {
   'frame': {'deps': [qr_port_dep], 'sources': files('../unit/packet/flat.c')},
   'http': {'deps': [ctl_api_dep], 'sources': files('../unit/control/fake_daemon.c'), 'rounds': 10000},
   'history': {'deps': [check_models_dep], 'rounds': 20000},
-  'image': {'deps': [qr_node_dep], 'sources': image_sources, 'rounds': 5000},
+  'image': {'deps': [qr_node_dep], 'sources': image_sources, 'rounds': 5000, 'long': true},
   'input': {'deps': [ctl_cli_dep], 'rounds': 30000},
   'invitation': {'deps': [ctl_cli_dep], 'rounds': 10000},
   'issuer': {'deps': [ctl_token_dep, dependency('libcurl')], 'rounds': 50000},
@@ -41,7 +42,7 @@ fuzz_targets = {
   'keys': {'deps': [qr_seal_dep], 'rounds': 20000},
   'lines': {'deps': [ctl_daemon_dep]},
   'moment': {'deps': [ctl_cli_dep], 'rounds': 30000},
-  'node': {'deps': [qr_node_dep], 'sources': node_rig + files('image.c'), 'rounds': 5000},
+  'node': {'deps': [qr_node_dep], 'sources': node_rig + files('image.c'), 'rounds': 5000, 'long': true},
   'oauth': {'deps': [ctl_oauth_dep], 'rounds': 20000},
   'part': {'deps': [qr_partition_dep]},
   'raft': {'deps': [qr_raft_dep, qr_wire_dep], 'sources': files('members.c', 'raft_oracle.c'), 'rounds': 50000},
@@ -55,6 +56,7 @@ fuzz_targets = {
     'deps': [qr_store_engine_dep, qr_wire_dep],
     'sources': store_rig + files('damage.c', 'snapshot.c'),
     'rounds': 20000,
+    'long': true,
   },
   'sealed': {'deps': [qr_node_dep], 'sources': node_door, 'rounds': 3000},
   'sessions': {'deps': [qr_node_dep], 'rounds': 50000},
@@ -62,7 +64,7 @@ fuzz_targets = {
   'journal': {'deps': [qr_store_engine_dep]},
   'slot': {'deps': [qr_store_engine_dep, qr_wire_dep]},
   'redirect': {'deps': [ctl_cli_dep]},
-  'status': {'deps': [ctl_cli_dep], 'rounds': 50000},
+  'status': {'deps': [ctl_cli_dep], 'rounds': 50000, 'long': true},
   'stream': {'deps': [qr_transport_dep]},
   'ticket': {'deps': [qr_seal_dep]},
   'token': {'deps': [ctl_token_dep], 'rounds': 50000},
@@ -78,9 +80,6 @@ fuzz_targets = {
   'trace': service_fields,
   'upstream': service_fields,
 }
-
-# A plain scripts/test has no time for these targets.
-long_targets = ['assembly', 'config', 'control', 'image', 'node', 'recover', 'status']
 
 # By hand, when the format changes: image-corpus tests/fuzz/corpus/image
 executable('image-corpus', files('image_corpus.c') + image_sources,
@@ -102,7 +101,7 @@ foreach name, fields : fuzz_targets
       'deps': fields['deps'],
       'args': [fuzz_corpus / name, fields.get('rounds', 200000).to_string()],
       'timeout': 240,
-      'long': name in long_targets,
+      'long': fields.get('long', false),
     },
   }
   if get_option('fuzzers')
