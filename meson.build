@@ -32,6 +32,11 @@ add_project_arguments(
   language: 'c',
 )
 
+# Without the checkout's path in their debug information, ccache can reuse these objects in any checkout.
+if get_option('b_sanitize') != 'none'
+  add_project_arguments('-fdebug-prefix-map=@0@=.'.format(meson.project_source_root()), language: 'c')
+endif
+
 # Every object tells libFuzzer which of its edges were taken.
 if get_option('fuzzers')
   add_project_arguments('-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=undefined', language: 'c')
