@@ -59,7 +59,8 @@
  * gone does not come back.
  *
  * Under durability = memory any block may be missing after a crash, nothing was promised: the first
- * hole is the end, whatever lies behind it (the slots say how the log was written).
+ * hole is the end, whatever lies behind it (the slots say how the log was written). Such a torn
+ * tail can have any length, so recovery syncs all segments.
  */
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"

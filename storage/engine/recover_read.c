@@ -73,9 +73,9 @@ bool store_recovery_wants_sync(const struct store_log *log)
 	const struct store_recovery *recovery = &log->recovery;
 	uint64_t next = recovery->sync_next;
 
-	return recovery->phase == STORE_RECOVERY_SYNC && !log->parameters.lazy &&
-	       next < log->segments.end &&
-	       store_segment_block(log, next) < store_reach(log, log->last.block);
+	return recovery->phase == STORE_RECOVERY_SYNC && next < log->segments.end &&
+	       (log->slots.current.lazy ||
+		store_segment_block(log, next) < store_reach(log, log->last.block));
 }
 
 /** Both at once; where that was of no use each by itself, so that none takes the other with it. */

@@ -14,6 +14,9 @@
  * for the torn tail that it is. Nothing was promised about the suffix: its entries were never
  * committed, and the acknowledgements for what replaces it wait until the zeros and the new entries
  * are durable.
+ *
+ * The zeros are durable under durability = memory too. Otherwise a power cut could mix sectors of
+ * an old and a new entry, and CRC32C does not notice every such mixture.
  */
 #include "consensus/base/assert.h"
 #include "storage/engine/internal.h"
@@ -69,7 +72,7 @@ unsigned store_wipe_poll(struct store_log *log, struct store_op *ret_op)
 		low = (wipe->high - 1) / segment_blocks * segment_blocks;
 	blocks = (uint32_t)(wipe->high - low);
 	QR_ASSERT(blocks > 0 && blocks <= piece);
-	*ret_op = (struct store_op){.kind = store_write_kind(log),
+	*ret_op = (struct store_op){.kind = STORE_OP_WRITE,
 				    .data = wipe->zeros,
 				    .size_bytes = blocks * QR_BLOCK_BYTES,
 				    .blocks = blocks,

@@ -289,20 +289,13 @@ static void a_settled_prefix_that_ends_elsewhere_is_damage(void **state)
 	assert_int_equal(store_log_damage(rig.log).index, 5);
 }
 
-/*
- * Zeros over a suffix that was cut off may be in a cache only when the process is killed, like
- * anything else: the suffix must not come back once the log has opened without it.
- */
-static void what_lies_behind_the_end_is_synced_too(void **state)
+/** Recover the log anew. Returns a bit for each segment that recovery has synced. */
+static uint64_t recover_and_list_syncs(void)
 {
 	struct store_recovered_entry entry;
 	struct qr_arena arena;
-	bool synced = false;
+	uint64_t synced = 0;
 
-	(void)state;
-	append(16, 5000); /* to the end of segment 0 */
-	assert_int_equal(store_log_tail(rig.log), 32);
-	assert_int_equal(rig.disk.extent.count, 3);
 	qr_arena_init(&arena, rig.memory, rig.memory_bytes);
 	rig.log = store_log_create(&arena, &rig.parameters);
 	store_recover_begin(rig.log, rig.disk.extent, NULL);
@@ -310,11 +303,38 @@ static void what_lies_behind_the_end_is_synced_too(void **state)
 		(void)rig_poll(&rig);
 		if (rig.disk.pending_count == 0)
 			continue;
-		synced = synced || (rig.disk.pending[0].op.kind == STORE_OP_SYNC &&
-				    rig.disk.pending[0].op.segment == 1);
+		if (rig.disk.pending[0].op.kind == STORE_OP_SYNC)
+			synced |= (uint64_t)1 << rig.disk.pending[0].op.segment;
 		rig_finish(&rig, 0);
 	}
-	assert_true(synced);
+	return synced;
+}
+
+/*
+ * Zeros over a suffix that was cut off may be in a cache only when the process is killed, like
+ * anything else: the suffix must not come back once the log has opened without it.
+ */
+static void what_lies_behind_the_end_is_synced_too(void **state)
+{
+	(void)state;
+	append(16, 5000); /* to the end of segment 0 */
+	assert_int_equal(store_log_tail(rig.log), 32);
+	assert_int_equal(rig.disk.extent.count, 3);
+	assert_true((recover_and_list_syncs() & 1u << 1) != 0);
+}
+
+/* A lazy log's torn tail has any length, so a killed process can leave cached zeros anywhere. */
+static void a_lazy_log_syncs_all_its_segments(void **state)
+{
+	(void)state;
+	rig.parameters.lazy = true;
+	assert_int_equal(rig_open(&rig), QR_NOT_FOUND);
+	rig_drain(&rig);
+	append(60, 5000);
+	memset(disk_block(&rig.disk, 2), 0, QR_BLOCK_BYTES);
+	assert_int_equal(rig.disk.extent.count, 5);
+	assert_int_equal(recover_and_list_syncs(), 0x1f);
+	assert_int_equal(store_log_last(rig.log), 1);
 }
 
 int main(void)
@@ -337,6 +357,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(the_files_of_another_log_are_not_touched, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(every_damaged_block_is_found, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_lazy_log_syncs_all_its_segments, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(a_lazy_log_ends_at_its_first_hole, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(what_was_only_read_is_synced_before_it_counts,

@@ -81,6 +81,25 @@ static void new_entries_wait_for_the_zeros(void **state)
 	rig_expect_durable(&rig, 2);
 }
 
+/* If a power cut undid the zeros, a torn entry could keep sectors of the one that was cut off. */
+static void a_lazy_log_makes_its_zeros_durable(void **state)
+{
+	(void)state;
+	rig.parameters.lazy = true;
+	assert_int_equal(rig_open(&rig), QR_NOT_FOUND);
+	rig_drain(&rig);
+	append(4, 5000);
+	rig_drain(&rig);
+	rig_truncate(&rig, 1);
+	append(1, 100);
+	assert_int_equal(rig_poll(&rig), 1);
+	assert_int_equal(rig.disk.pending[0].op.blocks, 6);
+	assert_int_equal(rig.disk.pending[0].op.kind, STORE_OP_WRITE);
+	rig_finish(&rig, 0);
+	assert_int_equal(rig_poll(&rig), 1);
+	assert_int_equal(rig.disk.pending[0].op.kind, STORE_OP_WRITE_LAZY);
+}
+
 /*
  * Raft figure 8: the loser at the next stride has a higher term than the winner right behind the
  * predecessor. Without the zeros both would be valid successors of entry 2.
@@ -187,6 +206,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_cut_of_what_was_never_written_costs_nothing,
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(new_entries_wait_for_the_zeros, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_lazy_log_makes_its_zeros_durable, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(no_loser_survives_at_the_other_place, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_second_cut_goes_further_down, set_up, tear_down),
