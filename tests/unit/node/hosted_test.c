@@ -8,6 +8,31 @@
 #define STEPS 6000
 #define CALM_STEPS_MAX 20000
 
+static bool has_busy_disk(const struct world *world, qr_group group)
+{
+	for (uint32_t n = 0; n < WORLD_NODES; n++) {
+		for (uint32_t r = 0; r < WORLD_SPARE; r++) {
+			const struct world_replica *replica = &world->nodes[n].replicas[r];
+
+			if (replica->group == group && replica->disk.pending_count != 0)
+				return true;
+		}
+	}
+	return false;
+}
+
+/** Few deletions meet a disk operation by chance, so most wait a moment for one. */
+static void delete_log(struct world *world, uint32_t log)
+{
+	uint64_t steps = qr_prng_below(&world->prng, 4) * 10;
+
+	for (; steps > 0 && !has_busy_disk(world, world->logs[log].config.group); steps--) {
+		world_append(world);
+		world_step(world);
+	}
+	world_delete_log(world, log);
+}
+
 /** Something of the kind that operators and machines do. */
 static void disturb(struct world *world)
 {
@@ -22,7 +47,7 @@ static void disturb(struct world *world)
 		break;
 	case 2:
 		if (world->log_count != 0)
-			world_delete_log(world, log);
+			delete_log(world, log);
 		break;
 	case 3:
 		if (world->log_count != 0)
