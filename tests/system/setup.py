@@ -242,9 +242,9 @@ def disks():
     os.truncate(machine.write("dev/sdb", "no signature"), 16 << 20)
     machine.refuses("--disk /dev/sdb", "holds unknown data")
     subprocess.run(["/usr/sbin/mkfs.ext4", "-qF", "-L", "photos", machine.root / "dev/sdb"], check=True, timeout=60)
-    machine.refuses("--disk /dev/sdb", "holds a signature of ext4 with the label photos:")
+    machine.refuses("--disk /dev/sdb", "holds data of type ext4 with the label photos:")
     machine.link("dev/disk/by-id/data", "../../sdb")
-    check("ERASE a signature of ext4" in machine.setup("--disk /dev/disk/by-id/data --erase /dev/sdb --yes"), "the plan")
+    check("ERASE data of type ext4" in machine.setup("--disk /dev/disk/by-id/data --erase /dev/sdb --yes"), "the plan")
     check(b"quorate" in machine.state()[1], "the label")
 
 
@@ -277,7 +277,7 @@ def configuration():
 def mistakes():
   """Wrong options are refused with their cause"""
   with played() as machine:
-    for options, reason in (("--cpus 0-1", "leave CPU 0"), ("--cpus 4", "out of 0-3"), ("--cpus two", "such as 2,3"), ("--cpus=", "such as 2,3"),
+    for options, reason in (("--cpus 0-1", "leave CPU 0"), ("--cpus 4", "online: 0-3"), ("--cpus two", "such as 2,3"), ("--cpus=", "such as 2,3"),
                             ("--huge-pages 7G", "three quarters"), ("--device eth9", "no PCI network card"), ("--device=", "no PCI network card"),
                             ("--disk /dev/null", "is no disk"), ("--disk /dev/sdz", "is no disk")):
       machine.refuses(options, reason)

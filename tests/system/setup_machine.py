@@ -190,7 +190,7 @@ def refusals(guest):
   guest.run(f"ip link del br0; mkswap {SWAP}; swapon {SWAP}; mkfs.ext4 -q {DISK}; udevadm settle", BOOT_S)
   refused(guest, "--disk /dev/vda --erase /dev/vda", "is in use")
   refused(guest, f"--disk {SWAP} --erase {SWAP}", "is in use")
-  refused(guest, f"--disk {DISK}", "holds a signature of ext4")
+  refused(guest, f"--disk {DISK}", "holds data of type ext4")
   equal(guest.run(FILES), guest.files, "the files in /etc")
 
 

@@ -93,9 +93,8 @@ void ctl_setup_require_no_node(struct ctl_plan *plan, bool at_boot_too)
 	while (rest != NULL && rest[0] != '\0')
 		add_unit(&units, strsep(&rest, "\n"));
 	if (units[0] != '\0') {
-		(void)ctl_plan_refuse(
-			plan, "a node needs its card and its disk: first run 'systemctl %s%s'",
-			at_boot_too ? "disable --now" : "stop", units);
+		(void)ctl_plan_refuse(plan, "this would disturb a node: first run 'systemctl %s%s'",
+				      at_boot_too ? "disable --now" : "stop", units);
 	}
 	globfree(&enabled);
 	free(running);

@@ -76,8 +76,8 @@ static bool check_directory(struct ctl_plan *plan)
 	if (has_match(ctl_machine_list("", DATA "/*")) ||
 	    has_match(ctl_machine_list("", DATA "/.[!.]*"))) {
 		return ctl_plan_refuse(plan,
-				       "a mount would hide the files in " DATA ": stop the "
-				       "node, move them away, and move them back after setup");
+				       "a mount would hide the files in " DATA ": " QUORATE_DOCDIR
+				       "/operations/setup.md says how to move them");
 	}
 	return true;
 }
@@ -129,7 +129,7 @@ static struct ctl_machine_text describe_signature(const struct disk *disk)
 
 	if (disk->uuid[0] != '\0')
 		return ctl_machine_path("", "%s", "the records of a Quorate node");
-	return ctl_machine_path("", "a signature of %.*s%s%.*s", type_length, disk->signatures,
+	return ctl_machine_path("", "data of type %.*s%s%.*s", type_length, disk->signatures,
 				label_length > 0 ? " with the label " : "", label_length, label);
 }
 

@@ -111,7 +111,7 @@ void ctl_setup_cpus(struct ctl_plan *plan, const char *list)
 	    strchr(cpus.text, '.') != NULL) {
 		(void)ctl_plan_refuse(plan,
 				      "cannot isolate CPUs '%s': give a short list such as 2,3 or "
-				      "4-7 out of %s, and leave CPU 0 to the system",
+				      "4-7, and leave CPU 0 to the system (online: %s)",
 				      list, online.text);
 		return;
 	}
