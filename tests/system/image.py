@@ -31,14 +31,16 @@ PASSWORD = "a password"
 
 
 class Appliance:
-  """A machine with a copy of the image on its disk, and `settings` as its quorate.conf. With `spare`, a card that leads nowhere is its first."""
+  """A machine with a copy of the image on its disk, and `settings` as its quorate.conf. With `spare`, a card that leads nowhere is its first, and
+  it has an empty second disk."""
 
   def __init__(self, site, number, settings, spare=False):
     self.site, self.address = site, f"{lab.CLIENTS}.{number}"
     self.disk, self.console, self.keyboard = (site.directory / f"{number}.{kind}" for kind in ("img", "console", "socket"))
-    self.card = metal.plug_in(f"tap{number}", "qclients", f"virtio-net-pci,addr=6,mac=52:54:00:00:00:0{number}")
+    self.devices = metal.plug_in(f"tap{number}", "qclients", f"virtio-net-pci,addr=6,mac=52:54:00:00:00:0{number}")
     if spare:
-      self.card += ["-device", "virtio-net-pci,addr=5,romfile="]
+      output("truncate", "--size=4G", f"{self.disk}.spare")
+      self.devices += ["-device", "virtio-net-pci,addr=5,romfile=", "-drive", f"if=virtio,format=raw,cache=unsafe,file={self.disk}.spare"]
     output("cp", "--sparse=always", IMAGES / "quorate.img", self.disk)
     os.truncate(self.disk, 4 << 30)
     entry = output("mdir", "-b", "-i", f"{self.disk}@@1M", "::loader/entries").strip()
@@ -58,7 +60,7 @@ class Appliance:
     self.seen = 0
     command = [machine.QEMU, "-nodefaults", "-display", "none", "-accel", "tcg", "-machine", "q35", "-cpu", "Westmere", "-m", "1536",
                "-drive", f"if=pflash,format=raw,readonly=on,file={FIRMWARE}", "-drive", f"if=virtio,format=raw,cache=unsafe,file={self.disk}",
-               "-chardev", f"socket,id=console,path={self.keyboard},server=on,wait=off,logfile={self.console}", "-serial", "chardev:console", *self.card]
+               "-chardev", f"socket,id=console,path={self.keyboard},server=on,wait=off,logfile={self.console}", "-serial", "chardev:console", *self.devices]
     self.process = subprocess.Popen(mortal(command), stdin=subprocess.DEVNULL)
 
   def power_off(self):
@@ -182,8 +184,27 @@ def an_update_keeps_the_data(site):
   site.append_and_check()
 
 
+def the_records_move_to_another_disk(site):
+  """The manual's commands move a node's records, and the node does not start after a power cut halfway"""
+  third = site.machines[3]
+  section = Path(SOURCE, "docs/operations/setup.md").read_text(encoding="utf-8").partition("## Move a node's records")[2]
+  put_aside, copy = section.split("```")[1:4:2]
+  third.run(f"touch /var/lib/quorate/marker; {put_aside} sync")
+  third.power_off()
+  third.power_on()
+  third.shows("not healthy.*node3 login")
+  check("masked" in third.run("systemctl start quorated@3", status=1), "a start without the records")
+  equal(third.run("ls -A /var/lib/quorate"), "", "new files")
+  third.run(copy.replace("/dev/nvme1n1", "/dev/vdb --yes").replace("reboot", "sync"))
+  third.power_off()
+  third.power_on()
+  third.shows("The cluster is healthy.*node3 login")
+  equal(third.run("findmnt -no SOURCE --target /var/lib/quorate/marker"), "/dev/vdb", "the disk of the moved files")
+  site.append_and_check()
+
+
 def a_fourth_replaces_the_first(site):
-  """After the first machine's loss, a fourth fails to join there, joins through the dialog despite a mistyped code, and takes its place"""
+  """After the first machine's loss, a fourth fails to join there, joins through the dialog despite a mistyped code and a stray key, and takes its place"""
   site.machines[1].power_off()
   seed, code = site.machines[2].invite()
   fourth = Appliance(site, 4, f"join = {lab.CLIENTS}.1:7180\ncode = {code}")
@@ -191,16 +212,20 @@ def a_fourth_replaces_the_first(site):
   kept = [(prompt, "") for prompt in ("Press Enter", r"name \[node4", "The interface", "or dhcp", "router", "second card", "rack", "'ssh_key'")]
   fourth.answer(*kept, ("To join", seed), ("The code", code[:-1] + "01"[code[-1] == "0"]), ("New password", PASSWORD), ("Retype", PASSWORD))
   fourth.shows("mistyped")
-  fourth.answer(*kept, ("To join", ""), ("The code", code))
+  leave_key = "touch /etc/quorate/cluster.key; exit"  # A power cut during a join can leave only the key.
+  fourth.answer(("type login", "login"), ("node4 login", "root"), ("Password", PASSWORD), ("root@node4", leave_key))
+  fourth.answer(*kept, ("To join", ""), ("The code", code), ("New password", PASSWORD), ("Retype", PASSWORD))
   fourth.shows("is node 4")
   site.machines[2].run("quorate node drain 1 --yes --timeout 300; quorate node remove 1 --timeout 300")
   equal(site.voters(), dict.fromkeys(("_control", "events"), ["2", "3", "4"]), "the voters")
   fourth.answer(("The cluster is healthy.*node4 login", "root"), ("Password", PASSWORD), ("root@node4", "quorate read events --last 1"))
   fourth.shows(site.records[-1])
+  equal(fourth.run("systemctl --failed --no-legend"), "", "units that failed")
   site.machines[3].power_off()
   site.append_and_check()
 
 
 if __name__ == "__main__":
   lab.enter_network()
-  tap.run([the_image_is_small, three_copies_form_a_cluster, copies_share_no_secret, an_update_keeps_the_data, a_fourth_replaces_the_first], make_site)
+  tap.run([the_image_is_small, three_copies_form_a_cluster, copies_share_no_secret, an_update_keeps_the_data,
+           the_records_move_to_another_disk, a_fourth_replaces_the_first], make_site)

@@ -8,7 +8,7 @@
  * files then go to /etc/quorate, and the units start.
  *
  * What a crash leaves: a number without a node, which the same command takes up, with a new code if
- * it had one; or the file, whole.
+ * it had one; the key alone, which the operator must remove first; or the file, whole.
  */
 #include "control/base/heap.h"
 #include "control/base/json.h"
