@@ -7,69 +7,31 @@ the end of it. `mixed` began on two nodes, and got the third later. `orders` was
 given up its oldest records. mixed-84e00de.backup.zst is a backup of `mixed` from node 2.
 """
 
-import configparser
-import contextlib
-import hashlib
-import os
-import shutil
 import subprocess
-import tempfile
 
 import tap
-from cluster import Cluster, scratch
 from controld import Daemons
-from tap import Skip, check, equal
+from released_data import RELEASED, check_stored, restore, unpacked
+from tap import check, equal
 from traffic import stop_and_compare
 
-RELEASED = os.path.join(tap.SOURCE, "tests/system/released")
 LOGS = ("small", "mixed", "orders")
 NEW = b"appended by this build\n"
-
-
-def unpack(directory, commit="84e00de"):
-    """Nodes' directories where Cluster wants them, node-1 and so on, and the rest of the archive in fixture/."""
-    if not shutil.which("zstd"):
-        raise Skip("needs zstd")
-    subprocess.run(["tar", "-I", "zstd -d --long=27", "-C", directory, "--transform", "s,^fixture/data/,node-,",
-                    "-xf", f"{RELEASED}/data-{commit}.tar.zst"], check=True, timeout=60)
-
-
-def settings_of(path):
-    """The released configuration, but for the nodes' addresses and paths."""
-    configured = configparser.ConfigParser()
-    check(configured.read(path, encoding="utf-8"), f"no {path}")
-    return {name: dict(configured[name]) for name in configured.sections() if not name.startswith("node ")}
-
-
-def checksums_of(path):
-    """What was read at that time, by log."""
-    with open(path, encoding="ascii") as lines:
-        return {line.split()[3]: line.split()[0] for line in lines}
-
-
-@contextlib.contextmanager
-def make():
-    with tempfile.TemporaryDirectory(prefix="quorate-", dir=scratch()) as directory:
-        unpack(directory)
-        settings = settings_of(f"{directory}/fixture/quorate.ini")
-        with Cluster(tap.BUILD, directory=directory, logs=(), settings=settings, keep=True) as nodes:
-            yield nodes
 
 
 def read(nodes, log):
     return nodes.quorate("read", log, "--offsets").stdout
 
 
-def check_stored(nodes, *logs):
-    stored = checksums_of(f"{nodes.directory}/fixture/checksums.txt")
+def check_records(nodes, *logs):
     for log in logs:
-        equal(hashlib.sha256(read(nodes, log)).hexdigest(), stored[log], f"checksum of {log}")
+        check_stored(nodes, log, read(nodes, log), name_column=3)
 
 
 def everything_is_there(nodes):
     """Nodes of this build serve every record that was stored, at its offset"""
     nodes.start()
-    check_stored(nodes, *LOGS)
+    check_records(nodes, *LOGS)
 
 
 def the_control_log_goes_on(nodes):
@@ -97,15 +59,12 @@ def logs_go_on(nodes):
 
 def a_backup_is_restored(nodes):
     """A backup becomes directories that this build serves"""
-    nodes.stop()
     backup = f"{nodes.directory}/mixed.backup"
     subprocess.run(["zstd", "-dq", f"{RELEASED}/mixed-84e00de.backup.zst", "-o", backup], check=True, timeout=60)
-    for node in nodes.nodes:
-        shutil.rmtree(nodes.data(node))
-        nodes.quorate_log("restore", backup, nodes.data(node), "--node", str(node))
+    restore(nodes, backup)
     nodes.start()
-    check_stored(nodes, "mixed")
+    check_records(nodes, "mixed")
 
 
 if __name__ == "__main__":
-    tap.run([everything_is_there, the_control_log_goes_on, logs_go_on, a_backup_is_restored], make)
+    tap.run([everything_is_there, the_control_log_goes_on, logs_go_on, a_backup_is_restored], lambda: unpacked("84e00de"))
