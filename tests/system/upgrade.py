@@ -1,25 +1,33 @@
 #!/usr/bin/env python3
-"""A rolling upgrade from releases 0.1.0 and 0.2.0, under load.
+"""A rolling upgrade from releases 0.1.0, 0.2.0 and 0.3.0, under load.
 
 Three nodes and their control daemons run the released binaries, and serve a producer, a reader and a witness. One
 after the other is stopped and started with this build; no client may see more than a wait. A node can go back to the
 release while nothing was used that only this build knows.
 
-The released binaries are made of the repository's own history, once for each build directory.
+The released binaries are built from the repository's history. All checkouts share them, in ~/.cache/quorate/released.
 """
 
 import contextlib
+import functools
+import hashlib
 import json
 import os
+import shutil
 import signal
 import subprocess
+import tempfile
 import time
+from pathlib import Path
 
+import journal
 import keyed
 import retention
 import tap
 import wire
-from cluster import Daemons, mortal, wait_for
+from cluster import mortal, scratch, wait_for
+from controld import Daemons
+from released_data import wait_healthy
 from segments import Segments
 from tap import Failure, Skip, check, diag, equal
 from traffic import Stream, Witness, read_lines, stop_and_compare, verify
@@ -27,6 +35,7 @@ from transacting import Transactor, connect, refusal
 
 COMMIT = "84e00ded5b23140d452071b9a1df16ff91851e85"
 COMMIT_0_2_0 = "21848784378a771c4401cdd8b89d6097c561990b"
+COMMIT_0_3_0 = "b23d503ab5f7929d44b13c124fb2b9546e476577"
 TARGETS = ("dataplane/quorated", "control/quorate", "control/quorate-controld")
 OPTIONS = ("-Dtests=disabled", "-Dman=disabled", "-Dwerror=false", "-Ddebug=false", "-Doptimization=0")
 BUILD_S = 600
@@ -38,24 +47,42 @@ def run(*command):
                           stderr=subprocess.STDOUT, check=False, timeout=BUILD_S)
     said = done.stdout.decode(errors="replace").strip()
     check(done.returncode == 0, f"{' '.join(command)}: exit {done.returncode}:\n{said[-2000:]}")
+    return said
 
 
-def released_build(commit=COMMIT):
-    """The build directory of the released commit; what is there is used again."""
-    source = os.path.join(tap.BUILD, "released", commit[:7])
-    build = f"{source}-build"
-    if not os.path.exists(f"{build}/build.ninja"):
-        os.makedirs(source, exist_ok=True)
+def build_release(commit, destination):
+    """Compile the commit's TARGETS, and put them below `destination`. Each program appears there complete or not at all."""
+    start = time.monotonic()
+    with tempfile.TemporaryDirectory(prefix="quorate-", dir=scratch()) as directory:
+        source, build = f"{directory}/{commit[:7]}", f"{directory}/build"
         try:
             run("git", "-C", tap.SOURCE, "archive", "--output", f"{source}.tar", commit)
         except (Failure, FileNotFoundError) as problem:
             raise Skip(f"the release is not in the repository's history: {str(problem).splitlines()[-1]}") from None
+        os.mkdir(source)
         run("tar", "-C", source, "-xf", f"{source}.tar")
         run("meson", "setup", build, source, *OPTIONS)
-    start = time.monotonic()
-    run("ninja", "-C", build, *TARGETS)
-    diag(f"released binaries made in {time.monotonic() - start:.1f} s")
-    return build
+        run("ninja", "-C", build, *TARGETS)
+        for target in TARGETS:
+            program = destination / target
+            program.parent.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(dir=destination) as staging:
+                os.replace(shutil.copy(f"{build}/{target}", staging), program)
+    diag(f"built {commit[:8]} in {time.monotonic() - start:.1f} s")
+
+
+@functools.cache
+def released_build(commit=COMMIT):
+    """A directory with the release's programs, at their places in a build directory."""
+    recipe = (OPTIONS, run("pkg-config", "--modversion", "libdpdk"), [os.environ.get(name) for name in ("CC", "CFLAGS", "LDFLAGS")])
+    caches = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
+    directory = Path(caches, "quorate/released", f"{commit}-{hashlib.sha256(repr(recipe).encode()).hexdigest()[:8]}")
+    try:
+        for target in TARGETS:
+            run(str(directory / target), "--version")
+    except (Failure, OSError):  # a program is missing, or one of its shared libraries
+        build_release(commit, directory)
+    return str(directory)
 
 
 class Reader:
@@ -86,13 +113,13 @@ class Reader:
         self.process.wait(60)
 
 
-def change(nodes, daemons, node, build):
+def change(nodes, daemons, node, build, may_crash):
     """Stop a node and its control daemon in order, and start them with the binaries of `build`."""
     start = time.monotonic()
     equal(daemons.stop(node), 0, f"exit status of control daemon {node}")
     status, = nodes.stop(node)
-    # When all is done, a released node may crash: DPDK's interrupt thread looked at memory that was gone.
-    check(status == 0 or (status == -signal.SIGSEGV and build == tap.BUILD), f"exit status of node {node}: {status}")
+    # When all is done, a node of 0.1.0 may crash: DPDK's interrupt thread looked at memory that was gone.
+    check(status == 0 or (status == -signal.SIGSEGV and may_crash), f"exit status of node {node}: {status}")
     nodes.build = build
     nodes.start(node)
     daemons.start(node)
@@ -102,7 +129,7 @@ def change(nodes, daemons, node, build):
 
 
 def operate(nodes, daemons, node, old):
-    """A log is made by this node's control daemon, takes records, and is deleted by another one."""
+    """A log is made by this node's control daemon, takes records, and is deleted by another one. The nodes in `old` lack log format 3."""
     apis = {each: ("--api", f"http://{daemons.address(each)}") for each in nodes.nodes}
     other, log = node % 3 + 1, "made"
 
@@ -249,7 +276,7 @@ def fences_wait_for_the_upgrade():
 
 
 def transactions_wait_for_the_upgrade():
-    """Transactions are refused while a node runs 0.2.0, and no released reader gets aborted or undecided bytes"""
+    """Transactions are refused while a node runs 0.2.0, and no reader of 0.1.0 or 0.2.0 gets aborted or undecided bytes"""
     releases = released_build(), released_build(COMMIT_0_2_0)
     with tap.small_cluster() as nodes:
         nodes.build = releases[1]
@@ -307,7 +334,66 @@ def paxos_waits_for_the_upgrade():
         stop_and_compare(nodes)
 
 
-def roll(released):
+def nothing_waits_for_0_3_0():
+    """Beside 0.3.0, either build leads a log with Paxos, transactions and a fence, and reads the other's control state of version 5"""
+    released = released_build(COMMIT_0_3_0)
+    with tap.small_cluster({**SETTINGS, **tap.PATIENT}) as nodes, Daemons(nodes) as daemons:
+        def start(builds):
+            for programs in (nodes, daemons):
+                for node, nodes.build in builds.items():
+                    programs.start(node)
+            wait_healthy(nodes)
+
+        def check_logs():
+            for log in logs.values():
+                nodes.wait_rules("paxos", log=log)
+                for node, nodes.build in ((1, released), (2, tap.BUILD)):
+                    equal(daemons.api(node).get(f"/v1/logs/{log}?fresh=1")["engine"], "paxos", f"the engine of {log} at daemon {node}")
+                    equal(nodes.quorate("read", log).stdout, b"committed\nfenced\n", f"what the CLI in {nodes.build} reads from {log}")
+                    equal(nodes.quorate("append", log, input=b"late\n", check=False).returncode, 4, "exit status of a writer without the fence")
+
+        logs = {1: "led-by-release", 2: "led-by-current"}
+        start({1: released, 2: tap.BUILD, 3: released})
+        for node, nodes.build in ((1, tap.BUILD), (2, released)):  # the CLI has the other build than the daemon and the leader
+            log = logs[node]
+            nodes.quorate("--api", f"http://{daemons.address(node)}", "log", "create", log, "--engine", "paxos")
+            nodes.wait_rules("paxos", log=log)
+            nodes.wait_caught_up(node, log)
+            nodes.quorate("member", "transfer", log, str(node))
+            with connect(nodes) as client:
+                transactor = Transactor(client)
+                transactor.stream("aborted", log, "demo")
+                transactor.abort()
+                transactor.commit("committed", log, "demo")
+            nodes.quorate("append", log, "--fence", input=b"fenced\n")
+        check_logs()
+        for node in nodes.nodes:
+            equal(daemons.stop(node), 0, f"exit status of control daemon {node}")
+        stop_and_compare(nodes, [(log, 0) for log in ("demo", *logs.values())])
+        start({1: tap.BUILD, 2: released, 3: tap.BUILD})
+        check_logs()
+
+
+def journals_pass_between_builds():
+    """After kill -9 of all nodes, this build replays the journals of 0.3.0, and 0.3.0 replays those of this build"""
+    released = released_build(COMMIT_0_3_0)
+    with tap.small_cluster(tap.PATIENT, logs=(f"demo:partitions={journal.PARTITIONS}",)) as nodes:
+        nodes.build = released
+        journal.start(nodes)
+        written = []
+        for word, successor in (("released", tap.BUILD), ("current", released)):
+            written += journal.append(nodes, word)
+            nodes.kill_all()
+            check(any("journal" in journal.files_with(nodes, node, f"{word}-".encode()) for node in nodes.nodes), "no journal was used")
+            equal(journal.identity_version(nodes, 1), 3, "the identity's version after a crash")
+            nodes.build = successor
+            journal.start(nodes)
+            check(sorted(nodes.quorate("read", "demo").stdout.decode().split()) == sorted(written), f"other records after a crash of the {word} build")
+
+
+def roll(commit, log_format):
+    """`log_format` is the newest one that the release knows."""
+    released = released_build(commit)
     with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons, contextlib.ExitStack() as stack:
         nodes.build = released
         nodes.start()
@@ -323,9 +409,9 @@ def roll(released):
         steps = [*((node, tap.BUILD) for node in nodes.nodes), (2, released), (2, tap.BUILD)]
         old = set(nodes.nodes)
         for node, build in steps:
-            change(nodes, daemons, node, build)
+            change(nodes, daemons, node, build, may_crash=commit == COMMIT and node in old)
             old = old - {node} if build == tap.BUILD else old | {node}
-            operate(nodes, daemons, node, old)
+            operate(nodes, daemons, node, old if log_format < 3 else set())
         for source in sources:
             source.finish()
         verify(nodes, sources)
@@ -337,17 +423,22 @@ def roll(released):
 
 def rolling_upgrade():
     """Nodes change to this build one by one, one of them back and forth: clients notice nothing, nothing is lost"""
-    roll(released_build())
+    roll(COMMIT, log_format=1)
 
 
 def rolling_upgrade_from_0_2_0():
     """The same from release 0.2.0"""
-    roll(released_build(COMMIT_0_2_0))
+    roll(COMMIT_0_2_0, log_format=2)
+
+
+def rolling_upgrade_from_0_3_0():
+    """The same from release 0.3.0, whose nodes also confirm the deletion of a log"""
+    roll(COMMIT_0_3_0, log_format=3)
 
 
 if __name__ == "__main__":
-    os.environ.pop("QUORATE_TEST_ENGINE", None)  # the releases do not know the setting
+    os.environ.pop("QUORATE_TEST_ENGINE", None)  # 0.1.0 and 0.2.0 do not know the setting
     os.environ["QUORATE_TEST_IDLE"] = ""  # nor `idle = thrifty`
-    tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
+    tap.run([rolling_upgrade, rolling_upgrade_from_0_2_0, rolling_upgrade_from_0_3_0, keys_wait_for_the_upgrade, many_partitions_are_followed,
              an_old_node_is_refused_as_a_member, halves_of_both_builds, files_are_zeroed_until_all_are_upgraded, fences_wait_for_the_upgrade,
-             transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade])
+             transactions_wait_for_the_upgrade, paxos_waits_for_the_upgrade, nothing_waits_for_0_3_0, journals_pass_between_builds])
