@@ -1,1 +1,1 @@
-benchmarks/registry_bench.py
+bench

@@ -1,22 +1,18 @@
-#!/usr/bin/env python3
-"""Run the documented set of benchmarks several times and print the medians.
+"""Measure the rate and the latency of appends under the documented loads.
 
-Usage: scripts/bench [--runs N] [--json FILE] [--build DIR] [--dir DIR] [--only WORD] [--secure]
-
-The cases take turns. The machine should be idle otherwise. Every run verifies what it appended, and a failed check ends the script.
+The cases take turns. Every run verifies what it appended, and a failed check ends the benchmark.
+This subject compiles the build first. Without --dir, the cases in one process keep their data in TMPDIR or /var/tmp.
 """
-import argparse
 import json
 import os
-import platform
-import statistics
 import subprocess
-import sys
+from typing import Any
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [os.path.join(ROOT, "scripts")]
+from cluster import Problem
 
-import cluster as clusters  # noqa: E402 (found by the line above)
+from . import host, report, rounds
+from .command import Arguments, Parser
+from .report import medians
 
 ONE = ["--size", "64", "--inflight", "1"]
 SOME = ["--size", "64", "--inflight", "1024"]
@@ -31,7 +27,7 @@ LARGE_ONE = "1 KiB, 16,384 in flight, 1 partition"
 SATURATED = ["--size", "1024", "--inflight", "16384"]
 
 # name, options, goals: (figure, relation, bound) or (figure, relation, factor, the case to compare with)
-CASES = [
+CASES: list[tuple[Any, ...]] = [
   ("64 B, one in flight", ONE, ("ratio.latency_p50", "<=", 1.05)),
   ("64 B, one in flight, steady", [*ONE, *STEADY], ("ratio.latency_p50", "<=", 1.05)),
   (f"64 B, one in flight, {PROCESSES}", ONE, ("ratio.latency_p50", "<=", 1.25)),
@@ -67,54 +63,29 @@ COLUMNS = [
 ]
 
 
-def field(result, path):
+def field(result: Any, path: str) -> Any:
   for name in path.split("."):
     result = result[name]
   return result
 
 
-def medians(results):
-  """The median of every number in objects of one shape, and the most frequent of every text."""
-  first = results[0]
-  if isinstance(first, dict):
-    return {name: medians([result[name] for result in results]) for name in first if name not in ("histogram", "text")}
-  if isinstance(first, (int, float)) and not isinstance(first, bool):
-    return statistics.median(results)
-  return statistics.mode(results) if isinstance(first, str) else first
-
-
-def run(command):
-  done = subprocess.run(command, stdout=subprocess.PIPE, check=False)
-  if done.returncode != 0:
-    sys.stdout.write(done.stdout.decode(errors="replace"))
-    sys.exit(f"bench: exit {done.returncode}: {' '.join(command)}")
-  return json.loads(done.stdout)
-
-
-def measure(name: str, options: list[str], build: str, arguments: argparse.Namespace) -> dict:
+def measure(name: str, options: list[str], arguments: Arguments) -> dict[str, Any]:
   if PROCESSES in name:
     partitions = options[options.index("--groups") + 1] if "--groups" in options else 1
-    with clusters.Cluster(build, logs=[f"demo:partitions={partitions}"],
-                          security="required" if arguments.secure else None) as nodes:
+    with host.cluster(arguments.build, logs=[f"demo:partitions={partitions}"], security="required" if arguments.secure else None) as nodes:
       nodes.start()
       nodes.leader()
-      return nodes.bench(*options)
+      return dict(nodes.bench(*options))
   place = ["--dir", arguments.dir] if arguments.dir else []
   secure = ["--secure"] if arguments.secure else []
-  return run([os.path.join(build, "dataplane/quorate-bench"), "--embedded", "-o", "json", *options, *secure, *place])
+  command = [host.built(arguments.build, "dataplane/quorate-bench"), "--embedded", "-o", "json", *options, *secure, *place]
+  done = subprocess.run(command, stdout=subprocess.PIPE, check=False)
+  if done.returncode != 0:
+    raise Problem(f"exit {done.returncode}: {' '.join(command)}\n{done.stdout.decode(errors='replace')}")
+  return dict(json.loads(done.stdout))
 
 
-def machine():
-  model = "unknown CPU"
-  with open("/proc/cpuinfo", encoding="utf-8") as file:
-    for line in file:
-      if line.startswith("model name"):
-        model = line.split(":", 1)[1].strip()
-        break
-  return {"cpus": len(os.sched_getaffinity(0)), "model": model, "kernel": platform.release()}
-
-
-def reached(results, name, goal):
+def reached(results: dict[str, Any], name: str, goal: tuple[Any, ...]) -> str:
   """Whether the case `name` reaches the goal, as text. `results` has the medians of each case."""
   path, relation, value, *base = goal
   got = field(results[name], path)
@@ -125,64 +96,32 @@ def reached(results, name, goal):
   return f"{path} {relation} {value:g}: {'yes' if holds else 'NO'}"
 
 
-def choose(word):
+def choose(word: str) -> list[dict[str, Any]]:
   """The cases with `word` in their names, and the cases that their goals compare them with."""
   bases = {base for name, _, *goals in CASES if word in name for goal in goals for base in goal[3:]}
   return [{"name": name, "options": [*TIMES, *options], "goal": goals, "runs": []}
           for name, options, *goals in CASES if word in name or name in bases]
 
 
-def table(cases):
-  rows = [["", *[column[0] for column in COLUMNS], "goal"]]
-  for case in cases:
-    figures = [layout.format(field(case["median"], path)) for _, path, layout in COLUMNS]
-    rows.append([case["name"], *figures, case["goal"]])
-  widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]))]
-  for number, row in enumerate(rows):
-    print("| " + " | ".join(text.ljust(width) for text, width in zip(row, widths)) + " |")
-    if number == 0:
-      print("|" + "|".join("-" * (width + 2) for width in widths) + "|")
+def options(parser: Parser) -> None:
+  parser.set_defaults(build="build")
+  parser.runs(5)
+  parser.json()
+  parser.option("--only WORD", str, "", "only the cases with WORD in their names")
+  parser.flag("--secure", "seal every datagram, and give the clients tickets")
 
 
-def main():
-  parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-  parser.add_argument("--runs", type=int, default=5, help="of each case (default 5)")
-  parser.add_argument("--json", metavar="FILE", help="write all results there")
-  parser.add_argument("--build", metavar="DIR", default="build", help="build directory (default build)")
-  parser.add_argument("--dir", metavar="DIR", help="where the data goes (default: TMPDIR or /var/tmp)")
-  parser.add_argument("--only", metavar="WORD", default="", help="only cases whose name has WORD in it")
-  parser.add_argument("--secure", action="store_true", help="seal every datagram, and give the clients tickets")
-  arguments = parser.parse_args()
-  if arguments.runs < 1:
-    parser.error("--runs: at least 1")
-  build = os.path.abspath(arguments.build)
-
-  if subprocess.run([os.path.join(ROOT, "scripts/build"), build], stdout=subprocess.DEVNULL, check=False).returncode:
-    sys.exit("bench: the build failed; see scripts/build")
-  if arguments.dir:
-    os.environ["QUORATE_SCRATCH"] = arguments.dir
-  cases = choose(arguments.only)
-  if not cases:
-    sys.exit(f"bench: no case has '{arguments.only}' in its name")
-  about = machine()
-  print(f"{about['cpus']} CPUs ({about['model']}), Linux {about['kernel']}; median of {arguments.runs} runs\n")
-
+def run(arguments: Arguments) -> None:
+  if not (cases := choose(arguments.only)):
+    raise Problem(f"no case has '{arguments.only}' in its name")
+  host.compile_into(arguments.build)
+  print(f"{host.description()}; median of {arguments.runs} runs\n")
   for case in cases * arguments.runs:
-    os.sync()
-    case["runs"].append(measure(case["name"], case["options"], build, arguments))
+    case["runs"].append(rounds.figures(case["name"], lambda: measure(case["name"], case["options"], arguments), before=os.sync))
   results = {case["name"]: medians(case["runs"]) for case in cases}
   for case in cases:
     case["median"] = results[case["name"]]
     case["goal"] = "; ".join(reached(results, case["name"], goal) for goal in case["goal"])
-  table(cases)
-  if arguments.json:
-    with open(arguments.json, "w", encoding="utf-8") as file:
-      json.dump({"machine": about, "cases": cases}, file, indent=2)
-      file.write("\n")
-
-
-if __name__ == "__main__":
-  try:
-    main()
-  except clusters.Problem as problem:
-    sys.exit(f"bench: {problem}")
+  rows = [[case["name"], *(layout.format(field(case["median"], path)) for _, path, layout in COLUMNS), case["goal"]] for case in cases]
+  print(report.table([["", *(column[0] for column in COLUMNS), "goal"], *rows]))
+  report.save(arguments.json, {"machine": host.machine(), "cases": cases})

@@ -1,9 +1,6 @@
-#!/usr/bin/python3
-"""Measure Quorate's Kafka gateways and Apache Kafka in turns, with Kafka's own tools; print medians and ratios.
-
-The machine should be idle otherwise. docs/operations/peers.md has the method.
+"""Measure Quorate's Kafka gateways and Apache Kafka in turns, with Kafka's own tools.
+ docs/operations/peers.md has the method.
 """
-import argparse
 import concurrent.futures
 import contextlib
 import itertools
@@ -11,39 +8,36 @@ import json
 import math
 import os
 import re
-import resource
 import signal
 import socket
 import ssl
 import statistics
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests", "system"))
+import jvm
+import tap
+from cluster import Cluster, Daemons, Problem, scratch
+from tokens import hs256
 
-import callers  # noqa: E402
-import gateways  # noqa: E402
-import jvm  # noqa: E402
-import peers  # noqa: E402
-import tap  # noqa: E402
-from cluster import Cluster, Daemons, Problem, scratch  # noqa: E402
-from tokens import hs256  # noqa: E402
+from . import host, report, rounds, systems
+from .command import Arguments, Parser, at_least, checked
+from .host import Process, cpu_seconds, output
+from .report import say
 
 SYSTEMS = {"quorate": "Quorate", "kafka-flush": "Kafka, flush.messages=1", "kafka": "Kafka, no flush"}
 STREAMS = {"1": (100, 1), "64": (100, 64), "large-1": (1024, 1), "large-64": (1024, 64)}  # bytes of a record, and partitions
 ROWS = [*STREAMS, "latency", "idle"]
+PYTHON = "/usr/bin/python3"  # the interpreter that finds Debian's python3-kafka
 LATENCY_BYTES = 100
 CLIENT_JVM = ("-Xms1G", "-Xmx1G", "-XX:+UseParallelGC", "-XX:-UsePerfData")
 ISSUER = {"name": "bench", "url": "https://id.example", "audience": "quorate", "secret": "s" * 40, "claim": "roles",
           "mappings": [{"value": "bench", "role": "bench"}]}
 
 Figures = dict[tuple[str, str], float]  # by load and unit
-Processes = list[subprocess.Popen[bytes]]
+Processes = list[Process]
 
 
 class Servers(NamedTuple):
@@ -53,26 +47,20 @@ class Servers(NamedTuple):
   gateways: Processes
 
 
-def say(text: str) -> None:
-  print(text, file=sys.stderr, flush=True)
-
-
 def found(pattern: str, text: str) -> float:
   if not (match := re.search(pattern, text, re.MULTILINE)):
     raise Problem(f"expected {pattern!r} in: {text}")
   return float(match[1])
 
 
-def cpu_seconds(processes: Processes) -> float:
-  """The kernel's id of a process's CPU clock follows from its pid (clock_getcpuclockid)."""
-  return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
-
-
 @contextlib.contextmanager
-def quorate(arguments: argparse.Namespace, security: str | None = None) -> Iterator[Any]:
+def quorate(arguments: Arguments, security: str | None = None) -> Iterator[Any]:
   """Three nodes with their daemons. The caller starts the gateways, which are the member `kafka`."""
-  settings = {"control": {"nodes": "1,2,3"}, "dataplane": {"idle": arguments.idle}}
-  with peers.Place(arguments.build, arguments.dir) as place, Daemons(
+  import callers
+  import gateways  # needs PYTHON
+
+  settings = {**host.CONTROL, "dataplane": {"idle": arguments.idle}}
+  with systems.Place(arguments.build, scratch()) as place, Daemons(
       place.enter_context(Cluster(arguments.build, place.directory, settings=settings, security=security))) as daemons:
     site: Any = callers.Site(daemons.cluster, daemons)
     site.kafka = gateways.Gateways(site.nodes, loops=arguments.loops)
@@ -146,11 +134,11 @@ class Client:
       return self.costed("producer to consumer", servers, 2 * count, run)
 
   def measure(self, servers: Servers, row: str, seconds: float) -> Figures:
-    began, compiled_s = time.monotonic(), peers.compiler_seconds(servers.all)
+    began, compiled_s = time.monotonic(), systems.compiler_seconds(servers.all)
     figures = self.latency(servers, seconds) if row == "latency" else self.stream(servers, row, seconds)
     spent_s = time.monotonic() - began
     say(f"{servers.system}, {row}: {' '.join(map(rounded, figures.values()))} "
-        f"({spent_s:.1f} s, servers' JIT {(peers.compiler_seconds(servers.all) - compiled_s) / spent_s:.2f} CPUs)")
+        f"({spent_s:.1f} s, servers' JIT {(systems.compiler_seconds(servers.all) - compiled_s) / spent_s:.2f} CPUs)")
     return figures
 
   def warm_up(self, everybody: list[Servers], rows: list[str], seconds: float) -> None:
@@ -164,39 +152,39 @@ class Client:
 
 
 @contextlib.contextmanager
-def quorate_turn(arguments: argparse.Namespace) -> Iterator[Servers]:
+def quorate_turn(arguments: Arguments) -> Iterator[Servers]:
   with quorate(arguments) as site, site.kafka:
     own = list(site.kafka.processes.values())
     yield Servers("quorate", site.kafka.bootstrap(), [*site.nodes.processes.values(), *site.daemons.processes.values(), *own], own)
 
 
-def take_turns(arguments: argparse.Namespace, rows: list[str]) -> Iterator[tuple[str, Figures]]:
+def take_turns(arguments: Arguments, rows: list[str]) -> Iterator[tuple[str, Figures]]:
   """Quorate starts anew for each turn. Kafka starts once, and is paused during Quorate's turns."""
   jars = jvm.class_path()
-  with peers.Place(arguments.build, arguments.dir) as place, jvm.running(jars, "", place.directory, CLIENT_JVM) as java:
+  with systems.Place(arguments.build, scratch()) as place, jvm.running(jars, "", place.directory, CLIENT_JVM) as java:
     client = Client(java, place.directory, arguments.producer)
-    bootstrap = ",".join(peers.start_brokers(place, jars)) if arguments.only != ["quorate"] else ""
+    bootstrap = ",".join(systems.start_brokers(place, jars)) if arguments.only != ["quorate"] else ""
     kafkas = {name: Servers(name, bootstrap, place.servers, []) for name in arguments.only if name != "quorate"}
     client.warm_up(list(kafkas.values()), rows, arguments.jvm_warmup)
     if "quorate" in arguments.only:
       place.signal(signal.SIGSTOP)
       with quorate_turn(arguments) as servers:
         client.warm_up([servers], rows, 0)
-    for number in range(arguments.rounds):
-      say(f"round {number + 1}")
-      first = number % len(arguments.only)
-      for name in arguments.only[first:] + arguments.only[:first]:
-        place.signal(signal.SIGCONT if name in kafkas else signal.SIGSTOP)
-        with contextlib.nullcontext(kafkas[name]) if name in kafkas else quorate_turn(arguments) as servers:
-          yield from ((name, client.measure(servers, row, arguments.seconds)) for row in rows)
+    for number, name in rounds.turns(arguments.only, arguments.runs):
+      say(f"round {number}, {name}")
+      place.signal(signal.SIGCONT if name in kafkas else signal.SIGSTOP)
+      with contextlib.nullcontext(kafkas[name]) if name in kafkas else quorate_turn(arguments) as servers:
+        yield from ((name, rounds.measure(f"{name}, {row}", lambda: client.measure(servers, row, arguments.seconds))) for row in rows)
 
 
-def idle_mib(arguments: argparse.Namespace, has_tls: bool) -> float:
+def idle_mib(arguments: Arguments, has_tls: bool) -> float:
   """The resident size of one gateway. With TLS the cluster is secured, and each connection has a token of its own."""
+  import gateways  # needs PYTHON
+
   with quorate(arguments, "required" if has_tls else None) as site, contextlib.ExitStack() as connections:
     if has_tls:
       certificate, key = (os.path.join(site.nodes.directory, name) for name in ("tls.pem", "tls.key"))
-      peers.output([*"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=gateway -addext subjectAltName=IP:127.0.0.1".split(),
+      output([*"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=gateway -addext subjectAltName=IP:127.0.0.1".split(),
                     "-keyout", key, "-out", certificate])
       site.kafka.flags += ("--certificate", certificate, "--key", key)
       site.role("bench", "logs:append,read:bench*")
@@ -217,8 +205,8 @@ def idle_mib(arguments: argparse.Namespace, has_tls: bool) -> float:
     connections.enter_context(site.kafka)
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
       list(pool.map(connect, range(arguments.connections)))
-    status = jvm.read(f"/proc/{site.kafka.processes[1].pid}/status")
-  return found(r"^VmRSS:\s*(\d+)", status) / 1024
+    resident_kib = host.counter(site.kafka.processes[1], "status", "VmRSS")
+  return resident_kib / 1024
 
 
 def rounded(value: float) -> str:
@@ -230,64 +218,43 @@ def rounded(value: float) -> str:
 def table(runs: list[tuple[str, Figures]], names: list[str]) -> str:
   others = names[1:] if names[0] == "quorate" else []
   rows = [["load", "figure", *(SYSTEMS[name] for name in names), *(f"Quorate ÷ {SYSTEMS[name]}" for name in others)]]
-  rows.append(["---"] * len(rows[0]))
   for key in dict.fromkeys(key for _, figures in runs for key in figures):
     values = {name: own for name in names if (own := [figures[key] for system, figures in runs if system == name and key in figures])}
     medians = {name: statistics.median(own) for name, own in values.items()}
     cells = {name: rounded(medians[name]) + f" ({rounded(min(own))} to {rounded(max(own))})" * (len(own) > 1) for name, own in values.items()}
     rows.append([*key, *(cells.get(name, "") for name in names),
                  *(rounded(medians["quorate"] / medians[name]) if {name, "quorate"} <= set(medians) else "" for name in others)])
-  return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+  return report.table(rows)
 
 
-def parse() -> argparse.Namespace:
-  def among(known: list[str]) -> Callable[[str], list[str]]:
-    def names(text: str) -> list[str]:
-      if not set(text.split(",")) <= set(known):
-        raise argparse.ArgumentTypeError(f"choose among {', '.join(known)}")
-      return [name for name in known if name in text.split(",")]
-    return names
-
-  parser = argparse.ArgumentParser(description=__doc__)
-  add = parser.add_argument
-  add("--only", type=among(list(SYSTEMS)), metavar="NAME,...", default=",".join(SYSTEMS), help="the systems (default %(default)s)")
-  add("--rows", type=among(ROWS), metavar="NAME,...", default=",".join(ROWS), help="the loads (default %(default)s)")
-  add("--rounds", type=int, default=3, metavar="N", help="turns of each system (default 3)")
-  add("--seconds", type=float, default=3, metavar="S", help="roughly the time of each load (default 3)")
-  add("--jvm-warmup", type=float, default=150, metavar="S", help="of load before Kafka's first turn (default 150)")
-  add("--producer", action="append", default=[], metavar="KEY=VALUE", help="a setting of ProducerPerformance's client; may be repeated")
-  add("--connections", type=int, default=10000, metavar="N", help="of the row 'idle' (default 10000)")
-  add("--loops", type=int, metavar="N", help="of each gateway; default: the gateway's own")
-  add("--idle", choices=("adaptive", "poll", "thrifty"), default="adaptive", help="what Quorate's idle cores do (default %(default)s)")
-  add("--build", type=lambda path: str(os.path.abspath(path)), default="build", metavar="DIR", help="build directory (default build)")
-  add("--dir", default=scratch(), metavar="DIR", help="on the disk to measure (default %(default)s)")
-  arguments = parser.parse_args()
-  if not (arguments.rounds > 0 and 0 < arguments.seconds <= 60):
-    parser.error("--rounds must be above 0, and --seconds above 0 and at most 60")
-  return arguments
+def options(parser: Parser) -> None:
+  parser.set_defaults(build="build")
+  parser.runs(3)
+  parser.subset("--only", SYSTEMS, "the systems")
+  parser.subset("--rows", ROWS, "the loads")
+  parser.option("--seconds S", checked(float, "above 0 and at most 60", lambda value: 0 < value <= 60), 3, "roughly the time of each load")
+  parser.option("--jvm-warmup S", at_least(0, float), 150, "seconds of load before Kafka's first turn")
+  parser.option("--producer KEY=VALUE", str, [], "a setting of ProducerPerformance's client; may be repeated", action="append")
+  parser.option("--connections N", at_least(0), 10000, "connections in the row 'idle'")
+  parser.option("--loops N", at_least(0), None, "event loops of each gateway (default: the gateway's own)")
+  parser.choice("--idle", "what Quorate's idle cores do", "adaptive", "poll", "thrifty")
 
 
-def main() -> None:
-  arguments = parse()
-  tap.BUILD = arguments.build
+def run(arguments: Arguments) -> None:
+  if sys.executable != PYTHON:
+    os.execv(PYTHON, [PYTHON, *sys.argv])
+  if "quorate" in arguments.only:
+    host.built(arguments.build, "control/quorate-kafka")
   signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-  resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+  host.raise_file_limit()
   runs: list[tuple[str, Figures]] = []
   try:
     if rows := [row for row in arguments.rows if row != "idle"]:
       runs.extend(take_turns(arguments, rows))
     for has_tls in (False, True) if "idle" in arguments.rows and "quorate" in arguments.only else ():
       load = f"{arguments.connections:,} idle connections{', with TLS and tokens' * has_tls}"
-      runs.append(("quorate", {(load, "MiB of a gateway"): idle_mib(arguments, has_tls)}))
-  except (Problem, OSError, tap.Failure, tap.Skip) as problem:
-    sys.exit(f"bench-kafka: {problem}")
-  except KeyboardInterrupt:
-    sys.exit(130)
+      runs.append(("quorate", {(load, "MiB of a gateway"): rounds.measure(load, lambda: idle_mib(arguments, has_tls), repeatable=False)}))
   finally:  # a failure or an interruption loses no figure
     if runs:
-      print(f"{len(os.sched_getaffinity(0))} CPUs, Kafka {peers.kafka_version()}, {time.strftime('%Y-%m-%d')}; "
-            f"medians of {arguments.rounds} × {arguments.seconds:g} s, and their ranges\n\n{table(runs, arguments.only)}")
-
-
-if __name__ == "__main__":
-  main()
+      print(f"{host.description()}, Kafka {systems.kafka_version()}, {time.strftime('%Y-%m-%d')}; "
+            f"medians of {arguments.runs} × {arguments.seconds:g} s, and their ranges\n\n{table(runs, arguments.only)}")

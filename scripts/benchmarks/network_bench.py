@@ -1,27 +1,24 @@
-#!/usr/bin/env python3
 """Measure a remote client's appends and reads against TCP cubic on the same link. Needs root.
-
-Usage: scripts/bench-network [--links MS:PERCENT,...] [--partitions N,...] [--runs N] [--build DIR] [--dir DIR]
 
 Three nodes run in one network namespace and the client in another. A link with an MTU of 1,500 joins them, which has the given
 round trip and loses the given share of packets in each direction. TCP sends for two seconds. Then `quorate append` and
 `quorate read` each move as many bytes, in records of 1 KiB. Their times include the start of the command.
 """
-import argparse
 import contextlib
 import os
 import socket
-import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
 from typing import IO
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [os.path.join(ROOT, "scripts")]
+from cluster import Cluster, Problem, wait_for
 
-import cluster as clusters  # noqa: E402 (found by the line above)
+from . import host, rounds
+from .command import COUNT, Arguments, Parser, several
+from .host import running
+from .report import medians
 
 NEAR, FAR = "10.77.0.1", "10.77.0.2"  # they exist only in the two namespaces
 PRIVATE = "QUORATE_OWN_NETWORK"
@@ -39,20 +36,11 @@ for _ in range(1 << 16):
 
 
 @contextlib.contextmanager
-def running(*command: str) -> Iterator[subprocess.Popen[bytes]]:
-  with subprocess.Popen(clusters.mortal(list(command))) as process:
-    try:
-      yield process
-    finally:
-      process.kill()
-
-
-@contextlib.contextmanager
 def link(build: str, round_trip_ms: str, loss_percent: str) -> Iterator[list[str]]:
   """Yields the words that run a command at the far end."""
-  with running(os.path.join(build, "tests/bench/wire"), round_trip_ms, loss_percent), running("unshare", "-n", "sleep", "3600") as holder:
-    clusters.wait_for(lambda: "far" in dict(socket.if_nameindex()).values(), 10, "the link's devices")
-    clusters.wait_for(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != os.readlink("/proc/self/ns/net"), 10, "the client's namespace")
+  with running(host.built(build, "tests/bench/wire"), round_trip_ms, loss_percent), running("unshare", "-n", "sleep", "3600") as holder:
+    wait_for(lambda: "far" in dict(socket.if_nameindex()).values(), 10, "the link's devices")
+    wait_for(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != os.readlink("/proc/self/ns/net"), 10, "the client's namespace")
     far = ["nsenter", "-n", "-t", str(holder.pid)]
     subprocess.run(["ip", "link", "set", "far", "netns", str(holder.pid)], check=True)
     for prefix, device, address in ((["env"], "near", NEAR), (far, "far", FAR)):
@@ -73,12 +61,12 @@ def tcp_bytes_per_s(far: list[str]) -> float:
   return received / elapsed_s
 
 
-def timed(nodes: clusters.Cluster, far: list[str], arguments: list[str], source: IO[bytes] | None = None, sink: IO[bytes] | None = None) -> float:
+def timed(nodes: Cluster, far: list[str], arguments: list[str], source: IO[bytes] | None = None, sink: IO[bytes] | None = None) -> float:
   began = time.monotonic()
   done = subprocess.run([*far, nodes.binary("quorate"), "--config", nodes.config, *arguments], stdin=source, stdout=sink or subprocess.DEVNULL,
                         stderr=subprocess.PIPE, check=False, timeout=600)
   if done.returncode != 0:
-    raise clusters.Problem(f"{arguments[0]}: {done.stderr.decode(errors='replace')}")
+    raise Problem(f"{arguments[0]}: {done.stderr.decode(errors='replace')}")
   return time.monotonic() - began
 
 
@@ -90,53 +78,42 @@ def memory_file(content: bytes = b"") -> IO[bytes]:
   return file
 
 
-def measure(build: str, far: list[str], partitions: list[str]) -> list[float]:
+def measure(build: str, far: list[str], partitions: list[int]) -> tuple[float, ...]:
   """Bytes a second: of TCP, and then of an append and a read for each number of partitions."""
   rates = [tcp_bytes_per_s(far)]
   records = int(TCP_S * rates[0] / len(RECORD))
   data = RECORD * records
   logs = [f"log{count}:partitions={count}" for count in partitions]
-  with clusters.Cluster(build, logs=logs, addresses=dict.fromkeys((1, 2, 3), NEAR)) as nodes:
-    nodes.start()
-    clusters.wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 60, "a healthy cluster")
+  with host.cluster(build, logs=logs, addresses=dict.fromkeys((1, 2, 3), NEAR)) as nodes:
+    host.start_healthy(nodes)
     for count in partitions:
       with memory_file((RECORD + b"\n") * records) as source, memory_file() as sink:
         append_s = timed(nodes, far, ["append", f"log{count}"], source=source)
         read_s = timed(nodes, far, ["read", f"log{count}", "--raw"], sink=sink)
         sink.seek(0)
         if (read := sink.read()) != data:
-          raise clusters.Problem(f"appended {len(data)} bytes, and read {len(read)} other ones")
+          raise Problem(f"appended {len(data)} bytes, and read {len(read)} other ones")
       rates += [len(data) / append_s, len(data) / read_s]
-  return rates
+  return tuple(rates)
 
 
-def main() -> None:
-  parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-  parser.add_argument("--links", default="1:0,1:1,20:0,20:1", help="round trips and losses (default %(default)s)")
-  parser.add_argument("--partitions", default="1,8", help="default %(default)s")
-  parser.add_argument("--runs", type=int, default=5, help="of each link (default %(default)s)")
-  parser.add_argument("--build", default=os.path.join(ROOT, "build"))
-  parser.add_argument("--dir", default=clusters.scratch(), help="where the data goes (default %(default)s)")
-  arguments = parser.parse_args()
+def options(parser: Parser) -> None:
+  parser.runs(5)
+  parser.option("--links MS:PERCENT,...", str, "1:0,1:1,20:0,20:1", "round trips and losses")
+  parser.option("--partitions N,...", several(COUNT), "1,8", "partitions of each log")
+
+
+def run(arguments: Arguments) -> None:
   if os.geteuid() != 0:
-    raise clusters.Problem("network namespaces need root")
+    raise Problem("network namespaces need root")
   if not os.environ.get(PRIVATE):
-    os.execvpe("unshare", ["unshare", "-n", sys.executable, *sys.argv], {**os.environ, PRIVATE: "1", "QUORATE_SCRATCH": arguments.dir})
-  partitions = arguments.partitions.split(",")
-  columns = [f"{verb}, {count} partition{'s' * (count != '1')}" for count in partitions for verb in ("append", "read")]
+    os.execvpe("unshare", ["unshare", "-n", sys.executable, *sys.argv], {**os.environ, PRIVATE: "1"})
+  columns = [f"{verb}, {count} partition{'s' * (count != 1)}" for count in arguments.partitions for verb in ("append", "read")]
   print(f"MB/s, and in brackets the share of TCP's rate; medians of {arguments.runs} runs\n")
   print(f"| round trip, loss | TCP cubic | {' | '.join(columns)} |\n" + "|---" * (2 + len(columns)) + "|", flush=True)
   for each in arguments.links.split(","):
     round_trip_ms, _, loss_percent = each.partition(":")
     with link(arguments.build, round_trip_ms, loss_percent) as far:
-      runs = [measure(arguments.build, far, partitions) for _ in range(arguments.runs)]
-    tcp, *ours = [statistics.median(run[column] for run in runs) for column in range(1 + len(columns))]
+      tcp, *ours = medians(rounds.series(f"link {each}", arguments.runs, lambda: measure(arguments.build, far, arguments.partitions)))
     cells = [f"{rate / 1e6:.3g} ({rate / tcp:.2f})" for rate in ours]
     print(f"| {round_trip_ms} ms, {loss_percent or 0} % | {tcp / 1e6:.3g} | {' | '.join(cells)} |", flush=True)
-
-
-if __name__ == "__main__":
-  try:
-    main()
-  except clusters.Problem as problem:
-    sys.exit(f"bench-network: {problem}")

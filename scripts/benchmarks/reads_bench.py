@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
 """Measure reading from the start of a log: how fast one reader is, and what readers cost appends.
-
-Usage: scripts/bench-reads [--mib N] [--nodes N] [--runs N] [--seconds S] [--rate R] [--readers LIST]
-                           [--json FILE] [--build DIR] [--against DIR] [--dir DIR]
 
 Starts nodes of its own below DIR, fills a log, and takes it all down again. In each of the runs: the
 disk's rate (dd, O_DIRECT, over the segments), the rate of one `quorate read`, and the latency of
@@ -13,146 +9,126 @@ With several nodes, an entry is damaged on the leader and read: how much all of 
 disks until it is repaired.
 
 With --against, another build takes turns with this one; the nodes of the build that is not
-being measured are stopped. The machine should be idle otherwise.
+being measured are stopped.
 """
-import argparse
 import contextlib
 import glob
-import json
 import os
 import signal
-import statistics
 import subprocess
-import sys
 import time
+from collections.abc import Iterator
+from typing import Any
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [os.path.join(ROOT, "scripts"), os.path.join(ROOT, "tests/system")]
+from cluster import Cluster, mortal, wait_for
+from segments import Segments
 
-import cluster as clusters  # noqa: E402 (found by the line above)
-import segments as files  # noqa: E402
+from . import host, report, rounds
+from .command import COUNT, SECONDS, Arguments, Parser, at_least, several
+from .host import MIB, SPIN, cpu_seconds
+from .report import medians
+from .rounds import timed
 
-MIB = 1 << 20
 LOG = "demo"
 ALONE = "appends alone"
 RECORD_BYTES = 4096
 REPAIR_BYTES = 64 << 10  # of the entry, about
 REPAIR_ENTRIES = range(100, 1500)  # looked at for one
-SPIN = ["sh", "-c", "while :; do :; done"]
+
+Figures = dict[str, Any]
 
 
-class Others:
-  """Commands that run again and again, at idle priority, until they are ended."""
-
-  def __init__(self, command, count):
-    loop = ["chrt", "--idle", "0", "sh", "-c", 'while "$@" >/dev/null 2>&1; do :; done', "sh", *command]
-    self.processes = [subprocess.Popen(clusters.mortal(loop), start_new_session=True)
-                      for _ in range(count)]
-
-  def __enter__(self):
-    time.sleep(0.5 if self.processes else 0)
-    return self
-
-  def __exit__(self, *exception):
-    for process in self.processes:
-      os.killpg(process.pid, 9)
-    for process in self.processes:
+@contextlib.contextmanager
+def others(command: list[str], count: int) -> Iterator[None]:
+  """Run `count` copies of the command again and again, at idle priority."""
+  loop = ["chrt", "--idle", "0", "sh", "-c", 'while "$@" >/dev/null 2>&1; do :; done', "sh", *command]
+  processes = [subprocess.Popen(mortal(loop), start_new_session=True) for _ in range(count)]
+  try:
+    time.sleep(0.5 if processes else 0)
+    yield
+  finally:
+    for process in processes:
+      os.killpg(process.pid, signal.SIGKILL)
+    for process in processes:
       process.wait(10)
 
 
-def segments(cluster, node, mib):
+def segments(cluster: Cluster, node: int, mib: int) -> list[str]:
   """Paths of the first so many MiB."""
   paths = sorted(path for path in glob.glob(os.path.join(cluster.data(node), "**", "*"), recursive=True)
                  if os.path.isfile(path) and os.path.getsize(path) >= 8 * MIB)
   return paths[:max(1, int(mib * MIB) // os.path.getsize(paths[0]))]
 
 
-def dd(path):
+def dd(path: str) -> list[str]:
   return ["dd", f"if={path}", "of=/dev/null", "bs=1M", "iflag=direct", "status=none"]
 
 
-def disk_rate(paths):
-  begin = time.monotonic()
-  for path in paths:
-    subprocess.run(dd(path), check=True)
-  return sum(os.path.getsize(path) for path in paths) / MIB / (time.monotonic() - begin)
+def disk_rate(paths: list[str]) -> Figures:
+  return {"mib_per_s": sum(map(os.path.getsize, paths)) / MIB / timed(lambda: [subprocess.run(dd(path), check=True) for path in paths])}
 
 
-def use_of(processes):
-  """CPU seconds and bytes read from the disk so far, of running processes."""
-  ticks = read_bytes = 0
-  for process in set(processes):
-    with open(f"/proc/{process.pid}/stat", encoding="utf-8") as text:
-      fields = text.read().rsplit(")", 1)[1].split()
-    ticks += int(fields[11]) + int(fields[12])
-    with open(f"/proc/{process.pid}/io", encoding="utf-8") as text:
-      read_bytes += int(text.read().split("\nread_bytes: ")[1].split()[0])
-  return ticks / os.sysconf("SC_CLK_TCK"), read_bytes
+def use_of(cluster: Cluster) -> tuple[float, int]:
+  """The nodes' CPU seconds so far, and the bytes that they have read from the disk."""
+  return cpu_seconds(cluster.processes.values()), sum(host.counter(process, "io", "read_bytes") for process in cluster.processes.values())
 
 
-def read_rate(cluster, mib):
-  used = use_of(cluster.processes.values())
+def read_rate(cluster: Cluster, mib: int) -> Figures:
+  used = use_of(cluster)
   begin = time.monotonic()
   cluster.quorate("read", LOG, "--raw", "--count", str(mib * MIB // RECORD_BYTES), stdout=subprocess.DEVNULL,
                   timeout=300)
   took = time.monotonic() - begin
-  now = use_of(cluster.processes.values())
+  now = use_of(cluster)
   return {"mib_per_s": mib / took, "cpu_of_nodes": (now[0] - used[0]) / took,
           "read_of_disk": (now[1] - used[1]) / MIB / mib}
 
 
-def appends(cluster, command, count, arguments):
-  used, sent = use_of(cluster.processes.values()), count_of(cluster, "tx_bytes")
+def appends(cluster: Cluster, command: list[str], count: int, arguments: Arguments) -> Figures:
+  used, sent = use_of(cluster), count_of(cluster, "tx_bytes")
   begin = time.monotonic()
-  with Others(command, count):
+  with others(command, count):
     result = cluster.bench("--size", "1024", "--rate", str(arguments.rate), "--warmup", "0.5",
                            "--seconds", str(arguments.seconds))
   took = time.monotonic() - begin
-  read_bytes = use_of(cluster.processes.values())[1] - used[1]
+  read_bytes = use_of(cluster)[1] - used[1]
   return {"p50_us": result["latency_us"]["p50"], "p99_us": result["latency_us"]["p99"], "unsent": result["unsent"],
           "disk_mib_per_s": read_bytes / MIB / took,
           "sent_mib_per_s": (count_of(cluster, "tx_bytes") - sent) / MIB / took}
 
 
-def count_of(cluster, name):
+def count_of(cluster: Cluster, name: str) -> int:
   return sum(core[name] for member in cluster.status()["nodes"] for core in member["cores"])
 
 
-def repair(cluster, run):
+def repair(cluster: Cluster, run: int) -> Figures:
   """One entry that nobody has read yet, on the leader; `run` chooses another one each time."""
   leader = cluster.leader(LOG)
-  log = files.Segments(cluster.data(leader))
+  log = Segments(cluster.data(leader))
   entries = [entry for entry in log.entries(REPAIR_ENTRIES.stop) if entry.index in REPAIR_ENTRIES]
   entry = sorted(entries, key=lambda entry: (abs(entry.size - REPAIR_BYTES), entry.index))[run]
-  before, used = count_of(cluster, "repaired_entries"), use_of(cluster.processes.values())
+  before, used = count_of(cluster, "repaired_entries"), use_of(cluster)
   log.flip(entry, [8 * entry.size - 9])
   cluster.quorate("read", LOG, "--raw", "--from", str(entry.first), "--count", "1", stdout=subprocess.DEVNULL)
-  clusters.wait_for(lambda: count_of(cluster, "repaired_entries") > before, 10, "the entry repaired")
+  wait_for(lambda: count_of(cluster, "repaired_entries") > before, 10, "the entry repaired")
   return {"entry_kib": entry.size / 1024,
-          "read_kib": (use_of(cluster.processes.values())[1] - used[1]) / 1024}
+          "read_kib": (use_of(cluster)[1] - used[1]) / 1024}
 
 
-def one_run(cluster, arguments, run):
+def one_run(cluster: Cluster, arguments: Arguments, run: int) -> Figures:
   paths = segments(cluster, cluster.leader(LOG), arguments.mib)
   reading = [cluster.binary("quorate"), "--config", cluster.config, "read", LOG, "--raw"]
-  result = {"disk": {"mib_per_s": disk_rate(paths)}, "one reader": read_rate(cluster, arguments.mib)}
+  result = {"disk": rounds.figures("disk", lambda: disk_rate(paths)), "one reader": rounds.figures("one reader", lambda: read_rate(cluster, arguments.mib))}
   if arguments.nodes > 1:
-    result["a repair"] = repair(cluster, run)
-  result[ALONE] = appends(cluster, [], 0, arguments)
-  for count in arguments.readers:
-    result[f"appends, {count} readers"] = appends(cluster, reading, count, arguments)
+    result["a repair"] = rounds.figures("a repair", lambda: repair(cluster, run), repeatable=False)
   most = max(arguments.readers)
-  result[f"appends, {most} spin"] = appends(cluster, SPIN, most, arguments)
-  result[f"appends, {most} dd"] = appends(cluster, dd(paths[0]), most, arguments)
+  for name, command, count in [(ALONE, reading, 0), *((f"appends, {count} readers", reading, count) for count in arguments.readers),
+                               (f"appends, {most} spin", SPIN, most), (f"appends, {most} dd", dd(paths[0]), most)]:
+    result[name] = rounds.figures(name, lambda: appends(cluster, command, count, arguments))
   return result
 
 
-def medians_of(runs):
-  return {name: {key: statistics.median(run[name][key] for run in runs) for key in runs[0][name]}
-          for name in runs[0]}
-
-
-def show(medians):
+def show(medians: Figures) -> None:
   for name, figures in medians.items():
     print(f"  {name:20}" + "  ".join(f"{key} {value:,.2f}" if value < 10 else f"{key} {value:,.0f}"
                                      for key, value in figures.items()))
@@ -162,15 +138,13 @@ def show(medians):
   print(f"  p99 / alone: {', '.join(ratios)}")
 
 
-def measure(builds, arguments):
+def measure(builds: list[str], arguments: Arguments) -> list[list[Figures]]:
   """All runs of each build."""
-  runs = [[] for _ in builds]
+  runs: list[list[Figures]] = [[] for _ in builds]
   with contextlib.ExitStack() as stack:
     nodes = []
-    for number, build in enumerate(builds):
-      directory = arguments.dir and os.path.join(arguments.dir, f"reads-{os.getpid()}-{number}")
-      cluster = stack.enter_context(clusters.Cluster(os.path.abspath(build), directory, nodes=arguments.nodes,
-                                                     logs=(LOG,), settings={"storage": {"scrub": "0"}}))
+    for build in builds:
+      cluster = stack.enter_context(host.cluster(os.path.abspath(build), nodes=arguments.nodes, logs=(LOG,), settings={"storage": {"scrub": "0"}}))
       cluster.start()
       cluster.leader(LOG)
       print(f"{build}: {arguments.nodes} nodes, {cluster.fill(arguments.mib):,.0f} MiB", flush=True)
@@ -185,35 +159,23 @@ def measure(builds, arguments):
   return runs
 
 
-def main():
-  parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-  parser.add_argument("--mib", type=int, default=1024, help="of records in the log (default 1024)")
-  parser.add_argument("--nodes", type=int, default=1, help="of the cluster (default 1)")
-  parser.add_argument("--runs", type=int, default=3, help="of everything but the filling (default 3)")
-  parser.add_argument("--seconds", type=float, default=4, help="of appends each time (default 4)")
-  parser.add_argument("--rate", type=int, default=1000, help="1 KiB records appended a second (default 1000)")
-  parser.add_argument("--readers", default="1,8", help="how many at a time (default 1,8)")
-  parser.add_argument("--json", metavar="FILE", help="write all results there")
-  parser.add_argument("--build", metavar="DIR", default="build", help="build directory (default build)")
-  parser.add_argument("--against", metavar="DIR", help="another build directory, measured in turns with it")
-  parser.add_argument("--dir", metavar="DIR", help="where the data goes (default: QUORATE_SCRATCH or /var/tmp)")
-  arguments = parser.parse_args()
-  arguments.readers = [int(word) for word in arguments.readers.split(",")]
-  builds = [arguments.build] + ([arguments.against] if arguments.against else [])
-  print(f"{len(os.sched_getaffinity(0))} CPUs; medians of {arguments.runs} runs")
+def options(parser: Parser) -> None:
+  parser.set_defaults(build="build")
+  parser.runs(3)
+  parser.json()
+  parser.option("--mib N", COUNT, 1024, "MiB of records in the log")
+  parser.option("--nodes N", COUNT, 1, "nodes of the cluster")
+  parser.option("--seconds S", SECONDS, 4, "length of each round of appends")
+  parser.option("--rate R", at_least(0), 1000, "1 KiB records appended a second")
+  parser.option("--readers N,...", several(at_least(0)), "1,8", "readers at a time")
+  parser.option("--against DIR", str, None, "another build directory, measured in turns with the first")
+
+
+def run(arguments: Arguments) -> None:
+  builds = [arguments.build_as_given] + ([arguments.against] if arguments.against else [])
+  print(f"{host.description()}; medians of {arguments.runs} runs")
   runs = measure(builds, arguments)
   for build, of_build in zip(builds, runs):
     print(f"{build}:")
-    show(medians_of(of_build))
-  if arguments.json:
-    with open(arguments.json, "w", encoding="utf-8") as file:
-      json.dump({"builds": builds, "medians": [medians_of(of_build) for of_build in runs], "runs": runs}, file,
-                indent=2)
-      file.write("\n")
-
-
-if __name__ == "__main__":
-  try:
-    main()
-  except clusters.Problem as problem:
-    sys.exit(f"bench-reads: {problem}")
+    show(medians(of_build))
+  report.save(arguments.json, {"builds": builds, "medians": list(map(medians, runs)), "runs": runs})

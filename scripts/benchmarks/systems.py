@@ -1,10 +1,9 @@
-"""The systems of scripts/bench-peers: what each needs, how it starts, and how it takes a load.
+"""The systems of `scripts/bench peers`: what each needs, how it starts, and how it takes a load.
 
 `start(place, loads)` starts the servers and returns a function that measures one load.
 Systems with the same `start` share their servers. Every process and port belongs to the Place, which
 ends them and removes its directory.
 """
-
 import base64
 import concurrent.futures
 import contextlib
@@ -14,16 +13,19 @@ import json
 import math
 import os
 import shutil
-import socket
 import subprocess
 import tempfile
 import time
 import xml.etree.ElementTree as xml
-from typing import Any, Callable, NamedTuple
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from cluster import Cluster, Ports, Problem, mortal, wait_for
 
-HARNESSES = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "tests/bench/peers")
+from . import ROOT
+from .host import Process, listens, output
+
+HARNESSES = os.path.join(ROOT, "tests/bench/peers")
 GOPATH = "/usr/share/gocode"
 NATS_SERVER = "github.com/nats-io/nats-server/v2"
 TRANSACTORS = "tests/system/transactions-bench"
@@ -34,403 +36,385 @@ Figures = dict[str, Any]
 
 
 class TooShort(Problem):
-    """No batch was sent, or none acknowledged, in the measured time."""
+  """No batch was sent, or none acknowledged, in the measured time."""
 
 
 class Load(NamedTuple):
-    size: int
-    inflight: int
-    warmup_s: float
-    seconds: float
-    batch_max: int  # records that a peer's client sends together
-    partitions: int = 1
-    rate: int = 0  # of an open loop, which ignores `inflight`
-    follow: bool = False  # the latency ends at a consumer
-    flags: tuple[str, ...] = ()  # for a peer's harness
-    transactions: bool = False  # a record goes to two logs in a transaction of its own, and counts once
+  size: int
+  inflight: int
+  warmup_s: float
+  seconds: float
+  batch_max: int  # records that a peer's client sends together
+  partitions: int = 1
+  rate: int = 0  # of an open loop, which ignores `inflight`
+  follow: bool = False  # the latency ends at a consumer
+  flags: tuple[str, ...] = ()  # for a peer's harness
+  transactions: bool = False  # a record goes to two logs in a transaction of its own, and counts once
 
-    def split(self) -> tuple[int, int]:
-        """(batches in flight, records of each)"""
-        if self.transactions:
-            return self.inflight, 1
-        if self.rate:
-            return OPEN_LANES, 1
-        records = min(self.inflight // self.partitions, self.batch_max)
-        return self.inflight // records, records
+  def split(self) -> tuple[int, int]:
+    """(batches in flight, records of each)"""
+    if self.transactions:
+      return self.inflight, 1
+    if self.rate:
+      return OPEN_LANES, 1
+    records = min(self.inflight // self.partitions, self.batch_max)
+    return self.inflight // records, records
 
 
 Measure = Callable[[Load], Figures]
 
 
-def output(command: list[Any], timeout_s: float = PATIENCE_S, **options: Any) -> str:
-    words = [str(word) for word in command]
-    try:
-        done = subprocess.run(mortal(words), capture_output=True, text=True, check=False,
-                              timeout=timeout_s, **options)
-    except subprocess.TimeoutExpired:
-        raise Problem(f"{' '.join(words)}: no end within {timeout_s:g} s") from None
-    if done.returncode != 0:
-        raise Problem(f"{' '.join(words)}: exit {done.returncode}: {done.stderr or done.stdout}")
-    return str(done.stdout)
-
-
 class Place(contextlib.ExitStack):
-    """A new directory, with the servers that use it."""
+  """A new directory, with the servers that use it."""
 
-    def __init__(self, build: str, parent: str, jvm_warmup_s: float = 0) -> None:
-        super().__init__()
-        self.build = build
-        self.jvm_warmup_s = jvm_warmup_s
-        self.servers: list[subprocess.Popen[bytes]] = []
-        self.directory = self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-peers-", dir=parent))
+  def __init__(self, build: str, parent: str, jvm_warmup_s: float = 0) -> None:
+    super().__init__()
+    self.build = build
+    self.jvm_warmup_s = jvm_warmup_s
+    self.servers: list[Process] = []
+    self.directory = self.enter_context(tempfile.TemporaryDirectory(prefix="quorate-peers-", dir=parent))
 
-    def addresses(self) -> list[str]:
-        ports = self.enter_context(contextlib.closing(Ports(3)))
-        return [f"127.0.0.1:{ports.tcp + 16 * replica}" for replica in range(3)]
+  def addresses(self) -> list[str]:
+    ports = self.enter_context(contextlib.closing(Ports(3)))
+    return [f"127.0.0.1:{ports.tcp + 16 * replica}" for replica in range(3)]
 
-    def data(self, replica: int) -> str:
-        path = os.path.join(self.directory, str(replica))
-        os.makedirs(path, mode=0o700, exist_ok=True)
-        return path
+  def data(self, replica: int) -> str:
+    path = os.path.join(self.directory, str(replica))
+    os.makedirs(path, mode=0o700, exist_ok=True)
+    return path
 
-    def harness(self, name: str) -> str:
-        return os.path.join(self.build, "peers", name)
+  def harness(self, name: str) -> str:
+    return os.path.join(self.build, "peers", name)
 
-    def configure(self, replica: int, text: str) -> str:
-        """Write a server's configuration file; its path."""
-        path = f"{self.data(replica)}.conf"
-        with open(path, "w", encoding="utf-8") as out:
-            out.write(text)
-        return path
+  def configure(self, replica: int, text: str) -> str:
+    """Write a server's configuration file; its path."""
+    path = f"{self.data(replica)}.conf"
+    with open(path, "w", encoding="utf-8") as out:
+      out.write(text)
+    return path
 
-    def serve(self, replica: int, command: list[Any]) -> subprocess.Popen[bytes]:
-        with open(f"{self.data(replica)}.out", "wb") as out:
-            server = subprocess.Popen(mortal([str(word) for word in command]), stdin=subprocess.DEVNULL,
-                                      stdout=out, stderr=out, start_new_session=True)
-        self.callback(server.wait)
-        self.callback(server.kill)
-        self.servers.append(server)
-        return server
+  def serve(self, replica: int, command: list[Any]) -> Process:
+    with open(f"{self.data(replica)}.out", "wb") as out:
+      server = subprocess.Popen(mortal([str(word) for word in command]), stdin=subprocess.DEVNULL,
+                                stdout=out, stderr=out, start_new_session=True)
+    self.callback(server.wait)
+    self.callback(server.kill)
+    self.servers.append(server)
+    return server
 
-    def wait_until_listening(self, addresses: list[str]) -> None:
-        def ready() -> bool:
-            if any(server.poll() is not None for server in self.servers):
-                raise Problem("a server has ended")
-            return all(map(listens, addresses))
+  def wait_until_listening(self, addresses: list[str]) -> None:
+    def ready() -> bool:
+      if any(server.poll() is not None for server in self.servers):
+        raise Problem("a server has ended")
+      return all(map(listens, addresses))
 
-        wait_for(ready, PATIENCE_S, "the servers listen")
+    wait_for(ready, PATIENCE_S, "the servers listen")
 
-    def signal(self, number: int) -> None:
-        for server in self.servers:
-            server.send_signal(number)
+  def signal(self, number: int) -> None:
+    for server in self.servers:
+      server.send_signal(number)
 
-    def last_words(self) -> str:
-        """What the servers printed last."""
-        lines = []
-        for path in sorted(glob.glob(os.path.join(glob.escape(self.directory), "*.out"))):
-            with open(path, encoding="utf-8", errors="replace") as text:
-                lines += [f"\n{os.path.basename(path)}: {line.rstrip()}" for line in text.readlines()[-3:]]
-        return "".join(lines)
+  def last_words(self) -> str:
+    """What the servers printed last."""
+    lines = []
+    for path in sorted(glob.glob(os.path.join(glob.escape(self.directory), "*.out"))):
+      with open(path, encoding="utf-8", errors="replace") as text:
+        lines += [f"\n{os.path.basename(path)}: {line.rstrip()}" for line in text.readlines()[-3:]]
+    return "".join(lines)
 
 
 def figures(lines: str, load: Load, records: int) -> Figures:
-    """Of a harness's batches, as `quorate bench` counts: the latency of those that were sent in the
-    measured time, the rate of those that were acknowledged in it. A latency ends at the line's last time."""
-    begin, end = load.warmup_s * 1e9, (load.warmup_s + load.seconds) * 1e9
-    batches = [tuple(map(int, line.split())) for line in lines.splitlines()]
-    waits = sorted(times[-1] - times[0] for times in batches if begin <= times[0] < end)
-    done = sum(begin <= times[1] < end for times in batches)
-    if not waits or not done:
-        raise TooShort(f"{load.seconds:g} s are too short for this load: raise --seconds")
-    return {"per_s": done * records / load.seconds,
-            **{f"p{rank}_us": waits[math.ceil(len(waits) * rank / 100) - 1] / 1e3 for rank in (50, 99)},
-            "verified": len(batches) * records, "batch_records": records}
+  """Of a harness's batches, as `quorate bench` counts: the latency of those that were sent in the
+  measured time, the rate of those that were acknowledged in it. A latency ends at the line's last time."""
+  begin, end = load.warmup_s * 1e9, (load.warmup_s + load.seconds) * 1e9
+  batches = [tuple(map(int, line.split())) for line in lines.splitlines()]
+  waits = sorted(times[-1] - times[0] for times in batches if begin <= times[0] < end)
+  done = sum(begin <= times[1] < end for times in batches)
+  if not waits or not done:
+    raise TooShort(f"{load.seconds:g} s are too short for this load: raise --seconds")
+  return {"per_s": done * records / load.seconds,
+          **{f"p{rank}_us": waits[math.ceil(len(waits) * rank / 100) - 1] / 1e3 for rank in (50, 99)},
+          "verified": len(batches) * records, "batch_records": records}
 
 
 def client(program: str, addresses: list[str], load: Load) -> Figures:
-    batches, records = load.split()
-    length_s = load.warmup_s + load.seconds
-    flags = [*load.flags, f"-rate={load.rate}", f"-follow={load.follow}"]
-    if load.partitions > 1:
-        flags.append(f"-partitions={load.partitions}")
-    if load.transactions:
-        flags.append("-transactions")
-    lines = output([program, *flags, batches, records, load.size, length_s, *addresses], PATIENCE_S + 3 * length_s)
-    return figures(lines, load, records)
+  batches, records = load.split()
+  length_s = load.warmup_s + load.seconds
+  flags = [*load.flags, f"-rate={load.rate}", f"-follow={load.follow}"]
+  if load.partitions > 1:
+    flags.append(f"-partitions={load.partitions}")
+  if load.transactions:
+    flags.append("-transactions")
+  lines = output([program, *flags, batches, records, load.size, length_s, *addresses], PATIENCE_S + 3 * length_s)
+  return figures(lines, load, records)
 
 
 # ---- Quorate ----
 
 def quorate_bench(place: Place, load: Load, *where: str) -> Figures:
-    loop = ["--rate", load.rate] if load.rate else ["--inflight", load.inflight]
-    result = json.loads(output(
-        [os.path.join(place.build, "dataplane/quorate-bench"), *where, "--size", load.size, *loop,
-         "--groups", load.partitions, *(["--follow"] if load.follow else []),
-         "--warmup", load.warmup_s, "--seconds", load.seconds, "-o", "json"],
-        PATIENCE_S + 5 * (load.warmup_s + load.seconds)))
-    if not result["acked"] or not result["histogram"]:
-        raise TooShort("no record was sent, or none acknowledged, in the measured time")
-    latency = result["delivery_us" if load.follow else "latency_us"]
-    return {"per_s": result["throughput_per_s"], "p50_us": latency["p50"], "p99_us": latency["p99"],
-            "verified": result["verified"], "report": result}
+  loop = ["--rate", load.rate] if load.rate else ["--inflight", load.inflight]
+  result = json.loads(output(
+    [os.path.join(place.build, "dataplane/quorate-bench"), *where, "--size", load.size, *loop,
+     "--groups", load.partitions, *(["--follow"] if load.follow else []),
+     "--warmup", load.warmup_s, "--seconds", load.seconds, "-o", "json"],
+    PATIENCE_S + 5 * (load.warmup_s + load.seconds)))
+  if not result["acked"] or not result["histogram"]:
+    raise TooShort("no record was sent, or none acknowledged, in the measured time")
+  latency = result["delivery_us" if load.follow else "latency_us"]
+  return {"per_s": result["throughput_per_s"], "p50_us": latency["p50"], "p99_us": latency["p99"],
+          "verified": result["verified"], "report": result}
 
 
 def quorate_embedded(place: Place, _loads: list[Load]) -> Measure:
-    return lambda load: quorate_bench(place, load, "--embedded", "--dir", place.directory)
+  return lambda load: quorate_bench(place, load, "--embedded", "--dir", place.directory)
 
 
 def quorate_processes(place: Place, loads: list[Load]) -> Measure:
-    logs = [f"p{count}:partitions={count}" for count in sorted({load.partitions for load in loads})]
-    if any(load.transactions for load in loads):
-        logs += ["orders", "payments"]
-    nodes = place.enter_context(Cluster(place.build, place.directory, logs=logs, keep=True))
-    nodes.start()
+  logs = [f"p{count}:partitions={count}" for count in sorted({load.partitions for load in loads})]
+  if any(load.transactions for load in loads):
+    logs += ["orders", "payments"]
+  nodes = place.enter_context(Cluster(place.build, place.directory, logs=logs, keep=True))
+  nodes.start()
 
-    def measure(load: Load) -> Figures:
-        if load.transactions:
-            length_s = load.warmup_s + load.seconds
-            return figures(output([os.path.join(place.build, TRANSACTORS), nodes.endpoints(), nodes.name, load.inflight,
-                                   load.rate, length_s], PATIENCE_S + 3 * length_s), load, 1)
-        return quorate_bench(place, load, "--endpoints", nodes.endpoints(), "--cluster", nodes.name,
-                             "--log", f"p{load.partitions}")
+  def measure(load: Load) -> Figures:
+    if load.transactions:
+      length_s = load.warmup_s + load.seconds
+      return figures(output([os.path.join(place.build, TRANSACTORS), nodes.endpoints(), nodes.name, load.inflight,
+                             load.rate, length_s], PATIENCE_S + 3 * length_s), load, 1)
+    return quorate_bench(place, load, "--endpoints", nodes.endpoints(), "--cluster", nodes.name,
+                         "--log", f"p{load.partitions}")
 
-    return measure
+  return measure
 
 
 # ---- the peers ----
 
 def libraft(place: Place, packed: bool) -> Measure:
-    def measure(load: Load) -> Figures:
-        program = place.harness("libraft")
-        batches, records = load.split()
-        length_s = load.warmup_s + load.seconds
-        with Place(place.build, place.directory) as own:  # a new cluster: its log stays in memory
-            addresses = own.addresses()
-            leader, *others = ([program, "serve", own.data(replica), load.size, replica + 1, *addresses, batches,
-                                records, records if packed else 1, length_s] for replica in range(3))
-            followers = [own.serve(replica, command) for replica, command in enumerate(others, 1)]
-            result = figures(output(leader, PATIENCE_S + length_s), load, records)
-            for follower in followers:
-                follower.kill()
-                follower.wait()
-            # Acknowledged by two of three, so one of the followers has all.
-            if not any(int(output([program, "count", own.data(replica), load.size])) == result["verified"]
-                       for replica in (1, 2)):
-                raise Problem(f"no follower has the {result['verified']} acknowledged records on its disk")
-        return result
+  def measure(load: Load) -> Figures:
+    program = place.harness("libraft")
+    batches, records = load.split()
+    length_s = load.warmup_s + load.seconds
+    with Place(place.build, place.directory) as own:  # a new cluster: its log stays in memory
+      addresses = own.addresses()
+      leader, *others = ([program, "serve", own.data(replica), load.size, replica + 1, *addresses, batches,
+                          records, records if packed else 1, length_s] for replica in range(3))
+      followers = [own.serve(replica, command) for replica, command in enumerate(others, 1)]
+      result = figures(output(leader, PATIENCE_S + length_s), load, records)
+      for follower in followers:
+        follower.kill()
+        follower.wait()
+      # Acknowledged by two of three, so one of the followers has all.
+      if not any(int(output([program, "count", own.data(replica), load.size])) == result["verified"]
+                 for replica in (1, 2)):
+        raise Problem(f"no follower has the {result['verified']} acknowledged records on its disk")
+    return result
 
-    return measure
+  return measure
 
 
 def etcd(place: Place, _loads: list[Load]) -> Measure:
-    clients, members = place.addresses(), place.addresses()
-    everybody = ",".join(f"m{replica}=http://{address}" for replica, address in enumerate(members))
-    for replica in range(3):
-        place.serve(replica, [
-            "etcd", "--name", f"m{replica}", "--data-dir", place.data(replica), "--initial-cluster", everybody,
-            *(f"--{flag}-urls=http://{clients[replica]}" for flag in ("listen-client", "advertise-client")),
-            *(f"--{flag}-urls=http://{members[replica]}" for flag in ("listen-peer", "initial-advertise-peer")),
-            "--quota-backend-bytes", 8 << 30, "--max-txn-ops", 16384, "--max-request-bytes", 8 << 20,
-            "--logger", "zap", "--log-level", "error"])
-    place.wait_until_listening(clients)
-    return lambda load: client(place.harness("etcd"), clients, load)
+  clients, members = place.addresses(), place.addresses()
+  everybody = ",".join(f"m{replica}=http://{address}" for replica, address in enumerate(members))
+  for replica in range(3):
+    place.serve(replica, [
+      "etcd", "--name", f"m{replica}", "--data-dir", place.data(replica), "--initial-cluster", everybody,
+      *(f"--{flag}-urls=http://{clients[replica]}" for flag in ("listen-client", "advertise-client")),
+      *(f"--{flag}-urls=http://{members[replica]}" for flag in ("listen-peer", "initial-advertise-peer")),
+      "--quota-backend-bytes", 8 << 30, "--max-txn-ops", 16384, "--max-request-bytes", 8 << 20,
+      "--logger", "zap", "--log-level", "error"])
+  place.wait_until_listening(clients)
+  return lambda load: client(place.harness("etcd"), clients, load)
 
 
 def redis(place: Place, _loads: list[Load]) -> Measure:
-    addresses = place.addresses()
-    for replica, address in enumerate(addresses):
-        host, port = address.split(":")
-        place.serve(replica, [
-            "redis-server", "--bind", host, "--port", port, "--dir", place.data(replica), "--appendonly", "yes",
-            "--appendfsync", "always", "--save", "", "--auto-aof-rewrite-percentage", 0,
-            "--repl-diskless-sync", "no", "--client-output-buffer-limit", "replica", 0, 0, 0,
-            *(["--replicaof", *addresses[0].split(":")] if replica else [])])
-        wait_for(lambda address=address: listens(address), 30, "Redis listens")
+  addresses = place.addresses()
+  for replica, address in enumerate(addresses):
+    host, port = address.split(":")
+    place.serve(replica, [
+      "redis-server", "--bind", host, "--port", port, "--dir", place.data(replica), "--appendonly", "yes",
+      "--appendfsync", "always", "--save", "", "--auto-aof-rewrite-percentage", 0,
+      "--repl-diskless-sync", "no", "--client-output-buffer-limit", "replica", 0, 0, 0,
+      *(["--replicaof", *addresses[0].split(":")] if replica else [])])
+    wait_for(lambda address=address: listens(address), 30, "Redis listens")
 
-    def logs(address: str) -> bool:
-        """A replica appends to its file only when it has rewritten it after its first copy."""
-        host, port = address.split(":")
-        told = output(["redis-cli", "-h", host, "-p", port, "info"]).split()
-        return {"master_link_status:up", "aof_enabled:1", "aof_rewrite_in_progress:0",
-                "aof_rewrite_scheduled:0"} <= set(told)
+  def logs(address: str) -> bool:
+    """A replica appends to its file only when it has rewritten it after its first copy."""
+    host, port = address.split(":")
+    told = output(["redis-cli", "-h", host, "-p", port, "info"]).split()
+    return {"master_link_status:up", "aof_enabled:1", "aof_rewrite_in_progress:0",
+            "aof_rewrite_scheduled:0"} <= set(told)
 
-    wait_for(lambda: all(map(logs, addresses[1:])), 30, "the replicas of Redis follow")
-    return lambda load: client(place.harness("redis"), addresses, load)
+  wait_for(lambda: all(map(logs, addresses[1:])), 30, "the replicas of Redis follow")
+  return lambda load: client(place.harness("redis"), addresses, load)
 
 
 KAFKA_SETTINGS = {
-    "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER",
-    "min.insync.replicas": 2, "num.replica.fetchers": 2,
-    "message.max.bytes": 8 << 20, "replica.fetch.max.bytes": 8 << 20,
-    "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1,
-    "replica.fetch.backoff.ms": 50,  # a follower may ask for a new partition before the leader has it
-    "log.segment.delete.delay.ms": 100,  # the files of one load are gone before the next
-    "transaction.state.log.num.partitions": 3,  # a coordinator on each broker
-    "offsets.topic.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
-    "add.partitions.to.txn.retry.backoff.ms": 1,  # by default, a transaction waits 20 ms for its predecessor's markers
-    "add.partitions.to.txn.retry.backoff.max.ms": 5000,  # so that the client need not back off and send again
-    "broker.session.timeout.ms": 3600_000, "controller.quorum.fetch.timeout.ms": 3600_000}  # longer than a pause
+  "process.roles": "broker,controller", "controller.listener.names": "CONTROLLER",
+  "min.insync.replicas": 2, "num.replica.fetchers": 2,
+  "message.max.bytes": 8 << 20, "replica.fetch.max.bytes": 8 << 20,
+  "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1,
+  "replica.fetch.backoff.ms": 50,  # a follower may ask for a new partition before the leader has it
+  "log.segment.delete.delay.ms": 100,  # the files of one load are gone before the next
+  "transaction.state.log.num.partitions": 3,  # a coordinator on each broker
+  "offsets.topic.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
+  "add.partitions.to.txn.retry.backoff.ms": 1,  # by default, a transaction waits 20 ms for its predecessor's markers
+  "add.partitions.to.txn.retry.backoff.max.ms": 5000,  # so that the client need not back off and send again
+  "broker.session.timeout.ms": 3600_000, "controller.quorum.fetch.timeout.ms": 3600_000}  # longer than a pause
 # The collector's settings are those of kafka-server-start.sh.
 KAFKA_JVM = ["-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
              "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15"]
 
 
-def compiler_seconds(servers: list[subprocess.Popen[bytes]]) -> float:
-    """The CPU time that the JIT compilers of these JVMs have used."""
-    ticks = 0
-    for path in (path for server in servers for path in glob.glob(f"/proc/{server.pid}/task/*/stat")):
-        with contextlib.suppress(OSError), open(path, encoding="utf-8") as text:  # the thread may have ended
-            name, _, fields = text.read().rpartition(")")
-            if "Compiler" in name:
-                ticks += sum(map(int, fields.split()[11:13]))
-    return ticks / os.sysconf("SC_CLK_TCK")
+def compiler_seconds(servers: list[Process]) -> float:
+  """The CPU time that the JIT compilers of these JVMs have used."""
+  ticks = 0
+  for path in (path for server in servers for path in glob.glob(f"/proc/{server.pid}/task/*/stat")):
+    with contextlib.suppress(OSError), open(path, encoding="utf-8") as text:  # the thread may have ended
+      name, _, fields = text.read().rpartition(")")
+      if "Compiler" in name:
+        ticks += sum(map(int, fields.split()[11:13]))
+  return ticks / os.sysconf("SC_CLK_TCK")
 
 
 def warm_up(measure: Measure, loads: list[Load], seconds: float) -> None:
-    """Run the loads in a cycle. Before each comes a longer one of small requests, in which every broker leads."""
-    deadline = time.monotonic() + seconds
-    small = [Load(64, 6, 0, 3, 1, 3, follow=True, flags=load.flags, transactions=load.transactions) for load in loads]
-    for load in itertools.cycle(itertools.chain(*zip(small, loads))):
-        if time.monotonic() >= deadline:
-            return
-        with contextlib.suppress(TooShort):
-            measure(load._replace(warmup_s=0, seconds=min(load.seconds, 3, seconds)))
+  """Run the loads in a cycle. Before each comes a longer one of small requests, in which every broker leads."""
+  deadline = time.monotonic() + seconds
+  small = [Load(64, 6, 0, 3, 1, 3, follow=True, flags=load.flags, transactions=load.transactions) for load in loads]
+  for load in itertools.cycle(itertools.chain(*zip(small, loads))):
+    if time.monotonic() >= deadline:
+      return
+    with contextlib.suppress(TooShort):
+      measure(load._replace(warmup_s=0, seconds=min(load.seconds, 3, seconds)))
 
 
 def start_brokers(place: Place, class_path: str) -> list[str]:
-    """Start three brokers of Kafka, and return their addresses."""
-    brokers, controllers = place.addresses(), place.addresses()
-    java = ["java", "-cp", class_path, "-XX:-UsePerfData", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
-    files = [place.configure(replica, "".join(f"{key}={value}\n" for key, value in {
-        **KAFKA_SETTINGS, "node.id": replica, "log.dirs": place.data(replica),
-        "listeners": f"PLAINTEXT://{brokers[replica]},CONTROLLER://{controllers[replica]}",
-        "controller.quorum.voters": ",".join(f"{voter}@{address}" for voter, address in enumerate(controllers)),
-    }.items())) for replica in range(3)]
-    cluster_id = base64.urlsafe_b64encode(b"quorate's peers.").decode().rstrip("=")  # any 16 bytes
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        list(pool.map(output, ([*java, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format",
-                                "--cluster-id", cluster_id, "--config", file] for file in files)))
-    for replica, file in enumerate(files):
-        place.serve(replica, [*java, *KAFKA_JVM, "kafka.Kafka", file])
-    place.wait_until_listening(brokers)
-    return brokers
+  """Start three brokers of Kafka, and return their addresses."""
+  brokers, controllers = place.addresses(), place.addresses()
+  java = ["java", "-cp", class_path, "-XX:-UsePerfData", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
+  files = [place.configure(replica, "".join(f"{key}={value}\n" for key, value in {
+    **KAFKA_SETTINGS, "node.id": replica, "log.dirs": place.data(replica),
+    "listeners": f"PLAINTEXT://{brokers[replica]},CONTROLLER://{controllers[replica]}",
+    "controller.quorum.voters": ",".join(f"{voter}@{address}" for voter, address in enumerate(controllers)),
+  }.items())) for replica in range(3)]
+  cluster_id = base64.urlsafe_b64encode(b"quorate's peers.").decode().rstrip("=")  # any 16 bytes
+  with concurrent.futures.ThreadPoolExecutor() as pool:
+    list(pool.map(output, ([*java, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format",
+                            "--cluster-id", cluster_id, "--config", file] for file in files)))
+  for replica, file in enumerate(files):
+    place.serve(replica, [*java, *KAFKA_JVM, "kafka.Kafka", file])
+  place.wait_until_listening(brokers)
+  return brokers
 
 
 def kafka(place: Place, loads: list[Load]) -> Measure:
-    brokers = start_brokers(place, os.path.join(place.harness("kafka-jars"), "*"))
+  brokers = start_brokers(place, os.path.join(place.harness("kafka-jars"), "*"))
 
-    def measure(load: Load) -> Figures:
-        began, compiled_s = time.monotonic(), compiler_seconds(place.servers)
-        result = client(place.harness("kafka"), brokers, load)
-        return {**result, "jit_cpus": (compiler_seconds(place.servers) - compiled_s) / (time.monotonic() - began)}
+  def measure(load: Load) -> Figures:
+    began, compiled_s = time.monotonic(), compiler_seconds(place.servers)
+    result = client(place.harness("kafka"), brokers, load)
+    return {**result, "jit_cpus": (compiler_seconds(place.servers) - compiled_s) / (time.monotonic() - began)}
 
-    warm_up(measure, loads, place.jvm_warmup_s)
-    return measure
+  warm_up(measure, loads, place.jvm_warmup_s)
+  return measure
 
 
 def nats(place: Place, _loads: list[Load]) -> Measure:
-    clients, members = place.addresses(), place.addresses()
-    for replica in range(3):
-        settings = {"server_name": f"n{replica}", "listen": clients[replica],
-                    "jetstream": {"store_dir": place.data(replica), "sync_interval": "always"},
-                    "cluster": {"name": "peers", "listen": members[replica],
-                                "routes": [f"nats-route://{address}" for address in members]}}
-        file = place.configure(replica, json.dumps(settings, indent=1, ensure_ascii=False))
-        place.serve(replica, [place.harness("nats-server"), "--config", file])
-    place.wait_until_listening(clients)
-    return lambda load: client(place.harness("nats"), clients, load)
-
-
-def listens(address: str) -> bool:
-    host, port = address.split(":")
-    with socket.socket() as probe:
-        return probe.connect_ex((host, int(port))) == 0
+  clients, members = place.addresses(), place.addresses()
+  for replica in range(3):
+    settings = {"server_name": f"n{replica}", "listen": clients[replica],
+                "jetstream": {"store_dir": place.data(replica), "sync_interval": "always"},
+                "cluster": {"name": "peers", "listen": members[replica],
+                            "routes": [f"nats-route://{address}" for address in members]}}
+    file = place.configure(replica, json.dumps(settings, indent=1, ensure_ascii=False))
+    place.serve(replica, [place.harness("nats-server"), "--config", file])
+  place.wait_until_listening(clients)
+  return lambda load: client(place.harness("nats"), clients, load)
 
 
 class System(NamedTuple):
-    title: str
-    start: Callable[[Place, list[Load]], Measure]
-    against: str = ""  # of a peer: the Quorate whose client runs where its own does
-    batch_max: int = 0
-    harness: str = ""
-    needs: dict[str, str] = {}  # package: a program or file of it
-    version: Callable[[], str] | None = None  # a text whose first dotted number is the version
-    partitioned: bool = False  # it takes the loads with partitions, a rate or a consumer
-    transactional: bool = False  # it takes the loads of transactions
-    flags: tuple[str, ...] = ()  # for its harness
-    lasting: bool = False  # its servers start once, and are paused between its turns
+  title: str
+  start: Callable[[Place, list[Load]], Measure]
+  against: str = ""  # of a peer: the Quorate whose client runs where its own does
+  batch_max: int = 0
+  harness: str = ""
+  needs: dict[str, str] = {}  # package: a program or file of it
+  version: Callable[[], str] | None = None  # a text whose first dotted number is the version
+  partitioned: bool = False  # it takes the loads with partitions, a rate or a consumer
+  transactional: bool = False  # it takes the loads of transactions
+  flags: tuple[str, ...] = ()  # for its harness
+  lasting: bool = False  # its servers start once, and are paused between its turns
 
 
 def printed(*command: str) -> Callable[[], str]:
-    return lambda: output(list(command))
+  return lambda: output(list(command))
 
 
 def kafka_version() -> str:
-    return xml.parse(os.path.join(HARNESSES, "pom.xml")).findtext("properties/kafka.version", "")
+  return xml.parse(os.path.join(HARNESSES, "pom.xml")).findtext("properties/kafka.version", "")
 
 
 def nats_version() -> str:
-    with open(os.path.join(HARNESSES, "go.mod"), encoding="utf-8") as text:
-        return text.read().partition(f"{NATS_SERVER} v")[2]
+  with open(os.path.join(HARNESSES, "go.mod"), encoding="utf-8") as text:
+    return text.read().partition(f"{NATS_SERVER} v")[2]
 
 
 LIBRAFT: dict[str, Any] = {
-    "against": "embedded", "harness": "libraft", "version": printed("pkg-config", "--modversion", "raft"),
-    "needs": {"libraft-dev": "/usr/include/raft.h", "libuv1-dev": "/usr/include/uv.h"}}
+  "against": "embedded", "harness": "libraft", "version": printed("pkg-config", "--modversion", "raft"),
+  "needs": {"libraft-dev": "/usr/include/raft.h", "libuv1-dev": "/usr/include/uv.h"}}
 KAFKA: dict[str, Any] = {
-    "against": "processes", "batch_max": 4096, "harness": "kafka", "version": kafka_version, "partitioned": True,
-    "transactional": True, "lasting": True, "needs": {"default-jre-headless": "java", "maven": "mvn", "golang-go": "go"}}
+  "against": "processes", "batch_max": 4096, "harness": "kafka", "version": kafka_version, "partitioned": True,
+  "transactional": True, "lasting": True, "needs": {"default-jre-headless": "java", "maven": "mvn", "golang-go": "go"}}
 SYSTEMS = {
-    "embedded": System("Quorate, embedded", quorate_embedded),
-    "libraft-packed": System("libraft, an entry per batch", lambda place, _: libraft(place, True),
-                             batch_max=1024, **LIBRAFT),
-    "libraft": System("libraft, an entry per record", lambda place, _: libraft(place, False),
-                      batch_max=512, **LIBRAFT),
-    "processes": System("Quorate, three processes", quorate_processes, partitioned=True, transactional=True),
-    "kafka-flush": System("Kafka, flush.messages=1", kafka, flags=("-flush",), **KAFKA),
-    "kafka": System("Kafka, no flush", kafka, **KAFKA),
-    "nats": System("NATS JetStream, sync always", nats, "processes", 256, "nats", {"golang-go": "go"}, nats_version,
-                   partitioned=True),
-    "redis": System("Redis streams", redis, "processes", 128, "redis",
-                    {"redis-server": "redis-server", "redis-tools": "redis-cli", "golang-go": "go"},
-                    printed("redis-server", "--version")),
-    "etcd": System("etcd", etcd, "processes", 512, "etcd",
-                   {"etcd-server": "etcd", "golang-go": "go",
-                    "golang-etcd-server-dev": f"{GOPATH}/src/go.etcd.io/etcd/clientv3"},
-                   printed("etcd", "--version")),
+  "embedded": System("Quorate, embedded", quorate_embedded),
+  "libraft-packed": System("libraft, an entry per batch", lambda place, _: libraft(place, True),
+                           batch_max=1024, **LIBRAFT),
+  "libraft": System("libraft, an entry per record", lambda place, _: libraft(place, False),
+                    batch_max=512, **LIBRAFT),
+  "processes": System("Quorate, three processes", quorate_processes, partitioned=True, transactional=True),
+  "kafka-flush": System("Kafka, flush.messages=1", kafka, flags=("-flush",), **KAFKA),
+  "kafka": System("Kafka, no flush", kafka, **KAFKA),
+  "nats": System("NATS JetStream, sync always", nats, "processes", 256, "nats", {"golang-go": "go"}, nats_version,
+                 partitioned=True),
+  "redis": System("Redis streams", redis, "processes", 128, "redis",
+                  {"redis-server": "redis-server", "redis-tools": "redis-cli", "golang-go": "go"},
+                  printed("redis-server", "--version")),
+  "etcd": System("etcd", etcd, "processes", 512, "etcd",
+                 {"etcd-server": "etcd", "golang-go": "go",
+                  "golang-etcd-server-dev": f"{GOPATH}/src/go.etcd.io/etcd/clientv3"},
+                 printed("etcd", "--version")),
 }
 
 
 def missing(needs: dict[str, str]) -> list[str]:
-    return [package for package, sign in needs.items()
-            if not (os.path.exists(sign) if os.path.isabs(sign) else shutil.which(sign))]
+  return [package for package, sign in needs.items()
+          if not (os.path.exists(sign) if os.path.isabs(sign) else shutil.which(sign))]
 
 
 def build_harness(build: str, name: str) -> None:
-    """Into BUILD/peers, which also keeps the downloads. pom.xml and go.mod name their versions."""
-    folder = os.path.join(build, "peers")
-    program = os.path.join(folder, name)
-    os.makedirs(folder, exist_ok=True)
+  """Into BUILD/peers, which also keeps the downloads. pom.xml and go.mod name their versions."""
+  folder = os.path.join(build, "peers")
+  program = os.path.join(folder, name)
+  os.makedirs(folder, exist_ok=True)
 
-    def run(*command: str, **environment: str) -> None:
-        output(list(command), 1200, cwd=HARNESSES, env={**os.environ, "CGO_ENABLED": "0", **environment})
+  def run(*command: str, **environment: str) -> None:
+    output(list(command), 1200, cwd=HARNESSES, env={**os.environ, "CGO_ENABLED": "0", **environment})
 
-    def build_with_modules(target: str, *sources: str) -> None:
-        run("go", "build", "-trimpath", "-modcacherw", "-o", target, *sources,
-            GOMODCACHE=os.path.join(folder, "modules"))
+  def build_with_modules(target: str, *sources: str) -> None:
+    run("go", "build", "-trimpath", "-modcacherw", "-o", target, *sources,
+        GOMODCACHE=os.path.join(folder, "modules"))
 
-    if name == "libraft":
-        run("cc", "-O2", "-Wall", "-Wextra", "-o", program, "libraft.c", "-lraft", "-luv")
-    elif name in ("etcd", "redis"):
-        run("go", "build", "-o", program, "load.go", f"{name}.go", GO111MODULE="off", GOPATH=GOPATH)
-    else:
-        build_with_modules(program, "load.go", "partitioned.go", f"{name}.go")
-    if name == "nats":
-        build_with_modules(f"{program}-server", NATS_SERVER)
-    jars = f"{program}-jars"
-    if name == "kafka" and not os.path.exists(os.path.join(jars, f"kafka_2.13-{kafka_version()}.jar")):
-        with tempfile.TemporaryDirectory(dir=folder) as fresh:  # an interrupted download leaves no partial set
-            run("mvn", "--quiet", "--batch-mode", f"-Dmaven.repo.local={folder}/maven", f"-DoutputDirectory={fresh}/jars",
-                "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
-            shutil.rmtree(jars, ignore_errors=True)
-            os.rename(f"{fresh}/jars", jars)
+  if name == "libraft":
+    run("cc", "-O2", "-Wall", "-Wextra", "-o", program, "libraft.c", "-lraft", "-luv")
+  elif name in ("etcd", "redis"):
+    run("go", "build", "-o", program, "load.go", f"{name}.go", GO111MODULE="off", GOPATH=GOPATH)
+  else:
+    build_with_modules(program, "load.go", "partitioned.go", f"{name}.go")
+  if name == "nats":
+    build_with_modules(f"{program}-server", NATS_SERVER)
+  jars = f"{program}-jars"
+  if name == "kafka" and not os.path.exists(os.path.join(jars, f"kafka_2.13-{kafka_version()}.jar")):
+    with tempfile.TemporaryDirectory(dir=folder) as fresh:  # an interrupted download leaves no partial set
+      run("mvn", "--quiet", "--batch-mode", f"-Dmaven.repo.local={folder}/maven", f"-DoutputDirectory={fresh}/jars",
+          "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
+      shutil.rmtree(jars, ignore_errors=True)
+      os.rename(f"{fresh}/jars", jars)

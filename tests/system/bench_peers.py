@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
-"""What scripts/bench-peers computes, prints and cleans up. No peer is needed, and none runs."""
+"""What `scripts/bench peers` computes, prints and cleans up. No peer is needed, and none runs."""
 
-import argparse
 import json
 import os
-import runpy
 import shutil
 import subprocess
 import sys
@@ -13,12 +11,11 @@ import unittest.mock
 import xml.etree.ElementTree as xml
 
 import tap
-import peers
+from benchmarks import command, host, peers_bench, rounds, systems as peers
 from cluster import Problem, wait_for
 from tap import check, equal
 
 SCRIPT = os.path.join(tap.SOURCE, "scripts/bench-peers")
-script = runpy.run_path(SCRIPT)
 
 # system: (records/s, p50, p99) of each round
 ROUNDS = {"embedded": [(900, 10, 40), (100, 30, 20), (800, 20, 90)], "libraft": [(200, 80, 400)] * 3,
@@ -26,7 +23,7 @@ ROUNDS = {"embedded": [(900, 10, 40), (100, 30, 20), (800, 20, 90)], "libraft": 
 RESULTS = {"machine": "a machine", "versions": {"etcd": "3.4.23"}, "seconds": 1, "runs": [
     {"round": number, "system": system, "bytes": size, "inflight": inflight, "per_s": rate * inflight,
      "p50_us": p50, "p99_us": p99}
-    for system, rounds in ROUNDS.items() for number, (rate, p50, p99) in enumerate(rounds, 1)
+    for system, figures in ROUNDS.items() for number, (rate, p50, p99) in enumerate(figures, 1)
     for size, inflight in ((64, 64), (64, 1), (1024, 4096))]}
 
 
@@ -58,18 +55,17 @@ def counting():
     equal([peers.figures(f"{second} {second + 1000} {5 * second}", load, 1)[name] for name in ("per_s", "p50_us")],
           [1 / 2, 4e6], "a consumer ends the latency, and the acknowledgement counts for the rate")
     stalled = f"0 {2 * second}\n" + f"{4 * second} {5 * second}\n"
-    equal(script["patiently"](lambda load: peers.figures(stalled, load, 4), load)["seconds"], 8,
+    equal(peers_bench.patiently(lambda load: peers.figures(stalled, load, 4), load)["seconds"], 8,
           "seconds of a run in which nothing was sent at first")
 
 
 def options(**given):
-    return argparse.Namespace(**{"rows": ",".join(script["ROWS"]), "warmup": 0, "seconds": 1, "batch": None,
-                                 "jvm_warmup": 0, "build": tap.BUILD, **given})
+    return command.parser_of("peers", "bench").parse_args([f"--{name}={value}" for name, value in given.items()])
 
 
 def same_load():
     """every peer has exactly the records in flight that a row names"""
-    for turn in script["plan"]([name for name, system in peers.SYSTEMS.items() if system.against], options()).values():
+    for turn in peers_bench.plan([name for name, system in peers.SYSTEMS.items() if system.against], options()).values():
         for name, row, load in turn:
             batches, records = load.split()
             equal(batches * records, row.inflight or peers.OPEN_LANES, f"in flight at {name}")
@@ -79,11 +75,11 @@ def same_load():
 
 def planning():
     """--rows chooses loads, a system gets only those that it can take, and both Kafkas share a turn"""
-    planned = script["plan"](["kafka-flush", "kafka", "redis"], options(rows="64,wide-1024"))
+    planned = peers_bench.plan(["kafka-flush", "kafka", "redis"], options(rows="64,wide-1024"))
     equal({first: [(name, load.partitions, load.flags) for name, _, load in turn] for first, turn in planned.items()},
           {"kafka-flush": [("kafka-flush", 1, ("-flush",)), ("kafka-flush", 64, ("-flush",)), ("kafka", 1, ()),
                            ("kafka", 64, ())], "redis": [("redis", 1, ())]}, "turns")
-    planned = script["plan"](list(peers.SYSTEMS), options(rows="16-transactions"))
+    planned = peers_bench.plan(list(peers.SYSTEMS), options(rows="16-transactions"))
     equal({name: load.split() for turn in planned.values() for name, _, load in turn},
           dict.fromkeys(["processes", "kafka-flush", "kafka"], (16, 1)), "who runs transactions, and how many")
 
@@ -109,9 +105,10 @@ def pausing(directory):
 
     systems = {"a": peers.System("a", start, lasting=True), "b": peers.System("b", lambda *given: start(*given))}
     arguments = options(rows="1", rounds=2, dir=directory)
+    rounds.ledger.limit_percent = 100  # a repeated round would be seen twice
     before = os.listdir(directory)
     with unittest.mock.patch.dict(peers.SYSTEMS, systems), unittest.mock.patch("os.sync"):
-        list(script["take_turns"](script["plan"](["a", "b"], arguments), arguments))
+        list(peers_bench.take_turns(peers_bench.plan(["a", "b"], arguments), arguments))
     equal(seen, [(0, 1), (1, 2), (2, 2), (0, 1)], "the server of each turn, and the servers alive then")
     equal([server.returncode for server in servers], [-9] * 3, "the servers' ends")
     equal(os.listdir(directory), before, "what is left")
@@ -119,7 +116,7 @@ def pausing(directory):
 
 def turns():
     """each round has every system once, and begins with the next"""
-    equal(script["turns"](["a", "b", "c"], 2), [(1, "a"), (1, "b"), (1, "c"), (2, "b"), (2, "c"), (2, "a")], "turns")
+    equal(rounds.turns(["a", "b", "c"], 2), [(1, "a"), (1, "b"), (1, "c"), (2, "b"), (2, "c"), (2, "a")], "turns")
 
 
 def table(directory):
@@ -139,12 +136,19 @@ def other_rows(directory):
     lines = [line for line in run("--from", saved(directory, results)).splitlines() if "Quorate, three" in line]
     equal([[cell.strip() for cell in line.split("|")[1:4:2]] for line in lines if "64 in flight" in line],
           [["64 B, 64 in flight", "38,400"], ["64 B, 64 in flight, 64 partitions, to a consumer", "7"]], "rows")
-    equal(script["plot"](results), script["plot"](RESULTS), "the picture")
+    equal(peers_bench.plot(results), peers_bench.plot(RESULTS), "the picture")
+
+
+def disturbed(directory):
+    """--from marks the rows that have disturbed rounds"""
+    runs = [{**one, "stolen_percent": 20 * one["round"], "disturbed": one["system"] == "etcd" and one["round"] < 3} for one in RESULTS["runs"]]
+    marked = [line for line in run("--from", saved(directory, {**RESULTS, "runs": runs})).splitlines() if "disturbed" in line]
+    equal(["etcd" in line and "(2 disturbed, up to 40 % stolen)" in line for line in marked], [True] * 3, "marks")
 
 
 def points():
     """a line goes through the medians of the small records, by what is in flight"""
-    check("\n800 40\n51200 40\ne\n200 400\n12800 400\ne\n" in script["plot"](RESULTS), script["plot"](RESULTS))
+    check("\n800 40\n51200 40\ne\n200 400\n12800 400\ne\n" in peers_bench.plot(RESULTS), peers_bench.plot(RESULTS))
 
 
 def picture(directory):
@@ -179,7 +183,7 @@ def cleaning(directory):
     try:
         with peers.Place(tap.BUILD, directory) as place:
             server = place.serve(0, ["sleep", "100"])
-            peers.output(["sh", "-c", "echo it is lost >&2; exit 1"])
+            host.output(["sh", "-c", "echo it is lost >&2; exit 1"])
     except Problem as problem:
         check(str(problem).endswith("exit 1: it is lost\n"), f"it said {problem}")
     else:
@@ -189,5 +193,5 @@ def cleaning(directory):
 
 
 if __name__ == "__main__":
-    tap.run([counting, same_load, planning, pausing, turns, table, other_rows, points, picture, refusals, cleaning],
+    tap.run([counting, same_load, planning, pausing, turns, table, other_rows, disturbed, points, picture, refusals, cleaning],
             tempfile.TemporaryDirectory)

@@ -1,1 +1,0 @@
-benchmarks/systems.py
