@@ -19,4 +19,4 @@ bench_tests = {
   },
 }
 
-executable('wire', 'wire.c', dependencies: qr_base_dep) # for scripts/bench-network
+executable('wire', 'wire.c', dependencies: qr_base_dep) # for `scripts/bench network`

@@ -1,5 +1,5 @@
 /*
- * A link with delay and loss for scripts/bench-network, also on kernels without netem. The program
+ * A link with delay and loss for scripts/bench network, also on kernels without netem. The program
  * creates the TUN devices `near` and `far`, and carries packets between them until it is killed.
  * The devices have no offloads, so each packet is lost on its own, for TCP as for UDP.
  */

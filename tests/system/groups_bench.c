@@ -1,5 +1,5 @@
 /*
- * Measures conditional appends and consumer groups through libquorate, for scripts/bench-groups.
+ * Measures conditional appends and consumer groups through libquorate, for `scripts/bench groups`.
  * Usage: groups-bench ENDPOINTS CLUSTER; the cluster has the empty logs one, two and wide.
  *
  * Each member has its own client, and one thread serves them all from an event loop.

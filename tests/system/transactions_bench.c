@@ -4,8 +4,8 @@
  *
  * Usage: transactions-bench ENDPOINTS CLUSTER [TRANSACTORS RATE SECONDS]
  *
- * The short form prints latencies, for scripts/bench-groups. The long form is the load of
- * scripts/bench-peers: it works and prints like tests/bench/peers/load.go, with a lane for each
+ * The short form prints latencies, for `scripts/bench groups`. The long form is the load of
+ * `scripts/bench peers`: it works and prints like tests/bench/peers/load.go, with a lane for each
  * transactor. A RATE above 0 is an open loop of the first transactor.
  */
 #include <quorate_transactions.h>

@@ -1,5 +1,5 @@
 /*
- * libraft for scripts/bench-peers: a replica with the library's own disk and network code.
+ * libraft for `scripts/bench peers`: a replica with the library's own disk and network code.
  *
  *   libraft serve DIR BYTES ID ADDRESS ADDRESS ADDRESS BATCHES RECORDS RECORDS_PER_ENTRY SECONDS
  *   libraft count DIR BYTES

@@ -1,4 +1,4 @@
-// The load of scripts/bench-peers for a server; built together with the file of one peer.
+// The load of `scripts/bench peers` for a server; built together with the file of one peer.
 //
 // Usage: PROGRAM [FLAG...] BATCHES RECORDS BYTES SECONDS ADDRESS...
 //

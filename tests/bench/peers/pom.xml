@@ -1,4 +1,4 @@
-<!-- The Kafka broker that scripts/bench-peers measures. Maven only copies its jars. tests/system/java/pom.xml inherits from this file. -->
+<!-- The Kafka broker that `scripts/bench peers` measures. Maven only copies its jars. tests/system/java/pom.xml inherits from this file. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>quorate</groupId>

@@ -232,7 +232,7 @@ public class Cases {
     System.out.print(logged);
   }
 
-  // ---- for scripts/bench-kafka ----
+  // ---- for `scripts/bench kafka` ----
 
   /** Appends a record to each partition, so that all leaders and followers of a new topic are at work. */
   static void prime(String servers, String topic) throws Exception {
