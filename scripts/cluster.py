@@ -15,6 +15,8 @@ import socket
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable, Iterable
+from typing import Any
 
 
 FILL_ROUND_S = 4
@@ -23,6 +25,10 @@ FILL_ROUNDS_MAX = 60
 
 class Problem(Exception):
     """Something a person should read; no traceback."""
+
+
+class Timeout(Problem):
+    """A wait has reached its bound, which a busy machine can cause."""
 
 
 def _first_client_port():
@@ -71,7 +77,7 @@ class Ports:
         self._claim.close()
 
 
-def wait_for(condition, timeout_s, what):
+def wait_for(condition, timeout_s, what, error=Timeout):
     """Until condition() is true; its value."""
     start = time.monotonic()
     while True:
@@ -80,8 +86,13 @@ def wait_for(condition, timeout_s, what):
             return value
         waited_s = time.monotonic() - start
         if waited_s > timeout_s:
-            raise Problem(f"{what}: not within {timeout_s} s")
+            raise error(f"{what}: not within {timeout_s} s")
         time.sleep(min(max(waited_s / 25, 0.02), 0.1))  # most conditions start a program, so a long wait asks less often
+
+
+def wait_for_data(condition: Callable[[], Any], timeout_s: float, what: str) -> Any:
+    """Like wait_for, for a condition on records or offsets. They may be lost or wrong, so the error is no Timeout, and no test is repeated for it."""
+    return wait_for(condition, timeout_s, what, Problem)
 
 
 def freeze(process: subprocess.Popen) -> None:
@@ -352,6 +363,23 @@ class Cluster:
         return wait_for(lambda: (self.group(log, partition) or {}).get("leader"), timeout_s,
                         f"a leader of {log}")
 
+    def wait_new_leader(self, old: int, log: str = "demo", partition: int = 0) -> int:
+        """Wait until a node other than `old` leads, and return that node. `old` may be stopped, or may still believe that it leads."""
+
+        def others() -> list[int]:
+            return [node for node, replica in self.replicas(log, partition).items() if node != old and replica["role"] == "leader"]
+
+        return wait_for(others, 60, f"a leader other than node {old}")[0]
+
+    def wait_healthy(self, timeout_s: float = 60) -> None:
+        """Wait until `quorate status` succeeds. Every partition then has a leader."""
+        wait_for(lambda: self.quorate("status", check=False).returncode == 0, timeout_s, "a healthy cluster")
+
+    def wait_everywhere(self, condition: Callable[[int], object], what: str, nodes: Iterable[int] = (), timeout_s: float = 60) -> None:
+        """Wait until a change has reached these nodes, or all: condition(node) holds for each in the same round."""
+        asked = list(nodes) or self.nodes
+        wait_for(lambda: all(map(condition, asked)), timeout_s, what)
+
     def rules(self, log="demo", partition=0):
         """The engine and the commit quorum that are in force; None without a leader, and while the quorum changes."""
         group = self.group(log, partition) or {}
@@ -412,7 +440,7 @@ class Cluster:
             return (len(replicas) == len(self.nodes) and len(tails) == 1 and
                     len(set(next(iter(tails)))) == 1)
 
-        wait_for(same, timeout_s, f"replicas of {log} agree")
+        wait_for_data(same, timeout_s, f"replicas of {log} agree")
 
     def replicas_identical(self):
         """quorate diff over the stopped nodes' directories. Returns (identical, what it printed)."""

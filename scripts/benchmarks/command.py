@@ -84,7 +84,7 @@ def parser_of(subject: str, program: str) -> Parser:
                   epilog="The machine should be idle otherwise. docs/operations/bench.md has the figures.")
   parser.option("--build DIR", str, os.path.join(ROOT, "build"), "the build directory")
   parser.option("--dir DIR", os.path.abspath, None, "where the data goes, which is removed afterwards (default QUORATE_SCRATCH or /var/tmp)")
-  parser.option("--max-stolen PERCENT", at_least(0, float), rounds.Ledger.limit_percent, "repeat or mark a round if the host steals more of its CPU time")
+  parser.option("--max-stolen PERCENT", at_least(0, float), rounds.StolenTime.limit_percent, "repeat or mark a round if the host steals more of its CPU time")
   load(subject).options(parser)
   return parser
 
@@ -113,7 +113,7 @@ def main(argv: list[str]) -> None:
   arguments = parser.parse_args(words)
   arguments.build_as_given = arguments.build
   arguments.build = tap.BUILD = os.path.abspath(arguments.build)
-  rounds.ledger.limit_percent = arguments.max_stolen
+  rounds.stolen_time.limit_percent = arguments.max_stolen
   signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))  # unwinds, which removes the servers and their data
   try:
     if arguments.dir:
@@ -127,5 +127,5 @@ def main(argv: list[str]) -> None:
   except KeyboardInterrupt:
     sys.exit(128 + signal.SIGINT)
   finally:
-    if rounds.ledger.kept:
-      print(f"\n{rounds.ledger.summary()}")
+    if rounds.stolen_time.kept:
+      print(f"\n{rounds.stolen_time.summary()}")

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-from cluster import Cluster, Problem, mortal, wait_for
+from cluster import Cluster, Problem, mortal
 
 from . import ROOT
 
@@ -53,7 +53,7 @@ def cluster(build: str, **options: Any) -> Cluster:
 
 def start_healthy(nodes: Cluster) -> None:
   nodes.start()
-  wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 180, "a healthy cluster")
+  nodes.wait_healthy(180)
 
 
 class Options(ctypes.Structure):

@@ -23,11 +23,11 @@ class Ticks(NamedTuple):
 
   def is_disturbed(self) -> bool:
     """One tick is forgiven: the counter is rounded down, so a stolen microsecond can advance it."""
-    return Ticks(self.stolen - 1, self.total).percent() > ledger.limit_percent
+    return Ticks(self.stolen - 1, self.total).percent() > stolen_time.limit_percent
 
 
 @dataclasses.dataclass
-class Ledger:
+class StolenTime:
   limit_percent: float = 10
   kept: list[tuple[str, Ticks]] = dataclasses.field(default_factory=list)
   repeated: int = 0
@@ -39,7 +39,7 @@ class Ledger:
                       f"Rounds: {len(self.kept)}, repeated: {self.repeated}, disturbed: {len(marks)}.", *marks])
 
 
-ledger = Ledger()
+stolen_time = StolenTime()
 
 
 def read_ticks() -> Ticks:
@@ -63,8 +63,8 @@ def measure(name: str, action: Callable[[], T], repeatable: bool = True, before:
     say(f"{name}: the host stole {ticks.percent():.0f} % of the CPU time; {'repeating' if remaining else 'marking'} the round")
   else:
     ticks, result = min(attempts, key=lambda attempt: attempt[0].percent())
-  ledger.kept.append((name, ticks))
-  ledger.repeated += len(attempts) > 1
+  stolen_time.kept.append((name, ticks))
+  stolen_time.repeated += len(attempts) > 1
   return result
 
 
@@ -75,7 +75,7 @@ def series(name: str, count: int, action: Callable[[], T], **how: Any) -> list[T
 def figures(name: str, action: Callable[[], dict[str, Any]], **how: Any) -> dict[str, Any]:
   """Measure a round for a JSON file, and add the stolen share to its figures."""
   result = measure(name, action, **how)
-  ticks = ledger.kept[-1][1]
+  ticks = stolen_time.kept[-1][1]
   return {**result, "stolen_percent": ticks.percent(), "disturbed": ticks.is_disturbed()}
 
 

@@ -9,7 +9,7 @@ import time
 
 import tap
 import tickets
-from cluster import Daemons, mortal, wait_for
+from cluster import Daemons, mortal, wait_for, wait_for_data
 from forwarder import Forwarder, Outside
 from tap import check, equal
 from tickets import LIFE_S, PATIENCE_S
@@ -64,7 +64,7 @@ def running(process):
 
 def replaced():
     """a writer and a reader outside keep getting tickets after the only node and daemon that they knew are replaced"""
-    settings = {**tap.PATIENT, "control": {"nodes": "1"}, "security": {"ticket_life": f"{LIFE_S}s"}, "node 1": {"advertise": public(1)}}
+    settings = {"control": {"nodes": "1"}, "security": {"ticket_life": f"{LIFE_S}s"}, "node 1": {"advertise": public(1)}}
     with contextlib.ExitStack() as stack:
         outside = stack.enter_context(Outside())
         forwarder = stack.enter_context(Forwarder(outside))
@@ -88,7 +88,7 @@ def replaced():
 
         def round_trip():
             goal = os.path.getsize(path) + writer.stdin.write(b"record\n")
-            wait_for(lambda: os.path.getsize(path) >= goal, PATIENCE_S, "the reader has the record")
+            wait_for_data(lambda: os.path.getsize(path) >= goal, PATIENCE_S, "the reader has the record")
 
         round_trip()
         os.makedirs(nodes.data(2))

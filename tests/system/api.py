@@ -11,7 +11,7 @@ import time
 import contract
 import services
 import tap
-from cluster import Problem, wait_for
+from cluster import Problem
 from controld import Daemons
 from tap import check, diag, equal
 
@@ -22,15 +22,14 @@ TOGETHER = 8
 
 @contextlib.contextmanager
 def make():
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes:
         nodes.start()
         nodes.leader("_control")
         nodes.leader()
         with Daemons(nodes) as daemons:
             daemons.start()
             try:
-                wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in nodes.nodes),
-                         60, "all daemons ready")
+                daemons.wait_ready()
                 yield daemons
             except Problem:
                 for node in nodes.nodes:
@@ -98,7 +97,7 @@ def a_daemon_dies_in_the_midst(daemons):
     equal(answer.status, 201, repr(answer))  # node 3 learns of the log from its peers
     daemons.start(3)
     equal(daemons.api(1).ask("post", "/v1/logs", {"log": "survivor"}, headers).status, 201, "once daemon 3 is back")
-    wait_for(lambda: daemons.api(3).send("get", "/readyz").status == 200, 60, "daemon 3 ready")
+    daemons.wait_ready(3)
     equal(logs_of(daemons.api(3))["survivor"]["partitions"][0]["group"], answer.json["partitions"][0]["group"], "its group")
 
 

@@ -25,8 +25,8 @@ def records(site, node=1):
 
 
 def wait_record(site, **members):
-    return cluster.wait_for(lambda: next((record for record in records(site) if members.items() <= record.items()),
-                                         None), 120, f"a record with {members}")
+    return cluster.wait_for_data(lambda: next((record for record in records(site) if members.items() <= record.items()),
+                                              None), 120, f"a record with {members}")
 
 
 def http_side(site):
@@ -50,7 +50,7 @@ def http_side(site):
     text = json.dumps(records(site))
     for hidden in (secret, token.split(".")[2], "correct horse", "rehearsed", "getAudit"):
         check(hidden not in text, f"'{hidden}' is in the audit log")
-    cluster.wait_for(lambda: site.metric("quorate_control_denials_total", 2, '"forbidden"') == 1, 60, "the count")
+    cluster.wait_for_data(lambda: site.metric("quorate_control_denials_total", 2, '"forbidden"') == 1, 60, "the count")
 
 
 def node_side(site):
@@ -128,7 +128,7 @@ def flood(site):
     def of_flood():
         return [record for record in records(site)[before:] if record["action"] in ("getLog", "others")]
 
-    cluster.wait_for(lambda: sum(record["count"] for record in of_flood()) == FLOOD, 120, "all of them counted")
+    cluster.wait_for_data(lambda: sum(record["count"] for record in of_flood()) == FLOOD, 120, "all of them counted")
     diag(f"{FLOOD} refusals in {seconds:.1f} s: {len(of_flood())} records")
     check(len(of_flood()) <= 65 * (seconds + 3), f"{len(of_flood())} records")
 

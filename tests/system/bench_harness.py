@@ -65,7 +65,7 @@ def played(directory, *attempts):
 
   steps = advance()
   next(steps)
-  with mock.patch.multiple(rounds, STAT=stat, ledger=rounds.Ledger()), contextlib.redirect_stderr(io.StringIO()):
+  with mock.patch.multiple(rounds, STAT=stat, stolen_time=rounds.StolenTime()), contextlib.redirect_stderr(io.StringIO()):
     yield lambda: next(steps)
   equal(list(steps), [], "attempts that did not run")
 

@@ -105,7 +105,7 @@ def pausing(directory):
 
     systems = {"a": peers.System("a", start, lasting=True), "b": peers.System("b", lambda *given: start(*given))}
     arguments = options(rows="1", rounds=2, dir=directory)
-    rounds.ledger.limit_percent = 100  # a repeated round would be seen twice
+    rounds.stolen_time.limit_percent = 100  # a repeated round would be seen twice
     before = os.listdir(directory)
     with unittest.mock.patch.dict(peers.SYSTEMS, systems), unittest.mock.patch("os.sync"):
         list(peers_bench.take_turns(peers_bench.plan(["a", "b"], arguments), arguments))

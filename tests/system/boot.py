@@ -255,7 +255,7 @@ def output_that_nobody_reads():
                 # pylint: disable-next=consider-using-with
                 daemons[program] = subprocess.Popen(mortal(command(nodes, program)), stdin=subprocess.DEVNULL,
                                                     stdout=writer, stderr=writer)
-            wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 60, "a healthy node")
+            nodes.wait_healthy()
             wait_for(lambda: is_serving(os.path.join(nodes.directory, "run", "control-1.sock")), 60, "the API")
             nodes.quorate("append", "demo", input=b"x\n")
             check(os.get_blocking(writer), "the pipe is not ours alone: others still wait for room in it")
@@ -279,7 +279,7 @@ def a_terminal_of_another_user():
         with subprocess.Popen(mortal([*restricted, *command(nodes, "quorated")]), stdin=subprocess.DEVNULL,
                               stdout=terminal, stderr=terminal) as node:
             try:
-                wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 60, "a healthy node")
+                nodes.wait_healthy()
                 check(os.get_blocking(terminal), "the shell's terminal no longer blocks")
             finally:
                 node.kill()

@@ -13,7 +13,7 @@ import tap
 from tap import equal
 
 PAGE = {"Accept": "application/json"}
-SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3"}}
+SETTINGS = {"control": {"nodes": "1,2,3"}}
 
 
 class Site:

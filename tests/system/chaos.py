@@ -22,7 +22,7 @@ import lab
 from chaos_clients import ABSENT, IN_DOUBT, Reader, Writer, judge
 from chaos_members import LOG, Group, judge_group
 from chaos_operator import PATIENCE_S, Operator, address_of
-from cluster import Daemons, wait_for
+from cluster import Daemons, wait_for, wait_for_data
 from tap import check, diag, equal
 
 LOGS = {"wide": ("--partitions", 3, "--engine", "paxos"), "kept": ("--retention-bytes", "4M", "--replicas", 4, "--commit-quorum", 2), "idle": ()}
@@ -171,7 +171,7 @@ class Chaos:
       for reader in self.readers:
         final = Reader("final reader", client, reader.log, deleted="skip")
         final.work()
-        wait_for(lambda: reader.check() or reader.next == final.next, PATIENCE_S, f"the {reader.name} reaches the end")
+        wait_for_data(lambda: reader.check() or reader.next == final.next, PATIENCE_S, f"the {reader.name} reaches the end")
         reader.finish(PATIENCE_S)
         results = {writer.name: writer.results for writer in self.writers if writer.log == reader.log}
         first = {partition: at.start for partition, at in final.consumer.positions().items()}

@@ -14,7 +14,7 @@ import subprocess
 import time
 
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from tap import check, equal
 
 OK, FAILED, USAGE, UNHEALTHY = 0, 1, 2, 3
@@ -112,7 +112,7 @@ def follow(nodes):
         wait_for(started, 60, "the reader to begin")
         for number in range(5):
             nodes.quorate("append", "demo", input=b"follow %d\n" % number)
-            wait_for(lambda n=number: sees(b"follow %d\n" % n), 60, f"record {number} followed")
+            wait_for_data(lambda n=number: sees(b"follow %d\n" % n), 60, f"record {number} followed")
         reader.send_signal(signal.SIGINT)
         equal(reader.wait(60), OK, "exit status after SIGINT")
     begin = nodes.end()
@@ -161,7 +161,7 @@ def interrupted(nodes):
     with ended(process):
         process.stdin.write(b"a\nb\nc\n")
         process.stdin.flush()
-        wait_for(lambda: nodes.end() == begin + 3, 60, "three records, with the input still open")
+        wait_for_data(lambda: nodes.end() == begin + 3, 60, "three records, with the input still open")
         process.send_signal(signal.SIGINT)
         process.wait(60)
         summary = json.loads(process.stdout.read())
@@ -320,7 +320,7 @@ def help_texts(nodes):
 
 def node_away(nodes):
     """status with a node away: exit 3, and it says which; healthy again when it is back"""
-    wait_for(lambda: nodes.quorate("status", check=False).returncode == OK, 60, "healthy")
+    nodes.wait_healthy()
     victim = nodes.leader()
     nodes.kill(victim)
     done = nodes.quorate("status", check=False)
@@ -330,7 +330,7 @@ def node_away(nodes):
     equal(done.returncode, UNHEALTHY, "exit status of status -o json")
     equal(json.loads(done.stdout)["healthy"], False, "healthy")
     nodes.start(victim)
-    wait_for(lambda: nodes.quorate("status", check=False).returncode == OK, 60, "healthy again")
+    nodes.wait_healthy()
 
 
 if __name__ == "__main__":

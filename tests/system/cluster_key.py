@@ -17,7 +17,7 @@ from traffic import Stream, verify
 @contextlib.contextmanager
 def two_files(**options):
     """Node 3 is as if on another machine. Gives the cluster, its operator, and that node's key file."""
-    with tap.small_cluster(tap.PATIENT, **options) as nodes:
+    with tap.small_cluster(**options) as nodes:
         other = os.path.join(nodes.directory, "other.key")
         nodes.prefixes[3] = ("env", f"QUORATE_SECURITY_KEY={other}", f"QUORATE_SECURITY_MODE={options.get('security', 'off')}")
         with contextlib.suppress(FileNotFoundError):

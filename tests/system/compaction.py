@@ -13,7 +13,7 @@ from kafka.record.memory_records import MemoryRecords
 
 import gateways
 import tap
-from cluster import Daemons, wait_for
+from cluster import Daemons, wait_for, wait_for_data
 from tap import check, equal
 
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}, "storage": {"snapshot": "2M", "segments_ahead": "1"}}
@@ -46,7 +46,7 @@ def read(site, log, *options):
 
 
 def await_offsets(site, log, offsets):
-  wait_for(lambda: [record["offset"] for record in read(site, log)] == offsets, 120, f"{log} has only the offsets {offsets}")
+  wait_for_data(lambda: [record["offset"] for record in read(site, log)] == offsets, 120, f"{log} has only the offsets {offsets}")
 
 
 def fetch_all(site, topic, offset, end):
@@ -116,7 +116,7 @@ def kafka(site):
   equal([record[1:3] for record in before[4:]], [(b"a", None), (b"b", b""), (b"c", b"2"), (b"e", None)], "the newest records")
   transaction((b"d", b"undecided"))
   alter(site, "table", "--compaction", "on", "--compact-every", "1s")
-  wait_for(lambda: fetch_all(site, "table", 0, 9) == before[3:], 120, "the compacted records")
+  wait_for_data(lambda: fetch_all(site, "table", 0, 9) == before[3:], 120, "the compacted records")
   producer.abort_transaction(60)
   alter(site, "table", "--tombstone-age", "1s")
   await_offsets(site, "table", [3, 5, 6])

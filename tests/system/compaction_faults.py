@@ -10,7 +10,7 @@ import shutil
 import subprocess
 
 import tap
-from cluster import mortal, wait_for
+from cluster import mortal, wait_for, wait_for_data
 from segments import wait_settled
 from tap import check, equal
 
@@ -86,7 +86,7 @@ def faults(nodes):
       table.stop_cleaner()
       table.cleaners.append(start_cleaner(nodes))
     table.stop_cleaner()
-    wait_for(table.is_compact, 300, "only the live records are left")
+    wait_for_data(table.is_compact, 300, "only the live records are left")
   finally:
     while table.cleaners:
       table.stop_cleaner()

@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import retention
 import tap
-from cluster import freeze, mortal, wait_for
+from cluster import freeze, mortal, wait_for, wait_for_data
 from tap import check, diag, equal
 
 CLIENT = os.path.join(tap.SOURCE, "dataplane/client")
@@ -216,13 +216,13 @@ def the_standby_takes_over(nodes):
     first = wait_for(lambda: next((port for port in copies if call(port, "colour", b"red") == b""), None), 60, "a primary")
     second, = set(copies) - {first}
     freeze(copies[first])
-    wait_for(lambda: call(second, "colour") == b"red", 60, "the standby takes over")
+    wait_for_data(lambda: call(second, "colour") == b"red", 60, "the standby takes over")
     wait_for(lambda: call(second, "colour", b"blue") == b"", 60, "a write")
     copies[first].send_signal(signal.SIGCONT)
     check(call(first, "colour") in (503, b"blue"), "the old primary returns an old value")
     copies[second].kill()
     start = time.monotonic()
-    wait_for(lambda: call(first, "colour") == b"blue", 60, "the first copy takes over again")
+    wait_for_data(lambda: call(first, "colour") == b"blue", 60, "the first copy takes over again")
     diag(f"it took {time.monotonic() - start:.2f} s")
     wait_for(lambda: call(first, "size") == 404, 60, "a key that was never set is not found")
 

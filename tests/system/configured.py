@@ -11,7 +11,7 @@ from controld import Daemons
 from tap import check, equal
 
 PATIENCE_S = 60
-SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3"}, "log demo": {"replicas": "1,2,3", "standby": "4"},
+SETTINGS = {"control": {"nodes": "1,2,3"}, "log demo": {"replicas": "1,2,3", "standby": "4"},
             "log lazy": {"replicas": "1,2,3", "durability": "memory"}}
 
 

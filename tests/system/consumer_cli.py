@@ -11,7 +11,7 @@ import termios
 import time
 
 import tap
-from cluster import freeze, wait_for
+from cluster import freeze, wait_for, wait_for_data
 from keyed_cli import FAILED, OK, USAGE, numbered, refused, running
 from tap import check, equal
 
@@ -95,7 +95,7 @@ def an_outage(nodes):
   def ship(first):
     nodes.quorate("append", "lasting", input=numbered(first, first + 100))
     with open(path, "rb") as out:
-      wait_for(lambda: set(numbers(os.pread(out.fileno(), 1 << 20, 0))) == set(range(first + 100)), 60, f"the records from {first}")
+      wait_for_data(lambda: set(numbers(os.pread(out.fileno(), 1 << 20, 0))) == set(range(first + 100)), 60, f"the records from {first}")
 
   with open(path, "ab") as out, contextlib.ExitStack() as stack:
     def join():

@@ -17,8 +17,7 @@ from tap import check, diag, equal
 from traffic import Stream, verify
 
 PATIENCE_S = 90
-SETTINGS = {**tap.PATIENT,
-            "control": {"nodes": "1,2,3,4,5"},
+SETTINGS = {"control": {"nodes": "1,2,3,4,5"},
             "log demo": {"replicas": "1", "standby": "2,3,4,5"},
             "log weak": {"replicas": "3,4,5", "standby": "1,2"}}
 

@@ -6,7 +6,7 @@ import os
 import subprocess
 
 import tap
-from cluster import wait_for
+from cluster import wait_for_data
 from tap import check, equal
 
 LOG = "_control"
@@ -19,7 +19,7 @@ def make():
 
 def read(nodes):
     """What is committed; a new leader knows that once it has committed something itself."""
-    wait_for(lambda: nodes.end(LOG) >= LINES.count(b"\n"), 60, "the records committed")
+    wait_for_data(lambda: nodes.end(LOG) >= LINES.count(b"\n"), 60, "the records committed")
     return nodes.quorate("read", LOG, "--from", "start").stdout
 
 

@@ -10,7 +10,7 @@ import shutil
 import services
 import smalldisk
 import tap
-from cluster import Problem, wait_for
+from cluster import Problem, wait_for, wait_for_data
 from controld import Daemons
 from tap import Skip, check, equal
 
@@ -37,12 +37,12 @@ def add_interval(daemons, node):
     def complete():
         records = nodes.quorate("read", LOG, "--from", str(end)).stdout.splitlines()
         return any(record.startswith(b'{"checkpoint"') and json.loads(record)["checkpoint"][-1] for record in records)
-    services.wait_ready(daemons, node)
+    daemons.wait_ready(node)
     wait_for(complete, PATIENCE_S, "a checkpoint")
 
 
 def state_at(daemons, node):
-    services.wait_ready(daemons, node)
+    daemons.wait_ready(node)
     return {log["log"]: log["retention_bytes"] for log in daemons.api(node).get("/v1/logs")["logs"]}
 
 
@@ -87,7 +87,7 @@ def events_begin_at_the_start(daemons):
         done = daemons.cluster.quorate("events", "--from", "0", "-o", "json", check=False)
         check(done.returncode == 0 or (done.stdout and b"does not have offset" in done.stderr), f"events said {done.stderr}")
         return done.returncode == 0 and [json.loads(line) for line in done.stdout.splitlines()]
-    events = wait_for(read_all, PATIENCE_S, "all events")
+    events = wait_for_data(read_all, PATIENCE_S, "all events")
     equal({tuple(sorted(event)) for event in events if event.get("type") == "checkpoint"}, {("offset", "outcome", "type")}, "members")
 
 
@@ -128,7 +128,7 @@ def cluster_on_images():
     """Gives the daemons and the disks of a cluster whose nodes have small file systems of their own."""
     if reason := smalldisk.unavailable():
         raise Skip(reason)
-    settings = {**tap.PATIENT, **SETTINGS, "control": {"nodes": "1,2,3"}}
+    settings = {**SETTINGS, "control": {"nodes": "1,2,3"}}
     with tap.small_cluster(settings) as nodes, contextlib.ExitStack() as stack:
         disks = []
         for node in nodes.nodes:
@@ -141,7 +141,7 @@ def cluster_on_images():
         daemons = stack.enter_context(Daemons(nodes))
         nodes.start()
         daemons.start()
-        services.wait_ready(daemons)
+        daemons.wait_ready()
         yield daemons, disks
 
 

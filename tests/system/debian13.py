@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The README's first steps, the packages and the library for arm64, on a new Debian 13.
 
-Each test builds the tree once, so CI has time only for the first, which --first selects.
+Each test builds the tree once, so scripts/test has time only for the first, which --first selects.
 """
 
 import contextlib

@@ -142,7 +142,7 @@ def founders():
 
 def older_copy():
     """an older copy of a directory is noticed by the leader, although nobody appends"""
-    with tap.small_cluster(tap.PATIENT) as nodes:
+    with tap.small_cluster() as nodes:
         nodes.start()
         append(nodes, "one")
         nodes.wait_converged()

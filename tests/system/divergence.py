@@ -8,7 +8,7 @@ import os
 import shutil
 
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from tap import check, diag, equal
 
 SAME = 200  # records at the beginning of both histories
@@ -49,7 +49,7 @@ def wait_found(nodes) -> None:
         check("HAS DIVERGED" not in said or FOUND in said, f"another node is named: {said}")
         return f"from record {SAME} " in said
 
-    wait_for(is_told, 60, "status names the first record")
+    wait_for_data(is_told, 60, "status names the first record")
     code, said = problems(nodes)
     diag(said.splitlines()[0])
     equal(code, 3, "exit status")
@@ -57,7 +57,7 @@ def wait_found(nodes) -> None:
 
 def other_files_are_found() -> None:
     """a node with the files of another history is named with the first record that differs, also after restarts"""
-    with tap.small_cluster(tap.PATIENT) as nodes:
+    with tap.small_cluster() as nodes:
         aside = os.path.join(nodes.directory, "aside")
         nodes.start()
         nodes.quorate("append", "demo", input=lines("same", SAME))

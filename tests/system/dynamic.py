@@ -13,7 +13,7 @@ import subprocess
 import time
 
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from tap import check, equal
 
 FIRST = 65536
@@ -21,7 +21,7 @@ LINES = b"".join(b"line %d\n" % number for number in range(500))
 
 
 def make():
-    return tap.small_cluster(nodes=3, settings={**tap.PATIENT, "control": {"nodes": "1,2,3", "spare": 3}})
+    return tap.small_cluster(nodes=3, settings={"control": {"nodes": "1,2,3", "spare": 3}})
 
 
 @contextlib.contextmanager
@@ -60,7 +60,7 @@ def listed(nodes, node):
 
 
 def read(nodes, log):
-    wait_for(lambda: nodes.end(log) >= LINES.count(b"\n"), 60, f"the records of {log} committed")
+    wait_for_data(lambda: nodes.end(log) >= LINES.count(b"\n"), 60, f"the records of {log} committed")
     return nodes.quorate("read", log, "--from", "start").stdout
 
 
@@ -351,7 +351,7 @@ def a_backup_has_it(nodes):
 def who_was_removed_has_no_vote():
     """A host that was removed and is made one again helps no old voter to lead without the records"""
     founders, everybody = "1,2,3", "1,2,3,4"
-    with tap.small_cluster(nodes=4, logs=(), settings={**tap.PATIENT, "control": {"nodes": founders, "spare": 1}}) as nodes:
+    with tap.small_cluster(nodes=4, logs=(), settings={"control": {"nodes": founders, "spare": 1}}) as nodes:
         nodes.start()
         tell(nodes, opening(FIRST, "moves"))
         nodes.leader("moves")
@@ -378,7 +378,7 @@ def who_was_removed_has_no_vote():
 
 def a_configured_log_moves():
     """A log of the configuration is moved to a node that the file does not name, and stays there"""
-    settings = {**tap.PATIENT, "control": {"nodes": "1", "spare": 1}, "log fixed": {"replicas": "1,2,3"}}
+    settings = {"control": {"nodes": "1", "spare": 1}, "log fixed": {"replicas": "1,2,3"}}
     with tap.small_cluster(nodes=4, logs=(), settings=settings) as nodes:
         def told(hosts):
             tell(nodes, opening(1, "fixed", hosts=hosts, rest="quorum - -"))

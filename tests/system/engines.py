@@ -25,7 +25,7 @@ def refuses_appends(nodes, timeout_s=3):
 
 def rules_change_under_load():
   """A secured log changes its engine and its quorum back and forth, and clients notice nothing"""
-  with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, nodes=4, security="required", engine="raft") as nodes, Daemons(nodes) as daemons:
+  with tap.small_cluster({"control": {"nodes": "1,2,3"}}, nodes=4, security="required", engine="raft") as nodes, Daemons(nodes) as daemons:
     nodes.start()
     daemons.start(1, 2)
     with Stream(nodes, "one", rate=1000) as stream:

@@ -188,7 +188,7 @@ def fewer_sessions():
         expect(ask(nodes, "status"), 3, "more sessions", "CONFIG")
         nodes.stop()
         nodes.start()
-        tap.cluster.wait_for(lambda: nodes.end() == 20, 60, "the 20 records committed")
+        tap.cluster.wait_for_data(lambda: nodes.end() == 20, 60, "the 20 records committed")
 
 
 def timed(call):

@@ -22,7 +22,7 @@ sys.path.insert(0, os.path.join(tap.SOURCE, "dataplane/client/python"))
 import quorate  # noqa: E402
 
 PATIENCE_S = 90
-SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3"}}
+SETTINGS = {"control": {"nodes": "1,2,3"}}
 
 
 @contextlib.contextmanager

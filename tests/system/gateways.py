@@ -23,7 +23,7 @@ from kafka.record.memory_records import MemoryRecords
 from kafka.record.util import calc_crc32c
 
 import tap
-from cluster import Problem, mortal, wait_for
+from cluster import Problem, mortal, wait_for, wait_for_data
 from tap import equal
 
 NO_PRODUCER = (-1, -1, -1)
@@ -75,7 +75,7 @@ class Gateways:
       return {broker[0] for broker in connection.ask(MetadataRequest[1]([])).brokers}
 
   def wait_agreed(self):
-    wait_for(lambda: all(self.brokers(node) == set(self.processes) for node in self.processes), 60, "the gateways agree on who runs")
+    self.nodes.wait_everywhere(lambda node: self.brokers(node) == set(self.processes), "the gateways agree on who runs", self.processes)
 
   def kill(self, node):
     process = self.processes.pop(node)
@@ -123,7 +123,7 @@ class Gateways:
 
 @contextlib.contextmanager
 def running(logs, settings=None, **options):
-  with tap.small_cluster({**tap.PATIENT, **(settings or {})}, logs=logs, **options) as nodes:
+  with tap.small_cluster(settings, logs=logs, **options) as nodes:
     gateways = Gateways(nodes)
     nodes.start()
     nodes.leader(logs[0].partition(":")[0])
@@ -233,7 +233,7 @@ class Connection:
       error, end, data = self.receive_fetch()[partition]
       return (error, end, data) if error or data or end == offset else None
 
-    return wait_for(answer, 60, f"a fetch of {topic} at {offset}")
+    return wait_for_data(answer, 60, f"a fetch of {topic} at {offset}")
 
   def read(self, topic, end, partition=0):
     """The values before `end`."""

@@ -9,7 +9,7 @@ import time
 from ctypes import byref, c_char_p, c_size_t, c_uint32, c_uint64, c_void_p
 
 import tap
-from cluster import wait_for
+from cluster import wait_for_data
 from tap import check, equal
 
 sys.path.insert(0, os.path.join(tap.SOURCE, "dataplane/client/python"))
@@ -232,7 +232,7 @@ def the_coordinator_dies(nodes):
   nodes.kill_all()
   nodes.start()
   with Client(nodes, "wide") as operator:
-    wait_for(lambda: operator.offsets(b"g") == [10] * 40, 60, "the offsets")
+    wait_for_data(lambda: operator.offsets(b"g") == [10] * 40, 60, "the offsets")
 
 
 if __name__ == "__main__":

@@ -35,7 +35,7 @@ class Site:
   """The cluster, its daemons, and a writer that began when there was one node."""
 
   def __init__(self, stack):
-    self.nodes = stack.enter_context(tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1"}, "node 1": {"rack": RACKS[1]}}, nodes=1, security="required"))
+    self.nodes = stack.enter_context(tap.small_cluster({"control": {"nodes": "1"}, "node 1": {"rack": RACKS[1]}}, nodes=1, security="required"))
     self.daemons = stack.enter_context(Daemons(self.nodes))
     self.nodes.start()
     self.daemons.start()

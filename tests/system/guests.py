@@ -24,7 +24,7 @@ FEW = {"storage": {"sessions": str(SESSIONS)}}
 @contextlib.contextmanager
 def small_table():
     """A cluster that has a leader, and keeps it, with room for few sessions."""
-    with tap.small_cluster({**tap.PATIENT, **FEW}) as nodes:
+    with tap.small_cluster(FEW) as nodes:
         nodes.start()
         nodes.leader()
         yield nodes

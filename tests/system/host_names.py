@@ -8,7 +8,7 @@ import subprocess
 
 import tap
 import tickets
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from next_daemon import Played
 from service_library import Services
 from tap import check, equal
@@ -97,7 +97,7 @@ def moved(nodes):
         place(nodes, 2)
         nodes.start()
         call(lib.quorate_append_wait, producer, b"moved", ctypes.c_size_t(5), None)
-        wait_for(lambda: has(paths[0], "moved"), PATIENCE_S, "the reader has the record")
+        wait_for_data(lambda: has(paths[0], "moved"), PATIENCE_S, "the reader has the record")
         wait_for(lambda: has(paths[1], "127.0.2.2"), PATIENCE_S, "the command shows the new addresses")
 
 

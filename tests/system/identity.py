@@ -51,7 +51,7 @@ class As:
 
 @contextlib.contextmanager
 def old_cluster():
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
         os.environ["XDG_CONFIG_HOME"] = nodes.directory
         nodes.start()
         daemons.start()

@@ -13,13 +13,13 @@ import subprocess
 
 import tap
 import webdriver
-from cluster import mortal, wait_for
+from cluster import mortal
 from controld import Daemons
 from tap import Skip, check, equal
 from traffic import Stream, verify
 
 NODES = (1, 2, 3)
-CONTROL = {**tap.PATIENT, "control": {"nodes": "1,2,3"}}
+CONTROL = {"control": {"nodes": "1,2,3"}}
 FAILED, UNHEALTHY = 1, 3
 
 
@@ -39,8 +39,7 @@ def make():
         nodes.start()
         nodes.leader()
         daemons.start()
-        wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in NODES), 60,
-                 "all control daemons ready")
+        daemons.wait_ready()
         yield daemons
 
 
@@ -133,7 +132,7 @@ def page(daemons):
 def mixed():
     """nodes of both families in one cluster: whoever leads, and whomever a client knows, records are kept"""
     need_ipv6()
-    with tap.small_cluster(tap.PATIENT, addresses={1: "[::1]", 3: "[::1]"}) as nodes:
+    with tap.small_cluster(addresses={1: "[::1]", 3: "[::1]"}) as nodes:
         nodes.start()
         nodes.leader()
         with Stream(nodes, "a") as stream:
@@ -155,7 +154,7 @@ def mixed():
 def one_process():
     """one process hosts three nodes at [::1]"""
     need_ipv6()
-    with tap.small_cluster(tap.PATIENT, addresses=dict.fromkeys(NODES, "[::1]"), one_process=True) as nodes:
+    with tap.small_cluster(addresses=dict.fromkeys(NODES, "[::1]"), one_process=True) as nodes:
         nodes.start()
         nodes.leader()
         append_and_read(nodes, nodes.host(2), b"one\ntwo\n")

@@ -29,7 +29,7 @@ PATIENCE_S = 90
 @contextlib.contextmanager
 def beside_a_provider():
     with (tempfile.TemporaryDirectory() as directory, Glewlwyd(directory) as provider,
-          tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1"}}, nodes=1, security="required") as nodes,
+          tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, security="required") as nodes,
           Daemons(nodes) as daemons):
         nodes.start()
         nodes.leader()

@@ -17,7 +17,7 @@ from transacting import abandon
 PATIENCE_S = 90
 # A node says this once its removal is on disk. Daemons mention the removal earlier, about their file.
 IS_TOLD = "runs here, and was removed from the cluster"
-SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3"}}
+SETTINGS = {"control": {"nodes": "1,2,3"}}
 
 
 class Newcomer:
@@ -123,12 +123,12 @@ def another_one_joins(nodes, daemons):
     newcomer.host = nodes.host(1)
     try:
         newcomer.start()
-        wait_for(lambda: all(knows(nodes, node, 5) for node in (2, 3)), PATIENCE_S, "the others know node 5")
+        nodes.wait_everywhere(lambda node: knows(nodes, node, 5), "the others know node 5", (2, 3), PATIENCE_S)
         nodes.quorate("member", "add", "demo", "5", "--kept-up", "0.5", "--no-wait")
         nodes.wait_voter(5, timeout_s=PATIENCE_S)
         with open(f"{newcomer.data}/quorate.ini", encoding="utf-8") as file:
             check("retention_age = 7d" in file.read(), "the retention in its file")
-        wait_for(lambda: daemons.api(2).send("get", "/readyz").status == 200, PATIENCE_S, "daemon 2 ready")
+        daemons.wait_ready(2, timeout_s=PATIENCE_S)
     finally:
         newcomer.stop()
 

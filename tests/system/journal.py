@@ -20,7 +20,7 @@ def identity_version(nodes, node):
 
 def start(nodes):
     nodes.start()
-    wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, PATIENCE_S, "a healthy cluster")
+    nodes.wait_healthy(PATIENCE_S)
 
 
 def append(nodes, word):
@@ -87,4 +87,4 @@ def a_zeroed_journal_is_refused(nodes):
 
 if __name__ == "__main__":
     tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_zeroed_journal_is_refused],
-            lambda: tap.small_cluster(tap.PATIENT, logs=(f"demo:partitions={PARTITIONS}",)))
+            lambda: tap.small_cluster(logs=(f"demo:partitions={PARTITIONS}",)))

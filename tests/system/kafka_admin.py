@@ -115,8 +115,7 @@ def life_of_a_topic(site):
           [("orders", 0), ("events", POLICY), ("_control", UNKNOWN_TOPIC), ("a/b?c", UNKNOWN_TOPIC)], "the deletions")
     equal((replicas_of(site, "orders"), log_of(site, "orders")), (None, None), "the deleted topic")
     # Consecutive connections reach each loop of a gateway. A probe may take one turn, hence the factor.
-    wait_for(lambda: all(replicas_of(site, "orders", node) is None for node in site.nodes.nodes for _ in range(2 * site.loops)), 60,
-             "every loop knows of the deletion")
+    site.nodes.wait_everywhere(lambda node: all(replicas_of(site, "orders", node) is None for _ in range(2 * site.loops)), "every loop knows of the deletion")
 
 
 def placement(site):

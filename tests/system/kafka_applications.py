@@ -13,7 +13,7 @@ from pathlib import Path
 import gateways
 import jvm
 import tap
-from cluster import Daemons, Problem, wait_for
+from cluster import Daemons, Problem, wait_for_data
 from tap import check, equal
 
 LOGS = ("text:partitions=2", "counts", "lines")
@@ -40,7 +40,7 @@ def running():
 
 def wait(site, condition, what):
   try:
-    return wait_for(condition, 180, what)
+    return wait_for_data(condition, 180, what)
   except Problem:
     tap.diag(site.java.run("warnings")[-8000:])
     raise

@@ -11,7 +11,7 @@ import kafka
 
 import gateways
 import tap
-from cluster import mortal, wait_for
+from cluster import mortal, wait_for, wait_for_data
 from tap import check, equal
 
 LOGS = ("codecs", "java", "native", "shared:partitions=4", "static:partitions=2", "faults:partitions=3")
@@ -110,7 +110,7 @@ def cooperative_rebalancing(site):
   wait_for(lambda: len(first.partitions()) == len(second.partitions()) == 2, 60, "each member has two partitions")
   equal((sorted(first.partitions() + second.partitions()), first.revocations), ([0, 1, 2, 3], 2), "the partitions, and how many moved")
   kcat(site, "-P", "-t", "shared", "-K", ":", input=b"".join(b"%d:%d\n" % (number, number) for number in range(400)))
-  wait_for(lambda: len(first.values) + len(second.values) >= 400, 60, "400 records")
+  wait_for_data(lambda: len(first.values) + len(second.values) >= 400, 60, "400 records")
   second.close()
   wait_for(lambda: len(first.partitions()) == 4, 60, "the first member has all partitions again")
   first.close()
@@ -158,7 +158,7 @@ def faults(site):
   stored = read_json(site, "faults")
   for partition in range(3):
     check([int(record["data"]) for record in stored if record["partition"] == partition] == sent[partition::3], f"partition {partition} has other records")
-  wait_for(lambda: len(set(member.values)) == len(sent), 120, "the group has read all records")
+  wait_for_data(lambda: len(set(member.values)) == len(sent), 120, "the group has read all records")
   tap.diag(f"{len(sent)} records; the group read {len(member.values) - len(sent)} again")
   member.close()
 

@@ -16,7 +16,7 @@ import sys
 
 import gateways
 import tap
-from cluster import Daemons, mortal, wait_for
+from cluster import Daemons, mortal, wait_for_data
 from tap import equal
 
 FOLDER = os.path.join(tap.SOURCE, "tests", "system", "ecosystem")
@@ -138,7 +138,7 @@ def rsyslog(site):
       print(text, file=out)
   with subprocess.Popen(mortal([program, "-n", "-iNONE", "-f", os.path.join(directory, "rsyslog.conf")])) as process:
     try:
-      wait_for(lambda: process.poll() is not None or len(read_json(site, "syslog")) >= len(lines), 120, "all lines")
+      wait_for_data(lambda: process.poll() is not None or len(read_json(site, "syslog")) >= len(lines), 120, "all lines")
     finally:
       process.kill()
   equal([record["data"] for record in read_json(site, "syslog")], lines, "what quorate reads")

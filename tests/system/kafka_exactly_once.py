@@ -9,7 +9,7 @@ import confluent_kafka
 
 import gateways
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from tap import check
 
 LOGS = ("input:partitions=3", "output:partitions=3", "kafka.transactions:partitions=4")
@@ -85,7 +85,7 @@ def exactly_once(site):
         victim.start(node)
       pipeline.flow()
       pipeline.kill()
-    wait_for(lambda: pipeline.tend() or pipeline.lag() == 0, 180, "the group has reached the end")
+    wait_for_data(lambda: pipeline.tend() or pipeline.lag() == 0, 180, "the group has reached the end")
   finally:
     pipeline.kill()
   output = sorted(map(int, site.nodes.quorate("read", "output").stdout.split()))

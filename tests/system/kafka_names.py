@@ -14,7 +14,7 @@ from kafka.protocol.metadata import MetadataRequest
 
 import gateways
 import tap
-from cluster import Daemons, wait_for
+from cluster import Daemons, wait_for, wait_for_data
 from gateways import batch
 from kafka_admin import SETTINGS, TIMED_OUT, UNKNOWN_TOPIC, ask, create, new_topic, results
 from tap import check, equal
@@ -84,7 +84,7 @@ def clients(site):
   consumer = confluent_kafka.Consumer({**site.config, "group.id": GROUP, "auto.offset.reset": "earliest", "enable.auto.commit": False})
   with contextlib.closing(consumer):
     consumer.subscribe(["^.*-repartition$", "_control"])
-    messages = [wait_for(lambda: [message] if (message := consumer.poll(1)) is not None else None, 60, "a record")[0] for _ in range(2)]
+    messages = [wait_for_data(lambda: [message] if (message := consumer.poll(1)) is not None else None, 60, "a record")[0] for _ in range(2)]
     equal({(message.topic(), message.value().decode()) for message in messages}, {(STREAMS, STREAMS), ("_control", "_control")}, "the records")
     consumer.commit(asynchronous=False)
 

@@ -15,7 +15,7 @@ import struct
 import jvm
 import oracle
 import tap
-from cluster import Problem, wait_for
+from cluster import Problem, wait_for, wait_for_data
 from gateways import batch, patched, records_of
 from oracle import find
 from transactional import ATTRIBUTES_AT, TRANSACTIONAL
@@ -332,7 +332,7 @@ def committed_values(side, fields):
   end = find(side.ask("ListOffsets", 2, {**fields, "IsolationLevel": 1, "Timestamp": -1}), "Offset")[0]
   while offset < end:
     wanted = {**fields, "IsolationLevel": 1, "FetchOffset": offset, "MinBytes": 1}
-    answer = wait_for(lambda wanted=wanted: find(answer := side.ask("Fetch", 4, wanted), "Records")[0] and answer, 60, "a batch")
+    answer = wait_for_data(lambda wanted=wanted: find(answer := side.ask("Fetch", 4, wanted), "Records")[0] and answer, 60, "a batch")
     data = find(answer, "Records")[0]
     base, attributes, delta, producer = struct.unpack_from(">q13xhi16xq", data)
     is_aborted = any(one["ProducerId"] == producer and one["FirstOffset"] <= base for one in find(answer, "AbortedTransactions")[0] or ())

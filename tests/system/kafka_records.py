@@ -17,7 +17,7 @@ from kafka.protocol.produce import ProduceRequest
 import gateways
 import tap
 import wire
-from cluster import freeze, wait_for
+from cluster import freeze, wait_for, wait_for_data
 from gateways import batch, patched, records_of
 from tap import check, equal
 from transacting import Transactor, connect
@@ -157,7 +157,7 @@ def acks_zero(site):
     for number in range(200):
       connection.send_produce("silent", batch(b"%d" % number), acks=0)
   with site.connect() as connection:
-    wait_for(lambda: connection.search("silent", -1)[2] == 200, 60, "200 records")
+    wait_for_data(lambda: connection.search("silent", -1)[2] == 200, 60, "200 records")
     equal(connection.read("silent", 200), [b"%d" % number for number in range(200)], "the records")
     connection.send_produce("absent", batch(b"x"), acks=0)
     equal(connection.receive_frame(), None, "the answer to a wrong batch")

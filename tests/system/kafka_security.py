@@ -23,12 +23,12 @@ import tap
 import callers
 import controld
 import gateways
-from cluster import mortal, wait_for
+from cluster import mortal, wait_for, wait_for_data
 from tap import check, equal
 from tokens import base64url, hs256
 
 UNKNOWN_TOPIC, TOPIC_REFUSED, GROUP_REFUSED, UNSUPPORTED_MECHANISM, ILLEGAL_STATE, SECURITY_DISABLED, FAILED = 3, 29, 30, 33, 34, 54, 58
-SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3", "spare": "16"}}
+SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}}
 PASSWORD = "ada's pässword, =2C"
 ISSUER = {"name": "corp", "url": "https://id.example", "audience": "quorate", "secret": "s" * 40, "claim": "realm.roles",
           "mappings": [{"value": "staff", "role": "shop"}]}
@@ -350,7 +350,7 @@ def compaction(site):
   site.nodes.quorate("append", "orders", "-K", ":", input=b"price:first\n")
   for turn in range(3):
     site.nodes.quorate("append", "orders", "-K", ":", input=b"price:compacted %d\n" % turn)
-    wait_for(lambda: site.nodes.quorate("read", "orders", "--show", "key").stdout.count(b"price") == 1, 120, "one record of the key")
+    wait_for_data(lambda: site.nodes.quorate("read", "orders", "--show", "key").stdout.count(b"price") == 1, 120, "one record of the key")
   equal([line for node in site.nodes.nodes for line in site.daemons.output(node).splitlines() if "compact" in line], [], "the daemons' complaints")
 
 

@@ -16,7 +16,7 @@ from kafka.protocol.offset import OffsetRequest
 import gateways
 import tap
 import wire
-from cluster import Daemons, freeze, wait_for
+from cluster import Daemons, freeze, wait_for, wait_for_data
 from gateways import batch
 from tap import check, equal
 from transactional import INIT, Producer
@@ -112,7 +112,7 @@ def late_requests(site):
   bumping = started(site, "slow and bumping", True, 8000)
   equal((slow.send("late", b"slow"), bumping.send("late", b"slow"), producer.send("late", b"second"), producer.end(True)), (0, 0, 0, 0), "three transactions")
   with site.connect() as connection:
-    wait_for(lambda: stable_end(connection, "late") == 5, 60, "the nodes have aborted the slow transactions")
+    wait_for_data(lambda: stable_end(connection, "late") == 5, 60, "the nodes have aborted the slow transactions")
   equal((slow.add("late", 0), slow.end(True), slow.init(8000), slow.end(True)), ({FENCED}, FENCED, 0, 0), "the slow producer")
   equal((bumping.end(True), bumping.end(False), bumping.send("late", b"third"), bumping.end(True)), (FENCED, 0, 0, 0), "the slow producer of KIP-890")
   equal(visible(site, "late"), [b"first", b"second", b"third"], "the records")
@@ -244,7 +244,7 @@ def restarts(site):
   site.start()
   equal(patiently(lambda: producer.end(True)), 0, "the commit")
   equal((visible(site, "crash", 0), visible(site, "crash", 1)), ([b"left"], [b"right"]), "the records")
-  wait_for(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
+  wait_for_data(lambda: producer.fetch_offset("crash", "input") == (0, 3, "note"), 60, "the group's offset")
 
 
 tap.run([commit_and_abort, fencing, rivals, late_requests, offsets, last_place, members, limits, model, abandoned_commit, deserted_init, restarts], running)

@@ -7,7 +7,7 @@ import subprocess
 import threading
 
 import tap
-from cluster import wait_for
+from cluster import wait_for_data
 from tap import equal
 
 DRIVER = os.path.join(tap.BUILD, "tests/system/records-driver")
@@ -45,7 +45,7 @@ class Driver:
 
   def said(self, kind, number=0):
     """(error, reason) of the line of this kind, which it waits for."""
-    wait_for(lambda: len(self.lines[kind]) > number or not self.listener.is_alive(), 120, f"the driver says '{kind}'")
+    wait_for_data(lambda: len(self.lines[kind]) > number or not self.listener.is_alive(), 120, f"the driver says '{kind}'")
     tap.check(len(self.lines[kind]) > number, f"the driver did not say '{kind}', but {self.lines['exit']} {self.lines['ended']}")
     error, _, reason = self.lines[kind][number].partition(" ")
     return int(error), reason

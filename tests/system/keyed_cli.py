@@ -18,7 +18,7 @@ import subprocess
 from concurrent import futures
 
 import tap
-from cluster import Daemons, wait_for
+from cluster import Daemons, wait_for_data
 from tap import check, equal
 
 OK, FAILED, USAGE = 0, 1, 2
@@ -223,7 +223,7 @@ def one_partition_fails(nodes):
   with running(nodes, "append", "apart", "-o", "json", "--timeout", "3", stdin=subprocess.PIPE) as process:
     process.stdin.write(numbered(1, 7))
     process.stdin.flush()
-    wait_for(lambda: len(objects(nodes, "apart")) == 6, 60, "the first lines")
+    wait_for_data(lambda: len(objects(nodes, "apart")) == 6, 60, "the first lines")
     nodes.kill(homes[1])
     printed, said = process.communicate(numbered(7, 16), timeout=60)
     equal(process.returncode, FAILED, "exit status")
@@ -340,9 +340,9 @@ def outage(_):
 
 @contextlib.contextmanager
 def cluster():
-  with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, logs=LOGS) as nodes:
+  with tap.small_cluster({"control": {"nodes": "1,2,3"}}, logs=LOGS) as nodes:
     nodes.start()
-    wait_for(lambda: nodes.quorate("status", check=False).returncode == OK, 60, "a leader of every log")
+    nodes.wait_healthy()
     yield nodes
 
 

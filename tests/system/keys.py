@@ -18,14 +18,14 @@ import sys
 import lab
 import tap
 import wire
-from cluster import new_key, wait_for
+from cluster import new_key, wait_for, wait_for_data
 from dynamic import ask
-from tap import PATIENT, Skip, check, diag, equal
+from tap import Skip, check, diag, equal
 from traffic import Stream, verify
 
 PATIENCE_S = 60
 SECRET = b"the eagle lands at dawn"
-BY_HOST = {"dataplane": {**PATIENT["dataplane"], "link": "host"}}
+BY_HOST = {"dataplane": {"link": "host"}}
 ETH_P_ALL = 3
 FLOOD_DATAGRAMS = 200000
 
@@ -72,7 +72,7 @@ def serves_strangers(nodes, node):
 
 def the_first_start_makes_the_key():
     """three nodes that start at once on one machine make one key, which nothing prints; a lost one is not made anew"""
-    with tap.small_cluster({**PATIENT, "security": {}}) as nodes:
+    with tap.small_cluster({"security": {}}) as nodes:
         nodes.start()
         nodes.leader()
         equal((len(nodes.keys()), stat.S_IMODE(os.stat(nodes.key_file).st_mode)), (1, 0o600), "keys and mode")
@@ -189,7 +189,7 @@ def another_key_is_not_heard():
             equal(wait_denial(nodes, node, "forged")[0], str(node), "who has denied")
         equal([has_secret(nodes.data(node)) for node in nodes.nodes], [True, True, False], "who has the record")
         nodes.write_keys(*nodes.keys(), path=other)
-        wait_for(lambda: has_secret(nodes.data(3)), PATIENCE_S, "the record at node 3")
+        wait_for_data(lambda: has_secret(nodes.data(3)), PATIENCE_S, "the record at node 3")
 
 
 def a_flood_elects_nobody():

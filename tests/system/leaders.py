@@ -13,7 +13,7 @@ from tap import equal
 PATIENCE_S = 60
 SINGLES = ("a", "b", "c", "d")
 LOGS = ("demo:partitions=8", *SINGLES)
-SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3"}, "storage": {"sessions": "16"}}
+SETTINGS = {"control": {"nodes": "1,2,3"}, "storage": {"sessions": "16"}}
 
 
 @contextlib.contextmanager
@@ -58,7 +58,7 @@ def drained_node(nodes):
 
 def priorities(_):
     """Only the nodes with the highest priority lead, and they share the partitions"""
-    with tap.small_cluster({**tap.PATIENT, "node 2": {"priority": "49"}}, logs=("demo:partitions=6",)) as nodes:
+    with tap.small_cluster({"node 2": {"priority": "49"}}, logs=("demo:partitions=6",)) as nodes:
         nodes.start()
         equal(leads(nodes, "demo"), {1: 3, 3: 3}, "leaders")
 

@@ -214,7 +214,7 @@ def ctrl_c(nodes):
 
 @contextlib.contextmanager
 def make():
-  with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1"}}, nodes=1, logs=(f"demo:partitions={PARTITIONS}",), security="required") as nodes:
+  with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, logs=(f"demo:partitions={PARTITIONS}",), security="required") as nodes:
     nodes.start()
     with Daemons(nodes) as daemons:
       daemons.start()

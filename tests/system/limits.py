@@ -29,14 +29,13 @@ class World(NamedTuple):
 def make() -> Iterator[World]:
     """A cluster that is ready."""
     many = {"sessions": "65536"}  # so that a partition may need 160 MiB of memory
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}, "storage": many}) as nodes:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}, "storage": many}) as nodes:
         nodes.start()
         nodes.leader("_control")
         nodes.leader()
         with Daemons(nodes) as daemons:
             daemons.start()
-            wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in nodes.nodes),
-                     PATIENCE_S, "all daemons ready")
+            daemons.wait_ready(timeout_s=PATIENCE_S)
             yield World(nodes, daemons)
 
 
@@ -128,7 +127,7 @@ def events_are_whole_after_a_restart(world: World) -> None:
     for node in nodes.nodes:
         equal(daemons.stop(node), 0, "exit code")
     daemons.start()
-    wait_for(lambda: daemons.api(1).send("get", "/readyz").status == 200, PATIENCE_S, "daemon 1 ready")
+    daemons.wait_ready(1, timeout_s=PATIENCE_S)
     offsets = [json.loads(line)["offset"] for line in before.splitlines()]
     after = [json.loads(line)["offset"] for line in run(world, "events", "-o", "json").splitlines()]
     equal(after[:len(offsets)], offsets, "offsets of the events")

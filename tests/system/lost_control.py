@@ -11,7 +11,7 @@ import os
 import shutil
 
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from controld import Daemons
 from tap import check, equal
 
@@ -21,7 +21,7 @@ LINES = b"".join(b"line %d\n" % number for number in range(500))
 
 @contextlib.contextmanager
 def cluster(control="4", logs=()):
-    settings = {**tap.PATIENT, "control": {"nodes": control, "spare": "4"}}
+    settings = {"control": {"nodes": control, "spare": "4"}}
     with tap.small_cluster(nodes=4, logs=logs, settings=settings) as nodes:
         nodes.start()
         nodes.leader("_control")
@@ -56,7 +56,7 @@ def wait_done(daemons, node, begun):
 
 
 def read(nodes, log):
-    wait_for(lambda: nodes.end(log) >= LINES.count(b"\n"), PATIENCE_S, f"the records of {log} committed")
+    wait_for_data(lambda: nodes.end(log) >= LINES.count(b"\n"), PATIENCE_S, f"the records of {log} committed")
     return nodes.quorate("read", log, "--from", "start").stdout
 
 

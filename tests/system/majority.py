@@ -13,7 +13,7 @@ import shutil
 
 import tap
 import wire
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from controld import Daemons
 from producer import Producer
 from tap import check, diag, equal
@@ -51,7 +51,7 @@ def lose_majority(nodes):
     for log in LOGS:
         nodes.leader(log)
         nodes.quorate("append", log, input=lines(0, RECORDS))
-        wait_for(lambda log=log: nodes.end(log) == RECORDS, 60, f"{log} is filled")
+        wait_for_data(lambda log=log: nodes.end(log) == RECORDS, 60, f"{log} is filled")
     nodes.wait_converged("demo")
     nodes.wait_converged("other")
     equal(set(nodes.stop()), {0}, "exits")
@@ -152,7 +152,7 @@ def have_room():
             daemons.start(*LEFT)
             for node, log in logs.items():
                 equal(nodes.leader(log), node, f"who leads {log}")
-                wait_for(lambda log=log: nodes.end(log) >= RECORDS, 60, "the records committed")
+                wait_for_data(lambda log=log: nodes.end(log) >= RECORDS, 60, "the records committed")
                 equal(nodes.quorate("read", log).stdout, lines(node, RECORDS), f"records of {log}")
 
 
@@ -195,7 +195,7 @@ def moves():
             with Daemons(nodes) as daemons:
                 daemons.start(new)
                 equal(nodes.leader("orders"), new, "who leads the log")
-                wait_for(lambda: nodes.end("orders") >= RECORDS, 60, "the records committed")
+                wait_for_data(lambda: nodes.end("orders") >= RECORDS, 60, "the records committed")
                 equal(nodes.quorate("read", "orders").stdout, lines(0, RECORDS), "records")
             equal(nodes.stop(new), [0], "exits")
 

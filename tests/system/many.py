@@ -13,7 +13,7 @@ from tap import equal
 PATIENCE_S = 180
 PARTITIONS = 1000
 USED = [*range(0, PARTITIONS, 25), PARTITIONS - 1]  # more than a core has windows
-SETTINGS = {**tap.PATIENT, "control": {"nodes": "1,2,3"}, "storage": {"sessions": "16"}}
+SETTINGS = {"control": {"nodes": "1,2,3"}, "storage": {"sessions": "16"}}
 
 
 @contextlib.contextmanager
@@ -29,15 +29,11 @@ def lines(partition):
     return "".join(f"{partition} {number}\n" for number in range(200)).encode()
 
 
-def wait_healthy(nodes):
-    wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, PATIENCE_S, "a healthy cluster")
-
-
 def it_is_created_and_written(nodes):
     """It is created while the nodes run, and many partitions take appends at once"""
     nodes.quorate("log", "create", "many", "--partitions", str(PARTITIONS), "--timeout", str(PATIENCE_S),
                   timeout=2 * PATIENCE_S)
-    wait_healthy(nodes)
+    nodes.wait_healthy(PATIENCE_S)
     equal(sum(group["log"] == "many" for group in nodes.status()["groups"]), PARTITIONS, "partitions")
     with ThreadPoolExecutor(20) as pool:
         list(pool.map(lambda one: nodes.quorate("append", f"many/{one}", input=lines(one)), USED))
@@ -47,7 +43,7 @@ def it_is_read_after_a_restart(nodes):
     """A node starts again with all of them, and each partition has its own records"""
     nodes.kill(2)
     nodes.start(2, wait=False)
-    wait_healthy(nodes)
+    nodes.wait_healthy(PATIENCE_S)
     for partition in USED:
         equal(nodes.quorate("read", f"many/{partition}").stdout, lines(partition), f"partition {partition}")
 
@@ -56,7 +52,7 @@ def it_is_deleted(nodes):
     """It is deleted with all its files"""
     nodes.quorate("log", "delete", "many", "--yes")
     wait_for(lambda: all(len(os.listdir(nodes.data(node))) < 20 for node in nodes.nodes), PATIENCE_S, "its folders gone")
-    wait_healthy(nodes)
+    nodes.wait_healthy(PATIENCE_S)
     equal(len(nodes.status()["groups"]), 2, "groups that are left")
 
 

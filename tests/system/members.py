@@ -16,7 +16,7 @@ import time
 
 import tap
 import wire
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from segments import wait_settled
 from tap import check, diag, equal
 from traffic import Stream, read_lines, stop_and_compare, verify
@@ -253,8 +253,8 @@ def reader():
             for stream in streams:
                 stream.finish()
             lines = nodes.end()
-            wait_for(lambda: open(path, "rb").read().count(b"\n") >= lines, PATIENCE_S,
-                     f"{lines} records followed")
+            wait_for_data(lambda: open(path, "rb").read().count(b"\n") >= lines, PATIENCE_S,
+                          f"{lines} records followed")
         finally:
             following.terminate()
             following.wait(60)

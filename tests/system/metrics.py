@@ -106,7 +106,7 @@ def calls(daemons):
 
     done = threading.Event()
     with services.Upstream() as upstream:
-        services.wait_ready(daemons)
+        daemons.wait_ready()
         services.register(daemons.api(1), "orders", "a", upstream.port)
         thread = threading.Thread(target=call)
         thread.start()
@@ -119,7 +119,7 @@ def calls(daemons):
 
 @contextlib.contextmanager
 def make():
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
         nodes.start()
         nodes.leader()
         daemons.start()

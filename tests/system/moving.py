@@ -12,7 +12,7 @@ from controld import Daemons
 from tap import check, equal
 
 PATIENCE_S = 60
-SETTINGS = {"dataplane": {**tap.PATIENT["dataplane"], "link": "host"}, "control": {"nodes": "1,2,3"}}
+SETTINGS = {"dataplane": {"link": "host"}, "control": {"nodes": "1,2,3"}}
 
 
 @contextlib.contextmanager
@@ -137,8 +137,7 @@ def a_section_goes(world):
         restart(world, node, (nodes.host(3), host(nodes, 3, 3)), ("[log last]\nreplicas = 1,2,3\n", ""))
         wait_said(daemons, node, "run 'quorate log delete last'")
     nodes.quorate("log", "delete", "last", "--yes")
-    wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in nodes.nodes),
-             PATIENCE_S, "all daemons ready")
+    daemons.wait_ready(timeout_s=PATIENCE_S)
     equal(nodes.quorate("status", check=False).returncode, 0, "the exit code of status")
 
 
@@ -171,8 +170,7 @@ def restored_elsewhere():
                     os.rename(data + "-new" + folder, data + folder)
                 nodes.start()
                 daemons.start()
-                wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in nodes.nodes),
-                         PATIENCE_S, "all daemons ready")
+                daemons.wait_ready(timeout_s=PATIENCE_S)
                 equal(set(moves(nodes)[2:]), {host(nodes, 2, 9), host(nodes, 3, 9)}, "moves")
                 nodes.quorate("append", "demo", input=b"one\n")
                 nodes.wait_converged()

@@ -71,7 +71,7 @@ def is_refused(nodes, given):
 @contextlib.contextmanager
 def make():
     """A cluster, and three passes: a good one, one of a key that the nodes lack, and a revoked one."""
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1"}}, nodes=1, security="required") as nodes, \
+    with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, security="required") as nodes, \
             controld.Daemons(nodes) as nodes.daemons:
         os.environ.pop("QUORATE_CREDENTIALS", None)
         nodes.start()

@@ -243,7 +243,7 @@ class World:
 
     def __enter__(self):
         self.nodes = tap.small_cluster(nodes=5, logs=(LOG,), settings={
-            **tap.PATIENT, "control": {"nodes": "1,2,3"}, f"log {LOG}": {"replicas": "1,2,3", "standby": "4,5"}})
+            "control": {"nodes": "1,2,3"}, f"log {LOG}": {"replicas": "1,2,3", "standby": "4,5"}})
         self.daemons = Daemons(self.nodes)
         try:
             self.nodes.start()

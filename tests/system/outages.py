@@ -19,7 +19,7 @@ from tickets import outage
 @contextlib.contextmanager
 def make():
     """A secured cluster without daemons, of which only node 2 runs."""
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, security="required") as nodes:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}, security="required") as nodes:
         os.environ["XDG_CONFIG_HOME"] = os.path.join(nodes.directory, "home")
         os.environ.pop("QUORATE_CREDENTIALS", None)
         nodes.start()
@@ -66,7 +66,7 @@ def silent_nodes_are_named(nodes):
 
 def command_waits_for_local_node():
     """a command whose ticket would come from a stopped node of its machine names that node, and waits for it"""
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1"}}, nodes=1, security="required") as nodes, \
+    with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, security="required") as nodes, \
             controld.Daemons(nodes) as daemons:
         nodes.start()
         nodes.leader("_control")
@@ -83,7 +83,7 @@ def command_waits_for_local_node():
 
 def frozen_daemon():
     """a daemon that hangs does not make the nodes look away, with and without a timeout"""
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, security="required") as nodes, \
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}, security="required") as nodes, \
             controld.Daemons(nodes) as daemons:
         nodes.start()
         nodes.leader("_control")
@@ -103,7 +103,7 @@ def frozen_daemon():
 
 def one_daemon():
     """the first registration succeeds with three nodes and only one daemon"""
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes, controld.Daemons(nodes) as daemons:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes, controld.Daemons(nodes) as daemons:
         nodes.start()
         nodes.leader("_control")
         daemons.start(2)

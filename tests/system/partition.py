@@ -42,15 +42,6 @@ def cut_off(nodes, node):
     return nodes.replicas()[node]["commit"], acked_by(nodes, node)
 
 
-def new_leader(nodes, old):
-    def found():
-        replicas = nodes.replicas()
-        return [node for node in others(nodes, old)
-                if replicas.get(node, {}).get("role") == "leader"]
-
-    return wait_for(found, 60, "a leader on the other side")[0]
-
-
 def isolate_leader_of(engine):
     with tap.small_cluster(engine=engine) as nodes:
         nodes.start()
@@ -60,7 +51,7 @@ def isolate_leader_of(engine):
                 nodes.wait_progress()
                 old = nodes.leader()
                 commit, acked = cut_off(nodes, old)
-                new_leader(nodes, old)
+                nodes.wait_new_leader(old)
                 nodes.wait_progress()
                 equal(nodes.replicas()[old]["commit"], commit, "commit of the node cut off")
                 equal(acked_by(nodes, old), acked, "records acknowledged by the node cut off")
@@ -106,7 +97,7 @@ def isolate_follower():
 
 def one_link():
     """one link of a Paxos leader closed: a majority still hears it, and everything goes on"""
-    with tap.small_cluster(engine="paxos") as nodes:
+    with tap.small_cluster(tap.HASTY, engine="paxos") as nodes:
         nodes.start()
         nodes.wait_rules("paxos")
         leader = nodes.leader()

@@ -18,16 +18,6 @@ TAILS = 5
 PATIENCE_S = 0.4  # for the answer of a node that is stopped
 
 
-def other_leader(nodes, old):
-    """A leader among the others, which the CLI finds while the old one is stopped."""
-
-    def found():
-        group = nodes.group() or {}
-        return group.get("leader") not in (None, old) and group["leader"]
-
-    return wait_for(found, 60, f"a leader other than node {old}")
-
-
 def is_follower(nodes, node):
     replica = nodes.replicas().get(node)
     return replica is not None and replica["role"] == "follower"
@@ -44,7 +34,7 @@ def leader():
                 nodes.wait_progress()
                 old, term = nodes.leadership()
                 nodes.signal(old, signal.SIGSTOP)
-                other_leader(nodes, old)
+                nodes.wait_new_leader(old)
                 nodes.wait_progress()
                 nodes.signal(old, signal.SIGCONT)
                 wait_for(lambda old=old: is_follower(nodes, old), 60, f"node {old} follows")
@@ -59,7 +49,7 @@ def leader():
 
 def follower():
     """SIGSTOP of a follower under load, three times: the others go on, it catches up"""
-    with tap.small_cluster() as nodes:
+    with tap.small_cluster(tap.HASTY) as nodes:
         nodes.patience_s = PATIENCE_S
         nodes.start()
         nodes.leader()
@@ -107,7 +97,7 @@ def stale():
         address = ("127.0.0.1", nodes.ports + 16 * (old - 1))
         client = wire.Client(address, nodes.status()["cluster"])
         nodes.signal(old, signal.SIGSTOP)
-        other_leader(nodes, old)
+        nodes.wait_new_leader(old)
         nodes.quorate("append", "demo", input=b"after\n" * 100)
         ask_the_sleeper(nodes, old, client)
         nodes.signal(old, signal.SIGCONT)

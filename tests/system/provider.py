@@ -121,10 +121,9 @@ class Provider:
 
 @contextlib.contextmanager
 def running(security="required", settings=None):
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}, **(settings or {})},
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}, **(settings or {})},
                            security=security) as nodes, Daemons(nodes) as daemons:
         nodes.start()
         daemons.start()
-        wait_for(lambda: all(daemons.api(node).send("get", "/readyz").status == 200 for node in nodes.nodes),
-                 120, "all daemons ready")
+        daemons.wait_ready(timeout_s=120)
         yield Provider(daemons)

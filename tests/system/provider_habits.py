@@ -19,7 +19,7 @@ from tokens import basic, hs256
 
 @contextlib.contextmanager
 def running():
-    with (tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1"}}, nodes=1, security="required") as nodes,
+    with (tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, security="required") as nodes,
           Daemons(nodes) as daemons):
         nodes.start()
         daemons.start()

@@ -14,7 +14,7 @@ import callers
 import controld
 import keyed
 import wire
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from keyed import OK, Driver, read, write
 from tap import Skip, check, diag, equal
 
@@ -56,7 +56,7 @@ def make():
   with tap.small_cluster(SETTINGS, logs=LOGS, security="both") as nodes, controld.Daemons(nodes) as nodes.daemons:
     nodes.start()
     nodes.daemons.start()
-    wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 120, "a healthy cluster")
+    nodes.wait_healthy(120)
     yield nodes
 
 
@@ -194,7 +194,7 @@ def opaque(nodes):
   group, (host, _, port) = nodes.group("opaque")["group"], nodes.host(nodes.leader("opaque")).rpartition(":")
   with contextlib.closing(wire.Client((host, int(port)), nodes.name, timeout_s=1)) as client:
     client.ask(wire.batch(client.open_session(1, group), 1, 0, 5, b"verbatim", group, is_opaque=True), wire.CHUNK_REPLY)
-  wait_for(lambda: nodes.end("opaque") == 6, 60, "the batch is committed")
+  wait_for_data(lambda: nodes.end("opaque") == 6, 60, "the batch is committed")
   write(nodes, "opaque", ["- =k 0 =after"])
   before, batch, after = (0, "=before"), (1, "=verbatim"), (6, "=after")
   for settings, wanted, end in (({}, [before, batch, after], 7), ({"from": 3}, [batch, after], 7), ({"until": 3}, [before, batch], 6),
@@ -308,7 +308,7 @@ def cut_off(nodes):
   equal(follower.said("ready"), (OK, ""), "the start of the follower")
   lines = [f"{partition} - 0 =cut" for partition in range(WIDE)]
   results = write(nodes, "wide", lines)
-  wait_for(lambda: len(follower.lines["record"]) == WIDE, 60, "the follower waits in every partition")
+  wait_for_data(lambda: len(follower.lines["record"]) == WIDE, 60, "the follower waits in every partition")
   victim = nodes.leader("wide")
   peers = [node for node in nodes.nodes if node != victim]
   try:

@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 import tap
-from cluster import Cluster, scratch, wait_for
+from cluster import Cluster, scratch
 from tap import Skip, equal
 
 RELEASED = os.path.join(tap.SOURCE, "tests/system/released")
@@ -75,7 +75,3 @@ def restore(nodes, backup):
     with contextlib.suppress(FileNotFoundError):
       shutil.rmtree(f"{nodes.data(node)}-control")
     nodes.quorate_log("restore", str(backup), nodes.data(node), "--node", str(node))
-
-
-def wait_healthy(nodes):
-  wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 60, "a healthy cluster")

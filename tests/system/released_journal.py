@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What release 0.3.0 stored is served by this build: a secured cluster with gateways that crashed while its journals were in use, and a backup.
 
 released/data-b23d503a.tar.zst holds three nodes, the script that filled them, and the checksums of what that release read from them.
@@ -14,14 +14,14 @@ The key and the secret in the archive protect nothing else.
 
 import contextlib
 import json
-import os
 import re
 import subprocess
-from pathlib import Path
 
 import tap
-from cluster import Daemons, mortal, wait_for
-from released_data import check_stored, credentials, fixture, records, restore, unpacked, wait_healthy
+from cluster import mortal, wait_for_data
+from controld import Daemons
+from gateways import Gateways
+from released_data import check_stored, credentials, fixture, records, restore, unpacked
 from tap import check, equal
 from traffic import stop_and_compare
 
@@ -29,42 +29,30 @@ ALIAS = "kafka._kafka.k-f352e8f3117ff7176a70908e"
 PARTITIONS = {"events": 1, "ledger": 2, "users": 1, "wal": 1, "wide": 16, ALIAS: 1}
 
 
-def gateway_address(nodes):
-  return f"127.0.0.1:{nodes.ports + 12}"
-
-
 @contextlib.contextmanager
 def make():
   with unpacked("b23d503a", tools=["kcat"]) as nodes:
-    config = Path(nodes.config)
-    config.write_text(config.read_text(encoding="utf-8").replace("[node 1]\n", f"[node 1]\nkafka = {gateway_address(nodes)}\n"), encoding="utf-8")
+    nodes.gateways = Gateways(nodes, loops=1)
+    nodes.gateways.credentials = "shop", re.search(r"client_secret *= *(\S+)", fixture(nodes, "shop.credentials").read_text(encoding="ascii"))[1]
     yield nodes
 
 
 @contextlib.contextmanager
 def serving(nodes):
-  """Run the control daemons and node 1's gateway, and yield the daemons. gateways.py would need python3-kafka."""
-  command = [os.path.join(tap.BUILD, "control/quorate-kafka"), "--config", nodes.config, "--node", "1"]
-  output = Path(nodes.directory, "kafka-1.out")
-  with Daemons(nodes) as daemons, output.open("wb") as file:
+  """Run the control daemons and the gateways, and yield the daemons."""
+  with Daemons(nodes) as daemons:
     daemons.start()
-    wait_healthy(nodes)
-    with subprocess.Popen(mortal(command), stdin=subprocess.DEVNULL, stdout=file, stderr=file) as gateway:
-      try:
-        wait_for(lambda: gateway.poll() is not None or b" ready at " in output.read_bytes(), 60, "the gateway is ready")
-        check(gateway.poll() is None, f"the gateway has ended: {output.read_bytes()}")
-        yield daemons
-        gateway.terminate()
-        equal(gateway.wait(60), 0, f"exit status of the gateway, which said {output.read_bytes()}")
-      finally:
-        gateway.kill()
+    nodes.wait_healthy()
+    daemons.wait_ready()
+    with nodes.gateways:
+      yield daemons
 
 
 def kcat(nodes, *arguments, lines=b""):
   """Run kcat as the client `shop`, which logs in with SCRAM."""
-  secret = re.search(r"client_secret *= *(\S+)", fixture(nodes, "shop.credentials").read_text(encoding="ascii"))[1]
+  _, secret = nodes.gateways.credentials
   settings = ("security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256", "sasl.username=shop", f"sasl.password={secret}", "fetch.wait.max.ms=20")
-  command = ["kcat", "-q", "-m", "60", "-b", gateway_address(nodes), *(f"-X{setting}" for setting in settings), *arguments]
+  command = ["kcat", "-q", "-m", "60", "-b", nodes.gateways.bootstrap(), *(f"-X{setting}" for setting in settings), *arguments]
   done = subprocess.run(mortal(command), input=lines, capture_output=True, check=False, timeout=90)
   equal(done.returncode, 0, f"exit status of kcat {' '.join(arguments)}, which said {done.stderr}")
   return done.stdout
@@ -96,7 +84,7 @@ def journals_are_replayed(nodes):
     holders |= {name for name, content in tap.contents_below(nodes.data(node)) if b"round 12" in content}
     nodes.quorate_log("verify", nodes.data(node))
   nodes.start()
-  wait_healthy(nodes)
+  nodes.wait_healthy()
   check_stored(nodes, "wide", records(nodes, "wide"))
   equal(holders, {"journal-0"}, "the archive's files with the newest records")
 
@@ -132,11 +120,11 @@ def logs_continue(nodes):
     kcat(nodes, "-P", "-t", "_kafka", "-K", ":", "-Xtransactional.id=payments", lines=b"u1:new\n")
     equal(nodes.quorate("read", "events", "--consumer-group", "billing", "--count", "1").stdout, b"801\n", "the next record of billing")
     equal(kcat(nodes, "-C", "-t", "events", "-p", "0", "-o", "stored", "-Xgroup.id=audit", "-c", "1"), b"401\n", "the next record of audit")
-    wait_for(lambda: values("users") == expected["users"], 60, "compaction drops the record that the release wrote for u1")
+    wait_for_data(lambda: values("users") == expected["users"], 60, "compaction drops the record that the release wrote for u1")
   before = {log: records(nodes, log) for log in PARTITIONS}
   stop_and_compare(nodes, [(log, partition) for log, count in PARTITIONS.items() for partition in range(count)])
   nodes.start()
-  wait_healthy(nodes)
+  nodes.wait_healthy()
   for log in PARTITIONS:
     check(sorted(values(log)) == sorted(expected[log]), f"{log} does not have exactly its old records and the new one")
     check(records(nodes, log) == before[log], f"the restart has changed {log}")

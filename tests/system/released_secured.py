@@ -7,9 +7,9 @@ and the secret in the archive protect nothing else.
 """
 
 import tap
-from cluster import wait_for
+from cluster import wait_for_data
 from controld import Daemons
-from released_data import check_stored, credentials, fixture, records, restore, unpacked, wait_healthy
+from released_data import check_stored, credentials, fixture, records, restore, unpacked
 from tap import check, equal
 
 LOGS = ("events", "orders", "trimmed")
@@ -32,7 +32,7 @@ def the_control_state_goes_on(nodes):
     daemons.start()
     check_stored(nodes, "client", nodes.quorate("--credentials", credentials(daemons), "read", "orders/0", "--count", "5").stdout)
     check(b"\ndev," in nodes.quorate("user", "list", "-o", "csv").stdout, "the user is missing")
-    wait_for(lambda: b"127.0.0.1:8080" in nodes.quorate("service", "describe", "web", check=False).stdout, 60, "the instance")
+    wait_for_data(lambda: b"127.0.0.1:8080" in nodes.quorate("service", "describe", "web", check=False).stdout, 60, "the instance")
     nodes.quorate("log", "delete", "trimmed", "--yes")
     nodes.quorate("log", "create", "gone")
     nodes.quorate("append", "gone", "--key", "k", input=b"new\n")
@@ -47,7 +47,7 @@ def a_backup_is_restored(nodes):
     daemons.start()
     for log in LOGS:
       nodes.leader(log)
-    wait_healthy(nodes)
+    nodes.wait_healthy()
     check_records(nodes)
 
 

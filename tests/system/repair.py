@@ -21,7 +21,7 @@ import time
 
 import tap
 import wire
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from rot import LOGS, append_records, damage, record_of, settled_entries, verify, wrong_bits
 from segments import BLOCK, Segments, pread, pwrite
 from tap import Skip, check, diag, equal
@@ -153,7 +153,7 @@ def wait_repaired(nodes, goal, timeout_s):
         return all(now.get(node, 0) >= count for node, count in goal.items()) and now
 
     try:
-        wait_for(reached, timeout_s, f"entries repaired: {goal}")
+        wait_for_data(reached, timeout_s, f"entries repaired: {goal}")
     finally:
         diag(f"after {time.monotonic() - start:.1f} s repaired: {repaired(nodes)}, wanted {goal}")
 

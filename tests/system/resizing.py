@@ -14,7 +14,7 @@ import time
 
 import tap
 import wire
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from controld import Daemons
 from tap import check, equal
 
@@ -80,12 +80,12 @@ def growth(daemons):
       writer.stdin.flush()
       return nodes.end("orders", partition) > 0
 
-    wait_for(lambda: reaches(0), 30, "the first records")
+    wait_for_data(lambda: reaches(0), 30, "the first records")
     check(b"would have 3" in nodes.quorate("log", "alter", "orders", "--partitions", "3", "--dry-run").stdout, "the dry run")
     equal(len(groups(daemons, "orders")), 1, "partitions after a dry run")
     said = nodes.quorate("log", "alter", "orders", "--partitions", "3", "--retention-age", "7d").stdout.decode()
     check("now has 3 partitions instead of 1" in said and "keys move" in said and "at least 7" in said, said)
-    wait_for(lambda: reaches(1) and reaches(2), 30, "records in the added partitions")
+    wait_for_data(lambda: reaches(1) and reaches(2), 30, "records in the added partitions")
     writer.communicate(timeout=30)
     equal(writer.returncode, 0, "exit status of the writer")
     equal(sorted(values(nodes, "orders"), key=int), numbers(0, next(counter)), "the records")
@@ -108,11 +108,11 @@ def following(daemons):
   with open(paths[0], "wb") as plain, open(paths[1], "wb") as member, running(nodes, "read", "feed", "--follow", stdout=plain), \
        running(nodes, "read", "feed", "--follow", "--consumer-group", "billing", stdout=member):
     append(nodes, "feed", numbers(0, 10))
-    wait_for(lambda: have(10), 30, "the first records")
+    wait_for_data(lambda: have(10), 30, "the first records")
     for partitions, first, end in [(2, 10, 20), (34, 20, 100), (35, 100, 200)]:
       nodes.quorate("log", "alter", "feed", "--partitions", str(partitions), "--nodes", "2")
       append(nodes, "feed", numbers(first, end))
-      wait_for(lambda end=end: have(end), 30, f"the records of {partitions} partitions")
+      wait_for_data(lambda end=end: have(end), 30, f"the records of {partitions} partitions")
   nodes.quorate("log", "delete", "feed", "--yes")
 
 
@@ -169,7 +169,7 @@ def trim_by_offset(daemons):
   equal(values(nodes, "demo"), numbers(40, 100), "the records")
   check("40" in refusal(nodes, "read", "demo", "--from", "39"), "a read before the start")
   for node in nodes.nodes:
-    wait_for(lambda node=node: read_at(nodes, node, 1, 39) == (OUT_OF_RANGE, 40), 30, f"the start at node {node}")
+    wait_for_data(lambda node=node: read_at(nodes, node, 1, 39) == (OUT_OF_RANGE, 40), 30, f"the start at node {node}")
   nodes.kill_all()
   nodes.start(2)
   wait_for(lambda: read_at(nodes, 2, 1, 40) == (wire.STATUS_OK, 40), 30, "node 2 serves alone")
@@ -211,7 +211,7 @@ def space(daemons):
   nodes.kill_all()
   nodes.start()
   for node in nodes.nodes:
-    wait_for(lambda node=node: read_at(nodes, node, 1, 1089) == (OUT_OF_RANGE, 1090), 60, f"the start at node {node}")
+    wait_for_data(lambda node=node: read_at(nodes, node, 1, 1089) == (OUT_OF_RANGE, 1090), 60, f"the start at node {node}")
   equal(len(values(nodes, "demo")), 510, "the records")
 
 

@@ -29,7 +29,7 @@ def kill_all():
                 nodes.start()
                 nodes.leader()
                 nodes.wait_progress()
-                tap.cluster.wait_for(lambda old=committed: nodes.end() >= old, 60, "the committed records, after the restart")
+                tap.cluster.wait_for_data(lambda old=committed: nodes.end() >= old, 60, "the committed records, after the restart")
             one.finish()
             two.finish()
             witness.finish()

@@ -14,7 +14,7 @@ import time
 
 import tap
 import wire
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from segments import BLOCK, MAGIC, Segments, pread
 from tap import check, diag, equal
 from traffic import Stream, stop_and_compare
@@ -75,7 +75,7 @@ def old_records_go():
         nodes.start()
         nodes.leader()
         # It is in the log, whatever the slots knew when they were killed.
-        wait_for(lambda: start_of(nodes) >= start, 60, "the log begins no earlier than before")
+        wait_for_data(lambda: start_of(nodes) >= start, 60, "the log begins no earlier than before")
         nodes.wait_converged()
         stop_and_compare(nodes)
 
@@ -200,7 +200,7 @@ def empty_disk_is_filled():
 
 def a_slow_follower_is_named():
     """the status warns of a follower that still needs what retention wants to delete"""
-    with tap.small_cluster({"storage": {**KEPT["storage"], "fill": "64K"}, **tap.PATIENT}, logs=LOGS) as nodes:
+    with tap.small_cluster({"storage": {**KEPT["storage"], "fill": "64K"}}, logs=LOGS) as nodes:
         nodes.start()
         slow = 1 + nodes.leader() % 3
         nodes.kill(slow)

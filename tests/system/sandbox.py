@@ -17,7 +17,7 @@ import sys
 import tap
 from cluster import wait_for
 from dynamic import tell
-from tap import PATIENT, Skip, check, equal
+from tap import Skip, check, equal
 
 PATIENCE_S = 60
 CAP_DAC_OVERRIDE, CAP_DAC_READ_SEARCH = 1, 2
@@ -135,7 +135,7 @@ def a_service_drops_what_it_was_given():
     """as a user with the capabilities of the unit, it has none of them when it runs"""
     user = need_root()
     given = "+net_raw,+net_admin,+ipc_lock"
-    with tap.small_cluster({**PATIENT, "security": {}}, nodes=1) as nodes:
+    with tap.small_cluster({"security": {}}, nodes=1) as nodes:
         os.chown(nodes.directory, user.pw_uid, user.pw_gid)
         nodes.prefixes[1] = ["setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}", "--clear-groups",
                              f"--inh-caps={given}", f"--ambient-caps={given}", "--pdeathsig=KILL"]
@@ -150,7 +150,7 @@ def a_service_drops_what_it_was_given():
 def files_of_another_user():
     """root keeps the one capability that another user's key or data needs, and says so"""
     user = need_root()
-    with tap.small_cluster(PATIENT, nodes=1, security="required") as nodes:
+    with tap.small_cluster(nodes=1, security="required") as nodes:
         state = f"{nodes.data(1)}/group-00000001/state"
         for path, capability in ((nodes.key_file, CAP_DAC_READ_SEARCH), (state, CAP_DAC_OVERRIDE)):
             os.chown(path, user.pw_uid, user.pw_gid)
@@ -188,7 +188,7 @@ def modes_below(directory):
 def modes_are_narrow():
     """files and sockets are for the node's user alone; a group that reads an open cluster's data goes on doing so"""
     os.umask(0)
-    with tap.small_cluster(PATIENT, nodes=2) as nodes:
+    with tap.small_cluster(nodes=2) as nodes:
         os.mkdir(nodes.data(1), 0o700)
         nodes.start()
         nodes.quorate("append", "demo", input=b"one\n")
@@ -197,7 +197,7 @@ def modes_are_narrow():
         nodes.stop()
         equal(modes_below(nodes.data(1)), {0o700, 0o600}, "a directory of its user alone")
         equal(modes_below(nodes.data(2)), {0o750, 0o640}, "a new one, as in release 0.1.0")
-    with tap.small_cluster(PATIENT, nodes=1, security="required") as nodes:
+    with tap.small_cluster(nodes=1, security="required") as nodes:
         nodes.start()
         nodes.stop()
         equal(modes_below(nodes.data(1)), {0o700, 0o600}, "a new one of a secured cluster")

@@ -77,7 +77,7 @@ def without(daemons, node, hangs=False):
         else:
             daemons.start(node)
     try:  # not in `finally`: a SIGTERM to the test's group also ends the daemons, and must not look like their crash
-        services.wait_ready(daemons)
+        daemons.wait_ready()
     except OSError:
         diag(f"daemon {node}: exit code {daemons.processes[node].poll()}: {daemons.output(node)}")
         raise

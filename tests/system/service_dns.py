@@ -46,7 +46,7 @@ def dns_port(nodes, node):
 @contextlib.contextmanager
 def running():
     """Daemons 1 and 2 answer DNS; daemon 3 does not."""
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
         with open(nodes.config, encoding="utf-8") as config:
             text = config.read()
         for node in (1, 2):
@@ -55,7 +55,7 @@ def running():
             config.write(text)
         nodes.start()
         daemons.start()
-        services.wait_ready(daemons)
+        daemons.wait_ready()
         yield daemons
 
 

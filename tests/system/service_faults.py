@@ -175,7 +175,7 @@ def the_leading_node_and_its_daemon_are_killed(clients):
         daemons.cluster.kill(victim)
     daemons.cluster.start(victim)
     daemons.start(victim)
-    services.wait_ready(daemons)
+    daemons.wait_ready()
     clients.verify(victim)
 
 
@@ -187,7 +187,7 @@ def a_daemon_stands_still(clients):
             freeze(process)
     finally:
         process.send_signal(signal.SIGCONT)
-    services.wait_ready(clients.daemons)
+    clients.daemons.wait_ready()
     clients.verify(2)
 
 
@@ -201,7 +201,7 @@ def the_leader_is_cut_off(clients):
             nodes.link("down", victim, peer)
     for peer in peers:
         nodes.link("up", victim, peer)
-    services.wait_ready(clients.daemons)
+    clients.daemons.wait_ready()
     clients.verify(victim)
 
 

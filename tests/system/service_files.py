@@ -57,13 +57,13 @@ class Machines(Daemons):
 
 @contextlib.contextmanager
 def running():
-    with tap.small_cluster({**tap.PATIENT, "control": {"nodes": "1,2,3"}}, security="key") as nodes, Machines(nodes) as machines:
+    with tap.small_cluster({"control": {"nodes": "1,2,3"}}, security="key") as nodes, Machines(nodes) as machines:
         machines.folder(1).mkdir()
         machines.folder(2).mkdir()
         machines.save(1, "web.json", {"service": "web", "port": 8001})
         machines.start()
         nodes.start()
-        services.wait_ready(machines)
+        machines.wait_ready()
         yield machines
 
 

@@ -199,7 +199,7 @@ def restart(daemons, **environment):
     daemons.close()
     os.environ.update(environment)
     daemons.start()
-    services.wait_ready(daemons)
+    daemons.wait_ready()
 
 
 def https_checks_trust_what_calls_trust(daemons):

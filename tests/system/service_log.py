@@ -13,7 +13,7 @@ import threading
 
 import services
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from segments import wait_settled
 from services import lookup, register
 from tap import check, equal
@@ -46,7 +46,7 @@ def put(api, service, instance, key):
 def contents(daemons, node):
     """All instances as that daemon has them once it has caught up."""
     api = daemons.api(node)
-    wait_for(lambda: api.send("get", "/v1/services").status == 200, PATIENCE_S, f"daemon {node} has caught up")
+    wait_for_data(lambda: api.send("get", "/v1/services").status == 200, PATIENCE_S, f"daemon {node} has caught up")
     return {entry["service"]: lookup(api, entry["service"], limit=1000) for entry in api.get("/v1/services")["services"]}
 
 
@@ -285,7 +285,7 @@ def one_node_is_left(daemons):
 def a_later_version_stops_it(daemons):
     """A daemon that meets a record of a later version refuses lookups and registrations, and is not ready"""
     api = daemons.api(1)
-    services.wait_ready(daemons, 1)
+    daemons.wait_ready(1)
     daemons.cluster.quorate("append", LOG, input=b'{"v":99,"type":"service.new","id":"n","by":"","at_ms":1,"args":{}}\n')
     equal(api.ask("get", services.path("orders")).status, 503, "a lookup")
     for answer in (api.ask("put", services.path("orders", "z"), {"address": "127.0.0.1", "port": 80}),
@@ -337,7 +337,7 @@ def it_moves_and_is_taken_back():
             shutil.rmtree(nodes.data(node))
         nodes.start()
         daemons.start(1)
-        services.wait_ready(daemons, 1)
+        daemons.wait_ready(1)
         equal(contents(daemons, 1), {}, "the registry of a new cluster, beside an old snapshot")
         put(daemons.api(1), "fresh", "f", "f")
         equal(list(contents(daemons, 1)), ["fresh"], "services")

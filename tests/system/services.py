@@ -14,23 +14,16 @@ from controld import Daemons
 from tap import check, diag, equal
 
 
-def wait_ready(daemons, *nodes):
-    """Until /readyz of these daemons, or of all, says that they are ready."""
-    for node in nodes or daemons.cluster.nodes:
-        api = daemons.api(node)
-        wait_for(lambda api=api: api.send("get", "/readyz").status == 200, 60, f"daemon {node} ready")
-
-
 @contextlib.contextmanager
 def running(settings=None, nodes=3, flags=(), **options):
     """A cluster with a control log and a ready daemon beside each node. Gives the Daemons; `.cluster` is the Cluster."""
-    merged = {**tap.PATIENT, **(settings or {})}
+    merged = dict(settings or {})
     merged["control"] = {"nodes": ",".join(str(node) for node in range(1, nodes + 1)), **merged.get("control", {})}
     with tap.small_cluster(merged, nodes=nodes, **options) as cluster, Daemons(cluster, flags) as daemons:
         cluster.start()
         daemons.start()
         try:
-            wait_ready(daemons)
+            daemons.wait_ready()
             yield daemons
         except Problem:
             for node in cluster.nodes:

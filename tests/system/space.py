@@ -19,7 +19,7 @@ IMAGE_BYTES = 96 * MIB
 CROWD = 64  # of them take 20 GiB where each prepares five whole segments
 # Segments are as large as they are without a setting; memory is not.
 SETTINGS = {"storage": {"stride": "1M", "window": "2M", "entry_max": "256K", "record_max": "256K",
-                        "sessions": "64", "snapshot": "64G"}}
+                        "sessions": "64", "snapshot": "64G"}, **tap.PATIENT}
 
 
 def taken_bytes(path):

@@ -4,6 +4,9 @@ A test is a function; its docstring's first line is its name. It fails by an exc
 with Skip. `make` gives a context manager whose value the tests get: a cluster, as a rule, of which
 the output is shown when one fails. A SIGTERM (meson's, at a timeout) unwinds everything, so that
 what was started is ended.
+
+If the first failure is a wait that timed out, and no process has crashed, the program stops there
+and exits with EX_TEMPFAIL. scripts/test then runs it once more, alone.
 """
 
 import contextlib
@@ -14,6 +17,8 @@ import subprocess
 import sys
 import time
 import traceback
+
+import children
 
 SOURCE = os.environ.get("QUORATE_SOURCE") or os.path.abspath(f"{os.path.dirname(__file__)}/../..")
 BUILD = os.environ.get("QUORATE_BUILD") or os.path.join(SOURCE, "build")
@@ -28,9 +33,10 @@ import cluster  # noqa: E402  pylint: disable=wrong-import-position
 SMALL = {"storage": {"segment": "2M", "stride": "1M", "window": "4M", "entry_max": "256K",
                      "record_max": "256K", "segments_ahead": "2"}}
 
-# Nobody is taken for dead for want of a core: who leads, leads on, unless a test has its way.
+# The default timers of a test: a leader that waits for a busy CPU is not taken for dead.
 PATIENT = {"dataplane": {"election_timeout_ms": "1000", "heartbeat_ms": "100"}}
 STEADY = {"dataplane": {"election_timeout_ms": "3000", "heartbeat_ms": "100"}}  # for a leader that could not be replaced
+HASTY = {"dataplane": {"election_timeout_ms": "150", "heartbeat_ms": "30"}}  # for a short fault that must outlast the timeout
 
 
 class Skip(Exception):
@@ -57,10 +63,11 @@ def diag(text):
 
 
 def small_cluster(settings=None, **options):
-    """A cluster with small files; `settings` on top of that."""
-    merged = {section: dict(pairs) for section, pairs in SMALL.items()}
+    """A cluster with small files and patient timers; `settings` on top of that."""
+    has_timers = "election_timeout_ms" in (settings or {}).get("dataplane", {})
+    merged = {"storage": dict(SMALL["storage"]), "dataplane": {} if has_timers else dict(PATIENT["dataplane"])}
     if idle := os.environ.get("QUORATE_TEST_IDLE", "thrifty"):  # nodes that poll take the CPU from other tests
-        merged["dataplane"] = {"idle": idle}
+        merged["dataplane"]["idle"] = idle
     for section, pairs in (settings or {}).items():
         merged.setdefault(section, {}).update(pairs)
     options.setdefault("engine", os.environ.get("QUORATE_TEST_ENGINE"))
@@ -70,7 +77,7 @@ def small_cluster(settings=None, **options):
 @contextlib.contextmanager
 def running_cluster(**options):
     """A small cluster that has a leader, and keeps it; for tests that leave it as it was."""
-    with small_cluster(PATIENT, **options) as nodes:
+    with small_cluster(**options) as nodes:
         nodes.start()
         nodes.leader()
         yield nodes
@@ -112,49 +119,62 @@ def _show_outputs(context):
 
 
 def _call(test, context):
-    """Run one test, with the context if it takes one. Returns (passed, remark)."""
+    """Run one test, with the context if it takes one. Returns (its exception or None, remark)."""
     try:
         test(*[context] * test.__code__.co_argcount)
-        return True, ""
+        return None, ""
     except Skip as skip:
-        return True, f" # SKIP {skip}"
+        return None, f" # SKIP {skip}"
     except (Failure, cluster.Problem, subprocess.TimeoutExpired) as problem:
         frames = traceback.extract_tb(problem.__traceback__)[1:]
         lines = " > ".join(str(frame.lineno) for frame in frames if frame.filename == frames[0].filename)
         diag(f"{os.path.basename(frames[0].filename)}:{lines}: {problem}")
-    except Exception:  # pylint: disable=broad-except
+        return problem, ""
+    except Exception as error:  # pylint: disable=broad-except
         diag(traceback.format_exc())
-    return False, ""
+        return error, ""
 
 
-def _run_all(tests, context):
-    failed = 0
+def _is_timeout(error):
+    """False for a timeout during the cleanup after another exception."""
+    return isinstance(error, cluster.Timeout) and (error.__context__ is None or _is_timeout(error.__context__))
+
+
+def _may_repeat(errors):
+    return all(map(_is_timeout, errors)) and not children.crashes()
+
+
+def _run_all(tests, context, errors):
     for number, test in enumerate(tests, 1):
         start = time.monotonic()
-        passed, remark = _call(test, context)
+        error, remark = _call(test, context)
         diag(f"{time.monotonic() - start:.1f} s")
-        if not passed:
-            failed += 1
+        if error:
+            errors.append(error)
             if test.__code__.co_argcount:
                 _show_outputs(context)
-        print(f"{'ok' if passed else 'not ok'} {number} - {_name(test)}{remark}", flush=True)
-        if failed and os.environ.get("QUORATE_TEST_FAIL_FAST"):  # for scripts/mutants
+        print(f"{'not ok' if error else 'ok'} {number} - {_name(test)}{remark}", flush=True)
+        # After a timeout, the next tests would fail on a cluster in an unknown state. The variable is for scripts/mutants.
+        if errors and (_may_repeat(errors) or os.environ.get("QUORATE_TEST_FAIL_FAST")):
             break
-    return failed
 
 
 def run(tests, make=None):
     """Print the plan, run the tests with what `make` makes, and exit."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    children.watch()
+    errors = []
     print(f"1..{len(tests)}", flush=True)
     try:
         with make() if make else contextlib.nullcontext() as context:
-            failed = _run_all(tests, context)
+            _run_all(tests, context, errors)
     except Skip as skip:
         for number, test in enumerate(tests, 1):
             print(f"ok {number} - {_name(test)} # SKIP {skip}", flush=True)
-        failed = 0
     except cluster.Problem as problem:
         diag(f"cannot begin: {problem}")
-        failed = len(tests)
-    sys.exit(1 if failed else 0)
+        errors.append(problem)
+    if not errors:
+        sys.exit(0)
+    diag("\n".join(children.crashes()))
+    sys.exit(os.EX_TEMPFAIL if _may_repeat(errors) else 1)

@@ -142,7 +142,7 @@ class Load(threading.Thread):
 
 @contextlib.contextmanager
 def make(security="required"):
-    settings = {**tap.PATIENT, "control": {"nodes": "1,2,3"}}
+    settings = {"control": {"nodes": "1,2,3"}}
     if security:
         settings["security"] = {"ticket_life": f"{LIFE_S}s"}
     with tap.small_cluster(settings, logs=("demo", "other"), security=security) as nodes, Daemons(nodes) as daemons:
@@ -376,7 +376,7 @@ def securing():
 
 def key_on_one_machine():
     """nodes that lack the key still serve its holders, and programs beside a node that has it"""
-    with tap.small_cluster(tap.PATIENT) as nodes:
+    with tap.small_cluster() as nodes:
         with open(nodes.config, encoding="utf-8") as text:
             keyed = write(nodes, "keyed/quorate.ini", text.read())
         write(nodes, "keyed/cluster.key", new_key())

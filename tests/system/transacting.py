@@ -11,7 +11,7 @@ import time
 from ctypes import byref, c_char_p, c_int, c_size_t, c_void_p
 
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 
 sys.path.insert(0, os.path.join(tap.SOURCE, "dataplane", "client", "python"))
 
@@ -209,7 +209,7 @@ def abandon(nodes, value, *places):
     transactor = Transactor(dead)
     transactor.commit("first", *places)
     name, start = transactor.leave_prepared(reader, value, *places)
-    wait_for(lambda: sum(reader.values(log).count(value) for log in logs) == len(places), 60, "the records of a dead client")
+    wait_for_data(lambda: sum(reader.values(log).count(value) for log in logs) == len(places), 60, "the records of a dead client")
     waited_s = time.monotonic() - start
-    wait_for(lambda: reader.ask("state", name) == "committed" and not reader.undecided(), 60, "nothing undecided")
+    wait_for_data(lambda: reader.ask("state", name) == "committed" and not reader.undecided(), 60, "nothing undecided")
   return waited_s

@@ -12,7 +12,7 @@ import tap
 import callers
 import controld
 import webdriver
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from consumer_lag import as_client
 from http_records import NDJSON, Log, take
 from page import CONTRAST, WIDTHS
@@ -271,7 +271,7 @@ def lost_partition(site):
     with held(site, "demo", "--timeout", "2", before=lines(
             {"log": "demo", "data": "home"}, {"log": "orders", "partition": 1, "data": "other"},
             {"log": "spread", "partition": away, "data": "lost"})) as (process, name):
-        wait_for(lambda: sum(part["held_records"] for part in ask(site, "describe", name)["parts"]) == STREAMED + 3, 60, "all records")
+        wait_for_data(lambda: sum(part["held_records"] for part in ask(site, "describe", name)["parts"]) == STREAMED + 3, 60, "all records")
         nodes.kill(node)
         for log, partition in [("demo", 0), ("orders", 1)]:
             nodes.leader(log, partition=partition)

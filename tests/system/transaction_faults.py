@@ -16,7 +16,7 @@ import random
 import signal
 
 import tap
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from tap import check, diag, equal
 from transacting import Refused, Transactor, call, connect, fetch
 
@@ -213,20 +213,20 @@ def cause_faults(nodes, workers):
 
 @contextlib.contextmanager
 def after_faults():
-  with tap.small_cluster(logs=LOGS) as nodes:
+  with tap.small_cluster(tap.HASTY, logs=LOGS) as nodes:
     nodes.start()
     with connect(nodes) as nodes.client:
       with Workers(nodes, nodes.client) as workers:
         cause_faults(nodes, workers)
         nodes.inputs = workers.inputs
-        wait_for(lambda: workers.tend() or set(nodes.client.values("copy")) >= set(nodes.inputs), 120, "the pipeline has all inputs")
+        wait_for_data(lambda: workers.tend() or set(nodes.client.values("copy")) >= set(nodes.inputs), 120, "the pipeline has all inputs")
       diag(", ".join(f"{len(notes(nodes, kind))} {kind}" for kind in ("moved", "total", "copied", "aborted", "abandoned")))
       yield nodes
 
 
 def nothing_undecided(nodes):
   """Nothing stays undecided, although all clients are dead."""
-  wait_for(lambda: not nodes.client.undecided(), 60, "nothing undecided")
+  wait_for_data(lambda: not nodes.client.undecided(), 60, "nothing undecided")
   equal(notes(nodes, "error"), [], "errors of the workers")
 
 

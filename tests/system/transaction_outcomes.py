@@ -7,14 +7,14 @@ import shutil
 
 import retention
 import tap
-from cluster import Daemons, wait_for
+from cluster import Daemons, wait_for, wait_for_data
 from disk import append_lines, cluster_on_images
 from tap import check, equal
 from transacting import Refused, Transactor, call, connect, refusal
 
 LONG = {"timeout_ms": 900000}  # an open transaction that outlasts the test
 SETTINGS = {"storage": retention.KEPT["storage"], "control": {"nodes": "1,2,3", "spare": "8"}, "log moved": {"replicas": "1", "standby": "2,3"},
-            "log apart": {"replicas": "3"}, **tap.PATIENT}
+            "log apart": {"replicas": "3"}}
 LOGS = ("demo:retention_bytes=8M", "other", "trimmed", "limited", "volatile:durability=memory", "moved:retention_bytes=8M", "apart")
 
 
@@ -28,7 +28,7 @@ def secured():
 
 
 def settled(client):
-  wait_for(lambda: not client.undecided(), 60, "nothing undecided")
+  wait_for_data(lambda: not client.undecided(), 60, "nothing undecided")
 
 
 def create(nodes, *logs):
@@ -154,7 +154,7 @@ def rights(nodes):
     refusal("ABORTED", transactor.do, "commit")
     transactor.commit("first", "orders", "payments")
     transactor.leave_prepared(nodes.client, "abandoned", "orders", "payments")
-    wait_for(lambda: nodes.client.values("orders") == nodes.client.values("payments") == ["owned", "first", "abandoned"], 60, "the resolver commits")
+    wait_for_data(lambda: nodes.client.values("orders") == nodes.client.values("payments") == ["owned", "first", "abandoned"], 60, "the resolver commits")
     equal(nodes.client.values("secrets", isolation="uncommitted"), [], "the records of the forbidden log")
 
 

@@ -7,7 +7,7 @@ import signal
 import time
 
 import tap
-from cluster import new_key, wait_for
+from cluster import new_key, wait_for, wait_for_data
 from tap import check, equal
 from transacting import Transactor, abandon, connect, refusal
 
@@ -17,7 +17,7 @@ PLACES = (("demo", 0), ("demo", 1), ("demo", 2), "other")
 
 @contextlib.contextmanager
 def running(**options):
-  with tap.small_cluster({"dataplane": {"cores": "2", "lcores": "1", **tap.PATIENT["dataplane"]}}, logs=LOGS, **options) as nodes:
+  with tap.small_cluster({"dataplane": {"cores": "2", "lcores": "1"}}, logs=LOGS, **options) as nodes:
     nodes.start()
     yield nodes
 
@@ -42,7 +42,7 @@ def held_back_aborts(nodes):
     transactor.commit("first", *PLACES)
     transactor.prepare = lambda: delattr(transactor, "prepare")  # Only the first attempt sends nothing.
     transactor.leave_prepared(reader, "second attempt", *PLACES)
-    wait_for(lambda: not reader.undecided(), 60, "nothing undecided")
+    wait_for_data(lambda: not reader.undecided(), 60, "nothing undecided")
     equal(count(reader, "second attempt"), len(PLACES), "the records")
 
 
@@ -112,7 +112,7 @@ def missing_part_aborts(nodes):
     transactor.prepare()
     served = [partition for partition, leader in enumerate(leaders) if leader != leaders[0]]
     wait_for(lambda: any("half" in reader.values("demo", isolation="uncommitted", partitions=partition) for partition in served), 60, "a part")
-    wait_for(lambda: not reader.undecided(), 60, "nothing undecided")
+    wait_for_data(lambda: not reader.undecided(), 60, "nothing undecided")
     nodes.kill(leaders[0])
     nodes.start(leaders[0])
     equal((count(reader, "half"), reader.ask("outcome", name)), (0, "aborted"), "the records, and the outcome")

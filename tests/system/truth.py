@@ -95,7 +95,7 @@ def who_cleans_up_in_run_dir_does_no_harm(nodes):
 
 def a_new_node_is_not_a_fault():
     """a node that is in the configuration, and was never started, is not started yet"""
-    with tap.small_cluster({"log demo": {"replicas": "1,2,3", "standby": "4"}, **tap.PATIENT}, nodes=4) as nodes:
+    with tap.small_cluster({"log demo": {"replicas": "1,2,3", "standby": "4"}}, nodes=4) as nodes:
         nodes.start(1, 2, 3)
         nodes.leader()
         wait_for(lambda: healthy(nodes), 20, "healthy without it")
@@ -127,7 +127,7 @@ def a_start_is_no_disk_fault(nodes):
 def many_partitions_are_judged():
     """of more partitions than an answer holds, each is judged"""
     logs = ("demo:partitions=20",)
-    with tap.small_cluster({"storage": {"window": "2M"}, **tap.PATIENT}, logs=logs) as nodes:
+    with tap.small_cluster({"storage": {"window": "2M"}}, logs=logs) as nodes:
         nodes.start()
         wait_for(lambda: healthy(nodes), 60, "healthy")
         groups = nodes.status()["groups"]
@@ -138,7 +138,7 @@ def many_partitions_are_judged():
 
 def a_new_cluster_says_for_whom_it_waits():
     """two of three new nodes wait for the third, and status says so"""
-    with tap.small_cluster({**tap.PATIENT, "log lone": {"replicas": "1"}}) as nodes:
+    with tap.small_cluster({"log lone": {"replicas": "1"}}) as nodes:
         nodes.start(1, 2, wait=False)
         for said in ("demo/0 has no leader: it is new where it was started",
                      "lone/0 is on node 1 alone, whose directory is empty", "whether node 3 had it before"):
@@ -155,7 +155,7 @@ def a_new_cluster_says_for_whom_it_waits():
 
 def a_wrong_disk_is_found():
     """a node that is started on an old disk, with other records, is named as diverged"""
-    with tap.small_cluster(tap.PATIENT) as nodes:
+    with tap.small_cluster() as nodes:
         aside = os.path.join(nodes.directory, "aside")
         nodes.start()
         append(nodes, "old", 10)

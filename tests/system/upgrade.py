@@ -18,16 +18,15 @@ import signal
 import subprocess
 import tempfile
 import time
-from pathlib import Path
 
 import journal
 import keyed
 import retention
 import tap
 import wire
-from cluster import mortal, scratch, wait_for
+from cluster import mortal, scratch, wait_for, wait_for_data
 from controld import Daemons
-from released_data import wait_healthy
+from ledger import cache_folder
 from segments import Segments
 from tap import Failure, Skip, check, diag, equal
 from traffic import Stream, Witness, read_lines, stop_and_compare, verify
@@ -75,8 +74,7 @@ def build_release(commit, destination):
 def released_build(commit=COMMIT):
     """A directory with the release's programs, at their places in a build directory."""
     recipe = (OPTIONS, run("pkg-config", "--modversion", "libdpdk"), [os.environ.get(name) for name in ("CC", "CFLAGS", "LDFLAGS")])
-    caches = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
-    directory = Path(caches, "quorate/released", f"{commit}-{hashlib.sha256(repr(recipe).encode()).hexdigest()[:8]}")
+    directory = cache_folder("released") / f"{commit}-{hashlib.sha256(repr(recipe).encode()).hexdigest()[:8]}"
     try:
         for target in TARGETS:
             run(str(directory / target), "--version")
@@ -97,8 +95,8 @@ class Reader:
     def finish(self, lines):
         """It has printed these lines, each once, and said nothing else."""
         size = sum(len(line) + 1 for line in lines)
-        wait_for(lambda: self.process.poll() is not None or os.path.getsize(self.path) >= size, 60,
-                 f"{self.name} has read everything")
+        wait_for_data(lambda: self.process.poll() is not None or os.path.getsize(self.path) >= size, 60,
+                      f"{self.name} has read everything")
         self.process.terminate()
         said = self.process.communicate(timeout=60)[1].decode(errors="replace")
         with open(self.path, "rb") as printed:
@@ -224,7 +222,7 @@ def many_partitions_are_followed():
         nodes.build = tap.BUILD
         for node in nodes.nodes:
             keyed.write(nodes, "wide", lines)
-            wait_for(lambda node=node: len(follower.lines["record"]) == node * len(lines), 60, "the follower has all records")
+            wait_for_data(lambda node=node: len(follower.lines["record"]) == node * len(lines), 60, "the follower has all records")
             nodes.stop(node)
             nodes.start(node)
         keyed.write(nodes, "wide", lines)
@@ -337,12 +335,12 @@ def paxos_waits_for_the_upgrade():
 def nothing_waits_for_0_3_0():
     """Beside 0.3.0, either build leads a log with Paxos, transactions and a fence, and reads the other's control state of version 5"""
     released = released_build(COMMIT_0_3_0)
-    with tap.small_cluster({**SETTINGS, **tap.PATIENT}) as nodes, Daemons(nodes) as daemons:
+    with tap.small_cluster(SETTINGS) as nodes, Daemons(nodes) as daemons:
         def start(builds):
             for programs in (nodes, daemons):
                 for node, nodes.build in builds.items():
                     programs.start(node)
-            wait_healthy(nodes)
+            nodes.wait_healthy()
 
         def check_logs():
             for log in logs.values():
@@ -377,7 +375,7 @@ def nothing_waits_for_0_3_0():
 def journals_pass_between_builds():
     """After kill -9 of all nodes, this build replays the journals of 0.3.0, and 0.3.0 replays those of this build"""
     released = released_build(COMMIT_0_3_0)
-    with tap.small_cluster(tap.PATIENT, logs=(f"demo:partitions={journal.PARTITIONS}",)) as nodes:
+    with tap.small_cluster(logs=(f"demo:partitions={journal.PARTITIONS}",)) as nodes:
         nodes.build = released
         journal.start(nodes)
         written = []
