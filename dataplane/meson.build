@@ -34,8 +34,12 @@ foreach row : [
     uses += get_variable(use + '_dep')
   endforeach
   if row[1].length() > 0
-    archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
-      implicit_include_directories: false)
+    if row[0].startswith('qr_client') # libquorate has already compiled these sources
+      archive = static_library(row[0], objects: libquorate_parts.extract_objects(row[1]), dependencies: uses)
+    else
+      archive = static_library(row[0], row[1], include_directories: qr_include, dependencies: uses,
+        implicit_include_directories: false)
+    endif
     set_variable(row[0] + '_dep', declare_dependency(link_with: archive,
       include_directories: qr_include, dependencies: uses))
   else
