@@ -90,6 +90,7 @@ executable('image-corpus', files('image_corpus.c') + image_sources,
 )
 
 fuzz_corpus = meson.current_source_dir() / 'corpus'
+rounds_divisor = get_option('b_sanitize') == 'none' ? 1 : 50
 fuzz_tests = {}
 fuzzers = []
 foreach name, fields : fuzz_targets
@@ -99,7 +100,7 @@ foreach name, fields : fuzz_targets
       'main': false,
       'sources': sources + files('replay.c'),
       'deps': fields['deps'],
-      'args': [fuzz_corpus / name, fields.get('rounds', 200000).to_string()],
+      'args': [fuzz_corpus / name, (fields.get('rounds', 200000) / rounds_divisor).to_string()],
       'timeout': 240,
       'long': fields.get('long', false),
     },

@@ -21,16 +21,19 @@ static struct input inputs[INPUTS_MAX];
 static unsigned input_count;
 static struct qr_prng prng;
 
+/** The input gets memory of exactly its size, so that ASan sees a read beyond its end. */
 static bool load(const char *path)
 {
+	static uint8_t buffer[INPUT_BYTES_MAX];
 	struct input *input = &inputs[input_count];
 	FILE *file = fopen(path, "rb");
 
 	if (file == NULL)
 		return false;
-	input->data = malloc(INPUT_BYTES_MAX);
+	input->size_bytes = fread(buffer, 1, sizeof(buffer), file);
+	input->data = malloc(input->size_bytes != 0 ? input->size_bytes : 1);
 	if (input->data != NULL) {
-		input->size_bytes = fread(input->data, 1, INPUT_BYTES_MAX, file);
+		memcpy(input->data, buffer, input->size_bytes);
 		input_count++;
 	}
 	return fclose(file) == 0 && input->data != NULL;
