@@ -8,6 +8,8 @@
 #   parallel false: it measures time or polls, so nothing runs beside it
 #   heavy    true: it needs both cores, so only background jobs of scripts/test run beside it
 #   long     true: a plain scripts/test has no time for it; it runs with --all, or when its suite is named
+#   gate     true: scripts/test --gate runs it although it is long
+#   tools    the groups of scripts/packages.txt that scripts/test installs for it
 #   asan     false: it only tests sizes, which takes too long under ASan
 #   tsan     true: also run under ThreadSanitizer
 #   all_drivers  true: scripts/test does not hide DPDK's unused drivers from this system test
@@ -99,8 +101,11 @@ foreach suite, tests : suites
       benchmark(name, program, args: fields.get('args', []), env: env, timeout: fields.get('timeout', 300))
     elif fields.get('asan', true) or not get_option('b_sanitize').startswith('address')
       marks = []
-      foreach mark : ['tsan', 'long', 'heavy', 'all_drivers']
+      foreach mark : ['tsan', 'long', 'gate', 'heavy', 'all_drivers']
         marks += fields.get(mark, false) ? [mark] : []
+      endforeach
+      foreach tool : fields.get('tools', []) + (suite in ['system', 'package'] ? ['system'] : [])
+        marks += 'needs_' + tool
       endforeach
       test(name, program,
         suite: [suite] + marks,

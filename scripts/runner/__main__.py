@@ -1,19 +1,24 @@
 """The command line of scripts/test, which starts this folder at the top of the repository."""
 
 import argparse
+import dataclasses
 import os
 import pathlib
 import re
 import signal
 import sys
 
-import plan
-from schedule import Scheduler
-from tally import Tally
+sys.path.append(os.path.dirname(sys.path[0]))
+
+import changes  # noqa: E402
+import plan  # noqa: E402
+from ledger import Ledger  # noqa: E402
+from run import FirstFailure, Run  # noqa: E402
+from schedule import Scheduler  # noqa: E402
 
 HELP = f"""Build and test. The last line is "N passed, N failed", with ", N skipped" if a test was skipped.
 
-Without arguments, run what fits into ten minutes on two cores: the checks except clang-tidy, and all tests that are not marked 'long'.
+Without arguments, run what fits into ten minutes on two cores: all tests that are not marked 'long', and the quick checks.
 A suite that you name runs completely. The suites are:
   {" ".join(plan.SUITES)}
 """
@@ -22,12 +27,17 @@ ENVIRONMENT = f"""environment:
   SIM_SEEDS             the simulator's seeds, such as 1..2000
 """
 SLOW = {"package", "debug", "asan", "tsan", "libfuzzer"}
+GATE_DEADLINE_S = 27 * 60  # for the changed tests, so that the gate ends within 30 minutes
 
 
-def parse(cores: int) -> tuple[plan.Choice, int]:
+def parse(cores: int) -> argparse.Namespace:
   parser = argparse.ArgumentParser("scripts/test", description=HELP, epilog=ENVIRONMENT, formatter_class=argparse.RawDescriptionHelpFormatter)
-  parser.add_argument("--all", action="store_true", help="run every suite, on a release build with fatal warnings, as CI does")
+  parser.add_argument("--gate", action="store_true", help="run what CI runs: also the short fault tests, changed tests, linters, and some tests under ASan")
+  parser.add_argument("--base", metavar="COMMIT", help="with --gate: look for changes since this commit (the last that passed here, or the last release)")
+  parser.add_argument("--all", action="store_true", help="run every suite, except the tests that have already passed with the same sources")
+  parser.add_argument("--fresh", action="store_true", help="with --all: forget what has passed")
   parser.add_argument("--quick", action="store_true", help="leave out clang-tidy, and the suites that need another build")
+  parser.add_argument("--fail-fast", action="store_true", help="stop at the first failure")
   parser.add_argument("--clusters", type=int, default=min(2 * cores, 8), metavar="N", help="system tests that run at a time (%(default)s)")
   parser.add_argument("names", nargs="*", metavar="SUITE[/TEST]", help="such as unit, or system/failover")
   arguments = parser.parse_intermixed_args()
@@ -38,44 +48,77 @@ def parse(cores: int) -> tuple[plan.Choice, int]:
     parser.error("--clusters must be at least 1")
   if not re.fullmatch("([1-9][0-9]*)?", os.environ.get("QUORATE_FUZZ_SECONDS", "")):
     parser.error("QUORATE_FUZZ_SECONDS must be a whole number above 0")
+  if arguments.gate and (arguments.all or arguments.quick or arguments.names):
+    parser.error("--gate chooses its own tests, so it takes no --all, --quick or names")
+  if arguments.base and not arguments.gate:
+    parser.error("--base needs --gate")
+  if arguments.fresh and not arguments.all:
+    parser.error("--fresh needs --all, because no other run leaves out what has passed")
+  if arguments.base and not changes.resolve(arguments.base):
+    parser.error(f"--base: the history has no commit {arguments.base!r}")
+  return arguments
+
+
+def choose(arguments: argparse.Namespace) -> plan.Choice:
   names = frozenset(arguments.names)
   suites = names.intersection(plan.SUITES) if names else frozenset(plan.SUITES) - (SLOW if arguments.quick or not arguments.all else set())
   whole = arguments.all or bool(names)
-  return plan.Choice(suites, names - suites, long=whole, tidy=whole and not arguments.quick, strict=arguments.all), arguments.clusters
+  return plan.Choice(suites, names - suites, long=whole, tidy=("",) if whole and not arguments.quick else (), strict=arguments.all)
 
 
-def run(choice: plan.Choice, scheduler: Scheduler, tally: Tally) -> None:
-  builds = plan.builds(choice)
-  setups = {name: build.configure() for name, build in builds.items()}
-  tally.expect(list(setups.values()))
-  scheduler.run(setups.values(), tally.record)
-  jobs = plan.jobs(choice, {name: build for name, build in builds.items() if setups[name] in scheduler.succeeded})
-  unknown = choice.names - {f"{job.stage}/{job.name}" for job in jobs} - ({"checks/tidy"} if choice.tidy else set())
-  if unknown and not tally.failures:
+def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
+  """The changed tests come last, because only their duration has no bound."""
+  changed = changes.since(base)
+  run.tally.say(f"Files changed since {base[:12]}: {len(changed)}." if base else "The base commit is unknown, so every file counts as changed.")
+  tidy = ("",) if any(path.endswith(".clang-tidy") for path in changed) else tuple(sorted(path for path in changed if path.endswith((".c", ".h"))))
+  choice = dataclasses.replace(plain, suites=plain.suites | {"asan"}, gate=True, tidy=tidy, strict=True)
+  builds = run.configure(choice)
+  jobs = plan.jobs(choice, builds)
+  run.execute(jobs)
+  if run.tally.failures:
+    return
+  if names := changes.affected(builds["main"].own_files(), {job.title for job in jobs}, changed):
+    run.tally.say(f"Changed tests: {' '.join(sorted(names))}")
+    run.execute(plan.main_jobs(plan.Choice(frozenset(), names), builds["main"]), run.tally.started + GATE_DEADLINE_S)
+
+
+def run_chosen(run: Run, choice: plan.Choice) -> None:
+  jobs = plan.jobs(choice, run.configure(choice))
+  unknown = choice.names - {job.title for job in jobs} - ({"checks/tidy"} if choice.tidy else set())
+  if unknown and not run.tally.failures:
     sys.exit(f"scripts/test: there is no test {min(unknown)!r}; `meson test -C build --list` lists the tests")
-  tally.expect(jobs)
-  scheduler.run(jobs, tally.record)
+  run.execute(run.without_passed(jobs, choice.names))
 
 
 def main() -> int:
   cores = len(os.sched_getaffinity(0))
-  choice, clusters = parse(cores)
-  if not choice.long:
-    os.environ.setdefault("SIM_SEEDS", plan.SHORT_SEEDS)
+  arguments = parse(cores)
   logs = pathlib.Path("build-logs").absolute()
   logs.mkdir(exist_ok=True)
   for number in (signal.SIGTERM, signal.SIGHUP):
     signal.signal(number, signal.default_int_handler)
-  tally = Tally()
+  # Other runs use build/, which may have any options.
+  ledger = Ledger("test") if arguments.all or arguments.gate else None
+  if ledger and arguments.fresh:
+    ledger.clear()
+  run = Run(Scheduler(cores, arguments.clusters, logs), ledger, arguments.fail_fast)
   try:
-    run(choice, Scheduler(cores, clusters, logs), tally)
+    if arguments.gate:
+      gate(run, choose(arguments), arguments.base or changes.find_base())
+    else:
+      run_chosen(run, choose(arguments))
+  except FirstFailure:
+    pass
   except KeyboardInterrupt:
-    tally.finish("A signal interrupted it.")
+    run.tally.finish("A signal interrupted it." + (" `scripts/test --all` continues from here." if arguments.all else ""))
     return 130
   finally:
-    (logs / "times.txt").write_text("".join(f"{line}\n" for line in tally.times()), encoding="utf-8")
-  tally.finish("" if choice.long else "`scripts/test --all` adds the long tests, clang-tidy, the sanitizers and libFuzzer.")
-  return 1 if tally.failures else 0
+    (logs / "times.txt").write_text("".join(f"{line}\n" for line in run.tally.times()), encoding="utf-8")
+  is_partial = arguments.names or arguments.quick or arguments.base or run.tally.postponed
+  if ledger and ledger.is_current() and not is_partial and not run.tally.failures:
+    changes.mark_good()
+  run.tally.finish("" if ledger or arguments.names else "`scripts/test --gate` runs what CI runs, and `--all` runs everything.")
+  return 1 if run.tally.failures else 0
 
 
 if __name__ == "__main__":

@@ -7,13 +7,15 @@ import pathlib
 import random
 import shutil
 import subprocess
+from collections.abc import Collection
 from typing import Any
 
 from schedule import Job, Lane
 
 PLAIN = ("unit", "paper", "scenario", "sim", "fuzz", "system")
 SUITES = ("checks", *PLAIN, "package", "debug", "asan", "tsan", "libfuzzer")
-CHECKS = ("style", "includes", "headers", "shell", "mutants", "python", "javascript", "wording")
+CHECKS = ("includes", "mutants", "wording")
+LINTERS = ("style", "shell", "python", "javascript")  # each needs the group of packages with its name
 TEST_PREFIXES = ("unit-", "paper-", "scenario-", "sim-", "fuzz-", "bench-")
 FUZZ_SECONDS = 3
 SHORT_SEEDS = "1..100"  # of the simulator, in a run without the long tests
@@ -31,15 +33,17 @@ Test = dict[str, Any]  # an entry of `meson introspect --tests`
 class Choice:
   suites: frozenset[str]
   names: frozenset[str]  # single tests, as SUITE/NAME
-  long: bool  # also the tests that are marked 'long'
-  tidy: bool
-  strict: bool  # test the release build, and make warnings fatal
+  long: bool = False  # also the tests that are marked 'long'
+  gate: bool = False  # also the long tests that are marked 'gate'; under ASan, only the seeds and the fuzz corpora
+  tidy: tuple[str, ...] = ()  # the prefixes of the files for clang-tidy
+  strict: bool = False  # test the release build, and make warnings fatal
 
   def has(self, suite: str) -> bool:
     return suite in self.suites or any(name.startswith(f"{suite}/") for name in self.names)
 
-  def wants(self, suite: str, name: str, long: bool = False) -> bool:
-    return f"{suite}/{name}" in self.names or (suite in self.suites and (self.long or not long))
+  def wants(self, suite: str, name: str, marks: Collection[str] = ()) -> bool:
+    has_time = self.long or "long" not in marks or (self.gate and "gate" in marks)
+    return f"{suite}/{name}" in self.names or (suite in self.suites and has_time)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -67,6 +71,16 @@ class Build:
     needed = {target for test in tests for target in test["depends"]}
     return [os.path.relpath(target["filename"][0], self.directory) for target in self.introspect("targets") if target["id"] in needed]
 
+  def own_files(self) -> dict[str, list[str]]:
+    """For each test, the paths in tests/ that its command names or that its programs are compiled from. Its main file comes first."""
+    sources = {target["id"]: [path for part in target["target_sources"] for path in part.get("sources", [])] for target in self.introspect("targets")}
+    files = {}
+    for test in self.introspect("tests"):
+      paths = [*test["cmd"], *(path for target in test["depends"] for path in sources.get(target, []))]
+      paths.sort(key=lambda path: not path.endswith(("_test.c", "_fuzz.c")))
+      files[f"{suite_of(test)}/{test['name']}"] = [os.path.relpath(path) for path in paths if path.startswith(os.path.abspath("tests") + "/")]
+    return files
+
   def programs(self) -> list[str]:
     """All targets except the tests in C: system tests run or install them."""
     return [os.path.relpath(target["filename"][0], self.directory) for target in self.introspect("targets")
@@ -74,6 +88,13 @@ class Build:
 
   def compile(self, name: str, targets: list[str], after: Job | None = None) -> Job:
     return Job(f"{self.stage}-build", name, ["ninja", "-C", self.directory, *targets], Lane.BUILD, background=True, after=after, env=COMPILING)
+
+
+def compilers(choice: Choice) -> set[str]:
+  """What scripts/install-deps must install before meson looks for compilers."""
+  if any(map(choice.has, ("asan", "tsan", "libfuzzer"))):
+    return {"test:ccache", "test:clang"}
+  return {"test:ccache" if choice.strict else "build"}
 
 
 def builds(choice: Choice) -> dict[str, Build]:
@@ -98,12 +119,13 @@ def builds(choice: Choice) -> dict[str, Build]:
   return chosen
 
 
+def marks_of(test: Test) -> list[str]:
+  """The test's suite comes first."""
+  return [mark.removeprefix("quorate:") for mark in test["suite"]]
+
+
 def suite_of(test: Test) -> str:
-  return str(test["suite"][0]).removeprefix("quorate:")
-
-
-def is_long(test: Test) -> bool:
-  return "quorate:long" in test["suite"]
+  return marks_of(test)[0]
 
 
 def lane_of(test: Test) -> Lane:
@@ -122,37 +144,51 @@ def test_job(stage: str, name: str, test: Test, build: Build, after: Job | None)
     env |= COMPILING
   command = [FEW_DRIVERS, *test["cmd"]] if suite == "system" and "quorate:all_drivers" not in test["suite"] else test["cmd"]
   return Job(stage, name, command, lane_of(test), background=suite in ("paper", "scenario", "sim", "fuzz"), tap=True, after=after, env=env,
-             cwd=build.directory, timeout_s=test["timeout"] * TIMEOUT_FACTOR)
+             cwd=build.directory, timeout_s=test["timeout"] * TIMEOUT_FACTOR,
+             tools=tuple(mark.removeprefix("needs_") for mark in marks_of(test) if mark.startswith("needs_")))
 
 
 def check_jobs(choice: Choice, build: Build, built: Job) -> list[Job]:
   jobs = [Job("checks", name, [f"scripts/check-{name}"], background=True) for name in CHECKS]
+  if choice.long or choice.gate:
+    jobs.append(Job("checks", "headers", ["scripts/check-headers"], background=True))
+    jobs += (Job("checks", name, [f"scripts/check-{name}"], background=True, tools=(name,)) for name in LINTERS)
   for name in ("purity", "circles"):
     jobs.append(Job("checks", name, [f"scripts/check-{name}", build.directory], background=True, after=built))
   if choice.tidy:
-    jobs.append(Job("clang-tidy", "tidy", ["scripts/check-tidy", build.directory], Lane.BUILD, background=True, after=built, env=COMPILING))
+    jobs.append(Job("clang-tidy", "tidy", ["scripts/check-tidy", build.directory, *choice.tidy], Lane.BUILD, background=True, after=built, env=COMPILING,
+                    tools=("tidy",)))
   return [job for job in jobs if choice.wants("checks", job.name)]
 
 
 def main_jobs(choice: Choice, build: Build) -> list[Job]:
   """The system tests start as soon as their programs exist; the other tests compile meanwhile."""
-  tests = {suite: [test for test in build.tests(suite) if choice.wants(suite, test["name"], is_long(test))] for suite in (*PLAIN, "package")}
+  tests = {suite: [test for test in build.tests(suite) if choice.wants(suite, test["name"], marks_of(test))] for suite in (*PLAIN, "package")}
   jobs = []
   programs = None
   if system := tests.pop("system"):
     programs = build.compile("programs", build.programs())
     jobs += [programs, *(test_job("system", test["name"], test, build, programs) for test in system)]
   others = [test for suite in PLAIN for test in tests.get(suite, [])]
-  built = build.compile("all", [] if choice.suites or choice.has("checks") else ["build.ninja", *build.targets(others)], programs)
+  needs_all = choice.gate or (choice.long and (choice.suites or choice.has("checks")))
+  built = build.compile("all", [] if needs_all else ["build.ninja", *build.targets(others)], programs)
   jobs += [built, *(test_job(suite_of(test), test["name"], test, build, built) for test in others)]
+  for job in jobs:
+    if job.title == "sim/seeds" and not choice.long:
+      job.command = [*job.command[:-1], SHORT_SEEDS]
   jobs += check_jobs(choice, build, built)
   return jobs + [test_job("package", test["name"], test, build, built) for test in tests["package"]]
 
 
 def sanitizer_jobs(choice: Choice, build: Build, suites: tuple[str, ...]) -> list[Job]:
   named = {f"{suite_of(test)}/{test['name']}": test for suite in suites for test in build.tests(suite)}
-  # A long test takes minutes under a sanitizer, so it runs there only by name.
-  named = {name: test for name, test in named.items() if choice.wants(build.stage, name) and (not is_long(test) or f"{build.stage}/{name}" in choice.names)}
+
+  def is_chosen(name: str, test: Test) -> bool:
+    # A long test takes minutes under a sanitizer, so it runs there only by name.
+    is_default = name.startswith(("sim/seeds", "fuzz/")) or not (choice.gate or "long" in marks_of(test))
+    return f"{build.stage}/{name}" in choice.names or (build.stage in choice.suites and is_default)
+
+  named = {name: test for name, test in named.items() if is_chosen(name, test)}
   if not named:
     return []
   built = build.compile("tests", build.targets(list(named.values())))
@@ -173,7 +209,7 @@ def jobs(choice: Choice, configured: dict[str, Build]) -> list[Job]:
   if "main" in configured:
     planned += main_jobs(choice, configured["main"])
   if "asan" in configured:
-    planned += sanitizer_jobs(choice, configured["asan"], ("sim", "unit", "paper", "scenario"))
+    planned += sanitizer_jobs(choice, configured["asan"], ("sim", "unit", "paper", "scenario", "fuzz"))
   if "tsan" in configured:
     planned += sanitizer_jobs(choice, configured["tsan"], ("tsan",))
   if choice.has("libfuzzer"):

@@ -6,8 +6,10 @@ Each job leads a session of its own and writes to files. The scheduler signals o
 import contextlib
 import dataclasses
 import enum
+import math
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import time
@@ -16,6 +18,8 @@ from collections.abc import Callable, Iterable
 POLL_S = 0.01
 GRACE_S = 15.0  # between SIGTERM, on which a test cleans up, and SIGKILL
 NICE = 15
+REPEATS_MAX = 3  # in one run: more timeouts point to a fault, and each repeat takes the whole machine
+CRASH_REPORT = re.compile(r"Sanitizer|runtime error:|assertion failed")
 
 
 class Lane(enum.Enum):
@@ -38,6 +42,12 @@ class Job:
   env: dict[str, str] = dataclasses.field(default_factory=dict)
   cwd: str | None = None
   timeout_s: float = 3600.0
+  tools: tuple[str, ...] = ()  # the groups of scripts/packages.txt that it needs
+  is_repeat: bool = False
+
+  @property
+  def title(self) -> str:
+    return f"{self.stage}/{self.name}"
 
 
 @dataclasses.dataclass
@@ -50,6 +60,14 @@ class Outcome:
   cpu_s: float
   stdout: pathlib.Path
   stderr: pathlib.Path
+  will_repeat: bool = False
+
+  def output(self) -> tuple[str, str]:
+    return self.stdout.read_text(encoding="utf-8", errors="replace"), self.stderr.read_text(encoding="utf-8", errors="replace")
+
+  def may_repeat(self) -> bool:
+    """A test exits with EX_TEMPFAIL if its only failure is a wait that timed out: see tests/system/tap.py."""
+    return self.job.tap and self.status == os.EX_TEMPFAIL and not (self.timed_out or self.job.is_repeat or any(map(CRASH_REPORT.search, self.output())))
 
 
 class Process:
@@ -59,7 +77,7 @@ class Process:
     self.job = job
     self.started = time.monotonic()
     self.terminated: float | None = None
-    stem = f"{job.stage}-{job.name}".replace("/", "-").replace(" ", "-")
+    stem = job.title.replace("/", "-").replace(" ", "-") + ("-repeat" if job.is_repeat else "")
     self.stdout, self.stderr = logs / f"{stem}.out", logs / f"{stem}.err"
     # nice also turns a missing program into an exit status and a message.
     command = ["nice", "-n", str(NICE if job.background else 0), *job.command]
@@ -105,6 +123,7 @@ class Scheduler:
     self.queue: list[Job] = []
     self.running: list[Process] = []
     self.succeeded: set[Job] = set()
+    self.repeats = 0
 
   def has_room(self, job: Job) -> bool:
     lanes = [process.job.lane for process in self.running]
@@ -141,21 +160,45 @@ class Scheduler:
         outcomes.append(outcome)
     return outcomes
 
-  def run(self, jobs: Iterable[Job], report: Callable[[Outcome], None]) -> None:
-    """Call `report` as each job ends. An exception, such as KeyboardInterrupt, first ends the jobs that run."""
+  def settle(self, outcome: Outcome) -> None:
+    if outcome.status == 0 and not outcome.timed_out:
+      self.succeeded.add(outcome.job)
+    elif outcome.may_repeat() and self.repeats < REPEATS_MAX:
+      self.repeats += 1
+      outcome.will_repeat = True
+      self.queue.append(dataclasses.replace(outcome.job, lane=Lane.ALONE, background=False, is_repeat=True))
+
+  def stop_jobs(self) -> list[Outcome]:
+    for process in self.running:
+      process.terminate()
+    outcomes = []
+    while self.running:
+      outcomes += self.reap()
+    return outcomes
+
+  def run(self, jobs: Iterable[Job], report: Callable[[Outcome], object], tick: Callable[[list[Process]], None] = lambda _: None,
+          deadline: float = math.inf) -> list[Job]:
+    """Call `report` as each job ends, and `tick` in between. Returns the jobs that have no result because the deadline came.
+
+    An exception, such as KeyboardInterrupt, first ends the jobs that run.
+    """
     self.queue = list(jobs)
     try:
       self.start_jobs()
-      while self.running:
+      while self.running and time.monotonic() < deadline:
         outcomes = self.reap()
         for outcome in outcomes:
-          if outcome.status == 0 and not outcome.timed_out:
-            self.succeeded.add(outcome.job)
+          self.settle(outcome)
           report(outcome)
         if outcomes:
           self.start_jobs()
+        tick(self.running)
     finally:
-      for process in self.running:
-        process.terminate()
-      while self.running:
-        self.reap()
+      stopped = self.stop_jobs()
+    unfinished = self.queue if stopped else []
+    for outcome in stopped:
+      if re.search("^not ok", outcome.output()[0], re.M):
+        report(outcome)
+      else:
+        unfinished.append(outcome.job)
+    return unfinished

@@ -7,12 +7,13 @@ import re
 import sys
 import time
 
-from schedule import Job, Outcome
+from schedule import Job, Lane, Outcome, Process
 
 RESULT = re.compile(r"\s*(ok|not ok)\b(.*)")
 PLAN = re.compile(r"\s*1\.\.(\d+)")
 HEAD_LINES, TAIL_LINES = 30, 60
 SLOWEST = 10
+PROGRESS_TERMINAL_S, PROGRESS_LOG_S = 1, 30
 
 
 @dataclasses.dataclass
@@ -74,31 +75,65 @@ class Tally:
     self.counts: dict[str, Count] = collections.defaultdict(Count)
     self.outcomes: list[Outcome] = []
     self.failures: list[str] = []
+    self.repeated: list[str] = []
+    self.postponed: list[str] = []
+    self.skips: list[str] = []
+    self.recalled = 0  # tests that passed in an earlier run
+    self.printed_at = self.started
 
   def expect(self, jobs: list[Job]) -> None:
     self.expected.update(job.stage for job in jobs)
 
   def say(self, text: str) -> None:
     print(f"\r\033[K{text}" if sys.stdout.isatty() else text, flush=True)
+    self.printed_at = time.monotonic()
 
-  def record(self, outcome: Outcome) -> None:
+  def show_progress(self, running: list[Process]) -> None:
+    """A terminal has one line that changes. A log gets a new line after each silence."""
+    now = time.monotonic()
+    if now - self.printed_at < (PROGRESS_TERMINAL_S if sys.stdout.isatty() else PROGRESS_LOG_S):
+      return
+    line = f"{minutes(now - self.started):>6}  {self.total()}; jobs left: {self.expected.total()}"
+    for process in running:
+      if process.job.lane is Lane.BUILD and (steps := re.findall(rb"^\[(\d+/\d+)\]", process.stdout.read_bytes(), re.M)):
+        line += f"; building {steps[-1].decode()}"
+    print(f"\r\033[K{line}" if sys.stdout.isatty() else f"{line}\n", end="", flush=True)
+    self.printed_at = now
+
+  def say_output(self, headline: str, outcome: Outcome) -> None:
+    self.say(f"{headline}; the whole output is in {os.path.relpath(outcome.stdout)} and .err")
+    for text in outcome.output():
+      for line in excerpt(text):
+        self.say(f"    {line}")
+
+  def record(self, outcome: Outcome) -> Count:
+    """Returns what the outcome adds to the total."""
     job = outcome.job
+    self.outcomes.append(outcome)
+    if outcome.will_repeat:
+      self.repeated.append(job.title)
+      self.say_output(f"REPEAT {job.title}: a wait timed out, so it will run once more, alone", outcome)
+      return Count()
     succeeded = outcome.status == 0 and not outcome.timed_out
-    stdout = outcome.stdout.read_text(encoding="utf-8", errors="replace")
+    stdout, _ = outcome.output()
     count = count_tap(stdout, succeeded) if job.tap else Count(passed=int(succeeded), failed=int(not succeeded))
     self.counts[job.stage] += count
-    self.outcomes.append(outcome)
+    if count.skipped:
+      self.skips += (f"Skipped in {job.title}: {reason}" for reason in dict.fromkeys(re.findall("# SKIP (.*)", stdout)))
     if count.failed:
-      self.failures.append(f"{job.stage}/{job.name}")
-      cause = f"stopped after {job.timeout_s:.0f} s" if outcome.timed_out else f"exit status {outcome.status}"
-      self.say(f"FAIL {self.failures[-1]}: {cause}; the whole output is in {os.path.relpath(outcome.stdout)} and .err")
-      for line in excerpt(stdout) + excerpt(outcome.stderr.read_text(encoding="utf-8", errors="replace")):
-        self.say(f"    {line}")
+      self.failures.append(job.title)
+      cause = f"stopped after {outcome.ended - outcome.started:.0f} s" if outcome.timed_out else f"exit status {outcome.status}"
+      self.say_output(f"FAIL {job.title}: {cause}", outcome)
     self.expected[job.stage] -= 1
     if self.expected[job.stage] == 0:
       self.say_stage(job.stage)
-    if sys.stdout.isatty():
-      print(f"\r\033[K{minutes(outcome.ended - self.started):>6}  {self.total()}; {self.expected.total()} jobs remain", end="", flush=True)
+    return count
+
+  def postpone(self, job: Job) -> None:
+    """The deadline came before the job's result. If the job is a repeat, its first failure stands."""
+    self.expected[job.stage] -= 1
+    self.counts[job.stage] += Count(failed=1) if job.is_repeat else Count(skipped=1)
+    (self.failures if job.is_repeat else self.postponed).append(job.title)
 
   def say_stage(self, stage: str) -> None:
     """Stages overlap, so their wall times add up to more than the whole run."""
@@ -108,11 +143,11 @@ class Tally:
     self.say(f"{minutes(time.monotonic() - self.started):>6}  {stage:<16} {str(self.counts[stage]):<36} wall {minutes(wall_s):>5}  CPU {minutes(cpu_s):>5}")
 
   def total(self) -> Count:
-    return sum(self.counts.values(), Count())
+    return sum(self.counts.values(), Count(passed=self.recalled))
 
   def times(self) -> list[str]:
     """A line for each job, the slowest first."""
-    return [f"{outcome.ended - outcome.started:7.1f} s {outcome.cpu_s:7.1f} s CPU  {outcome.job.stage}/{outcome.job.name}"
+    return [f"{outcome.ended - outcome.started:7.1f} s {outcome.cpu_s:7.1f} s CPU  {outcome.job.title}"
             for outcome in sorted(self.outcomes, key=lambda outcome: outcome.started - outcome.ended) if outcome.job.tap]
 
   def finish(self, remark: str) -> None:
@@ -123,8 +158,14 @@ class Tally:
       self.say("\n".join(["The slowest tests:", *slowest]))
     if self.expected.total():
       self.say(f"{self.expected.total()} jobs did not run, of: {', '.join(+self.expected)}")
-    if self.failures:
-      self.say(f"Failed: {' '.join(self.failures)}")
+    for skip in self.skips:
+      self.say(skip)
+    if self.recalled:
+      self.say(f"{self.recalled} of the passed tests ran earlier, with the same sources.")
+    for label, titles in (("Skipped for lack of time, so run them by name", self.postponed), ("Repeated after a wait timed out", self.repeated),
+                          ("Failed", self.failures)):
+      if titles:
+        self.say(f"{label}: {' '.join(titles)}")
     cpu_s = sum(outcome.cpu_s for outcome in self.outcomes)
     self.say(f"The run took {minutes(time.monotonic() - self.started)}, and {minutes(cpu_s)} of CPU time. {remark}".rstrip())
     self.say(str(self.total()))

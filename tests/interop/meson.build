@@ -14,6 +14,7 @@ foreach name : ['peers', 'refusals', 'vectors']
   interop_tests += {'token/' + name: {
     'script': files(name + '.py'),
     'needs': jwt_exes,
+    'tools': ['jose'],
     'env': {'PYTHONDONTWRITEBYTECODE': '1'},
     'timeout': 180,
   }}

@@ -56,6 +56,9 @@ if cmocka_dep.found()
   scenario_tests += {'etcd-replay': {
     'script': files('etcd_replay.py'),
     'needs': [etcd_replay_exe],
+    'tools': ['etcd'],
+    'long': true, # etcd's scenarios bring more than a hundred packages
+    'gate': true,
     'env': {'PYTHONDONTWRITEBYTECODE': '1'},
     'timeout': 120,
   }}

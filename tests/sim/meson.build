@@ -89,7 +89,7 @@ sim_tests = {
   'transactions': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'seeds': {'script': files('seeds.sh'), 'needs': [quorate_sim_exe], 'args': [sim_seeds], 'timeout': 900},
   # the protocols of transactions and of elections alone, under spin
-  'model': {'script': files('../model/check.py'), 'asan': false, 'long': true, 'timeout': 600},
+  'model': {'script': files('../model/check.py'), 'tools': ['spin'], 'asan': false, 'long': true, 'timeout': 600},
   # consensus alone, over the harness of tests/paper
   'raft': {'deps': [raft_harness_dep], 'timeout': 300},
 }

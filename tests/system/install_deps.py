@@ -20,7 +20,7 @@ def asked_for(kind, programs=(), installed=()):
         for name, text in {**played, "asked": None}.items():
             with open(os.open(f"{path}/{name}", os.O_WRONLY | os.O_CREAT, 0o700), "w", encoding="ascii") as out:
                 out.write("" if text is None else f"#!/bin/sh\n{text}\n")
-        done = subprocess.run([f"{tap.SOURCE}/scripts/install-deps", kind], env={"PATH": path}, capture_output=True,
+        done = subprocess.run([f"{tap.SOURCE}/scripts/install-deps", *kind.split()], env={"PATH": path}, capture_output=True,
                               text=True, check=False, timeout=60)
         equal(done.returncode, 0, done.stderr)
         with open(f"{path}/asked", encoding="ascii") as asked:
@@ -33,6 +33,12 @@ def kinds():
     check("meson" in build and build < test and "chromium" in test - build, f"{build}, {test}")
     equal(asked_for("test", installed=test - {"gdb"}), {"gdb"}, "with all but one")
     equal(asked_for("test", installed=test), set(), "with all")
+
+
+def groups():
+    """a group of the tests' packages comes without the others"""
+    equal(asked_for("test:gdb test:java") - asked_for("build"), {"gdb", "default-jdk-headless", "maven"}, "two groups")
+    check(asked_for("package") < asked_for("test:debian"), "the test of the packages must build them")
 
 
 def from_elsewhere():
@@ -59,4 +65,4 @@ def another_distribution():
 
 
 if __name__ == "__main__":
-    tap.run([kinds, from_elsewhere, another_distribution])
+    tap.run([kinds, groups, from_elsewhere, another_distribution])

@@ -24,12 +24,13 @@ def job(name, script, **fields):
   return Job("stage", name, ["sh", "-c", script], **fields)
 
 
-def run(jobs, report=None):
+def run(jobs, report=None, **options):
   """The outcomes by name, and what the runner printed."""
   tally = Tally()
   tally.expect(jobs)
   with tempfile.TemporaryDirectory() as logs, contextlib.redirect_stdout(io.StringIO()) as printed:
-    Scheduler(cores=2, waiting=3, logs=pathlib.Path(logs)).run(jobs, report or tally.record)
+    for unfinished in Scheduler(cores=2, waiting=3, logs=pathlib.Path(logs)).run(jobs, report or tally.record, **options):
+      tally.postpone(unfinished)
     tally.finish("")
   return {outcome.job.name: outcome for outcome in tally.outcomes}, printed.getvalue()
 
@@ -115,8 +116,9 @@ def background():
 
 def usage():
   """wrong arguments are refused before anything is built"""
-  for argument, words in (("unti", "choose from: checks unit"), ("--clusters=0", "at least 1"), ("--fast", "unrecognized")):
-    done = subprocess.run([sys.executable, "scripts/runner", argument], cwd=tap.SOURCE, capture_output=True, text=True, timeout=60, check=False)
+  for argument, words in (("unti", "choose from: checks unit"), ("--clusters=0", "at least 1"), ("--fast", "unrecognized"),
+                          ("--gate unit", "its own tests"), ("--fresh", "needs --all"), ("--gate --base=nowhere", "no commit")):
+    done = subprocess.run([sys.executable, "scripts/runner", *argument.split()], cwd=tap.SOURCE, capture_output=True, text=True, timeout=60, check=False)
     check(done.returncode == 2 and words in done.stderr, f"{argument}: exit {done.returncode}: {done.stderr}")
 
 

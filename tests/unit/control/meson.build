@@ -25,7 +25,7 @@ unit_tests += {
   'control/leaders': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/log_settings': {'deps': [ctl_daemon_dep], 'sources': control_records},
   'control/metrics': {'deps': [ctl_metrics_dep]},
-  'control/metrics_alerts': {'script': files('metrics_alerts.sh'), 'timeout': 180},
+  'control/metrics_alerts': {'script': files('metrics_alerts.sh'), 'tools': ['prometheus'], 'long': true, 'gate': true, 'timeout': 180},
   'control/metrics_figures': {'deps': [ctl_metrics_dep]},
   'control/metrics_page': {'deps': [ctl_metrics_dep]},
   'control/plan': {'deps': [ctl_membership_dep]},

@@ -1,0 +1,73 @@
+"""One run of scripts/test: installs what its jobs need, runs them, and keeps their results in the tally and the ledger."""
+
+import dataclasses
+import math
+import os
+import subprocess
+import sys
+import time
+
+import plan
+from ledger import Ledger
+from schedule import Job, Outcome, Scheduler
+from tally import Tally
+
+
+class FirstFailure(Exception):
+  """Ends a run with --fail-fast."""
+
+
+def step_of(job: Job) -> str:
+  """The job's name in the ledger, which is the same in every checkout."""
+  env = {name: value for name, value in job.env.items() if name != "MALLOC_PERTURB_"}
+  return repr((job.title, job.command, sorted(env.items()))).replace(f"'{os.getcwd()}", "'")
+
+
+def install(kinds: set[str]) -> None:
+  if kinds and (status := subprocess.run(["scripts/install-deps", *sorted(kinds)], check=False).returncode):
+    sys.exit(status)
+
+
+@dataclasses.dataclass
+class Run:
+  scheduler: Scheduler
+  ledger: Ledger | None = None
+  fail_fast: bool = False
+  tally: Tally = dataclasses.field(default_factory=Tally)
+
+  def configure(self, choice: plan.Choice) -> dict[str, plan.Build]:
+    """Configure the builds that the choice needs, and return those that succeeded."""
+    install(plan.compilers(choice))
+    builds = plan.builds(choice)
+    setups = {name: build.configure() for name, build in builds.items()}
+    self.execute(list(setups.values()))
+    return {name: build for name, build in builds.items() if setups[name] in self.scheduler.succeeded}
+
+  def without_passed(self, jobs: list[Job], named: frozenset[str] = frozenset()) -> list[Job]:
+    """Count the jobs that have passed before, and return the others. A job stays if the user named it, or if a job that stays depends on it."""
+    kept: list[Job] = []
+    for job in reversed(jobs):
+      passed = self.ledger.recall(step_of(job)) if self.ledger else None
+      if passed is None or job.title in named or any(other.after is job for other in kept):
+        kept.insert(0, job)
+      else:
+        self.tally.recalled += int(passed)
+    if len(kept) < len(jobs):
+      self.tally.say(f"{len(jobs) - len(kept)} of {len(jobs)} jobs have already passed with these sources; --fresh runs them again.")
+    return kept
+
+  def record(self, outcome: Outcome) -> None:
+    count = self.tally.record(outcome)
+    if self.ledger and count.passed and not (count.failed or count.skipped or outcome.job.is_repeat):
+      self.ledger.remember(step_of(outcome.job), str(count.passed))
+    elif self.ledger:
+      self.ledger.forget(step_of(outcome.job))
+    if count.failed and self.fail_fast:
+      raise FirstFailure
+
+  def execute(self, jobs: list[Job], deadline: float = math.inf) -> None:
+    if time.monotonic() < deadline:
+      install({f"test:{tool}" for job in jobs for tool in job.tools})
+    self.tally.expect(jobs)
+    for job in self.scheduler.run(jobs, self.record, self.tally.show_progress, deadline):
+      self.tally.postpone(job)

@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""Which tests scripts/test runs: those of the gate, those that have changed, and those that have not yet passed."""
+
+import contextlib
+import io
+import os
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from unittest import mock
+
+import tap
+from runner import Scheduler, job
+from tap import check, equal
+
+import changes
+import plan
+from ledger import CODE, Ledger
+from run import Run
+
+SIMULATOR = """#!/bin/sh
+echo $2 >>../ran
+[ $2 != "$FAILING" ] || exit 1
+echo sum of the trace hashes f000000000000001
+echo $((${2#*..} - ${2%..*} + 1)) seeds, nothing found
+"""
+
+
+def write(files):
+  for name, text in files.items():
+    Path(name).parent.mkdir(parents=True, exist_ok=True)
+    Path(name).write_text(text)
+    Path(name).chmod(0o755)
+
+
+def commit(files):
+  write(files)
+  subprocess.run("git add -A && git -c user.name=test -c user.email=test@test.invalid commit -qm files", shell=True, check=True, timeout=60)
+  return changes.resolve("HEAD")[0]
+
+
+@contextlib.contextmanager
+def repository():
+  """Enter an empty repository, which has a cache of its own."""
+  if not shutil.which("git"):
+    raise tap.Skip("needs git")
+  environment = {name: value for name, value in os.environ.items() if not name.startswith("GIT_")}
+  with tempfile.TemporaryDirectory(dir=tap.BUILD) as directory:
+    with mock.patch.dict(os.environ, environment, clear=True, XDG_CACHE_HOME=directory, GIT_CONFIG_GLOBAL=os.devnull):
+      subprocess.run(["git", "init", "-q", f"{directory}/top"], check=True, timeout=60)
+      with contextlib.chdir(f"{directory}/top"):
+        yield
+
+
+def continue_with(jobs, named=frozenset()):
+  """The names of the jobs that ran, and the total."""
+  run = Run(Scheduler(2, 2, Path.cwd().parent), Ledger("test", top=Path.cwd()))
+  with contextlib.redirect_stdout(io.StringIO()):
+    run.execute(run.without_passed(jobs, named))
+  return {outcome.job.name for outcome in run.tally.outcomes}, str(run.tally.total())
+
+
+def continuing():
+  """a second run leaves out what has passed, but keeps what failed, skipped or was named, and the builds that those need"""
+  with repository():
+    commit({"a.c": "1"})
+    build = job("build", "true")
+    jobs = [build, job("good", "echo ok; echo ok", tap=True, after=build), job("bad", "test -e ../mended", after=build),
+            job("skips", "echo ok; echo 'ok # SKIP why'", tap=True)]
+    equal(continue_with(jobs), ({"build", "good", "bad", "skips"}, "4 passed, 1 failed, 1 skipped"), "the first run")
+    write({"../mended": ""})
+    equal(continue_with(jobs), ({"build", "bad", "skips"}, "5 passed, 0 failed, 1 skipped"), "the second run")
+    equal(continue_with(jobs), ({"skips"}, "5 passed, 0 failed, 1 skipped"), "the third run")
+    os.remove("../mended")
+    for named in ({"stage/bad"}, set()):
+      equal(continue_with(jobs, named), ({"build", "bad", "skips"}, "4 passed, 1 failed, 1 skipped"), f"a new failure, with {named}")
+
+
+def same_sources():
+  """after random edits, a result is recalled exactly if it was remembered for the same files and settings"""
+  with repository():
+    commit({"kept": "", "tracked": "1"})
+    choose, state, seen = random.Random(1), {"tracked": "1"}, set()
+    for step in range(80):
+      name, text = choose.choice(["tracked", "new ä\n", "QUORATE_TEST_KILLS"]), choose.choice(["", "1", "2"])
+      state[name] = text
+      if name.isupper():
+        os.environ[name] = text
+      else:
+        write({name: text, "notes.md": str(step)})
+        if not text:
+          os.remove(name)
+          del state[name]
+      ledger, key = Ledger("test", CODE, Path.cwd()), frozenset(state.items())
+      equal(ledger.recall("step"), "passed" if key in seen else None, f"step {step}")
+      ledger.remember("step")
+      seen.add(key)
+
+
+def edit_during_a_run():
+  """a result holds for a copy of the checkout, but not if a source changed while its test ran"""
+  with repository():
+    commit({"a.c": "1"})
+    shutil.copytree(".", "../copy")
+    early = job("early", "true")
+    continue_with([early, late := job("late", "echo 2 >a.c; printf 1 >a.c", after=early)])
+    with contextlib.chdir("../copy"):
+      late.after = None
+      equal(continue_with([early, late])[0], {"late"}, "jobs that ran")
+
+
+def seeds_continue():
+  """scripts/prove continues at the part that failed, and sums the hashes of all parts"""
+  def prove(*arguments, failing=""):
+    write({"../ran": ""})
+    done = subprocess.run([sys.executable, "-B", "scripts/prove", "1..1001", *arguments], env={**os.environ, "FAILING": failing}, capture_output=True,
+                          text=True, timeout=60, check=False)
+    equal((done.returncode, done.stdout.endswith("d000000000000003\n1001 seeds, nothing found\n")), (int(bool(failing)), not failing), done)
+    return Path("../ran").read_text().split()
+
+  with repository():
+    commit({"build/tests/sim/quorate-sim": SIMULATOR, "scripts/build": "#!/bin/sh", "scripts/install-deps": "#!/bin/sh",
+            **{name: Path(tap.SOURCE, name).read_text() for name in ("scripts/prove", "scripts/ledger.py")}})
+    parts = ["1..500", "501..1000", "1001..1001"]
+    equal([prove(failing=parts[1]), prove(), prove(), prove("--transactions"), prove("--fresh")], [parts[:2], parts[1:], [], parts, parts], "the parts")
+
+
+def base():
+  """the base is the newest release or commit that has passed, and without one everything has changed"""
+  with repository():
+    release = commit({"a.c": "1", "tests/a.py": ""})
+    equal((changes.find_base(), changes.since(None)), (None, {".clang-tidy", "tests/a.py"}), "without a base")
+    head = commit({f"tests/system/released/data-{release[:8]}.tar.zst": ""})
+    write({"a.c": "2", "new ä.c": ""})
+    equal(changes.since(head), {"a.c", "new ä.c"}, "uncommitted changes")
+    changes.mark_good()
+    equal(changes.find_base(), release, "after a run with uncommitted changes")
+    passed = commit({})
+    changes.mark_good()
+    commit({"a.c": "3"})
+    equal(changes.find_base(), passed, "after a run of a commit")
+
+
+def changed_tests():
+  """a changed test runs, and so does one user of a changed helper or input"""
+  with repository():
+    write({"t/short.py": "import tap", "t/one.py": "import tap\nimport jvm", "t/two.py": "from jvm import Java", "t/tap.py": "",
+           "t/jvm.py": 'open(f"{HERE}/java/Cases.java")', "t/java/Cases.java": "", "corpus/input": "", "t/model.py": 'search("votes")', "t/votes.pml": ""})
+    own_files = {**{name: [f"t/{name}.py"] for name in ("short", "one", "two", "model")}, "fuzz": ["corpus"]}
+    for changed, wanted in [("t/two.py", "two"), ("t/tap.py t/short.py a.c", ""), ("t/java/Cases.java", "one"), ("t/jvm.py t/two.py", "two"),
+                            ("corpus/input", "fuzz"), ("t/votes.pml", "model")]:
+      equal(changes.affected(own_files, {"short"}, frozenset(changed.split())), set(wanted.split()), changed)
+
+
+def real_tables():
+  """the gate adds fault tests and linters to the plain tests, which need no large package; every group of packages has a user"""
+  def planned(*suites, **fields):
+    jobs = plan.main_jobs(plan.Choice(frozenset({"checks", *plan.PLAIN, *suites}), frozenset(), **fields), build)
+    return {job.title for job in jobs}, {tool for job in jobs for tool in job.tools}
+
+  build = plan.Build("main", tap.BUILD)
+  (plain, few), (gate, more), (whole, tools) = planned(), planned(gate=True), planned("package", long=True, tidy=("",))
+  check(plain < gate < whole, "each run must include the shorter one")
+  equal({title for title in whole if "released" in title} - plain, set(), "tests of released data that are left out")
+  equal({"checks/python", *(f"system/{name}" for name in ("chaos", "journal", "transaction_faults", "compaction_faults", "kafka_exactly_once", "gate"))} - gate,
+        set(), "missing in the gate")
+  equal((few & {*plan.LINTERS, "etcd", "prometheus"}, more & {"vm", "browser", "debian", "java"}), (set(), set()), "large packages")
+  rows = Path(tap.SOURCE, "scripts/packages.txt").read_text().splitlines()
+  equal(tools | {"ccache", "clang"}, {row.split()[0].partition(":")[2] for row in rows if row.startswith("test")}, "the groups")
+  with contextlib.chdir(tap.SOURCE):
+    changed = frozenset({"tests/sim/windows_test.c", "tests/system/page.py", "tests/system/tap.py", "tests/sim/story.c", "tests/check/main.c"})
+    equal(changes.affected(build.own_files(), gate, changed), {"sim/windows", "system/page"}, "changed tests")
+
+
+if __name__ == "__main__":
+  tap.run([continuing, same_sources, edit_during_a_run, seeds_continue, base, changed_tests, real_tables])
