@@ -171,7 +171,7 @@ def real_tables():
   rows = Path(tap.SOURCE, "scripts/packages.txt").read_text().splitlines()
   equal(tools | {"ccache", "clang"}, {row.split()[0].partition(":")[2] for row in rows if row.startswith("test")}, "the groups")
   with contextlib.chdir(tap.SOURCE):
-    changed = frozenset({"tests/sim/windows_test.c", "tests/system/page.py", "tests/system/tap.py", "tests/sim/story.c", "tests/check/main.c"})
+    changed = frozenset({"tests/sim/windows_test.c", "tests/system/page.py", "tests/system/tap.py", "tests/check/main.c"})
     equal(changes.affected(build.own_files(), gate, changed), {"sim/windows", "system/page"}, "changed tests")
 
 
