@@ -12,7 +12,7 @@ import tap
 import callers
 import controld
 import webdriver
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from page import CONTRAST, WIDTHS
 from segments import Segments
 from tap import check, diag, equal
@@ -84,7 +84,7 @@ def members(site):
     """a group with a live member shows it, and can be neither reset nor deleted until the member leaves"""
     with site.nodes.popen("read", "orders", "--consumer-group", "billing", "--follow", stdout=subprocess.PIPE) as reader:
         try:
-            wait_for(lambda: group(site, "describe", "orders", "billing")["lag_records"] == 0, 60, "no lag")
+            wait_for_data(lambda: group(site, "describe", "orders", "billing")["lag_records"] == 0, 60, "no lag")
             table = site.nodes.quorate("consumer-group", "describe", "orders", "billing").stdout.decode()
             diag(table)
             check(table.startswith("group 'billing' of log 'orders': 1 member, lag 0 records\n"), "the heading")

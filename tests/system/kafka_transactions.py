@@ -215,7 +215,7 @@ def abandoned_commit(site):
       body = client.ask(wire.message(wire.STEP, struct.pack("<QBIQQQ", 1, step, *place, RELAYED_SUBJECT), place[0]), wire.STEP_REPLY)
       return body[10] if body[8] == wire.STATUS_OK else None
 
-    wait_for(lambda: state_after(STEP_COMMIT) in (COMMITTED, FORGOTTEN), 60, "the mark at the home")
+    wait_for_data(lambda: state_after(STEP_COMMIT) in (COMMITTED, FORGOTTEN), 60, "the mark at the home")
     wait_for(lambda: state_after(STEP_LOOK) == FORGOTTEN, 60, "the nodes have finished the transaction")
     client.socket.close()
     equal((visible(site, "fenced")[-1], producer.end(True)), (b"finished", 0), "the last record, and the producer's retry")

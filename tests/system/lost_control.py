@@ -128,8 +128,8 @@ def it_is_restored():
         control_log_as(nodes, daemons, nodes.data(4) + ".old")
 
         # Node 1 is to host it again, as the state says; then node 2 alone, since it is the only member.
-        wait_for(lambda: b'"nodes":[2]' in nodes.quorate("read", "_control", "--from", "start").stdout, PATIENCE_S,
-                 "the control log has node 2 again")
+        wait_for_data(lambda: b'"nodes":[2]' in nodes.quorate("read", "_control", "--from", "start").stdout, PATIENCE_S,
+                      "the control log has node 2 again")
         wait_for(lambda: hosts(daemons, "orders") == [2], PATIENCE_S, "node 2 alone hosts it")
         check(read(nodes, "orders") == LINES, "what was read is not what was appended")
 

@@ -12,7 +12,7 @@ from schedule import REPEATS_MAX
 from tap import check, equal
 
 PROGRAM = """
-import contextlib, os, resource, subprocess, sys, tap
+import contextlib, os, resource, subprocess, sys, types, tap, traffic
 from cluster import wait_for, wait_for_data
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 is_first_run = not os.path.exists("ran")
@@ -23,6 +23,12 @@ def end_unnoticed(*script):
   global child
   child = subprocess.Popen(["sh", "-c", *script])
   os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)
+def time_out_beside_failed_producer():
+  with traffic.Stream(types.SimpleNamespace(directory=".", popen=lambda *_, **options: subprocess.Popen("false", **options)), "one") as one:
+    one.process.wait()
+    time_out()
+def kill_server():
+  with subprocess.Popen(["sh", "-c", "exec sleep 600", "/bin/quorated"]) as server: server.kill()
 @contextlib.contextmanager
 def around(before=int, after=int):
   before()
@@ -56,7 +62,7 @@ def only_once():
 
 
 def real_faults():
-  """a wrong or missing record, a crash and a sanitizer's report are never repeated, even beside a timeout"""
+  """a wrong or missing record, a crash and a sanitizer's report fail without a repeat, even beside a timeout"""
   for arguments in [
       "[find_wrong_record]",
       "[find_wrong_record, time_out]",
@@ -68,6 +74,9 @@ def real_faults():
       "[lambda: end_unnoticed('exit 1', '/bin/quorated'), time_out]",
       "[lambda: subprocess.run('kill -SEGV $$', shell=True), time_out]",
       "[lambda: print('==1==ERROR: AddressSanitizer', file=sys.stderr), time_out]",
+      "[lambda: end_unnoticed('kill -KILL $$', '/bin/quorated'), time_out]",
+      "[lambda: end_unnoticed('kill -ABRT $$', tap.BUILD + '/quorated')]",
+      "[time_out_beside_failed_producer]",
       "[lambda: os.abort()]"]:
     _, printed = run_program(arguments)
     check("REPEAT" not in printed and "Failed: stage/program" in printed and "Error:" not in printed, f"{arguments}:\n{printed}")
@@ -75,7 +84,7 @@ def real_faults():
 
 def intended_kill():
   """a server that the test has killed is no crash"""
-  _, printed = run_program("[lambda: end_unnoticed('kill -KILL $$', '/bin/quorated'), time_out]")
+  _, printed = run_program("[kill_server, time_out]")
   check("REPEAT" in printed and printed.endswith("2 passed, 0 failed\n"), printed)
 
 

@@ -239,6 +239,7 @@ def no_core_dump():
     with tap.small_cluster(nodes=1, security="required") as nodes:
         nodes.prefixes[1] = ["prlimit", "--core=unlimited", "env", "--chdir", nodes.directory]
         nodes.start()
+        nodes.processes[1].may_crash = True
         nodes.signal(1, signal.SIGABRT)
         equal(os.waitid(os.P_PID, nodes.processes[1].pid, os.WEXITED | os.WNOWAIT).si_code, os.CLD_KILLED, "how it ended")
 

@@ -11,7 +11,7 @@ import tap
 import callers
 import services
 import upstreams
-from cluster import wait_for
+from cluster import wait_for, wait_for_data
 from provider import part_of
 from tap import check, equal
 
@@ -124,7 +124,7 @@ def audit(site):
         page = site.local().ask("get", "/v1/audit?limit=1000", headers=callers.PAGE).json
         return [record for record in page.get("records", []) if record["object"]]
 
-    wait_for(lambda: any("/last" in record["object"] for record in records()), 60, "the registration in the audit")
+    wait_for_data(lambda: any("/last" in record["object"] for record in records()), 60, "the registration in the audit")
     equal([record["object"] for record in records() if "/last" in record["object"]],
           ["/v1/services/заказы/instances/last%20один"], "names as text")
     routine = {record["result"] for record in records() if "/call/" in record["object"] or "/renew" in record["object"]}

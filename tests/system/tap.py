@@ -6,7 +6,8 @@ the output is shown when one fails. A SIGTERM (meson's, at a timeout) unwinds ev
 what was started is ended.
 
 If the first failure is a wait that timed out, and no process has crashed, the program stops there
-and exits with EX_TEMPFAIL. scripts/test then runs it once more, alone.
+and exits with EX_TEMPFAIL. scripts/test then runs it once more, alone. A crash of one of Quorate's
+programs fails the run even if all tests pass.
 """
 
 import contextlib
@@ -141,7 +142,7 @@ def _is_timeout(error):
 
 
 def _may_repeat(errors):
-    return all(map(_is_timeout, errors)) and not children.crashes()
+    return all(map(_is_timeout, errors)) and not children.deaths()
 
 
 def _run_all(tests, context, errors):
@@ -162,7 +163,7 @@ def _run_all(tests, context, errors):
 def run(tests, make=None):
     """Print the plan, run the tests with what `make` makes, and exit."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    children.watch()
+    children.watch(BUILD)
     errors = []
     print(f"1..{len(tests)}", flush=True)
     try:
@@ -174,7 +175,8 @@ def run(tests, make=None):
     except cluster.Problem as problem:
         diag(f"cannot begin: {problem}")
         errors.append(problem)
-    if not errors:
+    if not errors and not any(death.is_fault for death in children.deaths()):
         sys.exit(0)
-    diag("\n".join(children.crashes()))
+    for death in children.deaths():
+        diag(death.description)
     sys.exit(os.EX_TEMPFAIL if _may_repeat(errors) else 1)

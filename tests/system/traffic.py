@@ -15,7 +15,7 @@ import time
 
 import history
 from history import Witness  # noqa: F401  pylint: disable=unused-import
-from tap import Failure, check, diag
+from tap import Failure, check, cluster, diag
 
 PAUSE_S = 0.01
 LARGE_EVERY = 701
@@ -120,8 +120,12 @@ class Stream:
     def __enter__(self):
         return self
 
-    def __exit__(self, *exception):
+    def __exit__(self, kind, error, _):
+        status = self.process.poll()
         self.abort()
+        if kind is cluster.Timeout and status:  # the failed producer may be the cause, so the test must not be repeated
+            with open(self.errors, encoding="utf-8", errors="replace") as errors:
+                raise Failure(f"{error}; append {self.name}: exit {status}: {errors.read().strip()}")
 
 
 def read_lines(nodes, log="demo", partition=0):

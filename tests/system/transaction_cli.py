@@ -148,7 +148,7 @@ def undecided(site):
         end = len(read(site, "shown", "--uncommitted"))
         process.stdin.write(filler("shown"))
         process.stdin.flush()
-        wait_for(lambda: len(read(site, "shown", "--uncommitted")) > end and not ask(site, "list"), 60, "the timeout")
+        wait_for_data(lambda: len(read(site, "shown", "--uncommitted")) > end and not ask(site, "list"), 60, "the timeout")
         ends(process, 5, "--max-open")
     equal(read(site, "shown"), ["before"], "the records")
     wait_for(lambda: site.metric("quorate_undecided_transactions") == 0, 60, "no series")

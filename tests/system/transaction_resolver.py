@@ -111,7 +111,7 @@ def missing_part_aborts(nodes):
     nodes.signal(leaders[0], signal.SIGSTOP)
     transactor.prepare()
     served = [partition for partition, leader in enumerate(leaders) if leader != leaders[0]]
-    wait_for(lambda: any("half" in reader.values("demo", isolation="uncommitted", partitions=partition) for partition in served), 60, "a part")
+    wait_for_data(lambda: any("half" in reader.values("demo", isolation="uncommitted", partitions=partition) for partition in served), 60, "a part")
     wait_for_data(lambda: not reader.undecided(), 60, "nothing undecided")
     nodes.kill(leaders[0])
     nodes.start(leaders[0])
