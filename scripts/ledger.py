@@ -10,12 +10,13 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import time
 
 TOP = pathlib.Path(__file__).resolve().parent.parent
 KEPT_S = 30 * 24 * 3600  # after the last result for the same sources
 CODE = ":!*.md"  # a pathspec for searches, which do not read the manual
-SETTINGS = ("QUORATE_", "SIM_SEEDS=", "CC=", "CFLAGS=", "LDFLAGS=")  # prefixes of the variables that change what a step does
+SETTINGS = ("QUORATE_", "SIM_", "CHECK_", "CC=", "CFLAGS=", "LDFLAGS=")  # prefixes of the variables that change what a step does
 
 
 def cache_folder(name: str) -> pathlib.Path:
@@ -48,10 +49,21 @@ def change_time_ns(path: pathlib.Path) -> int:
     return 0
 
 
+def touch_if_backdated(path: pathlib.Path) -> None:
+  """mv, cp -p and tar keep a file's old time. ninja would not compile such a file, and the old program's result would count for the new source."""
+  with contextlib.suppress(OSError):
+    status = path.lstat()
+    if status.st_mtime_ns < status.st_ctime_ns:
+      os.utime(path, follow_symlinks=False)
+
+
 class Ledger:
   def __init__(self, run: str, pathspec: str = ".", top: pathlib.Path = TOP) -> None:
     """Create the ledger before the build starts. `run` names the command, and the options that apply to all its steps."""
     names = sorted(git(top, "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", pathspec))
+    for name in names:
+      touch_if_backdated(top / name)
+    self.is_usable = True
     self.change_times_ns = {top / name: change_time_ns(top / name) for name in names}
     settings = sorted(pair for pair in map("=".join, os.environ.items()) if pair.startswith(SETTINGS))
     self.folder = cache_folder("passed") / digest(run, settings, [(name, fingerprint(top / name)) for name in names])
@@ -67,17 +79,25 @@ class Ledger:
   def recall(self, step: str) -> str | None:
     """The result that was remembered for the step, or None if the step must run."""
     try:
-      text = (self.folder / digest(step)).read_text(encoding="utf-8")
+      checksum, _, result = (self.folder / digest(step)).read_text(encoding="utf-8", errors="replace").partition(" ")
     except OSError:
       return None
-    return text[:-1] if text.endswith("\n") else None  # a crash or a full disk can cut the file short
+    return result if checksum == digest(result) else None
 
   def remember(self, step: str, result: str = "passed") -> None:
-    """`result` is one line."""
-    if self.is_current():
-      with contextlib.suppress(OSError):
-        self.folder.mkdir(parents=True, exist_ok=True)
-        (self.folder / digest(step)).write_text(f"{result}\n", encoding="utf-8")
+    if not self.is_current():
+      self.warn_once("a source has changed during the run" if self.change_times_ns else "git cannot list the sources")
+      return
+    try:
+      self.folder.mkdir(parents=True, exist_ok=True)
+      (self.folder / digest(step)).write_text(f"{digest(result)} {result}", encoding="utf-8")
+    except OSError as error:
+      self.warn_once(str(error))
+
+  def warn_once(self, cause: str) -> None:
+    if self.is_usable:
+      print(f"Further results will not be remembered: {cause}", file=sys.stderr, flush=True)
+    self.is_usable = False
 
   def forget(self, step: str) -> None:
     with contextlib.suppress(OSError):

@@ -83,7 +83,7 @@ def parser_of(subject: str, program: str) -> Parser:
   parser = Parser(program, description=load(subject).__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                   epilog="The machine should be idle otherwise. docs/operations/bench.md has the figures.")
   parser.option("--build DIR", str, os.path.join(ROOT, "build"), "the build directory")
-  parser.option("--dir DIR", os.path.abspath, None, "where the data goes, which is removed afterwards (default QUORATE_SCRATCH or /var/tmp)")
+  parser.option("--dir DIR", os.path.abspath, None, "the parent of the temporary data (default QUORATE_SCRATCH or /var/tmp)")
   parser.option("--max-stolen PERCENT", at_least(0, float), rounds.StolenTime.limit_percent, "repeat or mark a round if the host steals more of its CPU time")
   load(subject).options(parser)
   return parser

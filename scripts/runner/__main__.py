@@ -35,7 +35,7 @@ def parse(cores: int) -> argparse.Namespace:
   parser.add_argument("--gate", action="store_true", help="run what CI runs: also the short fault tests, changed tests, linters, and some tests under ASan")
   parser.add_argument("--base", metavar="COMMIT", help="with --gate: look for changes since this commit (the last that passed here, or the last release)")
   parser.add_argument("--all", action="store_true", help="run every suite, except the tests that have already passed with the same sources")
-  parser.add_argument("--fresh", action="store_true", help="with --all: forget what has passed")
+  parser.add_argument("--fresh", action="store_true", help="with --all: also run what has already passed")
   parser.add_argument("--quick", action="store_true", help="leave out clang-tidy, and the suites that need another build")
   parser.add_argument("--fail-fast", action="store_true", help="stop at the first failure")
   parser.add_argument("--clusters", type=int, default=min(2 * cores, 8), metavar="N", help="system tests that run at a time (%(default)s)")
@@ -70,7 +70,7 @@ def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
   """The changed tests come last, because only their duration has no bound."""
   changed = changes.since(base)
   run.tally.say(f"Files changed since {base[:12]}: {len(changed)}." if base else "The base commit is unknown, so every file counts as changed.")
-  tidy = ("",) if any(path.endswith(".clang-tidy") for path in changed) else tuple(sorted(path for path in changed if path.endswith((".c", ".h"))))
+  tidy = ("",) if any(path.endswith(".clang-tidy") for path in changed) else tuple(sorted(path for path in changed if path.endswith((".c", ".h", ".inc"))))
   choice = dataclasses.replace(plain, suites=plain.suites | {"asan"}, gate=True, tidy=tidy, strict=True)
   builds = run.configure(choice)
   jobs = plan.jobs(choice, builds)
@@ -83,10 +83,12 @@ def gate(run: Run, plain: plan.Choice, base: str | None) -> None:
 
 
 def run_chosen(run: Run, choice: plan.Choice) -> None:
-  jobs = plan.jobs(choice, run.configure(choice))
+  builds = run.configure(choice)
+  jobs = plan.jobs(choice, builds)
   unknown = choice.names - {job.title for job in jobs} - ({"checks/tidy"} if choice.tidy else set())
   if unknown and not run.tally.failures:
-    sys.exit(f"scripts/test: there is no test {min(unknown)!r}; `meson test -C build --list` lists the tests")
+    directory = next((build.directory for build in builds.values()), "build")
+    sys.exit(f"scripts/test: there is no test {min(unknown)!r}; `meson test -C {directory} --list` lists the tests")
   run.execute(run.without_passed(jobs, choice.names))
 
 
@@ -99,9 +101,7 @@ def main() -> int:
     signal.signal(number, signal.default_int_handler)
   # Other runs use build/, which may have any options.
   ledger = Ledger("test") if arguments.all or arguments.gate else None
-  if ledger and arguments.fresh:
-    ledger.clear()
-  run = Run(Scheduler(cores, arguments.clusters, logs), ledger, arguments.fail_fast)
+  run = Run(Scheduler(cores, arguments.clusters, logs), ledger, arguments.fresh, arguments.fail_fast)
   try:
     if arguments.gate:
       gate(run, choose(arguments), arguments.base or changes.find_base())
@@ -110,13 +110,13 @@ def main() -> int:
   except FirstFailure:
     pass
   except KeyboardInterrupt:
-    run.tally.finish("A signal interrupted it." + (" `scripts/test --all` continues from here." if arguments.all else ""))
+    run.tally.finish("A signal interrupted it." + (" The same command continues from here." if arguments.all and ledger and ledger.is_usable else ""))
     return 130
   finally:
     (logs / "times.txt").write_text("".join(f"{line}\n" for line in run.tally.times()), encoding="utf-8")
   is_partial = arguments.names or arguments.quick or arguments.base or run.tally.postponed
-  if ledger and ledger.is_current() and not is_partial and not run.tally.failures:
-    changes.mark_good()
+  if ledger and ledger.is_current() and (run.tally.failures or not is_partial):
+    changes.mark_head(is_good=not run.tally.failures)
   run.tally.finish("" if ledger or arguments.names else "`scripts/test --gate` runs what CI runs, and `--all` runs everything.")
   return 1 if run.tally.failures else 0
 

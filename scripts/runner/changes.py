@@ -23,18 +23,22 @@ def find_base() -> str | None:
   return next((commit for commit in git(HERE, "rev-list", "--topo-order", "HEAD") if commit in good), None)
 
 
-def mark_good() -> None:
-  """Let HEAD be the base of later runs, unless the working tree differs from it."""
+def mark_head(is_good: bool) -> None:
+  """Note whether HEAD may be the base of later runs, unless the working tree differs from it."""
   for commit in resolve("HEAD"):
     if not since(commit):
+      mark = cache_folder("good-commits") / commit
       with contextlib.suppress(OSError):
-        cache_folder("good-commits").mkdir(parents=True, exist_ok=True)
-        (cache_folder("good-commits") / commit).touch()
+        mark.parent.mkdir(parents=True, exist_ok=True)
+        if is_good:
+          mark.touch()
+        else:
+          mark.unlink()
 
 
 def since(base: str | None) -> frozenset[str]:
   """The paths that differ from the base, committed or not. Without a base, all tests and clang-tidy's settings count as changed."""
-  if base is None:
+  if base is None or not git(HERE, "ls-files"):  # with a damaged index, git would seem to find no change
     return frozenset([".clang-tidy", *map(str, pathlib.Path("tests").rglob("*"))])
   return frozenset(git(HERE, "diff", "-z", "--name-only", "--no-renames", base, "--") + git(HERE, "ls-files", "-z", "--others", "--exclude-standard"))
 

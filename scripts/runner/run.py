@@ -32,6 +32,7 @@ def install(kinds: set[str]) -> None:
 class Run:
   scheduler: Scheduler
   ledger: Ledger | None = None
+  fresh: bool = False
   fail_fast: bool = False
   tally: Tally = dataclasses.field(default_factory=Tally)
 
@@ -43,10 +44,17 @@ class Run:
     self.execute(list(setups.values()))
     return {name: build for name, build in builds.items() if setups[name] in self.scheduler.succeeded}
 
+  def note_earlier_failures(self, jobs: list[Job]) -> None:
+    """A second try must not hide a fault that shows only now and then."""
+    self.tally.failed_earlier.update(job.title for job in jobs if self.ledger and self.ledger.recall(f"failure of {job.title}"))
+
   def without_passed(self, jobs: list[Job], named: frozenset[str] = frozenset()) -> list[Job]:
     """Count the jobs that have passed before, and return the others. A job stays if the user named it, or if a job that stays depends on it."""
+    self.note_earlier_failures(jobs)
     kept: list[Job] = []
     for job in reversed(jobs):
+      if self.ledger and self.fresh:
+        self.ledger.forget(step_of(job))
       passed = self.ledger.recall(step_of(job)) if self.ledger else None
       if passed is None or job.title in named or any(other.after is job for other in kept):
         kept.insert(0, job)
@@ -62,12 +70,15 @@ class Run:
       self.ledger.remember(step_of(outcome.job), str(count.passed))
     elif self.ledger:
       self.ledger.forget(step_of(outcome.job))
+    if self.ledger and count.failed:
+      self.ledger.remember(f"failure of {outcome.job.title}", "failed")
     if count.failed and self.fail_fast:
       raise FirstFailure
 
   def execute(self, jobs: list[Job], deadline: float = math.inf) -> None:
     if time.monotonic() < deadline:
       install({f"test:{tool}" for job in jobs for tool in job.tools})
+    self.note_earlier_failures(jobs)
     self.tally.expect(jobs)
     for job in self.scheduler.run(jobs, self.record, self.tally.show_progress, deadline):
       self.tally.postpone(job)

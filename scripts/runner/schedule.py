@@ -65,9 +65,12 @@ class Outcome:
   def output(self) -> tuple[str, str]:
     return self.stdout.read_text(encoding="utf-8", errors="replace"), self.stderr.read_text(encoding="utf-8", errors="replace")
 
+  def reports_crash(self) -> bool:
+    return any(map(CRASH_REPORT.search, self.output()))
+
   def may_repeat(self) -> bool:
     """A test exits with EX_TEMPFAIL if its only failure is a wait that timed out: see tests/system/tap.py."""
-    return self.job.tap and self.status == os.EX_TEMPFAIL and not (self.timed_out or self.job.is_repeat or any(map(CRASH_REPORT.search, self.output())))
+    return self.job.tap and self.status == os.EX_TEMPFAIL and not (self.timed_out or self.job.is_repeat or self.reports_crash())
 
 
 class Process:
@@ -197,7 +200,7 @@ class Scheduler:
       stopped = self.stop_jobs()
     unfinished = self.queue if stopped else []
     for outcome in stopped:
-      if re.search("^not ok", outcome.output()[0], re.M):
+      if outcome.reports_crash() or re.search("^not ok", outcome.output()[0], re.M):
         report(outcome)
       else:
         unfinished.append(outcome.job)

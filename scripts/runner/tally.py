@@ -77,6 +77,7 @@ class Tally:
     self.failures: list[str] = []
     self.repeated: list[str] = []
     self.postponed: list[str] = []
+    self.failed_earlier: set[str] = set()
     self.skips: list[str] = []
     self.recalled = 0  # tests that passed in an earlier run
     self.printed_at = self.started
@@ -163,7 +164,7 @@ class Tally:
     if self.recalled:
       self.say(f"{self.recalled} of the passed tests ran earlier, with the same sources.")
     for label, titles in (("Skipped for lack of time, so run them by name", self.postponed), ("Repeated after a wait timed out", self.repeated),
-                          ("Failed", self.failures)):
+                          ("Failed earlier with the same sources", sorted(self.failed_earlier)), ("Failed", self.failures)):
       if titles:
         self.say(f"{label}: {' '.join(titles)}")
     cpu_s = sum(outcome.cpu_s for outcome in self.outcomes)

@@ -112,6 +112,22 @@ def edit_during_a_run():
       equal(continue_with([early, late])[0], {"late"}, "jobs that ran")
 
 
+def distrust():
+  """a backdated source is compiled again, a damaged result is ignored, and an earlier failure is still named"""
+  with repository():
+    commit({"a.c": "1"})
+    os.utime("a.c", (1, 1))
+    jobs = [job("flaky", "test -e ../tried || ! touch ../tried"), job("good", "true")]
+    equal([continue_with(jobs)[0] for _ in range(3)], [{"flaky", "good"}, {"flaky"}, set()], "jobs that ran")
+    check(os.path.getmtime("a.c") > 1, "ninja would not see the source")
+    run = Run(None, Ledger("test", top=Path.cwd()), fresh=True)
+    equal((run.without_passed(jobs[:1]), run.tally.failed_earlier), (jobs[:1], {"stage/flaky"}), "with --fresh")
+    equal(continue_with(jobs)[0], {"flaky"}, "after --fresh for one job")
+    for entry in run.ledger.folder.iterdir():
+      entry.write_bytes(entry.read_bytes() + b"\xff")
+    equal(continue_with(jobs)[0], {"flaky", "good"}, "after the damage")
+
+
 def seeds_continue():
   """scripts/prove continues at the part that failed, and sums the hashes of all parts"""
   def prove(*arguments, failing=""):
@@ -136,12 +152,17 @@ def base():
     head = commit({f"tests/system/released/data-{release[:8]}.tar.zst": ""})
     write({"a.c": "2", "new ä.c": ""})
     equal(changes.since(head), {"a.c", "new ä.c"}, "uncommitted changes")
-    changes.mark_good()
+    changes.mark_head(is_good=True)
     equal(changes.find_base(), release, "after a run with uncommitted changes")
     passed = commit({})
-    changes.mark_good()
+    changes.mark_head(is_good=True)
     commit({"a.c": "3"})
     equal(changes.find_base(), passed, "after a run of a commit")
+    for is_good in (True, False):
+      changes.mark_head(is_good)
+    equal(changes.find_base(), passed, "after a pass and a failure")
+    write({".git/index": "junk"})
+    check(".clang-tidy" in changes.since(passed), "a failure of git hides the changes")
 
 
 def changed_tests():
@@ -176,4 +197,4 @@ def real_tables():
 
 
 if __name__ == "__main__":
-  tap.run([continuing, same_sources, edit_during_a_run, seeds_continue, base, changed_tests, real_tables])
+  tap.run([continuing, same_sources, edit_during_a_run, distrust, seeds_continue, base, changed_tests, real_tables])
