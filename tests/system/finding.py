@@ -178,7 +178,7 @@ def an_outage_is_an_outage(nodes):
 
 def every_node_is_replaced():
   """A writer and a consumer that were opened once keep working while every node is replaced"""
-  settings = {**SETTINGS, "dataplane": {**SETTINGS["dataplane"], "link": "host"}}
+  settings = {**SETTINGS, "dataplane": {"link": "host"}}
   with tap.small_cluster(settings, logs=()) as nodes, Daemons(nodes) as daemons, contextlib.ExitStack() as stack:
     nodes.start()
     daemons.start()
