@@ -1,8 +1,8 @@
 /*
  * The versions of the log format. An entry carries the oldest version that can express it, so a
- * log stays readable by older releases until it uses a newer feature. From version 3 on, no entry
- * has a lower version than its predecessor. The slots carry the highest version that the replica
- * has stored. dataplane/node/leader/formats.c decides when a log may switch.
+ * log stays readable by older releases until it uses a newer feature. Once a log has reached
+ * version 3, no later entry is below 3. The slots carry the highest version that the replica has
+ * stored. dataplane/node/leader/formats.c decides when a log may switch.
  */
 #ifndef QR_STORE_FORMAT_VERSION_H
 #define QR_STORE_FORMAT_VERSION_H
@@ -13,15 +13,17 @@
 #define STORE_FORMAT_VERSION 1
 
 #define STORE_KIND(name) (1u << QR_ENTRY_##name)
+#define STORE_FIRST_KINDS                                                                          \
+	(STORE_KIND(DATA) | STORE_KIND(NOOP) | STORE_KIND(CONFIGURATION) | STORE_KIND(SESSION) |   \
+	 STORE_KIND(TRIM))
+#define STORE_CLOSABLE_KINDS (STORE_FIRST_KINDS | STORE_KIND(CLOSE) | STORE_KIND(CURSOR))
 
 /* One row for each version, from 1: its name, and the kinds of entries that can carry it. */
 #define STORE_FORMATS(X)                                                                           \
-	X(FIRST, STORE_KIND(DATA) | STORE_KIND(NOOP) | STORE_KIND(CONFIGURATION) |                 \
-			 STORE_KIND(SESSION) | STORE_KIND(TRIM))                                   \
-	X(ATTRIBUTED, STORE_KIND(DATA)) /* release 0.2.0 */                                        \
-	X(CLOSABLE, STORE_KIND(DATA) | STORE_KIND(NOOP) | STORE_KIND(CONFIGURATION) |              \
-			    STORE_KIND(SESSION) | STORE_KIND(TRIM) | STORE_KIND(CLOSE) |           \
-			    STORE_KIND(CURSOR))
+	X(FIRST, STORE_FIRST_KINDS)                                                                \
+	X(ATTRIBUTED, STORE_KIND(DATA))	  /* release 0.2.0 */                                      \
+	X(CLOSABLE, STORE_CLOSABLE_KINDS) /* release 0.3.0 */                                      \
+	X(PACKED, STORE_CLOSABLE_KINDS)
 
 enum store_format {
 	STORE_FORMAT_UNSET, /* is encoded as STORE_FORMAT_FIRST */

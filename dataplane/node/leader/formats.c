@@ -79,6 +79,16 @@ enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 	return error;
 }
 
+bool dp_format_is_ready(struct dp_core *core, struct dp_group *group, enum store_format format)
+{
+	qr_nodes members = qr_configuration_members(&group->status->configuration);
+
+	/* Asking the gate about an unknown member would restart the wait of a client's append. */
+	return has_switched(group, format) ||
+	       ((members & ~dp_formats_supporting(core, format)) == 0 &&
+		dp_format_refusal(core, group, format) == QR_OK);
+}
+
 /*
  * A log needs payload hashes once it reuses files (storage/engine/reuse.c). If the gate is closed,
  * the next trim entry tries again. The daemons' logs ('_') are small and never switch, so that a
@@ -86,13 +96,8 @@ enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
  */
 enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group)
 {
-	qr_nodes members = qr_configuration_members(&group->status->configuration);
-
-	if (core->config.erase_expired || dp_group_is_internal(group))
-		return STORE_FORMAT_FIRST;
-	/* Asking the gate about an unknown member would restart the wait of a client's append. */
-	if ((members & ~dp_formats_supporting(core, STORE_FORMAT_HASHED)) != 0 ||
-	    dp_format_refusal(core, group, STORE_FORMAT_HASHED) != QR_OK)
+	if (core->config.erase_expired || dp_group_is_internal(group) ||
+	    !dp_format_is_ready(core, group, STORE_FORMAT_HASHED))
 		return STORE_FORMAT_FIRST;
 	return STORE_FORMAT_HASHED;
 }

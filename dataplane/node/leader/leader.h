@@ -94,6 +94,8 @@ void dp_undecided_put(struct dp_core *core, struct qr_writer *writer,
  */
 QR_MUST_USE enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
 					    enum store_format format);
+/** True if the leader may append an entry of this format now. For a switch that is optional. */
+bool dp_format_is_ready(struct dp_core *core, struct dp_group *group, enum store_format format);
 /** The format of the leader's next trim entry, which may switch the log. It never waits. */
 enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group);
 /** Whether one of the nodes has announced that it is too old to store the group's log. */
