@@ -15,6 +15,20 @@ enum qr_entry_kind {
 };
 #define QR_ENTRY_KIND_MAX QR_ENTRY_CURSOR
 
+/** The last entry of a log. */
+struct qr_log_end {
+	qr_term term;
+	qr_index index;
+};
+
+#define QR_INDEX_UNKNOWN UINT64_MAX /* as the index of a log's end: all entries of the term */
+
+/** "The later term is more up-to-date; if equal terms, the longer log is" (Raft §5.4.1). */
+static inline bool qr_log_end_covers(struct qr_log_end end, struct qr_log_end other)
+{
+	return end.term != other.term ? end.term > other.term : end.index >= other.index;
+}
+
 /** The state that a replica keeps on stable media beside its log. */
 struct qr_hard_state {
 	qr_term term;
@@ -22,6 +36,8 @@ struct qr_hard_state {
 	bool amnesia;	     /* the replica has lost an earlier hard state, and its log with it */
 	uint64_t life;	     /* identifies the replica since its latest loss; 0: there was none */
 	uint64_t generation; /* grows with every change of the other fields */
+	/* The replica may have acknowledged entries up to here, and lost them. Term 0: no doubt. */
+	struct qr_log_end doubt;
 };
 
 /**

@@ -181,6 +181,8 @@ static enum qr_error accept(struct store_log *log, const struct store_entry *ent
 		store_recovery_note_damage(log, entry->block, QR_STALE);
 		return store_recovery_fail(log, QR_CORRUPT);
 	}
+	if (log->slots.current.state.amnesia)
+		store_slots_enter_term(log, entry->term);
 	/* No entry is written before its term: a newer slot is lost, and with it the vote. */
 	if (entry->term > log->slots.current.state.term) {
 		store_recovery_note_damage(log, entry->block, QR_CORRUPT);

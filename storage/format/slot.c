@@ -45,11 +45,32 @@
 #define START_OFFSET_AT 144
 #define LIFE_AT 152
 #define REUSABLE_FROM_AT 160
-#define SLOT_USED_BYTES (REUSABLE_FROM_AT + 8)
+#define DOUBT_TERM_AT 168
+#define DOUBT_INDEX_AT 176
+#define SLOT_USED_BYTES (DOUBT_INDEX_AT + 8)
 
 _Static_assert(SLOT_USED_BYTES <= 512, "a slot lies in one sector");
 _Static_assert(STORE_SLOT_BYTES == QR_BLOCK_BYTES, "a slot is written as one block");
 _Static_assert(QR_NODE_MAX <= UINT8_MAX, "a node fits in a byte");
+
+void store_slot_doubt_tail(struct store_slot *slot, qr_index index)
+{
+	struct qr_hard_state *state = &slot->state;
+	struct qr_log_end end = {state->term, index}; /* no entry is written before its term */
+
+	/* In these cases no quorum relies on the replica's entries. */
+	if (slot->lazy || state->amnesia || state->term == 0)
+		return;
+	if (qr_log_end_covers(end, state->doubt))
+		state->doubt = end;
+}
+
+void store_slot_forget_votes(struct store_slot *slot)
+{
+	slot->state.vote = 0;
+	slot->state.amnesia = true;
+	slot->state.doubt = (struct qr_log_end){0};
+}
 
 void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot *slot)
 {
@@ -85,6 +106,8 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 	store_put_u64(bytes + LIFE_AT, slot->state.life);
 	if (slot->format >= STORE_FORMAT_HASHED)
 		store_put_u64(bytes + REUSABLE_FROM_AT, slot->reusable_from);
+	store_put_u64(bytes + DOUBT_TERM_AT, slot->state.doubt.term);
+	store_put_u64(bytes + DOUBT_INDEX_AT, slot->state.doubt.index);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SLOT_BYTES));
 }
 
@@ -118,13 +141,20 @@ bool store_start_is_sound(const struct store_start *start, const struct store_pr
 	       start->segment * geometry->segment_blocks < within->block + geometry->stride_blocks;
 }
 
+static bool is_doubt_sound(const struct qr_hard_state *state)
+{
+	if (state->doubt.term == 0)
+		return state->doubt.index == 0;
+	return state->doubt.index != 0 && state->doubt.term <= state->term && !state->amnesia;
+}
+
 /** What a sound slot can still get wrong: values that no writer of ours produces. */
 static bool is_well_formed(const struct store_slot *slot)
 {
 	if (slot->serial == 0 || slot->node == 0 || slot->node > QR_NODE_MAX)
 		return false;
 	if (slot->state.vote > QR_NODE_MAX || slot->state.term > STORE_COUNT_MAX ||
-	    (slot->state.amnesia && slot->state.vote != 0))
+	    (slot->state.amnesia && slot->state.vote != 0) || !is_doubt_sound(&slot->state))
 		return false;
 	if (slot->serial > STORE_COUNT_MAX || slot->state.generation > STORE_COUNT_MAX)
 		return false;
@@ -161,6 +191,8 @@ static bool read_fields(struct qr_reader *reader, struct store_slot *slot, uint3
 	slot->start.offset = qr_read_u64(reader);
 	slot->state.life = qr_read_u64(reader);
 	slot->reusable_from = qr_read_u64(reader);
+	slot->state.doubt.term = qr_read_u64(reader);
+	slot->state.doubt.index = qr_read_u64(reader);
 	return reserved == 0;
 }
 

@@ -71,6 +71,14 @@ struct store_slot {
 bool store_start_is_sound(const struct store_start *start, const struct store_prefix *within,
 			  const struct store_geometry *geometry);
 
+/**
+ * Note that the log may have lost acknowledged entries up to `index`, or QR_INDEX_UNKNOWN. The slot
+ * must be durable before the evidence of the loss is erased. Consensus clears the mark.
+ */
+void store_slot_doubt_tail(struct store_slot *slot, qr_index index);
+/** Note that a newer term or vote may be lost. Only a leader can reinstate such a replica. */
+void store_slot_forget_votes(struct store_slot *slot);
+
 void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot *slot);
 /** In the place of one that cannot be read: damaged, and not one that was never written. */
 void store_slot_spoil(uint8_t bytes[STORE_SLOT_BYTES]);
