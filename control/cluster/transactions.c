@@ -167,8 +167,9 @@ int ctl_transactions_add(struct quorate_transactor *transactor, const char *log,
 #define APPENDED(X)                                                                                \
 	X(TEXT, log, "", part.log)                                                                 \
 	X(WHOLE, partition, "", part.partition)                                                    \
-	X(WHOLE, offset, "Of the first record. Those of other writers may lie between the rest",   \
-	  part.offset)                                                                             \
+	X(WHOLE, offset,                                                                           \
+	  "Of the first record. Those of other writers may lie between the rest. Null: not known", \
+	  ctl_json_known(part.offset != QUORATE_UNKNOWN_OFFSET, part.offset), .none = true)        \
 	X(WHOLE, count, "Records", part.count)
 static const struct ctl_resource appended_resource = CTL_RESOURCE("CommittedPart", APPENDED);
 

@@ -32,6 +32,10 @@ type Transaction struct {
 	id         [C.QUORATE_TRANSACTION_ID_BYTES]C.char
 }
 
+// UnknownOffset is the Offset of a Part whose acknowledgement was lost. Its records are committed
+// all the same.
+const UnknownOffset = ^uint64(0)
+
 // Part is what a committed transaction has appended to one partition.
 type Part struct {
 	Log       string

@@ -32,12 +32,16 @@ class State(enum.IntEnum):
   FORGOTTEN = 4  # the cluster no longer knows whether it committed
 
 
+def _known(offset: int) -> int | None:
+  return None if offset == 2**64 - 1 else offset
+
+
 class Part(NamedTuple):
   """What a committed transaction has appended to one partition."""
 
   log: str
   partition: int
-  offset: int  # of the first record; those of other writers may lie between the rest
+  offset: int | None  # of the first record, or None if its acknowledgement was lost; those of other writers may lie between the rest
   records: int  # 0: the partition only had a condition, a name or a group's offset
 
 
@@ -56,7 +60,7 @@ class Undecided(NamedTuple):
   @classmethod
   def _copy(cls, raw: _native.Undecided) -> "Undecided":
     return cls(raw.id.decode(), raw.name.decode(errors="replace"), raw.log.decode(errors="replace"), raw.partition, State(raw.state),
-               None if raw.offset == 2**64 - 1 else raw.offset, raw.end, raw.age_ns / 1e9)
+               _known(raw.offset), raw.end, raw.age_ns / 1e9)
 
 
 class Transactor:
@@ -261,6 +265,6 @@ class Transaction:
     code: int = self._library.quorate_transaction_commit(self._handle.pointer, 0)
     raw = _native.Part(sizeof(_native.Part))
     while not code and not self._library.quorate_transaction_part(self._handle.pointer, len(self.parts), raw):
-      self.parts.append(Part(raw.log.decode(), raw.partition, raw.offset, raw.count))
+      self.parts.append(Part(raw.log.decode(), raw.partition, _known(raw.offset), raw.count))
     self._result = code
     return code
