@@ -171,18 +171,25 @@ static bool advance(const struct ctl_http_call *call, struct trim *trim, enum ct
 	ctl_watch_release(daemon->watch, picture);
 	for (uint32_t i = 0; i < trim->closing_count; i++) {
 		enum ctl_close_state state = trim->closings[i].state;
+		bool is_undecided = trim->closings[i].status == QR_IN_DOUBT;
 		char *cause;
 
 		if (state == CTL_CLOSE_READY || state == CTL_CLOSE_DONE)
 			continue;
-		cause = ctl_api_close_cause(&trim->closings[i]);
-		ctl_http_problem(call->answer, 409, "not-trimmed",
-				 "start, repair or upgrade its nodes, and repeat the trim",
-				 "%s/%u cannot be trimmed because %s; %s", trim->log,
-				 trim->numbers[i], cause,
-				 from == CTL_CLOSE_UNCHECKED
-					 ? "nothing was trimmed"
-					 : "the trim may have taken effect in any partition");
+		cause = is_undecided
+				? ctl_heap_print(
+					  "an undecided transaction has records before that point")
+				: ctl_api_close_cause(&trim->closings[i]);
+		ctl_http_problem(
+			call->answer, 409, "not-trimmed",
+			is_undecided ? "find the transaction with 'quorate transaction list', and "
+				       "repeat the trim when it has ended"
+				     : "start, repair or upgrade its nodes, and repeat the trim",
+			"%s/%u cannot be trimmed because %s; %s", trim->log, trim->numbers[i],
+			cause,
+			from == CTL_CLOSE_UNCHECKED
+				? "nothing was trimmed"
+				: "the trim may have taken effect in any partition");
 		free(cause);
 		return false;
 	}

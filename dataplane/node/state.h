@@ -126,6 +126,20 @@ struct dp_leader {
 	struct dp_format_gate gate;
 };
 
+/** Retention keeps the records from `offset` on. An `until_ns` of 0 means that there is no hold. */
+struct dp_hold {
+	qr_offset offset;
+	qr_ns until_ns;
+};
+
+/** What retention keeps for readers that an undecided transaction has stalled: leader/retain.c. */
+struct dp_stalls {
+	qr_offset offset; /* where readers wait now */
+	qr_ns since_ns;	  /* 0: readers do not wait */
+	struct dp_hold hold;
+	struct dp_hold next; /* covers the stalls that end while `hold` lasts */
+};
+
 /** What a group needs while it follows: the leader's stream, and the next ACK. */
 struct dp_follower {
 	qr_node stream_from;
@@ -200,6 +214,7 @@ struct dp_group {
 	qr_index commit_hint;	      /* recovered entries up to this index are committed */
 	enum qr_error damage;	      /* why recovery gave up */
 	struct dp_loss loss;
+	struct dp_stalls stalls;
 	struct dp_scrub_group scrubbed;
 
 	struct dp_peer_link links[DP_PEERS_MAX]; /* by the core's peer position */

@@ -1,6 +1,7 @@
 # The replicated state of one partition. Pure.
 
 qr_partition_sources = files(
+  'aborts.c',
   'answers.c',
   'closure.c',
   'cursors.c',

@@ -6,7 +6,7 @@
 static const struct dp_table *const tables[] = {
 	&dp_terms_table,   &dp_sessions_table,	   &dp_members_table, &dp_format_table,
 	&dp_rules_table,   &dp_closure_table,	   &dp_trims_table,   &dp_fence_table,
-	&dp_cursors_table, &dp_transactions_table,
+	&dp_cursors_table, &dp_transactions_table, &dp_aborts_table,
 };
 
 #define TABLES (sizeof(tables) / sizeof(tables[0]))
@@ -17,7 +17,7 @@ struct dp_partition_state *dp_partition_create(struct qr_arena *arena, uint32_t 
 	struct dp_sessions *sessions = dp_sessions_create(arena, sessions_max);
 	struct qr_terms *terms = qr_arena_take(arena, sizeof(*terms), 64);
 	struct dp_cursor_slot *slots = qr_arena_take(arena, QR_CURSORS_MAX * sizeof(*slots), 64);
-	struct dp_transactions transactions = dp_transactions_create(arena);
+	struct dp_transactions transactions = dp_transactions_create(arena, sessions_max);
 
 	if (state != NULL) {
 		*state = (struct dp_partition_state){.terms = terms,
@@ -36,7 +36,9 @@ void dp_partition_clear(struct dp_partition_state *state)
 		.cursors.slots = state->cursors.slots,
 		.transactions = {.parts = state->transactions.parts,
 				 .rows = state->transactions.rows,
-				 .outcomes = state->transactions.outcomes}};
+				 .outcomes = state->transactions.outcomes,
+				 .aborts.ranges = state->transactions.aborts.ranges,
+				 .aborts.capacity = state->transactions.aborts.capacity}};
 	state->terms->count = 0;
 	dp_sessions_clear(state->sessions);
 }

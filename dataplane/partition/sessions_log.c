@@ -111,7 +111,8 @@ static bool append_chunks(struct dp_partition_state *state, const struct store_e
 			return false;
 		if (chunk.effect != STORE_EFFECT_PLAIN) {
 			const struct dp_placed_part placed = {place_of(entry), entry->time_ns,
-							      offset, &chunk, body};
+							      entry->block,    offset,
+							      &chunk,	       body};
 
 			if (entry->format < STORE_FORMAT_CLOSABLE ||
 			    !dp_transactions_apply(&state->transactions, &placed))

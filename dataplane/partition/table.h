@@ -38,5 +38,6 @@ extern const struct dp_table dp_trims_table;
 extern const struct dp_table dp_fence_table;
 extern const struct dp_table dp_cursors_table;
 extern const struct dp_table dp_transactions_table;
+extern const struct dp_table dp_aborts_table;
 
 #endif

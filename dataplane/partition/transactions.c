@@ -11,13 +11,16 @@
 
 #define KEY_BYTES 24
 
-struct dp_transactions dp_transactions_create(struct qr_arena *arena)
+struct dp_transactions dp_transactions_create(struct qr_arena *arena, uint32_t sessions_max)
 {
 	struct dp_transactions table = {0};
 
 	table.parts = qr_arena_take(arena, DP_TRANSACTIONS_MAX * sizeof(void *), 64);
 	table.rows = qr_arena_take(arena, DP_TRANSACTIONS_MAX * sizeof(*table.rows), 64);
 	table.outcomes = qr_arena_take(arena, DP_OUTCOMES_MAX * sizeof(*table.outcomes), 64);
+	table.aborts.capacity = sessions_max < DP_ABORTS_MAX ? sessions_max : DP_ABORTS_MAX;
+	table.aborts.ranges =
+		qr_arena_take(arena, table.aborts.capacity * sizeof(*table.aborts.ranges), 64);
 	return table;
 }
 
@@ -57,6 +60,16 @@ static void remember_memo(struct dp_transactions *table, const struct dp_transac
 	remember(table, key);
 }
 
+static void remember_abort(struct dp_transactions *table, const struct dp_transaction *part)
+{
+	const struct dp_aborted_range range = {part->key, part->first, part->end,
+					       part->marked_block - part->filled_block};
+
+	dp_aborts_add(&table->aborts, &range);
+	if (table->aborted_end < part->end) /* One entry's marks retire in any order. */
+		table->aborted_end = part->end;
+}
+
 static void free_row(struct dp_transactions *table, uint32_t position)
 {
 	struct dp_transaction *row = table->parts[position];
@@ -89,9 +102,8 @@ static void retire(struct dp_transactions *table, qr_index index)
 			remember_memo(table, oldest);
 		} else if (oldest->is_committed) {
 			remember(table, oldest->key);
-		} else if (oldest->filled != 0 && oldest->end > table->aborted_end) {
-			table->aborted_end =
-				oldest->end; /* one entry's marks retire in any order */
+		} else if (oldest->filled != 0) {
+			remember_abort(table, oldest);
 		}
 		table->retired = oldest->forgotten;
 		free_row(table, position);
@@ -177,6 +189,7 @@ static bool join(struct dp_transaction *part, const struct dp_placed_part *place
 	if (part->filled == 0 && store_chunk_offsets(placed->chunk) != 0) {
 		part->filled = placed->entry.index;
 		part->first = placed->offset;
+		part->filled_block = placed->block;
 	}
 	if (header->op == WIRE_PART_PREPARE) {
 		part->prepared = placed->entry.index;
@@ -199,6 +212,7 @@ static bool mark(struct dp_transaction *part, const struct dp_placed_part *place
 	part->forgotten = commits ? 0 : part->marked;
 	part->is_committed = commits;
 	part->end = placed->offset;
+	part->marked_block = placed->block;
 	part->due_ns = 0;
 	return true;
 }
@@ -233,15 +247,23 @@ bool dp_transactions_apply(struct dp_transactions *table, const struct dp_placed
 	return true;
 }
 
-/* The walk over the chunks is in sessions_log.c. A leader's parts lack only their time. */
+/* The walk over the chunks is in sessions_log.c. A leader's parts lack their time and blocks. */
 static bool append(struct dp_partition_state *state, const struct store_entry *entry,
 		   struct qr_span payload)
 {
 	const struct dp_transactions *table = &state->transactions;
 
 	(void)payload;
-	for (uint32_t p = table->count; p != 0 && table->parts[p - 1]->opened == entry->index; p--)
-		table->parts[p - 1]->time_ns = entry->time_ns;
+	for (uint32_t p = 0; p < table->count; p++) {
+		struct dp_transaction *part = table->parts[p];
+
+		if (part->opened == entry->index)
+			part->time_ns = entry->time_ns;
+		if (part->filled == entry->index)
+			part->filled_block = entry->block;
+		if (part->marked == entry->index)
+			part->marked_block = entry->block;
+	}
 	return true;
 }
 
@@ -296,11 +318,21 @@ static bool can_save(const struct dp_partition_state *state)
 	return state->transactions.retired <= state->applied;
 }
 
-static void put_key(struct qr_writer *writer, const struct dp_transaction_key *key)
+void dp_transaction_key_write(struct qr_writer *writer, const struct dp_transaction_key *key)
 {
 	qr_write_u64(writer, key->transactor);
 	qr_write_u64(writer, key->number);
 	qr_write_u64(writer, key->subject);
+}
+
+struct dp_transaction_key dp_transaction_key_read(struct qr_reader *reader)
+{
+	struct dp_transaction_key key;
+
+	key.transactor = qr_read_u64(reader);
+	key.number = qr_read_u64(reader);
+	key.subject = qr_read_u64(reader);
+	return key;
 }
 
 /** A part is saved as the header of one chunk that would create it, and what that lacks. */
@@ -344,7 +376,7 @@ static void save(const struct dp_partition_state *state, struct qr_writer *write
 	qr_write_u64(writer, table->dropped_number);
 	qr_write_u16(writer, (uint16_t)table->outcome_count);
 	for (uint32_t o = 0; o < table->outcome_count; o++)
-		put_key(writer, &table->outcomes[o]);
+		dp_transaction_key_write(writer, &table->outcomes[o]);
 	qr_write_u16(writer, (uint16_t)count);
 	for (uint32_t p = 0; p < count; p++)
 		save_part(table->parts[p], state->applied, writer);
@@ -386,13 +418,9 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 	count = qr_read_u16(reader);
 	if (count > DP_OUTCOMES_MAX || table->aborted_end > base->offset)
 		return false;
-	while (table->outcome_count < count) {
-		struct dp_transaction_key *key = &table->outcomes[table->outcome_count++];
-
-		key->transactor = qr_read_u64(reader);
-		key->number = qr_read_u64(reader);
-		key->subject = qr_read_u64(reader);
-	}
+	table->aborts.unindexed_end = table->aborted_end; /* Format 3 has no index. */
+	while (table->outcome_count < count)
+		table->outcomes[table->outcome_count++] = dp_transaction_key_read(reader);
 	for (count = qr_read_u16(reader); count != 0; count--) {
 		if (!restore_part(table, base, reader))
 			return false;

@@ -9,19 +9,13 @@
 #define DP_PARTITION_TRANSACTIONS_H
 
 #include "consensus/wire/transactions.h"
+#include "dataplane/partition/aborts.h"
 #include "dataplane/partition/sessions.h"
 
 #define DP_TRANSACTIONS_MAX 256u
 #define DP_OUTCOMES_MAX 4096u
 
 struct dp_partition_state;
-
-/** Identifies a transaction. Another subject's transaction with the same id is another one. */
-struct dp_transaction_key {
-	uint64_t transactor;
-	uint64_t number;
-	uint64_t subject; /* 0: the cluster was not secured */
-};
 
 /** What a relayed part held before its latest amendment, which is the only uncommitted one. */
 struct dp_unamended {
@@ -44,6 +38,8 @@ struct dp_transaction {
 	bool is_locking;   /* it has an expected offset */
 	qr_offset first;
 	qr_offset end;
+	qr_block filled_block; /* of the entry `filled`; 0 if the part comes from a snapshot */
+	qr_block marked_block;
 	qr_group home;
 	uint32_t timeout_ms;
 	uint64_t time_ns; /* of the entry `opened` */
@@ -73,29 +69,28 @@ struct dp_transactions {
 	uint32_t outcome_count;
 	struct dp_transaction_key *outcomes;
 	uint64_t dropped_number; /* the highest of the outcomes that had to make room */
+
+	struct dp_aborts aborts;
 };
 
 /** A chunk of a transaction in its place in the log. */
 struct dp_placed_part {
 	struct dp_session_entry entry;
 	uint64_t time_ns; /* of the entry; 0 while the leader has it open */
+	qr_block block;	  /* likewise */
 	qr_offset offset;
 	const struct store_chunk *chunk;
 	struct qr_span body;
 };
 
-/** Only `parts`, `rows` and `outcomes` are set, and only if the arena does more than measure. */
-struct dp_transactions dp_transactions_create(struct qr_arena *arena);
+/** An empty table, whose index has room for as many aborts as there are sessions. */
+struct dp_transactions dp_transactions_create(struct qr_arena *arena, uint32_t sessions_max);
 /** Returns false if no correct leader writes this chunk here. */
 QR_MUST_USE bool dp_transactions_apply(struct dp_transactions *table,
 				       const struct dp_placed_part *placed);
 
-static inline bool dp_transaction_is_same(const struct dp_transaction_key *left,
-					  const struct dp_transaction_key *right)
-{
-	return left->transactor == right->transactor && left->number == right->number &&
-	       left->subject == right->subject;
-}
+void dp_transaction_key_write(struct qr_writer *writer, const struct dp_transaction_key *key);
+struct dp_transaction_key dp_transaction_key_read(struct qr_reader *reader);
 
 static inline bool dp_transaction_is_relayed(const struct dp_transaction *part)
 {

@@ -60,6 +60,7 @@ bool dp_partition_take_trim(struct dp_partition_state *state, struct store_start
 		if (trim->index != 0 && trim->index <= state->applied) {
 			*ret_start = trim->start;
 			trim->index = 0;
+			dp_aborts_trim(&state->transactions.aborts, trim->start.offset);
 			return true;
 		}
 	}

@@ -140,6 +140,7 @@ struct store_retention {
 	uint64_t before_ns;	 /* entries that were closed before this wall clock time may go */
 	qr_offset before_offset; /* records before this one may go */
 	qr_index last;		 /* the entries after this one must stay */
+	qr_offset start_limit;	 /* the log must begin before this offset */
 };
 /** @return whether the log could begin later: ret_start is then the latest that is allowed. */
 bool store_trim_wanted(const struct store_log *log, const struct store_retention *retention,

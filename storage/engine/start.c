@@ -70,7 +70,8 @@ bool store_trim_wanted(const struct store_log *log, const struct store_retention
 
 		if (file->serial == 0 || !(is_later || is_own) ||
 		    !(is_old || is_far || is_unneeded) ||
-		    (retention->last != 0 && file->base.index > retention->last))
+		    (retention->last != 0 && file->base.index > retention->last) ||
+		    (retention->start_limit != 0 && file->base.offset >= retention->start_limit))
 			continue;
 		after = file->segment;
 		found = true;

@@ -355,6 +355,9 @@ static void add_trim(struct sim_world *world, struct sim_log *log, struct qr_rea
 			 (unsigned long)start.offset, (unsigned long)first->block,
 			 (unsigned long)first->first_offset);
 	}
+	if (start.offset > log->visible_end)
+		sim_fail(world, 33, "a trim passes the undecided record %lu",
+			 (unsigned long)log->visible_end);
 	log->start = start;
 	world->count.trims++;
 }

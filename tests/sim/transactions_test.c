@@ -358,22 +358,192 @@ static void restart_all(struct story *story)
 	story_run_acked(story, 20);
 }
 
-static void an_undecided_part_outlives_its_records(void **state)
+static struct story *begin_with_retention(uint64_t seed)
 {
-	struct story *story = create(13);
-	const struct sim_log *log = &story->world.oracle.logs[OTHER];
-	uint32_t number;
+	struct story *story = create(seed);
 
-	(void)state;
 	story->plan.retention_blocks = story->plan.geometry.segment_blocks;
 	story->plan.retention_hold_ns = 10 * STORY_MS;
-	pause_resolvers(begin(story), true);
+	story->plan.open_timeout_ms = 60000;
+	return begin(story);
+}
+
+static void await_entries(struct story *story, qr_group group, uint64_t count)
+{
+	const struct sim_log *log = &story->world.oracle.logs[group];
+
+	count += log->count;
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 600 * STORY_SECOND, log->count >= count);
+}
+
+static void retention_waits_for_an_undecided_part_across_a_restart(void **state)
+{
+	struct story *story = begin_with_retention(13);
+	const struct sim_log *log = &story->world.oracle.logs[OTHER];
+	uint32_t number;
+	qr_offset first;
+
+	(void)state;
+	pause_resolvers(story, true);
 	number = die_in_commit(story, 0);
-	STORY_AWAIT(story, log->start.offset > log->visible_end + 100);
+	first = log->visible_end;
+	await_entries(story, OTHER, 200);
 	restart_all(story);
+	story_run(story, 2 * STORY_SECOND);
+	assert_true(log->start.offset <= first);
 	pause_resolvers(story, false);
 	await_no_parts(story, 2 * STORY_SECOND);
 	assert_int_equal(fate(story, number, OTHER), SIM_FATE_COMMITTED);
+	STORY_AWAIT(story, log->start.offset > first);
+	story_end(story);
+}
+
+/** Keep a transaction open for ten seconds, and commit it. Returns its first offset in OTHER. */
+static qr_offset stall_readers(struct story *story)
+{
+	(void)stage(story, OTHER);
+	stream(story);
+	story_run(story, 10 * STORY_SECOND);
+	commit(story);
+	assert_int_equal(result(story), QR_OK);
+	return transactor(story)->participants[OTHER]->first_offset;
+}
+
+static void stalled_readers_get_time_to_catch_up_under_a_new_leader(void **state)
+{
+	struct story *story = begin_with_retention(19);
+	const struct sim_log *log = &story->world.oracle.logs[OTHER];
+	qr_offset first = stall_readers(story);
+	qr_node leader = sim_oracle_leader(&story->world, OTHER);
+
+	(void)state;
+	(void)story_fault(story, (struct sim_fault){.kind = SIM_FAULT_KILL, .a = leader},
+			  3 * STORY_SECOND);
+	story_run(story, 8 * STORY_SECOND);
+	assert_true(log->start.offset <= first);
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 6 * STORY_SECOND, log->start.offset > first);
+	story_end(story);
+}
+
+static void one_long_transaction_after_another_does_not_stop_retention(void **state)
+{
+	struct story *story = begin_with_retention(20);
+	qr_offset first = stall_readers(story);
+
+	(void)state;
+	(void)stall_readers(story);
+	(void)stall_readers(story);
+	assert_true(story->world.oracle.logs[OTHER].start.offset > first);
+	story_end(story);
+}
+
+static void full_disks_end_the_time_to_catch_up(void **state)
+{
+	struct story *story = begin_with_retention(21);
+	qr_offset first = stall_readers(story);
+
+	(void)state;
+	story_fill_disks(story, sim_all_nodes(&story->world));
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 7 * STORY_SECOND,
+		       story->world.oracle.logs[OTHER].start.offset > first);
+	story_fill_disks(story, 0);
+	story_end(story);
+}
+
+/** Abort a transaction in HOME after so many entries of other writers. */
+static void abort_after(struct story *story, uint64_t entries)
+{
+	(void)stage(story, HOME);
+	stream(story);
+	await_entries(story, HOME, entries);
+	dp_transactor_abort(&transactor(story)->machine, QR_ABORTED);
+	sim_client_turn(&story->world, CLIENT);
+}
+
+/** Let the readers reach the end of HOME. Returns the blocks of any node's longest scan. */
+static uint64_t longest_scan(struct story *story)
+{
+	qr_offset end = story->world.oracle.logs[HOME].record_count;
+	uint64_t blocks = 0;
+
+	STORY_AWAIT(story, story->world.clients[1].consumers[HOME].next >= end);
+	for (qr_node node = 1; node <= story->plan.node_count; node++) {
+		const struct dp_lookaheads *all = &story->world.nodes[node].core->lookaheads;
+
+		for (uint32_t s = 0; s < all->used; s++)
+			blocks = blocks > all->slots[s].read_blocks ? blocks
+								    : all->slots[s].read_blocks;
+	}
+	return blocks;
+}
+
+/** Client 1 opens a transaction in HOME, at which all readers wait. */
+static struct story *begin_with_waiting_readers(uint64_t seed)
+{
+	struct story *story = create(seed);
+	struct sim_client *client = &story->world.clients[1];
+
+	story->plan.open_timeout_ms = 600000;
+	story->plan.transaction_timeout_ns = 20 * STORY_SECOND;
+	(void)begin(story);
+	sim_transactor_open(&story->world, client);
+	sim_transactor_add(&story->world, client, HOME, 1);
+	STORY_AWAIT(story, dp_transactor_flush(&client->transactor.machine));
+	return story;
+}
+
+static void release_readers(struct story *story)
+{
+	dp_transactor_commit(&story->world.clients[1].transactor.machine);
+	STORY_AWAIT(story, story->world.count.transactions.results[QR_OK] == 2);
+}
+
+static void a_verdict_needs_no_scan_even_after_a_restart(void **state)
+{
+	struct story *story = begin_with_waiting_readers(22);
+
+	(void)state;
+	abort_after(story, 100);
+	await_entries(story, HOME, 100);
+	restart_all(story);
+	release_readers(story);
+	assert_int_equal(longest_scan(story), 0);
+	story_end(story);
+}
+
+static void a_full_index_keeps_the_distant_marks(void **state)
+{
+	struct story *story = begin_with_waiting_readers(23);
+
+	(void)state;
+	abort_after(story, 600);
+	for (uint32_t n = 0; n < 3 * story->plan.sessions_max; n++)
+		abort_after(story, n % 5);
+	release_readers(story);
+	assert_in_range(longest_scan(story), 1, 300);
+	story_end(story);
+}
+
+/** Leave the nodes as a snapshot of format 3 would. */
+static void drop_indexes(struct story *story)
+{
+	story_run(story, STORY_SECOND);
+	for (qr_node node = 1; node <= story->plan.node_count; node++) {
+		struct dp_transactions *table = &story_group(story, node)->partition->transactions;
+
+		dp_aborts_trim(&table->aborts, table->aborted_end);
+	}
+}
+
+static void a_log_without_an_index_is_scanned_up_to_the_mark(void **state)
+{
+	struct story *story = begin_with_waiting_readers(24);
+
+	(void)state;
+	abort_after(story, 1500);
+	drop_indexes(story);
+	release_readers(story);
+	assert_true(longest_scan(story) >= 1500);
 	story_end(story);
 }
 
@@ -404,23 +574,13 @@ static void a_full_table_refuses_parts_and_recovers(void **state)
 /* A reader looks ahead for the open transaction's mark, with too little room for the aborts. */
 static void a_reader_passes_more_aborts_than_it_can_remember(void **state)
 {
-	struct story *story = create(15);
-	struct sim_world *world = &story->world;
+	struct story *story = begin_with_waiting_readers(15);
 
 	(void)state;
-	story->plan.open_timeout_ms = 60000;
-	(void)begin(story);
-	sim_transactor_open(world, &world->clients[1]);
-	sim_transactor_add(world, &world->clients[1], HOME, 1);
-	STORY_AWAIT(story, dp_transactor_flush(&world->clients[1].transactor.machine));
-	for (uint32_t n = 0; n < DP_ABORTED_RANGES_MAX + 20; n++) {
-		(void)stage(story, HOME);
-		stream(story);
-		dp_transactor_abort(&transactor(story)->machine, QR_ABORTED);
-		sim_client_turn(world, CLIENT);
-	}
-	dp_transactor_commit(&world->clients[1].transactor.machine);
-	STORY_AWAIT(story, world->count.transactions.results[QR_OK] == 2);
+	for (uint32_t n = 0; n < DP_ABORTED_RANGES_MAX + 20; n++)
+		abort_after(story, 0);
+	drop_indexes(story);
+	release_readers(story);
 	story_end(story);
 }
 
@@ -456,7 +616,13 @@ int main(void)
 		cmocka_unit_test(a_deletion_waits_for_the_parts_of_its_log),
 		cmocka_unit_test(an_outcome_stays_right_when_the_cluster_becomes_secured),
 		cmocka_unit_test(a_deposed_leader_tells_no_outcome),
-		cmocka_unit_test(an_undecided_part_outlives_its_records),
+		cmocka_unit_test(retention_waits_for_an_undecided_part_across_a_restart),
+		cmocka_unit_test(stalled_readers_get_time_to_catch_up_under_a_new_leader),
+		cmocka_unit_test(one_long_transaction_after_another_does_not_stop_retention),
+		cmocka_unit_test(full_disks_end_the_time_to_catch_up),
+		cmocka_unit_test(a_verdict_needs_no_scan_even_after_a_restart),
+		cmocka_unit_test(a_full_index_keeps_the_distant_marks),
+		cmocka_unit_test(a_log_without_an_index_is_scanned_up_to_the_mark),
 		cmocka_unit_test(a_full_table_refuses_parts_and_recovers),
 		cmocka_unit_test(a_reader_passes_more_aborts_than_it_can_remember),
 		cmocka_unit_test(short_timeouts_do_not_tie_a_transactor_to_a_dead_node),

@@ -10,7 +10,7 @@ import tap
 from cluster import Daemons, wait_for, wait_for_data
 from disk import append_lines, cluster_on_images
 from tap import check, equal
-from transacting import Refused, Transactor, call, connect, refusal
+from transacting import Refused, Transactor, call, connect, fetch, refusal
 
 LONG = {"timeout_ms": 900000}  # an open transaction that outlasts the test
 SETTINGS = {"storage": retention.KEPT["storage"], "control": {"nodes": "1,2,3", "spare": "8"}, "log moved": {"replicas": "1", "standby": "2,3"},
@@ -58,31 +58,38 @@ def pass_start(nodes, log):
   wait_for(has_passed, 120, "retention")
 
 
-def retention_passes(nodes):
-  """Retention deletes undecided records like others; the transaction goes on, and readers wait for it."""
+def retention_waits(nodes):
+  """Retention stops at an undecided record, and continues when the waiting readers have had their time."""
   with connect(nodes) as first, connect(nodes) as second:
     kept, dropped = Transactor(first, **LONG), Transactor(second, **LONG)
     kept.stream("early", "demo", "other")
     dropped.stream("aborted", "demo")
-    pass_start(nodes, "demo")
+    nodes.quorate("append", "demo", input=(b"x" * 20000 + b"\n") * 1200)
     for transactor, value in ((kept, "late"), (dropped, "aborted")):
       transactor.send("demo", value)
       transactor.do("flush")
-    waits(nodes, "demo")
+    for _ in range(3):  # Retention has a turn each second.
+      waits(nodes, "demo")
     kept.do("commit")
+    equal(fetch(first.consumer("demo"), 1, -1), ["early"], "the first record")
     dropped.abort()
-    equal((short(first, "demo"), first.values("other")), (["late"], ["early"]), "the records")
+    equal((short(first, "demo")[-1], first.values("other")), ("late", ["early"]), "the other records")
+    wait_for_data(lambda: short(first, "demo") == ["late"], 120, "retention after the commit")
 
 
-def trim_passes(nodes):
-  """So does a trim."""
+def trim_waits(nodes):
+  """A trim refuses to pass an undecided record, and says so."""
   client = nodes.client
   transactor = Transactor(client, **LONG)
-  transactor.stream("trimmed", "trimmed", "trimmed")
+  transactor.commit("old", "trimmed")
+  transactor.stream("new", "trimmed", "trimmed")
   nodes.quorate("log", "trim", "trimmed", "--before", "1", "--yes")
-  waits(nodes, "trimmed")
+  refused = nodes.quorate("log", "trim", "trimmed", "--before", "2", "--yes", check=False)
+  check(refused.returncode != 0 and b"an undecided transaction" in refused.stderr, refused)
   transactor.do("commit")
-  equal(client.values("trimmed"), ["trimmed"], "the records")
+  equal(client.values("trimmed"), ["new"] * 2, "the records")
+  nodes.quorate("log", "trim", "trimmed", "--before", "2", "--yes")
+  equal(client.values("trimmed"), ["new"], "the records after the trim")
 
 
 def deletion(nodes):
@@ -161,9 +168,10 @@ def rights(nodes):
 def members_change(nodes):
   """New members get undecided parts with a snapshot, and finish them."""
   with connect(nodes) as slow, connect(nodes) as dead:
-    kept, dropped = Transactor(slow, **LONG), Transactor(dead, **LONG)
-    kept.stream("early", "moved", "apart")
-    name = dropped.stream("aborted", "moved", "apart")
+    # A name opens a part without records, which retention may pass.
+    kept, dropped = (Transactor(client, name=name, name_log="moved", **LONG) for client, name in ((slow, "kept"), (dead, "dropped")))
+    kept.stream("early", "apart")
+    name = dropped.stream("aborted", "apart")
     pass_start(nodes, "moved")
     dropped.send("moved", "aborted")
     dropped.do("flush")
@@ -288,5 +296,5 @@ def restart_and_restore():
 
 
 tap.keep_mounts_private()
-tap.run([retention_passes, trim_passes, deletion, limits, rights, members_change, lost_participant, forced_deletion, too_wide,
+tap.run([retention_waits, trim_waits, deletion, limits, rights, members_change, lost_participant, forced_deletion, too_wide,
          full_disk, restart_and_restore], secured)

@@ -211,6 +211,10 @@ enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group
 	copy_chunk(group, chunk, body);
 	is_valid = dp_transactions_apply(&group->partition->transactions, &placed);
 	QR_ASSERT(is_valid);
+	/* Only snapshots of format 4 keep the index of aborts. */
+	if (chunk->effect == STORE_EFFECT_ABORT &&
+	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
+		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	core->stats.committed_parts += chunk->effect == STORE_EFFECT_COMMIT;
 	core->stats.aborted_parts += chunk->effect == STORE_EFFECT_ABORT;
 	core->stats.refused_parts += chunk->refusal != QR_OK;

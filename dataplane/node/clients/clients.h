@@ -79,9 +79,11 @@ QR_MUST_USE enum qr_error dp_lookahead_verdict(struct dp_lookaheads *all,
 					       const struct dp_read *read,
 					       const struct store_chunk *chunk,
 					       struct qr_span body);
+/** True if another read's long scan will bring the verdict at read->next. */
+bool dp_lookahead_is_pending(const struct dp_lookaheads *all, const struct dp_read *read);
 /** Begin to look ahead from read->next, which lies in the entry at `index`. */
 void dp_lookahead_begin(struct dp_lookaheads *all, struct dp_read *read, qr_index index);
-/** QR_OK: the verdict is known. Errors: QR_AGAIN  not yet; those of dp_reader_next. */
+/** QR_OK: the verdict is known. Errors: QR_AGAIN; QR_BUSY  wait without a reader; disk errors. */
 QR_MUST_USE enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read);
 /** Keep what the read has found, if it looks ahead. */
 void dp_lookahead_end(struct dp_lookaheads *all, struct dp_read *read);

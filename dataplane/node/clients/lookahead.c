@@ -1,19 +1,29 @@
 /*
- * Finds out which records of transactions were aborted, by reading ahead in the log to their marks.
- * Every record before the visible end has its mark in a committed entry, and committed entries
- * never change. So the results stay true, and other reads use them until their room is needed.
+ * Tells a reader whether a transaction's records were aborted. The partition's index of aborts
+ * usually knows. Where the index may lack a range, the read scans ahead in the log for the mark, but
+ * only as far as the index says. Committed entries never change, so the results stay true, and other
+ * reads use them until their room is needed.
+ *
+ * A scan has no bound before a snapshot of format 3, which has no index. A core runs one long scan
+ * at a time, so that such scans cannot take all its cold readers.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
 #define ENTRIES_PER_TURN 64
-#define AHEAD_BYTES (1u << 20) /* at least, so that a cold reader seeks rarely */
+#define AHEAD_BLOCKS 256u /* A scan reads at least this far, so that a cold reader seeks rarely. */
+#define LONG_BLOCKS (4 * AHEAD_BLOCKS)
 
-static bool covers(const struct dp_lookahead *ahead, const struct dp_group *group, qr_offset offset)
+/** The finished scan that has the verdict at read->next, or NULL. */
+static struct dp_lookahead *find_result(struct dp_lookaheads *all, const struct dp_read *read)
 {
-	return ahead->group == group && !ahead->is_running && offset >= ahead->from &&
-	       offset < ahead->until;
+	for (struct dp_lookahead *ahead = all->slots; ahead < all->slots + all->used; ahead++) {
+		if (ahead->group == read->group && !ahead->is_running &&
+		    read->next >= ahead->from && read->next < ahead->until)
+			return ahead;
+	}
+	return NULL;
 }
 
 /** The key of a committed chunk of a transaction. */
@@ -30,25 +40,39 @@ static struct dp_transaction_key key_of(const struct store_chunk *chunk, struct 
 enum qr_error dp_lookahead_verdict(struct dp_lookaheads *all, const struct dp_read *read,
 				   const struct store_chunk *chunk, struct qr_span body)
 {
+	const struct dp_transactions *table = &read->group->partition->transactions;
 	struct dp_transaction_key key;
-	struct dp_lookahead *ahead = all->slots;
+	struct dp_lookahead *ahead;
 
-	if (read->uncommitted || read->next >= read->group->partition->transactions.aborted_end)
+	if (read->uncommitted || read->next >= table->aborted_end)
 		return QR_OK;
-	while (ahead < all->slots + all->used && !covers(ahead, read->group, read->next))
-		ahead++;
-	if (ahead == all->slots + all->used)
+	key = key_of(chunk, body);
+	if (dp_aborts_find(&table->aborts, &key, read->next) != NULL)
+		return QR_ABORTED;
+	if (dp_aborts_scan_blocks(&table->aborts, read->next) == 0)
+		return QR_OK;
+	ahead = find_result(all, read);
+	if (ahead == NULL)
 		return QR_AGAIN;
 	ahead->used_tick = ++all->tick;
-	key = key_of(chunk, body);
 	for (uint32_t r = 0; r < ahead->count; r++) {
-		const struct dp_aborted_range *range = &ahead->ranges[r];
-
-		if (read->next >= range->first && read->next < range->end &&
-		    dp_transaction_is_same(&range->key, &key))
+		if (dp_aborted_range_has(&ahead->ranges[r], &key, read->next))
 			return QR_ABORTED;
 	}
 	return QR_OK;
+}
+
+bool dp_lookahead_is_pending(const struct dp_lookaheads *all, const struct dp_read *read)
+{
+	if (all->longest == NULL || read->uncommitted || read->ahead != NULL)
+		return false;
+	for (const struct dp_lookahead *ahead = all->slots; ahead < all->slots + all->used;
+	     ahead++) {
+		if (ahead->is_running && ahead->read_blocks > LONG_BLOCKS &&
+		    ahead->group == read->group && ahead->from == read->next)
+			return true;
+	}
+	return false;
 }
 
 void dp_lookahead_begin(struct dp_lookaheads *all, struct dp_read *read, qr_index index)
@@ -77,6 +101,8 @@ void dp_lookahead_end(struct dp_lookaheads *all, struct dp_read *read)
 {
 	if (read->ahead == NULL)
 		return;
+	if (all->longest == read->ahead)
+		all->longest = NULL;
 	read->ahead->is_running = false;
 	read->ahead->used_tick = ++all->tick;
 	read->ahead = NULL;
@@ -109,9 +135,29 @@ static void take_chunk(struct dp_lookahead *ahead, const struct store_chunk *chu
 		if (r == DP_ABORTED_RANGES_MAX) {
 			ahead->limit = offset;
 		} else {
-			ahead->ranges[ahead->count++] = (struct dp_aborted_range){key, offset, 0};
+			ahead->ranges[ahead->count++] =
+				(struct dp_aborted_range){.key = key, .first = offset};
 		}
 	}
+}
+
+/** The scan has reached `block`. The index decides each range whose mark is now too far away. */
+static void advance(struct dp_lookahead *ahead, qr_block block)
+{
+	const struct dp_transactions *table = &ahead->group->partition->transactions;
+
+	for (uint32_t r = ahead->count; r-- > 0;) {
+		struct dp_aborted_range *range = &ahead->ranges[r];
+		const struct dp_aborted_range *listed;
+
+		range->span_blocks += block - ahead->block;
+		if (range->end != 0 || range->first >= table->visible_end ||
+		    range->span_blocks < dp_aborts_scan_blocks(&table->aborts, range->first))
+			continue;
+		listed = dp_aborts_find(&table->aborts, &range->key, range->first);
+		*range = listed != NULL ? *listed : ahead->ranges[--ahead->count];
+	}
+	ahead->block = block;
 }
 
 static void take_entry(struct dp_lookahead *ahead, const struct store_location *at,
@@ -123,6 +169,7 @@ static void take_entry(struct dp_lookahead *ahead, const struct store_location *
 	struct store_chunk chunk;
 	struct qr_span body;
 
+	advance(ahead, at->block);
 	while (at->kind == QR_ENTRY_DATA && store_chunk_next(&reader, &chunk, &body) == QR_OK) {
 		if (chunk.effect != STORE_EFFECT_PLAIN)
 			take_chunk(ahead, &chunk, body, offset);
@@ -133,7 +180,7 @@ static void take_entry(struct dp_lookahead *ahead, const struct store_location *
 		if (ahead->ranges[r].end == 0 && ahead->ranges[r].first < ahead->until)
 			ahead->until = ahead->ranges[r].first;
 	}
-	ahead->read_bytes += (uint64_t)qr_blocks_for(bytes.size_bytes) * QR_BLOCK_BYTES;
+	ahead->read_blocks += qr_blocks_for(bytes.size_bytes);
 	ahead->index++;
 }
 
@@ -159,8 +206,19 @@ static enum qr_error read_cold(struct dp_core *core, struct dp_read *read, qr_in
 
 enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read)
 {
+	const struct dp_aborts *aborts = &read->group->partition->transactions.aborts;
+	/* The next scan repeats the last `evicted_blocks` of this one. */
+	uint64_t wanted_blocks = AHEAD_BLOCKS + 2 * aborts->evicted_blocks;
+	struct dp_lookaheads *all = &core->lookaheads;
 	struct dp_lookahead *ahead = read->ahead;
 
+	if (ahead->read_blocks > LONG_BLOCKS && all->longest != ahead) {
+		if (find_result(all, read) != NULL)
+			return QR_OK;
+		if (all->longest != NULL)
+			return ahead->until > ahead->from ? QR_OK : QR_BUSY;
+		all->longest = ahead;
+	}
 	for (uint32_t n = 0; n < ENTRIES_PER_TURN; n++) {
 		bool has_result = ahead->until > ahead->from;
 		struct store_location at;
@@ -170,7 +228,7 @@ enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read)
 		if (ahead->index > read->group->partition->applied)
 			return has_result ? QR_OK : QR_CORRUPT;
 		if (has_result &&
-		    (ahead->read_bytes >= AHEAD_BYTES || ahead->until == ahead->limit))
+		    (ahead->read_blocks >= wanted_blocks || ahead->until == ahead->limit))
 			return QR_OK;
 		if (store_window_entry(read->group->log, ahead->index, &at, &bytes) == QR_OK) {
 			take_entry(ahead, &at, bytes);

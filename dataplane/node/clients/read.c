@@ -77,6 +77,8 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
 static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
 				struct store_location *ret_at, struct qr_span *ret_bytes)
 {
+	if (dp_lookahead_is_pending(&core->lookaheads, read))
+		return QR_BUSY; /* A client's retries must not fill the slots meanwhile. */
 	if (read->ahead != NULL) {
 		enum qr_error error = dp_lookahead_continue(core, read);
 

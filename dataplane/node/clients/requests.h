@@ -84,13 +84,6 @@ struct dp_reply {
 
 #define DP_ABORTED_RANGES_MAX (2 * DP_TRANSACTIONS_MAX)
 
-/** A transaction's aborted records, from `first` to `end`. `end` is 0 until its mark is found. */
-struct dp_aborted_range {
-	struct dp_transaction_key key;
-	qr_offset first;
-	qr_offset end;
-};
-
 /** The aborted ranges of one group, complete for the records from `from` to `until`. */
 struct dp_lookahead {
 	const struct dp_group *group; /* NULL: none */
@@ -98,10 +91,12 @@ struct dp_lookahead {
 	qr_offset until;
 	uint64_t used_tick;
 	bool is_running;
-	qr_index index;	     /* the next entry to read */
-	qr_offset limit;     /* the ranges from here on found no room */
-	uint64_t read_bytes; /* of the log, so far */
+	qr_index index;	 /* the next entry to read */
+	qr_offset limit; /* the ranges from here on found no room */
+	qr_block block;	 /* of the latest entry read */
+	uint64_t read_blocks;
 	uint32_t count;
+	/* Until a range's mark is found, its `end` is 0, and its span grows with the scan. */
 	struct dp_aborted_range ranges[DP_ABORTED_RANGES_MAX];
 };
 
@@ -110,6 +105,7 @@ struct dp_lookaheads {
 	struct dp_lookahead *slots; /* DP_READS_MAX */
 	uint32_t used;		    /* later slots were never taken */
 	uint64_t tick;
+	const struct dp_lookahead *longest; /* the one long scan that may run; NULL: none */
 };
 
 /** How far a read has got in finding a piece of a base: base.c. */

@@ -14,6 +14,9 @@
  * An operator's trim takes two steps. Its entry sets the cutoff, which hides the records at once
  * (dataplane/partition/trims.c). Retention then deletes the segments before the cutoff.
  *
+ * Nothing deletes a record beyond the visible end, because no reader can have seen that record.
+ * After a transaction has stalled readers, they get as long again to catch up, unless disks are full.
+ *
  * The leader delays a deletion for a follower that still needs the entries and makes progress.
  * Otherwise that follower would restart from a later snapshot again and again. The delay ends when
  * the log has doubled, or when disks are full, so a slow follower cannot fill the other disks.
@@ -24,6 +27,45 @@
 #include "dataplane/node/replication/replication.h"
 
 #define HELD_STEPS_MIN 2 /* a follower may always delay this many deletions */
+#define CATCH_UP_MAX_NS ((qr_ns)WIRE_OPEN_MAX_MS * QR_NS_PER_MS)
+
+static bool is_full(const struct dp_core *core, const struct dp_group *group)
+{
+	return store_log_condition(group->log) == QR_NO_SPACE || !dp_room_in_quorum(core, group);
+}
+
+/** Followers watch too, so that a new leader keeps the holds. */
+static void watch_stalls(struct dp_stalls *stalls, const struct dp_partition_state *partition,
+			 qr_ns now_ns)
+{
+	qr_offset visible_end = partition->transactions.visible_end;
+
+	if (stalls->since_ns != 0 && stalls->offset != visible_end) {
+		qr_ns until_ns = now_ns + qr_earlier(now_ns - stalls->since_ns, CATCH_UP_MAX_NS);
+
+		if (stalls->next.until_ns == 0)
+			stalls->next.offset = stalls->offset;
+		if (stalls->next.until_ns < until_ns)
+			stalls->next.until_ns = until_ns;
+		stalls->since_ns = 0;
+	}
+	if (stalls->since_ns == 0 && visible_end < partition->committed_end) {
+		stalls->offset = visible_end;
+		stalls->since_ns = now_ns;
+	}
+	if (now_ns >= stalls->hold.until_ns) {
+		stalls->hold = stalls->next;
+		stalls->next = (struct dp_hold){0};
+	}
+}
+
+/** The first record that retention must keep for stalled readers. */
+static qr_offset first_unread(const struct dp_core *core, const struct dp_group *group)
+{
+	if (core->now_ns < group->stalls.hold.until_ns && !is_full(core, group))
+		return group->stalls.hold.offset;
+	return group->partition->transactions.visible_end;
+}
 
 /** True if the log may still keep the entries before `start` for a follower. */
 static bool may_hold(const struct dp_core *core, const struct dp_group *group,
@@ -35,7 +77,7 @@ static bool may_hold(const struct dp_core *core, const struct dp_group *group,
 	uint64_t kept_blocks = store_log_tail(group->log) - start->segment * segment_blocks;
 	uint64_t step_blocks = core->config.snapshot_blocks + segment_blocks;
 
-	if (store_log_condition(group->log) == QR_NO_SPACE || !dp_room_in_quorum(core, group))
+	if (is_full(core, group))
 		return false;
 	return held_blocks <= kept_blocks || held_blocks <= HELD_STEPS_MIN * step_blocks;
 }
@@ -68,7 +110,8 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group,
 {
 	const struct store_retention retention = {
 		.keep_blocks = group->config.settings.retention_bytes / QR_BLOCK_BYTES,
-		.before_ns = dp_clock_age_limit(core, group)};
+		.before_ns = dp_clock_age_limit(core, group),
+		.start_limit = first_unread(core, group) + 1};
 
 	if (group->config.settings.compaction != QR_COMPACTION_OFF ||
 	    !store_trim_wanted(group->log, &retention, ret_start) ||
@@ -102,6 +145,7 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 {
 	struct store_start start;
 
+	watch_stalls(&group->stalls, group->partition, core->now_ns);
 	/* Wait until the trims of earlier leaders, and this leader's latest trim, are applied. */
 	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
 	    group->partition->applied < group->status->term_start ||
@@ -130,6 +174,8 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 		return QR_BUSY;
 	if (before > partition->committed_end)
 		return QR_OUT_OF_RANGE;
+	if (before > partition->transactions.visible_end)
+		return QR_IN_DOUBT;
 	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
 	if (error == QR_OK)
 		error = dp_append_cutoff(core, group, before);

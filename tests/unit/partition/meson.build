@@ -1,6 +1,7 @@
 # The replicated state of a partition, without a node.
 
 unit_tests += {
+  'partition/aborts': {'deps': [qr_partition_dep]},
   'partition/fence': {'deps': [qr_partition_dep]},
   'partition/row_map': {'deps': [qr_partition_dep]},
   'partition/sessions': {'deps': [qr_partition_dep]},

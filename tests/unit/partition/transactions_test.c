@@ -15,6 +15,7 @@ struct logged {
 	struct store_entry header;
 	uint8_t payload[256];
 	uint64_t number;
+	uint64_t subject;
 	enum store_effect effect;
 	struct wire_part part; /* without its participants */
 	uint32_t participants;
@@ -102,6 +103,7 @@ static struct store_chunk propose_as(uint64_t subject, struct wire_part part, ui
 	entry->header = (struct store_entry){
 		.kind = QR_ENTRY_DATA,
 		.index = leader->last + 1,
+		.block = leader->last,
 		.term = 1,
 		.format = STORE_FORMAT_CLOSABLE,
 		.commit = leader->applied,
@@ -110,6 +112,7 @@ static struct store_chunk propose_as(uint64_t subject, struct wire_part part, ui
 		.payload_bytes = store_chunk_bytes(chunk.body_bytes),
 	};
 	entry->number = part.id.number;
+	entry->subject = chunk.subject;
 	entry->effect = chunk.effect;
 	entry->part = part;
 	entry->participants = (uint32_t)(part.participants.size_bytes / sizeof(qr_group));
@@ -153,6 +156,20 @@ static enum store_effect mark_after(qr_index index, qr_index applied)
 	return STORE_EFFECT_NONE;
 }
 
+/** A reader finds the abort of the chunk at `index`: in the index, or within the stated scan. */
+static void expect_abort(const struct dp_transactions *table, qr_index index)
+{
+	const struct logged *entry = &entries[index];
+	const struct dp_transaction_key key = {entry->part.id.transactor, entry->number,
+					       entry->subject};
+	qr_offset offset = entry->header.first_offset;
+	uint64_t blocks = dp_aborts_scan_blocks(&table->aborts, offset);
+
+	assert_true(end_after(index) <= table->aborted_end);
+	if (dp_aborts_find(&table->aborts, &key, offset) == NULL && blocks != UINT64_MAX)
+		assert_int_equal(mark_after(index, index + blocks - 1), STORE_EFFECT_ABORT);
+}
+
 static void expect_model(const struct dp_partition_state *state)
 {
 	qr_offset visible_end = end_after(state->applied);
@@ -166,7 +183,7 @@ static void expect_model(const struct dp_partition_state *state)
 		if (mark == STORE_EFFECT_NONE)
 			visible_end = entries[i].header.first_offset;
 		if (mark == STORE_EFFECT_ABORT)
-			assert_true(end_after(i) <= state->transactions.aborted_end);
+			expect_abort(&state->transactions, i);
 	}
 	assert_int_equal(state->transactions.visible_end, visible_end);
 }
