@@ -76,6 +76,14 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	};
 	const char *cause = problem.text;
 
+	if (strcmp(log, KAFKA_NAMES_LOG) == 0 &&
+	    (settings->compaction != QR_COMPACTION_OFF || settings->retention_age_ms != 0 ||
+	     settings->retention_bytes != 0)) {
+		ctl_http_problem(
+			call->answer, 400, "bad-argument", "give it no retention and no compaction",
+			"the Kafka gateway needs all records of the log '" KAFKA_NAMES_LOG "'");
+		return false;
+	}
 	section.settings.durability = WIRE_DURABLE_QUORUM; /* the state refuses any other log */
 	(void)snprintf(section.name, sizeof(section.name), "%s", log);
 	if (dp_config_check_log(config, &section, &problem) == QR_OK &&
@@ -456,6 +464,39 @@ static bool has_capacity(const struct ctl_http_call *call, const json_t *placeme
 	return false;
 }
 
+/* Users may not take the partitions of logs that Quorate creates later. False: in the answer. */
+static bool leaves_room(const struct ctl_http_call *call, const struct log_request *request)
+{
+	static const struct {
+		const char *name;
+		uint32_t partitions;
+	} own[] = {{WIRE_AUDIT_LOG, 1},
+		   {WIRE_SERVICES_LOG, 1},
+		   {KAFKA_NAMES_LOG, 1},
+		   {KAFKA_HOMES_LOG, KAFKA_HOMES}};
+	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	uint32_t room = ctl_state_version(state) > 1 ? ctl_state_room(state) : UINT32_MAX;
+	uint32_t reserved = 0;
+	bool is_own = false;
+
+	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
+		if (ctl_state_find_log(state, own[i].name) != NULL)
+			continue;
+		reserved += own[i].partitions;
+		is_own |= strcmp(request->log, own[i].name) == 0 &&
+			  request->partitions == own[i].partitions;
+	}
+	ctl_ledger_unlock(call->daemon->ledger);
+	if (is_own || request->partitions == 0 || request->partitions + reserved <= room)
+		return true;
+	ctl_http_problem(
+		call->answer, 409, "too-many-partitions",
+		"request fewer, or delete a log that is not needed",
+		"the cluster has room for %u more partitions, and keeps %u for its own logs", room,
+		reserved);
+	return false;
+}
+
 /* The arguments of the record; NULL: it cannot be; in the answer. */
 static json_t *make_arguments(const struct ctl_http_call *call, const struct log_request *request)
 {
@@ -465,6 +506,13 @@ static json_t *make_arguments(const struct ctl_http_call *call, const struct log
 	json_t *placement;
 	json_t *args;
 
+	if (strcmp(request->log, KAFKA_HOMES_LOG) == 0 && request->partitions < KAFKA_HOMES) {
+		ctl_http_problem(
+			call->answer, 400, "bad-argument", "request more, or choose another name",
+			"the Kafka gateway needs %u partitions in the log '" KAFKA_HOMES_LOG "'",
+			KAFKA_HOMES);
+		return NULL;
+	}
 	if (!are_valid_settings(call, request->log, &request->settings, voters))
 		return NULL;
 	placement = place(call, request, &first);
@@ -478,7 +526,7 @@ static json_t *make_arguments(const struct ctl_http_call *call, const struct log
 			 "placement", placement);
 	ctl_json_set_settings(args, &request->settings, first);
 	ctl_json_set(args, "durability", json_string(request->durability));
-	if (spares_old_nodes(call, args))
+	if (leaves_room(call, request) && spares_old_nodes(call, args))
 		return args;
 	json_decref(args);
 	return NULL;
@@ -663,7 +711,8 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 	ctl_json_set(args, "placement", placement);
 	ctl_json_set(args, "group", json_integer(first));
 	/* Older daemons stop at this record even if it is refused. */
-	return has_capacity(call, placement) && ctl_api_would_accept(call, "log.grow", args);
+	return has_capacity(call, placement) && leaves_room(call, request) &&
+	       ctl_api_would_accept(call, "log.grow", args);
 }
 
 static void grow(const struct ctl_http_call *call, struct log_request *request, json_t *args)

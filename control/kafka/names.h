@@ -5,11 +5,10 @@
 #ifndef CTL_KAFKA_NAMES_H
 #define CTL_KAFKA_NAMES_H
 
+#include "consensus/wire/known.h"
 #include "control/kafka/alias.h"
 
 #include "dataplane/client/library.h"
-
-#define KAFKA_NAMES_LOG "kafka.names"
 
 struct kafka_gateway;
 struct kafka_request;

@@ -4,10 +4,8 @@
 #ifndef CTL_KAFKA_TRANSACTIONS_HOME_H
 #define CTL_KAFKA_TRANSACTIONS_HOME_H
 
+#include "consensus/wire/known.h"
 #include "control/kafka/request.h"
-
-#define KAFKA_HOMES_LOG "kafka.transactions"
-#define KAFKA_HOMES 4u /* its first partitions; an id must never get another home */
 
 /** One request's search for that log. Zeroed memory begins it. */
 struct kafka_home_search {
