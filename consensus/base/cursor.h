@@ -11,6 +11,7 @@
 #define QR_NAME_MAX 63
 #define QR_NAME_OF_TRANSACTOR '@' /* begins the name of a cursor that keeps a transactor's name */
 #define QR_CURSORS_MAX 128	  /* in one partition */
+#define QR_CURSOR_SLOTS (QR_CURSORS_MAX + 2) /* the last ones are for Quorate's own cursors */
 #define QR_NOTE_MAX 127
 #define QR_CURSOR_MAX_BYTES (1 + QR_NOTE_MAX + 1 + QR_NAME_MAX + 5 * 8)
 

@@ -345,6 +345,9 @@ struct wire_read {
 	qr_index applied;
 };
 
+/* As `applied`, asks for `after_base`. Every log with a base has this entry; 0.3.0 sends 1. */
+#define WIRE_READ_BASE_END 2u
+
 /*
  * RECORDS: a slice of the answer. Native records come whole, as in a chunk (u32 length, bytes),
  * `count` of them from `offset`; one too large for a datagram comes in pieces: count 1,
@@ -364,6 +367,7 @@ struct wire_records {
 	uint32_t piece_total; /* 0: whole records */
 	uint32_t piece_offset;
 	qr_offset committed; /* the log's end as this replica knows it */
+	uint32_t after_base; /* a base ends at least this many offsets before `committed` */
 	struct qr_span bulk;
 	bool has_time;	  /* it answers a READ with attributes */
 	uint64_t time_ns; /* the append time of the record at `offset`, and of all here */

@@ -39,6 +39,28 @@ enum qr_error wire_get_cursor(const struct wire_message *message, struct wire_cu
 	return QR_OK;
 }
 
+static void write_ages(struct qr_writer *writer, const struct wire_ages *ages)
+{
+	qr_write_u64(writer, ages->clock.now_ns);
+	qr_write_u64(writer, ages->clock.steady_ns);
+	qr_write_u64(writer, ages->clock.leap_ns);
+	qr_write_u64(writer, ages->clock.tenure_ns);
+	qr_write_u64(writer, ages->idle_ns);
+	qr_write_u64(writer, ages->expired_end);
+	qr_write_u64(writer, ages->mature_end);
+}
+
+static void read_ages(struct qr_reader *reader, struct wire_ages *ret_ages)
+{
+	ret_ages->clock.now_ns = qr_read_u64(reader);
+	ret_ages->clock.steady_ns = qr_read_u64(reader);
+	ret_ages->clock.leap_ns = qr_read_u64(reader);
+	ret_ages->clock.tenure_ns = qr_read_u64(reader);
+	ret_ages->idle_ns = qr_read_u64(reader);
+	ret_ages->expired_end = qr_read_u64(reader);
+	ret_ages->mature_end = qr_read_u64(reader);
+}
+
 void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 			   const struct wire_cursor_reply *reply)
 {
@@ -54,6 +76,8 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u64(writer, reply->end);
 	qr_write_u64(writer, reply->tail);
 	qr_cursor_write(writer, &reply->cursor);
+	if (reply->has_ages)
+		write_ages(writer, &reply->ages);
 	wire_message_end(writer, header, 0);
 }
 
@@ -61,7 +85,7 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 				    struct wire_cursor_reply *ret_reply)
 {
 	struct qr_reader reader = wire_message_reader(message);
-	struct wire_cursor_reply reply;
+	struct wire_cursor_reply reply = {0};
 
 	QR_ASSERT(message->type == WIRE_CURSOR_REPLY);
 	reply.request = qr_read_u64(&reader);
@@ -74,6 +98,9 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 	reply.end = qr_read_u64(&reader);
 	reply.tail = qr_read_u64(&reader);
 	reply.cursor = qr_cursor_read(&reader);
+	reply.has_ages = qr_reader_left(&reader) != 0;
+	if (reply.has_ages)
+		read_ages(&reader, &reply.ages);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 	*ret_reply = reply;

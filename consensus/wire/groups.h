@@ -8,6 +8,7 @@
 #ifndef QR_WIRE_GROUPS_H
 #define QR_WIRE_GROUPS_H
 
+#include "consensus/base/age.h"
 #include "consensus/base/cursor.h"
 #include "consensus/wire/wire.h"
 
@@ -23,6 +24,11 @@ enum wire_cursor_op {
 	WIRE_CURSOR_DELETE = 3,
 };
 
+/* Values of `slot` in a request for the base's cursor. A node of 0.3.0 ignores them. */
+#define WIRE_CURSOR_WITH_AGES 1 /* the reply has `ages` */
+/* The round with the number `seen` has ended with the error `member`, at the record `offset`. */
+#define WIRE_CURSOR_OUTCOME 2
+
 struct wire_cursor {
 	uint64_t request;
 	enum wire_cursor_op op;
@@ -32,6 +38,15 @@ struct wire_cursor {
 	uint64_t member;
 	char name[QR_NAME_MAX + 1]; /* empty only in LIST */
 	struct qr_note note;
+};
+
+/** All that a cleaner knows of the time. */
+struct wire_ages {
+	struct qr_guarded_clock clock;
+	qr_ns idle_ns; /* since the cursor was written; too large after a step, so only for pauses */
+	/* Append times in the future tell no age, so the leader names offsets. Both are usually 0. */
+	qr_offset expired_end; /* earlier records have passed retention_age */
+	qr_offset mature_end;  /* earlier records have passed compact_after */
 };
 
 /*
@@ -49,6 +64,8 @@ struct wire_cursor_reply {
 	qr_offset end;
 	qr_block tail; /* where the leader's next entry will lie */
 	struct qr_cursor cursor;
+	bool has_ages;
+	struct wire_ages ages;
 };
 
 /** A bit for each partition of a log. */

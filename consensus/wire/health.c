@@ -90,6 +90,13 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 	qr_write_u32(writer, health->group_count);
 	for (uint32_t i = 0; i < health->group_count; i++)
 		put_group(writer, &health->groups[i], health->has_space_fields);
+	if (!health->has_upkeep_fields)
+		return;
+	qr_write_u64(writer, health->settled_ns);
+	for (uint32_t i = 0; i < health->group_count; i++) {
+		qr_write_u8(writer, health->groups[i].compaction_error);
+		qr_write_u64(writer, health->groups[i].obstacle);
+	}
 }
 
 void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
@@ -112,4 +119,11 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 	wire_require(reader, ret_health->group_count <= WIRE_HEALTH_GROUPS);
 	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++)
 		get_group(reader, ret_health->has_space_fields, &ret_health->groups[i]);
+	if (!ret_health->has_upkeep_fields)
+		return;
+	ret_health->settled_ns = qr_read_u64(reader);
+	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++) {
+		ret_health->groups[i].compaction_error = qr_read_u8(reader);
+		ret_health->groups[i].obstacle = qr_read_u64(reader);
+	}
 }

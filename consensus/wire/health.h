@@ -12,9 +12,11 @@
 #include "consensus/base/codec.h"
 #include "consensus/base/configuration.h"
 
-#define WIRE_HEALTH_FIRST 0x80000000u /* added to the position of the first group wanted */
-#define WIRE_HEALTH_SPACE 0x40000000u /* added too, for the fields of form 2 */
-#define WIRE_HEALTH_GROUPS 8	      /* in one reply */
+#define WIRE_HEALTH_FIRST 0x80000000u  /* added to the position of the first group wanted */
+#define WIRE_HEALTH_SPACE 0x40000000u  /* added too, for the fields of form 2 */
+#define WIRE_HEALTH_UPKEEP 0x20000000u /* added to both, for the fields of form 3 */
+#define WIRE_HEALTH_FLAGS (WIRE_HEALTH_FIRST | WIRE_HEALTH_SPACE | WIRE_HEALTH_UPKEEP)
+#define WIRE_HEALTH_GROUPS 8 /* in one reply */
 #define WIRE_HEALTH_PEERS (QR_MEMBERS_MAX - 1)
 #define WIRE_LAG_UNKNOWN UINT64_MAX
 
@@ -39,6 +41,8 @@ struct wire_health_group {
 	qr_nodes diverged;	  /* members whose log is known to differ from this one */
 	qr_index differs_index;	  /* the first entry known to differ; 0: none */
 	qr_offset differs_offset; /* the first record of it */
+	uint8_t compaction_error; /* why it keeps failing, as a qr_error; QR_AGAIN: no cleaner runs */
+	qr_offset obstacle;	  /* with that error: the record at which it stops, or UINT64_MAX */
 	uint32_t peer_count;	  /* 0 unless it leads */
 	struct wire_health_peer peers[WIRE_HEALTH_PEERS];
 };
@@ -57,19 +61,23 @@ struct wire_health {
 	uint8_t key_count;	       /* of the cluster's keys that it has; 0: none */
 	uint32_t key;		       /* the id of the one in use */
 	uint32_t key_sum;	       /* seal_keyring_sum */
+	bool has_upkeep_fields; /* the reply has the next one, and the groups' `compaction_error` */
+	uint64_t settled_ns;	/* the agreed time without a leap of the last hour; 0: not known */
 	uint32_t group_count;
 	struct wire_health_group groups[WIRE_HEALTH_GROUPS];
 };
 
 /* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
-#define WIRE_HEALTH_REPLY_BYTES 72 /* without the groups */
-#define WIRE_HEALTH_SPACE_BYTES 16 /* more with has_space_fields */
-#define WIRE_HEALTH_GROUP_BYTES 40 /* without the peers */
+#define WIRE_HEALTH_REPLY_BYTES 72     /* without the groups */
+#define WIRE_HEALTH_SPACE_BYTES 16     /* more with has_space_fields */
+#define WIRE_HEALTH_UPKEEP_BYTES 8     /* more with has_upkeep_fields, */
+#define WIRE_HEALTH_COMPACTION_BYTES 9 /* and then for each group */
+#define WIRE_HEALTH_GROUP_BYTES 40     /* without the peers */
 #define WIRE_HEALTH_PEER_BYTES 10
 
 /** What follows the total and the position of the first group: for the codec of STATUS_REPLY. */
 void wire_put_health(struct qr_writer *writer, const struct wire_health *health);
-/** Marks the reader as failed where the bytes cannot be. The caller sets `has_space_fields`. */
+/** Marks the reader as failed where the bytes cannot be. The caller sets the `has_` fields. */
 void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health);
 
 #endif

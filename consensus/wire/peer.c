@@ -9,6 +9,7 @@
 
 #define MISSING_BYTES 16
 #define CLOCK_BYTES 24
+#define CLOCK_WITH_LEAP_BYTES 40
 #define WATCH_BYTES 16
 #define SUPPLY_BIT ((uint64_t)1 << 63) /* of a fragment's term; no term is that high */
 
@@ -303,6 +304,10 @@ void wire_put_clock(struct qr_writer *writer, const struct wire_clock *clock)
 	qr_write_u64(writer, clock->agreed_ns);
 	qr_write_u32(writer, clock->heard);
 	qr_write_u32(writer, 0);
+	if (clock->leap_ns != 0) {
+		qr_write_u64(writer, clock->leap_ns);
+		qr_write_u64(writer, clock->steady_ns);
+	}
 	wire_message_end(writer, header, 0);
 }
 
@@ -321,15 +326,18 @@ static bool begin_alone(struct qr_reader *reader, uint8_t type, uint16_t size_by
 enum qr_error wire_get_clock(const struct qr_reader *messages, struct wire_clock *ret_clock)
 {
 	struct qr_reader reader = *messages;
+	bool has_leap = qr_reader_left(&reader) > WIRE_MESSAGE_HEADER_BYTES + CLOCK_BYTES;
 	struct wire_clock clock;
 
-	if (!begin_alone(&reader, WIRE_CLOCK, CLOCK_BYTES))
+	if (!begin_alone(&reader, WIRE_CLOCK, has_leap ? CLOCK_WITH_LEAP_BYTES : CLOCK_BYTES))
 		return QR_NOT_FOUND;
 	clock.time_ns = qr_read_u64(&reader);
 	clock.agreed_ns = qr_read_u64(&reader);
 	clock.heard = qr_read_u32(&reader);
 	wire_read_zeros(&reader, sizeof(uint32_t));
-	wire_require(&reader, clock.time_ns != 0);
+	clock.leap_ns = has_leap ? qr_read_u64(&reader) : 0;
+	clock.steady_ns = has_leap ? qr_read_u64(&reader) : 0;
+	wire_require(&reader, clock.time_ns != 0 && has_leap == (clock.leap_ns != 0));
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 

@@ -7,10 +7,9 @@
 #include "consensus/wire/message.h"
 #include "consensus/wire/wait.h"
 
-#define RECORDS_SPARE_BYTES 4
 #define RECORD_PREFIX_BYTES 4
 
-_Static_assert(3 * 8 + 4 * 4 + 4 * 1 + RECORDS_SPARE_BYTES == WIRE_RECORDS_BYTES,
+_Static_assert(3 * 8 + 4 * 4 + 4 * 1 + 4 == WIRE_RECORDS_BYTES,
 	       "the fixed fields of a slice of records");
 
 static void put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read)
@@ -83,7 +82,7 @@ void wire_put_records(struct qr_writer *writer, qr_group group, const struct wir
 	qr_write_u8(writer, (uint8_t)records->kind);
 	qr_write_u8(writer, records->last);
 	qr_write_u8(writer, records->has_time);
-	qr_write_zeros(writer, RECORDS_SPARE_BYTES);
+	qr_write_u32(writer, records->after_base);
 	if (records->has_time)
 		qr_write_u64(writer, records->time_ns);
 	wire_message_end(writer, header, records->bulk.size_bytes);
@@ -132,7 +131,9 @@ enum qr_error wire_get_records(const struct wire_message *message, struct wire_r
 	records.kind = (enum wire_chunk_kind)wire_read_at_most(&reader, WIRE_CHUNK_BASE);
 	records.last = wire_read_bool(&reader);
 	records.has_time = wire_read_bool(&reader);
-	wire_read_zeros(&reader, RECORDS_SPARE_BYTES);
+	records.after_base = qr_read_u32(&reader);
+	wire_require(&reader, records.after_base <=
+				      (records.kind >= WIRE_CHUNK_BASE ? records.committed : 0));
 	records.time_ns = records.has_time ? qr_read_u64(&reader) : 0;
 	records.bulk = wire_read_rest(&reader);
 	if (!wire_message_is_whole(&reader) || !slice_is_sound(&records))

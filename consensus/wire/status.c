@@ -210,12 +210,14 @@ static void get_counters(struct qr_reader *reader, struct wire_status_reply *ret
 	}
 }
 
-enum form { FORM_STATUS, FORM_HEALTH, FORM_HEALTH_WITH_SPACE };
+enum form { FORM_STATUS, FORM_HEALTH, FORM_HEALTH_WITH_SPACE, FORM_HEALTH_WITH_UPKEEP };
 
 static uint8_t form_of(const struct wire_status_reply *reply)
 {
 	if (!reply->is_health)
 		return FORM_STATUS;
+	if (reply->health.has_upkeep_fields)
+		return FORM_HEALTH_WITH_UPKEEP;
 	return reply->health.has_space_fields ? FORM_HEALTH_WITH_SPACE : FORM_HEALTH;
 }
 
@@ -258,9 +260,10 @@ enum qr_error wire_get_status_reply(const struct wire_message *message,
 	reply.core = qr_read_u8(&reader);
 	reply.cores = qr_read_u8(&reader);
 	reply.direct_io = wire_read_bool(&reader);
-	form = wire_read_at_most(&reader, FORM_HEALTH_WITH_SPACE);
+	form = wire_read_at_most(&reader, FORM_HEALTH_WITH_UPKEEP);
 	reply.is_health = form != FORM_STATUS;
-	reply.health.has_space_fields = form == FORM_HEALTH_WITH_SPACE;
+	reply.health.has_space_fields = form >= FORM_HEALTH_WITH_SPACE;
+	reply.health.has_upkeep_fields = form == FORM_HEALTH_WITH_UPKEEP;
 	wire_read_zeros(&reader, 3);
 	if (!reply.is_health)
 		get_counters(&reader, &reply);

@@ -291,6 +291,9 @@ struct wire_clock {
 	uint64_t time_ns;   /* its wall clock, ns since 1970 */
 	uint64_t agreed_ns; /* what the nodes agreed on, as far as it knows; 0: nothing */
 	uint32_t heard;	    /* the receiver's newest incarnation that it has heard; 0: none */
+	/* As in qr_guarded_clock. Sent only with a leap, to nodes that support log format 4. */
+	uint64_t leap_ns;
+	qr_ns steady_ns;
 };
 
 void wire_put_clock(struct qr_writer *writer, const struct wire_clock *clock);

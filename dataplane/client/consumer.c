@@ -25,9 +25,8 @@
 
 #define EMPTY_PAUSE_NS 1000000u /* after an answer without records that did not wait */
 #define SLICE_BYTES 512u	/* the average for which slices can be kept */
-#define FIRST_ENTRY 1u
-#define TRICKLE_BYTES 1000u  /* of records, which fit WIRE_DATAGRAM_SMALL */
-#define TRICKLE_REQUESTS 64u /* then a whole answer is tried again */
+#define TRICKLE_BYTES 1000u	/* of records, which fit WIRE_DATAGRAM_SMALL */
+#define TRICKLE_REQUESTS 64u	/* then a whole answer is tried again */
 
 struct dp_consumer_config dp_consumer_config_default(void)
 {
@@ -83,6 +82,11 @@ qr_offset dp_consumer_next(const struct dp_consumer *consumer)
 qr_offset dp_consumer_committed(const struct dp_consumer *consumer)
 {
 	return consumer->committed;
+}
+
+qr_offset dp_consumer_base_end(const struct dp_consumer *consumer)
+{
+	return consumer->base_end;
 }
 
 qr_offset dp_consumer_start(const struct dp_consumer *consumer)
@@ -341,7 +345,7 @@ static void refused(struct dp_consumer *consumer, const struct wire_records *rec
 
 	if (status == QR_VERSION && consumer->config.attributes && consumer->config.applied == 0) {
 		/* Only the long form of READ gets a base, but older nodes drop that form. */
-		consumer->config.applied = FIRST_ENTRY;
+		consumer->config.applied = WIRE_READ_BASE_END;
 		consumer->route.timer_at = 0;
 	} else if (status == QR_DENIED || status == QR_VERSION) {
 		dp_consumer_end(consumer, status);
@@ -370,7 +374,7 @@ static void finished(struct dp_consumer *consumer, bool empty)
 	consumer->last_known = false;
 	if (!consumer->is_repair && !empty && consumer->last_end < consumer->committed)
 		dp_read_window_grow(&consumer->window, client->now_ns - consumer->asked_ns);
-	if (!waits_at_the_end(consumer))
+	if (!waits_at_the_end(consumer) && consumer->next >= consumer->base_end)
 		consumer->done = consumer->next >= consumer->known_end || consumer->is_blocked;
 	if (empty && client->now_ns < consumer->asked_ns + EMPTY_PAUSE_NS)
 		consumer->route.hold_until = client->now_ns + EMPTY_PAUSE_NS;
@@ -413,6 +417,23 @@ static void note_current(struct dp_consumer *consumer, const struct wire_records
 	}
 }
 
+/**
+ * A base lacks the records that later ones in it supersede. So whoever reads from a base has every
+ * key only at the base's end, even if the log ended earlier when the read began.
+ */
+static void note_base(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	qr_offset end = records->committed - records->after_base;
+
+	if (records->kind < WIRE_CHUNK_BASE || end <= consumer->base_end)
+		return;
+	consumer->base_end = end;
+	if (consumer->known_end < end)
+		consumer->known_end = end;
+	if (consumer->config.until_is_end && consumer->config.until < end)
+		consumer->config.until = end;
+}
+
 void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 			  const struct wire_records *records)
 {
@@ -439,6 +460,7 @@ void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
 		note_current(consumer, records);
 		consumer->is_blocked = is_blocked && records->offset >= consumer->next;
 	}
+	note_base(consumer, records);
 	consumer->progressed |= dp_consumer_take(consumer, records);
 	advanced = consumer->next != next_before || (current && is_end);
 	if (advanced) {

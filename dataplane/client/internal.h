@@ -161,6 +161,7 @@ struct dp_consumer {
 	qr_offset next;
 	qr_offset committed;
 	qr_offset known_end; /* the highest end that any replica reported */
+	qr_offset base_end;  /* no base that has served the consumer ends later */
 	qr_offset start;     /* that a refusal named; 0 none */
 	bool paused;
 	bool done;

@@ -287,6 +287,7 @@ struct dp_consumer_config {
 	qr_offset until;      /* done when reached; UINT64_MAX: when the replica's end is reached */
 	qr_offset known_end;  /* records below it are committed: a replica without them lags */
 	qr_index applied;     /* only replicas that have applied this entry may answer; 0: any */
+	bool until_is_end;    /* `until` was the log's end, and rises to dp_consumer_base_end */
 	bool follow;	      /* never done by itself */
 	bool needs_leader;    /* only a replica that hears a leader may tell the end; if none does,
 				the consumer ends with QR_AGAIN */
@@ -312,6 +313,11 @@ void dp_consumer_remove(struct dp_consumer *consumer);
 qr_offset dp_consumer_next(const struct dp_consumer *consumer);
 /** The log's end as the replica last said. */
 qr_offset dp_consumer_committed(const struct dp_consumer *consumer);
+/**
+ * Compaction may have dropped records that the consumer has passed, in favour of records below this
+ * offset. A reader that stops earlier can lack keys.
+ */
+qr_offset dp_consumer_base_end(const struct dp_consumer *consumer);
 /** Whether a replica has ever served a request of this consumer, with or without records. */
 bool dp_consumer_was_served(const struct dp_consumer *consumer);
 bool dp_consumer_is_done(const struct dp_consumer *consumer);

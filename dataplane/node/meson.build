@@ -43,6 +43,7 @@ qr_node_sources = files(
   'group/window.c',
   'hosted.c',
   'leader/append.c',
+  'leader/cleaning.c',
   'leader/close.c',
   'leader/formats.c',
   'leader/membership.c',

@@ -8,6 +8,7 @@
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/edge/guard.h"
+#include "dataplane/node/leader/cleaning.h"
 #include "dataplane/node/repair/digest.h"
 #include "dataplane/node/repair/transfers.h"
 #include "dataplane/node/status/forecast.h"
@@ -217,6 +218,7 @@ struct dp_group {
 	struct dp_stalls stalls;
 	struct dp_scrub_group scrubbed;
 
+	struct dp_cleaning cleaning;
 	struct dp_peer_link links[DP_PEERS_MAX]; /* by the core's peer position */
 	struct qr_message held[DP_HELD_MAX];	 /* messages that wait for the disk */
 	uint32_t held_count;

@@ -38,7 +38,7 @@ static bool append(struct dp_partition_state *state, const struct store_entry *e
 	reader = qr_reader_over(payload.data, payload.size_bytes);
 	slot = qr_read_u8(&reader);
 	cursor = qr_cursor_read(&reader);
-	if (reader.failed || qr_reader_left(&reader) != 0 || slot >= QR_CURSORS_MAX ||
+	if (reader.failed || qr_reader_left(&reader) != 0 || slot >= QR_CURSOR_SLOTS ||
 	    cursor.index != entry->index || cursor.offset > entry->first_offset)
 		return false;
 	while (cursors->used <= slot)
@@ -96,19 +96,19 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 	uint8_t count = qr_read_u8(reader);
 
 	cursors->freed = base->index;
-	while (cursors->used < count && count <= QR_CURSORS_MAX) {
+	while (cursors->used < count && count <= QR_CURSOR_SLOTS) {
 		const struct qr_cursor cursor = qr_cursor_read(reader);
 
 		if (cursor.index > base->index || cursor.offset > base->offset)
 			return false;
 		cursors->slots[cursors->used++] = (struct dp_cursor_slot){.versions = {cursor}};
 	}
-	return count <= QR_CURSORS_MAX;
+	return count <= QR_CURSOR_SLOTS;
 }
 
 const struct dp_table dp_cursors_table = {
 	.since = STORE_FORMAT_CLOSABLE,
-	.image_bytes = 1 + (size_t)QR_CURSORS_MAX * QR_CURSOR_MAX_BYTES,
+	.image_bytes = 1 + (size_t)QR_CURSOR_SLOTS * QR_CURSOR_MAX_BYTES,
 	.append = append,
 	.truncate = undo,
 	.can_save = can_save,

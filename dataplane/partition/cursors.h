@@ -20,6 +20,7 @@ struct dp_cursor_slot {
 
 	/* Not replicated: the leader's client that waits for the commit of the newest version. */
 	bool is_awaited;
+	bool wants_ages;
 	struct dp_address client;
 	uint64_t request;
 };

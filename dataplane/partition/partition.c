@@ -16,7 +16,7 @@ struct dp_partition_state *dp_partition_create(struct qr_arena *arena, uint32_t 
 	struct dp_partition_state *state = qr_arena_take(arena, sizeof(*state), 64);
 	struct dp_sessions *sessions = dp_sessions_create(arena, sessions_max);
 	struct qr_terms *terms = qr_arena_take(arena, sizeof(*terms), 64);
-	struct dp_cursor_slot *slots = qr_arena_take(arena, QR_CURSORS_MAX * sizeof(*slots), 64);
+	struct dp_cursor_slot *slots = qr_arena_take(arena, QR_CURSOR_SLOTS * sizeof(*slots), 64);
 	struct dp_transactions transactions = dp_transactions_create(arena, sessions_max);
 
 	if (state != NULL) {

@@ -101,6 +101,18 @@ static int keep(struct dp_partition_fetch *fetch, const struct dp_read_batch *ba
 	return QUORATE_OK;
 }
 
+/** The inlet outlives its machines, so it remembers how far a base has moved the end. */
+static void follow_base(const struct dp_partition_fetch *fetch)
+{
+	struct dp_inlet *inlet = fetch->inlet;
+	qr_offset end = dp_consumer_base_end(fetch->machine);
+
+	if (inlet->end < end)
+		inlet->end = end;
+	if (inlet->until < end && inlet->consumer->settings.until == UINT64_MAX)
+		inlet->until = end;
+}
+
 static void take_batch(struct dp_partition_fetch *fetch, const struct dp_read_batch *batch)
 {
 	struct dp_inlet *inlet = fetch->inlet;
@@ -113,6 +125,7 @@ static void take_batch(struct dp_partition_fetch *fetch, const struct dp_read_ba
 			     inlet->queued_bytes >= 2 * (uint64_t)consumer->share_bytes;
 	if (fetch->is_spoiled)
 		return;
+	follow_base(fetch);
 	if (batch->kind != WIRE_CHUNK_OPAQUE && count > inlet->until - batch->offset)
 		count = (uint32_t)(inlet->until - batch->offset);
 	if (needs_time && batch->time_ns == 0) {
@@ -224,6 +237,7 @@ static struct dp_consumer_config configure(struct dp_partition_fetch *fetch)
 	fetch->is_turn = takes_turns(consumer) && inlet->until > inlet->end;
 	config.from = inlet->fetched;
 	config.until = fetch->is_turn ? UINT64_MAX : inlet->until;
+	config.until_is_end = consumer->settings.until == UINT64_MAX;
 	config.follow = !fetch->is_turn && inlet->until == UINT64_MAX;
 	config.needs_leader = fetch->is_turn;
 	if (config.first_bytes > first_bytes)

@@ -13,6 +13,7 @@
 
 /* A full table gives up a cursor that is this old. Members rewrite theirs every day. */
 #define UNUSED_NS ((uint64_t)7 * 24 * 3600 * 1000000000)
+#define SPARE_SLOT_OF_BASE QR_CURSORS_MAX
 
 static const struct qr_cursor *committed(const struct dp_group *group, uint32_t slot)
 {
@@ -57,6 +58,8 @@ static void answer(struct dp_core *core, const struct dp_group *group, struct dp
 		head.cursor = *committed(group, slot);
 		head.next_slot = next < partition->cursors.used ? (uint8_t)next : 0;
 	}
+	if (head.status == QR_OK && head.has_ages)
+		head.ages = dp_cleaning_ages(core, group, &head.cursor);
 	reply->cursor = head;
 }
 
@@ -65,10 +68,12 @@ static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32
 {
 	uint8_t bytes[DP_CURSOR_ENTRY_MAX_BYTES];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	enum store_format format =
+		slot < QR_CURSORS_MAX ? STORE_FORMAT_CLOSABLE : STORE_FORMAT_PACKED;
 	enum qr_error error = dp_append_refusal(core, group, is_urgent);
 
 	if (error == QR_OK)
-		error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
+		error = dp_format_refusal(core, group, format);
 	if (error != QR_OK)
 		return error;
 	dp_append_flush(core, group);
@@ -81,7 +86,7 @@ static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32
 	qr_cursor_write(&writer, &cursor);
 	memcpy(store_entry_take(group->log, (uint32_t)qr_writer_size(&writer)), bytes,
 	       qr_writer_size(&writer));
-	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
+	store_entry_raise_format(group->log, format);
 	dp_append_propose(core, group);
 	return QR_OK;
 }
@@ -114,20 +119,22 @@ static uint32_t count_reserved(const struct dp_partition_state *state, const cha
 
 /**
  * Find a slot for a new cursor. One subject may create cursors in half of the slots. A claim keeps
- * its cursor's slot, or a free one, so the commit of its transaction always finds room.
+ * its cursor's slot, or a free one, so the commit of its transaction always finds room. If users have
+ * taken all slots, the base's cursor gets a spare one, which needs a newer log format.
  * Errors: QR_BUSY  a slot becomes free soon; QR_TOO_LARGE; those of `append`.
  */
 static enum qr_error make_room(struct dp_core *core, struct dp_group *group, const char *name,
 			       uint64_t creator, uint32_t *ret_slot)
 {
 	const struct dp_cursors *cursors = &group->partition->cursors;
+	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
 	uint32_t unused = QR_CURSORS_MAX;
 	uint32_t vacant = cursors->used;
 	uint32_t taken = count_reserved(group->partition, name);
 	uint32_t created = 0;
 	enum qr_error error;
 
-	for (uint32_t s = 0; s < cursors->used; s++) {
+	for (uint32_t s = 0; s < cursors->used && s < QR_CURSORS_MAX; s++) {
 		const struct qr_cursor *cursor = &cursors->slots[s].versions[0];
 		bool is_committed = cursor->index <= group->partition->applied;
 
@@ -140,13 +147,17 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group, con
 		taken++;
 		created += creator != 0 && cursor->creator == creator;
 		if (is_committed && !wire_is_base_cursor(cursor->name) &&
-		    cursor->time_ns + UNUSED_NS < dp_clock_stamp(core) &&
+		    qr_is_older(&clock, cursor->time_ns, UNUSED_NS) &&
 		    !dp_transactions_have_claim(group->partition, cursor->name))
 			unused = s;
 	}
 	*ret_slot = vacant;
 	if (taken < QR_CURSORS_MAX && created < QR_CURSORS_MAX / 2)
 		return QR_OK;
+	if (wire_is_base_cursor(name)) {
+		*ret_slot = SPARE_SLOT_OF_BASE;
+		return QR_OK;
+	}
 	if (unused == QR_CURSORS_MAX)
 		return QR_TOO_LARGE;
 	error = append(core, group, unused, (struct qr_cursor){0}, false);
@@ -261,6 +272,10 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 			? next_taken(group, request->slot)
 			: dp_cursors_find(cursors, request->name, group->partition->applied);
 
+	if (wire_is_base_cursor(request->name)) {
+		head.has_ages = request->slot == WIRE_CURSOR_WITH_AGES;
+		dp_cleaning_hear(core, group, request);
+	}
 	head.is_claimed = request->op != WIRE_CURSOR_LIST &&
 			  dp_transactions_have_claim(group->partition, request->name);
 	if (head.status == QR_OK && writes && head.is_claimed)
@@ -281,6 +296,7 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 
 		cursors->awaited += !pending->is_awaited;
 		pending->is_awaited = true;
+		pending->wants_ages = head.has_ages;
 		pending->client = from;
 		pending->request = request->request;
 		return;
@@ -294,7 +310,8 @@ void dp_cursors_answer(struct dp_core *core, struct dp_group *group, enum qr_err
 
 	for (uint32_t s = 0; cursors->awaited != 0 && s < cursors->used; s++) {
 		struct dp_cursor_slot *slot = &cursors->slots[s];
-		const struct wire_cursor_reply head = {slot->request, .status = status};
+		const struct wire_cursor_reply head = {slot->request, .status = status,
+						       .has_ages = slot->wants_ages};
 
 		if (!slot->is_awaited ||
 		    (status == QR_OK && slot->versions[0].index > group->partition->applied))

@@ -128,6 +128,11 @@ static void send_slice(struct dp_core *core, struct dp_read *read, struct dp_sli
 	slice->records.request = read->request;
 	slice->records.slice = read->slice++;
 	slice->records.committed = end_of(read);
+	if (read->wants_base_end && slice->records.kind >= WIRE_CHUNK_BASE &&
+	    end_of(read) > read->base.end) {
+		slice->records.after_base =
+			(uint32_t)qr_earlier(end_of(read) - read->base.end, UINT32_MAX);
+	}
 	slice->records.last =
 		read->piece_offset == 0 && (read->left_bytes == 0 || read->next >= end_of(read));
 	slice->records.bulk.size_bytes = slice->bytes;
@@ -533,6 +538,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 					      WIRE_READ_PAUSE_UNIT_NS
 				    : 0,
 		.is_small = (request->request & WIRE_REQUEST_SMALL) != 0,
+		.wants_base_end = request->applied == WIRE_READ_BASE_END,
 		.next = request->offset,
 		.left_bytes =
 			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
@@ -545,6 +551,8 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 	};
 	enum qr_error error = place(core, &wanted, request);
 
+	if (request->applied > WIRE_READ_BASE_END) /* only a cleaner names an entry */
+		group->cleaning.visited_ns = core->now_ns;
 	if (error != QR_OK) {
 		refuse(core, &wanted, error);
 		return;

@@ -133,6 +133,7 @@ struct dp_read {
 	bool attributes;       /* the client wants attributes and append times */
 	bool time_only;	       /* the client wants one append time and no records */
 	bool uncommitted;      /* WIRE_REQUEST_UNCOMMITTED, or `time_only` */
+	bool wants_base_end;   /* WIRE_READ_BASE_END */
 	bool is_small;	       /* WIRE_REQUEST_SMALL */
 	bool waits;	       /* the client asked to wait for new records */
 	qr_ns until_ns;	       /* when that wait ends */

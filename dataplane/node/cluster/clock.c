@@ -11,10 +11,11 @@
  *
  * A crash forgets all readings. A starting node delays nothing else, but expires no record by age
  * until it has followed the agreed time for an hour. So a clock that is set soon after the machine
- * boots does no harm.
+ * boots does no harm. It learns of earlier jumps from its peers.
  */
 #include "dataplane/node/cluster/clock.h"
 
+#include "dataplane/node/cluster/support.h"
 #include "dataplane/node/edge/send.h"
 
 #define SECOND_NS ((qr_ns)1000000000)
@@ -85,14 +86,14 @@ static void note_leap(struct dp_core *core, uint64_t middle_ns)
 	if (is_near(middle_ns, clock->middle_ns))
 		return;
 	if (leap_ns < 0) {
-		uint64_t back_ns = clock->middle_ns - middle_ns;
-
-		clock->leap_ns -= back_ns < clock->leap_ns ? back_ns : clock->leap_ns;
-		return;
-	}
-	if ((uint64_t)leap_ns > clock->leap_ns)
+		clock->leap_ns -= qr_earlier(clock->middle_ns - middle_ns, clock->leap_ns);
+	} else if (core->now_ns - clock->stepped_ns < SETTLED_NS) {
+		clock->leap_ns += (uint64_t)leap_ns;
+	} else if ((uint64_t)leap_ns > clock->leap_ns) {
+		/* A sum would grow without bound on a machine that sleeps every night. */
 		clock->leap_ns = (uint64_t)leap_ns;
-	clock->leapt_to_ns = middle_ns + core->now_ns;
+	}
+	clock->stepped_ns = core->now_ns;
 }
 
 static void adopt(struct dp_core *core, const struct reading *readings, uint32_t count)
@@ -103,7 +104,7 @@ static void adopt(struct dp_core *core, const struct reading *readings, uint32_t
 	if (clock->known) {
 		note_leap(core, middle_ns);
 	} else {
-		clock->since_ns = core->now_ns;
+		clock->since_ns = clock->stepped_ns = core->now_ns;
 	}
 	clock->known = true;
 	clock->earliest_ns = readings[0].ahead_ns;
@@ -145,10 +146,14 @@ static bool is_plausible(uint64_t time_ns)
 /** Returns false if no transmit buffer is left. */
 static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 {
+	bool takes_leap =
+		qr_nodes_has(dp_formats_supporting(core, STORE_FORMAT_PACKED), peer->config.node);
 	const struct wire_clock clock = {
 		.time_ns = dp_core_wall_clock(core),
 		.agreed_ns = core->clock.known ? core->clock.middle_ns + core->now_ns : 0,
 		.heard = peer->incarnation,
+		.leap_ns = takes_leap ? core->clock.leap_ns : 0,
+		.steady_ns = core->now_ns - core->clock.stepped_ns,
 	};
 	struct qr_writer writer;
 	struct dp_tx *tx;
@@ -216,6 +221,20 @@ void dp_clock_pump(struct dp_core *core)
 		send_owed_clocks(core);
 }
 
+/** Take over a leap that the peer saw before this node started. */
+static void learn_leap(struct dp_core *core, const struct wire_clock *told)
+{
+	struct dp_clock *clock = &core->clock;
+
+	if (told->leap_ns <= clock->leap_ns || is_near(told->leap_ns, clock->leap_ns) ||
+	    !is_near(told->agreed_ns, dp_clock_time(core)))
+		return;
+	clock->leap_ns = told->leap_ns;
+	if (clock->stepped_ns == clock->since_ns ||
+	    told->steady_ns < core->now_ns - clock->stepped_ns)
+		clock->stepped_ns = core->now_ns - told->steady_ns; /* may wrap */
+}
+
 bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 		      const struct qr_reader *messages)
 {
@@ -242,11 +261,12 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 	};
 	if (!clock->known && told.agreed_ns != 0) {
 		clock->known = true;
-		clock->since_ns = core->now_ns;
+		clock->since_ns = clock->stepped_ns = core->now_ns;
 		clock->earliest_ns = clock->middle_ns = clock->latest_ns =
 			told.agreed_ns - core->now_ns;
 	}
 	compare_clocks(core);
+	learn_leap(core, &told);
 	return true;
 }
 
@@ -283,21 +303,32 @@ static bool has_majority(const struct dp_group *group, qr_nodes nodes)
 	return qr_configuration_has_majority(&group->status->configuration, nodes);
 }
 
-uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *group)
+struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struct dp_group *group)
 {
 	const struct dp_clock *clock = &core->clock;
-	qr_ns retention_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS;
-	qr_ns settled_ns = retention_ns < SETTLED_NS ? retention_ns : SETTLED_NS;
-	uint64_t time_ns = clock->earliest_ns + core->now_ns;
-	uint64_t limit_ns;
+	qr_ns known_ns = core->now_ns - clock->since_ns;
+	struct qr_guarded_clock guarded = {
+		.now_ns = clock->earliest_ns + core->now_ns,
+		.steady_ns = core->now_ns - clock->stepped_ns,
+		.leap_ns = clock->leap_ns,
+		.tenure_ns = core->now_ns - group->leader.tenure_ns,
+	};
 
-	if (retention_ns == 0 || !has_majority(group, clock->agreeing) || time_ns <= retention_ns ||
-	    core->now_ns - clock->since_ns < settled_ns)
-		return 0;
-	limit_ns = time_ns - retention_ns;
-	if (limit_ns >= clock->leapt_to_ns)
-		return limit_ns;
-	return limit_ns > clock->leap_ns ? limit_ns - clock->leap_ns : 0;
+	if (!has_majority(group, clock->agreeing))
+		return (struct qr_guarded_clock){0};
+	if (known_ns < SETTLED_NS) { /* the start counts as a leap of unknown size */
+		guarded.steady_ns = qr_earlier(guarded.steady_ns, known_ns);
+		guarded.leap_ns = UINT64_MAX;
+	}
+	return guarded;
+}
+
+uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
+	qr_ns retention_ns = group->config.settings.retention_age_ms * QR_NS_PER_MS;
+
+	return retention_ns != 0 ? qr_age_limit(&clock, retention_ns) : 0;
 }
 
 static bool is_retention_paused(const struct dp_core *core)
@@ -309,7 +340,7 @@ static bool is_retention_paused(const struct dp_core *core)
 
 		if (group->phase == DP_PHASE_RUNNING &&
 		    group->config.settings.retention_age_ms != 0 &&
-		    group->config.settings.compaction == QR_COMPACTION_OFF &&
+		    group->config.settings.compaction != QR_COMPACTION_ON &&
 		    has_majority(group, core->clock.heard) &&
 		    !has_majority(group, core->clock.agreeing))
 			return true;
@@ -330,6 +361,10 @@ void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view)
 		.heard = clock->heard,
 	};
 	if (clock->known && core->wall_ns != 0) {
+		ret_view->settled_ns = dp_clock_time(core);
+		if (core->now_ns - clock->stepped_ns < SETTLED_NS)
+			ret_view->settled_ns -=
+				qr_earlier(clock->leap_ns, ret_view->settled_ns - 1);
 		ret_view->offset_ns =
 			difference_ns(core->wall_ns - core->wall_at_ns, clock->middle_ns);
 	}

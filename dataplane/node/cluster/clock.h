@@ -6,23 +6,25 @@
  * clocks. When the clocks drift apart, the agreed time continues with the monotonic clock, so a
  * clock that jumps does not move it. A node without peers follows its own clock.
  *
- * The agreed time stamps entries, and decides when records expire (dp_clock_age_limit).
+ * The agreed time stamps entries, and gives all stamps their ages (dp_clock_guarded).
  */
 #ifndef DP_NODE_CLUSTER_CLOCK_H
 #define DP_NODE_CLUSTER_CLOCK_H
 
+#include "consensus/base/age.h"
 #include "dataplane/node/core.h"
 
 #define DP_CLOCK_LIMIT_NS ((uint64_t)10 * 1000000000) /* clocks further apart do not agree */
 
 /** This core's view of the cluster's clocks, for status and metrics. */
 struct dp_clock_view {
-	bool known;	   /* there is an agreed time, and offset_ns is valid */
-	bool agreed;	   /* more than half of the cluster's nodes agree on it now */
-	bool paused;	   /* a log's retention by age is paused, because clocks disagree */
-	int64_t offset_ns; /* this node's clock minus the agreed time */
-	qr_nodes heard;	   /* nodes whose clocks are known, this one included */
-	qr_nodes off;	   /* those of `heard` that are too far from the agreed time */
+	bool known;	     /* there is an agreed time, and offset_ns is valid */
+	bool agreed;	     /* more than half of the cluster's nodes agree on it now */
+	bool paused;	     /* a log's retention by age is paused, because clocks disagree */
+	int64_t offset_ns;   /* this node's clock minus the agreed time */
+	uint64_t settled_ns; /* the agreed time without a leap of the last hour; 0: not known */
+	qr_nodes heard;	     /* nodes whose clocks are known, this one included */
+	qr_nodes off;	     /* those of `heard` that are too far from the agreed time */
 };
 
 /** Context: the owning core only, between turns. */
@@ -57,9 +59,8 @@ struct dp_clock {
 	uint64_t middle_ns;
 	uint64_t latest_ns;
 
-	/* The agreed time jumped forward by this much, so earlier entries look too old. */
-	uint64_t leap_ns;
-	uint64_t leapt_to_ns; /* the agreed time just after the jump */
+	uint64_t leap_ns; /* the forward steps of the agreed time that have not been taken back */
+	qr_ns stepped_ns; /* when it last stepped in either direction, or became known */
 };
 
 /** Compare the clocks and send readings, when either is due. Call this in every turn. */
@@ -71,6 +72,8 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 uint64_t dp_clock_time(const struct dp_core *core);
 /** The append time for an entry that closes now, in ns since 1970; 0: unknown. */
 uint64_t dp_clock_stamp(const struct dp_core *core);
+/** The clock for all ages in a group. All zeros unless most of its voters agree on the time. */
+struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struct dp_group *group);
 /**
  * The group's entries with an append time before the result have passed their retention age.
  * Returns 0 if none has, or if no quorum of the group's voters agrees on the time.

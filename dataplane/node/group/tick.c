@@ -61,6 +61,7 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 		store_log_retry(group->log);
 		check_stalled_commit(group);
 		dp_group_set_floor(group);
+		dp_cleaning_tick(core, group);
 		dp_retain_tick(core, group);
 	}
 	dp_membership_follow_settings(core, group);

@@ -110,6 +110,7 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group,
 {
 	const struct store_retention retention = {
 		.keep_blocks = group->config.settings.retention_bytes / QR_BLOCK_BYTES,
+		.before_offset = dp_cleaning_expired_end(core, group),
 		.before_ns = dp_clock_age_limit(core, group),
 		.start_limit = first_unread(core, group) + 1};
 

@@ -39,6 +39,8 @@ static bool watch(struct dp_core *core, struct dp_group *group, struct dp_transa
 
 	if (!dp_transaction_is_applied(part, group->partition->applied))
 		return false;
+	if (part->seen_ns == 0)
+		part->seen_ns = core->now_ns;
 	if (part->due_ns == 0)
 		part->due_ns = core->now_ns + (has_timeout ? part->timeout_ms * MS : PATIENCE_NS);
 	if (is_open && !has_promised(group, part) &&
@@ -77,7 +79,7 @@ void dp_undecided_turn(struct dp_core *core)
 static struct wire_undecided_part describe(const struct dp_core *core, const struct dp_group *group,
 					   const struct dp_transaction *part)
 {
-	uint64_t time_ns = dp_clock_stamp(core);
+	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
 	struct wire_undecided_part described = {
 		.id = {part->home, part->key.transactor, part->key.number},
 		.subject = part->key.subject,
@@ -87,9 +89,11 @@ static struct wire_undecided_part describe(const struct dp_core *core, const str
 				 ? part->first
 				 : WIRE_ANY_OFFSET,
 		.end = group->partition->committed_end,
-		.age_ns = time_ns > part->time_ns ? time_ns - part->time_ns : 0,
+		.age_ns = qr_age(&clock, part->time_ns),
 	};
 
+	if (part->seen_ns != 0 && described.age_ns < core->now_ns - part->seen_ns)
+		described.age_ns = core->now_ns - part->seen_ns; /* its time is in the future */
 	if (part->marked == 0 && has_promised(group, part))
 		described.state = WIRE_TRANSACTION_PREPARED;
 	memcpy(described.name, part->holder.name, sizeof(described.name));

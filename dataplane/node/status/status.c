@@ -257,8 +257,10 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		ret_health->differs_index = divergence.index;
 		ret_health->differs_offset = divergence.offset;
 	}
-	if (dp_group_is_leader(group))
+	if (dp_group_is_leader(group)) {
 		fill_peer_health(core, group, ret_health);
+		dp_cleaning_describe(core, group, ret_health);
+	}
 }
 
 /** Report the node's health, and that of as many hosted groups as fit, from index `first` on. */
@@ -267,10 +269,11 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 {
 	const struct dp_security *security = &core->guard.security;
 	struct wire_health *health = &reply->health;
-	size_t used_bytes = WIRE_HEALTH_REPLY_BYTES + WIRE_HEALTH_SPACE_BYTES;
+	size_t used_bytes =
+		WIRE_HEALTH_REPLY_BYTES + WIRE_HEALTH_SPACE_BYTES + WIRE_HEALTH_UPKEEP_BYTES;
 	uint32_t positions[WIRE_HEALTH_GROUPS];
 	uint32_t count =
-		dp_hosted_page(core, first & ~WIRE_HEALTH_SPACE, positions, WIRE_HEALTH_GROUPS);
+		dp_hosted_page(core, first & ~WIRE_HEALTH_FLAGS, positions, WIRE_HEALTH_GROUPS);
 	struct dp_clock_view clock;
 
 	reply->is_health = true;
@@ -287,12 +290,14 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->disk_total_bytes = core->disk_total_bytes;
 	health->disk_free_bytes = core->disk_free_bytes;
 	health->has_space_fields = (first & WIRE_HEALTH_SPACE) != 0;
+	health->has_upkeep_fields = health->has_space_fields && (first & WIRE_HEALTH_UPKEEP) != 0;
+	health->settled_ns = clock.settled_ns;
 	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, core->disk_free_bytes);
 	for (uint32_t i = 0; i < count; i++) {
 		struct wire_health_group *group = &health->groups[i];
 
 		fill_group_health(core, positions[i], group);
-		used_bytes += WIRE_HEALTH_GROUP_BYTES +
+		used_bytes += WIRE_HEALTH_GROUP_BYTES + WIRE_HEALTH_COMPACTION_BYTES +
 			      (size_t)group->peer_count * WIRE_HEALTH_PEER_BYTES;
 		if (used_bytes > room_bytes)
 			break;

@@ -1,3 +1,4 @@
+#include "dataplane/client/internal.h"
 #include "tests/unit/client/fake.h"
 #include "tests/unit/unit.h"
 
@@ -120,6 +121,42 @@ static void a_busy_replica_is_left(void **state)
 	assert_int_equal(dp_consumer_error(consumer), QR_OK);
 	assert_true(seen_records == 100);
 	assert_true(fake->received[2] > 0);
+}
+
+static void on_gap_or_batch(void *context, const struct dp_read_batch *batch)
+{
+	(void)context;
+	seen_next = batch->offset + batch->count;
+}
+
+/** Read until 10. A late answer from a base has no survivors below 20, in a log of 100 records. */
+static void read_past_a_base(bool until_is_end, uint32_t after_base)
+{
+	const struct wire_records slice = {
+		.kind = WIRE_CHUNK_BASE, .count = 20, .committed = 100, .after_base = after_base};
+
+	start(2, 100, 100);
+	config.until = 10;
+	config.until_is_end = until_is_end;
+	config.attributes = true;
+	config.on_batch = on_gap_or_batch;
+	open_consumer();
+	dp_consumer_received(consumer, 1, &slice);
+	run_to_the_end(SECOND);
+	assert_true(dp_consumer_is_done(consumer));
+	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+}
+
+static void the_end_moves_past_a_base_and_no_further(void **state)
+{
+	read_past_a_base(true, 70);
+	assert_int_equal(seen_next, 30);
+	(void)finish(state);
+	read_past_a_base(true, 0); /* a node of 0.3.0 */
+	assert_int_equal(seen_next, 100);
+	(void)finish(state);
+	read_past_a_base(false, 70);
+	assert_int_equal(seen_next, 10);
 }
 
 static void an_empty_log_ends_at_once(void **state)
@@ -566,6 +603,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(everything_is_read_in_order, finish),
 		cmocka_unit_test_teardown(a_busy_replica_is_left, finish),
+		cmocka_unit_test_teardown(the_end_moves_past_a_base_and_no_further, finish),
 		cmocka_unit_test_teardown(an_empty_log_ends_at_once, finish),
 		cmocka_unit_test_teardown(losses_doubles_and_reordering_do_no_harm, finish),
 		cmocka_unit_test_teardown(large_records_come_in_pieces, finish),

@@ -551,7 +551,15 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 	} else if (type == WIRE_CURSOR_REPLY) {
 		ret_it->cursor_reply = (struct wire_cursor_reply){
 			any(prng), any_error(prng), any_node(prng), slot,      slot % 2 != 0,
-			any(prng), any(prng),	    any(prng),	    any(prng), cursor};
+			any(prng), any(prng),	    any(prng),	    any(prng), .cursor = cursor};
+		if (slot % 3 == 0) {
+			ret_it->cursor_reply.has_ages = true;
+			ret_it->cursor_reply.ages =
+				(struct wire_ages){{any(prng), any(prng), any(prng), any(prng)},
+						   any(prng),
+						   any(prng),
+						   any(prng)};
+		}
 	} else if (type == WIRE_HEARTBEAT) {
 		ret_it->heartbeat = (struct wire_heartbeat){
 			any(prng), any(prng), up_to(prng, WIRE_LEASE_MAX_MS), slot, "g", share};

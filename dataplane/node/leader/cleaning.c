@@ -1,0 +1,136 @@
+/*
+ * A leader gives its cleaner the time, and notices when compaction makes no progress.
+ *
+ * Append times never go back, so they stay in the future after the clocks have stepped back. Such
+ * records get their age from marks, which pair the log's end with the monotonic clock. A record
+ * passes a mark after one to two times the age in question.
+ *
+ * Nothing here is durable. After a crash, the marks and the count of failures start again.
+ */
+#include "dataplane/node/leader/cleaning.h"
+
+#include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
+
+#define MINUTE_NS ((qr_ns)60 * 1000000000)
+#define FAILURES_MAX 3
+#define RETRY_NS (120 * MINUTE_NS) /* twice a cleaner's longest pause */
+#define ABSENT_NS (10 * MINUTE_NS) /* a cleaner may be busy with other partitions */
+
+/* ---- ages ---- */
+
+static bool has_age(const struct dp_core *core, const struct dp_age_mark *mark, uint64_t age_ms)
+{
+	return age_ms != 0 && core->now_ns - mark->at_ns >= age_ms * QR_NS_PER_MS;
+}
+
+static void move_marks(const struct dp_core *core, const struct dp_group *group,
+		       struct dp_age_mark marks[2], uint64_t age_ms)
+{
+	if (marks[0].end != 0 && !has_age(core, &marks[0], age_ms))
+		return;
+	marks[1] = marks[0];
+	marks[0] = (struct dp_age_mark){group->partition->committed_end, core->now_ns};
+}
+
+/** Marks count only while append times are in the future, and while the clocks agree. */
+static qr_offset aged_end(const struct dp_core *core, const struct dp_group *group,
+			  const struct dp_age_mark marks[2], uint64_t age_ms)
+{
+	uint64_t now_ns = dp_clock_guarded(core, group).now_ns;
+
+	if (now_ns == 0 || group->leader.last_time_ns <= now_ns + 2 * DP_CLOCK_LIMIT_NS)
+		return 0;
+	return has_age(core, &marks[1], age_ms) ? marks[1].end : 0;
+}
+
+void dp_cleaning_tick(const struct dp_core *core, struct dp_group *group)
+{
+	const struct qr_log_settings *settings = &group->config.settings;
+	struct dp_cleaning *cleaning = &group->cleaning;
+
+	move_marks(core, group, cleaning->expiring, settings->retention_age_ms);
+	move_marks(core, group, cleaning->maturing, settings->compact_after_ms);
+	if (!dp_group_is_leader(group) || settings->compaction == QR_COMPACTION_OFF ||
+	    cleaning->visited_ns == 0) {
+		cleaning->visited_ns = core->now_ns;
+		cleaning->failures = 0;
+	}
+}
+
+qr_offset dp_cleaning_expired_end(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct qr_log_settings *settings = &group->config.settings;
+
+	if (settings->compaction == QR_COMPACTION_ON)
+		return 0;
+	return aged_end(core, group, group->cleaning.expiring, settings->retention_age_ms);
+}
+
+struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_group *group,
+				  const struct qr_cursor *cursor)
+{
+	uint64_t now_ns = dp_clock_stamp(core);
+
+	return (struct wire_ages){
+		.clock = dp_clock_guarded(core, group),
+		.idle_ns = now_ns > cursor->time_ns ? now_ns - cursor->time_ns
+						    : cursor->time_ns - now_ns,
+		.expired_end = dp_cleaning_expired_end(core, group),
+		.mature_end = aged_end(core, group, group->cleaning.maturing,
+				       group->config.settings.compact_after_ms),
+	};
+}
+
+/* ---- health ---- */
+
+void dp_cleaning_hear(const struct dp_core *core, struct dp_group *group,
+		      const struct wire_cursor *request)
+{
+	struct dp_cleaning *cleaning = &group->cleaning;
+
+	cleaning->visited_ns = core->now_ns;
+	if (request->slot != WIRE_CURSOR_OUTCOME || request->seen == cleaning->round)
+		return;
+	cleaning->round = request->seen;
+	cleaning->error = (uint8_t)request->member;
+	cleaning->failures = cleaning->error != QR_OK ? cleaning->failures + 1 : 0;
+	cleaning->failed_ns = core->now_ns;
+	cleaning->obstacle = request->offset;
+}
+
+static bool keeps_failing(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct dp_cleaning *cleaning = &group->cleaning;
+	uint64_t quiet_ms = (core->now_ns - cleaning->failed_ns) / QR_NS_PER_MS;
+
+	if (cleaning->failures != 0 && cleaning->obstacle != UINT64_MAX)
+		return cleaning->obstacle >= dp_group_start(group); /* every round will meet it */
+	/* If the cleaner has stopped trying, no round is due any more. */
+	return cleaning->failures >= FAILURES_MAX &&
+	       quiet_ms < RETRY_NS / QR_NS_PER_MS + group->config.settings.compact_every_ms;
+}
+
+/** True if the log has grown by its live data and a quarter of a segment, unseen by any cleaner. */
+static bool is_neglected(const struct dp_core *core, const struct dp_group *group)
+{
+	const struct wire_base base = dp_group_base(group);
+
+	return group->cleaning.visited_ns != 0 &&
+	       core->now_ns - group->cleaning.visited_ns >= ABSENT_NS &&
+	       group->partition->committed_end > base.end &&
+	       store_log_tail(group->log) > base.tail + 2 * base.size_bytes / QR_BLOCK_BYTES +
+						    core->config.geometry.segment_blocks / 4;
+}
+
+void dp_cleaning_describe(const struct dp_core *core, const struct dp_group *group,
+			  struct wire_health_group *health)
+{
+	if (keeps_failing(core, group)) {
+		health->compaction_error = group->cleaning.error;
+		health->obstacle = group->cleaning.obstacle;
+	} else if (is_neglected(core, group)) {
+		health->compaction_error = QR_AGAIN;
+		health->obstacle = UINT64_MAX;
+	}
+}
