@@ -114,7 +114,7 @@ static bool rehearse(const struct ctl_http_call *call, struct change *change)
 {
 	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
 	const struct ctl_identity_record record = {change->type, change->args,
-						   ctl_state_next(state), ctl_clock_wall_ms()};
+						   ctl_state_next(state), ctl_clock_wall_ms(), 0};
 	struct ctl_identity *before = ctl_identity_copy(ctl_state_identity(state));
 	struct ctl_identity *after;
 	bool accepted;

@@ -457,6 +457,10 @@ static void take_health(struct ctl_ask *ask, struct ctl_member *member,
 		ask->first = WIRE_HEALTH_FIRST; /* a node of 0.2.0 */
 		return;
 	}
+	if ((ask->first & WIRE_HEALTH_UPKEEP) != 0 && !health->has_upkeep_fields) {
+		ask->first &= ~WIRE_HEALTH_UPKEEP; /* a node of 0.3.0 */
+		return;
+	}
 	member->has_health = true;
 	member->health = *health;
 	for (uint32_t i = 0; i < health->group_count; i++) {
@@ -468,8 +472,7 @@ static void take_health(struct ctl_ask *ask, struct ctl_member *member,
 		}
 	}
 	ask->first += health->group_count;
-	ask->done = (ask->first & ~(WIRE_HEALTH_FIRST | WIRE_HEALTH_SPACE)) >= status->total ||
-		    health->group_count == 0;
+	ask->done = (ask->first & ~WIRE_HEALTH_FLAGS) >= status->total || health->group_count == 0;
 }
 
 /* Room for all that the partitions let expect, at once: there may be megabytes to move. */
@@ -520,7 +523,7 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 	}
 	ask->first += status->group_count;
 	if (first + status->group_count >= status->total || status->group_count == 0)
-		ask->first = WIRE_HEALTH_FIRST | WIRE_HEALTH_SPACE;
+		ask->first = WIRE_HEALTH_FLAGS;
 }
 
 static int by_group_and_node(const void *left, const void *right)

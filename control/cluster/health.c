@@ -763,6 +763,58 @@ static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings
 	}
 }
 
+char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle)
+{
+	const char *step = "check the partition's replicas and the daemon's memory";
+
+	if (obstacle != UINT64_MAX) {
+		return ctl_heap_print(
+			"it stops at offset %llu, %s, or trim the log",
+			(unsigned long long)obstacle,
+			error == QR_TOO_LARGE
+				? "whose record exceeds record_max; raise that"
+				: "whose batch cannot be decoded; install its compression library");
+	}
+	if (error == QR_AGAIN)
+		return ctl_heap_print("no control daemon has looked at it for 10 minutes; start "
+				      "quorate-controld there, or check its load");
+	if (error == QR_NO_SPACE)
+		step = "free space for one more copy of the live data";
+	if (error == QR_UNSUPPORTED)
+		step = "upgrade and start all nodes of the log";
+	return ctl_heap_print("%s; %s", qr_error_text(error), step);
+}
+
+/* One finding for each node and cause, however many partitions share them. */
+static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	qr_nodes told[UINT8_MAX + 1] = {0};
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *leader = &cluster->replicas[i];
+		uint8_t error = leader->health.compaction_error;
+		uint32_t more = 0;
+		char *cause;
+		char *name;
+
+		if (error == QR_OK || qr_nodes_has(told[error], leader->node))
+			continue;
+		told[error] |= qr_nodes_of(leader->node);
+		for (uint32_t j = i + 1; j < cluster->replica_count; j++) {
+			more += cluster->replicas[j].node == leader->node &&
+				cluster->replicas[j].health.compaction_error == error;
+		}
+		name = ctl_health_group_name(cluster, leader->group.group);
+		if (more != 0)
+			ctl_heap_add(&name, " (and %u more)", more);
+		cause = ctl_health_compaction_cause((enum qr_error)error, leader->health.obstacle);
+		ctl_findings_add(findings, "the compaction of %s fails on node %u: %s", name,
+				 leader->node, cause);
+		free(cause);
+		free(name);
+	}
+}
+
 void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
 	*ret_findings = (struct ctl_findings){0};
@@ -774,6 +826,7 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	find_non_voters(cluster, ret_findings);
 	find_followers(cluster, ret_findings);
 	find_diverged(cluster, ret_findings);
+	find_compactions(cluster, ret_findings);
 }
 
 /* A log that is told of already, by an earlier partition? */

@@ -22,5 +22,7 @@ void ctl_findings_fini(struct ctl_findings *findings);
 
 /** "demo/0" for a person; "group 7" where the log is not known; to free(). */
 char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group);
+/** Why a compaction fails, and what to do, from the fields of wire_health_group; to free(). */
+char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle);
 
 #endif

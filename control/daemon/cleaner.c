@@ -4,12 +4,12 @@
  */
 #include "control/daemon/cleaner.h"
 
+#include "consensus/wire/base.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/compaction/round.h"
 #include "control/daemon/seed.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -62,28 +62,57 @@ static struct wire_partition *list_partitions(const struct ctl_daemon *daemon, u
 	return list;
 }
 
-static void report(struct ctl_daemon *daemon, const struct wire_partition *partition,
+static void on_told(void *context, const struct dp_answer *answer)
+{
+	*(int *)context = (int)answer->error;
+}
+
+static int check_told(void *context)
+{
+	return *(const int *)context;
+}
+
+/** The leader shows failures in its health. The request writes nothing, so a full disk takes it. */
+static void tell_leader(const struct ctl_cleaner *cleaner, const struct wire_partition *partition,
+			enum qr_error error, qr_offset obstacle)
+{
+	int result = QUORATE_AGAIN;
+	const struct dp_question question = {.group = partition->group,
+					     .replicas = partition->replicas,
+					     .node = cleaner->daemon->node,
+					     .timeout_ns = PAUSE_NS,
+					     .on_answer = on_told,
+					     .context = &result};
+	const struct wire_cursor outcome = {.name = WIRE_BASE_CURSOR,
+					    .slot = WIRE_CURSOR_OUTCOME,
+					    .seen = ctl_clock_now(),
+					    .member = error,
+					    .offset = obstacle};
+
+	if (dp_client_ask_cursor(cleaner->client->machine, &question, &outcome) == QR_OK)
+		(void)dp_wait(cleaner->client, TIMEOUT_MS, check_told, &result);
+	dp_client_cancel(cleaner->client->machine, &result);
+}
+
+static void report(const struct ctl_cleaner *cleaner, const struct wire_partition *partition,
 		   enum qr_error error, qr_offset obstacle)
 {
+	struct ctl_daemon *daemon = cleaner->daemon;
+	char *cause;
+
 	if (error == QR_AGAIN || error == QR_CONFLICT || error == QR_CONFIG ||
 	    error == QR_UNKNOWN_GROUP)
 		return;
+	if (error != QR_TOO_LARGE && error != QR_MALFORMED)
+		obstacle = UINT64_MAX;
 	atomic_fetch_add(
 		error == QR_OK ? &daemon->tally.compactions : &daemon->tally.failed_compactions, 1);
-	if (obstacle != UINT64_MAX && (error == QR_TOO_LARGE || error == QR_MALFORMED)) {
-		ctl_complain(
-			"the compaction of %s/%u stops at offset %" PRIu64 ", %s", partition->name,
-			partition->partition, obstacle,
-			error == QR_TOO_LARGE
-				? "whose record exceeds record_max: raise that, or trim the log"
-				: "whose batch cannot be decoded: install its compression "
-				  "library, or trim the log");
-	} else if (error != QR_OK) {
-		ctl_complain(
-			"cannot compact %s/%u for now: %s", partition->name, partition->partition,
-			error == QR_TOO_LARGE ? "it has no free cursor; delete a consumer group"
-					      : qr_error_text(error));
-	}
+	tell_leader(cleaner, partition, error, obstacle);
+	if (error == QR_OK)
+		return;
+	cause = ctl_health_compaction_cause(error, obstacle);
+	ctl_complain("cannot compact %s/%u: %s", partition->name, partition->partition, cause);
+	free(cause);
 }
 
 static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *partition)
@@ -104,7 +133,7 @@ static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *pa
 	qr_offset obstacle;
 	enum qr_error error = ctl_compact(&compaction, &obstacle);
 
-	report(daemon, partition, error, obstacle);
+	report(cleaner, partition, error, obstacle);
 	if (error == QR_DENIED || error == QR_IO) { /* the cluster's security may have changed */
 		quorate_close(cleaner->client);
 		cleaner->client = NULL;

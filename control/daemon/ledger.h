@@ -61,6 +61,10 @@ struct ctl_ledger_record {
 
 /** An id that nobody else makes up. */
 void ctl_ledger_make_id(char ret_id[CTL_STATE_ID_MAX + 1]);
+/** Give all ledgers of the process the nodes' wire_health.settled_ns. Any thread may call. */
+void ctl_ledger_set_time(uint64_t settled_ns);
+/** How far this reading of the wall clock is ahead of that time; 0 for less than a minute. */
+uint64_t ctl_ledger_ahead_ms(uint64_t wall_ms);
 /** A record as it is appended now; to free(). NULL: texts that are no UTF-8. */
 char *ctl_ledger_text(const struct ctl_ledger_record *record);
 

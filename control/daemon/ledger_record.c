@@ -1,13 +1,30 @@
-/* Records as they are appended, and what came of them. Owns nothing. */
+/* Records as they are appended, and what came of them. Owns the nodes' time. */
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/daemon/ledger_machine.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
 #define CHECKPOINT_ID_DIGITS 13 /* hexadecimal */
+#define AHEAD_MIN_MS 60000
+
+static _Atomic uint64_t settled_offset_ns; /* from the monotonic clock; 0: not known */
+
+void ctl_ledger_set_time(uint64_t settled_ns)
+{
+	atomic_store(&settled_offset_ns, settled_ns - ctl_clock_now());
+}
+
+uint64_t ctl_ledger_ahead_ms(uint64_t wall_ms)
+{
+	uint64_t offset_ns = atomic_load(&settled_offset_ns);
+	uint64_t settled_ms = (offset_ns + ctl_clock_now()) / 1000000;
+
+	return offset_ns != 0 && wall_ms > settled_ms + AHEAD_MIN_MS ? wall_ms - settled_ms : 0;
+}
 
 struct ctl_ledger_result ctl_ledger_copy(const struct ctl_outcome *outcome)
 {
@@ -52,14 +69,18 @@ char *ctl_ledger_text_as(const struct ctl_ledger_record *record, int version)
 {
 	char own_id[CTL_STATE_ID_MAX + 1];
 	json_t *args = record->args != NULL ? json_deep_copy(record->args) : json_object();
+	uint64_t at_ms = ctl_clock_wall_ms();
+	uint64_t ahead_ms = ctl_ledger_ahead_ms(at_ms);
 	json_t *object;
 	char *text;
 
 	ctl_ledger_make_id(own_id);
 	object = json_pack("{s:i, s:s, s:s, s:s, s:I, s:o}", "v", version, "type", record->type,
 			   "id", record->id != NULL ? record->id : own_id, "by",
-			   record->by != NULL ? record->by : "", "at_ms",
-			   (json_int_t)ctl_clock_wall_ms(), "args", args);
+			   record->by != NULL ? record->by : "", "at_ms", (json_int_t)at_ms, "args",
+			   args);
+	if (object != NULL && ahead_ms != 0) /* so that the state forgets nothing too early */
+		(void)json_object_set_new(object, "ahead_ms", json_integer((json_int_t)ahead_ms));
 	text = object == NULL ? NULL : json_dumps(object, JSON_COMPACT);
 	json_decref(object);
 	return text;

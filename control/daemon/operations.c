@@ -141,7 +141,8 @@ static struct running *find(const struct ctl_operations *all, uint64_t id)
 static bool is_old(const struct ctl_round *round, const struct ctl_operation *operation)
 {
 	return operation->id < round->young && operation->stepped < round->young &&
-	       round->picture->taken_ms >= operation->told_ms + CTL_FORGOTTEN_MS;
+	       round->picture->taken_ms >= operation->told_ms + CTL_FORGOTTEN_MS +
+						   ctl_ledger_ahead_ms(round->picture->taken_ms);
 }
 
 static void take(struct ctl_operations *all, const struct ctl_round *round,

@@ -11,6 +11,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/cluster/rules.h"
+#include "control/daemon/ledger.h"
 #include "control/state/state.h"
 
 #include "consensus/base/assert.h"
@@ -87,6 +88,21 @@ static void count_silence(struct ctl_watch *watch, struct ctl_picture *picture)
 	}
 }
 
+/* The earliest time counts, because a node that has just started may know of no leap. */
+static void take_time(const struct ctl_cluster *cluster)
+{
+	uint64_t settled_ns = UINT64_MAX;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+
+		if (member->has_health && member->health.settled_ns != 0)
+			settled_ns = qr_earlier(settled_ns, member->health.settled_ns);
+	}
+	if (settled_ns != UINT64_MAX)
+		ctl_ledger_set_time(settled_ns);
+}
+
 /*
  * NULL: there is no socket to ask with, which has been told.
  * @param before  what need not be asked anew; NULL: nothing.
@@ -119,6 +135,7 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 	}
 	watch->old = ctl_rules_old_nodes(picture->cluster);
 	count_silence(watch, picture);
+	take_time(picture->cluster);
 	picture->taken_ms = ctl_clock_wall_ms();
 	ctl_health_problems(picture->cluster, &picture->problems);
 	ctl_health_warnings(picture->cluster, &picture->warnings);

@@ -25,6 +25,7 @@ struct deed {
 	const json_t *args;
 	uint64_t offset;
 	uint64_t at_ms;
+	uint64_t settled_ms; /* only what has expired by this time may be forgotten */
 	struct ctl_identity_outcome *outcome;
 };
 

@@ -46,7 +46,7 @@ static void make_room(const struct deed *deed, enum ctl_identity_kind kind, cons
 		const json_t *thing = json_array_get(things, i);
 		uint64_t end_ms = end_of(kind, thing);
 
-		if (end_ms < deed->at_ms) {
+		if (end_ms < deed->settled_ms) {
 			ctl_thing_drop(deed, kind, thing);
 			continue;
 		}

@@ -121,6 +121,9 @@ bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity
 				  .args = record->args,
 				  .offset = record->offset,
 				  .at_ms = record->at_ms,
+				  .settled_ms = record->at_ms > record->ahead_ms
+							? record->at_ms - record->ahead_ms
+							: 0,
 				  .outcome = outcome};
 
 	outcome->problem[0] = outcome->detail[0] = '\0';

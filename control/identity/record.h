@@ -44,6 +44,7 @@ struct ctl_identity_record {
 	const json_t *args; /* an object */
 	uint64_t offset;    /* above that of the record before */
 	uint64_t at_ms;
+	uint64_t ahead_ms; /* `at_ms` may be too late by this much */
 };
 
 struct ctl_identity_outcome {

@@ -73,7 +73,7 @@ static json_t *sweep(const struct deed *deed)
 		const char *subject = json_string_value(json_object_get(entry, "subject"));
 
 		if (json_object_get(entry, "expires_ms") != NULL &&
-		    ctl_json_number(entry, "expires_ms") + SKEW_MS < deed->at_ms) {
+		    ctl_json_number(entry, "expires_ms") + SKEW_MS < deed->settled_ms) {
 			(void)json_object_del(table, name);
 		} else if (subject != NULL) {
 			ctl_json_set(counts, subject,

@@ -162,7 +162,7 @@ static void retire_keys(const struct deed *deed)
 		bool signs = json_object_get(key, "retired_ms") == NULL;
 		uint64_t until_ms = ctl_json_number(key, "retired_ms") + CTL_IDENTITY_TOKEN_LIFE_MS;
 
-		if (alone || (!signs && until_ms < deed->at_ms)) {
+		if (alone || (!signs && until_ms < deed->settled_ms)) {
 			ctl_thing_drop(deed, CTL_IDENTITY_KEY, key);
 			continue;
 		}

@@ -9,6 +9,8 @@
 #include "control/kafka/security/rights.h"
 #include "control/kafka/sweep.h"
 
+#include <stdlib.h>
+
 #define TIMEOUT_NS (5 * KAFKA_SECOND) /* the member's heartbeats wait behind the request */
 #define RENEW_MS 86400000	      /* a full partition evicts cursors that are not rewritten */
 #define GROUP_LIST_VERSION 8	      /* of OffsetFetch */
@@ -115,7 +117,8 @@ static bool take_commit(struct kafka_lane *lane, const struct dp_answer *answer)
 		return true;
 	}
 	is_fresh = lane->cursor.seen != 0 ||
-		   cursor->time_ns / KAFKA_MS + RENEW_MS > ctl_clock_wall_ms();
+		   llabs((int64_t)(ctl_clock_wall_ms() - cursor->time_ns / KAFKA_MS)) <
+			   (int64_t)RENEW_MS;
 	lane->cursor.seen = answer->cursor.applied;
 	return cursor->name[0] != '\0' && cursor->offset == lane->cursor.offset &&
 	       memcmp(&cursor->note, &lane->cursor.note, sizeof(cursor->note)) == 0 &&

@@ -25,6 +25,7 @@ enum replica_value {
 	WINDOW_USED,
 	READY,
 	STAGE,
+	COMPACTION_FAILS,
 	REPLICA_VALUES
 };
 
@@ -61,6 +62,8 @@ static const struct ctl_family families[REPLICA_VALUES] = {
 	[STAGE] = {"quorate_replica_stage", CTL_FAMILY_GAUGE,
 		   "0 normal; 1 new, and waiting until other founders have answered; 2 it has lost "
 		   "its data and does not count yet."},
+	[COMPACTION_FAILS] = {"quorate_replica_compaction_fails", CTL_FAMILY_GAUGE,
+			      "1 while the leader's compaction keeps failing; else absent."},
 };
 
 enum peer_value { CONNECTED, FOLLOWS, LAG_ENTRIES, LAG_BYTES, LAGS_RETENTION, PEER_VALUES };
@@ -118,6 +121,7 @@ static void fill_replica(struct ctl_row *row, const struct ctl_replica *replica)
 	row->values[LOG_BYTES] = (double)group->log_bytes;
 	row->values[SESSIONS] = group->sessions;
 	row->values[STAGE] = replica->has_health ? (double)replica->health.stage : NAN;
+	row->values[COMPACTION_FAILS] = replica->health.compaction_error != QR_OK ? 1 : NAN;
 }
 
 /** How many of them do not serve, and why: few series, whatever the number of logs. */

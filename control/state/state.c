@@ -108,8 +108,9 @@ void ctl_state_destroy(struct ctl_state *state)
 
 static void apply_identity(struct request *request)
 {
-	const struct ctl_identity_record record = {request->type, request->args, request->offset,
-						   request->at_ms};
+	const struct ctl_identity_record record = {
+		request->type, request->args, request->offset, request->at_ms,
+		(uint64_t)json_integer_value(json_object_get(request->root, "ahead_ms"))};
 	struct ctl_identity_outcome outcome = {.values = request->outcome->values};
 
 	/* An older daemon has refused it, and may have done so long ago. */

@@ -279,6 +279,16 @@ groups:
             The other replicas keep up to twice as much for it. Then it must restart from a snapshot, so it may never catch up. Look at
             its disk (QuorateDiskSlow) and its network, or replace it ('quorate member replace').
 
+      - alert: QuorateCompactionFails
+        expr: quorate_replica_compaction_fails == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.log }}/{{ $labels.partition }} is not being compacted"
+          description: >-
+            The log grows until the disks are full. 'quorate status' names the cause and the next step.
+
       - alert: QuorateDiskSlow
         expr: >-
           histogram_quantile(0.99, sum by (cluster, node, le) (rate(quorate_device_write_duration_seconds_bucket[5m]))) > 0.02

@@ -205,6 +205,17 @@ tests:
           - {labels: '{alertname="QuorateDiskFullSoon",node="1"}', value: 1}
           - {labels: '{alertname="QuorateRetentionDelayed",node="1",peer="3"}', value: 1}
 
+  - name: a compaction that keeps failing, and one that recovers
+    interval: 30s
+    input_series:
+      - {series: 'quorate_replica_compaction_fails{cluster="c",node="1",group="1",log="users",partition="0"}', values: '1x20'}
+      - {series: 'quorate_replica_compaction_fails{cluster="c",node="2",group="2",log="users",partition="1"}', values: '1x4 stale'}
+    promql_expr_test:
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="QuorateCompactionFails",node="1"}', value: 1}
+
   - name: more load than there is room for, and datagrams of strangers
     interval: 30s
     input_series:

@@ -127,6 +127,23 @@ static void a_full_table_forgets_expired_tokens_first(void **state)
 	assert_false(rig_is_revoked(rig_token("corp:7", "7", NULL)));
 }
 
+static void a_clock_that_is_ahead_revives_no_token(void **state)
+{
+	struct ctl_identity_token token = rig_token("corp:7", "7", NULL);
+	char *text =
+		ctl_heap_print("{\"v\":3,\"type\":\"token.revoke\",\"id\":\"late\",\"by\":\"\","
+			       "\"at_ms\":%llu,\"ahead_ms\":999999,\"args\":{\"id\":\"more\"}}",
+			       (unsigned long long)records.at_ms + 999999);
+	struct ctl_outcome outcome;
+
+	(void)state;
+	fill(NULL, records.at_ms);
+	ctl_state_apply(records.state, ctl_state_next(records.state), text, strlen(text), &outcome);
+	assert_true(outcome.accepted);
+	assert_true(rig_is_revoked(token));
+	free(text);
+}
+
 static void who_fills_the_table_loses_only_their_own_tokens(void **state)
 {
 	struct ctl_identity_token ada;
@@ -170,6 +187,7 @@ int main(void)
 		RIG_TEST(a_name_that_comes_back_has_no_tokens),
 		RIG_TEST(a_subject_is_revoked_until_now),
 		RIG_TEST(a_full_table_forgets_expired_tokens_first),
+		RIG_TEST(a_clock_that_is_ahead_revives_no_token),
 		RIG_TEST(who_fills_the_table_loses_only_their_own_tokens),
 		RIG_TEST(else_a_full_table_revokes_all_tokens),
 	};
