@@ -3,6 +3,8 @@
 #include "consensus/base/assert.h"
 #include "consensus/wire/message.h"
 
+enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2 };
+
 void wire_put_cursor(struct qr_writer *writer, qr_group group, const struct wire_cursor *request)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_CURSOR, group);
@@ -70,7 +72,8 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u8(writer, (uint8_t)reply->status);
 	qr_write_u8(writer, reply->leader);
 	qr_write_u8(writer, reply->next_slot);
-	qr_write_u8(writer, reply->is_claimed);
+	qr_write_u8(writer,
+		    (reply->is_claimed ? IS_CLAIMED : 0) | (reply->has_ages ? HAS_AGES : 0));
 	qr_write_u64(writer, reply->applied);
 	qr_write_u64(writer, reply->start);
 	qr_write_u64(writer, reply->end);
@@ -86,19 +89,21 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_cursor_reply reply = {0};
+	uint8_t flags;
 
 	QR_ASSERT(message->type == WIRE_CURSOR_REPLY);
 	reply.request = qr_read_u64(&reader);
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
 	reply.next_slot = wire_read_at_most(&reader, QR_CURSORS_MAX - 1);
-	reply.is_claimed = wire_read_bool(&reader);
+	flags = wire_read_at_most(&reader, IS_CLAIMED | HAS_AGES);
+	reply.is_claimed = (flags & IS_CLAIMED) != 0;
+	reply.has_ages = (flags & HAS_AGES) != 0;
 	reply.applied = qr_read_u64(&reader);
 	reply.start = qr_read_u64(&reader);
 	reply.end = qr_read_u64(&reader);
 	reply.tail = qr_read_u64(&reader);
 	reply.cursor = qr_cursor_read(&reader);
-	reply.has_ages = qr_reader_left(&reader) != 0;
 	if (reply.has_ages)
 		read_ages(&reader, &reply.ages);
 	if (!wire_message_is_whole(&reader))

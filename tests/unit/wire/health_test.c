@@ -34,6 +34,8 @@ static void sample_health(struct wire_status_reply *ret_reply)
 	health->has_space_fields = any() % 2 != 0;
 	health->disk_full_in_s = health->has_space_fields ? any() : 0;
 	health->certificate_expiry_s = health->has_space_fields ? any() : 0;
+	health->has_upkeep_fields = health->has_space_fields && any() % 2 != 0;
+	health->settled_ns = health->has_upkeep_fields ? any() : 0;
 	health->group_count = (uint32_t)(any() % (WIRE_HEALTH_GROUPS + 1));
 	for (uint32_t g = 0; g < health->group_count; g++) {
 		struct wire_health_group *group = &health->groups[g];
@@ -44,6 +46,8 @@ static void sample_health(struct wire_status_reply *ret_reply)
 		group->diverged = any() & ~(qr_nodes)1;
 		group->differs_index = any();
 		group->differs_offset = any();
+		group->compaction_error = health->has_upkeep_fields ? (uint8_t)any() : 0;
+		group->obstacle = health->has_upkeep_fields ? any() : 0;
 		group->peer_count = (uint32_t)(any() % (WIRE_HEALTH_PEERS + 1));
 		for (uint32_t p = 0; p < group->peer_count; p++) {
 			group->peers[p] = (struct wire_health_peer){
@@ -64,6 +68,8 @@ static void same_group(const struct wire_health_group *put, const struct wire_he
 	SAME(*put, *got, diverged);
 	SAME(*put, *got, differs_index);
 	SAME(*put, *got, differs_offset);
+	SAME(*put, *got, compaction_error);
+	SAME(*put, *got, obstacle);
 	SAME(*put, *got, peer_count);
 	for (uint32_t p = 0; p < put->peer_count; p++) {
 		SAME(*put, *got, peers[p].node);
@@ -98,6 +104,7 @@ static void health_comes_back(void **state)
 		SAME(put, got, health.has_space_fields);
 		SAME(put, got, health.disk_full_in_s);
 		SAME(put, got, health.certificate_expiry_s);
+		SAME(put, got, health.settled_ns);
 		SAME(put, got, health.group_count);
 		for (uint32_t g = 0; g < put.health.group_count; g++)
 			same_group(&put.health.groups[g], &got.health.groups[g]);

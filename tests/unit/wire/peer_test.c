@@ -207,13 +207,17 @@ static void clocks_come_back(void **state)
 	for (unsigned i = 0; i < ONE_ROUNDS; i++) {
 		struct wire_clock put = {.time_ns = qr_prng_next(&prng) | 1,
 					 .agreed_ns = qr_prng_next(&prng),
-					 .heard = (uint32_t)qr_prng_next(&prng)};
+					 .heard = (uint32_t)qr_prng_next(&prng),
+					 .leap_ns = i % 2 * (qr_prng_next(&prng) | 1),
+					 .steady_ns = i % 2 * qr_prng_next(&prng)};
 		struct qr_reader messages = put_clock(&put);
 		struct wire_clock got;
 
 		assert_int_equal(wire_get_clock(&messages, &got), QR_OK);
 		SAME(put, got, time_ns);
 		SAME(put, got, agreed_ns);
+		SAME(put, got, leap_ns);
+		SAME(put, got, steady_ns);
 		SAME(put, got, heard);
 		assert_ptr_equal(messages.at, one.bytes);
 	}
