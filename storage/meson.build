@@ -1,5 +1,6 @@
 subdir('format')
 subdir('engine')
+subdir('journal')
 subdir('io')
 subdir('tool')
 
@@ -7,7 +8,8 @@ subdir('tool')
 foreach row : [
   ['qr_store_format', qr_store_format_sources, ['qr_base', 'isal', 'xxhash']],
   ['qr_store_engine', qr_store_engine_sources, ['qr_base', 'qr_store_format']],
-  ['qr_store_io', qr_store_io_sources, ['qr_base', 'qr_store_format', 'qr_store_engine', 'uring']],
+  ['qr_store_journal', qr_store_journal_sources, ['qr_base', 'qr_store_format']],
+  ['qr_store_io', qr_store_io_sources, ['qr_base', 'qr_store_format', 'qr_store_engine', 'qr_store_journal', 'uring']],
 ]
   uses = []
   foreach use : row[2]

@@ -29,6 +29,12 @@ static bool is_anothers(const char *path)
 	return geteuid() != 0 && stat(path, &status) == 0 && status.st_uid != geteuid();
 }
 
+static void report_journal(const struct dp_host *host, const struct store_problem *store)
+{
+	if (host->directory.has_damaged_journal || host->directory.has_repaired_journal)
+		(void)fprintf(stderr, "quorated: node %u: %s\n", host->node, store->text);
+}
+
 enum qr_error dp_host_open_directory(struct dp_process *process, struct dp_host *host,
 				     struct dp_problem *problem)
 {
@@ -48,6 +54,7 @@ enum qr_error dp_host_open_directory(struct dp_process *process, struct dp_host 
 		return error;
 	}
 	host->has_directory = true;
+	report_journal(host, &store);
 	if (host->config->lost_data)
 		error = store_directory_lose(&host->directory, host->config->data, &store);
 	if (error != QR_OK)
@@ -235,6 +242,8 @@ void dp_host_close(struct dp_process *process, struct dp_host *host)
 	if (store_journal_replay(&host->directory, host->config->data, &store) != QR_OK) {
 		(void)fprintf(stderr, "quorated: node %u: the next start needs the journal: %s\n",
 			      host->node, store.text);
+	} else {
+		report_journal(host, &store);
 	}
 	store_directory_close(&host->directory);
 }

@@ -95,7 +95,8 @@ static const struct store_journal_file *find_journal(const struct dp_process *pr
 	const struct dp_config *config = &process->config;
 	struct dp_runner *runner = &host->runners[group % config->cores];
 	struct store_journal_file journal = {.blocks = dp_plan_journal_blocks(config),
-					     .writers_min = config->journal_partitions};
+					     .writers_min = config->journal_partitions,
+					     .cores = (uint8_t)config->cores};
 
 	if (runner->journal.fd == 0 && journal.writers_min != 0 &&
 	    count_on_core(host->roster, group, config->cores) >= journal.writers_min &&

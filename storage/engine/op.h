@@ -56,6 +56,7 @@ struct store_op {
 	bool whole;	     /* PREPARE, FILL: take space for all the rest of it as well */
 	bool zeros;	     /* PREPARE, FILL: write them; else it only reads as zeros */
 	bool keeps;	     /* PREPARE: the file of `recycled` keeps its old content */
+	bool is_vote;	     /* WRITE_SLOT: the first copy of a new hard state, such as a vote */
 	uint64_t tag;	     /* comes back */
 	qr_ns asked_ns;	     /* the loop's, which measures the device; comes back */
 };

@@ -126,13 +126,15 @@ unsigned store_slots_poll(struct store_log *log, struct store_op *ret_op)
 	}
 	slots->mirror = false;
 	slots->inflight = true;
-	*ret_op = (struct store_op){.kind = STORE_OP_WRITE_SLOT,
-				    .group = log->parameters.group,
-				    .offset_bytes = slot * STORE_SLOT_BYTES,
-				    .data = slots->blocks,
-				    .size_bytes = STORE_SLOT_BYTES,
-				    .blocks = 1,
-				    .tag = store_tag(STORE_PART_SLOTS, 1)};
+	*ret_op =
+		(struct store_op){.kind = STORE_OP_WRITE_SLOT,
+				  .group = log->parameters.group,
+				  .offset_bytes = slot * STORE_SLOT_BYTES,
+				  .data = slots->blocks,
+				  .size_bytes = STORE_SLOT_BYTES,
+				  .blocks = 1,
+				  .is_vote = slots->written_generation != slots->durable_generation,
+				  .tag = store_tag(STORE_PART_SLOTS, 1)};
 	return 1;
 }
 

@@ -12,7 +12,9 @@
 #include "storage/format/put.h"
 #include "storage/format/slot.h"
 
-#define BATCH_MAGIC 0x314a5251u /* "QRJ1" */
+#define BATCH_MAGIC 0x324a5251u /* "QRJ2" */
+#define BARE_MAGIC 0x314a5251u	/* "QRJ1", of release 0.3.0 */
+#define BARE_HEADER_BYTES 48u
 #define HASH_BYTES 16u
 
 static XXH128_hash_t hash_batch(const uint8_t *bytes, uint32_t size_bytes, uint64_t secret)
@@ -29,16 +31,42 @@ void store_batch_seal(uint8_t *bytes, const struct store_batch *batch, uint64_t 
 	store_put_u64(bytes + 24, batch->position);
 	store_put_u64(bytes + 32, batch->tail);
 	store_put_u64(bytes + 40, batch->durable);
+	store_put_u64(bytes + 48, batch->critical_end);
+	store_put_u32(bytes + 56, batch->records_at);
+	store_put_u32(bytes + 60, batch->previous_records_at);
+	store_put_u32(bytes + 64, batch->previous_blocks);
 	hash = hash_batch(bytes, batch->size_bytes, secret);
 	store_put_u64(bytes, hash.low64);
 	store_put_u64(bytes + 8, hash.high64);
 }
 
-void store_mark_seal(uint8_t *bytes, uint64_t durable, uint64_t secret)
+bool store_batch_decode_header(struct qr_span bytes, struct store_batch *ret_batch)
 {
-	const struct store_batch mark = {durable, durable, durable, STORE_BATCH_HEADER_BYTES};
+	struct qr_reader reader = qr_reader_over(bytes.data, bytes.size_bytes);
+	struct store_batch batch = {.records_at = BARE_HEADER_BYTES};
+	uint32_t magic;
 
-	store_batch_seal(bytes, &mark, secret);
+	(void)qr_read_bytes(&reader, HASH_BYTES);
+	magic = qr_read_u32(&reader);
+	batch.size_bytes = qr_read_u32(&reader);
+	batch.position = qr_read_u64(&reader);
+	batch.tail = qr_read_u64(&reader);
+	batch.durable = qr_read_u64(&reader);
+	if (magic == BATCH_MAGIC) {
+		batch.critical_end = qr_read_u64(&reader);
+		batch.records_at = qr_read_u32(&reader);
+		batch.previous_records_at = qr_read_u32(&reader);
+		batch.previous_blocks = qr_read_u32(&reader);
+	}
+	if ((magic != BARE_MAGIC && batch.records_at < STORE_BATCH_HEADER_BYTES) ||
+	    batch.size_bytes < batch.records_at || batch.size_bytes > bytes.size_bytes ||
+	    batch.size_bytes > STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES ||
+	    batch.position > STORE_COUNT_MAX || batch.tail > batch.position ||
+	    batch.position - batch.tail > STORE_JOURNAL_BLOCKS_MAX ||
+	    batch.durable > batch.position)
+		return false;
+	*ret_batch = batch;
+	return true;
 }
 
 bool store_batch_decode(struct qr_span bytes, uint64_t secret, struct store_batch *ret_batch)
@@ -49,17 +77,7 @@ bool store_batch_decode(struct qr_span bytes, uint64_t secret, struct store_batc
 
 	hash.low64 = qr_read_u64(&reader);
 	hash.high64 = qr_read_u64(&reader);
-	if (bytes.size_bytes < STORE_BATCH_HEADER_BYTES || qr_read_u32(&reader) != BATCH_MAGIC)
-		return false;
-	batch.size_bytes = qr_read_u32(&reader);
-	batch.position = qr_read_u64(&reader);
-	batch.tail = qr_read_u64(&reader);
-	batch.durable = qr_read_u64(&reader);
-	if (batch.size_bytes < STORE_BATCH_HEADER_BYTES || batch.size_bytes > bytes.size_bytes ||
-	    batch.size_bytes > STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES ||
-	    batch.position > STORE_COUNT_MAX || batch.tail > batch.position ||
-	    batch.position - batch.tail > STORE_JOURNAL_BLOCKS_MAX ||
-	    batch.durable > batch.position ||
+	if (!store_batch_decode_header(bytes, &batch) ||
 	    !XXH128_isEqual(hash, hash_batch(bytes.data, batch.size_bytes, secret)))
 		return false;
 	*ret_batch = batch;
@@ -92,11 +110,13 @@ uint32_t store_record_encode(uint8_t *bytes, const struct store_record *record)
 	return STORE_RECORD_HEADER_BYTES + (uint32_t)record->bytes.size_bytes;
 }
 
-enum qr_error store_record_next(struct qr_reader *reader, struct store_record *ret_record)
+static enum qr_error decode_record(struct qr_reader *reader, bool is_echo,
+				   struct store_record *ret_record)
 {
 	struct store_record record;
 	uint16_t size_bytes;
 	uint16_t kind;
+	bool has_bytes;
 
 	if (qr_reader_left(reader) < STORE_RECORD_HEADER_BYTES)
 		return qr_reader_left(reader) == 0 ? QR_AGAIN : QR_MALFORMED;
@@ -106,14 +126,42 @@ enum qr_error store_record_next(struct qr_reader *reader, struct store_record *r
 	record.segment = qr_read_u64(reader);
 	record.block = qr_read_u32(reader);
 	record.previous = qr_read_u32(reader);
+	has_bytes = !is_echo || kind != STORE_RECORD_SEGMENT;
 	if (kind < STORE_RECORD_SEGMENT || kind > STORE_RECORD_VOID ||
-	    size_bytes > QR_BLOCK_BYTES || size_bytes > qr_reader_left(reader) ||
+	    size_bytes > QR_BLOCK_BYTES || (has_bytes && size_bytes > qr_reader_left(reader)) ||
 	    record.block >= (kind == STORE_RECORD_SLOT ? STORE_SLOTS : STORE_SEGMENT_BLOCKS_MAX))
 		return QR_MALFORMED;
 	record.kind = (enum store_record_kind)kind;
-	record.bytes = (struct qr_span){qr_read_bytes(reader, size_bytes), size_bytes};
+	record.bytes =
+		(struct qr_span){has_bytes ? qr_read_bytes(reader, size_bytes) : NULL, size_bytes};
 	*ret_record = record;
 	return QR_OK;
+}
+
+enum qr_error store_record_next(struct qr_reader *reader, struct store_record *ret_record)
+{
+	return decode_record(reader, false, ret_record);
+}
+
+enum qr_error store_echo_next(struct qr_reader *reader, struct store_record *ret_record)
+{
+	return decode_record(reader, true, ret_record);
+}
+
+uint32_t store_echo_encode(uint8_t *bytes, struct qr_reader records)
+{
+	struct store_record record;
+	size_t used_bytes = 0;
+
+	for (const uint8_t *at = records.at; store_record_next(&records, &record) == QR_OK;
+	     at = records.at) {
+		size_t size_bytes = record.kind == STORE_RECORD_SEGMENT ? STORE_RECORD_HEADER_BYTES
+									: (size_t)(records.at - at);
+
+		memcpy(bytes + used_bytes, at, size_bytes);
+		used_bytes += size_bytes;
+	}
+	return (uint32_t)used_bytes;
 }
 
 void store_record_expand(const struct store_record *record, uint8_t block[QR_BLOCK_BYTES])

@@ -4,14 +4,17 @@
  *
  * Positions count blocks from the node's start, and never wrap. A batch lies in the file at its
  * position modulo the ring's size. The ring is followed by room for one largest batch, so that no
- * batch wraps, and then by two marks. A mark is an empty batch that only says what is durable.
+ * batch wraps, and then by two marks. A mark only says which batches are durable.
+ *
+ * Between its header and its records, a batch has the *echo* of the previous batch: that batch's
+ * records again, without the bytes of segments.
  */
 #ifndef QR_STORE_FORMAT_JOURNAL_H
 #define QR_STORE_FORMAT_JOURNAL_H
 
 #include "consensus/base/codec.h"
 
-#define STORE_BATCH_HEADER_BYTES 48u
+#define STORE_BATCH_HEADER_BYTES 68u
 #define STORE_BATCH_BLOCKS_MAX 64u
 #define STORE_BATCHES_INFLIGHT 3u
 /* Each batch leaves this much of the ring free, so the batches in flight never reach its tail. */
@@ -25,7 +28,12 @@ struct store_batch {
 	uint64_t position;
 	uint64_t tail;	  /* the records of all batches before this position are in their files */
 	uint64_t durable; /* all batches before this position were on stable media */
-	uint32_t size_bytes; /* header and records */
+	uint32_t size_bytes; /* header, echo and records */
+	uint32_t records_at;
+	/* The rest is zero in the batches of release 0.3.0. */
+	uint32_t previous_records_at;
+	uint32_t previous_blocks;
+	uint64_t critical_end; /* no earlier batch from here on has a vote or a VOID record */
 };
 
 enum store_record_kind {
@@ -49,12 +57,24 @@ static inline size_t store_journal_mark_offset(uint32_t ring_blocks, uint32_t ma
 	return ((size_t)ring_blocks + STORE_BATCH_BLOCKS_MAX + mark) * QR_BLOCK_BYTES;
 }
 
-/** A mark that says that all batches before `durable` are on stable media. */
-void store_mark_seal(uint8_t *bytes, uint64_t durable, uint64_t secret);
 /** Write the header in front of the records. @param secret  seeds the hash. */
 void store_batch_seal(uint8_t *bytes, const struct store_batch *batch, uint64_t secret);
 /** @return false: no batch that was sealed with this secret begins at `bytes`. */
 bool store_batch_decode(struct qr_span bytes, uint64_t secret, struct store_batch *ret_batch);
+/** The same without checking the hash, for a damaged batch. */
+bool store_batch_decode_header(struct qr_span bytes, struct store_batch *ret_batch);
+
+static inline struct qr_reader store_batch_records(const uint8_t *bytes,
+						   const struct store_batch *batch)
+{
+	return qr_reader_over(bytes + batch->records_at, batch->size_bytes - batch->records_at);
+}
+
+/** @return the bytes that the echo of these records takes. */
+uint32_t store_echo_encode(uint8_t *bytes, struct qr_reader records);
+/** As store_record_next, but a segment's `bytes` have a size and no data. */
+QR_MUST_USE enum qr_error store_echo_next(struct qr_reader *reader,
+					  struct store_record *ret_record);
 
 /** A block without the zeros at its end. */
 struct qr_span store_record_trim(const uint8_t block[QR_BLOCK_BYTES]);

@@ -8,6 +8,7 @@ qr_store_format_sources = files(
   'entry.c',
   'hash.c',
   'journal.c',
+  'sectors.c',
   'session.c',
   'trim.c',
   'slot.c',

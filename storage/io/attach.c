@@ -5,7 +5,7 @@
  * The folder and the state file are opened by whoever made them, outside of the poll loop; here
  * they are registered, which the kernel wants of the ring's own thread, and which does not wait.
  */
-#include "storage/io/journal.h"
+#include "storage/io/internal.h"
 
 #include "consensus/base/assert.h"
 
@@ -82,8 +82,6 @@ void store_io_attach(struct store_io *io, qr_group group, const struct store_gro
 	io->groups[number] =
 		(struct io_group){.group = group, .fd = files->folder, .hint = IO_NONE};
 	io->numbers[number] = group;
-	if (io->groups_used <= number)
-		io->groups_used = number + 1;
 	(void)io_uring_register_files_update(&io->ring, number, &files->state, 1);
 	io_journal_begin(io, files->journal);
 }
@@ -94,7 +92,7 @@ bool store_io_detach(struct store_io *io, qr_group group)
 	const int none = -1;
 
 	/* The group may come back with new files, which a replay must not touch. */
-	if (!io_journal_release(io, number)) {
+	if (io->journal != NULL && !store_journal_release(io->journal, number)) {
 		(void)store_io_submit(io, NULL, 0); /* what the release has begun */
 		return false;
 	}

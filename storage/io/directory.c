@@ -31,12 +31,13 @@
 
 /*
  * DIR/node: 0 magic, 4 version u16, 6 node u8, 7 zero, 8 crc of 24 bytes (its place zero), 12 zero,
- * 16 cluster. While journals count, the version is 3, and it adds: 12 crc of the following, 24 the
- * secret, 32 the cores with journals.
+ * 16 cluster. While journals count, the version is 4, and it adds: 7 the number of cores, 12 crc of
+ * the following, 24 the secret, 32 the cores with journals. Version 3 lacks the number of cores.
  */
 #define IDENTITY_MAGIC 0x314e5251u /* "QRN1" */
 #define IDENTITY_BYTES 24
-#define IDENTITY_JOURNALED 3
+#define IDENTITY_BARE_JOURNALS 3
+#define IDENTITY_JOURNALED 4
 #define JOURNALS_BYTES 16
 #define IDENTITY_NAME "node"
 #define PROBE_NAME "probe.tmp"
@@ -193,6 +194,7 @@ static size_t encode_identity(uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES],
 	store_put_u64(bytes + 16, identity->cluster);
 	if (identity->journals != 0) {
 		store_put_u16(bytes + 4, IDENTITY_JOURNALED);
+		bytes[7] = identity->cores;
 		store_put_u64(bytes + 24, identity->secret);
 		store_put_u64(bytes + 32, identity->journals);
 		store_put_u32(bytes + 12, qr_crc32c(0, bytes + IDENTITY_BYTES, JOURNALS_BYTES));
@@ -232,24 +234,25 @@ static enum qr_error decode_identity(const uint8_t bytes[IDENTITY_BYTES + JOURNA
 	uint32_t magic = qr_read_u32(&reader);
 	uint16_t version = qr_read_u16(&reader);
 	qr_node node = qr_read_u8(&reader);
+	uint8_t cores = qr_read_u8(&reader);
+	bool has_journals = version == (cores == 0 ? IDENTITY_BARE_JOURNALS : IDENTITY_JOURNALED);
 	uint32_t journals_crc;
 	uint32_t crc;
 
-	(void)qr_read_u8(&reader);
 	crc = qr_read_u32(&reader);
 	journals_crc = qr_read_u32(&reader);
 	if (magic != IDENTITY_MAGIC || crc != identity_crc(bytes) || node == 0 ||
 	    node > QR_NODE_MAX)
 		return QR_CORRUPT;
-	if (version != STORE_FORMAT_VERSION && version != IDENTITY_JOURNALED)
+	if (version != STORE_FORMAT_VERSION && !has_journals)
 		return QR_VERSION;
-	if (version == IDENTITY_JOURNALED &&
-	    journals_crc != qr_crc32c(0, bytes + IDENTITY_BYTES, JOURNALS_BYTES))
+	if (has_journals && journals_crc != qr_crc32c(0, bytes + IDENTITY_BYTES, JOURNALS_BYTES))
 		return QR_CORRUPT;
 	ret_identity->node = node;
+	ret_identity->cores = cores;
 	ret_identity->cluster = qr_read_u64(&reader);
-	ret_identity->secret = version == IDENTITY_JOURNALED ? qr_read_u64(&reader) : 0;
-	ret_identity->journals = version == IDENTITY_JOURNALED ? qr_read_u64(&reader) : 0;
+	ret_identity->secret = has_journals ? qr_read_u64(&reader) : 0;
+	ret_identity->journals = has_journals ? qr_read_u64(&reader) : 0;
 	return QR_OK;
 }
 
@@ -532,7 +535,6 @@ enum qr_error store_directory_inspect(const char *path, bool running,
 		if (!running || ret_identity->journals == 0 ||
 		    !store_directory_is_in_use(&directory))
 			error = io_replay_load(&directory, path, ret_problem);
-		directory.has_damaged_journal = error == QR_CORRUPT;
 		if (directory.has_damaged_journal)
 			error = QR_OK;
 	}

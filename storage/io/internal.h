@@ -9,8 +9,7 @@
  *   nodes.c      the list of nodes that came, moved or left since
  *   policy.c     the security mode and the revoked tickets
  *   ring.c       creation; operations from submission to completion
- *   journal.c    small writes of many groups, made durable together
- *   writeback.c  the journal's records on their way to their own files
+ *   journal.c    creating and opening a core's journal
  *   replay.c     journals at a start, at a stop, and for tools
  *   attach.c     groups that come and go while a ring is in use
  *   files.c      the bounded cache of open segments
@@ -21,9 +20,9 @@
 #ifndef QR_STORE_IO_INTERNAL_H
 #define QR_STORE_IO_INTERNAL_H
 
-#include "storage/format/journal.h"
 #include "storage/format/slot.h"
 #include "storage/io/io.h"
+#include "storage/journal/journal.h"
 
 #include <dirent.h>
 #include <liburing.h>
@@ -31,14 +30,11 @@
 #define IO_LOCK_NAME "lock"
 #define IO_TEMPORARY_SUFFIX ".tmp"
 #define IO_FILE_MODE 0640
-#define IO_RUN_BLOCKS 64u /* of one write of the writeback */
+#define IO_JOURNALS_MAX 64 /* one for each core */
 #define IO_NONE UINT32_MAX
 /* The first snapshot file's place among the segments. */
 #define IO_SNAPSHOT_SEGMENT ((uint64_t)1 << 63)
 
-/** Say in `problem` what is wrong and what to do; returns `error`. */
-enum qr_error store_problem_set(struct store_problem *problem, enum qr_error error,
-				const char *format, ...) __attribute__((format(printf, 3, 4)));
 /** errno or a negated result of the ring, as an error of ours. */
 enum qr_error store_error_of(int number);
 
@@ -81,9 +77,15 @@ bool io_has_groups(int folder);
 void io_find_written(int folder, struct store_extent *segments);
 /** cache.c: what is read of a folder's files from here on comes from the disk. */
 enum qr_error io_forget_cached(int folder, const char *name, struct store_problem *problem);
+/** journal.c: the name of a core's journal, with a suffix. */
+void io_journal_name(char name[STORE_NAME_BYTES], unsigned core, const char *suffix);
+/** The blocks of a journal's ring; 0: no journal has the file's size. */
+uint32_t io_journal_blocks(int fd);
+/** The ring uses this file from now on, unless it has a journal. @param file  may be NULL. */
+void io_journal_begin(struct store_io *io, const struct store_journal_file *file);
 /**
  * replay.c: read the journals into `directory->replay`, which has to be freed after errors too.
- * After QR_CORRUPT it has the records of the sound batches.
+ * After QR_CORRUPT it has the records that are left.
  */
 enum qr_error io_replay_load(struct store_directory *directory, const char *path,
 			     struct store_problem *problem);
@@ -99,8 +101,7 @@ enum io_user {
 	IO_USER_OPEN,
 	IO_USER_CLOSE,
 	IO_USER_PREPARE,
-	IO_USER_BATCH,
-	IO_USER_MARK
+	IO_USER_JOURNAL,
 };
 
 static inline uint64_t io_user_data(enum io_user user, uint32_t number)
@@ -127,81 +128,11 @@ struct io_list {
 	uint32_t tail;
 };
 
-/** A group's records in the journal. Positions are the journal's; blocks are io_op_start's. */
-struct io_journal_group {
-	uint32_t dirty;	      /* records that are not yet durable in their files */
-	uint32_t newest;      /* the byte offset of the last one */
-	uint64_t first;	      /* no dirty record lies before this position, */
-	uint64_t low;	      /* or is for a block below this one */
-	uint64_t high;	      /* one past the highest block of the replayable records */
-	uint64_t records_end; /* one past the position of the last record; 0: none */
-	uint64_t void_end;    /* the same for a VOID record after that one */
-	qr_ns since_ns;	      /* when it became dirty */
-	uint64_t period;      /* in which it last wrote */
-	uint32_t waiters;     /* its requests in io_journal.waiting */
-	uint32_t direct_left; /* not 0: its writes go straight to their files */
-};
-
-/** All batches before `end` are on stable media, and the last of them has this tail. */
-struct io_journal_prefix {
-	uint64_t end;
-	uint64_t tail;
-};
-
-struct io_batch {
-	struct io_list requests;
-	uint32_t blocks;
-	uint64_t tail;
-	struct io_journal_prefix durable; /* of the journal, when the batch was sealed */
-	bool is_done;
-};
-
-struct io_writeback {
-	uint32_t group; /* position in `groups`; IO_NONE: none is under way */
-	uint32_t count; /* of the group's records that it covers */
-	uint32_t records_left;
-	uint32_t next;		     /* the byte offset of the newest record that is left */
-	uint32_t slots[STORE_SLOTS]; /* the same for the newest record of each slot; IO_NONE */
-	uint64_t head;		     /* of the journal, when it began */
-	uint64_t high;		     /* of the group, when it began */
-	uint8_t *run;		     /* IO_RUN_BLOCKS */
-	qr_ns due_ns;
-};
-
-struct io_journal {
-	struct store_journal_file file;
-	uint8_t *memory;     /* NULL: the ring has no journal */
-	uint64_t head;	     /* the position of the open batch */
-	uint32_t used_bytes; /* of the open batch */
-	struct io_list open; /* its requests */
-	struct io_batch batches[STORE_BATCHES_INFLIGHT];
-	uint32_t first_batch;
-	uint32_t batch_count;
-	struct io_journal_prefix durable;
-	struct io_journal_prefix
-		proven;	      /* a later durable batch says that this prefix is durable */
-	uint64_t records_end; /* the highest of all groups */
-	uint64_t void_end;    /* the highest of all groups */
-	uint64_t marked;      /* what the newest mark says */
-	qr_ns marked_ns;
-	uint32_t mark; /* the place of the newest mark */
-	bool is_marking;
-	uint32_t oldest; /* the dirty group with the lowest `first`; IO_NONE */
-	struct io_list waiting;
-	bool has_progressed; /* since the waiting requests were last tried */
-	bool has_failed;
-	uint64_t period;
-	uint32_t writers;	 /* groups that have written in this period, */
-	uint32_t writers_before; /* and in the one before */
-	struct io_writeback writeback;
-};
-
 struct io_group {
 	qr_group group;
 	bool vacant;
 	int fd;	       /* its folder; whoever has attached it closes that */
 	uint32_t hint; /* the file slot that was used last */
-	struct io_journal_group journal;
 };
 
 enum io_file_state { IO_FILE_EMPTY, IO_FILE_OPENING, IO_FILE_OPEN, IO_FILE_CLOSING };
@@ -267,7 +198,6 @@ struct store_io {
 	struct io_group *groups;
 	qr_group *numbers; /* of the groups again, close together: they are searched for each op */
 	uint32_t group_count;
-	uint32_t groups_used;	   /* the places from here on have always been vacant */
 	struct io_buffer *buffers; /* ascending */
 	uint32_t buffer_count;
 	uint8_t *zeros;
@@ -283,8 +213,9 @@ struct store_io {
 	uint32_t free;
 	struct io_list finished;
 	struct io_prepare prepare;
-	struct io_journal journal;
-	bool is_ending;
+	struct store_journal *journal; /* NULL: every write goes to its file */
+	struct qr_arena journal_arena;
+	int journal_fd;
 };
 
 void io_list_push(struct store_io *io, struct io_list *list, uint32_t request);
@@ -292,10 +223,6 @@ uint32_t io_list_pop(struct store_io *io, struct io_list *list);
 
 /** A submission entry; asks the kernel to take the others when there is none. */
 struct io_uring_sqe *io_sqe(struct store_io *io, enum io_user user, uint32_t number);
-/** Give a request to the journal, or else to io_request_issue. */
-void io_request_begin(struct store_io *io, uint32_t number);
-/** Carry a request out on its own file. */
-void io_request_issue(struct store_io *io, uint32_t number);
 /** Start a request whose file is in place. */
 void io_request_start(struct store_io *io, uint32_t number);
 void io_request_finish(struct store_io *io, uint32_t number, enum qr_error result);

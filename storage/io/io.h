@@ -26,6 +26,7 @@
 
 #include "consensus/base/codec.h"
 #include "storage/engine/op.h"
+#include "storage/journal/replay.h"
 
 /* ---- a node's data directory ---- */
 
@@ -34,6 +35,7 @@ struct store_identity {
 	qr_node node;
 	uint64_t journals; /* bit c: the journal of core c counts */
 	uint64_t secret;   /* of those journals */
+	uint8_t cores; /* group g uses journal g % cores; 0: the journals are of release 0.3.0 */
 };
 
 /** The records that a crash has left in the journals. */
@@ -43,7 +45,8 @@ struct store_directory {
 	int fd;
 	int lock_fd;
 	struct store_identity identity;
-	bool has_damaged_journal; /* `replay` then has the records of the sound batches */
+	bool has_damaged_journal;  /* some groups have lost records: store_replay_loss */
+	bool has_repaired_journal; /* a journal is damaged, but nothing is lost */
 	struct store_replay
 		*replay; /* after store_directory_inspect of a crashed node; else NULL */
 	bool direct;	 /* O_DIRECT is in use */
@@ -57,13 +60,17 @@ struct store_problem {
 	char text[256]; /* the cause and the next step */
 };
 
+/** Say in `problem` what is wrong and what to do; returns `error`. */
+enum qr_error store_problem_set(struct store_problem *problem, enum qr_error error,
+				const char *format, ...) __attribute__((format(printf, 3, 4)));
+
 /**
  * Open, or create, the data directory of a node: takes the lock, checks or writes its identity
- * file, and replays its journals.
+ * file, and replays its journals. A damaged journal is no error, but ret_problem names it.
  *
  * @param direct  whether to insist on O_DIRECT.
  * Errors: QR_LOCKED, QR_FOREIGN (cluster or node), QR_VERSION, QR_NO_DIRECT_IO, QR_NO_SPACE, QR_IO,
- *         QR_CORRUPT (no valid identity where there are logs, or a damaged journal); ret_problem
+ *         QR_CORRUPT (no valid identity where there are logs); ret_problem
  *         then names the cause and the next step.
  */
 QR_MUST_USE enum qr_error store_directory_open(const char *path, uint64_t cluster, qr_node node,
@@ -156,6 +163,7 @@ struct store_journal_file {
 	int fd;		      /* the caller closes it, after the ring */
 	uint32_t blocks;      /* of its ring */
 	uint32_t writers_min; /* so many groups must write within a second to use it */
+	uint8_t cores;	      /* of the node */
 	uint64_t secret;
 };
 
@@ -167,11 +175,14 @@ struct store_journal_file {
 bool store_journal_open(struct store_directory *directory, unsigned core,
 			struct store_journal_file *file);
 /**
- * Write the journals' records to their own files. No ring may exist.
- * Errors: QR_CORRUPT, QR_NO_MEMORY, QR_NO_SPACE, QR_IO.
+ * Write the journals' records to their own files, and note losses in the groups' slots. No ring may
+ * exist. A damaged journal is no error, but ret_problem names it.
+ * Errors: QR_NO_MEMORY, QR_NO_SPACE, QR_IO.
  */
 QR_MUST_USE enum qr_error store_journal_replay(struct store_directory *directory, const char *path,
 					       struct store_problem *ret_problem);
+/** What damage to its journal has cost a group. @param replay  may be NULL. */
+enum store_loss store_replay_loss(const struct store_replay *replay, qr_group group);
 /** Bring what a READ or READ_SLOTS has read up to date. @param replay  may be NULL. */
 void store_replay_overlay(const struct store_replay *replay, qr_group group,
 			  const struct store_op *op);

@@ -18,6 +18,5 @@ qr_store_io_sources = files(
   'segment.c',
   'starts.c',
   'support.c',
-  'writeback.c',
   'written.c',
 )

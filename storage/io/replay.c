@@ -1,6 +1,6 @@
 /*
- * The journals of a directory while no ring writes them: creating one, and finding the records that
- * a crash has left in them. A node writes those records to their files; a tool only reads them.
+ * The journals of a directory while no ring writes them. A node writes the records that a crash has
+ * left there to their files; a tool only reads them. storage/journal/replay.c decides what counts.
  *
  * A journal counts only while the identity file names it. That identity has a version which earlier
  * releases refuse, so none of them starts without the records. A replay ends by writing an identity
@@ -8,230 +8,46 @@
  */
 #include "storage/io/internal.h"
 
-#include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
-#define JOURNALS_MAX 64 /* one for each core */
-#define FREE_TIMES 8u	/* a new journal takes at most an eighth of the free space */
-#define PIECE_BYTES ((size_t)STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
-
-/** A record to replay. */
-struct item {
+struct group_loss {
 	qr_group group;
-	size_t order;
-	struct store_record record;
+	enum store_loss loss;
 };
 
 struct store_replay {
-	uint8_t *journals[JOURNALS_MAX]; /* the files' bytes */
-	struct item *items;		 /* by group, then oldest first */
+	struct store_scan scans[IO_JOURNALS_MAX];
+	struct store_replay_item *items; /* by group, then oldest first */
 	size_t count;
 	size_t room;
+	struct group_loss *losses; /* of the groups that have lost something */
+	size_t loss_count;
+	bool lacks_memory;
 };
-
-static void name_journal(char name[STORE_NAME_BYTES], unsigned core, const char *suffix)
-{
-	(void)snprintf(name, STORE_NAME_BYTES, "journal-%u%s", core, suffix);
-}
-
-/** @return the blocks of the journal's ring; 0: no journal has the file's size. */
-static uint32_t ring_blocks(int fd)
-{
-	struct stat status;
-	off_t blocks;
-
-	if (fstat(fd, &status) != 0 || status.st_size % QR_BLOCK_BYTES != 0)
-		return 0;
-	blocks = status.st_size / QR_BLOCK_BYTES - STORE_BATCH_BLOCKS_MAX - STORE_JOURNAL_MARKS;
-	return blocks >= STORE_JOURNAL_BLOCKS_MIN && blocks <= STORE_JOURNAL_BLOCKS_MAX
-		       ? (uint32_t)blocks
-		       : 0;
-}
-
-/* ---- creating ---- */
-
-/** Written space spares each batch an update of the file system's metadata. */
-static bool create_journal(const struct store_directory *directory, unsigned core, uint32_t blocks)
-{
-	static _Alignas(QR_BLOCK_BYTES) uint8_t zeros[PIECE_BYTES];
-	size_t size_bytes = store_journal_mark_offset(blocks, STORE_JOURNAL_MARKS);
-	int flags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | (directory->direct ? O_DIRECT : 0);
-	char temporary[STORE_NAME_BYTES];
-	char name[STORE_NAME_BYTES];
-	struct store_problem problem;
-	struct statvfs disk;
-	bool is_written;
-	int fd;
-
-	if (fstatvfs(directory->fd, &disk) != 0 ||
-	    disk.f_bavail * disk.f_frsize < FREE_TIMES * size_bytes)
-		return false;
-	name_journal(name, core, "");
-	name_journal(temporary, core, IO_TEMPORARY_SUFFIX);
-	fd = openat(directory->fd, temporary, flags, IO_FILE_MODE);
-	is_written = fd >= 0;
-	for (size_t at = 0; is_written && at < size_bytes; at += PIECE_BYTES) {
-		size_t piece_bytes = size_bytes - at < PIECE_BYTES ? size_bytes - at : PIECE_BYTES;
-
-		is_written = write(fd, zeros, piece_bytes) == (ssize_t)piece_bytes;
-	}
-	is_written = is_written && fsync(fd) == 0 &&
-		     io_take_beside(directory->fd, name, &problem) == QR_OK;
-	if (fd >= 0)
-		(void)close(fd);
-	(void)unlinkat(directory->fd, temporary, 0);
-	return is_written;
-}
-
-/** The first journal of a start chooses the secret, which no batch in the files has yet. */
-static bool let_count(struct store_directory *directory, unsigned core, int fd)
-{
-	_Alignas(QR_BLOCK_BYTES) uint8_t mark[QR_BLOCK_BYTES] = {0};
-	struct store_identity identity = directory->identity;
-	struct store_problem problem;
-
-	QR_ASSERT(core < JOURNALS_MAX);
-	if (identity.journals == 0 &&
-	    getrandom(&identity.secret, sizeof(identity.secret), 0) != sizeof(identity.secret))
-		return false;
-	identity.journals |= (uint64_t)1 << core;
-	store_mark_seal(mark, 0, identity.secret);
-	if (pwrite(fd, mark, sizeof(mark), (off_t)store_journal_mark_offset(ring_blocks(fd), 0)) !=
-		    sizeof(mark) ||
-	    fdatasync(fd) != 0 || io_write_identity(directory->fd, &identity, &problem) != QR_OK)
-		return false;
-	directory->identity = identity;
-	return true;
-}
-
-bool store_journal_open(struct store_directory *directory, unsigned core,
-			struct store_journal_file *file)
-{
-	int flags = O_WRONLY | O_CLOEXEC | (directory->direct ? O_DIRECT : 0);
-	char name[STORE_NAME_BYTES];
-	int fd;
-
-	name_journal(name, core, "");
-	fd = openat(directory->fd, name, flags);
-	if (fd >= 0 && ring_blocks(fd) == 0) { /* it does not count yet, so nothing is lost */
-		(void)close(fd);
-		fd = -1;
-	}
-	if (fd < 0 && create_journal(directory, core, file->blocks))
-		fd = openat(directory->fd, name, flags);
-	if (fd < 0)
-		return false;
-	if (!let_count(directory, core, fd)) {
-		(void)close(fd);
-		return false;
-	}
-	file->fd = fd;
-	file->blocks = ring_blocks(fd);
-	file->secret = directory->identity.secret;
-	return true;
-}
 
 /* ---- finding the records ---- */
 
-/** One journal in memory. */
-struct ring {
-	const uint8_t *bytes;
-	uint32_t blocks;
-	uint64_t secret;
-};
-
-static const uint8_t *bytes_at(const struct ring *ring, uint64_t position)
+static void add_item(void *context, const struct store_replay_item *item)
 {
-	return ring->bytes + position % ring->blocks * QR_BLOCK_BYTES;
-}
+	struct store_replay *replay = context;
 
-/** True if a batch of any lap begins at this place of the ring. */
-static bool find_batch(const struct ring *ring, uint64_t position, struct store_batch *ret_batch)
-{
-	return store_batch_decode((struct qr_span){bytes_at(ring, position), PIECE_BYTES},
-				  ring->secret, ret_batch) &&
-	       ret_batch->position % ring->blocks == position % ring->blocks;
-}
+	if (replay->count == replay->room) {
+		size_t room = 2 * replay->room + 1024;
+		struct store_replay_item *more = reallocarray(replay->items, room, sizeof(*more));
 
-static enum qr_error add_records(struct store_replay *replay, const uint8_t *bytes,
-				 const struct store_batch *batch)
-{
-	struct qr_reader reader = qr_reader_over(bytes + STORE_BATCH_HEADER_BYTES,
-						 batch->size_bytes - STORE_BATCH_HEADER_BYTES);
-	struct store_record record;
-	enum qr_error error;
-
-	while ((error = store_record_next(&reader, &record)) == QR_OK) {
-		if (replay->count == replay->room) {
-			size_t room = 2 * replay->room + 1024;
-			struct item *more = reallocarray(replay->items, room, sizeof(*more));
-
-			if (more == NULL)
-				return QR_NO_MEMORY;
-			replay->items = more;
-			replay->room = room;
-		}
-		replay->items[replay->count] = (struct item){record.group, replay->count, record};
-		replay->count++;
+		replay->lacks_memory |= more == NULL;
+		if (more == NULL)
+			return;
+		replay->items = more;
+		replay->room = room;
 	}
-	return error == QR_AGAIN ? QR_OK : QR_CORRUPT;
-}
-
-/** True if a mark is sound, and none names a batch from `end` on as durable. */
-static bool marks_allow_end(const struct ring *ring, uint64_t end)
-{
-	bool has_mark = false;
-
-	for (uint32_t m = 0; m < STORE_JOURNAL_MARKS; m++) {
-		const uint8_t *bytes = ring->bytes + store_journal_mark_offset(ring->blocks, m);
-		struct store_batch mark;
-
-		if (!store_batch_decode((struct qr_span){bytes, QR_BLOCK_BYTES}, ring->secret,
-					&mark))
-			continue;
-		if (mark.durable > end)
-			return false;
-		has_mark = true;
-	}
-	return has_mark;
-}
-
-/** From the newest batch's tail on. Batches that were in flight may be missing, but no others. */
-static enum qr_error add_batches(struct store_replay *replay, const struct ring *ring)
-{
-	struct store_batch newest = {0};
-	enum qr_error result = QR_OK;
-	struct store_batch batch;
-	uint64_t end;
-
-	for (uint32_t block = 0; block < ring->blocks; block++) {
-		if (find_batch(ring, block, &batch) && batch.position >= newest.position)
-			newest = batch;
-	}
-	end = newest.position + qr_blocks_for(newest.size_bytes);
-	if (!marks_allow_end(ring, end))
-		result = QR_CORRUPT;
-	for (uint64_t position = newest.tail; position < end && result != QR_NO_MEMORY;) {
-		enum qr_error error = QR_OK;
-
-		if (find_batch(ring, position, &batch) && batch.position == position) {
-			error = add_records(replay, bytes_at(ring, position), &batch);
-			position += qr_blocks_for(batch.size_bytes);
-		} else if (position++ < newest.durable) {
-			error = QR_CORRUPT;
-		}
-		result = error != QR_OK ? error : result;
-	}
-	return result;
+	replay->items[replay->count++] = *item;
 }
 
 /** A block that cannot be read holds no batch. That is damage only where a replay needs one. */
@@ -246,89 +62,183 @@ static void read_ring(int fd, uint8_t *bytes, size_t size_bytes)
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* it would slow direct writes down */
 }
 
-/** Errors: QR_CORRUPT, also if the file is missing; QR_NO_MEMORY; QR_IO. */
+/** A missing or unreadable file is no error here, but a journal that has lost everything. */
 static enum qr_error add_journal(const struct store_directory *directory, unsigned core,
-				 const char *path, struct store_problem *problem)
+				 struct store_problem *problem)
 {
-	struct ring ring = {.secret = directory->identity.secret};
-	enum qr_error error = QR_CORRUPT;
+	struct store_scan *scan = &directory->replay->scans[core];
 	char name[STORE_NAME_BYTES];
 	size_t size_bytes;
 	int fd;
 
-	name_journal(name, core, "");
+	io_journal_name(name, core, "");
 	fd = openat(directory->fd, name, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 && errno != ENOENT)
+	if (fd < 0 && errno != ENOENT && errno != EIO)
 		return io_told(problem, name, errno);
-	ring.blocks = fd >= 0 ? ring_blocks(fd) : 0;
-	size_bytes = store_journal_mark_offset(ring.blocks, STORE_JOURNAL_MARKS);
-	if (ring.blocks != 0) {
-		ring.bytes = directory->replay->journals[core] = malloc(size_bytes);
-		error = QR_NO_MEMORY;
+	*scan = (struct store_scan){.blocks = fd >= 0 ? io_journal_blocks(fd) : 0,
+				    .secret = directory->identity.secret,
+				    .is_bare = directory->identity.cores == 0,
+				    .add = add_item,
+				    .context = directory->replay};
+	size_bytes = store_journal_mark_offset(scan->blocks, STORE_JOURNAL_MARKS);
+	if (scan->blocks != 0) {
+		scan->batches = calloc(2, size_bytes);
+		directory->replay->lacks_memory |= scan->batches == NULL;
 	}
-	if (ring.bytes != NULL) {
-		read_ring(fd, directory->replay->journals[core], size_bytes);
-		error = add_batches(directory->replay, &ring);
+	if (scan->batches != NULL) {
+		read_ring(fd, scan->batches + size_bytes, size_bytes);
+		scan->file = scan->batches + size_bytes;
 	}
 	if (fd >= 0)
 		(void)close(fd);
-	if (error != QR_CORRUPT)
-		return error == QR_OK ? QR_OK : io_told(problem, name, ENOMEM);
-	return store_problem_set(problem, error,
-				 "%s/%s is damaged or missing: keep this directory; if the other "
-				 "replicas are sound, start with an empty one and --lost-data",
-				 path, name);
+	store_replay_scan(scan);
+	return QR_OK;
 }
 
 static int by_group(const void *left, const void *right)
 {
-	const struct item *a = left;
-	const struct item *b = right;
+	const struct store_replay_item *a = left;
+	const struct store_replay_item *b = right;
 
-	if (a->group != b->group)
-		return a->group < b->group ? -1 : 1;
+	if (a->record.group != b->record.group)
+		return a->record.group < b->record.group ? -1 : 1;
 	return (a->order > b->order) - (a->order < b->order);
 }
 
-static void drop_voided(struct store_replay *replay)
+/** The position of the group's first item, or of a later group's. */
+static size_t find_items(const struct store_replay *replay, qr_group group)
+{
+	return QR_SEARCH(replay->items, (uint32_t)replay->count, record.group, group);
+}
+
+static bool is_of_group(const struct store_replay *replay, size_t item, qr_group group)
+{
+	return item < replay->count && replay->items[item].record.group == group;
+}
+
+static void add_loss(struct store_replay *replay, qr_group group, enum store_loss loss)
+{
+	struct group_loss *more;
+
+	if (loss == STORE_LOSS_NONE)
+		return;
+	more = reallocarray(replay->losses, replay->loss_count + 1, sizeof(*more));
+	replay->lacks_memory |= more == NULL;
+	if (more == NULL)
+		return;
+	replay->losses = more;
+	more[replay->loss_count++] = (struct group_loss){group, loss};
+}
+
+/** A gap may have held all records of a group. @return 0 or errno. */
+static int add_groups_without_items(const struct store_directory *directory, unsigned core)
+{
+	struct store_replay *replay = directory->replay;
+	unsigned cores = directory->identity.cores;
+	DIR *stream = io_list(directory->fd);
+	const struct dirent *entry;
+	int failed;
+
+	if (stream == NULL)
+		return errno;
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
+	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0) {
+		size_t none = 0;
+		qr_group group;
+
+		if (strncmp(entry->d_name, "group-", 6) != 0)
+			continue;
+		group = (qr_group)strtoul(entry->d_name + 6, NULL, 16);
+		if ((cores == 0 || group % cores == core) &&
+		    !is_of_group(replay, find_items(replay, group), group))
+			add_loss(replay, group,
+				 store_replay_select(&replay->scans[core], NULL, &none));
+	}
+	failed = errno;
+	(void)closedir(stream);
+	return failed;
+}
+
+static void select_items(struct store_replay *replay)
 {
 	size_t kept = 0;
 
-	if (replay->count != 0)
-		qsort(replay->items, replay->count, sizeof(*replay->items), by_group);
-	for (size_t i = 0; i < replay->count; i++) {
-		struct item item = replay->items[i];
+	for (size_t first = 0, end = 0; first < replay->count; first = end) {
+		struct store_replay_item *items = &replay->items[first];
+		qr_group group = items->record.group;
+		size_t count;
 
-		if (item.record.kind != STORE_RECORD_VOID)
-			replay->items[kept++] = item;
-		while (item.record.kind == STORE_RECORD_VOID && kept != 0 &&
-		       replay->items[kept - 1].group == item.group)
-			kept--;
+		while (is_of_group(replay, end, group))
+			end++;
+		count = end - first;
+		add_loss(replay, group, store_replay_select(items->scan, items, &count));
+		memmove(&replay->items[kept], items, count * sizeof(*items));
+		kept += count;
 	}
 	replay->count = kept;
+}
+
+static enum qr_error report_damage(struct store_directory *directory, const char *path,
+				   struct store_problem *problem)
+{
+	const struct store_replay *replay = directory->replay;
+	unsigned core = 0;
+
+	while (core < IO_JOURNALS_MAX && !replay->scans[core].is_damaged)
+		core++;
+	directory->has_damaged_journal = replay->loss_count != 0;
+	directory->has_repaired_journal = replay->loss_count == 0 && core < IO_JOURNALS_MAX;
+	if (directory->has_repaired_journal)
+		return store_problem_set(
+			problem, QR_OK,
+			"%s/journal-%u is damaged, but no record is lost: check the disk", path,
+			core);
+	if (!directory->has_damaged_journal)
+		return QR_OK;
+	return store_problem_set(
+		problem, QR_CORRUPT,
+		"%s/journal-%u is damaged or missing: %zu partition%s may have lost records that "
+		"only other replicas can restore; check the disk",
+		path, core, replay->loss_count, replay->loss_count == 1 ? "" : "s");
 }
 
 enum qr_error io_replay_load(struct store_directory *directory, const char *path,
 			     struct store_problem *problem)
 {
-	enum qr_error result = QR_OK;
+	struct store_replay *replay;
+	enum qr_error error = QR_OK;
+	int failed = 0;
 
 	if (directory->identity.journals == 0)
 		return QR_OK;
-	directory->replay = calloc(1, sizeof(*directory->replay));
-	if (directory->replay == NULL)
+	replay = directory->replay = calloc(1, sizeof(*replay));
+	if (replay == NULL)
 		return io_told(problem, path, ENOMEM);
-	for (unsigned core = 0; core < JOURNALS_MAX; core++) {
-		enum qr_error error = QR_OK;
-
+	for (unsigned core = 0; core < IO_JOURNALS_MAX && error == QR_OK; core++) {
 		if ((directory->identity.journals >> core & 1) != 0)
-			error = add_journal(directory, core, path, problem);
-		if (error != QR_OK && error != QR_CORRUPT)
-			return error;
-		result = error != QR_OK ? error : result;
+			error = add_journal(directory, core, problem);
 	}
-	drop_voided(directory->replay);
-	return result;
+	if (error != QR_OK)
+		return error;
+	if (replay->count != 0)
+		qsort(replay->items, replay->count, sizeof(*replay->items), by_group);
+	for (unsigned core = 0; core < IO_JOURNALS_MAX && failed == 0; core++) {
+		if (replay->scans[core].gap_end != 0)
+			failed = add_groups_without_items(directory, core);
+	}
+	select_items(replay);
+	if (failed != 0 || replay->lacks_memory)
+		return io_told(problem, path, failed != 0 ? failed : ENOMEM);
+	return report_damage(directory, path, problem);
+}
+
+enum store_loss store_replay_loss(const struct store_replay *replay, qr_group group)
+{
+	for (size_t i = 0; replay != NULL && i < replay->loss_count; i++) {
+		if (replay->losses[i].group == group)
+			return replay->losses[i].loss;
+	}
+	return STORE_LOSS_NONE;
 }
 
 void io_replay_free(struct store_directory *directory)
@@ -337,8 +247,9 @@ void io_replay_free(struct store_directory *directory)
 
 	if (replay == NULL)
 		return;
-	for (unsigned core = 0; core < JOURNALS_MAX; core++)
-		free(replay->journals[core]);
+	for (unsigned core = 0; core < IO_JOURNALS_MAX; core++)
+		free(replay->scans[core].batches);
+	free(replay->losses);
 	free(replay->items);
 	free(replay);
 	directory->replay = NULL;
@@ -352,8 +263,7 @@ void store_replay_overlay(const struct store_replay *replay, qr_group group,
 
 	if (replay == NULL)
 		return;
-	for (size_t i = QR_SEARCH(replay->items, (uint32_t)replay->count, group, group);
-	     i < replay->count && replay->items[i].group == group; i++) {
+	for (size_t i = find_items(replay, group); is_of_group(replay, i, group); i++) {
 		const struct store_record *record = &replay->items[i].record;
 		uint64_t at_bytes = (uint64_t)record->block * QR_BLOCK_BYTES;
 
@@ -375,8 +285,8 @@ static bool is_same_file(const struct store_record *a, const struct store_record
 /** The order of the records within each file stays. */
 static int by_file(const void *left, const void *right)
 {
-	const struct store_record *a = &((const struct item *)left)->record;
-	const struct store_record *b = &((const struct item *)right)->record;
+	const struct store_record *a = &((const struct store_replay_item *)left)->record;
+	const struct store_record *b = &((const struct store_replay_item *)right)->record;
 
 	if (a->group != b->group || is_same_file(a, b))
 		return by_group(left, right);
@@ -386,7 +296,7 @@ static int by_file(const void *left, const void *right)
 }
 
 /** A file that is missing was removed by hand; recovery deals with that. */
-static enum qr_error write_file(int folder, const struct item *items, size_t count,
+static enum qr_error write_file(int folder, const struct store_replay_item *items, size_t count,
 				struct store_problem *problem)
 {
 	char group[STORE_NAME_BYTES];
@@ -397,7 +307,7 @@ static enum qr_error write_file(int folder, const struct item *items, size_t cou
 	bool is_written = true;
 	int fd;
 
-	store_group_name(group, items[0].group);
+	store_group_name(group, items[0].record.group);
 	if (items[0].record.kind == STORE_RECORD_SEGMENT)
 		store_segment_name(file, items[0].record.segment);
 	(void)snprintf(path, sizeof(path), "%s/%s", group, file);
@@ -421,6 +331,39 @@ static enum qr_error write_file(int folder, const struct item *items, size_t cou
 	return error;
 }
 
+/** Both slots get the note, one after the other. */
+static enum qr_error note_loss(int folder, struct group_loss lost, struct store_problem *problem)
+{
+	uint8_t slots[STORE_SLOTS * STORE_SLOT_BYTES];
+	char path[2 * STORE_NAME_BYTES];
+	char group[STORE_NAME_BYTES];
+	enum qr_error error = QR_OK;
+	uint32_t first;
+	int fd;
+
+	store_group_name(group, lost.group);
+	(void)snprintf(path, sizeof(path), "%s/" STORE_STATE_NAME, group);
+	fd = openat(folder, path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return errno == ENOENT ? QR_OK : io_told(problem, path, errno);
+	for (size_t at = 0; at < sizeof(slots); at += STORE_SLOT_BYTES) {
+		if (pread(fd, slots + at, STORE_SLOT_BYTES, (off_t)at) != STORE_SLOT_BYTES)
+			store_slot_spoil(slots + at);
+	}
+	(void)close(fd);
+	first = store_replay_note_loss(slots, lost.loss);
+	for (uint32_t n = 0; n < STORE_SLOTS && error == QR_OK; n++) {
+		struct store_replay_item item = {.record = {.kind = STORE_RECORD_SLOT,
+							    .group = lost.group,
+							    .block = (first + n) % STORE_SLOTS}};
+
+		item.record.bytes =
+			store_record_trim(slots + (size_t)item.record.block * STORE_SLOT_BYTES);
+		error = write_file(folder, &item, 1, problem);
+	}
+	return error;
+}
+
 static enum qr_error write_files(const struct store_directory *directory,
 				 struct store_problem *problem)
 {
@@ -435,25 +378,51 @@ static enum qr_error write_files(const struct store_directory *directory,
 			end++;
 		error = write_file(directory->fd, &replay->items[first], end - first, problem);
 	}
+	for (size_t i = 0; i < replay->loss_count && error == QR_OK; i++)
+		error = note_loss(directory->fd, replay->losses[i], problem);
 	return error;
+}
+
+/** An invalid sector could later make a torn batch look damaged, so such a file is not reused. */
+static void retire_damaged_files(const struct store_directory *directory)
+{
+	for (unsigned core = 0; core < IO_JOURNALS_MAX; core++) {
+		const struct store_scan *scan = &directory->replay->scans[core];
+		char name[STORE_NAME_BYTES];
+		char kept[STORE_NAME_BYTES];
+
+		io_journal_name(name, core, "");
+		io_journal_name(kept, core, ".damaged");
+		if (scan->critical_end != 0) /* it may have sound records that were not replayed */
+			(void)renameat(directory->fd, name, directory->fd, kept);
+		if (scan->has_invalid_sector)
+			(void)unlinkat(directory->fd, name, 0);
+	}
 }
 
 enum qr_error store_journal_replay(struct store_directory *directory, const char *path,
 				   struct store_problem *ret_problem)
 {
+	struct store_problem identity_problem;
 	enum qr_error error;
 
+	directory->has_damaged_journal = directory->has_repaired_journal = false;
 	if (directory->identity.journals == 0)
 		return QR_OK;
 	error = io_replay_load(directory, path, ret_problem);
-	if (error == QR_OK)
+	if (error == QR_OK || error == QR_CORRUPT)
 		error = write_files(directory, ret_problem);
+	if (error == QR_OK) {
+		directory->identity.journals = 0;
+		error = io_write_identity(directory->fd, &directory->identity, &identity_problem);
+		if (error == QR_NO_SPACE)
+			error = io_overwrite_identity(directory->fd, &directory->identity,
+						      &identity_problem);
+		if (error != QR_OK)
+			*ret_problem = identity_problem;
+	}
+	if (error == QR_OK)
+		retire_damaged_files(directory);
 	io_replay_free(directory);
-	if (error != QR_OK)
-		return error;
-	directory->identity.journals = 0;
-	error = io_write_identity(directory->fd, &directory->identity, ret_problem);
-	return error == QR_NO_SPACE
-		       ? io_overwrite_identity(directory->fd, &directory->identity, ret_problem)
-		       : error;
+	return error;
 }

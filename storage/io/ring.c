@@ -5,7 +5,7 @@
  * table (files.c), may wait for it to be opened, and then are one submission each: with the
  * registered buffer that their memory lies in, if there is one, and RWF_DSYNC on what must be on
  * stable media when it completes. PREPARE and FILL are chains (segment.c). The journal may take a
- * small write instead (journal.c). A finished request waits in a list for the next reap.
+ * small write instead (storage/journal). A finished request waits in a list for the next reap.
  *
  * A thread that sleeps is woken by an eventfd. The ring's own descriptor is not enough: with
  * DEFER_TASKRUN a completion waits for the thread to ask for it, and kernels later than 6.1 wake
@@ -15,7 +15,7 @@
  * all of its bytes were written with RWF_DSYNC. Short, failed or cancelled ones are errors, and
  * nothing is tried again.
  */
-#include "storage/io/journal.h"
+#include "storage/io/internal.h"
 
 #include "consensus/base/assert.h"
 #include "storage/format/slot.h"
@@ -28,6 +28,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 #define ZEROS_BYTES (128u << 10)
@@ -35,6 +36,16 @@
 #define FILES_MIN 64
 #define REAP_BATCH 64
 #define QUEUE_SPARE 16 /* opens and steps of PREPARE, beside the requests */
+
+/** The time for the journal. A ring without one never reads the clock. */
+static qr_ns journal_now(const struct store_io *io)
+{
+	struct timespec now = {0};
+
+	if (io->journal != NULL)
+		(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return (qr_ns)now.tv_sec * 1000000000u + (qr_ns)now.tv_nsec;
+}
 
 /* ---- lists of requests ---- */
 
@@ -169,13 +180,15 @@ void io_request_finish(struct store_io *io, uint32_t number, enum qr_error resul
 		io_files_release(io, request->file);
 	request->file = IO_NONE;
 	if (number == io->depth) {
-		io_writeback_written(io, result);
+		io->inflight--;
+		store_journal_written_back(io->journal, result, journal_now(io));
 	} else {
 		io_list_push(io, &io->finished, number);
 	}
 }
 
-void io_request_issue(struct store_io *io, uint32_t number)
+/** Carry a request out on its own file. */
+static void issue(struct store_io *io, uint32_t number)
 {
 	enum store_op_kind kind = io->requests[number].op.kind;
 
@@ -190,10 +203,40 @@ void io_request_issue(struct store_io *io, uint32_t number)
 	}
 }
 
-void io_request_begin(struct store_io *io, uint32_t number)
+static void write_journal(struct store_io *io, uint32_t number, const struct store_op *op)
 {
-	if (!io_journal_take(io, number))
-		io_request_issue(io, number);
+	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_JOURNAL, number);
+
+	io_uring_prep_write(sqe, io->journal_fd, op->data, op->size_bytes, op->offset_bytes);
+	sqe->rw_flags = RWF_DSYNC;
+	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_JOURNAL, number));
+}
+
+static void poll_journal(struct store_io *io, qr_ns now_ns)
+{
+	struct store_journal_effect effect;
+
+	while (io->journal != NULL && store_journal_poll(io->journal, now_ns, &effect)) {
+		switch (effect.kind) {
+		case STORE_JOURNAL_ISSUE:
+			issue(io, effect.number);
+			break;
+		case STORE_JOURNAL_COMPLETE:
+			io->requests[effect.number].journaled = true;
+			io_request_finish(io, effect.number, effect.result);
+			break;
+		case STORE_JOURNAL_WRITE:
+			io->inflight++;
+			write_journal(io, effect.number, &effect.op);
+			break;
+		case STORE_JOURNAL_WRITE_BACK:
+		default:
+			io->inflight++;
+			io->requests[io->depth] = (struct io_request){
+				.op = effect.op, .group = effect.number, .file = IO_NONE};
+			issue(io, io->depth);
+		}
+	}
 }
 
 void io_enable(struct store_io *io)
@@ -211,6 +254,7 @@ void io_enable(struct store_io *io)
 
 unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsigned count)
 {
+	qr_ns now_ns = journal_now(io);
 	unsigned taken = 0;
 
 	io_enable(io);
@@ -224,10 +268,12 @@ unsigned store_io_submit(struct store_io *io, const struct store_op *ops, unsign
 					       .group = io_group_find(io, ops[taken].group),
 					       .file = IO_NONE,
 					       .next = IO_NONE};
-		io_request_begin(io, number);
+		if (io->journal == NULL ||
+		    !store_journal_take(io->journal, number, request->group, &request->op, now_ns))
+			issue(io, number);
 		taken++;
 	}
-	io_journal_advance(io);
+	poll_journal(io, now_ns);
 	if (io_uring_sq_ready(&io->ring) > 0) {
 		(void)io_uring_submit(
 			&io->ring); /* what is not taken now is offered at the next reap */
@@ -274,11 +320,9 @@ static void handle(struct store_io *io, uint64_t user_data, int result)
 	case IO_USER_PREPARE:
 		io_prepare_advance(io, number, result);
 		break;
-	case IO_USER_MARK:
-		io_journal_marked(io, result);
-		break;
-	case IO_USER_BATCH:
-		io_journal_written(io, number, result);
+	case IO_USER_JOURNAL:
+		io->inflight--;
+		store_journal_written(io->journal, number, result < 0 ? 0 : (uint32_t)result);
 		break;
 	default:
 		QR_ASSERT(false);
@@ -304,7 +348,7 @@ static void drain(struct store_io *io)
 			handle(io, cqes[i]->user_data, cqes[i]->res);
 		io_uring_cq_advance(&io->ring, count);
 	}
-	io_journal_advance(io);
+	poll_journal(io, journal_now(io));
 	if (io_uring_sq_ready(&io->ring) > 0)
 		(void)io_uring_submit(&io->ring);
 }
@@ -315,7 +359,7 @@ unsigned store_io_reap(struct store_io *io, struct store_completion *completions
 	uint32_t number;
 
 	(void)io_uring_cq_eventfd_toggle(&io->ring, false);
-	if (io->inflight == 0 && io->journal.memory == NULL)
+	if (io->inflight == 0 && io->journal == NULL)
 		return 0;
 	io_enable(io);
 	drain(io);
@@ -607,7 +651,8 @@ void store_io_destroy(struct store_io *io)
 
 	if (io == NULL)
 		return;
-	io->is_ending = true;
+	if (io->journal != NULL)
+		store_journal_quiesce(io->journal);
 	while (io->ring_exists && io->inflight > 0) {
 		if (store_io_reap(io, completions, REAP_BATCH) == 0 && io->inflight > 0 &&
 		    wait_for_completion(io) < 0)
@@ -621,7 +666,8 @@ void store_io_destroy(struct store_io *io)
 		(void)close(io->event_fd);
 	if (io->zeros != NULL)
 		(void)munmap(io->zeros, ZEROS_BYTES);
-	io_journal_end(io);
+	if (io->journal != NULL)
+		(void)munmap(io->journal_arena.base, io->journal_arena.size_bytes);
 	free(io->groups);
 	free(io->numbers);
 	free(io->buffers);

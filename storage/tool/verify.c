@@ -14,7 +14,7 @@ struct verdict {
 	struct store_problem problem;
 };
 
-static void examine(const struct tool_directory *directory, struct verdict *verdict)
+static void examine_files(const struct tool_directory *directory, struct verdict *verdict)
 {
 	struct tool_replica *replica = &verdict->replica;
 	struct store_entry entry;
@@ -48,6 +48,16 @@ static void examine(const struct tool_directory *directory, struct verdict *verd
 		verdict->problem = verdict->snapshots.problem;
 	}
 	tool_replica_close(replica);
+}
+
+static void examine(const struct tool_directory *directory, struct verdict *verdict)
+{
+	examine_files(directory, verdict);
+	if (store_replay_loss(directory->directory.replay, verdict->group) == STORE_LOSS_NONE)
+		return;
+	verdict->error = QR_CORRUPT;
+	verdict->problem =
+		(struct store_problem){"the journal may have lost records of this group"};
 }
 
 /** The first entry that is there; of an empty log that which would be next. */
@@ -148,6 +158,8 @@ int tool_verify(const struct tool_options *options)
 		tool_complain(problem.text);
 		return TOOL_FAILED;
 	}
+	if (directory.directory.has_repaired_journal)
+		tool_complain(problem.text);
 	if (directory.directory.has_damaged_journal)
 		status = TOOL_FAILED;
 	if (options->json)

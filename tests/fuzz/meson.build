@@ -61,7 +61,7 @@ fuzz_targets = {
   'sealed': {'deps': [qr_node_dep], 'sources': node_door, 'rounds': 3000},
   'sessions': {'deps': [qr_node_dep], 'rounds': 50000},
   'settings': {'deps': [qr_client_socket_dep], 'rounds': 50000},
-  'journal': {'deps': [qr_store_engine_dep]},
+  'journal': {'deps': [qr_store_journal_dep]},
   'slot': {'deps': [qr_store_engine_dep, qr_wire_dep]},
   'redirect': {'deps': [ctl_cli_dep]},
   'status': {'deps': [ctl_cli_dep], 'rounds': 50000, 'long': true},

@@ -5,7 +5,6 @@ import os
 import re
 
 import tap
-from cluster import wait_for
 from tap import check, equal
 
 PARTITIONS = 24
@@ -52,7 +51,7 @@ def records_survive_a_kill_of_all_nodes(nodes):
         written += append(nodes, word)
         nodes.kill_all()
         check(any("journal" in files_with(nodes, node, f"{word}-{ROUNDS - 1}-".encode()) for node in nodes.nodes), "a journal was used")
-        equal(identity_version(nodes, 1), 3, "the identity's version after a crash")
+        equal(identity_version(nodes, 1), 4, "the identity's version after a crash")
         before = verified(nodes, 1)
         nodes.start(1)
         nodes.stop(1)
@@ -72,19 +71,40 @@ def a_clean_stop_needs_no_journal(nodes):
     equal(sorted(nodes.quorate("read", "demo").stdout.decode().split()), sorted(written), "the records")
 
 
-def a_zeroed_journal_is_refused(nodes):
-    """a crashed node whose journal is all zeros does not start, and no tool takes it for sound"""
-    append(nodes, "fourth")
+def records(nodes):
+    return sorted(nodes.quorate("read", "demo").stdout.decode().split())
+
+
+def a_flipped_bit_loses_nothing(nodes):
+    """a flipped bit in the newest record of every node's journal loses nothing"""
+    written = records(nodes) + append(nodes, "flipped")
+    nodes.kill_all()
+    for node in nodes.nodes:
+        with open(os.path.join(nodes.data(node), "journal-0"), "r+b") as file:
+            file.seek(max(file.read().rfind(b"flipped-"), 0))
+            file.write(b"g")
+        verified(nodes, node)
+    start(nodes)
+    equal(records(nodes), sorted(written), "the records")
+
+
+def a_zeroed_journal_is_repaired(nodes):
+    """no tool takes a journal of zeros for sound, and its node gets the records from its peers"""
+    written = records(nodes) + append(nodes, "fourth")
     nodes.kill(1)
     with open(os.path.join(nodes.data(1), "journal-0"), "r+b") as file:
         file.write(bytes(os.fstat(file.fileno()).st_size))
     backup = os.path.join(nodes.directory, "left.backup")
     for command in (["verify"], ["backup", "-o", backup]):
         check("journal-0 is damaged or missing" in nodes.quorate_log(*command, nodes.data(1), status=1), command[0])
-    nodes.start(1, wait=False)
-    wait_for(lambda: "journal-0 is damaged or missing" in nodes.output(1), PATIENCE_S, "the node's refusal")
+    nodes.start(1)
+    nodes.wait_healthy(PATIENCE_S)
+    check("journal-0 is damaged or missing" in nodes.output(1), "the node's report")
+    nodes.kill(2)
+    written += append(nodes, "fifth")
+    equal(records(nodes), sorted(written), "the records")
 
 
 if __name__ == "__main__":
-    tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_zeroed_journal_is_refused],
+    tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_flipped_bit_loses_nothing, a_zeroed_journal_is_repaired],
             lambda: tap.small_cluster(logs=(f"demo:partitions={PARTITIONS}",)))

@@ -373,7 +373,7 @@ def nothing_waits_for_0_3_0():
 
 
 def journals_pass_between_builds():
-    """After kill -9 of all nodes, this build replays the journals of 0.3.0, and 0.3.0 replays those of this build"""
+    """After kill -9 of all nodes, this build replays the journals of 0.3.0, and 0.3.0 takes over after this build has replayed its own"""
     released = released_build(COMMIT_0_3_0)
     with tap.small_cluster(logs=(f"demo:partitions={journal.PARTITIONS}",)) as nodes:
         nodes.build = released
@@ -383,7 +383,10 @@ def journals_pass_between_builds():
             written += journal.append(nodes, word)
             nodes.kill_all()
             check(any("journal" in journal.files_with(nodes, node, f"{word}-".encode()) for node in nodes.nodes), "no journal was used")
-            equal(journal.identity_version(nodes, 1), 3, "the identity's version after a crash")
+            equal(journal.identity_version(nodes, 1), 4 if word == "current" else 3, "the identity's version after a crash")
+            if word == "current":
+                journal.start(nodes)
+                nodes.stop()
             nodes.build = successor
             journal.start(nodes)
             check(sorted(nodes.quorate("read", "demo").stdout.decode().split()) == sorted(written), f"other records after a crash of the {word} build")

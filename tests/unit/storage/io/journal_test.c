@@ -2,9 +2,10 @@
  * The journal over real files, against a model of what each block must hold. Whatever a completed
  * write has stored must be read back, by the ring, by a tool and after a power cut.
  */
-#include "storage/io/journal.h"
+#include "storage/io/internal.h"
 
 #include "consensus/base/prng.h"
+#include "storage/journal/internal.h"
 #include "tests/unit/storage/io/files.h"
 #include "tests/unit/unit.h"
 
@@ -12,6 +13,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <time.h>
 #include <unistd.h>
 
 #define GROUPS 6u
@@ -54,6 +56,14 @@ static struct qr_prng prng;
 static uint32_t last_stamp;
 static unsigned journaled_count;
 static unsigned failed_count;
+
+static qr_ns now(void)
+{
+	struct timespec time;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &time);
+	return (qr_ns)time.tv_sec * 1000000000u + (qr_ns)time.tv_nsec;
+}
 
 static uint32_t draw(uint32_t below)
 {
@@ -146,14 +156,16 @@ static void land(struct flight *flight, bool has_succeeded)
 
 static void note_durable_batches(void)
 {
-	while (durable_end < io->journal.durable.end) {
+	while (durable_end < io->journal->durable.end) {
 		size_t at = durable_end % journal.blocks * QR_BLOCK_BYTES;
-		struct qr_span bytes = {io->journal.memory + at, JOURNAL_BYTES - at};
+		struct qr_span bytes = {io->journal->memory + at, JOURNAL_BYTES - at};
 		struct store_batch batch;
 
 		assert_true(store_batch_decode(bytes, journal.secret, &batch));
-		memcpy(durable_journal + at, bytes.data, batch.size_bytes);
-		durable_end += qr_blocks_for(batch.size_bytes);
+		bytes.size_bytes = batch.size_bytes;
+		durable_end +=
+			store_sectors_wrap(durable_journal + at, bytes,
+					   (struct store_stamp){journal.secret, durable_end});
 	}
 }
 
@@ -173,8 +185,8 @@ static void turn(void)
 }
 
 #define TURN_UNTIL(condition)                                                                      \
-	for (qr_ns end_ns = io_journal_now() + PATIENCE_NS; !(condition); turn()) {                \
-		assert_true(io_journal_now() < end_ns);                                            \
+	for (qr_ns end_ns = now() + PATIENCE_NS; !(condition); turn()) {                           \
+		assert_true(now() < end_ns);                                                       \
 	}
 
 static void drain(void)
@@ -240,8 +252,8 @@ static void open_ring(uint32_t writers_min)
 		.directory = &directory, .depth = DEPTH, .places = GROUPS};
 	int fd;
 
-	journal = (struct store_journal_file){.blocks = STORE_JOURNAL_BLOCKS_MIN,
-					      .writers_min = writers_min};
+	journal = (struct store_journal_file){
+		.blocks = STORE_JOURNAL_BLOCKS_MIN, .writers_min = writers_min, .cores = 1};
 	assert_true(store_journal_open(&directory, 0, &journal));
 	fd = open_beside("journal-0");
 	assert_int_equal(read(fd, durable_journal, JOURNAL_BYTES), JOURNAL_BYTES);
@@ -256,7 +268,7 @@ static void open_ring(uint32_t writers_min)
 static void open_timeless_ring(void)
 {
 	open_ring(1);
-	io->is_ending = true;
+	store_journal_quiesce(io->journal);
 }
 
 static void close_files(void)
@@ -306,7 +318,7 @@ static void tear(int fd, uint64_t offset_bytes, size_t size_bytes, const uint8_t
 
 static void cut_power(void)
 {
-	const struct io_journal state = io->journal;
+	const struct store_journal state = *io->journal;
 	const struct store_op writeback = io->requests[DEPTH].op;
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	uint64_t position = state.durable.end;
@@ -319,7 +331,7 @@ static void cut_power(void)
 	assert_int_equal(flock(fd, LOCK_EX), 0); /* the kernel has ended the ring's writes */
 	(void)close(fd);
 	for (uint32_t b = 0; b < state.batch_count; b++) {
-		const struct io_batch *batch =
+		const struct store_journal_flight *batch =
 			&state.batches[(state.first_batch + b) % STORE_BATCHES_INFLIGHT];
 
 		tear(open_beside("journal-0"), position % journal.blocks * QR_BLOCK_BYTES,
@@ -330,7 +342,7 @@ static void cut_power(void)
 		tear(open_beside("journal-0"),
 		     store_journal_mark_offset(journal.blocks, state.mark), QR_BLOCK_BYTES, NULL);
 	}
-	if (state.writeback.group != IO_NONE)
+	if (state.writeback.group != STORE_JOURNAL_NONE)
 		tear(open_file(&writeback), writeback.offset_bytes, writeback.size_bytes, NULL);
 	for (unsigned f = 0; f < DEPTH; f++) {
 		if (flights[f].is_used)
@@ -344,6 +356,7 @@ static void check_after_the_cut(void)
 
 	assert_int_equal(store_directory_inspect(path, draw(2), &directory, &identity, &problem),
 			 QR_OK);
+	assert_false(directory.has_damaged_journal);
 	check_files(directory.replay);
 	store_directory_close(&directory);
 	assert_int_equal(open_directory(), QR_OK);
@@ -404,7 +417,7 @@ static void step(uint32_t rarity)
 	} else if (choice == 3) {
 		(void)start(group, LOG_BLOCKS, STORE_SLOTS, false);
 	} else if (choice == 4) {
-		io->journal.file.writers_min = draw(4) == 0 ? 100 : 1;
+		io->journal->parameters.writers_min = draw(4) == 0 ? 100 : 1;
 	} else if (choice == 5 && draw(10) == 0) {
 		recreate(group);
 	} else if (draw(8) == 0) {
@@ -478,11 +491,11 @@ static void the_writes_of_one_turn_share_a_batch(void **state)
 		fill(buffers[group], 1, 0);
 	}
 	assert_int_equal(store_io_submit(io, ops, GROUPS), GROUPS);
-	for (qr_ns end_ns = io_journal_now() + PATIENCE_NS; done < GROUPS; (void)sched_yield()) {
-		assert_true(io_journal_now() < end_ns);
+	for (qr_ns end_ns = now() + PATIENCE_NS; done < GROUPS; (void)sched_yield()) {
+		assert_true(now() < end_ns);
 		done += store_io_reap(io, completions, GROUPS);
 	}
-	assert_int_equal(io->journal.head, 1);
+	assert_int_equal(io->journal->head, 1);
 }
 
 static void an_idle_core_leaves_nothing_to_replay(void **state)
@@ -490,7 +503,7 @@ static void an_idle_core_leaves_nothing_to_replay(void **state)
 	(void)state;
 	open_ring(1);
 	write_each(GROUPS);
-	TURN_UNTIL(io->journal.proven.tail >= io->journal.records_end);
+	TURN_UNTIL(io->journal->proven.tail >= io->journal->records_end);
 	check_files(NULL);
 }
 
@@ -498,12 +511,12 @@ static void writes_go_to_their_files_while_the_journal_is_full(void **state)
 {
 	(void)state;
 	open_timeless_ring();
-	io->journal.writeback.group = 0; /* as if a writeback never ended */
+	io->journal->writeback.group = 0; /* as if a writeback never ended */
 	for (uint32_t n = 0; n < STORE_JOURNAL_BLOCKS_MIN + 100; n++) {
 		assert_true(start(n % GROUPS, models[n % GROUPS].tail++, 1, true));
 		drain();
 	}
-	io->journal.writeback.group = IO_NONE;
+	io->journal->writeback.group = STORE_JOURNAL_NONE;
 	assert_in_range(journaled_count, 100, STORE_JOURNAL_BLOCKS_MIN);
 	cut_power();
 	check_after_the_cut();
@@ -517,9 +530,9 @@ static void a_group_leaves_only_when_its_void_record_is_durable(void **state)
 	assert_false(store_io_detach(io, 1));
 	drain();
 	assert_false(store_io_detach(io, 1));
-	assert_int_not_equal(io->groups[1].journal.void_end, 0);
+	assert_int_not_equal(io->journal->groups[1].void_end, 0);
 	TURN_UNTIL(store_io_detach(io, 1));
-	assert_true(io->journal.durable.end > io->journal.void_end);
+	assert_true(io->journal->durable.end > io->journal->void_end);
 }
 
 static uint16_t identity_version(void)
@@ -538,29 +551,81 @@ static void the_identity_has_another_version_until_the_replay(void **state)
 	(void)state;
 	open_ring(1);
 	write_each(GROUPS);
-	assert_int_equal(identity_version(), 3);
+	assert_int_equal(identity_version(), 4);
 	cut_power();
 	check_after_the_cut();
 	assert_int_equal(identity_version(), 1);
 }
 
-static void damage_batch(uint64_t position)
+static void zero_sectors(uint64_t position, size_t count)
 {
+	static const uint8_t zeros[QR_BLOCK_BYTES];
 	int fd = open_beside("journal-0");
 
-	assert_int_equal(pwrite(fd, "flip", 4, (off_t)position * QR_BLOCK_BYTES), 4);
+	assert_int_equal(pwrite(fd, zeros, count * SECTOR_BYTES, (off_t)position * QR_BLOCK_BYTES),
+			 count * SECTOR_BYTES);
 	(void)close(fd);
 }
 
-static void expect_damage(void)
+static void damage_batch(uint64_t position)
+{
+	zero_sectors(position, STORE_BLOCK_SECTORS);
+}
+
+/** A tool finds these losses for group 0 and for the others, and then a node starts. */
+static void expect_damage(enum store_loss first, enum store_loss others)
 {
 	struct store_identity identity;
 
-	assert_int_equal(open_directory(), QR_CORRUPT);
-	assert_non_null(strstr(problem.text, "journal-0 is damaged or missing"));
 	assert_int_equal(store_directory_inspect(path, false, &directory, &identity, &problem),
 			 QR_OK);
 	assert_true(directory.has_damaged_journal);
+	for (qr_group group = 0; group < GROUPS; group++)
+		assert_int_equal(store_replay_loss(directory.replay, group),
+				 group == 0 ? first : others);
+	store_directory_close(&directory);
+	problem.text[0] = 0;
+	assert_int_equal(open_directory(), QR_OK);
+	assert_non_null(strstr(problem.text, "journal-0 is damaged or missing"));
+	assert_int_equal(open_beside("journal-0"), -1);
+}
+
+static void one_damaged_sector_loses_nothing(void **state)
+{
+	(void)state;
+	open_timeless_ring();
+	write_each(1);
+	cut_power();
+	zero_sectors(0, 1);
+	check_after_the_cut();
+	assert_true(directory.has_repaired_journal);
+}
+
+static void a_loss_is_noted_in_both_slots(void **state)
+{
+	struct store_slot slot = {
+		.serial = 1, .node = 1, .geometry = {16, 16}, .state = {.term = 3, .vote = 2}};
+	const struct store_op op = describe(0, LOG_BLOCKS, 1, true);
+	uint8_t bytes[STORE_SLOT_BYTES];
+	int fd;
+
+	(void)state;
+	open_timeless_ring();
+	write_each(1);
+	write_each(1);
+	cut_power();
+	fd = open_file(&op);
+	store_slot_encode(bytes, &slot);
+	assert_int_equal(pwrite(fd, bytes, sizeof(bytes), 0), sizeof(bytes));
+	damage_batch(0);
+	expect_damage(STORE_LOSS_ENTRIES, STORE_LOSS_NONE);
+	for (unsigned s = 0; s < STORE_SLOTS; s++) {
+		assert_int_equal(read(fd, bytes, sizeof(bytes)), sizeof(bytes));
+		assert_int_equal(store_slot_decode(bytes, &slot), QR_OK);
+		assert_int_equal(slot.state.doubt.term, 3);
+		assert_int_equal(slot.state.vote, 2);
+	}
+	(void)close(fd);
 }
 
 static void a_damaged_batch_is_not_taken_for_the_end(void **state)
@@ -571,9 +636,9 @@ static void a_damaged_batch_is_not_taken_for_the_end(void **state)
 		write_each(1);
 	cut_power();
 	damage_batch(1);
-	expect_damage();
+	expect_damage(STORE_LOSS_ENTRIES, STORE_LOSS_NONE);
 	models[0].stamps[1] = UNKNOWN;
-	check_files(directory.replay);
+	check_files(NULL);
 }
 
 static void damage_to_the_newest_batches_is_not_taken_for_the_end(void **state)
@@ -582,11 +647,11 @@ static void damage_to_the_newest_batches_is_not_taken_for_the_end(void **state)
 	open_timeless_ring();
 	for (unsigned n = 0; n < 4; n++)
 		write_each(1);
-	TURN_UNTIL(io->journal.marked == 3 && !io->journal.is_marking);
+	TURN_UNTIL(io->journal->marked == 3 && !io->journal->is_marking);
 	cut_power();
 	damage_batch(2);
 	damage_batch(3);
-	expect_damage();
+	expect_damage(STORE_LOSS_VOTES, STORE_LOSS_VOTES);
 }
 
 static void a_journal_without_marks_is_damaged(void **state)
@@ -594,8 +659,9 @@ static void a_journal_without_marks_is_damaged(void **state)
 	(void)state;
 	open_ring(1);
 	cut_power();
-	damage_batch(store_journal_mark_offset(journal.blocks, 0) / QR_BLOCK_BYTES);
-	expect_damage();
+	for (uint32_t mark = 0; mark < STORE_JOURNAL_MARKS; mark++)
+		damage_batch(store_journal_mark_offset(journal.blocks, mark) / QR_BLOCK_BYTES);
+	expect_damage(STORE_LOSS_VOTES, STORE_LOSS_VOTES);
 }
 
 static void a_file_of_another_size_is_replaced_if_it_does_not_count(void **state)
@@ -619,7 +685,7 @@ static void a_missing_journal_is_not_taken_for_an_empty_one(void **state)
 	cut_power();
 	assert_int_equal(unlinkat(folder, "journal-0", 0), 0);
 	(void)close(folder);
-	expect_damage();
+	expect_damage(STORE_LOSS_VOTES, STORE_LOSS_VOTES);
 }
 
 static void a_damaged_last_batch_brings_no_older_vote_back(void **state)
@@ -630,13 +696,14 @@ static void a_damaged_last_batch_brings_no_older_vote_back(void **state)
 	open_timeless_ring();
 	assert_true(start(0, LOG_BLOCKS, 1, true));
 	drain();
-	io->journal.file.writers_min = 100;
+	io->journal->parameters.writers_min = 100;
 	assert_true(start(0, LOG_BLOCKS, 1, true));
 	drain();
-	last = io->journal.head - 1;
+	last = io->journal->head - 1;
 	cut_power();
 	damage_batch(last);
-	check_after_the_cut();
+	expect_damage(STORE_LOSS_ENTRIES, STORE_LOSS_ENTRIES);
+	check_files(NULL);
 }
 
 static void a_failed_batch_fails_its_writes_and_keeps_earlier_ones(void **state)
@@ -669,6 +736,8 @@ int main(void)
 		TEST(writes_go_to_their_files_while_the_journal_is_full),
 		TEST(a_group_leaves_only_when_its_void_record_is_durable),
 		TEST(the_identity_has_another_version_until_the_replay),
+		TEST(one_damaged_sector_loses_nothing),
+		TEST(a_loss_is_noted_in_both_slots),
 		TEST(a_damaged_batch_is_not_taken_for_the_end),
 		TEST(damage_to_the_newest_batches_is_not_taken_for_the_end),
 		TEST(a_journal_without_marks_is_damaged),

@@ -1,0 +1,122 @@
+/* What the journal's writer (journal.c) and its writeback (writeback.c) share. */
+#ifndef QR_STORE_JOURNAL_INTERNAL_H
+#define QR_STORE_JOURNAL_INTERNAL_H
+
+#include "storage/format/sectors.h"
+#include "storage/format/slot.h"
+#include "storage/journal/journal.h"
+
+#define STORE_JOURNAL_NONE UINT32_MAX
+#define STORE_WRITEBACK_BLOCKS 64u /* of one write */
+
+struct store_journal_request {
+	const struct store_op *op;
+	uint32_t place;
+	uint32_t next;
+	enum qr_error result;
+};
+
+/** First in, first out, through store_journal_request.next. */
+struct store_journal_list {
+	uint32_t head;
+	uint32_t tail;
+};
+
+/** A group's records in the journal. Positions are the journal's; blocks are op_start's. */
+struct store_journal_group {
+	qr_group group;
+	uint32_t dirty;	      /* records that are not yet durable in their files */
+	uint32_t newest;      /* the byte offset of the last one */
+	uint64_t first;	      /* no dirty record lies before this position, */
+	uint64_t low;	      /* or is for a block below this one */
+	uint64_t high;	      /* one past the highest block of the replayable records */
+	uint64_t records_end; /* one past the position of the last record; 0: none */
+	uint64_t void_end;    /* the same for a VOID record after that one */
+	qr_ns since_ns;	      /* when it became dirty */
+	uint64_t period;      /* in which it last wrote */
+	uint32_t waiters;     /* its requests in `waiting` */
+	uint32_t direct_left; /* not 0: its writes go straight to their files */
+};
+
+/** All batches before `end` are on stable media, and the last of them has this tail. */
+struct store_journal_prefix {
+	uint64_t end;
+	uint64_t tail;
+};
+
+struct store_journal_flight {
+	struct store_journal_list requests;
+	uint32_t blocks;
+	uint64_t tail;
+	struct store_journal_prefix durable; /* of the journal, when the batch was sealed */
+	bool is_done;
+};
+
+struct store_writeback {
+	uint32_t group; /* position in `groups`; STORE_JOURNAL_NONE: none is under way */
+	uint32_t count; /* of the group's records that it covers */
+	uint32_t records_left;
+	uint32_t next; /* the byte offset of the newest record that is left */
+	uint32_t slots
+		[STORE_SLOTS]; /* the same for the newest record of each slot; STORE_JOURNAL_NONE */
+	uint64_t head;	       /* of the journal, when it began */
+	uint64_t high;	       /* of the group, when it began */
+	uint8_t *run;	       /* STORE_WRITEBACK_BLOCKS */
+	qr_ns due_ns;
+	struct store_op op;
+	bool has_op; /* which the caller has not polled yet */
+};
+
+struct store_journal {
+	struct store_journal_parameters parameters;
+	struct store_journal_request *requests;
+	struct store_journal_group *groups; /* by place */
+	uint32_t places_used;		    /* no place from here on has ever had a record */
+	uint8_t *memory;		/* each batch at its offset in the file, without sectors */
+	uint8_t *sectors;		/* of the batches in flight, and of a mark */
+	uint64_t head;			/* the position of the open batch */
+	struct store_batch header;	/* of the open batch */
+	struct store_journal_list open; /* its requests */
+	struct store_journal_flight batches[STORE_BATCHES_INFLIGHT];
+	uint32_t first_batch;
+	uint32_t batch_count;
+	struct store_journal_prefix durable;
+	struct store_journal_prefix
+		proven;	      /* a later durable batch says that this prefix is durable */
+	uint64_t records_end; /* the highest of all groups */
+	uint64_t void_end;    /* the highest of all groups */
+	uint64_t vote_end;    /* one past the position of the last vote */
+	qr_ns sealed_ns;      /* of the newest batch */
+	uint64_t marked;      /* what the newest mark says */
+	qr_ns marked_ns;
+	uint32_t mark; /* the place of the newest mark */
+	bool is_marking;
+	uint32_t oldest; /* the dirty group with the lowest `first`; STORE_JOURNAL_NONE */
+	struct store_journal_list waiting;
+	struct store_journal_list votes;     /* durable, and waiting for their echo */
+	struct store_journal_list issued;    /* until the caller polls them */
+	struct store_journal_list completed; /* likewise */
+	bool is_quiet;
+	bool has_progressed; /* since the waiting requests were last tried */
+	bool has_failed;
+	uint64_t period;
+	uint32_t writers;	 /* groups that have written in this period, */
+	uint32_t writers_before; /* and in the one before */
+	struct store_writeback writeback;
+};
+
+/** No dirty record lies before this position. */
+static inline uint64_t store_journal_tail(const struct store_journal *journal)
+{
+	return journal->oldest != STORE_JOURNAL_NONE ? journal->groups[journal->oldest].first
+						     : journal->head;
+}
+
+/** Write a dirty group's records to its files, unless another group's are being written. */
+void store_writeback_begin(struct store_journal *journal, uint32_t number);
+/** When the oldest dirty group's writeback is due; UINT64_MAX: never. */
+qr_ns store_writeback_deadline(const struct store_journal *journal);
+bool store_writeback_poll(struct store_journal *journal, qr_ns now_ns,
+			  struct store_journal_effect *ret_effect);
+
+#endif

@@ -1,0 +1,504 @@
+/*
+ * Group commit across the groups of a core. While many groups write, their small writes become
+ * records of one journal, and complete when a batch of records is durable. The records go to their
+ * own files later, a group at a time (writeback.c). After a crash, the next start does that
+ * (replay.c). The engine notices none of this: operations mean what engine/op.h says.
+ *
+ * The journal's memory has the layout of its file, and a record stays there until it has been
+ * written back. A write that finds no room goes straight to its file.
+ *
+ * A group is *dirty* while some of its records are not yet durable in their files. It is
+ * *replayable* while a replay would write some of its records. Invariants:
+ *
+ * - A group's replayable records for segments ascend, and never overlap.
+ * - A read waits while a dirty record may lie in its range.
+ * - Anything else that a replay could undo waits until the group is not replayable. A VOID record
+ *   brings that about once the group is clean.
+ *
+ * A VOID record or a tail counts only once a later batch proves that it was durable, and a vote
+ * completes only with its echo in the next batch. So one damaged batch can neither lose a vote, nor
+ * make a replay put old records over newer writes.
+ *
+ * After a write of the journal or of its records has failed, all operations of a replayable group
+ * fail, except for reads of what is in its files. Its records stay for the next start.
+ */
+#include "storage/journal/internal.h"
+
+#include "consensus/base/assert.h"
+
+#define WRITE_BLOCKS_MAX 4u /* larger writes would gain less than their second copy costs */
+#define DIRECT_WRITES 8u    /* small writes that follow a large one straight to the files */
+#define FLIGHT_BYTES ((size_t)STORE_BATCH_BLOCKS_MAX * QR_BLOCK_BYTES)
+#define MARK_NUMBER STORE_BATCHES_INFLIGHT /* follows the numbers of the batches */
+#define ECHO_NS 100000000u    /* without records, until an empty batch echoes the last ones */
+#define MARK_NS 20000000u     /* at least, between two marks */
+#define PERIOD_NS 1000000000u /* in which writing groups are counted */
+
+struct store_journal *store_journal_create(struct qr_arena *arena,
+					   const struct store_journal_parameters *parameters)
+{
+	const struct store_journal_list empty = {STORE_JOURNAL_NONE, STORE_JOURNAL_NONE};
+	struct store_journal *journal = qr_arena_take(arena, sizeof(*journal), sizeof(uint64_t));
+	struct store_journal fresh = {.parameters = *parameters,
+				      .header = {.size_bytes = STORE_BATCH_HEADER_BYTES,
+						 .records_at = STORE_BATCH_HEADER_BYTES},
+				      .oldest = STORE_JOURNAL_NONE,
+				      .writeback.group = STORE_JOURNAL_NONE};
+
+	fresh.open = fresh.waiting = fresh.votes = fresh.issued = fresh.completed = empty;
+	fresh.requests = qr_arena_take(arena, parameters->requests * sizeof(*fresh.requests),
+				       sizeof(uint64_t));
+	fresh.groups =
+		qr_arena_take(arena, parameters->places * sizeof(*fresh.groups), sizeof(uint64_t));
+	fresh.memory = qr_arena_take(arena, store_journal_mark_offset(parameters->blocks, 0),
+				     QR_BLOCK_BYTES);
+	fresh.sectors =
+		qr_arena_take(arena, MARK_NUMBER * FLIGHT_BYTES + QR_BLOCK_BYTES, QR_BLOCK_BYTES);
+	fresh.writeback.run = qr_arena_take(arena, (size_t)STORE_WRITEBACK_BLOCKS * QR_BLOCK_BYTES,
+					    QR_BLOCK_BYTES);
+	if (journal != NULL)
+		*journal = fresh;
+	return journal;
+}
+
+void store_journal_quiesce(struct store_journal *journal)
+{
+	journal->is_quiet = true;
+}
+
+/* ---- requests ---- */
+
+static void push(struct store_journal *journal, struct store_journal_list *list, uint32_t request)
+{
+	journal->requests[request].next = STORE_JOURNAL_NONE;
+	if (list->head == STORE_JOURNAL_NONE) {
+		list->head = request;
+	} else {
+		journal->requests[list->tail].next = request;
+	}
+	list->tail = request;
+}
+
+static bool pop(const struct store_journal *journal, struct store_journal_list *list,
+		uint32_t *ret_request)
+{
+	if (list->head == STORE_JOURNAL_NONE)
+		return false;
+	*ret_request = list->head;
+	list->head = journal->requests[list->head].next;
+	return true;
+}
+
+static void complete(struct store_journal *journal, uint32_t request)
+{
+	journal->requests[request].result = journal->has_failed ? QR_IO : QR_OK;
+	push(journal, &journal->completed, request);
+}
+
+static void complete_all(struct store_journal *journal, struct store_journal_list *list)
+{
+	for (uint32_t request; pop(journal, list, &request);)
+		complete(journal, request);
+}
+
+/* ---- batches ---- */
+
+static uint32_t open_offset(const struct store_journal *journal)
+{
+	return (uint32_t)(journal->head % journal->parameters.blocks) * QR_BLOCK_BYTES;
+}
+
+static bool has_room_for_batch(const struct store_journal *journal)
+{
+	return journal->head + STORE_BATCH_BLOCKS_MAX + STORE_JOURNAL_MARGIN_BLOCKS <=
+	       store_journal_tail(journal) + journal->parameters.blocks;
+}
+
+static bool has_room(const struct store_journal *journal, uint32_t blocks)
+{
+	return journal->header.size_bytes + (blocks + 1) * STORE_RECORD_HEADER_BYTES +
+			       blocks * QR_BLOCK_BYTES <=
+		       STORE_BATCH_BYTES_MAX &&
+	       has_room_for_batch(journal);
+}
+
+/** @return the record's offset in the journal. */
+static uint32_t put_record(struct store_journal *journal, const struct store_record *record)
+{
+	uint32_t offset = open_offset(journal) + journal->header.size_bytes;
+
+	journal->header.size_bytes += store_record_encode(journal->memory + offset, record);
+	return offset;
+}
+
+/**
+ * When the open batch is due. An empty batch echoes the previous one, proves a VOID record, or
+ * proves that all groups are clean and a replay has no work.
+ */
+static qr_ns batch_deadline(const struct store_journal *journal)
+{
+	const struct store_batch *header = &journal->header;
+
+	if (journal->has_failed || journal->batch_count == STORE_BATCHES_INFLIGHT)
+		return UINT64_MAX;
+	if (header->size_bytes > header->records_at)
+		return 0;
+	if (!has_room_for_batch(journal))
+		return UINT64_MAX;
+	if (journal->vote_end > journal->head - header->previous_blocks ||
+	    !has_room(journal, WRITE_BLOCKS_MAX))
+		return 0;
+	if (journal->batch_count != 0)
+		return UINT64_MAX;
+	if (journal->void_end > journal->proven.end ||
+	    (journal->oldest == STORE_JOURNAL_NONE && journal->records_end > journal->proven.tail))
+		return 0;
+	return header->records_at > STORE_BATCH_HEADER_BYTES && !journal->is_quiet
+		       ? journal->sealed_ns + ECHO_NS
+		       : UINT64_MAX;
+}
+
+static struct store_journal_effect write_out(const struct store_journal *journal, uint32_t number,
+					     size_t offset, uint32_t blocks)
+{
+	return (struct store_journal_effect){
+		.kind = STORE_JOURNAL_WRITE,
+		.number = number,
+		.op = {.kind = STORE_OP_WRITE,
+		       .offset_bytes = offset,
+		       .data = journal->sectors + number * FLIGHT_BYTES,
+		       .size_bytes = blocks * QR_BLOCK_BYTES,
+		       .blocks = blocks}};
+}
+
+/** The ring's margin has room for the echo, even if the new batch must wait. */
+static void open_next_batch(struct store_journal *journal, uint32_t blocks)
+{
+	struct store_batch *header = &journal->header;
+	struct qr_reader records =
+		store_batch_records(journal->memory + open_offset(journal), header);
+	uint8_t *echo;
+
+	journal->head += blocks;
+	journal->open.head = STORE_JOURNAL_NONE;
+	echo = journal->memory + open_offset(journal) + STORE_BATCH_HEADER_BYTES;
+	header->previous_blocks = blocks;
+	header->previous_records_at = header->records_at;
+	header->records_at = STORE_BATCH_HEADER_BYTES + store_echo_encode(echo, records);
+	header->size_bytes = header->records_at;
+	header->critical_end =
+		journal->vote_end > journal->void_end ? journal->vote_end : journal->void_end;
+}
+
+static struct store_journal_effect write_batch(struct store_journal *journal, qr_ns now_ns)
+{
+	uint32_t number = (journal->first_batch + journal->batch_count) % STORE_BATCHES_INFLIGHT;
+	const struct store_stamp stamp = {journal->parameters.secret, journal->head};
+	struct store_batch *header = &journal->header;
+	uint32_t offset = open_offset(journal);
+	uint32_t blocks;
+
+	header->position = journal->head;
+	header->tail = store_journal_tail(journal);
+	header->durable = journal->durable.end;
+	store_batch_seal(journal->memory + offset, header, stamp.secret);
+	blocks = store_sectors_wrap(journal->sectors + number * FLIGHT_BYTES,
+				    (struct qr_span){journal->memory + offset, header->size_bytes},
+				    stamp);
+	journal->batches[number] = (struct store_journal_flight){.requests = journal->open,
+								 .blocks = blocks,
+								 .tail = header->tail,
+								 .durable = journal->durable};
+	journal->batch_count++;
+	journal->sealed_ns = now_ns;
+	open_next_batch(journal, blocks);
+	return write_out(journal, number, offset, blocks);
+}
+
+static void retire_batch(struct store_journal *journal)
+{
+	struct store_journal_flight *batch = &journal->batches[journal->first_batch];
+
+	if (!journal->has_failed) {
+		journal->durable.end += batch->blocks;
+		journal->durable.tail = batch->tail;
+		journal->proven = batch->durable;
+	}
+	complete_all(journal, &journal->votes);
+	for (uint32_t request; pop(journal, &batch->requests, &request);) {
+		if (journal->requests[request].op->is_vote) {
+			push(journal, &journal->votes, request);
+		} else {
+			complete(journal, request);
+		}
+	}
+	journal->first_batch = (journal->first_batch + 1) % STORE_BATCHES_INFLIGHT;
+	journal->batch_count--;
+}
+
+void store_journal_written(struct store_journal *journal, uint32_t number, uint32_t written_bytes)
+{
+	journal->has_progressed = true;
+	if (number == MARK_NUMBER) {
+		journal->is_marking = false;
+		journal->has_failed |= written_bytes != QR_BLOCK_BYTES;
+		return;
+	}
+	journal->batches[number].is_done = true;
+	journal->has_failed |= written_bytes != journal->batches[number].blocks * QR_BLOCK_BYTES;
+	/* Batches count in order: a later one is durable only behind all earlier ones. */
+	while (journal->batch_count != 0 && journal->batches[journal->first_batch].is_done)
+		retire_batch(journal);
+}
+
+static qr_ns mark_deadline(const struct store_journal *journal)
+{
+	if (journal->has_failed || journal->is_marking || journal->marked == journal->proven.end)
+		return UINT64_MAX;
+	return journal->marked_ns + MARK_NS;
+}
+
+/**
+ * Marks lie apart from the newest batches, and tell a write that the disk has lost from a torn one.
+ * They take turns, so a crash tears only one.
+ */
+static struct store_journal_effect write_mark(struct store_journal *journal, qr_ns now_ns)
+{
+	journal->is_marking = true;
+	journal->marked = journal->proven.end;
+	journal->marked_ns = now_ns;
+	journal->mark = (journal->mark + 1) % STORE_JOURNAL_MARKS;
+	store_sectors_mark(journal->sectors + MARK_NUMBER * FLIGHT_BYTES,
+			   (struct store_stamp){journal->parameters.secret, journal->marked});
+	return write_out(journal, MARK_NUMBER,
+			 store_journal_mark_offset(journal->parameters.blocks, journal->mark), 1);
+}
+
+/* ---- a group's records ---- */
+
+/** Blocks of all of a group's segments, in one order. */
+static uint64_t op_start(const struct store_op *op)
+{
+	return op->segment * (STORE_SEGMENT_BLOCKS_MAX + 1) + op->offset_bytes / QR_BLOCK_BYTES;
+}
+
+static uint64_t op_end(const struct store_op *op)
+{
+	return op_start(op) + op->size_bytes / QR_BLOCK_BYTES;
+}
+
+static bool is_replayable(const struct store_journal *journal,
+			  const struct store_journal_group *group)
+{
+	return group->records_end > journal->proven.tail &&
+	       (group->void_end == 0 || group->void_end > journal->proven.end);
+}
+
+/** True if enough groups have written in this period or the last one. */
+static bool count_writer(struct store_journal *journal, struct store_journal_group *group,
+			 qr_ns now_ns)
+{
+	uint64_t period = now_ns / PERIOD_NS + 1;
+
+	if (period != journal->period) {
+		journal->writers_before = period == journal->period + 1 ? journal->writers : 0;
+		journal->writers = 0;
+		journal->period = period;
+	}
+	journal->writers += group->period != period;
+	group->period = period;
+	return journal->writers >= journal->parameters.writers_min ||
+	       journal->writers_before >= journal->parameters.writers_min;
+}
+
+static void put_write(struct store_journal *journal, uint32_t number, qr_ns now_ns)
+{
+	const struct store_journal_request *request = &journal->requests[number];
+	struct store_journal_group *group = &journal->groups[request->place];
+	const struct store_op *op = request->op;
+	bool is_slot = op->kind == STORE_OP_WRITE_SLOT;
+	struct store_record record = {.kind = is_slot ? STORE_RECORD_SLOT : STORE_RECORD_SEGMENT,
+				      .group = op->group,
+				      .segment = op->segment,
+				      .block = (uint32_t)(op->offset_bytes / QR_BLOCK_BYTES)};
+
+	if (!is_replayable(journal, group))
+		group->high = 0;
+	if (group->dirty == 0) {
+		group->first = journal->head;
+		group->since_ns = now_ns;
+		group->low = UINT64_MAX;
+	}
+	if (journal->oldest == STORE_JOURNAL_NONE)
+		journal->oldest = request->place;
+	if (!is_slot) {
+		group->low = group->low < op_start(op) ? group->low : op_start(op);
+		group->high = op_end(op);
+	}
+	for (uint32_t at = 0; at < op->size_bytes; at += QR_BLOCK_BYTES, record.block++) {
+		record.previous = group->newest;
+		record.bytes = store_record_trim(op->data + at);
+		group->newest = put_record(journal, &record);
+		group->dirty++;
+	}
+	journal->records_end = group->records_end = journal->head + 1;
+	group->void_end = 0;
+	group->group = op->group;
+	if (op->is_vote)
+		journal->vote_end = journal->records_end;
+	if (journal->places_used <= request->place)
+		journal->places_used = request->place + 1;
+	push(journal, &journal->open, number);
+}
+
+/** Take the next step towards a group that is not replayable. */
+static void withdraw(struct store_journal *journal, uint32_t number)
+{
+	struct store_journal_group *group = &journal->groups[number];
+
+	if (group->dirty != 0) {
+		store_writeback_begin(journal, number);
+	} else if (group->void_end == 0 && has_room(journal, 0)) {
+		(void)put_record(journal, &(struct store_record){.kind = STORE_RECORD_VOID,
+								 .group = group->group});
+		journal->void_end = group->void_end = journal->head + 1;
+	}
+}
+
+bool store_journal_release(struct store_journal *journal, uint32_t place)
+{
+	if (!is_replayable(journal, &journal->groups[place])) {
+		journal->groups[place] = (struct store_journal_group){0};
+		return true;
+	}
+	if (!journal->has_failed)
+		withdraw(journal, place);
+	return false;
+}
+
+/* ---- operations ---- */
+
+static bool is_read(enum store_op_kind kind)
+{
+	return kind == STORE_OP_READ || kind == STORE_OP_READ_SLOTS ||
+	       kind == STORE_OP_READ_SNAPSHOT;
+}
+
+/** True if the operation may not go to its file yet. */
+static bool conflicts(const struct store_journal *journal, const struct store_journal_group *group,
+		      const struct store_op *op)
+{
+	if (op->kind == STORE_OP_READ)
+		return group->dirty != 0 && op_end(op) > group->low;
+	if (is_read(op->kind))
+		return group->dirty != 0 && op->kind == STORE_OP_READ_SLOTS;
+	if (op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_LAZY ||
+	    op->kind == STORE_OP_FILL || op->kind == STORE_OP_FREE)
+		return is_replayable(journal, group) && op_start(op) < group->high;
+	return is_replayable(journal, group);
+}
+
+/**
+ * A group with waiting operations gets no new records, or it might never become clean.
+ *
+ * Neither does a group that has lately made a large write. Its small writes would lie scattered
+ * between large ones, and writing them back one by one takes seconds on a saturated disk. While
+ * it is dirty, its slots still go to the journal, so votes need not wait.
+ */
+static bool may_take(struct store_journal *journal, struct store_journal_group *group,
+		     const struct store_op *op, qr_ns now_ns)
+{
+	uint32_t blocks = op->size_bytes / QR_BLOCK_BYTES;
+	bool is_slot = op->kind == STORE_OP_WRITE_SLOT;
+
+	if (op->kind != STORE_OP_WRITE && !is_slot)
+		return false;
+	if (blocks > WRITE_BLOCKS_MAX) {
+		group->direct_left = DIRECT_WRITES + 1;
+	} else if (group->direct_left != 0) {
+		group->direct_left--;
+	}
+	if (!count_writer(journal, group, now_ns) || group->waiters != 0 ||
+	    (group->direct_left != 0 && !(is_slot && group->dirty != 0)))
+		return false;
+	return has_room(journal, blocks) && (is_slot || !conflicts(journal, group, op));
+}
+
+bool store_journal_take(struct store_journal *journal, uint32_t request, uint32_t place,
+			const struct store_op *op, qr_ns now_ns)
+{
+	struct store_journal_group *group = &journal->groups[place];
+
+	QR_ASSERT(request < journal->parameters.requests && place < journal->parameters.places);
+	journal->requests[request] = (struct store_journal_request){.op = op, .place = place};
+	if (journal->has_failed) {
+		if (is_read(op->kind) ? !conflicts(journal, group, op)
+				      : !is_replayable(journal, group))
+			return false;
+		complete(journal, request);
+		return true;
+	}
+	if (may_take(journal, group, op, now_ns)) {
+		put_write(journal, request, now_ns);
+		return true;
+	}
+	if (!conflicts(journal, group, op))
+		return false;
+	group->waiters++;
+	push(journal, &journal->waiting, request);
+	withdraw(journal, place);
+	return true;
+}
+
+static void retry_waiting(struct store_journal *journal, qr_ns now_ns)
+{
+	struct store_journal_list waiting = journal->waiting;
+
+	journal->has_progressed = false;
+	journal->waiting.head = STORE_JOURNAL_NONE;
+	for (uint32_t number; pop(journal, &waiting, &number);) {
+		struct store_journal_request request = journal->requests[number];
+
+		journal->groups[request.place].waiters--;
+		if (!store_journal_take(journal, number, request.place, request.op, now_ns))
+			push(journal, &journal->issued, number);
+	}
+}
+
+bool store_journal_poll(struct store_journal *journal, qr_ns now_ns,
+			struct store_journal_effect *ret_effect)
+{
+	uint32_t request;
+
+	if (journal->has_progressed)
+		retry_waiting(journal, now_ns);
+	if (journal->has_failed) {
+		complete_all(journal, &journal->open);
+		complete_all(journal, &journal->votes);
+	}
+	if (pop(journal, &journal->completed, &request)) {
+		*ret_effect =
+			(struct store_journal_effect){.kind = STORE_JOURNAL_COMPLETE,
+						      .number = request,
+						      .result = journal->requests[request].result};
+	} else if (pop(journal, &journal->issued, &request)) {
+		*ret_effect = (struct store_journal_effect){.kind = STORE_JOURNAL_ISSUE,
+							    .number = request};
+	} else if (batch_deadline(journal) <= now_ns) {
+		*ret_effect = write_batch(journal, now_ns);
+	} else if (mark_deadline(journal) <= now_ns) {
+		*ret_effect = write_mark(journal, now_ns);
+	} else {
+		return store_writeback_poll(journal, now_ns, ret_effect);
+	}
+	return true;
+}
+
+qr_ns store_journal_deadline(const struct store_journal *journal)
+{
+	qr_ns due_ns = store_writeback_deadline(journal);
+
+	if (batch_deadline(journal) < due_ns)
+		due_ns = batch_deadline(journal);
+	return mark_deadline(journal) < due_ns ? mark_deadline(journal) : due_ns;
+}
