@@ -93,6 +93,8 @@ dpdk_dep = declare_dependency(
 )
 
 subdir('consensus')
+subdir('dataplane/partition') # quorate-log needs these two lists of sources
+subdir('dataplane/cut')
 subdir('storage')
 subdir('dataplane')
 subdir('control')

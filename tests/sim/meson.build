@@ -11,6 +11,7 @@ sim_sources = files(
   'client.c',
   'committed.c',
   'control.c',
+  'cuts.c',
   'disk.c',
   'disk_rules.c',
   'faults.c',
@@ -49,13 +50,13 @@ sim_git_source = vcs_tag(
   output: 'git.c',
 )
 
-sim_world = static_library('sim-world', sim_sources, files('../unit/control/requests.c'), registry_rig,
+sim_world = static_library('sim-world', sim_sources, files('../unit/control/requests.c'), registry_rig, cut_rig,
   include_directories: qr_include,
   implicit_include_directories: false,
-  dependencies: [qr_node_dep, qr_client_dep, check_models_dep, ctl_state_dep, ctl_registry_dep],
+  dependencies: [qr_node_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep],
 )
 sim_world_dep = declare_dependency(link_with: sim_world,
-  dependencies: [qr_node_dep, qr_client_dep, check_models_dep, ctl_state_dep, ctl_registry_dep])
+  dependencies: [qr_node_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep])
 
 quorate_sim_exe = executable('quorate-sim', files('main.c'), sim_git_source,
   include_directories: qr_include,

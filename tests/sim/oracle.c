@@ -6,6 +6,7 @@
 
 #include "dataplane/node/lookup.h"
 #include "storage/engine/internal.h"
+#include "tests/sim/cuts.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/verdicts.h"
 #include "tests/sim/world.h"
@@ -29,6 +30,7 @@ void sim_oracle_fini(struct sim_oracle *oracle)
 	sim_free(oracle->records);
 	sim_free(oracle->transactions);
 	sim_free(oracle->entry);
+	sim_cuts_clear();
 }
 
 /* ---- after a turn ---- */

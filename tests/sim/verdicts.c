@@ -7,6 +7,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/node/state.h"
+#include "tests/sim/cuts.h"
 #include "tests/sim/memory.h"
 
 #include <inttypes.h>
@@ -287,6 +288,7 @@ void sim_verdicts_entry(struct sim_world *world, qr_group group, struct sim_entr
 {
 	struct sim_log *log = &world->oracle.logs[group];
 
+	sim_cuts_entry(world, group, entry);
 	while (log->visible_end < log->record_count &&
 	       fate_at(world, group, log->visible_end) >= SIM_FATE_COMMITTED)
 		log->visible_end++;
@@ -348,6 +350,15 @@ static const struct dp_transactions *table_of(const struct sim_world *world, qr_
 	return &sim_node_group(&world->nodes[node], group)->partition->transactions;
 }
 
+static void audit_cuts(struct sim_world *world)
+{
+	for (uint32_t number = 1; number <= world->oracle.transaction_count; number++) {
+		if (is_exempt(world, sim_verdicts_get(world, number)))
+			return;
+	}
+	sim_cuts_audit(world);
+}
+
 void sim_verdicts_audit(struct sim_world *world)
 {
 	for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
@@ -371,4 +382,5 @@ void sim_verdicts_audit(struct sim_world *world)
 			}
 		}
 	}
+	audit_cuts(world);
 }
