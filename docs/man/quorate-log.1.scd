@@ -71,6 +71,10 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 *--members*=_N_,...
 	*restore*: make these nodes the only members of logs that have lost their majority.
 
+*--cut*=*whole*|*partial*|*none*
+	*restore* cuts the ends of the logs so that every transaction is whole, and stops if that is impossible or loses much. *whole* allows any loss,
+	*partial* accepts the transactions that stay torn, and *none* keeps every entry.
+
 *--check*
 	*restore*: check the backup and list its contents, but write nothing.
 

@@ -905,6 +905,10 @@ not replace a single lost node from a backup. Start it with an empty directory, 
 	logs that have lost their majority permanently (_/usr/share/doc/quorate/operations/lost-majority.md_). With this option, or with several backups, the command reads each
 	backup twice, so none can come from standard input.
 
+*--cut*=*whole*|*partial*|*none*
+	The command cuts the ends of the logs so that every transaction is whole, and stops if that is impossible or loses much. *whole* allows any loss,
+	*partial* accepts the transactions that stay torn, and *none* keeps every entry.
+
 *--check*
 	Only check that the backup is complete and intact, and list its contents.
 

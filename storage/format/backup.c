@@ -24,6 +24,9 @@
 #define CLUSTER_AT 16
 #define FIELDS_AT 24
 
+/* Only the blocks that need it have this version, so older releases read all other backups. */
+#define VERSION_ROUNDS 2
+
 static uint8_t *begin(uint8_t *block, uint32_t magic, uint64_t cluster, qr_group group)
 {
 	memset(block, 0, STORE_BACKUP_BLOCK_BYTES);
@@ -77,6 +80,10 @@ void store_backup_group_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	store_put_u64(at + 64, group->first_segment);
 	at = put_prefix(at + 72, &group->before);
 	store_put_u32(at, group->snapshot_count);
+	store_put_u32(at + 4, group->round);
+	store_put_u32(at + 8, group->continues);
+	if (group->round != 0)
+		store_put_u16(block + VERSION_AT, VERSION_ROUNDS);
 	seal(block);
 }
 
@@ -104,6 +111,9 @@ void store_backup_trailer_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	store_put_u32(at, trailer->group_count);
 	store_put_u32(at + 4, trailer->crc);
 	store_put_u64(at + 8, trailer->blocks);
+	store_put_u64(at + 16, trailer->point_ns);
+	if (trailer->point_ns != 0)
+		store_put_u16(block + VERSION_AT, VERSION_ROUNDS);
 	seal(block);
 }
 
@@ -135,20 +145,23 @@ static bool is_prefix_sound(const struct store_prefix *prefix)
 
 static bool is_group_sound(const struct store_backup_group *group)
 {
-	/* An empty prefix lies in front of the first segment, and no other one does. */
 	if (!store_geometry_is_sound(&group->geometry) || !is_prefix_sound(&group->before) ||
-	    (group->before.index == 0) != (group->first_segment == 0))
+	    group->first_segment > group->start.segment ||
+	    group->start.segment > STORE_SEGMENTS_MAX || group->term > STORE_COUNT_MAX ||
+	    group->before.term > group->term)
 		return false;
-	if (group->first_segment > group->start.segment ||
-	    group->start.segment > STORE_SEGMENTS_MAX)
-		return false;
-	return group->term <= STORE_COUNT_MAX && group->before.term <= group->term &&
+	if (group->continues)
+		return group->round != 0 && group->snapshot_count == 0;
+	/* An empty prefix lies in front of the first segment, and no other one does. */
+	return (group->before.index == 0) == (group->first_segment == 0) &&
 	       group->snapshot_count <= STORE_SNAPSHOTS &&
 	       (group->snapshot_count > 0 || group->first_segment == 0);
 }
 
 static bool read_group(struct qr_reader *reader, struct store_backup_group *group)
 {
+	uint32_t continues;
+
 	group->geometry.segment_blocks = qr_read_u32(reader);
 	group->geometry.stride_blocks = qr_read_u32(reader);
 	group->configuration = (struct qr_configuration){.voters = qr_read_u64(reader)};
@@ -161,7 +174,10 @@ static bool read_group(struct qr_reader *reader, struct store_backup_group *grou
 	group->first_segment = qr_read_u64(reader);
 	group->before = read_prefix(reader);
 	group->snapshot_count = qr_read_u32(reader);
-	return is_group_sound(group);
+	group->round = qr_read_u32(reader);
+	continues = qr_read_u32(reader);
+	group->continues = continues != 0;
+	return continues <= 1 && is_group_sound(group);
 }
 
 static bool read_header(struct qr_reader *reader, struct store_backup_header *header)
@@ -192,6 +208,7 @@ static bool read_trailer(struct qr_reader *reader, struct store_backup_trailer *
 	trailer->group_count = qr_read_u32(reader);
 	trailer->crc = qr_read_u32(reader);
 	trailer->blocks = qr_read_u64(reader);
+	trailer->point_ns = qr_read_u64(reader);
 	return true;
 }
 
@@ -224,6 +241,12 @@ static bool read_fields(uint32_t magic, struct qr_reader *reader, struct store_b
 	}
 }
 
+static bool needs_rounds(const struct store_backup_item *item)
+{
+	return (item->kind == STORE_BACKUP_GROUP && item->group.round != 0) ||
+	       (item->kind == STORE_BACKUP_TRAILER && item->trailer.point_ns != 0);
+}
+
 static enum qr_error decode_own(const uint8_t *block, uint32_t magic,
 				struct store_backup_item *item)
 {
@@ -234,13 +257,14 @@ static enum qr_error decode_own(const uint8_t *block, uint32_t magic,
 
 	if (qr_read_u32(&reader) != qr_crc32c_around(block, STORE_BACKUP_BLOCK_BYTES, CRC_AT))
 		return QR_CHECKSUM;
-	if (version != STORE_FORMAT_VERSION)
+	if (version != STORE_FORMAT_VERSION &&
+	    (version != VERSION_ROUNDS || (magic != GROUP_MAGIC && magic != TRAILER_MAGIC)))
 		return QR_VERSION;
 	item->blocks = 1;
 	if (!read_fields(magic, &reader, item) || reserved != 0 ||
 	    !store_is_zero(reader.at, qr_reader_left(&reader)))
 		return QR_MALFORMED;
-	return QR_OK;
+	return (version == VERSION_ROUNDS) == needs_rounds(item) ? QR_OK : QR_MALFORMED;
 }
 
 static enum qr_error decode_snapshot(const uint8_t *block, struct store_backup_item *item)

@@ -6,11 +6,13 @@
  *
  * Snapshots and entries are those of the data directory, byte by byte. A group may begin again
  * before its end: then what came of it before counts for nothing, since a stream that goes to a
- * pipe cannot be taken back. The byte table is docs/formats/backup.md.
+ * pipe cannot be taken back. A later round may continue a group, or replace it. The byte table is
+ * docs/formats/backup.md.
  *
  * The parser is handed the items one after the other and says whether they are those of a sound
  * backup so far: every byte is under a checksum, every entry is the successor of the one before,
- * and nothing is missing once the trailer was taken. Until then nothing may be trusted.
+ * and nothing is missing once the trailer was taken. Until then nothing may be trusted. The parser
+ * remembers only one group, so the caller checks that a group continues where it had ended.
  *
  * Pure: no I/O, and memory of the caller.
  */
@@ -41,6 +43,8 @@ struct store_backup_group {
 	uint64_t first_segment;	    /* the entries begin with its first block */
 	struct store_prefix before; /* what lies in front of it; the first snapshot's base */
 	uint32_t snapshot_count;
+	uint32_t round; /* groups ascend within a round; the first is 0 */
+	bool continues; /* the entries follow `before`, where an earlier round has ended */
 };
 
 struct store_backup_end {
@@ -61,6 +65,7 @@ struct store_backup_trailer {
 	uint32_t group_count;
 	uint32_t crc; /* CRC32C of everything in front of it */
 	uint64_t blocks;
+	uint64_t point_ns; /* an up-to-date node's backup has all earlier commits; 0: unknown */
 };
 
 void store_backup_header_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
@@ -116,7 +121,6 @@ struct store_backup_parser {
 	enum store_backup_phase phase;
 	uint64_t cluster;
 	uint32_t group_count; /* that have ended */
-	qr_group group_ended; /* the last of them */
 	uint64_t blocks;      /* taken so far, */
 	uint32_t crc;	      /* and their checksum */
 

@@ -21,13 +21,17 @@ static bool is_inside(const struct store_backup_parser *parser)
 	return parser->phase == STORE_BACKUP_SNAPSHOTS || parser->phase == STORE_BACKUP_ENTRIES;
 }
 
-/** A group that is new, or the one under way from its beginning. */
-static bool may_begin(const struct store_backup_parser *parser, qr_group group)
+/** A group that is new in its round, or the one under way from its beginning. */
+static bool may_begin(const struct store_backup_parser *parser,
+		      const struct store_backup_group *next)
 {
+	const struct store_backup_group *last = &parser->group;
+
 	if (is_inside(parser))
-		return group == parser->group.group;
-	return parser->phase == STORE_BACKUP_BETWEEN &&
-	       (parser->group_count == 0 || group > parser->group_ended);
+		return next->group == last->group && next->round == last->round && !next->continues;
+	if (parser->phase != STORE_BACKUP_BETWEEN || next->round < last->round)
+		return false;
+	return parser->group_count == 0 || next->round > last->round || next->group > last->group;
 }
 
 static bool is_expected(const struct store_backup_parser *parser,
@@ -37,7 +41,7 @@ static bool is_expected(const struct store_backup_parser *parser,
 	case STORE_BACKUP_HEADER:
 		return parser->phase == STORE_BACKUP_BEGINS;
 	case STORE_BACKUP_GROUP:
-		return may_begin(parser, item->group.group);
+		return may_begin(parser, &item->group);
 	case STORE_BACKUP_SNAPSHOT:
 		return parser->phase == STORE_BACKUP_SNAPSHOTS;
 	case STORE_BACKUP_ENTRY:
@@ -222,7 +226,6 @@ static enum qr_error take_end(struct store_backup_parser *parser,
 	if (!store_start_is_sound(&group->start, &end->last, &group->geometry))
 		return QR_MALFORMED;
 	parser->group_count++;
-	parser->group_ended = group->group;
 	parser->phase = STORE_BACKUP_BETWEEN;
 	return QR_OK;
 }

@@ -10,6 +10,10 @@
  * retention moves on and takes what was to be read, the group begins again, in the same stream; a
  * reader forgets what it had of it (a pipe cannot be taken back).
  *
+ * A restore cuts logs with transactions back to the earliest of their ends, and by then retention or
+ * compaction may have passed that moment in a log that was read later. So further rounds add what a
+ * running node has committed meanwhile, until the ends lie close together.
+ *
  * When the majority is lost for good, it is the logs of all that are left: each from where it goes
  * on furthest (survivors.c).
  *
@@ -19,11 +23,35 @@
 #include "storage/tool/backup.h"
 #include "storage/tool/tool.h"
 
+#include "consensus/base/search.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define ATTEMPTS_MAX 5
+#define ROUNDS_MAX 5
+#define WRITEBACK_NS 4000000u /* the journal takes this long for each group (io/writeback.c) */
+
+/** What the stream has of one group. */
+struct copy {
+	qr_group group;
+	struct store_backup_group begin;
+	struct store_backup_end end; /* with the blocks of all rounds */
+	const char *survivor;	     /* the directory that had its last entries */
+};
+
+static struct {
+	struct copy copies[TOOL_GROUPS_MAX]; /* ascending */
+	uint32_t count;
+	uint32_t ends; /* of all rounds */
+	uint32_t round;
+	uint64_t newest_ns; /* the latest append time */
+	uint64_t point_ns;
+	bool has_transactions;
+	bool has_new_start; /* this round has copied a log whose beginning is deleted */
+} stream;
 
 static struct tool_directory directories[TOOL_DIRECTORIES_MAX];
 static struct tool_names names; /* of the first one's groups */
@@ -38,12 +66,13 @@ static void write_header(struct tool_output *output, const struct store_identity
 	tool_output_write(output, (struct qr_span){block, sizeof(block)});
 }
 
-static void write_trailer(struct tool_output *output, uint64_t cluster, uint32_t group_count)
+static void write_trailer(struct tool_output *output, uint64_t cluster)
 {
 	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
 	const struct store_backup_trailer trailer = {
 		.cluster = cluster,
-		.group_count = group_count,
+		.group_count = stream.ends,
+		.point_ns = stream.point_ns,
 		.crc = output->crc,
 		.blocks = output->size_bytes / STORE_BACKUP_BLOCK_BYTES,
 	};
@@ -73,12 +102,52 @@ static bool is_left_out(const struct tool_options *options, const struct tool_ou
 	       output->size_bytes == before_bytes && error != QR_NO_MEMORY;
 }
 
-/**
- * @return whether the backup can go on: the group is in it, or has never been used, or is given up:
- *         *ret_taken says whether it is the first.
- */
+/** Write the group, or what is new of it. Errors: those of tool_backup_group. */
+static enum qr_error copy_group(struct tool_backup *backup)
+{
+	uint32_t at = QR_SEARCH(stream.copies, stream.count, group, backup->group);
+	struct copy *copy = &stream.copies[at];
+	bool is_known = at < stream.count && copy->group == backup->group;
+	enum qr_error error = QR_AGAIN;
+
+	if (is_known) {
+		backup->begin = copy->begin;
+		backup->end = copy->end;
+	} else if (stream.count == TOOL_GROUPS_MAX) {
+		return store_problem_set(&backup->problem, QR_TOO_LARGE,
+					 "more than %d groups: back up single ones (--group)",
+					 TOOL_GROUPS_MAX);
+	}
+	for (unsigned attempt = 0; error == QR_AGAIN && attempt < ATTEMPTS_MAX; attempt++) {
+		backup->continues = is_known && attempt == 0;
+		error = tool_backup_group(backup);
+	}
+	if (error != QR_OK)
+		return error;
+	if (!is_known)
+		memmove(copy + 1, copy, (stream.count++ - at) * sizeof(*copy));
+	if (backup->continues)
+		backup->end.blocks += copy->end.blocks;
+	*copy = (struct copy){backup->group, backup->begin, backup->end,
+			      directories[backup->survivors.best].path};
+	stream.ends++;
+	stream.has_transactions |= backup->has_transactions;
+	stream.has_new_start |= !backup->continues && backup->begin.start.before != 0;
+	if (stream.newest_ns < backup->end.time_ns)
+		stream.newest_ns = backup->end.time_ns;
+	return QR_OK;
+}
+
+/** True if the running node has removed the group since the round began. */
+static bool is_removed(qr_group group)
+{
+	tool_directory_list(&directories[0]);
+	return !tool_directory_has(&directories[0], group);
+}
+
+/** Returns true if the backup can go on: the group is in it, was never used, or is given up. */
 static bool back_up_group(const struct tool_options *options, struct tool_output *output,
-			  qr_group group, bool *ret_taken)
+			  qr_group group)
 {
 	struct tool_backup backup = {
 		.output = output,
@@ -87,23 +156,21 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 		.group = group,
 		.majority_lost = options->majority_lost,
 		.up_to_damage = options->up_to_damage,
+		.round = stream.round,
 	};
 	uint64_t before_bytes = output->size_bytes;
-	enum qr_error error = QR_AGAIN;
+	enum qr_error error = copy_group(&backup);
 	char name[TOOL_NAME_BYTES];
 
-	tool_names_find(&names, group, name);
-	for (unsigned attempt = 0; error == QR_AGAIN && attempt < ATTEMPTS_MAX; attempt++)
-		error = tool_backup_group(&backup);
-	*ret_taken = error == QR_OK;
-	if (error == QR_OK) {
-		tool_backup_print_named(stderr, name, &backup.begin, &backup.end);
-		if (options->majority_lost && options->operand_count > 1) {
-			(void)fprintf(stderr, "group %u: its last entries are from %s\n", group,
-				      directories[backup.survivors.best].path);
-		}
-	} else if (error == QR_NOT_FOUND) {
+	if (error == QR_OK || (error == QR_NOT_FOUND && stream.round != 0))
+		return true;
+	if (error == QR_NOT_FOUND) {
+		tool_names_find(&names, group, name);
 		(void)fprintf(stderr, "group %u: %snever used\n", group, name);
+	} else if (!options->majority_lost && output->size_bytes == before_bytes &&
+		   is_removed(group)) {
+		(void)fprintf(stderr, "group %u: the node has removed it meanwhile\n", group);
+		error = QR_NOT_FOUND;
 	} else if (error == QR_AGAIN) {
 		(void)fprintf(stderr,
 			      "quorate-log: group %u: its oldest segments were deleted while they "
@@ -120,7 +187,7 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 		if (options->majority_lost)
 			advise(options);
 	}
-	return error == QR_OK || error == QR_NOT_FOUND;
+	return error == QR_NOT_FOUND;
 }
 
 /** Directories whose groups are taken. In the others is looked for what is damaged in the first. */
@@ -148,25 +215,71 @@ static bool next_group(const struct tool_options *options, uint64_t least, qr_gr
 	return found;
 }
 
+static bool back_up_round(const struct tool_options *options, struct tool_output *output)
+{
+	qr_group group = 0;
+
+	stream.has_new_start = false;
+	tool_directory_list(&directories[0]);
+	for (uint64_t least = 0; next_group(options, least, &group); least = (uint64_t)group + 1) {
+		if ((!options->group_given || options->group == group) &&
+		    !back_up_group(options, output, group))
+			return false;
+	}
+	stream.round++;
+	return true;
+}
+
+/** Choose the backup's point in time, and wait until the node's files show all earlier commits. */
+static void await_point(void)
+{
+	uint64_t lag_ns = TOOL_LAG_NS + (uint64_t)stream.count * WRITEBACK_NS;
+	struct timespec lag = {(time_t)(lag_ns / TOOL_NS_PER_S), (long)(lag_ns % TOOL_NS_PER_S)};
+
+	stream.point_ns = tool_wall_ns();
+	if (stream.newest_ns > stream.point_ns + TOOL_NS_PER_S)
+		stream.point_ns = 0; /* this machine's clock says nothing about append times */
+	(void)nanosleep(&lag, NULL);
+}
+
+static void print_copies(const struct tool_options *options)
+{
+	for (const struct copy *copy = stream.copies; copy != stream.copies + stream.count;
+	     copy++) {
+		char name[TOOL_NAME_BYTES];
+
+		tool_names_find(&names, copy->group, name);
+		tool_backup_print_named(stderr, name, &copy->begin, &copy->end);
+		if (options->majority_lost && options->operand_count > 1) {
+			(void)fprintf(stderr, "group %u: its last entries are from %s\n",
+				      copy->group, copy->survivor);
+		}
+	}
+}
+
 static bool back_up_all(const struct tool_options *options, struct tool_output *output)
 {
 	const struct store_identity *identity = &directories[0].identity;
-	uint32_t group_count = 0;
-	uint64_t least = 0;
-	bool sound = true;
-	qr_group group = 0;
+	bool is_running = store_directory_is_in_use(&directories[0].directory);
+	bool sound;
 
 	write_header(output, identity);
-	for (; sound && next_group(options, least, &group); least = (uint64_t)group + 1) {
-		bool taken = false;
-
-		if (options->group_given && options->group != group)
-			continue;
-		sound = back_up_group(options, output, group, &taken);
-		group_count += taken;
+	sound = back_up_round(options, output);
+	/* The point must lie after the start of every log. */
+	while (sound && is_running && stream.has_transactions && !options->group_given &&
+	       (stream.round == 1 || stream.has_new_start) && stream.round < ROUNDS_MAX) {
+		await_point();
+		sound = back_up_round(options, output);
 	}
-	write_trailer(output, identity->cluster, group_count);
-	if (sound && group_count == 0 && options->up_to_damage) {
+	if (stream.round == ROUNDS_MAX && stream.has_new_start) {
+		tool_complain(
+			"retention or compaction kept overtaking the backup: see with `quorate "
+			"restore --check` whether its transactions can be made whole");
+		stream.point_ns = 0;
+	}
+	write_trailer(output, identity->cluster);
+	print_copies(options);
+	if (sound && stream.count == 0 && options->up_to_damage) {
 		tool_complain("nothing of any log is left here: there is no backup");
 		sound = false;
 	}

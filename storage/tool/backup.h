@@ -18,14 +18,17 @@ struct tool_backup {
 	bool majority_lost; /* nobody is left to say what else was committed: all of it is taken */
 	bool up_to_damage;  /* then, too: a log that nobody can mend ends in front of the damage */
 	struct tool_survivors survivors; /* likewise */
-	struct store_backup_group begin; /* as it was written */
-	struct store_backup_end end;
+	uint32_t round;
+	bool continues; /* `begin` and `end` come from an earlier round: add only newer entries */
+	struct store_backup_group begin; /* of the group as a whole */
+	struct store_backup_end end;	 /* of this round */
+	bool has_transactions;		 /* an entry that was written has a transaction's chunk */
 	struct store_problem problem;
 };
 
 /**
  * Write the group: its beginning, snapshots, committed entries, its end.
- * Errors: QR_NOT_FOUND  never used: nothing was written;
+ * Errors: QR_NOT_FOUND  never used, or nothing is new: nothing was written;
  *         QR_AGAIN      its beginning was given up meanwhile; once more supersedes what was
  *                       written;
  *         others        backup->problem says what; a failed write is the output's to tell.

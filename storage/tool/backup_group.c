@@ -110,6 +110,7 @@ static enum qr_error begin(struct tool_backup *backup, const struct tool_source 
 		.configuration = slot->configuration,
 		.term = backup->majority_lost ? backup->survivors.term : slot->state.term,
 		.start = slot->start,
+		.round = backup->round,
 	};
 	if (beginning != NULL) {
 		backup->begin.first_segment = beginning->header.segment;
@@ -180,20 +181,63 @@ static enum qr_error write_snapshot(struct tool_backup *backup, const struct too
 	return error;
 }
 
-static enum qr_error write_beginning(struct tool_backup *backup, const struct tool_replica *replica,
-				     const struct tool_snapshot *files)
+static void write_group(struct tool_backup *backup, const struct store_backup_group *group)
 {
 	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
-	enum qr_error error = QR_OK;
 
-	store_backup_group_encode(block, &backup->begin);
+	store_backup_group_encode(block, group);
 	tool_output_write(backup->output, (struct qr_span){block, sizeof(block)});
+	backup->end = (struct store_backup_end){
+		.cluster = group->cluster, .group = group->group, .last = group->before};
+}
+
+/** Errors: QR_NOT_FOUND  nothing is new; QR_AGAIN  retention has passed the earlier round's end. */
+static enum qr_error write_continuation(struct tool_backup *backup, const struct store_slot *slot)
+{
+	struct store_backup_group group = backup->begin;
+
+	if (slot->reset || slot->settled.index <= backup->end.last.index)
+		return QR_NOT_FOUND;
+	if (slot->start.before >= backup->end.last.index)
+		return QR_AGAIN;
+	group.term = backup->begin.term = slot->state.term;
+	group.before = backup->end.last;
+	group.snapshot_count = 0;
+	group.round = backup->round;
+	group.continues = true;
+	write_group(backup, &group);
+	return QR_OK;
+}
+
+static enum qr_error write_beginning(struct tool_backup *backup, const struct tool_source *source)
+{
+	struct tool_snapshot files[STORE_SNAPSHOTS];
+	enum qr_error error = begin(backup, source, files);
+
+	if (error != QR_OK)
+		return error;
+	write_group(backup, &backup->begin);
 	for (uint32_t n = 0; n < backup->begin.snapshot_count && error == QR_OK; n++)
-		error = write_snapshot(backup, replica, &files[n]);
+		error = write_snapshot(backup, &source->replica, &files[n]);
 	return error;
 }
 
 /* ---- entries ---- */
+
+static bool has_transactions(const struct store_entry *entry, const uint8_t *bytes)
+{
+	struct qr_reader payload =
+		qr_reader_over(bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes);
+	struct store_chunk chunk;
+	struct qr_span body;
+
+	while (entry->kind == QR_ENTRY_DATA && entry->format >= STORE_FORMAT_CLOSABLE &&
+	       store_chunk_next(&payload, &chunk, &body) == QR_OK) {
+		if (chunk.effect != STORE_EFFECT_PLAIN)
+			return true;
+	}
+	return false;
+}
 
 static void write_entry(struct tool_backup *backup, const struct store_entry *entry,
 			const uint8_t *bytes)
@@ -213,6 +257,7 @@ static void write_entry(struct tool_backup *backup, const struct store_entry *en
 	end->records += entry->record_count;
 	end->blocks += entry->blocks;
 	end->time_ns = entry->time_ns;
+	backup->has_transactions = backup->has_transactions || has_transactions(entry, bytes);
 }
 
 static bool hold(struct held *held, struct qr_span bytes)
@@ -329,18 +374,12 @@ static void write_end(struct tool_backup *backup)
 
 static enum qr_error back_up(struct tool_backup *backup, struct tool_source *source)
 {
-	struct tool_snapshot files[STORE_SNAPSHOTS];
 	struct held held = {0};
-	enum qr_error error = begin(backup, source, files);
+	enum qr_error error = backup->continues ? write_continuation(backup, &source->replica.slot)
+						: write_beginning(backup, source);
 
-	if (error != QR_OK)
-		return error;
-	backup->end = (struct store_backup_end){.cluster = backup->begin.cluster,
-						.group = backup->group,
-						.last = backup->begin.before};
-	error = write_beginning(backup, &source->replica, files);
 	if (error == QR_OK) {
-		error = tool_source_begin(source, &backup->begin.before);
+		error = tool_source_begin(source, &backup->end.last);
 		backup->problem = source->problem;
 	}
 	if (error == QR_OK && backup->majority_lost) {

@@ -18,7 +18,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define NS_PER_S 1000000000u
 #define MIB (1u << 20)
 
 /* docs/formats/log.md, "The roster" */
@@ -32,7 +31,7 @@ uint64_t tool_wall_ns(void)
 	struct timespec now = {0};
 
 	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * NS_PER_S + (uint64_t)now.tv_nsec;
+	return (uint64_t)now.tv_sec * TOOL_NS_PER_S + (uint64_t)now.tv_nsec;
 }
 
 /* ---- names ---- */
@@ -154,11 +153,12 @@ void tool_backup_print_named(FILE *stream, const char *name, const struct store_
 		"group %u: %sentries %llu to %llu, %llu records from offset %llu on, %.1f MiB, "
 		"term %llu",
 		end->group, name, before + 1, (unsigned long long)end->last.index,
-		(unsigned long long)end->records, (unsigned long long)begin->before.offset,
+		(unsigned long long)(end->last.offset - begin->before.offset),
+		(unsigned long long)begin->before.offset,
 		(double)end->blocks * QR_BLOCK_BYTES / MIB, (unsigned long long)end->last.term);
 	if (end->time_ns != 0 && end->time_ns <= now_ns) {
 		(void)fprintf(stream, ", the newest %.1f s old",
-			      (double)(now_ns - end->time_ns) / NS_PER_S);
+			      (double)(now_ns - end->time_ns) / TOOL_NS_PER_S);
 	}
 	(void)fprintf(stream, "\n");
 }

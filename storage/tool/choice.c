@@ -60,7 +60,11 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 		choice->group_count++;
 		*chosen = (struct tool_chosen){.group = end->group, .best = reading->backup};
 	}
-	if (is_further(&end->last, &chosen->end)) {
+	/* Of two copies with the same end, the longer one allows more cuts. */
+	if (is_further(&end->last, &chosen->end) ||
+	    (!is_further(&chosen->end, &end->last) &&
+	     reading->group.start.before < chosen->trimmed)) {
+		chosen->trimmed = reading->group.start.before;
 		chosen->best = reading->backup;
 		chosen->end = end->last;
 		chosen->configuration = reading->configuration;
@@ -146,6 +150,17 @@ static void note_entry(struct reading *reading, const struct store_entry *entry,
 
 /* ---- reading ---- */
 
+static void begin_group(const struct tool_choice *choice, struct reading *reading,
+			const struct store_backup_group *group)
+{
+	const struct tool_chosen *known =
+		group->continues ? tool_choice_find(choice, group->group) : NULL;
+
+	reading->group = *group;
+	reading->configuration = known != NULL ? known->configuration : group->configuration;
+	reading->session = known != NULL ? known->session : 0;
+}
+
 /** Errors: QR_FOREIGN, QR_TOO_LARGE. */
 static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 			  const struct store_backup_item *item, const uint8_t *bytes)
@@ -157,9 +172,7 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 		choice->cluster = item->header.cluster;
 		return QR_OK;
 	case STORE_BACKUP_GROUP:
-		reading->group = item->group;
-		reading->configuration = item->group.configuration;
-		reading->session = 0;
+		begin_group(choice, reading, &item->group);
 		return QR_OK;
 	case STORE_BACKUP_SNAPSHOT:
 		note_snapshot(reading, &item->snapshot, bytes);

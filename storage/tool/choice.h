@@ -11,7 +11,8 @@
 
 struct tool_chosen {
 	qr_group group;
-	uint32_t best; /* of the backups */
+	uint32_t best;	  /* of the backups */
+	qr_index trimmed; /* the entry before its start */
 	struct store_prefix end;
 	qr_term term;		/* the highest that any of them knew */
 	qr_nodes nodes;		/* nothing that one of these had is missing */

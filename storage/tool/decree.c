@@ -15,12 +15,12 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
 #include "consensus/base/crc.h"
+#include "storage/tool/tool.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define CONTROL_GROUP 0
-#define MADE_FIRST 65536 /* groups of logs that were made while the cluster ran */
 #define NS_PER_MS 1000000u
 #define PAYLOAD_MAX (QR_BLOCK_BYTES - STORE_ENTRY_HEADER_BYTES)
 #define NODES_TEXT_BYTES 256
@@ -178,7 +178,7 @@ static enum qr_error append_records(const struct appending *appending,
 	for (uint32_t i = 0; i < choice->group_count && error == QR_OK; i++) {
 		const struct tool_chosen *chosen = &choice->groups[i];
 
-		if (chosen->group < MADE_FIRST)
+		if (chosen->group < TOOL_CREATED_FIRST)
 			continue;
 		error = append_hosts(appending, voters_of(decree, chosen), chosen->group, &chunk);
 		chunk.sequence++;
@@ -200,7 +200,7 @@ enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_re
 
 /* ---- for a person ---- */
 
-void tool_decree_print(const struct tool_decree *decree, qr_group group)
+void tool_decree_print(const struct tool_decree *decree, qr_group group, bool is_cut)
 {
 	const struct tool_chosen *chosen = tool_choice_find(decree->choice, group);
 	const struct qr_configuration *before = &chosen->configuration;
@@ -212,7 +212,7 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group)
 			     "nodes. It starts empty with its original replicas, and gets no "
 			     "leader while most of them are gone: %s\n",
 			     group,
-			     group < MADE_FIRST
+			     group < TOOL_CREATED_FIRST
 				     ? "name others in the configuration before the nodes start"
 				     : "then delete it, and create it again");
 		return;
@@ -223,7 +223,8 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group)
 	if (qr_configuration_has_quorum(before, chosen->nodes)) {
 		(void)printf(
 			"enough previous voters for an election are here: nothing acknowledged "
-			"is lost\n");
+			"is lost%s\n",
+			is_cut ? ", except by the cut" : "");
 	} else if (chosen->nodes == 0) {
 		(void)printf("the newest records may be missing: this is not a backup of all that "
 			     "is left (backup --majority-lost)\n");

@@ -25,6 +25,7 @@
 #define OPTION_MAJORITY_LOST 258
 #define OPTION_MEMBERS 259
 #define OPTION_UP_TO_DAMAGE 260
+#define OPTION_CUT 261
 
 static const char doc[] =
 	"Look into data directories, back them up, and restore them.\v"
@@ -44,7 +45,8 @@ static const char doc[] =
 	"node before you start the first. A node with an empty directory does not vote until a "
 	"leader has filled it, so a log needs enough restored nodes for an election. With several "
 	"backups (FILE FILE "
-	"DIR), each log comes from the one that reaches furthest.\n"
+	"DIR), each log comes from the one that reaches furthest. The command cuts the ends of the "
+	"logs so that every transaction is whole.\n"
 	"  restore --check FILE       only check the backup, and list its contents\n\n"
 	"Exit status: 0 all is well, 1 damage, a difference or a failure, 2 wrong usage.";
 
@@ -69,6 +71,10 @@ static const struct argp_option options_known[] = {
 	{"members", OPTION_MEMBERS, "N,N,...", 0,
 	 "restore: these nodes continue without the others, regardless of the previous voters: for "
 	 "logs that have lost their majority",
+	 0},
+	{"cut", OPTION_CUT, "MODE", 0,
+	 "restore: 'whole' discards whatever whole transactions require, 'partial' accepts those "
+	 "that stay torn, and 'none' keeps every entry",
 	 0},
 	{"check", OPTION_CHECK, NULL, 0, "restore: check the backup, write nothing", 0},
 	{0},
@@ -120,6 +126,17 @@ static qr_nodes parse_nodes(char *text, struct argp_state *state)
 	return nodes;
 }
 
+static enum tool_cut parse_cut(const char *text, struct argp_state *state)
+{
+	if (strcmp(text, "whole") == 0)
+		return TOOL_CUT_WHOLE;
+	if (strcmp(text, "partial") == 0)
+		return TOOL_CUT_PARTIAL;
+	if (strcmp(text, "none") != 0)
+		argp_error(state, "--cut takes whole, partial or none");
+	return TOOL_CUT_NONE;
+}
+
 /** Of `backup` and `restore`. */
 static error_t parse_backup_option(int key, char *argument, struct argp_state *state)
 {
@@ -136,6 +153,9 @@ static error_t parse_backup_option(int key, char *argument, struct argp_state *s
 		if (*argument == '\0')
 			argp_error(state, "--cluster needs a name");
 		options->cluster = argument;
+		return 0;
+	case OPTION_CUT:
+		options->cut = parse_cut(argument, state);
 		return 0;
 	case OPTION_CHECK:
 		options->check = true;

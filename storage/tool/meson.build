@@ -1,6 +1,6 @@
 # quorate-log: look into, verify, compare, back up and restore data directories.
 
-quorate_log_sources = files(
+quorate_log_sources = qr_partition_sources + qr_cut_sources + files(
   'backup.c',
   'backup_group.c',
   'backup_print.c',
@@ -19,4 +19,5 @@ quorate_log_sources = files(
   'source.c',
   'survivors.c',
   'verify.c',
+  'whole.c',
 )

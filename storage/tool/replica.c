@@ -30,12 +30,13 @@ static int by_number(const void *left, const void *right)
 	return (a > b) - (a < b);
 }
 
-static void list_groups(struct tool_directory *directory)
+void tool_directory_list(struct tool_directory *directory)
 {
 	int fd = openat(directory->directory.fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
 	const struct dirent *entry;
 
+	directory->group_count = 0;
 	if (stream == NULL && fd >= 0)
 		(void)close(fd);
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
@@ -70,7 +71,7 @@ enum qr_error tool_directory_open(const char *path, bool running,
 		return error;
 	if (ret_directory->directory.has_damaged_journal)
 		(void)fprintf(stderr, "quorate-log: %s\n", ret_problem->text);
-	list_groups(ret_directory);
+	tool_directory_list(ret_directory);
 	return QR_OK;
 }
 
@@ -111,9 +112,7 @@ static void serve_op(struct tool_replica *replica, const struct store_op *op)
 		store_log_complete(replica->log, &completion, 0);
 	} else { /* never carried out */
 		replica->ended = true;
-		/* Zeros go over the tail from the top down. */
-		if (op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_LAZY)
-			replica->torn_blocks = store_log_torn_blocks(replica->log);
+		replica->torn_blocks = store_log_torn_blocks(replica->log);
 	}
 }
 

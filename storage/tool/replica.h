@@ -28,6 +28,8 @@ struct tool_directory {
 QR_MUST_USE enum qr_error tool_directory_open(const char *path, bool running,
 					      struct tool_directory *ret_directory,
 					      struct store_problem *ret_problem);
+/** Find the groups again, since a running node adds and removes some. */
+void tool_directory_list(struct tool_directory *directory);
 void tool_directory_close(struct tool_directory *directory);
 bool tool_directory_has(const struct tool_directory *directory, qr_group group);
 

@@ -1,6 +1,7 @@
 /*
  * quorate-log restore: a backup becomes a node's data directory, or is only checked. Of several
- * backups each group comes from the one that has the most of it (choice.c).
+ * backups each group comes from the one that has the most of it (choice.c). The logs are then
+ * cut so that every transaction is whole (whole.c).
  *
  * Nothing of the input is trusted before its trailer has been read: the directory gets its identity
  * then, and no node opens it before. On any failure everything is removed again. A crash leaves a
@@ -9,48 +10,92 @@
 #include "storage/tool/restore.h"
 #include "storage/tool/backup.h"
 #include "storage/tool/decree.h"
-#include "storage/tool/tool.h"
+#include "storage/tool/whole.h"
 
 #include "consensus/base/crc.h"
+#include "consensus/base/search.h"
 #include "consensus/wire/wire.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
+
+/** One group, as far as the input has brought it. */
+struct copy {
+	qr_group group;
+	uint32_t backup;		  /* the one that it comes from */
+	const struct tool_chosen *chosen; /* what all backups know of it; NULL: there is one */
+	struct store_backup_group begin;
+	struct store_backup_end end; /* with the blocks of all rounds */
+	struct tool_restored restored;
+};
 
 struct restore {
 	const struct tool_options *options;
-	uint32_t backup_count; /* the first operands */
-	uint32_t backup;       /* the one that is being read */
+	uint32_t backup_count;			 /* the first operands */
+	uint32_t backup;			 /* the one that is being read */
+	uint64_t begun_ns[TOOL_DIRECTORIES_MAX]; /* from each backup's header */
+	uint64_t point_ns[TOOL_DIRECTORIES_MAX]; /* from its trailer */
 	struct tool_input input;
-	struct tool_restored restored;
-	bool chooses; /* `choice` is made */
+	struct store_directory *directory; /* NULL: nothing is written */
+	uint64_t cluster;		   /* that the directory will belong to */
+	bool chooses;			   /* `choice` is made */
 	struct tool_choice choice;
 	struct tool_decree decree;
-	struct store_backup_group group;  /* the one under way */
-	const struct tool_chosen *chosen; /* what all backups know of it; NULL: there is one */
-	bool wanted;
-	uint32_t done;	      /* groups */
-	uint32_t fingerprint; /* of where their logs end: the same on all nodes that are alike */
+	struct tool_whole whole;
+	struct copy copies[TOOL_GROUPS_MAX]; /* ascending, like the logs of `whole` */
+	uint32_t count;
+	struct copy *copy;    /* the one under way; NULL: the group is not wanted */
+	uint32_t fingerprint; /* of where the logs end: the same on all nodes that are alike */
 	struct store_problem problem;
 };
 
 /* ---- item after item ---- */
 
-static enum qr_error begin_group(struct restore *restore, const struct store_backup_group *group)
+static bool is_continued(const struct copy *copy, const struct store_backup_group *group)
+{
+	return memcmp(&copy->end.last, &group->before, sizeof(group->before)) == 0 &&
+	       memcmp(&copy->begin.geometry, &group->geometry, sizeof(group->geometry)) == 0;
+}
+
+static enum qr_error begin_group(struct restore *restore, struct store_backup_group *group)
 {
 	const struct tool_options *options = restore->options;
+	const struct tool_chosen *chosen = tool_choice_find(&restore->choice, group->group);
+	uint32_t at = QR_SEARCH(restore->copies, restore->count, group, group->group);
+	struct copy *copy = &restore->copies[at];
+	bool is_known = at < restore->count && copy->group == group->group;
 
-	restore->group = *group;
-	restore->wanted = !options->group_given || options->group == group->group;
-	if (restore->chooses) {
-		restore->chosen = tool_choice_find(&restore->choice, group->group);
-		restore->wanted = restore->wanted && restore->chosen->best == restore->backup;
-		restore->group.term = restore->chosen->term;
-	}
-	if (!restore->wanted || options->check)
+	restore->copy = NULL;
+	if ((options->group_given && options->group != group->group) ||
+	    (chosen != NULL && chosen->best != restore->backup))
 		return QR_OK;
-	return tool_restored_group(&restore->restored, &restore->group);
+	if (group->continues ? !is_known || !is_continued(copy, group)
+			     : !is_known && restore->count == TOOL_GROUPS_MAX) {
+		return store_problem_set(
+			&restore->problem, QR_MALFORMED,
+			"%s: group %u does not fit what precedes it: use another backup",
+			restore->input.name, group->group);
+	}
+	if (!is_known) {
+		memmove(copy + 1, copy, (restore->count++ - at) * sizeof(*copy));
+		*copy = (struct copy){
+			.group = group->group, .backup = restore->backup, .chosen = chosen};
+		tool_restored_init(&copy->restored, restore->directory, options->node,
+				   restore->cluster);
+		if (options->members != 0)
+			copy->restored.decree = &restore->decree;
+	}
+	if (chosen != NULL)
+		group->term = chosen->term;
+	if (!group->continues) {
+		copy->begin = *group;
+		copy->end.blocks = 0;
+	}
+	restore->copy = copy;
+	return QR_OK;
 }
 
 /**
@@ -58,72 +103,73 @@ static enum qr_error begin_group(struct restore *restore, const struct store_bac
  * term was committed by a later leader, whose own entries are lost, and a loser's log that ends in
  * a term between them is left. Who was told of the commit knows better (Raft §5.4.2).
  */
-static enum qr_error contradict(struct restore *restore)
+static enum qr_error contradict(struct restore *restore, const struct copy *copy)
 {
-	(void)snprintf(restore->restored.problem.text, sizeof(restore->restored.problem.text),
-		       "group %u: %.80s reaches furthest, and lacks entry %llu, which another "
-		       "backup knows to be committed: leave that one out",
-		       restore->group.group, restore->input.name,
-		       (unsigned long long)restore->chosen->settled);
-	return QR_STALE;
+	return store_problem_set(
+		&restore->problem, QR_STALE,
+		"group %u: %.80s reaches furthest, and lacks entry %llu, which another "
+		"backup knows to be committed: leave that one out",
+		copy->group, restore->options->operands[copy->backup],
+		(unsigned long long)copy->chosen->settled);
 }
 
-static enum qr_error take_entry(struct restore *restore, const struct store_entry *entry,
-				uint8_t *bytes)
+/** Pass on the result of writing a group's files. */
+static enum qr_error wrote(struct restore *restore, const struct copy *copy, enum qr_error error)
 {
-	if (restore->chooses && entry->index == restore->chosen->settled &&
-	    store_entry_digest(bytes) != restore->chosen->settled_chain)
-		return contradict(restore);
-	return restore->options->check ? QR_OK
-				       : tool_restored_entry(&restore->restored, entry, bytes);
+	if (error != QR_OK)
+		restore->problem = copy->restored.problem;
+	return error;
 }
 
-static enum qr_error end_group(struct restore *restore, const struct store_backup_end *end)
+static enum qr_error write_item(struct tool_restored *restored,
+				const struct store_backup_item *item, uint8_t *bytes)
 {
-	const struct tool_restored *restored = &restore->restored;
+	if (item->kind == STORE_BACKUP_GROUP)
+		return tool_restored_group(restored, &item->group);
+	if (item->kind == STORE_BACKUP_SNAPSHOT)
+		return tool_restored_snapshot(restored, &item->snapshot, bytes);
+	if (item->kind == STORE_BACKUP_ENTRY)
+		return tool_restored_entry(restored, &item->entry, bytes);
+	return tool_restored_pause(restored);
+}
+
+static enum qr_error take_of_group(struct restore *restore, struct store_backup_item *item,
+				   uint8_t *bytes)
+{
+	struct copy *copy = restore->copy;
+	enum qr_error error = tool_whole_take(&restore->whole, item, bytes, &restore->problem);
+
+	if (item->kind == STORE_BACKUP_ENTRY && copy->chosen != NULL &&
+	    item->entry.index == copy->chosen->settled &&
+	    store_entry_digest(bytes) != copy->chosen->settled_chain)
+		return contradict(restore, copy);
+	if (item->kind == STORE_BACKUP_END) {
+		item->end.blocks += copy->end.blocks;
+		copy->end = item->end;
+		restore->copy = NULL;
+	}
+	if (error != QR_OK || restore->directory == NULL)
+		return error;
+	return wrote(restore, copy, write_item(&copy->restored, item, bytes));
+}
+
+static enum qr_error take(struct restore *restore, struct store_backup_item *item, uint8_t *bytes)
+{
+	const char *cluster = restore->options->cluster;
 	enum qr_error error = QR_OK;
 
-	if (restore->chooses && end->last.index < restore->chosen->settled)
-		return contradict(restore);
-	if (!restore->options->check)
-		error = tool_restored_end(&restore->restored, end);
-	if (error != QR_OK)
-		return error;
-	tool_backup_print(stdout, &restore->group, end);
-	if (restore->backup_count > 1)
-		(void)printf("group %u: from %s\n", end->group, restore->input.name);
-	if (restored->decree != NULL)
-		tool_decree_print(restored->decree, end->group);
-	restore->fingerprint ^=
-		qr_crc32c(end->group, (const uint8_t *)&restored->chain, sizeof(restored->chain));
-	restore->done++;
-	return QR_OK;
-}
-
-static enum qr_error take(struct restore *restore, const struct store_backup_item *item,
-			  uint8_t *bytes)
-{
-	bool writes = restore->wanted && !restore->options->check;
-
-	switch (item->kind) {
-	case STORE_BACKUP_HEADER:
-		restore->restored.cluster = restore->options->cluster != NULL
-						    ? wire_cluster_id(restore->options->cluster)
-						    : item->header.cluster;
-		return QR_OK;
-	case STORE_BACKUP_GROUP:
-		return begin_group(restore, &item->group);
-	case STORE_BACKUP_SNAPSHOT:
-		return writes ? tool_restored_snapshot(&restore->restored, &item->snapshot, bytes)
-			      : QR_OK;
-	case STORE_BACKUP_ENTRY:
-		return restore->wanted ? take_entry(restore, &item->entry, bytes) : QR_OK;
-	case STORE_BACKUP_END:
-		return restore->wanted ? end_group(restore, &item->end) : QR_OK;
-	case STORE_BACKUP_TRAILER:
-	default:
-		return QR_OK;
+	if (item->kind == STORE_BACKUP_HEADER) {
+		restore->cluster =
+			cluster != NULL ? wire_cluster_id(cluster) : item->header.cluster;
+		restore->begun_ns[restore->backup] = item->header.time_ns;
+		if (restore->whole.begun_ns < item->header.time_ns)
+			restore->whole.begun_ns = item->header.time_ns;
+	} else if (item->kind == STORE_BACKUP_TRAILER) {
+		restore->point_ns[restore->backup] = item->trailer.point_ns;
+	} else if (item->kind == STORE_BACKUP_GROUP) {
+		error = begin_group(restore, &item->group);
 	}
+	return restore->copy != NULL ? take_of_group(restore, item, bytes) : error;
 }
 
 static enum qr_error take_backup(struct restore *restore)
@@ -135,10 +181,8 @@ static enum qr_error take_backup(struct restore *restore)
 	while ((error = tool_input_next(&restore->input, &item, &bytes, &restore->problem)) ==
 	       QR_OK) {
 		error = take(restore, &item, bytes);
-		if (error != QR_OK) {
-			restore->problem = restore->restored.problem;
+		if (error != QR_OK)
 			return error;
-		}
 	}
 	return error == QR_NOT_FOUND ? QR_OK : error;
 }
@@ -159,7 +203,7 @@ static enum qr_error take_all(struct restore *restore)
 		if (error != QR_OK)
 			return error;
 	}
-	if (restore->done == 0 && options->group_given) {
+	if (restore->count == 0 && options->group_given) {
 		(void)snprintf(restore->problem.text, sizeof(restore->problem.text),
 			       "%.120s has no group %u", restore->input.name, options->group);
 		return QR_CONFIG;
@@ -167,31 +211,127 @@ static enum qr_error take_all(struct restore *restore)
 	return QR_OK;
 }
 
+/* ---- the ends of the logs ---- */
+
+/** Tell the cut what the backups say about their ends. The order of the files must not matter. */
+static void describe_ends(struct restore *restore)
+{
+	struct tool_whole *whole = &restore->whole;
+	uint64_t copied_ns = UINT64_MAX;
+	uint64_t earliest_ns = DP_CUT_NEVER;
+	uint64_t latest_ns = 0;
+
+	for (uint32_t b = 0; b < restore->backup_count; b++) {
+		uint64_t point_ns = restore->point_ns[b];
+
+		copied_ns = MIN(copied_ns,
+				point_ns != 0 ? point_ns : restore->begun_ns[b] - TOOL_LAG_NS);
+		earliest_ns = MIN(earliest_ns, point_ns);
+		latest_ns = MAX(latest_ns, point_ns);
+	}
+	if (earliest_ns != 0 && latest_ns - earliest_ns <= TOOL_RECENT_NS && restore->count > 1)
+		whole->cut.until_ns = earliest_ns;
+	for (uint32_t c = 0; c < restore->count; c++) {
+		const struct copy *copy = &restore->copies[c];
+		const struct tool_chosen *chosen = copy->chosen;
+		struct dp_cut_log *log = &whole->logs[c];
+
+		log->floor = MAX(log->floor, copy->begin.start.before + 1); /* one entry stays */
+		log->copied_ns = copied_ns;
+		log->is_complete =
+			chosen != NULL && chosen->nodes != 0 &&
+			qr_configuration_has_quorum(&chosen->configuration, chosen->nodes);
+		whole->has_survivors |= copy->end.nodes != 0 || restore->options->members != 0;
+	}
+}
+
+static enum qr_error cut_group(struct restore *restore, struct copy *copy,
+			       const struct dp_cut_log *log)
+{
+	const struct store_backup_end end = copy->end;
+	enum qr_error error = QR_OK;
+
+	if (copy->chosen != NULL && end.last.index < copy->chosen->settled)
+		return contradict(restore, copy);
+	tool_backup_print(stdout, &copy->begin, &end);
+	if (restore->backup_count > 1)
+		(void)printf("group %u: from %s\n", copy->group,
+			     restore->options->operands[copy->backup]);
+	if (log->cut.cause == DP_CUT_NONE)
+		return QR_OK;
+	if (restore->directory != NULL)
+		error = tool_restored_cut(&copy->restored, log->last, &copy->end);
+	if (error == QR_OK)
+		tool_whole_print_cut(log, &end, restore->directory != NULL ? &copy->end : NULL);
+	return wrote(restore, copy, error);
+}
+
+static enum qr_error end_group(struct restore *restore, struct copy *copy,
+			       const struct dp_cut_log *log)
+{
+	struct tool_restored *restored = &copy->restored;
+	enum qr_error error = tool_restored_end(restored, &copy->end);
+
+	if (error == QR_OK && restored->decree != NULL)
+		tool_decree_print(restored->decree, copy->group, log->cut.cause != DP_CUT_NONE);
+	restore->fingerprint ^=
+		qr_crc32c(copy->group, (const uint8_t *)&restored->chain, sizeof(restored->chain));
+	return wrote(restore, copy, error);
+}
+
+/** Read the backups, cut the logs, and finish their files. @param folder  for a temporary file. */
+static enum qr_error run(struct restore *restore, const char *folder)
+{
+	struct tool_whole *whole = &restore->whole;
+	enum qr_error error;
+
+	tool_whole_init(whole, restore->options, folder);
+	error = take_all(restore);
+	if (error == QR_OK) {
+		describe_ends(restore);
+		tool_whole_solve(whole);
+	}
+	tool_whole_fini(whole);
+	for (uint32_t c = 0; error == QR_OK && c < restore->count; c++)
+		error = cut_group(restore, &restore->copies[c], &whole->logs[c]);
+	if (error == QR_OK)
+		error = tool_whole_judge(whole, &restore->problem);
+	for (uint32_t c = 0; c < restore->count; c++) {
+		if (error == QR_OK && restore->directory != NULL)
+			error = end_group(restore, &restore->copies[c], &whole->logs[c]);
+		tool_restored_fini(&restore->copies[c].restored);
+	}
+	(void)fflush(stdout); /* a refusal follows its causes */
+	return error;
+}
+
 /* ---- what to do with it ---- */
 
 static int check(struct restore *restore)
 {
-	if (take_all(restore) != QR_OK) {
+	const char *folder = secure_getenv("TMPDIR");
+
+	if (run(restore, folder != NULL ? folder : "/var/tmp") != QR_OK) {
 		tool_complain(restore->problem.text);
 		return TOOL_FAILED;
 	}
-	(void)printf("sound: %u groups of cluster %016llx\n", restore->done,
+	(void)printf("sound: %u groups of cluster %016llx\n", restore->count,
 		     (unsigned long long)restore->input.parser.cluster);
 	return TOOL_OK;
 }
 
 /** Into a directory that is there for it. */
-static enum qr_error fill(struct restore *restore, struct store_directory *directory)
+static enum qr_error fill(struct restore *restore, struct store_directory *directory,
+			  const char *path)
 {
 	struct store_identity identity = {.node = restore->options->node};
 	enum qr_error error;
 
-	tool_restored_init(&restore->restored, directory, identity.node, 0);
-	if (restore->decree.nodes != 0)
-		restore->restored.decree = &restore->decree;
-	error = take_all(restore);
-	identity.cluster = restore->restored.cluster;
-	if (error == QR_OK && restore->done == 0) {
+	restore->directory = directory;
+	error = run(restore, path);
+	restore->directory = NULL;
+	identity.cluster = restore->cluster;
+	if (error == QR_OK && restore->count == 0) {
 		(void)snprintf(restore->problem.text, sizeof(restore->problem.text),
 			       "the backup has no log of node %u: restore it for one that has, or "
 			       "back up another node",
@@ -200,7 +340,6 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 	}
 	if (error == QR_OK)
 		error = store_directory_seal(directory, &identity, &restore->problem);
-	tool_restored_fini(&restore->restored);
 	return error;
 }
 
@@ -221,7 +360,7 @@ static int restore_into(struct restore *restore, const char *path)
 	enum qr_error error = store_directory_create(path, &directory, &restore->problem);
 
 	if (error == QR_OK) {
-		error = fill(restore, &directory);
+		error = fill(restore, &directory, path);
 		if (error != QR_OK) {
 			store_directory_discard(&directory);
 			if (!was_there)

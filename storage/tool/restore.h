@@ -7,7 +7,8 @@
 
 /** A segment file that is being written from its beginning to its end. */
 struct tool_segment {
-	int fd; /* -1: none is open */
+	int fd;	       /* -1: none is open */
+	bool is_begun; /* the file exists, and is not yet written to its end */
 	uint64_t number;
 	uint32_t at_blocks;	 /* how far it is written, */
 	uint32_t started_blocks; /* and how far its way to the disk has begun */
@@ -21,8 +22,7 @@ struct tool_restored {
 	uint64_t cluster; /* that it is to belong to: what carries another one is written anew */
 	const struct tool_decree *decree; /* what follows the end of the backup; NULL: nothing */
 
-	/* Of the group under way: */
-	int folder; /* -1: none is */
+	int folder; /* -1: the group is paused */
 	struct store_backup_group group;
 	uint32_t segment_blocks;
 	struct tool_segment segment;
@@ -37,7 +37,10 @@ struct tool_restored {
 /** @param cluster  of the backup, or another one. */
 void tool_restored_init(struct tool_restored *ret_restored, struct store_directory *directory,
 			qr_node node, uint64_t cluster);
-/** Also from the beginning again. Errors: QR_NO_SPACE, QR_IO and so on; restored->problem. */
+/**
+ * Begin the group, begin it again, or continue it.
+ * Errors: QR_NO_SPACE, QR_IO and so on; restored->problem.
+ */
 QR_MUST_USE enum qr_error tool_restored_group(struct tool_restored *restored,
 					      const struct store_backup_group *group);
 QR_MUST_USE enum qr_error tool_restored_snapshot(struct tool_restored *restored,
@@ -46,6 +49,11 @@ QR_MUST_USE enum qr_error tool_restored_snapshot(struct tool_restored *restored,
 /** @param bytes  changed when the cluster is. */
 QR_MUST_USE enum qr_error tool_restored_entry(struct tool_restored *restored,
 					      const struct store_entry *entry, uint8_t *bytes);
+/** Close the group's files while other groups are written. */
+QR_MUST_USE enum qr_error tool_restored_pause(struct tool_restored *restored);
+/** Take back what follows the entry `last` of a paused group. @param end  moves there. */
+QR_MUST_USE enum qr_error tool_restored_cut(struct tool_restored *restored, qr_index last,
+					    struct store_backup_end *end);
 /** Durability: all of the group is on stable media when this returns QR_OK. */
 QR_MUST_USE enum qr_error tool_restored_end(struct tool_restored *restored,
 					    const struct store_backup_end *end);

@@ -11,6 +11,9 @@
  * For another cluster the headers of entries are written anew, and with them the chain: header and
  * digest of each, the bases of the snapshots, the settled prefix. Payloads and positions stay.
  *
+ * Where a log ends is known only after the whole input, which may be a pipe. So all entries are
+ * written, and those beyond the cut are taken back before the slots are written.
+ *
  * A crash leaves some of it, in a directory without an identity (storage/io/fresh.c).
  */
 #include "storage/tool/decree.h"
@@ -147,6 +150,7 @@ static enum qr_error finish_segment(struct tool_restored *restored)
 		return told(restored, name, failed);
 	restored->unsynced = segment->fd;
 	segment->fd = -1;
+	segment->is_begun = false;
 	return QR_OK;
 }
 
@@ -158,7 +162,7 @@ static enum qr_error begin_segment(struct tool_restored *restored, uint64_t numb
 	int failed;
 
 	store_segment_name(name, number);
-	*segment = (struct tool_segment){.number = number};
+	*segment = (struct tool_segment){.is_begun = true, .number = number};
 	segment->fd = openat(restored->folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
 			     SEGMENT_MODE);
 	if (segment->fd < 0)
@@ -190,31 +194,58 @@ static enum qr_error reach(struct tool_restored *restored, qr_block block)
 	return failed == 0 ? QR_OK : told(restored, name, failed);
 }
 
+static enum qr_error resume(struct tool_restored *restored)
+{
+	struct tool_segment *segment = &restored->segment;
+	char name[STORE_NAME_BYTES];
+
+	close_files(restored);
+	store_group_name(name, restored->group.group);
+	restored->folder =
+		openat(restored->directory->fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (restored->folder < 0)
+		return told(restored, name, errno);
+	if (!segment->is_begun)
+		return QR_OK;
+	store_segment_name(name, segment->number);
+	segment->fd = openat(restored->folder, name, O_RDWR | O_CLOEXEC);
+	return segment->fd >= 0 ? QR_OK : told(restored, name, errno);
+}
+
+enum qr_error tool_restored_pause(struct tool_restored *restored)
+{
+	int failed = sync_and_close(&restored->unsynced);
+
+	if (failed == 0)
+		failed = sync_and_close(&restored->segment.fd);
+	close_files(restored);
+	return failed == 0 ? QR_OK : told(restored, "segments", failed);
+}
+
 /* ---- what comes out of the backup ---- */
 
 enum qr_error tool_restored_group(struct tool_restored *restored,
 				  const struct store_backup_group *group)
 {
 	struct store_extent none;
-	char name[STORE_NAME_BYTES];
 	enum qr_error error;
 
-	if (restored->folder >= 0) { /* once more, from the beginning */
+	if (group->continues) {
+		restored->group.term = group->term;
+		return resume(restored);
+	}
+	if (restored->segment_blocks != 0) { /* once more, from the beginning */
 		close_files(restored);
 		store_directory_discard_group(restored->directory, group->group);
 	}
 	restored->group = *group;
+	restored->segment.is_begun = false;
 	restored->segment_blocks = group->geometry.segment_blocks;
 	restored->chain = group->before.chain;
 	restored->snapshot_count = 0;
 	restored->format = STORE_FORMAT_FIRST;
 	error = store_directory_group(restored->directory, group->group, &none, &restored->problem);
-	if (error != QR_OK)
-		return error;
-	store_group_name(name, group->group);
-	restored->folder =
-		openat(restored->directory->fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	return restored->folder >= 0 ? QR_OK : told(restored, name, errno);
+	return error == QR_OK ? resume(restored) : error;
 }
 
 static enum qr_error write_file(struct tool_restored *restored, const char *name,
@@ -278,6 +309,82 @@ enum qr_error tool_restored_entry(struct tool_restored *restored, const struct s
 	return failed == 0 ? QR_OK : told(restored, name, failed);
 }
 
+/* ---- the cut ---- */
+
+/** Move `end` to the last entry up to `last` in the open segment. Returns 0 or errno. */
+static int seek(struct tool_restored *restored, qr_index last, struct store_backup_end *end)
+{
+	uint8_t header[STORE_ENTRY_HEADER_BYTES];
+	struct store_entry entry;
+
+	for (uint32_t block = 0; block < restored->segment.at_blocks; block += entry.blocks) {
+		if (pread(restored->segment.fd, header, sizeof(header),
+			  (off_t)block * QR_BLOCK_BYTES) != sizeof(header))
+			return EIO;
+		if (store_entry_decode(header, &entry) != QR_OK) {
+			entry.blocks = 1; /* the unused rest of a stride */
+			continue;
+		}
+		if (entry.index > last)
+			break;
+		end->last = (struct store_prefix){.index = entry.index,
+						  .term = entry.term,
+						  .block = entry.block + entry.blocks,
+						  .offset = entry.first_offset + entry.record_count,
+						  .chain = store_entry_digest(header)};
+		end->time_ns = entry.time_ns;
+	}
+	return 0;
+}
+
+/** A snapshot at `last` goes too, because the next entry need not begin a segment any more. */
+static enum qr_error drop_snapshots(struct tool_restored *restored, qr_index last)
+{
+	while (restored->snapshot_count != 0 &&
+	       restored->snapshots[restored->snapshot_count - 1].base.index >= last) {
+		char name[STORE_NAME_BYTES];
+		int failed;
+		int fd;
+
+		store_snapshot_name(name, --restored->snapshot_count);
+		fd = openat(restored->folder, name, O_WRONLY | O_TRUNC | O_CLOEXEC);
+		failed = fd < 0 ? errno : sync_and_close(&fd);
+		if (failed != 0)
+			return told(restored, name, failed);
+	}
+	return QR_OK;
+}
+
+enum qr_error tool_restored_cut(struct tool_restored *restored, qr_index last,
+				struct store_backup_end *end)
+{
+	struct tool_segment *segment = &restored->segment;
+	enum qr_error error;
+
+	QR_ASSERT(last > restored->group.start.before && last < end->last.index);
+	while ((error = resume(restored)) == QR_OK) {
+		char name[STORE_NAME_BYTES];
+		int failed = seek(restored, last, end);
+
+		if (failed == 0 && end->last.index == last)
+			break;
+		store_segment_name(name, segment->number--);
+		if (failed != 0 || unlinkat(restored->folder, name, 0) != 0)
+			return told(restored, name, failed != 0 ? failed : errno);
+		segment->at_blocks = restored->segment_blocks;
+	}
+	if (error != QR_OK)
+		return error;
+	/* Finishing the segment writes zeros over the rest. */
+	segment->at_blocks =
+		(uint32_t)(end->last.block - segment->number * restored->segment_blocks);
+	segment->started_blocks = segment->at_blocks;
+	restored->chain = end->last.chain;
+	error = drop_snapshots(restored, last);
+	close_files(restored);
+	return error;
+}
+
 /* ---- the end of a group ---- */
 
 static enum qr_error adopt_snapshots(struct tool_restored *restored)
@@ -339,7 +446,7 @@ static enum qr_error write_slots(struct tool_restored *restored, const struct st
 enum qr_error tool_restored_end(struct tool_restored *restored, const struct store_backup_end *end)
 {
 	struct store_prefix last = end->last;
-	enum qr_error error = QR_OK;
+	enum qr_error error = resume(restored);
 	int failed;
 
 	/* Nothing was committed: it begins as a new one. */
@@ -348,7 +455,7 @@ enum qr_error tool_restored_end(struct tool_restored *restored, const struct sto
 		store_directory_discard_group(restored->directory, end->group);
 		return QR_OK;
 	}
-	if (restored->decree != NULL)
+	if (error == QR_OK && restored->decree != NULL)
 		error = tool_decree_write(restored->decree, restored, end->time_ns, &last);
 	if (error == QR_OK)
 		error = finish_segment(restored);

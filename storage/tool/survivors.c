@@ -49,7 +49,8 @@ static enum qr_error look_at_slots(struct tool_survivors *survivors, bool up_to_
 				continue;
 			return error;
 		}
-		if (error == QR_NOT_FOUND || has_all(&replica.slot))
+		if (error == QR_NOT_FOUND ||
+		    (has_all(&replica.slot) && replica.slot.state.doubt.term == 0))
 			survivors->nodes |= qr_nodes_of(directory->identity.node);
 		if (error == QR_NOT_FOUND)
 			continue;

@@ -5,6 +5,19 @@
 #include "storage/tool/replica.h"
 
 #define TOOL_DIRECTORIES_MAX 16
+#define TOOL_CREATED_FIRST 65536 /* groups of logs that were created while the cluster ran */
+#define TOOL_NS_PER_S UINT64_C(1000000000)
+/* A running node notes a commit in its slots within a second, and the journal adds another. */
+#define TOOL_LAG_NS (3 * TOOL_NS_PER_S)
+#define TOOL_RECENT_NS (300 * TOOL_NS_PER_S) /* a restore asks before it cuts further back */
+
+/** What a restore does for whole transactions. */
+enum tool_cut {
+	TOOL_CUT_DEFAULT,
+	TOOL_CUT_WHOLE,	  /* cut as far back as necessary */
+	TOOL_CUT_PARTIAL, /* cut as by default, and accept what stays torn */
+	TOOL_CUT_NONE,
+};
 
 struct tool_options {
 	const char *command;
@@ -22,6 +35,7 @@ struct tool_options {
 	qr_node node;	     /* restore: 0: not given */
 	const char *cluster; /* restore: NULL: that of the backup */
 	bool check;	     /* restore: write nothing */
+	enum tool_cut cut;
 };
 
 /* Exit statuses of a command. */

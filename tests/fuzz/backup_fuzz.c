@@ -155,8 +155,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	memcpy(sample.bytes, data, raw_bytes);
 	(void)parse(sample.bytes, qr_blocks_for(raw_bytes));
 
-	if (sound.blocks == 0)
+	if (sound.blocks == 0) {
 		sample_whole(&sound);
+		sound.blocks--; /* a second round takes the trailer's place */
+		sample_continue(&sound, 1);
+		sample_entry(&sound, 100);
+		sample_end(&sound);
+		sample_trailer(&sound);
+	}
 	sample = sound;
 	for (size_t at = 0; at + STEP_BYTES <= size_bytes; at += STEP_BYTES)
 		change(data + at);

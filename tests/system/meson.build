@@ -35,6 +35,7 @@ cluster_tests = {
   'api': {'timeout': 300, 'needs': quorate_controld_exe},
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'backup': {'timeout': 300},
+  'backup_transactions': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
   'bare_metal': {'timeout': 420, 'tools': ['vm', 'busybox'], 'heavy': true, 'needs': [quorate_bench_exe]},
   'bench_harness': {'timeout': 120},
   'bench_peers': {'timeout': 120},
@@ -167,7 +168,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'advertised', 'api', 'audit', 'backup', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'compaction',
+  'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'compaction',
   'compaction_faults', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_java', 'kafka_names', 'kafka_oracle',
@@ -181,7 +182,7 @@ long_tests = [
 # Of those, CI runs the short fault tests of clusters, the journal, transactions, compaction and Kafka, every route with every role,
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
-  'backup', 'chaos', 'compaction', 'compaction_faults', 'disk', 'engines', 'gate', 'journal', 'kafka_exactly_once', 'kafka_groups',
+  'backup', 'backup_transactions', 'chaos', 'compaction', 'compaction_faults', 'disk', 'engines', 'gate', 'journal', 'kafka_exactly_once', 'kafka_groups',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]
 

@@ -54,6 +54,16 @@ void sample_group(struct backup_sample *sample, qr_group group, uint64_t first_s
 	store_backup_group_encode(next_block(sample, 1), &sample->group);
 }
 
+void sample_continue(struct backup_sample *sample, uint32_t round)
+{
+	sample->group.round = round;
+	sample->group.continues = true;
+	sample->group.snapshot_count = 0;
+	sample->group.before = sample->end.last;
+	sample->end.entries = sample->end.records = sample->end.blocks = 0;
+	store_backup_group_encode(next_block(sample, 1), &sample->group);
+}
+
 void sample_snapshot(struct backup_sample *sample, const struct store_prefix *base,
 		     uint64_t segment)
 {

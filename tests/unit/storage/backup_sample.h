@@ -22,6 +22,8 @@ void sample_header(struct backup_sample *sample);
 /** A log that begins with `first_segment`, behind an entry 100 where that is not 0. */
 void sample_group(struct backup_sample *sample, qr_group group, uint64_t first_segment,
 		  uint32_t snapshot_count);
+/** Continue the last group in a later round. */
+void sample_continue(struct backup_sample *sample, uint32_t round);
 /** Of the state after `base`; `segment` begins behind it, or 0. */
 void sample_snapshot(struct backup_sample *sample, const struct store_prefix *base,
 		     uint64_t segment);

@@ -91,6 +91,29 @@ static void another_version_is_told_from_damage(void **state)
 	assert_int_equal(parse(), QR_VERSION);
 }
 
+static void only_a_later_round_continues_a_group(void **state)
+{
+	uint8_t *group;
+
+	(void)state;
+	for (uint32_t second = 0; second <= 3; second++) {
+		sample_whole(&sample);
+		group = block_at(--sample.blocks);
+		sample_continue(&sample, 2);
+		sample_end(&sample);
+		sample_continue(&sample, second);
+		sample_entry(&sample, 100);
+		sample_end(&sample);
+		sample_trailer(&sample);
+		assert_int_equal(parse(), second > 2 ? QR_OK : QR_MALFORMED);
+	}
+	assert_memory_equal(group + 140, "\2\0\0\0\1\0\0\0", 8);
+	assert_int_equal(group[4], 2);
+	group[4] = 1;
+	sample_mend(group);
+	assert_int_equal(parse(), QR_MALFORMED);
+}
+
 static void a_missing_block_is_missed(void **state)
 {
 	(void)state;
@@ -245,6 +268,7 @@ int main(void)
 		cmocka_unit_test(every_byte_counts),
 		cmocka_unit_test(every_end_that_comes_too_soon_is_told),
 		cmocka_unit_test(another_version_is_told_from_damage),
+		cmocka_unit_test(only_a_later_round_continues_a_group),
 		cmocka_unit_test(a_missing_block_is_missed),
 		cmocka_unit_test(a_missing_group_is_missed),
 		cmocka_unit_test(the_trailer_sums_up_everything),
