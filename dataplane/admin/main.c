@@ -19,6 +19,7 @@
 #include "dataplane/admin/resolving.h"
 #include "dataplane/admin/sandbox.h"
 #include "dataplane/admin/telemetry.h"
+#include "dataplane/admin/witness.h"
 #include "dataplane/lcore/layout.h"
 #include "dataplane/lcore/observe.h"
 #include "dataplane/lcore/plan.h"
@@ -327,6 +328,9 @@ int main(int argc, char **argv)
 		return (int)check(&daemon);
 	if (daemon.options.key_for != NULL)
 		return (int)dp_owner_give_key(&daemon.options, &daemon.config);
+	if (!dp_witness_check(&daemon.config, daemon.options.nodes))
+		return DP_EXIT_USAGE;
+	dp_witness_record(&daemon.config, daemon.options.nodes);
 	dp_sandbox_narrow_modes(&daemon.config, daemon.options.nodes);
 	dp_notify_unblock_output();
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */

@@ -22,4 +22,5 @@ quorated_sources = files(
   'owner.c',
   'resolving.c',
   'sandbox.c',
+  'witness.c',
 )

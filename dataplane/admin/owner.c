@@ -1,12 +1,14 @@
 /*
  * `quorated --key-for USER`: what root does for a service that may not write /etc. It makes the key
  * file of a first start, and gives it, or the one that an operator has copied there, to that user.
+ * It also records the disk of a node without peers (witness.c).
  *
  * It does nothing in a directory that somebody else may write, where the name could lead to any
  * file, and gives nothing away that is no key file.
  */
 #include "dataplane/admin/owner.h"
 
+#include "dataplane/admin/witness.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/security.h"
 
@@ -45,6 +47,8 @@ enum dp_exit dp_owner_give_key(const struct dp_options *options, const struct dp
 			      options->key_for);
 		return DP_EXIT_USAGE;
 	}
+	if (is_roots_alone(config->source))
+		dp_witness_record(config, options->nodes);
 	dp_keys_hide();
 	if (!is_roots_alone(path))
 		return DP_EXIT_OK;

@@ -57,7 +57,7 @@ When it has recovered all logs, it prints a line for each node:
 *--new-cluster*
 	Declare that no node of this cluster has ever served. Normally a node with an empty data directory waits until all founders of its logs have
 	answered, because its disk may just be unmounted. With this option, a majority of them is enough. You need to give it to only one node, which
-	informs the others.
+	informs the others. A node without peers then starts empty even if it has run before.
 
 *--lost-data*
 	Declare that the node's disk was replaced or its data directory was emptied. Give it with exactly one *--node*, until the node has been ready once.
@@ -77,7 +77,7 @@ When it has recovered all logs, it prints a line for each node:
 
 *--key-for* _USER_
 	Run this as root before you start the node as _USER_. It creates the key file if a first start would, makes _USER_ its owner, and exits. It does nothing
-	in a directory that another user may write to. The systemd unit runs it.
+	in a directory that another user may write to. The systemd unit runs it. It also writes _CONFIG.disk-N_.
 
 *-?*, *--help*
 	Print a summary of the options.
@@ -206,6 +206,10 @@ that the group may read. A node of a secured cluster with control daemons gives 
 	Ignored. A node has no certificate, and notices a new key file by itself.
 
 # FILES
+
+_CONFIG.disk-N_
+	Names the file system of node N's data, if the node has no peers and the configuration is on another one. The node refuses to start with an empty
+	directory if that file system is not mounted there, or if _DATA-control/state_ exists.
 
 _RUN_DIR/admin-PREFIX.sock_
 	The administration socket (SOCK_SEQPACKET), for root and the user of the process. Each command and each answer is one packet.
