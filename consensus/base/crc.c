@@ -31,6 +31,20 @@ uint32_t qr_crc32c_around(const void *data, size_t size_bytes, size_t crc_at)
 	return qr_crc32c(crc, bytes + behind, size_bytes - behind);
 }
 
+/* A CRC is linear: running its register backwards turns the difference into the wrong bits. */
+bool qr_crc32c_is_byte_error(uint32_t difference, size_t size_bytes)
+{
+	const uint32_t polynomial = 0x82f63b78u;
+
+	for (size_t byte = 0; byte < size_bytes; byte++) {
+		for (unsigned bit = 0; bit < CHAR_BIT; bit++)
+			difference = difference << 1 ^ (difference >> 31) * (polynomial << 1 | 1);
+		if (difference <= UINT8_MAX)
+			return true;
+	}
+	return false;
+}
+
 uint64_t qr_crc64(uint64_t seed, const void *data, size_t size_bytes)
 {
 	if (size_bytes == 0)

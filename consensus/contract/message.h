@@ -56,6 +56,10 @@ enum qr_message_kind {
  *   RECALL            -                          round: a nonce that the reply repeats
  *   RECALL_REPLY      the last entry             round
  *     from an empty replica                      hint_index: stage; hint_term: vouched (found.c)
+ *     from a replica in doubt                    reject, also in its RECALL (doubt.c)
+ *     to a replica in doubt                      commit: the last term that the sender has led;
+ *                                                last, next_term: its voters and outgoing voters;
+ *                                                hint_index, hint_term: their commit quorums
  *   PREPARE           as VOTE
  *   PROMISE           the acceptor's last entry  reject; round, of the request
  *   ADOPT             as in the PROMISE          -

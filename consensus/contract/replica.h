@@ -58,6 +58,7 @@ struct qr_replica_status {
 	qr_node transfer_to; /* the leader is handing over to this node; 0: it is not */
 	bool failed;	     /* the store is poisoned: the replica is silent until it restarts */
 	bool amnesia;	     /* the replica has lost its hard state, and counts in no quorum yet */
+	bool in_doubt; /* recovery has cut off entries that the replica may have acknowledged */
 	qr_term term;
 	qr_index last;
 	qr_index matched; /* entries up to here are known to be the source's too */
@@ -88,6 +89,8 @@ struct qr_origin {
 	bool has_lost;	  /* the replica has lost its hard state, now or earlier */
 	qr_nodes awaits;  /* while founding: the nodes whose answers are missing */
 	qr_nodes unheard; /* with amnesia: the voters that have not told their term */
+	/* In doubt: the voters that have not shown their logs. A sole voter names itself. */
+	qr_nodes doubt_awaits;
 };
 
 /** Returns NULL while the arena measures. */

@@ -10,6 +10,8 @@
  *   - It supplies only the log that it promised. A crash can replace entries that were not durable
  *     with an older suffix, and a proposer that copied that suffix could cut off decided entries.
  *   - A replica that has lost its hard state neither promises nor supplies (raft/recall.c).
+ *   - A replica that cannot supply all that it may have accepted promises only to a proposer that
+ *     needs none of those entries (raft/doubt.c).
  */
 #include "consensus/raft/internal.h"
 
@@ -41,7 +43,8 @@ void paxos_acceptor_prepare(struct raft_group *group, const struct qr_message *p
 
 	/* It ignores "a prepare request for a proposal it has already accepted" (PMS §2.2). */
 	if (!raft_vote_is_free_for(group, prepare->from) ||
-	    raft_term_at(group, group->last) == group->state.term) {
+	    raft_term_at(group, group->last) == group->state.term ||
+	    !raft_doubt_allows(group, prepare)) {
 		paxos_acceptor_refuse(group, prepare, effects);
 		return;
 	}

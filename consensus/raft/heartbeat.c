@@ -40,6 +40,15 @@ void raft_heartbeat_answer(const struct raft_group *group, qr_node to, struct qr
 	reply->round = group->round;
 }
 
+/* True if this replica has acknowledged more than it has, and more than recovery has cut off. */
+static bool has_lost_unawares(const struct raft_group *group, const struct qr_message *heartbeat)
+{
+	struct qr_log_end acknowledged = {heartbeat->term, heartbeat->hint_index};
+
+	return acknowledged.index > group->last &&
+	       !qr_log_end_covers(group->state.doubt, acknowledged);
+}
+
 /* HEARTBEAT of this term. */
 void raft_heartbeat_take(struct raft_group *group, const struct qr_message *message,
 			 struct qr_effects *effects)
@@ -48,7 +57,7 @@ void raft_heartbeat_take(struct raft_group *group, const struct qr_message *mess
 		return;
 	group->round = message->round > group->round ? message->round : group->round;
 	/* Within a term nothing that was acknowledged goes: an older state of the disk is back. */
-	if (message->hint_index > group->last && !group->state.amnesia && !group->parameters.lazy) {
+	if (has_lost_unawares(group, message) && !group->state.amnesia && !group->parameters.lazy) {
 		raft_role_forget(group, effects);
 		/* It has that again before it counts, also where it knows nobody to ask. */
 		group->recall_term = group->state.term;

@@ -63,6 +63,8 @@ void raft_role_record_vote(struct raft_group *group, qr_node candidate, struct q
 void raft_role_fail(struct raft_group *group, struct qr_effects *effects);
 void raft_role_remember(struct raft_group *group, struct qr_effects *effects);
 void raft_role_forget(struct raft_group *group, struct qr_effects *effects);
+void raft_role_record_doubt(struct raft_group *group, struct qr_log_end doubt,
+			    struct qr_effects *effects);
 void raft_role_record_founding(struct raft_group *group, struct qr_effects *effects);
 
 /* timer.c */
@@ -93,8 +95,29 @@ QR_MUST_USE bool raft_found_admit(struct raft_group *group, const struct qr_mess
 void raft_recall_tick(struct raft_group *group, struct qr_effects *effects);
 void raft_recall_answer(struct raft_group *group, const struct qr_message *request,
 			struct qr_effects *effects);
-void raft_recall_reply(struct raft_group *group, const struct qr_message *reply);
+void raft_recall_reply(struct raft_group *group, const struct qr_message *reply,
+		       struct qr_effects *effects);
+qr_nodes raft_recall_awaits(const struct raft_group *group);
 void raft_recall_try(struct raft_group *group, struct qr_effects *effects);
+
+/* A replica of term 0 may have lost its disk without knowing it yet (found.c). */
+static inline bool raft_recall_is_from_lost(const struct qr_message *reply)
+{
+	return reply->amnesia || reply->term == 0;
+}
+
+/* doubt.c: without entries that it may have acknowledged */
+bool raft_doubt_allows(const struct raft_group *group, const struct qr_message *request);
+void raft_doubt_tell(const struct raft_group *group, struct qr_message *reply);
+void raft_doubt_reply(struct raft_group *group, const struct qr_message *reply,
+		      struct qr_effects *effects);
+qr_nodes raft_doubt_tick(struct raft_group *group, struct qr_effects *effects);
+void raft_doubt_try(struct raft_group *group, struct qr_effects *effects);
+
+static inline bool raft_is_in_doubt(const struct raft_group *group)
+{
+	return group->state.doubt.term != 0;
+}
 
 /* vote.c: elections */
 bool raft_vote_may_stand(const struct raft_group *group);

@@ -154,6 +154,8 @@ static void check_state_step(const struct raft_group *before, const struct raft_
 		  after->role == QR_ROLE_FOLLOWER);
 	QR_ASSERT(after->state.term >= before->state.term);
 	changed = changed || before->state.amnesia != after->state.amnesia;
+	QR_ASSERT(qr_log_end_covers(before->state.doubt, after->state.doubt));
+	changed = changed || !qr_log_end_covers(after->state.doubt, before->state.doubt);
 	QR_ASSERT(changed == (after->state.generation != before->state.generation));
 	QR_ASSERT(after->state.generation >= before->state.generation);
 	QR_ASSERT(after->state_durable_generation >= before->state_durable_generation);

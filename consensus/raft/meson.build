@@ -3,6 +3,7 @@
 qr_raft_sources = files(
   'accept.c',
   'commit.c',
+  'doubt.c',
   'found.c',
   'gone.c',
   'heartbeat.c',

@@ -11,6 +11,7 @@
  *   recall.c       without hard state                found.c            with nothing at all
  *   membership.c   which configuration is in force   replica.c          the contract for nodes
  *   gone.c         a hint that the leader is dead    invariants.c       what must always hold
+ *   doubt.c        without the tail of its log
  *
  * One event changes one group and nothing else. All that must happen outside is in the effects, and
  * what must be durable before a message leaves is on the message. A crash between any two steps is
@@ -157,7 +158,7 @@ static void answer_stale(struct raft_group *group, const struct qr_message *mess
 		raft_recall_answer(group, message, effects);
 		break;
 	case QR_MESSAGE_RECALL_REPLY:
-		raft_recall_reply(group, message);
+		raft_recall_reply(group, message, effects);
 		break;
 	}
 }
@@ -200,6 +201,8 @@ static void take_message(struct raft_group *group, const struct qr_message *mess
 	}
 	if (group->founding && !raft_found_admit(group, message, effects))
 		return;
+	if (raft_asks_for_vote(message))
+		group->doubt.candidate = qr_nodes_of(message->from);
 	if (!admit(group, message, effects))
 		return;
 	switch (message->kind) {
@@ -233,7 +236,7 @@ static void take_message(struct raft_group *group, const struct qr_message *mess
 		raft_recall_answer(group, message, effects);
 		break;
 	case QR_MESSAGE_RECALL_REPLY:
-		raft_recall_reply(group, message);
+		raft_recall_reply(group, message, effects);
 		break;
 	case QR_MESSAGE_PREPARE:
 		paxos_acceptor_prepare(group, message, effects);
@@ -292,6 +295,8 @@ void raft_step(struct raft_group *group, const struct qr_event *event, struct qr
 	}
 	if (group->state.amnesia)
 		raft_recall_try(group, effects);
+	if (raft_is_in_doubt(group))
+		raft_doubt_try(group, effects);
 	raft_membership_settle(group, effects);
 }
 

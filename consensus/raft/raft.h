@@ -43,6 +43,24 @@ struct raft_gone {
 	uint64_t rank;	/* among equal logs the highest stands */
 };
 
+/** The recent answers to a replica in doubt (doubt.c). */
+struct raft_survey {
+	qr_ns ends_ns;
+	qr_nodes answered;
+	qr_nodes fenced;  /* can no longer help to commit a lost entry */
+	qr_nodes damaged; /* may have lost acknowledged entries too */
+	bool leader_cannot_tell;
+	struct qr_log_end bound;	       /* the highest log of a voter */
+	struct qr_log_end highest;	       /* the highest log of all */
+	struct qr_configuration configuration; /* of `highest` */
+};
+
+struct raft_doubt {
+	struct raft_survey survey;
+	qr_nodes candidate; /* the last node that asked for a vote */
+	qr_nodes awaits;    /* the voters that had not answered at the last tick */
+};
+
 struct raft_read {
 	uint64_t context;
 	uint64_t round; /* the first round sent after it came */
@@ -106,6 +124,9 @@ struct raft_group {
 	qr_nodes recalled;     /* who has answered */
 	qr_term recall_term;   /* of the latest entry that one of them had then */
 	qr_index recall_index;
+	qr_nodes also_lost; /* who has answered that it has no hard state either */
+	struct raft_doubt doubt;
+	qr_term led_term; /* the last term that this replica has led since its start */
 
 	/* leader */
 	qr_index term_start; /* its no-op; reads wait until that is committed */

@@ -29,6 +29,15 @@
  *      committed that with acknowledgements from before the loss, and have restarted since. What
  *      it commits after it was asked, it commits without them.
  *
+ * Several losses at once
+ *   A voter that has lost its hard state too cannot tell its term. But its answer shows that its
+ *   candidacies and its leadership are over, so only a term that it has won still matters. An
+ *   election quorum has entered that term, and a commit quorum has all that it committed. Rules 1
+ *   and 3 therefore hold if an election quorum of intact voters answers, because that meets both.
+ *   They must be asked after the other loss is known: until then, that voter could still win.
+ *
+ * A replica that has lost only the tail of its log asks in the same way (doubt.c).
+ *
  * The transport's part: once a message of a restarted replica was delivered, none from before is.
  *
  * A crash begins it anew: that the hard state is lost is part of the hard state.
@@ -56,11 +65,14 @@ void raft_recall_tick(struct raft_group *group, struct qr_effects *effects)
 	if (group->recall_round == 0)
 		group->recall_round = (uint64_t)group->random << 32 | (uint32_t)group->now_ns | 1;
 	group->recall_at_ns = group->now_ns + group->parameters.heartbeat_interval_ns;
+	if (raft_is_in_doubt(group))
+		voters = raft_doubt_tick(group, effects);
 	while (voters != 0) {
 		struct qr_message *request =
 			raft_send(group, effects, QR_MESSAGE_RECALL, qr_nodes_take(&voters));
 
 		request->round = group->recall_round;
+		request->reject = raft_is_in_doubt(group);
 	}
 }
 
@@ -75,18 +87,41 @@ void raft_recall_answer(struct raft_group *group, const struct qr_message *reque
 	reply->round = request->round;
 	reply->index = group->last;
 	reply->log_term = raft_term_at(group, group->last);
+	reply->reject = raft_is_in_doubt(group);
 	raft_found_tell(group, reply);
+	if (request->reject)
+		raft_doubt_tell(group, reply);
 	if (progress != NULL && !raft_supplies(group) && progress->recall_round != request->round) {
 		progress->recall_round = request->round;
 		raft_progress_forget(group, progress);
 	}
 }
 
-/* RECALL_REPLY: of this term, which it may have brought, or of an older one. */
-void raft_recall_reply(struct raft_group *group, const struct qr_message *reply)
+/* Another voter has lost its hard state too. The answers so far may be from before its loss. */
+static void note_other_loss(struct raft_group *group, qr_node node)
 {
-	if (!group->state.amnesia || reply->round != group->recall_round || reply->amnesia)
+	if (qr_nodes_has(group->also_lost | group->recalled, node))
 		return;
+	group->also_lost |= qr_nodes_of(node);
+	group->recalled = 0;
+	group->recall_round += 2; /* it stays odd, and so is never 0 */
+}
+
+/* RECALL_REPLY: of this term, which it may have brought, or of an older one. */
+void raft_recall_reply(struct raft_group *group, const struct qr_message *reply,
+		       struct qr_effects *effects)
+{
+	if (reply->round != group->recall_round)
+		return;
+	if (raft_is_in_doubt(group))
+		raft_doubt_reply(group, reply, effects);
+	/* A sender in doubt cannot tell what it has acknowledged, until a leader has filled it. */
+	if (!group->state.amnesia || reply->reject)
+		return;
+	if (raft_recall_is_from_lost(reply)) {
+		note_other_loss(group, reply->from);
+		return;
+	}
 	group->recalled |= qr_nodes_of(reply->from);
 	if (reply->log_term > group->recall_term) {
 		group->recall_term = reply->log_term;
@@ -96,6 +131,20 @@ void raft_recall_reply(struct raft_group *group, const struct qr_message *reply)
 	}
 }
 
+/* Rule 1: the voters that must still tell their term. */
+qr_nodes raft_recall_awaits(const struct raft_group *group)
+{
+	qr_nodes missing = other_voters(group) & ~group->recalled;
+	bool has_quorum =
+		qr_configuration_has_quorum(&group->configuration, group->recalled) &&
+		(group->commit >= group->configuration_index ||
+		 qr_configuration_has_quorum(&group->previous.configuration, group->recalled));
+
+	if (has_quorum || (missing & ~group->also_lost) != 0)
+		return missing & ~group->also_lost;
+	return missing;
+}
+
 /* Whether it counts again: the rules are at the head of this file. */
 void raft_recall_try(struct raft_group *group, struct qr_effects *effects)
 {
@@ -103,8 +152,7 @@ void raft_recall_try(struct raft_group *group, struct qr_effects *effects)
 
 	QR_ASSERT(group->state.amnesia);
 	if (group->failed || group->leader == 0 ||
-	    qr_configuration_is_waiting(&group->configuration) ||
-	    (other_voters(group) & ~group->recalled) != 0)
+	    qr_configuration_is_waiting(&group->configuration) || raft_recall_awaits(group) != 0)
 		return;
 	if (group->commit == 0 || raft_term_at(group, group->commit) != group->state.term)
 		return;

@@ -30,6 +30,7 @@ static void publish_status(struct qr_replica *replica)
 		.transfer_to = raft->transfer_to,
 		.failed = raft->failed,
 		.amnesia = raft->state.amnesia,
+		.in_doubt = raft_is_in_doubt(raft),
 		.term = raft->state.term,
 		.last = raft->last,
 		.matched = raft->matched,
@@ -107,14 +108,14 @@ struct qr_follower qr_replica_follower(const struct qr_replica *replica, qr_node
 struct qr_origin qr_replica_origin(const struct qr_replica *replica)
 {
 	const struct raft_group *raft = &replica->raft;
-	qr_nodes voters = raft->configuration.voters | raft->configuration.voters_outgoing;
 
 	return (struct qr_origin){
 		.is_founding = raft->founding,
 		.is_new = raft->is_new,
 		.has_lost = raft->state.amnesia || raft->state.life != 0,
 		.awaits = raft_found_awaits(raft),
-		.unheard = voters & ~raft->recalled & ~qr_nodes_of(raft->parameters.self),
+		.unheard = raft_recall_awaits(raft),
+		.doubt_awaits = raft_is_in_doubt(raft) ? raft->doubt.awaits : 0,
 	};
 }
 

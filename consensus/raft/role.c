@@ -153,6 +153,7 @@ void raft_role_lead(struct raft_group *group, struct qr_effects *effects)
 	move(group, QR_ROLE_LEADER, group->parameters.self, effects);
 	group->matched = group->last;
 	group->term_start = group->last + 1;
+	group->led_term = group->state.term;
 	group->heartbeat_at_ns = group->now_ns + group->parameters.heartbeat_interval_ns;
 	group->quorum_check_at_ns = group->now_ns + group->parameters.election_timeout_ns;
 	group->gone.leader = 0;
@@ -196,7 +197,20 @@ void raft_role_forget(struct raft_group *group, struct qr_effects *effects)
 	group->recalled = 0;
 	group->recall_term = 0;
 	group->recall_index = 0;
+	group->also_lost = 0;
+	group->state.doubt = (struct qr_log_end){0};
 	save_state(group, group->state.term, 0, effects);
+}
+
+/* Lower the bound of the lost entries, or end the doubt (doubt.c). */
+void raft_role_record_doubt(struct raft_group *group, struct qr_log_end doubt,
+			    struct qr_effects *effects)
+{
+	QR_ASSERT(!group->failed && group->role == QR_ROLE_FOLLOWER);
+	group->state.doubt = doubt;
+	group->state.generation++;
+	effects->save_state = true;
+	effects->state = group->state;
 }
 
 /* All founders had nothing when this one had nothing (found.c). */

@@ -76,7 +76,7 @@ void raft_tick(struct raft_group *group, const struct qr_event *event, struct qr
 	group->ticked_ns = group->now_ns;
 	if (group->founding)
 		raft_found_tick(group, effects);
-	if (group->state.amnesia)
+	if (group->state.amnesia || raft_is_in_doubt(group))
 		raft_recall_tick(group, effects);
 	if (group->role == QR_ROLE_LEADER) {
 		tick_leader(group, paused, event->store_hangs, effects);
@@ -94,7 +94,7 @@ qr_ns raft_next_deadline(const struct raft_group *group)
 
 	if (group->failed)
 		return UINT64_MAX;
-	if ((group->state.amnesia || group->founding) &&
+	if ((group->state.amnesia || group->founding || raft_is_in_doubt(group)) &&
 	    group->recall_at_ns < group->election_at_ns)
 		return group->recall_at_ns;
 	if (group->proposer.source.acceptor != 0)

@@ -24,6 +24,8 @@
 
 bool raft_vote_may_stand(const struct raft_group *group)
 {
+	if (raft_is_in_doubt(group))
+		return false;
 	return !group->failed && !group->state.amnesia && !group->founding &&
 	       !raft_log_is_stalled(group) && group->state.term < RAFT_TERM_MAX &&
 	       group->now_ns >= group->abstains_until_ns && raft_membership_may_lead(group);
@@ -210,7 +212,7 @@ void raft_vote_request(struct raft_group *group, const struct qr_message *reques
 		raft_vote_refuse(group, request, effects);
 		return;
 	}
-	if (!may_grant(group, request)) {
+	if (!may_grant(group, request) || !raft_doubt_allows(group, request)) {
 		raft_vote_refuse(group, request, effects);
 		return;
 	}

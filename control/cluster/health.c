@@ -298,6 +298,39 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 	return true;
 }
 
+/* Report a replica that withholds its vote (consensus/raft/doubt.c). False: there is none. */
+static bool find_doubt(const struct ctl_cluster *cluster, const struct wire_partition *partition,
+		       struct ctl_findings *findings)
+{
+	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
+		qr_nodes awaited = replica->health.waits_for;
+
+		if (!replica->has_health || replica->health.stage != WIRE_HEALTH_NORMAL ||
+		    awaited == 0)
+			continue;
+		if (awaited == qr_nodes_of(replica->node)) {
+			ctl_findings_add(
+				findings,
+				"%s/%u has no leader: node %u, its only voter, may have lost "
+				"acknowledged records: see 'A journal is damaged' "
+				"in " QUORATE_DOCDIR "/operations/recovery.md",
+				partition->name, partition->partition, replica->node);
+			return true;
+		}
+		ctl_findings_add(
+			findings,
+			"%s/%u has no leader: node %u has cut off entries that it may have "
+			"acknowledged, and waits for %s %s, which may have them; start quorated "
+			"there, with an empty directory if the data is lost: see 'A log waits "
+			"after a "
+			"crash' in " QUORATE_DOCDIR "/operations/recovery.md",
+			partition->name, partition->partition, replica->node, some(awaited),
+			ctl_units_nodes(awaited).text);
+		return true;
+	}
+	return false;
+}
+
 /* A node cannot open it: find_conditions() says why. */
 static bool is_refused(const struct ctl_cluster *cluster, qr_group group)
 {
@@ -346,6 +379,8 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 		voters = qr_nodes_count(members->voters);
 		needed = qr_quorums_of(voters, members->rules.commit_quorum).election;
 		able = qr_nodes_count(present & ~lost);
+		if (able >= needed && find_doubt(cluster, partition, findings))
+			continue;
 		ctl_findings_add(findings,
 				 "%s/%u has no leader: %u of its %u voters answer, %u are needed%s",
 				 partition->name, partition->partition, able, voters, needed,

@@ -199,7 +199,7 @@ _Static_assert(sizeof(stages) / sizeof(stages[0]) == WIRE_HEALTH_LOST + 2, "one 
 	  "founding: it waits for other founders; lost: its data was lost, and it does not count " \
 	  "yet; null: not known",                                                                  \
 	  replica->has_health ? stages[health->stage] : NULL, .words = stages, .none = true)       \
-	X(NODES, waits_for, "The nodes that have to answer before the stage ends",                 \
+	X(NODES, waits_for, "The nodes that have to answer before the replica votes",              \
 	  health->waits_for)                                                                       \
 	X(NODES, diverged, "Members whose log is known to differ", health->diverged)               \
 	X(WHOLE, differs_from, "The first record that is known to differ; null: none is",          \

@@ -145,6 +145,21 @@ bool store_reuse_keeps(const struct store_log *log, uint64_t segment);
 /** How many blocks recovery must zero, from this block after the end of the log on. */
 uint32_t store_reuse_remains(const struct store_log *log, const uint8_t *bytes, qr_block block);
 
+/* ---- recover_tail.c ---- */
+
+struct store_tail {
+	qr_index index;		 /* entries up to here may have been acknowledged */
+	qr_block next;		 /* one past the last block of that entry */
+	bool has_bad_header;	 /* the next entry's header may have been written, and damaged */
+	uint32_t unknown_blocks; /* used blocks from that header on; each may be an entry */
+	bool is_torn;		 /* the next entry was never durable */
+};
+
+/** Called for each block within reach of the hole, in order, while its stride is in memory. */
+void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block block);
+/** Have the slots record which entries of the tail may have been acknowledged, if any. */
+void store_tail_record_doubt(struct store_log *log);
+
 /* ---- recover.c ---- */
 
 enum store_recovery_phase {
@@ -196,6 +211,7 @@ struct store_recovery {
 	uint64_t sync_next;	/* SYNC: the next segment, up to the tail's */
 	bool sync_inflight;
 	struct store_recovery_read reads[STORE_RECOVERY_AHEAD_MAX + 1];
+	struct store_tail tail;
 	struct store_damage damage;
 };
 

@@ -12,6 +12,7 @@ qr_store_engine_sources = files(
   'recover.c',
   'recover_read.c',
   'recover_slots.c',
+  'recover_tail.c',
   'repair.c',
   'restore.c',
   'reuse.c',

@@ -23,16 +23,14 @@
  *      this log, at its own position, with an index above N and beyond store_reach(end of N) proves
  *      that the durable prefix once went past N: damage. All that exists is searched for one.
  *
- *   3. Otherwise the hole is within reach of what was in flight: a torn tail, of any number of
- *      records, since writes overlap. Sound entries behind it are cut as well: they were not
- *      durable as a prefix, so nobody was told.
+ *   3. Otherwise the hole is within reach of what was in flight, and the tail is cut, with any
+ *      sound entries in it. Unless the tail is provably torn (recover_tail.c), the slots first
+ *      record that it may have been acknowledged.
  *
  * What does not decide: the commit index that entries behind the hole carry. Within reach it may
  * well name N + 1, because a follower whose own write of N + 1 is still in flight gets entries that
  * say that the others have committed it, and a leader may commit before its own write is done.
- * Beyond reach it adds nothing to rule 2. What remains undecidable is damage to entries that were
- * acknowledged within about the last second before the crash; as on any log without a second copy
- * of its headers it looks exactly like a torn write, and is treated as one.
+ * Beyond reach it adds nothing to rule 2.
  *
  * A header that is sound but of another cluster, group or format version where the next entry
  * should be is no torn write either, nor are bytes that cannot be read.
@@ -166,6 +164,7 @@ static enum qr_error begin_look(struct store_log *log, enum qr_error reason)
 	recovery->stride_hole = log->last.block / log->stride_blocks;
 	recovery->stride_look = store_recovery_tail_stride(log);
 	recovery->torn_end = log->last.block;
+	recovery->tail = (struct store_tail){.index = log->last.index, .next = log->last.block};
 	return QR_OK;
 }
 
@@ -306,6 +305,8 @@ static enum qr_error look_at_stride(struct store_log *log, uint64_t stride)
 		uint32_t remains =
 			block < log->last.block ? 0 : store_reuse_remains(log, bytes, block);
 
+		if (block < reach && !is_refuted(log))
+			store_tail_examine(log, bytes, block);
 		if (remains == 0)
 			continue;
 		if (block >= reach && is_evidence(log, bytes, block))
@@ -367,6 +368,7 @@ static enum qr_error step_look(struct store_log *log)
 	if (error != QR_NOT_FOUND)
 		return error == QR_AGAIN ? QR_AGAIN : store_recovery_fail(log, error);
 	/* Everything that exists has been searched: a torn tail. */
+	store_tail_record_doubt(log);
 	recovery->phase = STORE_RECOVERY_WIPE;
 	recovery->damage = (struct store_damage){0};
 	log->writes.end = recovery->torn_end;

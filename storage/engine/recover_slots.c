@@ -51,8 +51,7 @@ static void forget(struct store_log *log)
 	log->parameters.forgets = false; /* once */
 	slot->serial = before.serial;
 	slot->state = before.state;
-	slot->state.vote = 0;
-	slot->state.amnesia = true;
+	store_slot_forget_votes(slot);
 	slot->reset = true;
 	slot->configuration = log->parameters.anew;
 }

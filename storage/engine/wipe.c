@@ -63,6 +63,8 @@ unsigned store_wipe_poll(struct store_log *log, struct store_op *ret_op)
 	qr_block low;
 	uint32_t blocks;
 
+	if (log->recovery.phase == STORE_RECOVERY_WIPE && store_slots_is_busy(log))
+		return 0; /* the zeros erase the reason for a doubt, so the slots go first */
 	if (!store_wipe_is_active(log) || wipe->inflight || log->writes.stale_count > 0)
 		return 0;
 	low = wipe->high > piece ? wipe->high - piece : 0;

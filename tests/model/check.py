@@ -19,7 +19,7 @@ CPU_SECONDS = 300
 # For each model: the names of its two numbers, and the values with which the properties must hold.
 MODELS = {
     "transactions": (("partitions", "transactions"), [(3, 1), (2, 2)]),
-    "election": (("scenario", "terms"), [(scenario, 3) for scenario in range(1, 6)]),
+    "election": (("scenario", "terms"), [(scenario, 3) for scenario in range(1, 7)]),
 }
 sys.path.insert(0, os.path.join(HERE, "..", "system"))
 

@@ -16,6 +16,7 @@
 #define ENGINES 3 /* Raft becomes Paxos, and Raft again */
 #define CRASHES 4 /* under Paxos, replica 0 writes late, and a crash restores its old log */
 #define HALF 5	  /* under Paxos, two of four voters commit; leaders append only their no-op */
+#define ROT 6	  /* under Raft, replica 0 once loses any tail; leaders append only their no-op */
 #ifndef SCENARIO
 #define SCENARIO VOTERS
 #endif
@@ -34,6 +35,8 @@
 #define OLD_PROMISES 8	   /* 1 2: promises outlast the configuration that was asked */
 #define MAJORITY_ELECTS 9  /* 2 2: a majority elects although fewer voters commit */
 #define QUORUM_AT_ONCE 10  /* 2 2: a change of the commit quorum is not joint */
+#define NO_DOUBT 11	   /* 6 2: a replica votes as if it had never had its lost tail */
+#define ONE_ANSWER 12	   /* 6 3: one other log lowers the bound of the lost tail */
 #ifndef FAULT
 #define FAULT 0
 #endif
@@ -41,6 +44,9 @@
 #if SCENARIO == HALF
 #define N 4
 #define EXTRAS 0 /* the most entries in a log that are not no-ops */
+#elif SCENARIO == ROT
+#define N 3
+#define EXTRAS 0
 #elif SCENARIO == CRASHES
 #define N 3
 #define EXTRAS 1
@@ -67,6 +73,13 @@ byte asked[N];	    /* a candidate's stage when it stood */
 byte source[N];	    /* 1 + the acceptor whose log a proposer adopts */
 short heard[N * N]; /* by asker and answerer: the promised log, or the acknowledged one; 0: none */
 
+/* raft/doubt.c, for replica 0. */
+byte rot_term; /* its term when it lost the tail; 0: it has not */
+short doubt;   /* the bound, which is compared like a log */
+short shown;   /* the highest log of those that have answered */
+byte answered;
+#define ALLOWS(node, entries) ((node) != 0 || (entries) >= doubt || FAULT == NO_DOUBT)
+
 /* By term: the leader's log, and what that leader has committed. */
 short proposed[TERMS + 1];
 short decided[TERMS + 1];
@@ -78,7 +91,7 @@ hidden byte elects[3 * 16];
 hidden int i, set, part, best, wanted;
 
 #define STAGE(entries) count[(entries) & ~NOOPS]
-#define IS_PAXOS(stage) (SCENARIO != ENGINES || (stage) == 1)
+#define IS_PAXOS(stage) (SCENARIO != ROT && (SCENARIO != ENGINES || (stage) == 1))
 #define VOTERS_OF(stage) (SCENARIO == VOTERS && (stage) == 2 -> 1 : ALL)
 #define ELECTS(stage, nodes) elects[(stage) << N | (nodes)]
 #if FAULT == LONGEST_LOG
@@ -136,6 +149,7 @@ inline check_leaders() {
 /* Replica n's log becomes durable. If its leader is still there, it counts the acknowledgement. */
 inline flush() {
 	disk[n] = log[n];
+	doubt = (disk[0] >= doubt -> 0 : doubt);
 	for (best : 0 .. N - 1) {
 		if
 		:: role[best] == LEADER && term[best] == term[n] && log[n] >= NOOP(term[n]) &&
@@ -148,7 +162,8 @@ inline flush() {
 				decided[term[n]] = log[n];
 				for (i : 0 .. N - 1) {
 					/* Nobody has cut off what it acknowledged. */
-					assert(!(set >> i & 1) || HAS(disk[i], log[n]));
+					assert(!(set >> i & 1) || HAS(disk[i], log[n]) ||
+					       (i == 0 && term[n] <= rot_term));
 					heard[best * N + i] =
 						(heard[best * N + i] > log[n] -> heard[best * N + i] : 0)
 				}
@@ -221,6 +236,25 @@ end:	do
 	:: d_step { disk[n] != log[n] -> flush() }
 	:: d_step { disk[n] != log[n] -> log[n] = disk[n]; become(n, FOLLOWER, term[n]) }
 #endif
+#if SCENARIO == ROT
+	:: d_step { /* replica 0 keeps only its entries of terms up to n */
+		rot_term == 0 && term[0] > 0 ->
+		rot_term = term[0];
+		doubt = NOOP(rot_term + 1) - 1;
+		log[0] = log[0] & (NOOP(n + 1) - 1);
+		disk[0] = log[0];
+		become(0, FOLLOWER, rot_term)
+	}
+	:: d_step { /* n shows its log to replica 0 */
+		n != 0 && doubt != 0 && term[n] > rot_term && !(answered >> n & 1) ->
+		answered = answered | 1 << n;
+		shown = (log[n] > shown -> log[n] : shown);
+		doubt = ((answered == ALL - 1 || FAULT == ONE_ANSWER) && shown < doubt -> shown : doubt)
+	}
+	:: d_step { /* rule 1 */
+		role[n] == LEADER && term[n] >= rot_term && log[n] < doubt -> doubt = log[n]
+	}
+#endif
 	od
 }
 
@@ -228,7 +262,7 @@ end:	do
 proctype in_term(byte n, t) {
 end:	do
 	:: d_step { /* it stands */
-		term[n] < t && VOTERS_OF(STAGE(log[n])) >> n & 1 ->
+		term[n] < t && VOTERS_OF(STAGE(log[n])) >> n & 1 && ALLOWS(n, log[n]) ->
 		become(n, CANDIDATE, t);
 		has_voted[n] = true;
 		asked[n] = STAGE(log[n])
@@ -249,7 +283,7 @@ end:	do
 		role[n] == CANDIDATE && VOTERS_OF(asked[n]) >> m & 1 && log[m] < NOOP(term[n]) &&
 		(term[m] < term[n] || (term[m] == term[n] && (!has_voted[m] ||
 		 (FAULT == TWO_ANSWERS && IS_PAXOS(asked[n]) != IS_PAXOS(STAGE(log[m])))))) &&
-		(IS_PAXOS(asked[n]) || log[m] <= log[n] || FAULT == STALE_VOTE) ->
+		(IS_PAXOS(asked[n]) || log[m] <= log[n] || FAULT == STALE_VOTE) && ALLOWS(m, log[n]) ->
 		become(m, FOLLOWER, term[n]);
 		has_voted[m] = true;
 		heard[n * N + m] = (IS_PAXOS(asked[n]) -> log[m] : 1)

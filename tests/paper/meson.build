@@ -19,6 +19,7 @@ paper_tests = {
   'accept': {'deps': [raft_harness_dep]},
   'adoption': {'deps': [raft_harness_dep]},
   'commit': {'deps': [raft_harness_dep]},
+  'doubt': {'deps': [raft_harness_dep]},
   'durability': {'deps': [raft_harness_dep]},
   'election': {'deps': [raft_harness_dep]},
   'flexible': {'deps': [raft_harness_dep]},

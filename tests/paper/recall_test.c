@@ -355,6 +355,69 @@ static void it_does_not_wait_for_whom_a_committed_change_removed(void **state)
 	assert_false(rig.group.state.amnesia);
 }
 
+static void an_intact_majority_reinstates_two_replicas(void **state)
+{
+	struct cluster *cluster = cluster_create(5, 8);
+
+	(void)state;
+	cluster_elect(cluster, 1);
+	lose_disk(cluster, 1);
+	lose_disk(cluster, 2);
+	cluster_live_for(cluster, 10ull * CLUSTER_ELECTION_NS);
+	assert_true(counts(cluster, 1) && counts(cluster, 2));
+	end(cluster);
+}
+
+/** Node 1 of five has lost its hard state, and leader 2 has filled it. */
+static void be_filled(void)
+{
+	rig_start(&rig, 5, 4, "");
+	rig_restart(&rig, (struct qr_hard_state){.amnesia = true}, "", 0);
+	rig_append(&rig, 2, 4, 0, 0, "4", 1);
+	rig_durable(&rig, 1);
+	rig_tick_after(&rig, RIG_HEARTBEAT_NS);
+}
+
+static void tell_loss(qr_node from, bool is_aware)
+{
+	rig_receive(&rig, (struct qr_message){.kind = QR_MESSAGE_RECALL_REPLY,
+					      .from = from,
+					      .amnesia = is_aware,
+					      .round = rig.group.recall_round});
+}
+
+/* After node 3 had answered, node 5 may have won with its vote and node 1's forgotten one. */
+static void answers_from_before_another_loss_do_not_count(void **state)
+{
+	(void)state;
+	for (unsigned is_aware = 0; is_aware <= 1; is_aware++) {
+		struct qr_message early = {.kind = QR_MESSAGE_RECALL_REPLY, .from = 3, .term = 4};
+
+		be_filled();
+		early.round = rig.group.recall_round;
+		rig_receive(&rig, early);
+		tell_loss(5, is_aware);
+		rig_receive(&rig, early);
+		tell(2);
+		tell(4);
+		assert_true(rig.group.state.amnesia);
+		tell(3);
+		assert_false(rig.group.state.amnesia);
+	}
+}
+
+/* Nodes 1, 4 and 5 may have elected a leader, and committed entries, unknown to the others. */
+static void an_intact_minority_reinstates_nobody(void **state)
+{
+	(void)state;
+	be_filled();
+	tell_loss(4, true);
+	tell_loss(5, true);
+	tell(2);
+	tell(3);
+	assert_true(rig.group.state.amnesia);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -369,6 +432,9 @@ int main(void)
 		cmocka_unit_test(it_asks_the_old_voters_and_the_new),
 		cmocka_unit_test(it_asks_whom_an_uncommitted_change_removes),
 		cmocka_unit_test(it_does_not_wait_for_whom_a_committed_change_removed),
+		cmocka_unit_test(an_intact_majority_reinstates_two_replicas),
+		cmocka_unit_test(answers_from_before_another_loss_do_not_count),
+		cmocka_unit_test(an_intact_minority_reinstates_nobody),
 	};
 
 	return cmocka_run_group_tests_name("paper/recall", tests, NULL, NULL);

@@ -323,7 +323,8 @@ static qr_nodes all_that_count(struct sim_world *world)
 
 	for (qr_node node = 1; node <= world->node_count; node++) {
 		for (qr_group group = 0; sim_groups_next(world->logs.live, &group);) {
-			if (sim_has_forgotten(world, node, group))
+			if (sim_has_forgotten(world, node, group) ||
+			    sim_promised_state(world, node, group).doubt.term != 0)
 				nodes &= ~qr_nodes_of(node);
 		}
 	}
@@ -355,6 +356,13 @@ static void end_naps(struct sim_world *world)
 	}
 }
 
+/** Only its recovery shows whether a node is in doubt about its tail, and waits for absent ones. */
+static bool can_elect_after_recovery(struct sim_world *world)
+{
+	sim_world_run_until(world, world->now_ns + SECOND);
+	return suffice(world, SIM_ELECTION, all_that_count(world) & ~world->away);
+}
+
 /** Some nodes stay away, and the others go on without them. */
 static void live_without_some(struct sim_world *world)
 {
@@ -368,9 +376,11 @@ static void live_without_some(struct sim_world *world)
 		set_stuck(world, UINT64_MAX);
 		end_naps(world);
 		sim_fault_mend_what_is_lost(world);
-		live(world);
-		sim_world_run_until(world, world->now_ns + 2 * SECOND);
-		hush(world);
+		if (can_elect_after_recovery(world)) {
+			live(world);
+			sim_world_run_until(world, world->now_ns + 2 * SECOND);
+			hush(world);
+		}
 		world->quiet = false;
 		set_stuck(world, 0);
 	}

@@ -312,7 +312,7 @@ static void check_quorum(struct sim_world *world, qr_node leader, qr_group group
 				   ? index <= world->nodes[node].lost[group]
 				   : has_it(world, node, group, index, entry);
 
-		if (has)
+		if (has || index <= world->oracle.logs[group].rotted[node])
 			having |= qr_nodes_of(node);
 	}
 	/* A leader may commit an entry, and propose other rules later in the same turn. */

@@ -232,12 +232,15 @@ static bool rot_and_restart(struct sim_world *world, qr_node id, qr_ns until_ns)
 {
 	qr_group group = sim_groups_any(world, world->nodes[id].keeper.hosts);
 	const struct dp_group *running = sim_node_group(&world->nodes[id], group);
-	qr_block end;
+	struct store_prefix durable;
 
 	if (running == NULL)
 		return false;
-	end = running->log->writes.flushed.block;
-	return crash(world, id, true, until_ns) && sim_disk_rot_unsettled(world, id, group, end);
+	durable = running->log->writes.flushed;
+	if (!crash(world, id, true, until_ns))
+		return false;
+	return sim_disk_rot_unsettled(world, id, group, durable.block) ||
+	       sim_forget_tail(world, id, group, &durable, (uint32_t)sim_between(world, 1, 6));
 }
 
 /** Faults of disks. Those that strike later are counted when they do. */
@@ -285,6 +288,8 @@ static bool begin_disk(struct sim_world *world, const struct sim_fault *fault, q
 		return sim_disk_rot_slot(world, fault->a);
 	case SIM_FAULT_FORGET:
 		sim_forget_and_restart(world, fault->a, until_ns);
+		if (world->node_count >= 5 && sim_percent(world, 50))
+			sim_forget_and_restart(world, fault->a % world->node_count + 1, until_ns);
 		return false;
 	case SIM_FAULT_ROT_SNAPSHOT:
 		return sim_disk_rot_snapshot(world, fault->a);

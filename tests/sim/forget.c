@@ -4,8 +4,10 @@
  *
  * Or the whole disk is not there: the node starts with an empty one, and does not know it.
  *
- * It happens to one node at a time, where a quorum is left without it: two wait for each other.
- * Elsewhere the device is mended before the node starts.
+ * Or a bit flips in the newest durable entries, and recovery cuts them off.
+ *
+ * These losses happen only while an intact quorum is left. Otherwise the device is mended before
+ * the node starts.
  */
 #include "dataplane/node/state.h"
 #include "tests/sim/oracle.h"
@@ -186,17 +188,79 @@ static bool is_founded(struct sim_world *world, qr_node node, qr_group group)
 	       !qr_nodes_has(world->plan->configuration.voters, node);
 }
 
+static bool may_lack_tail(const struct sim_world *world, qr_node node, qr_group group)
+{
+	const struct dp_group *running = sim_node_group(&world->nodes[node], group);
+
+	return world->oracle.logs[group].rotted[node] != 0 &&
+	       (running == NULL || running->status->in_doubt);
+}
+
+/** How many nodes may lack acknowledged entries of the group at one time. */
+static unsigned losses_max(const struct sim_plan *plan, qr_group group)
+{
+	for (uint32_t f = 0; f < plan->fault_count; f++) {
+		enum sim_fault_kind kind = plan->faults[f].kind;
+
+		if (kind == SIM_FAULT_CHANGE || kind == SIM_FAULT_LEAVE ||
+		    kind == SIM_FAULT_RULES || kind == SIM_FAULT_LOG)
+			return 1;
+	}
+	if (plan->rules[group].commit_quorum != 0 || plan->configuration.voters_outgoing != 0)
+		return 1;
+	return qr_nodes_count(plan->configuration.voters) >= 5 ? 2 : 1;
+}
+
 static bool may_forget(struct sim_world *world, qr_node id, qr_group group)
 {
 	const struct qr_configuration *configuration = &world->plan->configuration;
+	unsigned losses = 0;
 
 	for (qr_node node = 1; node <= world->plan->node_count; node++) {
-		if (node != id &&
-		    (sim_has_forgotten(world, node, group) || !is_founded(world, node, group)))
+		if (node == id)
+			continue;
+		if (sim_has_forgotten(world, node, group) || may_lack_tail(world, node, group)) {
+			losses++;
+		} else if (!is_founded(world, node, group)) {
 			return false;
+		}
 	}
-	return !world->plan->few_voters && is_large_enough(configuration->voters) &&
+	return losses < losses_max(world->plan, group) && !world->plan->few_voters &&
+	       is_large_enough(configuration->voters) &&
 	       is_large_enough(configuration->voters_outgoing);
+}
+
+bool sim_allow_loss(struct sim_world *world, qr_node node, qr_group group, qr_index durable)
+{
+	qr_index *rotted = &world->oracle.logs[group].rotted[node];
+
+	if (!may_forget(world, node, group))
+		return false;
+	note_acknowledged(world, node, group);
+	if (*rotted < durable)
+		*rotted = durable;
+	return true;
+}
+
+bool sim_forget_tail(struct sim_world *world, qr_node node, qr_group group,
+		     const struct store_prefix *durable, uint32_t blocks_back)
+{
+	struct sim_disk *disk = &world->nodes[node].disk;
+	struct sim_place place = sim_media_place(&disk->media, group, durable->block - blocks_back);
+	uint64_t bit = qr_prng_below(&world->prng, 8ull * QR_BLOCK_BYTES);
+	uint8_t bytes[QR_BLOCK_BYTES];
+
+	if (durable->block < sim_disk_settled(disk, group) + blocks_back ||
+	    !sim_media_has_segment(&disk->media, group, place.segment) ||
+	    sim_media_damage_count(&disk->media) != 0)
+		return false;
+	memcpy(bytes, sim_media_at(&disk->media, place), sizeof(bytes));
+	if (sim_media_is_zero(bytes) || !sim_allow_loss(world, node, group, durable->index))
+		return false;
+	/* No operator will mend this bit, so it is not recorded as damage. */
+	bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
+	sim_media_write(&disk->media, place, bytes, UINT8_MAX, true);
+	return true;
 }
 
 void sim_forget_and_restart(struct sim_world *world, qr_node node, qr_ns until_ns)

@@ -284,6 +284,93 @@ static void the_only_member_without_hard_state_keeps_its_log(void **state)
 	}
 }
 
+static void two_new_disks_of_five_are_filled_and_count_again(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 80; seed < 82; seed += SEED_STEP) {
+		struct story *story = begin(seed, 5);
+		qr_node first = story_next(story, story_leader(story), (qr_node)(seed % 2));
+		qr_node second = story_next(story, first, 1);
+
+		forget(story, first, STORY_SECOND);
+		forget(story, second, STORY_SECOND);
+		sim_empty(&story->world, second);
+		STORY_AWAIT(story, counts(story, first) && counts(story, second));
+		story_end(story);
+	}
+}
+
+static void a_rotten_tail_waits_for_the_other_copy(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 90; seed < 94; seed += SEED_STEP) {
+		struct story *story = begin(seed, 3);
+		struct sim_world *world = &story->world;
+		qr_node leader = story_leader(story);
+		qr_node rotten = story_next(story, leader, 1);
+		const struct store_log *log = story_group(story, rotten)->log;
+		struct store_prefix last;
+
+		assert_true(sim_node_crash(world, story_next(story, leader, 2), true,
+					   world->now_ns + STORY_FOR_EVER));
+		story_run_acked(story, 100);
+		STORY_AWAIT(story, log->writes.flushed.index > log->slots.current.settled.index);
+		last = log->writes.flushed;
+		assert_true(sim_node_crash(world, leader, true, world->now_ns + STORY_FOR_EVER));
+		assert_true(sim_node_crash(world, rotten, true, world->now_ns + STORY_MS));
+		assert_true(sim_forget_tail(world, rotten, 1, &last, 1));
+		sim_node_start(world, story_next(story, leader, 2));
+		story_run(story, 10 * STORY_ELECTION_NS);
+		assert_int_equal(sim_oracle_leader(world, 1), 0);
+		assert_int_equal(
+			qr_replica_origin(story_group(story, rotten)->replica).doubt_awaits,
+			qr_nodes_of(leader));
+		story_end(story);
+	}
+}
+
+static void a_rotten_tail_does_not_wait_for_a_node_without_hard_state(void **state)
+{
+	struct story *story = begin(95, 3);
+	struct sim_world *world = &story->world;
+	qr_node leader = story_leader(story);
+	const struct store_log *log = story_group(story, leader)->log;
+	qr_index shared = log->last.index;
+	struct store_prefix last;
+
+	(void)state;
+	for (qr_node n = 1; n <= 2; n++) {
+		assert_true(sim_node_crash(world, story_next(story, leader, n), true,
+					   world->now_ns + STORY_SECOND));
+	}
+	STORY_AWAIT(story, log->writes.flushed.index > shared);
+	last = log->writes.flushed;
+	assert_true(sim_node_crash(world, leader, true, world->now_ns + STORY_SECOND));
+	assert_true(sim_forget_tail(world, leader, 1, &last, 1));
+	sim_forget(world, story_next(story, leader, 1), 1);
+	story_end(story);
+}
+
+static void two_of_three_start_after_a_power_cut(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 100; seed < 106; seed += SEED_STEP) {
+		struct story *story = story_create(seed, 3);
+		struct sim_world *world = &story->world;
+
+		story_begin(story);
+		STORY_AWAIT_IN(story, STORY_MS / 50, STORY_SECOND,
+			       world->nodes[2].disk.flying_count > 0);
+		for (qr_node node = 1; node <= 3; node++) {
+			assert_true(sim_node_crash(
+				world, node, true,
+				world->now_ns + (node == 1 ? STORY_FOR_EVER : STORY_MS)));
+		}
+		story_run_acked(story, 300);
+		story_end(story);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -294,6 +381,10 @@ int main(void)
 		cmocka_unit_test(who_asks_for_an_entry_says_that_it_is_committed),
 		cmocka_unit_test(a_crash_while_it_is_filled_forgets_nothing_more),
 		cmocka_unit_test(the_only_member_without_hard_state_keeps_its_log),
+		cmocka_unit_test(two_new_disks_of_five_are_filled_and_count_again),
+		cmocka_unit_test(a_rotten_tail_waits_for_the_other_copy),
+		cmocka_unit_test(a_rotten_tail_does_not_wait_for_a_node_without_hard_state),
+		cmocka_unit_test(two_of_three_start_after_a_power_cut),
 	};
 
 	return cmocka_run_group_tests_name("sim/forget", tests, NULL, NULL);

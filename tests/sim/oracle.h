@@ -71,6 +71,7 @@ struct sim_session {
 };
 
 struct sim_log {
+	qr_index rotted[QR_NODE_MAX + 1]; /* by node: the end of a durable tail that it lost */
 	qr_index count;
 	uint32_t entry_room;
 	struct sim_entry *entries; /* of index 1.. */

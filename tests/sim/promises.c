@@ -142,6 +142,8 @@ static void check_raft(struct sim_world *world, qr_node node, qr_group group,
 		       const struct qr_message *raft)
 {
 	check_state_is_stable(world, node, group, raft);
+	if (raft->kind == QR_MESSAGE_RECALL_REPLY)
+		return; /* its sender may have lost its slots, and not run the group */
 	/* Written in this turn, before a newer leader was heard in it: it was so. */
 	if (raft->term < sim_node_group(&world->nodes[node], group)->status->term)
 		return;

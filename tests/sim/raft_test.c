@@ -1,7 +1,7 @@
 /*
  * Random clusters of seven, of which one to five begin as voters and are changed all the time:
  * loss, duplicates, reordering, partitions, disks that wait, crashes that lose what was not
- * durable, disks that are lost, known or not, one at a time, failed stores, transfers, reads and
+ * durable, disks that are lost, known or not, tails that tear or rot, both engines, commit quorums, failed stores, transfers, reads and
  * hints that a leader is gone, in proportions that each seed chooses for itself (swarm testing).
  * The harness judges every step; afterwards everything is mended, and the cluster must agree within
  * a bound.
@@ -25,6 +25,9 @@ static uint64_t seed_count = 2000 / SEED_STEP;
 struct weather {
 	uint64_t deliver, drop, duplicate, tick, propose, flush, crash, restart, cut, heal, read;
 	uint64_t transfer, fail, forget, change;
+	uint64_t tear, rot;  /* percent of the restarts */
+	unsigned losses_max; /* nodes that may lack acknowledged entries at one time */
+	bool changes_rules;
 	qr_ns pace_ns; /* from tick to tick, at the most */
 	bool disks_wait;
 };
@@ -34,6 +37,7 @@ struct run {
 	struct weather weather;
 	uint64_t value;
 	uint64_t reads;
+	qr_nodes rotted; /* have lost durable entries, and may still be in doubt */
 };
 
 static uint64_t below(struct run *run, uint64_t bound)
@@ -75,6 +79,13 @@ static void choose_weather(struct run *run)
 	/* Of two voters, one without its disk is a lost majority. */
 	if (qr_nodes_count(run->cluster->configuration.voters) < 3)
 		run->weather.forget = 0;
+	run->weather.tear = below(run, 2) == 0 ? below(run, 100) : 0;
+	if (qr_nodes_count(run->cluster->configuration.voters) > 1 && below(run, 2) == 0)
+		run->weather.rot = below(run, 100);
+	run->weather.losses_max =
+		qr_nodes_count(run->cluster->configuration.voters) == 5 && below(run, 4) != 0 ? 2
+											      : 1;
+	run->weather.changes_rules = below(run, 2) == 0;
 	for (qr_node node = 1; node <= NODES; node++) {
 		run->cluster->nodes[node].disk_waits = run->weather.disks_wait;
 		run->cluster->nodes[node].keeps_commit = below(run, 2) == 0;
@@ -130,16 +141,42 @@ static void do_crash(struct run *run)
 		cluster_crash(run->cluster, node, (uint32_t)below(run, self->write_count + 1));
 }
 
-/** Two that have lost their disks wait for each other. */
-static bool all_remember(const struct run *run)
+static bool has_no_state(const struct cluster_node *node)
 {
+	return node->disk_state.amnesia || node->emptied;
+}
+
+/** True if every committed entry survives one more loss. */
+static bool may_lose(struct run *run)
+{
+	unsigned losses = 0;
+
 	for (qr_node node = 1; node <= NODES; node++) {
 		const struct cluster_node *self = &run->cluster->nodes[node];
 
-		if (self->disk_state.amnesia || self->emptied)
-			return false;
+		if (self->disk_state.doubt.term == 0)
+			run->rotted &= ~qr_nodes_of(node);
+		losses += has_no_state(self) || qr_nodes_has(run->rotted, node);
 	}
-	return true;
+	return losses < run->weather.losses_max;
+}
+
+/** Rot takes durable entries. A tear takes none, but leaves the same doubt, on any number of nodes. */
+static void damage_tail(struct run *run, qr_node node)
+{
+	const struct cluster_node *self = &run->cluster->nodes[node];
+	qr_index last = cluster_stored_last(run->cluster, node);
+	qr_index bound = below(run, 2) == 0 ? CLUSTER_LOG_MAX : last + below(run, 3);
+
+	if (has_no_state(self) || self->disk_state.term == 0 || bound == 0)
+		return;
+	if (below(run, 100) < run->weather.rot && may_lose(run)) {
+		last -= below(run, 1 + (last < 8 ? last : 8));
+		run->rotted |= qr_nodes_of(node);
+	} else if (below(run, 100) >= run->weather.tear) {
+		return;
+	}
+	cluster_cut_tail(run->cluster, node, last, bound);
 }
 
 static void do_restart(struct run *run)
@@ -151,13 +188,14 @@ static void do_restart(struct run *run)
 		cluster_crash(run->cluster, node, 0);
 	if (self->up)
 		return;
-	if (below(run, 100) < run->weather.forget && all_remember(run)) {
+	if (below(run, 100) < run->weather.forget && may_lose(run)) {
 		if (run->cluster->asks && below(run, 2) == 0) {
 			cluster_empty(run->cluster, node);
 		} else {
 			cluster_forget(run->cluster, node);
 		}
 	}
+	damage_tail(run, node);
 	cluster_restart(run->cluster, node);
 	self->disk_waits = run->weather.disks_wait;
 }
@@ -221,6 +259,14 @@ static void do_change(struct run *run)
 	if (!raft_can_change(group) || group->last >= CLUSTER_LOG_MAX - 64 ||
 	    run->cluster->nodes[node].write_count >= CLUSTER_WRITES_MAX / 2)
 		return;
+	if (run->weather.changes_rules && below(run, 4) == 0) {
+		/* With other quorums than majorities, one lost disk may prevent every election. */
+		bool is_free = run->weather.forget == 0 && run->weather.losses_max == 1;
+
+		cluster_change_rules(run->cluster, node, (enum qr_engine)below(run, 2),
+				     is_free ? 2 * (unsigned)below(run, 3) : 0);
+		return;
+	}
 	voters = group->configuration.voters;
 	learners = group->configuration.learners;
 	if (below(run, 8) == 0) {
@@ -232,7 +278,9 @@ static void do_change(struct run *run)
 	learners |= voters & strangers(run);
 	voters &= ~strangers(run) | group->configuration.voters;
 	learners &= ~(voters | group->configuration.voters);
-	if (run->weather.forget > 0 && qr_nodes_count(voters) < 3)
+	if (run->weather.forget > 0 && qr_nodes_count(voters) <= 2 * run->weather.losses_max)
+		return;
+	if (run->weather.rot > 0 && qr_nodes_count(voters) < 2 * run->weather.losses_max)
 		return;
 	if (cluster_change(run->cluster, node, voters, learners))
 		changes++;
@@ -322,6 +370,20 @@ static bool is_settled(const struct raft_group *leader)
 	return false;
 }
 
+static bool all_voters_count(struct cluster *cluster, qr_node leader)
+{
+	for (qr_nodes voters = cluster_group(cluster, leader)->configuration.voters; voters != 0;) {
+		qr_node node = qr_nodes_take(&voters);
+		const struct qr_hard_state *state = &cluster_group(cluster, node)->state;
+
+		if (state->amnesia || state->doubt.term != 0) {
+			print_error("node %u still does not vote freely\n", node);
+			return false;
+		}
+	}
+	return true;
+}
+
 /* "A leader within 10 election timeouts, terms stop growing, all replicas converge." */
 static bool agrees(struct run *run)
 {
@@ -346,7 +408,8 @@ static bool agrees(struct run *run)
 	}
 	if (!cluster_has_converged(cluster))
 		print_error("replicas still differ\n");
-	return cluster_has_converged(cluster) && is_settled(cluster_group(cluster, leader));
+	return cluster_has_converged(cluster) && is_settled(cluster_group(cluster, leader)) &&
+	       all_voters_count(cluster, leader);
 }
 
 static bool run_seed(uint64_t seed)

@@ -237,6 +237,11 @@ void sim_empty(struct sim_world *world, qr_node node);
 void sim_forget_and_restart(struct sim_world *world, qr_node node, qr_ns until_ns);
 /** What the device did to the slots of a node that is about to start is accepted, or mended. */
 void sim_forget_before_start(struct sim_world *world, qr_node node);
+/** A stopped node is about to lose entries up to `durable`. False: too few others are intact. */
+bool sim_allow_loss(struct sim_world *world, qr_node node, qr_group group, qr_index durable);
+/** Flip a bit before the durable end of a stopped node's log, unless that block is settled. */
+bool sim_forget_tail(struct sim_world *world, qr_node node, qr_group group,
+		     const struct store_prefix *durable, uint32_t blocks_back);
 /** It is not served, and is right to say that its slots or its log's beginning are lost. */
 bool sim_may_be_lost(const struct sim_world *world, qr_node node, qr_group group);
 /** It has lost both slots, and does not count yet. */

@@ -225,7 +225,7 @@ static bool follower_may_rest(const struct dp_group *group, const struct qr_mess
 {
 	return group->status->role == QR_ROLE_FOLLOWER &&
 	       group->status->leader == heartbeat->from && group->status->term == heartbeat->term &&
-	       !group->status->amnesia && is_caught_up(group) &&
+	       !group->status->amnesia && !group->status->in_doubt && is_caught_up(group) &&
 	       heartbeat->commit == group->status->last && !group->follower.ack_due &&
 	       dp_assembly_is_empty(group->assembly);
 }

@@ -3,7 +3,7 @@
  * the other replicas refill it (storage/engine/recover_slots.c, consensus/raft/recall.c).
  *
  * This log may be the only copy, though: membership changes, and the configuration file does not
- * show that. So the replica changes nothing and answers nobody until it knows that another node
+ * show that. So the replica changes nothing and joins no quorum until it knows that another node
  * leads with a quorum. That leader has every committed entry (Raft §5.4.3), unless an entry has
  * decayed unnoticed on all other disks; the scrub exists to find that earlier. If a quorum needs
  * this node, no such leader appears, and the log stays as it is.
@@ -17,6 +17,7 @@
  */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
+#include "dataplane/node/replication/replication.h"
 
 #define CLAIM_TIMEOUTS 3 /* a leader must be heard for this many election timeouts */
 
@@ -26,12 +27,27 @@ static bool is_from_leader(const struct qr_message *message)
 	       message->kind == QR_MESSAGE_SNAPSHOT;
 }
 
+/** A replica in doubt must not wait for this log, which no election can use (raft/doubt.c). */
+static void report_loss(struct dp_core *core, struct dp_group *group,
+			const struct qr_message *recall)
+{
+	struct qr_message reply = {.kind = QR_MESSAGE_RECALL_REPLY,
+				   .from = recall->to,
+				   .to = recall->from,
+				   .amnesia = true,
+				   .round = recall->round};
+
+	dp_mail_post(core, group, &reply);
+}
+
 void dp_forget_heard(struct dp_core *core, struct dp_group *group, const struct qr_message *message)
 {
 	struct dp_claim *claim = &group->loss.claim;
 	qr_ns timeout_ns = core->config.election_timeout_ns;
 
 	QR_ASSERT(group->phase == DP_PHASE_LOST);
+	if (message->kind == QR_MESSAGE_RECALL && message->reject)
+		report_loss(core, group, message);
 	if (!is_from_leader(message))
 		return;
 	if (claim->leader != message->from || claim->term != message->term ||

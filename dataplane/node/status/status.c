@@ -251,6 +251,8 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		   founding.awaits != 0) {
 		ret_health->stage = WIRE_HEALTH_FOUNDING;
 		ret_health->waits_for = founding.awaits;
+	} else if (group->phase == DP_PHASE_RUNNING) {
+		ret_health->waits_for = qr_replica_origin(group->replica).doubt_awaits;
 	}
 	if (dp_core_divergence(core, position, &divergence) == QR_OK && divergence.nodes != 0) {
 		ret_health->diverged = divergence.nodes;

@@ -78,9 +78,10 @@ struct cluster_node {
 
 	uint32_t read_count; /* answers so far, and the newest one */
 	struct qr_read_done read;
-	qr_node voted[CLUSTER_TERM_MAX];       /* what others have been told */
-	bool emptied;			       /* it lost its disk, and nobody has told it */
-	uint32_t life;			       /* how often it lost its disk */
+	qr_node voted[CLUSTER_TERM_MAX]; /* what others have been told */
+	bool emptied;			 /* it lost its disk, and nobody has told it */
+	struct qr_log_end rotted;	 /* the last entry of the highest tail that it has lost */
+	uint32_t life;			 /* how often it lost its disk */
 	uint32_t heard[CLUSTER_NODES_MAX + 1]; /* the latest life of each of the others */
 };
 
@@ -189,6 +190,8 @@ void cluster_found(struct cluster *cluster);
 void cluster_empty(struct cluster *cluster, qr_node node);
 /** A node that is down finds an older state of its disk: all of it, or the first `last` entries. */
 void cluster_roll_back(struct cluster *cluster, qr_node node, qr_index last);
+/** Recovery keeps `last` entries of a node that is down, and doubts those up to `bound`. */
+void cluster_cut_tail(struct cluster *cluster, qr_node node, qr_index last, qr_index bound);
 /**
  * What a node that is down and never wrote anything finds when it starts: a log of `last` decided
  * entries of term 1, as if it had been given a copy; it knows that they are decided.

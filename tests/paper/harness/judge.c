@@ -90,7 +90,10 @@ static void judge_durability(struct cluster *cluster, qr_node leader,
 	for (qr_node node = 1; node <= cluster->node_count; node++) {
 		const struct cluster_node *other = &cluster->nodes[node];
 		qr_index index = entry->entry.index;
+		struct qr_log_end end = {self->raft.state.term, index};
 
+		if (qr_log_end_covers(other->rotted, end) && had_it(cluster, leader, node, index))
+			holders |= qr_nodes_of(node);
 		if (other->disk_state.amnesia || other->emptied
 			    ? had_it(cluster, leader, node, index)
 			    : same(&other->disk[index], entry))
@@ -116,7 +119,8 @@ void cluster_judge_commit(struct cluster *cluster, qr_node node, qr_index from, 
 			}
 			continue;
 		}
-		if (self->raft.role != QR_ROLE_LEADER) {
+		/* A leader may step down in the step that commits its removal. */
+		if (self->raft.role != QR_ROLE_LEADER && cluster->before.role != QR_ROLE_LEADER) {
 			cluster_trouble(cluster, "node %u committed %ju before any leader", node,
 					(uintmax_t)index);
 		}

@@ -279,6 +279,19 @@ void cluster_roll_back(struct cluster *cluster, qr_node node, qr_index last)
 	lose_disk(&cluster->nodes[node], last);
 }
 
+void cluster_cut_tail(struct cluster *cluster, qr_node node, qr_index last, qr_index bound)
+{
+	struct cluster_node *self = &cluster->nodes[node];
+	struct qr_log_end doubt = {self->disk_state.term, bound};
+	struct qr_log_end had = {self->disk_state.term, cluster_stored_last(cluster, node)};
+
+	if (last < had.index && qr_log_end_covers(had, self->rotted))
+		self->rotted = had;
+	lose_disk(self, last);
+	if (qr_log_end_covers(doubt, self->disk_state.doubt))
+		self->disk_state.doubt = doubt;
+}
+
 void cluster_forget(struct cluster *cluster, qr_node node)
 {
 	struct cluster_node *self = &cluster->nodes[node];

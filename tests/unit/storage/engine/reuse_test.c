@@ -539,6 +539,32 @@ static void crash_images_over_old_and_crafted_content(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void an_old_header_proves_a_tear_and_a_flipped_bit_does_not(void **state)
+{
+	uint8_t old[QR_BLOCK_BYTES];
+	qr_index last;
+
+	(void)state;
+	append_upto(8 * SEGMENT, ONE_BLOCK);
+	last = store_log_last(rig.log);
+	assert_true(holds_something(8 * SEGMENT + 1));
+	memcpy(old, disk_block(&rig.disk, 8 * SEGMENT + 1), sizeof(old));
+	for (unsigned rots = 0; rots <= 1; rots++) {
+		assert_int_equal(rig_append(&rig, TWO_BLOCKS), QR_OK);
+		rig_drain(&rig);
+		if (rots) {
+			disk_block(&rig.disk, 8 * SEGMENT)[0] ^= 1;
+		} else {
+			memcpy(disk_block(&rig.disk, 8 * SEGMENT + 1), old, sizeof(old));
+		}
+		assert_int_equal(rig_open(&rig), QR_NOT_FOUND);
+		assert_int_equal(store_log_last(rig.log), last);
+		assert_int_equal(store_log_slot(rig.log)->state.doubt.index, rots ? last + 1 : 0);
+		store_release(rig.log, last);
+		rig_drain(&rig);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -559,6 +585,8 @@ int main(void)
 		TEST(an_old_header_is_not_where_the_log_begins),
 		TEST(no_mixture_of_old_and_new_sectors_passes),
 		TEST(crash_images_over_old_and_crafted_content),
+		cmocka_unit_test_setup_teardown(
+			an_old_header_proves_a_tear_and_a_flipped_bit_does_not, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("storage/engine/reuse", tests, NULL, NULL);
