@@ -145,6 +145,93 @@ static void clocks_that_leap_together_make_nothing_old(void **state)
 	}
 }
 
+static void set_clocks(struct story *story, int64_t ahead_ns)
+{
+	for (qr_node node = 1; node <= story->plan.node_count; node++)
+		set_clock(story, node, ahead_ns);
+	story_run(story, 5 * STORY_SECOND);
+}
+
+/* After a step forward and back, all append times lie 30 days in the future. */
+static void a_step_and_its_return_neither_hasten_nor_stop_retention(void **state)
+{
+	(void)state;
+	for (unsigned j = 0; j < 4; j++) {
+		struct story *story = begin(480 + j, j < 2 ? 1 : 3);
+
+		story_run(story, KEPT / 4);
+		set_clocks(story, (j % 2 == 0 ? 30 : -30) * DAY_NS);
+		if (j >= 2)
+			depose(story, story_leader(story));
+		set_clocks(story, 0);
+		assert_int_equal(start_of(story), 0);
+		run_until_more_is_gone(story);
+		story_end(story);
+	}
+}
+
+static void a_restarted_node_remembers_the_step(void **state)
+{
+	struct story *story = begin(485, 3);
+	qr_node leader = story_leader(story);
+
+	(void)state;
+	story_run(story, 5 * STORY_SECOND);
+	set_clocks(story, 30 * DAY_NS);
+	depose(story, leader);
+	STORY_AWAIT(story, story->world.nodes[leader].core->clock.leap_ns > 29 * DAY_NS);
+	story_end(story);
+}
+
+static void full_disks_are_freed_in_time_after_a_step(void **state)
+{
+	struct story *story = begin(486, 3);
+	qr_offset end;
+
+	(void)state;
+	story_run(story, 5 * STORY_SECOND);
+	set_clocks(story, 30 * DAY_NS);
+	end = story->world.oracle.logs[1].record_count;
+	story_run(story, KEPT / 4);
+	story_fill_disks(story, 14);
+	set_clocks(story, 0);
+	assert_int_equal(start_of(story), 0);
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 3 * KEPT, start_of(story) > end);
+	story_fill_disks(story, 0);
+	story_end(story);
+}
+
+static void await_commits(struct story *story)
+{
+	uint64_t offsets = story->world.count.offsets;
+
+	STORY_AWAIT(story, story->world.count.offsets > offsets + 5);
+}
+
+/* The oracle checks that the group skips no record, and that no replaced member commits. */
+static void a_group_outlasts_steps_and_full_disks(void **state)
+{
+	struct story *story = story_create(487, 3);
+	uint64_t offsets;
+
+	(void)state;
+	story->plan.has_rivals = true;
+	story->plan.retention_ns = 100 * KEPT;
+	story_begin(story);
+	for (int64_t days = 30; days >= -30; days -= 30) {
+		set_clocks(story, days * DAY_NS);
+		await_commits(story);
+	}
+	story_fill_disks(story, 14);
+	story_run(story, KEPT);
+	offsets = story->world.count.offsets;
+	story_run(story, 5 * STORY_SECOND);
+	assert_int_equal(story->world.count.offsets, offsets);
+	story_fill_disks(story, 0);
+	await_commits(story);
+	story_end(story);
+}
+
 /* The whole cluster starts again, and all its clocks are behind. */
 static void times_go_on_after_a_start_with_clocks_that_are_behind(void **state)
 {
@@ -186,6 +273,10 @@ int main(void)
 		cmocka_unit_test(what_a_wrong_clock_wrote_is_as_young_as_it_is),
 		cmocka_unit_test(clocks_that_all_differ_pause_it),
 		cmocka_unit_test(clocks_that_leap_together_make_nothing_old),
+		cmocka_unit_test(a_step_and_its_return_neither_hasten_nor_stop_retention),
+		cmocka_unit_test(a_restarted_node_remembers_the_step),
+		cmocka_unit_test(full_disks_are_freed_in_time_after_a_step),
+		cmocka_unit_test(a_group_outlasts_steps_and_full_disks),
 		cmocka_unit_test(times_go_on_after_a_start_with_clocks_that_are_behind),
 		cmocka_unit_test(a_slow_monotonic_clock_does_not_backdate_entries),
 	};

@@ -139,6 +139,40 @@ static void expect_deletion(const char *line, const char *headers, const char *c
 	json_decref(answer);
 }
 
+static void users_cannot_spoil_the_logs_of_the_gateway(void **state)
+{
+	(void)state;
+	expect_problem("POST /v1/logs", "{\"log\": \"kafka.transactions\"}", 400, "bad-argument");
+	expect_problem("POST /v1/logs", "{\"log\": \"kafka.names\", \"compaction\": \"on\"}", 400,
+		       "bad-argument");
+	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"kafka.names\"}"));
+	expect_problem("PATCH /v1/logs/kafka.names", "{\"retention_age_ms\": 1000}", 400,
+		       "bad-argument");
+}
+
+static void users_cannot_take_the_last_partitions(void **state)
+{
+	unsigned made = 0;
+
+	(void)state;
+	for (unsigned log = 0; log < 4; log++) {
+		const struct ctl_state *known = ctl_ledger_lock(&fake.ledger);
+		unsigned count = log < 3 ? 1024 : ctl_state_room(known) - 7;
+		char body[80];
+
+		ctl_ledger_unlock(&fake.ledger);
+		(void)snprintf(body, sizeof(body),
+			       "{\"log\": \"l%u\", \"partitions\": %u, \"replicas\": 1}", log,
+			       count);
+		json_decref(ask(201, "POST /v1/logs", JSON, body));
+		made += count;
+	}
+	assert_true(made > 4080);
+	expect_problem("POST /v1/logs", "{\"log\": \"more\"}", 409, "too-many-partitions");
+	json_decref(ask(200, "POST /v1/logs?dry_run=1", JSON,
+			"{\"log\": \"kafka.transactions\", \"partitions\": 4}"));
+}
+
 /* One partition on each of the nodes. */
 static void create_spread_log(void)
 {
@@ -822,6 +856,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_log_is_made_changed_and_deleted),
+		TEST(users_cannot_spoil_the_logs_of_the_gateway),
+		TEST(users_cannot_take_the_last_partitions),
 		TEST(a_deletion_closes_all_partitions_or_keeps_the_name),
 		TEST(a_repeated_deletion_spares_a_new_log_of_that_name),
 		TEST(a_retention_that_nodes_refuse_is_refused_before_it_is_written),
