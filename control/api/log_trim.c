@@ -171,7 +171,7 @@ static bool advance(const struct ctl_http_call *call, struct trim *trim, enum ct
 	ctl_watch_release(daemon->watch, picture);
 	for (uint32_t i = 0; i < trim->closing_count; i++) {
 		enum ctl_close_state state = trim->closings[i].state;
-		bool is_undecided = trim->closings[i].status == QR_IN_DOUBT;
+		bool is_undecided = trim->closings[i].status == QR_LOCKED;
 		char *cause;
 
 		if (state == CTL_CLOSE_READY || state == CTL_CLOSE_DONE)

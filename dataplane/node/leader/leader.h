@@ -57,7 +57,7 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group);
 /**
  * Delete the records before an offset, for an operator. QR_OK: that is committed.
  * Errors: QR_BUSY  not yet: ask again; QR_DENIED  the log is the cluster's own; QR_OUT_OF_RANGE
- *         the offset is beyond the end; QR_IN_DOUBT  an earlier record is undecided: ask again;
+ *         the offset is beyond the end; QR_LOCKED  an earlier record is undecided: ask again;
  *         those of dp_group_leader_refusal, dp_format_refusal and store_entry_open.
  */
 QR_MUST_USE enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group,

@@ -176,7 +176,7 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 	if (before > partition->committed_end)
 		return QR_OUT_OF_RANGE;
 	if (before > partition->transactions.visible_end)
-		return QR_IN_DOUBT;
+		return QR_LOCKED;
 	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
 	if (error == QR_OK)
 		error = dp_append_cutoff(core, group, before);
