@@ -40,6 +40,7 @@ class Forwarder(threading.Thread):
         self.create = (lambda kind: outside.run(socket.socket, type=kind)) if outside else lambda kind: socket.socket(type=kind)
         self.selector = selectors.DefaultSelector()
         self.stops = False
+        self.drops_answers = False  # of UDP
 
     def _listen(self, kind, address):
         front = self.create(kind)
@@ -51,11 +52,15 @@ class Forwarder(threading.Thread):
         front, address = self._listen(socket.SOCK_DGRAM, address)
         backs = {}
 
+        def answer(datagram, client):
+            if not self.drops_answers:
+                front.sendto(datagram, client)
+
         def relay():
             datagram, client = front.recvfrom(65536)
             if client not in backs:
                 back = backs[client] = socket.socket(type=socket.SOCK_DGRAM)
-                self.selector.register(back, selectors.EVENT_READ, lambda: front.sendto(back.recv(65536), client))
+                self.selector.register(back, selectors.EVENT_READ, lambda: answer(back.recv(65536), client))
             backs[client].sendto(datagram, split(target))
 
         self.selector.register(front, selectors.EVENT_READ, relay)

@@ -4,12 +4,16 @@
 import contextlib
 import os
 import signal
+import threading
 import time
 
 import tap
 from cluster import new_key, wait_for, wait_for_data
+from forwarder import Forwarder
 from tap import check, equal
-from transacting import Transactor, abandon, connect, refusal
+from transacting import Transactor, abandon, connect, library, refusal
+
+import quorate  # transacting has put the binding on the path
 
 LOGS = ("demo:partitions=3", "other", "open", "named", "fenced")
 PLACES = (("demo", 0), ("demo", 1), ("demo", 2), "other")
@@ -87,6 +91,7 @@ def name_fences(nodes):
     newer.commit("newer", "named", "other")
     equal((new.values("named"), count(new, "older")), (["newer"], 0), "the records")
     refusal("ABORTED", older.do, "commit")
+    refusal({"FENCED", "ABORTED"}, older.commit, "again", "named")  # A resolver's probe may have expired the session.
     refusal("FENCED", older.commit, "again", "named")
 
 
@@ -138,4 +143,25 @@ def one_process():
     abandon(nodes, "together", *PLACES)
 
 
-tap.run([prepared_commits, held_back_aborts, idle_is_silent, open_times_out, name_fences, fence_aborts, missing_part_aborts, secured, one_process], running)
+def lost_votes():
+  """A commit whose votes were lost succeeds, and says that it does not know the offsets."""
+  timeout_s = 4
+  os.environ["QUORATE_LIBRARY"] = library()._name
+  with Forwarder() as forwarder, tap.small_cluster(nodes=1, logs=("demo", "other")) as nodes:
+    address = forwarder.udp(nodes.host(1))
+    nodes.start(flags=[f"--set=node.1.advertise={address}"])
+    nodes.wait_healthy()
+    with quorate.Client(address, nodes.name, timeout=timeout_s) as client, client.transactor() as transactor:
+      for drops, offset in (False, 0), (True, None):
+        with transactor.transaction() as transaction:
+          transaction.send("demo", "x")
+          transaction.send("other", "x")
+          forwarder.drops_answers = drops
+          if drops:  # The votes time out, and the question to the home then gets through.
+            threading.Timer(timeout_s + 1, setattr, (forwarder, "drops_answers", False)).start()
+        equal([part.offset for part in transaction.parts], [offset] * 2, "the offsets")
+      equal([len(list(client.consumer(log))) for log in ("demo", "other")], [2, 2], "the records")
+
+
+tap.run([prepared_commits, held_back_aborts, idle_is_silent, open_times_out, name_fences, fence_aborts, missing_part_aborts, secured, one_process,
+         lost_votes], running)
