@@ -187,7 +187,25 @@ def full_disks_can_be_freed():
                 disk.free()
 
 
+def full_disks_take_a_trim():
+    """Full disks refuse more partitions and take a trim, after which the log grows"""
+    with cluster_on_images() as (daemons, disks):
+        nodes = daemons.cluster
+        growth, line = ("log", "alter", "big", "--partitions", "2"), b"x" * 60000 + b"\n"
+        nodes.quorate("log", "create", "big")
+        for _ in range(10):  # A replica skips a snapshot while it is writing the previous one.
+            nodes.quorate("append", "big", input=line * 50)
+        lock_up(daemons, disks)
+        refused = nodes.quorate("append", "big", "--timeout", "2", input=line * 300, check=False)
+        check(b"no space" in refused.stderr, repr(refused))
+        check(nodes.quorate(*growth, check=False).returncode != 0, "a log has grown on full disks")
+        wait_for(lambda: nodes.quorate("log", "trim", "big", "--before", "490", "--yes", check=False).returncode == 0, PATIENCE_S, "the trim")
+        wait_for(lambda: nodes.quorate(*growth, check=False).returncode == 0, PATIENCE_S, "the growth")
+        nodes.quorate("append", "big/1", input=b"added\n")
+        equal(nodes.quorate("read", "big/0", "--offsets", "--count", "1").stdout, b"490\t" + line, "the first record")
+
+
 if __name__ == "__main__":
     tap.keep_mounts_private()
     tap.run([it_is_bounded, absent_daemons_catch_up, events_begin_at_the_start, the_cli_works_without_daemons,
-             a_backup_has_the_state, full_disks_can_be_freed], lambda: services.running(SETTINGS))
+             a_backup_has_the_state, full_disks_can_be_freed, full_disks_take_a_trim], lambda: services.running(SETTINGS))

@@ -215,6 +215,30 @@ def space(daemons):
   equal(len(values(nodes, "demo")), 510, "the records")
 
 
+def retention(daemons):
+  """An added partition gets the log's retention, and starts where retention or a trim says, whichever is later"""
+  nodes = daemons.cluster
+
+  def start():
+    return answer(nodes, "log", "trim", "bounded/1", "--before", "0", "--dry-run")["partitions"][0]["start"]
+
+  def grows_past(offset):
+    append(nodes, "bounded/1", [b"x" * 10000] * 50)
+    return start() > offset
+
+  nodes.quorate("log", "create", "bounded", "--retention-bytes", "4M")
+  append(nodes, "bounded", [b"quiet"])
+  nodes.quorate("log", "alter", "bounded", "--partitions", "2")
+  wait_for_data(lambda: grows_past(1), 60, "retention in the added partition")
+  equal(answer(nodes, "log", "trim", "bounded/1", "--before", "1", "--yes")["records"], 0, "a trim behind retention")
+  cutoff = nodes.end("bounded", partition=1) - 1
+  nodes.quorate("log", "trim", "bounded/1", "--before", str(cutoff), "--yes")
+  equal(start(), cutoff, "the start after a trim ahead of retention")
+  wait_for_data(lambda: grows_past(cutoff), 60, "retention beyond the trim")
+  equal(values(nodes, "bounded/0"), [b"quiet"], "the first partition")
+  nodes.quorate("log", "delete", "bounded", "--yes")
+
+
 def older_control_log(daemons):
   """A control log from before a growth adopts the added partitions, and a deletion removes all of them"""
   nodes = daemons.cluster
@@ -255,4 +279,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([growth, following, fenced_growth, refused_growth, trim_by_offset, trim_by_time, space, older_control_log], make)
+  tap.run([growth, following, fenced_growth, refused_growth, trim_by_offset, trim_by_time, space, retention, older_control_log], make)
