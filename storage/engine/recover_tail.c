@@ -41,9 +41,10 @@ static bool is_torn(const struct store_log *log, const uint8_t *bytes,
 		return false;
 	for (uint32_t at = SECTOR_BYTES; at < store_entry_bytes(entry); at += SECTOR_BYTES) {
 		/* Records may hold zeros too, so prefer rot if it explains the checksum. */
-		if (is_unwritten(log, bytes + at))
+		if (is_unwritten(log, bytes + at)) {
 			return !qr_crc32c_is_byte_error(crc ^ entry->payload_crc,
 							entry->payload_bytes);
+		}
 	}
 	return false;
 }

@@ -133,6 +133,7 @@ cluster_tests = {
   'runner': {'timeout': 60},
   'runner_choice': {'timeout': 60},
   'runner_repeats': {'timeout': 60},
+  'rotten_tail': {'timeout': 240},
   'sandbox': {'timeout': 240, 'tools': ['gdb'], 'all_drivers': true},
   'roles': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'scrub': {'timeout': 240},
@@ -162,6 +163,7 @@ cluster_tests = {
   'tutorial': {'timeout': 300, 'all_drivers': true, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
+  'unmounted': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'upgrade': {'timeout': 900, 'needs': [quorate_controld_exe, records_driver_exe, libquorate.get_shared_lib()]},
   'witness': {'timeout': 120},
 }

@@ -48,9 +48,10 @@ static qr_index append_and_flip(void)
 
 		assert_int_equal(rig_append(&rig, payload_bytes), QR_OK);
 		rig_drain(&rig);
-		if (index == victim)
+		if (index == victim) {
 			disk_block(&rig.disk, store_log_tail(rig.log) - blocks)[at] ^=
 				(uint8_t)(1u << below(8));
+		}
 	}
 	return victim;
 }
