@@ -251,12 +251,14 @@ static const char *find_tear(const struct cut_rig *rig, const uint32_t *ends)
 	return NULL;
 }
 
-static bool is_in_order(const struct cut_rig *rig, const uint32_t *ends)
+/** Without a point in time, only predecessors count that the copies show. */
+static bool is_in_order(const struct cut_rig *rig, const uint32_t *copied, const uint32_t *ends)
 {
 	for (uint32_t p = 0; p < rig->part_count; p++) {
 		const struct rig_part *lost = &rig->parts[p];
 
-		if (lost->committed == NEVER || will_commit(rig, lost, ends))
+		if (lost->committed == NEVER || will_commit(rig, lost, ends) ||
+		    (rig->cut.until_ns == DP_CUT_NEVER && lost->opened > copied[lost->group]))
 			continue;
 		for (uint32_t q = p; q < rig->part_count; q++) {
 			if (rig->parts[q].id.transactor == lost->id.transactor &&
@@ -286,10 +288,13 @@ static uint32_t last_safe_moment(const struct cut_rig *rig, uint32_t end)
 }
 
 /** @param safe  no cut may go back beyond this moment. */
-static const char *judge(const struct cut_rig *rig, uint32_t *ends, uint32_t safe, bool may_refuse)
+static const char *judge(const struct cut_rig *rig, const uint32_t *copied, uint32_t safe,
+			 bool may_refuse)
 {
+	uint32_t ends[RIG_LOGS];
 	const char *tear;
 
+	memcpy(ends, copied, sizeof(ends));
 	for (uint32_t e = rig->count; e-- > 0;) {
 		const struct store_entry *entry = &rig->entries[e].header;
 
@@ -307,8 +312,7 @@ static const char *judge(const struct cut_rig *rig, uint32_t *ends, uint32_t saf
 	if (rig->cut.torn_before != 0)
 		return "the cut calls the original logs torn";
 	tear = find_tear(rig, ends);
-	if (tear == NULL && rig->cut.until_ns != DP_CUT_NEVER && !may_refuse &&
-	    !is_in_order(rig, ends))
+	if (tear == NULL && !may_refuse && !is_in_order(rig, copied, ends))
 		return "a transaction survives without its predecessor";
 	return tear;
 }
