@@ -50,6 +50,7 @@ static void add_counts(struct judge_counts *to, const struct judge_counts *from)
 	to->restored += from->restored;
 	to->trimmed += from->trimmed;
 	to->exchanged += from->exchanged;
+	to->replayed += from->replayed;
 	to->entries += from->entries;
 	to->again += from->again;
 	to->folders += from->folders;

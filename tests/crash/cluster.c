@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #define PACKETS_MAX 16384
 #define TX_BURST 64
@@ -146,6 +147,7 @@ static enum qr_error open_group(struct cluster *cluster, struct cluster_node *se
 		error = store_directory_open_group(&self->directory, g + 1, &self->files[g],
 						   problem);
 	}
+	self->files[g].journal = self->journal.writers_min != 0 ? &self->journal : NULL;
 	if (error == QR_OK)
 		store_io_attach(self->io, g + 1, &self->files[g]);
 	return error;
@@ -158,7 +160,7 @@ static enum qr_error open_files(struct cluster *cluster, qr_node node,
 	struct cluster_node *self = &cluster->nodes[node];
 	struct qr_span spans[SPANS_MAX];
 	struct store_io_parameters parameters = {.directory = &self->directory,
-						 .depth = 64,
+						 .depth = CLUSTER_DEPTH,
 						 .buffers = spans,
 						 .places = cluster->round.group_count};
 	enum qr_error error;
@@ -170,6 +172,12 @@ static enum qr_error open_files(struct cluster *cluster, qr_node node,
 	}
 	if (error != QR_OK)
 		return error;
+	self->journal = (struct store_journal_file){.blocks = STORE_JOURNAL_BLOCKS_MIN,
+						    .writers_min = cluster->round.journal_writers,
+						    .cores = 1};
+	if (self->journal.writers_min != 0 &&
+	    !store_journal_open(&self->directory, 0, &self->journal))
+		return store_problem_set(problem, QR_IO, "no journal could be created");
 	create_core(cluster, node);
 	parameters.buffer_count = dp_core_buffers(self->core, spans, SPANS_MAX);
 	error = store_io_create(&parameters, &self->io, problem);
@@ -189,6 +197,7 @@ bool cluster_start(struct cluster *cluster, qr_node node, struct store_problem *
 	QR_ASSERT(!self->up);
 	self->saving = 0;
 	self->op_count = 0;
+	self->write_count = 0;
 	self->lag = 0;
 	memset(self->said, 0, sizeof(self->said));
 	tap_put(&(struct tape_event){.kind = TAPE_START, .node = node});
@@ -214,6 +223,9 @@ static void end(struct cluster *cluster, qr_node node)
 	store_io_destroy(self->io);
 	for (uint32_t g = 0; g < cluster->round.group_count; g++)
 		store_group_files_close(&self->files[g]);
+	if (self->journal.fd != 0)
+		(void)close(self->journal.fd);
+	self->journal.fd = 0;
 	store_directory_close(&self->directory);
 	free(self->memory);
 	self->io = NULL;
@@ -334,6 +346,43 @@ static bool is_lagging(struct cluster *cluster, qr_node node)
 	return false;
 }
 
+static void put_write(const struct cluster_node *self, enum tape_kind kind,
+		      const struct store_op *op)
+{
+	tap_put(&(struct tape_event){
+		.kind = kind,
+		.node = self->directory.identity.node,
+		.op = {.kind = TAPE_OP_WRITE,
+		       .folder = op->group,
+		       .file = op->kind == STORE_OP_WRITE_SLOT ? TAPE_SLOTS : (uint32_t)op->segment,
+		       .offset_bytes = (uint32_t)op->offset_bytes,
+		       .size_bytes = op->size_bytes,
+		       .data = op->data}});
+}
+
+static void note_asked(struct cluster_node *self, const struct store_op *op)
+{
+	bool is_durable = op->kind == STORE_OP_WRITE || op->kind == STORE_OP_WRITE_SLOT;
+
+	if (is_durable || op->kind == STORE_OP_WRITE_LAZY)
+		put_write(self, TAPE_ASKED, op);
+	QR_ASSERT(self->write_count < CLUSTER_DEPTH);
+	if (is_durable)
+		self->writes[self->write_count++] = *op;
+}
+
+static void note_stored(struct cluster_node *self, const struct store_completion *completion)
+{
+	for (struct store_op *op = self->writes; op < self->writes + self->write_count; op++) {
+		if (op->group == completion->group && op->tag == completion->tag &&
+		    op->kind == completion->kind) {
+			put_write(self, TAPE_STORED, op);
+			*op = self->writes[--self->write_count];
+			return;
+		}
+	}
+}
+
 static void reap(struct cluster *cluster, qr_node node)
 {
 	struct cluster_node *self = &cluster->nodes[node];
@@ -348,6 +397,7 @@ static void reap(struct cluster *cluster, qr_node node)
 		QR_ASSERT(completions[i].result == QR_OK ||
 			  completions[i].kind == STORE_OP_READ_SNAPSHOT);
 		self->saving -= completions[i].kind == STORE_OP_WRITE_SNAPSHOT;
+		note_stored(self, &completions[i]);
 		dp_core_complete(self->core, &completions[i], cluster->now_ns);
 	}
 	cluster->moves += count;
@@ -377,12 +427,15 @@ static void decide(struct cluster *cluster, qr_node node)
 
 static void submit(struct cluster_node *self)
 {
+	uint32_t old_count = self->op_count;
 	unsigned taken;
 
 	self->op_count += dp_core_poll_disk(self->core, self->ops + self->op_count,
 					    CLUSTER_OPS_MAX - self->op_count);
 	if (self->op_count == 0)
 		return;
+	for (uint32_t i = old_count; self->journal.writers_min != 0 && i < self->op_count; i++)
+		note_asked(self, &self->ops[i]);
 	taken = store_io_submit(self->io, self->ops, self->op_count);
 	for (unsigned i = 0; i < taken; i++)
 		self->saving += self->ops[i].kind == STORE_OP_WRITE_SNAPSHOT;

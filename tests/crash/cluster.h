@@ -24,6 +24,7 @@
 #define CLUSTER_ID 0xc4a5
 #define CLUSTER_DATAGRAM_MAX 4096
 #define CLUSTER_OPS_MAX 32
+#define CLUSTER_DEPTH 64
 #define CLUSTER_CHECKPOINTS 64
 #define CLUSTER_READY_BLOCKS 8
 #define CLUSTER_SESSIONS_MAX 8 /* of a group */
@@ -42,6 +43,9 @@ struct cluster_node {
 	struct dp_roster roster;
 	struct dp_partition partitions[CLUSTER_GROUPS_MAX];
 	struct store_group_files files[CLUSTER_GROUPS_MAX];
+	struct store_journal_file journal;
+	uint32_t write_count; /* of entries and slots in flight, in a round with a journal */
+	struct store_op writes[CLUSTER_DEPTH];
 	uint32_t op_count; /* that the ring had no room for yet */
 	struct store_op ops[CLUSTER_OPS_MAX];
 	struct tape_said said[CLUSTER_GROUPS_MAX + 1][TAPE_SAID_KINDS]; /* the latest of each */

@@ -223,12 +223,13 @@ static bool recover(struct judge *judge, qr_node node, struct revived *results)
 	struct revive *revive = &judge->revive;
 
 	judge->counts.disks++;
+	if (!revive_replay(revive, &judge->counts.replayed))
+		return complain(judge, "REFUSED: node %u: its journal looks damaged", node);
 	for (qr_group g = 1; g <= judge->truth->round.group_count; g++) {
 		revive_group(revive, g, &results[g]);
 		if (results[g].result == QR_AGAIN)
 			return false;
 	}
-	(void)node;
 	return true;
 }
 
@@ -252,7 +253,8 @@ static bool live_once(struct judge *judge, qr_node node, const struct judge_fate
 	*ret_complete = recover(judge, node, judge->first);
 	revive->events_left = REVIVE_NEVER;
 	judge->counts.again++;
-	return !*ret_complete || check_node(judge, node, judge->first);
+	return *ret_complete ? check_node(judge, node, judge->first)
+			     : judge->problem.text[0] == '\0';
 }
 
 /** Make the node's image, recover, and judge; bytes are as before afterwards. */

@@ -33,6 +33,7 @@ struct judge_counts {
 	uint64_t restored;  /* of these, from a snapshot */
 	uint64_t trimmed;   /* and without their first segments */
 	uint64_t exchanged; /* and cut while a peer's snapshot took their place */
+	uint64_t replayed;  /* records of journals */
 	uint64_t entries;   /* compared byte by byte */
 	uint64_t again;	    /* disks whose power was cut again during or after recovery */
 	uint64_t folders;   /* disks recovered as real directories */

@@ -5,7 +5,7 @@
 
 crash_wrapped = []
 foreach call : [
-  'close', 'fsync', 'mkdir', 'mkdirat', 'open64', 'openat64', 'pwrite64', 'renameat', 'unlinkat',
+  'close', 'fdatasync', 'fsync', 'mkdir', 'mkdirat', 'open64', 'openat64', 'pwrite64', 'renameat', 'unlinkat',
   'io_uring_peek_batch_cqe', 'io_uring_queue_init_params', 'io_uring_register_files_update', 'io_uring_submit',
 ]
   crash_wrapped += '-Wl,--wrap=' + call
@@ -23,6 +23,7 @@ crash_archive = static_library('crash',
     'media_image.c',
     'pick.c',
     'plan.c',
+    'replay.c',
     'revive.c',
     'said.c',
     'saved.c',

@@ -587,6 +587,8 @@ enum qr_error revive_folder(struct revive *revive, const char *path, struct revi
 
 	if (error != QR_OK)
 		return error;
+	if (directory.has_damaged_journal || directory.has_repaired_journal)
+		error = QR_CORRUPT;
 	for (qr_group g = 1; g <= revive->truth->round.group_count && error == QR_OK; g++)
 		error = revive_group_in(revive, &directory, g, &ret_revived[g], ret_problem);
 	store_directory_close(&directory);

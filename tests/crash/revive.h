@@ -56,6 +56,8 @@ void revive_fini(struct revive *revive);
 /** Another image: what earlier recoveries wrote is not referred to any more. */
 void revive_reset(struct revive *revive);
 
+/** Replay the image's journal, and add to `records`. @return false: it looks damaged. */
+bool revive_replay(struct revive *revive, uint64_t *records);
 /** Recover a group from the image in memory. */
 void revive_group(struct revive *revive, qr_group group, struct revived *ret_revived);
 /**

@@ -267,6 +267,8 @@ bool story_record(struct tape *tape, const struct story_options *options,
 	struct tape_round round = shape(options->seed);
 
 	QR_ASSERT(story != NULL);
+	if (!options->calm && options->seed % 4 >= 2)
+		round.journal_writers = options->seed % 3 == 0 ? round.group_count : 1;
 	*ret_outcome = (struct story_outcome){0};
 	story->outcome = ret_outcome;
 	story->calm = options->calm;

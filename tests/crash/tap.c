@@ -195,6 +195,19 @@ static uint32_t folder_of_path(const char *path)
 	return MEDIA_NONE;
 }
 
+/** The same as tap_open, for a name that may begin with a group's folder. */
+static uint32_t open_below(uint32_t folder, const char *path, int flags, uint32_t *ret_id)
+{
+	const char *slash = strchr(path, '/');
+	char name[TAPE_NAME_BYTES] = "";
+
+	if (slash == NULL)
+		return tap_open(folder, path, flags, ret_id);
+	QR_ASSERT(slash - path < TAPE_NAME_BYTES);
+	memcpy(name, path, (size_t)(slash - path));
+	return tap_open(tap_open(folder, name, 0, ret_id), slash + 1, flags, ret_id);
+}
+
 /** Making what is there, or removing what is not, has no effect: nothing to take down. */
 static bool has_name(uint32_t folder, const char *name)
 {
@@ -223,6 +236,7 @@ int __wrap_openat64(int at, const char *name, int flags, ...);
 int __wrap_close(int fd);
 ssize_t __wrap_pwrite64(int fd, const void *data, size_t size_bytes, off_t offset);
 int __wrap_fsync(int fd);
+int __wrap_fdatasync(int fd);
 int __wrap_renameat(int from, const char *name, int to, const char *new_name);
 int __wrap_unlinkat(int at, const char *name, int flags);
 
@@ -290,7 +304,7 @@ int __wrap_openat64(int at, const char *name, int flags, ...)
 		va_end(arguments);
 	}
 	if (folder != MEDIA_NONE && strcmp(name, ".") != 0)
-		file = tap_open(folder, name, flags, &id);
+		file = open_below(folder, name, flags, &id);
 	fd = __real_openat64(at, name, flags, mode);
 	if (id != 0)
 		tap_end(id, fd < 0);
@@ -338,6 +352,11 @@ int __wrap_fsync(int fd)
 	result = __real_fsync(fd);
 	tap_end(id, result != 0);
 	return result;
+}
+
+int __wrap_fdatasync(int fd)
+{
+	return __wrap_fsync(fd);
 }
 
 int __wrap_renameat(int from, const char *name, int to, const char *new_name)

@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TAPE_MAGIC 0x32305041544b5251u /* "QRKTAP02" */
+#define TAPE_MAGIC 0x33305041544b5251u /* "QRKTAP03" */
 #define FRAME_BYTES_MAX 256	       /* without the bytes of a write */
 #define CHUNK_BYTES ((size_t)8 << 20)
 
@@ -87,11 +87,16 @@ static bool is_zero(const uint8_t *data, size_t size_bytes)
 	return data[0] == 0 && memcmp(data, data + 1, size_bytes - 1) == 0;
 }
 
+static bool has_op(const struct tape_event *event)
+{
+	return event->kind == TAPE_BEGIN || event->kind == TAPE_ASKED || event->kind == TAPE_STORED;
+}
+
 const struct tape_event *tape_put(struct tape *tape, const struct tape_event *event)
 {
 	struct tape_event *copy = add(tape, event);
 
-	if (copy->kind == TAPE_BEGIN && copy->op.data != NULL) {
+	if (has_op(copy) && copy->op.data != NULL) {
 		QR_ASSERT(copy->op.size_bytes > 0);
 		copy->op.data = is_zero(event->op.data, event->op.size_bytes)
 					? NULL
@@ -115,6 +120,7 @@ static void write_round(struct qr_writer *to, const struct tape_round *round)
 	qr_write_u32(to, round->snapshot_blocks);
 	qr_write_u32(to, round->retention_blocks);
 	qr_write_u32(to, round->clock_rate);
+	qr_write_u32(to, round->journal_writers);
 }
 
 static void read_round(struct qr_reader *from, struct tape_round *round)
@@ -130,6 +136,7 @@ static void read_round(struct qr_reader *from, struct tape_round *round)
 	round->snapshot_blocks = qr_read_u32(from);
 	round->retention_blocks = qr_read_u32(from);
 	round->clock_rate = qr_read_u32(from);
+	round->journal_writers = qr_read_u32(from);
 }
 
 static void write_op(struct qr_writer *to, const struct tape_op *op)
@@ -208,6 +215,8 @@ static void write_event(struct qr_writer *to, const struct tape_event *event)
 		qr_write_u64(to, event->seed);
 		break;
 	case TAPE_BEGIN:
+	case TAPE_ASKED:
+	case TAPE_STORED:
 		write_op(to, &event->op);
 		break;
 	case TAPE_END:
@@ -249,6 +258,8 @@ static bool read_event(struct qr_reader *from, struct tape_event *event)
 		event->seed = qr_read_u64(from);
 		break;
 	case TAPE_BEGIN:
+	case TAPE_ASKED:
+	case TAPE_STORED:
 		read_op(from, &event->op);
 		break;
 	case TAPE_END:
@@ -288,7 +299,7 @@ static bool save_event(FILE *to, const struct tape_event *event)
 	uint8_t frame[FRAME_BYTES_MAX];
 	struct qr_writer writer = qr_writer_over(frame + 4, sizeof(frame) - 4);
 	struct qr_writer length = qr_writer_over(frame, 4);
-	bool has_data = event->kind == TAPE_BEGIN && event->op.data != NULL;
+	bool has_data = has_op(event) && event->op.data != NULL;
 	size_t data_bytes = has_data ? event->op.size_bytes : 0;
 	size_t size_bytes;
 

@@ -8,6 +8,9 @@
  * gets it and ENDs when the program hears of it. Folders and files are numbers per node; number 0
  * is the folder that holds the node's data directory.
  *
+ * With a journal, the files get their blocks late and more than once. Such a round also has the
+ * engine's writes of entries and slots, and their completions, which every image must bear out.
+ *
  * Promises are what left a node: a term or a vote in a message, an acknowledged index, an answer to
  * a client. From then on they must survive any power cut.
  */
@@ -18,7 +21,8 @@
 #include "consensus/base/types.h"
 
 #define TAPE_NAME_BYTES 32
-#define TAPE_TOP 0 /* the folder above a node's data directory: it is always there */
+#define TAPE_TOP 0	      /* the folder above a node's data directory: it is always there */
+#define TAPE_SLOTS UINT32_MAX /* in the place of a segment */
 #define TAPE_NODES 3
 
 enum tape_op_kind {
@@ -56,6 +60,8 @@ enum tape_kind {
 	TAPE_SAID,     /* left the node in a message to a peer */
 	TAPE_APPENDED, /* given to the client library by the application */
 	TAPE_ANSWERED, /* left the node in a message to a client */
+	TAPE_ASKED,    /* a write of the engine; `folder` is its group, and `file` its segment */
+	TAPE_STORED,   /* the ring has reported that write as durable */
 	TAPE_KINDS,
 };
 
@@ -71,7 +77,8 @@ struct tape_round {
 	uint32_t lazy_groups;	   /* bit g: group g promises nothing (durability = memory) */
 	uint32_t snapshot_blocks;  /* of log from one snapshot of a group to the next; 0: none */
 	uint32_t retention_blocks; /* that a log keeps at least; 0: all of it */
-	uint32_t clock_rate; /* how many times as fast as the real one the nodes' clock runs */
+	uint32_t clock_rate;	  /* how many times as fast as the real one the nodes' clock runs */
+	uint32_t journal_writers; /* so many writing groups use the journal; 0: there is none */
 };
 
 enum tape_said_kind {

@@ -82,6 +82,12 @@ void tape_describe(const struct tape_event *event, char *text, size_t size)
 	case TAPE_BEGIN:
 		put_op(&event->op, text, size);
 		break;
+	case TAPE_ASKED:
+	case TAPE_STORED:
+		(void)snprintf(text, size, "%s: group %u, segment %d [%u +%u]",
+			       event->kind == TAPE_ASKED ? "asked" : "stored", event->op.folder,
+			       (int)event->op.file, event->op.offset_bytes, event->op.size_bytes);
+		break;
 	case TAPE_END:
 		(void)snprintf(text, size, "end %" PRIu32 "%s", event->end.id,
 			       event->end.failed ? ": failed" : "");

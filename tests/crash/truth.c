@@ -369,17 +369,17 @@ static void learn_snapshot(struct truth *truth, qr_node node, qr_group group,
 	}
 }
 
-static void begin_write(struct truth *truth, qr_node node, const struct tape_op *op)
+/** With a journal, entries and slots count by TAPE_ASKED and TAPE_STORED instead. */
+static bool counts_by_file(const struct truth *truth, const struct truth_role *role)
 {
-	const struct truth_role *role = &truth->roles[node][op->file];
+	return truth->round.journal_writers == 0 || role->kind == TRUTH_ROLE_SNAPSHOT;
+}
+
+static void note_write(struct truth *truth, qr_node node, const struct truth_role *role,
+		       const struct tape_op *op)
+{
 	qr_block block;
 
-	if (role->kind == TRUTH_ROLE_NONE || role->kind == TRUTH_ROLE_GROUP)
-		return;
-	if (media_overlaps_inflight(&truth->media[node], op)) {
-		truth_complain(truth, "node %u writes over a write that is in flight", node);
-		return;
-	}
 	if (role->kind == TRUTH_ROLE_SLOTS) {
 		learn_slot(truth, node, role->group, op->data);
 		return;
@@ -397,6 +397,19 @@ static void begin_write(struct truth *truth, qr_node node, const struct tape_op 
 		return; /* the segment belongs to the log that a snapshot has replaced */
 	forget(truth, &truth->groups[role->group].logs[node], block,
 	       block + op->size_bytes / QR_BLOCK_BYTES);
+}
+
+static void begin_write(struct truth *truth, qr_node node, const struct tape_op *op)
+{
+	const struct truth_role *role = &truth->roles[node][op->file];
+
+	if (role->kind == TRUTH_ROLE_NONE || role->kind == TRUTH_ROLE_GROUP)
+		return;
+	if (media_overlaps_inflight(&truth->media[node], op)) {
+		truth_complain(truth, "node %u writes over a write that is in flight", node);
+	} else if (counts_by_file(truth, role)) {
+		note_write(truth, node, role, op);
+	}
 }
 
 /** What a peer gave has taken the place of the log: all of it is what the base's entry follows. */
@@ -450,24 +463,21 @@ static void snapshot_is_firm(struct truth *truth, qr_node node, const struct tru
 }
 
 /** A write has become stable. */
-static void on_firm(void *context, const struct tape_op *op)
+static void note_firm(struct truth *truth, qr_node node, const struct truth_role *role,
+		      const struct tape_op *op)
 {
-	const struct truth_hook *hook = context;
-	struct truth *truth = hook->truth;
-	const struct truth_role *role = &truth->roles[hook->node][op->file];
-	struct truth_log *log = &truth->groups[role->group].logs[hook->node];
+	struct truth_log *log = &truth->groups[role->group].logs[node];
 	struct store_snapshot snapshot;
 	struct store_slot slot;
 
 	if (op->kind != TAPE_OP_WRITE || op->data == NULL)
 		return;
 	if (role->kind == TRUTH_ROLE_SLOTS && store_slot_decode(op->data, &slot) == QR_OK)
-		slot_is_firm(truth, hook->node, role->group, &slot);
+		slot_is_firm(truth, node, role->group, &slot);
 	if (role->kind == TRUTH_ROLE_SNAPSHOT && op->offset_bytes == 0 &&
 	    store_snapshot_decode(op->data, &snapshot) == QR_OK)
-		snapshot_is_firm(truth, hook->node, role, &snapshot);
-	if (role->kind != TRUTH_ROLE_SEGMENT || log->slot.reset ||
-	    media_is_overwritten(&truth->media[hook->node], op))
+		snapshot_is_firm(truth, node, role, &snapshot);
+	if (role->kind != TRUTH_ROLE_SEGMENT || log->slot.reset)
 		return;
 	for (uint32_t at = 0; at < op->size_bytes;) {
 		uint32_t version =
@@ -479,6 +489,18 @@ static void on_firm(void *context, const struct tape_op *op)
 		at += truth->versions[version].entry.blocks * QR_BLOCK_BYTES;
 	}
 	advance(truth, log);
+}
+
+static void on_firm(void *context, const struct tape_op *op)
+{
+	const struct truth_hook *hook = context;
+	struct truth *truth = hook->truth;
+	const struct truth_role *role = &truth->roles[hook->node][op->file];
+
+	if (op->kind == TAPE_OP_WRITE && counts_by_file(truth, role) &&
+	    (role->kind != TRUTH_ROLE_SEGMENT ||
+	     !media_is_overwritten(&truth->media[hook->node], op)))
+		note_firm(truth, hook->node, role, op);
 }
 
 /* ---- a power cut on the tape ---- */
@@ -616,10 +638,34 @@ static void cut(struct truth *truth, qr_node node, uint64_t seed)
 	media_cut(&truth->media[node], &pick);
 	for (qr_group group = 1; group <= truth->round.group_count; group++) {
 		look_at_names(truth, node, group);
-		look_at_slots(truth, node, group);
 		look_at_snapshots(truth, node, group);
+		if (truth->round.journal_writers != 0)
+			continue; /* the replay is still to come */
+		look_at_slots(truth, node, group);
 		look_again(truth, node, group);
 	}
+}
+
+/** A write of the engine. At a recovery's slot, the journal is replayed and the log is synced. */
+static void take_write(struct truth *truth, const struct tape_event *event)
+{
+	const struct tape_op *op = &event->op;
+	const struct truth_role role = {op->file == TAPE_SLOTS ? TRUTH_ROLE_SLOTS
+							       : TRUTH_ROLE_SEGMENT,
+					op->folder, op->file};
+	struct truth_log *log = &truth->groups[role.group].logs[event->node];
+
+	if (event->kind == TAPE_STORED) {
+		note_firm(truth, event->node, &role, op);
+		return;
+	}
+	if (log->is_recovering && role.kind == TRUTH_ROLE_SLOTS) {
+		log->is_recovering = false;
+		look_at_slots(truth, event->node, role.group);
+		if (!log->slot.reset)
+			look_again(truth, event->node, role.group);
+	}
+	note_write(truth, event->node, &role, op);
 }
 
 /* ---- promises ---- */
@@ -838,8 +884,15 @@ void truth_take(struct truth *truth, const struct tape_event *event)
 	case TAPE_ANSWERED:
 		take_answered(truth, &event->answered);
 		break;
-	case TAPE_ROUND:
+	case TAPE_ASKED:
+	case TAPE_STORED:
+		take_write(truth, event);
+		break;
 	case TAPE_START:
+		for (qr_group group = 1; group <= truth->round.group_count; group++)
+			truth->groups[group].logs[event->node].is_recovering = true;
+		break;
+	case TAPE_ROUND:
 	case TAPE_KINDS:
 	default:
 		break;

@@ -54,6 +54,7 @@ struct truth_log {
 	 * be gone from the files all the same: nothing else may.
 	 */
 	qr_index certain;
+	bool is_recovering; /* from a start until the engine's first slot */
 	bool has_slot;
 	struct store_slot slot;		/* the newest that is on stable media */
 	struct store_snapshot snapshot; /* likewise; serial 0: none was completed */
