@@ -151,7 +151,7 @@ static bool is_torn(const struct store_scan *scan, const struct walk *walk, cons
 static bool is_critical(const struct store_scan *scan, const struct walk *walk,
 			const struct view *view, uint64_t end)
 {
-	size_t after = (view->position % scan->blocks + 1) * QR_BLOCK_BYTES;
+	const uint8_t *extra = scan->file + (size_t)scan->blocks * QR_BLOCK_BYTES;
 	struct store_stamp stamp;
 	struct view successor;
 
@@ -159,8 +159,9 @@ static bool is_critical(const struct store_scan *scan, const struct walk *walk,
 		return true;
 	if (walk->next.is_whole && walk->next.batch.critical_end <= view->position)
 		return false;
-	/* The batch may be longer, and then `end` is not where its successor lies. */
-	if (view->sectors.blocks == 0 && !store_sector_decode(scan->file + after, &stamp))
+	/* If the batch runs on into the extra blocks, its successor does not lie at `end`. */
+	if (view->sectors.blocks == 0 && end % scan->blocks == 0 &&
+	    !store_sector_decode(extra, &stamp))
 		return true;
 	return view->position < walk->marked || look(scan, end, &successor) ||
 	       !is_torn(scan, walk, &successor);

@@ -53,7 +53,8 @@ static void examine_files(const struct tool_directory *directory, struct verdict
 static void examine(const struct tool_directory *directory, struct verdict *verdict)
 {
 	examine_files(directory, verdict);
-	if (store_replay_loss(directory->directory.replay, verdict->group) == STORE_LOSS_NONE)
+	if (store_replay_loss(directory->directory.replay, verdict->group) == STORE_LOSS_NONE &&
+	    verdict->replica.slot.state.doubt.index != QR_INDEX_UNKNOWN)
 		return;
 	verdict->error = QR_CORRUPT;
 	verdict->problem =

@@ -3,7 +3,9 @@
 
 import os
 import re
+import subprocess
 
+import majority
 import tap
 from tap import check, equal
 
@@ -105,6 +107,44 @@ def a_zeroed_journal_is_repaired(nodes):
     equal(records(nodes), sorted(written), "the records")
 
 
+def lose_a_block(nodes):
+    """Kill node 1, and zero its journal's block with a record of the log "hit". False if the node no longer needed that block."""
+    start(nodes)
+    append(nodes, "busy")
+    nodes.quorate("append", "hit", input=b"victim " * 100)
+    nodes.quorate("append", "spared", input=b"later")
+    nodes.kill(1)
+    with open(os.path.join(nodes.data(1), "journal-0"), "r+b") as file:
+        if (at := file.read().rfind(b"victim")) >= 0:
+            file.seek(at - at % 4096)
+            file.write(bytes(4096))
+    done = subprocess.run([nodes.binary("quorate"), "verify", nodes.data(1)], capture_output=True, timeout=PATIENCE_S)
+    return done.returncode != 0
+
+
+def a_single_node_reports_its_loss(_):
+    """a log without peers stops after a loss, the other logs serve, and a restore brings it back"""
+    with tap.small_cluster({"storage": {"journal": "1"}}, nodes=1, logs=("demo:partitions=2", "hit", "spared")) as nodes:
+        check(any(lose_a_block(nodes) for _ in range(20)), "the journal never held the record")
+        equal(nodes.quorate_log("verify", nodes.data(1), status=1).count("DAMAGED"), 1, "damaged groups")
+        nodes.start()
+        nodes.quorate("append", "spared", input=b"again")
+        check(nodes.quorate("append", "hit", "--timeout", "3", input=b"x", check=False).returncode != 0, "the damaged log took a record")
+        check(nodes.quorate("status", check=False).returncode != 0, "the cluster calls itself healthy")
+        written = records(nodes)
+        nodes.stop()
+        equal(nodes.quorate_log("verify", nodes.data(1), status=1).count("DAMAGED"), 1, "damaged groups after the replay")
+        backup = os.path.join(nodes.directory, "left.backup")
+        nodes.quorate_log("backup", nodes.data(1), "--majority-lost", "--up-to-damage", "-o", backup)
+        os.rename(nodes.data(1), nodes.data(1) + ".old")
+        nodes.quorate_log("restore", backup, nodes.data(1), "--node", "1", "--members", "1", "--cluster", majority.NAME)
+        majority.rename_cluster(nodes)
+        start(nodes)
+        nodes.quorate("append", "hit", input=b"x")
+        equal(records(nodes), written, "the records of another log")
+
+
 if __name__ == "__main__":
-    tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_flipped_bit_loses_nothing, a_zeroed_journal_is_repaired],
+    tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_flipped_bit_loses_nothing, a_zeroed_journal_is_repaired,
+             a_single_node_reports_its_loss],
             lambda: tap.small_cluster(logs=(f"demo:partitions={PARTITIONS}",)))
