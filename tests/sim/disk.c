@@ -6,6 +6,7 @@
 #include "tests/sim/disk.h"
 
 #include "consensus/base/assert.h"
+#include "tests/sim/journal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 
@@ -34,6 +35,7 @@ void sim_disk_fini(struct sim_disk *disk)
 	/* What is in flight belongs to the queue's events. */
 	for (uint32_t d = 0; d < disk->done_count; d++)
 		sim_disk_op_free(disk->done[d]);
+	sim_journal_fini(disk);
 	sim_media_fini(&disk->media);
 }
 
@@ -142,11 +144,19 @@ void sim_disk_start(struct sim_world *world, qr_node node, const struct store_op
 		memcpy(flying->bytes, op->data, op->size_bytes);
 	}
 	disk->flying[disk->flying_count++] = flying;
+	if (!sim_journal_take(world, node, flying))
+		sim_disk_schedule(world, node, flying);
+}
+
+void sim_disk_schedule(struct sim_world *world, qr_node node, struct sim_disk_op *op)
+{
+	struct sim_disk *disk = &world->nodes[node].disk;
+
 	sim_queue_add(&world->queue,
-		      (struct sim_event){.at_ns = world->now_ns + latency(world, disk, op),
+		      (struct sim_event){.at_ns = world->now_ns + latency(world, disk, &op->op),
 					 .kind = SIM_EVENT_DISK,
 					 .host = node,
-					 .data = flying});
+					 .data = op});
 }
 
 /* ---- carrying out ---- */
@@ -489,7 +499,7 @@ static enum qr_error write_blocks(struct sim_world *world, qr_node node,
 		sim_fail(world, 21, "node %u writes to a hole of group %u", node, flying->op.group);
 	if (memcmp(flying->bytes, flying->op.data, flying->op.size_bytes) != 0)
 		sim_fail(world, 21, "the bytes of a write changed while it was in flight");
-	if (disk->fail_write) {
+	if (disk->fail_write && !flying->is_journaled) {
 		disk->fail_write = false;
 		world->count.faults[SIM_FAULT_WRITE_ERROR]++;
 		put(world, disk, flying, 50, true);
@@ -578,8 +588,21 @@ bool sim_disk_finish(struct sim_world *world, qr_node node, struct sim_disk_op *
 					   .data = op});
 		return false;
 	}
+	if (op->is_of_journal) {
+		sim_journal_finish(world, node, op);
+	} else {
+		sim_disk_complete(world, node, op);
+	}
+	return true;
+}
+
+void sim_disk_complete(struct sim_world *world, qr_node node, struct sim_disk_op *op)
+{
+	struct sim_disk *disk = &world->nodes[node].disk;
+
 	take_out(disk, op);
-	op->result = carry_out(world, node, op);
+	if (op->result == QR_OK)
+		op->result = carry_out(world, node, op);
 	if (op->result == QR_IO || op->result == QR_NO_SPACE)
 		sim_point(world, sim_effect_of_op(op->op.kind), SIM_FAILS_ERROR);
 	disk->lied = disk->lied || op->result == QR_IO;
@@ -587,7 +610,6 @@ bool sim_disk_finish(struct sim_world *world, qr_node node, struct sim_disk_op *
 		  op->op.offset_bytes, op->result);
 	QR_ASSERT(disk->done_count < SIM_DISK_OPS_MAX);
 	disk->done[disk->done_count++] = op;
-	return true;
 }
 
 /* ---- crashes ---- */
@@ -684,6 +706,8 @@ void sim_disk_crash(struct sim_world *world, qr_node node, bool power)
 
 		flying->cancelled = true;
 		sim_point(world, sim_effect_of_op(flying->op.kind), SIM_FAILS_FLIGHT);
+		if (flying->is_journaled)
+			continue;
 		if (flying->op.kind == STORE_OP_PREPARE || flying->op.kind == STORE_OP_DROP ||
 		    flying->op.kind == STORE_OP_FILL || flying->op.kind == STORE_OP_FREE) {
 			leave_segment(world, disk, &flying->op);
@@ -692,6 +716,7 @@ void sim_disk_crash(struct sim_world *world, qr_node node, bool power)
 		}
 	}
 	disk->flying_count = 0;
+	sim_journal_crash(world, node, power);
 	for (uint32_t d = 0; d < disk->done_count; d++)
 		sim_disk_op_free(disk->done[d]);
 	disk->done_count = 0;

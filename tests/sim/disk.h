@@ -15,15 +15,29 @@
 
 struct sim_world;
 
+struct sim_journal_count {
+	uint64_t writes;
+	uint64_t errors;
+	uint64_t torn;
+	uint64_t replayed;     /* records */
+	uint64_t damaged;      /* journals */
+	uint64_t lost_entries; /* replicas */
+	uint64_t lost_votes;
+};
+
 struct sim_disk_op {
 	struct store_op op;
 	uint8_t *bytes;	      /* writes: as they were when the write started */
 	bool cancelled;	      /* its node crashed: the event still has to come */
+	bool is_journaled;    /* the journal has it, and no event does */
+	bool is_of_journal;   /* a batch, a mark or a writeback */
 	enum qr_error result; /* once done */
 };
 
 struct sim_disk {
 	struct sim_media media;
+	struct sim_journal *journal; /* NULL: the plan has none */
+	bool has_failed_journal;
 	uint32_t flying_count;
 	struct sim_disk_op *flying[SIM_DISK_OPS_MAX];
 	uint32_t done_count; /* completed, and not yet told */
@@ -49,6 +63,10 @@ struct sim_disk {
 void sim_disk_init(struct sim_disk *disk, uint32_t segment_blocks);
 void sim_disk_fini(struct sim_disk *disk);
 void sim_disk_start(struct sim_world *world, qr_node node, const struct store_op *op);
+/** The device begins an operation. */
+void sim_disk_schedule(struct sim_world *world, qr_node node, struct sim_disk_op *op);
+/** An operation of the core takes effect, unless it has a failed `result` already. */
+void sim_disk_complete(struct sim_world *world, qr_node node, struct sim_disk_op *op);
 /** An operation's time has come. @return whether it is done, rather than delayed or cancelled. */
 bool sim_disk_finish(struct sim_world *world, qr_node node, struct sim_disk_op *op);
 /** The node's process has ended. @param power  the device lost its cache, too. */

@@ -354,7 +354,7 @@ static bool is_in_trouble(const struct sim_world *world, const struct sim_node *
 		     store_log_condition(group->log) == QR_POISONED))
 			return true;
 	}
-	return false;
+	return node->disk.has_failed_journal;
 }
 
 /* ---- times and ages ---- */

@@ -18,6 +18,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/node/leader/leader.h"
+#include "tests/sim/journal.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -472,6 +473,10 @@ void sim_keeper_tend(struct sim_world *world, struct sim_node *node)
 		}
 	}
 	check_shared(world, node);
+	for (qr_group group = 0; sim_groups_next(node->keeper.closing, &group);) {
+		if (!sim_journal_release(world, node->id, group))
+			return;
+	}
 	remove_files(world, node);
 	if (node->keeper.hosts == 0) {
 		(void)sim_node_crash(world, node->id, false, world->now_ns);

@@ -19,6 +19,7 @@ sim_sources = files(
   'heard.c',
   'history.c',
   'joins.c',
+  'journal.c',
   'logs.c',
   'media.c',
   'members.c',
@@ -53,10 +54,10 @@ sim_git_source = vcs_tag(
 sim_world = static_library('sim-world', sim_sources, files('../unit/control/requests.c'), registry_rig, cut_rig,
   include_directories: qr_include,
   implicit_include_directories: false,
-  dependencies: [qr_node_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep],
+  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep],
 )
 sim_world_dep = declare_dependency(link_with: sim_world,
-  dependencies: [qr_node_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep])
+  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep])
 
 quorate_sim_exe = executable('quorate-sim', files('main.c'), sim_git_source,
   include_directories: qr_include,
@@ -76,6 +77,7 @@ sim_tests = {
   'forget': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
   'gone': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'guests': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
+  'journal': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'leaders': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'long': true},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},

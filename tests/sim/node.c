@@ -9,6 +9,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/node/lookup.h"
+#include "tests/sim/journal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
 
@@ -153,6 +154,7 @@ void sim_node_start(struct sim_world *world, qr_node id)
 	node->disk.media.life = node->incarnation;
 	node->config.incarnation = node->incarnation;
 	node->known = 0;
+	sim_journal_start(world, id);
 	sim_joins_tell(world, node);
 	node->config.nodes = *node->published.nodes;
 	sim_security_start(world, node);
@@ -287,13 +289,14 @@ static void take_completions(struct sim_world *world, struct sim_node *node, qr_
 {
 	struct sim_disk *disk = &node->disk;
 
-	(void)world;
+	(void)sim_journal_poll(world, node->id);
 	for (uint32_t d = 0; d < disk->done_count; d++) {
 		const struct sim_disk_op *op = disk->done[d];
 		struct store_completion completion = {.kind = op->op.kind,
 						      .group = op->op.group,
 						      .tag = op->op.tag,
 						      .asked_ns = op->op.asked_ns,
+						      .journaled = op->is_journaled,
 						      .result = op->result};
 
 		dp_core_complete(node->core, &completion, clock_ns);
@@ -427,6 +430,11 @@ void sim_node_turn(struct sim_world *world, qr_node id)
 	if (!node->up)
 		return;
 	sim_resolver_tend(world, id);
+	next_ns = sim_journal_poll(world, id);
+	if (node->disk.done_count != 0)
+		sim_node_wake(world, id);
+	if (next_ns != UINT64_MAX)
+		turn_at(world, node, global_of(world, node, next_ns));
 	next_ns = dp_core_next_deadline(node->core);
 	/* A core that recovers wants turns all the time; the disk decides when they are of use. */
 	if (!dp_core_is_recovered(node->core)) {

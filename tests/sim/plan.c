@@ -429,6 +429,19 @@ static void choose_rules(struct sim_plan *plan, struct qr_prng *prng)
 		add_fault(plan, prng, SIM_FAULT_RULES);
 }
 
+/** From a stream of its own, so that the seeds without a journal stay as they are. */
+static void choose_journal(struct sim_plan *plan)
+{
+	struct qr_prng prng;
+
+	qr_prng_init(&prng, plan->seed ^ 0x10a2a110a2a1u);
+	if (one_in(&prng, 2))
+		return;
+	plan->journal_writers = (uint32_t)between(&prng, 1, plan->group_count);
+	if (!one_in(&prng, 3))
+		plan->journal_damage_percent = (uint32_t)between(&prng, 5, 60);
+}
+
 void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool has_transactions)
 {
 	struct qr_prng prng;
@@ -443,6 +456,7 @@ void sim_plan_make(struct sim_plan *plan, uint64_t seed, uint32_t seconds, bool 
 	choose_members(plan, &prng);
 	choose_times(plan, &prng);
 	choose_sizes(plan, &prng);
+	choose_journal(plan);
 	choose_clients(plan, &prng);
 	if (one_in(&prng, 40))
 		choose_haste(plan, &prng);

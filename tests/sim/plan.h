@@ -142,7 +142,9 @@ struct sim_plan {
 	qr_ns disk_min_ns;
 	qr_ns disk_max_ns;
 	uint32_t disk_late_percent; /* of operations take much longer */
-	uint32_t drift_ppm;	    /* clocks run up to this much too fast or too slow */
+	uint32_t journal_writers;   /* so many writing groups use the journal; 0: there is none */
+	uint32_t journal_damage_percent; /* of crashes */
+	uint32_t drift_ppm;		 /* clocks run up to this much too fast or too slow */
 
 	/* hints that a process has ended */
 	bool closes_links;	     /* its peers get one at once, unless it lost power */

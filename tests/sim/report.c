@@ -81,6 +81,17 @@ static void print_changes(const struct sim_changes *changes)
 	}
 }
 
+static void print_journal(const struct sim_journal_count *count)
+{
+	line("writes through a journal", count->writes);
+	line("  errors of a journal", count->errors);
+	line("  torn writes of a journal", count->torn);
+	line("  records replayed", count->replayed);
+	line("  damaged journals", count->damaged);
+	line("  replicas lost entries", count->lost_entries);
+	line("  replicas lost votes", count->lost_votes);
+}
+
 static void print_rules(const struct sim_count *count)
 {
 	line("  under Paxos", count->ballots);
@@ -172,6 +183,7 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("entries repaired", count->repairs);
 	line("damage found by recovery", count->damage_found);
 	line("segments refused, disk full", count->no_space);
+	print_journal(&count->journal);
 	line("logs begin later", count->trims);
 	line("logs replaced by a snapshot", count->installs);
 	line("groups went to rest", count->rests);
@@ -210,6 +222,10 @@ void sim_plan_print(const struct sim_plan *plan)
 	for (qr_group group = 1; plan->has_rules && group <= plan->group_count; group++) {
 		printf("  group %u: engine %u, commit quorum %u\n", group,
 		       plan->rules[group].engine, plan->rules[group].commit_quorum);
+	}
+	if (plan->journal_writers != 0) {
+		printf("  a journal from %u writing groups on, damaged in %u %% of crashes\n",
+		       plan->journal_writers, plan->journal_damage_percent);
 	}
 	if (plan->restless) {
 		printf("  members change, down to %s; asked again after %.0f ms\n",

@@ -23,6 +23,8 @@ count=$((${seeds#*..} - ${seeds%..*} + 1))
 result 'all of them have run' grep -qx "$count seeds, nothing found" <<<"$output"
 has_adopted() { [[ $(grep -cE '^ +(led in that ballot|cut a suffix|fetched a snapshot|changed the configuration) +[1-9]' <<<"$output") == 4 ]]; }
 ((count < 100)) || result 'proposers have adopted logs: over a suffix, by a snapshot, with another configuration' has_adopted
+has_replayed() { [[ $(grep -cE '^ +((errors|torn writes) of a journal|records replayed|replicas lost (entries|votes)) +[1-9]' <<<"$output") == 5 ]]; }
+((count < 100)) || result 'journals have failed, torn and lost records' has_replayed
 has_changed() { [[ $(grep -cE '^  (changes of the (engine|commit quorum)|commits without a majority) +[1-9]' <<<"$output") == 3 ]]; }
 result 'logs have changed their rules, and minorities have committed' has_changed
 

@@ -148,6 +148,7 @@ struct sim_count {
 	uint64_t repairs;      /* entries that a disk had lost, written again */
 	uint64_t damage_found; /* recoveries that refused planted damage */
 	uint64_t no_space;
+	struct sim_journal_count journal;
 	uint64_t trims;
 	struct sim_changes changes;
 	struct sim_log_count logs;
