@@ -72,6 +72,7 @@ endif
 seccomp_dep = dependency('libseccomp', version: '>=2.5')
 uring_dep = dependency('liburing', version: '>=2.3')
 xxhash_dep = dependency('libxxhash', version: '>=0.8.0').partial_dependency(compile_args: true, includes: true) # inlined
+zstd_dep = dependency('libzstd', version: '>=1.5')
 urcu_dep = dependency('liburcu-qsbr', version: '>=0.13')
 jemalloc_dep = dependency('jemalloc', version: '>=5.3')
 inih_dep = dependency('inih', version: '>=55')

@@ -28,7 +28,7 @@ foreach row : [
   ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses],
   ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config']],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
-  ['ctl_compaction', ctl_compaction_sources, ['ctl_base', 'qr_keys', 'xxhash'] + client_uses],
+  ['ctl_compaction', ctl_compaction_sources, ['ctl_base', 'qr_keys', 'xxhash', 'zstd'] + client_uses],
   ['ctl_token', ctl_token_sources, ['ctl_base', 'threads']],
   ['ctl_identity', ctl_identity_sources, ['ctl_base']],
   ['ctl_state', ctl_state_sources, ['ctl_base', 'ctl_identity']],

@@ -20,7 +20,7 @@ foreach row : [
   ['qr_transport', qr_transport_sources, ['qr_base', 'qr_wire']],
   ['qr_partition', qr_partition_sources, ['qr_base', 'qr_wire', 'qr_store_format']],
   ['qr_cut', qr_cut_sources, ['qr_partition']],
-  ['qr_node', qr_node_sources, node_uses + ['qr_partition']],
+  ['qr_node', qr_node_sources, node_uses + ['qr_partition', 'zstd']],
   ['qr_client', qr_client_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_store_format', 'qr_transport']],
   ['qr_client_socket', qr_client_socket_sources, ['qr_base', 'qr_wire', 'qr_client', 'qr_keys', 'threads', 'curl', 'compression']],
   ['qr_packet', qr_packet_sources, ['qr_base', 'dpdk']],

@@ -1,6 +1,9 @@
 /* A base's cursor, pieces and survivors as bytes. Owns no state. */
 #include "consensus/wire/base.h"
 
+/* No survivor can have this offset, so release 0.3.0 refuses a packed piece as malformed. */
+#define PACKED_MARK UINT64_MAX
+
 #define NOTE_FIELDS(FIELD)                                                                         \
 	FIELD(start)                                                                               \
 	FIELD(after)                                                                               \
@@ -21,6 +24,12 @@ struct wire_base wire_base_of(const struct qr_cursor *cursor)
 	struct wire_base base = {.id = cursor->member, .end = cursor->offset};
 
 	NOTE_FIELDS(READ_FIELD)
+	if (qr_reader_left(&reader) != 0) {
+		base.retention_bytes = qr_read_u64(&reader);
+		base.discount_ppm = qr_read_u32(&reader);
+		base.is_packed = qr_read_u8(&reader) != 0;
+		base.is_thorough = qr_read_u8(&reader) != 0;
+	}
 	if (base.last == 0)
 		base.last = cursor->index;
 	if (base.horizon_ns == 0)
@@ -37,6 +46,10 @@ struct qr_note wire_base_note(const struct wire_base *base)
 	struct qr_writer writer = qr_writer_over(note.bytes, sizeof(note.bytes));
 
 	NOTE_FIELDS(WRITE_FIELD)
+	qr_write_u64(&writer, base->retention_bytes);
+	qr_write_u32(&writer, base->discount_ppm);
+	qr_write_u8(&writer, base->is_packed);
+	qr_write_u8(&writer, base->is_thorough);
 	note.size_bytes = (uint8_t)qr_writer_size(&writer);
 	return note;
 }
@@ -47,7 +60,17 @@ void wire_put_base_piece(struct qr_writer *writer, const struct wire_base_piece 
 	qr_write_u64(writer, piece->first);
 	qr_write_u64(writer, piece->end);
 	qr_write_u64(writer, piece->time_ns);
+	if (piece->is_packed)
+		qr_write_u64(writer, PACKED_MARK);
 	qr_write_bytes(writer, piece->survivors.data, piece->survivors.size_bytes);
+}
+
+bool wire_piece_is_packed(struct qr_span body)
+{
+	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+
+	(void)qr_read_bytes(&reader, WIRE_PIECE_HEADER_BYTES);
+	return qr_read_u64(&reader) == PACKED_MARK && !reader.failed;
 }
 
 enum qr_error wire_get_base_piece(struct qr_span body, struct wire_base_piece *ret_piece)
@@ -61,6 +84,9 @@ enum qr_error wire_get_base_piece(struct qr_span body, struct wire_base_piece *r
 	piece.time_ns = qr_read_u64(&reader);
 	if (reader.failed || piece.first >= piece.end)
 		return QR_MALFORMED;
+	piece.is_packed = wire_piece_is_packed(body);
+	if (piece.is_packed)
+		(void)qr_read_u64(&reader);
 	piece.survivors = (struct qr_span){reader.at, qr_reader_left(&reader)};
 	*ret_piece = piece;
 	return QR_OK;
@@ -99,4 +125,38 @@ bool wire_survivors_are_valid(struct qr_span survivors, qr_offset first, qr_offs
 		first = survivor.offset + 1;
 	}
 	return !reader.failed;
+}
+
+static void recode(uint8_t *survivors, size_t size_bytes, bool subtracts)
+{
+	struct qr_reader reader = qr_reader_over(survivors, size_bytes);
+	struct wire_survivor previous = {0};
+	struct wire_survivor one;
+
+	for (size_t at = 0; wire_next_survivor(&reader, &one);
+	     at = (size_t)(reader.at - survivors)) {
+		struct qr_writer writer =
+			qr_writer_over(survivors + at, WIRE_SURVIVOR_HEADER_BYTES);
+
+		if (subtracts) {
+			qr_write_u64(&writer, one.offset - previous.offset);
+			qr_write_u64(&writer, one.time_ns - previous.time_ns);
+		} else {
+			one.offset += previous.offset;
+			one.time_ns += previous.time_ns;
+			qr_write_u64(&writer, one.offset);
+			qr_write_u64(&writer, one.time_ns);
+		}
+		previous = one;
+	}
+}
+
+void wire_survivors_subtract(uint8_t *survivors, size_t size_bytes)
+{
+	recode(survivors, size_bytes, true);
+}
+
+void wire_survivors_accumulate(uint8_t *survivors, size_t size_bytes)
+{
+	recode(survivors, size_bytes, false);
 }

@@ -14,6 +14,8 @@
 #define WIRE_BASE_CURSOR "@" /* no group and no transactor can have this name */
 #define WIRE_PIECE_HEADER_BYTES 32u
 #define WIRE_SURVIVOR_HEADER_BYTES 16u
+#define WIRE_PACKED_HEADER_BYTES (WIRE_PIECE_HEADER_BYTES + 8)
+#define WIRE_UNPACKED_MAX_BYTES ((1u << 20) + 4096) /* of the survivors in one packed piece */
 
 /** What the reserved cursor says. All zeros: the partition was never compacted. */
 struct wire_base {
@@ -31,6 +33,12 @@ struct wire_base {
 	uint64_t tombstones; /* in the base */
 	qr_offset horizon;   /* the tombstones below it were in a base by the time `horizon_ns` */
 	uint64_t horizon_ns; /* 0 when written: the time of that write */
+
+	/* These are 0 in a note of release 0.3.0. */
+	uint64_t retention_bytes; /* the limit that the round applied */
+	uint32_t discount_ppm;	  /* retention does not charge this share of the packed size */
+	bool is_packed;
+	bool is_thorough; /* fast packing has once left the survivors too large */
 };
 
 /** The body of a chunk of the kind WIRE_CHUNK_BASE. The pieces of a base leave no gaps. */
@@ -40,6 +48,7 @@ struct wire_base_piece {
 	qr_offset end;
 	uint64_t time_ns; /* stands in for the append times after the last survivor */
 	struct qr_span survivors;
+	bool is_packed; /* `survivors` is a zstd frame of the result of wire_survivors_subtract */
 };
 
 struct wire_survivor {
@@ -65,5 +74,11 @@ QR_MUST_USE enum qr_error wire_get_base_piece(struct qr_span body,
 bool wire_next_survivor(struct qr_reader *survivors, struct wire_survivor *ret_survivor);
 /** True if all records are well formed, and their offsets ascend within [first, end). */
 bool wire_survivors_are_valid(struct qr_span survivors, qr_offset first, qr_offset end);
+/** True if the body of a piece needs log format 4. */
+bool wire_piece_is_packed(struct qr_span body);
+/** Replace each offset and append time by its difference to the previous one, in place. */
+void wire_survivors_subtract(uint8_t *survivors, size_t size_bytes);
+/** Undo wire_survivors_subtract. Accepts any bytes. */
+void wire_survivors_accumulate(uint8_t *survivors, size_t size_bytes);
 
 #endif

@@ -50,6 +50,7 @@ static void write_ages(struct qr_writer *writer, const struct wire_ages *ages)
 	qr_write_u64(writer, ages->idle_ns);
 	qr_write_u64(writer, ages->expired_end);
 	qr_write_u64(writer, ages->mature_end);
+	qr_write_u64(writer, ages->unread);
 }
 
 static void read_ages(struct qr_reader *reader, struct wire_ages *ret_ages)
@@ -61,6 +62,7 @@ static void read_ages(struct qr_reader *reader, struct wire_ages *ret_ages)
 	ret_ages->idle_ns = qr_read_u64(reader);
 	ret_ages->expired_end = qr_read_u64(reader);
 	ret_ages->mature_end = qr_read_u64(reader);
+	ret_ages->unread = qr_read_u64(reader);
 }
 
 void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,

@@ -47,6 +47,8 @@ struct wire_ages {
 	/* Append times in the future tell no age, so the leader names offsets. Both are usually 0. */
 	qr_offset expired_end; /* earlier records have passed retention_age */
 	qr_offset mature_end;  /* earlier records have passed compact_after */
+	/* Retention keeps the records from here on for readers that a transaction has stalled. */
+	qr_offset unread;
 };
 
 /*

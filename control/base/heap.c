@@ -2,6 +2,7 @@
  * The heap of a command. Owns nothing; the only place that decides what running out means.
  */
 #include "control/base/heap.h"
+#include "consensus/base/arena.h"
 #include "control/base/complain.h"
 
 #include <stdio.h>
@@ -30,6 +31,16 @@ void *ctl_heap_resize(void *memory, size_t count, size_t size_bytes)
 	if (resized == NULL)
 		give_up();
 	return resized;
+}
+
+void *ctl_heap_arena(struct qr_arena *arena)
+{
+	void *memory;
+
+	if (posix_memalign(&memory, 64, arena->used_bytes) != 0)
+		give_up();
+	qr_arena_init(arena, memory, arena->used_bytes);
+	return memory;
 }
 
 char *ctl_heap_vprint(const char *format, va_list arguments)

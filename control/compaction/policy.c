@@ -27,36 +27,46 @@ uint64_t ctl_compaction_backlog(const struct wire_cursor_reply *state)
 }
 
 struct ctl_cleaning ctl_compaction_plan(const struct qr_log_settings *settings,
-					const struct wire_base *base, uint64_t now_ns)
+					const struct wire_cursor_reply *state)
 {
-	uint64_t tombstone_ms =
-		settings->tombstone_age_ms != 0 ? settings->tombstone_age_ms : TOMBSTONE_AGE_MS;
+	const struct wire_base base = wire_base_of(&state->cursor);
+	const struct qr_guarded_clock *clock = &state->ages.clock;
+	qr_ns tombstone_ns =
+		QR_NS_PER_MS *
+		(settings->tombstone_age_ms != 0 ? settings->tombstone_age_ms : TOMBSTONE_AGE_MS);
 	uint64_t keep_ns = retention_ns(settings);
-	struct ctl_cleaning plan = {
-		.young_ns = settings->compact_after_ms != 0
-				    ? surplus(now_ns, settings->compact_after_ms * QR_NS_PER_MS)
-				    : UINT64_MAX,
-		.expired_ns = keep_ns != 0 ? surplus(now_ns, keep_ns) : 0,
-	};
+	bool has_excess = false;
+	struct ctl_cleaning plan = {.young_ns = UINT64_MAX,
+				    .overdue_ns = qr_age_limit(clock, tombstone_ns)};
 
-	if (settings->compaction == QR_COMPACTION_WITH_RETENTION && settings->retention_bytes != 0)
-		plan.excess_bytes = surplus(base->size_bytes, settings->retention_bytes);
-	if (base->tombstones != 0 &&
-	    surplus(now_ns, base->horizon_ns) >= tombstone_ms * QR_NS_PER_MS)
-		plan.horizon = base->horizon;
+	if (settings->compact_after_ms != 0)
+		plan.young_ns = qr_age_limit(clock, settings->compact_after_ms * QR_NS_PER_MS);
+	if (base.tombstones != 0 && qr_is_older(clock, base.horizon_ns, tombstone_ns))
+		plan.horizon = base.horizon;
 	/* As without compaction, retention may keep an eighth more. */
-	plan.is_urgent =
-		plan.horizon != 0 || plan.excess_bytes > settings->retention_bytes / 8 ||
-		(base->oldest_ns != 0 && base->oldest_ns < surplus(plan.expired_ns, keep_ns / 8));
+	if (keep_ns != 0) {
+		plan.expired_ns = qr_age_limit(clock, keep_ns);
+		plan.expired_end = qr_earlier(state->ages.expired_end, state->ages.unread);
+		has_excess = base.oldest_ns != 0 &&
+			     (base.oldest_ns < qr_age_limit(clock, keep_ns + keep_ns / 8) ||
+			      base.start < plan.expired_end);
+	}
+	if (settings->compaction == QR_COMPACTION_WITH_RETENTION &&
+	    settings->retention_bytes != 0) {
+		plan.retention_bytes = settings->retention_bytes;
+		has_excess |=
+			base.retention_bytes != plan.retention_bytes &&
+			surplus(base.size_bytes, plan.retention_bytes) > plan.retention_bytes / 8;
+	}
+	plan.is_urgent = plan.horizon != 0 || (has_excess && state->ages.unread >= base.end);
 	return plan;
 }
 
 bool ctl_compaction_is_due(const struct qr_log_settings *settings,
-			   const struct wire_cursor_reply *state, uint64_t least_bytes,
-			   uint64_t now_ns)
+			   const struct wire_cursor_reply *state, uint64_t least_bytes)
 {
 	const struct wire_base base = wire_base_of(&state->cursor);
-	uint64_t idle_ns = surplus(now_ns, state->cursor.time_ns);
+	uint64_t idle_ns = state->ages.idle_ns;
 	uint64_t backlog_bytes = ctl_compaction_backlog(state);
 
 	/* A long pause stems from a compact_after that may have been lowered since. */
@@ -64,7 +74,7 @@ bool ctl_compaction_is_due(const struct qr_log_settings *settings,
 	    (idle_ns < base.pause_ns &&
 	     idle_ns < CTL_COMPACTION_PAUSE_MAX_NS + settings->compact_after_ms * QR_NS_PER_MS / 2))
 		return false;
-	if (ctl_compaction_plan(settings, &base, now_ns).is_urgent)
+	if (ctl_compaction_plan(settings, state).is_urgent)
 		return true;
 	if (state->end <= base.end || state->end == state->start)
 		return false;

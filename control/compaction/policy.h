@@ -12,19 +12,20 @@
 struct ctl_cleaning {
 	uint64_t young_ns;     /* the round ends before the first record with a later append time */
 	uint64_t expired_ns;   /* records with an earlier append time go */
-	uint64_t excess_bytes; /* so many of the base's oldest bytes go */
-	qr_offset horizon;     /* tombstones below this offset go */
-	bool is_urgent;	       /* the base needs this even if there are no new records */
+	qr_offset expired_end; /* and so do those before this offset */
+	uint64_t retention_bytes; /* the oldest survivors beyond this size go; 0: none */
+	uint64_t overdue_ns;	  /* an earlier tombstone is compacted even if the log grows */
+	qr_offset horizon;	  /* tombstones below this offset go */
+	bool is_urgent;		  /* the base needs this even if there are no new records */
 };
 
 /** The bytes that the log has gained since its last round. `state` has the base's cursor. */
 uint64_t ctl_compaction_backlog(const struct wire_cursor_reply *state);
-/** @param now_ns  since 1970. */
+/** All ages come from the leader's guarded clock in `state`. */
 struct ctl_cleaning ctl_compaction_plan(const struct qr_log_settings *settings,
-					const struct wire_base *base, uint64_t now_ns);
+					const struct wire_cursor_reply *state);
 /** @param least_bytes  a smaller backlog is not worth a round. */
 bool ctl_compaction_is_due(const struct qr_log_settings *settings,
-			   const struct wire_cursor_reply *state, uint64_t least_bytes,
-			   uint64_t now_ns);
+			   const struct wire_cursor_reply *state, uint64_t least_bytes);
 
 #endif

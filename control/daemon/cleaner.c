@@ -7,10 +7,11 @@
 #include "consensus/wire/base.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
-#include "control/compaction/round.h"
+#include "control/compaction/run.h"
 #include "control/daemon/seed.h"
 
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define PAUSE_NS ((qr_ns)1000000000)
@@ -115,23 +116,62 @@ static void report(const struct ctl_cleaner *cleaner, const struct wire_partitio
 	free(cause);
 }
 
+/** What a majority of the replicas had free in the latest picture; UINT64_MAX: unknown. */
+static uint64_t majority_free_bytes(const struct ctl_daemon *daemon, qr_nodes replicas)
+{
+	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
+	uint64_t free_bytes[CTL_TARGET_NODES_MAX]; /* descending */
+	uint32_t count = 0;
+
+	for (uint32_t m = 0; m < picture->cluster->member_count; m++) {
+		const struct ctl_member *member = &picture->cluster->members[m];
+		uint32_t at;
+
+		if (!qr_nodes_has(replicas, member->endpoint.node) || !member->has_health ||
+		    member->health.disk_total_bytes == 0)
+			continue;
+		for (at = count++; at > 0 && free_bytes[at - 1] < member->health.disk_free_bytes;
+		     at--)
+			free_bytes[at] = free_bytes[at - 1];
+		free_bytes[at] = member->health.disk_free_bytes;
+	}
+	ctl_watch_release(daemon->watch, picture);
+	return count == 0 ? UINT64_MAX : free_bytes[count / 2];
+}
+
+/**
+ * The disk space that a round may take. The pieces of a round that fills the disks would stay, and
+ * block all appends. A small base may always be tried.
+ */
+static uint64_t room_bytes(const struct ctl_daemon *daemon, qr_nodes replicas)
+{
+	const struct dp_node_config *node = dp_config_node(daemon->config, daemon->node);
+	uint64_t free_bytes = majority_free_bytes(daemon, replicas);
+	struct statvfs disk;
+
+	/* The picture may be older than the previous partition's round. */
+	if (node != NULL && statvfs(node->data, &disk) == 0)
+		free_bytes = qr_earlier(free_bytes, disk.f_bavail * disk.f_frsize);
+	return free_bytes / 4 * 3 + daemon->config->segment_bytes / 4;
+}
+
 static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *partition)
 {
 	struct ctl_daemon *daemon = cleaner->daemon;
 	const struct ctl_compaction compaction = {
-		.client = cleaner->client,
-		.is_stopped = &cleaner->is_stopped,
 		.group = partition->group,
 		.replicas = partition->replicas,
 		.leader = daemon->node,
 		.settings = settings_of(daemon, partition),
 		.record_max_bytes = daemon->config->record_max_bytes,
 		.least_bytes = daemon->config->segment_bytes / 4,
+		.room_bytes = room_bytes(daemon, partition->replicas),
 		.keys_bytes = (size_t)sysconf(_SC_PHYS_PAGES) / KEYS_SHARE *
 			      (size_t)sysconf(_SC_PAGESIZE),
 	};
 	qr_offset obstacle;
-	enum qr_error error = ctl_compact(&compaction, &obstacle);
+	enum qr_error error =
+		ctl_compact(cleaner->client, &cleaner->is_stopped, &compaction, &obstacle);
 
 	report(cleaner, partition, error, obstacle);
 	if (error == QR_DENIED || error == QR_IO) { /* the cluster's security may have changed */

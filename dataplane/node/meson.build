@@ -19,6 +19,7 @@ qr_node_sources = files(
   'clients/slice.c',
   'clients/steps.c',
   'clients/tail.c',
+  'clients/unpack.c',
   'clients/wait.c',
   'cluster/clock.c',
   'cluster/gone.c',

@@ -368,6 +368,7 @@ struct dp_core {
 	qr_ns read_at_ns;     /* when the reads next need a turn; UINT64_MAX: none waits */
 	struct dp_read reads[DP_READS_MAX];
 	struct dp_parked parked;
+	struct dp_unpacker *unpacker;
 	struct dp_lookaheads lookaheads;
 	struct dp_waits waits;
 	qr_ns undecided_at_ns; /* the next look at the parts of transactions */

@@ -1,4 +1,5 @@
 /* The producer table (sessions.h) in the partition's life cycle: what entries do to it. */
+#include "consensus/wire/base.h"
 #include "dataplane/partition/table.h"
 
 _Static_assert(WIRE_SESSION_NUMBER_BITS == STORE_SESSION_NUMBER_BITS, "one id everywhere");
@@ -104,7 +105,9 @@ static bool append_chunks(struct dp_partition_state *state, const struct store_e
 
 		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && entry->format < STORE_FORMAT_ATTRIBUTED)
 			return false; /* release 0.1.0 would take this entry */
-		if (chunk.kind == WIRE_CHUNK_BASE && entry->format < STORE_FORMAT_CLOSABLE)
+		if (chunk.kind == WIRE_CHUNK_BASE &&
+		    entry->format < (wire_piece_is_packed(body) ? STORE_FORMAT_PACKED
+								: STORE_FORMAT_CLOSABLE))
 			return false;
 		if (has_session(&chunk) &&
 		    !dp_sessions_apply_chunk(state->sessions, place_of(entry), &chunk, offset))

@@ -1,11 +1,14 @@
 /*
  * Any bytes as a piece of a base, after three that choose a read. If a leader would accept the
  * piece, the slices of that read are well formed, and hold exactly the survivors that it
- * asks for.
+ * asks for. An odd first byte wraps the survivors in a zstd frame, as the differences of a packed piece.
  */
 #include "consensus/base/assert.h"
 #include "dataplane/node/clients/slice.h"
+#include "dataplane/node/clients/unpack.h"
 #include "tests/fuzz/fuzz.h"
+
+#include <zstd.h>
 
 #define CHOICE_BYTES 3
 #define SLICES_MAX 1000
@@ -45,6 +48,30 @@ static void check_slice(const struct dp_slice *slice, const struct dp_read *read
 		  expect(&ahead, records->offset).offset >= read->next);
 }
 
+/** Returns false if a node would refuse to serve the piece. */
+static bool unpack(struct wire_base_piece *piece, bool packs)
+{
+	static _Alignas(64) uint8_t memory[2 * WIRE_UNPACKED_MAX_BYTES];
+	static struct dp_unpacker *unpacker;
+	static uint8_t frame[8192];
+	static uint64_t turn;
+
+	if (unpacker == NULL)
+		unpacker = dp_unpacker_create(
+			&(struct qr_arena){.base = memory, .size_bytes = sizeof(memory)});
+	if (packs) {
+		size_t size_bytes = ZSTD_compress(frame, sizeof(frame), piece->survivors.data,
+						  piece->survivors.size_bytes, 1);
+
+		piece->survivors =
+			(struct qr_span){frame, ZSTD_isError(size_bytes) ? 0 : size_bytes};
+	} else if (!piece->is_packed) {
+		return wire_survivors_are_valid(piece->survivors, piece->first, piece->end);
+	}
+	piece->id = ++turn;
+	return dp_unpack(unpacker, turn, piece->first, piece) == QR_OK;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	struct dp_read read = {.attributes = true};
@@ -55,7 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	if (size_bytes < CHOICE_BYTES ||
 	    wire_get_base_piece((struct qr_span){data + CHOICE_BYTES, size_bytes - CHOICE_BYTES},
 				&piece) != QR_OK ||
-	    !wire_survivors_are_valid(piece.survivors, piece.first, piece.end))
+	    !unpack(&piece, data[0] % 2 != 0))
 		return 0;
 	wanted = qr_reader_over(piece.survivors.data, piece.survivors.size_bytes);
 	read.next = piece.first + data[0] % (piece.end - piece.first);

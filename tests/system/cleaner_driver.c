@@ -4,7 +4,7 @@
  *
  * Usage: cleaner-driver CLUSTER ENDPOINTS LOG RECORD_MAX
  */
-#include "control/compaction/round.h"
+#include "control/compaction/run.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@ int main(int argc, char **argv)
 {
 	static atomic_bool is_stopped;
 	struct ctl_compaction job = {
-		.is_stopped = &is_stopped,
+		.room_bytes = UINT64_MAX,
 		.settings = {.compaction = QR_COMPACTION_ON,
 			     .compact_every_ms = 1,
 			     .tombstone_age_ms = 1},
@@ -23,13 +23,14 @@ int main(int argc, char **argv)
 		.keys_bytes = 40000,
 	};
 	const struct quorate_partition *partition;
+	struct quorate_client *client;
 
 	if (argc != 5 || quorate_connect(&(struct quorate_options){.cluster = argv[1],
 								   .endpoints = argv[2],
 								   .timeout_ms = 3000},
-					 &job.client) != QUORATE_OK)
+					 &client) != QUORATE_OK)
 		return 1;
-	partition = dp_lookup_known(job.client, argv[3], 0);
+	partition = dp_lookup_known(client, argv[3], 0);
 	if (partition == NULL)
 		return 1;
 	job.record_max_bytes = (uint32_t)strtoul(argv[4], NULL, 10);
@@ -37,12 +38,12 @@ int main(int argc, char **argv)
 	job.replicas = partition->replicas;
 	for (unsigned look = 0; look < LOOKS_MAX; look++) {
 		qr_offset obstacle;
-		enum qr_error error = ctl_compact(&job, &obstacle);
+		enum qr_error error = ctl_compact(client, &is_stopped, &job, &obstacle);
 
 		if (error != QR_AGAIN && (puts(qr_error_name(error)) < 0 || fflush(stdout) != 0))
 			break;
-		(void)!quorate_poll(job.client, 50);
+		(void)!quorate_poll(client, 50);
 	}
-	quorate_close(job.client);
+	quorate_close(client);
 	return 0;
 }

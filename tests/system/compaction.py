@@ -190,4 +190,44 @@ def space(site):
         "the newest records differ")
 
 
-tap.run([survivors, kafka, gaps, ages, space], running)
+def groups(site):
+  """A group whose offset falls into a gap continues with the next record, and loses nothing"""
+  create(site, "jobs")
+  append(site, "jobs", [{"key": key, "data": ""} for key in "abcdcdb"])
+  equal(len(read(site, "jobs", "--consumer-group", "native", "--count", "2")), 2, "the records before the pause")
+  consumer = confluent_kafka.Consumer({"bootstrap.servers": site.bootstrap(), "group.id": "kafka", "auto.offset.reset": "error"})
+  consumer.commit(offsets=[confluent_kafka.TopicPartition("jobs", 0, 2)], asynchronous=False)
+  append(site, "jobs", [{"key": "b", **TOMBSTONE}])
+  alter(site, "jobs", "--compaction", "on", "--compact-every", "1s", "--tombstone-age", "1s")
+  await_offsets(site, "jobs", [0, 4, 5])
+  equal([record["offset"] for record in read(site, "jobs", "--consumer-group", "native")], [4, 5], "the offsets after the pause")
+  group = json.loads(site.nodes.quorate("consumer-group", "describe", "jobs", "native", "-o", "json").stdout)
+  equal((group["lag_records"], group["lost_records"]), (0, 0), "the lag and losses behind a gap at the end")
+  consumer.subscribe(["jobs"])
+  equal([consumer.poll(60).offset() for _ in range(2)], [4, 5], "the offsets of Kafka's group")
+  append(site, "jobs", [{"key": "e", "data": ""}])
+  equal(consumer.poll(60).offset(), 8, "its offset after the last gap")
+  consumer.close()
+
+
+def added_partitions(site):
+  """Added partitions are compacted too; a key's former partition keeps its last record until a tombstone goes there"""
+  def table(partition):
+    return sorted((record["key"], record["data"]) for record in read(site, f"grown/{partition}"))
+
+  keys = "abcdefghijklmnop"
+  create(site, "grown", "--compaction", "on", "--compact-every", "1s", "--tombstone-age", "1s")
+  append(site, "grown", [{"key": key, "data": "old"} for key in keys * 2])
+  await_offsets(site, "grown", list(range(16, 32)))
+  alter(site, "grown", "--partitions", "2")
+  site.nodes.wait_healthy()
+  append(site, "grown", [{"key": key, "data": "new"} for key in keys * 2])
+  moved = sorted({key for key, _ in table(1)})
+  check(0 < len(moved) < len(keys), f"the keys that moved: {moved}")
+  wanted = [(key, "old" if key in moved else "new") for key in keys], [(key, "new") for key in moved]
+  wait_for_data(lambda: (table(0), table(1)) == wanted, 120, "each partition has one record for each of its keys")
+  append(site, "grown/0", [{"key": key, **TOMBSTONE} for key in moved])
+  wait_for_data(lambda: sorted(table(0) + table(1)) == [(key, "new") for key in keys], 120, "only the new values are left")
+
+
+tap.run([survivors, kafka, gaps, ages, space, groups, added_partitions], running)

@@ -46,6 +46,7 @@ cluster_tests = {
   'chaos': {'timeout': 420, 'tools': ['nft'], 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'cli': {'timeout': 120},
   'compaction': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
+  'compaction_space': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'compaction_faults': {'timeout': 600, 'needs': [cleaner_driver_exe]},
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},
@@ -171,7 +172,7 @@ cluster_tests = {
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'compaction',
-  'compaction_faults', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
+  'compaction_faults', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_java', 'kafka_names', 'kafka_oracle',
   'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',

@@ -7,6 +7,7 @@
  * that streams finds its next piece behind the previous one.
  */
 #include "dataplane/node/clients/clients.h"
+#include "dataplane/node/clients/unpack.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
@@ -125,7 +126,9 @@ enum qr_error dp_base_find_piece(struct dp_core *core, struct dp_read *read,
 			search->index = search->high;
 		} else if (read->next < ret_piece->end) {
 			search->high = search->limit;
-			return QR_OK;
+			return ret_piece->is_packed ? dp_unpack(core->unpacker, core->turn,
+								read->next, ret_piece)
+						    : QR_OK;
 		} else {
 			search->low = search->index + 1;
 			probe_from(search, search->low);

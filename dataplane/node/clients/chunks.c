@@ -55,13 +55,15 @@ static enum qr_error check_attributes(const struct wire_chunk *chunk, const uint
 	return error == QR_AGAIN ? QR_OK : error;
 }
 
+/* Decompressing would hold up appends, so the cleaner and each read check a packed piece. */
 static bool is_valid_piece(const struct wire_chunk *chunk, const uint8_t *body)
 {
 	struct wire_base_piece piece;
 
 	return chunk->count == 1 && !chunk->is_conditional &&
 	       wire_get_base_piece((struct qr_span){body, chunk->total_bytes}, &piece) == QR_OK &&
-	       wire_survivors_are_valid(piece.survivors, piece.first, piece.end);
+	       (piece.is_packed ||
+		wire_survivors_are_valid(piece.survivors, piece.first, piece.end));
 }
 
 enum qr_error dp_chunks_check(const struct dp_core *core, const struct wire_chunk *chunk,
@@ -147,7 +149,10 @@ static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body, bool is_urgent)
 {
 	const struct store_chunk stored = stored_form(chunk);
-	enum qr_error error = QR_OK;
+	bool is_packed = chunk->kind == WIRE_CHUNK_BASE &&
+			 wire_piece_is_packed((struct qr_span){body, chunk->total_bytes});
+	enum qr_error error =
+		is_packed ? dp_format_refusal(core, group, STORE_FORMAT_PACKED) : QR_OK;
 
 	if (chunk->is_conditional) {
 		error = dp_partition_check_offset(group->partition, chunk->expected_offset,
@@ -158,6 +163,8 @@ static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 	if (error != QR_OK)
 		return error;
 	copy_chunk(group, &stored, body);
+	if (is_packed)
+		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	group->leader.linger_until_ns = 0;
 	return QR_OK;
 }

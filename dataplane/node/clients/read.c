@@ -15,6 +15,7 @@
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/clients/slice.h"
+#include "dataplane/node/clients/unpack.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
@@ -164,6 +165,16 @@ static void finish(struct dp_core *core, struct dp_read *read)
 	core->read_count--;
 }
 
+/** A replica that still lacks the base knows only the cutoff. Readers skip to the named start. */
+static qr_offset certain_start(const struct dp_group *group)
+{
+	qr_offset start = dp_group_start(group);
+
+	return start == 0 || dp_group_has_deleted(group, start - 1)
+		       ? start
+		       : dp_partition_cutoff(group->partition);
+}
+
 static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_error status)
 {
 	const struct dp_group *group = read->group;
@@ -180,7 +191,7 @@ static void refuse(struct dp_core *core, const struct dp_read *read, enum qr_err
 		.status = status,
 		.last = true,
 		.kind = is_blocked ? WIRE_CHUNK_OPAQUE : WIRE_CHUNK_RECORDS,
-		.offset = status == QR_OUT_OF_RANGE ? dp_group_start(group) : end,
+		.offset = status == QR_OUT_OF_RANGE ? certain_start(group) : end,
 		.committed = end,
 	};
 }
@@ -332,8 +343,10 @@ void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 	struct dp_read *reads = qr_arena_take(
 		arena, (size_t)config->places * DP_PARKED_PER_GROUP * sizeof(*reads), 64);
 	struct dp_lookahead *slots = qr_arena_take(arena, DP_READS_MAX * sizeof(*slots), 64);
+	struct dp_unpacker *unpacker = dp_unpacker_create(arena);
 
 	if (core != NULL) {
+		core->unpacker = unpacker;
 		core->parked.reads = reads;
 		core->lookaheads.slots = slots;
 	}

@@ -76,6 +76,7 @@ struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_gr
 		.clock = dp_clock_guarded(core, group),
 		.idle_ns = now_ns > cursor->time_ns ? now_ns - cursor->time_ns
 						    : cursor->time_ns - now_ns,
+		.unread = dp_retain_first_unread(core, group),
 		.expired_end = dp_cleaning_expired_end(core, group),
 		.mature_end = aged_end(core, group, group->cleaning.maturing,
 				       group->config.settings.compact_after_ms),

@@ -7,7 +7,8 @@
  * follows a snapshot, so a little more is kept than was asked for.
  *
  * A compacted log gives up the segments that its base replaces, but not the base's own pieces. Its
- * cleaner applies the retention settings.
+ * cleaner applies the retention settings. On full disks no cleaner can write, so the leader then
+ * applies the retention age itself.
  *
  * The control log has no retention. Its records may go once a checkpoint replaces them.
  *
@@ -59,11 +60,12 @@ static void watch_stalls(struct dp_stalls *stalls, const struct dp_partition_sta
 	}
 }
 
-/** The first record that retention must keep for stalled readers. */
-static qr_offset first_unread(const struct dp_core *core, const struct dp_group *group)
+qr_offset dp_retain_first_unread(const struct dp_core *core, const struct dp_group *group)
 {
-	if (core->now_ns < group->stalls.hold.until_ns && !is_full(core, group))
+	if (group->stalls.hold.until_ns != 0 && !is_full(core, group))
 		return group->stalls.hold.offset;
+	if (group->stalls.since_ns != 0) /* the stall may have ended since the last tick */
+		return group->stalls.offset;
 	return group->partition->transactions.visible_end;
 }
 
@@ -108,13 +110,15 @@ static bool is_held(const struct dp_core *core, struct dp_group *group,
 static bool find_retained_start(struct dp_core *core, struct dp_group *group,
 				struct store_start *ret_start)
 {
+	const struct qr_log_settings *settings = &group->config.settings;
+	bool is_compacted = settings->compaction != QR_COMPACTION_OFF;
 	const struct store_retention retention = {
-		.keep_blocks = group->config.settings.retention_bytes / QR_BLOCK_BYTES,
+		.keep_blocks = is_compacted ? 0 : settings->retention_bytes / QR_BLOCK_BYTES,
 		.before_offset = dp_cleaning_expired_end(core, group),
 		.before_ns = dp_clock_age_limit(core, group),
-		.start_limit = first_unread(core, group) + 1};
+		.start_limit = dp_retain_first_unread(core, group) + 1};
 
-	if (group->config.settings.compaction != QR_COMPACTION_OFF ||
+	if (settings->compaction == QR_COMPACTION_ON || (is_compacted && !is_full(core, group)) ||
 	    !store_trim_wanted(group->log, &retention, ret_start) ||
 	    ret_start->before < dp_group_base(group).last)
 		return false;

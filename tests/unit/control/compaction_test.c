@@ -1,9 +1,15 @@
-/* The table of keys against a model, and the times at which a partition is due. */
+/* The table of keys and the pieces against models, the charges of retention, and the times at which a partition is due. */
+#include "control/base/heap.h"
+#include "control/compaction/estimate.h"
 #include "control/compaction/keys.h"
+#include "control/compaction/pieces.h"
 #include "control/compaction/policy.h"
+#include "dataplane/node/clients/unpack.h"
 #include "tests/unit/unit.h"
 
 #include "consensus/base/prng.h"
+
+#include <stdlib.h>
 
 #define KEYS 700
 #define SECOND_NS ((uint64_t)1000000000)
@@ -55,7 +61,10 @@ static bool is_due(struct qr_log_settings settings, struct wire_base base, uint6
 					  .note = wire_base_note(&base)};
 	if (settings.compaction == QR_COMPACTION_OFF)
 		settings.compaction = QR_COMPACTION_ON;
-	return ctl_compaction_is_due(&settings, &reply, MIB, WRITTEN_NS + seconds * SECOND_NS);
+	reply.ages = (struct wire_ages){.clock.now_ns = WRITTEN_NS + seconds * SECOND_NS,
+					.idle_ns = seconds * SECOND_NS,
+					.unread = reply.end};
+	return ctl_compaction_is_due(&settings, &reply, MIB);
 }
 
 static void a_round_waits_for_its_reason(void **state)
@@ -83,10 +92,105 @@ static void a_round_waits_for_its_reason(void **state)
 	assert_false(is_due(suspended, plain, 1, 100) || is_due(aging, plain, 0, 9));
 	assert_true(is_due(aging, plain, 0, 10));
 	assert_true(is_due(bounded, plain, 0, 0));
-	assert_int_equal(
-		ctl_compaction_plan(&bounded, &(struct wire_base){.size_bytes = 10 * MIB}, 0)
-			.excess_bytes,
-		2 * MIB);
+	assert_false(is_due(bounded, (struct wire_base){.retention_bytes = 8 * MIB}, 0, 0));
+}
+
+/** Ten pieces of 1 MiB and 10 offsets each, under a limit of 4 MiB. */
+static struct wire_base retain(uint32_t discount_ppm, uint64_t source_bytes, qr_offset unread)
+{
+	struct wire_base base = {.retention_bytes = 4 * MIB};
+	struct ctl_estimate estimate = {0};
+
+	for (qr_offset end = 10; end <= 100; end += 10)
+		ctl_estimate_add(&estimate,
+				 (struct ctl_piece_size){.end = end, .packed_bytes = MIB});
+	ctl_estimate_charge(&estimate, discount_ppm, source_bytes);
+	(void)ctl_estimate_retain(&estimate, unread, &base);
+	free(estimate.pieces);
+	return base;
+}
+
+static void retention_charges_no_more_than_the_source(void **state)
+{
+	(void)state;
+	assert_int_equal(retain(0, 100 * MIB, 100).start, 60);
+	assert_int_equal(retain(0, 5 * MIB, 100).start, 20);
+	assert_int_equal(retain(0, 4 * MIB, 100).start, 0);
+	assert_int_equal(retain(retain(0, 5 * MIB, 100).discount_ppm, UINT64_MAX, 100).start, 20);
+	assert_int_equal(retain(0, 100 * MIB, 35).start, 30);
+}
+
+#define SURVIVORS 400
+
+static uint8_t values[2 * MIB];
+
+/** Survivor n has the offset 3n, the time n squared, and a value from values[n] on. */
+static void check_piece(struct wire_base_piece piece, qr_offset from, const size_t *sizes)
+{
+	struct qr_reader reader = qr_reader_over(piece.survivors.data, piece.survivors.size_bytes);
+	struct wire_survivor survivor = {0};
+
+	for (uint64_t n = (from + 2) / 3; 3 * n < piece.end; n++) {
+		assert_true(wire_next_survivor(&reader, &survivor));
+		assert_true(survivor.offset == 3 * n && survivor.time_ns == n * n);
+		assert_int_equal(survivor.record.size_bytes, 5 + sizes[n]);
+		assert_memory_equal(survivor.record.data + 5, values + n, sizes[n]);
+	}
+	assert_int_equal(qr_reader_left(&reader), 0);
+}
+
+static void a_node_restores_every_piece(void **state)
+{
+	struct qr_arena arena = {0};
+	struct dp_unpacker *unpacker;
+	uint64_t turn = 0;
+	void *memory;
+
+	(void)state;
+	(void)dp_unpacker_create(&arena);
+	memory = ctl_heap_arena(&arena);
+	unpacker = dp_unpacker_create(&arena);
+	for (uint64_t seed = 1; seed <= 96; seed += SEED_STEP) {
+		uint32_t max_bytes = 60u << seed % 16;
+		struct ctl_pieces *pieces = ctl_pieces_create(8 * MIB, max_bytes);
+		struct wire_base_piece rest = {.id = seed, .end = 3ull * SURVIVORS};
+		size_t sizes[SURVIVORS];
+		struct qr_prng prng;
+
+		qr_prng_init(&prng, seed);
+		for (size_t b = 0; b < max_bytes + SURVIVORS; b++)
+			values[b] = (uint8_t)qr_prng_next(&prng) >> seed % 5 * 2;
+		for (uint64_t n = 0; n < SURVIVORS; n++) {
+			sizes[n] = n % 200 == seed
+					   ? max_bytes
+					   : qr_prng_below(&prng, qr_earlier(max_bytes, 4000));
+			ctl_pieces_add(pieces,
+				       &(struct wire_survivor){.offset = 3 * n, .time_ns = n * n},
+				       &(struct wire_record){.value = {values + n, sizes[n]}});
+		}
+		for (qr_offset first = 0; first < rest.end; first = rest.first) {
+			struct qr_span body =
+				ctl_pieces_cut(pieces, (enum ctl_packing)(seed % 3), &rest);
+			struct wire_base_piece piece;
+
+			assert_true(body.size_bytes <= max_bytes + CTL_PIECE_EXTRA_BYTES);
+			assert_int_equal(wire_get_base_piece(body, &piece), QR_OK);
+			assert_true(piece.first == first && piece.end == rest.first);
+			if (!piece.is_packed)
+				check_piece(piece, first, sizes);
+			for (unsigned read = 0; piece.is_packed && read < 3; read++) {
+				qr_offset from =
+					first +
+					(read == 1 ? 0 : qr_prng_below(&prng, piece.end - first));
+				struct wire_base_piece plain = piece;
+
+				assert_int_equal(dp_unpack(unpacker, turn++, from, &plain), QR_OK);
+				check_piece(plain, from, sizes);
+			}
+		}
+		ctl_pieces_destroy(pieces);
+	}
+	free(memory);
 }
 
 int main(void)
@@ -94,6 +198,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(keys_follow_a_model_within_their_limit),
 		cmocka_unit_test(a_round_waits_for_its_reason),
+		cmocka_unit_test(retention_charges_no_more_than_the_source),
+		cmocka_unit_test(a_node_restores_every_piece),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,7 +7,7 @@ unit_tests += {
   'control/change': {'deps': [ctl_membership_dep, threads_dep], 'sources': control_fake_node},
   'control/claim': {'deps': [ctl_daemon_dep]},
   'control/cluster': {'deps': [ctl_cluster_dep, threads_dep], 'sources': control_fake_node},
-  'control/compaction': {'deps': [ctl_compaction_dep]},
+  'control/compaction': {'deps': [ctl_compaction_dep, qr_node_dep]},
   'control/death': {'deps': [ctl_daemon_dep], 'sources': files('stage.c')},
   'control/driver': {'deps': [ctl_daemon_dep], 'sources': files('stage.c'), 'tsan': true},
   'control/ends': {'deps': [ctl_daemon_dep]},

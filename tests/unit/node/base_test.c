@@ -1,6 +1,7 @@
 /* What a node accepts and refuses around the base of a compacted partition. */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
+#include "storage/engine/internal.h"
 #include "tests/fuzz/node_peer.h"
 #include "tests/unit/unit.h"
 
@@ -142,6 +143,19 @@ static void a_replica_behind_the_cleaner_serves_it_nothing(void **state)
 	assert_int_equal(ask(group()->partition->applied + 1, true), QR_BUSY);
 }
 
+/* The record at offset 1 may be in a base that the replica has not applied yet. */
+static void a_replica_without_the_base_names_only_the_cutoff(void **state)
+{
+	(void)state;
+	group()->partition->cutoff.offset = 1;
+	group()->log->start.offset = group()->log->agreed_offset = 2;
+	group()->leader.wants_noop = true;
+	dp_read_request(rig->core, group(), &(struct wire_read){.request = 1, .max_bytes = 100},
+			HERE);
+	assert_int_equal(last_reply()->records.status, QR_OUT_OF_RANGE);
+	assert_int_equal(last_reply()->records.offset, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -149,6 +163,7 @@ int main(void)
 		cmocka_unit_test_setup(a_base_needs_the_setting, set_up),
 		cmocka_unit_test_setup(only_a_reader_that_knows_bases_gets_one, set_up),
 		cmocka_unit_test_setup(a_replica_behind_the_cleaner_serves_it_nothing, set_up),
+		cmocka_unit_test_setup(a_replica_without_the_base_names_only_the_cutoff, set_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -558,6 +558,7 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 				(struct wire_ages){{any(prng), any(prng), any(prng), any(prng)},
 						   any(prng),
 						   any(prng),
+						   any(prng),
 						   any(prng)};
 		}
 	} else if (type == WIRE_HEARTBEAT) {
