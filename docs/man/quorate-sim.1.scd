@@ -49,6 +49,10 @@ proves nothing.
 *--rivals*
 	Let the clients compete with conditions and fences, and as members of a consumer group. Repeat a seed with the same option.
 
+*--compaction*
+	Compact the logs, with competing cleaners, slow readers, retention, trims and clock steps.
+	Two seeds in five also run transactions. The faults last 10 to 20 seconds.
+
 *--transactions*
 	Let the clients run transactions too, and die in the middle of them. Each node gets a resolver. The faults last a quarter as long. Repeat a seed with the same option.
 

@@ -5,6 +5,7 @@
 #include "tests/sim/attributes.h"
 
 #include "dataplane/client/machine.h"
+#include "tests/sim/bases.h"
 #include "tests/sim/world.h"
 
 static const uint8_t text[160] = "The quick brown fox jumps over the lazy dog; 0123456789, "
@@ -26,6 +27,16 @@ struct wire_record sim_attributes_of(const struct sim_world *world, uint32_t num
 
 	if (!world->oracle.records[number].attributed)
 		return record;
+	if (sim_plan_compacts(world->plan)) {
+		const struct sim_record *own = &world->oracle.records[number];
+
+		record.has_key = true;
+		record.key = (struct qr_span){(const uint8_t *)&own->key, sizeof(own->key)};
+		record.header_count = own->is_tombstone;
+		headers[0] = (struct wire_record_header){
+			.name = {(const uint8_t *)WIRE_TOMBSTONE, strlen(WIRE_TOMBSTONE)}};
+		return record;
+	}
 	qr_prng_init(&prng, world->plan->seed << 32 ^ number);
 	record.has_key = qr_prng_below(&prng, 4) != 0;
 	if (record.has_key)
@@ -39,6 +50,34 @@ struct wire_record sim_attributes_of(const struct sim_world *world, uint32_t num
 		headers[h].value = some_bytes(&prng, 8);
 	}
 	return record;
+}
+
+struct wire_record sim_attributes_add(struct sim_world *world, uint32_t number,
+				      struct qr_span value,
+				      struct wire_record_header headers[SIM_HEADERS_MAX])
+{
+	struct sim_record *own = &world->oracle.records[number];
+	struct wire_record record;
+
+	own->attributed = true;
+	if (sim_plan_compacts(world->plan)) {
+		own->key = (uint16_t)sim_between(world, 1, world->plan->key_count);
+		own->is_tombstone = sim_percent(world, world->plan->tombstone_percent);
+	}
+	record = sim_attributes_of(world, number, headers);
+	*(own->is_tombstone ? &headers[0].value : &record.value) = value;
+	return record;
+}
+
+struct qr_span sim_value_of(const struct wire_record *record)
+{
+	struct qr_reader reader;
+	struct wire_record_header header;
+
+	if (!wire_record_is_tombstone(record))
+		return record->value;
+	reader = qr_reader_over(record->header_bytes.data, record->header_bytes.size_bytes);
+	return wire_record_next_header(&reader, &header) ? header.value : record->value;
 }
 
 static bool is_same(struct qr_span left, struct qr_span right)
@@ -63,7 +102,8 @@ void sim_attributes_check(struct sim_world *world, uint32_t number, const struct
 
 		same = wire_record_next_header(&reader, &header) &&
 		       is_same(header.name, headers[h].name) &&
-		       is_same(header.value, headers[h].value);
+		       (world->oracle.records[number].is_tombstone ||
+			is_same(header.value, headers[h].value));
 	}
 	if (!same)
 		sim_fail(world, 5, "record %u has other attributes than were appended", number);
@@ -91,14 +131,19 @@ void sim_check_found(struct sim_world *world, const struct sim_question *questio
 		     const struct dp_found *found)
 {
 	const struct sim_log *log = &world->oracle.logs[question->group];
+	qr_offset before = found->offset;
+	qr_offset after = found->offset;
 
-	if (found->start > log->start.offset || found->start > found->offset ||
+	/* A gap has no append times of its own. */
+	while (before > found->start && sim_bases_have_dropped(world, question->group, before - 1))
+		before--;
+	while (sim_bases_have_dropped(world, question->group, after))
+		after++;
+	if (found->start > log->deleted_before || found->start > found->offset ||
 	    found->offset > found->end || found->end < question->acked_end ||
 	    found->end > log->record_count ||
-	    (found->offset > found->start &&
-	     sim_append_time(log, found->offset - 1) >= question->time_ns) ||
-	    (found->offset < found->end &&
-	     sim_append_time(log, found->offset) < question->time_ns)) {
+	    (before > found->start && sim_append_time(log, before - 1) >= question->time_ns) ||
+	    (after < found->end && sim_append_time(log, after) < question->time_ns)) {
 		sim_fail(world, 15,
 			 "a search for time %lu in group %u finds record %lu of %lu..%lu",
 			 (unsigned long)question->time_ns, question->group,

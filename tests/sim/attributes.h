@@ -20,5 +20,11 @@ uint64_t sim_append_time(const struct sim_log *log, qr_offset offset);
 /** A search for a time has been answered. */
 void sim_check_found(struct sim_world *world, const struct sim_question *question,
 		     const struct dp_found *found);
+/** Give a new record its attributes. A tombstone carries `value` in its header. */
+struct wire_record sim_attributes_add(struct sim_world *world, uint32_t number,
+				      struct qr_span value,
+				      struct wire_record_header headers[SIM_HEADERS_MAX]);
+/** The `value` that sim_attributes_add was given. */
+struct qr_span sim_value_of(const struct wire_record *record);
 
 #endif

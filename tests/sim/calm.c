@@ -4,6 +4,7 @@
  */
 #include "consensus/base/assert.h"
 #include "dataplane/node/state.h"
+#include "tests/sim/cleaners.h"
 #include "tests/sim/verdicts.h"
 #include "tests/sim/world.h"
 
@@ -232,6 +233,8 @@ static void reread(struct sim_world *world)
 	world->rereads = true;
 	sim_client_end(world, 1);
 	wait_for(world, has_read_all, 3 * SIM_ANSWERED_WITHIN_NS, "a reader reaches the end");
+	wait_for(world, sim_cleaners_have_finished, QUIET_SECONDS_MAX * SECOND,
+		 "every log is compacted to its end, and read");
 }
 
 static void settle(struct sim_world *world)
@@ -435,7 +438,7 @@ void sim_calm(struct sim_world *world)
 	live(world);
 	settle(world);
 	sim_oracle_audit(world);
-	if (world->plan->has_transactions)
+	if (world->plan->has_transactions || sim_plan_compacts(world->plan))
 		reread(world);
 	sim_history_check(world);
 }

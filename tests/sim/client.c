@@ -8,6 +8,8 @@
 #include "consensus/base/assert.h"
 #include "dataplane/client/internal.h"
 #include "tests/sim/attributes.h"
+#include "tests/sim/bases.h"
+#include "tests/sim/cleaners.h"
 #include "tests/sim/control.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rivals.h"
@@ -112,13 +114,14 @@ static struct dp_consumer_config consumer_config(struct sim_world *world,
 	config.from = log->record_count > 400 ? log->record_count - 400 : 0;
 	if (sim_percent(world, 30))
 		config.from = sim_between(world, 0, log->record_count);
-	if (config.from < log->start.offset && sim_percent(world, 80))
-		config.from = log->start.offset;
+	if (config.from < sim_bases_start(log) && sim_percent(world, 80))
+		config.from = sim_bases_start(log);
 	if (world->rereads)
-		config.from = log->start.offset;
+		config.from = sim_bases_start(log);
 	consumer->next = config.from;
 	config.uncommitted = world->plan->reads_uncommitted;
 	consumer->attributes = world->plan->attributed_percent != 0 && sim_percent(world, 50);
+	consumer->attributes |= sim_plan_compacts(world->plan);
 	config.attributes = consumer->attributes;
 	config.follow = true;
 	config.read_bytes = READ_BYTES;
@@ -195,6 +198,7 @@ static void begin(struct sim_world *world, struct sim_client *client)
 {
 	struct qr_arena arena;
 
+	sim_cleaner_kill(client);
 	client->again = false;
 	client->groups = sim_logs_resolve(world);
 	client->renews_at_ns = 0;
@@ -244,6 +248,7 @@ void sim_client_fini(struct sim_world *world, uint32_t id)
 
 	for (uint32_t p = 0; p < SIM_PRODUCERS_MAX; p++)
 		sim_free(client->producers[p].records);
+	sim_cleaner_kill(client);
 	sim_free(client->memory);
 }
 
@@ -303,11 +308,8 @@ static enum qr_error append_attributed(struct sim_world *world, struct sim_produ
 				       uint64_t *ret_sequence)
 {
 	struct wire_record_header headers[SIM_HEADERS_MAX];
-	struct wire_record record;
+	struct wire_record record = sim_attributes_add(world, number, value, headers);
 
-	world->oracle.records[number].attributed = true;
-	record = sim_attributes_of(world, number, headers);
-	record.value = value;
 	return dp_producer_append_record(producer->machine, &record, ret_sequence);
 }
 
@@ -502,7 +504,7 @@ static void look_for_logs(struct sim_world *world, struct sim_client *client)
 		sim_client_end(world, client->id);
 }
 
-static void leave_session(struct sim_world *world, uint32_t id, struct dp_producer *producer)
+void sim_client_leave(struct sim_world *world, uint32_t id, struct dp_producer *producer)
 {
 	static _Alignas(64) uint8_t buffer[SIM_DATAGRAM_MAX];
 	struct dp_client_tx tx = {.data = buffer, .capacity_bytes = SIM_DATAGRAM_MAX};
@@ -517,12 +519,12 @@ static void leave_session(struct sim_world *world, uint32_t id, struct dp_produc
 static void leave(struct sim_world *world, struct sim_client *client)
 {
 	for (uint32_t p = 0; p < client->producer_count; p++)
-		leave_session(world, client->id, client->producers[p].machine);
+		sim_client_leave(world, client->id, client->producers[p].machine);
 	for (qr_group group = 0;
 	     client->transactor.is_running && sim_groups_next(client->groups, &group);) {
 		if (client->transactor.participants[group]->has_session) {
-			leave_session(world, client->id,
-				      client->transactor.participants[group]->producer);
+			sim_client_leave(world, client->id,
+					 client->transactor.participants[group]->producer);
 		}
 	}
 }
@@ -597,6 +599,7 @@ void sim_client_turn(struct sim_world *world, uint32_t id)
 		next_ns = sim_workers_turn(world, client);
 	if (client->transactor.is_running)
 		next_ns = qr_earlier(next_ns, sim_transactor_turn(world, client));
+	next_ns = qr_earlier(next_ns, sim_cleaner_turn(world, client));
 	sim_security_serve(world, client);
 	sim_client_send(world, client);
 	look_for_logs(world, client);

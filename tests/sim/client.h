@@ -70,6 +70,7 @@ struct sim_client {
 	struct dp_partition_claim claims[SIM_GROUPS_MAX];
 	uint64_t tenures[SIM_GROUPS_MAX]; /* of the claims, as last seen */
 	struct sim_transactor transactor;
+	struct sim_cleaner *cleaner;  /* or NULL */
 	struct dp_resolver *resolver; /* of a node's client, which does nothing else */
 
 	uint64_t owed; /* records that should have been appended by now, in millionths */
@@ -85,6 +86,8 @@ void sim_client_fini(struct sim_world *world, uint32_t id);
 /** Give the client a new machine. Returns the memory that is left for what hangs on it. */
 struct qr_arena sim_client_build(struct sim_world *world, struct sim_client *client);
 void sim_client_send(struct sim_world *world, struct sim_client *client);
+/** Tell the leader that the producer's session ends. */
+void sim_client_leave(struct sim_world *world, uint32_t id, struct dp_producer *producer);
 /** End a turn. The next one comes at `next_ns`, or earlier if the machine needs it. */
 void sim_client_sleep(struct sim_world *world, struct sim_client *client, qr_ns next_ns);
 void sim_client_arrive(struct sim_world *world, struct sim_packet *packet);

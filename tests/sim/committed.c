@@ -6,6 +6,7 @@
 #include "dataplane/node/state.h"
 #include "storage/engine/internal.h"
 #include "tests/sim/attributes.h"
+#include "tests/sim/bases.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/rivals.h"
 #include "tests/sim/verdicts.h"
@@ -58,6 +59,7 @@ uint32_t sim_oracle_append(struct sim_world *world, qr_group group, uint8_t *byt
 								    .expected = UINT64_MAX,
 								    .size_bytes = size_bytes,
 								    .group = (uint8_t)group,
+								    .invoked_ns = world->now_ns,
 								    .invoked = world->count.events};
 	fill(bytes, size_bytes, oracle->record_count, world->plan->seed);
 	return oracle->record_count++;
@@ -89,7 +91,7 @@ static uint32_t recognise(struct sim_world *world, qr_group group, struct qr_spa
 static void add_record(struct sim_world *world, struct sim_log *log, qr_group group,
 		       const struct wire_record *stored)
 {
-	uint32_t number = recognise(world, group, stored->value);
+	uint32_t number = recognise(world, group, sim_value_of(stored));
 	struct sim_record *record = &world->oracle.records[number];
 
 	sim_attributes_check(world, number, stored);
@@ -343,6 +345,13 @@ static void add_trim(struct sim_world *world, struct sim_log *log, struct qr_rea
 	enum qr_error error =
 		store_trim_decode((struct qr_span){payload.at, qr_reader_left(&payload)}, &start);
 
+	if (store_cutoff_decode((struct qr_span){payload.at, qr_reader_left(&payload)},
+				&log->cutoff) == QR_OK) {
+		if (log->cutoff > log->visible_end)
+			sim_fail(world, 33, "an operator's trim passes an undecided record");
+		world->count.compaction.trims++;
+		return;
+	}
 	if (error != QR_OK || start.before >= log->count || start.segment <= log->start.segment) {
 		sim_fail(world, 9, "the log is to begin at segment %lu, behind entry %lu",
 			 (unsigned long)start.segment, (unsigned long)start.before);
@@ -382,7 +391,8 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	payload = qr_reader_over(bytes + STORE_ENTRY_HEADER_BYTES, decoded.payload_bytes);
 	if (decoded.kind == QR_ENTRY_SESSION)
 		add_session_changes(world, log, payload);
-	if (decoded.kind == QR_ENTRY_CURSOR && !sim_verdicts_cursor(world, group, payload))
+	if (!sim_bases_entry(world, group, &decoded, payload) && decoded.kind == QR_ENTRY_CURSOR &&
+	    !sim_verdicts_cursor(world, group, payload))
 		sim_workers_committed(world, group, payload);
 	if (decoded.kind == QR_ENTRY_TRIM)
 		add_trim(world, log, payload);
@@ -398,6 +408,7 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	log->has_switched |= decoded.format >= STORE_FORMAT_HASHED;
 	if (!log->has_switched)
 		log->unswitched_end = log->record_count;
+	sim_bases_check_start(world, group);
 	sim_verdicts_entry(world, group, entry);
 	entry->term = decoded.term;
 	entry->time_ns = decoded.time_ns;
@@ -497,7 +508,7 @@ static void check_records(struct sim_world *world, qr_group group,
 			sim_fail(world, 5, "%s half a record at offset %lu", who,
 				 (unsigned long)offset);
 		}
-		number = recognise(world, group, record.value);
+		number = recognise(world, group, sim_value_of(&record));
 		if (number != log->records[offset]) {
 			sim_fail(world, 5, "%s record %u at offset %lu; it is at %ld", who, number,
 				 (unsigned long)offset, (long)world->oracle.records[number].offset);
@@ -517,10 +528,13 @@ static bool check_verdicts(struct sim_world *world, qr_group group,
 	bool is_aborted = batch->kind == WIRE_CHUNK_GAP ||
 			  (batch->kind == WIRE_CHUNK_OPAQUE && wire_is_aborted_body(batch->body));
 
-	if (world->plan->reads_uncommitted || !world->plan->has_transactions)
+	if (world->plan->reads_uncommitted ||
+	    !(world->plan->has_transactions || sim_plan_compacts(world->plan)))
 		return true;
-	for (uint32_t r = 0; r < batch->count; r++)
-		sim_verdicts_read(world, group, batch->offset + r, is_aborted);
+	for (uint32_t r = 0; r < batch->count; r++) {
+		if (!is_aborted || !sim_bases_have_dropped(world, group, batch->offset + r))
+			sim_verdicts_read(world, group, batch->offset + r, is_aborted);
+	}
 	return !is_aborted;
 }
 
@@ -530,7 +544,9 @@ void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consume
 	if (!check_verdicts(world, consumer->group, batch))
 		return;
 	check_records(world, consumer->group, batch, consumer->attributes, "a reader gets");
-	sim_history_read(world, consumer->group, consumer->since, batch->offset, batch->count);
+	if (batch->offset >= world->oracle.logs[consumer->group].base.end)
+		sim_history_read(world, consumer->group, consumer->since, batch->offset,
+				 batch->count);
 	world->count.read += batch->count;
 }
 
@@ -541,6 +557,8 @@ void sim_check_served(struct sim_world *world, qr_node node, qr_group group,
 					    records->bulk, records->time_ns};
 	char who[32];
 
+	if (records->kind == WIRE_CHUNK_BASE)
+		return; /* its reader checks the survivors and the gaps */
 	(void)snprintf(who, sizeof(who), "node %u serves", node);
 	if (batch.count != 0 && check_verdicts(world, group, &batch))
 		check_records(world, group, &batch, records->has_time, who);

@@ -77,7 +77,7 @@ void sim_control_init(struct sim_world *world)
 
 	qr_prng_init(&prng, world->plan->seed ^ 0xc0117201c0117201u);
 	if (qr_prng_below(&prng, SEEDS_EACH) != 0 || world->plan->has_rivals ||
-	    world->plan->has_transactions)
+	    world->plan->has_transactions || sim_plan_compacts(world->plan))
 		return;
 	world->control = sim_take(sizeof(*world->control));
 	world->control->prng = prng;

@@ -462,7 +462,8 @@ static void check_clocks(struct sim_world *world, qr_node id)
 
 	keep_time(world);
 	/* Where nothing ages or expires, nobody needs the time: seeds and stories stay quieter. */
-	if (world->plan->retention_ns == 0 && world->plan->security_step_ns == 0) {
+	if (world->plan->retention_ns == 0 && world->plan->security_step_ns == 0 &&
+	    !sim_plan_compacts(world->plan)) {
 		world->nodes[id].core->clock.look_at_ns = UINT64_MAX;
 		world->nodes[id].core->clock.owed = 0;
 	}

@@ -244,6 +244,14 @@ static void publish(struct sim_world *world, struct sim_node *node)
 			.segments = segments,
 			.doubted = segments.count == 0 && group <= plan->group_count,
 		};
+		if (sim_plan_compacts(plan)) {
+			struct qr_log_settings *settings =
+				&node->partitions[count - 1].config.settings;
+
+			*settings = plan->compacted;
+			settings->engine = node->keeper.rules[group].engine;
+			settings->commit_quorum = node->keeper.rules[group].commit_quorum;
+		}
 	}
 	node->roster = (struct dp_roster){.version = node->roster.version + 1,
 					  .count = count,

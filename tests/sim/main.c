@@ -27,6 +27,7 @@ enum {
 	OPTION_SHRINK,
 	OPTION_PLAN,
 	OPTION_RIVALS,
+	OPTION_COMPACTION,
 	OPTION_TRANSACTIONS,
 	OPTION_RATE
 };
@@ -42,6 +43,8 @@ static const struct argp_option options[] = {
 	 "Let the clients compete with conditions and fences, and in a consumer group", 0},
 	{"transactions", OPTION_TRANSACTIONS, NULL, 0,
 	 "Let the clients run transactions, too; the faults last a quarter as long", 0},
+	{"compaction", OPTION_COMPACTION, NULL, 0,
+	 "Compact the logs, with retention, trims, clock steps and in some seeds transactions", 0},
 	{"trace", OPTION_TRACE, NULL, 0, "With --seed: print every step", 0},
 	{"plan", OPTION_PLAN, NULL, 0,
 	 "With --seed: print what the seed stands for, and its faults", 0},
@@ -109,6 +112,9 @@ static error_t parse(int key, char *argument, struct argp_state *state)
 		return 0;
 	case OPTION_TRANSACTIONS:
 		request->transactions = true;
+		return 0;
+	case OPTION_COMPACTION:
+		request->compaction = true;
 		return 0;
 	case OPTION_TRACE:
 		request->trace = true;

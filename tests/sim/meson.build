@@ -6,8 +6,10 @@
 sim_sources = files(
   'attributes.c',
   'audit.c',
+  'bases.c',
   'calm.c',
   'changes.c',
+  'cleaners.c',
   'client.c',
   'committed.c',
   'control.c',
@@ -54,10 +56,10 @@ sim_git_source = vcs_tag(
 sim_world = static_library('sim-world', sim_sources, files('../unit/control/requests.c'), registry_rig, cut_rig,
   include_directories: qr_include,
   implicit_include_directories: false,
-  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep],
+  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_compaction_dep, ctl_state_dep, ctl_registry_dep],
 )
 sim_world_dep = declare_dependency(link_with: sim_world,
-  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_state_dep, ctl_registry_dep])
+  dependencies: [qr_node_dep, qr_store_journal_dep, qr_client_dep, qr_cut_dep, check_models_dep, ctl_compaction_dep, ctl_state_dep, ctl_registry_dep])
 
 quorate_sim_exe = executable('quorate-sim', files('main.c'), sim_git_source,
   include_directories: qr_include,
@@ -71,6 +73,7 @@ sim_seeds = get_option('b_sanitize') == 'none' ? '1..200' : '1..24'
 
 sim_tests = {
   'clocks': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'long': true},
+  'compaction': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'directory': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},
   'disks': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'divergence': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300},

@@ -9,6 +9,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/node/lookup.h"
+#include "tests/sim/cleaners.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/world.h"
@@ -414,6 +415,7 @@ void sim_node_turn(struct sim_world *world, qr_node id)
 	turn.random = (uint32_t)qr_prng_next(&world->prng);
 	sim_joins_tell(world, node);
 	sim_security_tell(world, node);
+	sim_cleaners_tend(world, id);
 	dp_core_set_wall_clock(
 		node->core,
 		(uint64_t)((int64_t)(SIM_WALL_START_NS + world->now_ns) + node->wall_offset_ns),

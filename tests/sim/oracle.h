@@ -11,6 +11,7 @@
 #define QR_TEST_SIM_ORACLE_H
 
 #include "consensus/base/cursor.h"
+#include "consensus/wire/base.h"
 #include "tests/sim/media.h"
 
 struct sim_world;
@@ -34,6 +35,14 @@ struct sim_record {
 	uint32_t transaction; /* its number; 0: the record is plain */
 	uint64_t invoked;     /* counts of events */
 	uint64_t answered;
+
+	/* bases.c */
+	uint16_t key; /* 0: none */
+	bool is_tombstone;
+	bool is_dropped;
+	uint64_t base; /* the id of the latest base that has the record */
+	qr_ns invoked_ns;
+	qr_ns based_ns; /* the start of the first round that kept the record; 0: none has */
 };
 
 /** A reader was told of records, or (count 0) how many there are. */
@@ -108,6 +117,15 @@ struct sim_log {
 	struct qr_cursor pipeline;
 	qr_offset consumed_end; /* committed transactions have consumed the records before it */
 	uint64_t name_holder;
+
+	/* bases.c */
+	struct wire_base base;
+	uint8_t base_slot;
+	qr_ns claimed_ns; /* when the base's cursor was last written */
+	qr_offset cutoff;
+	qr_offset deleted_before; /* the highest start that the log has had */
+	uint8_t *pieces;	  /* since the last base: the index, size and body of each */
+	size_t pieces_bytes;
 };
 
 struct sim_oracle {

@@ -9,6 +9,7 @@
 #ifndef QR_TEST_SIM_PLAN_H
 #define QR_TEST_SIM_PLAN_H
 
+#include "consensus/base/log_settings.h"
 #include "consensus/base/prng.h"
 #include "tests/sim/media.h"
 
@@ -174,6 +175,15 @@ struct sim_plan {
 	bool reads_uncommitted;
 	bool transacts_in_calm; /* otherwise all transactors die when the faults end */
 
+	/* cleaners.h */
+	struct qr_log_settings compacted; /* of all logs, if their compaction is on */
+	uint32_t key_count;
+	uint32_t tombstone_percent;
+	uint32_t trim_percent; /* of rounds, at whose start an operator trims the log */
+	qr_ns upgrade_at_ns;   /* until then, the gate of log format 4 is closed */
+	qr_ns step_at_ns;      /* all wall clocks step 30 days ahead; 0: never */
+	qr_ns step_back_at_ns;
+
 	bool closes_logs; /* a deletion closes the log first, and clients may ask a stale node */
 	bool in_parts;	  /* the calm comes to a quorum first */
 	bool tries_links; /* in the calm: one fails at a time */
@@ -181,6 +191,11 @@ struct sim_plan {
 	uint32_t fault_count;
 	struct sim_fault faults[SIM_FAULTS_MAX];
 };
+
+static inline bool sim_plan_compacts(const struct sim_plan *plan)
+{
+	return plan->compacted.compaction != QR_COMPACTION_OFF;
+}
 
 /** The engine and the commit quorum that `dice` chooses. */
 struct qr_rules sim_plan_rules(const struct sim_plan *plan, uint32_t dice);

@@ -248,7 +248,7 @@ static void check_start(struct sim_world *world, qr_node node, qr_group group, q
 	const struct sim_log *log = &world->oracle.logs[group];
 	const struct dp_group *running = sim_node_group(&world->nodes[node], group);
 
-	if (start <= log->start.offset)
+	if (start <= log->deleted_before)
 		return;
 	if (world->count.installs == 0 || running == NULL || start > log->unswitched_end ||
 	    start > store_log_start(running->log).offset ||
@@ -266,7 +266,8 @@ static void check_not_given_up(struct sim_world *world, qr_node node, qr_group g
 	const struct dp_group *serving = sim_node_group(&world->nodes[node], group);
 
 	check_hosted(world, node, group);
-	if (serving != NULL && records->offset < store_log_start(serving->log).offset) {
+	if (serving != NULL && records->offset < store_log_start(serving->log).offset &&
+	    !sim_plan_compacts(world->plan)) {
 		sim_fail(world, 9, "node %u serves record %lu of group %u, and begins at %lu", node,
 			 (unsigned long)records->offset, group,
 			 (unsigned long)store_log_start(serving->log).offset);

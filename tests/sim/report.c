@@ -150,6 +150,18 @@ static void print_transactions(const struct sim_transaction_count *count)
 	line("  outcomes: forgotten", count->outcomes[WIRE_TRANSACTION_FORGOTTEN]);
 }
 
+static void print_compaction(const struct sim_compaction_count *count)
+{
+	line("bases published", count->bases);
+	line("  packed pieces", count->packed);
+	line("  records replaced", count->replaced);
+	line("  tombstones dropped", count->tombstones);
+	line("  offsets expired", count->expired);
+	line("  trims by an operator", count->trims);
+	line("  rounds failed", count->failures);
+	line("  tables read", count->tables);
+}
+
 void sim_report_print(const struct sim_count *count, double wall_seconds, double cpu_seconds)
 {
 	double simulated = (double)count->simulated_ns / 1e9;
@@ -175,6 +187,7 @@ void sim_report_print(const struct sim_count *count, double wall_seconds, double
 	line("handovers of a partition", count->handovers);
 	line("takeovers of a partition", count->takeovers);
 	print_transactions(&count->transactions);
+	print_compaction(&count->compaction);
 	line("elections won", count->elections);
 	print_rules(count);
 	line("crashes", count->crashes);

@@ -5,6 +5,7 @@
 #include "tests/sim/runner.h"
 
 #include "consensus/base/assert.h"
+#include "tests/sim/cleaners.h"
 #include "tests/sim/git.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/report.h"
@@ -49,9 +50,10 @@ static void tell(const struct sim_world *world, const char *property, const char
 	uint64_t first = world->step_count > SHOWN_STEPS ? world->step_count - SHOWN_STEPS : 0;
 
 	printf("seed %" PRIu64 ": property %s: %s\n", world->plan->seed, property, text);
-	printf("  at %.3f ms, commit %s; again: quorate-sim --seed %" PRIu64 "%s%s\n",
+	printf("  at %.3f ms, commit %s; again: quorate-sim --seed %" PRIu64 "%s%s%s\n",
 	       (double)(world->now_ns - world->start_ns) / 1e6, sim_git, world->plan->seed,
 	       world->plan->has_rivals ? " --rivals" : "",
+	       sim_plan_compacts(world->plan) ? " --compaction" : "",
 	       world->plan->has_transactions ? " --transactions" : "");
 	if (shows_steps) {
 		sim_world_print(world);
@@ -158,7 +160,13 @@ static double cpu_seconds(int who)
 
 static void make_plan(const struct sim_request *request, uint64_t seed)
 {
-	sim_plan_make(&plan, seed, request->seconds, request->transactions);
+	uint32_t seconds = request->seconds == 0 && request->compaction ? 10 + (uint32_t)(seed % 11)
+									: request->seconds;
+
+	sim_plan_make(&plan, seed, seconds,
+		      request->transactions || (request->compaction && seed % 5 < 2));
+	if (request->compaction)
+		sim_cleaners_plan(&plan);
 	plan.has_rivals |= request->rivals;
 }
 
@@ -250,7 +258,8 @@ int sim_run_many(const struct sim_request *request)
 		return 1;
 	}
 	if (rate_min == UINT32_MAX)
-		rate_min = sum.seeds >= 100 && !request->transactions ? 50 : 0;
+		rate_min =
+			sum.seeds >= 100 && !request->transactions && !request->compaction ? 50 : 0;
 	if (sim_report_rate(&sum) < rate_min) {
 		printf("FAILED: only %.1f appends per simulated second: idle hours prove nothing\n",
 		       sim_report_rate(&sum));

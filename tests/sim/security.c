@@ -155,6 +155,8 @@ static void give_pass(struct sim_world *world, struct sim_client *client)
 
 	make(world->plan, step, &security);
 	fill(world, &luck, sizeof(luck));
+	if (sim_plan_compacts(world->plan)) /* the client runs a cleaner */
+		ticket = seal_ticket_of_key(subject);
 	if (is_resolver)
 		ticket = seal_ticket_of_key("resolver");
 	ticket.expires_ms = now_ms + world->plan->ticket_life_ns / MS;

@@ -42,6 +42,11 @@ result "seeds $transactions find nothing with transactions" test $? == 0
 has_resolved() { [[ $(grep -cE '^ +(streamed first|parts (committed|aborted) by nodes|aborted records skipped|outcomes: (committed|aborted)) +[1-9]' <<<"$output") == 6 ]]; }
 result 'nodes have decided transactions both ways, and readers have skipped aborted records' has_resolved
 
+output=$("$sim" --seeds "$transactions" --compaction --jobs 2 2>&1)
+result "seeds $transactions find nothing with compaction" test $? == 0
+has_compacted() { [[ $(grep -cE '^ +(packed pieces|records replaced|tombstones dropped|offsets expired|rounds failed|tables read) +[1-9]' <<<"$output") == 6 ]]; }
+((count < 100)) || result 'cleaners have packed, dropped, expired and failed, and readers have read whole tables' has_compacted
+
 # The trace is every datagram, disk operation, role, commit and answer, with its time.
 hash_of() {
 	"$sim" --seed "$1" | sed -n "s/^seed $1: trace hash \([0-9a-f]\{16\}\)$/\1/p"

@@ -6,6 +6,7 @@
 #include "tests/sim/transactors.h"
 
 #include "consensus/base/assert.h"
+#include "tests/sim/attributes.h"
 #include "tests/sim/verdicts.h"
 
 #define MS ((qr_ns)1000000)
@@ -91,10 +92,15 @@ void sim_transactor_add(struct sim_world *world, struct sim_client *client, qr_g
 		uint32_t most = sim_percent(world, 1) ? plan->record_max_bytes - 1 : 200;
 		uint32_t size_bytes = (uint32_t)sim_between(world, SIM_RECORD_MIN_BYTES, most);
 		uint32_t number = sim_oracle_append(world, group, bytes, size_bytes);
-		const struct wire_record record = {.value = {bytes, size_bytes}};
-		enum qr_error error = dp_transactor_add(&transactor->machine,
-							transactor->participants[group], &record);
+		struct wire_record record = {.value = {bytes, size_bytes}};
+		struct wire_record_header headers[SIM_HEADERS_MAX];
+		enum qr_error error;
 
+		if (sim_plan_compacts(plan) &&
+		    size_bytes + SIM_ATTRIBUTES_MAX_BYTES < plan->record_max_bytes)
+			record = sim_attributes_add(world, number, record.value, headers);
+		error = dp_transactor_add(&transactor->machine, transactor->participants[group],
+					  &record);
 		if (error != QR_OK) {
 			QR_ASSERT(error == QR_AGAIN);
 			world->oracle.record_count = number; /* it was never handed over */

@@ -90,7 +90,7 @@ void sim_workers_committed(struct sim_world *world, qr_group group, struct qr_re
 	const struct qr_cursor new = qr_cursor_read(&payload);
 	bool is_claim = new.member != 0 && new.member != old.member;
 
-	if ((slot != 0 && !world->plan->has_transactions) ||
+	if ((slot != 0 && !world->plan->has_transactions && !sim_plan_compacts(world->plan)) ||
 	    (new.member == 0 && (old.member == 0 || keeps(world, old.member, group))) ||
 	    (old.index != 0 && (is_claim ? new.offset != old.offset : new.offset < old.offset))) {
 		sim_fail(world, 29,
@@ -98,7 +98,7 @@ void sim_workers_committed(struct sim_world *world, qr_group group, struct qr_re
 			 " without its holder",
 			 new.index, group, old.offset, new.offset);
 	}
-	if (old.index == 0 && new.offset <= log->start.offset)
+	if (old.index == 0 && new.offset <= log->deleted_before)
 		log->processed_end = new.offset; /* retention came first */
 	if (new.offset > log->processed_end) {
 		sim_fail(world, 30,

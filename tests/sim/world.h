@@ -116,6 +116,18 @@ struct sim_transaction_count {
 	uint64_t skipped;    /* aborted records that were read or served */
 };
 
+/** Only counts. */
+struct sim_compaction_count {
+	uint64_t bases;
+	uint64_t packed;     /* pieces */
+	uint64_t replaced;   /* records that were dropped for a later one */
+	uint64_t tombstones; /* that were dropped */
+	uint64_t expired;    /* offsets */
+	uint64_t trims;
+	uint64_t failures; /* of rounds */
+	uint64_t tables;   /* that were read to the end */
+};
+
 /** What a run has done: added up over seeds in reports. Only counts; summed as an array. */
 struct sim_count {
 	uint64_t seeds;
@@ -153,6 +165,7 @@ struct sim_count {
 	struct sim_changes changes;
 	struct sim_log_count logs;
 	struct sim_transaction_count transactions;
+	struct sim_compaction_count compaction;
 	uint64_t installs;
 	uint64_t rests; /* groups went to rest on a node, */
 	uint64_t rests_broken;
@@ -187,8 +200,11 @@ struct sim_world {
 	qr_ns mended_ns; /* when damage was last there and went */
 	bool in_force[SIM_FAULTS_MAX];
 	struct sim_deposed deposed[SIM_FAULTS_MAX];
-	bool keeps_packets; /* the plan has replays */
-	bool corrupts;	    /* there have been wrong bytes in datagrams */
+	bool keeps_packets;  /* the plan has replays */
+	bool corrupts;	     /* there have been wrong bytes in datagrams */
+	bool has_stepped;    /* a wall clock */
+	bool has_lost_time;  /* a node could not know true ages: cleaners.c */
+	sim_groups finished; /* logs that were compacted to their ends, and then read */
 	struct sim_queue queue;
 	struct sim_net net;
 	struct sim_node nodes[SIM_NODES_MAX + 1];

@@ -340,6 +340,9 @@ const char *cut_rig_try(struct cut_rig *rig, struct qr_prng *prng)
 		ends[group] = first_end + (uint32_t)qr_prng_below(prng, spread + 1);
 		(void)cut_rig_feed(rig, group, last_start - kept, ends[group]);
 	}
+	/* A copy that lacks a compacted log's beginning cannot end before its base. */
+	for (qr_group group = 0; group < rig->log_count; group++)
+		may_refuse |= rig->logs[group].floor > rig->logs[group].base;
 	rig->mended += !may_refuse && find_tear(rig, ends) != NULL;
 	dp_cut_solve(&rig->cut);
 	return judge(rig, ends, safe, may_refuse);

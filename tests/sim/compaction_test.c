@@ -1,0 +1,165 @@
+/* Stories of compaction where it meets a closed format gate, clock steps, transactions and full disks. */
+#include "tests/sim/bases.h"
+#include "tests/sim/story.h"
+
+#define DAY_MS ((uint64_t)24 * 3600 * 1000)
+
+static struct story *create(struct qr_log_settings settings)
+{
+	struct story *story = story_create(1, 3);
+
+	settings.compaction = QR_COMPACTION_WITH_RETENTION;
+	settings.compact_every_ms = 1000;
+	if (settings.tombstone_age_ms == 0)
+		settings.tombstone_age_ms = DAY_MS;
+	story->plan.compacted = settings;
+	story->plan.key_count = SIM_KEYS_MAX - 1;
+	story->plan.attributed_percent = 100;
+	story->plan.is_scripted = true;
+	story->plan.client_count = 1;
+	story->plan.appends_per_second = 100;
+	story->plan.record_bytes = SIM_RECORD_MIN_BYTES;
+	return story;
+}
+
+/** Records of 20 bytes fill their entries, and take 37 in a plain base. Format 4 is not available. */
+static struct story *create_dense(struct qr_log_settings settings)
+{
+	struct story *story = create(settings);
+
+	story->plan.record_max_bytes = 1024;
+	story->plan.attributed_percent = 1;
+	story->plan.appends_per_second = 2000;
+	story->plan.turn_ns = STORY_MS / 2;
+	story->plan.datagram_max = SIM_DATAGRAM_MAX;
+	story->plan.burst = 2000;
+	story->plan.upgrade_at_ns = STORY_FOR_EVER;
+	return story;
+}
+
+static void end_upgraded(struct story *story)
+{
+	story->plan.upgrade_at_ns = 0;
+	story_end(story);
+}
+
+static void a_larger_base_waits_for_the_upgrade(void **state)
+{
+	struct story *story = create_dense((struct qr_log_settings){0});
+	const struct sim_log *log = &story->world.oracle.logs[1];
+	qr_offset end;
+
+	(void)state;
+	story_begin(story);
+	story_run(story, 8 * STORY_SECOND);
+	end = log->record_count;
+	assert_true(log->base.end < end / 2);
+	assert_int_equal(story->world.count.compaction.packed, 0);
+	assert_int_equal(story->world.count.compaction.failures, 0);
+	story->plan.upgrade_at_ns = 0;
+	STORY_AWAIT(story, log->base.end >= end);
+	assert_true(log->base.size_bytes < 20 * log->base.end);
+	story_end(story);
+}
+
+static void deletions_do_not_wait_for_the_upgrade(void **state)
+{
+	struct story *story = create_dense(
+		(struct qr_log_settings){.tombstone_age_ms = 3000, .retention_bytes = 400000});
+
+	(void)state;
+	story->plan.tombstone_percent = 50;
+	story_begin(story);
+	STORY_AWAIT(story, story->world.count.compaction.tombstones > 50 &&
+				   story->world.count.compaction.expired != 0);
+	assert_int_equal(story->world.count.compaction.packed, 0);
+	end_upgraded(story);
+}
+
+static void retention_does_not_wait_for_the_upgrade(void **state)
+{
+	struct story *story = create_dense((struct qr_log_settings){.retention_age_ms = 6000});
+
+	(void)state;
+	story_begin(story);
+	STORY_AWAIT(story, story->world.count.compaction.expired > 2000);
+	assert_int_equal(story->world.count.compaction.packed, 0);
+	end_upgraded(story);
+}
+
+static void a_step_of_all_clocks_expires_nothing(void **state)
+{
+	struct story *story = create((struct qr_log_settings){.retention_age_ms = 7 * DAY_MS});
+
+	(void)state;
+	story->plan.tombstone_percent = 10;
+	story->plan.step_at_ns = 8 * STORY_SECOND;
+	story->plan.step_back_at_ns = 18 * STORY_SECOND;
+	story_begin(story);
+	story_run(story, 25 * STORY_SECOND);
+	assert_false(story->world.has_lost_time);
+	story_end(story);
+}
+
+static void retention_waits_for_a_transaction_and_its_readers(void **state)
+{
+	struct story *story =
+		create((struct qr_log_settings){.retention_age_ms = 1000, .retention_bytes = 4096});
+	const struct sim_log *log = &story->world.oracle.logs[1];
+	struct sim_client *client = &story->world.clients[1];
+	qr_offset undecided;
+
+	(void)state;
+	story->plan.has_transactions = true;
+	story->plan.transaction_timeout_ns = 60 * STORY_SECOND;
+	story->plan.open_timeout_ms = 60000;
+	story->plan.stream_bytes = 512;
+	story_begin(story);
+	sim_transactor_open(&story->world, client);
+	sim_transactor_add(&story->world, client, 1, 3);
+	(void)dp_transactor_flush(&client->transactor.machine);
+	story_run(story, 10 * STORY_SECOND);
+	undecided = log->visible_end;
+	assert_true(undecided < log->record_count);
+	assert_int_equal(sim_bases_start(log), undecided);
+	dp_transactor_commit(&client->transactor.machine);
+	story_run(story, 5 * STORY_SECOND);
+	assert_true(log->base.end > undecided);
+	assert_int_equal(sim_bases_start(log), undecided);
+	STORY_AWAIT(story, sim_bases_start(log) > undecided);
+	story_end(story);
+}
+
+static void retention_by_age_frees_full_disks(void **state)
+{
+	struct story *story = create((struct qr_log_settings){.retention_age_ms = 20000});
+	const struct sim_log *log = &story->world.oracle.logs[1];
+	qr_index last;
+
+	(void)state;
+	story_begin(story);
+	STORY_AWAIT(story, log->base.id != 0);
+	story->plan.compacted.compact_after_ms = 120000; /* the log grows behind its base */
+	story_run(story, 10 * STORY_SECOND);
+	story_fill_disks(story, sim_all_nodes(&story->world));
+	last = log->base.last;
+	STORY_AWAIT(story, log->start.before >= last);
+	story_fill_disks(story, 0);
+	story->plan.compacted.compact_after_ms = 0;
+	story_run_acked(story, 100);
+	story_end(story);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_larger_base_waits_for_the_upgrade),
+		cmocka_unit_test(deletions_do_not_wait_for_the_upgrade),
+		cmocka_unit_test(retention_does_not_wait_for_the_upgrade),
+		cmocka_unit_test(a_step_of_all_clocks_expires_nothing),
+		cmocka_unit_test(retention_waits_for_a_transaction_and_its_readers),
+		cmocka_unit_test(retention_by_age_frees_full_disks),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
