@@ -4,7 +4,7 @@
 #include "consensus/base/assert.h"
 #include "tests/sim/memory.h"
 
-#define SESSIONS_MAX 512
+#define SESSIONS_MAX 600
 #define NEVER UINT32_MAX
 
 /** The moments of a part's steps. The parts of one transaction form a ring. */
