@@ -112,9 +112,10 @@ static void check_gap(const struct dp_cut *cut, const struct dp_cut_log *behind,
 		struct dp_cut_log *log = dp_cut_find_log(cut, row->group);
 
 		if (log != NULL && log->outcome_count != 0 && log->base_ns > behind->last_ns &&
-		    log->base_ns > behind->copied_ns)
+		    log->base_ns > behind->copied_ns) {
 			log->tear =
 				(struct dp_cut_reason){DP_CUT_FLOOR, behind->group, log->base_ns};
+		}
 	}
 }
 

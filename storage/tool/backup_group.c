@@ -211,7 +211,7 @@ static enum qr_error write_continuation(struct tool_backup *backup, const struct
 
 static enum qr_error write_beginning(struct tool_backup *backup, const struct tool_source *source)
 {
-	struct tool_snapshot files[STORE_SNAPSHOTS];
+	struct tool_snapshot files[STORE_SNAPSHOTS] = {0};
 	enum qr_error error = begin(backup, source, files);
 
 	if (error != QR_OK)

@@ -254,9 +254,10 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 	if (copy->chosen != NULL && end.last.index < copy->chosen->settled)
 		return contradict(restore, copy);
 	tool_backup_print(stdout, &copy->begin, &end);
-	if (restore->backup_count > 1)
+	if (restore->backup_count > 1) {
 		(void)printf("group %u: from %s\n", copy->group,
 			     restore->options->operands[copy->backup]);
+	}
 	if (log->cut.cause == DP_CUT_NONE)
 		return QR_OK;
 	if (restore->directory != NULL)

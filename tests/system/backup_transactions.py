@@ -133,8 +133,9 @@ def under_load(sources, settings):
     paths = [f"{nodes.directory}/backup-{node}" for node in sources]
     nodes.wait_healthy()
     with working(run_bank, site) as transfers, working(run_pipeline, site) as copies:
-      wait_for(lambda: copies.value >= 100, 120, "the pipeline's commits")
+      wait_for(lambda: copies.value >= 10, 120, "the pipeline's first commits")
       acknowledged = transfers.value
+      wait_for(lambda: copies.value >= 100, 120, "more commits")
       for node, path in zip(sources, paths):
         nodes.quorate_log("backup", nodes.data(node), "-o", path)
     site.stop()

@@ -110,9 +110,10 @@ void cut_rig_add(struct cut_rig *rig, const struct store_entry *entry, struct qr
 	if (rig->log_count <= entry->group)
 		rig->log_count = entry->group + 1;
 	while (entry->kind == QR_ENTRY_DATA && store_chunk_next(&reader, &chunk, &body) == QR_OK) {
-		if (chunk.effect != STORE_EFFECT_PLAIN)
+		if (chunk.effect != STORE_EFFECT_PLAIN) {
 			add_chunk(rig, entry->group, &chunk,
 				  qr_reader_over(body.data, body.size_bytes));
+		}
 	}
 }
 
@@ -184,9 +185,10 @@ struct dp_cut_log *cut_rig_feed(struct cut_rig *rig, qr_group group, uint32_t fr
 	log = dp_cut_add_log(&rig->cut, group, snapshot.base.index);
 	QR_ASSERT(dp_cut_add_snapshot(&rig->cut, log, &snapshot, state) == QR_OK);
 	for (const struct rig_entry *at = rig->entries + from; at != rig->entries + to; at++) {
-		if (at->header.group == group)
+		if (at->header.group == group) {
 			QR_ASSERT(dp_cut_add_entry(&rig->cut, log, &at->header, payload_of(at)) ==
 				  QR_OK);
+		}
 	}
 	log->copied_ns = (to + RIG_SKEW_STEPS) * RIG_STEP_NS;
 	return log;
