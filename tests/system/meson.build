@@ -48,6 +48,8 @@ cluster_tests = {
   'compaction': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'compaction_space': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'compaction_faults': {'timeout': 600, 'needs': [cleaner_driver_exe]},
+  'compaction_limits': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
+  'clock_steps': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'clocks': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'cluster_key': {'timeout': 240},
   'conditions': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
@@ -171,7 +173,7 @@ cluster_tests = {
 
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
-  'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clocks', 'compaction',
+  'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_java', 'kafka_names', 'kafka_oracle',
@@ -185,7 +187,8 @@ long_tests = [
 # Of those, CI runs the short fault tests of clusters, the journal, transactions, compaction and Kafka, every route with every role,
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
-  'backup', 'backup_transactions', 'chaos', 'compaction', 'compaction_faults', 'disk', 'engines', 'gate', 'journal', 'kafka_exactly_once', 'kafka_groups',
+  'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
+  'disk', 'engines', 'gate', 'journal', 'kafka_exactly_once', 'kafka_groups',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]
 
