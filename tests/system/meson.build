@@ -174,7 +174,7 @@ cluster_tests = {
 # A plain scripts/test has time for the others. build-logs/times.txt shows what each test takes.
 long_tests = [
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
-  'compaction_faults', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
+  'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
   'journal', 'kafka_applications', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_java', 'kafka_names', 'kafka_oracle',
   'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
