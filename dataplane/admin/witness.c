@@ -118,11 +118,11 @@ static bool may_start_empty(const struct dp_config *config, const struct dp_node
 		stderr,
 		"quorated: node %u has run before, but %s holds no data: %s. Mount its disk, or "
 		"restore a backup, and start again. To start afresh without the old records, "
-		"stop its control daemon and run: rm -rf %s-control%s%s\n",
+		"stop its control daemon, and remove %s-control%s%s\n",
 		node->node, node->data,
 		moved ? "the directory was on another file system"
 		      : "only the state of its control daemon is left",
-		node->data, moved ? " " : "", moved ? witness.path : "");
+		node->data, moved ? " and " : "", moved ? witness.path : "");
 	return false;
 }
 

@@ -22,7 +22,7 @@ def expect_refusal(nodes, cause):
   done = quorated(nodes)
   equal(done.returncode, 2, "the exit status")
   check("has run before" in done.stderr and cause in done.stderr, done.stderr)
-  return done.stderr.partition("rm -rf")[2].split()
+  return done.stderr.partition("and remove ")[2].strip().split(" and ")
 
 
 def serve(nodes, word, expected, *flags):
