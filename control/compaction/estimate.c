@@ -29,9 +29,10 @@ void ctl_estimate_charge(struct ctl_estimate *estimate, uint32_t discount_ppm,
 		packed_bytes += (double)estimate->pieces[p].packed_bytes;
 	if (share * packed_bytes > (double)source_bytes)
 		share = (double)source_bytes / packed_bytes;
-	for (size_t p = estimate->charged_count; p < estimate->count; p++)
+	for (size_t p = estimate->charged_count; p < estimate->count; p++) {
 		estimate->pieces[p].charged_bytes =
 			share * (double)estimate->pieces[p].packed_bytes;
+	}
 	estimate->charged_count = estimate->count;
 }
 

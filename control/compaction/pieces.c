@@ -152,14 +152,15 @@ struct qr_span ctl_pieces_cut(struct ctl_pieces *pieces, enum ctl_packing packin
 	while (packing != CTL_PACKING_NONE) { /* ends at the latest with a single survivor */
 		piece = shorten(*rest, limit_bytes);
 		frame_bytes = compress(pieces, piece.survivors, packings[packing].level);
-		if (WIRE_PACKED_HEADER_BYTES + frame_bytes <= body_max_bytes)
+		if (frame_bytes == 0 || WIRE_PACKED_HEADER_BYTES + frame_bytes <= body_max_bytes)
 			break;
 		limit_bytes =
 			piece.survivors.size_bytes * pieces->record_max_bytes / frame_bytes * 7 / 8;
 	}
-	if (frame_bytes == 0)
+	if (frame_bytes == 0) {
 		piece = shorten(*rest, qr_earlier(packings[CTL_PACKING_NONE].survivor_bytes,
 						  pieces->record_max_bytes));
+	}
 	pieces->cut_bytes += piece.survivors.size_bytes;
 	rest->first = piece.end;
 	piece.is_packed = frame_bytes != 0;

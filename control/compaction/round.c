@@ -143,9 +143,10 @@ static void publish(struct ctl_round *round)
 	if (round->result != QR_OK)
 		base->pause_ns = round->old.pause_ns;
 	if (round->result != QR_OK &&
-	    round->job.settings.compaction == QR_COMPACTION_WITH_RETENTION)
+	    round->job.settings.compaction == QR_COMPACTION_WITH_RETENTION) {
 		base->pause_ns =
 			qr_earlier(base->pause_ns, OBSTACLE_PAUSE_NS); /* retention must go on */
+	}
 	if (round->obstacle != NO_OFFSET)
 		base->pause_ns = OBSTACLE_PAUSE_NS;
 	ask(round, PUBLISHING, base);
@@ -250,9 +251,10 @@ static void read_stretch(struct ctl_round *round, enum phase phase)
 
 static void read_from_start(struct ctl_round *round, enum phase phase)
 {
-	if (round->pieces == NULL)
+	if (round->pieces == NULL) {
 		round->pieces =
 			ctl_pieces_create(round->host.stretch_bytes, round->job.record_max_bytes);
+	}
 	round->estimate.count = round->estimate.charged_count = 0;
 	round->base.size_bytes = round->base.tombstones = round->base.oldest_ns = 0;
 	round->has_survivor = false;

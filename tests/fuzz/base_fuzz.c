@@ -56,9 +56,10 @@ static bool unpack(struct wire_base_piece *piece, bool packs)
 	static uint8_t frame[8192];
 	static uint64_t turn;
 
-	if (unpacker == NULL)
+	if (unpacker == NULL) {
 		unpacker = dp_unpacker_create(
 			&(struct qr_arena){.base = memory, .size_bytes = sizeof(memory)});
+	}
 	if (packs) {
 		size_t size_bytes = ZSTD_compress(frame, sizeof(frame), piece->survivors.data,
 						  piece->survivors.size_bytes, 1);

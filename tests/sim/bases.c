@@ -75,9 +75,10 @@ void sim_bases_check_start(struct sim_world *world, qr_group group)
 	for (qr_offset offset = from; offset < start; offset++) {
 		if (!retains || settings->retention_age_ms == 0 ||
 		    !may_have_aged(world, record_at(world, group, offset)->invoked_ns,
-				   settings->retention_age_ms))
+				   settings->retention_age_ms)) {
 			sim_fail(world, 39, "offset %" PRIu64 " of group %u expires early", offset,
 				 group);
+		}
 	}
 }
 
@@ -168,14 +169,16 @@ static void check_drop(struct sim_world *world, const struct sim_record *record,
 {
 	const struct qr_log_settings *settings = &world->plan->compacted;
 
-	if (!is_replaced && !record->is_tombstone)
+	if (!is_replaced && !record->is_tombstone) {
 		sim_fail(world, 37, "group %u loses the live offset %" PRIu64, record->group,
 			 record->offset);
+	}
 	if (is_replaced ? !may_have_aged(world, record->invoked_ns, settings->compact_after_ms)
 			: record->based_ns == 0 || !may_have_aged(world, record->based_ns,
-								  settings->tombstone_age_ms))
+								  settings->tombstone_age_ms)) {
 		sim_fail(world, 39, "group %u drops offset %" PRIu64 " early", record->group,
 			 record->offset);
+	}
 	world->count.compaction.replaced += is_replaced;
 	world->count.compaction.tombstones += !is_replaced;
 }

@@ -364,9 +364,10 @@ static void add_trim(struct sim_world *world, struct sim_log *log, struct qr_rea
 			 (unsigned long)start.offset, (unsigned long)first->block,
 			 (unsigned long)first->first_offset);
 	}
-	if (start.offset > log->visible_end)
+	if (start.offset > log->visible_end) {
 		sim_fail(world, 33, "a trim passes the undecided record %lu",
 			 (unsigned long)log->visible_end);
+	}
 	log->start = start;
 	world->count.trims++;
 }
@@ -544,9 +545,10 @@ void sim_oracle_read(struct sim_world *world, const struct sim_consumer *consume
 	if (!check_verdicts(world, consumer->group, batch))
 		return;
 	check_records(world, consumer->group, batch, consumer->attributes, "a reader gets");
-	if (batch->offset >= world->oracle.logs[consumer->group].base.end)
+	if (batch->offset >= world->oracle.logs[consumer->group].base.end) {
 		sim_history_read(world, consumer->group, consumer->since, batch->offset,
 				 batch->count);
+	}
 	world->count.read += batch->count;
 }
 

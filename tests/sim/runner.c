@@ -257,9 +257,10 @@ int sim_run_many(const struct sim_request *request)
 		printf("FAILED after %" PRIu64 " clean seeds\n", sum.seeds);
 		return 1;
 	}
-	if (rate_min == UINT32_MAX)
+	if (rate_min == UINT32_MAX) {
 		rate_min =
 			sum.seeds >= 100 && !request->transactions && !request->compaction ? 50 : 0;
+	}
 	if (sim_report_rate(&sum) < rate_min) {
 		printf("FAILED: only %.1f appends per simulated second: idle hours prove nothing\n",
 		       sim_report_rate(&sum));

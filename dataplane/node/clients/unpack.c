@@ -28,9 +28,10 @@ static bool decompress(struct dp_unpacker *unpacker, struct wire_base_piece piec
 {
 	size_t size_bytes;
 
-	if (unpacker->decoder == NULL)
+	if (unpacker->decoder == NULL) {
 		unpacker->decoder =
 			ZSTD_initStaticDCtx(unpacker->workspace, ZSTD_estimateDCtxSize());
+	}
 	QR_ASSERT(unpacker->decoder != NULL);
 	unpacker->piece = (struct wire_base_piece){0};
 	size_bytes = ZSTD_decompressDCtx(unpacker->decoder, unpacker->survivors,
@@ -61,9 +62,10 @@ enum qr_error dp_unpack(struct dp_unpacker *unpacker, uint64_t turn, qr_offset f
 		if (!decompress(unpacker, *piece))
 			return QR_CORRUPT;
 	}
-	if (from < unpacker->from)
+	if (from < unpacker->from) {
 		unpacker->rest =
 			qr_reader_over(cached->survivors.data, cached->survivors.size_bytes);
+	}
 	unpacker->from = from;
 	ahead = unpacker->rest;
 	while (wire_next_survivor(&ahead, &survivor) && survivor.offset < from)

@@ -101,9 +101,10 @@ static struct wire_base retain(uint32_t discount_ppm, uint64_t source_bytes, qr_
 	struct wire_base base = {.retention_bytes = 4 * MIB};
 	struct ctl_estimate estimate = {0};
 
-	for (qr_offset end = 10; end <= 100; end += 10)
+	for (qr_offset end = 10; end <= 100; end += 10) {
 		ctl_estimate_add(&estimate,
 				 (struct ctl_piece_size){.end = end, .packed_bytes = MIB});
+	}
 	ctl_estimate_charge(&estimate, discount_ppm, source_bytes);
 	(void)ctl_estimate_retain(&estimate, unread, &base);
 	free(estimate.pieces);
