@@ -5,13 +5,14 @@
  * answered, except that Produce requests overlap. While a whole request waits, the connection
  * reads no more, so TCP holds the client back.
  *
- * Requests that have arrived still run after the client has closed the connection, because a
- * producer with acks=0 does not wait for them.
+ * The input is read to its end after the client has closed the connection, because a producer with
+ * acks=0 does not wait for its requests. Other requests are then abandoned (request.h).
  *
  * Before its first request that needs the groups, a connection moves to the first loop, and stays.
  */
 #include "control/kafka/connection.h"
 
+#include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/kafka/reader.h"
@@ -47,6 +48,7 @@ static void close_socket(struct kafka_connection *connection)
 	if (connection->watch.fd >= 0)
 		(void)close(connection->watch.fd);
 	connection->watch.fd = -1;
+	connection->is_deserted = true;
 	set_busy(connection, true);
 }
 
@@ -108,6 +110,14 @@ static struct qr_span next_frame(const struct kafka_connection *connection)
 	return frame;
 }
 
+bool kafka_connection_has_input(const struct kafka_connection *connection)
+{
+	uint8_t byte;
+
+	return connection->taken_bytes != connection->input.size_bytes ||
+	       recv(connection->watch.fd, &byte, 1, MSG_PEEK) > 0;
+}
+
 /* One port serves both kinds of connection, so the other gateways' probes need no TLS. */
 static ssize_t read_socket(struct kafka_connection *connection, uint8_t *room, size_t room_bytes)
 {
@@ -144,7 +154,7 @@ static void receive(struct kafka_connection *connection)
 	result = read_socket(connection, room, input->room_bytes - input->size_bytes);
 	if (result > 0) {
 		input->size_bytes += (size_t)result;
-		connection->active_ns = connection->gateway->now_ns;
+		connection->active_ns = connection->received_ns = connection->gateway->now_ns;
 		connection->gateway->figures.received_bytes += (size_t)result;
 	} else if (connection->tls.problem != NULL) {
 		char *problem = ctl_heap_print("an error in TLS: %s", connection->tls.problem);
@@ -225,6 +235,7 @@ static bool start_request(struct kafka_connection *connection)
 	connection->taken_bytes += SIZE_BYTES + frame.size_bytes;
 	connection->gateway->figures.requests++;
 	request->connection = connection;
+	request->received_ns = connection->received_ns;
 	STAILQ_INSERT_TAIL(&connection->requests, request, link);
 	kafka_request_advance(request);
 	return true;
@@ -268,10 +279,7 @@ static bool end_request(struct kafka_connection *connection)
 {
 	struct kafka_request *request = STAILQ_FIRST(&connection->requests);
 
-	if (request == NULL)
-		return false;
-	if (request->is_done ? !send_response(connection, request)
-			     : connection->watch.fd >= 0 || !request->is_abandonable)
+	if (request == NULL || !request->is_done || !send_response(connection, request))
 		return false;
 	STAILQ_REMOVE_HEAD(&connection->requests, link);
 	kafka_request_destroy(request);
@@ -340,7 +348,8 @@ static void on_event(struct kafka_gateway *gateway, struct kafka_watch *watch, u
 	struct kafka_connection *connection = (struct kafka_connection *)watch;
 
 	(void)gateway;
-	connection->is_deserted |= (events & (EPOLLRDHUP | EPOLLHUP)) != 0;
+	if ((events & (EPOLLRDHUP | EPOLLHUP)) != 0)
+		connection->is_deserted = true;
 	if (events != EPOLLOUT)
 		receive(connection);
 	kafka_connection_advance(connection);
@@ -353,6 +362,7 @@ void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip
 
 	connection->watch = (struct kafka_watch){.fd = fd, .on_event = on_event};
 	connection->ip = ip;
+	connection->accepted_ns = ctl_clock_now();
 	if (certificate != NULL)
 		connection->tls.certificate = ctl_certificate_hold(certificate);
 	STAILQ_INIT(&connection->requests);

@@ -8,6 +8,14 @@
 #include "control/kafka/security/sasl.h"
 #include "control/kafka/security/tls.h"
 
+#define KAFKA_BINDINGS 16u /* for producers that share a connection */
+
+/** What a connection has last seen of a transactional id (transactions/transaction.c). */
+struct kafka_binding {
+	uint64_t transactor;
+	uint64_t state; /* the number of the open transaction, or for InitProducerId a token */
+};
+
 struct kafka_connection {
 	struct kafka_watch watch;
 	struct kafka_gateway *gateway;
@@ -15,10 +23,12 @@ struct kafka_connection {
 	TAILQ_ENTRY(kafka_connection) busy_link;
 	struct kafka_connection *next_arrival;
 	bool is_busy;
-	bool is_deserted; /* the client has closed its end, perhaps before all input was read */
+	atomic_bool is_deserted; /* either end has closed, perhaps before all input was read */
 	struct qr_ip ip;
-	qr_ns active_ns; /* when bytes last moved, or a response became ready */
-	bool has_spoken; /* its first byte has told whether it uses TLS */
+	qr_ns accepted_ns;
+	qr_ns received_ns; /* when bytes last arrived */
+	qr_ns active_ns;   /* when bytes last moved, or a response became ready */
+	bool has_spoken;   /* its first byte has told whether it uses TLS */
 	struct kafka_tls tls;
 	struct kafka_sasl sasl;
 
@@ -27,6 +37,7 @@ struct kafka_connection {
 	STAILQ_HEAD(, kafka_request) requests;
 	size_t written_bytes; /* of the first request's response */
 	LIST_HEAD(, kafka_reader) readers;
+	struct kafka_binding bindings[KAFKA_BINDINGS];
 };
 
 /** Give a socket to a loop. Any thread. @param certificate  borrowed; NULL: no TLS. */
@@ -42,6 +53,8 @@ void kafka_connection_close(struct kafka_connection *connection, const char *pro
 void kafka_connection_complain(struct kafka_connection *connection, const char *problem);
 /** True if secrets may come: with TLS, from this machine, or over a trusted network. */
 bool kafka_connection_is_confidential(const struct kafka_connection *connection);
+/** True if the client has sent bytes that no request has taken yet. */
+bool kafka_connection_has_input(const struct kafka_connection *connection);
 /** Close it if it is idle, stalled or no longer admitted. @return the memory that it holds. */
 size_t kafka_connection_tick(struct kafka_connection *connection);
 /** Free a connection at once. Only when the gateway ends, and no answer can arrive any more. */

@@ -205,7 +205,6 @@ static void begin(struct kafka_request *request, const struct kafka_fetch_reques
 {
 	size_t count = 0;
 
-	request->is_abandonable = true;
 	KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 	for (uint32_t t = 0; t < in->topics.count; t++) {
 		struct kafka_fetched_topic *result = &out->topics.at[t];

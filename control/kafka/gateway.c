@@ -123,7 +123,11 @@ enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node)
 
 void kafka_gateway_fini(struct kafka_gateway *gateway)
 {
+	struct kafka_connection *connection;
+
 	kafka_connections_adopt(gateway);
+	TAILQ_FOREACH (connection, &gateway->connections, link)
+		kafka_connection_close(connection, NULL); /* all workers give up together */
 	while (!TAILQ_EMPTY(&gateway->connections))
 		kafka_connection_destroy(TAILQ_FIRST(&gateway->connections));
 	kafka_sessions_fini(gateway);

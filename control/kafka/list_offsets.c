@@ -82,6 +82,17 @@ static void on_batch(void *context, const struct dp_read_batch *chunk)
 	}
 }
 
+static void stop_scan(void *context)
+{
+	struct kafka_scan *scan = context;
+
+	if (scan->machine == NULL)
+		return;
+	dp_consumer_remove(scan->machine);
+	kafka_arena_unmap(&scan->arena);
+	scan->machine = NULL;
+}
+
 static void start_scan(struct kafka_lane *lane)
 {
 	const struct kafka_gateway *gateway = lane->sweep->request->gateway;
@@ -101,8 +112,11 @@ static void start_scan(struct kafka_lane *lane)
 	(void)dp_consumer_create(arena, gateway->client->machine, &config);
 	kafka_arena_map(arena);
 	lane->scan->machine = dp_consumer_create(arena, gateway->client->machine, &config);
-	if (lane->scan->machine == NULL) /* the client has no room for now */
+	if (lane->scan->machine == NULL) { /* the client has no room for now */
 		kafka_arena_unmap(arena);
+	} else {
+		kafka_request_on_abandon(lane->sweep->request, stop_scan, lane->scan);
+	}
 }
 
 static enum kafka_step continue_scan(struct kafka_lane *lane)
@@ -122,9 +136,7 @@ static enum kafka_step continue_scan(struct kafka_lane *lane)
 			scan->is_unreadable ? KAFKA_CORRUPT_MESSAGE : KAFKA_REQUEST_TIMED_OUT;
 		result->offset = result->time_ms = -1;
 	}
-	if (scan->machine != NULL)
-		dp_consumer_remove(scan->machine);
-	kafka_arena_unmap(&scan->arena);
+	stop_scan(scan);
 	return KAFKA_FINISHED;
 }
 

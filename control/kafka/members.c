@@ -215,7 +215,6 @@ bool kafka_join_group(struct kafka_request *request, struct kafka_join_group_req
 	struct kafka_group *group;
 
 	if (is_first) {
-		request->is_abandonable = true;
 		out->generation = -1;
 		if (!is_refused(request, in->group, &out->error))
 			out->error = start_join(request, in, wait);
@@ -265,7 +264,6 @@ bool kafka_sync_group(struct kafka_request *request, struct kafka_sync_group_req
 		return true;
 	wait = kafka_request_state(request, sizeof(*wait));
 	wait->changes = request->gateway->group_changes;
-	request->is_abandonable = true;
 	out->error = kafka_group_admit(request->gateway, &caller, &group, &member);
 	if (out->error == KAFKA_OK)
 		out->error = check_sync(group, member, in);

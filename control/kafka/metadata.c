@@ -125,7 +125,6 @@ static bool renew(struct kafka_request *request, const struct kafka_metadata_req
 
 	if (tasks->has_looked)
 		return kafka_tasks_run(request);
-	request->is_abandonable = true;
 	error = dp_lookup_all(gateway->client, &tasks->lookup, DP_DEPTH_LEADERS);
 	if (error == QUORATE_AGAIN && kafka_request_may_wait(request, PATIENCE_NS))
 		return false;

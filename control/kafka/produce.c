@@ -7,7 +7,6 @@
  * the transaction's number.
  */
 #include "control/base/clock.h"
-#include "control/kafka/connection.h"
 #include "control/kafka/relay.h"
 #include "control/kafka/security/rights.h"
 #include "control/kafka/transactions/transaction.h"
@@ -22,7 +21,6 @@ struct progress {
 	bool is_checked; /* that batch waits in `append` for its relay */
 	bool has_worked; /* in this call of the handler */
 	struct kafka_append append;
-	uint32_t pending;
 	struct kafka_transaction *transaction; /* NULL: the request has none */
 };
 
@@ -48,9 +46,6 @@ static bool check_header(const struct kafka_request *request, struct kafka_appen
 	    (batch->attributes & DP_KAFKA_CONTROL) != 0 ||
 	    (batch->producer >= 0 && (batch->sequence < 0 || batch->epoch < 0)))
 		return refuse(append, KAFKA_INVALID_RECORD, "expected one valid batch of magic 2");
-	/* The client may have sent these records again since, in an epoch that hides the repeat. */
-	if (batch->producer >= 0 && request->connection->is_deserted)
-		return refuse(append, KAFKA_REQUEST_TIMED_OUT, "the client has stopped waiting");
 	if ((batch->attributes & DP_KAFKA_APPEND_TIME) != 0)
 		return refuse(append, KAFKA_INVALID_TIMESTAMP, "timestamps must be the producer's");
 	if ((batch->attributes & DP_KAFKA_COMPRESSION) == DP_KAFKA_ZSTD &&
@@ -189,7 +184,7 @@ static bool queue_topic(struct kafka_request *request, const struct kafka_produc
 			return false;
 		progress->has_worked = true;
 		progress->append.result = &result->partitions.at[progress->partition];
-		progress->append.pending = &progress->pending;
+		progress->append.request = request;
 		if (!progress->is_checked) {
 			progress->is_checked =
 				check(request, topic, &topic->partitions.at[progress->partition],
@@ -265,7 +260,7 @@ bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *
 			return false;
 	}
 	request->is_pipelined = true;
-	if (progress->pending != 0)
+	if (request->pending_batches != 0)
 		return false;
 	request->is_silent = in->acks == 0;
 	/* Without responses, only a closed connection tells a producer that something is wrong. */

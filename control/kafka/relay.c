@@ -15,6 +15,7 @@
 #include "control/kafka/relay.h"
 
 #include "control/base/heap.h"
+#include "control/kafka/connection.h"
 
 #include "consensus/base/assert.h"
 
@@ -32,7 +33,7 @@ struct pending_batch {
 	struct qr_span bytes;
 	uint32_t count;
 	struct kafka_produced_partition *result;
-	uint32_t *pending;
+	struct kafka_request *request;
 	struct wire_transaction_id transaction;
 };
 
@@ -51,6 +52,7 @@ struct kafka_relay {
 	qr_ns gap_ns;	     /* when the oldest pending batch first met a gap; 0: it has not */
 	uint64_t doubtful;   /* the first sequence that has failed without a verdict, */
 	qr_ns doubt_ns;	     /* at this time; 0: none has since the last success */
+	qr_ns accepted_ns;   /* identifies the connection that got the latest result */
 
 	/* If the machine has ended while batches are pending, the next tick sends them again. */
 	struct pending_batch batches[WIRE_WINDOW_CHUNKS];
@@ -105,6 +107,10 @@ static int16_t explain_sequence(struct kafka_relay *relay, uint64_t sequence, en
 	}
 	if (error == QR_GAP && now_ns < relay->gap_ns + patience_ns)
 		return KAFKA_OK;
+	/* On a new connection, librdkafka can send new batches before it repeats a lost one. */
+	if (error == QR_GAP && expected != 0 &&
+	    relay->accepted_ns != relay->batches[relay->first].request->connection->accepted_ns)
+		return KAFKA_REQUEST_TIMED_OUT;
 	return expected == 0 ? KAFKA_UNKNOWN_PRODUCER_ID : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
@@ -112,7 +118,8 @@ static struct kafka_produced_partition *finish_batch(struct kafka_relay *relay)
 {
 	const struct pending_batch *batch = &relay->batches[relay->first];
 
-	--*batch->pending;
+	batch->request->pending_batches--;
+	relay->accepted_ns = batch->request->connection->accepted_ns;
 	relay->first = (relay->first + 1) % WIRE_WINDOW_CHUNKS;
 	relay->count--;
 	relay->gap_ns = 0;
@@ -239,6 +246,17 @@ static void send_again(struct kafka_relay *relay)
 	}
 }
 
+/** True if no client waits for any pending batch. A machine cannot take back only some of them. */
+static bool is_abandoned(const struct kafka_relay *relay)
+{
+	for (uint32_t b = 0; b < relay->count; b++) {
+		if (!kafka_request_is_abandoned(
+			    relay->batches[(relay->first + b) % WIRE_WINDOW_CHUNKS].request))
+			return false;
+	}
+	return relay->count != 0;
+}
+
 /* ---- the table ---- */
 
 static void close_relay(struct kafka_gateway *gateway, struct kafka_relay *relay)
@@ -312,7 +330,7 @@ bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_appen
 {
 	const struct dp_kafka_batch *batch = &append->batch;
 	const struct pending_batch pending = {append->bytes, (uint32_t)batch->count, append->result,
-					      append->pending, append->transaction};
+					      append->request, append->transaction};
 	struct kafka_relay *relay =
 		find(gateway, append->partition.group, batch->producer >= 0 ? batch->producer : -1);
 	enum qr_error error;
@@ -331,7 +349,7 @@ bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_appen
 	error = send_batch(relay, &pending);
 	if (error == QR_OK) {
 		relay->batches[(relay->first + relay->count++) % WIRE_WINDOW_CHUNKS] = pending;
-		++*append->pending;
+		append->request->pending_batches++;
 	} else if (error != QR_AGAIN) {
 		append->result->error = explain(relay, error);
 	}
@@ -352,6 +370,9 @@ static void look_at_all(struct kafka_gateway *gateway, bool closes_all)
 				close_relay(gateway, relay);
 			} else if (relay->is_large && idle_ns >= SHRINK_NS) {
 				stop_machine(relay);
+			} else if (is_abandoned(relay)) {
+				stop_machine(relay);
+				fail_all(relay, KAFKA_REQUEST_TIMED_OUT, QR_TIMED_OUT);
 			} else if (relay->count != 0 &&
 				   dp_producer_error(relay->machine) != QR_OK) {
 				send_again(relay);

@@ -16,12 +16,12 @@ struct kafka_append {
 	struct quorate_partition partition;
 	struct wire_transaction_id transaction; /* all zeros: the batch belongs to none */
 	struct kafka_produced_partition *result;
-	uint32_t *pending; /* counts the batch while it has no result */
+	struct kafka_request *request; /* counts the batch while it has no result */
 };
 
 /** Queue a batch, or give it its error. Returns false if the caller must try again later. */
 bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_append *append);
-/** Send the batches that have met a gap again, and close the relays that have long been idle. */
+/** Drop abandoned batches, resend those that have met a gap, and close relays that are idle. */
 void kafka_relays_tick(struct kafka_gateway *gateway);
 /** Close all relays. Their pending batches get no results. */
 void kafka_relays_fini(struct kafka_gateway *gateway);

@@ -4,6 +4,7 @@
 #include "control/kafka/request.h"
 
 #include "control/base/heap.h"
+#include "control/kafka/connection.h"
 #include "control/kafka/worker.h"
 
 #include "dataplane/client/records/kafka_batch.h"
@@ -21,6 +22,12 @@ struct kafka_api {
 	const struct kafka_shape *(*request)(void);
 	const struct kafka_shape *(*response)(void);
 	bool (*handle)(struct kafka_request *request);
+};
+
+struct kafka_cleanup {
+	struct kafka_cleanup *next;
+	void (*cancel)(void *context);
+	void *context;
 };
 
 #define CALL(name, key, first, last, flexible)                                                     \
@@ -96,6 +103,7 @@ static const char *decode(struct kafka_request *request, struct qr_span frame)
 	if (api == apis + API_COUNT)
 		return "a kind of request that the gateway does not offer";
 	request->api = api;
+	request->key = api->key;
 	request->out = kafka_pool_take(&request->pool, 1, api->response()->size_bytes);
 	if (version < api->first || version > api->last) {
 		/* A newer client learns the versions from a response of version 0. */
@@ -145,7 +153,7 @@ static void encode(struct kafka_request *request)
 	kafka_buffer_add_int(response, 0, SIZE_BYTES);
 	kafka_buffer_add_int(response, request->correlation, 4);
 	/* A client must be able to read this header before it knows the versions. */
-	if (request->dialect.is_flexible && request->api->key != KAFKA_KEY_api_versions)
+	if (request->dialect.is_flexible && request->key != KAFKA_KEY_api_versions)
 		kafka_buffer_add_varint(response, 0);
 	request->is_fatal |=
 		!kafka_encode(response, request->api->response(), request->dialect, request->out);
@@ -153,10 +161,40 @@ static void encode(struct kafka_request *request)
 	dp_kafka_write(&size, (int64_t)response->size_bytes - SIZE_BYTES, SIZE_BYTES);
 }
 
+/* Clients may close right after LeaveGroup, and after a Produce that gets no response. */
+bool kafka_request_is_abandoned(const struct kafka_request *request)
+{
+	const struct kafka_produce_request *produce = request->in;
+
+	if (request->key == KAFKA_KEY_leave_group ||
+	    (request->key == KAFKA_KEY_produce && produce->acks == 0))
+		return false;
+	return request->connection->is_deserted;
+}
+
+void kafka_request_on_abandon(struct kafka_request *request, void (*cancel)(void *context),
+			      void *context)
+{
+	struct kafka_cleanup *cleanup = kafka_pool_take(&request->pool, 1, sizeof(*cleanup));
+
+	*cleanup = (struct kafka_cleanup){request->cleanups, cancel, context};
+	request->cleanups = cleanup;
+}
+
+/** Returns true when the request has ended. */
+static bool run(struct kafka_request *request)
+{
+	if (!kafka_request_is_abandoned(request))
+		return !kafka_names_await(request, request->key) && request->api->handle(request);
+	for (; request->cleanups != NULL; request->cleanups = request->cleanups->next)
+		request->cleanups->cancel(request->cleanups->context);
+	request->is_silent = true;
+	return request->pending_batches == 0;
+}
+
 void kafka_request_advance(struct kafka_request *request)
 {
-	if (request->is_done || kafka_worker_is_busy(request) ||
-	    kafka_names_await(request, request->api->key) || !request->api->handle(request))
+	if (request->is_done || kafka_worker_is_busy(request) || !run(request))
 		return;
 	request->is_done = true;
 	if (!request->is_silent)

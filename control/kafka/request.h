@@ -2,8 +2,10 @@
  * One request, from its frame to its encoded response.
  *
  * A handler never blocks. The gateway calls it again after every turn until it returns true, and
- * then encodes the response at once, so the response may point into the gateway's tables. Every
- * handler finishes within a timeout, unless it has marked its request as abandonable.
+ * then encodes the response at once, so the response may point into the gateway's tables.
+ *
+ * A client that closes its connection may repeat the request elsewhere, and move on. So the request
+ * is then abandoned: its handler is not called again, and nothing more is sent for it.
  */
 #ifndef CTL_KAFKA_REQUEST_H
 #define CTL_KAFKA_REQUEST_H
@@ -16,9 +18,11 @@ struct kafka_request {
 	struct kafka_gateway *gateway;
 	struct kafka_connection *connection;
 	const struct kafka_api *api;
+	int16_t key;
 	struct kafka_dialect dialect;
 	int32_t correlation;
 	struct qr_span client;
+	qr_ns received_ns; /* the frame may have waited behind other requests since */
 	qr_ns started_ns;
 	struct kafka_pool pool; /* holds the frame, both messages and `state` */
 	void *in;
@@ -30,10 +34,11 @@ struct kafka_request {
 	void *state; /* NULL in its first call */
 	struct kafka_buffer scratch;
 	struct dp_lookup_state lookup; /* of kafka_request_awaits */
-	bool is_abandonable; /* nothing points to the request, so it may end with its connection */
-	bool is_pipelined;   /* a Produce whose batches are queued: the next Produce may start */
-	bool is_silent;	     /* the client wants no response */
-	bool is_fatal;	     /* the connection closes instead */
+	struct kafka_cleanup *cleanups;
+	uint32_t pending_batches; /* relays point to the request until this is 0 */
+	bool is_pipelined; /* a Produce whose batches are queued: the next Produce may start */
+	bool is_silent;	   /* the client wants no response */
+	bool is_fatal;	   /* the connection closes instead */
 
 	struct kafka_worker *worker; /* NULL unless a thread works for the request */
 	bool is_done;
@@ -57,6 +62,11 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 void kafka_request_destroy(struct kafka_request *request);
 /** Call the handler, unless the request is done. */
 void kafka_request_advance(struct kafka_request *request);
+/** True if the client has left, and would have waited for the response if it wanted the work. */
+bool kafka_request_is_abandoned(const struct kafka_request *request);
+/** Register a function that cancels what the handler has started, if the request is abandoned. */
+void kafka_request_on_abandon(struct kafka_request *request, void (*cancel)(void *context),
+			      void *context);
 size_t kafka_request_bytes(const struct kafka_request *request);
 /** The handler's state, which is zeroed at first. */
 void *kafka_request_state(struct kafka_request *request, size_t size_bytes);

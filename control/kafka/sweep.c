@@ -1,8 +1,15 @@
 /*
- * Runs the lanes of a sweep. All its memory is the request's. A request with a sweep is never
- * abandoned, so an answer always finds its lane.
+ * Runs the lanes of a sweep. All its memory is the request's.
  */
 #include "control/kafka/sweep.h"
+
+static void cancel(void *context)
+{
+	const struct kafka_sweep *sweep = context;
+
+	for (uint32_t l = 0; l < KAFKA_LANES; l++)
+		dp_client_cancel(sweep->request->gateway->client->machine, &sweep->lanes[l]);
+}
 
 struct kafka_sweep *kafka_sweep_create(struct kafka_request *request,
 				       const struct kafka_sweep_plan *plan)
@@ -13,6 +20,7 @@ struct kafka_sweep *kafka_sweep_create(struct kafka_request *request,
 		request->state = sweep;
 	sweep->request = request;
 	sweep->plan = plan;
+	kafka_request_on_abandon(request, cancel, sweep);
 	return sweep;
 }
 

@@ -39,7 +39,6 @@ bool kafka_worker_start(struct kafka_request *request, void (*work)(struct kafka
 	worker->request = request;
 	worker->work = work;
 	worker->size_bytes = kafka_request_bytes(request);
-	request->is_abandonable = false; /* the loop must not wait for the thread */
 	if (pthread_create(&worker->thread, NULL, run, worker) != 0) {
 		free(worker);
 		return false;

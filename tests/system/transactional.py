@@ -10,6 +10,8 @@ from tap import equal
 PRODUCE, OFFSET_FETCH, INIT, ADD_PARTITIONS, ADD_OFFSETS, END, COMMIT_OFFSETS = 0, 9, 22, 24, 25, 26, 28
 TRANSACTIONAL, ATTRIBUTES_AT = 0x10, 21
 NO_TAGS = b"\0"
+LOADING = 14
+ERROR_AT = {INIT: 4, END: 4, COMMIT_OFFSETS: -5}  # in the responses by which a slow gateway asks for a repeat
 
 
 def varint(value):
@@ -56,6 +58,7 @@ class Producer:
     self.identity = (-1, -1)
     self.sequences = collections.Counter()
     self.node = 1
+    self.connection = None  # if set, it carries all requests, and none is repeated
 
   def clone(self):
     twin = Producer(self.site, self.name, self.bumping)
@@ -64,10 +67,17 @@ class Producer:
 
   def ask(self, key, version, body):
     """Each request goes to the next gateway that runs."""
+    def exchange(connection):
+      connection.send_frame(struct.pack(">hhih", key, version, 0, -1) + NO_TAGS + body + NO_TAGS)
+      return connection.receive_frame()[5:]
+
+    if self.connection:
+      return Response(exchange(self.connection))
     self.node = min((node for node in self.site.processes if node > self.node), default=min(self.site.processes))
     with self.site.connect(self.node) as connection:
-      connection.send_frame(struct.pack(">hhih", key, version, 0, -1) + NO_TAGS + body + NO_TAGS)
-      return Response(connection.receive_frame()[5:])
+      response = exchange(connection)
+      must_repeat = key in ERROR_AT and struct.unpack_from(">h", response, ERROR_AT[key])[0] == LOADING
+      return Response(exchange(connection) if must_repeat else response)
 
   def claim(self):
     return struct.pack(">qh", *self.identity)
@@ -103,8 +113,10 @@ class Producer:
 
   def commit_offset(self, group, topic, offset, metadata="", member=("", -1)):
     error = 0 if self.bumping else self.ask(ADD_OFFSETS, 3, text(self.name) + self.claim() + text(group)).take(">4xh")[0]
-    if error:
-      return error
+    return error or self.claim_offset(group, topic, offset, metadata, member)
+
+  def claim_offset(self, group, topic, offset, metadata="", member=("", -1)):
+    """TxnOffsetCommit alone."""
     if member[0]:
       self.node = self.site.coordinator(group) - 1
     topics = topic_with(topic, [struct.pack(">iqi", 0, offset, -1) + text(metadata) + NO_TAGS])

@@ -139,7 +139,6 @@ bool kafka_tasks_await_topics(struct kafka_request *request)
 
 	if (tasks->has_looked)
 		return false;
-	request->is_abandonable = true;
 	error = dp_lookup_all(request->gateway->client, &tasks->lookup, DP_DEPTH_ALL);
 	if (error == QUORATE_AGAIN && kafka_request_may_wait(request, KAFKA_SECOND))
 		return true;
@@ -209,7 +208,7 @@ static void perform_all(struct kafka_request *request)
 		if (*task->error != KAFKA_OK)
 			continue;
 		if (ctl_clock_now() < request->started_ns + START_NS &&
-		    !atomic_load(&request->gateway->is_stopped)) {
+		    !kafka_request_is_abandoned(request)) {
 			task->perform(task);
 		} else {
 			(void)kafka_task_fail(task, KAFKA_REQUEST_TIMED_OUT,

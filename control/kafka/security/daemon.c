@@ -111,7 +111,8 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 	request.path = &(struct dp_bytes){.data = (char *)path, .size_bytes = strlen(path)};
 	request.body = text;
 	request.body_bytes = text != NULL ? strlen(text) : 0;
-	request.is_stopped = &gateway->is_stopped;
+	if (request.is_stopped == NULL)
+		request.is_stopped = &gateway->is_stopped;
 	if (dp_daemons_init(daemons, &identity, gateway->config->cluster, &answer.refusal) ==
 	    QR_OK) {
 		struct dp_daemons_result result;
@@ -156,6 +157,7 @@ struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request,
 	answer = run(request->gateway,
 		     (struct dp_request){.method = method,
 					 .headers = headers,
+					 .is_stopped = &request->connection->is_deserted,
 					 .until_ns = ctl_clock_now() + ASK_NS},
 		     path, body);
 	free(from);

@@ -251,6 +251,13 @@ static void conclude(struct kafka_request *request, const struct round *round)
 	fail(request, KAFKA_SASL_AUTHENTICATION_FAILED, refusal);
 }
 
+static void drop_answer(void *context)
+{
+	struct round *round = context;
+
+	json_decref(round->answer.json);
+}
+
 bool kafka_sasl_authenticate(struct kafka_request *request,
 			     struct kafka_sasl_authenticate_request *in,
 			     struct kafka_sasl_authenticate_response *out)
@@ -268,14 +275,15 @@ bool kafka_sasl_authenticate(struct kafka_request *request,
 		     "the message is malformed, or asks to act as another identity");
 		return true;
 	}
+	if (is_first)
+		kafka_request_on_abandon(request, drop_answer, round);
 	if (!round->is_started) {
-		request->is_abandonable = true;
 		round->is_started = kafka_worker_start(request, ask_daemon);
 		return false;
 	}
 	request->is_silent = sasl->is_raw;
 	conclude(request, round);
-	json_decref(round->answer.json);
+	drop_answer(round);
 	if (request->is_silent) {
 		kafka_buffer_add_int(&request->response, (int64_t)out->message.size_bytes, 4);
 		kafka_buffer_add(&request->response, out->message.data, out->message.size_bytes);

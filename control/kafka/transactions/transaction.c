@@ -8,9 +8,15 @@
  * one of its own token. A transaction that has expired allows neither.
  *
  * InitProducerId runs an empty transaction under a later token, and hands out the one after it.
+ *
+ * Without KIP-890 a request does not say which transaction it means, and its client may have moved
+ * on without the gateway seeing the connection close. So a connection is bound to the transaction
+ * that it last saw. A request that finds another one gets a retriable error, and binds the
+ * connection anew. Only a client that still waits repeats the request, and it means that one.
  */
 #include "control/kafka/transactions/transaction.h"
 
+#include "control/base/clock.h"
 #include "control/kafka/commits.h"
 #include "control/kafka/connection.h"
 
@@ -31,6 +37,7 @@
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 #define MARK_TIMEOUT_NS (2 * KAFKA_SECOND) /* then the nodes' resolvers continue */
 #define EMPTY_TIMEOUT_MS 10000
+#define FRESH_NS (500 * KAFKA_MS) /* no client gives a request up, and moves on, so soon */
 
 /* ---- tokens ---- */
 
@@ -126,6 +133,40 @@ static void plan_join(struct kafka_transaction *transaction, uint64_t memo)
 	transaction->step.header = (struct qr_span){transaction->header, qr_writer_size(&writer)};
 }
 
+/* ---- late requests ---- */
+
+/** Bind the connection to the home's state. Returns false if the request may mean an older one. */
+static bool bind_connection(const struct kafka_transaction *transaction, uint64_t state)
+{
+	const struct kafka_request *request = transaction->request;
+	struct kafka_connection *connection = request->connection;
+	uint64_t transactor = transaction->id.transactor;
+	struct kafka_binding *binding = &connection->bindings[(transactor >> 1) % KAFKA_BINDINGS];
+	bool is_bound = binding->transactor == transactor;
+	bool is_meant =
+		transaction->goal == KAFKA_GOAL_BEGIN || (is_bound && binding->state == state);
+	qr_ns now_ns = ctl_clock_now();
+
+	/* TCP may have delayed an EndTxn, so only the age of its connection limits its own age. */
+	if (transaction->goal >= KAFKA_GOAL_COMMIT) {
+		is_meant |= !is_bound && now_ns < connection->accepted_ns + FRESH_NS;
+	} else {
+		is_meant |= now_ns < request->received_ns + FRESH_NS;
+	}
+	/* A repeat that has arrived before the error does not show that the client still waits. */
+	if (is_meant || !kafka_connection_has_input(connection))
+		*binding = (struct kafka_binding){transactor, state};
+	return is_meant;
+}
+
+/** True if the request may act on the open transaction. A batch's sequence protects a Produce. */
+static bool means_open(const struct kafka_transaction *transaction)
+{
+	return transaction->producer.is_bumping || transaction->request->key == KAFKA_KEY_produce ||
+	       (transaction->tag != 0 && transaction->home.tag == transaction->tag) ||
+	       bind_connection(transaction, transaction->home.number);
+}
+
 /* ---- what the home's answer means ---- */
 
 /** The token of the empty transaction that follows the home's memo. */
@@ -160,6 +201,8 @@ static void continue_init(struct kafka_transaction *transaction)
 	} else if (transaction->producer.id >= 0 && home->memo != 0 && token != own &&
 		   token != own - 1 && token != own + OWN_JUMP) {
 		decide(transaction, KAFKA_PRODUCER_FENCED);
+	} else if (home->memo != 0 && !bind_connection(transaction, token)) {
+		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	} else if (home->number != 0) {
 		plan(transaction,
 		     home->state == WIRE_TRANSACTION_OPEN ? WIRE_STEP_ABORT : WIRE_STEP_LOOK);
@@ -175,7 +218,9 @@ static void continue_open(struct kafka_transaction *transaction)
 {
 	uint8_t missing[STEP_PARTICIPANTS * sizeof(qr_group)];
 
-	if (transaction->goal >= KAFKA_GOAL_COMMIT) {
+	if (!means_open(transaction)) {
+		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+	} else if (transaction->goal >= KAFKA_GOAL_COMMIT) {
 		plan(transaction, transaction->goal == KAFKA_GOAL_COMMIT ? WIRE_STEP_COMMIT
 									 : WIRE_STEP_WITHDRAW);
 	} else if (find_missing(transaction, missing).size_bytes != 0) {
@@ -265,6 +310,15 @@ static void on_answer(void *context, const struct dp_answer *answer)
 
 /* ---- running ---- */
 
+/* The nodes' resolvers write the marks that are left. */
+static void cancel(void *context)
+{
+	struct kafka_transaction *transaction = context;
+
+	dp_client_cancel(transaction->request->gateway->client->machine, transaction);
+	dp_resolution_cancel(&transaction->marks);
+}
+
 struct kafka_transaction *kafka_transaction_create(struct kafka_request *request,
 						   const struct kafka_producer *producer,
 						   enum kafka_goal goal)
@@ -277,16 +331,13 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 	transaction->goal = goal;
 	transaction->token = token_of(producer);
 	plan(transaction, WIRE_STEP_LOOK);
-	if (goal == KAFKA_GOAL_INIT) {
+	if (goal == KAFKA_GOAL_INIT || goal >= KAFKA_GOAL_COMMIT)
 		dp_keys_random(&transaction->tag, sizeof(transaction->tag));
-	} else if (transaction->token == NO_TOKEN) {
+	if (goal != KAFKA_GOAL_INIT && transaction->token == NO_TOKEN)
 		decide(transaction, KAFKA_INVALID_PRODUCER_ID_MAPPING);
-	}
 	if (producer->name.size_bytes == 0)
 		decide(transaction, KAFKA_INVALID_REQUEST);
-	/* The client may have repeated the request at another gateway, and moved on since. */
-	if (request->connection->is_deserted)
-		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+	kafka_request_on_abandon(request, cancel, transaction);
 	return transaction;
 }
 

@@ -37,7 +37,7 @@ struct kafka_transaction {
 	struct kafka_producer producer;
 	enum kafka_goal goal;
 	uint64_t token;	 /* the producer's; INIT: that of its empty transaction, once chosen */
-	uint64_t tag;	 /* tells that empty transaction from those of other requests */
+	uint64_t tag;	 /* tells an empty transaction of this request from those of others */
 	bool has_opened; /* the home has shown a part with that tag */
 	uint32_t wanted_count;
 	qr_group wanted[WIRE_PARTICIPANTS_MAX - 1];
@@ -52,7 +52,7 @@ struct kafka_transaction {
 	struct dp_resolution marks;
 };
 
-/** It lives in the request's pool. The request must not be abandonable. */
+/** It lives in the request's pool. */
 struct kafka_transaction *kafka_transaction_create(struct kafka_request *request,
 						   const struct kafka_producer *producer,
 						   enum kafka_goal goal);
