@@ -171,7 +171,12 @@ static void submit(const struct ctl_http_call *call, const char *type, const jso
 		.type = type, .id = key.id, .by = name_of(call->request), .args = args};
 	enum qr_error error;
 
-	if (!ctl_api_take_key(call, &key))
+	/*
+	 * A record cannot be taken back, so first wait for a quorum, and see if the client has left.
+	 * A deletion has done both before it closed its partitions, and must now finish.
+	 */
+	if (strcmp(type, "log.delete") == 0 ? !ctl_api_take_key(call, &key)
+					    : !catch_up(call, &key) || !ctl_http_may_change(call))
 		return;
 	error = ctl_ledger_submit(call->daemon->ledger, &record, CTL_API_PATIENCE, ret_result);
 	if (error != QR_OK)

@@ -247,7 +247,8 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	if (deletion->count == 0)
 		return true;
 	advance(call, deletion, CTL_CLOSE_UNCHECKED);
-	if (force && !check_no_stuck_transaction(call, deletion->name))
+	if ((force && !check_no_stuck_transaction(call, deletion->name)) ||
+	    !ctl_http_may_change(call))
 		return false;
 	if ((force || count_in(deletion, CTL_CLOSE_FAILED) == 0) &&
 	    !ctl_http_flag(call->request, "dry_run"))

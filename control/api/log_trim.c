@@ -232,7 +232,7 @@ void ctl_api_trim_log(const struct ctl_http_call *call)
 			    .partition = UNSET};
 
 	if (read_request(call, &trim) && plan(call, &trim) &&
-	    advance(call, &trim, CTL_CLOSE_UNCHECKED) &&
+	    advance(call, &trim, CTL_CLOSE_UNCHECKED) && ctl_http_may_change(call) &&
 	    (ctl_http_flag(call->request, "dry_run") || advance(call, &trim, CTL_CLOSE_READY)))
 		call->answer->json = trimmed_json(call, &trim);
 	free(trim.found.at);

@@ -7,6 +7,7 @@ ctl_base_sources = files(
   'fields.c',
   'heap.c',
   'json.c',
+  'json_size.c',
   'memo.c',
   'percent.c',
   'plain.c',

@@ -18,6 +18,9 @@ struct demand {
 	unsigned verb;
 };
 
+/* Stands for the logs that a body names, until the body is parsed. Only its address counts. */
+static const char any_log[] = "*";
+
 #define ON(what, how) .resource = CTL_IDENTITY_ON_##what, .verb = SEAL_##how
 
 static struct demand on_service(unsigned verbs)
@@ -96,7 +99,8 @@ static bool has_right(const struct ctl_identity *identity, const struct ctl_http
 		      struct demand demand, const char *log)
 {
 	const struct ctl_identity_who who = {caller->subject, caller->roles};
-	const struct ctl_identity_need on_log = {CTL_IDENTITY_ON_LOGS, demand.on_log, log};
+	const struct ctl_identity_need on_log = {CTL_IDENTITY_ON_LOGS, demand.on_log,
+						 log != any_log ? log : NULL};
 	const struct ctl_identity_need other = {demand.resource, demand.verb, log};
 
 	if (demand.on_log == 0 && demand.verb == 0)
@@ -149,6 +153,8 @@ const char *ctl_gate_log_of(const struct ctl_http_call *call, char room[WIRE_NAM
 		return request->parts[1];
 	if (demand_of(request->route->rule).on_log == 0)
 		return NULL;
+	if (request->parts[0] == NULL && request->method == CTL_HTTP_POST && request->body == NULL)
+		return any_log;
 	if (request->parts[0] == NULL)
 		return ctl_json_word(request->body, "log");
 	if (!is_of_operation(request->route->rule))
@@ -176,6 +182,8 @@ char *ctl_gate_need_text(enum ctl_http_rule rule, const char *log)
 	/* Which log an operation is of is not for everybody to know. */
 	if (demand.on_log != 0 && is_of_operation(rule)) {
 		ctl_heap_add(&text, "%s on the operation's log", verb);
+	} else if (log == any_log) {
+		ctl_heap_add(&text, "%s on the log that the body names", verb);
 	} else if (demand.on_log != 0) {
 		ctl_heap_add(&text, "%s on log '%.64s'", verb, log != NULL ? log : "");
 	}

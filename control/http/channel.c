@@ -12,6 +12,8 @@
 #include <sys/socket.h>
 
 #define CHUNK_SMALL_BYTES 4096 /* a chunk up to this size is copied, to leave in one packet */
+#define DRAIN_BYTES 16384
+#define DRAIN_NS ((qr_ns)15 * 1000000000)
 
 enum ctl_channel_result ctl_channel_await(const struct ctl_channel *channel, short events,
 					  struct ctl_channel_wait wait)
@@ -121,6 +123,20 @@ bool ctl_channel_is_quiet(const struct ctl_channel *channel)
 	struct pollfd look = {.fd = channel->descriptor, .events = POLLIN};
 
 	return !has_pending(channel) && poll(&look, 1, 0) == 0;
+}
+
+void ctl_channel_drain(const struct ctl_channel *channel)
+{
+	const struct ctl_channel plain = {.descriptor = channel->descriptor};
+	const struct ctl_channel_wait wait = {ctl_clock_now() + DRAIN_NS, -1};
+	char block[DRAIN_BYTES];
+	size_t got;
+
+	if (channel->tls != NULL)
+		(void)gnutls_bye(channel->tls, GNUTLS_SHUT_WR);
+	(void)shutdown(channel->descriptor, SHUT_WR);
+	while (ctl_channel_receive(&plain, block, sizeof(block), wait, &got) == CTL_CHANNEL_OK)
+		continue;
 }
 
 /* connect(2): AF_UNSPEC dissolves the connection, and the descriptor stays its owner's. */

@@ -46,5 +46,7 @@ enum ctl_channel_result ctl_channel_receive(const struct ctl_channel *channel, c
 bool ctl_channel_is_quiet(const struct ctl_channel *channel);
 /** Send a TCP reset now, so that the peer cannot take what it got for all there is. */
 void ctl_channel_reset(int descriptor);
+/** Stop sending, and discard input until the peer closes, or for 15 seconds: RFC 9112 9.6. */
+void ctl_channel_drain(const struct ctl_channel *channel);
 
 #endif

@@ -5,7 +5,8 @@
  * What is wrong is found as early as possible, but told only after the body was read and thrown
  * away: a client that is still sending when the connection is closed loses the answer (its kernel
  * gets a reset). Only a client that waits for leave to send (Expect), or wants to send very much,
- * is told at once. The long body of a relay goes to duplex.c instead, which can do both at a time.
+ * is told at once, and its connection is drained before it closes. In the middle of a body only
+ * duplex.c can answer; it also takes the long body of a relay.
  *
  * libmicrohttpd answers by itself, in HTML, what it cannot parse: a line that is no header, a
  * length that is no number, headers of more than its 64 KiB. Since version 1.0 it also refuses a
@@ -34,6 +35,7 @@
 #define HEADERS_MAX ((size_t)16 << 10)
 #define DISCARD_MAX ((uint64_t)1 << 20) /* bytes of a body that are read only to be thrown away */
 #define LARGE_MAX ((size_t)128 << 20)	/* of all large bodies together */
+#define AUDITED_MAX 1024u		/* a refused body up to this size is parsed for the audit */
 #define RETRY_AFTER_S 1
 
 struct exchange {
@@ -56,14 +58,16 @@ struct exchange {
 	const char *method;
 	bool is_old;		    /* HTTP/1.0 */
 	bool is_relay;		    /* its route is one */
-	bool is_streamed;	    /* a relay whose handler runs before the body has come */
+	bool is_streamed;	    /* it was served or refused before the body had come */
+	bool must_drain;	    /* the answer leaves, and the body may still be on its way */
 	struct ctl_http_flow *flow; /* that takes such a body; or NULL */
 	struct ctl_http_match match;
 	struct ctl_http_request request;
 	struct ctl_http_answer answer;
 	char *body;
 	size_t body_bytes;
-	size_t large_bytes; /* its part of the server's */
+	size_t large_bytes;  /* its part of the server's */
+	size_t parsed_bytes; /* its part of budget_of */
 };
 
 /* ---- what handlers may ask ---- */
@@ -161,6 +165,49 @@ static void refuse_busy(struct exchange *exchange, const char *what)
 	exchange->answer.retry_after_s = RETRY_AFTER_S;
 }
 
+bool ctl_http_is_abandoned(const struct ctl_http_request *request)
+{
+	const struct exchange *exchange = request->connection;
+
+	return ctl_http_link_is_abandoned(exchange->link);
+}
+
+bool ctl_http_may_change(const struct ctl_http_call *call)
+{
+	if (!ctl_http_is_abandoned(call->request))
+		return true;
+	ctl_http_problem(call->answer, 503, "abandoned",
+			 "repeat the request, and keep the connection open until the answer",
+			 "the client closed its end of the connection while the request waited");
+	return false;
+}
+
+static struct ctl_http_budget *budget_of(const struct exchange *exchange)
+{
+	return ctl_http_intake_of(exchange->request.route) == CTL_INTAKE_RECORDS
+		       ? &exchange->server->records
+		       : &exchange->server->trees;
+}
+
+bool ctl_http_reserve(const struct ctl_http_call *call, size_t size_bytes)
+{
+	struct exchange *exchange = call->request->connection;
+
+	QR_ASSERT(exchange->parsed_bytes == 0);
+	if (!ctl_http_budget_take(budget_of(exchange), size_bytes)) {
+		refuse_busy(exchange, "large bodies");
+		return false;
+	}
+	exchange->parsed_bytes = size_bytes;
+	return true;
+}
+
+static void release(struct exchange *exchange)
+{
+	ctl_http_budget_return(budget_of(exchange), exchange->parsed_bytes);
+	exchange->parsed_bytes = 0;
+}
+
 static bool turn(struct exchange *exchange, enum ctl_http_load load)
 {
 	if (ctl_http_link_turn(&exchange->port->links, exchange->link, load) == QR_OK)
@@ -178,6 +225,8 @@ bool ctl_http_begin_call(const struct ctl_http_call *call, const char *service)
 {
 	struct exchange *exchange = call->request->connection;
 
+	if (exchange->request.body == NULL || exchange->request.is_form)
+		release(exchange); /* only a few known members are left of XML or a form */
 	if (!turn(exchange, CTL_LOAD_CALL))
 		return false;
 	if (ctl_http_link_share(&exchange->port->links, exchange->link, service) == QR_OK)
@@ -500,7 +549,7 @@ static enum MHD_Result answer(struct exchange *exchange)
 		exchange->options || (exchange->answer.status == 405 && !exchange->handled);
 	struct MHD_Response *response;
 	enum MHD_Result result;
-	bool was_counted = exchange->is_finished; /* by begin_upload */
+	bool was_counted = exchange->is_finished; /* by answer_during_body */
 	unsigned status;
 
 	finish(exchange);
@@ -509,7 +558,7 @@ static enum MHD_Result answer(struct exchange *exchange)
 		tells_methods ? exchange->match.methods : 0, &line, &status);
 	if (response == NULL)
 		return MHD_NO;
-	if (exchange->unclear || atomic_load_explicit(&server->ending, memory_order_relaxed))
+	if (exchange->must_drain || atomic_load_explicit(&server->ending, memory_order_relaxed))
 		(void)MHD_add_response_header(response, "Connection", "close");
 	if (!was_counted)
 		count_answer(exchange, status);
@@ -533,9 +582,37 @@ static bool admit(struct exchange *exchange)
 {
 	const struct ctl_http_guard *guard = exchange->server->options.guard;
 	const struct ctl_http_call call = call_of(exchange);
+	const char *token = ctl_http_header(call.request, "Authorization");
+	size_t token_bytes = token != NULL ? CTL_HTTP_EXPANSION * strlen(token) : 0;
+	bool is_admitted;
 
 	ctl_http_caller_fini(&exchange->request.caller);
-	return guard == NULL || guard->admit(&call, &exchange->request.caller);
+	if (!ctl_http_budget_take(&exchange->server->trees, token_bytes)) {
+		refuse_busy(exchange, "large tokens");
+		return false;
+	}
+	is_admitted = guard == NULL || guard->admit(&call, &exchange->request.caller);
+	ctl_http_budget_return(&exchange->server->trees, token_bytes);
+	return is_admitted;
+}
+
+/* If the body names the log, the caller needs the right on any log first, and then on that one. */
+static bool admit_and_parse(struct exchange *exchange)
+{
+	struct ctl_http_request *request = &exchange->request;
+	const struct ctl_http_call call = call_of(exchange);
+	bool names_log = request->route->rule == CTL_RULE_LOG_ADMIN && request->parts[0] == NULL;
+
+	if (!admit(exchange)) {
+		struct ctl_http_answer unused = {0};
+
+		if (request->raw_bytes <= AUDITED_MAX)
+			(void)ctl_http_intake_read(request, &unused);
+		ctl_http_answer_fini(&unused);
+		return false;
+	}
+	return ctl_http_reserve(&call, ctl_http_intake_cost(request)) &&
+	       ctl_http_intake_read(request, &exchange->answer) && (!names_log || admit(exchange));
 }
 
 static void handle(struct exchange *exchange)
@@ -544,7 +621,8 @@ static void handle(struct exchange *exchange)
 	const struct ctl_http_call call = call_of(exchange);
 	qr_ns begun = ctl_clock_now();
 
-	if (!ctl_http_intake_read(&exchange->request, &exchange->answer) || !admit(exchange))
+	if (!admit_and_parse(exchange) ||
+	    (call.request->method != CTL_HTTP_GET && !ctl_http_may_change(&call)))
 		return;
 	exchange->request.route->handle(&call);
 	exchange->handled = true;
@@ -582,25 +660,37 @@ static bool expects(const struct exchange *exchange)
 	return ctl_http_header(&exchange->request, "Expect") != NULL;
 }
 
+static enum MHD_Result answer_before_body(struct exchange *exchange)
+{
+	exchange->must_drain = true;
+	return answer(exchange);
+}
+
+/*
+ * A flow answers at once, and keeps reading for a while. The connection counts as idle meanwhile,
+ * or refused uploads could fill the server.
+ */
+static enum MHD_Result answer_during_body(struct exchange *exchange)
+{
+	const struct ctl_http_line line = line_of(exchange);
+
+	finish(exchange);
+	count_answer(exchange, exchange->answer.status);
+	ctl_http_link_end(&exchange->port->links, exchange->link);
+	exchange->is_streamed = true;
+	exchange->flow = ctl_http_flow_create(&exchange->answer, &line);
+	return ctl_http_flow_start(exchange->flow) ? MHD_YES : MHD_NO;
+}
+
 /* The handler of a relay runs before a long body comes, and takes it or answers without it. */
 static enum MHD_Result begin_upload(struct exchange *exchange)
 {
 	exchange->is_streamed = true;
 	serve(exchange);
 	if (exchange->flow == NULL && expects(exchange))
-		return answer(exchange);
-	if (exchange->flow == NULL) {
-		const struct ctl_http_line line = line_of(exchange);
-
-		/*
-		 * The body is on its way. A flow answers at once and keeps reading for a while. It
-		 * counts as idle meanwhile, or refused uploads could fill the server.
-		 */
-		finish(exchange);
-		count_answer(exchange, exchange->answer.status);
-		ctl_http_link_end(&exchange->port->links, exchange->link);
-		exchange->flow = ctl_http_flow_create(&exchange->answer, &line);
-	}
+		return answer_before_body(exchange);
+	if (exchange->flow == NULL)
+		return answer_during_body(exchange);
 	if (!expects(exchange))
 		return ctl_http_flow_start(exchange->flow) ? MHD_YES : MHD_NO;
 	/*
@@ -644,7 +734,7 @@ static enum MHD_Result look_at_headers(struct exchange *exchange, const char *ve
 	if (exchange->refused &&
 	    (exchange->unclear || refusal->status == 501 || expects(exchange) ||
 	     (length > discard_max(exchange) && length != UINT64_MAX)))
-		return answer(exchange);
+		return answer_before_body(exchange);
 	return MHD_YES;
 }
 
@@ -688,8 +778,11 @@ static enum MHD_Result take_body(struct exchange *exchange, const char *body, si
 		return MHD_YES;
 	}
 	exchange->body_bytes += more;
-	if (exchange->body_bytes > discard_max(exchange))
-		return MHD_NO; /* libmicrohttpd takes no answer in the midst of a body */
+	if (exchange->body_bytes > discard_max(exchange)) {
+		if (!exchange->refused)
+			ctl_http_intake_refuse_size(exchange->request.route, &exchange->answer);
+		return answer_during_body(exchange);
+	}
 	if (exchange->refused || exchange->options)
 		return MHD_YES;
 	if (exchange->body_bytes > max_bytes) {
@@ -751,13 +844,18 @@ void ctl_http_exchange_end(void *context, struct MHD_Connection *connection,
 
 	(void)context;
 	(void)connection;
-	(void)how;
 	if (exchange == NULL)
 		return;
 	ctl_http_flow_destroy(exchange->flow);
 	ctl_http_link_end(&exchange->port->links, exchange->link);
+	if (exchange->must_drain && how == MHD_REQUEST_TERMINATED_COMPLETED_OK) {
+		const struct ctl_http_line line = line_of(exchange);
+
+		ctl_channel_drain(&line.channel);
+	}
 	ctl_http_answer_fini(&exchange->answer);
 	json_decref(exchange->request.body);
+	release(exchange);
 	ctl_http_caller_fini(&exchange->request.caller);
 	free(exchange->authority);
 	free(exchange->path);

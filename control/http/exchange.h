@@ -4,6 +4,7 @@
 #ifndef CTL_HTTP_EXCHANGE_H
 #define CTL_HTTP_EXCHANGE_H
 
+#include "control/http/budget.h"
 #include "control/http/link.h"
 #include "control/http/route.h"
 #include "control/http/server.h"
@@ -32,7 +33,9 @@ struct ctl_http_server {
 	pthread_mutex_t certificate_lock;
 	struct ctl_certificate *certificate; /* for new connections; NULL: no TLS */
 	atomic_bool ending;
-	_Atomic size_t large_bytes; /* of all bodies above CTL_HTTP_BODY_MAX; orders nothing */
+	_Atomic size_t large_bytes;	/* of all bodies above CTL_HTTP_BODY_MAX; orders nothing */
+	struct ctl_http_budget records; /* for parsed records, which may wait long for a quorum */
+	struct ctl_http_budget trees;	/* for other parsed bodies, and tokens */
 	/* What was answered; summed up for metrics, so no order is needed. */
 	_Atomic uint64_t answered[6];
 	_Atomic uint64_t refused;

@@ -3,6 +3,7 @@
  */
 #include "control/http/intake.h"
 
+#include "control/base/json_size.h"
 #include "control/base/percent.h"
 #include "control/base/resource.h"
 #include "control/http/text.h"
@@ -122,6 +123,18 @@ static void read_form(struct ctl_http_request *request)
 	} else {
 		request->form_problem = "the body is not application/x-www-form-urlencoded";
 	}
+}
+
+size_t ctl_http_intake_cost(const struct ctl_http_request *request)
+{
+	const struct qr_span text = {(const uint8_t *)request->raw, request->raw_bytes};
+	enum ctl_http_intake intake = ctl_http_intake_of(request->route);
+
+	if (intake == CTL_INTAKE_RECORDS || intake == CTL_INTAKE_RELAY)
+		return 0;
+	return is_json(ctl_http_header(request, "Content-Type"))
+		       ? ctl_json_tree_bytes(text) + text.size_bytes
+		       : CTL_HTTP_EXPANSION * text.size_bytes;
 }
 
 bool ctl_http_intake_read(struct ctl_http_request *request, struct ctl_http_answer *answer)

@@ -6,9 +6,14 @@
 
 #include "control/http/server.h"
 
+#define CTL_HTTP_EXPANSION                                                                         \
+	80 /* parsing a form, XML or a token counts as this many times its size */
+
 /** Before the body is read. @param length  UINT64_MAX: it comes in chunks. */
 bool ctl_http_intake_check(const struct ctl_http_request *request, uint64_t length,
 			   struct ctl_http_answer *answer);
+/** The memory to reserve for parsing the body. The handlers of records reserve their own. */
+size_t ctl_http_intake_cost(const struct ctl_http_request *request);
 /** Make the request's `body` of its `raw`. */
 bool ctl_http_intake_read(struct ctl_http_request *request, struct ctl_http_answer *answer);
 /** The most bytes that the route takes. */

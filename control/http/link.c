@@ -13,6 +13,8 @@
 
 #include "consensus/base/assert.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -21,6 +23,7 @@
 #define SEND_TIMEOUTS 4
 #define REQUESTS_MAX 1024
 #define CALLS_PER_FREE 3
+#define HALF_CLOSED_MS 1000u
 #define SECOND 1000000000ull
 
 struct ctl_http_link {
@@ -31,6 +34,7 @@ struct ctl_http_link {
 	enum ctl_http_load load;
 	uint16_t *share; /* that counts its call; or NULL */
 	bool cut;
+	qr_ns begun;	/* when its request was complete */
 	qr_ns deadline; /* 0: none */
 };
 
@@ -163,6 +167,22 @@ bool ctl_http_link_is_gone(const struct ctl_http_link *link)
 	return poll(&look, 1, 0) > 0;
 }
 
+/* TCP shows a close and a half-close alike. The kernel's clock also ran if the daemon stalled. */
+bool ctl_http_link_is_abandoned(const struct ctl_http_link *link)
+{
+	struct pollfd look = {.fd = link->descriptor, .events = POLLRDHUP};
+	struct tcp_info info;
+	socklen_t size_bytes = sizeof(info);
+
+	if (poll(&look, 1, 0) <= 0)
+		return false;
+	if ((look.revents & POLLHUP) != 0)
+		return true;
+	return getsockopt(link->descriptor, IPPROTO_TCP, TCP_INFO, &info, &size_bytes) == 0 &&
+	       (info.tcpi_last_data_recv >= HALF_CLOSED_MS ||
+		ctl_clock_now() - link->begun >= HALF_CLOSED_MS * (SECOND / 1000));
+}
+
 /* Under the lock. */
 static void set_load(struct ctl_http_links *links, struct ctl_http_link *link,
 		     enum ctl_http_load load)
@@ -227,6 +247,7 @@ enum qr_error ctl_http_link_begin(struct ctl_http_links *links, struct ctl_http_
 	(void)pthread_mutex_lock(&links->lock);
 	is_refused = links->ending || count_busy(links) >= links->max || !has_room(links, load);
 	set_load(links, link, is_refused ? CTL_LOAD_REQUEST : load);
+	link->begun = ctl_clock_now();
 	link->deadline = 0;
 	(void)pthread_mutex_unlock(&links->lock);
 	return is_refused ? QR_BUSY : QR_OK;

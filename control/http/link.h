@@ -67,6 +67,8 @@ void ctl_http_link_keep(struct ctl_http_link *link, struct ctl_certificate *cert
 
 /** Whether the client has closed its side: it waits for nothing any more. */
 bool ctl_http_link_is_gone(const struct ctl_http_link *link);
+/** Likewise, but false at first for a client that may only have ended its sending, as nc does. */
+bool ctl_http_link_is_abandoned(const struct ctl_http_link *link);
 
 /** A request is here. Errors: QR_BUSY: there are as many as may be, or the server ends. */
 QR_MUST_USE enum qr_error ctl_http_link_begin(struct ctl_http_links *links,

@@ -3,6 +3,7 @@
 ctl_http_sources = files(
   'answer.c',
   'authorize.c',
+  'budget.c',
   'certificate.c',
   'channel.c',
   'duplex.c',

@@ -17,8 +17,8 @@
 	X(NODES_READ, "nodes:read")                                                                \
 	X(NODES_ADMIN, "nodes:admin")                                                              \
 	X(LOG_SEE, "log:see")	    /* any verb on the log in the path, or nodes:read */           \
-	X(LOG_APPEND, "log:append") /* of the log in the path */                                   \
-	X(LOG_READ, "log:read")	    /* likewise */                                                 \
+	X(LOG_APPEND, "log:append") /* of the log in the path; without one, of any log */          \
+	X(LOG_READ, "log:read")	    /* of the log in the path */                                   \
 	X(LOG_ADMIN, "log:admin")   /* of the log in the path, else of `log` in the body */        \
 	X(LAG_SEE, "lag:see")	    /* read of that log, or of nodes */                            \
 	X(CONSUME,                                                                                 \

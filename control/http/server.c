@@ -35,6 +35,8 @@
 #define PORTS 3
 #define TIMEOUT_S 15
 #define CONNECTION_BYTES ((size_t)64 << 10)
+#define RECORDS_BYTES ((size_t)256 << 20)
+#define TREES_BYTES ((size_t)64 << 20)
 #define SHORTAGE_MS 100 /* between two looks whether a descriptor is free again */
 
 /* What libmicrohttpd says of its start, to the thread that starts it. What it says later is about
@@ -252,6 +254,8 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 
 	check_rules(options->tables);
 	server->options = *options;
+	server->records = CTL_HTTP_BUDGET(RECORDS_BYTES);
+	server->trees = CTL_HTTP_BUDGET(TREES_BYTES);
 	if (server->options.connections_max == 0)
 		server->options.connections_max = make_descriptors();
 	if (server->options.timeout_s == 0)

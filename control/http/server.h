@@ -147,6 +147,13 @@ bool ctl_http_begin_wait(const struct ctl_http_call *call);
 /** Likewise, and once, before it calls a service. */
 bool ctl_http_begin_call(const struct ctl_http_call *call, const char *service);
 
+/** Once, before a handler parses records: wait for that memory. False: the answer says why not. */
+bool ctl_http_reserve(const struct ctl_http_call *call, size_t size_bytes);
+/** True if the client has given the request up. It may have repeated it elsewhere since. */
+bool ctl_http_is_abandoned(const struct ctl_http_request *request);
+/** Before a change that follows a wait. False: the request is abandoned, as the answer says. */
+bool ctl_http_may_change(const struct ctl_http_call *call);
+
 typedef void (*ctl_http_handler)(const struct ctl_http_call *call);
 
 struct ctl_resource;

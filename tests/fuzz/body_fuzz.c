@@ -4,6 +4,7 @@
  */
 #include "consensus/base/assert.h"
 #include "control/api/records/body.h"
+#include "control/base/json_size.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>
@@ -39,6 +40,31 @@ static void as_json(struct qr_span bytes)
 	}
 	json_decref(whole);
 	ctl_batch_fini(&body.batch);
+}
+
+static void expect_same(const json_t *whole, const json_t *sparse)
+{
+	QR_ASSERT((whole == NULL) == (sparse == NULL));
+	if (whole == NULL)
+		return;
+	QR_ASSERT(json_typeof(whole) == json_typeof(sparse));
+	QR_ASSERT(json_is_object(whole) || json_is_array(whole) || json_equal(whole, sparse));
+	QR_ASSERT(json_array_size(sparse) == 0 && json_object_size(sparse) <= 2);
+}
+
+/* The sparse reader accepts what jansson accepts, and keeps the members on its path. */
+static void as_sparse(struct qr_span bytes)
+{
+	json_t *whole = json_loadb((const char *)bytes.data, bytes.size_bytes, FLAGS, NULL);
+	json_error_t error;
+	json_t *sparse = ctl_json_load_sparse(bytes, FLAGS, "a.b", &error);
+
+	expect_same(whole, sparse);
+	expect_same(json_object_get(whole, "a.b"), json_object_get(sparse, "a.b"));
+	expect_same(json_object_get(json_object_get(whole, "a"), "b"),
+		    json_object_get(json_object_get(sparse, "a"), "b"));
+	json_decref(whole);
+	json_decref(sparse);
 }
 
 static void as_lines(struct qr_span bytes)
@@ -90,8 +116,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	const struct qr_span bytes = {data, size_bytes < INPUT_MAX ? size_bytes : INPUT_MAX};
 
 	/* jansson takes a NUL after a number for the end of its input. */
-	if (bytes.size_bytes == 0 || memchr(data, '\0', bytes.size_bytes) == NULL)
+	if (bytes.size_bytes == 0 || memchr(data, '\0', bytes.size_bytes) == NULL) {
 		as_json(bytes);
+		as_sparse(bytes);
+	}
 	as_lines(bytes);
 	as_envelopes(bytes);
 	as_transaction(bytes);

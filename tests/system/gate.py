@@ -90,7 +90,7 @@ def matrix(site):
             what = f"{name}: {route[1]} {route[0]} ({rule}): {answer}"
             # Without a service in the request, a right on any service passes the gate.
             unnamed = rule.startswith("service:") and "{service}" not in route[0] and route[0] not in contract.NEEDED
-            if name in PASS[rule] or (unnamed and name == "rival"):
+            if name in PASS[rule] or (unnamed and name == "rival") or (rule, route[0], name) == ("log:append", "/v1/transactions", "neighbour"):
                 check(answer.problem == "not-owner" or answer.status < 500 and answer.status not in (401, 403) or
                       answer.type == "text/xml", what)
             else:

@@ -22,6 +22,7 @@ struct run {
 };
 
 struct appending {
+	const struct ctl_http_call *call;
 	struct ctl_body body;
 	uint64_t partition; /* UINT64_MAX: the writer chooses */
 	uint64_t expected;  /* UINT64_MAX: any offset */
@@ -133,18 +134,26 @@ static bool take_query(const struct ctl_http_call *call, struct appending *appen
 	       take_headers(call, choices);
 }
 
+static bool reserve(const void *call, size_t size_bytes)
+{
+	return ctl_http_reserve(call, size_bytes);
+}
+
 bool ctl_records_parse(const struct ctl_http_call *call, struct ctl_body *body)
 {
 	const struct qr_span bytes = {(const uint8_t *)call->request->raw,
 				      call->request->raw_bytes};
-	enum qr_error error = ctl_body_parse(body, bytes);
+	enum qr_error error;
 
+	body->reserve = reserve;
+	body->context = call;
+	error = ctl_body_parse(body, bytes);
 	if (error == QR_TOO_LARGE) {
 		ctl_records_problem(call, 413, "record-too-large", body->problem);
-	} else if (error != QR_OK) {
+	} else if (error == QR_MALFORMED) {
 		ctl_records_problem(call, 400, "bad-record", body->problem);
 	}
-	return error == QR_OK;
+	return error == QR_OK && ctl_http_may_change(call);
 }
 
 static bool take_body(const struct ctl_http_call *call, struct appending *appending)
@@ -170,7 +179,9 @@ static void note_error(struct appending *appending, int error)
 {
 	if (appending->error == QUORATE_OK && error != QUORATE_OK) {
 		appending->error = error;
-		appending->reason = ctl_heap_print("%s", quorate_reason());
+		appending->reason = ctl_heap_print("%s", error == QUORATE_AGAIN
+								 ? "the client has closed its end"
+								 : quorate_reason());
 	}
 }
 
@@ -205,18 +216,19 @@ static void send_all(struct appending *appending, struct quorate_writer *writer)
 
 	do {
 		error = quorate_writer_send_many(writer, batch->records + sent, batch->count - sent,
-						 -1, &count);
+						 CTL_RECORDS_SLICE_MS, &count);
 		sent += count;
-	} while (error == QUORATE_INTERRUPTED);
+	} while (ctl_records_keeps_waiting(appending->call, error));
 	note_error(appending, error);
 	appending->runs = ctl_heap_resize(appending->runs, sent + 1, sizeof(*appending->runs));
 	results[0].size = sizeof(results[0]);
 	do {
 		count = 0;
-		error = quorate_writer_results(writer, results, RESULTS_AT_ONCE, -1, &count);
+		error = quorate_writer_results(writer, results, RESULTS_AT_ONCE,
+					       CTL_RECORDS_SLICE_MS, &count);
 		for (size_t i = 0; i < count; i++)
 			note_result(appending, &results[i]);
-	} while (count > 0 || error == QUORATE_INTERRUPTED);
+	} while (count > 0 || ctl_records_keeps_waiting(appending->call, error));
 	note_error(appending, error);
 	appending->in_doubt += quorate_writer_pending(writer);
 }
@@ -336,6 +348,7 @@ static void answer(const struct ctl_http_call *call, struct appending *appending
 void ctl_records_append(const struct ctl_http_call *call)
 {
 	struct appending appending = {
+		.call = call,
 		.body.record_max_bytes = call->daemon->config->record_max_bytes,
 		.partition = UINT64_MAX,
 		.expected = UINT64_MAX,

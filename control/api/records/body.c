@@ -6,12 +6,15 @@
 
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/json_size.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define BATCH_MAX_BYTES ((size_t)16 << 20) /* with the query's key and headers in every record */
+#define COPIES 4 /* of a byte: in the lexer, in the tree, decoded, and in the batch */
+#define RECORD_BYTES (2 * sizeof(struct quorate_record) + 128) /* with its log and its result */
 
 static bool is_space(uint8_t byte)
 {
@@ -140,9 +143,8 @@ static bool fits(const struct quorate_record *record, uint32_t max_bytes)
 static enum qr_error check_json(struct ctl_input *input, struct qr_span line)
 {
 	json_error_t error;
-	json_t *value =
-		json_loadb((const char *)line.data, line.size_bytes,
-			   JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
+	json_t *value = ctl_json_load_bounded(
+		line, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL, &error);
 
 	if (value != NULL) {
 		json_decref(value);
@@ -172,6 +174,11 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 		return QR_OK;
 	if (line.size_bytes > ctl_input_line_max(&body->choices, body->record_max_bytes))
 		return refuse(body, QR_TOO_LARGE, number, too_large);
+	if (body->choices.is_json && ctl_json_tree_bytes(line) > CTL_JSON_TREE_MAX_BYTES) {
+		return refuse(
+			body, QR_TOO_LARGE, number,
+			"has more values than an envelope can hold: send \"data\" as a string");
+	}
 	error = ctl_input_parse(input, line);
 	if (is_json && (error == QR_AGAIN || (error == QR_OK && input->is_plain)))
 		error = check_json(input, line);
@@ -207,6 +214,24 @@ static enum qr_error add_lines(struct ctl_body *body, struct ctl_input *input, s
 	return error;
 }
 
+/* The most memory that the lines take as records, beside the tree of one line. */
+static size_t cost_of(const struct ctl_body *body, struct qr_span lines)
+{
+	const struct ctl_append_choices *choices = &body->choices;
+	size_t query_bytes = choices->key != NULL ? strlen(choices->key) : 0;
+	size_t count = 1;
+
+	for (size_t at = 0; body->type != CTL_BODY_BINARY && at < lines.size_bytes; at++)
+		count += lines.data[at] == '\n';
+	count = qr_earlier(count, CTL_BODY_RECORDS_MAX);
+	for (size_t i = 0; i < choices->header_count; i++) {
+		query_bytes += sizeof(struct quorate_header) + choices->headers[i].name_bytes +
+			       choices->headers[i].value_bytes;
+	}
+	return COPIES * lines.size_bytes + count * RECORD_BYTES +
+	       qr_earlier(count * query_bytes, BATCH_MAX_BYTES);
+}
+
 enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 {
 	struct ctl_input input = {.choices = &body->choices,
@@ -221,6 +246,8 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 	}
 	if (bytes.size_bytes == SIZE_MAX) {
 		problem = "the body is not one JSON array: end it with ']', after no comma";
+	} else if (body->reserve != NULL && !body->reserve(body->context, cost_of(body, bytes))) {
+		error = QR_BUSY;
 	} else {
 		error = input.is_raw ? add_line(body, &input, bytes, 1)
 				     : add_lines(body, &input, bytes);

@@ -11,11 +11,13 @@
 
 enum ctl_body_type { CTL_BODY_LINES, CTL_BODY_NDJSON, CTL_BODY_JSON, CTL_BODY_BINARY };
 
-/** Set the first three members, and zero the rest. */
+/** Set the members before `batch`, and zero the rest. */
 struct ctl_body {
 	enum ctl_body_type type;
 	uint32_t record_max_bytes;
 	struct ctl_append_choices choices;
+	bool (*reserve)(const void *context, size_t size_bytes); /* grants the memory; or NULL */
+	const void *context;
 	struct ctl_batch batch; /* to ctl_batch_fini, also after an error */
 	json_t *logs;	   /* with names_logs: the caller's array, which gets each record's log */
 	const char *note;  /* a doubt about the input; or NULL */
@@ -24,7 +26,7 @@ struct ctl_body {
 
 /**
  * Fill the batch. It checks every record, so that a bad one stores none of those before it.
- * Errors: QR_MALFORMED, QR_TOO_LARGE; `problem` says why.
+ * Errors: QR_MALFORMED, QR_TOO_LARGE; `problem` says why. QR_BUSY: `reserve` has refused.
  */
 QR_MUST_USE enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes);
 

@@ -156,7 +156,8 @@ static int put(const struct ctl_http_call *call, struct ctl_groups_request *requ
 
 	if (error == QUORATE_OK)
 		error = ctl_groups_check_idle(request, call->answer->json);
-	if (error != QUORATE_OK || ctl_http_flag(call->request, "dry_run"))
+	if (error != QUORATE_OK || ctl_http_flag(call->request, "dry_run") ||
+	    !ctl_http_may_change(call))
 		return error;
 	error = ctl_groups_apply(request, call->answer->json);
 	if (error == QUORATE_OK &&
@@ -183,7 +184,8 @@ static int erase(const struct ctl_http_call *call, struct ctl_groups_request *re
 
 	if (error == QUORATE_OK)
 		error = ctl_groups_check_idle(request, call->answer->json);
-	if (error != QUORATE_OK || ctl_http_flag(call->request, "dry_run"))
+	if (error != QUORATE_OK || ctl_http_flag(call->request, "dry_run") ||
+	    !ctl_http_may_change(call))
 		return error;
 	error = ctl_groups_delete(request);
 	if (error == QUORATE_OK)

@@ -11,6 +11,8 @@
 
 #include "dataplane/client/quorate_transactions.h"
 
+#define CTL_RECORDS_SLICE_MS 100 /* a write that waits looks this often for its client */
+
 struct ctl_body;
 
 /* ---- routes.c ---- */
@@ -21,6 +23,8 @@ extern const struct ctl_http_table ctl_records_routes;
 const char *ctl_records_log(const struct ctl_http_call *call);
 /** Whether these routes serve the log in the path. */
 bool ctl_records_check_log(const struct ctl_http_call *call);
+/** True if a call of the library has not finished, and its result is still wanted. */
+bool ctl_records_keeps_waiting(const struct ctl_http_call *call, int error);
 /** Answer with the problem that stands for an error of the library. @param reason  its words. */
 void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason);
 /** The whole reason becomes the detail, because it may quote a record with any punctuation. */
@@ -34,7 +38,7 @@ bool ctl_records_query_moment(const struct ctl_http_call *call, const char *name
 
 /* ---- append.c, read.c ---- */
 
-/** Cut the request's body into records. */
+/** Wait for memory, and cut the request's body into records. Fails if the client has left. */
 bool ctl_records_parse(const struct ctl_http_call *call, struct ctl_body *body);
 void ctl_records_append(const struct ctl_http_call *call);
 void ctl_records_read(const struct ctl_http_call *call);

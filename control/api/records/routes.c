@@ -52,7 +52,7 @@ static const struct ctl_http_route routes[] = {
 	      ANSWERS(OBJECT(200, "The group as it was; or a dry run", ctl_groups_group)),
 	      .problems = GROUP_PROBLEMS " group-active no-such-consumer-group unsupported", .is_routine = true)},
 
-	{CTL_HTTP_POST, "/v1/transactions", ctl_records_run_transaction, CTL_RULE_ANYBODY, NULL, "",
+	{CTL_HTTP_POST, "/v1/transactions", ctl_records_run_transaction, CTL_RULE_LOG_APPEND, NULL, "",
 	 TEXT("runTransaction", "records", "Append records to several logs: all or none",
 	      ANSWERS(OBJECT(200, "All records are durable on a quorum", ctl_transactions_committed)),
 	      .about = "Each line, or each element of an application/json array, is an object with 'log' and 'data' or 'base64', and optionally 'key', 'headers', 'timestamp', 'partition' and 'expect_offset'. The caller needs the right to append to each log. After in-doubt, a repeat with the same Idempotency-Key at the same daemon asks for the outcome.",
@@ -85,6 +85,14 @@ bool ctl_records_check_log(const struct ctl_http_call *call)
 				 "log '%.64s' belongs to the cluster itself", log);
 	}
 	return call->answer->status == 0;
+}
+
+/* A repeat with the same Idempotency-Key asks for the result, so such a request must get one. */
+bool ctl_records_keeps_waiting(const struct ctl_http_call *call, int error)
+{
+	return (error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED) &&
+	       (ctl_http_header(call->request, "Idempotency-Key") != NULL ||
+		!ctl_http_is_abandoned(call->request));
 }
 
 void ctl_records_problem(const struct ctl_http_call *call, unsigned status, const char *code,

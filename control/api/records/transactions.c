@@ -57,7 +57,8 @@ static bool may_append(const struct ctl_http_call *call, const json_t *logs)
 	return is_allowed;
 }
 
-static int try_commit(struct ctl_lease *lease, const struct ctl_body *body, char *ret_id)
+static int try_commit(const struct ctl_http_call *call, struct ctl_lease *lease,
+		      const struct ctl_body *body, char *ret_id)
 {
 	int error = QUORATE_OK;
 
@@ -71,14 +72,17 @@ static int try_commit(struct ctl_lease *lease, const struct ctl_body *body, char
 		do {
 			error = ctl_transactions_add(
 				lease->transactor, json_string_value(json_array_get(body->logs, i)),
-				&body->batch.records[i], -1);
-		} while (error == QUORATE_INTERRUPTED);
+				&body->batch.records[i], CTL_RECORDS_SLICE_MS);
+		} while (ctl_records_keeps_waiting(call, error));
 	}
 	if (error != QUORATE_OK)
 		return error;
 	do {
-		error = quorate_transaction_commit(lease->transactor, -1);
-	} while (error == QUORATE_INTERRUPTED);
+		error = quorate_transaction_commit(lease->transactor, CTL_RECORDS_SLICE_MS);
+	} while (ctl_records_keeps_waiting(call, error));
+	if ((error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED) &&
+	    quorate_transaction_abort(lease->transactor) == QUORATE_IN_DOUBT)
+		error = QUORATE_IN_DOUBT;
 	if (error == QUORATE_OK || error == QUORATE_IN_DOUBT)
 		(void)quorate_transaction_id(lease->transactor, 0, ret_id);
 	return error;
@@ -103,13 +107,13 @@ static bool commit(const struct ctl_http_call *call, struct ctl_lease *lease,
 {
 	bool is_reused = lease->transactor != NULL;
 	char id[QUORATE_TRANSACTION_ID_BYTES] = "";
-	int error = try_commit(lease, body, id);
+	int error = try_commit(call, lease, body, id);
 
 	/* An old transactor's session may be over, or its log may have been replaced or grown. */
 	if (is_reused && (error == QUORATE_ABORTED || error == QUORATE_FENCED ||
 			  error == QUORATE_UNKNOWN_GROUP || error == QUORATE_NOT_FOUND)) {
 		settle(lease, error);
-		error = try_commit(lease, body, id);
+		error = try_commit(call, lease, body, id);
 	}
 	if (error == QUORATE_OK) {
 		call->answer->json = ctl_transactions_receipt(lease->transactor, id);
@@ -119,7 +123,7 @@ static bool commit(const struct ctl_http_call *call, struct ctl_lease *lease,
 				 "Idempotency-Key, or give the id to 'quorate transaction resolve'",
 				 "transaction %s may or may not be committed", id);
 		ctl_json_set(call->answer->json, "id", json_string(id));
-	} else {
+	} else if (ctl_http_may_change(call)) {
 		ctl_records_refuse(call, error, quorate_reason());
 	}
 	settle(lease, error);

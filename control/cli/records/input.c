@@ -4,6 +4,7 @@
  */
 #include "control/cli/records/input.h"
 #include "control/base/heap.h"
+#include "control/base/json_size.h"
 #include "control/cli/records/base64.h"
 #include "control/cli/records/moment.h"
 
@@ -181,8 +182,11 @@ static bool load_object(struct ctl_input *input, struct qr_span line, size_t fla
 	json_error_t error;
 
 	json_decref(input->object);
-	input->object = json_loadb((const char *)line.data, line.size_bytes, flags | JSON_ALLOW_NUL,
-				   &error);
+	flags |= JSON_ALLOW_NUL;
+	input->object =
+		input->choices->is_json
+			? json_loadb((const char *)line.data, line.size_bytes, flags, &error)
+			: ctl_json_load_bounded(line, flags, input->choices->key_field, &error);
 	if (input->object == NULL)
 		return refuse(input, "is not JSON (%s): %s", error.text, advise(line, error.text));
 	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line, ""));
