@@ -291,6 +291,7 @@ def database():
     raise Skip("the drivers of PostgreSQL are not installed")
   CLEANUP.enter_context(server.running())
   sql("CREATE TABLE keys (key text PRIMARY KEY)")
+  sql("""CREATE ROLE "Tenant's"; CREATE ROLE other; CREATE ROLE app LOGIN IN ROLE "Tenant's", other; GRANT ALL ON keys TO PUBLIC""")
 
 
 @functools.cache
@@ -429,6 +430,32 @@ def kills(nodes):
   equal([key for key, word in said.items() if word != ("committed" if key in keys else "aborted")], [], "keys with a wrong answer")
 
 
+def try_connections(nodes, prefix, *command):
+  """The program prints each case's key, and whether its row and its record must exist."""
+  said = dict(line.rsplit(" ", 1) for line in run(*command, nodes.endpoints(), nodes.name, PGUSER="app").splitlines() if line.startswith(prefix))
+  tap.diag(dict(collections.Counter(said.values())))
+  kept = sorted(key.removeprefix(prefix) for key, word in said.items() if word == "kept")
+  equal((prepared(), agreed_keys(nodes, prefix)), ([], kept or None), "the prepared transactions, and the keys")
+
+
+def python_connections(nodes):
+  """the connections of psycopg 2 and 3, their pools, SQLAlchemy and Django work, or are refused before anything commits"""
+  database()
+  try_connections(nodes, "python-", DEBIAN_PYTHON, f"{WRITERS}/connections.py")
+
+
+def go_connections(nodes):
+  """the connections and transactions of lib/pq and pgx work, or are refused before anything commits"""
+  database()
+  top = os.path.join(WORK, "gopath")  # Debian's pgx finds its dependencies only without modules
+  shutil.rmtree(top, ignore_errors=True)
+  shutil.copytree(GO, f"{top}/src/{GO_MODULE}")
+  folder = os.path.dirname(write("gopath/src/connections/main.go", read(WRITERS, "connections.go")))
+  with unittest.mock.patch.dict(os.environ, GO111MODULE="off", GOFLAGS="-buildvcs=false", GOPATH=f"{top}:/usr/share/gocode"):
+    go("build", "-ldflags=-s -w", "-race", cwd=folder)
+  try_connections(nodes, "go-", f"{folder}/connections")
+
+
 def transactions_manual(nodes):
   """the programs of the page on transactions print what it says"""
   database()
@@ -469,4 +496,4 @@ if __name__ == "__main__":
     *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py")), python_report, r"^NAME .* ok$"),
     *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go")), go_report, r"^--- PASS: NAME "),
     go_matches_the_headers, go_manual, go_earlier_path, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database, a_sweep_never_guesses,
-    kills, growth, echo_under_failover], make)
+    python_connections, go_connections, kills, growth, echo_under_failover], make)

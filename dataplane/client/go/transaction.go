@@ -276,8 +276,8 @@ func (x *Transaction) end(result error) error {
 		C.quorate_transaction_abort(t.handle)
 		C.quorate_transaction_id(t.handle, 0, &x.id[0])
 	})
-	if x.database != nil && !unfinished {
-		err := x.database.end(result == nil)
+	if x.database != nil {
+		err := x.database.end(result)
 		if unfinished = err != nil; unfinished && result == nil {
 			result = &Error{Err: err, inDoubt: true, Reason: fmt.Sprintf(
 				"the transaction is committed, but the database has not confirmed its half (%v): run a sweep, and do not repeat the transaction", err)}

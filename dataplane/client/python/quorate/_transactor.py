@@ -122,7 +122,6 @@ class Transaction:
     self._is_open = True  # until a commit or an abort begins
     self._result: int | None = None  # the library's latest answer to the commit
     self._database: Database | None = None
-    self._may_be_prepared = False  # in the database
 
   def send(self, log: str, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None, timeout: float | None = None) -> None:
@@ -154,9 +153,11 @@ class Transaction:
 
   def enlist(self, connection: Any) -> None:
     """Commit the open transaction of a DB-API connection to PostgreSQL together with this one. Do not commit or roll back the connection yourself."""
-    if connection.autocommit or self._database or not self._is_open:
+    database = Database(connection, self._transactor._cluster)
+    if database.is_autocommit() or self._database or not self._is_open:
       raise UsageError("an open transaction can enlist one connection, whose autocommit is off")
-    self._database, self._transactor._enlisting = Database(connection, self._transactor._cluster), self
+    self._database, self._transactor._enlisting = database, self
+    database.begin()
 
   def flush(self, timeout: float | None = None) -> None:
     """Stream the records so far, and wait until they are durable. Readers of their partitions then wait for the outcome."""
@@ -209,7 +210,6 @@ class Transaction:
 
   def _prepare(self, database: Database, timeout: float | None) -> None:
     self._pump.call(self._handle, lambda: self._library.quorate_transaction_id(self._handle.pointer, 0, self._id), timeout)
-    self._may_be_prepared = True
     if not database.prepare(self.id()):
       raise error_of(Code.ABORTED, "the database has rolled back, because a statement failed or a sweep came first: run the transaction again")
 
@@ -251,7 +251,7 @@ class Transaction:
     """Pass the known outcome to the database. Returns False if an aborted transaction may stay prepared there."""
     try:
       database.rollback()
-      if self._may_be_prepared:
+      if database.may_be_prepared:
         database.finish(self.id(), self._result == Code.OK)
     except Exception as error:
       if self._result == Code.OK:
