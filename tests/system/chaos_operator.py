@@ -137,9 +137,12 @@ class Operator:
   def change_retention(self):
     yield from self.insist("log", "alter", "kept", "--retention-bytes", self.draw.choice(("4M", "8M")))
 
+  def change_engine(self):
+    yield from self.insist("log", "alter", self.draw.choice(sorted(self.logs)), "--engine", self.draw.choice(("raft", "paxos")))
+
   def change_rules(self):
     """The quorum changes on the log with four replicas, where it makes a difference."""
-    yield from self.insist("log", "alter", self.draw.choice(sorted(self.logs)), "--engine", self.draw.choice(("raft", "paxos")))
+    yield from self.change_engine()
     yield from self.insist("log", "alter", "kept", "--commit-quorum", next(self.quorums), "--engine", next(self.engines))
 
   def transfer_leaders(self):

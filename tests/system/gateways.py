@@ -38,15 +38,18 @@ class Gateways:
     with open(nodes.config, encoding="utf-8") as config:
       text = config.read()
     for node in nodes.nodes:
-      text = text.replace(f"[node {node}]\n", f"[node {node}]\nkafka = 127.0.0.1:{self.port(node)}\n")
+      text = text.replace(f"[node {node}]\n", f"[node {node}]\nkafka = {self.host(node)}:{self.port(node)}\n")
     with open(nodes.config, "w", encoding="utf-8") as config:
       config.write(text)
+
+  def host(self, _):
+    return "127.0.0.1"
 
   def port(self, node):
     return self.nodes.ports + 16 * (node - 1) + 12
 
   def bootstrap(self):
-    return ",".join(f"127.0.0.1:{self.port(node)}" for node in self.nodes.nodes)
+    return ",".join(f"{self.host(node)}:{self.port(node)}" for node in self.nodes.nodes)
 
   def command(self, *arguments):
     loops = ("--loops", str(self.loops)) if self.loops else ()
