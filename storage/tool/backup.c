@@ -32,7 +32,7 @@
 
 #define ATTEMPTS_MAX 5
 #define ROUNDS_MAX 5
-#define WRITEBACK_NS 4000000u /* the journal takes this long for each group (io/writeback.c) */
+#define WRITEBACK_NS 4000000u /* for each group (storage/journal/writeback.c) */
 
 /** What the stream has of one group. */
 struct copy {

@@ -172,6 +172,21 @@ void sim_journal_fini(struct sim_disk *disk)
 
 /* ---- while the node runs ---- */
 
+/** Only a write that is marked as a vote waits for its echo. */
+static void check_vote(struct sim_world *world, qr_node node, const struct store_op *op)
+{
+	struct qr_hard_state promised;
+	struct store_slot slot;
+
+	if (op->kind != STORE_OP_WRITE_SLOT || op->is_vote ||
+	    sim_node_group(&world->nodes[node], op->group) == NULL ||
+	    store_slot_decode(op->data, &slot) != QR_OK)
+		return;
+	promised = sim_promised_state(world, node, op->group);
+	if (slot.state.term != promised.term || slot.state.vote != promised.vote)
+		sim_fail(world, 10, "node %u writes an unmarked vote of group %u", node, op->group);
+}
+
 bool sim_journal_take(struct sim_world *world, qr_node node, struct sim_disk_op *op)
 {
 	struct sim_disk *disk = &world->nodes[node].disk;
@@ -179,6 +194,7 @@ bool sim_journal_take(struct sim_world *world, qr_node node, struct sim_disk_op 
 
 	if (!is_running(disk))
 		return false;
+	check_vote(world, node, &op->op);
 	while (disk->journal->requests[request] != NULL)
 		request++;
 	op->is_journaled = store_journal_take(disk->journal->writer, request, op->op.group, &op->op,
