@@ -150,9 +150,10 @@ static int add_groups_without_items(const struct store_directory *directory, uns
 			continue;
 		group = (qr_group)strtoul(entry->d_name + 6, NULL, 16);
 		if ((cores == 0 || group % cores == core) &&
-		    !is_of_group(replay, find_items(replay, group), group))
+		    !is_of_group(replay, find_items(replay, group), group)) {
 			add_loss(replay, group,
 				 store_replay_select(&replay->scans[core], NULL, &none));
+		}
 	}
 	failed = errno;
 	(void)closedir(stream);
@@ -188,11 +189,12 @@ static enum qr_error report_damage(struct store_directory *directory, const char
 		core++;
 	directory->has_damaged_journal = replay->loss_count != 0;
 	directory->has_repaired_journal = replay->loss_count == 0 && core < IO_JOURNALS_MAX;
-	if (directory->has_repaired_journal)
+	if (directory->has_repaired_journal) {
 		return store_problem_set(
 			problem, QR_OK,
 			"%s/journal-%u is damaged, but no record is lost: check the disk", path,
 			core);
+	}
 	if (!directory->has_damaged_journal)
 		return QR_OK;
 	return store_problem_set(
@@ -415,9 +417,10 @@ enum qr_error store_journal_replay(struct store_directory *directory, const char
 	if (error == QR_OK) {
 		directory->identity.journals = 0;
 		error = io_write_identity(directory->fd, &directory->identity, &identity_problem);
-		if (error == QR_NO_SPACE)
+		if (error == QR_NO_SPACE) {
 			error = io_overwrite_identity(directory->fd, &directory->identity,
 						      &identity_problem);
+		}
 		if (error != QR_OK)
 			*ret_problem = identity_problem;
 	}

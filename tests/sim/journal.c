@@ -390,9 +390,10 @@ static bool scan_damaged(struct sim_world *world, qr_node node)
 						 : sim_between(world, 2, 6)));
 	}
 	if (scan(journal, journal->damage == SIM_JOURNAL_MISSING ? NULL : copy) >
-	    allowed[journal->damage])
+	    allowed[journal->damage]) {
 		sim_fail(world, 9, "damage of kind %u to node %u's journal spreads",
 			 journal->damage, node);
+	}
 	for (qr_group g = 0; sim_groups_next(
 		     world->nodes[node].keeper.hosts | world->nodes[node].keeper.closing, &g);) {
 		if (found[g].loss != STORE_LOSS_NONE && !may_lose(world, node, g))

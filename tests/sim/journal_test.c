@@ -77,9 +77,10 @@ static void one_sound_journal_repairs_two_damaged_ones(void **state)
 
 		story->world.quiet = true;
 		story_run(story, seed * 60 * STORY_MS); /* all three have every record */
-		for (qr_node node = 1; node <= 3; node++)
+		for (qr_node node = 1; node <= 3; node++) {
 			cut_power(story, node, node == 3 ? SIM_JOURNAL_SOUND : SIM_JOURNAL_BLOCK,
 				  STORY_MS);
+		}
 		story->world.quiet = false;
 		losses += end(story);
 	}

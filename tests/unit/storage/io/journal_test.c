@@ -580,9 +580,10 @@ static void expect_damage(enum store_loss first, enum store_loss others)
 	assert_int_equal(store_directory_inspect(path, false, &directory, &identity, &problem),
 			 QR_OK);
 	assert_true(directory.has_damaged_journal);
-	for (qr_group group = 0; group < GROUPS; group++)
+	for (qr_group group = 0; group < GROUPS; group++) {
 		assert_int_equal(store_replay_loss(directory.replay, group),
 				 group == 0 ? first : others);
+	}
 	store_directory_close(&directory);
 	problem.text[0] = 0;
 	assert_int_equal(open_directory(), QR_OK);

@@ -116,9 +116,10 @@ static void land(uint32_t flight)
 		store_journal_written(journal, effect.number, op->size_bytes);
 		return;
 	}
-	for (size_t b = 0; b < op->blocks; b++)
+	for (size_t b = 0; b < op->blocks; b++) {
 		groups[op->group].stored[block_of(op) + b] =
 			identify(op->data + b * QR_BLOCK_BYTES);
+	}
 	store_journal_written_back(journal, QR_OK, now_ns);
 }
 
@@ -155,9 +156,10 @@ static void run(uint64_t seed)
 		memset(&groups[group], 0, offsetof(struct group, items));
 	now_ns = flight_count = last_write = 0;
 	store_sectors_blank(file, FILE_BLOCKS);
-	for (uint32_t m = 0; m < STORE_JOURNAL_MARKS; m++)
+	for (uint32_t m = 0; m < STORE_JOURNAL_MARKS; m++) {
 		store_sectors_mark(file + store_journal_mark_offset(RING_BLOCKS, m),
 				   (struct store_stamp){seed, 0});
+	}
 	for (uint32_t n = 50 + draw(seed % 4 == 0 ? 2000 : 200); n > 0; n--)
 		step();
 }
@@ -172,9 +174,10 @@ static void cut_power(bool garbles)
 		if (flights[f].kind != STORE_JOURNAL_WRITE)
 			continue;
 		for (size_t at = 0; at < op->size_bytes; at += STORE_SECTOR_BYTES) {
-			if (draw(3) < thirds)
+			if (draw(3) < thirds) {
 				memcpy(file + op->offset_bytes + at, op->data + at,
 				       STORE_SECTOR_BYTES);
+			}
 		}
 		file[op->offset_bytes + draw(op->size_bytes)] ^= garbles;
 	}
@@ -333,9 +336,10 @@ static void any_loss_is_reported(void **state)
 			from += draw(STORE_BLOCK_SECTORS) * STORE_SECTOR_BYTES;
 			memset(from, 0, (1 + draw(seed % 3 == 0 ? 200 : 20)) * STORE_SECTOR_BYTES);
 		}
-		if (seed % 5 == 0)
+		if (seed % 5 == 0) {
 			memset(file + store_journal_mark_offset(RING_BLOCKS, 0), 0,
 			       (size_t)STORE_JOURNAL_MARKS * QR_BLOCK_BYTES);
+		}
 		(void)replay(STORE_LOSS_ENTRIES);
 	}
 }
