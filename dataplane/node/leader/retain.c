@@ -177,6 +177,8 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 	    partition->applied < group->status->term_start ||
 	    partition->applied < partition->cutoff.index)
 		return QR_BUSY;
+	if (before <= partition->cutoff.offset)
+		return QR_OK;
 	if (before > partition->committed_end)
 		return QR_OUT_OF_RANGE;
 	if (before > partition->transactions.visible_end)

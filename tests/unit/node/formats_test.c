@@ -269,6 +269,19 @@ static void a_log_is_closed_once_its_close_entry_is_committed(void **state)
 	assert_int_equal(slot_version(1), STORE_FORMAT_FIRST);
 }
 
+static void a_closed_log_answers_a_repeated_trim(void **state)
+{
+	(void)state;
+	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_OK);
+	dp_append_flush(rig->core, group());
+	peer_agree(rig);
+	assert_int_equal(dp_retain_request(rig->core, group(), 1), QR_BUSY);
+	assert_int_equal(close_log(), QR_BUSY);
+	peer_agree(rig);
+	assert_int_equal(close_log(), QR_OK);
+	assert_int_equal(dp_retain_request(rig->core, group(), 1), QR_OK);
+}
+
 /* Its members can still change. That adds entries, until a snapshot covers the close entry. */
 static void a_closed_log_stays_closed_after_a_start_from_a_snapshot(void **state)
 {
@@ -367,6 +380,7 @@ int main(void)
 		STORY(a_node_that_is_too_old_becomes_no_learner),
 		STORY(a_trim_switches_the_log_only_if_all_members_support_hashes),
 		STORY(a_log_is_closed_once_its_close_entry_is_committed),
+		STORY(a_closed_log_answers_a_repeated_trim),
 		STORY(a_closed_log_stays_closed_after_a_start_from_a_snapshot),
 		STORY(the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed),
 		STORY(closing_ends_parked_reads),
