@@ -46,7 +46,7 @@ struct dp_transaction {
 
 	/* Not replicated: when the part is overdue at this leader; 0: that is not set yet. */
 	qr_ns due_ns;
-	qr_ns seen_ns; /* when this node first watched the part; 0: not yet */
+	qr_ns seen_ns;	 /* when this node first watched the part; 0: not yet */
 	bool is_hurried; /* a claim or a deletion waits for the part */
 
 	struct dp_unamended before;

@@ -26,21 +26,26 @@ static void check_header(const uint8_t *data, size_t size_bytes)
 static size_t copy_table(const uint8_t *image, size_t size_bytes, uint8_t ret_image[MEMORY_BYTES])
 {
 	static _Alignas(64) uint8_t memory[MEMORY_BYTES];
-	const struct store_prefix base = {.index = 9, .offset = 1000};
+	const struct store_prefix base = {.index = 9, .offset = 1000, .block = 1000};
 	struct dp_partition_state state = {.applied = base.index};
 	struct qr_reader reader = qr_reader_over(image, size_bytes);
 	struct qr_writer writer = qr_writer_over(ret_image, MEMORY_BYTES);
 	struct qr_arena arena;
+	bool has_index;
 
 	qr_arena_init(&arena, memory, sizeof(memory));
-	state.transactions = dp_transactions_create(&arena);
+	state.transactions = dp_transactions_create(&arena, 4);
 	if (!dp_transactions_table.restore(&state, &base, &reader) || reader.failed)
+		return 0;
+	has_index = qr_reader_left(&reader) != 0;
+	if (has_index && (!dp_aborts_table.restore(&state, &base, &reader) || reader.failed))
 		return 0;
 	dp_transactions_table.commit(&state,
 				     &(struct dp_commit){.index = base.index, .end = base.offset});
 	QR_ASSERT(state.transactions.visible_end <= base.offset);
 	dp_transactions_table.save(&state, &writer);
 	QR_ASSERT(!writer.failed && qr_writer_size(&writer) <= dp_transactions_table.image_bytes);
+	dp_aborts_table.save(&state, &writer);
 	return qr_writer_size(&writer);
 }
 
