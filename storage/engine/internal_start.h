@@ -153,8 +153,11 @@ struct store_tail {
 	bool has_bad_header;	 /* the next entry's header may have been written, and damaged */
 	uint32_t unknown_blocks; /* used blocks from that header on; each may be an entry */
 	bool is_torn;		 /* the next entry was never durable */
+	qr_index commit;	 /* the highest commit index in the tail's headers */
 };
 
+/** True if the tail so far proves that the missing entry was durable here. */
+bool store_tail_is_damage(const struct store_log *log);
 /** Called for each block within reach of the hole, in order, while its stride is in memory. */
 void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block block);
 /** Have the slots record which entries of the tail may have been acknowledged, if any. */
@@ -212,6 +215,7 @@ struct store_recovery {
 	bool sync_inflight;
 	struct store_recovery_read reads[STORE_RECOVERY_AHEAD_MAX + 1];
 	struct store_tail tail;
+	qr_nodes voters; /* after the last entry; 0: those of the slots */
 	struct store_damage damage;
 };
 

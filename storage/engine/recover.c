@@ -27,7 +27,7 @@
  *      sound entries in it. Unless the tail is provably torn (recover_tail.c), the slots first
  *      record that it may have been acknowledged.
  *
- * What does not decide: the commit index that entries behind the hole carry. Within reach it may
+ * The commit index in entries after the hole proves damage only for a sole voter. Otherwise it may
  * well name N + 1, because a follower whose own write of N + 1 is still in flight gets entries that
  * say that the others have committed it, and a leader may commit before its own write is done.
  * Beyond reach it adds nothing to rule 2.
@@ -309,6 +309,8 @@ static enum qr_error look_at_stride(struct store_log *log, uint64_t stride)
 			store_tail_examine(log, bytes, block);
 		if (remains == 0)
 			continue;
+		if (store_tail_is_damage(log))
+			return miss(log, QR_CORRUPT);
 		if (block >= reach && is_evidence(log, bytes, block))
 			return miss(log, QR_CORRUPT);
 		if (is_refuter(log, bytes, block))

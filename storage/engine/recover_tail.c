@@ -7,7 +7,8 @@
  * entry before that one may have been whole once, and consensus must know (raft/doubt.c).
  *
  * Of old content, only headers are recognizable. A sector that the device has acknowledged, and
- * then reset to zeros or to its old content, passes for unwritten.
+ * then reset to zeros or to its old content, passes for unwritten. So an entry that a later header
+ * names as committed is in doubt in any case. That costs no wait unless the entry is really missing.
  */
 #include "consensus/base/crc.h"
 #include "storage/engine/internal.h"
@@ -53,11 +54,17 @@ void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block bl
 {
 	struct store_tail *tail = &log->recovery.tail;
 	struct store_entry entry;
+	bool is_header;
 
-	if (tail->is_torn || block < tail->next)
+	if (block < tail->next)
 		return;
-	if (!decode_own(log, bytes, &entry) || entry.block != block || entry.index <= tail->index ||
-	    entry.blocks > store_stride_rest(log, block)) {
+	is_header = decode_own(log, bytes, &entry) && entry.block == block &&
+		    entry.index > tail->index && entry.blocks <= store_stride_rest(log, block);
+	if (is_header && entry.commit > tail->commit)
+		tail->commit = entry.commit;
+	if (tail->is_torn)
+		return;
+	if (!is_header) {
 		if (block == tail->next || block == store_stride_end(log, tail->next))
 			tail->has_bad_header = tail->has_bad_header || !is_unwritten(log, bytes);
 		if (tail->has_bad_header && store_reuse_remains(log, bytes, block) != 0)
@@ -65,10 +72,30 @@ void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block bl
 	} else if (entry.index > tail->index + 1 && !tail->has_bad_header) {
 		tail->is_torn = true; /* an earlier header was never written */
 	} else if (is_torn(log, bytes, &entry)) {
-		*tail = (struct store_tail){.index = entry.index - 1, .is_torn = true};
+		*tail = (struct store_tail){.index = entry.index - 1,
+					    .next = block + entry.blocks,
+					    .is_torn = true,
+					    .commit = tail->commit};
 	} else {
-		*tail = (struct store_tail){.index = entry.index, .next = block + entry.blocks};
+		*tail = (struct store_tail){
+			.index = entry.index, .next = block + entry.blocks, .commit = tail->commit};
 	}
+}
+
+void store_recover_set_voters(struct store_log *log, qr_nodes voters)
+{
+	log->recovery.voters = voters;
+}
+
+/* A sole voter commits only what is durable on its own disk. */
+bool store_tail_is_damage(const struct store_log *log)
+{
+	const struct store_slot *slot = &log->slots.current;
+	qr_nodes founders = slot->configuration.voters | slot->configuration.voters_outgoing;
+	qr_nodes voters = log->recovery.voters != 0 ? log->recovery.voters : founders;
+
+	return log->recovery.tail.commit > log->last.index && !slot->lazy && !slot->state.amnesia &&
+	       slot->state.vote == slot->node && voters == qr_nodes_of(slot->node);
 }
 
 void store_tail_record_doubt(struct store_log *log)
@@ -76,6 +103,8 @@ void store_tail_record_doubt(struct store_log *log)
 	const struct store_tail *tail = &log->recovery.tail;
 	qr_index index = tail->index + tail->unknown_blocks;
 
+	if (index < tail->commit)
+		index = tail->commit;
 	if (index <= log->last.index || log->slots.current.lazy)
 		return;
 	store_slot_doubt_tail(&log->slots.current, index);

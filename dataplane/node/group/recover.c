@@ -162,6 +162,10 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 					  &store_log_slot(group->log)->configuration);
 	}
 	for (uint32_t n = 0; n < RECOVERED_PER_TURN && error == QR_OK; n++) {
+		const struct qr_configuration *members =
+			&group->partition->membership.configuration;
+
+		store_recover_set_voters(group->log, members->voters | members->voters_outgoing);
 		error = store_recover_next(group->log, &found);
 		if (error == QR_OK)
 			error = dp_partition_append(group->partition, &found.entry, found.payload);
