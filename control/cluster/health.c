@@ -19,6 +19,7 @@
 #define DISK_SOON_S 86400    /* likewise a half-full disk that will be full within a day, */
 #define DISK_IMMINENT_S 3600 /* any disk that will be full within an hour, */
 #define DISK_FREE_SHARE 10   /* and a disk of which less than a tenth is free */
+#define RECOVERY_PAGE QUORATE_DOCDIR "/operations/recovery.md"
 
 void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
 {
@@ -198,8 +199,7 @@ static const char *what_helps(bool can_elect, bool all_answer, bool keeps, bool 
 		return "; the others have lost their hard state, and keep their logs: see 'Without "
 		       "hard state' in " QUORATE_DOCDIR "/operations/lost-majority.md";
 	}
-	return "; the others have lost their data: continue with the remaining nodes by using "
-	       "'quorate restore --members'";
+	return "; the others have lost their data: see 'The majority is lost' in " RECOVERY_PAGE;
 }
 
 static bool is_founding(const struct ctl_replica *replica)
@@ -298,6 +298,15 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 	return true;
 }
 
+static void report_lone_loss(const struct wire_partition *partition, qr_node node,
+			     struct ctl_findings *findings)
+{
+	ctl_findings_add(findings,
+			 "%s/%u has no leader: node %u, its only voter, may have lost "
+			 "acknowledged records: see 'A journal is damaged' in " RECOVERY_PAGE,
+			 partition->name, partition->partition, node);
+}
+
 /* Report a replica that withholds its vote (consensus/raft/doubt.c). False: there is none. */
 static bool find_doubt(const struct ctl_cluster *cluster, const struct wire_partition *partition,
 		       struct ctl_findings *findings)
@@ -309,12 +318,7 @@ static bool find_doubt(const struct ctl_cluster *cluster, const struct wire_part
 		    awaited == 0)
 			continue;
 		if (awaited == qr_nodes_of(replica->node)) {
-			ctl_findings_add(
-				findings,
-				"%s/%u has no leader: node %u, its only voter, may have lost "
-				"acknowledged records: see 'A journal is damaged' "
-				"in " QUORATE_DOCDIR "/operations/recovery.md",
-				partition->name, partition->partition, replica->node);
+			report_lone_loss(partition, replica->node, findings);
 			return true;
 		}
 		ctl_findings_add(
@@ -322,8 +326,7 @@ static bool find_doubt(const struct ctl_cluster *cluster, const struct wire_part
 			"%s/%u has no leader: node %u has cut off entries that it may have "
 			"acknowledged, and waits for %s %s, which may have them; start quorated "
 			"there, with an empty directory if the data is lost: see 'A log waits "
-			"after a "
-			"crash' in " QUORATE_DOCDIR "/operations/recovery.md",
+			"after a crash' in " RECOVERY_PAGE,
 			partition->name, partition->partition, replica->node, some(awaited),
 			ctl_units_nodes(awaited).text);
 		return true;
@@ -339,6 +342,31 @@ static bool is_refused(const struct ctl_cluster *cluster, qr_group group)
 			return true;
 	}
 	return false;
+}
+
+static unsigned election_quorum(const struct qr_configuration *members)
+{
+	return qr_quorums_of(qr_nodes_count(members->voters), members->rules.commit_quorum)
+		.election;
+}
+
+static void report_quorum(const struct wire_partition *partition,
+			  const struct qr_configuration *members, unsigned able,
+			  const char *next_step, struct ctl_findings *findings)
+{
+	unsigned voters = qr_nodes_count(members->voters);
+	unsigned needed = election_quorum(members);
+
+	if (voters == 1) {
+		ctl_findings_add(findings, "%s/%u has no leader: its only voter %s%s",
+				 partition->name, partition->partition,
+				 able == 1 ? "answers" : "is unavailable", next_step);
+		return;
+	}
+	ctl_findings_add(findings,
+			 "%s/%u has no leader: %u of its %u voters answer, %u %s needed%s",
+			 partition->name, partition->partition, able, voters, needed,
+			 needed == 1 ? "is" : "are", next_step);
 }
 
 /* Groups that somebody hosts or the logs name, each once, in order. */
@@ -377,15 +405,18 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 		}
 		present &= members->voters;
 		voters = qr_nodes_count(members->voters);
-		needed = qr_quorums_of(voters, members->rules.commit_quorum).election;
+		needed = election_quorum(members);
 		able = qr_nodes_count(present & ~lost);
 		if (able >= needed && find_doubt(cluster, partition, findings))
 			continue;
-		ctl_findings_add(findings,
-				 "%s/%u has no leader: %u of its %u voters answer, %u are needed%s",
-				 partition->name, partition->partition, able, voters, needed,
-				 what_helps(able >= needed, present == members->voters, keeps,
-					    (members->voters & strange) != 0));
+		if (voters == 1 && (present & lost) != 0 && !keeps) {
+			report_lone_loss(partition, qr_nodes_take(&present), findings);
+			continue;
+		}
+		report_quorum(partition, members, able,
+			      what_helps(able >= needed, present == members->voters, keeps,
+					 (members->voters & strange) != 0),
+			      findings);
 	}
 }
 
@@ -462,8 +493,10 @@ static const char *advice(enum qr_error condition)
 {
 	if (condition == QR_NO_SPACE)
 		return "free space on its device; it resumes automatically";
-	if (condition == QR_CORRUPT)
-		return "stop that node and run 'quorate verify' on its data directory";
+	if (condition == QR_CORRUPT) {
+		return "stop that node and run 'quorate verify' on its data directory; then see "
+		       "'A damaged entry stops a log' in " RECOVERY_PAGE;
+	}
 	if (condition == QR_CONFIG) {
 		return "its log was created with other replicas, segments or strides, or has more "
 		       "sessions, than its configuration says: put those back";
@@ -506,6 +539,20 @@ static qr_nodes awaited_non_voters(const struct ctl_cluster *cluster,
 	return nodes & replica->health.waits_for;
 }
 
+/* True if the group has no leader, and too few voters have kept their data to elect one. */
+static bool is_majority_lost(const struct ctl_cluster *cluster, qr_group group,
+			     const struct qr_configuration *members)
+{
+	qr_nodes intact = members->voters;
+
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (replica->group.role == WIRE_ROLE_NON_VOTER && replica->group.condition == QR_OK)
+			intact &= ~qr_nodes_of(replica->node);
+	}
+	return ctl_cluster_leader(cluster, group) == NULL &&
+	       qr_nodes_count(intact) < election_quorum(members);
+}
+
 /* What it waits for, besides being filled; where that is known. */
 static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_replica *replica,
 			   struct ctl_findings *findings)
@@ -521,7 +568,16 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 				   ? ""
 				   : "; it keeps its data until another node leads";
 
-	if (!replica->has_health) {
+	if (members != NULL && is_majority_lost(cluster, replica->group.group, members)) {
+		/* find_leaderless() reports the loss of an only voter. */
+		if (qr_nodes_count(members->voters) > 1) {
+			ctl_findings_add(findings,
+					 "%s on node %u %s and cannot be filled, because the "
+					 "majority's data is lost: see 'The majority is lost' "
+					 "in " RECOVERY_PAGE,
+					 name, replica->node, cause);
+		}
+	} else if (!replica->has_health) {
 		ctl_findings_add(
 			findings,
 			"%s on node %u %s and does not vote until it is filled and has heard from "
@@ -810,9 +866,10 @@ char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle)
 				? "whose record exceeds record_max; raise that"
 				: "whose batch cannot be decoded; install its compression library");
 	}
-	if (error == QR_AGAIN)
+	if (error == QR_AGAIN) {
 		return ctl_heap_print("no control daemon has looked at it for 10 minutes; start "
 				      "quorate-controld there, or check its load");
+	}
 	if (error == QR_NO_SPACE)
 		step = "free space for one more copy of the live data";
 	if (error == QR_UNSUPPORTED)

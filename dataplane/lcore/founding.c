@@ -174,6 +174,14 @@ static enum qr_error begin_anew(struct dp_process *process, struct dp_host *host
 
 	if (error != QR_OK)
 		return error;
+	if (host->directory.has_damaged_journal) {
+		dp_complain(news,
+			    "node %u may have lost records with its journal, so logs without "
+			    "other replicas may stay without a leader: see 'A journal is damaged' "
+			    "in " QUORATE_DOCDIR "/operations/recovery.md",
+			    host->node);
+		return QR_OK;
+	}
 	dp_complain(news,
 		    "node %u began with an empty data directory, but it has served before: the "
 		    "others fill it, and it votes again when all of them have answered. If %s was "

@@ -202,7 +202,7 @@ at once; the nodes free their space later, by whole segments. It needs a control
 	Trim only this partition.
 
 *--dry-run*
-	Only show how many records each partition would lose.
+	Only show how many records each partition would lose. It does not foresee undecided transactions, which can make the trim fail.
 
 *--yes*
 	Do not ask for the log's name. Scripts need this option.

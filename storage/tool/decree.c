@@ -226,8 +226,8 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, bool is
 			"is lost%s\n",
 			is_cut ? ", except by the cut" : "");
 	} else if (chosen->nodes == 0) {
-		(void)printf("the newest records may be missing: this is not a backup of all that "
-			     "is left (backup --majority-lost)\n");
+		(void)printf("the newest records may be missing: its replicas were damaged or "
+			     "incomplete, or were backed up without --majority-lost\n");
 	} else {
 		(void)printf("what only %s had is lost, acknowledged or not\n", text);
 	}

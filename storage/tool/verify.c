@@ -182,6 +182,12 @@ int tool_verify(const struct tool_options *options)
 	}
 	if (options->json)
 		(void)printf("]\n");
+	if (status != TOOL_OK && !options->json) {
+		(void)printf(
+			"If no other replica has a sound copy, 'quorate backup --majority-lost "
+			"--up-to-damage' saves what is left: see " QUORATE_DOCDIR
+			"/operations/recovery.md\n");
+	}
 	if (first && options->group_given) {
 		tool_complain("no such group in this directory");
 		status = TOOL_FAILED;

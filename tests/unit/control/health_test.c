@@ -425,6 +425,25 @@ static void voters_that_have_lost_their_data_are_not_enough(void **state)
 		replicas[i].group.role = i == 0 ? QR_ROLE_FOLLOWER : WIRE_ROLE_NON_VOTER;
 	}
 	expect_problem("1 of its 3 voters answer, 2 are needed; the others have lost their data");
+	replicas[1].has_health = true;
+	replicas[1].health.waits_for = qr_nodes_of(3);
+	expect_problem("the majority's data is lost: see 'The majority is lost'");
+	expect_no_problem("check that");
+	replicas[2].group.role = QR_ROLE_FOLLOWER;
+	expect_no_problem("majority");
+}
+
+static void an_only_voter_is_reported_without_others(void **state)
+{
+	(void)state;
+	cluster.member_count = cluster.replica_count = 1;
+	partition.replicas = replicas[0].group.configuration.voters = qr_nodes_of(1);
+	replicas[0].group.leader = 0;
+	expect_problem("events/0 has no leader: its only voter answers; an election");
+	replicas[0].group.role = WIRE_ROLE_NON_VOTER;
+	expect_problem("may have lost acknowledged records: see 'A journal is damaged'");
+	expect_no_problem("other");
+	expect_no_problem("filled");
 }
 
 /* One of them may have the only copy: nobody is told to go on without it. */
@@ -488,6 +507,8 @@ static void a_damaged_store_is_told_with_what_to_do(void **state)
 	(void)state;
 	replicas[2].group.condition = QR_NO_SPACE;
 	expect_problem("events/0 on node 3: no space left on the device; free space");
+	replicas[2].group.condition = QR_CORRUPT;
+	expect_problem("then see 'A damaged entry stops a log'");
 }
 
 static void a_voter_that_holds_nothing_is_named(void **state)
@@ -670,6 +691,7 @@ int main(void)
 		cmocka_unit_test_setup(a_follower_that_delays_retention_is_warned_of, set_up),
 		cmocka_unit_test_setup(a_leader_that_few_follow_is_none, set_up),
 		cmocka_unit_test_setup(voters_that_have_lost_their_data_are_not_enough, set_up),
+		cmocka_unit_test_setup(an_only_voter_is_reported_without_others, set_up),
 		cmocka_unit_test_setup(a_log_without_hard_state_that_is_kept_is_not_given_up,
 				       set_up),
 		cmocka_unit_test_setup(a_new_learner_has_lost_nothing, set_up),

@@ -446,6 +446,10 @@ static void what_no_survivor_has_is_not_passed_over(void **state)
 			 0);
 	said("FROM THERE ON IS LOST");
 	assert_int_equal(LOGS_RUN("restore", "--check", file), 0);
+	assert_int_equal(LOGS_RUN("verify", logs_paths[0]), 1);
+	said("'quorate backup --majority-lost --up-to-damage' saves what is left");
+	assert_int_equal(LOGS_RUN("restore", file, logs_paths[2], "--node=1", "--members=1"), 0);
+	said("the newest records may be missing: its replicas were damaged");
 }
 
 static void lose_slots(unsigned number)
