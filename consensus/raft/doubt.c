@@ -104,7 +104,9 @@ void raft_doubt_reply(struct raft_group *group, const struct qr_message *reply,
 		survey->highest = end;
 		survey->configuration = configuration;
 	}
-	/* A removed voter may never lead again, and what it helped to commit is on the new voters. */
+	/*
+	 * A removed voter may never lead again, and what it helped to commit is on the new voters.
+	 */
 	if (qr_configuration_is_voter(&configuration, reply->from) &&
 	    qr_log_end_covers(end, survey->bound))
 		survey->bound = end;

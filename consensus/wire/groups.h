@@ -43,8 +43,11 @@ struct wire_cursor {
 /** All that a cleaner knows of the time. */
 struct wire_ages {
 	struct qr_guarded_clock clock;
-	qr_ns idle_ns; /* since the cursor was written; too large after a step, so only for pauses */
-	/* Append times in the future tell no age, so the leader names offsets. Both are usually 0. */
+	/* since the cursor was written; too large after a step, so only for pauses */
+	qr_ns idle_ns;
+	/*
+	 * Append times in the future tell no age, so the leader names offsets. Both are usually 0.
+	 */
 	qr_offset expired_end; /* earlier records have passed retention_age */
 	qr_offset mature_end;  /* earlier records have passed compact_after */
 	/* Retention keeps the records from here on for readers that a transaction has stalled. */

@@ -41,9 +41,10 @@ struct wire_health_group {
 	qr_nodes diverged;	  /* members whose log is known to differ from this one */
 	qr_index differs_index;	  /* the first entry known to differ; 0: none */
 	qr_offset differs_offset; /* the first record of it */
-	uint8_t compaction_error; /* why it keeps failing, as a qr_error; QR_AGAIN: no cleaner runs */
-	qr_offset obstacle;	  /* with that error: the record at which it stops, or UINT64_MAX */
-	uint32_t peer_count;	  /* 0 unless it leads */
+	/* why it keeps failing, as a qr_error; QR_AGAIN: no cleaner runs */
+	uint8_t compaction_error;
+	qr_offset obstacle;  /* with that error: the record at which it stops, or UINT64_MAX */
+	uint32_t peer_count; /* 0 unless it leads */
 	struct wire_health_peer peers[WIRE_HEALTH_PEERS];
 };
 

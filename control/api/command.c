@@ -172,8 +172,8 @@ static void submit(const struct ctl_http_call *call, const char *type, const jso
 	enum qr_error error;
 
 	/*
-	 * A record cannot be taken back, so first wait for a quorum, and see if the client has left.
-	 * A deletion has done both before it closed its partitions, and must now finish.
+	 * A record cannot be taken back, so first wait for a quorum, and see if the client has
+	 * left. A deletion has done both before it closed its partitions, and must now finish.
 	 */
 	if (strcmp(type, "log.delete") == 0 ? !ctl_api_take_key(call, &key)
 					    : !catch_up(call, &key) || !ctl_http_may_change(call))

@@ -36,7 +36,7 @@ enum phase {
 	ENDED,
 };
 
-struct ctl_round {
+struct ctl_cleaner_round {
 	struct ctl_compaction job;
 	struct ctl_round_host host;
 	enum phase phase;
@@ -77,7 +77,7 @@ struct ctl_round {
 
 static void on_answer(void *context, const struct dp_answer *answer)
 {
-	struct ctl_round *round = context;
+	struct ctl_cleaner_round *round = context;
 
 	round->answered = answer->error;
 	if (answer->error == QR_OK)
@@ -85,7 +85,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 }
 
 /** Write `base`, unless the cursor has changed since `state`. With NULL, only read the cursor. */
-static void ask(struct ctl_round *round, enum phase phase, const struct wire_base *base)
+static void ask(struct ctl_cleaner_round *round, enum phase phase, const struct wire_base *base)
 {
 	const struct dp_question question = {.group = round->job.group,
 					     .replicas = round->job.replicas,
@@ -109,7 +109,7 @@ static void ask(struct ctl_round *round, enum phase phase, const struct wire_bas
 }
 
 /** The claim doubles the pause, so that a round that keeps failing does not fill the disks. */
-static void claim_if_due(struct ctl_round *round)
+static void claim_if_due(struct ctl_cleaner_round *round)
 {
 	struct wire_base base = wire_base_of(&round->answer.cursor);
 
@@ -124,7 +124,7 @@ static void claim_if_due(struct ctl_round *round)
 }
 
 /** The note tells the next round how much of the backlog is left, and how long to wait. */
-static void publish(struct ctl_round *round)
+static void publish(struct ctl_cleaner_round *round)
 {
 	const struct wire_cursor_reply *state = &round->state;
 	struct wire_base *base = &round->base;
@@ -154,7 +154,7 @@ static void publish(struct ctl_round *round)
 
 /* ---- passes ---- */
 
-static void begin_pass(struct ctl_round *round, enum phase phase, ctl_visit_fn visit)
+static void begin_pass(struct ctl_cleaner_round *round, enum phase phase, ctl_visit_fn visit)
 {
 	struct dp_consumer_config config = dp_consumer_config_default();
 
@@ -175,7 +175,7 @@ static void begin_pass(struct ctl_round *round, enum phase phase, ctl_visit_fn v
 }
 
 /** Returns false, and notes the obstacle, if no piece can hold a survivor of this size. */
-static bool check_size(struct ctl_round *round, size_t size_bytes)
+static bool check_size(struct ctl_cleaner_round *round, size_t size_bytes)
 {
 	if (WIRE_PIECE_HEADER_BYTES + size_bytes >
 	    round->job.record_max_bytes + CTL_PIECE_EXTRA_BYTES)
@@ -186,7 +186,7 @@ static bool check_size(struct ctl_round *round, size_t size_bytes)
 static bool note_key(void *context, const struct wire_survivor *stored,
 		     const struct wire_record *record)
 {
-	struct ctl_round *round = context;
+	struct ctl_cleaner_round *round = context;
 	size_t size_bytes = ctl_survivor_bytes(stored, record);
 
 	round->is_young = stored->time_ns > round->plan.young_ns &&
@@ -204,7 +204,7 @@ static bool note_key(void *context, const struct wire_survivor *stored,
 }
 
 /** Retention takes only a prefix, so nothing expires after the first survivor. */
-static bool has_expired(const struct ctl_round *round, const struct wire_survivor *stored)
+static bool has_expired(const struct ctl_cleaner_round *round, const struct wire_survivor *stored)
 {
 	return !round->has_survivor && stored->offset < round->state.ages.unread &&
 	       stored->time_ns != 0 && stored->time_ns < round->plan.expired_ns;
@@ -213,7 +213,7 @@ static bool has_expired(const struct ctl_round *round, const struct wire_survivo
 static bool copy_survivor(void *context, const struct wire_survivor *stored,
 			  const struct wire_record *record)
 {
-	struct ctl_round *round = context;
+	struct ctl_cleaner_round *round = context;
 	size_t size_bytes = ctl_survivor_bytes(stored, record);
 	bool is_tombstone = record->has_key && wire_record_is_tombstone(record);
 
@@ -238,7 +238,7 @@ static bool copy_survivor(void *context, const struct wire_survivor *stored,
 }
 
 /** A stretch holds either survivors of the old base or new records. */
-static void read_stretch(struct ctl_round *round, enum phase phase)
+static void read_stretch(struct ctl_cleaner_round *round, enum phase phase)
 {
 	round->rest = (struct wire_base_piece){.id = round->base.id, .first = round->scan.next};
 	round->read_bytes = 0;
@@ -249,7 +249,7 @@ static void read_stretch(struct ctl_round *round, enum phase phase)
 	begin_pass(round, phase, copy_survivor);
 }
 
-static void read_from_start(struct ctl_round *round, enum phase phase)
+static void read_from_start(struct ctl_cleaner_round *round, enum phase phase)
 {
 	if (round->pieces == NULL) {
 		round->pieces =
@@ -262,7 +262,7 @@ static void read_from_start(struct ctl_round *round, enum phase phase)
 	read_stretch(round, phase);
 }
 
-static enum qr_error await_stretch(struct ctl_round *round)
+static enum qr_error await_stretch(struct ctl_cleaner_round *round)
 {
 	struct ctl_scan *scan = &round->scan;
 	enum qr_error error = ctl_scan_finish(scan);
@@ -278,7 +278,7 @@ static enum qr_error await_stretch(struct ctl_round *round)
 	return scan->next == round->rest.first && scan->next < scan->end ? QR_LOCKED : QR_OK;
 }
 
-static struct qr_span cut_piece(struct ctl_round *round, bool is_packed)
+static struct qr_span cut_piece(struct ctl_cleaner_round *round, bool is_packed)
 {
 	enum ctl_packing packing =
 		round->base.is_thorough ? CTL_PACKING_THOROUGH : CTL_PACKING_FAST;
@@ -288,7 +288,7 @@ static struct qr_span cut_piece(struct ctl_round *round, bool is_packed)
 
 /* ---- choosing what to write ---- */
 
-static void begin_index(struct ctl_round *round)
+static void begin_index(struct ctl_cleaner_round *round)
 {
 	const struct wire_cursor_reply *state = &round->state;
 
@@ -306,14 +306,14 @@ static void begin_index(struct ctl_round *round)
 	begin_pass(round, INDEXING, note_key);
 }
 
-static void keep_old_base(struct ctl_round *round)
+static void keep_old_base(struct ctl_cleaner_round *round)
 {
 	round->base = round->old;
 	publish(round);
 }
 
 /** Leave the new records as they are, but still delete what has expired. */
-static void postpone(struct ctl_round *round, enum qr_error cause)
+static void postpone(struct ctl_cleaner_round *round, enum qr_error cause)
 {
 	struct wire_base *base = &round->base;
 	bool is_emptied = base->start >= round->first && base->start > round->state.start;
@@ -338,7 +338,7 @@ static void postpone(struct ctl_round *round, enum qr_error cause)
  * A base may enlarge the log only if waiting would not help: a deletion is late, or the records
  * that supersede these lie beyond the memory for keys.
  */
-static void write_if_small(struct ctl_round *round, uint64_t size_bytes)
+static void write_if_small(struct ctl_cleaner_round *round, uint64_t size_bytes)
 {
 	bool may_grow = round->has_late_deletion || (round->is_crowded && round->base.is_packed);
 
@@ -351,7 +351,7 @@ static void write_if_small(struct ctl_round *round, uint64_t size_bytes)
 	}
 }
 
-static bool may_stay_plain(const struct ctl_round *round)
+static bool may_stay_plain(const struct ctl_cleaner_round *round)
 {
 	return !round->old.is_packed &&
 	       round->plain_bytes <= qr_earlier(round->allowed_bytes, round->job.room_bytes) &&
@@ -359,7 +359,7 @@ static bool may_stay_plain(const struct ctl_round *round)
 		round->plain_bytes <= round->plan.retention_bytes);
 }
 
-static void end_index(struct ctl_round *round)
+static void end_index(struct ctl_cleaner_round *round)
 {
 	const struct wire_base *old = &round->old;
 
@@ -381,7 +381,7 @@ static void end_index(struct ctl_round *round)
 	}
 }
 
-static void end_dry_run(struct ctl_round *round)
+static void end_dry_run(struct ctl_cleaner_round *round)
 {
 	struct wire_base base = round->base;
 	struct ctl_piece_size kept =
@@ -400,7 +400,7 @@ static void end_dry_run(struct ctl_round *round)
 	write_if_small(round, base.is_packed ? kept.packed_bytes : kept.plain_bytes);
 }
 
-static void measure_stretch(struct ctl_round *round)
+static void measure_stretch(struct ctl_cleaner_round *round)
 {
 	while (round->rest.first < round->rest.end) {
 		size_t waiting_bytes = ctl_pieces_waiting_bytes(round->pieces);
@@ -434,7 +434,7 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 }
 
 /** The pieces go through a guest session, which a fence does not shut out. */
-static void open_producer(struct ctl_round *round)
+static void open_producer(struct ctl_cleaner_round *round)
 {
 	const struct ctl_compaction *job = &round->job;
 	struct dp_producer_config config = dp_producer_config_default();
@@ -456,7 +456,7 @@ static void open_producer(struct ctl_round *round)
 	QR_ASSERT(round->producer != NULL);
 }
 
-static void close_producer(struct ctl_round *round)
+static void close_producer(struct ctl_cleaner_round *round)
 {
 	if (round->producer == NULL)
 		return;
@@ -467,7 +467,7 @@ static void close_producer(struct ctl_round *round)
 	round->body = (struct qr_span){0};
 }
 
-static void begin_copy(struct ctl_round *round)
+static void begin_copy(struct ctl_cleaner_round *round)
 {
 	const struct wire_base *old = &round->old;
 	struct wire_base *base = &round->base;
@@ -484,7 +484,7 @@ static void begin_copy(struct ctl_round *round)
 }
 
 /** Queue the stretch's pieces. After the last stretch, wait until all pieces are committed. */
-static enum qr_error await_sent(struct ctl_round *round)
+static enum qr_error await_sent(struct ctl_cleaner_round *round)
 {
 	enum qr_error error = dp_producer_error(round->producer);
 
@@ -507,7 +507,7 @@ static enum qr_error await_sent(struct ctl_round *round)
 /* ---- the machine ---- */
 
 /** The result of the present phase. Errors: QR_AGAIN  it has none yet; any other ends the phase. */
-static enum qr_error await(struct ctl_round *round)
+static enum qr_error await(struct ctl_cleaner_round *round)
 {
 	const struct qr_cursor *cursor = &round->answer.cursor;
 
@@ -524,7 +524,7 @@ static enum qr_error await(struct ctl_round *round)
 	return round->answered;
 }
 
-static void advance(struct ctl_round *round)
+static void advance(struct ctl_cleaner_round *round)
 {
 	switch (round->phase) {
 	case LOOKING:
@@ -560,7 +560,7 @@ static void advance(struct ctl_round *round)
 	}
 }
 
-static void fail(struct ctl_round *round, enum qr_error error)
+static void fail(struct ctl_cleaner_round *round, enum qr_error error)
 {
 	close_producer(round);
 	/* A member lacks log format 4, or the leader does not even know a packed piece. */
@@ -580,17 +580,17 @@ static void fail(struct ctl_round *round, enum qr_error error)
 	}
 }
 
-struct ctl_round *ctl_round_create(const struct ctl_compaction *job,
-				   const struct ctl_round_host *host)
+struct ctl_cleaner_round *ctl_round_create(const struct ctl_compaction *job,
+					   const struct ctl_round_host *host)
 {
-	struct ctl_round *round = ctl_heap_take(1, sizeof(*round));
+	struct ctl_cleaner_round *round = ctl_heap_take(1, sizeof(*round));
 
-	*round = (struct ctl_round){.job = *job, .host = *host, .obstacle = NO_OFFSET};
+	*round = (struct ctl_cleaner_round){.job = *job, .host = *host, .obstacle = NO_OFFSET};
 	ask(round, LOOKING, NULL);
 	return round;
 }
 
-bool ctl_round_turn(struct ctl_round *round)
+bool ctl_round_turn(struct ctl_cleaner_round *round)
 {
 	while (round->phase != ENDED) {
 		enum qr_error error = await(round);
@@ -606,14 +606,14 @@ bool ctl_round_turn(struct ctl_round *round)
 	return true;
 }
 
-enum qr_error ctl_round_result(const struct ctl_round *round, qr_offset *ret_obstacle)
+enum qr_error ctl_round_result(const struct ctl_cleaner_round *round, qr_offset *ret_obstacle)
 {
 	QR_ASSERT(round->phase == ENDED);
 	*ret_obstacle = round->obstacle;
 	return round->result;
 }
 
-void ctl_round_destroy(struct ctl_round *round)
+void ctl_round_destroy(struct ctl_cleaner_round *round)
 {
 	if (round == NULL)
 		return;

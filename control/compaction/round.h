@@ -32,10 +32,10 @@ struct ctl_round_host {
 	void *context;
 };
 
-struct ctl_round *ctl_round_create(const struct ctl_compaction *job,
-				   const struct ctl_round_host *host);
+struct ctl_cleaner_round *ctl_round_create(const struct ctl_compaction *job,
+					   const struct ctl_round_host *host);
 /** Call this before each poll of the client. Returns true once the round has ended. */
-bool ctl_round_turn(struct ctl_round *round);
+bool ctl_round_turn(struct ctl_cleaner_round *round);
 /**
  * @param ret_obstacle  with QR_TOO_LARGE or QR_MALFORMED: the offset of a record that no base can
  *                      hold, or UINT64_MAX. The records before it have been compacted.
@@ -43,8 +43,9 @@ bool ctl_round_turn(struct ctl_round *round);
  *         cleaner has taken over; QR_CONFIG  the leader has compaction off; QR_NO_SPACE;
  *         QR_TOO_LARGE; QR_MALFORMED; those of a client's reads and appends.
  */
-QR_MUST_USE enum qr_error ctl_round_result(const struct ctl_round *round, qr_offset *ret_obstacle);
+QR_MUST_USE enum qr_error ctl_round_result(const struct ctl_cleaner_round *round,
+					   qr_offset *ret_obstacle);
 /** The round need not have ended. Accepts NULL. */
-void ctl_round_destroy(struct ctl_round *round);
+void ctl_round_destroy(struct ctl_cleaner_round *round);
 
 #endif

@@ -25,7 +25,7 @@ enum qr_error ctl_compact(struct quorate_client *client, const atomic_bool *is_s
 				      .stored_max_bytes = DP_CONFIG_ENTRY_MAX_BYTES,
 				      .leave = leave,
 				      .context = &client->udp};
-	struct ctl_round *round;
+	struct ctl_cleaner_round *round;
 	int error = QUORATE_AGAIN;
 
 	dp_keys_random(host.random, sizeof(host.random));

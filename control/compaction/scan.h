@@ -5,7 +5,9 @@
 #include "consensus/wire/base.h"
 #include "dataplane/client/machine.h"
 
-/** `stored->record` is empty for a plain record. Returns false to end the pass before the record. */
+/**
+ * `stored->record` is empty for a plain record. Returns false to end the pass before the record.
+ */
 typedef bool (*ctl_visit_fn)(void *context, const struct wire_survivor *stored,
 			     const struct wire_record *record);
 

@@ -126,7 +126,9 @@ QUORATE_API int quorate_transaction_abort(struct quorate_transactor *transactor)
  */
 QUORATE_API void quorate_transaction_keep_outcome(struct quorate_transactor *transactor);
 
-/** The `offset` of a part whose acknowledgement was lost. Its records are committed all the same. */
+/**
+ * The `offset` of a part whose acknowledgement was lost. Its records are committed all the same.
+ */
 #define QUORATE_UNKNOWN_OFFSET UINT64_MAX
 
 /** What a committed transaction has appended to one partition. */

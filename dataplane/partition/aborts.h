@@ -59,8 +59,8 @@ const struct dp_aborted_range *dp_aborts_find(const struct dp_aborts *aborts,
 					      const struct dp_transaction_key *key,
 					      qr_offset offset);
 /**
- * A decided record that is not listed is committed, unless its abort mark is in an entry that begins
- * fewer than this many blocks after the record's entry. So 0 means that no scan is needed.
+ * A decided record that is not listed is committed, unless its abort mark is in an entry that
+ * begins fewer than this many blocks after the record's entry. So 0 means that no scan is needed.
  */
 uint64_t dp_aborts_scan_blocks(const struct dp_aborts *aborts, qr_offset offset);
 

@@ -58,7 +58,9 @@ QR_MUST_USE enum qr_error store_recover_state(struct store_log *log,
 QR_MUST_USE enum qr_error store_recover_next(struct store_log *log,
 					     struct store_recovered_entry *ret_entry);
 
-/** Name the voters after the entries so far, outgoing ones included. The default is the founders. */
+/**
+ * Name the voters after the entries so far, outgoing ones included. The default is the founders.
+ */
 void store_recover_set_voters(struct store_log *log, qr_nodes voters);
 
 /** After QR_BUSY: which entry. It can be written with store_repair_write. */

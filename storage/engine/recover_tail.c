@@ -8,7 +8,8 @@
  *
  * Of old content, only headers are recognizable. A sector that the device has acknowledged, and
  * then reset to zeros or to its old content, passes for unwritten. So an entry that a later header
- * names as committed is in doubt in any case. That costs no wait unless the entry is really missing.
+ * names as committed is in doubt in any case. That costs no wait unless the entry is really
+ * missing.
  */
 #include "consensus/base/crc.h"
 #include "storage/engine/internal.h"

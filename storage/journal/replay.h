@@ -39,7 +39,8 @@ struct store_scan {
 /** Pass every record that may have been acknowledged to `add`, oldest first. */
 void store_replay_scan(struct store_scan *scan);
 /**
- * Reduce all items of one group to those that belong in its files. Ask for groups without items too.
+ * Reduce all items of one group to those that belong in its files. Ask for groups without items
+ * too.
  * @param items  oldest first.
  */
 enum store_loss store_replay_select(const struct store_scan *scan, struct store_replay_item *items,

@@ -10,9 +10,9 @@
  * retention moves on and takes what was to be read, the group begins again, in the same stream; a
  * reader forgets what it had of it (a pipe cannot be taken back).
  *
- * A restore cuts logs with transactions back to the earliest of their ends, and by then retention or
- * compaction may have passed that moment in a log that was read later. So further rounds add what a
- * running node has committed meanwhile, until the ends lie close together.
+ * A restore cuts logs with transactions back to the earliest of their ends, and by then retention
+ * or compaction may have passed that moment in a log that was read later. So further rounds add
+ * what a running node has committed meanwhile, until the ends lie close together.
  *
  * When the majority is lost for good, it is the logs of all that are left: each from where it goes
  * on furthest (survivors.c).

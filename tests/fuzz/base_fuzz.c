@@ -1,7 +1,8 @@
 /*
  * Any bytes as a piece of a base, after three that choose a read. If a leader would accept the
  * piece, the slices of that read are well formed, and hold exactly the survivors that it
- * asks for. An odd first byte wraps the survivors in a zstd frame, as the differences of a packed piece.
+ * asks for. An odd first byte wraps the survivors in a zstd frame, as the differences of a packed
+ * piece.
  */
 #include "consensus/base/assert.h"
 #include "dataplane/node/clients/slice.h"

@@ -1,6 +1,7 @@
 /*
  * Replicas whose recovery has cut off entries that they may have acknowledged: Alagappan et al.,
- * "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018). sim/raft adds all other faults.
+ * "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018). sim/raft adds all other
+ * faults.
  */
 #include "tests/paper/harness/cluster.h"
 #include "tests/paper/harness/rig.h"

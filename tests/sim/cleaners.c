@@ -1,6 +1,7 @@
 /*
- * The clients' cleaners compete for all logs, and pause and die with their clients. Some have little
- * memory or disk space. A slow reader beside each cleaner reads one whole log after the other.
+ * The clients' cleaners compete for all logs, and pause and die with their clients. Some have
+ * little memory or disk space. A slow reader beside each cleaner reads one whole log after the
+ * other.
  */
 #include "tests/sim/cleaners.h"
 
@@ -15,7 +16,7 @@
 #define STEP_NS ((int64_t)30 * 24 * 3600 * 1000000000)
 
 struct sim_cleaner {
-	struct ctl_round *round; /* NULL: none runs */
+	struct ctl_cleaner_round *round; /* NULL: none runs */
 	qr_ns round_at_ns;
 	bool is_dying;
 
@@ -191,7 +192,9 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 
 static bool is_compacted(const struct sim_world *world, const struct sim_log *log)
 {
-	/* Single clocks that have jumped stay wrong, and no record ages while the clocks disagree. */
+	/*
+	 * Single clocks that have jumped stay wrong, and no record ages while the clocks disagree.
+	 */
 	if (world->has_stepped && world->plan->step_at_ns == 0 &&
 	    world->plan->compacted.compact_after_ms != 0)
 		return true;

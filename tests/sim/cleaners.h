@@ -10,7 +10,9 @@ void sim_cleaners_plan(struct sim_plan *plan);
 qr_ns sim_cleaner_turn(struct sim_world *world, struct sim_client *client);
 /** The client's process has ended, perhaps in the middle of a round. */
 void sim_cleaner_kill(struct sim_client *client);
-/** Call this before each turn of a node. It applies the plan's clock step and closed format gate. */
+/**
+ * Call this before each turn of a node. It applies the plan's clock step and closed format gate.
+ */
 void sim_cleaners_tend(struct sim_world *world, qr_node id);
 /** With `world->rereads`: all logs are compacted to their ends, and were then read whole. */
 bool sim_cleaners_have_finished(const struct sim_world *world);

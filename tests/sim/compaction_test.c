@@ -1,4 +1,7 @@
-/* Stories of compaction where it meets a closed format gate, clock steps, transactions and full disks. */
+/*
+ * Stories of compaction where it meets a closed format gate, clock steps, transactions and full
+ * disks.
+ */
 #include "tests/sim/bases.h"
 #include "tests/sim/story.h"
 
@@ -22,7 +25,9 @@ static struct story *create(struct qr_log_settings settings)
 	return story;
 }
 
-/** Records of 20 bytes fill their entries, and take 37 in a plain base. Format 4 is not available. */
+/**
+ * Records of 20 bytes fill their entries, and take 37 in a plain base. Format 4 is not available.
+ */
 static struct story *create_dense(struct qr_log_settings settings)
 {
 	struct story *story = create(settings);

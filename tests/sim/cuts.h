@@ -1,4 +1,6 @@
-/* Property 31 for restores: the cut makes whole transactions of any copies of the committed logs. */
+/*
+ * Property 31 for restores: the cut makes whole transactions of any copies of the committed logs.
+ */
 #ifndef QR_TEST_SIM_CUTS_H
 #define QR_TEST_SIM_CUTS_H
 

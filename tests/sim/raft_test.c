@@ -1,10 +1,10 @@
 /*
  * Random clusters of seven, of which one to five begin as voters and are changed all the time:
  * loss, duplicates, reordering, partitions, disks that wait, crashes that lose what was not
- * durable, disks that are lost, known or not, tails that tear or rot, both engines, commit quorums, failed stores, transfers, reads and
- * hints that a leader is gone, in proportions that each seed chooses for itself (swarm testing).
- * The harness judges every step; afterwards everything is mended, and the cluster must agree within
- * a bound.
+ * durable, disks that are lost, known or not, tails that tear or rot, both engines, commit quorums,
+ * failed stores, transfers, reads and hints that a leader is gone, in proportions that each seed
+ * chooses for itself (swarm testing). The harness judges every step; afterwards everything is
+ * mended, and the cluster must agree within a bound.
  *
  *     raft_test [FIRST [COUNT]]     seeds to run; a failure prints its seed
  */
@@ -161,7 +161,9 @@ static bool may_lose(struct run *run)
 	return losses < run->weather.losses_max;
 }
 
-/** Rot takes durable entries. A tear takes none, but leaves the same doubt, on any number of nodes. */
+/**
+ * Rot takes durable entries. A tear takes none, but leaves the same doubt, on any number of nodes.
+ */
 static void damage_tail(struct run *run, qr_node node)
 {
 	const struct cluster_node *self = &run->cluster->nodes[node];

@@ -470,9 +470,10 @@ static uint64_t longest_scan(struct story *story)
 	for (qr_node node = 1; node <= story->plan.node_count; node++) {
 		const struct dp_lookaheads *all = &story->world.nodes[node].core->lookaheads;
 
-		for (uint32_t s = 0; s < all->used; s++)
+		for (uint32_t s = 0; s < all->used; s++) {
 			blocks = blocks > all->slots[s].read_blocks ? blocks
 								    : all->slots[s].read_blocks;
+		}
 	}
 	return blocks;
 }

@@ -119,8 +119,8 @@ static uint32_t count_reserved(const struct dp_partition_state *state, const cha
 
 /**
  * Find a slot for a new cursor. One subject may create cursors in half of the slots. A claim keeps
- * its cursor's slot, or a free one, so the commit of its transaction always finds room. If users have
- * taken all slots, the base's cursor gets a spare one, which needs a newer log format.
+ * its cursor's slot, or a free one, so the commit of its transaction always finds room. If users
+ * have taken all slots, the base's cursor gets a spare one, which needs a newer log format.
  * Errors: QR_BUSY  a slot becomes free soon; QR_TOO_LARGE; those of `append`.
  */
 static enum qr_error make_room(struct dp_core *core, struct dp_group *group, const char *name,

@@ -1,8 +1,8 @@
 /*
  * Tells a reader whether a transaction's records were aborted. The partition's index of aborts
- * usually knows. Where the index may lack a range, the read scans ahead in the log for the mark, but
- * only as far as the index says. Committed entries never change, so the results stay true, and other
- * reads use them until their room is needed.
+ * usually knows. Where the index may lack a range, the read scans ahead in the log for the mark,
+ * but only as far as the index says. Committed entries never change, so the results stay true, and
+ * other reads use them until their room is needed.
  *
  * A scan has no bound before a snapshot of format 3, which has no index. A core runs one long scan
  * at a time, so that such scans cannot take all its cold readers.
@@ -13,7 +13,7 @@
 
 #define ENTRIES_PER_TURN 64
 #define AHEAD_BLOCKS 256u /* A scan reads at least this far, so that a cold reader seeks rarely. */
-#define LONG_BLOCKS (4 * AHEAD_BLOCKS)
+#define LONG_BLOCKS 1024u
 
 /** The finished scan that has the verdict at read->next, or NULL. */
 static struct dp_lookahead *find_result(struct dp_lookaheads *all, const struct dp_read *read)

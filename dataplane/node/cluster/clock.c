@@ -362,9 +362,10 @@ void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view)
 	};
 	if (clock->known && core->wall_ns != 0) {
 		ret_view->settled_ns = dp_clock_time(core);
-		if (core->now_ns - clock->stepped_ns < SETTLED_NS)
+		if (core->now_ns - clock->stepped_ns < SETTLED_NS) {
 			ret_view->settled_ns -=
 				qr_earlier(clock->leap_ns, ret_view->settled_ns - 1);
+		}
 		ret_view->offset_ns =
 			difference_ns(core->wall_ns - core->wall_at_ns, clock->middle_ns);
 	}

@@ -16,7 +16,8 @@
  * (dataplane/partition/trims.c). Retention then deletes the segments before the cutoff.
  *
  * Nothing deletes a record beyond the visible end, because no reader can have seen that record.
- * After a transaction has stalled readers, they get as long again to catch up, unless disks are full.
+ * After a transaction has stalled readers, they get as long again to catch up, unless disks are
+ * full.
  *
  * The leader delays a deletion for a follower that still needs the entries and makes progress.
  * Otherwise that follower would restart from a later snapshot again and again. The delay ends when

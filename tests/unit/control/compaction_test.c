@@ -1,4 +1,7 @@
-/* The table of keys and the pieces against models, the charges of retention, and the times at which a partition is due. */
+/*
+ * The table of keys and the pieces against models, the charges of retention, and the times at which
+ * a partition is due.
+ */
 #include "control/base/heap.h"
 #include "control/compaction/estimate.h"
 #include "control/compaction/keys.h"

@@ -38,7 +38,9 @@ uint64_t cut_rig_time(const struct cut_rig *rig, qr_group group);
 void cut_rig_add(struct cut_rig *rig, const struct store_entry *entry, struct qr_span payload);
 /** Begin a new `cut`. */
 void cut_rig_begin(struct cut_rig *rig);
-/** Feed a copy of a log, with a snapshot at the moment `from`, and entries up to the moment `to`. */
+/**
+ * Feed a copy of a log, with a snapshot at the moment `from`, and entries up to the moment `to`.
+ */
 struct dp_cut_log *cut_rig_feed(struct cut_rig *rig, qr_group group, uint32_t from, uint32_t to);
 /** Cut random copies. Returns the property that does not hold, or NULL. */
 const char *cut_rig_try(struct cut_rig *rig, struct qr_prng *prng);

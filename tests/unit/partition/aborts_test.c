@@ -1,4 +1,7 @@
-/* The index of aborted records against a list of all aborts, through evictions, trims and snapshots. */
+/*
+ * The index of aborted records against a list of all aborts, through evictions, trims and
+ * snapshots.
+ */
 #include "consensus/base/prng.h"
 #include "dataplane/partition/table.h"
 #include "tests/unit/partition/entries.h"
