@@ -8,8 +8,7 @@
  *
  * Of old content, only headers are recognizable. A sector that the device has acknowledged, and
  * then reset to zeros or to its old content, passes for unwritten. So an entry that a later header
- * names as committed is in doubt in any case. That costs no wait unless the entry is really
- * missing.
+ * names as committed is in doubt in any case.
  */
 #include "consensus/base/crc.h"
 #include "storage/engine/internal.h"
@@ -51,6 +50,17 @@ static bool is_torn(const struct store_log *log, const uint8_t *bytes,
 	return false;
 }
 
+/*
+ * A Paxos proposer copies entries of older terms, and acknowledges none of them. A doubt would keep
+ * it from standing again. What it had committed before it stood is in the settled prefix.
+ */
+static bool is_adopted(const struct store_log *log, const struct store_entry *entry)
+{
+	const struct store_slot *slot = &log->slots.current;
+
+	return slot->state.vote == slot->node && entry->term < slot->state.term;
+}
+
 void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block block)
 {
 	struct store_tail *tail = &log->recovery.tail;
@@ -61,7 +71,7 @@ void store_tail_examine(struct store_log *log, const uint8_t *bytes, qr_block bl
 		return;
 	is_header = decode_own(log, bytes, &entry) && entry.block == block &&
 		    entry.index > tail->index && entry.blocks <= store_stride_rest(log, block);
-	if (is_header && entry.commit > tail->commit)
+	if (is_header && entry.commit > tail->commit && !is_adopted(log, &entry))
 		tail->commit = entry.commit;
 	if (tail->is_torn)
 		return;
