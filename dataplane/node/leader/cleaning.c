@@ -67,6 +67,15 @@ qr_offset dp_cleaning_expired_end(const struct dp_core *core, const struct dp_gr
 	return aged_end(core, group, group->cleaning.expiring, settings->retention_age_ms);
 }
 
+qr_offset dp_cleaning_first_unread(const struct dp_group *group)
+{
+	if (group->stalls.hold.until_ns != 0)
+		return group->stalls.hold.offset;
+	if (group->stalls.since_ns != 0) /* the stall may have ended since the last tick */
+		return group->stalls.offset;
+	return group->partition->transactions.visible_end;
+}
+
 struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_group *group,
 				  const struct qr_cursor *cursor)
 {
@@ -76,7 +85,7 @@ struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_gr
 		.clock = dp_clock_guarded(core, group),
 		.idle_ns = now_ns > cursor->time_ns ? now_ns - cursor->time_ns
 						    : cursor->time_ns - now_ns,
-		.unread = dp_retain_first_unread(core, group),
+		.unread = dp_cleaning_first_unread(group),
 		.expired_end = dp_cleaning_expired_end(core, group),
 		.mature_end = aged_end(core, group, group->cleaning.maturing,
 				       group->config.settings.compact_after_ms),

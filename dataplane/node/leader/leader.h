@@ -54,8 +54,6 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 
 /** Append a trim entry if this replica leads and retention asks for one. Part of housekeeping. */
 void dp_retain_tick(struct dp_core *core, struct dp_group *group);
-/** The first record that retention must keep for stalled readers. */
-qr_offset dp_retain_first_unread(const struct dp_core *core, const struct dp_group *group);
 /**
  * Delete the records before an offset, for an operator. QR_OK: that is committed.
  * Errors: QR_BUSY  not yet: ask again; QR_DENIED  the log is the cluster's own; QR_OUT_OF_RANGE

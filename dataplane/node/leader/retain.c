@@ -61,15 +61,6 @@ static void watch_stalls(struct dp_stalls *stalls, const struct dp_partition_sta
 	}
 }
 
-qr_offset dp_retain_first_unread(const struct dp_core *core, const struct dp_group *group)
-{
-	if (group->stalls.hold.until_ns != 0 && !is_full(core, group))
-		return group->stalls.hold.offset;
-	if (group->stalls.since_ns != 0) /* the stall may have ended since the last tick */
-		return group->stalls.offset;
-	return group->partition->transactions.visible_end;
-}
-
 /** True if the log may still keep the entries before `start` for a follower. */
 static bool may_hold(const struct dp_core *core, const struct dp_group *group,
 		     const struct store_start *start)
@@ -117,7 +108,7 @@ static bool find_retained_start(struct dp_core *core, struct dp_group *group,
 		.keep_blocks = is_compacted ? 0 : settings->retention_bytes / QR_BLOCK_BYTES,
 		.before_offset = dp_cleaning_expired_end(core, group),
 		.before_ns = dp_clock_age_limit(core, group),
-		.start_limit = dp_retain_first_unread(core, group) + 1};
+		.start_limit = dp_cleaning_first_unread(group) + 1};
 
 	if (settings->compaction == QR_COMPACTION_ON || (is_compacted && !is_full(core, group)) ||
 	    !store_trim_wanted(group->log, &retention, ret_start) ||
@@ -152,6 +143,8 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	struct store_start start;
 
 	watch_stalls(&group->stalls, group->partition, core->now_ns);
+	if (dp_group_is_leader(group) && is_full(core, group))
+		group->stalls.hold = group->stalls.next = (struct dp_hold){0};
 	/* Wait until the trims of earlier leaders, and this leader's latest trim, are applied. */
 	if (!dp_group_is_leader(group) || !qr_replica_can_propose(group->replica) ||
 	    group->partition->applied < group->status->term_start ||
