@@ -4,21 +4,14 @@
 #include "control/cluster/health.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
-#include "control/cluster/rules.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define MINUTE_NS 60000000000u
-#define LONG_START_NS MINUTE_NS
-#define MEETING_NS 5000000000u	   /* nodes find each other within that after a start */
-#define CLOCK_OFFSET_NS 1000000000 /* clocks that are further apart deserve a word */
-#define SECOND_NS 1000000000ull
-#define DISK_SOON_S 86400    /* likewise a half-full disk that will be full within a day, */
-#define DISK_IMMINENT_S 3600 /* any disk that will be full within an hour, */
-#define DISK_FREE_SHARE 10   /* and a disk of which less than a tenth is free */
+#define LONG_START_NS 60000000000u
+#define MEETING_NS 5000000000u /* nodes find each other within that after a start */
 #define RECOVERY_PAGE QUORATE_DOCDIR "/operations/recovery.md"
 
 void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
@@ -919,136 +912,4 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	find_followers(cluster, ret_findings);
 	find_diverged(cluster, ret_findings);
 	find_compactions(cluster, ret_findings);
-}
-
-/* A log that is told of already, by an earlier partition? */
-static bool is_repeated(const struct ctl_cluster *cluster, uint32_t partition)
-{
-	return partition > 0 && strcmp(cluster->partitions[partition].name,
-				       cluster->partitions[partition - 1].name) == 0;
-}
-
-static void warn_of_clock(const struct ctl_member *member, struct ctl_findings *findings)
-{
-	int64_t offset_ns = member->health.clock_offset_ns;
-	qr_ns apart_ns = offset_ns < 0 ? 0 - (uint64_t)offset_ns : (uint64_t)offset_ns;
-
-	if (member->health.clock_offset_known && apart_ns >= CLOCK_OFFSET_NS) {
-		ctl_findings_add(findings,
-				 "CLOCK: the clock of node %u is %s %s the others; set it (chronyc "
-				 "makestep), and see that a time service runs there",
-				 member->endpoint.node,
-				 apart_ns < MINUTE_NS ? ctl_units_duration(apart_ns).text
-						      : ctl_units_span(apart_ns).text,
-				 offset_ns < 0 ? "behind" : "ahead of");
-	}
-	if (member->health.deletion_paused) {
-		ctl_findings_add(
-			findings,
-			"DELETION PAUSED: node %u deletes no records by age, because clocks "
-			"differ; set the clocks, and deletion resumes automatically",
-			member->endpoint.node);
-	}
-}
-
-static void warn_of_disk(const struct ctl_member *member, struct ctl_findings *findings)
-{
-	const struct wire_health *health = &member->health;
-	bool is_low = health->disk_free_bytes < health->disk_total_bytes / DISK_FREE_SHARE;
-	bool is_half_full = health->disk_free_bytes < health->disk_total_bytes / 2;
-	bool is_filling = health->disk_full_in_s != 0 &&
-			  health->disk_full_in_s < (is_half_full ? DISK_SOON_S : DISK_IMMINENT_S);
-
-	if (!is_low && !is_filling)
-		return;
-	ctl_findings_add(findings,
-			 "DISK %s: node %u has %s left of %s%s%s; free space there, or let logs "
-			 "keep less (quorate log alter)",
-			 is_low ? "NEARLY FULL" : "FILLING", member->endpoint.node,
-			 ctl_units_bytes((double)health->disk_free_bytes).text,
-			 ctl_units_bytes((double)health->disk_total_bytes).text,
-			 is_filling ? ", which at the recent rate lasts " : "",
-			 is_filling ? ctl_units_span(health->disk_full_in_s * SECOND_NS).text : "");
-}
-
-/* One warning for each node, however many of its partitions lag. */
-static void warn_of_retention(const struct ctl_cluster *cluster, qr_node node,
-			      struct ctl_findings *findings)
-{
-	uint32_t count = 0;
-	char *name = NULL;
-
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *leader = &cluster->replicas[i];
-		const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
-
-		if (follower != NULL && follower->lags_retention && count++ == 0)
-			name = ctl_health_group_name(cluster, leader->group.group);
-	}
-	if (count == 0)
-		return;
-	if (count > 1)
-		ctl_heap_add(&name, " (and %u more)", count - 1);
-	ctl_findings_add(
-		findings,
-		"RETENTION DELAYED: %s on node %u lags so far that the other replicas keep "
-		"up to twice as much for it; unless it is just being filled, look at its "
-		"disk and its network",
-		name, node);
-	free(name);
-}
-
-/* One warning for each log, however many of its partitions follow other rules. */
-static void warn_of_rules(const struct ctl_cluster *cluster, struct ctl_findings *findings)
-{
-	const char *told = "";
-
-	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		const struct wire_partition *partition = &cluster->partitions[i];
-		qr_nodes nodes = ctl_rules_dissenters(cluster, partition->group);
-		qr_nodes old = ctl_rules_old_nodes(cluster) & partition->replicas;
-
-		if (nodes == 0 || strcmp(told, partition->name) == 0)
-			continue;
-		told = partition->name;
-		ctl_findings_add(
-			findings,
-			"SETTING NOT IN FORCE: %s/%u does not use the engine or commit quorum "
-			"that is set on %s %s; %s%s",
-			told, partition->partition, some(nodes), ctl_units_nodes(nodes).text,
-			old != 0 ? "upgrade to release 0.3.0 or later on node "
-				 : "if that lasts, start all its members, and check that "
-				   "their configuration files agree",
-			old != 0 ? ctl_units_nodes(old).text : "");
-	}
-}
-
-void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
-{
-	*ret_findings = (struct ctl_findings){0};
-	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		if (cluster->partitions[i].durability == WIRE_DURABLE_MEMORY &&
-		    !is_repeated(cluster, i)) {
-			ctl_findings_add(ret_findings,
-					 "DURABILITY OFF: log '%s' is acknowledged from memory "
-					 "(durability = memory); a power failure loses records",
-					 cluster->partitions[i].name);
-		}
-	}
-	warn_of_rules(cluster, ret_findings);
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct ctl_member *member = &cluster->members[i];
-
-		if (member->cores[0].answered && !member->cores[0].status.direct_io) {
-			ctl_findings_add(ret_findings,
-					 "DIRECT I/O OFF: node %u writes through the page cache "
-					 "(direct_io = off); latency is not that of the device",
-					 member->endpoint.node);
-		}
-		if (member->has_health) {
-			warn_of_clock(member, ret_findings);
-			warn_of_disk(member, ret_findings);
-		}
-		warn_of_retention(cluster, member->endpoint.node, ret_findings);
-	}
 }

@@ -14,4 +14,5 @@ ctl_cluster_sources = files(
   'status_json.c',
   'target.c',
   'transactions.c',
+  'warnings.c',
 )

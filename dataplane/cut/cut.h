@@ -39,7 +39,7 @@ struct dp_cut_log {
 
 	/* The caller may set these after feeding the log. */
 	qr_index last;	    /* the starting cut, at first the last entry; then the result */
-	uint64_t copied_ns; /* the copy was made after this time */
+	uint64_t copied_ns; /* The log was copied after this time. */
 	bool is_complete;   /* the log never committed more than was fed */
 
 	/* Results: */
