@@ -108,7 +108,8 @@ static void warn_of_rules(const struct ctl_cluster *cluster, struct ctl_findings
 			findings,
 			"SETTING NOT IN FORCE: %s/%u does not use the engine or commit quorum "
 			"that is set on %s %s; %s%s",
-			told, partition->partition, qr_nodes_count(nodes) == 1 ? "node" : "nodes",
+			told, partition->partition,
+			qr_nodes_count(nodes) == 1 ? "node" : "the nodes",
 			ctl_units_nodes(nodes).text,
 			old != 0 ? "upgrade to release 0.3.0 or later on node "
 				 : "if that lasts, start all its members, and check that "
