@@ -28,7 +28,7 @@ if scdoc.found()
     )
   endforeach
   man_targets += custom_target('quorate_ini_5',
-    input: 'operations/configuration.md',
+    input: 'reference/configuration.md',
     output: 'quorate.ini.5',
     command: [find_program('../scripts/installed/ini_page.py'), '@INPUT@', docdir, meson.project_version()],
     capture: true,

@@ -1,6 +1,6 @@
 /*
  * A hint that the leader's process is gone: its followers elect another one without waiting for
- * the election timeout. Not in the paper; docs/raft-deviations.md.
+ * the election timeout. Not in the paper; docs/internals/raft-deviations.md.
  *
  * The hint is not proved, and anybody may forge it. It changes when a replica asks and whom it
  * ignores, never what a vote means, and no read rests on the lease (read.c): safety does not depend

@@ -3,7 +3,7 @@
  * header.
  *
  * References are to "In Search of an Understandable Consensus Algorithm (Extended Version)"
- * (Raft §n) and to Ongaro's thesis (thesis §n). Deviations: docs/raft-deviations.md.
+ * (Raft §n) and to Ongaro's thesis (thesis §n). Deviations: docs/internals/raft-deviations.md.
  */
 #ifndef QR_RAFT_RAFT_H
 #define QR_RAFT_RAFT_H

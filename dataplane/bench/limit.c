@@ -1,7 +1,7 @@
 /*
  * The rules that name a limit; the first that holds decides. Their order is that of cause and
  * effect: a disk at its rate or a thread without time makes writes late, and late writes fill the
- * windows. docs/operations/quorate-bench.md has the same table.
+ * windows. docs/benchmarks/measuring.md has the same table.
  */
 #include "dataplane/bench/limit.h"
 

@@ -1,6 +1,6 @@
 /*
  * The result of a benchmark: one object, shown as a table or as JSON. The names in the JSON are
- * part of the interface; docs/operations/quorate-bench.md describes them.
+ * part of the interface; docs/benchmarks/measuring.md describes them.
  */
 #ifndef DP_BENCH_REPORT_H
 #define DP_BENCH_REPORT_H

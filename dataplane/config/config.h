@@ -2,7 +2,7 @@
  * The configuration: one INI file, shared by quorated and the CLI. Flag over environment over file.
  * An unknown key or a bad value is an error that names the file, the line, the cause and the mend.
  *
- * Reference with every key, its unit and default: docs/operations/configuration.md.
+ * Reference with every key, its unit and default: docs/reference/configuration.md.
  */
 #ifndef DP_CONFIG_CONFIG_H
 #define DP_CONFIG_CONFIG_H

@@ -2,7 +2,7 @@
  * The table of keys and how a name is looked up in it. Constant: no state.
  *
  * Adding a key is one row here, one field in config.h and one row in
- * docs/operations/configuration.md (a test fails without it).
+ * docs/reference/configuration.md (a test fails without it).
  */
 #include "dataplane/config/keys.h"
 

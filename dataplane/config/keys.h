@@ -1,6 +1,6 @@
 /*
  * The one table of keys. The file, the environment, --set, the printed configuration and the
- * reference page all come from it; a test holds docs/operations/configuration.md against it.
+ * reference page all come from it; a test holds docs/reference/configuration.md against it.
  */
 #ifndef DP_CONFIG_KEYS_H
 #define DP_CONFIG_KEYS_H

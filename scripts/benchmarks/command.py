@@ -81,7 +81,7 @@ def load(subject: str) -> Any:
 
 def parser_of(subject: str, program: str) -> Parser:
   parser = Parser(program, description=load(subject).__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-                  epilog="The machine should be idle otherwise. docs/operations/bench.md has the figures.")
+                  epilog="The machine should be idle otherwise. docs/benchmarks/results.md has the figures.")
   parser.option("--build DIR", str, os.path.join(ROOT, "build"), "the build directory")
   parser.option("--dir DIR", os.path.abspath, None, "the parent of the temporary data (default QUORATE_SCRATCH or /var/tmp)")
   parser.option("--max-stolen PERCENT", at_least(0, float), rounds.StolenTime.limit_percent, "repeat or mark a round if the host steals more of its CPU time")

@@ -1,6 +1,6 @@
 """Measure Quorate's Kafka gateways and Apache Kafka in turns, with Kafka's own tools.
 
-docs/operations/peers.md has the method.
+docs/benchmarks/peers.md has the method.
 """
 import concurrent.futures
 import contextlib

@@ -1,7 +1,7 @@
 """Measure Quorate, libraft, Kafka, NATS, Redis and etcd in turns on one disk.
 
 Every run reads back what was acknowledged; a missing record
-ends the script. docs/operations/peers.md has the method.
+ends the script. docs/benchmarks/peers.md has the method.
 """
 import contextlib
 import json

@@ -1,4 +1,4 @@
-/* A hint that the leader is gone: not in the paper; docs/raft-deviations.md. */
+/* A hint that the leader is gone: not in the paper; docs/internals/raft-deviations.md. */
 #include "tests/paper/harness/cluster.h"
 
 #define BIT(node) ((qr_nodes)1 << (node))

@@ -83,7 +83,7 @@ def released():
 
 def listed():
   """--help and the manual list every subject, and each subject has its own help"""
-  said, manual = run("bench", "--help"), Path(tap.SOURCE, "docs/operations/bench.md").read_text("utf-8")
+  said, manual = run("bench", "--help"), Path(tap.SOURCE, "docs/benchmarks/results.md").read_text("utf-8")
   for subject in command.SUBJECTS:
     check(f"\n  {subject} " in said and f"\n| `{subject}` |" in manual, f"{subject} is not listed")
     check("--max-stolen" in command.parser_of(subject, "bench").format_help(), f"the help of {subject}")

@@ -157,7 +157,7 @@ def go_matches_the_headers():
   equal(run("gofmt", "-l", GO), "", "files that gofmt would change")
 
 
-def examples(language, page="docs/bindings.md"):
+def examples(language, page="docs/develop/bindings.md"):
   """The manual's programs, each with the output that follows it."""
   found = re.findall(rf"^```{language}\n(.*?)^```\n.*?^```text\n(.*?)^```", read(tap.SOURCE, page), re.M | re.S)
   equal(len(found), read(tap.SOURCE, page).count(f"```{language}\n") or None, "examples with an output")
@@ -194,7 +194,7 @@ def repository():
 
 def commands(word):
   """The manual's block of commands with this word."""
-  return next(block for block in read(tap.SOURCE, "docs/bindings.md").split("```")[1::2] if word in block)
+  return next(block for block in read(tap.SOURCE, "docs/develop/bindings.md").split("```")[1::2] if word in block)
 
 
 def pip_installs(nodes):
@@ -459,7 +459,7 @@ def go_connections(nodes):
 def transactions_manual(nodes):
   """the programs of the page on transactions print what it says"""
   database()
-  for source, output in examples("python", "docs/transactions.md"):
+  for source, output in examples("python", "docs/develop/transactions.md"):
     equal(run(DEBIAN_PYTHON, write("example.py", source), nodes.endpoints(), nodes.name), output, "the output")
 
 

@@ -187,7 +187,7 @@ def rivals(nodes):
 
 def the_manual(nodes):
   """the manual's Python program stores its batch once, and then reports the conflict"""
-  with open(f"{tap.SOURCE}/docs/conditions.md", encoding="utf-8") as page:
+  with open(f"{tap.SOURCE}/docs/develop/conditions.md", encoding="utf-8") as page:
     source, = re.findall(r"^```python\n(.*?)^```", page.read(), re.M | re.S)
   for wanted in ("", "the account has 2 events already\n"):
     done = subprocess.run(mortal([sys.executable, "-c", source, nodes.endpoints(), nodes.name]), capture_output=True, text=True, timeout=120, check=False)

@@ -435,7 +435,7 @@ def case_of(sequence):
 
 def listed():
   """Each listed difference has occurred, and has its row in the manual"""
-  manual = "".join(jvm.read(f"{tap.SOURCE}/docs/{page}.md") for page in ("kafka", "kafka-admin", "kafka-transactions"))
+  manual = "".join(jvm.read(f"{tap.SOURCE}/docs/kafka/{page}.md") for page in ("clients", "admin", "transactions"))
   tap.equal([row for row in DIFFERENCES if row not in SEEN], [], "the differences that did not occur")
   tap.equal([row[0] for row in DIFFERENCES if f"\n| {row[0]} |" not in manual], [], "the subjects that the manual lacks")
 

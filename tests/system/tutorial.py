@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/tutorial.md as written, in one shell. Its ports are fixed, so the test has a network namespace of its own."""
+"""Runs the commands of docs/start/tutorial.md as written, in one shell. Its ports are fixed, so the test has a network namespace of its own."""
 
 import contextlib
 import os
@@ -41,7 +41,7 @@ def the_tutorial():
   if not os.environ.get(lab.INSIDE):
     raise tap.Skip("needs root and a network namespace")
   lab.ip("link", "set", "lo", "up")
-  page = Path(tap.SOURCE, "docs/tutorial.md").read_text(encoding="utf-8")
+  page = Path(tap.SOURCE, "docs/start/tutorial.md").read_text(encoding="utf-8")
   blocks = re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", page, re.M | re.S)
   equal(sum(1 + bool(wanted) for _, wanted in blocks), page.count("```") // 2, "blocks that the test uses")
   said = run_script(f"echo '{NEXT_BLOCK}'\n".join(commands for commands, _ in blocks))

@@ -13,7 +13,7 @@
  * What differs is told, with the reason that the list gives (list.h); the last line is
  * "matched M of N outcomes, K files". N counts every outcome, M only those that agreed: what
  * differs as listed, is not supported or mismatches is in N alone. What an outcome is stands in
- * docs/etcd-replay.md.
+ * docs/internals/etcd-replay.md.
  *
  * Exit status: 0 when nothing mismatched (what is listed or not supported does not fail), 1 when
  * an outcome differs and the list does not say why, 2 when a path or the list cannot be read.

@@ -4,7 +4,7 @@
  * tests/paper/harness runs the groups, their disks and their judge; this module gives them the
  * world that etcd's interaction tests have: nothing leaves a node or reaches its disk before its
  * "Ready" is handled, nothing arrives before it is delivered, and each node has a clock of its own.
- * docs/etcd-replay.md says how etcd's terms, indexes, options and timers map to ours.
+ * docs/internals/etcd-replay.md says how etcd's terms, indexes, options and timers map to ours.
  */
 #ifndef QR_TESTS_REPLAY_WORLD_H
 #define QR_TESTS_REPLAY_WORLD_H

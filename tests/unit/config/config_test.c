@@ -686,7 +686,7 @@ static void every_key_is_documented(void **state)
 	size_t size;
 
 	(void)state;
-	(void)snprintf(path, sizeof(path), "%s/docs/operations/configuration.md",
+	(void)snprintf(path, sizeof(path), "%s/docs/reference/configuration.md",
 		       source != NULL ? source : ".");
 	file = fopen(path, "r");
 	assert_non_null(file);
