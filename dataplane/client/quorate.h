@@ -14,8 +14,8 @@
  * Calls return QUORATE_OK (0) or another enum quorate_error, and write outputs on QUORATE_OK only.
  * Times are in milliseconds, sizes in bytes. quorate_append allocates no memory.
  *
- * Offsets count the records of a partition from 0 and have no gaps. Retention deletes the oldest
- * records, so the first offset may be above 0.
+ * Offsets number the records of a partition from 0. Compaction and aborted transactions leave gaps,
+ * which readers skip. Retention deletes the oldest records, so the first offset may be above 0.
  *
  * Waiting: a call named _async starts an operation and returns at once; quorate_poll advances it.
  * A call named _wait that has a timeout_ms returns the result, or QUORATE_AGAIN if the operation is
