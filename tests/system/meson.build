@@ -135,6 +135,7 @@ cluster_tests = {
   'resizing': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'restart': {'timeout': 180},
   'retention': {'timeout': 300},
+  'links': {'timeout': 60},
   'runner': {'timeout': 60},
   'runner_choice': {'timeout': 60},
   'runner_repeats': {'timeout': 60},
