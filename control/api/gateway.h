@@ -1,5 +1,5 @@
 /*
- * The routes that only Kafka gateways use (control/kafka/security).
+ * The routes that only Kafka gateways use (control/kafka/server/security).
  */
 #ifndef CTL_API_GATEWAY_H
 #define CTL_API_GATEWAY_H

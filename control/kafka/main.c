@@ -8,7 +8,7 @@
 #include "control/base/units.h"
 #include "control/base/usage.h"
 #include "control/cluster/target.h"
-#include "control/kafka/gateway.h"
+#include "control/kafka/server/gateway.h"
 
 #include "dataplane/admin/notify.h"
 #include "dataplane/keys/keys.h"

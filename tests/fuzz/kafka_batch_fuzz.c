@@ -3,7 +3,7 @@
  * accepted read the same after they have become native records, and those a Kafka batch again.
  */
 #include "consensus/base/assert.h"
-#include "control/kafka/convert.h"
+#include "control/kafka/handlers/convert.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "consensus/base/assert.h"
 #include "control/base/heap.h"
 #include "control/gate/scram.h"
-#include "control/kafka/security/sasl_text.h"
+#include "control/kafka/server/security/sasl_text.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

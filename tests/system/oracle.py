@@ -20,7 +20,7 @@ from cluster import Daemons, mortal, wait_for
 from transactional import Response, varint
 
 INTEGERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q"}
-ERRORS = {int(code): name for name, code in re.findall(r"KAFKA_(\w+) = (-?\d+),", jvm.read(f"{tap.SOURCE}/control/kafka/messages.h"))}
+ERRORS = {int(code): name for name, code in re.findall(r"KAFKA_(\w+) = (-?\d+),", jvm.read(f"{tap.SOURCE}/control/kafka/protocol/messages.h"))}
 TRANSIENT = re.compile("LEADER_NOT_AVAILABLE|NOT_LEADER_OR_FOLLOWER|COORDINATOR_(LOAD|NOT)|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS")
 UNCOMPARED = {"ErrorMessage", "Port", "ClusterId", "TransactionStartTimeMs"}
 RANDOM = {"MemberId": "member", "Leader": "member", "TopicId": "topic"}  # fields whose values each side draws for itself

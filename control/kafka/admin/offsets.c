@@ -3,47 +3,47 @@
  * the topics for members of Quorate's own protocol, and deletes only where there are none. A crash
  * leaves some cursors deleted, and the same request deletes the others.
  */
-#include "control/kafka/group.h"
-#include "control/kafka/security/rights.h"
-#include "control/kafka/sweep.h"
+#include "control/kafka/groups/group.h"
+#include "control/kafka/server/fanout.h"
+#include "control/kafka/server/security/rights.h"
 
 #include "dataplane/client/records/kafka_batch.h"
 
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 
 struct deletion {
-	struct kafka_sweep sweep; /* an item's `out` is its error */
+	struct kafka_fanout fanout; /* an item's `out` is its error */
 	struct qr_span group;
-	bool is_deleting; /* otherwise the sweep counts members */
+	bool is_deleting; /* otherwise the fanout counts members */
 	bool has_found;	  /* a cursor */
 	int16_t busy;	  /* the error for a topic with members */
 	uint32_t done;	  /* groups */
 	int16_t *errors;  /* of OffsetDelete's topics */
 };
 
-static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *question)
+static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
-	const struct deletion *deletion = lane->sweep->request->state;
+	const struct deletion *deletion = query->fanout->request->state;
 	struct wire_heartbeat heartbeat = {0};
 
-	if (!kafka_request_may_wait(lane->sweep->request, TIMEOUT_NS)) {
-		*(int16_t *)lane->item->out = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (!kafka_request_may_wait(query->fanout->request, TIMEOUT_NS)) {
+		*(int16_t *)query->item->out = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 		return KAFKA_FINISHED;
 	}
 	if (deletion->is_deleting)
-		return kafka_sweep_ask_cursor(lane, question, deletion->group);
+		return kafka_fanout_ask_cursor(query, question, deletion->group);
 	memcpy(heartbeat.name, deletion->group.data, deletion->group.size_bytes);
-	return dp_client_ask_heartbeat(lane->sweep->request->gateway->client->machine, question,
+	return dp_client_ask_heartbeat(query->fanout->request->gateway->client->machine, question,
 				       &heartbeat) == QR_OK
 		       ? KAFKA_ASKED
 		       : KAFKA_LATER;
 }
 
 /* A deletion names the state that it replaces, which a first GET learns. */
-static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
+static bool take(struct kafka_query *query, const struct dp_answer *answer)
 {
-	struct deletion *deletion = lane->sweep->request->state;
-	int16_t *error = lane->item->out;
+	struct deletion *deletion = query->fanout->request->state;
+	int16_t *error = query->item->out;
 
 	if (answer->error != QR_OK) {
 		if (answer->error != QR_UNKNOWN_GROUP)
@@ -53,8 +53,8 @@ static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
 			*error = deletion->busy;
 	} else if (answer->cursor.cursor.name[0] != '\0') {
 		deletion->has_found = true;
-		lane->cursor.op = WIRE_CURSOR_DELETE;
-		lane->cursor.seen = answer->cursor.applied;
+		query->cursor.op = WIRE_CURSOR_DELETE;
+		query->cursor.seen = answer->cursor.applied;
 		return false;
 	}
 	return true;
@@ -62,11 +62,11 @@ static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
 
 static struct deletion *deletion_of(struct kafka_request *request, int16_t busy)
 {
-	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask, take};
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
 	struct deletion *deletion = kafka_request_state(request, sizeof(*deletion));
 
-	deletion->sweep.request = request;
-	deletion->sweep.plan = &plan;
+	deletion->fanout.request = request;
+	deletion->fanout.plan = &plan;
 	deletion->busy = busy;
 	return deletion;
 }
@@ -90,9 +90,9 @@ static int16_t check_group(struct kafka_request *request, struct qr_span name,
 
 /* ---- DeleteGroups: one group at a time ---- */
 
-static void sweep_group(struct deletion *deletion, struct kafka_deleted_group *result)
+static void add_group(struct deletion *deletion, struct kafka_deleted_group *result)
 {
-	struct kafka_request *request = deletion->sweep.request;
+	struct kafka_request *request = deletion->fanout.request;
 	const struct kafka_topics *topics = &request->gateway->topics;
 	struct kafka_group *group;
 
@@ -105,8 +105,8 @@ static void sweep_group(struct deletion *deletion, struct kafka_deleted_group *r
 		if (!kafka_may_quietly(request, SEAL_READ, topic->name))
 			continue;
 		for (uint32_t p = 0; p < (deletion->is_deleting ? topic->count : 1); p++) {
-			kafka_sweep_add(&deletion->sweep, &topic->partitions[p], NULL,
-					&result->error);
+			kafka_fanout_add(&deletion->fanout, &topic->partitions[p], NULL,
+					 &result->error);
 		}
 	}
 }
@@ -124,13 +124,13 @@ bool kafka_delete_groups(struct kafka_request *request, struct kafka_delete_grou
 		if (result->name.data == NULL) {
 			deletion->group = result->name = in->groups.at[deletion->done].value;
 			deletion->is_deleting = deletion->has_found = false;
-			sweep_group(deletion, result);
+			add_group(deletion, result);
 		}
-		if (!kafka_sweep_run(&deletion->sweep))
+		if (!kafka_fanout_run(&deletion->fanout))
 			return false;
 		if (result->error == KAFKA_OK && !deletion->is_deleting) {
 			deletion->is_deleting = true;
-			sweep_group(deletion, result);
+			add_group(deletion, result);
 			continue;
 		}
 		if (result->error == KAFKA_OK && !deletion->has_found)
@@ -174,7 +174,7 @@ static bool find_subscriptions(const struct kafka_group *group, bool *is_subscri
 
 static int16_t check_topics(struct deletion *deletion, const struct kafka_offset_delete_request *in)
 {
-	struct kafka_request *request = deletion->sweep.request;
+	struct kafka_request *request = deletion->fanout.request;
 	const struct kafka_topics *topics = &request->gateway->topics;
 	bool *is_subscribed = kafka_pool_take(&request->pool, topics->count, sizeof(bool));
 	struct kafka_group *group;
@@ -192,17 +192,17 @@ static int16_t check_topics(struct deletion *deletion, const struct kafka_offset
 		} else if (is_subscribed[topic - topics->all]) {
 			deletion->errors[t] = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
 		} else {
-			kafka_sweep_add(&deletion->sweep, topic->partitions, NULL,
-					&deletion->errors[t]);
+			kafka_fanout_add(&deletion->fanout, topic->partitions, NULL,
+					 &deletion->errors[t]);
 		}
 	}
 	return error;
 }
 
-static void sweep_topic(struct deletion *deletion, const struct kafka_named_partitions *wanted,
-			int16_t error, struct kafka_committed_topic *result)
+static void add_topic(struct deletion *deletion, const struct kafka_named_partitions *wanted,
+		      int16_t error, struct kafka_committed_topic *result)
 {
-	struct kafka_request *request = deletion->sweep.request;
+	struct kafka_request *request = deletion->fanout.request;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
 
@@ -218,7 +218,7 @@ static void sweep_topic(struct deletion *deletion, const struct kafka_named_part
 		if (error == KAFKA_OK && partition == NULL) {
 			deleted->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 		} else if (error == KAFKA_OK) {
-			kafka_sweep_add(&deletion->sweep, partition, NULL, &deleted->error);
+			kafka_fanout_add(&deletion->fanout, partition, NULL, &deleted->error);
 		}
 	}
 }
@@ -234,13 +234,13 @@ bool kafka_offset_delete(struct kafka_request *request, struct kafka_offset_dele
 			kafka_pool_take(&request->pool, in->topics.count, sizeof(int16_t));
 		out->error = check_topics(deletion, in);
 	}
-	if (!kafka_sweep_run(&deletion->sweep))
+	if (!kafka_fanout_run(&deletion->fanout))
 		return false;
 	if (deletion->is_deleting || out->error != KAFKA_OK)
 		return true;
 	deletion->is_deleting = true;
 	KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 	for (uint32_t t = 0; t < in->topics.count; t++)
-		sweep_topic(deletion, &in->topics.at[t], deletion->errors[t], &out->topics.at[t]);
-	return kafka_sweep_run(&deletion->sweep);
+		add_topic(deletion, &in->topics.at[t], deletion->errors[t], &out->topics.at[t]);
+	return kafka_fanout_run(&deletion->fanout);
 }

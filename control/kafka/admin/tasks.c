@@ -9,8 +9,8 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/base/plain.h"
-#include "control/kafka/security/daemon.h"
-#include "control/kafka/worker.h"
+#include "control/kafka/server/security/daemon.h"
+#include "control/kafka/server/worker.h"
 
 #include <stdlib.h>
 

@@ -6,7 +6,7 @@
 #ifndef CTL_KAFKA_ADMIN_TASKS_H
 #define CTL_KAFKA_ADMIN_TASKS_H
 
-#include "control/kafka/security/rights.h"
+#include "control/kafka/server/security/rights.h"
 
 #include <jansson.h>
 

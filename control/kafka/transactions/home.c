@@ -4,9 +4,9 @@
 #include "control/kafka/transactions/home.h"
 
 #include "control/base/complain.h"
-#include "control/kafka/security/daemon.h"
-#include "control/kafka/security/rights.h"
-#include "control/kafka/worker.h"
+#include "control/kafka/server/security/daemon.h"
+#include "control/kafka/server/security/rights.h"
+#include "control/kafka/server/worker.h"
 
 #include <nettle/sha2.h>
 

@@ -5,7 +5,7 @@
 #define CTL_KAFKA_TRANSACTIONS_HOME_H
 
 #include "consensus/wire/known.h"
-#include "control/kafka/request.h"
+#include "control/kafka/server/request.h"
 
 /** One request's search for that log. Zeroed memory begins it. */
 struct kafka_home_search {

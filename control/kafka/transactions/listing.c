@@ -4,17 +4,17 @@
  * lists the ids that FindCoordinator gives it.
  */
 #include "control/base/clock.h"
-#include "control/kafka/sweep.h"
+#include "control/kafka/server/fanout.h"
 #include "control/kafka/transactions/transaction.h"
 
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 #define LISTED_MAX 1024u /* as many transactions as the homes can have open */
 
-static enum kafka_step ask_home(struct kafka_lane *lane, const struct dp_question *question,
+static enum kafka_step ask_home(struct kafka_query *query, const struct dp_question *question,
 				struct wire_step step)
 {
 	step.subject = WIRE_RELAYED_SUBJECT;
-	return dp_client_ask_step(lane->sweep->request->gateway->client->machine, question,
+	return dp_client_ask_step(query->fanout->request->gateway->client->machine, question,
 				  &step) == QR_OK
 		       ? KAFKA_ASKED
 		       : KAFKA_LATER;
@@ -32,11 +32,11 @@ static struct qr_span state_of(const struct wire_step_reply *home)
 
 /* ---- describing ---- */
 
-static enum kafka_step ask_one(struct kafka_lane *lane, const struct dp_question *question)
+static enum kafka_step ask_one(struct kafka_query *query, const struct dp_question *question)
 {
-	const struct wire_transaction_id *id = lane->item->in;
+	const struct wire_transaction_id *id = query->item->in;
 
-	return ask_home(lane, question, (struct wire_step){.op = WIRE_STEP_LOOK, .id = *id});
+	return ask_home(query, question, (struct wire_step){.op = WIRE_STEP_LOOK, .id = *id});
 }
 
 static void describe_participants(struct kafka_request *request, struct qr_span participants,
@@ -64,9 +64,9 @@ static void describe_participants(struct kafka_request *request, struct qr_span 
 	}
 }
 
-static bool take_one(struct kafka_lane *lane, const struct dp_answer *answer)
+static bool take_one(struct kafka_query *query, const struct dp_answer *answer)
 {
-	struct kafka_described_transaction *result = lane->item->out;
+	struct kafka_described_transaction *result = query->item->out;
 	const struct wire_step_reply *home = &answer->step;
 	struct kafka_producer producer;
 
@@ -82,13 +82,13 @@ static bool take_one(struct kafka_lane *lane, const struct dp_answer *answer)
 	result->producer = producer.id;
 	result->epoch = producer.epoch;
 	if (home->participants.size_bytes != 0)
-		describe_participants(lane->sweep->request, home->participants, &result->topics);
+		describe_participants(query->fanout->request, home->participants, &result->topics);
 	return true;
 }
 
-static void add_description(struct kafka_sweep *sweep, struct kafka_described_transaction *result)
+static void add_description(struct kafka_fanout *fanout, struct kafka_described_transaction *result)
 {
-	struct kafka_request *request = sweep->request;
+	struct kafka_request *request = fanout->request;
 	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
 	struct wire_transaction_id *id;
 
@@ -98,35 +98,35 @@ static void add_description(struct kafka_sweep *sweep, struct kafka_described_tr
 	id = kafka_pool_take(&request->pool, 1, sizeof(*id));
 	*id = kafka_home_of(request, homes, result->name);
 	id->number = WIRE_ANY_NUMBER;
-	kafka_sweep_add(sweep, &(struct quorate_partition){.group = id->home}, id, result);
+	kafka_fanout_add(fanout, &(struct quorate_partition){.group = id->home}, id, result);
 }
 
 bool kafka_describe_transactions(struct kafka_request *request,
 				 struct kafka_describe_transactions_request *in,
 				 struct kafka_describe_transactions_response *out)
 {
-	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_one, take_one};
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_one, take_one};
 
 	if (request->state == NULL) {
-		struct kafka_sweep *sweep = kafka_sweep_create(request, &plan);
+		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
 
 		KAFKA_LIST_TAKE(&request->pool, &out->transactions, in->names.count);
 		for (uint32_t n = 0; n < in->names.count; n++) {
 			out->transactions.at[n].name = in->names.at[n].value;
-			add_description(sweep, &out->transactions.at[n]);
+			add_description(fanout, &out->transactions.at[n]);
 		}
 	}
-	return kafka_sweep_run(request->state);
+	return kafka_fanout_run(request->state);
 }
 
 /* ---- listing ---- */
 
-static enum kafka_step ask_next(struct kafka_lane *lane, const struct dp_question *question)
+static enum kafka_step ask_next(struct kafka_query *query, const struct dp_question *question)
 {
-	const uint64_t *latest = lane->item->out;
+	const uint64_t *latest = query->item->out;
 
 	return ask_home(
-		lane, question,
+		query, question,
 		(struct wire_step){.op = WIRE_STEP_LIST, .id = {question->group, 0, *latest + 1}});
 }
 
@@ -143,9 +143,9 @@ static bool is_wanted(const struct kafka_list_transactions_request *in,
 	return has_state && has_producer && (in->age_ms < 0 || age_ms > in->age_ms);
 }
 
-static bool take_next(struct kafka_lane *lane, const struct dp_answer *answer)
+static bool take_next(struct kafka_query *query, const struct dp_answer *answer)
 {
-	struct kafka_request *request = lane->sweep->request;
+	struct kafka_request *request = query->fanout->request;
 	const struct kafka_peers *peers = &request->gateway->peers;
 	struct kafka_list_transactions_response *out = request->out;
 	const struct wire_step_reply *home = &answer->step;
@@ -160,7 +160,7 @@ static bool take_next(struct kafka_lane *lane, const struct dp_answer *answer)
 	if (answer->error != QR_OK || home->number == 0 || homes == NULL ||
 	    out->transactions.count == LISTED_MAX)
 		return true;
-	*(uint64_t *)lane->item->out = home->number;
+	*(uint64_t *)query->item->out = home->number;
 	producer = kafka_memo_producer(home->memo);
 	listed.producer = producer.id;
 	listed.state = state_of(home);
@@ -179,18 +179,18 @@ bool kafka_list_transactions(struct kafka_request *request,
 			     struct kafka_list_transactions_request *in,
 			     struct kafka_list_transactions_response *out)
 {
-	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask_next, take_next};
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_next, take_next};
 	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
 
 	(void)in;
 	if (request->state == NULL) {
-		struct kafka_sweep *sweep = kafka_sweep_create(request, &plan);
+		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
 		uint64_t *latest = kafka_pool_take(&request->pool, KAFKA_HOMES, sizeof(*latest));
 
 		out->transactions.at =
 			kafka_pool_take(&request->pool, LISTED_MAX, sizeof(*out->transactions.at));
 		for (uint32_t h = 0; homes != NULL && h < KAFKA_HOMES; h++)
-			kafka_sweep_add(sweep, &homes->partitions[h], NULL, &latest[h]);
+			kafka_fanout_add(fanout, &homes->partitions[h], NULL, &latest[h]);
 	}
-	return kafka_sweep_run(request->state);
+	return kafka_fanout_run(request->state);
 }

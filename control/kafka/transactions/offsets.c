@@ -6,9 +6,9 @@
  * then, every later owner of its partitions sees the claims, and waits for their outcome.
  * While a group has two coordinators, a partition refuses the member that lags (positions.c).
  */
-#include "control/kafka/commits.h"
-#include "control/kafka/group.h"
-#include "control/kafka/sweep.h"
+#include "control/kafka/groups/commits.h"
+#include "control/kafka/groups/group.h"
+#include "control/kafka/server/fanout.h"
 #include "control/kafka/transactions/transaction.h"
 
 #define TIMEOUT_NS (20 * KAFKA_SECOND)
@@ -16,8 +16,8 @@
 
 struct commit {
 	struct kafka_transaction *transaction;
-	struct kafka_sweep *sweep;
-	uint8_t headers[KAFKA_LANES][WIRE_PART_HEADER_MAX];
+	struct kafka_fanout *fanout;
+	uint8_t headers[KAFKA_FANOUT_WIDTH][WIRE_PART_HEADER_MAX];
 };
 
 static int16_t check_member(struct kafka_request *request)
@@ -32,13 +32,13 @@ static int16_t check_member(struct kafka_request *request)
 	return kafka_group_admit(request->gateway, &caller, &group, &member);
 }
 
-static enum kafka_step ask(struct kafka_lane *lane, const struct dp_question *question)
+static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
-	const struct kafka_request *request = lane->sweep->request;
+	const struct kafka_request *request = query->fanout->request;
 	const struct kafka_commit_in_transaction_request *in = request->in;
-	const struct kafka_commit_partition *wanted = lane->item->in;
+	const struct kafka_commit_partition *wanted = query->item->in;
 	struct commit *commit = request->state;
-	uint8_t *bytes = commit->headers[lane - lane->sweep->lanes];
+	uint8_t *bytes = commit->headers[query - query->fanout->queries];
 	struct qr_writer writer = qr_writer_over(bytes, WIRE_PART_HEADER_MAX);
 	struct wire_part header = {
 		.id = commit->transaction->id,
@@ -73,12 +73,12 @@ static void expel(struct kafka_request *request)
 		kafka_group_remove(group, member);
 }
 
-static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
+static bool take(struct kafka_query *query, const struct dp_answer *answer)
 {
-	struct kafka_request *request = lane->sweep->request;
+	struct kafka_request *request = query->fanout->request;
 	const struct kafka_commit_in_transaction_request *in = request->in;
-	const struct kafka_commit_partition *wanted = lane->item->in;
-	struct kafka_committed_partition *result = lane->item->out;
+	const struct kafka_commit_partition *wanted = query->item->in;
+	struct kafka_committed_partition *result = query->item->out;
 
 	if (answer->error == QR_STALE) {
 		result->error = KAFKA_UNKNOWN_MEMBER_ID;
@@ -90,7 +90,7 @@ static bool take(struct kafka_lane *lane, const struct dp_answer *answer)
 	} else if (answer->step.state != WIRE_TRANSACTION_OPEN) {
 		result->error = KAFKA_INVALID_PRODUCER_EPOCH;
 	} else if (in->generation >= 0) {
-		kafka_position_committed(request->gateway, in->group, lane->item->group,
+		kafka_position_committed(request->gateway, in->group, query->item->group,
 					 (qr_offset)wanted->offset);
 	}
 	return true;
@@ -100,28 +100,28 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 				 struct kafka_commit_in_transaction_request *in,
 				 struct kafka_commit_in_transaction_response *out)
 {
-	static const struct kafka_sweep_plan plan = {TIMEOUT_NS, ask, take};
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
 	const struct kafka_producer producer = {in->name, in->producer, in->epoch, 0,
 						request->dialect.version >= BUMPING_VERSION};
 	struct commit *commit = kafka_request_state(request, sizeof(*commit));
 	int16_t error = KAFKA_OK;
 
-	if (commit->sweep == NULL) {
-		commit->sweep = kafka_sweep_create(request, &plan);
+	if (commit->fanout == NULL) {
+		commit->fanout = kafka_fanout_create(request, &plan);
 		commit->transaction = kafka_transaction_create(
 			request, &producer,
 			producer.is_bumping ? KAFKA_GOAL_BEGIN : KAFKA_GOAL_CONTINUE);
-		kafka_commits_add(commit->sweep, in->group, &in->topics, &out->topics);
-		for (const struct kafka_item *item = commit->sweep->waiting; item != NULL;
+		kafka_commits_add(commit->fanout, in->group, &in->topics, &out->topics);
+		for (const struct kafka_item *item = commit->fanout->waiting; item != NULL;
 		     item = item->next)
 			kafka_transaction_add(commit->transaction, item->group);
-		if (commit->sweep->waiting == NULL)
+		if (commit->fanout->waiting == NULL)
 			return true;
 		error = check_member(request);
 	}
 	if (error == KAFKA_OK) {
 		if (!kafka_transaction_run(commit->transaction) ||
-		    (commit->transaction->error == KAFKA_OK && !kafka_sweep_run(commit->sweep)))
+		    (commit->transaction->error == KAFKA_OK && !kafka_fanout_run(commit->fanout)))
 			return false;
 		error = commit->transaction->error;
 	}

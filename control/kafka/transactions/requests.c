@@ -1,7 +1,7 @@
 /*
  * Answers InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
  */
-#include "control/kafka/security/rights.h"
+#include "control/kafka/server/security/rights.h"
 #include "control/kafka/transactions/transaction.h"
 
 #include "dataplane/keys/keys.h"

@@ -17,8 +17,8 @@
 #include "control/kafka/transactions/transaction.h"
 
 #include "control/base/clock.h"
-#include "control/kafka/commits.h"
-#include "control/kafka/connection.h"
+#include "control/kafka/groups/commits.h"
+#include "control/kafka/server/connection.h"
 
 #include "dataplane/keys/keys.h"
 

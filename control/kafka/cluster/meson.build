@@ -1,0 +1,1 @@
+ctl_kafka_sources += files('peers.c', 'topics.c')

@@ -1,0 +1,116 @@
+/*
+ * Owns the index of topics, and builds it again after each round of the client's survey.
+ */
+#include "control/kafka/cluster/topics.h"
+
+#include "dataplane/client/records/kafka_batch.h"
+
+#include <stdlib.h>
+
+#define LOOKUP_NS 1000000000u
+
+static int compare_partitions(const void *one, const void *other)
+{
+	const struct quorate_partition *a = one;
+	const struct quorate_partition *b = other;
+	int order = strcmp(a->log, b->log);
+
+	return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+static void rebuild(struct kafka_topics *topics, const struct quorate_client *client)
+{
+	size_t count = client->partition_count;
+	struct quorate_partition *sorted;
+	struct kafka_topic *topic = NULL;
+
+	kafka_pool_fini(&topics->pool);
+	sorted = kafka_pool_take(&topics->pool, count, sizeof(*sorted));
+	topics->all = kafka_pool_take(&topics->pool, count, sizeof(*topics->all));
+	topics->count = 0;
+	topics->is_known |=
+		2 * (size_t)qr_nodes_count(client->survey.witnesses) > client->node_count;
+	topics->round = client->survey.ended;
+	if (count == 0)
+		return;
+	memcpy(sorted, client->partitions, count * sizeof(*sorted));
+	qsort(sorted, count, sizeof(*sorted), compare_partitions);
+	for (const struct quorate_partition *next = sorted; next < sorted + count; next++) {
+		if ((next->replicas & ~(qr_nodes)1) == 0)
+			continue;
+		if (next->partition == 0 && next->log[0] != '_') {
+			topic = &topics->all[topics->count++];
+			*topic = (struct kafka_topic){kafka_text(next->log), next, 0};
+		}
+		/* While a log grows, a node may know a later partition before an earlier one. */
+		if (topic != NULL && next == topic->partitions + topic->count &&
+		    next->partition == topic->count &&
+		    strcmp(next->log, topic->partitions->log) == 0)
+			topic->count++;
+	}
+}
+
+enum qr_error kafka_topics_follow(struct kafka_topics *topics, struct quorate_client *client,
+				  qr_ns now_ns)
+{
+	int error = QUORATE_AGAIN;
+
+	if (topics->round != client->survey.ended)
+		rebuild(topics, client);
+	if (now_ns >= topics->lookup_ns)
+		error = dp_lookup_all(client, &topics->lookup, DP_DEPTH_MAJORITY);
+	if (error != QUORATE_AGAIN) {
+		topics->lookup = (struct dp_lookup_state){0};
+		topics->lookup_ns = now_ns + LOOKUP_NS;
+	}
+	return error == QUORATE_DENIED ? QR_DENIED : QR_OK;
+}
+
+static int compare_names(const void *key, const void *element)
+{
+	const struct qr_span *a = key;
+	const struct qr_span *b = &((const struct kafka_topic *)element)->name;
+	int order = memcmp(a->data, b->data,
+			   a->size_bytes < b->size_bytes ? a->size_bytes : b->size_bytes);
+
+	return order != 0 ? order
+			  : (a->size_bytes > b->size_bytes) - (a->size_bytes < b->size_bytes);
+}
+
+const struct kafka_topic *kafka_topics_find(const struct kafka_topics *topics, struct qr_span name)
+{
+	if (name.size_bytes == 0 || topics->count == 0)
+		return NULL;
+	return bsearch(&name, topics->all, topics->count, sizeof(*topics->all), compare_names);
+}
+
+/* No group's number is used twice in a cluster. */
+struct kafka_uuid kafka_topic_id(const struct kafka_topics *topics, const struct kafka_topic *topic)
+{
+	struct kafka_uuid id;
+	struct qr_writer writer = qr_writer_over(id.bytes, sizeof(id.bytes));
+
+	dp_kafka_write(&writer, (int64_t)topics->cluster, 8);
+	dp_kafka_write(&writer, topic->partitions[0].group, 8);
+	return id;
+}
+
+const struct kafka_topic *kafka_topics_find_id(const struct kafka_topics *topics,
+					       const struct kafka_uuid *id)
+{
+	struct qr_reader reader = qr_reader_over(id->bytes, sizeof(id->bytes));
+	bool is_ours = (uint64_t)dp_kafka_read(&reader, 8) == topics->cluster;
+	int64_t group = dp_kafka_read(&reader, 8);
+
+	for (uint32_t t = 0; is_ours && t < topics->count; t++) {
+		if (topics->all[t].partitions[0].group == group)
+			return &topics->all[t];
+	}
+	return NULL;
+}
+
+const struct quorate_partition *kafka_topic_partition(const struct kafka_topic *topic,
+						      int32_t index)
+{
+	return topic != NULL && (uint32_t)index < topic->count ? &topic->partitions[index] : NULL;
+}

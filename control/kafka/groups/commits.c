@@ -1,0 +1,340 @@
+/*
+ * Answers OffsetCommit and OffsetFetch from the partitions' cursors, which Quorate's own consumer
+ * groups use too. A cursor's note is the metadata of its offset.
+ */
+#include "control/kafka/groups/commits.h"
+
+#include "control/base/clock.h"
+#include "control/kafka/groups/group.h"
+#include "control/kafka/server/fanout.h"
+#include "control/kafka/server/security/rights.h"
+
+#include <stdlib.h>
+
+#define TIMEOUT_NS (5 * KAFKA_SECOND) /* the member's heartbeats wait behind the request */
+#define RENEW_MS 86400000	      /* a full partition evicts cursors that are not rewritten */
+#define GROUP_LIST_VERSION 8	      /* of OffsetFetch */
+
+/* ---- committing ---- */
+
+static int16_t check_names(struct kafka_request *request, struct qr_span group,
+			   struct qr_span topic)
+{
+	if (!kafka_may(request, SEAL_GROUP, group))
+		return KAFKA_GROUP_AUTHORIZATION_FAILED;
+	if (!kafka_may(request, SEAL_READ, topic))
+		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+	return kafka_names_have(&request->gateway->names, group)
+		       ? KAFKA_OK
+		       : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+/** The error if a cursor cannot hold this; else KAFKA_OK. `partition` may be NULL. */
+static int16_t check_offset(const struct quorate_partition *partition,
+			    const struct kafka_commit_partition *commit)
+{
+	if (partition == NULL)
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	if (commit->metadata.size_bytes > QR_NOTE_MAX)
+		return KAFKA_OFFSET_METADATA_TOO_LARGE;
+	return commit->offset < 0 ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_OK;
+}
+
+struct qr_note kafka_note_of(struct qr_span bytes)
+{
+	struct qr_note note = {.size_bytes = (uint8_t)qr_earlier(bytes.size_bytes, QR_NOTE_MAX)};
+
+	if (note.size_bytes != 0)
+		memcpy(note.bytes, bytes.data, note.size_bytes);
+	return note;
+}
+
+static int16_t check_committer(struct kafka_gateway *gateway,
+			       const struct kafka_offset_commit_request *in)
+{
+	const struct kafka_caller caller = {in->group, in->member, in->instance, in->generation};
+	struct kafka_member *member;
+	struct kafka_group *group;
+	int16_t error = kafka_group_find(gateway, in->group, &group);
+
+	if (error != KAFKA_OK)
+		return error;
+	if (group == NULL ||
+	    group->member_count == 0) /* tools, and consumers that assign themselves */
+		return in->generation < 0 ? KAFKA_OK : KAFKA_UNKNOWN_MEMBER_ID;
+	error = kafka_group_admit(gateway, &caller, &group, &member);
+	if (error != KAFKA_OK)
+		return error;
+	return group->state == KAFKA_COMPLETING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_OK;
+}
+
+/* Each attempt checks the member again, so a slow commit does not overwrite its successor's. */
+static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_question *question)
+{
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_offset_commit_request *in = request->in;
+	const struct kafka_commit_partition *wanted = query->item->in;
+	struct kafka_committed_partition *result = query->item->out;
+
+	result->error = check_committer(request->gateway, in);
+	if (result->error == KAFKA_OK && !kafka_request_may_wait(request, TIMEOUT_NS))
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (result->error != KAFKA_OK)
+		return KAFKA_FINISHED;
+	if (in->generation >= 0) {
+		kafka_position_committed(request->gateway, in->group, question->group,
+					 (qr_offset)wanted->offset);
+	}
+	query->cursor.op = WIRE_CURSOR_SET;
+	query->cursor.offset = (qr_offset)wanted->offset;
+	query->cursor.note = kafka_note_of(wanted->metadata);
+	return kafka_fanout_ask_cursor(query, question, in->group);
+}
+
+int16_t kafka_commit_explain(enum qr_error error)
+{
+	switch ((int)error) {
+	case QR_OUT_OF_RANGE:
+		return KAFKA_OFFSET_OUT_OF_RANGE;
+	case QR_UNKNOWN_GROUP:
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	case QR_TOO_LARGE: /* the partition has no room for another group */
+		return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+	default: /* clients retry this one at the same coordinator */
+		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	}
+}
+
+/* A write names the state that it replaces, which the first attempt learns. */
+static bool take_commit(struct kafka_query *query, const struct dp_answer *answer)
+{
+	const struct qr_cursor *cursor = &answer->cursor.cursor;
+	struct kafka_committed_partition *result = query->item->out;
+	bool is_fresh;
+
+	if (answer->error != QR_OK) {
+		result->error = kafka_commit_explain(answer->error);
+		return true;
+	}
+	is_fresh = query->cursor.seen != 0 ||
+		   llabs((int64_t)(ctl_clock_wall_ms() - cursor->time_ns / KAFKA_MS)) <
+			   (int64_t)RENEW_MS;
+	query->cursor.seen = answer->cursor.applied;
+	return cursor->name[0] != '\0' && cursor->offset == query->cursor.offset &&
+	       memcmp(&cursor->note, &query->cursor.note, sizeof(cursor->note)) == 0 &&
+	       cursor->member == 0 && is_fresh;
+}
+
+static void add_commits(struct kafka_fanout *fanout, struct qr_span group,
+			const struct kafka_commit_topic *wanted,
+			struct kafka_committed_topic *result)
+{
+	struct kafka_request *request = fanout->request;
+	const struct kafka_topic *topic =
+		kafka_topics_find(&request->gateway->topics, wanted->name);
+	int16_t refusal = check_names(request, group, wanted->name);
+
+	result->name = wanted->name;
+	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
+	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		const struct kafka_commit_partition *commit = &wanted->partitions.at[p];
+		const struct quorate_partition *partition =
+			kafka_topic_partition(topic, commit->index);
+		struct kafka_committed_partition *committed = &result->partitions.at[p];
+
+		committed->index = commit->index;
+		committed->error = refusal;
+		if (refusal == KAFKA_OK)
+			committed->error = check_offset(partition, commit);
+		if (committed->error == KAFKA_OK)
+			kafka_fanout_add(fanout, partition, commit, committed);
+	}
+}
+
+void kafka_commits_add(struct kafka_fanout *fanout, struct qr_span group,
+		       const struct kafka_commit_topic_list *wanted,
+		       struct kafka_committed_topic_list *results)
+{
+	KAFKA_LIST_TAKE(&fanout->request->pool, results, wanted->count);
+	for (uint32_t t = 0; t < wanted->count; t++)
+		add_commits(fanout, group, &wanted->at[t], &results->at[t]);
+}
+
+bool kafka_offset_commit(struct kafka_request *request, struct kafka_offset_commit_request *in,
+			 struct kafka_offset_commit_response *out)
+{
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_commit, take_commit};
+
+	for (uint32_t t = 0; request->state == NULL && t < in->topics.count; t++) {
+		const struct kafka_commit_topic *topic = &in->topics.at[t];
+
+		for (uint32_t p = 0; p < topic->partitions.count; p++) {
+			if (kafka_request_awaits(request, topic->name,
+						 topic->partitions.at[p].index))
+				return false;
+		}
+	}
+	if (request->state == NULL) {
+		kafka_commits_add(kafka_fanout_create(request, &plan), in->group, &in->topics,
+				  &out->topics);
+	}
+	return kafka_fanout_run(request->state);
+}
+
+/* ---- fetching ---- */
+
+/* A deposed leader knows an old cursor, so a stable offset comes only from a confirmed one. */
+static enum kafka_step ask_offset(struct kafka_query *query, const struct dp_question *question)
+{
+	const struct kafka_request *request = query->fanout->request;
+	const struct kafka_offset_fetch_request *in = request->in;
+	const struct kafka_wanted_group *wanted = query->item->in;
+
+	if (in->require_stable != 0 && query->confirmed == 0)
+		return kafka_fanout_confirm(query, question);
+	query->cursor.op = WIRE_CURSOR_GET;
+	return kafka_fanout_ask_cursor(query, question, wanted->group);
+}
+
+static bool take_offset(struct kafka_query *query, const struct dp_answer *answer)
+{
+	struct kafka_request *request = query->fanout->request;
+	const struct kafka_offset_fetch_request *in = request->in;
+	const struct kafka_wanted_group *wanted = query->item->in;
+	const struct qr_cursor *cursor = &answer->cursor.cursor;
+	struct kafka_partition_offset *result = query->item->out;
+
+	if (answer->error != QR_OK) {
+		if (answer->error != QR_UNKNOWN_GROUP)
+			result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	} else if (in->require_stable != 0 && answer->from != query->confirmed) {
+		query->confirmed = 0;
+		return false;
+	} else if (in->require_stable != 0 && answer->cursor.is_claimed) {
+		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
+	} else {
+		if (in->require_stable != 0) {
+			kafka_position_fetched(request, wanted->group, query->item->group,
+					       cursor->name[0] != '\0' ? cursor->offset : 0);
+		}
+		result->offset = cursor->name[0] != '\0' ? (int64_t)cursor->offset : -1;
+		result->metadata =
+			kafka_pool_copy(&request->pool, (struct qr_span){cursor->note.bytes,
+									 cursor->note.size_bytes});
+	}
+	return true;
+}
+
+/** A null list of topics stands for all partitions that the subject may read. */
+static void want_all(struct kafka_request *request, struct kafka_wanted_topic_list *list)
+{
+	const struct kafka_topics *topics = &request->gateway->topics;
+
+	KAFKA_LIST_TAKE(&request->pool, list, topics->count);
+	list->count = 0;
+	for (uint32_t t = 0; t < topics->count; t++) {
+		struct kafka_wanted_topic *wanted = &list->at[list->count];
+
+		if (!kafka_may_list(request, SEAL_READ, topics->all[t].name))
+			continue;
+		list->count++;
+		wanted->name = kafka_pool_copy(&request->pool, topics->all[t].name);
+		KAFKA_LIST_TAKE(&request->pool, &wanted->partitions, topics->all[t].count);
+		for (uint32_t p = 0; p < wanted->partitions.count; p++)
+			wanted->partitions.at[p].value = (int32_t)p;
+	}
+}
+
+static void add_offsets(struct kafka_fanout *fanout, struct kafka_wanted_group *wanted,
+			struct kafka_group_offsets *result)
+{
+	struct kafka_request *request = fanout->request;
+	const struct kafka_topics *topics = &request->gateway->topics;
+
+	result->group = wanted->group;
+	if (!kafka_may(request, SEAL_GROUP, wanted->group)) {
+		result->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+	} else if (!qr_name_is_valid(wanted->group)) {
+		result->error = KAFKA_INVALID_GROUP_ID;
+	} else if (!topics->is_known) { /* "no offset" would make the consumer start over */
+		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	} else if (request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES) {
+		result->error = KAFKA_INVALID_REQUEST;
+	} else if (wanted->topics.is_null) {
+		want_all(request, &wanted->topics);
+	}
+	KAFKA_LIST_TAKE(&request->pool, &result->topics, wanted->topics.count);
+	for (uint32_t t = 0; t < wanted->topics.count; t++) {
+		const struct kafka_wanted_topic *named = &wanted->topics.at[t];
+		const struct kafka_topic *topic = kafka_topics_find(topics, named->name);
+		struct kafka_partition_offset_list *offsets = &result->topics.at[t].partitions;
+		int16_t error = result->error;
+
+		if (error == KAFKA_OK && !kafka_may(request, SEAL_READ, named->name))
+			error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+		result->topics.at[t].name = named->name;
+		KAFKA_LIST_TAKE(&request->pool, offsets, named->partitions.count);
+		for (uint32_t p = 0; p < offsets->count; p++) {
+			int32_t index = named->partitions.at[p].value;
+			const struct quorate_partition *partition =
+				kafka_topic_partition(topic, index);
+
+			offsets->at[p] = (struct kafka_partition_offset){
+				.index = index, .offset = -1, .error = error};
+			if (partition != NULL && error == KAFKA_OK)
+				kafka_fanout_add(fanout, partition, wanted, &offsets->at[p]);
+		}
+	}
+}
+
+/** A partition's failure becomes the group's. `wants_all` drops partitions without an offset. */
+static void finish_offsets(struct kafka_group_offsets *result, bool wants_all)
+{
+	uint32_t topic_count = 0;
+
+	for (uint32_t t = 0; t < result->topics.count; t++) {
+		struct kafka_partition_offset_list *offsets = &result->topics.at[t].partitions;
+		uint32_t count = 0;
+
+		for (uint32_t p = 0; p < offsets->count; p++) {
+			if (offsets->at[p].error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
+				result->error = offsets->at[p].error;
+			if (!wants_all || offsets->at[p].offset >= 0 ||
+			    offsets->at[p].error == KAFKA_UNSTABLE_OFFSET_COMMIT)
+				offsets->at[count++] = offsets->at[p];
+		}
+		offsets->count = count;
+		if (!wants_all || count != 0)
+			result->topics.at[topic_count++] = result->topics.at[t];
+	}
+	result->topics.count = topic_count;
+}
+
+bool kafka_offset_fetch(struct kafka_request *request, struct kafka_offset_fetch_request *in,
+			struct kafka_offset_fetch_response *out)
+{
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask_offset, take_offset};
+	bool has_list = request->dialect.version >= GROUP_LIST_VERSION;
+
+	if (request->state == NULL) {
+		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
+
+		if (!has_list) {
+			KAFKA_LIST_TAKE(&request->pool, &in->groups, 1);
+			in->groups.at[0] = (struct kafka_wanted_group){.group = in->group,
+								       .topics = in->topics};
+		}
+		KAFKA_LIST_TAKE(&request->pool, &out->groups, in->groups.count);
+		for (uint32_t g = 0; g < in->groups.count; g++)
+			add_offsets(fanout, &in->groups.at[g], &out->groups.at[g]);
+	}
+	if (!kafka_fanout_run(request->state))
+		return false;
+	for (uint32_t g = 0; g < in->groups.count; g++)
+		finish_offsets(&out->groups.at[g], in->groups.at[g].topics.is_null);
+	if (!has_list) {
+		out->topics = out->groups.at[0].topics;
+		out->error = out->groups.at[0].error;
+	}
+	return true;
+}

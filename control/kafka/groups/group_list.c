@@ -1,0 +1,194 @@
+/*
+ * Answers ListGroups and DescribeGroups. Tools ask every gateway, so each lists only the groups
+ * that it coordinates: those with members here, and those with a cursor in any partition.
+ */
+#include "control/kafka/groups/group.h"
+#include "control/kafka/server/fanout.h"
+#include "control/kafka/server/security/rights.h"
+
+#include <strings.h>
+
+#define TIMEOUT_NS (10 * KAFKA_SECOND)
+#define NAME_BYTES (QR_NAME_MAX + 1)
+#define NAMES_MAX 16384u
+
+static struct qr_span state_of(const struct kafka_group *group)
+{
+	static const char *const names[] = {
+		[KAFKA_PREPARING] = "PreparingRebalance",
+		[KAFKA_COMPLETING] = "CompletingRebalance",
+		[KAFKA_STABLE] = "Stable",
+	};
+
+	return kafka_text(group != NULL && group->member_count != 0 ? names[group->state]
+								    : "Empty");
+}
+
+static struct qr_span protocol_type_of(const struct kafka_group *group)
+{
+	return group != NULL && group->leader != NULL ? group->leader->protocol_type
+						      : kafka_text("consumer");
+}
+
+/* ---- describing ---- */
+
+static void describe_members(struct kafka_request *request, const struct kafka_group *group,
+			     struct kafka_described_group *out)
+{
+	const struct kafka_member *member;
+
+	if (group->state == KAFKA_STABLE)
+		out->protocol = kafka_group_protocol(group);
+	KAFKA_LIST_TAKE(&request->pool, &out->members, group->member_count);
+	out->members.count = 0;
+	TAILQ_FOREACH (member, &group->members, link) {
+		const struct qr_span *metadata = kafka_member_metadata(member, out->protocol);
+		struct kafka_described_member *described = &out->members.at[out->members.count];
+
+		if (member->is_pending)
+			continue;
+		out->members.count++;
+		described->member = kafka_text(member->id);
+		described->instance = member->instance;
+		described->client = member->client;
+		described->host = kafka_text(member->host);
+		if (metadata != NULL) {
+			described->metadata = *metadata;
+			described->assignment = (struct qr_span){member->assignment.data,
+								 member->assignment.size_bytes};
+		}
+	}
+}
+
+bool kafka_describe_groups(struct kafka_request *request, struct kafka_describe_groups_request *in,
+			   struct kafka_describe_groups_response *out)
+{
+	KAFKA_LIST_TAKE(&request->pool, &out->groups, in->groups.count);
+	for (uint32_t g = 0; g < in->groups.count; g++) {
+		struct kafka_described_group *described = &out->groups.at[g];
+		struct kafka_group *group;
+
+		described->group = in->groups.at[g].value;
+		described->error = kafka_group_find(request->gateway, described->group, &group);
+		if (!kafka_may(request, SEAL_GROUP, described->group))
+			described->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+		if (request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES)
+			described->error = KAFKA_INVALID_REQUEST;
+		if (described->error != KAFKA_OK)
+			continue;
+		described->state = state_of(group);
+		described->protocol_type = protocol_type_of(group);
+		if (group != NULL)
+			describe_members(request, group, described);
+	}
+	return true;
+}
+
+/* ---- listing ---- */
+
+/** Insert a name into the sorted list in the request's scratch buffer, unless it is there. */
+static void note_name(struct kafka_request *request, const char name[NAME_BYTES])
+{
+	struct kafka_list_groups_response *out = request->out;
+	struct kafka_buffer *names = &request->scratch;
+	size_t high = names->size_bytes / NAME_BYTES;
+	size_t low = 0;
+
+	if (!kafka_may_list(request, SEAL_GROUP, kafka_text(name)))
+		return;
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		int order = strcmp((const char *)names->data + middle * NAME_BYTES, name);
+
+		if (order == 0)
+			return;
+		if (order < 0) {
+			low = middle + 1;
+		} else {
+			high = middle;
+		}
+	}
+	if (names->size_bytes / NAME_BYTES == NAMES_MAX) {
+		out->error = KAFKA_GROUP_MAX_SIZE_REACHED;
+		return;
+	}
+	kafka_buffer_insert(names, low * NAME_BYTES, name, NAME_BYTES);
+}
+
+static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
+{
+	query->cursor.op = WIRE_CURSOR_LIST;
+	return kafka_fanout_ask_cursor(query, question, (struct qr_span){0});
+}
+
+static bool take(struct kafka_query *query, const struct dp_answer *answer)
+{
+	struct kafka_list_groups_response *out = query->fanout->request->out;
+
+	if (answer->error != QR_OK) {
+		if (answer->error != QR_UNKNOWN_GROUP)
+			out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		return true;
+	}
+	if (answer->cursor.cursor.name[0] != '\0')
+		note_name(query->fanout->request, answer->cursor.cursor.name);
+	query->cursor.slot = answer->cursor.next_slot;
+	return query->cursor.slot == 0;
+}
+
+static bool is_wanted(const struct kafka_text_list *states, struct qr_span state)
+{
+	for (uint32_t s = 0; s < states->count; s++) {
+		struct qr_span wanted = states->at[s].value;
+
+		if (wanted.size_bytes == state.size_bytes &&
+		    strncasecmp((const char *)wanted.data, (const char *)state.data,
+				state.size_bytes) == 0)
+			return true;
+	}
+	return states->count == 0;
+}
+
+static void list(struct kafka_request *request, const struct kafka_list_groups_request *in,
+		 struct kafka_list_groups_response *out)
+{
+	const struct kafka_buffer *names = &request->scratch;
+	struct kafka_group *group;
+
+	LIST_FOREACH (group, &request->gateway->groups, link)
+		note_name(request, group->name);
+	KAFKA_LIST_TAKE(&request->pool, &out->groups, names->size_bytes / NAME_BYTES);
+	out->groups.count = 0;
+	for (size_t at = 0; at < names->size_bytes; at += NAME_BYTES) {
+		struct qr_span name = kafka_text((const char *)names->data + at);
+
+		if (kafka_group_find(request->gateway, name, &group) == KAFKA_OK &&
+		    is_wanted(&in->states, state_of(group))) {
+			out->groups.at[out->groups.count++] = (struct kafka_listed_group){
+				.group = name,
+				.protocol_type = protocol_type_of(group),
+				.state = state_of(group),
+			};
+		}
+	}
+}
+
+bool kafka_list_groups(struct kafka_request *request, struct kafka_list_groups_request *in,
+		       struct kafka_list_groups_response *out)
+{
+	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
+	const struct kafka_topics *topics = &request->gateway->topics;
+
+	if (request->state == NULL) {
+		struct kafka_fanout *fanout = kafka_fanout_create(request, &plan);
+
+		for (uint32_t t = 0; t < topics->count; t++) {
+			for (uint32_t p = 0; p < topics->all[t].count; p++)
+				kafka_fanout_add(fanout, &topics->all[t].partitions[p], NULL, NULL);
+		}
+	}
+	if (!kafka_fanout_run(request->state))
+		return false;
+	list(request, in, out);
+	return true;
+}

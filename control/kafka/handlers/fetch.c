@@ -1,0 +1,247 @@
+/*
+ * Answers Fetch from the connection's readers. Clients get only committed and decided records,
+ * whatever isolation they ask for, so a response never lists aborted transactions. The gateway
+ * declines fetch sessions, and clients then name all their partitions in every request.
+ */
+#include "control/kafka/handlers/convert.h"
+#include "control/kafka/server/prefetch.h"
+#include "control/kafka/server/security/rights.h"
+
+/* At most, unless the first batch is larger. From 8 MiB on, jemalloc reuses no pages. */
+#define RESPONSE_BYTES (4u << 20)
+#define WAIT_MAX_MS 30000
+#define UNREAD_NS KAFKA_SECOND /* even max_wait_ms = 0 waits so long for records that exist */
+#define ID_VERSION 13
+#define MARKER_VERSION 5 /* python3-kafka 2.0 asks in version 4, and takes a marker for a record */
+
+/** What a fetch could return now. */
+struct available {
+	uint64_t size_bytes;
+	bool is_urgent;	 /* an error or a full inlet: waiting would add nothing */
+	bool has_unread; /* records may exist that the reader has yet to get */
+};
+
+/* Java's consumer fails on codes that Kafka never returns here, so most become a retriable one. */
+static int16_t explain(int error)
+{
+	switch (error) {
+	case QUORATE_OK:
+		return KAFKA_OK;
+	case QUORATE_OUT_OF_RANGE:
+		return KAFKA_OFFSET_OUT_OF_RANGE;
+	case QUORATE_CORRUPT:
+	case QUORATE_TOO_LARGE:
+		return KAFKA_CORRUPT_MESSAGE;
+	case QUORATE_NOT_FOUND:
+	case QUORATE_UNKNOWN_GROUP:
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	default:
+		return KAFKA_NOT_LEADER_OR_FOLLOWER;
+	}
+}
+
+/** True if the records that were read end in a gap, and a marker can move the client past it. */
+static bool needs_marker(const struct kafka_request *request, const struct dp_inlet *inlet)
+{
+	const struct kafka_fetch_request *in = request->in;
+
+	return inlet->first == NULL && inlet->fetched > inlet->next &&
+	       (request->dialect.version >= MARKER_VERSION || in->isolation_level != 0);
+}
+
+static void add_inlet(const struct kafka_request *request, const struct dp_inlet *inlet,
+		      struct available *available)
+{
+	if (inlet == NULL) {
+		available->has_unread = true;
+		return;
+	}
+	available->size_bytes += inlet->queued_bytes;
+	available->has_unread |= inlet->fetched < inlet->end;
+	available->is_urgent |= inlet->error != QUORATE_OK ||
+				inlet->queued_bytes >= inlet->consumer->share_bytes ||
+				needs_marker(request, inlet);
+}
+
+/** Find the reader of a topic. Returns an error for all its partitions, or KAFKA_OK. */
+static int16_t find_reader(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
+			   const struct kafka_topic **ret_topic, struct kafka_reader **ret_reader)
+{
+	const struct kafka_topics *topics = &request->gateway->topics;
+	bool has_id = request->dialect.version >= ID_VERSION;
+	int error;
+
+	*ret_topic = has_id ? kafka_topics_find_id(topics, &wanted->id)
+			    : kafka_topics_find(topics, wanted->name);
+	if (*ret_topic == NULL && has_id)
+		return KAFKA_UNKNOWN_TOPIC_ID;
+	if (!kafka_may(request, SEAL_READ, has_id ? (*ret_topic)->name : wanted->name))
+		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+	if (*ret_topic == NULL)
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	*ret_reader = kafka_reader_of(request->connection, *ret_topic);
+	if (*ret_reader == NULL)
+		return explain(QUORATE_NO_MEMORY);
+	error = (*ret_reader)->consumer->handle.error;
+	if (error != QUORATE_OK)
+		kafka_reader_close(*ret_reader);
+	return explain(error);
+}
+
+/** Place the inlets of one topic. `inlets` gets NULL for those that have nothing to say yet. */
+static void survey(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
+		   struct kafka_fetched_topic *result, struct dp_inlet **inlets,
+		   struct available *available)
+{
+	const struct kafka_topic *topic = NULL;
+	struct kafka_reader *reader = NULL;
+	int16_t error = find_reader(request, wanted, &topic, &reader);
+
+	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		const struct kafka_fetch_partition *partition = &wanted->partitions.at[p];
+		int16_t *own_error = &result->partitions.at[p].error;
+
+		*own_error = error;
+		if (error == KAFKA_OK && kafka_topic_partition(topic, partition->index) == NULL)
+			*own_error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+		inlets[p] = *own_error == KAFKA_OK
+				    ? kafka_reader_seek(reader, (uint32_t)partition->index,
+							(qr_offset)partition->offset)
+				    : NULL;
+		available->is_urgent |= *own_error != KAFKA_OK;
+		add_inlet(request, inlets[p], available);
+	}
+	if (error == KAFKA_OK)
+		kafka_reader_prune(reader);
+}
+
+/** Append an inlet's batches, up to `limit` in the buffer. The first of a response always fits. */
+static void drain(struct dp_inlet *inlet, struct kafka_buffer *buffer, size_t limit)
+{
+	size_t start = buffer->size_bytes;
+
+	while (inlet->first != NULL) {
+		const struct dp_block *block = inlet->first;
+		size_t before = buffer->size_bytes;
+
+		/* A base may end inside a batch, whose earlier records the client must skip. */
+		if (before != 0 && block->kind == WIRE_CHUNK_OPAQUE &&
+		    (before + block->size_bytes > limit ||
+		     (before != start && block->offset < inlet->next)))
+			return;
+		kafka_convert(buffer, &(struct dp_read_batch){block->offset,
+							      block->count,
+							      block->kind,
+							      {block->bytes, block->size_bytes},
+							      block->time_ns});
+		if (before != 0 && buffer->size_bytes > limit) {
+			buffer->size_bytes = before;
+			return;
+		}
+		inlet->next = block->offset + block->count;
+		dp_inlet_drop_block(inlet);
+	}
+}
+
+static size_t at_most(int32_t wanted, size_t limit)
+{
+	return wanted <= 0 ? 0 : qr_earlier((size_t)wanted, limit);
+}
+
+static void answer(struct kafka_request *request, const struct kafka_fetch_partition *wanted,
+		   struct dp_inlet *inlet, struct kafka_fetched_partition *result)
+{
+	const struct kafka_fetch_request *in = request->in;
+	struct kafka_buffer *buffer = &request->scratch;
+	size_t start = buffer->size_bytes;
+
+	result->index = wanted->index;
+	result->high_watermark = result->last_stable_offset = result->log_start_offset = -1;
+	/* A request that names a partition twice may have moved the inlet since. */
+	if (inlet == NULL || inlet->next != (qr_offset)wanted->offset)
+		return;
+	if (inlet->first == NULL && inlet->error != QUORATE_OK) {
+		result->error = explain(inlet->error);
+		kafka_reader_stop(inlet);
+		return;
+	}
+	if (needs_marker(request, inlet)) {
+		kafka_convert_gap(buffer, inlet->fetched - 1);
+		inlet->next = inlet->fetched;
+	}
+	drain(inlet, buffer,
+	      qr_earlier(start + at_most(wanted->max_bytes, RESPONSE_BYTES),
+			 at_most(in->max_bytes, RESPONSE_BYTES)));
+	result->records.size_bytes = buffer->size_bytes - start;
+	result->high_watermark = result->last_stable_offset = (int64_t)inlet->end;
+	result->log_start_offset = (int64_t)inlet->start;
+}
+
+static void answer_all(struct kafka_request *request, const struct kafka_fetch_request *in,
+		       struct kafka_fetch_response *out, const struct available *available)
+{
+	struct dp_inlet **inlets = request->state;
+	const uint8_t *records;
+
+	(void)kafka_buffer_reserve(&request->scratch,
+				   qr_earlier(available->size_bytes, RESPONSE_BYTES));
+	for (uint32_t t = 0; t < in->topics.count; t++) {
+		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
+			answer(request, &in->topics.at[t].partitions.at[p], *inlets++,
+			       &out->topics.at[t].partitions.at[p]);
+		}
+	}
+	records = request->scratch.data; /* the buffer no longer moves */
+	for (uint32_t t = 0; t < out->topics.count; t++) {
+		for (uint32_t p = 0; p < out->topics.at[t].partitions.count; p++) {
+			out->topics.at[t].partitions.at[p].records.data = records;
+			records += out->topics.at[t].partitions.at[p].records.size_bytes;
+		}
+	}
+}
+
+static void begin(struct kafka_request *request, const struct kafka_fetch_request *in,
+		  struct kafka_fetch_response *out)
+{
+	size_t count = 0;
+
+	KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
+	for (uint32_t t = 0; t < in->topics.count; t++) {
+		struct kafka_fetched_topic *result = &out->topics.at[t];
+
+		result->name = in->topics.at[t].name;
+		result->id = in->topics.at[t].id;
+		KAFKA_LIST_TAKE(&request->pool, &result->partitions,
+				in->topics.at[t].partitions.count);
+		count += result->partitions.count;
+	}
+	(void)kafka_request_state(request, count * sizeof(void *)); /* an inlet for each */
+}
+
+bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
+		 struct kafka_fetch_response *out)
+{
+	qr_ns wait_ns = at_most(in->max_wait_ms, WAIT_MAX_MS) * KAFKA_MS;
+	struct available available = {0};
+	struct dp_inlet **inlets;
+
+	if (in->session != 0 && in->session_epoch > 0) {
+		out->error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
+		return true;
+	}
+	if (request->state == NULL)
+		begin(request, in, out);
+	inlets = request->state;
+	for (uint32_t t = 0; t < in->topics.count; t++) {
+		survey(request, &in->topics.at[t], &out->topics.at[t], inlets, &available);
+		inlets += in->topics.at[t].partitions.count;
+	}
+	if (!available.is_urgent &&
+	    ((available.size_bytes < at_most(in->min_bytes, RESPONSE_BYTES) &&
+	      kafka_request_may_wait(request, wait_ns)) ||
+	     (available.size_bytes == 0 && available.has_unread &&
+	      kafka_request_may_wait(request, UNREAD_NS))))
+		return false;
+	answer_all(request, in, out, &available);
+	return true;
+}

@@ -1,0 +1,8 @@
+ctl_kafka_sources += files(
+  'convert.c',
+  'fetch.c',
+  'list_offsets.c',
+  'metadata.c',
+  'produce.c',
+  'producers.c',
+)

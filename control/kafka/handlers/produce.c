@@ -1,0 +1,269 @@
+/*
+ * Answers Produce. Every batch is checked record by record, so that a partition
+ * holds nothing that its readers cannot decode. Whatever `acks` says, a response means that the
+ * batch is durable on a quorum.
+ *
+ * A transactional request first asks its transaction's home, which lists the partitions and gives
+ * the transaction's number.
+ */
+#include "control/base/clock.h"
+#include "control/kafka/handlers/producers.h"
+#include "control/kafka/server/security/rights.h"
+#include "control/kafka/transactions/transaction.h"
+
+#define FUTURE_MAX_MS 3600000 /* as Kafka's message.timestamp.after.max.ms */
+#define ZSTD_VERSION 7	      /* of Produce */
+#define BUMPING_VERSION 12
+
+struct progress {
+	uint32_t topic; /* the next batch */
+	uint32_t partition;
+	bool is_checked; /* that batch waits in `append` for its relay */
+	bool has_worked; /* in this call of the handler */
+	struct kafka_append append;
+	struct kafka_transaction *transaction; /* NULL: the request has none */
+};
+
+static bool refuse(struct kafka_append *append, enum kafka_error error, const char *message)
+{
+	append->result->error = (int16_t)error;
+	append->result->error_message = kafka_text(message);
+	return false;
+}
+
+static bool check_header(const struct kafka_request *request, struct kafka_append *append)
+{
+	const struct dp_kafka_batch *batch = &append->batch;
+	enum qr_error error = append->bytes.size_bytes != 0
+				      ? dp_kafka_batch_open(append->bytes, &append->batch)
+				      : QR_MALFORMED;
+
+	if (append->bytes.size_bytes > request->gateway->config->record_max_bytes)
+		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch exceeds record_max");
+	if (error == QR_CHECKSUM)
+		return refuse(append, KAFKA_CORRUPT_MESSAGE, "the batch is cut off or damaged");
+	if (error != QR_OK || batch->base_offset != 0 ||
+	    (batch->attributes & DP_KAFKA_CONTROL) != 0 ||
+	    (batch->producer >= 0 && (batch->sequence < 0 || batch->epoch < 0)))
+		return refuse(append, KAFKA_INVALID_RECORD, "expected one valid batch of magic 2");
+	if ((batch->attributes & DP_KAFKA_APPEND_TIME) != 0)
+		return refuse(append, KAFKA_INVALID_TIMESTAMP, "timestamps must be the producer's");
+	if ((batch->attributes & DP_KAFKA_COMPRESSION) == DP_KAFKA_ZSTD &&
+	    request->dialect.version < ZSTD_VERSION)
+		return refuse(append, KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "zstd needs Produce 7");
+	return true;
+}
+
+static bool check_records(struct kafka_gateway *gateway, struct kafka_append *append)
+{
+	struct dp_kafka_records records;
+	struct wire_record record;
+	bool is_compressed = (append->batch.attributes & DP_KAFKA_COMPRESSION) != 0;
+	int64_t max_ms = -1;
+	uint32_t size_bytes;
+	enum qr_error error = dp_kafka_records_open(&records, &append->batch, &gateway->scratch);
+
+	while (error == QR_OK && (error = dp_kafka_records_next(&records, &record)) == QR_OK) {
+		if (record.has_timestamp && record.timestamp_ns / DP_KAFKA_NS_PER_MS > max_ms)
+			max_ms = record.timestamp_ns / DP_KAFKA_NS_PER_MS;
+		if (is_compressed && (wire_record_measure(&record, &size_bytes) != QR_OK ||
+				      size_bytes > gateway->config->record_max_bytes)) {
+			return refuse(append, KAFKA_MESSAGE_TOO_LARGE,
+				      "a record expands beyond record_max");
+		}
+	}
+	if (error == QR_TOO_LARGE)
+		return refuse(append, KAFKA_MESSAGE_TOO_LARGE, "the batch expands to over 16 MiB");
+	if (error == QR_UNSUPPORTED) {
+		return refuse(append, KAFKA_UNSUPPORTED_COMPRESSION_TYPE,
+			      "the gateway has no library for this compression");
+	}
+	if (error != QR_AGAIN) {
+		return refuse(append, KAFKA_INVALID_RECORD,
+			      "a record is malformed, or has a key of over 65535 bytes, over 256 "
+			      "headers, or a header's name of over 255 bytes");
+	}
+	if (max_ms > (int64_t)ctl_clock_wall_ms() + FUTURE_MAX_MS)
+		return refuse(append, KAFKA_INVALID_TIMESTAMP, "a timestamp is over an hour ahead");
+	/* Some clients leave this field unset. The bytes are the request's own copy. */
+	append->batch.max_ms = max_ms;
+	dp_kafka_batch_seal((uint8_t *)append->bytes.data, &append->batch);
+	return true;
+}
+
+/** Make a transactional batch a part of the request's transaction. */
+static bool check_transaction(const struct kafka_transaction *transaction,
+			      struct kafka_append *append)
+{
+	struct dp_kafka_batch *batch = &append->batch;
+	uint32_t w = 0;
+
+	append->transaction = (struct wire_transaction_id){0};
+	if ((batch->attributes & DP_KAFKA_TRANSACTIONAL) == 0) {
+		return transaction == NULL ||
+		       refuse(append, KAFKA_INVALID_RECORD, "expected a transactional batch");
+	}
+	if (transaction == NULL) {
+		return refuse(append, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+			      "the request has no transactional id");
+	}
+	if (batch->producer != transaction->producer.id ||
+	    batch->epoch != transaction->producer.epoch) {
+		return refuse(append, KAFKA_INVALID_RECORD,
+			      "the request has batches of several producers");
+	}
+	if (transaction->error == KAFKA_PRODUCER_FENCED) {
+		return refuse(append, KAFKA_INVALID_PRODUCER_EPOCH,
+			      "the transaction has timed out, or a newer producer has its id");
+	}
+	if (transaction->error == KAFKA_POLICY_VIOLATION) {
+		return refuse(append, KAFKA_POLICY_VIOLATION,
+			      "a transaction can have 255 partitions, and not its own home "
+			      "in " KAFKA_HOMES_LOG);
+	}
+	if (transaction->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
+		return refuse(append, KAFKA_REQUEST_TIMED_OUT,
+			      "the transaction's home does not answer");
+	}
+	if (transaction->error != KAFKA_OK)
+		return refuse(append, transaction->error, "the producer has no open transaction");
+	while (w < transaction->wanted_count && transaction->wanted[w] != append->partition.group)
+		w++;
+	if (w == transaction->wanted_count) { /* the home does not list it */
+		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+			      "the partition has just appeared");
+	}
+	append->transaction = transaction->id;
+	/* Sessions follow from this number, and two transactional ids may share a producer id. */
+	batch->producer =
+		(int64_t)(((uint64_t)batch->producer ^ transaction->id.transactor) & INT64_MAX);
+	return true;
+}
+
+/** Returns false if the batch has its error already. */
+static bool check(struct kafka_request *request, const struct kafka_produce_topic *topic,
+		  const struct kafka_produce_partition *wanted, struct kafka_append *append)
+{
+	const struct kafka_produce_request *in = request->in;
+	const struct progress *progress = request->state;
+	const struct quorate_partition *partition = kafka_topic_partition(
+		kafka_topics_find(&request->gateway->topics, topic->name), wanted->index);
+
+	*append->result = (struct kafka_produced_partition){
+		.index = wanted->index, .base_offset = -1, .log_start_offset = -1};
+	if (in->acks < -1 || in->acks > 1)
+		return refuse(append, KAFKA_INVALID_REQUIRED_ACKS, "acks must be 0, 1 or -1");
+	if (!kafka_may(request, SEAL_APPEND, topic->name)) {
+		return refuse(append, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+			      "no role allows appending to this log");
+	}
+	if (partition == NULL && !request->gateway->topics.is_known)
+		return refuse(append, KAFKA_REQUEST_TIMED_OUT, "too few nodes have answered");
+	if (partition == NULL)
+		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "no such log or partition");
+	append->partition = *partition;
+	append->bytes = wanted->records;
+	return check_header(request, append) && check_records(request->gateway, append) &&
+	       check_transaction(progress->transaction, append);
+}
+
+/** Hand a topic's remaining batches to their relays. Returns false while one has to wait. */
+static bool queue_topic(struct kafka_request *request, const struct kafka_produce_topic *topic,
+			struct kafka_produced_topic *result, struct progress *progress)
+{
+	if (result->partitions.at == NULL) {
+		result->name = topic->name;
+		KAFKA_LIST_TAKE(&request->pool, &result->partitions, topic->partitions.count);
+	}
+	for (; progress->partition < topic->partitions.count; progress->partition++) {
+		/* A batch of a few bytes can take milliseconds to decompress. */
+		if (progress->has_worked && kafka_gateway_must_yield(request->gateway))
+			return false;
+		if (kafka_request_awaits(request, topic->name,
+					 topic->partitions.at[progress->partition].index))
+			return false;
+		progress->has_worked = true;
+		progress->append.result = &result->partitions.at[progress->partition];
+		progress->append.request = request;
+		if (!progress->is_checked) {
+			progress->is_checked =
+				check(request, topic, &topic->partitions.at[progress->partition],
+				      &progress->append);
+		}
+		if (progress->is_checked &&
+		    !kafka_relays_append(request->gateway, &progress->append))
+			return false;
+		progress->is_checked = false;
+	}
+	progress->partition = 0;
+	return true;
+}
+
+static bool has_error(const struct kafka_produce_response *out)
+{
+	for (uint32_t t = 0; t < out->topics.count; t++) {
+		for (uint32_t p = 0; p < out->topics.at[t].partitions.count; p++) {
+			if (out->topics.at[t].partitions.at[p].error != KAFKA_OK)
+				return true;
+		}
+	}
+	return false;
+}
+
+/** Add a topic's partitions to the transaction. The first valid batch says whose that is. */
+static void add_participants(struct kafka_request *request,
+			     const struct kafka_produce_topic *wanted, struct progress *progress)
+{
+	const struct kafka_produce_request *in = request->in;
+	const struct kafka_topic *topic =
+		kafka_topics_find(&request->gateway->topics, wanted->name);
+	bool is_bumping = request->dialect.version >= BUMPING_VERSION;
+	struct dp_kafka_batch batch;
+
+	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		const struct kafka_produce_partition *named = &wanted->partitions.at[p];
+		const struct quorate_partition *partition =
+			kafka_topic_partition(topic, named->index);
+
+		if (progress->transaction == NULL && named->records.size_bytes != 0 &&
+		    dp_kafka_batch_open(named->records, &batch) == QR_OK &&
+		    (batch.attributes & DP_KAFKA_TRANSACTIONAL) != 0) {
+			const struct kafka_producer producer = {
+				in->transactional_id, batch.producer, batch.epoch, 0, is_bumping};
+
+			progress->transaction = kafka_transaction_create(
+				request, &producer,
+				is_bumping ? KAFKA_GOAL_BEGIN : KAFKA_GOAL_CONTINUE);
+		}
+		if (progress->transaction != NULL && partition != NULL &&
+		    kafka_may_quietly(request, SEAL_APPEND, wanted->name))
+			kafka_transaction_add(progress->transaction, partition->group);
+	}
+}
+
+bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *in,
+		   struct kafka_produce_response *out)
+{
+	struct progress *progress = kafka_request_state(request, sizeof(*progress));
+
+	progress->has_worked = false;
+	if (out->topics.at == NULL) {
+		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
+		for (uint32_t t = 0; in->transactional_id.data != NULL && t < in->topics.count; t++)
+			add_participants(request, &in->topics.at[t], progress);
+	}
+	if (progress->transaction != NULL && !kafka_transaction_run(progress->transaction))
+		return false;
+	for (; progress->topic < in->topics.count; progress->topic++) {
+		if (!queue_topic(request, &in->topics.at[progress->topic],
+				 &out->topics.at[progress->topic], progress))
+			return false;
+	}
+	request->is_pipelined = true;
+	if (request->pending_batches != 0)
+		return false;
+	request->is_silent = in->acks == 0;
+	/* Without responses, only a closed connection tells a producer that something is wrong. */
+	request->is_fatal = request->is_silent && has_error(out);
+	return true;
+}

@@ -1,0 +1,29 @@
+/*
+ * Relays append Kafka's batches to partitions. An idempotent producer has one relay for each
+ * partition, with a session that any gateway can resume. All other producers share one.
+ */
+#ifndef CTL_KAFKA_HANDLERS_PRODUCERS_H
+#define CTL_KAFKA_HANDLERS_PRODUCERS_H
+
+#include "control/kafka/server/request.h"
+
+#include "dataplane/client/records/kafka_batch.h"
+
+/** A checked batch, and where its result goes. */
+struct kafka_append {
+	struct qr_span bytes;
+	struct dp_kafka_batch batch;
+	struct quorate_partition partition;
+	struct wire_transaction_id transaction; /* all zeros: the batch belongs to none */
+	struct kafka_produced_partition *result;
+	struct kafka_request *request; /* counts the batch while it has no result */
+};
+
+/** Queue a batch, or give it its error. Returns false if the caller must try again later. */
+bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_append *append);
+/** Drop abandoned batches, resend those that have met a gap, and close relays that are idle. */
+void kafka_relays_tick(struct kafka_gateway *gateway);
+/** Close all relays. Their pending batches get no results. */
+void kafka_relays_fini(struct kafka_gateway *gateway);
+
+#endif

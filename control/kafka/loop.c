@@ -1,0 +1,237 @@
+/*
+ * An event loop. The first owns the listening socket, and deals the connections to all in turn.
+ *
+ * The connections of all loops share a budget of memory. Beyond it, no new ones are accepted, and
+ * each loop that has more than an equal share closes the connections that hold the most.
+ */
+#include "control/kafka/server/gateway.h"
+
+#include "control/base/clock.h"
+#include "control/base/complain.h"
+#include "control/kafka/groups/group.h"
+#include "control/kafka/handlers/producers.h"
+#include "control/kafka/server/connection.h"
+#include "control/kafka/server/worker.h"
+
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#define EVENTS_MAX 256
+#define TICK_NS (100 * KAFKA_MS)
+#define TURN_NS (20 * KAFKA_MS)
+#define BUDGET_BYTES ((size_t)512 << 20)
+
+void kafka_gateway_watch(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events)
+{
+	struct epoll_event event = {.events = events, .data.ptr = watch};
+
+	if (watch->is_added && watch->events == events)
+		return;
+	/* If the kernel has no room, the descriptor stays silent until a timeout closes it. */
+	if (epoll_ctl(gateway->epoll_fd, watch->is_added ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, watch->fd,
+		      &event) == 0) {
+		watch->is_added = true;
+		watch->events = events;
+	}
+}
+
+bool kafka_gateway_must_yield(struct kafka_gateway *gateway)
+{
+	if (ctl_clock_now() < gateway->now_ns + TURN_NS)
+		return false;
+	kafka_gateway_wake_at(gateway, 0);
+	return true;
+}
+
+static void accept_connections(struct kafka_gateway *gateway, struct kafka_watch *watch,
+			       uint32_t events)
+{
+	(void)events;
+	for (unsigned i = 0; i < EVENTS_MAX; i++) {
+		union qr_socket_address address = {0};
+		socklen_t size_bytes = sizeof(address);
+		int fd =
+			accept4(watch->fd, &address.any, &size_bytes, SOCK_NONBLOCK | SOCK_CLOEXEC);
+		struct wire_address from;
+
+		if (fd < 0 && (errno == EMFILE || errno == ENFILE)) {
+			ctl_complain("no descriptor is left for a connection: raise LimitNOFILE");
+			kafka_gateway_watch(gateway, watch, 0); /* until the next tick */
+		}
+		if (fd < 0)
+			return;
+		qr_address_from_socket(&address, &from.ip, &from.port);
+		kafka_connection_create(
+			&gateway->loops[gateway->accepted_count++ % gateway->loop_count], fd,
+			from.ip, gateway->policy.certificate);
+	}
+}
+
+static enum qr_error listen_at(struct kafka_gateway *gateway, struct wire_address at)
+{
+	int family = qr_ip_family(at.ip);
+	union qr_socket_address address;
+	socklen_t size_bytes = qr_address_to_socket(at.ip, at.port, family, &address);
+	int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	char text[QR_ADDRESS_BYTES];
+	const int on = 1;
+
+	gateway->listener.fd = fd;
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
+	    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0 || /* is inherited */
+	    bind(fd, &address.any, size_bytes) != 0 || listen(fd, SOMAXCONN) != 0) {
+		int cause = errno;
+
+		ctl_complain("cannot listen at %s: %s; check 'kafka' in the node's section",
+			     qr_address_print(at.ip, at.port, text), strerrordesc_np(cause));
+		return cause == EADDRINUSE ? QR_PORT_TAKEN : QR_IO;
+	}
+	kafka_gateway_watch(gateway, &gateway->listener, EPOLLIN);
+	return QR_OK;
+}
+
+enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node)
+{
+	struct epoll_event event = {.events = EPOLLIN}; /* without a watch: every turn polls */
+	enum qr_error error;
+
+	gateway->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	gateway->listener = (struct kafka_watch){.fd = -1, .on_event = accept_connections};
+	gateway->workers = (struct kafka_watch){.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),
+						.on_event = kafka_workers_hear};
+	gateway->now_ns = ctl_clock_now();
+	gateway->topics.cluster = wire_cluster_id(gateway->config->cluster);
+	TAILQ_INIT(&gateway->connections);
+	TAILQ_INIT(&gateway->busy);
+	TAILQ_INIT(&gateway->sessions.all);
+	gateway->sessions.answered_ns = gateway->now_ns;
+	if (gateway->workers.fd < 0 ||
+	    epoll_ctl(gateway->epoll_fd, EPOLL_CTL_ADD, quorate_fd(gateway->client), &event) != 0) {
+		ctl_complain("cannot set up the event loop: %s", strerrordesc_np(errno));
+		return QR_IO;
+	}
+	kafka_gateway_watch(gateway, &gateway->workers, EPOLLIN);
+	error = kafka_peers_init(gateway, node);
+	if (error != QR_OK || !kafka_gateway_is_first(gateway))
+		return error;
+	return listen_at(gateway, dp_config_node(gateway->config, node)->kafka);
+}
+
+void kafka_gateway_fini(struct kafka_gateway *gateway)
+{
+	struct kafka_connection *connection;
+
+	kafka_connections_adopt(gateway);
+	TAILQ_FOREACH (connection, &gateway->connections, link)
+		kafka_connection_close(connection, NULL); /* all workers give up together */
+	while (!TAILQ_EMPTY(&gateway->connections))
+		kafka_connection_destroy(TAILQ_FIRST(&gateway->connections));
+	kafka_sessions_fini(gateway);
+	kafka_relays_fini(gateway);
+	quorate_close(gateway->client);
+	kafka_groups_fini(gateway);
+	kafka_peers_fini(&gateway->peers);
+	kafka_pool_fini(&gateway->topics.pool);
+	kafka_aliases_fini(&gateway->names.known);
+	free(gateway->scratch);
+	(void)close(gateway->listener.fd);
+	(void)close(gateway->workers.fd);
+	(void)close(gateway->epoll_fd);
+}
+
+static void tick_connections(struct kafka_gateway *gateway)
+{
+	struct kafka_connection *connection;
+	size_t largest_bytes = 0;
+	size_t total_bytes = 0;
+	size_t others_bytes = 0;
+	size_t limit_bytes = BUDGET_BYTES / gateway->loop_count;
+
+	TAILQ_FOREACH (connection, &gateway->connections, link) {
+		size_t size_bytes = kafka_connection_tick(connection);
+
+		total_bytes += size_bytes;
+		if (size_bytes > largest_bytes)
+			largest_bytes = size_bytes;
+	}
+	gateway->figures.buffered_bytes = total_bytes;
+	for (uint32_t l = 0; l < gateway->loop_count; l++) {
+		if (&gateway->loops[l] != gateway)
+			others_bytes += gateway->loops[l].figures.buffered_bytes;
+	}
+	if (others_bytes + limit_bytes < BUDGET_BYTES)
+		limit_bytes = BUDGET_BYTES - others_bytes;
+	if (kafka_gateway_is_first(gateway)) {
+		kafka_gateway_watch(gateway, &gateway->listener,
+				    total_bytes + others_bytes <= BUDGET_BYTES ? EPOLLIN : 0);
+	}
+	for (; total_bytes > limit_bytes && largest_bytes != 0; largest_bytes /= 2) {
+		TAILQ_FOREACH (connection, &gateway->connections, link) {
+			size_t size_bytes = kafka_connection_tick(connection);
+
+			if (total_bytes > limit_bytes && size_bytes >= largest_bytes) {
+				total_bytes -= size_bytes;
+				kafka_connection_close(connection, "the gateway's limit of memory");
+			}
+		}
+	}
+}
+
+static void tick(struct kafka_gateway *gateway)
+{
+	gateway->tick_ns = gateway->now_ns + TICK_NS;
+	tick_connections(gateway);
+	kafka_relays_tick(gateway);
+	gateway->figures.producers = gateway->relay_count;
+	if (kafka_gateway_is_first(gateway)) {
+		kafka_peers_tick(gateway);
+		kafka_groups_tick(gateway);
+	}
+}
+
+static int wait_ms(const struct kafka_gateway *gateway)
+{
+	int own_ms =
+		ctl_clock_poll_ms(ctl_clock_now(), qr_earlier(gateway->wake_ns, gateway->tick_ns));
+	int client_ms = quorate_next_timeout(gateway->client);
+
+	return client_ms >= 0 && client_ms < own_ms ? client_ms : own_ms;
+}
+
+enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway)
+{
+	struct epoll_event events[EVENTS_MAX];
+	int count = epoll_wait(gateway->epoll_fd, events, EVENTS_MAX, wait_ms(gateway));
+	struct kafka_connection *next;
+
+	gateway->now_ns = ctl_clock_now();
+	gateway->wake_ns = UINT64_MAX;
+	if (!kafka_gateway_is_first(gateway))
+		gateway->peers.alive = gateway->loops->peers.alive;
+	for (int e = 0; e < count; e++) { /* an event frees nothing but its own watch */
+		struct kafka_watch *watch = events[e].data.ptr;
+
+		if (watch != NULL)
+			watch->on_event(gateway, watch, events[e].events);
+	}
+	kafka_connections_adopt(gateway);
+	if (quorate_poll(gateway->client, 0) != QUORATE_OK)
+		return QR_IO;
+	if (kafka_topics_follow(&gateway->topics, gateway->client, gateway->now_ns) != QR_OK)
+		return QR_DENIED;
+	kafka_names_follow(gateway);
+	if (kafka_gateway_is_first(gateway))
+		kafka_sessions_turn(gateway);
+	if (gateway->now_ns >= gateway->tick_ns)
+		tick(gateway);
+	for (struct kafka_connection *busy = TAILQ_FIRST(&gateway->busy); busy != NULL;
+	     busy = next) {
+		next = TAILQ_NEXT(busy, busy_link);
+		kafka_connection_advance(busy);
+	}
+	return QR_OK;
+}

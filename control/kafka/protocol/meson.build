@@ -1,0 +1,1 @@
+ctl_kafka_sources += files('alias.c', 'codec.c', 'memory.c', 'messages.c')

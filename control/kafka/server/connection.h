@@ -1,0 +1,63 @@
+/*
+ * A client's TCP connection: its frames, and its requests in order.
+ */
+#ifndef CTL_KAFKA_SERVER_CONNECTION_H
+#define CTL_KAFKA_SERVER_CONNECTION_H
+
+#include "control/kafka/server/request.h"
+#include "control/kafka/server/security/sasl.h"
+#include "control/kafka/server/security/tls.h"
+
+#define KAFKA_BINDINGS 16u /* for producers that share a connection */
+
+/** What a connection has last seen of a transactional id (transactions/transaction.c). */
+struct kafka_binding {
+	uint64_t transactor;
+	uint64_t state; /* the number of the open transaction, or for InitProducerId a token */
+};
+
+struct kafka_connection {
+	struct kafka_watch watch;
+	struct kafka_gateway *gateway;
+	TAILQ_ENTRY(kafka_connection) link;
+	TAILQ_ENTRY(kafka_connection) busy_link;
+	struct kafka_connection *next_arrival;
+	bool is_busy;
+	atomic_bool is_deserted; /* either end has closed, perhaps before all input was read */
+	struct qr_ip ip;
+	qr_ns accepted_ns;
+	qr_ns received_ns; /* when bytes last arrived */
+	qr_ns active_ns;   /* when bytes last moved, or a response became ready */
+	bool has_spoken;   /* its first byte has told whether it uses TLS */
+	struct kafka_tls tls;
+	struct kafka_sasl sasl;
+
+	struct kafka_buffer input;
+	size_t taken_bytes; /* of the input, by requests */
+	STAILQ_HEAD(, kafka_request) requests;
+	size_t written_bytes; /* of the first request's response */
+	LIST_HEAD(, kafka_reader) readers;
+	struct kafka_binding bindings[KAFKA_BINDINGS];
+};
+
+/** Give a socket to a loop. Any thread. @param certificate  borrowed; NULL: no TLS. */
+void kafka_connection_create(struct kafka_gateway *gateway, int fd, struct qr_ip ip,
+			     struct ctl_certificate *certificate);
+/** Take in the connections that are new, or come from other loops. */
+void kafka_connections_adopt(struct kafka_gateway *gateway);
+/** Start, advance and answer the requests. This may free the connection, or give it away. */
+void kafka_connection_advance(struct kafka_connection *connection);
+/** Close the socket, and drop the unread input. @param problem  to tell the operator, or NULL. */
+void kafka_connection_close(struct kafka_connection *connection, const char *problem);
+/** Tell the operator why a connection is about to be closed. */
+void kafka_connection_complain(struct kafka_connection *connection, const char *problem);
+/** True if secrets may come: with TLS, from this machine, or over a trusted network. */
+bool kafka_connection_is_confidential(const struct kafka_connection *connection);
+/** True if the client has sent bytes that no request has taken yet. */
+bool kafka_connection_has_input(const struct kafka_connection *connection);
+/** Close it if it is idle, stalled or no longer admitted. @return the memory that it holds. */
+size_t kafka_connection_tick(struct kafka_connection *connection);
+/** Free a connection at once. Only when the gateway ends, and no answer can arrive any more. */
+void kafka_connection_destroy(struct kafka_connection *connection);
+
+#endif

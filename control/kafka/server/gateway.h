@@ -1,0 +1,119 @@
+/*
+ * The Kafka gateway: event loops between TCP connections and the cluster. It keeps nothing durable,
+ * so a crash loses only connections and the members of its groups.
+ *
+ * Each loop is a thread with its own struct kafka_gateway and its own client of the cluster, so to
+ * a producer another loop is like another gateway. The first loop also accepts the connections,
+ * probes the other gateways, sends the report, and has all groups. Loops share only the sessions
+ * and the atomic members.
+ *
+ *   gateway.c, connection.c   the loop, its budget of memory, frames, and the order of requests
+ *   request.c, codec.c        a request's life, and its bytes
+ *   worker.c                  threads for the work that blocks
+ *   topics.c, peers.c         what the gateway knows of the logs, and of the other gateways
+ *   alias.c, names.c          the names that Quorate cannot hold
+ *   relay.c, reader.c         its producers and consumers
+ *   group.c                   the members of the groups that it coordinates
+ *   security/                 TLS, SASL, and the rights of connections
+ *   the other files           the handlers of requests
+ */
+#ifndef CTL_KAFKA_SERVER_GATEWAY_H
+#define CTL_KAFKA_SERVER_GATEWAY_H
+
+#include "control/base/gateway_figures.h"
+#include "control/http/certificate.h"
+#include "control/kafka/cluster/peers.h"
+#include "control/kafka/cluster/topics.h"
+#include "control/kafka/protocol/memory.h"
+#include "control/kafka/server/names.h"
+#include "control/kafka/server/security/sessions.h"
+
+#include "dataplane/client/library.h"
+
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#define KAFKA_MS ((qr_ns)1000000)
+#define KAFKA_SECOND (1000 * KAFKA_MS)
+#define KAFKA_TIMEOUT_MS 10000 /* of the gateway's client */
+/* A log may hold records from a time when record_max was higher. */
+#define KAFKA_STORED_MAX_BYTES DP_CONFIG_ENTRY_MAX_BYTES
+#define KAFKA_RELAY_BUCKETS 1024u
+
+/** How the gateway admits clients. Workers may read `ca`. */
+struct kafka_policy {
+	bool is_secured; /* clients must authenticate. Only then has the gateway's client the key */
+	bool is_insecure; /* other machines may authenticate without TLS */
+	const char *ca;	  /* the file that vouches for other machines' daemons; or NULL */
+	struct ctl_certificate *certificate; /* the first loop borrows it; NULL: no TLS */
+};
+
+struct kafka_gateway {
+	struct kafka_gateway *loops; /* all of the process, with this one */
+	uint32_t loop_count;
+	const struct dp_config *config;
+	struct kafka_policy policy;
+	bool creates_topics; /* when a client asks for one that does not exist */
+	struct quorate_client *client;
+
+	int epoll_fd;
+	struct kafka_watch listener;
+	uint32_t accepted_count;
+	qr_ns now_ns;
+	qr_ns wake_ns; /* the earliest time at which a waiting request wants another look */
+	qr_ns tick_ns;
+	struct kafka_watch workers; /* an eventfd, by which other threads wake the loop */
+	uint32_t worker_count;
+	atomic_bool is_stopped; /* workers should give up */
+
+	TAILQ_HEAD(, kafka_connection) connections;
+	TAILQ_HEAD(, kafka_connection) busy;	   /* those that have requests or are closing */
+	struct kafka_connection *_Atomic arrivals; /* a stack of those that are moving here */
+	struct kafka_topics topics;
+	struct kafka_names names;
+	struct kafka_peers peers;
+	struct kafka_sessions sessions;	    /* only the first loop's are used */
+	struct ctl_gateway_figures figures; /* the report has the sums of all loops */
+	uint8_t *scratch;		    /* for dp_kafka_records_open */
+
+	LIST_HEAD(, kafka_relay) relays[KAFKA_RELAY_BUCKETS];
+	uint32_t relay_count;
+
+	LIST_HEAD(, kafka_group) groups;
+	uint32_t group_count;
+	size_t member_bytes;	/* of all groups */
+	uint64_t group_changes; /* counts the events that a waiting member may care about */
+};
+
+/**
+ * Complete a loop whose members up to `client` are set, and whose others are zero. The first loop
+ * listens at the node's `kafka` address. Errors, already printed: QR_CONFIG, QR_PORT_TAKEN, QR_IO.
+ */
+QR_MUST_USE enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node);
+/**
+ * Close a loop and its client, also after a failed kafka_gateway_init. No loop may run any more,
+ * and `is_stopped` must be set. The first loop is closed last.
+ */
+void kafka_gateway_fini(struct kafka_gateway *gateway);
+/**
+ * Wait for events, for a tenth of a second at most, and act on them.
+ * Errors: QR_DENIED  the nodes refuse the gateway's client; QR_IO.
+ */
+QR_MUST_USE enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway);
+/** Change the epoll events for which a descriptor is watched. */
+void kafka_gateway_watch(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events);
+
+/** True if this turn has taken long. The caller then pauses its work, and the next turn is due. */
+bool kafka_gateway_must_yield(struct kafka_gateway *gateway);
+
+static inline bool kafka_gateway_is_first(const struct kafka_gateway *gateway)
+{
+	return gateway == gateway->loops;
+}
+
+static inline void kafka_gateway_wake_at(struct kafka_gateway *gateway, qr_ns time_ns)
+{
+	gateway->wake_ns = qr_earlier(gateway->wake_ns, time_ns);
+}
+
+#endif

@@ -1,0 +1,75 @@
+/*
+ * Holds a request to the grants of its session, and answers DescribeAcls. Owns nothing.
+ */
+#include "control/kafka/server/security/rights.h"
+
+#include "control/kafka/server/connection.h"
+
+/* One byte more than any pattern has, so that a cut name cannot equal a pattern. */
+struct name {
+	char text[WIRE_NAME_MAX + 2];
+};
+
+static struct name printable(struct qr_span bytes)
+{
+	struct name name = {""};
+
+	for (size_t i = 0; i < bytes.size_bytes && i < sizeof(name.text) - 1; i++) {
+		name.text[i] =
+			(char)(bytes.data[i] >= ' ' && bytes.data[i] < 0x7f ? bytes.data[i] : '?');
+	}
+	return name;
+}
+
+bool kafka_may_quietly(const struct kafka_request *request, enum seal_right right,
+		       struct qr_span name)
+{
+	const struct kafka_session *session = request->connection->sasl.session;
+
+	return session != NULL ? kafka_session_allows(session, right, printable(name).text)
+			       : !request->gateway->policy.is_secured;
+}
+
+static const char *verb_of(enum seal_right right)
+{
+	switch (right) {
+	case SEAL_APPEND:
+		return "append";
+	case SEAL_READ:
+		return "read";
+	case SEAL_ADMIN:
+		return "admin";
+	case SEAL_GROUP:
+		return "consume";
+	}
+	return "describe";
+}
+
+bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_span name)
+{
+	if (kafka_may_quietly(request, right, name))
+		return true;
+	request->gateway->figures.denials++;
+	kafka_sessions_deny(&request->gateway->loops->sessions, kafka_subject(request),
+			    request->connection->ip, verb_of(right), printable(name).text);
+	return false;
+}
+
+const char *kafka_subject(const struct kafka_request *request)
+{
+	const struct kafka_session *session = request->connection->sasl.session;
+
+	return session != NULL ? session->subject : "";
+}
+
+/* A broker without an authorizer gives this answer. An empty list would deny every right. */
+bool kafka_describe_acls(struct kafka_request *request, struct kafka_describe_acls_request *in,
+			 struct kafka_describe_acls_response *out)
+{
+	(void)request;
+	(void)in;
+	out->error = KAFKA_SECURITY_DISABLED;
+	out->error_message =
+		kafka_text("Quorate has roles instead of ACLs: see 'quorate role list'");
+	return true;
+}
