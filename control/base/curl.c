@@ -5,7 +5,7 @@
 #include "control/base/curl.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
-#include "dataplane/client/loaded.h"
+#include "dataplane/client/base/loaded.h"
 
 #include "consensus/base/verify_result.h"
 

@@ -9,7 +9,7 @@
 #include "control/cli/options.h"
 #include "control/cluster/access.h"
 
-#include "dataplane/client/post.h"
+#include "dataplane/client/auth/daemon_address.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>

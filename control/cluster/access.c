@@ -6,8 +6,8 @@
 #include "control/base/heap.h"
 #include "control/base/units.h"
 
-#include "dataplane/client/access.h"
-#include "dataplane/client/admin.h"
+#include "dataplane/client/auth/access.h"
+#include "dataplane/client/core/admin.h"
 #include "storage/format/policy.h"
 
 #include <fcntl.h>

@@ -10,7 +10,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
-#include "dataplane/client/credentials.h"
+#include "dataplane/client/auth/credentials.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -14,7 +14,7 @@
 #include "control/cluster/access.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/access.h"
+#include "dataplane/client/auth/access.h"
 #include "dataplane/keys/keys.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
 #include "control/base/units.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/endpoints.h"
+#include "dataplane/client/net/endpoints.h"
 #include "dataplane/config/text.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #define CTL_COMPACTION_RUN_H
 
 #include "control/compaction/round.h"
-#include "dataplane/client/library.h"
+#include "dataplane/client/core/client.h"
 
 #include <stdatomic.h>
 

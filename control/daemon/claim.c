@@ -6,7 +6,7 @@
 #include "control/base/complain.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/listener.h"
+#include "dataplane/client/base/listener.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,8 +5,8 @@
  */
 #include "dataplane/admin/resolving.h"
 
-#include "dataplane/client/resolver.h"
-#include "dataplane/client/udp.h"
+#include "dataplane/client/machine/resolver.h"
+#include "dataplane/client/net/udp.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/layout.h"
 #include "dataplane/lcore/observe.h"

@@ -15,7 +15,7 @@
 #include "dataplane/bench/lane.h"
 #include "dataplane/bench/report.h"
 #include "dataplane/bench/verify.h"
-#include "dataplane/client/access.h"
+#include "dataplane/client/auth/access.h"
 
 enum dp_bench_phase {
 	DP_BENCH_FINDING, /* the log's partitions, the end of each, and sessions */

@@ -7,7 +7,7 @@
 #include "consensus/base/option.h"
 #include "dataplane/bench/content.h"
 #include "dataplane/bench/schedule.h"
-#include "dataplane/client/machine.h"
+#include "dataplane/client/machine/machine.h"
 #include "dataplane/config/config.h"
 #include "dataplane/config/quantity.h"
 

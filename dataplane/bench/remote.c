@@ -4,7 +4,7 @@
 #include "dataplane/bench/remote.h"
 
 #include "dataplane/bench/socket.h"
-#include "dataplane/client/admin.h"
+#include "dataplane/client/core/admin.h"
 #include "dataplane/config/text.h"
 
 #include <sched.h>

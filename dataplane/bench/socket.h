@@ -6,7 +6,7 @@
 #define DP_BENCH_SOCKET_H
 
 #include "dataplane/bench/load.h"
-#include "dataplane/client/udp.h"
+#include "dataplane/client/net/udp.h"
 
 struct dp_bench_socket;
 

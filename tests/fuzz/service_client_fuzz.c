@@ -4,8 +4,8 @@
  * and path. Nothing is sent.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/client/call.h"
-#include "dataplane/client/service_json.h"
+#include "dataplane/client/http/call.h"
+#include "dataplane/client/services/json.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>

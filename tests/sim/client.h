@@ -5,7 +5,7 @@
 #ifndef QR_TEST_SIM_CLIENT_H
 #define QR_TEST_SIM_CLIENT_H
 
-#include "dataplane/client/member.h"
+#include "dataplane/client/machine/member.h"
 #include "tests/sim/logs.h"
 #include "tests/sim/net.h"
 #include "tests/sim/transactors.h"

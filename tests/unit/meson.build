@@ -4,7 +4,7 @@
 
 port_eal = files('port/eal.c')
 packet_flat = files('packet/flat.c')
-client_fake = files('client/fake.c')
+client_fake = files('client/machine/fake.c')
 wire_sample = files('wire/sample.c')
 control_fake_node = files('control/fake_node.c')
 control_http_rig = files('control/http_client.c', 'control/http_rig.c')

@@ -18,7 +18,7 @@
 #include "control/gate/gate.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/admin.h"
+#include "dataplane/client/core/admin.h"
 #include "dataplane/client/quorate_groups.h"
 
 #include <inttypes.h>

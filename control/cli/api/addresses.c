@@ -6,7 +6,7 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 
-#include "dataplane/client/post.h"
+#include "dataplane/client/auth/daemon_address.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
  * The command line's layer over libquorate's client for control daemons. That client
- * (dataplane/client/daemons.h) sends requests, fails over, and decides who may see a secret.
+ * (dataplane/client/http/daemons.h) sends requests, fails over, and decides who may see a secret.
  *
  *   api_transfer.c  runs a transfer so that signals end it and bodies can stream
  *   api_open.c      chooses the daemons and the credentials from the options
@@ -12,7 +12,7 @@
 
 #include "control/cli/api/api.h"
 
-#include "dataplane/client/daemons.h"
+#include "dataplane/client/http/daemons.h"
 
 #define CTL_API_PAUSE 250000000ull /* before another attempt */
 

@@ -11,7 +11,7 @@
 #include "control/cli/api/api_internal.h"
 #include "control/cli/terminal/interrupt.h"
 
-#include "dataplane/client/call.h"
+#include "dataplane/client/http/call.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -10,7 +10,7 @@
 #include "control/token/issuer.h"
 #include "control/token/secret.h"
 
-#include "dataplane/client/post.h"
+#include "dataplane/client/auth/daemon_address.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -21,7 +21,7 @@
 #include "control/token/secret.h"
 
 #include "consensus/base/address.h"
-#include "dataplane/client/listener.h"
+#include "dataplane/client/base/listener.h"
 #include "dataplane/keys/keys.h"
 
 #include <errno.h>

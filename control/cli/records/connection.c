@@ -9,7 +9,7 @@
 #include "control/cli/api/credentials.h"
 #include "control/cluster/access.h"
 
-#include "dataplane/client/admin.h"
+#include "dataplane/client/core/admin.h"
 #include "dataplane/client/quorate.h"
 
 #include <stdio.h>

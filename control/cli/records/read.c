@@ -17,7 +17,7 @@
 #include "control/cli/records/read_member.h"
 #include "control/cli/terminal/interrupt.h"
 
-#include "dataplane/client/admin.h"
+#include "dataplane/client/core/admin.h"
 
 #include <inttypes.h>
 #include <stdio.h>

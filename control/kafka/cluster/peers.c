@@ -10,7 +10,7 @@
 
 #include "consensus/base/crc.h"
 #include "consensus/base/prng.h"
-#include "dataplane/client/endpoints.h"
+#include "dataplane/client/net/endpoints.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 
 #include "control/kafka/protocol/codec.h"
 
-#include "dataplane/client/library.h"
+#include "dataplane/client/core/client.h"
 
 struct kafka_topic {
 	struct qr_span name; /* a NUL follows it */

@@ -28,7 +28,7 @@
 #include "control/kafka/server/names.h"
 #include "control/kafka/server/security/sessions.h"
 
-#include "dataplane/client/library.h"
+#include "dataplane/client/core/client.h"
 
 #include <stdatomic.h>
 #include <sys/queue.h>

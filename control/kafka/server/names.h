@@ -8,7 +8,7 @@
 #include "consensus/wire/known.h"
 #include "control/kafka/protocol/alias.h"
 
-#include "dataplane/client/library.h"
+#include "dataplane/client/core/client.h"
 
 struct kafka_gateway;
 struct kafka_request;

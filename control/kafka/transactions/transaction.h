@@ -7,7 +7,7 @@
 
 #include "control/kafka/transactions/home.h"
 
-#include "dataplane/client/resolver.h"
+#include "dataplane/client/machine/resolver.h"
 
 enum kafka_goal {
 	KAFKA_GOAL_INIT,     /* end the id's transaction, and fence its earlier producers */

@@ -26,7 +26,7 @@
 #include "control/base/heap.h"
 #include "control/base/units.h"
 #include "control/services/reach/trust.h"
-#include "dataplane/client/loaded.h"
+#include "dataplane/client/base/loaded.h"
 
 #define MILLISECOND 1000000u
 #define RAISE "raise the daemon's limits"

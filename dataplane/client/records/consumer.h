@@ -4,12 +4,12 @@
 #ifndef DP_CLIENT_RECORDS_CONSUMER_H
 #define DP_CLIENT_RECORDS_CONSUMER_H
 
-#include "dataplane/client/member.h"
+#include "dataplane/client/machine/member.h"
+#include "dataplane/client/machine/waitset.h"
 #include "dataplane/client/quorate_groups.h"
 #include "dataplane/client/records/handle.h"
 #include "dataplane/client/records/merge.h"
 #include "dataplane/client/records/seek.h"
-#include "dataplane/client/waitset.h"
 
 /* Reads under way at once: a core of a node serves 64 of all its clients. */
 #define DP_FETCHES_MAX 32u

@@ -16,7 +16,7 @@
  * While the consumer seeks, a fetch is a probe: it reads one record for its append time.
  */
 #include "consensus/base/assert.h"
-#include "dataplane/client/admin.h"
+#include "dataplane/client/core/admin.h"
 #include "dataplane/client/records/consumer.h"
 #include "dataplane/client/records/kafka_batch.h"
 

@@ -5,7 +5,7 @@
 #ifndef DP_CLIENT_RECORDS_HANDLE_H
 #define DP_CLIENT_RECORDS_HANDLE_H
 
-#include "dataplane/client/library.h"
+#include "dataplane/client/core/client.h"
 #include "dataplane/client/quorate_records.h"
 #include "dataplane/client/records/settings.h"
 

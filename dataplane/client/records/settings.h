@@ -6,7 +6,7 @@
 #define DP_CLIENT_RECORDS_SETTINGS_H
 
 #include "consensus/wire/groups.h"
-#include "dataplane/client/credentials.h"
+#include "dataplane/client/auth/credentials.h"
 
 #define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */
 

@@ -2,9 +2,9 @@
 #ifndef DP_CLIENT_RECORDS_TRANSACTION_H
 #define DP_CLIENT_RECORDS_TRANSACTION_H
 
+#include "dataplane/client/machine/transactor.h"
 #include "dataplane/client/quorate_transactions.h"
 #include "dataplane/client/records/consumer.h"
-#include "dataplane/client/transactor.h"
 
 /** A participant, with the names that the caller knows it by. */
 struct dp_used_partition {

@@ -11,7 +11,7 @@
 #include "control/base/json.h"
 #include "control/kafka/server/connection.h"
 
-#include "dataplane/client/daemons.h"
+#include "dataplane/client/http/daemons.h"
 #include "dataplane/keys/keys.h"
 
 #include <inttypes.h>

@@ -6,7 +6,7 @@
 
 #include "control/kafka/server/request.h"
 
-#include "dataplane/client/credentials.h"
+#include "dataplane/client/auth/credentials.h"
 
 #include <jansson.h>
 

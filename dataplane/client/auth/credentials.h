@@ -1,0 +1,85 @@
+/*
+ * What a client proves itself with at a control daemon: settings by name, and the file that holds
+ * them as lines of `name = value`. A line that begins with '#' is a comment.
+ *
+ * Any thread. No problem's text repeats a value or an unknown name: either may be a secret.
+ */
+#ifndef DP_CLIENT_AUTH_CREDENTIALS_H
+#define DP_CLIENT_AUTH_CREDENTIALS_H
+
+#include "consensus/base/codec.h"
+#include "consensus/base/error.h"
+
+#include <limits.h>
+
+#define DP_CREDENTIALS_FILE_MAX 65536u
+#define DP_REASON_BYTES 512
+
+#define DP_CREDENTIALS(X)                                                                          \
+	X(api)	    /* control daemons, with commas between: URLs, HOST:PORT or socket paths */    \
+	X(ca)	    /* a file of certificates that theirs must be signed by */                     \
+	X(insecure) /* "yes": credentials may cross a network without TLS */                       \
+	X(logs)	    /* with commas between: the ticket names these alone */                        \
+	X(token)    /* of the three, the first that is there counts */                             \
+	X(token_file)                                                                              \
+	X(client_secret)                                                                           \
+	X(client_id)                                                                               \
+	X(refresh_token) /* this and the rest are for `quorate login` */                           \
+	X(token_endpoint)                                                                          \
+	X(revocation_endpoint)
+
+/** Texts on the heap; NULL: not set. Zeroed memory has none. */
+struct dp_credentials {
+#define DP_CREDENTIALS_FIELD(name) char *name;
+	DP_CREDENTIALS(DP_CREDENTIALS_FIELD)
+#undef DP_CREDENTIALS_FIELD
+};
+
+/** A sentence for a person: the cause and the next step. */
+struct dp_reason {
+	char text[DP_REASON_BYTES];
+};
+
+/** Write a reason. @return `error`. */
+__attribute__((format(printf, 3, 4))) enum qr_error
+dp_reason_give(struct dp_reason *ret_reason, enum qr_error error, const char *format, ...);
+
+/**
+ * @param value  copied; NULL or empty: not set.
+ * Errors: QR_NOT_FOUND  no such name; QR_CONFIG  a control character in it; QR_NO_MEMORY.
+ */
+QR_MUST_USE enum qr_error dp_credentials_set(struct dp_credentials *credentials, const char *name,
+					     const char *value);
+/** Set all that `from` has. Errors: QR_NO_MEMORY. */
+QR_MUST_USE enum qr_error dp_credentials_merge(struct dp_credentials *credentials,
+					       const struct dp_credentials *from);
+/** Wipe and free all of them. */
+void dp_credentials_fini(struct dp_credentials *credentials);
+/** Whether there is something to show to a daemon. */
+bool dp_credentials_have_secret(const struct dp_credentials *credentials);
+
+/**
+ * Set what the text of a file says. After an error some may be set.
+ * Errors: QR_CONFIG, with the line from 1; QR_NO_MEMORY.
+ */
+QR_MUST_USE enum qr_error dp_credentials_parse(struct dp_credentials *credentials,
+					       struct qr_span text, uint32_t *ret_line);
+/**
+ * The same of a file, which must not be open to all users.
+ * Errors: QR_NOT_FOUND; QR_CONFIG; QR_IO; QR_NO_MEMORY.
+ */
+QR_MUST_USE enum qr_error dp_credentials_load(struct dp_credentials *credentials, const char *path,
+					      struct dp_reason *ret_reason);
+/** Set `token` to what the file `token_file` holds now. Errors: as dp_credentials_load. */
+QR_MUST_USE enum qr_error dp_credentials_load_token(struct dp_credentials *credentials,
+						    struct dp_reason *ret_reason);
+
+/**
+ * Where this user's file for a cluster is: $QUORATE_CREDENTIALS, else
+ * ${XDG_CONFIG_HOME:-~/.config}/quorate/credentials/CLUSTER.
+ * @param ret_is_named  by $QUORATE_CREDENTIALS, so it has to be there; NULL is fine.
+ * @return false: there is no home, or the cluster's name is none for a file.
+ */
+bool dp_credentials_path(const char *cluster, char ret_path[PATH_MAX], bool *ret_is_named);
+
+#endif

@@ -1,0 +1,240 @@
+/*
+ * The public interface: connecting and closing. Owns the memory of a client.
+ *
+ * The state machine makes all decisions; the files quorate*.c only wait and translate names.
+ * Nothing outlives the process: a crash loses the records that were not acknowledged, and no more.
+ */
+#include "dataplane/client/quorate.h"
+
+#include "dataplane/client/core/client.h"
+
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#define TIMEOUT_DEFAULT_MS 30000u
+
+struct qr_arena quorate_arena(const struct qr_arena *measured)
+{
+	size_t size_bytes = (measured->used_bytes + 63) & ~(size_t)63;
+	struct qr_arena arena;
+
+	qr_arena_init(&arena, aligned_alloc(64, size_bytes), size_bytes);
+	return arena;
+}
+
+static enum qr_error create_access(struct quorate_client *client,
+				   const struct quorate_options *options,
+				   const struct dp_identity *identity, uint32_t incarnation)
+{
+	char *api = dp_admin_default_api(options->endpoints);
+	struct dp_identity own = *identity;
+	const struct dp_access_config config = {
+		.identity = &own,
+		.cluster = options->cluster,
+		.incarnation = incarnation,
+		.nodes = client->udp.seeds,
+		.node_count = client->udp.seed_count,
+		.timeout_ns = client->timeout_ns,
+	};
+	enum qr_error error;
+
+	if (own.default_api == NULL)
+		own.default_api = api;
+	error = api != NULL ? dp_access_create(&config, &client->udp.access) : QR_NO_MEMORY;
+	free(api);
+	return error;
+}
+
+static enum qr_error create_machine(struct quorate_client *client,
+				    const struct quorate_options *options,
+				    const struct dp_identity *identity)
+{
+	struct dp_client_config config = dp_client_config_default();
+	struct qr_arena arena;
+	enum qr_error error;
+
+	config.cluster = wire_cluster_id(options->cluster);
+	config.datagram_max = client->udp.datagram_max;
+	config.datagram_untold = options->datagram_bytes;
+	config.seed_count = dp_first_set(client->udp.seed_count, 0, 1); /* names may be pending */
+	if (getentropy(&config.random_seed, sizeof(config.random_seed)) != 0 ||
+	    getentropy(&config.incarnation, sizeof(config.incarnation)) != 0)
+		return QR_IO;
+	error = create_access(client, options, identity, config.incarnation);
+	if (error != QR_OK)
+		return error;
+	qr_arena_init(&arena, NULL, 0);
+	(void)dp_client_create(&arena, &config, 0);
+	arena = quorate_arena(&arena);
+	if (arena.base == NULL)
+		return QR_NO_MEMORY;
+	client->machine = dp_client_create(&arena, &config, dp_udp_now());
+	client->udp.client = client->machine;
+	dp_client_set_locator(client->machine, dp_survey_locate, client);
+	dp_client_set_channels(client->machine, dp_access_channels(client->udp.access));
+	return QR_OK;
+}
+
+/** Not the socket itself: a refused datagram raises POLLERR there, which ends some event loops. */
+static enum qr_error open_event_fd(struct quorate_client *client)
+{
+	struct epoll_event event = {.events = EPOLLIN};
+
+	client->event_fd = epoll_create1(EPOLL_CLOEXEC);
+	if (client->event_fd < 0 ||
+	    epoll_ctl(client->event_fd, EPOLL_CTL_ADD, client->udp.fd, &event) != 0)
+		return QR_IO;
+	return QR_OK;
+}
+
+static bool options_are_sound(const struct quorate_options *options)
+{
+	return options->endpoints != NULL && options->cluster != NULL &&
+	       options->ticket_bytes <= WIRE_TICKET_MAX &&
+	       (options->ticket != NULL || options->ticket_bytes == 0) &&
+	       (options->datagram_bytes == 0 || (options->datagram_bytes >= WIRE_DATAGRAM_MIN &&
+						 options->datagram_bytes <= WIRE_DATAGRAM_MAX));
+}
+
+static void stop_connecting(void *context)
+{
+	struct quorate_client *client = context;
+
+	dp_task_detach(client, &client->connecting);
+}
+
+static void serve_connecting(void *context)
+{
+	struct quorate_client *client = context;
+
+	if (dp_endpoints_are_unknown(client->udp.endpoints)) {
+		(void)dp_endpoints_explain(client->udp.endpoints, quorate_own_reason());
+		dp_outcome_set(&client->connected, QUORATE_CONFIG);
+	} else {
+		dp_outcome_set(&client->connected,
+			       dp_lookup_all(client, &client->first_lookup, DP_DEPTH_FIRST));
+	}
+	if (client->connected.error != QUORATE_AGAIN)
+		stop_connecting(client);
+}
+
+static int open_client(struct quorate_client *client, const struct quorate_options *options,
+		       const struct dp_identity *identity)
+{
+	enum qr_error error = dp_udp_resolve(&client->udp, options->endpoints);
+
+	if (error == QR_CONFIG) {
+		return (int)dp_reason_give(
+			quorate_own_reason(), QR_CONFIG,
+			"endpoints: expected 1 to 16 of HOST:PORT, separated by commas");
+	}
+	if (error == QR_OK) {
+		error = dp_udp_open(&client->udp, options->datagram_bytes != 0
+							  ? options->datagram_bytes
+							  : DP_CLIENT_DATAGRAM_MAX);
+	}
+	if (error == QR_OK)
+		error = open_event_fd(client);
+	if (error == QR_OK)
+		error = create_machine(client, options, identity);
+	return dp_explain((int)error);
+}
+
+int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
+		     struct quorate_client **ret_client)
+{
+	struct quorate_client *client;
+	uint32_t timeout_ms = options->timeout_ms != 0 ? options->timeout_ms : TIMEOUT_DEFAULT_MS;
+	int error;
+
+	if (!options_are_sound(options)) {
+		return (int)dp_reason_give(
+			quorate_own_reason(), QR_CONFIG,
+			"endpoints and cluster are required; a ticket has at most 256 "
+			"bytes, and datagram_bytes is from 1280 to 65507");
+	}
+	client = calloc(1, sizeof(*client));
+	if (client == NULL) {
+		(void)dp_explain(QUORATE_NO_MEMORY);
+		return QUORATE_NO_MEMORY;
+	}
+	client->udp.fd = -1;
+	client->event_fd = -1;
+	client->process = getpid();
+	client->timeout_ns = (qr_ns)timeout_ms * 1000000u;
+	client->ticket_bytes = options->ticket_bytes;
+	if (options->ticket_bytes != 0)
+		memcpy(client->ticket, options->ticket, options->ticket_bytes);
+
+	error = open_client(client, options, identity);
+	if (error != QUORATE_OK) {
+		quorate_close(client);
+		return error;
+	}
+	client->connecting = (struct dp_task){
+		.serve = serve_connecting, .close = stop_connecting, .context = client};
+	dp_task_attach(client, &client->connecting);
+	serve_connecting(client);
+	*ret_client = client;
+	return QUORATE_OK;
+}
+
+static int check_connected(void *context)
+{
+	const struct quorate_client *client = context;
+
+	return dp_outcome_report(&client->connected);
+}
+
+int quorate_connect_wait(struct quorate_client *client, int timeout_ms)
+{
+	return dp_wait(client, timeout_ms, check_connected, client);
+}
+
+int dp_connect_finish(struct quorate_client *client, struct quorate_client **ret_client)
+{
+	int error = dp_block(client, check_connected, client);
+
+	if (error != QUORATE_OK) {
+		quorate_close(client);
+		return error;
+	}
+	*ret_client = client;
+	return QUORATE_OK;
+}
+
+int dp_admin_connect(const struct quorate_options *options, const struct dp_identity *identity,
+		     struct quorate_client **ret_client)
+{
+	struct quorate_client *client = NULL;
+	int error = dp_connect_start(options, identity, &client);
+
+	return client != NULL ? dp_connect_finish(client, ret_client) : error;
+}
+
+int quorate_connect(const struct quorate_options *options, struct quorate_client **ret_client)
+{
+	return dp_admin_connect(options, &(struct dp_identity){0}, ret_client);
+}
+
+void quorate_close(struct quorate_client *client)
+{
+	if (client == NULL)
+		return;
+	while (client->first_task != NULL)
+		client->first_task->close(client->first_task->context);
+	while (client->producers != NULL)
+		quorate_producer_close(client->producers);
+	while (client->readers != NULL)
+		quorate_reader_close(client->readers);
+	if (client->event_fd >= 0)
+		(void)close(client->event_fd);
+	dp_udp_close(&client->udp);
+	dp_access_destroy(client->udp.access);
+	free(client->machine); /* the arena's memory begins with it */
+	free(client->partitions);
+	free(client->survey.partitions);
+	explicit_bzero(client->ticket, sizeof(client->ticket));
+	free(client);
+}

@@ -1,0 +1,296 @@
+/*
+ * The objects behind the handles of quorate.h, and what the files quorate*.c share. Not for users.
+ */
+#ifndef DP_CLIENT_CORE_CLIENT_H
+#define DP_CLIENT_CORE_CLIENT_H
+
+#include "dataplane/client/core/admin.h"
+#include "dataplane/client/net/udp.h"
+#include "dataplane/client/quorate.h"
+
+/* While the machine has no room for a question. A cancelled question makes room silently. */
+#define DP_RETRY_NS 10000000u
+#define DP_RECORD_MAX (UINT32_MAX / 4)
+#define DP_LOG_BYTES (WIRE_NAME_MAX + 2) /* a name that is too long stays too long when it is cut */
+
+/** The settings producer.* and reader.*. */
+struct dp_defaults {
+	struct quorate_producer_options producer;
+	struct quorate_reader_options reader;
+};
+
+/** The settings; NULL or 0: the default. */
+struct quorate_config {
+	char *endpoints;
+	char *cluster;
+	char *ticket;
+	char *credentials_file;
+	char *key_file;
+	uint32_t datagram_bytes;
+	uint32_t timeout_ms;
+	bool ignores_signals;
+	struct dp_defaults defaults;
+	struct dp_credentials credentials;
+};
+
+/**
+ * An object that its client serves after every turn, and closes in quorate_close. Embed it, set
+ * the functions, and attach it.
+ */
+struct dp_task {
+	/* Runs outside the machine's callbacks, so it may create and remove anything. */
+	void (*serve)(void *context);
+	/* When `serve` must run even if nothing arrives; UINT64_MAX: never. May be NULL. */
+	qr_ns (*deadline)(const void *context);
+	/* Must detach the task. The client closes tasks oldest first, before anything else. */
+	void (*close)(void *context);
+	/* What delays its appends or reads, for dp_admin_watch. May be NULL. */
+	int (*trouble)(void *context);
+	void *context;
+	struct dp_task *previous, *next;
+};
+
+/** How much a round has to find out. Each value includes the ones before it. */
+enum dp_depth {
+	DP_DEPTH_FIRST,	   /* the description of the first node that answers */
+	DP_DEPTH_MAJORITY, /* the newest one of a majority, unless the client has it already */
+	DP_DEPTH_LEADERS,  /* that one in any case, because its leaders may have changed */
+	DP_DEPTH_ALL,	   /* the newest one of all nodes that answer promptly */
+};
+
+/** The search for a log in the cluster's description. It owns nothing, and needs no cancelling. */
+struct dp_lookup_state {
+	uint64_t round; /* the first description that is new enough; 0: none was requested yet */
+	uint64_t seen;	/* the description that was searched last */
+	qr_ns until_ns;
+	enum dp_depth depth; /* of that round */
+	bool is_renewed;     /* by dp_lookup_renew */
+};
+
+/** The result of an operation, with its reason, for a later call to report. */
+struct dp_outcome {
+	int error; /* QUORATE_AGAIN: the operation is running */
+	struct dp_reason reason;
+};
+
+/** The rounds that fetch the description (metadata.c). */
+struct dp_survey {
+	uint64_t wanted;
+	uint64_t started;
+	uint64_t ended;
+	enum dp_depth wanted_depth;
+	qr_ns wanted_until_ns;
+	qr_ns retry_ns;		   /* no question is asked before this time */
+	struct dp_outcome outcome; /* of the round that ended last */
+	qr_ns ended_ns;
+	uint64_t surprises; /* of the machine, when the last round started */
+	bool is_watched;    /* since then, a handle has looked for added partitions */
+
+	/* the client's description */
+	uint64_t version;
+	uint64_t digest;
+	qr_node source;
+	qr_nodes witnesses; /* the nodes that answered in the last successful round */
+
+	/* the running round */
+	enum dp_depth depth;
+	qr_ns until_ns;
+	qr_nodes asked;
+	qr_nodes answered;
+	qr_ns grace_until_ns; /* for the nodes that have not answered; 0 before the first answer */
+	qr_node newest_from;
+	bool is_newest_direct;		/* it answered at the address that the nodes announce */
+	struct wire_description newest; /* its first page */
+	struct quorate_partition *partitions; /* NULL until the round fetches the other pages */
+	uint32_t count;
+};
+
+/** Everything of one client: the machine in memory of its own, the socket, what is open. */
+struct quorate_client {
+	struct dp_client *machine;
+	struct dp_udp udp;
+	int event_fd; /* of quorate_fd */
+	qr_ns timeout_ns;
+	pid_t process; /* that connected: a child that closes its copy does not end the sessions */
+	uint8_t ticket[WIRE_TICKET_MAX];
+	size_t ticket_bytes;
+	bool is_interruptible;
+	bool is_in_turn; /* then a call of the program comes from one of its callbacks */
+	struct dp_defaults defaults;
+	dp_trouble_fn on_trouble; /* NULL: none */
+	void *trouble_context;
+
+	/* what is open */
+	struct quorate_producer *producers;
+	struct quorate_producer *interrupted_open; /* one of them, which the program never saw */
+	struct quorate_reader *readers;
+	uint32_t query_count;
+	struct dp_task *first_task, *last_task;
+	struct dp_task *next_task; /* while the tasks are served */
+
+	/* connecting is the first lookup */
+	struct dp_task connecting;
+	struct dp_lookup_state first_lookup;
+	struct dp_outcome connected;
+
+	/* as last described */
+	struct quorate_partition *partitions;
+	size_t partition_count;
+	struct quorate_node nodes[WIRE_DESCRIPTION_NODES];
+	size_t node_count;
+	struct dp_survey survey;
+};
+
+struct quorate_producer {
+	struct quorate_client *client;
+	struct quorate_producer *next;
+	struct dp_producer *machine; /* NULL until `found` is QUORATE_OK */
+	struct quorate_producer_options options;
+	char log[DP_LOG_BYTES];
+	uint32_t partition;
+
+	/* quorate_append_wait */
+	uint64_t awaited; /* sequence */
+	uint64_t awaited_offset;
+	int awaited_error;
+	bool awaited_done;
+	bool is_resumable; /* a signal ended the wait, and the program may still repeat the call */
+	void *interrupted; /* then a copy of the awaited record */
+	size_t interrupted_bytes;
+
+	/* opening */
+	bool has_records; /* they belong to the log that the machine has */
+	struct dp_producer_config config;
+	struct dp_task task;
+	struct dp_lookup_state lookup;
+	struct dp_outcome found;
+};
+
+struct quorate_reader {
+	struct quorate_client *client;
+	struct quorate_reader *next;
+	struct dp_consumer *machine; /* NULL until `found` is QUORATE_OK */
+	quorate_batch_fn on_batch;
+	void *user;
+	char log[DP_LOG_BYTES];
+	uint32_t partition;
+	bool is_paused;
+
+	/* opening */
+	struct dp_consumer_config config;
+	struct dp_task task;
+	struct dp_lookup_state lookup;
+	struct dp_outcome found;
+};
+
+/** An option, or else the client's setting, or else the library's default. */
+static inline uint32_t dp_first_set(uint32_t option, uint32_t setting, uint32_t otherwise)
+{
+	if (option != 0)
+		return option;
+	return setting != 0 ? setting : otherwise;
+}
+
+/* ---- client.c ---- */
+
+/** Create a client that is not interruptible, and start to connect. Errors set quorate_reason. */
+int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
+		     struct quorate_client **ret_client);
+/** Block until `client` is connected, and return it. Closes it on an error. */
+int dp_connect_finish(struct quorate_client *client, struct quorate_client **ret_client);
+/** An arena over fresh memory, of the size that `measured` used. NULL base: out of memory. */
+struct qr_arena quorate_arena(const struct qr_arena *measured);
+
+/* ---- wait.c ---- */
+
+void dp_task_attach(struct quorate_client *client, struct dp_task *task);
+/** Accepts a task that is not attached. */
+void dp_task_detach(struct quorate_client *client, struct dp_task *task);
+
+/** One turn of the machine and the tasks. UINT64_MAX: no limit. Errors: INTERRUPTED, IO. */
+int dp_turn(struct quorate_client *client, qr_ns timeout_ns);
+/** Report to dp_admin_watch what delays the appends. Every turn does so. */
+void quorate_tell_trouble(const struct quorate_client *client);
+
+/** @return QUORATE_AGAIN while the caller has to wait; anything else ends the wait. */
+typedef int (*dp_check_fn)(void *context);
+/**
+ * Poll until `check` returns a result. It runs first, and after every turn.
+ * @param timeout_ms  0: only check, and do not poll; -1: no limit.
+ * @return that result; AGAIN after the timeout; INTERRUPTED after a signal; IO. The last two set
+ *         quorate_reason.
+ */
+int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, void *context);
+/** dp_wait without a limit. Only an interruptible client returns INTERRUPTED. */
+int dp_block(struct quorate_client *client, dp_check_fn check, void *context);
+/**
+ * dp_block for a long wait that rarely sleeps, and would therefore miss most signals. It defers the
+ * program's signal handlers until it sleeps or returns.
+ */
+int dp_block_busy(struct quorate_client *client, dp_check_fn check, void *context);
+
+/* ---- metadata.c ---- */
+
+/** Start or continue a round, if a lookup, a surprise or the description's age calls for one. */
+void dp_survey_serve(struct quorate_client *client);
+/** When dp_survey_serve has work; UINT64_MAX: never. */
+qr_ns dp_survey_deadline(const struct quorate_client *client);
+/** Ask for a round that starts after this call. @return its number. */
+uint64_t dp_survey_request(struct dp_survey *survey, enum dp_depth depth, qr_ns until_ns);
+/** The machine's dp_locate_fn; `context` is the client. */
+qr_nodes dp_survey_locate(void *context, qr_group group);
+/** The timeout for a question that must end at `until_ns`; never 0. */
+qr_ns dp_time_left(qr_ns until_ns);
+
+/* ---- lookup.c ---- */
+
+/**
+ * Find a log without blocking. Zero `lookup`, then call this at once and from `serve` until it
+ * returns something other than QUORATE_AGAIN. It requests a new description only if the client does
+ * not know the log, and ends within the client's timeout.
+ *
+ * @param ret_count  the number of partitions; dp_lookup_known returns each.
+ * Errors: AGAIN; NOT_FOUND, only if a majority of the nodes has answered; NO_QUORUM, DENIED,
+ *         TIMED_OUT, FOREIGN, ..., which set quorate_reason.
+ */
+int dp_lookup_log(struct quorate_client *client, struct dp_lookup_state *lookup, const char *log,
+		  uint32_t *ret_count);
+/** Likewise for one partition. @param ret_partition  borrowed until the next turn. */
+int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *lookup,
+			const char *log, uint32_t partition,
+			const struct quorate_partition **ret_partition);
+/** Likewise, but always fetch a new description. */
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
+		  enum dp_depth depth);
+/**
+ * The first request to a partition that the lookup found has ended with `error`. If its log was
+ * deleted, the name may belong to a new log by now: then the lookup starts again, but only once.
+ * @return whether it does.
+ */
+bool dp_lookup_renew(struct dp_lookup_state *lookup, int error);
+/** A partition as last described, borrowed until the next turn; NULL: unknown, or no replicas. */
+const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
+						const char *log, uint32_t partition);
+
+/* ---- layout.c ---- */
+
+/** A copy of the client's description; to free(). NULL: out of memory. */
+struct quorate_layout *dp_layout_create(const struct quorate_client *client);
+size_t dp_count_partitions(const struct quorate_partition *partitions, size_t count,
+			   const char *log);
+
+/* ---- error.c ---- */
+
+/** What quorate_reason returns in this thread. */
+struct dp_reason *quorate_own_reason(void);
+/** Set quorate_reason to the general text, unless `error` is OK or AGAIN. @return `error`. */
+int dp_explain(int error);
+/** Likewise, for an operation on a log: "cannot VERB 'LOG': ...". */
+int quorate_explain(const struct quorate_client *client, int error, const char *verb,
+		    const char *log);
+/** Store `error` with the present quorate_reason. */
+void dp_outcome_set(struct dp_outcome *outcome, int error);
+/** Restore quorate_reason. @return the error. */
+int dp_outcome_report(const struct dp_outcome *outcome);
+
+#endif

@@ -1,0 +1,115 @@
+/*
+ * Finds a log by its name in the client's description (metadata.c). Owns no state.
+ *
+ * A lookup that misses waits for a round that starts after its request. It reports that a log does
+ * not exist only if a majority of the nodes has answered in that round. A node that is cut off may
+ * never have heard of the log.
+ */
+#include "dataplane/client/core/client.h"
+
+static int request(struct quorate_client *client, struct dp_lookup_state *lookup,
+		   enum dp_depth depth)
+{
+	if (lookup->until_ns == 0)
+		lookup->until_ns = dp_udp_now() + client->timeout_ns;
+	lookup->round = dp_survey_request(&client->survey, depth, lookup->until_ns);
+	lookup->depth = depth;
+	return QUORATE_AGAIN;
+}
+
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
+		  enum dp_depth depth)
+{
+	const struct dp_survey *survey = &client->survey;
+
+	if (lookup->round == 0 || lookup->depth < depth)
+		return request(client, lookup, depth);
+	if (survey->ended < lookup->round)
+		return QUORATE_AGAIN;
+	/* A round has the time of its oldest lookup, and this one may have more. */
+	if (survey->outcome.error == QUORATE_TIMED_OUT && dp_udp_now() < lookup->until_ns)
+		return request(client, lookup, lookup->depth);
+	return dp_outcome_report(&survey->outcome);
+}
+
+bool dp_lookup_renew(struct dp_lookup_state *lookup, int error)
+{
+	if (error != QUORATE_UNKNOWN_GROUP || lookup->is_renewed)
+		return false;
+	*lookup = (struct dp_lookup_state){.is_renewed = true};
+	return true;
+}
+
+const struct quorate_partition *dp_lookup_known(const struct quorate_client *client,
+						const char *log, uint32_t partition)
+{
+	for (size_t i = 0; i < client->partition_count; i++) {
+		const struct quorate_partition *found = &client->partitions[i];
+
+		if (found->partition == partition && strcmp(found->log, log) == 0)
+			return (found->replicas & ~(uint64_t)1) != 0 ? found : NULL;
+	}
+	return NULL;
+}
+
+/** The newest description lacks the partition. */
+static int explain_miss(struct quorate_client *client, struct dp_lookup_state *lookup,
+			const char *log, uint32_t partition)
+{
+	size_t witnesses = 0;
+
+	if (partition != 0 && dp_lookup_known(client, log, 0) != NULL) {
+		return (int)dp_reason_give(
+			quorate_own_reason(), QR_NOT_FOUND,
+			"partition %u of log '%s' does not exist: use one from 0 to %zu", partition,
+			log,
+			dp_count_partitions(client->partitions, client->partition_count, log) - 1);
+	}
+	for (size_t i = 0; i < client->node_count; i++)
+		witnesses += qr_nodes_has(client->survey.witnesses, client->nodes[i].node);
+	if (2 * witnesses > client->node_count) {
+		return (int)dp_reason_give(
+			quorate_own_reason(), QR_NOT_FOUND,
+			"log '%.*s' does not exist: 'quorate log list' shows the logs",
+			WIRE_NAME_MAX + 1, log);
+	}
+	if (dp_udp_now() < lookup->until_ns)
+		return request(client, lookup, DP_DEPTH_ALL);
+	return (int)dp_reason_give(quorate_own_reason(), QR_NO_QUORUM,
+				   "cannot tell whether log '%.*s' exists, because only %zu of %zu "
+				   "nodes answered: find the missing nodes with 'quorate status'",
+				   WIRE_NAME_MAX + 1, log, witnesses, client->node_count);
+}
+
+int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *lookup,
+			const char *log, uint32_t partition,
+			const struct quorate_partition **ret_partition)
+{
+	const struct quorate_partition *found = NULL;
+	int error = lookup->is_renewed ? dp_lookup_all(client, lookup, DP_DEPTH_ALL) : QUORATE_OK;
+
+	if (error != QUORATE_OK)
+		return error;
+	if (lookup->round == 0 || lookup->seen != client->survey.ended)
+		found = dp_lookup_known(client, log, partition);
+	lookup->seen = client->survey.ended;
+	if (found != NULL) {
+		*ret_partition = found;
+		return QUORATE_OK;
+	}
+	error = dp_lookup_all(client, lookup, DP_DEPTH_ALL); /* the log may be new */
+	return error != QUORATE_OK ? error : explain_miss(client, lookup, log, partition);
+}
+
+int dp_lookup_log(struct quorate_client *client, struct dp_lookup_state *lookup, const char *log,
+		  uint32_t *ret_count)
+{
+	const struct quorate_partition *first;
+	int error = dp_lookup_partition(client, lookup, log, 0, &first);
+
+	if (error == QUORATE_OK) {
+		*ret_count = (uint32_t)dp_count_partitions(client->partitions,
+							   client->partition_count, log);
+	}
+	return error;
+}

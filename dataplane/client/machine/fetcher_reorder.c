@@ -1,0 +1,239 @@
+/*
+ * Slices of answers, put in order. What starts at or before the next offset is delivered from there
+ * on; what starts beyond is kept while there is room, or dropped and asked for again.
+ *
+ * A record that comes in pieces grows from its beginning in memory of its own. Every length is
+ * checked before anything of a slice is delivered.
+ */
+#include "consensus/wire/base.h"
+#include "dataplane/client/machine/internal.h"
+
+enum verdict { TAKEN, TOO_EARLY, USELESS };
+
+static void deliver(struct dp_consumer *consumer, qr_offset offset, uint32_t count,
+		    const struct wire_records *records, struct qr_span body)
+{
+	const struct dp_read_batch batch = {offset, count, records->kind, body, records->time_ns};
+
+	/* Before the callback, which may look. */
+	consumer->next = offset + count;
+	consumer->piece_total = 0;
+	consumer->piece_filled = 0;
+	if (!consumer->config.follow && consumer->next >= consumer->config.until)
+		consumer->done = true;
+	consumer->config.on_batch(consumer->config.context, &batch);
+}
+
+/** Whether the attributes of all records are well formed, if the kind has any. */
+static bool has_sound_attributes(enum wire_chunk_kind kind, struct qr_span body)
+{
+	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+	struct wire_record record;
+	enum qr_error error = kind == WIRE_CHUNK_ATTRIBUTED ? QR_OK : QR_AGAIN;
+
+	while (error == QR_OK)
+		error = wire_record_next(&reader, true, &record);
+	return error == QR_AGAIN;
+}
+
+/** Whole native records: check them all, pass over those that were delivered, stop at `until`. */
+static enum verdict take_native(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	struct qr_reader reader = qr_reader_over(records->bulk.data, records->bulk.size_bytes);
+	uint32_t skip = (uint32_t)(consumer->next - records->offset);
+	uint32_t end = records->count;
+	const uint8_t *from = reader.at;
+	const uint8_t *until = reader.end;
+
+	if (!consumer->config.follow && records->offset + end > consumer->config.until)
+		end = (uint32_t)(consumer->config.until - records->offset);
+	for (uint32_t i = 0; i < records->count; i++) {
+		if (i == skip)
+			from = reader.at;
+		if (i == end)
+			until = reader.at;
+		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
+	}
+	if (reader.failed || reader.at != reader.end || skip >= end ||
+	    !has_sound_attributes(records->kind, records->bulk))
+		return USELESS;
+	deliver(consumer, consumer->next, end - skip, records,
+		(struct qr_span){from, (size_t)(until - from)});
+	return TAKEN;
+}
+
+static void deliver_pieces(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	struct qr_span body = {consumer->piece, consumer->piece_total};
+	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
+
+	if (records->kind != WIRE_CHUNK_OPAQUE &&
+	    (qr_read_u32(&reader) != qr_reader_left(&reader) || reader.failed ||
+	     !has_sound_attributes(records->kind, body))) {
+		consumer->piece_filled = 0; /* whole, and yet not a record */
+		dp_consumer_replica_failed(consumer, QR_CORRUPT);
+		return;
+	}
+	deliver(consumer, records->offset, records->count, records, body);
+}
+
+static enum verdict take_piece(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	uint32_t end = records->piece_offset + (uint32_t)records->bulk.size_bytes;
+	uint32_t overlap;
+
+	if (records->piece_total > dp_consumer_piece_bytes(&consumer->config)) {
+		dp_consumer_end(consumer, QR_TOO_LARGE);
+		return USELESS;
+	}
+	if (consumer->piece_filled != 0 && (records->piece_total != consumer->piece_total ||
+					    records->kind != consumer->piece_kind)) {
+		if (records->piece_offset != 0)
+			return USELESS;
+		consumer->piece_filled = 0; /* compaction has replaced a batch by its records */
+	}
+	if (records->piece_offset > consumer->piece_filled)
+		return TOO_EARLY;
+	if (end <= consumer->piece_filled)
+		return USELESS;
+	overlap = consumer->piece_filled - records->piece_offset;
+	memcpy(consumer->piece + consumer->piece_filled, records->bulk.data + overlap,
+	       end - consumer->piece_filled);
+	consumer->piece_kind = records->kind;
+	consumer->piece_total = records->piece_total;
+	consumer->piece_filled = end;
+	if (end == records->piece_total)
+		deliver_pieces(consumer, records);
+	return TAKEN;
+}
+
+/** Deliver the offsets up to `end` as a gap, if there are any. */
+static enum verdict take_gap(struct dp_consumer *consumer, qr_offset end, uint64_t time_ns)
+{
+	const struct wire_records gap = {.kind = WIRE_CHUNK_GAP, .time_ns = time_ns};
+
+	if (!consumer->config.follow && end > consumer->config.until)
+		end = consumer->config.until;
+	if (end <= consumer->next || consumer->done)
+		return USELESS;
+	deliver(consumer, consumer->next, (uint32_t)(end - consumer->next), &gap,
+		(struct qr_span){0});
+	return TAKEN;
+}
+
+/** A slice of a base becomes single records, and the gaps between them. */
+static enum verdict take_survivors(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	struct qr_reader reader = qr_reader_over(records->bulk.data, records->bulk.size_bytes);
+	struct wire_records one = {.kind = WIRE_CHUNK_ATTRIBUTED, .time_ns = records->time_ns};
+	qr_offset end = records->offset + records->count;
+	struct wire_survivor survivor;
+
+	if (!consumer->config.attributes ||
+	    !wire_survivors_are_valid(records->bulk, records->offset, end))
+		return USELESS;
+	while (wire_next_survivor(&reader, &survivor)) {
+		one.time_ns = survivor.time_ns;
+		(void)take_gap(consumer, survivor.offset, one.time_ns);
+		if (survivor.offset == consumer->next && !consumer->done)
+			deliver(consumer, survivor.offset, 1, &one, survivor.record);
+	}
+	(void)take_gap(consumer, end, one.time_ns);
+	return TAKEN;
+}
+
+static enum verdict take_one(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	if (records->count == 0 || records->offset + records->count <= consumer->next)
+		return USELESS;
+	if (records->offset > consumer->next)
+		return TOO_EARLY;
+	if (records->kind == WIRE_CHUNK_BASE)
+		return take_survivors(consumer, records);
+	if (records->piece_total == 0 && records->kind != WIRE_CHUNK_OPAQUE)
+		return take_native(consumer, records);
+	if (records->piece_total == 0 && wire_is_aborted_body(records->bulk))
+		return take_gap(consumer, records->offset + records->count, records->time_ns);
+	/* An opaque chunk cannot be cut. A consumer may begin inside one, or a base end there. */
+	if (records->offset != consumer->next && consumer->next != consumer->config.from &&
+	    !consumer->config.attributes)
+		return USELESS;
+	if (records->piece_total != 0)
+		return take_piece(consumer, records);
+	deliver(consumer, records->offset, records->count, records, records->bulk);
+	return TAKEN;
+}
+
+static bool is_before(const struct wire_records *a, const struct wire_records *b)
+{
+	return a->offset != b->offset ? a->offset < b->offset : a->piece_offset < b->piece_offset;
+}
+
+/** Returns false if the slice is known already, or if there is no room. */
+static bool keep(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	struct dp_reorder_buffer *early = &consumer->early;
+	struct wire_records *slices = early->slices;
+	uint32_t at = early->end;
+
+	if (early->end == early->max ||
+	    records->bulk.size_bytes > consumer->config.reorder_bytes - early->used_bytes)
+		return false;
+	while (at > early->first && is_before(records, &slices[at - 1]))
+		at--;
+	if (at > early->first && !is_before(&slices[at - 1], records))
+		return false;
+	memmove(&slices[at + 1], &slices[at], (early->end++ - at) * sizeof(*slices));
+	slices[at] = *records;
+	slices[at].bulk.data = memcpy(early->data + early->used_bytes, records->bulk.data,
+				      records->bulk.size_bytes);
+	early->used_bytes += (uint32_t)records->bulk.size_bytes;
+	return true;
+}
+
+/** After something was delivered, kept slices may follow, or have become useless. */
+static void take_early(struct dp_consumer *consumer)
+{
+	struct dp_reorder_buffer *early = &consumer->early;
+
+	while (early->first < early->end && !consumer->done &&
+	       take_one(consumer, &early->slices[early->first]) != TOO_EARLY)
+		early->first++;
+	if (early->first == early->end)
+		early->first = early->end = early->used_bytes = 0;
+}
+
+bool dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records)
+{
+	enum verdict verdict = take_one(consumer, records);
+
+	if (verdict == TAKEN)
+		take_early(consumer);
+	return verdict == TOO_EARLY && keep(consumer, records);
+}
+
+uint64_t dp_consumer_lacking_bytes(const struct dp_consumer *consumer)
+{
+	const struct dp_reorder_buffer *early = &consumer->early;
+	qr_offset offset = consumer->next;
+	uint32_t piece_offset = consumer->piece_filled;
+	qr_offset until = offset;
+	uint64_t records = 0;
+	uint64_t bytes = 0;
+
+	for (uint32_t i = early->first; i < early->end; i++) {
+		const struct wire_records *slice = &early->slices[i];
+		uint32_t size_bytes = (uint32_t)slice->bulk.size_bytes;
+		bool ends_record = slice->piece_offset + size_bytes >= slice->piece_total;
+
+		if (slice->offset > offset || slice->piece_offset > piece_offset)
+			until = slice->offset + (slice->piece_offset != 0);
+		offset = slice->offset + (ends_record ? slice->count : 0);
+		piece_offset = ends_record ? 0 : slice->piece_offset + size_bytes;
+		records += slice->count;
+		bytes += slice->piece_total != 0 ? slice->piece_total : size_bytes;
+	}
+	if (records == 0 || until - consumer->next > UINT32_MAX)
+		return 0;
+	return (until - consumer->next) * (bytes / records);
+}

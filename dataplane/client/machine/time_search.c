@@ -1,0 +1,99 @@
+/*
+ * The search for a time: a question that begins as TAIL and continues with READs of one append time
+ * each. Append times never decrease along a log, so the search bisects the offsets.
+ *
+ * Invariant: kept records below `low` are older than the time, and those from `high` on are not.
+ * Committed records never change, so any replica may answer any step. Retention can only raise
+ * `low`.
+ */
+#include "dataplane/client/machine/internal.h"
+
+static qr_offset middle(const struct dp_search *search)
+{
+	return search->low + (search->high - search->low) / 2;
+}
+
+void dp_search_put(struct qr_writer *writer, const struct dp_pending *pending)
+{
+	const struct wire_read read = {
+		.request = pending->request,
+		.offset = middle(&pending->search),
+		.attributes = true, /* with max_bytes 0: the time alone */
+	};
+
+	wire_put_read(writer, pending->question.group, &read);
+}
+
+/** End the search, or prepare its next step. */
+static void step(struct dp_client *client, struct dp_pending *pending)
+{
+	const struct dp_search *search = &pending->search;
+
+	if (search->low >= search->high) {
+		client->answer.type = WIRE_RECORDS;
+		client->answer.found = (struct dp_found){
+			.offset = search->low,
+			.start = search->start,
+			.end = search->end > search->low ? search->end : search->low,
+			.time_ns = search->time_ns,
+		};
+		dp_pending_end(client, pending, QR_OK);
+		return;
+	}
+	pending->type = WIRE_READ;
+	pending->request = ++client->serial << DP_SLOT_BITS | (pending->request & DP_SLOT_MASK);
+	pending->deadline_ns = 0;
+	pending->route.timer_at = 0;
+	pending->route.hold_until = 0;
+	dp_route_progress(client, &pending->route);
+}
+
+void dp_search_begin(struct dp_client *client, struct dp_pending *pending,
+		     const struct wire_tail_reply *tail)
+{
+	pending->search = (struct dp_search){
+		.start = tail->start, .end = tail->end, .low = tail->start, .high = tail->end};
+	step(client, pending);
+}
+
+/** The replica cannot answer this step: it lags, is busy, or runs release 0.1.0. */
+static void ask_another(struct dp_client *client, struct dp_pending *pending,
+			const struct wire_records *records)
+{
+	bool is_old = records->status == QR_OK && !records->has_time;
+	bool lags = records->status == QR_OK || records->status == QR_OUT_OF_RANGE;
+	enum qr_error why = lags ? QR_BUSY : records->status;
+
+	if (is_old && ++pending->search.old_answers >= qr_nodes_count(pending->route.replicas)) {
+		dp_pending_end(client, pending, QR_UNSUPPORTED);
+		return;
+	}
+	dp_route_refused(client, &pending->route, is_old ? QR_UNSUPPORTED : why, client->now_ns);
+}
+
+void dp_search_received(struct dp_client *client, struct dp_pending *pending, qr_node from,
+			const struct wire_records *records)
+{
+	struct dp_search *search = &pending->search;
+	qr_offset probe = middle(search);
+
+	client->answer.from = from;
+	if (records->status == QR_OK && records->has_time && records->offset == probe &&
+	    records->committed > probe) {
+		if (records->time_ns >= pending->question.time_ns) {
+			search->high = probe;
+		} else {
+			search->low = probe + 1;
+		}
+		search->old_answers = 0;
+		search->time_ns = records->time_ns;
+		step(client, pending);
+	} else if (records->status == QR_OUT_OF_RANGE && records->offset > probe) {
+		search->start = search->low = records->offset; /* retention has deleted the probe */
+		step(client, pending);
+	} else if (records->status == QR_DENIED) {
+		dp_pending_end(client, pending, QR_DENIED);
+	} else if (from == pending->route.target && pending->route.timer_at != 0) {
+		ask_another(client, pending, records);
+	}
+}

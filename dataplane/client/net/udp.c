@@ -1,0 +1,314 @@
+/*
+ * The kernel-UDP edge. Owns the socket and the buffers of a burst in each direction.
+ *
+ * A datagram that the kernel does not take is lost, as on any network: the state machine sends it
+ * again. Only a broken socket is an error. A datagram that a node's kernel refuses is a hint that
+ * the node has ended.
+ */
+#include "dataplane/client/net/udp.h"
+
+#include "consensus/base/burst.h"
+#include "consensus/base/refusal.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#define SOCKET_BUFFER_BYTES (4 << 20) /* asked for; the kernel gives what it may */
+#define SEND_WAIT_MS 1
+
+_Static_assert(DP_UDP_BURST <= QR_BURST_MAX, "one call sends a burst");
+
+static uint64_t clock_ns(clockid_t id)
+{
+	struct timespec time = {0};
+
+	(void)clock_gettime(id, &time); /* fails for unknown clocks only */
+	return (uint64_t)time.tv_sec * 1000000000u + (uint64_t)time.tv_nsec;
+}
+
+qr_ns dp_udp_now(void)
+{
+	return clock_ns(CLOCK_MONOTONIC);
+}
+
+/* ---- set-up ---- */
+
+/**
+ * An IPv6 socket reaches IPv4 addresses as well, and nodes that are described later can have either
+ * kind. Where the machine has no IPv6 at all, an IPv4 one does what can be done.
+ */
+static bool open_socket(struct dp_udp *udp)
+{
+	const int off = 0;
+
+	udp->family = AF_INET6;
+	udp->fd = socket(AF_INET6, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (udp->fd >= 0)
+		return setsockopt(udp->fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) == 0;
+	udp->family = AF_INET;
+	udp->fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	return udp->fd >= 0;
+}
+
+enum qr_error dp_udp_open(struct dp_udp *udp, uint32_t datagram_max)
+{
+	const int buffer_bytes = SOCKET_BUFFER_BYTES;
+	const int on = 1;
+
+	udp->datagram_max = datagram_max;
+	udp->rx = malloc((size_t)DP_UDP_BURST * WIRE_DATAGRAM_MAX);
+	udp->tx = malloc((size_t)DP_UDP_BURST * datagram_max);
+	if (udp->rx == NULL || udp->tx == NULL)
+		return QR_NO_MEMORY;
+	if (!open_socket(udp))
+		return QR_IO;
+	qr_refusals_ask(udp->fd);
+	udp->can_segment = qr_burst_can_segment(udp->fd);
+	/* A kernel without this option delivers each datagram alone. */
+	(void)setsockopt(udp->fd, SOL_UDP, UDP_GRO, &on, sizeof(on));
+	/* Less is given without privileges, and does: losses are repaired. */
+	(void)setsockopt(udp->fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof(buffer_bytes));
+	(void)setsockopt(udp->fd, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
+	return QR_OK;
+}
+
+void dp_udp_close(struct dp_udp *udp)
+{
+	if (udp->fd >= 0)
+		(void)close(udp->fd);
+	udp->fd = -1;
+	if (udp->endpoints != NULL)
+		dp_endpoints_fini(udp->endpoints);
+	free(udp->endpoints);
+	udp->endpoints = NULL;
+	free(udp->rx);
+	free(udp->tx);
+	udp->rx = NULL;
+	udp->tx = NULL;
+}
+
+/* ---- refusals ---- */
+
+/** After a call that failed. */
+static void take_refusals(struct dp_udp *udp)
+{
+	struct dp_place closed = {0};
+
+	for (unsigned i = 0;
+	     i < QR_REFUSALS_MAX && qr_refusal_take(udp->fd, &closed.ip, &closed.port); i++) {
+		if (closed.port == 0)
+			continue;
+		if (udp->access != NULL)
+			dp_access_note_closed(udp->access, &closed, dp_udp_now());
+		for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+			uint8_t core = (uint8_t)(closed.port - dp_udp_node(udp, node).port);
+
+			if (dp_udp_is_at(udp, node, &closed))
+				dp_client_gone(udp->client, node, core, dp_udp_now());
+		}
+	}
+}
+
+/* ---- sending ---- */
+
+/** @return the size of the address; 0, which the kernel refuses: this socket cannot reach it. */
+static socklen_t address_of(struct dp_udp *udp, const struct dp_client_tx *tx, qr_ns now_ns,
+			    union qr_socket_address *ret_address)
+{
+	struct dp_place to = dp_udp_destination(udp, tx, now_ns);
+
+	if (to.port == 0 || (udp->family == AF_INET && !qr_ip_is_v4(to.ip)))
+		return 0;
+	return qr_address_to_socket(to.ip, to.port, udp->family, ret_address);
+}
+
+static void send_burst(struct dp_udp *udp, const struct mmsghdr *messages, unsigned count)
+{
+	struct qr_burst_socket socket = {
+		.fd = udp->fd, .can_segment = udp->can_segment, .wait_ms = SEND_WAIT_MS};
+
+	(void)qr_burst_send(&socket, messages, count);
+	if (socket.has_failed)
+		take_refusals(udp);
+}
+
+void dp_udp_flush(struct dp_udp *udp)
+{
+	struct dp_client_tx tx[DP_UDP_BURST];
+	union qr_socket_address to[DP_UDP_BURST];
+	struct iovec spans[DP_UDP_BURST];
+	struct mmsghdr messages[DP_UDP_BURST];
+	unsigned count;
+
+	do {
+		qr_ns now_ns = dp_udp_now();
+
+		for (unsigned i = 0; i < DP_UDP_BURST; i++) {
+			tx[i] = (struct dp_client_tx){
+				.data = udp->tx + (size_t)i * udp->datagram_max,
+				.capacity_bytes = udp->datagram_max,
+			};
+		}
+		count = dp_client_poll(udp->client, now_ns, tx, DP_UDP_BURST);
+		for (unsigned i = 0; i < count; i++) {
+			spans[i] = (struct iovec){tx[i].data, tx[i].size_bytes};
+			messages[i] = (struct mmsghdr){
+				.msg_hdr = {.msg_name = &to[i],
+					    .msg_namelen = address_of(udp, &tx[i], now_ns, &to[i]),
+					    .msg_iov = &spans[i],
+					    .msg_iovlen = 1}};
+		}
+		if (count != 0)
+			send_burst(udp, messages, count);
+	} while (count == DP_UDP_BURST);
+}
+
+void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer)
+{
+	struct dp_client_tx tx = {.data = udp->tx, .capacity_bytes = udp->datagram_max};
+	union qr_socket_address to;
+	struct iovec span = {.iov_base = udp->tx};
+	struct mmsghdr message = {.msg_hdr = {.msg_name = &to, .msg_iov = &span, .msg_iovlen = 1}};
+
+	if (!dp_producer_leave(producer, dp_udp_now(), &tx))
+		return;
+	span.iov_len = tx.size_bytes;
+	message.msg_hdr.msg_namelen = address_of(udp, &tx, dp_udp_now(), &to);
+	/* One that is lost leaves a session behind, which expires when another one needs room. */
+	send_burst(udp, &message, 1);
+}
+
+/* ---- receiving ---- */
+
+/** The kernel may deliver a run of datagrams from one sender at once (udp(7), UDP_GRO). */
+static void deliver(struct dp_udp *udp, const struct mmsghdr *message, qr_ns now_ns)
+{
+	const struct dp_client_stats *stats = dp_client_stats(udp->client);
+	const struct cmsghdr *control = CMSG_FIRSTHDR(&message->msg_hdr);
+	struct qr_span rest = {message->msg_hdr.msg_iov->iov_base, message->msg_len};
+	int segment_bytes = 0;
+	struct dp_place source;
+
+	if (control != NULL && control->cmsg_level == SOL_UDP && control->cmsg_type == UDP_GRO)
+		memcpy(&segment_bytes, CMSG_DATA(control), sizeof(segment_bytes));
+	qr_address_from_socket(message->msg_hdr.msg_name, &source.ip, &source.port);
+	do {
+		struct qr_span datagram = rest;
+		uint64_t drops = stats->drops;
+
+		if (segment_bytes > 0 && (size_t)segment_bytes < rest.size_bytes)
+			datagram.size_bytes = (size_t)segment_bytes;
+		dp_client_receive(udp->client, datagram, now_ns);
+		dp_udp_note_answer(udp, &source, stats->drops == drops);
+		rest.data += datagram.size_bytes;
+		rest.size_bytes -= datagram.size_bytes;
+	} while (rest.size_bytes != 0);
+}
+
+/** Take a burst. @return how many came; ret_error QR_IO if the socket is broken. */
+static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
+{
+	_Alignas(struct cmsghdr) uint8_t controls[DP_UDP_BURST][CMSG_SPACE(sizeof(int))];
+	union qr_socket_address from[DP_UDP_BURST];
+	struct iovec spans[DP_UDP_BURST];
+	struct mmsghdr messages[DP_UDP_BURST];
+	qr_ns now_ns;
+	int count;
+
+	for (unsigned i = 0; i < DP_UDP_BURST; i++) {
+		spans[i] =
+			(struct iovec){udp->rx + (size_t)i * WIRE_DATAGRAM_MAX, WIRE_DATAGRAM_MAX};
+		messages[i] = (struct mmsghdr){.msg_hdr = {.msg_name = &from[i],
+							   .msg_namelen = sizeof(from[i]),
+							   .msg_iov = &spans[i],
+							   .msg_iovlen = 1,
+							   .msg_control = controls[i],
+							   .msg_controllen = sizeof(controls[i])}};
+	}
+	*ret_error = QR_OK;
+	for (unsigned tries = 0; tries < 2; tries++) {
+		count = recvmmsg(udp->fd, messages, DP_UDP_BURST, MSG_DONTWAIT, NULL);
+		if (count >= 0 || errno == EAGAIN)
+			break;
+		if (errno == EBADF || errno == ENOTSOCK || errno == EFAULT) {
+			*ret_error = QR_IO;
+			break;
+		}
+		take_refusals(udp); /* it was the error of an earlier send */
+	}
+	if (count < 0)
+		return 0;
+	now_ns = dp_udp_now();
+	for (int i = 0; i < count; i++)
+		deliver(udp, &messages[i], now_ns);
+	return (unsigned)count;
+}
+
+qr_ns dp_udp_deadline(const struct dp_udp *udp)
+{
+	qr_ns machine_ns = dp_client_next_deadline(udp->client);
+	qr_ns edge_ns = udp->access != NULL ? dp_access_deadline(udp->access) : UINT64_MAX;
+
+	if (udp->lookup_ns != 0 && udp->lookup_ns < edge_ns)
+		edge_ns = udp->lookup_ns;
+	return machine_ns < edge_ns ? machine_ns : edge_ns;
+}
+
+/** Wait until something comes, which makes it true, or until the machine has something to do. */
+static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
+{
+	struct pollfd readable = {.fd = udp->fd, .events = POLLIN};
+	qr_ns deadline_ns = dp_udp_deadline(udp);
+	qr_ns now_ns = dp_udp_now();
+	struct timespec timeout;
+	qr_ns wait_ns;
+	int count;
+
+	if (deadline_ns > until_ns)
+		deadline_ns = until_ns;
+	wait_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
+	timeout.tv_sec = (time_t)(wait_ns / 1000000000u);
+	timeout.tv_nsec = (long)(wait_ns % 1000000000u);
+	/* After SIGSTOP and SIGCONT the kernel restarts ppoll; only a handler ends it. */
+	count = ppoll(&readable, 1, deadline_ns == UINT64_MAX ? NULL : &timeout, udp->sleep_mask);
+	udp->was_interrupted = count < 0 && errno == EINTR;
+	return count > 0;
+}
+
+enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
+{
+	qr_ns now_ns = dp_udp_now();
+	qr_ns until_ns = timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
+	enum qr_error error = QR_OK;
+
+	udp->was_interrupted = false;
+	dp_client_set_wall_clock(udp->client, clock_ns(CLOCK_REALTIME), now_ns);
+	for (;;) {
+		qr_ns due_ns = dp_udp_deadline(udp);
+		unsigned came;
+
+		now_ns = dp_udp_now();
+		dp_udp_refresh(udp, now_ns);
+		if (udp->access != NULL && dp_access_tend(udp->access, udp->client, now_ns))
+			due_ns = 0;
+		dp_udp_flush(udp);
+		came = receive(udp, &error);
+		if (error != QR_OK)
+			return error;
+		if (came != 0) {
+			dp_udp_flush(udp); /* what the callbacks appended leaves at once */
+			return QR_OK;
+		}
+		/* A timer may have ended what the caller waits for: nothing else may ever come. */
+		if (timeout_ns == 0 || dp_udp_now() >= (due_ns < until_ns ? due_ns : until_ns))
+			return QR_OK;
+		if (!wait_until(udp, until_ns)) {
+			dp_udp_flush(udp);
+			return QR_OK;
+		}
+	}
+}
