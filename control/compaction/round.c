@@ -156,7 +156,7 @@ static void publish(struct ctl_cleaner_round *round)
 
 static void begin_pass(struct ctl_cleaner_round *round, enum phase phase, ctl_visit_fn visit)
 {
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 
 	config.group = round->job.group;
 	config.replicas = round->job.replicas;

@@ -59,7 +59,7 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 }
 
 void ctl_scan_begin(struct ctl_scan *scan, struct dp_client *client,
-		    struct dp_consumer_config config)
+		    struct dp_fetcher_config config)
 {
 	struct qr_arena arena = {0};
 
@@ -68,9 +68,9 @@ void ctl_scan_begin(struct ctl_scan *scan, struct dp_client *client,
 	config.attributes = true;
 	config.on_batch = on_batch;
 	config.context = scan;
-	(void)dp_consumer_create(&arena, client, &config);
+	(void)dp_fetcher_create(&arena, client, &config);
 	scan->memory = ctl_heap_arena(&arena);
-	scan->consumer = dp_consumer_create(&arena, client, &config);
+	scan->consumer = dp_fetcher_create(&arena, client, &config);
 	QR_ASSERT(scan->consumer != NULL);
 	scan->is_halted = false;
 	scan->obstacle = QR_OK;
@@ -78,7 +78,7 @@ void ctl_scan_begin(struct ctl_scan *scan, struct dp_client *client,
 
 static void remove_consumer(struct ctl_scan *scan)
 {
-	dp_consumer_remove(scan->consumer);
+	dp_fetcher_remove(scan->consumer);
 	free(scan->memory);
 	scan->consumer = NULL;
 }
@@ -88,9 +88,9 @@ enum qr_error ctl_scan_finish(struct ctl_scan *scan)
 	enum qr_error error = QR_OK;
 
 	if (!scan->is_halted && scan->next != scan->end) {
-		if (!dp_consumer_is_done(scan->consumer))
+		if (!dp_fetcher_is_done(scan->consumer))
 			return QR_AGAIN;
-		error = dp_consumer_error(scan->consumer);
+		error = dp_fetcher_error(scan->consumer);
 	}
 	remove_consumer(scan);
 	return error;

@@ -22,14 +22,14 @@ struct ctl_scan {
 	uint64_t stored_bytes;	/* of the visited records, with the padding between entries */
 	enum qr_error obstacle; /* why no base can hold the record at `next` */
 	bool is_halted;
-	struct dp_consumer *consumer; /* NULL between passes */
-	void *memory;		      /* of the consumer */
-	uint8_t *scratch;	      /* for dp_kafka_expand */
+	struct dp_fetcher *consumer; /* NULL between passes */
+	void *memory;		     /* of the consumer */
+	uint8_t *scratch;	     /* for dp_kafka_expand */
 };
 
 /** Visit the records from `next` up to `end`, or up to an undecided transaction. */
 void ctl_scan_begin(struct ctl_scan *scan, struct dp_client *client,
-		    struct dp_consumer_config config);
+		    struct dp_fetcher_config config);
 /** End the pass if it has a result. Errors: QR_AGAIN  it has none yet; those of a consumer. */
 QR_MUST_USE enum qr_error ctl_scan_finish(struct ctl_scan *scan);
 /** The least log space that the visited records take, if none of them came from a base. */

@@ -50,7 +50,7 @@ static void carve(struct dp_resolving *resolving, struct qr_arena *arena)
 	dp_keys_random(&channels.entropy, sizeof(channels.entropy));
 	channels.cluster = machine.cluster = wire_cluster_id(resolving->config->cluster);
 	channels.incarnation = machine.incarnation;
-	resolving->udp.client = dp_client_create(arena, &machine, dp_udp_now());
+	resolving->udp.client = dp_client_create(arena, &machine, dp_time_now());
 	resolving->channels = dp_channels_create(arena, &channels);
 	seal_wipe(&channels, sizeof(channels));
 }
@@ -149,7 +149,7 @@ static bool has_work(const struct dp_resolving *resolving)
 
 int dp_resolving_tend(struct dp_resolving *resolving, int *ret_fd)
 {
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 	qr_ns due_ns;
 
 	*ret_fd = -1;

@@ -42,9 +42,9 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 	}
 }
 
-struct dp_consumer_config dp_bench_follow_config(const struct dp_bench_load *load)
+struct dp_fetcher_config dp_bench_follow_config(const struct dp_bench_load *load)
 {
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 
 	if (load->config.options->record_bytes > config.record_max_bytes)
 		config.record_max_bytes = load->config.options->record_bytes;
@@ -56,7 +56,7 @@ struct dp_consumer_config dp_bench_follow_config(const struct dp_bench_load *loa
 
 void dp_bench_follow_start(struct dp_bench_load *load)
 {
-	struct dp_consumer_config config = dp_bench_follow_config(load);
+	struct dp_fetcher_config config = dp_bench_follow_config(load);
 
 	for (uint32_t i = 0; load->config.options->follow && i < load->group_count; i++) {
 		struct dp_bench_group *group = &load->groups[i];
@@ -66,7 +66,7 @@ void dp_bench_follow_start(struct dp_bench_load *load)
 		config.prefer = group->leader;
 		config.from = group->start;
 		config.context = group;
-		group->follower = dp_consumer_create(&load->arena, load->client, &config);
+		group->follower = dp_fetcher_create(&load->arena, load->client, &config);
 		QR_ASSERT(group->follower != NULL);
 	}
 }
@@ -75,11 +75,11 @@ void dp_bench_follow_check(struct dp_bench_load *load)
 {
 	for (uint32_t i = 0; load->config.options->follow && i < load->group_count; i++) {
 		const struct dp_bench_group *group = &load->groups[i];
-		enum qr_error error = dp_consumer_error(group->follower);
+		enum qr_error error = dp_fetcher_error(group->follower);
 
 		if (error != QR_OK) {
 			dp_bench_load_fail(load, "group %u: following at offset %" PRIu64 ": %s",
-					   group->group, dp_consumer_next(group->follower),
+					   group->group, dp_fetcher_next(group->follower),
 					   qr_error_text(error));
 		}
 	}
@@ -88,7 +88,7 @@ void dp_bench_follow_check(struct dp_bench_load *load)
 void dp_bench_follow_stop(struct dp_bench_load *load)
 {
 	for (uint32_t i = 0; load->config.options->follow && i < load->group_count; i++) {
-		dp_consumer_remove(load->groups[i].follower);
+		dp_fetcher_remove(load->groups[i].follower);
 		load->groups[i].follower = NULL;
 	}
 }

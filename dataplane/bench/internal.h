@@ -29,8 +29,8 @@ struct dp_bench_group {
 	struct dp_bench_lane *lanes;	 /* options.sessions of them */
 	struct dp_bench_stream *streams; /* the same, as the verification sees them */
 	struct dp_bench_verify verify;
-	struct dp_consumer *consumer;
-	struct dp_consumer *follower; /* with --follow, until the load is over */
+	struct dp_fetcher *consumer;
+	struct dp_fetcher *follower; /* with --follow, until the load is over */
 };
 
 struct dp_bench_load {
@@ -92,7 +92,7 @@ bool dp_bench_find_stages(struct dp_bench_load *load);
 /* ---- follow.c ---- */
 
 /** The settings that all followers share. */
-struct dp_consumer_config dp_bench_follow_config(const struct dp_bench_load *load);
+struct dp_fetcher_config dp_bench_follow_config(const struct dp_bench_load *load);
 /** With --follow: start a consumer at the end of each group. */
 void dp_bench_follow_start(struct dp_bench_load *load);
 /** Fail the load if a follower has ended. */
@@ -102,7 +102,7 @@ void dp_bench_follow_stop(struct dp_bench_load *load);
 /* ---- readback.c ---- */
 
 /** What a reader of a group is made from. */
-struct dp_consumer_config dp_bench_readback_config(const struct dp_bench_load *load);
+struct dp_fetcher_config dp_bench_readback_config(const struct dp_bench_load *load);
 /** Read and compare on. @return whether all groups are through, or one has failed. */
 bool dp_bench_readback_turn(struct dp_bench_load *load);
 

@@ -115,16 +115,16 @@ static void take_groups(struct dp_bench_load *load)
 static enum qr_error create_groups(struct dp_bench_load *load)
 {
 	struct dp_producer_config producer = producer_config(load);
-	struct dp_consumer_config consumer = dp_bench_readback_config(load);
-	struct dp_consumer_config follower = dp_bench_follow_config(load);
+	struct dp_fetcher_config consumer = dp_bench_readback_config(load);
+	struct dp_fetcher_config follower = dp_bench_follow_config(load);
 
 	qr_arena_init(&load->arena, NULL, 0);
 	take_groups(load);
 	for (uint32_t i = 0; i < load->group_count * load->config.options->sessions; i++)
 		(void)dp_producer_create(&load->arena, load->client, &producer);
 	for (uint32_t i = 0; load->config.options->follow && i < load->group_count; i++)
-		(void)dp_consumer_create(&load->arena, load->client, &follower);
-	(void)dp_consumer_create(&load->arena, load->client, &consumer);
+		(void)dp_fetcher_create(&load->arena, load->client, &follower);
+	(void)dp_fetcher_create(&load->arena, load->client, &consumer);
 	load->memory = give_memory(&load->arena);
 	if (load->memory == NULL)
 		return QR_NO_MEMORY;

@@ -54,9 +54,9 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 	__atomic_store_n(&load->records_read, load->records_read + batch->count, __ATOMIC_RELAXED);
 }
 
-struct dp_consumer_config dp_bench_readback_config(const struct dp_bench_load *load)
+struct dp_fetcher_config dp_bench_readback_config(const struct dp_bench_load *load)
 {
-	struct dp_consumer_config consumer = dp_consumer_config_default();
+	struct dp_fetcher_config consumer = dp_fetcher_config_default();
 
 	consumer.read_bytes = consumer.first_bytes = consumer.reorder_bytes = READ_BYTES;
 	if (load->config.options->record_bytes > consumer.record_max_bytes)
@@ -69,7 +69,7 @@ struct dp_consumer_config dp_bench_readback_config(const struct dp_bench_load *l
 /** Read from where the check stands. One reader lives at a time, so all have the same memory. */
 static void open_reader(struct dp_bench_load *load, struct dp_bench_group *group)
 {
-	struct dp_consumer_config config = dp_bench_readback_config(load);
+	struct dp_fetcher_config config = dp_bench_readback_config(load);
 	struct qr_arena arena = load->arena;
 
 	if (group->verify.next >= group->tail)
@@ -80,7 +80,7 @@ static void open_reader(struct dp_bench_load *load, struct dp_bench_group *group
 	config.from = group->verify.next;
 	config.until = group->tail;
 	config.context = group;
-	group->consumer = dp_consumer_create(&arena, load->client, &config);
+	group->consumer = dp_fetcher_create(&arena, load->client, &config);
 	if (group->consumer == NULL)
 		dp_bench_load_fail(load, "group %u: no reader for it", group->group);
 }
@@ -98,12 +98,12 @@ static bool begin(struct dp_bench_load *load, struct dp_bench_group *group)
 /** Retention has deleted what was to be read next: go on where the log begins, if it may do so. */
 static void follow_retention(struct dp_bench_load *load, struct dp_bench_group *group)
 {
-	qr_offset start = dp_consumer_start(group->consumer);
+	qr_offset start = dp_fetcher_start(group->consumer);
 
-	if (!load->config.may_give_up || dp_consumer_error(group->consumer) != QR_OUT_OF_RANGE ||
+	if (!load->config.may_give_up || dp_fetcher_error(group->consumer) != QR_OUT_OF_RANGE ||
 	    start <= group->verify.next)
 		return;
-	dp_consumer_remove(group->consumer);
+	dp_fetcher_remove(group->consumer);
 	group->consumer = NULL;
 	dp_bench_verify_skip(&group->verify, start);
 	open_reader(load, group);
@@ -119,19 +119,19 @@ static bool read_on(struct dp_bench_load *load, struct dp_bench_group *group)
 	if (group->consumer != NULL)
 		follow_retention(load, group);
 	if (group->consumer != NULL) {
-		error = dp_consumer_error(group->consumer);
+		error = dp_fetcher_error(group->consumer);
 		if (error != QR_OK) {
 			dp_bench_load_fail(
 				load, "group %u: reading back at offset %llu: %s%s", group->group,
-				(unsigned long long)dp_consumer_next(group->consumer),
+				(unsigned long long)dp_fetcher_next(group->consumer),
 				qr_error_text(error),
 				error == QR_OUT_OF_RANGE
 					? "; if the log has retention, add --log-state steady"
 					: "");
 		}
-		if (error != QR_OK || !dp_consumer_is_done(group->consumer))
+		if (error != QR_OK || !dp_fetcher_is_done(group->consumer))
 			return false;
-		dp_consumer_remove(group->consumer);
+		dp_fetcher_remove(group->consumer);
 		group->consumer = NULL;
 	}
 	if (!dp_bench_verify_end(&group->verify))

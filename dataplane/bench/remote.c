@@ -160,7 +160,7 @@ static bool start_loads(struct remote *remote)
 	config.client.cluster = wire_cluster_id(remote->cluster);
 	config.client.datagram_max = DP_CLIENT_DATAGRAM_MAX;
 	config.client.seed_count = remote->seeds.seed_count;
-	if (dp_bench_run_create_loads(run, load_count(run->options), &config, dp_udp_now()) !=
+	if (dp_bench_run_create_loads(run, load_count(run->options), &config, dp_time_now()) !=
 	    QR_OK)
 		return fail(remote, "out of memory", "use fewer --groups or --sessions");
 	for (uint32_t i = 0; i < run->load_count; i++) {

@@ -37,7 +37,7 @@ struct told {
 struct play {
 	struct dp_client *client;
 	struct dp_producer *producer;
-	struct dp_consumer *consumer;
+	struct dp_fetcher *consumer;
 	struct dp_waitset *waitset;
 	bool is_waiting[WAITED];
 	struct qr_reader input;
@@ -161,7 +161,7 @@ static void make_client(uint8_t circumstances)
 {
 	struct dp_client_config config = dp_client_config_default();
 	struct dp_producer_config producer = dp_producer_config_default();
-	struct dp_consumer_config consumer = dp_consumer_config_default();
+	struct dp_fetcher_config consumer = dp_fetcher_config_default();
 	struct qr_arena arena;
 
 	qr_arena_init(&arena, memory, sizeof(memory));
@@ -187,7 +187,7 @@ static void make_client(uint8_t circumstances)
 	consumer.record_max_bytes = RECORD_MAX;
 	consumer.reorder_bytes = 4096;
 	consumer.on_batch = on_batch;
-	play.consumer = dp_consumer_create(&arena, play.client, &consumer);
+	play.consumer = dp_fetcher_create(&arena, play.client, &consumer);
 	QR_ASSERT(play.producer != NULL && play.consumer != NULL);
 	play.waitset = dp_waitset_create(
 		&arena, play.client,
@@ -540,7 +540,7 @@ static void one_step(const uint8_t *bytes)
 		step_raw(bytes);
 		break;
 	case 9:
-		dp_consumer_pause(play.consumer, bytes[1] % 2 == 0);
+		dp_fetcher_pause(play.consumer, bytes[1] % 2 == 0);
 		break;
 	case 14:
 		step_receipt(bytes);

@@ -214,7 +214,7 @@ static bool has_read_all(const struct sim_world *world)
 
 		if (world->clients[1].again ||
 		    (consumer->next < world->oracle.logs[group].record_count &&
-		     dp_consumer_error(consumer->machine) != QR_OUT_OF_RANGE))
+		     dp_fetcher_error(consumer->machine) != QR_OUT_OF_RANGE))
 			return false;
 	}
 	return true;

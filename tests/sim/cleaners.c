@@ -203,7 +203,7 @@ static bool is_compacted(const struct sim_world *world, const struct sim_log *lo
 
 static void begin_read(struct sim_world *world, struct sim_client *client, qr_group group)
 {
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 	const struct sim_log *log = &world->oracle.logs[group];
 	struct sim_cleaner *cleaner = client->cleaner;
 	struct qr_arena arena = {0};
@@ -226,18 +226,18 @@ static void begin_read(struct sim_world *world, struct sim_client *client, qr_gr
 		world->finished |= sim_groups_of(group);
 	if (config.from >= config.until || (world->calm && !cleaner->is_final))
 		return;
-	(void)dp_consumer_create(&arena, client->machine, &config);
+	(void)dp_fetcher_create(&arena, client->machine, &config);
 	cleaner->reader_memory = ctl_heap_arena(&arena);
 	cleaner->reader =
 		(struct sim_consumer){.client = client, .group = group, .attributes = true};
-	cleaner->reader.machine = dp_consumer_create(&arena, client->machine, &config);
+	cleaner->reader.machine = dp_fetcher_create(&arena, client->machine, &config);
 	cleaner->nap_ns = sim_between(world, 1, 500) * MS;
 	memset(cleaner->table, 0, sizeof(cleaner->table));
 }
 
 static void end_read(struct sim_cleaner *cleaner)
 {
-	dp_consumer_remove(cleaner->reader.machine);
+	dp_fetcher_remove(cleaner->reader.machine);
 	sim_free(cleaner->reader_memory);
 	cleaner->reader.machine = NULL;
 }
@@ -245,13 +245,13 @@ static void end_read(struct sim_cleaner *cleaner)
 static qr_ns read_tables(struct sim_world *world, struct sim_client *client)
 {
 	struct sim_cleaner *cleaner = client->cleaner;
-	struct dp_consumer *machine = cleaner->reader.machine;
+	struct dp_fetcher *machine = cleaner->reader.machine;
 	qr_group group = cleaner->reader.group;
 
-	if (machine != NULL && dp_consumer_is_done(machine)) {
-		if (dp_consumer_error(machine) == QR_OK) {
-			sim_bases_check_table(world, group, cleaner->from,
-					      dp_consumer_next(machine), cleaner->table);
+	if (machine != NULL && dp_fetcher_is_done(machine)) {
+		if (dp_fetcher_error(machine) == QR_OK) {
+			sim_bases_check_table(world, group, cleaner->from, dp_fetcher_next(machine),
+					      cleaner->table);
 			world->finished |= cleaner->is_final ? sim_groups_of(group) : 0;
 		}
 		end_read(cleaner);
@@ -261,7 +261,7 @@ static qr_ns read_tables(struct sim_world *world, struct sim_client *client)
 	} else if (machine != NULL && cleaner->read_at_ns != 0) {
 		if (world->now_ns >= cleaner->read_at_ns)
 			cleaner->read_at_ns = 0;
-		dp_consumer_pause(machine, cleaner->read_at_ns != 0);
+		dp_fetcher_pause(machine, cleaner->read_at_ns != 0);
 	}
 	return cleaner->read_at_ns != 0 ? cleaner->read_at_ns : UINT64_MAX;
 }

@@ -101,10 +101,10 @@ static struct dp_producer_config producer_config(const struct sim_world *world,
 	return config;
 }
 
-static struct dp_consumer_config consumer_config(struct sim_world *world,
-						 struct sim_consumer *consumer)
+static struct dp_fetcher_config consumer_config(struct sim_world *world,
+						struct sim_consumer *consumer)
 {
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 	const struct sim_log *log = &world->oracle.logs[consumer->group];
 
 	QR_ASSERT(world->plan->node_count != 0);
@@ -180,10 +180,10 @@ static void build_users(struct sim_world *world, struct sim_client *client, stru
 	}
 	for (qr_group group = 0; sim_groups_next(client->groups, &group);) {
 		struct sim_consumer *consumer = &client->consumers[group];
-		struct dp_consumer_config follows = consumer_config(world, consumer);
+		struct dp_fetcher_config follows = consumer_config(world, consumer);
 
 		if (reads)
-			consumer->machine = dp_consumer_create(arena, machine, &follows);
+			consumer->machine = dp_fetcher_create(arena, machine, &follows);
 	}
 }
 
@@ -481,7 +481,7 @@ static void look_for_ends(struct sim_world *world, struct sim_client *client)
 		const struct sim_consumer *consumer = &client->consumers[group];
 
 		if (consumer->machine != NULL &&
-		    dp_consumer_error(consumer->machine) == QR_CORRUPT &&
+		    dp_fetcher_error(consumer->machine) == QR_CORRUPT &&
 		    !sim_world_had_damage(world)) {
 			sim_fail(world, 9, "client %u reads group %u and gets: damaged", client->id,
 				 group);

@@ -30,7 +30,7 @@ struct sim_producer {
 struct sim_consumer {
 	struct sim_client *client;
 	qr_group group;
-	struct dp_consumer *machine;
+	struct dp_fetcher *machine;
 	bool attributes; /* it reads them; else values alone, like a reader of release 0.1.0 */
 	qr_offset next;	 /* of its next batch */
 	uint64_t since;	 /* count of events, when it got the batch before */

@@ -98,7 +98,7 @@ static void an_idle_client_whose_key_was_dropped_appends_after_one_timeout(void 
 	story_begin(story);
 	slow_down_client(story, timer_ns);
 	story->world.quiet = true;
-	dp_consumer_remove(client->consumers[1].machine); /* its reads would renew the channel */
+	dp_fetcher_remove(client->consumers[1].machine); /* its reads would renew the channel */
 	client->consumers[1].machine = NULL;
 	story_run(story, 6 * STEP_NS);
 

@@ -29,8 +29,8 @@ static void rebuild(struct kafka_topics *topics, const struct quorate_client *cl
 	topics->all = kafka_pool_take(&topics->pool, count, sizeof(*topics->all));
 	topics->count = 0;
 	topics->is_known |=
-		2 * (size_t)qr_nodes_count(client->survey.witnesses) > client->node_count;
-	topics->round = client->survey.ended;
+		2 * (size_t)qr_nodes_count(client->metadata.witnesses) > client->node_count;
+	topics->round = client->metadata.ended;
 	if (count == 0)
 		return;
 	memcpy(sorted, client->partitions, count * sizeof(*sorted));
@@ -55,7 +55,7 @@ enum qr_error kafka_topics_follow(struct kafka_topics *topics, struct quorate_cl
 {
 	int error = QUORATE_AGAIN;
 
-	if (topics->round != client->survey.ended)
+	if (topics->round != client->metadata.ended)
 		rebuild(topics, client);
 	if (now_ns >= topics->lookup_ns)
 		error = dp_lookup_all(client, &topics->lookup, DP_DEPTH_MAJORITY);

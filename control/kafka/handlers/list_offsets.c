@@ -17,7 +17,7 @@
 #define TIMEOUT_NS (20 * KAFKA_SECOND)
 
 struct kafka_scan {
-	struct dp_consumer *machine;
+	struct dp_fetcher *machine;
 	struct qr_arena arena;
 	qr_offset from;
 	qr_offset end; /* as the leader knew it */
@@ -88,7 +88,7 @@ static void stop_scan(void *context)
 
 	if (scan->machine == NULL)
 		return;
-	dp_consumer_remove(scan->machine);
+	dp_fetcher_remove(scan->machine);
 	kafka_arena_unmap(&scan->arena);
 	scan->machine = NULL;
 }
@@ -96,7 +96,7 @@ static void stop_scan(void *context)
 static void start_scan(struct kafka_query *query)
 {
 	const struct kafka_gateway *gateway = query->fanout->request->gateway;
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 	struct qr_arena *arena = &query->scan->arena;
 
 	config.group = query->item->group;
@@ -109,9 +109,9 @@ static void start_scan(struct kafka_query *query)
 	config.on_batch = on_batch;
 	config.context = query;
 	qr_arena_init(arena, NULL, 0);
-	(void)dp_consumer_create(arena, gateway->client->machine, &config);
+	(void)dp_fetcher_create(arena, gateway->client->machine, &config);
 	kafka_arena_map(arena);
-	query->scan->machine = dp_consumer_create(arena, gateway->client->machine, &config);
+	query->scan->machine = dp_fetcher_create(arena, gateway->client->machine, &config);
 	if (query->scan->machine == NULL) { /* the client has no room for now */
 		kafka_arena_unmap(arena);
 	} else {
@@ -127,11 +127,11 @@ static enum kafka_step continue_scan(struct kafka_query *query)
 
 	if (scan->machine == NULL)
 		start_scan(query);
-	is_done = scan->is_found || (scan->machine != NULL && dp_consumer_is_done(scan->machine));
+	is_done = scan->is_found || (scan->machine != NULL && dp_fetcher_is_done(scan->machine));
 	if (!is_done && kafka_request_may_wait(query->fanout->request, TIMEOUT_NS))
 		return KAFKA_LATER;
 	if (!is_done || scan->is_unreadable ||
-	    (!scan->is_found && dp_consumer_error(scan->machine) != QR_OK)) {
+	    (!scan->is_found && dp_fetcher_error(scan->machine) != QR_OK)) {
 		result->error =
 			scan->is_unreadable ? KAFKA_CORRUPT_MESSAGE : KAFKA_REQUEST_TIMED_OUT;
 		result->offset = result->time_ms = -1;

@@ -69,9 +69,9 @@ static enum qr_error create_machine(struct quorate_client *client,
 	arena = quorate_arena(&arena);
 	if (arena.base == NULL)
 		return QR_NO_MEMORY;
-	client->machine = dp_client_create(&arena, &config, dp_udp_now());
+	client->machine = dp_client_create(&arena, &config, dp_time_now());
 	client->udp.client = client->machine;
-	dp_client_set_locator(client->machine, dp_survey_locate, client);
+	dp_client_set_locator(client->machine, dp_metadata_locate, client);
 	dp_client_set_channels(client->machine, dp_access_channels(client->udp.access));
 	return QR_OK;
 }
@@ -234,7 +234,7 @@ void quorate_close(struct quorate_client *client)
 	dp_access_destroy(client->udp.access);
 	free(client->machine); /* the arena's memory begins with it */
 	free(client->partitions);
-	free(client->survey.partitions);
+	free(client->metadata.partitions);
 	explicit_bzero(client->ticket, sizeof(client->ticket));
 	free(client);
 }

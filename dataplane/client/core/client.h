@@ -74,7 +74,7 @@ struct dp_outcome {
 };
 
 /** The rounds that fetch the description (metadata.c). */
-struct dp_survey {
+struct dp_metadata {
 	uint64_t wanted;
 	uint64_t started;
 	uint64_t ended;
@@ -138,7 +138,7 @@ struct quorate_client {
 	size_t partition_count;
 	struct quorate_node nodes[WIRE_DESCRIPTION_NODES];
 	size_t node_count;
-	struct dp_survey survey;
+	struct dp_metadata metadata;
 };
 
 struct quorate_producer {
@@ -169,7 +169,7 @@ struct quorate_producer {
 struct quorate_reader {
 	struct quorate_client *client;
 	struct quorate_reader *next;
-	struct dp_consumer *machine; /* NULL until `found` is QUORATE_OK */
+	struct dp_fetcher *machine; /* NULL until `found` is QUORATE_OK */
 	quorate_batch_fn on_batch;
 	void *user;
 	char log[DP_LOG_BYTES];
@@ -177,7 +177,7 @@ struct quorate_reader {
 	bool is_paused;
 
 	/* opening */
-	struct dp_consumer_config config;
+	struct dp_fetcher_config config;
 	struct dp_task task;
 	struct dp_lookup_state lookup;
 	struct dp_outcome found;
@@ -232,13 +232,13 @@ int dp_block_busy(struct quorate_client *client, dp_check_fn check, void *contex
 /* ---- metadata.c ---- */
 
 /** Start or continue a round, if a lookup, a surprise or the description's age calls for one. */
-void dp_survey_serve(struct quorate_client *client);
-/** When dp_survey_serve has work; UINT64_MAX: never. */
-qr_ns dp_survey_deadline(const struct quorate_client *client);
+void dp_metadata_serve(struct quorate_client *client);
+/** When dp_metadata_serve has work; UINT64_MAX: never. */
+qr_ns dp_metadata_deadline(const struct quorate_client *client);
 /** Ask for a round that starts after this call. @return its number. */
-uint64_t dp_survey_request(struct dp_survey *survey, enum dp_depth depth, qr_ns until_ns);
+uint64_t dp_metadata_request(struct dp_metadata *metadata, enum dp_depth depth, qr_ns until_ns);
 /** The machine's dp_locate_fn; `context` is the client. */
-qr_nodes dp_survey_locate(void *context, qr_group group);
+qr_nodes dp_metadata_locate(void *context, qr_group group);
 /** The timeout for a question that must end at `until_ns`; never 0. */
 qr_ns dp_time_left(qr_ns until_ns);
 

@@ -178,7 +178,7 @@ int quorate_explain(const struct quorate_client *client, int error, const char *
 		}
 		return error;
 	}
-	now_ns = dp_udp_now();
+	now_ns = dp_time_now();
 	if (dp_access_is_barred(client->udp.access, now_ns)) {
 		return (int)dp_reason_give(&reason, QR_DENIED, "%s",
 					   dp_access_obstacle(client->udp.access, now_ns));

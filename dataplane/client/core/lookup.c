@@ -11,8 +11,8 @@ static int request(struct quorate_client *client, struct dp_lookup_state *lookup
 		   enum dp_depth depth)
 {
 	if (lookup->until_ns == 0)
-		lookup->until_ns = dp_udp_now() + client->timeout_ns;
-	lookup->round = dp_survey_request(&client->survey, depth, lookup->until_ns);
+		lookup->until_ns = dp_time_now() + client->timeout_ns;
+	lookup->round = dp_metadata_request(&client->metadata, depth, lookup->until_ns);
 	lookup->depth = depth;
 	return QUORATE_AGAIN;
 }
@@ -20,16 +20,16 @@ static int request(struct quorate_client *client, struct dp_lookup_state *lookup
 int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
 		  enum dp_depth depth)
 {
-	const struct dp_survey *survey = &client->survey;
+	const struct dp_metadata *metadata = &client->metadata;
 
 	if (lookup->round == 0 || lookup->depth < depth)
 		return request(client, lookup, depth);
-	if (survey->ended < lookup->round)
+	if (metadata->ended < lookup->round)
 		return QUORATE_AGAIN;
 	/* A round has the time of its oldest lookup, and this one may have more. */
-	if (survey->outcome.error == QUORATE_TIMED_OUT && dp_udp_now() < lookup->until_ns)
+	if (metadata->outcome.error == QUORATE_TIMED_OUT && dp_time_now() < lookup->until_ns)
 		return request(client, lookup, lookup->depth);
-	return dp_outcome_report(&survey->outcome);
+	return dp_outcome_report(&metadata->outcome);
 }
 
 bool dp_lookup_renew(struct dp_lookup_state *lookup, int error)
@@ -66,14 +66,14 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup_state *l
 			dp_count_partitions(client->partitions, client->partition_count, log) - 1);
 	}
 	for (size_t i = 0; i < client->node_count; i++)
-		witnesses += qr_nodes_has(client->survey.witnesses, client->nodes[i].node);
+		witnesses += qr_nodes_has(client->metadata.witnesses, client->nodes[i].node);
 	if (2 * witnesses > client->node_count) {
 		return (int)dp_reason_give(
 			quorate_own_reason(), QR_NOT_FOUND,
 			"log '%.*s' does not exist: 'quorate log list' shows the logs",
 			WIRE_NAME_MAX + 1, log);
 	}
-	if (dp_udp_now() < lookup->until_ns)
+	if (dp_time_now() < lookup->until_ns)
 		return request(client, lookup, DP_DEPTH_ALL);
 	return (int)dp_reason_give(quorate_own_reason(), QR_NO_QUORUM,
 				   "cannot tell whether log '%.*s' exists, because only %zu of %zu "
@@ -90,9 +90,9 @@ int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *l
 
 	if (error != QUORATE_OK)
 		return error;
-	if (lookup->round == 0 || lookup->seen != client->survey.ended)
+	if (lookup->round == 0 || lookup->seen != client->metadata.ended)
 		found = dp_lookup_known(client, log, partition);
-	lookup->seen = client->survey.ended;
+	lookup->seen = client->metadata.ended;
 	if (found != NULL) {
 		*ret_partition = found;
 		return QUORATE_OK;

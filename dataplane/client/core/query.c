@@ -224,7 +224,7 @@ static void serve_tail(void *context)
 		return;
 	query->question.timeout_ns = dp_time_left(query->until_ns);
 	query->is_asked = dp_client_ask_tail(query->client->machine, &query->question) == QR_OK;
-	query->retry_ns = query->is_asked ? UINT64_MAX : dp_udp_now() + DP_RETRY_NS;
+	query->retry_ns = query->is_asked ? UINT64_MAX : dp_time_now() + DP_RETRY_NS;
 }
 
 static void start_tail(struct quorate_query *query, struct quorate_client *client, const char *log,
@@ -233,7 +233,7 @@ static void start_tail(struct quorate_query *query, struct quorate_client *clien
 	query->is_tail = true;
 	(void)snprintf(query->log, sizeof(query->log), "%s", log);
 	query->partition = partition;
-	query->until_ns = dp_udp_now() + client->timeout_ns;
+	query->until_ns = dp_time_now() + client->timeout_ns;
 	start(query, client, serve_tail);
 }
 

@@ -29,7 +29,7 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 
 static int create_machine(struct quorate_reader *reader, const struct quorate_partition *found)
 {
-	struct dp_consumer_config *config = &reader->config;
+	struct dp_fetcher_config *config = &reader->config;
 	struct dp_client *machine = reader->client->machine;
 	struct qr_arena arena;
 
@@ -38,38 +38,38 @@ static int create_machine(struct quorate_reader *reader, const struct quorate_pa
 	config->prefer = found->leader;
 	config->context = reader;
 	qr_arena_init(&arena, NULL, 0);
-	(void)dp_consumer_create(&arena, machine, config);
+	(void)dp_fetcher_create(&arena, machine, config);
 	arena = quorate_arena(&arena);
 	if (arena.base == NULL)
 		return dp_explain(QUORATE_NO_MEMORY);
-	reader->machine = dp_consumer_create(&arena, machine, config);
+	reader->machine = dp_fetcher_create(&arena, machine, config);
 	if (reader->machine != NULL) {
-		dp_consumer_pause(reader->machine, reader->is_paused);
+		dp_fetcher_pause(reader->machine, reader->is_paused);
 		return QUORATE_OK;
 	}
 	free(arena.base);
 	return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
 				   "the client has %u readers: close some, or use another client",
-				   DP_CLIENT_CONSUMERS_MAX);
+				   DP_CLIENT_FETCHERS_MAX);
 }
 
 static void find_partition(void *context)
 {
 	struct quorate_reader *reader = context;
-	struct dp_consumer *machine = reader->machine;
+	struct dp_fetcher *machine = reader->machine;
 	const struct quorate_partition *found;
 	int error;
 
 	if (machine != NULL) {
-		if (!dp_consumer_is_done(machine) && !dp_consumer_was_served(machine))
+		if (!dp_fetcher_is_done(machine) && !dp_fetcher_was_served(machine))
 			return;
 		/* An offset other than 0 may have come from the deleted log. */
-		if (dp_consumer_was_served(machine) || dp_consumer_next(machine) != 0 ||
-		    !dp_lookup_renew(&reader->lookup, (int)dp_consumer_error(machine))) {
+		if (dp_fetcher_was_served(machine) || dp_fetcher_next(machine) != 0 ||
+		    !dp_lookup_renew(&reader->lookup, (int)dp_fetcher_error(machine))) {
 			dp_task_detach(reader->client, &reader->task);
 			return;
 		}
-		dp_consumer_remove(machine);
+		dp_fetcher_remove(machine);
 		free(machine);
 		reader->machine = NULL;
 	}
@@ -86,11 +86,11 @@ static void close_reader(void *context)
 }
 
 /** The machine's configuration, except for the partition. */
-static struct dp_consumer_config configure(const struct quorate_client *client,
-					   const struct quorate_reader_options *options)
+static struct dp_fetcher_config configure(const struct quorate_client *client,
+					  const struct quorate_reader_options *options)
 {
 	const struct quorate_reader_options *defaults = &client->defaults.reader;
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 
 	config.from = options->from;
 	config.until = options->until != 0 ? options->until : UINT64_MAX;
@@ -176,7 +176,7 @@ void quorate_reader_close(struct quorate_reader *reader)
 	*at = reader->next;
 	dp_task_detach(reader->client, &reader->task);
 	if (reader->machine != NULL)
-		dp_consumer_remove(reader->machine);
+		dp_fetcher_remove(reader->machine);
 	free(reader->machine); /* the arena's memory begins with it */
 	free(reader);
 }
@@ -186,14 +186,14 @@ static int result_of(const struct quorate_reader *reader)
 {
 	if (reader->machine == NULL)
 		return dp_outcome_report(&reader->found);
-	if (!dp_consumer_is_done(reader->machine))
+	if (!dp_fetcher_is_done(reader->machine))
 		return QUORATE_AGAIN;
-	if (dp_consumer_error(reader->machine) == QR_VERSION) {
+	if (dp_fetcher_error(reader->machine) == QR_VERSION) {
 		return (int)dp_reason_give(quorate_own_reason(), QR_UNSUPPORTED,
 					   "the records are compacted, and a reader returns no "
 					   "keys: use quorate_consumer_open");
 	}
-	return quorate_explain(reader->client, (int)dp_consumer_error(reader->machine), "read",
+	return quorate_explain(reader->client, (int)dp_fetcher_error(reader->machine), "read",
 			       reader->log);
 }
 
@@ -208,19 +208,19 @@ bool quorate_reader_done(const struct quorate_reader *reader, int *ret_error)
 
 uint64_t quorate_reader_start(const struct quorate_reader *reader)
 {
-	return reader->machine != NULL ? dp_consumer_start(reader->machine) : 0;
+	return reader->machine != NULL ? dp_fetcher_start(reader->machine) : 0;
 }
 
 uint64_t quorate_reader_next(const struct quorate_reader *reader)
 {
-	return reader->machine != NULL ? dp_consumer_next(reader->machine) : reader->config.from;
+	return reader->machine != NULL ? dp_fetcher_next(reader->machine) : reader->config.from;
 }
 
 void quorate_reader_pause(struct quorate_reader *reader, bool paused)
 {
 	reader->is_paused = paused;
 	if (reader->machine != NULL)
-		dp_consumer_pause(reader->machine, paused);
+		dp_fetcher_pause(reader->machine, paused);
 }
 
 static int check_done(void *context)

@@ -51,7 +51,7 @@ static void serve_tasks(struct quorate_client *client)
 
 static qr_ns deadline_of_tasks(const struct quorate_client *client)
 {
-	qr_ns earliest_ns = dp_survey_deadline(client);
+	qr_ns earliest_ns = dp_metadata_deadline(client);
 
 	for (const struct dp_task *task = client->first_task; task != NULL; task = task->next) {
 		qr_ns own_ns = task->deadline != NULL ? task->deadline(task->context) : UINT64_MAX;
@@ -94,7 +94,7 @@ static qr_ns time_until(qr_ns deadline_ns)
 
 	if (deadline_ns == UINT64_MAX)
 		return UINT64_MAX;
-	now_ns = dp_udp_now();
+	now_ns = dp_time_now();
 	return deadline_ns > now_ns ? deadline_ns - now_ns : 0;
 }
 
@@ -103,12 +103,12 @@ int dp_turn(struct quorate_client *client, qr_ns timeout_ns)
 	enum qr_error error;
 	qr_ns tasks_ns;
 
-	dp_survey_serve(client);
+	dp_metadata_serve(client);
 	tasks_ns = timeout_ns != 0 ? time_until(deadline_of_tasks(client)) : 0;
 	client->is_in_turn = true;
 	error = dp_udp_turn(&client->udp, tasks_ns < timeout_ns ? tasks_ns : timeout_ns);
 	client->is_in_turn = false;
-	dp_survey_serve(client); /* before the tasks take all the room for questions */
+	dp_metadata_serve(client); /* before the tasks take all the room for questions */
 	serve_tasks(client);
 	quorate_tell_trouble(client);
 	if (error != QR_OK)
@@ -149,7 +149,7 @@ int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, vo
 
 	if (result != QUORATE_AGAIN || timeout_ms == 0)
 		return result;
-	until_ns = timeout_ms < 0 ? UINT64_MAX : dp_udp_now() + (qr_ns)timeout_ms * MS;
+	until_ns = timeout_ms < 0 ? UINT64_MAX : dp_time_now() + (qr_ns)timeout_ms * MS;
 	do {
 		int error = dp_turn(client, time_until(until_ns));
 

@@ -126,7 +126,7 @@ enum qr_error dp_daemons_find(struct dp_daemons *daemons, const char *endpoints,
 
 static bool is_over(const struct dp_daemons *daemons, const struct dp_request *request)
 {
-	return dp_udp_now() >= request->until_ns ||
+	return dp_time_now() >= request->until_ns ||
 	       (request->is_stopped != NULL && atomic_load(request->is_stopped)) ||
 	       (daemons->cli != NULL && daemons->cli->wait_until(0));
 }
@@ -142,7 +142,7 @@ static enum qr_error choose_address(struct dp_daemons *daemons, struct dp_attemp
 	(void)pthread_mutex_lock(&daemons->lock);
 	if (host->text[0] != '\0' && !dp_hostname_poll(host) && host->count == 0)
 		dp_hostname_resolve(host);
-	while (dp_hostname_poll(host) && host->count == 0 && dp_udp_now() < attempt->until_ns &&
+	while (dp_hostname_poll(host) && host->count == 0 && dp_time_now() < attempt->until_ns &&
 	       !is_over(daemons, attempt->request)) {
 		(void)pthread_mutex_unlock(&daemons->lock);
 		(void)poll(NULL, 0, 1);
@@ -312,8 +312,8 @@ static void ask_daemon(struct dp_daemons *daemons, const struct dp_request *requ
 
 		if (best->verdict == DP_DAEMONS_DECIDED || is_over(daemons, request))
 			return;
-		if (patience_ns != 0 && dp_udp_now() + patience_ns < attempt.until_ns)
-			attempt.until_ns = dp_udp_now() + patience_ns;
+		if (patience_ns != 0 && dp_time_now() + patience_ns < attempt.until_ns)
+			attempt.until_ns = dp_time_now() + patience_ns;
 		addresses = ask_address(daemons, &attempt);
 		dp_daemons_keep(best, &attempt.result);
 	}
@@ -342,7 +342,7 @@ static bool wait_for_round(const struct dp_daemons *daemons, const struct dp_req
 	qr_ns pause_ns = retry_after_ns != 0 ? retry_after_ns : PAUSE_NS;
 
 	if (daemons->cli != NULL)
-		return pause_ns < left_ns && !daemons->cli->wait_until(dp_udp_now() + pause_ns);
+		return pause_ns < left_ns && !daemons->cli->wait_until(dp_time_now() + pause_ns);
 	(void)poll(NULL, 0, (int)((left_ns < PAUSE_NS ? left_ns : PAUSE_NS) / DP_DAEMONS_MS + 1));
 	return true;
 }

@@ -129,7 +129,7 @@ static enum qr_error take_token(struct dp_daemons *daemons, struct dp_attempt *a
 
 static enum qr_error fetch_token(struct dp_daemons *daemons, struct dp_attempt *attempt)
 {
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 	qr_ns limit_ns = now_ns + (daemons->cli != NULL ? TOKEN_CLI_NS : DP_DAEMONS_PATIENCE);
 	struct dp_bytes path = {0};
 	struct dp_bytes form = {0};
@@ -164,7 +164,7 @@ static enum qr_error fetch_token(struct dp_daemons *daemons, struct dp_attempt *
 /* One thread refreshes while the others use the old token, which also serves if that fails. */
 static bool show_token(struct dp_daemons *daemons, struct dp_attempt *attempt, bool may_be_old)
 {
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 
 	(void)pthread_mutex_lock(&daemons->lock);
 	attempt->has_own_token = daemons->token != NULL && now_ns < daemons->token_expires_ns &&

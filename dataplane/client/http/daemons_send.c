@@ -111,7 +111,7 @@ static bool make_headers(const struct dp_daemons *daemons, const struct dp_attem
 static bool prepare(CURL *handle, struct dp_attempt *attempt)
 {
 	const struct dp_request *request = attempt->request;
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 	qr_ns left_ns = attempt->until_ns > now_ns ? attempt->until_ns - now_ns : 0;
 	long timeout_ms = attempt->until_ns == UINT64_MAX ? 0 : (long)(left_ns / DP_DAEMONS_MS + 1);
 	struct dp_bytes url = {0};

@@ -10,18 +10,18 @@
 
 enum verdict { TAKEN, TOO_EARLY, USELESS };
 
-static void deliver(struct dp_consumer *consumer, qr_offset offset, uint32_t count,
+static void deliver(struct dp_fetcher *fetcher, qr_offset offset, uint32_t count,
 		    const struct wire_records *records, struct qr_span body)
 {
 	const struct dp_read_batch batch = {offset, count, records->kind, body, records->time_ns};
 
 	/* Before the callback, which may look. */
-	consumer->next = offset + count;
-	consumer->piece_total = 0;
-	consumer->piece_filled = 0;
-	if (!consumer->config.follow && consumer->next >= consumer->config.until)
-		consumer->done = true;
-	consumer->config.on_batch(consumer->config.context, &batch);
+	fetcher->next = offset + count;
+	fetcher->piece_total = 0;
+	fetcher->piece_filled = 0;
+	if (!fetcher->config.follow && fetcher->next >= fetcher->config.until)
+		fetcher->done = true;
+	fetcher->config.on_batch(fetcher->config.context, &batch);
 }
 
 /** Whether the attributes of all records are well formed, if the kind has any. */
@@ -37,16 +37,16 @@ static bool has_sound_attributes(enum wire_chunk_kind kind, struct qr_span body)
 }
 
 /** Whole native records: check them all, pass over those that were delivered, stop at `until`. */
-static enum verdict take_native(struct dp_consumer *consumer, const struct wire_records *records)
+static enum verdict take_native(struct dp_fetcher *fetcher, const struct wire_records *records)
 {
 	struct qr_reader reader = qr_reader_over(records->bulk.data, records->bulk.size_bytes);
-	uint32_t skip = (uint32_t)(consumer->next - records->offset);
+	uint32_t skip = (uint32_t)(fetcher->next - records->offset);
 	uint32_t end = records->count;
 	const uint8_t *from = reader.at;
 	const uint8_t *until = reader.end;
 
-	if (!consumer->config.follow && records->offset + end > consumer->config.until)
-		end = (uint32_t)(consumer->config.until - records->offset);
+	if (!fetcher->config.follow && records->offset + end > fetcher->config.until)
+		end = (uint32_t)(fetcher->config.until - records->offset);
 	for (uint32_t i = 0; i < records->count; i++) {
 		if (i == skip)
 			from = reader.at;
@@ -57,110 +57,109 @@ static enum verdict take_native(struct dp_consumer *consumer, const struct wire_
 	if (reader.failed || reader.at != reader.end || skip >= end ||
 	    !has_sound_attributes(records->kind, records->bulk))
 		return USELESS;
-	deliver(consumer, consumer->next, end - skip, records,
+	deliver(fetcher, fetcher->next, end - skip, records,
 		(struct qr_span){from, (size_t)(until - from)});
 	return TAKEN;
 }
 
-static void deliver_pieces(struct dp_consumer *consumer, const struct wire_records *records)
+static void deliver_pieces(struct dp_fetcher *fetcher, const struct wire_records *records)
 {
-	struct qr_span body = {consumer->piece, consumer->piece_total};
+	struct qr_span body = {fetcher->piece, fetcher->piece_total};
 	struct qr_reader reader = qr_reader_over(body.data, body.size_bytes);
 
 	if (records->kind != WIRE_CHUNK_OPAQUE &&
 	    (qr_read_u32(&reader) != qr_reader_left(&reader) || reader.failed ||
 	     !has_sound_attributes(records->kind, body))) {
-		consumer->piece_filled = 0; /* whole, and yet not a record */
-		dp_consumer_replica_failed(consumer, QR_CORRUPT);
+		fetcher->piece_filled = 0; /* whole, and yet not a record */
+		dp_fetcher_replica_failed(fetcher, QR_CORRUPT);
 		return;
 	}
-	deliver(consumer, records->offset, records->count, records, body);
+	deliver(fetcher, records->offset, records->count, records, body);
 }
 
-static enum verdict take_piece(struct dp_consumer *consumer, const struct wire_records *records)
+static enum verdict take_piece(struct dp_fetcher *fetcher, const struct wire_records *records)
 {
 	uint32_t end = records->piece_offset + (uint32_t)records->bulk.size_bytes;
 	uint32_t overlap;
 
-	if (records->piece_total > dp_consumer_piece_bytes(&consumer->config)) {
-		dp_consumer_end(consumer, QR_TOO_LARGE);
+	if (records->piece_total > dp_fetcher_piece_bytes(&fetcher->config)) {
+		dp_fetcher_end(fetcher, QR_TOO_LARGE);
 		return USELESS;
 	}
-	if (consumer->piece_filled != 0 && (records->piece_total != consumer->piece_total ||
-					    records->kind != consumer->piece_kind)) {
+	if (fetcher->piece_filled != 0 && (records->piece_total != fetcher->piece_total ||
+					   records->kind != fetcher->piece_kind)) {
 		if (records->piece_offset != 0)
 			return USELESS;
-		consumer->piece_filled = 0; /* compaction has replaced a batch by its records */
+		fetcher->piece_filled = 0; /* compaction has replaced a batch by its records */
 	}
-	if (records->piece_offset > consumer->piece_filled)
+	if (records->piece_offset > fetcher->piece_filled)
 		return TOO_EARLY;
-	if (end <= consumer->piece_filled)
+	if (end <= fetcher->piece_filled)
 		return USELESS;
-	overlap = consumer->piece_filled - records->piece_offset;
-	memcpy(consumer->piece + consumer->piece_filled, records->bulk.data + overlap,
-	       end - consumer->piece_filled);
-	consumer->piece_kind = records->kind;
-	consumer->piece_total = records->piece_total;
-	consumer->piece_filled = end;
+	overlap = fetcher->piece_filled - records->piece_offset;
+	memcpy(fetcher->piece + fetcher->piece_filled, records->bulk.data + overlap,
+	       end - fetcher->piece_filled);
+	fetcher->piece_kind = records->kind;
+	fetcher->piece_total = records->piece_total;
+	fetcher->piece_filled = end;
 	if (end == records->piece_total)
-		deliver_pieces(consumer, records);
+		deliver_pieces(fetcher, records);
 	return TAKEN;
 }
 
 /** Deliver the offsets up to `end` as a gap, if there are any. */
-static enum verdict take_gap(struct dp_consumer *consumer, qr_offset end, uint64_t time_ns)
+static enum verdict take_gap(struct dp_fetcher *fetcher, qr_offset end, uint64_t time_ns)
 {
 	const struct wire_records gap = {.kind = WIRE_CHUNK_GAP, .time_ns = time_ns};
 
-	if (!consumer->config.follow && end > consumer->config.until)
-		end = consumer->config.until;
-	if (end <= consumer->next || consumer->done)
+	if (!fetcher->config.follow && end > fetcher->config.until)
+		end = fetcher->config.until;
+	if (end <= fetcher->next || fetcher->done)
 		return USELESS;
-	deliver(consumer, consumer->next, (uint32_t)(end - consumer->next), &gap,
-		(struct qr_span){0});
+	deliver(fetcher, fetcher->next, (uint32_t)(end - fetcher->next), &gap, (struct qr_span){0});
 	return TAKEN;
 }
 
 /** A slice of a base becomes single records, and the gaps between them. */
-static enum verdict take_survivors(struct dp_consumer *consumer, const struct wire_records *records)
+static enum verdict take_survivors(struct dp_fetcher *fetcher, const struct wire_records *records)
 {
 	struct qr_reader reader = qr_reader_over(records->bulk.data, records->bulk.size_bytes);
 	struct wire_records one = {.kind = WIRE_CHUNK_ATTRIBUTED, .time_ns = records->time_ns};
 	qr_offset end = records->offset + records->count;
 	struct wire_survivor survivor;
 
-	if (!consumer->config.attributes ||
+	if (!fetcher->config.attributes ||
 	    !wire_survivors_are_valid(records->bulk, records->offset, end))
 		return USELESS;
 	while (wire_next_survivor(&reader, &survivor)) {
 		one.time_ns = survivor.time_ns;
-		(void)take_gap(consumer, survivor.offset, one.time_ns);
-		if (survivor.offset == consumer->next && !consumer->done)
-			deliver(consumer, survivor.offset, 1, &one, survivor.record);
+		(void)take_gap(fetcher, survivor.offset, one.time_ns);
+		if (survivor.offset == fetcher->next && !fetcher->done)
+			deliver(fetcher, survivor.offset, 1, &one, survivor.record);
 	}
-	(void)take_gap(consumer, end, one.time_ns);
+	(void)take_gap(fetcher, end, one.time_ns);
 	return TAKEN;
 }
 
-static enum verdict take_one(struct dp_consumer *consumer, const struct wire_records *records)
+static enum verdict take_one(struct dp_fetcher *fetcher, const struct wire_records *records)
 {
-	if (records->count == 0 || records->offset + records->count <= consumer->next)
+	if (records->count == 0 || records->offset + records->count <= fetcher->next)
 		return USELESS;
-	if (records->offset > consumer->next)
+	if (records->offset > fetcher->next)
 		return TOO_EARLY;
 	if (records->kind == WIRE_CHUNK_BASE)
-		return take_survivors(consumer, records);
+		return take_survivors(fetcher, records);
 	if (records->piece_total == 0 && records->kind != WIRE_CHUNK_OPAQUE)
-		return take_native(consumer, records);
+		return take_native(fetcher, records);
 	if (records->piece_total == 0 && wire_is_aborted_body(records->bulk))
-		return take_gap(consumer, records->offset + records->count, records->time_ns);
-	/* An opaque chunk cannot be cut. A consumer may begin inside one, or a base end there. */
-	if (records->offset != consumer->next && consumer->next != consumer->config.from &&
-	    !consumer->config.attributes)
+		return take_gap(fetcher, records->offset + records->count, records->time_ns);
+	/* An opaque chunk cannot be cut. A fetcher may begin inside one, or a base end there. */
+	if (records->offset != fetcher->next && fetcher->next != fetcher->config.from &&
+	    !fetcher->config.attributes)
 		return USELESS;
 	if (records->piece_total != 0)
-		return take_piece(consumer, records);
-	deliver(consumer, records->offset, records->count, records, records->bulk);
+		return take_piece(fetcher, records);
+	deliver(fetcher, records->offset, records->count, records, records->bulk);
 	return TAKEN;
 }
 
@@ -170,14 +169,14 @@ static bool is_before(const struct wire_records *a, const struct wire_records *b
 }
 
 /** Returns false if the slice is known already, or if there is no room. */
-static bool keep(struct dp_consumer *consumer, const struct wire_records *records)
+static bool keep(struct dp_fetcher *fetcher, const struct wire_records *records)
 {
-	struct dp_reorder_buffer *early = &consumer->early;
+	struct dp_reorder_buffer *early = &fetcher->early;
 	struct wire_records *slices = early->slices;
 	uint32_t at = early->end;
 
 	if (early->end == early->max ||
-	    records->bulk.size_bytes > consumer->config.reorder_bytes - early->used_bytes)
+	    records->bulk.size_bytes > fetcher->config.reorder_bytes - early->used_bytes)
 		return false;
 	while (at > early->first && is_before(records, &slices[at - 1]))
 		at--;
@@ -192,31 +191,31 @@ static bool keep(struct dp_consumer *consumer, const struct wire_records *record
 }
 
 /** After something was delivered, kept slices may follow, or have become useless. */
-static void take_early(struct dp_consumer *consumer)
+static void take_early(struct dp_fetcher *fetcher)
 {
-	struct dp_reorder_buffer *early = &consumer->early;
+	struct dp_reorder_buffer *early = &fetcher->early;
 
-	while (early->first < early->end && !consumer->done &&
-	       take_one(consumer, &early->slices[early->first]) != TOO_EARLY)
+	while (early->first < early->end && !fetcher->done &&
+	       take_one(fetcher, &early->slices[early->first]) != TOO_EARLY)
 		early->first++;
 	if (early->first == early->end)
 		early->first = early->end = early->used_bytes = 0;
 }
 
-bool dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records)
+bool dp_fetcher_take(struct dp_fetcher *fetcher, const struct wire_records *records)
 {
-	enum verdict verdict = take_one(consumer, records);
+	enum verdict verdict = take_one(fetcher, records);
 
 	if (verdict == TAKEN)
-		take_early(consumer);
-	return verdict == TOO_EARLY && keep(consumer, records);
+		take_early(fetcher);
+	return verdict == TOO_EARLY && keep(fetcher, records);
 }
 
-uint64_t dp_consumer_lacking_bytes(const struct dp_consumer *consumer)
+uint64_t dp_fetcher_lacking_bytes(const struct dp_fetcher *fetcher)
 {
-	const struct dp_reorder_buffer *early = &consumer->early;
-	qr_offset offset = consumer->next;
-	uint32_t piece_offset = consumer->piece_filled;
+	const struct dp_reorder_buffer *early = &fetcher->early;
+	qr_offset offset = fetcher->next;
+	uint32_t piece_offset = fetcher->piece_filled;
 	qr_offset until = offset;
 	uint64_t records = 0;
 	uint64_t bytes = 0;
@@ -233,7 +232,7 @@ uint64_t dp_consumer_lacking_bytes(const struct dp_consumer *consumer)
 		records += slice->count;
 		bytes += slice->piece_total != 0 ? slice->piece_total : size_bytes;
 	}
-	if (records == 0 || until - consumer->next > UINT32_MAX)
+	if (records == 0 || until - fetcher->next > UINT32_MAX)
 		return 0;
-	return (until - consumer->next) * (bytes / records);
+	return (until - fetcher->next) * (bytes / records);
 }

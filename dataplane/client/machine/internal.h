@@ -14,7 +14,7 @@
 #define DP_NEVER UINT64_MAX
 #define DP_PREFIX_BYTES WIRE_RECORD_PREFIX_BYTES
 #define DP_BUCKETS 1024
-/* The low bits of a request's number: a consumer's slot, or that of a question after all those. */
+/* The low bits of a request's number: a fetcher's slot, or that of a question after all those. */
 #define DP_SLOT_BITS 13
 #define DP_SLOT_MASK ((1u << DP_SLOT_BITS) - 1)
 #define DP_CHUNK_OVERHEAD (WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + WIRE_CHUNK_BYTES)
@@ -22,7 +22,7 @@
 
 _Static_assert((DP_CHUNK_SLOTS & (DP_CHUNK_SLOTS - 1)) == 0, "slots are found by masking");
 _Static_assert(DP_CHUNK_SLOTS > WIRE_WINDOW_CHUNKS, "a slot for each chunk of the window");
-_Static_assert(DP_CLIENT_CONSUMERS_MAX + DP_CLIENT_REQUESTS_MAX <= 1 << DP_SLOT_BITS,
+_Static_assert(DP_CLIENT_FETCHERS_MAX + DP_CLIENT_REQUESTS_MAX <= 1 << DP_SLOT_BITS,
 	       "a slot fits the request's number");
 
 /** OPENING comes again after a pause, with a session that may have expired since. */
@@ -69,7 +69,7 @@ struct dp_producer {
 	uint32_t attributed_room;
 
 	qr_offset open_expected; /* as in struct dp_chunk */
-	uint32_t position;	 /* in the agenda */
+	uint32_t position;	 /* in the scheduler */
 	struct dp_producer *next_in_bucket;
 	enum dp_producer_state state;
 	enum qr_error error;
@@ -129,12 +129,12 @@ struct dp_reorder_buffer {
 	uint32_t used_bytes;
 };
 
-struct dp_consumer {
+struct dp_fetcher {
 	struct dp_client *client;
-	struct dp_consumer_config config;
+	struct dp_fetcher_config config;
 	struct dp_leader_route route;
 	uint32_t slot;
-	uint64_t serial_first; /* of the first request of this consumer */
+	uint64_t serial_first; /* of the first request of this fetcher */
 	uint64_t request;      /* the current one; 0 none */
 	qr_ns asked_ns;
 	qr_ns heard_ns;	  /* the last progress */
@@ -161,7 +161,7 @@ struct dp_consumer {
 	qr_offset next;
 	qr_offset committed;
 	qr_offset known_end; /* the highest end that any replica reported */
-	qr_offset base_end;  /* no base that has served the consumer ends later */
+	qr_offset base_end;  /* no base that has served the fetcher ends later */
 	qr_offset start;     /* that a refusal named; 0 none */
 	bool paused;
 	bool done;
@@ -175,7 +175,7 @@ struct dp_consumer {
 };
 
 /** The room for one record. In a base, a plain record has gained a byte of flags. */
-static inline size_t dp_consumer_piece_bytes(const struct dp_consumer_config *config)
+static inline size_t dp_fetcher_piece_bytes(const struct dp_fetcher_config *config)
 {
 	return (size_t)config->record_max_bytes + DP_PREFIX_BYTES + config->attributes;
 }
@@ -211,16 +211,16 @@ struct dp_pending {
 	};
 };
 
-/** Producers and consumers: scheduler.c. */
-struct dp_agenda {
+/** Producers and fetchers: scheduler.c. */
+struct dp_scheduler {
 	uint32_t producer_count;
 	uint32_t busy_count;
 	uint32_t served_first; /* among the busy ones, for fairness */
-	uint32_t consumer_end; /* no slot from here on is taken */
+	uint32_t fetcher_end;  /* no slot from here on is taken */
 	struct dp_producer *producers[DP_CLIENT_PRODUCERS_MAX];
 	struct dp_producer *buckets[DP_BUCKETS]; /* by group */
-	struct dp_consumer *consumers[DP_CLIENT_CONSUMERS_MAX];
-	qr_ns consumers_due[DP_CLIENT_CONSUMERS_MAX];
+	struct dp_fetcher *fetchers[DP_CLIENT_FETCHERS_MAX];
+	qr_ns fetchers_due[DP_CLIENT_FETCHERS_MAX];
 	struct dp_waitset *waitsets; /* a list */
 };
 
@@ -237,7 +237,7 @@ struct dp_client {
 	struct dp_client_stats stats;
 
 	uint32_t pending_end; /* no question from here on is used */
-	struct dp_agenda agenda;
+	struct dp_scheduler scheduler;
 	struct dp_flows flows;
 	struct dp_pending pending[DP_CLIENT_REQUESTS_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
@@ -296,17 +296,17 @@ static inline bool dp_producer_has_receipts(const struct dp_producer *producer)
 }
 
 /* scheduler.c */
-void dp_agenda_add_producer(struct dp_agenda *agenda, struct dp_producer *producer);
-void dp_agenda_remove_producer(struct dp_agenda *agenda, struct dp_producer *producer);
+void dp_scheduler_add_producer(struct dp_scheduler *scheduler, struct dp_producer *producer);
+void dp_scheduler_remove_producer(struct dp_scheduler *scheduler, struct dp_producer *producer);
 /** The producer has something to send. */
-void dp_agenda_wake(struct dp_agenda *agenda, struct dp_producer *producer);
+void dp_scheduler_wake(struct dp_scheduler *scheduler, struct dp_producer *producer);
 /** @return false: there are too many. */
-bool dp_agenda_add_consumer(struct dp_agenda *agenda, struct dp_consumer *consumer);
-void dp_agenda_remove_consumer(struct dp_agenda *agenda, const struct dp_consumer *consumer);
-/** After every change of the consumer's timers. */
-void dp_agenda_renew(struct dp_agenda *agenda, const struct dp_consumer *consumer);
-void dp_agenda_poll(struct dp_agenda *agenda, struct dp_client_turn *turn);
-qr_ns dp_agenda_deadline(const struct dp_agenda *agenda);
+bool dp_scheduler_add_fetcher(struct dp_scheduler *scheduler, struct dp_fetcher *fetcher);
+void dp_scheduler_remove_fetcher(struct dp_scheduler *scheduler, const struct dp_fetcher *fetcher);
+/** After every change of the fetcher's timers. */
+void dp_scheduler_renew(struct dp_scheduler *scheduler, const struct dp_fetcher *fetcher);
+void dp_scheduler_poll(struct dp_scheduler *scheduler, struct dp_client_turn *turn);
+qr_ns dp_scheduler_deadline(const struct dp_scheduler *scheduler);
 /* time_search.c */
 void dp_search_begin(struct dp_client *client, struct dp_pending *pending,
 		     const struct wire_tail_reply *tail);
@@ -346,17 +346,17 @@ void dp_producer_opened(struct dp_producer *producer, qr_node from,
 void dp_producer_replied(struct dp_producer *producer, qr_node from,
 			 const struct wire_chunk_reply *reply);
 /* fetcher.c, fetcher_reorder.c */
-void dp_consumer_poll(struct dp_consumer *consumer, struct dp_client_turn *turn);
-qr_ns dp_consumer_deadline(const struct dp_consumer *consumer);
-void dp_consumer_received(struct dp_consumer *consumer, qr_node from,
-			  const struct wire_records *records);
+void dp_fetcher_poll(struct dp_fetcher *fetcher, struct dp_client_turn *turn);
+qr_ns dp_fetcher_deadline(const struct dp_fetcher *fetcher);
+void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
+			 const struct wire_records *records);
 /** Deliver a slice, or keep it until its turn. Returns true if it was kept. */
-bool dp_consumer_take(struct dp_consumer *consumer, const struct wire_records *records);
+bool dp_fetcher_take(struct dp_fetcher *fetcher, const struct wire_records *records);
 /** An estimate of the bytes from the next record to the last hole between kept slices; 0: none. */
-uint64_t dp_consumer_lacking_bytes(const struct dp_consumer *consumer);
-void dp_consumer_end(struct dp_consumer *consumer, enum qr_error error);
+uint64_t dp_fetcher_lacking_bytes(const struct dp_fetcher *fetcher);
+void dp_fetcher_end(struct dp_fetcher *fetcher, enum qr_error error);
 /** The target cannot deliver the next record: ask another replica. */
-void dp_consumer_replica_failed(struct dp_consumer *consumer, enum qr_error error);
+void dp_fetcher_replica_failed(struct dp_fetcher *fetcher, enum qr_error error);
 /* path_mtu.c */
 /** A timer ran out, and large datagrams to or from the node have not passed for `stall_ns`. */
 void dp_path_stalled(struct dp_client *client, qr_node node, qr_ns stall_ns);

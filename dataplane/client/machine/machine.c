@@ -70,15 +70,15 @@ static void end_all(struct dp_client *client, const qr_group *group, enum qr_err
 		if (client->pending[i].used && concerns(&client->pending[i].route, group))
 			dp_pending_end(client, &client->pending[i], error);
 	}
-	for (uint32_t i = 0; i < client->agenda.consumer_end; i++) {
-		struct dp_consumer *consumer = client->agenda.consumers[i];
+	for (uint32_t i = 0; i < client->scheduler.fetcher_end; i++) {
+		struct dp_fetcher *fetcher = client->scheduler.fetchers[i];
 
-		if (consumer != NULL && concerns(&consumer->route, group))
-			dp_consumer_end(consumer, error);
+		if (fetcher != NULL && concerns(&fetcher->route, group))
+			dp_fetcher_end(fetcher, error);
 	}
 	/* By bucket: a completion may append, which reorders the list. */
 	for (uint32_t b = first; b < end; b++) {
-		for (struct dp_producer *producer = client->agenda.buckets[b]; producer != NULL;
+		for (struct dp_producer *producer = client->scheduler.buckets[b]; producer != NULL;
 		     producer = producer->next_in_bucket) {
 			if (concerns(&producer->route, group))
 				dp_producer_end(producer, error);
@@ -102,9 +102,9 @@ uint64_t dp_client_surprises(const struct dp_client *client)
 	return client->surprises;
 }
 
-bool dp_consumer_was_served(const struct dp_consumer *consumer)
+bool dp_fetcher_was_served(const struct dp_fetcher *fetcher)
 {
-	return consumer->route.was_served;
+	return fetcher->route.was_served;
 }
 
 void dp_client_set_seeds(struct dp_client *client, uint32_t count)
@@ -177,7 +177,7 @@ static enum qr_error receive_session(struct dp_client *client, qr_node from,
 		error = wire_next_fence(rest, &reply.fence);
 	if (error != QR_OK)
 		return error;
-	for (struct dp_producer *producer = client->agenda.buckets[message->group % DP_BUCKETS];
+	for (struct dp_producer *producer = client->scheduler.buckets[message->group % DP_BUCKETS];
 	     producer != NULL; producer = producer->next_in_bucket) {
 		if (producer->config.group == message->group &&
 		    producer->nonce[0] == reply.nonce[0] && producer->nonce[1] == reply.nonce[1]) {
@@ -205,7 +205,7 @@ static enum qr_error receive_chunk_reply(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	for (struct dp_producer *producer = client->agenda.buckets[message->group % DP_BUCKETS];
+	for (struct dp_producer *producer = client->scheduler.buckets[message->group % DP_BUCKETS];
 	     producer != NULL; producer = producer->next_in_bucket) {
 		if (producer->session == reply->session &&
 		    wire_session_owner(producer->nonce) == reply->owner &&
@@ -224,7 +224,7 @@ static enum qr_error receive_records(struct dp_client *client, qr_node from,
 {
 	struct wire_records records;
 	enum qr_error error = wire_get_records(message, &records);
-	struct dp_consumer *consumer;
+	struct dp_fetcher *fetcher;
 	struct dp_pending *pending;
 	uint64_t request;
 	uint32_t slot;
@@ -238,14 +238,14 @@ static enum qr_error receive_records(struct dp_client *client, qr_node from,
 	}
 	request = records.request & ~WIRE_REQUEST_FLAGS;
 	slot = request & DP_SLOT_MASK;
-	consumer = slot < DP_CLIENT_CONSUMERS_MAX ? client->agenda.consumers[slot] : NULL;
-	if (consumer == NULL || consumer->config.group != message->group ||
-	    request >> DP_SLOT_BITS < consumer->serial_first || request > consumer->request)
+	fetcher = slot < DP_CLIENT_FETCHERS_MAX ? client->scheduler.fetchers[slot] : NULL;
+	if (fetcher == NULL || fetcher->config.group != message->group ||
+	    request >> DP_SLOT_BITS < fetcher->serial_first || request > fetcher->request)
 		return QR_STALE;
-	if (records.has_time && !consumer->config.attributes)
+	if (records.has_time && !fetcher->config.attributes)
 		return QR_MALFORMED;
-	dp_consumer_received(consumer, from, &records);
-	dp_agenda_renew(&client->agenda, consumer);
+	dp_fetcher_received(fetcher, from, &records);
+	dp_scheduler_renew(&client->scheduler, fetcher);
 	return QR_OK;
 }
 
@@ -381,16 +381,15 @@ void dp_client_gone(struct dp_client *client, qr_node node, uint8_t core, qr_ns 
 		if (pending->used && !pending->route.is_groupless)
 			(void)leave(client, &pending->route, node, core);
 	}
-	for (uint32_t i = 0; i < client->agenda.consumer_end; i++) {
-		struct dp_consumer *consumer = client->agenda.consumers[i];
+	for (uint32_t i = 0; i < client->scheduler.fetcher_end; i++) {
+		struct dp_fetcher *fetcher = client->scheduler.fetchers[i];
 
-		if (consumer != NULL && !consumer->done &&
-		    leave(client, &consumer->route, node, core))
-			dp_agenda_renew(&client->agenda, consumer);
+		if (fetcher != NULL && !fetcher->done && leave(client, &fetcher->route, node, core))
+			dp_scheduler_renew(&client->scheduler, fetcher);
 	}
 	dp_waitsets_gone(client, node);
-	for (uint32_t i = 0; i < client->agenda.busy_count; i++) {
-		struct dp_producer *producer = client->agenda.producers[i];
+	for (uint32_t i = 0; i < client->scheduler.busy_count; i++) {
+		struct dp_producer *producer = client->scheduler.producers[i];
 
 		if (producer->state != DP_PRODUCER_ENDED &&
 		    leave(client, &producer->route, node, core))
@@ -475,7 +474,7 @@ unsigned dp_client_poll(struct dp_client *client, qr_ns now_ns, struct dp_client
 			dp_pending_poll(&client->pending[i], &turn);
 	}
 	dp_flows_poll(&turn);
-	dp_agenda_poll(&client->agenda, &turn);
+	dp_scheduler_poll(&client->scheduler, &turn);
 	dp_waitsets_poll(&turn);
 	/* Who heard of nothing has begun to look around. */
 	for (uint32_t i = 0; i < client->pending_end; i++) {
@@ -499,5 +498,5 @@ qr_ns dp_client_next_deadline(const struct dp_client *client)
 	}
 	deadline = qr_earlier(dp_waitsets_deadline(client), deadline);
 	deadline = qr_earlier(dp_flows_deadline(client), deadline);
-	return qr_earlier(dp_agenda_deadline(&client->agenda), deadline);
+	return qr_earlier(dp_scheduler_deadline(&client->scheduler), deadline);
 }

@@ -33,14 +33,14 @@
 #include "consensus/wire/transactions.h"
 
 #define DP_CLIENT_PRODUCERS_MAX 4096 /* as many as the partitions that a cluster can have */
-#define DP_CLIENT_CONSUMERS_MAX 4096
+#define DP_CLIENT_FETCHERS_MAX 4096
 #define DP_CLIENT_REQUESTS_MAX 128 /* questions under way at once */
 #define DP_CLIENT_SEEDS_MAX 16
 
 struct dp_channels;
 struct dp_client;
 struct dp_producer;
-struct dp_consumer;
+struct dp_fetcher;
 
 struct dp_client_config {
 	uint64_t cluster;	  /* wire_cluster_id */
@@ -96,7 +96,7 @@ struct dp_client *dp_client_create(struct qr_arena *arena, const struct dp_clien
 void dp_client_set_channels(struct dp_client *client, struct dp_channels *channels);
 /** While the caller can get no pass that nodes take, what runs out of time ends with QR_DENIED. */
 void dp_client_set_barred(struct dp_client *client, bool is_barred);
-/** End all producers, consumers and questions with QR_DENIED. Not from a completion. */
+/** End all producers, fetchers and questions with QR_DENIED. Not from a completion. */
 void dp_client_deny(struct dp_client *client);
 /** The seeds have changed, and there are `count` now. Pending descriptions are asked for again. */
 void dp_client_set_seeds(struct dp_client *client, uint32_t count);
@@ -258,13 +258,13 @@ uint64_t dp_producer_pending(const struct dp_producer *producer);
 /** The node that its successor should ask first. */
 qr_node dp_producer_leader(const struct dp_producer *producer);
 
-/* ---- consumers: one group, in order ---- */
+/* ---- fetchers: one group, in order ---- */
 
 /**
  * Consecutive committed records, in order, none twice: `count` of them from `offset`. Borrowed
  * until return. Native records are a u32 length and bytes each, checked to fill `body`; an opaque
  * chunk is verbatim and whole, even if it begins before `from` or inside a compacted range. Only a
- * consumer with `attributes` gets WIRE_CHUNK_ATTRIBUTED, among batches of the other kinds. Its
+ * fetcher with `attributes` gets WIRE_CHUNK_ATTRIBUTED, among batches of the other kinds. Its
  * records have been checked, and wire_record_next decodes both native kinds. A batch of
  * WIRE_CHUNK_GAP has no body.
  */
@@ -279,7 +279,7 @@ struct dp_read_batch {
 
 typedef void (*dp_batch_fn)(void *context, const struct dp_read_batch *batch);
 
-struct dp_consumer_config {
+struct dp_fetcher_config {
 	qr_group group;
 	qr_nodes replicas;
 	qr_node prefer; /* replica to begin with; 0 any */
@@ -287,10 +287,10 @@ struct dp_consumer_config {
 	qr_offset until;      /* done when reached; UINT64_MAX: when the replica's end is reached */
 	qr_offset known_end;  /* records below it are committed: a replica without them lags */
 	qr_index applied;     /* only replicas that have applied this entry may answer; 0: any */
-	bool until_is_end;    /* `until` was the log's end, and rises to dp_consumer_base_end */
+	bool until_is_end;    /* `until` was the log's end, and rises to dp_fetcher_base_end */
 	bool follow;	      /* never done by itself */
 	bool needs_leader;    /* only a replica that hears a leader may tell the end; if none does,
-				the consumer ends with QR_AGAIN */
+				the fetcher ends with QR_AGAIN */
 	bool attributes;      /* deliver attributes and append times; false: values alone */
 	bool uncommitted;     /* deliver undecided and aborted records, too */
 	uint32_t read_bytes;  /* the most that one request asks for */
@@ -304,37 +304,36 @@ struct dp_consumer_config {
 };
 
 /** 128 KiB at a time, 1 MiB records, 30 s, from 0 to the replica's end. */
-struct dp_consumer_config dp_consumer_config_default(void);
+struct dp_fetcher_config dp_fetcher_config_default(void);
 
-struct dp_consumer *dp_consumer_create(struct qr_arena *arena, struct dp_client *client,
-				       const struct dp_consumer_config *config);
-void dp_consumer_remove(struct dp_consumer *consumer);
+struct dp_fetcher *dp_fetcher_create(struct qr_arena *arena, struct dp_client *client,
+				     const struct dp_fetcher_config *config);
+void dp_fetcher_remove(struct dp_fetcher *fetcher);
 /** The next offset to be delivered. */
-qr_offset dp_consumer_next(const struct dp_consumer *consumer);
+qr_offset dp_fetcher_next(const struct dp_fetcher *fetcher);
 /** The log's end as the replica last said. */
-qr_offset dp_consumer_committed(const struct dp_consumer *consumer);
+qr_offset dp_fetcher_committed(const struct dp_fetcher *fetcher);
 /**
- * Compaction may have dropped records that the consumer has passed, in favour of records below this
+ * Compaction may have dropped records that the fetcher has passed, in favour of records below this
  * offset. A reader that stops earlier can lack keys.
  */
-qr_offset dp_consumer_base_end(const struct dp_consumer *consumer);
-/** Whether a replica has ever served a request of this consumer, with or without records. */
-bool dp_consumer_was_served(const struct dp_consumer *consumer);
-bool dp_consumer_is_done(const struct dp_consumer *consumer);
+qr_offset dp_fetcher_base_end(const struct dp_fetcher *fetcher);
+/** Whether a replica has ever served a request of this fetcher, with or without records. */
+bool dp_fetcher_was_served(const struct dp_fetcher *fetcher);
+bool dp_fetcher_is_done(const struct dp_fetcher *fetcher);
 /** QR_OK, or what ended it: OUT_OF_RANGE, CORRUPT, TIMED_OUT, LOCKED by a transaction, ... */
-enum qr_error dp_consumer_error(const struct dp_consumer *consumer);
+enum qr_error dp_fetcher_error(const struct dp_fetcher *fetcher);
 /** As dp_producer_trouble. */
-enum qr_error dp_consumer_trouble(const struct dp_consumer *consumer);
+enum qr_error dp_fetcher_trouble(const struct dp_fetcher *fetcher);
 /**
  * After OUT_OF_RANGE: the first record that the log still has, when the next one to be delivered
  * has been given up; 0: it lies beyond the log's end.
  */
-qr_offset dp_consumer_start(const struct dp_consumer *consumer);
-/** The replicas that it knows, and the one that it asks: where another consumer may begin. */
-void dp_consumer_route(const struct dp_consumer *consumer, qr_nodes *ret_replicas,
-		       qr_node *ret_node);
+qr_offset dp_fetcher_start(const struct dp_fetcher *fetcher);
+/** The replicas that it knows, and the one that it asks: where another fetcher may begin. */
+void dp_fetcher_route(const struct dp_fetcher *fetcher, qr_nodes *ret_replicas, qr_node *ret_node);
 /** Stop asking until resumed: what has been asked for may still be delivered. */
-void dp_consumer_pause(struct dp_consumer *consumer, bool paused);
+void dp_fetcher_pause(struct dp_fetcher *fetcher, bool paused);
 
 /* ---- single questions ---- */
 

@@ -62,7 +62,7 @@ void dp_producer_draw_nonce(struct dp_producer *producer)
 bool dp_producer_init(struct dp_producer *producer, uint8_t *ring, struct dp_client *client,
 		      const struct dp_producer_config *config)
 {
-	if (client->agenda.producer_count == DP_CLIENT_PRODUCERS_MAX)
+	if (client->scheduler.producer_count == DP_CLIENT_PRODUCERS_MAX)
 		return false;
 	memset(producer, 0, offsetof(struct dp_producer, chunks));
 	producer->client = client;
@@ -80,7 +80,7 @@ bool dp_producer_init(struct dp_producer *producer, uint8_t *ring, struct dp_cli
 	producer->allowed_bytes = dp_producer_window_bytes(producer);
 	dp_producer_draw_nonce(producer);
 	dp_route_init(client, &producer->route, config->group, config->replicas, config->leader);
-	dp_agenda_add_producer(&client->agenda, producer);
+	dp_scheduler_add_producer(&client->scheduler, producer);
 	return true;
 }
 
@@ -99,7 +99,7 @@ void dp_producer_remove(struct dp_producer *producer)
 {
 	struct dp_client *client = producer->client;
 
-	dp_agenda_remove_producer(&client->agenda, producer);
+	dp_scheduler_remove_producer(&client->scheduler, producer);
 	producer->state = DP_PRODUCER_ENDED;
 	dp_producer_charge(producer);
 	dp_flows_forget(client, producer);
@@ -209,7 +209,7 @@ static enum qr_error open_chunk(struct dp_producer *producer, uint32_t need_byte
 	producer->open_room = room;
 	producer->open_kind = WIRE_CHUNK_RECORDS;
 	producer->open_expected = DP_NEVER;
-	dp_agenda_wake(&producer->client->agenda, producer);
+	dp_scheduler_wake(&producer->client->scheduler, producer);
 	producer->open_ns = 0; /* its time begins with the next turn: now_ns may be long past */
 	return QR_OK;
 }

@@ -29,7 +29,7 @@ static struct dp_pending *start(struct dp_client *client, enum wire_type type,
 	*pending = (struct dp_pending){
 		.used = true,
 		.type = type,
-		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_CONSUMERS_MAX + slot),
+		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_FETCHERS_MAX + slot),
 		.question = *question,
 		.cursor = client->describe_cursor,
 	};
@@ -308,7 +308,7 @@ void dp_client_refused(struct dp_client *client, uint64_t counter, enum qr_error
 
 struct dp_pending *dp_pending_find(struct dp_client *client, enum wire_type type, uint64_t request)
 {
-	uint32_t slot = (uint32_t)(request & DP_SLOT_MASK) - DP_CLIENT_CONSUMERS_MAX;
+	uint32_t slot = (uint32_t)(request & DP_SLOT_MASK) - DP_CLIENT_FETCHERS_MAX;
 	struct dp_pending *pending;
 
 	if (slot >= DP_CLIENT_REQUESTS_MAX)

@@ -1,9 +1,9 @@
 /*
- * Congestion control for reads. A consumer has one request under way, so the size of that request
+ * Congestion control for reads. A fetcher has one request under way, so the size of that request
  * is its window, and follows CUBIC.
  *
  * The link idles for a round trip between two answers. To fill a long link, an answer must
- * therefore last several round trips, and no queue on the path holds that much. So the consumer
+ * therefore last several round trips, and no queue on the path holds that much. So the fetcher
  * asks the node to spread a large answer over up to SPREAD_TRIPS round trips. The window stops
  * growing when an answer takes much longer than that, because something else is then the limit.
  */

@@ -1,4 +1,4 @@
-/* How much a consumer asks for at a time, and at which pace. Pure. Not for users. */
+/* How much a fetcher asks for at a time, and at which pace. Pure. Not for users. */
 #ifndef DP_CLIENT_MACHINE_READ_WINDOW_H
 #define DP_CLIENT_MACHINE_READ_WINDOW_H
 

@@ -1,6 +1,6 @@
 /*
  * Whom to ask: the replica that is believed to answer for a group, how long to wait for it, and
- * where to go when it does not. Shared by producers, consumers and questions. Not for users.
+ * where to go when it does not. Shared by producers, fetchers and questions. Not for users.
  */
 #ifndef DP_CLIENT_MACHINE_ROUTE_H
 #define DP_CLIENT_MACHINE_ROUTE_H

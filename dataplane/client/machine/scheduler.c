@@ -1,56 +1,56 @@
 /*
- * A client's producers and consumers, kept so that a turn does not touch the idle ones.
+ * A client's producers and fetchers, kept so that a turn does not touch the idle ones.
  *
  * producers[0 .. busy_count) have something to send or to wait for, and the others have not. A
  * producer becomes busy when it opens a chunk, and idle only at the end of a turn. Replies find
  * their producer through a hash table by group.
  *
- * consumers_due[slot] is when that consumer needs a turn. Every change of a consumer renews it.
+ * fetchers_due[slot] is when that fetcher needs a turn. Every change of a fetcher renews it.
  */
 #include "dataplane/client/machine/internal.h"
 
 /* ---- producers ---- */
 
-static void swap(struct dp_agenda *agenda, uint32_t left, uint32_t right)
+static void swap(struct dp_scheduler *scheduler, uint32_t left, uint32_t right)
 {
-	struct dp_producer *moved = agenda->producers[left];
+	struct dp_producer *moved = scheduler->producers[left];
 
-	agenda->producers[left] = agenda->producers[right];
-	agenda->producers[right] = moved;
-	agenda->producers[left]->position = left;
+	scheduler->producers[left] = scheduler->producers[right];
+	scheduler->producers[right] = moved;
+	scheduler->producers[left]->position = left;
 	moved->position = right;
 }
 
-void dp_agenda_add_producer(struct dp_agenda *agenda, struct dp_producer *producer)
+void dp_scheduler_add_producer(struct dp_scheduler *scheduler, struct dp_producer *producer)
 {
-	struct dp_producer **bucket = &agenda->buckets[producer->config.group % DP_BUCKETS];
+	struct dp_producer **bucket = &scheduler->buckets[producer->config.group % DP_BUCKETS];
 
-	QR_ASSERT(agenda->producer_count < DP_CLIENT_PRODUCERS_MAX);
+	QR_ASSERT(scheduler->producer_count < DP_CLIENT_PRODUCERS_MAX);
 	producer->next_in_bucket = *bucket;
 	*bucket = producer;
-	producer->position = agenda->producer_count++;
-	agenda->producers[producer->position] = producer;
-	dp_agenda_wake(agenda, producer);
+	producer->position = scheduler->producer_count++;
+	scheduler->producers[producer->position] = producer;
+	dp_scheduler_wake(scheduler, producer);
 }
 
-void dp_agenda_remove_producer(struct dp_agenda *agenda, struct dp_producer *producer)
+void dp_scheduler_remove_producer(struct dp_scheduler *scheduler, struct dp_producer *producer)
 {
-	struct dp_producer **link = &agenda->buckets[producer->config.group % DP_BUCKETS];
+	struct dp_producer **link = &scheduler->buckets[producer->config.group % DP_BUCKETS];
 
 	while (*link != NULL && *link != producer)
 		link = &(*link)->next_in_bucket;
 	if (*link == NULL)
 		return; /* removed before */
 	*link = producer->next_in_bucket;
-	if (producer->position < agenda->busy_count)
-		swap(agenda, producer->position, --agenda->busy_count);
-	swap(agenda, producer->position, --agenda->producer_count);
+	if (producer->position < scheduler->busy_count)
+		swap(scheduler, producer->position, --scheduler->busy_count);
+	swap(scheduler, producer->position, --scheduler->producer_count);
 }
 
-void dp_agenda_wake(struct dp_agenda *agenda, struct dp_producer *producer)
+void dp_scheduler_wake(struct dp_scheduler *scheduler, struct dp_producer *producer)
 {
-	if (producer->position >= agenda->busy_count)
-		swap(agenda, producer->position, agenda->busy_count++);
+	if (producer->position >= scheduler->busy_count)
+		swap(scheduler, producer->position, scheduler->busy_count++);
 }
 
 static bool is_idle(const struct dp_producer *producer)
@@ -61,76 +61,78 @@ static bool is_idle(const struct dp_producer *producer)
 }
 
 /** A completion may wake more producers meanwhile: they get their turn, too. */
-static void poll_producers(struct dp_agenda *agenda, struct dp_client_turn *turn)
+static void poll_producers(struct dp_scheduler *scheduler, struct dp_client_turn *turn)
 {
-	uint32_t first = agenda->served_first < agenda->busy_count ? agenda->served_first : 0;
+	uint32_t first =
+		scheduler->served_first < scheduler->busy_count ? scheduler->served_first : 0;
 
-	for (uint32_t i = first; i < agenda->busy_count; i++)
-		dp_producer_poll(agenda->producers[i], turn);
+	for (uint32_t i = first; i < scheduler->busy_count; i++)
+		dp_producer_poll(scheduler->producers[i], turn);
 	for (uint32_t i = 0; i < first; i++)
-		dp_producer_poll(agenda->producers[i], turn);
-	agenda->served_first = first + 1;
-	for (uint32_t i = agenda->busy_count; i-- > 0;) {
-		if (is_idle(agenda->producers[i]))
-			swap(agenda, i, --agenda->busy_count);
+		dp_producer_poll(scheduler->producers[i], turn);
+	scheduler->served_first = first + 1;
+	for (uint32_t i = scheduler->busy_count; i-- > 0;) {
+		if (is_idle(scheduler->producers[i]))
+			swap(scheduler, i, --scheduler->busy_count);
 	}
 }
 
-/* ---- consumers ---- */
+/* ---- fetchers ---- */
 
-bool dp_agenda_add_consumer(struct dp_agenda *agenda, struct dp_consumer *consumer)
+bool dp_scheduler_add_fetcher(struct dp_scheduler *scheduler, struct dp_fetcher *fetcher)
 {
 	uint32_t slot = 0;
 
-	while (slot < agenda->consumer_end && agenda->consumers[slot] != NULL)
+	while (slot < scheduler->fetcher_end && scheduler->fetchers[slot] != NULL)
 		slot++;
-	if (slot == DP_CLIENT_CONSUMERS_MAX)
+	if (slot == DP_CLIENT_FETCHERS_MAX)
 		return false;
-	agenda->consumer_end += slot == agenda->consumer_end;
-	agenda->consumers[slot] = consumer;
-	agenda->consumers_due[slot] = 0;
-	consumer->slot = slot;
+	scheduler->fetcher_end += slot == scheduler->fetcher_end;
+	scheduler->fetchers[slot] = fetcher;
+	scheduler->fetchers_due[slot] = 0;
+	fetcher->slot = slot;
 	return true;
 }
 
-void dp_agenda_remove_consumer(struct dp_agenda *agenda, const struct dp_consumer *consumer)
+void dp_scheduler_remove_fetcher(struct dp_scheduler *scheduler, const struct dp_fetcher *fetcher)
 {
-	if (agenda->consumers[consumer->slot] != consumer)
+	if (scheduler->fetchers[fetcher->slot] != fetcher)
 		return; /* removed before */
-	agenda->consumers[consumer->slot] = NULL;
-	agenda->consumers_due[consumer->slot] = DP_NEVER;
-	while (agenda->consumer_end != 0 && agenda->consumers[agenda->consumer_end - 1] == NULL)
-		agenda->consumer_end--;
+	scheduler->fetchers[fetcher->slot] = NULL;
+	scheduler->fetchers_due[fetcher->slot] = DP_NEVER;
+	while (scheduler->fetcher_end != 0 &&
+	       scheduler->fetchers[scheduler->fetcher_end - 1] == NULL)
+		scheduler->fetcher_end--;
 }
 
-void dp_agenda_renew(struct dp_agenda *agenda, const struct dp_consumer *consumer)
+void dp_scheduler_renew(struct dp_scheduler *scheduler, const struct dp_fetcher *fetcher)
 {
-	if (agenda->consumers[consumer->slot] == consumer)
-		agenda->consumers_due[consumer->slot] = dp_consumer_deadline(consumer);
+	if (scheduler->fetchers[fetcher->slot] == fetcher)
+		scheduler->fetchers_due[fetcher->slot] = dp_fetcher_deadline(fetcher);
 }
 
 /* ---- a turn ---- */
 
-void dp_agenda_poll(struct dp_agenda *agenda, struct dp_client_turn *turn)
+void dp_scheduler_poll(struct dp_scheduler *scheduler, struct dp_client_turn *turn)
 {
-	for (uint32_t slot = 0; slot < agenda->consumer_end; slot++) {
-		struct dp_consumer *consumer = agenda->consumers[slot];
+	for (uint32_t slot = 0; slot < scheduler->fetcher_end; slot++) {
+		struct dp_fetcher *fetcher = scheduler->fetchers[slot];
 
-		if (agenda->consumers_due[slot] > turn->now_ns || consumer == NULL)
+		if (scheduler->fetchers_due[slot] > turn->now_ns || fetcher == NULL)
 			continue;
-		dp_consumer_poll(consumer, turn);
-		dp_agenda_renew(agenda, consumer);
+		dp_fetcher_poll(fetcher, turn);
+		dp_scheduler_renew(scheduler, fetcher);
 	}
-	poll_producers(agenda, turn);
+	poll_producers(scheduler, turn);
 }
 
-qr_ns dp_agenda_deadline(const struct dp_agenda *agenda)
+qr_ns dp_scheduler_deadline(const struct dp_scheduler *scheduler)
 {
 	qr_ns deadline = DP_NEVER;
 
-	for (uint32_t slot = 0; slot < agenda->consumer_end; slot++)
-		deadline = qr_earlier(deadline, agenda->consumers_due[slot]);
-	for (uint32_t i = 0; i < agenda->busy_count; i++)
-		deadline = qr_earlier(deadline, dp_producer_deadline(agenda->producers[i]));
+	for (uint32_t slot = 0; slot < scheduler->fetcher_end; slot++)
+		deadline = qr_earlier(deadline, scheduler->fetchers_due[slot]);
+	for (uint32_t i = 0; i < scheduler->busy_count; i++)
+		deadline = qr_earlier(deadline, dp_producer_deadline(scheduler->producers[i]));
 	return deadline;
 }

@@ -59,18 +59,18 @@ struct dp_waitset *dp_waitset_create(struct qr_arena *arena, struct dp_client *c
 		return NULL;
 	*set = (struct dp_waitset){
 		.client = client,
-		.next = client->agenda.waitsets,
+		.next = client->scheduler.waitsets,
 		.config = *config,
 		.entries = entries,
 		.due_ns = DP_NEVER,
 	};
-	client->agenda.waitsets = set;
+	client->scheduler.waitsets = set;
 	return set;
 }
 
 void dp_waitset_remove(struct dp_waitset *set)
 {
-	struct dp_waitset **link = &set->client->agenda.waitsets;
+	struct dp_waitset **link = &set->client->scheduler.waitsets;
 
 	while (*link != set)
 		link = &(*link)->next;
@@ -211,7 +211,8 @@ static void schedule(struct dp_waitset *set)
 
 void dp_waitsets_poll(struct dp_client_turn *turn)
 {
-	for (struct dp_waitset *set = turn->client->agenda.waitsets; set != NULL; set = set->next) {
+	for (struct dp_waitset *set = turn->client->scheduler.waitsets; set != NULL;
+	     set = set->next) {
 		if (turn->now_ns < set->due_ns)
 			continue;
 		run_timers(set, turn->now_ns);
@@ -232,7 +233,8 @@ qr_ns dp_waitsets_deadline(const struct dp_client *client)
 {
 	qr_ns deadline_ns = DP_NEVER;
 
-	for (const struct dp_waitset *set = client->agenda.waitsets; set != NULL; set = set->next)
+	for (const struct dp_waitset *set = client->scheduler.waitsets; set != NULL;
+	     set = set->next)
 		deadline_ns = qr_earlier(deadline_ns, set->due_ns);
 	return deadline_ns;
 }
@@ -284,7 +286,7 @@ enum qr_error dp_waitsets_receive(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	for (struct dp_waitset *set = client->agenda.waitsets; set != NULL; set = set->next) {
+	for (struct dp_waitset *set = client->scheduler.waitsets; set != NULL; set = set->next) {
 		if (news.request != 0) {
 			take_answer(set, from, &news);
 		} else {
@@ -296,6 +298,6 @@ enum qr_error dp_waitsets_receive(struct dp_client *client, qr_node from,
 
 void dp_waitsets_gone(struct dp_client *client, qr_node node)
 {
-	for (struct dp_waitset *set = client->agenda.waitsets; set != NULL; set = set->next)
+	for (struct dp_waitset *set = client->scheduler.waitsets; set != NULL; set = set->next)
 		give_up(set, node, 0);
 }

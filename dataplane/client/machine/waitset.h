@@ -3,7 +3,7 @@
  * part of the client's state machine (machine.h).
  *
  * A wait set gives only hints. It releases a group when the group has new records, and also when
- * its replica declines or is silent. The caller then reads the group with a consumer, which finds
+ * its replica declines or is silent. The caller then reads the group with a fetcher, which finds
  * the records, another replica or the error.
  */
 #ifndef DP_CLIENT_MACHINE_WAITSET_H
@@ -22,7 +22,7 @@ typedef void (*dp_release_fn)(void *context, uint32_t index, qr_ns silent_ns);
 struct dp_waitset_config {
 	uint32_t count;	   /* of entries */
 	uint32_t renew_ms; /* between WAITs for an idle group; at most half of WIRE_WAIT_MS */
-	bool uncommitted;  /* as in struct dp_consumer_config */
+	bool uncommitted;  /* as in struct dp_fetcher_config */
 	dp_release_fn on_release;
 	void *context;
 };

@@ -132,12 +132,12 @@ bool dp_endpoints_poll(struct dp_endpoints *endpoints)
 
 void dp_endpoints_wait(struct dp_endpoints *endpoints, qr_ns timeout_ns)
 {
-	qr_ns until_ns = dp_udp_now() + timeout_ns;
-	qr_ns retry_ns = dp_udp_now() + RETRY_NS;
+	qr_ns until_ns = dp_time_now() + timeout_ns;
+	qr_ns retry_ns = dp_time_now() + RETRY_NS;
 
 	for (;;) {
 		bool is_running = dp_endpoints_poll(endpoints);
-		qr_ns now_ns = dp_udp_now();
+		qr_ns now_ns = dp_time_now();
 
 		if (now_ns >= until_ns || dp_endpoints_are_unknown(endpoints) ||
 		    (endpoints->seed_count != 0 && !is_running))

@@ -30,7 +30,7 @@ static uint64_t clock_ns(clockid_t id)
 	return (uint64_t)time.tv_sec * 1000000000u + (uint64_t)time.tv_nsec;
 }
 
-qr_ns dp_udp_now(void)
+qr_ns dp_time_now(void)
 {
 	return clock_ns(CLOCK_MONOTONIC);
 }
@@ -103,12 +103,12 @@ static void take_refusals(struct dp_udp *udp)
 		if (closed.port == 0)
 			continue;
 		if (udp->access != NULL)
-			dp_access_note_closed(udp->access, &closed, dp_udp_now());
+			dp_access_note_closed(udp->access, &closed, dp_time_now());
 		for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
 			uint8_t core = (uint8_t)(closed.port - dp_udp_node(udp, node).port);
 
 			if (dp_udp_is_at(udp, node, &closed))
-				dp_client_gone(udp->client, node, core, dp_udp_now());
+				dp_client_gone(udp->client, node, core, dp_time_now());
 		}
 	}
 }
@@ -145,7 +145,7 @@ void dp_udp_flush(struct dp_udp *udp)
 	unsigned count;
 
 	do {
-		qr_ns now_ns = dp_udp_now();
+		qr_ns now_ns = dp_time_now();
 
 		for (unsigned i = 0; i < DP_UDP_BURST; i++) {
 			tx[i] = (struct dp_client_tx){
@@ -174,10 +174,10 @@ void dp_udp_leave(struct dp_udp *udp, struct dp_producer *producer)
 	struct iovec span = {.iov_base = udp->tx};
 	struct mmsghdr message = {.msg_hdr = {.msg_name = &to, .msg_iov = &span, .msg_iovlen = 1}};
 
-	if (!dp_producer_leave(producer, dp_udp_now(), &tx))
+	if (!dp_producer_leave(producer, dp_time_now(), &tx))
 		return;
 	span.iov_len = tx.size_bytes;
-	message.msg_hdr.msg_namelen = address_of(udp, &tx, dp_udp_now(), &to);
+	message.msg_hdr.msg_namelen = address_of(udp, &tx, dp_time_now(), &to);
 	/* One that is lost leaves a session behind, which expires when another one needs room. */
 	send_burst(udp, &message, 1);
 }
@@ -242,7 +242,7 @@ static unsigned receive(struct dp_udp *udp, enum qr_error *ret_error)
 	}
 	if (count < 0)
 		return 0;
-	now_ns = dp_udp_now();
+	now_ns = dp_time_now();
 	for (int i = 0; i < count; i++)
 		deliver(udp, &messages[i], now_ns);
 	return (unsigned)count;
@@ -263,7 +263,7 @@ static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
 {
 	struct pollfd readable = {.fd = udp->fd, .events = POLLIN};
 	qr_ns deadline_ns = dp_udp_deadline(udp);
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 	struct timespec timeout;
 	qr_ns wait_ns;
 	int count;
@@ -281,7 +281,7 @@ static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
 
 enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 {
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 	qr_ns until_ns = timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
 	enum qr_error error = QR_OK;
 
@@ -291,7 +291,7 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 		qr_ns due_ns = dp_udp_deadline(udp);
 		unsigned came;
 
-		now_ns = dp_udp_now();
+		now_ns = dp_time_now();
 		dp_udp_refresh(udp, now_ns);
 		if (udp->access != NULL && dp_access_tend(udp->access, udp->client, now_ns))
 			due_ns = 0;
@@ -304,7 +304,7 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 			return QR_OK;
 		}
 		/* A timer may have ended what the caller waits for: nothing else may ever come. */
-		if (timeout_ns == 0 || dp_udp_now() >= (due_ns < until_ns ? due_ns : until_ns))
+		if (timeout_ns == 0 || dp_time_now() >= (due_ns < until_ns ? due_ns : until_ns))
 			return QR_OK;
 		if (!wait_until(udp, until_ns)) {
 			dp_udp_flush(udp);

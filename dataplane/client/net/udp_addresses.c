@@ -34,7 +34,7 @@ enum qr_error dp_udp_resolve(struct dp_udp *udp, const char *endpoints)
 		return QR_NO_MEMORY;
 	if (!dp_endpoints_init(udp->endpoints, endpoints))
 		return QR_CONFIG;
-	udp->resolved_ns = udp->lookup_ns = dp_udp_now();
+	udp->resolved_ns = udp->lookup_ns = dp_time_now();
 	copy_seeds(udp);
 	return QR_OK;
 }
@@ -174,7 +174,7 @@ void dp_udp_note_answer(struct dp_udp *udp, const struct dp_place *from, bool is
 
 bool dp_udp_explain_outage(const struct dp_udp *udp, struct dp_reason *ret_reason)
 {
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 	const char *obstacle = udp->access != NULL ? dp_access_obstacle(udp->access, now_ns) : NULL;
 	char list[DP_REASON_BYTES / 2] = "";
 	size_t used = 0;

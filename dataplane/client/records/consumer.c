@@ -63,7 +63,7 @@ static int explain(const struct dp_inlet *inlet)
 			QR_CONFIG,
 			"a client reads at most %d partitions at once: close a consumer, or "
 			"connect another client",
-			DP_CLIENT_CONSUMERS_MAX);
+			DP_CLIENT_FETCHERS_MAX);
 	}
 	return dp_handle_explain(&consumer->handle, inlet->partition, inlet->error);
 }
@@ -132,7 +132,7 @@ void dp_consumer_serve(void *context)
 {
 	struct quorate_consumer *consumer = context;
 	struct dp_handle *handle = &consumer->handle;
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 
 	if (dp_handle_was_absent(handle, now_ns)) { /* what is under way has run out of time */
 		dp_inlets_cancel(consumer);

@@ -66,8 +66,8 @@ struct dp_inlet {
 
 /** A machine that reads one partition for a while. */
 struct dp_partition_fetch {
-	struct dp_inlet *inlet;	     /* NULL: not in use */
-	struct dp_consumer *machine; /* at the start of its own mapping */
+	struct dp_inlet *inlet;	    /* NULL: not in use */
+	struct dp_fetcher *machine; /* at the start of its own mapping */
 	size_t mapped_bytes;
 	uint64_t taken_bytes;
 	uint64_t probe_ns;

@@ -43,7 +43,7 @@ static bool is_bulk(const struct dp_inlet *inlet)
 static uint32_t hold_ms(const struct quorate_consumer *consumer)
 {
 	uint64_t quarter_ms = consumer->handle.client->timeout_ns / 4 / MS;
-	uint32_t usual_ms = dp_consumer_config_default().wait_ms;
+	uint32_t usual_ms = dp_fetcher_config_default().wait_ms;
 
 	return usual_ms > quarter_ms ? (uint32_t)quarter_ms + 1 : usual_ms;
 }
@@ -64,7 +64,7 @@ static bool is_full(const struct dp_partition_fetch *fetch)
 static void set_paused(struct dp_partition_fetch *fetch, bool is_paused)
 {
 	if (fetch->is_paused != is_paused)
-		dp_consumer_pause(fetch->machine, is_paused);
+		dp_fetcher_pause(fetch->machine, is_paused);
 	fetch->is_paused = is_paused;
 }
 
@@ -105,7 +105,7 @@ static int keep(struct dp_partition_fetch *fetch, const struct dp_read_batch *ba
 static void follow_base(const struct dp_partition_fetch *fetch)
 {
 	struct dp_inlet *inlet = fetch->inlet;
-	qr_offset end = dp_consumer_base_end(fetch->machine);
+	qr_offset end = dp_fetcher_base_end(fetch->machine);
 
 	if (inlet->end < end)
 		inlet->end = end;
@@ -206,11 +206,11 @@ static int wait_for_records(struct dp_inlet *inlet)
 
 /* ---- starting ---- */
 
-static struct dp_consumer_config configure(struct dp_partition_fetch *fetch)
+static struct dp_fetcher_config configure(struct dp_partition_fetch *fetch)
 {
 	const struct dp_inlet *inlet = fetch->inlet;
 	const struct quorate_consumer *consumer = inlet->consumer;
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 	uint32_t first_bytes =
 		FLIGHT_BYTES / (takes_turns(consumer) ? DP_FETCHES_MAX : consumer->inlet_count);
 
@@ -256,7 +256,7 @@ static int start(struct dp_inlet *inlet)
 	struct quorate_consumer *consumer = inlet->consumer;
 	struct dp_client *client = consumer->handle.client->machine;
 	struct dp_partition_fetch *fetch = consumer->fetches;
-	struct dp_consumer_config config;
+	struct dp_fetcher_config config;
 	struct qr_arena arena;
 	void *memory;
 
@@ -266,7 +266,7 @@ static int start(struct dp_inlet *inlet)
 	*fetch = (struct dp_partition_fetch){.inlet = inlet};
 	config = configure(fetch);
 	qr_arena_init(&arena, NULL, 0);
-	(void)dp_consumer_create(&arena, client, &config);
+	(void)dp_fetcher_create(&arena, client, &config);
 	fetch->mapped_bytes = arena.used_bytes;
 	/* Most of it is for large records and lost datagrams, and takes no memory until then. */
 	memory = mmap(NULL, fetch->mapped_bytes, PROT_READ | PROT_WRITE,
@@ -278,7 +278,7 @@ static int start(struct dp_inlet *inlet)
 	(void)madvise(memory, fetch->mapped_bytes, MADV_NOHUGEPAGE);
 	qr_arena_init(&arena, memory, fetch->mapped_bytes);
 	arena.fresh = true;
-	fetch->machine = dp_consumer_create(&arena, client, &config);
+	fetch->machine = dp_fetcher_create(&arena, client, &config);
 	if (fetch->machine == NULL) {
 		(void)munmap(memory, fetch->mapped_bytes);
 		fetch->inlet = NULL;
@@ -338,8 +338,8 @@ int dp_fetches_trouble(void *context)
 		const struct dp_partition_fetch *fetch = &consumer->fetches[i];
 
 		if (fetch->inlet != NULL && !fetch->is_paused &&
-		    dp_consumer_trouble(fetch->machine) != QR_OK)
-			return (int)dp_consumer_trouble(fetch->machine);
+		    dp_fetcher_trouble(fetch->machine) != QR_OK)
+			return (int)dp_fetcher_trouble(fetch->machine);
 	}
 	return consumer->phase == DP_PHASE_ASKING ? QUORATE_TIMED_OUT : QUORATE_OK;
 }
@@ -355,7 +355,7 @@ static void end(struct dp_partition_fetch *fetch)
 {
 	struct dp_inlet *inlet = fetch->inlet;
 
-	dp_consumer_remove(fetch->machine);
+	dp_fetcher_remove(fetch->machine);
 	(void)munmap(fetch->machine, fetch->mapped_bytes);
 	inlet->fetch = NULL;
 	inlet->consumer->fetch_count--;
@@ -386,11 +386,11 @@ static void conclude(struct dp_partition_fetch *fetch, qr_ns now_ns)
 {
 	struct dp_inlet *inlet = fetch->inlet;
 	const struct quorate_consumer *consumer = inlet->consumer;
-	enum qr_error error = dp_consumer_error(fetch->machine);
-	bool is_deleted = error == QR_OUT_OF_RANGE && dp_consumer_start(fetch->machine) != 0;
+	enum qr_error error = dp_fetcher_error(fetch->machine);
+	bool is_deleted = error == QR_OUT_OF_RANGE && dp_fetcher_start(fetch->machine) != 0;
 
 	if (is_deleted)
-		inlet->start = dp_consumer_start(fetch->machine);
+		inlet->start = dp_fetcher_start(fetch->machine);
 	if (consumer->phase == DP_PHASE_SEEKING) {
 		if (is_deleted || (error == QR_OK && fetch->probe_ns != 0)) {
 			dp_seek_learn(seek_of(inlet), fetch->probe_ns);
@@ -419,12 +419,12 @@ void dp_fetches_collect(struct quorate_consumer *consumer, qr_ns now_ns)
 		if (inlet == NULL)
 			continue;
 		if (consumer->phase == DP_PHASE_READING &&
-		    inlet->end < dp_consumer_committed(fetch->machine))
-			inlet->end = dp_consumer_committed(fetch->machine);
-		dp_consumer_route(fetch->machine, &inlet->whereabouts.replicas,
-				  &inlet->whereabouts.node);
+		    inlet->end < dp_fetcher_committed(fetch->machine))
+			inlet->end = dp_fetcher_committed(fetch->machine);
+		dp_fetcher_route(fetch->machine, &inlet->whereabouts.replicas,
+				 &inlet->whereabouts.node);
 		is_lost = fetch->is_spoiled || inlet->error != QUORATE_OK;
-		if (!is_lost && dp_consumer_is_done(fetch->machine)) {
+		if (!is_lost && dp_fetcher_is_done(fetch->machine)) {
 			conclude(fetch, now_ns);
 			end(fetch);
 		} else if (is_lost || (takes_turns(consumer) && fetch->is_paused)) {

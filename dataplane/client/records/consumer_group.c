@@ -184,7 +184,7 @@ void dp_share_hand_over(struct quorate_consumer *consumer)
 
 void dp_share_resume(struct quorate_consumer *consumer, bool may_poll)
 {
-	qr_ns now_ns = dp_udp_now();
+	qr_ns now_ns = dp_time_now();
 
 	mark_taken(consumer);
 	consumer->is_current = dp_member_is_current(consumer->member, now_ns);

@@ -117,7 +117,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	struct dp_inlet *inlet = context;
 
 	inlet->is_asked = false;
-	if (dp_handle_was_absent(&inlet->consumer->handle, dp_udp_now()))
+	if (dp_handle_was_absent(&inlet->consumer->handle, dp_time_now()))
 		return; /* the task asks again */
 	inlet->consumer->answered++;
 	if (answer->error != QR_OK) {
@@ -152,7 +152,7 @@ static void ask(struct quorate_consumer *consumer)
 					      : dp_client_ask_tail(client->machine, &question);
 
 		if (error != QR_OK) { /* other handles use all of the client's questions */
-			consumer->due_ns = dp_udp_now() + RETRY_NS;
+			consumer->due_ns = dp_time_now() + RETRY_NS;
 			return;
 		}
 		inlet->is_asked = true;

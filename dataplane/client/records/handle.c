@@ -91,13 +91,13 @@ static uint32_t count_described(const struct dp_handle *handle)
 
 uint32_t dp_handle_watch(struct dp_handle *handle)
 {
-	struct dp_survey *survey = &handle->client->survey;
+	struct dp_metadata *metadata = &handle->client->metadata;
 
 	if (handle->partition_count == 0)
 		return 0;
-	survey->is_watched = true;
-	if (handle->watched_round != survey->ended) {
-		handle->watched_round = survey->ended;
+	metadata->is_watched = true;
+	if (handle->watched_round != metadata->ended) {
+		handle->watched_round = metadata->ended;
 		handle->known_count = count_described(handle);
 	}
 	return handle->known_count > handle->partition_count ? handle->known_count

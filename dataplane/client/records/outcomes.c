@@ -41,7 +41,7 @@ int dp_transaction_id_parse(const char *text, struct wire_transaction_id *ret_id
 
 static int explain(const struct quorate_client *client, int error)
 {
-	if (error == QUORATE_DENIED && !dp_access_is_barred(client->udp.access, dp_udp_now())) {
+	if (error == QUORATE_DENIED && !dp_access_is_barred(client->udp.access, dp_time_now())) {
 		return DP_REFUSE(QR_DENIED, "these credentials have no right to this transaction: "
 					    "use those of its program, or an administrator's");
 	}

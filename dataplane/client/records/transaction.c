@@ -96,7 +96,7 @@ static void serve(void *context)
 {
 	struct quorate_transactor *transactor = context;
 
-	dp_transactor_turn(&transactor->machine, dp_udp_now());
+	dp_transactor_turn(&transactor->machine, dp_time_now());
 	if (transactor->result.error == QUORATE_AGAIN &&
 	    transactor->machine.phase == DP_TRANSACTOR_IDLE) {
 		const struct dp_reason callers = *quorate_own_reason();

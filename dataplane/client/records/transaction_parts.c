@@ -31,14 +31,14 @@ int dp_transaction_find_log(struct quorate_transactor *transactor, const char *n
 			return dp_explain(QUORATE_NO_MEMORY);
 		error = dp_handle_init(&log->handle, transactor->client, name, "append to");
 		log->is_gone = error != QUORATE_OK;
-		log->chosen = (uint32_t)(dp_udp_now() / 1000);
+		log->chosen = (uint32_t)(dp_time_now() / 1000);
 		log->next = transactor->logs;
 		transactor->logs = log;
 		if (error != QUORATE_OK)
 			return error;
 	}
 	if (log->handle.partition_count == 0)
-		dp_handle_note_served(&log->handle, dp_udp_now());
+		dp_handle_note_served(&log->handle, dp_time_now());
 	if (!dp_handle_find(&log->handle)) {
 		log->is_gone = log->handle.error != QUORATE_OK;
 		return log->is_gone ? dp_handle_error(&log->handle) : QUORATE_AGAIN;

@@ -162,7 +162,7 @@ static int create_outlets(struct quorate_writer *writer)
 		writer->outlets = NULL;
 	}
 	/* Programs that write one record each must not all choose partition 0. */
-	writer->turn = (uint32_t)(dp_udp_now() / 1000 % count);
+	writer->turn = (uint32_t)(dp_time_now() / 1000 % count);
 	return error;
 }
 
@@ -184,7 +184,7 @@ static void find_log(struct quorate_writer *writer)
 
 	if (writer->outlets != NULL)
 		return;
-	dp_handle_note_served(&writer->handle, dp_udp_now());
+	dp_handle_note_served(&writer->handle, dp_time_now());
 	if (!dp_handle_find(&writer->handle))
 		return;
 	error = create_outlets(writer);

@@ -107,7 +107,7 @@ static void *keep_renewing(void *context)
 {
 	struct quorate_registration *registration = context;
 	pthread_mutex_t *lock = &registration->services->daemons.lock;
-	qr_ns due_ns = dp_udp_now() + registration->ttl_ns / 3;
+	qr_ns due_ns = dp_time_now() + registration->ttl_ns / 3;
 
 	(void)pthread_setname_np(pthread_self(), "quorate-renew");
 	(void)pthread_mutex_lock(lock);
@@ -115,14 +115,14 @@ static void *keep_renewing(void *context)
 		enum qr_error error;
 
 		(void)pthread_mutex_unlock(lock);
-		due_ns = dp_udp_now() + registration->ttl_ns / 3;
+		due_ns = dp_time_now() + registration->ttl_ns / 3;
 		error = registration->is_well == NULL || registration->is_well(registration->user)
 				? renew(registration)
 				: dp_reason_give(
 					  quorate_own_reason(), QR_AGAIN,
 					  "is_well returned false, so the TTL was not renewed");
 		if (error != QR_OK)
-			due_ns = dp_udp_now() + shorter(registration->ttl_ns / 10, RETRY_MAX_NS);
+			due_ns = dp_time_now() + shorter(registration->ttl_ns / 10, RETRY_MAX_NS);
 		(void)pthread_mutex_lock(lock);
 		registration->error = error;
 		registration->reason = *quorate_own_reason();
@@ -261,7 +261,7 @@ static enum qr_error begin(struct quorate_registration *registration,
 	const char *id = instance->id != NULL && instance->id[0] != '\0' ? instance->id : NULL;
 	const struct dp_request request = {
 		.method = id != NULL ? "PUT" : "POST",
-		.until_ns = dp_udp_now() + registration->services->timeout_ns,
+		.until_ns = dp_time_now() + registration->services->timeout_ns,
 		.patience_ns = DP_DAEMONS_PATIENCE,
 	};
 	struct quorate_response response = {0};
@@ -321,7 +321,7 @@ enum qr_error dp_services_deregister(struct quorate_registration *registration, 
 
 	/* First, or the thread would find the instance gone and register it again. */
 	retire(registration);
-	request.until_ns = dp_udp_now() + timeout_ns;
+	request.until_ns = dp_time_now() + timeout_ns;
 	if (!registration->is_replaced)
 		error = change(registration, request, &response);
 	dp_response_fini(&response);

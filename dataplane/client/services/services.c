@@ -152,7 +152,7 @@ static enum qr_error look_up_page(struct quorate_services *services,
 int quorate_service_lookup(struct quorate_services *services, const struct quorate_lookup *lookup,
 			   struct quorate_instances **ret_instances)
 {
-	qr_ns until_ns = dp_udp_now() + services->timeout_ns;
+	qr_ns until_ns = dp_time_now() + services->timeout_ns;
 	struct quorate_instances *instances;
 	struct quorate_lookup own;
 	const char *after = NULL;
@@ -225,7 +225,7 @@ static enum qr_error send_call(struct quorate_services *services,
 		.body = call->body,
 		.body_bytes = call->body_bytes,
 		.response_max_bytes = call->response_max_bytes,
-		.until_ns = dp_udp_now() + timeout_ns + VERDICT_NS,
+		.until_ns = dp_time_now() + timeout_ns + VERDICT_NS,
 		.is_call = true,
 		.is_unsafe = !dp_call_is_idempotent(call->method),
 	};

@@ -125,17 +125,17 @@ static void alternating_records_share_a_chunk_and_obey_the_limit(void **state)
 
 static void old_nodes_deliver_records_without_times(void **state)
 {
-	struct dp_consumer_config config = fake_consumer_config(on_batch, NULL);
-	struct dp_consumer *consumer;
+	struct dp_fetcher_config config = fake_consumer_config(on_batch, NULL);
+	struct dp_fetcher *consumer;
 
 	(void)state;
 	fake_put(fake, "one", 3);
 	config.attributes = true;
 	consumer = fake_consumer(fake, &config);
 	fake_run(fake, SECOND / 10);
-	assert_true(dp_consumer_is_done(consumer) && dp_consumer_error(consumer) == QR_OK);
+	assert_true(dp_fetcher_is_done(consumer) && dp_fetcher_error(consumer) == QR_OK);
 	assert_true(batch_seen.count == 1 && batch_seen.time_ns == 0);
-	dp_consumer_remove(consumer);
+	dp_fetcher_remove(consumer);
 	free(consumer);
 }
 
@@ -178,7 +178,7 @@ static void idle_producers_leave_the_turn_and_return_with_a_record(void **state)
 	for (unsigned i = 0; i < MANY; i++)
 		many[i] = fake_producer(fake, &config);
 	fake_run(fake, SECOND);
-	assert_int_equal(fake->client->agenda.busy_count, 0);
+	assert_int_equal(fake->client->scheduler.busy_count, 0);
 	assert_true(dp_client_next_deadline(fake->client) == UINT64_MAX);
 	for (unsigned i = 0; i < MANY; i += 2)
 		assert_int_equal(append_plain(many[i], 5), QR_OK);
@@ -186,12 +186,12 @@ static void idle_producers_leave_the_turn_and_return_with_a_record(void **state)
 		if (i % 4 < 2)
 			dp_producer_remove(many[i]); /* busy ones and idle ones */
 	}
-	assert_int_equal(fake->client->agenda.busy_count, MANY / 4);
+	assert_int_equal(fake->client->scheduler.busy_count, MANY / 4);
 	fake_run(fake, SECOND);
-	assert_true(done_ok == MANY / 4 && fake->client->agenda.busy_count == 0);
+	assert_true(done_ok == MANY / 4 && fake->client->scheduler.busy_count == 0);
 	for (unsigned i = 0; i < MANY; i++)
 		dp_producer_remove(many[i]);
-	assert_int_equal(fake->client->agenda.producer_count, 1);
+	assert_int_equal(fake->client->scheduler.producer_count, 1);
 	for (unsigned i = 0; i < MANY; i++)
 		free(many[i]);
 }

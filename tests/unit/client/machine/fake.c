@@ -695,14 +695,14 @@ struct dp_producer *fake_producer(struct fake *fake, const struct dp_producer_co
 	return dp_producer_create(&arena, fake->client, config);
 }
 
-struct dp_consumer *fake_consumer(struct fake *fake, const struct dp_consumer_config *config)
+struct dp_fetcher *fake_consumer(struct fake *fake, const struct dp_fetcher_config *config)
 {
 	struct qr_arena arena;
 
 	qr_arena_init(&arena, NULL, 0);
-	(void)dp_consumer_create(&arena, fake->client, config);
+	(void)dp_fetcher_create(&arena, fake->client, config);
 	arena = arena_of(arena.used_bytes);
-	return dp_consumer_create(&arena, fake->client, config);
+	return dp_fetcher_create(&arena, fake->client, config);
 }
 
 struct dp_producer_config fake_producer_config(dp_done_fn on_done, void *context)
@@ -717,9 +717,9 @@ struct dp_producer_config fake_producer_config(dp_done_fn on_done, void *context
 	return config;
 }
 
-struct dp_consumer_config fake_consumer_config(dp_batch_fn on_batch, void *context)
+struct dp_fetcher_config fake_consumer_config(dp_batch_fn on_batch, void *context)
 {
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 
 	config.group = FAKE_GROUP;
 	config.replicas = 0xe;

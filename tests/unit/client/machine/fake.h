@@ -113,10 +113,10 @@ struct fake *fake_create(uint64_t seed, uint32_t datagram_max);
 void fake_destroy(struct fake *fake);
 
 struct dp_producer *fake_producer(struct fake *fake, const struct dp_producer_config *config);
-struct dp_consumer *fake_consumer(struct fake *fake, const struct dp_consumer_config *config);
+struct dp_fetcher *fake_consumer(struct fake *fake, const struct dp_fetcher_config *config);
 /** A producer's and a consumer's configuration for the log of this cluster. */
 struct dp_producer_config fake_producer_config(dp_done_fn on_done, void *context);
-struct dp_consumer_config fake_consumer_config(dp_batch_fn on_batch, void *context);
+struct dp_fetcher_config fake_consumer_config(dp_batch_fn on_batch, void *context);
 
 /** One step: the client's turn, and the clock to whatever comes next, `limit_ns` at most. */
 void fake_step(struct fake *fake, qr_ns limit_ns);

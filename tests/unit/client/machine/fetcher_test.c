@@ -7,8 +7,8 @@
 #define SECOND ((qr_ns)1000000000)
 
 static struct fake *fake;
-static struct dp_consumer *consumer;
-static struct dp_consumer_config config;
+static struct dp_fetcher *consumer;
+static struct dp_fetcher_config config;
 static qr_offset seen_next; /* delivered up to here */
 static uint64_t seen_records;
 static uint64_t seen_batches;
@@ -82,7 +82,7 @@ static void run_to_the_end(qr_ns limit_ns)
 {
 	qr_ns until_ns = fake->now_ns + limit_ns;
 
-	while (fake->now_ns < until_ns && !dp_consumer_is_done(consumer))
+	while (fake->now_ns < until_ns && !dp_fetcher_is_done(consumer))
 		fake_step(fake, fake->now_ns + SECOND / 100);
 }
 
@@ -100,11 +100,11 @@ static void everything_is_read_in_order(void **state)
 	start(1, 20000, 100);
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_true(dp_consumer_is_done(consumer));
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_true(dp_fetcher_is_done(consumer));
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 	assert_true(seen_records == 20000);
-	assert_true(dp_consumer_next(consumer) == 20000);
-	assert_true(dp_consumer_committed(consumer) == 20000);
+	assert_true(dp_fetcher_next(consumer) == 20000);
+	assert_true(dp_fetcher_committed(consumer) == 20000);
 	assert_true(dp_client_stats(fake->client)->timeouts == 0);
 }
 
@@ -117,8 +117,8 @@ static void a_busy_replica_is_left(void **state)
 	fake->node_busy[2] = true;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_true(dp_consumer_is_done(consumer));
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_true(dp_fetcher_is_done(consumer));
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 	assert_true(seen_records == 100);
 	assert_true(fake->received[2] > 0);
 }
@@ -141,10 +141,10 @@ static void read_past_a_base(bool until_is_end, uint32_t after_base)
 	config.attributes = true;
 	config.on_batch = on_gap_or_batch;
 	open_consumer();
-	dp_consumer_received(consumer, 1, &slice);
+	dp_fetcher_received(consumer, 1, &slice);
 	run_to_the_end(SECOND);
-	assert_true(dp_consumer_is_done(consumer));
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_true(dp_fetcher_is_done(consumer));
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 }
 
 static void the_end_moves_past_a_base_and_no_further(void **state)
@@ -165,8 +165,8 @@ static void an_empty_log_ends_at_once(void **state)
 	start(2, 0, 0);
 	open_consumer();
 	run_to_the_end(SECOND / 100);
-	assert_true(dp_consumer_is_done(consumer));
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_true(dp_fetcher_is_done(consumer));
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 }
 
 static void losses_doubles_and_reordering_do_no_harm(void **state)
@@ -179,7 +179,7 @@ static void losses_doubles_and_reordering_do_no_harm(void **state)
 		fake->delay_max_ns = 20000 + seed * 20000;
 		open_consumer();
 		run_to_the_end(100 * SECOND);
-		assert_int_equal(dp_consumer_error(consumer), QR_OK);
+		assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 		assert_true(seen_records == 5000);
 		(void)finish(NULL);
 	}
@@ -195,7 +195,7 @@ static void large_records_come_in_pieces(void **state)
 		fake->delay_max_ns = seed == 4 ? 60000 : 20000;
 		open_consumer();
 		run_to_the_end(100 * SECOND);
-		assert_int_equal(dp_consumer_error(consumer), QR_OK);
+		assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 		assert_true(seen_records == 40);
 		(void)finish(NULL);
 	}
@@ -210,7 +210,7 @@ static void reading_begins_and_ends_where_asked(void **state)
 	config.until = 456;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_true(dp_consumer_is_done(consumer));
+	assert_true(dp_fetcher_is_done(consumer));
 	assert_true(seen_next == 456);
 	assert_true(seen_records == 333);
 }
@@ -223,11 +223,11 @@ static void what_is_not_there_yet_is_waited_for(void **state)
 	open_consumer();
 	fake_run(fake, SECOND / 100);
 	assert_true(seen_next == 100);
-	assert_false(dp_consumer_is_done(consumer));
+	assert_false(dp_fetcher_is_done(consumer));
 	put(100, 100);
 	fake_run(fake, SECOND / 100);
 	assert_true(seen_next == 150);
-	assert_true(dp_consumer_is_done(consumer));
+	assert_true(dp_fetcher_is_done(consumer));
 }
 
 static void following_goes_on(void **state)
@@ -242,7 +242,7 @@ static void following_goes_on(void **state)
 	}
 	fake_run(fake, SECOND / 100);
 	assert_true(seen_next == 600);
-	assert_false(dp_consumer_is_done(consumer));
+	assert_false(dp_fetcher_is_done(consumer));
 	/* The fake never holds a request: the client must not ask without a pause. */
 	assert_true(dp_client_stats(fake->client)->tx_datagrams < 2000);
 }
@@ -261,7 +261,7 @@ static void a_replica_that_hears_no_leader_is_left(void **state)
 	fake->lag[1] = 10;
 	fake_run(fake, SECOND);
 	assert_true(seen_next == 110);
-	assert_false(dp_consumer_is_done(consumer));
+	assert_false(dp_fetcher_is_done(consumer));
 }
 
 /* Following has no end for that. */
@@ -275,7 +275,7 @@ static void a_log_without_a_leader_is_waited_for(void **state)
 		fake->node_alone[node] = true;
 	open_consumer();
 	fake_run(fake, 5 * SECOND);
-	assert_false(dp_consumer_is_done(consumer));
+	assert_false(dp_fetcher_is_done(consumer));
 	assert_true(dp_client_stats(fake->client)->tx_datagrams < 500);
 	put(10, 100);
 	fake_run(fake, SECOND);
@@ -304,7 +304,7 @@ static void a_follower_passes_silent_replicas_within_a_short_timeout(void **stat
 	open_consumer();
 	fake_run(fake, 2 * SECOND);
 	assert_true(seen_next == 100);
-	assert_false(dp_consumer_is_done(consumer));
+	assert_false(dp_fetcher_is_done(consumer));
 }
 
 static void a_replica_that_lags_is_left(void **state)
@@ -316,7 +316,7 @@ static void a_replica_that_lags_is_left(void **state)
 	fake->lag[2] = 500;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 	assert_true(seen_next == 1000);
 }
 
@@ -327,8 +327,8 @@ static void an_offset_beyond_the_end_is_an_error(void **state)
 	config.from = 11;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_int_equal(dp_consumer_error(consumer), QR_OUT_OF_RANGE);
-	assert_int_equal(dp_consumer_start(consumer), 0);
+	assert_int_equal(dp_fetcher_error(consumer), QR_OUT_OF_RANGE);
+	assert_int_equal(dp_fetcher_start(consumer), 0);
 	assert_true(seen_records == 0);
 }
 
@@ -340,8 +340,8 @@ static void an_offset_before_the_start_is_an_error(void **state)
 	config.from = 49;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_int_equal(dp_consumer_error(consumer), QR_OUT_OF_RANGE);
-	assert_int_equal(dp_consumer_start(consumer), 50);
+	assert_int_equal(dp_fetcher_error(consumer), QR_OUT_OF_RANGE);
+	assert_int_equal(dp_fetcher_start(consumer), 50);
 }
 
 static void what_is_given_up_while_it_is_read_names_the_new_start(void **state)
@@ -352,15 +352,15 @@ static void what_is_given_up_while_it_is_read_names_the_new_start(void **state)
 	open_consumer();
 	run_to_the_end(SECOND);
 	assert_true(seen_next == 100);
-	dp_consumer_pause(consumer, true);
+	dp_fetcher_pause(consumer, true);
 	run_to_the_end(SECOND);
 	put(100, 100);
 	fake->start = 150;
-	dp_consumer_pause(consumer, false);
+	dp_fetcher_pause(consumer, false);
 	run_to_the_end(SECOND);
-	assert_true(dp_consumer_is_done(consumer));
-	assert_int_equal(dp_consumer_error(consumer), QR_OUT_OF_RANGE);
-	assert_int_equal(dp_consumer_start(consumer), 150);
+	assert_true(dp_fetcher_is_done(consumer));
+	assert_int_equal(dp_fetcher_error(consumer), QR_OUT_OF_RANGE);
+	assert_int_equal(dp_fetcher_start(consumer), 150);
 	assert_true(seen_next == 100);
 }
 
@@ -372,7 +372,7 @@ static void without_any_node_the_wait_has_an_end(void **state)
 	config.timeout_ns = SECOND;
 	open_consumer();
 	run_to_the_end(5 * SECOND);
-	assert_int_equal(dp_consumer_error(consumer), QR_TIMED_OUT);
+	assert_int_equal(dp_fetcher_error(consumer), QR_TIMED_OUT);
 	assert_true(fake->now_ns < 4 * SECOND);
 }
 
@@ -386,15 +386,15 @@ static void a_pause_stops_the_asking(void **state)
 	open_consumer();
 	while (seen_records == 0)
 		fake_step(fake, UINT64_MAX);
-	dp_consumer_pause(consumer, true);
+	dp_fetcher_pause(consumer, true);
 	fake_run(fake, SECOND / 100);
 	before = seen_records;
 	fake_run(fake, 10 * SECOND);
 	assert_true(seen_records == before && before < 50000);
-	dp_consumer_pause(consumer, false);
+	dp_fetcher_pause(consumer, false);
 	run_to_the_end(SECOND);
 	assert_true(seen_records == 50000);
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 }
 
 static void a_record_larger_than_the_memory_for_it_is_an_error(void **state)
@@ -407,7 +407,7 @@ static void a_record_larger_than_the_memory_for_it_is_an_error(void **state)
 	config.record_max_bytes = 4000;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_int_equal(dp_consumer_error(consumer), QR_TOO_LARGE);
+	assert_int_equal(dp_fetcher_error(consumer), QR_TOO_LARGE);
 	assert_true(seen_next == 3);
 }
 
@@ -461,7 +461,7 @@ static void small_datagrams_pass_where_large_ones_are_lost(void **state)
 	fake->path_max = 1232;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 	assert_true(seen_next == 2000);
 }
 
@@ -473,7 +473,7 @@ static void an_old_node_is_asked_for_one_small_slice_at_a_time(void **state)
 	fake->ignores_small = true;
 	open_consumer();
 	run_to_the_end(5 * SECOND);
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 	assert_true(seen_next == 2000);
 }
 
@@ -489,7 +489,7 @@ static void useless_slices_do_not_extend_the_timeout(void **state)
 	config.timeout_ns = SECOND;
 	open_consumer();
 	run_to_the_end(SECOND + SECOND / 50);
-	assert_int_equal(dp_consumer_error(consumer), QR_TIMED_OUT);
+	assert_int_equal(dp_fetcher_error(consumer), QR_TIMED_OUT);
 }
 
 static void a_long_round_trip_is_learnt(void **state)
@@ -499,8 +499,8 @@ static void a_long_round_trip_is_learnt(void **state)
 	fake->delay_min_ns = fake->delay_max_ns = SECOND / 10;
 	open_consumer();
 	run_to_the_end(2 * SECOND);
-	assert_true(dp_consumer_is_done(consumer));
-	assert_int_equal(dp_consumer_error(consumer), QR_OK);
+	assert_true(dp_fetcher_is_done(consumer));
+	assert_int_equal(dp_fetcher_error(consumer), QR_OK);
 }
 
 /** Node 1 is the only one that answers, and cannot serve offset 60, until the others return. */
@@ -513,12 +513,12 @@ static void check_outage_then_success(void)
 		fake->node_down[2] = fake->node_down[3] = true;
 		open_consumer();
 		run_to_the_end(SECOND / 2);
-		assert_false(dp_consumer_is_done(consumer));
+		assert_false(dp_fetcher_is_done(consumer));
 		fake->node_down[2] = !is_healed;
 		run_to_the_end(SECOND / 2 + SECOND / 20);
-		assert_true(dp_consumer_is_done(consumer));
-		assert_int_equal(dp_consumer_error(consumer), is_healed ? QR_OK : QR_NO_QUORUM);
-		dp_consumer_remove(consumer);
+		assert_true(dp_fetcher_is_done(consumer));
+		assert_int_equal(dp_fetcher_error(consumer), is_healed ? QR_OK : QR_NO_QUORUM);
+		dp_fetcher_remove(consumer);
 		free(consumer);
 		consumer = NULL;
 	}
@@ -570,7 +570,7 @@ static void replicas_without_a_leader_prove_no_wrong_offset(void **state)
 	config.from = 60;
 	open_consumer();
 	run_to_the_end(SECOND);
-	assert_false(dp_consumer_is_done(consumer));
+	assert_false(dp_fetcher_is_done(consumer));
 	memset(fake->lag, 0, sizeof(fake->lag));
 	run_to_the_end(SECOND);
 	assert_true(seen_next == 100);
@@ -583,7 +583,7 @@ static void damage_on_every_replica_is_an_error(void **state)
 	fake->read_error[1] = fake->read_error[2] = fake->read_error[3] = QR_CORRUPT;
 	open_consumer();
 	run_to_the_end(SECOND / 10);
-	assert_int_equal(dp_consumer_error(consumer), QR_CORRUPT);
+	assert_int_equal(dp_fetcher_error(consumer), QR_CORRUPT);
 }
 
 static void a_consumer_that_needs_a_leader_tries_each_replica_once(void **state)
@@ -594,7 +594,7 @@ static void a_consumer_that_needs_a_leader_tries_each_replica_once(void **state)
 	config.needs_leader = true;
 	open_consumer();
 	run_to_the_end(SECOND / 10);
-	assert_int_equal(dp_consumer_error(consumer), QR_AGAIN);
+	assert_int_equal(dp_fetcher_error(consumer), QR_AGAIN);
 	assert_true(fake->received[2] != 0 && fake->received[3] != 0);
 }
 

@@ -315,9 +315,9 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 /** Fill a log over a quick link, and read it over one of this shape. */
 static struct result read_over(struct link_shape shape, uint32_t size_bytes, uint64_t records)
 {
-	struct dp_consumer_config config = dp_consumer_config_default();
+	struct dp_fetcher_config config = dp_fetcher_config_default();
 	uint64_t bytes = records * size_bytes;
-	struct dp_consumer *consumer;
+	struct dp_fetcher *consumer;
 	struct result result;
 	uint64_t before_bytes;
 	qr_offset next = 0;
@@ -335,7 +335,7 @@ static struct result read_over(struct link_shape shape, uint32_t size_bytes, uin
 	consumer = link_consumer(net, 0, &config);
 	before_bytes = net->down.sent_bytes;
 	start_ns = net->now_ns;
-	while (!dp_consumer_is_done(consumer))
+	while (!dp_fetcher_is_done(consumer))
 		link_step(net); /* the consumer's timeout bounds this */
 	assert_int_equal(next, records);
 	result = (struct result){bytes * LINK_SECOND / (net->now_ns - start_ns),

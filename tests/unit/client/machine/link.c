@@ -121,15 +121,15 @@ struct dp_producer *link_producer(struct link *link, uint32_t client,
 	return dp_producer_create(&arena, link->clients[client], config);
 }
 
-struct dp_consumer *link_consumer(struct link *link, uint32_t client,
-				  const struct dp_consumer_config *config)
+struct dp_fetcher *link_consumer(struct link *link, uint32_t client,
+				 const struct dp_fetcher_config *config)
 {
 	struct qr_arena arena;
 
 	qr_arena_init(&arena, NULL, 0);
-	(void)dp_consumer_create(&arena, link->clients[client], config);
+	(void)dp_fetcher_create(&arena, link->clients[client], config);
 	provide(link, &arena);
-	return dp_consumer_create(&arena, link->clients[client], config);
+	return dp_fetcher_create(&arena, link->clients[client], config);
 }
 
 static qr_ns later(qr_ns left, qr_ns right)

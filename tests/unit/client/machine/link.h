@@ -79,8 +79,8 @@ struct link *link_create(uint64_t seed, struct link_shape shape);
 void link_destroy(struct link *link);
 struct dp_producer *link_producer(struct link *link, uint32_t client,
 				  const struct dp_producer_config *config);
-struct dp_consumer *link_consumer(struct link *link, uint32_t client,
-				  const struct dp_consumer_config *config);
+struct dp_fetcher *link_consumer(struct link *link, uint32_t client,
+				 const struct dp_fetcher_config *config);
 /** Give everybody a turn, and move the clock to the next event, by a millisecond at most. */
 void link_step(struct link *link);
 

@@ -85,9 +85,9 @@ static void assert_seeds(const char *expected)
 
 static bool finish_lookups(void)
 {
-	qr_ns until_ns = dp_udp_now() + PATIENCE;
+	qr_ns until_ns = dp_time_now() + PATIENCE;
 
-	while (dp_endpoints_poll(&endpoints) && dp_udp_now() < until_ns)
+	while (dp_endpoints_poll(&endpoints) && dp_time_now() < until_ns)
 		(void)poll(NULL, 0, 1);
 	return !dp_endpoints_poll(&endpoints);
 }

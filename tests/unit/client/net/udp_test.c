@@ -33,7 +33,7 @@ static struct dp_client *create(size_t *ret_bytes, void **ret_memory)
 	*ret_memory = aligned_alloc(64, *ret_bytes);
 	assert_non_null(*ret_memory);
 	qr_arena_init(&arena, *ret_memory, *ret_bytes);
-	return dp_client_create(&arena, &config, dp_udp_now());
+	return dp_client_create(&arena, &config, dp_time_now());
 }
 
 /**
