@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/start/tutorial.md as written, in one shell. Its ports are fixed, so the test has a network namespace of its own."""
+"""Runs the commands of docs/start/tutorial.md as written. The shell reads them from a pipe, so that the shell of `quorate dev` takes over midway."""
 
 import contextlib
 import os
@@ -9,7 +9,6 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-import lab
 import tap
 from tap import check, equal
 
@@ -20,12 +19,11 @@ def run_script(script):
   with tempfile.TemporaryDirectory() as top, tempfile.TemporaryFile("w+") as out:
     Path(top, "build").symlink_to(os.path.abspath(tap.BUILD))
     Path(top, "dataplane").symlink_to(Path(tap.SOURCE, "dataplane"))
-    environment = {"PATH": os.environ["PATH"], "HOME": top, "PYTHONDONTWRITEBYTECODE": "1"}
-    with subprocess.Popen(["bash", "-e", "-c", script], cwd=top, env=environment, stdin=subprocess.DEVNULL, stdout=out, stderr=out,
-                          start_new_session=True) as shell:
+    environment = {"PATH": os.environ["PATH"], "HOME": top, "PYTHONDONTWRITEBYTECODE": "1", "SHELLOPTS": "errexit"}
+    with subprocess.Popen(["bash"], cwd=top, env=environment, stdin=subprocess.PIPE, stdout=out, stderr=out, start_new_session=True) as shell:
       try:
         with contextlib.suppress(subprocess.TimeoutExpired):
-          shell.wait(200)
+          shell.communicate(script.encode(), 200)
       finally:
         with contextlib.suppress(ProcessLookupError):
           os.killpg(shell.pid, signal.SIGKILL)  # the shell's jobs, after a failure
@@ -38,9 +36,6 @@ def run_script(script):
 
 def the_tutorial():
   """the tutorial prints what it says, and its lag rises after the kill and returns to zero"""
-  if not os.environ.get(lab.INSIDE):
-    raise tap.Skip("needs root and a network namespace")
-  lab.ip("link", "set", "lo", "up")
   page = Path(tap.SOURCE, "docs/start/tutorial.md").read_text(encoding="utf-8")
   blocks = re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", page, re.M | re.S)
   equal(sum(1 + bool(wanted) for _, wanted in blocks), page.count("```") // 2, "blocks that the test uses")
@@ -51,5 +46,4 @@ def the_tutorial():
 
 
 if __name__ == "__main__":
-  lab.enter_network()
   tap.run([the_tutorial])
