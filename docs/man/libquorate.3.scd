@@ -36,7 +36,7 @@ _quorate_service.h_
 Calls return *QUORATE_OK*, which is 0, or an error number. *quorate_strerror*() describes the number, and *quorate_reason*() names the cause and the next step.
 One thread at a time may use a client and everything opened from it.
 
-An acknowledged record is on stable media on a majority of the replicas. The library's own retries never duplicate a record.
+An acknowledged record is on stable media on a commit quorum of the replicas, by default a majority. The library's own retries never duplicate a record.
 
 The library loads libcurl and libjansson when it first needs a control daemon: for a ticket, or for services.
 
@@ -71,4 +71,4 @@ int main(void)
 
 # SEE ALSO
 
-*quorate*(1), and _library.md_, _records.md_, _transactions.md_ and _bindings.md_ in _/usr/share/doc/quorate_ (package quorate)
+*quorate*(1), and _library.md_, _records.md_, _transactions.md_ and _bindings.md_ in _/usr/share/doc/quorate/develop_ (package quorate)

@@ -14,7 +14,7 @@ One *quorate-kafka* runs beside each node, with the same configuration, and list
 each gateway as a broker, and each log as a topic. A gateway stores nothing, so the others continue for one that dies.
 
 In a secured cluster, clients must authenticate with SASL. The gateway then needs the cluster's key and the node's control daemon, so run it as the node's user.
-In _/usr/share/doc/quorate_, _kafka.md_ says what works and what differs from Kafka, and _kafka-security.md_ describes credentials and rights.
+In _/usr/share/doc/quorate/kafka_, _clients.md_ says what works and what differs from Kafka, and _security.md_ describes credentials and rights.
 
 When it accepts connections, it prints:
 
