@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """scripts/check-links accepts a sound manual, and names each kind of broken link."""
 
+import re
 import subprocess
 import tempfile
 from pathlib import Path
@@ -41,5 +42,14 @@ def broken():
     equal(complaints({name: text}), (1, f"{name}: {problem}"), "the result")
 
 
+def decisions():
+  """the index of the decisions lists each one under its topic"""
+  index, *sections = Path(tap.SOURCE, "docs/DECISIONS.md").read_text(encoding="utf-8").split("\n## ")
+  rows = dict(re.findall(r"^\| \[(.*?)\]\S* \| (.*)", index, re.MULTILINE))
+  for section in sections:
+    topic = section.partition("\n")[0]
+    equal(set(re.findall(r"^### (\d+)", section, re.MULTILINE)) - set(re.findall(r"\d+", rows[topic])), set(), f"missing under {topic}")
+
+
 if __name__ == "__main__":
-  tap.run([sound, broken])
+  tap.run([sound, broken, decisions])
