@@ -10,6 +10,9 @@
 #include "consensus/base/arena.h"
 #include "storage/engine/op.h"
 
+/** The average pause between the writebacks of two groups, unless the journal fills up. */
+#define STORE_WRITEBACK_PAUSE_NS 4000000u
+
 struct store_journal;
 
 struct store_journal_parameters {

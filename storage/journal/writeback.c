@@ -11,7 +11,6 @@
 #include "consensus/base/assert.h"
 
 #define AGE_NS 1000000000u /* a group gathers records for so long, unless the journal fills up */
-#define PAUSE_NS 4000000u  /* between the writebacks of such groups, on average */
 
 static struct store_record record_at(const struct store_journal *journal, uint32_t offset)
 {
@@ -170,7 +169,7 @@ bool store_writeback_poll(struct store_journal *journal, qr_ns now_ns,
 
 	if (due_ns <= now_ns) {
 		if (due_ns != 0) /* not from now on: a core that has slept catches up */
-			writeback->due_ns = due_ns + PAUSE_NS;
+			writeback->due_ns = due_ns + STORE_WRITEBACK_PAUSE_NS;
 		store_writeback_begin(journal, journal->oldest);
 	}
 	if (!writeback->has_op)

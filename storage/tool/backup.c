@@ -20,6 +20,7 @@
  * A crash leaves a file under its temporary name, or a stream without its trailer: no backup.
  */
 #include "storage/format/backup.h"
+#include "storage/journal/journal.h"
 #include "storage/tool/backup.h"
 #include "storage/tool/tool.h"
 
@@ -32,7 +33,6 @@
 
 #define ATTEMPTS_MAX 5
 #define ROUNDS_MAX 5
-#define WRITEBACK_NS 4000000u /* for each group (storage/journal/writeback.c) */
 
 /** What the stream has of one group. */
 struct copy {
@@ -233,7 +233,7 @@ static bool back_up_round(const struct tool_options *options, struct tool_output
 /** Choose the backup's point in time, and wait until the node's files show all earlier commits. */
 static void await_point(void)
 {
-	uint64_t lag_ns = TOOL_LAG_NS + (uint64_t)stream.count * WRITEBACK_NS;
+	uint64_t lag_ns = TOOL_LAG_NS + (uint64_t)stream.count * STORE_WRITEBACK_PAUSE_NS;
 	struct timespec lag = {(time_t)(lag_ns / TOOL_NS_PER_S), (long)(lag_ns % TOOL_NS_PER_S)};
 
 	stream.point_ns = tool_wall_ns();
