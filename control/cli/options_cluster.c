@@ -69,7 +69,7 @@ static void introduce_by_uid(struct ctl_options *options, const struct dp_config
 
 	if (config != NULL && access(config->security_key, R_OK) == 0)
 		return;
-	if (api != NULL && dp_post_is_socket(api)) {
+	if (api != NULL && dp_daemon_is_socket(api)) {
 		sockets = ctl_heap_print("%s", api);
 	} else if (api == NULL && config != NULL) {
 		sockets = find_shared_sockets(config);

@@ -43,7 +43,7 @@ static char *daemons_of(const struct ctl_target *target)
 	/* The names come too: they follow the daemons, and a certificate may have no address. */
 	if (target->has_names)
 		ctl_heap_add(&list, "%s", target->endpoints);
-	beside = dp_admin_default_api(list);
+	beside = dp_credentials_default_api(list);
 	free(list);
 	return beside;
 }

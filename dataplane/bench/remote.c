@@ -4,7 +4,6 @@
 #include "dataplane/bench/remote.h"
 
 #include "dataplane/bench/socket.h"
-#include "dataplane/client/core/admin.h"
 #include "dataplane/config/text.h"
 
 #include <sched.h>
@@ -114,7 +113,7 @@ static bool find_nodes(struct remote *remote)
 	}
 	if (options->endpoints != NULL && !resolve(remote, options->endpoints))
 		return fail_endpoints(remote, options->endpoints);
-	remote->api = options->endpoints != NULL ? dp_admin_default_api(options->endpoints)
+	remote->api = options->endpoints != NULL ? dp_credentials_default_api(options->endpoints)
 						 : dp_config_daemons(&remote->config);
 	return true;
 }

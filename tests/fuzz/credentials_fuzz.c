@@ -4,7 +4,7 @@
  */
 #include "consensus/base/assert.h"
 #include "dataplane/client/auth/daemon_address.h"
-#include "dataplane/client/core/admin.h"
+#include "dataplane/client/auth/ticket_request.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>
@@ -22,11 +22,11 @@ static bool has_none_below(const char *text, char lowest)
 static void judge_address(const char *address)
 {
 	const struct dp_credentials none = {0};
-	struct dp_post_place place;
+	struct dp_daemon_address place;
 	struct dp_reason reason;
 	const char *host = place.url + strlen("http://");
 
-	if (dp_post_place(address, &none, &place, &reason) != QR_OK ||
+	if (dp_daemon_parse_secure(address, &none, &place, &reason) != QR_OK ||
 	    strncmp(place.url, "https://", strlen("https://")) == 0)
 		return;
 	QR_ASSERT(strncmp(place.url, "http://", strlen("http://")) == 0);
@@ -51,9 +51,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	DP_CREDENTIALS(CHECK)
 	judge_address(credentials.api != NULL ? credentials.api : text);
 	dp_credentials_fini(&credentials);
-	dp_post_detail(text, detail, sizeof(detail));
+	dp_ticket_request_detail(text, detail, sizeof(detail));
 	QR_ASSERT(has_none_below(detail, ' '));
-	free(dp_admin_default_api(text));
+	free(dp_credentials_default_api(text));
 	free(text);
 	return 0;
 }

@@ -23,16 +23,16 @@ static bool lacks_brackets(const char *address)
 
 bool ctl_addresses_add(json_t *addresses, const char *address, const char *ca)
 {
-	struct dp_post_place place;
+	struct dp_daemon_address place;
 	struct dp_reason reason;
 
-	if (!dp_post_is_socket(address) && lacks_brackets(address)) {
+	if (!dp_daemon_is_socket(address) && lacks_brackets(address)) {
 		ctl_complain("'%s' is not an address of a control daemon: an IPv6 address needs "
 			     "brackets, as in http://[fd00::1]:7180",
 			     address);
 		return false;
 	}
-	if (dp_post_parse(address, ca != NULL, &place, &reason) != QR_OK) {
+	if (dp_daemon_parse(address, ca != NULL, &place, &reason) != QR_OK) {
 		ctl_complain("%s", reason.text);
 		return false;
 	}
@@ -59,7 +59,7 @@ bool ctl_addresses_add_list(json_t *addresses, const char *list, const char *ca)
 
 static const char *without_scheme(const char *address)
 {
-	return dp_post_is_socket(address) ? address : strstr(address, "://");
+	return dp_daemon_is_socket(address) ? address : strstr(address, "://");
 }
 
 json_t *ctl_addresses_find(const json_t *addresses, const char *address)
@@ -85,10 +85,10 @@ json_t *ctl_addresses_private(const json_t *addresses)
 
 	json_array_foreach(addresses, i, one)
 	{
-		struct dp_post_place place;
+		struct dp_daemon_address place;
 		struct dp_reason unused;
 
-		if (dp_post_parse(json_string_value(one), false, &place, &unused) == QR_OK &&
+		if (dp_daemon_parse(json_string_value(one), false, &place, &unused) == QR_OK &&
 		    place.is_private) {
 			ctl_json_append(place.socket_path != NULL ? sockets : urls,
 					json_incref(one));

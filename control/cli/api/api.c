@@ -185,7 +185,7 @@ char *ctl_api_ask_unready(struct ctl_options *options, qr_node node)
 	struct ctl_curl_request request = {
 		.method = "GET", .accept = "text/plain", .timeout = READY_TIMEOUT};
 	struct ctl_curl_answer answer;
-	struct dp_post_place place;
+	struct dp_daemon_address place;
 	struct dp_reason unused;
 	char *why = NULL;
 	char *url = NULL;
@@ -193,7 +193,7 @@ char *ctl_api_ask_unready(struct ctl_options *options, qr_node node)
 
 	(void)ctl_api_call(options, &quietly, &about, "/v1/nodes/%u", node);
 	request.ca = ctl_options_ca(options);
-	if (dp_post_parse(ctl_json_word(about, "control"), request.ca != NULL, &place, &unused) ==
+	if (dp_daemon_parse(ctl_json_word(about, "control"), request.ca != NULL, &place, &unused) ==
 	    QR_OK)
 		request.url = url = ctl_heap_print("%s/readyz", place.url);
 	json_decref(about);

@@ -224,7 +224,7 @@ static bool is_own_socket(const char *address)
 	const char *path = address[0] == '/' ? address : address + strlen("unix:");
 	struct stat info;
 
-	return dp_post_is_socket(address) && stat(path, &info) == 0 && info.st_uid == geteuid();
+	return dp_daemon_is_socket(address) && stat(path, &info) == 0 && info.st_uid == geteuid();
 }
 
 /* ---- the client ---- */

@@ -53,12 +53,12 @@ static void post_to_daemons(struct posting *posting, const struct dp_credentials
 
 	(void)ctl_addresses_add_list(addresses, credentials->api, credentials->ca);
 	for (size_t i = 0; i < json_array_size(addresses) && !is_done; i++) {
-		struct dp_post_place place;
+		struct dp_daemon_address place;
 		struct dp_reason unused;
 		char *url;
 
-		if (dp_post_place(json_string_value(json_array_get(addresses, i)), credentials,
-				  &place, &unused) != QR_OK)
+		if (dp_daemon_parse_secure(json_string_value(json_array_get(addresses, i)),
+					   credentials, &place, &unused) != QR_OK)
 			continue;
 		url = ctl_heap_print("%s%s", place.url, path);
 		posting->request.socket_path = place.socket_path;

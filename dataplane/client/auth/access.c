@@ -13,11 +13,11 @@
 #include <stdlib.h>
 
 #define NEVER UINT64_MAX
-#define PAUSE_NS (100 * MS)	 /* between two looks; it grows while they fail */
-#define PAUSE_MAX_NS (800 * MS)	 /* and when a node lacks the key, which an operator must fix */
-#define OPEN_GRACE_NS (500 * MS) /* a node that starts serves datagrams before it gives passes */
-#define KEY_GRACE_NS (1500 * MS) /* nodes take a second to notice a new key */
-#define REFUSALS_APART_NS (2000 * MS) /* then they are not one series */
+#define PAUSE_NS (100 * DP_MS)	    /* between two looks; it grows while they fail */
+#define PAUSE_MAX_NS (800 * DP_MS)  /* and when a node lacks the key, which an operator must fix */
+#define OPEN_GRACE_NS (500 * DP_MS) /* a node that starts serves datagrams before it gives passes */
+#define KEY_GRACE_NS (1500 * DP_MS) /* nodes take a second to notice a new key */
+#define REFUSALS_APART_NS (2000 * DP_MS) /* then they are not one series */
 #define NO_LOCAL_NODE                                                                              \
 	"the node on this machine issues no ticket: check that it is running, or use credentials"
 
@@ -27,6 +27,27 @@ static bool copy(const char **text)
 
 	*text = original != NULL ? strdup(original) : NULL;
 	return original == NULL || *text != NULL;
+}
+
+bool dp_identity_copy(struct dp_identity *identity, const struct dp_identity *from)
+{
+	bool is_whole;
+
+	*identity = *from;
+	identity->credentials = (struct dp_credentials){0};
+	is_whole = copy(&identity->credentials_file);
+	is_whole = copy(&identity->default_api) && is_whole;
+	is_whole = copy(&identity->key_file) && is_whole;
+	return is_whole &&
+	       dp_credentials_merge(&identity->credentials, &from->credentials) == QR_OK;
+}
+
+void dp_identity_fini(struct dp_identity *identity)
+{
+	dp_credentials_fini(&identity->credentials);
+	free((void *)identity->credentials_file);
+	free((void *)identity->default_api);
+	free((void *)identity->key_file);
 }
 
 /** Most of their memory is never touched. */
@@ -51,22 +72,14 @@ static struct dp_channels *create_channels(const struct dp_access_config *config
 enum qr_error dp_access_create(const struct dp_access_config *config, struct dp_access **ret_access)
 {
 	struct dp_access *access = calloc(1, sizeof(*access));
-	struct dp_identity *identity;
-	bool is_whole;
 
 	if (access == NULL)
 		return QR_NO_MEMORY;
 	access->local_fd = -1;
-	identity = &access->identity;
-	*identity = *config->identity;
-	identity->credentials = (struct dp_credentials){0};
-	is_whole = copy(&identity->credentials_file);
-	is_whole = copy(&identity->default_api) && is_whole;
-	is_whole = copy(&identity->key_file) && is_whole;
 	access->cluster = strdup(config->cluster);
 	access->channels = create_channels(config);
-	if (!is_whole || access->cluster == NULL || access->channels == NULL ||
-	    dp_credentials_merge(&identity->credentials, &config->identity->credentials) != QR_OK) {
+	if (!dp_identity_copy(&access->identity, config->identity) || access->cluster == NULL ||
+	    access->channels == NULL) {
 		dp_access_destroy(access);
 		return QR_NO_MEMORY;
 	}
@@ -82,16 +95,13 @@ void dp_access_destroy(struct dp_access *access)
 {
 	if (access == NULL)
 		return;
-	dp_post_destroy(access->post);
+	dp_ticket_request_destroy(access->request);
 	dp_access_close_local(access);
 	if (access->channels != NULL)
 		dp_channels_set_pass(access->channels, NULL, 0);
 	free(access->channels);
 	dp_credentials_fini(&access->found);
-	dp_credentials_fini(&access->identity.credentials);
-	free((void *)access->identity.credentials_file);
-	free((void *)access->identity.default_api);
-	free((void *)access->identity.key_file);
+	dp_identity_fini(&access->identity);
 	free(access->cluster);
 	seal_wipe(access, sizeof(*access));
 	free(access);
@@ -133,7 +143,7 @@ bool dp_access_allows_open(const struct dp_access *access)
 
 enum qr_error dp_access_take_pass(struct dp_access *access, struct seal_pass *pass, qr_ns now_ns)
 {
-	qr_ns life_ns = pass->life_ms * MS;
+	qr_ns life_ns = pass->life_ms * DP_MS;
 
 	dp_channels_set_pass(access->channels, pass, now_ns);
 	seal_wipe(pass, sizeof(*pass));
@@ -151,7 +161,7 @@ enum qr_error dp_access_fail(struct dp_access *access, enum qr_error failure, qr
 	access->failure = failure;
 	access->looked_ns = now_ns;
 	if (access->source != SOURCE_NONE)
-		access->pause_ns = earlier(access->pause_ns + PAUSE_NS, PAUSE_MAX_NS);
+		access->pause_ns = qr_earlier(access->pause_ns + PAUSE_NS, PAUSE_MAX_NS);
 	access->look_ns = now_ns < access->expires_ns ? now_ns + access->pause_ns : NEVER;
 	return QR_OK;
 }
@@ -199,7 +209,7 @@ static enum qr_error look(struct dp_access *access, qr_ns now_ns)
 	if (dp_access_take_own_pass(access, !access->identity.never_waits, now_ns))
 		return QR_OK;
 	if (access->local_fd >= 0) {
-		access->look_ns = now_ns + MS / 4 + (now_ns - access->local_ns) / 8;
+		access->look_ns = now_ns + DP_MS / 4 + (now_ns - access->local_ns) / 8;
 		access->is_urged = was_refused;
 		return QR_OK;
 	}
@@ -211,7 +221,7 @@ static enum qr_error look(struct dp_access *access, qr_ns now_ns)
 		access->borrows_login = true;
 		return error;
 	}
-	return access->found.api != NULL && dp_post_is_socket(access->found.api)
+	return access->found.api != NULL && dp_daemon_is_socket(access->found.api)
 		       ? dp_access_ask_daemons(access, now_ns)
 		       : fail_without_source(access, now_ns);
 }
@@ -248,7 +258,7 @@ static void take_hint(struct dp_access *access, enum dp_hint hint, qr_ns now_ns)
 		/* The first refusal of the open comes soon after the first look, and is news. */
 		if (hint == DP_HINT_OPEN && access->refused_first_ns == now_ns)
 			pause_ns = 0;
-		access->look_ns = earlier(access->look_ns, access->looked_ns + pause_ns);
+		access->look_ns = qr_earlier(access->look_ns, access->looked_ns + pause_ns);
 		access->is_urged = true;
 	}
 }
@@ -264,7 +274,7 @@ static bool is_turned_away(const struct dp_access *access, qr_ns now_ns)
 		       now_ns >= access->refused_first_ns + OPEN_GRACE_NS;
 	}
 	/* A daemon may lag behind a node, and the next one is asked after each pause. */
-	return access->refusal != DP_HINT_REVOKED && access->post == NULL &&
+	return access->refusal != DP_HINT_REVOKED && access->request == NULL &&
 	       dp_channels_are_refused(access->channels, now_ns) &&
 	       now_ns >= access->refused_first_ns + KEY_GRACE_NS +
 				 (access->source == SOURCE_DAEMON ? KEY_GRACE_NS : 0);
@@ -280,9 +290,9 @@ enum qr_error dp_access_turn(struct dp_access *access, qr_ns now_ns)
 	if (access->identity.key_file != NULL && access->source != SOURCE_DAEMON &&
 	    now_ns >= access->stamp_ns)
 		dp_access_watch_key(access, now_ns);
-	if (access->post == NULL && now_ns >= access->look_ns)
+	if (access->request == NULL && now_ns >= access->look_ns)
 		error = look(access, now_ns);
-	if (access->post != NULL && now_ns >= access->poll_ns)
+	if (access->request != NULL && now_ns >= access->poll_ns)
 		error = dp_access_poll_daemon(access, now_ns);
 	if (error == QR_DENIED && access->borrows_login)
 		error = fall_on(access, now_ns);
@@ -311,12 +321,12 @@ qr_ns dp_access_deadline(const struct dp_access *access)
 {
 	if (dp_channels_has_hint(access->channels))
 		return 0;
-	return access->post != NULL ? access->poll_ns : access->look_ns;
+	return access->request != NULL ? access->poll_ns : access->look_ns;
 }
 
 bool dp_access_is_renewing(const struct dp_access *access)
 {
-	if (access->post != NULL)
+	if (access->request != NULL)
 		return true;
 	if (access->failure != QR_OK)
 		return access->failure == QR_TIMED_OUT;
@@ -338,12 +348,12 @@ static bool is_refused(const struct dp_access *access, qr_ns now_ns)
 /** True if a daemon is slow to replace a ticket. The refusals of the old one then prove nothing. */
 static bool awaits_daemon(const struct dp_access *access, qr_ns now_ns)
 {
-	return access->post != NULL && now_ns >= access->looked_ns + PAUSE_NS;
+	return access->request != NULL && now_ns >= access->looked_ns + PAUSE_NS;
 }
 
 bool dp_access_is_waiting(const struct dp_access *access, qr_ns now_ns)
 {
-	return access->post != NULL && dp_access_obstacle(access, now_ns) != NULL;
+	return access->request != NULL && dp_access_obstacle(access, now_ns) != NULL;
 }
 
 bool dp_access_is_barred(const struct dp_access *access, qr_ns now_ns)
@@ -365,7 +375,7 @@ const char *dp_access_obstacle(const struct dp_access *access, qr_ns now_ns)
 		return access->problem.text;
 	if (!is_refused(access, now_ns) || access->refusal == DP_HINT_OPEN ||
 	    awaits_daemon(access, now_ns))
-		return access->post != NULL ? "no control daemon issued a ticket in time" : NULL;
+		return access->request != NULL ? "no control daemon issued a ticket in time" : NULL;
 	if (access->refusal != DP_HINT_REVOKED &&
 	    !dp_channels_are_refused(access->channels, now_ns)) {
 		return "a node refuses this client's ticket, and the others do not answer: "

@@ -48,6 +48,10 @@ struct dp_identity {
 	bool never_waits;  /* for a node of this machine: later turns collect its pass */
 };
 
+/** Make a deep copy. Returns false without memory; call dp_identity_fini in either case. */
+bool dp_identity_copy(struct dp_identity *identity, const struct dp_identity *from);
+void dp_identity_fini(struct dp_identity *identity);
+
 struct dp_access_config {
 	const struct dp_identity *identity;
 	const char *cluster;

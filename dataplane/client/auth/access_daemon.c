@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 /** Address number `index`, counted round. @return how many there are. */
-static uint32_t pick(const char *list, uint32_t index, char ret_address[DP_POST_ADDRESS_MAX + 2])
+static uint32_t pick(const char *list, uint32_t index, char ret_address[DP_DAEMON_ADDRESS_MAX + 2])
 {
 	uint32_t count = 0;
 
@@ -23,7 +23,7 @@ static uint32_t pick(const char *list, uint32_t index, char ret_address[DP_POST_
 		size_t length = strcspn(at, ", ");
 
 		if (count == index || count == 0) {
-			(void)snprintf(ret_address, DP_POST_ADDRESS_MAX + 2, "%.*s", (int)length,
+			(void)snprintf(ret_address, DP_DAEMON_ADDRESS_MAX + 2, "%.*s", (int)length,
 				       at);
 		}
 		at += length + strspn(at + length, ", ");
@@ -50,7 +50,7 @@ void dp_access_set_daemons(struct dp_access *access, const struct dp_place *daem
  * to the named daemons. @return false: skip it, because it is named too, or only sockets are.
  */
 static bool pick_announced(const struct dp_access *access, uint32_t index,
-			   char ret_address[DP_POST_ADDRESS_MAX + 2])
+			   char ret_address[DP_DAEMON_ADDRESS_MAX + 2])
 {
 	const struct dp_place *daemon = &access->announced[index];
 	uint32_t count = pick(daemons(access), 0, ret_address);
@@ -61,11 +61,11 @@ static bool pick_announced(const struct dp_access *access, uint32_t index,
 
 	(void)qr_address_print(daemon->ip, daemon->port, text);
 	for (uint32_t i = 0; i < count; i++) {
-		struct dp_post_place named;
+		struct dp_daemon_address named;
 		struct dp_reason unused;
 
 		(void)pick(daemons(access), i, ret_address);
-		if (dp_post_place(ret_address, &access->found, &named, &unused) != QR_OK ||
+		if (dp_daemon_parse_secure(ret_address, &access->found, &named, &unused) != QR_OK ||
 		    named.socket_path != NULL)
 			continue;
 		if (strcmp(strstr(named.url, "://") + strlen("://"), text) == 0)
@@ -73,7 +73,7 @@ static bool pick_announced(const struct dp_access *access, uint32_t index,
 		has_network = true;
 		has_tls |= strncmp(named.url, "https:", strlen("https:")) == 0;
 	}
-	(void)snprintf(ret_address, DP_POST_ADDRESS_MAX + 2, "%s%s", has_tls ? "https://" : "",
+	(void)snprintf(ret_address, DP_DAEMON_ADDRESS_MAX + 2, "%s%s", has_tls ? "https://" : "",
 		       text);
 	if (has_tls || !qr_ip_is_loopback(daemon->ip))
 		return has_network;
@@ -94,7 +94,7 @@ static void note(struct dp_access *access, enum qr_error error, const struct dp_
 
 static enum qr_error ask_next(struct dp_access *access, qr_ns now_ns)
 {
-	char address[DP_POST_ADDRESS_MAX + 2];
+	char address[DP_DAEMON_ADDRESS_MAX + 2];
 	uint32_t named = pick(daemons(access), 0, address);
 
 	named += named == 0; /* an empty list fails as an invalid address */
@@ -109,8 +109,8 @@ static enum qr_error ask_next(struct dp_access *access, qr_ns now_ns)
 			access->daemon++;
 			continue;
 		}
-		error = dp_post_create(address, access->cluster, &access->found, &access->post,
-				       &reason);
+		error = dp_ticket_request_create(address, access->cluster, &access->found,
+						 &access->request, &reason);
 		access->poll_ns = now_ns;
 		access->leave_ns = access->share_ns != 0 && access->asked < named
 					   ? now_ns + access->share_ns
@@ -132,9 +132,10 @@ enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns)
 {
 	struct dp_reason reason;
 	struct seal_pass pass;
-	enum qr_error error = dp_post_poll(access->post, &pass, &reason);
+	enum qr_error error = dp_ticket_request_poll(access->request, &pass, &reason);
 
-	access->poll_ns = now_ns + earlier(MS / 4 + (now_ns - access->looked_ns) / 8, 20 * MS);
+	access->poll_ns =
+		now_ns + qr_earlier(DP_MS / 4 + (now_ns - access->looked_ns) / 8, 20 * DP_MS);
 	if (error == QR_AGAIN && (access->leave_ns == 0 || now_ns < access->leave_ns))
 		return QR_OK;
 	if (error == QR_AGAIN) {
@@ -142,8 +143,8 @@ enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns)
 				       "no control daemon issues a ticket in time: check that "
 				       "quorate-controld runs, or allow a longer timeout");
 	}
-	dp_post_destroy(access->post);
-	access->post = NULL;
+	dp_ticket_request_destroy(access->request);
+	access->request = NULL;
 	if (error != QR_OK && error != QR_DENIED) {
 		note(access, error, &reason);
 		return ask_next(access, now_ns);

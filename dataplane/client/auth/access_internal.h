@@ -7,8 +7,9 @@
 
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/auth/daemon_address.h"
+#include "dataplane/client/auth/ticket_request.h"
+#include "dataplane/client/base/clock.h"
 
-#define MS 1000000ull
 #define NODES_MAX (2 * DP_CLIENT_SEEDS_MAX)
 #define NO_CREDENTIALS                                                                             \
 	"the cluster demands credentials, and there are none: run 'quorate login', or name a "     \
@@ -51,7 +52,7 @@ struct dp_access {
 	qr_ns local_down_ns;	/* when such a node was last found stopped or slow */
 
 	struct dp_credentials found; /* for the present round of the daemons */
-	struct dp_post *post;
+	struct dp_ticket_request *request;
 	qr_ns poll_ns;
 	qr_ns share_ns;		/* for each daemon, until there is a first pass; 0: no bound */
 	qr_ns leave_ns;		/* when the next daemon is asked instead; 0: never */
@@ -63,11 +64,6 @@ struct dp_access {
 	uint32_t announced_count;
 	struct dp_place announced[DP_ACCESS_DAEMONS_MAX];
 };
-
-static inline qr_ns earlier(qr_ns left, qr_ns right)
-{
-	return left < right ? left : right;
-}
 
 /* ---- access.c: what a look can end with ---- */
 
@@ -86,7 +82,7 @@ bool dp_access_show_credentials(struct dp_access *access, bool takes_login, qr_n
 				enum qr_error *ret_error);
 /** Begin a round of the daemons, with what is in `found`. */
 enum qr_error dp_access_ask_daemons(struct dp_access *access, qr_ns now_ns);
-/** Continue it, while there is a `post`. */
+/** Continue the round, while there is a `request`. */
 enum qr_error dp_access_poll_daemon(struct dp_access *access, qr_ns now_ns);
 
 /* ---- access_key.c ---- */

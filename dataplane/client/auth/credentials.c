@@ -4,9 +4,10 @@
  */
 #include "dataplane/client/auth/credentials.h"
 
+#include "consensus/wire/known.h"
+
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,18 +24,6 @@ static const struct field {
 };
 
 #define FIELDS (sizeof(fields) / sizeof(fields[0]))
-
-enum qr_error dp_reason_give(struct dp_reason *ret_reason, enum qr_error error, const char *format,
-			     ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	/* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start is just above */
-	(void)vsnprintf(ret_reason->text, sizeof(ret_reason->text), format, arguments);
-	va_end(arguments);
-	return error;
-}
 
 static char **text_of(struct dp_credentials *credentials, const struct field *field)
 {
@@ -267,4 +256,25 @@ bool dp_credentials_path(const char *cluster, char ret_path[PATH_MAX], bool *ret
 		return false;
 	return snprintf(ret_path, PATH_MAX, "%s%s/quorate/credentials/%s", base,
 			has_base ? "" : "/.config", cluster) < PATH_MAX;
+}
+
+char *dp_credentials_default_api(const char *endpoints)
+{
+	size_t room = 2 * strlen(endpoints) + 1; /* "a:1," becomes "a:81," */
+	char *api = calloc(1, room);
+	size_t used = 0;
+
+	for (const char *at = endpoints + strspn(endpoints, ", "); api != NULL && *at != '\0';) {
+		size_t length = strcspn(at, ", ");
+		const char *colon = memrchr(at, ':', length);
+		unsigned long port = colon != NULL ? strtoul(colon + 1, NULL, 10) : 0;
+
+		if (port != 0 && wire_daemon_port(port) != 0) {
+			used += (size_t)snprintf(api + used, room - used, "%s%.*s:%u",
+						 used != 0 ? "," : "", (int)(colon - at), at,
+						 wire_daemon_port(port));
+		}
+		at += length + strspn(at + length, ", ");
+	}
+	return api;
 }

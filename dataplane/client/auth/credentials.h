@@ -8,12 +8,11 @@
 #define DP_CLIENT_AUTH_CREDENTIALS_H
 
 #include "consensus/base/codec.h"
-#include "consensus/base/error.h"
+#include "dataplane/client/base/reason.h"
 
 #include <limits.h>
 
 #define DP_CREDENTIALS_FILE_MAX 65536u
-#define DP_REASON_BYTES 512
 
 #define DP_CREDENTIALS(X)                                                                          \
 	X(api)	    /* control daemons, with commas between: URLs, HOST:PORT or socket paths */    \
@@ -34,15 +33,6 @@ struct dp_credentials {
 	DP_CREDENTIALS(DP_CREDENTIALS_FIELD)
 #undef DP_CREDENTIALS_FIELD
 };
-
-/** A sentence for a person: the cause and the next step. */
-struct dp_reason {
-	char text[DP_REASON_BYTES];
-};
-
-/** Write a reason. @return `error`. */
-__attribute__((format(printf, 3, 4))) enum qr_error
-dp_reason_give(struct dp_reason *ret_reason, enum qr_error error, const char *format, ...);
 
 /**
  * @param value  copied; NULL or empty: not set.
@@ -81,5 +71,7 @@ QR_MUST_USE enum qr_error dp_credentials_load_token(struct dp_credentials *crede
  * @return false: there is no home, or the cluster's name is none for a file.
  */
 bool dp_credentials_path(const char *cluster, char ret_path[PATH_MAX], bool *ret_is_named);
+/** The control daemons beside these endpoints, at port + 80; to free(). NULL: out of memory. */
+char *dp_credentials_default_api(const char *endpoints);
 
 #endif

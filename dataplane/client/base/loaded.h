@@ -66,6 +66,9 @@ extern struct dp_json {
 } dp_json;
 /* NOLINTEND(bugprone-macro-parentheses) */
 
+#define DP_CURL_SET(handle, option, value)                                                         \
+	(dp_curl.easy_setopt(handle, CURLOPT_##option, value) == CURLE_OK)
+
 /** Look a function up in a library that dlopen has returned. */
 bool dp_loaded_find(void *library, void *ret_function, const char *name);
 bool dp_loaded_curl(void);

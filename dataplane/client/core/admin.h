@@ -13,8 +13,6 @@ struct quorate_consumer;
 /** quorate_connect with an identity (access.h), which is read until return. */
 int dp_admin_connect(const struct quorate_options *options, const struct dp_identity *identity,
 		     struct quorate_client **ret_client);
-/** The control daemons beside these endpoints, at port + 80; to free(). NULL: out of memory. */
-char *dp_admin_default_api(const char *endpoints);
 
 /**
  * After TIMED_OUT or NO_QUORUM: what keeps the answers away, and the next step.

@@ -64,11 +64,11 @@ static int configure(const struct quorate_client *client,
 	    config.record_max_bytes <= DP_RECORD_MAX &&
 	    config.buffer_bytes >= config.record_max_bytes + WIRE_DATAGRAM_MIN + 2 * BUFFER_ALIGN)
 		return QUORATE_OK;
-	return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
-				   "invalid producer options: use at most %u window_chunks, a "
-				   "record_max_bytes below 1 GiB, and a buffer_bytes of at least "
-				   "record_max_bytes + %u",
-				   WIRE_WINDOW_CHUNKS, WIRE_DATAGRAM_MIN + 3 * BUFFER_ALIGN);
+	return DP_REFUSE(QR_CONFIG,
+			 "invalid producer options: use at most %u window_chunks, a "
+			 "record_max_bytes below 1 GiB, and a buffer_bytes of at least "
+			 "record_max_bytes + %u",
+			 WIRE_WINDOW_CHUNKS, WIRE_DATAGRAM_MIN + 3 * BUFFER_ALIGN);
 }
 
 static int create_machine(struct quorate_producer *producer, const struct quorate_partition *found)
@@ -90,9 +90,9 @@ static int create_machine(struct quorate_producer *producer, const struct quorat
 	if (producer->machine != NULL)
 		return QUORATE_OK;
 	free(arena.base);
-	return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
-				   "the client has %u producers: close some, or use another client",
-				   DP_CLIENT_PRODUCERS_MAX);
+	return DP_REFUSE(QR_CONFIG,
+			 "the client has %u producers: close some, or use another client",
+			 DP_CLIENT_PRODUCERS_MAX);
 }
 
 static void find_partition(void *context)

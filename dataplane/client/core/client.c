@@ -1,7 +1,7 @@
 /*
  * The public interface: connecting and closing. Owns the memory of a client.
  *
- * The state machine makes all decisions; the files quorate*.c only wait and translate names.
+ * The state machine makes all decisions; this layer only waits and translates names.
  * Nothing outlives the process: a crash loses the records that were not acknowledged, and no more.
  */
 #include "dataplane/client/quorate.h"
@@ -27,7 +27,7 @@ static enum qr_error create_access(struct quorate_client *client,
 				   const struct quorate_options *options,
 				   const struct dp_identity *identity, uint32_t incarnation)
 {
-	char *api = dp_admin_default_api(options->endpoints);
+	char *api = dp_credentials_default_api(options->endpoints);
 	struct dp_identity own = *identity;
 	const struct dp_access_config config = {
 		.identity = &own,
@@ -125,9 +125,8 @@ static int open_client(struct quorate_client *client, const struct quorate_optio
 	enum qr_error error = dp_udp_resolve(&client->udp, options->endpoints);
 
 	if (error == QR_CONFIG) {
-		return (int)dp_reason_give(
-			quorate_own_reason(), QR_CONFIG,
-			"endpoints: expected 1 to 16 of HOST:PORT, separated by commas");
+		return DP_REFUSE(QR_CONFIG,
+				 "endpoints: expected 1 to 16 of HOST:PORT, separated by commas");
 	}
 	if (error == QR_OK) {
 		error = dp_udp_open(&client->udp, options->datagram_bytes != 0
@@ -149,10 +148,9 @@ int dp_connect_start(const struct quorate_options *options, const struct dp_iden
 	int error;
 
 	if (!options_are_sound(options)) {
-		return (int)dp_reason_give(
-			quorate_own_reason(), QR_CONFIG,
-			"endpoints and cluster are required; a ticket has at most 256 "
-			"bytes, and datagram_bytes is from 1280 to 65507");
+		return DP_REFUSE(QR_CONFIG,
+				 "endpoints and cluster are required; a ticket has at most 256 "
+				 "bytes, and datagram_bytes is from 1280 to 65507");
 	}
 	client = calloc(1, sizeof(*client));
 	if (client == NULL) {

@@ -1,5 +1,5 @@
 /*
- * The objects behind the handles of quorate.h, and what the files quorate*.c share. Not for users.
+ * The objects behind the handles of quorate.h, and what the files of this folder share. Not for users.
  */
 #ifndef DP_CLIENT_CORE_CLIENT_H
 #define DP_CLIENT_CORE_CLIENT_H
@@ -209,8 +209,6 @@ void dp_task_detach(struct quorate_client *client, struct dp_task *task);
 
 /** One turn of the machine and the tasks. UINT64_MAX: no limit. Errors: INTERRUPTED, IO. */
 int dp_turn(struct quorate_client *client, qr_ns timeout_ns);
-/** Report to dp_admin_watch what delays the appends. Every turn does so. */
-void quorate_tell_trouble(const struct quorate_client *client);
 
 /** @return QUORATE_AGAIN while the caller has to wait; anything else ends the wait. */
 typedef int (*dp_check_fn)(void *context);
@@ -239,8 +237,6 @@ qr_ns dp_metadata_deadline(const struct quorate_client *client);
 uint64_t dp_metadata_request(struct dp_metadata *metadata, enum dp_depth depth, qr_ns until_ns);
 /** The machine's dp_locate_fn; `context` is the client. */
 qr_nodes dp_metadata_locate(void *context, qr_group group);
-/** The timeout for a question that must end at `until_ns`; never 0. */
-qr_ns dp_time_left(qr_ns until_ns);
 
 /* ---- lookup.c ---- */
 
@@ -283,6 +279,8 @@ size_t dp_count_partitions(const struct quorate_partition *partitions, size_t co
 
 /** What quorate_reason returns in this thread. */
 struct dp_reason *quorate_own_reason(void);
+/** Set this thread's reason. @return the error. */
+#define DP_REFUSE(error, ...) ((int)dp_reason_give(quorate_own_reason(), error, __VA_ARGS__))
 /** Set quorate_reason to the general text, unless `error` is OK or AGAIN. @return `error`. */
 int dp_explain(int error);
 /** Likewise, for an operation on a log: "cannot VERB 'LOG': ...". */

@@ -1,11 +1,9 @@
 /*
  * The public interface: named settings. Owns copies of their values.
  */
-#include "consensus/wire/known.h"
 #include "dataplane/client/core/client.h"
 #include "dataplane/keys/keys.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 int quorate_config_create(struct quorate_config **ret_config)
@@ -126,27 +124,6 @@ int quorate_config_set(struct quorate_config *config, const char *name, const ch
 	return (int)set_text(&config->ticket, value);
 }
 
-char *dp_admin_default_api(const char *endpoints)
-{
-	size_t room = 2 * strlen(endpoints) + 1; /* "a:1," becomes "a:81," */
-	char *api = calloc(1, room);
-	size_t used = 0;
-
-	for (const char *at = endpoints + strspn(endpoints, ", "); api != NULL && *at != '\0';) {
-		size_t length = strcspn(at, ", ");
-		const char *colon = memrchr(at, ':', length);
-		unsigned long port = colon != NULL ? strtoul(colon + 1, NULL, 10) : 0;
-
-		if (port != 0 && wire_daemon_port(port) != 0) {
-			used += (size_t)snprintf(api + used, room - used, "%s%.*s:%u",
-						 used != 0 ? "," : "", (int)(colon - at), at,
-						 wire_daemon_port(port));
-		}
-		at += length + strspn(at + length, ", ");
-	}
-	return api;
-}
-
 int quorate_connect_async(const struct quorate_config *config, struct quorate_client **ret_client)
 {
 	const struct quorate_options options = {
@@ -169,7 +146,7 @@ int quorate_connect_async(const struct quorate_config *config, struct quorate_cl
 
 	/* A program that names a key must not continue without it. */
 	if (config->key_file != NULL && dp_keys_load(config->key_file, &ring, &problem) != QR_OK)
-		return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG, "%s", problem.text);
+		return DP_REFUSE(QR_CONFIG, "%s", problem.text);
 	seal_wipe(&ring, sizeof(ring));
 	error = dp_connect_start(&options, &identity, ret_client);
 	if (error != QUORATE_OK)

@@ -7,41 +7,12 @@
 #define VERSION_TEXT(major, minor, patch) TEXT(major) "." TEXT(minor) "." TEXT(patch)
 
 /* Errors pass between the two lists by a cast. No node can send QUORATE_INTERRUPTED. */
-#define SAME(name) _Static_assert((int)QUORATE_##name == (int)QR_##name, "the lists differ")
-SAME(OK);
-SAME(BUSY);
-SAME(NOT_LEADER);
-SAME(NO_QUORUM);
-SAME(TIMED_OUT);
-SAME(AGAIN);
-SAME(MALFORMED);
-SAME(CHECKSUM);
-SAME(FOREIGN);
-SAME(UNKNOWN_GROUP);
-SAME(STALE);
-SAME(GAP);
-SAME(EXPIRED);
-SAME(DENIED);
-SAME(TOO_LARGE);
-SAME(OUT_OF_RANGE);
-SAME(CONFIG);
-SAME(LOCKED);
-SAME(NOT_FOUND);
-SAME(NO_DIRECT_IO);
-SAME(PORT_TAKEN);
-SAME(UNSUPPORTED);
-SAME(NO_SPACE);
-SAME(NO_MEMORY);
-SAME(IO);
-SAME(CORRUPT);
-SAME(POISONED);
-SAME(INTERRUPTED);
-SAME(CONFLICT);
-SAME(FENCED);
-SAME(ABORTED);
-SAME(IN_DOUBT);
+#undef QUORATE_VERSION /* the build's macro has the name that QR_VERSION would map to */
+#define QUORATE_VERSION QUORATE_WRONG_VERSION
+#define SAME(name, class, text)                                                                    \
+	_Static_assert((int)QUORATE_##name == (int)QR_##name, "the lists differ");
+QR_ERRORS(SAME)
 #undef SAME
-_Static_assert((int)QUORATE_WRONG_VERSION == (int)QR_VERSION, "the lists differ");
 _Static_assert((int)QUORATE_IN_DOUBT + 1 == (int)QR_ERROR_COUNT, "the lists differ");
 
 /* The same errors as in consensus/base/error.h, in the terms of a program that uses the library. */

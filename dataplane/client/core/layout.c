@@ -128,14 +128,12 @@ int quorate_node_address(const struct quorate_client *client, uint8_t node, char
 	char text[QR_ADDRESS_BYTES];
 
 	if (found == NULL || found->cores == 0) {
-		return (int)dp_reason_give(quorate_own_reason(), QR_NOT_FOUND,
-					   "node %u is unknown: quorate_describe lists the nodes",
-					   node);
+		return DP_REFUSE(QR_NOT_FOUND,
+				 "node %u is unknown: quorate_describe lists the nodes", node);
 	}
 	(void)qr_address_print(found->ip, found->port, text);
 	if (strlen(text) >= size_bytes) {
-		return (int)dp_reason_give(quorate_own_reason(), QR_TOO_LARGE,
-					   "the address does not fit: provide 54 bytes");
+		return DP_REFUSE(QR_TOO_LARGE, "the address does not fit: provide 54 bytes");
 	}
 	memcpy(ret_text, text, strlen(text) + 1);
 	return QUORATE_OK;

@@ -59,8 +59,8 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup_state *l
 	size_t witnesses = 0;
 
 	if (partition != 0 && dp_lookup_known(client, log, 0) != NULL) {
-		return (int)dp_reason_give(
-			quorate_own_reason(), QR_NOT_FOUND,
+		return DP_REFUSE(
+			QR_NOT_FOUND,
 			"partition %u of log '%s' does not exist: use one from 0 to %zu", partition,
 			log,
 			dp_count_partitions(client->partitions, client->partition_count, log) - 1);
@@ -68,17 +68,16 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup_state *l
 	for (size_t i = 0; i < client->node_count; i++)
 		witnesses += qr_nodes_has(client->metadata.witnesses, client->nodes[i].node);
 	if (2 * witnesses > client->node_count) {
-		return (int)dp_reason_give(
-			quorate_own_reason(), QR_NOT_FOUND,
-			"log '%.*s' does not exist: 'quorate log list' shows the logs",
-			WIRE_NAME_MAX + 1, log);
+		return DP_REFUSE(QR_NOT_FOUND,
+				 "log '%.*s' does not exist: 'quorate log list' shows the logs",
+				 WIRE_NAME_MAX + 1, log);
 	}
 	if (dp_time_now() < lookup->until_ns)
 		return request(client, lookup, DP_DEPTH_ALL);
-	return (int)dp_reason_give(quorate_own_reason(), QR_NO_QUORUM,
-				   "cannot tell whether log '%.*s' exists, because only %zu of %zu "
-				   "nodes answered: find the missing nodes with 'quorate status'",
-				   WIRE_NAME_MAX + 1, log, witnesses, client->node_count);
+	return DP_REFUSE(QR_NO_QUORUM,
+			 "cannot tell whether log '%.*s' exists, because only %zu of %zu "
+			 "nodes answered: find the missing nodes with 'quorate status'",
+			 WIRE_NAME_MAX + 1, log, witnesses, client->node_count);
 }
 
 int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *lookup,

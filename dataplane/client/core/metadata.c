@@ -17,21 +17,12 @@
 
 #include <stdlib.h>
 
-#define MS ((qr_ns)1000000)
 #define PARTITIONS_MAX 65536u
-#define TIMEOUT_MIN_NS MS
-#define GRACE_NS (200 * MS)	     /* from the first answer on, for the other nodes */
-#define PAGE_NS (1000 * MS)	     /* then the round starts again, with whichever nodes answer */
-#define SURPRISE_PAUSE_NS (100 * MS) /* between the rounds that surprises cause */
-#define MAX_AGE_NS (5000 * MS)
-#define WATCHED_AGE_NS (2000 * MS)
-
-qr_ns dp_time_left(qr_ns until_ns)
-{
-	qr_ns now_ns = dp_time_now();
-
-	return until_ns > now_ns + TIMEOUT_MIN_NS ? until_ns - now_ns : TIMEOUT_MIN_NS;
-}
+#define GRACE_NS (200 * DP_MS) /* from the first answer on, for the other nodes */
+#define PAGE_NS (1000 * DP_MS) /* then the round starts again, with whichever nodes answer */
+#define SURPRISE_PAUSE_NS (100 * DP_MS) /* between the rounds that surprises cause */
+#define MAX_AGE_NS (5000 * DP_MS)
+#define WATCHED_AGE_NS (2000 * DP_MS)
 
 /* ---- the client's description ---- */
 

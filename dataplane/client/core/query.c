@@ -101,9 +101,8 @@ static struct quorate_query *allocate(struct quorate_client *client, int *ret_er
 static int wait_for(struct quorate_query *query, bool is_tail, int timeout_ms)
 {
 	if (query->is_tail != is_tail) {
-		return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
-					   "this query is of the other kind: call quorate_%s_wait",
-					   query->is_tail ? "tail" : "describe");
+		return DP_REFUSE(QR_CONFIG, "this query is of the other kind: call quorate_%s_wait",
+				 query->is_tail ? "tail" : "describe");
 	}
 	return dp_wait(query->client, timeout_ms, check, query);
 }

@@ -48,9 +48,8 @@ static int create_machine(struct quorate_reader *reader, const struct quorate_pa
 		return QUORATE_OK;
 	}
 	free(arena.base);
-	return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
-				   "the client has %u readers: close some, or use another client",
-				   DP_CLIENT_FETCHERS_MAX);
+	return DP_REFUSE(QR_CONFIG, "the client has %u readers: close some, or use another client",
+			 DP_CLIENT_FETCHERS_MAX);
 }
 
 static void find_partition(void *context)
@@ -116,9 +115,8 @@ int quorate_reader_open_async(struct quorate_client *client, const char *log, ui
 
 	if (options == NULL || options->on_batch == NULL ||
 	    options->record_max_bytes > DP_RECORD_MAX) {
-		return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
-					   "invalid reader options: set on_batch, and use a "
-					   "record_max_bytes below 1 GiB");
+		return DP_REFUSE(QR_CONFIG, "invalid reader options: set on_batch, and use a "
+					    "record_max_bytes below 1 GiB");
 	}
 	reader = calloc(1, sizeof(*reader));
 	if (reader == NULL)
@@ -189,9 +187,9 @@ static int result_of(const struct quorate_reader *reader)
 	if (!dp_fetcher_is_done(reader->machine))
 		return QUORATE_AGAIN;
 	if (dp_fetcher_error(reader->machine) == QR_VERSION) {
-		return (int)dp_reason_give(quorate_own_reason(), QR_UNSUPPORTED,
-					   "the records are compacted, and a reader returns no "
-					   "keys: use quorate_consumer_open");
+		return DP_REFUSE(QR_UNSUPPORTED,
+				 "the records are compacted, and a reader returns no "
+				 "keys: use quorate_consumer_open");
 	}
 	return quorate_explain(reader->client, (int)dp_fetcher_error(reader->machine), "read",
 			       reader->log);

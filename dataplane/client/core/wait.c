@@ -10,7 +10,6 @@
 
 #include <signal.h>
 
-#define MS 1000000u
 #define NEXT_TIMEOUT_MAX_MS 1000000
 
 /* ---- tasks ---- */
@@ -70,7 +69,7 @@ void dp_admin_watch(struct quorate_client *client, dp_trouble_fn on_trouble, voi
 	client->trouble_context = context;
 }
 
-void quorate_tell_trouble(const struct quorate_client *client)
+static void report_trouble(const struct quorate_client *client)
 {
 	const struct quorate_producer *producer = client->producers;
 
@@ -110,7 +109,7 @@ int dp_turn(struct quorate_client *client, qr_ns timeout_ns)
 	client->is_in_turn = false;
 	dp_metadata_serve(client); /* before the tasks take all the room for questions */
 	serve_tasks(client);
-	quorate_tell_trouble(client);
+	report_trouble(client);
 	if (error != QR_OK)
 		return dp_explain((int)error);
 	return client->udp.was_interrupted ? QUORATE_INTERRUPTED : QUORATE_OK;
@@ -118,7 +117,7 @@ int dp_turn(struct quorate_client *client, qr_ns timeout_ns)
 
 int quorate_poll(struct quorate_client *client, int timeout_ms)
 {
-	int error = dp_turn(client, timeout_ms < 0 ? UINT64_MAX : (qr_ns)timeout_ms * MS);
+	int error = dp_turn(client, timeout_ms < 0 ? UINT64_MAX : (qr_ns)timeout_ms * DP_MS);
 
 	return error == QUORATE_INTERRUPTED ? QUORATE_OK : error;
 }
@@ -136,8 +135,8 @@ int quorate_next_timeout(const struct quorate_client *client)
 
 	if (wait_ns == UINT64_MAX)
 		return -1;
-	return wait_ns / MS < NEXT_TIMEOUT_MAX_MS ? (int)((wait_ns + MS - 1) / MS)
-						  : NEXT_TIMEOUT_MAX_MS;
+	return wait_ns / DP_MS < NEXT_TIMEOUT_MAX_MS ? (int)((wait_ns + DP_MS - 1) / DP_MS)
+						     : NEXT_TIMEOUT_MAX_MS;
 }
 
 /* ---- waiting ---- */
@@ -149,7 +148,7 @@ int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, vo
 
 	if (result != QUORATE_AGAIN || timeout_ms == 0)
 		return result;
-	until_ns = timeout_ms < 0 ? UINT64_MAX : dp_time_now() + (qr_ns)timeout_ms * MS;
+	until_ns = timeout_ms < 0 ? UINT64_MAX : dp_time_now() + (qr_ns)timeout_ms * DP_MS;
 	do {
 		int error = dp_turn(client, time_until(until_ns));
 

@@ -4,40 +4,30 @@
  */
 #include "dataplane/client/http/daemons.h"
 
-#include "dataplane/client/core/client.h"
 #include "dataplane/client/http/call.h"
 
 #include <poll.h>
 #include <stdlib.h>
 
-#define PAUSE_NS (200 * DP_DAEMONS_MS) /* between two rounds */
+#define PAUSE_NS (200 * DP_MS) /* between two rounds */
 
 /* ---- the list ---- */
-
-static bool copy(const char *text, const char **ret_copy)
-{
-	*ret_copy = text != NULL ? strdup(text) : NULL;
-	return text == NULL || *ret_copy != NULL;
-}
 
 enum qr_error dp_daemons_init(struct dp_daemons *daemons, const struct dp_identity *identity,
 			      const char *cluster, struct dp_reason *ret_reason)
 {
-	struct dp_identity *own = &daemons->identity;
-
 	*daemons = (struct dp_daemons){.lock = PTHREAD_MUTEX_INITIALIZER};
 	if (!dp_loaded_curl() || !dp_loaded_json()) {
 		return dp_reason_give(
 			ret_reason, QR_UNSUPPORTED,
 			"requests to control daemons need libcurl.so.4 and libjansson.so.4, and "
-			"one "
-			"cannot be loaded: install them (Debian: libcurl4, libjansson4)");
+			"one cannot be loaded: install them (Debian: libcurl4, libjansson4)");
 	}
 	if (cluster != NULL && strpbrk(cluster, "\r\n") != NULL)
 		return dp_reason_give(ret_reason, QR_CONFIG, "cluster: it has a line break");
-	if (!copy(cluster, &daemons->cluster) || !copy(identity->key_file, &own->key_file) ||
-	    !copy(identity->credentials_file, &own->credentials_file) ||
-	    dp_credentials_merge(&own->credentials, &identity->credentials) != QR_OK)
+	daemons->cluster = cluster != NULL ? strdup(cluster) : NULL;
+	if (!dp_identity_copy(&daemons->identity, identity) ||
+	    (cluster != NULL && daemons->cluster == NULL))
 		return dp_reason_give(ret_reason, QR_NO_MEMORY, "no memory for the settings");
 	return QR_OK;
 }
@@ -51,9 +41,7 @@ void dp_daemons_fini(struct dp_daemons *daemons)
 		free(daemons->all[i].address);
 	}
 	dp_daemons_drop_token(daemons);
-	dp_credentials_fini(&daemons->identity.credentials);
-	free((void *)daemons->identity.credentials_file);
-	free((void *)daemons->identity.key_file);
+	dp_identity_fini(&daemons->identity);
 	free((void *)daemons->cluster);
 }
 
@@ -61,18 +49,18 @@ enum qr_error dp_daemons_add(struct dp_daemons *daemons, const char *address, bo
 			     struct dp_reason *ret_reason)
 {
 	struct dp_daemons_entry *daemon = &daemons->all[daemons->count];
-	struct dp_post_place place;
+	struct dp_daemon_address place;
 
 	if (daemons->count == DP_DAEMONS_MAX) {
 		return dp_reason_give(ret_reason, QR_CONFIG, "api: name %d daemons at most",
 				      DP_DAEMONS_MAX);
 	}
-	if (dp_post_parse(address, false, &place, ret_reason) != QR_OK)
+	if (dp_daemon_parse(address, false, &place, ret_reason) != QR_OK)
 		return QR_CONFIG;
 	*daemon = (struct dp_daemons_entry){.address = strdup(address), .gets_key = gets_key};
 	if (daemon->address == NULL)
 		return dp_reason_give(ret_reason, QR_NO_MEMORY, "no memory for the daemons");
-	(void)dp_post_hostname(&place, &daemon->host);
+	(void)dp_daemon_hostname(&place, &daemon->host);
 	daemons->count++;
 	return QR_OK;
 }
@@ -113,7 +101,7 @@ enum qr_error dp_daemons_find(struct dp_daemons *daemons, const char *endpoints,
 	char *list;
 
 	daemons->are_beside_nodes = found.api == NULL && endpoints != NULL;
-	list = daemons->are_beside_nodes ? dp_admin_default_api(endpoints)
+	list = daemons->are_beside_nodes ? dp_credentials_default_api(endpoints)
 					 : strdup(named != NULL ? named : "");
 	dp_credentials_fini(&found);
 	if (list == NULL)
@@ -229,7 +217,7 @@ static enum dp_daemons_verdict judge(const struct dp_daemons *daemons, struct dp
 	}
 	/* On a Unix socket, the kernel identifies a caller that has no credentials. */
 	if (daemons->cli != NULL && status == 401 && result->was_sent &&
-	    !attempt->is_authenticated && dp_post_is_socket(daemons->all[0].address))
+	    !attempt->is_authenticated && dp_daemon_is_socket(daemons->all[0].address))
 		return DP_DAEMONS_ELSEWHERE;
 	if (result->was_sent && attempt->request->is_call && !may_move(daemons, attempt)) {
 		if (result->error == QR_NO_QUORUM) /* this 503 is about instances */
@@ -343,7 +331,7 @@ static bool wait_for_round(const struct dp_daemons *daemons, const struct dp_req
 
 	if (daemons->cli != NULL)
 		return pause_ns < left_ns && !daemons->cli->wait_until(dp_time_now() + pause_ns);
-	(void)poll(NULL, 0, (int)((left_ns < PAUSE_NS ? left_ns : PAUSE_NS) / DP_DAEMONS_MS + 1));
+	(void)poll(NULL, 0, (int)((left_ns < PAUSE_NS ? left_ns : PAUSE_NS) / DP_MS + 1));
 	return true;
 }
 

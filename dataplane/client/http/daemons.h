@@ -12,6 +12,7 @@
 
 #include "dataplane/client/auth/access.h"
 #include "dataplane/client/auth/daemon_address.h"
+#include "dataplane/client/base/clock.h"
 #include "dataplane/client/http/response.h"
 
 #include <pthread.h>
@@ -19,8 +20,7 @@
 
 #define DP_DAEMONS_MAX 64
 #define DP_DAEMONS_IDLE_MAX 16
-#define DP_DAEMONS_MS 1000000ull
-#define DP_DAEMONS_PATIENCE (2000 * DP_DAEMONS_MS) /* with a silent daemon, in a first round */
+#define DP_DAEMONS_PATIENCE (2000 * DP_MS) /* with a silent daemon, in a first round */
 
 struct dp_attempt;
 
@@ -135,7 +135,7 @@ struct dp_attempt {
 	struct dp_daemons_entry *daemon;
 	qr_ns until_ns;
 	struct dp_credentials credentials;
-	struct dp_post_place place;
+	struct dp_daemon_address place;
 	struct qr_ip ip;	       /* of the place's host name; none: it has no name */
 	struct dp_bytes authorization; /* the header's line; or empty */
 	bool is_authenticated;	       /* the request had that header */

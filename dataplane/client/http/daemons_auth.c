@@ -8,7 +8,6 @@
 #include "consensus/base/address.h"
 #include "consensus/wire/known.h"
 #include "dataplane/client/base/listener.h"
-#include "dataplane/client/net/udp.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/keys/local.h"
 
@@ -16,12 +15,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SECOND (1000 * DP_DAEMONS_MS)
 #define TOKEN_LIFE_MAX_S 86400
 #define PASS_LIFE_MS 60000
 #define LOCAL_MS 200
 #define LOCAL_CLI_MS 1000 /* a command is more patient: it may have only one round */
-#define TOKEN_CLI_NS (5 * SECOND)
+#define TOKEN_CLI_NS (5 * DP_SECOND)
+#define KEY_TOKEN_BYTES (sizeof("qk.") + 2 * (size_t)SEAL_PASS_MAX)
 #define SERVICE_DIRECTORY "/run/quorate" /* belongs to the user of the systemd units */
 
 static enum qr_error find_credentials(const struct dp_daemons *daemons, struct dp_attempt *attempt)
@@ -57,8 +56,8 @@ enum qr_error dp_daemons_place(const struct dp_daemons *daemons, struct dp_attem
 	/* The library refuses an unsafe address. A command omits its secret there instead. */
 	if (daemons->cli == NULL &&
 	    (dp_credentials_have_secret(credentials) || daemons->identity.key_file != NULL))
-		return dp_post_place(address, credentials, &attempt->place, reason);
-	return dp_post_parse(address, credentials->ca != NULL, &attempt->place, reason);
+		return dp_daemon_parse_secure(address, credentials, &attempt->place, reason);
+	return dp_daemon_parse(address, credentials->ca != NULL, &attempt->place, reason);
 }
 
 /** Tell the command line why a request goes without its secret. */
@@ -117,7 +116,7 @@ static enum qr_error take_token(struct dp_daemons *daemons, struct dp_attempt *a
 		show(attempt, token);
 		replace_token(daemons, strdup(token), since_ns,
 			      (qr_ns)(life_s < TOKEN_LIFE_MAX_S ? life_s : TOKEN_LIFE_MAX_S) *
-				      SECOND);
+				      DP_SECOND);
 	}
 	dp_json_free(grant);
 	dp_response_fini(&attempt->result.response);
@@ -172,7 +171,7 @@ static bool show_token(struct dp_daemons *daemons, struct dp_attempt *attempt, b
 	if (attempt->has_own_token) {
 		show(attempt, daemons->token);
 	} else {
-		daemons->token_refresh_ns = now_ns + SECOND;
+		daemons->token_refresh_ns = now_ns + DP_SECOND;
 	}
 	(void)pthread_mutex_unlock(&daemons->lock);
 	return attempt->has_own_token;
@@ -204,11 +203,11 @@ static enum qr_error show_client(struct dp_daemons *daemons, struct dp_attempt *
 static bool may_see_key(const struct dp_daemons *daemons, const struct dp_attempt *attempt)
 {
 	const char *key_file = daemons->identity.key_file;
-	const struct dp_post_place *place = &attempt->place;
+	const struct dp_daemon_address *place = &attempt->place;
 	struct stat owner = {0};
 
 	if (!place->is_private)
-		return key_file != NULL && dp_post_may_show(place, &attempt->credentials);
+		return key_file != NULL && dp_daemon_may_show(place, &attempt->credentials);
 	if (place->socket_path != NULL || strncmp(place->url, "https:", strlen("https:")) == 0)
 		return true;
 	if (key_file == NULL || stat(key_file, &owner) != 0)
@@ -254,12 +253,24 @@ static enum qr_error pass_of_node(const struct dp_daemons *daemons, struct dp_at
 	return error;
 }
 
+/** Format a key holder's pass as a bearer token. */
+static void format_key_token(const struct seal_pass *pass, char ret_token[KEY_TOKEN_BYTES])
+{
+	uint8_t bytes[SEAL_PASS_MAX];
+	size_t size_bytes = seal_pass_write(pass, bytes);
+	char *at = stpcpy(ret_token, "qk.");
+
+	for (size_t i = 0; i < size_bytes; i++)
+		(void)snprintf(at + 2 * i, 3, "%02x", bytes[i]);
+	seal_wipe(bytes, sizeof(bytes));
+}
+
 /* A program that names a key file needs that key. A command only tries its configuration's. */
 static enum qr_error show_key(const struct dp_daemons *daemons, struct dp_attempt *attempt)
 {
 	const char *key_file = attempt->daemon->gets_key ? daemons->identity.key_file : NULL;
 	bool needs_key = key_file != NULL && daemons->cli == NULL;
-	char token[DP_POST_KEY_TOKEN_BYTES];
+	char token[KEY_TOKEN_BYTES];
 	struct dp_keys_problem problem;
 	struct seal_pass pass;
 	enum qr_error error =
@@ -272,7 +283,7 @@ static enum qr_error show_key(const struct dp_daemons *daemons, struct dp_attemp
 		error = pass_of_node(daemons, attempt, &pass);
 	is_allowed = (error == QR_OK || needs_key) && may_see_key(daemons, attempt);
 	if (error == QR_OK && is_allowed) {
-		dp_post_key_token(&pass, token);
+		format_key_token(&pass, token);
 		show(attempt, token);
 	} else if (error == QR_OK) {
 		withhold(daemons, attempt);
@@ -295,7 +306,7 @@ enum qr_error dp_daemons_prove(struct dp_daemons *daemons, struct dp_attempt *at
 {
 	if (!dp_credentials_have_secret(&attempt->credentials))
 		return show_key(daemons, attempt);
-	if (!dp_post_may_show(&attempt->place, &attempt->credentials)) {
+	if (!dp_daemon_may_show(&attempt->place, &attempt->credentials)) {
 		withhold(daemons, attempt);
 	} else if (attempt->credentials.token != NULL) {
 		show(attempt, attempt->credentials.token);

@@ -4,12 +4,9 @@
 #include "dataplane/client/http/daemons.h"
 
 #include "consensus/base/verify_result.h"
-#include "dataplane/client/net/udp.h"
 
 #define RESPONSE_MAX ((size_t)64 << 20)
 #define RETRY_AFTER_MAX_S 3600
-
-#define SET(option, value) (dp_curl.easy_setopt(handle, CURLOPT_##option, value) == CURLE_OK)
 
 static CURL *take_handle(struct dp_daemons *daemons)
 {
@@ -113,27 +110,32 @@ static bool prepare(CURL *handle, struct dp_attempt *attempt)
 	const struct dp_request *request = attempt->request;
 	qr_ns now_ns = dp_time_now();
 	qr_ns left_ns = attempt->until_ns > now_ns ? attempt->until_ns - now_ns : 0;
-	long timeout_ms = attempt->until_ns == UINT64_MAX ? 0 : (long)(left_ns / DP_DAEMONS_MS + 1);
+	long timeout_ms = attempt->until_ns == UINT64_MAX ? 0 : (long)(left_ns / DP_MS + 1);
 	struct dp_bytes url = {0};
 	bool is_set;
 
 	dp_bytes_add_text(&url, attempt->place.url);
 	dp_bytes_add_text(&url, request->path->data);
-	is_set = !url.is_short && SET(URL, url.data);
+	is_set = !url.is_short && DP_CURL_SET(handle, URL, url.data);
 	dp_bytes_fini(&url);
 	if (request->body != NULL) {
-		is_set = is_set && SET(POSTFIELDSIZE_LARGE, (curl_off_t)request->body_bytes) &&
-			 SET(POSTFIELDS, request->body);
+		is_set =
+			is_set &&
+			DP_CURL_SET(handle, POSTFIELDSIZE_LARGE, (curl_off_t)request->body_bytes) &&
+			DP_CURL_SET(handle, POSTFIELDS, request->body);
 	}
-	(void)SET(PREREQDATA, attempt); /* libcurl before 7.80 lacks these */
-	(void)SET(PREREQFUNCTION, allow_once);
+	(void)DP_CURL_SET(handle, PREREQDATA, attempt); /* libcurl before 7.80 lacks these */
+	(void)DP_CURL_SET(handle, PREREQFUNCTION, allow_once);
 	if (strcmp(request->method, "HEAD") == 0)
-		is_set = is_set && SET(NOBODY, 1L);
-	return is_set && SET(CUSTOMREQUEST, request->method) && SET(PATH_AS_IS, 1L) &&
-	       dp_post_prepare(handle, &attempt->place, attempt->credentials.ca) &&
-	       SET(TIMEOUT_MS, timeout_ms) && SET(HEADERFUNCTION, take_line) &&
-	       SET(HEADERDATA, &attempt->result.response) && SET(WRITEFUNCTION, take_body) &&
-	       SET(WRITEDATA, attempt);
+		is_set = is_set && DP_CURL_SET(handle, NOBODY, 1L);
+	return is_set && DP_CURL_SET(handle, CUSTOMREQUEST, request->method) &&
+	       DP_CURL_SET(handle, PATH_AS_IS, 1L) &&
+	       dp_daemon_prepare(handle, &attempt->place, attempt->credentials.ca) &&
+	       DP_CURL_SET(handle, TIMEOUT_MS, timeout_ms) &&
+	       DP_CURL_SET(handle, HEADERFUNCTION, take_line) &&
+	       DP_CURL_SET(handle, HEADERDATA, &attempt->result.response) &&
+	       DP_CURL_SET(handle, WRITEFUNCTION, take_body) &&
+	       DP_CURL_SET(handle, WRITEDATA, attempt);
 }
 
 static enum qr_error explain(struct dp_attempt *attempt, CURLcode code)
@@ -191,14 +193,15 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 	CURL *handle = take_handle(daemons);
 	struct curl_slist *headers = NULL;
 	struct curl_slist *connect_to =
-		qr_ip_is_none(attempt->ip) ? NULL : dp_post_connect_to(attempt->ip);
+		qr_ip_is_none(attempt->ip) ? NULL : dp_daemon_connect_to(attempt->ip);
 	CURLcode code = CURLE_OUT_OF_MEMORY;
 	long sent_bytes = 0;
 	curl_off_t retry_after_s = 0;
 	long status = 0;
 
 	if (handle != NULL && make_headers(daemons, attempt, &headers) &&
-	    SET(HTTPHEADER, headers) && SET(CONNECT_TO, connect_to) && prepare(handle, attempt)) {
+	    DP_CURL_SET(handle, HTTPHEADER, headers) &&
+	    DP_CURL_SET(handle, CONNECT_TO, connect_to) && prepare(handle, attempt)) {
 		code = daemons->cli != NULL ? daemons->cli->perform(handle, attempt)
 					    : dp_curl.easy_perform(handle);
 		/* It counts a first copy too, which libcurl sent on a connection that then died. */
@@ -222,6 +225,6 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 		retry_after_s = 0;
 	result->retry_after_ns =
 		(qr_ns)(retry_after_s < RETRY_AFTER_MAX_S ? retry_after_s : RETRY_AFTER_MAX_S) *
-		1000 * DP_DAEMONS_MS;
+		1000 * DP_MS;
 	return code == CURLE_OK ? QR_OK : explain(attempt, code);
 }

@@ -4,14 +4,13 @@
  */
 #include "dataplane/client/net/endpoints.h"
 
-#include "dataplane/client/net/udp.h"
+#include "dataplane/client/base/clock.h"
 
 #include <poll.h>
 #include <stdlib.h>
 
-#define MS 1000000ull
-#define GRACE_NS (300 * MS) /* for slow lookups, once another one has given a seed */
-#define RETRY_NS (500 * MS)
+#define GRACE_NS (300 * DP_MS) /* for slow lookups, once another one has given a seed */
+#define RETRY_NS (500 * DP_MS)
 
 /** Parse "host:port" or "[ipv6]:port", which has `length` bytes. */
 static bool parse(const char *text, size_t length, struct dp_hostname *ret_host, uint16_t *ret_port)

@@ -7,8 +7,8 @@
 #ifndef DP_CLIENT_NET_ENDPOINTS_H
 #define DP_CLIENT_NET_ENDPOINTS_H
 
-#include "dataplane/client/auth/credentials.h"
 #include "dataplane/client/base/hostname.h"
+#include "dataplane/client/base/reason.h"
 #include "dataplane/client/machine/machine.h"
 
 struct dp_endpoints {

@@ -14,26 +14,12 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #define SOCKET_BUFFER_BYTES (4 << 20) /* asked for; the kernel gives what it may */
 #define SEND_WAIT_MS 1
 
 _Static_assert(DP_UDP_BURST <= QR_BURST_MAX, "one call sends a burst");
-
-static uint64_t clock_ns(clockid_t id)
-{
-	struct timespec time = {0};
-
-	(void)clock_gettime(id, &time); /* fails for unknown clocks only */
-	return (uint64_t)time.tv_sec * 1000000000u + (uint64_t)time.tv_nsec;
-}
-
-qr_ns dp_time_now(void)
-{
-	return clock_ns(CLOCK_MONOTONIC);
-}
 
 /* ---- set-up ---- */
 
@@ -271,8 +257,8 @@ static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
 	if (deadline_ns > until_ns)
 		deadline_ns = until_ns;
 	wait_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-	timeout.tv_sec = (time_t)(wait_ns / 1000000000u);
-	timeout.tv_nsec = (long)(wait_ns % 1000000000u);
+	timeout.tv_sec = (time_t)(wait_ns / DP_SECOND);
+	timeout.tv_nsec = (long)(wait_ns % DP_SECOND);
 	/* After SIGSTOP and SIGCONT the kernel restarts ppoll; only a handler ends it. */
 	count = ppoll(&readable, 1, deadline_ns == UINT64_MAX ? NULL : &timeout, udp->sleep_mask);
 	udp->was_interrupted = count < 0 && errno == EINTR;
@@ -286,7 +272,7 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 	enum qr_error error = QR_OK;
 
 	udp->was_interrupted = false;
-	dp_client_set_wall_clock(udp->client, clock_ns(CLOCK_REALTIME), now_ns);
+	dp_client_set_wall_clock(udp->client, dp_time_read(CLOCK_REALTIME), now_ns);
 	for (;;) {
 		qr_ns due_ns = dp_udp_deadline(udp);
 		unsigned came;

@@ -7,6 +7,7 @@
 
 #include "consensus/base/address.h"
 #include "dataplane/client/auth/access.h"
+#include "dataplane/client/base/clock.h"
 #include "dataplane/client/net/endpoints.h"
 
 #include <signal.h>
@@ -41,7 +42,6 @@ struct dp_udp {
 	bool has_reached_node; /* a node has answered at its announced address */
 };
 
-qr_ns dp_time_now(void);
 /** Open the socket. The client is set by the caller afterwards. Errors: QR_IO, QR_NO_MEMORY. */
 QR_MUST_USE enum qr_error dp_udp_open(struct dp_udp *udp, uint32_t datagram_max);
 /** Takes half-built ones. */

@@ -12,12 +12,12 @@
 
 #include <stdlib.h>
 
-#define MS 1000000ull
-#define SILENT_NS (250 * MS)  /* after so long, a datagram counts as unanswered */
-#define LATELY_NS (5000 * MS) /* an error names only the nodes that were asked within this time */
-#define RESOLVE_SILENT_NS (1000 * MS)
-#define RESOLVE_ANSWERED_NS (30000 * MS)
-#define POLL_MAX_NS (20 * MS) /* between two looks at a running lookup */
+#define SILENT_NS (250 * DP_MS) /* after so long, a datagram counts as unanswered */
+#define LATELY_NS                                                                                  \
+	(5000 * DP_MS) /* an error names only the nodes that were asked within this time */
+#define RESOLVE_SILENT_NS (1000 * DP_MS)
+#define RESOLVE_ANSWERED_NS (30000 * DP_MS)
+#define POLL_MAX_NS (20 * DP_MS) /* between two looks at a running lookup */
 
 /* ---- seeds ---- */
 
@@ -52,7 +52,7 @@ static void resolve_again(struct dp_udp *udp, qr_ns now_ns)
 
 static void take_lookups(struct dp_udp *udp, qr_ns now_ns)
 {
-	qr_ns pause_ns = MS / 4 + (now_ns - udp->resolved_ns) / 8;
+	qr_ns pause_ns = DP_MS / 4 + (now_ns - udp->resolved_ns) / 8;
 	bool is_running = dp_endpoints_poll(udp->endpoints);
 
 	udp->lookup_ns =

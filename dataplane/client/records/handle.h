@@ -62,9 +62,6 @@ int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int er
 int dp_handle_explain_group(const struct dp_handle *handle, const char *group, uint32_t partition,
 			    int error);
 
-/** Set this thread's reason. @return the error. */
-#define DP_REFUSE(error, ...) ((int)dp_reason_give(quorate_own_reason(), error, __VA_ARGS__))
-
 int dp_handle_lack_memory(void);
 /** Check a structure's `size` against its first version. Errors: CONFIG. */
 int dp_handle_check_size(size_t size, size_t least_bytes);

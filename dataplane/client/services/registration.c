@@ -16,8 +16,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define SECOND (1000 * DP_DAEMONS_MS)
-#define RETRY_MAX_NS SECOND
+#define RETRY_MAX_NS DP_SECOND
 
 struct quorate_registration {
 	struct quorate_services *services;
@@ -39,11 +38,6 @@ struct quorate_registration {
 	enum qr_error error;
 	struct dp_reason reason;
 };
-
-static qr_ns shorter(qr_ns left, qr_ns right)
-{
-	return left < right ? left : right;
-}
 
 /* A change has one key at all daemons, so a copy that a hung daemon delivers late does nothing. */
 static enum qr_error change(struct quorate_registration *registration, struct dp_request request,
@@ -75,7 +69,7 @@ static enum qr_error renew(struct quorate_registration *registration)
 		.method = "PUT",
 		.path = &registration->renew,
 		.until_ns = UINT64_MAX,
-		.patience_ns = shorter(registration->ttl_ns / 6, DP_DAEMONS_PATIENCE),
+		.patience_ns = qr_earlier(registration->ttl_ns / 6, DP_DAEMONS_PATIENCE),
 		.is_stopped = &registration->is_stopped,
 	};
 	enum qr_error error = dp_daemons_ask(&registration->services->daemons, &request, &response,
@@ -92,7 +86,8 @@ static enum qr_error renew(struct quorate_registration *registration)
 /* With the lock. @return false: it was stopped. */
 static bool rest_until(struct quorate_registration *registration, qr_ns until_ns)
 {
-	const struct timespec until = {(time_t)(until_ns / SECOND), (long)(until_ns % SECOND)};
+	const struct timespec until = {(time_t)(until_ns / DP_SECOND),
+				       (long)(until_ns % DP_SECOND)};
 
 	while (!atomic_load(&registration->is_stopped)) {
 		if (pthread_cond_clockwait(&registration->stopped,
@@ -122,7 +117,8 @@ static void *keep_renewing(void *context)
 					  quorate_own_reason(), QR_AGAIN,
 					  "is_well returned false, so the TTL was not renewed");
 		if (error != QR_OK)
-			due_ns = dp_time_now() + shorter(registration->ttl_ns / 10, RETRY_MAX_NS);
+			due_ns =
+				dp_time_now() + qr_earlier(registration->ttl_ns / 10, RETRY_MAX_NS);
 		(void)pthread_mutex_lock(lock);
 		registration->error = error;
 		registration->reason = *quorate_own_reason();
@@ -290,14 +286,13 @@ int quorate_service_register(struct quorate_services *services,
 	if (error != QR_OK)
 		return (int)error;
 	if (own.check != NULL && strcmp(own.check, "ttl") == 0 && own.ttl_ms == 0) {
-		return (int)dp_reason_give(quorate_own_reason(), QR_CONFIG,
-					   "ttl_ms: a TTL check requires it");
+		return DP_REFUSE(QR_CONFIG, "ttl_ms: a TTL check requires it");
 	}
 	registration = malloc(sizeof(*registration));
 	if (registration == NULL)
-		return (int)dp_reason_give(quorate_own_reason(), QR_NO_MEMORY, "out of memory");
+		return DP_REFUSE(QR_NO_MEMORY, "out of memory");
 	*registration = (struct quorate_registration){.services = services,
-						      .ttl_ns = own.ttl_ms * DP_DAEMONS_MS,
+						      .ttl_ns = own.ttl_ms * DP_MS,
 						      .is_well = own.is_well,
 						      .user = own.user,
 						      .is_held = ret_registration != NULL,

@@ -12,16 +12,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define MS DP_DAEMONS_MS
 #define TIMEOUT_DEFAULT_MS 30000u
 #define TIMEOUT_MAX_MS 86400000u
-#define CLOSE_NS (5000 * MS)
-#define VERDICT_NS (500 * MS) /* after a call's deadline, for the daemon to say who was late */
+#define CLOSE_NS (5000 * DP_MS)
+#define VERDICT_NS (500 * DP_MS) /* after a call's deadline, for the daemon to say who was late */
 #define STRUCTURE_MAX 4096
 
 static int lack_memory(void)
 {
-	return (int)dp_reason_give(quorate_own_reason(), QR_NO_MEMORY, "out of memory");
+	return DP_REFUSE(QR_NO_MEMORY, "out of memory");
 }
 
 int quorate_services_open(const struct quorate_config *config,
@@ -36,7 +35,7 @@ int quorate_services_open(const struct quorate_config *config,
 	config = config != NULL ? config : &defaults;
 	services->process = getpid();
 	services->timeout_ns =
-		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * MS;
+		(config->timeout_ms != 0 ? config->timeout_ms : TIMEOUT_DEFAULT_MS) * DP_MS;
 	error = dp_daemons_init(&services->daemons,
 				&(struct dp_identity){.credentials = config->credentials,
 						      .credentials_file = config->credentials_file,
@@ -214,7 +213,7 @@ static enum qr_error send_call(struct quorate_services *services,
 			       const struct quorate_request *call,
 			       struct quorate_response *response)
 {
-	qr_ns timeout_ns = call->timeout_ms != 0 ? call->timeout_ms * MS : services->timeout_ns;
+	qr_ns timeout_ns = call->timeout_ms != 0 ? call->timeout_ms * DP_MS : services->timeout_ns;
 	struct dp_bytes path = {0};
 	char deadline[64] = "";
 	const char **headers = headers_of(call, deadline);
@@ -234,7 +233,7 @@ static enum qr_error send_call(struct quorate_services *services,
 	if (headers == NULL)
 		return (enum qr_error)lack_memory();
 	(void)snprintf(deadline, sizeof(deadline), DP_CALL_DEADLINE ": %llu",
-		       (unsigned long long)(timeout_ns / MS));
+		       (unsigned long long)(timeout_ns / DP_MS));
 	dp_bytes_add_quoted(&path, "/v1/services/", call->service);
 	dp_bytes_add_text(&path, "/call/");
 	dp_bytes_add_text(&path, call->path + (call->path[0] == '/'));

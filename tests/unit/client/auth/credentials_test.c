@@ -2,7 +2,7 @@
  * Credentials, their files, and where they may be sent. Nothing is sent here.
  */
 #include "dataplane/client/auth/daemon_address.h"
-#include "dataplane/client/core/admin.h"
+#include "dataplane/client/auth/ticket_request.h"
 #include "tests/unit/unit.h"
 
 #include <stdio.h>
@@ -96,12 +96,12 @@ static void the_environment_says_where_it_is(void **state)
 static void leads(const char *setting, const char *address, const char *url)
 {
 	struct dp_credentials credentials = {0};
-	struct dp_post_place place;
+	struct dp_daemon_address place;
 	struct dp_reason reason;
 	uint32_t line;
 
 	assert_int_equal(parse(&credentials, setting, &line), QR_OK);
-	assert_int_equal(dp_post_place(address, &credentials, &place, &reason),
+	assert_int_equal(dp_daemon_parse_secure(address, &credentials, &place, &reason),
 			 url != NULL ? QR_OK : QR_CONFIG);
 	if (url != NULL)
 		assert_string_equal(place.url, url);
@@ -133,7 +133,7 @@ static void no_credential_crosses_a_network_in_the_open(void **state)
 
 static void daemons_are_beside_the_endpoints(void **state)
 {
-	char *api = dp_admin_default_api("a:1, [::1]:7100,b:65500,c");
+	char *api = dp_credentials_default_api("a:1, [::1]:7100,b:65500,c");
 
 	(void)state;
 	assert_string_equal(api, "a:81,[::1]:7180");
@@ -145,11 +145,12 @@ static void a_daemons_words_stay_text(void **state)
 	char text[12];
 
 	(void)state;
-	dp_post_detail("{\"title\":\"x\", \"detail\": \"a \\\"b\\\"\x1b[\"}", text, sizeof(text));
+	dp_ticket_request_detail("{\"title\":\"x\", \"detail\": \"a \\\"b\\\"\x1b[\"}", text,
+				 sizeof(text));
 	assert_string_equal(text, "a \"b\"?[");
-	dp_post_detail("{\"detail\":\"0123456789abcdef", text, sizeof(text));
+	dp_ticket_request_detail("{\"detail\":\"0123456789abcdef", text, sizeof(text));
 	assert_string_equal(text, "0123456789a");
-	dp_post_detail("{\"detail\":null}", text, sizeof(text));
+	dp_ticket_request_detail("{\"detail\":null}", text, sizeof(text));
 	assert_string_equal(text, "");
 }
 
