@@ -108,4 +108,4 @@ quorate log delete trial
 
 # SEE ALSO
 
-*quorate*(1), _/usr/share/doc/quorate/operations/quorate-bench.md_
+*quorate*(1), _/usr/share/doc/quorate/benchmarks/measuring.md_

@@ -33,7 +33,7 @@ or the edit that resolves it.
 
 If it has the cluster's key, the daemon authenticates its callers, issues tickets, passes the mode and revocations to its node, and writes the log
 _\_audit_. It accepts credentials only if the control log has confirmed its state in the last three seconds, but always admits holders of the key.
-_/usr/share/doc/quorate/operations/api.md_ describes the rights that each route needs.
+_/usr/share/doc/quorate/reference/api.md_ describes the rights that each route needs.
 
 The daemons also keep the registry of services in the log _\_services_. Each daemon checks its share of the instances and forwards calls. If the
 configuration says so, it also answers DNS queries and registers the services in a directory of files. See _/usr/share/doc/quorate/operations/services.md_.
@@ -92,7 +92,7 @@ address of a node's daemon. The default is the node's _host_ with the port + 80.
 # HEALTH PROBES
 
 *GET /livez* returns 200 while the daemon serves HTTP. *GET /readyz* returns 200 if all its checks pass, and 503 otherwise. The checks are _quorated_,
-_picture_, _control log_, _logs hosted_ and _services log_; *?verbose=1* lists their results. _/usr/share/doc/quorate/operations/api.md_ explains each.
+_picture_, _control log_, _logs hosted_ and _services log_; *?verbose=1* lists their results. _/usr/share/doc/quorate/reference/api.md_ explains each.
 
 # SIGNALS
 

@@ -16,7 +16,7 @@ quorate-log - check, compare, back up and restore the data directories of Quorat
 # DESCRIPTION
 
 *quorate-log* works on a node's files, and needs neither a configuration nor a running cluster. Run it as the owner of the data directory, or as root.
-For routine backups, use *quorate backup* and *quorate restore*, which find the directories in the configuration.
+*quorate backup* runs this program, and adds the logs' names from the configuration.
 
 A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 
@@ -39,7 +39,7 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 
 *restore* _FILE_... _DIR_
 	Create a data directory from a backup; *-* is standard input. With several backups, each log comes from the one that holds most of it.
-	*Restore the same backup for every node before you start any.* Otherwise nodes with empty directories can outvote a restored node, which then loses its log.
+	*Restore the same backup for every node before you start any.* A node with an empty directory does not vote until a leader has filled it.
 
 # OPTIONS
 

@@ -149,7 +149,7 @@ while their older records stay where they are. Running writers and readers follo
 after ten seconds.
 
 *log delete* first closes every partition, so that no node can acknowledge another append. If it cannot close one, it says which and why, and exits with 1.
-The name then stays taken, and the same command continues. If a member runs an older release, it deletes the log and warns that this is not confirmed.
+The name then stays taken, and the same command continues. It warns if it deleted the log but could not confirm that.
 
 *--partitions*=_N_, *--replicas*=_N_, *--nodes*=_N_,_M_,...
 	How many partitions (1 to 1024, default 1), how many replicas of each (1 to 7, default 3, or all nodes if there are fewer), and which nodes
@@ -171,7 +171,7 @@ The name then stays taken, and the same command continues. If a member runs an o
 
 *--engine*=_raft_|_paxos_, *--commit-quorum*=_N_
 	The consensus algorithm (default _raft_), and how many replicas must have a record before it is acknowledged: at least 2 and fewer than
-	the voters, or 0 for a majority (the default). Both can change while the log serves, once all nodes run release 0.3.0. The command prints
+	the voters, or 0 for a majority (the default). Both can change while the log serves. The command prints
 	how many failures appends and elections survive, and how many lost disks lose nothing. It waits up to five seconds until the setting is
 	in force, and says so if it is not.
 
@@ -300,9 +300,9 @@ where no step is half done.
 Shows which nodes hold each log, their roles, and their progress, as the leader knows them.
 
 [[ *voter*
-:< counts towards the majority and can lead; the one that leads is marked *leads*
+:< counts towards a quorum and can lead; the one that leads is marked *leads*
 |  *learner*
-:< receives everything, and does not count towards the majority
+:< receives everything, and does not count towards a quorum
 |  *leaving*
 :< a voter that a change under way is removing
 |  *standby*
@@ -354,7 +354,7 @@ Hands leadership to the voter _NODE_, or to the most up-to-date voter.
 	after and in between (a node that does not answer counts as failed). Exits with 1 if the change would be refused.
 
 *--force*=_NODE_
-	Make the change even if it looks dangerous. Otherwise the command refuses if the nodes that answer now would not be a majority afterwards, or if a
+	Make the change even if it looks dangerous. Otherwise the command refuses if the nodes that answer now would not be a quorum afterwards, or if a
 	node that joins or is promoted does not answer. _NODE_ is the node that you add or remove; if there are several, name each. The option does not help
 	when the log has no leader, and *member transfer* does not have it.
 
@@ -376,8 +376,7 @@ included, and may be empty. The record does not include the newline: *read* prin
 to fill a batch.
 
 If the log has several partitions and you name none, a record's key chooses its partition, as Kafka's default partitioner does. So records with the same
-key keep their order. Records without a key go to each partition in turn. Keys, headers and timestamps count towards the size of a record, and
-need release 0.2.0 or later on all nodes of the log.
+key keep their order. Records without a key go to each partition in turn. Keys, headers and timestamps count towards the size of a record.
 
 The command refuses text in UTF-16, except with *--raw*. It prints a note if the input only resembles UTF-16, or if the values keep a byte order mark or
 the CR of CR LF.
@@ -413,7 +412,7 @@ the CR of CR LF.
 
 *--expect-offset*=_N_
 	Read the whole input, and store it as one batch at offset _N_ or not at all. If the partition ends elsewhere, the command names its end (_end_ in JSON)
-	and exits with 4, even if the input is empty. A batch has at most 65536 lines, and the size of one record. See _conditions.md_.
+	and exits with 4, even if the input is empty. A batch has at most 65536 lines, and the size of one record. See _develop/conditions.md_.
 
 *--fence*
 	Take the partition's fence before the first line (_epoch_ in JSON). The partition then refuses all other writers, even after this command has ended.
@@ -530,7 +529,6 @@ once. After Ctrl-C or SIGTERM, it waits at most five seconds for that commit, an
 since the last commit. A record in a pipe counts as written, even if the next program never reads it, so use *--count* instead of *head*(1).
 
 Without a group, if Ctrl-C or a failure ends a read of several partitions, the command prints on standard error the *--from* that continues after the last printed record.
-Nodes of release 0.1.0 report no append times. With them, *--since* fails, and so does *--last* over several partitions.
 
 Control characters can clear a terminal or type commands into it. So on a terminal, *read* and *events* show them as text,
 as *less*(1) does: ESC appears as _^[_. A pipe or a file gets the unchanged bytes.
@@ -813,26 +811,7 @@ subject of any kind. Without *--since* or *--from*, it searches the whole audit 
 
 Runs *quorate-bench* with the same arguments. It measures the disk, and then either three embedded nodes on that disk or a log of a running cluster.
 It prints throughput, latency with a histogram, and the stage that limits. Then it reads back and compares every acknowledged record that the
-log keeps. *quorate bench --help* lists all options; _/usr/share/doc/quorate/operations/quorate-bench.md_ explains the figures.
-
-*-n*, *--inflight*=_N_; *-r*, *--rate*=_R_
-	The load: keep _N_ records in flight (default 16384), or send _R_ records per second.
-
-*-s*, *--size*=_BYTES_; *-t*, *--seconds*=_S_
-	The size of a record (default 64), and how long to measure (default 5).
-
-*--saturate*
-	Raise the number of records in flight step by step until throughput stops rising, and print a row for each step.
-
-*--engine*=*raft*|*paxos*, *--commit-quorum*=_N_, *--replicas*=_N_
-	The engine, the commit quorum and the replicas of the embedded log. Default: *raft*, a majority, and 3.
-
-*--log-state*=*new*|*steady*|*prepared*
-	The state of the embedded log when the load starts. *new*, the default, is empty. *steady* is filled until retention reuses its segments. *prepared* is empty,
-	with all space written in advance. With a running cluster, *steady* allows retention to delete records before they are read back.
-
-*-l*, *--log*=_NAME_
-	Append to this log of the running cluster.
+log keeps. *quorate-bench*(1) lists all options; _/usr/share/doc/quorate/benchmarks/measuring.md_ explains the figures.
 
 ## verify DIR; diff DIR DIR...; dump DIR --group N
 
@@ -887,7 +866,7 @@ Runs *quorate-log restore*. It creates the data directory of node _N_ from a bac
 No node can open the directory until the command has read and verified the whole backup. If the backup is damaged, the command removes what it wrote.
 With several backups, each group comes from the one that has the most of it.
 
-Restore the same backup on every node, or at least on a majority, before you start any of them. Nodes with empty directories do not vote, so
+Restore the same backup on every node, or on enough for an election, before you start any of them. Nodes with empty directories do not vote, so
 one restored node out of three elects no leader. The command prints a fingerprint, which is the same on all nodes that were restored the same way. Do
 not replace a single lost node from a backup. Start it with an empty directory, and the other nodes fill it.
 
@@ -1135,4 +1114,4 @@ until quorate status >/dev/null; do sleep 1; done
 
 # SEE ALSO
 
-*quorated*(8), *quorate-controld*(8), *quorate.ini*(5), *quorate-log*(1), *quorate-bench*(1), *libquorate*(3)
+*quorated*(8), *quorate-controld*(8), *quorate-kafka*(8), *quorate.ini*(5), *quorate-log*(1), *quorate-bench*(1), *libquorate*(3)
