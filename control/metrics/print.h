@@ -1,6 +1,6 @@
 /*
  * The parts of the page, each of what it is given: no socket, no clock, no lock. The families and
- * their meaning: docs/operations/monitoring.md.
+ * their meaning: docs/reference/metrics.md.
  */
 #ifndef CTL_METRICS_PRINT_H
 #define CTL_METRICS_PRINT_H

@@ -62,7 +62,7 @@ def main(page: str, docdir: str, version: str) -> None:
   print(f'.TH quorate.ini 5 {date} "Quorate {version}"', ".nr HY 0", ".nh", ".ad l", sep="\n")
   print(".SH NAME", "quorate.ini \\- the configuration of a Quorate cluster", sep="\n")
   print(*convert(Path(page).read_text(encoding="utf-8")), sep="\n")
-  print(".SH SEE ALSO", line(f"`quorate`(1), `quorated`(8), `quorate-controld`(8). The pages named above are in {docdir}/operations."), sep="\n")
+  print(".SH SEE ALSO", line(f"`quorate`(1), `quorated`(8), `quorate-controld`(8). The pages named above are relative to {docdir}/reference."), sep="\n")
 
 
 if __name__ == "__main__":

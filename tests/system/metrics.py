@@ -154,9 +154,10 @@ def who_asks_often_is_given_the_same(scene):
 
 
 def each_family_is_described(scene):
-    """monitoring.md describes what is on the page, and nothing else"""
-    with open(os.path.join(OPERATIONS, "monitoring.md"), encoding="utf-8") as text:
-        described = re.findall(r"^\| `(quorate_\w+)` \| \w+ \|", text.read(), re.MULTILINE)
+    """metrics.md describes what is on the page, and nothing else"""
+    with open(os.path.join(SOURCE, "docs/reference/metrics.md"), encoding="utf-8") as text:
+        first_cells = re.findall(r"^\|([^|]*)", text.read(), re.MULTILINE)
+    described = re.findall(r"`(quorate_\w+)`", " ".join(first_cells))
     told = re.findall(r"^# TYPE (\w+) ", scene.page(1)[1], re.MULTILINE)
     equal(sorted(described), sorted(told), "families")
 
