@@ -83,8 +83,8 @@ struct dp_metadata {
 	qr_ns retry_ns;		   /* no question is asked before this time */
 	struct dp_outcome outcome; /* of the round that ended last */
 	qr_ns ended_ns;
-	uint64_t surprises; /* of the machine, when the last round started */
-	bool is_watched;    /* since then, a handle has looked for added partitions */
+	uint64_t stale_hints; /* of the machine, when the last round started */
+	bool is_watched;      /* since then, a handle has looked for added partitions */
 
 	/* the client's description */
 	uint64_t version;
@@ -229,7 +229,7 @@ int dp_block_busy(struct quorate_client *client, dp_check_fn check, void *contex
 
 /* ---- metadata.c ---- */
 
-/** Start or continue a round, if a lookup, a surprise or the description's age calls for one. */
+/** Start or continue a round, if a lookup, a stale hint or the description's age calls for one. */
 void dp_metadata_serve(struct quorate_client *client);
 /** When dp_metadata_serve has work; UINT64_MAX: never. */
 qr_ns dp_metadata_deadline(const struct quorate_client *client);

@@ -4,7 +4,7 @@
  *
  * A round asks the nodes for their first pages, and then fetches the other pages of the newest
  * description. At most one round runs at a time, and all waiting lookups share it. The client also
- * starts rounds by itself: after a surprise, and periodically while anything is open, so that it
+ * starts rounds by itself: after a hint that the description is stale, and periodically while anything is open, so that it
  * knows the new nodes before the last old one has gone.
  *
  * The description changes only when a round succeeds, and is never a mix of two rosters.
@@ -18,9 +18,9 @@
 #include <stdlib.h>
 
 #define PARTITIONS_MAX 65536u
-#define GRACE_NS (200 * DP_MS) /* from the first answer on, for the other nodes */
-#define PAGE_NS (1000 * DP_MS) /* then the round starts again, with whichever nodes answer */
-#define SURPRISE_PAUSE_NS (100 * DP_MS) /* between the rounds that surprises cause */
+#define GRACE_NS (200 * DP_MS)	     /* from the first answer on, for the other nodes */
+#define PAGE_NS (1000 * DP_MS)	     /* then the round starts again, with whichever nodes answer */
+#define STALE_PAUSE_NS (100 * DP_MS) /* between the rounds that stale hints cause */
 #define MAX_AGE_NS (5000 * DP_MS)
 #define WATCHED_AGE_NS (2000 * DP_MS)
 
@@ -324,8 +324,8 @@ static qr_ns next_round_ns(const struct quorate_client *client)
 		return 0;
 	if (client->producers == NULL && client->readers == NULL && client->first_task == NULL)
 		return UINT64_MAX;
-	if (dp_client_surprises(client->machine) != metadata->surprises)
-		return metadata->ended_ns + SURPRISE_PAUSE_NS;
+	if (dp_client_stale_hints(client->machine) != metadata->stale_hints)
+		return metadata->ended_ns + STALE_PAUSE_NS;
 	return metadata->ended_ns + (metadata->is_watched ? WATCHED_AGE_NS : MAX_AGE_NS);
 }
 
@@ -337,11 +337,8 @@ qr_ns dp_metadata_deadline(const struct quorate_client *client)
 	if (metadata->started == metadata->ended) {
 		due_ns = next_round_ns(client);
 	} else if (metadata->partitions == NULL) {
-		if (metadata->answered != 0) {
-			due_ns = metadata->grace_until_ns < metadata->until_ns
-					 ? metadata->grace_until_ns
-					 : metadata->until_ns;
-		}
+		if (metadata->answered != 0)
+			due_ns = qr_earlier(metadata->grace_until_ns, metadata->until_ns);
 		if (unasked_nodes(client) != 0)
 			due_ns = 0;
 	}
@@ -367,7 +364,7 @@ void dp_metadata_serve(struct quorate_client *client)
 		metadata->is_watched = false;
 		metadata->depth = metadata->wanted_depth;
 		metadata->until_ns = metadata->wanted_until_ns;
-		metadata->surprises = dp_client_surprises(client->machine);
+		metadata->stale_hints = dp_client_stale_hints(client->machine);
 	}
 	if (metadata->started != metadata->ended && metadata->partitions == NULL)
 		ask_nodes(client);

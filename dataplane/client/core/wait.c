@@ -53,10 +53,8 @@ static qr_ns deadline_of_tasks(const struct quorate_client *client)
 	qr_ns earliest_ns = dp_metadata_deadline(client);
 
 	for (const struct dp_task *task = client->first_task; task != NULL; task = task->next) {
-		qr_ns own_ns = task->deadline != NULL ? task->deadline(task->context) : UINT64_MAX;
-
-		if (own_ns < earliest_ns)
-			earliest_ns = own_ns;
+		if (task->deadline != NULL)
+			earliest_ns = qr_earlier(earliest_ns, task->deadline(task->context));
 	}
 	return earliest_ns;
 }

@@ -94,6 +94,11 @@ qr_offset dp_fetcher_start(const struct dp_fetcher *fetcher)
 	return fetcher->start;
 }
 
+bool dp_fetcher_was_served(const struct dp_fetcher *fetcher)
+{
+	return fetcher->route.was_served;
+}
+
 bool dp_fetcher_is_done(const struct dp_fetcher *fetcher)
 {
 	return fetcher->done;
@@ -193,8 +198,7 @@ static void size_request(struct dp_fetcher *fetcher, struct wire_read *read)
 static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 {
 	struct dp_client *client = fetcher->client;
-	struct qr_writer writer;
-	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
+	struct qr_writer writer = dp_client_turn_begin(turn);
 	struct wire_read read = {
 		.offset = fetcher->next,
 		.wait_ms = wait_ms_of(fetcher),
@@ -202,15 +206,13 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		.applied = fetcher->config.applied,
 	};
 
-	if (tx == NULL)
-		return;
 	fetcher->request = ++client->serial << DP_SLOT_BITS | fetcher->slot;
 	fetcher->asked_small = dp_path_is_narrow(client, fetcher->route.target);
 	read.request = fetcher->request | (fetcher->asked_small ? WIRE_REQUEST_SMALL : 0) |
 		       (fetcher->config.uncommitted ? WIRE_REQUEST_UNCOMMITTED : 0);
 	size_request(fetcher, &read);
 	wire_put_read(&writer, fetcher->config.group, &read);
-	dp_client_turn_send(turn, tx, &writer, fetcher->route.target,
+	dp_client_turn_send(turn, &writer, fetcher->route.target,
 			    dp_route_core(client, &fetcher->route));
 	fetcher->asked_ns = turn->now_ns;
 	fetcher->first_slice = true;

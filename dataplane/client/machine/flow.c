@@ -198,13 +198,13 @@ bool dp_flow_is_silent(const struct dp_flow *flow)
 static bool ping(struct dp_flow *flow, struct dp_client_turn *turn)
 {
 	struct qr_writer writer;
-	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
 
-	if (tx == NULL)
+	if (dp_client_turn_is_full(turn))
 		return false;
+	writer = dp_client_turn_begin(turn);
 	launch(turn->client, flow, &(struct dp_chunk_piece){0}, true);
 	wire_put_ping(&writer, flow->serial);
-	dp_client_turn_send(turn, tx, &writer, flow->node, flow->core);
+	dp_client_turn_send(turn, &writer, flow->node, flow->core);
 	if (flow->pings++ == 0)
 		flow->silent_ns = turn->now_ns;
 	return true;

@@ -247,8 +247,8 @@ struct dp_client {
 	uint64_t nodes_version;	  /* of the description that `nodes` last came from, */
 	qr_node nodes_source;	  /* and its sender */
 	uint32_t describe_cursor; /* the seed or node that answered a DESCRIBE last */
-	bool looks_around;	  /* dp_client_look_around */
-	uint64_t surprises;
+	bool is_refreshing_nodes; /* dp_client_refresh_nodes */
+	uint64_t stale_hints;
 	uint64_t nudges;     /* counts the coordinators' requests for a heartbeat */
 	dp_locate_fn locate; /* NULL: routes keep the replicas that they began with */
 	void *locate_context;
@@ -267,12 +267,11 @@ struct dp_client_turn {
 	unsigned max;
 };
 
-/** The next buffer with a datagram begun in it; NULL when there is none. */
-struct dp_client_tx *dp_client_turn_begin(struct dp_client_turn *turn,
-					  struct qr_writer *ret_writer);
-/** Finish it, to a core of a node. The buffer stays free if the channels hold the datagram. */
-void dp_client_turn_send(struct dp_client_turn *turn, struct dp_client_tx *tx,
-			 struct qr_writer *writer, qr_node node, uint8_t core);
+/** Begin a datagram in the next buffer. The turn must not be full. */
+struct qr_writer dp_client_turn_begin(struct dp_client_turn *turn);
+/** Send the datagram to a core of a node. Its buffer stays free if the channels hold it back. */
+void dp_client_turn_send(struct dp_client_turn *turn, struct qr_writer *writer, qr_node node,
+			 uint8_t core);
 
 static inline bool dp_client_turn_is_full(const struct dp_client_turn *turn)
 {
@@ -376,7 +375,7 @@ qr_ns dp_pending_deadline(const struct dp_pending *pending);
  * There may be nodes that came or moved since the cluster was described: ask for them.
  * @param node  who is asked; 0: anybody.
  */
-void dp_client_look_around(struct dp_client *client, qr_node node);
+void dp_client_refresh_nodes(struct dp_client *client, qr_node node);
 /** A node cannot serve this client: it is of another version or cluster. */
 void dp_client_refused(struct dp_client *client, uint64_t counter, enum qr_error why);
 /** A description. @param rest  what follows it in its datagram. */

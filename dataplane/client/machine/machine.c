@@ -97,14 +97,9 @@ void dp_client_set_locator(struct dp_client *client, dp_locate_fn locate, void *
 	client->locate_context = context;
 }
 
-uint64_t dp_client_surprises(const struct dp_client *client)
+uint64_t dp_client_stale_hints(const struct dp_client *client)
 {
-	return client->surprises;
-}
-
-bool dp_fetcher_was_served(const struct dp_fetcher *fetcher)
-{
-	return fetcher->route.was_served;
+	return client->stale_hints;
 }
 
 void dp_client_set_seeds(struct dp_client *client, uint32_t count)
@@ -348,7 +343,7 @@ void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns 
 		return;
 	}
 	if (wire_get_deleted(&arrival.messages, &deleted) == QR_OK) {
-		client->surprises++;
+		client->stale_hints++;
 		client->answer.is_deleted = true;
 		end_all(client, &deleted, QR_UNKNOWN_GROUP);
 		client->answer.is_deleted = false;
@@ -399,22 +394,22 @@ void dp_client_gone(struct dp_client *client, qr_node node, uint8_t core, qr_ns 
 
 /* ---- datagrams out ---- */
 
-struct dp_client_tx *dp_client_turn_begin(struct dp_client_turn *turn, struct qr_writer *ret_writer)
+struct qr_writer dp_client_turn_begin(struct dp_client_turn *turn)
 {
-	struct dp_client_tx *tx;
+	const struct dp_client_tx *tx = &turn->tx[turn->count];
+	struct qr_writer writer;
 
-	if (dp_client_turn_is_full(turn))
-		return NULL;
-	tx = &turn->tx[turn->count];
+	QR_ASSERT(turn->count < turn->max);
 	QR_ASSERT(tx->capacity_bytes >= turn->client->config.datagram_max);
-	*ret_writer = qr_writer_over(tx->data, turn->client->config.datagram_max);
-	wire_begin(ret_writer);
-	return tx;
+	writer = qr_writer_over(tx->data, turn->client->config.datagram_max);
+	wire_begin(&writer);
+	return writer;
 }
 
-void dp_client_turn_send(struct dp_client_turn *turn, struct dp_client_tx *tx,
-			 struct qr_writer *writer, qr_node node, uint8_t core)
+void dp_client_turn_send(struct dp_client_turn *turn, struct qr_writer *writer, qr_node node,
+			 uint8_t core)
 {
+	struct dp_client_tx *tx = &turn->tx[turn->count];
 	struct dp_client *client = turn->client;
 	const struct wire_header header = {
 		.source = WIRE_FROM_CLIENT,
@@ -424,7 +419,7 @@ void dp_client_turn_send(struct dp_client_turn *turn, struct dp_client_tx *tx,
 		.counter = ++client->counter,
 	};
 
-	QR_ASSERT(tx == &turn->tx[turn->count]);
+	QR_ASSERT(writer->start == tx->data);
 	QR_ASSERT(!writer->failed); /* every sender knows what fits */
 	tx->node = node;
 	tx->core = core;
@@ -476,7 +471,7 @@ unsigned dp_client_poll(struct dp_client *client, qr_ns now_ns, struct dp_client
 	dp_flows_poll(&turn);
 	dp_scheduler_poll(&client->scheduler, &turn);
 	dp_waitsets_poll(&turn);
-	/* Who heard of nothing has begun to look around. */
+	/* Send the questions that this turn has started, such as a refresh of the nodes. */
 	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used && client->pending[i].deadline_ns == 0)
 			dp_pending_poll(&client->pending[i], &turn);

@@ -109,7 +109,7 @@ typedef qr_nodes (*dp_locate_fn)(void *context, qr_group group);
 /** A request that leaves a replica chooses the next one among those that `locate` returns. */
 void dp_client_set_locator(struct dp_client *client, dp_locate_fn locate, void *context);
 /** Counts the answers and silences that suggest that the caller's description is out of date. */
-uint64_t dp_client_surprises(const struct dp_client *client);
+uint64_t dp_client_stale_hints(const struct dp_client *client);
 /** Wall clock for the informative time of chunks; 0 until set. */
 void dp_client_set_wall_clock(struct dp_client *client, uint64_t time_ns, qr_ns now_ns);
 

@@ -167,13 +167,10 @@ static void send_open(struct dp_producer *producer, struct dp_client_turn *turn)
 		.ticket = producer->config.ticket,
 		.fence = dp_conditions_request(producer),
 	};
-	struct qr_writer writer;
-	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
+	struct qr_writer writer = dp_client_turn_begin(turn);
 
-	if (tx == NULL)
-		return;
 	wire_put_session_open(&writer, producer->config.group, &open);
-	dp_client_turn_send(turn, tx, &writer, producer->route.target,
+	dp_client_turn_send(turn, &writer, producer->route.target,
 			    dp_route_core(producer->client, &producer->route));
 	producer->asked_ns = turn->now_ns;
 	dp_route_wait(&producer->route, turn->now_ns);
@@ -214,14 +211,12 @@ static struct wire_chunk message_of(const struct dp_producer *producer,
 static void send_message(struct dp_producer *producer, struct dp_client_turn *turn,
 			 const struct wire_chunk *message)
 {
-	struct qr_writer writer;
-	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
+	struct qr_writer writer = dp_client_turn_begin(turn);
 
-	QR_ASSERT(tx != NULL);
 	wire_put_chunk(&writer, producer->config.group, message);
 	if (message->bulk.size_bytes != 0)
 		qr_write_bytes(&writer, message->bulk.data, message->bulk.size_bytes);
-	dp_client_turn_send(turn, tx, &writer, producer->route.target,
+	dp_client_turn_send(turn, &writer, producer->route.target,
 			    dp_route_core(producer->client, &producer->route));
 }
 
@@ -408,7 +403,8 @@ void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn)
 		producer->route.timer_at = 0; /* of what was answered */
 	}
 	if (producer->state == DP_PRODUCER_OPENING) {
-		if (producer->route.timer_at == 0 && turn->now_ns >= producer->route.hold_until)
+		if (producer->route.timer_at == 0 && turn->now_ns >= producer->route.hold_until &&
+		    !dp_client_turn_is_full(turn))
 			send_open(producer, turn);
 		return;
 	}

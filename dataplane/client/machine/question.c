@@ -6,7 +6,7 @@
 #include "dataplane/client/machine/internal.h"
 
 #define REFUSED_NS 1000000000u /* when a seed has refused, the others have so long */
-#define LOOK_NS 1000000000u    /* then somebody else is asked */
+#define REFRESH_NS 1000000000u /* then somebody else is asked */
 
 /** Returns NULL if too many questions are under way. */
 static struct dp_pending *start(struct dp_client *client, enum wire_type type,
@@ -146,21 +146,23 @@ void dp_client_cancel(struct dp_client *client, const void *context)
 	}
 }
 
-static void looked_around(void *context, const struct dp_answer *answer)
+static void on_nodes_refreshed(void *context, const struct dp_answer *answer)
 {
 	struct dp_client *client = context;
 
 	(void)answer; /* the client has learnt from it */
-	client->looks_around = false;
+	client->is_refreshing_nodes = false;
 }
 
-void dp_client_look_around(struct dp_client *client, qr_node node)
+void dp_client_refresh_nodes(struct dp_client *client, qr_node node)
 {
-	const struct dp_question question = {
-		.node = node, .timeout_ns = LOOK_NS, .on_answer = looked_around, .context = client};
+	const struct dp_question question = {.node = node,
+					     .timeout_ns = REFRESH_NS,
+					     .on_answer = on_nodes_refreshed,
+					     .context = client};
 
-	if (!client->looks_around)
-		client->looks_around = start(client, WIRE_DESCRIBE, &question) != NULL;
+	if (!client->is_refreshing_nodes)
+		client->is_refreshing_nodes = start(client, WIRE_DESCRIBE, &question) != NULL;
 }
 
 /* ---- asking ---- */
@@ -226,7 +228,6 @@ static void ask(struct dp_pending *pending, struct dp_client_turn *turn)
 	uint8_t core =
 		pending->type == WIRE_DESCRIBE ? 0 : dp_route_core(turn->client, &pending->route);
 	uint32_t seed = 0;
-	struct dp_client_tx *tx;
 	struct qr_writer writer;
 
 	if (pending->type == WIRE_DESCRIBE && !choose(turn->client, pending, &node, &seed))
@@ -235,12 +236,12 @@ static void ask(struct dp_pending *pending, struct dp_client_turn *turn)
 		node = pending->question.node;
 		core = pending->question.core;
 	}
-	tx = dp_client_turn_begin(turn, &writer);
-	if (tx == NULL)
+	if (dp_client_turn_is_full(turn))
 		return;
+	writer = dp_client_turn_begin(turn);
 	put(&writer, pending);
-	tx->seed = seed;
-	dp_client_turn_send(turn, tx, &writer, node, core);
+	turn->tx[turn->count].seed = seed;
+	dp_client_turn_send(turn, &writer, node, core);
 	pending->seed = node == 0 ? seed : DP_CLIENT_SEEDS_MAX;
 	pending->counter = turn->client->counter;
 	dp_route_wait(&pending->route, turn->now_ns);
@@ -370,8 +371,8 @@ static enum qr_error ask_again(struct dp_client *client, struct dp_pending *pend
 	return QR_OK;
 }
 
-static enum qr_error tail_told(struct dp_client *client, qr_node from,
-			       const struct wire_message *message)
+static enum qr_error receive_tail(struct dp_client *client, qr_node from,
+				  const struct wire_message *message)
 {
 	struct wire_tail_reply *tail = &client->answer.tail;
 	enum qr_error error = wire_get_tail_reply(message, tail);
@@ -393,8 +394,8 @@ static enum qr_error tail_told(struct dp_client *client, qr_node from,
 }
 
 /** A CURSOR_REPLY or an ASSIGNMENT. */
-static enum qr_error group_told(struct dp_client *client, qr_node from,
-				const struct wire_message *message)
+static enum qr_error receive_group_reply(struct dp_client *client, qr_node from,
+					 const struct wire_message *message)
 {
 	struct dp_answer *answer = &client->answer;
 	bool is_cursor = message->type == WIRE_CURSOR_REPLY;
@@ -422,7 +423,7 @@ static enum qr_error group_told(struct dp_client *client, qr_node from,
 	return QR_OK;
 }
 
-static enum qr_error status_told(struct dp_client *client, const struct wire_message *message)
+static enum qr_error receive_status(struct dp_client *client, const struct wire_message *message)
 {
 	struct wire_status_reply *status = &client->answer.status;
 	enum qr_error error = wire_get_status_reply(message, status);
@@ -437,8 +438,8 @@ static enum qr_error status_told(struct dp_client *client, const struct wire_mes
 	return QR_OK;
 }
 
-static enum qr_error step_told(struct dp_client *client, qr_node from,
-			       const struct wire_message *message)
+static enum qr_error receive_step(struct dp_client *client, qr_node from,
+				  const struct wire_message *message)
 {
 	struct wire_step_reply *step = &client->answer.step;
 	enum qr_error error = wire_get_step_reply(message, step);
@@ -458,7 +459,7 @@ static enum qr_error step_told(struct dp_client *client, qr_node from,
 	return QR_OK;
 }
 
-static enum qr_error undecided_told(struct dp_client *client, const struct wire_message *message)
+static enum qr_error receive_undecided(struct dp_client *client, const struct wire_message *message)
 {
 	enum qr_error error = wire_get_undecided_reply(message, &client->answer.undecided);
 	struct dp_pending *pending;
@@ -478,12 +479,12 @@ enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 	client->answer.type = message->type;
 	client->answer.from = from;
 	if (message->type == WIRE_TAIL_REPLY)
-		return tail_told(client, from, message);
+		return receive_tail(client, from, message);
 	if (message->type == WIRE_STATUS_REPLY)
-		return status_told(client, message);
+		return receive_status(client, message);
 	if (message->type == WIRE_STEP_REPLY)
-		return step_told(client, from, message);
+		return receive_step(client, from, message);
 	if (message->type == WIRE_UNDECIDED_REPLY)
-		return undecided_told(client, message);
-	return group_told(client, from, message);
+		return receive_undecided(client, message);
+	return receive_group_reply(client, from, message);
 }

@@ -6,19 +6,19 @@
  * back-off stays at its shortest for a while. The same holds when a route has been served, and a
  * replica then knows no leader.
  *
- * Partitions move. Each surprise makes the caller fetch a newer description, and a route that
+ * Partitions move. Each sign of a move makes the caller fetch a newer description, and a route that
  * leaves a replica chooses the next one from that description.
  *
  * Pure. Nothing here can fail.
  */
 #include "dataplane/client/machine/internal.h"
 
-#define REDIRECTS_MAX 3 /* hints followed at once */
-#define TIMEOUTS_MAX 2	/* then another replica is asked */
-#define RTO_INITIAL 8	/* times the smallest timer, before a round trip was seen */
-#define BRISK_MAX 24	/* back-offs that do not double */
+#define REDIRECTS_MAX 3	    /* hints followed at once */
+#define TIMEOUTS_MAX 2	    /* then another replica is asked */
+#define RTO_INITIAL 8	    /* times the smallest timer, before a round trip was seen */
+#define FAST_RETRIES_MAX 24 /* back-offs that do not double */
 #define LATER_MAX_US 1000000u
-#define LATERS_MAX 7 /* doublings of what a busy node asks for */
+#define BUSY_DOUBLINGS_MAX 7 /* doublings of what a busy node asks for */
 
 static qr_ns rto_initial(const struct dp_client *client)
 {
@@ -75,14 +75,14 @@ void dp_route_progress(const struct dp_client *client, struct dp_leader_route *r
 	route->confirmed = true;
 	route->was_served = true;
 	route->gone = 0;
-	route->brisk = 0;
+	route->fast_retries = 0;
 	route->saw_election = false;
 	route->denied = 0;
 	route->redirects = 0;
 	route->timeouts = 0;
-	route->laters = 0;
+	route->busy_count = 0;
 	route->trouble = QR_OK;
-	route->strangers = 0;
+	route->without_group = 0;
 	route->refusers = 0;
 	route->backoff = client->config.backoff_min_ns;
 	route->rto = dp_rtt_timeout(client, &route->rtt);
@@ -96,7 +96,7 @@ static void aim(const struct dp_client *client, struct dp_leader_route *route, q
 	route->target = target;
 	route->confirmed = false;
 	route->timeouts = 0;
-	route->laters = 0;
+	route->busy_count = 0;
 	route->timer_at = 0;
 	route->rto = dp_rtt_timeout(client, &route->rtt);
 }
@@ -131,8 +131,8 @@ static void aim_at_next(const struct dp_client *client, struct dp_leader_route *
 static void suspect_move(struct dp_client *client, const struct dp_leader_route *route,
 			 qr_node node)
 {
-	client->surprises += !route->is_groupless;
-	dp_client_look_around(client, node);
+	client->stale_hints += !route->is_groupless;
+	dp_client_refresh_nodes(client, node);
 }
 
 /** Half to whole of the back-off from now; then it doubles. */
@@ -141,19 +141,17 @@ static void back_off(struct dp_client *client, struct dp_leader_route *route, qr
 	qr_ns half = route->backoff / 2;
 
 	route->hold_until = now_ns + half + qr_prng_below(&client->prng, half + 1);
-	if (route->brisk != 0) {
-		route->brisk--;
+	if (route->fast_retries != 0) {
+		route->fast_retries--;
 		return;
 	}
-	route->backoff *= 2;
-	if (route->backoff > client->config.backoff_max_ns)
-		route->backoff = client->config.backoff_max_ns;
+	route->backoff = qr_earlier(2 * route->backoff, client->config.backoff_max_ns);
 }
 
 /** An election is under way, and takes only a few round trips. */
 static void hurry(const struct dp_client *client, struct dp_leader_route *route)
 {
-	route->brisk = BRISK_MAX;
+	route->fast_retries = FAST_RETRIES_MAX;
 	route->reasked = 0;
 	route->backoff = client->config.backoff_min_ns;
 }
@@ -165,9 +163,7 @@ void dp_route_timeout(struct dp_client *client, struct dp_leader_route *route, q
 	client->stats.timeouts++;
 	route->timer_at = 0;
 	route->confirmed = false;
-	route->rto *= 2;
-	if (route->rto > client->config.retransmit_max_ns)
-		route->rto = client->config.retransmit_max_ns;
+	route->rto = qr_earlier(2 * route->rto, client->config.retransmit_max_ns);
 	if (++route->timeouts < TIMEOUTS_MAX)
 		return;
 	route->redirects = 0;
@@ -217,7 +213,7 @@ static bool is_no_use(struct dp_leader_route *route, qr_node from, qr_node leade
 	/* All did: whoever is asked first may lead by now. */
 	if ((route->replicas & ~route->denied) == 0)
 		route->denied = qr_nodes_of(from);
-	if (route->brisk != 0 && leader != 0 &&
+	if (route->fast_retries != 0 && leader != 0 &&
 	    qr_nodes_has(route->denied & ~route->reasked, leader)) {
 		route->reasked |= qr_nodes_of(leader);
 		route->denied &= ~qr_nodes_of(leader);
@@ -238,7 +234,7 @@ bool dp_route_not_leader(struct dp_client *client, struct dp_leader_route *route
 	}
 	route->trouble = QR_NO_QUORUM;
 	if (leader == 0 || !qr_nodes_has(route->described, leader))
-		client->surprises++; /* a removed replica knows no leader, or one that has joined */
+		client->stale_hints++; /* a removed replica knows no leader, or one that has joined */
 	if (leader != 0 && leader != from && client->nodes[leader].cores != 0) {
 		route->replicas |= qr_nodes_of(leader);
 	} else if (leader != 0 && leader != from) {
@@ -261,16 +257,16 @@ void dp_route_refused(struct dp_client *client, struct dp_leader_route *route, e
 		      qr_ns now_ns)
 {
 	if (why == QR_UNKNOWN_GROUP) {
-		route->strangers |= qr_nodes_of(route->target);
+		route->without_group |= qr_nodes_of(route->target);
 		if (route->trouble == QR_OK)
 			route->trouble = QR_NO_QUORUM;
 	} else {
 		route->refusers = why == route->refusal ? route->refusers : 0;
 		route->refusers |= qr_nodes_of(route->target);
-		route->strangers &= ~qr_nodes_of(route->target);
+		route->without_group &= ~qr_nodes_of(route->target);
 		route->trouble = route->refusal = why;
 	}
-	client->surprises += why != QR_BUSY;
+	client->stale_hints += why != QR_BUSY;
 	aim_at_next(client, route);
 	back_off(client, route, now_ns);
 }
@@ -285,10 +281,10 @@ void dp_route_later(struct dp_client *client, struct dp_leader_route *route, enu
 		back_off(client, route, now_ns);
 	} else {
 		/* A node that stays busy is asked less and less often. */
-		qr_ns hold_us = (qr_ns)retry_us << route->laters;
+		qr_ns hold_us = (qr_ns)retry_us << route->busy_count;
 
-		if (route->laters < LATERS_MAX)
-			route->laters++;
+		if (route->busy_count < BUSY_DOUBLINGS_MAX)
+			route->busy_count++;
 		route->hold_until =
 			now_ns + (hold_us < LATER_MAX_US ? hold_us : LATER_MAX_US) * 1000;
 	}
@@ -296,7 +292,7 @@ void dp_route_later(struct dp_client *client, struct dp_leader_route *route, enu
 
 enum qr_error dp_route_verdict(const struct dp_client *client, const struct dp_leader_route *route)
 {
-	qr_nodes hosts = route->replicas & ~route->strangers;
+	qr_nodes hosts = route->replicas & ~route->without_group;
 
 	if (client->is_barred)
 		return QR_DENIED;

@@ -28,15 +28,15 @@ struct dp_leader_route {
 	qr_nodes denied;  /* who said since the last progress that it does not lead */
 	qr_nodes reasked; /* denied, and asked again in this election */
 	qr_nodes gone;	  /* who seemed to have ended, since the last progress */
-	uint8_t brisk;	  /* so many more back-offs do not double: an election is under way */
+	uint8_t fast_retries;  /* so many more back-offs do not double: an election is under way */
 	bool saw_election;     /* a replica knew no leader, since the last progress */
 	uint8_t redirects;     /* followed since the last progress */
 	uint8_t timeouts;      /* of this target in a row */
-	uint8_t laters;	       /* told to come later, since the last progress */
+	uint8_t busy_count;    /* told to come later, since the last progress */
 	enum qr_error trouble; /* what stood in the way last; OK since there was progress */
 	/* Since the last progress: */
-	qr_nodes strangers; /* the nodes that do not host the group */
-	qr_nodes refusers;  /* the replicas that have answered with `refusal` */
+	qr_nodes without_group; /* the nodes that do not host the group */
+	qr_nodes refusers;	/* the replicas that have answered with `refusal` */
 	enum qr_error refusal;
 
 	qr_ns hold_until; /* nothing is sent before */

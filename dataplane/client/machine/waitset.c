@@ -161,12 +161,10 @@ static uint8_t core_of(const struct dp_waitset *set, const struct entry *entry)
 static void send_wait(struct dp_client_turn *turn, const struct wire_wait *wait, qr_node node,
 		      uint8_t core)
 {
-	struct qr_writer writer;
-	struct dp_client_tx *tx = dp_client_turn_begin(turn, &writer);
+	struct qr_writer writer = dp_client_turn_begin(turn);
 
-	QR_ASSERT(tx != NULL);
 	wire_put_wait(&writer, wait);
-	dp_client_turn_send(turn, tx, &writer, node, core);
+	dp_client_turn_send(turn, &writer, node, core);
 }
 
 /** Send entry `first`, and later unsent entries of its node and core. */

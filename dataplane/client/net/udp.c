@@ -248,14 +248,12 @@ qr_ns dp_udp_deadline(const struct dp_udp *udp)
 static bool wait_until(struct dp_udp *udp, qr_ns until_ns)
 {
 	struct pollfd readable = {.fd = udp->fd, .events = POLLIN};
-	qr_ns deadline_ns = dp_udp_deadline(udp);
+	qr_ns deadline_ns = qr_earlier(dp_udp_deadline(udp), until_ns);
 	qr_ns now_ns = dp_time_now();
 	struct timespec timeout;
 	qr_ns wait_ns;
 	int count;
 
-	if (deadline_ns > until_ns)
-		deadline_ns = until_ns;
 	wait_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
 	timeout.tv_sec = (time_t)(wait_ns / DP_SECOND);
 	timeout.tv_nsec = (long)(wait_ns % DP_SECOND);
