@@ -94,6 +94,7 @@ static void note(struct dp_access *access, enum qr_error error, const struct dp_
 
 static enum qr_error ask_next(struct dp_access *access, qr_ns now_ns)
 {
+	QR_ASSERT(access->request == NULL);
 	char address[DP_DAEMON_ADDRESS_MAX + 2];
 	uint32_t named = pick(daemons(access), 0, address);
 

@@ -99,6 +99,7 @@ static void end_round(struct quorate_client *client, enum qr_error error)
 {
 	struct dp_metadata *metadata = &client->metadata;
 
+	QR_ASSERT(metadata->started == metadata->ended + 1);
 	if (error == QR_OK)
 		metadata->witnesses = metadata->answered;
 	reset_round(client);
@@ -153,6 +154,7 @@ static void take_page(struct quorate_client *client, const struct wire_descripti
 	struct dp_metadata *metadata = &client->metadata;
 	qr_ns left_ns = dp_time_left(metadata->until_ns);
 
+	QR_ASSERT(page->first == metadata->count);
 	for (uint32_t i = 0; i < page->partition_count; i++)
 		metadata->partitions[metadata->count++] = partition_of(&page->partitions[i]);
 	if (page->partition_count == 0 || metadata->count == page->total) {
@@ -184,6 +186,8 @@ static void fetch_newest(struct quorate_client *client)
 	struct dp_metadata *metadata = &client->metadata;
 	const struct wire_description *newest = &metadata->newest;
 
+	QR_ASSERT(metadata->answered != 0);
+	QR_ASSERT(metadata->count == 0);
 	dp_client_cancel(client->machine, metadata);
 	if (has_only_older(metadata)) {
 		end_round(client, QR_OK);
@@ -350,6 +354,8 @@ void dp_metadata_serve(struct quorate_client *client)
 	struct dp_metadata *metadata = &client->metadata;
 	qr_ns now_ns = dp_time_now();
 
+	QR_ASSERT(metadata->started - metadata->ended <= 1);
+	QR_ASSERT(metadata->wanted <= metadata->started + 1);
 	if (now_ns < metadata->retry_ns)
 		return;
 	if (metadata->started != metadata->ended && metadata->partitions == NULL &&

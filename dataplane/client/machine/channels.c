@@ -231,6 +231,7 @@ static void drop(struct dp_channels *channels, uint32_t at)
 {
 	uint32_t size_bytes = (uint32_t)sizeof(struct held) + held_at(channels, at).size_bytes;
 
+	QR_ASSERT(at + size_bytes <= channels->held_bytes);
 	channels->held_bytes -= size_bytes;
 	memmove(channels->held + at, channels->held + at + size_bytes, channels->held_bytes - at);
 }

@@ -206,6 +206,7 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		.applied = fetcher->config.applied,
 	};
 
+	QR_ASSERT(fetcher->route.timer_at == 0);
 	fetcher->request = ++client->serial << DP_SLOT_BITS | fetcher->slot;
 	fetcher->asked_small = dp_path_is_narrow(client, fetcher->route.target);
 	read.request = fetcher->request | (fetcher->asked_small ? WIRE_REQUEST_SMALL : 0) |
@@ -288,6 +289,7 @@ static void on_tail(void *context, const struct dp_answer *answer)
 {
 	struct dp_fetcher *fetcher = context;
 
+	QR_ASSERT(fetcher->asks_tail);
 	fetcher->asks_tail = false;
 	if (answer->error != QR_OK || fetcher->next != fetcher->tail_for)
 		return;
@@ -370,6 +372,7 @@ static void finished(struct dp_fetcher *fetcher, bool empty)
 {
 	struct dp_client *client = fetcher->client;
 
+	QR_ASSERT(fetcher->next >= fetcher->last_end);
 	fetcher->route.timer_at = 0;
 	fetcher->last_known = false;
 	if (!fetcher->is_repair && !empty && fetcher->last_end < fetcher->committed)

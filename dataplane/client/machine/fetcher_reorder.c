@@ -15,6 +15,9 @@ static void deliver(struct dp_fetcher *fetcher, qr_offset offset, uint32_t count
 {
 	const struct dp_read_batch batch = {offset, count, records->kind, body, records->time_ns};
 
+	QR_ASSERT(!fetcher->done);
+	QR_ASSERT(count != 0);
+	QR_ASSERT(offset <= fetcher->next);
 	/* Before the callback, which may look. */
 	fetcher->next = offset + count;
 	fetcher->piece_total = 0;
@@ -82,6 +85,7 @@ static enum verdict take_piece(struct dp_fetcher *fetcher, const struct wire_rec
 	uint32_t end = records->piece_offset + (uint32_t)records->bulk.size_bytes;
 	uint32_t overlap;
 
+	QR_ASSERT(end <= records->piece_total);
 	if (records->piece_total > dp_fetcher_piece_bytes(&fetcher->config)) {
 		dp_fetcher_end(fetcher, QR_TOO_LARGE);
 		return USELESS;
@@ -175,6 +179,9 @@ static bool keep(struct dp_fetcher *fetcher, const struct wire_records *records)
 	struct wire_records *slices = early->slices;
 	uint32_t at = early->end;
 
+	QR_ASSERT(early->first <= early->end);
+	QR_ASSERT(early->end <= early->max);
+	QR_ASSERT(early->used_bytes <= fetcher->config.reorder_bytes);
 	if (early->end == early->max ||
 	    records->bulk.size_bytes > fetcher->config.reorder_bytes - early->used_bytes)
 		return false;

@@ -43,6 +43,7 @@ static struct dp_flight *take_flight(struct dp_flows *flows)
 {
 	struct dp_flight *flight = flows->free;
 
+	QR_ASSERT(has_free_flight(flows));
 	if (flight == NULL)
 		return &flows->flights[flows->flights_taken++];
 	flows->free = flight->next;
@@ -54,6 +55,7 @@ static void retire(struct dp_flows *flows, struct dp_flight *flight)
 {
 	struct dp_chunk *chunk = dp_piece_chunk(&flight->piece);
 
+	QR_ASSERT(chunk == NULL || chunk->unreceipted_bytes >= flight->piece.size_bytes);
 	if (chunk != NULL)
 		chunk->unreceipted_bytes -= flight->piece.size_bytes;
 	flight->next = flows->free;
@@ -165,6 +167,7 @@ static void pace(struct dp_flow *flow, uint32_t size_bytes, qr_ns now_ns)
 void dp_flow_number(struct dp_client *client, struct dp_flow *flow,
 		    const struct dp_chunk_piece *piece, struct wire_chunk *message)
 {
+	QR_ASSERT(flow->has_receipts);
 	message->wants_receipt =
 		message->wants_receipt || flow->unasked_count + 1 >= ASK_EVERY ||
 		flow->unasked_bytes + piece->size_bytes >= flow->cubic.window_bytes / 4;
@@ -299,6 +302,7 @@ static uint64_t settle(struct dp_client *client, struct dp_flow *flow)
 			push(&overtaken, flight);
 			continue;
 		}
+		QR_ASSERT(flow->flight_bytes >= flight->piece.size_bytes);
 		flow->flight_bytes -= flight->piece.size_bytes;
 		if (!has_arrived) {
 			note_loss(client, flow, flight);

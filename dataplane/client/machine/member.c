@@ -109,6 +109,8 @@ static void on_cursor(void *context, const struct dp_answer *answer)
 	struct dp_partition_claim *claim = context;
 	struct dp_member *member = claim->member;
 
+	QR_ASSERT(claim->is_asked);
+	QR_ASSERT(member->questions != 0);
 	claim->is_asked = false;
 	member->questions--;
 	member->due_ns = 0;
@@ -145,6 +147,8 @@ static enum qr_error ask_cursor(struct dp_partition_claim *claim)
 		.member = claim->state != DP_CLAIM_RELEASING ? member->id : 0,
 	};
 
+	QR_ASSERT(claim->state != DP_CLAIM_NONE);
+	QR_ASSERT(member->questions < QUESTIONS_MAX);
 	question.on_answer = on_cursor;
 	question.context = claim;
 	question.time_ns = member->config.since_ns;
@@ -187,6 +191,7 @@ static void on_assignment(void *context, const struct dp_answer *answer)
 {
 	struct dp_member *member = context;
 
+	QR_ASSERT(member->is_beating);
 	member->is_beating = false;
 	member->due_ns = 0;
 	if (answer->error != QR_OK) {

@@ -95,6 +95,7 @@ struct dp_participant *dp_participant_create(struct qr_arena *arena,
 
 static void drop_kept(struct dp_participant *participant, uint32_t position)
 {
+	QR_ASSERT(position < participant->kept_count);
 	participant->kept_count--;
 	memmove(&participant->kept[position], &participant->kept[position + 1],
 		(participant->kept_count - position) * sizeof(participant->kept[0]));
@@ -174,6 +175,7 @@ static void open_session(struct dp_participant *participant)
 	struct dp_producer_config config =
 		producer_config(&transactor->config, &participant->config);
 
+	QR_ASSERT(!participant->has_session);
 	config.context = participant;
 	config.transactor = transactor->id.transactor;
 	config.is_guest = may_be_guest(participant);
@@ -245,6 +247,7 @@ static bool queue(struct dp_participant *participant, struct wire_part *header,
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
 	enum qr_error error;
 
+	QR_ASSERT(participant->has_session);
 	header->forget_count = count_forgettable(participant);
 	for (uint32_t f = 0; f < header->forget_count; f++)
 		header->forgets[f] = participant->kept[f].number;
@@ -289,6 +292,7 @@ static struct qr_span next_records(const struct dp_participant *participant, uin
 		qr_reader_over(first, participant->staged_end - participant->staged_at);
 	struct qr_span records = {first, 0};
 
+	QR_ASSERT(participant->staged_at <= participant->staged_end);
 	room = room < CHUNK_BYTES ? room : CHUNK_BYTES;
 	*ret_count = 0;
 	while (qr_reader_left(&reader) != 0) {
@@ -319,6 +323,9 @@ static bool queue_records(struct dp_participant *participant, bool prepares)
 		.offset = participant->claim,
 	};
 
+	QR_ASSERT(participant->owed.number == 0);
+	QR_ASSERT(participant->prepare_end == 0);
+	QR_ASSERT(records.size_bytes <= transactor->staged_bytes);
 	if (participant == transactor->keeper)
 		header.holder = transactor->holder;
 	if (is_last && participant == transactor->participants[0]) {
@@ -372,6 +379,7 @@ void dp_participant_owe(struct dp_participant *participant, bool commits)
 		return;
 	if (participant->kept_count == WIRE_FORGETS_MAX)
 		abandon_oldest(participant);
+	QR_ASSERT(participant->kept_count < WIRE_FORGETS_MAX);
 	participant->kept[participant->kept_count++] =
 		(struct dp_kept_part){.number = transactor->id.number, .mark_end = NOT_SENT};
 	participant->forget_ns = transactor->served_ns + FORGET_NS;

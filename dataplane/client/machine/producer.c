@@ -113,6 +113,8 @@ static bool reserve(struct dp_producer *producer, uint32_t size_bytes)
 	uint32_t head = producer->ring_head;
 	uint32_t tail;
 
+	QR_ASSERT(size_bytes % RING_ALIGN == 0);
+	QR_ASSERT(head % RING_ALIGN == 0);
 	if (producer->first == producer->closed) {
 		producer->ring_head = 0;
 		return size_bytes <= producer->ring_bytes;
@@ -139,6 +141,7 @@ bool dp_producer_close_chunk(struct dp_producer *producer)
 	uint32_t body_bytes = (uint32_t)(producer->open_at - producer->open_start);
 
 	QR_ASSERT(producer->open_count != 0);
+	QR_ASSERT(producer->open_start == producer->ring + producer->ring_head);
 	if (producer->closed - producer->first >= producer->window_chunks)
 		return false;
 
@@ -200,10 +203,13 @@ static enum qr_error open_chunk(struct dp_producer *producer, uint32_t need_byte
 {
 	uint32_t room = chunk_bytes(producer);
 
+	QR_ASSERT(producer->state != DP_PRODUCER_ENDED);
+	QR_ASSERT(producer->open_count == 0);
 	if (room < need_bytes)
 		room = need_bytes; /* alone, in several datagrams */
 	if (!reserve(producer, (room + RING_ALIGN - 1) & ~(RING_ALIGN - 1)))
 		return QR_AGAIN;
+	QR_ASSERT(room <= producer->ring_bytes - producer->ring_head);
 	producer->open_start = producer->ring + producer->ring_head;
 	producer->open_at = producer->open_start;
 	producer->open_room = room;
@@ -230,6 +236,7 @@ static enum qr_error make_room(struct dp_producer *producer, uint32_t size_bytes
 
 static void allow_attributes(struct dp_producer *producer)
 {
+	QR_ASSERT(producer->open_count == 0);
 	producer->open_kind = WIRE_CHUNK_ATTRIBUTED;
 	producer->attributed_room = producer->open_room;
 	producer->open_room = 0;
@@ -241,6 +248,7 @@ static void put_attributed(struct dp_producer *producer, const struct wire_recor
 {
 	struct qr_writer writer = qr_writer_over(producer->open_at, producer->attributed_room);
 
+	QR_ASSERT(producer->open_kind == WIRE_CHUNK_ATTRIBUTED);
 	wire_put_record(&writer, record, size_bytes);
 	QR_ASSERT(!writer.failed);
 	producer->open_at = writer.at;
@@ -374,6 +382,7 @@ static enum qr_error append_chunk(struct dp_producer *producer, enum wire_chunk_
 	producer->open_count = count;
 	producer->next_sequence += count;
 	(void)dp_producer_close_chunk(producer); /* the window has room */
+	QR_ASSERT(producer->open_count == 0);
 	return QR_OK;
 }
 
@@ -404,6 +413,7 @@ enum qr_error dp_producer_append_base(struct dp_producer *producer, struct qr_sp
 
 void dp_producer_complete(struct dp_producer *producer)
 {
+	QR_ASSERT(producer->state == DP_PRODUCER_OPEN);
 	while (producer->first < producer->closed) {
 		const struct dp_chunk *chunk = dp_producer_chunk(producer, producer->first);
 		uint64_t sequence = chunk->sequence;
@@ -413,6 +423,9 @@ void dp_producer_complete(struct dp_producer *producer)
 
 		if (!chunk->answered)
 			return;
+		QR_ASSERT(chunk->sends != 0);
+		QR_ASSERT(sequence == producer->completed_sequence);
+		QR_ASSERT(producer->allowed_bytes <= dp_producer_window_bytes(producer));
 		/* The window grows by a quarter in a round trip. */
 		growth_bytes = dp_producer_window_bytes(producer) - producer->allowed_bytes;
 		producer->allowed_bytes +=

@@ -30,6 +30,7 @@ static bool changes_fence(const struct dp_fence_claim *claim)
 /** Nothing is in flight while a session opens, so the producer can move to another session. */
 static void renew_nonce(struct dp_producer *producer)
 {
+	QR_ASSERT(producer->state == DP_PRODUCER_OPENING);
 	dp_producer_draw_nonce(producer);
 	producer->is_nonce_new = true;
 	producer->route.timer_at = 0;

@@ -298,6 +298,7 @@ static bool is_unsupported(const struct dp_chunk *chunk, const struct wire_chunk
  */
 static void stop_before(struct dp_producer *producer, uint64_t number, enum qr_error refusal)
 {
+	QR_ASSERT(number < producer->closed);
 	if (number < producer->refused) {
 		producer->refused = number;
 		producer->refusal = refusal;
@@ -392,6 +393,7 @@ static void served(struct dp_producer *producer, const struct wire_chunk_reply *
 /** Answers come in order, so one beyond the oldest chunk shows that a reply was lost. */
 static void miss_answer(struct dp_producer *producer, const struct wire_chunk_reply *reply)
 {
+	QR_ASSERT(reply->answer_count != 0);
 	if (!dp_producer_has_receipts(producer) || now_of(producer) < producer->gap_until ||
 	    reply->answers[reply->answer_count - 1].sequence < producer->completed_sequence)
 		return;
@@ -405,6 +407,7 @@ void dp_producer_replied(struct dp_producer *producer, qr_node from,
 	bool is_stale;
 	bool any = take_answers(producer, reply, &is_stale);
 
+	QR_ASSERT(producer->state == DP_PRODUCER_OPEN);
 	producer->is_proven |= any;
 	if (!is_stale && from_target(producer, from)) {
 		if (begins_after_gap(producer, reply)) {

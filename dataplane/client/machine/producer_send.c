@@ -72,6 +72,7 @@ void dp_producer_charge(struct dp_producer *producer)
 	struct dp_flow *flow = producer->flow;
 	uint8_t core = dp_route_core(producer->client, &producer->route);
 
+	QR_ASSERT(flow == NULL || flow->unanswered_bytes >= producer->charged_bytes);
 	if (flow != NULL)
 		flow->unanswered_bytes -= producer->charged_bytes;
 	if (producer->state == DP_PRODUCER_ENDED || !producer->config.shares_path) {
@@ -227,6 +228,8 @@ void dp_piece_send(const struct dp_chunk_piece *piece, struct dp_client_turn *tu
 	struct dp_chunk *chunk = dp_producer_chunk(producer, piece->number);
 	struct wire_chunk message = message_of(producer, chunk, piece->offset, piece->size_bytes);
 
+	QR_ASSERT(dp_piece_chunk(piece) == chunk);
+	QR_ASSERT(piece->offset + piece->size_bytes <= chunk->body_bytes);
 	if (dp_producer_has_receipts(producer)) {
 		message.wants_receipt = wants_receipt;
 		chunk->unreceipted_bytes += piece->size_bytes;
@@ -243,6 +246,7 @@ static void send_query(struct dp_producer *producer, struct dp_client_turn *turn
 	struct wire_chunk message =
 		message_of(producer, chunk, 0, is_small ? chunk->body_bytes : 1);
 
+	QR_ASSERT(producer->first < producer->closed);
 	QR_ASSERT(chunk->sends != 0);
 	message.is_query = true;
 	message.wants_receipt = true;
@@ -261,6 +265,8 @@ static void send_chunk(struct dp_producer *producer, struct dp_client_turn *turn
 	const struct dp_chunk_piece piece = {producer, producer->next, chunk->copy,
 					     producer->piece_at, left < room ? left : room};
 
+	QR_ASSERT(producer->next < producer->closed);
+	QR_ASSERT(producer->next < producer->refused);
 	if (dp_producer_has_receipts(producer) && !producer->route.confirmed && chunk->sends != 0 &&
 	    producer->piece_at == 0 && left > room && !chunk->needs_resend) {
 		send_query(producer, turn); /* a probe that may well have arrived before */
@@ -387,6 +393,9 @@ static bool wants_to_ask(const struct dp_producer *producer, qr_ns now_ns)
 
 void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn)
 {
+	QR_ASSERT(producer->first <= producer->next);
+	QR_ASSERT(producer->next <= producer->closed);
+	QR_ASSERT(producer->closed - producer->first <= producer->config.window_chunks);
 	if (producer->state == DP_PRODUCER_ENDED)
 		return;
 	stamp(producer, turn->now_ns);

@@ -150,6 +150,7 @@ static void on_nodes_refreshed(void *context, const struct dp_answer *answer)
 {
 	struct dp_client *client = context;
 
+	QR_ASSERT(client->is_refreshing_nodes);
 	(void)answer; /* the client has learnt from it */
 	client->is_refreshing_nodes = false;
 }
@@ -249,6 +250,7 @@ static void ask(struct dp_pending *pending, struct dp_client_turn *turn)
 
 void dp_pending_end(struct dp_client *client, struct dp_pending *pending, enum qr_error error)
 {
+	QR_ASSERT(pending->used);
 	dp_answer_fn on_answer = pending->question.on_answer;
 	void *context = pending->question.context;
 
@@ -359,6 +361,7 @@ enum qr_error dp_client_described(struct dp_client *client, qr_node from,
 static enum qr_error ask_again(struct dp_client *client, struct dp_pending *pending, qr_node from,
 			       enum qr_error status, qr_node leader)
 {
+	QR_ASSERT(!pending->route.is_groupless);
 	if (from != pending->route.target)
 		return QR_STALE;
 	if (status == QR_NOT_LEADER) {

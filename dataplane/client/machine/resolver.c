@@ -121,6 +121,7 @@ static enum qr_error ask_next(struct dp_resolution *resolution)
 				       .on_answer = on_step,
 				       .context = resolution};
 
+	QR_ASSERT(resolution->asked < QUESTIONS_MAX);
 	if (resolution->phase == DP_RESOLUTION_VOTES || resolution->phase == DP_RESOLUTION_MARK) {
 		question.group = resolution->next < resolution->count
 					 ? resolution->groups[resolution->next]

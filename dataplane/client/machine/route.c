@@ -91,6 +91,7 @@ void dp_route_progress(const struct dp_client *client, struct dp_leader_route *r
 /** Long round trips to one node, through an outage perhaps, say nothing of another. */
 static void aim(const struct dp_client *client, struct dp_leader_route *route, qr_node target)
 {
+	QR_ASSERT(qr_nodes_has(route->replicas, target));
 	if (target != route->target && dp_rtt_timeout(client, &route->rtt) > rto_initial(client))
 		route->rtt = (struct dp_rtt){0};
 	route->target = target;
@@ -113,6 +114,7 @@ qr_node dp_route_next_replica(const struct dp_leader_route *route)
 {
 	qr_nodes above = route->replicas & ~((qr_nodes_of(route->target) << 1) - 1);
 
+	QR_ASSERT(route->replicas != 0);
 	if (above == 0)
 		above = route->replicas;
 	return qr_nodes_take(&above);
@@ -256,6 +258,7 @@ bool dp_route_not_leader(struct dp_client *client, struct dp_leader_route *route
 void dp_route_refused(struct dp_client *client, struct dp_leader_route *route, enum qr_error why,
 		      qr_ns now_ns)
 {
+	QR_ASSERT(why != QR_OK);
 	if (why == QR_UNKNOWN_GROUP) {
 		route->without_group |= qr_nodes_of(route->target);
 		if (route->trouble == QR_OK)
@@ -274,6 +277,7 @@ void dp_route_refused(struct dp_client *client, struct dp_leader_route *route, e
 void dp_route_later(struct dp_client *client, struct dp_leader_route *route, enum qr_error why,
 		    uint32_t retry_us, qr_ns now_ns)
 {
+	QR_ASSERT(route->busy_count <= BUSY_DOUBLINGS_MAX);
 	route->trouble = why;
 	route->timer_at = 0;
 	route->denied = 0; /* it leads */

@@ -15,6 +15,7 @@ static void swap(struct dp_scheduler *scheduler, uint32_t left, uint32_t right)
 {
 	struct dp_producer *moved = scheduler->producers[left];
 
+	QR_ASSERT(moved->position == left);
 	scheduler->producers[left] = scheduler->producers[right];
 	scheduler->producers[right] = moved;
 	scheduler->producers[left]->position = left;
@@ -41,6 +42,7 @@ void dp_scheduler_remove_producer(struct dp_scheduler *scheduler, struct dp_prod
 		link = &(*link)->next_in_bucket;
 	if (*link == NULL)
 		return; /* removed before */
+	QR_ASSERT(scheduler->producers[producer->position] == producer);
 	*link = producer->next_in_bucket;
 	if (producer->position < scheduler->busy_count)
 		swap(scheduler, producer->position, --scheduler->busy_count);
@@ -49,6 +51,8 @@ void dp_scheduler_remove_producer(struct dp_scheduler *scheduler, struct dp_prod
 
 void dp_scheduler_wake(struct dp_scheduler *scheduler, struct dp_producer *producer)
 {
+	QR_ASSERT(producer->position < scheduler->producer_count);
+	QR_ASSERT(scheduler->producers[producer->position] == producer);
 	if (producer->position >= scheduler->busy_count)
 		swap(scheduler, producer->position, scheduler->busy_count++);
 }
@@ -66,6 +70,7 @@ static void poll_producers(struct dp_scheduler *scheduler, struct dp_client_turn
 	uint32_t first =
 		scheduler->served_first < scheduler->busy_count ? scheduler->served_first : 0;
 
+	QR_ASSERT(scheduler->busy_count <= scheduler->producer_count);
 	for (uint32_t i = first; i < scheduler->busy_count; i++)
 		dp_producer_poll(scheduler->producers[i], turn);
 	for (uint32_t i = 0; i < first; i++)

@@ -51,6 +51,7 @@ static void step(struct dp_client *client, struct dp_pending *pending)
 void dp_search_begin(struct dp_client *client, struct dp_pending *pending,
 		     const struct wire_tail_reply *tail)
 {
+	QR_ASSERT(pending->type == WIRE_TAIL);
 	pending->search = (struct dp_search){
 		.start = tail->start, .end = tail->end, .low = tail->start, .high = tail->end};
 	step(client, pending);

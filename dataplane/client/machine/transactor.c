@@ -24,6 +24,8 @@ static void on_name(void *context, const struct dp_answer *answer)
 {
 	struct dp_transactor *transactor = context;
 
+	QR_ASSERT(transactor->phase == DP_TRANSACTOR_NAMING);
+	QR_ASSERT(transactor->is_asking);
 	transactor->is_asking = false;
 	transactor->error = answer->error;
 	if (answer->error == QR_OK && answer->cursor.applied > transactor->seen)
@@ -70,10 +72,12 @@ void dp_transactor_take_name(struct dp_transactor *transactor, struct dp_partici
 
 static void finish(struct dp_transactor *transactor, enum qr_error result)
 {
+	QR_ASSERT(transactor->phase >= DP_TRANSACTOR_OPEN);
 	dp_resolution_cancel(&transactor->resolution);
 	for (uint32_t p = 0; p < transactor->count; p++) {
 		struct dp_participant *participant = transactor->participants[p];
 
+		QR_ASSERT(participant->is_enlisted);
 		if (result != QR_IN_DOUBT)
 			dp_participant_owe(participant, result == QR_OK);
 		participant->is_enlisted = false;
@@ -309,6 +313,7 @@ enum qr_error dp_transactor_add(struct dp_transactor *transactor,
 	writer = qr_writer_over(participant->staged + participant->staged_end,
 				DP_PREFIX_BYTES + size_bytes);
 	wire_put_record(&writer, record, size_bytes);
+	QR_ASSERT(!writer.failed);
 	participant->staged_end += DP_PREFIX_BYTES + size_bytes;
 	participant->record_count++;
 	transactor->staged_bytes += DP_PREFIX_BYTES + size_bytes;

@@ -94,6 +94,7 @@ void dp_waitset_add(struct dp_waitset *set, uint32_t index, qr_group group, qr_n
 
 static void release(struct dp_waitset *set, struct entry *entry, qr_ns silent_ns)
 {
+	QR_ASSERT(entry->state != OUT);
 	entry->state = OUT;
 	set->config.on_release(set->config.context, (uint32_t)(entry - set->entries), silent_ns);
 }
@@ -189,6 +190,7 @@ static void send_entries(struct dp_waitset *set, struct dp_client_turn *turn, ui
 		wait.groups[wait.count].group = entry->group;
 		wait.groups[wait.count++].offset = entry->offset;
 	}
+	QR_ASSERT(wait.count != 0);
 	send_wait(turn, &wait, node, core);
 }
 
