@@ -1,5 +1,5 @@
 /*
- * The objects behind the handles of quorate.h, and what the files of this folder share. Not for users.
+ * The objects behind the handles of quorate.h, and what the files of this folder share.
  */
 #ifndef DP_CLIENT_CORE_CLIENT_H
 #define DP_CLIENT_CORE_CLIENT_H

@@ -4,8 +4,8 @@
  *
  * A round asks the nodes for their first pages, and then fetches the other pages of the newest
  * description. At most one round runs at a time, and all waiting lookups share it. The client also
- * starts rounds by itself: after a hint that the description is stale, and periodically while anything is open, so that it
- * knows the new nodes before the last old one has gone.
+ * starts rounds by itself: after a hint that the description is stale, and periodically while
+ * anything is open, so that it knows the new nodes before the last old one has gone.
  *
  * The description changes only when a round succeeds, and is never a mix of two rosters.
  *

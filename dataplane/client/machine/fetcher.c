@@ -4,8 +4,8 @@
  * One request is under way at a time. Where its answer ends is not known before its last slice has
  * come, so the next request leaves with that slice. If an answer stays incomplete, the next request
  * asks for the part up to its last hole. Slices name the offsets of their records, and committed
- * records never change, so late answers to earlier requests are taken like any other. fetcher_reorder.c puts
- * them in order, and read_window.c chooses the size of a request.
+ * records never change, so late answers to earlier requests are taken like any other.
+ * fetcher_reorder.c puts them in order, and read_window.c chooses the size of a request.
  *
  * Any replica may be asked, and one that refuses is left for the next. Errors end the fetcher
  * early only on this evidence:

@@ -4,7 +4,8 @@
  *
  * Light traffic costs few receipts, because only every sixteenth datagram asks for one.
  *
- * Flows only save time and bytes. Whatever they miss, the producer's timer repairs (producer_send.c).
+ * Flows only save time and bytes. Whatever they miss, the producer's timer repairs
+ * (producer_send.c).
  */
 #include "dataplane/client/machine/internal.h"
 

@@ -13,8 +13,8 @@
  * A chunk of many datagrams has no answer before it is whole, so its pieces are paced.
  *
  * After a pause the node is asked whether the session is still open. One that has expired is opened
- * anew: nothing was unanswered, so no record can be appended twice. producer_reply.c does the same when the
- * leader knows that what is unanswered is not in the log.
+ * anew: nothing was unanswered, so no record can be appended twice. producer_reply.c does the same
+ * when the leader knows that what is unanswered is not in the log.
  */
 #include "dataplane/client/machine/internal.h"
 

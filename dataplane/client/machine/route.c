@@ -236,7 +236,7 @@ bool dp_route_not_leader(struct dp_client *client, struct dp_leader_route *route
 	}
 	route->trouble = QR_NO_QUORUM;
 	if (leader == 0 || !qr_nodes_has(route->described, leader))
-		client->stale_hints++; /* a removed replica knows no leader, or one that has joined */
+		client->stale_hints++; /* a removed replica names no leader, or a new one */
 	if (leader != 0 && leader != from && client->nodes[leader].cores != 0) {
 		route->replicas |= qr_nodes_of(leader);
 	} else if (leader != 0 && leader != from) {

@@ -1,6 +1,6 @@
 /*
- * The kernel-UDP edge of the client: the only system calls. Moves datagrams between a socket and
- * the state machine, and waits. Not for users.
+ * The kernel-UDP edge of the client. Moves datagrams between a socket and the state machine, and
+ * waits. Not for users.
  */
 #ifndef DP_CLIENT_NET_UDP_H
 #define DP_CLIENT_NET_UDP_H

@@ -151,7 +151,7 @@ static void a_node_that_is_gone_is_left_at_once(void **state)
 	assert_int_equal(route.target, 3);
 	assert_int_equal(route.timer_at, 0);
 	assert_true(route.hold_until <= NOW);
-	assert_true(client.looks_around); /* it may have moved */
+	assert_true(client.is_refreshing_nodes); /* it may have moved */
 }
 
 static void when_all_are_gone_it_asks_briskly_and_then_backs_off(void **state)
@@ -205,7 +205,7 @@ static void a_route_follows_the_newest_description(void **state)
 	dp_client_set_locator(&client, locate, &described);
 	dp_route_refused(&client, &route, QR_UNKNOWN_GROUP, NOW);
 	assert_int_equal(route.target, 3);
-	assert_int_equal(dp_client_surprises(&client), 1);
+	assert_int_equal(dp_client_stale_hints(&client), 1);
 	described = qr_nodes_of(4) | qr_nodes_of(5);
 	for (unsigned times = 0; times < 4; times++) {
 		dp_route_gone(&client, &route, NOW);
