@@ -7,12 +7,18 @@ subdir('identity')
 subdir('state')
 subdir('http')
 subdir('web')
-subdir('metrics')
-subdir('daemon')
+subdir('watch')
+subdir('placement')
+subdir('ledger')
+subdir('runtime')
+subdir('reconciler')
+subdir('operations')
 subdir('gate')
 subdir('oauth')
 subdir('services')
+subdir('metrics')
 subdir('api')
+subdir('daemon')
 subdir('cli')
 subdir('kafka')
 
@@ -35,11 +41,16 @@ foreach row : [
   ['ctl_registry', ctl_registry_sources, ['ctl_base']],
   ['ctl_web', ctl_web_sources, []],
   ['ctl_http', ctl_http_sources, ['ctl_base', 'microhttpd', 'threads']],
-  ['ctl_daemon', ctl_daemon_sources, cluster_uses + client_uses + ['ctl_compaction', 'ctl_state', 'ctl_http', 'qr_lines', 'threads']],
-  ['ctl_gate', ctl_gate_sources, ['ctl_daemon', 'ctl_token']],
+  ['ctl_watch', ctl_watch_sources, cluster_uses + ['ctl_state', 'threads']],
+  ['ctl_placement', ctl_placement_sources, ['ctl_cluster', 'ctl_state']],
+  ['ctl_ledger', ctl_ledger_sources, ['ctl_watch'] + client_uses],
+  ['ctl_runtime', ctl_runtime_sources, ['ctl_ledger', 'ctl_placement', 'ctl_http']],
+  ['ctl_reconciler', ctl_reconciler_sources, ['ctl_runtime', 'qr_lines']],
+  ['ctl_operations', ctl_operations_sources, ['ctl_runtime']],
+  ['ctl_gate', ctl_gate_sources, ['ctl_reconciler', 'ctl_token']],
   ['ctl_oauth', ctl_oauth_sources, ['ctl_gate']],
-  ['ctl_reach', ctl_reach_sources, ['ctl_daemon']],
-  ['ctl_catalog', ctl_catalog_sources, ['ctl_daemon', 'ctl_registry']],
+  ['ctl_reach', ctl_reach_sources, ['ctl_runtime']],
+  ['ctl_catalog', ctl_catalog_sources, ['ctl_reconciler', 'ctl_registry']],
   ['ctl_health', ctl_health_sources, ['ctl_catalog', 'ctl_reach']],
   ['ctl_balance', ctl_balance_sources, ['ctl_catalog']],
   ['ctl_proxy', ctl_proxy_sources, ['ctl_balance', 'ctl_reach', 'ctl_oauth']],
@@ -48,9 +59,10 @@ foreach row : [
   ['ctl_folder', ctl_folder_sources, ['ctl_registry']],
   ['ctl_files', ctl_files_sources, ['ctl_folder', 'ctl_catalog', 'ctl_reach', 'ctl_gate']],
   ['ctl_metrics', ctl_metrics_sources,
-   ['ctl_daemon', 'ctl_gate', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
+   ['ctl_gate', 'ctl_monitor', 'ctl_dns', 'ctl_files', 'jemalloc']],
   ['ctl_api', ctl_api_sources + ctl_routes_sources + ctl_simple_sources,
-   ['ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms']],
+   ['ctl_operations', 'ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms']],
+  ['ctl_daemon', ctl_daemon_sources, ['ctl_api', 'ctl_compaction']],
   ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder', 'ctl_record_forms']],
   ['ctl_kafka', ctl_kafka_sources, ['ctl_base', 'ctl_cluster', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
 ]
@@ -78,13 +90,11 @@ quorate_exe = executable('quorate', quorate_sources,
   install: true,
 )
 
-if quorate_controld_sources.length() > 0
-  quorate_controld_exe = executable('quorate-controld', quorate_controld_sources,
-    dependencies: [ctl_api_dep, qr_notify_dep, jemalloc_dep],
-    implicit_include_directories: false,
-    install: true,
-  )
-endif
+quorate_controld_exe = executable('quorate-controld', quorate_controld_sources,
+  dependencies: [ctl_daemon_dep, qr_notify_dep, jemalloc_dep],
+  implicit_include_directories: false,
+  install: true,
+)
 
 quorate_kafka_exe = executable('quorate-kafka', quorate_kafka_sources,
   dependencies: [ctl_kafka_dep, ctl_cluster_dep, qr_notify_dep, jemalloc_dep],

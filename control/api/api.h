@@ -9,8 +9,8 @@
 #define CTL_API_API_H
 
 #include "control/base/fields.h"
-#include "control/daemon/daemon.h"
-#include "control/daemon/seed.h"
+#include "control/ledger/seed.h"
+#include "control/runtime/daemon.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -10,9 +10,9 @@
 #include "control/base/heap.h"
 #include "control/cluster/health.h"
 #include "control/cluster/rules.h"
-#include "control/daemon/rebalance.h"
 #include "control/gate/gate.h"
 #include "control/membership/report.h"
+#include "control/operations/rebalance.h"
 #include "control/token/invitation.h"
 #include "control/token/secret.h"
 

@@ -6,7 +6,7 @@
 #include "control/api/api.h"
 #include "control/api/handlers.h"
 #include "control/base/json.h"
-#include "control/daemon/placement.h"
+#include "control/placement/placement.h"
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -14,6 +14,7 @@
 #include "control/cluster/rules.h"
 #include "control/gate/gate.h"
 #include "control/membership/report.h"
+#include "control/reconciler/reconciler.h"
 
 #include "consensus/base/configuration.h"
 #include "dataplane/config/keys.h"

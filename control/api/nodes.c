@@ -7,7 +7,7 @@
 #include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cluster/status_json.h"
-#include "control/daemon/operations.h"
+#include "control/operations/operations.h"
 
 #include <stdlib.h>
 

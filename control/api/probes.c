@@ -8,6 +8,7 @@
 #include "control/base/heap.h"
 #include "control/gate/gate.h"
 #include "control/metrics/metrics.h"
+#include "control/reconciler/reconciler.h"
 #include "control/services/catalog/catalog.h"
 
 #include <stdlib.h>

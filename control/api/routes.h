@@ -5,7 +5,7 @@
 #ifndef CTL_API_ROUTES_H
 #define CTL_API_ROUTES_H
 
-#include "control/daemon/daemon.h"
+#include "control/runtime/daemon.h"
 
 /** Those of the cluster, its nodes and its logs. */
 extern const struct ctl_http_table ctl_api_routes;

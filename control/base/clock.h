@@ -26,6 +26,11 @@ static inline uint64_t ctl_clock_wall_ms(void)
 	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+/** Set the time on which the nodes agree (wire_health.settled_ns). Any thread may call. */
+void ctl_clock_set_cluster_time(uint64_t settled_ns);
+/** How far this reading of the wall clock is ahead of that time; 0 for less than a minute. */
+uint64_t ctl_clock_ahead_ms(uint64_t wall_ms);
+
 /** pthread_cond_wait, until then at most. False: it is then. */
 static inline bool ctl_clock_await(pthread_cond_t *changed, pthread_mutex_t *lock, qr_ns until)
 {

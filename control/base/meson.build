@@ -2,6 +2,7 @@
 
 ctl_base_sources = files(
   'change.c',
+  'clock.c',
   'complain.c',
   'curl.c',
   'fields.c',

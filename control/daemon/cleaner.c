@@ -8,7 +8,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/compaction/run.h"
-#include "control/daemon/seed.h"
+#include "control/ledger/seed.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>

@@ -6,6 +6,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
+#include "control/reconciler/reconciler.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /*
  * quorate-controld: a claim on a node, the threads that watch and govern, the HTTP server, and a
- * main thread that announces the node (arrival.h), does the gate's chores, waits for signals and
+ * main thread that announces the node (announce.h), does the gate's chores, waits for signals and
  * tells the service manager that all is alive.
  *
  * It prints one "ready" line when the page is served; whether there is a cluster to show is the
@@ -13,15 +13,16 @@
 #include "control/base/heap.h"
 #include "control/base/units.h"
 #include "control/cluster/access.h"
-#include "control/daemon/arrival.h"
 #include "control/daemon/claim.h"
 #include "control/daemon/cleaner.h"
-#include "control/daemon/daemon.h"
-#include "control/daemon/driver.h"
 #include "control/daemon/expiry.h"
-#include "control/daemon/lag.h"
 #include "control/daemon/options.h"
 #include "control/gate/life.h"
+#include "control/metrics/lag.h"
+#include "control/operations/driver.h"
+#include "control/reconciler/announce.h"
+#include "control/reconciler/reconciler.h"
+#include "control/runtime/daemon.h"
 #include "control/services/balance/life.h"
 #include "control/services/catalog/life.h"
 #include "control/services/dns/life.h"

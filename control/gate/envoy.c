@@ -14,6 +14,7 @@
 #include "control/base/heap.h"
 #include "control/cluster/access.h"
 #include "control/cluster/admin.h"
+#include "control/reconciler/reconciler.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/lines/security.h"

@@ -8,8 +8,8 @@
 #ifndef CTL_GATE_GATE_H
 #define CTL_GATE_GATE_H
 
-#include "control/daemon/daemon.h"
 #include "control/gate/header.h"
+#include "control/runtime/daemon.h"
 
 #include "consensus/seal/policy.h"
 

@@ -9,6 +9,7 @@
 
 #include "control/base/clock.h"
 #include "control/base/json.h"
+#include "control/reconciler/reconciler.h"
 
 #include "dataplane/client/quorate.h"
 

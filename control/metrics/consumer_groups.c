@@ -3,7 +3,7 @@
  * survey. Owns nothing.
  */
 #include "control/base/heap.h"
-#include "control/daemon/lag.h"
+#include "control/metrics/lag.h"
 #include "control/metrics/print.h"
 
 #include <stdlib.h>

@@ -8,6 +8,7 @@ ctl_metrics_sources = files(
   'daemon.c',
   'figures.c',
   'gateway.c',
+  'lag.c',
   'metrics.c',
   'node.c',
   'page.c',

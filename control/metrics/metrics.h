@@ -6,7 +6,7 @@
 #ifndef CTL_METRICS_METRICS_H
 #define CTL_METRICS_METRICS_H
 
-#include "control/daemon/daemon.h"
+#include "control/runtime/daemon.h"
 
 /**
  * A page that is a second old at most. It names only the services that the caller may look up.

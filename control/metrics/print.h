@@ -5,8 +5,8 @@
 #ifndef CTL_METRICS_PRINT_H
 #define CTL_METRICS_PRINT_H
 
-#include "control/daemon/daemon.h"
 #include "control/metrics/figures.h"
+#include "control/runtime/daemon.h"
 
 /** Everything is borrowed. */
 struct ctl_metrics_input {

@@ -4,8 +4,8 @@
 #ifndef CTL_METRICS_SERVICES_H
 #define CTL_METRICS_SERVICES_H
 
-#include "control/daemon/daemon.h"
 #include "control/metrics/page.h"
+#include "control/runtime/daemon.h"
 
 /** Totals of the registry, the health checks and DNS. They name no service. */
 void ctl_metrics_registry(struct ctl_page *page, const char *labels,

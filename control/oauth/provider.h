@@ -7,8 +7,8 @@
 #ifndef CTL_OAUTH_PROVIDER_H
 #define CTL_OAUTH_PROVIDER_H
 
-#include "control/daemon/daemon.h"
 #include "control/identity/identity.h"
+#include "control/runtime/daemon.h"
 
 #define CTL_OAUTH_CLI "quorate-cli"
 #define CTL_OAUTH_PAGE "quorate-page"

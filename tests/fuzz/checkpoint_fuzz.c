@@ -6,7 +6,7 @@
 #include "control/services/catalog/checkpoint.h"
 
 #include "consensus/base/assert.h"
-#include "control/daemon/control_codec.h"
+#include "control/ledger/control_codec.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>

@@ -40,7 +40,7 @@ fuzz_targets = {
   'kafka_request': {'deps': [ctl_kafka_dep], 'rounds': 30000},
   'kafka_sasl': {'deps': [ctl_kafka_dep, ctl_gate_dep], 'rounds': 50000},
   'keys': {'deps': [qr_seal_dep], 'rounds': 20000},
-  'lines': {'deps': [ctl_daemon_dep]},
+  'lines': {'deps': [ctl_reconciler_dep]},
   'moment': {'deps': [ctl_cli_dep], 'rounds': 30000},
   'node': {'deps': [qr_node_dep], 'sources': node_rig + files('image.c'), 'rounds': 5000, 'long': true},
   'oauth': {'deps': [ctl_oauth_dep], 'rounds': 20000},

@@ -4,7 +4,7 @@
 #ifndef CTL_SERVICES_BALANCE_LIFE_H
 #define CTL_SERVICES_BALANCE_LIFE_H
 
-#include "control/daemon/daemon.h"
+#include "control/runtime/daemon.h"
 
 /** Sets daemon->balance. The cause of an error has been told. */
 QR_MUST_USE enum qr_error ctl_balance_start(struct ctl_daemon *daemon);

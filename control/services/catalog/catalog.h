@@ -7,7 +7,7 @@
 #ifndef CTL_SERVICES_CATALOG_CATALOG_H
 #define CTL_SERVICES_CATALOG_CATALOG_H
 
-#include "control/daemon/ledger.h"
+#include "control/ledger/ledger.h"
 
 struct ctl_catalog;
 struct ctl_registry;

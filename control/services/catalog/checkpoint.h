@@ -5,7 +5,7 @@
 #ifndef CTL_SERVICES_CATALOG_CHECKPOINT_H
 #define CTL_SERVICES_CATALOG_CHECKPOINT_H
 
-#include "control/daemon/checkpoint.h"
+#include "control/ledger/checkpoint.h"
 #include "control/services/registry/registry.h"
 
 /** What the records make; the same on every daemon. */

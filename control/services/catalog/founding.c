@@ -8,6 +8,7 @@
 #include "control/base/curl.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/reconciler/reconciler.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -8,8 +8,8 @@
 #ifndef CTL_SERVICES_CATALOG_INTERNAL_H
 #define CTL_SERVICES_CATALOG_INTERNAL_H
 
-#include "control/daemon/daemon.h"
-#include "control/daemon/ledger_machine.h"
+#include "control/ledger/machine.h"
+#include "control/runtime/daemon.h"
 #include "control/services/catalog/catalog.h"
 #include "control/services/catalog/checkpoint.h"
 

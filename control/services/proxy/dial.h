@@ -5,7 +5,7 @@
 #ifndef CTL_SERVICES_PROXY_DIAL_H
 #define CTL_SERVICES_PROXY_DIAL_H
 
-#include "control/daemon/daemon.h"
+#include "control/runtime/daemon.h"
 #include "control/services/balance/balance.h"
 #include "control/services/proxy/dock.h"
 

@@ -6,7 +6,7 @@
 #ifndef CTL_SERVICES_REACH_REACH_H
 #define CTL_SERVICES_REACH_REACH_H
 
-#include "control/daemon/daemon.h"
+#include "control/runtime/daemon.h"
 
 /**
  * Any thread; takes the lock of the control log's ledger for a moment.

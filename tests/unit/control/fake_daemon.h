@@ -8,7 +8,7 @@
 #ifndef TESTS_UNIT_CONTROL_FAKE_DAEMON_H
 #define TESTS_UNIT_CONTROL_FAKE_DAEMON_H
 
-#include "control/daemon/daemon.h"
+#include "control/runtime/daemon.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

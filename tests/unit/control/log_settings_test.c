@@ -3,8 +3,8 @@
  * change here. api_test.c does the same for the API, and storage/io/roster_test.c for the roster.
  */
 #include "control/base/json.h"
-#include "control/daemon/gap.h"
-#include "control/daemon/ledger.h"
+#include "control/ledger/ledger.h"
+#include "control/reconciler/diff.h"
 #include "dataplane/config/keys.h"
 #include "tests/unit/control/records.h"
 #include "tests/unit/settings.h"

@@ -1,4 +1,4 @@
-#include "control/daemon/placement.h"
+#include "control/placement/placement.h"
 
 #include "tests/unit/unit.h"
 

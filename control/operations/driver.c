@@ -1,0 +1,202 @@
+/*
+ * The driver's thread: who is the controller, and how often it looks. Before each round it makes
+ * sure that the state has all that is committed: with an old one it would do again what has been
+ * undone since.
+ */
+#include "control/operations/driver.h"
+#include "control/base/clock.h"
+#include "control/base/heap.h"
+#include "control/operations/operations.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define MILLISECOND 1000000ull
+#define SECOND (1000 * MILLISECOND)
+#define LOOK_AGAIN (100 * MILLISECOND)	 /* while something runs */
+#define LOOK_AT_FILL (500 * MILLISECOND) /* also the lag that keeping up allows */
+#define LEADERS_AGAIN (2 * SECOND)	 /* a transfer shows by then */
+
+_Static_assert(CTL_CLUSTER_MADE_FIRST == CTL_STATE_GROUP_FIRST, "one range of numbers");
+
+struct ctl_driver {
+	struct ctl_daemon *daemon;
+	struct ctl_operations *operations;
+	pthread_t thread;
+	qr_ns leaders_at; /* when they are looked at next */
+	struct ctl_hosts hosts;
+	struct ctl_succession succession;
+	bool idle; /* nothing was wanted, and no record has come since */
+	atomic_bool stop;
+};
+
+/* What came, moved or went since the configuration was written, for the watch. */
+static void add_changes(void *context, struct ctl_cluster *cluster)
+{
+	struct ctl_ledger *ledger = context;
+	const struct ctl_state *state = ctl_ledger_lock(ledger);
+
+	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
+		const struct ctl_state_node *node = ctl_state_node(state, i);
+		const struct wire_endpoint endpoint = {.node = node->node,
+						       .cores = cluster->cores,
+						       .ip = node->host.ip,
+						       .port = node->host.port};
+
+		if (node->is_gone) {
+			ctl_cluster_drop_node(cluster, node->node);
+		} else {
+			ctl_cluster_add_node(cluster, &endpoint);
+		}
+	}
+	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
+		const struct ctl_state_log *log = ctl_state_log(state, i);
+
+		for (uint32_t p = 0; p < log->partition_count; p++) {
+			struct wire_partition partition = {
+				.group = log->partitions[p].group,
+				.partition = p,
+				.replicas = log->partitions[p].hosts,
+				.durability = (uint8_t)log->settings.durability,
+			};
+
+			memcpy(partition.name, log->name, sizeof(partition.name));
+			ctl_cluster_add(cluster, &partition);
+		}
+	}
+	ctl_ledger_unlock(ledger);
+}
+
+/* What there is to carry out, as the state says. */
+struct wish {
+	bool known; /* all that is committed is understood here */
+	bool runs;  /* an operation */
+	qr_nodes draining;
+	bool balances;
+};
+
+static struct wish read_wish(struct ctl_ledger *ledger)
+{
+	const struct ctl_state *state = ctl_ledger_lock(ledger);
+	struct wish wish = {
+		.known = true,
+		.draining = ctl_state_draining(state),
+		.balances = ctl_state_balances(state),
+	};
+
+	for (uint32_t i = 0; i < ctl_state_operation_count(state) && !wish.runs; i++)
+		wish.runs = ctl_state_operation(state, i)->state == CTL_OPERATION_RUNNING;
+	if (ctl_state_later(state) != 0) /* not all is known here; the keeper tells */
+		wish = (struct wish){0};
+	ctl_ledger_unlock(ledger);
+	return wish;
+}
+
+/* One round. @return how long the next one has time. */
+static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *picture)
+{
+	struct ctl_daemon *daemon = driver->daemon;
+	struct ctl_round round = {
+		.daemon = daemon,
+		.picture = picture,
+		.now = ctl_clock_now(),
+	};
+	bool controls = ctl_daemon_is_controller(daemon, picture);
+	bool current = controls && ctl_ledger_catch_up(daemon->ledger, SECOND) == QR_OK;
+	struct wish wish = read_wish(daemon->ledger);
+	bool wanted = wish.runs || wish.draining != 0 || wish.balances;
+
+	if (driver->idle && wanted) { /* by a picture that may be old */
+		driver->idle = false;
+		return 0;
+	}
+	driver->idle = !wanted;
+	round.young = ctl_ledger_young(daemon->ledger, round.now);
+	if (!current || !wish.runs)
+		ctl_operations_forget(driver->operations);
+	if (current && wish.known) {
+		ctl_hosts_advance(&round, &driver->hosts);
+		if (driver->hosts.count != 0) /* its second look needs a new picture */
+			driver->idle = false;
+	} else {
+		driver->hosts = (struct ctl_hosts){0};
+	}
+	if (controls != current)
+		return SECOND;
+	if (!controls)
+		ctl_succession_advance(&round, &driver->succession, wanted);
+	if (!controls || !wanted)
+		return SECOND;
+	if (wish.runs)
+		ctl_operations_advance(driver->operations, &round);
+	if (round.now >= driver->leaders_at) {
+		ctl_leaders_advance(&round, wish.draining,
+				    round.evens_leaders || (wish.balances && !wish.runs));
+		driver->leaders_at = round.now + LEADERS_AGAIN;
+	}
+	if (!wish.runs)
+		return SECOND;
+	return round.filling ? LOOK_AT_FILL : LOOK_AGAIN;
+}
+
+/* Until it is time for another look, or another record was applied. */
+static void wait(struct ctl_driver *driver, qr_ns until)
+{
+	struct ctl_ledger *ledger = driver->daemon->ledger;
+	uint64_t applied = ctl_ledger_applied(ledger);
+	qr_ns now = ctl_clock_now();
+
+	if (now < until && ctl_ledger_wait(ledger, applied, until - now) == QR_OK)
+		driver->idle = false;
+}
+
+static void *run(void *context)
+{
+	struct ctl_driver *driver = context;
+	struct ctl_watch *watch = driver->daemon->watch;
+
+	while (!atomic_load(&driver->stop)) {
+		const struct ctl_picture *picture =
+			driver->idle ? ctl_watch_peek(watch) : ctl_watch_next(watch, SECOND);
+		qr_ns started = ctl_clock_now();
+		qr_ns pause = SECOND;
+
+		if (picture != NULL) {
+			pause = advance(driver, picture);
+			ctl_watch_release(watch, picture);
+		}
+		wait(driver, started + pause);
+	}
+	return NULL;
+}
+
+enum qr_error ctl_driver_start(struct ctl_daemon *daemon, struct ctl_driver **ret_driver)
+{
+	struct ctl_driver *driver = ctl_heap_take(1, sizeof(*driver));
+
+	driver->daemon = daemon;
+	driver->operations = ctl_operations_create();
+	ctl_watch_add_logs(daemon->watch, add_changes, daemon->ledger);
+	if (pthread_create(&driver->thread, NULL, run, driver) != 0) {
+		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
+		ctl_watch_add_logs(daemon->watch, NULL, NULL);
+		ctl_operations_destroy(driver->operations);
+		free(driver);
+		return QR_NO_MEMORY;
+	}
+	*ret_driver = driver;
+	return QR_OK;
+}
+
+void ctl_driver_stop(struct ctl_driver *driver)
+{
+	if (driver == NULL)
+		return;
+	atomic_store(&driver->stop, true);
+	(void)pthread_join(driver->thread, NULL);
+	ctl_watch_add_logs(driver->daemon->watch, NULL, NULL);
+	ctl_operations_destroy(driver->operations);
+	free(driver);
+}

@@ -1,0 +1,126 @@
+/*
+ * Who leads: nodes that are drained lead nothing that another one could, and the others lead as
+ * many partitions each, if that is wanted. Owns nothing: leaders are asked for a favour, and what
+ * did not happen is asked for again.
+ */
+#include "control/base/heap.h"
+#include "control/operations/operations.h"
+#include "control/placement/placement.h"
+
+#include <stdlib.h>
+
+#define REQUESTS_MAX 256       /* of one look: so many elections run at once */
+#define TIMEOUTS_MAX 8	       /* of one look: each is waited for */
+#define LAG_BYTES (1ull << 20) /* who lacks more would hold up appends while it catches up */
+#define REQUEST_TIMEOUT 200000000ull
+
+/* Voters that could lead at once. */
+static qr_nodes able_of(const struct ctl_member_view *view)
+{
+	qr_nodes left = view->members.configuration.voters & view->up;
+	qr_nodes able = 0;
+
+	while (left != 0) {
+		qr_node node = qr_nodes_take(&left);
+		const struct wire_status_peer *peer = ctl_member_view_peer(view, node);
+
+		if (node == view->leader->node ||
+		    (peer != NULL && peer->connected && peer->lag_bytes <= LAG_BYTES))
+			able |= qr_nodes_of(node);
+	}
+	return able;
+}
+
+/* The partitions that have a leader and no change under way; to free(). */
+static struct ctl_led *look(const struct ctl_picture *picture, bool control, uint32_t *ret_count)
+{
+	struct ctl_led *led = ctl_heap_take(picture->members.count, sizeof(*led));
+
+	*ret_count = 0;
+	for (uint32_t i = 0; i < picture->members.count; i++) {
+		const struct ctl_member_view *view = &picture->members.views[i];
+
+		if (!ctl_member_view_is_led(view) || !ctl_member_view_is_settled(view) ||
+		    (view->group == 0 && !control))
+			continue;
+		led[(*ret_count)++] = (struct ctl_led){
+			.group = view->group,
+			.leader = view->leader->node,
+			.able = able_of(view),
+		};
+	}
+	return led;
+}
+
+static enum qr_error request(const struct ctl_picture *picture, const struct ctl_transfer *transfer)
+{
+	const struct wire_members members = {.op = WIRE_MEMBERS_TRANSFER, .to = transfer->to};
+	qr_node from;
+
+	return ctl_member_view_request(picture->cluster,
+				       ctl_member_views_find(&picture->members, transfer->group),
+				       &members, REQUEST_TIMEOUT, &from);
+}
+
+static void note(struct ctl_led *led, uint32_t count, const struct ctl_transfer *transfer)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		if (led[i].group == transfer->group)
+			led[i].leader = transfer->to;
+	}
+}
+
+/*
+ * Request the transfers that `choose` proposes. The next look shows which were refused or lost.
+ * @param control  whether the control log's leadership may move.
+ * @return whether no more are needed.
+ */
+static bool transfer_all(const struct ctl_picture *picture, bool control, qr_nodes draining,
+			 struct ctl_transfer (*choose)(const struct ctl_led *, uint32_t, qr_nodes))
+{
+	uint32_t count;
+	struct ctl_led *led = look(picture, control, &count);
+	struct ctl_transfer next = choose(led, count, draining);
+	unsigned timeouts = 0;
+
+	for (unsigned i = 0; next.to != 0 && i < REQUESTS_MAX && timeouts < TIMEOUTS_MAX; i++) {
+		timeouts += request(picture, &next) == QR_TIMED_OUT;
+		note(led, count, &next);
+		next = choose(led, count, draining);
+	}
+	free(led);
+	return next.to == 0;
+}
+
+void ctl_leaders_advance(struct ctl_round *round, qr_nodes draining, bool balances)
+{
+	/* Balancing leaves the control log alone: the controller would move with its leader. */
+	if (transfer_all(round->picture, true, draining, ctl_placement_relieve) && balances)
+		(void)transfer_all(round->picture, false, draining, ctl_placement_even_out);
+}
+
+bool ctl_leaders_are_even(const struct ctl_round *round, qr_nodes draining)
+{
+	uint32_t count;
+	struct ctl_led *led = look(round->picture, false, &count);
+	bool are_even = ctl_placement_even_out(led, count, draining).to == 0;
+
+	free(led);
+	return are_even;
+}
+
+bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)
+{
+	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
+	uint32_t count;
+	struct ctl_led *led = look(round->picture, true, &count);
+	bool can = false;
+
+	ctl_ledger_unlock(round->daemon->ledger);
+	for (uint32_t i = 0; i < count && !can; i++) {
+		can = led[i].leader == node &&
+		      ctl_placement_relieve(&led[i], 1, draining | qr_nodes_of(node)).to != 0;
+	}
+	free(led);
+	return can;
+}

@@ -1,0 +1,3 @@
+# Chooses the nodes for partitions' replicas and leaders.
+
+ctl_placement_sources = files('placement.c')

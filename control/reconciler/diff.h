@@ -1,0 +1,92 @@
+/*
+ * The gap between what a node knows and what the state says: records in, records out. No socket, no
+ * clock, no lock; memory comes from the heap.
+ */
+#ifndef CTL_RECONCILER_DIFF_H
+#define CTL_RECONCILER_DIFF_H
+
+#include "control/state/state.h"
+#include "control/watch/watch.h"
+#include "dataplane/lines/lines.h"
+
+/** A node's answers to `log list`. Begins as zeros; free `logs`. */
+struct ctl_listing {
+	struct dp_spare_view spare;
+	uint32_t count;
+	struct dp_log_view *logs; /* ascending, once the last page is in */
+};
+
+/**
+ * Take a page in.
+ * @param page      behind its "ok"; is taken apart.
+ * @param ret_next  where the next page begins; 0: this was the last one.
+ * @return false: a partition's line makes no sense, so nobody may act by the listing.
+ */
+QR_MUST_USE bool ctl_listing_take(struct ctl_listing *listing, char *page, uint64_t *ret_next);
+
+/** Begins as zeros; to ctl_gap_fini. */
+struct ctl_gap {
+	uint64_t next;	     /* of the state that was compared */
+	qr_group lost_below; /* for a node that lost its data: the first new number; else 0 */
+	uint32_t close_count;
+	qr_group *close;
+	uint32_t open_count;
+	struct store_roster_log *open;
+	uint32_t unknown_count;
+	struct store_roster_log *unknown; /* of logs that the state does not have; ascending */
+	uint32_t failed;		  /* partitions that are open and do not work there */
+	char problem[256];		  /* of the first of those */
+	/* A log of the configuration whose retention a command has set, and that the state does not
+	 * have; or "". */
+	char altered[WIRE_NAME_MAX + 1];
+	uint32_t leaving; /* partitions that a host may leave: the picture says whether it does */
+};
+
+/**
+ * @param state    what is to be.
+ * @param picture  who belongs to what.
+ */
+void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *picture,
+		  const struct ctl_listing *listing, struct ctl_gap *ret_gap);
+void ctl_gap_fini(struct ctl_gap *gap);
+
+/** How many things the node has to learn. */
+static inline uint32_t ctl_gap_size(const struct ctl_gap *gap)
+{
+	return (gap->lost_below != 0) + gap->close_count + gap->open_count;
+}
+
+/**
+ * The next of the commands that close the gap, to free().
+ * @param many  the node takes many partitions in one command; release 0.1.0 does not.
+ * @param done  how many of those things earlier commands have; below the size.
+ */
+char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done);
+
+/**
+ * The version of the layout that a node has once it matches the state. Versions never fall: if the
+ * control log was restored to an earlier offset, they continue in a new epoch.
+ * @param seen  the node's version, read before the state caught up with the control log.
+ * @param next  the state's next offset after that.
+ */
+uint64_t ctl_gap_layout_version(uint64_t seen, uint64_t next);
+/** The lines of `layout set` for the logs that the state knows as deleted; to free(). */
+char *ctl_gap_print_deleted(const struct ctl_state *state);
+
+/**
+ * ctl_keeper_find_unknown, over the `unknown` of a gap.
+ * @param from  partitions that the state knows: it may be from before the log grew.
+ */
+json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
+			     const char *name, uint32_t from);
+
+/**
+ * Nodes that came, moved or left, and that the node does not know so.
+ * @param own     it is where its own configuration says.
+ * @param listed  the answer to `node list`, behind its "ok"; is taken apart.
+ * @return how many.
+ */
+uint32_t ctl_gap_find_nodes(const struct ctl_state *state, qr_node own, char *listed,
+			    struct store_node ret_nodes[QR_NODE_MAX]);
+
+#endif

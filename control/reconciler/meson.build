@@ -1,0 +1,7 @@
+# Makes the local node match the control state.
+
+ctl_reconciler_sources = files(
+  'announce.c',
+  'diff.c',
+  'reconciler.c',
+)

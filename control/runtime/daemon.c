@@ -1,0 +1,54 @@
+/* What the parts of a daemon ask of each other. Owns nothing. */
+#include "control/runtime/daemon.h"
+#include "control/base/clock.h"
+#include "control/base/heap.h"
+#include "control/placement/placement.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+bool ctl_daemon_is_controller(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
+{
+	const struct ctl_replica *leader = ctl_cluster_leader(picture->cluster, 0);
+
+	return leader != NULL && leader->node == daemon->node;
+}
+
+qr_group ctl_daemon_first_group(const struct ctl_daemon *daemon, const struct ctl_picture *picture,
+				const struct ctl_state *state)
+{
+	const struct ctl_cluster *cluster = picture->cluster;
+	qr_group next = ctl_state_group_next(state);
+	bool is_first = next == CTL_STATE_GROUP_FIRST;
+	uint32_t random = 0;
+
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		if (cluster->partitions[i].group >= next)
+			next = cluster->partitions[i].group + 1;
+	}
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		if (cluster->replicas[i].group.group >= next)
+			next = cluster->replicas[i].group.group + 1;
+	}
+	if (getrandom(&random, sizeof(random), 0) != (ssize_t)sizeof(random))
+		random = (uint32_t)ctl_clock_now(); /* never: the kernel's pool is ready by now */
+	return ctl_placement_number(next, is_first, daemon->config->cores, random);
+}
+
+enum qr_error ctl_daemon_submit(const struct ctl_daemon *daemon, const char *type, json_t *args,
+				qr_ns timeout, char **ret_refusal)
+{
+	char by[16];
+	const struct ctl_ledger_record record = {.type = type, .by = by, .args = args};
+	struct ctl_ledger_result result = {0};
+	enum qr_error error;
+
+	(void)snprintf(by, sizeof(by), "node:%u", daemon->node);
+	error = ctl_ledger_submit(daemon->ledger, &record, timeout, &result);
+	*ret_refusal = result.problem != NULL && strcmp(result.problem, "log-exists") != 0
+			       ? ctl_heap_print("%s", result.detail)
+			       : NULL;
+	ctl_ledger_result_fini(&result);
+	json_decref(args);
+	return error;
+}

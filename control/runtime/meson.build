@@ -1,0 +1,3 @@
+# The context that all parts of a control daemon share.
+
+ctl_runtime_sources = files('daemon.c')

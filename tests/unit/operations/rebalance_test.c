@@ -1,0 +1,176 @@
+/* Rebalances on a small cluster (stage.h). Nodes are bits: 0xe is 1, 2 and 3. */
+#include "tests/unit/operations/stage.h"
+
+#include "consensus/base/prng.h"
+#include "tests/unit/unit.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define LOGS 7	  /* besides "events" */
+#define LATE 2000 /* looks */
+
+static void begin(qr_node nodes, qr_nodes founders)
+{
+	stage_begin(nodes);
+	for (unsigned i = 0; i < LOGS; i++)
+		(void)stage_make((char[]){(char)('a' + i), '\0'}, founders);
+}
+
+static uint64_t rebalance(unsigned replicas)
+{
+	return stage_ask("cluster.rebalance", "'replicas':%u", replicas);
+}
+
+static void expect(uint64_t id, enum ctl_operation_state state, const char *part)
+{
+	const struct ctl_operation *operation = stage_finish(id, LATE);
+
+	if (operation->state != state || strstr(operation->text, part) == NULL)
+		fail_msg("no '%s' at the end, or another end: %s", part, operation->text);
+}
+
+/* Every group has three voters and no learner, and the nodes differ by one group at most. */
+static void expect_even(void)
+{
+	unsigned hosted[QR_NODE_MAX + 1] = {0};
+	unsigned least = 3 * stage.group_count / qr_nodes_count(stage.nodes);
+
+	for (uint32_t i = 0; i < stage.group_count; i++) {
+		assert_int_equal(qr_nodes_count(stage.groups[i].now.voters), 3);
+		assert_int_equal(stage.groups[i].now.learners, 0);
+		for (qr_nodes left = stage.groups[i].now.voters; left != 0;)
+			hosted[qr_nodes_take(&left)]++;
+	}
+	for (qr_nodes left = stage.nodes; left != 0;) {
+		unsigned count = hosted[qr_nodes_take(&left)];
+
+		assert_in_range(count, least, least + 1);
+	}
+}
+
+static struct stage_group *await_learner(qr_node node)
+{
+	for (unsigned look = 0; look < LATE; look++) {
+		stage_look();
+		for (uint32_t i = 0; i < stage.group_count; i++) {
+			if (qr_nodes_has(stage.groups[i].now.learners, node))
+				return &stage.groups[i];
+		}
+	}
+	fail_msg("node %u has not become a learner", node);
+	return NULL;
+}
+
+static void two_at_once_do_not_undo_each_other(void **state)
+{
+	uint64_t first;
+	unsigned changes;
+
+	(void)state;
+	begin(5, 0x2);
+	first = rebalance(3);
+	expect(rebalance(2), CTL_OPERATION_DONE, "spread over nodes 1,2,3,4,5");
+	expect(first, CTL_OPERATION_DONE, "");
+	expect_even();
+	changes = stage.changes + stage.transfers;
+	expect(rebalance(3), CTL_OPERATION_DONE, "");
+	assert_int_equal(stage.changes + stage.transfers, changes);
+	stage_end();
+}
+
+static void an_operators_learner_and_a_partition_without_a_voter_stay(void **state)
+{
+	struct stage_group *learning;
+	struct stage_group *damaged;
+
+	(void)state;
+	begin(4, 0xe);
+	learning = &stage.groups[1];
+	damaged = &stage.groups[2];
+	expect(stage_ask("member.change", "'log':'a','verb':'add','nodes':[4],'learner':true"),
+	       CTL_OPERATION_DONE, "");
+	damaged->damaged = 0x8;
+	expect(rebalance(0), CTL_OPERATION_PARTIAL, "1 of 8 partitions");
+	assert_int_equal(learning->now.learners, 0x10);
+	assert_int_equal(learning->now.voters, 0xe);
+	assert_int_equal(damaged->now.voters, 0xe);
+	stage_end();
+}
+
+static void the_next_rebalance_removes_a_newcomer_that_died(void **state)
+{
+	uint64_t id;
+
+	(void)state;
+	begin(4, 0xe);
+	id = rebalance(0);
+	(void)await_learner(4);
+	stage.up = 0xe;
+	expect(id, CTL_OPERATION_FAILED, "'quorate cluster rebalance' continues");
+	expect(rebalance(0), CTL_OPERATION_DONE, "spread over nodes 1,2,3");
+	for (uint32_t i = 0; i < stage.group_count; i++)
+		assert_int_equal(qr_configuration_members(&stage.groups[i].now), 0xe);
+	stage.up = 0x1e;
+	expect(rebalance(0), CTL_OPERATION_DONE, "");
+	expect_even();
+	stage_end();
+}
+
+static void it_waits_ten_minutes_for_an_invited_node(void **state)
+{
+	const char *admit = "'host':'10.0.0.4:7100','above':3,'public_key':'k','rebalance':true";
+	uint64_t id;
+
+	(void)state;
+	begin(4, 0xe);
+	stage.up = 0xe;
+	expect(stage_ask("node.admit", "%s,'invitation':1", admit), CTL_OPERATION_FAILED,
+	       "node 4 has not started");
+	id = stage_ask("node.admit", "%s,'invitation':2", admit);
+	for (unsigned look = 0; look < 1000; look++)
+		stage_look();
+	stage.up = 0x1e;
+	expect(id, CTL_OPERATION_DONE, "");
+	expect_even();
+	stage_end();
+}
+
+static void lost_messages_and_dying_daemons_do_not_stop_it(void **state)
+{
+	unsigned *const faults[] = {&stage.lost_requests, &stage.lost_answers, &stage.lost_records,
+				    &stage.lost_outcomes, &stage.dies_in};
+	struct qr_prng prng;
+
+	(void)state;
+	qr_prng_init(&prng, 36);
+	for (unsigned story = 0; story < 40; story++) {
+		uint64_t id;
+
+		begin((qr_node)(3 + story % 4), story % 3 == 0 ? 0xe : 0x2);
+		id = rebalance(3);
+		for (unsigned look = 0; look < 60; look++) {
+			if (qr_prng_below(&prng, 3) == 0) {
+				*faults[qr_prng_below(&prng, 5)] =
+					1 + (unsigned)qr_prng_below(&prng, 3);
+			}
+			stage_look();
+		}
+		expect(id, CTL_OPERATION_DONE, "");
+		expect_even();
+		stage_end();
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(two_at_once_do_not_undo_each_other),
+		cmocka_unit_test(an_operators_learner_and_a_partition_without_a_voter_stay),
+		cmocka_unit_test(the_next_rebalance_removes_a_newcomer_that_died),
+		cmocka_unit_test(it_waits_ten_minutes_for_an_invited_node),
+		cmocka_unit_test(lost_messages_and_dying_daemons_do_not_stop_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

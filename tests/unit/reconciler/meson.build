@@ -1,0 +1,3 @@
+unit_tests += {
+  'reconciler/diff': {'deps': [ctl_reconciler_dep]},
+}
