@@ -145,7 +145,7 @@ bool ctl_api_catch_up(const struct ctl_http_call *call)
 	struct ctl_ledger_health health;
 	enum qr_error error;
 
-	ctl_ledger_look(call->daemon->ledger, &health);
+	ctl_ledger_get_health(call->daemon->ledger, &health);
 	if (!health.exists)
 		return true;
 	if (!ctl_http_flag(call->request, "fresh")) {

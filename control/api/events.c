@@ -111,7 +111,7 @@ static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_
 	while (error == QR_OUT_OF_RANGE && may_skip) {
 		struct ctl_ledger_health health;
 
-		ctl_ledger_look(call->daemon->ledger, &health);
+		ctl_ledger_get_health(call->daemon->ledger, &health);
 		if (health.start <= next)
 			break;
 		next = health.start;
@@ -145,7 +145,7 @@ void ctl_api_get_events(const struct ctl_http_call *call)
 	if (!ctl_api_feed_window(call, &window) || !ctl_api_catch_up(call))
 		return;
 	feed.next = ctl_api_feed_from(&window, end);
-	ctl_ledger_look(call->daemon->ledger, &health);
+	ctl_ledger_get_health(call->daemon->ledger, &health);
 	may_skip = window.from == 0 || window.from == UINT64_MAX;
 	if (feed.next < health.start && may_skip)
 		feed.next = health.start;

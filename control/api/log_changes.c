@@ -453,8 +453,8 @@ static bool has_capacity(const struct ctl_http_call *call, const json_t *placeme
 		lacks = lacks_disk(daemon->config, member, more[member->endpoint.node]);
 	}
 	ctl_watch_release(daemon->watch, picture);
-	if (lacks == NULL && more[daemon->node] != 0 && daemon->keeper != NULL)
-		lacks = ctl_keeper_lacks_room(daemon->keeper, more[daemon->node]);
+	if (lacks == NULL && more[daemon->node] != 0 && daemon->reconciler != NULL)
+		lacks = ctl_reconciler_lacks_room(daemon->reconciler, more[daemon->node]);
 	if (lacks == NULL)
 		return true;
 	ctl_http_problem(
@@ -536,8 +536,8 @@ static json_t *make_arguments(const struct ctl_http_call *call, const struct log
 /* The same of a log that the node of this daemon has, and the control log not. */
 static json_t *find_unknown(const struct ctl_http_call *call, const char *name)
 {
-	struct ctl_keeper *keeper = call->daemon->keeper;
-	json_t *args = keeper != NULL ? ctl_keeper_find_unknown(keeper, name) : NULL;
+	struct ctl_reconciler *reconciler = call->daemon->reconciler;
+	json_t *args = reconciler != NULL ? ctl_reconciler_find_unknown(reconciler, name) : NULL;
 
 	if (args == NULL) {
 		ctl_http_problem(call->answer, 404, "no-such-log",

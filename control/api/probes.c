@@ -72,7 +72,7 @@ static char *check_ledger(const struct ctl_daemon *daemon, const struct ctl_pict
 	struct ctl_ledger_health health;
 
 	(void)picture;
-	ctl_ledger_look(daemon->ledger, &health);
+	ctl_ledger_get_health(daemon->ledger, &health);
 	return problem_of(&health);
 }
 
@@ -87,28 +87,29 @@ static char *check_catalog(const struct ctl_daemon *daemon, const struct ctl_pic
 }
 
 /* What does not keep it from being of use, and is told with ?verbose=1. */
-static char *look_at_keeper(const struct ctl_daemon *daemon)
+static char *look_at_reconciler(const struct ctl_daemon *daemon)
 {
-	struct ctl_keeper_health health = {.unknown = ""};
+	struct ctl_reconciler_health health = {.unknown = ""};
 
-	if (daemon->keeper != NULL)
-		ctl_keeper_look(daemon->keeper, &health);
+	if (daemon->reconciler != NULL)
+		ctl_reconciler_get_health(daemon->reconciler, &health);
 	return ctl_heap_print("%s%s%s", health.unknown[0] != '\0' ? "[!]logs unknown: " : "",
 			      health.unknown, health.unknown[0] != '\0' ? "\n" : "");
 }
 
-static char *check_keeper(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
+static char *check_reconciler(const struct ctl_daemon *daemon, const struct ctl_picture *picture)
 {
-	struct ctl_keeper_health health;
+	struct ctl_reconciler_health health;
 
 	(void)picture;
-	if (daemon->keeper == NULL)
+	if (daemon->reconciler == NULL)
 		return NULL;
-	ctl_keeper_look(daemon->keeper, &health);
-	return health.kept ? NULL
-			   : ctl_heap_print("%s", health.problem[0] != '\0'
-							  ? health.problem
-							  : "logs are being opened here; wait");
+	ctl_reconciler_get_health(daemon->reconciler, &health);
+	return health.is_in_sync
+		       ? NULL
+		       : ctl_heap_print("%s", health.problem[0] != '\0'
+						      ? health.problem
+						      : "logs are being opened here; wait");
 }
 
 void ctl_api_get_readyz(const struct ctl_http_call *call)
@@ -118,14 +119,14 @@ void ctl_api_get_readyz(const struct ctl_http_call *call)
 		char *(*check)(const struct ctl_daemon *, const struct ctl_picture *);
 	} checks[] = {
 		{"quorated", check_quorated},	 {"picture", check_watch},
-		{"control log", check_ledger},	 {"logs hosted", check_keeper},
+		{"control log", check_ledger},	 {"logs hosted", check_reconciler},
 		{"services log", check_catalog},
 	};
 	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
 	/* causes name nodes and logs */
 	bool tells = ctl_gate_allows(call, CTL_RULE_NODES_READ, NULL);
-	char *text = tells ? look_at_keeper(daemon) : NULL;
+	char *text = tells ? look_at_reconciler(daemon) : NULL;
 	bool ready = true;
 
 	for (unsigned i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {

@@ -60,7 +60,7 @@ static json_t *control_json(const struct ctl_http_call *call, const struct ctl_p
 	struct ctl_ledger_health health;
 
 	ctl_ledger_unlock(daemon->ledger);
-	ctl_ledger_look(daemon->ledger, &health);
+	ctl_ledger_get_health(daemon->ledger, &health);
 	return CTL_OBJECT(CONTROL);
 }
 

@@ -89,6 +89,50 @@ char *ctl_admin_exchange(const char *socket_path, const char *command, qr_ns tim
 	return answer;
 }
 
+bool ctl_admin_is_socket_of(const char *socket_name, qr_node node)
+{
+	static const char begin[] = "admin-node";
+
+	if (strncmp(socket_name, begin, strlen(begin)) != 0)
+		return false;
+	socket_name += strlen(begin);
+	for (;;) {
+		char *end;
+		unsigned long number = strtoul(socket_name, &end, 10);
+
+		if (end == socket_name)
+			return false;
+		if (number == node)
+			return true;
+		if (*end != '-')
+			return false;
+		socket_name = end + 1;
+	}
+}
+
+/* Several sockets may name the node, because a process that has ended leaves its socket. */
+char *ctl_admin_ask_node(const char *run_dir, qr_node node, const char *command, qr_ns timeout)
+{
+	DIR *directory = opendir(run_dir);
+	const struct dirent *entry;
+	char *answer = NULL;
+
+	if (directory == NULL)
+		return NULL;
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this function's own */
+	while (answer == NULL && (entry = readdir(directory)) != NULL) {
+		char *path;
+
+		if (!ctl_admin_is_socket_of(entry->d_name, node))
+			continue;
+		path = ctl_heap_print("%s/%s", run_dir, entry->d_name);
+		answer = ctl_admin_exchange(path, command, timeout);
+		free(path);
+	}
+	(void)closedir(directory);
+	return answer;
+}
+
 char *ctl_admin_accepted(char *answer, const char **ret_error)
 {
 	static const char error[] = "error: ";

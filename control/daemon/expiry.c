@@ -6,7 +6,7 @@
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
-#include "control/reconciler/reconciler.h"
+#include "control/cluster/admin.h"
 
 #include <stdlib.h>
 
@@ -18,7 +18,8 @@ static void tell_node(struct ctl_expiry *last, const struct ctl_daemon *daemon)
 {
 	char *command = ctl_heap_print("policy certificate %u %llu", daemon->node,
 				       (unsigned long long)last->expiry_s);
-	char *answer = ctl_keeper_ask(daemon->config, daemon->node, command, PATIENCE_NS);
+	char *answer =
+		ctl_admin_ask_node(daemon->config->run_dir, daemon->node, command, PATIENCE_NS);
 
 	/* An older node refuses the command, and reports no expiry either. */
 	last->is_node_clear = last->expiry_s == 0 && answer != NULL;

@@ -118,13 +118,13 @@ static void run(const struct process *process)
 {
 	struct pollfd wait = {.fd = process->signals, .events = POLLIN};
 	struct ctl_expiry expiry = {0};
-	bool settled = false;
+	bool has_announced = false;
 
 	print_address(process, "ready");
 	dp_notify(process->notify_socket, "READY=1");
 	while (!handle_signals(process)) {
 		ctl_expiry_watch(&expiry, &process->daemon);
-		settled = settled || ctl_arrival_settle(&process->daemon);
+		has_announced = has_announced || ctl_announce_own_address(&process->daemon);
 		ctl_http_share_socket(process->daemon.server,
 				      ctl_gate_has_local_users(process->daemon.gate));
 		ctl_gate_reseal(process->daemon.gate);
@@ -153,7 +153,7 @@ static void stop(struct process *process)
 	ctl_cleaner_stop(daemon->cleaner);
 	ctl_lag_stop(daemon->lag);
 	ctl_driver_stop(process->driver);
-	ctl_keeper_stop(daemon->keeper);
+	ctl_reconciler_stop(daemon->reconciler);
 	ctl_ledger_stop(daemon->ledger);
 	ctl_watch_stop(daemon->watch);
 }
@@ -222,7 +222,7 @@ static enum qr_error start(struct process *process)
 	if (error == QR_OK)
 		error = ctl_ledger_start(&ledger, &daemon->ledger);
 	if (error == QR_OK && daemon->config->control_nodes != 0)
-		error = ctl_keeper_start(daemon, &daemon->keeper);
+		error = ctl_reconciler_start(daemon, &daemon->reconciler);
 	if (error == QR_OK)
 		error = ctl_driver_start(daemon, &process->driver);
 	if (error == QR_OK)

@@ -14,7 +14,6 @@
 #include "control/base/heap.h"
 #include "control/cluster/access.h"
 #include "control/cluster/admin.h"
-#include "control/reconciler/reconciler.h"
 
 #include "consensus/base/address.h"
 #include "dataplane/lines/security.h"
@@ -39,7 +38,7 @@ struct envoy {
 static char *ask(const struct envoy *envoy, const char *command, char **ret_text)
 {
 	const struct ctl_daemon *daemon = envoy->daemon;
-	char *answer = ctl_keeper_ask(daemon->config, daemon->node, command, PATIENCE);
+	char *answer = ctl_admin_ask_node(daemon->config->run_dir, daemon->node, command, PATIENCE);
 	const char *error = NULL;
 
 	*ret_text = answer != NULL ? ctl_admin_accepted(answer, &error) : NULL;
@@ -82,7 +81,7 @@ static void tell_policy(struct envoy *envoy)
 	char *text;
 	bool is_whole;
 
-	ctl_ledger_look(ledger, &health);
+	ctl_ledger_get_health(ledger, &health);
 	state = ctl_ledger_lock(ledger);
 	is_whole = health.confirmed != 0 && ctl_state_next(state) >= health.applied;
 	policy = *ctl_identity_policy(ctl_state_identity(state));

@@ -91,7 +91,7 @@ struct ctl_gate_standing ctl_gate_standing(struct ctl_gate *gate)
 	const struct ctl_state *state;
 	bool is_node_heard;
 
-	ctl_ledger_look(daemon->ledger, &health);
+	ctl_ledger_get_health(daemon->ledger, &health);
 	state = ctl_ledger_lock(daemon->ledger);
 	standing.is_current =
 		!health.exists || (is_recent(health.confirmed) && ctl_state_later(state) == 0 &&

@@ -72,12 +72,12 @@ static void make_log(const struct ctl_daemon *daemon)
 	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
 	json_t *args = plan_log(daemon, picture);
 	json_t *unknown;
-	struct ctl_keeper_health health;
+	struct ctl_reconciler_health health;
 	char *refusal = NULL;
 
 	ctl_watch_release(daemon->watch, picture);
-	ctl_keeper_look(daemon->keeper, &health);
-	unknown = ctl_keeper_find_unknown(daemon->keeper, WIRE_AUDIT_LOG);
+	ctl_reconciler_get_health(daemon->reconciler, &health);
+	unknown = ctl_reconciler_find_unknown(daemon->reconciler, WIRE_AUDIT_LOG);
 	if (args != NULL && health.reached) {
 		(void)ctl_daemon_submit(daemon, unknown != NULL ? "audit.adopt" : "audit.create",
 					json_incref(unknown != NULL ? unknown : args),
@@ -199,7 +199,7 @@ void *ctl_gate_scribe(void *context)
 	struct ctl_gate *gate = context;
 	struct scribe scribe = {.gate = gate, .daemon = gate->daemon, .records = json_array()};
 
-	while (scribe.daemon->keeper != NULL && wait_for_work(&scribe)) {
+	while (scribe.daemon->reconciler != NULL && wait_for_work(&scribe)) {
 		scribe.has_log = ctl_ledger_has_log(scribe.daemon->ledger, WIRE_AUDIT_LOG);
 		if (!scribe.has_log && ctl_gate_standing(gate).is_current)
 			make_log(scribe.daemon);

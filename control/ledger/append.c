@@ -110,7 +110,7 @@ static enum qr_error look(struct appender *appender)
 	error = (enum qr_error)quorate_tail(appender->client, ledger->machine->log, 0, &start,
 					    &end);
 	if (error == QR_OK) {
-		appender->next_look = ctl_clock_now() + ledger->machine->look_again;
+		appender->next_look = ctl_clock_now() + ledger->machine->poll_interval;
 		(void)pthread_mutex_lock(&ledger->lock);
 		note_end(ledger, asked, applied, end);
 		ledger->first = start;

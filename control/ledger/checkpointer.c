@@ -74,7 +74,7 @@ static bool is_left_undone(struct ctl_ledger *ledger, uint64_t *pieces)
 	return is_due && *pieces == before;
 }
 
-void *ctl_ledger_upkeep(void *context)
+void *ctl_ledger_checkpointer(void *context)
 {
 	struct ctl_ledger *ledger = context;
 	unsigned rank = ledger->node != 0 ? (ledger->node - 1u) % RANKS : 0;

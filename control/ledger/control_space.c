@@ -85,7 +85,7 @@ bool ctl_control_checkpoint_is_due(struct ctl_ledger *ledger)
 	bool is_known;
 	bool is_due;
 
-	ctl_ledger_look(ledger, &health);
+	ctl_ledger_get_health(ledger, &health);
 	if (!health.following || ledger->piece_max_bytes < CTL_CONTROL_PIECE_MIN)
 		return false;
 	(void)pthread_mutex_lock(&ledger->lock);

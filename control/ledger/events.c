@@ -38,8 +38,8 @@ static json_t *outcome_json(const struct ctl_outcome *outcome)
 	return object;
 }
 
-void ctl_ledger_keep(struct ctl_ledger *ledger, uint64_t offset, const void *record,
-		     size_t record_bytes, const struct ctl_outcome *outcome)
+void ctl_ledger_add_event(struct ctl_ledger *ledger, uint64_t offset, const void *record,
+			  size_t record_bytes, const struct ctl_outcome *outcome)
 {
 	struct ctl_ledger_event event = {
 		.offset = offset,
@@ -57,7 +57,7 @@ void ctl_ledger_keep(struct ctl_ledger *ledger, uint64_t offset, const void *rec
 	ledger->events[ledger->event_next++ % CTL_LEDGER_EVENTS_MAX] = event;
 }
 
-void ctl_ledger_forget(struct ctl_ledger *ledger)
+void ctl_ledger_clear_events(struct ctl_ledger *ledger)
 {
 	while (ledger->event_first < ledger->event_next)
 		drop_first(ledger);

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define MILLISECOND 1000000ull
-#define TURN_MS 200 /* at most until a wish to stop is seen */
+#define TURN_MS 200 /* the longest delay before the thread stops */
 #define TRY_AGAIN (200 * MILLISECOND)
 
 struct follower {
@@ -61,7 +61,7 @@ static void apply(struct ctl_ledger *ledger, uint64_t offset, const void *record
 		ctl_ledger_note_piece(ledger, &piece);
 	}
 	if (ledger->machine->keeps_events)
-		ctl_ledger_keep(ledger, offset, record, record_bytes, &outcome);
+		ctl_ledger_add_event(ledger, offset, record, record_bytes, &outcome);
 }
 
 static void take_batch(void *context, const struct quorate_batch *batch)
@@ -103,7 +103,7 @@ static void replace_state(struct follower *follower, void *state)
 
 	(void)pthread_mutex_lock(&ledger->lock);
 	ledger->state = state;
-	ctl_ledger_forget(ledger);
+	ctl_ledger_clear_events(ledger);
 	ledger->ends = (struct ctl_ends){0};
 	ledger->checkpoint = (struct wire_piece){0};
 	ledger->knows_checkpoint = false;
@@ -117,7 +117,7 @@ static void replace_state(struct follower *follower, void *state)
 
 /* The state is that of a log that is no more: begin with this one. Its snapshots go first: they
  * would be newer than those of this log, and be read at the next start. */
-static void begin_anew(struct follower *follower)
+static void reset_state(struct follower *follower)
 {
 	struct ctl_ledger *ledger = follower->ledger;
 
@@ -221,7 +221,7 @@ static enum qr_error turn(struct follower *follower)
 
 /* Whether there is more in the log, as its leader says, and none of it comes: the replica that is
  * read may have a disk that hangs. A new client begins with the leader. */
-static bool stands_still(struct follower *follower)
+static bool is_stalled(struct follower *follower)
 {
 	struct ctl_ledger *ledger = follower->ledger;
 	qr_ns now = ctl_clock_now();
@@ -236,7 +236,7 @@ static bool stands_still(struct follower *follower)
 		follower->seen = next;
 		follower->seen_at = now;
 	}
-	return now - follower->seen_at >= ledger->machine->stands_still;
+	return now - follower->seen_at >= ledger->machine->stall_timeout;
 }
 
 static void disconnect(struct follower *follower)
@@ -291,18 +291,18 @@ void *ctl_ledger_follow(void *context)
 
 	wait_for_check(follower.ledger);
 	if (!note(&follower, QR_OK, &foreign) && foreign)
-		begin_anew(&follower);
+		reset_state(&follower);
 	for (;;) {
 		enum qr_error error = turn(&follower);
 
 		if (note(&follower, error, &foreign))
 			break;
-		if (error != QR_OK || stands_still(&follower))
+		if (error != QR_OK || is_stalled(&follower))
 			disconnect(&follower);
 		if (error != QR_OK)
 			(void)ctl_ledger_pause(follower.ledger, TRY_AGAIN);
 		if (foreign)
-			begin_anew(&follower);
+			reset_state(&follower);
 		ctl_ledger_save_if_due(&follower.saver);
 	}
 	quorate_close(follower.client);

@@ -101,7 +101,7 @@ struct ctl_ledger {
 void *ctl_ledger_follow(void *context);
 void *ctl_ledger_append(void *context);
 void *ctl_ledger_ask(void *context);
-void *ctl_ledger_upkeep(void *context);
+void *ctl_ledger_checkpointer(void *context);
 
 /** Under the lock, or by the follower. */
 static inline uint64_t ctl_ledger_next(const struct ctl_ledger *ledger)
@@ -166,8 +166,8 @@ void ctl_ledger_discard(struct ctl_ledger_saver *saver);
 /* ---- events.c ---- */
 
 /** Under the lock; copies. */
-void ctl_ledger_keep(struct ctl_ledger *ledger, uint64_t offset, const void *record,
-		     size_t record_bytes, const struct ctl_outcome *outcome);
-void ctl_ledger_forget(struct ctl_ledger *ledger);
+void ctl_ledger_add_event(struct ctl_ledger *ledger, uint64_t offset, const void *record,
+			  size_t record_bytes, const struct ctl_outcome *outcome);
+void ctl_ledger_clear_events(struct ctl_ledger *ledger);
 
 #endif

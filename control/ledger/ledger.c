@@ -63,8 +63,8 @@ void ctl_ledger_listen(struct ctl_ledger *ledger, void (*listener)(void *context
 	(void)pthread_mutex_unlock(&ledger->listener_lock);
 }
 
-/* Why somebody who waited for the log has waited in vain. */
-static enum qr_error excuse(const struct ctl_ledger *ledger)
+/* The error for a caller whose wait for the log has timed out. */
+static enum qr_error timeout_cause(const struct ctl_ledger *ledger)
 {
 	return ledger->append_error == QR_NO_QUORUM ? QR_NO_QUORUM : QR_TIMED_OUT;
 }
@@ -103,7 +103,7 @@ enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
 		;
 	end = ledger->end;
 	if (ledger->tails_done < mine)
-		result = excuse(ledger);
+		result = timeout_cause(ledger);
 	while (result == QR_OK && (ledger->is_foreign || ctl_ledger_next(ledger) < end)) {
 		if (!ctl_ledger_await(ledger, until))
 			result = QR_TIMED_OUT;
@@ -146,7 +146,7 @@ static enum qr_error await_answer(struct ctl_ledger *ledger, struct ctl_ledger_r
 	while (!request->answered && ctl_clock_await(&request->done, &ledger->lock, until))
 		;
 	unlink_request(ledger, request);
-	return request->answered ? request->error : excuse(ledger);
+	return request->answered ? request->error : timeout_cause(ledger);
 }
 
 /* Returns the record's text, to free(), or NULL if a text in it is not UTF-8. */
@@ -241,7 +241,7 @@ qr_ns ctl_ledger_confirmed(const struct ctl_ledger *ledger)
 	return ctl_ledger_next(ledger) >= ledger->end ? ledger->asked : ledger->confirmed;
 }
 
-void ctl_ledger_look(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health)
+void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health)
 {
 	*ret_health = (struct ctl_ledger_health){.exists = ledger->exists, .following = true};
 	(void)pthread_mutex_lock(&ledger->lock);
@@ -342,7 +342,7 @@ struct ctl_ledger *ctl_ledger_create(const struct ctl_ledger_machine *machine,
 enum qr_error ctl_ledger_open(struct ctl_ledger *ledger)
 {
 	static void *(*const runs[])(void *) = {ctl_ledger_follow, ctl_ledger_append,
-						ctl_ledger_upkeep, ctl_ledger_ask};
+						ctl_ledger_checkpointer, ctl_ledger_ask};
 	unsigned wanted = ledger->machine->has_asker ? 4 : 3;
 
 	(void)pthread_mutex_lock(&ledger->lock);
@@ -372,7 +372,7 @@ void ctl_ledger_stop(struct ctl_ledger *ledger)
 	(void)pthread_mutex_unlock(&ledger->lock);
 	for (unsigned i = 0; i < ledger->thread_count; i++)
 		(void)pthread_join(ledger->threads[i], NULL);
-	ctl_ledger_forget(ledger);
+	ctl_ledger_clear_events(ledger);
 	ledger->machine->destroy(ledger->state);
 	(void)pthread_cond_destroy(&ledger->told[1]);
 	(void)pthread_cond_destroy(&ledger->told[0]);

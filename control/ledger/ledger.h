@@ -119,7 +119,7 @@ struct ctl_ledger_health {
 	qr_ns confirmed;   /* the state has all that was committed then; 0: never */
 	char problem[256]; /* not following: cause and next step */
 };
-void ctl_ledger_look(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health);
+void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health);
 
 /**
  * Events: records from `offset` on as JSON objects with "offset" and "outcome" in them, at most

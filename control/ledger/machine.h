@@ -17,8 +17,8 @@ struct ctl_ledger_machine {
 	size_t record_max_bytes;
 	uint64_t snapshot_records; /* a snapshot is due after so many, */
 	qr_ns snapshot_age;	   /* or when a record has been without one for so long */
-	qr_ns look_again;	   /* between two questions for the log's end */
-	qr_ns stands_still;	   /* until the follower gives up a replica that sends nothing */
+	qr_ns poll_interval;	   /* between two questions for the log's end */
+	qr_ns stall_timeout;	   /* until the follower gives up a replica that sends nothing */
 	bool has_asker;		   /* a third thread asks for the end, so no write delays a read */
 	bool keeps_events;
 	bool skips_history; /* without a state, start from a checkpoint even if all records exist */
@@ -41,7 +41,7 @@ struct ctl_ledger_machine {
 	enum qr_error (*read)(const char *path, void **ret_state);
 	void (*unlink)(const char *path);
 
-	/* Checkpoints. The ledger's upkeep thread calls these functions without the lock. */
+	/* Checkpoints. The ledger's checkpointer calls these functions without the lock. */
 	const struct ctl_checkpoint_codec *codec;
 	bool (*checkpoint_is_due)(struct ctl_ledger *ledger);
 	/** Freeze the state. Returns NULL if the state lacks records of a later version. */

@@ -81,7 +81,7 @@ static void look_at_self(const struct ctl_daemon *daemon, const struct ctl_pictu
 
 	self->started_ms = daemon->started_ms;
 	self->controller = ctl_daemon_is_controller(daemon, picture);
-	ctl_ledger_look(daemon->ledger, &self->ledger);
+	ctl_ledger_get_health(daemon->ledger, &self->ledger);
 	look_at_state(daemon->ledger, self);
 	if (daemon->server != NULL) {
 		ctl_http_count(daemon->server, &self->http);

@@ -318,7 +318,7 @@ enum ctl_task_state ctl_drain_advance(struct ctl_drain *drain, struct ctl_round 
 	keeps = ctl_drain_left(drain, round) > 0 || ctl_drain_unseen(drain, round) != 0;
 	if (!keeps) {
 		drain->progress = round->now; /* leaders take their time */
-	} else if (round->now - drain->progress >= CTL_ROUND_STILL) {
+	} else if (round->now - drain->progress >= CTL_STALL_TIMEOUT) {
 		ctl_drain_give_up(drain, round);
 		keeps = ctl_drain_left(drain, round) > 0 || ctl_drain_unseen(drain, round) != 0;
 	}

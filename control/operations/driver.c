@@ -27,7 +27,7 @@ struct ctl_driver {
 	pthread_t thread;
 	qr_ns leaders_at; /* when they are looked at next */
 	struct ctl_hosts hosts;
-	struct ctl_succession succession;
+	struct ctl_failover failover;
 	bool idle; /* nothing was wanted, and no record has come since */
 	atomic_bool stop;
 };
@@ -70,28 +70,28 @@ static void add_changes(void *context, struct ctl_cluster *cluster)
 }
 
 /* What there is to carry out, as the state says. */
-struct wish {
+struct work {
 	bool known; /* all that is committed is understood here */
 	bool runs;  /* an operation */
 	qr_nodes draining;
 	bool balances;
 };
 
-static struct wish read_wish(struct ctl_ledger *ledger)
+static struct work read_work(struct ctl_ledger *ledger)
 {
 	const struct ctl_state *state = ctl_ledger_lock(ledger);
-	struct wish wish = {
+	struct work work = {
 		.known = true,
 		.draining = ctl_state_draining(state),
 		.balances = ctl_state_balances(state),
 	};
 
-	for (uint32_t i = 0; i < ctl_state_operation_count(state) && !wish.runs; i++)
-		wish.runs = ctl_state_operation(state, i)->state == CTL_OPERATION_RUNNING;
-	if (ctl_state_later(state) != 0) /* not all is known here; the keeper tells */
-		wish = (struct wish){0};
+	for (uint32_t i = 0; i < ctl_state_operation_count(state) && !work.runs; i++)
+		work.runs = ctl_state_operation(state, i)->state == CTL_OPERATION_RUNNING;
+	if (ctl_state_later(state) != 0) /* records were skipped, which the reconciler reports */
+		work = (struct work){0};
 	ctl_ledger_unlock(ledger);
-	return wish;
+	return work;
 }
 
 /* One round. @return how long the next one has time. */
@@ -105,8 +105,8 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	};
 	bool controls = ctl_daemon_is_controller(daemon, picture);
 	bool current = controls && ctl_ledger_catch_up(daemon->ledger, SECOND) == QR_OK;
-	struct wish wish = read_wish(daemon->ledger);
-	bool wanted = wish.runs || wish.draining != 0 || wish.balances;
+	struct work work = read_work(daemon->ledger);
+	bool wanted = work.runs || work.draining != 0 || work.balances;
 
 	if (driver->idle && wanted) { /* by a picture that may be old */
 		driver->idle = false;
@@ -114,9 +114,9 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	}
 	driver->idle = !wanted;
 	round.young = ctl_ledger_young(daemon->ledger, round.now);
-	if (!current || !wish.runs)
+	if (!current || !work.runs)
 		ctl_operations_forget(driver->operations);
-	if (current && wish.known) {
+	if (current && work.known) {
 		ctl_hosts_advance(&round, &driver->hosts);
 		if (driver->hosts.count != 0) /* its second look needs a new picture */
 			driver->idle = false;
@@ -126,17 +126,17 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	if (controls != current)
 		return SECOND;
 	if (!controls)
-		ctl_succession_advance(&round, &driver->succession, wanted);
+		ctl_failover_advance(&round, &driver->failover, wanted);
 	if (!controls || !wanted)
 		return SECOND;
-	if (wish.runs)
+	if (work.runs)
 		ctl_operations_advance(driver->operations, &round);
 	if (round.now >= driver->leaders_at) {
-		ctl_leaders_advance(&round, wish.draining,
-				    round.evens_leaders || (wish.balances && !wish.runs));
+		ctl_leaders_advance(&round, work.draining,
+				    round.evens_leaders || (work.balances && !work.runs));
 		driver->leaders_at = round.now + LEADERS_AGAIN;
 	}
-	if (!wish.runs)
+	if (!work.runs)
 		return SECOND;
 	return round.filling ? LOOK_AT_FILL : LOOK_AGAIN;
 }

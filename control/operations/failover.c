@@ -1,16 +1,14 @@
 /*
- * Who carries out operations when the controller has died and its node has not: quorated goes on
- * leading the control log, and nobody stands beside it. The other daemons ask the node to hand the
- * control log over to one that has a daemon.
+ * Replaces a controller that has died while its node still leads the control log. The other daemons
+ * ask that node to transfer the leadership to a node that has a daemon.
  *
- * Two things tell them. A port that refuses, where a daemon has let this one in before: it is gone,
- * which is known within seconds. A port that has always refused says nothing: a firewall may do
- * that, or the daemon listens for its own machine only. And operations that nobody has told of for
- * long: that also finds one that hangs, or that died behind a firewall.
+ * There are two signs of a dead controller. The first is a port that refuses connections after it
+ * has accepted one, which shows within seconds. A port that has always refused proves nothing: it
+ * may be behind a firewall, or open only to its own machine. The second sign is that no operation
+ * has reported progress for a long time, which also finds a hung or firewalled controller.
  *
- * Either can be wrong, and a controller that is replaced without need costs little: another one
- * goes on. But the control log must not go round for ever, so each daemon asks more and more
- * seldom.
+ * Either sign can be wrong. A needless failover costs little, because the new controller continues.
+ * But the leadership must not circulate for ever, so each daemon backs off exponentially.
  */
 #include "control/operations/operations.h"
 
@@ -22,78 +20,61 @@
 
 #define SECOND 1000000000ull
 #define ANSWER_MS 300
-#define MISSED_MAX 3		  /* looks, a second from one to the next */
-#define KNOCK_AGAIN (10 * SECOND) /* while there is nothing to carry out */
-#define SILENCE_MAX (3 * CTL_SIGN_OF_LIFE)
+#define MISSED_MAX 3		     /* looks, a second from one to the next */
+#define PROBE_INTERVAL (10 * SECOND) /* while there is nothing to carry out */
+#define SILENCE_MAX (3 * CTL_OPERATION_HEARTBEAT)
 #define GAP (10 * SECOND) /* between two looks */
 #define REQUEST_TIMEOUT (SECOND / 2)
 #define PAUSE_MIN (20 * SECOND)
 #define PAUSE_MAX (3600 * SECOND)
 
-enum door { DOOR_OPEN, DOOR_SHUT, DOOR_UNKNOWN };
+enum port_state { PORT_OPEN, PORT_CLOSED, PORT_UNKNOWN };
 
-/* Where the node's daemon listens: it may have joined or moved. Port 0: not known. */
-static struct ctl_address door_of(const struct ctl_daemon *daemon, qr_node number)
+/* Try to connect to the node's daemon. */
+static enum port_state probe(const struct ctl_daemon *daemon, qr_node number)
 {
-	const struct dp_node_config *section = dp_config_node(daemon->config, number);
-	const struct ctl_state_node *node =
-		ctl_state_find_node(ctl_ledger_lock(daemon->ledger), number);
-	struct ctl_address door = {0};
-
-	if (node != NULL) {
-		door = node->control;
-	} else if (section != NULL) {
-		door = (struct ctl_address){section->control_ip, section->control_port};
-	}
-	ctl_ledger_unlock(daemon->ledger);
-	return door;
-}
-
-/* What is to be had where the node's daemon listens. */
-static enum door knock(const struct ctl_daemon *daemon, qr_node number)
-{
-	struct ctl_address door = door_of(daemon, number);
+	struct ctl_address peer = ctl_daemon_address_of(daemon, number);
 	union qr_socket_address address;
 	socklen_t address_bytes;
 	struct pollfd wait = {.events = POLLOUT};
 	socklen_t size = sizeof(int);
 	int error = 0;
 
-	if (door.port == 0)
-		return DOOR_UNKNOWN;
-	address_bytes = qr_address_to_socket(door.ip, door.port, qr_ip_family(door.ip), &address);
-	wait.fd = socket(qr_ip_family(door.ip), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (peer.port == 0)
+		return PORT_UNKNOWN;
+	address_bytes = qr_address_to_socket(peer.ip, peer.port, qr_ip_family(peer.ip), &address);
+	wait.fd = socket(qr_ip_family(peer.ip), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (wait.fd < 0)
-		return DOOR_UNKNOWN; /* our trouble, not its */
+		return PORT_UNKNOWN; /* our trouble, not its */
 	if (connect(wait.fd, &address.any, address_bytes) != 0)
 		error = errno;
 	if (error == EINPROGRESS && poll(&wait, 1, ANSWER_MS) == 1)
 		(void)getsockopt(wait.fd, SOL_SOCKET, SO_ERROR, &error, &size);
 	(void)close(wait.fd);
 	if (error == 0)
-		return DOOR_OPEN;
-	return error == ECONNREFUSED ? DOOR_SHUT : DOOR_UNKNOWN;
+		return PORT_OPEN;
+	return error == ECONNREFUSED ? PORT_CLOSED : PORT_UNKNOWN;
 }
 
 /* Whether the controller's port refuses, again and again, though a daemon was there. */
-static bool is_gone(const struct ctl_round *round, struct ctl_succession *succession,
+static bool is_gone(const struct ctl_round *round, struct ctl_failover *failover,
 		    qr_node controller)
 {
-	enum door door = knock(round->daemon, controller);
+	enum port_state port = probe(round->daemon, controller);
 
-	succession->knocked = round->now;
-	if (door == DOOR_OPEN)
-		succession->reached |= qr_nodes_of(controller);
-	if (door == DOOR_SHUT && qr_nodes_has(succession->reached, controller)) {
-		succession->missed++;
+	failover->probed_at = round->now;
+	if (port == PORT_OPEN)
+		failover->reached |= qr_nodes_of(controller);
+	if (port == PORT_CLOSED && qr_nodes_has(failover->reached, controller)) {
+		failover->missed++;
 	} else {
-		succession->missed = 0;
+		failover->missed = 0;
 	}
-	return succession->missed >= MISSED_MAX;
+	return failover->missed >= MISSED_MAX;
 }
 
 /* Whether operations run, and nobody has told of any for long. */
-static bool is_silent(const struct ctl_round *round, struct ctl_succession *succession)
+static bool is_silent(const struct ctl_round *round, struct ctl_failover *failover)
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	uint64_t stepped = 0;
@@ -109,11 +90,11 @@ static bool is_silent(const struct ctl_round *round, struct ctl_succession *succ
 	ctl_ledger_unlock(round->daemon->ledger);
 	/* after a gap the state may be as old as that: this daemon was held up, or the controller
 	 */
-	if (!runs || stepped != succession->stepped || round->now - succession->looked >= GAP)
-		succession->stepped_at = round->now;
-	succession->stepped = stepped;
-	succession->looked = round->now;
-	return round->now - succession->stepped_at >= SILENCE_MAX;
+	if (!runs || stepped != failover->stepped || round->now - failover->looked >= GAP)
+		failover->stepped_at = round->now;
+	failover->stepped = stepped;
+	failover->looked = round->now;
+	return round->now - failover->stepped_at >= SILENCE_MAX;
 }
 
 /*
@@ -126,7 +107,7 @@ static qr_node first_with_daemon(const struct ctl_round *round, qr_nodes left, b
 		qr_node node = qr_nodes_take(&left);
 
 		if (node == round->daemon->node ||
-		    (!silent && knock(round->daemon, node) == DOOR_OPEN))
+		    (!silent && probe(round->daemon, node) == PORT_OPEN))
 			return node;
 	}
 	return 0;
@@ -148,8 +129,8 @@ static qr_node successor(const struct ctl_round *round, const struct ctl_member_
 	return node != 0 ? node : first_with_daemon(round, able & draining, silent);
 }
 
-static void ask(const struct ctl_round *round, struct ctl_succession *succession,
-		const struct ctl_member_view *view, qr_node to)
+static void request_transfer(const struct ctl_round *round, struct ctl_failover *failover,
+			     const struct ctl_member_view *view, qr_node to)
 {
 	const struct wire_members members = {.op = WIRE_MEMBERS_TRANSFER, .to = to};
 	qr_node from;
@@ -157,35 +138,34 @@ static void ask(const struct ctl_round *round, struct ctl_succession *succession
 	ctl_complain("node %u leads the control log, and its control daemon does nothing: node %u "
 		     "will lead it; check that quorate-controld runs beside node %u",
 		     view->leader->node, to, view->leader->node);
-	if (succession->pause == 0 || round->now - succession->next >= PAUSE_MAX) {
-		succession->pause = PAUSE_MIN;
-	} else if (succession->pause < PAUSE_MAX / 2) {
-		succession->pause *= 2;
+	if (failover->pause == 0 || round->now - failover->next >= PAUSE_MAX) {
+		failover->pause = PAUSE_MIN;
+	} else if (failover->pause < PAUSE_MAX / 2) {
+		failover->pause *= 2;
 	}
-	succession->next = round->now + succession->pause;
+	failover->next = round->now + failover->pause;
 	/* refused, or lost: it is asked for again */
 	(void)!ctl_member_view_request(round->picture->cluster, view, &members, REQUEST_TIMEOUT,
 				       &from);
 }
 
-void ctl_succession_advance(const struct ctl_round *round, struct ctl_succession *succession,
-			    bool wanted)
+void ctl_failover_advance(const struct ctl_round *round, struct ctl_failover *failover, bool wanted)
 {
 	const struct ctl_member_view *view = ctl_member_views_find(&round->picture->members, 0);
-	bool silent = is_silent(round, succession);
+	bool silent = is_silent(round, failover);
 	bool gone;
 	qr_node to;
 
 	if (view == NULL || !ctl_member_view_is_led(view)) {
-		succession->missed = 0;
+		failover->missed = 0;
 		return;
 	}
-	if (!wanted && round->now - succession->knocked < KNOCK_AGAIN)
+	if (!wanted && round->now - failover->probed_at < PROBE_INTERVAL)
 		return;
-	gone = is_gone(round, succession, view->leader->node);
-	if (!wanted || !(gone || silent) || round->now < succession->next)
+	gone = is_gone(round, failover, view->leader->node);
+	if (!wanted || !(gone || silent) || round->now < failover->next)
 		return;
 	to = successor(round, view, !gone);
 	if (to != 0)
-		ask(round, succession, view, to);
+		request_transfer(round, failover, view, to);
 }

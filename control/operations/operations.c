@@ -105,8 +105,8 @@ static bool is_news(const struct running *one, const char *text, uint64_t done, 
 		return true;
 	if (strcmp(one->told, text) != 0)
 		return since >= TELL_AGAIN;
-	return since >= CTL_SIGN_OF_LIFE || (since >= TELL_AGAIN && done > one->told_done &&
-					     (done - one->told_done) * TELL_PARTS >= total);
+	return since >= CTL_OPERATION_HEARTBEAT || (since >= TELL_AGAIN && done > one->told_done &&
+						    (done - one->told_done) * TELL_PARTS >= total);
 }
 
 static void tell(const struct ctl_round *round, struct running *one, const char *text,
@@ -127,7 +127,7 @@ static void tell(const struct ctl_round *round, struct running *one, const char 
 
 /* ---- which there are ---- */
 
-_Static_assert(CTL_FORGOTTEN_MS == CTL_ENDS_MINUTES * 60000ull, "the ledger knows that far back");
+_Static_assert(CTL_ABANDONED_MS == CTL_ENDS_MINUTES * 60000ull, "the ledger knows that far back");
 
 static struct running *find(const struct ctl_operations *all, uint64_t id)
 {
@@ -142,7 +142,7 @@ static struct running *find(const struct ctl_operations *all, uint64_t id)
 static bool is_old(const struct ctl_round *round, const struct ctl_operation *operation)
 {
 	return operation->id < round->young && operation->stepped < round->young &&
-	       round->picture->taken_ms >= operation->told_ms + CTL_FORGOTTEN_MS +
+	       round->picture->taken_ms >= operation->told_ms + CTL_ABANDONED_MS +
 						   ctl_clock_ahead_ms(round->picture->taken_ms);
 }
 
@@ -210,7 +210,7 @@ static void update(struct ctl_operations *all, const struct ctl_round *round)
 
 /* ---- a step ---- */
 
-/* Perhaps the control log was restored as it was earlier: see CTL_FORGOTTEN_MS. */
+/* Perhaps the control log was restored as it was earlier: see CTL_ABANDONED_MS. */
 static void end_old(const struct ctl_round *round, struct running *one)
 {
 	char *lack = one->kind == CTL_OPERATION_MEMBERS && ctl_task_is_quiet(&one->task, round)
@@ -261,7 +261,7 @@ static bool cancel(const struct ctl_round *round, struct running *one)
 		    "resume it; GET /v1/logs/LOG/members shows each node's role");
 	} else if (quiet) {
 		end_cancelled(round, one);
-	} else if (round->now - one->cancel_since >= CTL_ROUND_STILL) {
+	} else if (round->now - one->cancel_since >= CTL_STALL_TIMEOUT) {
 		end(round, one, "cancelled",
 		    "stopped on request; a change of members that was under way may still happen: "
 		    "GET /v1/logs/LOG/members shows it");

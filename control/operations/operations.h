@@ -13,13 +13,13 @@
 #include "control/membership/change.h"
 #include "control/runtime/daemon.h"
 
-#define CTL_ROUND_STILL 30000000000ull /* nothing has moved for so long: it has failed */
+#define CTL_STALL_TIMEOUT 30000000000ull /* an operation fails after this long without progress */
 
 struct ctl_round {
 	struct ctl_daemon *daemon;
 	const struct ctl_picture *picture;
 	qr_ns now;
-	uint64_t young; /* from this offset on the control log is younger than CTL_FORGOTTEN_MS */
+	uint64_t young; /* from this offset on the control log is younger than CTL_ABANDONED_MS */
 	bool filling;	/* filled: nodes are being filled, so the next look has time */
 	bool evens_leaders; /* filled: a rebalance has only leaders left to move */
 	/* Replicas that drains have assigned to each node, and that the picture lacks. */
@@ -217,11 +217,11 @@ void ctl_hosts_advance(const struct ctl_round *round, struct ctl_hosts *seen);
 
 /* ---- failover.c ---- */
 
-#define CTL_SIGN_OF_LIFE 60000000000ull /* an operation that runs is told of as often */
+#define CTL_OPERATION_HEARTBEAT 60000000000ull /* a running operation reports this often */
 
 /** Begins as zeros. */
-struct ctl_succession {
-	qr_ns knocked;	  /* when the controller's port was tried last */
+struct ctl_failover {
+	qr_ns probed_at;  /* when the controller's port was tried last */
 	qr_nodes reached; /* whose daemon has answered this one: if its port refuses, it is gone */
 	unsigned missed;  /* times that it refused in a row */
 	qr_ns looked;	  /* at operations */
@@ -232,8 +232,8 @@ struct ctl_succession {
 };
 
 /** At every look on all other daemons. @param wanted  there is something to carry out. */
-void ctl_succession_advance(const struct ctl_round *round, struct ctl_succession *succession,
-			    bool wanted);
+void ctl_failover_advance(const struct ctl_round *round, struct ctl_failover *failover,
+			  bool wanted);
 
 /* ---- operations.c ---- */
 
@@ -243,7 +243,7 @@ void ctl_succession_advance(const struct ctl_round *round, struct ctl_succession
  * clock. The rest goes by the clocks of two daemons: if they differ by about as much, an operation
  * can fail that could have gone on, when its controller dies within a minute of this one's start.
  */
-#define CTL_FORGOTTEN_MS 900000ull
+#define CTL_ABANDONED_MS 900000ull
 
 struct ctl_operations;
 struct ctl_operations *ctl_operations_create(void);

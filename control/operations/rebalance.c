@@ -297,7 +297,7 @@ static enum ctl_operation_state finish(struct ctl_rebalance *rebalance, struct c
 
 	round->evens_leaders = !ctl_leaders_are_even(round, ~plan->placement.among);
 	if ((round->evens_leaders || plan->unwell_count != 0) &&
-	    round->now - rebalance->progress < CTL_ROUND_STILL) {
+	    round->now - rebalance->progress < CTL_STALL_TIMEOUT) {
 		set_text(rebalance,
 			 ctl_heap_print("replicas; %s",
 					round->evens_leaders

@@ -133,7 +133,7 @@ static enum ctl_task_state let_in(struct ctl_task *task, struct ctl_round *round
 	if (!ctl_member_plan_takes_in(&task->order.change))
 		return CTL_TASK_DONE;
 	if (!add_hosts(task, round, task->order.change.nodes, &made)) {
-		if (round->now - task->since < 2 * CTL_ROUND_STILL)
+		if (round->now - task->since < 2 * CTL_STALL_TIMEOUT)
 			return CTL_TASK_RUNS;
 		return fail(task, ctl_heap_print("the control log does not accept the new hosts of "
 						 "%s: see 'quorate events', and try again",
@@ -147,7 +147,7 @@ static enum ctl_task_state let_in(struct ctl_task *task, struct ctl_round *round
 		why = absence_of(task, &task->change.works[i]);
 	if (why == NULL)
 		return CTL_TASK_DONE;
-	if (round->now - task->since >= CTL_ROUND_STILL)
+	if (round->now - task->since >= CTL_STALL_TIMEOUT)
 		return fail(task, why);
 	if (round->now - task->since < SOON) { /* that is how it begins, and nothing to look into */
 		free(why);
@@ -163,7 +163,7 @@ static enum ctl_task_state let_in(struct ctl_task *task, struct ctl_round *round
 static void prepare(struct ctl_task *task, const struct ctl_round *round)
 {
 	task->order.log = task->log;
-	task->order.timeout = CTL_ROUND_STILL;
+	task->order.timeout = CTL_STALL_TIMEOUT;
 	task->change.order = &task->order;
 	task->change.tell = tell;
 	task->change.context = task;
@@ -306,7 +306,7 @@ enum ctl_task_state ctl_task_advance(struct ctl_task *task, struct ctl_round *ro
 	}
 	if ((replaces && !ctl_task_note_voters(task, round)) ||
 	    (hands_over && !ctl_task_note_leaders(task, round))) {
-		if (task->begun || round->now - task->since < CTL_ROUND_STILL)
+		if (task->begun || round->now - task->since < CTL_STALL_TIMEOUT)
 			return CTL_TASK_RUNS;
 		return fail(
 			task,

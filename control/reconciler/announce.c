@@ -228,7 +228,7 @@ static bool announce(const struct ctl_daemon *daemon)
 	return search.elsewhere.port == 0 ? advertise(daemon, search.own) : move(daemon, &search);
 }
 
-bool ctl_arrival_settle(const struct ctl_daemon *daemon)
+bool ctl_announce_own_address(const struct ctl_daemon *daemon)
 {
 	enum qr_error error = ctl_ledger_catch_up(daemon->ledger, GLANCE);
 	const char *line;
@@ -277,8 +277,8 @@ static struct ctl_ask status_ask(qr_node node, struct qr_ip ip, uint16_t port)
 	return (struct ctl_ask){.ip = ip, .port = port, .node = node, .type = WIRE_STATUS};
 }
 
-bool ctl_arrival_correct_peers(struct ctl_ledger *ledger, const struct dp_config *config,
-			       qr_node own, const char *listed)
+bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_config *config,
+				 qr_node own, const char *listed)
 {
 	const struct dp_node_config *section = dp_config_node(config, own);
 	struct dp_node_config *peers = ctl_heap_take(QR_NODE_MAX, sizeof(*peers));

@@ -12,7 +12,7 @@
  * @return whether that is done; else the control log or the node does not answer yet, and the
  *         caller tries again. Blocks for a few seconds at most.
  */
-QR_MUST_USE bool ctl_arrival_settle(const struct ctl_daemon *daemon);
+QR_MUST_USE bool ctl_announce_own_address(const struct ctl_daemon *daemon);
 
 /**
  * Record the address at which node `own` reaches a peer, if the peer answers there and not at its
@@ -20,8 +20,8 @@ QR_MUST_USE bool ctl_arrival_settle(const struct ctl_daemon *daemon);
  * @param listed  the node's answer to `node list`.
  * @return false: the control log did not answer, so call it again. Blocks for some seconds.
  */
-QR_MUST_USE bool ctl_arrival_correct_peers(struct ctl_ledger *ledger,
-					   const struct dp_config *config, qr_node own,
-					   const char *listed);
+QR_MUST_USE bool ctl_announce_peer_addresses(struct ctl_ledger *ledger,
+					     const struct dp_config *config, qr_node own,
+					     const char *listed);
 
 #endif

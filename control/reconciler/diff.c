@@ -1,5 +1,5 @@
 /*
- * Comparing what a node hosts with what it is to host; see diff.h.
+ * Compares what a node hosts with what it should host.
  *
  * The state can be wrong: a control log that was restored as it was earlier, or begun anew, knows
  * neither who hosts a log by now nor all logs. So nothing goes because the state does not have it.
@@ -114,7 +114,7 @@ static qr_nodes removed_nodes(const struct ctl_state *state)
 	return removed;
 }
 
-static void compare(struct ctl_gap *gap, struct store_roster_log wanted, qr_nodes removed,
+static void compare(struct ctl_diff *diff, struct store_roster_log wanted, qr_nodes removed,
 		    const struct ctl_picture *picture, const struct ctl_listing *listing)
 {
 	const struct dp_log_view *listed = find_listed(listing, wanted.group);
@@ -124,7 +124,7 @@ static void compare(struct ctl_gap *gap, struct store_roster_log wanted, qr_node
 		wanted.hosts = (wanted.hosts | leave) & ~removed;
 	} else if (leave != 0) {
 		wanted.hosts |= leave & members_of(picture, wanted.group);
-		gap->leaving++;
+		diff->leaving++;
 	}
 	/*
 	 * Only an old control log lowers it, and the nodes could then delete the last checkpoint.
@@ -133,10 +133,10 @@ static void compare(struct ctl_gap *gap, struct store_roster_log wanted, qr_node
 	    listed->log.settings.retention_bytes > wanted.settings.retention_bytes)
 		wanted.settings.retention_bytes = listed->log.settings.retention_bytes;
 	if (listed == NULL || !dp_lines_is_same_log(&listed->log, &wanted)) {
-		gap->open = grown(gap->open, gap->open_count, sizeof(*gap->open));
-		gap->open[gap->open_count++] = wanted;
-	} else if (listed->state == DP_LOG_FAILED && gap->failed++ == 0) {
-		(void)snprintf(gap->problem, sizeof(gap->problem), "%s/%u does not work here: %s",
+		diff->open = grown(diff->open, diff->open_count, sizeof(*diff->open));
+		diff->open[diff->open_count++] = wanted;
+	} else if (listed->state == DP_LOG_FAILED && diff->failed++ == 0) {
+		(void)snprintf(diff->problem, sizeof(diff->problem), "%s/%u does not work here: %s",
 			       wanted.name, wanted.partition, listed->reason);
 	}
 }
@@ -144,7 +144,7 @@ static void compare(struct ctl_gap *gap, struct store_roster_log wanted, qr_node
 /* ---- others ---- */
 
 /* It may have no log in the state: deleted, or not known. */
-static void look_at_listed(struct ctl_gap *gap, const struct ctl_state *state,
+static void look_at_listed(struct ctl_diff *diff, const struct ctl_state *state,
 			   const struct dp_log_view *listed)
 {
 	qr_group group = listed->log.group;
@@ -156,18 +156,18 @@ static void look_at_listed(struct ctl_gap *gap, const struct ctl_state *state,
 		return;
 	if (group < CTL_STATE_GROUP_FIRST) {
 		if (qr_settings_diff(&listed->log.settings, &unset) != 0)
-			memcpy(gap->altered, listed->log.name, sizeof(gap->altered));
+			memcpy(diff->altered, listed->log.name, sizeof(diff->altered));
 	} else if (ctl_state_is_deleted(state, group)) {
-		gap->close = grown(gap->close, gap->close_count, sizeof(*gap->close));
-		gap->close[gap->close_count++] = group;
+		diff->close = grown(diff->close, diff->close_count, sizeof(*diff->close));
+		diff->close[diff->close_count++] = group;
 	} else {
-		gap->unknown = grown(gap->unknown, gap->unknown_count, sizeof(*gap->unknown));
-		gap->unknown[gap->unknown_count++] = listed->log;
+		diff->unknown = grown(diff->unknown, diff->unknown_count, sizeof(*diff->unknown));
+		diff->unknown[diff->unknown_count++] = listed->log;
 	}
 }
 
-json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
-			     const char *name, uint32_t from)
+json_t *ctl_diff_find_unknown(const struct store_roster_log *unknown, uint32_t count,
+			      const char *name, uint32_t from)
 {
 	const struct store_roster_log *first = NULL;
 	json_t *founders = json_array();
@@ -213,59 +213,59 @@ json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t co
 
 /* ---- all of it ---- */
 
-void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *picture,
-		  const struct ctl_listing *listing, struct ctl_gap *ret_gap)
+void ctl_diff_find(const struct ctl_state *state, const struct ctl_picture *picture,
+		   const struct ctl_listing *listing, struct ctl_diff *ret_diff)
 {
 	qr_nodes removed = removed_nodes(state);
 
-	*ret_gap = (struct ctl_gap){.next = ctl_state_next(state)};
+	*ret_diff = (struct ctl_diff){.next = ctl_state_next(state)};
 	/*
 	 * A node whose data was lost does not know which partitions are new: those whose numbers
 	 * are still to be given out. It learns that once; then it names that number. A log that
 	 * was taken back may have a higher number, so its record says each time that it is old.
 	 */
 	if (listing->spare.lost_below == UINT32_MAX)
-		ret_gap->lost_below = ctl_state_group_next(state);
+		ret_diff->lost_below = ctl_state_group_next(state);
 	for (uint32_t i = 0; i < listing->count; i++)
-		look_at_listed(ret_gap, state, &listing->logs[i]);
+		look_at_listed(ret_diff, state, &listing->logs[i]);
 	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 
 		/* Clients count new partitions only once the first of them is there. */
 		for (uint32_t p = log->partition_count; p-- > 0;)
-			compare(ret_gap, record_of(log, p), removed, picture, listing);
+			compare(ret_diff, record_of(log, p), removed, picture, listing);
 	}
 }
 
-void ctl_gap_fini(struct ctl_gap *gap)
+void ctl_diff_fini(struct ctl_diff *diff)
 {
-	free(gap->close);
-	free(gap->open);
-	free(gap->unknown);
-	*gap = (struct ctl_gap){0};
+	free(diff->close);
+	free(diff->open);
+	free(diff->unknown);
+	*diff = (struct ctl_diff){0};
 }
 
 /* The loss ends before anything is opened, and what goes makes room. */
-char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done)
+char *ctl_diff_command(const struct ctl_diff *diff, bool many, uint32_t *done)
 {
-	uint32_t closes_from = gap->lost_below != 0;
-	uint32_t opens_from = closes_from + gap->close_count;
+	uint32_t closes_from = diff->lost_below != 0;
+	uint32_t opens_from = closes_from + diff->close_count;
 	bool closes = *done < opens_from;
-	uint32_t end = closes ? opens_from : ctl_gap_size(gap);
+	uint32_t end = closes ? opens_from : ctl_diff_size(diff);
 	uint32_t most = closes ? DP_LINES_AT_A_TIME : OPEN_AT_A_TIME;
 	char *command = NULL;
 
 	if (*done < closes_from) {
 		++*done;
-		return ctl_heap_print("log lost %u", gap->lost_below);
+		return ctl_heap_print("log lost %u", diff->lost_below);
 	}
 	for (uint32_t n = 0; n < (many ? most : 1) && *done < end; n++, ++*done) {
 		if (closes) {
 			ctl_heap_add(&command, "%s%u", n == 0 ? "log close " : "\n",
-				     gap->close[*done - closes_from]);
+				     diff->close[*done - closes_from]);
 		} else {
 			ctl_heap_add(&command, "%s%s", n == 0 ? "log open " : "\n",
-				     dp_lines_print_log(&gap->open[*done - opens_from]).text);
+				     dp_lines_print_log(&diff->open[*done - opens_from]).text);
 		}
 	}
 	return command;
@@ -273,7 +273,7 @@ char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done)
 
 /* ---- the layout ---- */
 
-uint64_t ctl_gap_layout_version(uint64_t seen, uint64_t next)
+uint64_t ctl_diff_layout_version(uint64_t seen, uint64_t next)
 {
 	uint64_t epoch = seen >> OFFSET_BITS;
 
@@ -282,7 +282,7 @@ uint64_t ctl_gap_layout_version(uint64_t seen, uint64_t next)
 	return epoch << OFFSET_BITS | next;
 }
 
-char *ctl_gap_print_deleted(const struct ctl_state *state)
+char *ctl_diff_print_deleted(const struct ctl_state *state)
 {
 	char *lines = ctl_heap_print("%s", "");
 	struct store_roster_range range;
@@ -294,8 +294,8 @@ char *ctl_gap_print_deleted(const struct ctl_state *state)
 
 /* ---- nodes ---- */
 
-uint32_t ctl_gap_find_nodes(const struct ctl_state *state, qr_node own, char *listed,
-			    struct store_node ret_nodes[QR_NODE_MAX])
+uint32_t ctl_diff_find_nodes(const struct ctl_state *state, qr_node own, char *listed,
+			     struct store_node ret_nodes[QR_NODE_MAX])
 {
 	struct store_node known[QR_NODE_MAX + 1] = {{0}}; /* by number */
 	struct store_node record;

@@ -1,5 +1,5 @@
 /*
- * The gap between what a node knows and what the state says: records in, records out. No socket, no
+ * The difference between what a node knows and what the state says: records in, records out. No socket, no
  * clock, no lock; memory comes from the heap.
  */
 #ifndef CTL_RECONCILER_DIFF_H
@@ -24,8 +24,8 @@ struct ctl_listing {
  */
 QR_MUST_USE bool ctl_listing_take(struct ctl_listing *listing, char *page, uint64_t *ret_next);
 
-/** Begins as zeros; to ctl_gap_fini. */
-struct ctl_gap {
+/** Begins as zeros; to ctl_diff_fini. */
+struct ctl_diff {
 	uint64_t next;	     /* of the state that was compared */
 	qr_group lost_below; /* for a node that lost its data: the first new number; else 0 */
 	uint32_t close_count;
@@ -46,22 +46,22 @@ struct ctl_gap {
  * @param state    what is to be.
  * @param picture  who belongs to what.
  */
-void ctl_gap_find(const struct ctl_state *state, const struct ctl_picture *picture,
-		  const struct ctl_listing *listing, struct ctl_gap *ret_gap);
-void ctl_gap_fini(struct ctl_gap *gap);
+void ctl_diff_find(const struct ctl_state *state, const struct ctl_picture *picture,
+		   const struct ctl_listing *listing, struct ctl_diff *ret_diff);
+void ctl_diff_fini(struct ctl_diff *diff);
 
-/** How many things the node has to learn. */
-static inline uint32_t ctl_gap_size(const struct ctl_gap *gap)
+/** The number of changes that the node needs. */
+static inline uint32_t ctl_diff_size(const struct ctl_diff *diff)
 {
-	return (gap->lost_below != 0) + gap->close_count + gap->open_count;
+	return (diff->lost_below != 0) + diff->close_count + diff->open_count;
 }
 
 /**
- * The next of the commands that close the gap, to free().
+ * The next command that applies the diff, to free().
  * @param many  the node takes many partitions in one command; release 0.1.0 does not.
- * @param done  how many of those things earlier commands have; below the size.
+ * @param done  the number of changes in earlier commands; below ctl_diff_size.
  */
-char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done);
+char *ctl_diff_command(const struct ctl_diff *diff, bool many, uint32_t *done);
 
 /**
  * The version of the layout that a node has once it matches the state. Versions never fall: if the
@@ -69,16 +69,16 @@ char *ctl_gap_command(const struct ctl_gap *gap, bool many, uint32_t *done);
  * @param seen  the node's version, read before the state caught up with the control log.
  * @param next  the state's next offset after that.
  */
-uint64_t ctl_gap_layout_version(uint64_t seen, uint64_t next);
+uint64_t ctl_diff_layout_version(uint64_t seen, uint64_t next);
 /** The lines of `layout set` for the logs that the state knows as deleted; to free(). */
-char *ctl_gap_print_deleted(const struct ctl_state *state);
+char *ctl_diff_print_deleted(const struct ctl_state *state);
 
 /**
- * ctl_keeper_find_unknown, over the `unknown` of a gap.
+ * ctl_reconciler_find_unknown, over the `unknown` of a diff.
  * @param from  partitions that the state knows: it may be from before the log grew.
  */
-json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t count,
-			     const char *name, uint32_t from);
+json_t *ctl_diff_find_unknown(const struct store_roster_log *unknown, uint32_t count,
+			      const char *name, uint32_t from);
 
 /**
  * Nodes that came, moved or left, and that the node does not know so.
@@ -86,7 +86,7 @@ json_t *ctl_gap_find_unknown(const struct store_roster_log *unknown, uint32_t co
  * @param listed  the answer to `node list`, behind its "ok"; is taken apart.
  * @return how many.
  */
-uint32_t ctl_gap_find_nodes(const struct ctl_state *state, qr_node own, char *listed,
-			    struct store_node ret_nodes[QR_NODE_MAX]);
+uint32_t ctl_diff_find_nodes(const struct ctl_state *state, qr_node own, char *listed,
+			     struct store_node ret_nodes[QR_NODE_MAX]);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The keeper's thread. It remembers nothing that matters: quorated remembers what it was told, and
+ * The reconciler's thread. It remembers nothing that matters: quorated remembers what it was told, and
  * commands can be repeated. A crash anywhere leaves a node that hosts less than it should, or more,
  * until the next daemon has compared.
  */
@@ -9,18 +9,15 @@
 #include "control/cluster/admin.h"
 #include "control/reconciler/announce.h"
 #include "control/reconciler/diff.h"
-#include "control/runtime/daemon.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define SECOND 1000000000ull
-#define PATIENCE (5 * SECOND) /* for an answer: opening a log makes files */
-#define TURN (SECOND / 2)     /* at most until a wish to stop is seen */
+#define ADMIN_TIMEOUT (5 * SECOND) /* for an answer: opening a log makes files */
+#define TURN (SECOND / 2)	   /* the longest delay before the thread stops */
 #define LOOK_AGAIN (5 * SECOND)
 #define TRY_AGAIN SECOND
 #define FRESH SECOND	   /* so long a comparison holds */
@@ -28,7 +25,7 @@
 #define PAGES_MAX 1024
 #define NO_LAYOUT UINT64_MAX /* the node does not run, or its release has no layout versions */
 
-struct ctl_keeper {
+struct ctl_reconciler {
 	const struct ctl_daemon *daemon;
 	pthread_t thread;
 	atomic_bool stop;
@@ -39,57 +36,12 @@ struct ctl_keeper {
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted; /* the deleted logs that came with that version; NULL before the first */
 	pthread_mutex_t lock; /* over what follows */
-	struct ctl_keeper_health health;
+	struct ctl_reconciler_health health;
 	uint32_t unknown_count;
 	struct store_roster_log *unknown; /* of logs that the control log does not have */
 };
 
 /* ---- talking to the local quorated ---- */
-
-bool ctl_keeper_is_socket_of(const char *socket_name, qr_node node)
-{
-	static const char begin[] = "admin-node";
-
-	if (strncmp(socket_name, begin, strlen(begin)) != 0)
-		return false;
-	socket_name += strlen(begin);
-	for (;;) {
-		char *end;
-		unsigned long number = strtoul(socket_name, &end, 10);
-
-		if (end == socket_name)
-			return false;
-		if (number == node)
-			return true;
-		if (*end != '-')
-			return false;
-		socket_name = end + 1;
-	}
-}
-
-/* One of the sockets that have the node; a process that has ended leaves its own. */
-char *ctl_keeper_ask(const struct dp_config *config, qr_node node, const char *command,
-		     qr_ns timeout)
-{
-	DIR *directory = opendir(config->run_dir);
-	const struct dirent *entry;
-	char *answer = NULL;
-
-	if (directory == NULL)
-		return NULL;
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this function's own */
-	while (answer == NULL && (entry = readdir(directory)) != NULL) {
-		char *path;
-
-		if (!ctl_keeper_is_socket_of(entry->d_name, node))
-			continue;
-		path = ctl_heap_print("%s/%s", config->run_dir, entry->d_name);
-		answer = ctl_admin_exchange(path, command, timeout);
-		free(path);
-	}
-	(void)closedir(directory);
-	return answer;
-}
 
 struct reply {
 	char *answer;	   /* to free(); NULL: none came */
@@ -97,11 +49,11 @@ struct reply {
 	const char *error; /* and this is why */
 };
 
-static struct reply ask(const struct ctl_keeper *keeper, const char *command)
+static struct reply ask(const struct ctl_reconciler *reconciler, const char *command)
 {
 	struct reply reply = {
-		.answer = ctl_keeper_ask(keeper->daemon->config, keeper->daemon->node, command,
-					 PATIENCE),
+		.answer = ctl_admin_ask_node(reconciler->daemon->config->run_dir,
+					     reconciler->daemon->node, command, ADMIN_TIMEOUT),
 		.error = "no answer",
 	};
 
@@ -110,27 +62,27 @@ static struct reply ask(const struct ctl_keeper *keeper, const char *command)
 	return reply;
 }
 
-static void report(struct ctl_keeper *keeper, const struct ctl_keeper_health *health)
+static void report(struct ctl_reconciler *reconciler, const struct ctl_reconciler_health *health)
 {
-	(void)pthread_mutex_lock(&keeper->lock);
-	keeper->health = *health;
-	(void)pthread_mutex_unlock(&keeper->lock);
+	(void)pthread_mutex_lock(&reconciler->lock);
+	reconciler->health = *health;
+	(void)pthread_mutex_unlock(&reconciler->lock);
 }
 
 /* All pages of `log list`. False: no answer, or none that helps; the reason is in `health`. */
-static bool list_anew(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
+static bool fetch_listing(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
 {
 	uint64_t next = 0;
 	bool whole = true;
 
-	free(keeper->listing.logs);
-	keeper->listing = (struct ctl_listing){0};
+	free(reconciler->listing.logs);
+	reconciler->listing = (struct ctl_listing){0};
 	for (unsigned page = 0; whole && (page == 0 || next != 0); page++) {
 		char *command = ctl_heap_print("log list %llu", (unsigned long long)next);
-		struct reply reply = ask(keeper, command);
+		struct reply reply = ask(reconciler, command);
 
 		whole = reply.text != NULL && page < PAGES_MAX &&
-			ctl_listing_take(&keeper->listing, reply.text, &next);
+			ctl_listing_take(&reconciler->listing, reply.text, &next);
 		if (!whole) {
 			(void)snprintf(health->problem, sizeof(health->problem),
 				       "quorated does not report its logs (%s): is it the same "
@@ -147,33 +99,34 @@ static bool list_anew(struct ctl_keeper *keeper, struct ctl_keeper_health *healt
  * Bring the listing up to date. The version comes first, so a change between two pages shows at the
  * next look. False: as above.
  */
-static bool list(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
+static bool list(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
 {
-	struct reply reply = ask(keeper, "log version");
+	struct reply reply = ask(reconciler, "log version");
 	const char *version = reply.text != NULL ? reply.text : "";
-	bool is_same = version[0] != '\0' && strcmp(version, keeper->version) == 0;
-	bool whole = reply.answer != NULL && (is_same || list_anew(keeper, health));
+	bool is_same = version[0] != '\0' && strcmp(version, reconciler->version) == 0;
+	bool whole = reply.answer != NULL && (is_same || fetch_listing(reconciler, health));
 
 	health->reached = reply.answer != NULL;
 	if (!health->reached) {
 		(void)snprintf(health->problem, sizeof(health->problem),
 			       "node %u does not run here: start its quorated",
-			       keeper->daemon->node);
+			       reconciler->daemon->node);
 	}
-	(void)snprintf(keeper->version, sizeof(keeper->version), "%s", whole ? version : "");
+	(void)snprintf(reconciler->version, sizeof(reconciler->version), "%s",
+		       whole ? version : "");
 	free(reply.answer);
 	return whole;
 }
 
-/* In time or not at all: it may wait for a quorated that is busy, and be wrong by then. */
-static void give(struct ctl_keeper *keeper, const char *command, qr_ns since,
-		 struct ctl_keeper_health *health)
+/* The command gets a deadline, because it may be outdated by the time a busy quorated reads it. */
+static void send_command(struct ctl_reconciler *reconciler, const char *command, qr_ns since,
+			 struct ctl_reconciler_health *health)
 {
 	char *timely =
 		ctl_heap_print("before %llu %s", (unsigned long long)(since + 2 * FRESH), command);
-	struct reply reply = ask(keeper, timely);
+	struct reply reply = ask(reconciler, timely);
 
-	keeper->has_changed_node = true;
+	reconciler->has_changed_node = true;
 	if (reply.text == NULL) {
 		int length = (int)strcspn(command, "\n");
 
@@ -181,19 +134,19 @@ static void give(struct ctl_keeper *keeper, const char *command, qr_ns since,
 			reply.error = "this version of quorated has no services: restart it with "
 				      "the new version";
 		}
-		health->kept = false;
+		health->is_in_sync = false;
 		(void)snprintf(health->problem, sizeof(health->problem), "'%.*s': %s", length,
 			       command, reply.error);
-		ctl_complain("node %u: '%.*s': %s; it is tried again", keeper->daemon->node, length,
-			     command, reply.error);
+		ctl_complain("node %u: '%.*s': %s; it is tried again", reconciler->daemon->node,
+			     length, command, reply.error);
 	}
 	free(timely);
 	free(reply.answer);
 }
 
-static uint64_t ask_layout(const struct ctl_keeper *keeper)
+static uint64_t ask_layout(const struct ctl_reconciler *reconciler)
 {
-	struct reply reply = ask(keeper, "layout");
+	struct reply reply = ask(reconciler, "layout");
 	uint64_t version = NO_LAYOUT;
 
 	if (reply.text != NULL)
@@ -209,58 +162,59 @@ struct baseline {
 };
 
 /*
- * The node matches the state: give its layout a version, so that its peers and clients prefer it.
+ * The node matches the state: send_command its layout a version, so that its peers and clients prefer it.
  * Records that change no log and no node cause no new version. Returns false to be called again.
  */
-static bool set_layout(struct ctl_keeper *keeper, const struct baseline *baseline)
+static bool set_layout(struct ctl_reconciler *reconciler, const struct baseline *baseline)
 {
-	char *deleted = ctl_gap_print_deleted(ctl_ledger_lock(keeper->daemon->ledger));
+	char *deleted = ctl_diff_print_deleted(ctl_ledger_lock(reconciler->daemon->ledger));
 	struct reply reply = {0};
 	char *command;
 
-	ctl_ledger_unlock(keeper->daemon->ledger);
+	ctl_ledger_unlock(reconciler->daemon->ledger);
 	if (baseline->layout == NO_LAYOUT || baseline->next == 0 ||
-	    (baseline->layout != 0 && !keeper->has_changed_node && keeper->deleted != NULL &&
-	     strcmp(deleted, keeper->deleted) == 0)) {
+	    (baseline->layout != 0 && !reconciler->has_changed_node &&
+	     reconciler->deleted != NULL && strcmp(deleted, reconciler->deleted) == 0)) {
 		free(deleted);
 		return true;
 	}
 	command = ctl_heap_print(
 		"layout set %llu %llu%s", (unsigned long long)baseline->layout,
-		(unsigned long long)ctl_gap_layout_version(baseline->layout, baseline->next),
+		(unsigned long long)ctl_diff_layout_version(baseline->layout, baseline->next),
 		deleted);
-	reply = ask(keeper, command);
-	keeper->has_changed_node = reply.text == NULL;
-	free(keeper->deleted);
-	keeper->deleted = deleted;
+	reply = ask(reconciler, command);
+	reconciler->has_changed_node = reply.text == NULL;
+	free(reconciler->deleted);
+	reconciler->deleted = deleted;
 	free(command);
 	free(reply.answer);
-	return !keeper->has_changed_node;
+	return !reconciler->has_changed_node;
 }
 
-/* ---- keeping ---- */
+/* ---- reconciling ---- */
 
 /* False: the state is being made anew. */
-static bool compare(const struct ctl_keeper *keeper, const struct ctl_picture *picture,
-		    uint64_t least, struct ctl_gap *gap)
+static bool compare(const struct ctl_reconciler *reconciler, const struct ctl_picture *picture,
+		    uint64_t least, struct ctl_diff *diff)
 {
-	const struct ctl_state *state = ctl_ledger_lock(keeper->daemon->ledger);
+	const struct ctl_state *state = ctl_ledger_lock(reconciler->daemon->ledger);
 	bool whole = ctl_state_next(state) >= least;
 
-	ctl_gap_fini(gap);
+	ctl_diff_fini(diff);
 	if (whole)
-		ctl_gap_find(state, picture, &keeper->listing, gap);
-	ctl_ledger_unlock(keeper->daemon->ledger);
+		ctl_diff_find(state, picture, &reconciler->listing, diff);
+	ctl_ledger_unlock(reconciler->daemon->ledger);
 	return whole;
 }
 
 /*
  * Whether a comparison still holds. There may be hundreds of commands, and this process may have
- * been paused: a node that has come back to a log meanwhile would be told to give it up.
+ * been paused: a node that has come back to a log meanwhile would be told to send_command it up.
  */
-static bool is_fresh(const struct ctl_keeper *keeper, const struct ctl_gap *gap, qr_ns since)
+static bool is_fresh(const struct ctl_reconciler *reconciler, const struct ctl_diff *diff,
+		     qr_ns since)
 {
-	return ctl_ledger_applied(keeper->daemon->ledger) == gap->next &&
+	return ctl_ledger_applied(reconciler->daemon->ledger) == diff->next &&
 	       ctl_clock_now() - since < FRESH;
 }
 
@@ -269,68 +223,69 @@ static bool is_fresh(const struct ctl_keeper *keeper, const struct ctl_gap *gap,
  * been removed from a log may be a member in the first, and who has just come back may be none.
  * @param ret_since  what was compared may be wrong since then.
  */
-static bool compare_now(const struct ctl_keeper *keeper, uint64_t least, struct ctl_gap *gap,
-			qr_ns *ret_since)
+static bool compare_now(const struct ctl_reconciler *reconciler, uint64_t least,
+			struct ctl_diff *diff, qr_ns *ret_since)
 {
-	const struct ctl_picture *picture = ctl_watch_peek(keeper->daemon->watch);
+	const struct ctl_picture *picture = ctl_watch_peek(reconciler->daemon->watch);
 	const struct ctl_picture *newer = NULL;
 	bool whole;
 
 	*ret_since = ctl_clock_now();
-	whole = compare(keeper, picture, least, gap);
-	if (whole && gap->leaving > 0) {
+	whole = compare(reconciler, picture, least, diff);
+	if (whole && diff->leaving > 0) {
 		*ret_since = picture->taken_ns;
-		newer = ctl_watch_next(keeper->daemon->watch, NEWER);
+		newer = ctl_watch_next(reconciler->daemon->watch, NEWER);
 	}
-	ctl_watch_release(keeper->daemon->watch, picture);
+	ctl_watch_release(reconciler->daemon->watch, picture);
 	if (newer != NULL) {
 		*ret_since = newer->taken_ns;
-		whole = compare(keeper, newer, least, gap);
-		ctl_watch_release(keeper->daemon->watch, newer);
+		whole = compare(reconciler, newer, least, diff);
+		ctl_watch_release(reconciler->daemon->watch, newer);
 	}
 	return whole;
 }
 
 /* A log that the control log does not know: its records are there, and nobody governs it. */
-static void note_unknown(struct ctl_keeper *keeper, struct ctl_gap *gap,
-			 struct ctl_keeper_health *health)
+static void note_unknown(struct ctl_reconciler *reconciler, struct ctl_diff *diff,
+			 struct ctl_reconciler_health *health)
 {
 	const char *name = NULL;
 	char *text = NULL;
 	bool news;
 
-	for (uint32_t i = 0; name == NULL && i < gap->unknown_count; i++) {
-		if (strcmp(gap->unknown[i].name, WIRE_SERVICES_LOG) != 0) /* see adopt_services */
-			name = gap->unknown[i].name;
+	for (uint32_t i = 0; name == NULL && i < diff->unknown_count; i++) {
+		if (strcmp(diff->unknown[i].name, WIRE_SERVICES_LOG) != 0) /* see adopt_services */
+			name = diff->unknown[i].name;
 	}
 	if (name != NULL) {
 		text = ctl_heap_print("node %u has log '%s', which the control log does not know "
 				      "(was that lost, or restored from an older backup?): adopt "
 				      "it with 'quorate log create %s --adopt'",
-				      keeper->daemon->node, name, name);
-	} else if (gap->altered[0] != '\0') {
+				      reconciler->daemon->node, name, name);
+	} else if (diff->altered[0] != '\0') {
 		text = ctl_heap_print("node %u keeps log '%s' by a retention that neither the file "
 				      "nor the control log has: set it with 'quorate log alter %s'",
-				      keeper->daemon->node, gap->altered, gap->altered);
+				      reconciler->daemon->node, diff->altered, diff->altered);
 	}
 	(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text != NULL ? text : "");
 	free(text);
-	(void)pthread_mutex_lock(&keeper->lock);
-	news = health->unknown[0] != '\0' && strcmp(health->unknown, keeper->health.unknown) != 0;
-	free(keeper->unknown);
-	keeper->unknown = gap->unknown;
-	keeper->unknown_count = gap->unknown_count;
-	(void)pthread_mutex_unlock(&keeper->lock);
-	gap->unknown = NULL;
-	gap->unknown_count = 0;
+	(void)pthread_mutex_lock(&reconciler->lock);
+	news = health->unknown[0] != '\0' &&
+	       strcmp(health->unknown, reconciler->health.unknown) != 0;
+	free(reconciler->unknown);
+	reconciler->unknown = diff->unknown;
+	reconciler->unknown_count = diff->unknown_count;
+	(void)pthread_mutex_unlock(&reconciler->lock);
+	diff->unknown = NULL;
+	diff->unknown_count = 0;
 	if (news)
 		ctl_complain("%s", health->unknown);
 }
 
-char *ctl_keeper_lacks_room(const struct ctl_keeper *keeper, unsigned more)
+char *ctl_reconciler_lacks_room(const struct ctl_reconciler *reconciler, unsigned more)
 {
 	char *command = ctl_heap_print("log room %u", more);
-	struct reply reply = ask(keeper, command);
+	struct reply reply = ask(reconciler, command);
 	bool known = reply.answer != NULL && reply.text == NULL &&
 		     strstr(reply.error, "not a command") == NULL; /* of an older release */
 	char *lacks = known ? ctl_heap_print("%s", reply.error) : NULL;
@@ -340,54 +295,56 @@ char *ctl_keeper_lacks_room(const struct ctl_keeper *keeper, unsigned more)
 	return lacks;
 }
 
-json_t *ctl_keeper_find_unknown(struct ctl_keeper *keeper, const char *name)
+json_t *ctl_reconciler_find_unknown(struct ctl_reconciler *reconciler, const char *name)
 {
 	const struct ctl_state_log *log =
-		ctl_state_find_log(ctl_ledger_lock(keeper->daemon->ledger), name);
+		ctl_state_find_log(ctl_ledger_lock(reconciler->daemon->ledger), name);
 	uint32_t from = log != NULL ? log->partition_count : 0;
 	json_t *args;
 
-	ctl_ledger_unlock(keeper->daemon->ledger);
-	(void)pthread_mutex_lock(&keeper->lock);
-	args = ctl_gap_find_unknown(keeper->unknown, keeper->unknown_count, name, from);
-	(void)pthread_mutex_unlock(&keeper->lock);
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	(void)pthread_mutex_lock(&reconciler->lock);
+	args = ctl_diff_find_unknown(reconciler->unknown, reconciler->unknown_count, name, from);
+	(void)pthread_mutex_unlock(&reconciler->lock);
 	return args;
 }
 
 /* Lookups would miss what is registered in it, so it does not wait for an operator. */
-static void adopt_services(struct ctl_keeper *keeper)
+static void adopt_services(struct ctl_reconciler *reconciler)
 {
-	json_t *args =
-		keeper->is_refused ? NULL : ctl_keeper_find_unknown(keeper, WIRE_SERVICES_LOG);
+	json_t *args = reconciler->is_refused
+			       ? NULL
+			       : ctl_reconciler_find_unknown(reconciler, WIRE_SERVICES_LOG);
 	char *refusal = NULL;
 
 	if (args != NULL)
-		(void)ctl_daemon_submit(keeper->daemon, "services.adopt", args, SECOND, &refusal);
+		(void)ctl_daemon_submit(reconciler->daemon, "services.adopt", args, SECOND,
+					&refusal);
 	if (refusal != NULL) {
 		ctl_complain("the services log cannot be adopted (%s), so lookups fail: restore a "
 			     "control log that has it, and start the daemons again",
 			     refusal);
-		keeper->is_refused = true;
+		reconciler->is_refused = true;
 	}
 	free(refusal);
 }
 
 /* Have the node know where the others are, before it is told that they host something. */
-static void keep_nodes(struct ctl_keeper *keeper, struct ctl_keeper_health *health)
+static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
 {
 	struct store_node nodes[QR_NODE_MAX];
-	struct reply reply = ask(keeper, "node list");
+	struct reply reply = ask(reconciler, "node list");
 	uint32_t count = 0;
 
-	if (reply.text != NULL && !keeper->has_corrected_peers) {
-		keeper->has_corrected_peers =
-			ctl_arrival_correct_peers(keeper->daemon->ledger, keeper->daemon->config,
-						  keeper->daemon->node, reply.text);
+	if (reply.text != NULL && !reconciler->has_corrected_peers) {
+		reconciler->has_corrected_peers = ctl_announce_peer_addresses(
+			reconciler->daemon->ledger, reconciler->daemon->config,
+			reconciler->daemon->node, reply.text);
 	}
-	if (reply.text != NULL && keeper->has_corrected_peers) {
-		count = ctl_gap_find_nodes(ctl_ledger_lock(keeper->daemon->ledger),
-					   keeper->daemon->node, reply.text, nodes);
-		ctl_ledger_unlock(keeper->daemon->ledger);
+	if (reply.text != NULL && reconciler->has_corrected_peers) {
+		count = ctl_diff_find_nodes(ctl_ledger_lock(reconciler->daemon->ledger),
+					    reconciler->daemon->node, reply.text, nodes);
+		ctl_ledger_unlock(reconciler->daemon->ledger);
 	}
 	for (uint32_t i = 0; i < count; i++) {
 		char *command = nodes[i].is_gone
@@ -395,86 +352,86 @@ static void keep_nodes(struct ctl_keeper *keeper, struct ctl_keeper_health *heal
 					: ctl_heap_print("node set %s",
 							 dp_lines_print_node(&nodes[i]).text);
 
-		give(keeper, command, ctl_clock_now(), health);
+		send_command(reconciler, command, ctl_clock_now(), health);
 		free(command);
 	}
 	free(reply.answer);
 }
 
-/* The commands that close a gap, as long as it is fresh. False: some are left. */
-static bool close_gap(struct ctl_keeper *keeper, const struct ctl_gap *gap, qr_ns since,
-		      struct ctl_keeper_health *health)
+/* Send the diff's commands while the diff is fresh. Returns false if some are left. */
+static bool apply_diff(struct ctl_reconciler *reconciler, const struct ctl_diff *diff, qr_ns since,
+		       struct ctl_reconciler_health *health)
 {
-	bool many = keeper->version[0] != '\0';
+	bool many = reconciler->version[0] != '\0';
 	uint32_t done = 0;
 
-	while (done < ctl_gap_size(gap) && (done == 0 || is_fresh(keeper, gap, since))) {
-		char *command = ctl_gap_command(gap, many, &done);
+	while (done < ctl_diff_size(diff) && (done == 0 || is_fresh(reconciler, diff, since))) {
+		char *command = ctl_diff_command(diff, many, &done);
 
-		give(keeper, command, since, health);
+		send_command(reconciler, command, since, health);
 		free(command);
 	}
-	return done == ctl_gap_size(gap);
+	return done == ctl_diff_size(diff);
 }
 
 /*
  * Have the node host what it should, as far as is known.
  * @return when to look again, from now.
  */
-static qr_ns keep(struct ctl_keeper *keeper, const struct baseline *baseline)
+static qr_ns reconcile(struct ctl_reconciler *reconciler, const struct baseline *baseline)
 {
-	struct ctl_keeper_health health = {.kept = true};
-	struct ctl_gap gap = {0};
+	struct ctl_reconciler_health health = {.is_in_sync = true};
+	struct ctl_diff diff = {0};
 	qr_ns again = LOOK_AGAIN;
 	qr_ns since = 0;
-	bool closed;
+	bool is_applied;
 
-	keep_nodes(keeper, &health);
-	if (!list(keeper, &health)) {
-		health.kept = false;
-	} else if (ask_layout(keeper) != baseline->layout) {
+	reconcile_nodes(reconciler, &health);
+	if (!list(reconciler, &health)) {
+		health.is_in_sync = false;
+	} else if (ask_layout(reconciler) != baseline->layout) {
 		return 0; /* a peer's layout has come, which may be newer than the state */
-	} else if (!compare_now(keeper, baseline->next, &gap, &since)) {
-		health.kept = false;
+	} else if (!compare_now(reconciler, baseline->next, &diff, &since)) {
+		health.is_in_sync = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
 			       "the control log is being read from its beginning");
 	}
-	note_unknown(keeper, &gap, &health);
-	closed = close_gap(keeper, &gap, since, &health);
-	if (health.kept && closed && !set_layout(keeper, baseline))
+	note_unknown(reconciler, &diff, &health);
+	is_applied = apply_diff(reconciler, &diff, since, &health);
+	if (health.is_in_sync && is_applied && !set_layout(reconciler, baseline))
 		again = TRY_AGAIN;
 	/* The node may have changes that are newer than its version. */
-	keeper->has_changed_node = keeper->has_changed_node || gap.next != baseline->next;
-	if (!health.kept) {
+	reconciler->has_changed_node = reconciler->has_changed_node || diff.next != baseline->next;
+	if (!health.is_in_sync) {
 		again = TRY_AGAIN;
-	} else if (!closed) {
-		health.kept = false;
+	} else if (!is_applied) {
+		health.is_in_sync = false;
 		(void)snprintf(health.problem, sizeof(health.problem),
-			       "the daemon is sending node %u its logs", keeper->daemon->node);
+			       "the daemon is sending node %u its logs", reconciler->daemon->node);
 		again = 0;
-	} else if (gap.failed > 0) {
-		health.kept = false;
+	} else if (diff.failed > 0) {
+		health.is_in_sync = false;
 		again = TRY_AGAIN;
-		memcpy(health.problem, gap.problem, sizeof(health.problem));
-		ctl_complain("%s", gap.problem);
+		memcpy(health.problem, diff.problem, sizeof(health.problem));
+		ctl_complain("%s", diff.problem);
 	}
-	ctl_gap_fini(&gap);
-	report(keeper, &health);
-	adopt_services(keeper);
+	ctl_diff_fini(&diff);
+	report(reconciler, &health);
+	adopt_services(reconciler);
 	return again;
 }
 
 /* Whether the state can be acted by: it has all that is committed now, up to *ret_next. Asked each
  * time: a control log that was restored older is read from its beginning. */
-static bool is_current(struct ctl_keeper *keeper, uint64_t *ret_next)
+static bool is_current(struct ctl_reconciler *reconciler, uint64_t *ret_next)
 {
-	struct ctl_keeper_health health = {.kept = false};
-	bool caught_up = ctl_ledger_catch_up(keeper->daemon->ledger, SECOND) == QR_OK;
-	const struct ctl_state *state = ctl_ledger_lock(keeper->daemon->ledger);
+	struct ctl_reconciler_health health = {.is_in_sync = false};
+	bool caught_up = ctl_ledger_catch_up(reconciler->daemon->ledger, SECOND) == QR_OK;
+	const struct ctl_state *state = ctl_ledger_lock(reconciler->daemon->ledger);
 	uint32_t later = ctl_state_later(state);
 
 	*ret_next = ctl_state_next(state);
-	ctl_ledger_unlock(keeper->daemon->ledger);
+	ctl_ledger_unlock(reconciler->daemon->ledger);
 	if (caught_up && later == 0)
 		return true;
 	if (later != 0) {
@@ -487,67 +444,70 @@ static bool is_current(struct ctl_keeper *keeper, uint64_t *ret_next)
 		(void)snprintf(health.problem, sizeof(health.problem),
 			       "the daemon cannot tell which logs node %u should host: the control "
 			       "log does not answer",
-			       keeper->daemon->node);
+			       reconciler->daemon->node);
 	}
-	report(keeper, &health);
+	report(reconciler, &health);
 	return false;
 }
 
 static void *run(void *context)
 {
-	struct ctl_keeper *keeper = context;
+	struct ctl_reconciler *reconciler = context;
 	struct baseline baseline = {0};
 	uint64_t seen = 0;
 	qr_ns next = 0;
 
-	while (!atomic_load(&keeper->stop)) {
-		uint64_t applied = ctl_ledger_applied(keeper->daemon->ledger);
+	while (!atomic_load(&reconciler->stop)) {
+		uint64_t applied = ctl_ledger_applied(reconciler->daemon->ledger);
 
 		if (applied == seen && ctl_clock_now() < next) {
 			/* until another record was applied */
-			(void)!ctl_ledger_wait(keeper->daemon->ledger, applied, TURN);
+			(void)!ctl_ledger_wait(reconciler->daemon->ledger, applied, TURN);
 			continue;
 		}
 		seen = applied;
-		baseline.layout = ask_layout(keeper);
-		next = is_current(keeper, &baseline.next) ? keep(keeper, &baseline) : TRY_AGAIN;
+		baseline.layout = ask_layout(reconciler);
+		next = is_current(reconciler, &baseline.next) ? reconcile(reconciler, &baseline)
+							      : TRY_AGAIN;
 		next += ctl_clock_now();
 	}
 	return NULL;
 }
 
-void ctl_keeper_look(struct ctl_keeper *keeper, struct ctl_keeper_health *ret_health)
+void ctl_reconciler_get_health(struct ctl_reconciler *reconciler,
+			       struct ctl_reconciler_health *ret_health)
 {
-	(void)pthread_mutex_lock(&keeper->lock);
-	*ret_health = keeper->health;
-	(void)pthread_mutex_unlock(&keeper->lock);
+	(void)pthread_mutex_lock(&reconciler->lock);
+	*ret_health = reconciler->health;
+	(void)pthread_mutex_unlock(&reconciler->lock);
 }
 
-enum qr_error ctl_keeper_start(const struct ctl_daemon *daemon, struct ctl_keeper **ret_keeper)
+enum qr_error ctl_reconciler_start(const struct ctl_daemon *daemon,
+				   struct ctl_reconciler **ret_reconciler)
 {
-	struct ctl_keeper *keeper = ctl_heap_take(1, sizeof(*keeper));
+	struct ctl_reconciler *reconciler = ctl_heap_take(1, sizeof(*reconciler));
 
-	keeper->daemon = daemon;
-	(void)pthread_mutex_init(&keeper->lock, NULL);
-	if (pthread_create(&keeper->thread, NULL, run, keeper) != 0) {
+	reconciler->daemon = daemon;
+	(void)pthread_mutex_init(&reconciler->lock, NULL);
+	if (pthread_create(&reconciler->thread, NULL, run, reconciler) != 0) {
 		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
-		(void)pthread_mutex_destroy(&keeper->lock);
-		free(keeper);
+		(void)pthread_mutex_destroy(&reconciler->lock);
+		free(reconciler);
 		return QR_NO_MEMORY;
 	}
-	*ret_keeper = keeper;
+	*ret_reconciler = reconciler;
 	return QR_OK;
 }
 
-void ctl_keeper_stop(struct ctl_keeper *keeper)
+void ctl_reconciler_stop(struct ctl_reconciler *reconciler)
 {
-	if (keeper == NULL)
+	if (reconciler == NULL)
 		return;
-	atomic_store(&keeper->stop, true);
-	(void)pthread_join(keeper->thread, NULL);
-	(void)pthread_mutex_destroy(&keeper->lock);
-	free(keeper->listing.logs);
-	free(keeper->unknown);
-	free(keeper->deleted);
-	free(keeper);
+	atomic_store(&reconciler->stop, true);
+	(void)pthread_join(reconciler->thread, NULL);
+	(void)pthread_mutex_destroy(&reconciler->lock);
+	free(reconciler->listing.logs);
+	free(reconciler->unknown);
+	free(reconciler->deleted);
+	free(reconciler);
 }

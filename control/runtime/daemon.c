@@ -1,4 +1,4 @@
-/* What the parts of a daemon ask of each other. Owns nothing. */
+/* Queries and commands that several parts of a daemon share. Owns nothing. */
 #include "control/runtime/daemon.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
@@ -12,6 +12,23 @@ bool ctl_daemon_is_controller(const struct ctl_daemon *daemon, const struct ctl_
 	const struct ctl_replica *leader = ctl_cluster_leader(picture->cluster, 0);
 
 	return leader != NULL && leader->node == daemon->node;
+}
+
+struct ctl_address ctl_daemon_address_of(const struct ctl_daemon *daemon, qr_node node)
+{
+	const struct dp_node_config *configured = dp_config_node(daemon->config, node);
+	const struct ctl_state_node *recorded =
+		ctl_state_find_node(ctl_ledger_lock(daemon->ledger), node);
+	struct ctl_address address = {0};
+
+	if (recorded != NULL) {
+		address = recorded->control;
+	} else if (configured != NULL) {
+		address = (struct ctl_address){.ip = configured->control_ip,
+					       .port = configured->control_port};
+	}
+	ctl_ledger_unlock(daemon->ledger);
+	return address;
 }
 
 qr_group ctl_daemon_first_group(const struct ctl_daemon *daemon, const struct ctl_picture *picture,

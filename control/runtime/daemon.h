@@ -1,5 +1,6 @@
 /*
- * What the routes of the API are given: the parts of a control daemon.
+ * The context that all parts of a control daemon share. control/daemon/main.c fills it in. The
+ * parts above this folder appear only as opaque pointers.
  */
 #ifndef CTL_RUNTIME_DAEMON_H
 #define CTL_RUNTIME_DAEMON_H
@@ -44,7 +45,7 @@ struct ctl_daemon {
 	struct ctl_lag *lag;
 	struct ctl_cleaner *cleaner;
 	struct ctl_ledger *ledger;
-	struct ctl_keeper *keeper; /* NULL: there is no control log */
+	struct ctl_reconciler *reconciler; /* NULL: there is no control log */
 	struct ctl_gate *gate;
 	struct ctl_clients *clients;   /* of the cluster, for the routes of records */
 	struct ctl_receipts *receipts; /* their answers, by Idempotency-Key */
@@ -64,6 +65,8 @@ struct ctl_daemon {
 
 /** Whether this daemon carries out operations now: its node leads the control log. */
 bool ctl_daemon_is_controller(const struct ctl_daemon *daemon, const struct ctl_picture *picture);
+/** Where a node's daemon listens. The port is 0 if that is unknown. Takes the ledger's lock. */
+struct ctl_address ctl_daemon_address_of(const struct ctl_daemon *daemon, qr_node node);
 /**
  * The number for a new log's first partition: above all that the state has given out, and all that
  * is seen, since the state may not know everything.

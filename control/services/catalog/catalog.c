@@ -59,7 +59,7 @@ void ctl_catalog_look(struct ctl_catalog *catalog, struct ctl_ledger_health *ret
 {
 	bool exists = catalog->exists;
 
-	ctl_ledger_look(exists ? catalog->ledger : catalog->daemon->ledger, ret_health);
+	ctl_ledger_get_health(exists ? catalog->ledger : catalog->daemon->ledger, ret_health);
 	ret_health->exists = exists;
 	if (exists && is_outdated(catalog)) {
 		ret_health->following = false;

@@ -1,13 +1,14 @@
 /*
  * Creating the log `_services`, on the voters of the control log. Any daemon may, and two may at
  * once: the control state accepts the first record. A crash leaves the record or nothing; the
- * keepers do the rest, and take back a log that a lost control log has made.
+ * reconcilers do the rest, and take back a log that a lost control log has made.
  */
 #include "control/services/catalog/internal.h"
 
 #include "control/base/curl.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/cluster/admin.h"
 #include "control/reconciler/reconciler.h"
 
 #include <stdio.h>
@@ -34,7 +35,7 @@ bool ctl_catalog_is_on_nodes(const struct ctl_daemon *daemon, qr_ns until)
 {
 	const struct ctl_picture *picture = current_picture(daemon, until);
 	const struct ctl_cluster *cluster = picture->cluster;
-	json_t *unknown = ctl_keeper_find_unknown(daemon->keeper, WIRE_SERVICES_LOG);
+	json_t *unknown = ctl_reconciler_find_unknown(daemon->reconciler, WIRE_SERVICES_LOG);
 	bool is_there = unknown != NULL;
 
 	for (uint32_t i = 0; !is_there && i < cluster->partition_count; i++)
@@ -47,7 +48,8 @@ bool ctl_catalog_is_on_nodes(const struct ctl_daemon *daemon, qr_ns until)
 /* Only a node's own daemon can ask it. False also if it does not answer. */
 static bool is_older_node(const struct ctl_daemon *daemon)
 {
-	char *answer = ctl_keeper_ask(daemon->config, daemon->node, "log own", PATIENCE);
+	char *answer =
+		ctl_admin_ask_node(daemon->config->run_dir, daemon->node, "log own", PATIENCE);
 	bool is_older = answer != NULL && strstr(answer, "not a command") != NULL;
 
 	free(answer);
@@ -57,7 +59,7 @@ static bool is_older_node(const struct ctl_daemon *daemon)
 /* Why this cluster can have no such log; NULL: it can. */
 static char *obstacle(const struct ctl_daemon *daemon)
 {
-	if (daemon->keeper == NULL) {
+	if (daemon->reconciler == NULL) {
 		return ctl_heap_print(
 			"services need a control log: add 'nodes = 1,2,3' to [control] in the "
 			"configuration of all nodes, and restart them one by one");
@@ -73,24 +75,6 @@ static char *obstacle(const struct ctl_daemon *daemon)
 				      daemon->node);
 	}
 	return NULL;
-}
-
-/* Port 0: not known. */
-static struct ctl_address daemon_of(const struct ctl_daemon *daemon, qr_node node)
-{
-	const struct dp_node_config *configured = dp_config_node(daemon->config, node);
-	const struct ctl_state_node *told =
-		ctl_state_find_node(ctl_ledger_lock(daemon->ledger), node);
-	struct ctl_address address = {0};
-
-	if (told != NULL) {
-		address = told->control;
-	} else if (configured != NULL) {
-		address = (struct ctl_address){.ip = configured->control_ip,
-					       .port = configured->control_port};
-	}
-	ctl_ledger_unlock(daemon->ledger);
-	return address;
 }
 
 /* By its description of the API, which needs no credentials. False also if it does not answer. */
@@ -122,7 +106,7 @@ static char *find_older(const struct ctl_daemon *daemon, const struct ctl_cluste
 {
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		qr_node node = cluster->members[i].endpoint.node;
-		struct ctl_address address = daemon_of(daemon, node);
+		struct ctl_address address = ctl_daemon_address_of(daemon, node);
 
 		if (node != daemon->node && address.port != 0 &&
 		    ctl_cluster_present(&cluster->members[i]) > 0 &&

@@ -87,7 +87,7 @@ enum qr_error ctl_ledger_wait(struct ctl_ledger *ledger, uint64_t offset, qr_ns 
 	return error;
 }
 
-void ctl_ledger_look(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health)
+void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health)
 {
 	*ret_health = (struct ctl_ledger_health){.exists = atomic_load(&ledger->exists),
 						 .following = !atomic_load(&ledger->silent),
@@ -241,7 +241,7 @@ void ctl_catalog_forget(struct ctl_catalog *catalog, int event_fd)
 
 void ctl_catalog_look(struct ctl_catalog *catalog, struct ctl_ledger_health *ret_health)
 {
-	ctl_ledger_look(catalog->control, ret_health);
+	ctl_ledger_get_health(catalog->control, ret_health);
 	ret_health->exists = ctl_catalog_exists(catalog);
 }
 

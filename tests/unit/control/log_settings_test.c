@@ -60,21 +60,21 @@ static uint64_t snapshot_version(void)
 static void expect_settings(const char *name, const struct qr_log_settings *expected)
 {
 	const struct ctl_listing listing = {0};
-	struct ctl_gap gap;
+	struct ctl_diff diff;
 	unsigned found = 0;
 
 	records_restart(&records);
 	assert_memory_equal(&ctl_state_find_log(records.state, name)->settings, expected,
 			    sizeof(*expected));
-	ctl_gap_find(records.state, NULL, &listing, &gap);
-	for (uint32_t i = 0; i < gap.open_count; i++) {
-		if (strcmp(gap.open[i].name, name) != 0)
+	ctl_diff_find(records.state, NULL, &listing, &diff);
+	for (uint32_t i = 0; i < diff.open_count; i++) {
+		if (strcmp(diff.open[i].name, name) != 0)
 			continue;
-		assert_memory_equal(&gap.open[i].settings, expected, sizeof(*expected));
+		assert_memory_equal(&diff.open[i].settings, expected, sizeof(*expected));
 		found++;
 	}
 	assert_int_equal(found, 1);
-	ctl_gap_fini(&gap);
+	ctl_diff_fini(&diff);
 }
 
 static void rows_have_ascending_versions_and_their_names(void **state)

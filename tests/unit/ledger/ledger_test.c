@@ -184,7 +184,7 @@ static void a_new_start_goes_on_from_the_snapshot(void **state)
 	assert_int_equal(ctl_ledger_catch_up(ledger, PATIENCE), QR_OK);
 	expect_accepted(make("events", "mine"));
 	assert_int_equal(count_logs(), 1);
-	ctl_ledger_look(ledger, &health);
+	ctl_ledger_get_health(ledger, &health);
 	assert_true(health.exists && health.following);
 	assert_int_equal(health.applied, 2);
 }
@@ -402,13 +402,13 @@ static void a_state_is_confirmed_only_by_a_log_that_answers(void **state)
 	(void)state;
 	expect_accepted(make("events", "mine"));
 	assert_int_equal(ctl_ledger_catch_up(ledger, PATIENCE), QR_OK);
-	ctl_ledger_look(ledger, &health);
+	ctl_ledger_get_health(ledger, &health);
 	assert_in_range(health.confirmed, before, ctl_clock_now());
 	ctl_ledger_stop(ledger);
 	fake_node_stop(&fake);
 	start();
 	assert_int_equal(ctl_ledger_catch_up(ledger, SECOND / 5), QR_TIMED_OUT);
-	ctl_ledger_look(ledger, &health);
+	ctl_ledger_get_health(ledger, &health);
 	assert_int_equal(health.applied, 1); /* of the snapshot */
 	assert_int_equal(health.confirmed, 0);
 	fake_node_start(&fake, 0); /* for tear_down */
@@ -425,7 +425,7 @@ static void who_waits_in_vain_is_told_in_time(void **state)
 	assert_int_equal(ctl_ledger_submit(ledger, &record, SECOND / 5, &result), QR_TIMED_OUT);
 	assert_int_equal(ctl_ledger_catch_up(ledger, SECOND / 5), QR_TIMED_OUT);
 	do {
-		ctl_ledger_look(ledger, &health);
+		ctl_ledger_get_health(ledger, &health);
 	} while (health.following);
 	assert_non_null(strstr(health.problem, "start quorated"));
 	fake_node_start(&fake, 0); /* for tear_down */
@@ -443,7 +443,7 @@ static void without_a_control_log_nothing_is_governed(void **state)
 	start();
 	assert_int_equal(ctl_ledger_submit(ledger, &record, PATIENCE, &result), QR_NOT_FOUND);
 	assert_int_equal(ctl_ledger_catch_up(ledger, PATIENCE), QR_NOT_FOUND);
-	ctl_ledger_look(ledger, &health);
+	ctl_ledger_get_health(ledger, &health);
 	assert_false(health.exists || health.following);
 	assert_non_null(strstr(health.problem, "[control]"));
 }

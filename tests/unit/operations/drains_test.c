@@ -216,7 +216,7 @@ static void who_fails_once_holds_up_one_partition(void **state)
 	(void)expect(id, CTL_OPERATION_DONE, "is a member of nothing");
 	for (unsigned i = 0; i < 3; i++)
 		assert_int_equal(more[i]->now.voters, 0x26);
-	assert_in_range(stage.now - begun, 0, 3 * CTL_ROUND_STILL);
+	assert_in_range(stage.now - begun, 0, 3 * CTL_STALL_TIMEOUT);
 }
 
 /* ---- how it ends ---- */

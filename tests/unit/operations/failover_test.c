@@ -13,7 +13,7 @@
 #define SECOND 1000000000ull
 
 static struct stage_group *control;
-static struct ctl_succession succession;
+static struct ctl_failover failover;
 static int doors[4]; /* by node: that listens; */
 static int signs[4]; /* keeps the port when nobody does */
 
@@ -57,7 +57,7 @@ static int set_up(void **state)
 {
 	(void)state;
 	stage_begin(3);
-	succession = (struct ctl_succession){0};
+	failover = (struct ctl_failover){0};
 	stage.config.node_count = 3;
 	for (qr_node node = 1; node <= 3; node++)
 		open_door(node);
@@ -89,7 +89,7 @@ static void look(unsigned seconds, bool wanted)
 			.now = stage.now,
 		};
 
-		ctl_succession_advance(&round, &succession, wanted);
+		ctl_failover_advance(&round, &failover, wanted);
 		stage_drop(picture);
 		stage.now += SECOND;
 	}

@@ -211,7 +211,7 @@ static void what_nobody_has_told_of_for_long_is_not_carried_out(void **state)
 	uint64_t drain = stage_ask("node.drain", "'node':2");
 
 	(void)state;
-	stage.now += CTL_FORGOTTEN_MS * 1000000;
+	stage.now += CTL_ABANDONED_MS * 1000000;
 	stage_start_anew();
 	expect_end(stage_finish(change, SOON), CTL_OPERATION_FAILED);
 	expect_text(stage_finish(drain, SOON), "restored");
@@ -226,7 +226,7 @@ static void what_is_asked_of_this_controller_is_not_old(void **state)
 
 	(void)state;
 	stage_start_anew();
-	stage.ahead_ms = CTL_FORGOTTEN_MS;
+	stage.ahead_ms = CTL_ABANDONED_MS;
 	id = add_four();
 	expect_end(stage_finish(id, SOON), CTL_OPERATION_DONE);
 }
@@ -240,7 +240,7 @@ static void a_clock_that_is_ahead_ends_nothing_that_it_takes_over(void **state)
 	(void)state;
 	stage_look();
 	stage_take_over();
-	stage.ahead_ms = CTL_FORGOTTEN_MS;
+	stage.ahead_ms = CTL_ABANDONED_MS;
 	expect_end(stage_finish(change, SOON), CTL_OPERATION_DONE);
 	expect_end(stage_finish(drain, SOON), CTL_OPERATION_DONE);
 }
@@ -255,7 +255,7 @@ static void a_clock_that_is_ahead_ends_nothing_that_was_told_of_since_it_runs(vo
 	(void)stage_ask("operation.step", "'operation':%llu,'text':'under way'",
 			(unsigned long long)id);
 	stage_take_over();
-	stage.ahead_ms = CTL_FORGOTTEN_MS;
+	stage.ahead_ms = CTL_ABANDONED_MS;
 	expect_end(stage_finish(id, SOON), CTL_OPERATION_DONE);
 }
 
@@ -270,7 +270,7 @@ static void what_was_told_of_lately_is_carried_on(void **state)
 	made->last = 8000000;
 	id = add_four();
 	while (stage.now / 1000000 - ctl_state_find_operation(stage.state, id)->begun_ms <
-	       CTL_FORGOTTEN_MS)
+	       CTL_ABANDONED_MS)
 		stage_look();
 	assert_int_equal(made->now.learners, 0x10);
 	stage_take_over();

@@ -1,7 +1,7 @@
 /* What a node is told to open and close. */
 #include "control/base/heap.h"
+#include "control/cluster/admin.h"
 #include "control/reconciler/diff.h"
-#include "control/reconciler/reconciler.h"
 
 #include "tests/unit/unit.h"
 
@@ -13,7 +13,7 @@
 #define SECOND_ONE "65537 events 1 1,2,4 1,2,4 quorum 0 0"
 
 static struct ctl_state *state;
-static struct ctl_gap gap;
+static struct ctl_diff diff;
 /* What the nodes say of the first partition: who belongs to it; nobody leads without any. */
 static qr_nodes members;
 
@@ -38,7 +38,7 @@ static int set_up(void **context)
 static int tear_down(void **context)
 {
 	(void)context;
-	ctl_gap_fini(&gap);
+	ctl_diff_fini(&diff);
 	ctl_state_destroy(state);
 	members = 0;
 	return 0;
@@ -67,19 +67,19 @@ static void compare(const char *listed)
 		replicas[0].group.configuration.voters = members;
 	}
 	assert_true(ctl_listing_take(&listing, page, &next));
-	ctl_gap_fini(&gap);
-	ctl_gap_find(state, &picture, &listing, &gap);
+	ctl_diff_fini(&diff);
+	ctl_diff_find(state, &picture, &listing, &diff);
 	free(listing.logs);
 	free(page);
 }
 
-/* All commands that close the gap, with "; " between them. */
+/* All commands that close the diff, with "; " between them. */
 static void assert_commands(bool many, const char *expected)
 {
 	char *all = ctl_heap_print("%s", "");
 
-	for (uint32_t done = 0; done < ctl_gap_size(&gap);) {
-		char *command = ctl_gap_command(&gap, many, &done);
+	for (uint32_t done = 0; done < ctl_diff_size(&diff);) {
+		char *command = ctl_diff_command(&diff, many, &done);
 
 		ctl_heap_add(&all, "%s%s", all[0] != '\0' ? "; " : "", command);
 		free(command);
@@ -100,7 +100,7 @@ static void who_has_it_all_is_told_nothing(void **context)
 	(void)context;
 	compare("spare 6 of 8\n" FIRST " state open\n" SECOND_ONE " state open\n");
 	assert_commands(true, "");
-	assert_int_equal(gap.failed, 0);
+	assert_int_equal(diff.failed, 0);
 }
 
 static void other_hosts_are_told(void **context)
@@ -133,17 +133,17 @@ static void who_belongs_to_a_partition_hosts_it_whatever_the_state_says(void **c
 	(void)context;
 	compare(others); /* nobody leads: nobody knows who can go */
 	assert_commands(true, "");
-	assert_int_equal(gap.leaving, 1);
+	assert_int_equal(diff.leaving, 1);
 	members = 0x1c;
 	compare(others);
 	assert_commands(true, "");
-	assert_int_equal(gap.leaving, 1);
+	assert_int_equal(diff.leaving, 1);
 	members = 0x0c;
 	compare(others);
 	assert_commands(true, "log open " FIRST);
-	assert_int_equal(gap.leaving, 1); /* the picture said so */
+	assert_int_equal(diff.leaving, 1); /* the picture said so */
 	compare(FIRST " state open\n" SECOND_ONE " state open\n");
-	assert_int_equal(gap.leaving, 0);
+	assert_int_equal(diff.leaving, 0);
 }
 
 /* A control log from a backup does not know that the daemons have raised it since. */
@@ -180,8 +180,8 @@ static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 		      "70000 orders 0 1,2 1,2 quorum 7 8 state failed no space\n"
 		      "70002 gone 0 1 1 quorum 0 0 state closing\n");
 	assert_commands(true, "");
-	assert_int_equal(gap.unknown_count, 2);
-	args = ctl_gap_find_unknown(gap.unknown, 2, "orders", 0);
+	assert_int_equal(diff.unknown_count, 2);
+	args = ctl_diff_find_unknown(diff.unknown, 2, "orders", 0);
 	text = json_dumps(args, JSON_COMPACT | JSON_SORT_KEYS);
 	assert_string_equal(text,
 			    "{\"durability\":\"quorum\",\"group\":70000,\"hosts\":[[1,2],[2,3]],"
@@ -189,10 +189,10 @@ static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
 			    "\"retention_age_ms\":8,\"retention_bytes\":7}");
 	free(text);
 	json_decref(args);
-	assert_null(ctl_gap_find_unknown(gap.unknown, 2, "order", 0));
-	assert_null(ctl_gap_find_unknown(NULL, 0, "orders", 0));
+	assert_null(ctl_diff_find_unknown(diff.unknown, 2, "order", 0));
+	assert_null(ctl_diff_find_unknown(NULL, 0, "orders", 0));
 	/* Half of it would be a log that ends in the middle. */
-	assert_null(ctl_gap_find_unknown(gap.unknown + 1, 1, "orders", 0));
+	assert_null(ctl_diff_find_unknown(diff.unknown + 1, 1, "orders", 0));
 }
 
 /* Of a log that was taken back a node may have lost what it promised, whatever its number. */
@@ -221,9 +221,9 @@ static void a_retention_that_only_the_node_has_is_told(void **context)
 {
 	(void)context;
 	compare("spare 8 of 8\n1 demo 0 1,2,3 1,2,3 quorum - - state open\n");
-	assert_string_equal(gap.altered, "");
+	assert_string_equal(diff.altered, "");
 	compare("spare 8 of 8\n1 demo 0 1,2,3 1,2,3 quorum - 3600000 state open\n");
-	assert_string_equal(gap.altered, "demo");
+	assert_string_equal(diff.altered, "demo");
 }
 
 static void a_partition_that_failed_is_a_problem(void **context)
@@ -231,8 +231,8 @@ static void a_partition_that_failed_is_a_problem(void **context)
 	(void)context;
 	compare(FIRST " state failed no space left\n" SECOND_ONE " state open\n");
 	assert_commands(true, "");
-	assert_int_equal(gap.failed, 1);
-	assert_string_equal(gap.problem, "events/0 does not work here: no space left");
+	assert_int_equal(diff.failed, 1);
+	assert_string_equal(diff.problem, "events/0 does not work here: no space left");
 }
 
 /* It is told first which numbers had not been given out: all others may have been there. */
@@ -242,7 +242,7 @@ static void a_node_that_lost_its_data_is_told_what_is_new(void **context)
 	compare("spare 8 of 8 lost 4294967295\n");
 	assert_commands(true, "log lost 65538; log open " SECOND_ONE "\n" FIRST);
 	compare("spare 8 of 8 lost 65538\n");
-	assert_int_equal(gap.lost_below, 0);
+	assert_int_equal(diff.lost_below, 0);
 }
 
 static void a_node_is_told_where_the_others_are(void **context)
@@ -261,13 +261,13 @@ static void a_node_is_told_where_the_others_are(void **context)
 	apply(4, "{\"v\":2,\"type\":\"node.remove\",\"id\":\"e\",\"by\":\"\",\"at_ms\":1,\"args\":"
 		 "{\"node\":5}}");
 
-	assert_int_equal(ctl_gap_find_nodes(state, 1, at_first, nodes), 3);
+	assert_int_equal(ctl_diff_find_nodes(state, 1, at_first, nodes), 3);
 	assert_string_equal(dp_lines_print_node(&nodes[0]).text, "2 fd00::2 7100 fd01::2");
 	assert_string_equal(dp_lines_print_node(&nodes[1]).text, "4 10.0.0.4 7100 -");
 	assert_string_equal(dp_lines_print_node(&nodes[2]).text, "5 gone");
 
 	/* Node 2 itself is where it says; what is known is not said again. */
-	assert_int_equal(ctl_gap_find_nodes(state, 2, later, nodes), 0);
+	assert_int_equal(ctl_diff_find_nodes(state, 2, later, nodes), 0);
 }
 
 static void a_released_node_gets_one_partition_at_a_time(void **context)
@@ -304,25 +304,25 @@ static void a_line_that_makes_no_sense_spoils_the_listing(void **context)
 
 static void versions_rise_although_the_control_log_goes_back(void **context)
 {
-	uint64_t restored = ctl_gap_layout_version(100, 40);
+	uint64_t restored = ctl_diff_layout_version(100, 40);
 
 	(void)context;
-	assert_int_equal(ctl_gap_layout_version(0, 100), 100);
-	assert_int_equal(ctl_gap_layout_version(100, 100), 100);
+	assert_int_equal(ctl_diff_layout_version(0, 100), 100);
+	assert_int_equal(ctl_diff_layout_version(100, 100), 100);
 	assert_true(restored > 100);
-	assert_int_equal(ctl_gap_layout_version(restored, 40), restored);
+	assert_int_equal(ctl_diff_layout_version(restored, 40), restored);
 	/* Daemons that notice it at different times arrive at the same versions. */
-	assert_int_equal(ctl_gap_layout_version(restored, 41), ctl_gap_layout_version(90, 41));
+	assert_int_equal(ctl_diff_layout_version(restored, 41), ctl_diff_layout_version(90, 41));
 }
 
 static void sockets_tell_their_nodes(void **context)
 {
 	(void)context;
-	assert_true(ctl_keeper_is_socket_of("admin-node1.sock", 1));
-	assert_true(ctl_keeper_is_socket_of("admin-node1-2-13.sock", 13));
-	assert_false(ctl_keeper_is_socket_of("admin-node1-2-13.sock", 3));
-	assert_false(ctl_keeper_is_socket_of("control-1.sock", 1));
-	assert_false(ctl_keeper_is_socket_of("admin-node.sock", 1));
+	assert_true(ctl_admin_is_socket_of("admin-node1.sock", 1));
+	assert_true(ctl_admin_is_socket_of("admin-node1-2-13.sock", 13));
+	assert_false(ctl_admin_is_socket_of("admin-node1-2-13.sock", 3));
+	assert_false(ctl_admin_is_socket_of("control-1.sock", 1));
+	assert_false(ctl_admin_is_socket_of("admin-node.sock", 1));
 }
 
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
