@@ -14,6 +14,7 @@ ctl_base_sources = files(
   'plain.c',
   'suggest.c',
   'terminal.c',
+  'thread.c',
   'units.c',
   'usage.c',
 )

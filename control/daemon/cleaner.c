@@ -7,6 +7,7 @@
 #include "consensus/wire/base.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/thread.h"
 #include "control/compaction/run.h"
 #include "control/ledger/seed.h"
 
@@ -22,10 +23,7 @@
 struct ctl_cleaner {
 	struct ctl_daemon *daemon;
 	struct quorate_client *client; /* NULL: not connected */
-	pthread_t thread;
-	atomic_bool is_stopped;
-	pthread_mutex_t lock; /* for `stopped` */
-	pthread_cond_t stopped;
+	struct ctl_thread thread;
 };
 
 /** All zeros for the cluster's own logs, and for a partition of a deleted namesake. */
@@ -171,7 +169,7 @@ static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *pa
 	};
 	qr_offset obstacle;
 	enum qr_error error =
-		ctl_compact(cleaner->client, &cleaner->is_stopped, &compaction, &obstacle);
+		ctl_compact(cleaner->client, &cleaner->thread.is_stopping, &compaction, &obstacle);
 
 	report(cleaner, partition, error, obstacle);
 	if (error == QR_DENIED || error == QR_IO) { /* the cluster's security may have changed */
@@ -199,7 +197,7 @@ static void *run(void *context)
 	struct ctl_cleaner *cleaner = context;
 
 	(void)pthread_setname_np(pthread_self(), "cleaner");
-	while (!atomic_load(&cleaner->is_stopped)) {
+	while (!cleaner->thread.is_stopping) {
 		uint32_t count;
 		struct wire_partition *list = list_partitions(cleaner->daemon, &count);
 
@@ -207,13 +205,7 @@ static void *run(void *context)
 		     p < count && ((p != 0 && cleaner->client != NULL) || is_ready(cleaner)); p++)
 			compact(cleaner, &list[p]);
 		free(list);
-		(void)pthread_mutex_lock(&cleaner->lock);
-		if (!atomic_load(&cleaner->is_stopped)) {
-			(void)ctl_clock_await(&cleaner->stopped, &cleaner->lock,
-					      ctl_clock_now() + PAUSE_NS +
-						      count * PAUSE_PER_PARTITION_NS);
-		}
-		(void)pthread_mutex_unlock(&cleaner->lock);
+		(void)ctl_thread_sleep(&cleaner->thread, PAUSE_NS + count * PAUSE_PER_PARTITION_NS);
 	}
 	return NULL;
 }
@@ -222,10 +214,8 @@ enum qr_error ctl_cleaner_start(struct ctl_daemon *daemon)
 {
 	struct ctl_cleaner *cleaner = ctl_heap_take(1, sizeof(*cleaner));
 
-	*cleaner = (struct ctl_cleaner){.daemon = daemon,
-					.lock = PTHREAD_MUTEX_INITIALIZER,
-					.stopped = PTHREAD_COND_INITIALIZER};
-	if (pthread_create(&cleaner->thread, NULL, run, cleaner) == 0) {
+	cleaner->daemon = daemon;
+	if (ctl_thread_start(&cleaner->thread, run, cleaner)) {
 		daemon->cleaner = cleaner;
 		return QR_OK;
 	}
@@ -238,11 +228,7 @@ void ctl_cleaner_stop(struct ctl_cleaner *cleaner)
 {
 	if (cleaner == NULL)
 		return;
-	(void)pthread_mutex_lock(&cleaner->lock);
-	atomic_store(&cleaner->is_stopped, true);
-	(void)pthread_cond_signal(&cleaner->stopped);
-	(void)pthread_mutex_unlock(&cleaner->lock);
-	(void)pthread_join(cleaner->thread, NULL);
+	ctl_thread_stop(&cleaner->thread);
 	quorate_close(cleaner->client);
 	free(cleaner);
 }

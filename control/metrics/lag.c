@@ -9,6 +9,7 @@
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/thread.h"
 #include "control/cluster/consumer_groups.h"
 #include "control/ledger/seed.h"
 
@@ -25,12 +26,8 @@
 
 struct ctl_lag {
 	const struct ctl_daemon *daemon;
-	pthread_t thread;
 	struct quorate_client *client; /* the thread's; NULL: not connected */
-	atomic_bool stop;
-
-	pthread_mutex_t lock; /* over what follows */
-	pthread_cond_t changed;
+	struct ctl_thread thread;      /* its lock guards the fields below */
 	qr_ns wanted_until_ns;
 	struct ctl_lag_survey survey;
 };
@@ -182,14 +179,14 @@ static qr_ns survey_cluster(struct ctl_lag *lag, struct ctl_lag_survey *survey)
 
 	if (lag->client == NULL && ctl_ledger_connect(lag->daemon->ledger, &lag->client) != QR_OK)
 		lag->client = NULL;
-	for (uint32_t i = 0; i < cluster->partition_count && !atomic_load(&lag->stop); i++) {
+	for (uint32_t i = 0; i < cluster->partition_count && !lag->thread.is_stopping; i++) {
 		const struct wire_partition *first = &cluster->partitions[i];
 
 		if (first->partition == 0 && first->name[0] != '_')
 			survey_log(lag, cluster, first->name, survey);
 	}
 	ctl_watch_release(lag->daemon->watch, picture);
-	if (lag->client != NULL && !atomic_load(&lag->stop))
+	if (lag->client != NULL && !lag->thread.is_stopping)
 		(void)quorate_transactions_undecided(lag->client, add_hold, survey);
 	if (survey->count > CTL_LAG_GROUPS_MAX) {
 		qsort(survey->groups, survey->count, sizeof(*survey->groups), by_urgency);
@@ -205,28 +202,28 @@ static void *run(void *context)
 	qr_ns next_ns = 0;
 
 	(void)pthread_setname_np(pthread_self(), "lag");
-	(void)pthread_mutex_lock(&lag->lock);
-	while (!atomic_load(&lag->stop)) {
+	(void)pthread_mutex_lock(&lag->thread.lock);
+	while (!lag->thread.is_stopping) {
 		struct ctl_lag_survey survey = {0};
 		bool is_wanted = ctl_clock_now() < lag->wanted_until_ns;
 
 		if (ctl_clock_now() < next_ns) {
-			(void)ctl_clock_await(&lag->changed, &lag->lock, next_ns);
+			(void)ctl_clock_await(&lag->thread.changed, &lag->thread.lock, next_ns);
 			continue;
 		}
 		if (is_wanted) {
-			(void)pthread_mutex_unlock(&lag->lock);
+			(void)pthread_mutex_unlock(&lag->thread.lock);
 			next_ns = survey_cluster(lag, &survey);
 			next_ns += ctl_clock_now();
-			(void)pthread_mutex_lock(&lag->lock);
+			(void)pthread_mutex_lock(&lag->thread.lock);
 		}
 		free(lag->survey.groups);
 		free(lag->survey.holds);
 		lag->survey = survey;
 		if (!is_wanted)
-			(void)pthread_cond_wait(&lag->changed, &lag->lock);
+			(void)pthread_cond_wait(&lag->thread.changed, &lag->thread.lock);
 	}
-	(void)pthread_mutex_unlock(&lag->lock);
+	(void)pthread_mutex_unlock(&lag->thread.lock);
 	return NULL;
 }
 
@@ -234,9 +231,9 @@ struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag)
 {
 	struct ctl_lag_survey copy;
 
-	(void)pthread_mutex_lock(&lag->lock);
+	(void)pthread_mutex_lock(&lag->thread.lock);
 	lag->wanted_until_ns = ctl_clock_now() + WANTED_NS;
-	(void)pthread_cond_signal(&lag->changed);
+	(void)pthread_cond_signal(&lag->thread.changed);
 	copy = lag->survey;
 	copy.groups = ctl_heap_take(copy.count + 1, sizeof(*copy.groups));
 	for (uint32_t i = 0; i < copy.count; i++)
@@ -244,7 +241,7 @@ struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag)
 	copy.holds = ctl_heap_take(copy.hold_count + 1, sizeof(*copy.holds));
 	for (uint32_t i = 0; i < copy.hold_count; i++)
 		copy.holds[i] = lag->survey.holds[i];
-	(void)pthread_mutex_unlock(&lag->lock);
+	(void)pthread_mutex_unlock(&lag->thread.lock);
 	return copy;
 }
 
@@ -252,12 +249,8 @@ enum qr_error ctl_lag_start(struct ctl_daemon *daemon)
 {
 	struct ctl_lag *lag = ctl_heap_take(1, sizeof(*lag));
 
-	*lag = (struct ctl_lag){
-		.daemon = daemon,
-		.lock = PTHREAD_MUTEX_INITIALIZER,
-		.changed = PTHREAD_COND_INITIALIZER,
-	};
-	if (pthread_create(&lag->thread, NULL, run, lag) == 0) {
+	lag->daemon = daemon;
+	if (ctl_thread_start(&lag->thread, run, lag)) {
 		daemon->lag = lag;
 		return QR_OK;
 	}
@@ -271,11 +264,7 @@ void ctl_lag_stop(struct ctl_lag *lag)
 {
 	if (lag == NULL)
 		return;
-	(void)pthread_mutex_lock(&lag->lock);
-	atomic_store(&lag->stop, true);
-	(void)pthread_cond_signal(&lag->changed);
-	(void)pthread_mutex_unlock(&lag->lock);
-	(void)pthread_join(lag->thread, NULL);
+	ctl_thread_stop(&lag->thread);
 	quorate_close(lag->client);
 	free(lag->survey.groups);
 	free(lag->survey.holds);

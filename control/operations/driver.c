@@ -6,10 +6,9 @@
 #include "control/operations/driver.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/thread.h"
 #include "control/operations/operations.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,12 +23,11 @@ _Static_assert(CTL_CLUSTER_MADE_FIRST == CTL_STATE_GROUP_FIRST, "one range of nu
 struct ctl_driver {
 	struct ctl_daemon *daemon;
 	struct ctl_operations *operations;
-	pthread_t thread;
+	struct ctl_thread thread;
 	qr_ns leaders_at; /* when they are looked at next */
 	struct ctl_hosts hosts;
 	struct ctl_failover failover;
 	bool idle; /* nothing was wanted, and no record has come since */
-	atomic_bool stop;
 };
 
 /* What came, moved or went since the configuration was written, for the watch. */
@@ -157,7 +155,7 @@ static void *run(void *context)
 	struct ctl_driver *driver = context;
 	struct ctl_watch *watch = driver->daemon->watch;
 
-	while (!atomic_load(&driver->stop)) {
+	while (!driver->thread.is_stopping) {
 		const struct ctl_picture *picture =
 			driver->idle ? ctl_watch_peek(watch) : ctl_watch_next(watch, SECOND);
 		qr_ns started = ctl_clock_now();
@@ -179,11 +177,9 @@ enum qr_error ctl_driver_start(struct ctl_daemon *daemon, struct ctl_driver **re
 	driver->daemon = daemon;
 	driver->operations = ctl_operations_create();
 	ctl_watch_add_logs(daemon->watch, add_changes, daemon->ledger);
-	if (pthread_create(&driver->thread, NULL, run, driver) != 0) {
+	if (!ctl_thread_start(&driver->thread, run, driver)) {
 		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
-		ctl_watch_add_logs(daemon->watch, NULL, NULL);
-		ctl_operations_destroy(driver->operations);
-		free(driver);
+		ctl_driver_stop(driver);
 		return QR_NO_MEMORY;
 	}
 	*ret_driver = driver;
@@ -194,8 +190,7 @@ void ctl_driver_stop(struct ctl_driver *driver)
 {
 	if (driver == NULL)
 		return;
-	atomic_store(&driver->stop, true);
-	(void)pthread_join(driver->thread, NULL);
+	ctl_thread_stop(&driver->thread);
 	ctl_watch_add_logs(driver->daemon->watch, NULL, NULL);
 	ctl_operations_destroy(driver->operations);
 	free(driver);

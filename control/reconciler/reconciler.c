@@ -6,11 +6,11 @@
 #include "control/reconciler/reconciler.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/thread.h"
 #include "control/cluster/admin.h"
 #include "control/reconciler/announce.h"
 #include "control/reconciler/diff.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,15 +27,13 @@
 
 struct ctl_reconciler {
 	const struct ctl_daemon *daemon;
-	pthread_t thread;
-	atomic_bool stop;
 	struct ctl_listing listing; /* the thread's own, as is the next */
 	char version[64];	    /* `log version` before that listing; "": the node told none */
 	bool is_refused; /* services.adopt: each further try would be a record, and cause a look */
 	bool has_corrected_peers;
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted; /* the deleted logs that came with that version; NULL before the first */
-	pthread_mutex_t lock; /* over what follows */
+	struct ctl_thread thread; /* its lock guards the fields below */
 	struct ctl_reconciler_health health;
 	uint32_t unknown_count;
 	struct store_roster_log *unknown; /* of logs that the control log does not have */
@@ -64,9 +62,9 @@ static struct reply ask(const struct ctl_reconciler *reconciler, const char *com
 
 static void report(struct ctl_reconciler *reconciler, const struct ctl_reconciler_health *health)
 {
-	(void)pthread_mutex_lock(&reconciler->lock);
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
 	reconciler->health = *health;
-	(void)pthread_mutex_unlock(&reconciler->lock);
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
 }
 
 /* All pages of `log list`. False: no answer, or none that helps; the reason is in `health`. */
@@ -269,13 +267,13 @@ static void note_unknown(struct ctl_reconciler *reconciler, struct ctl_diff *dif
 	}
 	(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text != NULL ? text : "");
 	free(text);
-	(void)pthread_mutex_lock(&reconciler->lock);
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
 	news = health->unknown[0] != '\0' &&
 	       strcmp(health->unknown, reconciler->health.unknown) != 0;
 	free(reconciler->unknown);
 	reconciler->unknown = diff->unknown;
 	reconciler->unknown_count = diff->unknown_count;
-	(void)pthread_mutex_unlock(&reconciler->lock);
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
 	diff->unknown = NULL;
 	diff->unknown_count = 0;
 	if (news)
@@ -303,9 +301,9 @@ json_t *ctl_reconciler_find_unknown(struct ctl_reconciler *reconciler, const cha
 	json_t *args;
 
 	ctl_ledger_unlock(reconciler->daemon->ledger);
-	(void)pthread_mutex_lock(&reconciler->lock);
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
 	args = ctl_diff_find_unknown(reconciler->unknown, reconciler->unknown_count, name, from);
-	(void)pthread_mutex_unlock(&reconciler->lock);
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
 	return args;
 }
 
@@ -457,7 +455,7 @@ static void *run(void *context)
 	uint64_t seen = 0;
 	qr_ns next = 0;
 
-	while (!atomic_load(&reconciler->stop)) {
+	while (!reconciler->thread.is_stopping) {
 		uint64_t applied = ctl_ledger_applied(reconciler->daemon->ledger);
 
 		if (applied == seen && ctl_clock_now() < next) {
@@ -477,9 +475,9 @@ static void *run(void *context)
 void ctl_reconciler_get_health(struct ctl_reconciler *reconciler,
 			       struct ctl_reconciler_health *ret_health)
 {
-	(void)pthread_mutex_lock(&reconciler->lock);
+	(void)pthread_mutex_lock(&reconciler->thread.lock);
 	*ret_health = reconciler->health;
-	(void)pthread_mutex_unlock(&reconciler->lock);
+	(void)pthread_mutex_unlock(&reconciler->thread.lock);
 }
 
 enum qr_error ctl_reconciler_start(const struct ctl_daemon *daemon,
@@ -488,10 +486,8 @@ enum qr_error ctl_reconciler_start(const struct ctl_daemon *daemon,
 	struct ctl_reconciler *reconciler = ctl_heap_take(1, sizeof(*reconciler));
 
 	reconciler->daemon = daemon;
-	(void)pthread_mutex_init(&reconciler->lock, NULL);
-	if (pthread_create(&reconciler->thread, NULL, run, reconciler) != 0) {
+	if (!ctl_thread_start(&reconciler->thread, run, reconciler)) {
 		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
-		(void)pthread_mutex_destroy(&reconciler->lock);
 		free(reconciler);
 		return QR_NO_MEMORY;
 	}
@@ -503,9 +499,7 @@ void ctl_reconciler_stop(struct ctl_reconciler *reconciler)
 {
 	if (reconciler == NULL)
 		return;
-	atomic_store(&reconciler->stop, true);
-	(void)pthread_join(reconciler->thread, NULL);
-	(void)pthread_mutex_destroy(&reconciler->lock);
+	ctl_thread_stop(&reconciler->thread);
 	free(reconciler->listing.logs);
 	free(reconciler->unknown);
 	free(reconciler->deleted);

@@ -10,12 +10,12 @@
 #include "control/watch/watch.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/base/thread.h"
 #include "control/cluster/rules.h"
 #include "control/state/state.h"
 
 #include "consensus/base/assert.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 
 #define MILLISECOND 1000000ull
@@ -32,18 +32,15 @@ struct ctl_watch {
 	qr_nodes old; /* nodes stay old while they do not answer; only take_picture uses this */
 	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; likewise */
 	struct ctl_cluster *configured;	  /* what the configuration says: each picture begins so */
-	pthread_t thread;
-	pthread_mutex_t more_lock; /* over the two behind it, and while they are called */
+	pthread_mutex_t more_lock;	  /* over the two behind it, and while they are called */
 	ctl_watch_more more;
 	void *more_context;
-	pthread_mutex_t lock; /* over all that follows */
-	pthread_cond_t changed;
+	struct ctl_thread thread; /* its lock guards the fields below */
 	struct ctl_picture *newest;
 	uint64_t begun;	  /* number of the picture that was begun last */
 	uint64_t wanted;  /* somebody waits for this one */
 	uint64_t overdue; /* those before it are too old to be shown */
 	qr_ns attended_until;
-	bool stop;
 };
 
 /* ---- pictures ---- */
@@ -161,9 +158,9 @@ const struct ctl_picture *ctl_watch_peek(struct ctl_watch *watch)
 {
 	const struct ctl_picture *picture;
 
-	(void)pthread_mutex_lock(&watch->lock);
+	(void)pthread_mutex_lock(&watch->thread.lock);
 	picture = take_newest(watch);
-	(void)pthread_mutex_unlock(&watch->lock);
+	(void)pthread_mutex_unlock(&watch->thread.lock);
 	return picture;
 }
 
@@ -171,9 +168,9 @@ void ctl_watch_release(struct ctl_watch *watch, const struct ctl_picture *pictur
 {
 	struct ctl_picture *last;
 
-	(void)pthread_mutex_lock(&watch->lock);
+	(void)pthread_mutex_lock(&watch->thread.lock);
 	last = drop((struct ctl_picture *)picture); /* const for all but the watch */
-	(void)pthread_mutex_unlock(&watch->lock);
+	(void)pthread_mutex_unlock(&watch->thread.lock);
 	if (last != NULL)
 		destroy_picture(last);
 }
@@ -187,7 +184,7 @@ static const struct ctl_picture *await_picture(struct ctl_watch *watch, uint64_t
 	qr_ns until = ctl_clock_now() + timeout;
 
 	while (watch->newest->number < number &&
-	       ctl_clock_await(&watch->changed, &watch->lock, until))
+	       ctl_clock_await(&watch->thread.changed, &watch->thread.lock, until))
 		;
 	return watch->newest->number >= number ? take_newest(watch) : NULL;
 }
@@ -208,7 +205,7 @@ static void attend(struct ctl_watch *watch)
 	qr_ns now = ctl_clock_now();
 
 	if (watch->attended_until < now) {
-		(void)pthread_cond_broadcast(&watch->changed);
+		(void)pthread_cond_broadcast(&watch->thread.changed);
 		if (now > watch->newest->taken_ns + interval(watch, true) + PATIENCE)
 			watch->overdue = watch->newest->number + 1;
 	}
@@ -220,14 +217,14 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
 	const struct ctl_picture *picture;
 	uint64_t number;
 
-	(void)pthread_mutex_lock(&watch->lock);
+	(void)pthread_mutex_lock(&watch->thread.lock);
 	attend(watch);
 	number = watch->begun + 1;
 	if (watch->wanted < number)
 		watch->wanted = number;
-	(void)pthread_cond_broadcast(&watch->changed);
+	(void)pthread_cond_broadcast(&watch->thread.changed);
 	picture = await_picture(watch, number, timeout);
-	(void)pthread_mutex_unlock(&watch->lock);
+	(void)pthread_mutex_unlock(&watch->thread.lock);
 	return picture;
 }
 
@@ -235,12 +232,12 @@ const struct ctl_picture *ctl_watch_take(struct ctl_watch *watch)
 {
 	const struct ctl_picture *picture;
 
-	(void)pthread_mutex_lock(&watch->lock);
+	(void)pthread_mutex_lock(&watch->thread.lock);
 	attend(watch);
 	picture = await_picture(watch, watch->overdue, INTERVAL_MAX);
 	if (picture == NULL)
 		picture = take_newest(watch);
-	(void)pthread_mutex_unlock(&watch->lock);
+	(void)pthread_mutex_unlock(&watch->thread.lock);
 	return picture;
 }
 
@@ -261,15 +258,15 @@ static bool wait_for_turn(struct ctl_watch *watch, qr_ns last, uint64_t *ret_num
 {
 	bool stop;
 
-	(void)pthread_mutex_lock(&watch->lock);
-	while (!watch->stop && watch->wanted <= watch->begun &&
-	       ctl_clock_await(&watch->changed, &watch->lock,
+	(void)pthread_mutex_lock(&watch->thread.lock);
+	while (!watch->thread.is_stopping && watch->wanted <= watch->begun &&
+	       ctl_clock_await(&watch->thread.changed, &watch->thread.lock,
 			       last + interval(watch, watch->attended_until > last)))
 		;
-	stop = watch->stop;
+	stop = watch->thread.is_stopping;
 	*ret_number = ++watch->begun;
 	*ret_wanted = watch->wanted >= watch->begun;
-	(void)pthread_mutex_unlock(&watch->lock);
+	(void)pthread_mutex_unlock(&watch->thread.lock);
 	return !stop;
 }
 
@@ -277,11 +274,11 @@ static void show(struct ctl_watch *watch, struct ctl_picture *picture)
 {
 	struct ctl_picture *last;
 
-	(void)pthread_mutex_lock(&watch->lock);
+	(void)pthread_mutex_lock(&watch->thread.lock);
 	last = drop(watch->newest);
 	watch->newest = picture;
-	(void)pthread_cond_broadcast(&watch->changed);
-	(void)pthread_mutex_unlock(&watch->lock);
+	(void)pthread_cond_broadcast(&watch->thread.changed);
+	(void)pthread_mutex_unlock(&watch->thread.lock);
 	if (last != NULL)
 		destroy_picture(last);
 }
@@ -314,15 +311,16 @@ void ctl_watch_add_logs(struct ctl_watch *watch, ctl_watch_more more, void *cont
 	(void)pthread_mutex_unlock(&watch->more_lock);
 }
 
-static void destroy(struct ctl_watch *watch)
+void ctl_watch_stop(struct ctl_watch *watch)
 {
+	if (watch == NULL)
+		return;
+	ctl_thread_stop(&watch->thread);
 	if (watch->newest != NULL) {
 		QR_ASSERT(watch->newest->references == 1);
 		destroy_picture(watch->newest);
 	}
 	ctl_cluster_destroy(watch->configured);
-	(void)pthread_cond_destroy(&watch->changed);
-	(void)pthread_mutex_destroy(&watch->lock);
 	(void)pthread_mutex_destroy(&watch->more_lock);
 	free(watch);
 }
@@ -332,33 +330,19 @@ enum qr_error ctl_watch_start(const struct ctl_target *target, struct ctl_watch 
 	struct ctl_watch *watch = ctl_heap_take(1, sizeof(*watch));
 
 	(void)pthread_mutex_init(&watch->more_lock, NULL);
-	(void)pthread_mutex_init(&watch->lock, NULL);
-	(void)pthread_cond_init(&watch->changed, NULL);
 	watch->configured = ctl_cluster_create();
 	watch->begun = 1;
 	ctl_cluster_configure(watch->configured, target);
 	watch->newest = take_picture(watch, watch->begun, NULL);
 	if (watch->newest == NULL) {
-		destroy(watch);
+		ctl_watch_stop(watch);
 		return QR_IO;
 	}
-	if (pthread_create(&watch->thread, NULL, run, watch) != 0) {
+	if (!ctl_thread_start(&watch->thread, run, watch)) {
 		ctl_complain("no thread can be started: raise the limit of tasks (TasksMax)");
-		destroy(watch);
+		ctl_watch_stop(watch);
 		return QR_NO_MEMORY;
 	}
 	*ret_watch = watch;
 	return QR_OK;
-}
-
-void ctl_watch_stop(struct ctl_watch *watch)
-{
-	if (watch == NULL)
-		return;
-	(void)pthread_mutex_lock(&watch->lock);
-	watch->stop = true;
-	(void)pthread_cond_broadcast(&watch->changed);
-	(void)pthread_mutex_unlock(&watch->lock);
-	(void)pthread_join(watch->thread, NULL);
-	destroy(watch);
 }

@@ -14,6 +14,7 @@
 #include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
+#include "control/base/thread.h"
 #include "control/services/balance/life.h"
 #include "control/services/balance/view.h"
 #include "control/services/catalog/catalog.h"
@@ -29,15 +30,12 @@ struct ctl_balance {
 	struct ctl_catalog *catalog;
 	pthread_mutex_t lock; /* over what follows */
 	pthread_cond_t tripped;
-	pthread_cond_t stopping;
 	struct ctl_pool_shared shared;
 	uint64_t announced; /* `tripped` was signalled for the trips before this offset */
 	void *pools;	    /* a tree, by name */
 	uint64_t index;	    /* of the last change that the pools have */
 	uint64_t index_ms;  /* its time, which tells a log that was made anew from the old one */
-	pthread_t thread;
-	bool has_thread;
-	bool is_stopping;
+	struct ctl_thread thread;
 };
 
 /* Under the lock, so that the pools never see the time go back. */
@@ -273,20 +271,6 @@ static void log_trips(struct ctl_balance *balance, struct lines *lines, qr_ns no
 	}
 }
 
-static bool rest(struct ctl_balance *balance)
-{
-	qr_ns until = ctl_clock_now() + CTL_USAGE_SECOND;
-	bool is_early = true;
-	bool continues;
-
-	(void)pthread_mutex_lock(&balance->lock);
-	while (is_early && !balance->is_stopping)
-		is_early = ctl_clock_await(&balance->stopping, &balance->lock, until);
-	continues = !balance->is_stopping;
-	unlock(balance);
-	return continues;
-}
-
 static void *tend(void *context)
 {
 	struct ctl_balance *balance = context;
@@ -295,7 +279,7 @@ static void *tend(void *context)
 
 	(void)pthread_setname_np(pthread_self(), "balance");
 	(void)ctl_balance_trips_end(balance, &lines.next);
-	while (rest(balance)) {
+	while (ctl_thread_sleep(&balance->thread, CTL_USAGE_SECOND)) {
 		(void)ctl_balance_lock(balance, &now);
 		ctl_balance_unlock(balance);
 		log_trips(balance, &lines, now.ns);
@@ -322,8 +306,8 @@ static struct ctl_pool *open_pool(struct ctl_balance *balance, const struct ctl_
 		enter(balance, pool);
 	}
 	fill(pool, service, FILL_AT_ONCE);
-	if (!balance->has_thread) /* if it cannot start now, the next new pool tries again */
-		balance->has_thread = pthread_create(&balance->thread, NULL, tend, balance) == 0;
+	if (!balance->thread.is_started) /* if it cannot start now, the next new pool tries again */
+		(void)ctl_thread_start(&balance->thread, tend, balance);
 	return pool;
 }
 
@@ -377,7 +361,6 @@ enum qr_error ctl_balance_start(struct ctl_daemon *daemon)
 	balance->catalog = daemon->catalog;
 	(void)pthread_mutex_init(&balance->lock, NULL);
 	(void)pthread_cond_init(&balance->tripped, NULL);
-	(void)pthread_cond_init(&balance->stopping, NULL);
 	balance->shared.zone = node != NULL ? node->zone : "";
 	qr_prng_init(&balance->shared.prng, ctl_clock_now() + daemon->node);
 	/* Above all offsets of earlier starts, so a client that resumes learns of the restart. */
@@ -392,16 +375,10 @@ void ctl_balance_stop(struct ctl_balance *balance)
 {
 	if (balance == NULL)
 		return;
-	(void)pthread_mutex_lock(&balance->lock);
-	balance->is_stopping = true;
-	(void)pthread_cond_signal(&balance->stopping);
-	unlock(balance);
-	if (balance->has_thread)
-		(void)pthread_join(balance->thread, NULL);
+	ctl_thread_stop(&balance->thread);
 	while (balance->pools != NULL)
 		discard(balance, *(struct ctl_pool **)balance->pools);
 	ctl_trips_fini(&balance->shared.trips);
-	(void)pthread_cond_destroy(&balance->stopping);
 	(void)pthread_cond_destroy(&balance->tripped);
 	(void)pthread_mutex_destroy(&balance->lock);
 	free(balance);

@@ -10,6 +10,7 @@
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
+#include "control/base/thread.h"
 #include "control/gate/gate.h"
 #include "control/services/catalog/catalog.h"
 #include "control/services/files/folder.h"
@@ -36,25 +37,8 @@ struct ctl_files {
 	qr_ns due;		 /* the next comparison, if nothing changes */
 	json_t *told;		 /* its keys: the problems that were reported, and still hold */
 	_Atomic size_t problems; /* only metrics read it: no order */
-	pthread_t thread;
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	bool stop; /* under the lock */
+	struct ctl_thread thread;
 };
-
-/* @return false: the daemon stops. */
-static bool rest(struct ctl_files *files, qr_ns pause)
-{
-	qr_ns until = ctl_clock_now() + pause;
-	bool stop;
-
-	(void)pthread_mutex_lock(&files->lock);
-	while (!files->stop && pause > 0 && ctl_clock_await(&files->changed, &files->lock, until))
-		;
-	stop = files->stop;
-	(void)pthread_mutex_unlock(&files->lock);
-	return !stop;
-}
 
 /* ---- records ---- */
 
@@ -133,7 +117,7 @@ static bool submit_all(struct ctl_files *files, const char *type, json_t *instan
 		    json_equal(json_object_get(instance, "service"),
 			       json_object_get(json_array_get(instances, i + 1), "service")))
 			continue;
-		is_answered = rest(files, 0) && submit(files, type, batch);
+		is_answered = !files->thread.is_stopping && submit(files, type, batch);
 		(void)json_array_clear(batch);
 		size_bytes = 0;
 	}
@@ -241,7 +225,7 @@ static void *run(void *context)
 				      json_object_size(files->told) +
 					      (files->folder.problem != NULL),
 				      memory_order_relaxed);
-	} while (rest(files, SCAN_PAUSE));
+	} while (ctl_thread_sleep(&files->thread, SCAN_PAUSE));
 	return NULL;
 }
 
@@ -276,12 +260,10 @@ enum qr_error ctl_files_start(struct ctl_daemon *daemon)
 		.folder = {.path = daemon->config->services_directory,
 			   .machine = {.refusal = refusal_of, .context = daemon}},
 		.told = json_object(),
-		.lock = PTHREAD_MUTEX_INITIALIZER,
-		.changed = PTHREAD_COND_INITIALIZER,
 	};
 	if (node != NULL && !qr_ip_is_none(node->host_ip))
 		files->folder.machine.address = qr_ip_print(node->host_ip, files->address);
-	if (pthread_create(&files->thread, NULL, run, files) == 0) {
+	if (ctl_thread_start(&files->thread, run, files)) {
 		daemon->files = files;
 		return QR_OK;
 	}
@@ -296,11 +278,7 @@ void ctl_files_stop(struct ctl_files *files)
 {
 	if (files == NULL)
 		return;
-	(void)pthread_mutex_lock(&files->lock);
-	files->stop = true;
-	(void)pthread_cond_signal(&files->changed);
-	(void)pthread_mutex_unlock(&files->lock);
-	(void)pthread_join(files->thread, NULL);
+	ctl_thread_stop(&files->thread);
 	ctl_files_plan_fini(&files->plan);
 	ctl_files_folder_fini(&files->folder);
 	json_decref(files->told);
