@@ -23,12 +23,12 @@
 #include "control/reconciler/announce.h"
 #include "control/reconciler/reconciler.h"
 #include "control/runtime/daemon.h"
-#include "control/services/balance/life.h"
-#include "control/services/catalog/life.h"
-#include "control/services/dns/life.h"
-#include "control/services/files/life.h"
-#include "control/services/health/life.h"
-#include "control/services/proxy/life.h"
+#include "control/services/balance/balance.h"
+#include "control/services/catalog/catalog.h"
+#include "control/services/dns/dns.h"
+#include "control/services/files/files.h"
+#include "control/services/health/health.h"
+#include "control/services/proxy/proxy.h"
 
 #include "dataplane/admin/notify.h"
 

@@ -15,7 +15,7 @@
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/thread.h"
-#include "control/services/balance/life.h"
+#include "control/runtime/daemon.h"
 #include "control/services/balance/view.h"
 #include "control/services/catalog/catalog.h"
 

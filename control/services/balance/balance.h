@@ -17,11 +17,13 @@
 #ifndef CTL_SERVICES_BALANCE_BALANCE_H
 #define CTL_SERVICES_BALANCE_BALANCE_H
 
+#include "consensus/base/error.h"
 #include "consensus/base/types.h"
 
 #define CTL_BALANCE_TRIES_MAX 3
 
 struct ctl_balance;
+struct ctl_daemon;
 struct ctl_instance;
 
 enum ctl_pick {
@@ -95,5 +97,10 @@ void ctl_balance_report(struct ctl_balance *balance, struct ctl_balance_call *ca
 			const struct ctl_balance_outcome *outcome);
 /** The call is over. Once for every call that was given to ctl_balance_pick, refused or not. */
 void ctl_balance_end(struct ctl_balance *balance, struct ctl_balance_call *call);
+
+/** Sets daemon->balance. Prints the cause of an error. */
+QR_MUST_USE enum qr_error ctl_balance_start(struct ctl_daemon *daemon);
+/** NULL is fine. */
+void ctl_balance_stop(struct ctl_balance *balance);
 
 #endif

@@ -2,8 +2,8 @@
  * The catalog's calls. Owns the ledger of `_services`, whose threads start when the control state
  * has that log: a daemon without services runs nothing for them.
  */
+#include "control/services/catalog/catalog.h"
 #include "control/services/catalog/internal.h"
-#include "control/services/catalog/life.h"
 
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"

@@ -7,9 +7,8 @@
 #ifndef CTL_SERVICES_CATALOG_CATALOG_H
 #define CTL_SERVICES_CATALOG_CATALOG_H
 
-#include "control/ledger/ledger.h"
+#include "control/runtime/daemon.h"
 
-struct ctl_catalog;
 struct ctl_registry;
 
 /**
@@ -63,5 +62,10 @@ void ctl_catalog_forget(struct ctl_catalog *catalog, int event_fd);
  * the rest describes the control log, which says that there is none.
  */
 void ctl_catalog_look(struct ctl_catalog *catalog, struct ctl_ledger_health *ret_health);
+
+/** Sets daemon->catalog. Prints the cause of an error. */
+QR_MUST_USE enum qr_error ctl_catalog_start(struct ctl_daemon *daemon);
+/** NULL is fine. */
+void ctl_catalog_stop(struct ctl_catalog *catalog);
 
 #endif

@@ -8,12 +8,12 @@
  * no port unless the configuration names one.
  */
 #include "control/services/dns/dns.h"
-#include "control/services/dns/life.h"
 
 #include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/units.h"
+#include "control/runtime/daemon.h"
 #include "control/services/catalog/catalog.h"
 #include "control/services/dns/zone.h"
 

@@ -4,7 +4,8 @@
 #ifndef CTL_SERVICES_DNS_DNS_H
 #define CTL_SERVICES_DNS_DNS_H
 
-#include <stdint.h>
+#include "consensus/base/error.h"
+#include "consensus/base/types.h"
 
 /*        name    value of the label `result` */
 #define CTL_DNS_RESULTS(X)                                                                         \
@@ -29,9 +30,15 @@ struct ctl_dns_counts {
 	uint64_t queries[CTL_DNS_RESULT_COUNT];
 };
 
+struct ctl_daemon;
 struct ctl_dns;
 
 /** Any thread. @param dns  NULL, where no port is configured, gives zeros. */
 struct ctl_dns_counts ctl_dns_count(const struct ctl_dns *dns);
+
+/** Sets daemon->dns. Prints the cause of an error. */
+QR_MUST_USE enum qr_error ctl_dns_start(struct ctl_daemon *daemon);
+/** NULL is fine. */
+void ctl_dns_stop(struct ctl_dns *dns);
 
 #endif

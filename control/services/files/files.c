@@ -4,7 +4,6 @@
  * that was lost or came late is only one more difference.
  */
 #include "control/services/files/files.h"
-#include "control/services/files/life.h"
 
 #include "control/base/clock.h"
 #include "control/base/complain.h"

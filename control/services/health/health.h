@@ -14,6 +14,7 @@
 
 #define CTL_HEALTH_RENEWALS_MAX 1000 /* in one call */
 
+struct ctl_daemon;
 struct ctl_health;
 
 enum ctl_renewal_outcome {
@@ -56,5 +57,10 @@ struct ctl_health_figures {
 	uint64_t live_daemons;	 /* that share the checks */
 };
 void ctl_health_count(struct ctl_health *health, struct ctl_health_figures *ret_figures);
+
+/** Sets daemon->health. Prints the cause of an error. */
+QR_MUST_USE enum qr_error ctl_health_start(struct ctl_daemon *daemon);
+/** NULL is fine. */
+void ctl_health_stop(struct ctl_health *health);
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * Owns what all calls share. It starts no thread and opens nothing before the first call.
  */
-#include "control/services/proxy/life.h"
+#include "control/services/proxy/proxy.h"
 
 #include "control/base/heap.h"
 #include "control/services/proxy/trip.h"

@@ -6,7 +6,7 @@
 #ifndef CTL_SERVICES_PROXY_PROXY_H
 #define CTL_SERVICES_PROXY_PROXY_H
 
-#include "control/http/server.h"
+#include "control/runtime/daemon.h"
 
 #define CTL_PROXY_REPLY_MAX ((size_t)1 << 20) /* bytes of the body of a buffered reply */
 
@@ -46,5 +46,10 @@ bool ctl_proxy_fetch(const struct ctl_http_call *call, const struct ctl_proxy_or
 void ctl_proxy_reply_fini(struct ctl_proxy_reply *reply);
 /** Make a reply the answer, with headers that keep a browser from running it. Empties the reply. */
 void ctl_proxy_reply_answer(struct ctl_proxy_reply *reply, struct ctl_http_answer *answer);
+
+/** Sets daemon->proxy. Prints the cause of an error. */
+QR_MUST_USE enum qr_error ctl_proxy_start(struct ctl_daemon *daemon);
+/** NULL is fine. */
+void ctl_proxy_stop(struct ctl_proxy *proxy);
 
 #endif

@@ -14,8 +14,8 @@
 
 #include "control/base/clock.h"
 #include "control/base/heap.h"
+#include "control/runtime/daemon.h"
 #include "control/services/catalog/catalog.h"
-#include "control/services/health/life.h"
 #include "control/services/registry/registry.h"
 
 #define OWNER "alice"

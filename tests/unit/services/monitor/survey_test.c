@@ -1,7 +1,8 @@
 /* The balancer beside a real registry, and what the monitor says of both. */
 #include "control/services/monitor/survey.h"
 
-#include "control/services/balance/life.h"
+#include "control/runtime/daemon.h"
+#include "control/services/balance/balance.h"
 #include "control/services/catalog/catalog.h"
 #include "control/services/monitor/sentence.h"
 #include "tests/unit/unit.h"
