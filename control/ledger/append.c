@@ -7,6 +7,7 @@
  * appended again as long as somebody waits for them: the state machine knows them by their id, and
  * applies the first only. Who does not wait any more has been told that it may yet happen.
  */
+#include "consensus/base/assert.h"
 #include "control/base/clock.h"
 #include "control/ledger/internal.h"
 
@@ -114,6 +115,7 @@ static enum qr_error look(struct appender *appender)
 		(void)pthread_mutex_lock(&ledger->lock);
 		note_end(ledger, asked, applied, end);
 		ledger->first = start;
+		QR_ASSERT(ledger->tails_done <= wanted);
 		answered = appender->appends ? 0 : wanted - ledger->tails_done;
 		ledger->tails_enough = answered > 1 ? ledger->tails_wanted + answered : 0;
 		ledger->tails_done = wanted;
@@ -146,6 +148,8 @@ static void take_back(struct ctl_ledger *ledger)
 /* Under the lock. */
 static void refuse(struct ctl_ledger_request *request, enum qr_error error)
 {
+	QR_ASSERT(!request->answered);
+	QR_ASSERT(!request->sent);
 	request->error = error;
 	request->answered = true;
 	(void)pthread_cond_signal(&request->done);

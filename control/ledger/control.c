@@ -1,4 +1,5 @@
 /* The control state as a ledger's machine. Owns nothing. */
+#include "consensus/base/assert.h"
 #include "control/cluster/access.h"
 #include "control/ledger/control_codec.h"
 #include "control/ledger/internal.h"
@@ -83,6 +84,7 @@ static const struct ctl_ledger_machine machine = {
 
 const struct ctl_state *ctl_ledger_lock(struct ctl_ledger *ledger)
 {
+	QR_ASSERT(ledger->machine == &machine);
 	return ctl_ledger_hold(ledger);
 }
 

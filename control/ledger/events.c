@@ -2,6 +2,7 @@
  * Events: the newest records with what came of them, in a ring that is bounded by count and bytes.
  * Older ones are read from the log again, by whoever wants them and with a client of its own.
  */
+#include "consensus/base/assert.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/identity/record.h"
@@ -17,8 +18,11 @@
 static void drop_first(struct ctl_ledger *ledger)
 {
 	struct ctl_ledger_event *event =
-		&ledger->events[ledger->event_first++ % CTL_LEDGER_EVENTS_MAX];
+		&ledger->events[ledger->event_first % CTL_LEDGER_EVENTS_MAX];
 
+	QR_ASSERT(ledger->event_first < ledger->event_next);
+	QR_ASSERT(ledger->event_bytes >= event->record_bytes);
+	ledger->event_first++;
 	ledger->event_bytes -= event->record_bytes;
 	free(event->record);
 	json_decref(event->outcome);
@@ -61,6 +65,7 @@ void ctl_ledger_clear_events(struct ctl_ledger *ledger)
 {
 	while (ledger->event_first < ledger->event_next)
 		drop_first(ledger);
+	QR_ASSERT(ledger->event_bytes == 0);
 }
 
 /* ---- as JSON ---- */

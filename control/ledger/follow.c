@@ -5,6 +5,7 @@
  * the log is read on; without any it is read from its beginning, or from its newest
  * checkpoint.
  */
+#include "consensus/base/assert.h"
 #include "control/base/clock.h"
 #include "control/ledger/internal.h"
 
@@ -172,6 +173,7 @@ enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *
 	int reason = QUORATE_TIMED_OUT;
 	int error = quorate_reader_open(client, ledger->machine->log, 0, &options, &reader);
 
+	QR_ASSERT(range->from < range->until);
 	while (error == QUORATE_OK && ctl_ledger_pause(ledger, 0) &&
 	       !quorate_reader_done(reader, &reason))
 		error = quorate_poll(client, TURN_MS);

@@ -312,6 +312,7 @@ struct ctl_ledger *ctl_ledger_create(const struct ctl_ledger_machine *machine,
 	const struct dp_config *config = options->target->config;
 	struct ctl_ledger *ledger = ctl_heap_take(1, sizeof(*ledger));
 
+	QR_ASSERT((machine->is_urgent == NULL) == (machine->is_full == NULL));
 	ledger->machine = machine;
 	ledger->context = options->context;
 	ledger->watch = options->watch;

@@ -2,6 +2,7 @@
  * When the follower writes a snapshot, and in which thread. A crash leaves the snapshot before,
  * from which the log is read on.
  */
+#include "consensus/base/assert.h"
 #include "control/base/clock.h"
 #include "control/ledger/internal.h"
 
@@ -33,6 +34,7 @@ static void save(struct ctl_ledger_saver *saver)
 {
 	struct ctl_ledger *ledger = saver->ledger;
 
+	QR_ASSERT(!saver->is_writing);
 	saver->image = ledger->state;
 	saver->image_next = ctl_ledger_next(ledger);
 	if (ledger->machine->freeze != NULL) {

@@ -9,6 +9,7 @@
  * notes. A daemon that takes a drain over continues the noted moves first. Owns nothing else that
  * matters.
  */
+#include "consensus/base/assert.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/cluster/health.h"
@@ -38,6 +39,7 @@ static void add_move(struct ctl_drain *drain, const struct wire_partition *parti
 {
 	struct ctl_move *move = ctl_heap_take(1, sizeof(*move));
 
+	QR_ASSERT(drain->move_count < CTL_DRAIN_MOVES_MAX);
 	move->group = partition->group;
 	move->task = (struct ctl_task){
 		.operation = drain->operation,
@@ -55,6 +57,7 @@ static struct ctl_move *take_move(struct ctl_drain *drain, uint32_t position)
 {
 	struct ctl_move *move = drain->moves[position];
 
+	QR_ASSERT(position < drain->move_count);
 	drain->move_count--;
 	memmove(drain->moves + position, drain->moves + position + 1,
 		(drain->move_count - position) * sizeof(struct ctl_move *));
@@ -137,6 +140,7 @@ static void begin_move(struct ctl_drain *drain, struct ctl_round *round,
 	char *name = ctl_health_group_name(round->picture->cluster, view->group);
 	qr_node noted = noted_newcomer(drain, round, view->group);
 
+	QR_ASSERT(!is_moving(drain, view->group));
 	if (to == 0) {
 		ctl_drain_tell(drain, ctl_heap_print("partitions; its replica of %s, a learner, is "
 						     "removed",
@@ -332,6 +336,7 @@ enum ctl_task_state ctl_drain_advance(struct ctl_drain *drain, struct ctl_round 
 		drain->seen_clear = true;
 		return CTL_TASK_RUNS;
 	}
+	QR_ASSERT(drain->move_count == 0);
 	ctl_drain_sum_up(drain, round);
 	return drain->failed ? CTL_TASK_FAILED : CTL_TASK_DONE;
 }

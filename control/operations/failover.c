@@ -13,6 +13,7 @@
 #include "control/operations/operations.h"
 
 #include "consensus/base/address.h"
+#include "consensus/base/assert.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -135,6 +136,7 @@ static void request_transfer(const struct ctl_round *round, struct ctl_failover 
 	const struct wire_members members = {.op = WIRE_MEMBERS_TRANSFER, .to = to};
 	qr_node from;
 
+	QR_ASSERT(to != view->leader->node);
 	ctl_complain("node %u leads the control log, and its control daemon does nothing: node %u "
 		     "will lead it; check that quorate-controld runs beside node %u",
 		     view->leader->node, to, view->leader->node);
@@ -143,6 +145,7 @@ static void request_transfer(const struct ctl_round *round, struct ctl_failover 
 	} else if (failover->pause < PAUSE_MAX / 2) {
 		failover->pause *= 2;
 	}
+	QR_ASSERT(failover->pause <= PAUSE_MAX);
 	failover->next = round->now + failover->pause;
 	/* refused, or lost: it is asked for again */
 	(void)!ctl_member_view_request(round->picture->cluster, view, &members, REQUEST_TIMEOUT,

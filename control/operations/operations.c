@@ -7,6 +7,7 @@
  * once.
  */
 #include "control/operations/operations.h"
+#include "consensus/base/assert.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
@@ -85,6 +86,7 @@ static void record_end(const struct ctl_round *round, const struct running *one,
 static void end(const struct ctl_round *round, struct running *one, const char *result,
 		const char *text)
 {
+	QR_ASSERT(one->result == NULL);
 	one->result = result;
 	one->ending = ctl_heap_print("%s", text);
 	record_end(round, one, result, text);

@@ -108,6 +108,7 @@ qr_nodes ctl_placement_next(struct ctl_placement *placement, unsigned replicas)
 
 		if (node == 0)
 			break;
+		QR_ASSERT(!qr_nodes_has(chosen, node));
 		chosen |= qr_nodes_of(node);
 		placement->hosted[node]++;
 	}
@@ -171,6 +172,8 @@ static bool replace_voter(struct ctl_placement *placement, struct ctl_voters *pa
 	}
 	if (best_in == 0)
 		return false;
+	QR_ASSERT(!qr_nodes_has(partition->target, best_in));
+	QR_ASSERT(placement->hosted[best_out] > 0);
 	partition->target ^= qr_nodes_of(best_out) | qr_nodes_of(best_in);
 	placement->hosted[best_out]--;
 	placement->hosted[best_in]++;

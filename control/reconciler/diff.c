@@ -10,6 +10,7 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 
+#include "consensus/base/assert.h"
 #include "consensus/wire/known.h"
 
 #include <stdio.h>
@@ -255,6 +256,7 @@ char *ctl_diff_command(const struct ctl_diff *diff, bool many, uint32_t *done)
 	uint32_t most = closes ? DP_LINES_AT_A_TIME : OPEN_AT_A_TIME;
 	char *command = NULL;
 
+	QR_ASSERT(*done < ctl_diff_size(diff));
 	if (*done < closes_from) {
 		++*done;
 		return ctl_heap_print("log lost %u", diff->lost_below);

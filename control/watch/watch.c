@@ -275,6 +275,8 @@ static void show(struct ctl_watch *watch, struct ctl_picture *picture)
 	struct ctl_picture *last;
 
 	(void)pthread_mutex_lock(&watch->thread.lock);
+	QR_ASSERT(picture->number > watch->newest->number);
+	QR_ASSERT(picture->references == 1);
 	last = drop(watch->newest);
 	watch->newest = picture;
 	(void)pthread_cond_broadcast(&watch->thread.changed);

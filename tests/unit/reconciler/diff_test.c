@@ -73,7 +73,7 @@ static void compare(const char *listed)
 	free(page);
 }
 
-/* All commands that close the diff, with "; " between them. */
+/* All commands that apply the diff, with "; " between them. */
 static void assert_commands(bool many, const char *expected)
 {
 	char *all = ctl_heap_print("%s", "");
