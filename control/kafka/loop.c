@@ -99,6 +99,7 @@ enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node)
 	struct epoll_event event = {.events = EPOLLIN}; /* without a watch: every turn polls */
 	enum qr_error error;
 
+	gateway->machine = dp_admin_machine(gateway->client);
 	gateway->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
 	gateway->listener = (struct kafka_watch){.fd = -1, .on_event = accept_connections};
 	gateway->workers = (struct kafka_watch){.fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC),

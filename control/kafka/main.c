@@ -11,6 +11,7 @@
 #include "control/kafka/server/gateway.h"
 
 #include "dataplane/admin/notify.h"
+#include "dataplane/client/auth/access.h"
 #include "dataplane/keys/keys.h"
 
 #include <pthread.h>

@@ -17,13 +17,13 @@ static const json_t *first_partition(const json_t *log)
 /** Take one partition's assignment. The API places all new partitions on the same set of nodes. */
 static bool take_nodes(struct kafka_task *task, const struct kafka_number_list *list)
 {
-	const struct quorate_client *client = task->request->gateway->client;
+	const struct dp_cluster_view view = dp_admin_view(task->request->gateway->client);
 	qr_nodes nodes = 0;
 
 	for (uint32_t i = 0; i < list->count; i++) {
-		for (size_t n = 0; n < client->node_count; n++) {
-			if (list->at[i].value == client->nodes[n].node)
-				nodes |= qr_nodes_of(client->nodes[n].node);
+		for (size_t n = 0; n < view.node_count; n++) {
+			if (list->at[i].value == view.nodes[n].node)
+				nodes |= qr_nodes_of(view.nodes[n].node);
 		}
 	}
 	if (list->count == 0 || list->count > QR_VOTERS_MAX ||

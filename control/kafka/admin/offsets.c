@@ -33,7 +33,7 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 	if (deletion->is_deleting)
 		return kafka_fanout_ask_cursor(query, question, deletion->group);
 	memcpy(heartbeat.name, deletion->group.data, deletion->group.size_bytes);
-	return dp_client_ask_heartbeat(query->fanout->request->gateway->client->machine, question,
+	return dp_client_ask_heartbeat(query->fanout->request->gateway->machine, question,
 				       &heartbeat) == QR_OK
 		       ? KAFKA_ASKED
 		       : KAFKA_LATER;

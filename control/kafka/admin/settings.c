@@ -310,7 +310,7 @@ struct kafka_config_entry_list kafka_settings_of_broker(struct kafka_request *re
 	const struct ctl_text node = text_of(gateway->peers.self);
 	const struct ctl_text record_max = text_of(gateway->config->record_max_bytes);
 	const struct ctl_text replicas =
-		text_of((int64_t)qr_earlier(gateway->client->node_count, REPLICAS));
+		text_of((int64_t)qr_earlier(dp_admin_view(gateway->client).node_count, REPLICAS));
 	const struct row own[] = {
 		{"auto.create.topics.enable", FIXED, BOOLEAN,
 		 gateway->creates_topics ? "true" : "false", 0},

@@ -1,5 +1,5 @@
 /*
- * Owns the index of topics, and builds it again after each round of the client's survey.
+ * Owns the index of topics, and builds it again whenever the client has renewed its metadata.
  */
 #include "control/kafka/cluster/topics.h"
 
@@ -18,9 +18,9 @@ static int compare_partitions(const void *one, const void *other)
 	return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
-static void rebuild(struct kafka_topics *topics, const struct quorate_client *client)
+static void rebuild(struct kafka_topics *topics, const struct dp_cluster_view *view)
 {
-	size_t count = client->partition_count;
+	size_t count = view->partition_count;
 	struct quorate_partition *sorted;
 	struct kafka_topic *topic = NULL;
 
@@ -28,12 +28,11 @@ static void rebuild(struct kafka_topics *topics, const struct quorate_client *cl
 	sorted = kafka_pool_take(&topics->pool, count, sizeof(*sorted));
 	topics->all = kafka_pool_take(&topics->pool, count, sizeof(*topics->all));
 	topics->count = 0;
-	topics->is_known |=
-		2 * (size_t)qr_nodes_count(client->metadata.witnesses) > client->node_count;
-	topics->round = client->metadata.ended;
+	topics->is_known |= 2 * (size_t)qr_nodes_count(view->witnesses) > view->node_count;
+	topics->round = view->round;
 	if (count == 0)
 		return;
-	memcpy(sorted, client->partitions, count * sizeof(*sorted));
+	memcpy(sorted, view->partitions, count * sizeof(*sorted));
 	qsort(sorted, count, sizeof(*sorted), compare_partitions);
 	for (const struct quorate_partition *next = sorted; next < sorted + count; next++) {
 		if ((next->replicas & ~(qr_nodes)1) == 0)
@@ -53,10 +52,11 @@ static void rebuild(struct kafka_topics *topics, const struct quorate_client *cl
 enum qr_error kafka_topics_follow(struct kafka_topics *topics, struct quorate_client *client,
 				  qr_ns now_ns)
 {
+	const struct dp_cluster_view view = dp_admin_view(client);
 	int error = QUORATE_AGAIN;
 
-	if (topics->round != client->metadata.ended)
-		rebuild(topics, client);
+	if (topics->round != view.round)
+		rebuild(topics, &view);
 	if (now_ns >= topics->lookup_ns)
 		error = dp_lookup_all(client, &topics->lookup, DP_DEPTH_MAJORITY);
 	if (error != QUORATE_AGAIN) {

@@ -7,7 +7,7 @@
 
 #include "control/kafka/protocol/codec.h"
 
-#include "dataplane/client/core/client.h"
+#include "dataplane/client/core/admin.h"
 
 struct kafka_topic {
 	struct qr_span name; /* a NUL follows it */
@@ -21,7 +21,7 @@ struct kafka_topics {
 	uint32_t count;
 	bool is_known; /* a majority of the nodes has described the cluster */
 	uint64_t cluster;
-	uint64_t round; /* of the client's survey, which the index shows */
+	uint64_t round; /* of the client's metadata, which the index shows */
 	struct dp_lookup_state lookup;
 	qr_ns lookup_ns;  /* when the next one is due */
 	qr_ns leaders_ns; /* when a round last renewed the leaders */

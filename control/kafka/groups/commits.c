@@ -214,7 +214,7 @@ static bool take_offset(struct kafka_query *query, const struct dp_answer *answe
 		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
 	} else {
 		if (in->require_stable != 0) {
-			kafka_position_fetched(request, wanted->group, query->item->group,
+			kafka_position_fetched(request, wanted->group, query->item->location.group,
 					       cursor->name[0] != '\0' ? cursor->offset : 0);
 		}
 		result->offset = cursor->name[0] != '\0' ? (int64_t)cursor->offset : -1;

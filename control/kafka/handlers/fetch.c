@@ -1,5 +1,5 @@
 /*
- * Answers Fetch from the connection's readers. Clients get only committed and decided records,
+ * Answers Fetch from the connection's prefetches. Clients get only committed and decided records,
  * whatever isolation they ask for, so a response never lists aborted transactions. The gateway
  * declines fetch sessions, and clients then name all their partitions in every request.
  */
@@ -17,8 +17,8 @@
 /** What a fetch could return now. */
 struct available {
 	uint64_t size_bytes;
-	bool is_urgent;	 /* an error or a full inlet: waiting would add nothing */
-	bool has_unread; /* records may exist that the reader has yet to get */
+	bool is_urgent;	 /* an error or a full source: waiting would add nothing */
+	bool has_unread; /* records may exist that the prefetch has yet to get */
 };
 
 /* Java's consumer fails on codes that Kafka never returns here, so most become a retriable one. */
@@ -41,35 +41,34 @@ static int16_t explain(int error)
 }
 
 /** True if the records that were read end in a gap, and a marker can move the client past it. */
-static bool needs_marker(const struct kafka_request *request, const struct dp_inlet *inlet)
+static bool needs_marker(const struct kafka_request *request, const struct kafka_source *source)
 {
 	const struct kafka_fetch_request *in = request->in;
 
-	return inlet->first == NULL && inlet->fetched > inlet->next &&
+	return dp_queue_peek(source->queue) == NULL && source->at.fetched > source->next &&
 	       (request->dialect.version >= MARKER_VERSION || in->isolation_level != 0);
 }
 
-static void add_inlet(const struct kafka_request *request, const struct dp_inlet *inlet,
-		      struct available *available)
+static void add_source(const struct kafka_request *request, const struct kafka_source *source,
+		       struct available *available)
 {
-	if (inlet == NULL) {
+	if (source == NULL) {
 		available->has_unread = true;
 		return;
 	}
-	available->size_bytes += inlet->queued_bytes;
-	available->has_unread |= inlet->fetched < inlet->end;
-	available->is_urgent |= inlet->error != QUORATE_OK ||
-				inlet->queued_bytes >= inlet->consumer->share_bytes ||
-				needs_marker(request, inlet);
+	available->size_bytes += dp_queue_bytes(source->queue);
+	available->has_unread |= source->at.fetched < source->at.end;
+	available->is_urgent |= source->at.error != QUORATE_OK || dp_queue_is_full(source->queue) ||
+				needs_marker(request, source);
 }
 
-/** Find the reader of a topic. Returns an error for all its partitions, or KAFKA_OK. */
-static int16_t find_reader(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
-			   const struct kafka_topic **ret_topic, struct kafka_reader **ret_reader)
+/** Find the prefetch of a topic. Returns an error for all its partitions, or KAFKA_OK. */
+static int16_t find_prefetch(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
+			     const struct kafka_topic **ret_topic,
+			     struct kafka_prefetch **ret_prefetch)
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
 	bool has_id = request->dialect.version >= ID_VERSION;
-	int error;
 
 	*ret_topic = has_id ? kafka_topics_find_id(topics, &wanted->id)
 			    : kafka_topics_find(topics, wanted->name);
@@ -79,23 +78,18 @@ static int16_t find_reader(struct kafka_request *request, const struct kafka_fet
 		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
 	if (*ret_topic == NULL)
 		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-	*ret_reader = kafka_reader_of(request->connection, *ret_topic);
-	if (*ret_reader == NULL)
-		return explain(QUORATE_NO_MEMORY);
-	error = (*ret_reader)->consumer->handle.error;
-	if (error != QUORATE_OK)
-		kafka_reader_close(*ret_reader);
-	return explain(error);
+	*ret_prefetch = kafka_prefetch_of(request->connection, *ret_topic);
+	return explain(*ret_prefetch != NULL ? QUORATE_OK : QUORATE_NO_MEMORY);
 }
 
-/** Place the inlets of one topic. `inlets` gets NULL for those that have nothing to say yet. */
-static void survey(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
-		   struct kafka_fetched_topic *result, struct dp_inlet **inlets,
-		   struct available *available)
+/** Place the sources of one topic. `sources` gets NULL for those that have nothing to say yet. */
+static void seek_topic(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
+		       struct kafka_fetched_topic *result, struct kafka_source **sources,
+		       struct available *available)
 {
 	const struct kafka_topic *topic = NULL;
-	struct kafka_reader *reader = NULL;
-	int16_t error = find_reader(request, wanted, &topic, &reader);
+	struct kafka_prefetch *prefetch = NULL;
+	int16_t error = find_prefetch(request, wanted, &topic, &prefetch);
 
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
 		const struct kafka_fetch_partition *partition = &wanted->partitions.at[p];
@@ -104,42 +98,37 @@ static void survey(struct kafka_request *request, const struct kafka_fetch_topic
 		*own_error = error;
 		if (error == KAFKA_OK && kafka_topic_partition(topic, partition->index) == NULL)
 			*own_error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-		inlets[p] = *own_error == KAFKA_OK
-				    ? kafka_reader_seek(reader, (uint32_t)partition->index,
-							(qr_offset)partition->offset)
-				    : NULL;
+		sources[p] = *own_error == KAFKA_OK
+				     ? kafka_prefetch_seek(prefetch, (uint32_t)partition->index,
+							   (qr_offset)partition->offset)
+				     : NULL;
 		available->is_urgent |= *own_error != KAFKA_OK;
-		add_inlet(request, inlets[p], available);
+		add_source(request, sources[p], available);
 	}
 	if (error == KAFKA_OK)
-		kafka_reader_prune(reader);
+		kafka_prefetch_prune(prefetch);
 }
 
-/** Append an inlet's batches, up to `limit` in the buffer. The first of a response always fits. */
-static void drain(struct dp_inlet *inlet, struct kafka_buffer *buffer, size_t limit)
+/** Append a source's batches, up to `limit` in the buffer. The first of a response always fits. */
+static void drain(struct kafka_source *source, struct kafka_buffer *buffer, size_t limit)
 {
 	size_t start = buffer->size_bytes;
+	const struct dp_read_batch *batch;
 
-	while (inlet->first != NULL) {
-		const struct dp_block *block = inlet->first;
+	while ((batch = dp_queue_peek(source->queue)) != NULL) {
 		size_t before = buffer->size_bytes;
 
 		/* A base may end inside a batch, whose earlier records the client must skip. */
-		if (before != 0 && block->kind == WIRE_CHUNK_OPAQUE &&
-		    (before + block->size_bytes > limit ||
-		     (before != start && block->offset < inlet->next)))
+		if (before != 0 && batch->kind == WIRE_CHUNK_OPAQUE &&
+		    (before + batch->body.size_bytes > limit ||
+		     (before != start && batch->offset < source->next)))
 			return;
-		kafka_convert(buffer, &(struct dp_read_batch){block->offset,
-							      block->count,
-							      block->kind,
-							      {block->bytes, block->size_bytes},
-							      block->time_ns});
+		kafka_convert(buffer, batch);
 		if (before != 0 && buffer->size_bytes > limit) {
 			buffer->size_bytes = before;
 			return;
 		}
-		inlet->next = block->offset + block->count;
-		dp_inlet_drop_block(inlet);
+		kafka_source_advance(source);
 	}
 }
 
@@ -149,7 +138,7 @@ static size_t at_most(int32_t wanted, size_t limit)
 }
 
 static void answer(struct kafka_request *request, const struct kafka_fetch_partition *wanted,
-		   struct dp_inlet *inlet, struct kafka_fetched_partition *result)
+		   struct kafka_source *source, struct kafka_fetched_partition *result)
 {
 	const struct kafka_fetch_request *in = request->in;
 	struct kafka_buffer *buffer = &request->scratch;
@@ -157,37 +146,37 @@ static void answer(struct kafka_request *request, const struct kafka_fetch_parti
 
 	result->index = wanted->index;
 	result->high_watermark = result->last_stable_offset = result->log_start_offset = -1;
-	/* A request that names a partition twice may have moved the inlet since. */
-	if (inlet == NULL || inlet->next != (qr_offset)wanted->offset)
+	/* A request that names a partition twice may have moved the source since. */
+	if (source == NULL || source->next != (qr_offset)wanted->offset)
 		return;
-	if (inlet->first == NULL && inlet->error != QUORATE_OK) {
-		result->error = explain(inlet->error);
-		kafka_reader_stop(inlet);
+	if (dp_queue_peek(source->queue) == NULL && source->at.error != QUORATE_OK) {
+		result->error = explain(source->at.error);
+		kafka_source_stop(source);
 		return;
 	}
-	if (needs_marker(request, inlet)) {
-		kafka_convert_gap(buffer, inlet->fetched - 1);
-		inlet->next = inlet->fetched;
+	if (needs_marker(request, source)) {
+		kafka_convert_gap(buffer, source->at.fetched - 1);
+		source->next = source->at.fetched;
 	}
-	drain(inlet, buffer,
+	drain(source, buffer,
 	      qr_earlier(start + at_most(wanted->max_bytes, RESPONSE_BYTES),
 			 at_most(in->max_bytes, RESPONSE_BYTES)));
 	result->records.size_bytes = buffer->size_bytes - start;
-	result->high_watermark = result->last_stable_offset = (int64_t)inlet->end;
-	result->log_start_offset = (int64_t)inlet->start;
+	result->high_watermark = result->last_stable_offset = (int64_t)source->at.end;
+	result->log_start_offset = (int64_t)source->at.start;
 }
 
 static void answer_all(struct kafka_request *request, const struct kafka_fetch_request *in,
 		       struct kafka_fetch_response *out, const struct available *available)
 {
-	struct dp_inlet **inlets = request->state;
+	struct kafka_source **sources = request->state;
 	const uint8_t *records;
 
 	(void)kafka_buffer_reserve(&request->scratch,
 				   qr_earlier(available->size_bytes, RESPONSE_BYTES));
 	for (uint32_t t = 0; t < in->topics.count; t++) {
 		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
-			answer(request, &in->topics.at[t].partitions.at[p], *inlets++,
+			answer(request, &in->topics.at[t].partitions.at[p], *sources++,
 			       &out->topics.at[t].partitions.at[p]);
 		}
 	}
@@ -215,7 +204,7 @@ static void begin(struct kafka_request *request, const struct kafka_fetch_reques
 				in->topics.at[t].partitions.count);
 		count += result->partitions.count;
 	}
-	(void)kafka_request_state(request, count * sizeof(void *)); /* an inlet for each */
+	(void)kafka_request_state(request, count * sizeof(void *)); /* a source for each */
 }
 
 bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
@@ -223,7 +212,7 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 {
 	qr_ns wait_ns = at_most(in->max_wait_ms, WAIT_MAX_MS) * KAFKA_MS;
 	struct available available = {0};
-	struct dp_inlet **inlets;
+	struct kafka_source **sources;
 
 	if (in->session != 0 && in->session_epoch > 0) {
 		out->error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
@@ -231,10 +220,10 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 	}
 	if (request->state == NULL)
 		begin(request, in, out);
-	inlets = request->state;
+	sources = request->state;
 	for (uint32_t t = 0; t < in->topics.count; t++) {
-		survey(request, &in->topics.at[t], &out->topics.at[t], inlets, &available);
-		inlets += in->topics.at[t].partitions.count;
+		seek_topic(request, &in->topics.at[t], &out->topics.at[t], sources, &available);
+		sources += in->topics.at[t].partitions.count;
 	}
 	if (!available.is_urgent &&
 	    ((available.size_bytes < at_most(in->min_bytes, RESPONSE_BYTES) &&

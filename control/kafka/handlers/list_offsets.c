@@ -1,5 +1,5 @@
 /*
- * Answers ListOffsets. Owns the machines that scan partitions.
+ * Answers ListOffsets. Owns the fetchers that scan partitions.
  *
  * Nodes can search only by append time. A record is normally stamped before it is appended, so the
  * first one with a given timestamp is not appended much earlier. A scan starts there, and reads
@@ -17,8 +17,7 @@
 #define TIMEOUT_NS (20 * KAFKA_SECOND)
 
 struct kafka_scan {
-	struct dp_fetcher *machine;
-	struct qr_arena arena;
+	struct dp_fetcher *fetcher;
 	qr_offset from;
 	qr_offset end; /* as the leader knew it */
 	bool is_found;
@@ -86,37 +85,25 @@ static void stop_scan(void *context)
 {
 	struct kafka_scan *scan = context;
 
-	if (scan->machine == NULL)
-		return;
-	dp_fetcher_remove(scan->machine);
-	kafka_arena_unmap(&scan->arena);
-	scan->machine = NULL;
+	dp_fetcher_close(scan->fetcher);
+	scan->fetcher = NULL;
 }
 
 static void start_scan(struct kafka_query *query)
 {
-	const struct kafka_gateway *gateway = query->fanout->request->gateway;
+	struct kafka_request *request = query->fanout->request;
 	struct dp_fetcher_config config = dp_fetcher_config_default();
-	struct qr_arena *arena = &query->scan->arena;
 
-	config.group = query->item->group;
-	config.replicas = query->item->replicas;
-	config.prefer = query->item->leader;
 	config.from = query->scan->from;
 	config.known_end = query->scan->end;
 	config.attributes = true;
 	config.record_max_bytes = KAFKA_STORED_MAX_BYTES;
 	config.on_batch = on_batch;
 	config.context = query;
-	qr_arena_init(arena, NULL, 0);
-	(void)dp_fetcher_create(arena, gateway->client->machine, &config);
-	kafka_arena_map(arena);
-	query->scan->machine = dp_fetcher_create(arena, gateway->client->machine, &config);
-	if (query->scan->machine == NULL) { /* the client has no room for now */
-		kafka_arena_unmap(arena);
-	} else {
-		kafka_request_on_abandon(query->fanout->request, stop_scan, query->scan);
-	}
+	/* If the client has no room for a fetcher, the next step tries again. */
+	if (dp_fetcher_open(request->gateway->client, query->item->location, config,
+			    &query->scan->fetcher) == QUORATE_OK)
+		kafka_request_on_abandon(request, stop_scan, query->scan);
 }
 
 static enum kafka_step continue_scan(struct kafka_query *query)
@@ -125,13 +112,13 @@ static enum kafka_step continue_scan(struct kafka_query *query)
 	struct kafka_scan *scan = query->scan;
 	bool is_done;
 
-	if (scan->machine == NULL)
+	if (scan->fetcher == NULL)
 		start_scan(query);
-	is_done = scan->is_found || (scan->machine != NULL && dp_fetcher_is_done(scan->machine));
+	is_done = scan->is_found || (scan->fetcher != NULL && dp_fetcher_is_done(scan->fetcher));
 	if (!is_done && kafka_request_may_wait(query->fanout->request, TIMEOUT_NS))
 		return KAFKA_LATER;
 	if (!is_done || scan->is_unreadable ||
-	    (!scan->is_found && dp_fetcher_error(scan->machine) != QR_OK)) {
+	    (!scan->is_found && dp_fetcher_error(scan->fetcher) != QR_OK)) {
 		result->error =
 			scan->is_unreadable ? KAFKA_CORRUPT_MESSAGE : KAFKA_REQUEST_TIMED_OUT;
 		result->offset = result->time_ms = -1;
@@ -146,7 +133,7 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 {
 	const struct kafka_list_offsets_request *in = query->fanout->request->in;
 	const struct kafka_search_partition *wanted = query->item->in;
-	struct dp_client *machine = query->fanout->request->gateway->client->machine;
+	struct dp_client *machine = query->fanout->request->gateway->machine;
 	struct dp_question search = *question;
 	enum qr_error error;
 

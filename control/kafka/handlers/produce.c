@@ -127,7 +127,7 @@ static bool check_transaction(const struct kafka_transaction *transaction,
 	}
 	if (transaction->error != KAFKA_OK)
 		return refuse(append, transaction->error, "the producer has no open transaction");
-	while (w < transaction->wanted_count && transaction->wanted[w] != append->partition.group)
+	while (w < transaction->wanted_count && transaction->wanted[w] != append->location.group)
 		w++;
 	if (w == transaction->wanted_count) { /* the home does not list it */
 		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
@@ -161,7 +161,7 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT, "too few nodes have answered");
 	if (partition == NULL)
 		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "no such log or partition");
-	append->partition = *partition;
+	append->location = dp_location_of(partition);
 	append->bytes = wanted->records;
 	return check_header(request, append) && check_records(request->gateway, append) &&
 	       check_transaction(progress->transaction, append);

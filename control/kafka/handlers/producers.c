@@ -14,6 +14,7 @@
  */
 #include "control/kafka/handlers/producers.h"
 
+#include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/kafka/server/connection.h"
 
@@ -40,11 +41,10 @@ struct pending_batch {
 struct kafka_relay {
 	LIST_ENTRY(kafka_relay) link;
 	struct kafka_gateway *gateway;
-	struct quorate_partition partition;
+	struct dp_location location;
 	int64_t producer;
 	int16_t epoch;
 	struct dp_producer *machine; /* NULL: none */
-	struct qr_arena arena;
 	qr_ns used_ns;
 	size_t queued_bytes; /* since the machine was last idle */
 	bool is_large;	     /* queued_bytes has exceeded SMALL_BYTES */
@@ -118,6 +118,8 @@ static struct kafka_produced_partition *finish_batch(struct kafka_relay *relay)
 {
 	const struct pending_batch *batch = &relay->batches[relay->first];
 
+	QR_ASSERT(relay->count != 0);
+	QR_ASSERT(batch->request->pending_batches != 0);
 	batch->request->pending_batches--;
 	relay->accepted_ns = batch->request->connection->accepted_ns;
 	relay->first = (relay->first + 1) % WIRE_WINDOW_CHUNKS;
@@ -166,28 +168,21 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 
 static void stop_machine(struct kafka_relay *relay)
 {
-	if (relay->machine == NULL)
-		return;
-	if (relay->producer < 0) /* an idempotent producer's session must stay for its retries */
-		dp_udp_leave(&relay->gateway->client->udp, relay->machine);
-	dp_producer_remove(relay->machine);
-	kafka_arena_unmap(&relay->arena);
+	/* An idempotent producer's session must stay for its retries. */
+	dp_producer_close(relay->gateway->client, relay->machine, relay->producer < 0);
 	relay->machine = NULL;
 	relay->is_large = false;
 }
 
-static struct dp_producer_config configure(struct kafka_relay *relay)
+/** Replace the machine with one that begins at relay->next. */
+static void start_machine(struct kafka_relay *relay)
 {
 	struct dp_producer_config config = dp_producer_config_default();
 	uint32_t owner = (uint32_t)relay->producer << 16 | (uint16_t)relay->epoch;
+	int error;
 
-	config.group = relay->partition.group;
-	config.replicas = relay->partition.replicas;
-	config.leader = relay->partition.leader;
-	config.shares_path = true;
 	config.record_max_bytes = relay->gateway->config->record_max_bytes;
 	config.buffer_bytes = (config.record_max_bytes + RING_EXTRA_BYTES) & ~63u;
-	config.timeout_ns = relay->gateway->client->timeout_ns;
 	config.on_done = on_done;
 	config.context = relay;
 	if (relay->producer >= 0) {
@@ -195,21 +190,13 @@ static struct dp_producer_config configure(struct kafka_relay *relay)
 		config.relayed_nonce[1] = (uint64_t)relay->producer;
 		config.first_sequence = relay->next;
 	}
-	return config;
-}
-
-/** Replace the machine with one that begins at relay->next. */
-static void start_machine(struct kafka_relay *relay)
-{
-	const struct dp_producer_config config = configure(relay);
-	struct dp_client *client = relay->gateway->client->machine;
-
 	stop_machine(relay);
-	qr_arena_init(&relay->arena, NULL, 0);
-	(void)dp_producer_create(&relay->arena, client, &config);
-	kafka_arena_map(&relay->arena);
-	relay->machine = dp_producer_create(&relay->arena, client, &config);
-	QR_ASSERT(relay->machine != NULL); /* the client has room for one in every relay */
+	error = dp_producer_open(relay->gateway->client, relay->location, config, &relay->machine);
+	if (error == QUORATE_NO_MEMORY) {
+		ctl_complain("out of memory: free some, or lower record_max");
+		_Exit(CTL_EXIT_FAILED);
+	}
+	QR_ASSERT(error == QUORATE_OK); /* the client has room for one in every relay */
 }
 
 static enum qr_error send_batch(struct kafka_relay *relay, const struct pending_batch *batch)
@@ -292,14 +279,14 @@ static struct kafka_relay *find(struct kafka_gateway *gateway, qr_group group, i
 	struct kafka_relay *relay;
 
 	LIST_FOREACH (relay, &gateway->relays[bucket], link) {
-		if (relay->partition.group == group && relay->producer == producer)
+		if (relay->location.group == group && relay->producer == producer)
 			return relay;
 	}
 	if (gateway->relay_count == DP_CLIENT_PRODUCERS_MAX && !evict(gateway))
 		return NULL;
 	relay = ctl_heap_take(1, sizeof(*relay));
 	relay->gateway = gateway;
-	relay->partition.group = group;
+	relay->location.group = group;
 	relay->producer = producer;
 	LIST_INSERT_HEAD(&gateway->relays[bucket], relay, link);
 	gateway->relay_count++;
@@ -316,13 +303,14 @@ static bool continues(const struct kafka_relay *relay, const struct dp_kafka_bat
 /** Replace an idle relay's machine with one that begins at this batch. */
 static void restart(struct kafka_relay *relay, const struct kafka_append *append)
 {
+	QR_ASSERT(relay->count == 0);
 	if (relay->producer >= 0) {
 		if (append->batch.epoch != relay->epoch)
 			relay->next = relay->doubt_ns = 0;
 		relay->epoch = append->batch.epoch;
 		relay->next = nearest(relay->next, (uint64_t)append->batch.sequence);
 	}
-	relay->partition = append->partition;
+	relay->location = append->location;
 	start_machine(relay);
 }
 
@@ -332,7 +320,7 @@ bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_appen
 	const struct pending_batch pending = {append->bytes, (uint32_t)batch->count, append->result,
 					      append->request, append->transaction};
 	struct kafka_relay *relay =
-		find(gateway, append->partition.group, batch->producer >= 0 ? batch->producer : -1);
+		find(gateway, append->location.group, batch->producer >= 0 ? batch->producer : -1);
 	enum qr_error error;
 
 	if (relay == NULL || (relay->count != 0 && !continues(relay, batch)))
@@ -348,6 +336,7 @@ bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_appen
 		relay->queued_bytes = 0;
 	error = send_batch(relay, &pending);
 	if (error == QR_OK) {
+		QR_ASSERT(relay->count < WIRE_WINDOW_CHUNKS); /* the machine takes no more */
 		relay->batches[(relay->first + relay->count++) % WIRE_WINDOW_CHUNKS] = pending;
 		append->request->pending_batches++;
 	} else if (error != QR_AGAIN) {
@@ -389,4 +378,5 @@ void kafka_relays_tick(struct kafka_gateway *gateway)
 void kafka_relays_fini(struct kafka_gateway *gateway)
 {
 	look_at_all(gateway, true);
+	QR_ASSERT(gateway->relay_count == 0);
 }

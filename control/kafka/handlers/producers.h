@@ -13,7 +13,7 @@
 struct kafka_append {
 	struct qr_span bytes;
 	struct dp_kafka_batch batch;
-	struct quorate_partition partition;
+	struct dp_location location;
 	struct wire_transaction_id transaction; /* all zeros: the batch belongs to none */
 	struct kafka_produced_partition *result;
 	struct kafka_request *request; /* counts the batch while it has no result */

@@ -3,14 +3,12 @@
  */
 #include "control/kafka/protocol/memory.h"
 
-#include "control/base/complain.h"
 #include "control/base/heap.h"
 
 #include "dataplane/client/records/kafka_batch.h"
 
 #include <stddef.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 
 #define ROOM_MIN_BYTES 256u
 
@@ -111,26 +109,4 @@ void kafka_pool_fini(struct kafka_pool *pool)
 		pool->first = next;
 	}
 	pool->size_bytes = 0;
-}
-
-void kafka_arena_map(struct qr_arena *arena)
-{
-	size_t size_bytes = arena->used_bytes;
-	void *memory = mmap(NULL, size_bytes, PROT_READ | PROT_WRITE,
-			    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-
-	if (memory == MAP_FAILED) {
-		ctl_complain("out of memory: free some, or lower record_max");
-		_Exit(CTL_EXIT_FAILED);
-	}
-	(void)madvise(memory, size_bytes, MADV_NOHUGEPAGE);
-	qr_arena_init(arena, memory, size_bytes);
-	arena->fresh = true;
-}
-
-void kafka_arena_unmap(struct qr_arena *arena)
-{
-	if (arena->base != NULL)
-		(void)munmap(arena->base, arena->used_bytes);
-	*arena = (struct qr_arena){0};
 }

@@ -5,7 +5,6 @@
 #ifndef CTL_KAFKA_PROTOCOL_MEMORY_H
 #define CTL_KAFKA_PROTOCOL_MEMORY_H
 
-#include "consensus/base/arena.h"
 #include "consensus/base/codec.h"
 
 /** Bytes that grow at their end. Zeroed memory is an empty buffer. */
@@ -38,11 +37,6 @@ void *kafka_pool_take(struct kafka_pool *pool, size_t count, size_t size_bytes);
 struct qr_span kafka_pool_copy(struct kafka_pool *pool, struct qr_span bytes);
 /** Free all allocations, and leave the pool empty. */
 void kafka_pool_fini(struct kafka_pool *pool);
-
-/** Replace an arena that has measured with a mapping, whose pages take memory only once used. */
-void kafka_arena_map(struct qr_arena *arena);
-/** Accepts an arena of zeros, and leaves one. */
-void kafka_arena_unmap(struct qr_arena *arena);
 
 /** Give a list of messages.h so many zeroed elements. */
 #define KAFKA_LIST_TAKE(pool, list, length)                                                        \

@@ -300,7 +300,7 @@ static void hand_over(struct kafka_connection *connection, struct kafka_gateway 
 
 static void leave_loop(struct kafka_connection *connection)
 {
-	(void)kafka_readers_prune(connection, UINT64_MAX);
+	(void)kafka_prefetches_prune(connection, UINT64_MAX);
 	connection->gateway->figures.connections--;
 	set_busy(connection, false);
 	TAILQ_REMOVE(&connection->gateway->connections, connection, link);
@@ -412,5 +412,5 @@ size_t kafka_connection_tick(struct kafka_connection *connection)
 	} else if (now_ns >= connection->active_ns + IDLE_NS || kafka_sasl_is_over(connection)) {
 		kafka_connection_close(connection, NULL);
 	}
-	return size_bytes + kafka_readers_prune(connection, now_ns);
+	return size_bytes + kafka_prefetches_prune(connection, now_ns);
 }

@@ -36,7 +36,7 @@ struct kafka_connection {
 	size_t taken_bytes; /* of the input, by requests */
 	STAILQ_HEAD(, kafka_request) requests;
 	size_t written_bytes; /* of the first request's response */
-	LIST_HEAD(, kafka_reader) readers;
+	LIST_HEAD(, kafka_prefetch) prefetches;
 	struct kafka_binding bindings[KAFKA_BINDINGS];
 };
 

@@ -8,7 +8,7 @@ static void cancel(void *context)
 	const struct kafka_fanout *fanout = context;
 
 	for (uint32_t l = 0; l < KAFKA_FANOUT_WIDTH; l++)
-		dp_client_cancel(fanout->request->gateway->client->machine, &fanout->queries[l]);
+		dp_client_cancel(fanout->request->gateway->machine, &fanout->queries[l]);
 }
 
 struct kafka_fanout *kafka_fanout_create(struct kafka_request *request,
@@ -29,8 +29,7 @@ void kafka_fanout_add(struct kafka_fanout *fanout, const struct quorate_partitio
 {
 	struct kafka_item *item = kafka_pool_take(&fanout->request->pool, 1, sizeof(*item));
 
-	*item = (struct kafka_item){
-		fanout->waiting, partition->group, partition->replicas, partition->leader, in, out};
+	*item = (struct kafka_item){fanout->waiting, dp_location_of(partition), in, out};
 	fanout->waiting = item;
 }
 
@@ -40,7 +39,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 
 	query->is_asked = false;
 	if (answer->error == QR_OK)
-		query->item->leader = answer->from;
+		query->item->location.node = answer->from;
 	if (query->is_confirming && answer->error == QR_OK) {
 		query->is_confirming = false;
 		query->confirmed = answer->from;
@@ -53,7 +52,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 
 enum kafka_step kafka_fanout_confirm(struct kafka_query *query, const struct dp_question *question)
 {
-	struct dp_client *machine = query->fanout->request->gateway->client->machine;
+	struct dp_client *machine = query->fanout->request->gateway->machine;
 
 	query->is_confirming = true;
 	return dp_client_ask_tail(machine, question) == QR_OK ? KAFKA_ASKED : KAFKA_LATER;
@@ -63,9 +62,9 @@ static void ask(struct kafka_query *query)
 {
 	const struct kafka_fanout *fanout = query->fanout;
 	const struct dp_question question = {
-		.group = query->item->group,
-		.replicas = query->item->replicas,
-		.node = query->item->leader,
+		.group = query->item->location.group,
+		.replicas = query->item->location.replicas,
+		.node = query->item->location.node,
 		.timeout_ns = dp_time_left(fanout->request->started_ns + fanout->plan->timeout_ns),
 		.on_answer = on_answer,
 		.context = query,
@@ -99,7 +98,7 @@ bool kafka_fanout_run(struct kafka_fanout *fanout)
 enum kafka_step kafka_fanout_ask_cursor(struct kafka_query *query,
 					const struct dp_question *question, struct qr_span group)
 {
-	struct dp_client *machine = query->fanout->request->gateway->client->machine;
+	struct dp_client *machine = query->fanout->request->gateway->machine;
 
 	if (group.size_bytes != 0)
 		memcpy(query->cursor.name, group.data, group.size_bytes);

@@ -11,9 +11,7 @@
 /** One partition of a fanout, with the parts of the request and the response that concern it. */
 struct kafka_item {
 	struct kafka_item *next;
-	qr_group group;
-	qr_nodes replicas;
-	qr_node leader;
+	struct dp_location location;
 	const void *in;
 	void *out;
 };

@@ -28,7 +28,8 @@
 #include "control/kafka/server/names.h"
 #include "control/kafka/server/security/sessions.h"
 
-#include "dataplane/client/core/client.h"
+#include "dataplane/client/base/clock.h"
+#include "dataplane/client/core/batches.h"
 
 #include <stdatomic.h>
 #include <sys/queue.h>
@@ -56,6 +57,7 @@ struct kafka_gateway {
 	bool creates_topics; /* when a client asks for one that does not exist */
 	struct quorate_client *client;
 
+	struct dp_client *machine; /* the client's, for single questions */
 	int epoll_fd;
 	struct kafka_watch listener;
 	uint32_t accepted_count;

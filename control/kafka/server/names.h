@@ -8,7 +8,7 @@
 #include "consensus/wire/known.h"
 #include "control/kafka/protocol/alias.h"
 
-#include "dataplane/client/core/client.h"
+#include "dataplane/client/quorate.h"
 
 struct kafka_gateway;
 struct kafka_request;

@@ -1,20 +1,31 @@
 /*
- * Owns the readers' consumers. An inlet is stopped, asks its leader for the partition's range, or
- * reads. `next` is the offset that the client's next fetch should name.
+ * Owns a connection's prefetchers (batches.h), and starts and stops their partitions.
  */
 #include "control/kafka/server/prefetch.h"
 
 #include "control/base/heap.h"
+
+#include "consensus/base/assert.h"
 
 #include <stdlib.h>
 
 #define BUFFER_MIN_BYTES (8u << 20)
 #define BUFFER_MAX_BYTES (32u << 20)
 #define PARTITION_BYTES (512u << 10)
-#define FETCH_BYTES (256u << 10) /* the estimated memory of one fetch */
+#define BASE_BYTES (20u << 10)	 /* the estimated memory of an idle prefetch */
+#define BURST_BYTES (512u << 10) /* the gateway is near its nodes */
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
 #define UNWANTED_NS (5 * KAFKA_SECOND)
 #define UNUSED_NS (30 * KAFKA_SECOND)
+
+struct kafka_prefetch {
+	LIST_ENTRY(kafka_prefetch) link;
+	struct kafka_gateway *gateway;
+	struct dp_prefetcher *prefetcher;
+	qr_ns used_ns;
+	uint32_t count;
+	struct kafka_source sources[]; /* with room for all that the topic may get */
+};
 
 /*
  * Each partition gets a share of the buffer, and many partitions take turns of one share. A node
@@ -28,150 +39,149 @@ static uint64_t buffer_bytes_for(const struct kafka_topic *topic)
 	return size_bytes > BUFFER_MIN_BYTES ? size_bytes : BUFFER_MIN_BYTES;
 }
 
-struct kafka_reader *kafka_reader_of(struct kafka_connection *connection,
+static struct kafka_prefetch *create(struct kafka_connection *connection,
 				     const struct kafka_topic *topic)
 {
-	const struct kafka_gateway *gateway = connection->gateway;
-	struct quorate_consumer *consumer;
-	struct kafka_reader *reader;
+	const struct dp_prefetch_config config = {.buffer_bytes = buffer_bytes_for(topic),
+						  .record_max_bytes = KAFKA_STORED_MAX_BYTES,
+						  .burst_bytes = BURST_BYTES};
+	struct kafka_gateway *gateway = connection->gateway;
+	struct dp_prefetcher *prefetcher = dp_prefetcher_create(gateway->client, &config);
+	struct kafka_prefetch *prefetch;
 
-	LIST_FOREACH (reader, &connection->readers, link) {
-		if (reader->id == topic->partitions[0].group)
+	if (prefetcher == NULL)
+		return NULL;
+	dp_prefetcher_attach(prefetcher);
+	prefetch = ctl_heap_resize(
+		NULL, 1, sizeof(*prefetch) + DP_LOG_PARTITIONS_MAX * sizeof(struct kafka_source));
+	*prefetch = (struct kafka_prefetch){.gateway = gateway, .prefetcher = prefetcher};
+	LIST_INSERT_HEAD(&connection->prefetches, prefetch, link);
+	return prefetch;
+}
+
+struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
+					 const struct kafka_topic *topic)
+{
+	struct kafka_prefetch *prefetch;
+
+	QR_ASSERT(topic->count != 0);
+	LIST_FOREACH (prefetch, &connection->prefetches, link) {
+		if (prefetch->sources[0].at.location.group == topic->partitions[0].group)
 			break;
 	}
-	if (reader == NULL) {
-		if (quorate_consumer_open(gateway->client, topic->partitions[0].log,
-					  QUORATE_LIST("follow", "yes"), &consumer) != QUORATE_OK)
-			return NULL;
-		/* The consumer needs a round of the survey, so it has used no setting yet. */
-		consumer->is_relayed = true;
-		consumer->settings.until = 0;
-		consumer->settings.log_id = topic->partitions[0].group;
-		consumer->settings.buffer_bytes = buffer_bytes_for(topic);
-		consumer->settings.record_max_bytes = KAFKA_STORED_MAX_BYTES;
-		reader = ctl_heap_take(1, sizeof(*reader));
-		reader->consumer = consumer;
-		reader->id = topic->partitions[0].group;
-		LIST_INSERT_HEAD(&connection->readers, reader, link);
+	if (topic->count > DP_LOG_PARTITIONS_MAX ||
+	    (prefetch == NULL && (prefetch = create(connection, topic)) == NULL))
+		return NULL;
+	QR_ASSERT(prefetch->gateway == connection->gateway); /* a move closes all prefetches */
+	for (; prefetch->count < topic->count; prefetch->count++) {
+		struct kafka_source *source = &prefetch->sources[prefetch->count];
+
+		*source = (struct kafka_source){.prefetch = prefetch};
+		source->at.location = dp_location_of(&topic->partitions[prefetch->count]);
+		source->queue = dp_prefetcher_add(prefetch->prefetcher, &source->at, NULL);
 	}
-	reader->used_ns = gateway->now_ns;
-	return reader;
+	prefetch->used_ns = connection->gateway->now_ns;
+	return prefetch;
 }
 
-void kafka_reader_stop(struct dp_inlet *inlet)
+void kafka_source_advance(struct kafka_source *source)
 {
-	struct quorate_consumer *consumer = inlet->consumer;
+	const struct dp_read_batch *batch = dp_queue_peek(source->queue);
 
-	if (inlet->is_asked)
-		dp_client_cancel(consumer->handle.client->machine, inlet);
-	if (inlet->fetch != NULL || inlet->is_waiting)
-		dp_fetches_end(consumer); /* the other inlets continue where they are */
-	while (inlet->first != NULL)
-		dp_inlet_drop_block(inlet);
-	inlet->is_asked = false;
-	inlet->until = 0;
-	inlet->error = QUORATE_OK;
-	consumer->due_ns = 0;
+	source->next = batch->offset + batch->count;
+	dp_queue_pop(source->queue);
+	dp_prefetcher_release(source->prefetch->prefetcher);
 }
 
-void kafka_reader_close(struct kafka_reader *reader)
+void kafka_source_stop(struct kafka_source *source)
 {
-	for (uint32_t p = 0; p < reader->consumer->inlet_count; p++)
-		kafka_reader_stop(&reader->consumer->inlets[p]);
-	quorate_consumer_close(reader->consumer);
-	LIST_REMOVE(reader, link);
-	free(reader);
+	if (source->is_asked)
+		dp_client_cancel(source->prefetch->gateway->machine, source);
+	dp_queue_stop(source->queue);
+	dp_prefetcher_release(source->prefetch->prefetcher);
+	source->is_asked = false;
+	source->at.error = QUORATE_OK;
+}
+
+static void destroy(struct kafka_prefetch *prefetch)
+{
+	for (uint32_t p = 0; p < prefetch->count; p++)
+		kafka_source_stop(&prefetch->sources[p]);
+	dp_prefetcher_destroy(prefetch->prefetcher);
+	LIST_REMOVE(prefetch, link);
+	free(prefetch);
 }
 
 static void on_range(void *context, const struct dp_answer *answer)
 {
-	struct dp_inlet *inlet = context;
+	struct kafka_source *source = context;
 
-	inlet->is_asked = false;
-	inlet->error = (int)answer->error;
+	QR_ASSERT(source->is_asked);
+	QR_ASSERT(source->at.until == 0);
+	source->is_asked = false;
+	source->at.error = (int)answer->error;
 	if (answer->error != QR_OK)
 		return;
-	inlet->whereabouts.node = answer->from;
-	inlet->start = answer->tail.start;
-	inlet->end = answer->tail.end;
-	if (inlet->next < inlet->start || inlet->next > inlet->end)
-		inlet->error = QUORATE_OUT_OF_RANGE;
-	inlet->until = UINT64_MAX;
+	source->at.location.node = answer->from;
+	source->at.start = answer->tail.start;
+	source->at.end = answer->tail.end;
+	if (source->next < source->at.start || source->next > source->at.end)
+		source->at.error = QUORATE_OUT_OF_RANGE;
+	source->at.until = UINT64_MAX;
 }
 
-static bool has_started(const struct dp_inlet *inlet)
+static bool has_started(const struct kafka_source *source)
 {
-	return inlet->until != 0 || inlet->error != QUORATE_OK;
+	return source->at.until != 0 || source->at.error != QUORATE_OK;
 }
 
-static void ask_range(struct dp_inlet *inlet)
+struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
+					 qr_offset offset)
 {
-	struct quorate_client *client = inlet->consumer->handle.client;
-	const struct dp_question question = {
-		.group = inlet->whereabouts.group,
-		.replicas = inlet->whereabouts.replicas,
-		.node = inlet->whereabouts.node,
-		.timeout_ns = client->timeout_ns,
-		.on_answer = on_range,
-		.context = inlet,
-	};
+	struct kafka_source *source = &prefetch->sources[partition];
+	struct dp_question range;
 
-	inlet->is_asked = dp_client_ask_tail(client->machine, &question) == QR_OK;
-}
-
-struct dp_inlet *kafka_reader_seek(struct kafka_reader *reader, uint32_t partition,
-				   qr_offset offset)
-{
-	struct quorate_consumer *consumer = reader->consumer;
-	struct dp_inlet *inlet;
-
-	if (consumer->phase != DP_PHASE_READING || partition >= consumer->inlet_count)
-		return NULL; /* the consumer has yet to find the log, or this added partition */
-	inlet = &consumer->inlets[partition];
-	reader->wanted_ns[partition] = reader->used_ns;
-	if (inlet->next != offset)
-		kafka_reader_stop(inlet);
-	if (has_started(inlet))
-		return inlet;
-	inlet->next = inlet->fetched = offset;
-	inlet->is_loose = false;
-	if (!inlet->is_asked)
-		ask_range(inlet);
+	QR_ASSERT(partition < prefetch->count);
+	source->wanted_ns = prefetch->used_ns;
+	if (source->next != offset)
+		kafka_source_stop(source);
+	if (has_started(source))
+		return source;
+	source->next = source->at.fetched = offset;
+	QR_ASSERT(dp_queue_peek(source->queue) == NULL);
+	range = dp_question_for(prefetch->gateway->client, source->at.location, on_range, source);
+	if (!source->is_asked)
+		source->is_asked = dp_client_ask_tail(prefetch->gateway->machine, &range) == QR_OK;
 	return NULL;
 }
 
 /* Records that the client leaves out must not keep the wanted ones out of a full buffer. */
-void kafka_reader_prune(struct kafka_reader *reader)
+void kafka_prefetch_prune(struct kafka_prefetch *prefetch)
 {
-	struct quorate_consumer *consumer = reader->consumer;
+	for (uint32_t p = 0; p < prefetch->count; p++) {
+		struct kafka_source *source = &prefetch->sources[p];
+		qr_ns unwanted_ns = prefetch->used_ns - source->wanted_ns;
+		bool is_in_way = dp_queue_peek(source->queue) != NULL &&
+				 dp_prefetcher_is_full(prefetch->prefetcher);
 
-	for (uint32_t p = 0; p < consumer->inlet_count; p++) {
-		struct dp_inlet *inlet = &consumer->inlets[p];
-		qr_ns unwanted_ns = reader->used_ns - reader->wanted_ns[p];
-		bool is_in_way = inlet->first != NULL &&
-				 consumer->held_bytes >= consumer->settings.buffer_bytes;
-
-		if (has_started(inlet) &&
+		if (has_started(source) &&
 		    (unwanted_ns >= UNWANTED_NS || (unwanted_ns != 0 && is_in_way)))
-			kafka_reader_stop(inlet);
+			kafka_source_stop(source);
 	}
 }
 
-size_t kafka_readers_prune(struct kafka_connection *connection, qr_ns now_ns)
+size_t kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns)
 {
-	struct kafka_reader *next;
+	struct kafka_prefetch *next;
 	size_t size_bytes = 0;
 
-	for (struct kafka_reader *reader = LIST_FIRST(&connection->readers); reader != NULL;
-	     reader = next) {
-		const struct quorate_consumer *consumer = reader->consumer;
-
-		next = LIST_NEXT(reader, link);
-		if (now_ns - reader->used_ns >= UNUSED_NS) {
-			kafka_reader_close(reader);
+	for (struct kafka_prefetch *prefetch = LIST_FIRST(&connection->prefetches);
+	     prefetch != NULL; prefetch = next) {
+		next = LIST_NEXT(prefetch, link);
+		if (now_ns - prefetch->used_ns >= UNUSED_NS) {
+			destroy(prefetch);
 		} else {
-			size_bytes += sizeof(*reader) + sizeof(*consumer) + consumer->held_bytes +
-				      (size_t)consumer->fetch_count * FETCH_BYTES;
+			size_bytes += BASE_BYTES + dp_prefetcher_bytes(prefetch->prefetcher);
 		}
 	}
 	return size_bytes;

@@ -1,37 +1,34 @@
 /*
- * A reader reads one topic ahead for one connection. It is a relayed consumer of the library, whose
- * inlets start where the client's fetches ask.
+ * A prefetch reads one topic ahead for one connection, from the offsets that its fetches name.
  */
 #ifndef CTL_KAFKA_SERVER_PREFETCH_H
 #define CTL_KAFKA_SERVER_PREFETCH_H
 
 #include "control/kafka/server/connection.h"
 
-#include "dataplane/client/records/consumer.h"
-
-struct kafka_reader {
-	LIST_ENTRY(kafka_reader) link;
-	struct quorate_consumer *consumer;
-	qr_group id; /* the topic's first group */
-	qr_ns used_ns;
-	qr_ns wanted_ns[DP_LOG_PARTITIONS_MAX]; /* when a fetch last named each partition */
+/** One partition of a prefetch. It is stopped, asks its leader for its range, or is fetched. */
+struct kafka_source {
+	struct dp_queue *queue;
+	struct dp_fetch_position at;
+	qr_offset next;	 /* that the client's next fetch should name */
+	qr_ns wanted_ns; /* when a fetch last named the partition */
+	struct kafka_prefetch *prefetch;
+	bool is_asked;
 };
 
-/** Find or open the connection's reader of a topic. Returns NULL if memory is short. */
-struct kafka_reader *kafka_reader_of(struct kafka_connection *connection,
-				     const struct kafka_topic *topic);
-void kafka_reader_close(struct kafka_reader *reader);
-/**
- * Make a partition's inlet read from `offset`, unless it does so already.
- * @return the inlet once it has started or failed; NULL until then.
- */
-struct dp_inlet *kafka_reader_seek(struct kafka_reader *reader, uint32_t partition,
-				   qr_offset offset);
+/** Find or open the connection's prefetch of a topic. Returns NULL if there is no room for it. */
+struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
+					 const struct kafka_topic *topic);
+/** Make a partition continue at `offset`. Returns NULL until the source has started or failed. */
+struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
+					 qr_offset offset);
+/** Move past the source's first batch, and free that. */
+void kafka_source_advance(struct kafka_source *source);
 /** Stop reading a partition, and forget its records and its error. */
-void kafka_reader_stop(struct dp_inlet *inlet);
+void kafka_source_stop(struct kafka_source *source);
 /** Stop the partitions that the client no longer asks for. */
-void kafka_reader_prune(struct kafka_reader *reader);
-/** Close the readers that have long been unused at `now_ns`. Returns the memory of the others. */
-size_t kafka_readers_prune(struct kafka_connection *connection, qr_ns now_ns);
+void kafka_prefetch_prune(struct kafka_prefetch *prefetch);
+/** Close the prefetches that are long unused at `now_ns`. Returns the memory of the others. */
+size_t kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns);
 
 #endif

@@ -14,8 +14,8 @@ static enum kafka_step ask_home(struct kafka_query *query, const struct dp_quest
 				struct wire_step step)
 {
 	step.subject = WIRE_RELAYED_SUBJECT;
-	return dp_client_ask_step(query->fanout->request->gateway->client->machine, question,
-				  &step) == QR_OK
+	return dp_client_ask_step(query->fanout->request->gateway->machine, question, &step) ==
+			       QR_OK
 		       ? KAFKA_ASKED
 		       : KAFKA_LATER;
 }

@@ -56,7 +56,7 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 	memcpy(header.offset.name, in->group.data, in->group.size_bytes);
 	wire_put_part(&writer, &header);
 	step.header = (struct qr_span){bytes, qr_writer_size(&writer)};
-	return dp_client_ask_step(request->gateway->client->machine, question, &step) == QR_OK
+	return dp_client_ask_step(request->gateway->machine, question, &step) == QR_OK
 		       ? KAFKA_ASKED
 		       : KAFKA_LATER;
 }
@@ -90,7 +90,7 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 	} else if (answer->step.state != WIRE_TRANSACTION_OPEN) {
 		result->error = KAFKA_INVALID_PRODUCER_EPOCH;
 	} else if (in->generation >= 0) {
-		kafka_position_committed(request->gateway, in->group, query->item->group,
+		kafka_position_committed(request->gateway, in->group, query->item->location.group,
 					 (qr_offset)wanted->offset);
 	}
 	return true;
@@ -114,7 +114,7 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 		kafka_commits_add(commit->fanout, in->group, &in->topics, &out->topics);
 		for (const struct kafka_item *item = commit->fanout->waiting; item != NULL;
 		     item = item->next)
-			kafka_transaction_add(commit->transaction, item->group);
+			kafka_transaction_add(commit->transaction, item->location.group);
 		if (commit->fanout->waiting == NULL)
 			return true;
 		error = check_member(request);

@@ -302,8 +302,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	continue_work(transaction);
 	if (transaction->error == KAFKA_OK &&
 	    (home->number != 0 ? home->state == WIRE_TRANSACTION_COMMITTED : has_aborted)) {
-		dp_resolution_finish(&transaction->marks,
-				     transaction->request->gateway->client->machine,
+		dp_resolution_finish(&transaction->marks, transaction->request->gateway->machine,
 				     &transaction->id, home, MARK_TIMEOUT_NS);
 	}
 }
@@ -315,7 +314,7 @@ static void cancel(void *context)
 {
 	struct kafka_transaction *transaction = context;
 
-	dp_client_cancel(transaction->request->gateway->client->machine, transaction);
+	dp_client_cancel(transaction->request->gateway->machine, transaction);
 	dp_resolution_cancel(&transaction->marks);
 }
 
@@ -391,7 +390,7 @@ static void ask(struct kafka_transaction *transaction)
 	if (step->op == WIRE_STEP_LOOK || step->op == WIRE_STEP_JOIN)
 		step->id.number = WIRE_ANY_NUMBER;
 	transaction->is_asked =
-		dp_client_ask_step(request->gateway->client->machine, &question, step) == QR_OK;
+		dp_client_ask_step(request->gateway->machine, &question, step) == QR_OK;
 }
 
 bool kafka_transaction_run(struct kafka_transaction *transaction)

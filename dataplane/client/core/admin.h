@@ -1,5 +1,5 @@
 /*
- * What operators' tools ask beyond the public interface.
+ * What Quorate's own programs ask of a client, beyond the public interface.
  */
 #ifndef DP_CLIENT_CORE_ADMIN_H
 #define DP_CLIENT_CORE_ADMIN_H
@@ -10,6 +10,43 @@
 struct dp_identity;
 struct quorate_consumer;
 
+/** How much a round has to find out. Each value includes the ones before it. */
+enum dp_depth {
+	DP_DEPTH_FIRST,	   /* the description of the first node that answers */
+	DP_DEPTH_MAJORITY, /* the newest one of a majority, unless the client has it already */
+	DP_DEPTH_LEADERS,  /* that one in any case, because its leaders may have changed */
+	DP_DEPTH_ALL,	   /* the newest one of all nodes that answer promptly */
+};
+
+/** The search for a log in the cluster's description. It owns nothing, and needs no cancelling. */
+struct dp_lookup_state {
+	uint64_t round; /* the first description that is new enough; 0: none was requested yet */
+	uint64_t seen;	/* the description that was searched last */
+	qr_ns until_ns;
+	enum dp_depth depth; /* of that round */
+	bool is_renewed;     /* by dp_lookup_renew */
+};
+
+/** The cluster as it was last described. The arrays are borrowed until the client's next turn. */
+struct dp_cluster_view {
+	uint64_t round;	    /* counts the attempts to renew the description */
+	qr_nodes witnesses; /* the nodes that answered in the last successful round */
+	const struct quorate_partition *partitions;
+	size_t partition_count;
+	const struct quorate_node *nodes;
+	size_t node_count;
+};
+
+struct dp_cluster_view dp_admin_view(const struct quorate_client *client);
+/** Fetch a new description. Zero `lookup`, and call again after each turn while this is AGAIN. */
+int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
+		  enum dp_depth depth);
+/** The state machine that takes the client's single questions (machine.h). */
+struct dp_client *dp_admin_machine(const struct quorate_client *client);
+
+/** Create a client that is not interruptible, and start to connect. Errors set quorate_reason. */
+int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
+		     struct quorate_client **ret_client);
 /** quorate_connect with an identity (access.h), which is read until return. */
 int dp_admin_connect(const struct quorate_options *options, const struct dp_identity *identity,
 		     struct quorate_client **ret_client);

@@ -9,7 +9,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define BUFFER_ALIGN 64u
 
@@ -47,13 +46,10 @@ static int configure(const struct quorate_client *client,
 	const struct quorate_producer_options *defaults = &client->defaults.producer;
 	struct dp_producer_config config = dp_producer_config_default();
 
-	config.timeout_ns = client->timeout_ns;
-	config.ticket = (struct qr_span){client->ticket, client->ticket_bytes};
 	config.on_done = on_done;
 	config.window_chunks =
 		dp_first_set(options->window_chunks, defaults->window_chunks, config.window_chunks);
 	config.window_bytes = dp_first_set(options->window_bytes, defaults->window_bytes, 0);
-	config.shares_path = true;
 	config.record_max_bytes = dp_first_set(options->record_max_bytes,
 					       defaults->record_max_bytes, config.record_max_bytes);
 	config.buffer_bytes =
@@ -73,23 +69,13 @@ static int configure(const struct quorate_client *client,
 
 static int create_machine(struct quorate_producer *producer, const struct quorate_partition *found)
 {
-	struct dp_producer_config *config = &producer->config;
-	struct dp_client *machine = producer->client->machine;
-	struct qr_arena arena;
+	int error;
 
-	config->group = found->group;
-	config->replicas = found->replicas;
-	config->leader = found->leader;
-	config->context = producer;
-	qr_arena_init(&arena, NULL, 0);
-	(void)dp_producer_create(&arena, machine, config);
-	arena = quorate_arena(&arena);
-	if (arena.base == NULL)
-		return explain(producer, QR_NO_MEMORY);
-	producer->machine = dp_producer_create(&arena, machine, config);
-	if (producer->machine != NULL)
-		return QUORATE_OK;
-	free(arena.base);
+	producer->config.context = producer;
+	error = dp_producer_open(producer->client, dp_location_of(found), producer->config,
+				 &producer->machine);
+	if (error != QUORATE_CONFIG)
+		return explain(producer, (enum qr_error)error);
 	return DP_REFUSE(QR_CONFIG,
 			 "the client has %u producers: close some, or use another client",
 			 DP_CLIENT_PRODUCERS_MAX);
@@ -110,8 +96,7 @@ static void find_partition(void *context)
 			dp_task_detach(producer->client, &producer->task);
 			return;
 		}
-		dp_producer_remove(machine);
-		free(machine);
+		dp_producer_close(producer->client, machine, false);
 		producer->machine = NULL;
 	}
 	error = dp_lookup_partition(producer->client, &producer->lookup, producer->log,
@@ -232,12 +217,7 @@ void quorate_producer_close(struct quorate_producer *producer)
 		at = &(*at)->next;
 	*at = producer->next;
 	dp_task_detach(producer->client, &producer->task);
-	if (producer->machine != NULL) {
-		if (producer->client->process == getpid())
-			dp_udp_leave(&producer->client->udp, producer->machine);
-		dp_producer_remove(producer->machine);
-	}
-	free(producer->machine); /* the arena's memory begins with it */
+	dp_producer_close(producer->client, producer->machine, true);
 	free(producer->interrupted);
 	free(producer);
 }

@@ -216,6 +216,11 @@ int quorate_connect(const struct quorate_options *options, struct quorate_client
 	return dp_admin_connect(options, &(struct dp_identity){0}, ret_client);
 }
 
+struct dp_client *dp_admin_machine(const struct quorate_client *client)
+{
+	return client->machine;
+}
+
 void quorate_close(struct quorate_client *client)
 {
 	if (client == NULL)

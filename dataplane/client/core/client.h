@@ -5,6 +5,7 @@
 #define DP_CLIENT_CORE_CLIENT_H
 
 #include "dataplane/client/core/admin.h"
+#include "dataplane/client/core/batches.h"
 #include "dataplane/client/net/udp.h"
 #include "dataplane/client/quorate.h"
 
@@ -48,23 +49,6 @@ struct dp_task {
 	int (*trouble)(void *context);
 	void *context;
 	struct dp_task *previous, *next;
-};
-
-/** How much a round has to find out. Each value includes the ones before it. */
-enum dp_depth {
-	DP_DEPTH_FIRST,	   /* the description of the first node that answers */
-	DP_DEPTH_MAJORITY, /* the newest one of a majority, unless the client has it already */
-	DP_DEPTH_LEADERS,  /* that one in any case, because its leaders may have changed */
-	DP_DEPTH_ALL,	   /* the newest one of all nodes that answer promptly */
-};
-
-/** The search for a log in the cluster's description. It owns nothing, and needs no cancelling. */
-struct dp_lookup_state {
-	uint64_t round; /* the first description that is new enough; 0: none was requested yet */
-	uint64_t seen;	/* the description that was searched last */
-	qr_ns until_ns;
-	enum dp_depth depth; /* of that round */
-	bool is_renewed;     /* by dp_lookup_renew */
 };
 
 /** The result of an operation, with its reason, for a later call to report. */
@@ -193,9 +177,6 @@ static inline uint32_t dp_first_set(uint32_t option, uint32_t setting, uint32_t 
 
 /* ---- client.c ---- */
 
-/** Create a client that is not interruptible, and start to connect. Errors set quorate_reason. */
-int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
-		     struct quorate_client **ret_client);
 /** Block until `client` is connected, and return it. Closes it on an error. */
 int dp_connect_finish(struct quorate_client *client, struct quorate_client **ret_client);
 /** An arena over fresh memory, of the size that `measured` used. NULL base: out of memory. */
@@ -206,6 +187,8 @@ struct qr_arena quorate_arena(const struct qr_arena *measured);
 void dp_task_attach(struct quorate_client *client, struct dp_task *task);
 /** Accepts a task that is not attached. */
 void dp_task_detach(struct quorate_client *client, struct dp_task *task);
+/** True if the program has not polled for so long that a machine would blame the cluster. */
+bool dp_was_absent(const struct quorate_client *client, qr_ns gap_ns);
 
 /** One turn of the machine and the tasks. UINT64_MAX: no limit. Errors: INTERRUPTED, IO. */
 int dp_turn(struct quorate_client *client, qr_ns timeout_ns);
@@ -238,6 +221,12 @@ uint64_t dp_metadata_request(struct dp_metadata *metadata, enum dp_depth depth, 
 /** The machine's dp_locate_fn; `context` is the client. */
 qr_nodes dp_metadata_locate(void *context, qr_group group);
 
+/* ---- batches.c ---- */
+
+/** Give an arena that has measured a mapping of that size. Returns false if memory is short. */
+bool dp_arena_map(struct qr_arena *arena);
+void dp_arena_unmap(void *base);
+
 /* ---- lookup.c ---- */
 
 /**
@@ -255,9 +244,6 @@ int dp_lookup_log(struct quorate_client *client, struct dp_lookup_state *lookup,
 int dp_lookup_partition(struct quorate_client *client, struct dp_lookup_state *lookup,
 			const char *log, uint32_t partition,
 			const struct quorate_partition **ret_partition);
-/** Likewise, but always fetch a new description. */
-int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
-		  enum dp_depth depth);
 /**
  * The first request to a partition that the lookup found has ended with `error`. If its log was
  * deleted, the name may belong to a new log by now: then the lookup starts again, but only once.

@@ -32,6 +32,13 @@ int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
 	return dp_outcome_report(&metadata->outcome);
 }
 
+struct dp_cluster_view dp_admin_view(const struct quorate_client *client)
+{
+	return (struct dp_cluster_view){client->metadata.ended, client->metadata.witnesses,
+					client->partitions,	client->partition_count,
+					client->nodes,		client->node_count};
+}
+
 bool dp_lookup_renew(struct dp_lookup_state *lookup, int error)
 {
 	if (error != QUORATE_UNKNOWN_GROUP || lookup->is_renewed)

@@ -29,25 +29,15 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 
 static int create_machine(struct quorate_reader *reader, const struct quorate_partition *found)
 {
-	struct dp_fetcher_config *config = &reader->config;
-	struct dp_client *machine = reader->client->machine;
-	struct qr_arena arena;
+	int error;
 
-	config->group = found->group;
-	config->replicas = found->replicas;
-	config->prefer = found->leader;
-	config->context = reader;
-	qr_arena_init(&arena, NULL, 0);
-	(void)dp_fetcher_create(&arena, machine, config);
-	arena = quorate_arena(&arena);
-	if (arena.base == NULL)
-		return dp_explain(QUORATE_NO_MEMORY);
-	reader->machine = dp_fetcher_create(&arena, machine, config);
-	if (reader->machine != NULL) {
+	reader->config.context = reader;
+	error = dp_fetcher_open(reader->client, dp_location_of(found), reader->config,
+				&reader->machine);
+	if (error == QUORATE_OK)
 		dp_fetcher_pause(reader->machine, reader->is_paused);
-		return QUORATE_OK;
-	}
-	free(arena.base);
+	if (error != QUORATE_CONFIG)
+		return dp_explain(error);
 	return DP_REFUSE(QR_CONFIG, "the client has %u readers: close some, or use another client",
 			 DP_CLIENT_FETCHERS_MAX);
 }
@@ -68,8 +58,7 @@ static void find_partition(void *context)
 			dp_task_detach(reader->client, &reader->task);
 			return;
 		}
-		dp_fetcher_remove(machine);
-		free(machine);
+		dp_fetcher_close(machine);
 		reader->machine = NULL;
 	}
 	error = dp_lookup_partition(reader->client, &reader->lookup, reader->log, reader->partition,
@@ -173,9 +162,7 @@ void quorate_reader_close(struct quorate_reader *reader)
 		at = &(*at)->next;
 	*at = reader->next;
 	dp_task_detach(reader->client, &reader->task);
-	if (reader->machine != NULL)
-		dp_fetcher_remove(reader->machine);
-	free(reader->machine); /* the arena's memory begins with it */
+	dp_fetcher_close(reader->machine);
 	free(reader);
 }
 

@@ -11,6 +11,8 @@
 #include <signal.h>
 
 #define NEXT_TIMEOUT_MAX_MS 1000000
+#define PRESENT_NS 100000000u /* below this, a gap may be a sleep of one whole short timeout */
+#define ABSENT_NS 1500000000u /* longer than any timer of a machine */
 
 /* ---- tasks ---- */
 
@@ -38,6 +40,12 @@ void dp_task_detach(struct quorate_client *client, struct dp_task *task)
 	*(task->next != NULL ? &task->next->previous : &client->last_task) = task->previous;
 	task->previous = NULL;
 	task->next = NULL;
+}
+
+bool dp_was_absent(const struct quorate_client *client, qr_ns gap_ns)
+{
+	return (gap_ns >= client->timeout_ns && gap_ns >= PRESENT_NS) ||
+	       (gap_ns >= client->timeout_ns / 2 && gap_ns >= ABSENT_NS);
 }
 
 static void serve_tasks(struct quorate_client *client)

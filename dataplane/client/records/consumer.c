@@ -1,16 +1,16 @@
 /*
- * A consumer: hands the inlets' blocks to the caller, record by record. Owns the blocks once they
- * are fetched, and frees them when the caller borrows them no more.
+ * A consumer: hands the batches of its prefetcher (batches.h) to the caller, record by record.
  *
- * Inlets with blocks wait in a heap. In turn, the rank is the place in line; by time, it is the
- * first block's append time, and no block is taken while an inlet is hungry. All records of a block
- * have one append time, so the order of blocks is the order of records.
+ * Sources with batches wait in a heap. In turn, the rank is the place in line; by time, it is the
+ * first batch's append time, and no batch is taken while a source is starved. All records of a batch
+ * have one append time, so the order of batches is the order of records.
  *
  * After a crash the program resumes from its group's offsets, or from positions that it has kept.
  */
 #include "dataplane/client/records/consumer.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/client/records/kafka_batch.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -19,113 +19,105 @@
 
 _Static_assert(HEADERS_MAX >= WIRE_RECORD_HEADERS_MAX, "the headers of one record fit");
 
-/* ---- inlets ---- */
+/* ---- sources ---- */
 
-static int explain(const struct dp_inlet *inlet)
+static int explain(const struct dp_source *source)
 {
-	const struct quorate_consumer *consumer = inlet->consumer;
+	const struct quorate_consumer *consumer = source->consumer;
 
-	if (inlet->error == QUORATE_OUT_OF_RANGE && consumer->member != NULL) {
+	if (source->at.error == QUORATE_OUT_OF_RANGE && consumer->member != NULL) {
 		return DP_REFUSE(QR_OUT_OF_RANGE,
 				 "group '%s' is at offset %" PRIu64
 				 " of partition %u, which begins at %" PRIu64
 				 ": use 'quorate consumer-group reset', or set deleted=skip",
-				 consumer->settings.group, inlet->next, inlet->partition,
-				 inlet->start);
+				 consumer->settings.group, source->next, source->partition,
+				 source->at.start);
 	}
-	if (inlet->error == QUORATE_OUT_OF_RANGE && inlet->next < inlet->start) {
+	if (source->at.error == QUORATE_OUT_OF_RANGE && source->next < source->at.start) {
 		return DP_REFUSE(QR_OUT_OF_RANGE,
 				 "retention has deleted offsets %" PRIu64 " to %" PRIu64
 				 " of partition %u: start at %" PRIu64 ", or set deleted=skip",
-				 inlet->next, inlet->start - 1, inlet->partition, inlet->start);
+				 source->next, source->at.start - 1, source->partition,
+				 source->at.start);
 	}
-	if (inlet->error == QUORATE_OUT_OF_RANGE) {
+	if (source->at.error == QUORATE_OUT_OF_RANGE) {
 		return DP_REFUSE(QR_OUT_OF_RANGE,
 				 "offset %" PRIu64 " lies beyond the end of partition %u: start at "
 				 "%" PRIu64 " or before",
-				 inlet->next, inlet->partition, inlet->end);
+				 source->next, source->partition, source->at.end);
 	}
-	if (inlet->error == QUORATE_UNSUPPORTED) {
+	if (source->at.error == QUORATE_UNSUPPORTED) {
 		return DP_REFUSE(
 			QR_UNSUPPORTED,
 			"a node of partition %u runs release 0.1.0, which reports no append "
 			"times: upgrade the nodes, or read by offsets",
-			inlet->partition);
+			source->partition);
 	}
-	if (inlet->error == QUORATE_TOO_LARGE) {
+	if (source->at.error == QUORATE_TOO_LARGE) {
 		return DP_REFUSE(QR_TOO_LARGE,
 				 "partition %u has a record of over %" PRIu64
 				 " bytes: raise record_max_bytes",
-				 inlet->partition, consumer->settings.record_max_bytes);
+				 source->partition, consumer->settings.record_max_bytes);
 	}
-	if (inlet->error == QUORATE_CONFIG) {
+	if (source->at.error == QUORATE_CONFIG) {
 		return DP_REFUSE(
 			QR_CONFIG,
 			"a client reads at most %d partitions at once: close a consumer, or "
 			"connect another client",
 			DP_CLIENT_FETCHERS_MAX);
 	}
-	return dp_handle_explain(&consumer->handle, inlet->partition, inlet->error);
+	return dp_handle_explain(&consumer->handle, source->partition, source->at.error);
 }
 
-static void note_unmarked(struct dp_inlet *inlet)
+static void note_unmarked(struct dp_source *source)
 {
-	struct quorate_consumer *consumer = inlet->consumer;
+	struct quorate_consumer *consumer = source->consumer;
 
-	if (consumer->member == NULL || inlet->is_unmarked)
+	if (consumer->member == NULL || source->is_unmarked)
 		return;
-	inlet->is_unmarked = true;
-	inlet->next_unmarked = consumer->unmarked;
-	consumer->unmarked = inlet;
+	source->is_unmarked = true;
+	source->next_unmarked = consumer->unmarked;
+	consumer->unmarked = source;
 }
 
-void dp_inlet_review(struct dp_inlet *inlet)
+void dp_source_review(struct dp_source *source)
 {
-	struct quorate_consumer *consumer = inlet->consumer;
-	bool is_hungry = inlet->first == NULL && inlet->fetched < inlet->until;
+	struct quorate_consumer *consumer = source->consumer;
+	const struct dp_read_batch *first = dp_queue_peek(source->queue);
+	bool is_starved = first == NULL && source->at.fetched < source->at.until;
 
-	if (consumer->is_relayed)
-		return;
-	consumer->hungry = consumer->hungry - inlet->is_hungry + is_hungry;
-	inlet->is_hungry = is_hungry;
-	if (inlet->first == NULL) {
-		if (consumer->phase == DP_PHASE_READING && inlet->next != inlet->fetched) {
-			inlet->next = inlet->fetched; /* past aborted or deleted records */
-			dp_share_pass_gap(inlet);
+	consumer->starved = consumer->starved - source->is_starved + is_starved;
+	source->is_starved = is_starved;
+	if (first == NULL) {
+		if (consumer->phase == DP_PHASE_READING && source->next != source->at.fetched) {
+			source->next = source->at.fetched; /* past aborted or deleted records */
+			dp_share_pass_gap(source);
 		}
-		if (inlet->error != QUORATE_OK)
-			dp_handle_end(&consumer->handle, explain(inlet));
-	} else if (!inlet->is_listed) {
-		inlet->is_listed = true;
+		if (source->at.error != QUORATE_OK)
+			dp_handle_end(&consumer->handle, explain(source));
+	} else if (!source->is_listed) {
+		source->is_listed = true;
 		dp_merge_push(&consumer->merge,
-			      consumer->settings.by_time ? inlet->first->time_ns
-							 : ++consumer->place,
-			      (uint32_t)(inlet - consumer->inlets));
+			      consumer->settings.by_time ? first->time_ns : ++consumer->place,
+			      (uint32_t)(source - consumer->sources));
 	}
 }
 
-void dp_inlet_empty(struct dp_inlet *inlet)
+void dp_source_empty(struct dp_source *source)
 {
-	struct quorate_consumer *consumer = inlet->consumer;
+	struct quorate_consumer *consumer = source->consumer;
 
-	QR_ASSERT(inlet->fetch == NULL && !inlet->is_waiting);
-	if (inlet->first != NULL) { /* the caller may still borrow from the first block */
-		inlet->last->next = consumer->spent;
-		consumer->spent = inlet->first;
-	}
-	if (consumer->current == inlet) {
+	dp_queue_stop(source->queue);
+	if (consumer->current == source) {
 		consumer->current = NULL;
-	} else if (inlet->is_listed) {
-		dp_merge_remove(&consumer->merge, (uint32_t)(inlet - consumer->inlets));
+	} else if (source->is_listed) {
+		dp_merge_remove(&consumer->merge, (uint32_t)(source - consumer->sources));
 	}
-	inlet->first = NULL;
-	inlet->queued_bytes = 0;
-	inlet->is_listed = false;
-	inlet->fetched = inlet->next;
-	inlet->until = 0;
+	source->is_listed = false;
+	source->at.fetched = source->next;
 	if (consumer->handle.error == QUORATE_OK) /* else the position reports the error */
-		inlet->error = QUORATE_OK;
-	dp_inlet_review(inlet);
+		source->at.error = QUORATE_OK;
+	dp_source_review(source);
 }
 
 void dp_consumer_serve(void *context)
@@ -134,70 +126,30 @@ void dp_consumer_serve(void *context)
 	struct dp_handle *handle = &consumer->handle;
 	qr_ns now_ns = dp_time_now();
 
-	if (dp_handle_was_absent(handle, now_ns)) { /* what is under way has run out of time */
-		dp_inlets_cancel(consumer);
-		dp_fetches_end(consumer);
+	if (dp_was_absent(handle->client, now_ns - handle->served_ns)) {
+		/* What is under way has run out of time. */
+		dp_sources_cancel(consumer);
+		dp_prefetcher_cancel(consumer->prefetcher);
 		if (consumer->member != NULL)
 			dp_member_restart(consumer->member);
 	}
 	dp_handle_note_served(handle, now_ns);
 	consumer->due_ns = UINT64_MAX;
 	if (handle->error == QUORATE_OK)
-		dp_fetches_collect(consumer, now_ns);
+		dp_prefetcher_collect(consumer->prefetcher, now_ns);
 	if (handle->error == QUORATE_OK)
-		dp_inlets_start(consumer);
+		dp_sources_start(consumer);
 	if (consumer->member != NULL)
 		dp_share_serve(consumer, now_ns);
 	if (handle->error == QUORATE_OK)
-		dp_fetches_start(consumer, now_ns);
+		dp_prefetcher_start(consumer->prefetcher, now_ns);
 	if (handle->error != QUORATE_OK) {
-		dp_inlets_cancel(consumer);
-		dp_fetches_end(consumer);
+		dp_sources_cancel(consumer);
+		dp_prefetcher_cancel(consumer->prefetcher);
 	}
 }
 
 /* ---- taking records ---- */
-
-static void free_blocks(struct quorate_consumer *consumer, struct dp_block *block)
-{
-	while (block != NULL) {
-		struct dp_block *next = block->next;
-
-		consumer->held_bytes -= dp_block_cost(block);
-		free(block);
-		block = next;
-	}
-}
-
-/** The caller has taken the current inlet's first block. */
-static void spend_block(struct quorate_consumer *consumer)
-{
-	struct dp_inlet *inlet = consumer->current;
-	struct dp_block *block = inlet->first;
-
-	inlet->first = block->next;
-	inlet->queued_bytes -= dp_block_cost(block);
-	inlet->is_listed = false;
-	block->next = consumer->spent;
-	consumer->spent = block;
-	consumer->current = NULL;
-	if (inlet->fetch == NULL || inlet->fetch->is_paused)
-		consumer->due_ns = 0;
-	dp_inlet_review(inlet);
-}
-
-void dp_inlet_drop_block(struct dp_inlet *inlet)
-{
-	struct dp_block *block = inlet->first;
-
-	QR_ASSERT(inlet->consumer->is_relayed);
-	inlet->first = block->next;
-	inlet->queued_bytes -= dp_block_cost(block);
-	block->next = NULL;
-	free_blocks(inlet->consumer, block);
-	if (inlet->fetch == NULL || inlet->fetch->is_paused)
-		inlet->consumer->due_ns = 0;
-}
 
 static bool has_record(const struct quorate_consumer *consumer)
 {
@@ -205,22 +157,21 @@ static bool has_record(const struct quorate_consumer *consumer)
 	       (consumer->member == NULL || consumer->is_current) &&
 	       (consumer->current != NULL ||
 		(consumer->merge.count != 0 &&
-		 !(consumer->settings.by_time && consumer->hungry != 0)));
+		 !(consumer->settings.by_time && consumer->starved != 0)));
 }
 
-/** Decode the block's next record. @param headers  with room for those of any record. */
-static void decode(struct dp_block *block, struct quorate_header *headers,
+/** Take the batch's first record. @param headers  with room for those of any record. */
+static void decode(struct dp_read_batch *batch, struct quorate_header *headers,
 		   struct quorate_record *record)
 {
-	struct qr_reader reader =
-		qr_reader_over(block->bytes + block->at, block->size_bytes - block->at);
+	struct qr_reader reader = qr_reader_over(batch->body.data, batch->body.size_bytes);
 	struct wire_record_header header;
 	struct wire_record decoded;
 	enum qr_error error =
-		wire_record_next(&reader, block->kind == WIRE_CHUNK_ATTRIBUTED, &decoded);
+		wire_record_next(&reader, batch->kind == WIRE_CHUNK_ATTRIBUTED, &decoded);
 
 	QR_ASSERT(error == QR_OK); /* the machine has checked the whole batch */
-	block->at = block->size_bytes - (uint32_t)qr_reader_left(&reader);
+	batch->body = (struct qr_span){reader.at, qr_reader_left(&reader)};
 	record->value = decoded.value.data;
 	record->value_bytes = decoded.value.size_bytes;
 	if (decoded.has_key) {
@@ -244,32 +195,39 @@ static void decode(struct dp_block *block, struct quorate_header *headers,
 static void take(struct quorate_consumer *consumer, struct quorate_header *headers,
 		 struct quorate_record *ret_record)
 {
-	struct dp_block *block;
+	struct dp_read_batch *batch = &consumer->rest;
+	struct dp_source *source = consumer->current;
 
-	if (consumer->current == NULL)
-		consumer->current = &consumer->inlets[dp_merge_pop(&consumer->merge)];
-	block = consumer->current->first;
+	if (source == NULL) {
+		source = consumer->current = &consumer->sources[dp_merge_pop(&consumer->merge)];
+		QR_ASSERT(source->is_listed);
+		*batch = *dp_queue_peek(source->queue);
+	}
 	*ret_record = (struct quorate_record){
 		.size = sizeof(*ret_record),
-		.partition = consumer->current->partition,
-		.offset = block->offset,
-		.append_time_ns = block->time_ns,
+		.partition = source->partition,
+		.offset = batch->offset,
+		.append_time_ns = batch->time_ns,
 		.count = 1,
 	};
-	if (block->kind == WIRE_CHUNK_OPAQUE) {
+	if (batch->kind == WIRE_CHUNK_OPAQUE) {
 		ret_record->flags = QUORATE_RECORD_OPAQUE;
-		ret_record->value = block->bytes;
-		ret_record->value_bytes = block->size_bytes;
-		ret_record->count = block->count;
+		ret_record->value = batch->body.data;
+		ret_record->value_bytes = batch->body.size_bytes;
+		ret_record->count = batch->count;
 	} else {
-		decode(block, headers, ret_record);
+		decode(batch, headers, ret_record);
 	}
-	block->offset += ret_record->count;
-	block->count -= (uint32_t)ret_record->count;
-	consumer->current->next = consumer->current->taken = block->offset;
-	note_unmarked(consumer->current);
-	if (block->count == 0)
-		spend_block(consumer);
+	batch->offset += ret_record->count;
+	batch->count -= (uint32_t)ret_record->count;
+	source->next = source->taken = batch->offset;
+	note_unmarked(source);
+	if (batch->count != 0)
+		return;
+	dp_queue_pop(source->queue);
+	source->is_listed = false;
+	consumer->current = NULL;
+	dp_source_review(source);
 }
 
 static int check_ready(void *context)
@@ -298,7 +256,7 @@ static int check_record_or_end(void *context)
 	dp_share_hand_over(consumer);
 	if (has_notice(consumer) || has_record(consumer))
 		return QUORATE_OK;
-	if (consumer->handle.error == QUORATE_OK && (consumer->hungry != 0 || may_gain))
+	if (consumer->handle.error == QUORATE_OK && (consumer->starved != 0 || may_gain))
 		return QUORATE_AGAIN;
 	return check_ready(context);
 }
@@ -306,8 +264,7 @@ static int check_record_or_end(void *context)
 /** End the caller's loan, and wait for a record, a notice or the end. */
 static int await_record(struct quorate_consumer *consumer, int timeout_ms)
 {
-	free_blocks(consumer, consumer->spent);
-	consumer->spent = NULL;
+	dp_prefetcher_release(consumer->prefetcher);
 	if (consumer->member != NULL)
 		dp_share_resume(consumer, timeout_ms != 0);
 	if (has_record(consumer))
@@ -382,14 +339,14 @@ uint64_t quorate_consumer_log_id(const struct quorate_consumer *consumer)
 
 size_t quorate_consumer_partitions(const struct quorate_consumer *consumer)
 {
-	return consumer->phase == DP_PHASE_READING ? consumer->inlet_count : 0;
+	return consumer->phase == DP_PHASE_READING ? consumer->source_count : 0;
 }
 
 int quorate_consumer_position(const struct quorate_consumer *consumer, size_t index,
 			      struct quorate_position *ret_position)
 {
 	struct quorate_position position;
-	const struct dp_inlet *inlet;
+	const struct dp_source *source;
 	int error = dp_handle_check_size(ret_position->size, sizeof(position));
 
 	if (error != QUORATE_OK)
@@ -401,19 +358,60 @@ int quorate_consumer_position(const struct quorate_consumer *consumer, size_t in
 			"quorate_consumer_ready",
 			quorate_consumer_partitions(consumer));
 	}
-	inlet = &consumer->inlets[index];
+	source = &consumer->sources[index];
 	position = (struct quorate_position){
-		.partition = inlet->partition,
-		.error = inlet->error,
-		.next = inlet->next,
-		.start = inlet->start,
-		.end = inlet->end,
-		.skipped = inlet->skipped,
+		.partition = source->partition,
+		.error = source->at.error,
+		.next = source->next,
+		.start = source->at.start,
+		.end = source->at.end,
+		.skipped = source->at.skipped,
 	};
-	if (consumer->member != NULL && inlet->tenure == 0 && inlet->error == QUORATE_OK)
+	if (consumer->member != NULL && source->tenure == 0 && source->at.error == QUORATE_OK)
 		position.error = QUORATE_NOT_FOUND;
 	dp_handle_put(ret_position, ret_position->size, 0, &position, sizeof(position));
 	return QUORATE_OK;
+}
+
+/* ---- the prefetcher ---- */
+
+static void on_change(void *context)
+{
+	dp_source_review(context);
+}
+
+static void on_probe(void *context, uint64_t time_ns)
+{
+	const struct dp_source *source = context;
+
+	dp_seek_learn(&source->consumer->seeks[source - source->consumer->sources], time_ns);
+}
+
+/* A batch that a Kafka client wrote becomes ordinary records. Any other stays opaque. */
+static enum qr_error expand(void *context, const struct dp_read_batch *opaque,
+			    struct dp_read_batch *ret_batch)
+{
+	const struct dp_source *source = context;
+
+	return dp_kafka_expand(opaque, source->at.fetched, &source->consumer->scratch, ret_batch);
+}
+
+static int create_prefetcher(struct quorate_consumer *consumer)
+{
+	const struct dp_prefetch_config config = {
+		.buffer_bytes = consumer->settings.buffer_bytes,
+		.record_max_bytes = (uint32_t)consumer->settings.record_max_bytes,
+		.uncommitted = consumer->settings.uncommitted,
+		.until_is_end = consumer->settings.until == UINT64_MAX,
+		.skips_deleted = consumer->settings.skips_deleted,
+		.by_time = consumer->settings.by_time,
+		.on_change = on_change,
+		.on_probe = on_probe,
+		.decode = expand,
+	};
+
+	consumer->prefetcher = dp_prefetcher_create(consumer->handle.client, &config);
+	return consumer->prefetcher != NULL ? QUORATE_OK : dp_handle_lack_memory();
 }
 
 /* ---- the consumer ---- */
@@ -421,10 +419,23 @@ int quorate_consumer_position(const struct quorate_consumer *consumer, size_t in
 static qr_ns deadline(const void *context)
 {
 	const struct quorate_consumer *consumer = context;
+	qr_ns due_ns = qr_earlier(consumer->due_ns, dp_prefetcher_deadline(consumer->prefetcher));
 
-	return consumer->member != NULL
-		       ? qr_earlier(consumer->due_ns, dp_member_deadline(consumer->member))
-		       : consumer->due_ns;
+	return consumer->member != NULL ? qr_earlier(due_ns, dp_member_deadline(consumer->member))
+					: due_ns;
+}
+
+static int trouble(void *context)
+{
+	const struct quorate_consumer *consumer = context;
+
+	return consumer->phase == DP_PHASE_ASKING ? QUORATE_TIMED_OUT
+						  : dp_prefetcher_trouble(consumer->prefetcher);
+}
+
+bool dp_admin_is_held_back(struct quorate_consumer *consumer)
+{
+	return trouble(consumer) == QUORATE_LOCKED;
 }
 
 static void close_task(void *context)
@@ -447,15 +458,17 @@ int quorate_consumer_open(struct quorate_client *client, const char *log,
 	}
 	if (error == QUORATE_OK) {
 		consumer->headers = malloc(HEADERS_MAX * sizeof(*consumer->headers));
-		error = consumer->headers != NULL ? QUORATE_OK : dp_handle_lack_memory();
+		error = consumer->headers != NULL ? create_prefetcher(consumer)
+						  : dp_handle_lack_memory();
 	}
 	if (error != QUORATE_OK) {
+		free(consumer->headers);
 		free(consumer);
 		return error;
 	}
 	consumer->handle.task = (struct dp_task){.serve = dp_consumer_serve,
 						 .deadline = deadline,
-						 .trouble = dp_fetches_trouble,
+						 .trouble = trouble,
 						 .close = close_task,
 						 .context = consumer};
 	dp_task_attach(client, &consumer->handle.task);
@@ -471,12 +484,8 @@ void quorate_consumer_close(struct quorate_consumer *consumer)
 	if (consumer->transactor != NULL)
 		dp_transaction_forget_consumer(consumer->transactor, consumer);
 	dp_task_detach(consumer->handle.client, &consumer->handle.task);
-	dp_inlets_cancel(consumer);
-	dp_fetches_end(consumer);
-	for (uint32_t i = 0; i < consumer->inlet_count; i++)
-		free_blocks(consumer, consumer->inlets[i].first);
-	free_blocks(consumer, consumer->spent);
-	QR_ASSERT(consumer->held_bytes == 0);
+	dp_sources_cancel(consumer);
+	dp_prefetcher_destroy(consumer->prefetcher);
 	if (consumer->member != NULL) {
 		dp_member_restart(consumer->member);
 		free(consumer->member->claims);
@@ -484,7 +493,7 @@ void quorate_consumer_close(struct quorate_consumer *consumer)
 	}
 	free(consumer->merge.heads);
 	free(consumer->seeks);
-	free(consumer->inlets);
+	free(consumer->sources);
 	free(consumer->headers);
 	free(consumer->scratch);
 	free(consumer);

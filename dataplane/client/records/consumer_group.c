@@ -1,8 +1,8 @@
 /*
- * A consumer in a group: its inlets follow the claims of its member (member.h). Owns the member.
+ * A consumer in a group: its sources follow the claims of its member (member.h). Owns the member.
  *
- * An inlet reads only under the claim that it began with. When that claim is revoked or lost, the
- * inlet forgets what it has read ahead. If the caller has unmarked records of a revoked partition,
+ * A source reads only under the claim that it began with. When that claim is revoked or lost, the
+ * source forgets what it has read ahead. If the caller has unmarked records of a revoked partition,
  * the release waits for a call that takes records: the caller has then finished with them.
  */
 #include "consensus/base/assert.h"
@@ -11,7 +11,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define MS 1000000u
 #define POLL_NS 5000000u /* while the caller works through records that were read ahead */
 
 _Static_assert(DP_LOG_PARTITIONS_MAX <= WIRE_SHARE_PARTITIONS, "a share can name every partition");
@@ -22,7 +21,7 @@ int dp_share_join(struct quorate_consumer *consumer)
 	struct dp_partition_claim *claims = calloc(WIRE_SHARE_PARTITIONS, sizeof(*claims));
 	struct dp_member_config config = {
 		.lease_ms = (uint32_t)settings->lease_ms,
-		.commit_interval_ns = settings->commit_interval_ms * MS,
+		.commit_interval_ns = settings->commit_interval_ms * DP_MS,
 		.timeout_ns = consumer->handle.client->timeout_ns,
 		.since_ns = settings->start == DP_START_END ? UINT64_MAX : settings->start_value,
 	};
@@ -39,76 +38,74 @@ int dp_share_join(struct quorate_consumer *consumer)
 
 /* ---- following the claims ---- */
 
-static void set_notices(struct dp_inlet *inlet, uint32_t notices)
+static void set_notices(struct dp_source *source, uint32_t notices)
 {
-	struct quorate_consumer *consumer = inlet->consumer;
+	struct quorate_consumer *consumer = source->consumer;
 
 	if (!consumer->settings.wants_notices)
 		return;
-	consumer->notice_count += (uint32_t)(notices != 0) - (inlet->notices != 0);
-	inlet->notices = notices;
+	consumer->notice_count += (uint32_t)(notices != 0) - (source->notices != 0);
+	source->notices = notices;
 }
 
 /** Tell the caller that a partition goes, unless the caller has not heard that it came. */
-static void stop_reading(struct dp_inlet *inlet, uint32_t notice)
+static void stop_reading(struct dp_source *source, uint32_t notice)
 {
-	bool is_known = (inlet->notices & QUORATE_NOTICE_GAINED) == 0;
+	bool is_known = (source->notices & QUORATE_NOTICE_GAINED) == 0;
 
-	if (inlet->fetch != NULL || inlet->is_waiting)
-		dp_fetches_end(inlet->consumer);
-	dp_inlet_empty(inlet);
-	set_notices(inlet, (inlet->notices & QUORATE_NOTICE_LOST) | (is_known ? notice : 0));
+	dp_source_empty(source);
+	set_notices(source, (source->notices & QUORATE_NOTICE_LOST) | (is_known ? notice : 0));
 }
 
-static void start_reading(struct dp_inlet *inlet, const struct dp_partition_claim *claim)
+static void start_reading(struct dp_source *source, const struct dp_partition_claim *claim)
 {
-	if (inlet->next > inlet->former_next)
-		inlet->former_next = inlet->next;
-	inlet->tenure = claim->tenure;
-	inlet->is_revoked = false;
-	inlet->whereabouts.node = claim->leader;
-	inlet->start = claim->start;
-	inlet->end = claim->end;
-	inlet->next = inlet->fetched = inlet->taken = inlet->settled = claim->committed;
-	inlet->until = inlet->consumer->settings.follows ? UINT64_MAX : claim->end;
-	inlet->since_ns = 0; /* the claim has applied the start */
-	inlet->is_loose = claim->is_new;
-	set_notices(inlet, inlet->notices | QUORATE_NOTICE_GAINED);
-	dp_inlet_pass_deleted(inlet);
-	dp_inlet_review(inlet);
+	if (source->next > source->former_next)
+		source->former_next = source->next;
+	source->tenure = claim->tenure;
+	source->is_revoked = false;
+	source->at.location.node = claim->leader;
+	source->at.start = claim->start;
+	source->at.end = claim->end;
+	source->next = source->at.fetched = source->taken = source->settled = claim->committed;
+	source->at.until = source->consumer->settings.follows ? UINT64_MAX : claim->end;
+	source->at.since_ns = 0; /* the claim has applied the start */
+	source->at.is_loose = claim->is_new;
+	set_notices(source, source->notices | QUORATE_NOTICE_GAINED);
+	dp_queue_skip_deleted(source->queue);
+	dp_source_review(source);
 }
 
-static void release(struct dp_inlet *inlet)
+static void release(struct dp_source *source)
 {
-	inlet->consumer->has_dropped |= inlet->tenure != 0 && inlet->taken > inlet->settled;
-	inlet->tenure = 0;
-	inlet->is_revoked = false;
-	dp_member_release(inlet->consumer->member, inlet->partition);
+	source->consumer->has_dropped |= source->tenure != 0 && source->taken > source->settled;
+	source->tenure = 0;
+	source->is_revoked = false;
+	dp_member_release(source->consumer->member, source->partition);
 }
 
-static void follow_claim(struct dp_inlet *inlet, const struct dp_partition_claim *claim)
+static void follow_claim(struct dp_source *source, const struct dp_partition_claim *claim)
 {
-	struct quorate_consumer *consumer = inlet->consumer;
+	struct quorate_consumer *consumer = source->consumer;
 	bool is_leaving = consumer->member->is_leaving;
-	bool is_news = !inlet->is_revoked;
+	bool is_news = !source->is_revoked;
 
-	if (inlet->tenure != 0 && (!dp_claim_is_held(claim) || claim->tenure != inlet->tenure)) {
+	if (source->tenure != 0 && (!dp_claim_is_held(claim) || claim->tenure != source->tenure)) {
 		if (claim->state != DP_CLAIM_RELEASING || !is_leaving)
-			consumer->has_lost |= inlet->next > claim->committed;
-		consumer->has_dropped |= inlet->taken > inlet->settled;
-		stop_reading(inlet, is_leaving ? 0 : QUORATE_NOTICE_LOST);
-		inlet->tenure = 0;
+			consumer->has_lost |= source->next > claim->committed;
+		consumer->has_dropped |= source->taken > source->settled;
+		stop_reading(source, is_leaving ? 0 : QUORATE_NOTICE_LOST);
+		source->tenure = 0;
 	}
-	if (inlet->tenure == 0 && claim->state == DP_CLAIM_HELD && !is_leaving)
-		start_reading(inlet, claim);
+	if (source->tenure == 0 && claim->state == DP_CLAIM_HELD && !is_leaving)
+		start_reading(source, claim);
 	if (claim->state != DP_CLAIM_REVOKED)
 		return;
-	if (inlet->tenure != 0 && is_news)
-		stop_reading(inlet, QUORATE_NOTICE_REVOKED);
-	inlet->is_revoked = true;
+	if (source->tenure != 0 && is_news)
+		stop_reading(source, QUORATE_NOTICE_REVOKED);
+	source->is_revoked = true;
 	consumer->has_revoked = true;
-	if (inlet->tenure == 0 || (is_news && inlet->next == claim->mark && inlet->notices == 0))
-		release(inlet); /* the caller has nothing to finish */
+	if (source->tenure == 0 || (is_news && source->next == claim->mark && source->notices == 0))
+		release(source); /* the caller has nothing to finish */
 }
 
 void dp_share_serve(struct quorate_consumer *consumer, qr_ns now_ns)
@@ -116,8 +113,8 @@ void dp_share_serve(struct quorate_consumer *consumer, qr_ns now_ns)
 	struct dp_member *member = consumer->member;
 	struct dp_handle *handle = &consumer->handle;
 
-	while (member->partitions < consumer->inlet_count) {
-		const struct dp_whereabouts *at = &consumer->inlets[member->partitions].whereabouts;
+	while (member->partitions < consumer->source_count) {
+		const struct dp_location *at = &consumer->sources[member->partitions].at.location;
 
 		dp_member_add(member, at->group, at->replicas, at->node);
 	}
@@ -133,39 +130,40 @@ void dp_share_serve(struct quorate_consumer *consumer, qr_ns now_ns)
 	if (consumer->changes == member->changes)
 		return;
 	consumer->changes = member->changes;
-	for (uint32_t p = 0; p < consumer->inlet_count; p++)
-		follow_claim(&consumer->inlets[p], &member->claims[p]);
+	for (uint32_t p = 0; p < consumer->source_count; p++)
+		follow_claim(&consumer->sources[p], &member->claims[p]);
 }
 
 /* ---- inside calls that take records ---- */
 
-/** Whether the inlet's claim still stands. An answer may have ended it since the last turn. */
-static bool is_held(const struct dp_inlet *inlet)
+/** Whether the source's claim still stands. An answer may have ended it since the last turn. */
+static bool is_held(const struct dp_source *source)
 {
-	const struct dp_partition_claim *claim = &inlet->consumer->member->claims[inlet->partition];
+	const struct dp_partition_claim *claim =
+		&source->consumer->member->claims[source->partition];
 
-	return inlet->tenure == claim->tenure && dp_claim_is_held(claim);
+	return source->tenure == claim->tenure && dp_claim_is_held(claim);
 }
 
-void dp_share_pass_gap(struct dp_inlet *inlet)
+void dp_share_pass_gap(struct dp_source *source)
 {
-	struct dp_member *member = inlet->consumer->member;
+	struct dp_member *member = source->consumer->member;
 
-	if (member == NULL || !is_held(inlet) ||
-	    member->claims[inlet->partition].mark < inlet->taken)
+	if (member == NULL || !is_held(source) ||
+	    member->claims[source->partition].mark < source->taken)
 		return;
-	dp_member_mark(member, inlet->partition, inlet->next);
-	if (inlet->settled >= inlet->taken) /* the next transaction must start at the new mark */
-		inlet->settled = inlet->next;
+	dp_member_mark(member, source->partition, source->next);
+	if (source->settled >= source->taken) /* the next transaction must start at the new mark */
+		source->settled = source->next;
 }
 
 static void mark_taken(struct quorate_consumer *consumer)
 {
-	for (struct dp_inlet *inlet = consumer->unmarked; inlet != NULL;
-	     inlet = inlet->next_unmarked) {
-		if (!consumer->settings.commits_explicitly && is_held(inlet))
-			dp_member_mark(consumer->member, inlet->partition, inlet->next);
-		inlet->is_unmarked = false;
+	for (struct dp_source *source = consumer->unmarked; source != NULL;
+	     source = source->next_unmarked) {
+		if (!consumer->settings.commits_explicitly && is_held(source))
+			dp_member_mark(consumer->member, source->partition, source->next);
+		source->is_unmarked = false;
 	}
 	consumer->unmarked = NULL;
 }
@@ -175,10 +173,10 @@ void dp_share_hand_over(struct quorate_consumer *consumer)
 	if (!consumer->has_revoked || consumer->notice_count != 0)
 		return;
 	consumer->has_revoked = false;
-	for (uint32_t p = 0; p < consumer->inlet_count; p++) {
+	for (uint32_t p = 0; p < consumer->source_count; p++) {
 		if (consumer->member->claims[p].state == DP_CLAIM_REVOKED &&
-		    consumer->inlets[p].is_revoked)
-			release(&consumer->inlets[p]);
+		    consumer->sources[p].is_revoked)
+			release(&consumer->sources[p]);
 	}
 }
 
@@ -199,18 +197,19 @@ void dp_share_resume(struct quorate_consumer *consumer, bool may_poll)
 
 void dp_share_take_notice(struct quorate_consumer *consumer, struct quorate_record *ret_record)
 {
-	struct dp_inlet *inlet = consumer->inlets;
+	struct dp_source *source = consumer->sources;
 	uint32_t notice;
 
 	QR_ASSERT(consumer->notice_count != 0);
-	while (inlet->notices == 0)
-		inlet++;
-	notice = (inlet->notices & QUORATE_NOTICE_LOST) != 0 ? QUORATE_NOTICE_LOST : inlet->notices;
-	set_notices(inlet, inlet->notices & ~notice);
+	while (source->notices == 0)
+		source++;
+	notice = (source->notices & QUORATE_NOTICE_LOST) != 0 ? QUORATE_NOTICE_LOST
+							      : source->notices;
+	set_notices(source, source->notices & ~notice);
 	*ret_record = (struct quorate_record){.size = sizeof(*ret_record),
 					      .flags = notice,
-					      .partition = inlet->partition,
-					      .offset = inlet->next};
+					      .partition = source->partition,
+					      .offset = source->next};
 }
 
 /* ---- marks and commits ---- */
@@ -225,28 +224,28 @@ int quorate_consumer_mark(struct quorate_consumer *consumer, uint32_t partition,
 	if (consumer->settings.group[0] == '\0')
 		return refuse_without_group();
 	if (consumer->member == NULL || partition >= consumer->member->partitions ||
-	    !is_held(&consumer->inlets[partition])) {
+	    !is_held(&consumer->sources[partition])) {
 		return DP_REFUSE(QR_FENCED,
 				 "this member does not hold partition %u: another one will process "
 				 "its uncommitted records",
 				 partition);
 	}
-	if (next > consumer->inlets[partition].next &&
-	    next <= consumer->inlets[partition].former_next) {
+	if (next > consumer->sources[partition].next &&
+	    next <= consumer->sources[partition].former_next) {
 		return DP_REFUSE(
 			QR_FENCED,
 			"this member lost partition %u after it had read that record, and will "
 			"get the record again",
 			partition);
 	}
-	if (next > consumer->inlets[partition].next) {
+	if (next > consumer->sources[partition].next) {
 		return DP_REFUSE(QR_OUT_OF_RANGE,
 				 "the consumer has returned partition %u only up to offset %" PRIu64
 				 ": mark no later offset",
-				 partition, consumer->inlets[partition].next);
+				 partition, consumer->sources[partition].next);
 	}
 	dp_member_mark(consumer->member, partition, next);
-	dp_share_pass_gap(&consumer->inlets[partition]);
+	dp_share_pass_gap(&consumer->sources[partition]);
 	return QUORATE_OK;
 }
 
@@ -310,31 +309,31 @@ int quorate_consumer_leave(struct quorate_consumer *consumer, int timeout_ms)
 bool dp_share_claim(const struct quorate_consumer *consumer, uint32_t partition,
 		    struct wire_claim *ret_claim)
 {
-	const struct dp_inlet *inlet = &consumer->inlets[partition];
+	const struct dp_source *source = &consumer->sources[partition];
 
-	if (inlet->tenure == 0 || inlet->next <= inlet->settled)
+	if (source->tenure == 0 || source->next <= source->settled)
 		return false;
 	*ret_claim = (struct wire_claim){
-		.member = consumer->member->id, .from = inlet->settled, .until = inlet->next};
+		.member = consumer->member->id, .from = source->settled, .until = source->next};
 	memcpy(ret_claim->name, consumer->member->config.name, sizeof(ret_claim->name));
 	return true;
 }
 
 void dp_share_rewind(struct quorate_consumer *consumer)
 {
-	dp_fetches_end(consumer);
+	dp_prefetcher_cancel(consumer->prefetcher);
 	consumer->has_dropped = false;
 	consumer->due_ns = 0;
 	for (uint32_t p = 0; p < consumer->member->partitions; p++) {
-		struct dp_inlet *inlet = &consumer->inlets[p];
-		uint64_t until = inlet->until;
+		struct dp_source *source = &consumer->sources[p];
+		uint64_t until = source->at.until;
 
-		if (inlet->tenure == 0 || inlet->next <= inlet->settled)
+		if (source->tenure == 0 || source->next <= source->settled)
 			continue;
-		inlet->next = inlet->taken = inlet->settled;
-		dp_inlet_empty(inlet);
-		inlet->until = until;
-		dp_inlet_review(inlet);
+		source->next = source->taken = source->settled;
+		dp_source_empty(source);
+		source->at.until = until;
+		dp_source_review(source);
 	}
 }
 
@@ -342,20 +341,20 @@ void dp_share_end_transaction(struct quorate_consumer *consumer, uint32_t partit
 			      const struct wire_claim *claim, int error)
 {
 	struct dp_partition_claim *held = &consumer->member->claims[partition];
-	struct dp_inlet *inlet = &consumer->inlets[partition];
+	struct dp_source *source = &consumer->sources[partition];
 
 	consumer->transactor = NULL;
 	if (error == QUORATE_OK) {
-		if (is_held(inlet) && inlet->settled == claim->from)
-			inlet->settled = claim->until;
-		if (is_held(inlet) && held->mark < claim->until)
+		if (is_held(source) && source->settled == claim->from)
+			source->settled = claim->until;
+		if (is_held(source) && held->mark < claim->until)
 			held->mark = held->committed = claim->until;
-		dp_share_pass_gap(inlet);
+		dp_share_pass_gap(source);
 		return;
 	}
 	dp_share_rewind(consumer);
 	/* Only a new claim tells where the cursor is, once the transaction is decided. */
 	if ((error == QUORATE_IN_DOUBT || error == QUORATE_CONFLICT || error == QUORATE_FENCED) &&
-	    is_held(inlet))
+	    is_held(source))
 		dp_member_release(consumer->member, partition);
 }

@@ -6,8 +6,6 @@
 #include "consensus/base/assert.h"
 
 #define STRUCTURE_MAX_BYTES 4096u
-#define PRESENT_NS 100000000u /* below this, a gap may be a sleep of one whole short timeout */
-#define ABSENT_NS 1500000000u /* longer than any timer of a machine */
 
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
 		   const char *verb)
@@ -21,18 +19,9 @@ int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, cons
 	return QUORATE_OK;
 }
 
-bool dp_handle_was_absent(const struct dp_handle *handle, qr_ns now_ns)
-{
-	qr_ns timeout_ns = handle->client->timeout_ns;
-	qr_ns gap_ns = now_ns - handle->served_ns;
-
-	return (gap_ns >= timeout_ns && gap_ns >= PRESENT_NS) ||
-	       (gap_ns >= timeout_ns / 2 && gap_ns >= ABSENT_NS);
-}
-
 void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns)
 {
-	if (dp_handle_was_absent(handle, now_ns))
+	if (dp_was_absent(handle->client, now_ns - handle->served_ns))
 		handle->lookup = (struct dp_lookup_state){0};
 	handle->served_ns = now_ns;
 }
@@ -105,14 +94,14 @@ uint32_t dp_handle_watch(struct dp_handle *handle)
 }
 
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
-		     struct dp_whereabouts *ret_whereabouts)
+		     struct dp_location *ret_location)
 {
 	const struct quorate_partition *found =
 		dp_lookup_known(handle->client, handle->log, partition);
 
 	if (found == NULL)
 		return dp_handle_explain(handle, partition, QUORATE_NOT_FOUND);
-	*ret_whereabouts = (struct dp_whereabouts){found->group, found->replicas, found->leader};
+	*ret_location = dp_location_of(found);
 	return QUORATE_OK;
 }
 

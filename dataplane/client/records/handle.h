@@ -24,18 +24,9 @@ struct dp_handle {
 	struct dp_reason reason;  /* of that error */
 };
 
-/** Where a partition is served. */
-struct dp_whereabouts {
-	qr_group group;
-	qr_nodes replicas;
-	qr_node node; /* to ask first; 0 any */
-};
-
 /** Errors: CONFIG: no log can have this name. */
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
 		   const char *verb);
-/** The program has not polled for so long that a machine would take it for a silent cluster. */
-bool dp_handle_was_absent(const struct dp_handle *handle, qr_ns now_ns);
 /** Note that the task runs. After an absence, the search for the log begins again. */
 void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns);
 /** Continue to look for the log; an error ends the handle. @return whether it is found. */
@@ -51,7 +42,7 @@ int dp_handle_check_found(void *context);
 uint32_t dp_handle_watch(struct dp_handle *handle);
 /** Errors: NOT_FOUND, with a reason. */
 int dp_handle_locate(const struct dp_handle *handle, uint32_t partition,
-		     struct dp_whereabouts *ret_whereabouts);
+		     struct dp_location *ret_location);
 /** End the handle with `error` and this thread's reason, unless it has ended already. */
 void dp_handle_end(struct dp_handle *handle, int error);
 /** The error that ended it, with its reason restored; or QUORATE_OK. */

@@ -2,7 +2,6 @@
 
 qr_client_records_sources = files(
   'consumer.c',
-  'consumer_fetch.c',
   'consumer_group.c',
   'consumer_start.c',
   'groups.c',

@@ -141,7 +141,7 @@ int quorate_transaction_force(struct quorate_client *client, const char *id, con
 				     {.op = commits != 0 ? WIRE_STEP_FINISH : WIRE_STEP_ABORT},
 				     .is_asked = false};
 	int error = dp_transaction_id_parse(id, &single.step.id);
-	struct dp_whereabouts at;
+	struct dp_location at;
 	struct dp_handle handle;
 
 	if (error == QUORATE_OK)

@@ -7,8 +7,7 @@
 
 #include "consensus/wire/groups.h"
 #include "dataplane/client/auth/credentials.h"
-
-#define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */
+#include "dataplane/client/core/batches.h"
 
 struct dp_writer_settings {
 	bool keeps_all; /* results */

@@ -9,7 +9,6 @@
 /** A participant, with the names that the caller knows it by. */
 struct dp_used_partition {
 	struct dp_participant *participant; /* at the start of its own mapping */
-	size_t mapped_bytes;
 	struct dp_transaction_log *log;
 	uint32_t partition;
 	struct quorate_consumer *consumer; /* whose offset it commits now; NULL: none */

@@ -9,7 +9,6 @@
 #include "consensus/base/assert.h"
 
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define PARTITIONS_KEPT_MAX 1024u
@@ -54,8 +53,8 @@ int dp_transaction_find_log(struct quorate_transactor *transactor, const char *n
 	return QUORATE_OK;
 }
 
-static int create_participant(struct quorate_transactor *transactor,
-			      const struct dp_whereabouts *at, struct dp_used_partition *partition)
+static int create_participant(struct quorate_transactor *transactor, const struct dp_location *at,
+			      struct dp_used_partition *partition)
 {
 	const struct dp_participant_config config = {
 		.group = at->group,
@@ -65,20 +64,11 @@ static int create_participant(struct quorate_transactor *transactor,
 		.shares_path = true,
 		.ticket = {transactor->client->ticket, transactor->client->ticket_bytes},
 	};
-	struct qr_arena arena;
-	void *memory;
+	struct qr_arena arena = {0};
 
-	qr_arena_init(&arena, NULL, 0);
 	(void)dp_participant_create(&arena, &transactor->machine, &config);
-	partition->mapped_bytes = arena.used_bytes;
-	/* Most of it is for large records, and takes no memory until then. */
-	memory = mmap(NULL, partition->mapped_bytes, PROT_READ | PROT_WRITE,
-		      MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-	if (memory == MAP_FAILED)
+	if (!dp_arena_map(&arena))
 		return dp_explain(QUORATE_NO_MEMORY);
-	(void)madvise(memory, partition->mapped_bytes, MADV_NOHUGEPAGE);
-	qr_arena_init(&arena, memory, partition->mapped_bytes);
-	arena.fresh = true;
 	partition->participant = dp_participant_create(&arena, &transactor->machine, &config);
 	return QUORATE_OK;
 }
@@ -88,7 +78,7 @@ int dp_transaction_find_partition(struct quorate_transactor *transactor,
 				  struct dp_used_partition **ret_partition)
 {
 	struct dp_used_partition *created;
-	struct dp_whereabouts at;
+	struct dp_location at;
 	int error;
 
 	if (partition >= log->handle.partition_count)
@@ -135,7 +125,7 @@ static bool drop_partitions(struct quorate_transactor *transactor, struct dp_tra
 		    dp_producer_pending(partition->participant->producer) == 0)
 			dp_udp_leave(&client->udp, partition->participant->producer);
 		dp_participant_remove(partition->participant);
-		(void)munmap(partition->participant, partition->mapped_bytes);
+		dp_arena_unmap(partition->participant);
 		free(partition);
 		log->partitions[p] = NULL;
 		transactor->partition_count--;
@@ -345,8 +335,8 @@ static int adopt_log(struct quorate_transactor *transactor, const struct quorate
 	log->is_gone = log->handle.first_group != known->first_group;
 	if (log->is_gone)
 		return dp_handle_explain(known, 0, QUORATE_UNKNOWN_GROUP);
-	if (log->handle.partition_count < consumer->inlet_count)
-		log->handle.partition_count = consumer->inlet_count;
+	if (log->handle.partition_count < consumer->source_count)
+		log->handle.partition_count = consumer->source_count;
 	*ret_log = log;
 	return QUORATE_OK;
 }

@@ -14,7 +14,6 @@
 #include "consensus/base/assert.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #define RING_MIN_BYTES 4096u
 #define SHARE_MAX_BYTES (4u << 20)
@@ -23,31 +22,26 @@
 /* ---- sessions ---- */
 
 /** A later record must not change the fence unasked. A writer that failed to take it stays out. */
-static void abandon_change(struct dp_outlet *outlet)
+static void abandon_change(struct dp_sink *sink)
 {
-	outlet->changing = WIRE_FENCING_NONE;
-	if (outlet->fence.fencing == WIRE_FENCING_TAKE)
-		outlet->fence = (struct dp_fence_claim){.fencing = WIRE_FENCING_HOLD};
-	if (outlet->fence.fencing == WIRE_FENCING_LIFT)
-		outlet->fence = (struct dp_fence_claim){0};
+	sink->changing = WIRE_FENCING_NONE;
+	if (sink->fence.fencing == WIRE_FENCING_TAKE)
+		sink->fence = (struct dp_fence_claim){.fencing = WIRE_FENCING_HOLD};
+	if (sink->fence.fencing == WIRE_FENCING_LIFT)
+		sink->fence = (struct dp_fence_claim){0};
 }
 
-void dp_outlet_close(struct dp_outlet *outlet)
+void dp_sink_close(struct dp_sink *sink)
 {
-	struct quorate_client *client = outlet->writer->handle.client;
-
-	if (outlet->machine == NULL)
+	if (sink->machine == NULL)
 		return;
-	outlet->whereabouts.node = dp_producer_leader(outlet->machine);
-	outlet->fence = dp_producer_fence(outlet->machine);
-	abandon_change(outlet);
-	if (client->process == getpid())
-		dp_udp_leave(&client->udp, outlet->machine);
-	dp_producer_remove(outlet->machine);
-	free(outlet->machine);
-	outlet->writer->rings_bytes -= outlet->ring_bytes;
-	outlet->machine = NULL;
-	outlet->ring_bytes = 0;
+	sink->location.node = dp_producer_leader(sink->machine);
+	sink->fence = dp_producer_fence(sink->machine);
+	abandon_change(sink);
+	dp_producer_close(sink->writer->handle.client, sink->machine, true);
+	sink->writer->rings_bytes -= sink->ring_bytes;
+	sink->machine = NULL;
+	sink->ring_bytes = 0;
 }
 
 static bool has_room(const struct quorate_writer *writer, uint32_t ring_bytes)
@@ -61,81 +55,69 @@ static bool reclaim(struct quorate_writer *writer, uint32_t ring_bytes, uint32_t
 {
 	for (uint32_t p = 0; p < writer->handle.partition_count && !has_room(writer, ring_bytes);
 	     p++) {
-		struct dp_outlet *outlet = &writer->outlets[p];
+		struct dp_sink *sink = &writer->sinks[p];
 
-		if (outlet->ring_bytes > above_bytes && outlet->pending.first == 0 &&
-		    outlet->changing == WIRE_FENCING_NONE)
-			dp_outlet_close(outlet);
+		if (sink->ring_bytes > above_bytes && sink->pending.first == 0 &&
+		    sink->changing == WIRE_FENCING_NONE)
+			dp_sink_close(sink);
 	}
 	return has_room(writer, ring_bytes);
 }
 
-static int create_machine(struct dp_outlet *outlet, uint32_t ring_bytes)
+static int create_machine(struct dp_sink *sink, uint32_t ring_bytes)
 {
-	struct quorate_writer *writer = outlet->writer;
-	struct quorate_client *client = writer->handle.client;
+	struct quorate_writer *writer = sink->writer;
 	const struct dp_producer_config config = {
-		.group = outlet->whereabouts.group,
-		.replicas = outlet->whereabouts.replicas,
-		.leader = outlet->whereabouts.node,
 		.buffer_bytes = ring_bytes,
 		.record_max_bytes = ring_bytes / 2,
 		.window_chunks = (uint32_t)writer->settings.window_chunks,
 		.window_bytes = (uint32_t)writer->settings.window_bytes,
-		.shares_path = true,
-		.timeout_ns = client->timeout_ns,
-		.ticket = {client->ticket, client->ticket_bytes},
-		.fence = outlet->fence,
+		.fence = sink->fence,
 		.on_done = dp_writer_note_done,
-		.context = outlet,
+		.context = sink,
 	};
-	struct qr_arena arena;
+	int error = dp_producer_open(writer->handle.client, sink->location, config, &sink->machine);
 
-	qr_arena_init(&arena, NULL, 0);
-	(void)dp_producer_create(&arena, client->machine, &config);
-	arena = quorate_arena(&arena);
-	if (arena.base == NULL)
+	if (error == QUORATE_NO_MEMORY)
 		return dp_handle_lack_memory();
-	outlet->machine = dp_producer_create(&arena, client->machine, &config);
-	if (outlet->machine == NULL) {
-		free(arena.base);
+	if (error != QUORATE_OK) {
 		return DP_REFUSE(
 			QR_CONFIG,
 			"a client writes to at most %d partitions at once: close a writer, "
 			"or connect another client",
 			DP_CLIENT_PRODUCERS_MAX);
 	}
-	outlet->ring_bytes = ring_bytes;
+	sink->ring_bytes = ring_bytes;
 	writer->rings_bytes += ring_bytes;
 	return QUORATE_OK;
 }
 
-int dp_outlet_open(struct dp_outlet *outlet, uint32_t size_bytes)
+int dp_sink_open(struct dp_sink *sink, uint32_t size_bytes)
 {
-	struct quorate_writer *writer = outlet->writer;
+	struct quorate_writer *writer = sink->writer;
 	uint32_t ring_bytes = writer->share_bytes;
 
-	if (outlet->pending.first != 0)
+	if (sink->pending.first != 0)
 		return QUORATE_AGAIN;
-	dp_outlet_close(outlet);
+	dp_sink_close(sink);
 	while (ring_bytes / 2 < size_bytes)
 		ring_bytes *= 2;
 	if (!reclaim(writer, ring_bytes, writer->share_bytes) && !reclaim(writer, ring_bytes, 0))
 		return QUORATE_AGAIN;
-	return create_machine(outlet, ring_bytes);
+	return create_machine(sink, ring_bytes);
 }
 
 /* ---- the log ---- */
 
-/** Set up the outlets from `from` up to `count`. */
-static int add_outlets(struct quorate_writer *writer, uint32_t from, uint32_t count)
+/** Set up the sinks from `from` up to `count`. */
+static int add_sinks(struct quorate_writer *writer, uint32_t from, uint32_t count)
 {
 	for (uint32_t p = from; p < count; p++) {
-		struct dp_outlet *outlet = &writer->outlets[p];
+		struct dp_sink *sink = &writer->sinks[p];
 		int error;
 
-		*outlet = (struct dp_outlet){.writer = writer, .partition = p};
-		error = dp_handle_locate(&writer->handle, p, &outlet->whereabouts);
+		*sink = (struct dp_sink){.writer = writer, .partition = p};
+		error = dp_handle_locate(&writer->handle, p, &sink->location);
 		if (error != QUORATE_OK)
 			return error;
 	}
@@ -147,19 +129,19 @@ static int add_outlets(struct quorate_writer *writer, uint32_t from, uint32_t co
 	return QUORATE_OK;
 }
 
-/* Machines point to their outlets, so the array has room for all that the log may get. */
-static int create_outlets(struct quorate_writer *writer)
+/* Machines point to their sinks, so the array has room for all that the log may get. */
+static int create_sinks(struct quorate_writer *writer)
 {
 	uint32_t count = writer->handle.partition_count;
 	int error;
 
-	writer->outlets = malloc(DP_LOG_PARTITIONS_MAX * sizeof(*writer->outlets));
-	if (writer->outlets == NULL)
+	writer->sinks = malloc(DP_LOG_PARTITIONS_MAX * sizeof(*writer->sinks));
+	if (writer->sinks == NULL)
 		return dp_handle_lack_memory();
-	error = add_outlets(writer, 0, count);
+	error = add_sinks(writer, 0, count);
 	if (error != QUORATE_OK) {
-		free(writer->outlets);
-		writer->outlets = NULL;
+		free(writer->sinks);
+		writer->sinks = NULL;
 	}
 	/* Programs that write one record each must not all choose partition 0. */
 	writer->turn = (uint32_t)(dp_time_now() / 1000 % count);
@@ -171,23 +153,23 @@ static void follow_growth(struct quorate_writer *writer)
 {
 	uint32_t count;
 
-	if (writer->outlets == NULL || writer->has_conditions)
+	if (writer->sinks == NULL || writer->has_conditions)
 		return;
 	count = dp_handle_watch(&writer->handle);
 	if (count > writer->handle.partition_count)
-		(void)add_outlets(writer, writer->handle.partition_count, count);
+		(void)add_sinks(writer, writer->handle.partition_count, count);
 }
 
 static void find_log(struct quorate_writer *writer)
 {
 	int error;
 
-	if (writer->outlets != NULL)
+	if (writer->sinks != NULL)
 		return;
 	dp_handle_note_served(&writer->handle, dp_time_now());
 	if (!dp_handle_find(&writer->handle))
 		return;
-	error = create_outlets(writer);
+	error = create_sinks(writer);
 	if (error != QUORATE_OK)
 		dp_handle_end(&writer->handle, error);
 }
@@ -196,7 +178,7 @@ int dp_writer_check_found(void *context)
 {
 	const struct quorate_writer *writer = context;
 
-	if (writer->outlets != NULL)
+	if (writer->sinks != NULL)
 		return QUORATE_OK;
 	return writer->handle.error != QUORATE_OK ? dp_handle_error(&writer->handle)
 						  : QUORATE_AGAIN;
@@ -225,33 +207,33 @@ static int check_changed(void *context)
 	const struct fence_change *change = context;
 	struct quorate_writer *writer = change->writer;
 	int error = dp_writer_check_found(writer);
-	struct dp_outlet *outlet;
+	struct dp_sink *sink;
 
 	if (error != QUORATE_OK)
 		return error;
 	if (change->partition >= writer->handle.partition_count)
 		return dp_handle_explain(&writer->handle, change->partition, QUORATE_NOT_FOUND);
-	outlet = &writer->outlets[change->partition];
-	if (outlet->error != QUORATE_OK)
-		return dp_writer_explain(writer, outlet->partition, outlet->error);
-	if (outlet->changing != change->fencing) {
-		if (outlet->pending.first != 0)
+	sink = &writer->sinks[change->partition];
+	if (sink->error != QUORATE_OK)
+		return dp_writer_explain(writer, sink->partition, sink->error);
+	if (sink->changing != change->fencing) {
+		if (sink->pending.first != 0)
 			return QUORATE_AGAIN;
-		dp_outlet_close(outlet);
-		outlet->fence = (struct dp_fence_claim){.fencing = change->fencing};
-		outlet->changing = change->fencing;
-		outlet->has_conditions = writer->has_conditions = true;
+		dp_sink_close(sink);
+		sink->fence = (struct dp_fence_claim){.fencing = change->fencing};
+		sink->changing = change->fencing;
+		sink->has_conditions = writer->has_conditions = true;
 	}
-	if (outlet->machine == NULL && (error = dp_outlet_open(outlet, 0)) != QUORATE_OK)
+	if (sink->machine == NULL && (error = dp_sink_open(sink, 0)) != QUORATE_OK)
 		return error;
-	error = (int)dp_producer_error(outlet->machine);
-	if (error == QUORATE_OK && !dp_producer_is_open(outlet->machine))
+	error = (int)dp_producer_error(sink->machine);
+	if (error == QUORATE_OK && !dp_producer_is_open(sink->machine))
 		return QUORATE_AGAIN;
-	outlet->changing = WIRE_FENCING_NONE;
+	sink->changing = WIRE_FENCING_NONE;
 	if (error == QUORATE_OK)
 		return QUORATE_OK;
-	dp_writer_note_failure(outlet, error);
-	return dp_writer_explain(writer, outlet->partition, error);
+	dp_writer_note_failure(sink, error);
+	return dp_writer_explain(writer, sink->partition, error);
 }
 
 int quorate_writer_fence(struct quorate_writer *writer, uint32_t partition, int timeout_ms,
@@ -261,9 +243,9 @@ int quorate_writer_fence(struct quorate_writer *writer, uint32_t partition, int 
 	int error = dp_wait(writer->handle.client, timeout_ms, check_changed, &change);
 
 	if (error == QUORATE_OK && ret_epoch != NULL)
-		*ret_epoch = dp_producer_fence(writer->outlets[partition].machine).epoch;
+		*ret_epoch = dp_producer_fence(writer->sinks[partition].machine).epoch;
 	if (error == QUORATE_OK && ret_end != NULL)
-		*ret_end = dp_producer_known_end(writer->outlets[partition].machine);
+		*ret_end = dp_producer_known_end(writer->sinks[partition].machine);
 	return error;
 }
 
@@ -281,7 +263,7 @@ void quorate_writer_resume(struct quorate_writer *writer)
 	struct dp_handle *handle = &writer->handle;
 
 	writer->failed = NULL;
-	if (writer->outlets == NULL) {
+	if (writer->sinks == NULL) {
 		handle->error = QUORATE_OK;
 		handle->partition_count = 0;
 		handle->lookup = (struct dp_lookup_state){0};
@@ -289,13 +271,13 @@ void quorate_writer_resume(struct quorate_writer *writer)
 		return;
 	}
 	for (uint32_t p = 0; p < handle->partition_count; p++) {
-		struct dp_outlet *outlet = &writer->outlets[p];
+		struct dp_sink *sink = &writer->sinks[p];
 
-		if (outlet->machine != NULL && dp_producer_error(outlet->machine) != QR_OK) {
-			QR_ASSERT(outlet->pending.first == 0);
-			dp_outlet_close(outlet);
+		if (sink->machine != NULL && dp_producer_error(sink->machine) != QR_OK) {
+			QR_ASSERT(sink->pending.first == 0);
+			dp_sink_close(sink);
 		}
-		outlet->error = QUORATE_OK;
+		sink->error = QUORATE_OK;
 	}
 }
 
@@ -318,12 +300,12 @@ static int trouble(void *context)
 	const struct quorate_writer *writer = context;
 	enum qr_error found = QR_OK;
 
-	for (uint32_t p = 0; writer->outlets != NULL && p < writer->handle.partition_count; p++) {
-		const struct dp_outlet *outlet = &writer->outlets[p];
+	for (uint32_t p = 0; writer->sinks != NULL && p < writer->handle.partition_count; p++) {
+		const struct dp_sink *sink = &writer->sinks[p];
 
-		if (outlet->machine != NULL && outlet->error == QUORATE_OK &&
-		    found != QR_NO_SPACE && dp_producer_trouble(outlet->machine) != QR_OK)
-			found = dp_producer_trouble(outlet->machine);
+		if (sink->machine != NULL && sink->error == QUORATE_OK && found != QR_NO_SPACE &&
+		    dp_producer_trouble(sink->machine) != QR_OK)
+			found = dp_producer_trouble(sink->machine);
 	}
 	return (int)found;
 }
@@ -370,9 +352,9 @@ void quorate_writer_close(struct quorate_writer *writer)
 	if (writer == NULL)
 		return;
 	dp_task_detach(writer->handle.client, &writer->handle.task);
-	for (uint32_t p = 0; writer->outlets != NULL && p < writer->handle.partition_count; p++)
-		dp_outlet_close(&writer->outlets[p]);
-	free(writer->outlets);
+	for (uint32_t p = 0; writer->sinks != NULL && p < writer->handle.partition_count; p++)
+		dp_sink_close(&writer->sinks[p]);
+	free(writer->sinks);
 	free(writer->stubs);
 	free(writer->spares);
 	free(writer);

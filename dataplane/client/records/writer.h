@@ -23,13 +23,13 @@ struct dp_stubs {
 	uint32_t last;
 };
 
-/** The writer's way into one partition. */
-struct dp_outlet {
+/** A partition that the writer appends to. */
+struct dp_sink {
 	struct quorate_writer *writer;
-	struct dp_producer *machine; /* at the start of its own memory; NULL: no session */
+	struct dp_producer *machine; /* NULL: no session */
 	uint32_t ring_bytes;	     /* of that machine */
 	uint32_t partition;
-	struct dp_whereabouts whereabouts;
+	struct dp_location location;
 	struct dp_stubs pending;
 	int error;		       /* with which it has failed */
 	struct wire_obstacle obstacle; /* the cause of its last UNSUPPORTED */
@@ -42,13 +42,13 @@ struct dp_outlet {
 struct quorate_writer {
 	struct dp_handle handle;
 	struct dp_writer_settings settings;
-	struct dp_outlet *outlets;	/* DP_LOG_PARTITIONS_MAX; NULL until the log is found */
-	const struct dp_outlet *failed; /* first */
-	uint32_t turn;			/* the partition of the next record without a key */
-	uint32_t share_bytes;		/* the ring that a partition starts with */
-	uint32_t proven_bytes;		/* the cluster takes records of this size */
-	bool has_conditions;		/* one of its outlets has */
-	uint64_t rings_bytes;		/* of all machines */
+	struct dp_sink *sinks;	      /* DP_LOG_PARTITIONS_MAX; NULL until the log is found */
+	const struct dp_sink *failed; /* first */
+	uint32_t turn;		      /* the partition of the next record without a key */
+	uint32_t share_bytes;	      /* the ring that a partition starts with */
+	uint32_t proven_bytes;	      /* the cluster takes records of this size */
+	bool has_conditions;	      /* one of its sinks has */
+	uint64_t rings_bytes;	      /* of all machines */
 	uint64_t next_sequence;
 	uint64_t pending;
 
@@ -76,22 +76,22 @@ int dp_record_encode(const struct quorate_record *record, size_t size, bool may_
 		     uint64_t max_bytes, struct dp_encoded_record *ret_encoded);
 
 /* writer.c */
-/** QUORATE_OK once the writer has its outlets. Errors: AGAIN; what ended the writer. */
+/** QUORATE_OK once the writer has its sinks. Errors: AGAIN; what ended the writer. */
 int dp_writer_check_found(void *context);
 /** Give the partition a new session whose ring takes a record of this size. Errors: AGAIN, ... */
-int dp_outlet_open(struct dp_outlet *outlet, uint32_t size_bytes);
-void dp_outlet_close(struct dp_outlet *outlet);
+int dp_sink_open(struct dp_sink *sink, uint32_t size_bytes);
+void dp_sink_close(struct dp_sink *sink);
 
 /* writer_results.c */
 /** Make sure that `count` stubs are spare. Errors: AGAIN, BUSY, NO_MEMORY. */
 int dp_writer_reserve_stubs(struct quorate_writer *writer, size_t count);
-/** The outlet's machine has taken a record: give it a spare stub and the next sequence. */
-void dp_writer_note_sent(struct dp_outlet *outlet);
-/** A dp_done_fn, with an outlet as its context. */
+/** The sink's machine has taken a record: give it a spare stub and the next sequence. */
+void dp_writer_note_sent(struct dp_sink *sink);
+/** A dp_done_fn, with a sink as its context. */
 void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 			 enum qr_error error);
-/** The outlet's machine has ended with `error`. */
-void dp_writer_note_failure(struct dp_outlet *outlet, int error);
+/** The sink's machine has ended with `error`. */
+void dp_writer_note_failure(struct dp_sink *sink, int error);
 /** Pass waiting results to on_result, if there is one. Not from a completion of the machine. */
 void dp_writer_report(struct quorate_writer *writer);
 /** Set the reason for the failure of a partition. @return `error`. */

@@ -116,43 +116,43 @@ int dp_writer_reserve_stubs(struct quorate_writer *writer, size_t count)
 	return error;
 }
 
-void dp_writer_note_sent(struct dp_outlet *outlet)
+void dp_writer_note_sent(struct dp_sink *sink)
 {
-	struct quorate_writer *writer = outlet->writer;
+	struct quorate_writer *writer = sink->writer;
 	uint32_t number = take_spare(writer);
 
 	writer->stubs[number].sequence = writer->next_sequence++;
 	writer->pending++;
-	push(writer, &outlet->pending, number);
+	push(writer, &sink->pending, number);
 }
 
-void dp_writer_note_failure(struct dp_outlet *outlet, int error)
+void dp_writer_note_failure(struct dp_sink *sink, int error)
 {
-	outlet->error = error;
+	sink->error = error;
 	if (error == QUORATE_UNSUPPORTED)
-		outlet->obstacle = dp_producer_obstacle(outlet->machine);
+		sink->obstacle = dp_producer_obstacle(sink->machine);
 	if (error == QUORATE_CONFLICT)
-		outlet->conflict_end = dp_producer_known_end(outlet->machine);
-	if (outlet->writer->failed == NULL)
-		outlet->writer->failed = outlet;
+		sink->conflict_end = dp_producer_known_end(sink->machine);
+	if (sink->writer->failed == NULL)
+		sink->writer->failed = sink;
 }
 
 void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 			 enum qr_error error)
 {
-	struct dp_outlet *outlet = context;
-	struct quorate_writer *writer = outlet->writer;
+	struct dp_sink *sink = context;
+	struct quorate_writer *writer = sink->writer;
 	bool is_kept = error != QR_OK || writer->settings.keeps_all || writer->on_result != NULL;
-	uint64_t doubt_end = error != QR_OK ? dp_producer_doubt_end(outlet->machine) : 0;
+	uint64_t doubt_end = error != QR_OK ? dp_producer_doubt_end(sink->machine) : 0;
 
 	QR_ASSERT(count <= writer->pending);
 	writer->pending -= count;
 	if (error != QR_OK) {
-		dp_writer_note_failure(outlet, (int)error);
-		offset = error == QR_CONFLICT ? outlet->conflict_end : 0;
+		dp_writer_note_failure(sink, (int)error);
+		offset = error == QR_CONFLICT ? sink->conflict_end : 0;
 	}
 	for (uint32_t i = 0; i < count; i++) {
-		uint32_t number = pop(writer, &outlet->pending);
+		uint32_t number = pop(writer, &sink->pending);
 		struct dp_stub *stub = &writer->stubs[number];
 
 		if (!is_kept) {
@@ -161,7 +161,7 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 		}
 		stub->offset = error == QR_OK ? offset + i : offset;
 		stub->batch_left = error == QR_OK ? count - 1 - i : 0;
-		stub->partition = (uint16_t)outlet->partition;
+		stub->partition = (uint16_t)sink->partition;
 		stub->error = (uint8_t)error;
 		stub->in_doubt = sequence + i < doubt_end;
 		push(writer, &writer->results, number);
@@ -170,19 +170,19 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 
 /* ---- results ---- */
 
-static int explain_obstacle(const struct dp_outlet *outlet)
+static int explain_obstacle(const struct dp_sink *sink)
 {
-	struct wire_obstacle obstacle = outlet->obstacle;
-	uint32_t partition = outlet->partition;
+	struct wire_obstacle obstacle = sink->obstacle;
+	uint32_t partition = sink->partition;
 
-	if (outlet->has_conditions && obstacle.is_unreachable) {
+	if (sink->has_conditions && obstacle.is_unreachable) {
 		return DP_REFUSE(
 			QR_UNSUPPORTED,
 			"partition %u needs all its nodes for its first fence or key, and node %u "
 			"does not answer: start or replace that node",
 			partition, obstacle.node);
 	}
-	if (outlet->has_conditions) {
+	if (sink->has_conditions) {
 		return DP_REFUSE(
 			QR_UNSUPPORTED,
 			"partition %u takes no fences or conditions, because node %u runs a "
@@ -205,13 +205,13 @@ static int explain_obstacle(const struct dp_outlet *outlet)
 int dp_writer_explain(const struct quorate_writer *writer, uint32_t partition, int error)
 {
 	if (error == QUORATE_UNSUPPORTED)
-		return explain_obstacle(&writer->outlets[partition]);
+		return explain_obstacle(&writer->sinks[partition]);
 	if (error == QUORATE_CONFLICT) {
 		return DP_REFUSE(QR_CONFLICT,
 				 "partition %u ends at offset %" PRIu64
 				 ", not at the expected one: "
 				 "read up to there, and try again",
-				 partition, writer->outlets[partition].conflict_end);
+				 partition, writer->sinks[partition].conflict_end);
 	}
 	if (error == QUORATE_TOO_LARGE) {
 		return DP_REFUSE(QR_TOO_LARGE,

@@ -107,7 +107,7 @@ static uint32_t next_in_turn(const struct quorate_writer *writer)
 {
 	uint32_t partition = writer->turn;
 
-	while (writer->outlets[partition].error != QUORATE_OK &&
+	while (writer->sinks[partition].error != QUORATE_OK &&
 	       after(writer, partition) != writer->turn)
 		partition = after(writer, partition);
 	return partition;
@@ -148,48 +148,47 @@ static int encode(const struct sending *sending, size_t index,
 				sending->writer->settings.record_max_bytes, ret_encoded);
 }
 
-/** Get the outlet ready for `count` records that have `size_bytes` together. */
-static int prepare(struct dp_outlet *outlet, size_t count, uint32_t size_bytes)
+/** Get the sink ready for `count` records that have `size_bytes` together. */
+static int prepare(struct dp_sink *sink, size_t count, uint32_t size_bytes)
 {
-	struct quorate_writer *writer = outlet->writer;
+	struct quorate_writer *writer = sink->writer;
 	int error;
 
-	if (outlet->error != QUORATE_OK)
-		return dp_writer_explain(writer, outlet->partition, outlet->error);
+	if (sink->error != QUORATE_OK)
+		return dp_writer_explain(writer, sink->partition, sink->error);
 	error = dp_writer_reserve_stubs(writer, count);
-	if (error == QUORATE_OK && (outlet->machine == NULL || size_bytes > outlet->ring_bytes / 2))
-		error = dp_outlet_open(outlet, size_bytes);
+	if (error == QUORATE_OK && (sink->machine == NULL || size_bytes > sink->ring_bytes / 2))
+		error = dp_sink_open(sink, size_bytes);
 	if (error != QUORATE_OK)
 		return error;
 	/* An open session knows the cluster's limit, and refuses the record without failing. */
-	if (size_bytes > writer->proven_bytes && !dp_producer_is_open(outlet->machine) &&
-	    dp_producer_error(outlet->machine) == QR_OK)
+	if (size_bytes > writer->proven_bytes && !dp_producer_is_open(sink->machine) &&
+	    dp_producer_error(sink->machine) == QR_OK)
 		return QUORATE_AGAIN;
 	return QUORATE_OK;
 }
 
 /** Take the machine's verdict on a record or a batch of this size. */
-static int conclude(struct dp_outlet *outlet, uint32_t size_bytes, enum qr_error error)
+static int conclude(struct dp_sink *sink, uint32_t size_bytes, enum qr_error error)
 {
-	struct quorate_writer *writer = outlet->writer;
+	struct quorate_writer *writer = sink->writer;
 
 	if (error == QR_OK && size_bytes > writer->proven_bytes)
 		writer->proven_bytes = size_bytes;
 	if (error == QR_OK || error == QR_AGAIN)
 		return (int)error;
-	if (dp_producer_error(outlet->machine) != QR_OK)
-		dp_writer_note_failure(outlet, (int)error);
-	return dp_writer_explain(writer, outlet->partition, (int)error);
+	if (dp_producer_error(sink->machine) != QR_OK)
+		dp_writer_note_failure(sink, (int)error);
+	return dp_writer_explain(writer, sink->partition, (int)error);
 }
 
-static enum qr_error append(struct dp_outlet *outlet, const struct dp_encoded_record *encoded)
+static enum qr_error append(struct dp_sink *sink, const struct dp_encoded_record *encoded)
 {
 	uint64_t sequence;
-	enum qr_error error =
-		dp_producer_append_record(outlet->machine, &encoded->record, &sequence);
+	enum qr_error error = dp_producer_append_record(sink->machine, &encoded->record, &sequence);
 
 	if (error == QR_OK)
-		dp_writer_note_sent(outlet);
+		dp_writer_note_sent(sink);
 	return error;
 }
 
@@ -200,7 +199,7 @@ static int send_next(struct sending *sending)
 	uint32_t count = writer->handle.partition_count;
 	uint32_t partition = record->partition;
 	bool is_explicit = (record->flags & QUORATE_RECORD_PARTITION) != 0;
-	struct dp_outlet *outlet;
+	struct dp_sink *sink;
 	struct dp_encoded_record encoded;
 	int error = encode(sending, sending->taken, &encoded);
 
@@ -213,10 +212,10 @@ static int send_next(struct sending *sending)
 	}
 	if (partition >= count)
 		return dp_handle_explain(&writer->handle, partition, QUORATE_NOT_FOUND);
-	outlet = &writer->outlets[partition];
-	error = prepare(outlet, 1, encoded.size_bytes);
+	sink = &writer->sinks[partition];
+	error = prepare(sink, 1, encoded.size_bytes);
 	if (error == QUORATE_OK)
-		error = conclude(outlet, encoded.size_bytes, append(outlet, &encoded));
+		error = conclude(sink, encoded.size_bytes, append(sink, &encoded));
 	if (error == QUORATE_OK && !is_explicit && record->key == NULL)
 		writer->turn = after(writer, partition);
 	sending->taken += error == QUORATE_OK;
@@ -292,7 +291,7 @@ static int measure_batch(const struct sending *sending, struct batch *batch)
 
 static int send_batch(struct sending *sending)
 {
-	struct dp_outlet *outlet;
+	struct dp_sink *sink;
 	struct batch batch = {0};
 	int error = place_batch(sending, &batch);
 
@@ -300,19 +299,19 @@ static int send_batch(struct sending *sending)
 		error = measure_batch(sending, &batch);
 	if (error != QUORATE_OK)
 		return error;
-	outlet = &sending->writer->outlets[batch.partition];
-	outlet->has_conditions = sending->writer->has_conditions = true;
-	error = prepare(outlet, sending->count, batch.size_bytes);
+	sink = &sending->writer->sinks[batch.partition];
+	sink->has_conditions = sending->writer->has_conditions = true;
+	error = prepare(sink, sending->count, batch.size_bytes);
 	if (error == QUORATE_OK) {
-		error = conclude(outlet, batch.size_bytes,
-				 dp_producer_begin_batch(
-					 outlet->machine, sending->records->offset, batch.kind,
-					 batch.size_bytes + WIRE_RECORD_PREFIX_BYTES));
+		error = conclude(
+			sink, batch.size_bytes,
+			dp_producer_begin_batch(sink->machine, sending->records->offset, batch.kind,
+						batch.size_bytes + WIRE_RECORD_PREFIX_BYTES));
 	}
 	for (; error == QUORATE_OK && sending->taken < sending->count; sending->taken++) {
 		struct dp_encoded_record encoded;
 		bool is_taken = encode(sending, sending->taken, &encoded) == QUORATE_OK &&
-				append(outlet, &encoded) == QR_OK;
+				append(sink, &encoded) == QR_OK;
 
 		QR_ASSERT(is_taken);
 	}

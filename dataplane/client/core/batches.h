@@ -1,0 +1,124 @@
+/*
+ * Appending and fetching batches: the interface on which the public calls and the Kafka gateway
+ * stand. It knows partitions by their groups, and nothing of names or of the records in a batch.
+ *
+ *   producer    one session that appends to one partition (machine.h)
+ *   fetcher     one pass over one partition, which lends each batch to a callback (machine.h)
+ *   prefetcher  fetchers that fill a queue for each of many partitions, within a budget of memory
+ *
+ * Use the client's thread. A callback may only read a queue or change a position.
+ */
+#ifndef DP_CLIENT_CORE_BATCHES_H
+#define DP_CLIENT_CORE_BATCHES_H
+
+#include "dataplane/client/machine/machine.h"
+#include "dataplane/client/quorate.h"
+
+#define DP_LOG_PARTITIONS_MAX 1024u /* of one log, as the configuration of nodes has it */
+
+struct dp_prefetcher;
+struct dp_queue;
+
+/** Where a partition is served. */
+struct dp_location {
+	qr_group group;
+	qr_nodes replicas;
+	qr_node node; /* to ask first; 0 any */
+};
+
+static inline struct dp_location dp_location_of(const struct quorate_partition *partition)
+{
+	return (struct dp_location){partition->group, partition->replicas, partition->leader};
+}
+
+/** A question for that partition, with the client's timeout. */
+struct dp_question dp_question_for(const struct quorate_client *client, struct dp_location location,
+				   dp_answer_fn on_answer, void *context);
+
+/**
+ * Create a producer with the client's timeout, ticket and congestion control.
+ * Errors, without a reason: NO_MEMORY; CONFIG: the client has too many.
+ */
+int dp_producer_open(struct quorate_client *client, struct dp_location location,
+		     struct dp_producer_config config, struct dp_producer **ret_producer);
+/** Free a producer without completing its pending batches. Accepts NULL. */
+void dp_producer_close(struct quorate_client *client, struct dp_producer *producer,
+		       bool ends_session);
+/** Errors: as dp_producer_open. */
+int dp_fetcher_open(struct quorate_client *client, struct dp_location location,
+		    struct dp_fetcher_config config, struct dp_fetcher **ret_fetcher);
+/** Accepts NULL. */
+void dp_fetcher_close(struct dp_fetcher *fetcher);
+
+/** What a queue fetches. The caller sets it while `until` is 0, and the prefetcher advances it. */
+struct dp_fetch_position {
+	struct dp_location location;
+	qr_offset start; /* of the partition, as last heard */
+	qr_offset end;
+	qr_offset fetched; /* the offset after the last batch or gap that has arrived */
+	qr_offset until;   /* 0: the queue is stopped; UINT64_MAX: it follows the partition */
+	uint64_t skipped;  /* offsets that retention had deleted */
+	uint64_t since_ns; /* older batches are left out */
+	int error;	   /* ends the fetches of this queue only; its batches remain */
+	bool is_loose;	   /* nothing is read yet, and retention may move the start */
+};
+
+struct dp_prefetch_config {
+	uint64_t buffer_bytes;
+	uint32_t record_max_bytes;
+	/* Backlogs skip the slow start, with so many bytes in flight. Use 0 for a distant node. */
+	uint32_t burst_bytes;
+	bool uncommitted;  /* as in dp_fetcher_config */
+	bool until_is_end; /* likewise */
+	bool skips_deleted;
+	bool by_time; /* the caller merges by append time, and so needs a batch in every queue */
+
+	/* The callbacks get the queue's context, and may be NULL. */
+	void (*on_change)(void *context); /* a fetch has changed the queue or its position */
+	void (*on_probe)(void *context, uint64_t time_ns); /* 0: the record was deleted */
+	/* On QR_OK, `ret_batch` is queued in place of the opaque batch, and its body is freed. */
+	enum qr_error (*decode)(void *context, const struct dp_read_batch *opaque,
+				struct dp_read_batch *ret_batch);
+};
+
+/** Returns NULL if memory is short. */
+struct dp_prefetcher *dp_prefetcher_create(struct quorate_client *client,
+					   const struct dp_prefetch_config *config);
+/** Accepts NULL. */
+void dp_prefetcher_destroy(struct dp_prefetcher *prefetcher);
+/** Add one of at most DP_LOG_PARTITIONS_MAX queues. `position` must outlive the prefetcher. */
+struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
+				   struct dp_fetch_position *position, void *context);
+/** Let the client drive the prefetcher. An owner with its own task calls the next three instead. */
+void dp_prefetcher_attach(struct dp_prefetcher *prefetcher);
+/** End the fetches that are over, and resume those that have room. */
+void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns);
+/** Start fetches for the queues that need one, in turn. */
+void dp_prefetcher_start(struct dp_prefetcher *prefetcher, qr_ns now_ns);
+/** When those two have work even if nothing arrives; UINT64_MAX: never. */
+qr_ns dp_prefetcher_deadline(const struct dp_prefetcher *prefetcher);
+/** End all fetches and waits. The next dp_prefetcher_start continues at the positions. */
+void dp_prefetcher_cancel(struct dp_prefetcher *prefetcher);
+/** Free the batches that have left their queues. Until then they are valid, and fill the buffer. */
+void dp_prefetcher_release(struct dp_prefetcher *prefetcher);
+/** What delays a fetch that is still trying, or QUORATE_OK. */
+int dp_prefetcher_trouble(const struct dp_prefetcher *prefetcher);
+/** True if the batches fill buffer_bytes. */
+bool dp_prefetcher_is_full(const struct dp_prefetcher *prefetcher);
+/** An estimate of the memory in use. */
+size_t dp_prefetcher_bytes(const struct dp_prefetcher *prefetcher);
+
+/** The oldest batch, or NULL. Gaps are not queued. */
+const struct dp_read_batch *dp_queue_peek(const struct dp_queue *queue);
+void dp_queue_pop(struct dp_queue *queue);
+/** Pop all batches, and set `until` to 0. */
+void dp_queue_stop(struct dp_queue *queue);
+/** Fetch only the append time of one record, for on_probe. The queue must be stopped. */
+void dp_queue_probe(struct dp_queue *queue, qr_offset offset);
+/** If `fetched` is below `start`, skip the deleted records, or fail with OUT_OF_RANGE. */
+void dp_queue_skip_deleted(struct dp_queue *queue);
+uint64_t dp_queue_bytes(const struct dp_queue *queue);
+/** True if the queue holds its share of the buffer, and so has paused. */
+bool dp_queue_is_full(const struct dp_queue *queue);
+
+#endif
