@@ -9,7 +9,7 @@
 #include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/kafka/groups/group.h"
-#include "control/kafka/handlers/producers.h"
+#include "control/kafka/handlers/sender.h"
 #include "control/kafka/server/connection.h"
 #include "control/kafka/server/worker.h"
 
@@ -132,7 +132,7 @@ void kafka_gateway_fini(struct kafka_gateway *gateway)
 	while (!TAILQ_EMPTY(&gateway->connections))
 		kafka_connection_destroy(TAILQ_FIRST(&gateway->connections));
 	kafka_sessions_fini(gateway);
-	kafka_relays_fini(gateway);
+	kafka_senders_fini(gateway);
 	quorate_close(gateway->client);
 	kafka_groups_fini(gateway);
 	kafka_peers_fini(&gateway->peers);
@@ -186,8 +186,8 @@ static void tick(struct kafka_gateway *gateway)
 {
 	gateway->tick_ns = gateway->now_ns + TICK_NS;
 	tick_connections(gateway);
-	kafka_relays_tick(gateway);
-	gateway->figures.producers = gateway->relay_count;
+	kafka_senders_tick(gateway);
+	gateway->figures.producers = gateway->sender_count;
 	if (kafka_gateway_is_first(gateway)) {
 		kafka_peers_tick(gateway);
 		kafka_groups_tick(gateway);

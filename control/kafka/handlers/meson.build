@@ -4,5 +4,5 @@ ctl_kafka_sources += files(
   'list_offsets.c',
   'metadata.c',
   'produce.c',
-  'producers.c',
+  'sender.c',
 )

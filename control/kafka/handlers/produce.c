@@ -7,7 +7,7 @@
  * the transaction's number.
  */
 #include "control/base/clock.h"
-#include "control/kafka/handlers/producers.h"
+#include "control/kafka/handlers/sender.h"
 #include "control/kafka/server/security/rights.h"
 #include "control/kafka/transactions/transaction.h"
 
@@ -18,7 +18,7 @@
 struct progress {
 	uint32_t topic; /* the next batch */
 	uint32_t partition;
-	bool is_checked; /* that batch waits in `append` for its relay */
+	bool is_checked; /* that batch waits in `append` for its sender */
 	bool has_worked; /* in this call of the handler */
 	struct kafka_append append;
 	struct kafka_transaction *transaction; /* NULL: the request has none */
@@ -167,7 +167,7 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 	       check_transaction(progress->transaction, append);
 }
 
-/** Hand a topic's remaining batches to their relays. Returns false while one has to wait. */
+/** Hand a topic's remaining batches to their senders. Returns false while one has to wait. */
 static bool queue_topic(struct kafka_request *request, const struct kafka_produce_topic *topic,
 			struct kafka_produced_topic *result, struct progress *progress)
 {
@@ -191,7 +191,7 @@ static bool queue_topic(struct kafka_request *request, const struct kafka_produc
 				      &progress->append);
 		}
 		if (progress->is_checked &&
-		    !kafka_relays_append(request->gateway, &progress->append))
+		    !kafka_senders_append(request->gateway, &progress->append))
 			return false;
 		progress->is_checked = false;
 	}

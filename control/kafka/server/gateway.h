@@ -12,7 +12,7 @@
  *   worker.c                  threads for the work that blocks
  *   topics.c, peers.c         what the gateway knows of the logs, and of the other gateways
  *   alias.c, names.c          the names that Quorate cannot hold
- *   relay.c, reader.c         its producers and consumers
+ *   sender.c, reader.c         its producers and consumers
  *   group.c                   the members of the groups that it coordinates
  *   security/                 TLS, SASL, and the rights of connections
  *   the other files           the handlers of requests
@@ -39,7 +39,7 @@
 #define KAFKA_TIMEOUT_MS 10000 /* of the gateway's client */
 /* A log may hold records from a time when record_max was higher. */
 #define KAFKA_STORED_MAX_BYTES DP_CONFIG_ENTRY_MAX_BYTES
-#define KAFKA_RELAY_BUCKETS 1024u
+#define KAFKA_SENDER_BUCKETS 1024u
 
 /** How the gateway admits clients. Workers may read `ca`. */
 struct kafka_policy {
@@ -78,8 +78,8 @@ struct kafka_gateway {
 	struct ctl_gateway_figures figures; /* the report has the sums of all loops */
 	uint8_t *scratch;		    /* for dp_kafka_records_open */
 
-	LIST_HEAD(, kafka_relay) relays[KAFKA_RELAY_BUCKETS];
-	uint32_t relay_count;
+	LIST_HEAD(, kafka_sender) senders[KAFKA_SENDER_BUCKETS];
+	uint32_t sender_count;
 
 	LIST_HEAD(, kafka_group) groups;
 	uint32_t group_count;

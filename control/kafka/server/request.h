@@ -35,7 +35,7 @@ struct kafka_request {
 	struct kafka_buffer scratch;
 	struct dp_lookup_state lookup; /* of kafka_request_awaits */
 	struct kafka_cleanup *cleanups;
-	uint32_t pending_batches; /* relays point to the request until this is 0 */
+	uint32_t pending_batches; /* senders point to the request until this is 0 */
 	bool is_pipelined; /* a Produce whose batches are queued: the next Produce may start */
 	bool is_silent;	   /* the client wants no response */
 	bool is_fatal;	   /* the connection closes instead */

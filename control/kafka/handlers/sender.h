@@ -1,9 +1,9 @@
 /*
- * Relays append Kafka's batches to partitions. An idempotent producer has one relay for each
+ * Senders append Kafka's batches to partitions. An idempotent producer has one sender for each
  * partition, with a session that any gateway can resume. All other producers share one.
  */
-#ifndef CTL_KAFKA_HANDLERS_PRODUCERS_H
-#define CTL_KAFKA_HANDLERS_PRODUCERS_H
+#ifndef CTL_KAFKA_HANDLERS_SENDER_H
+#define CTL_KAFKA_HANDLERS_SENDER_H
 
 #include "control/kafka/server/request.h"
 
@@ -20,10 +20,10 @@ struct kafka_append {
 };
 
 /** Queue a batch, or give it its error. Returns false if the caller must try again later. */
-bool kafka_relays_append(struct kafka_gateway *gateway, const struct kafka_append *append);
-/** Drop abandoned batches, resend those that have met a gap, and close relays that are idle. */
-void kafka_relays_tick(struct kafka_gateway *gateway);
-/** Close all relays. Their pending batches get no results. */
-void kafka_relays_fini(struct kafka_gateway *gateway);
+bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_append *append);
+/** Drop abandoned batches, resend those that have met a gap, and close senders that are idle. */
+void kafka_senders_tick(struct kafka_gateway *gateway);
+/** Close all senders. Their pending batches get no results. */
+void kafka_senders_fini(struct kafka_gateway *gateway);
 
 #endif
