@@ -73,7 +73,7 @@ struct dp_prefetch_config {
 	bool skips_deleted;
 	bool by_time; /* the caller merges by append time, and so needs a batch in every queue */
 
-	/* The callbacks get the queue's context, and may be NULL. */
+	/* The callbacks get the queue's context, and may be NULL if they are not needed. */
 	void (*on_change)(void *context); /* a fetch has changed the queue or its position */
 	void (*on_probe)(void *context, uint64_t time_ns); /* 0: the record was deleted */
 	/* On QR_OK, `ret_batch` is queued in place of the opaque batch, and its body is freed. */
@@ -117,6 +117,7 @@ void dp_queue_stop(struct dp_queue *queue);
 void dp_queue_probe(struct dp_queue *queue, qr_offset offset);
 /** If `fetched` is below `start`, skip the deleted records, or fail with OUT_OF_RANGE. */
 void dp_queue_skip_deleted(struct dp_queue *queue);
+/** The size of the queued batches, with their descriptors. */
 uint64_t dp_queue_bytes(const struct dp_queue *queue);
 /** True if the queue holds its share of the buffer, and so has paused. */
 bool dp_queue_is_full(const struct dp_queue *queue);

@@ -2,8 +2,8 @@
  * A consumer: hands the batches of its prefetcher (batches.h) to the caller, record by record.
  *
  * Sources with batches wait in a heap. In turn, the rank is the place in line; by time, it is the
- * first batch's append time, and no batch is taken while a source is starved. All records of a batch
- * have one append time, so the order of batches is the order of records.
+ * first batch's append time, and no batch is taken while a source is starved. All records of a
+ * batch have one append time, so the order of batches is the order of records.
  *
  * After a crash the program resumes from its group's offsets, or from positions that it has kept.
  */

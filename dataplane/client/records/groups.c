@@ -1,8 +1,8 @@
 /*
  * Lists, commits and deletes the cursors of consumer groups, without being a member.
  *
- * Each call is a series of fanouts. A fanout has a number of items, such as partitions, and asks one
- * question about each of them until the item is done. A change stops at its first failure. A
+ * Each call is a series of fanouts. A fanout has a number of items, such as partitions, and asks
+ * one question about each of them until the item is done. A change stops at its first failure. A
  * listing continues without the item, so that one partition's outage does not hide the others.
  */
 #include "dataplane/client/quorate_groups.h"
