@@ -4,7 +4,7 @@
  * The connections of all loops share a budget of memory. Beyond it, no new ones are accepted, and
  * each loop that has more than an equal share closes the connections that hold the most.
  */
-#include "control/kafka/server/gateway.h"
+#include "control/kafka/loop.h"
 
 #include "control/base/clock.h"
 #include "control/base/complain.h"
@@ -22,30 +22,7 @@
 
 #define EVENTS_MAX 256
 #define TICK_NS (100 * KAFKA_MS)
-#define TURN_NS (20 * KAFKA_MS)
 #define BUDGET_BYTES ((size_t)512 << 20)
-
-void kafka_gateway_watch(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events)
-{
-	struct epoll_event event = {.events = events, .data.ptr = watch};
-
-	if (watch->is_added && watch->events == events)
-		return;
-	/* If the kernel has no room, the descriptor stays silent until a timeout closes it. */
-	if (epoll_ctl(gateway->epoll_fd, watch->is_added ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, watch->fd,
-		      &event) == 0) {
-		watch->is_added = true;
-		watch->events = events;
-	}
-}
-
-bool kafka_gateway_must_yield(struct kafka_gateway *gateway)
-{
-	if (ctl_clock_now() < gateway->now_ns + TURN_NS)
-		return false;
-	kafka_gateway_wake_at(gateway, 0);
-	return true;
-}
 
 static void accept_connections(struct kafka_gateway *gateway, struct kafka_watch *watch,
 			       uint32_t events)
@@ -94,7 +71,7 @@ static enum qr_error listen_at(struct kafka_gateway *gateway, struct wire_addres
 	return QR_OK;
 }
 
-enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node)
+enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 {
 	struct epoll_event event = {.events = EPOLLIN}; /* without a watch: every turn polls */
 	enum qr_error error;
@@ -122,15 +99,18 @@ enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node)
 	return listen_at(gateway, dp_config_node(gateway->config, node)->kafka);
 }
 
-void kafka_gateway_fini(struct kafka_gateway *gateway)
+void kafka_loop_fini(struct kafka_gateway *gateway)
 {
 	struct kafka_connection *connection;
 
+	QR_ASSERT(gateway->is_stopped);
 	kafka_connections_adopt(gateway);
 	TAILQ_FOREACH (connection, &gateway->connections, link)
 		kafka_connection_close(connection, NULL); /* all workers give up together */
 	while (!TAILQ_EMPTY(&gateway->connections))
 		kafka_connection_destroy(TAILQ_FIRST(&gateway->connections));
+	QR_ASSERT(TAILQ_EMPTY(&gateway->busy));
+	QR_ASSERT(gateway->worker_count == 0);
 	kafka_sessions_fini(gateway);
 	kafka_senders_fini(gateway);
 	quorate_close(gateway->client);
@@ -203,7 +183,7 @@ static int wait_ms(const struct kafka_gateway *gateway)
 	return client_ms >= 0 && client_ms < own_ms ? client_ms : own_ms;
 }
 
-enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway)
+enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 {
 	struct epoll_event events[EVENTS_MAX];
 	int count = epoll_wait(gateway->epoll_fd, events, EVENTS_MAX, wait_ms(gateway));

@@ -8,7 +8,7 @@
 #include "control/base/units.h"
 #include "control/base/usage.h"
 #include "control/cluster/target.h"
-#include "control/kafka/server/gateway.h"
+#include "control/kafka/loop.h"
 
 #include "dataplane/admin/notify.h"
 #include "dataplane/client/auth/access.h"
@@ -215,7 +215,7 @@ static void reload_certificate(struct options *options)
 /** Returns false once the loops must end. */
 static bool take_turn(struct kafka_gateway *loop)
 {
-	enum qr_error error = kafka_gateway_turn(loop);
+	enum qr_error error = kafka_loop_turn(loop);
 
 	if (error == QR_IO || (error == QR_DENIED && loop->policy.is_secured))
 		ctl_complain("%s", quorate_reason());
@@ -256,7 +256,7 @@ static enum qr_error run_loops(struct kafka_gateway *loops, struct options *opti
 	return failure;
 }
 
-/** Errors, already printed: those of kafka_gateway_init and kafka_gateway_turn. */
+/** Errors, already printed: those of kafka_loop_init and kafka_loop_turn. */
 static enum qr_error serve(const struct dp_config *config, const struct dp_node_config *node,
 			   struct options *options)
 {
@@ -277,9 +277,8 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 			.creates_topics = options->auto_create,
 			.client = start_client(config, node->node, is_secured),
 		};
-		error = loops[count].client != NULL
-				? kafka_gateway_init(&loops[count++], node->node)
-				: QR_IO;
+		error = loops[count].client != NULL ? kafka_loop_init(&loops[count++], node->node)
+						    : QR_IO;
 	}
 	if (error == QR_OK) {
 		(void)printf("quorate-kafka: node %u ready at %s%s\n", node->node,
@@ -292,7 +291,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 	for (uint32_t l = 0; l < count; l++)
 		loops[l].is_stopped = true; /* so that all workers give up at the same time */
 	while (count != 0)
-		kafka_gateway_fini(&loops[--count]);
+		kafka_loop_fini(&loops[--count]);
 	free(loops);
 	return error;
 }

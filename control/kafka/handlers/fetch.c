@@ -187,6 +187,7 @@ static void answer_all(struct kafka_request *request, const struct kafka_fetch_r
 			records += out->topics.at[t].partitions.at[p].records.size_bytes;
 		}
 	}
+	QR_ASSERT(records == request->scratch.data + request->scratch.size_bytes);
 }
 
 static void begin(struct kafka_request *request, const struct kafka_fetch_request *in,

@@ -5,9 +5,9 @@
  * here has to survive a crash. A machine only sends consecutive sequences. For any other batch, the
  * sender waits until the machine is idle, and replaces it with one that begins at that batch.
  *
- * A client that hears of a gap sends its records again under other sequences, or ends. So the sender
- * reports a gap only after it has lasted: a deposed leader sees gaps that do not exist, and the
- * missing batch may be on its way through another gateway.
+ * A client that hears of a gap sends its records again under other sequences, or ends. So the
+ * sender reports a gap only after it has lasted: a deposed leader sees gaps that do not exist, and
+ * the missing batch may be on its way through another gateway.
  *
  * Kafka's sequences wrap after 31 bits, and those of sessions do not. A sender assumes the full
  * sequence that is nearest to the last one it knows, and learns the session's own from a refusal.
@@ -17,8 +17,6 @@
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/kafka/server/connection.h"
-
-#include "consensus/base/assert.h"
 
 #include <stdlib.h>
 

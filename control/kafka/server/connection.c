@@ -102,6 +102,7 @@ static struct qr_span next_frame(const struct kafka_connection *connection)
 	struct qr_reader reader;
 	struct qr_span frame;
 
+	QR_ASSERT(connection->taken_bytes <= connection->input.size_bytes);
 	if (left_bytes < SIZE_BYTES)
 		return (struct qr_span){0};
 	reader = qr_reader_over(connection->input.data + connection->taken_bytes, left_bytes);
@@ -256,6 +257,7 @@ static bool send_response(struct kafka_connection *connection, const struct kafk
 		kafka_connection_close(connection, NULL);
 	if (connection->watch.fd < 0 || response->size_bytes == 0)
 		return true;
+	QR_ASSERT(connection->written_bytes < response->size_bytes);
 	rest = (struct qr_span){response->data + connection->written_bytes,
 				response->size_bytes - connection->written_bytes};
 	result = connection->tls.session != NULL
@@ -292,6 +294,9 @@ static bool end_request(struct kafka_connection *connection)
 /** The calling thread must not use the connection afterwards. */
 static void hand_over(struct kafka_connection *connection, struct kafka_gateway *to)
 {
+	QR_ASSERT(STAILQ_EMPTY(&connection->requests));
+	QR_ASSERT(LIST_EMPTY(&connection->prefetches));
+	QR_ASSERT(!connection->is_busy);
 	connection->next_arrival = to->arrivals;
 	while (!atomic_compare_exchange_weak(&to->arrivals, &connection->next_arrival, connection))
 		continue;

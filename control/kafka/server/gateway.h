@@ -6,16 +6,6 @@
  * a producer another loop is like another gateway. The first loop also accepts the connections,
  * probes the other gateways, sends the report, and has all groups. Loops share only the sessions
  * and the atomic members.
- *
- *   gateway.c, connection.c   the loop, its budget of memory, frames, and the order of requests
- *   request.c, codec.c        a request's life, and its bytes
- *   worker.c                  threads for the work that blocks
- *   topics.c, peers.c         what the gateway knows of the logs, and of the other gateways
- *   alias.c, names.c          the names that Quorate cannot hold
- *   sender.c, reader.c         its producers and consumers
- *   group.c                   the members of the groups that it coordinates
- *   security/                 TLS, SASL, and the rights of connections
- *   the other files           the handlers of requests
  */
 #ifndef CTL_KAFKA_SERVER_GATEWAY_H
 #define CTL_KAFKA_SERVER_GATEWAY_H
@@ -28,6 +18,7 @@
 #include "control/kafka/server/names.h"
 #include "control/kafka/server/security/sessions.h"
 
+#include "consensus/base/assert.h"
 #include "dataplane/client/base/clock.h"
 #include "dataplane/client/core/batches.h"
 
@@ -87,21 +78,6 @@ struct kafka_gateway {
 	uint64_t group_changes; /* counts the events that a waiting member may care about */
 };
 
-/**
- * Complete a loop whose members up to `client` are set, and whose others are zero. The first loop
- * listens at the node's `kafka` address. Errors, already printed: QR_CONFIG, QR_PORT_TAKEN, QR_IO.
- */
-QR_MUST_USE enum qr_error kafka_gateway_init(struct kafka_gateway *gateway, qr_node node);
-/**
- * Close a loop and its client, also after a failed kafka_gateway_init. No loop may run any more,
- * and `is_stopped` must be set. The first loop is closed last.
- */
-void kafka_gateway_fini(struct kafka_gateway *gateway);
-/**
- * Wait for events, for a tenth of a second at most, and act on them.
- * Errors: QR_DENIED  the nodes refuse the gateway's client; QR_IO.
- */
-QR_MUST_USE enum qr_error kafka_gateway_turn(struct kafka_gateway *gateway);
 /** Change the epoll events for which a descriptor is watched. */
 void kafka_gateway_watch(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events);
 

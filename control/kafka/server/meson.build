@@ -1,6 +1,7 @@
 ctl_kafka_sources += files(
   'connection.c',
   'fanout.c',
+  'gateway.c',
   'names.c',
   'prefetch.c',
   'request.c',

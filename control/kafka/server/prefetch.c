@@ -5,8 +5,6 @@
 
 #include "control/base/heap.h"
 
-#include "consensus/base/assert.h"
-
 #include <stdlib.h>
 
 #define BUFFER_MIN_BYTES (8u << 20)

@@ -149,6 +149,7 @@ static void encode(struct kafka_request *request)
 	struct kafka_buffer *response = &request->response;
 	struct qr_writer size;
 
+	QR_ASSERT(response->size_bytes == 0);
 	(void)kafka_buffer_reserve(response, request->scratch.size_bytes + HEADROOM_BYTES);
 	kafka_buffer_add_int(response, 0, SIZE_BYTES);
 	kafka_buffer_add_int(response, request->correlation, 4);
@@ -196,6 +197,7 @@ void kafka_request_advance(struct kafka_request *request)
 {
 	if (request->is_done || kafka_worker_is_busy(request) || !run(request))
 		return;
+	QR_ASSERT(request->pending_batches == 0);
 	request->is_done = true;
 	if (!request->is_silent)
 		encode(request);

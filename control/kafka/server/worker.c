@@ -33,6 +33,7 @@ bool kafka_worker_start(struct kafka_request *request, void (*work)(struct kafka
 {
 	struct kafka_worker *worker;
 
+	QR_ASSERT(request->worker == NULL);
 	if (request->gateway->worker_count == WORKERS_MAX)
 		return false;
 	worker = ctl_heap_take(1, sizeof(*worker));
@@ -55,6 +56,7 @@ void kafka_worker_join(struct kafka_request *request)
 	(void)pthread_join(request->worker->thread, NULL);
 	free(request->worker);
 	request->worker = NULL;
+	QR_ASSERT(request->gateway->worker_count != 0);
 	request->gateway->worker_count--;
 	kafka_gateway_wake_at(request->gateway, 0); /* another request may wait for a worker */
 }

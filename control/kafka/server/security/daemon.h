@@ -6,7 +6,7 @@
 
 #include "control/kafka/server/request.h"
 
-#include "dataplane/client/auth/credentials.h"
+#include "dataplane/client/base/reason.h"
 
 #include <jansson.h>
 
