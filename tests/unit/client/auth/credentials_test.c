@@ -3,6 +3,7 @@
  */
 #include "dataplane/client/auth/daemon_address.h"
 #include "dataplane/client/auth/ticket_request.h"
+#include "dataplane/client/quorate.h"
 #include "tests/unit/unit.h"
 
 #include <stdio.h>

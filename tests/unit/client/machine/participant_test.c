@@ -37,6 +37,7 @@ static void acknowledge(struct dp_participant *participant)
 	struct dp_producer *producer = participant->producer;
 
 	for (uint64_t number = producer->first; number < producer->closed; number++) {
+		dp_producer_chunk(producer, number)->sends = 1;
 		dp_producer_chunk(producer, number)->answered = true;
 		dp_producer_chunk(producer, number)->offset = WIRE_PART_ANSWER;
 	}
