@@ -32,7 +32,7 @@ ctl_api_libraries = ctl_simple_libraries
 foreach row : [
   ['ctl_base', ctl_base_sources, ['qr_base', 'qr_wire', 'qr_seal', 'qr_client_socket', 'jansson', 'curl', 'threads']],
   ['ctl_cluster', ctl_cluster_sources, ['ctl_base', 'qr_config', 'qr_keys'] + client_uses],
-  ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config']],
+  ['ctl_record_forms', ctl_record_forms_sources, ['ctl_base', 'qr_config', 'nettle']],
   ['ctl_membership', ctl_membership_sources, ['ctl_base', 'ctl_cluster']],
   ['ctl_compaction', ctl_compaction_sources, ['ctl_base', 'qr_keys', 'xxhash', 'zstd'] + client_uses],
   ['ctl_token', ctl_token_sources, ['ctl_base', 'threads']],
@@ -70,18 +70,14 @@ foreach row : [
   foreach use : row[2]
     uses += get_variable(use + '_dep')
   endforeach
-  if row[1].length() > 0
-    archive = static_library(row[0], row[1],
-      c_args: '-DQUORATE_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
-      include_directories: qr_include,
-      dependencies: uses,
-      implicit_include_directories: false,
-    )
-    set_variable(row[0] + '_dep', declare_dependency(link_with: archive, include_directories: qr_include,
-      dependencies: uses))
-  else
-    set_variable(row[0] + '_dep', declare_dependency(include_directories: qr_include, dependencies: uses))
-  endif
+  archive = static_library(row[0], row[1],
+    c_args: '-DQUORATE_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
+    include_directories: qr_include,
+    dependencies: uses,
+    implicit_include_directories: false,
+  )
+  set_variable(row[0] + '_dep', declare_dependency(link_with: archive, include_directories: qr_include,
+    dependencies: uses))
 endforeach
 
 quorate_exe = executable('quorate', quorate_sources,

@@ -156,6 +156,31 @@ uint64_t ctl_json_number(const json_t *object, const char *key)
 	return (uint64_t)json_integer_value(json_object_get(object, key));
 }
 
+bool ctl_json_contains(const json_t *list, const char *text)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const char *item = json_string_value(json_array_get(list, i));
+
+		if (item != NULL && strcmp(item, text) == 0)
+			return true;
+	}
+	return false;
+}
+
+char *ctl_json_join(const json_t *array, const char *separator)
+{
+	char *text = ctl_heap_print("%s", "");
+	const json_t *word;
+	size_t i;
+
+	json_array_foreach(array, i, word)
+	{
+		ctl_heap_add(&text, "%s%s", i > 0 ? separator : "",
+			     json_is_string(word) ? json_string_value(word) : "?");
+	}
+	return text;
+}
+
 json_t *ctl_json_find(const json_t *array, const char *key, uint64_t number)
 {
 	json_t *object;

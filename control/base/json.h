@@ -40,6 +40,10 @@ const char *ctl_json_word(const json_t *object, const char *key);
 uint64_t ctl_json_number(const json_t *object, const char *key);
 /** The object of an array whose member `key` is this number; NULL: none is. */
 json_t *ctl_json_find(const json_t *array, const char *key, uint64_t number);
+/** True if `list` is an array that contains this string. */
+bool ctl_json_contains(const json_t *list, const char *text);
+/** Join an array's strings, with "?" for any other element. The caller frees the result. */
+char *ctl_json_join(const json_t *array, const char *separator);
 /** Replace the strings that `object` holds by plain ones, if `stream` is a terminal. */
 void ctl_json_make_plain(json_t *object, FILE *stream);
 

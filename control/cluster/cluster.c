@@ -619,6 +619,21 @@ bool ctl_cluster_uses(const struct ctl_cluster *cluster, qr_node node)
 	return false;
 }
 
+bool ctl_cluster_begins_group(const struct ctl_cluster *cluster, uint32_t replica)
+{
+	return replica == 0 ||
+	       cluster->replicas[replica - 1].group.group != cluster->replicas[replica].group.group;
+}
+
+uint32_t ctl_cluster_count_groups(const struct ctl_cluster *cluster)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++)
+		count += ctl_cluster_begins_group(cluster, i);
+	return count;
+}
+
 bool ctl_cluster_is_silent(const struct ctl_cluster *cluster)
 {
 	for (uint32_t i = 0; i < cluster->member_count; i++) {

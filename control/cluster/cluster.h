@@ -97,6 +97,10 @@ bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name);
 /** @param after  NULL: the first. @return NULL: there is no more. */
 const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr_group group,
 					   const struct ctl_replica *after);
+/** True if the replica at this position is the first of its group. */
+bool ctl_cluster_begins_group(const struct ctl_cluster *cluster, uint32_t replica);
+/** The number of groups of which a replica has answered. */
+uint32_t ctl_cluster_count_groups(const struct ctl_cluster *cluster);
 /** A group on a node, or NULL. */
 const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster, qr_group group,
 					      qr_node node);

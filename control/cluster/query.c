@@ -412,11 +412,6 @@ static void receive(struct query *query, qr_ns now)
 	}
 }
 
-static qr_ns earlier(qr_ns left, qr_ns right)
-{
-	return left < right ? left : right;
-}
-
 /* The time is over. A question that failed for want of a ticket says nothing about its node. */
 static void end_without_ticket(struct query *query, qr_ns now)
 {
@@ -457,7 +452,7 @@ static void run(struct query *query, qr_ns timeout)
 		if (dp_access_turn(query->access, now) != QR_OK)
 			give_up(query, NULL, 0, QR_DENIED, now);
 		if (dp_access_is_waiting(query->access, now)) {
-			deadline = earlier(now + timeout, latest);
+			deadline = qr_earlier(now + timeout, latest);
 			forget_repetitions(query);
 		}
 		if (now >= deadline)
@@ -465,8 +460,8 @@ static void run(struct query *query, qr_ns timeout)
 		next = send_due(query, now);
 		if (next == UINT64_MAX || now >= deadline)
 			return;
-		next = earlier(next, send_held(query, now));
-		next = earlier(earlier(next, deadline), dp_access_deadline(query->access));
+		next = qr_earlier(next, send_held(query, now));
+		next = qr_earlier(qr_earlier(next, deadline), dp_access_deadline(query->access));
 		if (poll(&wait, 1, ctl_clock_poll_ms(now, next)) > 0)
 			receive(query, ctl_clock_now());
 	}

@@ -4,6 +4,7 @@
 #include "control/identity/internal.h"
 
 #include "consensus/base/assert.h"
+#include "control/base/compare.h"
 #include "control/base/heap.h"
 
 #include <stdlib.h>
@@ -63,11 +64,6 @@ const json_t *ctl_identity_find(const struct ctl_identity *identity, enum ctl_id
 	return thing != NULL ? thing : json_object_get(identity->things[kind], name);
 }
 
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 json_t *ctl_identity_list(const struct ctl_identity *identity, enum ctl_identity_kind kind)
 {
 	json_t *const tables[] = {identity->built_in[kind], identity->things[kind]};
@@ -81,7 +77,7 @@ json_t *ctl_identity_list(const struct ctl_identity *identity, enum ctl_identity
 		     at = json_object_iter_next(tables[i], at))
 			names[count++] = json_object_iter_key(at);
 	}
-	qsort(names, count, sizeof(*names), by_name);
+	qsort(names, count, sizeof(*names), ctl_compare_strings);
 	for (size_t i = 0; i < count; i++) {
 		ctl_json_append(list,
 				json_incref((json_t *)ctl_identity_find(identity, kind, names[i])));

@@ -121,8 +121,6 @@ void ctl_thing_drop(const struct deed *deed, enum ctl_identity_kind kind, const 
 /** Likewise all whose member is this text. */
 void ctl_thing_drop_all(const struct deed *deed, enum ctl_identity_kind kind, const char *member,
 			const char *text);
-/** Whether a list has this text. */
-bool ctl_thing_lists(const json_t *list, const char *text);
 
 /* ---- logins.c ---- */
 

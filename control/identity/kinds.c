@@ -144,8 +144,8 @@ static void settle_holder(const struct deed *deed, const json_t *before, const j
 		return;
 	}
 	for (size_t i = 0; i < json_array_size(roles); i++) {
-		loses |= !ctl_thing_lists(json_object_get(after, "roles"),
-					  role_of(json_array_get(roles, i)));
+		loses |= !ctl_json_contains(json_object_get(after, "roles"),
+					    role_of(json_array_get(roles, i)));
 	}
 	if (after == NULL || differ(before, after, "password") || differ(before, after, "secret")) {
 		if (after != NULL && !differ(before, after, "scram")) /* it verifies the old one */

@@ -92,7 +92,7 @@ static void compare(json_t *lost, const struct ctl_identity *before,
 		const json_t *role = ctl_identity_find(before, CTL_IDENTITY_ROLE, name);
 		const json_t *grants = json_object_get(role, "grants");
 
-		if (ctl_thing_lists(kept, name) &&
+		if (ctl_json_contains(kept, name) &&
 		    ctl_identity_find(after, CTL_IDENTITY_ROLE, name) == role)
 			continue;
 		for (size_t at = 0; at < json_array_size(grants); at++)

@@ -33,7 +33,7 @@ unsigned ctl_grant_rights(const json_t *grant)
 	unsigned rights = 0;
 
 	for (unsigned i = 0; ctl_identity_verbs[i] != NULL; i++)
-		rights |= (unsigned)ctl_thing_lists(verbs, ctl_identity_verbs[i]) << i;
+		rights |= (unsigned)ctl_json_contains(verbs, ctl_identity_verbs[i]) << i;
 	return rights;
 }
 
@@ -84,7 +84,7 @@ json_t *ctl_identity_roles(const struct ctl_identity *identity, const struct ctl
 		for (size_t at = 0; at < json_array_size(lists[i]); at++) {
 			const char *name = json_string_value(json_array_get(lists[i], at));
 
-			if (name != NULL && !ctl_thing_lists(names, name) &&
+			if (name != NULL && !ctl_json_contains(names, name) &&
 			    ctl_identity_find(identity, CTL_IDENTITY_ROLE, name) != NULL)
 				ctl_json_append(names, json_string(name));
 		}

@@ -9,17 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-bool ctl_thing_lists(const json_t *list, const char *text)
-{
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		const char *item = json_string_value(json_array_get(list, i));
-
-		if (item != NULL && strcmp(item, text) == 0)
-			return true;
-	}
-	return false;
-}
-
 json_t *ctl_thing_new(const struct deed *deed, const char *name)
 {
 	json_t *thing = json_object();

@@ -73,8 +73,8 @@ static bool judge(const struct ctl_state *state, const struct ctl_cluster *clust
 	return (ret_wrong->missing | ret_wrong->idle) != 0 && !is_wanted(state, log->name, view);
 }
 
-void ctl_hosts_find(const struct ctl_state *state, const struct ctl_picture *picture,
-		    struct ctl_hosts *ret_found)
+static void find_wrong_hosts(const struct ctl_state *state, const struct ctl_picture *picture,
+			     struct ctl_hosts *ret_found)
 {
 	*ret_found = (struct ctl_hosts){.since = ctl_state_next(state)};
 	for (uint32_t i = 0; i < picture->members.count && ret_found->count < CTL_WRONG_HOSTS_MAX;
@@ -128,7 +128,7 @@ void ctl_hosts_advance(const struct ctl_round *round, struct ctl_hosts *seen)
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
 	struct ctl_hosts found;
 
-	ctl_hosts_find(state, round->picture, &found);
+	find_wrong_hosts(state, round->picture, &found);
 	ctl_ledger_unlock(round->daemon->ledger);
 	for (uint32_t i = 0; i < found.count; i++) {
 		struct ctl_wrong_hosts wrong = confirm(seen, &found.wrong[i]);

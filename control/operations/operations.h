@@ -209,9 +209,6 @@ struct ctl_hosts {
 	} wrong[CTL_WRONG_HOSTS_MAX];
 };
 
-/** Pure. */
-void ctl_hosts_find(const struct ctl_state *state, const struct ctl_picture *picture,
-		    struct ctl_hosts *ret_found);
 /** @param seen  at the look before; zeros again when somebody else was the controller. */
 void ctl_hosts_advance(const struct ctl_round *round, struct ctl_hosts *seen);
 

@@ -177,8 +177,6 @@ struct ctl_operation *ctl_state_operation_take(void);
 void ctl_state_operation_free(struct ctl_operation *operation);
 /** Whether an operation can have these notes. */
 bool ctl_state_are_notes(const json_t *notes);
-/** Takes a copy. */
-void ctl_state_operation_keep_notes(struct ctl_operation *operation, const json_t *notes);
 /** End those of a log that is gone. */
 void ctl_state_operation_orphan(const struct request *request, const char *log);
 void ctl_state_operation_step(struct request *request);

@@ -79,7 +79,8 @@ bool ctl_state_are_notes(const json_t *notes)
 	return true;
 }
 
-void ctl_state_operation_keep_notes(struct ctl_operation *operation, const json_t *notes)
+/* Takes a copy. */
+static void keep_notes(struct ctl_operation *operation, const json_t *notes)
 {
 	json_decref((json_t *)operation->notes);
 	operation->notes = json_deep_copy(notes);
@@ -235,7 +236,7 @@ void ctl_state_operation_step(struct request *request)
 		return;
 	}
 	if (ctl_state_has(request, "notes"))
-		ctl_state_operation_keep_notes(operation, notes);
+		keep_notes(operation, notes);
 	operation->stepped = request->offset;
 	operation->told_ms = request->at_ms;
 	operation->done = done;

@@ -8,7 +8,6 @@
 #include "control/state/internal.h"
 
 #include "consensus/base/assert.h"
-#include "consensus/base/crc.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -365,34 +364,6 @@ json_t *ctl_state_save(const struct ctl_state *state)
 	if (version >= 3)
 		ctl_json_set(saved, "identity", ctl_identity_save(state->identity));
 	return saved;
-}
-
-/*
- * Over the snapshot with its keys in order, so that what is added to it is added here. What a
- * refusal says may be put better by another build, and counts for nothing; nor does a record's
- * spelling.
- */
-uint64_t ctl_state_digest(const struct ctl_state *state)
-{
-	json_t *saved = ctl_state_save(state);
-	json_t *outcome;
-	uint64_t digest;
-	size_t i;
-	char *text;
-
-	(void)json_object_del(saved, "last");
-	(void)json_object_del(saved, "skipped");
-	(void)json_object_del(saved, "later");
-	json_array_foreach(json_object_get(saved, "outcomes"), i, outcome)
-	{
-		(void)json_object_del(outcome, "detail");
-	}
-	text = json_dumps(saved, JSON_COMPACT | JSON_SORT_KEYS);
-	QR_ASSERT(text != NULL);
-	digest = qr_crc64(0, text, strlen(text));
-	free(text);
-	json_decref(saved);
-	return digest;
 }
 
 static bool read_all(struct ctl_state *state, const json_t *saved)

@@ -221,8 +221,6 @@ const struct ctl_identity *ctl_state_identity(const struct ctl_state *state);
 
 /* ---- snapshots ---- */
 
-/** A hash over everything that later outcomes can depend on: equal on all daemons. */
-uint64_t ctl_state_digest(const struct ctl_state *state);
 /** As one JSON object: a new reference. */
 json_t *ctl_state_save(const struct ctl_state *state);
 /**

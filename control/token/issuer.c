@@ -260,12 +260,7 @@ static bool holds(const json_t *claim, const char *value)
 
 	if (text != NULL)
 		return strcmp(text, value) == 0 || has_word(text, value);
-	for (size_t i = 0; i < json_array_size(claim); i++) {
-		text = json_string_value(json_array_get(claim, i));
-		if (text != NULL && strcmp(text, value) == 0)
-			return true;
-	}
-	return false;
+	return ctl_json_contains(claim, value);
 }
 
 /* The member `part` of each mapping that applies to the claims, once. */

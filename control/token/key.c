@@ -132,13 +132,7 @@ static bool is_for_verifying(const json_t *key)
 
 	if (json_object_get(key, "use") != NULL && !says(key, "use", "sig"))
 		return false;
-	for (size_t i = 0; i < json_array_size(operations); i++) {
-		const char *operation = json_string_value(json_array_get(operations, i));
-
-		if (operation != NULL && strcmp(operation, "verify") == 0)
-			return true;
-	}
-	return operations == NULL;
+	return operations == NULL || ctl_json_contains(operations, "verify");
 }
 
 const char *ctl_jwk_problem(const json_t *key)

@@ -11,6 +11,7 @@
  */
 #include "consensus/base/assert.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/control/digest.h"
 #include "tests/unit/control/requests.h"
 
 #include <stdio.h>

@@ -14,6 +14,7 @@
 #include "tests/sim/memory.h"
 #include "tests/sim/registry.h"
 #include "tests/sim/world.h"
+#include "tests/unit/control/digest.h"
 #include "tests/unit/control/requests.h"
 
 #include <inttypes.h>

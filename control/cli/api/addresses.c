@@ -99,16 +99,3 @@ json_t *ctl_addresses_private(const json_t *addresses)
 	json_decref(sockets);
 	return urls;
 }
-
-char *ctl_addresses_join(const json_t *addresses, const char *separator)
-{
-	char *text = ctl_heap_print("%s", "");
-	const json_t *one;
-	size_t i;
-
-	json_array_foreach(addresses, i, one)
-	{
-		ctl_heap_add(&text, "%s%s", i == 0 ? "" : separator, json_string_value(one));
-	}
-	return text;
-}

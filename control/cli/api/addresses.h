@@ -16,7 +16,5 @@ bool ctl_addresses_add_list(json_t *addresses, const char *list, const char *ca)
 json_t *ctl_addresses_find(const json_t *addresses, const char *address);
 /** A new array of those that credentials may go to: the URLs, or if there is none, the sockets. */
 json_t *ctl_addresses_private(const json_t *addresses);
-/** To free. */
-char *ctl_addresses_join(const json_t *addresses, const char *separator);
 
 #endif

@@ -4,7 +4,7 @@
  */
 #include "control/base/curl.h"
 #include "control/base/heap.h"
-#include "control/cli/api/addresses.h"
+#include "control/base/json.h"
 #include "control/cli/api/api_internal.h"
 #include "control/cli/api/credentials.h"
 #include "control/cli/terminal/interrupt.h"
@@ -14,7 +14,7 @@
 
 static void complain_of_absence(const struct ctl_api *api, const char *advice)
 {
-	char *places = ctl_addresses_join(api->addresses, ", ");
+	char *places = ctl_json_join(api->addresses, ", ");
 
 	if (api->lacks_control_plane) {
 		ctl_complain("the cluster has no control plane, and this needs it: put '[control] "
@@ -118,7 +118,7 @@ static void complain(const struct ctl_api *api, const struct dp_daemons_result *
 	const char *file = api->daemons.identity.credentials_file;
 	const char *detail = text_of(document, "detail");
 	const char *next = next_of(document);
-	char *places = ctl_addresses_join(api->addresses, ", ");
+	char *places = ctl_json_join(api->addresses, ", ");
 	int status = result->response.status;
 
 	if (status == 401 && result->verdict == DP_DAEMONS_SILENT) {

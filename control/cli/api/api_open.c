@@ -9,6 +9,7 @@
  *   none                  on a Unix socket, the kernel identifies the caller
  */
 #include "control/base/heap.h"
+#include "control/base/json.h"
 #include "control/base/units.h"
 #include "control/cli/api/addresses.h"
 #include "control/cli/api/api_internal.h"
@@ -332,7 +333,7 @@ bool ctl_api_name_daemons(const struct ctl_options *options, struct dp_credentia
 	const char *given_ca = options->daemons->daemons.identity.credentials.ca;
 	char *ca = given_ca != NULL ? realpath(given_ca, NULL) : NULL;
 	json_t *addresses = ctl_addresses_private(options->daemons->addresses);
-	char *list = ctl_addresses_join(addresses, ",");
+	char *list = ctl_json_join(addresses, ",");
 	bool is_named = list[0] != '\0' && dp_credentials_set(credentials, "api", list) == QR_OK &&
 			dp_credentials_set(credentials, "ca", ca) == QR_OK;
 

@@ -109,15 +109,6 @@ static void examine(struct ctl_arguments *arguments, const struct dp_config *con
 
 /* ---- the cluster, if there is one already ---- */
 
-static bool is_there(const struct ctl_cluster *cluster)
-{
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (ctl_cluster_present(&cluster->members[i]) != 0)
-			return true;
-	}
-	return false;
-}
-
 static void print_cluster(const struct ctl_cluster *cluster)
 {
 	struct ctl_findings problems;
@@ -140,7 +131,7 @@ static void print_cluster(const struct ctl_cluster *cluster)
 static void examine_cluster(struct ctl_options *options)
 {
 	options->timeout = PATIENCE;
-	if (ctl_options_look(options) == CTL_EXIT_OK && is_there(options->cluster))
+	if (ctl_options_look(options) == CTL_EXIT_OK && !ctl_cluster_is_silent(options->cluster))
 		print_cluster(options->cluster);
 }
 

@@ -81,7 +81,7 @@ const struct ctl_verb ctl_whoami = {.doc = whoami_doc, .run = whoami, .lists = t
 /* The first is the one that the daemon prefers: an external one, if there is any. */
 static const json_t *choose_provider(const json_t *offer, const char *name)
 {
-	char *away = ctl_rows_words(json_object_get(offer, "unreachable"), ", ");
+	char *away = ctl_json_join(json_object_get(offer, "unreachable"), ", ");
 	bool is_any_away = away[0] != '\0';
 	const json_t *provider;
 	char *names = NULL;

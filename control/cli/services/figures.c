@@ -308,7 +308,7 @@ void ctl_figures_print_summary(const json_t *item)
 void ctl_figures_print_sources(const json_t *sum)
 {
 	const json_t *list = json_object_get(sum, "nodes");
-	char *silent = ctl_rows_words(json_object_get(sum, "silent"), ", ");
+	char *silent = ctl_json_join(json_object_get(sum, "silent"), ", ");
 	qr_nodes nodes = 0;
 
 	(void)ctl_json_read_nodes(list, &nodes);

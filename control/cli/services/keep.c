@@ -38,11 +38,6 @@ struct keeping {
 	int status;
 };
 
-static qr_ns shorter(qr_ns left, qr_ns right)
-{
-	return left < right ? left : right;
-}
-
 /* ---- the command ---- */
 
 static void on_child(int number)
@@ -121,7 +116,7 @@ static bool renew(struct keeping *keeping)
 {
 	struct ctl_options *options = keeping->arguments->options;
 	struct ctl_api_request request = {.method = "PUT",
-					  .timeout = shorter(keeping->ttl / 2, ROUND_MAX),
+					  .timeout = qr_earlier(keeping->ttl / 2, ROUND_MAX),
 					  .may_lack = true,
 					  .quiet = true};
 	json_t *answer = NULL;
@@ -171,7 +166,7 @@ enum ctl_exit ctl_service_keep(struct ctl_arguments *arguments, const char *id)
 	while (is_started && wait_until(&keeping, due)) {
 		due = ctl_clock_now() + period;
 		if (keeping.ttl != 0 && !renew(&keeping))
-			due = ctl_clock_now() + shorter(keeping.ttl / 10, SECOND);
+			due = ctl_clock_now() + qr_earlier(keeping.ttl / 10, SECOND);
 	}
 	ctl_interrupt_accept();
 	result = ctl_api_call(arguments->options, &farewell, NULL, "%s", keeping.path);

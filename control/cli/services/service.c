@@ -155,7 +155,8 @@ struct ctl_text ctl_service_time(uint64_t time_ms)
 	return text;
 }
 
-json_t *ctl_service_check(const json_t *instance)
+/* "ttl 10s", "http /health every 5s", or null; new. */
+static json_t *describe_check(const json_t *instance)
 {
 	const json_t *check = json_object_get(instance, "check");
 	const char *kind = ctl_json_word(check, "kind");
@@ -184,7 +185,7 @@ json_t *ctl_service_row(const json_t *instance)
 		json_sprintf("%s=%s", key, json_is_string(value) ? json_string_value(value) : "?"));
 	ctl_json_set(row, "metadata", pairs);
 	ctl_json_set(row, "address", ctl_service_address(instance));
-	ctl_json_set(row, "check", ctl_service_check(instance));
+	ctl_json_set(row, "check", describe_check(instance));
 	for (size_t i = 0; i < sizeof(may_be_empty) / sizeof(may_be_empty[0]); i++) {
 		if (ctl_json_word(row, may_be_empty[i])[0] == '\0')
 			(void)json_object_del(row, may_be_empty[i]);

@@ -37,8 +37,6 @@ json_t *ctl_service_names(struct ctl_options *options, const char *service);
 json_t *ctl_service_address(const json_t *instance);
 /** "10s", "1500ms": exact. */
 struct ctl_text ctl_service_time(uint64_t time_ms);
-/** "ttl 10s", "http /health every 5s", or null; new. */
-json_t *ctl_service_check(const json_t *instance);
 /** A new row for a table: the instance, with its address, check and metadata as texts. */
 json_t *ctl_service_row(const json_t *instance);
 /** A line to stdout, with what a terminal would obey shown instead. */

@@ -84,20 +84,6 @@ static struct cell nodes_cell(const json_t *value)
 			  : make(CTL_STYLE_DIM, "-");
 }
 
-char *ctl_rows_words(const json_t *array, const char *separator)
-{
-	char *text = ctl_heap_print("%s", "");
-	const json_t *word;
-	size_t i;
-
-	json_array_foreach(array, i, word)
-	{
-		ctl_heap_add(&text, "%s%s", i > 0 ? separator : "",
-			     json_is_string(word) ? json_string_value(word) : "?");
-	}
-	return text;
-}
-
 static bool is_words(enum ctl_row_kind kind, const json_t *value)
 {
 	return kind == CTL_ROW_WORD && json_is_string(json_array_get(value, 0));
@@ -105,7 +91,7 @@ static bool is_words(enum ctl_row_kind kind, const json_t *value)
 
 static struct cell words_cell(const json_t *value)
 {
-	char *text = ctl_rows_words(value, ",");
+	char *text = ctl_json_join(value, ",");
 	struct cell cell = make(CTL_STYLE_NONE, text);
 
 	free(text);
@@ -374,7 +360,7 @@ static void print_value(FILE *stream, enum ctl_row_kind kind, const json_t *valu
 	size_t i;
 
 	if (is_words(kind, value)) {
-		char *text = ctl_rows_words(value, " ");
+		char *text = ctl_json_join(value, " ");
 
 		print_field(stream, text);
 		free(text);

@@ -66,9 +66,6 @@ void ctl_rows_print_csv_line(const struct ctl_row_column *columns, const json_t 
 /** One value to stdout: indented, or on a line of its own with --watch. */
 void ctl_rows_print_json(const json_t *value, const struct ctl_options *options);
 
-/** The texts of an array as one; to free. */
-char *ctl_rows_words(const json_t *array, const char *separator);
-
 /** "2026-01-31 12:00:00", as the time of here; "?" if it is none. */
 struct ctl_text ctl_rows_time(json_int_t at_ms);
 

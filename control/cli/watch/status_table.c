@@ -161,13 +161,6 @@ static json_t *replica_row(const struct ctl_cluster *cluster, qr_group group, qr
 	return row;
 }
 
-/* Replicas of a group stand together. */
-static bool is_first(const struct ctl_cluster *cluster, uint32_t replica)
-{
-	return replica == 0 ||
-	       cluster->replicas[replica - 1].group.group != cluster->replicas[replica].group.group;
-}
-
 /* Members that the leader knows of, and that do not answer. */
 static qr_nodes away_of(const struct ctl_cluster *cluster, const struct ctl_replica *leader)
 {
@@ -226,15 +219,13 @@ static void print_groups(const struct ctl_cluster *cluster, FILE *stream, unsign
 		{0},
 	};
 	json_t *rows = json_array();
-	uint32_t count = 0;
+	uint32_t count = ctl_cluster_count_groups(cluster);
 	uint32_t hidden = 0;
 
-	for (uint32_t i = 0; i < cluster->replica_count; i++)
-		count += is_first(cluster, i);
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		qr_group group = cluster->replicas[i].group.group;
 
-		if (!is_first(cluster, i))
+		if (!ctl_cluster_begins_group(cluster, i))
 			continue;
 		if (count > GROUPS_SHOWN && is_well(cluster, group)) {
 			hidden++;

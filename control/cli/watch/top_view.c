@@ -22,22 +22,6 @@ double ctl_top_rate(uint64_t before, uint64_t now, qr_ns span)
 		       : (double)(now - before) * 1e9 / (double)span;
 }
 
-/* Replicas of a group stand together. */
-static bool is_first(const struct ctl_cluster *cluster, uint32_t replica)
-{
-	return replica == 0 ||
-	       cluster->replicas[replica - 1].group.group != cluster->replicas[replica].group.group;
-}
-
-static uint32_t count_groups(const struct ctl_cluster *cluster)
-{
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < cluster->replica_count; i++)
-		count += is_first(cluster, i);
-	return count;
-}
-
 /* ---- the nodes ---- */
 
 static unsigned led_by(const struct ctl_cluster *cluster, qr_node node)
@@ -134,11 +118,12 @@ static struct line line_of(const struct ctl_top_view *view, qr_group group)
 /* One a group; to be given up with their names. */
 static struct line *lines_of(const struct ctl_top_view *view, uint32_t *ret_count)
 {
-	struct line *lines = ctl_heap_take(count_groups(view->cluster) + 1, sizeof(*lines));
+	struct line *lines =
+		ctl_heap_take(ctl_cluster_count_groups(view->cluster) + 1, sizeof(*lines));
 
 	*ret_count = 0;
 	for (uint32_t i = 0; i < view->cluster->replica_count; i++) {
-		if (is_first(view->cluster, i)) {
+		if (ctl_cluster_begins_group(view->cluster, i)) {
 			lines[(*ret_count)++] =
 				line_of(view, view->cluster->replicas[i].group.group);
 		}

@@ -12,6 +12,7 @@
 
 #include "consensus/base/assert.h"
 #include "control/base/clock.h"
+#include "control/base/compare.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/thread.h"
@@ -55,21 +56,16 @@ static void unlock(struct ctl_balance *balance)
 
 /* ---- following the registry ---- */
 
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static struct ctl_pool *find(const struct ctl_balance *balance, const char *name)
 {
-	struct ctl_pool **found = tfind(&name, &balance->pools, by_name);
+	struct ctl_pool **found = tfind(&name, &balance->pools, ctl_compare_strings);
 
 	return found != NULL ? *found : NULL;
 }
 
 static void discard(struct ctl_balance *balance, struct ctl_pool *pool)
 {
-	(void)tdelete(pool, &balance->pools, by_name);
+	(void)tdelete(pool, &balance->pools, ctl_compare_strings);
 	ctl_pool_mark(pool);
 	ctl_pool_sweep(pool, moment());
 	ctl_pool_drop(pool);
@@ -77,7 +73,7 @@ static void discard(struct ctl_balance *balance, struct ctl_pool *pool)
 
 static void enter(struct ctl_balance *balance, struct ctl_pool *pool)
 {
-	const void *node = tsearch(pool, &balance->pools, by_name);
+	const void *node = tsearch(pool, &balance->pools, ctl_compare_strings);
 
 	QR_ASSERT(node != NULL);
 }
@@ -120,7 +116,7 @@ static void start_over(struct ctl_balance *balance, const struct ctl_registry *r
 		const struct ctl_registry_service *service =
 			ctl_registry_find(registry, pool->name);
 
-		(void)tdelete(pool, &old, by_name);
+		(void)tdelete(pool, &old, ctl_compare_strings);
 		if (service == NULL) {
 			discard(balance, pool);
 			continue;

@@ -8,6 +8,7 @@
 #include "control/services/balance/pool.h"
 
 #include "consensus/base/assert.h"
+#include "control/base/compare.h"
 #include "control/base/heap.h"
 
 #include <search.h>
@@ -16,14 +17,9 @@
 
 _Static_assert(CTL_INSTANCE_WEIGHT_MAX <= UINT16_MAX, "a ticket holds any weight");
 
-static int by_id(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static struct ctl_pool_member *find(const struct ctl_pool *pool, const char *id)
 {
-	struct ctl_pool_member **found = tfind(&id, &pool->tree, by_id);
+	struct ctl_pool_member **found = tfind(&id, &pool->tree, ctl_compare_strings);
 
 	return found != NULL ? *found : NULL;
 }
@@ -125,7 +121,7 @@ static struct ctl_pool_member *join(struct ctl_pool *pool, const struct ctl_inst
 
 	member->id = instance->id;
 	member->references = 1;
-	node = tsearch(member, &pool->tree, by_id);
+	node = tsearch(member, &pool->tree, ctl_compare_strings);
 	QR_ASSERT(node != NULL);
 	LIST_INSERT_HEAD(&pool->members, member, in_pool);
 	return member;
@@ -174,7 +170,7 @@ static void leave(struct ctl_pool *pool, struct ctl_pool_member *member, struct 
 	if (member->track != NULL)
 		TAILQ_REMOVE(&pool->tracks, member->track, in_pool);
 	LIST_REMOVE(member, in_pool);
-	(void)tdelete(member, &pool->tree, by_id);
+	(void)tdelete(member, &pool->tree, ctl_compare_strings);
 	ctl_instance_drop(member->instance);
 	member->instance = NULL;
 	member->id = NULL;

@@ -8,6 +8,7 @@
  */
 #include "control/services/dns/view.h"
 
+#include "control/base/compare.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/services/registry/registry.h"
@@ -75,21 +76,16 @@ static char *key_of(const char *name)
 	return key;
 }
 
-static int compare_keys(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static void *find_key(void *const *tree, const char *key)
 {
-	void **found = tfind(&key, tree, compare_keys);
+	void **found = tfind(&key, tree, ctl_compare_strings);
 
 	return found != NULL ? *found : NULL;
 }
 
 static void insert(void **tree, void *item)
 {
-	if (tsearch(item, tree, compare_keys) == NULL)
+	if (tsearch(item, tree, ctl_compare_strings) == NULL)
 		abort(); /* no memory, as in ctl_heap_take */
 }
 
@@ -251,7 +247,7 @@ static struct copy *copy_of(struct ctl_dns_view *view, const struct ctl_registry
 	}
 	copy = copy_create(view, service, now);
 	if (old != NULL) {
-		(void)tdelete(old, &view->copies, compare_keys);
+		(void)tdelete(old, &view->copies, ctl_compare_strings);
 		copy_destroy(old);
 	}
 	insert(&view->copies, copy);

@@ -3,6 +3,7 @@
  */
 #include "control/services/files/plan.h"
 
+#include "control/base/compare.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
 
@@ -78,11 +79,6 @@ static void want(struct ctl_files_plan *plan, const char *file, json_t *normal)
 	json_decref(instance);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* In the order of the names, so that the same file wins a conflict after a restart. */
 void ctl_files_plan_init(struct ctl_files_plan *plan, qr_node node, json_t *files)
 {
@@ -95,7 +91,7 @@ void ctl_files_plan_init(struct ctl_files_plan *plan, qr_node node, json_t *file
 		.files = files, .wanted = json_object(), .problems = json_object()};
 	(void)snprintf(plan->source, sizeof(plan->source), CTL_FILES_SUBJECT ":%u:", (uint8_t)node);
 	json_object_foreach(files, name, file) names[count++] = name;
-	qsort(names, count, sizeof(*names), compare_names);
+	qsort(names, count, sizeof(*names), ctl_compare_strings);
 	for (size_t i = 0; i < count; i++) {
 		const json_t *instances;
 

@@ -39,11 +39,6 @@ static bool is_tunnel(const struct ctl_trip *trip)
 
 /* ---- time ---- */
 
-static qr_ns earlier(qr_ns one, qr_ns other)
-{
-	return one < other ? one : other;
-}
-
 /* Whether a body is on its way, in either direction. Then only silence is limited by default. */
 static bool is_flowing(const struct ctl_trip *trip)
 {
@@ -53,7 +48,7 @@ static bool is_flowing(const struct ctl_trip *trip)
 static qr_ns limit_of(const struct ctl_trip *trip)
 {
 	if (is_flowing(trip))
-		return earlier(trip->deadline, trip->moved + trip->plan.idle_ms * CTL_TRIP_MS);
+		return qr_earlier(trip->deadline, trip->moved + trip->plan.idle_ms * CTL_TRIP_MS);
 	return trip->plan.timeout_ms != 0 ? trip->deadline : trip->sent + TIMEOUT_NS;
 }
 
@@ -139,11 +134,11 @@ static enum ctl_channel_result receive(struct ctl_trip *trip, char *buffer, size
 	do {
 		if (now >= trip->next_review && !review(trip, now))
 			return CTL_CHANNEL_ABANDONED;
-		wait.until = earlier(earlier(until, limit_of(trip)), trip->next_review);
+		wait.until = qr_earlier(qr_earlier(until, limit_of(trip)), trip->next_review);
 		result = ctl_channel_receive(&trip->upstream->channel, buffer, size_bytes, wait,
 					     ret_bytes);
 		now = ctl_clock_now();
-	} while (result == CTL_CHANNEL_LATE && now < earlier(until, limit_of(trip)));
+	} while (result == CTL_CHANNEL_LATE && now < qr_earlier(until, limit_of(trip)));
 	if (result == CTL_CHANNEL_OK) {
 		trip->moved = now;
 		trip->has_heard = true;
@@ -246,7 +241,7 @@ static enum ctl_channel_result send_request(struct ctl_trip *trip, struct ctl_ch
 
 	ctl_wording_add_field(head, "Host", trip->authority);
 	if (trip->plan.timeout_ms != 0) {
-		qr_ns now = earlier(ctl_clock_now(), trip->deadline - CTL_TRIP_MS);
+		qr_ns now = qr_earlier(ctl_clock_now(), trip->deadline - CTL_TRIP_MS);
 
 		ctl_wording_add_number(head, CTL_HEADER_TIMEOUT,
 				       (trip->deadline - now) / CTL_TRIP_MS);
@@ -375,9 +370,10 @@ static enum ctl_pick pick_first(struct ctl_trip *trip)
 
 	if (pick != CTL_PICK_NO_SERVICE && pick != CTL_PICK_NO_INSTANCE)
 		return pick;
-	now = earlier(ctl_clock_now(), trip->deadline);
-	trip->is_unsure = ctl_catalog_catch_up(trip->daemon->catalog,
-					       earlier(CATCH_UP_NS, trip->deadline - now)) != QR_OK;
+	now = qr_earlier(ctl_clock_now(), trip->deadline);
+	trip->is_unsure =
+		ctl_catalog_catch_up(trip->daemon->catalog,
+				     qr_earlier(CATCH_UP_NS, trip->deadline - now)) != QR_OK;
 	return trip->is_unsure ? pick : ctl_balance_pick(trip->daemon->balance, &trip->balance);
 }
 

@@ -6,6 +6,7 @@
 
 #include "consensus/base/address.h"
 #include "consensus/base/assert.h"
+#include "control/base/compare.h"
 #include "control/base/fields.h"
 #include "control/base/units.h"
 #include "dataplane/config/quantity.h"
@@ -274,12 +275,6 @@ static bool read_id(const struct reading *reading, const json_t *given)
 
 /* ---- tags and metadata ---- */
 
-/* Of tags, and of pairs, which begin with their key. */
-static int compare_texts(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static bool read_tags(const struct reading *reading, const json_t *list)
 {
 	struct ctl_instance_draft *draft = reading->draft;
@@ -298,7 +293,7 @@ static bool read_tags(const struct reading *reading, const json_t *list)
 		if (!ctl_instance_has_tag(&draft->instance, tag))
 			draft->tags[draft->instance.tag_count++] = tag;
 	}
-	qsort(draft->tags, draft->instance.tag_count, sizeof(draft->tags[0]), compare_texts);
+	qsort(draft->tags, draft->instance.tag_count, sizeof(draft->tags[0]), ctl_compare_strings);
 	return true;
 }
 
@@ -321,7 +316,7 @@ static bool read_metadata(const struct reading *reading, const json_t *object)
 	{
 		pairs[count++] = (struct ctl_instance_pair){key, json_string_value(value)};
 	}
-	qsort(pairs, count, sizeof(pairs[0]), compare_texts);
+	qsort(pairs, count, sizeof(pairs[0]), ctl_compare_strings);
 	for (uint32_t i = 0; i < count; i++) {
 		char what[CTL_INSTANCE_LABEL_MAX + 32];
 

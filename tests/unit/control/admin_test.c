@@ -67,9 +67,20 @@ static void a_full_queue_is_left_in_time(void **state)
 		(void)close(waiting[i]);
 }
 
+static void sockets_tell_their_nodes(void **context)
+{
+	(void)context;
+	assert_true(ctl_admin_is_socket_of("admin-node1.sock", 1));
+	assert_true(ctl_admin_is_socket_of("admin-node1-2-13.sock", 13));
+	assert_false(ctl_admin_is_socket_of("admin-node1-2-13.sock", 3));
+	assert_false(ctl_admin_is_socket_of("control-1.sock", 1));
+	assert_false(ctl_admin_is_socket_of("admin-node.sock", 1));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(sockets_tell_their_nodes),
 		cmocka_unit_test_setup_teardown(no_timeout_is_too_short, start, stop),
 		cmocka_unit_test_setup_teardown(a_full_queue_is_left_in_time, start, stop),
 	};

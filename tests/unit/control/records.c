@@ -1,4 +1,5 @@
 #include "tests/unit/control/records.h"
+#include "tests/unit/control/digest.h"
 
 #include "consensus/base/assert.h"
 #include "control/base/heap.h"

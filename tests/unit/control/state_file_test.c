@@ -2,6 +2,7 @@
 #include "tests/unit/control/records.h"
 
 #include "control/base/heap.h"
+#include "tests/unit/control/digest.h"
 #include "tests/unit/unit.h"
 
 #include <stdio.h>

@@ -1,6 +1,7 @@
 /* What governs a cluster, told as the records of a control log and what comes of them. */
 #include "tests/unit/control/records.h"
 
+#include "tests/unit/control/digest.h"
 #include "tests/unit/unit.h"
 
 #include <stdio.h>

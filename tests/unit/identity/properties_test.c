@@ -9,6 +9,7 @@
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/identity/record.h"
+#include "tests/unit/control/digest.h"
 #include "tests/unit/control/requests.h"
 #include "tests/unit/unit.h"
 

@@ -4,6 +4,7 @@
 #include "consensus/base/prng.h"
 #include "control/base/heap.h"
 #include "control/ledger/internal.h"
+#include "tests/unit/control/digest.h"
 #include "tests/unit/unit.h"
 
 #include <stdlib.h>

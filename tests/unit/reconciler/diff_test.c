@@ -1,6 +1,5 @@
 /* What a node is told to open and close. */
 #include "control/base/heap.h"
-#include "control/cluster/admin.h"
 #include "control/reconciler/diff.h"
 
 #include "tests/unit/unit.h"
@@ -315,16 +314,6 @@ static void versions_rise_although_the_control_log_goes_back(void **context)
 	assert_int_equal(ctl_diff_layout_version(restored, 41), ctl_diff_layout_version(90, 41));
 }
 
-static void sockets_tell_their_nodes(void **context)
-{
-	(void)context;
-	assert_true(ctl_admin_is_socket_of("admin-node1.sock", 1));
-	assert_true(ctl_admin_is_socket_of("admin-node1-2-13.sock", 13));
-	assert_false(ctl_admin_is_socket_of("admin-node1-2-13.sock", 3));
-	assert_false(ctl_admin_is_socket_of("control-1.sock", 1));
-	assert_false(ctl_admin_is_socket_of("admin-node.sock", 1));
-}
-
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -347,7 +336,6 @@ int main(void)
 		TEST(a_node_is_told_where_the_others_are),
 		TEST(a_released_node_gets_one_partition_at_a_time),
 		TEST(a_line_that_makes_no_sense_spoils_the_listing),
-		TEST(sockets_tell_their_nodes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
