@@ -47,8 +47,8 @@ struct ctl_state {
 	qr_group group_next; /* the first that was not given out */
 	uint32_t group_count;
 	uint32_t log_count;
-	struct ctl_state_log *logs[CTL_STATE_LOGS_MAX]; /* by name */
-	struct ctl_state_log *made[CTL_STATE_LOGS_MAX]; /* the same, by their first groups */
+	struct ctl_state_log *logs[CTL_STATE_GROUPS_MAX]; /* by name */
+	struct ctl_state_log *made[CTL_STATE_GROUPS_MAX]; /* the same, by their first groups */
 	uint32_t node_count;
 	struct ctl_state_node nodes[QR_NODE_MAX]; /* ascending */
 	uint32_t invitation_count;

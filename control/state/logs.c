@@ -175,7 +175,7 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 	uint32_t place = place_of(state, log->name);
 	uint32_t last = state->log_count;
 
-	QR_ASSERT(state->log_count < CTL_STATE_LOGS_MAX);
+	QR_ASSERT(state->log_count < CTL_STATE_GROUPS_MAX);
 	memmove(state->logs + place + 1, state->logs + place,
 		(state->log_count - place) * sizeof(struct ctl_state_log *));
 	state->logs[place] = log;

@@ -180,8 +180,7 @@ static bool add_log(struct ctl_state *state, const json_t *saved)
 	struct ctl_state_log *log;
 	qr_group first;
 
-	if (count == 0 || count > CTL_STATE_GROUPS_MAX - state->group_count ||
-	    state->log_count == CTL_STATE_LOGS_MAX)
+	if (count == 0 || count > CTL_STATE_GROUPS_MAX - state->group_count)
 		return false;
 	log = ctl_state_log_take((uint32_t)count);
 	for (size_t i = 0; i < count; i++) {

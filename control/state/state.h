@@ -31,9 +31,8 @@
 	}))
 #define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
 #define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
-#define CTL_STATE_LOGS_MAX 1024
-#define CTL_STATE_GROUPS_MAX 4096 /* partitions of all logs that are known here */
-#define CTL_STATE_GROWN_MAX 1024  /* partitions of a log that grows: what clients handle */
+#define CTL_STATE_GROUPS_MAX 4096		/* partitions of all logs that are known here */
+#define CTL_STATE_GROWN_MAX 1024 /* partitions of a log that grows: what clients handle */
 #define CTL_STATE_GROUP_FIRST QR_CREATED_FIRST
 #define CTL_STATE_OPERATIONS_MAX 1024 /* kept; the oldest that has ended goes for a new one */
 #define CTL_STATE_OUTCOMES_MAX 1024   /* remembered by id */

@@ -448,6 +448,30 @@ static void there_are_as_many_partitions_as_a_cluster_takes(void **state)
 	free(placement);
 }
 
+static void every_partition_can_be_a_log_of_its_own(void **state)
+{
+	(void)state;
+	assert_true(records_apply(&records, "log.seed", "'name':'f','placement':[[1]],'group':1")
+			    .accepted);
+	/* records_apply would check all invariants after each log, which takes too long. */
+	for (unsigned i = 1; i < CTL_STATE_GROUPS_MAX; i++) {
+		struct ctl_outcome outcome;
+		char text[256];
+
+		(void)snprintf(text, sizeof(text),
+			       "{\"v\":1,\"type\":\"log.create\",\"id\":\"%u\",\"by\":\"ann\","
+			       "\"at_ms\":1,\"args\":{\"name\":\"a%u\",\"placement\":[[1]]}}",
+			       i, i);
+		ctl_state_apply(records.state, ctl_state_next(records.state), text, strlen(text),
+				&outcome);
+		assert_true(outcome.accepted);
+	}
+	expect_refused(records_apply(&records, "log.create", "'name':'b','placement':[[1]]"),
+		       "too-many-partitions", "exceed the limit of 4096");
+	records_restart(&records);
+	assert_int_equal(ctl_state_log_count(records.state), CTL_STATE_GROUPS_MAX);
+}
+
 static void the_services_log_has_records_of_its_own(void **state)
 {
 	static const char args[] = "'name':'_services','placement':[[1]]";
@@ -1071,6 +1095,7 @@ int main(void)
 		TEST(hosts_of_a_group_are_named_while_it_runs),
 		TEST(hosts_that_were_decided_on_too_long_ago_are_refused),
 		TEST(there_are_as_many_partitions_as_a_cluster_takes),
+		TEST(every_partition_can_be_a_log_of_its_own),
 		TEST(a_log_of_the_configuration_is_known_from_when_it_is_changed),
 		TEST(a_node_comes_moves_and_leaves_for_good),
 		TEST(advertised_addresses_last_until_they_are_withdrawn),
