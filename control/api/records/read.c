@@ -18,8 +18,8 @@
 #include "control/gate/gate.h"
 
 #include "consensus/base/assert.h"
-#include "dataplane/client/core/admin.h"
 #include "dataplane/client/quorate_groups.h"
+#include "dataplane/client/records/admin.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

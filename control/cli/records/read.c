@@ -18,6 +18,7 @@
 #include "control/cli/terminal/interrupt.h"
 
 #include "dataplane/client/core/admin.h"
+#include "dataplane/client/records/admin.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -61,9 +61,10 @@ static size_t take(const char *bytes, size_t one, size_t size_bytes, void *conte
 
 static bool set_credentials(CURL *handle, const struct dp_credentials *credentials)
 {
-	if (credentials->token != NULL)
+	if (credentials->token != NULL) {
 		return DP_CURL_SET(handle, HTTPAUTH, CURLAUTH_BEARER) &&
 		       DP_CURL_SET(handle, XOAUTH2_BEARER, credentials->token);
+	}
 	return credentials->client_secret == NULL ||
 	       (DP_CURL_SET(handle, HTTPAUTH, CURLAUTH_BASIC) &&
 		DP_CURL_SET(handle, USERNAME, credentials->client_id) &&

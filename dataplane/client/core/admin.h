@@ -8,7 +8,6 @@
 #include "dataplane/client/quorate.h"
 
 struct dp_identity;
-struct quorate_consumer;
 
 /** How much a round has to find out. Each value includes the ones before it. */
 enum dp_depth {
@@ -67,7 +66,5 @@ typedef void (*dp_trouble_fn)(void *context, int error);
 
 /** Report this client's trouble to `on_trouble`. */
 void dp_admin_watch(struct quorate_client *client, dp_trouble_fn on_trouble, void *context);
-/** Whether the consumer waits for an undecided transaction. One that follows may not know. */
-bool dp_admin_is_held_back(struct quorate_consumer *consumer);
 
 #endif

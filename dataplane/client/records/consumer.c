@@ -10,6 +10,7 @@
 #include "dataplane/client/records/consumer.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/client/records/admin.h"
 #include "dataplane/client/records/kafka_batch.h"
 
 #include <inttypes.h>

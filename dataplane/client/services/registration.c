@@ -116,9 +116,10 @@ static void *keep_renewing(void *context)
 				: dp_reason_give(
 					  quorate_own_reason(), QR_AGAIN,
 					  "is_well returned false, so the TTL was not renewed");
-		if (error != QR_OK)
+		if (error != QR_OK) {
 			due_ns =
 				dp_time_now() + qr_earlier(registration->ttl_ns / 10, RETRY_MAX_NS);
+		}
 		(void)pthread_mutex_lock(lock);
 		registration->error = error;
 		registration->reason = *quorate_own_reason();

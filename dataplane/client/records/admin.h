@@ -1,0 +1,10 @@
+/* What operators' tools ask of a consumer beyond the public interface. */
+#ifndef DP_CLIENT_RECORDS_ADMIN_H
+#define DP_CLIENT_RECORDS_ADMIN_H
+
+#include "dataplane/client/quorate_records.h"
+
+/** Whether the consumer waits for an undecided transaction. One that follows may not know. */
+bool dp_admin_is_held_back(struct quorate_consumer *consumer);
+
+#endif
