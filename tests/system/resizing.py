@@ -85,6 +85,8 @@ def growth(daemons):
     equal(len(groups(daemons, "orders")), 1, "partitions after a dry run")
     said = nodes.quorate("log", "alter", "orders", "--partitions", "3", "--retention-age", "7d").stdout.decode()
     check("now has 3 partitions instead of 1" in said and "keys move" in said and "at least 7" in said, said)
+    said = nodes.quorate("log", "alter", "orders", "--retention-bytes", "10G").stdout.decode()
+    check("at least 10.0 GiB or the last 7d00h, whichever is less" in said, said)
     wait_for_data(lambda: reaches(1) and reaches(2), 30, "records in the added partitions")
     writer.communicate(timeout=30)
     equal(writer.returncode, 0, "exit status of the writer")

@@ -309,7 +309,8 @@ static char *retention_text(const json_t *log)
 		return ctl_heap_print("everything");
 	if (bytes == 0 || age_ms == 0)
 		return ctl_heap_print("at least %s%s", bytes != 0 ? size.text : age.text, only);
-	return ctl_heap_print("at least %s, and all of the last %s%s", size.text, age.text, only);
+	return ctl_heap_print("at least %s or the last %s, whichever is less%s", size.text,
+			      age.text, only);
 }
 
 static size_t count_partitions(const json_t *log)
