@@ -315,9 +315,10 @@ static void adopt_services(struct ctl_reconciler *reconciler)
 			       : ctl_reconciler_find_unknown(reconciler, WIRE_SERVICES_LOG);
 	char *refusal = NULL;
 
-	if (args != NULL)
+	if (args != NULL) {
 		(void)ctl_daemon_submit(reconciler->daemon, "services.adopt", args, SECOND,
 					&refusal);
+	}
 	if (refusal != NULL) {
 		ctl_complain("the services log cannot be adopted (%s), so lookups fail: restore a "
 			     "control log that has it, and start the daemons again",
