@@ -464,6 +464,10 @@ void dp_fetcher_received(struct dp_fetcher *fetcher, qr_node from,
 		fetcher->is_blocked = is_blocked && records->offset >= fetcher->next;
 	}
 	note_base(fetcher, records);
+	if (!fetcher->config.follow && fetcher->next >= fetcher->config.until) {
+		fetcher->done = true; /* the range is empty */
+		return;
+	}
 	fetcher->progressed |= dp_fetcher_take(fetcher, records);
 	advanced = fetcher->next != next_before || (current && is_end);
 	if (advanced) {

@@ -215,6 +215,24 @@ static void reading_begins_and_ends_where_asked(void **state)
 	assert_true(seen_records == 333);
 }
 
+static void an_empty_or_reversed_range_gives_no_record(void **state)
+{
+	static const qr_offset ranges[][2] = {{50, 50}, {50, 20}, {100, 100}, {100, 20}};
+
+	for (size_t r = 0; r < sizeof(ranges) / sizeof(ranges[0]); r++) {
+		if (r != 0)
+			(void)finish(state);
+		start(20, 100, 100);
+		config.from = ranges[r][0];
+		config.until = ranges[r][1];
+		open_consumer();
+		run_to_the_end(SECOND);
+		assert_true(dp_fetcher_is_done(consumer));
+		assert_int_equal(dp_fetcher_error(consumer), QR_OK);
+		assert_int_equal(seen_records, 0);
+	}
+}
+
 static void what_is_not_there_yet_is_waited_for(void **state)
 {
 	(void)state;
@@ -608,6 +626,7 @@ int main(void)
 		cmocka_unit_test_teardown(losses_doubles_and_reordering_do_no_harm, finish),
 		cmocka_unit_test_teardown(large_records_come_in_pieces, finish),
 		cmocka_unit_test_teardown(reading_begins_and_ends_where_asked, finish),
+		cmocka_unit_test_teardown(an_empty_or_reversed_range_gives_no_record, finish),
 		cmocka_unit_test_teardown(what_is_not_there_yet_is_waited_for, finish),
 		cmocka_unit_test_teardown(following_goes_on, finish),
 		cmocka_unit_test_teardown(a_replica_that_hears_no_leader_is_left, finish),
