@@ -1,6 +1,6 @@
 /*
- * The difference between what a node knows and what the state says: records in, records out. No socket, no
- * clock, no lock; memory comes from the heap.
+ * Computes the difference between what a node knows and what the state says. It uses no socket,
+ * clock or lock, and takes its memory from the heap.
  */
 #ifndef CTL_RECONCILER_DIFF_H
 #define CTL_RECONCILER_DIFF_H

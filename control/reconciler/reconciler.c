@@ -1,7 +1,7 @@
 /*
- * The reconciler's thread. It remembers nothing that matters: quorated remembers what it was told, and
- * commands can be repeated. A crash anywhere leaves a node that hosts less than it should, or more,
- * until the next daemon has compared.
+ * The reconciler's thread keeps no state that matters: quorated stores its logs and nodes, and
+ * commands can be repeated. After a crash, the node may host too little or too much until the next
+ * daemon has compared.
  */
 #include "control/reconciler/reconciler.h"
 #include "control/base/clock.h"
@@ -153,14 +153,14 @@ static uint64_t ask_layout(const struct ctl_reconciler *reconciler)
 	return version;
 }
 
-/* What a look at the node starts from. */
+/* What a comparison starts from. */
 struct baseline {
 	uint64_t layout; /* the node's version, before the state caught up with the control log */
 	uint64_t next;	 /* of the state after that */
 };
 
 /*
- * The node matches the state: send_command its layout a version, so that its peers and clients prefer it.
+ * The node matches the state: give its layout a version, so that its peers and clients prefer it.
  * Records that change no log and no node cause no new version. Returns false to be called again.
  */
 static bool set_layout(struct ctl_reconciler *reconciler, const struct baseline *baseline)
@@ -207,7 +207,7 @@ static bool compare(const struct ctl_reconciler *reconciler, const struct ctl_pi
 
 /*
  * Whether a comparison still holds. There may be hundreds of commands, and this process may have
- * been paused: a node that has come back to a log meanwhile would be told to send_command it up.
+ * been paused: a node that has come back to a log meanwhile would be told to give it up.
  */
 static bool is_fresh(const struct ctl_reconciler *reconciler, const struct ctl_diff *diff,
 		     qr_ns since)
