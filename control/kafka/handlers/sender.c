@@ -224,9 +224,10 @@ static void send_again(struct kafka_sender *sender)
 	enum qr_error error = QR_OK;
 
 	start_machine(sender);
-	for (uint32_t b = 0; b < sender->count && error == QR_OK; b++)
+	for (uint32_t b = 0; b < sender->count && error == QR_OK; b++) {
 		error = send_batch(sender,
 				   &sender->batches[(sender->first + b) % WIRE_WINDOW_CHUNKS]);
+	}
 	if (error != QR_OK) { /* the new ring is laid out differently */
 		stop_machine(sender);
 		fail_all(sender, KAFKA_REQUEST_TIMED_OUT, error);

@@ -74,9 +74,10 @@ static int create_sources(struct quorate_consumer *consumer)
 			continue;
 		if (add_source(consumer, p) == NULL)
 			return QUORATE_NOT_FOUND;
-		if (settings->start == DP_START_SINCE && !settings->has_offset[p])
+		if (settings->start == DP_START_SINCE && !settings->has_offset[p]) {
 			consumer->sources[consumer->source_count - 1].at.since_ns =
 				settings->start_value;
+		}
 	}
 	return QUORATE_OK;
 }
