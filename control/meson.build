@@ -64,7 +64,8 @@ foreach row : [
    ['ctl_operations', 'ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms']],
   ['ctl_daemon', ctl_daemon_sources, ['ctl_api', 'ctl_compaction']],
   ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_token', 'ctl_folder', 'ctl_record_forms']],
-  ['ctl_kafka', ctl_kafka_sources, ['ctl_base', 'ctl_cluster', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
+  ['ctl_kafka_coordinator', ctl_kafka_coordinator_sources, ['qr_base', 'jansson']],
+  ['ctl_kafka', ctl_kafka_sources, ['ctl_kafka_coordinator', 'ctl_base', 'ctl_cluster', 'ctl_http', 'qr_config', 'qr_keys', 'threads'] + client_uses],
 ]
   uses = get_variable(row[0] + '_libraries', [])
   foreach use : row[2]

@@ -8,10 +8,12 @@
 
 #include "control/base/clock.h"
 #include "control/base/complain.h"
-#include "control/kafka/groups/group.h"
+#include "control/base/heap.h"
 #include "control/kafka/handlers/sender.h"
 #include "control/kafka/server/connection.h"
 #include "control/kafka/server/worker.h"
+
+#include "dataplane/keys/keys.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -96,6 +98,10 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	error = kafka_peers_init(gateway, node);
 	if (error != QR_OK || !kafka_gateway_is_first(gateway))
 		return error;
+	gateway->groups.brokers = &gateway->brokers;
+	gateway->groups.resize = ctl_heap_resize;
+	gateway->groups.release = free;
+	dp_keys_random(&gateway->groups.prng, sizeof(gateway->groups.prng));
 	return listen_at(gateway, dp_config_node(gateway->config, node)->kafka);
 }
 
@@ -114,7 +120,7 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 	kafka_sessions_fini(gateway);
 	kafka_senders_fini(gateway);
 	quorate_close(gateway->client);
-	kafka_groups_fini(gateway);
+	kafka_coordinator_fini(&gateway->groups);
 	kafka_peers_fini(&gateway->peers);
 	kafka_pool_fini(&gateway->topics.pool);
 	kafka_aliases_fini(&gateway->names.known);
@@ -170,7 +176,7 @@ static void tick(struct kafka_gateway *gateway)
 	gateway->figures.producers = gateway->sender_count;
 	if (kafka_gateway_is_first(gateway)) {
 		kafka_peers_tick(gateway);
-		kafka_groups_tick(gateway);
+		kafka_classic_tick(&gateway->groups);
 	}
 }
 
@@ -191,8 +197,8 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 
 	gateway->now_ns = ctl_clock_now();
 	gateway->wake_ns = UINT64_MAX;
-	if (!kafka_gateway_is_first(gateway))
-		gateway->peers.alive = gateway->loops->peers.alive;
+	kafka_coordinator_begin(&gateway->groups, gateway->now_ns);
+	gateway->brokers.alive = gateway->loops->peers.alive;
 	for (int e = 0; e < count; e++) { /* an event frees nothing but its own watch */
 		struct kafka_watch *watch = events[e].data.ptr;
 
@@ -214,5 +220,6 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 		next = TAILQ_NEXT(busy, busy_link);
 		kafka_connection_advance(busy);
 	}
+	kafka_gateway_wake_at(gateway, gateway->groups.wake_ns);
 	return QR_OK;
 }

@@ -3,8 +3,9 @@
  * and the server reaches the handlers through the table in server/request.c.
  *
  *   protocol/      messages, their codec and their memory
- *   cluster/       what the gateway knows of the logs, and of the other gateways
- *   server/        connections, the life of a request, workers, reading ahead, TLS and SASL
+ *   coordinator/   pure state machines: the members of groups, and the choice of brokers
+ *   cluster/       what the gateway knows of the logs
+ *   server/        connections, the life of a request, workers, probes, reading ahead, TLS and SASL
  *   groups/        the requests of consumer groups
  *   transactions/  the requests of transactional producers
  *   admin/         the requests of administrators' tools

@@ -3,6 +3,7 @@
 ctl_kafka_sources = files('loop.c')
 
 subdir('protocol')
+subdir('coordinator')
 subdir('cluster')
 subdir('server')
 subdir('server/security')

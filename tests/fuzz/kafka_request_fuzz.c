@@ -4,9 +4,10 @@
  * run, and the groups stay sound. The member id "0" stands for a group's oldest member, and so on.
  */
 #include "consensus/base/assert.h"
-#include "control/kafka/groups/group.h"
 #include "control/kafka/server/connection.h"
 #include "tests/fuzz/fuzz.h"
+
+#include <stdlib.h>
 
 #define WAITING_MAX 8
 
@@ -38,7 +39,7 @@ static void expect_round_trip(struct kafka_request *request, const struct kafka_
 
 static void name_member(struct kafka_request *request, struct qr_span *id)
 {
-	const struct kafka_group *group = LIST_FIRST(&gateway.groups);
+	const struct kafka_group *group = LIST_FIRST(&gateway.groups.groups);
 	const struct kafka_member *member = group != NULL ? TAILQ_FIRST(&group->members) : NULL;
 
 	if (id->size_bytes != 1)
@@ -72,18 +73,17 @@ static bool prepare(struct kafka_request *request, unsigned key)
 
 static void expect_sound_groups(void)
 {
-	for (const struct kafka_group *group = LIST_FIRST(&gateway.groups); group != NULL;
+	for (const struct kafka_group *group = LIST_FIRST(&gateway.groups.groups); group != NULL;
 	     group = LIST_NEXT(group, link)) {
 		const struct kafka_member *member;
 		uint32_t count = 0;
 
 		TAILQ_FOREACH (member, &group->members, link) {
 			count++;
-			if (group->state == KAFKA_PREPARING || member->is_pending)
+			if (group->state == KAFKA_PREPARING_REBALANCE || member->is_pending)
 				continue;
 			QR_ASSERT(group->leader != NULL);
-			QR_ASSERT(kafka_member_metadata(member, kafka_group_protocol(group)) !=
-				  NULL);
+			QR_ASSERT(kafka_member_metadata(member, group->protocol) != NULL);
 		}
 		QR_ASSERT(count == group->member_count);
 	}
@@ -112,8 +112,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	gateway = (struct kafka_gateway){
 		.loops = &gateway,
 		.now_ns = 60 * KAFKA_SECOND,
-		.peers = {.all = {{.node = &node}}, .count = 1, .self = 1, .alive = qr_nodes_of(1)},
+		.peers = {.all = {{.node = &node}}, .count = 1},
+		.brokers = {.self = 1, .alive = qr_nodes_of(1)},
+		.groups = {.brokers = &gateway.brokers, .resize = reallocarray, .release = free},
 	};
+	qr_prng_init(&gateway.groups.prng, 1);
+	kafka_coordinator_begin(&gateway.groups, gateway.now_ns);
 	for (unsigned step = 0; qr_reader_left(&reader) != 0; step++) {
 		struct qr_span frame = {.size_bytes = qr_read_u8(&reader)};
 		struct kafka_request **place = &waiting[step % WAITING_MAX];
@@ -121,7 +125,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		frame.data = qr_read_bytes(&reader, frame.size_bytes);
 		if (frame.size_bytes == 0) {
 			gateway.now_ns += 4 * KAFKA_SECOND;
-			kafka_groups_tick(&gateway);
+			kafka_coordinator_begin(&gateway.groups, gateway.now_ns);
+			kafka_classic_tick(&gateway.groups);
 		} else if (frame.data != NULL) {
 			if (*place != NULL)
 				kafka_request_destroy(*place);
@@ -137,7 +142,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		if (waiting[w] != NULL)
 			kafka_request_destroy(waiting[w]);
 	}
-	kafka_groups_fini(&gateway);
-	QR_ASSERT(gateway.member_bytes == 0 && gateway.group_count == 0);
+	kafka_coordinator_fini(&gateway.groups);
+	QR_ASSERT(gateway.groups.used_bytes == 0 && gateway.groups.group_count == 0);
 	return 0;
 }

@@ -62,7 +62,7 @@ static void describe_topics(struct kafka_task *task)
 static bool begin_description(struct kafka_task *task, const struct kafka_config_wanted *wanted,
 			      struct kafka_config_described *result)
 {
-	qr_node self = task->request->gateway->peers.self;
+	qr_node self = task->request->gateway->brokers.self;
 	char number[4];
 
 	(void)snprintf(number, sizeof(number), "%u", self);

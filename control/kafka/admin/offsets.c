@@ -3,7 +3,6 @@
  * the topics for members of Quorate's own protocol, and deletes only where there are none. A crash
  * leaves some cursors deleted, and the same request deletes the others.
  */
-#include "control/kafka/groups/group.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
@@ -75,7 +74,7 @@ static struct deletion *deletion_of(struct kafka_request *request, int16_t busy)
 static int16_t check_group(struct kafka_request *request, struct qr_span name,
 			   struct kafka_group **ret_group)
 {
-	int16_t error = kafka_group_find(request->gateway, name, ret_group);
+	int16_t error = kafka_group_find(&request->gateway->groups, name, ret_group);
 
 	if (*ret_group != NULL && (*ret_group)->member_count == 0)
 		*ret_group = NULL;
@@ -145,9 +144,9 @@ bool kafka_delete_groups(struct kafka_request *request, struct kafka_delete_grou
 /* ---- OffsetDelete ---- */
 
 /** Mark the topics that the group subscribes to. Returns false if it has other kinds of members. */
-static bool find_subscriptions(const struct kafka_group *group, bool *is_subscribed)
+static bool find_subscriptions(const struct kafka_group *group, const struct kafka_topics *topics,
+			       bool *is_subscribed)
 {
-	const struct kafka_topics *topics = &group->gateway->topics;
 	const struct kafka_member *member;
 
 	TAILQ_FOREACH (member, &group->members, link) {
@@ -180,7 +179,7 @@ static int16_t check_topics(struct deletion *deletion, const struct kafka_offset
 	struct kafka_group *group;
 	int16_t error = check_group(request, in->group, &group);
 
-	if (error == KAFKA_OK && group != NULL && !find_subscriptions(group, is_subscribed))
+	if (error == KAFKA_OK && group != NULL && !find_subscriptions(group, topics, is_subscribed))
 		error = KAFKA_NON_EMPTY_GROUP;
 	for (uint32_t t = 0; error == KAFKA_OK && t < in->topics.count; t++) {
 		const struct kafka_topic *topic = kafka_topics_find(topics, in->topics.at[t].name);

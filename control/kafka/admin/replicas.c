@@ -34,7 +34,7 @@ static void add_log(struct kafka_task *task, const json_t *log,
 		int32_t index = wanted != NULL ? wanted->at[p].value : (int32_t)p;
 		const json_t *partition = json_array_get(partitions, (size_t)index);
 
-		if (is_member(partition, task->request->gateway->peers.self)) {
+		if (is_member(partition, task->request->gateway->brokers.self)) {
 			topic->partitions.at[topic->partitions.count++] =
 				(struct kafka_sized_partition){
 					.index = index,

@@ -307,7 +307,7 @@ struct kafka_config_entry_list kafka_settings_of_log(struct kafka_request *reque
 struct kafka_config_entry_list kafka_settings_of_broker(struct kafka_request *request)
 {
 	const struct kafka_gateway *gateway = request->gateway;
-	const struct ctl_text node = text_of(gateway->peers.self);
+	const struct ctl_text node = text_of(gateway->brokers.self);
 	const struct ctl_text record_max = text_of(gateway->config->record_max_bytes);
 	const struct ctl_text replicas =
 		text_of((int64_t)qr_earlier(dp_admin_view(gateway->client).node_count, REPLICAS));

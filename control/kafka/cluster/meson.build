@@ -1,1 +1,1 @@
-ctl_kafka_sources += files('peers.c', 'topics.c')
+ctl_kafka_sources += files('topics.c')

@@ -5,7 +5,6 @@
 #include "control/kafka/groups/commits.h"
 
 #include "control/base/clock.h"
-#include "control/kafka/groups/group.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
@@ -49,25 +48,6 @@ struct qr_note kafka_note_of(struct qr_span bytes)
 	return note;
 }
 
-static int16_t check_committer(struct kafka_gateway *gateway,
-			       const struct kafka_offset_commit_request *in)
-{
-	const struct kafka_caller caller = {in->group, in->member, in->instance, in->generation};
-	struct kafka_member *member;
-	struct kafka_group *group;
-	int16_t error = kafka_group_find(gateway, in->group, &group);
-
-	if (error != KAFKA_OK)
-		return error;
-	if (group == NULL ||
-	    group->member_count == 0) /* tools, and consumers that assign themselves */
-		return in->generation < 0 ? KAFKA_OK : KAFKA_UNKNOWN_MEMBER_ID;
-	error = kafka_group_admit(gateway, &caller, &group, &member);
-	if (error != KAFKA_OK)
-		return error;
-	return group->state == KAFKA_COMPLETING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_OK;
-}
-
 /* Each attempt checks the member again, so a slow commit does not overwrite its successor's. */
 static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_question *question)
 {
@@ -76,13 +56,14 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 	const struct kafka_commit_partition *wanted = query->item->in;
 	struct kafka_committed_partition *result = query->item->out;
 
-	result->error = check_committer(request->gateway, in);
+	result->error =
+		kafka_classic_validate_commit(&request->gateway->groups, KAFKA_CALLER(in), false);
 	if (result->error == KAFKA_OK && !kafka_request_may_wait(request, TIMEOUT_NS))
 		result->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	if (result->error != KAFKA_OK)
 		return KAFKA_FINISHED;
 	if (in->generation >= 0) {
-		kafka_position_committed(request->gateway, in->group, question->group,
+		kafka_position_committed(&request->gateway->groups, in->group, question->group,
 					 (qr_offset)wanted->offset);
 	}
 	query->cursor.op = WIRE_CURSOR_SET;
@@ -214,8 +195,10 @@ static bool take_offset(struct kafka_query *query, const struct dp_answer *answe
 		result->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
 	} else {
 		if (in->require_stable != 0) {
-			kafka_position_fetched(request, wanted->group, query->item->location.group,
-					       cursor->name[0] != '\0' ? cursor->offset : 0);
+			kafka_position_fetched(&request->gateway->groups, wanted->group,
+					       query->item->location.group,
+					       cursor->name[0] != '\0' ? cursor->offset : 0,
+					       request->started_ns);
 		}
 		result->offset = cursor->name[0] != '\0' ? (int64_t)cursor->offset : -1;
 		result->metadata =

@@ -2,7 +2,6 @@
  * Answers ListGroups and DescribeGroups. Tools ask every gateway, so each lists only the groups
  * that it coordinates: those with members here, and those with a cursor in any partition.
  */
-#include "control/kafka/groups/group.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
@@ -15,8 +14,8 @@
 static struct qr_span state_of(const struct kafka_group *group)
 {
 	static const char *const names[] = {
-		[KAFKA_PREPARING] = "PreparingRebalance",
-		[KAFKA_COMPLETING] = "CompletingRebalance",
+		[KAFKA_PREPARING_REBALANCE] = "PreparingRebalance",
+		[KAFKA_COMPLETING_REBALANCE] = "CompletingRebalance",
 		[KAFKA_STABLE] = "Stable",
 	};
 
@@ -38,12 +37,13 @@ static void describe_members(struct kafka_request *request, const struct kafka_g
 	const struct kafka_member *member;
 
 	if (group->state == KAFKA_STABLE)
-		out->protocol = kafka_group_protocol(group);
+		out->protocol = group->protocol;
 	KAFKA_LIST_TAKE(&request->pool, &out->members, group->member_count);
 	out->members.count = 0;
 	TAILQ_FOREACH (member, &group->members, link) {
 		const struct qr_span *metadata = kafka_member_metadata(member, out->protocol);
 		struct kafka_described_member *described = &out->members.at[out->members.count];
+		char host[INET6_ADDRSTRLEN + 1] = "/"; /* as Java prints an address */
 
 		if (member->is_pending)
 			continue;
@@ -51,11 +51,11 @@ static void describe_members(struct kafka_request *request, const struct kafka_g
 		described->member = kafka_text(member->id);
 		described->instance = member->instance;
 		described->client = member->client;
-		described->host = kafka_text(member->host);
+		(void)qr_ip_print(member->host, host + 1);
+		described->host = kafka_pool_copy(&request->pool, kafka_text(host));
 		if (metadata != NULL) {
 			described->metadata = *metadata;
-			described->assignment = (struct qr_span){member->assignment.data,
-								 member->assignment.size_bytes};
+			described->assignment = member->assignment;
 		}
 	}
 }
@@ -69,7 +69,8 @@ bool kafka_describe_groups(struct kafka_request *request, struct kafka_describe_
 		struct kafka_group *group;
 
 		described->group = in->groups.at[g].value;
-		described->error = kafka_group_find(request->gateway, described->group, &group);
+		described->error =
+			kafka_group_find(&request->gateway->groups, described->group, &group);
 		if (!kafka_may(request, SEAL_GROUP, described->group))
 			described->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 		if (request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES)
@@ -155,14 +156,14 @@ static void list(struct kafka_request *request, const struct kafka_list_groups_r
 	const struct kafka_buffer *names = &request->scratch;
 	struct kafka_group *group;
 
-	LIST_FOREACH (group, &request->gateway->groups, link)
+	LIST_FOREACH (group, &request->gateway->groups.groups, link)
 		note_name(request, group->name);
 	KAFKA_LIST_TAKE(&request->pool, &out->groups, names->size_bytes / NAME_BYTES);
 	out->groups.count = 0;
 	for (size_t at = 0; at < names->size_bytes; at += NAME_BYTES) {
 		struct qr_span name = kafka_text((const char *)names->data + at);
 
-		if (kafka_group_find(request->gateway, name, &group) == KAFKA_OK &&
+		if (kafka_group_find(&request->gateway->groups, name, &group) == KAFKA_OK &&
 		    is_wanted(&in->states, state_of(group))) {
 			out->groups.at[out->groups.count++] = (struct kafka_listed_group){
 				.group = name,

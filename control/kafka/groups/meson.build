@@ -1,1 +1,1 @@
-ctl_kafka_sources += files('commits.c', 'group.c', 'group_list.c', 'members.c', 'positions.c')
+ctl_kafka_sources += files('commits.c', 'group_list.c', 'members.c')

@@ -14,14 +14,11 @@ static void describe_partition(struct kafka_request *request,
 			       const struct quorate_partition *partition,
 			       struct kafka_metadata_partition *out)
 {
-	const struct kafka_peers *peers = &request->gateway->peers;
-	const struct qr_span key = {(const uint8_t *)&partition->group, sizeof(partition->group)};
-	qr_nodes leader =
-		partition->leader != 0 ? qr_nodes_of(partition->leader) & peers->alive : 0;
 	qr_nodes replicas = partition->replicas & ~(qr_nodes)1;
 
 	out->index = (int32_t)partition->partition;
-	out->leader = kafka_peers_choose(peers, leader != 0 ? leader : replicas, key)->node->node;
+	out->leader = kafka_brokers_leader(&request->gateway->brokers, partition->group,
+					   partition->leader, replicas);
 	KAFKA_LIST_TAKE(&request->pool, &out->replicas, qr_nodes_count(replicas));
 	for (uint32_t r = 0; r < out->replicas.count; r++)
 		out->replicas.at[r].value = qr_nodes_take(&replicas);
@@ -88,22 +85,20 @@ static void describe_wanted(struct kafka_request *request, const struct kafka_me
 	out->topics.count = count;
 }
 
-static void describe_brokers(struct kafka_request *request, struct kafka_metadata_response *out)
+static void list_brokers(struct kafka_request *request, struct kafka_metadata_broker_list *out)
 {
 	const struct kafka_peers *peers = &request->gateway->peers;
 	struct kafka_metadata_broker *broker;
 
-	KAFKA_LIST_TAKE(&request->pool, &out->brokers, qr_nodes_count(peers->alive));
-	broker = out->brokers.at;
+	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(request->gateway->brokers.alive));
+	broker = out->at;
 	for (const struct kafka_peer *peer = peers->all; peer < peers->all + peers->count; peer++) {
-		if (qr_nodes_has(peers->alive, peer->node->node)) {
+		if (qr_nodes_has(request->gateway->brokers.alive, peer->node->node)) {
 			*broker++ = (struct kafka_metadata_broker){.node = peer->node->node,
 								   .host = kafka_text(peer->host),
 								   .port = peer->port};
 		}
 	}
-	out->cluster = kafka_text(request->gateway->config->cluster);
-	out->controller = peers->self;
 }
 
 /** True if a recent description can answer. A log that it lacks may have been created since. */
@@ -154,7 +149,9 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 			return false;
 		is_current = tasks->is_current;
 	}
-	describe_brokers(request, out);
+	list_brokers(request, &out->brokers);
+	out->cluster = kafka_text(gateway->config->cluster);
+	out->controller = gateway->brokers.self;
 	if (in->topics.is_null || (request->dialect.version == 0 && in->topics.count == 0)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, topics->count);
 		out->topics.count = 0;
@@ -174,19 +171,10 @@ bool kafka_describe_cluster(struct kafka_request *request,
 			    struct kafka_describe_cluster_request *in,
 			    struct kafka_describe_cluster_response *out)
 {
-	struct kafka_metadata_response metadata;
-
-	describe_brokers(request, &metadata);
 	out->error =
 		in->endpoint_type == ENDPOINT_OF_BROKER ? KAFKA_OK : KAFKA_MISMATCHED_ENDPOINT_TYPE;
-	out->cluster = metadata.cluster;
-	out->controller = metadata.controller;
-	KAFKA_LIST_TAKE(&request->pool, &out->brokers, metadata.brokers.count);
-	for (uint32_t b = 0; b < out->brokers.count; b++) {
-		const struct kafka_metadata_broker *broker = &metadata.brokers.at[b];
-
-		out->brokers.at[b] = (struct kafka_cluster_broker){
-			.node = broker->node, .host = broker->host, .port = broker->port};
-	}
+	list_brokers(request, &out->brokers);
+	out->cluster = kafka_text(request->gateway->config->cluster);
+	out->controller = request->gateway->brokers.self;
 	return true;
 }

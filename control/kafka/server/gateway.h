@@ -12,10 +12,10 @@
 
 #include "control/base/gateway_figures.h"
 #include "control/http/certificate.h"
-#include "control/kafka/cluster/peers.h"
 #include "control/kafka/cluster/topics.h"
-#include "control/kafka/protocol/memory.h"
+#include "control/kafka/coordinator/classic.h"
 #include "control/kafka/server/names.h"
+#include "control/kafka/server/peers.h"
 #include "control/kafka/server/security/sessions.h"
 
 #include "consensus/base/assert.h"
@@ -25,8 +25,6 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-#define KAFKA_MS ((qr_ns)1000000)
-#define KAFKA_SECOND (1000 * KAFKA_MS)
 #define KAFKA_TIMEOUT_MS 10000 /* of the gateway's client */
 /* A log may hold records from a time when record_max was higher. */
 #define KAFKA_STORED_MAX_BYTES DP_CONFIG_ENTRY_MAX_BYTES
@@ -65,17 +63,14 @@ struct kafka_gateway {
 	struct kafka_topics topics;
 	struct kafka_names names;
 	struct kafka_peers peers;
+	struct kafka_brokers brokers;
+	struct kafka_coordinator groups;    /* only the first loop's are used */
 	struct kafka_sessions sessions;	    /* only the first loop's are used */
 	struct ctl_gateway_figures figures; /* the report has the sums of all loops */
 	uint8_t *scratch;		    /* for dp_kafka_records_open */
 
 	LIST_HEAD(, kafka_sender) senders[KAFKA_SENDER_BUCKETS];
 	uint32_t sender_count;
-
-	LIST_HEAD(, kafka_group) groups;
-	uint32_t group_count;
-	size_t member_bytes;	/* of all groups */
-	uint64_t group_changes; /* counts the events that a waiting member may care about */
 };
 
 /** Change the epoll events for which a descriptor is watched. */

@@ -3,6 +3,7 @@ ctl_kafka_sources += files(
   'fanout.c',
   'gateway.c',
   'names.c',
+  'peers.c',
   'prefetch.c',
   'request.c',
   'worker.c',

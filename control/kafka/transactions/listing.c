@@ -146,7 +146,7 @@ static bool is_wanted(const struct kafka_list_transactions_request *in,
 static bool take_next(struct kafka_query *query, const struct dp_answer *answer)
 {
 	struct kafka_request *request = query->fanout->request;
-	const struct kafka_peers *peers = &request->gateway->peers;
+	const struct kafka_brokers *brokers = &request->gateway->brokers;
 	struct kafka_list_transactions_response *out = request->out;
 	const struct wire_step_reply *home = &answer->step;
 	const struct kafka_topic *homes = kafka_homes(&request->gateway->topics);
@@ -165,8 +165,8 @@ static bool take_next(struct kafka_query *query, const struct dp_answer *answer)
 	listed.producer = producer.id;
 	listed.state = state_of(home);
 	if (kafka_home_of(request, homes, listed.name).transactor == home->transactor &&
-	    kafka_peers_choose(peers, 0, kafka_alias_of(listed.name, alias))->node->node ==
-		    peers->self &&
+	    kafka_brokers_coordinator(brokers, kafka_alias_of(listed.name, alias)) ==
+		    brokers->self &&
 	    is_wanted(request->in, &listed,
 		      (int64_t)(ctl_clock_wall_ms() - home->time_ns / KAFKA_MS))) {
 		listed.name = kafka_pool_copy(&request->pool, listed.name);

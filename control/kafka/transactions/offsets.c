@@ -7,7 +7,6 @@
  * While a group has two coordinators, a partition refuses the member that lags (positions.c).
  */
 #include "control/kafka/groups/commits.h"
-#include "control/kafka/groups/group.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/transactions/transaction.h"
 
@@ -19,18 +18,6 @@ struct commit {
 	struct kafka_fanout *fanout;
 	uint8_t headers[KAFKA_FANOUT_WIDTH][WIRE_PART_HEADER_MAX];
 };
-
-static int16_t check_member(struct kafka_request *request)
-{
-	const struct kafka_commit_in_transaction_request *in = request->in;
-	const struct kafka_caller caller = {in->group, in->member, in->instance, in->generation};
-	struct kafka_member *member;
-	struct kafka_group *group;
-
-	if (in->generation < 0 && in->member.size_bytes == 0) /* the producer names no member */
-		return qr_name_is_valid(in->group) ? KAFKA_OK : KAFKA_INVALID_GROUP_ID;
-	return kafka_group_admit(request->gateway, &caller, &group, &member);
-}
 
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
@@ -51,7 +38,7 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 		.op = WIRE_STEP_JOIN, .id = header.id, .subject = WIRE_RELAYED_SUBJECT};
 
 	step.limit = in->generation >= 0
-			     ? kafka_position(request->gateway, in->group, question->group)
+			     ? kafka_position(&request->gateway->groups, in->group, question->group)
 			     : WIRE_ANY_OFFSET;
 	memcpy(header.offset.name, in->group.data, in->group.size_bytes);
 	wire_put_part(&writer, &header);
@@ -59,18 +46,6 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 	return dp_client_ask_step(request->gateway->machine, question, &step) == QR_OK
 		       ? KAFKA_ASKED
 		       : KAFKA_LATER;
-}
-
-/** The member then loses its partitions, and fetches their offsets again. */
-static void expel(struct kafka_request *request)
-{
-	const struct kafka_commit_in_transaction_request *in = request->in;
-	const struct kafka_caller caller = {in->group, in->member, in->instance, in->generation};
-	struct kafka_member *member;
-	struct kafka_group *group;
-
-	if (kafka_group_admit(request->gateway, &caller, &group, &member) == KAFKA_OK)
-		kafka_group_remove(group, member);
 }
 
 static bool take(struct kafka_query *query, const struct dp_answer *answer)
@@ -82,7 +57,7 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 
 	if (answer->error == QR_STALE) {
 		result->error = KAFKA_UNKNOWN_MEMBER_ID;
-		expel(request);
+		kafka_classic_evict(&request->gateway->groups, KAFKA_CALLER(in));
 	} else if (answer->error == QR_LOCKED || answer->error == QR_CONFIG) {
 		result->error = KAFKA_POLICY_VIOLATION; /* a second group, or a log in memory */
 	} else if (answer->error != QR_OK) {
@@ -90,8 +65,8 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 	} else if (answer->step.state != WIRE_TRANSACTION_OPEN) {
 		result->error = KAFKA_INVALID_PRODUCER_EPOCH;
 	} else if (in->generation >= 0) {
-		kafka_position_committed(request->gateway, in->group, query->item->location.group,
-					 (qr_offset)wanted->offset);
+		kafka_position_committed(&request->gateway->groups, in->group,
+					 query->item->location.group, (qr_offset)wanted->offset);
 	}
 	return true;
 }
@@ -117,7 +92,8 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 			kafka_transaction_add(commit->transaction, item->location.group);
 		if (commit->fanout->waiting == NULL)
 			return true;
-		error = check_member(request);
+		error = kafka_classic_validate_commit(&request->gateway->groups, KAFKA_CALLER(in),
+						      true);
 	}
 	if (error == KAFKA_OK) {
 		if (!kafka_transaction_run(commit->transaction) ||
@@ -126,7 +102,8 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 		error = commit->transaction->error;
 	}
 	if (error == KAFKA_OK)
-		error = check_member(request);
+		error = kafka_classic_validate_commit(&request->gateway->groups, KAFKA_CALLER(in),
+						      true);
 	kafka_results_fail(
 		&out->topics,
 		(int16_t)(error == KAFKA_PRODUCER_FENCED ? KAFKA_INVALID_PRODUCER_EPOCH : error));

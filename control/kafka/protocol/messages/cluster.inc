@@ -90,6 +90,6 @@ STRUCT(describe_cluster_response)
 	FIXED(INT8, endpoint_type, 1, ON, 1)
 	STRING(cluster, 0, ON, NEVER)
 	INT(32, controller, 0, ON, -1)
-	LIST(cluster_broker, brokers, 0, ON, NEVER)
+	LIST_AS(metadata_broker, cluster_broker, brokers, 0, ON, NEVER)
 	FIXED(INT32, cluster_authorized_operations, 0, ON, INT32_MIN)
 END

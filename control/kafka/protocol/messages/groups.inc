@@ -19,7 +19,7 @@ STRUCT(find_coordinator_request)
 	INT(8, key_type, 1, ON, 0)
 	LIST(group_name, keys, 4, ON, NEVER)
 END
-STRUCT(coordinator)
+STRUCT(key_coordinator)
 	GROUP(key, 4, ON, NEVER)
 	INT(32, node, 4, ON, 0)
 	STRING(host, 4, ON, NEVER)
@@ -34,7 +34,7 @@ STRUCT(find_coordinator_response)
 	INT(32, node, 0, 3, 0)
 	STRING(host, 0, 3, NEVER)
 	INT(32, port, 0, 3, 0)
-	LIST(coordinator, coordinators, 4, ON, NEVER)
+	LIST(key_coordinator, coordinators, 4, ON, NEVER)
 END
 
 STRUCT(protocol)

@@ -62,9 +62,9 @@ static void add_daemons(struct dp_daemons *daemons, const struct kafka_gateway *
 	char *list = gateway->policy.ca != NULL ? dp_config_daemons(config) : NULL;
 	struct dp_reason unused;
 
-	add_socket(daemons, config, gateway->peers.self);
+	add_socket(daemons, config, gateway->brokers.self);
 	for (uint32_t n = 0; n < config->node_count; n++) {
-		if (config->nodes[n].node != gateway->peers.self)
+		if (config->nodes[n].node != gateway->brokers.self)
 			add_socket(daemons, config, config->nodes[n].node);
 	}
 	for (char *rest = list; rest != NULL && rest[0] != '\0';) {

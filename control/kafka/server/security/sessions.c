@@ -165,8 +165,8 @@ static json_t *figures_json(struct kafka_gateway *gateway)
 	struct ctl_gateway_figures sums = {0};
 	json_t *object = json_object();
 
-	figures->groups = gateway->group_count;
-	figures->gateways = qr_nodes_count(gateway->peers.alive);
+	figures->groups = gateway->groups.group_count;
+	figures->gateways = qr_nodes_count(gateway->brokers.alive);
 	figures->certificate_expiry_time_seconds =
 		certificate != NULL ? certificate->dates.expiry_s : 0;
 #define ADD(name, type, help) sums.name += gateway->loops[l].figures.name;
@@ -220,7 +220,7 @@ static void start_report(struct kafka_gateway *gateway)
 	report = ctl_heap_take(1, sizeof(*report));
 	report->gateway = gateway;
 	report->body =
-		json_pack("{s:i, s:o, s:o*, s:o*}", "node", (int)gateway->peers.self, "figures",
+		json_pack("{s:i, s:o, s:o*, s:o*}", "node", (int)gateway->brokers.self, "figures",
 			  figures_json(gateway), "denials", sessions->denials, "sessions",
 			  !TAILQ_EMPTY(&sessions->all) ? take_batch(sessions, report) : NULL);
 	sessions->denials = NULL;

@@ -1,0 +1,245 @@
+/*
+ * Owns the groups, their members and their memory, but no rule of rebalancing. Nothing is durable.
+ */
+#include "control/kafka/coordinator/coordinator.h"
+
+#include "consensus/base/assert.h"
+
+#define PREFIX_BYTES (KAFKA_MEMBER_ID_BYTES / 2)
+
+void *kafka_coordinator_resize(struct kafka_coordinator *coordinator, const void *memory,
+			       size_t old_bytes, size_t new_bytes)
+{
+	size_t used_bytes = coordinator->used_bytes - old_bytes + new_bytes;
+	void *resized = NULL;
+
+	QR_ASSERT(old_bytes <= coordinator->used_bytes);
+	QR_ASSERT((memory == NULL) == (old_bytes == 0));
+	QR_ASSERT(new_bytes != 0);
+	if (used_bytes <= KAFKA_MEMBERS_MAX_BYTES)
+		resized = coordinator->resize((void *)memory, 1, new_bytes);
+	if (resized != NULL)
+		coordinator->used_bytes = used_bytes;
+	return resized;
+}
+
+static void release(struct kafka_coordinator *coordinator, const void *memory, size_t size_bytes)
+{
+	QR_ASSERT(size_bytes <= coordinator->used_bytes);
+	coordinator->used_bytes -= size_bytes;
+	coordinator->release((void *)memory);
+}
+
+void kafka_coordinator_wake(struct kafka_coordinator *coordinator)
+{
+	coordinator->version++;
+	coordinator->wake_ns = coordinator->now_ns;
+}
+
+bool kafka_coordinator_has_changed(const struct kafka_coordinator *coordinator, uint64_t *seen)
+{
+	uint64_t before = *seen;
+
+	*seen = 1 + coordinator->version + coordinator->brokers->version;
+	QR_ASSERT(*seen >= before);
+	return *seen != before;
+}
+
+/* ---- finding ---- */
+
+bool kafka_coordinator_owns(const struct kafka_coordinator *coordinator, struct qr_span name)
+{
+	return kafka_brokers_coordinator(coordinator->brokers, name) == coordinator->brokers->self;
+}
+
+int16_t kafka_group_find(const struct kafka_coordinator *coordinator, struct qr_span name,
+			 struct kafka_group **ret_group)
+{
+	QR_ASSERT(coordinator->brokers != NULL); /* only the first loop's coordinator is set up */
+	*ret_group = NULL;
+	if (!qr_name_is_valid(name))
+		return KAFKA_INVALID_GROUP_ID;
+	if (!kafka_coordinator_owns(coordinator, name))
+		return KAFKA_NOT_COORDINATOR;
+	LIST_FOREACH (*ret_group, &coordinator->groups, link) {
+		if (kafka_is_same(kafka_text((*ret_group)->name), name))
+			break;
+	}
+	return KAFKA_OK;
+}
+
+int16_t kafka_member_find(struct kafka_group *group, struct qr_span id, struct qr_span instance,
+			  struct kafka_member **ret_member)
+{
+	struct kafka_member *member = group != NULL ? TAILQ_FIRST(&group->members) : NULL;
+
+	for (; member != NULL; member = TAILQ_NEXT(member, link)) {
+		bool has_id = kafka_is_same(kafka_text(member->id), id);
+		bool has_instance =
+			member->instance.data != NULL && kafka_is_same(member->instance, instance);
+
+		if (instance.data != NULL ? !has_instance : !has_id)
+			continue;
+		*ret_member = member;
+		if (has_id || id.size_bytes == 0)
+			return KAFKA_OK;
+		/* Fencing is fatal to a client, and another coordinator's id may be newer. */
+		if (id.size_bytes >= PREFIX_BYTES &&
+		    memcmp(id.data, group->prefix, PREFIX_BYTES) == 0)
+			return KAFKA_FENCED_INSTANCE_ID;
+	}
+	return KAFKA_UNKNOWN_MEMBER_ID;
+}
+
+const struct qr_span *kafka_member_metadata(const struct kafka_member *member,
+					    struct qr_span protocol)
+{
+	for (uint32_t p = 0; p < member->protocols.count; p++) {
+		if (kafka_is_same(member->protocols.at[p].name, protocol))
+			return &member->protocols.at[p].metadata;
+	}
+	return NULL;
+}
+
+/* ---- changing ---- */
+
+static void draw_digits(struct kafka_coordinator *coordinator, char ret_digits[PREFIX_BYTES])
+{
+	for (size_t i = 0; i < PREFIX_BYTES; i++)
+		ret_digits[i] = "0123456789abcdef"[qr_prng_below(&coordinator->prng, 16)];
+}
+
+void kafka_member_renew_id(struct kafka_member *member)
+{
+	memcpy(member->id, member->group->prefix, PREFIX_BYTES);
+	draw_digits(member->group->coordinator, member->id + PREFIX_BYTES);
+}
+
+/** A group begins as stable in generation 0, which has only pending members. */
+static struct kafka_group *create_group(struct kafka_coordinator *coordinator, struct qr_span name)
+{
+	struct kafka_group *group = coordinator->resize(NULL, 1, sizeof(*group));
+
+	QR_ASSERT(qr_name_is_valid(name));
+	QR_ASSERT(kafka_coordinator_owns(coordinator, name));
+	if (group == NULL)
+		return NULL;
+	*group = (struct kafka_group){.coordinator = coordinator, .state = KAFKA_STABLE};
+	memcpy(group->name, name.data, name.size_bytes);
+	draw_digits(coordinator, group->prefix);
+	TAILQ_INIT(&group->members);
+	LIST_INSERT_HEAD(&coordinator->groups, group, link);
+	coordinator->group_count++;
+	return group;
+}
+
+struct kafka_member *kafka_member_create(struct kafka_coordinator *coordinator,
+					 struct kafka_group *group, struct qr_span name)
+{
+	struct kafka_member *member = NULL;
+
+	if (group == NULL && coordinator->group_count < KAFKA_GROUPS_MAX &&
+	    coordinator->used_bytes + sizeof(*member) <= KAFKA_MEMBERS_MAX_BYTES)
+		group = create_group(coordinator, name);
+	if (group != NULL && group->member_count < KAFKA_MEMBERS_MAX)
+		member = kafka_coordinator_resize(coordinator, NULL, 0, sizeof(*member));
+	if (member == NULL)
+		return NULL;
+	*member = (struct kafka_member){
+		.group = group, .is_pending = true, .heartbeat_ns = coordinator->now_ns};
+	kafka_member_renew_id(member);
+	TAILQ_INSERT_TAIL(&group->members, member, link);
+	group->member_count++;
+	return member;
+}
+
+/** Copy bytes to `*at`, and advance that pointer. Null stays null. */
+static struct qr_span copy(uint8_t **at, struct qr_span bytes)
+{
+	if (bytes.data != NULL)
+		bytes.data = memcpy(*at, bytes.data, bytes.size_bytes);
+	*at += bytes.size_bytes;
+	return bytes;
+}
+
+bool kafka_member_update(struct kafka_member *member, const struct kafka_join_group_request *in,
+			 struct qr_span client)
+{
+	size_t bytes = in->protocol_type.size_bytes + in->instance.size_bytes + client.size_bytes +
+		       in->protocols.count * sizeof(struct kafka_protocol);
+	const struct kafka_protocol *offers = in->protocols.at;
+	struct kafka_protocol *protocols;
+	uint8_t *at;
+
+	for (uint32_t p = 0; p < in->protocols.count; p++)
+		bytes += offers[p].name.size_bytes + offers[p].metadata.size_bytes;
+	protocols = kafka_coordinator_resize(member->group->coordinator, member->protocols.at,
+					     member->metadata_bytes, bytes);
+	if (protocols == NULL)
+		return false;
+	at = (uint8_t *)(protocols + in->protocols.count);
+	for (uint32_t p = 0; p < in->protocols.count; p++) {
+		protocols[p].name = copy(&at, offers[p].name);
+		protocols[p].metadata = copy(&at, offers[p].metadata);
+	}
+	member->metadata_bytes = bytes;
+	member->protocols = (struct kafka_protocol_list){protocols, in->protocols.count, false};
+	member->protocol_type = copy(&at, in->protocol_type);
+	member->instance = copy(&at, in->instance);
+	member->client = copy(&at, client);
+	QR_ASSERT(at == (uint8_t *)protocols + bytes);
+	return true;
+}
+
+bool kafka_member_assign(struct kafka_member *member, struct qr_span assignment)
+{
+	struct kafka_coordinator *coordinator = member->group->coordinator;
+	uint8_t *at = NULL;
+
+	if (assignment.size_bytes != 0) {
+		at = kafka_coordinator_resize(coordinator, NULL, 0, assignment.size_bytes);
+		if (at == NULL)
+			return false;
+		memcpy(at, assignment.data, assignment.size_bytes);
+	}
+	release(coordinator, member->assignment.data, member->assignment.size_bytes);
+	member->assignment = (struct qr_span){at, assignment.size_bytes};
+	return true;
+}
+
+void kafka_member_destroy(struct kafka_member *member)
+{
+	struct kafka_group *group = member->group;
+
+	QR_ASSERT(group->member_count != 0);
+	if (group->leader == member)
+		group->leader = NULL;
+	TAILQ_REMOVE(&group->members, member, link);
+	group->member_count--;
+	release(group->coordinator, member->protocols.at, member->metadata_bytes);
+	release(group->coordinator, member->assignment.data, member->assignment.size_bytes);
+	release(group->coordinator, member, sizeof(*member));
+	kafka_coordinator_wake(group->coordinator);
+}
+
+void kafka_group_destroy(struct kafka_group *group)
+{
+	struct kafka_coordinator *coordinator = group->coordinator;
+
+	while (!TAILQ_EMPTY(&group->members))
+		kafka_member_destroy(TAILQ_FIRST(&group->members));
+	QR_ASSERT(group->member_count == 0);
+	LIST_REMOVE(group, link);
+	coordinator->group_count--;
+	release(coordinator, group->positions, group->position_count * sizeof(*group->positions));
+	coordinator->release((void *)group->protocol.data);
+	coordinator->release(group);
+}
+
+void kafka_coordinator_fini(struct kafka_coordinator *coordinator)
+{
+	while (!LIST_EMPTY(&coordinator->groups))
+		kafka_group_destroy(LIST_FIRST(&coordinator->groups));
+	QR_ASSERT(coordinator->group_count == 0);
+	QR_ASSERT(coordinator->used_bytes == 0);
+}

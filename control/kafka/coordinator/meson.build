@@ -1,0 +1,1 @@
+ctl_kafka_coordinator_sources = files('brokers.c', 'classic.c', 'coordinator.c', 'positions.c')
