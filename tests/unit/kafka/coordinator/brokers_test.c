@@ -1,0 +1,209 @@
+/*
+ * Which brokers count as alive and which are named: single rules, and seeded clusters with faults.
+ */
+#include "control/kafka/coordinator/brokers.h"
+
+#include "consensus/base/prng.h"
+#include "tests/unit/unit.h"
+
+#define NODES 5
+#define ALL ((qr_nodes)0x3e)
+
+enum link { WORKING, REFUSING, SILENT };
+
+static struct kafka_brokers views[NODES + 1];
+static enum link links[NODES + 1][NODES + 1];
+static enum kafka_probe_effect in_flight[NODES + 1][NODES + 1];
+static struct qr_prng prng;
+static qr_ns now_ns;
+
+static void start(uint64_t seed)
+{
+	qr_prng_init(&prng, seed);
+	now_ns = 60 * KAFKA_SECOND;
+	memset(in_flight, 0, sizeof(in_flight));
+	memset(links, 0, sizeof(links));
+	for (qr_node n = 1; n <= NODES; n++)
+		views[n] = (struct kafka_brokers){.self = n, .alive = ALL};
+}
+
+/** After so many milliseconds, broker 1 has an event of its connection to broker 2. */
+static enum kafka_probe_effect after(uint64_t ms, enum kafka_probe_event event)
+{
+	now_ns += ms * KAFKA_MS;
+	return kafka_brokers_step(&views[1], 2, event, now_ns);
+}
+
+static void start_connected(void)
+{
+	start(1);
+	assert_int_equal(after(0, KAFKA_PROBE_TICK), KAFKA_DO_CONNECT);
+	assert_int_equal(after(0, KAFKA_PROBE_CONNECTED), KAFKA_DO_SEND);
+	assert_int_equal(after(0, KAFKA_PROBE_ANSWERED), KAFKA_DO_NOTHING);
+}
+
+static qr_node coordinator(const struct kafka_brokers *view, uint32_t key)
+{
+	return kafka_brokers_coordinator(view, (struct qr_span){(uint8_t *)&key, sizeof(key)});
+}
+
+static void a_silent_broker_is_dead_after_six_probes(void **state)
+{
+	(void)state;
+	start_connected();
+	for (int probe = 0; probe < 6; probe++) {
+		assert_int_equal(after(499, KAFKA_PROBE_TICK), KAFKA_DO_NOTHING);
+		assert_int_equal(after(1, KAFKA_PROBE_TICK), KAFKA_DO_SEND);
+	}
+	assert_int_equal(after(500, KAFKA_PROBE_TICK), KAFKA_DO_CLOSE);
+	assert_false(qr_nodes_has(views[1].alive, 2));
+	assert_int_equal(views[1].changed_ns, now_ns);
+}
+
+static void local_trouble_is_not_blamed_on_a_broker(void **state)
+{
+	(void)state;
+	start_connected();
+	assert_int_equal(after(60000, KAFKA_PROBE_TICK), KAFKA_DO_SEND);
+	assert_int_equal(after(0, KAFKA_PROBE_LOST), KAFKA_DO_CONNECT);
+	assert_int_equal(after(0, KAFKA_PROBE_NO_SOCKET), KAFKA_DO_NOTHING);
+	assert_int_equal(after(500, KAFKA_PROBE_TICK), KAFKA_DO_CONNECT);
+	assert_int_equal(views[1].alive, ALL);
+}
+
+static void a_closed_connection_gets_one_more_try(void **state)
+{
+	(void)state;
+	start_connected();
+	assert_int_equal(after(0, KAFKA_PROBE_LOST), KAFKA_DO_CONNECT);
+	assert_int_equal(views[1].alive, ALL);
+	assert_int_equal(after(0, KAFKA_PROBE_LOST), KAFKA_DO_CLOSE);
+	assert_false(qr_nodes_has(views[1].alive, 2));
+}
+
+static void a_leader_is_as_near_to_the_records_as_possible(void **state)
+{
+	const struct kafka_brokers view = {.self = 1, .alive = ALL & ~qr_nodes_of(2)};
+	const qr_nodes replicas = qr_nodes_of(2) | qr_nodes_of(3);
+
+	(void)state;
+	for (qr_group p = 1; p < 50; p++) {
+		assert_int_equal(kafka_brokers_leader(&view, p, 4, ALL), 4);
+		assert_int_equal(kafka_brokers_leader(&view, p, 2, replicas), 3);
+		assert_int_equal(kafka_brokers_leader(&view, p, 0, replicas), 3);
+		assert_true(qr_nodes_has(view.alive,
+					 kafka_brokers_leader(&view, p, 2, qr_nodes_of(2))));
+	}
+}
+
+/* During a rolling upgrade, two releases must name the same coordinators. */
+static void the_hash_never_changes(void **state)
+{
+	char chosen[27] = "";
+
+	(void)state;
+	start(1);
+	for (uint8_t k = 0; k < 26; k++) {
+		const char name[] = {(char)('a' + k), '\0'};
+
+		chosen[k] = (char)('0' + kafka_brokers_coordinator(&views[1], kafka_text(name)));
+	}
+	assert_string_equal(chosen, "13212251551541251243225221");
+}
+
+static void deliver(qr_node from, qr_node to, enum kafka_probe_event event)
+{
+	enum kafka_probe_effect effect = kafka_brokers_step(&views[from], to, event, now_ns);
+
+	if (effect != KAFKA_DO_NOTHING || event != KAFKA_PROBE_TICK)
+		in_flight[from][to] = effect;
+}
+
+static void run_link(qr_node from, qr_node to)
+{
+	enum kafka_probe_effect effect = in_flight[from][to];
+	bool was_alive = qr_nodes_has(views[from].alive, to);
+
+	if (effect == KAFKA_DO_CONNECT || effect == KAFKA_DO_SEND) {
+		if (links[from][to] == REFUSING)
+			deliver(from, to, KAFKA_PROBE_LOST);
+		if (links[from][to] == WORKING) {
+			deliver(from, to,
+				effect == KAFKA_DO_SEND ? KAFKA_PROBE_ANSWERED
+							: KAFKA_PROBE_CONNECTED);
+		}
+	}
+	deliver(from, to, KAFKA_PROBE_TICK);
+	if (!was_alive && links[from][to] != WORKING)
+		assert_false(qr_nodes_has(views[from].alive, to));
+}
+
+/** Run ten seconds, in which the brokers in `up` answer. With none, links fail at random. */
+static void run(qr_nodes up)
+{
+	for (int turn = 0; turn < 100; turn++) {
+		now_ns += 100 * KAFKA_MS;
+		for (unsigned pair = 0; pair < NODES * NODES; pair++) {
+			qr_node from = (qr_node)(1 + pair / NODES);
+			qr_node to = (qr_node)(1 + pair % NODES);
+			enum link *link = &links[from][to];
+
+			if (up == 0 && qr_prng_below(&prng, 30) == 0)
+				*link = (enum link)qr_prng_below(&prng, 3);
+			if (up != 0 && qr_nodes_has(up, to) != (*link == WORKING))
+				*link = qr_nodes_has(up, to) ? WORKING : SILENT;
+			if (from != to)
+				run_link(from, to);
+		}
+	}
+}
+
+static void expect_agreement(const struct kafka_brokers *view, const struct kafka_brokers *other)
+{
+	const struct kafka_brokers healthy = {.self = 1, .alive = ALL};
+
+	for (uint32_t key = 0; key < 32; key++) {
+		qr_node chosen = coordinator(view, key);
+		qr_node usual = coordinator(&healthy, key);
+		qr_nodes replicas = qr_prng_next(&prng) & ALL;
+		qr_node leader = (qr_node)qr_prng_below(&prng, NODES + 1);
+
+		assert_true(qr_nodes_has(view->alive, chosen));
+		assert_true(chosen == usual || !qr_nodes_has(view->alive, usual));
+		assert_int_equal(chosen, coordinator(other, key));
+		assert_int_equal(kafka_brokers_leader(view, key, leader, replicas),
+				 kafka_brokers_leader(other, key, leader, replicas));
+	}
+}
+
+static void brokers_agree_once_faults_stop(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 200; seed += SEED_STEP) {
+		qr_nodes up = ((seed << 2) & ALL) | qr_nodes_of(1);
+
+		start(seed);
+		run(0);
+		run(up);
+		for (qr_nodes left = up; left != 0;) {
+			const struct kafka_brokers *view = &views[qr_nodes_take(&left)];
+
+			assert_int_equal(view->alive, up);
+			expect_agreement(view, &views[1]);
+		}
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_silent_broker_is_dead_after_six_probes),
+		cmocka_unit_test(local_trouble_is_not_blamed_on_a_broker),
+		cmocka_unit_test(a_closed_connection_gets_one_more_try),
+		cmocka_unit_test(a_leader_is_as_near_to_the_records_as_possible),
+		cmocka_unit_test(the_hash_never_changes),
+		cmocka_unit_test(brokers_agree_once_faults_stop),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
