@@ -2,6 +2,7 @@
 #include "consensus/base/terms.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 
 #include <string.h>
 
@@ -22,21 +23,9 @@ void qr_terms_append(struct qr_terms *terms, qr_index index, qr_term term)
 
 uint32_t qr_terms_upto(const struct qr_terms *terms, qr_index index)
 {
-	uint32_t low = 0;
-	uint32_t high = terms->count;
-
-	if (high > 0 && terms->runs[high - 1].first <= index)
-		return high; /* almost every question is about the newest run */
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (terms->runs[middle].first <= index) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	if (terms->count > 0 && terms->runs[terms->count - 1].first <= index)
+		return terms->count; /* almost every question is about the newest run */
+	return QR_BISECT(i, terms->count, terms->runs[i].first <= index);
 }
 
 qr_term qr_terms_at(const struct qr_terms *terms, qr_index index)

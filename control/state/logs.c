@@ -34,19 +34,7 @@ static const struct ctl_field setting_fields[] = {
 /* Where a name is, or would be. */
 static uint32_t place_of(const struct ctl_state *state, const char *name)
 {
-	uint32_t low = 0;
-	uint32_t high = state->log_count;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (strcmp(state->logs[middle]->name, name) < 0) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_BISECT(i, state->log_count, strcmp(state->logs[i]->name, name) < 0);
 }
 
 static struct ctl_state_log *find(const struct ctl_state *state, const char *name)
@@ -77,19 +65,7 @@ const struct ctl_state_log *ctl_state_find_log(const struct ctl_state *state, co
 /* The number of logs whose groups begin at or below `group`. */
 static uint32_t made_up_to(const struct ctl_state *state, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = state->log_count;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (state->made[middle]->partitions[0].group <= group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_BISECT(i, state->log_count, state->made[i]->partitions[0].group <= group);
 }
 
 static struct ctl_state_group *find_group(const struct ctl_state *state, qr_group group,

@@ -7,6 +7,8 @@
  */
 #include "dataplane/lcore/roster.h"
 
+#include "consensus/base/search.h"
+
 #include <stdlib.h>
 
 #define REMOVED_AT_ONCE 64 /* replicas: the main thread answers commands in between */
@@ -14,19 +16,7 @@
 /** The first one that is not below `group`. */
 static uint32_t place_of(const struct dp_host_roster *roster, qr_group group)
 {
-	uint32_t low = 0;
-	uint32_t high = roster->replica_count;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (roster->replicas[middle]->log.group < group) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_BISECT(i, roster->replica_count, roster->replicas[i]->log.group < group);
 }
 
 struct dp_replica *dp_replica_find(const struct dp_host_roster *roster, qr_group group)

@@ -4,25 +4,15 @@
  */
 #include "dataplane/partition/table.h"
 
+#include "consensus/base/search.h"
+
 #define FIXED_BYTES 26
 #define RANGE_BYTES 48
 
 /** The position after the last range whose transaction has at most this number. */
 static uint32_t upper_bound(const struct dp_aborts *aborts, uint64_t number)
 {
-	uint32_t low = 0;
-	uint32_t high = aborts->count;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (aborts->ranges[middle].key.number <= number) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_BISECT(i, aborts->count, aborts->ranges[i].key.number <= number);
 }
 
 /** Evict the shortest range. Returns false if that is the `added` one. */

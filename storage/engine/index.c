@@ -13,6 +13,7 @@
 #include "storage/engine/internal.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 
 #include <string.h>
 
@@ -217,19 +218,8 @@ struct store_prefix store_index_prefix_after(const struct store_entry *entry, ui
 uint32_t store_index_checkpoints_upto(const struct store_log *log, qr_index to)
 {
 	const struct store_index *index = &log->index;
-	uint32_t low = 0;
-	uint32_t high = index->checkpoint_count;
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (index->checkpoints[middle].index <= to) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	return low;
+	return QR_BISECT(i, index->checkpoint_count, index->checkpoints[i].index <= to);
 }
 
 /** The checkpoint number `below` - 1, or that of the log's first entry. */
@@ -254,18 +244,9 @@ struct store_checkpoint store_index_before(const struct store_log *log, qr_index
 struct store_checkpoint store_index_before_offset(const struct store_log *log, qr_offset offset)
 {
 	const struct store_index *index = &log->index;
-	uint32_t low = 0;
-	uint32_t high = index->checkpoint_count;
+	uint32_t low =
+		QR_BISECT(i, index->checkpoint_count, index->checkpoints[i].first_offset <= offset);
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (index->checkpoints[middle].first_offset <= offset) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
 	return checkpoint_below(log, low);
 }
 

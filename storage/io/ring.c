@@ -18,6 +18,7 @@
 #include "storage/io/internal.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 #include "storage/format/slot.h"
 
 #include <errno.h>
@@ -97,19 +98,9 @@ uint32_t io_group_find(const struct store_io *io, qr_group group)
 /** The registered buffer that holds the memory of an operation; -1 if there is none. */
 static int buffer_of(const struct store_io *io, const struct store_op *op)
 {
-	uint32_t low = 0;
-	uint32_t high = io->buffer_count;
+	uint32_t low = QR_BISECT(i, io->buffer_count, io->buffers[i].start <= op->data);
 	const struct io_buffer *buffer;
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (io->buffers[middle].start <= op->data) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
 	if (low == 0 || !io->features.registered_buffers)
 		return -1;
 	buffer = &io->buffers[low - 1];

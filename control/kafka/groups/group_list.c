@@ -5,6 +5,8 @@
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
+#include "consensus/base/search.h"
+
 #include <strings.h>
 
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
@@ -92,28 +94,18 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 {
 	struct kafka_list_groups_response *out = request->out;
 	struct kafka_buffer *names = &request->scratch;
-	size_t high = names->size_bytes / NAME_BYTES;
-	size_t low = 0;
+	char(*all)[NAME_BYTES] = (void *)names->data;
+	size_t count = names->size_bytes / NAME_BYTES;
+	size_t at = QR_BISECT(i, count, strcmp(all[i], name) < 0);
 
-	if (!kafka_may_list(request, SEAL_GROUP, kafka_text(name)))
+	if (!kafka_may_list(request, SEAL_GROUP, kafka_text(name)) ||
+	    (at < count && strcmp(all[at], name) == 0))
 		return;
-	while (low < high) {
-		size_t middle = (low + high) / 2;
-		int order = strcmp((const char *)names->data + middle * NAME_BYTES, name);
-
-		if (order == 0)
-			return;
-		if (order < 0) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
-	if (names->size_bytes / NAME_BYTES == NAMES_MAX) {
+	if (count == NAMES_MAX) {
 		out->error = KAFKA_GROUP_MAX_SIZE_REACHED;
 		return;
 	}
-	kafka_buffer_insert(names, low * NAME_BYTES, name, NAME_BYTES);
+	kafka_buffer_insert(names, at * NAME_BYTES, name, NAME_BYTES);
 }
 
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
