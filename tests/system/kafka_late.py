@@ -2,12 +2,14 @@
 """Requests that a gateway gets or holds after their client has moved on."""
 
 import contextlib
+import os
 import signal
 import time
 
-from kafka.protocol.admin import CreateTopicsRequest
-from kafka.protocol.commit import OffsetCommitRequest
+from kafka.protocol.admin import CreateTopicsRequest, DeleteGroupsRequest, ListGroupsRequest
+from kafka.protocol.commit import OffsetCommitRequest, OffsetFetchRequest
 from kafka.protocol.metadata import MetadataRequest
+from kafka.protocol.offset import OffsetRequest
 
 import gateways
 import tap
@@ -17,7 +19,7 @@ from tap import check, equal
 from transactional import LOADING, Producer
 
 LOGS = ("ends", "input", "held", "silent", "gap", "kafka.transactions:partitions=4")
-TIMED_OUT, OUT_OF_ORDER = 7, 45
+TIMED_OUT, OUT_OF_ORDER, GROUP_NOT_FOUND = 7, 45, 69
 STALE_S = 0.7  # a gateway trusts a request or a connection for half a second
 
 
@@ -134,6 +136,21 @@ def held_on_closed_connections(site):
   check(b"idle" not in site.nodes.quorate("transaction", "list", "-o", "json").stdout, "a transaction has begun")
 
 
+def answers_for_closed_connections(site):
+  """A gateway drops the nodes' answers to requests whose client has left"""
+  requests = [DeleteGroupsRequest[0](["gone"]), ListGroupsRequest[0](), OffsetFetchRequest[1]("gone", [("input", [0])]), OffsetRequest[1](-1, [("input", [(0, -1)])])]
+  with contextlib.ExitStack() as stack:
+    connections = [stack.enter_context(connected(site)) for _ in requests]
+    site.nodes.signal(1, signal.SIGSTOP)
+    for connection, request in zip(connections, requests):
+      connection.send(request)
+    outlast_trust(site)
+  outlast_trust(site)
+  site.nodes.signal(1, signal.SIGCONT)
+  with connected(site) as connection:
+    equal(connection.ask(requests[0]).results, [("gone", GROUP_NOT_FOUND)], "the repeated deletion")
+
+
 def unread_on_closed_connections(site):
   """A gateway that was frozen creates no topic for a client that has left"""
   def create(name):
@@ -158,5 +175,6 @@ def gap_after_reconnecting(site):
     equal([new.produce("gap", data)[0] for data in (third, third, second, third)], [TIMED_OUT, OUT_OF_ORDER, 0, 0], "the errors on the new connection")
 
 
-tap.run([late_end, live_end, held_on_open_connections, held_on_closed_connections, unread_on_closed_connections, gap_after_reconnecting],
+os.environ["MALLOC_CONF"] = "junk:free"  # so that a gateway crashes if it uses an abandoned request
+tap.run([late_end, live_end, held_on_open_connections, held_on_closed_connections, answers_for_closed_connections, unread_on_closed_connections, gap_after_reconnecting],
         lambda: gateways.running(LOGS, {"control": {"nodes": "1", "spare": "4"}}, nodes=1))

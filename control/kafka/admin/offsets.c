@@ -11,7 +11,7 @@
 #define TIMEOUT_NS (10 * KAFKA_SECOND)
 
 struct deletion {
-	struct kafka_fanout fanout; /* an item's `out` is its error */
+	struct kafka_fanout *fanout; /* an item's `out` is its error */
 	struct qr_span group;
 	bool is_deleting; /* otherwise the fanout counts members */
 	bool has_found;	  /* a cursor */
@@ -64,8 +64,8 @@ static struct deletion *deletion_of(struct kafka_request *request, int16_t busy)
 	static const struct kafka_fanout_plan plan = {TIMEOUT_NS, ask, take};
 	struct deletion *deletion = kafka_request_state(request, sizeof(*deletion));
 
-	deletion->fanout.request = request;
-	deletion->fanout.plan = &plan;
+	if (deletion->fanout == NULL)
+		deletion->fanout = kafka_fanout_create(request, &plan);
 	deletion->busy = busy;
 	return deletion;
 }
@@ -91,7 +91,7 @@ static int16_t check_group(struct kafka_request *request, struct qr_span name,
 
 static void add_group(struct deletion *deletion, struct kafka_deleted_group *result)
 {
-	struct kafka_request *request = deletion->fanout.request;
+	struct kafka_request *request = deletion->fanout->request;
 	const struct kafka_topics *topics = &request->gateway->topics;
 	struct kafka_group *group;
 
@@ -104,7 +104,7 @@ static void add_group(struct deletion *deletion, struct kafka_deleted_group *res
 		if (!kafka_may_quietly(request, SEAL_READ, topic->name))
 			continue;
 		for (uint32_t p = 0; p < (deletion->is_deleting ? topic->count : 1); p++) {
-			kafka_fanout_add(&deletion->fanout, &topic->partitions[p], NULL,
+			kafka_fanout_add(deletion->fanout, &topic->partitions[p], NULL,
 					 &result->error);
 		}
 	}
@@ -125,7 +125,7 @@ bool kafka_delete_groups(struct kafka_request *request, struct kafka_delete_grou
 			deletion->is_deleting = deletion->has_found = false;
 			add_group(deletion, result);
 		}
-		if (!kafka_fanout_run(&deletion->fanout))
+		if (!kafka_fanout_run(deletion->fanout))
 			return false;
 		if (result->error == KAFKA_OK && !deletion->is_deleting) {
 			deletion->is_deleting = true;
@@ -173,7 +173,7 @@ static bool find_subscriptions(const struct kafka_group *group, const struct kaf
 
 static int16_t check_topics(struct deletion *deletion, const struct kafka_offset_delete_request *in)
 {
-	struct kafka_request *request = deletion->fanout.request;
+	struct kafka_request *request = deletion->fanout->request;
 	const struct kafka_topics *topics = &request->gateway->topics;
 	bool *is_subscribed = kafka_pool_take(&request->pool, topics->count, sizeof(bool));
 	struct kafka_group *group;
@@ -191,7 +191,7 @@ static int16_t check_topics(struct deletion *deletion, const struct kafka_offset
 		} else if (is_subscribed[topic - topics->all]) {
 			deletion->errors[t] = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
 		} else {
-			kafka_fanout_add(&deletion->fanout, topic->partitions, NULL,
+			kafka_fanout_add(deletion->fanout, topic->partitions, NULL,
 					 &deletion->errors[t]);
 		}
 	}
@@ -201,7 +201,7 @@ static int16_t check_topics(struct deletion *deletion, const struct kafka_offset
 static void add_topic(struct deletion *deletion, const struct kafka_named_partitions *wanted,
 		      int16_t error, struct kafka_committed_topic *result)
 {
-	struct kafka_request *request = deletion->fanout.request;
+	struct kafka_request *request = deletion->fanout->request;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
 
@@ -217,7 +217,7 @@ static void add_topic(struct deletion *deletion, const struct kafka_named_partit
 		if (error == KAFKA_OK && partition == NULL) {
 			deleted->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 		} else if (error == KAFKA_OK) {
-			kafka_fanout_add(&deletion->fanout, partition, NULL, &deleted->error);
+			kafka_fanout_add(deletion->fanout, partition, NULL, &deleted->error);
 		}
 	}
 }
@@ -233,7 +233,7 @@ bool kafka_offset_delete(struct kafka_request *request, struct kafka_offset_dele
 			kafka_pool_take(&request->pool, in->topics.count, sizeof(int16_t));
 		out->error = check_topics(deletion, in);
 	}
-	if (!kafka_fanout_run(&deletion->fanout))
+	if (!kafka_fanout_run(deletion->fanout))
 		return false;
 	if (deletion->is_deleting || out->error != KAFKA_OK)
 		return true;
@@ -241,5 +241,5 @@ bool kafka_offset_delete(struct kafka_request *request, struct kafka_offset_dele
 	KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 	for (uint32_t t = 0; t < in->topics.count; t++)
 		add_topic(deletion, &in->topics.at[t], deletion->errors[t], &out->topics.at[t]);
-	return kafka_fanout_run(&deletion->fanout);
+	return kafka_fanout_run(deletion->fanout);
 }
