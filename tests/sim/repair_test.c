@@ -525,7 +525,7 @@ static void what_was_cut_off_is_not_read_from_the_disk(void **state)
 				 dp_reader_tag(node->core, reader));
 	STORY_AWAIT(story, dp_reader_peek(reader) != QR_AGAIN);
 	assert_true(reader->is_stale && !reader->has_entry);
-	dp_reader_release(reader);
+	dp_reader_release(&(struct dp_reader *){reader});
 	sim_media_mend(&node->disk.media);
 	story_end(story);
 }

@@ -29,13 +29,6 @@ static qr_offset end_of(const struct dp_read *read)
 
 /* ---- finding the entry ---- */
 
-static void release_reader(struct dp_read *read)
-{
-	if (read->reader != NULL)
-		dp_reader_release(read->reader);
-	read->reader = NULL;
-}
-
 static bool has_offset(const struct store_location *at, qr_offset offset)
 {
 	return offset >= at->first_offset && offset < at->first_offset + at->record_count;
@@ -47,7 +40,7 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
 	enum qr_error error = QR_OK;
 
 	if (dp_damage_is_repairing(core, read->group)) {
-		release_reader(read);
+		dp_reader_release(&read->reader);
 		return QR_AGAIN;
 	}
 	if (read->reader == NULL)
@@ -65,7 +58,7 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_read *read,
 		error = dp_reader_next(core, read->reader);
 	}
 	if (error == QR_BUSY) {
-		release_reader(read);
+		dp_reader_release(&read->reader);
 		return QR_AGAIN;
 	}
 	if (error != QR_OK)
@@ -84,7 +77,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
 		enum qr_error error = dp_lookahead_continue(core, read);
 
 		if (error != QR_AGAIN)
-			release_reader(read); /* it is beyond the read's position */
+			dp_reader_release(&read->reader); /* it is beyond the read's position */
 		if (error != QR_OK)
 			return error == QR_BUSY ? QR_AGAIN : error;
 		dp_lookahead_end(&core->lookaheads, read);
@@ -92,7 +85,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read,
 	if (store_window_find(read->group->log, read->next, ret_at, ret_bytes) == QR_OK) {
 		if (read->group->window != NULL)
 			read->group->window->used_ns = core->now_ns;
-		release_reader(read);
+		dp_reader_release(&read->reader);
 		return QR_OK;
 	}
 	return find_cold(core, read, ret_at, ret_bytes);
@@ -154,12 +147,12 @@ static void pace(const struct dp_core *core, struct dp_read *read, uint32_t size
 	read->burst_bytes = 0;
 	read->burst_ns += read->pause_ns;
 	if (read->burst_ns > core->now_ns)
-		release_reader(read);
+		dp_reader_release(&read->reader);
 }
 
 static void finish(struct dp_core *core, struct dp_read *read)
 {
-	release_reader(read);
+	dp_reader_release(&read->reader);
 	dp_lookahead_end(&core->lookaheads, read);
 	read->used = false;
 	core->read_count--;
@@ -260,7 +253,7 @@ static enum qr_error find_record(struct dp_core *core, struct dp_read *read,
 	}
 	error = dp_base_find_piece(core, read, ret_piece);
 	if (error == QR_BUSY)
-		release_reader(read);
+		dp_reader_release(&read->reader);
 	return error == QR_BUSY ? QR_AGAIN : error;
 }
 

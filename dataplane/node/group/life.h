@@ -153,7 +153,8 @@ struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_re
 /** A free reader that is already positioned at this entry; NULL if there is none. */
 struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
 				       qr_index index);
-void dp_reader_release(struct dp_reader *reader);
+/** Release the reader that `held` points to, if there is one, and clear that pointer. */
+void dp_reader_release(struct dp_reader **held);
 /** Reset the group's free readers: their buffers may hold bytes that were repaired since. */
 void dp_reader_forget(struct dp_core *core, const struct dp_group *group);
 /**

@@ -91,8 +91,13 @@ struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *gr
 	return NULL;
 }
 
-void dp_reader_release(struct dp_reader *reader)
+void dp_reader_release(struct dp_reader **held)
 {
+	struct dp_reader *reader = *held;
+
+	if (reader == NULL)
+		return;
+	*held = NULL;
 	QR_ASSERT(reader->busy);
 	reader->busy = false;
 	if (!reader->has_entry)

@@ -35,13 +35,6 @@ enum qr_error dp_leader_readiness(const struct dp_group *group)
 	return error;
 }
 
-static void stop_reading_time(struct dp_group *group)
-{
-	if (group->leader.time_reader != NULL)
-		dp_reader_release(group->leader.time_reader);
-	group->leader.time_reader = NULL;
-}
-
 /** Read the last entry's append time from the disk. Returns false while the read is pending. */
 static bool read_last_time(struct dp_core *core, struct dp_group *group)
 {
@@ -63,7 +56,7 @@ static bool read_last_time(struct dp_core *core, struct dp_group *group)
 		return false;
 	if (error == QR_OK)
 		leader->last_time_ns = store_entry_time(leader->time_reader->bytes.data);
-	stop_reading_time(group);
+	dp_reader_release(&group->leader.time_reader);
 	return error == QR_OK || !may_wait; /* a device that fails once may answer the next time */
 }
 
@@ -239,7 +232,7 @@ void dp_append_leave(struct dp_core *core, struct dp_group *group)
 
 void dp_append_lost(struct dp_core *core, struct dp_group *group)
 {
-	stop_reading_time(group);
+	dp_reader_release(&group->leader.time_reader);
 	group->leader.last_time_ns = 0;
 	group->leader.open_records = 0;
 	dp_sessions_drop_replies(group->sessions);

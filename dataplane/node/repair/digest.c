@@ -35,8 +35,7 @@ static qr_ns round_ns(const struct dp_core *core)
 
 static void end_lookup(struct dp_lookup *lookup)
 {
-	if (lookup->reader != NULL)
-		dp_reader_release(lookup->reader);
+	dp_reader_release(&lookup->reader);
 	*lookup = (struct dp_lookup){0};
 }
 

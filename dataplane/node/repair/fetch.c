@@ -15,16 +15,9 @@
 
 #define LACKS_VALID_NS ((qr_ns)10000000000) /* a peer that lacks an entry asks again sooner */
 
-static void release_reader(struct dp_fetch *fetch)
-{
-	if (fetch->reader != NULL)
-		dp_reader_release(fetch->reader);
-	fetch->reader = NULL;
-}
-
 static void end_fetch(struct dp_fetch *fetch)
 {
-	release_reader(fetch);
+	dp_reader_release(&fetch->reader);
 	*fetch = (struct dp_fetch){0};
 }
 
@@ -77,7 +70,7 @@ void dp_fetch_request(struct dp_core *core, struct dp_group *group, const struct
 	}
 	/* A repeated request keeps its reader, whose disk read may still be pending. */
 	if (fetch->group != group || fetch->index != request->index)
-		release_reader(fetch);
+		dp_reader_release(&fetch->reader);
 	*fetch = (struct dp_fetch){
 		.group = group,
 		.index = request->index,
@@ -142,7 +135,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_fetch *fetch,
 	error = read_entry(core, fetch);
 	if (error == QR_CORRUPT && !fetch->is_elsewhere && group->phase == DP_PHASE_RUNNING) {
 		fetch->is_elsewhere = true;
-		release_reader(fetch);
+		dp_reader_release(&fetch->reader);
 		error = read_entry(core, fetch); /* now, since nothing else would wake the core */
 	}
 	if (error != QR_OK)

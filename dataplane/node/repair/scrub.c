@@ -40,13 +40,6 @@ static bool is_enabled(const struct dp_core *core)
 	       (core->scrub.on_demand || core->config.scrub_bytes_per_second != 0);
 }
 
-static void stop_reading(struct dp_scrub *scrub)
-{
-	if (scrub->reader != NULL)
-		dp_reader_release(scrub->reader);
-	scrub->reader = NULL;
-}
-
 /** Prepare to read the group at `scrub->position`. */
 static void enter_group(struct dp_core *core)
 {
@@ -80,7 +73,7 @@ static void begin_pass(struct dp_core *core)
 {
 	struct dp_scrub *scrub = &core->scrub;
 
-	stop_reading(scrub);
+	dp_reader_release(&scrub->reader);
 	scrub->asked = core->published->scrub;
 	scrub->on_demand = true;
 	scrub->left = 0;
@@ -283,7 +276,7 @@ static void next_group(struct dp_core *core)
 	struct dp_scrub *scrub = &core->scrub;
 	bool last;
 
-	stop_reading(scrub);
+	dp_reader_release(&scrub->reader);
 	if (scrub->on_demand && scrub->left == 0) {
 		end_pass(core);
 		return;
@@ -378,7 +371,7 @@ static void scrub_group(struct dp_core *core, struct dp_group *group)
 	scrub->waits = error == QR_AGAIN;
 	if (error == QR_OK || error == QR_AGAIN)
 		return;
-	stop_reading(scrub);
+	dp_reader_release(&scrub->reader);
 	if (error == QR_NOT_FOUND && !scrub->on_demand) {
 		next_group(core);
 	} else if (error == QR_NOT_FOUND) {
@@ -402,7 +395,7 @@ void dp_scrub_leave(struct dp_core *core, const struct dp_group *group)
 
 	if (core->group_count == 0 || &core->groups[scrub->position] != group)
 		return;
-	stop_reading(scrub);
+	dp_reader_release(&scrub->reader);
 	scrub->waits = false;
 	if (scrub->on_demand && scrub->damaged_index != 0)
 		core->groups[scrub->position].scrubbed.damaged--; /* a later read counts it again */

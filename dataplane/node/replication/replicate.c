@@ -25,17 +25,10 @@ static bool sends_its_log(const struct dp_group *group)
 	       (group->status->role == QR_ROLE_LEADER || group->status->supplies);
 }
 
-static void release_reader(struct dp_peer_link *link)
-{
-	if (link->reader != NULL)
-		dp_reader_release(link->reader);
-	link->reader = NULL;
-}
-
 /** The follower has reached the window, or its stream has ended. */
 static void end_filling(struct dp_peer_link *link)
 {
-	release_reader(link);
+	dp_reader_release(&link->reader);
 	link->is_filling = false;
 	link->grown_bytes = 0;
 }
@@ -184,7 +177,7 @@ static bool free_a_paced_reader(struct dp_core *core)
 			struct dp_peer_link *link = &holder->links[p];
 
 			if (link->reader == &core->readers[r] && !is_commit_stalled(core, holder)) {
-				release_reader(link);
+				dp_reader_release(&link->reader);
 				return true;
 			}
 		}
@@ -218,7 +211,7 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_group *group,
 	enum qr_error error = QR_OK;
 
 	if (dp_damage_is_repairing(core, group) || dp_damage_is_hopeless(core, group, index)) {
-		release_reader(link);
+		dp_reader_release(&link->reader);
 		return QR_AGAIN;
 	}
 	if (reader == NULL && index <= store_log_origin(group->log).index)
@@ -237,7 +230,7 @@ static enum qr_error find_cold(struct dp_core *core, struct dp_group *group,
 	}
 	/* Keep the reader only while it waits for the disk. Otherwise start over next turn. */
 	if (error != QR_AGAIN)
-		release_reader(link);
+		dp_reader_release(&link->reader);
 	return QR_AGAIN;
 }
 
@@ -303,7 +296,7 @@ static enum qr_error send_next(struct dp_core *core, struct dp_group *group,
 	if (dp_stream_next(&link->stream, core->now_ns, &want) != QR_OK) {
 		/* Release an idle reader: there are fewer readers than followers. */
 		if (dp_stream_is_quiet(&link->stream))
-			release_reader(link);
+			dp_reader_release(&link->reader);
 		return QR_AGAIN;
 	}
 	if (find_entry(core, group, link, want.index, &found) != QR_OK)
