@@ -1,5 +1,5 @@
 /*
- * Measures JSON, and reads it without building its whole tree. Owns nothing. The sparse reader
+ * Measures JSON, and reads it without building its whole tree. Owns nothing. The sparse scanner
  * follows only brackets, commas and colons; jansson reads every string, number and word.
  */
 #include "control/base/json_size.h"
@@ -34,7 +34,7 @@ size_t ctl_json_tree_bytes(struct qr_span text)
 	return size_bytes;
 }
 
-struct reader {
+struct scanner {
 	struct qr_span text;
 	size_t at;
 	size_t flags;
@@ -42,10 +42,10 @@ struct reader {
 };
 
 /** Skip white space. Returns the next byte, or EOF. */
-static int peek(struct reader *reader)
+static int peek(struct scanner *scanner)
 {
-	for (; reader->at < reader->text.size_bytes; reader->at++) {
-		uint8_t byte = reader->text.data[reader->at];
+	for (; scanner->at < scanner->text.size_bytes; scanner->at++) {
+		uint8_t byte = scanner->text.data[scanner->at];
 
 		if (byte != ' ' && byte != '\t' && byte != '\r' && byte != '\n')
 			return byte;
@@ -53,48 +53,50 @@ static int peek(struct reader *reader)
 	return EOF;
 }
 
-static bool take(struct reader *reader, int wanted)
+static bool take(struct scanner *scanner, int wanted)
 {
-	bool is_next = peek(reader) == wanted;
+	bool is_next = peek(scanner) == wanted;
 
-	reader->at += is_next;
+	scanner->at += is_next;
 	return is_next;
 }
 
-static bool fail(struct reader *reader, const char *expected)
+static bool fail(struct scanner *scanner, const char *expected)
 {
-	(void)snprintf(reader->error->text, sizeof(reader->error->text), "%s expected at byte %zu",
-		       expected, reader->at + 1);
+	(void)snprintf(scanner->error->text, sizeof(scanner->error->text),
+		       "%s expected at byte %zu", expected, scanner->at + 1);
 	return false;
 }
 
-static json_t *read_scalar(struct reader *reader, size_t flags)
+static json_t *read_scalar(struct scanner *scanner, size_t flags)
 {
-	json_t *value = json_loadb((const char *)reader->text.data + reader->at,
-				   reader->text.size_bytes - reader->at,
-				   flags | JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, reader->error);
+	json_t *value =
+		json_loadb((const char *)scanner->text.data + scanner->at,
+			   scanner->text.size_bytes - scanner->at,
+			   flags | JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, scanner->error);
 
 	if (value != NULL)
-		reader->at += (size_t)reader->error->position;
+		scanner->at += (size_t)scanner->error->position;
 	return value;
 }
 
 /* NOLINTBEGIN(misc-no-recursion): the depth has jansson's own limit */
-static json_t *read_value(struct reader *reader, const char *path, unsigned depth);
+static json_t *read_value(struct scanner *scanner, const char *path, unsigned depth);
 
-static bool read_element(struct reader *reader, unsigned depth)
+static bool read_element(struct scanner *scanner, unsigned depth)
 {
-	json_t *value = read_value(reader, NULL, depth);
+	json_t *value = read_value(scanner, NULL, depth);
 	bool is_valid = value != NULL;
 
 	json_decref(value);
 	return is_valid;
 }
 
-static bool read_member(struct reader *reader, json_t *object, const char *path, unsigned depth)
+static bool read_member(struct scanner *scanner, json_t *object, const char *path, unsigned depth)
 {
-	json_t *key = peek(reader) == '"' || fail(reader, "string") ? read_scalar(reader, 0) : NULL;
-	bool is_valid = key != NULL && (take(reader, ':') || fail(reader, "':'"));
+	json_t *key =
+		peek(scanner) == '"' || fail(scanner, "string") ? read_scalar(scanner, 0) : NULL;
+	bool is_valid = key != NULL && (take(scanner, ':') || fail(scanner, "':'"));
 	const char *name = json_string_value(key);
 	size_t size_bytes = json_string_length(key);
 
@@ -102,35 +104,35 @@ static bool read_member(struct reader *reader, json_t *object, const char *path,
 	    (path[size_bytes] == '\0' || size_bytes == strcspn(path, "."))) {
 		const char *rest = path[size_bytes] == '.' ? path + size_bytes + 1 : NULL;
 
-		is_valid = json_object_set_new(object, name, read_value(reader, rest, depth)) == 0;
+		is_valid = json_object_set_new(object, name, read_value(scanner, rest, depth)) == 0;
 	} else if (is_valid) {
-		is_valid = read_element(reader, depth);
+		is_valid = read_element(scanner, depth);
 	}
 	json_decref(key);
 	return is_valid;
 }
 
-static json_t *read_value(struct reader *reader, const char *path, unsigned depth)
+static json_t *read_value(struct scanner *scanner, const char *path, unsigned depth)
 {
-	bool is_object = take(reader, '{');
+	bool is_object = take(scanner, '{');
 	int closing = is_object ? '}' : ']';
 	bool is_valid;
 	json_t *value;
 
 	if (depth == JSON_PARSER_MAX_DEPTH) {
-		(void)fail(reader, "less nesting");
+		(void)fail(scanner, "less nesting");
 		return NULL;
 	}
-	if (!is_object && !take(reader, '['))
-		return read_scalar(reader, reader->flags);
+	if (!is_object && !take(scanner, '['))
+		return read_scalar(scanner, scanner->flags);
 	value = is_object ? json_object() : json_array();
-	if (take(reader, closing))
+	if (take(scanner, closing))
 		return value;
 	do {
-		is_valid = is_object ? read_member(reader, value, path, depth + 1)
-				     : read_element(reader, depth + 1);
-	} while (is_valid && take(reader, ','));
-	if (is_valid && (take(reader, closing) || fail(reader, is_object ? "'}'" : "']'")))
+		is_valid = is_object ? read_member(scanner, value, path, depth + 1)
+				     : read_element(scanner, depth + 1);
+	} while (is_valid && take(scanner, ','));
+	if (is_valid && (take(scanner, closing) || fail(scanner, is_object ? "'}'" : "']'")))
 		return value;
 	json_decref(value);
 	return NULL;
@@ -140,12 +142,12 @@ static json_t *read_value(struct reader *reader, const char *path, unsigned dept
 json_t *ctl_json_load_sparse(struct qr_span text, size_t flags, const char *path,
 			     json_error_t *ret_error)
 {
-	struct reader reader = {.text = text, .flags = flags, .error = ret_error};
-	json_t *value = read_value(&reader, path, 0);
+	struct scanner scanner = {.text = text, .flags = flags, .error = ret_error};
+	json_t *value = read_value(&scanner, path, 0);
 
-	if (value == NULL || peek(&reader) == EOF)
+	if (value == NULL || peek(&scanner) == EOF)
 		return value;
-	(void)fail(&reader, "end of file");
+	(void)fail(&scanner, "end of file");
 	json_decref(value);
 	return NULL;
 }

@@ -339,7 +339,7 @@ void dp_core_receive(struct dp_core *core, struct qr_span datagram, struct dp_ad
 void dp_core_complete(struct dp_core *core, const struct store_completion *completion, qr_ns now_ns)
 {
 	struct dp_group *group = dp_hosted_find(core, completion->group);
-	struct dp_reader *reader;
+	struct dp_cold_reader *reader;
 
 	core->now_ns = now_ns;
 	QR_ASSERT(group != NULL && group->inflight != 0 && core->inflight != 0);

@@ -67,13 +67,13 @@ struct dp_window_queue {
 /** A group's view of one peer. */
 struct dp_peer_link {
 	struct dp_stream stream;
-	qr_block credit;	  /* from the newest ACK, also before a stream starts */
-	qr_ns room_ns;		  /* when the peer last reported free space; 0: it is full */
-	qr_ns full_ns;		  /* when the peer last reported a full disk; 0: it has space */
-	struct dp_reader *reader; /* the cold reader for a lagging follower; NULL: none */
-	bool is_filling;	  /* the follower needs entries that only the disk has */
-	uint64_t grown_bytes;	  /* log growth during catch-up, exempt from the rate limit */
-	qr_index moved_to;	  /* the follower's match or offered index at moved_ns */
+	qr_block credit; /* from the newest ACK, also before a stream starts */
+	qr_ns room_ns;	 /* when the peer last reported free space; 0: it is full */
+	qr_ns full_ns;	 /* when the peer last reported a full disk; 0: it has space */
+	struct dp_cold_reader *reader; /* the cold reader for a lagging follower; NULL: none */
+	bool is_filling;	       /* the follower needs entries that only the disk has */
+	uint64_t grown_bytes;	       /* log growth during catch-up, exempt from the rate limit */
+	qr_index moved_to;	       /* the follower's match or offered index at moved_ns */
 	qr_ns moved_ns;
 	bool lags_retention; /* the follower needed entries that retention wants to delete */
 	qr_index lacks;	     /* the entry that the peer last asked to fetch, */
@@ -123,7 +123,8 @@ struct dp_leader {
 	qr_index trim_index;	  /* of this leader's latest trim entry */
 	qr_offset needed_offset;  /* a checkpoint replaces the control log's earlier records */
 	uint64_t last_time_ns;	  /* the append time of the last entry; 0: unknown */
-	struct dp_reader *time_reader; /* reads that time from the disk; NULL: no read is pending */
+	struct dp_cold_reader
+		*time_reader; /* reads that time from the disk; NULL: no read is pending */
 	struct dp_format_gate gate;
 };
 
@@ -249,7 +250,7 @@ struct dp_peer {
 };
 
 /** A cold reader, which reads entries from the segments, and the group that used it last. */
-struct dp_reader {
+struct dp_cold_reader {
 	struct store_reader *reader;
 	struct dp_group *group; /* NULL: never used */
 	bool busy;		/* a stream or a read holds it */
@@ -344,7 +345,7 @@ struct dp_core {
 	struct dp_window_queue window_queue;
 
 	uint32_t reader_count;
-	struct dp_reader *readers;
+	struct dp_cold_reader *readers;
 	uint32_t reader_cursor; /* the first to read from the disk: round robin */
 
 	struct dp_fetch fetches[DP_PEERS_MAX]; /* by peer position */

@@ -458,7 +458,7 @@ static void check_shared(struct sim_world *world, const struct sim_node *node)
 	for (uint32_t w = 0; w < core->window_count; w++)
 		is_held |= is_gone(core->windows[w].group);
 	for (uint32_t r = 0; r < core->reader_count; r++) {
-		const struct dp_reader *reader = &core->readers[r];
+		const struct dp_cold_reader *reader = &core->readers[r];
 
 		is_held |= is_gone(reader->group) || (reader->group == NULL && reader->busy);
 	}

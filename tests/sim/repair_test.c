@@ -512,7 +512,7 @@ static void what_was_cut_off_is_not_read_from_the_disk(void **state)
 	qr_node old;
 	struct story *story = begin_with_suffix(190, &old, &suffix);
 	struct sim_node *node = &story->world.nodes[old];
-	struct dp_reader *reader = dp_reader_acquire(node->core, story_group(story, old));
+	struct dp_cold_reader *reader = dp_reader_acquire(node->core, story_group(story, old));
 	const struct sim_log *log = &story->world.oracle.logs[1];
 	qr_index index = 1;
 
@@ -525,7 +525,7 @@ static void what_was_cut_off_is_not_read_from_the_disk(void **state)
 				 dp_reader_tag(node->core, reader));
 	STORY_AWAIT(story, dp_reader_peek(reader) != QR_AGAIN);
 	assert_true(reader->is_stale && !reader->has_entry);
-	dp_reader_release(&(struct dp_reader *){reader});
+	dp_reader_release(&(struct dp_cold_reader *){reader});
 	sim_media_mend(&node->disk.media);
 	story_end(story);
 }

@@ -62,7 +62,7 @@ void dp_base_begin(const struct dp_core *core, struct dp_read *read, const struc
 		return;
 	bisect(search);
 	for (uint32_t r = 0; r < core->reader_count; r++) { /* where the last request has ended */
-		const struct dp_reader *reader = &core->readers[r];
+		const struct dp_cold_reader *reader = &core->readers[r];
 		qr_index index = reader->location.index;
 
 		if (reader->group == read->group && reader->has_entry && index >= search->low &&

@@ -22,7 +22,7 @@
 #define DP_ANSWERS_PER_REPLY 46 /* so many fit a frame of 1,280 bytes */
 
 struct dp_group;
-struct dp_reader;
+struct dp_cold_reader;
 
 enum dp_reply_kind {
 	DP_REPLY_SESSION,
@@ -140,7 +140,7 @@ struct dp_read {
 	uint32_t pause_ns;     /* from the start of one burst to the next: WIRE_REQUEST_PACED */
 	uint32_t burst_bytes;  /* sent so far in the current burst */
 	qr_ns burst_ns;	       /* when the current burst may begin */
-	struct dp_reader *reader;
+	struct dp_cold_reader *reader;
 	struct dp_lookahead *ahead; /* that the read waits for; NULL: none */
 	struct dp_base_search base;
 };

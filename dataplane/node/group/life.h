@@ -147,14 +147,14 @@ void dp_windows_turn(struct dp_core *core);
 
 void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config);
-struct dp_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group);
+struct dp_cold_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group);
 /** A reader for a client: one at the read's offset, or a restarted one; NULL if none is free. */
-struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read);
+struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read);
 /** A free reader that is already positioned at this entry; NULL if there is none. */
-struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
-				       qr_index index);
+struct dp_cold_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
+					    qr_index index);
 /** Release the reader that `held` points to, if there is one, and clear that pointer. */
-void dp_reader_release(struct dp_reader **held);
+void dp_reader_release(struct dp_cold_reader **held);
 /** Reset the group's free readers: their buffers may hold bytes that were repaired since. */
 void dp_reader_forget(struct dp_core *core, const struct dp_group *group);
 /**
@@ -167,11 +167,11 @@ void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index 
  * Errors: QR_BUSY  the entry is damaged and being repaired: release the reader, and start again
  *         when dp_damage_is_repairing returns false; others as store_reader_next.
  */
-enum qr_error dp_reader_next(struct dp_core *core, struct dp_reader *reader);
+enum qr_error dp_reader_next(struct dp_core *core, struct dp_cold_reader *reader);
 /** The same without a repair: damage is QR_CORRUPT. */
-enum qr_error dp_reader_peek(struct dp_reader *reader);
+enum qr_error dp_reader_peek(struct dp_cold_reader *reader);
 uint32_t dp_reader_count_free(const struct dp_core *core);
-uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_reader *reader);
-bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_reader **ret_reader);
+uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_cold_reader *reader);
+bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_cold_reader **ret_reader);
 
 #endif

@@ -8,7 +8,7 @@
 void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config)
 {
-	struct dp_reader *readers =
+	struct dp_cold_reader *readers =
 		qr_arena_take(arena, config->readers * sizeof(*readers), sizeof(void *));
 	uint32_t blocks = config->geometry.stride_blocks;
 
@@ -24,12 +24,12 @@ void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 	}
 }
 
-uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_reader *reader)
+uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_cold_reader *reader)
 {
 	return (uint64_t)(reader - core->readers);
 }
 
-bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_reader **ret_reader)
+bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_cold_reader **ret_reader)
 {
 	if ((tag & STORE_TAG_LOG) != 0)
 		return false;
@@ -38,7 +38,7 @@ bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_reader **ret
 	return true;
 }
 
-static void take(struct dp_core *core, struct dp_reader *reader)
+static void take(struct dp_core *core, struct dp_cold_reader *reader)
 {
 	reader->busy = true;
 	reader->used_turn = core->turn;
@@ -46,12 +46,12 @@ static void take(struct dp_core *core, struct dp_reader *reader)
 }
 
 /** The least recently used free reader; NULL if all are busy. */
-static struct dp_reader *oldest_free(struct dp_core *core)
+static struct dp_cold_reader *oldest_free(struct dp_core *core)
 {
-	struct dp_reader *oldest = NULL;
+	struct dp_cold_reader *oldest = NULL;
 
 	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_reader *reader = &core->readers[r];
+		struct dp_cold_reader *reader = &core->readers[r];
 
 		if (!reader->busy && (oldest == NULL || reader->used_turn < oldest->used_turn))
 			oldest = reader;
@@ -59,9 +59,9 @@ static struct dp_reader *oldest_free(struct dp_core *core)
 	return oldest;
 }
 
-struct dp_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group)
+struct dp_cold_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_reader *oldest = oldest_free(core);
+	struct dp_cold_reader *oldest = oldest_free(core);
 
 	if (oldest == NULL)
 		return NULL;
@@ -75,10 +75,11 @@ struct dp_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group
 	return oldest;
 }
 
-struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group, qr_index index)
+struct dp_cold_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
+					    qr_index index)
 {
 	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_reader *reader = &core->readers[r];
+		struct dp_cold_reader *reader = &core->readers[r];
 
 		if (!reader->busy && reader->group == group && reader->has_entry &&
 		    reader->location.index == index) {
@@ -91,9 +92,9 @@ struct dp_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *gr
 	return NULL;
 }
 
-void dp_reader_release(struct dp_reader **held)
+void dp_reader_release(struct dp_cold_reader **held)
 {
-	struct dp_reader *reader = *held;
+	struct dp_cold_reader *reader = *held;
 
 	if (reader == NULL)
 		return;
@@ -107,7 +108,7 @@ void dp_reader_release(struct dp_reader **held)
 void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index to)
 {
 	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_reader *reader = &core->readers[r];
+		struct dp_cold_reader *reader = &core->readers[r];
 
 		if (reader->group != group || !reader->has_entry || reader->location.index <= to)
 			continue;
@@ -120,7 +121,7 @@ void dp_reader_cut(struct dp_core *core, const struct dp_group *group, qr_index 
 void dp_reader_forget(struct dp_core *core, const struct dp_group *group)
 {
 	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_reader *reader = &core->readers[r];
+		struct dp_cold_reader *reader = &core->readers[r];
 
 		if (reader->group != group || reader->busy)
 			continue;
@@ -134,14 +135,14 @@ void dp_reader_forget(struct dp_core *core, const struct dp_group *group)
  * truncated entry that survived because the disk lost both its zeroing and its replacement. On the
  * disk, such an entry looks like a valid successor of the entry before.
  */
-static bool has_expected_term(const struct dp_reader *reader)
+static bool has_expected_term(const struct dp_cold_reader *reader)
 {
 	qr_term term = dp_partition_term(reader->group->partition, reader->location.index);
 
 	return term == 0 || reader->location.term == term;
 }
 
-enum qr_error dp_reader_peek(struct dp_reader *reader)
+enum qr_error dp_reader_peek(struct dp_cold_reader *reader)
 {
 	enum qr_error error = store_reader_next(reader->reader, &reader->location, &reader->bytes);
 
@@ -151,7 +152,7 @@ enum qr_error dp_reader_peek(struct dp_reader *reader)
 }
 
 /** The entry that the reader could not read, or in whose place it found a truncated one. */
-static struct store_missing missing_entry(const struct dp_reader *reader)
+static struct store_missing missing_entry(const struct dp_cold_reader *reader)
 {
 	const struct store_location *at = &reader->location;
 
@@ -161,7 +162,7 @@ static struct store_missing missing_entry(const struct dp_reader *reader)
 				      .placed = true};
 }
 
-enum qr_error dp_reader_next(struct dp_core *core, struct dp_reader *reader)
+enum qr_error dp_reader_next(struct dp_core *core, struct dp_cold_reader *reader)
 {
 	enum qr_error error = dp_reader_peek(reader);
 	struct store_missing missing;
@@ -181,7 +182,7 @@ uint32_t dp_reader_count_free(const struct dp_core *core)
 	return count;
 }
 
-static bool is_at_offset(const struct dp_reader *reader, const struct dp_group *group,
+static bool is_at_offset(const struct dp_cold_reader *reader, const struct dp_group *group,
 			 qr_offset offset)
 {
 	return reader->group == group && reader->has_entry &&
@@ -194,15 +195,15 @@ static bool is_at_offset(const struct dp_reader *reader, const struct dp_group *
  * LRU would always evict the reader that is needed next, and every request would seek again. So a
  * reader stays reserved for a while.
  */
-static bool is_reserved(const struct dp_core *core, const struct dp_reader *reader)
+static bool is_reserved(const struct dp_core *core, const struct dp_cold_reader *reader)
 {
 	return reader->has_entry && core->now_ns < reader->keeps_ns &&
 	       core->now_ns - reader->used_ns < DP_READER_IDLE_NS;
 }
 
-struct dp_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read)
+struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read)
 {
-	struct dp_reader *reader;
+	struct dp_cold_reader *reader;
 
 	for (uint32_t r = 0; r < core->reader_count; r++) {
 		reader = &core->readers[r];

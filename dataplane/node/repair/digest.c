@@ -43,7 +43,7 @@ static void end_lookup(struct dp_lookup *lookup)
 static enum qr_error read_prefix(struct dp_core *core, struct dp_lookup *lookup,
 				 struct store_prefix *ret_prefix)
 {
-	struct dp_reader *reader = lookup->reader;
+	struct dp_cold_reader *reader = lookup->reader;
 	enum qr_error error;
 
 	if (reader == NULL) {

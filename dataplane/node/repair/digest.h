@@ -21,7 +21,7 @@
 struct dp_core;
 struct dp_group;
 struct dp_peer;
-struct dp_reader;
+struct dp_cold_reader;
 
 /** Replicas of a group whose committed entries differ from those of the rest. */
 struct dp_divergence {
@@ -60,7 +60,7 @@ struct dp_compared {
 struct dp_lookup {
 	struct dp_group *group; /* NULL: none */
 	qr_index index;
-	struct dp_reader *reader;
+	struct dp_cold_reader *reader;
 };
 
 /** A core's state for all comparisons. */

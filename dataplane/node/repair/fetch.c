@@ -89,7 +89,7 @@ static void start_reader(struct dp_core *core, struct dp_fetch *fetch)
 {
 	const struct store_missing wanted = {
 		.before = {.index = fetch->index - 1, .block = fetch->block}};
-	struct dp_reader *reader = fetch->reader;
+	struct dp_cold_reader *reader = fetch->reader;
 	uint64_t tag = dp_reader_tag(core, reader);
 
 	if (fetch->is_elsewhere) {

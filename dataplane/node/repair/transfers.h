@@ -15,7 +15,7 @@ struct dp_core;
 struct dp_group;
 struct wire_fetch;
 struct wire_fetched;
-struct dp_reader;
+struct dp_cold_reader;
 
 #define DP_EARLY_MAX 32 /* byte ranges that arrived after a gap */
 
@@ -54,7 +54,7 @@ struct dp_fetch {
 	qr_block block;	 /* where the peer looked for it */
 	uint32_t offset; /* of the next byte to send */
 	uint32_t left_bytes;
-	struct dp_reader *reader;
+	struct dp_cold_reader *reader;
 	bool is_elsewhere; /* the entry is not at `block`: the peer's log has diverged */
 };
 
@@ -98,7 +98,7 @@ struct dp_scrub {
 	struct store_missing from;
 	qr_ns at_ns; /* when to read the next piece */
 	bool waits;  /* for the disk or for a repair, whose end wakes the core */
-	struct dp_reader *reader;
+	struct dp_cold_reader *reader;
 
 	/* the latest on-demand pass */
 	struct dp_scrub_request asked;

@@ -186,9 +186,10 @@ static bool free_a_paced_reader(struct dp_core *core)
 }
 
 /** A reader at `index`, perhaps left by another follower, or a restarted one; NULL if none. */
-static struct dp_reader *take_reader(struct dp_core *core, struct dp_group *group, qr_index index)
+static struct dp_cold_reader *take_reader(struct dp_core *core, struct dp_group *group,
+					  qr_index index)
 {
-	struct dp_reader *reader = dp_reader_acquire_at(core, group, index);
+	struct dp_cold_reader *reader = dp_reader_acquire_at(core, group, index);
 
 	if (reader != NULL)
 		return reader;
@@ -207,7 +208,7 @@ static struct dp_reader *take_reader(struct dp_core *core, struct dp_group *grou
 static enum qr_error find_cold(struct dp_core *core, struct dp_group *group,
 			       struct dp_peer_link *link, qr_index index, struct found *ret_found)
 {
-	struct dp_reader *reader = link->reader;
+	struct dp_cold_reader *reader = link->reader;
 	enum qr_error error = QR_OK;
 
 	if (dp_damage_is_repairing(core, group) || dp_damage_is_hopeless(core, group, index)) {
