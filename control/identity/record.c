@@ -13,15 +13,12 @@ bool ctl_identity_refuse(struct ctl_identity_outcome *outcome, const char *probl
 			 const char *format, ...)
 {
 	va_list arguments;
-	char *text;
 
 	va_start(arguments, format);
-	text = ctl_heap_vprint(format, arguments);
+	(void)vsnprintf(outcome->detail, sizeof(outcome->detail), format, arguments);
 	va_end(arguments);
 	/* Nothing is cut: what it quotes has passed its form. */
 	(void)snprintf(outcome->problem, sizeof(outcome->problem), "%s", problem);
-	(void)snprintf(outcome->detail, sizeof(outcome->detail), "%s", text);
-	free(text);
 	return false;
 }
 

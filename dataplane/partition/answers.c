@@ -9,6 +9,7 @@
 #include "dataplane/partition/sessions_table.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/search.h"
 
 /* ---- the leader's check ---- */
 
@@ -17,18 +18,10 @@ static uint32_t find_chunk(const struct dp_sessions *sessions, uint32_t row, uin
 {
 	const struct dp_session *session = &sessions->sessions[row];
 	const struct dp_session_chunk *ring = dp_session_ring(sessions, row);
-	uint32_t low = 0; /* search by age: a higher age has a lower sequence */
-	uint32_t high = session->kept;
+	/* A higher age has a lower sequence. */
+	uint32_t low = QR_BISECT(age, (uint32_t)session->kept,
+				 ring[dp_session_position(session, age)].sequence > sequence);
 
-	while (low < high) {
-		uint32_t age = low + (high - low) / 2;
-
-		if (ring[dp_session_position(session, age)].sequence > sequence) {
-			low = age + 1;
-		} else {
-			high = age;
-		}
-	}
 	if (low < session->kept) {
 		uint32_t position = dp_session_position(session, low);
 

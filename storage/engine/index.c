@@ -147,7 +147,6 @@ qr_index store_index_find(const struct store_log *log, qr_offset offset)
 {
 	const struct store_index_entry *entry;
 	qr_index low = log->index.first;
-	qr_index high = log->last.index + 1;
 
 	if (offset >= log->last.offset)
 		return 0;
@@ -155,15 +154,8 @@ qr_index store_index_find(const struct store_log *log, qr_offset offset)
 	 * The last entry that starts at or before `offset`. Entries without records share their
 	 * first offset with the entry that follows, so the last of equals is the one that has it.
 	 */
-	while (low < high) {
-		qr_index middle = low + (high - low) / 2;
-
-		if (store_index_at(log, middle)->first_offset <= offset) {
-			low = middle + 1;
-		} else {
-			high = middle;
-		}
-	}
+	low += QR_BISECT(i, log->last.index + 1 - low,
+			 store_index_at(log, low + i)->first_offset <= offset);
 	entry = store_index_at(log, low - 1);
 	QR_ASSERT(entry == NULL || offset - entry->first_offset < entry->record_count);
 	return entry != NULL ? low - 1 : 0;

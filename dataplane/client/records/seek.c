@@ -11,6 +11,7 @@
 #include "consensus/base/assert.h"
 
 #include <stddef.h>
+#include <sys/param.h>
 
 void dp_seek_learn(struct dp_seek *seek, uint64_t time_ns)
 {
@@ -31,11 +32,6 @@ static bool look_at(struct dp_seek *seek, uint64_t offset)
 	return seek->knows;
 }
 
-static uint64_t least(uint64_t left, uint64_t right)
-{
-	return left < right ? left : right;
-}
-
 /** The partition with the newest last block; NULL while a time is missing. */
 static struct dp_seek *newest_block(struct dp_seek *seeks, uint32_t count, uint64_t step)
 {
@@ -45,7 +41,7 @@ static struct dp_seek *newest_block(struct dp_seek *seeks, uint32_t count, uint6
 	for (struct dp_seek *seek = seeks; seek < seeks + count; seek++) {
 		if (seek->low == seek->high)
 			continue;
-		if (!look_at(seek, seek->high - least(step, seek->high - seek->low))) {
+		if (!look_at(seek, seek->high - MIN(step, seek->high - seek->low))) {
 			knows_all = false;
 		} else if (newest == NULL || seek->probe_ns >= newest->probe_ns) {
 			newest = seek;
@@ -58,7 +54,7 @@ static struct dp_seek *newest_block(struct dp_seek *seeks, uint32_t count, uint6
 static void take_blindly(struct dp_seek *seeks, uint32_t count, struct dp_seek_last *last)
 {
 	for (struct dp_seek *seek = seeks; seek < seeks + count; seek++) {
-		uint64_t taken = least(last->left, seek->high - seek->low);
+		uint64_t taken = MIN(last->left, seek->high - seek->low);
 
 		seek->high -= taken;
 		last->left -= taken;
@@ -77,7 +73,7 @@ bool dp_seek_last(struct dp_seek *seeks, uint32_t count, struct dp_seek_last *la
 			if (seeks[i].wants)
 				return false;
 			active += seeks[i].low < seeks[i].high;
-			records += least(seeks[i].high - seeks[i].low, UINT64_MAX - records);
+			records += MIN(seeks[i].high - seeks[i].low, UINT64_MAX - records);
 		}
 		if (active <= 1 || records <= last->left) {
 			take_blindly(seeks, count, last);

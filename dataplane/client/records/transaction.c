@@ -6,7 +6,6 @@
 #include "dataplane/client/records/transaction.h"
 
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #define STREAM_BYTES (256u << 10)
@@ -161,7 +160,6 @@ static int check_named(void *context)
 
 int quorate_transaction_begin(struct quorate_transactor *transactor, int timeout_ms)
 {
-	struct timespec now;
 	int error;
 
 	if (transactor->is_running)
@@ -170,9 +168,7 @@ int quorate_transaction_begin(struct quorate_transactor *transactor, int timeout
 	error = dp_wait(transactor->client, timeout_ms, check_named, transactor);
 	if (error != QUORATE_OK)
 		return error;
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	dp_transactor_begin(&transactor->machine,
-			    (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec);
+	dp_transactor_begin(&transactor->machine, dp_time_read(CLOCK_REALTIME));
 	transactor->is_running = true;
 	transactor->result.error = QUORATE_AGAIN;
 	transactor->size_bytes = 0;
