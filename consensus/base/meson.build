@@ -11,4 +11,5 @@ qr_base_sources = files(
   'log_settings.c',
   'prng.c',
   'terms.c',
+  'text.c',
 )

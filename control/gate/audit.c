@@ -4,6 +4,7 @@
 #include "control/gate/internal.h"
 #include "control/gate/session.h"
 
+#include "consensus/base/text.h"
 #include "control/base/clock.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
@@ -36,14 +37,9 @@ void ctl_gate_note(struct ctl_gate *gate, enum ctl_backlog_lane lane,
 		     "status' says what is wrong with " WIRE_AUDIT_LOG);
 }
 
-/* Cut between characters of UTF-8. */
 static void copy(char *to, size_t size_bytes, const char *text)
 {
-	size_t length = text != NULL ? strnlen(text, size_bytes - 1) : 0;
-
-	while (length > 0 && ((unsigned char)text[length] & 0xc0) == 0x80)
-		length--;
-	(void)snprintf(to, size_bytes, "%.*s", (int)length, text != NULL ? text : "");
+	qr_text_copy(to, size_bytes, text != NULL ? text : "");
 }
 
 static struct ctl_audit_entry entry_of(const struct ctl_daemon *daemon, const char *subject,

@@ -9,6 +9,7 @@
 #ifndef CTL_STATE_INTERNAL_H
 #define CTL_STATE_INTERNAL_H
 
+#include "consensus/base/text.h"
 #include "control/base/fields.h"
 #include "control/base/json.h"
 #include "control/identity/record.h"
@@ -117,8 +118,6 @@ struct quote {
 	char text[WIRE_NAME_MAX + 4];
 };
 struct quote ctl_state_quote(const char *text);
-/** Keep as much of `from` as fits: whole characters of UTF-8. */
-void ctl_state_keep(char *to, size_t size_bytes, const char *from);
 
 /* ---- arguments.c: of a record. What is not there, or null, leaves the value as it was. ---- */
 

@@ -162,7 +162,7 @@ struct ctl_operation *ctl_state_operation_begin(const struct request *request,
 	operation->told_ms = request->at_ms;
 	operation->args = json_deep_copy(request->args);
 	QR_ASSERT(operation->args != NULL);
-	ctl_state_keep(operation->by, sizeof(operation->by), request->by);
+	qr_text_copy(operation->by, sizeof(operation->by), request->by);
 	state->operations[state->operation_count++] = operation;
 	ctl_state_give(request->outcome, "operation", ctl_json_whole(request->offset));
 	return operation;
@@ -242,7 +242,7 @@ void ctl_state_operation_step(struct request *request)
 	operation->done = done;
 	operation->total = total;
 	if (text != NULL)
-		ctl_state_keep(operation->text, sizeof(operation->text), text);
+		qr_text_copy(operation->text, sizeof(operation->text), text);
 }
 
 void ctl_state_operation_end(struct request *request)
@@ -259,7 +259,7 @@ void ctl_state_operation_end(struct request *request)
 	}
 	finish(request, operation, (enum ctl_operation_state)(result + 1));
 	if (text != NULL)
-		ctl_state_keep(operation->text, sizeof(operation->text), text);
+		qr_text_copy(operation->text, sizeof(operation->text), text);
 }
 
 void ctl_state_operation_cancel(struct request *request)

@@ -90,8 +90,8 @@ bool ctl_state_refuse(struct outcome *outcome, const char *problem, const char *
 	text = ctl_heap_vprint(format, arguments);
 	va_end(arguments);
 	outcome->accepted = false;
-	ctl_state_keep(outcome->problem, sizeof(outcome->problem), problem);
-	ctl_state_keep(outcome->detail, sizeof(outcome->detail), text);
+	qr_text_copy(outcome->problem, sizeof(outcome->problem), problem);
+	qr_text_copy(outcome->detail, sizeof(outcome->detail), text);
 	free(text);
 	return false;
 }

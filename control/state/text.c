@@ -6,33 +6,11 @@
 
 #include <string.h>
 
-/* Bytes of `text` that are whole characters and no more than `room`. */
-static size_t fit(const char *text, size_t room)
-{
-	size_t length = strnlen(text, room + 1);
-
-	if (length <= room)
-		return length;
-	length = room;
-	while (length > 0 && ((unsigned char)text[length] & 0xc0) == 0x80)
-		length--;
-	return length;
-}
-
-void ctl_state_keep(char *to, size_t size_bytes, const char *from)
-{
-	size_t length = fit(from, size_bytes - 1);
-
-	memcpy(to, from, length);
-	to[length] = '\0';
-}
-
 struct quote ctl_state_quote(const char *text)
 {
 	struct quote quote;
-	size_t length = fit(text, WIRE_NAME_MAX);
+	size_t length = qr_text_copy(quote.text, WIRE_NAME_MAX + 1, text);
 
-	memcpy(quote.text, text, length);
 	for (size_t i = 0; i < length; i++) {
 		if ((unsigned char)text[i] < ' ' || text[i] == 0x7f)
 			quote.text[i] = '?';

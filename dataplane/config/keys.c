@@ -5,6 +5,7 @@
  * docs/reference/configuration.md (a test fails without it).
  */
 #include "dataplane/config/keys.h"
+#include "consensus/base/text.h"
 
 #include <string.h>
 #include <strings.h>
@@ -16,8 +17,7 @@
 #define MS ((uint64_t)1000000)
 #define DAY (86400000 * MS)
 
-#define DISTANCE_MAX 3	/* edits between a mistyped name and the one that was meant */
-#define COMPARED_MAX 24 /* longer names are not guessed at */
+#define DISTANCE_MAX 3 /* edits between a mistyped name and the one that was meant */
 
 static const char *const profile_words[] = {"dev", "lab", "bare-metal", NULL};
 static const char *const idle_words[] = {"adaptive", "poll", "thrifty", NULL};
@@ -245,38 +245,6 @@ const struct dp_config_key *dp_config_key_find(const char *section, const char *
 	return NULL;
 }
 
-static unsigned least(unsigned a, unsigned b, unsigned c)
-{
-	unsigned ab = a < b ? a : b;
-
-	return ab < c ? ab : c;
-}
-
-/** Levenshtein's distance, one row at a time; names longer than COMPARED_MAX are far apart. */
-static unsigned distance(const char *a, const char *b)
-{
-	size_t a_length = strlen(a);
-	size_t b_length = strlen(b);
-	unsigned row[COMPARED_MAX + 1];
-
-	if (a_length > COMPARED_MAX || b_length > COMPARED_MAX)
-		return COMPARED_MAX;
-	for (unsigned j = 0; j <= b_length; j++)
-		row[j] = j;
-	for (unsigned i = 1; i <= a_length; i++) {
-		unsigned diagonal = row[0];
-
-		row[0] = i;
-		for (unsigned j = 1; j <= b_length; j++) {
-			unsigned substituted = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-
-			diagonal = row[j];
-			row[j] = least(substituted, row[j] + 1, row[j - 1] + 1);
-		}
-	}
-	return row[b_length];
-}
-
 const char *dp_config_key_nearest(const char *section, const char *name)
 {
 	const char *nearest = NULL;
@@ -284,7 +252,7 @@ const char *dp_config_key_nearest(const char *section, const char *name)
 
 	for (size_t i = 0; i < KEY_COUNT; i++) {
 		const char *candidate = section != NULL ? keys[i].name : keys[i].section;
-		unsigned edits = distance(candidate, name);
+		unsigned edits = qr_text_distance(candidate, name);
 
 		if (edits < best && edits < strlen(candidate) &&
 		    (section == NULL || strcmp(keys[i].section, section) == 0)) {

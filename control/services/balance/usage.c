@@ -2,6 +2,7 @@
  * Counting calls. Periods turn over when something is counted, so an idle instance costs no time.
  */
 #include "control/services/balance/usage.h"
+#include "consensus/base/text.h"
 
 #include <string.h>
 
@@ -44,17 +45,13 @@ unsigned ctl_usage_time(struct ctl_usage_counters *usage, qr_ns latency_ns, qr_n
 void ctl_usage_fail(struct ctl_usage_counters *usage, const char *error, struct ctl_moment now)
 {
 	struct ctl_recent *current = ctl_usage_current(usage, now.ns);
-	size_t length = strnlen(error, sizeof(usage->last_error) - 1);
 
 	if (current->errors + usage->periods[1].errors == 0)
 		usage->errors_since_ms = now.wall_ms;
 	current->errors++;
 	usage->errors++;
 	usage->last_error_ms = now.wall_ms;
-	while (length > 0 && ((unsigned char)error[length] & 0xc0) == 0x80)
-		length--;
-	memcpy(usage->last_error, error, length);
-	usage->last_error[length] = '\0';
+	qr_text_copy(usage->last_error, sizeof(usage->last_error), error);
 }
 
 qr_ns ctl_usage_window(qr_ns now)

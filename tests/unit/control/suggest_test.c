@@ -1,5 +1,6 @@
 #include "control/base/suggest.h"
 
+#include "consensus/base/text.h"
 #include "tests/unit/unit.h"
 
 #include <string.h>
@@ -10,12 +11,12 @@ static const char *const words[] = {"status", "append", "read", "log list", "doc
 static void edits_are_counted(void **state)
 {
 	(void)state;
-	assert_int_equal(ctl_suggest_distance("", ""), 0);
-	assert_int_equal(ctl_suggest_distance("abc", "abc"), 0);
-	assert_int_equal(ctl_suggest_distance("abc", "ab"), 1);
-	assert_int_equal(ctl_suggest_distance("", "abc"), 3);
-	assert_int_equal(ctl_suggest_distance("stauts", "status"), 1);
-	assert_int_equal(ctl_suggest_distance("kitten", "sitting"), 3);
+	assert_int_equal(qr_text_distance("", ""), 0);
+	assert_int_equal(qr_text_distance("abc", "abc"), 0);
+	assert_int_equal(qr_text_distance("abc", "ab"), 1);
+	assert_int_equal(qr_text_distance("", "abc"), 3);
+	assert_int_equal(qr_text_distance("stauts", "status"), 1);
+	assert_int_equal(qr_text_distance("kitten", "sitting"), 3);
 }
 
 static void a_typing_error_finds_its_word(void **state)
