@@ -200,17 +200,18 @@ static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_jo
 					       ? (qr_ns)in->rebalance_timeout_ms * KAFKA_MS
 					       : member->session_timeout_ns;
 	stays = keeps_generation(member->group, member, in);
-	if (is_new && !member->is_pending) { /* this fences the instance's earlier process */
-		QR_ASSERT(member->instance.data != NULL);
-		kafka_member_renew_id(member);
-		coordinator->version++;
-	}
 	memcpy(join->member, member->id, sizeof(join->member));
 	/* A client that repeats its first request must not leave a member behind each time. */
 	if (is_new && in->instance.data == NULL && join->version >= ID_REQUIRED_VERSION)
 		return KAFKA_MEMBER_ID_REQUIRED;
 	if (!kafka_member_update(member, in, join->client))
 		return KAFKA_GROUP_MAX_SIZE_REACHED;
+	if (is_new && !member->is_pending) { /* this fences the instance's earlier process */
+		QR_ASSERT(member->instance.data != NULL);
+		kafka_member_renew_id(member);
+		memcpy(join->member, member->id, sizeof(join->member));
+		coordinator->version++;
+	}
 	member->host = join->host;
 	member->heartbeat_ns = coordinator->now_ns;
 	member->is_pending = false;

@@ -149,19 +149,6 @@ static void poll_all(void)
 	}
 }
 
-/* A static member's first join always gets memory, to avoid the known fault in classic_test.c. */
-static int join(struct client *client)
-{
-	unsigned failure_percent = rig.failure_percent;
-	int error;
-
-	if (client->join.instance.data != NULL && client->id[0] == '\0')
-		rig.failure_percent = 0;
-	error = client_join(client);
-	rig.failure_percent = failure_percent;
-	return error;
-}
-
 static void send_next(struct consumer *consumer)
 {
 	if (consumer->phase == JOINING || consumer->phase == SYNCING ||
@@ -171,7 +158,7 @@ static void send_next(struct consumer *consumer)
 	if (consumer->phase == MUST_JOIN) {
 		consumer->partitions = 0;
 		consumer->phase = JOINING;
-		hear(consumer, join(&consumer->client));
+		hear(consumer, client_join(&consumer->client));
 	} else if (consumer->phase == MUST_SYNC) {
 		consumer->phase = SYNCING;
 		hear(consumer, client_sync(&consumer->client, consumer->rows, consumer->row_count));

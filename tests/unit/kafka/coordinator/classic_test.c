@@ -195,8 +195,7 @@ static void a_static_restart_fences_without_a_rebalance(void **state)
 	assert_int_equal(client_heartbeat(&a), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-/* The refused join changes the member's id without a rebalance, so its partitions go unread. */
-static void known_fault_a_refused_restart_loses_its_assignment(void **state)
+static void a_refused_restart_keeps_its_assignment(void **state)
 {
 	struct kafka_assignment row = {.bytes = kafka_text("second")};
 	struct client restarted;
@@ -212,7 +211,7 @@ static void known_fault_a_refused_restart_loses_its_assignment(void **state)
 	assert_int_equal(client_sync(&a, &row, 1), KAFKA_OK);
 	assert_int_equal(client_join(&restarted), KAFKA_OK);
 	assert_int_equal(client_sync(&restarted, NULL, 0), KAFKA_OK);
-	ASSERT_TEXT(restarted.synced.assignment, "");
+	ASSERT_TEXT(restarted.synced.assignment, "second");
 }
 
 static void a_new_coordinator_starts_empty_and_waits(void **state)
@@ -272,8 +271,8 @@ int main(void)
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_static_restart_fences_without_a_rebalance, set_up,
 						tear_down),
-		cmocka_unit_test_setup_teardown(known_fault_a_refused_restart_loses_its_assignment,
-						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_refused_restart_keeps_its_assignment, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(a_new_coordinator_starts_empty_and_waits, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(commits_need_the_current_generation, set_up,
