@@ -24,7 +24,7 @@
  */
 #define QR_LOG_SETTINGS(IN_FILE, AT_CREATION, ANY_TIME)                                            \
 	IN_FILE(durability, WORD, QR_WORDS("quorum", "memory"), 0, 1, "durability", NULL, NULL,    \
-		"quorum: acknowledged when on the disks of a majority; memory: for comparison "    \
+		"quorum: acknowledged when on the disks of a quorum; memory: for comparison "      \
 		"only")                                                                            \
 	ANY_TIME(retention_bytes, SIZE, NULL, 0, 1, "retention_bytes", "retention-bytes",          \
 		 "Keep the newest",                                                                \
