@@ -36,11 +36,6 @@ static void put_value(void *page, const char *name, uint64_t value)
 	dp_put(&((struct page *)page)->out, " %s %llu", name, (unsigned long long)value);
 }
 
-static uint64_t load(const uint64_t *counter)
-{
-	return __atomic_load_n(counter, __ATOMIC_RELAXED);
-}
-
 /** @return whether the next item is wanted; then it is to be put and ended. */
 static bool begin(struct page *page)
 {
@@ -63,7 +58,7 @@ static void end(struct page *page)
 void dp_figures_count(const struct dp_core_view *view,
 		      void (*take)(void *context, const char *name, uint64_t value), void *context)
 {
-#define CORE(name, ...) take(context, #name, load(&view->stats->name));
+#define CORE(name, ...) take(context, #name, dp_load(&view->stats->name));
 #define LOOP(name, ...) take(context, #name, view->counters.name);
 #define VIEW(name, ...) take(context, #name, view->name);
 	DP_COUNTERS(CORE, LOOP, VIEW)
@@ -85,7 +80,7 @@ static void put_drops(struct page *page, const struct dp_core_view *view)
 		return;
 	dp_put(&page->out, "drops %u", view->core);
 	for (unsigned i = 0; i < WIRE_DROPS; i++)
-		put_value(page, wire_drop_name(i), load(&view->stats->drops[i]));
+		put_value(page, wire_drop_name(i), dp_load(&view->stats->drops[i]));
 	end(page);
 }
 
@@ -95,12 +90,12 @@ static void put_times(struct page *page, uint8_t core, const char *name,
 	if (!begin(page))
 		return;
 	dp_put(&page->out, "times %u %s %llu", core, name,
-	       (unsigned long long)load(&histogram->sum_ns));
+	       (unsigned long long)dp_load(&histogram->sum_ns));
 	for (unsigned i = 0; i < QR_HISTOGRAM_BUCKETS; i += STEPS_PER_BOUND) {
 		uint64_t count = 0;
 
 		for (unsigned j = 0; j < STEPS_PER_BOUND; j++)
-			count += load(&histogram->buckets[i + j]);
+			count += dp_load(&histogram->buckets[i + j]);
 		if (count > 0) {
 			dp_put(&page->out, " %llu:%llu",
 			       (unsigned long long)qr_histogram_bound(i + STEPS_PER_BOUND - 1) + 1,

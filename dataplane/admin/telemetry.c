@@ -19,11 +19,6 @@
 /* DPDK's callback has no context: the one global that it forces. Labels T0 and T1 pair up. */
 static struct dp_process *observed;
 
-static uint64_t load(const uint64_t *counter)
-{
-	return __atomic_load_n(counter, __ATOMIC_RELAXED);
-}
-
 /** A dictionary below `into`; NULL when there is no room. */
 static struct rte_tel_data *open_dict(struct rte_tel_data *into, const char *name)
 {
@@ -61,7 +56,7 @@ static void put_drops(struct rte_tel_data *core, const struct dp_stats *stats)
 	struct rte_tel_data *dict = open_dict(core, "drops");
 
 	for (unsigned i = 0; dict != NULL && i < WIRE_DROPS; i++)
-		put(dict, wire_drop_name(i), load(&stats->drops[i]));
+		put(dict, wire_drop_name(i), dp_load(&stats->drops[i]));
 }
 
 static void put_stages(struct rte_tel_data *core, const struct dp_stats *stats)
@@ -74,10 +69,10 @@ static void put_stages(struct rte_tel_data *core, const struct dp_stats *stats)
 
 		if (dict == NULL)
 			return;
-		put(dict, "count", load(&histogram->count));
+		put(dict, "count", dp_load(&histogram->count));
 		put(dict, "p50", qr_histogram_quantile(histogram, 0.5));
 		put(dict, "p99", qr_histogram_quantile(histogram, 0.99));
-		put(dict, "max", load(&histogram->max_ns));
+		put(dict, "max", dp_load(&histogram->max_ns));
 	}
 }
 

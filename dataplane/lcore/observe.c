@@ -11,12 +11,7 @@
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 
-static uint64_t load(const uint64_t *counter)
-{
-	return __atomic_load_n(counter, __ATOMIC_RELAXED);
-}
-
-#define LOAD_COUNTER(name, ...) .name = load(&runner->counters.name),
+#define LOAD_COUNTER(name, ...) .name = dp_load(&runner->counters.name),
 
 static uint32_t lcore_of(const struct dp_process *process, const struct dp_runner *runner)
 {
@@ -44,7 +39,7 @@ bool dp_process_view(struct dp_process *process, unsigned number, struct dp_core
 		.place_count = dp_runner_places(runner),
 		.recovered = __atomic_load_n(&runner->recovered, __ATOMIC_ACQUIRE),
 		.ready_segments = __atomic_load_n(&runner->ready_segments, __ATOMIC_RELAXED),
-		.dropped_segments = load(&runner->dropped_segments),
+		.dropped_segments = dp_load(&runner->dropped_segments),
 		.stats = dp_core_stats(runner->core),
 		.counters = {DP_COUNTERS(DP_STATS_NO_FIELD, LOAD_COUNTER, DP_STATS_NO_FIELD)},
 		.device_writes = &runner->device_writes,
@@ -59,7 +54,7 @@ bool dp_process_is_turning(struct dp_process *process)
 
 	for (unsigned r = 0; r < process->runner_count; r++) {
 		struct dp_runner *runner = &process->runners[r];
-		uint64_t polls = load(&dp_core_stats(runner->core)->polls);
+		uint64_t polls = dp_load(&dp_core_stats(runner->core)->polls);
 
 		all = all && polls != runner->polls_seen;
 		runner->polls_seen = polls;
@@ -309,7 +304,7 @@ const struct wire_endpoint *dp_process_endpoint(const struct dp_process *process
 bool dp_process_has_overdue(struct dp_process *process)
 {
 	for (unsigned r = 0; r < process->runner_count; r++) {
-		if (load(&dp_core_stats(process->runners[r].core)->overdue_transactions) != 0)
+		if (dp_load(&dp_core_stats(process->runners[r].core)->overdue_transactions) != 0)
 			return true;
 	}
 	return false;

@@ -95,4 +95,10 @@ const char *dp_process_prefix(const struct dp_process *process);
 /** Banner and memory budget. @return bytes needed without the 0. */
 size_t dp_process_print(const struct dp_process *process, char *text, size_t text_bytes);
 
+/** Read a counter that a core writes. This orders nothing else. */
+static inline uint64_t dp_load(const uint64_t *counter)
+{
+	return __atomic_load_n(counter, __ATOMIC_RELAXED);
+}
+
 #endif
