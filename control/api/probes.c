@@ -143,8 +143,7 @@ void ctl_api_get_readyz(const struct ctl_http_call *call)
 	ctl_watch_release(daemon->watch, picture);
 	call->answer->status = ready ? 200 : 503;
 	if (ready && !ctl_http_flag(call->request, "verbose")) {
-		free(text);
-		text = ctl_heap_print("ok\n");
+		ctl_heap_set(&text, "ok\n");
 	}
 	answer_text(call->answer, text);
 }

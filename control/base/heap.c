@@ -76,3 +76,14 @@ void ctl_heap_add(char **text, const char *format, ...)
 	free(more);
 	free(before);
 }
+
+void ctl_heap_set(char **text, const char *format, ...)
+{
+	va_list arguments;
+	char *old = *text;
+
+	va_start(arguments, format);
+	*text = ctl_heap_vprint(format, arguments);
+	va_end(arguments);
+	free(old);
+}

@@ -19,5 +19,7 @@ char *ctl_heap_vprint(const char *format, va_list arguments) __attribute__((form
 char *ctl_heap_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /** Put more behind a text of the heap; NULL is an empty one. */
 void ctl_heap_add(char **text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/** Replace a text of the heap, or NULL. The arguments may include the old text. */
+void ctl_heap_set(char **text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -129,16 +129,16 @@ static void take_answer(struct ctl_member_changes *change, struct ctl_member_wor
 	} else if (status == QR_UNSUPPORTED) {
 		fail(change, work, too_old(change, step->nodes));
 	} else if (status == QR_STALE) {
-		set_cause(work, ctl_heap_print("its members keep changing: check whether another "
-					       "operator is changing them"));
+		ctl_heap_set(&work->cause, "its members keep changing: check whether another "
+					   "operator is changing them");
 	} else if (status == QR_BUSY) {
-		set_cause(work, ctl_heap_print("its leader, node %u, has another change under way, "
-					       "or has just begun to lead: try again",
-					       from));
+		ctl_heap_set(&work->cause,
+			     "its leader, node %u, has another change under way, or has just begun "
+			     "to lead: try again",
+			     from);
 	} else {
-		set_cause(work,
-			  ctl_heap_print("node %u does not accept the change (%s): see its log",
-					 from, qr_error_text(status)));
+		ctl_heap_set(&work->cause, "node %u does not accept the change (%s): see its log",
+			     from, qr_error_text(status));
 	}
 }
 
@@ -337,8 +337,8 @@ static void transfer(const struct ctl_member_changes *change, struct ctl_member_
 		return;
 	}
 	if (leader == 0) {
-		set_cause(work, ctl_heap_print("no leader answers yet: 'quorate status' lists the "
-					       "unreachable nodes"));
+		ctl_heap_set(&work->cause,
+			     "no leader answers yet: 'quorate status' lists the unreachable nodes");
 		return;
 	}
 	status = ctl_member_view_request(change->cluster, view, &members, REQUEST_TIMEOUT, &leader);
@@ -354,9 +354,10 @@ static void transfer(const struct ctl_member_changes *change, struct ctl_member_
 		work->done = true;
 		tell(change, work, ctl_heap_print("node %u hands over", leader));
 	} else {
-		set_cause(work, ctl_heap_print("node %u still leads (%s): see 'quorate member list "
-					       "%s' for the progress of the others, and try again",
-					       leader, qr_error_text(status), change->order->log));
+		ctl_heap_set(&work->cause,
+			     "node %u still leads (%s): see 'quorate member list %s' for the "
+			     "progress of the others, and try again",
+			     leader, qr_error_text(status), change->order->log);
 	}
 }
 

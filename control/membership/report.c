@@ -356,9 +356,8 @@ static char *missing_majority(const struct ctl_member_view *view)
 	char *text;
 
 	if (one->spare >= 0) {
-		free(start);
-		start = ctl_heap_print("and %u %s needed: they can elect one, so try again",
-				       one->needed, one->needed == 1 ? "is" : "are");
+		ctl_heap_set(&start, "and %u %s needed: they can elect one, so try again",
+			     one->needed, one->needed == 1 ? "is" : "are");
 	}
 	text = ctl_member_report_say(
 		one->up != 0 ? one->up : 2,

@@ -142,17 +142,16 @@ static void begin_move(struct ctl_drain *drain, struct ctl_round *round,
 
 	QR_ASSERT(!is_moving(drain, view->group));
 	if (to == 0) {
-		ctl_drain_tell(drain, ctl_heap_print("partitions; its replica of %s, a learner, is "
-						     "removed",
-						     name));
+		ctl_heap_set(&drain->text, "partitions; its replica of %s, a learner, is removed",
+			     name);
 		add_move(drain, partition, 0, drain->node);
 	} else if (noted != to && qr_nodes_has(view->members.configuration.learners, noted)) {
-		ctl_drain_tell(drain, ctl_heap_print("partitions; node %u could not take %s, and "
-						     "is removed from it",
-						     noted, name));
+		ctl_heap_set(&drain->text,
+			     "partitions; node %u could not take %s, and is removed from it", noted,
+			     name);
 		add_move(drain, partition, 0, noted);
 	} else {
-		ctl_drain_tell(drain, ctl_heap_print("partitions; %s goes to node %u", name, to));
+		ctl_heap_set(&drain->text, "partitions; %s goes to node %u", name, to);
 		add_move(drain, partition, to, drain->node);
 		ctl_notes_set(choice->notes, view->group, to, place->voters);
 		ctl_drain_reserve(round, view, to);

@@ -11,12 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-void ctl_drain_tell(struct ctl_drain *drain, char *text)
-{
-	free(drain->text);
-	drain->text = text;
-}
-
 /* ---- what is left ---- */
 
 static bool stays(const struct ctl_drain *drain, qr_group group)
@@ -133,8 +127,7 @@ void ctl_drain_note_attempt(struct ctl_drain *drain, qr_group group, qr_nodes no
 		*attempt = (struct ctl_attempt){.group = group};
 	}
 	attempt->tried |= nodes;
-	free(attempt->why);
-	attempt->why = ctl_heap_print("%s", why);
+	ctl_heap_set(&attempt->why, "%s", why);
 }
 
 struct ctl_drain_place ctl_drain_find_place(const struct ctl_drain *drain,
@@ -207,23 +200,25 @@ void ctl_drain_tell_wait(struct ctl_drain *drain, const struct ctl_round *round)
 		const struct ctl_member_view *view = &round->picture->members.views[i];
 
 		if (ctl_drain_is_left(drain, round, view)) {
-			ctl_drain_tell(drain, wait_text(drain, round, view));
+			free(drain->text);
+			drain->text = wait_text(drain, round, view);
 			return;
 		}
 	}
 	if (unseen != 0) {
-		ctl_drain_tell(drain, ctl_heap_print("partitions; waiting until a node reports "
-						     "group %u, which node %u is to host",
-						     unseen, drain->node));
+		ctl_heap_set(&drain->text,
+			     "partitions; waiting until a node reports group %u, which node %u is "
+			     "to host",
+			     unseen, drain->node);
 	} else if (ctl_drain_is_joining(drain, round)) {
-		ctl_drain_tell(drain,
-			       ctl_heap_print("partitions; waiting for another operation, which "
-					      "adds node %u to a log: GET /v1/operations shows it",
-					      drain->node));
+		ctl_heap_set(&drain->text,
+			     "partitions; waiting for another operation, which adds node %u to a "
+			     "log: GET /v1/operations shows it",
+			     drain->node);
 	} else {
-		ctl_drain_tell(drain, ctl_heap_print("partitions; waiting until other nodes lead "
-						     "what node %u leads",
-						     drain->node));
+		ctl_heap_set(&drain->text,
+			     "partitions; waiting until other nodes lead what node %u leads",
+			     drain->node);
 	}
 }
 
@@ -249,9 +244,8 @@ void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)
 	char *name;
 
 	if (drain->stay_count == 0) {
-		ctl_drain_tell(drain,
-			       ctl_heap_print("node %u leads nothing and is a member of nothing",
-					      drain->node));
+		ctl_heap_set(&drain->text, "node %u leads nothing and is a member of nothing",
+			     drain->node);
 		return;
 	}
 	name = ctl_health_group_name(round->picture->cluster, drain->stays[0].group);
@@ -259,12 +253,10 @@ void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)
 	why = drain->stays[0].why;
 	if (strncmp(why, name, length) == 0 && strncmp(why + length, ": ", 2) == 0)
 		why += length + 2; /* a change of members names its partition itself */
-	ctl_drain_tell(
-		drain,
-		ctl_heap_print("node %u leads nothing that another one can lead, but do not wipe "
-			       "it: %u %s on it, such as %s: %s",
-			       drain->node, drain->stay_count,
-			       drain->stay_count == 1 ? "partition stays" : "partitions stay", name,
-			       why));
+	ctl_heap_set(&drain->text,
+		     "node %u leads nothing that another one can lead, but do not wipe it: %u %s "
+		     "on it, such as %s: %s",
+		     drain->node, drain->stay_count,
+		     drain->stay_count == 1 ? "partition stays" : "partitions stay", name, why);
 	free(name);
 }

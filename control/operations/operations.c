@@ -121,8 +121,7 @@ static void tell(const struct ctl_round *round, struct running *one, const char 
 					"done", (json_int_t)done, "total", (json_int_t)total,
 					"text", text)))
 		return;
-	free(one->told);
-	one->told = ctl_heap_print("%s", text);
+	ctl_heap_set(&one->told, "%s", text);
 	one->told_done = done;
 	one->told_at = round->now;
 }

@@ -151,8 +151,6 @@ void ctl_drain_leave(struct ctl_drain *drain, qr_group group, char *why);
 void ctl_drain_fail(struct ctl_drain *drain, qr_group group, char *why);
 /** Nothing could be begun for too long: what is left stays. */
 void ctl_drain_give_up(struct ctl_drain *drain, const struct ctl_round *round);
-/** Say where it is. Takes over the text. */
-void ctl_drain_tell(struct ctl_drain *drain, char *text);
 /** Say what it waits for, while nothing moves. */
 void ctl_drain_tell_wait(struct ctl_drain *drain, const struct ctl_round *round);
 /** Say how it ended. */

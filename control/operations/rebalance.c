@@ -190,12 +190,6 @@ static bool join_wave(struct wave *wave, const struct ctl_round *round, qr_group
 	return true;
 }
 
-static void set_text(struct ctl_rebalance *rebalance, char *text)
-{
-	free(rebalance->text);
-	rebalance->text = text;
-}
-
 /* A record that fails leaves the cluster different from the plan, which is then made again. */
 static void submit(struct ctl_rebalance *rebalance, const struct ctl_round *round,
 		   const struct move *move)
@@ -228,9 +222,8 @@ static bool begin_wave(struct ctl_rebalance *rebalance, const struct ctl_round *
 	for (uint32_t i = 0; i < wave.log_count; i++)
 		submit(rebalance, round, &wave.moves[i]);
 	if (wave.log_count != 0) {
-		set_text(rebalance,
-			 ctl_heap_print("replicas; changing the members of %s%s", wave.moves[0].log,
-					wave.log_count > 1 ? " and other logs" : ""));
+		ctl_heap_set(&rebalance->text, "replicas; changing the members of %s%s",
+			     wave.moves[0].log, wave.log_count > 1 ? " and other logs" : "");
 	}
 	return wave.log_count != 0;
 }
@@ -259,18 +252,16 @@ static enum ctl_operation_state watch_others(struct ctl_rebalance *rebalance,
 		if (other->state == CTL_OPERATION_RUNNING) {
 			found = CTL_OPERATION_RUNNING;
 			if (!is_own || rebalance->text == NULL) {
-				set_text(
-					rebalance,
-					ctl_heap_print("replicas; waiting for operation %llu", id));
+				ctl_heap_set(&rebalance->text,
+					     "replicas; waiting for operation %llu", id);
 			}
 		} else if (is_own &&
 			   (other->state == CTL_OPERATION_FAILED || other->cancel_wanted)) {
 			found = CTL_OPERATION_FAILED;
-			set_text(rebalance,
-				 ctl_heap_print(
-					 "'quorate cluster rebalance' continues it, once this "
-					 "is resolved: operation %llu %s: %s",
-					 id, ctl_operation_states[other->state], other->text));
+			ctl_heap_set(&rebalance->text,
+				     "'quorate cluster rebalance' continues it, once this is "
+				     "resolved: operation %llu %s: %s",
+				     id, ctl_operation_states[other->state], other->text);
 		}
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
@@ -282,10 +273,11 @@ static enum ctl_operation_state await_node(struct ctl_rebalance *rebalance,
 {
 	bool is_late = round->now - rebalance->progress >= AWAIT_NS;
 
-	set_text(rebalance, ctl_heap_print(is_late ? "node %u has not started: start it, and run "
-						     "'quorate cluster rebalance'"
-						   : "waiting for node %u to start",
-					   rebalance->awaited));
+	ctl_heap_set(
+		&rebalance->text,
+		is_late ? "node %u has not started: start it, and run 'quorate cluster rebalance'"
+			: "waiting for node %u to start",
+		rebalance->awaited);
 	return is_late ? CTL_OPERATION_FAILED : CTL_OPERATION_RUNNING;
 }
 
@@ -298,27 +290,24 @@ static enum ctl_operation_state finish(struct ctl_rebalance *rebalance, struct c
 	round->evens_leaders = !ctl_leaders_are_even(round, ~plan->placement.among);
 	if ((round->evens_leaders || plan->unwell_count != 0) &&
 	    round->now - rebalance->progress < CTL_STALL_TIMEOUT) {
-		set_text(rebalance,
-			 ctl_heap_print("replicas; %s",
-					round->evens_leaders
-						? "moving leaders"
-						: "waiting for voters that do not answer"));
+		ctl_heap_set(&rebalance->text, "replicas; %s",
+			     round->evens_leaders ? "moving leaders"
+						  : "waiting for voters that do not answer");
 		return CTL_OPERATION_RUNNING;
 	}
 	for (uint32_t i = 0; i < plan->count; i++)
 		short_count += qr_nodes_count(plan->partitions[i].now) < plan->partitions[i].least;
 	if (plan->unwell_count + short_count != 0) {
-		set_text(rebalance,
-			 ctl_heap_print(
-				 "%u of %u partitions lack a leader, a voter that answers, or a "
-				 "node for another replica: see 'quorate status', and then run "
-				 "'quorate cluster rebalance' again",
-				 plan->unwell_count + short_count, plan->count));
+		ctl_heap_set(&rebalance->text,
+			     "%u of %u partitions lack a leader, a voter that answers, or a node "
+			     "for another replica: see 'quorate status', and then run 'quorate "
+			     "cluster rebalance' again",
+			     plan->unwell_count + short_count, plan->count);
 		return CTL_OPERATION_PARTIAL;
 	}
-	set_text(rebalance, ctl_heap_print("the replicas are spread over node%s %s",
-					   qr_nodes_count(plan->placement.among) == 1 ? "" : "s",
-					   ctl_units_nodes(plan->placement.among).text));
+	ctl_heap_set(&rebalance->text, "the replicas are spread over node%s %s",
+		     qr_nodes_count(plan->placement.among) == 1 ? "" : "s",
+		     ctl_units_nodes(plan->placement.among).text);
 	return CTL_OPERATION_DONE;
 }
 

@@ -150,9 +150,8 @@ static enum ctl_task_state let_in(struct ctl_task *task, struct ctl_round *round
 	if (round->now - task->since >= CTL_STALL_TIMEOUT)
 		return fail(task, why);
 	if (round->now - task->since < SOON) { /* that is how it begins, and nothing to look into */
-		free(why);
-		why = ctl_heap_print("%s opens on node %s", task->log,
-				     ctl_units_nodes(task->order.change.nodes).text);
+		ctl_heap_set(&why, "%s opens on node %s", task->log,
+			     ctl_units_nodes(task->order.change.nodes).text);
 	}
 	set_text(&task->text, why);
 	return CTL_TASK_RUNS;

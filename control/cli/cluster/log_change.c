@@ -233,8 +233,7 @@ static enum ctl_exit wait_until_led(const struct ctl_arguments *arguments, qr_ns
 					 ctl_clock_now() >= told_at + TELL_AGAIN)) {
 			ctl_complain("log '%s' accepts no appends yet, waiting: %s",
 				     arguments->log.log, obstacle);
-			free(told);
-			told = ctl_heap_print("%s", obstacle);
+			ctl_heap_set(&told, "%s", obstacle);
 			told_at = ctl_clock_now();
 		}
 		free(obstacle);

@@ -110,8 +110,7 @@ static void note(struct ctl_track_notes *notes, const struct ctl_probe_result *r
 		return;
 	}
 	if (notes->cause == NULL || strcmp(notes->cause, result->cause) != 0) {
-		free(notes->cause);
-		notes->cause = ctl_heap_print("%s", result->cause);
+		ctl_heap_set(&notes->cause, "%s", result->cause);
 		notes->repeats = 0;
 	}
 	notes->passes = 0;
