@@ -155,7 +155,8 @@ json_t *ctl_json_load_sparse(struct qr_span text, size_t flags, const char *path
 json_t *ctl_json_load_bounded(struct qr_span text, size_t flags, const char *path,
 			      json_error_t *ret_error)
 {
-	if (ctl_json_tree_bytes(text) > CTL_JSON_TREE_MAX_BYTES)
+	if (text.size_bytes >= CTL_JSON_TREE_MAX_BYTES / OBJECT_BYTES &&
+	    ctl_json_tree_bytes(text) > CTL_JSON_TREE_MAX_BYTES)
 		return ctl_json_load_sparse(text, flags, path, ret_error);
 	return json_loadb((const char *)text.data, text.size_bytes, flags, ret_error);
 }
