@@ -54,8 +54,8 @@ DIFFERENCES = [
     ("error codes", "DescribeConfigs: name", "ErrorCode", "INVALID_TOPIC_EXCEPTION", "UNKNOWN_TOPIC_OR_PARTITION"),
     ("OffsetDelete", "OffsetDelete: other group", "ErrorCode", "GROUP_ID_NOT_FOUND", "OK"),
 
-    ("marks", "Produce: transactional", "BaseOffset", ANY, ANY),
-    ("marks", "Fetch: transactional", "HighWatermark", ANY, ANY),
+    ("transaction markers", "Produce: transactional", "BaseOffset", ANY, ANY),
+    ("transaction markers", "Fetch: transactional", "HighWatermark", ANY, ANY),
     ("an empty transaction", "EndTxn: empty", "ErrorCode", "INVALID_TXN_STATE", "OK"),
     ("a partition that was not added", "Produce: transactional, another", "ErrorCode", ANY, "OK"),
     ("a partition that was not added", ".*not added", "ErrorCode", "TRANSACTION_ABORTABLE", "INVALID_TXN_STATE"),
