@@ -77,6 +77,7 @@ class Machine:
         """A command inside; its completed process."""
         return subprocess.run(["nsenter", "--target", self.init, "--mount", "--pid", "--net", "--cgroup",
                                *command], check=False, timeout=120, stdin=subprocess.DEVNULL,
+                              env={**os.environ, "XDG_STATE_HOME": self.directory},  # hides a running `quorate dev`
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def run(self, *command, check=True):
