@@ -101,9 +101,10 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 			return false;
 		error = commit->transaction->error;
 	}
-	if (error == KAFKA_OK)
+	if (error == KAFKA_OK) {
 		error = kafka_classic_validate_commit(&request->gateway->groups, KAFKA_CALLER(in),
 						      true);
+	}
 	kafka_results_fail(
 		&out->topics,
 		(int16_t)(error == KAFKA_PRODUCER_FENCED ? KAFKA_INVALID_PRODUCER_EPOCH : error));
