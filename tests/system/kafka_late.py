@@ -138,7 +138,8 @@ def held_on_closed_connections(site):
 
 def answers_for_closed_connections(site):
   """A gateway drops the nodes' answers to requests whose client has left"""
-  requests = [DeleteGroupsRequest[0](["gone"]), ListGroupsRequest[0](), OffsetFetchRequest[1]("gone", [("input", [0])]), OffsetRequest[1](-1, [("input", [(0, -1)])])]
+  requests = [DeleteGroupsRequest[0](["gone"]), ListGroupsRequest[0](), OffsetFetchRequest[1]("gone", [("input", [0])]),
+              OffsetRequest[1](-1, [("input", [(0, -1)])])]
   with contextlib.ExitStack() as stack:
     connections = [stack.enter_context(connected(site)) for _ in requests]
     site.nodes.signal(1, signal.SIGSTOP)
@@ -176,5 +177,6 @@ def gap_after_reconnecting(site):
 
 
 os.environ["MALLOC_CONF"] = "junk:free"  # so that a gateway crashes if it uses an abandoned request
-tap.run([late_end, live_end, held_on_open_connections, held_on_closed_connections, answers_for_closed_connections, unread_on_closed_connections, gap_after_reconnecting],
+tap.run([late_end, live_end, held_on_open_connections, held_on_closed_connections, answers_for_closed_connections, unread_on_closed_connections,
+         gap_after_reconnecting],
         lambda: gateways.running(LOGS, {"control": {"nodes": "1", "spare": "4"}}, nodes=1))
