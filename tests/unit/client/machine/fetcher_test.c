@@ -132,8 +132,11 @@ static void on_gap_or_batch(void *context, const struct dp_read_batch *batch)
 /** Read until 10. A late answer from a base has no survivors below 20, in a log of 100 records. */
 static void read_past_a_base(bool until_is_end, uint32_t after_base)
 {
-	const struct wire_records slice = {
-		.kind = WIRE_CHUNK_BASE, .count = 20, .committed = 100, .after_base = after_base};
+	const struct wire_records slice = {.kind = WIRE_CHUNK_BASE,
+					   .count = 20,
+					   .committed = 100,
+					   .after_base = after_base,
+					   .bulk = {(const uint8_t *)"", 0}};
 
 	start(2, 100, 100);
 	config.until = 10;
