@@ -262,8 +262,6 @@ static void add_replicas(struct ctl_cluster *cluster, qr_group group,
 
 		if (!qr_nodes_has(qr_configuration_members(members), node))
 			continue;
-		cluster->replicas = ctl_heap_resize(cluster->replicas, cluster->replica_count + 1,
-						    sizeof(*cluster->replicas));
 		replica = &cluster->replicas[cluster->replica_count++];
 		*replica = (struct ctl_replica){
 			.node = node,
@@ -284,8 +282,6 @@ static void add_partition(struct ctl_cluster *cluster, const char *name, uint32_
 {
 	struct wire_partition *partition;
 
-	cluster->partitions = ctl_heap_resize(cluster->partitions, cluster->partition_count + 1,
-					      sizeof(*cluster->partitions));
 	partition = &cluster->partitions[cluster->partition_count++];
 	*partition = (struct wire_partition){
 		.group = group->group, .partition = number, .replicas = group->hosts};
@@ -356,12 +352,16 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 			member->health.disk_free_bytes = (uint64_t)1 << 20;
 		}
 	}
+	cluster->replicas = ctl_heap_take((size_t)NODES * (count + 1), sizeof(*cluster->replicas));
+	cluster->partitions = ctl_heap_take(count, sizeof(*cluster->partitions));
+	cluster->in_order = true;
 	add_replicas(cluster, 0, &control, up);
 	picture->members.views = ctl_heap_take(count, sizeof(struct ctl_member_view));
 	picture->members.count = count;
 	for (uint32_t i = 0; i < count; i++) {
 		const struct qr_configuration members = {.voters = seen[i].group.founders};
 
+		cluster->in_order &= i == 0 || seen[i - 1].group.group < seen[i].group.group;
 		add_partition(cluster, seen[i].name, seen[i].number, &seen[i].group);
 		add_replicas(cluster, seen[i].group.group, &members, up);
 	}
