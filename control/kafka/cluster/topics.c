@@ -114,3 +114,10 @@ const struct quorate_partition *kafka_topic_partition(const struct kafka_topic *
 {
 	return topic != NULL && (uint32_t)index < topic->count ? &topic->partitions[index] : NULL;
 }
+
+bool kafka_topics_is_offline(const struct kafka_topics *topics, qr_group group)
+{
+	(void)topics;
+	(void)group;
+	return false;
+}

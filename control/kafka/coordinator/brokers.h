@@ -27,9 +27,13 @@ struct kafka_probe {
 /** Set the first three members, and zero the others. A broker is alive until a probe fails. */
 struct kafka_brokers {
 	qr_node self;
-	qr_nodes alive;	  /* includes `self` */
-	qr_ns changed_ns; /* when `alive` last changed */
-	uint64_t version; /* counts those changes */
+	qr_nodes alive;	   /* includes `self` */
+	qr_ns changed_ns;  /* when `alive` last changed */
+	uint64_t version;  /* counts those changes */
+	qr_nodes legacy;   /* the live brokers that have answered as gateways of 0.3.0 */
+	qr_nodes unheard;  /* the brokers that count as alive, but have not answered a probe yet */
+	bool is_withdrawn; /* this gateway is cut off or stopping, and sends clients elsewhere */
+	bool is_stopping;  /* the process ends as soon as its clients have moved */
 	struct kafka_probe probes[QR_NODE_MAX + 1];
 };
 
