@@ -77,18 +77,30 @@ static void ask(struct kafka_query *query)
 		query->item = NULL;
 }
 
+static void advance(struct kafka_query *query)
+{
+	struct kafka_gateway *gateway = query->fanout->request->gateway;
+
+	if (!query->is_asked)
+		ask(query);
+	if (query->is_asked && kafka_gateway_cannot_reach(gateway, query->item->location.group)) {
+		dp_client_cancel(gateway->machine, query);
+		on_answer(query, &(struct dp_answer){.error = QR_NO_QUORUM});
+	}
+}
+
 bool kafka_fanout_run(struct kafka_fanout *fanout)
 {
 	bool is_finished = true;
 
 	for (struct kafka_query *query = fanout->queries;
 	     query < fanout->queries + KAFKA_FANOUT_WIDTH; query++) {
-		if (query->item != NULL && !query->is_asked)
-			ask(query);
+		if (query->item != NULL)
+			advance(query);
 		while (query->item == NULL && fanout->waiting != NULL) {
 			*query = (struct kafka_query){.fanout = fanout, .item = fanout->waiting};
 			fanout->waiting = fanout->waiting->next;
-			ask(query);
+			advance(query);
 		}
 		is_finished &= query->item == NULL;
 	}

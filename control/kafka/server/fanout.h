@@ -1,5 +1,6 @@
 /*
  * A fanout asks the leaders of many partitions on behalf of one request, a few at a time.
+ * A question for a partition that the gateway cannot reach fails at once, with QR_NO_QUORUM.
  */
 #ifndef CTL_KAFKA_SERVER_FANOUT_H
 #define CTL_KAFKA_SERVER_FANOUT_H

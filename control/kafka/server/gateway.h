@@ -84,6 +84,13 @@ static inline bool kafka_gateway_is_first(const struct kafka_gateway *gateway)
 	return gateway == gateway->loops;
 }
 
+/** True if waiting for the partition is useless: it is offline, or the gateway is cut off. */
+static inline bool kafka_gateway_cannot_reach(const struct kafka_gateway *gateway, qr_group group)
+{
+	return (gateway->brokers.is_withdrawn && !gateway->brokers.is_stopping) ||
+	       kafka_topics_is_offline(&gateway->topics, group);
+}
+
 static inline void kafka_gateway_wake_at(struct kafka_gateway *gateway, qr_ns time_ns)
 {
 	gateway->wake_ns = qr_earlier(gateway->wake_ns, time_ns);
