@@ -10,7 +10,9 @@
 
 #define WIRE_AUDIT_LOG "_audit"	      /* the control daemons make it, and it is never deleted */
 #define WIRE_SERVICES_LOG "_services" /* likewise */
-#define KAFKA_NAMES_LOG "kafka.names" /* a gateway creates these two when it needs them */
+#define KAFKA_NAMES_LOG "kafka.names" /* a gateway creates these logs when it needs them */
+#define KAFKA_GROUPS_LOG "kafka.groups"
+#define KAFKA_GROUP_HOMES 3u /* its first partitions; a group must never get another home */
 #define KAFKA_HOMES_LOG "kafka.transactions"
 #define KAFKA_HOMES 4u		/* its first partitions; an id must never get another home */
 #define WIRE_DAEMON_DISTANCE 80 /* behind a node's ports for clients, which are 16 at most */

@@ -2,9 +2,12 @@
  * Moves each group through the states of the classic protocol. Its members always have a protocol
  * in common, and each generation has a leader until the next rebalance begins.
  *
- * When the live brokers change, a group may get another coordinator, which knows none of its
- * members. That one waits a little before the first generation, so that all members can learn from
- * a heartbeat that they have lost their partitions.
+ * A generation, its assignments and a static member's new id are durable before a member learns of
+ * them. The start of a rebalance need not be, because the member that joins repeats its request.
+ *
+ * Without a home, a group's next coordinator knows none of its members. That one waits a little
+ * before the first generation, so that all members can learn from a heartbeat that they have lost
+ * their partitions.
  */
 #include "control/kafka/coordinator/classic.h"
 
@@ -28,14 +31,14 @@ static void transition(struct kafka_group *group, enum kafka_group_state state)
 	QR_ASSERT(state == KAFKA_PREPARING_REBALANCE || state == group->state + 1);
 	QR_ASSERT(state == KAFKA_PREPARING_REBALANCE || group->leader != NULL);
 	group->state = state;
-	group->deadline_ns = now_ns;
+	kafka_group_renew_deadline(group);
+	if (state != KAFKA_PREPARING_REBALANCE)
+		kafka_group_changed(group);
 	TAILQ_FOREACH (member, &group->members, link) {
 		QR_ASSERT(!(member->is_waiting && member->is_pending));
 		if (member->is_waiting)
 			member->heartbeat_ns = now_ns;
 		member->is_waiting = false;
-		if (now_ns + member->rebalance_timeout_ns > group->deadline_ns)
-			group->deadline_ns = now_ns + member->rebalance_timeout_ns;
 	}
 	kafka_coordinator_wake(group->coordinator);
 }
@@ -46,7 +49,7 @@ static void prepare_rebalance(struct kafka_group *group)
 		transition(group, KAFKA_PREPARING_REBALANCE);
 }
 
-/** Remove a member, and rebalance the others. An empty group goes at the next tick. */
+/** Remove a member, and rebalance the others. */
 static void remove_member(struct kafka_member *member)
 {
 	struct kafka_group *group = member->group;
@@ -54,8 +57,10 @@ static void remove_member(struct kafka_member *member)
 
 	QR_ASSERT(had_joined || member != group->leader);
 	kafka_member_destroy(member);
-	if (had_joined)
+	if (had_joined) {
+		kafka_group_changed(group);
 		prepare_rebalance(group);
+	}
 }
 
 /** The first of `protocols` that all members but `except` offer under this type, or NULL. */
@@ -78,7 +83,23 @@ static const struct qr_span *select_protocol(const struct kafka_group *group, st
 	return NULL;
 }
 
-/* The protocol's name is outside the budget, so that a full coordinator can still rebalance. */
+bool kafka_classic_is_valid(const struct kafka_group *group)
+{
+	const struct kafka_member *member = TAILQ_FIRST(&group->members);
+	struct kafka_protocol chosen = {.name = group->protocol};
+	struct kafka_protocol_list protocols = {.at = &chosen, .count = 1};
+
+	if (member == NULL)
+		return group->state != KAFKA_COMPLETING_REBALANCE;
+	if (group->state == KAFKA_PREPARING_REBALANCE) {
+		protocols = member->protocols;
+	} else if (group->leader == NULL || group->generation == 0) {
+		return false;
+	}
+	return protocols.count <= PROTOCOLS_MAX &&
+	       select_protocol(group, member->protocol_type, &protocols, NULL) != NULL;
+}
+
 static void begin_generation(struct kafka_group *group, const struct kafka_member *leader)
 {
 	const struct qr_span *name =
@@ -86,29 +107,53 @@ static void begin_generation(struct kafka_group *group, const struct kafka_membe
 
 	QR_ASSERT(leader->is_waiting);
 	QR_ASSERT(name != NULL); /* a member joins only with a protocol that the others offer */
-	if (name->size_bytes != 0) {
-		void *room = group->coordinator->resize((void *)group->protocol.data, 1,
-							name->size_bytes);
-
-		if (room == NULL)
-			return; /* the next tick tries again */
-		group->protocol.data = memcpy(room, name->data, name->size_bytes);
-	}
-	group->protocol.size_bytes = name->size_bytes;
+	if (!kafka_group_set_protocol(group, *name))
+		return; /* the next tick tries again */
 	group->generation = group->generation % INT32_MAX + 1;
 	transition(group, KAFKA_COMPLETING_REBALANCE);
+}
+
+/** True if the group has no members but pending ones. */
+static bool is_empty(const struct kafka_group *group)
+{
+	const struct kafka_member *member = TAILQ_FIRST(&group->members);
+
+	while (member != NULL && member->is_pending)
+		member = TAILQ_NEXT(member, link);
+	return member == NULL;
+}
+
+/** Begin a wait for more members, within the rebalance timeout (KIP-134). */
+static void delay(struct kafka_group *group)
+{
+	qr_ns end_ns = group->coordinator->now_ns + group->coordinator->initial_delay_ns;
+
+	group->delayed_ns = end_ns < group->deadline_ns ? end_ns : group->deadline_ns;
+	group->has_newcomer = false;
+}
+
+/** True while the first rebalance of a group that was empty must wait. */
+static bool is_delayed(struct kafka_group *group)
+{
+	qr_ns now_ns = group->coordinator->now_ns;
+
+	if (now_ns >= group->delayed_ns && group->has_newcomer)
+		delay(group);
+	return now_ns < group->delayed_ns ||
+	       (group->generation == 0 && group->home->state == KAFKA_HOME_ABSENT &&
+		now_ns < group->coordinator->brokers->changed_ns + TAKEOVER_NS);
 }
 
 /** End the join phase, if all members have joined or the rebalance has timed out. */
 static void try_complete_join(struct kafka_group *group)
 {
-	qr_ns takeover_ns = group->coordinator->brokers->changed_ns + TAKEOVER_NS;
 	qr_ns now_ns = group->coordinator->now_ns;
 	struct kafka_member *member;
 	struct kafka_member *next;
 
-	if (group->state != KAFKA_PREPARING_REBALANCE ||
-	    (group->generation == 0 && now_ns < takeover_ns))
+	if (is_empty(group))
+		group->state = KAFKA_STABLE;
+	if (group->state != KAFKA_PREPARING_REBALANCE || is_delayed(group))
 		return;
 	TAILQ_FOREACH (member, &group->members, link) {
 		if (!member->is_waiting && now_ns < group->deadline_ns)
@@ -123,7 +168,7 @@ static void try_complete_join(struct kafka_group *group)
 			group->leader = member;
 		/* A static member that has not joined keeps its place until its session ends. */
 		if (!member->is_waiting && member->instance.data == NULL)
-			kafka_member_destroy(member);
+			remove_member(member);
 	}
 	if (group->leader != NULL) {
 		begin_generation(group, group->leader);
@@ -184,6 +229,22 @@ static bool keeps_generation(const struct kafka_group *group, const struct kafka
 	       (group->state == KAFKA_COMPLETING_REBALANCE || member != group->leader);
 }
 
+/** Let a member wait for the next generation. */
+static void await_generation(struct kafka_group *group, struct kafka_member *member)
+{
+	bool is_first = is_empty(group);
+
+	group->has_newcomer |= member->is_pending && group->coordinator->now_ns < group->delayed_ns;
+	member->is_pending = false;
+	if (is_first) {
+		transition(group, KAFKA_PREPARING_REBALANCE);
+		delay(group);
+	}
+	prepare_rebalance(group);
+	member->is_waiting = true;
+	try_complete_join(group);
+}
+
 /** Admit a member, and start a rebalance if the group needs one. */
 static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_join *join,
 			  const struct kafka_join_group_request *in)
@@ -200,6 +261,9 @@ static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_jo
 					       ? (qr_ns)in->rebalance_timeout_ms * KAFKA_MS
 					       : member->session_timeout_ns;
 	stays = keeps_generation(member->group, member, in);
+	if (is_new && member->is_pending) /* assignors sort the members by their ids */
+		kafka_member_renew_id(member,
+				      in->instance.data != NULL ? in->instance : join->client);
 	memcpy(join->member, member->id, sizeof(join->member));
 	/* A client that repeats its first request must not leave a member behind each time. */
 	if (is_new && in->instance.data == NULL && join->version >= ID_REQUIRED_VERSION)
@@ -208,18 +272,16 @@ static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_jo
 		return KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (is_new && !member->is_pending) { /* this fences the instance's earlier process */
 		QR_ASSERT(member->instance.data != NULL);
-		kafka_member_renew_id(member);
+		kafka_member_renew_id(member, in->instance);
+		kafka_group_changed(member->group);
 		memcpy(join->member, member->id, sizeof(join->member));
 		coordinator->version++;
 	}
 	member->host = join->host;
 	member->heartbeat_ns = coordinator->now_ns;
-	member->is_pending = false;
-	if (!stays) {
-		prepare_rebalance(member->group);
-		member->is_waiting = true;
-		try_complete_join(member->group);
-	}
+	join->ending = stays ? -1 : member->group->generation;
+	if (!stays)
+		await_generation(member->group, member);
 	return KAFKA_OK;
 }
 
@@ -234,6 +296,9 @@ static void describe_generation(const struct kafka_group *group, const struct ka
 	out->generation = group->generation;
 	out->protocol_type = member->protocol_type;
 	out->protocol = group->protocol;
+	/* If the next rebalance has begun, nobody needs to assign: SyncGroup will fail. */
+	if (group->state == KAFKA_PREPARING_REBALANCE)
+		return;
 	/* Older clients cannot skip the assignment, so a restarted leader acts as a follower. */
 	if (member == group->leader && is_assigned && version < SKIP_ASSIGNMENT_VERSION)
 		return;
@@ -278,10 +343,8 @@ bool kafka_classic_join(struct kafka_coordinator *coordinator, struct kafka_join
 	if (out->error != KAFKA_OK)
 		return true;
 	QR_ASSERT(!member->is_pending);
-	if (group->state == KAFKA_PREPARING_REBALANCE) { /* perhaps again, since the last poll */
-		member->is_waiting = true;
+	if (group->generation == join->ending || !kafka_group_is_durable(group))
 		return false;
-	}
 	describe_generation(group, member, join->version, out);
 	return true;
 }
@@ -350,6 +413,8 @@ bool kafka_classic_sync(struct kafka_coordinator *coordinator,
 		member->is_waiting = true;
 		return false;
 	}
+	if (!kafka_group_is_durable(member->group))
+		return false;
 	out->protocol_type = member->protocol_type;
 	out->protocol = member->group->protocol;
 	out->assignment = member->assignment;
@@ -435,14 +500,20 @@ void kafka_classic_tick(struct kafka_coordinator *coordinator)
 {
 	struct kafka_group *next;
 
-	for (struct kafka_group *group = LIST_FIRST(&coordinator->groups); group != NULL;
+	kafka_coordinator_sweep(coordinator);
+	for (struct kafka_group *group = LIST_FIRST(&coordinator->active); group != NULL;
 	     group = next) {
-		next = LIST_NEXT(group, link);
+		next = LIST_NEXT(group, active_link);
+		if (!kafka_coordinator_owns(coordinator, kafka_text(group->name)))
+			continue;
 		expire_members(group, coordinator->now_ns);
 		try_complete_join(group);
 		QR_ASSERT((group->member_count == 0) == TAILQ_EMPTY(&group->members));
-		if (group->member_count == 0 ||
-		    !kafka_coordinator_owns(coordinator, kafka_text(group->name)))
+		if (group->member_count != 0 || !kafka_group_is_durable(group))
+			continue;
+		LIST_REMOVE(group, active_link);
+		group->is_active = false;
+		if (kafka_group_is_vacant(group))
 			kafka_group_destroy(group);
 	}
 }

@@ -29,6 +29,7 @@ struct kafka_join {
 	struct qr_ip host;
 	bool is_loading; /* the group cannot take members yet */
 	uint64_t seen;	 /* for kafka_coordinator_has_changed */
+	int32_t ending;	 /* the generation whose end the request awaits; -1 if there is none */
 	char member[KAFKA_MEMBER_ID_BYTES];
 };
 
@@ -47,7 +48,9 @@ int16_t kafka_classic_validate_commit(struct kafka_coordinator *coordinator,
 				      struct kafka_caller caller, bool is_transactional);
 /** Remove a member, which then loses its partitions and fetches their offsets again. */
 void kafka_classic_evict(struct kafka_coordinator *coordinator, struct kafka_caller caller);
-/** Act on timeouts, and drop the groups that are empty or belong to another coordinator. */
+/** True if a restored group has the invariants that classic.c relies on. */
+bool kafka_classic_is_valid(const struct kafka_group *group);
+/** Act on timeouts, and drop the groups that are vacant or belong to another coordinator. */
 void kafka_classic_tick(struct kafka_coordinator *coordinator);
 
 #endif

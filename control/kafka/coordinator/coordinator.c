@@ -1,11 +1,16 @@
 /*
- * Owns the groups, their members and their memory, but no rule of rebalancing. Nothing is durable.
+ * Owns the groups, their members and their memory, but no rule of rebalancing.
  */
 #include "control/kafka/coordinator/coordinator.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/crc.h"
 
-#define PREFIX_BYTES (KAFKA_MEMBER_ID_BYTES / 2)
+/* A member id ends with a UUID, whose first half is the group's nonce. */
+#define NONCE_PATTERN "-xxxxxxxx-xxxx-xxxx"
+#define RANDOM_PATTERN "-xxxx-xxxxxxxxxxxx"
+#define NONCE_BYTES (sizeof(NONCE_PATTERN) - 1)
+#define SUFFIX_BYTES (sizeof(NONCE_PATTERN RANDOM_PATTERN) - 1)
 
 void *kafka_coordinator_resize(struct kafka_coordinator *coordinator, const void *memory,
 			       size_t old_bytes, size_t new_bytes)
@@ -49,23 +54,55 @@ bool kafka_coordinator_has_changed(const struct kafka_coordinator *coordinator, 
 
 bool kafka_coordinator_owns(const struct kafka_coordinator *coordinator, struct qr_span name)
 {
-	return kafka_brokers_coordinator(coordinator->brokers, name) == coordinator->brokers->self;
+	return kafka_coordinator_check(coordinator, name) == KAFKA_OK;
+}
+
+static uint32_t bucket_of(struct qr_span name)
+{
+	return qr_crc32c(0, name.data, name.size_bytes) % KAFKA_GROUP_BUCKETS;
+}
+
+struct kafka_group *kafka_group_lookup(const struct kafka_coordinator *coordinator,
+				       struct qr_span name)
+{
+	struct kafka_group *group = LIST_FIRST(&coordinator->buckets[bucket_of(name)]);
+
+	while (group != NULL && !kafka_is_same(kafka_text(group->name), name))
+		group = LIST_NEXT(group, bucket_link);
+	return group;
 }
 
 int16_t kafka_group_find(const struct kafka_coordinator *coordinator, struct qr_span name,
 			 struct kafka_group **ret_group)
 {
+	int16_t error = KAFKA_INVALID_GROUP_ID;
+
 	QR_ASSERT(coordinator->brokers != NULL); /* only the first loop's coordinator is set up */
-	*ret_group = NULL;
-	if (!qr_name_is_valid(name))
-		return KAFKA_INVALID_GROUP_ID;
-	if (!kafka_coordinator_owns(coordinator, name))
-		return KAFKA_NOT_COORDINATOR;
-	LIST_FOREACH (*ret_group, &coordinator->groups, link) {
-		if (kafka_is_same(kafka_text((*ret_group)->name), name))
-			break;
+	if (qr_name_is_valid(name))
+		error = kafka_coordinator_check(coordinator, name);
+	*ret_group = error == KAFKA_OK ? kafka_group_lookup(coordinator, name) : NULL;
+	return error;
+}
+
+/** Copy a pattern and its NUL, with a hexadecimal digit of `bits` in place of each x. */
+static void print_digits(const char *pattern, uint64_t bits, char *ret_text)
+{
+	memcpy(ret_text, pattern, strlen(pattern) + 1);
+	for (; *ret_text != '\0'; ret_text++) {
+		if (*ret_text == 'x') {
+			*ret_text = "0123456789abcdef"[bits >> 60];
+			bits <<= 4;
+		}
 	}
-	return KAFKA_OK;
+}
+
+static bool has_issued(const struct kafka_group *group, struct qr_span id)
+{
+	char nonce[NONCE_BYTES + 1];
+
+	print_digits(NONCE_PATTERN, group->nonce, nonce);
+	return id.size_bytes >= SUFFIX_BYTES &&
+	       memcmp(id.data + id.size_bytes - SUFFIX_BYTES, nonce, NONCE_BYTES) == 0;
 }
 
 int16_t kafka_member_find(struct kafka_group *group, struct qr_span id, struct qr_span instance,
@@ -84,8 +121,7 @@ int16_t kafka_member_find(struct kafka_group *group, struct qr_span id, struct q
 		if (has_id || id.size_bytes == 0)
 			return KAFKA_OK;
 		/* Fencing is fatal to a client, and another coordinator's id may be newer. */
-		if (id.size_bytes >= PREFIX_BYTES &&
-		    memcmp(id.data, group->prefix, PREFIX_BYTES) == 0)
+		if (has_issued(group, id))
 			return KAFKA_FENCED_INSTANCE_ID;
 	}
 	return KAFKA_UNKNOWN_MEMBER_ID;
@@ -103,34 +139,78 @@ const struct qr_span *kafka_member_metadata(const struct kafka_member *member,
 
 /* ---- changing ---- */
 
-static void draw_digits(struct kafka_coordinator *coordinator, char ret_digits[PREFIX_BYTES])
+void kafka_member_renew_id(struct kafka_member *member, struct qr_span label)
 {
-	for (size_t i = 0; i < PREFIX_BYTES; i++)
-		ret_digits[i] = "0123456789abcdef"[qr_prng_below(&coordinator->prng, 16)];
+	size_t at = 0;
+
+	for (; at < label.size_bytes && at + SUFFIX_BYTES + 1 < sizeof(member->id) &&
+	       label.data[at] != 0;
+	     at++)
+		member->id[at] = (char)label.data[at];
+	/* Clients decode an id as UTF-8, so the label must not end within a character. */
+	while (at != 0 && at < label.size_bytes && (label.data[at] & 0xc0) == 0x80)
+		at--;
+	print_digits(NONCE_PATTERN, member->group->nonce, member->id + at);
+	print_digits(RANDOM_PATTERN, qr_prng_next(&member->group->coordinator->prng),
+		     member->id + at + NONCE_BYTES);
 }
 
-void kafka_member_renew_id(struct kafka_member *member)
+void kafka_group_activate(struct kafka_group *group)
 {
-	memcpy(member->id, member->group->prefix, PREFIX_BYTES);
-	draw_digits(member->group->coordinator, member->id + PREFIX_BYTES);
+	if (!group->is_active)
+		LIST_INSERT_HEAD(&group->coordinator->active, group, active_link);
+	group->is_active = true;
 }
 
-/** A group begins as stable in generation 0, which has only pending members. */
-static struct kafka_group *create_group(struct kafka_coordinator *coordinator, struct qr_span name)
+/* A group begins as stable in generation 0, which has only pending members. */
+struct kafka_group *kafka_group_create(struct kafka_coordinator *coordinator, struct qr_span name)
 {
-	struct kafka_group *group = coordinator->resize(NULL, 1, sizeof(*group));
+	struct kafka_group *group = NULL;
 
 	QR_ASSERT(qr_name_is_valid(name));
-	QR_ASSERT(kafka_coordinator_owns(coordinator, name));
+	QR_ASSERT(kafka_group_lookup(coordinator, name) == NULL);
+	if (coordinator->group_count < KAFKA_GROUPS_MAX)
+		group = coordinator->resize(NULL, 1, sizeof(*group));
 	if (group == NULL)
 		return NULL;
-	*group = (struct kafka_group){.coordinator = coordinator, .state = KAFKA_STABLE};
+	*group = (struct kafka_group){.home = &coordinator->homes[kafka_home_index(name)],
+				      .coordinator = coordinator,
+				      .nonce = qr_prng_next(&coordinator->prng),
+				      .state = KAFKA_STABLE};
 	memcpy(group->name, name.data, name.size_bytes);
-	draw_digits(coordinator, group->prefix);
 	TAILQ_INIT(&group->members);
 	LIST_INSERT_HEAD(&coordinator->groups, group, link);
+	LIST_INSERT_HEAD(&coordinator->buckets[bucket_of(name)], group, bucket_link);
+	kafka_group_activate(group);
 	coordinator->group_count++;
 	return group;
+}
+
+void kafka_group_renew_deadline(struct kafka_group *group)
+{
+	qr_ns now_ns = group->coordinator->now_ns;
+	const struct kafka_member *member;
+
+	group->deadline_ns = now_ns;
+	TAILQ_FOREACH (member, &group->members, link) {
+		if (now_ns + member->rebalance_timeout_ns > group->deadline_ns)
+			group->deadline_ns = now_ns + member->rebalance_timeout_ns;
+	}
+}
+
+/* The protocol's name is outside the budget, so that a full coordinator can still rebalance. */
+bool kafka_group_set_protocol(struct kafka_group *group, struct qr_span name)
+{
+	if (name.size_bytes != 0) {
+		void *room = group->coordinator->resize((void *)group->protocol.data, 1,
+							name.size_bytes);
+
+		if (room == NULL)
+			return false;
+		group->protocol.data = memcpy(room, name.data, name.size_bytes);
+	}
+	group->protocol.size_bytes = name.size_bytes;
+	return true;
 }
 
 struct kafka_member *kafka_member_create(struct kafka_coordinator *coordinator,
@@ -138,16 +218,16 @@ struct kafka_member *kafka_member_create(struct kafka_coordinator *coordinator,
 {
 	struct kafka_member *member = NULL;
 
-	if (group == NULL && coordinator->group_count < KAFKA_GROUPS_MAX &&
-	    coordinator->used_bytes + sizeof(*member) <= KAFKA_MEMBERS_MAX_BYTES)
-		group = create_group(coordinator, name);
+	if (group == NULL && coordinator->used_bytes + sizeof(*member) <= KAFKA_MEMBERS_MAX_BYTES)
+		group = kafka_group_create(coordinator, name);
 	if (group != NULL && group->member_count < KAFKA_MEMBERS_MAX)
 		member = kafka_coordinator_resize(coordinator, NULL, 0, sizeof(*member));
 	if (member == NULL)
 		return NULL;
 	*member = (struct kafka_member){
 		.group = group, .is_pending = true, .heartbeat_ns = coordinator->now_ns};
-	kafka_member_renew_id(member);
+	kafka_member_renew_id(member, (struct qr_span){0});
+	kafka_group_activate(group);
 	TAILQ_INSERT_TAIL(&group->members, member, link);
 	group->member_count++;
 	return member;
@@ -224,12 +304,20 @@ void kafka_member_destroy(struct kafka_member *member)
 
 void kafka_group_destroy(struct kafka_group *group)
 {
-	struct kafka_coordinator *coordinator = group->coordinator;
+	struct kafka_coordinator *coordinator;
 
+	if (group == NULL)
+		return;
+	coordinator = group->coordinator;
 	while (!TAILQ_EMPTY(&group->members))
 		kafka_member_destroy(TAILQ_FIRST(&group->members));
 	QR_ASSERT(group->member_count == 0);
 	LIST_REMOVE(group, link);
+	LIST_REMOVE(group, bucket_link);
+	if (group->is_active)
+		LIST_REMOVE(group, active_link);
+	if (group->is_dirty)
+		LIST_REMOVE(group, dirty_link);
 	coordinator->group_count--;
 	release(coordinator, group->positions, group->position_count * sizeof(*group->positions));
 	coordinator->release((void *)group->protocol.data);

@@ -1,1 +1,1 @@
-ctl_kafka_sources += files('commits.c', 'group_list.c', 'members.c')
+ctl_kafka_sources += files('commits.c', 'group_list.c', 'image.c', 'members.c')

@@ -187,7 +187,8 @@ static void read_struct(struct decoder *decoder, const struct kafka_shape *shape
 void *kafka_decode(struct qr_reader *reader, const struct kafka_shape *shape,
 		   struct kafka_dialect dialect, struct kafka_pool *pool)
 {
-	struct decoder decoder = {reader, dialect, pool, KAFKA_ELEMENTS_MAX};
+	struct decoder decoder = {reader, dialect, pool,
+				  dialect.is_unlimited ? UINT32_MAX : KAFKA_ELEMENTS_MAX};
 	void *message = kafka_pool_take(pool, 1, shape->size_bytes);
 
 	read_struct(&decoder, shape, message);
@@ -237,7 +238,7 @@ static bool write_field(struct kafka_buffer *buffer, const struct kafka_field *f
 		write_length(buffer, field, dialect, span.data == NULL, span.size_bytes);
 		kafka_buffer_add(buffer, span.data, span.size_bytes);
 	}
-	return buffer->size_bytes <= KAFKA_RESPONSE_MAX_BYTES;
+	return dialect.is_unlimited || buffer->size_bytes <= KAFKA_RESPONSE_MAX_BYTES;
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): see the top of the file */

@@ -50,6 +50,7 @@ struct kafka_dialect {
 	int16_t version;
 	bool is_flexible;
 	struct kafka_aliases *aliases; /* decoding adds to them, and encoding looks them up */
+	bool is_unlimited;	       /* the limits of requests and responses do not apply */
 };
 
 void kafka_skip_tags(struct qr_reader *reader);

@@ -35,6 +35,7 @@ BARE(group_name) GROUP(value, 0, ON, NEVER) END
 #include "control/kafka/protocol/messages/transactions.inc"
 #include "control/kafka/protocol/messages/admin.inc"
 #include "control/kafka/protocol/messages/security.inc"
+#include "control/kafka/protocol/messages/images.inc"
 
 #undef THROTTLE
 #undef ERROR

@@ -111,8 +111,8 @@ static const char *decode(struct kafka_request *request, struct qr_span frame)
 			       ? NULL
 			       : "a version of a request that the gateway does not offer";
 	}
-	request->dialect =
-		(struct kafka_dialect){version, version >= api->first_flexible, &request->aliases};
+	request->dialect = (struct kafka_dialect){version, version >= api->first_flexible,
+						  &request->aliases, false};
 	if (request->dialect.is_flexible)
 		kafka_skip_tags(&reader);
 	request->in = kafka_decode(&reader, api->request(), request->dialect, &request->pool);

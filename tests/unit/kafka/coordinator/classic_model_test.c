@@ -89,6 +89,7 @@ static void plan_assignments(struct consumer *consumer)
 
 		*share = (struct share){.generation = consumer->client.generation};
 		memcpy(share->owner, owner.data, owner.size_bytes);
+		memset(consumer->ids[m], 0, sizeof(consumer->ids[m]));
 		memcpy(consumer->ids[m], member->member.data, member->member.size_bytes);
 		consumer->rows[m].member = kafka_text(consumer->ids[m]);
 		consumer->rows[m].bytes = (struct qr_span){(const uint8_t *)share, sizeof(*share)};

@@ -191,7 +191,7 @@ static void a_static_restart_fences_without_a_rebalance(void **state)
 	}
 	assert_int_equal(client_heartbeat(&b), KAFKA_OK);
 	assert_int_equal(client_heartbeat(&a), KAFKA_FENCED_INSTANCE_ID);
-	a.id[0] = 'x'; /* as if another coordinator had given out the id */
+	a.id[strlen("one-")] = 'x'; /* as if another coordinator had given out the id */
 	assert_int_equal(client_heartbeat(&a), KAFKA_UNKNOWN_MEMBER_ID);
 }
 

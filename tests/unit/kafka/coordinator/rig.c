@@ -89,7 +89,8 @@ int client_poll_join(struct client *client)
 	if (!kafka_classic_join(&rig.coordinator, &client->context, &client->join, out))
 		return DELAYED;
 	if (out->error == KAFKA_OK || out->error == KAFKA_MEMBER_ID_REQUIRED) {
-		assert_int_equal(out->member.size_bytes, sizeof(client->id) - 1);
+		assert_in_range(out->member.size_bytes, 1, sizeof(client->id) - 1);
+		memset(client->id, 0, sizeof(client->id));
 		memcpy(client->id, out->member.data, out->member.size_bytes);
 		client->generation = out->generation;
 	}

@@ -1,0 +1,110 @@
+/*
+ * Owns no state. An image holds what members have been told, but no timers and no pending members.
+ * Any client with the right to append can write to a home, so an image is checked like a request.
+ */
+#include "control/kafka/groups/image.h"
+
+static const struct kafka_dialect dialect = {
+	.version = KAFKA_IMAGE_VERSION, .is_flexible = true, .is_unlimited = true};
+
+/* ---- saving ---- */
+
+static void save_member(const struct kafka_member *member, struct kafka_member_image *ret_image)
+{
+	*ret_image = (struct kafka_member_image){
+		.id = kafka_text(member->id),
+		.instance = member->instance,
+		.client = member->client,
+		.session_timeout_ms = (int32_t)(member->session_timeout_ns / KAFKA_MS),
+		.rebalance_timeout_ms = (int32_t)(member->rebalance_timeout_ns / KAFKA_MS),
+		.protocol_type = member->protocol_type,
+		.protocols = member->protocols,
+		.assignment = member->assignment,
+	};
+	memcpy(ret_image->host.bytes, member->host.bytes, sizeof(member->host.bytes));
+}
+
+void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buffer)
+{
+	struct kafka_group_image image = {
+		.name = kafka_text(group->name),
+		.nonce = (int64_t)group->nonce,
+		.state = (int8_t)group->state,
+		.generation = group->generation,
+		.protocol = group->protocol,
+		.leader = kafka_text(group->leader != NULL ? group->leader->id : ""),
+	};
+	const struct kafka_member *member;
+	struct kafka_pool pool = {0};
+
+	image.members.at = kafka_pool_take(&pool, group->member_count, sizeof(*image.members.at));
+	TAILQ_FOREACH (member, &group->members, link) {
+		if (!member->is_pending)
+			save_member(member, &image.members.at[image.members.count++]);
+	}
+	kafka_buffer_add_int(buffer, KAFKA_IMAGE_VERSION, 1);
+	(void)kafka_encode(buffer, kafka_group_image_shape(), dialect, &image);
+	kafka_pool_fini(&pool);
+}
+
+/* ---- restoring ---- */
+
+static bool restore_member(struct kafka_group *group, const struct kafka_member_image *image)
+{
+	const struct kafka_join_group_request join = {.instance = image->instance,
+						      .protocol_type = image->protocol_type,
+						      .protocols = image->protocols};
+	struct kafka_member *member =
+		kafka_member_create(group->coordinator, group, kafka_text(group->name));
+
+	if (member == NULL || image->id.size_bytes >= sizeof(member->id) ||
+	    image->protocol_type.size_bytes == 0 || image->session_timeout_ms < 0 ||
+	    image->rebalance_timeout_ms < 0)
+		return false;
+	memcpy(member->id, image->id.data, image->id.size_bytes);
+	member->id[image->id.size_bytes] = '\0';
+	memcpy(member->host.bytes, image->host.bytes, sizeof(member->host.bytes));
+	member->is_pending = false;
+	member->session_timeout_ns = (qr_ns)image->session_timeout_ms * KAFKA_MS;
+	member->rebalance_timeout_ns = (qr_ns)image->rebalance_timeout_ms * KAFKA_MS;
+	return kafka_member_update(member, &join, image->client) &&
+	       kafka_member_assign(member, image->assignment);
+}
+
+static bool restore_group(struct kafka_group *group, const struct kafka_group_image *image)
+{
+	if (image->state < 0 || image->state > KAFKA_STABLE || image->generation < 0)
+		return false;
+	group->nonce = (uint64_t)image->nonce;
+	group->state = (enum kafka_group_state)image->state;
+	group->generation = image->generation;
+	for (uint32_t m = 0; m < image->members.count; m++) {
+		if (!restore_member(group, &image->members.at[m]))
+			return false;
+	}
+	(void)kafka_member_find(group, image->leader, (struct qr_span){0}, &group->leader);
+	return kafka_group_set_protocol(group, image->protocol) && kafka_classic_is_valid(group);
+}
+
+bool kafka_image_restore(struct kafka_coordinator *coordinator, const struct kafka_home *home,
+			 struct qr_span bytes)
+{
+	struct qr_reader reader = qr_reader_over(bytes.data, bytes.size_bytes);
+	const struct kafka_group_image *image = NULL;
+	struct kafka_group *group = NULL;
+	struct kafka_pool pool = {0};
+	bool is_restored;
+
+	if (qr_read_u8(&reader) == KAFKA_IMAGE_VERSION)
+		image = kafka_decode(&reader, kafka_group_image_shape(), dialect, &pool);
+	if (image != NULL && qr_name_is_valid(image->name) &&
+	    home == &coordinator->homes[kafka_home_index(image->name)]) {
+		kafka_group_destroy(kafka_group_lookup(coordinator, image->name));
+		group = kafka_group_create(coordinator, image->name);
+	}
+	is_restored = group != NULL && restore_group(group, image);
+	if (!is_restored || kafka_group_is_vacant(group))
+		kafka_group_destroy(group);
+	kafka_pool_fini(&pool);
+	return is_restored;
+}
