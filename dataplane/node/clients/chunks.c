@@ -23,6 +23,8 @@ static enum qr_error check_records(const struct dp_core *core, const struct wire
 	if (chunk->kind == WIRE_CHUNK_RELAYED &&
 	    (chunk->is_conditional || wire_next_part(&reader, &header) != QR_OK))
 		return QR_MALFORMED;
+	if (chunk->kind == WIRE_CHUNK_RELAYED && header.op == WIRE_PART_FORGET)
+		return QR_OK; /* a skip has no batch (relayed.c) */
 	if (chunk->kind == WIRE_CHUNK_OPAQUE || chunk->kind == WIRE_CHUNK_RELAYED) {
 		const struct qr_span batch = {reader.at, qr_reader_left(&reader)};
 
@@ -224,7 +226,7 @@ enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	core->stats.committed_parts += chunk->effect == STORE_EFFECT_COMMIT;
 	core->stats.aborted_parts += chunk->effect == STORE_EFFECT_ABORT;
-	core->stats.refused_parts += chunk->refusal != QR_OK;
+	core->stats.refused_parts += chunk->refusal != QR_OK && header->op != WIRE_PART_FORGET;
 	return QR_OK;
 }
 

@@ -26,6 +26,21 @@ static enum qr_error refusal(struct dp_core *core, struct dp_group *group,
 	return error == QR_OK ? dp_transactions_check_relayed(group->partition, header) : error;
 }
 
+/**
+ * A skip spends a new session's first sequences, so that a Kafka producer continues at its own. It
+ * is stored as a refused chunk, which takes no offsets, and which release 0.3.0 understands.
+ */
+static enum qr_error append_skip(struct dp_core *core, struct dp_group *group,
+				 const struct wire_part *header, struct store_chunk *chunk,
+				 const uint8_t *body)
+{
+	if (chunk->sequence != 0 || header->forget_count != 0)
+		return QR_MALFORMED;
+	chunk->kind = WIRE_CHUNK_PART;
+	chunk->refusal = QR_STALE;
+	return dp_chunks_append_part(core, group, header, chunk, body);
+}
+
 enum qr_error dp_relayed_append(struct dp_core *core, struct dp_group *group,
 				struct store_chunk *chunk, const uint8_t *body,
 				const struct dp_address *from)
@@ -39,8 +54,10 @@ enum qr_error dp_relayed_append(struct dp_core *core, struct dp_group *group,
 	if (error != QR_OK || header.id.home == group->config.group || header.holder.member != 0 ||
 	    header.offset.member != 0 || header.participants.size_bytes != 0)
 		return QR_MALFORMED;
-	error = refusal(core, group, &header);
 	chunk->subject = WIRE_RELAYED_SUBJECT;
+	if (header.op == WIRE_PART_FORGET)
+		return append_skip(core, group, &header, chunk, body);
+	error = refusal(core, group, &header);
 	return error == QR_OK ? dp_chunks_append_part(core, group, &header, chunk, body) : error;
 }
 
