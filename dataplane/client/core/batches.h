@@ -55,12 +55,14 @@ struct dp_fetch_position {
 	struct dp_location location;
 	qr_offset start; /* of the partition, as last heard */
 	qr_offset end;
-	qr_offset fetched; /* the offset after the last batch or gap that has arrived */
-	qr_offset until;   /* 0: the queue is stopped; UINT64_MAX: it follows the partition */
-	uint64_t skipped;  /* offsets that retention had deleted */
-	uint64_t since_ns; /* older batches are left out */
-	int error;	   /* ends the fetches of this queue only; its batches remain */
-	bool is_loose;	   /* nothing is read yet, and retention may move the start */
+	qr_offset visible_end; /* no record before it is undecided, unless `uncommitted` is set */
+	qr_offset fetched;     /* the offset after the last batch or gap that has arrived */
+	qr_offset until;       /* 0: the queue is stopped; UINT64_MAX: it follows the partition */
+	uint64_t skipped;      /* offsets that retention had deleted */
+	uint64_t since_ns;     /* older batches are left out */
+	int error;	       /* ends the fetches of this queue only; its batches remain */
+	bool is_blocked;       /* the latest fetch has met an undecided record */
+	bool is_loose;	       /* nothing is read yet, and retention may move the start */
 };
 
 struct dp_prefetch_config {

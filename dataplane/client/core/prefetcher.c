@@ -188,6 +188,8 @@ static void take_batch(struct fetch *fetch, const struct dp_read_batch *batch)
 		queue->at->fetched = batch->offset + count;
 	if (queue->at->end < queue->at->fetched)
 		queue->at->end = queue->at->fetched;
+	if (queue->at->visible_end < queue->at->fetched)
+		queue->at->visible_end = queue->at->fetched;
 	queue->at->is_loose = false;
 	set_paused(fetch, is_full(fetch));
 	notify(queue);
@@ -438,6 +440,15 @@ static void conclude(struct fetch *fetch, qr_ns now_ns)
 	notify(queue);
 }
 
+static void note_ends(struct dp_fetch_position *at, const struct dp_fetcher *fetcher)
+{
+	if (at->end < dp_fetcher_committed(fetcher))
+		at->end = dp_fetcher_committed(fetcher);
+	if (at->visible_end < dp_fetcher_committed(fetcher))
+		at->visible_end = dp_fetcher_committed(fetcher);
+	at->is_blocked = dp_fetcher_trouble(fetcher) == QR_LOCKED;
+}
+
 void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 {
 	for (uint32_t i = 0; i < FETCHES_MAX; i++) {
@@ -447,8 +458,8 @@ void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns)
 
 		if (queue == NULL)
 			continue;
-		if (!queue->is_probing && queue->at->end < dp_fetcher_committed(fetch->fetcher))
-			queue->at->end = dp_fetcher_committed(fetch->fetcher);
+		if (!queue->is_probing)
+			note_ends(queue->at, fetch->fetcher);
 		dp_fetcher_route(fetch->fetcher, &queue->at->location.replicas,
 				 &queue->at->location.node);
 		is_lost = fetch->has_dropped || queue->at->error != QUORATE_OK;
