@@ -1,7 +1,7 @@
 /*
  * Verifies the credentials of a Kafka gateway's client, with the limits on guesses and the audit
- * of any other login. Owns nothing. A refusal is an answer like any other, so that the gateway does
- * not repeat the guess at the next daemon.
+ * of any other login. A refusal is an answer like any other, so that the gateway does not repeat
+ * the guess at the next daemon.
  */
 #include "control/api/gateway.h"
 
@@ -16,10 +16,21 @@
 #include "control/oauth/provider.h"
 #include "control/token/secret.h"
 
+#include "consensus/base/crc.h"
+
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define REMEMBER_NS (600 * CTL_API_SECOND) /* a right password; clients open many connections */
+#define NAME_LOCKS 64u
+
+/*
+ * A password counts as a guess until it is found right. So the logins of one name take turns: many
+ * at once then stay within the limits, and only the first computes the hash.
+ */
+static pthread_mutex_t name_locks[NAME_LOCKS] = {[0 ... NAME_LOCKS - 1] =
+							 PTHREAD_MUTEX_INITIALIZER};
 
 enum mechanism { PLAIN, SCRAM_SHA_256, SCRAM_SHA_512, OAUTHBEARER };
 static const char *const mechanisms[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER",
@@ -127,22 +138,12 @@ static enum qr_error check(const struct ctl_http_call *call, struct login *login
 	return is_right ? QR_OK : QR_DENIED;
 }
 
-/* A client's secret cannot be guessed, so the right one passes however many guesses there were. */
-static void log_in(const struct ctl_http_call *call, struct login *login, const json_t *client,
-		   const json_t *user)
+static void judge_guess(const struct ctl_http_call *call, struct login *login, const char *name,
+			const json_t *user)
 {
 	const char *from = call->request->caller.from;
-	const char *name = without_kind(login->name);
-	enum qr_error error = check(call, login, CTL_IDENTITY_CLIENT, client);
+	enum qr_error error;
 
-	/* An unknown name may be a password in the wrong field, and is not audited. */
-	if (error == QR_OK || (user == NULL && client != NULL)) {
-		login->caller = ctl_gate_caller_of(CTL_IDENTITY_CLIENT, client);
-	} else if (user != NULL) {
-		login->caller = ctl_gate_caller_of(CTL_IDENTITY_USER, user);
-	}
-	if (error == QR_OK)
-		return;
 	if (ctl_guesses_take(name, from) != 0) {
 		refuse(login, "too-many-attempts", "too many attempts to log in", true);
 		return;
@@ -159,6 +160,27 @@ static void log_in(const struct ctl_http_call *call, struct login *login, const 
 	ctl_guesses_return(name, from);
 	if (error != QR_OK)
 		refuse(login, "too-many-attempts", "too many logins at once", true);
+}
+
+/* A client's secret cannot be guessed, so the right one passes however many guesses there were. */
+static void log_in(const struct ctl_http_call *call, struct login *login, const json_t *client,
+		   const json_t *user)
+{
+	const char *name = without_kind(login->name);
+	pthread_mutex_t *lock = &name_locks[qr_crc32c(0, name, strlen(name)) % NAME_LOCKS];
+	enum qr_error error = check(call, login, CTL_IDENTITY_CLIENT, client);
+
+	/* An unknown name may be a password in the wrong field, and is not audited. */
+	if (error == QR_OK || (user == NULL && client != NULL)) {
+		login->caller = ctl_gate_caller_of(CTL_IDENTITY_CLIENT, client);
+	} else if (user != NULL) {
+		login->caller = ctl_gate_caller_of(CTL_IDENTITY_USER, user);
+	}
+	if (error == QR_OK)
+		return;
+	(void)pthread_mutex_lock(lock);
+	judge_guess(call, login, name, user);
+	(void)pthread_mutex_unlock(lock);
 }
 
 static json_t *challenge(const struct ctl_http_call *call, const char *name, const json_t *holder)
@@ -222,7 +244,7 @@ static json_t *verdict_json(const struct ctl_http_call *call, struct login *logi
 		refuse(login, "bad-credentials",
 		       session != NULL ? "the credentials have just expired or were revoked"
 				       : "the token's claims are too long",
-		       false);
+		       login->mechanism != OAUTHBEARER); /* a password outlives a revocation */
 	}
 	verdict = grants != NULL ? CTL_OBJECT(ALL) : CTL_OBJECT(VERDICT);
 	free(session);
