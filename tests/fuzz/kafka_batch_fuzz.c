@@ -4,6 +4,7 @@
  */
 #include "consensus/base/assert.h"
 #include "control/kafka/handlers/convert.h"
+#include "control/kafka/handlers/sequences.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>
@@ -63,6 +64,19 @@ static void compare(const struct dp_kafka_batch *original, const struct dp_read_
 	kafka_buffer_fini(&bytes);
 }
 
+/** A connection notes a batch before anything has checked it. */
+static void note_sequence(struct qr_span bytes)
+{
+	const struct kafka_produce_partition batch = {.records = bytes};
+	const struct qr_span topic = kafka_text("topic");
+	struct kafka_buffer table = {0};
+
+	QR_ASSERT(!kafka_sequences_arrive(&table, topic, &batch));
+	kafka_sequences_acknowledge(&table, topic, &batch);
+	QR_ASSERT(kafka_sequences_arrive(&table, topic, &batch) == (table.size_bytes != 0));
+	kafka_buffer_fini(&table);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	struct dp_read_batch chunk = {
@@ -71,6 +85,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	struct dp_kafka_batch batch;
 	struct dp_read_batch native;
 
+	note_sequence((struct qr_span){data, size_bytes});
 	kafka_buffer_add(&bytes, data, size_bytes);
 	if (size_bytes > 21 && data[0] == 0)
 		mend(&bytes);

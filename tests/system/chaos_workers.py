@@ -21,6 +21,7 @@ from chaos_operator import PATIENCE_S
 from tap import equal
 
 KEYS, PAUSE_S, TRANSACTION_S = 40, 0.1, 10
+FENCED = ("_FENCED", "PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH")
 # Shorter than the longest fault, so that clients give requests up, and repeat them at another gateway.
 HASTY = {"socket.timeout.ms": 1500, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.interval.ms": 1000, "log_level": 0}
 
@@ -163,7 +164,10 @@ class Kafka(Worker):
     producer.produce(log, value_of(id) or None, key, partition, headers={"id": id}, on_delivery=delivered)
 
   def note_restart(self, error):
-    """A fatal error can arrive as the cause of a SystemError."""
+    """Only a transaction's timeout may end a producer, by fencing it. A fatal error can arrive as the cause of a SystemError."""
+    cause = (error.__cause__ or error).args[0]
+    if (cause.fatal() or cause.name() == "_FATAL") and cause.name() not in FENCED and "fenced" not in cause.str():
+      raise error
     note("restart", self.name, str(error.__cause__ or error).partition(",")[0].rpartition("=")[2])
 
   @staticmethod
@@ -176,18 +180,13 @@ class Kafka(Worker):
           raise
 
   def append(self):
-    """After a timeout librdkafka can send a batch before the retry of its predecessor, and takes the refusal as fatal."""
-    for _ in self.rounds():
-      producer = self.producer()
-      try:
-        for _ in self.rounds(PAUSE_S / 2):
-          operation, [record] = self.begin_any(1)
-          note("commit", operation)
-          self.send(producer, *record, operation)
-          producer.poll(0)
-        equal(producer.flush(PATIENCE_S), 0, "the records without a result")
-      except (KafkaException, SystemError) as error:
-        self.note_restart(error)
+    producer = self.producer()
+    for _ in self.rounds(PAUSE_S / 2):
+      operation, [record] = self.begin_any(1)
+      note("commit", operation)
+      self.send(producer, *record, operation)
+      producer.poll(0)
+    equal(producer.flush(PATIENCE_S), 0, "the records without a result")
 
   def with_transactions(self, work):
     """After an error a new producer takes the id, as a restarted application does. Outages can outlast a transaction's timeout."""

@@ -169,11 +169,12 @@ def unread_on_closed_connections(site):
 
 
 def gap_after_reconnecting(site):
-  """A gap that may come from a batch which was lost with its connection is retriable at first"""
-  first, second, third = (batch(b"x", producer=(9, 0, sequence)) for sequence in range(3))
+  """A gap that may come from a batch which was lost with its connection is retriable until the client goes back"""
+  first, second, third, fourth = (batch(b"x", producer=(9, 0, sequence)) for sequence in range(4))
   with site.connect() as old, site.connect() as new:
     equal(old.produce("gap", first), (0, 0), "the first batch")
-    equal([new.produce("gap", data)[0] for data in (third, third, second, third)], [TIMED_OUT, OUT_OF_ORDER, 0, 0], "the errors on the new connection")
+    equal([new.produce("gap", data)[0] for data in (third, fourth, third, second, third)], [TIMED_OUT, TIMED_OUT, OUT_OF_ORDER, 0, 0],
+          "the errors on the new connection")
 
 
 os.environ["MALLOC_CONF"] = "junk:free"  # so that a gateway crashes if it uses an abandoned request

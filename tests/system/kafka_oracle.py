@@ -27,8 +27,8 @@ ADMIN = ("CreateTopics", "CreatePartitions", "DeleteTopics", "AlterConfigs", "In
 # The subject of a row in the manual's tables of differences; a pattern for "request: case"; the field; Kafka's value; the gateway's value.
 DIFFERENCES = [
     ("isolation", "Fetch", "AbortedTransactions", ANY, []),
-    ("isolation", "Fetch: transactional", "LastStableOffset", ANY, ANY),
-    ("sequences", "Produce: (unknown producer|late start of an epoch)", "ErrorCode", ANY, "UNKNOWN_PRODUCER_ID"),
+    ("transaction markers", "Fetch: transactional", "LastStableOffset", ANY, ANY),
+    ("sequences", "Produce: (gap|unknown producer|late start of an epoch)", "ErrorCode", ANY, "REQUEST_TIMED_OUT"),
     ("sequences", "Produce: sixth latest", "ErrorCode", "OUT_OF_ORDER_SEQUENCE_NUMBER", "OK"),
     ("wrong batches", "Produce: (a few bytes|cut off|header only)", "ErrorCode", "INVALID_RECORD", "CORRUPT_MESSAGE"),
     ("wrong batches", "Produce: (magic 3|not gzip|trailing bytes)", "ErrorCode", ANY, "INVALID_RECORD"),

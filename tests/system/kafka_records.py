@@ -25,7 +25,7 @@ from transacting import Transactor, connect
 LOGS = ("retries", "overtaken", "deserted", "outage", "wrap", "unknown", "wrong", "silent", "whole", "late", "times", "aborted", "fenced",
         "many:partitions=40")
 OUT_OF_RANGE, CORRUPT, UNKNOWN_TOPIC, TIMED_OUT, TOO_LARGE, INVALID_TOPIC, INVALID_ACKS, INVALID_TIMESTAMP = 1, 2, 3, 7, 10, 17, 21, 32
-POLICY_VIOLATION, OUT_OF_ORDER, INVALID_EPOCH, UNKNOWN_PRODUCER, UNSUPPORTED_COMPRESSION, INVALID_RECORD = 44, 45, 47, 59, 76, 87
+POLICY_VIOLATION, OUT_OF_ORDER, INVALID_EPOCH, UNSUPPORTED_COMPRESSION, INVALID_RECORD = 44, 45, 47, 76, 87
 ATTRIBUTES_AT, LAST_DELTA_AT, MAX_TIME_AT, COUNT_AT, RECORDS_AT = 21, 23, 35, 57, 61
 
 
@@ -39,7 +39,7 @@ def retries_get_their_first_offset(site):
     for sequence in (2, 4, 6):
       second.send_produce("retries", batch(b"a", b"b", producer=(7, 0, sequence)))
     equal([second.receive_produce() for _ in range(3)], [(0, 2), (0, 4), (0, 6)], "two retries elsewhere, and a new batch")
-    equal(first.produce("retries", batch(b"c", producer=(7, 0, 9)))[0], OUT_OF_ORDER, "a gap")
+    equal([first.produce("retries", batch(b"c", producer=(7, 0, 9)))[0] for _ in range(2)], [TIMED_OUT, OUT_OF_ORDER], "a gap, and its retry")
     equal(first.produce("retries", batch(b"c", producer=(7, 0, 7)))[0], OUT_OF_ORDER, "a part of an earlier batch")
     equal(first.produce("retries", batch(b"c", producer=(7, 0, 8))), (0, 8), "the next batch, which must not release the refused one")
     equal(first.produce("retries", batch(b"d", producer=(7, 1, 0))), (0, 9), "a new epoch")
@@ -47,11 +47,14 @@ def retries_get_their_first_offset(site):
     equal(second.read("retries", 10), [b"a", b"b"] * 4 + [b"c", b"d"], "the log")
 
 
-def unknown_producers_start_over(site):
-  """A producer that the partition does not know must begin at sequence 0"""
-  with site.connect() as connection:
-    equal(connection.produce("unknown", batch(b"a", producer=(8, 0, 5)))[0], UNKNOWN_PRODUCER, "sequence 5")
-    equal(connection.produce("unknown", batch(b"a", producer=(8, 1, 0))), (0, 0), "the next epoch")
+def unknown_producers_continue(site):
+  """A producer that the partition does not know continues at the batch that it repeats first, and no earlier one follows"""
+  with site.connect(1) as connection, site.connect(2) as other:
+    results = [connection.produce("unknown", batch(b"%d" % sequence, producer=(8, 0, sequence))) for sequence in (6, 7, 5, 6, 7)]
+    equal(results, [(TIMED_OUT, -1)] * 2 + [(0, 0), (0, 1), (0, 2)], "two batches after a lost one, and the retries")
+    equal(other.produce("unknown", batch(b"5", producer=(8, 0, 5))), (0, 0), "a retry elsewhere")
+    equal(other.produce("unknown", batch(*[b"x"] * 5, producer=(8, 0, 0)))[0], OUT_OF_ORDER, "a batch with the skipped sequences")
+    equal(other.read("unknown", 3), [b"5", b"6", b"7"], "the log")
 
 
 def deserted_batches_are_dropped(site):
@@ -73,15 +76,12 @@ def deserted_batches_are_dropped(site):
 
 
 def overtaking_batches_wait(site):
-  """A batch that has overtaken its predecessor through another gateway waits for it"""
+  """A batch that has overtaken its predecessor through another gateway is stored only after it"""
+  first, second = (batch(b"x", producer=(1, 0, sequence)) for sequence in range(2))
   with site.connect(1) as slow, site.connect(2) as fast:
-    for end in range(10):  # a busy machine can delay the predecessor beyond the gateway's patience
-      fast.send_produce("overtaken", batch(b"second", producer=(end, 0, 1)))
-      equal(slow.fetch("overtaken", end, wait_ms=200), (0, end, b""), "the log meanwhile")
-      equal(slow.produce("overtaken", batch(b"first", producer=(end, 0, 0))), (0, end), "the predecessor")
-      if fast.receive_produce() == (0, end + 1):
-        return
-  raise tap.Failure("the later batch was refused ten times")
+    equal(fast.produce("overtaken", second)[0], TIMED_OUT, "the later batch")
+    equal(slow.fetch("overtaken", 0, wait_ms=200), (0, 0, b""), "the log meanwhile")
+    equal([slow.produce("overtaken", first), fast.produce("overtaken", second)], [(0, 0), (0, 1)], "the predecessor, and the retry")
 
 
 def timeouts_leave_no_gap(site):
@@ -93,6 +93,7 @@ def timeouts_leave_no_gap(site):
     equal(connection.produce("outage", second)[0], TIMED_OUT, "the batch during the outage")
     site.nodes.start()
     site.nodes.leader("outage")
+    wait_for(lambda: connection.search("outage", -1)[0] == 0, 60, "the gateway reaches the partition")
     equal(connection.produce("outage", third)[0], TIMED_OUT, "the batch after it")
     equal([connection.produce("outage", data) for data in (second, third)], [(0, 1), (0, 2)], "the retries")
 
@@ -277,7 +278,7 @@ def gateways_need_their_node(site):
   equal((done.returncode, "choose one with --node" in done.stderr), (2, True), f"the status, after {done.stderr!r}")
 
 
-TESTS = [retries_get_their_first_offset, unknown_producers_start_over, deserted_batches_are_dropped, overtaking_batches_wait, sequences_wrap,
+TESTS = [retries_get_their_first_offset, unknown_producers_continue, deserted_batches_are_dropped, overtaking_batches_wait, sequences_wrap,
          wrong_batches_are_refused, own_limits_are_refused, acks_zero, fetches_return_whole_batches, fetches_wait, many_partitions, search_by_time,
          aborted_records_are_skipped, metadata, wrong_frames, memory_is_capped, timeouts_leave_no_gap, gateways_need_their_node]
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """TLS, SASL and rights at the Kafka gateways of a secured cluster."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -23,6 +24,7 @@ import tap
 import callers
 import controld
 import gateways
+import transactional
 from cluster import mortal, wait_for, wait_for_data
 from tap import check, equal
 from tokens import base64url, hs256
@@ -182,6 +184,26 @@ def wrong_credentials(site):
     connection.ask(SaslHandShakeRequest[1]("PLAIN"))
     connection.send(SaslAuthenticateRequest[1](plain("bob", PASSWORD)[1]))
     equal(connection.receive_frame(), None, "the answer to a sixth attempt")
+
+
+def many_logins_at_once(site):
+  """Thirty logins of one user with the right password are no guesses"""
+  site.change("post", "/v1/users", {"name": "fleet", "password": PASSWORD})
+  with concurrent.futures.ThreadPoolExecutor(30) as pool:
+    for connection in pool.map(lambda _: log_in(site, *plain("fleet", PASSWORD)), range(30)):
+      connection.socket.close()
+
+
+def rights_that_hold_are_not_denied(site):
+  """A revoked login's waiting fetch gets no refusal, and a transactional producer may start before its topics exist"""
+  site.role("early", "logs:append:future*", "logs:read:orders")
+  with log_in(site, *plain("early", site.client("early", "early"))) as connection:
+    producer = transactional.Producer(site.kafka, "early")
+    producer.connection = connection
+    equal(wait_for(lambda: {producer.init()} - {transactional.LOADING}, 60, "a producer id"), {0}, "the error")
+    connection.send_fetch("orders", {0: connection.search("orders", -1)[2]}, wait_ms=30000)
+    site.nodes.quorate("token", "revoke", "--subject", "client:early")
+    equal(connection.receive_frame(), None, "the end of the connection")
 
 
 def scram_is_a_choice(site):
@@ -428,7 +450,7 @@ def securing_closes_connections():
 
 TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases,
          transactions, revocations, sessions_expire, daemons_act_for_sessions, compaction, certificates_are_reloaded, strangers_time_out, metrics_and_status,
-         daemons_fail, securing_closes_connections]
+         many_logins_at_once, rights_that_hold_are_not_denied, daemons_fail, securing_closes_connections]
 
 if __name__ == "__main__":
   tap.run(TESTS, lambda: running("required"))

@@ -159,6 +159,7 @@ bool kafka_create_topics(struct kafka_request *request, struct kafka_create_topi
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
 
+	kafka_request_set_timeout(request, in->timeout_ms);
 	if (kafka_tasks_await_topics(request))
 		return false;
 	if (out->topics.at == NULL) {
@@ -264,6 +265,7 @@ bool kafka_create_partitions(struct kafka_request *request,
 			     struct kafka_create_partitions_request *in,
 			     struct kafka_create_partitions_response *out)
 {
+	kafka_request_set_timeout(request, in->timeout_ms);
 	if (kafka_tasks_await_topics(request))
 		return false;
 	if (out->topics.at == NULL) {
@@ -324,6 +326,7 @@ static bool check_deletion(struct kafka_task *task, struct kafka_deleted_topic *
 bool kafka_delete_topics(struct kafka_request *request, struct kafka_delete_topics_request *in,
 			 struct kafka_delete_topics_response *out)
 {
+	kafka_request_set_timeout(request, in->timeout_ms);
 	if (kafka_tasks_await_topics(request))
 		return false;
 	if (out->topics.at == NULL) {
@@ -390,6 +393,8 @@ static void queue_trims(struct kafka_request *request, const struct kafka_trim_t
 	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
 		struct kafka_trimmed_partition *trimmed = &result->partitions.at[p];
+		const struct quorate_partition *partition =
+			kafka_topic_partition(topic, wanted->partitions.at[p].index);
 
 		task.partition = wanted->partitions.at[p].index;
 		task.in = &wanted->partitions.at[p];
@@ -397,8 +402,11 @@ static void queue_trims(struct kafka_request *request, const struct kafka_trim_t
 		task.error = &trimmed->error;
 		*trimmed = (struct kafka_trimmed_partition){
 			.index = task.partition, .start = -1, .error = error};
-		if (topic != NULL && kafka_topic_partition(topic, task.partition) == NULL)
+		if (topic != NULL && partition == NULL)
 			trimmed->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+		if (partition != NULL &&
+		    kafka_gateway_cannot_reach(request->gateway, partition->group))
+			trimmed->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 		kafka_task_queue(&task);
 	}
 }
@@ -406,6 +414,7 @@ static void queue_trims(struct kafka_request *request, const struct kafka_trim_t
 bool kafka_delete_records(struct kafka_request *request, struct kafka_delete_records_request *in,
 			  struct kafka_delete_records_response *out)
 {
+	kafka_request_set_timeout(request, in->timeout_ms);
 	if (kafka_tasks_await_topics(request))
 		return false;
 	if (out->topics.at == NULL) {

@@ -65,12 +65,11 @@ static int16_t explain(const struct kafka_task *task, const struct kafka_daemon_
 	switch (answer->status) {
 	case 400:
 		return (int16_t)(task->invalid != 0 ? task->invalid : KAFKA_INVALID_CONFIG);
-	case 401:
 	case 403:
 		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
 	case 409:
 		return KAFKA_POLICY_VIOLATION;
-	default: /* clients may repeat the request */
+	default: /* clients may repeat the request, after 401 with a new login */
 		return KAFKA_REQUEST_TIMED_OUT;
 	}
 }
@@ -199,7 +198,10 @@ void kafka_task_queue(struct kafka_task *task)
 
 /* ---- running ---- */
 
-/** Also runs in the loop if no worker became free in time, and then performs nothing. */
+/**
+ * Tasks that succeed may outlast the request's timeout, but then the first that times out is the
+ * last. This also runs in the loop if no worker became free in time, and then performs nothing.
+ */
 static void perform_all(struct kafka_request *request)
 {
 	struct kafka_tasks *tasks = request->state;
@@ -207,9 +209,11 @@ static void perform_all(struct kafka_request *request)
 	for (struct kafka_task *task = tasks->first; task != NULL; task = task->next) {
 		if (*task->error != KAFKA_OK)
 			continue;
-		if (ctl_clock_now() < request->started_ns + START_NS &&
+		if (ctl_clock_now() < request->started_ns + tasks->start_ns &&
 		    !kafka_request_is_abandoned(request)) {
 			task->perform(task);
+			if (*task->error == KAFKA_REQUEST_TIMED_OUT)
+				tasks->start_ns = qr_earlier(START_NS, request->timeout_ns);
 		} else {
 			(void)kafka_task_fail(task, KAFKA_REQUEST_TIMED_OUT,
 					      "the gateway had no time for this change: repeat it");
@@ -238,10 +242,11 @@ bool kafka_tasks_run(struct kafka_request *request)
 
 	if (tasks->first != NULL && tasks->performed_ns == 0) {
 		tasks->lookup = (struct dp_lookup_state){0};
-		if (kafka_request_may_wait(request, START_NS)) {
-			(void)!kafka_worker_start(request, perform_all); /* or in a later call */
+		tasks->start_ns = START_NS;
+		if (kafka_worker_start(request, perform_all) ||
+		    kafka_request_may_wait(request, START_NS))
 			return false;
-		}
+		tasks->start_ns = 0;
 		perform_all(request);
 	}
 	while (tasks->first != NULL && is_visible(tasks->first))

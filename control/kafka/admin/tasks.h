@@ -46,6 +46,7 @@ struct kafka_tasks {
 	bool is_current; /* the index is newer than the request */
 	struct kafka_task *first;
 	uint32_t count;
+	qr_ns start_ns;	    /* the request's age after which no task starts */
 	qr_ns performed_ns; /* 0: the worker has not ended */
 	qr_ns lookup_ns;    /* when the next lookup is due */
 };

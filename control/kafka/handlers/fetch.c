@@ -10,15 +10,17 @@
 /* At most, unless the first batch is larger. From 8 MiB on, jemalloc reuses no pages. */
 #define RESPONSE_BYTES (4u << 20)
 #define WAIT_MAX_MS 30000
-#define UNREAD_NS KAFKA_SECOND /* even max_wait_ms = 0 waits so long for records that exist */
+#define UNREAD_NS KAFKA_SECOND	    /* even max_wait_ms = 0 waits so long for records that exist */
+#define PATIENT_NS (100 * KAFKA_MS) /* from this max_wait_ms on, no fetch waits longer */
 #define ID_VERSION 13
 #define MARKER_VERSION 5 /* python3-kafka 2.0 asks in version 4, and takes a marker for a record */
 
 /** What a fetch could return now. */
 struct available {
 	uint64_t size_bytes;
-	bool is_urgent;	 /* an error or a full source: waiting would add nothing */
-	bool has_unread; /* records may exist that the prefetch has yet to get */
+	bool is_urgent;	  /* an error or a full source: waiting would add nothing */
+	bool has_unread;  /* records may exist that the prefetch has yet to get */
+	bool is_starting; /* a partition is about to learn its high watermark */
 };
 
 /* Java's consumer fails on codes that Kafka never returns here, so most become a retriable one. */
@@ -57,7 +59,7 @@ static void add_source(const struct kafka_request *request, const struct kafka_s
 		return;
 	}
 	available->size_bytes += dp_queue_bytes(source->queue);
-	available->has_unread |= source->at.fetched < source->at.end;
+	available->has_unread |= source->at.fetched < source->at.visible_end;
 	available->is_urgent |= source->at.error != QUORATE_OK || dp_queue_is_full(source->queue) ||
 				needs_marker(request, source);
 }
@@ -82,6 +84,16 @@ static int16_t find_prefetch(struct kafka_request *request, const struct kafka_f
 	return explain(*ret_prefetch != NULL ? QUORATE_OK : QUORATE_NO_MEMORY);
 }
 
+static int16_t check_partition(const struct kafka_gateway *gateway,
+			       const struct quorate_partition *partition)
+{
+	if (partition == NULL)
+		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+	if (gateway->brokers.is_withdrawn || kafka_gateway_cannot_reach(gateway, partition->group))
+		return KAFKA_NOT_LEADER_OR_FOLLOWER;
+	return KAFKA_OK;
+}
+
 /** Place the sources of one topic. `sources` gets NULL for those that have nothing to say yet. */
 static void seek_topic(struct kafka_request *request, const struct kafka_fetch_topic *wanted,
 		       struct kafka_fetched_topic *result, struct kafka_source **sources,
@@ -96,13 +108,18 @@ static void seek_topic(struct kafka_request *request, const struct kafka_fetch_t
 		int16_t *own_error = &result->partitions.at[p].error;
 
 		*own_error = error;
-		if (error == KAFKA_OK && kafka_topic_partition(topic, partition->index) == NULL)
-			*own_error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+		if (error == KAFKA_OK) {
+			*own_error = check_partition(
+				request->gateway, kafka_topic_partition(topic, partition->index));
+		}
 		sources[p] = *own_error == KAFKA_OK
 				     ? kafka_prefetch_seek(prefetch, (uint32_t)partition->index,
 							   (qr_offset)partition->offset)
 				     : NULL;
 		available->is_urgent |= *own_error != KAFKA_OK;
+		available->is_starting |=
+			*own_error == KAFKA_OK && sources[p] == NULL &&
+			kafka_prefetch_is_starting(prefetch, (uint32_t)partition->index);
 		add_source(request, sources[p], available);
 	}
 	if (error == KAFKA_OK)
@@ -162,7 +179,8 @@ static void answer(struct kafka_request *request, const struct kafka_fetch_parti
 	      qr_earlier(start + at_most(wanted->max_bytes, RESPONSE_BYTES),
 			 at_most(in->max_bytes, RESPONSE_BYTES)));
 	result->records.size_bytes = buffer->size_bytes - start;
-	result->high_watermark = result->last_stable_offset = (int64_t)source->at.end;
+	result->high_watermark = (int64_t)source->at.end;
+	result->last_stable_offset = (int64_t)source->at.visible_end;
 	result->log_start_offset = (int64_t)source->at.start;
 }
 
@@ -226,11 +244,13 @@ bool kafka_fetch(struct kafka_request *request, struct kafka_fetch_request *in,
 		seek_topic(request, &in->topics.at[t], &out->topics.at[t], sources, &available);
 		sources += in->topics.at[t].partitions.count;
 	}
+	if (available.is_starting && kafka_request_may_wait(request, PATIENT_NS))
+		return false;
 	if (!available.is_urgent &&
 	    ((available.size_bytes < at_most(in->min_bytes, RESPONSE_BYTES) &&
 	      kafka_request_may_wait(request, wait_ns)) ||
 	     (available.size_bytes == 0 && available.has_unread &&
-	      kafka_request_may_wait(request, UNREAD_NS))))
+	      kafka_request_may_wait(request, wait_ns < PATIENT_NS ? UNREAD_NS : wait_ns))))
 		return false;
 	answer_all(request, in, out, &available);
 	return true;

@@ -109,18 +109,21 @@ static void start_scan(struct kafka_query *query)
 static enum kafka_step continue_scan(struct kafka_query *query)
 {
 	struct kafka_found_partition *result = query->item->out;
+	struct kafka_request *request = query->fanout->request;
 	struct kafka_scan *scan = query->scan;
 	bool is_done;
 
 	if (scan->fetcher == NULL)
 		start_scan(query);
 	is_done = scan->is_found || (scan->fetcher != NULL && dp_fetcher_is_done(scan->fetcher));
-	if (!is_done && kafka_request_may_wait(query->fanout->request, TIMEOUT_NS))
+	if (!is_done &&
+	    !kafka_gateway_cannot_reach(request->gateway, query->item->location.group) &&
+	    kafka_request_may_wait(request, TIMEOUT_NS))
 		return KAFKA_LATER;
 	if (!is_done || scan->is_unreadable ||
 	    (!scan->is_found && dp_fetcher_error(scan->fetcher) != QR_OK)) {
 		result->error =
-			scan->is_unreadable ? KAFKA_CORRUPT_MESSAGE : KAFKA_REQUEST_TIMED_OUT;
+			scan->is_unreadable ? KAFKA_CORRUPT_MESSAGE : KAFKA_LEADER_NOT_AVAILABLE;
 		result->offset = result->time_ms = -1;
 	}
 	stop_scan(scan);
@@ -211,6 +214,8 @@ static void add_topic(struct kafka_fanout *fanout, const struct kafka_search_top
 			found->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 		} else if (search->time_ms < lowest) {
 			found->error = KAFKA_UNSUPPORTED_VERSION;
+		} else if (request->gateway->brokers.is_withdrawn) {
+			found->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 		} else {
 			kafka_fanout_add(fanout, partition, search, found);
 		}

@@ -5,4 +5,5 @@ ctl_kafka_sources += files(
   'metadata.c',
   'produce.c',
   'sender.c',
+  'sequences.c',
 )

@@ -8,12 +8,15 @@
  */
 #include "control/base/clock.h"
 #include "control/kafka/handlers/sender.h"
+#include "control/kafka/handlers/sequences.h"
+#include "control/kafka/server/connection.h"
 #include "control/kafka/server/security/rights.h"
 #include "control/kafka/transactions/transaction.h"
 
 #define FUTURE_MAX_MS 3600000 /* as Kafka's message.timestamp.after.max.ms */
 #define ZSTD_VERSION 7	      /* of Produce */
 #define BUMPING_VERSION 12
+#define QUEUE_NS (60 * KAFKA_SECOND) /* a batch waits for room in its sender at most this long */
 
 struct progress {
 	uint32_t topic; /* the next batch */
@@ -121,7 +124,8 @@ static bool check_transaction(const struct kafka_transaction *transaction,
 			      "a transaction can have 255 partitions, and not its own home "
 			      "in " KAFKA_HOMES_LOG);
 	}
-	if (transaction->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
+	if (transaction->error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+	    transaction->error == KAFKA_NOT_COORDINATOR) {
 		return refuse(append, KAFKA_REQUEST_TIMED_OUT,
 			      "the transaction's home does not answer");
 	}
@@ -140,6 +144,18 @@ static bool check_transaction(const struct kafka_transaction *transaction,
 	return true;
 }
 
+/** A stopping gateway still takes batches with acks=0, which no client would repeat. */
+static bool check_leader(const struct kafka_request *request, struct kafka_append *append)
+{
+	const struct kafka_produce_request *in = request->in;
+
+	if (kafka_gateway_cannot_reach(request->gateway, append->location.group) ||
+	    (request->gateway->brokers.is_withdrawn && in->acks != 0))
+		return refuse(append, KAFKA_NOT_LEADER_OR_FOLLOWER,
+			      "the gateway reaches no leader");
+	return true;
+}
+
 /** Returns false if the batch has its error already. */
 static bool check(struct kafka_request *request, const struct kafka_produce_topic *topic,
 		  const struct kafka_produce_partition *wanted, struct kafka_append *append)
@@ -151,6 +167,8 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 
 	*append->result = (struct kafka_produced_partition){
 		.index = wanted->index, .base_offset = -1, .log_start_offset = -1};
+	append->is_oldest =
+		kafka_sequences_arrive(&request->connection->sequences, topic->name, wanted);
 	if (in->acks < -1 || in->acks > 1)
 		return refuse(append, KAFKA_INVALID_REQUIRED_ACKS, "acks must be 0, 1 or -1");
 	if (!kafka_may(request, SEAL_APPEND, topic->name)) {
@@ -163,8 +181,20 @@ static bool check(struct kafka_request *request, const struct kafka_produce_topi
 		return refuse(append, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "no such log or partition");
 	append->location = dp_location_of(partition);
 	append->bytes = wanted->records;
-	return check_header(request, append) && check_records(request->gateway, append) &&
+	return check_leader(request, append) && check_header(request, append) &&
+	       check_records(request->gateway, append) &&
 	       check_transaction(progress->transaction, append);
+}
+
+/** Queue a checked batch, or give it its error. Returns false while it has to wait. */
+static bool queue_batch(struct kafka_request *request, struct kafka_append *append)
+{
+	if (!check_leader(request, append) || kafka_senders_append(request->gateway, append))
+		return true;
+	if (kafka_request_may_wait(request, QUEUE_NS))
+		return false;
+	(void)refuse(append, KAFKA_REQUEST_TIMED_OUT, "earlier batches are still under way");
+	return true;
 }
 
 /** Hand a topic's remaining batches to their senders. Returns false while one has to wait. */
@@ -190,8 +220,7 @@ static bool queue_topic(struct kafka_request *request, const struct kafka_produc
 				check(request, topic, &topic->partitions.at[progress->partition],
 				      &progress->append);
 		}
-		if (progress->is_checked &&
-		    !kafka_senders_append(request->gateway, &progress->append))
+		if (progress->is_checked && !queue_batch(request, &progress->append))
 			return false;
 		progress->is_checked = false;
 	}
@@ -199,15 +228,25 @@ static bool queue_topic(struct kafka_request *request, const struct kafka_produc
 	return true;
 }
 
-static bool has_error(const struct kafka_produce_response *out)
+/** Note the batches that are in the log. Returns false if any other has failed. */
+static bool acknowledge(struct kafka_request *request, const struct kafka_produce_request *in,
+			const struct kafka_produce_response *out)
 {
-	for (uint32_t t = 0; t < out->topics.count; t++) {
-		for (uint32_t p = 0; p < out->topics.at[t].partitions.count; p++) {
-			if (out->topics.at[t].partitions.at[p].error != KAFKA_OK)
-				return true;
+	bool are_stored = true;
+
+	for (uint32_t t = 0; t < in->topics.count; t++) {
+		const struct kafka_produce_topic *topic = &in->topics.at[t];
+
+		for (uint32_t p = 0; p < topic->partitions.count; p++) {
+			if (out->topics.at[t].partitions.at[p].error != KAFKA_OK) {
+				are_stored = false;
+				continue;
+			}
+			kafka_sequences_acknowledge(&request->connection->sequences, topic->name,
+						    &topic->partitions.at[p]);
 		}
 	}
-	return false;
+	return are_stored;
 }
 
 /** Add a topic's partitions to the transaction. The first valid batch says whose that is. */
@@ -248,6 +287,7 @@ bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *
 
 	progress->has_worked = false;
 	if (out->topics.at == NULL) {
+		kafka_request_set_timeout(request, in->acks != 0 ? in->timeout_ms : 0);
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 		for (uint32_t t = 0; in->transactional_id.data != NULL && t < in->topics.count; t++)
 			add_participants(request, &in->topics.at[t], progress);
@@ -264,6 +304,6 @@ bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *
 		return false;
 	request->is_silent = in->acks == 0;
 	/* Without responses, only a closed connection tells a producer that something is wrong. */
-	request->is_fatal = request->is_silent && has_error(out);
+	request->is_fatal = !acknowledge(request, in, out) && request->is_silent;
 	return true;
 }

@@ -5,9 +5,11 @@
  * here has to survive a crash. A machine only sends consecutive sequences. For any other batch, the
  * sender waits until the machine is idle, and replaces it with one that begins at that batch.
  *
- * A client that hears of a gap sends its records again under other sequences, or ends. So the
- * sender reports a gap only after it has lasted: a deposed leader sees gaps that do not exist, and
- * the missing batch may be on its way through another gateway.
+ * A client that hears of a gap sends its records again under other sequences, or ends. So a batch
+ * that does not fit gets a retriable error, unless it is its producer's oldest (sequences.h). If the
+ * oldest one finds an empty session, the partition is new or has forgotten the producer, and the
+ * sender skips the sequences before the batch. Any other gap is reported after it has lasted,
+ * because a deposed leader sees gaps that do not exist.
  *
  * Kafka's sequences wrap after 31 bits, and those of sessions do not. A sender assumes the full
  * sequence that is nearest to the last one it knows, and learns the session's own from a refusal.
@@ -16,23 +18,23 @@
 
 #include "control/base/complain.h"
 #include "control/base/heap.h"
-#include "control/kafka/server/connection.h"
+#include "control/kafka/handlers/sequences.h"
 
 #include <stdlib.h>
 
-#define SEQUENCES ((uint64_t)1 << 31)
-#define RING_EXTRA_BYTES (2u << 20) /* beside the largest batch */
+#define SENDERS_MAX (DP_CLIENT_PRODUCERS_MAX - 96) /* the rest write the internal logs */
+#define RING_EXTRA_BYTES (2u << 20)		   /* beside the largest batch */
 #define IDLE_NS (60 * KAFKA_SECOND)
 #define SHRINK_NS KAFKA_SECOND /* an idle sender that has used much memory gives it back */
 #define SMALL_BYTES (64u << 10)
 #define GAP_TIMEOUTS 3 /* election timeouts, after which no deposed leader still answers */
-#define DOUBT_NS (30 * KAFKA_SECOND)
 
 struct pending_batch {
 	struct qr_span bytes;
 	uint32_t count;
+	bool is_oldest;
 	struct kafka_produced_partition *result;
-	struct kafka_request *request;
+	struct kafka_request *request; /* NULL: it has its result, and `bytes` are gone */
 	struct wire_transaction_id transaction;
 };
 
@@ -48,9 +50,8 @@ struct kafka_sender {
 	bool is_large;	     /* queued_bytes has exceeded SMALL_BYTES */
 	uint64_t next;	     /* the sequence after the latest batch */
 	qr_ns gap_ns;	     /* when the oldest pending batch first met a gap; 0: it has not */
-	uint64_t doubtful;   /* the first sequence that has failed without a verdict, */
-	qr_ns doubt_ns;	     /* at this time; 0: none has since the last success */
-	qr_ns accepted_ns;   /* identifies the connection that got the latest result */
+	qr_ns started_ns;    /* of the machine */
+	bool is_skipping;    /* a skip comes before the pending batches */
 
 	/* If the machine has ended while batches are pending, the next tick sends them again. */
 	struct pending_batch batches[WIRE_WINDOW_CHUNKS];
@@ -62,10 +63,11 @@ struct kafka_sender {
 
 static uint64_t nearest(uint64_t known, uint64_t sequence)
 {
-	uint64_t ahead = (sequence - known) % SEQUENCES;
+	uint64_t ahead = (sequence - known) % KAFKA_SEQUENCES;
 
-	return ahead < SEQUENCES / 2 || known + ahead < SEQUENCES ? known + ahead
-								  : known + ahead - SEQUENCES;
+	return ahead < KAFKA_SEQUENCES / 2 || known + ahead < KAFKA_SEQUENCES
+		       ? known + ahead
+		       : known + ahead - KAFKA_SEQUENCES;
 }
 
 /* Only a timeout tells clients that the batch may be in the log, and that its sequence is spent. */
@@ -88,53 +90,65 @@ static int16_t explain(const struct kafka_sender *sender, enum qr_error error)
 	}
 }
 
-/** The error for a batch that does not fit its session; KAFKA_OK: send the batch again. */
-static int16_t explain_sequence(struct kafka_sender *sender, uint64_t sequence, enum qr_error error)
+static struct pending_batch *pending_at(struct kafka_sender *sender, uint32_t position)
 {
-	qr_ns patience_ns = sender->gateway->config->election_timeout_ms * KAFKA_MS * GAP_TIMEOUTS;
-	uint64_t expected = dp_producer_expected(sender->machine);
-	qr_ns now_ns = sender->gateway->now_ns;
-
-	sender->next = nearest(expected, sequence);
-	if (sender->doubt_ns != 0 && now_ns < sender->doubt_ns + DOUBT_NS &&
-	    sequence > sender->doubtful)
-		return KAFKA_REQUEST_TIMED_OUT; /* the client will repeat the earlier batches */
-	if (sender->gap_ns == 0) {
-		sender->gap_ns = now_ns;
-		return KAFKA_OK;
-	}
-	if (error == QR_GAP && now_ns < sender->gap_ns + patience_ns)
-		return KAFKA_OK;
-	/* On a new connection, librdkafka can send new batches before it repeats a lost one. */
-	if (error == QR_GAP && expected != 0 &&
-	    sender->accepted_ns != sender->batches[sender->first].request->connection->accepted_ns)
-		return KAFKA_REQUEST_TIMED_OUT;
-	return expected == 0 ? KAFKA_UNKNOWN_PRODUCER_ID : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+	return &sender->batches[(sender->first + position) % WIRE_WINDOW_CHUNKS];
 }
 
-static struct kafka_produced_partition *finish_batch(struct kafka_sender *sender)
+/** Give a batch its result, unless it has one. */
+static void answer(struct pending_batch *batch, int16_t code, enum qr_error error, int64_t offset)
 {
-	const struct pending_batch *batch = &sender->batches[sender->first];
-
-	QR_ASSERT(sender->count != 0);
+	if (batch->request == NULL)
+		return;
 	QR_ASSERT(batch->request->pending_batches != 0);
 	batch->request->pending_batches--;
-	sender->accepted_ns = batch->request->connection->accepted_ns;
+	batch->request = NULL;
+	batch->result->error = code;
+	batch->result->base_offset = offset;
+	if (error != QR_OK)
+		batch->result->error_message = kafka_text(quorate_strerror((int)error));
+}
+
+static void finish_first(struct kafka_sender *sender, int16_t code, enum qr_error error,
+			 int64_t offset)
+{
+	QR_ASSERT(sender->count != 0);
+	answer(pending_at(sender, 0), code, error, offset);
 	sender->first = (sender->first + 1) % WIRE_WINDOW_CHUNKS;
 	sender->count--;
 	sender->gap_ns = 0;
-	return batch->result;
+	sender->is_skipping = false;
 }
 
-static void fail_all(struct kafka_sender *sender, int16_t code, enum qr_error error)
+static void fail_all(struct kafka_sender *sender, enum qr_error error)
 {
-	while (sender->count != 0) {
-		struct kafka_produced_partition *result = finish_batch(sender);
+	while (sender->count != 0)
+		finish_first(sender, explain(sender, error), error, -1);
+}
 
-		result->error = code;
-		result->error_message = kafka_text(quorate_strerror((int)error));
-		if (code == KAFKA_UNKNOWN_PRODUCER_ID)
-			result->log_start_offset = 0; /* with -1, Java's producer only retries */
+/** The first batch does not fit its session. The next tick resends the batches that remain. */
+static void on_misfit(struct kafka_sender *sender, uint64_t sequence, enum qr_error error)
+{
+	qr_ns patience_ns = sender->gateway->config->election_timeout_ms * KAFKA_MS * GAP_TIMEOUTS;
+	uint64_t expected = dp_producer_expected(sender->machine);
+	bool is_first_try = sender->gap_ns == 0;
+
+	sender->next = nearest(expected, sequence);
+	if (is_first_try)
+		sender->gap_ns = sender->gateway->now_ns;
+	if (error == QR_STALE && expected == 0) { /* an evicted session has stored the batch */
+		sender->next += pending_at(sender, 0)->count;
+		finish_first(sender, KAFKA_DUPLICATE_SEQUENCE_NUMBER, QR_OK, -1);
+	} else if (is_first_try && sender->next != sequence) {
+		return; /* the sender had guessed the sequence's upper bits wrong */
+	} else if (!pending_at(sender, 0)->is_oldest) {
+		fail_all(sender, error);
+	} else if (expected == 0) {
+		sender->is_skipping = sender->next != 0;
+	} else if (error == QR_STALE ? !is_first_try
+				     : sender->started_ns >= sender->gap_ns + patience_ns) {
+		finish_first(sender, KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, error, -1);
+		fail_all(sender, error);
 	}
 }
 
@@ -143,23 +157,20 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 		    enum qr_error error)
 {
 	struct kafka_sender *sender = context;
-	int16_t code = explain(sender, error);
 
 	(void)count;
-	if (error == QR_OK) {
-		finish_batch(sender)->base_offset = (int64_t)(offset & ~WIRE_PART_ANSWER);
-		sender->doubt_ns = 0;
-		return;
+	if (error == QR_OK && sender->is_skipping) {
+		sender->is_skipping = false;
+	} else if (error == QR_OK && (offset & WIRE_PART_REFUSED) != 0) { /* a skip has its place */
+		finish_first(sender, KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, QR_STALE, -1);
+	} else if (error == QR_OK) {
+		finish_first(sender, KAFKA_OK, QR_OK, (int64_t)(offset & ~WIRE_PART_ANSWER));
+	} else if ((error == QR_GAP || error == QR_STALE) && sender->producer >= 0 &&
+		   sender->count != 0 && !sender->is_skipping) {
+		on_misfit(sender, sequence, error);
+	} else {
+		fail_all(sender, error);
 	}
-	if (sender->producer >= 0 && (error == QR_GAP || error == QR_STALE)) {
-		code = explain_sequence(sender, sequence, error);
-	} else if (code == KAFKA_REQUEST_TIMED_OUT) {
-		if (sender->doubt_ns == 0 || sequence < sender->doubtful)
-			sender->doubtful = sequence;
-		sender->doubt_ns = sender->gateway->now_ns;
-	}
-	if (code != KAFKA_OK)
-		fail_all(sender, code, error);
 }
 
 /* ---- machines ---- */
@@ -186,8 +197,9 @@ static void start_machine(struct kafka_sender *sender)
 	if (sender->producer >= 0) {
 		config.relayed_nonce[0] = (uint64_t)WIRE_RELAYED_MARK << 32 | owner;
 		config.relayed_nonce[1] = (uint64_t)sender->producer;
-		config.first_sequence = sender->next;
+		config.first_sequence = sender->is_skipping ? 0 : sender->next;
 	}
+	sender->started_ns = sender->gateway->now_ns;
 	stop_machine(sender);
 	error = dp_producer_open(sender->gateway->client, sender->location, config,
 				 &sender->machine);
@@ -219,30 +231,70 @@ static enum qr_error send_batch(struct kafka_sender *sender, const struct pendin
 	return error;
 }
 
-static void send_again(struct kafka_sender *sender)
+/** Spend the sequences before sender->next. The leader refuses if the session has any by now. */
+static enum qr_error send_skip(struct kafka_sender *sender)
+{
+	uint8_t header[WIRE_PART_HEADER_MAX];
+	struct qr_writer writer = qr_writer_over(header, sizeof(header));
+
+	QR_ASSERT(sender->next < KAFKA_SEQUENCES);
+	wire_put_part(&writer, &(struct wire_part){.id.number = WIRE_ANY_NUMBER,
+						   .op = WIRE_PART_FORGET,
+						   .expected = WIRE_ANY_OFFSET});
+	return dp_producer_append_opaque(sender->machine,
+					 (struct qr_span){header, qr_writer_size(&writer)},
+					 (struct qr_span){0}, (uint32_t)sender->next);
+}
+
+/** Errors: a batch has timed out, or does not fit the new machine's ring. */
+static enum qr_error send_again(struct kafka_sender *sender)
+{
+	enum qr_error error;
+
+	start_machine(sender);
+	error = sender->is_skipping ? send_skip(sender) : QR_OK;
+	for (uint32_t b = 0; b < sender->count && error == QR_OK; b++) {
+		const struct pending_batch *batch = pending_at(sender, b);
+
+		error = batch->request != NULL ? send_batch(sender, batch) : QR_TIMED_OUT;
+	}
+	return error;
+}
+
+/** Answer the batches that are late or abandoned. Returns true if a client still waits for any. */
+static bool expire_batches(struct kafka_sender *sender)
+{
+	bool is_awaited = false;
+
+	for (uint32_t b = 0; b < sender->count; b++) {
+		struct pending_batch *batch = pending_at(sender, b);
+
+		if (batch->request != NULL && (kafka_request_is_abandoned(batch->request) ||
+					       !kafka_request_may_wait(batch->request, IDLE_NS)))
+			answer(batch, KAFKA_REQUEST_TIMED_OUT, QR_TIMED_OUT, -1);
+		is_awaited |= batch->request != NULL;
+	}
+	return is_awaited;
+}
+
+/* A waiting batch holds up its connection's later responses, so none waits without a prospect. */
+static void tick_pending(struct kafka_sender *sender)
 {
 	enum qr_error error = QR_OK;
 
-	start_machine(sender);
-	for (uint32_t b = 0; b < sender->count && error == QR_OK; b++) {
-		error = send_batch(sender,
-				   &sender->batches[(sender->first + b) % WIRE_WINDOW_CHUNKS]);
+	if (!expire_batches(sender)) { /* a machine cannot take back only some of its batches */
+		error = QR_TIMED_OUT;
+	} else if (kafka_gateway_cannot_reach(sender->gateway, sender->location.group)) {
+		error = QR_NO_QUORUM;
+	} else if (dp_producer_error(sender->machine) != QR_OK) {
+		error = send_again(sender);
+	} else if (dp_producer_trouble(sender->machine) == QR_NO_SPACE) {
+		error = QR_NO_SPACE;
 	}
-	if (error != QR_OK) { /* the new ring is laid out differently */
+	if (error != QR_OK) {
 		stop_machine(sender);
-		fail_all(sender, KAFKA_REQUEST_TIMED_OUT, error);
+		fail_all(sender, error);
 	}
-}
-
-/** True if no client waits for any pending batch. A machine cannot take back only some of them. */
-static bool is_abandoned(const struct kafka_sender *sender)
-{
-	for (uint32_t b = 0; b < sender->count; b++) {
-		if (!kafka_request_is_abandoned(
-			    sender->batches[(sender->first + b) % WIRE_WINDOW_CHUNKS].request))
-			return false;
-	}
-	return sender->count != 0;
 }
 
 /* ---- the table ---- */
@@ -283,7 +335,7 @@ static struct kafka_sender *find(struct kafka_gateway *gateway, qr_group group, 
 		if (sender->location.group == group && sender->producer == producer)
 			return sender;
 	}
-	if (gateway->sender_count == DP_CLIENT_PRODUCERS_MAX && !evict(gateway))
+	if (gateway->sender_count == SENDERS_MAX && !evict(gateway))
 		return NULL;
 	sender = ctl_heap_take(1, sizeof(*sender));
 	sender->gateway = gateway;
@@ -297,8 +349,9 @@ static struct kafka_sender *find(struct kafka_gateway *gateway, qr_group group, 
 static bool continues(const struct kafka_sender *sender, const struct dp_kafka_batch *batch)
 {
 	return sender->machine != NULL && dp_producer_error(sender->machine) == QR_OK &&
-	       (sender->producer < 0 || (batch->epoch == sender->epoch &&
-					 (uint64_t)batch->sequence == sender->next % SEQUENCES));
+	       (sender->producer < 0 ||
+		(batch->epoch == sender->epoch &&
+		 (uint64_t)batch->sequence == sender->next % KAFKA_SEQUENCES));
 }
 
 /** Replace an idle sender's machine with one that begins at this batch. */
@@ -307,7 +360,7 @@ static void restart(struct kafka_sender *sender, const struct kafka_append *appe
 	QR_ASSERT(sender->count == 0);
 	if (sender->producer >= 0) {
 		if (append->batch.epoch != sender->epoch)
-			sender->next = sender->doubt_ns = 0;
+			sender->next = 0;
 		sender->epoch = append->batch.epoch;
 		sender->next = nearest(sender->next, (uint64_t)append->batch.sequence);
 	}
@@ -318,8 +371,9 @@ static void restart(struct kafka_sender *sender, const struct kafka_append *appe
 bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_append *append)
 {
 	const struct dp_kafka_batch *batch = &append->batch;
-	const struct pending_batch pending = {append->bytes, (uint32_t)batch->count, append->result,
-					      append->request, append->transaction};
+	const struct pending_batch pending = {append->bytes,	 (uint32_t)batch->count,
+					      append->is_oldest, append->result,
+					      append->request,	 append->transaction};
 	struct kafka_sender *sender =
 		find(gateway, append->location.group, batch->producer >= 0 ? batch->producer : -1);
 	enum qr_error error;
@@ -338,7 +392,7 @@ bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_appe
 	error = send_batch(sender, &pending);
 	if (error == QR_OK) {
 		QR_ASSERT(sender->count < WIRE_WINDOW_CHUNKS); /* the machine takes no more */
-		sender->batches[(sender->first + sender->count++) % WIRE_WINDOW_CHUNKS] = pending;
+		*pending_at(sender, sender->count++) = pending;
 		append->request->pending_batches++;
 	} else if (error != QR_AGAIN) {
 		append->result->error = explain(sender, error);
@@ -360,12 +414,8 @@ static void look_at_all(struct kafka_gateway *gateway, bool closes_all)
 				close_sender(gateway, sender);
 			} else if (sender->is_large && idle_ns >= SHRINK_NS) {
 				stop_machine(sender);
-			} else if (is_abandoned(sender)) {
-				stop_machine(sender);
-				fail_all(sender, KAFKA_REQUEST_TIMED_OUT, QR_TIMED_OUT);
-			} else if (sender->count != 0 &&
-				   dp_producer_error(sender->machine) != QR_OK) {
-				send_again(sender);
+			} else if (sender->count != 0) {
+				tick_pending(sender);
 			}
 		}
 	}

@@ -15,13 +15,14 @@ struct kafka_append {
 	struct dp_kafka_batch batch;
 	struct dp_location location;
 	struct wire_transaction_id transaction; /* all zeros: the batch belongs to none */
+	bool is_oldest; /* its producer owes no earlier batch (sequences.h) */
 	struct kafka_produced_partition *result;
 	struct kafka_request *request; /* counts the batch while it has no result */
 };
 
 /** Queue a batch, or give it its error. Returns false if the caller must try again later. */
 bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_append *append);
-/** Drop abandoned batches, resend those that have met a gap, and close senders that are idle. */
+/** Fail the batches that cannot wait, resend those that met a gap, and close idle senders. */
 void kafka_senders_tick(struct kafka_gateway *gateway);
 /** Close all senders. Their pending batches get no results. */
 void kafka_senders_fini(struct kafka_gateway *gateway);

@@ -253,7 +253,8 @@ static bool send_response(struct kafka_connection *connection, const struct kafk
 	struct qr_span rest;
 	ssize_t result;
 
-	if (request->is_fatal)
+	/* An ended session has no rights, and a client would take that refusal as final. */
+	if (request->is_fatal || kafka_session_has_ended(connection->sasl.session))
 		kafka_connection_close(connection, NULL);
 	if (connection->watch.fd < 0 || response->size_bytes == 0)
 		return true;
@@ -400,6 +401,7 @@ void kafka_connection_destroy(struct kafka_connection *connection)
 		kafka_request_destroy(request);
 	}
 	kafka_sasl_fini(connection);
+	kafka_buffer_fini(&connection->sequences);
 	leave_loop(connection);
 	free(connection);
 }
@@ -417,5 +419,6 @@ size_t kafka_connection_tick(struct kafka_connection *connection)
 	} else if (now_ns >= connection->active_ns + IDLE_NS || kafka_sasl_is_over(connection)) {
 		kafka_connection_close(connection, NULL);
 	}
-	return size_bytes + kafka_prefetches_prune(connection, now_ns);
+	return size_bytes + connection->sequences.room_bytes +
+	       kafka_prefetches_prune(connection, now_ns);
 }

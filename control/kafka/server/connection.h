@@ -38,6 +38,7 @@ struct kafka_connection {
 	size_t written_bytes; /* of the first request's response */
 	LIST_HEAD(, kafka_prefetch) prefetches;
 	struct kafka_binding bindings[KAFKA_BINDINGS];
+	struct kafka_buffer sequences; /* handlers/sequences.h */
 };
 
 /** Give a socket to a loop. Any thread. @param certificate  borrowed; NULL: no TLS. */

@@ -8,6 +8,7 @@
 #include "control/kafka/server/names.h"
 
 #include "control/base/complain.h"
+#include "control/base/json.h"
 #include "control/kafka/server/security/daemon.h"
 #include "control/kafka/server/security/rights.h"
 #include "control/kafka/server/worker.h"
@@ -19,7 +20,7 @@
 
 /* ---- reading ---- */
 
-/** Forget the oldest names, except those of topics that exist. */
+/** Forget the names that were used longest ago, except those of topics that exist. */
 static void make_room(struct kafka_gateway *gateway)
 {
 	struct kafka_aliases *known = &gateway->names.known;
@@ -183,6 +184,22 @@ static bool needs(const struct kafka_request *request, int16_t key, struct qr_sp
 	}
 }
 
+/** Move the request's known names to the young end of a table that may soon be full. */
+static void renew(const struct kafka_request *request)
+{
+	struct kafka_aliases *known = &request->gateway->names.known;
+	const char *alias;
+	json_t *name;
+
+	if (known->size_bytes < KNOWN_MAX_BYTES / 2)
+		return;
+	json_object_foreach(request->aliases.names, alias, name)
+	{
+		if (json_object_del(known->names, alias) == 0)
+			ctl_json_set(known->names, alias, json_incref(name));
+	}
+}
+
 /** Returns true while a name that the request needs is missing. */
 static bool store(struct kafka_request *request, int16_t key)
 {
@@ -220,18 +237,25 @@ static bool is_list(const struct kafka_request *request, int16_t key)
 	       key == KAFKA_KEY_delete_topics;
 }
 
+static bool is_reachable(const struct kafka_gateway *gateway)
+{
+	return gateway->names.log == 0 || !kafka_gateway_cannot_reach(gateway, gateway->names.log);
+}
+
 bool kafka_names_await(struct kafka_request *request, int16_t key)
 {
 	const struct kafka_gateway *gateway = request->gateway;
 
-	if (gateway->now_ns < gateway->names.loading_ns && is_list(request, key))
+	if (gateway->now_ns < gateway->names.loading_ns && is_list(request, key) &&
+	    is_reachable(gateway))
 		return true;
 	if (request->aliases.names == NULL || request->storing.has_ended)
 		return false;
 	/* Metadata must keep a topic's clients going while the log has no quorum. */
 	if (kafka_request_may_wait(request, key == KAFKA_KEY_metadata ? KAFKA_SECOND : STORE_NS) &&
-	    store(request, key))
+	    is_reachable(gateway) && store(request, key))
 		return true;
+	renew(request);
 	request->storing.has_ended = true;
 	request->started_ns = gateway->now_ns; /* the handler gets its whole time */
 	return false;

@@ -14,6 +14,8 @@
 #define BURST_BYTES (512u << 10) /* the gateway is near its nodes */
 /* Java's consumer leaves a partition out of its fetches while it still has records of it. */
 #define UNWANTED_NS (5 * KAFKA_SECOND)
+#define STARTING_NS (50 * KAFKA_MS)
+#define BLOCKED_NS (500 * KAFKA_MS) /* between questions for the end behind an open transaction */
 #define UNUSED_NS (30 * KAFKA_SECOND)
 
 struct kafka_prefetch {
@@ -97,7 +99,7 @@ void kafka_source_stop(struct kafka_source *source)
 		dp_client_cancel(source->prefetch->gateway->machine, source);
 	dp_queue_stop(source->queue);
 	dp_prefetcher_release(source->prefetch->prefetcher);
-	source->is_asked = false;
+	source->is_asked = source->has_visible_end = source->at.is_blocked = false;
 	source->at.error = QUORATE_OK;
 }
 
@@ -110,17 +112,31 @@ static void destroy(struct kafka_prefetch *prefetch)
 	free(prefetch);
 }
 
+static bool has_started(const struct kafka_source *source)
+{
+	return source->at.until != 0 || source->at.error != QUORATE_OK;
+}
+
 static void on_range(void *context, const struct dp_answer *answer)
 {
 	struct kafka_source *source = context;
 
 	QR_ASSERT(source->is_asked);
-	QR_ASSERT(source->at.until == 0);
 	source->is_asked = false;
+	if (has_started(source)) {
+		if (answer->error == QR_OK && answer->tail.end > source->at.end)
+			source->at.end = answer->tail.end;
+		return;
+	}
 	source->at.error = (int)answer->error;
 	if (answer->error != QR_OK)
 		return;
 	source->at.location.node = answer->from;
+	if (!source->has_visible_end) {
+		source->at.visible_end = answer->step.visible_end;
+		source->has_visible_end = true;
+		return;
+	}
 	source->at.start = answer->tail.start;
 	source->at.end = answer->tail.end;
 	if (source->next < source->at.start || source->next > source->at.end)
@@ -128,29 +144,47 @@ static void on_range(void *context, const struct dp_answer *answer)
 	source->at.until = UINT64_MAX;
 }
 
-static bool has_started(const struct kafka_source *source)
+/** Ask for the visible end first, which any step tells, so that it cannot exceed the end. */
+static void ask_range(struct kafka_source *source)
 {
-	return source->at.until != 0 || source->at.error != QUORATE_OK;
+	const struct wire_step look = {.id.number = WIRE_ANY_NUMBER,
+				       .subject = WIRE_RELAYED_SUBJECT};
+	struct kafka_gateway *gateway = source->prefetch->gateway;
+	const struct dp_question question =
+		dp_question_for(gateway->client, source->at.location, on_range, source);
+	enum qr_error error;
+
+	if (source->is_asked)
+		return;
+	error = source->has_visible_end ? dp_client_ask_tail(gateway->machine, &question)
+					: dp_client_ask_step(gateway->machine, &question, &look);
+	source->is_asked = error == QR_OK;
+	if (source->is_asked)
+		source->asked_ns = gateway->now_ns;
 }
 
 struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
 					 qr_offset offset)
 {
 	struct kafka_source *source = &prefetch->sources[partition];
-	struct dp_question range;
 
 	QR_ASSERT(partition < prefetch->count);
 	source->wanted_ns = prefetch->used_ns;
 	if (source->next != offset)
 		kafka_source_stop(source);
+	if (source->at.is_blocked && prefetch->used_ns >= source->asked_ns + BLOCKED_NS)
+		ask_range(source); /* reads tell only the visible end */
 	if (has_started(source))
 		return source;
 	source->next = source->at.fetched = offset;
 	QR_ASSERT(dp_queue_peek(source->queue) == NULL);
-	range = dp_question_for(prefetch->gateway->client, source->at.location, on_range, source);
-	if (!source->is_asked)
-		source->is_asked = dp_client_ask_tail(prefetch->gateway->machine, &range) == QR_OK;
+	ask_range(source);
 	return NULL;
+}
+
+bool kafka_prefetch_is_starting(const struct kafka_prefetch *prefetch, uint32_t partition)
+{
+	return prefetch->used_ns < prefetch->sources[partition].asked_ns + STARTING_NS;
 }
 
 /* Records that the client leaves out must not keep the wanted ones out of a full buffer. */
@@ -162,8 +196,11 @@ void kafka_prefetch_prune(struct kafka_prefetch *prefetch)
 		bool is_in_way = dp_queue_peek(source->queue) != NULL &&
 				 dp_prefetcher_is_full(prefetch->prefetcher);
 
-		if (has_started(source) &&
-		    (unwanted_ns >= UNWANTED_NS || (unwanted_ns != 0 && is_in_way)))
+		if (unwanted_ns == 0 ||
+		    !(has_started(source) || source->is_asked || source->has_visible_end))
+			continue;
+		if (unwanted_ns >= UNWANTED_NS || is_in_way ||
+		    kafka_gateway_cannot_reach(prefetch->gateway, source->at.location.group))
 			kafka_source_stop(source);
 	}
 }

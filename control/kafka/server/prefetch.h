@@ -13,7 +13,9 @@ struct kafka_source {
 	qr_offset next;	 /* that the client's next fetch should name */
 	qr_ns wanted_ns; /* when a fetch last named the partition */
 	struct kafka_prefetch *prefetch;
+	qr_ns asked_ns; /* when the leader was last asked */
 	bool is_asked;
+	bool has_visible_end; /* the leader has told it since the source stopped */
 };
 
 /** Find or open the connection's prefetch of a topic. Returns NULL if there is no room for it. */
@@ -22,11 +24,13 @@ struct kafka_prefetch *kafka_prefetch_of(struct kafka_connection *connection,
 /** Make a partition continue at `offset`. Returns NULL until the source has started or failed. */
 struct kafka_source *kafka_prefetch_seek(struct kafka_prefetch *prefetch, uint32_t partition,
 					 qr_offset offset);
+/** True if the question for a partition that has not started is so new that its answer is near. */
+bool kafka_prefetch_is_starting(const struct kafka_prefetch *prefetch, uint32_t partition);
 /** Move past the source's first batch, and free that. */
 void kafka_source_advance(struct kafka_source *source);
 /** Stop reading a partition, and forget its records and its error. */
 void kafka_source_stop(struct kafka_source *source);
-/** Stop the partitions that the client no longer asks for. */
+/** Stop the partitions that the client no longer asks for, or that cannot be reached. */
 void kafka_prefetch_prune(struct kafka_prefetch *prefetch);
 /** Close the prefetches that are long unused at `now_ns`. Returns the memory of the others. */
 size_t kafka_prefetches_prune(struct kafka_connection *connection, qr_ns now_ns);

@@ -127,6 +127,7 @@ struct kafka_request *kafka_request_create(struct kafka_gateway *gateway, struct
 	request->gateway = gateway;
 	request->aliases.fallback = &gateway->names.known;
 	request->started_ns = gateway->now_ns;
+	request->timeout_ns = UINT64_MAX;
 	*ret_problem = decode(request, kafka_pool_copy(&request->pool, frame));
 	if (*ret_problem == NULL)
 		return request;
@@ -220,8 +221,17 @@ void *kafka_request_state(struct kafka_request *request, size_t size_bytes)
 	return request->state;
 }
 
+/* Kafka finishes the work after a timeout. The gateway drops it, and so allows at least a second. */
+void kafka_request_set_timeout(struct kafka_request *request, int32_t timeout_ms)
+{
+	if (timeout_ms > 0)
+		request->timeout_ns =
+			timeout_ms > 1000 ? (qr_ns)timeout_ms * KAFKA_MS : KAFKA_SECOND;
+}
+
 bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns)
 {
+	age_ns = qr_earlier(age_ns, request->timeout_ns);
 	if (request->gateway->now_ns >= request->started_ns + age_ns)
 		return false;
 	kafka_gateway_wake_at(request->gateway, request->started_ns + age_ns);

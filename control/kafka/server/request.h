@@ -24,6 +24,7 @@ struct kafka_request {
 	struct qr_span client;
 	qr_ns received_ns; /* the frame may have waited behind other requests since */
 	qr_ns started_ns;
+	qr_ns timeout_ns;	/* that the client has named; UINT64_MAX: none */
 	struct kafka_pool pool; /* holds the frame, both messages and `state` */
 	void *in;
 	void *out;
@@ -70,7 +71,9 @@ void kafka_request_on_abandon(struct kafka_request *request, void (*cancel)(void
 size_t kafka_request_bytes(const struct kafka_request *request);
 /** The handler's state, which is zeroed at first. */
 void *kafka_request_state(struct kafka_request *request, size_t size_bytes);
-/** True if the request is younger than `age_ns`. The handler is then called again by that age. */
+/** Take the timeout from the request's message, unless it is 0 or negative. */
+void kafka_request_set_timeout(struct kafka_request *request, int32_t timeout_ms);
+/** True if the request is younger than `age_ns` and its timeout. The handler runs again by then. */
 bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns);
 /** True while a partition is unknown, but may have been created elsewhere a moment ago. */
 bool kafka_request_awaits(struct kafka_request *request, struct qr_span topic, int32_t index);

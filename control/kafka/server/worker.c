@@ -10,6 +10,7 @@
 #include <sys/eventfd.h>
 
 #define WORKERS_MAX 32u
+#define LOGIN_RESERVE 16u /* further workers, so that stuck changes keep no client out */
 
 struct kafka_worker {
 	pthread_t thread;
@@ -31,10 +32,11 @@ static void *run(void *context)
 
 bool kafka_worker_start(struct kafka_request *request, void (*work)(struct kafka_request *request))
 {
+	uint32_t reserve = request->key == KAFKA_KEY_sasl_authenticate ? LOGIN_RESERVE : 0;
 	struct kafka_worker *worker;
 
 	QR_ASSERT(request->worker == NULL);
-	if (request->gateway->worker_count == WORKERS_MAX)
+	if (request->gateway->worker_count >= WORKERS_MAX + reserve)
 		return false;
 	worker = ctl_heap_take(1, sizeof(*worker));
 	worker->request = request;

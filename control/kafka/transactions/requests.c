@@ -1,6 +1,7 @@
 /*
  * Answers InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
  */
+#include "control/kafka/server/connection.h"
 #include "control/kafka/server/security/rights.h"
 #include "control/kafka/transactions/transaction.h"
 
@@ -21,16 +22,11 @@ static int16_t error_for(const struct kafka_transaction *transaction, int16_t fe
 static int16_t check_init(struct kafka_request *request,
 			  const struct kafka_init_producer_id_request *in)
 {
-	const struct kafka_topics *topics = &request->gateway->topics;
-	bool may = kafka_subject(request)[0] == '\0';
+	const struct kafka_session *session = request->connection->sasl.session;
 
-	/* Each id pushes an older one out of its home, so a mere reader gets none. */
-	for (uint32_t t = 0; t < topics->count && !may; t++)
-		may = kafka_may_quietly(request, SEAL_APPEND, topics->all[t].name);
-	if (!may) {
-		return topics->is_known ? KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-					: KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-	}
+	/* Each id takes room in its home, so a mere reader gets none. */
+	if (session != NULL && !kafka_session_allows(session, SEAL_APPEND, NULL))
+		return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
 	if (in->timeout_ms <= 0 || (uint32_t)in->timeout_ms > WIRE_OPEN_MAX_MS)
 		return KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	return (in->producer < 0) != (in->epoch < 0) ? KAFKA_INVALID_REQUEST : KAFKA_OK;

@@ -316,6 +316,7 @@ static void cancel(void *context)
 
 	dp_client_cancel(transaction->request->gateway->machine, transaction);
 	dp_resolution_cancel(&transaction->marks);
+	transaction->is_asked = false;
 }
 
 struct kafka_transaction *kafka_transaction_create(struct kafka_request *request,
@@ -393,15 +394,34 @@ static void ask(struct kafka_transaction *transaction)
 		dp_client_ask_step(request->gateway->machine, &question, step) == QR_OK;
 }
 
+/** The error with which the request stops waiting for the home; KAFKA_OK: it may go on. */
+static int16_t find_obstacle(const struct kafka_transaction *transaction)
+{
+	const struct kafka_gateway *gateway = transaction->request->gateway;
+	bool has_begun = transaction->id.transactor != 0;
+
+	if (gateway->brokers.is_withdrawn && !(has_begun && gateway->brokers.is_stopping))
+		return KAFKA_NOT_COORDINATOR;
+	if ((has_begun && kafka_topics_is_offline(&gateway->topics, transaction->id.home)) ||
+	    !kafka_request_may_wait(transaction->request, TIMEOUT_NS))
+		return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	return KAFKA_OK;
+}
+
 bool kafka_transaction_run(struct kafka_transaction *transaction)
 {
+	int16_t obstacle = find_obstacle(transaction);
+
+	if (obstacle != KAFKA_OK) {
+		cancel(transaction);
+		if (!transaction->is_decided)
+			decide(transaction, obstacle);
+	}
 	if (transaction->is_asked)
 		return false;
 	dp_resolution_turn(&transaction->marks);
 	if (transaction->marks.phase != DP_RESOLUTION_DONE)
 		return false;
-	if (!transaction->is_decided && !kafka_request_may_wait(transaction->request, TIMEOUT_NS))
-		decide(transaction, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	if (!transaction->is_decided && transaction->id.transactor == 0 && !find_home(transaction))
 		return false;
 	if (!transaction->is_decided)

@@ -62,7 +62,7 @@ void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group
  * Do what can be done now. Returns true once `error` is the result.
  * Errors: KAFKA_PRODUCER_FENCED, KAFKA_INVALID_PRODUCER_ID_MAPPING, KAFKA_INVALID_TXN_STATE;
  *         KAFKA_POLICY_VIOLATION  the participants are too many;
- *         KAFKA_COORDINATOR_LOAD_IN_PROGRESS  the client should repeat the request.
+ *         KAFKA_COORDINATOR_LOAD_IN_PROGRESS, KAFKA_NOT_COORDINATOR  the client should retry.
  */
 bool kafka_transaction_run(struct kafka_transaction *transaction);
 

@@ -111,7 +111,7 @@ STRUCT(new_topic)
 END
 STRUCT(create_topics_request)
 	LIST(new_topic, topics, 0, ON, NEVER)
-	FIXED(INT32, timeout_ms, 0, ON, 0)
+	INT(32, timeout_ms, 0, ON, 0)
 	INT(8, validate_only, 1, ON, 0)
 END
 STRUCT(created_config)
@@ -145,7 +145,7 @@ STRUCT(growing_topic)
 END
 STRUCT(create_partitions_request)
 	LIST(growing_topic, topics, 0, ON, NEVER)
-	FIXED(INT32, timeout_ms, 0, ON, 0)
+	INT(32, timeout_ms, 0, ON, 0)
 	INT(8, validate_only, 0, ON, 0)
 END
 STRUCT(grown_topic)
@@ -165,7 +165,7 @@ END
 STRUCT(delete_topics_request)
 	LIST(unwanted_topic, topics, 6, ON, NEVER)
 	LIST(topic_name, names, 0, 5, NEVER)
-	FIXED(INT32, timeout_ms, 0, ON, 0)
+	INT(32, timeout_ms, 0, ON, 0)
 END
 STRUCT(deleted_topic)
 	TOPIC(name, 0, ON, 6)
@@ -188,7 +188,7 @@ STRUCT(trim_topic)
 END
 STRUCT(delete_records_request)
 	LIST(trim_topic, topics, 0, ON, NEVER)
-	FIXED(INT32, timeout_ms, 0, ON, 0)
+	INT(32, timeout_ms, 0, ON, 0)
 END
 STRUCT(trimmed_partition)
 	INT(32, index, 0, ON, 0)

@@ -19,7 +19,7 @@ END
 STRUCT(produce_request)
 	STRING(transactional_id, 3, ON, 3)
 	INT(16, acks, 0, ON, 0)
-	FIXED(INT32, timeout_ms, 0, ON, 0)
+	INT(32, timeout_ms, 0, ON, 0)
 	LIST(produce_topic, topics, 0, ON, NEVER)
 END
 STRUCT(produced_partition)

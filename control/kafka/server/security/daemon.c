@@ -158,7 +158,8 @@ struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request,
 		     (struct dp_request){.method = method,
 					 .headers = headers,
 					 .is_stopped = &request->connection->is_deserted,
-					 .until_ns = ctl_clock_now() + ASK_NS},
+					 .until_ns = ctl_clock_now() +
+						     qr_earlier(ASK_NS, request->timeout_ns)},
 		     path, body);
 	free(from);
 	free(subject);

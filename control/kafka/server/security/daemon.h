@@ -20,7 +20,7 @@ struct kafka_daemon_answer {
 /**
  * Send a request as the connection's subject, so that the daemon checks its rights and audits it.
  * Each daemon is tried once, and a change is carried out at most once. The call ends within 30
- * seconds, and within a second after the connection is closed.
+ * seconds or the request's timeout, and within a second after the connection is closed.
  * @param path  with its query, and percent-encoded.
  * @param body  borrowed; or NULL.
  */

@@ -49,6 +49,8 @@ bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_s
 {
 	if (kafka_may_quietly(request, right, name))
 		return true;
+	if (kafka_session_has_ended(request->connection->sasl.session))
+		return false; /* the connection closes without a response */
 	request->gateway->figures.denials++;
 	kafka_sessions_deny(&request->gateway->loops->sessions, kafka_subject(request),
 			    request->connection->ip, verb_of(right), printable(name).text);

@@ -75,7 +75,7 @@ bool kafka_sasl_is_over(const struct kafka_connection *connection)
 	const struct kafka_sasl *sasl = &connection->sasl;
 
 	return connection->gateway->now_ns >= sasl->deadline_ns ||
-	       (sasl->session != NULL && sasl->session->grants == NULL);
+	       kafka_session_has_ended(sasl->session);
 }
 
 const char *kafka_sasl_forbids(const struct kafka_connection *connection, int64_t key)

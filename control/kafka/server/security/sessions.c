@@ -103,7 +103,7 @@ bool kafka_session_allows(const struct kafka_session *session, enum seal_right r
 	json_object_foreach(session->grants, pattern, rights)
 	{
 		is_allowed = (json_integer_value(rights) & right) != 0 &&
-			     seal_pattern_covers(kafka_text(pattern), name);
+			     (name == NULL || seal_pattern_covers(kafka_text(pattern), name));
 		if (is_allowed)
 			break;
 	}

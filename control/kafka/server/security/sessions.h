@@ -41,7 +41,12 @@ struct kafka_sessions {
 struct kafka_session *kafka_session_take(struct kafka_gateway *gateway, const json_t *verdict);
 /** Accepts NULL. */
 void kafka_session_release(struct kafka_gateway *gateway, struct kafka_session *session);
-/** True if a grant gives the right to this name. */
+/** True if the session was revoked, or could not be reviewed for too long. Accepts NULL. */
+static inline bool kafka_session_has_ended(const struct kafka_session *session)
+{
+	return session != NULL && session->grants == NULL;
+}
+/** True if a grant gives the right to this name, or with NULL to any name. */
 bool kafka_session_allows(const struct kafka_session *session, enum seal_right right,
 			  const char *name);
 /** Note a refusal for the audit log. */

@@ -1,0 +1,1 @@
+unit_tests += {'kafka/handlers/sequences': {'deps': [ctl_kafka_dep]}}
