@@ -11,10 +11,11 @@
  */
 #include "control/kafka/coordinator/classic.h"
 
+#include "control/kafka/coordinator/migration.h"
+
 #include "consensus/base/assert.h"
 
-#define TAKEOVER_NS (3500 * KAFKA_MS) /* clients send a heartbeat every 3 s by default */
-#define SESSION_MIN_MS 6000	      /* as Kafka's group.min.session.timeout.ms */
+#define SESSION_MIN_MS 6000 /* as Kafka's group.min.session.timeout.ms */
 #define SESSION_MAX_MS 1800000
 #define PROTOCOLS_MAX 32u
 #define ID_REQUIRED_VERSION 4 /* of JoinGroup */
@@ -56,6 +57,10 @@ static void remove_member(struct kafka_member *member)
 	bool had_joined = !member->is_pending;
 
 	QR_ASSERT(had_joined || member != group->leader);
+	if (group->state == KAFKA_CONSUMER) {
+		kafka_consumer_remove(member);
+		return;
+	}
 	kafka_member_destroy(member);
 	if (had_joined) {
 		kafka_group_changed(group);
@@ -63,7 +68,7 @@ static void remove_member(struct kafka_member *member)
 	}
 }
 
-/** The first of `protocols` that all members but `except` offer under this type, or NULL. */
+/** The first of `protocols` that all classic members but `except` offer under `type`, or NULL. */
 static const struct qr_span *select_protocol(const struct kafka_group *group, struct qr_span type,
 					     const struct kafka_protocol_list *protocols,
 					     const struct kafka_member *except)
@@ -73,6 +78,7 @@ static const struct qr_span *select_protocol(const struct kafka_group *group, st
 
 		TAILQ_FOREACH (member, &group->members, link) {
 			if (member != except && !member->is_pending &&
+			    !member->consumer.is_upgraded &&
 			    (!kafka_is_same(member->protocol_type, type) ||
 			     kafka_member_metadata(member, protocols->at[p].name) == NULL))
 				break;
@@ -89,9 +95,11 @@ bool kafka_classic_is_valid(const struct kafka_group *group)
 	struct kafka_protocol chosen = {.name = group->protocol};
 	struct kafka_protocol_list protocols = {.at = &chosen, .count = 1};
 
+	while (member != NULL && member->consumer.is_upgraded)
+		member = TAILQ_NEXT(member, link);
 	if (member == NULL)
 		return group->state != KAFKA_COMPLETING_REBALANCE;
-	if (group->state == KAFKA_PREPARING_REBALANCE) {
+	if (group->state == KAFKA_PREPARING_REBALANCE || group->state == KAFKA_CONSUMER) {
 		protocols = member->protocols;
 	} else if (group->leader == NULL || group->generation == 0) {
 		return false;
@@ -141,7 +149,7 @@ static bool is_delayed(struct kafka_group *group)
 		delay(group);
 	return now_ns < group->delayed_ns ||
 	       (group->generation == 0 && group->home->state == KAFKA_HOME_ABSENT &&
-		now_ns < group->coordinator->brokers->changed_ns + TAKEOVER_NS);
+		now_ns < group->coordinator->brokers->changed_ns + KAFKA_TAKEOVER_NS);
 }
 
 /** End the join phase, if all members have joined or the rebalance has timed out. */
@@ -151,7 +159,7 @@ static void try_complete_join(struct kafka_group *group)
 	struct kafka_member *member;
 	struct kafka_member *next;
 
-	if (is_empty(group))
+	if (is_empty(group) && group->state != KAFKA_CONSUMER)
 		group->state = KAFKA_STABLE;
 	if (group->state != KAFKA_PREPARING_REBALANCE || is_delayed(group))
 		return;
@@ -201,6 +209,13 @@ static int16_t find_joiner(struct kafka_coordinator *coordinator, const struct k
 	    (group != NULL &&
 	     select_protocol(group, in->protocol_type, &in->protocols, *ret_member) == NULL))
 		return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+	if (group != NULL && group->state == KAFKA_CONSUMER) {
+		if (is_empty(group)) {
+			kafka_migration_downgrade(group);
+		} else if (!kafka_migration_admits(in->protocol_type, &in->protocols)) {
+			return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+		}
+	}
 	if (*ret_member == NULL)
 		*ret_member = kafka_member_create(coordinator, group, in->group);
 	return *ret_member != NULL ? KAFKA_OK : KAFKA_GROUP_MAX_SIZE_REACHED;
@@ -280,9 +295,21 @@ static int16_t start_join(struct kafka_coordinator *coordinator, struct kafka_jo
 	member->host = join->host;
 	member->heartbeat_ns = coordinator->now_ns;
 	join->ending = stays ? -1 : member->group->generation;
+	if (member->group->state == KAFKA_CONSUMER) {
+		join->ending = -1;
+		return kafka_migration_join(member);
+	}
 	if (!stays)
 		await_generation(member->group, member);
 	return KAFKA_OK;
+}
+
+/** A member that has joined a consumer group need not offer the last generation's protocol. */
+static struct qr_span protocol_of(const struct kafka_member *member)
+{
+	return kafka_member_metadata(member, member->group->protocol) != NULL
+		       ? member->group->protocol
+		       : member->protocols.at[0].name;
 }
 
 static void describe_generation(const struct kafka_group *group, const struct kafka_member *member,
@@ -295,7 +322,11 @@ static void describe_generation(const struct kafka_group *group, const struct ka
 	QR_ASSERT(group->member_count <= KAFKA_MEMBERS_MAX);
 	out->generation = group->generation;
 	out->protocol_type = member->protocol_type;
-	out->protocol = group->protocol;
+	out->protocol = protocol_of(member);
+	if (group->state == KAFKA_CONSUMER) { /* the coordinator assigns, so there is no leader */
+		out->generation = member->consumer.epoch;
+		return;
+	}
 	/* If the next rebalance has begun, nobody needs to assign: SyncGroup will fail. */
 	if (group->state == KAFKA_PREPARING_REBALANCE)
 		return;
@@ -364,6 +395,8 @@ static int16_t validate(struct kafka_coordinator *coordinator, struct kafka_call
 		return error;
 	if ((*ret_member)->is_pending || caller.member.size_bytes == 0)
 		return KAFKA_UNKNOWN_MEMBER_ID;
+	if (group->state == KAFKA_CONSUMER)
+		return kafka_consumer_validate(*ret_member, caller.generation);
 	if (caller.generation != group->generation)
 		return KAFKA_ILLEGAL_GENERATION;
 	QR_ASSERT(group->state == KAFKA_PREPARING_REBALANCE || group->leader != NULL);
@@ -378,7 +411,7 @@ static int16_t apply_sync(struct kafka_group *group, const struct kafka_member *
 {
 	if ((in->protocol_type.data != NULL &&
 	     !kafka_is_same(in->protocol_type, member->protocol_type)) ||
-	    (in->protocol.data != NULL && !kafka_is_same(in->protocol, group->protocol)))
+	    (in->protocol.data != NULL && !kafka_is_same(in->protocol, protocol_of(member))))
 		return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
 	if (group->state == KAFKA_PREPARING_REBALANCE)
 		return KAFKA_REBALANCE_IN_PROGRESS;
@@ -416,7 +449,7 @@ bool kafka_classic_sync(struct kafka_coordinator *coordinator,
 	if (!kafka_group_is_durable(member->group))
 		return false;
 	out->protocol_type = member->protocol_type;
-	out->protocol = member->group->protocol;
+	out->protocol = protocol_of(member);
 	out->assignment = member->assignment;
 	return true;
 }
@@ -426,6 +459,8 @@ int16_t kafka_classic_heartbeat(struct kafka_coordinator *coordinator, struct ka
 	struct kafka_member *member;
 	int16_t error = validate(coordinator, caller, &member);
 
+	if (error == KAFKA_OK && member->group->state == KAFKA_CONSUMER)
+		return kafka_migration_heartbeat(member);
 	if (error == KAFKA_OK && member->group->state == KAFKA_PREPARING_REBALANCE)
 		return KAFKA_REBALANCE_IN_PROGRESS;
 	return error;
@@ -446,6 +481,8 @@ int16_t kafka_classic_validate_commit(struct kafka_coordinator *coordinator,
 	    (group == NULL || group->member_count == 0))
 		return KAFKA_OK;
 	error = validate(coordinator, caller, &member);
+	if (error == KAFKA_STALE_MEMBER_EPOCH && is_transactional)
+		return KAFKA_ILLEGAL_GENERATION; /* producers know only this error */
 	if (error == KAFKA_OK && !is_transactional &&
 	    member->group->state == KAFKA_COMPLETING_REBALANCE)
 		return KAFKA_REBALANCE_IN_PROGRESS;
@@ -490,9 +527,21 @@ static void expire_members(struct kafka_group *group, qr_ns now_ns)
 	for (struct kafka_member *member = TAILQ_FIRST(&group->members); member != NULL;
 	     member = next) {
 		next = TAILQ_NEXT(member, link);
-		if (!member->is_waiting &&
-		    now_ns >= member->heartbeat_ns + member->session_timeout_ns)
+		if ((!member->is_waiting &&
+		     now_ns >= member->heartbeat_ns + member->session_timeout_ns) ||
+		    (member->consumer.deadline_ns != 0 && now_ns >= member->consumer.deadline_ns))
 			remove_member(member);
+	}
+}
+
+/** A consumer group that has only classic members returns to their own assignor. */
+static void tick_consumer_group(struct kafka_group *group)
+{
+	kafka_consumer_assign(group);
+	if (!is_empty(group) && kafka_migration_is_over(group)) {
+		kafka_migration_downgrade(group);
+		prepare_rebalance(group);
+		kafka_group_changed(group);
 	}
 }
 
@@ -507,6 +556,8 @@ void kafka_classic_tick(struct kafka_coordinator *coordinator)
 		if (!kafka_coordinator_owns(coordinator, kafka_text(group->name)))
 			continue;
 		expire_members(group, coordinator->now_ns);
+		if (group->state == KAFKA_CONSUMER)
+			tick_consumer_group(group);
 		try_complete_join(group);
 		QR_ASSERT((group->member_count == 0) == TAILQ_EMPTY(&group->members));
 		if (group->member_count != 0 || !kafka_group_is_durable(group))

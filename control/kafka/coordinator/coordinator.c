@@ -287,6 +287,32 @@ bool kafka_member_assign(struct kafka_member *member, struct qr_span assignment)
 	return true;
 }
 
+bool kafka_member_set_topics(struct kafka_member *member, const qr_group *topics, uint32_t count)
+{
+	struct kafka_coordinator *coordinator = member->group->coordinator;
+	qr_group *at = NULL;
+
+	if (count != 0) {
+		at = kafka_coordinator_resize(coordinator, NULL, 0, count * sizeof(*at));
+		if (at == NULL)
+			return false;
+		memcpy(at, topics, count * sizeof(*at));
+	}
+	release(coordinator, member->consumer.topics, member->consumer.topic_count * sizeof(*at));
+	member->consumer.topics = at;
+	member->consumer.topic_count = count;
+	return true;
+}
+
+void kafka_group_clear_ownerships(struct kafka_group *group)
+{
+	struct kafka_consumer_group *table = &group->consumer;
+
+	release(group->coordinator, table->rows, table->row_room * sizeof(*table->rows));
+	table->rows = NULL;
+	table->row_count = table->row_room = 0;
+}
+
 void kafka_member_destroy(struct kafka_member *member)
 {
 	struct kafka_group *group = member->group;
@@ -296,6 +322,7 @@ void kafka_member_destroy(struct kafka_member *member)
 		group->leader = NULL;
 	TAILQ_REMOVE(&group->members, member, link);
 	group->member_count--;
+	(void)kafka_member_set_topics(member, NULL, 0);
 	release(group->coordinator, member->protocols.at, member->metadata_bytes);
 	release(group->coordinator, member->assignment.data, member->assignment.size_bytes);
 	release(group->coordinator, member, sizeof(*member));
@@ -319,6 +346,7 @@ void kafka_group_destroy(struct kafka_group *group)
 	if (group->is_dirty)
 		LIST_REMOVE(group, dirty_link);
 	coordinator->group_count--;
+	kafka_group_clear_ownerships(group);
 	release(coordinator, group->positions, group->position_count * sizeof(*group->positions));
 	coordinator->release((void *)group->protocol.data);
 	coordinator->release(group);

@@ -9,6 +9,7 @@
 #ifndef CTL_KAFKA_COORDINATOR_COORDINATOR_H
 #define CTL_KAFKA_COORDINATOR_COORDINATOR_H
 
+#include "control/kafka/coordinator/assignment.h"
 #include "control/kafka/coordinator/brokers.h"
 
 #include "consensus/base/ip.h"
@@ -17,14 +18,20 @@
 
 #include <sys/queue.h>
 
+#define KAFKA_TAKEOVER_NS (3500 * KAFKA_MS) /* clients send a heartbeat every 3 s by default */
 #define KAFKA_GROUPS_MAX 200000u
 #define KAFKA_GROUP_BUCKETS 16384u
 #define KAFKA_MEMBERS_MAX 1024u			    /* in one group */
 #define KAFKA_MEMBERS_MAX_BYTES ((size_t)256 << 20) /* for all groups' members and positions */
 #define KAFKA_MEMBER_ID_BYTES 256		    /* with a NUL */
 
-/* Images hold these numbers. A group without members is stable. */
-enum kafka_group_state { KAFKA_PREPARING_REBALANCE, KAFKA_COMPLETING_REBALANCE, KAFKA_STABLE };
+/* Images hold these numbers. A classic group without members is stable. */
+enum kafka_group_state {
+	KAFKA_PREPARING_REBALANCE,
+	KAFKA_COMPLETING_REBALANCE,
+	KAFKA_STABLE,
+	KAFKA_CONSUMER, /* the group uses the consumer protocol, also if it is empty (consumer.h) */
+};
 
 enum kafka_home_state {
 	KAFKA_HOME_ABSENT, /* there is no log: the live brokers divide the groups, and store nothing */
@@ -52,6 +59,7 @@ struct kafka_member {
 	qr_ns rebalance_timeout_ns;
 	struct qr_ip host;
 	struct qr_span assignment;
+	struct kafka_consumer_member consumer;
 
 	size_t metadata_bytes; /* one allocation, at `protocols.at`, holds the next four */
 	struct kafka_protocol_list protocols;
@@ -81,6 +89,7 @@ struct kafka_group {
 	uint32_t member_count;
 	struct kafka_member *leader; /* NULL if the generation's leader has left */
 	struct qr_span protocol;
+	struct kafka_consumer_group consumer;
 	struct kafka_position *positions; /* sorted by partition */
 	uint32_t position_count;
 };
@@ -90,6 +99,9 @@ struct kafka_coordinator {
 	const struct kafka_brokers *brokers;
 	void *(*resize)(void *memory, size_t count, size_t size_bytes); /* like reallocarray */
 	void (*release)(void *memory);					/* like free */
+	/** Look a topic up by its full name. Only the consumer protocol needs this function. */
+	struct kafka_topic_size (*find_topic)(const struct kafka_coordinator *coordinator,
+					      struct qr_span name);
 	qr_ns initial_delay_ns; /* as Kafka's group.initial.rebalance.delay.ms */
 	struct qr_prng prng;	/* for member ids, which DescribeGroups shows anyway */
 
@@ -199,6 +211,8 @@ void kafka_member_renew_id(struct kafka_member *member, struct qr_span label);
 bool kafka_member_update(struct kafka_member *member, const struct kafka_join_group_request *in,
 			 struct qr_span client);
 bool kafka_member_assign(struct kafka_member *member, struct qr_span assignment);
+bool kafka_member_set_topics(struct kafka_member *member, const qr_group *topics, uint32_t count);
+void kafka_group_clear_ownerships(struct kafka_group *group);
 void kafka_member_destroy(struct kafka_member *member);
 
 #endif

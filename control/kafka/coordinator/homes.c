@@ -71,8 +71,10 @@ static void resume(struct kafka_group *group)
 {
 	struct kafka_member *member;
 
-	TAILQ_FOREACH (member, &group->members, link)
+	TAILQ_FOREACH (member, &group->members, link) {
 		member->heartbeat_ns = group->coordinator->now_ns;
+		member->consumer.deadline_ns = 0;
+	}
 	kafka_group_renew_deadline(group);
 }
 

@@ -1,1 +1,1 @@
-ctl_kafka_coordinator_sources = files('brokers.c', 'classic.c', 'coordinator.c', 'homes.c', 'positions.c')
+ctl_kafka_coordinator_sources = files('assignment.c', 'brokers.c', 'classic.c', 'consumer.c', 'coordinator.c', 'homes.c', 'migration.c', 'positions.c')

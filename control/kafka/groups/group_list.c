@@ -2,6 +2,7 @@
  * Answers ListGroups and DescribeGroups. Tools ask every gateway, so each lists only the groups
  * that it coordinates: those with members here, and those with a cursor in any partition.
  */
+#include "control/kafka/coordinator/consumer.h"
 #include "control/kafka/server/fanout.h"
 #include "control/kafka/server/security/rights.h"
 
@@ -21,8 +22,15 @@ static struct qr_span state_of(const struct kafka_group *group)
 		[KAFKA_STABLE] = "Stable",
 	};
 
+	if (group != NULL && group->state == KAFKA_CONSUMER)
+		return kafka_text(kafka_consumer_state(group));
 	return kafka_text(group != NULL && group->member_count != 0 ? names[group->state]
 								    : "Empty");
+}
+
+static struct qr_span type_of(const struct kafka_group *group)
+{
+	return kafka_text(group != NULL && group->state == KAFKA_CONSUMER ? "consumer" : "classic");
 }
 
 static struct qr_span protocol_type_of(const struct kafka_group *group)
@@ -55,7 +63,7 @@ static void describe_members(struct kafka_request *request, const struct kafka_g
 		described->client = member->client;
 		(void)qr_ip_print(member->host, host + 1);
 		described->host = kafka_pool_copy(&request->pool, kafka_text(host));
-		if (metadata != NULL) {
+		if (metadata != NULL && group->state == KAFKA_STABLE) {
 			described->metadata = *metadata;
 			described->assignment = member->assignment;
 		}
@@ -156,11 +164,13 @@ static void list(struct kafka_request *request, const struct kafka_list_groups_r
 		struct qr_span name = kafka_text((const char *)names->data + at);
 
 		if (kafka_group_find(&request->gateway->groups, name, &group) == KAFKA_OK &&
-		    is_wanted(&in->states, state_of(group))) {
+		    is_wanted(&in->states, state_of(group)) &&
+		    is_wanted(&in->types, type_of(group))) {
 			out->groups.at[out->groups.count++] = (struct kafka_listed_group){
 				.group = name,
 				.protocol_type = protocol_type_of(group),
 				.state = state_of(group),
+				.type = type_of(group),
 			};
 		}
 	}

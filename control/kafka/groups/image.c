@@ -4,6 +4,8 @@
  */
 #include "control/kafka/groups/image.h"
 
+#include "control/kafka/coordinator/migration.h"
+
 static const struct kafka_dialect dialect = {
 	.version = KAFKA_IMAGE_VERSION, .is_flexible = true, .is_unlimited = true};
 
@@ -24,6 +26,45 @@ static void save_member(const struct kafka_member *member, struct kafka_member_i
 	memcpy(ret_image->host.bytes, member->host.bytes, sizeof(member->host.bytes));
 }
 
+static void save_consumers(const struct kafka_group *group, struct kafka_group_image *image,
+			   struct kafka_pool *pool)
+{
+	struct kafka_ownership_image *rows =
+		kafka_pool_take(pool, group->consumer.row_count, sizeof(*rows));
+	struct kafka_member *member;
+
+	image->assignment_epoch = group->consumer.assignment_epoch;
+	image->consumers.at =
+		kafka_pool_take(pool, group->member_count, sizeof(*image->consumers.at));
+	TAILQ_FOREACH (member, &group->members, link) {
+		struct kafka_consumer_image *saved = &image->consumers.at[image->consumers.count];
+		struct kafka_consumer_member *state = &member->consumer;
+
+		if (member->is_pending)
+			continue;
+		state->position = (int16_t)++image->consumers.count;
+		saved->is_upgraded = (int8_t)state->is_upgraded;
+		saved->has_left = (int8_t)state->has_left;
+		saved->epoch = state->epoch;
+		saved->commit_epoch = state->commit_epoch;
+		KAFKA_LIST_TAKE(pool, &saved->topics, state->topic_count);
+		for (uint32_t t = 0; t < state->topic_count; t++)
+			saved->topics.at[t].value = (int32_t)state->topics[t];
+	}
+	image->topics.at =
+		kafka_pool_take(pool, group->consumer.row_count, sizeof(*image->topics.at));
+	KAFKA_EACH_OWNERSHIP (row, group) {
+		if (row->index == 0) {
+			image->topics.at[image->topics.count++] = (struct kafka_topic_image){
+				.id = (int32_t)row->topic, .partitions.at = rows};
+		}
+		image->topics.at[image->topics.count - 1].partitions.count++;
+		rows->owner = (int16_t)(row->owner != NULL ? row->owner->consumer.position : 0);
+		rows->target = (int16_t)(row->target != NULL ? row->target->consumer.position : 0);
+		rows++->is_revoking = (int8_t)row->is_revoking;
+	}
+}
+
 void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buffer)
 {
 	struct kafka_group_image image = {
@@ -42,6 +83,8 @@ void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buff
 		if (!member->is_pending)
 			save_member(member, &image.members.at[image.members.count++]);
 	}
+	if (group->state == KAFKA_CONSUMER)
+		save_consumers(group, &image, &pool);
 	kafka_buffer_add_int(buffer, KAFKA_IMAGE_VERSION, 1);
 	(void)kafka_encode(buffer, kafka_group_image_shape(), dialect, &image);
 	kafka_pool_fini(&pool);
@@ -71,9 +114,63 @@ static bool restore_member(struct kafka_group *group, const struct kafka_member_
 	       kafka_member_assign(member, image->assignment);
 }
 
+static bool restore_consumer(struct kafka_member *member, const struct kafka_consumer_image *image)
+{
+	struct kafka_pool pool = {0};
+	qr_group *topics = kafka_pool_take(&pool, image->topics.count, sizeof(*topics));
+	bool has_room;
+
+	member->consumer.is_upgraded = image->is_upgraded != 0;
+	member->consumer.has_left = image->has_left != 0;
+	member->consumer.epoch = image->epoch;
+	member->consumer.commit_epoch = image->commit_epoch;
+	for (uint32_t t = 0; t < image->topics.count; t++)
+		topics[t] = (qr_group)image->topics.at[t].value;
+	has_room = kafka_member_set_topics(member, topics, image->topics.count);
+	kafka_pool_fini(&pool);
+	return has_room && member->group->generation != 0 && member->protocols.count != 0 &&
+	       kafka_migration_admits(member->protocol_type, &member->protocols);
+}
+
+static bool restore_consumers(struct kafka_group *group, const struct kafka_group_image *image)
+{
+	struct kafka_member *members[KAFKA_MEMBERS_MAX + 1] = {NULL};
+	struct kafka_member *member;
+	uint32_t count = 0;
+
+	if (image->consumers.count != group->member_count || group->leader != NULL ||
+	    image->assignment_epoch < 0)
+		return false;
+	group->consumer.assignment_epoch = image->assignment_epoch;
+	TAILQ_FOREACH (member, &group->members, link) {
+		if (!restore_consumer(member, &image->consumers.at[count]))
+			return false;
+		members[++count] = member;
+	}
+	for (uint32_t t = 0; t < image->topics.count; t++) {
+		const struct kafka_ownership_image_list *saved = &image->topics.at[t].partitions;
+		const struct kafka_topic_size topic = {(qr_group)image->topics.at[t].id,
+						       saved->count};
+
+		if (!kafka_assignment_cover(group, topic))
+			return false;
+		for (uint32_t p = 0; p < saved->count; p++) {
+			struct kafka_ownership *row = kafka_assignment_find(group, topic.id, p);
+
+			if ((uint32_t)saved->at[p].owner > count ||
+			    (uint32_t)saved->at[p].target > count)
+				return false;
+			row->owner = members[saved->at[p].owner];
+			row->target = members[saved->at[p].target];
+			row->is_revoking = saved->at[p].is_revoking != 0;
+		}
+	}
+	return true;
+}
+
 static bool restore_group(struct kafka_group *group, const struct kafka_group_image *image)
 {
-	if (image->state < 0 || image->state > KAFKA_STABLE || image->generation < 0)
+	if (image->state < 0 || image->state > KAFKA_CONSUMER || image->generation < 0)
 		return false;
 	group->nonce = (uint64_t)image->nonce;
 	group->state = (enum kafka_group_state)image->state;
@@ -83,6 +180,8 @@ static bool restore_group(struct kafka_group *group, const struct kafka_group_im
 			return false;
 	}
 	(void)kafka_member_find(group, image->leader, (struct qr_span){0}, &group->leader);
+	if (group->state == KAFKA_CONSUMER && !restore_consumers(group, image))
+		return false;
 	return kafka_group_set_protocol(group, image->protocol) && kafka_classic_is_valid(group);
 }
 

@@ -202,7 +202,9 @@ static void write_length(struct kafka_buffer *buffer, const struct kafka_field *
 {
 	int64_t length = is_null && dialect.version >= field->value ? NULL_LENGTH : (int64_t)count;
 
-	if (dialect.is_flexible) {
+	if (field->value == KAFKA_NULLABLE_STRUCT) {
+		kafka_buffer_add_int(buffer, count != 0 ? 1 : NULL_LENGTH, 1);
+	} else if (dialect.is_flexible) {
 		kafka_buffer_add_varint(buffer, (uint64_t)(length + 1));
 	} else {
 		kafka_buffer_add_int(buffer, length, length_bytes(field->type));

@@ -32,6 +32,7 @@ BARE(group_name) GROUP(value, 0, ON, NEVER) END
 #include "control/kafka/protocol/messages/cluster.inc"
 #include "control/kafka/protocol/messages/records.inc"
 #include "control/kafka/protocol/messages/groups.inc"
+#include "control/kafka/protocol/messages/consumers.inc"
 #include "control/kafka/protocol/messages/transactions.inc"
 #include "control/kafka/protocol/messages/admin.inc"
 #include "control/kafka/protocol/messages/security.inc"

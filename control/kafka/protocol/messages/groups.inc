@@ -2,15 +2,15 @@
  * The messages of consumer groups.
  */
 #define KAFKA_GROUPS_APIS(X) \
-	X(offset_commit, 8, 2, 8, 8) \
-	X(offset_fetch, 9, 1, 8, 6) \
+	X(offset_commit, 8, 2, 9, 8) \
+	X(offset_fetch, 9, 1, 9, 6) \
 	X(find_coordinator, 10, 0, 4, 3) \
 	X(join_group, 11, 0, 9, 6) \
 	X(heartbeat, 12, 0, 4, 4) \
 	X(leave_group, 13, 0, 5, 4) \
 	X(sync_group, 14, 0, 5, 4) \
 	X(describe_groups, 15, 0, 5, 5) \
-	X(list_groups, 16, 0, 4, 3)
+	X(list_groups, 16, 0, 5, 3)
 
 /* ---- members of groups ---- */
 
@@ -160,6 +160,8 @@ STRUCT(wanted_topic)
 END
 STRUCT(wanted_group)
 	GROUP(group, 8, ON, NEVER)
+	STRING(member, 9, ON, 9)
+	INT(32, epoch, 9, ON, -1)
 	LIST(wanted_topic, topics, 8, ON, 8)
 END
 STRUCT(offset_fetch_request)
@@ -221,11 +223,13 @@ END
 
 STRUCT(list_groups_request)
 	LIST(text, states, 4, ON, NEVER)
+	LIST(text, types, 5, ON, NEVER)
 END
 STRUCT(listed_group)
 	GROUP(group, 0, ON, NEVER)
 	STRING(protocol_type, 0, ON, NEVER)
 	STRING(state, 4, ON, NEVER)
+	STRING(type, 5, ON, NEVER)
 END
 STRUCT(list_groups_response)
 	THROTTLE(1)

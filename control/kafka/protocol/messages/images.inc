@@ -2,6 +2,22 @@
  * The image of a group, which its coordinator stores in the group's home (docs/formats/groups.md).
  * After a release, new fields need a new KAFKA_IMAGE_VERSION.
  */
+BARE(ownership_image)
+	INT(16, owner, 0, ON, 0) /* a member's position, counted from 1; or 0 */
+	INT(16, target, 0, ON, 0)
+	INT(8, is_revoking, 0, ON, 0)
+END
+STRUCT(topic_image)
+	INT(32, id, 0, ON, 0)
+	LIST(ownership_image, partitions, 0, ON, NEVER)
+END
+STRUCT(consumer_image)
+	INT(8, is_upgraded, 0, ON, 0)
+	INT(8, has_left, 0, ON, 0)
+	INT(32, epoch, 0, ON, 0)
+	INT(32, commit_epoch, 0, ON, 0)
+	LIST(number, topics, 0, ON, NEVER)
+END
 STRUCT(member_image)
 	STRING(id, 0, ON, NEVER)
 	STRING(instance, 0, ON, 0)
@@ -21,4 +37,7 @@ STRUCT(group_image)
 	STRING(protocol, 0, ON, NEVER)
 	STRING(leader, 0, ON, NEVER)
 	LIST(member_image, members, 0, ON, NEVER)
+	INT(32, assignment_epoch, 0, ON, 0)
+	LIST(consumer_image, consumers, 0, ON, NEVER) /* in a consumer group, one for each member */
+	LIST(topic_image, topics, 0, ON, NEVER)
 END
