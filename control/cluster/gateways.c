@@ -14,7 +14,7 @@
 
 #define PATIENCE_NS ((qr_ns)1000000000u)
 
-static struct wire_address address_of(const struct dp_node_config *node)
+struct wire_address ctl_gateway_address(const struct dp_node_config *node)
 {
 	struct wire_address address = node->kafka;
 
@@ -23,9 +23,8 @@ static struct wire_address address_of(const struct dp_node_config *node)
 	return address;
 }
 
-int ctl_gateway_connect(const struct dp_node_config *node)
+int ctl_gateway_connect(struct wire_address to)
 {
-	struct wire_address to = address_of(node);
 	union qr_socket_address address;
 	socklen_t size_bytes = qr_address_to_socket(to.ip, to.port, qr_ip_family(to.ip), &address);
 	int fd = socket(qr_ip_family(to.ip), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -35,12 +34,15 @@ int ctl_gateway_connect(const struct dp_node_config *node)
 	return fd;
 }
 
-bool ctl_gateway_send_probe(int fd)
+bool ctl_gateway_send_probe(int fd, struct qr_span client)
 {
-	/* The size, the key, version 0, a correlation id, and no client id. */
-	static const uint8_t request[] = {0, 0, 0, 10, 0, 18, [12] = 0xff, 0xff};
+	uint16_t id_bytes = (uint16_t)client.size_bytes;
+	/* The size, the key, version 0, a correlation id, and the length of the client's id. */
+	uint16_t header[] = {0, htons(10 + id_bytes), htons(18), 0, 0, 0, htons(id_bytes)};
 
-	return send(fd, request, sizeof(request), MSG_NOSIGNAL) == sizeof(request);
+	return send(fd, header, sizeof(header), MSG_NOSIGNAL | (id_bytes != 0 ? MSG_MORE : 0)) ==
+		       sizeof(header) &&
+	       (id_bytes == 0 || send(fd, client.data, id_bytes, MSG_NOSIGNAL) == id_bytes);
 }
 
 /** Take one step with a socket that is ready. Returns true if the gateway has answered. */
@@ -49,7 +51,7 @@ static bool advance(struct pollfd *probe)
 	uint8_t answer[512];
 	bool is_up;
 
-	if (probe->events == POLLOUT && ctl_gateway_send_probe(probe->fd)) {
+	if (probe->events == POLLOUT && ctl_gateway_send_probe(probe->fd, (struct qr_span){0})) {
 		probe->events = POLLIN;
 		return false;
 	}
@@ -69,8 +71,9 @@ static qr_nodes find_living(const struct dp_config *config)
 	for (uint32_t n = 0; n < config->node_count; n++) {
 		const struct dp_node_config *node = &config->nodes[n];
 
-		probes[n] = (struct pollfd){node->kafka.port != 0 ? ctl_gateway_connect(node) : -1,
-					    POLLOUT, 0};
+		probes[n] = (struct pollfd){
+			node->kafka.port != 0 ? ctl_gateway_connect(ctl_gateway_address(node)) : -1,
+			POLLOUT, 0};
 		open_count += probes[n].fd >= 0;
 	}
 	while (open_count != 0 &&
@@ -95,7 +98,7 @@ json_t *ctl_gateways_probe(const struct dp_config *config, struct ctl_findings *
 
 	for (uint32_t n = 0; n < config->node_count; n++) {
 		qr_node node = config->nodes[n].node;
-		struct wire_address at = address_of(&config->nodes[n]);
+		struct wire_address at = ctl_gateway_address(&config->nodes[n]);
 		struct ctl_address_text address = ctl_units_address(at.ip, at.port);
 		bool is_up = qr_nodes_has(living, node);
 

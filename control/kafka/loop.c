@@ -85,6 +85,7 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 						.on_event = kafka_workers_hear};
 	gateway->now_ns = ctl_clock_now();
 	gateway->topics.cluster = wire_cluster_id(gateway->config->cluster);
+	gateway->topics.health = &gateway->loops->survey.health;
 	TAILQ_INIT(&gateway->connections);
 	TAILQ_INIT(&gateway->busy);
 	TAILQ_INIT(&gateway->sessions.all);
@@ -124,6 +125,7 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 	kafka_peers_fini(&gateway->peers);
 	kafka_pool_fini(&gateway->topics.pool);
 	kafka_aliases_fini(&gateway->names.known);
+	free(gateway->survey.health.partitions);
 	free(gateway->scratch);
 	(void)close(gateway->listener.fd);
 	(void)close(gateway->workers.fd);
@@ -175,6 +177,7 @@ static void tick(struct kafka_gateway *gateway)
 	kafka_senders_tick(gateway);
 	gateway->figures.producers = gateway->sender_count;
 	if (kafka_gateway_is_first(gateway)) {
+		kafka_survey_tick(&gateway->survey, gateway->client, gateway->config);
 		kafka_peers_tick(gateway);
 		kafka_classic_tick(&gateway->groups);
 	}
@@ -198,7 +201,7 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 	gateway->now_ns = ctl_clock_now();
 	gateway->wake_ns = UINT64_MAX;
 	kafka_coordinator_begin(&gateway->groups, gateway->now_ns);
-	gateway->brokers.alive = gateway->loops->peers.alive;
+	kafka_peers_follow(gateway);
 	for (int e = 0; e < count; e++) { /* an event frees nothing but its own watch */
 		struct kafka_watch *watch = events[e].data.ptr;
 

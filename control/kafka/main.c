@@ -1,5 +1,6 @@
 /*
- * quorate-kafka: reads the configuration, and runs the gateway until SIGTERM or SIGINT.
+ * quorate-kafka: reads the configuration, and runs the gateway until SIGTERM or SIGINT. It then
+ * hands its clients over to the other gateways.
  *
  * A gateway that admits clients without credentials has none itself. When the nodes demand them, it
  * closes all connections, and starts over as a secured gateway with the cluster's key.
@@ -34,6 +35,8 @@ struct options {
 };
 
 static atomic_bool is_stopped;
+static atomic_bool is_idle[LOOPS_MAX]; /* a stopping loop has no request under way */
+static atomic_bool has_drained;
 static atomic_bool must_reload;
 static _Atomic enum qr_error failure; /* of any loop; it ends them all */
 
@@ -212,6 +215,19 @@ static void reload_certificate(struct options *options)
 	ctl_certificate_announce(loaded, options->certificate);
 }
 
+static void drain(struct kafka_gateway *loop)
+{
+	bool is_busy = false;
+
+	is_idle[loop - loop->loops] = loop->brokers.is_withdrawn && TAILQ_EMPTY(&loop->busy);
+	if (!kafka_gateway_is_first(loop))
+		return;
+	kafka_peers_stop(loop);
+	for (uint32_t l = 0; l < loop->loop_count; l++)
+		is_busy |= !is_idle[l];
+	has_drained = kafka_brokers_may_end(&loop->brokers, is_busy, loop->now_ns);
+}
+
 /** Returns false once the loops must end. */
 static bool take_turn(struct kafka_gateway *loop)
 {
@@ -221,7 +237,9 @@ static bool take_turn(struct kafka_gateway *loop)
 		ctl_complain("%s", quorate_reason());
 	if (error != QR_OK)
 		failure = error;
-	return !is_stopped && failure == QR_OK;
+	if (is_stopped)
+		drain(loop);
+	return failure == QR_OK && !has_drained;
 }
 
 static void *run_loop(void *loop)

@@ -14,7 +14,6 @@
 #define SHAPE(name, key, first, last, flexible) [key] = kafka_##name##_request_shape,
 static const struct kafka_shape *(*const shapes[])(void) = {KAFKA_APIS(SHAPE)};
 
-static const struct dp_node_config node = {.node = 1};
 static struct kafka_connection connection;
 static struct kafka_gateway gateway;
 
@@ -112,7 +111,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	gateway = (struct kafka_gateway){
 		.loops = &gateway,
 		.now_ns = 60 * KAFKA_SECOND,
-		.peers = {.all = {{.node = &node}}, .count = 1},
+		.topics.health = &gateway.survey.health,
 		.brokers = {.self = 1, .alive = qr_nodes_of(1)},
 		.groups = {.brokers = &gateway.brokers, .resize = reallocarray, .release = free},
 	};

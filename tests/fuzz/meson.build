@@ -37,6 +37,7 @@ fuzz_targets = {
   'invitation': {'deps': [ctl_cli_dep], 'rounds': 10000},
   'issuer': {'deps': [ctl_token_dep, dependency('libcurl')], 'rounds': 50000},
   'kafka_batch': {'deps': [ctl_kafka_dep], 'rounds': 50000},
+  'kafka_greeting': {'deps': [ctl_kafka_dep], 'rounds': 20000},
   'kafka_request': {'deps': [ctl_kafka_dep], 'rounds': 30000},
   'kafka_sasl': {'deps': [ctl_kafka_dep, ctl_gate_dep], 'rounds': 50000},
   'keys': {'deps': [qr_seal_dep], 'rounds': 20000},

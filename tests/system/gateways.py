@@ -157,8 +157,8 @@ def records_of(data):
 
 
 class Connection:
-  def __init__(self, port):
-    self.socket = socket.create_connection(("127.0.0.1", port), 60)
+  def __init__(self, port, host="127.0.0.1"):
+    self.socket = socket.create_connection((host, port), 60)
     self.expected = []
 
   def __enter__(self):

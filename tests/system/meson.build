@@ -91,6 +91,7 @@ cluster_tests = {
   'lab': {'timeout': 180, 'needs': [libquorate.get_shared_lib()]},
   'kafka_admin': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_applications': {'timeout': 900, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_brokers': {'timeout': 420, 'tools': ['nft', 'kafka'], 'needs': [quorate_kafka_exe, libquorate.get_shared_lib()]},
   'kafka_clients': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_ecosystem': {'timeout': 1200, 'tools': ['kafka', 'go', 'pip', 'node', 'rsyslog'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_exactly_once': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
@@ -179,7 +180,7 @@ long_tests = [
   'advertised', 'api', 'audit', 'backup', 'backup_transactions', 'bare_metal', 'bench_peers', 'bindings', 'cards', 'chaos', 'clock_steps', 'clocks', 'compaction',
   'compaction_faults', 'compaction_limits', 'compaction_space', 'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'directory', 'disk', 'divergence',
   'dynamic', 'embed', 'engines', 'errors', 'finding', 'flips', 'gate', 'growth', 'http_limits', 'http_records', 'identity', 'ipv6', 'issuers', 'joining',
-  'journal', 'kafka_applications', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_java', 'kafka_names', 'kafka_oracle',
+  'journal', 'kafka_applications', 'kafka_brokers', 'kafka_ecosystem', 'kafka_exactly_once', 'kafka_groups', 'kafka_java', 'kafka_names', 'kafka_oracle',
   'kafka_records', 'kafka_security', 'kafka_transactions', 'keyed_cli', 'keys', 'lab', 'lab_clients', 'late_replica', 'leaders', 'limits',
   'log_rules', 'login', 'lost_control', 'majority', 'many', 'members', 'metrics', 'moving', 'oauth', 'operating', 'page', 'pause', 'records', 'repair',
   'resizing', 'retention', 'scrub', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files',
@@ -191,7 +192,7 @@ long_tests = [
 # and the metrics, which are long only because they install Prometheus.
 gate_tests = [
   'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults', 'compaction_limits',
-  'disk', 'engines', 'gate', 'journal', 'kafka_exactly_once', 'kafka_groups',
+  'disk', 'engines', 'gate', 'journal', 'kafka_brokers', 'kafka_exactly_once', 'kafka_groups',
   'kafka_records', 'kafka_transactions', 'members', 'metrics', 'pause', 'retention', 'transaction_faults', 'transaction_resolver',
 ]
 

@@ -1,1 +1,1 @@
-ctl_kafka_sources += files('topics.c')
+ctl_kafka_sources += files('health.c', 'survey.c', 'topics.c')

@@ -117,7 +117,6 @@ const struct quorate_partition *kafka_topic_partition(const struct kafka_topic *
 
 bool kafka_topics_is_offline(const struct kafka_topics *topics, qr_group group)
 {
-	(void)topics;
-	(void)group;
-	return false;
+	return topics->health->offline_count != 0 &&
+	       kafka_health_of(topics->health, group).is_offline;
 }

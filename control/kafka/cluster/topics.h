@@ -5,6 +5,7 @@
 #ifndef CTL_KAFKA_CLUSTER_TOPICS_H
 #define CTL_KAFKA_CLUSTER_TOPICS_H
 
+#include "control/kafka/cluster/health.h"
 #include "control/kafka/protocol/codec.h"
 
 #include "dataplane/client/core/admin.h"
@@ -19,7 +20,8 @@ struct kafka_topics {
 	struct kafka_pool pool;
 	struct kafka_topic *all; /* by name */
 	uint32_t count;
-	bool is_known; /* a majority of the nodes has described the cluster */
+	bool is_known;			   /* a majority of the nodes has described the cluster */
+	const struct kafka_health *health; /* the first loop's */
 	uint64_t cluster;
 	uint64_t round; /* of the client's metadata, which the index shows */
 	struct dp_lookup_state lookup;

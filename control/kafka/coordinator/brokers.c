@@ -2,7 +2,10 @@
  * Decides from probes which brokers are alive. Gateways that agree on that make the same choices.
  *
  * Two gateways may disagree for a moment, or while the network is split. That costs no record,
- * because every gateway can serve every partition. A group may then have two coordinators.
+ * because every gateway can serve every partition whose leader it reaches.
+ *
+ * A gateway withdraws only if its clients may be better off elsewhere: another gateway reaches all
+ * its nodes and more, or most nodes are silent, and so is the gateway beside one of them.
  */
 #include "control/kafka/coordinator/brokers.h"
 
@@ -10,43 +13,121 @@
 #include "consensus/base/crc.h"
 #include "consensus/base/prng.h"
 
-#define PROBE_NS (500 * KAFKA_MS)
-#define SILENT_NS (3 * KAFKA_SECOND)
+#define PROBE_NS (200 * KAFKA_MS)
+#define SEARCH_NS (2 * KAFKA_SECOND) /* between probes of a node without a known gateway */
+/* These count probes and not time, in case this process has paused. */
+#define MISSES_MAX 15u
+#define MACHINE_MISSES_MAX 7u /* if the broker's node is silent too */
+#define BETTER_MIN 6u	      /* gateways notice a node's death or return at different times */
+/* The phases of a clean stop, from its beginning. */
+#define NOTICE_NS (400 * KAFKA_MS)
+#define DRAINED_NS (800 * KAFKA_MS)
+#define END_NS (3 * KAFKA_SECOND)
 
-static void set_alive(struct kafka_brokers *brokers, qr_node node, bool is_alive, qr_ns now_ns)
+void kafka_brokers_init(struct kafka_brokers *brokers, qr_node self, qr_nodes configured,
+			qr_ns now_ns)
 {
-	if (qr_nodes_has(brokers->alive, node) == is_alive)
+	QR_ASSERT(qr_nodes_has(configured, self));
+	*brokers = (struct kafka_brokers){.self = self, .alive = configured, .changed_ns = now_ns};
+	brokers->known = brokers->answering = brokers->unheard = configured & ~qr_nodes_of(self);
+}
+
+struct kafka_broker_state kafka_brokers_state(const struct kafka_brokers *brokers)
+{
+	return (struct kafka_broker_state){.heard = brokers->heard,
+					   .is_leaving =
+						   brokers->is_withdrawn || brokers->is_stopping};
+}
+
+static void decide(struct kafka_brokers *brokers, qr_ns now_ns)
+{
+	unsigned silent_count = qr_nodes_count(brokers->silent);
+	unsigned node_count = qr_nodes_count(brokers->nodes);
+	qr_nodes alive = 0;
+
+	brokers->is_in_doubt = 2 * silent_count >= node_count &&
+			       (brokers->known & brokers->silent & ~brokers->answering) != 0;
+	brokers->is_withdrawn = brokers->is_in_doubt && 2 * silent_count > node_count;
+	brokers->is_withdrawn |= brokers->is_stopping && now_ns >= brokers->stopping_ns + NOTICE_NS;
+	brokers->legacy = 0;
+	for (qr_nodes left = brokers->answering; left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+		const struct kafka_probe *probe = &brokers->probes[node];
+
+		if (probe->said.is_legacy)
+			brokers->legacy |= qr_nodes_of(node);
+		if (probe->said.is_leaving)
+			continue;
+		alive |= qr_nodes_of(node);
+		brokers->is_withdrawn |= probe->better_count >= BETTER_MIN;
+	}
+	brokers->refuses_records = brokers->is_withdrawn && (alive != 0 || brokers->is_stopping);
+	if (alive == 0 || !kafka_brokers_state(brokers).is_leaving)
+		alive |= qr_nodes_of(brokers->self);
+	if (alive == brokers->alive)
 		return;
-	brokers->alive ^= qr_nodes_of(node);
+	brokers->alive = alive;
 	brokers->changed_ns = now_ns;
 	brokers->version++;
 }
 
-static enum kafka_probe_effect start_connecting(struct kafka_probe *probe, qr_ns now_ns)
+void kafka_brokers_stop(struct kafka_brokers *brokers, qr_ns now_ns)
+{
+	if (!brokers->is_stopping)
+		brokers->stopping_ns = now_ns;
+	brokers->is_stopping = true;
+	decide(brokers, now_ns);
+}
+
+bool kafka_brokers_may_end(const struct kafka_brokers *brokers, bool is_busy, qr_ns now_ns)
+{
+	return brokers->is_stopping &&
+	       now_ns >= brokers->stopping_ns + (is_busy ? END_NS : DRAINED_NS);
+}
+
+static enum kafka_probe_effect start_connecting(struct kafka_probe *probe)
 {
 	probe->state = KAFKA_CONNECTING;
-	probe->heard_ns = now_ns;
+	probe->miss_count = 0;
 	return KAFKA_DO_CONNECT;
 }
 
-enum kafka_probe_effect kafka_brokers_step(struct kafka_brokers *brokers, qr_node node,
-					   enum kafka_probe_event event, qr_ns now_ns)
+static void take_answer(struct kafka_brokers *brokers, qr_node node)
 {
 	struct kafka_probe *probe = &brokers->probes[node];
-	/* Only a probe that has had its time counts, in case this process has paused. */
-	bool is_silent = probe->probed_ns >= probe->heard_ns + SILENT_NS;
+	bool is_better =
+		(brokers->heard & ~probe->said.heard) == 0 &&
+		(probe->said.heard & (brokers->nodes != 0 ? brokers->silent : UINT64_MAX)) != 0;
 
-	QR_ASSERT(node != brokers->self);
+	probe->state = KAFKA_ANSWERING;
+	probe->miss_count = 0;
+	probe->better_count = is_better ? probe->better_count + 1 : 0;
+	brokers->known |= qr_nodes_of(node);
+	brokers->answering |= qr_nodes_of(node);
+	brokers->unheard &= ~qr_nodes_of(node);
+	brokers->refusing &= ~qr_nodes_of(node);
+}
+
+static enum kafka_probe_effect step_probe(struct kafka_brokers *brokers, qr_node node,
+					  enum kafka_probe_event event, qr_ns now_ns)
+{
+	struct kafka_probe *probe = &brokers->probes[node];
+	qr_ns period_ns = qr_nodes_has(brokers->known, node) ? PROBE_NS : SEARCH_NS;
+	uint32_t misses_max = qr_nodes_has(brokers->silent, node) ? MACHINE_MISSES_MAX : MISSES_MAX;
+
 	switch (event) {
 	case KAFKA_PROBE_TICK:
-		if (now_ns < probe->probed_ns + PROBE_NS)
+		if (now_ns < probe->probed_ns + period_ns)
 			return KAFKA_DO_NOTHING;
+		probe->miss_count++;
 		probe->probed_ns = now_ns;
 		if (probe->state == KAFKA_CLOSED)
-			return start_connecting(probe, now_ns);
-		if (!is_silent)
-			return probe->state == KAFKA_CONNECTING ? KAFKA_DO_NOTHING : KAFKA_DO_SEND;
-		break;
+			return start_connecting(probe);
+		if (probe->miss_count > misses_max)
+			break;
+		/* Only one probe is under way, so answers never arrive in a burst. */
+		return probe->state == KAFKA_ANSWERING && probe->miss_count == 1 ? KAFKA_DO_SEND
+										 : KAFKA_DO_NOTHING;
 	case KAFKA_PROBE_NO_SOCKET: /* A lack of descriptors here says nothing about the broker. */
 		QR_ASSERT(probe->state == KAFKA_CONNECTING);
 		probe->state = KAFKA_CLOSED;
@@ -55,18 +136,45 @@ enum kafka_probe_effect kafka_brokers_step(struct kafka_brokers *brokers, qr_nod
 		probe->state = KAFKA_CONNECTED;
 		return KAFKA_DO_SEND;
 	case KAFKA_PROBE_ANSWERED:
-		probe->state = KAFKA_ANSWERING;
-		probe->heard_ns = now_ns;
-		set_alive(brokers, node, true, now_ns);
+		take_answer(brokers, node);
 		return KAFKA_DO_NOTHING;
 	case KAFKA_PROBE_LOST: /* A secured broker closes connections that do not authenticate. */
 		if (probe->state == KAFKA_ANSWERING)
-			return start_connecting(probe, now_ns);
+			return start_connecting(probe);
+		break;
+	case KAFKA_PROBE_REFUSED:
 		break;
 	}
-	probe->state = KAFKA_CLOSED;
-	set_alive(brokers, node, false, now_ns);
+	*probe = (struct kafka_probe){.probed_ns = probe->probed_ns};
+	brokers->answering &= ~qr_nodes_of(node);
+	brokers->unheard &= ~qr_nodes_of(node);
+	brokers->refusing &= ~qr_nodes_of(node);
+	if (event == KAFKA_PROBE_REFUSED)
+		brokers->refusing |= brokers->known & qr_nodes_of(node);
 	return KAFKA_DO_CLOSE;
+}
+
+enum kafka_probe_effect kafka_brokers_step(struct kafka_brokers *brokers, qr_node node,
+					   enum kafka_probe_event event, qr_ns now_ns)
+{
+	enum kafka_probe_effect effect = step_probe(brokers, node, event, now_ns);
+
+	QR_ASSERT(node != brokers->self);
+	decide(brokers, now_ns);
+	return effect;
+}
+
+qr_nodes kafka_brokers_reaching(const struct kafka_brokers *brokers, qr_nodes nodes)
+{
+	qr_nodes reaching = 0;
+
+	for (qr_nodes left = brokers->alive; left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+
+		if ((brokers->probes[node].said.heard & nodes) != 0)
+			reaching |= qr_nodes_of(node);
+	}
+	return reaching;
 }
 
 /* Rendezvous hashing: a broker that starts or stops moves only its own keys. */
@@ -94,7 +202,6 @@ static qr_node choose(qr_nodes candidates, struct qr_span key)
 
 qr_node kafka_brokers_coordinator(const struct kafka_brokers *brokers, struct qr_span key)
 {
-	QR_ASSERT(qr_nodes_has(brokers->alive, brokers->self));
 	return choose(brokers->alive, key);
 }
 

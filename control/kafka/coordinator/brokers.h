@@ -12,31 +12,60 @@ enum kafka_probe_event {
 	KAFKA_PROBE_NO_SOCKET, /* connecting failed for a local reason */
 	KAFKA_PROBE_CONNECTED,
 	KAFKA_PROBE_ANSWERED,
-	KAFKA_PROBE_LOST, /* the connection was refused, or has ended */
+	KAFKA_PROBE_LOST,    /* the connection has failed or ended */
+	KAFKA_PROBE_REFUSED, /* the machine says that nothing listens there */
 };
 
 /** What the caller must do. CONNECT replaces the old connection, if there is one. */
 enum kafka_probe_effect { KAFKA_DO_NOTHING, KAFKA_DO_CONNECT, KAFKA_DO_SEND, KAFKA_DO_CLOSE };
 
-struct kafka_probe {
-	enum { KAFKA_CLOSED, KAFKA_CONNECTING, KAFKA_CONNECTED, KAFKA_ANSWERING } state;
-	qr_ns probed_ns;
-	qr_ns heard_ns;
+/** What a broker says of itself in its answer to a probe. */
+struct kafka_broker_state {
+	qr_nodes heard;	 /* the nodes that answer the broker */
+	bool is_leaving; /* clients should not be sent to the broker */
+	bool is_legacy;	 /* a gateway of 0.3.0, which says nothing */
 };
 
-/** Set the first three members, and zero the others. A broker is alive until a probe fails. */
+struct kafka_probe {
+	enum { KAFKA_CLOSED, KAFKA_CONNECTING, KAFKA_CONNECTED, KAFKA_ANSWERING } state;
+	uint32_t miss_count;   /* periods without an answer */
+	uint32_t better_count; /* answers in a row in which the broker reached more nodes */
+	qr_ns probed_ns;
+	struct kafka_broker_state said; /* the caller sets it before KAFKA_PROBE_ANSWERED */
+};
+
+/** A broker of the configuration is alive until a probe fails. */
 struct kafka_brokers {
 	qr_node self;
-	qr_nodes alive;	   /* includes `self` */
-	qr_ns changed_ns;  /* when `alive` last changed */
-	uint64_t version;  /* counts those changes */
+	qr_nodes alive;	  /* the brokers to send clients to; `self` if there is no other */
+	qr_ns changed_ns; /* when `alive` last changed */
+	uint64_t version; /* counts those changes */
+	qr_nodes known;	  /* all other brokers; the next four sets are parts of this one */
+	qr_nodes answering;
+	qr_nodes refusing;
 	qr_nodes legacy;   /* the live brokers that have answered as gateways of 0.3.0 */
 	qr_nodes unheard;  /* the brokers that count as alive, but have not answered a probe yet */
+	qr_nodes nodes;	   /* of the cluster; the caller keeps this set and the next two current */
+	qr_nodes heard;	   /* the nodes that answer this gateway */
+	qr_nodes silent;   /* the nodes that have had their time, and do not answer */
+	bool is_in_doubt;  /* brokers that this gateway cannot reach may know the cluster better */
 	bool is_withdrawn; /* this gateway is cut off or stopping, and sends clients elsewhere */
 	bool is_stopping;  /* the process ends as soon as its clients have moved */
+	bool refuses_records; /* withdrawn even from the partitions whose leaders it reaches */
+	qr_ns stopping_ns;
 	struct kafka_probe probes[QR_NODE_MAX + 1];
 };
 
+/** @param configured  the nodes that have a gateway, with `self`. */
+void kafka_brokers_init(struct kafka_brokers *brokers, qr_node self, qr_nodes configured,
+			qr_ns now_ns);
+/** Begin a clean stop. The gateway withdraws when the others have had time to hear of that. */
+void kafka_brokers_stop(struct kafka_brokers *brokers, qr_ns now_ns);
+/** True if a stopping gateway may end. `is_busy` says that requests are under way. */
+bool kafka_brokers_may_end(const struct kafka_brokers *brokers, bool is_busy, qr_ns now_ns);
+struct kafka_broker_state kafka_brokers_state(const struct kafka_brokers *brokers);
+/** The other live brokers that reach any of these nodes. */
+qr_nodes kafka_brokers_reaching(const struct kafka_brokers *brokers, qr_nodes nodes);
 /** Take an event of the connection to another broker. */
 enum kafka_probe_effect kafka_brokers_step(struct kafka_brokers *brokers, qr_node node,
 					   enum kafka_probe_event event, qr_ns now_ns);

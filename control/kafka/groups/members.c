@@ -21,7 +21,7 @@ static bool is_refused(struct kafka_request *request, struct qr_span group, int1
 static struct kafka_key_coordinator locate(struct kafka_request *request, struct qr_span key,
 					   int8_t key_type)
 {
-	const struct kafka_peer *peer = request->gateway->peers.all;
+	struct kafka_metadata_broker broker;
 	struct kafka_key_coordinator found = {.key = key, .node = -1, .port = -1};
 
 	if (key_type != KEY_TYPE_GROUP && key_type != KEY_TYPE_TRANSACTION) {
@@ -31,10 +31,9 @@ static struct kafka_key_coordinator locate(struct kafka_request *request, struct
 	if (key_type == KEY_TYPE_GROUP && is_refused(request, key, &found.error))
 		return found;
 	found.node = kafka_brokers_coordinator(&request->gateway->brokers, key);
-	while (peer->node->node != found.node)
-		peer++;
-	found.host = kafka_text(peer->host);
-	found.port = peer->port;
+	broker = kafka_peers_find(request->gateway, (qr_node)found.node, &request->pool);
+	found.host = broker.host;
+	found.port = broker.port;
 	return found;
 }
 

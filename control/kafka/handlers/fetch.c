@@ -89,7 +89,8 @@ static int16_t check_partition(const struct kafka_gateway *gateway,
 {
 	if (partition == NULL)
 		return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-	if (gateway->brokers.is_withdrawn || kafka_gateway_cannot_reach(gateway, partition->group))
+	if (gateway->brokers.refuses_records ||
+	    kafka_gateway_cannot_reach(gateway, partition->group))
 		return KAFKA_NOT_LEADER_OR_FOLLOWER;
 	return KAFKA_OK;
 }

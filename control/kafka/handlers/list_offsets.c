@@ -214,7 +214,7 @@ static void add_topic(struct kafka_fanout *fanout, const struct kafka_search_top
 			found->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 		} else if (search->time_ms < lowest) {
 			found->error = KAFKA_UNSUPPORTED_VERSION;
-		} else if (request->gateway->brokers.is_withdrawn) {
+		} else if (request->gateway->brokers.refuses_records) {
 			found->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 		} else {
 			kafka_fanout_add(fanout, partition, search, found);

@@ -2,27 +2,55 @@
  * Answers Metadata and DescribeCluster. A partition's leader is the gateway beside its leading
  * node, which spares its records a hop. That is only advice, because every gateway serves every
  * partition.
+ *
+ * A leader's epoch is its term, by which clients ignore a gateway whose view is older. Records and
+ * offsets carry no epoch, so clients never check for truncation, which committed records rule out.
  */
 #include "control/kafka/admin/tasks.h"
+#include "control/kafka/server/connection.h"
 #include "control/kafka/transactions/home.h"
 
 #define FRESH_NS (200 * KAFKA_MS) /* a description with leaders is reused for so long */
 #define PATIENCE_NS KAFKA_SECOND  /* then the older description answers */
 #define ENDPOINT_OF_BROKER 1
 
+static void list_nodes(struct kafka_request *request, qr_nodes nodes, struct kafka_number_list *out)
+{
+	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(nodes));
+	for (uint32_t n = 0; n < out->count; n++)
+		out->at[n].value = qr_nodes_take(&nodes);
+}
+
 static void describe_partition(struct kafka_request *request,
 			       const struct quorate_partition *partition,
 			       struct kafka_metadata_partition *out)
 {
-	qr_nodes replicas = partition->replicas & ~(qr_nodes)1;
+	const struct kafka_brokers *brokers = &request->gateway->brokers;
+	struct kafka_partition_health health =
+		kafka_health_of(request->gateway->topics.health, partition->group);
+	qr_nodes reaching;
+	qr_nodes offline;
 
+	if (health.term == 0) { /* the partition is new, or this gateway is */
+		health.in_sync = health.replicas = partition->replicas & ~(qr_nodes)1;
+		health.leader = brokers->is_withdrawn || health.is_offline ? 0 : partition->leader;
+	}
+	offline = health.replicas & (brokers->silent | health.failed);
+	reaching = health.leader == 0
+			   ? kafka_brokers_reaching(brokers, health.replicas & brokers->silent)
+			   : 0;
 	out->index = (int32_t)partition->partition;
-	out->leader = kafka_brokers_leader(&request->gateway->brokers, partition->group,
-					   partition->leader, replicas);
-	KAFKA_LIST_TAKE(&request->pool, &out->replicas, qr_nodes_count(replicas));
-	for (uint32_t r = 0; r < out->replicas.count; r++)
-		out->replicas.at[r].value = qr_nodes_take(&replicas);
-	out->in_sync_replicas = out->replicas;
+	out->leader = kafka_brokers_leader(brokers, partition->group, health.leader,
+					   reaching != 0 ? reaching : health.replicas);
+	out->leader_epoch = health.term != 0 ? (int32_t)qr_earlier(health.term, INT32_MAX) : -1;
+	if (health.leader == 0 && reaching == 0 &&
+	    (health.is_offline || (brokers->is_withdrawn && brokers->is_in_doubt))) {
+		out->error = KAFKA_LEADER_NOT_AVAILABLE;
+		out->leader = -1;
+	}
+	list_nodes(request, health.replicas, &out->replicas);
+	list_nodes(request, health.in_sync & ~offline, &out->in_sync_replicas);
+	list_nodes(request, offline, &out->offline_replicas);
 }
 
 static void describe_topic(struct kafka_request *request, const struct kafka_topic *topic,
@@ -85,20 +113,36 @@ static void describe_wanted(struct kafka_request *request, const struct kafka_me
 	out->topics.count = count;
 }
 
-static void list_brokers(struct kafka_request *request, struct kafka_metadata_broker_list *out)
+static void list_brokers(struct kafka_request *request, qr_nodes nodes,
+			 struct kafka_metadata_broker_list *out)
 {
-	const struct kafka_peers *peers = &request->gateway->peers;
-	struct kafka_metadata_broker *broker;
+	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(nodes));
+	for (uint32_t b = 0; b < out->count; b++)
+		out->at[b] =
+			kafka_peers_find(request->gateway, qr_nodes_take(&nodes), &request->pool);
+}
 
-	KAFKA_LIST_TAKE(&request->pool, out, qr_nodes_count(request->gateway->brokers.alive));
-	broker = out->at;
-	for (const struct kafka_peer *peer = peers->all; peer < peers->all + peers->count; peer++) {
-		if (qr_nodes_has(request->gateway->brokers.alive, peer->node->node)) {
-			*broker++ = (struct kafka_metadata_broker){.node = peer->node->node,
-								   .host = kafka_text(peer->host),
-								   .port = peer->port};
-		}
-	}
+/*
+ * Tools send requests to every listed broker, so a dead one is left out, with two exceptions.
+ * A gateway that may be cut off must not make its clients forget the others. And from version 2.10
+ * on, librdkafka's transactions hang if a group's coordinator vanishes (librdkafka#5511). Its
+ * producers ask for their topics, whereas its tools ask for no topic or for all.
+ */
+static qr_nodes choose_brokers(const struct kafka_request *request, bool names_topics)
+{
+	const struct kafka_brokers *brokers = &request->gateway->brokers;
+	qr_nodes all = (brokers->known | qr_nodes_of(brokers->self)) &
+		       (brokers->nodes != 0 ? brokers->nodes : UINT64_MAX);
+
+	if (names_topics && (brokers->is_in_doubt || request->connection->is_librdkafka))
+		return brokers->alive | all;
+	return brokers->alive | (brokers->is_in_doubt ? all & ~brokers->refusing : 0);
+}
+
+/** Any gateway can act as the controller. */
+static qr_node choose_controller(const struct kafka_brokers *brokers)
+{
+	return kafka_brokers_leader(brokers, 0, brokers->self, 0);
 }
 
 /** True if a recent description can answer. A log that it lacks may have been created since. */
@@ -149,9 +193,9 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 			return false;
 		is_current = tasks->is_current;
 	}
-	list_brokers(request, &out->brokers);
+	list_brokers(request, choose_brokers(request, in->topics.count != 0), &out->brokers);
 	out->cluster = kafka_text(gateway->config->cluster);
-	out->controller = gateway->brokers.self;
+	out->controller = choose_controller(&gateway->brokers);
 	if (in->topics.is_null || (request->dialect.version == 0 && in->topics.count == 0)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, topics->count);
 		out->topics.count = 0;
@@ -173,8 +217,8 @@ bool kafka_describe_cluster(struct kafka_request *request,
 {
 	out->error =
 		in->endpoint_type == ENDPOINT_OF_BROKER ? KAFKA_OK : KAFKA_MISMATCHED_ENDPOINT_TYPE;
-	list_brokers(request, &out->brokers);
+	list_brokers(request, request->gateway->brokers.alive, &out->brokers);
 	out->cluster = kafka_text(request->gateway->config->cluster);
-	out->controller = request->gateway->brokers.self;
+	out->controller = choose_controller(&request->gateway->brokers);
 	return true;
 }

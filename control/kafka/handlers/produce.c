@@ -150,7 +150,7 @@ static bool check_leader(const struct kafka_request *request, struct kafka_appen
 	const struct kafka_produce_request *in = request->in;
 
 	if (kafka_gateway_cannot_reach(request->gateway, append->location.group) ||
-	    (request->gateway->brokers.is_withdrawn && in->acks != 0))
+	    (request->gateway->brokers.refuses_records && in->acks != 0))
 		return refuse(append, KAFKA_NOT_LEADER_OR_FOLLOWER,
 			      "the gateway reaches no leader");
 	return true;

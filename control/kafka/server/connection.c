@@ -28,6 +28,7 @@
 #define SIZE_BYTES 4u
 #define REQUEST_MAX_BYTES (32u << 20)
 #define READ_BYTES (128u << 10)
+#define DOUBTFUL_MAX 3u
 #define PIPELINE_MAX 64u
 #define PIPELINE_MAX_BYTES (8u << 20)
 #define STALLED_NS (30 * KAFKA_SECOND) /* in the middle of a request or a response */
@@ -277,6 +278,20 @@ static bool send_response(struct kafka_connection *connection, const struct kafk
 	return connection->written_bytes == response->size_bytes;
 }
 
+/*
+ * A gateway cannot tell whether it is cut off or the others are dead, so it says what it sees. A
+ * tool is content with that. A client that waits for a leader or a coordinator keeps asking, and
+ * tries another gateway only when its connection ends.
+ */
+static void turn_away(struct kafka_connection *connection)
+{
+	if (!connection->gateway->brokers.is_in_doubt) {
+		connection->doubtful_count = 0;
+	} else if (++connection->doubtful_count == DOUBTFUL_MAX) {
+		kafka_connection_close(connection, NULL);
+	}
+}
+
 /** Returns true if the first request has ended. */
 static bool end_request(struct kafka_connection *connection)
 {
@@ -285,6 +300,8 @@ static bool end_request(struct kafka_connection *connection)
 	if (request == NULL || !request->is_done || !send_response(connection, request))
 		return false;
 	STAILQ_REMOVE_HEAD(&connection->requests, link);
+	if (request->key == KAFKA_KEY_metadata || request->key == KAFKA_KEY_find_coordinator)
+		turn_away(connection);
 	kafka_request_destroy(request);
 	connection->written_bytes = 0;
 	return true;

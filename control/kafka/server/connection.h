@@ -29,6 +29,8 @@ struct kafka_connection {
 	qr_ns received_ns; /* when bytes last arrived */
 	qr_ns active_ns;   /* when bytes last moved, or a response became ready */
 	bool has_spoken;   /* its first byte has told whether it uses TLS */
+	bool is_librdkafka;
+	uint32_t doubtful_count; /* responses in a row that another gateway may know better */
 	struct kafka_tls tls;
 	struct kafka_sasl sasl;
 

@@ -4,14 +4,15 @@
  *
  * Each loop is a thread with its own struct kafka_gateway and its own client of the cluster, so to
  * a producer another loop is like another gateway. The first loop also accepts the connections,
- * probes the other gateways, sends the report, and has all groups. Loops share only the sessions
- * and the atomic members.
+ * probes the other gateways, sends the report, and has all groups. Loops share only the sessions,
+ * the peers, the partitions' health and the atomic members.
  */
 #ifndef CTL_KAFKA_SERVER_GATEWAY_H
 #define CTL_KAFKA_SERVER_GATEWAY_H
 
 #include "control/base/gateway_figures.h"
 #include "control/http/certificate.h"
+#include "control/kafka/cluster/survey.h"
 #include "control/kafka/cluster/topics.h"
 #include "control/kafka/coordinator/classic.h"
 #include "control/kafka/server/names.h"
@@ -61,6 +62,7 @@ struct kafka_gateway {
 	TAILQ_HEAD(, kafka_connection) busy;	   /* those that have requests or are closing */
 	struct kafka_connection *_Atomic arrivals; /* a stack of those that are moving here */
 	struct kafka_topics topics;
+	struct kafka_survey survey; /* only the first loop's is used */
 	struct kafka_names names;
 	struct kafka_peers peers;
 	struct kafka_brokers brokers;
@@ -87,7 +89,8 @@ static inline bool kafka_gateway_is_first(const struct kafka_gateway *gateway)
 /** True if waiting for the partition is useless: it is offline, or the gateway is cut off. */
 static inline bool kafka_gateway_cannot_reach(const struct kafka_gateway *gateway, qr_group group)
 {
-	return (gateway->brokers.is_withdrawn && !gateway->brokers.is_stopping) ||
+	return (gateway->brokers.is_withdrawn && !gateway->brokers.is_stopping &&
+		kafka_health_of(gateway->topics.health, group).leader == 0) ||
 	       kafka_topics_is_offline(&gateway->topics, group);
 }
 

@@ -2,6 +2,7 @@ ctl_kafka_sources += files(
   'connection.c',
   'fanout.c',
   'gateway.c',
+  'greeting.c',
   'names.c',
   'peers.c',
   'prefetch.c',

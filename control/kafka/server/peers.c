@@ -1,42 +1,97 @@
 /*
  * Owns one connection to each other gateway, and sends ApiVersions there as a probe.
  * coordinator/brokers.c decides when to do so, and what the answers mean.
+ *
+ * A gateway that the configuration lacks is found by its own probes, or at its node's address with
+ * this gateway's port. Clients hear of it only after it has answered with an authentic greeting.
  */
 #include "control/base/complain.h"
 #include "control/cluster/gateways.h"
 #include "control/kafka/server/gateway.h"
 
 #include "dataplane/client/net/endpoints.h"
+#include "dataplane/keys/keys.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#define ANSWER_MAX_BYTES 4096u
+#define RING_NS (5 * KAFKA_SECOND)
+
+/* Guards the first loop's `peers` and `brokers`. That loop may read `brokers` without it. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
 static void close_socket(struct kafka_peer *peer)
 {
-	if (peer->watch.fd >= 0)
+	if (peer->watch.on_event != NULL && peer->watch.fd >= 0)
 		(void)close(peer->watch.fd);
-	peer->watch.fd = -1;
-	peer->watch.is_added = false;
+	peer->watch = (struct kafka_watch){.fd = -1};
+	kafka_buffer_fini(&peer->input);
 }
 
+static void write_greeting(const struct kafka_gateway *first, uint8_t *ret_bytes)
+{
+	const struct kafka_greeting greeting = {
+		.cluster = first->topics.cluster,
+		.node = first->brokers.self,
+		.address = first->peers.all[first->brokers.self].address,
+		.state = kafka_brokers_state(&first->brokers),
+	};
+
+	kafka_greeting_write(&greeting, &first->peers.ring, ret_bytes);
+}
+
+/** A hint gets one try, and then the known address gets one, so a replayed probe does no harm. */
+static struct wire_address next_address(struct kafka_gateway *gateway, qr_node node)
+{
+	struct kafka_peer *peer = &gateway->peers.all[node];
+
+	peer->tries_hint = !peer->tries_hint && peer->hint.port != 0 &&
+			   !qr_nodes_has(gateway->brokers.answering, node);
+	if (peer->tries_hint)
+		return peer->hint;
+	if (peer->address.port != 0)
+		return peer->address.listener;
+	return (struct wire_address){
+		dp_client_node(gateway->machine, node)->ip,
+		gateway->peers.all[gateway->brokers.self].address.listener.port};
+}
+
+static void on_event(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events);
+
 /** Report an event, and carry out its effect. An effect that fails is the next event. */
-static void step(struct kafka_gateway *gateway, struct kafka_peer *peer,
-		 enum kafka_probe_event event)
+static void step(struct kafka_gateway *gateway, qr_node node, enum kafka_probe_event event)
 {
 	struct kafka_brokers *brokers = &gateway->brokers;
-	qr_node node = peer->node->node;
+	struct kafka_peer *peer = &gateway->peers.all[node];
+	bool was_withdrawn = brokers->is_withdrawn;
 	enum kafka_probe_effect effect = kafka_brokers_step(brokers, node, event, gateway->now_ns);
+	uint8_t greeting[KAFKA_GREETING_BYTES];
 
-	if (effect == KAFKA_DO_SEND && !ctl_gateway_send_probe(peer->watch.fd))
-		effect = kafka_brokers_step(brokers, node, KAFKA_PROBE_LOST, gateway->now_ns);
-	gateway->peers.alive = brokers->alive;
+	if (effect == KAFKA_DO_SEND) {
+		write_greeting(gateway, greeting);
+		if (!ctl_gateway_send_probe(peer->watch.fd,
+					    (struct qr_span){greeting, sizeof(greeting)}))
+			effect = kafka_brokers_step(brokers, node, KAFKA_PROBE_LOST,
+						    gateway->now_ns);
+	}
+	gateway->peers.step_count++;
+	if (brokers->is_withdrawn != was_withdrawn && !brokers->is_stopping) {
+		ctl_complain("the gateway reaches %u of %u nodes, and %s",
+			     qr_nodes_count(brokers->heard), qr_nodes_count(brokers->nodes),
+			     was_withdrawn ? "serves clients again"
+					   : "sends clients elsewhere: run 'quorate status' here");
+	}
 	if (effect == KAFKA_DO_CLOSE || effect == KAFKA_DO_CONNECT)
 		close_socket(peer);
 	if (effect != KAFKA_DO_CONNECT)
 		return;
-	peer->watch.fd = ctl_gateway_connect(peer->node);
+	peer->watch.on_event = on_event;
+	peer->dialed = next_address(gateway, node);
+	peer->watch.fd = ctl_gateway_connect(peer->dialed);
 	if (peer->watch.fd >= 0) {
 		kafka_gateway_watch(gateway, &peer->watch, EPOLLOUT);
 	} else {
@@ -44,78 +99,191 @@ static void step(struct kafka_gateway *gateway, struct kafka_peer *peer,
 	}
 }
 
+/** Returns false if the answer does not come from the node's gateway. */
+static bool take_answer(struct kafka_gateway *gateway, qr_node node, struct qr_span bytes)
+{
+	struct kafka_greeting greeting = {.state.is_legacy = true};
+	struct kafka_peer *peer = &gateway->peers.all[node];
+
+	if (kafka_greeting_read(bytes, &gateway->peers.ring, &greeting) &&
+	    (greeting.cluster != gateway->topics.cluster || greeting.node != node))
+		return false;
+	greeting.address.listener = peer->dialed; /* the way there may lead through a NAT */
+	if (greeting.is_authentic)
+		peer->address = greeting.address;
+	gateway->brokers.probes[node].said = greeting.state;
+	return peer->address.port != 0;
+}
+
+static void receive(struct kafka_gateway *gateway, qr_node node)
+{
+	struct kafka_peer *peer = &gateway->peers.all[node];
+	size_t room_bytes = ANSWER_MAX_BYTES - peer->input.size_bytes;
+	ssize_t result =
+		recv(peer->watch.fd, kafka_buffer_reserve(&peer->input, room_bytes), room_bytes, 0);
+	struct qr_span greeting;
+
+	if (result == 0 || (result < 0 && errno != EAGAIN))
+		step(gateway, node,
+		     result < 0 && errno == ECONNREFUSED ? KAFKA_PROBE_REFUSED : KAFKA_PROBE_LOST);
+	if (result <= 0)
+		return;
+	peer->input.size_bytes += (size_t)result;
+	if (!kafka_greeting_find((struct qr_span){peer->input.data, peer->input.size_bytes},
+				 &greeting))
+		return;
+	peer->input.size_bytes = 0;
+	step(gateway, node,
+	     take_answer(gateway, node, greeting) ? KAFKA_PROBE_ANSWERED : KAFKA_PROBE_LOST);
+}
+
 static void on_event(struct kafka_gateway *gateway, struct kafka_watch *watch, uint32_t events)
 {
-	struct kafka_peer *peer = (struct kafka_peer *)watch;
-	uint8_t answer[512];
-	ssize_t result;
+	qr_node node = (qr_node)((struct kafka_peer *)watch - gateway->peers.all);
 
+	(void)pthread_mutex_lock(&lock);
 	if (events == EPOLLOUT) {
 		kafka_gateway_watch(gateway, watch, EPOLLIN);
-		step(gateway, peer, KAFKA_PROBE_CONNECTED);
-		return;
+		step(gateway, node, KAFKA_PROBE_CONNECTED);
+	} else {
+		receive(gateway, node);
 	}
-	result = recv(watch->fd, answer, sizeof(answer), 0);
-	if (result >= 0 || errno != EAGAIN)
-		step(gateway, peer, result > 0 ? KAFKA_PROBE_ANSWERED : KAFKA_PROBE_LOST);
+	(void)pthread_mutex_unlock(&lock);
+}
+
+/** The keys may be rotated while the gateway runs. After a failure, the old ones stay. */
+static bool load_keys(struct kafka_gateway *gateway, struct dp_keys_problem *ret_problem)
+{
+	struct seal_keyring ring;
+
+	if (!gateway->policy.is_secured || gateway->now_ns < gateway->peers.ring_ns)
+		return true;
+	gateway->peers.ring_ns = gateway->now_ns + RING_NS;
+	if (dp_keys_load(gateway->config->security_key, &ring, ret_problem) != QR_OK)
+		return false;
+	gateway->peers.ring = ring;
+	seal_wipe(&ring, sizeof(ring));
+	return true;
 }
 
 void kafka_peers_tick(struct kafka_gateway *gateway)
 {
-	for (uint32_t p = 0; p < gateway->peers.count; p++) {
-		if (gateway->peers.all[p].node->node != gateway->brokers.self)
-			step(gateway, &gateway->peers.all[p], KAFKA_PROBE_TICK);
-	}
+	struct kafka_brokers *brokers = &gateway->brokers;
+	struct dp_keys_problem unused;
+	qr_nodes probed;
+
+	(void)pthread_mutex_lock(&lock);
+	(void)load_keys(gateway, &unused);
+	brokers->nodes = gateway->survey.nodes;
+	brokers->heard = gateway->survey.heard;
+	brokers->silent = gateway->survey.health.silent & brokers->nodes;
+	gateway->peers.step_count++;
+	probed = (brokers->known | brokers->heard) & ~qr_nodes_of(brokers->self);
+	while (probed != 0)
+		step(gateway, qr_nodes_take(&probed), KAFKA_PROBE_TICK);
+	(void)pthread_mutex_unlock(&lock);
 }
 
-/** Find the address for clients. Returns false if `advertise_kafka` is not HOST:PORT. */
-static bool advertise(struct kafka_peer *peer)
+void kafka_peers_stop(struct kafka_gateway *gateway)
 {
-	const struct dp_node_config *node = peer->node;
+	(void)pthread_mutex_lock(&lock);
+	kafka_brokers_stop(&gateway->brokers, gateway->now_ns);
+	(void)pthread_mutex_unlock(&lock);
+}
+
+void kafka_peers_follow(struct kafka_gateway *gateway)
+{
+	if (gateway->peers.step_count == gateway->loops->peers.step_count)
+		return;
+	(void)pthread_mutex_lock(&lock);
+	gateway->peers.step_count = gateway->loops->peers.step_count;
+	/* Workers read `self` meanwhile. */
+	memcpy((char *)&gateway->brokers + offsetof(struct kafka_brokers, alive),
+	       (const char *)&gateway->loops->brokers + offsetof(struct kafka_brokers, alive),
+	       sizeof(gateway->brokers) - offsetof(struct kafka_brokers, alive));
+	(void)pthread_mutex_unlock(&lock);
+}
+
+struct kafka_metadata_broker kafka_peers_find(const struct kafka_gateway *gateway, qr_node node,
+					      struct kafka_pool *pool)
+{
+	const struct kafka_address *address = &gateway->loops->peers.all[node].address;
+	struct kafka_metadata_broker broker = {.node = node};
+
+	(void)pthread_mutex_lock(&lock);
+	broker.host = kafka_pool_copy(pool, kafka_text(address->host));
+	broker.port = address->port;
+	if (address->rack[0] != '\0')
+		broker.rack = kafka_pool_copy(pool, kafka_text(address->rack));
+	(void)pthread_mutex_unlock(&lock);
+	return broker;
+}
+
+struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span client,
+				 struct kafka_pool *pool)
+{
+	struct kafka_greeting greeting;
+	uint8_t *answer = NULL;
+
+	(void)pthread_mutex_lock(&lock);
+	if (kafka_greeting_read(client, &gateway->loops->peers.ring, &greeting)) {
+		if (greeting.is_authentic && greeting.cluster == gateway->topics.cluster)
+			gateway->loops->peers.all[greeting.node].hint = greeting.address.listener;
+		answer = kafka_pool_take(pool, KAFKA_GREETING_BYTES, 1);
+		write_greeting(gateway->loops, answer);
+	}
+	(void)pthread_mutex_unlock(&lock);
+	return (struct qr_span){answer, answer != NULL ? KAFKA_GREETING_BYTES : 0};
+}
+
+/** Returns false if `advertise_kafka` is not HOST:PORT. */
+static bool configure(struct kafka_address *address, const struct dp_node_config *node)
+{
 	const char *text = node->advertise_kafka;
 	const char *colon = strrchr(text, ':');
 	int brackets = text[0] == '[';
 
+	address->listener = ctl_gateway_address(node);
+	memcpy(address->rack, node->rack, sizeof(address->rack));
 	if (text[0] == '\0') {
-		(void)qr_ip_print(qr_ip_is_none(node->kafka.ip) ? node->host_ip : node->kafka.ip,
-				  peer->host);
-		peer->port = node->kafka.port;
+		(void)qr_ip_print(address->listener.ip, address->host);
+		address->port = node->kafka.port;
 		return true;
 	}
 	if (colon == NULL || !dp_endpoints_is_valid(text))
 		return false;
-	(void)snprintf(peer->host, sizeof(peer->host), "%.*s", (int)(colon - text) - 2 * brackets,
-		       text + brackets);
-	peer->port = (uint16_t)strtoul(colon + 1, NULL, 10);
+	(void)snprintf(address->host, sizeof(address->host), "%.*s",
+		       (int)(colon - text) - 2 * brackets, text + brackets);
+	address->port = (uint16_t)strtoul(colon + 1, NULL, 10);
 	return true;
 }
 
 enum qr_error kafka_peers_init(struct kafka_gateway *gateway, qr_node self)
 {
-	struct kafka_peers *peers = &gateway->peers;
+	struct dp_keys_problem problem;
+	qr_nodes configured = 0;
 
 	for (uint32_t n = 0; n < gateway->config->node_count; n++) {
 		const struct dp_node_config *node = &gateway->config->nodes[n];
-		struct kafka_peer *peer = &peers->all[peers->count];
 
 		if (node->kafka.port == 0)
 			continue;
-		*peer = (struct kafka_peer){.watch = {.fd = -1, .on_event = on_event},
-					    .node = node};
-		peers->count++;
-		peers->alive |= qr_nodes_of(node->node);
-		if (!advertise(peer)) {
+		configured |= qr_nodes_of(node->node);
+		if (!configure(&gateway->peers.all[node->node].address, node)) {
 			ctl_complain("[node %u] advertise_kafka: expected HOST:PORT", node->node);
 			return QR_CONFIG;
 		}
 	}
-	gateway->brokers = (struct kafka_brokers){
-		.self = self, .alive = peers->alive, .changed_ns = gateway->now_ns};
-	return QR_OK;
+	kafka_brokers_init(&gateway->brokers, self, configured, gateway->now_ns);
+	if (load_keys(gateway, &problem))
+		return QR_OK;
+	ctl_complain("%s", problem.text);
+	return QR_IO;
 }
 
 void kafka_peers_fini(struct kafka_peers *peers)
 {
-	for (uint32_t p = 0; p < peers->count; p++)
-		close_socket(&peers->all[p]);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++)
+		close_socket(&peers->all[node]);
+	seal_wipe(&peers->ring, sizeof(peers->ring));
 }

@@ -4,8 +4,9 @@
 #ifndef CTL_KAFKA_SERVER_PEERS_H
 #define CTL_KAFKA_SERVER_PEERS_H
 
+#include "control/kafka/server/greeting.h"
+
 #include "consensus/base/address.h"
-#include "dataplane/config/config.h"
 
 struct kafka_gateway;
 
@@ -19,20 +20,35 @@ struct kafka_watch {
 
 struct kafka_peer {
 	struct kafka_watch watch;
-	const struct dp_node_config *node;
-	char host[DP_CONFIG_DIRECTORY_MAX]; /* for clients */
-	uint16_t port;
+	struct kafka_address address;
+	struct wire_address hint; /* where the gateway's own probes say that it listens */
+	struct wire_address dialed;
+	bool tries_hint;
+	struct kafka_buffer input;
 };
 
+/** The other loops use the first loop's, through the functions below. */
 struct kafka_peers {
-	struct kafka_peer all[DP_CONFIG_NODES_MAX];
-	uint32_t count;
-	_Atomic qr_nodes alive; /* the first loop publishes its view here for the other loops */
+	struct kafka_peer all[QR_NODE_MAX + 1]; /* by node */
+	struct seal_keyring ring;		/* empty unless the gateway is secured */
+	qr_ns ring_ns;				/* when the key file is read again */
+	_Atomic uint64_t
+		step_count; /* of the first loop's brokers, as far as this loop has copied */
 };
 
-/** Errors, already printed: QR_CONFIG. */
+/** Errors, already printed: QR_CONFIG, QR_IO. */
 QR_MUST_USE enum qr_error kafka_peers_init(struct kafka_gateway *gateway, qr_node self);
 void kafka_peers_fini(struct kafka_peers *peers);
 void kafka_peers_tick(struct kafka_gateway *gateway);
+/** The first loop calls this in each turn of a clean stop. */
+void kafka_peers_stop(struct kafka_gateway *gateway);
+/** Bring this loop's copy of the first loop's `brokers` up to date. */
+void kafka_peers_follow(struct kafka_gateway *gateway);
+/** The address of a broker that is alive or known, with its texts in the pool. */
+struct kafka_metadata_broker kafka_peers_find(const struct kafka_gateway *gateway, qr_node node,
+					      struct kafka_pool *pool);
+/** If a client's id is another gateway's greeting, returns this gateway's. Otherwise null. */
+struct qr_span kafka_peers_greet(struct kafka_gateway *gateway, struct qr_span client,
+				 struct kafka_pool *pool);
 
 #endif

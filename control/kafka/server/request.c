@@ -48,9 +48,22 @@ KAFKA_APIS(CALL)
 static const struct kafka_api apis[] = {KAFKA_APIS(ROW)};
 #define API_COUNT (sizeof(apis) / sizeof(apis[0]))
 
+static bool mentions(struct qr_span text, const char *word)
+{
+	return text.size_bytes != 0 &&
+	       memmem(text.data, text.size_bytes, word, strlen(word)) != NULL;
+}
+
 bool kafka_api_versions(struct kafka_request *request, struct kafka_api_versions_request *in,
 			struct kafka_api_versions_response *out)
 {
+	out->greeting = kafka_peers_greet(request->gateway, request->client, &request->pool);
+	if (out->greeting.data != NULL)
+		request->dialect.version = KAFKA_PROBE_VERSION;
+	request->connection->is_librdkafka =
+		in != NULL && (mentions(in->software_name, "rdkafka") ||
+			       mentions(in->software_name, "confluent-kafka") ||
+			       mentions(in->software_version, "rdkafka"));
 	out->error = in != NULL ? KAFKA_OK : KAFKA_UNSUPPORTED_VERSION;
 	KAFKA_LIST_TAKE(&request->pool, &out->supported, 1);
 	out->supported.at[0].name = kafka_text("transaction.version");

@@ -5,10 +5,12 @@
 	X(metadata, 3, 0, 12, 9) \
 	X(api_versions, 18, 0, 4, 3) \
 	X(describe_cluster, 60, 0, 1, 0)
+/* The response to another gateway's probe has this version, and only one field. */
+#define KAFKA_PROBE_VERSION (-1)
 
 STRUCT(api_versions_request)
-	FIXED(STRING, software_name, 3, ON, NEVER)
-	FIXED(STRING, software_version, 3, ON, NEVER)
+	STRING(software_name, 3, ON, NEVER)
+	STRING(software_version, 3, ON, NEVER)
 END
 STRUCT(api_range)
 	INT(16, key, 0, ON, 0)
@@ -22,6 +24,7 @@ STRUCT(feature)
 END
 /* Three tagged fields announce one feature, transaction.version 2. Each has a tag and a size. */
 BARE(api_versions_response)
+	BYTES(greeting, KAFKA_PROBE_VERSION, KAFKA_PROBE_VERSION, NEVER)
 	ERROR(0)
 	LIST(api_range, apis, 0, ON, NEVER)
 	THROTTLE(1)
@@ -45,16 +48,16 @@ STRUCT(metadata_broker)
 	INT(32, node, 0, ON, 0)
 	STRING(host, 0, ON, NEVER)
 	INT(32, port, 0, ON, 0)
-	FIXED(STRING, rack, 1, ON, 1)
+	STRING(rack, 1, ON, 1)
 END
 STRUCT(metadata_partition)
 	ERROR(0)
 	INT(32, index, 0, ON, 0)
 	INT(32, leader, 0, ON, 0)
-	FIXED(INT32, leader_epoch, 7, ON, -1)
+	INT(32, leader_epoch, 7, ON, -1)
 	LIST(number, replicas, 0, ON, NEVER)
 	LIST(number, in_sync_replicas, 0, ON, NEVER)
-	FIXED(LIST, offline_replicas, 5, ON, NEVER)
+	LIST(number, offline_replicas, 5, ON, NEVER)
 END
 STRUCT(metadata_topic)
 	ERROR(0)
@@ -81,7 +84,7 @@ STRUCT(cluster_broker)
 	INT(32, node, 0, ON, 0)
 	STRING(host, 0, ON, NEVER)
 	INT(32, port, 0, ON, 0)
-	FIXED(STRING, rack, 0, ON, 0)
+	STRING(rack, 0, ON, 0)
 END
 STRUCT(describe_cluster_response)
 	THROTTLE(0)

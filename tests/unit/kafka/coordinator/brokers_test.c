@@ -23,8 +23,10 @@ static void start(uint64_t seed)
 	now_ns = 60 * KAFKA_SECOND;
 	memset(in_flight, 0, sizeof(in_flight));
 	memset(links, 0, sizeof(links));
-	for (qr_node n = 1; n <= NODES; n++)
-		views[n] = (struct kafka_brokers){.self = n, .alive = ALL};
+	for (qr_node n = 1; n <= NODES; n++) {
+		kafka_brokers_init(&views[n], n, ALL, now_ns);
+		views[n].nodes = views[n].heard = ALL;
+	}
 }
 
 /** After so many milliseconds, broker 1 has an event of its connection to broker 2. */
@@ -47,15 +49,16 @@ static qr_node coordinator(const struct kafka_brokers *view, uint32_t key)
 	return kafka_brokers_coordinator(view, (struct qr_span){(uint8_t *)&key, sizeof(key)});
 }
 
-static void a_silent_broker_is_dead_after_six_probes(void **state)
+static void a_silent_broker_is_dead_after_three_seconds(void **state)
 {
 	(void)state;
 	start_connected();
-	for (int probe = 0; probe < 6; probe++) {
-		assert_int_equal(after(499, KAFKA_PROBE_TICK), KAFKA_DO_NOTHING);
-		assert_int_equal(after(1, KAFKA_PROBE_TICK), KAFKA_DO_SEND);
+	for (int period = 0; period < 15; period++) {
+		assert_int_equal(after(199, KAFKA_PROBE_TICK), KAFKA_DO_NOTHING);
+		assert_int_equal(after(1, KAFKA_PROBE_TICK),
+				 period == 0 ? KAFKA_DO_SEND : KAFKA_DO_NOTHING);
 	}
-	assert_int_equal(after(500, KAFKA_PROBE_TICK), KAFKA_DO_CLOSE);
+	assert_int_equal(after(200, KAFKA_PROBE_TICK), KAFKA_DO_CLOSE);
 	assert_false(qr_nodes_has(views[1].alive, 2));
 	assert_int_equal(views[1].changed_ns, now_ns);
 }
@@ -113,8 +116,11 @@ static void the_hash_never_changes(void **state)
 
 static void deliver(qr_node from, qr_node to, enum kafka_probe_event event)
 {
-	enum kafka_probe_effect effect = kafka_brokers_step(&views[from], to, event, now_ns);
+	enum kafka_probe_effect effect;
 
+	if (event == KAFKA_PROBE_ANSWERED)
+		views[from].probes[to].said = kafka_brokers_state(&views[to]);
+	effect = kafka_brokers_step(&views[from], to, event, now_ns);
 	if (effect != KAFKA_DO_NOTHING || event != KAFKA_PROBE_TICK)
 		in_flight[from][to] = effect;
 }
@@ -194,15 +200,134 @@ static void brokers_agree_once_faults_stop(void **state)
 	}
 }
 
+static void pass(unsigned ms)
+{
+	for (unsigned turn = 0; turn < ms / 100; turn++) {
+		now_ns += 100 * KAFKA_MS;
+		for (unsigned pair = 0; pair < NODES * NODES; pair++) {
+			if (pair / NODES != pair % NODES)
+				run_link((qr_node)(1 + pair / NODES), (qr_node)(1 + pair % NODES));
+		}
+	}
+}
+
+static void set_silent(qr_node broker, qr_nodes silent)
+{
+	views[broker].silent = silent;
+	views[broker].heard = ALL & ~silent;
+}
+
+/* A cut in one direction has the same effect, because every question needs both. */
+static void cut(qr_node one, qr_node other)
+{
+	links[one][other] = links[other][one] = SILENT;
+	set_silent(one, views[one].silent | qr_nodes_of(other));
+	set_silent(other, views[other].silent | qr_nodes_of(one));
+}
+
+static void expect_useful_brokers(qr_nodes whole)
+{
+	bool has_majority = false;
+	bool is_served = false;
+
+	for (qr_node n = 1; n <= NODES; n++) {
+		bool is_minority = 2 * qr_nodes_count(views[n].heard) < NODES;
+
+		assert_true(views[n].is_withdrawn || !is_minority);
+		assert_true(whole == 0 || views[n].alive == whole);
+		for (qr_nodes named = views[n].alive & ~qr_nodes_of(n); named != 0;)
+			assert_false(views[qr_nodes_take(&named)].is_withdrawn);
+		has_majority |= !is_minority;
+		is_served |= !views[n].is_withdrawn;
+	}
+	assert_int_equal(is_served, has_majority);
+}
+
+static void every_set_of_cuts_leaves_the_best_brokers(void **state)
+{
+	(void)state;
+	for (uint64_t cuts = 0; cuts < 1u << NODES * (NODES - 1) / 2; cuts += SEED_STEP) {
+		qr_nodes whole = ALL;
+		unsigned bit = 0;
+
+		start(cuts);
+		pass(500);
+		for (unsigned pair = 0; pair < NODES * NODES; pair++) {
+			qr_node one = (qr_node)(1 + pair / NODES);
+			qr_node other = (qr_node)(1 + pair % NODES);
+
+			if (one < other && (cuts >> bit++ & 1) != 0) {
+				cut(one, other);
+				whole &= ~(qr_nodes_of(one) | qr_nodes_of(other));
+			}
+		}
+		pass(2500);
+		expect_useful_brokers(whole);
+		memset(links, 0, sizeof(links));
+		for (qr_node n = 1; n <= NODES; n++)
+			set_silent(n, 0);
+		pass(1500);
+		expect_useful_brokers(ALL);
+	}
+}
+
+static void dead_nodes_make_no_broker_withdraw(void **state)
+{
+	(void)state;
+	start(1);
+	for (qr_node dead = 1; dead <= NODES; dead++) {
+		for (qr_node n = 1; n <= NODES; n++) {
+			set_silent(n, views[n].silent | qr_nodes_of(dead));
+			pass(n < NODES ? 200 : 3000);
+		}
+	}
+	for (qr_node n = 1; n <= NODES; n++)
+		assert_int_equal(views[n].version, 0);
+}
+
+static void a_stopping_broker_serves_until_the_others_know(void **state)
+{
+	(void)state;
+	start(1);
+	pass(500);
+	kafka_brokers_stop(&views[1], now_ns);
+	pass(300);
+	assert_false(views[1].is_withdrawn);
+	for (qr_node n = 1; n <= NODES; n++)
+		assert_int_equal(views[n].alive, ALL & ~qr_nodes_of(1));
+	pass(100);
+	assert_true(views[1].is_withdrawn);
+	assert_false(kafka_brokers_may_end(&views[1], false, now_ns));
+	assert_true(kafka_brokers_may_end(&views[1], false, now_ns + KAFKA_SECOND));
+	assert_false(kafka_brokers_may_end(&views[1], true, now_ns + KAFKA_SECOND));
+	assert_true(kafka_brokers_may_end(&views[1], true, now_ns + 3 * KAFKA_SECOND));
+}
+
+static void a_legacy_broker_counts_while_it_answers(void **state)
+{
+	(void)state;
+	start(1);
+	assert_true(qr_nodes_has(views[1].unheard, 2));
+	views[1].probes[2].said.is_legacy = true;
+	(void)after(0, KAFKA_PROBE_ANSWERED);
+	assert_int_equal(views[1].legacy & ~views[1].unheard, qr_nodes_of(2));
+	(void)after(0, KAFKA_PROBE_REFUSED);
+	assert_int_equal(views[1].legacy, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_silent_broker_is_dead_after_six_probes),
+		cmocka_unit_test(a_silent_broker_is_dead_after_three_seconds),
 		cmocka_unit_test(local_trouble_is_not_blamed_on_a_broker),
 		cmocka_unit_test(a_closed_connection_gets_one_more_try),
 		cmocka_unit_test(a_leader_is_as_near_to_the_records_as_possible),
 		cmocka_unit_test(the_hash_never_changes),
 		cmocka_unit_test(brokers_agree_once_faults_stop),
+		cmocka_unit_test(every_set_of_cuts_leaves_the_best_brokers),
+		cmocka_unit_test(dead_nodes_make_no_broker_withdraw),
+		cmocka_unit_test(a_stopping_broker_serves_until_the_others_know),
+		cmocka_unit_test(a_legacy_broker_counts_while_it_answers),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,38 @@
+/*
+ * The first loop's questions to the nodes: which nodes answer, and how their partitions are.
+ */
+#ifndef CTL_KAFKA_CLUSTER_SURVEY_H
+#define CTL_KAFKA_CLUSTER_SURVEY_H
+
+#include "control/kafka/cluster/health.h"
+
+#include "dataplane/config/config.h"
+
+/** A pass over all pages of STATUS of one node's cores. */
+struct kafka_sweep {
+	struct kafka_survey *survey;
+	qr_node node;
+	uint8_t core;
+	uint32_t first;
+	bool is_asking;
+	uint32_t page_count; /* since the last pause */
+	uint32_t miss_count; /* unanswered questions in a row */
+	qr_ns began_ns;
+	qr_ns due_ns;
+};
+
+/** Zeroed memory is the first state. */
+struct kafka_survey {
+	struct kafka_health health;
+	struct dp_client *machine;
+	uint64_t round; /* of the description that `health` lists */
+	qr_nodes nodes;
+	qr_nodes heard;	  /* the nodes that have answered, and have not become silent since */
+	qr_ns changed_ns; /* sweeps hurry until they have seen everything after this time */
+	struct kafka_sweep sweeps[QR_NODE_MAX + 1];
+};
+
+void kafka_survey_tick(struct kafka_survey *survey, struct quorate_client *client,
+		       const struct dp_config *config);
+
+#endif
