@@ -66,6 +66,20 @@ void qr_note_read(struct qr_reader *reader, struct qr_note *ret_note)
 	memcpy(ret_note->bytes, bytes, ret_note->size_bytes);
 }
 
+void qr_slot_write(struct qr_writer *writer, uint32_t slot)
+{
+	qr_write_u8(writer, slot < UINT8_MAX ? (uint8_t)slot : UINT8_MAX);
+	if (slot >= UINT8_MAX)
+		qr_write_u16(writer, (uint16_t)(slot - UINT8_MAX));
+}
+
+uint32_t qr_slot_read(struct qr_reader *reader)
+{
+	uint32_t slot = qr_read_u8(reader);
+
+	return slot < UINT8_MAX ? slot : slot + qr_read_u16(reader);
+}
+
 void qr_cursor_write(struct qr_writer *writer, const struct qr_cursor *cursor)
 {
 	qr_note_write(writer, &cursor->note);

@@ -10,8 +10,9 @@
 
 #define QR_NAME_MAX 63
 #define QR_NAME_OF_TRANSACTOR '@' /* begins the name of a cursor that keeps a transactor's name */
-#define QR_CURSORS_MAX 128	  /* in one partition */
-#define QR_CURSOR_SLOTS (QR_CURSORS_MAX + 2) /* the last ones are for Quorate's own cursors */
+#define QR_CURSORS_MAX 32768	  /* in one partition */
+#define QR_CURSORS_SMALL 128	  /* Release 0.3.0 and log format 3 know only so many slots. */
+#define QR_SLOT_MAX_BYTES 3
 #define QR_NOTE_MAX 127
 #define QR_CURSOR_MAX_BYTES (1 + QR_NOTE_MAX + 1 + QR_NAME_MAX + 5 * 8)
 
@@ -40,6 +41,10 @@ void qr_name_read(struct qr_reader *reader, char ret_name[QR_NAME_MAX + 1]);
 /** A note stands before its name. An empty one takes no bytes. */
 void qr_note_write(struct qr_writer *writer, const struct qr_note *note);
 void qr_note_read(struct qr_reader *reader, struct qr_note *ret_note);
+
+/** The number of a cursor's slot, or a count of slots. A small one takes one byte. */
+void qr_slot_write(struct qr_writer *writer, uint32_t slot);
+uint32_t qr_slot_read(struct qr_reader *reader);
 
 void qr_cursor_write(struct qr_writer *writer, const struct qr_cursor *cursor);
 struct qr_cursor qr_cursor_read(struct qr_reader *reader);

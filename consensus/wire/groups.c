@@ -3,7 +3,20 @@
 #include "consensus/base/assert.h"
 #include "consensus/wire/message.h"
 
-enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2 };
+enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2, HAS_PAGE = 4 };
+
+/* In `member` of a LIST: `offset` has the slot. A node of 0.3.0 ignores both fields. */
+#define WANTS_PAGE 0x65676170u /* "page" */
+
+_Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 43 + QR_SLOT_MAX_BYTES +
+			       WIRE_CURSOR_PAGE_BYTES <=
+		       WIRE_DATAGRAM_SMALL,
+	       "every path carries a page");
+
+static uint8_t small_slot(uint32_t slot)
+{
+	return slot < QR_CURSORS_SMALL ? (uint8_t)slot : QR_CURSORS_SMALL - 1;
+}
 
 void wire_put_cursor(struct qr_writer *writer, qr_group group, const struct wire_cursor *request)
 {
@@ -11,10 +24,10 @@ void wire_put_cursor(struct qr_writer *writer, qr_group group, const struct wire
 
 	qr_write_u64(writer, request->request);
 	qr_write_u8(writer, (uint8_t)request->op);
-	qr_write_u8(writer, request->slot);
+	qr_write_u8(writer, small_slot(request->slot));
 	qr_write_u64(writer, request->seen);
-	qr_write_u64(writer, request->offset);
-	qr_write_u64(writer, request->member);
+	qr_write_u64(writer, request->wants_page ? request->slot : request->offset);
+	qr_write_u64(writer, request->wants_page ? WANTS_PAGE : request->member);
 	qr_note_write(writer, &request->note);
 	qr_name_write(writer, request->name);
 	wire_message_end(writer, header, 0);
@@ -28,13 +41,19 @@ enum qr_error wire_get_cursor(const struct wire_message *message, struct wire_cu
 	QR_ASSERT(message->type == WIRE_CURSOR);
 	request.request = qr_read_u64(&reader);
 	request.op = (enum wire_cursor_op)wire_read_at_most(&reader, WIRE_CURSOR_DELETE);
-	request.slot = wire_read_at_most(&reader, QR_CURSORS_MAX - 1);
+	request.slot = wire_read_at_most(&reader, QR_CURSORS_SMALL - 1);
 	request.seen = qr_read_u64(&reader);
 	request.offset = qr_read_u64(&reader);
 	request.member = qr_read_u64(&reader);
 	qr_note_read(&reader, &request.note);
 	qr_name_read(&reader, request.name);
 	wire_require(&reader, (request.name[0] == '\0') == (request.op == WIRE_CURSOR_LIST));
+	request.wants_page = request.op == WIRE_CURSOR_LIST && request.member == WANTS_PAGE;
+	if (request.wants_page) {
+		wire_require(&reader, request.offset <= UINT32_MAX &&
+					      small_slot((uint32_t)request.offset) == request.slot);
+		request.slot = (uint32_t)request.offset;
+	}
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 	*ret_request = request;
@@ -73,9 +92,10 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 	qr_write_u64(writer, reply->request);
 	qr_write_u8(writer, (uint8_t)reply->status);
 	qr_write_u8(writer, reply->leader);
-	qr_write_u8(writer, reply->next_slot);
-	qr_write_u8(writer,
-		    (reply->is_claimed ? IS_CLAIMED : 0) | (reply->has_ages ? HAS_AGES : 0));
+	qr_slot_write(writer, reply->next_slot);
+	qr_write_u8(writer, (reply->is_claimed ? IS_CLAIMED : 0) |
+				    (reply->has_ages ? HAS_AGES : 0) |
+				    (reply->has_page ? HAS_PAGE : 0));
 	qr_write_u64(writer, reply->applied);
 	qr_write_u64(writer, reply->start);
 	qr_write_u64(writer, reply->end);
@@ -83,6 +103,8 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 	qr_cursor_write(writer, &reply->cursor);
 	if (reply->has_ages)
 		write_ages(writer, &reply->ages);
+	if (reply->has_page)
+		qr_write_bytes(writer, reply->page.data, reply->page.size_bytes);
 	wire_message_end(writer, header, 0);
 }
 
@@ -97,10 +119,12 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 	reply.request = qr_read_u64(&reader);
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
-	reply.next_slot = wire_read_at_most(&reader, QR_CURSORS_MAX - 1);
-	flags = wire_read_at_most(&reader, IS_CLAIMED | HAS_AGES);
+	reply.next_slot = qr_slot_read(&reader);
+	flags = wire_read_at_most(&reader, IS_CLAIMED | HAS_AGES | HAS_PAGE);
 	reply.is_claimed = (flags & IS_CLAIMED) != 0;
 	reply.has_ages = (flags & HAS_AGES) != 0;
+	reply.has_page = (flags & HAS_PAGE) != 0;
+	wire_require(&reader, reply.has_page || reply.next_slot < QR_CURSORS_SMALL);
 	reply.applied = qr_read_u64(&reader);
 	reply.start = qr_read_u64(&reader);
 	reply.end = qr_read_u64(&reader);
@@ -108,10 +132,25 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 	reply.cursor = qr_cursor_read(&reader);
 	if (reply.has_ages)
 		read_ages(&reader, &reply.ages);
+	reply.page = (struct qr_span){reader.at, qr_reader_left(&reader)};
+	while (reply.has_page && !reader.failed && qr_reader_left(&reader) != 0)
+		(void)qr_cursor_read(&reader);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 	*ret_reply = reply;
 	return QR_OK;
+}
+
+bool wire_cursor_reply_next(struct wire_cursor_reply *reply)
+{
+	struct qr_reader reader;
+
+	if (reply->page.size_bytes == 0)
+		return false;
+	reader = qr_reader_over(reply->page.data, reply->page.size_bytes);
+	reply->cursor = qr_cursor_read(&reader);
+	reply->page = wire_read_rest(&reader);
+	return true;
 }
 
 static void write_share(struct qr_writer *writer, const struct wire_share *share)

@@ -16,6 +16,7 @@
 #define WIRE_SHARE_WORDS (WIRE_SHARE_PARTITIONS / 64)
 #define WIRE_LEASE_MIN_MS 100u
 #define WIRE_LEASE_MAX_MS 600000u
+#define WIRE_CURSOR_PAGE_BYTES 1024u /* the most for all cursors of a reply */
 
 enum wire_cursor_op {
 	WIRE_CURSOR_GET = 0,
@@ -24,20 +25,25 @@ enum wire_cursor_op {
 	WIRE_CURSOR_DELETE = 3,
 };
 
-/* Values of `slot` in a request for the base's cursor. A node of 0.3.0 ignores them. */
+/*
+ * Values of `slot` in a request with a name. A node of 0.3.0 ignores them. With 0, a write beyond
+ * the partition's end is refused, and the reply caps the offset at that end.
+ */
 #define WIRE_CURSOR_WITH_AGES 1 /* the reply has `ages` */
 /* The round with the number `seen` has ended with the error `member`, at the record `offset`. */
 #define WIRE_CURSOR_OUTCOME 2
+#define WIRE_CURSOR_UNBOUNDED 3
 
 struct wire_cursor {
 	uint64_t request;
 	enum wire_cursor_op op;
-	uint8_t slot;
+	uint32_t slot;
 	qr_index seen; /* `applied` of a reply: write only if the cursor has not changed since */
 	qr_offset offset;
 	uint64_t member;
 	char name[QR_NAME_MAX + 1]; /* empty only in LIST */
 	struct qr_note note;
+	bool wants_page; /* LIST: without this, only the first QR_CURSORS_SMALL slots are listed */
 };
 
 /** All that a cleaner knows of the time. */
@@ -61,9 +67,9 @@ struct wire_ages {
 struct wire_cursor_reply {
 	uint64_t request;
 	enum qr_error status;
-	qr_node leader;	   /* NOT_LEADER */
-	uint8_t next_slot; /* LIST: where the next cursor is; 0: there is none */
-	bool is_claimed;   /* GET: an undecided relayed transaction may still move the cursor */
+	qr_node leader;	    /* NOT_LEADER */
+	uint32_t next_slot; /* LIST: where the next cursor is; 0: there is none */
+	bool is_claimed;    /* GET: an undecided relayed transaction may still move the cursor */
 	qr_index applied;
 	qr_offset start;
 	qr_offset end;
@@ -71,7 +77,13 @@ struct wire_cursor_reply {
 	struct qr_cursor cursor;
 	bool has_ages;
 	struct wire_ages ages;
+	bool has_page;
+	struct qr_span
+		page; /* the further cursors before `next_slot`; borrowed from the datagram */
 };
+
+/** Move the page's first cursor into `cursor`. Returns false if the page is empty. */
+bool wire_cursor_reply_next(struct wire_cursor_reply *reply);
 
 /** A bit for each partition of a log. */
 struct wire_share {
@@ -87,6 +99,12 @@ static inline void wire_share_add(struct wire_share *share, uint32_t partition)
 {
 	share->words[partition / 64] |= (uint64_t)1 << partition % 64;
 }
+
+/*
+ * With this member and no partitions, a gateway holds one relayed lease for all members of a Kafka
+ * group. `held.words[0]` is their number, and a count of members returns it in `granted.words[0]`.
+ */
+#define WIRE_RELAYED_MEMBER 1u
 
 struct wire_heartbeat {
 	uint64_t request;    /* grows with each heartbeat of a member */

@@ -96,6 +96,7 @@ void wire_put_health(struct qr_writer *writer, const struct wire_health *health)
 	for (uint32_t i = 0; i < health->group_count; i++) {
 		qr_write_u8(writer, health->groups[i].compaction_error);
 		qr_write_u64(writer, health->groups[i].obstacle);
+		qr_write_bytes(writer, health->groups[i].used_percent, WIRE_TABLES);
 	}
 }
 
@@ -125,5 +126,7 @@ void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health)
 	for (uint32_t i = 0; !reader->failed && i < ret_health->group_count; i++) {
 		ret_health->groups[i].compaction_error = qr_read_u8(reader);
 		ret_health->groups[i].obstacle = qr_read_u64(reader);
+		for (uint32_t t = 0; t < WIRE_TABLES; t++)
+			ret_health->groups[i].used_percent[t] = qr_read_u8(reader);
 	}
 }

@@ -26,6 +26,15 @@ enum wire_health_stage {
 	WIRE_HEALTH_LOST,     /* it has lost its data, and does not count yet */
 };
 
+/** The tables that refuse clients when they are full. */
+enum wire_table {
+	WIRE_TABLE_CURSORS,
+	WIRE_TABLE_LEASES,
+	WIRE_TABLE_PARTS,
+	WIRE_TABLE_SESSIONS,
+	WIRE_TABLES
+};
+
 /** What a leader knows of another member. */
 struct wire_health_peer {
 	qr_node node;
@@ -43,8 +52,9 @@ struct wire_health_group {
 	qr_offset differs_offset; /* the first record of it */
 	/* why it keeps failing, as a qr_error; QR_AGAIN: no cleaner runs */
 	uint8_t compaction_error;
-	qr_offset obstacle;  /* with that error: the record at which it stops, or UINT64_MAX */
-	uint32_t peer_count; /* 0 unless it leads */
+	qr_offset obstacle; /* with that error: the record at which it stops, or UINT64_MAX */
+	uint8_t used_percent[WIRE_TABLES]; /* 0 unless it leads */
+	uint32_t peer_count;		   /* 0 unless it leads */
 	struct wire_health_peer peers[WIRE_HEALTH_PEERS];
 };
 
@@ -62,18 +72,18 @@ struct wire_health {
 	uint8_t key_count;	       /* of the cluster's keys that it has; 0: none */
 	uint32_t key;		       /* the id of the one in use */
 	uint32_t key_sum;	       /* seal_keyring_sum */
-	bool has_upkeep_fields; /* the reply has the next one, and the groups' `compaction_error` */
+	bool has_upkeep_fields; /* the reply has the next one, and the groups' fields of form 3 */
 	uint64_t settled_ns;	/* the agreed time without a leap of the last hour; 0: not known */
 	uint32_t group_count;
 	struct wire_health_group groups[WIRE_HEALTH_GROUPS];
 };
 
 /* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
-#define WIRE_HEALTH_REPLY_BYTES 72     /* without the groups */
-#define WIRE_HEALTH_SPACE_BYTES 16     /* more with has_space_fields */
-#define WIRE_HEALTH_UPKEEP_BYTES 8     /* more with has_upkeep_fields, */
-#define WIRE_HEALTH_COMPACTION_BYTES 9 /* and then for each group */
-#define WIRE_HEALTH_GROUP_BYTES 40     /* without the peers */
+#define WIRE_HEALTH_REPLY_BYTES 72			 /* without the groups */
+#define WIRE_HEALTH_SPACE_BYTES 16			 /* more with has_space_fields */
+#define WIRE_HEALTH_UPKEEP_BYTES 8			 /* more with has_upkeep_fields, */
+#define WIRE_HEALTH_GROUP_UPKEEP_BYTES (9 + WIRE_TABLES) /* and then for each group */
+#define WIRE_HEALTH_GROUP_BYTES 40			 /* without the peers */
 #define WIRE_HEALTH_PEER_BYTES 10
 
 /** What follows the total and the position of the first group: for the codec of STATUS_REPLY. */

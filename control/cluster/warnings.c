@@ -10,9 +10,10 @@
 #define MINUTE_NS 60000000000u
 #define CLOCK_OFFSET_NS 1000000000 /* clocks that are further apart deserve a word */
 #define SECOND_NS 1000000000ull
-#define DISK_SOON_S 86400    /* likewise a half-full disk that will be full within a day, */
-#define DISK_IMMINENT_S 3600 /* any disk that will be full within an hour, */
-#define DISK_FREE_SHARE 10   /* and a disk of which less than a tenth is free */
+#define DISK_SOON_S 86400     /* likewise a half-full disk that will be full within a day, */
+#define DISK_IMMINENT_S 3600  /* any disk that will be full within an hour, */
+#define DISK_FREE_SHARE 10    /* and a disk of which less than a tenth is free */
+#define TABLE_FULL_PERCENT 75 /* below the quota of one subject */
 
 /* True if the previous partition belongs to the same log. */
 static bool is_repeated(const struct ctl_cluster *cluster, uint32_t partition)
@@ -118,6 +119,39 @@ static void warn_of_rules(const struct ctl_cluster *cluster, struct ctl_findings
 	}
 }
 
+/* One warning for each kind of table, which names the fullest one. */
+static void warn_of_table(const struct ctl_cluster *cluster, enum wire_table table,
+			  struct ctl_findings *findings)
+{
+	static const char *const texts[WIRE_TABLES] = {
+		[WIRE_TABLE_CURSORS] =
+			"consumer groups; delete unused ones (quorate consumer-group delete), and "
+			"upgrade any node of release 0.3.0",
+		[WIRE_TABLE_LEASES] = "members of consumer groups on its core; stop unused "
+				      "consumers, or move leaders to other nodes",
+		[WIRE_TABLE_PARTS] =
+			"unfinished transactions; look for stalled ones (quorate transaction list)",
+		[WIRE_TABLE_SESSIONS] = "active producers; spread them over more partitions, or "
+					"raise [storage] sessions",
+	};
+	uint8_t percent = 0;
+	qr_group group = 0;
+	char *name;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		if (cluster->replicas[i].health.used_percent[table] > percent) {
+			percent = cluster->replicas[i].health.used_percent[table];
+			group = cluster->replicas[i].group.group;
+		}
+	}
+	if (percent < TABLE_FULL_PERCENT)
+		return;
+	name = ctl_health_group_name(cluster, group);
+	ctl_findings_add(findings, "TABLE NEARLY FULL: %s has reached %u%% of the limit for %s",
+			 name, percent, texts[table]);
+	free(name);
+}
+
 void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
 	*ret_findings = (struct ctl_findings){0};
@@ -131,6 +165,8 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 		}
 	}
 	warn_of_rules(cluster, ret_findings);
+	for (enum wire_table table = 0; table < WIRE_TABLES; table++)
+		warn_of_table(cluster, table, ret_findings);
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct ctl_member *member = &cluster->members[i];
 

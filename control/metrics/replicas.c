@@ -155,6 +155,36 @@ static void put_failed(struct ctl_page *page, const struct ctl_metrics_input *in
 	}
 }
 
+static void put_tables(struct ctl_page *page, const struct ctl_metrics_input *input)
+{
+	static const struct ctl_family family = {"quorate_table_used_ratio", CTL_FAMILY_GAUGE,
+						 "How full the fullest table of this kind is, in "
+						 "the partitions that the node leads."};
+	static const char *const names[WIRE_TABLES] = {
+		[WIRE_TABLE_CURSORS] = "groups",
+		[WIRE_TABLE_LEASES] = "members",
+		[WIRE_TABLE_PARTS] = "transactions",
+		[WIRE_TABLE_SESSIONS] = "sessions",
+	};
+	const struct ctl_cluster *cluster = input->picture->cluster;
+
+	ctl_page_family(page, &family);
+	for (size_t t = 0; t < WIRE_TABLES; t++) {
+		struct ctl_labels labels = ctl_metrics_labels(input, input->node);
+		uint8_t percent = 0;
+
+		for (uint32_t i = 0; i < cluster->replica_count; i++) {
+			const struct ctl_replica *replica = &cluster->replicas[i];
+
+			if (replica->node == input->node &&
+			    replica->health.used_percent[t] > percent)
+				percent = replica->health.used_percent[t];
+		}
+		ctl_labels_add(&labels, "table", names[t]);
+		ctl_page_sample(page, labels.text, percent / 100.0);
+	}
+}
+
 /* ---- followers ---- */
 
 static const struct wire_status_peer *peer_of(const struct wire_status_group *group, qr_node node)
@@ -244,6 +274,7 @@ void ctl_metrics_replicas(struct ctl_page *page, const struct ctl_metrics_input 
 	ctl_page_rows(page, families, REPLICA_VALUES, rows, count);
 	ctl_page_rows(page, peer_families, PEER_VALUES, followers, follower_count);
 	put_failed(page, input);
+	put_tables(page, input);
 	free(followers);
 	free(rows);
 }

@@ -178,7 +178,7 @@ static void note_base(struct dp_cut_log *log, uint32_t slot, const struct qr_cur
 /** A commit moves its part's cursor in an entry of its own, before the mark. */
 static void add_cursor(const struct dp_cut *cut, struct dp_cut_log *log, struct qr_reader *payload)
 {
-	uint8_t slot = qr_read_u8(payload);
+	uint32_t slot = qr_slot_read(payload);
 	const struct qr_cursor cursor = qr_cursor_read(payload);
 
 	note_base(log, slot, &cursor);
@@ -223,10 +223,9 @@ static void add_saved_part(struct dp_cut *cut, struct dp_cut_log *log,
 		.participants = {saved->participants, saved->participants_bytes},
 	};
 	struct dp_cut_row *part = join(cut, log, saved->key, &header);
-	uint32_t slot = dp_cursors_find(cursors, saved->offset.name, log->base);
-	bool has_moved = part->claim != 0 && slot < cursors->used &&
-			 cursors->slots[slot].versions[0].offset == saved->offset.until &&
-			 cursors->slots[slot].versions[0].time_ns >= saved->time_ns;
+	const struct qr_cursor *cursor = dp_cursor_named(cursors, saved->offset.name);
+	bool has_moved = part->claim != 0 && cursor->name[0] != '\0' &&
+			 cursor->offset == saved->offset.until && cursor->time_ns >= saved->time_ns;
 
 	if (saved->marked != 0 || has_moved)
 		note_effect(part, log);
@@ -242,13 +241,16 @@ enum qr_error dp_cut_add_snapshot(struct dp_cut *cut, struct dp_cut_log *log,
 
 	log->last = log->base = snapshot->base.index;
 	log->last_ns = log->base_ns = snapshot->time_ns;
-	log->outcome_count = table->outcome_count;
-	for (uint32_t s = 0; s < state->cursors.used; s++)
-		note_base(log, s, &state->cursors.slots[s].versions[0]);
-	for (uint32_t o = 0; o < table->outcome_count; o++) {
+	log->outcome_count = table->outcomes.rows.count;
+	for (uint32_t s = 0; s < state->cursors.slots.used; s++)
+		note_base(log, s, dp_cursor_newest(&state->cursors, s));
+	for (uint32_t o = 0, row = table->outcomes.oldest; o < log->outcome_count; o++) {
+		const struct dp_outcome *outcome = dp_outcome_at(&table->outcomes, row);
+
 		if (!reserve(cut))
 			return QR_NO_MEMORY;
-		(void)add_row(cut, log, table->outcomes[o], DP_CUT_OUTCOME, log->group);
+		(void)add_row(cut, log, outcome->key, DP_CUT_OUTCOME, log->group);
+		row = outcome->newer;
 	}
 	for (uint32_t p = 0; p < table->count; p++) {
 		if (!reserve(cut))

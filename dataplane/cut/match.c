@@ -90,7 +90,7 @@ static bool is_past(const struct dp_cut_log *log, const struct dp_cut_transactio
 	if (transaction->is_relayed && row->is_home)
 		return row->key.number <= log->base_ns / 1000 + log->base;
 	return log->outcome_transactor == row->key.transactor ||
-	       (log->outcome_count == DP_OUTCOMES_MAX && transaction->commit_ns <= log->base_ns);
+	       (log->outcome_count >= DP_OUTCOMES_SMALL && transaction->commit_ns <= log->base_ns);
 }
 
 /** True if the copy reaches so far that the transaction can have no chunks beyond its end. */

@@ -7,6 +7,7 @@
 #include "dataplane/lcore/plan.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/cursor.h"
 #include "dataplane/port/vdev.h"
 #include "dataplane/transport/assembly.h"
 #include "storage/format/journal.h"
@@ -359,6 +360,7 @@ void dp_plan_core(const struct dp_plan *plan, qr_node node, uint8_t core,
 		.entry_max_bytes = from->entry_max_bytes,
 		.record_max_bytes = from->record_max_bytes,
 		.sessions_max = from->sessions_max,
+		.table_rows = QR_CURSORS_MAX,
 		.fill_bytes_per_second = from->fill_bytes,
 		.scrub_bytes_per_second = from->scrub_bytes,
 		.scrub_pause_ns = DP_SCRUB_PAUSE_NS,

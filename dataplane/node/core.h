@@ -114,6 +114,7 @@ struct dp_core_config {
 	uint32_t entry_max_bytes; /* an entry closes at this; one record more may go in */
 	uint32_t record_max_bytes;
 	uint32_t sessions_max; /* per group */
+	uint32_t table_rows;   /* sizes the large tables: QR_CURSORS_MAX, or less to save memory */
 	/* Of log that a leader may have on its way here. An entry that ends further away waits
 	 * for a timeout: best twice the largest one, since as much may be skipped before it. */
 	uint32_t inflight_bytes;

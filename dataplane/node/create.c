@@ -49,7 +49,7 @@ struct store_log_parameters dp_core_log_parameters(const struct dp_core_config *
 }
 
 /** Allocate all the memory that a group needs. `group` is NULL while the arena only measures. */
-static void create_place(struct dp_group *group, struct qr_arena *arena,
+static void create_place(struct dp_group *group, struct qr_arena *arena, struct qr_arena *overflow,
 			 const struct dp_core_config *core_config)
 {
 	static const struct dp_group_config no_group;
@@ -57,7 +57,7 @@ static void create_place(struct dp_group *group, struct qr_arena *arena,
 	struct store_log *log = store_log_create(arena, &parameters);
 	struct qr_replica *replica = qr_replica_create(arena);
 	struct dp_partition_state *partition =
-		dp_partition_create(arena, core_config->sessions_max);
+		dp_partition_create(arena, overflow, dp_core_limits(core_config));
 	struct dp_assembly *assembly = dp_assembly_create(arena);
 
 	if (group == NULL)
@@ -70,28 +70,37 @@ static void create_place(struct dp_group *group, struct qr_arena *arena,
 	group->assembly = assembly;
 }
 
-static size_t tables_bytes(const struct dp_core_config *config)
-{
-	struct qr_arena arena;
+struct place_size {
+	size_t tables_bytes;
+	size_t overflow_bytes;
+};
 
-	qr_arena_init(&arena, NULL, 0);
-	create_place(NULL, &arena, config);
-	return (arena.used_bytes + QR_BLOCK_BYTES - 1) / QR_BLOCK_BYTES * QR_BLOCK_BYTES;
+static struct place_size measure_place(const struct dp_core_config *config)
+{
+	struct qr_arena arena = {0};
+	struct qr_arena overflow = {0};
+
+	create_place(NULL, &arena, &overflow, config);
+	return (struct place_size){qr_blocks_for(arena.used_bytes) * QR_BLOCK_BYTES,
+				   qr_blocks_for(overflow.used_bytes) * QR_BLOCK_BYTES};
 }
 
 size_t dp_core_place_bytes(const struct dp_core_config *config)
 {
-	return tables_bytes(config) + sizeof(struct dp_group);
+	return measure_place(config).tables_bytes + sizeof(struct dp_group);
 }
 
 void dp_place_build(struct dp_core *core, uint32_t position)
 {
-	size_t size_bytes = tables_bytes(&core->config);
+	const struct place_size size = measure_place(&core->config);
 	struct qr_arena arena;
+	struct qr_arena overflow;
 
-	qr_arena_init(&arena, core->tables + position * size_bytes, size_bytes);
-	arena.fresh = true;
-	create_place(&core->groups[position], &arena, &core->config);
+	qr_arena_init(&arena, core->tables + position * size.tables_bytes, size.tables_bytes);
+	qr_arena_init(&overflow, core->overflow + position * size.overflow_bytes,
+		      size.overflow_bytes);
+	arena.fresh = overflow.fresh = true;
+	create_place(&core->groups[position], &arena, &overflow, &core->config);
 }
 
 struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_config *config,
@@ -103,10 +112,9 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	uint8_t *marks =
 		qr_arena_take(sparse, (config->places | (DP_MARKS_LINE - 1)) + 1, DP_MARKS_LINE);
 	qr_ns *deadlines_ns = qr_arena_take(sparse, config->places * sizeof(qr_ns), 64);
-	uint8_t *tables =
-		qr_arena_take(sparse, config->places * tables_bytes(config), QR_BLOCK_BYTES);
-	struct dp_consumer_lease *leases =
-		qr_arena_take(sparse, DP_LEASES_MAX * sizeof(*leases), 64);
+	const struct place_size size = measure_place(config);
+	uint8_t *tables = qr_arena_take(sparse, config->places * size.tables_bytes, QR_BLOCK_BYTES);
+	uint8_t *overflow = qr_arena_take(sparse, config->places * size.overflow_bytes, 64);
 
 	QR_ASSERT(config->nodes.peer_count <= DP_PEERS_MAX && config->core < config->cores);
 	if (core != NULL) {
@@ -114,12 +122,12 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 		core->config.sparse = NULL;
 		core->groups = groups;
 		core->tables = tables;
+		core->overflow = overflow;
 		core->marks = marks;
 		core->deadlines_ns = deadlines_ns;
 		core->peer_count = config->nodes.peer_count;
 		core->incarnation = config->incarnation;
 		core->read_at_ns = core->undecided_at_ns = UINT64_MAX;
-		core->coordinator = (struct dp_coordinator){leases, .due_ns = UINT64_MAX};
 		core->now_ns = core->started_ns = core->polled_ns = now_ns;
 		for (uint32_t p = 0; p < core->peer_count; p++)
 			core->peers[p].config = config->nodes.peers[p];
@@ -127,6 +135,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	dp_guard_create(core, arena, config);
 	dp_mail_create(core, sparse, config);
 	dp_read_create(core, sparse, config);
+	dp_coordinator_create(core, sparse, config);
 	dp_windows_create(core, arena, config);
 	dp_reader_create(core, arena, config);
 	dp_parts_create(core != NULL ? &core->parts : NULL, arena, dp_chunk_max_bytes(config));

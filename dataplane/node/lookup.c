@@ -102,3 +102,11 @@ bool dp_core_link_is_down(const struct dp_core *core, qr_node node)
 	return node == 0 ||
 	       (core->published != NULL && qr_nodes_has(core->published->links_down, node));
 }
+
+struct dp_partition_limits dp_core_limits(const struct dp_core_config *config)
+{
+	uint32_t rows = config->table_rows;
+
+	return (struct dp_partition_limits){config->sessions_max,
+					    rows > QR_CURSORS_SMALL ? rows : QR_CURSORS_SMALL};
+}

@@ -27,5 +27,6 @@ struct dp_group *dp_hosted_find(const struct dp_core *core, qr_group group);
 /** List the positions of hosted groups by ascending group number, skipping the first `first`. */
 uint32_t dp_hosted_page(const struct dp_core *core, uint32_t first, uint32_t *ret_positions,
 			uint32_t max);
+struct dp_partition_limits dp_core_limits(const struct dp_core_config *config);
 
 #endif

@@ -185,6 +185,7 @@ struct dp_group {
 	qr_ns committed_ns; /* when the commit index last moved */
 	uint64_t elections;
 	uint32_t parked_count; /* of reads */
+	uint32_t lease_count;  /* in dp_core.coordinator */
 	struct dp_leader leader;
 	struct dp_follower follower;
 
@@ -319,7 +320,8 @@ struct dp_core {
 	struct dp_group *groups;
 	uint8_t *marks; /* marks.h; indexed like `groups`, as are the next two */
 	qr_ns *deadlines_ns;
-	uint8_t *tables; /* each group's log, replica, partition state and assembly */
+	uint8_t *tables;   /* each group's log, replica, partition state and assembly */
+	uint8_t *overflow; /* the rows of each group's large tables that few groups need */
 	struct dp_hosted hosted;
 	qr_ns deadline_ns; /* the earliest of the groups' */
 	qr_ns quiet_at_ns; /* when idle groups are next polled for disk work */

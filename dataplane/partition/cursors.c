@@ -1,68 +1,165 @@
-/* The table of cursors (cursors.h). A crash forgets it; snapshots and the log bring it back. */
+/*
+ * The table of cursors (cursors.h). A crash forgets it; snapshots and the log bring it back.
+ *
+ * A leader writes a slot only when its previous write is committed. A follower learns of that
+ * commit from the next write, and may then still have to save the version before both. So the list
+ * has room for two writes of a slot, and for twice as many as can be uncommitted. A replica that
+ * lags further drops committed writes, and cannot save the table until it has applied them.
+ */
+#include "consensus/base/crc.h"
 #include "dataplane/partition/table.h"
 
-#define OLDER_BYTES ((DP_CURSOR_VERSIONS - 1) * sizeof(struct qr_cursor))
+#define WRITES_MAX ((size_t)2 * DP_CURSORS_UNCOMMITTED_MAX)
+#define NEAR_SLOTS 64
 
-const struct qr_cursor *dp_cursor_at(const struct dp_cursor_slot *slot, qr_index applied)
+/* The writes grow away from the slots, so a few of each share a page. */
+struct dp_cursors dp_cursors_create(struct qr_arena *arena, struct qr_arena *overflow,
+				    uint32_t limit)
 {
-	uint32_t version = 0;
+	struct dp_cursor_write *writes = qr_arena_take(arena, WRITES_MAX * sizeof(*writes), 64);
+	struct dp_cursors cursors = {
+		.slots = {.row_bytes = sizeof(struct dp_cursor_slot),
+			  .capacity = limit + DP_CURSORS_SPARE,
+			  .near_count = NEAR_SLOTS},
+		.writes = writes != NULL ? writes + WRITES_MAX : NULL,
+	};
 
-	while (version < DP_CURSOR_VERSIONS - 1 && slot->versions[version].index > applied)
-		version++;
-	return &slot->versions[version];
+	dp_rows_init(&cursors.slots, arena, overflow);
+	return cursors;
+}
+
+void dp_cursors_clear(struct dp_cursors *cursors)
+{
+	*cursors = (struct dp_cursors){.slots = cursors->slots,
+				       .writes = cursors->writes + cursors->write_count};
+	dp_rows_clear(&cursors->slots);
+}
+
+/* ---- looking up ---- */
+
+uint32_t dp_name_hash(const char *name)
+{
+	return dp_row_hash(qr_crc32c(0, (const uint8_t *)name, strlen(name)));
+}
+
+const struct qr_cursor *dp_cursor_newest(const struct dp_cursors *cursors, uint32_t slot)
+{
+	static const struct qr_cursor none;
+
+	if (slot >= cursors->slots.used)
+		return &none;
+	return &((const struct dp_cursor_slot *)dp_rows_at(&cursors->slots, slot))->cursor;
+}
+
+const struct qr_cursor *dp_cursor_at(const struct dp_cursors *cursors, uint32_t slot,
+				     qr_index applied)
+{
+	const struct qr_cursor *cursor = dp_cursor_newest(cursors, slot);
+
+	for (uint32_t w = 0; cursor->index > applied && w < cursors->write_count; w++) {
+		if (cursors->writes[w].slot == slot)
+			cursor = &cursors->writes[w].before;
+	}
+	return cursor;
 }
 
 uint32_t dp_cursors_find(const struct dp_cursors *cursors, const char *name, qr_index applied)
 {
 	size_t size_bytes = strlen(name) + 1;
-	uint32_t s = 0;
+	uint32_t hash = dp_name_hash(name);
+	uint32_t slot = DP_ROW_NONE;
 
-	while (s < cursors->used &&
-	       memcmp(cursors->slots[s].versions[0].name, name, size_bytes) != 0 &&
-	       memcmp(dp_cursor_at(&cursors->slots[s], applied)->name, name, size_bytes) != 0)
-		s++;
-	return s;
+	for (uint32_t w = 0; cursors->freed > applied && w < cursors->write_count; w++) {
+		const struct dp_cursor_write *write = &cursors->writes[w];
+
+		if (write->index > applied && write->before.index <= applied &&
+		    memcmp(write->before.name, name, size_bytes) == 0)
+			return write->slot;
+	}
+	do {
+		slot = dp_rows_next(&cursors->slots, hash, slot);
+	} while (slot != DP_ROW_NONE &&
+		 memcmp(dp_cursor_newest(cursors, slot)->name, name, size_bytes) != 0);
+	return slot;
+}
+
+const struct qr_cursor *dp_cursor_named(const struct dp_cursors *cursors, const char *name)
+{
+	return dp_cursor_newest(cursors, dp_cursors_find(cursors, name, UINT64_MAX));
+}
+
+bool dp_cursors_can_write(const struct dp_cursors *cursors, qr_index commit)
+{
+	return cursors->write_count < DP_CURSORS_UNCOMMITTED_MAX ||
+	       cursors->writes[DP_CURSORS_UNCOMMITTED_MAX - 1].index <= commit;
+}
+
+/* ---- the life cycle ---- */
+
+static void put(struct dp_cursors *cursors, uint32_t slot, const struct qr_cursor *cursor)
+{
+	struct dp_cursor_slot *row = dp_rows_at(&cursors->slots, slot);
+
+	dp_rows_extend(&cursors->slots, slot);
+	if (row->cursor.name[0] != '\0')
+		dp_rows_vacate(&cursors->slots, slot);
+	if (cursor->name[0] != '\0')
+		dp_rows_occupy(&cursors->slots, slot, dp_name_hash(cursor->name));
+	row->cursor = *cursor;
+}
+
+static void drop_write(struct dp_cursors *cursors, uint32_t position)
+{
+	if (cursors->dropped < cursors->writes[position].index)
+		cursors->dropped = cursors->writes[position].index;
+	memmove(cursors->writes + 1, cursors->writes, position * sizeof(*cursors->writes));
+	cursors->writes++;
+	cursors->write_count--;
 }
 
 static bool append(struct dp_partition_state *state, const struct store_entry *entry,
 		   struct qr_span payload)
 {
 	struct dp_cursors *cursors = &state->cursors;
-	struct qr_cursor *versions;
+	const struct qr_cursor *before;
 	struct qr_cursor cursor;
 	struct qr_reader reader;
-	uint8_t slot;
+	uint32_t slot;
 
 	if (entry->kind != QR_ENTRY_CURSOR)
 		return true;
 	reader = qr_reader_over(payload.data, payload.size_bytes);
-	slot = qr_read_u8(&reader);
+	slot = qr_slot_read(&reader);
 	cursor = qr_cursor_read(&reader);
-	if (reader.failed || qr_reader_left(&reader) != 0 || slot >= QR_CURSOR_SLOTS ||
-	    cursor.index != entry->index || cursor.offset > entry->first_offset)
+	before = dp_cursor_newest(cursors, slot);
+	if (reader.failed || qr_reader_left(&reader) != 0 || slot >= cursors->slots.capacity ||
+	    cursor.index != entry->index || before->index > entry->commit ||
+	    !dp_cursors_can_write(cursors, entry->commit))
 		return false;
-	while (cursors->used <= slot)
-		cursors->slots[cursors->used++] = (struct dp_cursor_slot){0};
-	versions = cursors->slots[slot].versions;
-	if (versions[0].index > entry->commit)
+	if (entry->format < STORE_FORMAT_PACKED &&
+	    (slot >= QR_CURSORS_SMALL || cursor.offset > entry->first_offset))
 		return false;
-	memmove(&versions[1], &versions[0], OLDER_BYTES);
-	versions[0] = cursor;
+	for (uint32_t w = 0; w < cursors->write_count; w++) {
+		if (w == WRITES_MAX - 1 ||
+		    (cursors->writes[w].slot == slot && cursors->writes[w].index < before->index))
+			drop_write(cursors, w);
+	}
+	*--cursors->writes = (struct dp_cursor_write){entry->index, *before, .slot = slot};
+	cursors->write_count++;
+	put(cursors, slot, &cursor);
 	if (cursor.name[0] == '\0')
 		cursors->freed = entry->index;
 	return true;
 }
 
-/* Only a slot's newest version can be uncommitted. */
 static void undo(struct dp_partition_state *state, qr_index to)
 {
 	struct dp_cursors *cursors = &state->cursors;
 
-	for (uint32_t s = 0; s < cursors->used; s++) {
-		struct qr_cursor *versions = cursors->slots[s].versions;
-
-		if (versions[0].index > to)
-			memmove(&versions[0], &versions[1], OLDER_BYTES);
+	while (cursors->write_count != 0 && cursors->writes->index > to) {
+		put(cursors, cursors->writes->slot, &cursors->writes->before);
+		cursors->writes++;
+		cursors->write_count--;
 	}
 	if (cursors->freed > to)
 		cursors->freed = to;
@@ -70,45 +167,45 @@ static void undo(struct dp_partition_state *state, qr_index to)
 
 static bool can_save(const struct dp_partition_state *state)
 {
-	for (uint32_t s = 0; s < state->cursors.used; s++) {
-		if (dp_cursor_at(&state->cursors.slots[s], state->applied)->index > state->applied)
-			return false;
-	}
-	return true;
+	return state->cursors.dropped <= state->applied;
 }
 
 static void save(const struct dp_partition_state *state, struct qr_writer *writer)
 {
-	const struct dp_cursor_slot *slots = state->cursors.slots;
-	uint32_t count = state->cursors.used;
+	const struct dp_cursors *cursors = &state->cursors;
+	uint32_t count = cursors->slots.used;
 
-	while (count != 0 && dp_cursor_at(&slots[count - 1], state->applied)->index == 0)
+	while (count != 0 && dp_cursor_at(cursors, count - 1, state->applied)->index == 0)
 		count--;
-	qr_write_u8(writer, (uint8_t)count);
+	qr_slot_write(writer, count);
 	for (uint32_t s = 0; s < count; s++)
-		qr_cursor_write(writer, dp_cursor_at(&slots[s], state->applied));
+		qr_cursor_write(writer, dp_cursor_at(cursors, s, state->applied));
 }
 
 static bool restore(struct dp_partition_state *state, const struct store_prefix *base,
 		    struct qr_reader *reader)
 {
 	struct dp_cursors *cursors = &state->cursors;
-	uint8_t count = qr_read_u8(reader);
+	bool is_packed = dp_partition_format(state, base->index) >= STORE_FORMAT_PACKED;
+	uint32_t count = qr_slot_read(reader);
 
+	if (count > (is_packed ? cursors->slots.capacity : QR_CURSORS_SMALL))
+		return false;
 	cursors->freed = base->index;
-	while (cursors->used < count && count <= QR_CURSOR_SLOTS) {
+	for (uint32_t s = 0; s < count; s++) {
 		const struct qr_cursor cursor = qr_cursor_read(reader);
 
-		if (cursor.index > base->index || cursor.offset > base->offset)
+		if (cursor.index > base->index || (cursor.offset > base->offset && !is_packed))
 			return false;
-		cursors->slots[cursors->used++] = (struct dp_cursor_slot){.versions = {cursor}};
+		put(cursors, s, &cursor);
 	}
-	return count <= QR_CURSOR_SLOTS;
+	return true;
 }
 
 const struct dp_table dp_cursors_table = {
 	.since = STORE_FORMAT_CLOSABLE,
-	.image_bytes = 1 + (size_t)QR_CURSOR_SLOTS * QR_CURSOR_MAX_BYTES,
+	.image_bytes = QR_SLOT_MAX_BYTES + DP_CURSORS_SPARE * QR_CURSOR_MAX_BYTES,
+	.row_bytes = QR_CURSOR_MAX_BYTES,
 	.append = append,
 	.truncate = undo,
 	.can_save = can_save,

@@ -1,40 +1,66 @@
 /*
- * The cursors of a partition's consumer groups: a replicated table (table.h) with a fixed number of
- * slots. An entry names a slot and holds its new cursor, so only the leader looks for names.
+ * The cursors of a partition's consumer groups: a replicated table (table.h). An entry names a slot
+ * and holds its new cursor. The slots are the appended view, and a short list of the recent writes
+ * keeps what they have replaced.
  */
 #ifndef DP_PARTITION_CURSORS_H
 #define DP_PARTITION_CURSORS_H
 
 #include "consensus/base/cursor.h"
+#include "dataplane/partition/rows.h"
 #include "dataplane/transport/address.h"
 
-#define DP_CURSOR_ENTRY_MAX_BYTES (1 + QR_CURSOR_MAX_BYTES)
-/*
- * A leader writes a slot only when its previous write is committed. A follower learns of that
- * commit from the next write, and may then still have to save the version before both.
- */
-#define DP_CURSOR_VERSIONS 3
+#define DP_CURSOR_ENTRY_MAX_BYTES (QR_SLOT_MAX_BYTES + QR_CURSOR_MAX_BYTES)
+#define DP_CURSORS_SPARE 2 /* slots beyond the limit, for Quorate's own cursors */
+#define DP_CURSORS_UNCOMMITTED_MAX QR_CURSORS_SMALL
 
 struct dp_cursor_slot {
-	struct qr_cursor versions[DP_CURSOR_VERSIONS]; /* the newest first */
+	struct dp_row_link link;
+	struct qr_cursor cursor;
+};
 
-	/* Not replicated: the leader's client that waits for the commit of the newest version. */
-	bool is_awaited;
-	bool wants_ages;
+/** A client's request, as far as its answer depends on it. */
+struct dp_cursor_asker {
 	struct dp_address client;
 	uint64_t request;
+	bool wants_ages;
+	bool wants_page;
+	bool is_unbounded; /* The client accepts an offset beyond the partition's end. */
+	bool is_claimed;
+};
+
+struct dp_cursor_write {
+	qr_index index;
+	struct qr_cursor before;
+	uint32_t slot;
+
+	/* Not replicated: the leader's client that waits for the commit. */
+	bool is_awaited;
+	struct dp_cursor_asker asker;
 };
 
 struct dp_cursors {
-	uint32_t used;	  /* later slots were never written, and their memory is untouched */
-	uint32_t awaited; /* slots */
-	qr_index freed;	  /* no later entry has deleted a cursor */
-	struct dp_cursor_slot *slots;
+	struct dp_rows slots;
+	struct dp_cursor_write *writes; /* the newest first; the array grows downwards */
+	uint32_t write_count;
+	qr_index freed;	  /* No later entry has deleted a cursor. */
+	qr_index dropped; /* No later write has left `writes`. */
 };
 
-/** The slot's cursor after the entry `applied`, or the oldest one that is remembered. */
-const struct qr_cursor *dp_cursor_at(const struct dp_cursor_slot *slot, qr_index applied);
-/** The slot that has this name after the entry `applied` or later; `used` if there is none. */
+struct dp_cursors dp_cursors_create(struct qr_arena *arena, struct qr_arena *overflow,
+				    uint32_t limit);
+void dp_cursors_clear(struct dp_cursors *cursors);
+uint32_t dp_name_hash(const char *name);
+/** The slot that has this name after the entry `applied` or later; DP_ROW_NONE if none has. */
 uint32_t dp_cursors_find(const struct dp_cursors *cursors, const char *name, qr_index applied);
+/** The slot's cursor in the appended view; all zeros for DP_ROW_NONE or an unused slot. */
+const struct qr_cursor *dp_cursor_newest(const struct dp_cursors *cursors, uint32_t slot);
+/** The same for the cursor of this name. */
+const struct qr_cursor *dp_cursor_named(const struct dp_cursors *cursors, const char *name);
+/** The slot's cursor after the entry `applied`, or the oldest one that is remembered. */
+const struct qr_cursor *dp_cursor_at(const struct dp_cursors *cursors, uint32_t slot,
+				     qr_index applied);
+/** True if a leader with this commit index may write a further cursor. */
+bool dp_cursors_can_write(const struct dp_cursors *cursors, qr_index commit);
 
 #endif

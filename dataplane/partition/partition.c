@@ -6,24 +6,30 @@
 static const struct dp_table *const tables[] = {
 	&dp_terms_table,   &dp_sessions_table,	   &dp_members_table, &dp_format_table,
 	&dp_rules_table,   &dp_closure_table,	   &dp_trims_table,   &dp_fence_table,
-	&dp_cursors_table, &dp_transactions_table, &dp_aborts_table,
+	&dp_cursors_table, &dp_transactions_table, &dp_aborts_table,  &dp_evicted_table,
 };
 
 #define TABLES (sizeof(tables) / sizeof(tables[0]))
+#define DAY_NS ((qr_ns)24 * 3600 * 1000000000)
 
-struct dp_partition_state *dp_partition_create(struct qr_arena *arena, uint32_t sessions_max)
+struct dp_partition_state *dp_partition_create(struct qr_arena *arena, struct qr_arena *overflow,
+					       struct dp_partition_limits limits)
 {
 	struct dp_partition_state *state = qr_arena_take(arena, sizeof(*state), 64);
-	struct dp_sessions *sessions = dp_sessions_create(arena, sessions_max);
+	struct dp_sessions *sessions = dp_sessions_create(arena, limits.sessions);
 	struct qr_terms *terms = qr_arena_take(arena, sizeof(*terms), 64);
-	struct dp_cursor_slot *slots = qr_arena_take(arena, QR_CURSOR_SLOTS * sizeof(*slots), 64);
-	struct dp_transactions transactions = dp_transactions_create(arena, sessions_max);
+	struct dp_cursors cursors = dp_cursors_create(arena, overflow, limits.table_rows);
+	struct dp_transactions transactions = dp_transactions_create(arena, overflow, &limits);
+	struct dp_outcomes evicted =
+		dp_outcomes_create(overflow, overflow, DP_OUTCOMES_PER_ROW * limits.table_rows);
 
 	if (state != NULL) {
 		*state = (struct dp_partition_state){.terms = terms,
 						     .sessions = sessions,
-						     .cursors.slots = slots,
-						     .transactions = transactions};
+						     .cursors = cursors,
+						     .transactions = transactions,
+						     .evicted = evicted};
+		dp_sessions_set_evicted(sessions, &state->evicted);
 	}
 	return state;
 }
@@ -33,7 +39,8 @@ void dp_partition_clear(struct dp_partition_state *state)
 	*state = (struct dp_partition_state){
 		.terms = state->terms,
 		.sessions = state->sessions,
-		.cursors.slots = state->cursors.slots,
+		.cursors = state->cursors,
+		.evicted = state->evicted,
 		.transactions = {.parts = state->transactions.parts,
 				 .rows = state->transactions.rows,
 				 .outcomes = state->transactions.outcomes,
@@ -41,6 +48,9 @@ void dp_partition_clear(struct dp_partition_state *state)
 				 .aborts.capacity = state->transactions.aborts.capacity}};
 	state->terms->count = 0;
 	dp_sessions_clear(state->sessions);
+	dp_cursors_clear(&state->cursors);
+	dp_outcomes_clear(&state->transactions.outcomes);
+	dp_outcomes_clear(&state->evicted);
 }
 
 /* The terms come last: a full table forgets its oldest run, which no truncation brings back. */
@@ -99,12 +109,18 @@ void dp_partition_commit(struct dp_partition_state *state, const struct dp_commi
 	state->applied_time_ns = commit->time_ns;
 }
 
-size_t dp_partition_image_bytes(uint32_t sessions_max)
+void dp_partition_expire(struct dp_partition_state *state, const struct qr_guarded_clock *clock)
 {
-	size_t size_bytes = dp_sessions_image_bytes(sessions_max);
+	dp_outcomes_expire(&state->transactions.outcomes, clock, 7 * DAY_NS);
+	dp_outcomes_expire(&state->evicted, clock, DAY_NS);
+}
+
+size_t dp_partition_image_bytes(struct dp_partition_limits limits)
+{
+	size_t size_bytes = dp_sessions_image_bytes(limits.sessions);
 
 	for (size_t t = 0; t < TABLES; t++)
-		size_bytes += tables[t]->image_bytes;
+		size_bytes += tables[t]->image_bytes + tables[t]->row_bytes * limits.table_rows;
 	return size_bytes;
 }
 

@@ -79,6 +79,11 @@ struct dp_sessions *dp_sessions_create(struct qr_arena *arena, uint32_t capacity
 	return sessions;
 }
 
+void dp_sessions_set_evicted(struct dp_sessions *sessions, struct dp_outcomes *evicted)
+{
+	sessions->evicted = evicted;
+}
+
 void dp_sessions_clear(struct dp_sessions *sessions)
 {
 	sessions->live = 0;
@@ -187,6 +192,11 @@ uint64_t dp_sessions_id(const struct dp_sessions *sessions, uint32_t row)
 	return sessions->sessions[row].id;
 }
 
+const uint64_t *dp_sessions_nonce(const struct dp_sessions *sessions, uint32_t row)
+{
+	return sessions->lives[row].nonce;
+}
+
 bool dp_sessions_is_open_committed(const struct dp_sessions *sessions, uint32_t row)
 {
 	QR_ASSERT(has_session(sessions, row));
@@ -245,6 +255,20 @@ void dp_sessions_note_heard(struct dp_sessions *sessions, uint32_t row, qr_ns no
 {
 	QR_ASSERT(has_session(sessions, row));
 	sessions->sessions[row].heard_ms = milliseconds(now_ns);
+}
+
+uint32_t dp_sessions_count_heard(const struct dp_sessions *sessions, qr_ns now_ns,
+				 uint32_t within_ms)
+{
+	uint32_t count = 0;
+
+	for (uint32_t row = 0; row < sessions->taken; row++) {
+		const struct dp_session *session = &sessions->sessions[row];
+
+		count += session->phase == DP_SESSION_LIVE && session->heard &&
+			 milliseconds(now_ns) - session->heard_ms < within_ms;
+	}
+	return count;
 }
 
 void dp_sessions_note_left(struct dp_sessions *sessions, uint32_t row)
@@ -308,8 +332,15 @@ void dp_session_enter_live(struct dp_sessions *sessions, uint32_t row)
 /** Free the row of the oldest ENDING session. */
 static void end_first_expiring(struct dp_sessions *sessions)
 {
+	uint32_t row = sessions->expiring[sessions->expiring_first];
+
 	QR_ASSERT(sessions->expiring_count > 0);
-	free_row(sessions, sessions->expiring[sessions->expiring_first]);
+	/* A table that was never full has evicted nobody. */
+	if (sessions->evicted != NULL && sessions->taken >= sessions->capacity) {
+		dp_evicted_remember(sessions->evicted, sessions->lives[row].nonce,
+				    sessions->sessions[row].next_appended);
+	}
+	free_row(sessions, row);
 	sessions->expiring_first = (sessions->expiring_first + 1) % sessions->rows;
 	sessions->expiring_count--;
 }

@@ -33,6 +33,7 @@
  */
 #define DP_SESSIONS_EXPIRING_MAX 64
 
+struct dp_outcomes;
 struct dp_sessions;
 
 /** `capacity` sessions, the same number on every replica. NULL while measuring. */
@@ -72,6 +73,7 @@ uint32_t dp_sessions_find_relayed(const struct dp_sessions *sessions, const uint
 				  uint16_t *ret_epoch);
 bool dp_sessions_is_guest(const struct dp_sessions *sessions, uint32_t row);
 uint64_t dp_sessions_id(const struct dp_sessions *sessions, uint32_t row);
+const uint64_t *dp_sessions_nonce(const struct dp_sessions *sessions, uint32_t row);
 bool dp_sessions_is_open_committed(const struct dp_sessions *sessions, uint32_t row);
 
 /**
@@ -88,6 +90,9 @@ uint32_t dp_sessions_oldest(const struct dp_sessions *sessions);
 uint32_t dp_sessions_quiet(const struct dp_sessions *sessions, qr_ns now_ns);
 /** Leader only: the session's client has sent a request. */
 void dp_sessions_note_heard(struct dp_sessions *sessions, uint32_t row, qr_ns now_ns);
+/** Leader only: the number of sessions whose clients have sent a request within this time. */
+uint32_t dp_sessions_count_heard(const struct dp_sessions *sessions, qr_ns now_ns,
+				 uint32_t within_ms);
 /** Leader only: the session's client has left, so the session expires before all others. */
 void dp_sessions_note_left(struct dp_sessions *sessions, uint32_t row);
 bool dp_sessions_has_left(const struct dp_sessions *sessions, uint32_t row);
@@ -179,6 +184,15 @@ bool dp_sessions_next_reply(struct dp_sessions *sessions, uint32_t max,
 			    struct wire_chunk_reply *ret_reply, struct dp_address *ret_to);
 /** Leadership was lost: drop the queued answers and the addresses. The next leader answers. */
 void dp_sessions_drop_replies(struct dp_sessions *sessions);
+
+/* ---- evicted relayed sessions: evicted.c ---- */
+
+void dp_sessions_set_evicted(struct dp_sessions *sessions, struct dp_outcomes *evicted);
+/** The session's expiry is committed, and `next` was its next sequence. */
+void dp_evicted_remember(struct dp_outcomes *evicted, const uint64_t nonce[2], uint64_t next);
+/** True if an earlier session with this nonce has committed the chunk's sequences. */
+bool dp_evicted_has_chunk(const struct dp_outcomes *evicted, const uint64_t nonce[2],
+			  const struct wire_chunk *chunk);
 
 /* ---- as bytes, for snapshots ---- */
 

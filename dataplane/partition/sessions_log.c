@@ -35,6 +35,9 @@ enum qr_error dp_partition_check_chunk(struct dp_partition_state *state,
 		/* A retry gets its first answer even if the fence has moved since. */
 		return state->fence.epoch <= state->applied ? QR_FENCED : QR_BUSY;
 	}
+	if (dp_sessions_expected(sessions, row) == 0 &&
+	    dp_evicted_has_chunk(&state->evicted, dp_sessions_nonce(sessions, row), chunk))
+		return QR_STALE;
 	switch (verdict) {
 	case DP_SESSION_APPEND:
 		return QR_OK;

@@ -86,6 +86,7 @@ struct dp_sessions {
 	uint32_t *free_rows;	      /* a stack of the free rows below `taken` */
 	struct dp_row_map by_id;
 	struct dp_row_map by_nonce;
+	struct dp_outcomes *evicted; /* or NULL */
 
 	/* ENDING rows in log order: a ring of `rows` places */
 	uint32_t *expiring;

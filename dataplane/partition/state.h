@@ -62,6 +62,7 @@ struct dp_partition_state {
 	struct dp_fence previous_fence;
 	struct dp_cursors cursors;
 	struct dp_transactions transactions;
+	struct dp_outcomes evicted; /* evicted.c */
 };
 
 /** The committed view advances to `index`. */
@@ -74,8 +75,18 @@ struct dp_commit {
 	struct qr_span payload;
 };
 
-/** An empty state; NULL while the arena measures. */
-struct dp_partition_state *dp_partition_create(struct qr_arena *arena, uint32_t sessions_max);
+/** The same on every replica. */
+struct dp_partition_limits {
+	uint32_t sessions;
+	uint32_t table_rows; /* sizes the large tables; from QR_CURSORS_SMALL to QR_CURSORS_MAX */
+};
+
+/**
+ * An empty state; NULL while the arena measures.
+ * @param overflow  for the rows that few partitions need (rows.h); may be `arena`.
+ */
+struct dp_partition_state *dp_partition_create(struct qr_arena *arena, struct qr_arena *overflow,
+					       struct dp_partition_limits limits);
 void dp_partition_clear(struct dp_partition_state *state);
 
 /**
@@ -117,9 +128,11 @@ void dp_partition_append_own(struct dp_partition_state *state, const struct stor
 /** Undo the entries above `to`, and whatever a leader has applied for its open entry. */
 void dp_partition_truncate(struct dp_partition_state *state, qr_index to);
 void dp_partition_commit(struct dp_partition_state *state, const struct dp_commit *commit);
+/** Forget what clients have left behind long ago. Each replica does so on its own. */
+void dp_partition_expire(struct dp_partition_state *state, const struct qr_guarded_clock *clock);
 
 /** The most that dp_partition_save writes. */
-size_t dp_partition_image_bytes(uint32_t sessions_max);
+size_t dp_partition_image_bytes(struct dp_partition_limits limits);
 /** False while the appended view has overwritten something that the committed view needs. */
 bool dp_partition_can_save(const struct dp_partition_state *state);
 /** Write the state after entry `applied`. */

@@ -14,6 +14,7 @@ struct dp_table {
 	enum store_format since; /* snapshots of a log in an older format lack this table */
 	bool is_staged;		 /* a leader fills this table while its entry is still open */
 	size_t image_bytes;	 /* the most that `save` writes, if that is fixed */
+	size_t row_bytes;	 /* and as many more for each of dp_partition_limits.table_rows */
 
 	/** Returns false if no correct leader writes this entry here. */
 	bool (*append)(struct dp_partition_state *state, const struct store_entry *entry,
@@ -39,5 +40,6 @@ extern const struct dp_table dp_fence_table;
 extern const struct dp_table dp_cursors_table;
 extern const struct dp_table dp_transactions_table;
 extern const struct dp_table dp_aborts_table;
+extern const struct dp_table dp_evicted_table;
 
 #endif

@@ -9,46 +9,23 @@
  */
 #include "dataplane/partition/table.h"
 
-#define KEY_BYTES 24
-
-struct dp_transactions dp_transactions_create(struct qr_arena *arena, uint32_t sessions_max)
+struct dp_transactions dp_transactions_create(struct qr_arena *arena, struct qr_arena *overflow,
+					      const struct dp_partition_limits *limits)
 {
+	uint32_t outcomes = DP_OUTCOMES_PER_ROW * limits->table_rows;
 	struct dp_transactions table = {0};
 
 	table.parts = qr_arena_take(arena, DP_TRANSACTIONS_MAX * sizeof(void *), 64);
 	table.rows = qr_arena_take(arena, DP_TRANSACTIONS_MAX * sizeof(*table.rows), 64);
-	table.outcomes = qr_arena_take(arena, DP_OUTCOMES_MAX * sizeof(*table.outcomes), 64);
-	table.aborts.capacity = sessions_max < DP_ABORTS_MAX ? sessions_max : DP_ABORTS_MAX;
+	table.outcomes = dp_outcomes_create(
+		arena, overflow, outcomes > DP_OUTCOMES_SMALL ? outcomes : DP_OUTCOMES_SMALL);
+	table.aborts.capacity = limits->sessions < DP_ABORTS_MAX ? limits->sessions : DP_ABORTS_MAX;
 	table.aborts.ranges =
 		qr_arena_take(arena, table.aborts.capacity * sizeof(*table.aborts.ranges), 64);
 	return table;
 }
 
 /* ---- retiring ---- */
-
-static void remember(struct dp_transactions *table, struct dp_transaction_key key)
-{
-	struct dp_transaction_key *outcomes = table->outcomes;
-	bool is_relayed = key.subject == WIRE_RELAYED_SUBJECT;
-	uint32_t end = table->outcome_count;
-
-	while (end != 0 && (outcomes[end - 1].transactor != key.transactor ||
-			    outcomes[end - 1].subject != key.subject))
-		end--;
-	if (end != 0 && outcomes[end - 1].number > key.number && !is_relayed)
-		return;
-	if (end == 0 && table->outcome_count == DP_OUTCOMES_MAX) {
-		if (table->dropped_number < outcomes[0].number &&
-		    outcomes[0].subject != WIRE_RELAYED_SUBJECT)
-			table->dropped_number = outcomes[0].number;
-		end = 1;
-	}
-	if (end != 0) {
-		memmove(&outcomes[end - 1], &outcomes[end],
-			(table->outcome_count-- - end) * sizeof(key));
-	}
-	outcomes[table->outcome_count++] = key;
-}
 
 static void remember_memo(struct dp_transactions *table, const struct dp_transaction *part)
 {
@@ -57,7 +34,7 @@ static void remember_memo(struct dp_transactions *table, const struct dp_transac
 	key.number = part->holder.member;
 	if (part->is_committed || part->is_withdrawn)
 		key.number += part->is_committed ? WIRE_ENDING_COMMITTED : WIRE_ENDING_WITHDRAWN;
-	remember(table, key);
+	dp_outcomes_put(&table->outcomes, key, part->time_ns);
 }
 
 static void remember_abort(struct dp_transactions *table, const struct dp_transaction *part)
@@ -101,7 +78,7 @@ static void retire(struct dp_transactions *table, qr_index index)
 		if (dp_transaction_has_memo(oldest)) {
 			remember_memo(table, oldest);
 		} else if (oldest->is_committed) {
-			remember(table, oldest->key);
+			dp_outcomes_put(&table->outcomes, oldest->key, oldest->time_ns);
 		} else if (oldest->filled != 0) {
 			remember_abort(table, oldest);
 		}
@@ -297,6 +274,8 @@ static void commit_entries(struct dp_partition_state *state, const struct dp_com
 	retire(table, commit->index);
 	if (table->retired > commit->index)
 		return;
+	if (dp_partition_format(state, commit->index) < STORE_FORMAT_PACKED)
+		dp_outcomes_trim(&table->outcomes, DP_OUTCOMES_SMALL);
 	table->visible_end = commit->end;
 	for (uint32_t p = 0; p < table->count; p++) {
 		const struct dp_transaction *part = table->parts[p];
@@ -373,10 +352,8 @@ static void save(const struct dp_partition_state *state, struct qr_writer *write
 	while (count != 0 && table->parts[count - 1]->opened > state->applied)
 		count--;
 	qr_write_u64(writer, table->aborted_end);
-	qr_write_u64(writer, table->dropped_number);
-	qr_write_u16(writer, (uint16_t)table->outcome_count);
-	for (uint32_t o = 0; o < table->outcome_count; o++)
-		dp_transaction_key_write(writer, &table->outcomes[o]);
+	qr_write_u64(writer, table->outcomes.dropped_number);
+	dp_outcomes_save(&table->outcomes, writer);
 	qr_write_u16(writer, (uint16_t)count);
 	for (uint32_t p = 0; p < count; p++)
 		save_part(table->parts[p], state->applied, writer);
@@ -411,17 +388,13 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 		    struct qr_reader *reader)
 {
 	struct dp_transactions *table = &state->transactions;
-	uint32_t count;
 
 	table->aborted_end = qr_read_u64(reader);
-	table->dropped_number = qr_read_u64(reader);
-	count = qr_read_u16(reader);
-	if (count > DP_OUTCOMES_MAX || table->aborted_end > base->offset)
+	table->outcomes.dropped_number = qr_read_u64(reader);
+	if (!dp_outcomes_restore(&table->outcomes, reader) || table->aborted_end > base->offset)
 		return false;
 	table->aborts.unindexed_end = table->aborted_end; /* Format 3 has no index. */
-	while (table->outcome_count < count)
-		table->outcomes[table->outcome_count++] = dp_transaction_key_read(reader);
-	for (count = qr_read_u16(reader); count != 0; count--) {
+	for (uint32_t count = qr_read_u16(reader); count != 0; count--) {
 		if (!restore_part(table, base, reader))
 			return false;
 	}
@@ -430,8 +403,9 @@ static bool restore(struct dp_partition_state *state, const struct store_prefix 
 
 const struct dp_table dp_transactions_table = {
 	.since = STORE_FORMAT_CLOSABLE,
-	.image_bytes = 20 + (size_t)DP_OUTCOMES_MAX * KEY_BYTES +
+	.image_bytes = 18 + DP_OUTCOMES_HEAD_BYTES + DP_OUTCOMES_SMALL * DP_OUTCOME_BYTES +
 		       (size_t)DP_TRANSACTIONS_MAX * (WIRE_PART_HEADER_MAX + 25),
+	.row_bytes = DP_OUTCOMES_PER_ROW * DP_OUTCOME_BYTES,
 	.append = append,
 	.truncate = undo,
 	.commit = commit_entries,

@@ -9,12 +9,12 @@
 #define DP_PARTITION_TRANSACTIONS_H
 
 #include "consensus/wire/transactions.h"
-#include "dataplane/partition/aborts.h"
+#include "dataplane/partition/outcomes.h"
 #include "dataplane/partition/sessions.h"
 
 #define DP_TRANSACTIONS_MAX 256u
-#define DP_OUTCOMES_MAX 4096u
 
+struct dp_partition_limits;
 struct dp_partition_state;
 
 /** What a relayed part held before its latest amendment, which is the only uncommitted one. */
@@ -66,10 +66,8 @@ struct dp_transactions {
 	struct dp_transaction **parts; /* oldest first; from `count` to `used`, free rows */
 	struct dp_transaction *rows;
 
-	/* The latest commit of each transactor, or its memo at a relayed home; the newest last. */
-	uint32_t outcome_count;
-	struct dp_transaction_key *outcomes;
-	uint64_t dropped_number; /* the highest of the outcomes that had to make room */
+	/* The latest commit of each transactor, or its memo at a relayed home. */
+	struct dp_outcomes outcomes;
 
 	struct dp_aborts aborts;
 };
@@ -85,7 +83,8 @@ struct dp_placed_part {
 };
 
 /** An empty table, whose index has room for as many aborts as there are sessions. */
-struct dp_transactions dp_transactions_create(struct qr_arena *arena, uint32_t sessions_max);
+struct dp_transactions dp_transactions_create(struct qr_arena *arena, struct qr_arena *overflow,
+					      const struct dp_partition_limits *limits);
 /** Returns false if no correct leader writes this chunk here. */
 QR_MUST_USE bool dp_transactions_apply(struct dp_transactions *table,
 				       const struct dp_placed_part *placed);

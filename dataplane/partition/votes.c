@@ -26,12 +26,15 @@ const struct dp_transaction_key *dp_transactions_outcome(const struct dp_transac
 							 const struct dp_transaction_key *key)
 {
 	const struct dp_transaction_key *latest = NULL;
+	uint32_t hash = dp_row_hash(key->transactor);
+	uint32_t row = DP_ROW_NONE;
 
 	/* A transactor that began before the cluster was secured has two, in any order. */
-	for (uint32_t o = 0; o < table->outcome_count; o++) {
-		if (has_owner(&table->outcomes[o], key) &&
-		    (latest == NULL || table->outcomes[o].number > latest->number))
-			latest = &table->outcomes[o];
+	while ((row = dp_rows_next(&table->outcomes.rows, hash, row)) != DP_ROW_NONE) {
+		const struct dp_transaction_key *known = &dp_outcome_at(&table->outcomes, row)->key;
+
+		if (has_owner(known, key) && (latest == NULL || known->number > latest->number))
+			latest = known;
 	}
 	return latest;
 }
@@ -65,13 +68,11 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 {
 	const struct dp_transactions *table = &state->transactions;
 	const struct qr_cursor *cursor;
-	uint32_t slot;
 
 	if (claim->name[0] == '\0')
 		return QR_OK;
-	slot = dp_cursors_find(&state->cursors, claim->name, state->last);
-	cursor = slot < state->cursors.used ? &state->cursors.slots[slot].versions[0] : NULL;
-	if (cursor == NULL || cursor->member != claim->member)
+	cursor = dp_cursor_named(&state->cursors, claim->name);
+	if (cursor->name[0] == '\0' || cursor->member != claim->member)
 		return QR_FENCED;
 	for (uint32_t p = 0; p < table->count; p++) {
 		const struct wire_claim *other = claim_of(table->parts[p], claim->name);

@@ -76,6 +76,7 @@ static enum qr_error take_snapshot(struct tool_whole *whole, const struct store_
 				   const uint8_t *bytes)
 {
 	const struct qr_span image = {bytes + STORE_SNAPSHOT_HEADER_BYTES, snapshot->state_bytes};
+	const struct dp_partition_limits limits = {SESSIONS_MAX, QR_CURSORS_MAX};
 	struct qr_arena arena;
 	enum qr_error error;
 
@@ -83,13 +84,13 @@ static enum qr_error take_snapshot(struct tool_whole *whole, const struct store_
 		return QR_OK;
 	if (whole->state == NULL) {
 		qr_arena_init(&arena, NULL, 0);
-		(void)dp_partition_create(&arena, SESSIONS_MAX);
+		(void)dp_partition_create(&arena, &arena, limits);
 		whole->arena = (struct qr_arena){.size_bytes = arena.used_bytes, .fresh = true};
 		whole->arena.base = mmap(NULL, arena.used_bytes, PROT_READ | PROT_WRITE,
 					 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 		if (whole->arena.base == MAP_FAILED)
 			return QR_NO_MEMORY;
-		whole->state = dp_partition_create(&whole->arena, SESSIONS_MAX);
+		whole->state = dp_partition_create(&whole->arena, &whole->arena, limits);
 	}
 	dp_partition_clear(whole->state);
 	error = dp_partition_restore(whole->state, &snapshot->base, image);

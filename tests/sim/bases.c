@@ -250,13 +250,13 @@ bool sim_bases_entry(struct sim_world *world, qr_group group, const struct store
 {
 	struct sim_log *log = &world->oracle.logs[group];
 	struct qr_cursor cursor;
-	uint8_t slot;
+	uint32_t slot;
 
 	if (entry->kind == QR_ENTRY_DATA)
 		keep_pieces(log, entry->index, payload);
 	if (entry->kind != QR_ENTRY_CURSOR)
 		return false;
-	slot = qr_read_u8(&payload);
+	slot = qr_slot_read(&payload);
 	cursor = qr_cursor_read(&payload);
 	if (cursor.name[0] == '\0' && log->claimed_ns != 0 && slot == log->base_slot) {
 		log->base = (struct wire_base){0};

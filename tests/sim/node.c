@@ -86,6 +86,7 @@ static void configure(struct sim_world *world, struct sim_node *node)
 		.entry_max_bytes = plan->entry_max_bytes,
 		.record_max_bytes = plan->record_max_bytes,
 		.sessions_max = plan->sessions_max,
+		.table_rows = plan->table_rows,
 		.inflight_bytes = plan->inflight_bytes,
 		.fill_bytes_per_second = plan->fill_bytes_per_second,
 		.readers = (uint32_t)plan->node_count + 1,

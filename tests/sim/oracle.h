@@ -120,7 +120,9 @@ struct sim_log {
 
 	/* bases.c */
 	struct wire_base base;
-	uint8_t base_slot;
+	uint32_t base_slot;
+	struct qr_cursor
+		*slots;	  /* If a story writes cursors itself, it gets the committed ones here. */
 	qr_ns claimed_ns; /* when the base's cursor was last written */
 	qr_offset cutoff;
 	qr_offset deleted_before; /* the highest start that the log has had */

@@ -115,6 +115,7 @@ struct sim_plan {
 	uint32_t entry_max_bytes;
 	uint32_t record_max_bytes;
 	uint32_t sessions_max;
+	uint32_t table_rows;
 	uint32_t snapshot_blocks;
 	uint32_t retention_blocks;
 	qr_ns retention_ns;

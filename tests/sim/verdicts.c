@@ -245,12 +245,27 @@ void sim_verdicts_chunk(struct sim_world *world, qr_group group, const struct st
 		forget(world, group, header.forgets[f], chunk->subject);
 }
 
+static bool are_same_outcomes(const struct dp_outcomes *left, const struct dp_outcomes *right)
+{
+	uint32_t left_row = left->oldest;
+	uint32_t right_row = right->oldest;
+
+	for (uint32_t o = 0; o < left->rows.count && o < right->rows.count; o++) {
+		if (!dp_transaction_is_same(&dp_outcome_at(left, left_row)->key,
+					    &dp_outcome_at(right, right_row)->key))
+			return false;
+		left_row = dp_outcome_at(left, left_row)->newer;
+		right_row = dp_outcome_at(right, right_row)->newer;
+	}
+	return left->rows.count == right->rows.count;
+}
+
 bool sim_verdicts_cursor(struct sim_world *world, qr_group group, struct qr_reader payload)
 {
 	struct sim_log *log = &world->oracle.logs[group];
 	struct qr_cursor cursor;
 
-	(void)qr_read_u8(&payload);
+	(void)qr_slot_read(&payload);
 	cursor = qr_cursor_read(&payload);
 	if (cursor.name[0] == QR_NAME_OF_TRANSACTOR) {
 		world->count.transactions.names += log->name_holder != 0;
@@ -374,9 +389,7 @@ void sim_verdicts_audit(struct sim_world *world)
 
 			sim_verdicts_check_table(world, node, group);
 			if (table->count != 0 || table->aborted_end != first->aborted_end ||
-			    table->outcome_count != first->outcome_count ||
-			    memcmp(table->outcomes, first->outcomes,
-				   table->outcome_count * sizeof(*table->outcomes)) != 0) {
+			    !are_same_outcomes(&table->outcomes, &first->outcomes)) {
 				sim_fail(world, 34, "node %u remembers group %u unlike node 1",
 					 node, group);
 			}

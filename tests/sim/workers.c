@@ -86,10 +86,14 @@ void sim_workers_committed(struct sim_world *world, qr_group group, struct qr_re
 {
 	struct sim_log *log = &world->oracle.logs[group];
 	const struct qr_cursor old = log->cursor;
-	uint8_t slot = qr_read_u8(&payload);
+	uint32_t slot = qr_slot_read(&payload);
 	const struct qr_cursor new = qr_cursor_read(&payload);
 	bool is_claim = new.member != 0 && new.member != old.member;
 
+	if (log->slots != NULL) {
+		log->slots[slot] = new;
+		return;
+	}
 	if ((slot != 0 && !world->plan->has_transactions && !sim_plan_compacts(world->plan)) ||
 	    (new.member == 0 && (old.member == 0 || keeps(world, old.member, group))) ||
 	    (old.index != 0 && (is_claim ? new.offset != old.offset : new.offset < old.offset))) {

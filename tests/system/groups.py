@@ -40,6 +40,8 @@ class Client(contextlib.AbstractContextManager):
     call("config_create", byref(config))
     call("config_set", config, b"endpoints", nodes.endpoints().encode())
     call("config_set", config, b"cluster", nodes.name.encode())
+    if os.path.exists(nodes.key_file):
+      call("config_set", config, b"key_file", nodes.key_file.encode())
     call("connect_config", config, byref(self.client))
     LIBRARY.quorate_config_destroy(config)
 
@@ -200,15 +202,14 @@ def a_paused_member(nodes):
     equal(first.records[10:], [], "records after the pause")
 
 
-def a_full_table(nodes):
-  """a partition takes 128 groups, and another one after a deletion"""
+def many_groups(nodes):
+  """a partition lists 300 groups in pages, without a deleted one"""
   with Client(nodes, "crowded") as operator:
-    for number in range(128):
+    for number in range(300):
       operator.reset(b"g%03d" % number, {0: 0})
-    operator.reset(b"extra", {0: 0}, TOO_LARGE)
     call("group_delete", operator.client, b"crowded", b"g007")
     operator.reset(b"extra", {0: 0})
-    equal(operator.offsets(field="group"), [b"extra"] + [b"g%03d" % number for number in range(128) if number != 7], "the groups")
+    equal(operator.offsets(field="group"), [b"extra"] + [b"g%03d" % number for number in range(300) if number != 7], "the groups")
 
 
 def the_coordinator_dies(nodes):
@@ -236,5 +237,5 @@ def the_coordinator_dies(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([explicit_commits, first_offsets, rebalancing, members_that_only_wait, a_paused_member, a_full_table, the_coordinator_dies],
+  tap.run([explicit_commits, first_offsets, rebalancing, members_that_only_wait, a_paused_member, many_groups, the_coordinator_dies],
           lambda: tap.running_cluster(logs=LOGS))

@@ -125,23 +125,23 @@ def offsets(site):
     producer, group = started(site, "offsets", bumping), f"group-{bumping}"
     equal((producer.commit_offset(group, "input", 4), producer.commit_offset(group, "input", 6, "note")), (0, 0), "two offsets")
     equal((producer.fetch_offset(group, "input"), producer.fetch_offset(group, "input", False)), ((UNSTABLE, -1, ""), (0, -1, "")), "before the commit")
-    refused = (producer.commit_offset(group, "input", 11), producer.commit_offset(group, "input", 7, "x" * 128), producer.commit_offset("second", "input", 1))
-    equal(refused, (OUT_OF_RANGE, METADATA_TOO_LARGE, POLICY_VIOLATION), "an offset beyond the end, long metadata, and a second group")
+    refused = (producer.commit_offset(group, "input", 7, "x" * 128), producer.commit_offset("second", "input", 1))
+    equal(refused, (METADATA_TOO_LARGE, POLICY_VIOLATION), "long metadata, and a second group")
     equal((producer.end(True), producer.fetch_offset(group, "input")), (0, (0, 6, "note")), "after the commit")
     equal((producer.commit_offset(group, "input", 9), producer.end(False), producer.fetch_offset(group, "input")), (0, 0, (0, 6, "note")), "after an abort")
     equal((producer.commit_offset(group, "input", 2), producer.end(True), producer.fetch_offset(group, "input")), (0, 0, (0, 2, "")), "after going back")
 
 
 def last_place(site):
-  """A new group's offset keeps its place in a partition that other groups fill before the commit"""
+  """A new group's offset finds a place although other groups take the first 128 before the commit"""
   def commit(group):
     with site.connect(site.coordinator(group)) as connection:
       return connection.ask(OffsetCommitRequest[2](group, -1, "", -1, [("crowded", [(0, 0, "")])])).topics[0][1][0][1]
 
   first, second, late = (started(site, name) for name in ("first", "second", "third"))
   equal([producer.commit_offset("new", "crowded", 0, "kept") for producer in (first, second)], [0, 0], "two claims of one group")
-  equal([patiently(lambda: commit(f"other-{number}")) for number in range(128)], [0] * 127 + [NO_ROOM], "the other groups")
-  equal((late.commit_offset("late", "crowded", 0), late.end(False)), (NO_ROOM, 0), "another group's claim")
+  equal([patiently(lambda: commit(f"other-{number}")) for number in range(128)], [0] * 128, "the other groups")
+  equal((late.commit_offset("late", "crowded", 0), late.end(False)), (0, 0), "another group's claim")
   equal((second.end(False), first.end(True), first.fetch_offset("new", "crowded")), (0, 0, (0, 0, "kept")), "the committed offset")
 
 

@@ -63,9 +63,9 @@ int dp_handle_explain_group(const struct dp_handle *handle, const char *group, u
 	if (error == QUORATE_TOO_LARGE) {
 		return DP_REFUSE(
 			QR_TOO_LARGE,
-			"no room for group '%s': a partition takes %d groups and a core 1024 "
-			"members, half of them for one subject; delete unused groups",
-			group, QR_CURSORS_MAX);
+			"no room for group '%s': a partition takes %d groups (%d if a node runs "
+			"release 0.3.0), and a group 1024 members; delete unused groups",
+			group, QR_CURSORS_MAX, QR_CURSORS_SMALL);
 	}
 	if (error == QUORATE_DENIED && handle->log[0] == '_')
 		return DP_REFUSE(QR_DENIED, "the cluster's own logs take no consumer groups");
@@ -185,6 +185,7 @@ static bool begin_partition(struct query *query)
 {
 	query->partition = (uint32_t)query->item;
 	query->request.op = query->request.name[0] != '\0' ? WIRE_CURSOR_GET : WIRE_CURSOR_LIST;
+	query->request.wants_page = query->request.op == WIRE_CURSOR_LIST;
 	return true;
 }
 
@@ -225,21 +226,21 @@ static int count_members(struct fanout *fanout)
 
 /* ---- listing ---- */
 
-static bool take_row(struct query *query, const struct dp_answer *answer)
+/** Returns false if the reply has no cursor, or memory has run out. */
+static bool add_row(struct query *query, const struct wire_cursor_reply *reply)
 {
-	const struct wire_cursor_reply *reply = &answer->cursor;
 	struct fanout *fanout = query->fanout;
 	struct row *row;
 
 	if (reply->cursor.name[0] == '\0')
-		return true;
+		return false;
 	if (fanout->row_count == fanout->row_max) {
 		fanout->row_max = 2 * fanout->row_max + QUERIES_MAX;
 		row = realloc(fanout->rows, fanout->row_max * sizeof(*row));
 		if (row == NULL) {
 			fanout->row_max = fanout->row_count;
 			dp_handle_end(&fanout->handle, dp_explain(QUORATE_NO_MEMORY));
-			return true;
+			return false;
 		}
 		fanout->rows = row;
 	}
@@ -252,9 +253,22 @@ static bool take_row(struct query *query, const struct dp_answer *answer)
 						    .start = reply->start,
 						    .end = reply->end,
 						    .commit_time_ns = reply->cursor.time_ns};
-	if (query->request.op != WIRE_CURSOR_LIST || reply->next_slot <= query->request.slot)
+	if (row->offset.offset > reply->end) /* Kafka's consumers may commit any offset. */
+		row->offset.offset = reply->end;
+	return true;
+}
+
+static bool take_row(struct query *query, const struct dp_answer *answer)
+{
+	struct wire_cursor_reply reply = answer->cursor;
+
+	do {
+		if (!add_row(query, &reply))
+			return true;
+	} while (wire_cursor_reply_next(&reply));
+	if (query->request.op != WIRE_CURSOR_LIST || reply.next_slot <= query->request.slot)
 		return true;
-	query->request.slot = reply->next_slot;
+	query->request.slot = reply.next_slot;
 	return false;
 }
 

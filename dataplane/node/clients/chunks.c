@@ -192,6 +192,23 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
 	return dp_cursors_advance(core, group, &part->offset);
 }
 
+/**
+ * Only snapshots of format 4 keep the index of aborts, and many outcomes. A relayed claim switches
+ * the log now if its cursor needs that, because its commit must not wait for the gate.
+ */
+static bool wants_packed(const struct dp_partition_state *state, const struct wire_part *header,
+			 const struct store_chunk *chunk)
+{
+	const struct dp_transactions *table = &state->transactions;
+	const struct wire_claim *claim = &header->offset;
+
+	if (chunk->subject == WIRE_RELAYED_SUBJECT && claim->name[0] != '\0' &&
+	    dp_cursors_format(state, claim->name, claim->until) == STORE_FORMAT_PACKED)
+		return true;
+	return chunk->effect == STORE_EFFECT_ABORT ||
+	       table->outcomes.rows.count + table->count > DP_OUTCOMES_SMALL;
+}
+
 enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group,
 				    const struct wire_part *header, struct store_chunk *chunk,
 				    const uint8_t *body)
@@ -220,8 +237,7 @@ enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group
 	copy_chunk(group, chunk, body);
 	is_valid = dp_transactions_apply(&group->partition->transactions, &placed);
 	QR_ASSERT(is_valid);
-	/* Only snapshots of format 4 keep the index of aborts. */
-	if (chunk->effect == STORE_EFFECT_ABORT &&
+	if (wants_packed(group->partition, header, chunk) &&
 	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
 		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	core->stats.committed_parts += chunk->effect == STORE_EFFECT_COMMIT;

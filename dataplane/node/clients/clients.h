@@ -129,9 +129,18 @@ QR_MUST_USE enum qr_error dp_cursors_advance(struct dp_core *core, struct dp_gro
 /** The same for a relayed transaction, which may also create the cursor, or move it back. */
 QR_MUST_USE enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
 					     const struct wire_claim *claim);
-/** Find the slot of a cursor, or a free one for it. Errors: QR_TOO_LARGE; QR_BUSY. */
+/**
+ * Find the slot of a cursor, or a free one for it, in which the log can hold this offset.
+ * Errors: QR_TOO_LARGE; QR_OUT_OF_RANGE; QR_BUSY.
+ */
 QR_MUST_USE enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group,
-					       const char *name, uint32_t *ret_slot);
+					       const char *name, qr_offset offset,
+					       uint32_t *ret_slot);
+/** The log format that a write or a claim of this cursor needs. */
+enum store_format dp_cursors_format(const struct dp_partition_state *state, const char *name,
+				    qr_offset offset);
+/** Encode a queued reply, and fill its page. */
+void dp_cursors_put(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *queued);
 /** Delete a cursor. Call this again until it returns true: the deletion is then committed. */
 bool dp_cursors_delete(struct dp_core *core, struct dp_group *group, const char *name);
 /** With QR_OK, answer the clients whose writes are now committed. With an error, refuse all. */
@@ -139,12 +148,14 @@ void dp_cursors_answer(struct dp_core *core, struct dp_group *group, enum qr_err
 
 /* ---- coordinator.c ---- */
 
+void dp_coordinator_create(struct dp_core *core, struct qr_arena *arena,
+			   const struct dp_core_config *config);
 void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 			      const struct wire_heartbeat *heartbeat, struct dp_address from);
 /** End the leases that have run out. */
 void dp_coordinator_turn(struct dp_core *core);
 /** This node no longer leads the group: send its members to the next leader. */
-void dp_coordinator_resign(struct dp_core *core, const struct dp_group *group);
+void dp_coordinator_resign(struct dp_core *core, struct dp_group *group);
 
 /* ---- receipts.c ---- */
 

@@ -16,23 +16,63 @@
 #include "dataplane/node/leader/leader.h"
 
 #define MS 1000000u
+#define SWEEP_REST_NS 4000u /* for each lease, so that sweeps take a small share of the core */
 
 /** The members of one consumer group. */
 struct roll {
 	uint32_t count;
-	struct dp_consumer_lease *leases[DP_LEASES_MAX];
+	struct dp_consumer_lease *leases[DP_MEMBERS_MAX];
+	struct dp_consumer_lease *relayed; /* for Kafka's members, or NULL; not among `leases` */
 };
+
+void dp_coordinator_create(struct dp_core *core, struct qr_arena *arena,
+			   const struct dp_core_config *config)
+{
+	struct dp_rows leases = {
+		.row_bytes = sizeof(struct dp_consumer_lease),
+		.capacity =
+			config->table_rows > DP_MEMBERS_MAX ? config->table_rows : DP_MEMBERS_MAX,
+	};
+
+	dp_rows_init(&leases, arena, arena);
+	if (core != NULL)
+		core->coordinator = (struct dp_coordinator){leases, .due_ns = UINT64_MAX};
+}
+
+static bool is_relayed(const struct wire_heartbeat *heartbeat)
+{
+	return heartbeat->member == WIRE_RELAYED_MEMBER && heartbeat->partitions == 0;
+}
+
+static struct dp_consumer_lease *lease_at(const struct dp_core *core, uint32_t row)
+{
+	return dp_rows_at(&core->coordinator.leases, row);
+}
+
+static uint32_t hash_of(const struct dp_group *group, const char *name)
+{
+	return dp_name_hash(name) + group->config.group;
+}
 
 static void call_roll(struct dp_core *core, const struct dp_group *group, const char *name,
 		      struct roll *ret_roll)
 {
-	ret_roll->count = 0;
-	for (uint32_t l = 0; l < core->coordinator.used; l++) {
-		struct dp_consumer_lease *lease = &core->coordinator.leases[l];
+	uint32_t hash = hash_of(group, name);
+	uint32_t row = DP_ROW_NONE;
 
-		if (lease->group == group &&
-		    memcmp(lease->latest.name, name, sizeof(lease->latest.name)) == 0)
+	ret_roll->count = 0;
+	ret_roll->relayed = NULL;
+	while ((row = dp_rows_next(&core->coordinator.leases, hash, row)) != DP_ROW_NONE) {
+		struct dp_consumer_lease *lease = lease_at(core, row);
+
+		if (lease->group != group ||
+		    memcmp(lease->latest.name, name, sizeof(lease->latest.name)) != 0)
+			continue;
+		if (is_relayed(&lease->latest)) {
+			ret_roll->relayed = lease;
+		} else {
 			ret_roll->leases[ret_roll->count++] = lease;
+		}
 	}
 }
 
@@ -48,7 +88,7 @@ static void post(struct dp_core *core, const struct dp_group *group, struct dp_a
 /** Update the targets, and return the partitions that members hold. */
 static struct wire_share plan(const struct dp_core *core, const struct roll *roll)
 {
-	struct wire_share *targets[DP_LEASES_MAX];
+	struct wire_share *targets[DP_MEMBERS_MAX];
 	struct wire_share held = {0};
 	uint32_t partitions = 0;
 
@@ -102,42 +142,48 @@ static void tell(struct dp_core *core, const struct roll *roll, struct dp_consum
 	}
 }
 
-/** A free lease, or NULL. One subject may have half of them. */
-static struct dp_consumer_lease *take_lease(struct dp_coordinator *coordinator, uint64_t subject)
+/** A new lease, or NULL if the table or the subject's quota is full. */
+static struct dp_consumer_lease *take_lease(struct dp_core *core, struct dp_group *group,
+					    const struct wire_heartbeat *heartbeat,
+					    uint64_t subject)
 {
-	uint32_t vacant = coordinator->used;
+	struct dp_rows *leases = &core->coordinator.leases;
+	uint32_t quota = DP_SUBJECT_QUOTA(leases->capacity);
+	uint32_t row = dp_rows_vacant(leases);
+	struct dp_consumer_lease *lease;
 	uint32_t own = 0;
 
-	for (uint32_t l = coordinator->used; l-- > 0;) {
-		if (coordinator->leases[l].group == NULL) {
-			vacant = l;
-		} else {
-			own += subject != 0 && coordinator->leases[l].subject == subject;
-		}
-	}
-	if (vacant == DP_LEASES_MAX || own >= DP_LEASES_MAX / 2)
+	for (uint32_t l = 0; subject != 0 && leases->count >= quota && l < leases->used; l++)
+		own += lease_at(core, l)->group != NULL && lease_at(core, l)->subject == subject;
+	if (row == leases->capacity || own >= quota)
 		return NULL;
-	coordinator->used += vacant == coordinator->used;
-	coordinator->leases[vacant] = (struct dp_consumer_lease){.subject = subject};
-	return &coordinator->leases[vacant];
+	dp_rows_occupy(leases, row, hash_of(group, heartbeat->name));
+	group->lease_count++;
+	lease = lease_at(core, row);
+	*lease = (struct dp_consumer_lease){
+		lease->link,	     row, group, .subject = subject, .joined_ns = core->now_ns,
+		.latest = *heartbeat};
+	return lease;
+}
+
+static void end_lease(struct dp_core *core, struct dp_consumer_lease *lease)
+{
+	dp_rows_vacate(&core->coordinator.leases, lease->row);
+	lease->group->lease_count--;
+	lease->group = NULL;
 }
 
 /** Whether the group had members under the previous leader, as far as one heartbeat shows. */
 static bool was_active(const struct dp_group *group, const struct wire_heartbeat *heartbeat)
 {
-	const struct dp_cursors *cursors = &group->partition->cursors;
-	uint32_t slot = dp_cursors_find(cursors, heartbeat->name, group->partition->applied);
-
 	return dp_share_count(&heartbeat->held) != 0 ||
-	       (slot < cursors->used && cursors->slots[slot].versions[0].member != 0);
+	       dp_cursor_named(&group->partition->cursors, heartbeat->name)->member != 0;
 }
 
 /** A new member's target is what it holds, unless that is in another member's target. */
 static void join(struct dp_group *group, struct roll *roll, struct dp_consumer_lease *lease,
 		 const struct wire_heartbeat *heartbeat)
 {
-	lease->group = group;
-	lease->latest = *heartbeat;
 	lease->target = heartbeat->held;
 	for (uint32_t m = 0; m < roll->count; m++) {
 		for (uint32_t w = 0; w < WIRE_SHARE_WORDS; w++)
@@ -166,6 +212,26 @@ static void renew(struct dp_core *core, struct dp_consumer_lease *lease,
 		coordinator->due_ns = qr_earlier(coordinator->due_ns, lease->grace_ns);
 }
 
+/** Any gateway may renew or end the lease. Relayed leases leave room for native members. */
+static enum qr_error relay(struct dp_core *core, struct dp_group *group, struct roll *roll,
+			   const struct wire_heartbeat *heartbeat, struct dp_address from)
+{
+	const struct dp_rows *leases = &core->coordinator.leases;
+
+	if (!dp_callers_hold_key(core, &from))
+		return QR_DENIED;
+	if (roll->relayed != NULL) {
+		end_lease(core, roll->relayed);
+	} else if (heartbeat->lease_ms != 0 &&
+		   leases->count >= DP_SUBJECT_QUOTA(leases->capacity)) {
+		return QR_TOO_LARGE;
+	}
+	roll->relayed = heartbeat->lease_ms != 0 ? take_lease(core, group, heartbeat, 0) : NULL;
+	if (roll->relayed != NULL)
+		renew(core, roll->relayed, heartbeat, from);
+	return QR_OK;
+}
+
 void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 			      const struct wire_heartbeat *heartbeat, struct dp_address from)
 {
@@ -177,16 +243,19 @@ void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 	call_roll(core, group, heartbeat->name, &roll);
 	while (m < roll.count && roll.leases[m]->latest.member != heartbeat->member)
 		m++;
-	if (m < roll.count && heartbeat->lease_ms == 0) {
-		roll.leases[m]->group = NULL;
+	if (is_relayed(heartbeat)) {
+		if (reply.status == QR_OK)
+			reply.status = relay(core, group, &roll, heartbeat, from);
+	} else if (m < roll.count && heartbeat->lease_ms == 0) {
+		end_lease(core, roll.leases[m]);
 		roll.leases[m] = roll.leases[--roll.count];
 		tell(core, &roll, NULL);
 	} else if (m < roll.count) {
 		lease = roll.leases[m];
 	} else if (reply.status == QR_OK && heartbeat->member != 0 && heartbeat->lease_ms != 0) {
-		lease = take_lease(&core->coordinator, dp_callers_subject(core, &from));
+		if (roll.count < DP_MEMBERS_MAX)
+			lease = take_lease(core, group, heartbeat, dp_callers_subject(core, &from));
 		if (lease != NULL) {
-			lease->joined_ns = core->now_ns;
 			join(group, &roll, lease, heartbeat);
 		} else {
 			reply.status = QR_TOO_LARGE;
@@ -194,7 +263,9 @@ void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 	}
 	if (lease == NULL) {
 		reply.leader = reply.status == QR_NOT_LEADER ? group->status->leader : 0;
-		reply.members = (uint16_t)roll.count;
+		if (roll.relayed != NULL && heartbeat->member == 0)
+			reply.granted.words[0] = roll.relayed->latest.held.words[0];
+		reply.members = (uint16_t)(roll.count + reply.granted.words[0]);
 		post(core, group, from, &reply);
 	} else if (heartbeat->request >= lease->latest.request) {
 		renew(core, lease, heartbeat, from);
@@ -205,13 +276,14 @@ void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 void dp_coordinator_turn(struct dp_core *core)
 {
 	struct dp_coordinator *coordinator = &core->coordinator;
+	qr_ns rest_until_ns = core->now_ns + (qr_ns)coordinator->leases.used * SWEEP_REST_NS;
 	struct roll roll;
 
 	if (core->now_ns < coordinator->due_ns)
 		return;
 	coordinator->due_ns = UINT64_MAX;
-	for (uint32_t l = 0; l < coordinator->used; l++) {
-		struct dp_consumer_lease *lease = &coordinator->leases[l];
+	for (uint32_t l = 0; l < coordinator->leases.used; l++) {
+		struct dp_consumer_lease *lease = lease_at(core, l);
 		const struct dp_group *group = lease->group;
 		qr_ns due_ns = lease->grace_ns != 0 ? qr_earlier(lease->grace_ns, lease->until_ns)
 						    : lease->until_ns;
@@ -219,7 +291,7 @@ void dp_coordinator_turn(struct dp_core *core)
 		if (group == NULL)
 			continue;
 		if (lease->until_ns <= core->now_ns) {
-			lease->group = NULL;
+			end_lease(core, lease);
 		} else {
 			coordinator->due_ns = qr_earlier(coordinator->due_ns, due_ns);
 		}
@@ -228,16 +300,21 @@ void dp_coordinator_turn(struct dp_core *core)
 			tell(core, &roll, NULL);
 		}
 	}
+	if (coordinator->leases.count == 0)
+		dp_rows_clear(&coordinator->leases);
+	if (coordinator->due_ns < rest_until_ns)
+		coordinator->due_ns = rest_until_ns;
 }
 
-void dp_coordinator_resign(struct dp_core *core, const struct dp_group *group)
+void dp_coordinator_resign(struct dp_core *core, struct dp_group *group)
 {
-	for (uint32_t l = 0; l < core->coordinator.used; l++) {
-		struct dp_consumer_lease *lease = &core->coordinator.leases[l];
+	for (uint32_t l = 0; group->lease_count != 0; l++) {
+		struct dp_consumer_lease *lease = lease_at(core, l);
 
 		if (lease->group != group)
 			continue;
-		lease->group = NULL;
-		post(core, group, lease->client, &(struct wire_assignment){0});
+		end_lease(core, lease);
+		if (!is_relayed(&lease->latest))
+			post(core, group, lease->client, &(struct wire_assignment){0});
 	}
 }

@@ -13,11 +13,10 @@
 
 /* A full table gives up a cursor that is this old. Members rewrite theirs every day. */
 #define UNUSED_NS ((uint64_t)7 * 24 * 3600 * 1000000000)
-#define SPARE_SLOT_OF_BASE QR_CURSORS_MAX
 
 static const struct qr_cursor *committed(const struct dp_group *group, uint32_t slot)
 {
-	return dp_cursor_at(&group->partition->cursors.slots[slot], group->partition->applied);
+	return dp_cursor_at(&group->partition->cursors, slot, group->partition->applied);
 }
 
 static bool is_same_name(const char *a, const char *b)
@@ -25,22 +24,28 @@ static bool is_same_name(const char *a, const char *b)
 	return strlen(a) == strlen(b) && memcmp(a, b, strlen(a)) == 0;
 }
 
-/** The first slot from `slot` on with a consumer group's committed cursor, or else `used`. */
-static uint32_t next_taken(const struct dp_group *group, uint32_t slot)
+/** The first slot from `slot` on with a consumer group's committed cursor, or DP_ROW_NONE. */
+static uint32_t next_listed(const struct dp_group *group, uint32_t slot, bool is_paged)
 {
-	while (slot < group->partition->cursors.used &&
-	       (committed(group, slot)->name[0] == '\0' ||
-		committed(group, slot)->name[0] == QR_NAME_OF_TRANSACTOR))
-		slot++;
-	return slot;
+	for (; slot < group->partition->cursors.slots.used && (is_paged || slot < QR_CURSORS_SMALL);
+	     slot++) {
+		char first = committed(group, slot)->name[0];
+
+		if (first != '\0' && first != QR_NAME_OF_TRANSACTOR)
+			return slot;
+	}
+	return DP_ROW_NONE;
 }
 
-/** Answer with `head`, which has the request and the status, and with the slot's cursor. */
-static void answer(struct dp_core *core, const struct dp_group *group, struct dp_address to,
-		   struct wire_cursor_reply head, uint32_t slot)
+static void answer(struct dp_core *core, const struct dp_group *group,
+		   const struct dp_cursor_asker *asker, enum qr_error status, uint32_t slot)
 {
 	const struct dp_partition_state *partition = group->partition;
-	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_CURSOR, group->config.group, to);
+	struct dp_reply *reply =
+		dp_reply_post(core, DP_REPLY_CURSOR, group->config.group, asker->client);
+	struct wire_cursor_reply head = {asker->request, status, .is_claimed = asker->is_claimed,
+					 .has_ages = asker->wants_ages,
+					 .has_page = asker->wants_page};
 
 	if (reply == NULL)
 		return;
@@ -52,44 +57,45 @@ static void answer(struct dp_core *core, const struct dp_group *group, struct dp
 		head.end = partition->committed_end;
 		head.tail = store_log_tail(group->log);
 	}
-	if (head.status == QR_OK && slot < partition->cursors.used) {
-		uint32_t next = next_taken(group, slot + 1);
+	if (head.status == QR_OK && slot != DP_ROW_NONE) {
+		uint32_t next = next_listed(group, slot + 1, asker->wants_page);
 
 		head.cursor = *committed(group, slot);
-		head.next_slot = next < partition->cursors.used ? (uint8_t)next : 0;
+		head.next_slot = next != DP_ROW_NONE ? next : 0;
+		if (head.cursor.offset > head.end && !asker->is_unbounded)
+			head.cursor.offset = head.end;
 	}
 	if (head.status == QR_OK && head.has_ages)
 		head.ages = dp_cleaning_ages(core, group, &head.cursor);
 	reply->cursor = head;
 }
 
-static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32_t slot,
-			    struct qr_cursor cursor, bool is_urgent)
+void dp_cursors_put(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *queued)
 {
-	uint8_t bytes[DP_CURSOR_ENTRY_MAX_BYTES];
-	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
-	enum store_format format =
-		slot < QR_CURSORS_MAX ? STORE_FORMAT_CLOSABLE : STORE_FORMAT_PACKED;
-	enum qr_error error = dp_append_refusal(core, group, is_urgent);
+	const struct dp_group *group = dp_core_find_group(core, queued->group);
+	struct wire_cursor_reply reply = queued->cursor;
+	uint8_t bytes[WIRE_CURSOR_PAGE_BYTES];
+	struct qr_writer page = qr_writer_over(bytes, sizeof(bytes));
 
-	if (error == QR_OK)
-		error = dp_format_refusal(core, group, format);
-	if (error != QR_OK)
-		return error;
-	dp_append_flush(core, group);
-	error = dp_append_open(core, group, QR_ENTRY_CURSOR, sizeof(bytes), is_urgent);
-	if (error != QR_OK)
-		return error;
-	cursor.index = store_entry_index(group->log);
-	cursor.time_ns = dp_clock_stamp(core);
-	qr_write_u8(&writer, (uint8_t)slot);
-	qr_cursor_write(&writer, &cursor);
-	memcpy(store_entry_take(group->log, (uint32_t)qr_writer_size(&writer)), bytes,
-	       qr_writer_size(&writer));
-	store_entry_raise_format(group->log, format);
-	dp_append_propose(core, group);
-	return QR_OK;
+	qr_cursor_write(&page, &reply.cursor); /* The first cursor takes its share of the room. */
+	reply.page.data = page.at;
+	while (reply.has_page && reply.next_slot != 0 && !page.failed && group != NULL &&
+	       dp_group_is_leader(group)) {
+		uint32_t slot = next_listed(group, reply.next_slot, true);
+
+		if (slot == DP_ROW_NONE) {
+			reply.next_slot = 0;
+			break;
+		}
+		qr_cursor_write(&page, committed(group, slot));
+		reply.next_slot = slot + !page.failed;
+		if (!page.failed)
+			reply.page.size_bytes = (size_t)(page.at - reply.page.data);
+	}
+	wire_put_cursor_reply(writer, queued->group, &reply);
 }
+
+/* ---- room ---- */
 
 /** The name of the cursor that the commit of a relayed part would set; else "". */
 static const char *claimed_name(const struct dp_transaction *part)
@@ -108,7 +114,7 @@ static uint32_t count_reserved(const struct dp_partition_state *state, const cha
 		uint32_t first = 0;
 
 		if (claimed[0] == '\0' || is_same_name(claimed, name) ||
-		    dp_cursors_find(&state->cursors, claimed, state->last) < state->cursors.used)
+		    dp_cursors_find(&state->cursors, claimed, state->last) != DP_ROW_NONE)
 			continue;
 		while (!is_same_name(claimed_name(parts[first]), claimed))
 			first++;
@@ -117,52 +123,140 @@ static uint32_t count_reserved(const struct dp_partition_state *state, const cha
 	return count;
 }
 
+enum store_format dp_cursors_format(const struct dp_partition_state *state, const char *name,
+				    qr_offset offset)
+{
+	bool is_new = name[0] != '\0' && dp_cursor_named(&state->cursors, name)->name[0] == '\0';
+
+	if (offset > state->committed_end ||
+	    (is_new &&
+	     state->cursors.slots.count + count_reserved(state, name) >= QR_CURSORS_SMALL))
+		return STORE_FORMAT_PACKED;
+	return STORE_FORMAT_CLOSABLE;
+}
+
+static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32_t slot,
+			    struct qr_cursor cursor, bool is_urgent)
+{
+	uint8_t bytes[DP_CURSOR_ENTRY_MAX_BYTES];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	enum store_format format =
+		slot < QR_CURSORS_SMALL
+			? dp_cursors_format(group->partition, cursor.name, cursor.offset)
+			: STORE_FORMAT_PACKED;
+	enum qr_error error = dp_append_refusal(core, group, is_urgent);
+
+	if (error == QR_OK)
+		error = dp_format_refusal(core, group, format);
+	if (error != QR_OK)
+		return error;
+	if (!dp_cursors_can_write(&group->partition->cursors, group->partition->applied))
+		return QR_BUSY;
+	dp_append_flush(core, group);
+	error = dp_append_open(core, group, QR_ENTRY_CURSOR, sizeof(bytes), is_urgent);
+	if (error != QR_OK)
+		return error;
+	cursor.index = store_entry_index(group->log);
+	cursor.time_ns = dp_clock_stamp(core);
+	qr_slot_write(&writer, slot);
+	qr_cursor_write(&writer, &cursor);
+	memcpy(store_entry_take(group->log, (uint32_t)qr_writer_size(&writer)), bytes,
+	       qr_writer_size(&writer));
+	store_entry_raise_format(group->log, format);
+	dp_append_propose(core, group);
+	return QR_OK;
+}
+
+static bool is_over_quota(const struct dp_cursors *cursors, uint64_t creator, uint32_t quota)
+{
+	uint32_t count = 0;
+
+	for (uint32_t s = 0;
+	     creator != 0 && cursors->slots.count >= quota && s < cursors->slots.used; s++)
+		count += dp_cursor_newest(cursors, s)->creator == creator;
+	return count >= quota;
+}
+
+/** The slot that has been unused for longest, and for at least UNUSED_NS; or DP_ROW_NONE. */
+static uint32_t find_unused(const struct dp_core *core, const struct dp_group *group,
+			    bool takes_groups)
+{
+	const struct dp_cursors *cursors = &group->partition->cursors;
+	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
+	qr_index before = group->partition->applied + 1;
+	uint32_t unused = DP_ROW_NONE;
+
+	for (uint32_t s = 0; s < cursors->slots.used; s++) {
+		const struct qr_cursor *cursor = dp_cursor_newest(cursors, s);
+
+		if (cursor->index < before && cursor->name[0] != '\0' &&
+		    (takes_groups || cursor->name[0] == QR_NAME_OF_TRANSACTOR) &&
+		    qr_is_older(&clock, cursor->time_ns, UNUSED_NS) &&
+		    !wire_is_base_cursor(cursor->name) &&
+		    !dp_transactions_have_claim(group->partition, cursor->name)) {
+			before = cursor->index;
+			unused = s;
+		}
+	}
+	return unused;
+}
+
+/** Prefer the slots that clients of 0.3.0 can list. */
+static uint32_t find_vacant(const struct dp_cursors *cursors)
+{
+	for (uint32_t s = 0; s < QR_CURSORS_SMALL; s++) {
+		if (dp_cursor_newest(cursors, s)->name[0] == '\0')
+			return s;
+	}
+	return dp_rows_vacant(&cursors->slots);
+}
+
 /**
- * Find a slot for a new cursor. One subject may create cursors in half of the slots. A claim keeps
- * its cursor's slot, or a free one, so the commit of its transaction always finds room. If users
- * have taken all slots, the base's cursor gets a spare one, which needs a newer log format.
+ * Find a slot for a new cursor. A claim keeps its cursor's slot, or a free one, so the commit of
+ * its transaction always finds room. The base's cursor may exceed the limit. Nobody can delete the
+ * names of transactors, so a new name replaces an unused one as soon as the table is half full.
  * Errors: QR_BUSY  a slot becomes free soon; QR_TOO_LARGE; those of `append`.
  */
 static enum qr_error make_room(struct dp_core *core, struct dp_group *group, const char *name,
 			       uint64_t creator, uint32_t *ret_slot)
 {
 	const struct dp_cursors *cursors = &group->partition->cursors;
-	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
-	uint32_t unused = QR_CURSORS_MAX;
-	uint32_t vacant = cursors->used;
-	uint32_t taken = count_reserved(group->partition, name);
-	uint32_t created = 0;
-	enum qr_error error;
+	uint32_t taken = cursors->slots.count + count_reserved(group->partition, name);
+	uint32_t limit = cursors->slots.capacity - DP_CURSORS_SPARE;
+	enum qr_error error = taken >= QR_CURSORS_SMALL
+				      ? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
+				      : QR_OK;
+	uint32_t unused = DP_ROW_NONE;
+	bool is_full;
 
-	for (uint32_t s = 0; s < cursors->used && s < QR_CURSORS_MAX; s++) {
-		const struct qr_cursor *cursor = &cursors->slots[s].versions[0];
-		bool is_committed = cursor->index <= group->partition->applied;
-
-		if (cursor->name[0] == '\0') {
-			if (!is_committed)
-				return QR_BUSY;
-			vacant = s;
-			continue;
-		}
-		taken++;
-		created += creator != 0 && cursor->creator == creator;
-		if (is_committed && !wire_is_base_cursor(cursor->name) &&
-		    qr_is_older(&clock, cursor->time_ns, UNUSED_NS) &&
-		    !dp_transactions_have_claim(group->partition, cursor->name))
-			unused = s;
-	}
-	*ret_slot = vacant;
-	if (taken < QR_CURSORS_MAX && created < QR_CURSORS_MAX / 2)
-		return QR_OK;
-	if (wire_is_base_cursor(name)) {
-		*ret_slot = SPARE_SLOT_OF_BASE;
-		return QR_OK;
-	}
-	if (unused == QR_CURSORS_MAX)
+	if (error == QR_BUSY || cursors->freed > group->partition->applied)
+		return QR_BUSY;
+	*ret_slot = find_vacant(cursors);
+	if (*ret_slot == cursors->slots.capacity)
 		return QR_TOO_LARGE;
+	if (wire_is_base_cursor(name) || dp_transactions_have_claim(group->partition, name))
+		return QR_OK;
+	is_full = error != QR_OK || taken >= limit ||
+		  is_over_quota(cursors, creator, DP_SUBJECT_QUOTA(limit));
+	if (is_full || (name[0] == QR_NAME_OF_TRANSACTOR && taken >= limit / 2))
+		unused = find_unused(core, group, is_full);
+	if (unused == DP_ROW_NONE)
+		return is_full ? QR_TOO_LARGE : QR_OK;
 	error = append(core, group, unused, (struct qr_cursor){0}, false);
 	return error == QR_OK ? QR_BUSY : error;
 }
+
+/** Release 0.3.0 takes no offset beyond the end. Errors: QR_OUT_OF_RANGE; QR_BUSY. */
+static enum qr_error check_offset(struct dp_core *core, struct dp_group *group, qr_offset offset)
+{
+	enum qr_error error = offset > group->partition->committed_end
+				      ? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
+				      : QR_OK;
+
+	return error == QR_UNSUPPORTED ? QR_OUT_OF_RANGE : error;
+}
+
+/* ---- writes ---- */
 
 /** Make the write if its condition holds. `slot` is the cursor's, before and after. */
 static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *group,
@@ -170,11 +264,11 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 				     uint32_t *slot)
 {
 	const struct dp_partition_state *partition = group->partition;
-	const bool exists = *slot < partition->cursors.used;
+	const bool exists = *slot != DP_ROW_NONE;
 	struct qr_cursor cursor =
-		exists ? partition->cursors.slots[*slot].versions[0]
+		exists ? *dp_cursor_newest(&partition->cursors, *slot)
 		       : (struct qr_cursor){.index = partition->cursors.freed, .creator = subject};
-	enum qr_error error = QR_OK;
+	enum qr_error error;
 
 	if (dp_group_is_internal(group))
 		return QR_DENIED;
@@ -187,9 +281,11 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 		return QR_OK;
 	if (request->op == WIRE_CURSOR_DELETE)
 		return exists ? append(core, group, *slot, (struct qr_cursor){0}, false) : QR_OK;
-	if (request->offset > partition->committed_end)
+	if (request->offset > partition->committed_end &&
+	    (request->slot == 0 || wire_is_base_cursor(request->name)))
 		return QR_OUT_OF_RANGE;
-	if (!exists)
+	error = check_offset(core, group, request->offset);
+	if (error == QR_OK && !exists)
 		error = make_room(core, group, request->name, subject, slot);
 	cursor.offset = request->offset;
 	cursor.member = request->member;
@@ -205,9 +301,9 @@ enum qr_error dp_cursors_advance(struct dp_core *core, struct dp_group *group,
 	uint32_t slot = dp_cursors_find(&partition->cursors, claim->name, partition->last);
 	struct qr_cursor cursor;
 
-	if (slot == partition->cursors.used)
+	if (slot == DP_ROW_NONE)
 		return QR_OK; /* an operator has deleted the group */
-	cursor = partition->cursors.slots[slot].versions[0];
+	cursor = *dp_cursor_newest(&partition->cursors, slot);
 	if (cursor.offset >= claim->until)
 		return QR_OK;
 	if (cursor.index > partition->applied)
@@ -218,26 +314,27 @@ enum qr_error dp_cursors_advance(struct dp_core *core, struct dp_group *group,
 }
 
 enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group, const char *name,
-				   uint32_t *ret_slot)
+				   qr_offset offset, uint32_t *ret_slot)
 {
-	const struct dp_cursors *cursors = &group->partition->cursors;
+	enum qr_error error = check_offset(core, group, offset);
 
-	*ret_slot = dp_cursors_find(cursors, name, group->partition->last);
-	return *ret_slot < cursors->used ? QR_OK : make_room(core, group, name, 0, ret_slot);
+	*ret_slot = dp_cursors_find(&group->partition->cursors, name, group->partition->last);
+	return error != QR_OK || *ret_slot != DP_ROW_NONE
+		       ? error
+		       : make_room(core, group, name, 0, ret_slot);
 }
 
 enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
 				 const struct wire_claim *claim)
 {
 	const struct dp_cursors *cursors = &group->partition->cursors;
-	struct qr_cursor cursor = {0};
+	struct qr_cursor cursor;
 	uint32_t slot;
-	enum qr_error error = dp_cursors_find_room(core, group, claim->name, &slot);
+	enum qr_error error = dp_cursors_find_room(core, group, claim->name, claim->until, &slot);
 
 	if (error != QR_OK)
 		return error;
-	if (slot < cursors->used)
-		cursor = cursors->slots[slot].versions[0];
+	cursor = *dp_cursor_newest(cursors, slot);
 	if (cursor.name[0] != '\0' && cursor.offset == claim->until &&
 	    memcmp(&cursor.note, &claim->note, sizeof(cursor.note)) == 0)
 		return QR_OK;
@@ -254,9 +351,9 @@ bool dp_cursors_delete(struct dp_core *core, struct dp_group *group, const char 
 	const struct dp_partition_state *partition = group->partition;
 	uint32_t slot = dp_cursors_find(&partition->cursors, name, partition->applied);
 
-	if (slot == partition->cursors.used)
+	if (slot == DP_ROW_NONE)
 		return true;
-	if (partition->cursors.slots[slot].versions[0].index <= partition->applied)
+	if (dp_cursor_newest(&partition->cursors, slot)->index <= partition->applied)
 		(void)append(core, group, slot, (struct qr_cursor){0}, true);
 	return false;
 }
@@ -265,59 +362,59 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 			const struct wire_cursor *request, struct dp_address from)
 {
 	struct dp_cursors *cursors = &group->partition->cursors;
-	struct wire_cursor_reply head = {request->request, .status = dp_leader_readiness(group)};
+	enum qr_error status = dp_leader_readiness(group);
+	bool lists = request->op == WIRE_CURSOR_LIST;
 	bool writes = request->op >= WIRE_CURSOR_SET;
-	uint32_t slot =
-		request->op == WIRE_CURSOR_LIST
-			? next_taken(group, request->slot)
-			: dp_cursors_find(cursors, request->name, group->partition->applied);
+	const struct dp_cursor_asker asker = {
+		.client = from,
+		.request = request->request,
+		.wants_ages = !lists && request->slot == WIRE_CURSOR_WITH_AGES,
+		.wants_page = request->wants_page,
+		.is_unbounded = lists ? request->wants_page : request->slot != 0,
+		.is_claimed = !lists && dp_transactions_have_claim(group->partition, request->name),
+	};
+	uint32_t slot = lists ? next_listed(group, request->slot, request->wants_page)
+			      : dp_cursors_find(cursors, request->name, group->partition->applied);
 
-	if (wire_is_base_cursor(request->name)) {
-		head.has_ages = request->slot == WIRE_CURSOR_WITH_AGES;
+	if (wire_is_base_cursor(request->name))
 		dp_cleaning_hear(core, group, request);
-	}
-	head.is_claimed = request->op != WIRE_CURSOR_LIST &&
-			  dp_transactions_have_claim(group->partition, request->name);
-	if (head.status == QR_OK && writes && head.is_claimed)
-		head.status = QR_BUSY;
-	if (head.status == QR_OK && writes) {
+	if (status == QR_OK && writes && asker.is_claimed)
+		status = QR_BUSY;
+	if (status == QR_OK && writes) {
+		/* Gateways and daemons hold the key, and write for many subjects. */
 		uint64_t creator =
-			wire_is_base_cursor(request->name) ? 0 : dp_callers_subject(core, &from);
+			dp_callers_hold_key(core, &from) ? 0 : dp_callers_subject(core, &from);
 
-		head.status = compare_and_set(core, group, request, creator, &slot);
+		status = compare_and_set(core, group, request, creator, &slot);
 	}
 	/* An undecided transaction of an earlier holder may still move the cursor. */
-	if (head.status == QR_OK && request->op != WIRE_CURSOR_LIST && slot < cursors->used &&
-	    dp_transactions_hurry_claims(group->partition, &cursors->slots[slot].versions[0]))
-		head.status = QR_BUSY;
-	if (head.status == QR_OK && writes && slot < cursors->used &&
-	    cursors->slots[slot].versions[0].index > group->partition->applied) {
-		struct dp_cursor_slot *pending = &cursors->slots[slot];
+	if (status == QR_OK && !lists &&
+	    dp_transactions_hurry_claims(group->partition, dp_cursor_newest(cursors, slot)))
+		status = QR_BUSY;
+	if (status == QR_OK && writes &&
+	    dp_cursor_newest(cursors, slot)->index > group->partition->applied) {
+		struct dp_cursor_write *pending = cursors->writes;
 
-		cursors->awaited += !pending->is_awaited;
+		while (pending->slot != slot)
+			pending++;
 		pending->is_awaited = true;
-		pending->wants_ages = head.has_ages;
-		pending->client = from;
-		pending->request = request->request;
+		pending->asker = asker;
 		return;
 	}
-	answer(core, group, from, head, slot);
+	answer(core, group, &asker, status, slot);
 }
 
 void dp_cursors_answer(struct dp_core *core, struct dp_group *group, enum qr_error status)
 {
 	struct dp_cursors *cursors = &group->partition->cursors;
 
-	for (uint32_t s = 0; cursors->awaited != 0 && s < cursors->used; s++) {
-		struct dp_cursor_slot *slot = &cursors->slots[s];
-		const struct wire_cursor_reply head = {slot->request, .status = status,
-						       .has_ages = slot->wants_ages};
+	for (uint32_t w = 0; w < cursors->write_count; w++) {
+		struct dp_cursor_write *write = &cursors->writes[w];
 
-		if (!slot->is_awaited ||
-		    (status == QR_OK && slot->versions[0].index > group->partition->applied))
+		if (!write->is_awaited ||
+		    (status == QR_OK && write->index > group->partition->applied))
 			continue;
-		slot->is_awaited = false;
-		cursors->awaited--;
-		answer(core, group, slot->client, head, s);
+		write->is_awaited = false;
+		answer(core, group, &write->asker, status, write->slot);
 	}
 }

@@ -4,6 +4,7 @@
 #include "dataplane/node/leader/leader.h"
 
 #define EXPIRIES_PER_ENTRY 16 /* the most sessions that one entry expires */
+#define HOUR_MS 3600000u
 
 static void put_change(struct dp_core *core, struct dp_group *group,
 		       const struct store_session_change *change)
@@ -29,6 +30,30 @@ static bool may_be_in_use(const struct dp_core *core, const struct dp_group *gro
 	       !dp_sessions_has_left(group->sessions, row);
 }
 
+/** True if the session's transactor has an undecided part here. The part's timeout limits that. */
+static bool is_in_transaction(const struct dp_group *group, uint32_t row)
+{
+	const struct dp_transactions *table = &group->partition->transactions;
+
+	if (dp_sessions_expected(group->sessions, row) == 0 ||
+	    dp_sessions_has_left(group->sessions, row))
+		return false;
+	for (uint32_t p = 0; p < table->count; p++) {
+		if (table->parts[p]->marked == 0 &&
+		    table->parts[p]->key.transactor == dp_sessions_nonce(group->sessions, row)[1])
+			return true;
+	}
+	return false;
+}
+
+/** True if relayed sessions turn over so fast that snapshots should keep the evicted ones. */
+static bool evicts_early(const struct dp_core *core, const struct dp_group *group)
+{
+	return group->partition->evicted.rows.count != 0 &&
+	       dp_sessions_count_heard(group->sessions, core->now_ns, HOUR_MS) >
+		       core->config.sessions_max / 2;
+}
+
 /**
  * Choose the session to expire to make room for a new one; 0 if the table has room.
  * Errors: QR_BUSY  earlier expiries must commit first, or all clients were active very recently.
@@ -42,6 +67,10 @@ static enum qr_error find_victim(const struct dp_core *core, const struct dp_gro
 	if (!dp_sessions_is_full(group->sessions))
 		return QR_OK;
 	quiet = dp_sessions_quiet(group->sessions, core->now_ns);
+	while (quiet != DP_SESSION_NONE && is_in_transaction(group, quiet)) {
+		dp_sessions_note_heard(group->sessions, quiet, core->now_ns);
+		quiet = dp_sessions_quiet(group->sessions, core->now_ns);
+	}
 	if (quiet == DP_SESSION_NONE || may_be_in_use(core, group, quiet) ||
 	    dp_sessions_expiring(group->sessions) >= DP_SESSIONS_EXPIRING_MAX)
 		return QR_BUSY;
@@ -110,6 +139,9 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	put_change(core, group, &open);
 	if (open.fencing != STORE_FENCE_KEEP)
 		store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
+	if (group->partition->switched[STORE_FORMAT_PACKED] == 0 && evicts_early(core, group) &&
+	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
+		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	dp_append_propose(core, group);
 	return QR_OK;
 }

@@ -171,8 +171,6 @@ static enum qr_error join_home(struct dp_core *core, struct dp_group *group,
 static bool is_overtaken(const struct dp_partition_state *state, const struct dp_transaction *own,
 			 const char *name, qr_offset limit)
 {
-	uint32_t slot = dp_cursors_find(&state->cursors, name, state->last);
-
 	for (uint32_t p = 0; p < state->transactions.count; p++) {
 		const struct dp_transaction *part = state->transactions.parts[p];
 
@@ -180,7 +178,7 @@ static bool is_overtaken(const struct dp_partition_state *state, const struct dp
 		    memcmp(part->offset.name, name, sizeof(part->offset.name)) == 0)
 			return true;
 	}
-	return slot < state->cursors.used && state->cursors.slots[slot].versions[0].offset > limit;
+	return dp_cursor_named(&state->cursors, name)->offset > limit;
 }
 
 /**
@@ -205,13 +203,11 @@ static enum qr_error claim(struct dp_core *core, struct dp_group *group,
 		    memcmp(offset, &part->offset, sizeof(*offset)) == 0)
 			return QR_OK;
 	}
-	if (offset->until > group->partition->committed_end)
-		return QR_OUT_OF_RANGE;
 	if (is_overtaken(group->partition, part, offset->name, limit))
 		return QR_STALE;
 	error = refusal(core, group, header);
 	if (error == QR_OK)
-		error = dp_cursors_find_room(core, group, offset->name, &slot);
+		error = dp_cursors_find_room(core, group, offset->name, offset->until, &slot);
 	if (error == QR_OK)
 		error = dp_steps_write(core, group, header, WIRE_RELAYED_SUBJECT);
 	return error == QR_ABORTED ? QR_OK : error; /* the answer shows that the part is not open */

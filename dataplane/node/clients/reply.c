@@ -88,7 +88,7 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 		put_news(writer, &reply->news);
 		break;
 	case DP_REPLY_CURSOR:
-		wire_put_cursor_reply(writer, reply->group, &reply->cursor);
+		dp_cursors_put(core, writer, reply);
 		break;
 	case DP_REPLY_ASSIGNMENT:
 		wire_put_assignment(writer, reply->group, &reply->assignment);

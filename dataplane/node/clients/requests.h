@@ -16,10 +16,13 @@
 #define DP_PARKED_PER_GROUP 8 /* further held reads, on average for each group */
 #define DP_WAITERS_MAX 1024   /* clients that wait for records in many groups */
 #define DP_OPENS_MAX 64	      /* session opens that wait for their commit */
-#define DP_LEASES_MAX 1024    /* members of the consumer groups that a core coordinates */
+#define DP_MEMBERS_MAX 1024   /* of one consumer group */
 #define DP_TAILS_MAX QR_READS_MAX
 #define DP_SENDERS_MAX 1024	/* clients whose numbered datagrams are remembered */
 #define DP_ANSWERS_PER_REPLY 46 /* so many fit a frame of 1,280 bytes */
+
+/* In a secured cluster, one subject may fill so much of the cursors and of the leases. */
+#define DP_SUBJECT_QUOTA(limit) ((limit) / 8 * 7)
 
 struct dp_group;
 struct dp_cold_reader;
@@ -194,7 +197,9 @@ struct dp_tail {
 
 /** A member of a consumer group, as its coordinator knows it. */
 struct dp_consumer_lease {
-	const struct dp_group *group; /* partition 0 of the log; NULL: the lease is free */
+	struct dp_row_link link;
+	uint32_t row;
+	struct dp_group *group; /* partition 0 of the log; NULL: the lease is free */
 	struct dp_address client;
 	uint64_t subject;
 	qr_ns joined_ns;
@@ -209,9 +214,8 @@ struct dp_consumer_lease {
 
 /** The members of consumer groups: coordinator.c. */
 struct dp_coordinator {
-	struct dp_consumer_lease *leases;
-	uint32_t used; /* later leases were never taken */
-	qr_ns due_ns;  /* no lease and no grace period ends before */
+	struct dp_rows leases; /* indexed by their log and consumer group */
+	qr_ns due_ns;	       /* no lease and no grace period ends before */
 };
 
 /** A client that numbers its datagrams. */

@@ -99,8 +99,8 @@ static enum qr_error judge(const struct dp_group *group, const struct wire_step 
 							    : WIRE_TRANSACTION_FORGOTTEN;
 		return QR_OK;
 	}
-	reply->state = key.number <= table->dropped_number ? WIRE_TRANSACTION_FORGOTTEN
-							   : WIRE_TRANSACTION_ABORTED;
+	reply->state = key.number <= table->outcomes.dropped_number ? WIRE_TRANSACTION_FORGOTTEN
+								    : WIRE_TRANSACTION_ABORTED;
 	if (step->op == WIRE_STEP_PROBE &&
 	    dp_sessions_find_transactor(group->sessions, key.transactor, 0) != DP_SESSION_NONE)
 		return QR_AGAIN;

@@ -44,11 +44,8 @@ struct wire_base dp_group_base(const struct dp_group *group)
 	const struct dp_cursors *cursors = &group->partition->cursors;
 	qr_index applied = group->partition->applied;
 	uint32_t slot = dp_cursors_find(cursors, WIRE_BASE_CURSOR, applied);
-	const struct qr_cursor *cursor;
+	const struct qr_cursor *cursor = dp_cursor_at(cursors, slot, applied);
 
-	if (slot == cursors->used)
-		return (struct wire_base){0};
-	cursor = dp_cursor_at(&cursors->slots[slot], applied);
 	if (!wire_is_base_cursor(cursor->name) || cursor->index > applied || cursor->member == 0)
 		return (struct wire_base){0};
 	return wire_base_of(cursor);
@@ -69,7 +66,7 @@ bool dp_group_has_deleted(const struct dp_group *group, qr_offset offset)
 	const struct dp_cursors *cursors = &partition->cursors;
 	bool may_get_base =
 		group->config.settings.compaction != QR_COMPACTION_OFF ||
-		dp_cursors_find(cursors, WIRE_BASE_CURSOR, partition->applied) < cursors->used;
+		dp_cursors_find(cursors, WIRE_BASE_CURSOR, partition->applied) != DP_ROW_NONE;
 
 	if (offset >= dp_group_start(group))
 		return false;

@@ -17,7 +17,7 @@ void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,
 			const struct dp_core_config *config)
 {
 	size_t size_bytes = store_snapshot_bytes(config->checkpoints_max,
-						 dp_partition_image_bytes(config->sessions_max));
+						 dp_partition_image_bytes(dp_core_limits(config)));
 	uint8_t *data = qr_arena_take(arena, size_bytes, QR_BLOCK_BYTES);
 
 	if (core != NULL)
@@ -52,13 +52,16 @@ void dp_snapshot_release(struct dp_core *core, struct dp_group *group)
 void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
 {
 	struct store_snapshot_buffer buffer = core->snapshot_buffer;
+	struct qr_guarded_clock clock;
 	struct qr_writer writer;
 
 	if (!store_snapshot_is_due(group->log, group->partition->applied) ||
 	    !dp_partition_can_save(group->partition) || !dp_snapshot_claim(core, group))
 		return;
+	clock = dp_clock_guarded(core, group);
+	dp_partition_expire(group->partition, &clock);
 	writer = qr_writer_over(buffer.data + STORE_SNAPSHOT_STATE_AT,
-				dp_partition_image_bytes(core->config.sessions_max));
+				dp_partition_image_bytes(dp_core_limits(&core->config)));
 	dp_partition_save(group->partition, &writer);
 	QR_ASSERT(!writer.failed);
 	store_snapshot_take(group->log, group->partition->applied,

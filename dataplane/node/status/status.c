@@ -232,6 +232,28 @@ static qr_nodes awaited_by_any_group(const struct dp_core *core)
 	return awaited;
 }
 
+static void fill_table_use(const struct dp_core *core, const struct dp_group *group,
+			   uint8_t ret_percent[WIRE_TABLES])
+{
+	const struct dp_partition_state *state = group->partition;
+	const struct dp_partition_limits limits = dp_core_limits(&core->config);
+	const struct dp_rows *leases = &core->coordinator.leases;
+	uint32_t active =
+		dp_sessions_count_heard(state->sessions, core->now_ns, WIRE_SESSION_QUIET_MS);
+	bool is_small = state->switched[STORE_FORMAT_PACKED] == 0 &&
+			(qr_configuration_members(&group->status->configuration) &
+			 ~dp_formats_supporting(core, STORE_FORMAT_PACKED)) != 0;
+
+	ret_percent[WIRE_TABLE_CURSORS] =
+		(uint8_t)(100 * state->cursors.slots.count /
+			  (is_small ? QR_CURSORS_SMALL : limits.table_rows));
+	if (group->lease_count != 0)
+		ret_percent[WIRE_TABLE_LEASES] = (uint8_t)(100 * leases->count / leases->capacity);
+	ret_percent[WIRE_TABLE_PARTS] =
+		(uint8_t)(100 * state->transactions.count / DP_TRANSACTIONS_MAX);
+	ret_percent[WIRE_TABLE_SESSIONS] = (uint8_t)(100 * active / limits.sessions);
+}
+
 static void fill_group_health(struct dp_core *core, uint32_t position,
 			      struct wire_health_group *ret_health)
 {
@@ -261,6 +283,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 	}
 	if (dp_group_is_leader(group)) {
 		fill_peer_health(core, group, ret_health);
+		fill_table_use(core, group, ret_health->used_percent);
 		dp_cleaning_describe(core, group, ret_health);
 	}
 }
@@ -299,7 +322,7 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 		struct wire_health_group *group = &health->groups[i];
 
 		fill_group_health(core, positions[i], group);
-		used_bytes += WIRE_HEALTH_GROUP_BYTES + WIRE_HEALTH_COMPACTION_BYTES +
+		used_bytes += WIRE_HEALTH_GROUP_BYTES + WIRE_HEALTH_GROUP_UPKEEP_BYTES +
 			      (size_t)group->peer_count * WIRE_HEALTH_PEER_BYTES;
 		if (used_bytes > room_bytes)
 			break;

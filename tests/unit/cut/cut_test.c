@@ -398,7 +398,7 @@ static void a_gap_between_two_copies_is_reported(void **state)
 static void dropped_outcomes_are_no_tears(void **state)
 {
 	(void)state;
-	for (unsigned t = 1; t <= DP_OUTCOMES_MAX + 9; t++)
+	for (unsigned t = 1; t <= DP_OUTCOMES_SMALL + 9; t++)
 		transfer(t, 2);
 	feed(rig.count, rig.count);
 	expect(lasts[0], DP_CUT_NONE);

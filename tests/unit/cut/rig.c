@@ -155,10 +155,11 @@ static struct dp_partition_state *empty_state(void)
 {
 	static _Alignas(64) uint8_t memory[4 << 20];
 	static struct dp_partition_state *state;
+	const struct dp_partition_limits limits = {SESSIONS_MAX, DP_OUTCOMES_SMALL};
 	struct qr_arena arena = {.base = memory, .size_bytes = sizeof(memory), .fresh = true};
 
 	if (state == NULL)
-		state = dp_partition_create(&arena, SESSIONS_MAX);
+		state = dp_partition_create(&arena, &arena, limits);
 	dp_partition_clear(state);
 	return state;
 }

@@ -1,7 +1,9 @@
-/* Ages under stepping clocks, the place of the base's cursor, and the health of compaction. */
+/* Ages under stepping clocks, places in full tables, and the health of compaction. */
+#include "consensus/base/crc.h"
 #include "consensus/base/prng.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
 #include "tests/fuzz/node_peer.h"
 #include "tests/unit/unit.h"
 
@@ -118,8 +120,7 @@ static bool has_cursor(const char *name)
 {
 	const struct dp_partition_state *partition = group()->partition;
 
-	return dp_cursors_find(&partition->cursors, name, partition->applied) <
-	       partition->cursors.used;
+	return dp_cursors_find(&partition->cursors, name, partition->applied) != DP_ROW_NONE;
 }
 
 static void write_cursor(enum wire_cursor_op op, const char *name)
@@ -134,7 +135,7 @@ static void write_cursor(enum wire_cursor_op op, const char *name)
 
 static void fill_table(void)
 {
-	for (unsigned n = 0; n < QR_CURSORS_MAX; n++) {
+	for (unsigned n = 0; n < QR_CURSORS_SMALL; n++) {
 		char name[16];
 
 		(void)snprintf(name, sizeof(name), n % 2 == 0 ? "g%u" : "@t%u", n);
@@ -146,7 +147,7 @@ static void fill_table(void)
 /** QR_BUSY means that an unused cursor gives way. */
 static enum qr_error find_room(void)
 {
-	return dp_cursors_find_room(rig->core, group(), "new", &(uint32_t){0});
+	return dp_cursors_find_room(rig->core, group(), "new", 0, &(uint32_t){0});
 }
 
 static void a_step_evicts_no_group_and_no_transactor(void **state)
@@ -182,6 +183,93 @@ static void the_base_has_a_place_in_a_full_table(void **state)
 	assert_int_not_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
 	write_cursor(WIRE_CURSOR_DELETE, WIRE_BASE_CURSOR);
 	assert_int_equal(find_room(), QR_TOO_LARGE);
+}
+
+static void claim(uint64_t number, const char *name, qr_offset offset, enum qr_error expected)
+{
+	struct wire_part header = {{3, number, number},
+				   .expected = WIRE_ANY_OFFSET,
+				   .offset = {.member = 1, .until = offset}};
+	uint8_t bytes[WIRE_PART_HEADER_MAX];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	struct wire_step step = {1, WIRE_STEP_JOIN, header.id, WIRE_RELAYED_SUBJECT,
+				 .limit = offset};
+
+	(void)snprintf(header.offset.name, sizeof(header.offset.name), "%s", name);
+	wire_put_part(&writer, &header);
+	step.header = (struct qr_span){bytes, qr_writer_size(&writer)};
+	rig->idle_until = 0;
+	assert_int_equal(dp_relayed_join(rig->core, group(), &step), expected);
+	peer_agree(rig);
+}
+
+static void a_claim_secures_its_place_and_its_format(void **state)
+{
+	const struct dp_partition_state *partition = group()->partition;
+
+	(void)state;
+	fill_table();
+	write_cursor(WIRE_CURSOR_DELETE, "g0");
+	claim(1, "claimed", 99, QR_OK);
+	assert_int_not_equal(partition->switched[STORE_FORMAT_PACKED], 0);
+	claim(2, "claimed", 99, QR_OK);
+	claim(3, "late", 0, QR_TOO_LARGE);
+	write_cursor(WIRE_CURSOR_SET, "g0");
+	assert_false(has_cursor("g0"));
+	assert_int_equal(dp_steps_mark(rig->core, group(), partition->transactions.parts[0],
+				       WIRE_STEP_COMMIT),
+			 QR_BUSY);
+	assert_int_equal(dp_cursor_named(&partition->cursors, "claimed")->offset, 99);
+}
+
+static void only_names_of_transactors_expire_while_there_is_room(void **state)
+{
+	(void)state;
+	fill_table();
+	write_cursor(WIRE_CURSOR_DELETE, "g2");
+	pass(30 * DAY, 0);
+	assert_int_equal(find_room(), QR_OK);
+	assert_int_equal(dp_cursors_find_room(rig->core, group(), "@new", 0, &(uint32_t){0}),
+			 QR_BUSY);
+	assert_int_equal(dp_cursor_named(&group()->partition->cursors, "@t1")->index, 0);
+}
+
+static uint32_t open_session(uint64_t transactor)
+{
+	const struct wire_session_open open = {.nonce = {1, transactor}};
+
+	rig->idle_until = 0;
+	dp_producers_open(rig->core, group(), &open, HERE);
+	return dp_sessions_find_nonce(group()->sessions, open.nonce);
+}
+
+static void a_session_with_an_open_transaction_is_not_evicted(void **state)
+{
+	(void)state;
+	for (uint64_t id = 1; id <= RIG_SESSIONS; id++) {
+		const struct wire_part header = {{1, id, 1},
+						 id == 1 ? WIRE_PART_ADD : WIRE_PART_FORGET,
+						 id == 1,
+						 .expected = WIRE_ANY_OFFSET};
+		struct store_chunk chunk = {
+			.session = dp_sessions_id(group()->sessions, open_session(id)),
+			.count = 1,
+			.kind = WIRE_CHUNK_PART};
+		uint8_t body[WIRE_PART_HEADER_MAX];
+		struct qr_writer writer = qr_writer_over(body, sizeof(body));
+
+		wire_put_part(&writer, &header);
+		chunk.body_bytes = (uint32_t)qr_writer_size(&writer);
+		chunk.crc = qr_crc32c(0, body, chunk.body_bytes);
+		assert_int_equal(dp_chunks_append_part(rig->core, group(), &header, &chunk, body),
+				 QR_OK);
+		dp_append_flush(rig->core, group());
+		peer_agree(rig);
+	}
+	pass(MINUTE, 0);
+	assert_int_not_equal(open_session(9), DP_SESSION_NONE);
+	assert_int_equal(dp_sessions_find_nonce(group()->sessions, (uint64_t[]){1, 2}),
+			 DP_SESSION_NONE);
 }
 
 /* ---- health ---- */
@@ -247,6 +335,10 @@ int main(void)
 		cmocka_unit_test_setup(a_step_evicts_no_group_and_no_transactor, set_up),
 		cmocka_unit_test_setup(a_cursor_from_the_future_expires_in_time, set_up),
 		cmocka_unit_test_setup(the_base_has_a_place_in_a_full_table, set_up),
+		cmocka_unit_test_setup(a_claim_secures_its_place_and_its_format, set_up),
+		cmocka_unit_test_setup(only_names_of_transactors_expire_while_there_is_room,
+				       set_up),
+		cmocka_unit_test_setup(a_session_with_an_open_transaction_is_not_evicted, set_up),
 		cmocka_unit_test_setup(three_failures_or_one_obstacle_are_unhealthy, set_up),
 		cmocka_unit_test_setup(a_growing_log_without_a_cleaner_is_unhealthy, set_up),
 	};

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #define VOTERS(set) ((struct qr_configuration){.voters = (set)})
+#define SMALL_LIMITS(sessions) ((struct dp_partition_limits){(sessions), QR_CURSORS_SMALL})
 #define FOUNDERS 0xeu
 
 /** An entry with one chunk, session change, trim or configuration. */
@@ -20,19 +21,24 @@ struct entry {
 };
 
 /** Freed with free(). */
-static inline struct dp_partition_state *state_create(uint32_t sessions_max)
+static inline struct dp_partition_state *state_create_with(struct dp_partition_limits limits)
 {
 	struct qr_arena arena;
 	size_t size_bytes;
 	void *memory;
 
 	qr_arena_init(&arena, NULL, 0);
-	assert_null(dp_partition_create(&arena, sessions_max));
+	assert_null(dp_partition_create(&arena, &arena, limits));
 	size_bytes = (arena.used_bytes + 63) / 64 * 64;
 	memory = aligned_alloc(64, size_bytes);
 	assert_non_null(memory);
 	qr_arena_init(&arena, memory, size_bytes);
-	return dp_partition_create(&arena, sessions_max);
+	return dp_partition_create(&arena, &arena, limits);
+}
+
+static inline struct dp_partition_state *state_create(uint32_t sessions_max)
+{
+	return state_create_with(SMALL_LIMITS(sessions_max));
 }
 
 /** An entry of any kind but DATA. A session entry opens a session, with `value` as its fencing. */

@@ -3,6 +3,7 @@
 unit_tests += {
   'partition/aborts': {'deps': [qr_partition_dep]},
   'partition/fence': {'deps': [qr_partition_dep]},
+  'partition/large': {'deps': [qr_partition_dep]},
   'partition/row_map': {'deps': [qr_partition_dep]},
   'partition/sessions': {'deps': [qr_partition_dep]},
   'partition/sessions_image': {'deps': [qr_partition_dep]},

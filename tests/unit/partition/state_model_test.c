@@ -170,7 +170,7 @@ static void take_snapshot(void)
 	dp_partition_save(model.state, &writer);
 	assert_false(writer.failed);
 	model.image_bytes = qr_writer_size(&writer);
-	assert_true(model.image_bytes <= dp_partition_image_bytes(STEPS));
+	assert_true(model.image_bytes <= dp_partition_image_bytes(SMALL_LIMITS(STEPS)));
 	model.base = (struct store_prefix){.index = applied,
 					   .term = model.log[applied].header.term,
 					   .offset = count_records(0, applied)};
@@ -217,18 +217,18 @@ static void compare_cursor(uint32_t slot)
 	qr_index applied = latest_cursor(slot, model.state->applied);
 	const char name[] = {(char)('a' + slot), '\0'};
 
-	if (slot >= cursors->used) {
+	if (slot >= cursors->slots.used) {
 		assert_int_equal(newest, 0);
 		return;
 	}
-	assert_int_equal(cursors->slots[slot].versions[0].index, newest);
-	assert_int_equal(cursors->slots[slot].versions[0].member, newest != 0 ? ~newest : 0);
+	assert_int_equal(dp_cursor_newest(cursors, slot)->index, newest);
+	assert_int_equal(dp_cursor_newest(cursors, slot)->member, newest != 0 ? ~newest : 0);
 	assert_true(newest % 3 != 0 || cursors->freed >= newest);
 	if (!dp_partition_can_save(model.state))
 		return;
-	assert_int_equal(dp_cursor_at(&cursors->slots[slot], model.state->applied)->index, applied);
+	assert_int_equal(dp_cursor_at(cursors, slot, model.state->applied)->index, applied);
 	assert_int_equal(dp_cursors_find(cursors, name, model.state->applied),
-			 newest % 3 != 0 || applied % 3 != 0 ? slot : cursors->used);
+			 newest % 3 != 0 || applied % 3 != 0 ? slot : DP_ROW_NONE);
 }
 
 static void compare(void)

@@ -6,7 +6,7 @@
 #include "tests/unit/partition/entries.h"
 
 #define SESSION (1u << STORE_SESSION_NUMBER_BITS)
-#define ENTRIES_MAX (3 * DP_OUTCOMES_MAX + 16)
+#define ENTRIES_MAX (3 * DP_OUTCOMES_SMALL + 16)
 #define UNCOMMITTED_MAX 6
 #define SEEDS 90
 #define STEPS 400
@@ -190,7 +190,7 @@ static void expect_model(const struct dp_partition_state *state)
 
 static struct qr_span image_of(const struct dp_partition_state *state, uint8_t *bytes)
 {
-	struct qr_writer writer = qr_writer_over(bytes, dp_partition_image_bytes(2));
+	struct qr_writer writer = qr_writer_over(bytes, dp_partition_image_bytes(SMALL_LIMITS(2)));
 
 	dp_partition_save(state, &writer);
 	assert_false(writer.failed);
@@ -205,7 +205,7 @@ static void restart_replica(void)
 		.index = leader->applied, .term = 1, .offset = end_after(leader->applied)};
 	struct qr_span images[2];
 
-	assert_true(dp_partition_image_bytes(2) <= sizeof(bytes[0]));
+	assert_true(dp_partition_image_bytes(SMALL_LIMITS(2)) <= sizeof(bytes[0]));
 	commit_on(replica, base.index);
 	images[0] = image_of(leader, bytes[0]);
 	images[1] = image_of(replica, bytes[1]);
@@ -394,12 +394,12 @@ static void the_oldest_outcome_makes_room_and_leaves_its_number(void **state)
 	struct dp_transaction_key key = {0};
 
 	(void)state;
-	for (uint64_t number = 1; number <= DP_OUTCOMES_MAX + 1; number++) {
+	for (uint64_t number = 1; number <= DP_OUTCOMES_SMALL + 1; number++) {
 		settle(part_of(number, WIRE_PART_PREPARE), 0);
 		finish(number);
 	}
 	restart_replica();
-	assert_int_equal(replica->transactions.dropped_number, 1);
+	assert_int_equal(replica->transactions.outcomes.dropped_number, 1);
 	key.transactor = 1;
 	assert_null(dp_transactions_outcome(&replica->transactions, &key));
 	key.transactor = 2;

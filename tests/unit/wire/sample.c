@@ -535,7 +535,7 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 {
 	struct qr_cursor cursor = {"",	      any(prng), any(prng),	any(prng),
 				   any(prng), any(prng), any_note(prng)};
-	uint8_t slot = (uint8_t)up_to(prng, QR_CURSORS_MAX - 1);
+	uint8_t slot = (uint8_t)up_to(prng, QR_CURSORS_SMALL - 1);
 	struct wire_share share;
 
 	memset(cursor.name, 'g', 1 + up_to(prng, QR_NAME_MAX - 1));
@@ -545,9 +545,14 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 		ret_it->cursor = (struct wire_cursor){any(prng), up_to(prng, WIRE_CURSOR_DELETE),
 						      slot,	 any(prng),
 						      any(prng), any(prng),
-						      "",	 cursor.note};
-		if (ret_it->cursor.op != WIRE_CURSOR_LIST)
+						      "",	 cursor.note,
+						      false};
+		if (ret_it->cursor.op != WIRE_CURSOR_LIST) {
 			memcpy(ret_it->cursor.name, cursor.name, sizeof(cursor.name));
+		} else if (slot % 2 == 0) {
+			ret_it->cursor.wants_page = true;
+			ret_it->cursor.slot *= slot;
+		}
 	} else if (type == WIRE_CURSOR_REPLY) {
 		ret_it->cursor_reply = (struct wire_cursor_reply){
 			any(prng), any_error(prng), any_node(prng), slot,      slot % 2 != 0,

@@ -1,0 +1,137 @@
+/* The table of outcomes (outcomes.h). A crash forgets it; snapshots and the log bring it back. */
+#include "dataplane/partition/transactions.h"
+
+#define SECOND_NS ((uint64_t)1000000000)
+#define NEAR_ROWS 256
+#define LARGE_FORM                                                                                 \
+	UINT16_MAX /* in place of the count: a longer count follows, and rows have times */
+
+struct dp_outcomes dp_outcomes_create(struct qr_arena *arena, struct qr_arena *overflow,
+				      uint32_t capacity)
+{
+	struct dp_outcomes outcomes = {.rows = {.row_bytes = sizeof(struct dp_outcome),
+						.capacity = capacity,
+						.near_count = NEAR_ROWS}};
+
+	dp_rows_init(&outcomes.rows, arena, overflow);
+	return outcomes;
+}
+
+void dp_outcomes_clear(struct dp_outcomes *outcomes)
+{
+	dp_rows_clear(&outcomes->rows);
+	outcomes->dropped_number = 0;
+}
+
+uint32_t dp_outcomes_find(const struct dp_outcomes *outcomes, const struct dp_transaction_key *key)
+{
+	uint32_t hash = dp_row_hash(key->transactor);
+	uint32_t row = DP_ROW_NONE;
+
+	while ((row = dp_rows_next(&outcomes->rows, hash, row)) != DP_ROW_NONE) {
+		const struct dp_transaction_key *known = &dp_outcome_at(outcomes, row)->key;
+
+		if (known->transactor == key->transactor && known->subject == key->subject)
+			break;
+	}
+	return row;
+}
+
+static void remove_row(struct dp_outcomes *outcomes, uint32_t row)
+{
+	const struct dp_outcome *outcome = dp_outcome_at(outcomes, row);
+
+	dp_outcome_at(outcomes, outcome->older)->newer = outcome->newer;
+	dp_outcome_at(outcomes, outcome->newer)->older = outcome->older;
+	if (outcomes->oldest == row)
+		outcomes->oldest = outcome->newer;
+	dp_rows_vacate(&outcomes->rows, row);
+}
+
+void dp_outcomes_trim(struct dp_outcomes *outcomes, uint32_t count)
+{
+	while (outcomes->rows.count > count) {
+		const struct dp_transaction_key key =
+			dp_outcome_at(outcomes, outcomes->oldest)->key;
+
+		if (outcomes->dropped_number < key.number && key.subject != WIRE_RELAYED_SUBJECT)
+			outcomes->dropped_number = key.number;
+		remove_row(outcomes, outcomes->oldest);
+	}
+}
+
+void dp_outcomes_put(struct dp_outcomes *outcomes, struct dp_transaction_key key, uint64_t time_ns)
+{
+	uint32_t row = dp_outcomes_find(outcomes, &key);
+	struct dp_outcome *outcome;
+
+	if (row != DP_ROW_NONE) {
+		if (dp_outcome_at(outcomes, row)->key.number > key.number &&
+		    key.subject != WIRE_RELAYED_SUBJECT)
+			return;
+		remove_row(outcomes, row);
+	}
+	dp_outcomes_trim(outcomes, outcomes->rows.capacity - 1);
+	row = dp_rows_vacant(&outcomes->rows);
+	dp_rows_occupy(&outcomes->rows, row, dp_row_hash(key.transactor));
+	outcome = dp_outcome_at(outcomes, row);
+	outcome->key = key;
+	outcome->time_s = (uint32_t)(time_ns / SECOND_NS);
+	if (outcomes->rows.count == 1)
+		outcomes->oldest = outcome->older = row;
+	outcome->newer = outcomes->oldest;
+	outcome->older = dp_outcome_at(outcomes, outcome->newer)->older;
+	dp_outcome_at(outcomes, outcome->older)->newer = row;
+	dp_outcome_at(outcomes, outcome->newer)->older = row;
+}
+
+void dp_outcomes_expire(struct dp_outcomes *outcomes, const struct qr_guarded_clock *clock,
+			qr_ns age_ns)
+{
+	uint32_t now_s = (uint32_t)(clock->now_ns / SECOND_NS);
+
+	while (outcomes->rows.count > DP_OUTCOMES_SMALL && now_s != 0) {
+		struct dp_outcome *oldest = dp_outcome_at(outcomes, outcomes->oldest);
+
+		/* Outcomes of unknown age begin to age now. */
+		for (struct dp_outcome *outcome = oldest; outcome->time_s == 0;
+		     outcome = dp_outcome_at(outcomes, outcome->newer))
+			outcome->time_s = now_s;
+		if (qr_age(clock, oldest->time_s * SECOND_NS) < age_ns)
+			return;
+		dp_outcomes_trim(outcomes, outcomes->rows.count - 1);
+	}
+}
+
+void dp_outcomes_save(const struct dp_outcomes *outcomes, struct qr_writer *writer)
+{
+	uint32_t count = outcomes->rows.count;
+	bool is_large = count > DP_OUTCOMES_SMALL;
+
+	qr_write_u16(writer, is_large ? LARGE_FORM : (uint16_t)count);
+	if (is_large)
+		qr_write_u32(writer, count);
+	for (uint32_t row = outcomes->oldest; count-- != 0;
+	     row = dp_outcome_at(outcomes, row)->newer) {
+		dp_transaction_key_write(writer, &dp_outcome_at(outcomes, row)->key);
+		if (is_large)
+			qr_write_u32(writer, dp_outcome_at(outcomes, row)->time_s);
+	}
+}
+
+bool dp_outcomes_restore(struct dp_outcomes *outcomes, struct qr_reader *reader)
+{
+	uint32_t count = qr_read_u16(reader);
+	bool is_large = count == LARGE_FORM;
+
+	if (is_large)
+		count = qr_read_u32(reader);
+	if (count > outcomes->rows.capacity || is_large != (count > DP_OUTCOMES_SMALL))
+		return false;
+	for (uint32_t o = 0; o < count; o++) {
+		const struct dp_transaction_key key = dp_transaction_key_read(reader);
+
+		dp_outcomes_put(outcomes, key, is_large ? qr_read_u32(reader) * SECOND_NS : 0);
+	}
+	return outcomes->rows.count == count;
+}
