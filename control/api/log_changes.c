@@ -77,12 +77,12 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	};
 	const char *cause = problem.text;
 
-	if (strcmp(log, KAFKA_NAMES_LOG) == 0 &&
+	if ((strcmp(log, KAFKA_NAMES_LOG) == 0 || strcmp(log, KAFKA_GROUPS_LOG) == 0) &&
 	    (settings->compaction != QR_COMPACTION_OFF || settings->retention_age_ms != 0 ||
 	     settings->retention_bytes != 0)) {
-		ctl_http_problem(
-			call->answer, 400, "bad-argument", "give it no retention and no compaction",
-			"the Kafka gateway needs all records of the log '" KAFKA_NAMES_LOG "'");
+		ctl_http_problem(call->answer, 400, "bad-argument",
+				 "give it no retention and no compaction",
+				 "the Kafka gateway needs all records of the log '%s'", log);
 		return false;
 	}
 	section.settings.durability = WIRE_DURABLE_QUORUM; /* the state refuses any other log */
@@ -474,6 +474,7 @@ static bool leaves_room(const struct ctl_http_call *call, const struct log_reque
 	} own[] = {{WIRE_AUDIT_LOG, 1},
 		   {WIRE_SERVICES_LOG, 1},
 		   {KAFKA_NAMES_LOG, 1},
+		   {KAFKA_GROUPS_LOG, KAFKA_GROUP_HOMES},
 		   {KAFKA_HOMES_LOG, KAFKA_HOMES}};
 	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
 	uint32_t room = ctl_state_version(state) > 1 ? ctl_state_room(state) : UINT32_MAX;
@@ -503,15 +504,18 @@ static json_t *make_arguments(const struct ctl_http_call *call, const struct log
 {
 	unsigned voters = request->replicas != 0 ? (unsigned)request->replicas
 						 : default_replicas(call, request->nodes);
+	uint32_t needed = strcmp(request->log, KAFKA_HOMES_LOG) == 0 ? KAFKA_HOMES : 0;
 	qr_group first = 0;
 	json_t *placement;
 	json_t *args;
 
-	if (strcmp(request->log, KAFKA_HOMES_LOG) == 0 && request->partitions < KAFKA_HOMES) {
-		ctl_http_problem(
-			call->answer, 400, "bad-argument", "request more, or choose another name",
-			"the Kafka gateway needs %u partitions in the log '" KAFKA_HOMES_LOG "'",
-			KAFKA_HOMES);
+	if (strcmp(request->log, KAFKA_GROUPS_LOG) == 0)
+		needed = KAFKA_GROUP_HOMES;
+	if (request->partitions < needed) {
+		ctl_http_problem(call->answer, 400, "bad-argument",
+				 "request more, or choose another name",
+				 "the Kafka gateway needs %u partitions in the log '%s'", needed,
+				 request->log);
 		return NULL;
 	}
 	if (!are_valid_settings(call, request->log, &request->settings, voters))

@@ -9,6 +9,7 @@
 #include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
+#include "control/kafka/groups/store.h"
 #include "control/kafka/handlers/sender.h"
 #include "control/kafka/server/connection.h"
 #include "control/kafka/server/worker.h"
@@ -103,6 +104,7 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	gateway->groups.resize = ctl_heap_resize;
 	gateway->groups.release = free;
 	dp_keys_random(&gateway->groups.prng, sizeof(gateway->groups.prng));
+	gateway->store = kafka_store_create(gateway);
 	return listen_at(gateway, dp_config_node(gateway->config, node)->kafka);
 }
 
@@ -120,6 +122,7 @@ void kafka_loop_fini(struct kafka_gateway *gateway)
 	QR_ASSERT(gateway->worker_count == 0);
 	kafka_sessions_fini(gateway);
 	kafka_senders_fini(gateway);
+	kafka_store_destroy(gateway->store);
 	quorate_close(gateway->client);
 	kafka_coordinator_fini(&gateway->groups);
 	kafka_peers_fini(&gateway->peers);
@@ -214,8 +217,10 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 	if (kafka_topics_follow(&gateway->topics, gateway->client, gateway->now_ns) != QR_OK)
 		return QR_DENIED;
 	kafka_names_follow(gateway);
-	if (kafka_gateway_is_first(gateway))
+	if (kafka_gateway_is_first(gateway)) {
 		kafka_sessions_turn(gateway);
+		kafka_store_turn(gateway->store);
+	}
 	if (gateway->now_ns >= gateway->tick_ns)
 		tick(gateway);
 	for (struct kafka_connection *busy = TAILQ_FIRST(&gateway->busy); busy != NULL;
@@ -223,6 +228,8 @@ enum qr_error kafka_loop_turn(struct kafka_gateway *gateway)
 		next = TAILQ_NEXT(busy, busy_link);
 		kafka_connection_advance(busy);
 	}
+	if (kafka_gateway_is_first(gateway))
+		kafka_store_write(gateway->store);
 	kafka_gateway_wake_at(gateway, gateway->groups.wake_ns);
 	return QR_OK;
 }

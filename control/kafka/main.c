@@ -22,11 +22,13 @@
 #include <sys/resource.h>
 
 #define LOOPS_MAX 16u
+#define INITIAL_DELAY_MS 3000u /* as in Kafka */
 
 struct options {
 	const char *config;
 	qr_node node;
 	uint32_t loop_count;
+	uint64_t initial_delay_ms;
 	bool auto_create;
 	const char *certificate;
 	const char *key;
@@ -47,6 +49,12 @@ static void read_loop_count(void *field, char *text, struct argp_state *state)
 	if (ctl_units_parse_u64(text, LOOPS_MAX, &count) != QR_OK || count == 0)
 		ctl_usage_refuse(state, "--loops: give a number from 1 to %u", LOOPS_MAX);
 	*(uint32_t *)field = (uint32_t)count;
+}
+
+static void read_initial_delay(void *field, char *text, struct argp_state *state)
+{
+	if (ctl_units_parse_u64(text, INT32_MAX, field) != QR_OK)
+		ctl_usage_refuse(state, "--initial-rebalance-delay: give a number of milliseconds");
 }
 
 /* The other half of the cores is for the node, and for the kernel's work on both their sockets. */
@@ -83,6 +91,9 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"auto-create", 0, NULL,
 		 "Create a topic when a client asks for one that does not exist",
 		 offsetof(struct options, auto_create), NULL},
+		{"initial-rebalance-delay", 0, "MS",
+		 "How long an empty classic group waits for more members; default: 3000",
+		 offsetof(struct options, initial_delay_ms), read_initial_delay},
 		{"certificate", 0, "FILE", "PEM: offer TLS; with --key. SIGHUP reads both again",
 		 offsetof(struct options, certificate), NULL},
 		{"key", 0, "FILE", "PEM: the certificate's private key",
@@ -294,6 +305,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 			.policy = options->policy,
 			.creates_topics = options->auto_create,
 			.client = start_client(config, node->node, is_secured),
+			.groups.initial_delay_ns = options->initial_delay_ms * KAFKA_MS,
 		};
 		error = loops[count].client != NULL ? kafka_loop_init(&loops[count++], node->node)
 						    : QR_IO;
@@ -340,7 +352,8 @@ static enum ctl_exit run(const struct dp_config *config, const struct dp_node_co
 
 int main(int argc, char **argv)
 {
-	struct options options = {.loop_count = default_loop_count()};
+	struct options options = {.loop_count = default_loop_count(),
+				  .initial_delay_ms = INITIAL_DELAY_MS};
 	const struct dp_node_config *node;
 	struct dp_config *config;
 	enum ctl_exit result;

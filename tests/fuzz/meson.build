@@ -38,6 +38,7 @@ fuzz_targets = {
   'issuer': {'deps': [ctl_token_dep, dependency('libcurl')], 'rounds': 50000},
   'kafka_batch': {'deps': [ctl_kafka_dep], 'rounds': 50000},
   'kafka_greeting': {'deps': [ctl_kafka_dep], 'rounds': 20000},
+  'kafka_journal': {'deps': [ctl_kafka_dep], 'rounds': 20000},
   'kafka_request': {'deps': [ctl_kafka_dep], 'rounds': 30000},
   'kafka_sasl': {'deps': [ctl_kafka_dep, ctl_gate_dep], 'rounds': 50000},
   'keys': {'deps': [qr_seal_dep], 'rounds': 20000},

@@ -53,7 +53,7 @@ class Gateways:
 
   def command(self, *arguments):
     loops = ("--loops", str(self.loops)) if self.loops else ()
-    return [os.path.join(tap.BUILD, "control", "quorate-kafka"), "--config", self.nodes.config, *loops, *self.flags, *arguments]
+    return [os.path.join(tap.BUILD, "control", "quorate-kafka"), "--config", self.nodes.config, "--initial-rebalance-delay=0", *loops, *self.flags, *arguments]
 
   def output(self, node):
     with open(os.path.join(self.nodes.directory, f"kafka-{node}.out"), encoding="utf-8") as output:

@@ -80,8 +80,14 @@ static bool start(struct ctl_dev_processes *processes, const char *config)
 {
 	static const char *const numbers[CTL_DEV_NODES] = {"-n1", "-n2", "-n3"};
 	const char *const nodes[] = {"quorated", "-c", config, "-n1", "-n2", "-n3", NULL};
-	const char *const gateway[] = {"quorate-kafka", "-c", config, "-n1", "--loops=1",
-				       "--auto-create", NULL};
+	const char *const gateway[] = {"quorate-kafka",
+				       "-c",
+				       config,
+				       "-n1",
+				       "--loops=1",
+				       "--auto-create",
+				       "--initial-rebalance-delay=0",
+				       NULL};
 	bool is_started = ctl_dev_start_server(processes, "dataplane", nodes) &&
 			  ctl_dev_await_ready(processes);
 

@@ -3,7 +3,7 @@
  * in common, and each generation has a leader until the next rebalance begins.
  *
  * A generation, its assignments and a static member's new id are durable before a member learns of
- * them. The start of a rebalance need not be, because the member that joins repeats its request.
+ * them. Heartbeats do not wait: a rebalance that a crash undoes costs members only a JoinGroup.
  *
  * Without a home, a group's next coordinator knows none of its members. That one waits a little
  * before the first generation, so that all members can learn from a heartbeat that they have lost
@@ -31,10 +31,10 @@ static void transition(struct kafka_group *group, enum kafka_group_state state)
 
 	QR_ASSERT(state == KAFKA_PREPARING_REBALANCE || state == group->state + 1);
 	QR_ASSERT(state == KAFKA_PREPARING_REBALANCE || group->leader != NULL);
+	if (state != group->state)
+		kafka_group_changed(group);
 	group->state = state;
 	kafka_group_renew_deadline(group);
-	if (state != KAFKA_PREPARING_REBALANCE)
-		kafka_group_changed(group);
 	TAILQ_FOREACH (member, &group->members, link) {
 		QR_ASSERT(!(member->is_waiting && member->is_pending));
 		if (member->is_waiting)
@@ -374,7 +374,12 @@ bool kafka_classic_join(struct kafka_coordinator *coordinator, struct kafka_join
 	if (out->error != KAFKA_OK)
 		return true;
 	QR_ASSERT(!member->is_pending);
-	if (group->generation == join->ending || !kafka_group_is_durable(group))
+	/* The home was loaded again since the last poll, and has forgotten this request. */
+	if (group->generation <= join->ending && !member->is_waiting) {
+		out->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		return true;
+	}
+	if (group->generation <= join->ending || !kafka_group_is_durable(group))
 		return false;
 	describe_generation(group, member, join->version, out);
 	return true;

@@ -43,6 +43,8 @@ enum kafka_home_state {
 
 struct kafka_home {
 	enum kafka_home_state state;
+	qr_ns entered_ns;
+	bool is_volatile; /* nothing can be written now, so responses do not wait for that */
 	LIST_HEAD(, kafka_group) dirty; /* the groups that have changed since their last image */
 	uint64_t taken_count;		/* of images */
 	uint64_t durable_count;

@@ -44,7 +44,8 @@ void kafka_group_changed(struct kafka_group *group)
 
 bool kafka_group_is_durable(const struct kafka_group *group)
 {
-	return !group->is_dirty && group->image <= group->home->durable_count;
+	return group->home->is_volatile ||
+	       (!group->is_dirty && group->image <= group->home->durable_count);
 }
 
 struct kafka_group *kafka_home_take_dirty(struct kafka_home *home)
@@ -86,6 +87,7 @@ void kafka_home_enter(struct kafka_coordinator *coordinator, struct kafka_home *
 	if (home->state == state)
 		return;
 	home->state = state;
+	home->entered_ns = coordinator->now_ns;
 	for (struct kafka_group *group = LIST_FIRST(&coordinator->groups); group != NULL;
 	     group = next) {
 		next = LIST_NEXT(group, link);

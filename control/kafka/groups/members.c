@@ -2,6 +2,7 @@
  * Answers the members of groups: FindCoordinator, JoinGroup, SyncGroup, Heartbeat and LeaveGroup.
  * These handlers check rights, and leave the decisions to the coordinator.
  */
+#include "control/kafka/groups/store.h"
 #include "control/kafka/server/connection.h"
 #include "control/kafka/server/security/rights.h"
 
@@ -18,23 +19,30 @@ static bool is_refused(struct kafka_request *request, struct qr_span group, int1
 	return true;
 }
 
-static struct kafka_key_coordinator locate(struct kafka_request *request, struct qr_span key,
-					   int8_t key_type)
+/** Returns false while the request should wait. A key that has its answer keeps that answer. */
+static bool locate(struct kafka_request *request, struct qr_span key, int8_t key_type,
+		   struct kafka_key_coordinator *found)
 {
+	qr_node node = kafka_brokers_coordinator(&request->gateway->brokers, key);
 	struct kafka_metadata_broker broker;
-	struct kafka_key_coordinator found = {.key = key, .node = -1, .port = -1};
 
-	if (key_type != KEY_TYPE_GROUP && key_type != KEY_TYPE_TRANSACTION) {
-		found.error = KAFKA_INVALID_REQUEST;
-		return found;
-	}
-	if (key_type == KEY_TYPE_GROUP && is_refused(request, key, &found.error))
-		return found;
-	found.node = kafka_brokers_coordinator(&request->gateway->brokers, key);
-	broker = kafka_peers_find(request->gateway, (qr_node)found.node, &request->pool);
-	found.host = broker.host;
-	found.port = broker.port;
-	return found;
+	if (found->node > 0 || found->error != KAFKA_OK)
+		return true;
+	*found = (struct kafka_key_coordinator){.key = key, .node = -1, .port = -1};
+	if (key_type != KEY_TYPE_GROUP && key_type != KEY_TYPE_TRANSACTION)
+		found->error = KAFKA_INVALID_REQUEST;
+	if (key_type == KEY_TYPE_GROUP && !is_refused(request, key, &found->error) &&
+	    !kafka_store_locate(request, key, &node))
+		return false;
+	if (node == 0)
+		found->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (found->error != KAFKA_OK)
+		return true;
+	broker = kafka_peers_find(request->gateway, node, &request->pool);
+	found->node = node;
+	found->host = broker.host;
+	found->port = broker.port;
+	return true;
 }
 
 bool kafka_find_coordinator(struct kafka_request *request,
@@ -42,16 +50,21 @@ bool kafka_find_coordinator(struct kafka_request *request,
 			    struct kafka_find_coordinator_response *out)
 {
 	if (in->key.data != NULL) {
-		struct kafka_key_coordinator found = locate(request, in->key, in->key_type);
+		struct kafka_key_coordinator found = {0};
 
+		if (!locate(request, in->key, in->key_type, &found))
+			return false;
 		out->error = found.error;
 		out->node = found.node;
 		out->host = found.host;
 		out->port = found.port;
 	}
-	KAFKA_LIST_TAKE(&request->pool, &out->coordinators, in->keys.count);
-	for (uint32_t k = 0; k < in->keys.count; k++)
-		out->coordinators.at[k] = locate(request, in->keys.at[k].value, in->key_type);
+	if (out->coordinators.at == NULL)
+		KAFKA_LIST_TAKE(&request->pool, &out->coordinators, in->keys.count);
+	for (uint32_t k = 0; k < in->keys.count; k++) {
+		if (!locate(request, in->keys.at[k].value, in->key_type, &out->coordinators.at[k]))
+			return false;
+	}
 	return true;
 }
 
@@ -94,12 +107,24 @@ bool kafka_heartbeat(struct kafka_request *request, struct kafka_heartbeat_reque
 	return true;
 }
 
+/* A departure that a crash undoes would hold up the group for the member's whole session. */
+static bool has_left(struct kafka_request *request, struct qr_span name, int16_t *error)
+{
+	struct kafka_group *group = NULL;
+
+	if (*error == KAFKA_OK)
+		*error = kafka_group_find(&request->gateway->groups, name, &group);
+	return group == NULL || kafka_group_is_durable(group);
+}
+
 bool kafka_leave_group(struct kafka_request *request, struct kafka_leave_group_request *in,
 		       struct kafka_leave_group_response *out)
 {
 	bool has_list = request->dialect.version >= LEAVE_LIST_VERSION;
 	struct kafka_left_member_list left = {0};
 
+	if (request->state != NULL)
+		return has_left(request, in->group, &out->error);
 	if (is_refused(request, in->group, &out->error))
 		return true;
 	KAFKA_LIST_TAKE(&request->pool, &left, has_list ? in->members.count : 1);
@@ -112,5 +137,6 @@ bool kafka_leave_group(struct kafka_request *request, struct kafka_leave_group_r
 		out->members = left;
 	if (out->error == KAFKA_OK && !has_list)
 		out->error = left.at[0].error;
-	return true;
+	request->state = left.at;
+	return has_left(request, in->group, &out->error);
 }

@@ -1,6 +1,6 @@
 /*
- * The Kafka gateway: event loops between TCP connections and the cluster. It keeps nothing durable,
- * so a crash loses only connections and the members of its groups.
+ * The Kafka gateway: event loops between TCP connections and the cluster. Its durable state is in
+ * the cluster, so a crash loses only connections.
  *
  * Each loop is a thread with its own struct kafka_gateway and its own client of the cluster, so to
  * a producer another loop is like another gateway. The first loop also accepts the connections,
@@ -67,6 +67,7 @@ struct kafka_gateway {
 	struct kafka_peers peers;
 	struct kafka_brokers brokers;
 	struct kafka_coordinator groups;    /* only the first loop's are used */
+	struct kafka_store *store;	    /* of those groups; NULL in the other loops */
 	struct kafka_sessions sessions;	    /* only the first loop's are used */
 	struct ctl_gateway_figures figures; /* the report has the sums of all loops */
 	uint8_t *scratch;		    /* for dp_kafka_records_open */

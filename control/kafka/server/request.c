@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #define SIZE_BYTES 4
+#define HOME_WAIT_NS (3 * KAFKA_SECOND)
 #define HEADROOM_BYTES 1024 /* beside the records of a response, so that they seldom move */
 
 struct kafka_api {
@@ -196,11 +197,45 @@ void kafka_request_on_abandon(struct kafka_request *request, void (*cancel)(void
 	request->cleanups = cleanup;
 }
 
+/** The group that a request is about; null if the request has a list of groups, or names none. */
+static struct qr_span group_of(const struct kafka_request *request)
+{
+	const struct kafka_shape *shape = request->api->request();
+	struct qr_span name = {0};
+
+	for (size_t f = 0; f < shape->field_count; f++) {
+		if (shape->fields[f].type == KAFKA_GROUP)
+			memcpy(&name, (uint8_t *)request->in + shape->fields[f].offset,
+			       sizeof(name));
+	}
+	return name;
+}
+
+/**
+ * True while the request's home is about to serve. After an error, clients would back off for
+ * longer. A handler that has begun is not held during a load, and so notices the loss of its group.
+ */
+static bool awaits_home(const struct kafka_request *request)
+{
+	for (uint32_t h = 0; kafka_needs_groups(request->key) && h < KAFKA_GROUP_HOMES; h++) {
+		const struct kafka_home *home = &request->gateway->groups.homes[h];
+		bool is_held = home->state == KAFKA_HOME_PAUSED ||
+			       (home->state == KAFKA_HOME_LOADING && request->state == NULL);
+
+		if (is_held && request->gateway->now_ns < home->entered_ns + HOME_WAIT_NS &&
+		    (group_of(request).data == NULL || kafka_home_index(group_of(request)) == h))
+			return true;
+	}
+	return false;
+}
+
 /** Returns true when the request has ended. */
 static bool run(struct kafka_request *request)
 {
-	if (!kafka_request_is_abandoned(request))
-		return !kafka_names_await(request, request->key) && request->api->handle(request);
+	if (!kafka_request_is_abandoned(request)) {
+		return !kafka_names_await(request, request->key) && !awaits_home(request) &&
+		       request->api->handle(request);
+	}
 	for (; request->cleanups != NULL; request->cleanups = request->cleanups->next)
 		request->cleanups->cancel(request->cleanups->context);
 	request->is_silent = true;

@@ -16,19 +16,10 @@ static void create(struct kafka_request *request)
 {
 	const struct dp_config *config = request->gateway->config;
 	/* Snapshots hold the state, so the log keeps little more than retention deletes at once. */
-	json_int_t kept_bytes =
-		(json_int_t)config->segment_bytes + (json_int_t)config->snapshot_bytes;
-	json_t *body = json_pack("{s:s,s:i,s:I}", "log", KAFKA_HOMES_LOG, "partitions", KAFKA_HOMES,
-				 "retention_bytes", kept_bytes);
-	struct kafka_daemon_answer answer = kafka_daemon_post(request, "/v1/logs", body);
+	uint64_t kept_bytes = config->segment_bytes + config->snapshot_bytes;
 
-	if (answer.status / 100 != 2 && strcmp(answer.problem, "log-exists") != 0) {
-		ctl_complain("transactions need the log '" KAFKA_HOMES_LOG "' with %u partitions, "
-			     "and the gateway cannot create it: %s",
-			     KAFKA_HOMES, answer.refusal.text);
-	}
-	json_decref(answer.json);
-	json_decref(body);
+	(void)kafka_daemon_create_log(request->gateway, KAFKA_HOMES_LOG, KAFKA_HOMES, kept_bytes,
+				      "transactions need");
 }
 
 const struct kafka_topic *kafka_homes(const struct kafka_topics *topics)

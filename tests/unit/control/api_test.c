@@ -145,6 +145,10 @@ static void users_cannot_spoil_the_logs_of_the_gateway(void **state)
 	expect_problem("POST /v1/logs", "{\"log\": \"kafka.transactions\"}", 400, "bad-argument");
 	expect_problem("POST /v1/logs", "{\"log\": \"kafka.names\", \"compaction\": \"on\"}", 400,
 		       "bad-argument");
+	expect_problem("POST /v1/logs", "{\"log\": \"kafka.groups\"}", 400, "bad-argument");
+	expect_problem("POST /v1/logs",
+		       "{\"log\": \"kafka.groups\", \"partitions\": 3, \"retention_age_ms\": 1000}",
+		       400, "bad-argument");
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"kafka.names\"}"));
 	expect_problem("PATCH /v1/logs/kafka.names", "{\"retention_age_ms\": 1000}", 400,
 		       "bad-argument");
@@ -157,7 +161,7 @@ static void users_cannot_take_the_last_partitions(void **state)
 	(void)state;
 	for (unsigned log = 0; log < 4; log++) {
 		const struct ctl_state *known = ctl_ledger_lock(&fake.ledger);
-		unsigned count = log < 3 ? 1024 : ctl_state_room(known) - 7;
+		unsigned count = log < 3 ? 1024 : ctl_state_room(known) - 10;
 		char body[80];
 
 		ctl_ledger_unlock(&fake.ledger);

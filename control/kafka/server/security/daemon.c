@@ -7,6 +7,7 @@
 #include "control/kafka/server/security/daemon.h"
 
 #include "control/base/clock.h"
+#include "control/base/complain.h"
 #include "control/base/heap.h"
 #include "control/base/json.h"
 #include "control/kafka/server/connection.h"
@@ -177,6 +178,35 @@ struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request
 
 	free(from);
 	return answer;
+}
+
+struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway, const char *path,
+					     const json_t *body)
+{
+	const struct dp_request post = {.method = "POST",
+					.headers = (const char *[]){JSON_HEADER, NULL},
+					.until_ns = ctl_clock_now() + POST_NS};
+
+	return run(gateway, post, path, body);
+}
+
+bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *log,
+			     uint32_t partitions, uint64_t retention_bytes, const char *need)
+{
+	json_t *body = json_pack("{s:s,s:i,s:o*}", "log", log, "partitions", (int)partitions,
+				 "retention_bytes",
+				 retention_bytes != 0 ? ctl_json_whole(retention_bytes) : NULL);
+	struct kafka_daemon_answer answer = kafka_daemon_call(gateway, "/v1/logs", body);
+	bool exists = answer.status / 100 == 2 || strcmp(answer.problem, "log-exists") == 0;
+
+	if (!exists && need != NULL) {
+		ctl_complain(
+			"%s the log '%s' with %u partition%s, and the gateway cannot create it: %s",
+			need, log, partitions, partitions == 1 ? "" : "s", answer.refusal.text);
+	}
+	json_decref(answer.json);
+	json_decref(body);
+	return exists;
 }
 
 struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,

@@ -30,6 +30,16 @@ struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request,
 /** A POST in the gateway's own name, and so with every right. It ends within 8 seconds. */
 struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request, const char *path,
 					     const json_t *body);
+/** The same without a request. Any thread. */
+struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway, const char *path,
+					     const json_t *body);
+/**
+ * Create one of the gateways' own logs, unless it exists. Any thread.
+ * @param retention_bytes  0: no retention.
+ * @param need  begins the message about a failure, as in "transactions need"; NULL: print none.
+ */
+bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *log,
+			     uint32_t partitions, uint64_t retention_bytes, const char *need);
 /** Send the gateway's report. Any thread. */
 struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,
 					       const json_t *report);

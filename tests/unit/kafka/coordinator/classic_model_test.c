@@ -1,15 +1,18 @@
 /*
  * Seeded consumers join, sync, leave, stall, restart and disconnect, while allocations fail and the
- * group moves between coordinators. The checks use only what the consumers are told:
+ * group moves between coordinators. Each seed runs without a home, and with one whose coordinators
+ * crash and lose their unwritten records. The checks use only what the consumers are told:
  *
  *  - A member gets exactly what the leader of its generation has assigned to it.
  *  - No two consumers may commit for the same partition at the same time.
- *  - Each request is answered within a bounded time after the last fault, unless its consumer
- *    disconnects. The consumer then stops polling, so no request has two answers.
+ *  - Each request is answered within a bounded time, unless its consumer disconnects. The consumer
+ *    then stops polling, so no request has two answers.
+ *  - A takeover forgets no generation and no assignment that a consumer has been told, and causes
+ *    no rebalance.
  *  - Once faults stop, every partition gets an owner, and rebalances end.
  *  - Once the consumers are gone, all memory is free.
  */
-#include "tests/unit/kafka/coordinator/rig.h"
+#include "tests/unit/kafka/coordinator/disk.h"
 
 #include <inttypes.h>
 
@@ -47,7 +50,12 @@ static struct consumer consumers[CONSUMERS];
 static struct consumer
 	zombies[CONSUMERS]; /* each consumer's previous process, which still commits */
 static unsigned error_counts[KAFKA_FENCED_INSTANCE_ID + 1];
-static qr_ns fault_ns;
+static bool has_home;
+static struct {
+	uint64_t nonce; /* a group that was deleted begins again at generation 0 */
+	int32_t joined;
+	int32_t assigned;
+} told;
 static uint64_t seed;
 
 static void check(bool holds, const char *claim)
@@ -114,23 +122,61 @@ static void take_assignment(struct consumer *consumer)
 	consumer->partitions = share.partitions;
 }
 
+static void note_told(int32_t *latest, int32_t generation)
+{
+	uint64_t nonce = kafka_group_lookup(&rig.coordinator, kafka_text("g"))->nonce;
+
+	if (nonce != told.nonce)
+		told.joined = told.assigned = 0;
+	told.nonce = nonce;
+	*latest = generation;
+}
+
+static void take_over(void)
+{
+	const struct kafka_group *group;
+
+	rig.failure_percent = 0;
+	disk_take_over();
+	group = kafka_group_lookup(&rig.coordinator, kafka_text("g"));
+	if (group == NULL || group->nonce != told.nonce)
+		return;
+	CHECK(group->generation >= told.joined);
+	CHECK(group->generation > told.assigned || group->state != KAFKA_COMPLETING_REBALANCE);
+}
+
+/** A takeover may be so quick that the delayed requests are not polled meanwhile. */
+static void turn_home(bool has_faults)
+{
+	if (disk.journal.home->state == KAFKA_HOME_SERVING) {
+		disk.journal.wants_checkpoint |= has_faults && draw(40) == 0;
+		disk_step();
+		if (has_faults && draw(60) == 0)
+			disk_crash(draw(4));
+	}
+	if (disk.journal.home->state != KAFKA_HOME_SERVING && draw(4) == 0)
+		take_over();
+}
+
 static void hear(struct consumer *consumer, int error)
 {
 	if (error == DELAYED) {
-		qr_ns since_ns = consumer->asked_ns > fault_ns ? consumer->asked_ns : fault_ns;
-
-		CHECK(rig.coordinator.now_ns <= since_ns + ANSWER_NS);
+		CHECK(rig.coordinator.now_ns <= consumer->asked_ns + ANSWER_NS);
 		return;
 	}
 	error_counts[error]++;
 	if (error == KAFKA_UNKNOWN_MEMBER_ID || error == KAFKA_FENCED_INSTANCE_ID)
 		consumer->client.id[0] = '\0';
+	if (error == KAFKA_NOT_COORDINATOR && consumer->phase == CONSUMING)
+		return;
 	if (error != KAFKA_OK) {
 		consumer->phase = MUST_JOIN;
 	} else if (consumer->phase == JOINING) {
+		note_told(&told.joined, consumer->client.generation);
 		plan_assignments(consumer);
 		consumer->phase = MUST_SYNC;
 	} else if (consumer->phase == SYNCING) {
+		note_told(&told.assigned, consumer->client.generation);
 		take_assignment(consumer);
 		consumer->phase = CONSUMING;
 	}
@@ -172,7 +218,6 @@ static void inject_fault(size_t c)
 {
 	struct consumer *consumer = &consumers[c];
 
-	fault_ns = rig.coordinator.now_ns;
 	switch (draw(8)) {
 	case 0:
 		(void)client_leave(&consumer->client);
@@ -199,7 +244,7 @@ static void inject_fault(size_t c)
 		rig.failure_percent = draw(3) == 0 ? 15 : 0;
 		break;
 	default:
-		if (draw(4) == 0)
+		if (draw(4) == 0 && !has_home)
 			rig_set_others(true);
 	}
 }
@@ -231,6 +276,8 @@ static void run(unsigned turns, bool has_faults)
 {
 	for (unsigned turn = 0; turn < turns; turn++) {
 		rig_pass(TURN_MS);
+		if (has_home)
+			turn_home(has_faults);
 		if (rig.brokers.alive != qr_nodes_of(1) && draw(4) == 0)
 			rig_set_others(false);
 		if (has_faults && draw(8 + seed % 64) == 0)
@@ -248,7 +295,10 @@ static void run_seed(void)
 	int32_t generation;
 
 	rig_init(seed);
-	fault_ns = 0;
+	rig.coordinator.initial_delay_ns = draw(2) * KAFKA_SECOND;
+	told.nonce = 0;
+	if (has_home)
+		disk_init(200 + (uint32_t)draw(1000), 4 + (uint32_t)draw(8));
 	memset(zombies, 0, sizeof(zombies));
 	for (size_t c = 0; c < CONSUMERS; c++)
 		start(c);
@@ -257,6 +307,8 @@ static void run_seed(void)
 	rig.failure_percent = 0;
 	run(CALM_TURNS, false);
 	generation = consumers[0].client.generation;
+	if (has_home)
+		disk_crash(0);
 	run(SESSION_MS / TURN_MS, false);
 	for (size_t c = 0; c < CONSUMERS; c++) {
 		CHECK(consumers[c].phase == CONSUMING);
@@ -265,6 +317,11 @@ static void run_seed(void)
 	CHECK(commit_all() == (1u << PARTITIONS) - 1);
 
 	rig_pass(SESSION_MS);
+	if (has_home) {
+		disk_flush();
+		disk_fini();
+		rig_pass(TURN_MS);
+	}
 	CHECK(rig.allocation_count == 0);
 	rig_fini();
 }
@@ -278,8 +335,12 @@ static void groups_stay_safe_and_converge(void **state)
 	};
 
 	(void)state;
-	for (seed = 1; seed <= SEEDS; seed += SEED_STEP)
+	for (seed = 1; seed <= SEEDS; seed += SEED_STEP) {
+		has_home = false;
 		run_seed();
+		has_home = true;
+		run_seed();
+	}
 	for (size_t r = 0; r < sizeof(reached) / sizeof(*reached); r++)
 		assert_int_not_equal(error_counts[reached[r]], 0);
 }

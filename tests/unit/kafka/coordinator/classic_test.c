@@ -250,9 +250,60 @@ static void commits_need_the_current_generation(void **state)
 	assert_int_equal(commit(&a, false), KAFKA_ILLEGAL_GENERATION);
 }
 
+static void the_first_rebalance_waits_for_more_members(void **state)
+{
+	(void)state;
+	rig.coordinator.initial_delay_ns = 3 * KAFKA_SECOND;
+	assert_int_equal(client_join(&a), DELAYED);
+	rig_pass(2999);
+	assert_int_equal(client_join(&b), DELAYED);
+	rig_pass(1);
+	assert_int_equal(client_poll_join(&a), DELAYED);
+	rig_pass(REBALANCE_MS - 3000); /* the rebalance timeout ends the second wait */
+	assert_int_equal(client_poll_join(&a), KAFKA_OK);
+	assert_int_equal(client_poll_join(&b), KAFKA_OK);
+	assert_int_equal(b.generation, 1);
+	assert_int_equal(client_leave(&b), KAFKA_OK);
+	assert_int_equal(client_join(&a), KAFKA_OK);
+}
+
+static void a_delayed_join_gets_its_generation(void **state)
+{
+	(void)state;
+	assert_int_equal(client_join(&a), KAFKA_OK);
+	assert_int_equal(client_join(&b), DELAYED);
+	assert_int_equal(client_join(&a), KAFKA_OK);
+	assert_int_equal(client_leave(&a), KAFKA_OK);
+	assert_int_equal(client_poll_join(&b), KAFKA_OK);
+	assert_int_equal(b.generation, 2);
+	assert_int_equal(client_sync(&b, NULL, 0), KAFKA_REBALANCE_IN_PROGRESS);
+}
+
+static void an_id_begins_with_whole_characters_of_the_client_id(void **state)
+{
+	uint8_t name[301] = "x";
+
+	(void)state;
+	for (size_t at = 1; at < sizeof(name); at++)
+		name[at] = at % 2 == 1 ? 0xc3 : 0xa9;
+	a.context.client = kafka_text("billing");
+	b.context.client = (struct qr_span){name, sizeof(name)};
+	join_both();
+	assert_memory_equal(a.id, "billing-", 8);
+	assert_int_equal(strlen(a.id), 8 + 36);
+	assert_memory_equal(b.id, name, 217);
+	assert_int_equal(b.id[217], '-');
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(the_first_rebalance_waits_for_more_members, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(a_delayed_join_gets_its_generation, set_up,
+						tear_down),
+		cmocka_unit_test_setup_teardown(an_id_begins_with_whole_characters_of_the_client_id,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_pending_member_disturbs_nobody, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(an_invalid_join_leaves_nothing_behind, set_up,

@@ -1,11 +1,13 @@
 kafka_coordinator_test = {'deps': [ctl_kafka_coordinator_dep], 'sources': files('rig.c')}
 kafka_consumer_test = {'deps': [ctl_kafka_dep], 'sources': files('consumer_rig.c', 'rig.c')}
+kafka_journal_test = {'deps': [ctl_kafka_dep], 'sources': files('disk.c', 'rig.c')}
 
 unit_tests += {
   'kafka/coordinator/brokers': {'deps': [ctl_kafka_coordinator_dep]},
   'kafka/coordinator/classic': kafka_coordinator_test,
-  'kafka/coordinator/classic_model': kafka_coordinator_test,
+  'kafka/coordinator/classic_model': kafka_journal_test,
   'kafka/coordinator/consumer': kafka_consumer_test,
   'kafka/coordinator/consumer_model': kafka_consumer_test,
   'kafka/coordinator/coordinator': kafka_coordinator_test,
+  'kafka/coordinator/journal': kafka_journal_test,
 }

@@ -77,7 +77,8 @@ struct kafka_caller client_caller(const struct client *client)
 int client_join(struct client *client)
 {
 	client->join.member = kafka_text(client->id);
-	client->context = (struct kafka_join){.version = client->version};
+	client->context =
+		(struct kafka_join){.version = client->version, .client = client->context.client};
 	client->joined = (struct kafka_join_group_response){0};
 	return client_poll_join(client);
 }

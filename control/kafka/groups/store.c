@@ -1,0 +1,212 @@
+/*
+ * Owns the lease and the tenure of each home, and a thread that asks a control daemon to create or
+ * trim the log. Without the log, or beside a gateway of 0.3.0, the homes are absent.
+ */
+#include "control/kafka/groups/store.h"
+
+#include "control/base/heap.h"
+#include "control/kafka/groups/tenure.h"
+#include "control/kafka/server/security/daemon.h"
+
+#include "dataplane/keys/keys.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+#define CALL_PAUSE_NS (5 * KAFKA_SECOND)
+#define LOOK_NS (20 * KAFKA_MS)
+#define MOVING_NS KAFKA_SECOND	     /* FindCoordinator waits so long for the preferred holder, */
+#define VACANT_NS (5 * KAFKA_SECOND) /* and so long for any holder */
+
+struct kafka_store {
+	struct kafka_gateway *gateway;
+	qr_group log; /* its first partition; 0 while the homes are absent */
+	struct kafka_lease leases[KAFKA_GROUP_HOMES];
+	struct kafka_tenure tenures[KAFKA_GROUP_HOMES];
+
+	pthread_t thread;
+	bool has_thread;
+	qr_ns call_ns; /* the earliest time for the next call */
+	uint32_t trim_home;
+	qr_offset trim_before;
+	atomic_bool cannot_create; /* the latest attempt has failed */
+
+	/* shared with the other loops */
+	atomic_bool is_wanted;
+	atomic_bool is_absent; /* and the log is not about to appear */
+	_Atomic qr_node holders[KAFKA_GROUP_HOMES];
+};
+
+/* ---- calls of a daemon ---- */
+
+static void *create_log(void *context)
+{
+	struct kafka_store *store = context;
+
+	store->cannot_create = !kafka_daemon_create_log(
+		store->gateway, KAFKA_GROUPS_LOG, KAFKA_GROUP_HOMES, 0,
+		store->cannot_create ? NULL : "groups that survive a restart need");
+	return NULL;
+}
+
+/* If this trim fails, the one after the next checkpoint makes up for it. */
+static void *trim_log(void *context)
+{
+	const struct kafka_store *store = context;
+	json_t *body = json_pack("{s:i,s:I}", "partition", (int)store->trim_home, "before_offset",
+				 (json_int_t)store->trim_before);
+
+	json_decref(kafka_daemon_call(
+			    store->gateway,
+			    "/v1/logs/" KAFKA_GROUPS_LOG "/trim?confirm=" KAFKA_GROUPS_LOG, body)
+			    .json);
+	json_decref(body);
+	return NULL;
+}
+
+static bool may_call(struct kafka_store *store)
+{
+	if (store->has_thread && pthread_tryjoin_np(store->thread, NULL) == 0)
+		store->has_thread = false;
+	return !store->has_thread && store->gateway->now_ns >= store->call_ns;
+}
+
+static void call(struct kafka_store *store, void *(*work)(void *context))
+{
+	store->call_ns = store->gateway->now_ns + CALL_PAUSE_NS;
+	store->has_thread = pthread_create(&store->thread, NULL, work, store) == 0;
+}
+
+static void seek_log(struct kafka_store *store)
+{
+	struct kafka_gateway *gateway = store->gateway;
+
+	if (may_call(store) && gateway->brokers.unheard == 0 &&
+	    (atomic_exchange(&store->is_wanted, false) || !LIST_EMPTY(&gateway->groups.active)))
+		call(store, create_log);
+	if (gateway->now_ns < store->call_ns && !store->cannot_create) {
+		gateway->topics.lookup_ns =
+			qr_earlier(gateway->topics.lookup_ns, gateway->now_ns + LOOK_NS);
+	}
+}
+
+/* ---- the homes ---- */
+
+static const struct kafka_topic *find_log(const struct kafka_gateway *gateway)
+{
+	return kafka_topics_find(&gateway->topics, kafka_text(KAFKA_GROUPS_LOG));
+}
+
+/** Give up all homes, and begin anew with this log. */
+static void reset(struct kafka_store *store, qr_group log)
+{
+	store->log = log;
+	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {
+		struct kafka_lease *lease = &store->leases[h];
+
+		*lease = (struct kafka_lease){
+			.gateway = store->gateway, .home = h, .seen_ns = store->gateway->now_ns};
+		dp_keys_random(&lease->member, sizeof(lease->member));
+		lease->member |= 1;
+		kafka_lease_cancel(lease);
+		store->tenures[h].lease = lease;
+		kafka_tenure_end(&store->tenures[h]);
+		store->holders[h] = 0;
+	}
+}
+
+static void turn_home(struct kafka_store *store, uint32_t home,
+		      const struct quorate_partition *partition)
+{
+	struct kafka_gateway *gateway = store->gateway;
+	struct kafka_tenure *tenure = &store->tenures[home];
+	struct kafka_lease *lease = &store->leases[home];
+
+	lease->location.group = partition->group;
+	lease->location.replicas = partition->replicas;
+	if (gateway->now_ns >= lease->until_ns &&
+	    kafka_gateway_cannot_reach(gateway, partition->group))
+		lease->is_granted = false;
+	kafka_lease_turn(lease);
+	kafka_tenure_turn(tenure);
+	store->holders[home] = lease->is_granted ? gateway->brokers.self : lease->holder;
+	if (tenure->unused > tenure->start && may_call(store)) {
+		store->trim_home = home;
+		store->trim_before = tenure->start = tenure->unused;
+		call(store, trim_log);
+	}
+}
+
+void kafka_store_turn(struct kafka_store *store)
+{
+	struct kafka_gateway *gateway = store->gateway;
+	const struct kafka_topic *log = find_log(gateway);
+	bool is_barred =
+		gateway->brokers.legacy != 0 || (log != NULL && log->count < KAFKA_GROUP_HOMES);
+	bool is_usable = log != NULL && !is_barred;
+	qr_group first = is_usable ? log->partitions[0].group : 0;
+
+	if (first != store->log)
+		reset(store, first);
+	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {
+		if (is_usable) {
+			turn_home(store, h, &log->partitions[h]);
+		} else { /* the log may exist, and then UNKNOWN_MEMBER_ID would be wrong */
+			kafka_home_enter(&gateway->groups, &gateway->groups.homes[h],
+					 gateway->topics.is_known ? KAFKA_HOME_ABSENT
+								  : KAFKA_HOME_LOADING);
+		}
+	}
+	if (log == NULL && !is_barred && gateway->topics.is_known)
+		seek_log(store);
+	store->is_absent = is_barred || (log == NULL && store->cannot_create);
+}
+
+void kafka_store_write(struct kafka_store *store)
+{
+	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++)
+		kafka_tenure_write(&store->tenures[h]);
+}
+
+bool kafka_store_locate(struct kafka_request *request, struct qr_span group, qr_node *ret_node)
+{
+	struct kafka_gateway *gateway = request->gateway;
+	struct kafka_store *store = gateway->loops->store;
+	uint32_t home = kafka_home_index(group);
+	const struct quorate_partition *partition =
+		kafka_topic_partition(find_log(gateway), (int32_t)home);
+
+	if (store != NULL)
+		store->is_wanted = partition == NULL;
+	if (store == NULL || store->is_absent) {
+		*ret_node = kafka_brokers_coordinator(&gateway->brokers, group);
+		return true;
+	}
+	*ret_node = store->holders[home];
+	if (!qr_nodes_has(gateway->brokers.alive, *ret_node))
+		*ret_node = 0;
+	if (*ret_node == kafka_lease_preferred(&gateway->brokers, home) ||
+	    kafka_gateway_cannot_reach(gateway, partition != NULL ? partition->group : 0))
+		return true;
+	kafka_gateway_wake_at(gateway, gateway->now_ns + LOOK_NS);
+	return !kafka_request_may_wait(request, *ret_node != 0 ? MOVING_NS : VACANT_NS);
+}
+
+struct kafka_store *kafka_store_create(struct kafka_gateway *gateway)
+{
+	struct kafka_store *store = ctl_heap_take(1, sizeof(*store));
+
+	store->gateway = gateway;
+	reset(store, 0);
+	return store;
+}
+
+void kafka_store_destroy(struct kafka_store *store)
+{
+	if (store == NULL)
+		return;
+	if (store->has_thread)
+		(void)pthread_join(store->thread, NULL);
+	reset(store, 0);
+	free(store);
+}
