@@ -29,6 +29,7 @@
 #define REQUEST_MAX_BYTES (32u << 20)
 #define READ_BYTES (128u << 10)
 #define DOUBTFUL_MAX 3u
+#define TOOL_NS KAFKA_SECOND /* for any number of doubtful responses on a new connection */
 #define PIPELINE_MAX 64u
 #define PIPELINE_MAX_BYTES (8u << 20)
 #define STALLED_NS (30 * KAFKA_SECOND) /* in the middle of a request or a response */
@@ -287,7 +288,8 @@ static void turn_away(struct kafka_connection *connection)
 {
 	if (!connection->gateway->brokers.is_in_doubt) {
 		connection->doubtful_count = 0;
-	} else if (++connection->doubtful_count == DOUBTFUL_MAX) {
+	} else if (++connection->doubtful_count >= DOUBTFUL_MAX &&
+		   connection->gateway->now_ns >= connection->accepted_ns + TOOL_NS) {
 		kafka_connection_close(connection, NULL);
 	}
 }
