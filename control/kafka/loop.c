@@ -9,6 +9,7 @@
 #include "control/base/clock.h"
 #include "control/base/complain.h"
 #include "control/base/heap.h"
+#include "control/kafka/groups/consumers.h"
 #include "control/kafka/groups/store.h"
 #include "control/kafka/handlers/sender.h"
 #include "control/kafka/server/connection.h"
@@ -103,6 +104,7 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	gateway->groups.brokers = &gateway->brokers;
 	gateway->groups.resize = ctl_heap_resize;
 	gateway->groups.release = free;
+	gateway->groups.find_topic = kafka_consumers_find_topic;
 	dp_keys_random(&gateway->groups.prng, sizeof(gateway->groups.prng));
 	gateway->store = kafka_store_create(gateway);
 	return listen_at(gateway, dp_config_node(gateway->config, node)->kafka);

@@ -4,6 +4,7 @@
  * run, and the groups stay sound. The member id "0" stands for a group's oldest member, and so on.
  */
 #include "consensus/base/assert.h"
+#include "control/kafka/groups/consumers.h"
 #include "control/kafka/server/connection.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -14,6 +15,10 @@
 #define SHAPE(name, key, first, last, flexible) [key] = kafka_##name##_request_shape,
 static const struct kafka_shape *(*const shapes[])(void) = {KAFKA_APIS(SHAPE)};
 
+static const struct quorate_partition partitions[] = {
+	{.group = 1}, {.group = 2}, {.group = 3}, {.group = 4}};
+static struct kafka_topic topics[] = {{{(const uint8_t *)"a", 1}, partitions, 3},
+				      {{(const uint8_t *)"b", 1}, partitions + 3, 1}};
 static struct kafka_connection connection;
 static struct kafka_gateway gateway;
 
@@ -53,6 +58,7 @@ static void name_member(struct kafka_request *request, struct qr_span *id)
 static bool prepare(struct kafka_request *request, unsigned key)
 {
 	request->connection = &connection;
+	request->storing.has_ended = true; /* there is no daemon to create a log */
 	if (key == KAFKA_KEY_join_group) {
 		name_member(request, &((struct kafka_join_group_request *)request->in)->member);
 	} else if (key == KAFKA_KEY_sync_group) {
@@ -66,8 +72,20 @@ static bool prepare(struct kafka_request *request, unsigned key)
 	} else if (key == KAFKA_KEY_leave_group) {
 		name_member(request, &((struct kafka_leave_group_request *)request->in)->member);
 	}
+	if (key == KAFKA_KEY_consumer_group_heartbeat || key == KAFKA_KEY_consumer_group_describe)
+		return true;
 	return key >= KAFKA_KEY_find_coordinator && key <= KAFKA_KEY_api_versions &&
 	       key != KAFKA_KEY_sasl_handshake;
+}
+
+static void expect_sound_ownerships(const struct kafka_group *group)
+{
+	KAFKA_EACH_OWNERSHIP (row, group) {
+		QR_ASSERT(group->state == KAFKA_CONSUMER && !row->is_marked);
+		QR_ASSERT(row == kafka_assignment_find(group, row->topic, row->index));
+		QR_ASSERT(row->owner != NULL ? !row->owner->is_pending : !row->is_revoking);
+		QR_ASSERT(row->target == NULL || !row->target->is_pending);
+	}
 }
 
 static void expect_sound_groups(void)
@@ -79,12 +97,14 @@ static void expect_sound_groups(void)
 
 		TAILQ_FOREACH (member, &group->members, link) {
 			count++;
-			if (group->state == KAFKA_PREPARING_REBALANCE || member->is_pending)
+			if (group->state == KAFKA_PREPARING_REBALANCE ||
+			    group->state == KAFKA_CONSUMER || member->is_pending)
 				continue;
 			QR_ASSERT(group->leader != NULL);
 			QR_ASSERT(kafka_member_metadata(member, group->protocol) != NULL);
 		}
 		QR_ASSERT(count == group->member_count);
+		expect_sound_ownerships(group);
 	}
 }
 
@@ -110,10 +130,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 
 	gateway = (struct kafka_gateway){
 		.loops = &gateway,
-		.now_ns = 60 * KAFKA_SECOND,
+		.now_ns = (qr_ns)1 << 62, /* beyond the real clock, so that no handler yields */
+		.topics.all = topics,
+		.topics.is_known = true,
 		.topics.health = &gateway.survey.health,
 		.brokers = {.self = 1, .alive = qr_nodes_of(1)},
-		.groups = {.brokers = &gateway.brokers, .resize = reallocarray, .release = free},
+		.groups = {.brokers = &gateway.brokers,
+			   .resize = reallocarray,
+			   .release = free,
+			   .find_topic = kafka_consumers_find_topic},
 	};
 	qr_prng_init(&gateway.groups.prng, 1);
 	kafka_coordinator_begin(&gateway.groups, gateway.now_ns);
@@ -132,8 +157,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 			*place = start(frame);
 		}
 		for (unsigned w = 0; w < WAITING_MAX; w++) {
-			if (waiting[w] != NULL)
-				kafka_request_advance(waiting[w]);
+			if (waiting[w] == NULL)
+				continue;
+			/* One topic comes and goes. ListGroups would ask the topics' nodes. */
+			gateway.topics.count =
+				waiting[w]->key != KAFKA_KEY_list_groups ? 1 + step / 5 % 2 : 0;
+			kafka_request_advance(waiting[w]);
 		}
 		expect_sound_groups();
 	}

@@ -38,7 +38,7 @@ action(type="omfile" file="{directory}/rsyslog.out")
 @contextlib.contextmanager
 def running():
   shutil.copytree(FOLDER, WORK, dirs_exist_ok=True)
-  with gateways.running(("syslog",), {"control": {"nodes": "1,2,3", "spare": "16"}}) as site, Daemons(site.nodes) as daemons:
+  with gateways.running(("syslog",), {"control": {"nodes": "1,2,3", "spare": "32"}}) as site, Daemons(site.nodes) as daemons:
     daemons.start()
     yield site
 
@@ -101,8 +101,9 @@ def follow(site, topic, *command, codecs=CODECS):
 
 
 def franz_go(site):
-  """franz-go follows the scenario"""
+  """franz-go follows the scenario, with each group protocol"""
   follow(site, "franz", go_program(), "franz-go")
+  follow(site, "franz-consumer", go_program(), "franz-go-consumer")
 
 
 def sarama(site):
@@ -111,14 +112,35 @@ def sarama(site):
     follow(site, name, go_program(), name)
 
 
-def confluent(site):
-  """confluent-kafka for Python, with its own librdkafka, follows the scenario"""
+def confluent_python():
   with open(os.path.join(FOLDER, "requirements.txt"), encoding="utf-8") as text:
     pinned = text.read().strip()
   target = os.path.join(WORK, pinned)
   if not os.path.isdir(os.path.join(target, "confluent_kafka")):
     download(sys.executable, "-m", "pip", "install", "--only-binary=:all:", "--no-compile", "--retries=1", "--timeout=30", "--target", target, pinned)
-  follow(site, "confluent", "env", f"PYTHONPATH={target}", sys.executable, "-S", "confluent.py")  # -S hides Debian's version
+  return "env", f"PYTHONPATH={target}", sys.executable, "-S"  # -S hides Debian's version
+
+
+def confluent(site):
+  """confluent-kafka for Python, with its own librdkafka, follows the scenario, with each group protocol"""
+  for protocol in ("classic", "consumer"):
+    follow(site, f"confluent-{protocol}", *confluent_python(), "confluent.py", protocol)
+
+
+def migration(site):
+  """A running group of eager or cooperative consumers changes to the consumer protocol and back, outlives its coordinator, and reads each record once"""
+  for strategy in ("range", "cooperative-sticky"):
+    command = mortal([*confluent_python(), "migration.py", site.bootstrap(), strategy])
+    with subprocess.Popen(command, cwd=WORK, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+      try:
+        if group := process.stdout.readline().strip():
+          node = site.coordinator(group)
+          site.kill(node)
+          site.start(node)
+        errors = process.communicate("\n", 400)[1]
+      finally:
+        process.kill()
+    equal(process.returncode, 0, f"the status with {strategy}, after {errors[-3000:]}")
 
 
 def kafkajs(site):
@@ -145,4 +167,4 @@ def rsyslog(site):
   equal(stored_codecs(site, "syslog", [0, len(lines) - 1]), {"lz4"}, "the stored compressions")
 
 
-tap.run([franz_go, sarama, confluent, kafkajs, rsyslog], running)
+tap.run([franz_go, sarama, confluent, migration, kafkajs, rsyslog], running)

@@ -127,4 +127,10 @@ def transactions(site):
   equal(sorted(line.split()[2] for line in site.java.run("consume", "copies", "auditor", len(originals)).splitlines()), originals, "what a consumer reads")
 
 
-tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records, transactions], running)
+def consumer_protocol(site):
+  """A Java consumer with group.protocol=consumer joins a running classic group by a pattern, commits, and leaves the group classic again"""
+  equal(site.java.run("migrate", "orders", "migrating").splitlines(), ["Classic [false]", "Consumer [false, true]", "in a transaction", "Classic [false]"],
+        "the stages")
+
+
+tap.run([produce_and_consume, same_lag, topics_and_configs, admin_client, streams, groups_and_records, transactions, consumer_protocol], running)

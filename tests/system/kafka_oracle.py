@@ -40,7 +40,7 @@ DIFFERENCES = [
     ("committed offsets", "OffsetCommit: long metadata", "ErrorCode", "OK", "OFFSET_METADATA_TOO_LARGE"),
     ("a group without members", "DescribeGroups: (other group|unused)", "GroupState", "Dead", "Empty"),
     ("a group without members", "DescribeGroups: (other group|unused|empty)", "ProtocolType", ANY, "consumer"),
-    ("a group without members", "OffsetCommit: (other group|.*unused)", "ErrorCode", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"),
+    ("a group without members", "OffsetCommit: (other group|.*unused)", "ErrorCode", ANY, "UNKNOWN_MEMBER_ID"),  # Kafka's error depends on the version
     ("a rebalance", "DescribeGroups: (preparing|completing)", "MemberAssignment", ANY, b""),
     ("leader epochs", "ListOffsets|Metadata", "LeaderEpoch", 0, -1),
     ("leader epochs", "Fetch: leader epoch", "ErrorCode", UNKNOWN_LEADER_EPOCH, "OK"),

@@ -448,7 +448,32 @@ def securing_closes_connections():
     equal((done.returncode, "needs its key" in done.stderr), (1, True), f"the status, after {done.stderr!r}")
 
 
+def consumer_protocol(site):
+  """A member of the consumer protocol needs its group and its topics, and a regular expression selects only what it may describe"""
+  array, text, no_tags = transactional.array, transactional.text, transactional.NO_TAGS
+
+  def ask(key, group, body):
+    def attempt():
+      with site.kafka.connect(site.kafka.coordinator("billing-new")) as connection:
+        connection.send_frame(struct.pack(">hhih", key, 1, 0, -1) + no_tags + group + body + no_tags)
+        response = connection.receive_frame()[9 if key == 68 else 10:]
+      error = struct.unpack_from(">h", response)[0]
+      return error not in (14, 15, 16) and (error, response)
+
+    return wait_for(attempt, 60, "the coordinator answers")
+
+  def join(group, names, regex):
+    return ask(68, text(group), text("member") + struct.pack(">i2xi", 0, 60000) + array([*map(text, names)]) + text(regex) + b"\0" + array([]))[0]
+
+  equal([join("payroll", ["orders"], ""), join("billing-new", ["secret"], ""), join("billing-new", [], "("), join("billing-new", [], ".*")],
+        [GROUP_REFUSED, TOPIC_REFUSED, 128, 0], "the errors of the heartbeats")
+  equal(ask(69, array([text("payroll")]), b"\0")[0], GROUP_REFUSED, "the error for another group")
+  error, described = ask(69, array([text("billing-new")]), b"\0")
+  equal((error, b"orders" in described, b"secret" in described), (0, True, False), "the assignment")
+
+
 TESTS = [passwords_and_secrets, tokens, wrong_credentials, scram_is_a_choice, strangers, each_request_needs_its_right, verbs_differ, administration, aliases,
+         consumer_protocol,
          transactions, revocations, sessions_expire, daemons_act_for_sessions, compaction, certificates_are_reloaded, strangers_time_out, metrics_and_status,
          many_logins_at_once, rights_that_hold_are_not_denied, daemons_fail, securing_closes_connections]
 

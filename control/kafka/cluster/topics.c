@@ -3,6 +3,7 @@
  */
 #include "control/kafka/cluster/topics.h"
 
+#include "consensus/wire/known.h"
 #include "dataplane/client/records/kafka_batch.h"
 
 #include <stdlib.h>
@@ -82,6 +83,13 @@ const struct kafka_topic *kafka_topics_find(const struct kafka_topics *topics, s
 	if (name.size_bytes == 0 || topics->count == 0)
 		return NULL;
 	return bsearch(&name, topics->all, topics->count, sizeof(*topics->all), compare_names);
+}
+
+bool kafka_topic_is_internal(const struct kafka_topic *topic)
+{
+	return kafka_is_same(topic->name, kafka_text(KAFKA_HOMES_LOG)) ||
+	       kafka_is_same(topic->name, kafka_text(KAFKA_GROUPS_LOG)) ||
+	       kafka_is_same(topic->name, kafka_text(KAFKA_NAMES_LOG));
 }
 
 /* No group's number is used twice in a cluster. */

@@ -40,6 +40,8 @@ const struct quorate_partition *kafka_topic_partition(const struct kafka_topic *
 						      int32_t index);
 /** True if the partition has had no leader for clearly longer than an election takes. */
 bool kafka_topics_is_offline(const struct kafka_topics *topics, qr_group group);
+/** True for the logs in which the gateways keep their own state. */
+bool kafka_topic_is_internal(const struct kafka_topic *topic);
 /** A log that is deleted and created again gets another id. */
 struct kafka_uuid kafka_topic_id(const struct kafka_topics *topics,
 				 const struct kafka_topic *topic);

@@ -57,9 +57,7 @@ static void describe_topic(struct kafka_request *request, const struct kafka_top
 			   struct kafka_metadata_topic *out)
 {
 	out->name = topic->name;
-	out->is_internal = (int8_t)(kafka_is_same(topic->name, kafka_text(KAFKA_HOMES_LOG)) ||
-				    kafka_is_same(topic->name, kafka_text(KAFKA_GROUPS_LOG)) ||
-				    kafka_is_same(topic->name, kafka_text(KAFKA_NAMES_LOG)));
+	out->is_internal = (int8_t)kafka_topic_is_internal(topic);
 	out->id = kafka_topic_id(&request->gateway->topics, topic);
 	KAFKA_LIST_TAKE(&request->pool, &out->partitions, topic->count);
 	for (uint32_t p = 0; p < topic->count; p++)

@@ -170,6 +170,8 @@ static bool needs(const struct kafka_request *request, int16_t key, struct qr_sp
 		       kafka_may_quietly(request, SEAL_ADMIN, alias);
 	case KAFKA_KEY_create_topics:
 		return kafka_may_quietly(request, SEAL_ADMIN, alias);
+	case KAFKA_KEY_consumer_group_heartbeat: /* only its group has an alias */
+		return kafka_may_quietly(request, SEAL_GROUP, alias);
 	case KAFKA_KEY_join_group:
 		return kafka_is_same(alias, join->group) &&
 		       kafka_may_quietly(request, SEAL_GROUP, alias);
@@ -234,7 +236,7 @@ static bool is_list(const struct kafka_request *request, int16_t key)
 		return metadata->topics.count == 0 || metadata->topics.at[0].name.size_bytes == 0;
 	return key == KAFKA_KEY_offset_fetch || key == KAFKA_KEY_list_groups ||
 	       key == KAFKA_KEY_describe_log_dirs || key == KAFKA_KEY_describe_transactions ||
-	       key == KAFKA_KEY_delete_topics;
+	       key == KAFKA_KEY_delete_topics || key == KAFKA_KEY_consumer_group_describe;
 }
 
 static bool is_reachable(const struct kafka_gateway *gateway)

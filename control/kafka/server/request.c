@@ -91,6 +91,8 @@ bool kafka_needs_groups(int64_t key)
 	case KAFKA_KEY_sync_group:
 	case KAFKA_KEY_describe_groups:
 	case KAFKA_KEY_list_groups:
+	case KAFKA_KEY_consumer_group_heartbeat:
+	case KAFKA_KEY_consumer_group_describe:
 	case KAFKA_KEY_commit_in_transaction:
 	case KAFKA_KEY_delete_groups:
 	case KAFKA_KEY_offset_delete:
@@ -177,12 +179,14 @@ static void encode(struct kafka_request *request)
 	dp_kafka_write(&size, (int64_t)response->size_bytes - SIZE_BYTES, SIZE_BYTES);
 }
 
-/* Clients may close right after LeaveGroup, and after a Produce that gets no response. */
+/* Clients may close right after leaving a group, and after a Produce that gets no response. */
 bool kafka_request_is_abandoned(const struct kafka_request *request)
 {
 	const struct kafka_produce_request *produce = request->in;
+	const struct kafka_consumer_group_heartbeat_request *heartbeat = request->in;
 
 	if (request->key == KAFKA_KEY_leave_group ||
+	    (request->key == KAFKA_KEY_consumer_group_heartbeat && heartbeat->epoch < 0) ||
 	    (request->key == KAFKA_KEY_produce && produce->acks == 0))
 		return false;
 	return request->connection->is_deserted;

@@ -30,7 +30,8 @@ def produce(codec, ending, records):
 
 
 def consume(group, in_transaction):
-  consumer = Consumer({**brokers, "group.id": f"{topic}-{group}", "auto.offset.reset": "earliest", "enable.auto.commit": False, "check.crcs": True})
+  consumer = Consumer({**brokers, "group.id": f"{topic}-{group}", "auto.offset.reset": "earliest", "enable.auto.commit": False, "check.crcs": True,
+                       "group.protocol": sys.argv[1]})
   consumer.subscribe([topic])
   for _ in range(scenario["count"]):
     message = consumer.poll()

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-type franz struct{}
+type franz struct{ groupOptions []kgo.Opt }
 
 var background = context.Background()
 
@@ -53,8 +53,9 @@ func (f franz) produce(one round) {
 }
 
 func (f franz) consume(group string, inTransaction bool) {
-	session := must(kgo.NewGroupTransactSession(f.options(kgo.ConsumerGroup(scenario.Topic+"-"+group), kgo.ConsumeTopics(scenario.Topic),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.TransactionalID(scenario.Topic))...))
+	options := f.options(kgo.ConsumerGroup(scenario.Topic+"-"+group), kgo.ConsumeTopics(scenario.Topic),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.TransactionalID(scenario.Topic))
+	session := must(kgo.NewGroupTransactSession(append(options, f.groupOptions...)...))
 	defer session.Close()
 	if inTransaction {
 		check(session.Begin())
@@ -66,6 +67,10 @@ func (f franz) consume(group string, inTransaction bool) {
 			show(record.Partition, record.Offset, record.Key, record.Value, []byte(record.Headers[0].Key), record.Headers[0].Value)
 			count++
 		}
+	}
+	request := kmsg.ConsumerGroupDescribeRequest{Groups: []string{scenario.Topic + "-" + group}}
+	if described := must(request.RequestWith(background, session.Client())).Groups[0]; (described.ErrorCode == 0) != (f.groupOptions != nil) {
+		panic("the group uses the wrong protocol")
 	}
 	if inTransaction {
 		must(session.End(background, kgo.TryCommit))

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 type round struct {
@@ -31,7 +32,8 @@ type client interface {
 	consume(group string, inTransaction bool)
 }
 
-var clients = map[string]client{"franz-go": franz{}, "sarama": saramaAt{sarama.DefaultVersion}, "sarama-latest": saramaAt{sarama.MaxVersion}}
+var clients = map[string]client{"franz-go": franz{}, "franz-go-consumer": franz{[]kgo.Opt{kgo.ServerSideBalancer(), kgo.ConsumeRegex()}},
+	"sarama": saramaAt{sarama.DefaultVersion}, "sarama-latest": saramaAt{sarama.MaxVersion}}
 
 func check(err error) {
 	if err != nil {

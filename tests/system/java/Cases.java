@@ -79,6 +79,38 @@ public class Cases {
     }
   }
 
+  /** Changes a running group to the consumer protocol and back. Prints the group's type and its members' protocols at each stage. */
+  static void migrate(String topic, String group) throws Exception {
+    try (var admin = Admin.create(settings()); var classic = consumer("group.id", group, "heartbeat.interval.ms", 300)) {
+      classic.subscribe(List.of(topic));
+      settle(admin, group, "Classic", List.of(classic));
+      try (var upgraded = consumer("group.id", group, "group.protocol", "consumer"); var producer = producer("transactional.id", group)) {
+        upgraded.subscribe(new SubscriptionPattern(java.util.regex.Pattern.quote(topic)));
+        settle(admin, group, "Consumer", List.of(classic, upgraded));
+        var offsets = Map.of(upgraded.assignment().iterator().next(), new OffsetAndMetadata(0, "in a transaction"));
+        producer.initTransactions();
+        producer.beginTransaction();
+        producer.sendOffsetsToTransaction(offsets, upgraded.groupMetadata());
+        producer.commitTransaction();
+        upgraded.committed(offsets.keySet()).values().forEach(offset -> System.out.println(offset.metadata()));
+      }
+      settle(admin, group, "Classic", List.of(classic));
+    }
+  }
+
+  static void settle(Admin admin, String group, String type, List<Consumer<String, String>> members) throws Exception {
+    for (long deadline = System.nanoTime() + 90_000_000_000L; System.nanoTime() < deadline;) {
+      var described = admin.describeConsumerGroups(List.of(group)).all().get().get(group);
+      members.forEach(member -> member.poll(Duration.ofMillis(200)));
+      if ((described.type() + " " + described.groupState()).equals(type + " Stable") && members.stream().noneMatch(one -> one.assignment().isEmpty())) {
+        members.forEach(Consumer::commitSync);
+        System.out.println(type + " " + described.members().stream().map(member -> member.upgraded().orElse(false)).sorted().toList());
+        return;
+      }
+    }
+    throw new TimeoutException("the group has not become stable with the type " + type);
+  }
+
   /** Creates a topic, prints what the response says of it, and deletes it twice by its id. */
   static void createAndDelete(String topic) throws Exception {
     try (var admin = Admin.create(settings())) {

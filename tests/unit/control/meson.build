@@ -19,6 +19,7 @@ unit_tests += {
   'control/http_server': {'deps': [ctl_http_dep], 'sources': control_http_rig, 'tsan': true},
   'control/http_tls': {'deps': [ctl_http_dep, dependency('libcurl'), dependency('gnutls')], 'sources': control_http_rig},
   'control/kafka_health': {'deps': [ctl_kafka_dep]},
+  'control/kafka_regex': {'deps': [ctl_kafka_dep]},
   'control/kafka_sasl': {'deps': [ctl_kafka_dep]},
   'control/log_settings': {'deps': [ctl_reconciler_dep], 'sources': control_records},
   'control/metrics': {'deps': [ctl_metrics_dep]},

@@ -10,7 +10,9 @@
 	X(leave_group, 13, 0, 5, 4) \
 	X(sync_group, 14, 0, 5, 4) \
 	X(describe_groups, 15, 0, 5, 5) \
-	X(list_groups, 16, 0, 5, 3)
+	X(list_groups, 16, 0, 5, 3) \
+	X(consumer_group_heartbeat, 68, 0, 1, 0) \
+	X(consumer_group_describe, 69, 0, 1, 0)
 
 /* ---- members of groups ---- */
 
