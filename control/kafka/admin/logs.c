@@ -151,6 +151,7 @@ static bool check_creation(struct kafka_task *task, struct kafka_new_topic *want
 		return kafka_task_fail(task, KAFKA_INVALID_REPLICATION_FACTOR,
 				       "a partition has 1 to %d replicas", QR_VOTERS_MAX);
 	}
+	task->replicas = wanted->replicas;
 	return true;
 }
 

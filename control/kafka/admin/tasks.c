@@ -58,6 +58,8 @@ static int16_t explain(const struct kafka_task *task, const struct kafka_daemon_
 		{"operation-runs", KAFKA_REQUEST_TIMED_OUT},
 	};
 
+	if (task->lacks_nodes && strcmp(answer->problem, "no-room") == 0)
+		return KAFKA_REQUEST_TIMED_OUT;
 	for (size_t e = 0; e < sizeof(errors) / sizeof(errors[0]); e++) {
 		if (strcmp(answer->problem, errors[e].problem) == 0)
 			return errors[e].error;
@@ -159,6 +161,10 @@ const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_rig
 	} else if (topic != NULL) {
 		memcpy(task->log, topic->name.data, topic->name.size_bytes);
 		task->group = topic->partitions[0].group;
+		for (uint32_t p = 0; p < topic->count; p++) {
+			task->may_stall |= kafka_gateway_cannot_reach(task->request->gateway,
+								      topic->partitions[p].group);
+		}
 		return topic;
 	} else if (tasks->is_current) {
 		(void)kafka_task_fail(task, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
@@ -174,6 +180,7 @@ void kafka_task_queue(struct kafka_task *task)
 {
 	static const char twice[] = "the request names this topic twice";
 	struct kafka_tasks *tasks = task->request->state;
+	const struct dp_cluster_view view = dp_admin_view(task->request->gateway->client);
 	struct kafka_task **place = &tasks->first;
 
 	if (*task->error != KAFKA_OK)
@@ -192,6 +199,11 @@ void kafka_task_queue(struct kafka_task *task)
 			return;
 		}
 	}
+	for (place = &tasks->first; *place != NULL && !(*place)->may_stall;)
+		place = &(*place)->next;
+	task->next = *place;
+	task->lacks_nodes = qr_nodes_count(view.witnesses) < view.node_count &&
+			    task->replicas <= (int32_t)view.node_count;
 	*place = kafka_pool_take(&task->request->pool, 1, sizeof(*task));
 	**place = *task;
 }

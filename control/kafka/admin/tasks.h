@@ -24,6 +24,9 @@ struct kafka_task {
 	qr_group group;		   /* of the log's partition 0 */
 	int32_t partition;	   /* if the task concerns only one */
 	qr_nodes nodes;		   /* for new partitions; 0: any */
+	int32_t replicas;	   /* of a new topic, if the client has named their number */
+	bool lacks_nodes;	   /* the cluster has enough nodes, but some do not answer */
+	bool may_stall; /* its topic has an offline partition, so the other tasks go first */
 
 	/* What the index must show. `perform` sets them. */
 	uint32_t awaited_partitions;
