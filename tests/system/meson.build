@@ -99,6 +99,7 @@ cluster_tests = {
   'kafka_groups': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_homes': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_java': {'timeout': 600, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
+  'kafka_isolation': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe]},
   'kafka_late': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_names': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
   'kafka_oracle': {'timeout': 900, 'tools': ['kafka', 'java'], 'needs': [quorate_kafka_exe, quorate_controld_exe]},
