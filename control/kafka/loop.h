@@ -6,7 +6,7 @@
  *   coordinator/   pure state machines: the members of groups, and the choice of brokers
  *   cluster/       what the gateway knows of the logs
  *   server/        connections, the life of a request, workers, probes, reading ahead, TLS and SASL
- *   groups/        the requests of consumer groups
+ *   groups/        the requests of consumer groups, and the log that stores the groups
  *   transactions/  the requests of transactional producers
  *   admin/         the requests of administrators' tools
  *   handlers/      Produce, Fetch, ListOffsets and Metadata

@@ -34,6 +34,9 @@ When it accepts connections, it prints:
 *--auto-create*
 	Create a topic with one partition when a client asks for one that does not exist, and allows that.
 
+*--initial-rebalance-delay* _MS_
+	How long an empty classic group waits for more members, as Kafka's _group.initial.rebalance.delay.ms_. Default: 3000.
+
 *--certificate* _FILE_, *--key* _FILE_
 	Offer TLS with this certificate and its private key, both in PEM. *SIGHUP* reads them again, for new connections. The gateway keeps the old ones if the
 	new ones are unusable or outside their dates.

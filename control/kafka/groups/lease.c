@@ -119,7 +119,8 @@ static void claim(struct kafka_lease *lease, qr_node preferred)
 		lease->holder = 0;
 	}
 	lease->is_granted &= wants;
-	wire_share_add(&heartbeat.held, DECOY);
+	if (gateway->now_ns >= lease->fresh_ns)
+		wire_share_add(&heartbeat.held, DECOY);
 	if (lease->is_granted && gateway->now_ns < lease->until_ns)
 		wire_share_add(&heartbeat.held, TOKEN);
 	if (is_due(gateway, &lease->claim, wants, lease->is_granted ? RENEW_NS : HURRY_NS))

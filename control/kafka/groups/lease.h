@@ -22,6 +22,7 @@ struct kafka_lease {
 	uint64_t member; /* random, and not 0 */
 	qr_ns seen_ns;	 /* when the home was last known to have a holder */
 
+	qr_ns fresh_ns;	 /* until then, the log is too new for a leader to have forgotten a lease */
 	bool is_granted; /* by the latest answer */
 	bool has_rival;
 	qr_ns until_ns;

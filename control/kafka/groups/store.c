@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #define CALL_PAUSE_NS (5 * KAFKA_SECOND)
+#define FRESH_NS (500 * KAFKA_MS)
 #define LOOK_NS (20 * KAFKA_MS)
 #define MOVING_NS KAFKA_SECOND	     /* FindCoordinator waits so long for the preferred holder, */
 #define VACANT_NS (5 * KAFKA_SECOND) /* and so long for any holder */
@@ -100,12 +101,18 @@ static const struct kafka_topic *find_log(const struct kafka_gateway *gateway)
 /** Give up all homes, and begin anew with this log. */
 static void reset(struct kafka_store *store, qr_group log)
 {
+	qr_ns now_ns = store->gateway->now_ns;
+	bool is_created = now_ns < store->call_ns && !store->cannot_create;
+
 	store->log = log;
+	store->cannot_create = false;
 	for (uint32_t h = 0; h < KAFKA_GROUP_HOMES; h++) {
 		struct kafka_lease *lease = &store->leases[h];
 
-		*lease = (struct kafka_lease){
-			.gateway = store->gateway, .home = h, .seen_ns = store->gateway->now_ns};
+		*lease = (struct kafka_lease){.gateway = store->gateway,
+					      .home = h,
+					      .seen_ns = now_ns,
+					      .fresh_ns = is_created ? now_ns + FRESH_NS : 0};
 		dp_keys_random(&lease->member, sizeof(lease->member));
 		lease->member |= 1;
 		kafka_lease_cancel(lease);

@@ -1,5 +1,5 @@
 /*
- * The gateway's use of KAFKA_GROUPS_LOG. The first loop has the store, and any loop may locate.
+ * The gateway's use of KAFKA_GROUPS_LOG. Only kafka_store_locate may run outside the first loop.
  */
 #ifndef CTL_KAFKA_GROUPS_STORE_H
 #define CTL_KAFKA_GROUPS_STORE_H

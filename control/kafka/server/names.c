@@ -7,7 +7,6 @@
  */
 #include "control/kafka/server/names.h"
 
-#include "control/base/complain.h"
 #include "control/base/json.h"
 #include "control/kafka/server/security/daemon.h"
 #include "control/kafka/server/security/rights.h"
@@ -111,17 +110,8 @@ void kafka_names_follow(struct kafka_gateway *gateway)
 
 static void create(struct kafka_request *request)
 {
-	json_t *body = json_pack("{s:s}", "log", KAFKA_NAMES_LOG);
-	struct kafka_daemon_answer answer = kafka_daemon_post(request, "/v1/logs", body);
-
-	if (answer.status / 100 != 2 && strcmp(answer.problem, "log-exists") != 0) {
-		ctl_complain("a name that Quorate cannot hold needs the log '" KAFKA_NAMES_LOG
-			     "', and the gateway cannot create it: %s",
-			     answer.refusal.text);
-		request->storing.has_ended = true;
-	}
-	json_decref(answer.json);
-	json_decref(body);
+	request->storing.has_ended = !kafka_daemon_create_log(
+		request->gateway, KAFKA_NAMES_LOG, 1, 0, "a name that Quorate cannot hold needs");
 }
 
 static void find_log(struct kafka_request *request)
