@@ -151,8 +151,7 @@ static bool check_leader(const struct kafka_request *request, struct kafka_appen
 
 	if (kafka_gateway_cannot_reach(request->gateway, append->location.group) ||
 	    (request->gateway->brokers.refuses_records && in->acks != 0))
-		return refuse(append, KAFKA_NOT_LEADER_OR_FOLLOWER,
-			      "the gateway reaches no leader");
+		return refuse(append, KAFKA_NOT_LEADER_OR_FOLLOWER, "no leader is in reach");
 	return true;
 }
 

@@ -6,9 +6,9 @@
  * sender waits until the machine is idle, and replaces it with one that begins at that batch.
  *
  * A client that hears of a gap sends its records again under other sequences, or ends. So a batch
- * that does not fit gets a retriable error, unless it is its producer's oldest (sequences.h). If the
- * oldest one finds an empty session, the partition is new or has forgotten the producer, and the
- * sender skips the sequences before the batch. Any other gap is reported after it has lasted,
+ * that does not fit gets a retriable error, unless it is its producer's oldest (sequences.h). If
+ * the oldest one finds an empty session, the partition is new or has forgotten the producer, and
+ * the sender skips the sequences before the batch. Any other gap is reported after it has lasted,
  * because a deposed leader sees gaps that do not exist.
  *
  * Kafka's sequences wrap after 31 bits, and those of sessions do not. A sender assumes the full
@@ -34,7 +34,7 @@ struct pending_batch {
 	uint32_t count;
 	bool is_oldest;
 	struct kafka_produced_partition *result;
-	struct kafka_request *request; /* NULL: it has its result, and `bytes` are gone */
+	struct kafka_request *request; /* NULL: the batch has its result, and no bytes */
 	struct wire_transaction_id transaction;
 };
 

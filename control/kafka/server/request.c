@@ -273,12 +273,11 @@ void *kafka_request_state(struct kafka_request *request, size_t size_bytes)
 	return request->state;
 }
 
-/* Kafka finishes the work after a timeout. The gateway drops it, and so allows at least a second. */
+/* Kafka finishes the work after a timeout. The gateway does not, so it allows a second. */
 void kafka_request_set_timeout(struct kafka_request *request, int32_t timeout_ms)
 {
 	if (timeout_ms > 0)
-		request->timeout_ns =
-			timeout_ms > 1000 ? (qr_ns)timeout_ms * KAFKA_MS : KAFKA_SECOND;
+		request->timeout_ns = (qr_ns)(timeout_ms > 1000 ? timeout_ms : 1000) * KAFKA_MS;
 }
 
 bool kafka_request_may_wait(struct kafka_request *request, qr_ns age_ns)
